@@ -118,7 +118,7 @@ func (n *node) open(dir string, c cluster.Config) (err error) {
 	}
 	n.Sessions, err = fsm.Open(fsm.Config{
 		Policy: session.DefaultPolicy(), LoginLifetime: time.Hour, Rand: rand.Reader,
-		SealKeys: func() [][]byte { return [][]byte{make([]byte, session.SealKeyLen)} },
+		SealKeys: n.node.SealKeys,
 	}, n.node, machine)
 	return err
 }

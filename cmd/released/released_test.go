@@ -18,7 +18,7 @@ import (
 )
 
 // releases lists the releases with data in testdata.
-var releases = []string{"f5dc4b1"}
+var releases = []string{"0.1.0", "0.2.0", "0.3.0"}
 
 var strong = session.Consistency{Strong: true}
 
@@ -54,6 +54,13 @@ func TestTheArchiveOfEachReleaseIsRestored(t *testing.T) {
 			changed := want.Live["patched"]
 			changed.Session.Data = []byte(`{"plan":"pro"}`)
 			want.Live["patched"] = changed
+			if _, there := want.Live["impersonation"]; there { // a restore leaves impersonations out
+				delete(want.Live, "impersonation")
+				want.Stats.Sessions--
+			}
+			if want.ArchivedItems > 0 {
+				want.Stats.Items = want.ArchivedItems
+			}
 			want.Stats.Created, want.Stats.Revoked, want.Stats.Expired = want.Stats.Sessions, 0, 0
 			onTheDay(t, want.Made, func(t *testing.T) {
 				n := start(t, dir, "new", simnet.New(), gossip{"new"})
@@ -107,7 +114,11 @@ func (n *node) holdsEvents(t *testing.T, want []event) {
 	page := must.Get(n.ListEvents(t.Context(), session.ListEvents{Limit: len(want), Consistency: strong}))(t)
 	var got []event
 	for _, e := range page.Events {
-		got = append(got, event{ID: e.ID.String(), Type: e.Type.String(), UserID: e.UserID, SessionID: e.SessionID.String(), Reason: e.Reason})
+		one := event{ID: e.ID.String(), Type: e.Type.String(), UserID: e.UserID, Reason: e.Reason}
+		if e.SessionID != (session.ID{}) { // a refused login has no session
+			one.SessionID = e.SessionID.String()
+		}
+		got = append(got, one)
 	}
 	if diff := cmp.Diff(want, got); diff != "" {
 		t.Errorf("events (-want +got): %s", diff)
