@@ -46,9 +46,13 @@ const (
 	slowWait = 100 * time.Millisecond
 )
 
-// defaultMmapSize is the default of Options.InitialMmapSize. It is more than the largest
-// table needs, except on 32-bit systems, which have less address space.
-const defaultMmapSize = min(64<<30, math.MaxInt/4)
+// defaultMmapSize returns the default of Options.InitialMmapSize for a process with the given
+// limit of address space. Without a limit, it is more than the largest table needs, except
+// on 32-bit systems. Most of a limit must stay free: an import maps a second file, and the
+// log and the Go runtime need address space, too.
+func defaultMmapSize(limit uint64) int {
+	return int(min(64<<30, math.MaxInt/4, limit/16))
+}
 
 var errClosed = errors.New("the table is closed")
 
@@ -61,8 +65,8 @@ type Options struct {
 	// about ten times as much memory as the memtable.
 	FlushBytes int64
 	// InitialMmapSize is the address space in bytes that is reserved for the file; default
-	// 64 GiB. Reserving it uses no memory. If the file outgrows it, the file must be mapped
-	// again, and a flush may have to wait for all readers before that.
+	// 64 GiB, or less under `ulimit -v`. Reserving it uses no memory. If the file outgrows it,
+	// the file must be mapped again, and a flush may have to wait for all readers before that.
 	InitialMmapSize int
 	// Scattered reports whether a key is one of those that arrive in random order and have
 	// small values, such as the keys of an index. After a call of BufferScattered, the table
@@ -92,7 +96,7 @@ func (o Options) withDefaults() Options {
 		o.FlushBytes = 4 << 20
 	}
 	if o.InitialMmapSize <= 0 {
-		o.InitialMmapSize = defaultMmapSize
+		o.InitialMmapSize = defaultMmapSize(addressSpaceLimit())
 	}
 	if o.Scattered == nil {
 		o.Scattered = func([]byte) bool { return false }
