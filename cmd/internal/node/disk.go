@@ -9,6 +9,7 @@ import (
 	"math"
 	"path/filepath"
 	"sync/atomic"
+	"syscall"
 	"time"
 
 	"github.com/holdfastdb/holdfast/api"
@@ -121,6 +122,19 @@ func (d *disk) watch(ctx context.Context, giveWay func(context.Context) (stillLe
 		case time.Since(last) > giveWayPause && giveWay(ctx):
 			last = time.Now()
 		}
+	}
+}
+
+// stoppedBy deletes the reserve file if err means that the disk is full, so that this node can start again. The free space
+// doesn't show every full disk: the file system may be out of inodes, or this user may have reached a quota.
+func (d *disk) stoppedBy(err error) {
+	if !errors.Is(err, syscall.ENOSPC) && !errors.Is(err, syscall.EDQUOT) {
+		return
+	}
+	d.log.Error("a write failed because the disk is full",
+		"remedy", health.FreeDisk+"; if df -h shows free space, check the inodes (df -i) and the quota of the node's user")
+	if d.reserve.GiveBack("a write failed because the disk is full") {
+		d.log.Info("the reserve was deleted to free disk space: start this node again")
 	}
 }
 

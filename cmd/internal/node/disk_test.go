@@ -3,8 +3,11 @@ package node
 import (
 	"context"
 	"errors"
+	"io/fs"
 	"log/slog"
+	"strings"
 	"sync/atomic"
+	"syscall"
 	"testing"
 	"testing/synctest"
 	"time"
@@ -38,6 +41,19 @@ func TestADiskIsLowBelowTheMarkAndWellOnlyAQuarterAboveIt(t *testing.T) {
 		d.look()
 		if d.low.Load() != step.low || d.check().OK == step.low {
 			t.Errorf("%d bytes free, %v: low is %v", step.free, step.fault, d.low.Load())
+		}
+	}
+}
+
+func TestADiskWithoutInodesOrQuotaIsFull(t *testing.T) {
+	for errno, full := range map[syscall.Errno]bool{syscall.ENOSPC: true, syscall.EDQUOT: true, syscall.EIO: false} {
+		var said strings.Builder
+		log := slog.New(slog.NewTextHandler(&said, nil))
+		d := &disk{log: log, reserve: datadir.NewReserve(t.TempDir(), 4096, 0, log)}
+		d.reserve.Look(1 << 30)
+		d.stoppedBy(&fs.PathError{Op: "open", Path: "raft.journal", Err: errno})
+		if d.reserve.Kept.Load() == full || strings.Contains(said.String(), "df -i") != full {
+			t.Errorf("%v: the reserve is kept: %t, log:\n%s", errno, d.reserve.Kept.Load(), &said)
 		}
 	}
 }

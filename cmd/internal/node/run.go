@@ -7,7 +7,6 @@ import (
 	"net/http"
 	"slices"
 	"sync"
-	"syscall"
 	"time"
 
 	"github.com/coreos/go-systemd/v22/daemon"
@@ -35,10 +34,7 @@ func (s *Server) Run(ctx context.Context) error {
 	if err == nil {
 		return nil
 	}
-	if errors.Is(err, syscall.ENOSPC) && s.disk.reserve.GiveBack("a write failed because the disk is full") {
-		// Without the reserve file there is enough space to start this node again.
-		s.log.Info("the reserve was deleted to free disk space: start this node again")
-	}
+	s.disk.stoppedBy(err)
 	err = s.markDamaged(s.examine(err))
 	if datadir.IsDamage(err) {
 		// This process ends, and its metrics with it. So it reports the damage to the leader, which shows it in its own
