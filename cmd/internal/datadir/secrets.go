@@ -63,5 +63,5 @@ func PrivateDir(dir string) error {
 		return fmt.Errorf("every user of this machine can write to %s: use a directory that no other program needs, such as %s; "+
 			"if this is one, run chmod o-w %s", dir, filepath.Join(dir, "holdfast"), output.ShellQuote(dir))
 	}
-	return provided.CheckMapping(dir)
+	return provided.CheckDrive(dir)
 }

@@ -111,14 +111,21 @@ func ignoresModes(path string, stat fs.FileInfo) bool {
 	return err == nil && made.Mode().Perm()&0o077 != 0 && deviceOf(made) == deviceOf(stat)
 }
 
-// CheckMapping returns an error if the file system of a folder cannot map files into memory, which databases need. This concerns
-// some folders that a virtual machine shares with its host.
-func CheckMapping(dir string) error {
+// CheckDrive returns an error if the file system of a folder cannot lock files or map them into memory, which databases need.
+// This concerns NFS without its lock service, and some folders that a virtual machine shares with its host.
+func CheckDrive(dir string) error { return checkDrive(dir, syscall.Flock) }
+
+func checkDrive(dir string, flock func(fd, how int) error) error {
 	probe, err := os.CreateTemp(dir, ".holdfast-map-*")
 	if err != nil {
 		return nil // whoever writes there reports it
 	}
 	defer func() { _ = errors.Join(probe.Close(), os.Remove(probe.Name())) }()
+	err = flock(int(probe.Fd()), syscall.LOCK_EX|syscall.LOCK_NB)
+	if errors.Is(err, syscall.ENOLCK) || errors.Is(err, errors.ErrUnsupported) {
+		return fmt.Errorf("the drive of %s cannot lock files, which the database needs: use a folder on a local disk, "+
+			"or mount an NFS share with vers=4: %w", dir, err)
+	}
 	memory, err := syscall.Mmap(int(probe.Fd()), 0, os.Getpagesize(), syscall.PROT_READ, syscall.MAP_SHARED)
 	if err != nil {
 		return fmt.Errorf("the drive of %s cannot map files into memory, which the database needs: use a folder on another disk: %w", dir, err)

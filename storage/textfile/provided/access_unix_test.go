@@ -3,9 +3,11 @@
 package provided
 
 import (
+	"errors"
 	"io/fs"
 	"os"
 	"path/filepath"
+	"syscall"
 	"testing"
 
 	"github.com/holdfastdb/holdfast/scripts/harness/must"
@@ -56,5 +58,14 @@ func TestAFileInAPrivateFolderNeedsNoOtherMode(t *testing.T) {
 	}
 	if files, err := os.ReadDir(dir); err != nil || len(files) != 1 {
 		t.Errorf("%d files, %v", len(files), err)
+	}
+}
+
+func TestADriveWithoutLocksIsNamed(t *testing.T) {
+	for errno, refused := range map[syscall.Errno]bool{syscall.ENOLCK: true, syscall.ENOSYS: true, syscall.EINTR: false} {
+		err := checkDrive(t.TempDir(), func(int, int) error { return errno })
+		if errors.Is(err, errno) != refused {
+			t.Errorf("%v: %v", errno, err)
+		}
 	}
 }
