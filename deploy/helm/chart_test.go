@@ -193,6 +193,21 @@ func TestMistakesInValuesAreExplained(t *testing.T) {
 	}
 }
 
+// Other charts accept these values, so people write them.
+func TestCommonIdiomsOfChartsWork(t *testing.T) {
+	for _, c := range []struct{ release, set, want string }{
+		{"holdfast", "resources=null", "kind: StatefulSet"},
+		{"holdfast", "persistence.storageClass=-", `storageClassName: ""`},
+		{"shop.example", "replicas=3", "set fullnameOverride"},
+		{"shop.example", "fullnameOverride=shop", "serviceName: shop-nodes"},
+	} {
+		text, errs, _ := helm(t, "template", c.release, "holdfast", "--values", "testdata/plain.yaml", "--set", c.set)
+		if !strings.Contains(text+errs, c.want) {
+			t.Errorf("%s with %s lacks %q: %s", c.release, c.set, c.want, errs)
+		}
+	}
+}
+
 // `make manifests` runs this test with -update.
 func TestThePlainManifestsComeFromTheChart(t *testing.T) {
 	source := regexp.MustCompile(`(?m)^# Source: .*\n`)

@@ -30,7 +30,7 @@ extraVolumeMounts: []
 
 persistence:
   size: 10Gi # can't be changed by an upgrade, see README.md
-  storageClass: "" # default: the cluster's default class
+  storageClass: "" # default: the cluster's default class; "-" for volumes without a class
 backups:
   volume: {} # such as {persistentVolumeClaim: {claimName: holdfast-backups}}
   schedule: 30m

@@ -4,7 +4,11 @@ Kubernetes adds 11 to the name of a StatefulSet, and refuses labels with more th
 */}}
 {{- define "holdfast.name" -}}
 {{- $name := ternary .Release.Name (printf "%s-holdfast" .Release.Name) (contains "holdfast" .Release.Name) -}}
-{{- default $name .Values.fullnameOverride | trunc 52 | trimSuffix "-" -}}
+{{- $name = default $name .Values.fullnameOverride | trunc 52 | trimSuffix "-" -}}
+{{- if contains "." $name -}}
+{{- fail (printf "Kubernetes refuses %s as the name of a service: set fullnameOverride to a name without dots" $name) -}}
+{{- end -}}
+{{- $name -}}
 {{- end -}}
 
 {{/*
@@ -32,7 +36,7 @@ Releases in the same namespace differ in the name.
 90 % of the memory limit, for GOMEMLIMIT. Empty if there is no limit, or one in a rare unit.
 */}}
 {{- define "holdfast.memory" -}}
-{{- $limit := dig "limits" "memory" "" .Values.resources | toString -}}
+{{- $limit := ((.Values.resources).limits).memory | toString -}}
 {{- $units := dict "Mi" 1048576 "Gi" 1073741824 "M" 1000000 "G" 1000000000 -}}
 {{- $unit := regexFind "[A-Za-z]+$" $limit -}}
 {{- if hasKey $units $unit -}}
