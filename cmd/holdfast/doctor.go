@@ -20,6 +20,7 @@ func (p *program) doctorVerb() *cobra.Command {
 	return p.command(verb{
 		use: "doctor", short: "check this machine or a running cluster for common problems, and say how to fix them",
 		long: "With the flags of a server (or --config, or HOLDFAST_ variables) it checks this machine, and with --addr a running cluster.\n" +
+			"On the machine or in the container of a running node, it needs no flags, and checks both.\n" +
 			"It prints one line for each check, ok, warn or FAIL, and what to do. It changes nothing, and can run beside the server.\n" +
 			"To measure the disk, it writes a small file to the data directory and deletes it. It prints no secret, and ends with\n" +
 			"exit code 1 if there is a FAIL.",
@@ -34,6 +35,8 @@ func (p *program) doctorVerb() *cobra.Command {
 			}
 			if len(d.Addrs) > 0 {
 				findings = append(findings, d.ExamineCluster(ctx)...)
+			} else {
+				findings = append(findings, d.ExamineOwnCluster(ctx)...)
 			}
 			if ctx.Err() != nil {
 				return errors.New("interrupted")

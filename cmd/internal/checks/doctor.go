@@ -22,6 +22,8 @@ type Doctor struct {
 	remote.Remote
 	Server node.Config
 	Notes  []settings.Note
+
+	noServerFlags bool // Server comes from variables or from a running server, not from the command line
 }
 
 func (d *Doctor) Flags(f *settings.Flags) {

@@ -28,7 +28,7 @@ func (d *Doctor) ExamineCluster(ctx context.Context) []health.Finding {
 	case answered && refused.Status == http.StatusNotFound:
 		return append(found, health.Warning("status", "use the --http-addr of these nodes as --addr to check the whole cluster, too", "the state of the cluster is not served at an --admin-addr"))
 	case answered && refused.Status/100 == 4:
-		return append(found, health.Failure("status", "use an operator key that is in the nodes' keys file (holdfast keys list shows the names)", "%v", err))
+		return append(found, health.Failure("status", "use a valid operator key; on the machine of a node, root needs none: unset "+settings.Variable("key"), "%v", err))
 	case err != nil:
 		return append(found, health.Failure("status", "read the logs of the nodes", "%v", err))
 	case status == nil: // no node answers, which nodesFound reports

@@ -17,28 +17,50 @@ import (
 // unitDataDir is the data directory that the systemd unit sets, in addition to the settings in holdfast.env.
 const unitDataDir = "/var/lib/holdfast"
 
-// unitUser returns the user of the installed systemd unit, or "" without one.
-func unitUser(ctx context.Context) string {
-	said, err := exec.CommandContext(ctx, "systemctl", "show", "holdfast", "--property=User", "--value").Output()
+// unitProperty returns a property of the installed systemd unit, or "" without systemd.
+func unitProperty(ctx context.Context, name string) string {
+	said, err := exec.CommandContext(ctx, "systemctl", "show", "holdfast", "--property="+name, "--value").Output()
 	if err != nil {
 		return ""
 	}
 	return strings.TrimSpace(string(said))
 }
 
-// completeSettings adds what this process cannot know. In a container, the server may have further settings in its arguments, and
-// on a machine with the systemd unit, the unit sets the data directory.
+// unitServer returns the arguments and the environment of the server that the systemd unit runs. It returns nil if the unit is
+// stopped, or if this user may not read them.
+func unitServer(ctx context.Context) (args, environ []string) {
+	pid, err := strconv.Atoi(unitProperty(ctx, "MainPID"))
+	if err != nil {
+		return nil, nil
+	}
+	process := "/proc/" + strconv.Itoa(pid)
+	started, environ := readWords(process+"/cmdline"), readWords(process+"/environ")
+	if len(started) < 2 || started[1] != "server" || environ == nil {
+		return nil, nil
+	}
+	return started[2:], environ
+}
+
+// completeSettings adds what this process cannot know. In a container, the server may have further settings in its arguments. On a
+// machine with the systemd unit, the unit sets the data directory, and its server has all settings.
 func (d *Doctor) completeSettings(ctx context.Context) {
-	if fromVariables, _ := node.ParseConfig(nil, os.Environ()); d.Local() && reflect.DeepEqual(d.Server, fromVariables) {
-		if args, environ := ownServer(os.Environ()); args != nil {
-			d.Server, _ = node.ParseConfig(args, environ) // the server runs with them, so they are valid
-		}
+	fromVariables, _ := node.ParseConfig(nil, os.Environ())
+	d.noServerFlags = reflect.DeepEqual(d.Server, fromVariables)
+	var args, environ []string
+	switch {
+	case d.noServerFlags && d.Local():
+		args, environ = ownServer(os.Environ())
+	case d.noServerFlags && len(d.Addrs) == 0:
+		args, environ = unitServer(ctx)
+	}
+	if args != nil {
+		d.Server, _ = node.ParseConfig(args, environ) // the server runs with them, so they are valid
 	}
 	if d.Server.NodeID == "" || d.Server.DataDir != "" {
 		return
 	}
 	d.Server.DataDir = unitDataDir
-	if unitUser(ctx) == "" {
+	if unitProperty(ctx, "User") == "" {
 		d.Notes = append(d.Notes, settings.Note{
 			Text: "data-dir is not set, so " + unitDataDir + " is checked, which the systemd unit sets", Remedy: "set " + settings.Variable("data-dir") + " if the server runs without that unit",
 		})
@@ -61,9 +83,25 @@ func (d *Doctor) ExamineHost(ctx context.Context) []health.Finding {
 	return append([]health.Finding{said}, NewLocalChecks(d.Server).Examine(ctx)...)
 }
 
+// ExamineOwnCluster asks the node that runs on this machine what it sees, because messages about the cluster say only "run holdfast
+// doctor". It asks nothing if the command line has a server's flags: scripts check settings that way, and rely on the exit code.
+func (d *Doctor) ExamineOwnCluster(ctx context.Context) []health.Finding {
+	if !d.noServerFlags || d.Server.NodeID == "" {
+		return nil
+	}
+	if id, _ := NewLocalChecks(d.Server).servingNode(ctx); id != d.Server.NodeID {
+		return nil // ExamineHost says that it does not run
+	}
+	if d.Server.TLSCert != "" { // the certificate does not name the loopback address
+		return []health.Finding{health.Warning("status", "add --addr https://HOST:PORT, with a host name from the node's certificate", "only this machine is checked, not the cluster")}
+	}
+	d.Addrs = []string{ownURL(d.Server)}
+	return d.ExamineCluster(ctx)
+}
+
 // serviceUser returns the user of the systemd unit or, without one, the owner of the data directory.
 func serviceUser(ctx context.Context, dir string) *user.User {
-	if account, err := user.Lookup(unitUser(ctx)); err == nil {
+	if account, err := user.Lookup(unitProperty(ctx, "User")); err == nil {
 		return account
 	}
 	return accountOf(ownerOf(dir))
