@@ -50,6 +50,9 @@ func (c *localChecks) unusable(subject, remedy string, err error, files ...setFi
 		foreign = foreign || filepath.Dir(f.path) != own
 		renewed = renewed || strings.HasPrefix(f.path, "/etc/letsencrypt/")
 	}
+	if !foreign && errors.Is(c.access(own, mayEnter), fs.ErrPermission) {
+		paths = append(paths, output.ShellQuote(own))
+	}
 	remedy = c.asRoot(fmt.Sprintf("chown %s:%s %s", c.user, c.group, strings.Join(paths, " ")))
 	if foreign {
 		command := fmt.Sprintf("install -o %s -g %s -m 600 %s %s", c.user, c.group, strings.Join(paths, " "), output.ShellQuote(own))

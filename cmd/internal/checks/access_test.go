@@ -2,6 +2,7 @@ package checks
 
 import (
 	"io/fs"
+	"os"
 	"path/filepath"
 	"slices"
 	"strings"
@@ -10,6 +11,7 @@ import (
 	"github.com/holdfastdb/holdfast/cluster/clusterstatus"
 	"github.com/holdfastdb/holdfast/cmd/internal/datadir"
 	"github.com/holdfastdb/holdfast/cmd/internal/health"
+	"github.com/holdfastdb/holdfast/scripts/harness/must"
 )
 
 // serving returns the checks of a server that runs as a user without a name, and may not use the given paths.
@@ -38,12 +40,25 @@ func TestAForeignDataDirectoryNeedsOnlyAnotherOwner(t *testing.T) {
 	}
 }
 
+func TestReadOnlyDataFilesNeedAnotherMode(t *testing.T) {
+	dir := t.TempDir()
+	table := filepath.Join(dir, datadir.TableFile)
+	must.Do(t, os.Chmod(dir, 0o700))
+	must.Do(t, os.WriteFile(table, nil, 0o400))
+	c := serving(t, table)
+	c.cfg.DataDir = dir
+	if found := c.dataDir(); len(found) != 1 || !strings.HasSuffix(found[0].Remedy, "; chmod -R u+rwX "+dir) {
+		t.Errorf("%+v", found)
+	}
+}
+
 func TestTheRemedyForAFileThatOnlyRootCanReadIsComplete(t *testing.T) {
 	for _, c := range []struct {
 		name, file, closed string
 		want               []string
 	}{
 		{"its owner is wrong", "/etc/holdfast/tls.pem", "", []string{"run as root: chown 54321:54322 /etc/holdfast/tls.pem"}},
+		{"its folder is closed", "/etc/holdfast/tls.pem", "/etc/holdfast", []string{"run as root: chown 54321:54322 /etc/holdfast/tls.pem /etc/holdfast"}},
 		{"it may belong to another program", "/etc/ssl/private/tls.pem", "/etc/ssl/private", []string{
 			"run as root: install -o 54321 -g 54322 -m 600 /etc/ssl/private/tls.pem /etc/holdfast # then set HOLDFAST_TLS_CERT=/etc/holdfast/tls.pem, and restart the server",
 		}},

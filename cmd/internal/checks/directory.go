@@ -40,8 +40,7 @@ func (c *localChecks) dataDir() []health.Finding {
 		path := filepath.Join(dir, name)
 		err := c.access(path, mayRead|mayWrite)
 		if errors.Is(err, fs.ErrPermission) {
-			return []health.Finding{health.Failure("data-dir", c.asRoot(fmt.Sprintf("chown -R %s:%s %s", c.user, c.group, output.ShellQuote(dir))),
-				"%s belongs to another user than %s, who runs this server", path, c.user)}
+			return []health.Finding{c.denied(path)}
 		}
 		if err != nil && !errors.Is(err, fs.ErrNotExist) {
 			return []health.Finding{c.readOnly(dir, err)}
@@ -52,6 +51,16 @@ func (c *localChecks) dataDir() []health.Finding {
 		found = append(found, health.Failure("damage", datadir.Remedy(dir), "this node stopped itself because its data are damaged: %s", m.Reason))
 	}
 	return append(found, c.disk(dir)...)
+}
+
+// denied returns the finding about a path in the data directory that the server's user may not use.
+func (c *localChecks) denied(path string) health.Finding {
+	dir := output.ShellQuote(c.cfg.DataDir)
+	chown := fmt.Sprintf("chown -R %s:%s %s", c.user, c.group, dir)
+	if stat, err := os.Stat(path); err == nil && stat.Mode().Perm()&0o600 != 0o600 { // for example, a copy of a read-only backup
+		return health.Failure("data-dir", c.asRoot(chown+"; chmod -R u+rwX "+dir), "%s has mode %04o, so even its owner can't read and write it", path, stat.Mode().Perm())
+	}
+	return health.Failure("data-dir", c.asRoot(chown), "%s belongs to another user than %s, who runs this server", path, c.user)
 }
 
 // readOnly returns the finding about a folder in which nobody can create files.
