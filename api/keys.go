@@ -247,11 +247,23 @@ func without(all, others []string) []string {
 	return slices.DeleteFunc(slices.Clone(all), func(text string) bool { return slices.Contains(others, text) })
 }
 
-// nameOfKey returns the name of the key in the path for the audit trail, if this node knows it.
+// nameOfKey returns the name of the key in the path for the audit trail. If this node does not know the key, it looks into the keys
+// files of the others, but only for an operator: nobody else may cause requests to all members.
 func nameOfKey(s *Server, c *call) string {
 	hash, err := auth.ParseHash(c.params.ByName("sha256"))
 	if err != nil || s.cfg.Keys == nil {
 		return ""
 	}
-	return s.cfg.Keys.NameOf(hash)
+	name := s.cfg.Keys.NameOf(hash)
+	if name != "" || !c.operator || s.cfg.KeyFiles == nil {
+		return name
+	}
+	for _, f := range s.keyFiles(c) {
+		for _, k := range f.Keys {
+			if k.hash() == hash {
+				return k.Name
+			}
+		}
+	}
+	return ""
 }

@@ -145,6 +145,13 @@ func TestKeysAreCreatedListedAndRevoked(t *testing.T) {
 	same(t, []string{"key.create shop web", "key.create shop ops", "key.create shop ops", "key.revoke shop ops", "key.revoke web ops"}, trail[len(trail)-5:])
 }
 
+func TestTheAuditTrailNamesARevokedKeyThatOnlyAnotherNodeHas(t *testing.T) {
+	n := newKeysNode(t)
+	n.files[1].Keys = []ListedKey{{Name: "old-shop", Role: auth.RoleService, SHA256: hashOf("a key")}}
+	n.do("DELETE", "/cluster/keys/"+hashOf("a key")+"/", "", bearer(n.operator)).want(200)
+	same(t, "old-shop", n.sessions.audits[len(n.sessions.audits)-1].Target)
+}
+
 func TestARequestAboutKeysThatCannotSucceedSaysWhy(t *testing.T) {
 	n := newKeysNode(t)
 	operator, hash := bearer(n.operator), strings.Repeat("0a", 32)
