@@ -111,9 +111,9 @@ func IsStaffKeyText(text string) bool {
 // IsRedisKeyText reports whether a text has the prefix of a key for the Redis port.
 func IsRedisKeyText(text string) bool { return strings.HasPrefix(text, redisPrefix) }
 
-// hashKeyText returns the hash of a key's text, and false if the text has no valid prefix or length. It avoids heap
+// HashKeyText returns the hash of a key's text, and false if the text has no valid prefix or length. It avoids heap
 // allocations, because it runs for every request with a key.
-func hashKeyText(text string) (hash [sha256.Size]byte, ok bool) {
+func HashKeyText(text string) (hash [sha256.Size]byte, ok bool) {
 	if len(text) != keyTextBytes || !IsKeyText(text) && !IsRedisKeyText(text) {
 		return hash, false
 	}

@@ -69,7 +69,7 @@ func AddKey(path string, key Key) (string, error) {
 		return "", err
 	}
 	key.Created = key.Created.UTC().Truncate(time.Second)
-	key.hash, _ = hashKeyText(text)
+	key.hash, _ = HashKeyText(text)
 	if err := writeKeyFile(path, append(keys, key)); err != nil {
 		return "", err
 	}

@@ -133,7 +133,7 @@ func (k *Keys) FindRedis(text string) (Key, bool) {
 }
 
 func (k *Keys) find(text string) (Key, bool) {
-	hash, ok := hashKeyText(text)
+	hash, ok := HashKeyText(text)
 	if !ok {
 		return Key{}, false
 	}
@@ -240,10 +240,10 @@ func (k *Keys) Changed() {
 	}
 }
 
-// Digest returns a hash of all keys in the keys file, as 64 hex digits, or "" without a file. Nodes with the same keys return the
-// same hash, even if the order in their files differs. The hash does not reveal the keys.
+// Digest returns a hash of all keys in the keys file, as 64 hex digits, or "" if there is no file or it has no keys. Nodes with the
+// same keys return the same hash, even if the order in their files differs. The hash does not reveal the keys.
 func (k *Keys) Digest() string {
-	if !k.HasFile() {
+	if len(k.File()) == 0 {
 		return ""
 	}
 	set := slices.Clone(k.File())

@@ -25,7 +25,7 @@ func TestTheClusterDecidesBeforeTheFile(t *testing.T) {
 	defer keys.WhenEnded(web, func() { ended++ })()
 	current = true
 	stored.Put(web.Hash(), session.StoredKey{Name: "web", Role: "service", Revoked: 1})
-	hash, _ := hashKeyText(redis)
+	hash, _ := HashKeyText(redis)
 	stored.Put(hash, session.StoredKey{Name: "ops", Role: "redis", Namespaces: []string{"shop"}, Created: 1}) // has the name of another one
 	keys.Changed()
 	if _, ok := keys.Find(revoked); ok || keys.Holds(web) || !keys.Revoked(web) || ended != 1 {
@@ -52,6 +52,17 @@ func TestTheClusterDecidesBeforeTheFile(t *testing.T) {
 	}
 	if _, ok := keys.WithState("ops", ops.State().Sum); ok {
 		t.Error("a node that is cut off accepts a login")
+	}
+}
+
+func TestAFileWithoutKeysDoesNotDifferFromNoFile(t *testing.T) {
+	path := filepath.Join(t.TempDir(), "keys.json")
+	newKey(t, path, RoleService, "web")
+	must.Do(t, RevokeKey(path, "web"))
+	keys, err := OpenKeys(path)
+	must.Do(t, err)
+	if digest := keys.Digest(); digest != "" {
+		t.Errorf("digest %q", digest)
 	}
 }
 

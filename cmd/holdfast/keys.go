@@ -11,6 +11,7 @@ import (
 
 	"github.com/spf13/cobra"
 
+	"github.com/holdfastdb/holdfast/api"
 	"github.com/holdfastdb/holdfast/api/auth"
 	"github.com/holdfastdb/holdfast/cmd/internal/output"
 	"github.com/holdfastdb/holdfast/cmd/internal/remote"
@@ -65,14 +66,22 @@ func (p *program) keysCommand(k *keysFlags, v verb) *cobra.Command {
 	cmd := p.command(v)
 	run := cmd.RunE
 	cmd.RunE = func(cmd *cobra.Command, args []string) error {
-		k.addrGiven = slices.ContainsFunc(args, func(arg string) bool { return arg == "--addr" || strings.HasPrefix(arg, "--addr=") })
+		k.addrGiven = hasFlag(args, "--addr")
 		err := run(cmd, args)
+		if err == nil && k.inFile() && !hasFlag(args, "--keys-file") && !cmd.Flags().Changed("help") { // the image sets the variable
+			fmt.Fprintf(p.stderr, "This command used only the file in %s. For the keys of the cluster, add --addr HOST:PORT.\n", settings.Variable("keys-file"))
+		}
 		if _, ofFile := errors.AsType[*fs.PathError](err); k.inFile() && (ofFile || errors.Is(err, auth.ErrNoSuchKey)) {
 			return fmt.Errorf("%w; for the keys of the cluster, add --addr HOST:PORT", err)
 		}
 		return err
 	}
 	return cmd
+}
+
+// hasFlag reports whether a flag is on the command line.
+func hasFlag(args []string, flag string) bool {
+	return slices.ContainsFunc(args, func(arg string) bool { return arg == flag || strings.HasPrefix(arg, flag+"=") })
 }
 
 func (p *program) keysCreateVerb() *cobra.Command {
@@ -117,8 +126,10 @@ func (p *program) printKey(k *keysFlags, key string) error {
 	if k.role == string(auth.RoleRedis) {
 		fmt.Fprintf(p.stderr, "It is the password of the Redis port: redis://:KEY@HOST:6379/0, where database 0 is %s.\n", k.namespaces[0])
 	}
-	_, err := fmt.Fprintln(p.stdout, key)
-	return err
+	if _, err := fmt.Fprintln(p.stdout, key); err != nil {
+		return fmt.Errorf("the key %s was created, but nobody has seen it: revoke it, and create it again: %w", k.name, err)
+	}
+	return nil
 }
 
 func (p *program) keysListVerb() *cobra.Command {
@@ -167,7 +178,8 @@ func (p *program) keysRevokeVerb() *cobra.Command {
 	k := &keysFlags{}
 	return p.keysCommand(k, verb{
 		use: "revoke", short: "revoke a key, and return once no node accepts it (operator key)", more: true,
-		long: "holdfast keys revoke NAME revokes every key with this name.\n",
+		long: "holdfast keys revoke NAME revokes every key with this name. If you have a leaked key and don't know its name, give the\n" +
+			"key in place of NAME.\n",
 		flags: func(f *settings.Flags) {
 			k.nameFlag(f)
 			f.BoolVar(&k.force, "force", false, "revoke even the last operator key; to create a new one, run holdfast keys create as root on the machine of a node")
@@ -186,6 +198,7 @@ func (p *program) keysRevokeVerb() *cobra.Command {
 			if !k.inFile() {
 				return p.revokeInCluster(ctx, k)
 			}
+			k.name = nameInFile(k.file, k.name)
 			if err := auth.RevokeKey(k.file, k.name); err != nil {
 				return err
 			}
@@ -193,4 +206,18 @@ func (p *program) keysRevokeVerb() *cobra.Command {
 			return err
 		},
 	})
+}
+
+// nameInFile returns the name that a keys file has for a key or its hash. It returns any other text as it is.
+func nameInFile(path, text string) string {
+	keys, _ := auth.ListKeys(path) // auth.RevokeKey reports the error
+	if slices.ContainsFunc(keys, func(key auth.Key) bool { return key.Name == text }) {
+		return text
+	}
+	for _, key := range keys {
+		if api.ListKey(key).SHA256 == hashIn(text) {
+			return key.Name
+		}
+	}
+	return text
 }

@@ -123,6 +123,40 @@ func TestKeysAreRevokedByNameWhereverTheyAre(t *testing.T) {
 	}
 }
 
+func TestALeakedKeyIsRevokedWithoutItsName(t *testing.T) {
+	file := filepath.Join(t.TempDir(), "keys.json")
+	leaked, err := auth.AddKey(file, auth.Key{Name: "shop", Role: auth.RoleService})
+	must.Do(t, err)
+	n := newKeyNode(t, strings.Replace(someKeys, "aaa", hashIn(leaked), 1))
+	code, out, errs := n.run(t, "keys", "revoke", leaked)
+	if code != exitDone || !strings.Contains(out, "revoked shop (") || !slices.Equal(n.asked[1:], []string{"DELETE /cluster/keys/" + hashIn(leaked) + "/"}) {
+		t.Errorf("%d, asked %q\n%s%s", code, n.asked, out, errs)
+	}
+	if code, out, _ = n.run(t, "keys", "revoke", leaked[:40]); code != exitFailed {
+		t.Errorf("a part of the key: %d %s", code, out)
+	}
+	code, out, errs = holdfast(t, []string{"HOLDFAST_KEYS_FILE=" + file}, "keys", "revoke", leaked)
+	if code != exitDone || !strings.Contains(out, "revoked shop;") || !strings.Contains(errs, "For the keys of the cluster, add --addr") {
+		t.Error(code, out, errs)
+	}
+}
+
+func TestTheOwnKeyIsRevokedAfterOthersWithItsName(t *testing.T) {
+	own := "hfo_" + strings.Repeat("A", 43)
+	var revoked []string
+	node := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+		if r.Method == http.MethodDelete {
+			revoked = append(revoked, filepath.Base(r.URL.Path))
+		}
+		_, _ = io.WriteString(w, strings.Replace(someKeys, "aaa", hashIn(own), 1))
+	}))
+	defer node.Close()
+	said(t, "keys", "revoke", "--addr", node.URL, "--key", own, "shop")
+	if !slices.Equal(revoked, []string{"bbb", hashIn(own)}) {
+		t.Error(revoked)
+	}
+}
+
 func TestOnlyAKeysFileOrAddrDecidesWhichKeysAreListed(t *testing.T) {
 	n := newKeyNode(t, someKeys)
 	file := filepath.Join(t.TempDir(), "keys.json")

@@ -83,9 +83,8 @@ func (p *program) createInCluster(ctx context.Context, k *keysFlags) error {
 	if err != nil {
 		return err
 	}
-	hash := sha256.Sum256([]byte(text))
 	err = p.changeKeys(ctx, k, http.MethodPost, keysPath, map[string]any{
-		"name": k.name, "role": k.role, "sha256": hex.EncodeToString(hash[:]), "tenant": k.tenant, "namespaces": k.namespaces, "no_flush": k.noFlush,
+		"name": k.name, "role": k.role, "sha256": hashIn(text), "tenant": k.tenant, "namespaces": k.namespaces, "no_flush": k.noFlush,
 	})
 	if isFinal(err) {
 		return explainMissing(err)
@@ -131,11 +130,19 @@ func (p *program) revokeInCluster(ctx context.Context, k *keysFlags) error {
 	}
 	missing := strings.Join(list.MissingNodes, " and ")
 	named := slices.DeleteFunc(slices.Clone(list.Keys), func(key api.ListedKey) bool { return key.Name != k.name })
-	if len(named) == 0 && isHash(k.name) {
-		named = []api.ListedKey{{Name: k.name, SHA256: k.name}} // a key whose revocation was interrupted is no longer in the list
+	if hash := hashIn(k.name); len(named) == 0 && hash != "" {
+		named = []api.ListedKey{{Name: hash, SHA256: hash}} // a key whose revocation was interrupted is no longer in the list
+		if at := slices.IndexFunc(list.Keys, func(key api.ListedKey) bool { return key.SHA256 == hash }); at >= 0 {
+			named[0] = list.Keys[at]
+		}
+		k.name = named[0].Name
 	}
 	if len(named) == 0 {
 		return noKeyNamed(k.name, list.Keys, missing)
+	}
+	// The command's own key comes last, because the nodes refuse all further requests with it.
+	if own := slices.IndexFunc(named, func(key api.ListedKey) bool { return key.SHA256 == hashIn(k.Key) }); own >= 0 {
+		named[own], named[len(named)-1] = named[len(named)-1], named[own]
 	}
 	var faults []error
 	inFiles := false
@@ -167,10 +174,15 @@ func (p *program) revokeInCluster(ctx context.Context, k *keysFlags) error {
 	return errors.Join(faults...)
 }
 
-// isHash reports whether a text can be the SHA-256 of a key.
-func isHash(text string) bool {
-	raw, err := hex.DecodeString(text)
-	return err == nil && len(raw) == sha256.Size
+// hashIn returns the SHA-256 of a key in hex, if the text is the key or this hash. Otherwise it returns "".
+func hashIn(text string) string {
+	if hash, whole := auth.HashKeyText(text); whole {
+		return hex.EncodeToString(hash[:])
+	}
+	if raw, err := hex.DecodeString(text); err == nil && len(raw) == sha256.Size {
+		return hex.EncodeToString(raw)
+	}
+	return ""
 }
 
 // describe says which key is meant, because several can have the same name.
