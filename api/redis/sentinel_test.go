@@ -87,6 +87,12 @@ func TestClientsLearnOfAnotherMaster(t *testing.T) {
 			[]string{"", third},
 			`["pmessage" "*" "+switch-master" "NAME 192.0.2.2 6379 192.0.2.3 6379"]`, "holdfast mymaster",
 		},
+		{
+			"node-redis leaves out the plus sign", nil,
+			[][]string{{"PSUBSCRIBE", "switch-master"}},
+			[]string{third},
+			`["pmessage" "switch-master" "+switch-master" "NAME 192.0.2.2 6379 192.0.2.3 6379"]`, "holdfast mymaster",
+		},
 		{"the same master is no news", nil, [][]string{subscribe}, []string{second, "", second}, "", ""},
 		{"a client that no longer waits", nil, [][]string{subscribe, {"UNSUBSCRIBE"}}, []string{third}, "", ""},
 		{

@@ -25,16 +25,19 @@ type subscription struct{ command, channel string }
 // switchMaster is the only channel that carries messages.
 const switchMaster = "+switch-master"
 
+// nodeRedisPattern is how node-redis subscribes to switchMaster. In Redis the pattern matches nothing, and node-redis notices a new
+// master by other events, which Holdfast does not send. Without a message, it would keep waiting for a master that hangs.
+const nodeRedisPattern = "switch-master"
+
 func (s subscription) forSwitchMaster() bool {
-	return s.channel == switchMaster || s.command == "psubscribe" && matches(s.channel, switchMaster)
+	return s.channel == switchMaster || s.command == "psubscribe" && (s.channel == nodeRedisPattern || matches(s.channel, switchMaster))
 }
 
 // announcesMasters reports whether Redis Sentinel or StackExchange.Redis announce masters on a channel or pattern. Names of Redis
-// Sentinel's events begin with + or -. node-redis also subscribes to "switch-master" without the +, which matches no event in Redis
-// either.
+// Sentinel's events begin with + or -.
 func announcesMasters(channel []byte) bool {
 	name := string(channel)
-	return name == "switch-master" || matches(name, switchMaster) ||
+	return name == nodeRedisPattern || matches(name, switchMaster) ||
 		slices.ContainsFunc([]string{"+", "-", "[+-]", "[-+]", "__Booksleeve_"}, func(begin string) bool { return strings.HasPrefix(name, begin) })
 }
 
