@@ -21,11 +21,17 @@ export function toCSV(rows: Cell[][]): string {
 
 export type Format = 'xlsx' | 'csv'
 
+/** Returns the name of a file, with the date in the reader's time zone. */
+export function fileName(name: string, format: Format, at: Date): string {
+  const date = [at.getFullYear(), at.getMonth() + 1, at.getDate()].map((part) => String(part).padStart(2, '0')).join('-')
+  return `${name.replace(/[^\p{L}\p{N}.@_-]+/gu, '-')}-${date}.${format}`
+}
+
 /** Saves rows as a file of the reader. */
 export async function saveTable(format: Format, name: string, rows: Cell[][]): Promise<void> {
   const link = document.createElement('a')
   link.href = URL.createObjectURL(format === 'csv' ? new Blob([toCSV(rows)], { type: 'text/csv' }) : await toWorkbook(rows))
-  link.download = `${name.replace(/[^\p{L}\p{N}.@_-]+/gu, '-')}-${new Date().toISOString().slice(0, 10)}.${format}`
+  link.download = fileName(name, format, new Date())
   link.click()
   setTimeout(() => URL.revokeObjectURL(link.href), 60_000)
 }

@@ -1,6 +1,6 @@
 import { strFromU8, unzipSync } from 'fflate'
-import { expect, test } from 'vitest'
-import { toCSV, toWorkbook } from '../src/tables'
+import { expect, test, vi } from 'vitest'
+import { fileName, toCSV, toWorkbook } from '../src/tables'
 import { joinFailures, matches, type AuditEntry } from '../src/pages/audit-entries'
 
 const entry = (id: string, more: Partial<AuditEntry> = {}): AuditEntry => ({
@@ -27,4 +27,11 @@ test('a spreadsheet takes no text for a formula', () => {
   expect(toCSV([['user', 'sessions'], ['=1+1', -3], ['+49', null], ['-x', 0], ['@sum', 1], ['\tx', 1], ['\r=x', 1], ['a "b", c\nd', 2]])).toBe(
     "\ufeffuser,sessions\r\n'=1+1,-3\r\n'+49,\r\n'-x,0\r\n'@sum,1\r\n'\tx,1\r\n\"'\r=x\",1\r\n\"a \"\"b\"\", c\nd\",2\r\n",
   )
+})
+
+test("the name of a file has the date of the reader's calendar", () => {
+  vi.stubEnv('TZ', 'Pacific/Auckland')
+  const name = fileName('sessions-a/b', 'xlsx', new Date('2026-03-04T19:00Z'))
+  vi.unstubAllEnvs()
+  expect(name).toBe('sessions-a-b-2026-03-05.xlsx')
 })

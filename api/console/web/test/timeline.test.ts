@@ -1,4 +1,4 @@
-import { expect, test } from 'vitest'
+import { expect, test, vi } from 'vitest'
 import type { TimelineEvent } from '../src/api'
 import { groupByDay, summarize } from '../src/pages/timeline'
 import { ticks } from '../src/pages/timeline-strip'
@@ -27,4 +27,11 @@ test.each([[hour / 6, 5], [hour, 6], [24 * hour, 6], [7 * 24 * hour, 7]])('a str
   const found = ticks(noon - length, noon)
   expect(found).toHaveLength(count)
   expect(found.every((at) => at % (2 * 60_000) === 0)).toBe(true)
+})
+
+test('the ticks of a week stay at midnight when the clocks change', () => {
+  vi.stubEnv('TZ', 'Europe/Berlin')
+  const hours = [Date.UTC(2026, 2, 31, 12), Date.UTC(2026, 9, 27, 12)].flatMap((to) => ticks(to - 7 * 24 * hour, to)).map((at) => new Date(at).getHours())
+  vi.unstubAllEnvs()
+  expect(hours).toEqual(Array(14).fill(0))
 })

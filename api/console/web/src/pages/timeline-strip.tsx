@@ -13,7 +13,8 @@ export function ticks(from: number, to: number): number[] {
   const zone = new Date(to).getTimezoneOffset() * minute
   const found: number[] = []
   for (let at = Math.ceil((from - zone) / step) * step + zone; at < to - (to - from) / 20; at += step) found.push(at)
-  return found
+  // A day has 23 or 25 hours when the clocks change. Its tick must still be at midnight, or it would name the day before.
+  return step === 24 * hour ? found.map((at) => new Date(at + 12 * hour).setHours(0, 0, 0, 0)) : found
 }
 
 const weekday = new Intl.DateTimeFormat('en-GB', { weekday: 'short' })
