@@ -25,6 +25,11 @@ var dist embed.FS
 //go:embed login/login.css
 var style []byte
 
+// linkScript keeps a double click from spending a link. The login page also works without it.
+//
+//go:embed login/link.js
+var linkScript []byte
+
 // pages are the paths of the console's pages. All of them are one HTML file, which shows the page of its path. Only
 // development clusters show /start.
 var pages = []string{"/", "/start", "/timeline", "/live", "/sessions", "/backups", "/audit", "/webhooks", "/keys"}
@@ -53,6 +58,9 @@ func builtFiles() (map[string]*file, error) {
 		return err
 	}
 	if err := add("login.css", style); err != nil {
+		return nil, err
+	}
+	if err := add("link.js", linkScript); err != nil {
 		return nil, err
 	}
 	err := fs.WalkDir(dist, "dist", func(name string, entry fs.DirEntry, err error) error {

@@ -23,12 +23,19 @@ inChromium('on three real nodes', () => {
     await staff.leave(/status of 40[13]/)
   })
 
-  test('the link of `holdfast console` leads to a button, which opens the console', async () => {
+  test('the link of `holdfast console` leads to a button, which opens the console, even after a double click', async () => {
     const link = cluster.run(['console'], { HOLDFAST_ADDR: first.address, HOLDFAST_KEY: cluster.operator }).trim()
     const staff = await Staff.arrive(browser, first.console)
     await staff.page.goto(link)
     await staff.inspect()
-    await staff.page.getByRole('button', { name: 'Open the console' }).click()
+    const sent = await staff.page.getByRole('button', { name: 'Open the console' }).evaluate((button: HTMLElement) => {
+      let count = 0
+      document.addEventListener('submit', (event) => (count += Number(!event.defaultPrevented)))
+      button.click()
+      button.click()
+      return count
+    })
+    expect(sent).toBe(1)
     await staff.sees(/Healthy/)
     expect(staff.page.url()).toBe(`${first.console}/`)
     await staff.leave()

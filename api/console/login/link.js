@@ -1,0 +1,9 @@
+// Sends the form of a link only once. A double click would spend the link with the first request, discard that answer with its
+// cookie, and show the refusal of the second request. Somebody whose request was lost can try again after retryMS.
+const retryMS = 10_000
+let sentAt = -Infinity
+
+document.forms[0].addEventListener('submit', (event) => {
+  if (event.timeStamp - sentAt < retryMS) event.preventDefault()
+  else sentAt = event.timeStamp
+})
