@@ -30,7 +30,7 @@ var allowedImports = map[string][]string{
 	crashpoint:    nil,
 	durable:       nil,
 	boltfile:      {durable},
-	textfile:      nil, // reads all text files that people write (docs/decisions/0052)
+	textfile:      nil, // reads all text files that people write
 	clusterStatus: nil,
 	simnet:        nil,
 	"cluster":     {clusterStatus, durable, textfile, boltfile, crashpoint},
@@ -45,7 +45,7 @@ var allowedImports = map[string][]string{
 	documents:     {"session"},
 	webhooks:      {"session", documents, device},
 	console:       {"session", documents, "api", durable, textfile},
-	"client":      nil, // a module of its own: see docs/decisions/0047
+	"client":      nil, // a module of its own: see client/doc.go
 	"scripts":     {"cmd/child", "cmd/load", "api/resp", clusterStatus, durable},
 	"deploy":      {"scripts"},
 
@@ -123,9 +123,9 @@ var forbiddenDependencies = []struct {
 	{"storage", "github.com/hashicorp/raft", "the table must work behind any log"},
 	{"fsm", "github.com/hashicorp/raft", "the state machine must work behind any log"},
 	{"api", "github.com/hashicorp/raft", "handlers do not know how the state is replicated"},
-	{"cluster", "go.opentelemetry.io", "tracing is an interface here: see docs/decisions/0037"},
-	{"api", "go.opentelemetry.io", "tracing is an interface here: see docs/decisions/0037"},
-	{"cmd", "google.golang.org/grpc", "it would double the size of the program: see docs/decisions/0037"},
+	{"cluster", "go.opentelemetry.io", "tracing is an interface here: see cmd/internal/node/doc.go"},
+	{"api", "go.opentelemetry.io", "tracing is an interface here: see cmd/internal/node/doc.go"},
+	{"cmd", "google.golang.org/grpc", "it would double the size of the program: see cmd/internal/node/doc.go"},
 }
 
 type listed struct {
@@ -377,7 +377,7 @@ func TestTheClientRequiresNothingOfTheServer(t *testing.T) {
 	}
 	for _, library := range append([]string{"holdfastdb/holdfast "}, replicationLibraries...) {
 		if strings.Contains(string(mod), library) {
-			t.Errorf("client/go.mod requires %s: see docs/decisions/0047", library)
+			t.Errorf("client/go.mod requires %s: see client/doc.go", library)
 		}
 	}
 }

@@ -15,4 +15,13 @@
 // login with it. Packages scsstore and gorillastore are stores for alexedwards/scs and gorilla/sessions. Services recognize
 // users by short tokens with package tokens, and receive webhooks with package webhooks. Package twin is a cluster in memory
 // for tests.
+//
+// # A separate module
+//
+// The client's go.mod requires nothing of the server, so your program inherits neither the server's dependencies nor its Go
+// version. Releases are tagged with client/ before the version.
+//
+// The client therefore has its own copies of the error codes and, in package twin, of the merge patch. Tests compare both with the
+// server. Sharing that code has no good solution: a third module would make the server depend on a published version of its own
+// domain, a go.work file would change the versions with which the server is tested, and a replace directive breaks go install.
 package holdfast

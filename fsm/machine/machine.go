@@ -17,6 +17,20 @@
 //     the staff member's session is removed.
 //   - The expiry index holds each session exactly once, under its expiry or an earlier time.
 //   - An impossible state panics, because a stopped node is better than diverging nodes.
+//
+// # Items
+//
+// Items share the table, the expiry index, the sweep, the read rules and the request numbers with
+// sessions. They differ in four ways:
+//
+//   - A version is a time in microseconds of the log's clock, greater than every earlier version.
+//     Keys can be reused, so counting from 1 would let an old If-Match match a new item. A restore
+//     would set a global counter back, and tombstones would have to outlive every ETag.
+//   - A taken item is kept for 10 minutes, so that a retry gets the value if the response was lost.
+//   - An item remembers the version with which it was created, so that a restore does not change a
+//     different item with the same key.
+//   - Items have no events. Session stores write on every request, and readers of events want to
+//     know about logins.
 package machine
 
 import (

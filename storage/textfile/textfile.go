@@ -1,6 +1,7 @@
 // Package textfile reads text files that people write: keys, key sets, certificates and
 // settings. Editors, shells and spreadsheets save the same text in different encodings.
-// This package converts it to UTF-8 with line feeds.
+// This package converts it to UTF-8 with line feeds. Read every such file through it,
+// so that byte-order marks, UTF-16 and CRLF work the same everywhere.
 //
 // It knows encodings and line ends, not what a file contains.
 package textfile

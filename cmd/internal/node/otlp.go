@@ -31,7 +31,7 @@ const (
 
 // otlp is a span exporter that sends OTLP over HTTP in its JSON encoding (OpenTelemetry Protocol 1.x, "OTLP/HTTP Request").
 // It replaces the exporter of the OpenTelemetry library, which would add grpc and protobuf to the binary: see
-// docs/decisions/0037. Spans that the collector refuses are dropped and counted.
+// the package comment. Spans that the collector refuses are dropped and counted.
 type otlp struct {
 	url    string
 	client *http.Client

@@ -2,6 +2,15 @@
 // value (a duration, a size, a switch, a list, a path) has one parser, wherever its text comes from.
 //
 // The package does not know what a setting is for, and it checks no ranges: the package that uses the value does.
+//
+// Every flag is declared here, and every parser gets the text as the operator wrote it: "role, plan", "7 days", "64MiB", "007".
+// Separate readers would disagree about such text, and a protected key with a leading space would protect nothing. Libraries such
+// as koanf are unsuitable because they lose the text of numbers. Durations have no default unit, because 30 means seconds to some
+// people and minutes to others.
+//
+// Docker keeps the quotes in an --env-file, while shells and systemd remove them, so each variable loses one pair of quotes around
+// its value. The function quotedGroups handles the one ambiguous case. Release 0.1.0 read "node-id: 007" as 7, and quotes as part
+// of a path. A node still finds its data under such a name, and logs a warning.
 package settings
 
 import (
