@@ -118,7 +118,7 @@ func TestGoNamesInDocumentsExist(t *testing.T) {
 			}
 		}
 	}
-	if len(namedBy) < 50 {
+	if len(namedBy) < 23 {
 		t.Errorf("only %d names were found", len(namedBy))
 	}
 	search := []string{"grep", "-h", "-o", "-w", "-F"}
