@@ -4,6 +4,7 @@ import (
 	"errors"
 	"io"
 	"path/filepath"
+	"slices"
 	"strconv"
 	"strings"
 	"testing"
@@ -246,4 +247,18 @@ func TestTheManifestsSelectTheirPods(t *testing.T) {
 		t.Fatalf("two nodes may share a machine: %v", apart)
 	}
 	matches("the anti-affinity", apart[0].LabelSelector.MatchLabels)
+}
+
+// The debug container in the README gets none of the node's mounts or arguments, so the commands must repeat them.
+func TestTheRepairInTheReadmeFindsTheDataOfThePod(t *testing.T) {
+	set, c := theStatefulSet(t)
+	_, repair, _ := strings.Cut(read(t, "kubernetes/README.md"), "\n## Repair a node\n")
+	mount := `{"name":"` + set.Spec.VolumeClaimTemplates[0].Metadata.Name + `","mountPath":"` + imageSettings(t)["HOLDFAST_DATA_DIR"] + `"}`
+	if !strings.Contains(repair, mount) {
+		t.Errorf("the debug container does not mount %s", mount)
+	}
+	_, rest, _ := strings.Cut(repair, "/holdfast heal --yes --data-dir ")
+	if dir, _, _ := strings.Cut(rest, "\n"); !slices.Contains(c.Args, "--data-dir="+dir) {
+		t.Errorf("heal works on %q, the node has %v", dir, c.Args)
+	}
 }
