@@ -2,6 +2,7 @@ package main
 
 import (
 	"bytes"
+	"cmp"
 	"flag"
 	"fmt"
 	"maps"
@@ -25,7 +26,7 @@ var update = flag.Bool("update", false, "write docs/metrics.md anew, from what r
 
 const metricsDocument = "../../docs/metrics.md"
 
-// family is one row of docs/metrics.md: all series with the same name.
+// family is one item of docs/metrics.md: all series with the same name.
 type family struct {
 	kind, help string
 	labels     map[string]bool
@@ -107,26 +108,55 @@ var sections = []struct {
 	pattern     *regexp.Regexp
 }{
 	{title: "HTTP", pattern: regexp.MustCompile(`^holdfast_(http|ready)`)},
-	{title: "The Redis port", pattern: regexp.MustCompile(`^holdfast_redis_`), says: "With `--redis-addr` only."},
-	{title: "Cluster", pattern: regexp.MustCompile(`^holdfast_cluster_`)},
+	{title: "Redis port", pattern: regexp.MustCompile(`^holdfast_redis_`), says: "These series require `--redis-addr`."},
+	{
+		title: "Cluster", pattern: regexp.MustCompile(`^holdfast_cluster_`),
+		says: "Two nodes may briefly export the leader's series after an election, so aggregate them with `max`. \"The machine\" is Raft's state machine.",
+	},
 	{
 		title: "Sessions and events", pattern: regexp.MustCompile(`^holdfast_(sessions|sweeper|touches|events)_`),
-		says: "Unless stated otherwise, `holdfast_sessions_…` are equal on all nodes that have applied the same log.",
+		says: "Every node reports the same `holdfast_sessions_…` values, so don't sum them. A touch resets a session's idle timeout.",
+	},
+	{title: "Webhooks", pattern: regexp.MustCompile(`^holdfast_webhooks_`), says: "Only the leader delivers events."},
+	{
+		title: "Storage and backups", pattern: regexp.MustCompile(`^holdfast_(storage|disk|log|scrub|archive|snapshot)`),
+		says: "An archive is a backup. A scrub checks stored data for corruption.",
 	},
 	{
-		title: "Webhooks", pattern: regexp.MustCompile(`^holdfast_webhooks_`),
-		says: "The leader delivers the events, so the gauges are 0 on all other nodes.",
-	},
-	{title: "Storage and disk", pattern: regexp.MustCompile(`^holdfast_(storage|disk|log|scrub|archive|snapshot)`)},
-	{title: "The node", pattern: regexp.MustCompile(`^holdfast_`)},
-	{
-		title: "Go, the process and libraries", says: "Those that alerts and the dashboard use. Nodes export all series of Prometheus's Go client, and those of Raft, raft-boltdb and memberlist, whose times are in milliseconds: " + librarySeries + ".",
-		pattern: regexp.MustCompile(`^(go_goroutines|process_(cpu_seconds_total|max_fds|open_fds|resident_memory_bytes|start_time_seconds))$`),
+		title: "Process", says: "Nodes also export the other standard Go and process metrics.",
+		pattern: regexp.MustCompile(`^holdfast_|^(go_goroutines|process_(cpu_seconds_total|max_fds|open_fds|resident_memory_bytes|start_time_seconds))$`),
 	},
 }
 
 // librarySeries are the series of libraries that a release has documented. People may use them, although no alert does.
-const librarySeries = "`holdfast_memberlist_…` and `holdfast_raft_…`, for example `holdfast_memberlist_degraded_probe`, `holdfast_memberlist_degraded_timeout`, `holdfast_memberlist_gossip`, `holdfast_memberlist_health_score`, `holdfast_memberlist_msg_alive`, `holdfast_memberlist_msg_dead`, `holdfast_memberlist_msg_suspect`, `holdfast_memberlist_node_instances`, `holdfast_memberlist_probeNode`, `holdfast_memberlist_pushPullNode`, `holdfast_memberlist_queue_broadcasts`, `holdfast_memberlist_size_local`, `holdfast_memberlist_size_remote`, `holdfast_memberlist_tcp_accept`, `holdfast_memberlist_tcp_connect`, `holdfast_memberlist_tcp_sent`, `holdfast_memberlist_udp_received`, `holdfast_memberlist_udp_sent`, `holdfast_raft_apply`, `holdfast_raft_barrier`, `holdfast_raft_boltdb_freePageBytes`, `holdfast_raft_boltdb_freelistBytes`, `holdfast_raft_boltdb_getLog`, `holdfast_raft_boltdb_logBatchSize`, `holdfast_raft_boltdb_logSize`, `holdfast_raft_boltdb_logsPerBatch`, `holdfast_raft_boltdb_numFreePages`, `holdfast_raft_boltdb_numPendingPages`, `holdfast_raft_boltdb_openReadTxn`, `holdfast_raft_boltdb_storeLogs`, `holdfast_raft_boltdb_totalReadTxn`, `holdfast_raft_boltdb_txstats_cursorCount`, `holdfast_raft_boltdb_txstats_nodeCount`, `holdfast_raft_boltdb_txstats_nodeDeref`, `holdfast_raft_boltdb_txstats_pageAlloc`, `holdfast_raft_boltdb_txstats_pageCount`, `holdfast_raft_boltdb_txstats_rebalance`, `holdfast_raft_boltdb_txstats_rebalanceTime`, `holdfast_raft_boltdb_txstats_spill`, `holdfast_raft_boltdb_txstats_spillTime`, `holdfast_raft_boltdb_txstats_split`, `holdfast_raft_boltdb_txstats_write`, `holdfast_raft_boltdb_txstats_writeTime`, `holdfast_raft_boltdb_writeCapacity`, `holdfast_raft_candidate_electSelf`, `holdfast_raft_candidate_preElectSelf`, `holdfast_raft_commitNumLogs`, `holdfast_raft_commitTime`, `holdfast_raft_compactLogs`, `holdfast_raft_fsm_apply`, `holdfast_raft_fsm_applyBatch`, `holdfast_raft_fsm_applyBatchNum`, `holdfast_raft_fsm_enqueue`, `holdfast_raft_fsm_lastRestoreDuration`, `holdfast_raft_fsm_restore`, `holdfast_raft_fsm_snapshot`, `holdfast_raft_fsm_store_config`, `holdfast_raft_leader_dispatchLog`, `holdfast_raft_leader_dispatchNumLogs`, `holdfast_raft_leader_lastContact`, `holdfast_raft_leader_oldestLogAge`, `holdfast_raft_net_getRPCType`, `holdfast_raft_net_rpcDecode`, `holdfast_raft_net_rpcEnqueue`, `holdfast_raft_net_rpcRespond`, `holdfast_raft_peers`, `holdfast_raft_removeOldLogs`, `holdfast_raft_replication_appendEntries_logs`, `holdfast_raft_replication_appendEntries_rpc`, `holdfast_raft_replication_heartbeat`, `holdfast_raft_replication_installSnapshot`, `holdfast_raft_restore`, `holdfast_raft_restoreUserSnapshot`, `holdfast_raft_rpc_appendEntries`, `holdfast_raft_rpc_appendEntries_processLogs`, `holdfast_raft_rpc_appendEntries_storeLogs`, `holdfast_raft_rpc_installSnapshot`, `holdfast_raft_rpc_processHeartbeat`, `holdfast_raft_rpc_requestVote`, `holdfast_raft_snapshot_create`, `holdfast_raft_snapshot_persist`, `holdfast_raft_snapshot_takeSnapshot`, `holdfast_raft_state_candidate`, `holdfast_raft_state_follower`, `holdfast_raft_state_leader`, `holdfast_raft_thread_fsm_saturation`, `holdfast_raft_thread_main_saturation`, `holdfast_raft_transition_heartbeat_timeout`, `holdfast_raft_transition_leader_lease_timeout`, `holdfast_raft_verify_leader`"
+const librarySeries = `
+holdfast_memberlist_degraded_probe holdfast_memberlist_degraded_timeout holdfast_memberlist_gossip
+holdfast_memberlist_health_score holdfast_memberlist_msg_alive holdfast_memberlist_msg_dead holdfast_memberlist_msg_suspect
+holdfast_memberlist_node_instances holdfast_memberlist_probeNode holdfast_memberlist_pushPullNode
+holdfast_memberlist_queue_broadcasts holdfast_memberlist_size_local holdfast_memberlist_size_remote
+holdfast_memberlist_tcp_accept holdfast_memberlist_tcp_connect holdfast_memberlist_tcp_sent holdfast_memberlist_udp_received
+holdfast_memberlist_udp_sent holdfast_raft_apply holdfast_raft_barrier holdfast_raft_boltdb_freePageBytes
+holdfast_raft_boltdb_freelistBytes holdfast_raft_boltdb_getLog holdfast_raft_boltdb_logBatchSize holdfast_raft_boltdb_logSize
+holdfast_raft_boltdb_logsPerBatch holdfast_raft_boltdb_numFreePages holdfast_raft_boltdb_numPendingPages
+holdfast_raft_boltdb_openReadTxn holdfast_raft_boltdb_storeLogs holdfast_raft_boltdb_totalReadTxn
+holdfast_raft_boltdb_txstats_cursorCount holdfast_raft_boltdb_txstats_nodeCount holdfast_raft_boltdb_txstats_nodeDeref
+holdfast_raft_boltdb_txstats_pageAlloc holdfast_raft_boltdb_txstats_pageCount holdfast_raft_boltdb_txstats_rebalance
+holdfast_raft_boltdb_txstats_rebalanceTime holdfast_raft_boltdb_txstats_spill holdfast_raft_boltdb_txstats_spillTime
+holdfast_raft_boltdb_txstats_split holdfast_raft_boltdb_txstats_write holdfast_raft_boltdb_txstats_writeTime
+holdfast_raft_boltdb_writeCapacity holdfast_raft_candidate_electSelf holdfast_raft_candidate_preElectSelf
+holdfast_raft_commitNumLogs holdfast_raft_commitTime holdfast_raft_compactLogs holdfast_raft_fsm_apply
+holdfast_raft_fsm_applyBatch holdfast_raft_fsm_applyBatchNum holdfast_raft_fsm_enqueue holdfast_raft_fsm_lastRestoreDuration
+holdfast_raft_fsm_restore holdfast_raft_fsm_snapshot holdfast_raft_fsm_store_config holdfast_raft_leader_dispatchLog
+holdfast_raft_leader_dispatchNumLogs holdfast_raft_leader_lastContact holdfast_raft_leader_oldestLogAge
+holdfast_raft_net_getRPCType holdfast_raft_net_rpcDecode holdfast_raft_net_rpcEnqueue holdfast_raft_net_rpcRespond
+holdfast_raft_peers holdfast_raft_removeOldLogs holdfast_raft_replication_appendEntries_logs
+holdfast_raft_replication_appendEntries_rpc holdfast_raft_replication_heartbeat holdfast_raft_replication_installSnapshot
+holdfast_raft_restore holdfast_raft_restoreUserSnapshot holdfast_raft_rpc_appendEntries
+holdfast_raft_rpc_appendEntries_processLogs holdfast_raft_rpc_appendEntries_storeLogs holdfast_raft_rpc_installSnapshot
+holdfast_raft_rpc_processHeartbeat holdfast_raft_rpc_requestVote holdfast_raft_snapshot_create holdfast_raft_snapshot_persist
+holdfast_raft_snapshot_takeSnapshot holdfast_raft_state_candidate holdfast_raft_state_follower holdfast_raft_state_leader
+holdfast_raft_thread_fsm_saturation holdfast_raft_thread_main_saturation holdfast_raft_transition_heartbeat_timeout
+holdfast_raft_transition_leader_lease_timeout holdfast_raft_verify_leader`
 
 func sectionOf(name string) int {
 	for i, s := range sections {
@@ -137,13 +167,10 @@ func sectionOf(name string) int {
 	return -1
 }
 
-const metricsPreface = `# Metrics
-
-` + "`GET /metrics`" + ` answers in the text format of Prometheus, on ` + "`admin-addr`" + ` if there is one, otherwise on ` + "`http-addr`" + `.
-[deploy/monitoring](../deploy/monitoring/README.md) has alerts and a dashboard. No series contains a token, a key, a user or session data.
-
-This page is generated: ` + "`go test ./cmd/holdfast -run TestTheDocumentOfMetrics -update`" + `.
-`
+const metricsPreface = "# Metrics\n\n" +
+	"Each node serves Prometheus metrics at `/metrics` on port 8080 (`--http-addr`), or on `--admin-addr` if you set it. They contain no\n" +
+	"secrets or user data. See [Monitoring](../deploy/monitoring/README.md) for alerts and a dashboard.\n\n" +
+	"Names that end in `_total` are counters, histograms are marked, and the rest are gauges. Labels are in braces.\n"
 
 // document returns the text of docs/metrics.md.
 func document(all families) []byte {
@@ -154,45 +181,57 @@ func document(all families) []byte {
 		if s.says != "" {
 			fmt.Fprintf(&out, "%s\n\n", s.says)
 		}
-		out.WriteString("| Series | Type | Labels | |\n|---|---|---|---|\n")
 		for _, name := range slices.Sorted(maps.Keys(all)) {
-			if sectionOf(name) != i {
-				continue
+			if sectionOf(name) == i {
+				out.WriteString(documentItem(name, all[name]))
 			}
-			f := all[name]
-			text := f.help
-			if note := metricNotes[name]; note != "" {
-				text = strings.TrimSpace(text + " *" + note + "*")
-			}
-			var labels []string
-			for _, l := range slices.Sorted(maps.Keys(f.labels)) {
-				labels = append(labels, "`"+l+"`")
-			}
-			fmt.Fprintf(&out, "| `%s` | %s | %s | %s |\n", name, f.kind, strings.Join(labels, ", "), strings.ReplaceAll(text, "|", `\|`))
 		}
 	}
+	out.WriteString("\n## Libraries\n\nThe `holdfast_memberlist_…` and `holdfast_raft_…` series come from HashiCorp's libraries and measure time in milliseconds. They include:\n\n")
+	fmt.Fprintf(&out, "`%s`.\n", strings.Join(strings.Fields(librarySeries), "`,\n`"))
 	return out.Bytes()
 }
 
-var documentRow = regexp.MustCompile("(?m)^\\| `([a-zA-Z_:][a-zA-Z0-9_:]*)` \\| (\\w+) \\| ([^|]*) \\| (.*) \\|$")
+// documentItem returns the line of docs/metrics.md that describes a metric.
+func documentItem(name string, f *family) string {
+	var labels, kind string
+	if len(f.labels) > 0 {
+		labels = "{" + strings.Join(slices.Sorted(maps.Keys(f.labels)), ",") + "}"
+	}
+	if f.kind != impliedKind(name) {
+		kind = " (" + f.kind + ")"
+	}
+	return fmt.Sprintf("- `%s%s`%s: %s\n", name, labels, kind, strings.TrimSpace(f.help+" "+metricNotes[name]))
+}
+
+// impliedKind returns the type that a metric has unless docs/metrics.md names another one.
+func impliedKind(name string) string {
+	if strings.HasSuffix(name, "_total") {
+		return "counter"
+	}
+	return "gauge"
+}
+
+var documentedItem = regexp.MustCompile("(?m)^- `(\\w+)(?:\\{(.*?)\\})?`(?: \\((\\w+)\\))?: (.*)$")
 
 // documented returns the metrics that docs/metrics.md lists.
 func documented(t *testing.T) families {
 	t.Helper()
 	raw := must.Get(os.ReadFile(metricsDocument))(t)
 	all := make(families)
-	for _, row := range documentRow.FindAllStringSubmatch(string(raw), -1) {
-		f := &family{kind: row[2], help: row[4], labels: make(map[string]bool)}
-		for l := range strings.SplitSeq(row[3], ", ") {
-			if l = strings.Trim(l, "` "); l != "" {
+	for _, item := range documentedItem.FindAllStringSubmatch(string(raw), -1) {
+		f := &family{kind: cmp.Or(item[3], impliedKind(item[1])), help: item[4], labels: make(map[string]bool)}
+		for l := range strings.SplitSeq(item[2], ",") {
+			if l != "" {
 				f.labels[l] = true
 			}
 		}
-		all[row[1]] = f
+		all[item[1]] = f
 	}
 	return all
 }
 
+// With -update, this test generates docs/metrics.md.
 func TestTheDocumentOfMetricsIsCompleteAndTrue(t *testing.T) {
 	seen := runningFamilies(t)
 	if *update {
@@ -211,7 +250,7 @@ func TestTheDocumentOfMetricsIsCompleteAndTrue(t *testing.T) {
 		case row.kind != f.kind:
 			t.Errorf("%s is a %s, docs/metrics.md says %s", name, f.kind, row.kind)
 		}
-		if !strings.HasPrefix(row.help, strings.ReplaceAll(f.help, "|", `\|`)) {
+		if !strings.HasPrefix(row.help, f.help) {
 			t.Errorf("%s: docs/metrics.md says %q, the node %q: run this test with -update", name, row.help, f.help)
 		}
 		if !maps.Equal(row.labels, f.labels) {
