@@ -31,13 +31,6 @@ var sampleAnswers = map[string]map[string]string{
 {"id":"n1","cluster_addr":"192.0.2.11:7001","voter":true,"state":"down","last_contact_ms":-1,"healthy":false,"detail":"does not answer"},
 {"id":"n2","cluster_addr":"192.0.2.12:7001","voter":true,"state":"down","last_contact_ms":-1,"healthy":false,"detail":"does not answer"},
 {"id":"n3","voter":true,"state":"candidate","last_contact_ms":22900,"disk_free_bytes":84,"disk_size_bytes":100,"healthy":false}]}`,
-		"api/history": `{"complete_since":"2026-11-22T07:42:44Z","events":[
-{"id":"24-0","type":"refused","time":"2026-12-22T07:42:44.982Z","session_id":"","user_id":"ada","device":{"name":"Firefox on Linux","ip":"192.0.2.7"},
-"reason":"the user has logged out since: send the user to the login issuer with max_age=0"},
-{"id":"23-0","type":"revoked","time":"2026-12-22T07:42:44.475Z","session_id":"01a29cb3-8e70-742c-afb8-606aa833cf32","user_id":"ada","reason":"everywhere",
-"device":{"name":"Firefox on Linux","ip":"192.0.2.7"}},
-{"id":"14-0","type":"created","time":"2026-12-22T07:42:21.502Z","session_id":"01a29cb3-8e70-742c-afb8-606aa833cf32","user_id":"ada",
-"device":{"name":"Firefox on Linux","ip":"192.0.2.7"}}]}`,
 	},
 }
 
@@ -105,20 +98,23 @@ func checkMessage(t *testing.T, where, quoted string) {
 	}
 }
 
-var firstCell = regexp.MustCompile(`(?m)^\| ([^|]*) \|`)
+// symptom matches the part of a list item before its colon, which names a message that the reader has seen.
+var symptom = regexp.MustCompile("(?m)^- (`.*?): [A-Z]")
 
-func TestMessagesInTheTablesOfTroubleExist(t *testing.T) {
-	page := must.Get(os.ReadFile("../../docs/trouble.md"))(t)
+func TestMessagesAndCommandsInTroubleExist(t *testing.T) {
+	const where = "docs/trouble.md"
+	page := string(must.Get(os.ReadFile("../../" + where))(t))
 	checked := 0
-	for _, cell := range firstCell.FindAllStringSubmatch(string(page), -1) {
-		for _, quoted := range inBackquotes.FindAllStringSubmatch(cell[1], -1) {
-			checkMessage(t, "docs/trouble.md", quoted[1])
+	for _, item := range symptom.FindAllStringSubmatch(page, -1) {
+		for _, quoted := range inBackquotes.FindAllStringSubmatch(item[1], -1) {
+			checkMessage(t, where, quoted[1])
 			checked++
 		}
 	}
 	if checked < 20 {
 		t.Errorf("only %d messages were found", checked)
 	}
+	checkPage(t, where, page)
 }
 
 var inBackquotes = regexp.MustCompile("`([^`]+)`")

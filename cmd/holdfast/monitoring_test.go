@@ -123,7 +123,7 @@ func TestAlertsUseSeriesThatExistAndHaveARunbookEach(t *testing.T) {
 			t.Errorf("%s is there twice", rule.Alert)
 		}
 		named = append(named, rule.Alert)
-		if got, want := rule.Annotations["runbook_url"], runbookURLs+rule.Alert+".md"; got != want {
+		if got, want := rule.Annotations["runbook_url"], runbookURLs+runbookLink(rule.Alert); got != want {
 			t.Errorf("%s: runbook_url is %q, want %q", rule.Alert, got, want)
 		}
 		if rule.Annotations["summary"] == "" || rule.Annotations["description"] == "" {
@@ -133,20 +133,40 @@ func TestAlertsUseSeriesThatExistAndHaveARunbookEach(t *testing.T) {
 			t.Errorf("%s: severity %q", rule.Alert, s)
 		}
 	}
-	files := must.Get(filepath.Glob(runbooks + "*.md"))(t)
-	index := must.Get(os.ReadFile(runbooks + "README.md"))(t)
+	page := must.Get(os.ReadFile(runbooks + "README.md"))(t)
 	var written []string
-	for _, file := range files {
-		if name := strings.TrimSuffix(filepath.Base(file), ".md"); name != "README" {
-			written = append(written, name)
-			if !strings.Contains(string(index), "("+name+".md)") {
-				t.Errorf("%s is not in docs/runbooks/README.md", name)
-			}
-		}
+	for _, section := range runbookSection.FindAllStringSubmatch(string(page), -1) {
+		written = append(written, section[1])
 	}
 	slices.Sort(named)
 	slices.Sort(written)
 	if !slices.Equal(named, written) {
 		t.Errorf("alerts %v\nrunbooks %v", named, written)
+	}
+}
+
+// runbookSection matches the heading of a runbook that has a text.
+var runbookSection = regexp.MustCompile(`(?m)^## (.*)\n\n[^#\n]`)
+
+// runbookLink returns the address of an alert's runbook, relative to docs/runbooks.
+func runbookLink(alert string) string { return "README.md#" + strings.ToLower(alert) }
+
+// The alerts of releases up to 0.3.0 link to one file each, and people still have those alerts installed.
+func TestOldRunbookFilesLinkToTheirSections(t *testing.T) {
+	const released = 34
+	page := string(must.Get(os.ReadFile(runbooks + "README.md"))(t))
+	files := must.Get(filepath.Glob(runbooks + "Holdfast*.md"))(t)
+	if len(files) != released {
+		t.Errorf("there are %d files, want %d", len(files), released)
+	}
+	for _, file := range files {
+		alert := strings.TrimSuffix(filepath.Base(file), ".md")
+		want := "See [" + alert + "](" + runbookLink(alert) + ").\n"
+		if got := string(must.Get(os.ReadFile(file))(t)); got != want {
+			t.Errorf("%s.md is %q, want %q", alert, got, want)
+		}
+		if !strings.Contains(page, "\n## "+alert+"\n") {
+			t.Errorf("%s.md links to a section that does not exist", alert)
+		}
 	}
 }

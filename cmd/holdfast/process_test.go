@@ -71,7 +71,7 @@ func TestANodeThatIsCutOffRefusesAfterMaxStaleness(t *testing.T) {
 			t.Errorf("cut off, asked with %v: %v", headers, got)
 		}
 	}
-	// The table under "Writes fail" in docs/trouble.md has these requests and answers. A node that is
+	// "Writes fail" in docs/trouble.md describes these responses. A node that is
 	// cut off must not answer with 401 or 404, as it does not know whether the session exists.
 	service := "Bearer " + c.Service
 	unknown := "Session " + "hfs_01890000-0000-7000-8000-000000000000." + strings.Repeat("A", 43)

@@ -10,85 +10,61 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/holdfastdb/holdfast/cmd/internal/settings"
+	"github.com/holdfastdb/holdfast/scripts/harness/must"
 )
 
-var inlineCommand = regexp.MustCompile("`holdfast ([^`]+)`")
-
-// grepped matches a command of a runbook that searches the metrics. Its capturing group is the pattern for grep.
-var grepped = regexp.MustCompile(`/metrics \| grep '([^']*)'`)
-
-// greppedLog matches a command of a runbook that searches the log, and logMessage the patterns in it.
 var (
+	codeBlock = regexp.MustCompile("(?s)```\\w*\n(.*?)```")
+	// commandLine matches a line of a code block that runs holdfast. Its capturing group is the arguments.
+	commandLine = regexp.MustCompile(`(?m)^(?:sudo (?:-u holdfast )?)?holdfast (.*)$`)
+	// greppedLog matches a command that searches the log, and logMessage the patterns in it.
 	greppedLog = regexp.MustCompile(`journalctl .*\| grep (.*)`)
-	logMessage = regexp.MustCompile(`'([^']*)'|(?:^|-\w )([^'\s-][^'\s]*)`)
+	logMessage = regexp.MustCompile(`'([^']*)'`)
+	// ofOthers matches commands, settings, and messages of other programs, and the examples in a page.
+	ofOthers = regexp.MustCompile(`^(sudo (systemctl|journalctl) |kubectl |iostat |smartctl |df |(dmesg|fsck|LimitNOFILE|subPath|HOLDFAST_ADDR|--previous|fatal error|leader none)$|\{)`)
 )
-
-// ofOthers has patterns for log lines that systemd and the Go runtime write, and for the level of a line.
-var ofOthers = map[string]bool{"Main process exited": true, "^panic": true, "^fatal error": true, "ERROR": true}
 
 func TestRunbooksNameCommandsAndSeriesThatExist(t *testing.T) {
-	known := documented(t)
+	checkPage(t, "docs/runbooks/README.md", string(must.Get(os.ReadFile(runbooks+"README.md"))(t)))
+}
+
+// checkPage checks that the commands, flags, series, and messages in a page exist.
+func checkPage(t *testing.T, where, page string) {
+	t.Helper()
 	root := (&program{}).root()
-	for _, rule := range alertRules(t) {
-		raw, err := os.ReadFile(runbooks + rule.Alert + ".md")
-		if err != nil {
-			t.Error(err)
-			continue
+	for _, block := range codeBlock.FindAllStringSubmatch(page, -1) {
+		for _, line := range commandLine.FindAllStringSubmatch(block[1], -1) {
+			checkCommand(t, root, where, line[1])
 		}
-		text := string(raw)
-		for _, part := range []string{
-			"# " + rule.Alert + "\n", "**What it means.**", "**What users feel.**", "## How to look\n", "## What to do\n", "## What not to do\n",
-		} {
-			if !strings.Contains(text, part) {
-				t.Errorf("%s.md has no %q", rule.Alert, part)
+		for _, search := range greppedLog.FindAllStringSubmatch(block[1], -1) {
+			for _, message := range logMessage.FindAllStringSubmatch(search[1], -1) {
+				checkMessage(t, where, message[1])
 			}
 		}
-		for _, found := range grepped.FindAllStringSubmatch(text, -1) {
-			for _, name := range alternatives(found[1]) {
-				if !showsSeries(known, name) {
-					t.Errorf("%s.md looks for %s: no series is named so", rule.Alert, name)
-				}
+	}
+	known := documented(t)
+	for _, quoted := range inBackquotes.FindAllStringSubmatch(codeBlock.ReplaceAllString(page, ""), -1) {
+		text := quoted[1]
+		command := commandLine.FindStringSubmatch(text)
+		switch {
+		case ofOthers.MatchString(text):
+		case command != nil:
+			checkCommand(t, root, where, command[1])
+		case strings.HasPrefix(text, "holdfast_"):
+			checkSeries(t, where, text, known)
+		case strings.HasPrefix(text, "--"):
+			if name := strings.Fields(text)[0][2:]; !definesFlag(root, name) {
+				t.Errorf("%s: no command has the flag --%s", where, name)
 			}
-		}
-		for _, found := range greppedLog.FindAllStringSubmatch(text, -1) {
-			for _, message := range logMessage.FindAllStringSubmatch(found[1], -1) {
-				if pattern := message[1] + message[2]; !ofOthers[pattern] {
-					checkMessage(t, rule.Alert+".md", pattern)
-				}
-			}
-		}
-		for line := range strings.Lines(text) {
-			if args, ours := strings.CutPrefix(strings.TrimSpace(line), "holdfast "); ours {
-				checkCommand(t, root, rule.Alert, args)
-			}
-		}
-		for _, found := range inlineCommand.FindAllStringSubmatch(text, -1) {
-			checkCommand(t, root, rule.Alert, found[1])
+		default:
+			checkMessage(t, where, text)
 		}
 	}
 }
 
-// alternatives returns the texts that a grep pattern matches. For example, a\(b\|c\) matches ab and ac.
-func alternatives(pattern string) []string {
-	before, rest, grouped := strings.Cut(pattern, `\(`)
-	if !grouped {
-		return []string{pattern}
-	}
-	group, after, _ := strings.Cut(rest, `\)`)
-	var all []string
-	for branch := range strings.SplitSeq(group, `\|`) {
-		all = append(all, before+branch+after)
-	}
-	return all
-}
-
-func showsSeries(known families, part string) bool {
-	for name, f := range known {
-		if strings.Contains(name, part) || f.kind == "histogram" && slices.ContainsFunc([]string{"_bucket", "_sum", "_count"}, func(end string) bool { return strings.Contains(name+end, part) }) {
-			return true
-		}
-	}
-	return false
+// definesFlag reports whether a command or one of its subcommands has a flag.
+func definesFlag(cmd *cobra.Command, name string) bool {
+	return cmd.Flags().Lookup(name) != nil || slices.ContainsFunc(cmd.Commands(), func(sub *cobra.Command) bool { return definesFlag(sub, name) })
 }
 
 // checkCommand checks that the command and the flags in a command line exist.
@@ -96,6 +72,7 @@ func checkCommand(t *testing.T, root *cobra.Command, where, args string) {
 	t.Helper()
 	words, _, _ := strings.Cut(args, " | ")
 	words, _, _ = strings.Cut(words, " #")
+	words, _, _ = strings.Cut(words, " < ")
 	cmd, rest, err := root.Find(strings.Fields(words))
 	if err != nil || cmd == root || !cmd.DisableFlagParsing { // not a command that can be run
 		t.Errorf("%s: there is no command holdfast %s", where, args)

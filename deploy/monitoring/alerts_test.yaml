@@ -18,9 +18,9 @@ tests:
         exp_alerts:
           - exp_labels: {severity: warning, instance: n1, job: holdfast}
             exp_annotations:
-              summary: "n1 does not answer the scrape"
-              description: "The process is down, its admin address is not reachable, or it hangs."
-              runbook_url: https://github.com/holdfastdb/holdfast/blob/main/docs/runbooks/HoldfastTargetDown.md
+              summary: "Prometheus can't scrape n1"
+              description: "The node is down, hung, or unreachable."
+              runbook_url: https://github.com/holdfastdb/holdfast/blob/main/docs/runbooks/README.md#holdfasttargetdown
   - name: HoldfastTargetDown stays silent
     interval: 1m
     input_series:
@@ -44,8 +44,8 @@ tests:
           - exp_labels: {severity: critical, job: holdfast}
             exp_annotations:
               summary: "holdfast has no leader"
-              description: "Nothing can be written, and after --max-staleness nothing can be read."
-              runbook_url: https://github.com/holdfastdb/holdfast/blob/main/docs/runbooks/HoldfastNoLeader.md
+              description: "Writes fail, and after --max-staleness, reads fail too."
+              runbook_url: https://github.com/holdfastdb/holdfast/blob/main/docs/runbooks/README.md#holdfastnoleader
   - name: HoldfastNoLeader stays silent
     interval: 1m
     input_series:
@@ -68,9 +68,9 @@ tests:
         exp_alerts:
           - exp_labels: {severity: warning, job: holdfast}
             exp_annotations:
-              summary: "the leader of holdfast changes repeatedly"
-              description: "More than eight changes in 15 minutes; a rolling restart of three nodes makes about four."
-              runbook_url: https://github.com/holdfastdb/holdfast/blob/main/docs/runbooks/HoldfastLeaderFlapping.md
+              summary: "the leader of holdfast keeps changing"
+              description: "It changed more than eight times in 15 minutes. A rolling restart of three nodes causes about four changes."
+              runbook_url: https://github.com/holdfastdb/holdfast/blob/main/docs/runbooks/README.md#holdfastleaderflapping
   - name: HoldfastLeaderFlapping stays silent
     interval: 1m
     input_series:
@@ -93,9 +93,9 @@ tests:
         exp_alerts:
           - exp_labels: {severity: warning, job: holdfast, node: n2}
             exp_annotations:
-              summary: "the leader of holdfast does not hear from n2"
-              description: "The leader has received nothing from this member for more than a second."
-              runbook_url: https://github.com/holdfastdb/holdfast/blob/main/docs/runbooks/HoldfastMemberDown.md
+              summary: "the leader of holdfast can't reach n2"
+              description: "The leader hasn't heard from this member for a minute."
+              runbook_url: https://github.com/holdfastdb/holdfast/blob/main/docs/runbooks/README.md#holdfastmemberdown
   - name: HoldfastMemberDown stays silent
     interval: 1m
     input_series:
@@ -118,9 +118,9 @@ tests:
         exp_alerts:
           - exp_labels: {severity: warning, job: holdfast}
             exp_annotations:
-              summary: "holdfast does not survive the loss of another node"
-              description: "The next voter that is lost stops all writes."
-              runbook_url: https://github.com/holdfastdb/holdfast/blob/main/docs/runbooks/HoldfastNoFailureTolerance.md
+              summary: "holdfast can't survive the loss of another node"
+              description: "Losing one more voter would stop all writes."
+              runbook_url: https://github.com/holdfastdb/holdfast/blob/main/docs/runbooks/README.md#holdfastnofailuretolerance
   - name: HoldfastNoFailureTolerance stays silent
     interval: 1m
     input_series:
@@ -143,9 +143,9 @@ tests:
         exp_alerts:
           - exp_labels: {severity: warning, job: holdfast, instance: n1}
             exp_annotations:
-              summary: "n1 could not write for more than 5 s of the last 5 minutes"
-              description: "Callers waited for a leader. A planned change takes less than 0.25 s, the loss of a leader about 1 s."
-              runbook_url: https://github.com/holdfastdb/holdfast/blob/main/docs/runbooks/HoldfastWritePause.md
+              summary: "n1 couldn't write for more than 5 seconds in the last 5 minutes"
+              description: "Writes had to wait for a leader for longer than a normal failover takes."
+              runbook_url: https://github.com/holdfastdb/holdfast/blob/main/docs/runbooks/README.md#holdfastwritepause
   - name: HoldfastWritePause stays silent
     interval: 1m
     input_series:
@@ -170,9 +170,9 @@ tests:
         exp_alerts:
           - exp_labels: {severity: warning, job: holdfast}
             exp_annotations:
-              summary: "one write in a hundred to holdfast takes more than 0.25 s"
-              description: "From the proposal to the reply, over all nodes."
-              runbook_url: https://github.com/holdfastdb/holdfast/blob/main/docs/runbooks/HoldfastCommitSlow.md
+              summary: "over 1% of writes to holdfast take more than 250 ms"
+              description: "This is the time from proposal to reply, across all nodes."
+              runbook_url: https://github.com/holdfastdb/holdfast/blob/main/docs/runbooks/README.md#holdfastcommitslow
   - name: HoldfastCommitSlow stays silent
     interval: 1m
     input_series:
@@ -201,9 +201,9 @@ tests:
         exp_alerts:
           - exp_labels: {severity: warning, job: holdfast, instance: n1}
             exp_annotations:
-              summary: "the disk of n1 is slow: one append to the log in a hundred takes more than 0.1 s"
-              description: "Every write waits for an fsync on a majority of the nodes."
-              runbook_url: https://github.com/holdfastdb/holdfast/blob/main/docs/runbooks/HoldfastLogAppendSlow.md
+              summary: "over 1% of log appends on n1 take more than 100 ms"
+              description: "The disk is slow. Every write waits for an fsync on a majority of the nodes."
+              runbook_url: https://github.com/holdfastdb/holdfast/blob/main/docs/runbooks/README.md#holdfastlogappendslow
   - name: HoldfastLogAppendSlow stays silent
     interval: 1m
     input_series:
@@ -230,9 +230,9 @@ tests:
         exp_alerts:
           - exp_labels: {severity: critical, job: holdfast, instance: n1}
             exp_annotations:
-              summary: "the disk of n1 is nearly full: logins are refused there"
-              description: "Below --disk-low-bytes a node refuses what makes its data grow; logouts and deletes pass."
-              runbook_url: https://github.com/holdfastdb/holdfast/blob/main/docs/runbooks/HoldfastDiskLow.md
+              summary: "the disk of n1 is nearly full"
+              description: "Below --disk-low-bytes, the node rejects logins and updates. Logouts and deletes still work."
+              runbook_url: https://github.com/holdfastdb/holdfast/blob/main/docs/runbooks/README.md#holdfastdisklow
   - name: HoldfastDiskLow stays silent
     interval: 1m
     input_series:
@@ -255,9 +255,9 @@ tests:
         exp_alerts:
           - exp_labels: {severity: critical, job: holdfast, instance: n1}
             exp_annotations:
-              summary: "the data directory of n1 is gone or read-only: do not restart it"
-              description: "The node works on. If its directory is gone, save an archive first: a restart of several such nodes loses all sessions."
-              runbook_url: https://github.com/holdfastdb/holdfast/blob/main/docs/runbooks/HoldfastStorageLost.md
+              summary: "the data directory of n1 is gone or read-only: don't restart the node"
+              description: "The node keeps working. If its directory is gone, save a backup first: restarting several such nodes loses all sessions."
+              runbook_url: https://github.com/holdfastdb/holdfast/blob/main/docs/runbooks/README.md#holdfaststoragelost
   - name: HoldfastStorageLost stays silent
     interval: 1m
     input_series:
@@ -283,8 +283,8 @@ tests:
           - exp_labels: {severity: warning, job: holdfast, instance: n1}
             exp_annotations:
               summary: "the disk of n1 will be nearly full within a day"
-              description: "This assumes that it fills at the rate of the last six hours."
-              runbook_url: https://github.com/holdfastdb/holdfast/blob/main/docs/runbooks/HoldfastDiskFillsSoon.md
+              description: "This assumes that it keeps filling at the rate of the last six hours."
+              runbook_url: https://github.com/holdfastdb/holdfast/blob/main/docs/runbooks/README.md#holdfastdiskfillssoon
   - name: HoldfastDiskFillsSoon stays silent
     interval: 1m
     input_series:
@@ -313,14 +313,14 @@ tests:
         exp_alerts:
           - exp_labels: {severity: critical, job: holdfast, instance: n1}
             exp_annotations:
-              summary: "n1 cannot prove that it is fresh"
-              description: "Above --max-staleness (5 s) it answers no local read."
-              runbook_url: https://github.com/holdfastdb/holdfast/blob/main/docs/runbooks/HoldfastNotFresh.md
+              summary: "n1 can't confirm that its data is current"
+              description: "After --max-staleness (5 seconds), it rejects reads."
+              runbook_url: https://github.com/holdfastdb/holdfast/blob/main/docs/runbooks/README.md#holdfastnotfresh
           - exp_labels: {severity: critical, job: holdfast, instance: n2}
             exp_annotations:
-              summary: "n2 cannot prove that it is fresh"
-              description: "Above --max-staleness (5 s) it answers no local read."
-              runbook_url: https://github.com/holdfastdb/holdfast/blob/main/docs/runbooks/HoldfastNotFresh.md
+              summary: "n2 can't confirm that its data is current"
+              description: "After --max-staleness (5 seconds), it rejects reads."
+              runbook_url: https://github.com/holdfastdb/holdfast/blob/main/docs/runbooks/README.md#holdfastnotfresh
   - name: HoldfastNotFresh stays silent
     interval: 1m
     input_series:
@@ -342,8 +342,8 @@ tests:
           - exp_labels: {severity: warning, job: holdfast, instance: n1}
             exp_annotations:
               summary: "n1 is not ready"
-              description: "The load balancer sends it no requests. holdfast_ready_check shows which check fails."
-              runbook_url: https://github.com/holdfastdb/holdfast/blob/main/docs/runbooks/HoldfastNotReady.md
+              description: "Load balancers skip it. holdfast_ready_check shows which check is failing."
+              runbook_url: https://github.com/holdfastdb/holdfast/blob/main/docs/runbooks/README.md#holdfastnotready
   - name: HoldfastNotReady stays silent
     interval: 1m
     input_series:
@@ -366,9 +366,9 @@ tests:
         exp_alerts:
           - exp_labels: {severity: warning, job: holdfast, node: n2}
             exp_annotations:
-              summary: "n2 of holdfast is more than 1000 entries behind the leader"
-              description: "Until it has caught up, the cluster tolerates one failure less."
-              runbook_url: https://github.com/holdfastdb/holdfast/blob/main/docs/runbooks/HoldfastMemberLagging.md
+              summary: "n2 of holdfast is more than 1,000 entries behind the leader"
+              description: "Until it catches up, the cluster tolerates one failure fewer."
+              runbook_url: https://github.com/holdfastdb/holdfast/blob/main/docs/runbooks/README.md#holdfastmemberlagging
   - name: HoldfastMemberLagging stays silent
     interval: 1m
     input_series:
@@ -393,9 +393,9 @@ tests:
         exp_alerts:
           - exp_labels: {severity: warning, job: holdfast}
             exp_annotations:
-              summary: "expired sessions of holdfast are removed a minute late"
-              description: "Clients do not see these sessions, but they use disk space and their events are late."
-              runbook_url: https://github.com/holdfastdb/holdfast/blob/main/docs/runbooks/HoldfastSweepBacklog.md
+              summary: "holdfast is over a minute late deleting expired sessions"
+              description: "The sessions are still rejected, but they use disk space and their events are delayed."
+              runbook_url: https://github.com/holdfastdb/holdfast/blob/main/docs/runbooks/README.md#holdfastsweepbacklog
   - name: HoldfastSweepBacklog stays silent
     interval: 1m
     input_series:
@@ -418,9 +418,9 @@ tests:
         exp_alerts:
           - exp_labels: {severity: critical, job: holdfast, node: n2}
             exp_annotations:
-              summary: "the state of n2 differs from that of the leader of holdfast"
-              description: "Equal logs must make equal states: a disk or memory has flipped a bit, or there is a bug."
-              runbook_url: https://github.com/holdfastdb/holdfast/blob/main/docs/runbooks/HoldfastStateDiffers.md
+              summary: "the data on n2 differs from the leader's in holdfast"
+              description: "The cause is a faulty disk, faulty memory, or a bug."
+              runbook_url: https://github.com/holdfastdb/holdfast/blob/main/docs/runbooks/README.md#holdfaststatediffers
   - name: HoldfastStateDiffers stays silent
     interval: 1m
     input_series:
@@ -441,9 +441,9 @@ tests:
         exp_alerts:
           - exp_labels: {severity: warning, job: holdfast}
             exp_annotations:
-              summary: "a member of holdfast was found to differ from the leader"
-              description: "Within the last hour. The member stops itself if a majority disagrees with it."
-              runbook_url: https://github.com/holdfastdb/holdfast/blob/main/docs/runbooks/HoldfastStateDiffered.md
+              summary: "a member of holdfast had different data than the leader"
+              description: "This happened within the last hour. The member stops itself if a majority disagrees with it."
+              runbook_url: https://github.com/holdfastdb/holdfast/blob/main/docs/runbooks/README.md#holdfaststatediffered
   - name: HoldfastStateDiffered stays silent
     interval: 1m
     input_series:
@@ -464,9 +464,9 @@ tests:
         exp_alerts:
           - exp_labels: {severity: warning, job: holdfast, instance: n1}
             exp_annotations:
-              summary: "n1 restarts repeatedly"
-              description: "More than twice in 15 minutes. No other alert may fire, because the node can be running at every scrape."
-              runbook_url: https://github.com/holdfastdb/holdfast/blob/main/docs/runbooks/HoldfastRestarting.md
+              summary: "n1 keeps restarting"
+              description: "It restarted more than twice in 15 minutes."
+              runbook_url: https://github.com/holdfastdb/holdfast/blob/main/docs/runbooks/README.md#holdfastrestarting
   - name: HoldfastRestarting stays silent at one restart
     interval: 1m
     input_series:
@@ -490,9 +490,9 @@ tests:
         exp_alerts:
           - exp_labels: {severity: critical, job: holdfast, node: n1}
             exp_annotations:
-              summary: "n1 of holdfast has found damage in its own data"
-              description: "It has stopped and does not start until it is healed. The other nodes have all data. The leader reports this alert."
-              runbook_url: https://github.com/holdfastdb/holdfast/blob/main/docs/runbooks/HoldfastScrubFailed.md
+              summary: "n1 of holdfast found corrupt data"
+              description: "It has stopped and won't start until you heal it. The other nodes have all the data."
+              runbook_url: https://github.com/holdfastdb/holdfast/blob/main/docs/runbooks/README.md#holdfastscrubfailed
   - name: HoldfastScrubFailed stays silent
     interval: 1m
     input_series:
@@ -515,9 +515,9 @@ tests:
         exp_alerts:
           - exp_labels: {severity: warning, job: holdfast, instance: n1}
             exp_annotations:
-              summary: "n1 has not reread its data for two days"
-              description: "It should do so every six hours. Corrupt data on its disk would not be detected."
-              runbook_url: https://github.com/holdfastdb/holdfast/blob/main/docs/runbooks/HoldfastScrubMissing.md
+              summary: "n1 hasn't checked its data for two days"
+              description: "By default, it does so every six hours. Corruption could go unnoticed."
+              runbook_url: https://github.com/holdfastdb/holdfast/blob/main/docs/runbooks/README.md#holdfastscrubmissing
   - name: HoldfastScrubMissing stays silent
     interval: 1m
     input_series:
@@ -540,9 +540,9 @@ tests:
         exp_alerts:
           - exp_labels: {severity: warning, job: holdfast, instance: n1}
             exp_annotations:
-              summary: "the HTTPS certificate of n1 ends within 14 days"
-              description: "After that, clients cannot connect."
-              runbook_url: https://github.com/holdfastdb/holdfast/blob/main/docs/runbooks/HoldfastCertificateExpires.md
+              summary: "the HTTPS certificate of n1 expires within 14 days"
+              description: "After that, clients can't connect."
+              runbook_url: https://github.com/holdfastdb/holdfast/blob/main/docs/runbooks/README.md#holdfastcertificateexpires
   - name: HoldfastCertificateExpires stays silent
     interval: 1m
     input_series:
@@ -563,9 +563,9 @@ tests:
         exp_alerts:
           - exp_labels: {severity: critical, job: holdfast, instance: n1}
             exp_annotations:
-              summary: "the certificate of n1 between nodes ends within 5 days"
-              description: "Nodes renew it ten days before its end, except for the files of --cluster-cert. Either the renewal fails or the node's clock is wrong."
-              runbook_url: https://github.com/holdfastdb/holdfast/blob/main/docs/runbooks/HoldfastNodeCertificateExpires.md
+              summary: "the cluster certificate of n1 expires within 5 days"
+              description: "Without --cluster-cert, nodes renew it ten days before it expires. Either the renewal failed or the node's clock is wrong."
+              runbook_url: https://github.com/holdfastdb/holdfast/blob/main/docs/runbooks/README.md#holdfastnodecertificateexpires
   - name: HoldfastNodeCertificateExpires stays silent
     interval: 1m
     input_series:
@@ -589,8 +589,8 @@ tests:
           - exp_labels: {severity: warning, job: holdfast}
             exp_annotations:
               summary: "holdfast has run more than one release for six hours"
-              description: "A rolling upgrade has stopped half way."
-              runbook_url: https://github.com/holdfastdb/holdfast/blob/main/docs/runbooks/HoldfastVersionsMixed.md
+              description: "A rolling upgrade is unfinished."
+              runbook_url: https://github.com/holdfastdb/holdfast/blob/main/docs/runbooks/README.md#holdfastversionsmixed
   - name: HoldfastVersionsMixed stays silent
     interval: 1m
     input_series:
@@ -615,9 +615,9 @@ tests:
         exp_alerts:
           - exp_labels: {severity: warning, job: holdfast}
             exp_annotations:
-              summary: "holdfast has not reached the feature level of its newest release for six hours"
-              description: "A member runs an older release or is down."
-              runbook_url: https://github.com/holdfastdb/holdfast/blob/main/docs/runbooks/HoldfastFeatureLevelHeld.md
+              summary: "holdfast has been below the feature level of its newest release for six hours"
+              description: "A member is down or runs an older release."
+              runbook_url: https://github.com/holdfastdb/holdfast/blob/main/docs/runbooks/README.md#holdfastfeaturelevelheld
   - name: HoldfastFeatureLevelHeld stays silent
     interval: 1m
     input_series:
@@ -643,8 +643,8 @@ tests:
           - exp_labels: {severity: warning, job: holdfast}
             exp_annotations:
               summary: "the nodes of holdfast have different keys files"
-              description: "A service key works on some nodes and is refused on others."
-              runbook_url: https://github.com/holdfastdb/holdfast/blob/main/docs/runbooks/HoldfastKeysDiffer.md
+              description: "Some keys work only on some nodes."
+              runbook_url: https://github.com/holdfastdb/holdfast/blob/main/docs/runbooks/README.md#holdfastkeysdiffer
   - name: HoldfastKeysDiffer stays silent
     interval: 1m
     input_series:
@@ -669,9 +669,9 @@ tests:
         exp_alerts:
           - exp_labels: {severity: warning, job: holdfast}
             exp_annotations:
-              summary: "the rotation of the cluster key of holdfast is not finished"
+              summary: "a cluster key rotation in holdfast is unfinished"
               description: "For half an hour, nodes have accepted more than one key or used different ones."
-              runbook_url: https://github.com/holdfastdb/holdfast/blob/main/docs/runbooks/HoldfastClusterKeysDiffer.md
+              runbook_url: https://github.com/holdfastdb/holdfast/blob/main/docs/runbooks/README.md#holdfastclusterkeysdiffer
   - name: HoldfastClusterKeysDiffer stays silent
     interval: 1m
     input_series:
@@ -696,9 +696,9 @@ tests:
         exp_alerts:
           - exp_labels: {severity: warning, job: holdfast, instance: n1}
             exp_annotations:
-              summary: "n1 has used 80 % of its file descriptors"
-              description: "At 100 % it accepts no more connections."
-              runbook_url: https://github.com/holdfastdb/holdfast/blob/main/docs/runbooks/HoldfastFileDescriptors.md
+              summary: "n1 has used 80% of its file descriptors"
+              description: "At 100%, it stops accepting connections."
+              runbook_url: https://github.com/holdfastdb/holdfast/blob/main/docs/runbooks/README.md#holdfastfiledescriptors
   - name: HoldfastFileDescriptors stays silent
     interval: 1m
     input_series:
@@ -721,9 +721,9 @@ tests:
         exp_alerts:
           - exp_labels: {severity: warning, job: holdfast, limit: bad_tokens}
             exp_annotations:
-              summary: "holdfast refuses more than 5 requests a second by the limit bad_tokens"
-              description: "A client guesses tokens, or a proxy is missing in --trusted-proxies and all clients seem to have its address."
-              runbook_url: https://github.com/holdfastdb/holdfast/blob/main/docs/runbooks/HoldfastRateLimiting.md
+              summary: "the bad_tokens rate limit of holdfast rejects more than 5 requests per second"
+              description: "A client is guessing tokens, or a proxy is missing from --trusted-proxies, so all clients appear to share its address."
+              runbook_url: https://github.com/holdfastdb/holdfast/blob/main/docs/runbooks/README.md#holdfastratelimiting
   - name: HoldfastRateLimiting stays silent
     interval: 1m
     input_series:
@@ -746,9 +746,9 @@ tests:
         exp_alerts:
           - exp_labels: {severity: critical, job: holdfast}
             exp_annotations:
-              summary: "more than 1 % of the answers of holdfast are errors"
-              description: "Answers with status 500 and above, except for health checks. holdfast_http_problems_total counts them by error code."
-              runbook_url: https://github.com/holdfastdb/holdfast/blob/main/docs/runbooks/HoldfastErrors.md
+              summary: "over 1% of responses from holdfast are errors"
+              description: "This counts 5xx responses, except for health checks. holdfast_http_problems_total breaks them down by error code."
+              runbook_url: https://github.com/holdfastdb/holdfast/blob/main/docs/runbooks/README.md#holdfasterrors
   - name: HoldfastErrors stays silent
     interval: 1m
     input_series:
@@ -773,9 +773,9 @@ tests:
         exp_alerts:
           - exp_labels: {severity: warning, job: holdfast}
             exp_annotations:
-              summary: "more than 5 % of the Redis commands that holdfast answers fail"
-              description: "An application uses commands that the Redis port does not support, or has a wrong key. holdfast_redis_commands_total counts by command."
-              runbook_url: https://github.com/holdfastdb/holdfast/blob/main/docs/runbooks/HoldfastRedisErrors.md
+              summary: "over 5% of Redis commands sent to holdfast fail"
+              description: "An application may be using unsupported commands or a wrong key. holdfast_redis_commands_total breaks them down by command."
+              runbook_url: https://github.com/holdfastdb/holdfast/blob/main/docs/runbooks/README.md#holdfastrediserrors
   - name: HoldfastRedisErrors stays silent
     interval: 1m
     input_series:
@@ -800,9 +800,9 @@ tests:
         exp_alerts:
           - exp_labels: {severity: warning, job: holdfast}
             exp_annotations:
-              summary: "the receivers of 2 webhooks of holdfast fail"
-              description: "All events of these webhooks wait. Events that wait for 30 days are deleted."
-              runbook_url: https://github.com/holdfastdb/holdfast/blob/main/docs/runbooks/HoldfastWebhookDown.md
+              summary: "2 webhook receivers of holdfast are failing"
+              description: "Their events are queued, and are deleted after 30 days."
+              runbook_url: https://github.com/holdfastdb/holdfast/blob/main/docs/runbooks/README.md#holdfastwebhookdown
   - name: HoldfastWebhookDown stays silent
     interval: 1m
     input_series:
@@ -825,9 +825,9 @@ tests:
         exp_alerts:
           - exp_labels: {severity: warning, job: holdfast}
             exp_annotations:
-              summary: "the newest scheduled archive of holdfast is older than two days"
-              description: "The newest of all nodes with --snapshot-schedule. The alert also fires if no archive was ever made."
-              runbook_url: https://github.com/holdfastdb/holdfast/blob/main/docs/runbooks/HoldfastArchiveTooOld.md
+              summary: "the newest scheduled backup of holdfast is more than two days old"
+              description: "This covers all nodes with --snapshot-schedule. The alert also fires if they have never written a backup."
+              runbook_url: https://github.com/holdfastdb/holdfast/blob/main/docs/runbooks/README.md#holdfastarchivetooold
   - name: HoldfastArchiveTooOld stays silent
     interval: 1m
     input_series:
@@ -850,9 +850,9 @@ tests:
         exp_alerts:
           - exp_labels: {severity: warning, job: holdfast, instance: n1}
             exp_annotations:
-              summary: "a scheduled archive of n1 failed"
-              description: "The node tries again after a minute. Its log contains the reason."
-              runbook_url: https://github.com/holdfastdb/holdfast/blob/main/docs/runbooks/HoldfastArchiveFailed.md
+              summary: "a scheduled backup on n1 failed"
+              description: "The node retries every minute. Its log shows the reason."
+              runbook_url: https://github.com/holdfastdb/holdfast/blob/main/docs/runbooks/README.md#holdfastarchivefailed
   - name: HoldfastArchiveFailed stays silent
     interval: 1m
     input_series:
@@ -875,9 +875,9 @@ tests:
         exp_alerts:
           - exp_labels: {severity: warning, job: holdfast}
             exp_annotations:
-              summary: "the leader of holdfast has not compared the state of every member for 15 minutes"
-              description: "A difference between the nodes would not be detected."
-              runbook_url: https://github.com/holdfastdb/holdfast/blob/main/docs/runbooks/HoldfastStateNotCompared.md
+              summary: "the leader of holdfast hasn't compared every member's data for 15 minutes"
+              description: "Differences between the nodes could go unnoticed."
+              runbook_url: https://github.com/holdfastdb/holdfast/blob/main/docs/runbooks/README.md#holdfaststatenotcompared
   - name: HoldfastStateNotCompared stays silent
     interval: 1m
     input_series:

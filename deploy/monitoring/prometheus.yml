@@ -1,4 +1,4 @@
-# Example for three nodes with --admin-addr :9090. Only Prometheus may have access to this port.
+# Example for three nodes. If they set --admin-addr, use that port. If they serve HTTPS on 8080, add "scheme: https".
 global:
   scrape_interval: 15s
   evaluation_interval: 15s
@@ -7,9 +7,9 @@ rule_files:
   - alerts.yaml
 
 scrape_configs:
-  - job_name: holdfast # one job for each cluster; the name must contain "holdfast"
+  - job_name: holdfast # one job per cluster; the name must contain "holdfast"
     static_configs:
       - targets:
-          - n1.internal:9090
-          - n2.internal:9090
-          - n3.internal:9090
+          - n1:8080
+          - n2:8080
+          - n3:8080

@@ -8,7 +8,7 @@ import (
 // data on disk, the leader lets such nodes restart one at a time. Otherwise they all go on until an operator has saved the
 // sessions. A directory that has become read-only still has its data.
 
-const storageRunbook = "https://github.com/holdfastdb/holdfast/blob/main/docs/runbooks/HoldfastStorageLost.md"
+const storageRunbook = "https://github.com/holdfastdb/holdfast/blob/main/docs/runbooks/README.md#holdfaststoragelost"
 
 // StorageWarning returns a warning in capitals if members have lost their storage and cannot leave, because the rest would not
 // have a majority with its data on disk. Otherwise it returns "".
