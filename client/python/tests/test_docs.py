@@ -41,7 +41,7 @@ class GuideTests(unittest.TestCase):
         readme = re.findall(
             r"(?ms)^```python\n(.*?)^```$", (ROOT / "client" / "python" / "README.md").read_text("utf-8")
         )
-        fastapi, flask = blocks("On a real site", "python")
+        fastapi, flask = blocks("Require a recent login", "python")
         settings = {"HOLDFAST_ADDR": ",".join(nodes.cluster().addresses), "HOLDFAST_KEY": nodes.cluster().key}
         with mock.patch.dict(os.environ, settings):
             for code in [
@@ -71,7 +71,7 @@ class GuideTests(unittest.TestCase):
         real.update({"127.0.0.1:8000": address, "--port 8000": "--port " + address.split(":")[1]})
         install, start = blocks(framework, "sh")
         code = blocks(framework, "python")[0]
-        script = f"set -e\n{blocks('Get ready', 'sh')[1]}{install}cat > shop.py <<'END'\n{code}END\n{start}"
+        script = f"set -e\n{blocks('Set up', 'sh')[1]}{install}cat > shop.py <<'END'\n{code}END\n{start}"
         env = {**os.environ, "PATH": f"{Path(sys.executable).parent}:{os.environ['PATH']}", "PYTHONUNBUFFERED": "1"}
         with open(directory / "log", "w+") as log:
             shop = subprocess.Popen(
