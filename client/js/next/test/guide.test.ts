@@ -70,7 +70,7 @@ describe("its login at an OpenID provider", () => {
       (String(url).startsWith(issuer) ? provider.fetch : cluster)(url, init),
     );
     reader.follow("## The first login", "## Log in with Auth0");
-    reader.follow("## Log in with Auth0", "## On a real site");
+    reader.follow("## Log in with Auth0", "## In production");
     const login = readFileSync(new URL("../../../../examples/next-shop/lib/login.ts", import.meta.url), "utf8");
     const offline = login.replace('scope: "openid email"', 'scope: "openid email offline_access", prompt: "consent"');
     reader.write("lib/login.ts", offline);
@@ -144,6 +144,6 @@ describe("its login at an OpenID provider", () => {
 });
 
 test("its React application without Next.js compiles", () => {
-  reader.follow("## React without Next.js", "The server, here with Express");
+  reader.follow("## React without Next.js", "Save the Express server");
   reader.compile();
 });

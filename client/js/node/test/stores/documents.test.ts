@@ -144,10 +144,8 @@ test("the server of docs/frontend.md keeps the session of a React application", 
 
 test("the other set-ups in the documents run", async () => {
   const [short, production] = examples("../../../../../docs/express.md", "## Your own application");
-  const [auth0, betterAuth, react] = examples("../../README.md", "## Stores for frameworks");
-  for (const setup of [`${short}\n${production}`, react]) {
-    await run(`import express from "express"; const app = express();\n${setup}`);
-  }
+  const [auth0, betterAuth] = examples("../../README.md", "## Stores for frameworks");
+  await run(`import express from "express"; const app = express();\n${short}\n${production}`);
   expect(await run(auth0!)).toHaveProperty("auth0");
   expect(await run(betterAuth!)).toHaveProperty("auth");
 });
