@@ -82,10 +82,14 @@ func TestTheUnitWaitsForADrainAndWatchesANodeThatIsAlone(t *testing.T) {
 }
 
 func TestTheSettingsAreEditedBeforeTheServiceIsStarted(t *testing.T) {
-	text := read(t, "systemd/README.md")
-	edit, install, start := strings.Index(text, "Edit `holdfast.env`"), strings.Index(text, "# install "), strings.Index(text, "systemctl enable --now")
-	if edit < 0 || install < edit || start < install {
-		t.Errorf("holdfast.env is edited at %d, installed at %d, and the service is started at %d", edit, install, start)
+	// The README installs the files, and sends the reader to install.md for the rest.
+	_, steps, _ := strings.Cut(read(t, "../docs/install.md"), "\n## Start three nodes\n")
+	before, _, linked := strings.Cut(read(t, "systemd/README.md"), "install.md#start-three-nodes")
+	text := before + steps
+	install, edit := strings.Index(text, "holdfast.env /etc/holdfast/"), strings.Index(text, "edit `/etc/holdfast/holdfast.env`")
+	start := strings.Index(text, "systemctl enable --now")
+	if !linked || install < 0 || edit < install || start < edit {
+		t.Errorf("holdfast.env is installed at %d, edited at %d, and the service is started at %d (linked: %t)", install, edit, start, linked)
 	}
 }
 
