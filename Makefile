@@ -198,7 +198,7 @@ manifests: ## write the manifests in deploy/kubernetes from the Helm chart
 	@scripts/ci-packages helm && cd deploy/helm && $(GO) test $(GO_TEST_FLAGS) -count=1 -run TestThePlainManifests . -update
 
 .PHONY: release
-release: ## build everything that people install into dist/; VERSION=v1.2.3 if the last commit has no tag
+release: ## build everything that people install into dist/, with the version from CHANGELOG.md
 	cd scripts/release && $(GO) run . -out $(CURDIR)/dist -platforms '$(PLATFORMS)' $(if $(filter command environment,$(origin VERSION)),-version $(VERSION)) $(UNCOMMITTED)
 
 .PHONY: test-release

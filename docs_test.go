@@ -89,7 +89,7 @@ func TestFilesThatDocumentsNameExist(t *testing.T) {
 				continue
 			}
 			folder, _, _ := strings.Cut(name, "/")
-			if _, err := os.Stat(folder); err != nil || folder == "bin" {
+			if _, err := os.Stat(folder); err != nil || folder == "bin" || folder == "." {
 				continue // not a path in this repository, or a program that make builds
 			}
 			checked++

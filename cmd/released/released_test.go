@@ -6,6 +6,7 @@ import (
 	"maps"
 	"os"
 	"path/filepath"
+	"regexp"
 	"slices"
 	"testing"
 	"time"
@@ -17,13 +18,24 @@ import (
 	"github.com/holdfastdb/holdfast/session"
 )
 
-// releases lists the releases with data in testdata.
-var releases = []string{"0.1.0", "0.2.0", "0.3.0"}
+// releases returns the versions in the change log, except for release candidates. Each must have a file in testdata.
+func releases(t *testing.T) []string {
+	t.Helper()
+	changes := must.Get(os.ReadFile("../../CHANGELOG.md"))(t)
+	var versions []string
+	for _, heading := range regexp.MustCompile(`(?m)^## ([\d.]+) `).FindAllSubmatch(changes, -1) {
+		versions = append(versions, string(heading[1]))
+	}
+	if files := must.Get(os.ReadDir("testdata"))(t); len(files) != len(versions) {
+		t.Fatalf("the change log has the releases %v, but testdata has %d files", versions, len(files))
+	}
+	return versions
+}
 
 var strong = session.Consistency{Strong: true}
 
 func TestTheDataDirectoriesOfEachReleaseOpen(t *testing.T) {
-	for _, release := range releases {
+	for _, release := range releases(t) {
 		t.Run(release, func(t *testing.T) {
 			dir, want := unpack(t, release)
 			// Without its table, n1 must apply every command in the old log again.
@@ -45,7 +57,7 @@ func TestTheDataDirectoriesOfEachReleaseOpen(t *testing.T) {
 }
 
 func TestTheArchiveOfEachReleaseIsRestored(t *testing.T) {
-	for _, release := range releases {
+	for _, release := range releases(t) {
 		t.Run(release, func(t *testing.T) {
 			dir, want := unpack(t, release)
 			archive := must.Get(os.Open(filepath.Join(dir, "saved.archive")))(t)

@@ -15,7 +15,7 @@ import (
 
 func main() {
 	out := flag.String("out", "dist", "directory for the results; it is emptied first")
-	version := flag.String("version", "", "version of the release, such as v1.2.3; default: the tag of the commit, or a pseudo-version")
+	version := flag.String("version", "", "version of the release, such as v1.2.3; default: from CHANGELOG.md")
 	only := flag.String("platforms", "", "platforms to build for, such as linux/amd64,darwin/arm64; default: all")
 	uncommitted := flag.Bool("uncommitted", false, "also build uncommitted changes, for tests")
 	flag.Parse()

@@ -2,7 +2,6 @@ package main
 
 import (
 	"context"
-	"errors"
 	"os"
 	"path"
 	"path/filepath"
@@ -11,12 +10,8 @@ import (
 	"strings"
 )
 
-var (
-	// link matches a link or an image in a document.
-	link = regexp.MustCompile(`(\]\(|<img src=")([^)"\s]+)`)
-	// firstSteps matches the commands in the README that build and start Holdfast.
-	firstSteps = regexp.MustCompile("(?s)With [^\n]* make:\n\n(```sh\n)git clone .*?\nmake run( +#[^;\n]+)[^\n]*")
-)
+// link matches a link or an image in a document.
+var link = regexp.MustCompile(`(\]\(|<img src=")([^)"\s]+)`)
 
 // manual returns the paths of the documents, which link to each other, and of the files in deploy without their tests.
 func manual(ctx context.Context, root string) ([]string, error) {
@@ -29,20 +24,13 @@ func manual(ctx context.Context, root string) ([]string, error) {
 	}), nil
 }
 
-// installed returns a file as an installation has it: without the rest of the repository, but with the program.
+// installed returns a file as an installation has it, without the rest of the repository.
 func (s *source) installed(name string) ([]byte, error) {
 	content, err := os.ReadFile(s.path(name))
 	if err != nil || filepath.Ext(name) != ".md" {
 		return content, err
 	}
-	text := s.linkToGitHub(name, string(content), s.manual)
-	if name == "README.md" {
-		if !firstSteps.MatchString(text) {
-			return nil, errors.New("README.md has no first steps: they must begin with the Go version, git clone and make run")
-		}
-		text = firstSteps.ReplaceAllString(text, "${1}./holdfast dev$2")
-	}
-	return []byte(text), nil
+	return []byte(s.linkToGitHub(name, string(content), s.manual)), nil
 }
 
 // linkToGitHub makes the links of a document lead to GitHub, except for those to the files that are beside it.

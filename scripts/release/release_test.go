@@ -104,8 +104,8 @@ func TestTheReadmeInAnArchiveStartsTheProgram(t *testing.T) {
 	unpacked := t.TempDir()
 	run(t, exec.Command("tar", "-xzf", filepath.Join(dir, "holdfast-1.2.3-rc.1-linux-amd64.tar.gz"), "-C", unpacked, "--strip-components=1"))
 	for name, want := range map[string]string{
-		filepath.Join(unpacked, "README.md"):      "## Try it\n\n```sh\n./holdfast dev      # three nodes on your machine\n```\n",
-		s.path("made/manual/README.md"):           "## Try it\n\n```sh\nholdfast dev      # three nodes on your machine\n```\n",
+		filepath.Join(unpacked, "README.md"):      "```sh\n./holdfast dev ",
+		s.path("made/manual/README.md"):           "```sh\nholdfast dev ",
 		filepath.Join(unpacked, "docs/django.md"): "](https://github.com/holdfastdb/holdfast/blob/" + s.commit + "/client/django/README.md#cache-and-locks)",
 	} {
 		if text, err := os.ReadFile(name); err != nil || !strings.Contains(string(text), want) {
@@ -165,6 +165,25 @@ func TestNotesAreTheSectionOfTheVersion(t *testing.T) {
 	for name, want := range map[string]string{"Unreleased": "- new\n", "1.2.0": "### Added\n\n- a\n", "1.1.0": "- b\n", "1.3.0": ""} {
 		if got := section(log, name); got != want {
 			t.Errorf("%s: %q, want %q", name, got, want)
+		}
+	}
+}
+
+func TestTheVersionComesFromTheChangeLog(t *testing.T) {
+	s := &source{root: t.TempDir(), time: time.Unix(1_700_000_000, 0)}
+	run(t, exec.Command("git", "init", "--quiet", s.root))
+	for _, step := range []struct{ file, text, want string }{
+		{"CHANGELOG.md", "# Changelog\n\n## Unreleased\n\n## 0.3.0 - 2026-12-22\n\n## 0.2.0 - 2026-12-21\n", "v0.3.1-0.20231114221320-COMMIT"},
+		{"CHANGELOG.md", "# Changelog\n\n## 0.4.0 - 2027-01-04\n\n## 0.3.0 - 2026-12-22\n", "v0.4.0"},
+		{"main.go", "package main\n", "v0.4.1-0.20231114221320-COMMIT"},
+	} {
+		write(t, filepath.Join(s.root, step.file), step.text)
+		run(t, exec.Command("git", "-C", s.root, "add", "."))
+		run(t, exec.Command("git", "-C", s.root, "-c", "user.name=test", "-c", "user.email=test@example.com", "-c", "commit.gpgsign=false", "commit", "-m", "change"))
+		s.commit = strings.TrimSpace(run(t, exec.Command("git", "-C", s.root, "rev-parse", "HEAD")))
+		got, err := s.versionOfChangeLog(t.Context())
+		if want := strings.Replace(step.want, "COMMIT", s.commit[:12], 1); err != nil || got != want {
+			t.Errorf("after a commit of %q: %q, %v; want %q", step.text, got, err, want)
 		}
 	}
 }

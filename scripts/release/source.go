@@ -3,6 +3,7 @@ package main
 import (
 	"bytes"
 	"context"
+	"errors"
 	"fmt"
 	"os"
 	"os/exec"
@@ -20,7 +21,7 @@ import (
 type source struct {
 	root    string // the checkout
 	made    string // a temporary directory for generated files, such as the binaries
-	version string // without the v: 1.2.3, or 0.0.0-20261221025645-2638bb66e569
+	version string // without the v: 1.2.3, or 1.2.4-0.20261221025645-2638bb66e569
 	commit  string
 	time    time.Time // time of the commit; also the modification time of all files in the release
 	manual  []string  // paths of the documents and of the files in deploy; an installation has them under the same paths
@@ -31,8 +32,8 @@ type source struct {
 // versionForm is the form of versions that all kinds of packages can express.
 var versionForm = regexp.MustCompile(`^v\d+\.\d+\.\d+(-rc\.\d+)?$`)
 
-// openSource returns the last commit as the source of a release. If no version is given, it uses the commit's tag or a
-// pseudo-version. It returns an error if the checkout has uncommitted changes, because the release would contain them. For
+// openSource returns the last commit as the source of a release. If no version is given, it takes the version from the
+// change log. It returns an error if the checkout has uncommitted changes, because the release would contain them. For
 // tests, the argument "uncommitted" allows them.
 func openSource(ctx context.Context, version string, uncommitted bool) (*source, error) {
 	root, err := output(ctx, ".", "git", "rev-parse", "--show-toplevel")
@@ -57,7 +58,9 @@ func openSource(ctx context.Context, version string, uncommitted bool) (*source,
 	}
 	s := &source{root: root, commit: commit, time: time.Unix(unix, 0).UTC(), uncommitted: uncommitted}
 	if version == "" {
-		version = s.defaultVersion(ctx)
+		if version, err = s.versionOfChangeLog(ctx); err != nil {
+			return nil, err
+		}
 	}
 	version = "v" + strings.TrimPrefix(version, "v")
 	if !versionForm.MatchString(version) && !module.IsPseudoVersion(version) {
@@ -71,19 +74,29 @@ func openSource(ctx context.Context, version string, uncommitted bool) (*source,
 	return s, err
 }
 
-// defaultVersion returns the commit's tag if it is a version, and otherwise a pseudo-version, like the go command.
-func (s *source) defaultVersion(ctx context.Context) string {
-	tags, _ := output(ctx, s.root, "git", "tag", "--points-at", s.commit) // without tags, the output is empty
-	for tag := range strings.Lines(tags) {
-		if tag = strings.TrimSpace(tag); versionForm.MatchString(tag) {
-			return tag
-		}
+// releaseHeading matches the heading of a release in the change log, such as "## 1.2.3 - 2026-12-01".
+var releaseHeading = regexp.MustCompile(`(?m)^## (\d\S*)`)
+
+// versionOfChangeLog returns the newest version in the change log, if the commit is the one that releases it: the commit
+// changes the change log, and leaves no section "Unreleased". Any other commit gets a pseudo-version after that release.
+func (s *source) versionOfChangeLog(ctx context.Context) (string, error) {
+	text, err := os.ReadFile(s.path("CHANGELOG.md"))
+	if err != nil {
+		return "", err
 	}
-	older, err := output(ctx, s.root, "git", "describe", "--tags", "--abbrev=0", "--match=v[0-9]*", s.commit)
-	if err != nil || !versionForm.MatchString(older) { // there is no earlier release
-		return module.PseudoVersion("v0", "", s.time, s.commit[:12])
+	heading := releaseHeading.FindSubmatch(text)
+	if heading == nil {
+		return "", errors.New(`CHANGELOG.md has no release: add a heading such as "## 1.2.3 - 2026-12-01"`)
 	}
-	return module.PseudoVersion(semver.Major(older), older, s.time, s.commit[:12])
+	newest := "v" + string(heading[1])
+	lastChange, err := output(ctx, s.root, "git", "log", "-1", "--format=%H", "--", "CHANGELOG.md")
+	if err != nil {
+		return "", err
+	}
+	if lastChange == s.commit && section(string(text), "Unreleased") == "" {
+		return newest, nil
+	}
+	return module.PseudoVersion(semver.Major(newest), newest, s.time, s.commit[:12]), nil
 }
 
 // path returns the path of a file in the checkout, or of a generated file if its name begins with "made/".

@@ -2,6 +2,7 @@ package devcluster
 
 import (
 	"bufio"
+	"cmp"
 	"fmt"
 	"io"
 	"os"
@@ -18,49 +19,65 @@ import (
 	"github.com/holdfastdb/holdfast/scripts/harness/must"
 )
 
-// tourStep matches a command in docs/tour.md and what a reader should see. In the latter, … stands for any text.
-var tourStep = regexp.MustCompile("```sh\n([^`]+)```\n\n```text\n([^`]+)```\n")
+var (
+	transcript   = regexp.MustCompile("(?s)```console\n\\$ (.*?)```")
+	sessionToken = regexp.MustCompile(`hfs_[\w.-]+`)
+)
 
-// Types the commands of docs/tour.md, on other ports than those of the page.
-func TestTheTourShowsWhatItSays(t *testing.T) {
+// Types the commands of the pages for new users, on other ports than those of the pages.
+func TestTheFirstPagesShowWhatCommandsPrint(t *testing.T) {
 	if _, err := exec.LookPath("curl"); err != nil {
 		t.Skip("NOT CHECKED: the tour: ", err)
 	}
-	page := must.Get(os.ReadFile("../../../docs/tour.md"))(t)
 	dir := t.TempDir()
 	must.Do(t, os.Mkdir(filepath.Join(dir, "bin"), 0o700))
 	must.Get(harness.Build(t.Context(), filepath.Join(dir, "bin")))(t)
+	must.Do(t, os.Symlink("bin/holdfast", filepath.Join(dir, "holdfast"))) // as in an unpacked release
 	port := freeDevPort(t, 3)
-	for port%10 != 0 { // the page has 127.0.0.1:808[1-3]
+	for port%10 != 0 { // the tour has 127.0.0.1:808[1-3]
 		port = freeDevPort(t, 3)
 	}
-	startTour(t, dir, port)
+	startDev(t, dir, "--port", fmt.Sprint(port))
 	ports := strings.NewReplacer("127.0.0.1:808", fmt.Sprintf("127.0.0.1:%d", port/10), "127.0.0.1:7610", loopback(devConsolePort+port-DefaultPort))
+	key := strings.TrimSpace(string(must.Get(os.ReadFile(filepath.Join(dir, ".holdfast-dev", "service.key")))(t)))
 
-	steps := tourStep.FindAllStringSubmatch(string(page), -1)
-	if len(steps) != 7 {
-		t.Fatalf("%d commands with their output, want 7", len(steps))
-	}
-	for _, step := range steps {
-		command := ports.Replace(step[1])
-		if strings.Contains(command, "[1-3]") {
-			waitForAll(t, port)
+	for _, name := range []string{"README.md", "docs/http.md", "docs/tour.md"} {
+		waitForAll(t, port)
+		blocks := transcript.FindAllStringSubmatch(string(must.Get(os.ReadFile("../../../"+name))(t)), -1)
+		if len(blocks) == 0 {
+			t.Errorf("%s has no commands", name)
 		}
-		want := regexp.MustCompile("^" + strings.ReplaceAll(regexp.QuoteMeta(step[2]), "…", ".*"))
-		for deadline := time.Now().Add(time.Minute); ; time.Sleep(time.Second) {
-			shell := exec.CommandContext(t.Context(), "sh", "-c", command)
-			shell.Dir = dir
-			got, err := shell.Output()
-			if err == nil && want.Match(got) {
-				break
-			}
-			// A busy machine may lose its leader at any time. Then the answer is 503, and the reader tries again.
-			if !strings.Contains(string(got), `"status":503`) || time.Now().After(deadline) {
-				t.Fatalf("$ %s%s%v\nwant %s", command, got, err, step[2])
+		token := ""
+		for _, block := range blocks {
+			for step := range strings.SplitSeq(block[1], "\n$ ") {
+				command, shown, _ := strings.Cut(step, "\n")
+				if strings.Contains(command, "[1-3]") {
+					waitForAll(t, port)
+				}
+				got := typeCommand(t, dir, ports.Replace(command), shown, "KEY="+key, "TOKEN="+token)
+				token = cmp.Or(sessionToken.FindString(got), token)
 			}
 		}
 	}
 	checkStatusOfInstall(t, dir, port)
+}
+
+// typeCommand runs a command, and checks that it prints what a page shows. There, … stands for any text.
+func typeCommand(t *testing.T, dir, command, shown string, env ...string) string {
+	t.Helper()
+	want := regexp.MustCompile("^" + strings.ReplaceAll(regexp.QuoteMeta(strings.TrimSpace(shown)), "…", ".*") + "\n?$")
+	for deadline := time.Now().Add(time.Minute); ; time.Sleep(time.Second) {
+		shell := exec.CommandContext(t.Context(), "sh", "-c", command)
+		shell.Dir, shell.Env = dir, append(os.Environ(), env...)
+		got, err := shell.Output()
+		if err == nil && want.Match(got) {
+			return string(got)
+		}
+		// A busy machine may lose its leader at any time. Then the response is 503, and the reader tries again.
+		if !strings.Contains(string(got), `"status":503`) || time.Now().After(deadline) {
+			t.Fatalf("$ %s\n%s%v\nwant %s", command, got, err, shown)
+		}
+	}
 }
 
 // variable matches what differs between the states of two healthy clusters: numbers, ids, the place of the leader, and the
@@ -84,10 +101,10 @@ func checkStatusOfInstall(t *testing.T, dir string, port int) {
 	}
 }
 
-// startTour starts `holdfast dev` as `make run` does, and waits until it has printed the link to the console.
-func startTour(t *testing.T, dir string, port int) {
+// startDev starts `holdfast dev` as `make run` does, and waits until it has printed the link to the console.
+func startDev(t *testing.T, dir string, args ...string) {
 	t.Helper()
-	cmd := exec.Command("bin/holdfast", "dev", "--port", fmt.Sprint(port))
+	cmd := exec.Command("bin/holdfast", append([]string{"dev"}, args...)...)
 	cmd.Dir, cmd.Stderr = dir, os.Stderr
 	out := must.Get(cmd.StdoutPipe())(t)
 	dev := must.Get(child.Start(cmd))(t)
