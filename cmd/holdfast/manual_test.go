@@ -6,6 +6,7 @@ import (
 	"io/fs"
 	"net/http"
 	"os"
+	"os/exec"
 	"path/filepath"
 	"regexp"
 	"strings"
@@ -118,3 +119,25 @@ func TestMessagesAndCommandsInTroubleExist(t *testing.T) {
 }
 
 var inBackquotes = regexp.MustCompile("`([^`]+)`")
+
+// mention matches a command of holdfast in backquotes, or on a line of a code block. One of the groups has its arguments.
+var mention = regexp.MustCompile("(?m)`(?:bin/)?holdfast ([a-z][^`]*)`|^ *(?:\\$ |sudo )?(?:bin/|\\./)?holdfast ([a-z].*)$")
+
+func TestCommandsInAllDocumentsExist(t *testing.T) {
+	listed, err := exec.Command("git", "-C", "../..", "ls-files", "*.md").Output()
+	if err != nil {
+		t.Skip("NOT CHECKED: these are not the sources as Git has them:", err)
+	}
+	checked := 0
+	for _, page := range strings.Fields(string(listed)) {
+		for _, found := range mention.FindAllStringSubmatch(string(must.Get(os.ReadFile("../../"+page))(t)), -1) {
+			if args := found[1] + found[2]; args != "keys" { // a group of commands
+				checkCommand(t, (&program{}).root(), page, args)
+				checked++
+			}
+		}
+	}
+	if checked < 100 {
+		t.Errorf("only %d commands were found", checked)
+	}
+}
