@@ -117,8 +117,8 @@ type readyCollector struct {
 func newReadyCollector(s *Server) *readyCollector {
 	return &readyCollector{
 		s:     s,
-		ready: prometheus.NewDesc("holdfast_ready", "1 if /readyz reports that this node may serve requests, else 0.", nil, nil),
-		check: prometheus.NewDesc("holdfast_ready_check", "1 if this check of /readyz passes, else 0.", []string{"check"}, nil),
+		ready: prometheus.NewDesc("holdfast_ready", "1 if /readyz passes.", nil, nil),
+		check: prometheus.NewDesc("holdfast_ready_check", "1 if this /readyz check passes.", []string{"check"}, nil),
 	}
 }
 

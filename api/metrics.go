@@ -36,10 +36,10 @@ func newMetrics(registerer prometheus.Registerer, table []*route, connections fu
 	m := &metrics{
 		figures: cmp.Or(counts, new(figures.Requests)),
 		requests: prometheus.NewCounterVec(prometheus.CounterOpts{
-			Name: "holdfast_http_requests_total", Help: "Answered requests by route, method and status.",
+			Name: "holdfast_http_requests_total", Help: "Completed requests.",
 		}, []string{"route", "method", "code"}),
 		limited: prometheus.NewCounterVec(prometheus.CounterOpts{
-			Name: "holdfast_http_rate_limited_total", Help: "Requests refused with 429, by the exceeded limit for one address: requests, logins or bad_tokens.",
+			Name: "holdfast_http_rate_limited_total", Help: "Requests rejected with 429, by rate limit: requests, logins, or bad_tokens.",
 		}, []string{"limit"}),
 		problems: make(map[session.Code]prometheus.Counter),
 	}
@@ -47,13 +47,13 @@ func newMetrics(registerer prometheus.Registerer, table []*route, connections fu
 		m.limited.WithLabelValues(string(by))
 	}
 	problems := prometheus.NewCounterVec(prometheus.CounterOpts{
-		Name: "holdfast_http_problems_total", Help: "Error answers by problem code (/errors/ explains each code).",
+		Name: "holdfast_http_problems_total", Help: "Error responses by error code.",
 	}, []string{"problem"})
 	for code := range problemTypes {
 		m.problems[code] = problems.WithLabelValues(string(code))
 	}
 	durations := prometheus.NewHistogramVec(prometheus.HistogramOpts{
-		Name: "holdfast_http_request_duration_seconds", Help: "Seconds from the end of a request's head to its answer.",
+		Name: "holdfast_http_request_duration_seconds", Help: "Seconds from receiving a request's headers to sending the response.",
 		Buckets: []float64{.00005, .0001, .00025, .0005, .001, .0025, .005, .01, .025, .05, .1, .25, .5, 1, 2.5, 5},
 	}, []string{"route", "method"})
 	inFlight := prometheus.NewGaugeFunc(prometheus.GaugeOpts{

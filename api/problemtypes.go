@@ -23,31 +23,31 @@ const codeNotLeader session.Code = "not_leader"
 var problemTypes = map[session.Code]problemType{
 	session.CodeInvalidRequest: {
 		status: http.StatusBadRequest, title: "The request is not valid",
-		help: "The detail says what is wrong. The same request will fail again: correct it first.",
+		help: "The detail field says what to correct.",
 	},
 	session.CodeSessionInvalid: {
 		status: http.StatusUnauthorized, title: "No valid session", challenge: "Session",
-		help: "The session token is missing, unknown, wrong, expired or revoked; the answer does not say which. Log in again.",
+		help: "The session token is missing, unknown, wrong, expired, or revoked. Log in again.",
 	},
 	session.CodeLoginInvalid: {
 		status: http.StatusUnauthorized, title: "The login is not valid", challenge: `Bearer error="invalid_token"`,
-		help: "The login JWT is missing or was refused; the detail says why. Get a new one from the login issuer. If the detail names max_age=0, a refresh token or a silent login is not enough: the user must authenticate again.",
+		help: "The login JWT is missing or was rejected; the detail field says why. If it mentions max_age=0, the user must authenticate again: a refresh token isn't enough.",
 	},
 	session.CodeKeyInvalid: {
 		status: http.StatusUnauthorized, title: "The key is not valid", challenge: "Bearer",
-		help: "This call needs a service key (hfk_…) or an operator key (hfo_…) that was not revoked. holdfast keys list shows the valid keys. One that was added to a keys file works after a reload (SIGHUP) of every node.",
+		help: "Send a service key (hfk_…) or operator key (hfo_…) that holdfast keys list shows. After adding a key to a keys file, reload every node.",
 	},
 	session.CodeForbidden: {
 		status: http.StatusForbidden, title: "Not allowed",
-		help: "The credential is valid, but not for this. The detail says which one is needed.",
+		help: "The detail field says which credential this request needs.",
 	},
 	session.CodeProtectedKey: {
 		status: http.StatusForbidden, title: "The key is protected",
-		help: "The operator protects this key of the session's data: only a service key may set, change or remove it.",
+		help: "Only a service key can change this key in the session's data.",
 	},
 	session.CodeCrossOrigin: {
 		status: http.StatusForbidden, title: "The write came from another origin",
-		help: "A browser sent this write with a cookie from another origin. Send it from the same origin, or name the origin in the server's trusted origins.",
+		help: "Send it from the same origin, or add the origin to --trusted-origins.",
 	},
 	session.CodeNotFound: {
 		status: http.StatusNotFound, title: "Not found",
@@ -55,19 +55,19 @@ var problemTypes = map[session.Code]problemType{
 	},
 	session.CodeMethodNotAllowed: {
 		status: http.StatusMethodNotAllowed, title: "The method is not allowed",
-		help: "The header Allow lists the methods of this address.",
+		help: "The Allow header lists the supported methods.",
 	},
 	session.CodeSessionLimit: {
 		status: http.StatusConflict, title: "Too many sessions",
-		help: "The user has reached the operator's limit of live sessions. End one first.",
+		help: "The user has reached the session limit. Revoke a session first.",
 	},
 	session.CodeIdempotencyConflict: {
 		status: http.StatusConflict, title: "The idempotency key was used",
-		help: "The Idempotency-Key was used for another body, or its outcome can no longer be repeated. Use a new key for a new write.",
+		help: "It was sent with a different body, or its result is no longer available. Use a new Idempotency-Key for each write.",
 	},
 	session.CodeVersionConflict: {
 		status: http.StatusPreconditionFailed, title: "The version does not match",
-		help: "The session's data or the item has changed since the version in If-Match, or the item exists although If-None-Match forbids it. Read it again, apply your change, and send the new ETag.",
+		help: "The If-Match or If-None-Match condition failed. Read the session or item again, reapply your change, and send the new ETag.",
 	},
 	session.CodePayloadTooLarge: {
 		status: http.StatusRequestEntityTooLarge, title: "Too large",
@@ -87,27 +87,27 @@ var problemTypes = map[session.Code]problemType{
 	},
 	codeNotLeader: {
 		status: http.StatusTooManyRequests, title: "Not the leader", retryAfter: "1",
-		help: "Only /leaderz gives this answer, for load balancers that look for the leader. All other requests work on every node.",
+		help: "Only /leaderz returns this error. All other requests work on every node.",
 	},
 	session.CodeHeadersTooLarge: {
 		status: http.StatusRequestHeaderFieldsTooLarge, title: "The headers are too large",
-		help: "The limit for the head of a request is 32 KiB. Large cookies are the usual cause.",
+		help: "The limit is 32 KiB. Large cookies are the usual cause.",
 	},
 	session.CodeNoLeader: {
 		status: http.StatusServiceUnavailable, title: "No leader", retryAfter: "1",
-		help: "The cluster had no leader within the request's deadline, and the write was not executed. Try again.",
+		help: "The write was not executed. Try again.",
 	},
 	session.CodeStaleNode: {
 		status: http.StatusServiceUnavailable, title: "This node may be out of date", retryAfter: "1",
-		help: "The node cannot prove that its data are up to date, so it does not answer. Try again, or use another node.",
+		help: "The node can't confirm that its data is current. Try again, or use another node.",
 	},
 	session.CodeDraining: {
 		status: http.StatusServiceUnavailable, title: "This node is stopping", retryAfter: "1",
-		help: "The node is being stopped. Use another node.",
+		help: "Use another node.",
 	},
 	session.CodeOverloaded: {
 		status: http.StatusServiceUnavailable, title: "Overloaded", retryAfter: "1",
-		help: "The node is overloaded, or did not finish the request in time. Try again later.",
+		help: "The node has too many requests, or didn't finish this one in time. Try again later.",
 	},
 	session.CodeOutcomeUnknown: {
 		status: http.StatusServiceUnavailable, title: "The outcome is unknown", retryAfter: "1",
@@ -119,23 +119,23 @@ var problemTypes = map[session.Code]problemType{
 	},
 	session.CodeQuorumAtRisk: {
 		status: http.StatusConflict, title: "The quorum would be lost",
-		help: "After the change too few voters would be healthy for writes. Repair or add a node first, or add ?force=true to make the change anyway.",
+		help: "The change would leave too few healthy voters. Repair or add a node first, or override with ?force=true.",
 	},
 	session.CodeChangeRefused: {
 		status: http.StatusConflict, title: "The change is refused",
-		help: "The cluster's current state does not allow this change. The detail says why. Nothing was changed.",
+		help: "The detail field says why. Nothing was changed.",
 	},
 	session.CodeUpgradePending: {
 		status: http.StatusServiceUnavailable, title: "An upgrade is not finished", retryAfter: "5",
-		help: "A member of the cluster runs a release that does not support this call yet, or did not answer recently. Upgrade every member, or remove members that are lost permanently.",
+		help: "A member is down or runs a release without this feature. Upgrade every member, or remove members that are gone for good.",
 	},
 	session.CodeImpersonated: {
 		status: http.StatusForbidden, title: "Not allowed while acting for a user",
-		help: "In this session a member of the staff acts for the user. It cannot change protected data, prove a new login, act for a third user or end other sessions. Use the staff member's own session or the user's.",
+		help: "An impersonated session can't change protected keys, step up, impersonate, or revoke other sessions.",
 	},
 	session.CodeInternal: {
 		status: http.StatusInternalServerError, title: "Internal error",
-		help: "The node failed to process the request. Its log has the details under the request's id.",
+		help: "The node's log has the details under the request ID.",
 	},
 }
 

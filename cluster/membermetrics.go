@@ -23,22 +23,22 @@ func newMemberCollector(n *Node) *memberCollector {
 	}
 	return &memberCollector{
 		n:       n,
-		members: desc("members", "Members of the cluster's configuration, as this node knows it."),
-		voters:  desc("voters", "Voters of the cluster's configuration, as this node knows it."),
-		healthy: desc("healthy_voters", "On the leader: voters that answer, keep up and have the same state, itself included."),
+		members: desc("members", "Number of members."),
+		voters:  desc("voters", "Number of voters."),
+		healthy: desc("healthy_voters", "On the leader: voters that are reachable, caught up, and consistent, including the leader."),
 		tolerance: desc("failure_tolerance",
 			"On the leader: how many more healthy voters can fail before writes fail."),
-		up:  desc("member_up", "On the leader: 1 if the member answers, else 0.", "node"),
+		up:  desc("member_up", "On the leader: 1 if the member is reachable.", "node"),
 		lag: desc("member_lag_entries", "On the leader: entries that the member has not applied yet.", "node"),
 		heard: desc("member_last_heard_seconds",
-			"On the leader: seconds since the member last asked for a proof of freshness; -1 if it has not in this term.", "node"),
-		differs: desc("member_state_hash_differs", "On the leader: 1 if the member's state hash differs from the leader's, else 0.", "node"),
-		damaged: desc("member_damaged", "On the leader: 1 if the member found damage in its own data and stopped, else 0.", "node"),
+			"On the leader: seconds since the member last made contact; -1 if it hasn't in this term.", "node"),
+		differs: desc("member_state_hash_differs", "On the leader: 1 if the member's state hash differs from the leader's.", "node"),
+		damaged: desc("member_damaged", "On the leader: 1 if the member stopped because its data is corrupt.", "node"),
 		certificate: desc("certificate_not_after_timestamp_seconds",
-			"Unix time in seconds at which this node's cluster certificate expires. Without --cluster-cert the node renews it ten days before."),
+			"When this node's cluster certificate expires, in Unix seconds. Without --cluster-cert, the node renews it ten days early."),
 		own: desc("peer_certificate_valid",
-			"With --cluster-ca, for each connected node: 1 if it shows a valid certificate of that authority, else 0.", "node"),
-		key: desc("key_info", "Always 1: a cluster key that this node accepts, by its name, which is not secret, and its use.", "key", "use"),
+			"1 if the connected node presents a valid certificate from --cluster-ca.", "node"),
+		key: desc("key_info", "Always 1, for each cluster key this node accepts. The key label is not secret.", "key", "use"),
 	}
 }
 

@@ -77,13 +77,13 @@ func (m *nodeMetrics) makeHistograms() {
 		return h
 	}
 	short := []float64{.0005, .001, .0025, .005, .01, .025, .05, .1, .25, .5, 1, 2.5, 5}
-	m.batchCommands = histogram("batch_commands", "Commands in one log entry or one call to the leader.", prometheus.ExponentialBuckets(1, 2, 10))
+	m.batchCommands = histogram("batch_commands", "Commands per log entry or forwarded batch.", prometheus.ExponentialBuckets(1, 2, 10))
 	m.commits = histogram("commit_duration_seconds",
-		"Seconds from a proposal on this node to the machine's reply, for commands that were committed.", short)
+		"Seconds from proposing a command to getting its result, for committed commands.", short)
 	m.appends = histogram("log_append_duration_seconds",
-		"Seconds of one append to this node's log, its fsync included.", append([]float64{.0001, .00025}, short...))
+		"Seconds per log append, including fsync.", append([]float64{.0001, .00025}, short...))
 	m.pauses = histogram("write_pause_seconds",
-		"Duration in seconds of each completed pause in which this node found no leader for writes.",
+		"Seconds per period without a leader.",
 		[]float64{.01, .025, .05, .1, .25, .5, 1, 2.5, 5, 10, 30, 60, 300})
 }
 
@@ -99,25 +99,25 @@ func (m *nodeMetrics) makeCounters(n *Node) {
 	read := func(name, help string, value func() float64) {
 		m.all = append(m.all, prometheus.NewCounterFunc(opts(name, help), value))
 	}
-	m.failures = prometheus.NewCounterVec(opts("failed_proposals_total", "Commands of this node that failed, by reason."), []string{"reason"})
+	m.failures = prometheus.NewCounterVec(opts("failed_proposals_total", "Failed commands by reason."), []string{"reason"})
 	for _, e := range []*Error{ErrNoLeader, ErrOutcomeUnknown, ErrOverloaded, ErrDraining} {
 		m.failures.WithLabelValues(e.Unavailable())
 	}
 	m.all = append(m.all, m.failures)
 	m.forwarded = counter("forwarded_commands_total", "Commands sent to the leader by this node.")
-	m.retries = counter("retried_attempts_total", "Attempts to propose that were not executed or whose outcome is unknown.")
-	m.rounds = counter("freshness_rounds_total", "Rounds in which this node, as the leader, proved that it is still the leader.")
+	m.retries = counter("retried_attempts_total", "Proposal attempts that failed or had an unknown outcome.")
+	m.rounds = counter("freshness_rounds_total", "Times this node confirmed its leadership with a majority.")
 	m.elections = counter("elections_won_total", "Elections won by this node.")
 	m.leaders = counter("leader_changes_total", "Leader changes that this node has seen, including its first leader.")
-	read("write_pause_seconds_total", "Total seconds in which this node found no leader for writes, including a current pause.",
+	read("write_pause_seconds_total", "Total seconds without a leader, including an ongoing pause.",
 		func() float64 { return n.pauses.sum().Seconds() })
-	read("state_hash_comparisons_total", "Comparisons of a member's state hash with this leader's at one index.",
+	read("state_hash_comparisons_total", "State hash comparisons between this leader and a member.",
 		func() float64 { return float64(n.membership.followers.comparisons.Load()) })
-	read("state_hash_mismatches_total", "Times that this leader found a member whose state hash differs.",
+	read("state_hash_mismatches_total", "State hash comparisons that found a difference.",
 		func() float64 { return float64(n.membership.followers.mismatches.Load()) })
-	read("snapshots_total", "Flushes of the table that were made to truncate the log.",
+	read("snapshots_total", "Table flushes done to truncate the log.",
 		func() float64 { return float64(n.counts.Taken.Load()) })
-	read("states_sent_total", "Snapshots that this leader exported for members that were too far behind for the log.",
+	read("states_sent_total", "Snapshots sent to members that were too far behind to catch up from the log.",
 		func() float64 { return float64(n.counts.Exported.Load()) })
 	read("states_received_total", "Snapshots that this node received from a leader.",
 		func() float64 { return float64(n.counts.Installed.Load()) })
@@ -131,38 +131,38 @@ func (m *nodeMetrics) makeGauges(n *Node) {
 	flag := func(name, help string, value func() bool) {
 		gauge(name, help, func() float64 { return number(value()) })
 	}
-	gauge("freshness_age_seconds", "Age of this node's last proof of freshness in seconds; -1 if it has none.", func() float64 {
+	gauge("freshness_age_seconds", "Seconds since this node last confirmed that it is up to date; -1 if it never has.", func() float64 {
 		if n.freshness.lastProof.Load() == nil {
 			return -1
 		}
 		return n.freshness.freshAge().Seconds()
 	})
-	gauge("state_hash_age_seconds", "On the leader: seconds since the state hash of each member was compared, of the longest ago; else 0.", func() float64 {
+	gauge("state_hash_age_seconds", "On the leader: the most seconds any member has gone without a state hash comparison.", func() float64 {
 		return n.membership.comparedAge().Seconds()
 	})
-	gauge("log_file_free_bytes", "Unused bytes in the log's file; holdfast compact frees them.",
+	gauge("log_file_free_bytes", "Unused bytes in the log file, which holdfast compact frees.",
 		func() float64 { return float64(n.logFreeBytes()) })
-	gauge("applied_index", "Last log index that the machine has applied.", func() float64 { return float64(n.mark.applied()) })
-	gauge("lag_entries", "Entries between the end of the leader's log, as last heard, and what this node has applied.", n.freshness.lag)
-	gauge("term", "Raft's term, as this node knows it.", func() float64 {
+	gauge("applied_index", "Last log index applied to the state machine.", func() float64 { return float64(n.mark.applied()) })
+	gauge("lag_entries", "Log entries this node is behind the leader.", n.freshness.lag)
+	gauge("term", "Current Raft term.", func() float64 {
 		if r := n.raft.Load(); r != nil {
 			return float64(r.CurrentTerm())
 		}
 		return 0
 	})
-	gauge("feature_level", "Feature level that the cluster has reached, as this node has applied it.", func() float64 {
+	gauge("feature_level", "The cluster's current feature level.", func() float64 {
 		reached, _ := n.machine.Level()
 		return float64(reached)
 	})
-	gauge("feature_level_known", "Highest feature level that this node's release knows.", func() float64 {
+	gauge("feature_level_known", "Highest feature level this node supports.", func() float64 {
 		_, known := n.machine.Level()
 		return float64(known)
 	})
 	gauge("index_waiters", "Requests that are waiting for an index.", func() float64 { return float64(n.mark.waiting.Load()) })
 	gauge("queued_commands", "Commands that are waiting for a leader or a batch.", func() float64 { return float64(n.batcher.depth()) })
-	flag("leading", "1 on the leader, else 0.", n.leading)
-	flag("leader_known", "1 if this node knows the leader, else 0.", func() bool { _, ok := n.leader(); return ok })
-	flag("member", "1 if this node is in the cluster's configuration, else 0.", func() bool { return n.configured(n.cfg.NodeID) })
+	flag("leading", "1 on the leader.", n.leading)
+	flag("leader_known", "1 if this node knows the leader.", func() bool { _, ok := n.leader(); return ok })
+	flag("member", "1 if this node is in the cluster's configuration.", func() bool { return n.configured(n.cfg.NodeID) })
 }
 
 func number(yes bool) float64 {

@@ -23,7 +23,7 @@ func (r *resultCounts) add(failed bool) {
 
 func (s *Server) registerMetrics() error {
 	commands := prometheus.NewCounterVec(prometheus.CounterOpts{
-		Name: "holdfast_redis_commands_total", Help: "Commands of the Redis port by name and result: ok or error.",
+		Name: "holdfast_redis_commands_total", Help: "Redis commands by name and result (ok or error).",
 	}, []string{"command", "result"})
 	counts := func(name string) resultCounts {
 		return resultCounts{ok: commands.WithLabelValues(name, "ok"), failed: commands.WithLabelValues(name, "error")}
@@ -36,10 +36,10 @@ func (s *Server) registerMetrics() error {
 	for _, collector := range []prometheus.Collector{
 		commands,
 		prometheus.NewGaugeFunc(prometheus.GaugeOpts{
-			Name: "holdfast_redis_connections", Help: "Open connections of the Redis port.",
+			Name: "holdfast_redis_connections", Help: "Open Redis connections.",
 		}, func() float64 { return float64(s.connections()) }),
 		prometheus.NewGaugeFunc(prometheus.GaugeOpts{
-			Name: "holdfast_redis_waiting_commands", Help: "Connections of the Redis port whose command has waited for the cluster for more than 100 ms.",
+			Name: "holdfast_redis_waiting_commands", Help: "Redis connections whose command has waited over 100 ms for the cluster.",
 		}, func() float64 { return float64(s.waiting()) }),
 	} {
 		faults = append(faults, s.cfg.Metrics.Register(collector))

@@ -111,7 +111,7 @@ var sections = []struct {
 	{title: "Redis port", pattern: regexp.MustCompile(`^holdfast_redis_`), says: "These series require `--redis-addr`."},
 	{
 		title: "Cluster", pattern: regexp.MustCompile(`^holdfast_cluster_`),
-		says: "Two nodes may briefly export the leader's series after an election, so aggregate them with `max`. \"The machine\" is Raft's state machine.",
+		says: "Two nodes may briefly export the leader's series after an election, so aggregate them with `max`.",
 	},
 	{
 		title: "Sessions and events", pattern: regexp.MustCompile(`^holdfast_(sessions|sweeper|touches|events)_`),

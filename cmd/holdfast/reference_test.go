@@ -36,7 +36,7 @@ func TestReferenceIsUpToDate(t *testing.T) {
 	written := must.Get(os.ReadFile(reference))(t)
 	page := written
 	for name, table := range map[string]string{
-		"flags": flagTables(t), "limits": limitTable(t), "errors": errorTable(t), "routes": routeTable(t),
+		"flags": flagTables(t), "limits": limitTable(t), "errors": errorTable(t),
 	} {
 		before, rest, begins := bytes.Cut(page, []byte("<!-- "+name+" -->\n"))
 		_, after, ends := bytes.Cut(rest, []byte("<!-- end -->\n"))
@@ -65,7 +65,7 @@ func row(cells ...string) string {
 // flagSections has the title of each table of flags, by the flag with which the table begins.
 var flagSections = map[string]string{
 	"config": "Node and cluster", "http-addr": "HTTP", "redis-addr": "Redis port", "console-addr": "Web console",
-	"jwt-issuer": "Logins", "idle-timeout": "Sessions", "drain-wait": "Stopping, logs and traces",
+	"jwt-issuer": "Logins", "idle-timeout": "Sessions", "drain-wait": "Shutdown, logs, and traces",
 }
 
 func flagTables(t *testing.T) string {
@@ -79,7 +79,7 @@ func flagTables(t *testing.T) string {
 	server.Flags().VisitAll(func(flag *pflag.Flag) {
 		if title := flagSections[flag.Name]; title != "" {
 			sections++
-			fmt.Fprintf(&out, "\n### %s\n\n| Flag | Default | |\n|---|---|---|\n", title)
+			fmt.Fprintf(&out, "\n### %s\n\n| Flag | Default | Meaning |\n|---|---|---|\n", title)
 		}
 		out.WriteString(row("`--"+flag.Name+"`", defaultOf(t, flag), flag.Usage))
 	})
@@ -156,28 +156,28 @@ func limitTable(t *testing.T) string {
 	var out strings.Builder
 	out.WriteString(row("What", "Limit") + "|---|---|\n")
 	for _, limit := range [][2]string{
-		{"data of a session", bytes(limits, "MaxDataBytes") + " of canonical JSON, " + number(limits, "MaxDepth") + " levels deep"},
-		{"sessions of a user", number("fsm", "MaxUserSessions") + ", whatever `--max-sessions-per-user` says"},
-		{"timeouts that a service may ask for", "idle " + kept(limits, "MaxIdle") + ", absolute " + kept(limits, "MaxAbsolute") + "; a login JWT: `--idle-timeout` and `--absolute-timeout`"},
-		{"“log out everywhere”", "refuses earlier logins of the user for " + kept(limits, "MaxAbsolute") + ". A million such users take about 250 MB of disk"},
-		{"user id, tenant id, owner of an item", bytes(limits, "MaxUserIDBytes") + " bytes"},
-		{"issuer, subject and `sid` of a login; method; label", bytes(limits, "MaxSubjectBytes") + "; " + bytes(limits, "MaxMethodBytes") + "; " + bytes(limits, "MaxLabelBytes") + " bytes"},
-		{"user agent, IP address", bytes(limits, "MaxUserAgentBytes") + ", " + bytes(limits, "MaxIPBytes") + " bytes; longer ones are cut"},
-		{"request", "body " + bytes("api", "MaxBodyBytes") + ", head " + bytes("api/httpconn", "MaxHeadBytes")},
-		{"value of an item; items in one call", bytes(limits, "MaxItemBytes") + "; " + number("api", "MaxItems") + " in " + bytes("api", "MaxItemsBytes")},
-		{"value on the Redis port, with its key", bytes("session", "MaxValueBytes")},
-		{"page of a list", number(limits, "DefaultListLimit") + " by default, at most " + number(limits, "MaxListLimit") + "; of events " + number(limits, "DefaultEventLimit") + " and " + number(limits, "MaxEventLimit")},
-		{"tokens in one introspection", number(limits, "MaxIntrospect")},
-		{"changes of all sessions of one user", number("fsm", "maxPatches") + " at a time, if they concern more than " + number("fsm", "directSessions") + " sessions"},
-		{"login JWT", bytes("api/auth", "MaxJWTBytes") + "; key set " + bytes("api/auth", "maxJWKSBytes") + ", " + number("api/auth", "maxJWKSKeys") + " keys, " + number("api/auth", "maxSameKid") + " of one `kid`; discovery document " + bytes("api/auth", "maxDiscoveryBytes")},
+		{"session data", bytes(limits, "MaxDataBytes") + " of canonical JSON, " + number(limits, "MaxDepth") + " levels deep"},
+		{"sessions per user", number("fsm", "MaxUserSessions") + "; one login evicts at most " + number("fsm", "maxEvictions") + " above `--max-sessions-per-user`"},
+		{"timeouts a service key can request", "idle " + kept(limits, "MaxIdle") + ", absolute " + kept(limits, "MaxAbsolute") + "; a login JWT can only shorten the defaults"},
+		{`"log out everywhere"`, "blocks older logins for " + kept(limits, "MaxAbsolute") + "; about 250 MB of disk per million users"},
+		{"user ID, tenant ID, item owner", bytes(limits, "MaxUserIDBytes") + " bytes"},
+		{"login issuer, subject, `sid`; login method; label", bytes(limits, "MaxSubjectBytes") + "; " + bytes(limits, "MaxMethodBytes") + "; " + bytes(limits, "MaxLabelBytes") + " bytes"},
+		{"user agent, IP address", bytes(limits, "MaxUserAgentBytes") + ", " + bytes(limits, "MaxIPBytes") + " bytes; longer values are truncated"},
+		{"request", "body " + bytes("api", "MaxBodyBytes") + ", headers " + bytes("api/httpconn", "MaxHeadBytes")},
+		{"item value; items per request", bytes(limits, "MaxItemBytes") + "; " + number("api", "MaxItems") + " in " + bytes("api", "MaxItemsBytes")},
+		{"Redis key and value", bytes("session", "MaxValueBytes")},
+		{"page size", number(limits, "DefaultListLimit") + " by default, at most " + number(limits, "MaxListLimit") + "; for events, " + number(limits, "DefaultEventLimit") + " and " + number(limits, "MaxEventLimit")},
+		{"tokens per introspection", number(limits, "MaxIntrospect")},
+		{"bulk updates per user", number("fsm", "maxPatches") + " at a time, if the user has over " + number("fsm", "directSessions") + " sessions"},
+		{"login JWT", bytes("api/auth", "MaxJWTBytes") + "; key set " + bytes("api/auth", "maxJWKSBytes") + ", " + number("api/auth", "maxJWKSKeys") + " keys, " + number("api/auth", "maxSameKid") + " per `kid`; discovery document " + bytes("api/auth", "maxDiscoveryBytes")},
 		{"`Idempotency-Key`", number("api", "maxIdempotencyKeyBytes") + " printable ASCII characters; kept " + kept("fsm", "idempotencyKept") + ", at most " + number("fsm", "DefaultMaxIdempotences")},
 		{"events", "kept " + kept("fsm", "DefaultEventsKept") + ", at most " + number("fsm", "DefaultMaxEvents")},
-		{"history of a user", "kept " + kept("session", "HistoryKept") + ", at most " + number("fsm", "maxOldHistory") + " events of all users that are older than the events above. So many take about 2 GB of disk"},
-		{"event streams", "`--max-streams` a node; " + number("fsm", "maxStreamsOfOne") + " of one session or user. A stream with " + number("fsm", "maxQueued") + " waiting events, or one that takes longer than " + kept("api", "streamWriteTimeout") + " for an event, is ended and may be resumed"},
+		{"user histories", "kept " + kept("session", "HistoryKept") + ", at most " + number("fsm", "maxOldHistory") + " further events in total (about 2 GB of disk)"},
+		{"event streams", "`--max-streams` per node, " + number("fsm", "maxStreamsOfOne") + " per session or user. A stream is closed, and can resume, if " + number("fsm", "maxQueued") + " events are waiting or one takes over " + kept("api", "streamWriteTimeout")},
 		{"webhooks", number("api/webhooks", "MaxWebhooks") + ", with " + number("api/webhooks", "maxFailed") + " failed events each"},
-		{"audit trail", "kept " + kept("session", "AuditKept") + ", at most " + number("fsm", "maxAudits") + " entries; texts are cut to " + bytes("session", "MaxAuditTextBytes") + " bytes"},
-		{"timeline", "kept " + kept("api/timeline", "kept") + ", at most " + bytes("api/timeline", "maxRecordBytes") + ", which is about 600 events"},
-		{"valid keys that the cluster stores; in a keys file", number("session", "MaxStoredKeys") + "; " + number("api/auth", "MaxKeys")},
+		{"audit trail", "kept " + kept("session", "AuditKept") + ", at most " + number("fsm", "maxAudits") + " entries; fields are truncated to " + bytes("session", "MaxAuditTextBytes") + " bytes"},
+		{"timeline", "kept " + kept("api/timeline", "kept") + ", at most " + bytes("api/timeline", "maxRecordBytes") + " (about 600 events)"},
+		{"valid keys in the cluster; in a keys file", number("session", "MaxStoredKeys") + "; " + number("api/auth", "MaxKeys")},
 		{"cluster keys", number("cluster/pki", "maxKeys")},
 	} {
 		out.WriteString(row(limit[0], limit[1]))
@@ -250,7 +250,7 @@ func errorTable(t *testing.T) string {
 	t.Helper()
 	server := must.Get(api.New(api.Config{NodeID: "n1"}, noSessions{}, struct{ api.Cluster }{}))(t)
 	var out strings.Builder
-	out.WriteString(row("Status", "Code", "Meaning, and what to do") + "|---|---|---|\n")
+	out.WriteString(row("Status", "Code", "Meaning") + "|---|---|---|\n")
 	written := make(map[string]bool)
 	for _, code := range errorCode.FindAllStringSubmatch(openAPI(t).Components.Responses["Problem"].Description, -1) {
 		if written[code[1]] {
@@ -273,26 +273,7 @@ var (
 	errorPage = regexp.MustCompile(`<h1>(.*)</h1>.*status (\d+)</p><p>(.*)</p>`)
 )
 
-// routeTable returns the calls that docs/openapi.yaml describes, in its order.
-func routeTable(t *testing.T) string {
-	t.Helper()
-	var out strings.Builder
-	out.WriteString(row("Call", "") + "|---|---|\n")
-	paths := openAPI(t).Paths
-	for i := 0; i < len(paths.Content); i += 2 {
-		operations := paths.Content[i+1]
-		for k := 0; k < len(operations.Content); k += 2 {
-			var operation struct{ Summary string }
-			if err := operations.Content[k+1].Decode(&operation); err == nil && operation.Summary != "" {
-				out.WriteString(row("`"+strings.ToUpper(operations.Content[k].Value)+" "+paths.Content[i].Value+"`", operation.Summary))
-			}
-		}
-	}
-	return out.String()
-}
-
 type openAPIDocument struct {
-	Paths      yaml.Node
 	Components struct {
 		Responses map[string]struct{ Description string }
 	}

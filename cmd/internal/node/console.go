@@ -23,13 +23,13 @@ const (
 )
 
 func (c *Config) consoleFlags(f *settings.Flags) {
-	f.StringVar(&c.ConsoleAddr, "console-addr", "", "HOST:PORT to listen on for the web console; empty: there is none; without tls-cert only loopback addresses, such as 127.0.0.1:7610")
+	f.StringVar(&c.ConsoleAddr, "console-addr", "", "HOST:PORT to listen on for the web console; empty: no console; without tls-cert only loopback addresses, such as 127.0.0.1:7610")
 	f.StringVar(&c.ConsoleURL, "console-url", "", "public address of the web console, such as https://console.example.com; required with console-oidc-issuer and behind a proxy")
 	f.StringVar(&c.ConsoleOIDCIssuer, "console-oidc-issuer", "", "OpenID provider at which staff log in to the web console: the issuer, exactly as in its discovery document")
 	f.StringVar(&c.ConsoleOIDCClientID, "console-oidc-client-id", "", "client id of the web console at console-oidc-issuer")
 	f.PathVar(&c.ConsoleOIDCSecretFile, "console-oidc-secret-file", "", "file with the client secret of the web console; empty for a public client")
-	f.NamesVar(&c.ConsoleOIDCScopes, "console-oidc-scopes", nil, "scopes that a login to the web console asks for; default: profile, email and, if the provider knows it, groups")
-	f.StringVar(&c.ConsoleGroupsClaim, "console-groups-claim", defaultGroupsClaim, "name of the claim in the ID token that has the groups or roles of a person; inside another claim: realm_access.roles")
+	f.NamesVar(&c.ConsoleOIDCScopes, "console-oidc-scopes", nil, "scopes that console logins request; default: profile, email and, if supported, groups")
+	f.StringVar(&c.ConsoleGroupsClaim, "console-groups-claim", defaultGroupsClaim, "ID token claim with a person's groups or roles; may be nested, as in realm_access.roles")
 	f.GroupsVar(&c.ConsoleOperators, "console-operators", "groups or verified e-mail addresses whose logins at console-oidc-issuer have the role operator")
 	f.GroupsVar(&c.ConsoleSupport, "console-support", "groups or verified e-mail addresses whose logins at console-oidc-issuer have the role support")
 }

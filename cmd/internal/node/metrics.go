@@ -58,7 +58,7 @@ func number(yes bool) float64 {
 
 func newFlushHistogram() prometheus.Histogram {
 	return prometheus.NewHistogram(prometheus.HistogramOpts{
-		Name: "holdfast_storage_flush_duration_seconds", Help: "Seconds of one flush of memory to the file, its fsync included.",
+		Name: "holdfast_storage_flush_duration_seconds", Help: "Seconds per flush to table.db, including fsync.",
 		Buckets: []float64{.001, .0025, .005, .01, .025, .05, .1, .25, .5, 1, 2.5, 5, 10},
 	})
 }
@@ -66,12 +66,12 @@ func newFlushHistogram() prometheus.Histogram {
 func (s *Server) exportTable(to scrape) {
 	t := s.table.Stats()
 	to.gauge("storage_memory_bytes", "Bytes written to memory and not yet flushed.", float64(t.MemoryBytes))
-	to.gauge("storage_file_bytes", "Size in bytes of the bbolt file.", float64(t.FileBytes))
-	to.gauge("storage_file_free_pages", "Unused pages of the bbolt file, usually 4096 bytes each.", float64(t.FreePages))
-	to.gauge("storage_open_reads", "Open read transactions of bbolt.", float64(t.OpenReads))
-	to.counter("storage_flushes_total", "Flushes of memory to the file.", t.Flushes)
+	to.gauge("storage_file_bytes", "Size of table.db in bytes.", float64(t.FileBytes))
+	to.gauge("storage_file_free_pages", "Unused pages in table.db, usually 4096 bytes each.", float64(t.FreePages))
+	to.gauge("storage_open_reads", "Open bbolt read transactions.", float64(t.OpenReads))
+	to.counter("storage_flushes_total", "Flushes to table.db.", t.Flushes)
 	to.gauge("storage_last_flush_seconds", "Duration of the last flush in seconds.", t.FlushTook)
-	to.gauge("storage_durable_index", "Last log index that the file contains.", float64(t.Durable))
+	to.gauge("storage_durable_index", "Last log index flushed to table.db.", float64(t.Durable))
 }
 
 // exportSessions exports the statistics of the state machine, which are the same on every node that has applied the same log,
@@ -87,37 +87,37 @@ func (s *Server) exportSessions(to scrape) {
 	to.counter("sessions_expired_total", "Sessions that expired.", state.Expired)
 
 	own := s.sessions.Figures()
-	to.counter("sweeper_sweeps_total", "Sweep commands of this node.", own.Sweeps)
+	to.counter("sweeper_sweeps_total", "Sweeps this node has proposed.", own.Sweeps)
 	to.counter("sweeper_expired_total", "Expired sessions and items that this node's sweeps removed.", own.Swept)
-	to.counter("touches_applied_total", "Touches of this node that took effect.", own.Touches)
-	to.counter("touches_lost_total", "Touches of this node that failed because there was no leader in time.", own.TouchesLost)
+	to.counter("touches_applied_total", "Touches that took effect.", own.Touches)
+	to.counter("touches_lost_total", "Touches dropped because there was no leader.", own.TouchesLost)
 }
 
 // exportBacklog exports the lengths of this node's queues.
 func (s *Server) exportBacklog(to scrape) {
 	b, _ := s.sessions.Backlog()
 	to.gauge("sweeper_due_sessions", "Expired sessions and items that the sweeper has not removed yet, counted up to 10000 of each.", float64(b.Due))
-	to.gauge("sweeper_oldest_due_seconds", "Seconds since the expiry of the oldest session or item that the sweeper has not removed yet; 0 if there is none.", b.OldestDue.Seconds())
+	to.gauge("sweeper_oldest_due_seconds", "Seconds the oldest expired session or item has waited for removal.", b.OldestDue.Seconds())
 	to.gauge("touches_waiting", "Touches that are waiting to be sent.", float64(b.Touches))
 	to.gauge("sessions_idempotency_keys", "Idempotency keys with a stored outcome.", float64(b.IdempotencyKeys))
-	to.gauge("events_queued", "Events that are queued for the readers of this node's streams.", float64(b.QueuedEvents))
-	to.gauge("events_longest_queue", "Events that are queued for the slowest reader; at 1024 its stream is closed.", float64(b.LongestQueue))
+	to.gauge("events_queued", "Events queued for all streams.", float64(b.QueuedEvents))
+	to.gauge("events_longest_queue", "Events queued for the slowest reader; at 1024 its stream is closed.", float64(b.LongestQueue))
 	to.counter("events_streams_dropped_total", "Streams that were closed because their readers were too slow.", b.StreamsDropped)
 }
 
 // exportDisk describes the disk that holds the data directory, and the size of the log's file.
 func (s *Server) exportDisk(to scrape) {
 	disk, _ := s.readDisk() // zeros if the system does not report them
-	to.gauge("disk_free_bytes", "Free bytes on the disk of the data directory that this process may use.", float64(disk.Free))
-	to.gauge("disk_size_bytes", "Size in bytes of the disk of the data directory.", float64(disk.Size))
-	to.gauge("disk_low", "1 while writes that need disk space are refused because the disk is nearly full, else 0.", number(s.disk.low.Load()))
+	to.gauge("disk_free_bytes", "Free bytes available to the data directory.", float64(disk.Free))
+	to.gauge("disk_size_bytes", "Size of the data directory's disk in bytes.", float64(disk.Size))
+	to.gauge("disk_low", "1 while the node rejects writes because the disk is nearly full.", number(s.disk.low.Load()))
 	to.gauge("disk_low_mark_bytes", "Free bytes below which the disk counts as nearly full.", float64(s.disk.mark))
 	reserve := s.disk.reserve
 	to.gauge("disk_reserve_bytes", "Size in bytes of the reserve file, which is deleted to free space when the disk is almost full; 0 if it does not exist.",
 		number(reserve.Kept.Load())*float64(reserve.Size))
-	to.counter("disk_reserve_released_total", "Times that the reserve file was deleted to free disk space.", reserve.Released.Load())
-	to.gauge("storage_lost", "1 while the files that this node has open are no longer in its data directory, or the directory is read-only, else 0.", number(s.storage.lost() != ""))
-	to.gauge("log_file_bytes", "Size in bytes of the log's file.", float64(s.logFileBytes()))
+	to.counter("disk_reserve_released_total", "Times the reserve file was deleted to free space.", reserve.Released.Load())
+	to.gauge("storage_lost", "1 if the node's files have disappeared from its data directory, or the directory is read-only.", number(s.storage.lost() != ""))
+	to.gauge("log_file_bytes", "Size of the log file in bytes.", float64(s.logFileBytes()))
 }
 
 // logFileBytes returns the size of the log's file, or 0 if it is unknown.
@@ -131,36 +131,36 @@ func (s *Server) logFileBytes() int64 {
 
 // exportFiles exports the version of this node, the expiry time of its TLS certificate and the digest of its keys file.
 func (s *Server) exportFiles(to scrape) {
-	to.info("build_info", "Always 1: the version of this program and of Go.", prometheus.Labels{"version": s.cfg.Version, "go_version": runtime.Version()})
+	to.info("build_info", "Always 1. The labels give the Holdfast and Go versions.", prometheus.Labels{"version": s.cfg.Version, "go_version": runtime.Version()})
 	if c := s.credentials.certificate; c != nil {
-		to.gauge("http_certificate_not_after_timestamp_seconds", "Unix time in seconds at which the certificate of --tls-cert expires.",
+		to.gauge("http_certificate_not_after_timestamp_seconds", "When the --tls-cert certificate expires, in Unix seconds.",
 			float64(c.current.Load().Leaf.NotAfter.Unix()))
 	}
 	if digest := s.credentials.keys.Digest(); digest != "" {
-		to.info("http_keys_info", "Always 1: the digest of the keys file, which must be the same on every node. It reveals nothing about the keys.",
+		to.info("http_keys_info", "Always 1. The label identifies the keys file, and must match on all nodes.",
 			prometheus.Labels{"digest": digest})
 	}
 }
 
 func (s *Server) exportWebhooks(to scrape) {
 	f := s.webhooks.Figures()
-	to.gauge("webhooks_active", "Webhooks to which this node delivers events; 0 on every node but the leader.", float64(f.Webhooks))
-	to.gauge("webhooks_down", "Webhooks whose receivers fail as a whole, so that all their events wait.", float64(f.Down))
-	to.gauge("webhooks_waiting_users", "Users whose events wait for a receiver's answer or for another attempt.", float64(f.Waiting))
-	to.gauge("webhooks_oldest_waiting_seconds", "Age in seconds of the oldest event that waits for a receiver; 0 if there is none.", f.Oldest.Seconds())
+	to.gauge("webhooks_active", "Webhooks this node is delivering to.", float64(f.Webhooks))
+	to.gauge("webhooks_down", "Webhooks whose receiver is down, so all their events are waiting.", float64(f.Down))
+	to.gauge("webhooks_waiting_users", "Users with undelivered events.", float64(f.Waiting))
+	to.gauge("webhooks_oldest_waiting_seconds", "Age of the oldest undelivered event, in seconds.", f.Oldest.Seconds())
 	to.counter("webhooks_delivered_total", "Events that receivers have accepted from this node.", f.Delivered)
-	to.counter("webhooks_failures_total", "Requests of this node to receivers that failed.", f.Failed)
-	to.counter("webhooks_given_up_total", "Events that this node has moved to a list of failed events, because they failed for 24 hours.", f.GivenUp)
+	to.counter("webhooks_failures_total", "Failed delivery attempts.", f.Failed)
+	to.counter("webhooks_given_up_total", "Events moved to the failed list after 24 hours of retries.", f.GivenUp)
 }
 
 func (s *Server) exportScrubs(to scrape) {
 	r := &s.scrubbed
 	seconds := func(ns int64) float64 { return float64(ns) / 1e9 }
-	to.gauge("scrub_last_start_timestamp_seconds", "Unix time in seconds at which the last scrub of this process started; 0 before the first one.", seconds(r.began.Load()))
-	to.gauge("scrub_last_success_timestamp_seconds", "Unix time in seconds at which the last scrub of this process ended without finding damage; 0 before the first one.", seconds(r.succeeded.Load()))
-	to.gauge("scrub_last_duration_seconds", "Duration in seconds of the last scrub that found no damage.", seconds(r.took.Load()))
-	to.counter("scrub_successes_total", "Scrubs that found no damage.", r.successes.Load())
-	to.counter("scrub_failures_total", "Scrubs that found damage, after which the node stops itself.", r.failures.Load())
+	to.gauge("scrub_last_start_timestamp_seconds", "When the last scrub started, in Unix seconds; 0 before this process's first scrub.", seconds(r.began.Load()))
+	to.gauge("scrub_last_success_timestamp_seconds", "When the last clean scrub finished, in Unix seconds; 0 before this process's first scrub.", seconds(r.succeeded.Load()))
+	to.gauge("scrub_last_duration_seconds", "Seconds the last clean scrub took.", seconds(r.took.Load()))
+	to.counter("scrub_successes_total", "Scrubs that found no corruption.", r.successes.Load())
+	to.counter("scrub_failures_total", "Scrubs that found corruption, which stops the node.", r.failures.Load())
 }
 
 func (s *Server) exportArchives(to scrape) {
@@ -169,9 +169,9 @@ func (s *Server) exportArchives(to scrape) {
 	if newest := s.schedule.last.Load(); newest != nil {
 		last, written = *newest, float64(newest.at.Unix())
 	}
-	to.gauge("archive_last_success_timestamp_seconds", "Unix time in seconds at which the newest archive in --snapshot-dir was written; 0 if there is none.", written)
+	to.gauge("archive_last_success_timestamp_seconds", "When the newest archive was written, in Unix seconds; 0 if there is none.", written)
 	to.gauge("archive_bytes", "Size in bytes of the newest archive in --snapshot-dir.", float64(last.bytes))
-	to.gauge("archive_seconds", "Duration in seconds of writing the newest archive in --snapshot-dir; 0 if an earlier process wrote it.", last.took.Seconds())
-	to.counter("archive_failures_total", "Archives in --snapshot-dir that failed.", s.schedule.fails.Load())
+	to.gauge("archive_seconds", "Seconds it took to write the newest archive; 0 if an earlier process wrote it.", last.took.Seconds())
+	to.counter("archive_failures_total", "Failed attempts to write an archive to --snapshot-dir.", s.schedule.fails.Load())
 	to.counter("archives_total", "Archives in --snapshot-dir that this process has written.", s.schedule.made.Load())
 }

@@ -52,10 +52,10 @@ func newOTLP(endpoint string, log *slog.Logger) *otlp {
 			CheckRedirect: func(*http.Request, []*http.Request) error { return http.ErrUseLastResponse },
 		},
 		sent: prometheus.NewCounter(prometheus.CounterOpts{
-			Name: "holdfast_trace_spans_sent_total", Help: "Spans that the collector of --trace-endpoint has accepted.",
+			Name: "holdfast_trace_spans_sent_total", Help: "Spans that the trace collector accepted.",
 		}),
 		lost: prometheus.NewCounter(prometheus.CounterOpts{
-			Name: "holdfast_trace_spans_lost_total", Help: "Spans that the collector of --trace-endpoint has not accepted.",
+			Name: "holdfast_trace_spans_lost_total", Help: "Spans that the trace collector didn't accept.",
 		}),
 	}
 }
