@@ -1,12 +1,15 @@
 package cluster
 
 import (
+	"bytes"
+	"io"
 	"testing"
 	"testing/synctest"
 	"time"
 
 	"github.com/hashicorp/raft"
 
+	"github.com/holdfastdb/holdfast/cluster/raftnet"
 	"github.com/holdfastdb/holdfast/cluster/wire/simnet"
 	"github.com/holdfastdb/holdfast/scripts/harness/must"
 )
@@ -65,6 +68,46 @@ func votesAfterSilence(t *testing.T, transport transportOf, silence time.Duratio
 		t.Fatalf("%s of %q: this tests nothing", n1.raft.State(), leader)
 	}
 	return n3.asksForVotes(t, n1)
+}
+
+// The Raft library handles no vote while it reads a snapshot, and it reads without a deadline.
+func TestAFollowerVotesIfItsLeaderFailsWhileSendingASnapshot(t *testing.T) {
+	onlyGuarded(t, "it votes for the next leader", func(t *testing.T, transport transportOf) bool {
+		n1, n2, n3 := startFollower(t, transport)
+		n2.sendStalledSnapshot(t)
+		time.Sleep(raftnet.CallTimeout)
+		request := &raft.RequestVoteRequest{RPCHeader: n3.header(), Term: n1.raft.CurrentTerm() + 5, LastLogIndex: 9, LastLogTerm: 3}
+		var vote raft.RequestVoteResponse
+		return n3.RequestVote("n1", "n1", request, &vote) == nil && vote.Granted
+	})
+}
+
+func TestAStalledSnapshotContinuesWhileTheLeaderSendsHeartbeats(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		n1, n2, _ := startFollower(t, guardedTransport)
+		n2.sendStalledSnapshot(t)
+		for range 10 {
+			must.Do(t, n2.append("n1", &raft.AppendEntriesRequest{Term: 2}))
+			time.Sleep(raftnet.CallTimeout / 2)
+		}
+		if state := n1.raft.State(); state != raft.Follower { // its main loop would have missed the heartbeats
+			t.Errorf("the transfer was aborted: n1 is %s", state)
+		}
+	})
+}
+
+// sendStalledSnapshot begins to send n1 a snapshot, whose rest never arrives.
+func (e *elector) sendStalledSnapshot(t *testing.T) {
+	rest, never := io.Pipe()
+	t.Cleanup(func() { _ = never.Close() })
+	request := &raft.InstallSnapshotRequest{
+		RPCHeader: e.header(), SnapshotVersion: raft.SnapshotVersionMax, Term: 2, LastLogIndex: 5, LastLogTerm: 2, Size: 1 << 30,
+		Configuration: raft.EncodeConfiguration(raft.Configuration{}),
+	}
+	go func() {
+		_ = e.InstallSnapshot("n1", "n1", request, new(raft.InstallSnapshotResponse), io.MultiReader(bytes.NewReader(make([]byte, 1<<20)), rest))
+	}()
+	synctest.Wait()
 }
 
 // asksForVotes requests a pre-vote and then a vote in the next term, with a longer log

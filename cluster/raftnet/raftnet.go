@@ -67,6 +67,7 @@ type Transport struct {
 	applied    func() uint64 // the index up to which this node has applied the log
 	catchingUp func() bool   // reports whether this node lost its data and has not caught up
 	handedOver func()        // called when the leader hands the leadership over to this node
+	timeout    time.Duration // the timeout of one call
 	turn       time.Duration // the time between the elections that two followers of a dead leader start
 	consume    chan raft.RPC
 	stop       chan struct{}
@@ -112,6 +113,7 @@ func New(s *Connections, c Config) *Transport {
 		applied:    c.Applied,
 		catchingUp: c.CatchingUp,
 		handedOver: c.HandedOver,
+		timeout:    c.Timeout,
 		turn:       c.Timeout / 25, // 100 ms, enough for an election
 		consume:    make(chan raft.RPC),
 		stop:       make(chan struct{}),
@@ -138,6 +140,8 @@ func (g *Transport) forward() {
 			switch args := rpc.Command.(type) {
 			case *raft.AppendEntriesRequest:
 				skipApplied(args, g.applied())
+			case *raft.InstallSnapshotRequest:
+				rpc.Reader = &incomingSnapshot{data: rpc.Reader, leader: string(args.ID), transport: g}
 			case *raft.TimeoutNowRequest:
 				if g.handedOver != nil {
 					g.handedOver()
