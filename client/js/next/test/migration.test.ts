@@ -59,7 +59,7 @@ test("who is logged in by next-auth stays so, and who logs out is out", async ()
       response.end();
     }`;
   reader.write("next-auth.ts", nextAuth);
-  reader.follow("**2. Switch.**", "**Roll-back.**");
+  reader.follow("**2. Switch.**", "**3. Clean up**");
   reader.compile();
   expect(await ask("ada")).toEqual([307, "ada"]);
   expect(await ask("ada")).toEqual([200, "ada"]);
