@@ -43,7 +43,7 @@ var problemTypes = map[session.Code]problemType{
 	},
 	session.CodeProtectedKey: {
 		status: http.StatusForbidden, title: "The key is protected",
-		help: "Only a service key can change this key in the session's data.",
+		help: "Only a service or operator key can change this key in the session's data.",
 	},
 	session.CodeCrossOrigin: {
 		status: http.StatusForbidden, title: "The write came from another origin",

@@ -115,7 +115,7 @@ func (m *nodeMetrics) makeCounters(n *Node) {
 		func() float64 { return float64(n.membership.followers.comparisons.Load()) })
 	read("state_hash_mismatches_total", "State hash comparisons that found a difference.",
 		func() float64 { return float64(n.membership.followers.mismatches.Load()) })
-	read("snapshots_total", "Table flushes done to truncate the log.",
+	read("snapshots_total", "Times this node flushed table.db in order to truncate the Raft log.",
 		func() float64 { return float64(n.counts.Taken.Load()) })
 	read("states_sent_total", "Snapshots sent to members that were too far behind to catch up from the log.",
 		func() float64 { return float64(n.counts.Exported.Load()) })
@@ -137,7 +137,7 @@ func (m *nodeMetrics) makeGauges(n *Node) {
 		}
 		return n.freshness.freshAge().Seconds()
 	})
-	gauge("state_hash_age_seconds", "On the leader: the most seconds any member has gone without a state hash comparison.", func() float64 {
+	gauge("state_hash_age_seconds", "On the leader: longest time, in seconds, since any member's state hash was compared.", func() float64 {
 		return n.membership.comparedAge().Seconds()
 	})
 	gauge("log_file_free_bytes", "Unused bytes in the log file, which holdfast compact frees.",
@@ -158,7 +158,7 @@ func (m *nodeMetrics) makeGauges(n *Node) {
 		_, known := n.machine.Level()
 		return float64(known)
 	})
-	gauge("index_waiters", "Requests that are waiting for an index.", func() float64 { return float64(n.mark.waiting.Load()) })
+	gauge("index_waiters", "Requests waiting for this node to apply a log entry, such as the client's last write.", func() float64 { return float64(n.mark.waiting.Load()) })
 	gauge("queued_commands", "Commands that are waiting for a leader or a batch.", func() float64 { return float64(n.batcher.depth()) })
 	flag("leading", "1 on the leader.", n.leading)
 	flag("leader_known", "1 if this node knows the leader.", func() bool { _, ok := n.leader(); return ok })

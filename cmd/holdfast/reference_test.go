@@ -175,7 +175,7 @@ func limitTable(t *testing.T) string {
 		{"login JWT", bytes("api/auth", "MaxJWTBytes") + "; key set " + bytes("api/auth", "maxJWKSBytes") + ", " + number("api/auth", "maxJWKSKeys") + " keys, " + number("api/auth", "maxSameKid") + " per `kid`; discovery document " + bytes("api/auth", "maxDiscoveryBytes")},
 		{"`Idempotency-Key`", number("api", "maxIdempotencyKeyBytes") + " printable ASCII characters; kept " + kept("fsm", "idempotencyKept") + ", at most " + number("fsm", "DefaultMaxIdempotences")},
 		{"events", "kept " + kept("fsm", "DefaultEventsKept") + ", at most " + number("fsm", "DefaultMaxEvents")},
-		{"user histories", "kept " + kept("session", "HistoryKept") + ", at most " + number("fsm", "maxOldHistory") + " further events in total (about 2 GB of disk)"},
+		{"user histories", "kept " + kept("session", "HistoryKept") + ", at most " + number("fsm", "maxOldHistory") + " events across all users, in addition to those above (about 2 GB of disk)"},
 		{"event streams", "`--max-streams` per node, " + number("fsm", "maxStreamsOfOne") + " per session or user. A stream is closed, and can resume, if " + number("fsm", "maxQueued") + " events are waiting or one takes over " + kept("api", "streamWriteTimeout")},
 		{"webhooks", number("api/webhooks", "MaxWebhooks") + ", with " + number("api/webhooks", "maxFailed") + " failed events each"},
 		{"audit trail", "kept " + kept("session", "AuditKept") + ", at most " + number("fsm", "maxAudits") + " entries; fields are truncated to " + bytes("session", "MaxAuditTextBytes") + " bytes"},

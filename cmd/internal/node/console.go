@@ -30,8 +30,8 @@ func (c *Config) consoleFlags(f *settings.Flags) {
 	f.PathVar(&c.ConsoleOIDCSecretFile, "console-oidc-secret-file", "", "file with the client secret of the web console; empty for a public client")
 	f.NamesVar(&c.ConsoleOIDCScopes, "console-oidc-scopes", nil, "scopes that console logins request; default: profile, email and, if supported, groups")
 	f.StringVar(&c.ConsoleGroupsClaim, "console-groups-claim", defaultGroupsClaim, "ID token claim with a person's groups or roles; may be nested, as in realm_access.roles")
-	f.GroupsVar(&c.ConsoleOperators, "console-operators", "groups or verified e-mail addresses whose logins at console-oidc-issuer have the role operator")
-	f.GroupsVar(&c.ConsoleSupport, "console-support", "groups or verified e-mail addresses whose logins at console-oidc-issuer have the role support")
+	f.GroupsVar(&c.ConsoleOperators, "console-operators", "groups or verified e-mail addresses that get the operator role through single sign-on")
+	f.GroupsVar(&c.ConsoleSupport, "console-support", "groups or verified e-mail addresses that get the support role through single sign-on")
 }
 
 func (c Config) validateConsole() error {

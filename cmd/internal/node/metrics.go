@@ -117,7 +117,7 @@ func (s *Server) exportDisk(to scrape) {
 		number(reserve.Kept.Load())*float64(reserve.Size))
 	to.counter("disk_reserve_released_total", "Times the reserve file was deleted to free space.", reserve.Released.Load())
 	to.gauge("storage_lost", "1 if the node's files have disappeared from its data directory, or the directory is read-only.", number(s.storage.lost() != ""))
-	to.gauge("log_file_bytes", "Size of the log file in bytes.", float64(s.logFileBytes()))
+	to.gauge("log_file_bytes", "Size of the Raft log file in bytes.", float64(s.logFileBytes()))
 }
 
 // logFileBytes returns the size of the log's file, or 0 if it is unknown.
