@@ -35,7 +35,7 @@ var problemTypes = map[session.Code]problemType{
 	},
 	session.CodeKeyInvalid: {
 		status: http.StatusUnauthorized, title: "The key is not valid", challenge: "Bearer",
-		help: "Send a service key (hfk_…) or operator key (hfo_…) that holdfast keys list shows. After adding a key to a keys file, reload every node.",
+		help: "Send an API key that holdfast keys list shows, such as a service key (hfk_…). After adding a key to a keys file, reload every node.",
 	},
 	session.CodeForbidden: {
 		status: http.StatusForbidden, title: "Not allowed",
@@ -43,7 +43,7 @@ var problemTypes = map[session.Code]problemType{
 	},
 	session.CodeProtectedKey: {
 		status: http.StatusForbidden, title: "The key is protected",
-		help: "Only a service or operator key can change this key in the session's data.",
+		help: "This field of the session's data is listed in --protected-keys, so only a service or operator key can change it.",
 	},
 	session.CodeCrossOrigin: {
 		status: http.StatusForbidden, title: "The write came from another origin",

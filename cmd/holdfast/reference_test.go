@@ -179,7 +179,7 @@ func limitTable(t *testing.T) string {
 		{"event streams", "`--max-streams` per node, " + number("fsm", "maxStreamsOfOne") + " per session or user. A stream is closed, and can resume, if " + number("fsm", "maxQueued") + " events are waiting or one takes over " + kept("api", "streamWriteTimeout")},
 		{"webhooks", number("api/webhooks", "MaxWebhooks") + ", with " + number("api/webhooks", "maxFailed") + " failed events each"},
 		{"audit trail", "kept " + kept("session", "AuditKept") + ", at most " + number("fsm", "maxAudits") + " entries; fields are truncated to " + bytes("session", "MaxAuditTextBytes") + " bytes"},
-		{"timeline", "kept " + kept("api/timeline", "kept") + ", at most " + bytes("api/timeline", "maxRecordBytes") + " (about 600 events)"},
+		{"the console's timeline of cluster events", "kept " + kept("api/timeline", "kept") + ", at most " + bytes("api/timeline", "maxRecordBytes") + " (about 600 events)"},
 		{"API keys", number("session", "MaxStoredKeys") + " in the cluster, " + number("api/auth", "MaxKeys") + " in a keys file"},
 		{"cluster keys", number("cluster/pki", "maxKeys")},
 	} {

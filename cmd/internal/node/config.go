@@ -164,10 +164,10 @@ func (c *Config) httpFlags(f *settings.Flags) {
 	f.NamesVar(&c.Hosts, "hosts", nil, "host names to accept in requests with an absolute URL, besides the address itself")
 	f.BoolVar(&c.InsecureCookies, "insecure-cookies", false, "set cookies without __Host- and Secure, for development over http")
 	f.StringVar(&c.CookieName, "cookie-name", "", "name of the cookie that holds a browser's token; default __Host-holdfast, or holdfast with insecure-cookies")
-	f.StringVar(&c.CookieDomain, "cookie-domain", "", "domain whose hosts share their logins, such as example.com; needs a cookie-name without __Host-; default the host alone")
+	f.StringVar(&c.CookieDomain, "cookie-domain", "", "share logins across this domain and its subdomains, such as example.com; needs a cookie-name without __Host-; default: this host only")
 	f.StringVar(&c.CookiePath, "cookie-path", "/", "path prefix for which browsers send the cookies; values other than / need a cookie-name without __Host-")
 	f.WordVar(&c.CookieSameSite, "cookie-same-site", "lax", "when browsers send the cookies with requests from other sites: lax, strict or none")
-	f.BoolVar(&c.CookiePartitioned, "cookie-partitioned", false, "let browsers that block third-party cookies keep the cookies of pages in frames on other sites; needs cookie-same-site none")
+	f.BoolVar(&c.CookiePartitioned, "cookie-partitioned", false, "set the Partitioned attribute, so cookies work in cross-site iframes when third-party cookies are blocked; needs cookie-same-site none")
 	f.DurationVar(&c.CookieMaxAge, "cookie-max-age", 0, "how long browsers keep the cookie; 0: as long as the session can last; negative: until the browser closes, unless it restores its windows")
 	f.StringVar(&c.CookieFormerName, "cookie-former-name", "", "previous cookie-name to keep accepting, so that renaming logs no one out")
 	f.DurationVar(&c.RequestTimeout, "request-timeout", 5*time.Second, "time limit for one request")
@@ -181,7 +181,7 @@ func (c *Config) httpFlags(f *settings.Flags) {
 }
 
 func (c *Config) loginFlags(f *settings.Flags) {
-	f.NamesVar(&c.JWTIssuer, "jwt-issuer", nil, "issuers whose login JWTs are accepted, separated by commas: exactly the claim iss; {tenantid} stands for the tenant in issuers of Microsoft Entra")
+	f.NamesVar(&c.JWTIssuer, "jwt-issuer", nil, "accepted issuers of login JWTs, separated by commas; each must match the iss claim exactly; for Microsoft Entra, {tenantid} matches the tenant id")
 	f.StringSliceVar(&c.JWTAudience, "jwt-audience", nil, "accepted audiences: the claim aud must contain one of them")
 	f.PlacesVar(&c.JWTJWKSURL, "jwt-jwks-url", "URL of the issuer's key set (JWKS); default: from its discovery document, else <issuer>/.well-known/jwks.json; one for each issuer, in the same order")
 	f.PathPlacesVar(&c.JWTJWKSFile, "jwt-jwks-file", "file with the issuer's key set (JWKS), reloaded on SIGHUP; one for each issuer, in the same order")
