@@ -168,7 +168,7 @@ func limitTable(t *testing.T) string {
 		{"request", "body " + bytes("api", "MaxBodyBytes") + ", headers " + bytes("api/httpconn", "MaxHeadBytes")},
 		{"item value", bytes(limits, "MaxItemBytes")},
 		{"items per request", number("api", "MaxItems") + ", totaling " + bytes("api", "MaxItemsBytes")},
-		{"Redis key and value", bytes("session", "MaxValueBytes")},
+		{"Redis value, including its key", bytes("session", "MaxValueBytes")},
 		{"page size", number(limits, "DefaultListLimit") + " by default, at most " + number(limits, "MaxListLimit") + "; for events, " + number(limits, "DefaultEventLimit") + " and " + number(limits, "MaxEventLimit")},
 		{"tokens per introspection", number(limits, "MaxIntrospect")},
 		{"bulk updates per user", number("fsm", "maxPatches") + " at a time, if the user has over " + number("fsm", "directSessions") + " sessions"},
