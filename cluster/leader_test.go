@@ -109,7 +109,7 @@ func TestALeaderTellsWhomItFollowedAndForHowLongNobodyLed(t *testing.T) {
 		took := time.Since(killed)
 		// A heartbeat may be older than the death by 2 * electionTimeout / 10.
 		if e.Former != to.id || e.HandedOver || e.Pause < took-10*time.Millisecond || e.Pause > took+electionTimeout/5 {
-			t.Errorf("after a crash: %+v, and it took %s", e, took)
+			t.Errorf("%s led first, %s crashed, and %s leads after %s: %+v", first.id, to.id, s.leader(to.id).id, took, e)
 		}
 	})
 }
