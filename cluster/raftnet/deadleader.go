@@ -21,14 +21,24 @@ func (g *Transport) watchLeader() {
 		select {
 		case peer := <-g.stream.ended:
 			if g.follows(peer) && g.hasEnded(peer) && g.awaitTurn(peer) {
-				// Raft becomes a candidate without a pre-vote, and the other nodes vote although
-				// they may still follow the dead leader.
-				now := &raft.TimeoutNowRequest{RPCHeader: raft.RPCHeader{ProtocolVersion: raft.ProtocolVersionMax}}
-				g.enqueue(raft.RPC{Command: now, RespChan: make(chan raft.RPCResponse, 1)})
+				g.startElection()
 			}
 		case <-g.stop:
 			return
 		}
+	}
+}
+
+// startElection makes Raft a candidate without a pre-vote. The other nodes vote although they may
+// still follow the dead leader. startElection waits until Raft has stopped following. Otherwise the
+// leader's next closed connection could start a second election, which would depose the winner.
+func (g *Transport) startElection() {
+	started := make(chan raft.RPCResponse, 1)
+	now := &raft.TimeoutNowRequest{RPCHeader: raft.RPCHeader{ProtocolVersion: raft.ProtocolVersionMax}}
+	g.enqueue(raft.RPC{Command: now, RespChan: started})
+	select {
+	case <-started:
+	case <-g.stop:
 	}
 }
 
