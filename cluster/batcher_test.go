@@ -10,16 +10,16 @@ import (
 	"testing/synctest"
 	"time"
 
-	"github.com/holdfastdb/holdfast/scripts/harness/must"
+	"github.com/holdfastdb/holdfast/cluster/wire"
 )
 
-// newTestBatcher returns a batcher of the node n1, which runs until the test ends. The function
-// leader returns the id of the current leader, or "" if there is none.
-func newTestBatcher(t *testing.T, leader func() string, send func(commands int) []commandResult) *batcher {
-	b := &batcher{core: &core{cfg: Config{NodeID: "n1"}, ctx: t.Context()}}
-	b.endSameLeader()
-	b.leader = func() (string, bool, context.Context) { return leader(), leader() != "", b.untilLeaderChanges() }
-	b.send = func(_ context.Context, _ string, batch []*proposal) []commandResult { return send(len(batch)) }
+// runBatcher returns a batcher whose batches succeed once the given function returns.
+func runBatcher(t *testing.T, atOnce int, send func(commands int)) *batcher {
+	b := &batcher{atOnce: atOnce, closed: t.Context(), tasks: new(wire.Tasks)}
+	b.send = func(commands [][]byte) ([]commandResult, error) {
+		send(len(commands))
+		return make([]commandResult, len(commands)), nil
+	}
 	t.Cleanup(func() {
 		b.tasks.Close()
 		b.tasks.Wait()
@@ -27,66 +27,54 @@ func newTestBatcher(t *testing.T, leader func() string, send func(commands int) 
 	return b
 }
 
-// runBatcher returns a batcher whose batches succeed once the given function returns.
-func runBatcher(t *testing.T, leader string, send func(commands int)) *batcher {
-	return newTestBatcher(t, func() string { return leader }, func(commands int) []commandResult {
-		send(commands)
-		return make([]commandResult, commands)
-	})
-}
+// tiny returns as many commands of one byte.
+func tiny(commands int) [][]byte { return slices.Repeat([][]byte{[]byte("x")}, commands) }
 
-// mustSubmit submits as many commands of one byte.
-func mustSubmit(t *testing.T, b *batcher, commands int) []proposal {
-	t.Helper()
-	return must.Get(b.submit(t.Context(), slices.Repeat([][]byte{[]byte("x")}, commands), false))(t)
+// submit gives one command to the batcher, and returns when nothing moves any more.
+func submit(ctx context.Context, b *batcher) <-chan commandResult {
+	result := make(chan commandResult, 1)
+	go func() { result <- b.do(ctx, tiny(1))[0] }()
+	synctest.Wait()
+	return result
 }
 
 func TestWhatArrivesMeanwhileTravelsTogether(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		var mu sync.Mutex
 		var sizes []int
-		b := runBatcher(t, "n1", func(commands int) {
+		b := runBatcher(t, entriesAtOnce, func(commands int) {
 			mu.Lock()
 			sizes = append(sizes, commands)
 			mu.Unlock()
 			time.Sleep(time.Second)
 		})
-		var all sync.WaitGroup
-		submit := func() {
-			all.Go(func() { b.wait(t.Context(), mustSubmit(t, b, 1)) })
-			synctest.Wait()
+		var last <-chan commandResult
+		for range 601 {
+			last = submit(t.Context(), b)
 		}
-		submit()
-		for range 600 {
-			submit()
-		}
-		all.Wait()
+		<-last
+		mu.Lock()
+		defer mu.Unlock()
 		if sizes[1] != maxBatchCommands || sizes[2] != 600-maxBatchCommands {
 			t.Errorf("batches of %v", sizes)
 		}
 	})
 }
 
-// A forwarded batch costs no fsync, so other nodes than the leader need not wait for the one
-// before it.
-func TestOnlyTheLeaderWaitsForTheBatchBefore(t *testing.T) {
-	for _, c := range []struct {
-		leader string
-		want   int
-	}{{"n1", 1}, {"n2", batchesForwarded}} {
+func TestOnlySoManySmallBatchesAreInFlight(t *testing.T) {
+	for _, atOnce := range []int{entriesAtOnce, forwardsAtOnce} {
 		synctest.Test(t, func(t *testing.T) {
 			var inFlight atomic.Int64
 			release := make(chan struct{})
-			b := runBatcher(t, c.leader, func(int) {
+			b := runBatcher(t, atOnce, func(int) {
 				inFlight.Add(1)
 				<-release
 			})
-			for range 2 * batchesForwarded {
-				mustSubmit(t, b, 1)
-				synctest.Wait()
+			for range 2 * forwardsAtOnce {
+				submit(t.Context(), b)
 			}
-			if got := int(inFlight.Load()); got != c.want {
-				t.Errorf("%s leads: %d batches are in flight, want %d", c.leader, got, c.want)
+			if got := int(inFlight.Load()); got != atOnce {
+				t.Errorf("%d batches are in flight, want %d", got, atOnce)
 			}
 			close(release)
 		})
@@ -99,12 +87,11 @@ func TestManyCallersShareABatchAgain(t *testing.T) {
 	for _, c := range []struct{ callers, want int }{{gatherFrom, gatherFrom}, {gatherFrom - 1, 1}} {
 		synctest.Test(t, func(t *testing.T) {
 			sizes := make(chan int, 3)
-			b := runBatcher(t, "n2", func(commands int) { sizes <- commands })
-			b.wait(t.Context(), mustSubmit(t, b, c.callers))
+			b := runBatcher(t, forwardsAtOnce, func(commands int) { sizes <- commands })
+			b.do(t.Context(), tiny(c.callers))
 			synctest.Wait()
 			for range c.callers {
-				mustSubmit(t, b, 1)
-				synctest.Wait()
+				submit(t.Context(), b)
 				if len(sizes) == 2 {
 					break
 				}
@@ -121,22 +108,18 @@ func TestManyCallersShareABatchAgain(t *testing.T) {
 func TestManyCallersOfSmallBatchesShareTheNext(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		sizes, answer := make(chan int, 2*gatherFrom), make(chan bool)
-		b := runBatcher(t, "n2", func(commands int) {
+		b := runBatcher(t, forwardsAtOnce, func(commands int) {
 			sizes <- commands
 			<-answer
 		})
 		defer close(answer)
-		submit := func() {
-			mustSubmit(t, b, 1)
-			synctest.Wait()
-		}
 		for range gatherFrom {
-			submit()
+			submit(t.Context(), b)
 		}
 		for range gatherFrom { // each caller sends its next command when it has its answer
 			answer <- true
 			synctest.Wait()
-			submit()
+			submit(t.Context(), b)
 		}
 		for range gatherFrom {
 			if got := <-sizes; got != 1 {
@@ -160,7 +143,7 @@ func TestNoCommandWaitsLongForABatchThatIsFarAway(t *testing.T) {
 			under += n
 			most = max(most, under)
 		}
-		b := runBatcher(t, "n1", func(int) {
+		b := runBatcher(t, entriesAtOnce, func(int) {
 			count(1)
 			time.Sleep(far)
 			count(-1)
@@ -170,7 +153,7 @@ func TestNoCommandWaitsLongForABatchThatIsFarAway(t *testing.T) {
 			time.Sleep(time.Millisecond)
 			callers.Go(func() {
 				began := time.Now()
-				b.wait(t.Context(), mustSubmit(t, b, 1))
+				b.do(t.Context(), tiny(1))
 				if took := time.Since(began); took > far+maxBatchWait {
 					t.Errorf("it took %s", took)
 				}
@@ -184,142 +167,43 @@ func TestNoCommandWaitsLongForABatchThatIsFarAway(t *testing.T) {
 }
 
 func TestALargeCommandTravelsAlone(t *testing.T) {
-	b := newTestBatcher(t, func() string { return "" }, nil)
+	sizes := make(chan int, 3)
+	b := runBatcher(t, entriesAtOnce, func(commands int) { sizes <- commands })
 	large := make([]byte, maxBatchBytes+1)
-	must.Get(b.submit(t.Context(), [][]byte{large, large, []byte("x")}, false))(t)
-	for range 3 {
-		if got := len(b.take()); got != 1 {
-			t.Errorf("%d commands", got)
-		}
-	}
-	if b.bytes != 0 {
-		t.Errorf("%d bytes left", b.bytes)
+	b.do(t.Context(), [][]byte{large, large, []byte("x")})
+	if len(sizes) != 3 || b.bytes != 0 {
+		t.Errorf("%d batches, and %d bytes are left", len(sizes), b.bytes)
 	}
 }
 
-// Without a leader, commands wait in the queue, which has a limit. They leave when there is a
-// leader, and when their callers give up. Nobody looks for a leader from time to time.
-func TestCommandsWaitForALeaderInABoundedQueue(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
-		var leader atomic.Value
-		leader.Store("")
-		var looked atomic.Int64
-		b := newTestBatcher(t, func() string {
-			looked.Add(1)
-			return leader.Load().(string)
-		}, func(commands int) []commandResult { return make([]commandResult, commands) })
-		waiting := mustSubmit(t, b, maxQueued-1)
-		givenUp := mustSubmit(t, b, 1)
-		if _, err := b.submit(t.Context(), [][]byte{{}}, false); !errors.Is(err, ErrOverloaded) {
-			t.Errorf("one command too many: %v", err)
-		}
-		limit, cancel := context.WithTimeout(t.Context(), time.Second)
-		defer cancel()
-		if r := b.wait(limit, givenUp); !errors.Is(r[0].err, errNotExecuted) {
-			t.Errorf("a command without a leader: %+v", r)
-		}
-		synctest.Wait()
-		before := looked.Load()
-		time.Sleep(time.Minute)
-		if got := looked.Load() - before; got != 0 {
-			t.Errorf("looked for a leader %d times in a minute", got)
-		}
-		mustSubmit(t, b, 1) // takes the place of the command that was given up
-		leader.Store("n2")
-		b.endSameLeader()
-		b.sendNext()
-		began := time.Now()
-		for _, r := range b.wait(t.Context(), waiting) {
-			if r.err != nil {
-				t.Fatal(r.err)
-			}
-		}
-		if took := time.Since(began); took > maxBatchWait {
-			t.Errorf("the commands left after %s", took)
-		}
-	})
-}
-
-// The caller learns whether its command may have been executed. Only commands that other nodes
-// forwarded are not repeated.
-func TestAFailedCommandIsRepeatedUntilItsCallerGivesUp(t *testing.T) {
-	for _, c := range []struct {
-		name      string
-		forwarded bool
-		attempts  []error
-		want      error
-	}{
-		{"succeeds at last", false, []error{errNotExecuted, errAttemptUnknown, nil}, nil},
-		{"never executed", false, []error{errNotExecuted, errNotExecuted, errNotExecuted, errNotExecuted}, errNotExecuted},
-		{"perhaps executed", false, []error{errNotExecuted, errAttemptUnknown, errNotExecuted, errNotExecuted}, errAttemptUnknown},
-		{"forwarded", true, []error{errNotExecuted}, errNotExecuted},
-	} {
+func TestACallerThatGivesUpLearnsWhetherItsCommandWasSent(t *testing.T) {
+	for _, nodeCloses := range []bool{false, true} {
 		synctest.Test(t, func(t *testing.T) {
-			attempts := 0
-			b := newTestBatcher(t, func() string { return "n1" }, func(int) []commandResult {
-				attempts++
-				return []commandResult{{err: c.attempts[attempts-1]}}
+			batches, release := 0, make(chan struct{})
+			b := runBatcher(t, entriesAtOnce, func(int) {
+				batches++
+				<-release
 			})
-			proposals := must.Get(b.submit(t.Context(), [][]byte{[]byte("x")}, c.forwarded))(t)
-			limit, cancel := context.WithTimeout(t.Context(), 4*retryPause-1)
-			defer cancel()
-			if r := b.wait(limit, proposals); !errors.Is(r[0].err, c.want) || attempts != len(c.attempts) {
-				t.Errorf("%s: %+v after %d attempts", c.name, r, attempts)
+			ctx, end := context.WithCancel(t.Context())
+			if nodeCloses {
+				b.closed, ctx = ctx, t.Context()
 			}
-			if b.depth() != 0 || b.bytes != 0 {
-				t.Errorf("%s: %d commands with %d bytes are left", c.name, b.depth(), b.bytes)
+			sent, queued := submit(ctx, b), submit(ctx, b)
+			end()
+			if r := <-sent; !errors.Is(r.err, errAttemptUnknown) {
+				t.Errorf("in flight: %+v", r)
+			}
+			if r := <-queued; !errors.Is(r.err, errNotExecuted) {
+				t.Errorf("queued: %+v", r)
+			}
+			close(release)
+			if r := <-submit(ctx, b); !errors.Is(r.err, errNotExecuted) {
+				t.Errorf("too late: %+v", r)
+			}
+			time.Sleep(time.Second)
+			if batches != 1 || b.bytes != 0 {
+				t.Errorf("%d batches were sent, and %d bytes are left", batches, b.bytes)
 			}
 		})
 	}
-}
-
-// A former leader must refuse the commands that it got from other nodes, even if it knows no new
-// leader. Those nodes may know one.
-func TestAFormerLeaderRefusesForwardedCommands(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
-		leader, release := "n1", make(chan struct{})
-		b := newTestBatcher(t, func() string { return leader }, func(int) []commandResult {
-			<-release
-			return []commandResult{{err: errAttemptUnknown}}
-		})
-		defer close(release)
-		mustSubmit(t, b, 1)
-		own := mustSubmit(t, b, 1)
-		forwarded := must.Get(b.submit(t.Context(), [][]byte{[]byte("x")}, true))(t)
-		synctest.Wait()
-		leader = ""
-		b.endSameLeader()
-		b.sendNext()
-		if r := b.wait(t.Context(), forwarded); !errors.Is(r[0].err, errNotExecuted) {
-			t.Errorf("%+v", r)
-		}
-		if b.depth() != 1 || own[0].finished {
-			t.Error("this node's own command does not wait for the next leader")
-		}
-	})
-}
-
-func TestACommandInFlightAtTheEndMayHaveBeenExecuted(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
-		release := make(chan struct{})
-		b := newTestBatcher(t, func() string { return "n1" }, func(int) []commandResult {
-			<-release
-			return make([]commandResult, 1)
-		})
-		ctx, closeNode := context.WithCancel(t.Context())
-		b.ctx = ctx
-		defer close(release)
-		sent := mustSubmit(t, b, 1)
-		queued := mustSubmit(t, b, 1)
-		closeNode()
-		if r := b.wait(t.Context(), sent); !errors.Is(r[0].err, errAttemptUnknown) {
-			t.Errorf("in flight: %+v", r)
-		}
-		if r := b.wait(t.Context(), queued); !errors.Is(r[0].err, errNotExecuted) {
-			t.Errorf("queued: %+v", r)
-		}
-		if _, err := b.submit(t.Context(), [][]byte{[]byte("z")}, false); !errors.Is(err, ErrDraining) {
-			t.Error(err)
-		}
-	})
 }

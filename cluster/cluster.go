@@ -13,7 +13,7 @@ import (
 )
 
 // Node is a member of a cluster that replicates a log. It consists of parts, which share its core.
-// This file lists all exported methods of Node, and shows which part implements each.
+// Writes are in propose.go. This file lists the other exported methods, and the part that implements each.
 //
 // Node and its parts embed only the core. So n.call is a method of Node or of core, and
 // n.freshness.read one of freshness or of core.
@@ -23,7 +23,10 @@ type Node struct {
 	membership *membership  // the members: joins, changes, drains, promotion and removal (autopilot)
 	keys       *keyRotation // the cluster keys and their rotation
 	freshness  *freshness   // decides whether this node is up to date and may answer reads
-	batcher    *batcher     // the commands that wait for their turn or for a leader
+
+	pending  pendingCommands
+	forwards *batcher // sends batches with Node.forward
+	commits  *batcher // sends batches with Node.commit
 
 	opened  time.Time // when Open was called, by the clock in Config.Wall
 	network wire.Network
@@ -67,27 +70,6 @@ func (n *Node) Done() <-chan struct{} { return n.done }
 
 // Err returns the reason for which the node stopped itself, or nil.
 func (n *Node) Err() error { return n.stopReason() }
-
-// Writes.
-
-// Propose commits one command. It returns the state machine's reply and the index of the
-// entry. Without a leader it waits for one. If an attempt fails, it sends the same bytes again
-// until ctx ends. So the state machine may get a command more than once and must recognize it by
-// its request id.
-//
-// After ErrNoLeader, ErrDraining and ErrOverloaded the command was not executed and never
-// will be. After ErrOutcomeUnknown it may have been executed, or may be executed later.
-func (n *Node) Propose(ctx context.Context, command []byte) (reply []byte, index uint64, err error) {
-	replies, indexes, errs := n.proposeAll(ctx, [][]byte{command})
-	return replies[0], indexes[0], errs[0]
-}
-
-// ProposeAll proposes many commands, each as Propose does. It costs much less than
-// separate calls, because one goroutine waits for all. If one command is larger than
-// MaxCommandBytes, it proposes none.
-func (n *Node) ProposeAll(ctx context.Context, commands [][]byte) (replies [][]byte, indexes []uint64, errs []error) {
-	return n.proposeAll(ctx, commands)
-}
 
 // Reads.
 

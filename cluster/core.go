@@ -73,7 +73,7 @@ func newCore(cfg Config, machine Machine) *core {
 		mark: newWatermark(index), membershipLock: newContextLock(), done: make(chan struct{}),
 	}
 	c.ctx, c.cancel = context.WithCancel(context.Background())
-	c.endSameLeader()
+	c.announceLeader()
 	c.clock.advance(stamp)
 	return c
 }
@@ -212,33 +212,22 @@ func onLeader[T any](ctx context.Context, c *core,
 	if c.operatorCalls.Add(1) > maxOperatorCalls {
 		return result, ErrOverloaded
 	}
-	ctx, cancel := c.bounded(ctx)
+	ctx, cancel := c.withOutageDeadline(ctx)
 	defer cancel()
 	for {
-		leader, ready, sameLeader := c.leaderForWrites()
-		switch {
-		case !ready:
-			err = errNotExecuted
-		case leader == c.cfg.NodeID:
+		leader, err := c.awaitLeader(ctx)
+		if err != nil {
+			return result, proposeError(errNotExecuted, err)
+		}
+		if leader.id == c.cfg.NodeID {
 			result, err = here(ctx)
-		default:
-			result, err = through(ctx, leader)
+		} else {
+			result, err = through(ctx, leader.id)
 		}
 		if !errors.Is(err, errNotExecuted) {
 			return result, err
 		}
-		var retry <-chan time.Time // stays nil without a leader, because sameLeader ends when there is one
-		if ready {
-			retry = time.After(retryPause)
-		}
-		select {
-		case <-retry:
-		case <-sameLeader.Done():
-		case <-ctx.Done():
-			return result, ErrNoLeader.because(ctx.Err())
-		case <-c.ctx.Done():
-			return result, ErrDraining
-		}
+		_ = pause(ctx, leader.ctx, retryPause) // awaitLeader reports that ctx has ended
 	}
 }
 
@@ -247,10 +236,10 @@ func onLeader[T any](ctx context.Context, c *core,
 // would only pile up in the applications.
 const maxOutage = 5 * time.Second
 
-// bounded returns a context for waiting for the leader. It ends with ctx. If ctx has no deadline, it
-// ends after RequestTimeout. If there is no leader, it ends maxOutage after this node noticed that, or
-// after the last message of a leader.
-func (c *core) bounded(ctx context.Context) (context.Context, context.CancelFunc) {
+// withOutageDeadline limits how long a request waits for the leader. The context ends with ctx, or after
+// RequestTimeout if ctx has no deadline. Without a leader, it ends maxOutage after this node noticed that,
+// or after the last message of a leader.
+func (c *core) withOutageDeadline(ctx context.Context) (context.Context, context.CancelFunc) {
 	if since, paused := c.pauses.noticedAt(); paused {
 		if r := c.raft.Load(); r != nil && r.LastContact().After(since) {
 			since = r.LastContact()

@@ -18,18 +18,10 @@
 //
 // # A write
 //
-//	Propose ── batcher ──┬─ leader: one log entry ── Raft ── Machine.Apply ── reply
-//	                     └─ other nodes: one call to the leader's batcher
+//	Propose ── forward ── serveForwarded ── commit ── Raft ── Machine.Apply ── reply
 //
-// The leader sends an entry to the followers before its own fsync returns, so a write waits
-// for one fsync, not for two in a row. The leader counts the followers' answers only after
-// its own fsync. The followers learn with the next entry that an entry is committed. The leader tells
-// them separately if no entry follows within a few milliseconds, or if a read waits there.
-//
-// Without a leader, commands wait in the batcher's queue. An attempt to commit a batch ends with
-// replies, with "not executed" or with "outcome unknown". In the last two cases the node that got
-// the commands from its callers sends the same bytes again until their contexts end, so the state
-// machine must recognize a command by its request id.
+// propose.go has these steps, and the one loop that waits for a leader and retries. Its speedups, in
+// batcher.go and raftnet, change when a command travels, but not where it goes or what comes back.
 //
 // # A read
 //
@@ -72,8 +64,8 @@
 //   - A forwarded command is never forwarded again.
 //   - A node with an empty store gives no vote: it has no Raft transport yet.
 //   - Gossip never changes the membership.
-//   - Every queue has a limit: 16,384 commands or 64 MiB that wait for a leader or for the next
-//     batch, 8,192 requests that wait for an index, 1,024 that wait for a proof that the node is
+//   - Every queue has a limit: 16,384 commands or 64 MiB that wait for a leader or for their
+//     results, 8,192 requests that wait for an index, 1,024 that wait for a proof that the node is
 //     up to date, and 64 changes by operators.
 //   - Close waits for every goroutine that the node started. Only a node that stopped
 //     because of a disk fault gives up waiting.

@@ -1,35 +1,90 @@
 package cluster
 
 import (
+	"bytes"
 	"context"
 	"errors"
 	"fmt"
+	"slices"
 	"testing"
+	"testing/synctest"
 	"time"
 
+	"github.com/google/go-cmp/cmp"
+
 	"github.com/holdfastdb/holdfast/cluster/raftnet"
+	"github.com/holdfastdb/holdfast/cluster/raftstore"
+	"github.com/holdfastdb/holdfast/scripts/harness/must"
 )
 
-// The leader must not count a forwarded command as unfinished after its caller has given
-// up. Otherwise the next batches would wait for that caller.
-func TestAForwardedCommandThatIsGivenUpIsNotWaitedFor(t *testing.T) {
-	_, configure := slowDisks(10 * time.Millisecond)
-	simulate(t, 3, configure, func(s *sim) {
-		leader := s.leader()
-		s.mustSet(leader, "k", "v")
-		for i := range 5 {
-			written := make(chan struct{})
-			go func() { defer close(written); s.mustSet(leader, "k", "v") }()
-			time.Sleep(4 * time.Millisecond) // a write is now in flight, so the next command is queued
-			ctx, cancel := context.WithTimeout(context.Background(), time.Millisecond)
-			results, err := leader.node.servePropose(ctx, [][]byte{fmt.Appendf(nil, "late%d set k v", i)})
-			if err != nil || !errors.Is(results[0].err, errNotExecuted) {
-				t.Errorf("it was not given up: %v, %v", results, err)
-			}
-			cancel()
-			<-written
+// Without a leader, commands wait up to a limit. They leave when there is a leader, and when their
+// callers give up.
+func TestALimitedNumberOfCommandsWaitsForALeader(t *testing.T) {
+	simulate(t, 3, nil, func(s *sim) {
+		one := s.others(s.leader().id)[0]
+		s.isolate(one.id)
+		time.Sleep(2 * time.Second)
+		propose := func(commands int, limit time.Duration) error {
+			ctx, cancel := context.WithTimeout(context.Background(), limit)
+			defer cancel()
+			_, _, errs := one.node.ProposeAll(ctx, slices.Repeat([][]byte{[]byte("once set k v")}, commands))
+			return errors.Join(errs...)
 		}
-		s.eventually(time.Second, "the queue is empty", func() bool { return leader.node.batcher.depth() == 0 })
+		patient, impatient := make(chan error), make(chan error)
+		go func() { patient <- propose(maxPending-1, time.Minute) }()
+		go func() { impatient <- propose(1, time.Second) }()
+		synctest.Wait()
+		if err := propose(1, time.Second); !errors.Is(err, ErrOverloaded) || one.node.queuedCommands() != maxPending {
+			t.Errorf("one more than %d commands: %v", one.node.queuedCommands(), err)
+		}
+		if err := <-impatient; !errors.Is(err, ErrNoLeader) || one.node.queuedCommands() != maxPending-1 {
+			t.Errorf("without a leader: %v, and %d commands still wait", err, one.node.queuedCommands())
+		}
+		s.net.HealAll()
+		if err := <-patient; err != nil || one.node.queuedCommands() != 0 {
+			t.Errorf("with a leader: %.200v, and %d commands still wait", err, one.node.queuedCommands())
+		}
+	})
+}
+
+func TestOnlyFailedCommandsAreRetriedAndAnUnknownOutcomeStaysUnknown(t *testing.T) {
+	commands := bytes.Fields([]byte("a b c d"))
+	results := slices.Repeat([]commandResult{{err: errNotExecuted}}, len(commands))
+	for _, c := range []struct {
+		attempt []commandResult
+		left    string
+	}{
+		{[]commandResult{{err: errAttemptUnknown}, {index: 1}, {err: errNotExecuted}, {err: errAttemptUnknown}}, "acd"},
+		{[]commandResult{{err: errNotExecuted}, {err: errNotExecuted}, {index: 2}}, "ac"},
+	} {
+		if left := bytes.Join(mergeAttempt(commands, results, c.attempt), nil); string(left) != c.left {
+			t.Errorf("%q are left, want %q", left, c.left)
+		}
+	}
+	want := []commandResult{{err: errAttemptUnknown}, {index: 1}, {err: errNotExecuted}, {index: 2}}
+	if diff := cmp.Diff(want, results, compareResults); diff != "" {
+		t.Error(diff)
+	}
+}
+
+// The sender of the commands may know the leader. So a node that does not lead refuses them at once,
+// whether or not it knows a leader itself.
+func TestAForwardedCommandIsNeverForwardedAgain(t *testing.T) {
+	simulate(t, 3, nil, func(s *sim) {
+		leader := s.leader()
+		follower := s.others(leader.id)[0]
+		refuses := func(one *simNode) {
+			t.Helper()
+			began := time.Now()
+			answer := must.Get(one.node.serveForwarded(context.Background(), raftstore.AppendCommands(nil, [][]byte{[]byte("id set k v")})))(t)
+			if results := must.Get(decodeResults(answer))(t); !errors.Is(results[0].err, errNotExecuted) || time.Since(began) > 0 {
+				t.Errorf("%s after %s: %+v", one.id, time.Since(began), results)
+			}
+		}
+		refuses(follower)
+		s.isolate(leader.id)
+		time.Sleep(2 * time.Second)
+		refuses(leader)
 	})
 }
 

@@ -174,7 +174,7 @@ func (fr *freshness) read(ctx context.Context, atLeast uint64, strong bool) (now
 			return now, nil
 		}
 	}
-	ctx, cancel := fr.bounded(ctx)
+	ctx, cancel := fr.withOutageDeadline(ctx)
 	defer cancel()
 	ctx, end := fr.traced(ctx, readSpan(strong, atLeast))
 	defer func() { end(err) }()

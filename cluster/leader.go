@@ -38,18 +38,39 @@ func (c *core) leadingTerm() uint64 {
 	return term
 }
 
-// leaderForWrites returns the node to which writes must go now, or an empty id if this node knows no
-// leader. The result "ready" is false without a leader, and while this node is a new leader that has
-// not yet applied the first entry of its term. The context ends when the other results change.
-func (c *core) leaderForWrites() (id string, ready bool, sameLeader context.Context) {
-	sameLeader = c.untilLeaderChanges()
-	if r := c.raft.Load(); r != nil && r.State() == raft.Leader {
-		return c.cfg.NodeID, c.leading(), sameLeader
+// knownLeader is the leader as this node knows it.
+type knownLeader struct {
+	id  string          // empty if there is none
+	ctx context.Context // canceled when the leader changes or this node closes
+}
+
+// currentLeader returns the node to which writes must go now. This node counts only once it is leading.
+func (c *core) currentLeader() knownLeader {
+	ctx := c.untilLeaderChanges()
+	id, _ := c.leader()
+	if id == c.cfg.NodeID && !c.leading() {
+		id = ""
 	}
-	if id, _ := c.leader(); id != c.cfg.NodeID {
-		return id, id != "", sameLeader
+	return knownLeader{id: id, ctx: ctx}
+}
+
+// awaitLeader waits until this node knows a leader. It fails if ctx ends or the node closes.
+func (c *core) awaitLeader(ctx context.Context) (knownLeader, error) {
+	for {
+		leader := c.currentLeader()
+		switch {
+		case c.ctx.Err() != nil:
+			return knownLeader{}, ErrDraining
+		case ctx.Err() != nil:
+			return knownLeader{}, ctx.Err()
+		case leader.id != "":
+			return leader, nil
+		}
+		select {
+		case <-leader.ctx.Done():
+		case <-ctx.Done():
+		}
 	}
-	return "", false, sameLeader
 }
 
 // followedTerm returns the term in which this node follows the given leader, or 0.
@@ -74,21 +95,15 @@ func (c *core) untilLeaderChanges() context.Context {
 	return c.sameLeader
 }
 
-// endSameLeader ends the context that untilLeaderChanges has returned, and creates the next one.
-func (c *core) endSameLeader() {
+// announceLeader is called after each change of the leader or of this node's Raft state. It ends the
+// context that untilLeaderChanges has returned, and creates the next one.
+func (c *core) announceLeader() {
 	c.leaderMu.Lock()
 	defer c.leaderMu.Unlock()
 	if c.cancelSameLeader != nil {
 		c.cancelSameLeader()
 	}
 	c.sameLeader, c.cancelSameLeader = context.WithCancel(c.ctx)
-}
-
-// announceLeader is called after each change of the leader or of this node's Raft state. It cancels
-// calls to the former leader, wakes requests that wait for a leader, and sends the queued commands.
-func (n *Node) announceLeader() {
-	n.endSameLeader()
-	n.batcher.sendNext()
 }
 
 // watchLeadership starts and ends the leader's tasks. Raft sends a notice whenever this

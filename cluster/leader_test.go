@@ -26,9 +26,9 @@ func TestALeaderThatWasFoundEarlyIsAnnounced(t *testing.T) {
 func TestNobodyWaitsForALeaderOnAClosedNode(t *testing.T) {
 	ctx, closeNode := context.WithCancel(t.Context())
 	c := &core{ctx: ctx}
-	c.endSameLeader()
+	c.announceLeader()
 	closeNode()
-	c.endSameLeader() // a late change of the Raft library
+	c.announceLeader() // a late change of the Raft library
 	if c.untilLeaderChanges().Err() == nil {
 		t.Error("a request would wait for the next change")
 	}

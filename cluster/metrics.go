@@ -159,7 +159,7 @@ func (m *nodeMetrics) makeGauges(n *Node) {
 		return float64(known)
 	})
 	gauge("index_waiters", "Requests waiting for this node to apply a log entry, such as the client's last write.", func() float64 { return float64(n.mark.waiting.Load()) })
-	gauge("queued_commands", "Commands that are waiting for a leader or a batch.", func() float64 { return float64(n.batcher.depth()) })
+	gauge("queued_commands", "Commands that are waiting for a leader or a batch.", func() float64 { return float64(n.queuedCommands()) })
 	flag("leading", "1 on the leader.", n.leading)
 	flag("leader_known", "1 if this node knows the leader.", func() bool { _, ok := n.leader(); return ok })
 	flag("member", "1 if this node is in the cluster's configuration.", func() bool { return n.configured(n.cfg.NodeID) })

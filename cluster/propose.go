@@ -1,11 +1,11 @@
 package cluster
 
 import (
-	"cmp"
 	"context"
 	"encoding/binary"
 	"errors"
 	"slices"
+	"sync"
 	"time"
 
 	"github.com/hashicorp/raft"
@@ -13,6 +13,11 @@ import (
 	"github.com/holdfastdb/holdfast/cluster/raftstore"
 	"github.com/holdfastdb/holdfast/storage/crashpoint"
 )
+
+// This file has the path of a write, in the order in which a command takes it:
+//
+//	any node:    Propose → retryUntilCommitted → forward
+//	the leader:                                  serveForwarded → commit
 
 const (
 	// MaxCommandBytes is the size of the largest command that Propose accepts.
@@ -24,94 +29,150 @@ const (
 	retryPause = 25 * time.Millisecond
 )
 
-// proposeAll implements Node.ProposeAll.
-func (n *Node) proposeAll(ctx context.Context, commands [][]byte) (replies [][]byte, indexes []uint64, errs []error) {
-	replies, indexes, errs = make([][]byte, len(commands)), make([]uint64, len(commands)), make([]error, len(commands))
-	if slices.ContainsFunc(commands, func(c []byte) bool { return len(c) > MaxCommandBytes }) {
-		return replies, indexes, slices.Repeat([]error{ErrCommandTooLarge}, len(commands))
-	}
+// Propose commits one command. It returns the state machine's reply and the index of the
+// entry. Without a leader it waits for one. If an attempt fails, it sends the same bytes again
+// until ctx ends. So the state machine may get a command more than once and must recognize it by
+// its request id.
+//
+// After ErrNoLeader, ErrDraining and ErrOverloaded the command was not executed and never
+// will be. After ErrOutcomeUnknown it may have been executed, or may be executed later.
+func (n *Node) Propose(ctx context.Context, command []byte) (reply []byte, index uint64, err error) {
+	replies, indexes, errs := n.ProposeAll(ctx, [][]byte{command})
+	return replies[0], indexes[0], errs[0]
+}
+
+// ProposeAll proposes many commands, each as Propose does. It costs much less than
+// separate calls, because one goroutine waits for all. If one command is larger than
+// MaxCommandBytes, it proposes none.
+func (n *Node) ProposeAll(ctx context.Context, commands [][]byte) (replies [][]byte, indexes []uint64, errs []error) {
 	began := time.Now()
-	defer func() {
-		for _, err := range errs {
-			n.metrics.committed(began, err)
-		}
-	}()
-	ctx, cancel := n.bounded(ctx)
-	defer cancel()
-	ctx, end := n.traced(ctx, spanPropose)
-	defer func() { end(errors.Join(errs...)) }()
-	if n.refusesWrites.Load() {
-		return replies, indexes, slices.Repeat([]error{errRefusesWrites}, len(commands))
+	ctx, endSpan := n.traced(ctx, spanPropose)
+	results, gaveUp := n.retryUntilCommitted(ctx, commands)
+	replies, indexes, errs = make([][]byte, len(commands)), make([]uint64, len(commands)), make([]error, len(commands))
+	for i, r := range results {
+		replies[i], indexes[i], errs[i] = r.reply, r.index, proposeError(r.err, gaveUp)
+		n.metrics.committed(began, errs[i])
 	}
-	proposals, err := n.batcher.submit(ctx, commands, false)
-	if err != nil {
-		return replies, indexes, slices.Repeat([]error{err}, len(commands))
-	}
-	for i, r := range n.batcher.wait(ctx, proposals) {
-		replies[i], indexes[i] = r.reply, r.index
-		if r.err != nil { // ctx has ended, or the node closes
-			errs[i] = proposeError(cmp.Or(ctx.Err(), error(ErrDraining)), errors.Is(r.err, errAttemptUnknown))
-		}
-	}
+	endSpan(errors.Join(errs...))
 	return replies, indexes, errs
 }
 
-// proposeError returns the error for a caller that stopped waiting because of err. The argument
-// "sent" is true if its command may have been executed.
-func proposeError(err error, sent bool) error {
-	_, hasReason := errors.AsType[*Error](err)
-	switch {
-	case sent:
-		return ErrOutcomeUnknown.because(err)
-	case hasReason:
-		return err
+// retryUntilCommitted sends commands to the current leader until all of them are committed. If it
+// gives up, it returns the reason. A command with an unknown outcome in any attempt then has
+// errAttemptUnknown, and the other failed ones have errNotExecuted.
+func (n *Node) retryUntilCommitted(ctx context.Context, commands [][]byte) (results []commandResult, gaveUp error) {
+	results = slices.Repeat([]commandResult{{err: errNotExecuted}}, len(commands))
+	if n.refusesWrites.Load() {
+		return results, errRefusesWrites
 	}
-	return ErrNoLeader.because(err)
-}
-
-// servePropose handles a batch that another node forwarded.
-func (n *Node) servePropose(ctx context.Context, commands [][]byte) ([]commandResult, error) {
-	proposals, err := n.batcher.submit(ctx, commands, true)
-	if err != nil {
-		return nil, errNotExecuted
+	if err := n.pending.add(commands); err != nil {
+		return results, err
 	}
-	return n.batcher.wait(ctx, proposals), nil
-}
-
-// sendBatch commits a batch if this node leads, and forwards it to the leader otherwise. It returns
-// a result for each command.
-func (n *Node) sendBatch(sameLeader context.Context, leader string, batch []*proposal) []commandResult {
-	began := time.Now()
-	n.metrics.batchCommands.Observe(float64(len(batch)))
-	commands := make([][]byte, len(batch))
-	for i, p := range batch {
-		commands[i] = p.command
-	}
-	var results []commandResult
-	var err error
-	if leader == n.cfg.NodeID {
-		results, err = n.commit(commands)
-	} else {
-		results, err = n.forward(sameLeader, leader, commands)
-	}
-	if err != nil {
-		results = slices.Repeat([]commandResult{{err: err}}, len(commands))
-	}
-	n.traceBatch(began, leader, batch, results)
-	for i, p := range batch {
-		switch {
-		case results[i].err == nil:
-			n.pauses.endIfOpen()
-		case !p.forwarded:
-			n.metrics.retries.Inc()
-			n.pauses.begin(began)
+	defer n.pending.remove(commands)
+	ctx, cancel := n.withOutageDeadline(ctx)
+	defer cancel()
+	for left := commands; ; {
+		began := time.Now()
+		leader, err := n.awaitLeader(ctx)
+		if err != nil {
+			return results, err
+		}
+		var attempt []commandResult
+		if leader.id == n.cfg.NodeID {
+			attempt = n.commits.do(ctx, left) // calls n.commit
+		} else {
+			attempt = n.forwards.do(ctx, left) // calls n.forward
+		}
+		n.recordAttempt(ctx, began, leader.id, attempt)
+		left = mergeAttempt(commands, results, attempt)
+		if len(left) == 0 {
+			return results, nil
+		}
+		if err := pause(ctx, leader.ctx, retryPause); err != nil {
+			return results, err
 		}
 	}
-	return results
 }
 
-// commit writes commands as one log entry and returns their replies.
+// mergeAttempt adds the results of an attempt, which has sent the commands that had failed so far. It
+// returns the commands that have failed again.
+func mergeAttempt(commands [][]byte, results, attempt []commandResult) (left [][]byte) {
+	for i := range results {
+		if results[i].err == nil {
+			continue
+		}
+		if !errors.Is(attempt[0].err, errNotExecuted) { // which says nothing about earlier attempts
+			results[i] = attempt[0]
+		}
+		attempt = attempt[1:]
+		if results[i].err != nil {
+			left = append(left, commands[i])
+		}
+	}
+	return left
+}
+
+// proposeError returns the error of Propose for the result of a command, and the reason for giving up.
+func proposeError(result, gaveUp error) error {
+	switch {
+	case result == nil:
+		return nil
+	case errors.Is(result, errAttemptUnknown):
+		return ErrOutcomeUnknown.because(gaveUp)
+	case errors.Is(gaveUp, context.DeadlineExceeded), errors.Is(gaveUp, context.Canceled):
+		return ErrNoLeader.because(gaveUp)
+	}
+	return gaveUp
+}
+
+// forward sends a batch to the leader's serveForwarded. It cancels the call when the leader changes,
+// because the next leader may commit the commands sooner.
+func (n *Node) forward(commands [][]byte) ([]commandResult, error) {
+	leader := n.currentLeader()
+	if leader.id == "" || leader.id == n.cfg.NodeID {
+		return nil, errNotExecuted
+	}
+	n.metrics.batchCommands.Observe(float64(len(commands)))
+	n.metrics.forwarded.Add(float64(len(commands)))
+	ctx, cancel := context.WithTimeout(leader.ctx, n.cfg.RequestTimeout)
+	defer cancel()
+	body := make([]byte, 0, sizeOf(commands)+(len(commands)+1)*binary.MaxVarintLen32)
+	answer, err := n.call(ctx, leader.id, methodPropose, raftstore.AppendCommands(body, commands))
+	if errors.Is(err, errNotExecuted) {
+		return nil, errNotExecuted
+	}
+	if err != nil {
+		return nil, errAttemptUnknown
+	}
+	results, err := decodeResults(answer)
+	if err != nil || len(results) != len(commands) {
+		return nil, errAttemptUnknown
+	}
+	return results, nil
+}
+
+// serveForwarded makes one attempt to commit the commands of another node, which retries if necessary.
+func (n *Node) serveForwarded(ctx context.Context, body []byte) ([]byte, error) {
+	commands, err := raftstore.DecodeCommands(body)
+	if err != nil {
+		return nil, err
+	}
+	if err := n.pending.add(commands); err != nil {
+		return nil, errNotExecuted
+	}
+	defer n.pending.remove(commands)
+	if id, _ := n.leader(); id == n.cfg.NodeID {
+		_, _ = n.awaitLeader(ctx) // followers know a new leader a moment before it is leading
+	}
+	return encodeResults(n.commits.do(ctx, commands)), nil // calls n.commit
+}
+
+// commit appends a batch to the log as one entry, and returns the replies of Machine.Apply.
 func (n *Node) commit(commands [][]byte) ([]commandResult, error) {
+	if !n.leading() {
+		return nil, errNotExecuted
+	}
+	n.metrics.batchCommands.Observe(float64(len(commands)))
 	future := n.raft.Load().ApplyLog(raft.Log{Data: raftstore.EncodeBatch(n.clock.now(), commands)}, enqueueTimeout)
 	if err := n.awaitFuture(future); err != nil {
 		return nil, attemptError(err)
@@ -140,92 +201,67 @@ func attemptError(err error) error {
 	return errAttemptUnknown
 }
 
-// forward sends commands to the leader in one call. It cancels the call when the leader
-// changes, because the next leader may commit the commands sooner.
-func (n *Node) forward(sameLeader context.Context, leader string, commands [][]byte) ([]commandResult, error) {
-	n.metrics.forwarded.Add(float64(len(commands)))
-	ctx, cancel := context.WithTimeout(sameLeader, n.cfg.RequestTimeout)
-	defer cancel()
-	size := binary.MaxVarintLen32
-	for _, c := range commands {
-		size += binary.MaxVarintLen32 + len(c)
-	}
-	answer, err := n.call(ctx, leader, methodPropose, raftstore.AppendCommands(make([]byte, 0, size), commands))
-	if errors.Is(err, errNotExecuted) {
-		return nil, errNotExecuted
-	}
-	var results []commandResult
-	if err == nil {
-		results, err = decodeResults(answer)
-	}
-	if err != nil || len(results) != len(commands) {
-		return nil, errAttemptUnknown
-	}
-	return results, nil
-}
-
-// encodeResults encodes the number of results as a uvarint, then an answer byte for each.
-// An answerOK is followed by the index, the length of the reply (both uvarints) and the
-// reply.
-func encodeResults(results []commandResult) []byte {
-	size := binary.MaxVarintLen32
-	for _, a := range results {
-		size += 2 + 2*binary.MaxVarintLen64 + len(a.reply)
-	}
-	b := binary.AppendUvarint(make([]byte, 0, size), uint64(len(results)))
-	for _, a := range results {
+// recordAttempt updates the metrics and the trace after an attempt.
+func (n *Node) recordAttempt(ctx context.Context, began time.Time, leader string, attempt []commandResult) {
+	n.traceAttempt(ctx, began, leader, attempt)
+	for _, r := range attempt {
 		switch {
-		case a.err == nil:
-			b = append(b, answerOK)
-			b = binary.AppendUvarint(b, a.index)
-			b = binary.AppendUvarint(b, uint64(len(a.reply)))
-			b = append(b, a.reply...)
-		case errors.Is(a.err, errNotExecuted):
-			b = append(b, answerNotLeader)
-		default:
-			b = append(b, answerUnknown)
+		case r.err == nil:
+			n.pauses.endIfOpen()
+		case ctx.Err() == nil: // otherwise the caller has given up, which says nothing about the leader
+			n.metrics.retries.Inc()
+			n.pauses.begin(began)
 		}
 	}
-	return b
 }
 
-func decodeResults(b []byte) ([]commandResult, error) {
-	count, n := binary.Uvarint(b)
-	if n <= 0 || count > uint64(len(b)-n) {
-		return nil, errMalformed
+// maxPending and maxPendingBytes bound the commands that wait for their results on one node.
+const (
+	maxPending      = 16384
+	maxPendingBytes = 64 << 20
+)
+
+// pendingCommands counts the commands that wait for their results, and enforces their limits.
+type pendingCommands struct {
+	mu           sync.Mutex
+	count, bytes int
+}
+
+// add counts all of the commands, or returns an error and counts none.
+func (p *pendingCommands) add(commands [][]byte) error {
+	if slices.ContainsFunc(commands, func(c []byte) bool { return len(c) > MaxCommandBytes }) {
+		return ErrCommandTooLarge
 	}
-	b = b[n:]
-	results := make([]commandResult, count)
-	for i := range results {
-		if len(b) == 0 {
-			return nil, errMalformed
-		}
-		kind := b[0]
-		b = b[1:]
-		switch kind {
-		case answerOK:
-			index, n := binary.Uvarint(b)
-			if n <= 0 {
-				return nil, errMalformed
-			}
-			b = b[n:]
-			size, n := binary.Uvarint(b)
-			if n <= 0 || size > uint64(len(b)-n) {
-				return nil, errMalformed
-			}
-			end := n + int(size)
-			results[i] = commandResult{index: index, reply: b[n:end:end]}
-			b = b[end:]
-		case answerNotLeader:
-			results[i].err = errNotExecuted
-		case answerUnknown:
-			results[i].err = errAttemptUnknown
-		default:
-			return nil, errMalformed
-		}
+	size := sizeOf(commands)
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	if p.count+len(commands) > maxPending || p.bytes+size > maxPendingBytes {
+		return ErrOverloaded
 	}
-	if len(b) != 0 {
-		return nil, errMalformed
+	p.count += len(commands)
+	p.bytes += size
+	return nil
+}
+
+func (p *pendingCommands) remove(commands [][]byte) {
+	size := sizeOf(commands)
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	p.count -= len(commands)
+	p.bytes -= size
+}
+
+// queuedCommands returns the number of commands that wait for a leader or a batch.
+func (n *Node) queuedCommands() int {
+	sending := n.commits.sending() + n.forwards.sending() // includes commands whose callers have given up
+	n.pending.mu.Lock()
+	defer n.pending.mu.Unlock()
+	return max(0, n.pending.count-sending)
+}
+
+func sizeOf(commands [][]byte) (size int) {
+	for _, c := range commands {
+		size += len(c)
 	}
-	return results, nil
+	return size
 }

@@ -8,7 +8,6 @@ import (
 	"errors"
 	"fmt"
 
-	"github.com/holdfastdb/holdfast/cluster/raftstore"
 	"github.com/holdfastdb/holdfast/cluster/wire"
 )
 
@@ -88,15 +87,7 @@ func (n *Node) serve(ctx context.Context, from string, method uint8, body []byte
 func (n *Node) dispatch(ctx context.Context, from string, method uint8, body []byte) ([]byte, error) {
 	switch method {
 	case methodPropose:
-		commands, err := raftstore.DecodeCommands(body)
-		if err != nil {
-			return nil, err
-		}
-		results, err := n.servePropose(ctx, commands)
-		if err != nil {
-			return nil, err
-		}
-		return encodeResults(results), nil
+		return n.serveForwarded(ctx, body)
 	case methodAsk:
 		q, err := decodeAsk(body)
 		if err != nil {
@@ -173,4 +164,70 @@ func decodeReport(b []byte, id string) (report, error) {
 		return report{}, fmt.Errorf("%w: %q answered for %s", errMalformed, r.ID, id)
 	}
 	return r, nil
+}
+
+// encodeResults encodes the number of results as a uvarint, then an answer byte for each.
+// An answerOK is followed by the index, the length of the reply (both uvarints) and the
+// reply.
+func encodeResults(results []commandResult) []byte {
+	size := binary.MaxVarintLen32
+	for _, a := range results {
+		size += 2 + 2*binary.MaxVarintLen64 + len(a.reply)
+	}
+	b := binary.AppendUvarint(make([]byte, 0, size), uint64(len(results)))
+	for _, a := range results {
+		switch {
+		case a.err == nil:
+			b = append(b, answerOK)
+			b = binary.AppendUvarint(b, a.index)
+			b = binary.AppendUvarint(b, uint64(len(a.reply)))
+			b = append(b, a.reply...)
+		case errors.Is(a.err, errNotExecuted):
+			b = append(b, answerNotLeader)
+		default:
+			b = append(b, answerUnknown)
+		}
+	}
+	return b
+}
+
+func decodeResults(b []byte) ([]commandResult, error) {
+	count, n := binary.Uvarint(b)
+	if n <= 0 || count > uint64(len(b)-n) {
+		return nil, errMalformed
+	}
+	b = b[n:]
+	results := make([]commandResult, count)
+	for i := range results {
+		if len(b) == 0 {
+			return nil, errMalformed
+		}
+		kind := b[0]
+		b = b[1:]
+		switch kind {
+		case answerOK:
+			index, n := binary.Uvarint(b)
+			if n <= 0 {
+				return nil, errMalformed
+			}
+			b = b[n:]
+			size, n := binary.Uvarint(b)
+			if n <= 0 || size > uint64(len(b)-n) {
+				return nil, errMalformed
+			}
+			end := n + int(size)
+			results[i] = commandResult{index: index, reply: b[n:end:end]}
+			b = b[end:]
+		case answerNotLeader:
+			results[i].err = errNotExecuted
+		case answerUnknown:
+			results[i].err = errAttemptUnknown
+		default:
+			return nil, errMalformed
+		}
+	}
+	if len(b) != 0 {
+		return nil, errMalformed
+	}
+	return results, nil
 }

@@ -227,14 +227,14 @@ func TestANodeIsNotFreshAtStart(t *testing.T) {
 
 func TestErrorsCarryTheirReason(t *testing.T) {
 	for err, reason := range map[error]string{
-		ErrNoLeader.because(context.Canceled):         "no_leader",
-		ErrStale.because(ErrRemoved):                  "stale_node",
-		fmt.Errorf("wrapped: %w", ErrDraining):        "draining",
-		fmt.Errorf("wrapped: %w", ErrOverloaded):      "overloaded",
-		proposeError(context.DeadlineExceeded, true):  "outcome_unknown",
-		proposeError(context.DeadlineExceeded, false): "no_leader",
-		proposeError(ErrDraining, true):               "outcome_unknown",
-		proposeError(ErrDraining, false):              "draining",
+		ErrNoLeader.because(context.Canceled):                     "no_leader",
+		ErrStale.because(ErrRemoved):                              "stale_node",
+		fmt.Errorf("wrapped: %w", ErrDraining):                    "draining",
+		fmt.Errorf("wrapped: %w", ErrOverloaded):                  "overloaded",
+		proposeError(errAttemptUnknown, context.DeadlineExceeded): "outcome_unknown",
+		proposeError(errNotExecuted, context.DeadlineExceeded):    "no_leader",
+		proposeError(errAttemptUnknown, ErrDraining):              "outcome_unknown",
+		proposeError(errNotExecuted, ErrDraining):                 "draining",
 	} {
 		coded, ok := errors.AsType[interface {
 			error

@@ -60,22 +60,20 @@ func (c *core) traced(ctx context.Context, name string) (context.Context, func(e
 	return c.cfg.Tracer.Begin(ctx, name)
 }
 
-// traceBatch records two spans for each traced caller whose commands are in a batch: the wait in the
-// queue, and the commit or the forwarding.
-func (n *Node) traceBatch(began time.Time, leader string, batch []*proposal, results []commandResult) {
-	if n.cfg.Tracer == nil {
+// traceAttempt records two spans for a traced request: the wait for a leader and a batch, and the commit
+// or the forwarding. Of several commands, it describes the last.
+func (n *Node) traceAttempt(ctx context.Context, began time.Time, leader string, results []commandResult) {
+	if n.cfg.Tracer == nil || len(results) == 0 || !n.cfg.Tracer.Traced(ctx) {
 		return
 	}
-	sending := Span{Name: spanCommit, Began: began, Ended: time.Now(), Commands: len(batch)}
+	last := results[len(results)-1]
+	if last.sent.IsZero() {
+		return
+	}
+	sending := Span{Name: spanCommit, Began: last.sent, Ended: time.Now(), Commands: last.batchSize, Err: last.err}
 	if leader != n.cfg.NodeID {
 		sending.Name, sending.Node = spanForward, leader
 	}
-	for i, p := range batch {
-		if !n.cfg.Tracer.Traced(p.caller) || i > 0 && p.caller == batch[i-1].caller {
-			continue
-		}
-		sending.Err = results[i].err
-		n.cfg.Tracer.Record(p.caller, Span{Name: spanQueue, Began: p.queued, Ended: began})
-		n.cfg.Tracer.Record(p.caller, sending)
-	}
+	n.cfg.Tracer.Record(ctx, Span{Name: spanQueue, Began: began, Ended: last.sent})
+	n.cfg.Tracer.Record(ctx, sending)
 }

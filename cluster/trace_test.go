@@ -29,15 +29,12 @@ func TestEachAttemptHasItsSpansInTheTraceOfTheRequest(t *testing.T) {
 	recorder := make(spanRecorder)
 	n := &Node{core: &core{cfg: Config{NodeID: "n1", Tracer: recorder}}}
 	one := context.WithValue(t.Context(), traced{}, "one")
-	many := context.WithValue(t.Context(), traced{}, "many")
-	batch := []*proposal{{caller: one}, {caller: t.Context()}, {caller: many}, {caller: many}}
-	failed := errors.New("failed")
-	n.traceBatch(time.Now(), "n2", batch, []commandResult{{err: failed}, {}, {}, {}})
-	n.traceBatch(time.Now(), "n1", batch[:1], []commandResult{{}})
-	want := spanRecorder{
-		"one":  {"queue 0 <nil>", "forward 4n2 failed", "queue 0 <nil>", "commit 1 <nil>"},
-		"many": {"queue 0 <nil>", "forward 4n2 <nil>"},
-	}
+	now := time.Now()
+	n.traceAttempt(one, now, "n2", []commandResult{{err: errors.New("failed"), sent: now, batchSize: 4}})
+	n.traceAttempt(one, now, "n2", []commandResult{{err: errNotExecuted}}) // never left the queue
+	n.traceAttempt(one, now, "n1", []commandResult{{sent: now, batchSize: 2}, {sent: now, batchSize: 2}})
+	n.traceAttempt(t.Context(), now, "n1", []commandResult{{sent: now, batchSize: 1}})
+	want := spanRecorder{"one": {"queue 0 <nil>", "forward 4n2 failed", "queue 0 <nil>", "commit 2 <nil>"}}
 	if !reflect.DeepEqual(recorder, want) {
 		t.Errorf("%q", recorder)
 	}
