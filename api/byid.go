@@ -105,7 +105,7 @@ func (s *Server) patchByID(c *call) error {
 }
 
 func (c *call) labelPatch(who *caller, of session.ID) (request session.Patch, versions []uint64, err error) {
-	if _, err := c.consistency(who); err != nil {
+	if err := c.checkConsistencyHeaders(who); err != nil {
 		return request, nil, err
 	}
 	if versions, err = c.ifMatch(etagForms{bare: true, of: of}); err != nil {
@@ -138,7 +138,7 @@ func (s *Server) deleteByID(c *call) error {
 	if err != nil {
 		return err
 	}
-	if _, err := c.consistency(&who); err != nil {
+	if err := c.checkConsistencyHeaders(&who); err != nil {
 		return err
 	}
 	request := session.Revoke{Actor: c.actor(&who)}
@@ -152,8 +152,7 @@ func (s *Server) deleteByID(c *call) error {
 	if err != nil {
 		return err
 	}
-	c.index = outcome.Index
-	c.setIndex(outcome.Index)
+	c.reportWrite(outcome.Index)
 	if who.credential == credentialSession && request.Target == who.token.ID {
 		c.clearToken()
 	}

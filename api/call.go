@@ -213,7 +213,6 @@ func (c *call) answerResult(value any, err error) error {
 // many were changed and i is the index of the write. The argument "extra" may contain further JSON members, each
 // preceded by a comma: ,"name":value.
 func (c *call) answerCount(what string, outcome session.Outcome, extra []byte) error {
-	c.index = outcome.Index
-	c.setIndex(outcome.Index)
+	c.reportWrite(outcome.Index)
 	return c.answer(http.StatusOK, fmt.Appendf(nil, `{"%s":%d,"index":%d%s}`+"\n", what, outcome.Count, outcome.Index.Index, extra))
 }

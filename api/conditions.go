@@ -206,12 +206,17 @@ func (c *call) consistency(who *caller) (session.Consistency, error) {
 	return at, nil
 }
 
-// identifyWriter returns the caller of a write. It also parses the consistency headers. A write does not need them, but a malformed
-// one is refused in every request.
+// checkConsistencyHeaders refuses malformed consistency headers. A write does not use them, but they are checked in every request.
+func (c *call) checkConsistencyHeaders(who *caller) error {
+	_, err := c.consistency(who)
+	return err
+}
+
+// identifyWriter returns the caller of a write, and checks the consistency headers.
 func (c *call) identifyWriter() (caller, error) {
 	who, err := c.identify()
 	if err == nil {
-		_, err = c.consistency(&who)
+		err = c.checkConsistencyHeaders(&who)
 	}
 	return who, err
 }
@@ -229,7 +234,7 @@ func (c *call) cookieIndex(at *session.Consistency, hasHeader bool) error {
 		index, err = session.ParseIndex(text)
 	}
 	if err != nil {
-		c.clearIndex()
+		c.clearIndexCookie()
 		return err
 	}
 	if !hasHeader || index.Cluster == at.AtLeast.Cluster && index.Index > at.AtLeast.Index {

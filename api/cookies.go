@@ -110,8 +110,10 @@ func (c *call) setToken(token string, lifetime time.Duration) {
 	c.addCookie(jar.line(jar.token, token, seconds))
 }
 
-// setIndex sets the index cookie after a write, so that the browser's next read sees the write on every node.
-func (c *call) setIndex(at session.Index) {
+// reportWrite puts the index of a write into the header Holdfast-Index and into the index cookie. With either, the
+// client's next read sees the write on every node.
+func (c *call) reportWrite(at session.Index) {
+	c.index = at
 	if !at.IsZero() {
 		c.addCookie(c.s.cookies.line(c.s.cookies.index, at.String(), indexCookieSeconds))
 	}
@@ -132,7 +134,7 @@ func (c *call) clearStaleCookies() {
 	}
 }
 
-func (c *call) clearIndex() { c.addCookie(c.s.cookies.line(c.s.cookies.index, "", 0)) }
+func (c *call) clearIndexCookie() { c.addCookie(c.s.cookies.line(c.s.cookies.index, "", 0)) }
 
 // cookies returns the values of all cookies with this name. It does not parse the other cookies, because that would take longer
 // than reading the session.

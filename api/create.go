@@ -40,7 +40,7 @@ func (s *Server) create(c *call) error {
 	c.warnOfRejectedCookie()
 	text := created.Token.Reveal()
 	c.setToken(text, created.Session.AbsoluteExpiresAt.Sub(created.Session.CreatedAt))
-	c.setIndex(created.Index)
+	c.reportWrite(created.Index)
 	return s.answerSession(c, http.StatusCreated, &created.View, text, true)
 }
 

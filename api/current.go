@@ -90,7 +90,7 @@ func (c *call) readAuthority(actor *session.Actor) error {
 
 // dataPatch reads a merge patch for one session's data. It also returns the versions that If-Match accepts.
 func (c *call) dataPatch(who *caller, of session.ID) (request session.Patch, versions []uint64, err error) {
-	if _, err := c.consistency(who); err != nil {
+	if err := c.checkConsistencyHeaders(who); err != nil {
 		return request, nil, err
 	}
 	if versions, err = c.ifMatch(etagForms{bare: true, of: of}); err != nil {
@@ -125,7 +125,7 @@ func (s *Server) patch(c *call, request session.Patch, versions []uint64, curren
 	if err != nil {
 		return err
 	}
-	c.setIndex(view.Index)
+	c.reportWrite(view.Index)
 	return s.answerSession(c, http.StatusOK, &view, "", current)
 }
 
@@ -165,7 +165,7 @@ func (s *Server) answerRefreshed(c *call, refreshed *session.Refreshed) error {
 		// The cookie lasts for the rest of the session's absolute lifetime.
 		c.setToken(text, refreshed.Session.AbsoluteExpiresAt.Sub(refreshed.Now))
 	}
-	c.setIndex(refreshed.Index)
+	c.reportWrite(refreshed.Index)
 	return s.answerSession(c, http.StatusOK, &refreshed.View, text, true)
 }
 
@@ -195,7 +195,7 @@ func (s *Server) deleteCurrent(c *call) error {
 		return err
 	}
 	c.clearToken()
-	c.clearIndex()
+	c.clearIndexCookie()
 	return c.noContent()
 }
 

@@ -167,7 +167,7 @@ func (s *Server) putItem(c *call) error {
 		return err
 	}
 	c.itemHeaders(&view)
-	c.setIndex(view.Index)
+	c.reportWrite(view.Index)
 	if view.New {
 		return c.send(http.StatusCreated, nil)
 	}
@@ -191,7 +191,7 @@ func (s *Server) touchItem(c *call) error {
 		return err
 	}
 	c.itemHeaders(&view)
-	c.setIndex(view.Index)
+	c.reportWrite(view.Index)
 	return c.noContent()
 }
 
@@ -205,7 +205,7 @@ func (s *Server) takeItem(c *call) error {
 	if err != nil {
 		return err
 	}
-	c.setIndex(view.Index)
+	c.reportWrite(view.Index)
 	return c.answerValue(&view)
 }
 
@@ -233,7 +233,7 @@ func (s *Server) incrementItem(c *call) error {
 		return err
 	}
 	c.itemHeaders(&view)
-	c.setIndex(view.Index)
+	c.reportWrite(view.Index)
 	return c.answer(http.StatusOK, append(append([]byte(`{"value":`), view.Item.Value...), "}\n"...))
 }
 
@@ -247,8 +247,7 @@ func (s *Server) deleteItem(c *call) error {
 	if err != nil {
 		return err
 	}
-	c.index = outcome.Index
-	c.setIndex(outcome.Index)
+	c.reportWrite(outcome.Index)
 	return c.noContent()
 }
 

@@ -105,7 +105,7 @@ func (c *call) answerPuts(results []session.PutResult) error {
 	if failed != nil {
 		return failed
 	}
-	c.setIndex(c.index)
+	c.reportWrite(c.index)
 	return c.answer(http.StatusOK, append(body, "]}\n"...))
 }
 

@@ -40,7 +40,7 @@ func (c *call) fail(err error) {
 	if at := session.IndexOf(err); !at.IsZero() {
 		c.index = at
 		if kind.status != http.StatusUnauthorized { // all session_invalid answers (401) must be equal, byte for byte
-			c.setIndex(at)
+			c.reportWrite(at)
 		}
 	}
 	if code == session.CodeInternal {

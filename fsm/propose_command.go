@@ -81,9 +81,9 @@ func (s *Sessions) decodeAnswer(raw []byte, index uint64, err error) (format.Rep
 	return p, nil
 }
 
-// proposeAs commits a command on behalf of an actor. It first checks the actor's token
-// against this node's table, because otherwise anybody could fill the log with invalid
-// tokens. The machine checks the token again when it applies the command.
+// proposeAs commits a command on behalf of an actor. It first reads the actor's session, because
+// otherwise anybody could fill the log with invalid tokens. The machine checks the token again
+// when it applies the command.
 func (s *Sessions) proposeAs(ctx context.Context, what format.CommandType, a session.Actor, idem *session.Idempotency, body format.CommandBody) (format.Reply, error) {
 	if err := s.checkToken(ctx, a, idem); err != nil {
 		return format.Reply{}, err
@@ -91,9 +91,9 @@ func (s *Sessions) proposeAs(ctx context.Context, what format.CommandType, a ses
 	return s.propose(ctx, format.Envelope{Type: what, Actor: &a, Idem: idem}, body)
 }
 
-// checkToken returns an error if the actor's token belongs to no live session. But it
-// returns nil if the Idempotency-Key was used before: the first attempt may have ended the
-// session, and the machine then answers with the outcome of that attempt.
+// checkToken reads the actor's session as Get does, so it can wait and fail like any read. It
+// accepts an ended session only if the Idempotency-Key was used before: the first attempt may
+// have ended the session, and the machine then answers with the outcome of that attempt.
 func (s *Sessions) checkToken(ctx context.Context, a session.Actor, idem *session.Idempotency) error {
 	if a.Session == nil {
 		return nil

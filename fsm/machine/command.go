@@ -101,7 +101,7 @@ func countReply(n uint64) format.Reply {
 	return format.Reply{StoredReply: format.StoredReply{Count: n}}
 }
 
-// sessionReply returns the reply of a command for one session.
+// sessionReply returns the reply of a command for one session. It contains the session as it was last saved.
 func sessionReply(rec *format.SessionRecord) format.Reply {
 	return format.Reply{StoredReply: format.StoredReply{ID: rec.ID, Version: rec.Version, Count: 1}, Record: rec.Stored}
 }

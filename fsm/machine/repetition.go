@@ -53,7 +53,7 @@ func (e *entry) runOnce(env *format.Envelope, run func(*entry, *format.Envelope)
 	case request.Sequence >= inc.Lowest+format.MaxOutstanding:
 		return refuse(format.CodeOverloaded)
 	}
-	p := e.runForKey(env, run)
+	p := e.runOncePerKey(env, run)
 	p.Index = cmp.Or(p.Index, e.index)
 	inc.Add(request.Sequence, p.StoredReply)
 	return p
@@ -114,9 +114,9 @@ func loadIncarnations(table *storage.Table) (map[uint64]*format.Incarnation, err
 // secret for the first one.
 const recreateWindow = time.Minute
 
-// runForKey executes a command. If a command with the same Idempotency-Key has succeeded
+// runOncePerKey executes a command. If a command with the same Idempotency-Key has succeeded
 // before, it returns the outcome of that command instead.
-func (e *entry) runForKey(env *format.Envelope, run func(*entry, *format.Envelope) format.Reply) format.Reply {
+func (e *entry) runOncePerKey(env *format.Envelope, run func(*entry, *format.Envelope) format.Reply) format.Reply {
 	if env.Idem == nil || env.Type == format.CmdLogout { // a repeated logout token is recognized by its own id
 		return run(e, env)
 	}
