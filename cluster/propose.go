@@ -201,7 +201,8 @@ func attemptError(err error) error {
 	return errAttemptUnknown
 }
 
-// recordAttempt updates the metrics and the trace after an attempt.
+// recordAttempt updates the metrics and the trace after an attempt. It also tells n.pauses whether the
+// leader answered, which withOutageDeadline needs.
 func (n *Node) recordAttempt(ctx context.Context, began time.Time, leader string, attempt []commandResult) {
 	n.traceAttempt(ctx, began, leader, attempt)
 	for _, r := range attempt {

@@ -91,9 +91,10 @@ func (s *Sessions) proposeAs(ctx context.Context, what format.CommandType, a ses
 	return s.propose(ctx, format.Envelope{Type: what, Actor: &a, Idem: idem}, body)
 }
 
-// checkToken reads the actor's session as Get does, so it can wait and fail like any read. It
-// accepts an ended session only if the Idempotency-Key was used before: the first attempt may
-// have ended the session, and the machine then answers with the outcome of that attempt.
+// checkToken reads the actor's session as Get does: it can wait for the leader, and it can end
+// the session of a suspicious client. It accepts an ended session only if the Idempotency-Key was
+// used before: the first attempt may have ended the session, and the machine then answers with
+// the outcome of that attempt.
 func (s *Sessions) checkToken(ctx context.Context, a session.Actor, idem *session.Idempotency) error {
 	if a.Session == nil {
 		return nil
