@@ -127,19 +127,30 @@ func removeLeader(ctx context.Context, s *Injection) error {
 	}
 	s.addProof("%s was removed and logged it", s.id(s.leader))
 	s.onUndo(func() error {
+		if err := s.awaitEnd(ctx, s.leader); err != nil { // until then, the node may write to its directory
+			return err
+		}
 		if err := os.RemoveAll(s.Nodes[s.leader].Dir); err != nil {
 			return err
 		}
-		return s.restart(ctx, s.leader)
+		return s.Start(s.leader)
 	})
 	return nil
 }
 
 // restart waits until a node has ended by itself, and starts it again.
 func (s *Injection) restart(ctx context.Context, node int) error {
+	if err := s.awaitEnd(ctx, node); err != nil {
+		return err
+	}
+	return s.Start(node)
+}
+
+// awaitEnd waits until a node has ended by itself.
+func (s *Injection) awaitEnd(ctx context.Context, node int) error {
 	select {
 	case <-s.Nodes[node].Child().Done():
-		return s.Start(node)
+		return nil
 	case <-time.After(30 * time.Second):
 		return fmt.Errorf("%s did not end within 30 s", s.id(node))
 	case <-ctx.Done():
