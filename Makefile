@@ -11,9 +11,11 @@ WITH_NODE := $(CURDIR)/scripts/with-node
 
 # All commands use the same build settings, so that nothing is compiled twice. cgo is off, because only the race
 # detector needs it. -trimpath keeps the paths of this machine out of the binaries. -pgo=off ignores the CPU profile
-# cmd/holdfast/default.pgo, with which releases are compiled: it would double the time for building.
+# cmd/holdfast/default.pgo, with which releases are compiled: it would double the time for building. -dwarf=false
+# saves a tenth of that time; for a debugger, build with `go build`.
 export CGO_ENABLED := 0
-export GOFLAGS := -trimpath -pgo=off $(filter-out -trimpath -pgo=off,$(or $(GOFLAGS),$(shell $(GO) env GOFLAGS 2>/dev/null)))
+BUILD_FLAGS := -trimpath -pgo=off -gcflags=all=-dwarf=false
+export GOFLAGS := $(BUILD_FLAGS) $(filter-out $(BUILD_FLAGS),$(or $(GOFLAGS),$(shell $(GO) env GOFLAGS 2>/dev/null)))
 
 .PHONY: help
 help: ## list the targets
@@ -70,14 +72,17 @@ test: build bin/gotestsum ## test the server, and the main job of each client on
 	@echo 'make test: passed, without the tests that take long or need other programs. `make test-all` runs all of them.'
 endif
 
-.PHONY: test-all
-test-all: ## run all tests, each once; installs the Debian packages that they need (scripts/ci-packages)
-	$(MAKE) test-bench
-	$(MAKE) simulate FOR=0s ARGS=-failovers=2000
-	@set -o pipefail; $(MAKE) -kw -j3 $(SEPARATELY) test-console test-helm e2e SHORT=1 2>&1 | scripts/failures-last # they mostly wait
+.PHONY: test-all that-wait that-compute
+test-all: build ## run the linters, and all tests, each once; installs the Debian packages that they need (scripts/ci-packages)
+	@set -o pipefail; $(MAKE) -kw -j2 $(SEPARATELY) that-wait that-compute 2>&1 | scripts/failures-last
+	@set -o pipefail; $(MAKE) -kw -j3 $(SEPARATELY) test-console test-helm e2e SHORT=1 2>&1 | scripts/failures-last
 	$(MAKE) test-release
-	$(MAKE) chaos-short
 	$(MAKE) test-server
+# Checks that only compute use the processor while tests on real nodes wait.
+that-wait:
+	@$(MAKE) -j1 test-bench chaos-short
+that-compute:
+	@nice -n 19 $(MAKE) -j1 lint simulate FOR=0s ARGS=-failovers=2000
 
 # By default, the race detector delays the end of each process by a second. The tests end hundreds of processes, so
 # atexit_sleep_ms=50 shortens this delay.
@@ -101,7 +106,7 @@ test-server: build bin/gotestsum ## test the server, with the race detector wher
 
 .PHONY: test-client
 test-client: build bin/gotestsum ## test the Go client against real nodes
-	@cd client && HOLDFAST_BIN=$(CURDIR)/bin/holdfast CGO_ENABLED=1 $(RACE) -- -race -gcflags=all=-dwarf=false $(LONG) ./...
+	@cd client && HOLDFAST_BIN=$(CURDIR)/bin/holdfast CGO_ENABLED=1 $(RACE) -- -race $(LONG) ./...
 
 .PHONY: test-bench
 test-bench: build ## test `make bench` on real nodes; the clients of other stores take long to build
@@ -115,7 +120,7 @@ test-redis: build bin/gotestsum ## test applications that were written for Redis
 
 # npm ci reinstalls every package, so run it only if the lock file has changed since the last installation.
 NPM_CI = { cmp -s package-lock.json node_modules/.installed || \
-	{ $(WITH_NODE) npm ci && cp package-lock.json node_modules/.installed; }; }
+	{ $(WITH_NODE) npm ci --no-audit --no-fund && cp package-lock.json node_modules/.installed; }; }
 
 .PHONY: install-js
 install-js:
@@ -162,7 +167,7 @@ console: ## build the pages of the web console into api/console/dist
 .PHONY: test-console
 test-console: console ## test the web console in Chromium on real nodes, and that its built files match their sources
 	@$(MAKE) build # with the files that `make console` has built
-	@if scripts/ci-packages chromium; then export HOLDFAST_TOOLS=required; fi; \
+	@if scripts/ci-packages chromium-headless-shell; then export HOLDFAST_TOOLS=required; fi; \
 	cd api/console/web && $(WITH_NODE) npm run check && $(WITH_NODE) npm test
 	@git diff --exit-code --stat -- api/console/dist && test -z "$$(git ls-files --others -- api/console/dist)" || \
 		{ echo "make test-console: api/console/dist did not match its sources; it is rebuilt now: commit it"; exit 1; }
@@ -171,7 +176,7 @@ test-console: console ## test the web console in Chromium on real nodes, and tha
 # installed JavaScript clients first.
 .PHONY: next-shop
 next-shop: build build-js
-	cd examples/next-shop && rm -rf node_modules/@holdfast && $(WITH_NODE) npm install && NEXT_TELEMETRY_DISABLED=1 $(WITH_NODE) npm run build
+	cd examples/next-shop && rm -rf node_modules/@holdfast && $(WITH_NODE) npm install --no-audit --no-fund && NEXT_TELEMETRY_DISABLED=1 $(WITH_NODE) npm run build
 
 .PHONY: example
 example: next-shop ## start the example shop (Next.js) with three nodes; PORT=4000 changes its port
@@ -179,7 +184,7 @@ example: next-shop ## start the example shop (Next.js) with three nodes; PORT=40
 
 .PHONY: e2e
 e2e: next-shop ## test the example shop in Chromium while nodes are killed; SHORT=1 takes a minute
-	@scripts/ci-packages chromium haproxy
+	@scripts/ci-packages chromium-headless-shell haproxy
 	cd examples/next-shop && $(WITH_NODE) npm test
 
 .PHONY: test-django
@@ -216,7 +221,7 @@ test-packages:
 .PHONY: lint
 lint: bin/staticcheck bin/gofumpt ## vet, staticcheck, gofumpt; check that the patches of `make mutants` apply
 	@for module in . client client/redis deploy/helm scripts/release scripts/bench; do \
-		(cd $$module && echo "vet and staticcheck: $$module" && $(GO) vet ./... && $(CURDIR)/bin/staticcheck ./...) || exit; \
+		(cd $$module && echo "vet and staticcheck: $$module" && $(GO) vet ./... && GOGC=400 $(CURDIR)/bin/staticcheck ./...) || exit; \
 	done
 	@out=$$(bin/gofumpt -l .); test -z "$$out" || { echo "gofumpt would change:"; echo "$$out"; exit 1; }
 	@for patch in scripts/mutants/*.patch; do git apply --check "$$patch" || exit; done

@@ -13,6 +13,7 @@ import (
 	"slices"
 	"strconv"
 	"strings"
+	"sync"
 )
 
 // dist holds the built pages. `npm run build` in web/ writes it.
@@ -50,8 +51,11 @@ type file struct {
 	plain, compressed               []byte // compressed is nil if gzip would save nothing
 }
 
-// builtFiles returns all files by their paths, without a leading slash.
-func builtFiles() (map[string]*file, error) {
+// builtFiles returns all files by their paths, without a leading slash. Compressing them is slow, so all servers of a
+// process share the result, which nobody may change.
+var builtFiles = sync.OnceValues(loadFiles)
+
+func loadFiles() (map[string]*file, error) {
 	files := make(map[string]*file)
 	add := func(name string, content []byte) (err error) {
 		files[name], err = newFile(name, content)

@@ -10,6 +10,10 @@ import (
 	"strings"
 )
 
+// testBuildFlags are BUILD_FLAGS of the Makefile. With them, builds for tests reuse the packages that `make build` has
+// compiled. With the CPU profile, all packages would be compiled again.
+const testBuildFlags = "-trimpath -pgo=off -gcflags=all=-dwarf=false"
+
 // build is the binary for one platform.
 type build struct{ os, arch, path string }
 
@@ -42,7 +46,7 @@ func (s *source) buildAll(ctx context.Context, wanted []build) ([]build, error) 
 	builds := make([]build, 0, len(wanted))
 	options := "-trimpath"
 	if s.uncommitted {
-		options += " -pgo=off" // builds for tests do without the CPU profile, which would double the time
+		options = testBuildFlags
 	}
 	for _, b := range wanted {
 		b.path = filepath.Join(s.made, b.os+"-"+b.arch, "holdfast")

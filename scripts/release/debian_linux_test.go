@@ -24,6 +24,7 @@ func newThrowaway(t *testing.T) throwaway {
 		mount -t tmpfs tmpfs "$0/root/run"
 		mount -t proc proc "$0/root/proc"
 		mount --rbind /dev "$0/root/dev"
+		rm -f "$0/root/var/lib/man-db/auto-update" # otherwise each dpkg indexes all manual pages
 		echo mounted
 		exec cat`
 	cmd := exec.Command("unshare", "--mount", "--propagation=private", "sh", "-c", mount, dir)

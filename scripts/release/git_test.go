@@ -20,11 +20,13 @@ func TestGoInstallsFromTheRepository(t *testing.T) {
 	command := func(name string, args ...string) *exec.Cmd {
 		cmd := exec.Command(name, args...)
 		cmd.Dir = dir
-		cmd.Env = append(os.Environ(), "GOBIN="+dir, "GOFLAGS=-trimpath", "CGO_ENABLED=0", "GOPRIVATE=github.com/holdfastdb", "GOVCS=*:all",
+		cmd.Env = append(os.Environ(), "GOBIN="+dir, "GOFLAGS="+testBuildFlags, "CGO_ENABLED=0", "GOPRIVATE=github.com/holdfastdb", "GOVCS=*:all",
 			"GIT_CONFIG_COUNT=1", "GIT_CONFIG_KEY_0=url.file://"+s.root+".insteadOf", "GIT_CONFIG_VALUE_0=https://github.com/holdfastdb/holdfast",
 			"GIT_ALLOW_PROTOCOL=file")
 		return cmd
 	}
+	// Users compile with the CPU profile, which takes minutes. So only check that the compiler can read it.
+	run(t, command("go", "tool", "preprofile", "-i", filepath.Join(s.root, "cmd/holdfast/default.pgo"), "-o", filepath.Join(dir, "profile")))
 	run(t, command("go", "install", "github.com/holdfastdb/holdfast/cmd/holdfast@"+s.commit))
 	if said := run(t, command(filepath.Join(dir, "holdfast"), "version")); !strings.Contains(said, "commit "+s.commit[:12]+", feature level ") {
 		t.Error(said)

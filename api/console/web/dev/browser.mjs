@@ -4,13 +4,13 @@ import axe from 'axe-core'
 import { spawnSync } from 'node:child_process'
 import { chromium } from 'playwright-core'
 
-/** Returns the path of Chromium, from the variable CHROMIUM or from PATH. */
+/** Returns the path of Chromium, from the variable CHROMIUM or from PATH. The headless shell is the fastest. */
 export const findChromium = () =>
-  process.env.CHROMIUM ?? spawnSync('sh', ['-c', 'command -v chromium || command -v chromium-browser || command -v google-chrome']).stdout.toString().trim()
+  process.env.CHROMIUM ?? spawnSync('sh', ['-c', 'command -v chromium-headless-shell || command -v chromium || command -v chromium-browser || command -v google-chrome']).stdout.toString().trim()
 
 export function launch() {
   const executablePath = findChromium()
-  if (!executablePath) throw new Error('Install Chromium (scripts/ci-packages chromium), or set CHROMIUM to its path.')
+  if (!executablePath) throw new Error('Install Chromium (scripts/ci-packages chromium-headless-shell), or set CHROMIUM to its path.')
   return chromium.launch({ executablePath, args: ['--disable-gpu', '--disable-quic', '--no-first-run', '--disable-background-networking', '--disable-component-update', '--disable-sync'] })
 }
 
