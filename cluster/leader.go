@@ -47,11 +47,13 @@ type knownLeader struct {
 // currentLeader returns the node to which writes must go now. This node counts only once it is leading.
 func (c *core) currentLeader() knownLeader {
 	ctx := c.untilLeaderChanges()
-	id, _ := c.leader()
-	if id == c.cfg.NodeID && !c.leading() {
-		id = ""
+	if c.leading() {
+		return knownLeader{id: c.cfg.NodeID, ctx: ctx}
 	}
-	return knownLeader{id: id, ctx: ctx}
+	if id, _ := c.leader(); id != c.cfg.NodeID {
+		return knownLeader{id: id, ctx: ctx}
+	}
+	return knownLeader{ctx: ctx}
 }
 
 // awaitLeader waits until this node knows a leader. It fails if ctx ends or the node closes.
