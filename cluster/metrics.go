@@ -79,11 +79,11 @@ func (m *nodeMetrics) makeHistograms() {
 	short := []float64{.0005, .001, .0025, .005, .01, .025, .05, .1, .25, .5, 1, 2.5, 5}
 	m.batchCommands = histogram("batch_commands", "Commands per log entry or forwarded batch.", prometheus.ExponentialBuckets(1, 2, 10))
 	m.commits = histogram("commit_duration_seconds",
-		"Seconds from proposing a command to getting its result, for committed commands.", short)
+		"Seconds from proposal to result for each committed command.", short)
 	m.appends = histogram("log_append_duration_seconds",
 		"Seconds per log append, including fsync.", append([]float64{.0001, .00025}, short...))
 	m.pauses = histogram("write_pause_seconds",
-		"Seconds per period without a leader.",
+		"Seconds per pause in which this node couldn't reach a leader.",
 		[]float64{.01, .025, .05, .1, .25, .5, 1, 2.5, 5, 10, 30, 60, 300})
 }
 
@@ -99,13 +99,13 @@ func (m *nodeMetrics) makeCounters(n *Node) {
 	read := func(name, help string, value func() float64) {
 		m.all = append(m.all, prometheus.NewCounterFunc(opts(name, help), value))
 	}
-	m.failures = prometheus.NewCounterVec(opts("failed_proposals_total", "Failed commands by reason."), []string{"reason"})
+	m.failures = prometheus.NewCounterVec(opts("failed_proposals_total", "Failed commands by reason: no_leader, outcome_unknown, overloaded, or draining."), []string{"reason"})
 	for _, e := range []*Error{ErrNoLeader, ErrOutcomeUnknown, ErrOverloaded, ErrDraining} {
 		m.failures.WithLabelValues(e.Unavailable())
 	}
 	m.all = append(m.all, m.failures)
 	m.forwarded = counter("forwarded_commands_total", "Commands sent to the leader by this node.")
-	m.retries = counter("retried_attempts_total", "Proposal attempts that failed or had an unknown outcome.")
+	m.retries = counter("retried_attempts_total", "Attempts to commit a command that failed or had an unknown outcome.")
 	m.rounds = counter("freshness_rounds_total", "Times this node confirmed its leadership with a majority.")
 	m.elections = counter("elections_won_total", "Elections won by this node.")
 	m.leaders = counter("leader_changes_total", "Leader changes that this node has seen, including its first leader.")
@@ -115,9 +115,9 @@ func (m *nodeMetrics) makeCounters(n *Node) {
 		func() float64 { return float64(n.membership.followers.comparisons.Load()) })
 	read("state_hash_mismatches_total", "State hash comparisons that found a difference.",
 		func() float64 { return float64(n.membership.followers.mismatches.Load()) })
-	read("snapshots_total", "Times this node flushed table.db in order to truncate the Raft log.",
+	read("snapshots_total", "Times this node flushed table.db to truncate the Raft log.",
 		func() float64 { return float64(n.counts.Taken.Load()) })
-	read("states_sent_total", "Snapshots sent to members that were too far behind to catch up from the log.",
+	read("states_sent_total", "Snapshots sent to members too far behind to use the log.",
 		func() float64 { return float64(n.counts.Exported.Load()) })
 	read("states_received_total", "Snapshots that this node received from a leader.",
 		func() float64 { return float64(n.counts.Installed.Load()) })
@@ -140,7 +140,7 @@ func (m *nodeMetrics) makeGauges(n *Node) {
 	gauge("state_hash_age_seconds", "On the leader: longest time, in seconds, since any member's state hash was compared.", func() float64 {
 		return n.membership.comparedAge().Seconds()
 	})
-	gauge("log_file_free_bytes", "Unused bytes in the log file, which holdfast compact frees.",
+	gauge("log_file_free_bytes", "Bytes in the log file that holdfast compact can reclaim.",
 		func() float64 { return float64(n.logFreeBytes()) })
 	gauge("applied_index", "Last log index applied to the state machine.", func() float64 { return float64(n.mark.applied()) })
 	gauge("lag_entries", "Log entries this node is behind the leader.", n.freshness.lag)
@@ -159,7 +159,7 @@ func (m *nodeMetrics) makeGauges(n *Node) {
 		return float64(known)
 	})
 	gauge("index_waiters", "Requests waiting for this node to apply a log entry, such as the client's last write.", func() float64 { return float64(n.mark.waiting.Load()) })
-	gauge("queued_commands", "Commands that are waiting for a leader or a batch.", func() float64 { return float64(n.queuedCommands()) })
+	gauge("queued_commands", "Commands waiting for a leader or a batch.", func() float64 { return float64(n.queuedCommands()) })
 	flag("leading", "1 on the leader.", n.leading)
 	flag("leader_known", "1 if this node knows the leader.", func() bool { _, ok := n.leader(); return ok })
 	flag("member", "1 if this node is in the cluster's configuration.", func() bool { return n.configured(n.cfg.NodeID) })

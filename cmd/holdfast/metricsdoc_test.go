@@ -111,7 +111,7 @@ var sections = []struct {
 	{title: "Redis port", pattern: regexp.MustCompile(`^holdfast_redis_`), says: "These series require `--redis-addr`."},
 	{
 		title: "Cluster", pattern: regexp.MustCompile(`^holdfast_cluster_`),
-		says: "Two nodes may briefly export the leader's series after an election, so aggregate them with `max`.",
+		says: "After an election, two nodes may briefly export the series marked *On the leader*, so aggregate those with `max`.",
 	},
 	{
 		title: "Sessions and events", pattern: regexp.MustCompile(`^holdfast_(sessions|sweeper|touches|events)_`),
@@ -120,7 +120,7 @@ var sections = []struct {
 	{title: "Webhooks", pattern: regexp.MustCompile(`^holdfast_webhooks_`), says: "Only the leader delivers events."},
 	{
 		title: "Storage and backups", pattern: regexp.MustCompile(`^holdfast_(storage|disk|log|scrub|archive|snapshot)`),
-		says: "An archive is a backup. A scrub checks stored data for corruption.",
+		says: "The archive (backup) series require `--snapshot-schedule`. A scrub checks stored data for corruption.",
 	},
 	{
 		title: "Process", says: "Nodes also export the other standard Go and process metrics.",

@@ -90,19 +90,19 @@ func (s *Server) exportSessions(to scrape) {
 	to.counter("sweeper_sweeps_total", "Sweeps this node has proposed.", own.Sweeps)
 	to.counter("sweeper_expired_total", "Expired sessions and items that this node's sweeps removed.", own.Swept)
 	to.counter("touches_applied_total", "Touches that took effect.", own.Touches)
-	to.counter("touches_lost_total", "Touches dropped because there was no leader.", own.TouchesLost)
+	to.counter("touches_lost_total", "Touches that failed to commit.", own.TouchesLost)
 }
 
 // exportBacklog exports the lengths of this node's queues.
 func (s *Server) exportBacklog(to scrape) {
 	b, _ := s.sessions.Backlog()
-	to.gauge("sweeper_due_sessions", "Expired sessions and items that the sweeper has not removed yet, counted up to 10000 of each.", float64(b.Due))
+	to.gauge("sweeper_due_sessions", "Expired sessions and items awaiting removal, capped at 10000 each.", float64(b.Due))
 	to.gauge("sweeper_oldest_due_seconds", "Seconds the oldest expired session or item has waited for removal.", b.OldestDue.Seconds())
-	to.gauge("touches_waiting", "Touches that are waiting to be sent.", float64(b.Touches))
+	to.gauge("touches_waiting", "Touches waiting to be sent.", float64(b.Touches))
 	to.gauge("sessions_idempotency_keys", "Idempotency keys with a stored outcome.", float64(b.IdempotencyKeys))
 	to.gauge("events_queued", "Events queued for all streams.", float64(b.QueuedEvents))
-	to.gauge("events_longest_queue", "Events queued for the slowest reader; at 1024 its stream is closed.", float64(b.LongestQueue))
-	to.counter("events_streams_dropped_total", "Streams that were closed because their readers were too slow.", b.StreamsDropped)
+	to.gauge("events_longest_queue", "Events queued for the slowest stream, which is closed at 1024.", float64(b.LongestQueue))
+	to.counter("events_streams_dropped_total", "Streams closed because their clients were too slow.", b.StreamsDropped)
 }
 
 // exportDisk describes the disk that holds the data directory, and the size of the log's file.
@@ -113,7 +113,7 @@ func (s *Server) exportDisk(to scrape) {
 	to.gauge("disk_low", "1 while the node rejects writes because the disk is nearly full.", number(s.disk.low.Load()))
 	to.gauge("disk_low_mark_bytes", "Free bytes below which the disk counts as nearly full.", float64(s.disk.mark))
 	reserve := s.disk.reserve
-	to.gauge("disk_reserve_bytes", "Size in bytes of the reserve file, which is deleted to free space when the disk is almost full; 0 if it does not exist.",
+	to.gauge("disk_reserve_bytes", "Size in bytes of the reserve file (--disk-reserve-bytes); 0 if it does not exist.",
 		number(reserve.Kept.Load())*float64(reserve.Size))
 	to.counter("disk_reserve_released_total", "Times the reserve file was deleted to free space.", reserve.Released.Load())
 	to.gauge("storage_lost", "1 if the node's files have disappeared from its data directory, or the directory is read-only.", number(s.storage.lost() != ""))
@@ -137,7 +137,7 @@ func (s *Server) exportFiles(to scrape) {
 			float64(c.current.Load().Leaf.NotAfter.Unix()))
 	}
 	if digest := s.credentials.keys.Digest(); digest != "" {
-		to.info("http_keys_info", "Always 1. The label identifies the keys file, and must match on all nodes.",
+		to.info("http_keys_info", "Always 1. The digest of --keys-file must match on all nodes.",
 			prometheus.Labels{"digest": digest})
 	}
 }
@@ -173,5 +173,5 @@ func (s *Server) exportArchives(to scrape) {
 	to.gauge("archive_bytes", "Size in bytes of the newest archive in --snapshot-dir.", float64(last.bytes))
 	to.gauge("archive_seconds", "Seconds it took to write the newest archive; 0 if an earlier process wrote it.", last.took.Seconds())
 	to.counter("archive_failures_total", "Failed attempts to write an archive to --snapshot-dir.", s.schedule.fails.Load())
-	to.counter("archives_total", "Archives in --snapshot-dir that this process has written.", s.schedule.made.Load())
+	to.counter("archives_total", "Archives this process has written to --snapshot-dir.", s.schedule.made.Load())
 }
