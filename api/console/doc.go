@@ -12,7 +12,7 @@
 // # Invariants
 //
 //   - No script sees a key, a link's code or the cookie.
-//   - Every request checks that the key is still in the keys file with the same rights, or that the person's groups still
+//   - Every request checks that the key is still valid and has the same rights, or that the person's groups still
 //     give a role.
 //   - Requests to the API, and all that change something, are refused if a page of another origin sent them.
 //   - The pages load nothing from other hosts.

@@ -96,7 +96,7 @@ func (s *Server) createLink(w http.ResponseWriter, r *http.Request) {
 		key, ok = s.cfg.Keys.Find(strings.TrimSpace(text))
 	}
 	if !ok {
-		problem(w, http.StatusUnauthorized, session.ErrKeyInvalid.With("This call needs an operator key or a support key that is in the node's keys file: `Authorization: Bearer hfo_…`."))
+		problem(w, http.StatusUnauthorized, session.ErrKeyInvalid.With("This call needs an operator key or a support key: `Authorization: Bearer hfo_…`."))
 		return
 	}
 	address := "http://" + r.Host

@@ -61,7 +61,7 @@ func (c Config) Validate() error {
 		fault("redis-expire-slack: %s is negative", c.ExpireSlack)
 	}
 	if c.MaxConnections < 0 {
-		fault("redis-max-connections: %d is negative", c.MaxConnections)
+		fault("redis-max-conns: %d is negative", c.MaxConnections)
 	}
 	if c.Timeout < 0 {
 		fault("redis-timeout: %s is negative", c.Timeout)

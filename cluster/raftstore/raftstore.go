@@ -16,7 +16,7 @@
 //   - Only the state machine's table contains the state. A snapshot is that table as it was
 //     last flushed to disk.
 //
-// entry.go, journal.go, seal.go and votes.go describe the formats.
+// entry.go, journal.go, checksum.go and votes.go describe the formats.
 package raftstore
 
 import (

@@ -2,7 +2,7 @@ package main
 
 // metricNotes adds to the help texts of metrics what neither they nor a runbook say.
 var metricNotes = map[string]string{
-	"holdfast_cluster_write_pause_seconds":   "An idle node may miss pauses under 100 ms.",
+	"holdfast_cluster_write_pause_seconds":   "An idle node may miss pauses under 250 ms.",
 	"holdfast_cluster_freshness_age_seconds": "Normally about 0.1.",
 	"holdfast_cluster_batch_commands":        "Near 512, the disks are the bottleneck.",
 	"holdfast_touches_lost_total":            "Each can expire a session up to `--touch-interval` early.",
