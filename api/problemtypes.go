@@ -71,7 +71,7 @@ var problemTypes = map[session.Code]problemType{
 	},
 	session.CodePayloadTooLarge: {
 		status: http.StatusRequestEntityTooLarge, title: "Too large",
-		help: "The limit is 512 KiB for a body, 64 KiB for an item, and 64 KiB for the data of a session after a patch.",
+		help: "The limit is 512 KiB for a body (1 MiB for several items), 64 KiB for an item, and 64 KiB for the data of a session after a patch.",
 	},
 	session.CodeUnsupportedMediaType: {
 		status: http.StatusUnsupportedMediaType, title: "The media type is not supported",
