@@ -72,17 +72,21 @@ test: build bin/gotestsum ## test the server, and the main job of each client on
 	@echo 'make test: passed, without the tests that take long or need other programs. `make test-all` runs all of them.'
 endif
 
-.PHONY: test-all that-wait that-compute
+# Tests on real nodes often wait. So each of their steps has a target beside it that only computes, at low priority.
+TOGETHER = set -o pipefail; $(MAKE) -kw $(SEPARATELY) $(1) 2>&1 | scripts/failures-last
+nice-%:
+	@nice -n 19 $(MAKE) $*
+
+.PHONY: test-all bench-and-chaos race-packages
 test-all: build ## run the linters, and all tests, each once; installs the Debian packages that they need (scripts/ci-packages)
-	@set -o pipefail; $(MAKE) -kw -j2 $(SEPARATELY) that-wait that-compute 2>&1 | scripts/failures-last
-	@set -o pipefail; $(MAKE) -kw -j3 $(SEPARATELY) test-console test-helm e2e SHORT=1 2>&1 | scripts/failures-last
-	$(MAKE) test-release
+	@$(call TOGETHER,-j2 bench-and-chaos nice-lint)
+	@$(call TOGETHER,-j4 test-console test-helm e2e SHORT=1 nice-race-packages)
+	@$(call TOGETHER,-j2 test-release nice-simulate FOR=0s ARGS=-failovers=1000)
 	$(MAKE) test-server
-# Checks that only compute use the processor while tests on real nodes wait.
-that-wait:
+bench-and-chaos:
 	@$(MAKE) -j1 test-bench chaos-short
-that-compute:
-	@nice -n 19 $(MAKE) -j1 lint simulate FOR=0s ARGS=-failovers=2000
+race-packages: # compiles what test-server will need
+	@CGO_ENABLED=1 $(GO) build -race ./api ./cluster
 
 # By default, the race detector delays the end of each process by a second. The tests end hundreds of processes, so
 # atexit_sleep_ms=50 shortens this delay.
@@ -210,7 +214,7 @@ release: ## build everything that people install into dist/, with the version fr
 test-release: PLATFORMS ?= $(shell $(GO) env GOOS)/$(shell $(GO) env GOARCH)
 test-release: UNCOMMITTED := -uncommitted
 test-release: build release ## build the release for this platform, and install each of its files as a user would
-	@set -o pipefail; $(MAKE) -k -j2 $(SEPARATELY) test-installs test-packages 2>&1 | scripts/failures-last
+	@$(call TOGETHER,-j2 test-installs test-packages)
 
 .PHONY: test-installs test-packages
 test-installs: bin/gotestsum

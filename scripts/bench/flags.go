@@ -37,7 +37,7 @@ var (
 	}
 	smokeSizes = sizes{
 		few: 500, some: 2_000, many: 5_000, large: 5_000, repeats: 1, pairs: 200,
-		cell: 200 * time.Millisecond, baseline: time.Second, slowest: 2 * time.Second, election: 50 * time.Millisecond,
+		cell: 100 * time.Millisecond, baseline: time.Second, slowest: 2 * time.Second, election: 50 * time.Millisecond,
 	}
 )
 

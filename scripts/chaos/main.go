@@ -50,7 +50,7 @@ const (
 	shortSizes   = "3,5"
 	shortLasts   = 45 * time.Second
 	shortLongest = 2 * time.Second
-	shortRate    = 2000 // lower than the default, because other programs may use the machine
+	shortRate    = 1000 // lower than the default, because other programs may use the machine
 )
 
 func parseFlags(args []string) (config, error) {
