@@ -227,8 +227,8 @@ func (s *Server) admit(c *call) error {
 	return nil
 }
 
-// handle runs the handler of the call's route, unless the route is closed to the caller. The audit trail records only calls
-// with a key or from the console, so the calls of users go straight to runHandler.
+// handle runs the handler of the call's route, unless the route is closed to the caller. Only calls with an API key or from the
+// console can be audited. A call with just a session token skips handleAudited.
 func (s *Server) handle(c *call) error {
 	entry, err := s.auditEntry(c)
 	if err != nil {

@@ -9,8 +9,8 @@ import (
 	"github.com/holdfastdb/holdfast/cluster/wire"
 )
 
-// batcher groups the commands of concurrent callers into batches. It only decides when a command
-// leaves, and with which others: it sends each command at most once, and knows nothing of leaders.
+// batcher groups the commands of concurrent callers into batches. It decides only when a batch is
+// sent and which commands it contains. It never retries, and knows nothing of leaders.
 // Callers need only its method "do".
 type batcher struct {
 	// send sends one batch. It returns a result for each command, or an error for all of them.
@@ -36,7 +36,7 @@ type commandResult struct {
 	index uint64
 	err   error // nil, errNotExecuted or errAttemptUnknown
 
-	// For tracing: when the command left the queue, and the size of its batch. Both are zero if it didn't leave.
+	// When the command was sent, and the number of commands in its batch. Both are zero if it was never sent.
 	sent      time.Time
 	batchSize int
 }
@@ -47,8 +47,8 @@ type queuedCommand struct {
 	done    chan struct{} // closed when the batch is answered
 }
 
-// do sends commands and returns their results. If ctx ends or the node closes first, the commands
-// that were sent get errAttemptUnknown. The others get errNotExecuted, and will never be sent.
+// do sends commands and returns their results. It stops waiting when ctx ends or the node closes. A
+// command in flight then gets errAttemptUnknown. A queued command gets errNotExecuted and is never sent.
 func (b *batcher) do(ctx context.Context, commands [][]byte) []commandResult {
 	if ctx.Err() != nil {
 		return slices.Repeat([]commandResult{{err: errNotExecuted}}, len(commands))
@@ -184,7 +184,7 @@ const (
 	entriesAtOnce = 1
 	// A forwarded batch costs no fsync, because the leader puts its commands into a batch of its own.
 	forwardsAtOnce = 16
-	// A full batch gains nothing by waiting, so it leaves while fewer than fullAtOnce are in flight.
+	// A full batch gains nothing by waiting, so it is sent if fewer than fullAtOnce are in flight.
 	fullAtOnce = 3
 	// Callers that were answered together send their next commands together, a moment later. With
 	// gatherFrom or more commands at a time, the next batch therefore waits for these callers, but at
@@ -192,14 +192,14 @@ const (
 	// batches save processor time. With fewer commands, the wait would double their latency.
 	gatherFrom  = 16
 	gatherLimit = 2 * time.Millisecond
-	// If the answers are slow because the nodes are far apart, a batch still leaves maxBatchWait after
+	// If the answers are slow because the nodes are far apart, a batch is still sent maxBatchWait after
 	// the previous one, unless lateAtOnce are in flight. maxBatchWait is longer than a usual fsync.
 	lateAtOnce   = 32
 	maxBatchWait = 25 * time.Millisecond
 )
 
-// untilDue returns how long the next batch should wait for more commands. Zero or less means that it
-// leaves now.
+// untilDue returns how long the next batch should wait for more commands. If the result is zero or
+// negative, the batch is sent immediately.
 func (b *batcher) untilDue() time.Duration {
 	busy := b.atATime >= gatherFrom
 	atOnce := b.atOnce

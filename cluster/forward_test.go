@@ -110,3 +110,30 @@ func TestADeadConnectionToTheLeaderIsReplaced(t *testing.T) {
 		}
 	})
 }
+
+func TestProposingNothingNeedsNoLeader(t *testing.T) {
+	simulate(t, 3, nil, func(s *sim) {
+		one := s.others(s.leader().id)[0]
+		s.isolate(one.id)
+		time.Sleep(2 * time.Second)
+		began := time.Now()
+		one.node.ProposeAll(context.Background(), nil)
+		if took := time.Since(began); took > 0 {
+			t.Errorf("it waited for %s", took)
+		}
+	})
+}
+
+// The wait for a leader belongs to an earlier pause, which must not be counted again.
+func TestAWritePauseBeginsWhenTheFailedCommandWasSent(t *testing.T) {
+	simulate(t, 1, nil, func(s *sim) {
+		n := s.leader().node
+		time.Sleep(time.Minute)
+		before := n.pauses.sum()
+		failed := []commandResult{{err: errAttemptUnknown, sent: time.Now().Add(-time.Second)}}
+		n.recordAttempt(context.Background(), time.Now().Add(-30*time.Second), "n2", failed)
+		if got := n.pauses.sum() - before; got != time.Second {
+			t.Errorf("a pause of %s", got)
+		}
+	})
+}

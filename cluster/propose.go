@@ -71,7 +71,7 @@ func (n *Node) retryUntilCommitted(ctx context.Context, commands [][]byte) (resu
 	defer n.pending.remove(commands)
 	ctx, cancel := n.withOutageDeadline(ctx)
 	defer cancel()
-	for left := commands; ; {
+	for left := commands; len(left) > 0; {
 		began := time.Now()
 		leader, err := n.awaitLeader(ctx)
 		if err != nil {
@@ -85,23 +85,21 @@ func (n *Node) retryUntilCommitted(ctx context.Context, commands [][]byte) (resu
 		}
 		n.recordAttempt(ctx, began, leader.id, attempt)
 		left = mergeAttempt(commands, results, attempt)
-		if len(left) == 0 {
-			return results, nil
-		}
-		if err := pause(ctx, leader.ctx, retryPause); err != nil {
-			return results, err
+		if len(left) > 0 {
+			_ = pause(ctx, leader.ctx, retryPause) // if ctx ends, awaitLeader returns the error
 		}
 	}
+	return results, nil
 }
 
-// mergeAttempt adds the results of an attempt, which has sent the commands that had failed so far. It
-// returns the commands that have failed again.
+// mergeAttempt copies the results of an attempt into "results", and returns the commands to retry. The
+// attempt has one result for each command that wasn't committed before, in the same order.
 func mergeAttempt(commands [][]byte, results, attempt []commandResult) (left [][]byte) {
 	for i := range results {
 		if results[i].err == nil {
 			continue
 		}
-		if !errors.Is(attempt[0].err, errNotExecuted) { // which says nothing about earlier attempts
+		if !errors.Is(attempt[0].err, errNotExecuted) { // errNotExecuted must not overwrite an unknown outcome
 			results[i] = attempt[0]
 		}
 		attempt = attempt[1:]
@@ -112,7 +110,8 @@ func mergeAttempt(commands [][]byte, results, attempt []commandResult) (left [][
 	return left
 }
 
-// proposeError returns the error of Propose for the result of a command, and the reason for giving up.
+// proposeError returns the error that Propose reports for a command. "result" is the error in the command's
+// result, and "gaveUp" is why the retries stopped.
 func proposeError(result, gaveUp error) error {
 	switch {
 	case result == nil:
@@ -162,7 +161,7 @@ func (n *Node) serveForwarded(ctx context.Context, body []byte) ([]byte, error) 
 	}
 	defer n.pending.remove(commands)
 	if id, _ := n.leader(); id == n.cfg.NodeID {
-		_, _ = n.awaitLeader(ctx) // followers know a new leader a moment before it is leading
+		_, _ = n.awaitLeader(ctx) // a new leader gets commands before it has applied its opening entry
 	}
 	return encodeResults(n.commits.do(ctx, commands)), nil // calls n.commit
 }
@@ -201,17 +200,17 @@ func attemptError(err error) error {
 	return errAttemptUnknown
 }
 
-// recordAttempt updates the metrics and the trace after an attempt. It also tells n.pauses whether the
-// leader answered, which withOutageDeadline needs.
+// recordAttempt updates the metrics and the trace after an attempt. A failure also starts a write pause,
+// and a success ends it. During a pause, withOutageDeadline shortens the deadlines of new requests.
 func (n *Node) recordAttempt(ctx context.Context, began time.Time, leader string, attempt []commandResult) {
 	n.traceAttempt(ctx, began, leader, attempt)
 	for _, r := range attempt {
 		switch {
 		case r.err == nil:
 			n.pauses.endIfOpen()
-		case ctx.Err() == nil: // otherwise the caller has given up, which says nothing about the leader
+		case ctx.Err() == nil && !r.sent.IsZero(): // a canceled or unsent command says nothing about the leader
 			n.metrics.retries.Inc()
-			n.pauses.begin(began)
+			n.pauses.begin(r.sent)
 		}
 	}
 }
@@ -228,7 +227,7 @@ type pendingCommands struct {
 	count, bytes int
 }
 
-// add counts all of the commands, or returns an error and counts none.
+// add reserves room for the commands. If they would exceed a limit, it reserves nothing and returns an error.
 func (p *pendingCommands) add(commands [][]byte) error {
 	if slices.ContainsFunc(commands, func(c []byte) bool { return len(c) > MaxCommandBytes }) {
 		return ErrCommandTooLarge

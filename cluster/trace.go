@@ -63,7 +63,7 @@ func (c *core) traced(ctx context.Context, name string) (context.Context, func(e
 // traceAttempt records two spans for a traced request: the wait for a leader and a batch, and the commit
 // or the forwarding. Of several commands, it describes the last.
 func (n *Node) traceAttempt(ctx context.Context, began time.Time, leader string, results []commandResult) {
-	if n.cfg.Tracer == nil || len(results) == 0 || !n.cfg.Tracer.Traced(ctx) {
+	if n.cfg.Tracer == nil || !n.cfg.Tracer.Traced(ctx) {
 		return
 	}
 	last := results[len(results)-1]
