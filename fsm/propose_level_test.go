@@ -123,6 +123,7 @@ func TestAnOldMemberGetsNoCommandThatItDoesNotKnow(t *testing.T) {
 				return errOf(m.Impersonate(ctx, session.Impersonate{Actor: backendOf(token), UserID: "bob", Reason: "ticket 1"}))
 			}},
 		} {
+			pass(0) // the sweeper may be in the middle of a tick, and would raise the level a second time
 			before := l.raisedTo(c.level).counted()
 			if err := c.do(); session.CodeOf(err) != session.CodeUpgradePending || l.counted() != before {
 				t.Errorf("%s: %v, after %d commands", c.what, err, l.counted()-before)
