@@ -7,7 +7,9 @@ SEED ?= 1
 VERSION ?= $(shell git describe --tags --always --dirty 2>/dev/null || echo dev)
 LDFLAGS := -X main.version=$(VERSION) -X main.commit=$(shell git rev-parse HEAD 2>/dev/null)
 KEYS := .holdfast-dev/procfile
-WITH_NODE := $(CURDIR)/scripts/with-node
+# The quotes allow spaces in the path of the checkout.
+ROOT := "$(CURDIR)"
+WITH_NODE := $(ROOT)/scripts/with-node
 
 # All commands use the same build settings, so that nothing is compiled twice. cgo is off, because only the race
 # detector needs it. -trimpath keeps the paths of this machine out of the binaries. -pgo=off ignores the CPU profile
@@ -16,6 +18,8 @@ WITH_NODE := $(CURDIR)/scripts/with-node
 export CGO_ENABLED := 0
 BUILD_FLAGS := -trimpath -pgo=off -gcflags=all=-dwarf=false
 export GOFLAGS := $(BUILD_FLAGS) $(filter-out $(BUILD_FLAGS),$(or $(GOFLAGS),$(shell $(GO) env GOFLAGS 2>/dev/null)))
+# Ignore a go.work file in a parent directory, which wouldn't list these modules.
+export GOWORK := off
 
 .PHONY: help
 help: ## list the targets
@@ -46,12 +50,12 @@ bin/gotestsum bin/staticcheck bin/gofumpt: go.mod
 # gotestsum prints the result of each package immediately, and all failures again at the end. -ldflags=-w halves the time for
 # linking. -vet=off avoids running vet twice, because `make lint` runs it too. -p 3 runs three packages in parallel even on two
 # cores, because tests with real processes mostly wait.
-GOTESTSUM := $(CURDIR)/bin/gotestsum --format pkgname-and-test-fails --format-hide-empty-pkg
+GOTESTSUM := $(ROOT)/bin/gotestsum --format pkgname-and-test-fails --format-hide-empty-pkg
 GO_TEST_FLAGS := -vet=off -ldflags=-w -p 3
 
 # `make test` takes at most 6 minutes on two cores with an empty build cache. For this, it uses the packages that
 # `make build` has compiled, and -short leaves out tests: needed.Time in scripts/harness/needed decides which.
-QUICK = $(GOTESTSUM) --hide-summary=skipped --jsonfile $(CURDIR)/bin/test-$(1).json -- -short $(GO_TEST_FLAGS)
+QUICK = $(GOTESTSUM) --hide-summary=skipped --jsonfile $(ROOT)/bin/test-$(1).json -- -short $(GO_TEST_FLAGS)
 IF_INSTALLED = || { test $$? = 3 && echo 'NOT CHECKED: the $(1) clients: see above what to install'; }
 
 .PHONY: test
@@ -63,8 +67,8 @@ test: build bin/gotestsum ## test the server, and the main job of each client on
 	@echo 'make test: the server. The first time, it takes some minutes to compile the tests.'
 	@$(call QUICK,server) $$($(GO) list ./... | grep -v /scripts/)
 	@echo 'make test: the clients for Go, Redis, JavaScript and Python, each on three nodes'
-	@cd client && HOLDFAST_BIN=$(CURDIR)/bin/holdfast $(call QUICK,client) ./...
-	@cd client/redis && HOLDFAST_BIN=$(CURDIR)/bin/holdfast $(call QUICK,redis) ./...
+	@cd client && HOLDFAST_BIN=$(ROOT)/bin/holdfast $(call QUICK,client) ./...
+	@cd client/redis && HOLDFAST_BIN=$(ROOT)/bin/holdfast $(call QUICK,redis) ./...
 	@cd client/js && { $(NPM_CI) && $(WITH_NODE) npx vitest run node/test/nodes next/test/nodes; } $(call IF_INSTALLED,JavaScript)
 	@scripts/test-django tests.test_contract tests.test_sessions.SiteTests $(call IF_INSTALLED,Django)
 	@(command -v python3 >/dev/null || exit 3; cd client/python && python3 -m unittest tests.test_client) $(call IF_INSTALLED,Python)
@@ -90,7 +94,7 @@ race-packages: # compiles what test-server will need
 
 # By default, the race detector delays the end of each process by a second. The tests end hundreds of processes, so
 # atexit_sleep_ms=50 shortens this delay.
-RACE := GORACE=atexit_sleep_ms=50 $(CURDIR)/scripts/race-tests $(GOTESTSUM)
+RACE := GORACE=atexit_sleep_ms=50 $(ROOT)/scripts/race-tests $(GOTESTSUM)
 LONG := $(GO_TEST_FLAGS) -parallel 4 -timeout 25m
 SEPARATELY := $(if $(filter output-sync,$(.FEATURES)),--output-sync=target)
 CLIENT_TESTS := test-js test-client test-django test-python test-redis
@@ -110,7 +114,7 @@ test-server: build bin/gotestsum ## test the server, with the race detector wher
 
 .PHONY: test-client
 test-client: build bin/gotestsum ## test the Go client against real nodes
-	@cd client && HOLDFAST_BIN=$(CURDIR)/bin/holdfast CGO_ENABLED=1 $(RACE) -- -race $(LONG) ./...
+	@cd client && HOLDFAST_BIN=$(ROOT)/bin/holdfast CGO_ENABLED=1 $(RACE) -- -race $(LONG) ./...
 
 .PHONY: test-bench
 test-bench: build ## test `make bench` on real nodes; the clients of other stores take long to build
@@ -120,11 +124,12 @@ test-bench: build ## test `make bench` on real nodes; the clients of other store
 .PHONY: test-redis
 test-redis: build bin/gotestsum ## test applications that were written for Redis against real nodes; FAILOVER_TIME=60 kills leaders for a minute
 	@cd client/redis/express && $(NPM_CI)
-	@cd client/redis && HOLDFAST_BIN=$(CURDIR)/bin/holdfast $(WITH_NODE) $(GOTESTSUM) -- $(LONG) ./...
+	@cd client/redis && HOLDFAST_BIN=$(ROOT)/bin/holdfast $(WITH_NODE) $(GOTESTSUM) -- $(LONG) ./...
 
 # npm ci reinstalls every package, so run it only if the lock file has changed since the last installation.
+# --include=dev installs the compiler even if NODE_ENV is production.
 NPM_CI = { cmp -s package-lock.json node_modules/.installed || \
-	{ $(WITH_NODE) npm ci --no-audit --no-fund && cp package-lock.json node_modules/.installed; }; }
+	{ $(WITH_NODE) npm ci --include=dev --no-audit --no-fund && cp package-lock.json node_modules/.installed; }; }
 
 .PHONY: install-js
 install-js:
@@ -156,10 +161,10 @@ test-js: build build-js ## check and test the JavaScript clients
 test-js-runtimes:
 	@cd client/js && for runtime in $(RUNTIMES); do \
 		set -- $$runtime; package=$$1 name=$${1%@*}; shift; \
-		in="$(WITH_NODE) npm exec --yes --prefer-offline --package=$$package -- $$name"; \
-		$$in --version >/dev/null || { echo "NOT CHECKED: the JavaScript client in $$package, which npm cannot install" >&2; continue; }; \
+		run() { $(WITH_NODE) npm exec --yes --prefer-offline --package=$$package -- $$name "$$@"; }; \
+		run --version >/dev/null || { echo "NOT CHECKED: the JavaScript client in $$package, which npm cannot install" >&2; continue; }; \
 		echo "make test-js: $$package"; \
-		$$in "$$@" node_modules/vitest/vitest.mjs run $(RUNTIME_TESTS) || exit; \
+		run "$$@" node_modules/vitest/vitest.mjs run $(RUNTIME_TESTS) || exit; \
 	done
 
 .PHONY: console
@@ -180,7 +185,7 @@ test-console: console ## test the web console in Chromium on real nodes, and tha
 # installed JavaScript clients first.
 .PHONY: next-shop
 next-shop: build build-js
-	cd examples/next-shop && rm -rf node_modules/@holdfast && $(WITH_NODE) npm install --no-audit --no-fund && NEXT_TELEMETRY_DISABLED=1 $(WITH_NODE) npm run build
+	cd examples/next-shop && rm -rf node_modules/@holdfast && $(WITH_NODE) npm install --include=dev --no-audit --no-fund && NEXT_TELEMETRY_DISABLED=1 $(WITH_NODE) npm run build
 
 .PHONY: example
 example: next-shop ## start the example shop (Next.js) with three nodes; PORT=4000 changes its port
@@ -208,7 +213,7 @@ manifests: ## write the manifests in deploy/kubernetes from the Helm chart
 
 .PHONY: release
 release: ## build everything that people install into dist/, with the version from CHANGELOG.md
-	cd scripts/release && $(GO) run . -out $(CURDIR)/dist -platforms '$(PLATFORMS)' $(if $(filter command environment,$(origin VERSION)),-version $(VERSION)) $(UNCOMMITTED)
+	cd scripts/release && $(GO) run . -out $(ROOT)/dist -platforms '$(PLATFORMS)' $(if $(filter command environment,$(origin VERSION)),-version $(VERSION)) $(UNCOMMITTED)
 
 .PHONY: test-release
 test-release: PLATFORMS ?= $(shell $(GO) env GOOS)/$(shell $(GO) env GOARCH)
@@ -218,14 +223,14 @@ test-release: build release ## build the release for this platform, and install 
 
 .PHONY: test-installs test-packages
 test-installs: bin/gotestsum
-	@cd scripts/release && $(CURDIR)/bin/gotestsum --format pkgname-and-test-fails -- $(GO_TEST_FLAGS) -count=1 . -args -dist $(CURDIR)/dist
+	@cd scripts/release && $(ROOT)/bin/gotestsum --format pkgname-and-test-fails -- $(GO_TEST_FLAGS) -count=1 . -args -dist $(ROOT)/dist
 test-packages:
 	@scripts/test-packages dist
 
 .PHONY: lint
 lint: bin/staticcheck bin/gofumpt ## vet, staticcheck, gofumpt; check that the patches of `make mutants` apply
 	@for module in . client client/redis deploy/helm scripts/release scripts/bench; do \
-		(cd $$module && echo "vet and staticcheck: $$module" && $(GO) vet ./... && GOGC=400 $(CURDIR)/bin/staticcheck ./...) || exit; \
+		(cd $$module && echo "vet and staticcheck: $$module" && $(GO) vet ./... && GOGC=400 $(ROOT)/bin/staticcheck ./...) || exit; \
 	done
 	@out=$$(bin/gofumpt -l .); test -z "$$out" || { echo "gofumpt would change:"; echo "$$out"; exit 1; }
 	@for patch in scripts/mutants/*.patch; do git apply --check "$$patch" || exit; done
@@ -255,7 +260,7 @@ bench: build bin/bench ## measure three nodes; PEERS=nats,etcd,redis compares th
 
 .PHONY: bin/bench
 bin/bench:
-	cd scripts/bench && $(GO) build -o $(CURDIR)/bin/bench .
+	cd scripts/bench && $(GO) build -o $(ROOT)/bin/bench .
 
 .PHONY: archive
 archive: build bin/bench ## measure a save and a restore of 1 million sessions; ARGS='-quick' makes a smoke run

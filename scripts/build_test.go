@@ -57,3 +57,28 @@ func write(t *testing.T, path, text string) {
 	must.Do(t, os.MkdirAll(filepath.Dir(path), 0o755))
 	must.Do(t, os.WriteFile(path, []byte(text), 0o755))
 }
+
+// Runs the first step of the JavaScript guides as people do: in a directory with a space in its name, which Git for Windows has
+// checked out, and with NODE_ENV=production. Fakes replace node and npm.
+func TestTheJavaScriptPackagesInstallInAnyCheckout(t *testing.T) {
+	origin, clone, tools := t.TempDir(), filepath.Join(t.TempDir(), "My Projects"), t.TempDir()
+	for _, name := range []string{".gitattributes", "Makefile", "scripts/with-node", "client/js/package-lock.json"} {
+		write(t, filepath.Join(origin, name), string(must.Get(os.ReadFile(filepath.Join("..", name)))(t)))
+	}
+	write(t, filepath.Join(tools, "node"), "#!/bin/sh\n")
+	write(t, filepath.Join(tools, "npm"), `#!/bin/sh
+		mkdir node_modules
+		case "$NODE_ENV $*" in *--include=dev* | " "*) touch node_modules/typescript ;; esac`)
+	steps := exec.CommandContext(t.Context(), "sh", "-ec", `
+		git init -q && git add . && git -c user.name=test -c user.email=test@example.com commit -qm test
+		git clone -q -c core.autocrlf=true . "$0"
+		make -C "$0" install-js`, clone)
+	steps.Dir = origin
+	steps.Env = []string{"PATH=" + tools + ":" + os.Getenv("PATH"), "HOME=" + tools, "GO=true", "NODE_ENV=production"}
+	if out, err := steps.CombinedOutput(); err != nil {
+		t.Fatalf("%s%v", out, err)
+	}
+	if _, err := os.Stat(filepath.Join(clone, "client/js/node_modules/typescript")); err != nil {
+		t.Error("npm did not install the compiler: ", err)
+	}
+}

@@ -38,7 +38,7 @@ var versionForm = regexp.MustCompile(`^v\d+\.\d+\.\d+(-rc\.\d+)?$`)
 func openSource(ctx context.Context, version string, uncommitted bool) (*source, error) {
 	root, err := output(ctx, ".", "git", "rev-parse", "--show-toplevel")
 	if err != nil {
-		return nil, err
+		return nil, fmt.Errorf("a release is built from a commit, so get the source with git clone: %w", err)
 	}
 	changes, err := output(ctx, root, "git", "status", "--porcelain")
 	if err != nil {
