@@ -40,18 +40,13 @@ func (c *call) verifyLogout() (auth.Logout, error) {
 	if c.s.cfg.Logins == nil {
 		return auth.Logout{}, session.ErrNotFound.With("this node has no JWT issuer configured, so it accepts no logout tokens")
 	}
-	limiter := c.invalidTokens(&caller{})
-	if err := limiter.Check(); err != nil {
-		return auth.Logout{}, err
-	}
 	text, err := c.logoutToken()
 	var logout auth.Logout
 	if err == nil {
 		logout, err = c.s.cfg.Logins.VerifyLogout(c.ctx, text)
 	}
 	if err != nil {
-		limiter.Count()
-		return logout, refusedLogout(err)
+		return logout, cmp.Or(c.countInvalid(&caller{}), refusedLogout(err))
 	}
 	return logout, nil
 }

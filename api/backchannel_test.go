@@ -108,6 +108,7 @@ func TestAProviderMayLogOutManyUsersAtOnce(t *testing.T) {
 	}
 	n.tellLogout("a.b.c").want(400)
 	n.tellLogout("a.b.c").wantCode(429, "rate_limited")
+	n.tellLogout(n.logoutToken("after", map[string]any{"sid": "after"})).want(200)
 }
 
 func TestALogoutEndsSessionsWithoutASIDIfTheOperatorWantsThat(t *testing.T) {
