@@ -120,6 +120,7 @@ func TestTheConsoleOffersOperatorsWhatTheRoutesOpen(t *testing.T) {
 		}
 	}
 	operator.do("GET", "/api/sessions/by-id/"+n.phone.id+"/", "").want(200).wantMember("session.data.cart", "private")
+	operator.plain("POST", "/cluster/keys/").want(403) // a new key would outlive the login
 }
 
 func TestAnEventStreamOfTheConsoleEndsWithTheLogin(t *testing.T) {
