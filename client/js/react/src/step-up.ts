@@ -1,6 +1,6 @@
 "use client";
 
-import { useMemo, useState } from "react";
+import { useMemo, useRef, useState } from "react";
 import type { Session } from "./session.js";
 import { useSession } from "./provider.js";
 
@@ -30,18 +30,20 @@ export interface StepUp {
  */
 export function useStepUp(loginPath = "/login"): StepUp {
   const [needed, setNeeded] = useState<NeededLogin | null>(null);
+  const latest = useRef(needed); // a handler may call logIn right after check, before the next render
   return useMemo(() => ({
     needed,
     check: async (response) => {
       const problem = response.status === 403 ? await response.clone().json().catch(() => null) : null;
       const asks = problem?.code === "step_up_required";
       const { max_age, acr_values } = problem ?? {};
-      setNeeded(asks ? { ...(max_age && { max_age }), ...(acr_values && { acr_values }) } : null);
+      latest.current = asks ? { ...(max_age && { max_age }), ...(acr_values && { acr_values }) } : null;
+      setNeeded(latest.current);
       return asks;
     },
     logIn: (returnTo = location.pathname + location.search) => {
       const query = new URLSearchParams({ return_to: returnTo });
-      for (const [name, value] of Object.entries(needed ?? {})) query.set(name, String(value));
+      for (const [name, value] of Object.entries(latest.current ?? {})) query.set(name, String(value));
       location.assign(loginPath + (loginPath.includes("?") ? "&" : "?") + query);
     },
   }), [needed, loginPath]);

@@ -52,6 +52,19 @@ test("a component asks for a new login when a response needs one, and then opens
   expect(opened).toHaveBeenCalledExactlyOnceWith(`/enter?${query}`);
 });
 
+test("a handler can open the login page right after it has checked a response", async () => {
+  const opened = vi.spyOn(location, "assign").mockImplementation(() => {});
+  const response = Response.json({ code: "step_up_required", max_age: 900 }, { status: 403 });
+
+  function Pay(): ReactNode {
+    const { check, logIn } = useStepUp();
+    return <button onClick={async () => (await check(response)) && logIn("/pay")}>Pay</button>;
+  }
+  await render(<Pay />);
+  await click();
+  await waitFor(() => expect(opened).toHaveBeenLastCalledWith("/login?return_to=%2Fpay&max_age=900"));
+});
+
 test("a banner shows who acts for whom, and ends it", async () => {
   function Banner(): ReactNode {
     const acting = useImpersonation();
