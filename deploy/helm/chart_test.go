@@ -127,6 +127,17 @@ func TestEveryObjectIsValid(t *testing.T) {
 	}
 }
 
+func TestTheIngressExposesOnlyWhatApplicationsNeed(t *testing.T) {
+	ingress := render(t, "holdfast", "holdfast", "everything.yaml")["Ingress/holdfast"].(*networking.Ingress)
+	var paths []string
+	for _, path := range ingress.Spec.Rules[0].HTTP.Paths {
+		paths = append(paths, path.Path)
+	}
+	if got := strings.Join(paths, " "); got != "/.well-known/jwks.json /api /errors" {
+		t.Errorf("the ingress exposes %s", got)
+	}
+}
+
 // Kubernetes refuses an upgrade that changes one of these fields. They are those of the manifests that people have installed.
 func TestUpgradesChangeOnlyWhatKubernetesAllows(t *testing.T) {
 	const released = `

@@ -24,8 +24,11 @@ spec:
     - host: {{ . | quote }}
       http:
         paths:
-          - path: /
-            pathType: Prefix
+          {{- /* Not /metrics, which needs no key, or /cluster. ingress-nginx rejects a dot in a path of type Prefix. */}}
+          {{- range $path, $type := dict "/api" "Prefix" "/errors" "Prefix" "/.well-known/jwks.json" "ImplementationSpecific" }}
+          - path: {{ $path }}
+            pathType: {{ $type }}
             backend: {service: {name: {{ include "holdfast.name" $ }}, port: {name: http}}}
+          {{- end }}
     {{- end }}
 {{- end }}
