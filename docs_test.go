@@ -256,3 +256,17 @@ func TestPackagesSayWhereTheyComeFrom(t *testing.T) {
 		}
 	}
 }
+
+// The guides install the clients from source, and the changelog's upgrade notes name versions.
+func TestTheClientsHaveTheVersionOfTheLatestRelease(t *testing.T) {
+	latest := regexp.MustCompile(`(?m)^## ([\d.]+) `).FindStringSubmatch(strings.Join(prose(t, "CHANGELOG.md"), "\n"))[1]
+	declaration := regexp.MustCompile(`(?m)^(?:__version__ =|  "version":) "(.*)"`)
+	for _, file := range []string{
+		"client/django/django_holdfast/__init__.py", "client/python/holdfast_client/__init__.py",
+		"client/js/next/package.json", "client/js/node/package.json", "client/js/react/package.json",
+	} {
+		if version := declaration.FindStringSubmatch(strings.Join(prose(t, file), "\n"))[1]; version != latest {
+			t.Errorf("%s has version %s, but the latest release is %s", file, version, latest)
+		}
+	}
+}
