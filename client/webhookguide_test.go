@@ -13,7 +13,6 @@ import (
 	"net/http/httptest"
 	"os"
 	"os/exec"
-	"regexp"
 	"strconv"
 	"strings"
 	"testing"
@@ -24,24 +23,17 @@ import (
 	"github.com/holdfastdb/holdfast/client/twin"
 )
 
-// Runs the gateway of docs/webhooks.md, which must refuse a short token once the webhook has told it that the session has
+// Runs examples/gateway, which must refuse a short token once the webhook has told it that the session has
 // ended.
 func TestTheGatewayOfTheGuideRefusesEndedSessions(t *testing.T) {
-	text, err := os.ReadFile("../docs/webhooks.md")
-	if err != nil {
-		t.Skip("NOT CHECKED: the documents are not beside this module: ", err)
-	}
-	block := regexp.MustCompile("(?ms)^```go\n(.*?)^```$").FindSubmatch(text)
-	if block == nil {
-		t.Fatal("docs/webhooks.md has no program")
-	}
+	source := must.Get(os.ReadFile("examples/gateway/main.go"))(t)
 	cluster := httptest.NewServer(twin.New(twin.Config{}))
 	defer cluster.Close()
 	port := must.Get(net.Listen("tcp", "127.0.0.1:0"))(t)
 	address := port.Addr().String()
 	port.Close()
 	secret := bytes.Repeat([]byte("s"), 32)
-	gateway := exec.Command(build(t, strings.ReplaceAll(string(block[1]), "127.0.0.1:8000", address)))
+	gateway := exec.Command(build(t, strings.ReplaceAll(string(source), "127.0.0.1:8000", address)))
 	gateway.Env = append(os.Environ(), "HOLDFAST_ADDR="+cluster.URL, "HOLDFAST_WEBHOOK_SECRET=whsec_"+base64.StdEncoding.EncodeToString(secret))
 	gateway.Stderr = os.Stderr
 	must.Do(t, gateway.Start())

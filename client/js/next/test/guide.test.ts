@@ -71,8 +71,10 @@ describe("its login at an OpenID provider", () => {
     );
     reader.follow("## The first login", "## Log in with Auth0");
     reader.follow("## Log in with Auth0", "## In production");
-    const login = readFileSync(new URL("../../../../examples/next-shop/lib/login.ts", import.meta.url), "utf8");
-    const offline = login.replace('scope: "openid email"', 'scope: "openid email offline_access", prompt: "consent"');
+    const example = (path: string): string =>
+      readFileSync(new URL(`../../../../examples/next-shop/${path}`, import.meta.url), "utf8");
+    reader.write("lib/access-token.ts", example("lib/access-token.ts"));
+    const offline = example("lib/login.ts").replace('scope: "openid email"', 'scope: "openid email offline_access", prompt: "consent"');
     reader.write("lib/login.ts", offline);
     reader.compile();
   });

@@ -63,7 +63,7 @@ test("the shop of docs/express.md lets ada in, and out everywhere", async () => 
   server.close();
 });
 
-test("the shop of docs/express.md logs in with an OpenID provider, and out when the provider says so", async () => {
+test("examples/express-shop logs in with an OpenID provider, and out when the provider says so", async () => {
   const home = "https://shop.example";
   const provider = new Provider({
     redirect_uris: [`${home}/login/callback`],
@@ -74,7 +74,7 @@ test("the shop of docs/express.md logs in with an OpenID provider, and out when 
   const settings = { SHOP_URL: home, LOGIN_ISSUER: issuer, LOGIN_CLIENT_ID: clientId, LOGIN_CLIENT_SECRET: clientSecret };
   Object.entries(settings).forEach(([name, value]) => vi.stubEnv(name, value));
   const listen = vi.spyOn(Server.prototype, "listen");
-  await run(examples("../../../../../docs/express.md", "## Log in with an OpenID provider")[0]!);
+  await run(readFileSync(new URL("../../../../../examples/express-shop/shop.mjs", import.meta.url), "utf8"));
   const server = listen.mock.contexts.at(-1) as Server;
   const site = balance(server);
   vi.stubGlobal("fetch", (url: string | URL, init?: RequestInit) => {

@@ -1,0 +1,101 @@
+// An Express app that logs in with an OpenID Connect provider. docs/express.md explains how to run it.
+import { HoldfastStore } from "@holdfast/node/express-session";
+import cookieParser from "cookie-parser";
+import express from "express";
+import session from "express-session";
+import { createRemoteJWKSet, jwtVerify } from "jose";
+import * as oidc from "openid-client";
+
+const { SHOP_URL, LOGIN_ISSUER, LOGIN_CLIENT_ID, LOGIN_CLIENT_SECRET, SESSION_SECRET: secret } = process.env;
+const week = 7 * 86_400; // in seconds
+const cookie = { httpOnly: true, sameSite: "lax", secure: SHOP_URL.startsWith("https:") };
+const attemptCookie = { ...cookie, signed: true, path: "/login" }; // one cookie per login attempt
+
+const app = express();
+app.set("trust proxy", 1); // one load balancer terminates TLS
+const store = new HoldfastStore({
+  user: (session) => session.user?.id,
+  login: (session) => session.user?.sid,
+  secret, // encrypts the ID tokens in the sessions
+});
+app.use(session({ store, secret, resave: false, saveUninitialized: false, cookie: { ...cookie, maxAge: week * 1000 } }));
+app.use(cookieParser(secret));
+
+let discovered;
+let providerKeys;
+
+/** Discovers the provider on first use, so the shop can start while the provider is down. */
+async function provider() {
+  const execute = LOGIN_ISSUER.startsWith("http:") ? [oidc.allowInsecureRequests] : [];
+  discovered ??= await oidc.discovery(new URL(LOGIN_ISSUER), LOGIN_CLIENT_ID, LOGIN_CLIENT_SECRET, undefined, { execute });
+  return discovered;
+}
+
+/** Redirects to the provider, remembering the requested page. */
+async function logIn(request, response) {
+  const [verifier, state, nonce] = [oidc.randomPKCECodeVerifier(), oidc.randomState(), oidc.randomNonce()];
+  const url = oidc.buildAuthorizationUrl(await provider(), {
+    redirect_uri: `${SHOP_URL}/login/callback`,
+    scope: "openid",
+    state,
+    nonce,
+    code_challenge: await oidc.calculatePKCECodeChallenge(verifier),
+    code_challenge_method: "S256",
+    max_age: String(week), // requires a password at least once a week
+  });
+  const attempt = { verifier, nonce, page: request.originalUrl };
+  response.cookie(`login-${state}`, attempt, { ...attemptCookie, maxAge: 600_000 });
+  response.redirect(url.href);
+}
+
+app.get("/login/callback", async (request, response, next) => {
+  const { state, error } = request.query;
+  const attempt = request.signedCookies[`login-${state}`];
+  if (attempt) response.clearCookie(`login-${state}`, attemptCookie);
+  if (!attempt || error) {
+    return response.status(403).send('You are not logged in. <a href="/account">Try again</a>'); // after "Cancel"
+  }
+  const tokens = await oidc.authorizationCodeGrant(await provider(), new URL(request.url, SHOP_URL), {
+    pkceCodeVerifier: attempt.verifier,
+    expectedState: state,
+    expectedNonce: attempt.nonce,
+    idTokenExpected: true,
+  });
+  const { sub: id, sid } = tokens.claims();
+  request.session.regenerate((error) => {
+    if (error) return next(error);
+    Object.assign(request.session, { user: { id, sid }, idToken: tokens.id_token });
+    response.redirect(SHOP_URL + attempt.page);
+  });
+});
+
+/** Also logs out of the provider, so the next login requires a password. */
+app.post("/logout", async (request, response) => {
+  const { idToken } = request.session;
+  await store.destroy(request.sessionID);
+  const config = await provider();
+  if (!config.serverMetadata().end_session_endpoint) return response.redirect("/"); // Google has no logout endpoint
+  const hint = idToken && { id_token_hint: idToken };
+  response.redirect(oidc.buildEndSessionUrl(config, { post_logout_redirect_uri: `${SHOP_URL}/`, ...hint }).href);
+});
+
+/** The provider posts a signed token when a user logs out there. */
+app.post("/backchannel-logout", express.urlencoded(), async (request, response) => {
+  const { issuer, jwks_uri } = (await provider()).serverMetadata();
+  providerKeys ??= createRemoteJWKSet(new URL(jwks_uri));
+  const expected = { issuer, audience: LOGIN_CLIENT_ID, maxTokenAge: "10m", clockTolerance: 30 };
+  const token = await jwtVerify(request.body?.logout_token ?? "", providerKeys, expected).catch(() => undefined);
+  const event = token?.payload.events?.["http://schemas.openid.net/event/backchannel-logout"];
+  if (!event) return response.sendStatus(400);
+  await store.deleteByLogoutToken(token.payload);
+  response.sendStatus(200);
+});
+
+app.get("/", (request, response) => response.send('Welcome! <a href="/account">Your account</a>'));
+
+app.get("/account", (request, response) => {
+  if (!request.session.user) return logIn(request, response);
+  response.send('<form method="post" action="/logout">You are logged in. <button>Log out</button></form>');
+});
+
+app.listen(process.env.PORT ?? 3000);
