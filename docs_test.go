@@ -270,3 +270,23 @@ func TestTheClientsHaveTheVersionOfTheLatestRelease(t *testing.T) {
 		}
 	}
 }
+
+var (
+	shellBlock   = regexp.MustCompile("(?s)```(?:sh|console)\n.*?```")
+	shellComment = regexp.MustCompile(`(?m)^.*(?:^|\s)# .*$`)
+)
+
+// zsh, the default shell of macOS, passes a pasted comment to the command as arguments.
+func TestCommandsHaveNoComments(t *testing.T) {
+	for _, document := range sources(t, "*.md") {
+		text, err := os.ReadFile(document)
+		if err != nil {
+			t.Fatal(err)
+		}
+		for _, block := range shellBlock.FindAll(text, -1) {
+			if line := shellComment.Find(block); line != nil {
+				t.Errorf("%s: move the comment into the text: %s", document, line)
+			}
+		}
+	}
+}

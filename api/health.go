@@ -118,7 +118,7 @@ func newReadyCollector(s *Server) *readyCollector {
 	return &readyCollector{
 		s:     s,
 		ready: prometheus.NewDesc("holdfast_ready", "1 if /readyz passes.", nil, nil),
-		check: prometheus.NewDesc("holdfast_ready_check", "1 if this /readyz check passes.", []string{"check"}, nil),
+		check: prometheus.NewDesc("holdfast_ready_check", "1 if this /readyz check passes: running, member, fresh, draining (1 if not draining), or disk.", []string{"check"}, nil),
 	}
 }
 

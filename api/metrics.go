@@ -36,7 +36,7 @@ func newMetrics(registerer prometheus.Registerer, table []*route, connections fu
 	m := &metrics{
 		figures: cmp.Or(counts, new(figures.Requests)),
 		requests: prometheus.NewCounterVec(prometheus.CounterOpts{
-			Name: "holdfast_http_requests_total", Help: "Completed requests.",
+			Name: "holdfast_http_requests_total", Help: "Completed requests; code is the HTTP status.",
 		}, []string{"route", "method", "code"}),
 		limited: prometheus.NewCounterVec(prometheus.CounterOpts{
 			Name: "holdfast_http_rate_limited_total", Help: "Requests rejected with 429, by rate limit: requests, logins, or bad_tokens.",

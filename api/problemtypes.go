@@ -23,7 +23,7 @@ const codeNotLeader session.Code = "not_leader"
 var problemTypes = map[session.Code]problemType{
 	session.CodeInvalidRequest: {
 		status: http.StatusBadRequest, title: "The request is not valid",
-		help: "The detail field says what to correct.",
+		help: "The request is invalid. The detail field says what to correct.",
 	},
 	session.CodeSessionInvalid: {
 		status: http.StatusUnauthorized, title: "No valid session", challenge: "Session",
@@ -35,7 +35,7 @@ var problemTypes = map[session.Code]problemType{
 	},
 	session.CodeKeyInvalid: {
 		status: http.StatusUnauthorized, title: "The key is not valid", challenge: "Bearer",
-		help: "Send an API key that holdfast keys list shows, such as a service key (hfk_…). After adding a key to a keys file, reload every node.",
+		help: "The API key is missing, unknown, or revoked. After adding a key to a keys file, reload every node.",
 	},
 	session.CodeForbidden: {
 		status: http.StatusForbidden, title: "Not allowed",
@@ -47,7 +47,7 @@ var problemTypes = map[session.Code]problemType{
 	},
 	session.CodeCrossOrigin: {
 		status: http.StatusForbidden, title: "The write came from another origin",
-		help: "Send it from the same origin, or add the origin to --trusted-origins.",
+		help: "A write with a cookie came from another origin. To allow it, add the origin to --trusted-origins.",
 	},
 	session.CodeNotFound: {
 		status: http.StatusNotFound, title: "Not found",
@@ -59,11 +59,11 @@ var problemTypes = map[session.Code]problemType{
 	},
 	session.CodeSessionLimit: {
 		status: http.StatusConflict, title: "Too many sessions",
-		help: "The user has reached the session limit. Revoke a session first.",
+		help: "The user has too many sessions or impersonations. Revoke a session first.",
 	},
 	session.CodeIdempotencyConflict: {
 		status: http.StatusConflict, title: "The idempotency key was used",
-		help: "It was sent with a different body, or its result is no longer available. Use a new Idempotency-Key for each write.",
+		help: "The Idempotency-Key was used with a different body, or its result is no longer available. Use a new one for each write.",
 	},
 	session.CodeVersionConflict: {
 		status: http.StatusPreconditionFailed, title: "The version does not match",
@@ -91,11 +91,11 @@ var problemTypes = map[session.Code]problemType{
 	},
 	session.CodeHeadersTooLarge: {
 		status: http.StatusRequestHeaderFieldsTooLarge, title: "The headers are too large",
-		help: "The limit is 32 KiB. Large cookies are the usual cause.",
+		help: "Headers are limited to 32 KiB. Large cookies are the usual cause.",
 	},
 	session.CodeNoLeader: {
 		status: http.StatusServiceUnavailable, title: "No leader", retryAfter: "1",
-		help: "The write was not executed. Try again.",
+		help: "There is no leader, so the write was not executed. Try again.",
 	},
 	session.CodeStaleNode: {
 		status: http.StatusServiceUnavailable, title: "This node may be out of date", retryAfter: "1",
@@ -103,7 +103,7 @@ var problemTypes = map[session.Code]problemType{
 	},
 	session.CodeDraining: {
 		status: http.StatusServiceUnavailable, title: "This node is stopping", retryAfter: "1",
-		help: "Use another node.",
+		help: "This node is stopping. Use another one.",
 	},
 	session.CodeOverloaded: {
 		status: http.StatusServiceUnavailable, title: "Overloaded", retryAfter: "1",
@@ -115,7 +115,7 @@ var problemTypes = map[session.Code]problemType{
 	},
 	session.CodeDiskLow: {
 		status: http.StatusInsufficientStorage, title: "The disk is nearly full", retryAfter: "30",
-		help: "Writes that need disk space are refused until there is enough free space. Reads and logouts still work.",
+		help: "The disk is nearly full, so writes that need space are refused. Reads and logouts still work.",
 	},
 	session.CodeQuorumAtRisk: {
 		status: http.StatusConflict, title: "The quorum would be lost",
@@ -123,7 +123,7 @@ var problemTypes = map[session.Code]problemType{
 	},
 	session.CodeChangeRefused: {
 		status: http.StatusConflict, title: "The change is refused",
-		help: "The detail field says why. Nothing was changed.",
+		help: "Nothing was changed. The detail field says why.",
 	},
 	session.CodeUpgradePending: {
 		status: http.StatusServiceUnavailable, title: "An upgrade is not finished", retryAfter: "5",

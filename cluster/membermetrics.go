@@ -38,7 +38,7 @@ func newMemberCollector(n *Node) *memberCollector {
 			"When this node's cluster certificate expires, in Unix seconds. Without --cluster-cert, the node renews it ten days early."),
 		own: desc("peer_certificate_valid",
 			"1 if the connected node presents a valid certificate from --cluster-ca.", "node"),
-		key: desc("key_info", "Always 1, for each accepted cluster key. The labels give its name (not secret) and its use: sign or verify.", "key", "use"),
+		key: desc("key_info", "Always 1, for each accepted cluster key. The key label is a fingerprint; use is sign for the active key, otherwise verify.", "key", "use"),
 	}
 }
 

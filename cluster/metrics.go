@@ -99,7 +99,7 @@ func (m *nodeMetrics) makeCounters(n *Node) {
 	read := func(name, help string, value func() float64) {
 		m.all = append(m.all, prometheus.NewCounterFunc(opts(name, help), value))
 	}
-	m.failures = prometheus.NewCounterVec(opts("failed_proposals_total", "Failed commands by reason: no_leader, outcome_unknown, overloaded, or draining."), []string{"reason"})
+	m.failures = prometheus.NewCounterVec(opts("failed_proposals_total", "Failed commands by reason: no_leader, outcome_unknown, overloaded, draining, or disk_low."), []string{"reason"})
 	for _, e := range []*Error{ErrNoLeader, ErrOutcomeUnknown, ErrOverloaded, ErrDraining} {
 		m.failures.WithLabelValues(e.Unavailable())
 	}
@@ -109,7 +109,7 @@ func (m *nodeMetrics) makeCounters(n *Node) {
 	m.rounds = counter("freshness_rounds_total", "Times this node confirmed its leadership with a majority.")
 	m.elections = counter("elections_won_total", "Elections won by this node.")
 	m.leaders = counter("leader_changes_total", "Leader changes that this node has seen, including its first leader.")
-	read("write_pause_seconds_total", "Total seconds without a leader, including an ongoing pause.",
+	read("write_pause_seconds_total", "Total seconds this node couldn't reach a leader, including an ongoing pause.",
 		func() float64 { return n.pauses.sum().Seconds() })
 	read("state_hash_comparisons_total", "State hash comparisons between this leader and a member.",
 		func() float64 { return float64(n.membership.followers.comparisons.Load()) })
@@ -137,10 +137,10 @@ func (m *nodeMetrics) makeGauges(n *Node) {
 		}
 		return n.freshness.freshAge().Seconds()
 	})
-	gauge("state_hash_age_seconds", "On the leader: longest time, in seconds, since any member's state hash was compared.", func() float64 {
+	gauge("state_hash_age_seconds", "On the leader: seconds since the least recently checked member's state hash was compared; 0 elsewhere.", func() float64 {
 		return n.membership.comparedAge().Seconds()
 	})
-	gauge("log_file_free_bytes", "Bytes in the log file that holdfast compact can reclaim.",
+	gauge("log_file_free_bytes", "Bytes in raft.db that holdfast compact can reclaim.",
 		func() float64 { return float64(n.logFreeBytes()) })
 	gauge("applied_index", "Last log index applied to the state machine.", func() float64 { return float64(n.mark.applied()) })
 	gauge("lag_entries", "Log entries this node is behind the leader.", n.freshness.lag)

@@ -169,7 +169,7 @@ func sectionOf(name string) int {
 
 const metricsPreface = "# Metrics\n\n" +
 	"Each node serves Prometheus metrics at `/metrics` on port 8080 (`--http-addr`), or on `--admin-addr` if you set it. They contain no\n" +
-	"secrets or user data. See [Monitoring](../deploy/monitoring/README.md) for alerts and a dashboard.\n\n" +
+	"secrets or user data, but need no key, so keep them private. See [Monitoring](../deploy/monitoring/README.md) for alerts and a dashboard.\n\n" +
 	"Names that end in `_total` are counters, histograms are marked, and the rest are gauges. Labels are in braces. The\n[glossary](architecture.md#glossary) defines terms such as table, item, and sweep.\n"
 
 // document returns the text of docs/metrics.md.
@@ -187,7 +187,7 @@ func document(all families) []byte {
 			}
 		}
 	}
-	out.WriteString("\n## Libraries\n\nThe `holdfast_memberlist_…` and `holdfast_raft_…` series come from HashiCorp's libraries and measure time in milliseconds. They include:\n\n")
+	out.WriteString("\n## Libraries\n\nThe `holdfast_memberlist_…` and `holdfast_raft_…` series come from HashiCorp's libraries and measure time in milliseconds.\nTheir names don't indicate their types. They include:\n\n")
 	fmt.Fprintf(&out, "`%s`.\n", strings.Join(strings.Fields(librarySeries), "`,\n`"))
 	return out.Bytes()
 }

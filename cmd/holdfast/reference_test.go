@@ -160,26 +160,27 @@ func limitTable(t *testing.T) string {
 		{"sessions per user", number("fsm", "MaxUserSessions")},
 		{"sessions evicted by one login", number("fsm", "maxEvictions")},
 		{"timeouts a service key can request", "idle " + kept(limits, "MaxIdle") + ", absolute " + kept(limits, "MaxAbsolute") + "; a login JWT can only shorten `--idle-timeout` and `--absolute-timeout`"},
-		{`"log out everywhere"`, "blocks older logins for " + kept(limits, "MaxAbsolute") + "; about 250 MB of disk per million users"},
+		{`"log out everywhere"`, "rejects earlier login JWTs for " + kept(limits, "MaxAbsolute") + "; about 250 MB of disk per million users"},
 		{"user ID, tenant ID, item owner", bytes(limits, "MaxUserIDBytes") + " bytes"},
 		{"login issuer, subject, `sid`", bytes(limits, "MaxSubjectBytes") + " bytes each"},
 		{"login method (`auth.method`)", bytes(limits, "MaxMethodBytes") + " bytes"},
 		{"session label", bytes(limits, "MaxLabelBytes") + " bytes"},
 		{"user agent, IP address", bytes(limits, "MaxUserAgentBytes") + " and " + bytes(limits, "MaxIPBytes") + " bytes; longer values are truncated"},
 		{"request", "body " + bytes("api", "MaxBodyBytes") + " (more for several items), headers " + bytes("api/httpconn", "MaxHeadBytes")},
-		{"item value", bytes(limits, "MaxItemBytes")},
+		{"item", "key " + bytes(limits, "MaxItemKeyBytes") + " bytes, value " + bytes(limits, "MaxItemBytes") + ", TTL " + kept(limits, "MaxAbsolute")},
 		{"items per request", number("api", "MaxItems") + ", totaling " + bytes("api", "MaxItemsBytes")},
-		{"Redis value, including its key", bytes("session", "MaxValueBytes")},
+		{"Redis string or hash", bytes("session", "MaxValueBytes")},
+		{"impersonations", number(limits, "MaxImpersonations") + " per user or staff session"},
 		{"page size", number(limits, "DefaultListLimit") + " by default, at most " + number(limits, "MaxListLimit")},
 		{"page size for events", number(limits, "DefaultEventLimit") + " by default, at most " + number(limits, "MaxEventLimit")},
 		{"tokens per introspection request", number(limits, "MaxIntrospect")},
-		{"pending bulk updates per user", number("fsm", "maxPatches") + " for users with over " + number("fsm", "directSessions") + " sessions"},
+		{"unfinished `PATCH /api/sessions/` calls", number("fsm", "maxPatches") + " per user with over " + number("fsm", "directSessions") + " sessions"},
 		{"login JWT", bytes("api/auth", "MaxJWTBytes")},
 		{"issuer's key set (JWKS)", bytes("api/auth", "maxJWKSBytes") + ", " + number("api/auth", "maxJWKSKeys") + " keys, " + number("api/auth", "maxSameKid") + " per `kid`"},
 		{"issuer's discovery document", bytes("api/auth", "maxDiscoveryBytes")},
 		{"`Idempotency-Key`", number("api", "maxIdempotencyKeyBytes") + " printable ASCII characters; the newest " + number("fsm", "DefaultMaxIdempotences") + " are kept for " + kept("fsm", "idempotencyKept")},
 		{"events", "kept " + kept("fsm", "DefaultEventsKept") + ", at most " + number("fsm", "DefaultMaxEvents")},
-		{"login histories", "kept " + kept("session", "HistoryKept") + ", at most " + number("fsm", "maxOldHistory") + " events across all users, in addition to those in the previous row (about 2 GB of disk)"},
+		{"login histories", "kept " + kept("session", "HistoryKept") + ", at most " + number("fsm", "maxOldHistory") + " events across all users (about 2 GB of disk), on top of the event limit"},
 		{"event streams", "`--max-streams` per node, " + number("fsm", "maxStreamsOfOne") + " per session or user; a client must reconnect and resume if " + number("fsm", "maxQueued") + " events are waiting or sending one takes over " + kept("api", "streamWriteTimeout")},
 		{"webhooks", number("api/webhooks", "MaxWebhooks") + ", with " + number("api/webhooks", "maxFailed") + " failed events each"},
 		{"audit trail", "kept " + kept("session", "AuditKept") + ", at most " + number("fsm", "maxAudits") + " entries; fields are truncated to " + bytes("session", "MaxAuditTextBytes") + " bytes"},
@@ -270,7 +271,7 @@ func errorTable(t *testing.T) string {
 		if page == nil {
 			t.Fatalf("%s: %s", code[1], answer.Body)
 		}
-		out.WriteString(row(page[2], "`"+code[1]+"`", html.UnescapeString(page[1]+". "+page[3])))
+		out.WriteString(row(page[2], "`"+code[1]+"`", html.UnescapeString(page[3])))
 	}
 	return out.String()
 }

@@ -51,7 +51,7 @@ func parseFlags(args []string) (config, error) {
 		" The store with 3 million sessions stays there, 15 GB")
 	flags.BoolVar(&cfg.small, "small", false, "measure without the store with 3 million sessions")
 	flags.StringVar(&rows, "rows", "", "rows to measure, separated by commas; a prefix selects all rows that begin with it: "+strings.Join(rowNames(), " "))
-	flags.StringVar(&others, "peers", "", "other products to compare with, separated by commas: nats,etcd,redis; docs/performance.md says how to install them")
+	flags.StringVar(&others, "peers", "", "other products to compare with, separated by commas: nats,etcd,redis; their servers must be in PATH")
 	flags.BoolVar(&cfg.quick, "quick", false, "make a smoke run with small stores in a temporary directory; its figures are meaningless")
 	flags.StringVar(&cfg.floor, "floor", "", "run as the floor server at this address (used internally)")
 	if err := flags.Parse(args); err != nil {

@@ -32,7 +32,7 @@ func checkPeer(name string) error {
 		return fmt.Errorf("unknown peer %q; use nats, etcd or redis", name)
 	}
 	if _, err := harness.Program(p.program); err != nil {
-		return fmt.Errorf("%s is not installed; docs/performance.md says how to install it", p.program)
+		return fmt.Errorf("%s is not installed, or is not in PATH", p.program)
 	}
 	return nil
 }

@@ -83,7 +83,7 @@ func (s *source) preparePackageFiles() error {
 		if err := os.MkdirAll(filepath.Dir(to), 0o755); err != nil {
 			return err
 		}
-		if err := os.WriteFile(to, bytes.ReplaceAll(text, []byte("./holdfast dev"), []byte("holdfast dev")), 0o644); err != nil {
+		if err := os.WriteFile(to, bytes.ReplaceAll(text, []byte("`./holdfast"), []byte("`holdfast")), 0o644); err != nil {
 			return err
 		}
 	}

@@ -74,7 +74,7 @@ func TestTheCommandsForOperatorsSucceed(t *testing.T) {
 			t.Errorf("%s has no commands", page)
 		}
 		for _, command := range commands {
-			command, _, _ = strings.Cut(webhookID.ReplaceAllString(local.Replace(command), hook), " #")
+			command = webhookID.ReplaceAllString(local.Replace(command), hook)
 			if args, starts := strings.CutPrefix(command, "holdfast dev "); starts {
 				startDev(t, dir, strings.Fields(args)...)
 			} else if !needsMachines.MatchString(command) {

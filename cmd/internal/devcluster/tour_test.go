@@ -32,7 +32,6 @@ func TestTheFirstPagesShowWhatCommandsPrint(t *testing.T) {
 	dir := t.TempDir()
 	must.Do(t, os.Mkdir(filepath.Join(dir, "bin"), 0o700))
 	must.Get(harness.Build(t.Context(), filepath.Join(dir, "bin")))(t)
-	must.Do(t, os.Symlink("bin/holdfast", filepath.Join(dir, "holdfast"))) // as in an unpacked release
 	port := freeDevPort(t, 3)
 	for port%10 != 0 { // the tour has 127.0.0.1:808[1-3]
 		port = freeDevPort(t, 3)

@@ -78,8 +78,8 @@ func (s *Server) exportTable(to scrape) {
 // and what this node's session service has done since the process started.
 func (s *Server) exportSessions(to scrape) {
 	state, _ := s.machine.Stats() // zeros if the table cannot be read; such a node stops itself
-	to.gauge("sessions_live", "Sessions in the table.", float64(state.Sessions))
-	to.gauge("sessions_items", "Items in the table.", float64(state.Items))
+	to.gauge("sessions_live", "Stored sessions, including expired ones that await a sweep.", float64(state.Sessions))
+	to.gauge("sessions_items", "Stored items, including Redis values.", float64(state.Items))
 	to.gauge("sessions_users", "Users with at least one session.", float64(state.Users))
 	to.gauge("sessions_events", "Stored events.", float64(state.Events))
 	to.counter("sessions_created_total", "Sessions created since the cluster began.", state.Created)
@@ -117,7 +117,7 @@ func (s *Server) exportDisk(to scrape) {
 		number(reserve.Kept.Load())*float64(reserve.Size))
 	to.counter("disk_reserve_released_total", "Times the reserve file was deleted to free space.", reserve.Released.Load())
 	to.gauge("storage_lost", "1 if the node's files have disappeared from its data directory, or the directory is read-only.", number(s.storage.lost() != ""))
-	to.gauge("log_file_bytes", "Size of the Raft log file in bytes.", float64(s.logFileBytes()))
+	to.gauge("log_file_bytes", "Size of raft.db in bytes.", float64(s.logFileBytes()))
 }
 
 // logFileBytes returns the size of the log's file, or 0 if it is unknown.

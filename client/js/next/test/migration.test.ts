@@ -36,7 +36,7 @@ beforeAll(() => {
 afterAll(() => reader.forget());
 
 test("who is logged in by next-auth stays so, and who logs out is out", async () => {
-  const getToken = `export interface JWT { sub?: string; name?: string | null; email?: string | null }
+  const getToken = `export interface JWT { sub?: string; name?: string | null; email?: string | null; picture?: string | null }
     export const getToken = async (_: { req: Request }): Promise<JWT | null> => (globalThis as any).nextAuthSays;`;
   reader.write("jwt.ts", getToken);
   reader.follow("## From next-auth", "**2. Switch.**");
@@ -52,10 +52,10 @@ test("who is logged in by next-auth stays so, and who logs out is out", async ()
   const nextAuth = `import type { ServerResponse } from "node:http";
     export interface AuthOptions {
       providers: unknown[];
-      events: { signIn(message: { user: { id: string; name?: string | null; email?: string | null } }): Promise<void> };
+      events: { signIn(message: { user: { id: string; name?: string | null; image?: string | null } }): Promise<void> };
     }
     export default async function NextAuth(_: object, response: ServerResponse, { events }: AuthOptions) {
-      await events.signIn({ user: { id: "eve", name: "eve" } });
+      await events.signIn({ user: { id: "eve", name: "eve", image: "eve.png" } });
       response.end();
     }`;
   reader.write("next-auth.ts", nextAuth);
@@ -72,9 +72,10 @@ test("who is logged in by next-auth stays so, and who logs out is out", async ()
   const visitor = new Visitor();
   await visitor.ask(logIn);
   await visitor.ask(async (request, response) => {
-    response.end((await withRequest(request, response, auth)).user_id);
+    const { user_id, data } = await withRequest(request, response, auth);
+    response.end(`${user_id} ${data.picture}`);
   });
-  expect(visitor.read, "a login in the Pages Router").toBe("eve");
+  expect(visitor.read, "a login in the Pages Router").toBe("eve eve.png");
   const { default: routes } = await reader.load("pages/api/session/[[...path]].ts");
   expect(await visitor.ask(routes, "/api/session")).toBe(200);
   visitor.cookies.set("__Secure-next-auth.session-token", "eve");
