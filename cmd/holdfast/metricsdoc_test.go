@@ -170,7 +170,7 @@ func sectionOf(name string) int {
 const metricsPreface = "# Metrics\n\n" +
 	"Each node serves Prometheus metrics at `/metrics` on port 8080 (`--http-addr`), or on `--admin-addr` if you set it. They contain no\n" +
 	"secrets or user data, but need no key, so keep them private. See [Monitoring](../deploy/monitoring/README.md) for alerts and a dashboard.\n\n" +
-	"Names that end in `_total` are counters, histograms are marked, and the rest are gauges. Labels are in braces. The\n[glossary](architecture.md#glossary) defines terms such as table, item, and sweep.\n"
+	"Names that end in `_total` are counters, histograms are marked, and the rest are gauges. Labels are in braces. The\n[glossary](architecture.md#glossary) defines their terms.\n"
 
 // document returns the text of docs/metrics.md.
 func document(all families) []byte {

@@ -23,7 +23,7 @@ redis:
 console:
   enabled: true
 
-extraArgs: [] # further flags of holdfast server, such as --idle-timeout=30m
+extraArgs: [] # further flags of holdfast server, such as --idle-timeout=2h
 extraEnv: []
 extraVolumes: []
 extraVolumeMounts: []
