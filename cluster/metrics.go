@@ -105,7 +105,7 @@ func (m *nodeMetrics) makeCounters(n *Node) {
 	}
 	m.all = append(m.all, m.failures)
 	m.forwarded = counter("forwarded_commands_total", "Commands sent to the leader by this node.")
-	m.retries = counter("retried_attempts_total", "Attempts to commit a command that failed or had an unknown outcome.")
+	m.retries = counter("retried_attempts_total", "Commit attempts that failed or had an unknown outcome.")
 	m.rounds = counter("freshness_rounds_total", "Times this node confirmed its leadership with a majority.")
 	m.elections = counter("elections_won_total", "Elections won by this node.")
 	m.leaders = counter("leader_changes_total", "Leader changes that this node has seen, including its first leader.")

@@ -137,7 +137,7 @@ func (s *Server) exportFiles(to scrape) {
 			float64(c.current.Load().Leaf.NotAfter.Unix()))
 	}
 	if digest := s.credentials.keys.Digest(); digest != "" {
-		to.info("http_keys_info", "Always 1. The digest of --keys-file must match on all nodes.",
+		to.info("http_keys_info", "Always 1. The label is a hash of --keys-file and must match on all nodes.",
 			prometheus.Labels{"digest": digest})
 	}
 }

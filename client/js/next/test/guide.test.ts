@@ -132,6 +132,26 @@ describe("its login at an OpenID provider", () => {
     vi.useRealTimers();
   });
 
+  test("steps up the session with the callback from the README of @holdfast/next", async () => {
+    const readme = readFileSync(new URL("../README.md", import.meta.url), "utf8");
+    const shown = (file: string): string => reader.text.split(`// ${file}\n`)[1]!.split("```")[0]!;
+    const imports = '{ auth, signIn, stepUp } from "@/lib/step-up"'; // lib/session.ts is already loaded
+    const callback = shown("app/login/callback/route.ts").replace('{ signIn } from "@/lib/session"', imports);
+    reader.write("lib/step-up.ts", `${shown("lib/session.ts")}export const { stepUp } = sessions;`);
+    reader.write("app/step-up/route.ts", callback.split("const accept")[0] + /async function accept[^`]*/.exec(readme)![0]);
+    reader.compile();
+    const { auth } = await reader.load("lib/session.ts");
+
+    await finish(await begin(), "ada");
+    const before = await browser.render(() => auth());
+    vi.setSystemTime(Date.now() + 10 * 60_000);
+    const back = await provider.visit(atProvider, await begin("&max_age=0"), "ada");
+    expect(await open("app/step-up/route.ts", back)).toBe("/account");
+    const after = await browser.render(() => auth());
+    expect([after.id, after.auth.time > before.auth.time]).toEqual([before.id, true]);
+    vi.useRealTimers();
+  });
+
   test("ends with the session, and the session with the login", async () => {
     await finish(await begin(), "ada");
     const { POST } = await reader.load("app/logout/route.ts");
