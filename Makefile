@@ -15,6 +15,9 @@ WITH_NODE := $(ROOT)/scripts/with-node
 # detector needs it. -trimpath keeps the paths of this machine out of the binaries. -pgo=off ignores the CPU profile
 # cmd/holdfast/default.pgo, with which releases are compiled: it would double the time for building. -dwarf=false
 # saves a tenth of that time; for a debugger, build with `go build`.
+#
+# To refresh default.pgo, start nodes with --admin-addr, save each node's /debug/pprof/profile during each
+# `holdfast bench` workload, and merge the files with `go tool pprof -proto`.
 export CGO_ENABLED := 0
 BUILD_FLAGS := -trimpath -pgo=off -gcflags=all=-dwarf=false
 export GOFLAGS := $(BUILD_FLAGS) $(filter-out $(BUILD_FLAGS),$(or $(GOFLAGS),$(shell $(GO) env GOFLAGS 2>/dev/null)))

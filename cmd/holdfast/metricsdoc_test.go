@@ -115,7 +115,7 @@ var sections = []struct {
 	},
 	{
 		title: "Sessions and events", pattern: regexp.MustCompile(`^holdfast_(sessions|sweeper|touches|events)_`),
-		says: "Every node reports the same `holdfast_sessions_…` values, so don't sum them. A touch resets a session's idle timeout.",
+		says: "Every node reports the same `holdfast_sessions_…` values, so don't sum them.",
 	},
 	{title: "Webhooks", pattern: regexp.MustCompile(`^holdfast_webhooks_`), says: "Only the leader delivers events."},
 	{

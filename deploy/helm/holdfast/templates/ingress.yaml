@@ -24,7 +24,7 @@ spec:
     - host: {{ . | quote }}
       http:
         paths:
-          {{- /* Not /metrics, which needs no key, or /cluster. ingress-nginx rejects a dot in a path of type Prefix. */}}
+          {{- /* Not /metrics, which needs no key, or /cluster. Some versions of ingress-nginx reject a dot in a path of type Prefix. */}}
           {{- range $path, $type := dict "/api" "Prefix" "/errors" "Prefix" "/.well-known/jwks.json" "ImplementationSpecific" }}
           - path: {{ $path }}
             pathType: {{ $type }}
