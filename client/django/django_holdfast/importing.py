@@ -27,7 +27,6 @@ from .underway import Underway, mark
 
 BATCH = 1600  # rows in a batch; the note that lists them (see underway.py) has no space for more
 NOTES = 3  # concurrent calls that write notes (see underway.py), in addition to those that write sessions
-REMEMBERED = 90 * 86400  # seconds for which the progress of an import is stored
 
 
 class Unwrapped(bytes):
@@ -265,7 +264,8 @@ class Import:
             self._remember()
 
     def _remember(self):
-        imported.imports().put(self.name, json.dumps(self.state).encode(), REMEMBERED)
+        # The state names the namespace of the imported sessions, so it must last as long as any of them.
+        imported.imports().put(self.name, json.dumps(self.state).encode(), LONGEST)
 
 
 def early(iterable):

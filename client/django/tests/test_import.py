@@ -344,6 +344,7 @@ class UserSessionTests(ImportTests):
         self.assertIn("1 of 1: 1 new", run("user_sessions", column=["session_token=token"], again=True))
         self.assertIsNone(SessionService.validate_session("old-token-of-ada"))
         self.assertIsNotNone(SessionService.validate_session("old-token-of-today"))
+        self.assertGreater(imports().get("user_sessions").ttl, 399 * 86400, "the first import must never count again")
 
     def test_the_rows_are_read_in_batches(self):
         for n in range(5):
