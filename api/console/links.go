@@ -83,7 +83,7 @@ func (s *Server) Link(ctx context.Context, key auth.Key, address string) (Link, 
 		return nil
 	})
 	if lacksMajority(err) {
-		return Link{}, session.ErrNoLeader.With("A link that works once needs a majority of the nodes, which is missing now. Log in at %s/login with your key: that works.", address)
+		return Link{}, session.ErrNoLeader.With("A link that works once needs a majority of the nodes, which is missing now. Log in at %s/login with your key. If that fails too, run holdfast doctor as root on a node.", address)
 	}
 	return Link{URL: address + "/login?code=" + code, ExpiresAt: time.UnixMilli(link.Until).UTC()}, err
 }
@@ -160,7 +160,7 @@ func (s *Server) useLink(ctx context.Context, code string) (*login, error) {
 	case lacksMajority(err):
 		return nil, &failedLogin{
 			http.StatusServiceUnavailable, "Links that work once need a majority of the nodes, which is missing now.",
-			"Log in with your key: that works, and shows what is wrong with the cluster.",
+			"Log in with your key. If that fails too, run holdfast doctor as root on a node.",
 		}
 	}
 	return l, err
