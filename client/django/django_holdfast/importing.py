@@ -27,6 +27,7 @@ from .underway import Underway, mark
 
 BATCH = 1600  # rows in a batch; the note that lists them (see underway.py) has no space for more
 NOTES = 3  # concurrent calls that write notes (see underway.py), in addition to those that write sessions
+REMEMBERED = LONGEST  # seconds for which an import's progress is stored; it names the namespace of the imported sessions
 
 
 class Unwrapped(bytes):
@@ -264,8 +265,7 @@ class Import:
             self._remember()
 
     def _remember(self):
-        # The state names the namespace of the imported sessions, so it must last as long as any of them.
-        imported.imports().put(self.name, json.dumps(self.state).encode(), LONGEST)
+        imported.imports().put(self.name, json.dumps(self.state).encode(), REMEMBERED)
 
 
 def early(iterable):
