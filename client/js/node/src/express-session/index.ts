@@ -142,7 +142,7 @@ export class HoldfastStore extends Store {
 
   /**
    * Returns the ids of all sessions. The cluster stores them encrypted with `secret`, or with the service key if there
-   * is no secret. After you replace this secret or key, a session's id is missing until the visitor's next request.
+   * is no secret. After you replace the service key, a session's id is missing until the visitor's next request.
    */
   ids(callback?: Callback<string[]>): Promise<string[]> {
     return tell(callback, async () => (await this.all()).flatMap(({ id }) => id ?? []));
