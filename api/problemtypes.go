@@ -47,7 +47,7 @@ var problemTypes = map[session.Code]problemType{
 	},
 	session.CodeCrossOrigin: {
 		status: http.StatusForbidden, title: "The write came from another origin",
-		help: "A write with a cookie came from another origin. To allow it, add the origin to --trusted-origins.",
+		help: "A write with a cookie came from another origin. If it's yours, add it to --trusted-origins.",
 	},
 	session.CodeNotFound: {
 		status: http.StatusNotFound, title: "Not found",

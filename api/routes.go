@@ -77,6 +77,7 @@ func routeTable() []*route {
 		{method: "POST", path: "/cluster/transfer-leadership/", handle: (*Server).transferLeadership, staff: staffOperators, writes: true, audit: auditMember("leadership.transfer", "to")},
 		{method: "POST", path: "/cluster/key/:step/", handle: (*Server).rotateKey, writes: true, audit: &auditRule{action: "cluster_key.rotate", target: ":step"}},
 		{method: "GET", path: "/cluster/keys/", handle: forKeys((*Server).listKeys), staff: staffOperators},
+		// The console must not create keys, because a key would outlive the console login.
 		{method: "POST", path: "/cluster/keys/", handle: forKeys((*Server).createKey), writes: true, audit: &auditRule{action: "key.create", target: "name", details: []string{"role", "sha256", "tenant", "namespaces", "no_flush"}}},
 		{method: "DELETE", path: "/cluster/keys/:sha256/", handle: forKeys((*Server).revokeKey), staff: staffOperators, writes: true, audit: &auditRule{action: "key.revoke", named: nameOfKey, details: []string{":sha256", "?force"}}},
 		{method: "POST", path: "/cluster/sweep/", handle: (*Server).sweep, writes: true, audit: &auditRule{action: "cluster.sweep"}},

@@ -227,8 +227,8 @@ func (s *Server) admit(c *call) error {
 	return nil
 }
 
-// handle runs the handler of the call's route, unless the route is closed to the caller. Only calls with an API key or from the
-// console can be audited. A call with just a session token skips handleAudited.
+// handle checks that the caller may use the route, and runs the route's handler. If the call belongs in the audit trail,
+// handleAudited records it first. Calls that have only a session token are never audited.
 func (s *Server) handle(c *call) error {
 	entry, err := s.auditEntry(c)
 	if err != nil {

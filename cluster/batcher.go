@@ -184,7 +184,8 @@ const (
 	entriesAtOnce = 1
 	// A forwarded batch costs no fsync, because the leader puts its commands into a batch of its own.
 	forwardsAtOnce = 16
-	// A full batch gains nothing by waiting, so it is sent if fewer than fullAtOnce are in flight.
+	// A full batch has no room for more commands, so waiting is pointless. It is sent immediately, unless
+	// fullAtOnce batches are already in flight.
 	fullAtOnce = 3
 	// Callers that were answered together send their next commands together, a moment later. With
 	// gatherFrom or more commands at a time, the next batch therefore waits for these callers, but at

@@ -92,8 +92,9 @@ func (n *Node) retryUntilCommitted(ctx context.Context, commands [][]byte) (resu
 	return results, nil
 }
 
-// mergeAttempt copies the results of an attempt into "results", and returns the commands to retry. The
-// attempt has one result for each command that wasn't committed before, in the same order.
+// mergeAttempt copies the results of one attempt into "results", and returns the commands to retry.
+// "results" has an entry for every command. "attempt" has entries only for the commands that this attempt
+// sent, which are those that hadn't been committed yet. Both are in the order of "commands".
 func mergeAttempt(commands [][]byte, results, attempt []commandResult) (left [][]byte) {
 	for i := range results {
 		if results[i].err == nil {
@@ -110,8 +111,8 @@ func mergeAttempt(commands [][]byte, results, attempt []commandResult) (left [][
 	return left
 }
 
-// proposeError returns the error that Propose reports for a command. "result" is the error in the command's
-// result, and "gaveUp" is why the retries stopped.
+// proposeError chooses the error that Propose returns for one command. It is based on the command's outcome
+// ("result", nil if the command was committed) and on the reason that the retries stopped ("gaveUp").
 func proposeError(result, gaveUp error) error {
 	switch {
 	case result == nil:

@@ -271,14 +271,14 @@ func errorTable(t *testing.T) string {
 		if page == nil {
 			t.Fatalf("%s: %s", code[1], answer.Body)
 		}
-		out.WriteString(row(page[2], "`"+code[1]+"`", html.UnescapeString(page[3])))
+		out.WriteString(row(page[1], "`"+code[1]+"`", html.UnescapeString(page[2])))
 	}
 	return out.String()
 }
 
 var (
 	errorCode = regexp.MustCompile("`([a-z_]+)`")
-	errorPage = regexp.MustCompile(`<h1>(.*)</h1>.*status (\d+)</p><p>(.*)</p>`)
+	errorPage = regexp.MustCompile(`status (\d+)</p><p>(.*)</p>`)
 )
 
 type openAPIDocument struct {

@@ -102,7 +102,7 @@ func (p *program) snapshotRestoreVerb() *cobra.Command {
 			"also those that were logged out after the archive was made. With none, no session is restored, only the logout times\n" +
 			"before which logins are refused.\n\n" +
 			"The whole archive is checked before anything is changed. An interrupted restore may still finish, and\n" +
-			"repeating a finished one overwrites newer writes. If the node doesn't log \"restore ended\", run the same command\n" +
+			"repeating a finished one overwrites newer writes. If the node stops or logs \"restore failed\", run the same command\n" +
 			"again; any node continues it.",
 		flags: func(f *settings.Flags) {
 			r.Flags(f)

@@ -27,7 +27,9 @@ from .underway import Underway, mark
 
 BATCH = 1600  # rows in a batch; the note that lists them (see underway.py) has no space for more
 NOTES = 3  # concurrent calls that write notes (see underway.py), in addition to those that write sessions
-REMEMBERED = LONGEST  # seconds for which an import's progress is stored; it names the namespace of the imported sessions
+# Seconds for which an import's progress is stored. Imported sessions are found through that record, so it must
+# last as long as they do.
+REMEMBERED = LONGEST
 
 
 class Unwrapped(bytes):

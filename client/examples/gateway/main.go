@@ -1,6 +1,7 @@
-// Gateway is an example service that accepts short-lived JWTs until a webhook reports that their session has ended.
-// Start it with HOLDFAST_ADDR and HOLDFAST_WEBHOOK_SECRET. It forgets ended sessions when it restarts; docs/webhooks.md
-// explains how to reload them.
+// Command gateway is an example service. It accepts a short-lived JWT until a webhook reports that the session has ended.
+//
+// Start it with HOLDFAST_ADDR and HOLDFAST_WEBHOOK_SECRET set. The gateway keeps the IDs of ended sessions in memory, so it
+// forgets them when it restarts. A real service must reload the IDs at startup, as docs/webhooks.md describes.
 package main
 
 import (

@@ -5,7 +5,7 @@ import { afterAll, beforeAll, describe, expect, test, vi } from "vitest";
 import { Browser as Visitor } from "../../node/test/stores/browser.js";
 import { Provider } from "../../node/test/stores/provider.js";
 import { Browser } from "./browser.js";
-import { Reader } from "./reader.js";
+import { example, Reader } from "./reader.js";
 
 const reader = new Reader("frontend.md");
 const browser = new Browser();
@@ -71,10 +71,9 @@ describe("its login at an OpenID provider", () => {
     );
     reader.follow("## The first login", "## Log in with Auth0");
     reader.follow("## Log in with Auth0", "## In production");
-    const example = (path: string): string =>
-      readFileSync(new URL(`../../../../examples/next-shop/${path}`, import.meta.url), "utf8");
-    reader.write("lib/access-token.ts", example("lib/access-token.ts"));
-    const offline = example("lib/login.ts").replace('scope: "openid email"', 'scope: "openid email offline_access", prompt: "consent"');
+    reader.write("lib/access-token.ts", example("next-shop/lib/access-token.ts"));
+    const login = example("next-shop/lib/login.ts");
+    const offline = login.replace('scope: "openid email"', 'scope: "openid email offline_access", prompt: "consent"');
     reader.write("lib/login.ts", offline);
     reader.compile();
   });

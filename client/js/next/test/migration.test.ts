@@ -1,14 +1,12 @@
 import { createTwin } from "@holdfast/node/testing";
-import { readFileSync } from "node:fs";
 import { NextRequest } from "next/server";
 import { afterAll, beforeAll, expect, test, vi } from "vitest";
 import { Browser } from "./browser.js";
 import { Visitor } from "./visitor.js";
-import { Reader } from "./reader.js";
+import { example, Reader } from "./reader.js";
 
 const reader = new Reader("migration.md");
 const browser = new Browser();
-const example = (name: string): string => readFileSync(new URL(`../../../../examples/next-auth/${name}`, import.meta.url), "utf8");
 
 /**
  * Requests a page. `sub` is the user who is signed in with next-auth, if any. Returns the status, and the user who is
@@ -42,7 +40,7 @@ test("who is logged in by next-auth stays so, and who logs out is out", async ()
     export const getToken = async (_: { req: Request }): Promise<JWT | null> => (globalThis as any).nextAuthSays;`;
   reader.write("jwt.ts", getToken);
   reader.follow("## From next-auth", "**2. Switch.**");
-  reader.write("proxy.ts", example("shadow-proxy.ts"));
+  reader.write("proxy.ts", example("next-auth/shadow-proxy.ts"));
   reader.compile();
   const different = vi.spyOn(console, "warn").mockReturnValue();
   expect(await ask("ada")).toEqual([200, "ada"]);
@@ -63,7 +61,7 @@ test("who is logged in by next-auth stays so, and who logs out is out", async ()
     }`;
   reader.write("next-auth.ts", nextAuth);
   reader.follow("**2. Switch.**", "**3. Clean up**");
-  reader.write("proxy.ts", example("switch-proxy.ts"));
+  reader.write("proxy.ts", example("next-auth/switch-proxy.ts"));
   reader.compile();
   expect(await ask("ada")).toEqual([307, "ada"]);
   expect(await ask("ada")).toEqual([200, "ada"]);

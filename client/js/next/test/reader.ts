@@ -4,6 +4,10 @@ import { basename, dirname } from "node:path";
 import { fileURLToPath } from "node:url";
 import { expect } from "vitest";
 
+/** Returns a file in the directory `examples`, which a document tells the reader to copy. */
+export const example = (path: string): string =>
+  readFileSync(new URL(`../../../../examples/${path}`, import.meta.url), "utf8");
+
 /** An application that is built by following a document. */
 export class Reader {
   readonly text: string;
