@@ -25,8 +25,7 @@ const (
 	LevelJournal = 4
 	// LevelJoinIndex also allows Raft's configuration to contain the join index of a node
 	// (raftnet.Address), and the cluster to store and revoke keys. A logout by an identity
-	// provider then ends only logins from before it. No release knows this level yet, so other
-	// features may be added to it.
+	// provider then ends only logins from before it.
 	LevelJoinIndex = 5
 )
 
