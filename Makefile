@@ -278,7 +278,7 @@ NODES ?= 3
 .PHONY: chaos-bins
 chaos-bins: build
 	$(GO) build -tags chaos -o bin/holdfast-chaos ./cmd/holdfast
-	$(GO) build -tags holdfast_level2 -o bin/holdfast-older ./cmd/holdfast
+	GO='$(GO)' scripts/build-released bin/holdfast-older
 	@scripts/ci-packages nftables strace
 
 .PHONY: chaos

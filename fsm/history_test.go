@@ -127,7 +127,7 @@ func (c *choices) command(now session.Time) []byte {
 			e.Type = oneOf(c, format.CmdCreate, format.CmdCreate, format.CmdCreate, format.CmdPatchUser, format.CmdReserve, format.CmdRevokeUser, format.CmdLogout, format.CmdRotate, format.CmdPutItem, format.CmdDeleteItems, format.CmdSweep,
 				format.CmdChangeValues, format.CmdChangeValues, format.CmdChangeValues, format.CmdFlushValues, format.CmdBlinding, format.CmdStepUp, format.CmdStepUp, format.CmdRevoke)
 		}
-		e.Version = machine.NewestVersion(e.Type) - uint8(c.n(8)/7)*(machine.NewestVersion(e.Type)-1)
+		e.Version = e.Type.Versions() - uint8(c.n(8)/7)*(e.Type.Versions()-1)
 		if e.Version > 2 {
 			e.Version -= uint8(c.n(2))
 		}

@@ -6,7 +6,6 @@ import (
 	"time"
 
 	"github.com/holdfastdb/holdfast/fsm/format"
-	"github.com/holdfastdb/holdfast/fsm/machine"
 	"github.com/holdfastdb/holdfast/session"
 )
 
@@ -14,7 +13,7 @@ import (
 // allows.
 func (s *Sessions) version(t format.CommandType) uint8 {
 	reached, _ := s.machine.Level()
-	version := machine.NewestVersion(t)
+	version := t.Versions()
 	for version > format.FirstVersion && t.Level(version) > reached {
 		version--
 	}

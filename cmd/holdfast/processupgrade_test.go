@@ -9,63 +9,46 @@ import (
 	"testing"
 
 	"github.com/holdfastdb/holdfast/cmd/internal/testkit"
+	"github.com/holdfastdb/holdfast/fsm/format"
 	"github.com/holdfastdb/holdfast/scripts/harness"
-	"github.com/holdfastdb/holdfast/scripts/harness/must"
 	"github.com/holdfastdb/holdfast/scripts/harness/needed"
 )
 
-// firstRelease is the commit of the first release, which has no tag.
-const firstRelease = "f5dc4b17b0625fc0ad1b43a63ed6ca2aed7a5e15"
-
-// buildOlder builds the previous release. If the git history is missing, it builds the current source with the build tag
-// holdfast_level2 instead. That binary does not know the newest commands of the log, just like an older release.
-func buildOlder(t *testing.T) string {
+// buildRelease builds a release that the changelog names, or the newest one if the version is empty.
+func buildRelease(t *testing.T, version string) string {
 	t.Helper()
 	needed.Time(t)
-	tag := previousRelease(t)
-	if tag == "" {
-		t.Log("there is no history here: the older release is this one without its newest commands")
-		return must.Get(harness.Build(t.Context(), t.TempDir(), "GOFLAGS="+os.Getenv("GOFLAGS")+" -tags=holdfast_level2"))(t)
-	}
-	t.Logf("the older release is %s", tag)
-	source := t.TempDir()
-	unpack := exec.Command("sh", "-c", `git -C ../.. archive "$1" | tar -x -C "$2"`, "sh", tag, source)
-	if said, err := unpack.CombinedOutput(); err != nil {
-		t.Fatalf("unpack %s: %v\n%s", tag, err, said)
-	}
 	program := filepath.Join(t.TempDir(), "holdfast-older")
-	build := exec.Command("go", "build", "-o", program, "./cmd/holdfast")
-	build.Dir, build.Env = source, append(os.Environ(), "CGO_ENABLED=0")
-	if said, err := build.CombinedOutput(); err != nil {
+	build := exec.Command("../../scripts/build-released", program, version)
+	said, err := build.CombinedOutput()
+	if build.ProcessState.ExitCode() == 3 {
+		t.Skipf("NOT CHECKED: %s", said)
+	}
+	if err != nil {
 		t.Fatalf("build the older release: %v\n%s", err, said)
 	}
 	return program
 }
 
-// previousRelease returns the newest tag before this commit or, if there is no tag, the commit of the first release. It
-// returns "" if the git history is missing.
-func previousRelease(t *testing.T) string {
-	t.Helper()
-	said, err := exec.Command("git", "-C", "../..", "describe", "--tags", "--abbrev=0", "--match", "v*", "HEAD^").Output()
-	if err == nil {
-		return strings.TrimSpace(string(said))
-	}
-	if exec.Command("git", "-C", "../..", "cat-file", "-e", firstRelease+"^{commit}").Run() != nil {
-		return ""
-	}
-	return firstRelease
+func TestUpgrade_FromTheNewestRelease(t *testing.T) {
+	t.Parallel()
+	upgradeFrom(t, buildRelease(t, ""))
 }
 
-func TestAnOlderAndANewerReleaseRunSideBySideAndALevelIsNeverLeft(t *testing.T) {
+func TestUpgrade_FromTheFirstRelease(t *testing.T) {
 	t.Parallel()
-	older := buildOlder(t)
+	upgradeFrom(t, buildRelease(t, "0.1.0"))
+}
+
+// upgradeFrom runs both releases side by side, upgrades all nodes, and tries to go back.
+func upgradeFrom(t *testing.T, older string) {
 	c := newProcesses(t, harness.ClusterConfig{Size: 3})
 	for _, n := range c.nodes {
 		n.Bin = older
 	}
 	c.startAll()
-	const level = 2 // the highest feature level of the older release
-	testkit.Eventually(t, "the older release reaches its level", func() bool { return c.nodes[0].status().FeatureLevel == level })
+	testkit.Eventually(t, "the older release reaches its level", func() bool { return c.nodes[0].status().FeatureLevel > format.LevelFirst })
+	level := c.nodes[0].status().FeatureLevel
 	c.converge()
 
 	sessions := []string{c.nodes[0].create(`{"n":1}`)}

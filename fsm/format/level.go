@@ -27,26 +27,70 @@ const (
 	// (raftnet.Address), and the cluster to store and revoke keys. A logout by an identity
 	// provider then ends only logins from before it.
 	LevelJoinIndex = 5
+	// LevelAccess is not released yet, so features may still be added to it.
+	LevelAccess = 6
+
+	// KnownLevel is the highest feature level that this release knows.
+	KnownLevel = LevelAccess
 )
 
 // ErrNewerLevel means that a later release has written the state.
 var ErrNewerLevel = errors.New("a later release has written this data: " +
 	"start that release again, because a downgrade below the cluster's feature level is not possible")
 
-// Level returns the lowest feature level at which the log may contain this version of the
-// command.
-func (t CommandType) Level(version uint8) uint16 {
-	switch {
-	case t >= CmdCreateKey, t == CmdLogout && version > 2:
-		return LevelJoinIndex
-	case t >= CmdRefusal:
-		return LevelJournal
-	case version > FirstVersion || t >= CmdReserve:
-		return LevelDeferred
-	case t >= CmdLevel:
-		return LevelItems
+// commandLevels holds the feature level of each version of each command, beginning with version 1.
+var commandLevels = [...][]uint16{
+	CmdTick:          {LevelFirst},
+	CmdCreate:        {LevelFirst, LevelDeferred},
+	CmdPatch:         {LevelFirst},
+	CmdPatchUser:     {LevelFirst, LevelDeferred},
+	CmdRefresh:       {LevelFirst},
+	CmdTouch:         {LevelFirst, LevelDeferred},
+	CmdRevoke:        {LevelFirst},
+	CmdRevokeUser:    {LevelFirst, LevelDeferred},
+	CmdSweep:         {LevelFirst},
+	CmdRotate:        {LevelFirst},
+	CmdReuse:         {LevelFirst},
+	CmdLogout:        {LevelFirst, LevelDeferred, LevelJoinIndex},
+	CmdLevel:         {LevelItems},
+	CmdRestore:       {LevelItems},
+	CmdRestoring:     {LevelItems},
+	CmdRestored:      {LevelItems},
+	CmdPutItem:       {LevelItems},
+	CmdTouchItem:     {LevelItems},
+	CmdTakeItem:      {LevelItems},
+	CmdIncrementItem: {LevelItems},
+	CmdDeleteItem:    {LevelItems},
+	CmdDeleteItems:   {LevelItems, LevelDeferred},
+	CmdReserve:       {LevelDeferred},
+	CmdChangeValues:  {LevelDeferred},
+	CmdFlushValues:   {LevelDeferred},
+	CmdBlinding:      {LevelDeferred},
+	CmdStepUp:        {LevelDeferred},
+	CmdPutDocument:   {LevelDeferred},
+	CmdAudit:         {LevelDeferred},
+	CmdRefusal:       {LevelJournal},
+	CmdCreateKey:     {LevelJoinIndex},
+	CmdRevokeKey:     {LevelJoinIndex},
+	CmdNoteKeys:      {LevelJoinIndex},
+}
+
+// Versions returns how many versions of the command this release knows.
+func (t CommandType) Versions() uint8 {
+	if int(t) >= len(commandLevels) {
+		return 0
 	}
-	return LevelFirst
+	return uint8(len(commandLevels[t]))
+}
+
+// Level returns the lowest feature level at which the log may contain this version of the
+// command. It panics if commandLevels lacks the version, because a guess that is too low would
+// stop every member of an older release.
+func (t CommandType) Level(version uint8) uint16 {
+	if version < FirstVersion || version > t.Versions() {
+		panic(fmt.Sprintf("format: version %d of command %d has no feature level: add it to commandLevels", version, t))
+	}
+	return commandLevels[t][version-1]
 }
 
 // Level returns the feature level of the cluster.

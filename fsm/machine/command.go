@@ -65,20 +65,14 @@ var handlers = [...][]func(*entry, *format.Envelope) format.Reply{
 	format.CmdNoteKeys:      {(*entry).noteKeys},
 }
 
-// NewestVersion returns the newest version of a command that this release knows.
-func NewestVersion(t format.CommandType) uint8 { return uint8(len(handlers[t])) }
 
 // handlerOf returns the handler of a command, or nil if this release does not know the
 // command.
 func handlerOf(env *format.Envelope) func(*entry, *format.Envelope) format.Reply {
-	if int(env.Type) >= len(handlers) || env.Type.Level(env.Version) > format.KnownLevel {
+	if env.Version < format.FirstVersion || env.Version > env.Type.Versions() {
 		return nil
 	}
-	versions := handlers[env.Type]
-	if env.Version == 0 || int(env.Version) > len(versions) {
-		return nil
-	}
-	return versions[env.Version-1]
+	return handlers[env.Type][env.Version-1]
 }
 
 // bodyOf decodes the body of a command. It panics if the body is malformed.

@@ -67,3 +67,15 @@ func TestAReadReturnsTheIndexOfTheStateThatItHasRead(t *testing.T) {
 		t.Errorf("read the state %v, %v, want %v", seen.Index, err, want)
 	}
 }
+
+func TestHandlers_MatchTheTableOfLevels(t *testing.T) {
+	for number := range 256 {
+		want := 0
+		if number < len(handlers) {
+			want = len(handlers[number])
+		}
+		if got := format.CommandType(number).Versions(); int(got) != want {
+			t.Errorf("command %d has %d handlers, but commandLevels has %d versions", number, want, got)
+		}
+	}
+}

@@ -29,12 +29,9 @@ type plan struct {
 	lasts time.Duration
 }
 
-// older reports whether the nodes start with the previous release, which may not support everything that clients use.
-func (p plan) older() bool { return p.rows[0].Binary() == world.Release }
-
 // usesWebhook reports whether a webhook receives the events, and clients ask for JWTs. A short run must also succeed on a
 // busy machine, so it does without.
-func (c config) usesWebhook(this plan) bool { return !c.short && !this.older() }
+func (c config) usesWebhook() bool { return !c.short }
 
 var errCannotHappen = errors.New("no fault of this run is possible on this machine")
 
@@ -71,7 +68,7 @@ func (c config) run(ctx context.Context, this plan) (r *results, err error) {
 		return nil, errCannotHappen
 	}
 	home.Start = this.rows[0].Binary()
-	if c.usesWebhook(this) {
+	if c.usesWebhook() {
 		home.Args = append(slices.Clone(flags), "--webhook-allow", world.WebhookAllow)
 	}
 	if home.Dir, err = os.MkdirTemp(c.dir, fmt.Sprintf("%s%d-", prefix, os.Getpid())); err != nil {
@@ -104,7 +101,7 @@ func (c config) run(ctx context.Context, this plan) (r *results, err error) {
 
 // play runs the clients and injects the faults. After that it reads every session and item once more through every node.
 func (c config) play(ctx context.Context, this plan, w *world.World, to *history.Recorder, r *results) error {
-	if c.usesWebhook(this) {
+	if c.usesWebhook() {
 		receiver, err := w.OpenWebhook(ctx)
 		if err != nil {
 			return err
@@ -133,7 +130,7 @@ func (c config) play(ctx context.Context, this plan, w *world.World, to *history
 	if err := clients.Settle(ctx); err != nil {
 		return err
 	}
-	if c.usesWebhook(this) {
+	if c.usesWebhook() {
 		_ = harness.Poll(ctx, settling, func() error { // package check reports the events that have not arrived
 			if missing := len(check.Undelivered(to.History())); missing > 0 {
 				return fmt.Errorf("the webhook lacks %d events", missing)
@@ -181,14 +178,11 @@ func (c config) runClients(ctx context.Context, clients *traffic.Traffic, this p
 		{Profile: traffic.ManySessions, Clients: 8, Rate: 0.05},
 		{Profile: traffic.LogoutStorm, Clients: 16, Rate: 0.1},
 		{Profile: traffic.ExpiryStorm, Clients: 16, Rate: 0.1},
+		{Profile: traffic.Items, Clients: 16, Rate: 0.07},
+		{Profile: traffic.Values, Clients: 32, Rate: 0.1},
+		{Profile: traffic.Staff, Clients: 8, Rate: 0.05},
 	}
-	if !this.older() {
-		loads = append(loads,
-			traffic.Load{Profile: traffic.Items, Clients: 16, Rate: 0.07},
-			traffic.Load{Profile: traffic.Values, Clients: 32, Rate: 0.1},
-			traffic.Load{Profile: traffic.Staff, Clients: 8, Rate: 0.05})
-	}
-	if c.usesWebhook(this) {
+	if c.usesWebhook() {
 		loads = append(loads, traffic.Load{Profile: traffic.Tokens, Clients: 8, Rate: 0.05})
 	}
 	for i := range this.size {
