@@ -7,7 +7,6 @@ import (
 	"fmt"
 	"slices"
 	"sync"
-	"syscall"
 	"time"
 
 	"github.com/hashicorp/raft"
@@ -39,7 +38,9 @@ func (n *Node) appliedEverywhere(ctx context.Context, index uint64) (on, missing
 	latest := n.configuration()
 	removed := n.membership.recentRemovals.since(time.Now().Add(-bound), latest)
 
-	w := &appliedWait{node: n, index: index}
+	allReached, failed := context.WithCancel(context.Background())
+	defer failed()
+	w := &appliedWait{node: n, index: index, failed: failed}
 	waits := make(map[string]context.CancelFunc)
 	for _, server := range latest.Servers {
 		ctx, cancel := context.WithCancel(limit)
@@ -52,7 +53,7 @@ func (n *Node) appliedEverywhere(ctx context.Context, index uint64) (on, missing
 		w.start(ctx, id, false)
 	}
 	var leader sync.WaitGroup
-	leader.Go(func() { n.skipSilent(limit, waits) })
+	leader.Go(func() { n.skipSilent(limit, allReached, waits) })
 	w.tasks.Wait()
 	cancel()
 	leader.Wait()
@@ -66,9 +67,10 @@ func (n *Node) appliedEverywhere(ctx context.Context, index uint64) (on, missing
 
 // appliedWait waits for several nodes to apply an index.
 type appliedWait struct {
-	node  *Node
-	index uint64
-	tasks sync.WaitGroup
+	node   *Node
+	index  uint64
+	tasks  sync.WaitGroup
+	failed func() // called when a node can't be reached
 
 	mu sync.Mutex
 	// The members that have applied the entry at index, the members that have not, and the
@@ -80,7 +82,7 @@ type appliedWait struct {
 // isMember is false for a node that was removed.
 func (w *appliedWait) start(ctx context.Context, id string, isMember bool) {
 	w.tasks.Go(func() {
-		applied := w.node.awaitMember(ctx, raft.ServerID(id), w.index)
+		applied := w.awaitMember(ctx, raft.ServerID(id))
 		w.mu.Lock()
 		defer w.mu.Unlock()
 		switch {
@@ -94,36 +96,25 @@ func (w *appliedWait) start(ctx context.Context, id string, isMember bool) {
 	})
 }
 
-// awaitMember asks a node repeatedly until it has applied the entry at index, its process
-// has ended, or ctx ends. It reports whether the node has applied the entry.
-func (n *Node) awaitMember(ctx context.Context, id raft.ServerID, index uint64) (applied bool) {
-	began := time.Now()
-	for {
-		err := n.appliedOn(ctx, id, index)
-		if err == nil {
-			return true
+// awaitMember asks a node repeatedly until it has applied the entry, or until ctx ends. It reports whether
+// the node has applied the entry.
+func (w *appliedWait) awaitMember(ctx context.Context, id raft.ServerID) (applied bool) {
+	for first := true; w.node.appliedOn(ctx, id, w.index) != nil; first = false {
+		if first {
+			w.failed()
 		}
-		if processEnded(err, began) || pause(ctx, context.Background(), retryPause) != nil {
+		if pause(ctx, context.Background(), retryPause) != nil {
 			return false
 		}
 	}
-}
-
-// processEnded reports whether a call failed because nothing listened at the node's
-// address. The result is false if the connection attempt began before the given time,
-// because the process may have started after that attempt.
-//
-// So a firewall that isolates a node must drop packets and not reject them. Otherwise the node
-// counts as ended although it still accepts reads.
-func processEnded(err error, since time.Time) bool {
-	failed, ok := errors.AsType[*wire.DialError](err)
-	return ok && failed.Began.After(since) && errors.Is(err, syscall.ECONNREFUSED)
+	return true
 }
 
 // skipSilent stops waiting for members that have been silent for MaxStaleness. The leader
-// has heard nothing from them in that time, so they already refuse reads.
-func (n *Node) skipSilent(ctx context.Context, waits map[string]context.CancelFunc) {
-	for pause(ctx, context.Background(), silenceAfter) == nil {
+// has heard nothing from them in that time, so they already refuse reads. It asks the leader as soon as
+// allReached ends, and otherwise only after a while.
+func (n *Node) skipSilent(ctx, allReached context.Context, waits map[string]context.CancelFunc) {
+	for ; pause(ctx, allReached, silenceAfter) == nil; allReached = context.Background() {
 		silences, err := n.silences(ctx)
 		if err != nil {
 			continue
@@ -180,6 +171,44 @@ func (n *Node) appliedOn(ctx context.Context, id raft.ServerID, index uint64) er
 	body := binary.BigEndian.AppendUint64(binary.BigEndian.AppendUint64(nil, n.machine.Cluster()), index)
 	_, err := n.call(ctx, string(id), methodApplied, body)
 	return err
+}
+
+// farewellTimeout limits how long a closing node tries to tell the leader that it has stopped.
+const farewellTimeout = 250 * time.Millisecond
+
+// tellStopped tells the leader that this process answers no more reads, so that Applied needn't wait for it.
+// The caller must have ended the node's context. If the leader doesn't get the message, Applied only takes
+// longer.
+func (n *Node) tellStopped() {
+	if n.freshness.freshAge() > n.cfg.MaxStaleness || n.leading() {
+		return
+	}
+	ctx, cancel := context.WithTimeout(context.Background(), n.cfg.scaled(farewellTimeout))
+	defer cancel()
+	for { // right after a transfer of the leadership, the next leader may not be ready
+		if leader, ok := n.leader(); ok {
+			body := binary.BigEndian.AppendUint64(binary.BigEndian.AppendUint64(nil, n.process), n.raft.Load().CurrentTerm())
+			if _, err := n.call(ctx, leader, methodStopped, body); !errors.Is(err, errNotExecuted) || errors.Is(err, wire.ErrNotSent) {
+				return
+			}
+		}
+		if pause(ctx, context.Background(), retryPause) != nil {
+			return
+		}
+	}
+}
+
+// serveStopped records that a process answers no more reads. The message may arrive after the node has started
+// again. So it names the process, and the term: the next process may have its proofs from a later leader.
+func (n *Node) serveStopped(from string, body []byte) error {
+	if len(body) < 16 {
+		return errMalformed
+	}
+	if term := n.leadingTerm(); term == 0 || term != binary.BigEndian.Uint64(body[8:]) {
+		return errNotExecuted
+	}
+	n.membership.followers.stop(from, binary.BigEndian.Uint64(body))
+	return nil
 }
 
 var errOtherCluster = errors.New("this node belongs to another cluster")

@@ -6,6 +6,8 @@ import (
 	"slices"
 	"testing"
 	"time"
+
+	"github.com/holdfastdb/holdfast/scripts/harness/must"
 )
 
 // mustApply calls Applied on one node and returns how long the call took. It checks that
@@ -51,21 +53,47 @@ func TestNoNodeThatIsCutOffServesOldReadsAfterTheWait(t *testing.T) {
 	}
 }
 
-func TestANodeThatIsGoneDelaysNobody(t *testing.T) {
-	for _, ended := range []bool{true, false} {
+func TestApplied_SkipsANodeThatCannotBeFresh(t *testing.T) {
+	for name, leave := range map[string]func(s *sim, through, gone *simNode){
+		"closed": func(s *sim, _, gone *simNode) { must.Do(s.t, gone.node.Close()) },
+		"cut off a while ago": func(s *sim, through, gone *simNode) {
+			s.isolate(gone.id)
+			s.mustApply(through, s.mustSet(through, "k", "new"), gone.id)
+		},
+	} {
 		simulate(t, 3, nil, func(s *sim) {
 			leader := s.leader()
-			through, gone := s.others(leader.id)[0], s.others(leader.id)[1].id
-			if ended {
-				s.kill(gone)
-			} else { // after the first call, the leader knows that the isolated node refuses reads
-				s.isolate(gone)
-				s.mustApply(through, s.mustSet(through, "k", "new"), gone)
-			}
+			through, gone := s.others(leader.id)[0], s.others(leader.id)[1]
+			s.mustRead(gone, "k", "old", s.mustSet(leader, "k", "old"), true)
+			leave(s, through, gone)
 			for _, from := range []*simNode{leader, through} {
-				if took := s.mustApply(from, s.mustSet(from, "k", "newer"), gone); took > time.Second {
-					t.Errorf("ended %t: through %s it took %s", ended, from.id, took)
+				if took := s.mustApply(from, s.mustSet(from, "k", "newer"), gone.id); took > 100*time.Millisecond {
+					t.Errorf("%s: Applied on %s took %s", name, from.id, took)
 				}
+			}
+		})
+	}
+}
+
+func TestApplied_WaitsForANodeThatRefusesConnections(t *testing.T) {
+	for _, restarted := range []bool{false, true} { // the message that the last process stopped must not count for the next
+		simulate(t, 3, nil, func(s *sim) {
+			leader := s.leader()
+			hidden := s.others(leader.id)[0]
+			index := s.mustSet(leader, "k", "old")
+			s.mustRead(hidden, "k", "old", index, true)
+			if restarted {
+				must.Do(t, hidden.node.Close())
+				s.kill(hidden.id)
+				s.start(hidden.id)
+				s.mustRead(hidden, "k", "old", index, true)
+			}
+			for _, other := range s.others(hidden.id) {
+				s.net.Reject(hidden.id, other.id)
+			}
+			s.mustApply(leader, s.mustSet(leader, "k", "new"), hidden.id)
+			if got, err := s.read(hidden, "k", 0, false, time.Second); !errors.Is(err, ErrStale) {
+				t.Errorf("restarted %t: the node still reads %q, %v", restarted, got, err)
 			}
 		})
 	}

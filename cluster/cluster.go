@@ -95,6 +95,10 @@ func (n *Node) Now() int64 { return n.freshness.now() }
 // monotonic clock. If there is no proof yet, it returns the longest possible duration.
 func (n *Node) FreshAge() time.Duration { return n.freshness.freshAge() }
 
+// Joined reports whether this node has applied everything that its cluster had committed when the node
+// became a member. It is false while the node is in no cluster.
+func (n *Node) Joined() bool { return n.joined() }
+
 // Applied waits until every node has either applied the entry at index or stopped answering
 // reads. It waits for the members and for nodes that were removed recently. The entry must
 // be committed.
@@ -103,9 +107,10 @@ func (n *Node) FreshAge() time.Duration { return n.freshness.freshAge() }
 // not, both sorted. If ctx ends first, it returns an error, and the second list also
 // contains the removed nodes that have not applied the entry.
 //
-// Applied does not wait for a node whose process has ended. If a node is cut off or paused,
-// the leader cannot confirm that it is up to date, and after MaxStaleness the node refuses
-// reads. So Applied returns soon after MaxStaleness at the latest.
+// A node that has crashed looks like one that is cut off or paused, even if its port refuses
+// connections: a firewall can do that, too. Such a node gets no proof that it is up to date, and after
+// MaxStaleness it refuses reads. So Applied returns soon after MaxStaleness at the latest. It doesn't
+// wait for a node that was closed and has told the leader so.
 func (n *Node) Applied(ctx context.Context, index uint64) (on, missing []string, err error) {
 	return n.appliedEverywhere(ctx, index)
 }

@@ -5,6 +5,7 @@ import (
 	"context"
 	"errors"
 	"log/slog"
+	"math/rand/v2"
 	"slices"
 	"sync"
 	"sync/atomic"
@@ -24,6 +25,7 @@ type core struct {
 	log     *slog.Logger
 	machine Machine
 	metrics *nodeMetrics
+	process uint64 // a random id of this run of the node; never 0
 
 	mark  *watermark // the index up to which this node has applied the log
 	clock logClock
@@ -69,7 +71,7 @@ type core struct {
 func newCore(cfg Config, machine Machine) *core {
 	index, _, stamp := machine.Applied()
 	c := &core{
-		cfg: cfg, log: cfg.Logger.With("component", "cluster"), machine: machine,
+		cfg: cfg, log: cfg.Logger.With("component", "cluster"), machine: machine, process: rand.Uint64() | 1,
 		mark: newWatermark(index), membershipLock: newContextLock(), done: make(chan struct{}),
 	}
 	c.ctx, c.cancel = context.WithCancel(context.Background())

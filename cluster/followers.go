@@ -28,6 +28,8 @@ type follower struct {
 	wantsVote bool
 	level     uint16
 	heard     time.Time // when the node's last request arrived; zero if none has in this term
+	process   uint64    // the id of the process that sent that request
+	stopped   bool      // that process has said that it answers no more reads
 	// demoted is set if an operator demoted the node in this term. The node may have asked for
 	// promotion just before. If that request arrives late, it must not cause a promotion.
 	demoted bool
@@ -77,6 +79,17 @@ func (f *followers) silence(id string) time.Duration {
 	return time.Since(f.began)
 }
 
+// stop records that a process of a node answers no more reads, unless another process of the node has asked
+// for a proof.
+func (f *followers) stop(id string, process uint64) {
+	f.mu.Lock()
+	defer f.mu.Unlock()
+	if node := f.nodes[id]; node.heard.IsZero() || node.process == process {
+		node.process, node.stopped = process, true
+		f.nodes[id] = node
+	}
+}
+
 func (f *followers) get(id string) follower {
 	f.mu.Lock()
 	defer f.mu.Unlock()
@@ -104,6 +117,7 @@ func (f *followers) update(id string, q askBody, leaderApplied uint64, hashes *h
 		node.keepsUpSince = now
 	}
 	node.applied, node.wantsVote, node.level, node.heard = q.applied, q.wantsVote, q.level, now
+	node.process, node.stopped = q.process, node.stopped && node.process == q.process
 	differed := node.differs != 0
 	if ours, ok := hashes.at(q.hashIndex); ok {
 		node.compare(q.hashIndex, ours == q.hash)

@@ -17,14 +17,15 @@ type askBody struct {
 	level     uint16 // the highest version of the commands that the node's release supports
 	store     uint64 // the random id of the node's data directory, or 0 if it has none
 	term      uint64 // the term in which the node followed the leader when it sent the request, or 0
+	process   uint64 // the random id of the node's process, or 0 from an older release
 }
 
 // askSize is the size of the request in the first release. Later releases append the fields
-// "level", "store" and "term".
+// "level", "store", "term" and "process".
 const askSize = 3*8 + 1
 
 func (q askBody) encode() []byte {
-	b := make([]byte, 0, askSize+2+8+8)
+	b := make([]byte, 0, askSize+2+3*8)
 	for _, v := range []uint64{q.applied, q.hashIndex, q.hash} {
 		b = binary.BigEndian.AppendUint64(b, v)
 	}
@@ -32,7 +33,8 @@ func (q askBody) encode() []byte {
 	if q.wantsVote {
 		vote = 1
 	}
-	return binary.BigEndian.AppendUint64(appendKnown(append(b, vote), q.level, q.store), q.term)
+	b = appendKnown(append(b, vote), q.level, q.store)
+	return binary.BigEndian.AppendUint64(binary.BigEndian.AppendUint64(b, q.term), q.process)
 }
 
 // decodeAsk decodes a request for a proof that a node is up to date. It also accepts longer
@@ -50,6 +52,9 @@ func decodeAsk(b []byte) (askBody, error) {
 	q.level, q.store, b = decodeKnown(b[askSize:])
 	if len(b) >= 8 {
 		q.term = binary.BigEndian.Uint64(b)
+	}
+	if len(b) >= 16 {
+		q.process = binary.BigEndian.Uint64(b[8:])
 	}
 	return q, nil
 }
@@ -93,7 +98,7 @@ func (c *core) callAsk(ctx context.Context, leader string) (proof, error) {
 	_, level := c.machine.Level()
 	q := askBody{
 		applied: c.mark.applied(), hashIndex: index, hash: hash, wantsVote: c.wantsVote(), level: level, store: c.store,
-		term: c.followedTerm(leader),
+		term: c.followedTerm(leader), process: c.process,
 	}
 	b, err := c.call(ctx, leader, methodAsk, q.encode())
 	if err != nil {

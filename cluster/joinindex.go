@@ -40,6 +40,11 @@ func (c *core) catchingUp() bool {
 	return err != nil || last < at
 }
 
+// joined implements Node.Joined.
+func (c *core) joined() bool {
+	return c.machine.Cluster() != 0 && c.mark.applied() >= c.joinIndex.Load()
+}
+
 // disableElections sets election timeouts that a node does not reach while it catches up.
 // Node.tuneRaft resets them afterwards.
 func (c *core) disableElections(config *raft.Config) {

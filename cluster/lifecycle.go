@@ -201,6 +201,7 @@ func (n *Node) close() error {
 
 func (n *Node) shutdown() error {
 	n.cancel()
+	n.tellStopped()
 	n.awaitFutures()
 	var faults []error
 	n.formation.starting.Lock() // waits for a startRaft in progress; later ones fail because the context has ended

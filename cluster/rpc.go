@@ -28,6 +28,7 @@ const (
 	methodVote    uint8 = 13 // tells a node whether it may be a voter
 	methodDamaged uint8 = 14 // reports that the sender stops because its data is damaged
 	methodQuery   uint8 = 15 // asks the program that runs the node a question (Config.OnQuery)
+	methodStopped uint8 = 16 // tells the leader that the sender's process answers no more reads
 )
 
 // The first byte of every answer.
@@ -129,6 +130,8 @@ func (n *Node) dispatch(ctx context.Context, from string, method uint8, body []b
 		return nil, n.serveVote(body)
 	case methodDamaged:
 		return nil, n.membership.serveDamaged(from)
+	case methodStopped:
+		return nil, n.serveStopped(from, body)
 	case methodQuery:
 		topic, question, err := decodeQuery(body)
 		if err != nil {

@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"math"
 	"path/filepath"
 	"slices"
 	"strings"
@@ -75,13 +76,16 @@ type report struct {
 	// DataDir is the absolute path of the node's data directory.
 	DataDir string `json:"data_dir,omitempty"`
 	// SilenceMS contains, for each other member, the time since this node last heard from
-	// it. Only the leader reports it.
+	// it, or stoppedSilence. Only the leader reports it.
 	SilenceMS map[string]int64 `json:"silence_ms,omitempty"`
 	// Waits is why the node is in no cluster yet; empty if it is in one.
 	Waits string `json:"waits,omitempty"`
 	// Details comes from Config.Details.
 	Details clusterstatus.Details `json:"details,omitzero"`
 }
+
+// stoppedSilence is the silence of a member that has said that it answers no more reads.
+const stoppedSilence time.Duration = math.MaxInt64
 
 func (n *Node) report() report {
 	r := report{
@@ -130,6 +134,9 @@ func (n *Node) report() report {
 		r.SilenceMS = make(map[string]int64)
 		for _, id := range n.otherMembers() {
 			r.SilenceMS[id] = n.membership.followers.silence(id).Milliseconds()
+			if n.membership.followers.get(id).stopped {
+				r.SilenceMS[id] = stoppedSilence.Milliseconds()
+			}
 		}
 	}
 	return r

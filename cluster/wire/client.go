@@ -107,13 +107,12 @@ func (c *Client) newest(id string) (*clientConn, error) {
 // run opens a connection and reads from it until it ends. It does not use the context of the call
 // that needs the connection, because other calls may wait for the connection too.
 func (c *Client) run(cc *clientConn) {
-	began := time.Now()
 	conn, err := c.dial(cc.id)
 	if err != nil {
 		cc.backoff = min(max(2*cc.backoff, backoffMin), backoffMax)
 		cc.retryAt = time.Now().Add(cc.backoff)
 		cc.mu.Lock()
-		cc.err = &DialError{Began: began, cause: err}
+		cc.err = &dialError{err}
 		cc.mu.Unlock()
 		close(cc.opened)
 		return

@@ -6,7 +6,6 @@ import (
 	"fmt"
 	"net"
 	"os"
-	"time"
 )
 
 // Every error of Client.Call is one of these, or ErrTooLarge if the answer is too large. They
@@ -34,15 +33,12 @@ var (
 	errProtocol = errors.New("peer broke the protocol")
 )
 
-// DialError is the error of a failed attempt to connect, which started at Began. After a
-// failed attempt there is a pause, during which calls fail with the same error.
-type DialError struct {
-	Began time.Time
-	cause error
-}
+// dialError is the error of a failed attempt to connect. After a failed attempt there is a pause,
+// during which calls fail with the same error.
+type dialError struct{ cause error }
 
-func (e *DialError) Error() string { return e.cause.Error() }
-func (e *DialError) Unwrap() error { return e.cause }
+func (e *dialError) Error() string { return e.cause.Error() }
+func (e *dialError) Unwrap() error { return e.cause }
 
 // Reason returns in a few words why a node could not be called. The text is the same for each
 // attempt with the same fault, so a caller can log it once.
@@ -62,7 +58,7 @@ func Reason(err error) string {
 		}
 		return op.Err.Error() // without this node's port, which differs
 	}
-	if failed, ok := errors.AsType[*DialError](err); ok {
+	if failed, ok := errors.AsType[*dialError](err); ok {
 		return failed.Error()
 	}
 	return err.Error()

@@ -8,7 +8,6 @@ import (
 	"os"
 	"syscall"
 	"testing"
-	"time"
 )
 
 func TestTheReasonOfAFailedCallIsTheSameForEachAttempt(t *testing.T) {
@@ -25,7 +24,7 @@ func TestTheReasonOfAFailedCallIsTheSameForEachAttempt(t *testing.T) {
 		{&net.OpError{Op: "read", Net: "tcp", Source: &net.TCPAddr{Port: 40001}, Addr: there, Err: syscall.ECONNRESET}, "connection reset by peer"},
 		{errors.New("another node answered"), "another node answered"},
 	} {
-		err := notSent("n2", fmt.Errorf("no connection for the next 12ms: %w", &DialError{Began: time.Now(), cause: test.cause}))
+		err := notSent("n2", fmt.Errorf("no connection for the next 12ms: %w", &dialError{test.cause}))
 		if got := Reason(err); got != test.want {
 			t.Errorf("%v: %q, want %q", err, got, test.want)
 		}

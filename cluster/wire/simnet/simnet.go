@@ -38,8 +38,9 @@ type path struct{ from, to string }
 // condition describes the faults in one direction between two nodes. The zero value means
 // that there are none.
 type condition struct {
-	cut   bool
-	delay time.Duration
+	cut     bool
+	rejects bool // new connections are refused
+	delay   time.Duration
 }
 
 // New returns a network without nodes.
@@ -76,9 +77,24 @@ func (nw *Network) CutOneWay(from, to string) {
 	nw.set(func(c *condition) { c.cut = true }, path{from, to})
 }
 
+// Reject is like Cut, but for a firewall that rejects packets: open connections end, and new ones are
+// refused as if the other node had ended.
+func (nw *Network) Reject(a, b string) {
+	nw.set(func(c *condition) { c.rejects = true }, path{a, b}, path{b, a})
+	nw.mu.Lock()
+	pipes := slices.Collect(maps.Keys(nw.pipes))
+	nw.mu.Unlock()
+	for _, p := range pipes {
+		if p.ids == [2]string{a, b} || p.ids == [2]string{b, a} {
+			_ = (&Conn{pipe: p, side: 0}).Close()
+			_ = (&Conn{pipe: p, side: 1}).Close()
+		}
+	}
+}
+
 // Heal ends the cuts between two nodes in both directions.
 func (nw *Network) Heal(a, b string) {
-	nw.set(func(c *condition) { c.cut = false }, path{a, b}, path{b, a})
+	nw.set(func(c *condition) { c.cut, c.rejects = false, false }, path{a, b}, path{b, a})
 }
 
 // Stall blocks one connection of each protocol between two nodes in both directions: the
@@ -205,7 +221,7 @@ func (nw *Network) tryConnect(from *Node, id, protocol string) (net.Conn, <-chan
 		return nil, nw.healed, nil
 	}
 	to := nw.nodes[id]
-	if to == nil {
+	if to == nil || now[0].rejects {
 		return nil, nil, fmt.Errorf("dial node %s for %s: %w", id, protocol, syscall.ECONNREFUSED)
 	}
 	if to.listeners[protocol] == nil {
