@@ -105,7 +105,7 @@ func (s *Server) saveSnapshot(c *call) error {
 }
 
 // restoreSnapshot answers PUT /cluster/snapshot. Once the archive is uploaded, the restore continues even if the client
-// disconnects, because a partial restore is useless.
+// disconnects, because a partial restore is useless. It stops if the caller's key is revoked.
 func (s *Server) restoreSnapshot(c *call) error {
 	if s.cfg.Archives == nil {
 		return errNoArchives
@@ -124,7 +124,9 @@ func (s *Server) restoreSnapshot(c *call) error {
 	if err := control.SetWriteDeadline(time.Time{}); err != nil {
 		return err
 	}
-	done, err := s.cfg.Archives.Restore(s.streams, &upload{body: c.r.Body, control: control}, sessions)
+	ctx, cancel := c.contextUntilRevoked(s.streams)
+	defer cancel()
+	done, err := s.cfg.Archives.Restore(ctx, &upload{body: c.r.Body, control: control}, sessions)
 	if deadline := control.SetWriteDeadline(time.Now().Add(transferIdle)); err == nil {
 		err = deadline
 	}
@@ -167,9 +169,20 @@ func (u *upload) Read(p []byte) (int, error) {
 }
 
 // contextUntilDrain returns a context for work that may exceed the request's deadline. The context ends when the client
-// disconnects or the node begins to shut down.
+// disconnects, when this node drains, or when the caller's key is revoked.
 func (c *call) contextUntilDrain() (context.Context, context.CancelFunc) {
-	ctx, cancel := context.WithCancel(c.r.Context())
+	ctx, cancel := c.contextUntilRevoked(c.r.Context())
 	stop := context.AfterFunc(c.s.streams, cancel)
+	return ctx, func() { stop(); cancel() }
+}
+
+// contextUntilRevoked returns a context that has the request's credential, and ends when the caller's key is revoked. The
+// console ends the requests of its logins itself.
+func (c *call) contextUntilRevoked(parent context.Context) (context.Context, context.CancelFunc) {
+	ctx, cancel := context.WithCancel(session.WithCredential(parent, session.CredentialOf(c.ctx)))
+	if c.key == nil || !session.CredentialOf(ctx).Revocable() {
+		return ctx, cancel
+	}
+	stop := c.s.cfg.Keys.WhenEnded(*c.key, cancel)
 	return ctx, func() { stop(); cancel() }
 }

@@ -96,9 +96,15 @@ func notAudited(err error) error {
 // auditFailureTimeout limits how long a failed call waits for the entry about its failure.
 const auditFailureTimeout = time.Second
 
+// contextForRecord returns the context in which this node records why a request has failed. It outlasts the request, and lacks
+// its credential, which may be the reason.
+func (c *call) contextForRecord() (context.Context, context.CancelFunc) {
+	return context.WithTimeout(session.WithCredential(context.WithoutCancel(c.r.Context()), nil), auditFailureTimeout)
+}
+
 func (s *Server) auditFailure(c *call, entry session.AuditEntry, reason error) {
 	entry.Failure = session.CodeOf(reason)
-	ctx, cancel := context.WithTimeout(context.WithoutCancel(c.r.Context()), auditFailureTimeout)
+	ctx, cancel := c.contextForRecord()
 	defer cancel()
 	if err := s.sessions.Audit(ctx, entry); err != nil && session.CodeOf(err) != session.CodeUpgradePending {
 		s.log.Warn("the audit trail does not say that a change has failed", "action", entry.Action, "request_id", entry.RequestID,

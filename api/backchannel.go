@@ -15,7 +15,7 @@ import (
 //
 // No limit for requests applies to a valid token: a provider may log out thousands of users at once, and send each logout only once.
 func (s *Server) backchannelLogout(c *call) error {
-	c.client.IP = s.proxies.clientIP(c.r)
+	c.client.IP = s.ClientIP(c.r)
 	logout, err := c.verifyLogout()
 	if err != nil {
 		c.noteRefusedLogout(logout.Issuer, err)
@@ -28,8 +28,10 @@ func (s *Server) backchannelLogout(c *call) error {
 	if errors.Is(err, session.ErrIdempotencyConflict) {
 		err = session.ErrInvalidRequest.With("the jti of the logout token was already used for another logout")
 	}
-	if err != nil {
+	if err != nil && err != error(session.ErrLogoutSaved) { // errors.Is would compare only the code
 		c.noteRefusedLogout(logout.Issuer, err)
+	}
+	if err != nil {
 		return err
 	}
 	return c.answerCount("revoked", outcome, nil)

@@ -3,6 +3,7 @@ package api
 import (
 	"cmp"
 	"encoding/json"
+	"errors"
 
 	"github.com/holdfastdb/holdfast/session"
 )
@@ -56,28 +57,24 @@ func (s *Server) readByID(c *call, who *caller, allUsers bool) (view session.Vie
 	if err != nil {
 		return view, false, err
 	}
-	user := ""
+	access := who.keyAccess()
+	id, unknown := c.sessionIDParam()
 	if !allUsers {
-		mine, err := s.ownSession(c, who)
-		if err != nil {
+		var mine *session.View
+		if access, mine, err = s.sessionAccess(c, who); err != nil {
 			return view, false, err
 		}
-		id, err := c.sessionIDParam()
-		if err != nil || id == mine.Session.ID {
-			return mine, true, err
-		}
-		if user = mine.Session.UserID; user == "" {
-			return view, false, noSuchSession()
+		if id == mine.Session.ID {
+			return *mine, true, nil
 		}
 		at = session.Consistency{AtLeast: mine.Index}
 	}
-	id, err := c.sessionIDParam()
-	if err != nil {
-		return view, false, err
+	if unknown != nil {
+		return view, false, unknown
 	}
 	view, err = s.sessions.ByID(c.ctx, id, at)
-	if err == nil && !allUsers && view.Session.UserID != user {
-		err = noSuchSession()
+	if err == nil && !access.Reaches(&view.Session) || !allUsers && errors.Is(err, session.ErrNotFound) {
+		err = session.AsOf(noSuchSession(), view.Index)
 	}
 	return view, false, err
 }

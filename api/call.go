@@ -81,10 +81,13 @@ type call struct {
 
 	client   session.Client
 	staff    *auth.Staff // who makes the request with the console; nil for any other request
+	key      *auth.Key   // the API key of the request, once it was found; nil for the console
 	keyName  string      // name of the caller's key, for the log
 	operator bool        // the caller is an operator
 	support  bool        // the caller is support staff
 	login    *auth.Login // content of the login JWT, or the user whose login by a service key was refused; nil without either
+	// showsKeys is set if the response may name the API keys that caused events. Users don't see them.
+	showsKeys bool
 	// scripted is set if the request has a credential that browsers never send on their own. So no page shows or embeds the answer.
 	scripted bool
 	// staleCookies is set if the browser may have further token cookies, besides the one that this request uses.

@@ -51,7 +51,7 @@ func (c *call) identify() (caller, error) {
 	if c.staff != nil {
 		return caller{credential: credentialKey, key: c.staff.Credential()}, nil
 	}
-	c.client = session.Client{IP: c.s.proxies.clientIP(c.r), UserAgent: userAgent(c.r.Header)}
+	c.client = session.Client{IP: c.s.ClientIP(c.r), UserAgent: userAgent(c.r.Header)}
 	authorization, there, err := c.header(headerAuth)
 	scheme, text, _ := strings.Cut(authorization, " ")
 	text = strings.Trim(text, " ")
@@ -118,6 +118,10 @@ func (c *call) findKey(scheme, text string) (key auth.Key, ok bool) {
 		key, ok = c.s.cfg.Keys.Find(text)
 	}
 	c.setRole(key.Name, key.Role)
+	if ok && c.key == nil {
+		c.key = &key
+		c.ctx = session.WithCredential(c.ctx, c.s.cfg.Keys.Credential(key))
+	}
 	return key, ok
 }
 
@@ -284,7 +288,7 @@ func (w *caller) needOperator() error {
 
 // actor describes the caller for a command. Package fsm uses it to check what the caller may do.
 func (c *call) actor(who *caller) session.Actor {
-	actor := session.Actor{Service: who.credential == credentialKey, Client: c.client, InvalidTokens: c.invalidTokens(who)}
+	actor := session.Actor{Service: who.credential == credentialKey, TenantID: who.key.Tenant, Client: c.client, InvalidTokens: c.invalidTokens(who)}
 	if who.validToken {
 		proof := who.token.Proof()
 		actor.Session = &proof
@@ -297,7 +301,8 @@ func (c *call) actor(who *caller) session.Actor {
 }
 
 func sessionLogin(who *caller) session.Login {
-	return session.Login{UserID: who.login.UserID, IssuedAt: session.FromStd(who.login.Since)}
+	l := &who.login
+	return session.Login{UserID: l.UserID, IssuedAt: session.FromStd(l.Since), Issuer: l.Issuer, Subject: l.Subject, SID: l.SID}
 }
 
 // identifyService returns the caller and the requested consistency of a call that requires a service key.

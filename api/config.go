@@ -68,6 +68,8 @@ type Config struct {
 	Cookie Cookie
 	// TrustedProxies are the proxies whose X-Forwarded-For and Forwarded headers are believed.
 	TrustedProxies []netip.Prefix
+	// OnUntrustedProxy is called with the address of any other peer that sends these headers. It must be fast, and may be nil.
+	OnUntrustedProxy func(address string)
 	// TrustedOrigins are other origins whose pages may send writes with cookies. Their form is "scheme://host[:port]".
 	TrustedOrigins []string
 	// CORSOrigins are other origins whose pages may send any request with cookies and read the answer. Default: none.

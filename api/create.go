@@ -56,7 +56,9 @@ func (s *Server) createFor(c *call, who *caller, request *session.Create, body [
 	if err != nil {
 		return created, err
 	}
-	request.Actor = c.actor(who)
+	if request.Actor, err = c.starter(who, len(request.Data) > 0); err != nil {
+		return created, err
+	}
 	if request.Idempotency, err = c.idempotency(who, body); err != nil {
 		return created, err
 	}
@@ -74,6 +76,8 @@ func (s *Server) createForLogin(request *session.Create, who *caller) error {
 		return session.ErrForbidden.With("the member \"tenant_id\" differs from the tenant of the login JWT")
 	case request.Auth != (session.Auth{}):
 		return session.ErrForbidden.With("the member \"auth\" needs a service key, because a login JWT already contains its values")
+	case request.Writable != nil:
+		return session.ErrForbidden.With("the member \"writable_keys\" needs a service key: for login JWTs, the operator sets --jwt-writable-keys")
 	case longer(request.IdleTimeout, s.cfg.Policy.IdleTimeout), longer(request.AbsoluteTimeout, s.cfg.Policy.AbsoluteTimeout):
 		return session.ErrForbidden.With("timeouts longer than the operator's defaults need a service key")
 	}
@@ -87,11 +91,10 @@ func longer(asked, allowed time.Duration) bool { return allowed > 0 && asked > a
 // createForService checks a create by a backend. If Holdfast-Session names a user's session, the new session must
 // belong to the same user. If it names an anonymous session, or one that has ended, the new session may belong to
 // anybody.
-func (s *Server) createForService(c *call, request *session.Create, who *caller) error {
-	if err := who.setTenant(&request.TenantID); err != nil {
+func (s *Server) createForService(c *call, request *session.Create, who *caller) (err error) {
+	if request.TenantID, err = who.keyAccess().Tenant(request.TenantID); err != nil {
 		return err
 	}
-	request.WithinTenant = who.key.Tenant != ""
 	if !who.validToken {
 		return nil
 	}
@@ -112,7 +115,7 @@ func parseCreate(body []byte) (session.Create, error) {
 	err := readObject(body, members{
 		"user_id": &request.UserID, "tenant_id": &request.TenantID, "data": (*json.RawMessage)(&request.Data),
 		"idle_timeout": &request.IdleTimeout, "absolute_timeout": &request.AbsoluteTimeout,
-		"auth": authReader(&request.Auth), "carry": &request.Carry,
+		"auth": authReader(&request.Auth), "carry": &request.Carry, "writable_keys": &request.Writable,
 	})
 	return request, err
 }

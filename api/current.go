@@ -68,24 +68,34 @@ func (s *Server) patchCurrent(c *call) error {
 	if err != nil {
 		return err
 	}
-	if err := c.readAuthority(&request.Actor); err != nil {
-		return err
-	}
 	return s.patch(c, request, versions, true)
 }
 
-// readAuthority reads the header "Holdfast-Authority: session". A backend sends it when it passes on a patch that a
-// browser has written. The patch then has only the rights of the session: it cannot change data that needs a service
-// key, although the request has one.
-func (c *call) readAuthority(actor *session.Actor) error {
+// dataActor is call.actor for a request that writes a session's data. It reads the header "Holdfast-Authority: session", which a
+// backend sends when it forwards data that a browser has written. The request then can't write fields that need a service key,
+// although it has one.
+func (c *call) dataActor(who *caller) (session.Actor, error) {
+	actor := c.actor(who)
 	text, there, err := c.header(headerAuthority)
-	if err == nil && there && text != "session" {
-		err = session.ErrInvalidRequest.With("the header Holdfast-Authority must have the value session")
+	switch {
+	case err != nil || !there:
+		return actor, err
+	case text != "session":
+		return actor, session.ErrInvalidRequest.With("the header Holdfast-Authority must have the value session")
+	case actor.Service && !who.hasToken:
+		return actor, session.ErrInvalidRequest.With("the header Holdfast-Authority limits a write to the rights of a session, but the request has none: " +
+			"send its token in Holdfast-Session")
 	}
-	if there {
-		actor.Service = false
+	actor.ForUser = actor.Service
+	return actor, nil
+}
+
+// starter is call.actor for a request that creates a session, with or without data.
+func (c *call) starter(who *caller, hasData bool) (session.Actor, error) {
+	if hasData {
+		return c.dataActor(who)
 	}
-	return err
+	return c.actor(who), nil
 }
 
 // dataPatch reads a merge patch for one session's data. It also returns the versions that If-Match accepts.
@@ -100,7 +110,10 @@ func (c *call) dataPatch(who *caller, of session.ID) (request session.Patch, ver
 	if err != nil {
 		return request, nil, err
 	}
-	request = session.Patch{Actor: c.actor(who), Patch: body}
+	request = session.Patch{Patch: body}
+	if request.Actor, err = c.dataActor(who); err != nil {
+		return request, nil, err
+	}
 	request.Idempotency, err = c.idempotency(who, body)
 	return request, versions, err
 }

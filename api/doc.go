@@ -10,8 +10,8 @@
 // (caller.go), reads the request (request.go, conditions.go), calls Sessions (sessions.go) and answers (sessionjson.go).
 //
 // The package knows HTTP, credentials (through api/auth) and the JSON format of sessions. It does not know which node
-// is the leader, how a session is stored, or whether a session may do what the caller asks: package fsm checks that
-// when it applies the command.
+// is the leader or how a session is stored. Package session decides what a caller may touch: handlers ask it for reads
+// (rights.go), and package fsm asks it when it applies a command.
 //
 // # Invariants
 //

@@ -8,18 +8,18 @@ import (
 	"github.com/holdfastdb/holdfast/session"
 )
 
-// ownEvents answers GET /api/sessions/events/: the events of all sessions of the caller's user, oldest first. An
+// ownEvents answers GET /api/sessions/events/: the events of the sessions that the caller's token reaches, oldest first. An
 // anonymous session gets only its own events.
 func (s *Server) ownEvents(c *call) error {
 	who, err := c.identify()
 	if err != nil {
 		return err
 	}
-	view, err := s.ownSession(c, &who)
+	access, view, err := s.sessionAccess(c, &who)
 	if err != nil {
 		return err
 	}
-	request := session.ListEvents{UserID: view.Session.UserID, TenantID: who.key.Tenant, Consistency: session.Consistency{AtLeast: view.Index}}
+	request := session.ListEvents{UserID: access.UserID, TenantID: access.TenantID, Consistency: session.Consistency{AtLeast: view.Index}}
 	if request.UserID == "" {
 		request.Session = view.Session.ID
 	}
@@ -36,6 +36,7 @@ func (s *Server) allEvents(c *call) error {
 	if err != nil {
 		return err
 	}
+	c.showsKeys = true
 	request := session.ListEvents{TenantID: who.key.Tenant, Consistency: at}
 	if err := c.eventFilter(&request); err != nil {
 		return err
@@ -45,8 +46,8 @@ func (s *Server) allEvents(c *call) error {
 		if err != nil {
 			return err
 		}
-		return s.stream(c, &who, session.Follow{
-			UserID: request.UserID, TenantID: request.TenantID, Session: request.Session, Type: request.Type, After: after,
+		return s.stream(c, session.Follow{
+			UserID: request.UserID, TenantID: request.TenantID, Session: request.Session, Type: request.Type, Key: request.Key, After: after,
 		}, nameByType)
 	}
 	if err := c.eventPage(&request); err != nil {
@@ -55,7 +56,7 @@ func (s *Server) allEvents(c *call) error {
 	return s.answerEvents(c, request)
 }
 
-// eventFilter reads ?user_id=, ?session_id= and ?type=.
+// eventFilter reads ?user_id=, ?session_id=, ?key= and ?type=.
 func (c *call) eventFilter(request *session.ListEvents) error {
 	user, there, err := c.query("user_id")
 	if err != nil {
@@ -70,6 +71,12 @@ func (c *call) eventFilter(request *session.ListEvents) error {
 	request.UserID = user
 	if request.Session, err = parseQuery(c, "session_id", session.FindID); err != nil {
 		return err
+	}
+	if request.Key, there, err = c.query("key"); err != nil {
+		return err
+	}
+	if there && request.Key == "" {
+		return session.ErrInvalidRequest.With("the parameter key is empty: remove it to get the events of all callers")
 	}
 	request.Type, err = parseQuery(c, "type", session.ParseEventType)
 	return err
@@ -92,7 +99,7 @@ func (s *Server) answerEvents(c *call, request session.ListEvents) error {
 		return err
 	}
 	c.index = page.Index
-	body := appendEvents(nil, page.Events)
+	body := c.appendEvents(nil, page.Events)
 	if page.More {
 		body = appendString(append(body, `,"next":`...), page.Next.String())
 	}
@@ -100,19 +107,19 @@ func (s *Server) answerEvents(c *call, request session.ListEvents) error {
 }
 
 // appendEvents appends the beginning of a JSON object with the member "events".
-func appendEvents(dst []byte, events []session.Event) []byte {
+func (c *call) appendEvents(dst []byte, events []session.Event) []byte {
 	dst = append(dst, `{"events":[`...)
 	for i := range events {
 		if i > 0 {
 			dst = append(dst, ',')
 		}
-		dst = appendEvent(dst, &events[i])
+		dst = c.appendEvent(dst, &events[i])
 	}
 	return append(dst, ']')
 }
 
 // appendEvent appends an event as JSON.
-func appendEvent(dst []byte, e *session.Event) []byte {
+func (c *call) appendEvent(dst []byte, e *session.Event) []byte {
 	dst = appendString(append(dst, `{"id":`...), e.ID.String())
 	dst = appendString(append(dst, `,"type":`...), e.Type.String())
 	dst = appendTime(append(dst, `,"time":`...), e.Time)
@@ -127,6 +134,9 @@ func appendEvent(dst []byte, e *session.Event) []byte {
 	dst = appendOptional(append(dst, `,"reason":`...), e.Reason)
 	if e.Impersonator != "" {
 		dst = append(appendString(append(dst, `,"act":{"sub":`...), e.Impersonator), '}')
+	}
+	if e.Key != "" && c.showsKeys {
+		dst = appendString(append(dst, `,"key":`...), e.Key)
 	}
 	if e.Device != (session.Device{}) {
 		dst = appendDevice(append(dst, `,"device":`...), &e.Device)

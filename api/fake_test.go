@@ -30,8 +30,6 @@ type memory struct {
 	followed session.Follow // argument of the last Follow
 	closed   int            // number of closed streams
 
-	keeps session.ID // Revoke of this session fails
-
 	audits    []session.AuditEntry
 	failAudit error // error of Audit
 
@@ -134,16 +132,6 @@ func (m *memory) RevokeLogin(ctx context.Context, r session.RevokeLogin) (sessio
 	m.logout = r
 	m.mu.Unlock()
 	return m.Sessions.RevokeLogin(ctx, r)
-}
-
-func (m *memory) Revoke(ctx context.Context, r session.Revoke) (session.Outcome, error) {
-	m.mu.Lock()
-	fails := !r.Target.IsZero() && r.Target == m.keeps
-	m.mu.Unlock()
-	if fails {
-		return session.Outcome{}, session.ErrNoLeader
-	}
-	return m.Sessions.Revoke(ctx, r)
 }
 
 func (m *memory) ListEvents(_ context.Context, q session.ListEvents) (session.EventPage, error) {

@@ -2,7 +2,6 @@ package api
 
 import (
 	"cmp"
-	"context"
 	"errors"
 	"net/http"
 
@@ -20,28 +19,23 @@ func (s *Server) history(c *call) error {
 	if err != nil {
 		return err
 	}
-	if who.credential == credentialKey && !who.hasToken {
-		if request.UserID == "" {
-			return session.ErrInvalidRequest.With("the parameter user_id is missing")
-		}
-		request.Consistency, err = c.consistency(&who)
-	} else {
-		var view session.View
-		if view, err = s.ownSession(c, &who); err == nil && request.UserID != "" && request.UserID != view.Session.UserID {
-			err = session.ErrForbidden.With("the history of another user needs a service key without Holdfast-Session")
-		}
-		request.UserID, request.Consistency = view.Session.UserID, session.Consistency{AtLeast: view.Index}
-	}
+	access, at, err := s.access(c, &who)
 	if err != nil {
 		return err
 	}
-	request.TenantID = who.key.Tenant
+	if request.UserID, err = access.User(request.UserID); err != nil {
+		return err
+	}
+	if access.AllUsers && request.UserID == "" {
+		return session.ErrInvalidRequest.With("the parameter user_id is missing")
+	}
+	request.TenantID, request.Consistency, c.showsKeys = access.TenantID, at, access.AllUsers
 	page, err := s.sessions.History(c.ctx, request)
 	if err != nil {
 		return err
 	}
 	c.index = page.Index
-	body := appendEvents(nil, page.Events)
+	body := c.appendEvents(nil, page.Events)
 	if page.Next != (session.EventID{}) {
 		body = appendString(append(body, `,"next":`...), page.Next.String())
 	}
@@ -97,7 +91,7 @@ func (c *call) noteRefusedLogin(err error) {
 	if refusal.UserID == "" || !c.s.refusedLogins.AllowN(c.started, 1) {
 		return
 	}
-	ctx, cancel := context.WithTimeout(context.WithoutCancel(c.r.Context()), auditFailureTimeout)
+	ctx, cancel := c.contextForRecord()
 	defer cancel()
 	if err := c.s.sessions.RecordRefusal(ctx, refusal); err != nil {
 		c.s.log.Debug("the history of the user does not say that a login was refused", "request_id", c.requestID, "error", err)

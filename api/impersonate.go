@@ -31,10 +31,10 @@ func (s *Server) checkImpersonation(c *call) error {
 		return err
 	}
 	view, err := s.sessions.Get(c.ctx, staff, session.Client{}, false, session.Consistency{})
-	if err == nil && view.Session.Impersonated() {
-		err = session.ErrImpersonated
+	if err != nil {
+		return err
 	}
-	return err
+	return request.Actor.Access(&view.Session).MayImpersonate()
 }
 
 // impersonation reads the request, and returns it with the token of the staff member. The body can be read again.
@@ -57,10 +57,12 @@ func (c *call) impersonation() (request session.Impersonate, staff session.Token
 	if request, err = parseImpersonate(body); err != nil {
 		return request, staff, err
 	}
-	if err := who.setTenant(&request.TenantID); err != nil {
+	if request.TenantID, err = who.keyAccess().Tenant(request.TenantID); err != nil {
 		return request, staff, err
 	}
-	request.Actor = c.actor(&who)
+	if request.Actor, err = c.starter(&who, len(request.Data) > 0); err != nil {
+		return request, staff, err
+	}
 	request.Idempotency, err = c.idempotency(&who, body)
 	return request, who.token, err
 }
@@ -69,7 +71,7 @@ func parseImpersonate(body []byte) (session.Impersonate, error) {
 	var request session.Impersonate
 	err := readObject(body, members{
 		"user_id": &request.UserID, "tenant_id": &request.TenantID, "reason": &request.Reason, "lifetime": &request.Lifetime,
-		"data": (*json.RawMessage)(&request.Data),
+		"data": (*json.RawMessage)(&request.Data), "writable_keys": &request.Writable,
 	})
 	return request, err
 }

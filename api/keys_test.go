@@ -71,7 +71,12 @@ var clusterSecret = []byte("a secret of the cluster key")
 func newKeysNode(t *testing.T) *keysNode {
 	n := &keysNode{store: &keyStore{keys: new(session.StoredKeys).Clone()}}
 	n.node = newNode(t, func(c *Config) {
-		c.Keys.Join(auth.Cluster{Stored: n.store.StoredKeys, Current: func() bool { return !n.cutOff }})
+		c.Keys.Join(auth.Cluster{Stored: n.store.StoredKeys, Standing: func() session.Standing {
+			if n.cutOff {
+				return session.Stale
+			}
+			return session.Fresh
+		}})
 		c.StoredKeys, c.KeyFiles = n.store, func(context.Context) []KeyFile { return n.files }
 		c.RequestSecrets = func() [][]byte { return [][]byte{clusterSecret} }
 		own := KeyFile{Node: "n1"}

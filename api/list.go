@@ -23,44 +23,42 @@ func (s *Server) list(c *call) error {
 	if err != nil {
 		return err
 	}
-	var own session.Session
-	switch {
-	case who.credential == credentialNone:
-		return session.ErrSessionInvalid
-	case who.credential == credentialLogin:
-		if err := ownUser(&request, who.login.UserID); err != nil {
-			return err
-		}
-		if err := s.sessions.CheckLogin(c.ctx, sessionLogin(&who), request.Consistency); err != nil {
-			return err
-		}
-	case who.credential == credentialSession || who.hasToken:
-		view, err := s.ownSession(c, &who)
-		if err != nil {
-			return err
-		}
-		own = view.Session
-		if err := ownUser(&request, view.Session.UserID); err != nil {
-			return err
-		}
-		if request.UserID == "" { // an anonymous session belongs to no user, so it lists only itself
-			return s.answerPage(c, session.Page{Sessions: []session.Session{view.Session}, Now: view.Now, Index: view.Index}, own)
-		}
-		// The session was read with the requested consistency. The list must not be older than that read.
-		request.Consistency = session.Consistency{AtLeast: view.Index}
-	default:
-		if err := c.searchRequest(&who, &request); err != nil {
-			return err
-		}
-	}
-	if err := who.setTenant(&request.TenantID); err != nil {
+	access, view, err := s.listAccess(c, &who, &request)
+	if err != nil {
 		return err
+	}
+	if !access.AllUsers && request.TenantID != "" {
+		return session.ErrForbidden.With("the sessions of a tenant need a service key without Holdfast-Session")
+	}
+	if request.UserID, err = access.User(request.UserID); err != nil {
+		return err
+	}
+	if request.TenantID, err = access.Tenant(request.TenantID); err != nil {
+		return err
+	}
+	if !access.AllUsers && request.UserID == "" { // an anonymous session belongs to no user, so it lists only itself
+		return s.answerPage(c, session.Page{Sessions: []session.Session{view.Session}, Now: view.Now, Index: view.Index}, access)
 	}
 	page, err := s.sessions.List(c.ctx, request)
 	if err != nil {
 		return err
 	}
-	return s.answerPage(c, page, own)
+	return s.answerPage(c, page, access)
+}
+
+// listAccess checks the credentials of a list, which is the only read that accepts a login JWT. The view is that of the caller's
+// session, if it has one.
+func (s *Server) listAccess(c *call, who *caller, request *session.List) (session.Access, *session.View, error) {
+	switch {
+	case who.credential == credentialLogin:
+		actor := c.actor(who)
+		return actor.Access(nil), nil, s.sessions.CheckLogin(c.ctx, *actor.Login, request.Consistency)
+	case who.credential == credentialKey && !who.hasToken:
+		return who.keyAccess(), nil, c.searchRequest(who, request)
+	}
+	access, view, err := s.sessionAccess(c, who)
+	request.Consistency = session.Consistency{AtLeast: view.Index} // the session was read with the requested consistency
+	return access, view, err
 }
 
 // listRequest reads the query parameters of a list.
@@ -92,18 +90,9 @@ func (c *call) searchRequest(who *caller, request *session.List) (err error) {
 	return err
 }
 
-// ownUser restricts a list to one user. It refuses a request for another user or for a tenant.
-func ownUser(request *session.List, user string) error {
-	if request.TenantID != "" || request.UserID != "" && request.UserID != user {
-		return session.ErrForbidden.With("the sessions of other users need a service key without Holdfast-Session")
-	}
-	request.UserID = user
-	return nil
-}
-
-// answerPage sends a list. The argument "own" is the caller's session as its token may read it: after a step-up, an old
-// token still reads the old login.
-func (s *Server) answerPage(c *call, page session.Page, own session.Session) error {
+// answerPage sends a list. The caller's session is as its token may read it: after a step-up, an old token still reads the
+// old login.
+func (s *Server) answerPage(c *call, page session.Page, access session.Access) error {
 	c.index = page.Index
 	body := []byte(`{"sessions":[`)
 	for i := range page.Sessions {
@@ -111,9 +100,9 @@ func (s *Server) answerPage(c *call, page session.Page, own session.Session) err
 			body = append(body, ',')
 		}
 		x := &page.Sessions[i]
-		current := x.ID == own.ID
+		current := access.Owns(x)
 		if current {
-			x.Auth = own.Auth
+			x.Auth = access.Own.Auth
 		}
 		body = c.appendSession(body, x, page.Now, current)
 	}

@@ -20,7 +20,22 @@ func (p proxies) trusts(address netip.Addr) bool {
 }
 
 // ClientIP returns the IP address of the client that sent a request, also if a trusted proxy has forwarded it.
-func (s *Server) ClientIP(r *http.Request) string { return s.proxies.clientIP(r) }
+func (s *Server) ClientIP(r *http.Request) string {
+	ip := s.proxies.clientIP(r)
+	if s.cfg.OnUntrustedProxy != nil && s.proxies.ignoresHeaders(r) {
+		s.cfg.OnUntrustedProxy(ip)
+	}
+	return ip
+}
+
+// ignoresHeaders reports whether a request names its client, but comes from a peer that isn't a trusted proxy.
+func (p proxies) ignoresHeaders(r *http.Request) bool {
+	if r.Header["X-Forwarded-For"] == nil && r.Header["Forwarded"] == nil {
+		return false
+	}
+	peer, err := netip.ParseAddrPort(r.RemoteAddr)
+	return err == nil && !p.trusts(peer.Addr().Unmap().WithZone(""))
+}
 
 // clientIP returns the client's IP address.
 //

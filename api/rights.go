@@ -8,6 +8,27 @@ import (
 	"github.com/holdfastdb/holdfast/session"
 )
 
+// access checks the credentials of a read that needs a key or a session token. It returns what the caller may see, and the
+// consistency with which to read that.
+func (s *Server) access(c *call, who *caller) (session.Access, session.Consistency, error) {
+	if who.credential == credentialKey && !who.hasToken {
+		at, err := c.consistency(who)
+		return who.keyAccess(), at, err
+	}
+	access, view, err := s.sessionAccess(c, who)
+	return access, session.Consistency{AtLeast: view.Index}, err // the session was read with the requested consistency
+}
+
+// sessionAccess returns the session that the request acts for, and what its holder may see.
+func (s *Server) sessionAccess(c *call, who *caller) (session.Access, *session.View, error) {
+	view, err := s.ownSession(c, who)
+	actor := session.Actor{TenantID: who.key.Tenant}
+	return actor.Access(&view.Session), &view, err
+}
+
+// keyAccess returns what the caller's key may touch by itself.
+func (w *caller) keyAccess() session.Access { return session.KeyAccess(w.key.Tenant) }
+
 // tenantAccess says what a route opens to keys that are limited to a tenant.
 type tenantAccess uint8
 
@@ -15,7 +36,7 @@ const (
 	// tenantNothing refuses these keys. It is the zero value, so that a new route is closed until somebody has decided.
 	tenantNothing tenantAccess = iota
 	// tenantSessions opens the sessions of the key's tenant. limitToTenant checks the session in Holdfast-Session and the one
-	// in the path. A handler that reads or changes other sessions limits them to caller.key.Tenant.
+	// in the path. A handler that reads other sessions limits them to what session.Access reaches.
 	tenantSessions
 	// tenantItems opens the items in the key's namespaces.
 	tenantItems
@@ -25,13 +46,12 @@ const (
 // calls it. A token of another tenant's session counts as invalid, and its id as unknown. A session never changes its
 // tenant, so this check also holds for the command that follows.
 func (c *call) limitToTenant(who *caller) error {
-	tenant := who.key.Tenant
-	if tenant == "" {
+	if who.key.Tenant == "" {
 		return nil
 	}
 	switch c.route.tenant {
 	case tenantSessions:
-		return c.limitSessions(who, tenant)
+		return c.limitSessions(who)
 	case tenantItems:
 		namespace, err := c.param("namespace")
 		if err == nil && !slices.Contains(who.key.Namespaces, namespace) {
@@ -43,12 +63,12 @@ func (c *call) limitToTenant(who *caller) error {
 	return session.ErrForbidden.With("the key is limited to a tenant, and this call is not")
 }
 
-func (c *call) limitSessions(who *caller, tenant string) error {
+func (c *call) limitSessions(who *caller) error {
 	if who.validToken {
 		view, err := c.s.sessions.Get(c.ctx, who.token, session.Client{}, false, session.Consistency{})
 		switch {
 		case err == nil:
-			who.validToken = view.Session.TenantID == tenant
+			who.validToken = who.keyAccess().Reaches(&view.Session)
 		case session.CodeOf(err) != session.CodeSessionInvalid: // the handler answers an invalid token
 			return err
 		}
@@ -61,23 +81,10 @@ func (c *call) limitSessions(who *caller, tenant string) error {
 		return err
 	}
 	view, err := c.s.sessions.ByID(c.ctx, id, session.Consistency{})
-	if err == nil && view.Session.TenantID != tenant {
+	if err == nil && !who.keyAccess().Reaches(&view.Session) {
 		err = noSuchSession()
 	}
 	return err
-}
-
-// setTenant sets the tenant that a request names to that of the caller's key, if the key has one. It refuses another
-// tenant.
-func (w *caller) setTenant(named *string) error {
-	switch {
-	case w.key.Tenant == "", *named == w.key.Tenant:
-		return nil
-	case *named != "":
-		return session.ErrForbidden.With("the key is limited to another tenant")
-	}
-	*named = w.key.Tenant
-	return nil
 }
 
 // staffAccess says what a route opens to the staff: to people who use the console, and to support keys. It does not limit

@@ -54,6 +54,12 @@ func (c *call) appendSession(dst []byte, x *session.Session, now session.Time, c
 		dst = appendString(dst, x.Impersonator.Reason)
 		dst = append(dst, '}')
 	}
+	if x.Writable != nil {
+		dst = appendTexts(append(dst, `,"writable_keys":`...), x.Writable)
+	}
+	if x.Confined {
+		dst = append(dst, `,"confined":true`...)
+	}
 	dst = append(dst, `,"is_current":`...)
 	if current {
 		return append(dst, "true}"...)

@@ -28,7 +28,7 @@ type Sessions interface {
 	// Patch changes one session: its data, by a merge patch, or its label. If the caller has no access to the session,
 	// it returns session.ErrNotFound.
 	Patch(ctx context.Context, p session.Patch) (session.View, error)
-	// PatchUser applies one merge patch to all live sessions of a user in one command.
+	// PatchUser applies one merge patch to all live sessions of a user that the caller reaches.
 	PatchUser(ctx context.Context, p session.PatchUser) (session.Outcome, error)
 	// Refresh extends the idle expiry of the caller's session. If requested, it also replaces the token, unless the
 	// token is younger than session.RotationGrace.
@@ -40,11 +40,12 @@ type Sessions interface {
 	Impersonate(ctx context.Context, c session.Impersonate) (session.Created, error)
 	// Revoke ends the target session, or the caller's own if there is no target.
 	Revoke(ctx context.Context, r session.Revoke) (session.Outcome, error)
-	// RevokeUser ends all sessions of a user and invalidates the user's existing login JWTs.
+	// RevokeUser ends all sessions of a user and invalidates the user's existing login JWTs. For a caller that is limited
+	// to a tenant, it ends only the sessions of that tenant.
 	RevokeUser(ctx context.Context, r session.RevokeUser) (session.Outcome, error)
 	// RevokeLogin ends the sessions of one login at an identity provider. Repeating a logout token changes nothing.
 	// Reusing its id for another logout returns session.ErrIdempotencyConflict. Without a majority, the node saves the
-	// logout and ends the sessions later.
+	// logout, ends the sessions later, and returns session.ErrLogoutSaved.
 	RevokeLogin(ctx context.Context, r session.RevokeLogin) (session.Outcome, error)
 	// Introspect looks up several tokens.
 	Introspect(ctx context.Context, q session.Introspect) (session.Introspected, error)
@@ -60,7 +61,7 @@ type Sessions interface {
 	Sweep(ctx context.Context) (session.Outcome, error)
 	// Stats returns counts over all users.
 	Stats(ctx context.Context, at session.Consistency) (session.Stats, error)
-	// CheckLogin returns session.ErrLoginInvalid if the user has logged out everywhere since the login.
+	// CheckLogin returns session.ErrLoginInvalid if a logout has ended the login.
 	CheckLogin(ctx context.Context, l session.Login, at session.Consistency) error
 	// Index returns the index that this node has applied.
 	Index() session.Index

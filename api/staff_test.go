@@ -246,22 +246,7 @@ func TestAKeyEndsAllOtherSessionsOfAUser(t *testing.T) {
 	for _, kept := range []string{n.phone.token, n.other.token} {
 		n.do("GET", "/api/sessions/current/", "", token(kept)).want(200)
 	}
-	n.do("GET", "/api/sessions/", "", bearer(n.jwt("u1", map[string]any{"iat": n.now().Unix() - 60}))).want(200) // logins stay valid
-}
-
-func TestALogoutThatEndsPartlySaysSo(t *testing.T) {
-	n := newStaffNode(t)
-	_, tablet := n.login(`{"user_id":"u1"}`)
-	body := `{"user_id":"u1","keep_id":"` + tablet + `"}`
-	n.sessions.mu.Lock()
-	n.sessions.keeps = must(session.ParseID(n.phone.id))
-	n.sessions.mu.Unlock()
-	n.do("POST", "/api/sessions/invalidate-all/", body, bearer(n.key)).wantCode(503, "outcome_unknown")
-	n.sessions.mu.Lock()
-	n.sessions.keeps = session.ID{}
-	n.sessions.mu.Unlock()
-	n.do("POST", "/api/sessions/invalidate-all/", body, bearer(n.key)).want(200).wantMember("revoked", 1.0)
-	n.do("GET", "/api/sessions/by-id/"+tablet+"/", "", bearer(n.key)).want(200)
+	n.do("GET", "/api/sessions/", "", bearer(n.jwt("u1", map[string]any{"iat": n.now().Unix() - 60}))).wantCode(401, "login_invalid")
 }
 
 func TestStaffDoesNotShareIdempotencyKeys(t *testing.T) {

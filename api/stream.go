@@ -38,7 +38,8 @@ func (s *Server) followCurrent(c *call) error {
 		return err
 	}
 	c.index = view.Index
-	return s.stream(c, &who, session.Follow{Session: view.Session.ID, After: after}, nameForOwner)
+	token := who.token.Proof()
+	return s.stream(c, session.Follow{Session: view.Session.ID, After: after, Token: &token}, nameForOwner)
 }
 
 // streamStart returns the event id after which a stream begins. A reconnecting client sends this id in Last-Event-ID, or in
@@ -81,15 +82,10 @@ func nameForOwner(e *session.Event) (name string, last bool) {
 }
 
 // stream sends events as Server-Sent Events (HTML Standard, section 9.2). It ends when the client disconnects or reads
-// too slowly, when this node drains or can no longer prove that it is up to date, or when the caller's key is revoked.
-// For a member of the staff, it ends with the context that ServeStaff was given.
-func (s *Server) stream(c *call, who *caller, want session.Follow, name eventNamer) error {
+// too slowly, when this node drains or can no longer prove that it is up to date, or when the caller's credentials are no longer good.
+func (s *Server) stream(c *call, want session.Follow, name eventNamer) error {
 	ctx, cancel := c.contextUntilDrain()
 	defer cancel()
-	byKey := who.credential == credentialKey && c.staff == nil
-	if byKey {
-		defer s.cfg.Keys.WhenEnded(who.key, cancel)()
-	}
 	from, err := s.sessions.Follow(ctx, want)
 	if err != nil {
 		return err
@@ -105,13 +101,11 @@ func (s *Server) stream(c *call, who *caller, want session.Follow, name eventNam
 	s.metrics.streams.Add(1)
 	defer s.metrics.streams.Add(-1)
 	for {
-		if byKey {
-			s.cfg.Keys.NoteUse(who.key)
+		if c.key != nil {
+			s.cfg.Keys.NoteUse(*c.key)
 		}
 		e, err := out.next(ctx, from)
 		switch {
-		case byKey && !s.cfg.Keys.Holds(who.key): // also before WhenEnded has noticed
-			return nil
 		case err == nil:
 			label, last := name(&e)
 			if label != "" && out.event(label, &e) != nil || last {
@@ -161,7 +155,7 @@ func (o *eventWriter) begin(at session.EventID) error {
 func (o *eventWriter) event(name string, e *session.Event) error {
 	o.buf = append(append(o.buf[:0], "id: "...), e.ID.String()...)
 	o.buf = append(append(o.buf, "\nevent: "...), name...)
-	o.buf = appendEvent(append(o.buf, "\ndata: "...), e)
+	o.buf = o.c.appendEvent(append(o.buf, "\ndata: "...), e)
 	o.buf = append(o.buf, "\n\n"...)
 	return o.flush()
 }
@@ -190,7 +184,7 @@ func (o *eventWriter) next(ctx context.Context, from session.Stream) (session.Ev
 	pulse, cancel := context.WithTimeout(ctx, streamKeepAlive)
 	defer cancel()
 	e, err := from.Next(pulse)
-	if err != nil && ctx.Err() == nil && pulse.Err() != nil {
+	if errors.Is(err, context.DeadlineExceeded) && ctx.Err() == nil {
 		err = errNoEvent
 	}
 	return e, err

@@ -190,29 +190,3 @@ func TestALoginBesideATokenOfAnotherTenantEndsNothing(t *testing.T) {
 	n.do("POST", "/api/sessions/create/", `{"user_id":"u2"}`, bearer(n.key), beside(n.foreign.token)).want(201)
 	n.do("GET", "/api/sessions/current/", "", bearer(n.service), beside(n.foreign.token)).want(200)
 }
-
-func TestAChangeOfManySessionsInATenantReportsAPartOfIt(t *testing.T) {
-	batch := make([]session.Session, 3)
-	for i, c := range []struct {
-		errors []error
-		count  int
-		want   session.Code
-	}{
-		{[]error{nil, nil, nil}, 3, ""},
-		{[]error{nil, session.ErrNotFound, nil}, 2, ""},
-		{[]error{session.ErrNoLeader, session.ErrNoLeader, session.ErrNoLeader}, 0, session.CodeNoLeader},
-		{[]error{nil, session.ErrNoLeader, nil}, 2, session.CodeOutcomeUnknown},
-		{[]error{nil, session.ErrPayloadTooLarge, nil}, 2, session.CodePayloadTooLarge},
-	} {
-		for j := range batch {
-			batch[j].Version = uint64(j)
-		}
-		var all session.Outcome
-		err := partly(actOnBatch(batch, &all, func(x *session.Session) (session.Index, error) {
-			return session.Index{Cluster: 1, Index: x.Version}, c.errors[x.Version]
-		}), all.Count)
-		if all.Count != c.count || (err == nil) != (c.want == "") || err != nil && session.CodeOf(err) != c.want {
-			t.Errorf("case %d: got %d, %v", i, all.Count, err)
-		}
-	}
-}

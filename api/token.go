@@ -73,7 +73,7 @@ func (s *Server) tokenRequest(c *call) (tokenRequest, error) {
 		return request, session.ErrInvalidRequest.With("the member \"lifetime\" must be between %s and %s", tokens.MinLifetime, tokens.MaxLifetime)
 	}
 	for _, name := range request.claims {
-		if !slices.Contains(s.cfg.Policy.ProtectedKeys, name) {
+		if !s.cfg.Policy.Protects(name) {
 			return request, session.ErrInvalidRequest.With("the claim %q is not a protected key: users could change it, so the operator must first add it to --protected-keys", truncate(name))
 		}
 	}

@@ -23,7 +23,7 @@ func (s *Server) listUsers(c *call) error {
 	if request.TenantID, _, err = c.query("tenant_id"); err != nil {
 		return err
 	}
-	if err := who.setTenant(&request.TenantID); err != nil {
+	if request.TenantID, err = who.keyAccess().Tenant(request.TenantID); err != nil {
 		return err
 	}
 	if request.Limit, request.Cursor, err = c.page(); err != nil {

@@ -23,7 +23,11 @@ info:
     session counts as invalid (401), its id as unknown (404), and another `tenant_id` is answered with 403. A create
     sets the key's tenant. Calls for all sessions of a user concern those of the tenant, lists without a parameter have
     all sessions of the tenant, and items are open in the key's namespaces only. Calls for all tenants
-    (`/api/stats/`, `/cluster/…`) are answered with 403.
+    (`/api/stats/`, `/cluster/…`) are answered with 403. The sessions that such a key creates are `confined`: their
+    tokens reach only the user's sessions in that tenant.
+
+    A node that hasn't joined its cluster yet, or that may have missed a revocation, rejects keys with 503 `stale_node`.
+    A request that waits is checked again, and gets 401 if its key was revoked in the meantime.
 
     A support key lists, finds and ends sessions of all users, lists events, and creates links to the web console. In its
     answers `data` is an empty object, and `data_hidden` is true. Any other call that needs a credential is answered with
@@ -78,7 +82,8 @@ paths:
 
         With a login JWT, `user_id` is its claim `sub`, preceded by the issuer's prefix if there are several issuers,
         and `tenant_id` comes from the tenant claim. The body may repeat both values but not change them (403). `auth`,
-        and timeouts longer than the operator's defaults, are also answered with 403.
+        `writable_keys`, and timeouts longer than the operator's defaults are also answered with 403. `data` and `carry` may
+        name only fields that `--jwt-writable-keys` and `--protected-keys` let users write (403 `protected_key`).
 
         With a service key, all members may be set. Without `user_id` the session is anonymous.
 
@@ -92,6 +97,7 @@ paths:
         - {$ref: "#/components/parameters/ConsistencyQuery"}
         - {$ref: "#/components/parameters/Index"}
         - {$ref: "#/components/parameters/HoldfastSession"}
+        - {$ref: "#/components/parameters/Authority"}
         - {$ref: "#/components/parameters/ClientIP"}
         - {$ref: "#/components/parameters/ClientUserAgent"}
       requestBody:
@@ -142,8 +148,9 @@ paths:
       operationId: patchCurrentSession
       summary: Change the session's data with a merge patch (RFC 7396).
       description: |
-        Setting or removing a protected key needs a service key (403 `protected_key`). A backend that forwards a patch
-        written by a browser sends `Holdfast-Authority: session`, which keeps these keys protected.
+        Without a service key, a patch can't set or remove a field that is in `--protected-keys`, or that the session's
+        `writable_keys` doesn't list (403 `protected_key`). A backend that forwards a browser's patch sends
+        `Holdfast-Authority: session`, so that the same limits apply.
       parameters:
         - {$ref: "#/components/parameters/IfMatch"}
         - {$ref: "#/components/parameters/IdempotencyKey"}
@@ -233,8 +240,11 @@ paths:
         - A service key, `Holdfast-Session`, and `auth` in the body with at least `time`.
 
         The login must belong to the session's user and be newer than `auth.time` of the session, otherwise the answer is
-        401 `login_invalid` with the reason. A session in which staff acts for the user is answered with 403
-        `impersonated`.
+        401 `login_invalid` with the reason. So is another subject of the session's issuer. A session in which staff acts
+        for the user is answered with 403 `impersonated`.
+
+        If `auth` omits `issuer`, `subject`, or `sid`, the session keeps its own, so that the provider's logouts still find
+        it. It never keeps `acr` or `amr`.
 
         The old token remains valid for 30 seconds, but a request with it still reads the old `auth`. It cannot be
         exchanged for the new token, except by repeating the same step-up.
@@ -285,7 +295,7 @@ paths:
 
         The new session has `act`, and ends after `lifetime` at the latest, however it is used. It also ends with the staff
         member's session and with the user's "log out everywhere". It does not count for the limit of sessions for each
-        user. Requests with its token cannot change protected keys, step up, impersonate or end other sessions (403
+        user. Requests with its token cannot change fields that the user may not write, step up, impersonate or end other sessions (403
         `impersonated`), even with a service key.
 
         A user can have 16 such sessions, and a staff session can have begun 16 (409 `session_limit`).
@@ -296,6 +306,7 @@ paths:
         - {$ref: "#/components/parameters/ConsistencyQuery"}
         - {$ref: "#/components/parameters/Index"}
         - {$ref: "#/components/parameters/HoldfastSession"}
+        - {$ref: "#/components/parameters/Authority"}
         - {$ref: "#/components/parameters/ClientIP"}
         - {$ref: "#/components/parameters/ClientUserAgent"}
       requestBody:
@@ -311,6 +322,7 @@ paths:
                 reason: {type: string, minLength: 1, maxLength: 256, description: "For example the number of a support case. It is stored in the session."}
                 tenant_id: {type: [string, "null"], maxLength: 256}
                 data: {type: [object, "null"], description: "At most 64 KiB as canonical JSON; {} by default."}
+                writable_keys: {$ref: "#/components/schemas/Create/properties/writable_keys"}
                 lifetime: {type: [string, "null"], examples: ["15m"], description: "At most 1h, which is the default."}
       responses:
         "201":
@@ -359,8 +371,8 @@ paths:
         The events are `updated`, `refreshed` (also after a rotation), `revoked` (also if the session was evicted by the
         limit of sessions for each user) and `expired`. The stream ends after `revoked` and `expired`. The data of an
         event is the event object. To resume an interrupted stream on any node, without missing or repeated events, send
-        the last event's id in `Last-Event-ID`. A stream also ends when its node is draining or no longer fresh, and
-        when the client reads too slowly. A comment is sent every 15 seconds.
+        the last event's id in `Last-Event-ID`. A stream also ends when its node is draining or no longer fresh, when
+        the client reads too slowly, and when its key or token stops working. A comment is sent every 15 seconds.
       parameters:
         - {$ref: "#/components/parameters/LastEventID"}
         - {$ref: "#/components/parameters/After"}
@@ -393,6 +405,7 @@ paths:
       parameters:
         - {name: user_id, in: query, schema: {type: string, maxLength: 256}}
         - {name: session_id, in: query, schema: {type: string}, description: "In the same form as the id of `/api/sessions/by-id/{id}/`."}
+        - {name: key, in: query, schema: {type: string, minLength: 1}, description: The name of the API key that caused the event.}
         - {name: type, in: query, schema: {type: string, enum: [created, updated, refreshed, rotated, revoked, expired, evicted, suspicious, refused]}}
         - {$ref: "#/components/parameters/LastEventID"}
         - {$ref: "#/components/parameters/After"}
@@ -497,8 +510,8 @@ paths:
         `--jwt-logout-without-sid`, also those sessions of `sub` that have no `sid`. With `sub` alone, it ends all
         sessions of the subject and invalidates the subject's older login JWTs. Repeating a token changes nothing and is
         answered with 200. Every invalid request is answered with 400, as section 2.8 of the specification requires.
-        Without a majority of the nodes, the node saves the logout, refuses the sessions at once, and ends them as soon as
-        there is a majority; `revoked` is then 0.
+        A node that can't reach a majority responds with 503 `outcome_unknown`, so that the sender retries. It also saves the
+        logout, rejects the sessions immediately, and ends them as soon as it reaches a majority.
       security: []
       requestBody:
         required: true
@@ -590,6 +603,9 @@ paths:
       description: |
         Needs a service key. Either all sessions are patched or none, and no reader sees a partial change. `If-Match` is
         answered with 400, because each session has its own version.
+
+        If the caller is limited to a tenant or to the user's rights, the sessions change one after the other. After 503
+        `outcome_unknown`, send the request again.
       security: [{bearer: []}]
       parameters:
         - {name: user_id, in: query, required: true, schema: {type: string, minLength: 1, maxLength: 256}}
@@ -598,6 +614,7 @@ paths:
         - {$ref: "#/components/parameters/ConsistencyQuery"}
         - {$ref: "#/components/parameters/Index"}
         - {$ref: "#/components/parameters/HoldfastSession"}
+        - {$ref: "#/components/parameters/Authority"}
         - {$ref: "#/components/parameters/ClientIP"}
         - {$ref: "#/components/parameters/ClientUserAgent"}
       requestBody: {$ref: "#/components/requestBodies/MergePatch"}
@@ -705,20 +722,18 @@ paths:
         own session ends, its token cookie is deleted.
 
         The answer is sent when every node refuses the sessions: usually after about 20 ms, after up to `max_staleness`
-        if a node has just lost its connection, and after 14 seconds at the latest. `?wait=all` adds the members that
+        if a node has just crashed or lost its connection, and after 14 seconds at the latest. `?wait=all` adds the members that
         have applied the write, and the missing ones.
 
         Each node refuses all of the sessions at the same moment, however many there are. If there are more than 256,
         their events follow over several seconds.
 
-        With a key that is limited to a tenant, the user's sessions of that tenant end one after the other. Login JWTs
-        stay valid, and a request that is repeated with its `Idempotency-Key` is executed again. If the answer is 503
+        With a key that is limited to a tenant, or a `confined` session, the user's sessions of that tenant end one after
+        the other. Login JWTs stay valid, and a request that is repeated with its `Idempotency-Key` is executed again. If the answer is 503
         `outcome_unknown`, some sessions may be left: send the request again.
 
-        `keep_id` is for callers with a key and without `Holdfast-Session`. The user's other sessions then end in the
-        same way, one after the other. The default `--request-timeout` of 5 seconds suffices for thousands of sessions. A
-        session that begins meanwhile may stay. If `keep_id` is no live session of the user, the answer is 404, and no
-        session ends.
+        `keep_id` is `keep_current` for callers with a key and without `Holdfast-Session`. If it isn't a live session of
+        the user, the response is 404, and no session ends.
       parameters:
         - {name: wait, in: query, schema: {type: string, enum: [all]}}
         - {$ref: "#/components/parameters/IdempotencyKey"}
@@ -795,6 +810,7 @@ paths:
         - {$ref: "#/components/parameters/ConsistencyQuery"}
         - {$ref: "#/components/parameters/Index"}
         - {$ref: "#/components/parameters/HoldfastSession"}
+        - {$ref: "#/components/parameters/Authority"}
         - {$ref: "#/components/parameters/ClientIP"}
         - {$ref: "#/components/parameters/ClientUserAgent"}
       requestBody: {$ref: "#/components/requestBodies/MergePatch"}
@@ -2256,7 +2272,7 @@ components:
     DryRun: {name: dry_run, in: query, schema: {type: boolean, default: false}, description: Return the effect without making the change.}
     IdempotencyKey: {name: Idempotency-Key, in: header, schema: {type: string, minLength: 1, maxLength: 255}}
     HoldfastSession: {name: Holdfast-Session, in: header, description: "With a service key, or with a login JWT on a step-up: the token of the session that the request acts for.", schema: {type: string}}
-    Authority: {name: Holdfast-Authority, in: header, description: "`session`: use only the rights of the session, not those of the service key. Protected keys stay protected.", schema: {type: string, const: session}}
+    Authority: {name: Holdfast-Authority, in: header, description: "`session`: write only the fields of `data` that the session's user may write, although the request has a service key. A write of `data` with this header and without `Holdfast-Session` gets 400.", schema: {type: string, const: session}}
     ClientIP: {name: Holdfast-Client-IP, in: header, description: "With a service key: the user's IP address. Without it the session's address does not change.", schema: {type: string}}
     ClientUserAgent: {name: Holdfast-Client-User-Agent, in: header, description: "With a service key: the user's user agent.", schema: {type: string}}
     Consistency: {name: Holdfast-Consistency, in: header, schema: {type: string, enum: [local, strong]}}
@@ -2408,6 +2424,7 @@ components:
           required: [sub]
           properties:
             sub: {type: string, description: User id of the staff member.}
+        key: {type: string, description: "Name of the API key whose request caused the event. Only callers with a key and without `Holdfast-Session` see it."}
         device:
           $ref: "#/components/schemas/Session/properties/device"
           description: "The client that has logged in, that has used the session last, or that is suspicious. Events of the types updated and refreshed have none."
@@ -2567,6 +2584,11 @@ components:
           type: [array, "null"]
           description: Unprotected keys of data to copy from the anonymous session that ends.
           items: {type: string}
+        writable_keys:
+          type: [array, "null"]
+          description: "The only top-level fields of `data` that the user may write; `[]` for none. Without it, the user may write all but `--protected-keys`. At most 8 KiB in total. Needs a service key and feature level 6."
+          maxItems: 256
+          items: {type: string}
     Session:
       type: object
       additionalProperties: false
@@ -2615,6 +2637,8 @@ components:
             sub: {type: string, description: User id of the staff member.}
             sid: {type: string, format: uuid, description: Id of the staff member's own session.}
             reason: {type: string}
+        writable_keys: {type: array, items: {type: string}, description: "The only top-level fields of `data` that the user may write. Absent if the session has no such list."}
+        confined: {const: true, description: "Present if a key that is limited to a tenant created the session. Its token reaches only sessions of that tenant."}
         is_current: {type: boolean, description: "True if this is the session of the request's token, and in the answer to a create."}
     Time:
       type: string

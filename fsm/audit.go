@@ -14,18 +14,24 @@ var errNoAuditYet = session.ErrUpgradePending.With("the audit trail begins once 
 // Audit adds an entry to the audit trail. When it returns nil, a majority of the nodes has stored
 // the entry. Below the feature level that entries need, it returns session.ErrUpgradePending.
 func (s *Sessions) Audit(ctx context.Context, a session.AuditEntry) error {
+	if err := s.awaitFirstRaise(ctx); err != nil {
+		return err
+	}
 	needed := format.CmdAudit.Level(format.FirstVersion)
 	reached, err := s.reachedLevel(ctx, needed)
-	if err == nil && reached == format.LevelFirst {
-		err = s.requireLevel(ctx, needed) // a new cluster reaches its level soon
-	} else if err == nil && reached < needed {
-		err = errNoAuditYet // an upgrade may take long, and changes wait for this call
-	}
 	if err != nil {
 		return err
 	}
+	if reached < needed {
+		return errNoAuditYet // an upgrade may take long, and changes wait for this call
+	}
 	a = a.Trimmed()
-	_, err = s.propose(ctx, format.Envelope{Type: format.CmdAudit}, format.AuditBodyOf(&a))
+	p, err := s.propose(ctx, format.Envelope{Type: format.CmdAudit}, format.AuditBodyOf(&a))
+	if err != nil || !session.CredentialOf(ctx).Revocable() {
+		return err
+	}
+	// The change that follows may not go through the log, so check its credential as of this entry.
+	_, err = s.waitReadable(ctx, session.Consistency{AtLeast: s.machine.IndexAt(p.Index)})
 	return err
 }
 

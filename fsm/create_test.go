@@ -144,7 +144,11 @@ func TestAKeyOfATenantEndsNoSessionOfAnother(t *testing.T) {
 		m := l.members[0]
 		login := func(tenant string) session.Token {
 			l.advance(time.Second)
-			return m.created(session.Create{Actor: service(), UserID: "alice", TenantID: tenant, WithinTenant: tenant == "acme"}).Token
+			actor := service()
+			if tenant == "acme" {
+				actor.TenantID = tenant
+			}
+			return m.created(session.Create{Actor: actor, UserID: "alice", TenantID: tenant}).Token
 		}
 		others := []session.Token{login("globex"), login("globex")}
 		first := login("acme")

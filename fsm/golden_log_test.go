@@ -19,6 +19,7 @@ var newLogs = map[string]func(entries int) []logEntry{
 	"log-history.v1.hex":    chosen(14, 6000).loginHistory,
 	"log-storedkeys.v1.hex": chosen(15, 6000).storedKeys,
 	"log-logouts.v3.hex":    chosen(16, 6000).logouts,
+	"log-access.v1.hex":     func(n int) []logEntry { return chosen(17, 30_000).access(2 * n) },
 }
 
 // Each file holds a log and the state hash after each of its entries. Every later
@@ -92,6 +93,15 @@ func (c *choices) logouts(n int) []logEntry {
 		})
 		entries[i].commands = append(entries[i].commands, logout)
 	}
+	return entries
+}
+
+// access returns a log in which commands name their keys, tenants, and logins.
+func (c *choices) access(n int) []logEntry {
+	c.limiting = true
+	entries := c.storedKeys(n)
+	raise := format.EncodeCommand(format.Envelope{Type: format.CmdLevel}, &format.LevelBody{Level: format.LevelAccess})
+	entries[3].commands = append([][]byte{raise}, entries[3].commands...)
 	return entries
 }
 

@@ -22,6 +22,7 @@ type choices struct {
 	left      []byte
 	seq       [3]uint64 // last request number of each proposing process
 	operating bool      // also choose the newest versions of commands, and more commands that change many sessions
+	limiting  bool      // also choose the fields of format.LevelAccess
 }
 
 // chosen returns choices from n random bytes, which are always the same for one seed.
@@ -162,7 +163,30 @@ func (c *choices) command(now session.Time) []byte {
 			}
 		}
 	}
+	if c.limiting {
+		c.limit(&e, body)
+	}
 	return format.EncodeCommand(e, body)
+}
+
+// limit adds the fields of format.LevelAccess to a command.
+func (c *choices) limit(e *format.Envelope, body format.CommandBody) {
+	if a := e.Actor; a != nil && a.Service {
+		a.TenantID, a.ForUser = oneOf(c, "", "", "", "acme"), c.n(4) == 3
+		e.Key = session.KeyRef{Hash: keyHash(c.n(64)), Name: "web"}
+	} else if a != nil && a.Login != nil {
+		a.Login.Issuer, a.Login.Subject, a.Login.SID = "iss", "sub", oneOf(c, "", "sid")
+	}
+	switch b := body.(type) {
+	case *format.CreateBody:
+		if e.Version > 2 {
+			b.Writable, b.WithinTenant = oneOf(c, nil, []string{}, []string{"a"}), e.Actor != nil && e.Actor.TenantID != ""
+		}
+	case *format.RevokeUserBody:
+		if e.Version > 2 && c.n(2) == 1 {
+			b.Keep = c.id()
+		}
+	}
 }
 
 func (c *choices) body(what format.CommandType) format.CommandBody {
@@ -318,11 +342,8 @@ func replay(t *testing.T, entries []logEntry, between func(m *member, i int)) (h
 }
 
 func TestOneLogMakesOneStateHoweverItIsReplayed(t *testing.T) {
-	for seed := range uint64(4) {
-		entries := chosen(seed, 40_000).history(400)
-		if seed%2 == 1 { // also change more sessions at once than one entry can rewrite
-			entries = chosen(seed, 40_000).loginHistory(400)
-		}
+	for seed, kind := range []func(*choices, int) []logEntry{(*choices).history, (*choices).loginHistory, (*choices).history, (*choices).access} {
+		entries := kind(chosen(uint64(seed), 40_000), 400)
 		want := replay(t, entries, func(*member, int) {})
 		for name, between := range map[string]func(m *member, i int){
 			"flushed now and then": func(m *member, i int) {
@@ -392,7 +413,7 @@ func FuzzApply(f *testing.F) {
 	f.Cleanup(func() { _ = table.Close() })
 	f.Fuzz(func(t *testing.T, raw []byte) {
 		m := emptied(t, table)
-		c := &choices{left: raw, operating: len(raw)%2 == 1}
+		c := &choices{left: raw, operating: len(raw)%2 == 1, limiting: len(raw)%4 == 3}
 		m.Limits.Rewrites = uint64(len(raw) % 3)
 		for i, e := range c.history(min(len(raw)/4, 60)) {
 			if e.commands == nil {

@@ -59,7 +59,7 @@ type census struct {
 	items, takenBytes               uint64
 	versions                        map[uint64]bool   // versions of all items
 	values                          map[string]uint64 // values of the Redis port, by namespace
-	documents, audits               uint64
+	documents, audits, oldAudits    uint64
 	oldHistory                      uint64                     // events that are only in histories
 	history                         map[string]session.EventID // the newest event in the history of each user
 }
@@ -70,7 +70,7 @@ func (c *census) count(key, value []byte) {
 	case format.PrefixSession:
 		c.countSession(format.TailID(key), value)
 	case format.PrefixUser, format.PrefixTenant, format.PrefixSID, format.PrefixSubject, format.PrefixExpiry, format.PrefixGrace, format.PrefixNotBefore, format.PrefixForget,
-		format.PrefixItemOwner, format.PrefixItemExpiry:
+		format.PrefixLogoutEnd, format.PrefixItemOwner, format.PrefixItemExpiry:
 		if !bytes.Equal(value, format.IndexValue) {
 			c.Errorf("index key %x has the value %x", key, value)
 		}
@@ -88,6 +88,10 @@ func (c *census) count(key, value []byte) {
 		r, err := format.DecodeIdempotency(value)
 		if err != nil || !bytes.Equal(format.EncodeIdempotency(&r), value) {
 			c.Errorf("idempotency key %x: %v", key, err)
+		}
+		if spared := string(format.LogoutEndKey(r.Until(), [32]byte(key[1:]))); r.Command == format.CmdLogout && c.pairs[spared] != nil {
+			c.indexes[spared] = true
+			break
 		}
 		c.idempotencies++
 		c.indexes[string(format.ForgetKey(r.Until(), [32]byte(key[1:])))] = true
@@ -114,6 +118,9 @@ func (c *census) count(key, value []byte) {
 		a, err := format.DecodeArchivedAudit(key, value)
 		if b := format.AuditBodyOf(&a); err != nil || !bytes.Equal(b.Append(nil), value) || uint64(a.ID) > c.meta.LastAudit {
 			c.Errorf("audit entry %x: %v", key, err)
+		}
+		if uint64(a.ID) < c.meta.AuditFloor {
+			c.oldAudits++
 		}
 	case format.PrefixStoredKey:
 		c.countKey(key, value)
@@ -282,7 +289,7 @@ func (c *census) checkIndexes() {
 	}
 	for key := range c.pairs {
 		isIndex := key[0] > format.PrefixSession && key[0] <= format.PrefixGrace || key[0] == format.PrefixNotBefore || key[0] == format.PrefixForget ||
-			key[0] == format.PrefixItemOwner || key[0] == format.PrefixItemExpiry
+			key[0] == format.PrefixLogoutEnd || key[0] == format.PrefixItemOwner || key[0] == format.PrefixItemExpiry
 		if isIndex && !c.indexes[key] {
 			c.Errorf("index key %x points at nothing", key)
 		}
@@ -316,15 +323,15 @@ func (c *census) checkMeta() {
 		c.Errorf("meta %+v says another time or cluster than the machine", kept)
 	}
 	type counts struct {
-		sessions, ended, users, events, idempotencies, created, items, takenBytes, documents, audits, oldHistory uint64
+		sessions, ended, users, events, idempotencies, created, items, takenBytes, documents, audits, oldAudits, oldHistory uint64
 	}
 	got := counts{
-		kept.Sessions, kept.Ended, kept.Users, kept.Events, kept.Idempotencies, kept.Created, kept.Items, kept.TakenBytes, kept.Documents, kept.Audits, kept.OldHistory,
+		kept.Sessions, kept.Ended, kept.Users, kept.Events, kept.Idempotencies, kept.Created, kept.Items, kept.TakenBytes, kept.Documents, kept.Audits, kept.OldAudits, kept.OldHistory,
 	}
 	want := counts{
 		sessions: c.sessions, users: uint64(len(c.live)), events: c.events, idempotencies: c.idempotencies,
 		created: kept.Sessions + kept.Ended + kept.Revoked + kept.Expired, items: c.items, takenBytes: c.takenBytes, documents: c.documents, audits: c.audits,
-		oldHistory: c.oldHistory,
+		oldAudits: c.oldAudits, oldHistory: c.oldHistory,
 	}
 	for _, n := range c.ended {
 		want.ended += n

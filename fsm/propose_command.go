@@ -3,6 +3,7 @@ package fsm
 import (
 	"context"
 	"encoding/binary"
+	"errors"
 	"fmt"
 	"io"
 	"sync"
@@ -50,11 +51,33 @@ func (s *Sessions) numberCommand(ctx context.Context, e format.Envelope, body fo
 	if err != nil {
 		return nil, request, err
 	}
+	if e.Key, err = s.checkCredential(ctx); err != nil {
+		return nil, request, err
+	}
 	if request, err = s.numbers.begin(); err != nil {
 		return nil, request, err
 	}
+	reached, _ := s.machine.Level()
 	e.Request, e.ProposedAt, e.Version = &request, now, s.version(e.Type)
-	return format.EncodeCommand(e, body), request, nil
+	return format.EncodeCommand(e.AtLevel(reached), body), request, nil
+}
+
+// checkCredential checks the API key or console login of a request that is about to propose a command.
+// It returns the key, which the machine checks again. The machine knows nothing of keys files and console
+// logouts, so a node that may have missed a revocation waits until it's up to date.
+func (s *Sessions) checkCredential(ctx context.Context) (session.KeyRef, error) {
+	c := session.CredentialOf(ctx)
+	if c == nil {
+		return session.KeyRef{}, nil
+	}
+	if !c.Revocable() {
+		return c.Key, nil
+	}
+	_, err := s.waitReadable(ctx, session.Consistency{})
+	if errors.Is(err, session.ErrStaleNode) {
+		err = session.ErrNoLeader // as for any write that no leader has received
+	}
+	return c.Key, err
 }
 
 // proposeRepeatable commits a command that may take effect more than once. Such a command
@@ -81,37 +104,50 @@ func (s *Sessions) decodeAnswer(raw []byte, index uint64, err error) (format.Rep
 	return p, nil
 }
 
-// proposeAs commits a command on behalf of an actor. It first reads the actor's session, because
-// otherwise anybody could fill the log with invalid tokens. The machine checks the token again
-// when it applies the command.
+// proposeAs commits a command on behalf of an actor. It first checks the actor's credentials, because
+// otherwise anybody could fill the log with invalid ones. The machine checks them again when it applies
+// the command.
 func (s *Sessions) proposeAs(ctx context.Context, what format.CommandType, a session.Actor, idem *session.Idempotency, body format.CommandBody) (format.Reply, error) {
-	if err := s.checkToken(ctx, a, idem); err != nil {
+	if _, err := s.checkActor(ctx, &a, idem); err != nil {
 		return format.Reply{}, err
 	}
 	return s.propose(ctx, format.Envelope{Type: what, Actor: &a, Idem: idem}, body)
 }
 
-// checkToken reads the actor's session as Get does: it can wait for the leader, and it can end
-// the session of a suspicious client. It accepts an ended session only if the Idempotency-Key was
-// used before: the first attempt may have ended the session, and the machine then answers with
-// the outcome of that attempt.
-func (s *Sessions) checkToken(ctx context.Context, a session.Actor, idem *session.Idempotency) error {
-	if a.Session == nil {
-		return nil
+// checkActor checks the actor's session token and login JWT, and returns what the actor may touch. It
+// accepts an ended session or login only if the Idempotency-Key was used before: the first attempt may
+// have ended it, and the machine then answers with the outcome of that attempt.
+func (s *Sessions) checkActor(ctx context.Context, a *session.Actor, idem *session.Idempotency) (session.Access, error) {
+	own, err := s.actorSession(ctx, a)
+	if err == nil && a.Login != nil {
+		err = s.checkLogin(a.Login, session.Time(s.log.Now()))
 	}
-	v, found, err := s.find(ctx, a.Session.ID, &a.Session.Hash, a.Client, session.Consistency{InvalidTokens: a.InvalidTokens})
-	switch {
-	case err != nil:
-		return err
-	case found:
-		return s.recordUse(ctx, &v, a.Client, false)
-	}
-	if idem != nil {
+	ended := errors.Is(err, session.ErrSessionInvalid) || errors.Is(err, session.ErrLoginInvalid)
+	if ended && idem != nil {
 		if _, used, _, err := s.machine.Get(format.IdempotencyKey(idem.Scope)); used || err != nil {
-			return err
+			return a.Access(own), err
 		}
 	}
-	return session.AsOf(session.ErrSessionInvalid, v.Index)
+	return a.Access(own), err
+}
+
+// actorSession reads the actor's session as Get does: it can wait for the leader, and it can end the
+// session of a suspicious client. It returns nil if the actor has no token.
+func (s *Sessions) actorSession(ctx context.Context, a *session.Actor) (*session.Session, error) {
+	if a.Session == nil {
+		return nil, nil
+	}
+	v, found, err := s.find(ctx, a.Session.ID, &a.Session.Hash, a.Client, session.Consistency{InvalidTokens: a.InvalidTokens})
+	if err == nil && !found {
+		err = session.AsOf(session.ErrSessionInvalid, v.Index)
+	}
+	if err == nil {
+		err = s.recordUse(ctx, &v, a.Client, false)
+	}
+	if err != nil {
+		return nil, err
+	}
+	return &v.Session, nil
 }
 
 // replyView returns the session for the answer to a command, as the actor may see it.

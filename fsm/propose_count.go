@@ -34,8 +34,7 @@ func (s *Sessions) countLive(ctx context.Context, of *format.Scope, keep session
 // countEverywhere counts the sessions that "log out everywhere" will end. It returns nil
 // if no count is needed, because the machine knows the number itself. It also returns nil
 // if counting fails, because the logout must succeed without the number.
-func (s *Sessions) countEverywhere(ctx context.Context, c *session.RevokeUser) *uint64 {
-	user, keep := s.revokeUserTarget(c)
+func (s *Sessions) countEverywhere(ctx context.Context, user string, keep session.ID) *uint64 {
 	if user == "" || !s.mayCountEnded(ctx, user) {
 		return nil
 	}
@@ -44,26 +43,6 @@ func (s *Sessions) countEverywhere(ctx context.Context, c *session.RevokeUser) *
 		return nil
 	}
 	return &n
-}
-
-// revokeUserTarget returns the user whose sessions the command ends, and the id of the
-// session that it must not end, if there is one. The user is empty if the actor's
-// session is anonymous or unknown to this node.
-func (s *Sessions) revokeUserTarget(c *session.RevokeUser) (user string, keep session.ID) {
-	switch a := c.Actor; {
-	case a.Session != nil:
-		rec, there, err := s.machine.Session(a.Session.ID)
-		if err != nil || !there {
-			return "", keep
-		}
-		if c.KeepCurrent {
-			keep = rec.ID
-		}
-		return rec.UserID, keep
-	case a.Login != nil:
-		return a.Login.UserID, keep
-	}
-	return c.UserID, keep
 }
 
 // MayCountEnded reports whether the stored number of the user's sessions may include

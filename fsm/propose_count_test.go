@@ -189,7 +189,7 @@ func TestSessionsAreCountedOnlyWhereTheAccountMayBeWrong(t *testing.T) {
 func countedOnlyWhereTheAccountMayBeWrong(t *testing.T, l *memLog) {
 	m := l.members[0]
 	count := func(user string) *uint64 {
-		return m.countEverywhere(t.Context(), &session.RevokeUser{Actor: service(), UserID: user})
+		return m.countEverywhere(t.Context(), user, session.ID{})
 	}
 	l.crowd("eve", int(m.machine.AlwaysDirect()), 2*time.Hour, session.Auth{})
 	l.crowd("ada", many, 2*time.Hour, session.Auth{})
@@ -222,7 +222,7 @@ func TestSessionsThatCannotBeCountedEndAllTheSame(t *testing.T) {
 	must.Do(t, endedByProvider(l))
 	ctx, cancel := context.WithCancel(t.Context())
 	cancel()
-	if n := m.countEverywhere(ctx, &session.RevokeUser{Actor: service(), UserID: "ada"}); n != nil {
+	if n := m.countEverywhere(ctx, "ada", session.ID{}); n != nil {
 		t.Errorf("%d sessions were counted in no time", *n)
 	}
 	l.crowd("ada", 300, time.Hour, session.Auth{Issuer: "iss", Subject: "ada"})

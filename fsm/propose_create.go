@@ -3,6 +3,7 @@ package fsm
 import (
 	"cmp"
 	"context"
+	"errors"
 
 	"github.com/holdfastdb/holdfast/fsm/format"
 	"github.com/holdfastdb/holdfast/session"
@@ -11,7 +12,17 @@ import (
 // Create creates a session and its token. If the actor presents the token of a live
 // session, that session ends in the same command.
 func (s *Sessions) Create(ctx context.Context, c session.Create) (session.Created, error) {
-	data, err := s.cfg.Policy.CheckCreate(c)
+	if s.saved.coversLogin(c.Actor.Login) {
+		return session.Created{}, session.ErrLoginInvalid
+	}
+	if c.Actor.Login != nil {
+		c.Writable = s.cfg.Policy.LoginWritable
+	}
+	access, err := s.creatorAccess(ctx, &c.Actor)
+	if err != nil {
+		return session.Created{}, err
+	}
+	data, err := s.cfg.Policy.CheckStart(access, c.Data, c.Carry, c.Writable)
 	if err != nil {
 		return session.Created{}, err
 	}
@@ -19,9 +30,9 @@ func (s *Sessions) Create(ctx context.Context, c session.Create) (session.Create
 	if err != nil {
 		return session.Created{}, err
 	}
-	token, err := s.begin(ctx, session.Start{
+	token, err := s.begin(ctx, &c.Actor, session.Start{
 		UserID: c.UserID, TenantID: c.TenantID,
-		Idle: idle, Absolute: absolute, Auth: c.Auth, Client: c.Actor.Client, Label: c.Label,
+		Idle: idle, Absolute: absolute, Auth: c.Auth, Label: c.Label, Writable: c.Writable,
 	})
 	if err != nil {
 		return session.Created{}, err
@@ -33,8 +44,12 @@ func (s *Sessions) Create(ctx context.Context, c session.Create) (session.Create
 		Carry: c.Carry, Label: c.Label,
 		MaxPerUser: uint64(s.cfg.Policy.MaxPerUser), Reject: s.cfg.Policy.RejectOverLimit,
 	}
-	if s.version(format.CmdCreate) > 1 {
-		body.Level, body.Methods, body.WithinTenant = c.Auth.Level, c.Auth.Methods, c.WithinTenant
+	version := s.version(format.CmdCreate)
+	if version > 1 {
+		body.Level, body.Methods, body.WithinTenant = c.Auth.Level, c.Auth.Methods, c.Actor.TenantID != ""
+	}
+	if version > 2 { // before that, session.Policy.LimitsOf supplies the list of a session from a login JWT
+		body.Writable = c.Writable
 	}
 	e := format.Envelope{Type: format.CmdCreate, Actor: &c.Actor, Idem: c.Idempotency}
 	p, err := s.propose(ctx, e, &body)
@@ -56,10 +71,24 @@ func (s *Sessions) Create(ctx context.Context, c session.Create) (session.Create
 	return session.Created{Token: session.Token{ID: p.ID, Secret: token.Secret}, View: view}, err
 }
 
+// creatorAccess returns the access with which the actor writes the data of a new session. The session
+// that the new one replaces matters only if the actor forwards data from that session's browser. An
+// invalid token doesn't prevent a login.
+func (s *Sessions) creatorAccess(ctx context.Context, a *session.Actor) (session.Access, error) {
+	if !a.ForUser {
+		return a.Access(nil), nil
+	}
+	own, err := s.actorSession(ctx, a)
+	if errors.Is(err, session.ErrSessionInvalid) {
+		err = nil
+	}
+	return a.Access(own), err
+}
+
 // begin draws the id and the secret of a new session. It refuses everything that the
 // machine would refuse, so that invalid requests do not reach the log. The caller has
 // checked the session's data.
-func (s *Sessions) begin(ctx context.Context, c session.Start) (session.Token, error) {
+func (s *Sessions) begin(ctx context.Context, a *session.Actor, c session.Start) (session.Token, error) {
 	now, err := s.clock(ctx)
 	if err != nil {
 		return session.Token{}, err
@@ -69,9 +98,17 @@ func (s *Sessions) begin(ctx context.Context, c session.Start) (session.Token, e
 		return session.Token{}, err
 	}
 	token.ID = s.ids.Order(token.ID)
-	c.ID = token.ID
-	_, err = session.New(c, now)
-	return token, err
+	c.ID, c.Client = token.ID, a.Client
+	if _, err = session.New(c, now); err != nil {
+		return session.Token{}, err
+	}
+	if a.Service && c.Writable != nil {
+		return token, s.requireLevel(ctx, format.LevelAccess)
+	}
+	if a.TenantID != "" || c.Writable != nil {
+		return token, s.awaitFirstRaise(ctx) // the session would otherwise lack its limits for as long as it lives
+	}
+	return token, nil
 }
 
 // Impersonate creates a session in which the user of the actor's session acts for another
@@ -86,22 +123,30 @@ func (s *Sessions) Impersonate(ctx context.Context, c session.Impersonate) (sess
 	if err := s.requireLevel(ctx, format.LevelDeferred); err != nil {
 		return session.Created{}, err
 	}
-	if len(c.Data) > 0 {
-		var err error
-		if c.Data, err = session.ReceivedObject(c.Data); err != nil {
-			return session.Created{}, err
-		}
+	access, err := s.checkActor(ctx, &c.Actor, c.Idempotency)
+	if err != nil {
+		return session.Created{}, err
+	}
+	if access.Own != nil { // otherwise the request is a repetition, which the machine answers
+		err = access.MayImpersonate()
+	}
+	if err == nil {
+		c.Data, err = s.cfg.Policy.CheckStart(access, c.Data, nil, c.Writable)
+	}
+	if err != nil {
+		return session.Created{}, err
 	}
 	lifetime := cmp.Or(c.Lifetime, session.MaxImpersonation)
-	token, err := s.begin(ctx, session.Start{
-		UserID: c.UserID, TenantID: c.TenantID, Idle: lifetime, Absolute: lifetime, Client: c.Actor.Client,
+	token, err := s.begin(ctx, &c.Actor, session.Start{
+		UserID: c.UserID, TenantID: c.TenantID, Idle: lifetime, Absolute: lifetime, Writable: c.Writable,
 	})
 	if err != nil {
 		return session.Created{}, err
 	}
-	p, err := s.proposeAs(ctx, format.CmdCreate, c.Actor, c.Idempotency, &format.CreateBody{
+	p, err := s.propose(ctx, format.Envelope{Type: format.CmdCreate, Actor: &c.Actor, Idem: c.Idempotency}, &format.CreateBody{
 		ID: token.ID, Hash: token.Hash(), UserID: c.UserID, TenantID: c.TenantID, Data: c.Data,
 		IdleMillis: lifetime.Milliseconds(), AbsMillis: lifetime.Milliseconds(), Reason: c.Reason,
+		WithinTenant: c.Actor.TenantID != "", Writable: c.Writable,
 	})
 	if err != nil {
 		return session.Created{}, err

@@ -31,8 +31,17 @@ type evictionQueue struct {
 type evictionCandidate struct {
 	id     session.ID
 	active session.Time
-	ended  bool // the session has ended, but is still in the table
+	rank   evictionRank
 }
+
+// evictionRank orders the sessions to evict, before their activity does.
+type evictionRank uint8
+
+const (
+	rankEnded    evictionRank = iota // the session has ended, but is still in the table
+	rankConfined                     // a key that is limited to a tenant must not be able to push out the user's other sessions
+	rankOther
+)
 
 const (
 	// maxCandidates limits how many sessions a queue holds.
@@ -112,15 +121,15 @@ func (s *Sessions) chooseEvictions(ctx context.Context, user string, n int, inde
 		if err != nil {
 			return nil, err
 		}
-		if next.ended || (there && rec.LastActiveAt == next.active) {
+		if next.rank == rankEnded || (there && rec.LastActiveAt == next.active) {
 			ids = append(ids, next.id[:]...)
 		}
 	}
 	return ids, nil
 }
 
-// leastActive reads all sessions of a user. It returns the ended ones first, then the
-// least recently active ones.
+// leastActive reads all sessions of a user. It returns them by rank, and the least
+// recently active ones first.
 func (s *Sessions) leastActive(ctx context.Context, user string, index uint64) ([]evictionCandidate, error) {
 	now, err := s.waitReadable(ctx, session.Consistency{AtLeast: s.machine.IndexAt(index)})
 	if err != nil {
@@ -135,20 +144,20 @@ func (s *Sessions) leastActive(ctx context.Context, user string, index uint64) (
 			return err == nil, err
 		}
 		there, err := v.Ops.Apply(&rec, v.Applied)
-		one := evictionCandidate{id: id, active: rec.LastActiveAt, ended: !there || !rec.LiveAt(now)}
-		if one.ended || !s.cfg.Policy.RejectOverLimit && !rec.Impersonated() {
+		one := evictionCandidate{id: id, active: rec.LastActiveAt, rank: rankOther}
+		switch {
+		case !there || !rec.LiveAt(now):
+			one.rank = rankEnded
+		case rec.Confined:
+			one.rank = rankConfined
+		}
+		if one.rank == rankEnded || !s.cfg.Policy.RejectOverLimit && !rec.Impersonated() {
 			all = append(all, one)
 		}
 		return err == nil, err
 	})
 	slices.SortFunc(all, func(a, b evictionCandidate) int {
-		switch {
-		case a.ended && !b.ended:
-			return -1
-		case b.ended && !a.ended:
-			return 1
-		}
-		return cmp.Or(cmp.Compare(a.active, b.active), slices.Compare(a.id[:], b.id[:]))
+		return cmp.Or(cmp.Compare(a.rank, b.rank), cmp.Compare(a.active, b.active), slices.Compare(a.id[:], b.id[:]))
 	})
 	return slices.Clone(all[:min(len(all), maxCandidates)]), err
 }

@@ -2,6 +2,7 @@ package fsm
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"time"
 
@@ -74,6 +75,16 @@ func (s *Sessions) requireLevel(ctx context.Context, needed uint16) error {
 				reached, needed)
 		}
 	}
+}
+
+// awaitFirstRaise waits up to levelTimeout while a new cluster is still at its first feature level. It
+// doesn't wait during an upgrade, which may take long.
+func (s *Sessions) awaitFirstRaise(ctx context.Context) error {
+	err := s.requireLevel(ctx, format.LevelItems)
+	if errors.Is(err, session.ErrUpgradePending) {
+		return nil
+	}
+	return err
 }
 
 // reachedLevel returns the cluster's feature level. If this node has not reached the

@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"github.com/holdfastdb/holdfast/fsm/format"
+	"github.com/holdfastdb/holdfast/fsm/machine"
 	"github.com/holdfastdb/holdfast/session"
 )
 
@@ -23,8 +24,8 @@ const (
 // in which some members may have an older release, returns that error for every repeated
 // token.
 //
-// If the cluster has no majority, RevokeLogin saves the logout on this node and returns no
-// error. The outcome then has a count of 0. See savedLogouts.
+// If this node can't reach a majority, RevokeLogin saves the logout and returns
+// session.ErrLogoutSaved. See savedLogouts.
 func (s *Sessions) RevokeLogin(ctx context.Context, c session.RevokeLogin) (session.Outcome, error) {
 	auth := session.Auth{Issuer: c.Issuer, SID: c.SID, Subject: c.Subject}
 	switch {
@@ -45,7 +46,7 @@ func (s *Sessions) RevokeLogin(ctx context.Context, c session.RevokeLogin) (sess
 	defer cancel()
 	out, err := s.proposeLogout(limited, body)
 	if err != nil && session.CodeOf(err) != session.CodeIdempotencyConflict {
-		return s.saveLogout(body, err)
+		return session.Outcome{}, s.saveLogout(body, err)
 	}
 	if err == nil && out.Count == 0 && c.SID != "" && !body.WithoutSID {
 		s.checkLogoutInVain(c.Issuer)
@@ -97,19 +98,68 @@ func (s *Sessions) Revoke(ctx context.Context, c session.Revoke) (session.Outcom
 	return s.outcome(s.proposeAs(ctx, format.CmdRevoke, c.Actor, c.Idempotency, &format.RevokeBody{Target: c.Target}))
 }
 
-// RevokeUser ends all sessions of a user, and makes all earlier logins of the user
-// invalid.
+// RevokeUser ends all sessions of a user that the actor reaches. It also makes the user's earlier
+// logins invalid, unless the actor is limited to a tenant: a login may be for any tenant.
 func (s *Sessions) RevokeUser(ctx context.Context, c session.RevokeUser) (session.Outcome, error) {
 	if err := session.ValidUserID(c.UserID); err != nil {
 		return session.Outcome{}, err
 	}
-	if err := s.checkToken(ctx, c.Actor, c.Idempotency); err != nil {
+	access, err := s.checkActor(ctx, &c.Actor, c.Idempotency)
+	if err != nil {
 		return session.Outcome{}, err
 	}
-	body := format.RevokeUserBody{UserID: c.UserID, KeepCurrent: c.KeepCurrent, KeepMillis: s.cfg.LogoutKept.Milliseconds()}
-	if s.version(format.CmdRevokeUser) > 1 {
-		body.Counted = s.countEverywhere(ctx, &c)
-	}
+	body := format.RevokeUserBody{UserID: c.UserID, KeepCurrent: c.KeepCurrent, KeepMillis: s.cfg.LogoutKept.Milliseconds(), Keep: c.Keep}
 	e := format.Envelope{Type: format.CmdRevokeUser, Actor: &c.Actor, Idem: c.Idempotency}
+	if c.Actor.Session != nil && access.Own == nil { // the repetition of a request that ended the actor's session
+		return s.outcome(s.propose(ctx, e, &body))
+	}
+	user, err := access.MayRevokeUser(c.UserID)
+	if err != nil {
+		return session.Outcome{}, err
+	}
+	if err := s.checkKept(ctx, access, user, c.Keep); err != nil {
+		return session.Outcome{}, err
+	}
+	version := s.version(format.CmdRevokeUser)
+	if access.TenantID != "" || !c.Keep.IsZero() && version < 3 {
+		return s.revokeEach(ctx, &c, access, user)
+	}
+	if c.KeepCurrent && access.Own != nil {
+		c.Keep = access.Own.ID
+	}
+	if version > 1 {
+		body.Counted = s.countEverywhere(ctx, user, c.Keep)
+	}
 	return s.outcome(s.propose(ctx, e, &body))
+}
+
+// checkKept returns an error unless the session to keep, if there is one, belongs to the user and is
+// within the caller's reach.
+func (s *Sessions) checkKept(ctx context.Context, access session.Access, user string, keep session.ID) error {
+	if keep.IsZero() {
+		return nil
+	}
+	v, found, err := s.find(ctx, keep, nil, session.Client{}, session.Consistency{Strong: true})
+	if err == nil && (!found || v.Session.UserID != user || !access.Reaches(&v.Session)) {
+		err = machine.ErrKeptSession
+	}
+	return err
+}
+
+// revokeEach ends the user's sessions with one command each. The actor's own session ends last, because
+// it authorizes the commands.
+func (s *Sessions) revokeEach(ctx context.Context, c *session.RevokeUser, access session.Access, user string) (session.Outcome, error) {
+	revoke := func(id session.ID) (format.Reply, error) {
+		return s.propose(ctx, format.Envelope{Type: format.CmdRevoke, Actor: &c.Actor}, &format.RevokeBody{Target: id})
+	}
+	others, err := s.reachable(ctx, access, user, func(x *session.Session) (bool, error) { return x.ID != c.Keep && !access.Owns(x), nil })
+	if err != nil {
+		return session.Outcome{}, err
+	}
+	all := session.Outcome{Index: s.machine.Index()}
+	err = s.changeEach(others, &all, revoke)
+	if err == nil && access.Own != nil && !c.KeepCurrent {
+		err = s.changeEach([]session.ID{access.Own.ID}, &all, revoke)
+	}
+	return all, err
 }

@@ -1,6 +1,7 @@
 package fsm
 
 import (
+	"cmp"
 	"context"
 	"time"
 
@@ -9,14 +10,19 @@ import (
 	"github.com/holdfastdb/holdfast/session"
 )
 
-// PatchUser applies one merge patch to all live sessions of a user, or to none of them.
+// PatchUser applies one merge patch to all live sessions of a user, or to none of them. If the actor
+// is limited to a tenant or to the user's rights, it patches one session after the other.
 func (s *Sessions) PatchUser(ctx context.Context, c session.PatchUser) (session.Outcome, error) {
-	patch, err := s.checkPatch(ctx, c.Actor, c.Patch)
+	patch, err := session.ReceivedObject(c.Patch)
+	if err = cmp.Or(err, session.ValidUserID(c.UserID)); err != nil {
+		return session.Outcome{}, err
+	}
+	access, err := s.checkPatch(ctx, &c.Actor, c.Idempotency, patch)
 	if err != nil {
 		return session.Outcome{}, err
 	}
-	if err := session.ValidUserID(c.UserID); err != nil {
-		return session.Outcome{}, err
+	if access.TenantID != "" || !access.WritesAnyField() {
+		return s.patchEach(ctx, &c.Actor, access, c.UserID, patch)
 	}
 	body := format.PatchUserBody{UserID: c.UserID, Patch: patch}
 	p, err := s.proposeAs(ctx, format.CmdPatchUser, c.Actor, c.Idempotency, &body)
@@ -37,6 +43,26 @@ func (s *Sessions) PatchUser(ctx context.Context, c session.PatchUser) (session.
 		}
 	}
 	return s.outcome(p, err)
+}
+
+// patchEach patches the user's sessions with one command each. It changes none of them if the caller may
+// not write the patch to all.
+func (s *Sessions) patchEach(ctx context.Context, a *session.Actor, access session.Access, user string, patch []byte) (session.Outcome, error) {
+	if err := access.MayPatchUser(user); err != nil {
+		return session.Outcome{}, err
+	}
+	ids, err := s.reachable(ctx, access, user, func(x *session.Session) (bool, error) { return true, s.cfg.Policy.CheckPatch(access, x, patch) })
+	if err != nil {
+		return session.Outcome{}, err
+	}
+	all := session.Outcome{Index: s.machine.Index()}
+	err = s.changeEach(ids, &all, func(id session.ID) (format.Reply, error) {
+		return s.propose(ctx, format.Envelope{Type: format.CmdPatch, Actor: a}, &format.PatchBody{Target: id, Patch: patch})
+	})
+	if err == nil {
+		s.noteOverwrite(a, access.Own, patch)
+	}
+	return all, err
 }
 
 // reserveRetryInterval is the pause before the next attempt if room is already reserved
@@ -76,9 +102,9 @@ const releaseTimeout = time.Second
 
 // release gives back the room that was reserved for a patch, so that other patches need
 // not wait until the reservation expires. It acts as a service and not as the sender of
-// the patch, because the sender's session may have ended.
+// the patch, because the sender's session may have ended, or its key may be revoked.
 func (s *Sessions) release(ctx context.Context, b *format.PatchUserBody) {
-	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), releaseTimeout)
+	ctx, cancel := context.WithTimeout(session.WithCredential(context.WithoutCancel(ctx), nil), releaseTimeout)
 	defer cancel()
 	e := format.Envelope{Type: format.CmdReserve, Actor: &session.Actor{Service: true}}
 	_, _ = s.propose(ctx, e, &format.ReserveBody{UserID: b.UserID, Release: b.Reserved})
@@ -97,31 +123,21 @@ func (s *Sessions) checkRoom(ctx context.Context, b *format.PatchUserBody, index
 	})
 }
 
-// checkPatch returns the patch in canonical form, or an error if the actor may not change
-// one of its keys. A service may change protected keys, unless it acts for a session in
-// which staff acts for the user.
-func (s *Sessions) checkPatch(ctx context.Context, a session.Actor, patch []byte) ([]byte, error) {
-	patch, err := s.cfg.Policy.CheckPatch(a, patch)
-	if err != nil || !a.Service || a.Session == nil || len(s.cfg.Policy.ProtectedKeys) == 0 {
-		return patch, err
+// checkPatch checks the actor's credentials, and that it may write the patch to its own session. The
+// patch is in canonical form, or empty.
+func (s *Sessions) checkPatch(ctx context.Context, a *session.Actor, idem *session.Idempotency, patch []byte) (session.Access, error) {
+	access, err := s.checkActor(ctx, a, idem)
+	if err != nil || len(patch) == 0 {
+		return access, err
 	}
-	client := a
-	client.Service = false
-	if _, err := s.cfg.Policy.CheckPatch(client, patch); err == nil {
-		return patch, nil
-	}
-	v, found, err := s.find(ctx, a.Session.ID, &a.Session.Hash, a.Client, session.Consistency{InvalidTokens: a.InvalidTokens})
-	if err == nil && found && v.Session.Impersonated() {
-		err = session.ErrImpersonated.With("the patch changes a protected key, which a session in which staff acts for the user does not permit")
-	}
-	return patch, err // if there is no such session, checkToken refuses the command
+	return access, s.cfg.Policy.CheckPatch(access, access.Own, patch)
 }
 
 // Patch applies a merge patch to the data of a session, changes its label, or both.
 func (s *Sessions) Patch(ctx context.Context, c session.Patch) (session.View, error) {
 	if len(c.Patch) > 0 {
 		var err error
-		if c.Patch, err = s.checkPatch(ctx, c.Actor, c.Patch); err != nil {
+		if c.Patch, err = session.ReceivedObject(c.Patch); err != nil {
 			return session.View{}, err
 		}
 	}
@@ -130,10 +146,26 @@ func (s *Sessions) Patch(ctx context.Context, c session.Patch) (session.View, er
 			return session.View{}, err
 		}
 	}
-	body := format.PatchBody{Target: c.Target, Patch: c.Patch, IfVersion: c.IfVersion, Label: c.Label}
-	p, err := s.proposeAs(ctx, format.CmdPatch, c.Actor, c.Idempotency, &body)
+	access, err := s.checkPatch(ctx, &c.Actor, c.Idempotency, c.Patch)
 	if err != nil {
 		return session.View{}, err
 	}
+	body := format.PatchBody{Target: c.Target, Patch: c.Patch, IfVersion: c.IfVersion, Label: c.Label}
+	p, err := s.propose(ctx, format.Envelope{Type: format.CmdPatch, Actor: &c.Actor, Idem: c.Idempotency}, &body)
+	if err != nil {
+		return session.View{}, err
+	}
+	s.noteOverwrite(&c.Actor, access.Own, c.Patch)
 	return s.replyView(ctx, &p, c.Actor.Session)
+}
+
+// noteOverwrite is called after a patch, with the actor's session from before. It reports if the user has
+// changed an existing field that no list covers, because a backend may have set it and may trust it.
+func (s *Sessions) noteOverwrite(a *session.Actor, before *session.Session, patch []byte) {
+	if s.cfg.OnOverwrite == nil || a.Service && !a.ForUser || before == nil || len(patch) == 0 || s.cfg.Policy.LimitsOf(before).Writable != nil {
+		return
+	}
+	if key, ok := session.Overwritten(before.Data, patch); ok {
+		s.cfg.OnOverwrite(key)
+	}
 }

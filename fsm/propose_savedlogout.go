@@ -28,7 +28,7 @@ const (
 
 // savedLogouts holds the logouts by identity providers that wait for a majority. Most
 // providers send a logout only once. So the node that got it keeps it in a file, and applies
-// it when there is a majority again. Until then, this node refuses the affected sessions, but
+// it when there is a majority again. Until then, this node refuses the affected sessions and logins, but
 // the other nodes don't know of the logout.
 //
 // The file is a JSON list of commands, as format.EncodeCommand encodes them. It exists only
@@ -87,6 +87,16 @@ func (l *savedLogouts) covers(rec *format.SessionRecord) bool {
 		}
 	}
 	return false
+}
+
+// coversLogin reports whether a waiting logout ends the login, which may be nil.
+func (l *savedLogouts) coversLogin(login *session.Login) bool {
+	if login == nil || l.waiting.Load() == nil {
+		return false
+	}
+	var rec format.SessionRecord // the session that the login would create
+	rec.Auth = session.Auth{Issuer: login.Issuer, Subject: login.Subject, SID: login.SID, Method: session.MethodJWT, Time: login.IssuedAt}
+	return l.covers(&rec)
 }
 
 func (l *savedLogouts) list() []format.LogoutBody {
@@ -160,19 +170,20 @@ func (l *savedLogouts) publish(all []format.LogoutBody) {
 	l.waiting.Store(next)
 }
 
-// saveLogout saves a logout that could not be committed because of "reason". If that fails
-// too, it returns the reason, so that the provider may try again.
-func (s *Sessions) saveLogout(body format.LogoutBody, reason error) (session.Outcome, error) {
+// saveLogout saves a logout that could not be committed because of "reason". It always returns an
+// error, so that the provider or a load balancer may try another node: the logout is lost if this node
+// never rejoins the others.
+func (s *Sessions) saveLogout(body format.LogoutBody, reason error) error {
 	first, err := s.saved.add(body)
 	if err != nil {
 		s.cfg.Logger.Error("a back-channel logout is lost unless the identity provider sends it again", "reason", reason, "error", err)
-		return session.Outcome{}, reason
+		return reason
 	}
 	if first {
 		s.cfg.Logger.Warn("the cluster takes no back-channel logouts at the moment: this node applies them later and already refuses their sessions, but the other nodes accept them", "reason", reason)
 	}
 	s.feed.dropSessions(s.endedBySaved)
-	return session.Outcome{Index: s.machine.Index()}, nil
+	return session.ErrLogoutSaved
 }
 
 // endedBySaved reports whether a saved logout ends the session with this id.

@@ -12,20 +12,28 @@ import (
 func (s *Sessions) Index() session.Index { return s.machine.Index() }
 
 // waitReadable waits until this node may answer a read with the given consistency. It
-// returns an estimate of the log's current time, which is never too low. It ignores
-// at.AtLeast if that index is from another cluster. Before it decides that, it asks the
-// leader, because a restore may have changed the id of this cluster, and this node may
-// not know the new one yet.
+// returns an estimate of the log's current time, which is never too low. It returns an error if the
+// request's credential was revoked in the meantime.
 func (s *Sessions) waitReadable(ctx context.Context, at session.Consistency) (session.Time, error) {
+	now, err := s.readLog(ctx, at)
+	if err != nil {
+		return 0, AsSession(err)
+	}
+	return session.Time(now), session.CredentialOf(ctx).Recheck()
+}
+
+// readLog calls Log.Read. It ignores at.AtLeast if that index is from another cluster. Before it
+// decides that, it asks the leader, because a restore may have changed the id of this cluster, and this
+// node may not know the new one yet.
+func (s *Sessions) readLog(ctx context.Context, at session.Consistency) (now int64, err error) {
 	foreign := func() bool { return at.AtLeast.Cluster != s.machine.Public() }
 	if !at.AtLeast.IsZero() && foreign() {
 		now, err := s.log.Read(ctx, 0, true)
 		if err != nil || foreign() {
-			return session.Time(now), AsSession(err)
+			return now, err
 		}
 	}
-	now, err := s.log.Read(ctx, at.AtLeast.Index, at.Strong)
-	return session.Time(now), AsSession(err)
+	return s.log.Read(ctx, at.AtLeast.Index, at.Strong)
 }
 
 // lookupResult says what a lookup in the table of this node has found. The zero value means that

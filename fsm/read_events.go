@@ -92,7 +92,7 @@ func readEventBatch(v *machine.View, q *session.ListEvents, page *session.EventP
 
 func wants(q *session.ListEvents, e *session.Event) bool {
 	return (q.UserID == "" || q.UserID == e.UserID) && (q.TenantID == "" || q.TenantID == e.TenantID) && (q.Session.IsZero() || q.Session == e.SessionID) &&
-		(q.Type == 0 || q.Type == e.Type)
+		(q.Type == 0 || q.Type == e.Type) && (q.Key == "" || q.Key == e.Key)
 }
 
 // following returns the next possible event id.

@@ -1,6 +1,7 @@
 package fsm
 
 import (
+	"cmp"
 	"context"
 	"math"
 	"runtime"
@@ -54,6 +55,8 @@ func newFeed(most int) *feed {
 type subscriber struct {
 	s    *Sessions
 	want session.Follow
+	// filter has the filters of "want" in the form that lists of events use.
+	filter session.ListEvents
 
 	// These fields are for the stored events from before the stream began. They need no
 	// lock, because only the goroutine that calls Next uses them.
@@ -81,8 +84,9 @@ func (s *Sessions) Follow(ctx context.Context, want session.Follow) (session.Str
 	}
 	f := &subscriber{
 		s: s, want: want, wake: make(chan struct{}, 1),
-		resume: session.ListEvents{After: want.After, UserID: want.UserID, TenantID: want.TenantID, Session: want.Session, Type: want.Type, Limit: session.MaxEventLimit},
+		filter: session.ListEvents{After: want.After, UserID: want.UserID, TenantID: want.TenantID, Session: want.Session, Type: want.Type, Key: want.Key, Limit: session.MaxEventLimit},
 	}
+	f.resume = f.filter
 	var err error
 	f.until, err = s.feed.add(f, s.machine)
 	return f, err
@@ -264,8 +268,7 @@ func (d *feed) deliverPage(s *Sessions) (more bool, err error) {
 func (d *feed) enqueue(to map[*subscriber]struct{}, e *session.Event) {
 	for f := range to {
 		switch {
-		case f.want.Type != 0 && f.want.Type != e.Type, f.want.UserID != "" && f.want.UserID != e.UserID,
-			f.want.TenantID != "" && f.want.TenantID != e.TenantID:
+		case !wants(&f.filter, e):
 		case e.ID.Compare(f.want.After) <= 0: // the client got this event from another node
 		case len(f.queue) >= maxQueued:
 			d.slow++
@@ -277,8 +280,32 @@ func (d *feed) enqueue(to map[*subscriber]struct{}, e *session.Event) {
 	}
 }
 
-// Next waits for the next event of the stream.
+// Next waits for the next event of the stream. It ends the stream instead if the credentials with which
+// it began are no longer good.
 func (f *subscriber) Next(ctx context.Context) (session.Event, error) {
+	e, err := f.next(ctx)
+	if ended := cmp.Or(session.CredentialOf(ctx).Recheck(), f.checkToken()); ended != nil {
+		return session.Event{}, ended
+	}
+	return e, err
+}
+
+// checkToken returns an error if the stream's token was replaced and has stopped working. The end of the
+// session is no error, because the stream still has to report it. An open stream doesn't count as a use
+// of the old token, which would end the session.
+func (f *subscriber) checkToken() error {
+	if f.want.Token == nil {
+		return nil
+	}
+	now := session.Time(f.s.log.Now())
+	rec, there, err := f.s.machine.Session(f.want.Token.ID)
+	if err == nil && there && rec.LiveAt(now) && !rec.Accepts(f.want.Token.Hash, now) {
+		return session.ErrSessionInvalid
+	}
+	return err
+}
+
+func (f *subscriber) next(ctx context.Context) (session.Event, error) {
 	for {
 		if e, ok, err := f.earlier(ctx); ok || err != nil {
 			return e, err

@@ -108,18 +108,29 @@ func (s *Sessions) ByID(ctx context.Context, id session.ID, at session.Consisten
 	return v, err
 }
 
-// CheckLogin returns session.ErrLoginInvalid if the login is not newer than the user's
-// last "log out everywhere". A refusal is right even if this node lags behind,
-// because that time never moves back.
+// CheckLogin returns session.ErrLoginInvalid if a logout has ended the login.
 func (s *Sessions) CheckLogin(ctx context.Context, l session.Login, at session.Consistency) error {
-	if _, err := s.waitReadable(ctx, at); err != nil {
+	now, err := s.waitReadable(ctx, at)
+	if err != nil {
 		return err
 	}
-	a, index, err := s.machine.Account(l.UserID)
-	if err == nil && a.Refuses(l.IssuedAt) {
-		err = session.AsOf(session.ErrLoginInvalid, index)
+	return s.checkLogin(&l, now)
+}
+
+// checkLogin checks a login against the logouts that this node knows. A refusal is right even if this
+// node lags behind, because nothing undoes a logout.
+func (s *Sessions) checkLogin(l *session.Login, now session.Time) error {
+	if s.saved.coversLogin(l) {
+		return session.ErrLoginInvalid
 	}
-	return err
+	logouts, index, err := s.machine.Logouts(l, now)
+	if err != nil {
+		return err
+	}
+	if err := l.Check(logouts); err != nil {
+		return session.AsOf(err, index)
+	}
+	return nil
 }
 
 // Introspect returns the sessions of several tokens. If this node does not find the
@@ -164,7 +175,7 @@ func (s *Sessions) Introspect(ctx context.Context, q session.Introspect) (sessio
 		if v.Index.Index > all.Index.Index {
 			all.Index = v.Index // a client that sends this index with its next read gets no older state
 		}
-		if !seen.live || (q.TenantID != "" && q.TenantID != v.Session.TenantID) {
+		if !seen.live || !session.KeyAccess(q.TenantID).Reaches(&v.Session) {
 			continue
 		}
 		if q.Touch {

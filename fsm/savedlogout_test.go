@@ -39,9 +39,8 @@ func TestALogoutWithoutAMajorityIsAppliedWhenThereIsOne(t *testing.T) {
 		_, err := other.RevokeLogin(t.Context(), logout)
 		wantCode(t, err, session.CodeNoLeader)
 		for range 2 { // the provider may repeat it
-			if out, err := m.RevokeLogin(t.Context(), logout); err != nil || out.Count != 0 {
-				t.Fatalf("%+v, %v", out, err)
-			}
+			_, err := m.RevokeLogin(t.Context(), logout)
+			wantCode(t, err, session.CodeOutcomeUnknown)
 		}
 		_, err = stream.Next(t.Context())
 		wantCode(t, err, session.CodeStaleNode)
@@ -53,6 +52,8 @@ func TestALogoutWithoutAMajorityIsAppliedWhenThereIsOne(t *testing.T) {
 			t.Helper()
 			on.mustDead(over)
 			on.mustLive(live)
+			ended := session.Login{UserID: "ada", IssuedAt: logout.IssuedAt, Issuer: "iss", Subject: "ada", SID: "phone"}
+			wantCode(t, on.CheckLogin(t.Context(), ended, session.Consistency{}), session.CodeLoginInvalid)
 			page, err := on.List(t.Context(), session.List{UserID: "ada"})
 			if err != nil || len(page.Sessions) != 1 || page.Sessions[0].ID != live.ID {
 				t.Fatalf("%+v, %v", page, err)

@@ -2,6 +2,7 @@ package session
 
 import (
 	"strconv"
+	"strings"
 	"time"
 )
 
@@ -61,6 +62,14 @@ type AuditEntry struct {
 	IP        string
 	Node      string
 	RequestID string
+}
+
+// Routine reports whether the entry is about sessions or console logins, or about a call that was
+// denied to a key without operator rights. Backends and support staff can cause any number of these
+// entries, so they must not push the others out of the audit trail.
+func (a *AuditEntry) Routine() bool {
+	subject, _, _ := strings.Cut(a.Action, ".")
+	return subject == "session" || subject == "user" || subject == "console" || a.Role != "" && a.Role != RoleOperator
 }
 
 // Trimmed returns the entry with all texts cut to their limits and without control characters.

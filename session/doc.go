@@ -9,4 +9,7 @@
 // Start with [Session] in session.go. [New] begins a session, and its methods
 // return changed copies. A session ends when it expires ([Session.LiveAt]), is
 // revoked or is evicted. No method makes an ended session live again.
+//
+// credential.go decides whether a caller's credentials are still good, and [Access] what the caller
+// may touch.
 package session

@@ -84,6 +84,9 @@ var (
 	ErrInternal             = &Error{Code: CodeInternal, Detail: "the node failed to answer: see its log"}
 )
 
+// ErrLogoutSaved is the response to a provider's logout that only the receiving node knows so far.
+var ErrLogoutSaved = ErrOutcomeUnknown.With("this node has saved the logout, but can't reach a majority, so other nodes may still accept the sessions: send it again, preferably to another node")
+
 // Error returns the code and the detail.
 func (e *Error) Error() string { return string(e.Code) + ": " + e.Detail }
 

@@ -93,6 +93,8 @@ type Event struct {
 	// Impersonator is the user id of the member of the staff who acts for the user in this
 	// session, or empty.
 	Impersonator string
+	// Key is the name of the API key whose request caused the event, or empty.
+	Key string
 	// Device is set for the events of histories. It is that of the session, or the client of a
 	// refused login. FirstUserAgent is always empty.
 	Device Device

@@ -13,6 +13,7 @@ type Impersonate struct {
 	UserID      string
 	TenantID    string
 	Data        []byte
+	Writable    []string      // as in Create
 	Lifetime    time.Duration // 0 means MaxImpersonation
 	Reason      string
 	Idempotency *Idempotency

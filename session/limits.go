@@ -1,6 +1,7 @@
 package session
 
 import (
+	"slices"
 	"strings"
 	"time"
 	"unicode"
@@ -24,7 +25,9 @@ const (
 	MaxUserAgentBytes = 512 // a longer one is cut
 	MaxIPBytes        = 64
 	MaxCarryKeys      = 64
-	MaxNetworks       = 8 // remembered by a session
+	MaxWritableKeys   = 256
+	MaxWritableBytes  = 8 << 10 // all writable keys of a session together
+	MaxNetworks       = 8       // remembered by a session
 	DefaultListLimit  = 50
 	MaxListLimit      = 200
 	MaxIntrospect     = 100 // tokens in one request
@@ -63,6 +66,28 @@ func ValidTenantID(s string) error { return validName("tenant_id", s, MaxTenantI
 
 // ValidLabel returns an error if s cannot be a device's label.
 func ValidLabel(s string) error { return validName("label", s, MaxLabelBytes) }
+
+// ValidWritable returns an error if a session can't have this list of writable keys.
+func ValidWritable(keys []string) error {
+	size := 0
+	for _, key := range keys {
+		if size += len(key); !utf8.ValidString(key) {
+			return ErrInvalidRequest.With("writable_keys has an entry that is not valid UTF-8")
+		}
+	}
+	if len(keys) > MaxWritableKeys || size > MaxWritableBytes {
+		return ErrInvalidRequest.With("writable_keys has %d entries with %d bytes; the limits are %d and %d: nest the fields under fewer top-level keys",
+			len(keys), size, MaxWritableKeys, MaxWritableBytes)
+	}
+	return nil
+}
+
+// SortedKeys returns a sorted copy of a list without duplicates. It returns nil only for nil.
+func SortedKeys(keys []string) []string {
+	sorted := slices.Clone(keys)
+	slices.Sort(sorted)
+	return slices.Compact(sorted)
+}
 
 // ValidAuth returns an error if one of the fields is not valid.
 func ValidAuth(a Auth) error {

@@ -58,6 +58,8 @@ var releasedLimits = map[string]struct{ now, then int64 }{
 	"MaxUserAgentBytes":   {MaxUserAgentBytes, 512},
 	"MaxIPBytes":          {MaxIPBytes, 64},
 	"MaxCarryKeys":        {MaxCarryKeys, 64},
+	"MaxWritableKeys":     {MaxWritableKeys, 256},
+	"MaxWritableBytes":    {MaxWritableBytes, 8 << 10},
 	"MaxNetworks":         {MaxNetworks, 8},
 	"DefaultListLimit":    {DefaultListLimit, 50},
 	"MaxListLimit":        {MaxListLimit, 200},

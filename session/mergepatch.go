@@ -1,6 +1,9 @@
 package session
 
-import "slices"
+import (
+	"bytes"
+	"slices"
+)
 
 // mergePatch applies a merge patch (RFC 7396) to the target, a canonical JSON object. The
 // patch must be an object too. The result is canonical and shares no memory with target or
@@ -32,6 +35,27 @@ func topLevelKeys(object []byte) []string {
 		c.value()
 	}
 	return keys
+}
+
+// Overwritten returns a top-level key that the data has, and to which a patch gives another value.
+// Both must be canonical objects. The key is cut to a length that a message can quote.
+func Overwritten(data, patch []byte) (key string, ok bool) {
+	d, p := &cursor{in: data}, &cursor{in: patch}
+	old := d.key()
+	for next := p.key(); next != nil; next = p.key() {
+		for ; old != nil && compareKeys(old, next) < 0; old = d.key() {
+			d.value()
+		}
+		value := p.value()
+		if old == nil || compareKeys(old, next) != 0 {
+			continue
+		}
+		if !bytes.Equal(d.value(), value) {
+			return trimmed(string(unquoted(next)), maxQuotedKey), true
+		}
+		old = d.key()
+	}
+	return "", false
 }
 
 // Pick returns a canonical object with the given top-level keys of a JSON object, and

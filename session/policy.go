@@ -1,6 +1,7 @@
 package session
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
 	"slices"
@@ -14,9 +15,12 @@ type Policy struct {
 	AbsoluteTimeout time.Duration // the default, and the maximum for logins without a service key
 	TouchInterval   time.Duration // activity is recorded at most once in this time
 	ProtectedKeys   []string      // top-level keys of data that only callers with a service key may change
-	MaxPerUser      int           // 0 means no limit
-	RejectOverLimit bool          // at MaxPerUser, refuse the login instead of evicting the least recently active session
-	ClientChange    ClientChange  // the reaction to a suspicious client
+	// LoginWritable lists the only keys that users may write in sessions from login JWTs. It is nil
+	// if there is no such list. The tag keeps the digest of a policy without one as in older releases.
+	LoginWritable   []string     `json:",omitzero"`
+	MaxPerUser      int          // 0 means no limit
+	RejectOverLimit bool         // at MaxPerUser, refuse the login instead of evicting the least recently active session
+	ClientChange    ClientChange // the reaction to a suspicious client
 }
 
 // DefaultPolicy returns the policy of a node without settings.
@@ -49,6 +53,9 @@ func (p Policy) Validate() error {
 		if key == "" || !utf8.ValidString(key) {
 			faults = append(faults, fmt.Errorf("protected-keys contains %q, which is not a valid key", key))
 		}
+	}
+	if ValidWritable(p.LoginWritable) != nil {
+		faults = append(faults, fmt.Errorf("jwt-writable-keys must have at most %d entries, with %d bytes of UTF-8 in total", MaxWritableKeys, MaxWritableBytes))
 	}
 	return errors.Join(faults...)
 }
@@ -90,39 +97,50 @@ func (p Policy) Timeouts(c Create) (idle, absolute time.Duration, err error) {
 	return idle, absolute, nil
 }
 
-// CheckPatch returns the canonical form of a merge patch that a client has sent. The error
-// is ErrProtectedKey if the patch sets or removes one of ProtectedKeys and the caller has
-// no service key. Other errors are those of ReceivedObject.
-func (p Policy) CheckPatch(a Actor, patch []byte) ([]byte, error) {
-	patch, err := ReceivedObject(patch)
-	if err != nil || a.Service {
-		return patch, err
+// Protects reports whether ProtectedKeys covers a key.
+func (p Policy) Protects(key string) bool { return p.LimitsOf(nil).protects(key) }
+
+// LimitsOf returns the limits for the data that a session's user writes. A session from a login JWT
+// may predate LoginWritable, and then has no list of its own.
+func (p Policy) LimitsOf(s *Session) FieldLimits {
+	limits := FieldLimits{Protected: p.ProtectedKeys}
+	switch {
+	case s == nil:
+	case s.Writable == nil && s.Auth.Method == MethodJWT:
+		limits.Writable = p.LoginWritable
+	default:
+		limits.Writable = s.Writable
 	}
-	return patch, p.checkKeys(topLevelKeys(patch))
+	return limits
 }
 
-// CheckCreate returns the canonical form of Data, or nil if there is none. The error is
-// ErrProtectedKey if Data has one of ProtectedKeys and the caller has no service key.
-// Carry must not name one of them, even with a service key, because their values would
-// come from an anonymous session and not from the caller.
-func (p Policy) CheckCreate(c Create) ([]byte, error) {
-	if err := p.checkKeys(c.Carry); err != nil {
+// CheckPatch returns an error unless the caller may apply a merge patch to a session, which may be
+// nil if it's unknown. The patch must be in canonical form.
+func (p Policy) CheckPatch(a Access, s *Session, patch []byte) error {
+	limits := p.LimitsOf(s)
+	if a.WritesAnyField() || limits.Writable == nil && len(limits.Protected) == 0 {
+		return nil
+	}
+	return a.MayWrite(topLevelKeys(patch), limits)
+}
+
+// CheckStart returns the canonical form of a new session's data, or nil if there is none. The caller
+// must be allowed to write the data and the carried keys, both in the new session, which gets the list
+// "writable", and in its own. Not even a service key may carry one of ProtectedKeys, because the value
+// would come from an anonymous session.
+func (p Policy) CheckStart(a Access, data []byte, carry, writable []string) ([]byte, error) {
+	if at := slices.IndexFunc(carry, p.Protects); at >= 0 {
+		return nil, errProtected(carry[at])
+	}
+	if len(carry) > MaxCarryKeys {
+		return nil, ErrInvalidRequest.With("carry names %d keys; the limit is %d", len(carry), MaxCarryKeys)
+	}
+	if err := a.MayWrite(carry, FieldLimits{Writable: writable}); err != nil || len(data) == 0 {
 		return nil, err
 	}
-	if len(c.Carry) > MaxCarryKeys {
-		return nil, ErrInvalidRequest.With("carry names %d keys; the limit is %d", len(c.Carry), MaxCarryKeys)
+	data, err := ReceivedObject(data)
+	if err != nil {
+		return nil, err
 	}
-	if len(c.Data) == 0 {
-		return nil, nil
-	}
-	return p.CheckPatch(c.Actor, c.Data)
-}
-
-func (p Policy) checkKeys(keys []string) error {
-	for _, k := range keys {
-		if slices.Contains(p.ProtectedKeys, k) {
-			return ErrProtectedKey.With("only a service key may change the data key %q", k)
-		}
-	}
-	return nil
+	return data, cmp.Or(p.CheckPatch(a, &Session{Writable: writable}, data), p.CheckPatch(a, a.Own, data))
 }

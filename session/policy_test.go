@@ -5,6 +5,8 @@ import (
 	"strings"
 	"testing"
 	"time"
+
+	"github.com/holdfastdb/holdfast/scripts/harness/must"
 )
 
 func TestPolicyBoundsTimeouts(t *testing.T) {
@@ -76,26 +78,55 @@ func TestPolicyNamesEveryFaultAtOnce(t *testing.T) {
 	}
 }
 
-func TestProtectedKeysNeedAService(t *testing.T) {
+func TestPolicy_FieldLimits(t *testing.T) {
 	p := DefaultPolicy()
-	p.ProtectedKeys = []string{"roles"}
-	refusal := func(_ []byte, err error) error { return err }
-	for name, c := range map[string]struct {
-		err  error
-		want error
-	}{
-		"set by a browser":     {refusal(p.CheckPatch(Actor{}, []byte(`{"roles":["admin"]}`))), ErrProtectedKey},
-		"removed by a browser": {refusal(p.CheckPatch(Actor{}, []byte(`{"\u0072oles":null}`))), ErrProtectedKey},
-		"nested":               {refusal(p.CheckPatch(Actor{}, []byte(`{"x":{"roles":1}}`))), nil},
-		"set by a service":     {refusal(p.CheckPatch(Actor{Service: true}, []byte(`{"roles":[]}`))), nil},
-		"at login":             {refusal(p.CheckCreate(Create{Data: []byte(`{"roles":[]}`)})), ErrProtectedKey},
-		"carried":              {refusal(p.CheckCreate(Create{Actor: Actor{Service: true}, Carry: []string{"roles"}})), ErrProtectedKey},
-		"too many carried":     {refusal(p.CheckCreate(Create{Carry: make([]string, MaxCarryKeys+1)})), ErrInvalidRequest},
-		"no object":            {refusal(p.CheckPatch(Actor{Service: true}, []byte(`[]`))), ErrInvalidRequest},
-		"no data":              {refusal(p.CheckCreate(Create{})), nil},
+	p.ProtectedKeys, p.LoginWritable = []string{"roles", "can_*"}, []string{"theme"}
+	plain, listed, closed := &Session{}, &Session{Writable: []string{"cart", "roles"}}, &Session{Writable: []string{}}
+	fromLogin, staff := &Session{Auth: Auth{Method: MethodJWT}}, &Session{Writable: []string{}, Impersonator: Impersonator{UserID: "sam", SessionID: ID{1}}}
+	user, backend, forwarding := Actor{}, Actor{Service: true}, Actor{Service: true, ForUser: true}
+	patch := func(a Actor, s *Session, text string) error {
+		return p.CheckPatch(a.Access(s), s, must.Get(ReceivedObject([]byte(text)))(t))
+	}
+	start := func(a Actor, own *Session, data string, carry, writable []string) error {
+		_, err := p.CheckStart(a.Access(own), []byte(data), carry, writable)
+		return err
+	}
+	for name, c := range map[string]struct{ err, want error }{
+		"protected":                 {patch(user, plain, `{"roles":["admin"]}`), ErrProtectedKey},
+		"protected, removed":        {patch(user, plain, `{"\u0072oles":null}`), ErrProtectedKey},
+		"protected by a prefix":     {patch(user, plain, `{"can_pay":true}`), ErrProtectedKey},
+		"protected name, nested":    {patch(user, plain, `{"x":{"roles":1}}`), nil},
+		"protected, but listed":     {patch(user, listed, `{"roles":1}`), ErrProtectedKey},
+		"listed":                    {patch(user, listed, `{"cart":1}`), nil},
+		"partly listed":             {patch(user, listed, `{"cart":1,"plan":1}`), ErrProtectedKey},
+		"empty list":                {patch(user, closed, `{"cart":1}`), ErrProtectedKey},
+		"login, listed":             {patch(user, fromLogin, `{"theme":1}`), nil},
+		"login, not listed":         {patch(user, fromLogin, `{"cart":1}`), ErrProtectedKey},
+		"backend":                   {patch(backend, closed, `{"roles":[]}`), nil},
+		"backend for a browser":     {patch(forwarding, closed, `{"cart":1}`), ErrProtectedKey},
+		"backend for staff":         {patch(backend, staff, `{"cart":1}`), ErrImpersonated},
+		"start, protected":          {start(user, nil, `{"roles":[]}`, nil, nil), ErrProtectedKey},
+		"start, not listed":         {start(user, nil, `{"plan":1}`, nil, p.LoginWritable), ErrProtectedKey},
+		"start, carry not listed":   {start(user, nil, "", []string{"plan"}, p.LoginWritable), ErrProtectedKey},
+		"start, old session's list": {start(forwarding, closed, `{"plan":1}`, nil, nil), ErrProtectedKey},
+		"start, backend":            {start(backend, nil, `{"plan":1}`, nil, []string{}), nil},
+		"start, protected carry":    {start(backend, nil, "", []string{"roles"}, nil), ErrProtectedKey},
+		"start, too many to carry":  {start(user, nil, "", make([]string, MaxCarryKeys+1), nil), ErrInvalidRequest},
+		"start, data is no object":  {start(backend, nil, `[]`, nil, nil), ErrInvalidRequest},
+		"start, no data":            {start(user, nil, "", nil, []string{}), nil},
 	} {
 		if !errors.Is(c.err, c.want) {
-			t.Errorf("%s: %v", name, c.err)
+			t.Errorf("%s: got %v, want %v", name, c.err, c.want)
+		}
+	}
+}
+
+func TestOverwritten(t *testing.T) {
+	for patch, want := range map[string]string{
+		`{"a":1}`: "", `{"b":"x","new":1}`: "", `{"b":"y"}`: "b", `{"a":1,"d":null}`: "d", `{"b":"x","d":{"e":2}}`: "d", `{}`: "",
+	} {
+		if got, ok := Overwritten([]byte(`{"b":"x","d":{"e":1}}`), []byte(patch)); got != want || ok != (want != "") {
+			t.Errorf("Overwritten(%s) = %q, %t; want %q", patch, got, ok, want)
 		}
 	}
 }

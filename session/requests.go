@@ -5,23 +5,6 @@ import (
 	"time"
 )
 
-// Actor identifies the caller of a command. The state machine checks the caller's rights
-// when it applies the command.
-type Actor struct {
-	Service bool   // has a service or operator API key: may act for any user, and change protected keys of the data
-	Session *Proof // the caller has sent the token of this session, possibly together with an API key
-	Login   *Login // the caller has sent this login JWT
-	Client  Client
-	// InvalidTokens limits commands with invalid tokens; nil means no limit.
-	InvalidTokens InvalidTokenLimiter
-}
-
-// Login holds the claims of a verified login JWT.
-type Login struct {
-	UserID   string
-	IssuedAt Time // iat, or when the user authenticated if that is earlier
-}
-
 // Idempotency identifies a request with an Idempotency-Key. Scope is a hash of this key,
 // the caller, and the request's method and path. Body is a hash of the request's body.
 type Idempotency struct {
@@ -39,7 +22,7 @@ type Create struct {
 	IdleTimeout     time.Duration
 	AbsoluteTimeout time.Duration
 	Auth            Auth
-	WithinTenant    bool     // the limit of sessions for each user counts and ends only those of TenantID
+	Writable        []string // the only data keys that the user may write; nil means that there is no such list
 	Carry           []string // data keys to copy from the anonymous session that ends
 	Label           string
 	Idempotency     *Idempotency
@@ -69,7 +52,7 @@ type Patch struct {
 	Idempotency *Idempotency
 }
 
-// PatchUser changes the data of all live sessions of a user.
+// PatchUser changes the data of all live sessions of a user that the actor reaches.
 type PatchUser struct {
 	Actor       Actor
 	UserID      string
@@ -143,6 +126,7 @@ type ListEvents struct {
 	TenantID    string
 	Session     ID
 	Type        EventType
+	Key         string // name of the API key that caused the event
 	Limit       int
 	Consistency Consistency
 }
@@ -202,14 +186,19 @@ type Follow struct {
 	UserID   string
 	TenantID string
 	Type     EventType
+	Key      string
 	After    EventID
+	// Token is set for the stream of a session's holder. The stream ends once the session no longer
+	// accepts this token.
+	Token *Proof
 }
 
 // Stream delivers events in order and each event once, as soon as the node has
 // applied them.
 type Stream interface {
 	// Next waits for the next event. An error ends the stream. ErrOverloaded means that
-	// the reader was too slow. Other errors are ctx.Err(), ErrStaleNode and ErrDraining.
+	// the reader was too slow. Other errors are ctx.Err(), ErrStaleNode, ErrDraining, and those of
+	// credentials that are no longer good.
 	Next(ctx context.Context) (Event, error)
 	// Close ends the stream.
 	Close()
@@ -222,12 +211,13 @@ type Revoke struct {
 	Idempotency *Idempotency
 }
 
-// RevokeUser ends all sessions of a user. It also invalidates all login JWTs that the
-// user has got so far.
+// RevokeUser ends all sessions of a user that the actor reaches. Unless the actor is limited to a
+// tenant, it also invalidates all login JWTs that the user has got so far.
 type RevokeUser struct {
 	Actor       Actor
 	UserID      string // empty means the caller's own user
 	KeepCurrent bool
+	Keep        ID // a session of the user that doesn't end; for actors without a session
 	Idempotency *Idempotency
 }
 

@@ -22,6 +22,15 @@ type Session struct {
 	IdleTimeout       time.Duration // whole milliseconds
 	AbsoluteExpiresAt Time
 
+	// Writable lists the only top-level keys of Data that the user may write, sorted. It is nil if the
+	// session has no such list, and empty if the user may write nothing.
+	Writable []string
+	// Confined is set if a key that is limited to a tenant created the session. That key can name any
+	// user, so the session's token reaches only sessions of the same tenant.
+	Confined bool
+	// KeptLogin is set if a step-up has renewed Auth.Time but kept an earlier login at the provider.
+	KeptLogin bool
+
 	Auth   Auth
 	Device Device
 	// Networks are the earlier networks of the session, the most recent last. Those of
@@ -95,6 +104,8 @@ type Start struct {
 	Auth     Auth
 	Client   Client
 	Label    string
+	Writable []string
+	Confined bool
 }
 
 // New returns a session that begins at the given time. The error is ErrPayloadTooLarge if
@@ -116,7 +127,7 @@ func New(c Start, at Time) (Session, error) {
 		ID: c.ID, UserID: c.UserID, TenantID: c.TenantID, Data: data, Version: 1,
 		CreatedAt: at, UpdatedAt: at, LastActiveAt: at,
 		IdleTimeout: c.Idle.Truncate(time.Millisecond), AbsoluteExpiresAt: at.Add(c.Absolute),
-		Auth: c.Auth,
+		Auth: c.Auth, Writable: SortedKeys(c.Writable), Confined: c.Confined,
 		Device: Device{
 			IP: client.IP, UserAgent: client.UserAgent,
 			FirstIP: client.IP, FirstUserAgent: client.UserAgent, Label: c.Label,
@@ -132,7 +143,7 @@ func (c Start) valid() error {
 	if c.Idle < MinIdle || c.Idle > min(c.Absolute, MaxIdle) || c.Absolute > MaxAbsolute {
 		return ErrInvalidRequest.With("an idle timeout of %v and an absolute one of %v are out of bounds", c.Idle, c.Absolute)
 	}
-	return cmp.Or(ValidUserID(c.UserID), ValidTenantID(c.TenantID), ValidLabel(c.Label), ValidAuth(c.Auth))
+	return cmp.Or(ValidUserID(c.UserID), ValidTenantID(c.TenantID), ValidLabel(c.Label), ValidAuth(c.Auth), ValidWritable(c.Writable))
 }
 
 // Patched returns the session with a merge patch applied to Data, and whether Data has

@@ -1,6 +1,7 @@
 package session
 
 import (
+	"cmp"
 	"slices"
 	"strings"
 	"time"
@@ -32,6 +33,28 @@ type FormerSecret struct {
 	Hash  SecretHash
 	Until Time
 	Auth  Auth
+}
+
+var errOtherSubject = ErrLoginInvalid.With("the login belongs to another person than the session: its subject differs, but its issuer is the same")
+
+// Renewed returns the login that a session has after a step-up. The issuer, subject, and sid stay
+// unless the step-up names others, because the provider's logouts find the session by them. The level
+// and the methods never stay: they describe how the user has just authenticated.
+func (a Auth) Renewed(next Auth) (Auth, error) {
+	otherIssuer := next.Issuer != "" && next.Issuer != a.Issuer
+	switch {
+	case otherIssuer && (a.Issuer == "" || next.Subject != "" || next.SID != ""):
+		return next, nil // subjects and sids of different issuers are unrelated
+	case next.Subject != "" && a.Subject != "" && next.Subject != a.Subject:
+		return a, errOtherSubject
+	}
+	next.Issuer, next.Subject, next.SID = a.Issuer, cmp.Or(next.Subject, a.Subject), cmp.Or(next.SID, a.SID)
+	return next, nil
+}
+
+// SameLogin reports whether both name the same login at the same provider.
+func (a Auth) SameLogin(other Auth) bool {
+	return a.Issuer == other.Issuer && a.Subject == other.Subject && a.SID == other.SID
 }
 
 // SteppedUp returns the session with a new login and a new secret. The error is

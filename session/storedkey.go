@@ -15,6 +15,9 @@ const (
 	KeyUseKept = 400 * 24 * time.Hour
 )
 
+// RoleOperator is the role of keys that manage the cluster.
+const RoleOperator = "operator"
+
 // KeyHash is the SHA-256 of the text of a key. It identifies the key, but cannot be used as one.
 type KeyHash [32]byte
 

@@ -30,6 +30,7 @@
 //   - Checking a key takes the same time whichever entry of the file matches. The text of a key is never stored.
 //   - A key that the cluster has revoked is refused although the file has it. Once the cluster has created or revoked a key, a
 //     node that cannot prove that it is up to date accepts no key, only requests that are signed with the cluster key.
+//     Neither does a node that is still joining, because it doesn't know yet whether the cluster has.
 //   - If a file cannot be read or parsed, the keys loaded before remain valid.
 //   - A JWT chooses neither its algorithm nor its key. Both come from the issuer's key set, where each key is fixed
 //     to one algorithm. The headers jwk, jku, x5u and x5c are ignored.

@@ -23,7 +23,7 @@ const (
 	RoleService Role = "service"
 	// RoleOperator is for people and tools that run the cluster. It permits everything that RoleService does, and all
 	// calls under /cluster/.
-	RoleOperator Role = "operator"
+	RoleOperator Role = session.RoleOperator
 	// RoleSupport is for support staff. It permits them to list, find and end sessions and to list events, but not to read the
 	// data of sessions.
 	RoleSupport Role = "support"

@@ -21,7 +21,7 @@ import (
 type Keys struct {
 	path     string // "" without a keys file
 	optional bool   // the file may be missing until it exists for the first time
-	set      atomic.Pointer[[]Key]
+	set      atomic.Pointer[loadedKeys]
 	modified atomic.Pointer[time.Time] // when the file was changed, as of the last Reload; nil until there is a file
 	cluster  atomic.Pointer[Cluster]   // nil until Join
 	use      keyUse
@@ -30,12 +30,18 @@ type Keys struct {
 	watchers map[*watcher]struct{}
 }
 
+// loadedKeys are the keys of the keys file.
+type loadedKeys struct {
+	keys   []Key
+	byHash map[session.KeyHash]*Key // for keys that a caller has already proved to have
+}
+
 // Cluster tells Keys what this node knows about the keys of the cluster. Its functions run for every request, so they must not
 // wait.
 type Cluster struct {
 	Stored func() *session.StoredKeys
-	// Current reports whether this node has proved within --max-staleness that it is up to date.
-	Current func() bool
+	// Standing says how well this node knows the state of the cluster.
+	Standing func() session.Standing
 }
 
 // OpenKeys reads a keys file. A missing file is an error, because it usually means that the path is misspelled.
@@ -45,7 +51,7 @@ func OpenKeys(path string) (*Keys, error) { return openKeys(&Keys{path: path}) }
 func OpenOptionalKeys(path string) (*Keys, error) { return openKeys(&Keys{path: path, optional: true}) }
 
 func openKeys(k *Keys) (*Keys, error) {
-	k.set.Store(new([]Key))
+	k.set.Store(new(loadedKeys))
 	if err := k.Reload(); err != nil {
 		return nil, err
 	}
@@ -71,7 +77,11 @@ func (k *Keys) Reload() error {
 	if err != nil {
 		return err
 	}
-	k.set.Store(&set)
+	file := &loadedKeys{keys: set, byHash: make(map[session.KeyHash]*Key, len(set))}
+	for i := range set {
+		file.byHash[set[i].hash] = &set[i]
+	}
+	k.set.Store(file)
 	k.modified.Store(&modified)
 	k.Changed()
 	return nil
@@ -89,7 +99,7 @@ func (k *Keys) Modified() time.Time {
 }
 
 // File returns the keys of the keys file. The caller must not change them.
-func (k *Keys) File() []Key { return *k.set.Load() }
+func (k *Keys) File() []Key { return k.set.Load().keys }
 
 var noStoredKeys session.StoredKeys
 
@@ -101,14 +111,14 @@ func (k *Keys) stored() *session.StoredKeys {
 }
 
 // ErrOutdated refuses a request because this node is Outdated.
-var ErrOutdated = session.ErrStaleNode.With("This node has lost contact with the other nodes, and the key may have been revoked meanwhile. " +
-	"Ask another node, or run the holdfast command on a machine that has the cluster key.")
+var ErrOutdated = session.ErrStaleNode.With("This node hasn't joined its cluster yet or has lost contact with it, so it can't tell whether the key was revoked. " +
+	"Ask another node, or run the holdfast command without a key on a machine that has the cluster key.")
 
 // Outdated reports whether the cluster may have revoked keys without this node's knowledge. Find then accepts no key. If the
-// cluster has never created or revoked one, the file alone counts, and operators can use it during an outage.
+// cluster has never created or revoked one, the file alone counts on its members, and operators can use it during an outage.
 func (k *Keys) Outdated() bool {
 	c := k.cluster.Load()
-	return c != nil && c.Stored().Decisions() > 0 && !c.Current()
+	return c != nil && !c.Stored().Complete(c.Standing())
 }
 
 // Find returns the service, operator or support key with this text.
@@ -193,14 +203,35 @@ func (k *Keys) WithState(name, sum string) (Key, bool) {
 	return Key{}, false
 }
 
-// Revoked reports whether the cluster has revoked a key that Find or FindRedis has returned. It is faster than Holds.
-func (k *Keys) Revoked(key Key) bool { return k.stored().ByHash[key.hash].Revoked != 0 }
-
-// Holds reports whether a key that Find or FindRedis has returned is still valid, with the same rights.
+// Holds reports whether a key that Find or FindRedis has returned is still valid, with the same rights. It is fast enough to
+// run several times for each request.
 func (k *Keys) Holds(key Key) bool {
-	now, ok := k.byHash(key.hash)
-	return key.signed || ok && key.Role == now.Role && key.Tenant == now.Tenant && key.NoFlush == now.NoFlush &&
-		slices.Equal(key.Namespaces, now.Namespaces)
+	stored := k.stored()
+	if key.signed || stored.Revoked(key.hash) {
+		return key.signed
+	}
+	if now := stored.ByHash[key.hash]; now.Valid() {
+		return key.sameRights(StoredKey(key.hash, &now))
+	}
+	now := k.set.Load().byHash[key.hash]
+	return now != nil && key.sameRights(*now)
+}
+
+func (k Key) sameRights(other Key) bool {
+	return k.Role == other.Role && k.Tenant == other.Tenant && k.NoFlush == other.NoFlush && slices.Equal(k.Namespaces, other.Namespaces)
+}
+
+// Credential returns the credential of a request with a key that Find, FindRedis, or WithState has returned, or with a signature.
+func (k *Keys) Credential(key Key) *session.Credential {
+	if key.signed {
+		return &session.Credential{Key: session.KeyRef{Name: key.Name}}
+	}
+	return &session.Credential{Key: session.KeyRef{Hash: key.hash, Name: key.Name}, Check: func() error {
+		if !k.Holds(key) {
+			return session.ErrKeyRevoked
+		}
+		return nil
+	}}
 }
 
 // watcher waits for the end of a key.

@@ -158,8 +158,8 @@ func TestTheKeysFileIsReadHoweverItWasSaved(t *testing.T) {
 func TestTheDigestIsThatOfTheSetWhateverItsOrder(t *testing.T) {
 	one, two := Key{Name: "a", Role: RoleService}, Key{Name: "b", Role: RoleOperator}
 	var keys, turned Keys
-	keys.set.Store(&[]Key{one, two})
-	turned.set.Store(&[]Key{two, one})
+	keys.set.Store(&loadedKeys{keys: []Key{one, two}})
+	turned.set.Store(&loadedKeys{keys: []Key{two, one}})
 	keys.modified.Store(new(time.Time))
 	turned.modified.Store(new(time.Time))
 	if keys.Digest() != turned.Digest() || len(keys.Digest()) != 64 {
@@ -304,7 +304,7 @@ func TestAKeyIsHeldOnlyWithItsRoleAndItsLimits(t *testing.T) {
 			t.Errorf("%s: the key is held", name)
 		}
 		other := &Keys{}
-		other.set.Store(&[]Key{changed})
+		other.set.Store(&loadedKeys{keys: []Key{changed}})
 		if other.Digest() == digest {
 			t.Errorf("%s: the digest is the same", name)
 		}

@@ -14,22 +14,26 @@ func TestTheClusterDecidesBeforeTheFile(t *testing.T) {
 	path := filepath.Join(t.TempDir(), "keys.json")
 	inFile, revoked, redis := newKey(t, path, RoleOperator, "ops"), newKey(t, path, RoleService, "web"), "hfr_"+newKey(t, path, RoleService, "x")[4:]
 	keys := must.Get(OpenKeys(path))(t)
-	current := false
+	standing := session.Joining
 	stored := new(session.StoredKeys).Clone()
-	keys.Join(Cluster{Stored: func() *session.StoredKeys { return stored }, Current: func() bool { return current }})
+	keys.Join(Cluster{Stored: func() *session.StoredKeys { return stored }, Standing: func() session.Standing { return standing }})
+	if _, ok := keys.Find(revoked); ok {
+		t.Error("a joining node accepts a key that may have been revoked")
+	}
+	standing = session.Stale
 	web, ok := keys.Find(revoked)
 	if !ok || keys.Outdated() {
 		t.Fatal("without decisions of the cluster, the file does not count")
 	}
 	ended := 0
 	defer keys.WhenEnded(web, func() { ended++ })()
-	current = true
+	standing = session.Fresh
 	stored.Put(web.Hash(), session.StoredKey{Name: "web", Role: "service", Revoked: 1})
 	hash, _ := HashKeyText(redis)
 	stored.Put(hash, session.StoredKey{Name: "ops", Role: "redis", Namespaces: []string{"shop"}, Created: 1}) // has the name of another one
 	keys.Changed()
-	if _, ok := keys.Find(revoked); ok || keys.Holds(web) || !keys.Revoked(web) || ended != 1 {
-		t.Errorf("a revoked key: found %v, held %v, revoked %v, ended %d times", ok, keys.Holds(web), keys.Revoked(web), ended)
+	if _, ok := keys.Find(revoked); ok || keys.Holds(web) || keys.Credential(web).Recheck() == nil || ended != 1 {
+		t.Errorf("a revoked key: found %v, held %v, ended %d times", ok, keys.Holds(web), ended)
 	}
 	keys.WhenEnded(web, func() { ended++ })()
 	if ended != 2 {
@@ -46,7 +50,7 @@ func TestTheClusterDecidesBeforeTheFile(t *testing.T) {
 	if _, ok := keys.Find(redis); ok {
 		t.Error("a key for the Redis port opens the HTTP interface")
 	}
-	current = false
+	standing = session.Stale
 	if _, ok := keys.Find(inFile); ok || !keys.Outdated() {
 		t.Error("a node that is cut off accepts a key that may have been revoked")
 	}

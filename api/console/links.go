@@ -95,6 +95,10 @@ func (s *Server) createLink(w http.ResponseWriter, r *http.Request) {
 	if s.cfg.Keys != nil && strings.EqualFold(scheme, "Bearer") {
 		key, ok = s.cfg.Keys.Find(strings.TrimSpace(text))
 	}
+	if !ok && s.cfg.Keys != nil && s.cfg.Keys.Outdated() {
+		problem(w, http.StatusServiceUnavailable, auth.ErrOutdated)
+		return
+	}
 	if !ok {
 		problem(w, http.StatusUnauthorized, session.ErrKeyInvalid.With("This call needs an operator key or a support key: `Authorization: Bearer hfo_…`."))
 		return
@@ -103,12 +107,14 @@ func (s *Server) createLink(w http.ResponseWriter, r *http.Request) {
 	if r.TLS != nil {
 		address = "https://" + r.Host
 	}
-	ctx, cancel := context.WithTimeout(r.Context(), linkTimeout)
+	ctx, cancel := context.WithTimeout(session.WithCredential(r.Context(), s.cfg.Keys.Credential(key)), linkTimeout)
 	defer cancel()
 	link, err := s.Link(ctx, key, address)
 	switch session.CodeOf(err) {
 	case "":
 		writeJSON(w, http.StatusCreated, link)
+	case session.CodeKeyInvalid:
+		problem(w, http.StatusUnauthorized, err)
 	case session.CodeForbidden:
 		problem(w, http.StatusForbidden, err)
 	case session.CodeInternal:

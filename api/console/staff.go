@@ -151,6 +151,8 @@ func (s *Server) store(ctx context.Context, r record) error {
 	})
 }
 
+var errLoggedOut = session.ErrSessionInvalid.With("Log in to the console: your login has ended, or its key or group has lost its rights.")
+
 // serveAPI passes a request on to the API.
 func (s *Server) serveAPI(w http.ResponseWriter, r *http.Request) {
 	l, staff, ok := s.identify(r)
@@ -159,34 +161,44 @@ func (s *Server) serveAPI(w http.ResponseWriter, r *http.Request) {
 		return
 	}
 	if !ok {
-		problem(w, http.StatusUnauthorized, session.ErrSessionInvalid.With("Log in to the console: your login has ended, or its key or group has lost its rights."))
+		problem(w, http.StatusUnauthorized, errLoggedOut)
 		return
 	}
 	s.renew(w, l)
-	ctx, cancel := context.WithCancel(r.Context())
+	credential := &session.Credential{Check: func() error { return s.recheck(*l) }}
+	ctx, cancel := context.WithCancel(session.WithCredential(r.Context(), credential))
+	if l.Key != "" {
+		key, _ := s.cfg.Keys.WithState(l.Key, l.KeySum)
+		credential.Key = s.cfg.Keys.Credential(key).Key
+		defer s.cfg.Keys.WhenEnded(key, cancel)()
+	}
 	var watching sync.WaitGroup
-	watching.Go(func() { s.cancelWhenEnded(ctx, cancel, *l) })
+	watching.Go(func() { cancelWhenEnded(ctx, cancel, credential) })
 	defer watching.Wait()
 	defer cancel()
 	s.cfg.API.ServeStaff(w, r.WithContext(ctx), staff)
 }
 
-// cancelWhenEnded cancels a long request, such as an event stream, when its login ends. An idle page may follow a stream
-// for longer than idleLife, so only the other reasons count.
-func (s *Server) cancelWhenEnded(ctx context.Context, cancel context.CancelFunc, l login) {
+// recheck returns an error if the login of a running request has ended. An idle page may follow a stream for longer than
+// idleLife, so only the other reasons count.
+func (s *Server) recheck(l login) error {
+	l.Renewed = s.cfg.Now().UnixMilli()
+	if _, ok := s.staff(&l); !ok {
+		return errLoggedOut
+	}
+	return nil
+}
+
+// cancelWhenEnded cancels a long request, such as an event stream, when its login ends.
+func cancelWhenEnded(ctx context.Context, cancel context.CancelFunc, credential *session.Credential) {
 	ticker := time.NewTicker(recheckInterval)
 	defer ticker.Stop()
-	if l.Key != "" {
-		key, _ := s.cfg.Keys.WithState(l.Key, l.KeySum)
-		defer s.cfg.Keys.WhenEnded(key, cancel)()
-	}
 	for {
 		select {
 		case <-ctx.Done():
 			return
 		case <-ticker.C:
-			l.Renewed = s.cfg.Now().UnixMilli()
-			if _, ok := s.staff(&l); !ok {
+			if credential.Recheck() != nil {
 				cancel()
 				return
 			}

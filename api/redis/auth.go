@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/holdfastdb/holdfast/api/resp"
+	"github.com/holdfastdb/holdfast/session"
 )
 
 // client is what a client has told about itself, and the namespace that it uses.
@@ -55,7 +56,7 @@ func (c *conn) runAuth(args [][]byte) {
 // which repeats it in a loop costs little.
 func (c *conn) authenticate(user, password string) bool {
 	user = cmp.Or(user, defaultUser) // redis-cli sends an empty name for an address such as redis://:password@host
-	grant, ok := c.srv.cfg.Credentials.Grant(password)
+	grant, ok := c.srv.cfg.Credentials(password)
 	next := client{user: user, name: c.client.name, library: c.client.library, database: c.client.database}
 	if ok && !next.selectDatabase(&grant, next.database) {
 		ok = next.selectDatabase(&grant, 0)
@@ -72,7 +73,8 @@ func (c *conn) authenticate(user, password string) bool {
 	c.client = next
 	c.parser.Limits = clientLimits
 	c.grant.Store(&grant)
-	if !c.srv.cfg.Credentials.Holds(grant) { // CloseRevoked may have missed this connection
+	c.waits.reset(session.WithCredential(c.ctx, grant.Credential))
+	if grant.revoked() { // CloseRevoked may have missed this connection
 		c.close()
 	}
 	return true
@@ -82,11 +84,16 @@ func (c *conn) authenticate(user, password string) bool {
 // not closed it yet.
 func (c *conn) authenticated() bool {
 	grant := c.grant.Load()
-	if grant == nil || grant.Revoked == nil || !grant.Revoked() {
-		return grant != nil
+	switch {
+	case grant == nil:
+		return false
+	case grant.revoked():
+		c.closing = true
+		return false
+	case grant.NoteUse != nil:
+		grant.NoteUse()
 	}
-	c.closing = true
-	return false
+	return true
 }
 
 // selectDatabase changes the namespace. It reports false if the grant has no such database.

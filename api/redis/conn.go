@@ -20,6 +20,7 @@ type conn struct {
 	srv *Server
 	net net.Conn
 	id  int64
+	ctx context.Context // ends when the connection is closed, so that a command that still waits is never executed
 
 	in      input
 	parser  resp.Parser
@@ -48,7 +49,12 @@ type conn struct {
 
 func (s *Server) newConn(raw net.Conn) *conn {
 	c := &conn{srv: s, net: raw, id: s.lastID.Add(1), limited: true}
-	c.close = sync.OnceFunc(func() { _ = raw.Close() })
+	ctx, cancel := context.WithCancel(s.ctx)
+	c.ctx, c.waits.parent = ctx, ctx
+	c.close = sync.OnceFunc(func() {
+		cancel()
+		_ = raw.Close()
+	})
 	c.in.init(raw)
 	c.parser.Limits = strangerLimits
 	c.out.Full, c.out.Limit = c.send, outputBytes
@@ -171,22 +177,29 @@ func (c *conn) end() {
 func (c *conn) context() context.Context {
 	now := time.Now()
 	c.busy.Store(now.UnixNano())
-	return c.waits.context(c.srv.ctx, now, c.srv.cfg.Timeout)
+	return c.waits.context(now, c.srv.cfg.Timeout)
 }
 
 type waits struct {
+	parent context.Context // has the credential of the connection
 	ctx    context.Context
 	cancel context.CancelFunc
 	until  time.Time
 }
 
-func (w *waits) context(parent context.Context, now time.Time, timeout time.Duration) context.Context {
+func (w *waits) context(now time.Time, timeout time.Duration) context.Context {
 	if w.ctx == nil || w.until.Sub(now) < timeout {
 		w.end()
 		w.until = now.Add(timeout + timeout/8)
-		w.ctx, w.cancel = context.WithDeadline(parent, w.until)
+		w.ctx, w.cancel = context.WithDeadline(w.parent, w.until)
 	}
 	return w.ctx
+}
+
+// reset makes all later contexts derive from another one.
+func (w *waits) reset(parent context.Context) {
+	w.end()
+	*w = waits{parent: parent}
 }
 
 func (w *waits) end() {

@@ -67,6 +67,8 @@ func (s *Server) storeErrorText(err error) string {
 	switch {
 	case temporary(err):
 		return errLoading
+	case errors.Is(err, session.ErrKeyInvalid):
+		return errNoAuth
 	case errors.Is(err, session.ErrOutcomeUnknown):
 		return errUnknownOutcome
 	case errors.Is(err, session.ErrPayloadTooLarge):

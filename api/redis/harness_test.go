@@ -38,7 +38,7 @@ type served struct {
 func newServed(t testing.TB, configure func(*redis.Config)) *served {
 	t.Helper()
 	s := &served{store: redistest.NewStore(), keys: redistest.NewKeys(password, sixteen...)}
-	cfg := redis.Config{Store: s.store, Credentials: s.keys, NodeAddr: "127.0.0.1:6379", Replicas: func() int { return 1 }, Version: "test"}
+	cfg := redis.Config{Store: s.store, Credentials: s.keys.Grant, NodeAddr: "127.0.0.1:6379", Replicas: func() int { return 1 }, Version: "test"}
 	if configure != nil {
 		configure(&cfg)
 	}

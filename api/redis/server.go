@@ -167,7 +167,7 @@ func (s *Server) Shutdown(ctx context.Context) error {
 // CloseRevoked closes the connections whose keys are no longer valid. Call it after the keys file was reloaded.
 func (s *Server) CloseRevoked() {
 	s.each(func(c *conn) {
-		if grant := c.grant.Load(); grant != nil && !s.cfg.Credentials.Holds(*grant) {
+		if grant := c.grant.Load(); grant != nil && grant.revoked() {
 			c.close()
 		}
 	})

@@ -20,20 +20,17 @@ type Store interface {
 	CountValues(ctx context.Context, namespace string) (uint64, error)
 }
 
-// Credentials finds the grant that belongs to a password.
-type Credentials interface {
-	Grant(password string) (Grant, bool)
-	// Holds reports whether a grant that was returned earlier is still valid.
-	Holds(Grant) bool
-}
+// Credentials returns the grant that belongs to a password, or false if the password is wrong.
+type Credentials func(password string) (Grant, bool)
 
 // Grant is what a password permits.
 type Grant struct {
-	Name       string   // of the key, for the log
 	Namespaces []string // database N is the Nth of them, from 0 on
 	NoFlush    bool     // FLUSHDB and FLUSHALL are refused
-	Key        any      // identifies the key to Credentials
-	// Revoked runs for every command, so it must be fast. It notes that the key is used, and reports whether it was revoked. It may
-	// be nil.
-	Revoked func() bool
+	// Credential is checked before every command. The store checks it again after waiting.
+	Credential *session.Credential
+	// NoteUse is called for every command, so it must be fast. It may be nil.
+	NoteUse func()
 }
+
+func (g *Grant) revoked() bool { return g.Credential.Recheck() != nil }

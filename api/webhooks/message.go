@@ -75,6 +75,7 @@ type eventData struct {
 	TenantID  string  `json:"tenant_id,omitempty"`
 	Reason    string  `json:"reason,omitempty"`
 	Act       *actor  `json:"act,omitempty"`
+	Key       string  `json:"key,omitempty"`
 	Device    *client `json:"device,omitempty"`
 }
 
@@ -111,7 +112,7 @@ func newMessage(id, kind string, at session.Time, data any) message {
 }
 
 func eventMessage(e *session.Event) message {
-	data := eventData{SessionID: e.SessionID.String(), UserID: e.UserID, TenantID: e.TenantID, Reason: e.Reason}
+	data := eventData{SessionID: e.SessionID.String(), UserID: e.UserID, TenantID: e.TenantID, Reason: e.Reason, Key: e.Key}
 	if e.Impersonator != "" {
 		data.Act = &actor{Sub: e.Impersonator}
 	}

@@ -23,7 +23,7 @@ func (p *program) devVerb() *cobra.Command {
 			f.IntVar(&d.Nodes, "nodes", 3, "number of servers")
 			f.PathVar(&d.DataDir, "data-dir", devcluster.DefaultDir, "directory for keys, logs and data")
 			f.IntVar(&d.Port, "port", devcluster.DefaultPort, "port of the load balancer; the servers use the next ports, and all other ports shift by the same distance")
-			f.NamesVar(&d.ProtectedKeys, "protected-keys", nil, "keys of the sessions' data that only a service or operator key may set; by default, users can change every field")
+			f.NamesVar(&d.ProtectedKeys, "protected-keys", nil, "fields in session data that only a service or operator key may set")
 			f.BoolVar(&d.Chaos, "chaos", false, "kill the leader repeatedly with SIGKILL while clients send requests; exit code 1 if a request fails")
 			f.DurationVar(&d.ChaosFor, "chaos-for", 0, "stop chaos after this time; 0 to run until interrupted")
 			f.DurationVar(&d.ChaosEvery, "chaos-every", devcluster.ChaosEvery, "time between two kills; longer if a server is not ready again in time")

@@ -36,12 +36,12 @@ func TestALogoutThatNamesOnlyASIDIsNotLost(t *testing.T) {
 		}
 		return "Session " + created.Member(t, "token").(string)
 	}
-	logOut := func() {
+	logOut := func(want int) {
 		t.Helper()
 		claims := `{"iss": "` + issuer + `", "aud": ["shop-web"], "sid": "d1ba5224", "iat": 1755540757, ` + backchannelEvent + `}`
 		token := issue(t, key, "{}", claims, jwt.MapClaims{"jti": rand.Text()})
 		got := first.Ask("POST", "/api/backchannel-logout/", "", url.Values{"logout_token": {token}}.Encode(), "Content-Type", "application/x-www-form-urlencoded")
-		if got.Status != http.StatusOK || got.Member(t, "revoked") != 0.0 {
+		if got.Status != want || want == http.StatusOK && got.Member(t, "revoked") != 0.0 {
 			t.Fatal(got)
 		}
 	}
@@ -50,14 +50,14 @@ func TestALogoutThatNamesOnlyASIDIsNotLost(t *testing.T) {
 	}
 
 	live := login("")
-	logOut()
+	logOut(http.StatusOK)
 	testkit.Eventually(t, "the other node says that the logout could end nothing", func() bool {
 		return strings.Contains(second.Ask("GET", "/cluster/findings/", "Bearer "+c.Operator, "").Body, "end no sessions")
 	})
 
 	over := login(`, "sid": "d1ba5224"`)
 	second.Stop()
-	logOut()
+	logOut(http.StatusServiceUnavailable)
 	if got := status(first, over); got != http.StatusUnauthorized {
 		t.Errorf("without a majority: %d", got)
 	}

@@ -164,6 +164,7 @@ func limitTable(t *testing.T) string {
 		{"user ID, tenant ID, item owner", bytes(limits, "MaxUserIDBytes") + " bytes"},
 		{"login issuer, subject, `sid`", bytes(limits, "MaxSubjectBytes") + " bytes each"},
 		{"login method (`auth.method`)", bytes(limits, "MaxMethodBytes") + " bytes"},
+		{"`writable_keys` of a session", bytes(limits, "MaxWritableKeys") + " fields, with " + bytes(limits, "MaxWritableBytes") + " in total"},
 		{"session label", bytes(limits, "MaxLabelBytes") + " bytes"},
 		{"user agent, IP address", bytes(limits, "MaxUserAgentBytes") + " and " + bytes(limits, "MaxIPBytes") + " bytes; longer values are truncated"},
 		{"request", "body " + bytes("api", "MaxBodyBytes") + " (more for several items), headers " + bytes("api/httpconn", "MaxHeadBytes")},

@@ -185,7 +185,7 @@ func decodeArchivedSession(key, value []byte) (SessionRecord, error) {
 		return SessionRecord{}, errMalformed
 	}
 	return rec, errors.Join(session.ValidUserID(rec.UserID), session.ValidTenantID(rec.TenantID),
-		session.ValidLabel(rec.Device.Label), session.ValidAuth(rec.Auth))
+		session.ValidLabel(rec.Device.Label), session.ValidAuth(rec.Auth), session.ValidWritable(rec.Writable))
 }
 
 // DecodeArchivedItem decodes an item and checks it as strictly as a new one, so that a restore

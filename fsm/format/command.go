@@ -68,7 +68,24 @@ type Envelope struct {
 	ProposedAt session.Time   // time of the first attempt, as estimated by the proposing node
 	Actor      *session.Actor // nil if the cluster itself proposes the command
 	Idem       *session.Idempotency
-	Body       []byte // encoded; EncodeCommand gets the body as an argument
+	Body       []byte         // encoded; EncodeCommand gets the body as an argument
+	Key        session.KeyRef // the API key of the request; zero if it had none
+}
+
+// AtLevel returns the envelope without the fields that members of a cluster at this feature level may
+// not know. Such a member would stop.
+func (e Envelope) AtLevel(level uint16) Envelope {
+	if level >= LevelAccess {
+		return e
+	}
+	e.Key = session.KeyRef{}
+	if a := e.Actor; a != nil {
+		e.Actor = &session.Actor{Service: a.Service, Session: a.Session, Client: a.Client}
+		if a.Login != nil {
+			e.Actor.Login = &session.Login{UserID: a.Login.UserID, IssuedAt: a.Login.IssuedAt}
+		}
+	}
+	return e
 }
 
 // RequestID identifies a command, so that the machine recognizes it when it is proposed
@@ -100,12 +117,13 @@ func EncodeCommand(e Envelope, body CommandBody) []byte {
 		body.fields(&inner)
 		f.close(&inner)
 	}
+	e.keyFields(&f)
 	raw := f.encoded()
 	binary.BigEndian.PutUint32(raw, crc32.Checksum(raw[crcLen:], castagnoli))
 	return raw
 }
 
-// fields lists everything except the body.
+// fields lists what precedes the body.
 func (e *Envelope) fields(f *form) {
 	small(f.always(), 1, &e.Type)
 	small(f.always(), 2, &e.Version)
@@ -138,6 +156,14 @@ func (e *Envelope) fields(f *form) {
 	}
 }
 
+// keyFields lists what follows the body.
+func (e *Envelope) keyFields(f *form) {
+	if f.reads || e.Key.Hash != (session.KeyHash{}) {
+		f.fixed(9, e.Key.Hash[:])
+	}
+	f.text(10, &e.Key.Name)
+}
+
 // actorFields lists the caller's credentials, which the machine checks again.
 func actorFields(f *form, a *session.Actor) {
 	client, own := a.Client.Trimmed(), session.Proof{}
@@ -153,10 +179,15 @@ func actorFields(f *form, a *session.Actor) {
 		}
 		login.always().text(1, &a.Login.UserID)
 		login.always().int(2, (*int64)(&a.Login.IssuedAt))
+		login.text(3, &a.Login.Issuer)
+		login.text(4, &a.Login.Subject)
+		login.text(5, &a.Login.SID)
 		f.close(&login)
 	}
 	f.text(5, &client.IP)
 	f.text(6, &client.UserAgent)
+	f.text(7, &a.TenantID)
+	f.bool(8, &a.ForUser)
 	if f.reads {
 		a.Client = client
 		if !own.ID.IsZero() {
@@ -179,7 +210,7 @@ func DecodeEnvelope(command []byte) (e Envelope, err error) {
 		e.Body = f.readItem()
 		f.next()
 	}
-	if f.end() != nil {
+	if e.keyFields(&f); f.end() != nil {
 		return Envelope{}, fmt.Errorf("command: %w", errMalformed)
 	}
 	return e, nil

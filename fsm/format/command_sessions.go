@@ -31,8 +31,10 @@ type CreateBody struct {
 	Methods string
 	Reason  string
 	// WithinTenant is set if a key created the session that is limited to the tenant. It
-	// limits the evictions to the user's sessions of that tenant.
+	// limits the evictions to the user's sessions of that tenant. From LevelAccess on, it also
+	// confines the session.
 	WithinTenant bool
+	Writable     []string // version 3: see session.Session
 }
 
 // PatchBody is the body of the command that changes the data or the label of a session.
@@ -76,6 +78,7 @@ type RevokeUserBody struct {
 	// Counted is used by version 2 of the command. It is how many live sessions the
 	// command ends, as counted by the proposing node. The reply may contain this number.
 	Counted *uint64
+	Keep    session.ID // version 3: a session of the user that doesn't end, or zero
 }
 
 // RotateBody is the body of the command that replaces the secret of a session. Sealed is the new
@@ -153,6 +156,7 @@ func (b *CreateBody) fields(f *form) {
 	f.text(19, &b.Methods)
 	f.text(20, &b.Reason)
 	f.bool(21, &b.WithinTenant)
+	f.textsOrAbsent(22, &b.Writable)
 }
 
 func (b *PatchBody) fields(f *form) {
@@ -187,6 +191,7 @@ func (b *RevokeUserBody) fields(f *form) {
 	f.bool(2, &b.KeepCurrent)
 	f.always().int(3, &b.KeepMillis)
 	f.uintOrAbsent(4, &b.Counted)
+	f.id(5, &b.Keep)
 }
 
 func (b *RotateBody) fields(f *form) {

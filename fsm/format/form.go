@@ -232,6 +232,24 @@ func small[T ~uint8 | ~uint16 | ~uint32](f *form, key uint64, v *T) {
 	}
 }
 
+// textsOrAbsent omits the field if *v is nil, and writes it even if the list is empty.
+func (f *form) textsOrAbsent(key uint64, v *[]string) {
+	if !f.reads && *v == nil {
+		return
+	}
+	n, ok := f.always().array(key, len(*v))
+	if !ok {
+		return
+	}
+	if f.reads {
+		*v = make([]string, n)
+	}
+	for i := range *v {
+		f.textElement(&(*v)[i])
+	}
+	f.closeArray()
+}
+
 // textElement is a text in an array.
 func (f *form) textElement(v *string) {
 	if f.reads {

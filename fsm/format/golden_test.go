@@ -250,6 +250,31 @@ func goldenLogouts() []golden {
 	}
 }
 
+// goldenAccess returns values with the fields of LevelAccess.
+func goldenAccess() []golden {
+	rec := goldenRecord()
+	rec.Writable, rec.Confined, rec.KeptLogin = []string{"cart", "theme"}, true, true
+	closed := goldenRecord()
+	closed.Writable = []string{}
+	event := session.Event{ID: session.EventID{Index: 300}, Time: midnight, Type: session.EventRevoked, SessionID: rec.ID, Key: "web"}
+	end := &Operation{Number: 12, Kind: OperationEnd, At: midnight, Scope: Scope{User: "alice"}, Reason: "everywhere", Key: "web"}
+	meta := Meta{Cluster: 1, Stamp: midnight, HistorySince: midnight, Audits: 3, OldAudits: 2, AuditFloor: 1_767_225_600_000_001}
+	key := session.KeyRef{Hash: fixed[session.KeyHash](0x30), Name: "web"}
+	login := &session.Login{UserID: "alice", IssuedAt: midnight, Issuer: "https://issuer.example/", Subject: "alice", SID: "s1"}
+	readRecord := func(b []byte) (any, error) { return DecodeSession(rec.ID, b) }
+	return []golden{
+		{"record with limits", SessionKey(rec.ID), rec, EncodeSession(&rec), readRecord},
+		{"record without writable keys", SessionKey(rec.ID), closed, EncodeSession(&closed), readRecord},
+		{"event with a key", EventKey(event.ID), event, EncodeEvent(&event), func(b []byte) (any, error) { return DecodeEvent(event.ID, b) }},
+		{"operation with a key", OperationKey(end.Number), end, EncodeOperation(end), readOperation(end.Number)},
+		{"meta with old audit entries", MetaStateKey, meta, EncodeMeta(&meta), func(b []byte) (any, error) { return DecodeMeta(b) }},
+		goldenCommand("create", Envelope{Type: CmdCreate, Version: 3, Key: key, Actor: &session.Actor{Service: true, TenantID: "acme", ForUser: true}},
+			&CreateBody{ID: rec.ID, Hash: rec.SecretHash, TenantID: "acme", IdleMillis: 1000, AbsMillis: 1000, WithinTenant: true, Writable: []string{"cart"}}),
+		goldenCommand("log out everywhere", Envelope{Type: CmdRevokeUser, Version: 3, Actor: &session.Actor{Login: login}},
+			&RevokeUserBody{UserID: "alice", KeepMillis: 1000, Keep: rec.ID}),
+	}
+}
+
 // goldenTouch returns version 2 of the command that records the use of sessions, and a
 // session that stores networks.
 func goldenTouch() []golden {
@@ -282,7 +307,7 @@ func goldenFiles() map[string][]golden {
 		"values.v1.hex": goldenValues(), "commands.v1.hex": goldenCommands(), "touch.v2.hex": goldenTouch(),
 		"counts.v2.hex": goldenCounts(), "redis.v1.hex": goldenRedis(), "documents.v1.hex": goldenDocuments(), "audit.v1.hex": goldenAudits(),
 		"stepup.v1.hex": goldenStepUps(), "history.v1.hex": goldenHistory(), "storedkeys.v1.hex": goldenKeys(),
-		"logout.v3.hex": goldenLogouts(),
+		"logout.v3.hex": goldenLogouts(), "access.v1.hex": goldenAccess(),
 	}
 }
 

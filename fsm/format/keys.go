@@ -29,6 +29,7 @@ const (
 	PrefixEvent       = 0x30 // + index, 8 bytes + ordinal, 4 bytes
 	PrefixIdempotency = 0x40 // + scope
 	PrefixForget      = 0x41 // + time of deletion + scope
+	PrefixLogoutEnd   = 0x42 // as PrefixForget, for a provider's logouts, which are never deleted early
 	PrefixItem        = 0x50 // + name
 	PrefixItemOwner   = 0x51 // + text(owner) + name
 	PrefixItemExpiry  = 0x52 // + time + name
@@ -200,6 +201,12 @@ func IdempotencyKey(scope [32]byte) []byte {
 // ForgetKey returns the key of that outcome in the index of outcomes that must be deleted.
 func ForgetKey(at session.Time, scope [32]byte) []byte {
 	return QueueKey(PrefixForget, at, scope[:])
+}
+
+// LogoutEndKey returns the key that a provider's logout has instead of its ForgetKey, once there were
+// too many idempotency keys.
+func LogoutEndKey(at session.Time, scope [32]byte) []byte {
+	return QueueKey(PrefixLogoutEnd, at, scope[:])
 }
 
 // ItemName returns the name of an item: the length-prefixed namespace, followed by the

@@ -27,7 +27,11 @@ const (
 	// (raftnet.Address), and the cluster to store and revoke keys. A logout by an identity
 	// provider then ends only logins from before it.
 	LevelJoinIndex = 5
-	// LevelAccess is not released yet, so features may still be added to it.
+	// LevelAccess also allows commands to name their API key and to describe their actor fully, so
+	// that the machine checks every credential. Sessions can be confined to a tenant and can list
+	// their writable keys. A step-up keeps the provider's login, and neither a provider's logouts nor
+	// administrative audit entries give way to routine records. No release knows this level yet, so
+	// other features may be added to it.
 	LevelAccess = 6
 
 	// KnownLevel is the highest feature level that this release knows.
@@ -41,13 +45,13 @@ var ErrNewerLevel = errors.New("a later release has written this data: " +
 // commandLevels holds the feature level of each version of each command, beginning with version 1.
 var commandLevels = [...][]uint16{
 	CmdTick:          {LevelFirst},
-	CmdCreate:        {LevelFirst, LevelDeferred},
+	CmdCreate:        {LevelFirst, LevelDeferred, LevelAccess},
 	CmdPatch:         {LevelFirst},
 	CmdPatchUser:     {LevelFirst, LevelDeferred},
 	CmdRefresh:       {LevelFirst},
 	CmdTouch:         {LevelFirst, LevelDeferred},
 	CmdRevoke:        {LevelFirst},
-	CmdRevokeUser:    {LevelFirst, LevelDeferred},
+	CmdRevokeUser:    {LevelFirst, LevelDeferred, LevelAccess},
 	CmdSweep:         {LevelFirst},
 	CmdRotate:        {LevelFirst},
 	CmdReuse:         {LevelFirst},

@@ -46,6 +46,10 @@ type Meta struct {
 	// their users.
 	OldHistory   uint64
 	HistorySince session.Time // no event of a history from this time or later was deleted; 0 below LevelJournal
+
+	// OldAudits is the number of audit entries whose ids are below AuditFloor. All of them are
+	// administrative, and have outlasted routine entries of their time.
+	OldAudits, AuditFloor uint64
 }
 
 func (m *Meta) fields(f *form) {
@@ -72,10 +76,12 @@ func (m *Meta) fields(f *form) {
 	f.uint(21, &m.LastAudit)
 	f.uint(22, &m.JournalLevelAt)
 	// A map has at most 23 fields, so the last one is another map.
-	if history, ok := f.open(23, m.HistorySince != 0); ok {
-		history.uint(1, &m.OldHistory)
-		history.time(2, &m.HistorySince)
-		f.close(&history)
+	if more, ok := f.open(23, m.HistorySince != 0); ok {
+		more.uint(1, &m.OldHistory)
+		more.time(2, &m.HistorySince)
+		more.uint(3, &m.OldAudits)
+		more.uint(4, &m.AuditFloor)
+		f.close(&more)
 	}
 }
 

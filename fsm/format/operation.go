@@ -22,6 +22,7 @@ type Operation struct {
 	At     session.Time // when it took effect
 	Scope
 	Reason  string // reason in the events of the sessions that it ends
+	Key     string // name of the API key that asked for it, for the events
 	Patch   []byte // in canonical form
 	Version uint64 // deletes only items up to this version
 
@@ -70,14 +71,14 @@ const clockTolerance = 30 * time.Second
 
 // endsLogin reports whether a session's login is from before the logout. If a login JWT has
 // proved the login, both times are from the provider's clock. They are compared in whole
-// seconds, as in Account.Refuses. Any other login is compared with the time at which a node
-// got the logout, because the provider's clock may be wrong.
+// seconds. Any other login is compared with the time at which a node got the logout, because the
+// provider's clock may be wrong.
 func (s *Scope) endsLogin(of *session.Session) bool {
 	switch {
-	case of.Auth.Time == 0:
+	case of.Auth.Time == 0, of.KeptLogin:
 		return of.CreatedAt <= s.receivedAt
 	case of.Auth.Method == session.MethodJWT:
-		return of.Auth.Time/1000 <= s.issuedAt/1000
+		return !(&session.Login{IssuedAt: of.Auth.Time}).After(s.issuedAt)
 	}
 	return of.Auth.Time <= s.receivedAt.Add(clockTolerance)
 }
@@ -113,6 +114,7 @@ func (o *Operation) fields(f *form) {
 	f.bool(12, &o.withoutSID)
 	f.time(13, &o.issuedAt)
 	f.time(14, &o.receivedAt)
+	f.text(15, &o.Key)
 }
 
 // EncodeOperation encodes a bulk change. Its number is only in the key.

@@ -30,6 +30,7 @@ const (
 	CodeEntryFull       // the entry had no time left for this command, which has changed nothing: propose it again
 	CodeImpersonated
 	CodeChangeRefused
+	CodeKeyRevoked
 )
 
 var sentinels = [...]*session.Error{
@@ -51,6 +52,7 @@ var sentinels = [...]*session.Error{
 	CodeEntryFull:           session.ErrOverloaded,
 	CodeImpersonated:        session.ErrImpersonated,
 	CodeChangeRefused:       session.ErrChangeRefused,
+	CodeKeyRevoked:          session.ErrKeyRevoked,
 }
 
 // StoredReply is the part of a reply that is stored for repeated commands.

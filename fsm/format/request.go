@@ -210,6 +210,23 @@ func DecodeIdempotency(raw []byte) (m IdempotencyRecord, err error) {
 	return m, nil
 }
 
+// LogoutAt returns the time of the provider's logout that a record stands for, or 0 if the record has
+// expired by "now".
+func (m *IdempotencyRecord) LogoutAt(now session.Time) session.Time {
+	if now >= m.Until() {
+		return 0
+	}
+	return m.At
+}
+
+// LogoutKey returns the key of the record about the provider's logout of a login.
+func LogoutKey(issuer, sid, subject string) []byte {
+	if sid == "" {
+		return IdempotencyKey(EndedSubject(issuer, subject))
+	}
+	return IdempotencyKey(EndedLogin(issuer, sid))
+}
+
 // EndedLogin returns the key of the record which says that the identity provider has
 // ended the login with this sid. The record is stored among the idempotency keys.
 func EndedLogin(issuer, sid string) [32]byte {

@@ -62,7 +62,8 @@ func deviceFields(f *form, d *session.Device) {
 // hasRare reports whether a field of the function rare is set. Otherwise none of them is stored.
 func (rec *SessionRecord) hasRare() bool {
 	return len(rec.Rotation.Used) > 0 || rec.SuspiciousAt != 0 || rec.AppliedOperation != 0 || len(rec.Networks) > 0 ||
-		rec.Auth.Level != "" || rec.Auth.Methods != "" || rec.Impersonated() || len(rec.Impersonations) > 0
+		rec.Auth.Level != "" || rec.Auth.Methods != "" || rec.Impersonated() || len(rec.Impersonations) > 0 ||
+		rec.Writable != nil || rec.Confined || rec.KeptLogin
 }
 
 // rare lists the fields that few sessions have.
@@ -100,6 +101,9 @@ func (rec *SessionRecord) rare(f *form) {
 	flatten(f, 14, &rec.Impersonations, session.MaxImpersonations, idLen,
 		func(dst []byte, id *session.ID) []byte { return append(dst, id[:]...) },
 		func(b []byte) session.ID { return session.ID(b) })
+	f.textsOrAbsent(15, &rec.Writable)
+	f.bool(16, &rec.Confined)
+	f.bool(17, &rec.KeptLogin)
 }
 
 const (
@@ -248,12 +252,6 @@ func DecodeAccount(raw []byte) (a Account, err error) {
 	return a, nil
 }
 
-// Refuses reports whether a login JWT was issued too early, at or before a.notBefore. It
-// compares whole seconds, because the time in a JWT (iat) has no fraction.
-func (a Account) Refuses(issuedAt session.Time) bool {
-	return a.NotBefore != 0 && issuedAt/1000 <= a.NotBefore/1000
-}
-
 func (f *form) event(e *session.Event) {
 	f.time(1, &e.Time)
 	small(f, 2, &e.Type)
@@ -265,13 +263,14 @@ func (f *form) event(e *session.Event) {
 	f.text(8, &e.Impersonator)
 	f.uint(9, &e.Previous.Index)
 	small(f, 10, &e.Previous.Ordinal)
+	f.text(11, &e.Key)
 	deviceFields(f, &e.Device)
 }
 
 // EncodeEvent encodes an event. The id is only in the key.
 func EncodeEvent(e *session.Event) []byte {
 	d := &e.Device
-	f := writeForm(make([]byte, 0, 56+len(e.UserID)+len(e.TenantID)+len(e.Reason)+len(d.IP)+len(d.UserAgent)+len(d.FirstIP)+len(d.Label)))
+	f := writeForm(make([]byte, 0, 56+len(e.UserID)+len(e.TenantID)+len(e.Reason)+len(e.Key)+len(d.IP)+len(d.UserAgent)+len(d.FirstIP)+len(d.Label)))
 	f.event(e)
 	return f.encoded()
 }

@@ -6,38 +6,31 @@ import (
 )
 
 // verifiedActor describes the caller who sent a command. The method authorize returns it
-// if the caller's credentials are valid.
+// if the caller's credentials are good.
 type verifiedActor struct {
-	*session.Actor
-	own *format.SessionRecord // the actor's own session; nil if it has none
+	session.Access
+	own *format.SessionRecord // the record of Access.Own
 }
 
-// authorize verifies the actor, the caller who sent the command. The actor's session must
-// be live, and a login JWT must be newer than the user's last "log out everywhere". The
-// node that proposed the command has checked both, but may not have known the latest
-// revocations.
-func (e *entry) authorize(a *session.Actor) (verifiedActor, format.Code) {
+// authorize verifies the session token and the login JWT of a command. The node that proposed the
+// command has checked both, but may not have known the latest revocations.
+func (e *entry) authorize(a *session.Actor) (verifiedActor, error) {
 	if a == nil {
-		return verifiedActor{}, format.CodeSessionInvalid
+		return verifiedActor{}, session.ErrSessionInvalid
 	}
-	s := verifiedActor{Actor: a}
+	var record *format.SessionRecord
+	var own *session.Session
 	if a.Session != nil {
 		h, ok := e.actorSession(a)
 		if !ok {
-			return verifiedActor{}, format.CodeSessionInvalid
+			return verifiedActor{}, session.ErrSessionInvalid
 		}
-		s.own = &h
+		record, own = &h, &h.Session
 	}
-	if a.Login != nil && !e.acceptsLogin(a.Login) {
-		return verifiedActor{}, format.CodeLoginInvalid
+	if err := e.checkLogin(a.Login); err != nil {
+		return verifiedActor{}, err
 	}
-	switch {
-	case !s.Service && s.own == nil && s.Login == nil:
-		return verifiedActor{}, format.CodeSessionInvalid
-	case s.own != nil && s.Login != nil && s.own.UserID != s.Login.UserID:
-		return verifiedActor{}, format.CodeForbidden
-	}
-	return s, format.CodeOK
+	return verifiedActor{a.Access(own), record}, a.Check(own)
 }
 
 // actorSession returns the live session whose token the actor has presented.
@@ -45,56 +38,49 @@ func (e *entry) actorSession(a *session.Actor) (format.SessionRecord, bool) {
 	if a.Session == nil {
 		return format.SessionRecord{}, false
 	}
-	h, ok := e.live(a.Session.ID)
-	if !ok {
-		return format.SessionRecord{}, false
-	}
-	is := h.SecretStatus(a.Session.Hash, e.now)
-	return h, is == session.SecretCurrent || is == session.SecretInGrace
+	h, ok := e.session(a.Session.ID)
+	return h, ok && h.Accepts(a.Session.Hash, e.now)
 }
 
-// acceptsLogin reports whether a login JWT was issued after the user's last "log out
-// everywhere".
-func (e *entry) acceptsLogin(l *session.Login) bool {
+// checkLogin returns an error if a logout has ended the login, which may be nil.
+func (e *entry) checkLogin(l *session.Login) error {
+	if l == nil {
+		return nil
+	}
 	a, _ := e.account(l.UserID)
-	return !a.Refuses(l.IssuedAt)
-}
-
-// user returns the user whose sessions the actor may access. A service that acts for no
-// user may access all sessions, so for it the result "confined" is false. An actor with
-// an anonymous session may access only that session, so the results are "" and true.
-func (s *verifiedActor) user() (user string, confined bool) {
-	switch {
-	case s.own != nil:
-		return s.own.UserID, true
-	case s.Login != nil:
-		return s.Login.UserID, true
+	logouts := session.Logouts{Everywhere: a.NotBefore}
+	if l.Issuer != "" {
+		logouts.AtProvider = e.providerLogout(l.Issuer, l.SID, l.Subject)
 	}
-	return "", false
-}
-
-// mayAccess reports whether the actor may read and change a session.
-func (s *verifiedActor) mayAccess(h *format.SessionRecord) bool {
-	if s.own != nil && s.own.ID == h.ID {
-		return true
-	}
-	user, confined := s.user()
-	return !confined || (user != "" && user == h.UserID)
+	return l.Check(logouts)
 }
 
 // target returns the live session that a command names. A zero id names the actor's own
-// session. The result is "not found" for a session that the actor may not access, so
-// that nobody can probe for ids.
-func (e *entry) target(s *verifiedActor, id session.ID) (format.SessionRecord, format.Code) {
+// session.
+func (e *entry) target(s *verifiedActor, id session.ID) (format.SessionRecord, error) {
 	if id.IsZero() {
 		if s.own == nil {
-			return format.SessionRecord{}, format.CodeSessionInvalid
+			return format.SessionRecord{}, session.ErrSessionInvalid
 		}
-		return *s.own, format.CodeOK
+		return *s.own, nil
 	}
 	h, ok := e.live(id)
-	if !ok || !s.mayAccess(&h) {
-		return format.SessionRecord{}, format.CodeNotFound
+	if !ok || !s.Reaches(&h.Session) {
+		return format.SessionRecord{}, session.ErrNotFound
 	}
-	return h, format.CodeOK
+	return h, nil
 }
+
+// authorizeFor verifies the actor of a command for one session, and returns that session.
+func (e *entry) authorizeFor(a *session.Actor, id session.ID) (verifiedActor, format.SessionRecord, error) {
+	s, err := e.authorize(a)
+	if err != nil {
+		return s, format.SessionRecord{}, err
+	}
+	h, err := e.target(&s, id)
+	return s, h, err
+}
+
+// reached reports whether the cluster has reached a feature level. Rules that protect users depend on
+// this, and not on the version of a command: a node that is behind proposes old versions.
+func (e *entry) reached(level uint16) bool { return e.meta.Level() >= level }

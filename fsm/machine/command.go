@@ -22,22 +22,24 @@ func (e *entry) apply(command []byte) format.Reply {
 		panic(fmt.Sprintf("fsm: entry %d holds command %d of version %d, which this release does not know: upgrade this node",
 			e.index, env.Type, env.Version))
 	}
+	e.actingKey = env.Key.Name
 	p := e.runOnce(&env, run)
 	e.endImpersonations()
 	return p
 }
 
 // handlers holds the functions that execute each command. A command has one function for
-// each of its versions, beginning with version 1.
+// each of its versions, beginning with version 1. A version that only adds fields has the function of
+// the previous one.
 var handlers = [...][]func(*entry, *format.Envelope) format.Reply{
 	format.CmdTick:          {func(*entry, *format.Envelope) format.Reply { return format.Reply{} }},
-	format.CmdCreate:        {(*entry).create, (*entry).createV2},
+	format.CmdCreate:        {(*entry).create, (*entry).createV2, (*entry).createV2},
 	format.CmdPatch:         {(*entry).patch},
 	format.CmdPatchUser:     {(*entry).patchUser, (*entry).patchUserV2},
 	format.CmdRefresh:       {(*entry).refresh},
 	format.CmdTouch:         {(*entry).touch, (*entry).touchFrom},
 	format.CmdRevoke:        {(*entry).revoke},
-	format.CmdRevokeUser:    {(*entry).revokeUser, (*entry).revokeUserV2},
+	format.CmdRevokeUser:    {(*entry).revokeUser, (*entry).revokeUserV2, (*entry).revokeUserV2},
 	format.CmdSweep:         {(*entry).sweep},
 	format.CmdRotate:        {(*entry).rotate},
 	format.CmdReuse:         {(*entry).reuse},
@@ -64,7 +66,6 @@ var handlers = [...][]func(*entry, *format.Envelope) format.Reply{
 	format.CmdRevokeKey:     {(*entry).revokeKey},
 	format.CmdNoteKeys:      {(*entry).noteKeys},
 }
-
 
 // handlerOf returns the handler of a command, or nil if this release does not know the
 // command.

@@ -73,16 +73,20 @@ func (e *entry) createWith(env *format.Envelope, body *format.CreateBody, room f
 // mayCreate checks that the caller may create this session.
 func (e *entry) mayCreate(env *format.Envelope, b *format.CreateBody) format.Code {
 	a := env.Actor
-	// The identity provider may have ended all sessions with the login's sid or subject.
-	// After that, version 1 of the create command refuses the login. Version 2 accepts it if
-	// the login's JWT is newer than the logout.
-	younger := func(ended session.Time) bool { return env.Version > 1 && a.Login.IssuedAt/1000 > ended/1000 }
 	switch {
 	case a == nil, a.Login == nil && !a.Service:
 		return format.CodeForbidden
-	case a.Login != nil && (!e.acceptsLogin(a.Login) || e.providerEnded(b.Issuer, b.SID, b.Subject, younger)):
+	case a.Login == nil:
+		return format.CodeOK
+	}
+	// Older commands name the provider's login only in the body. After the provider has ended a
+	// login, version 1 also refuses newer JWTs with the same sid.
+	account, _ := e.account(a.Login.UserID)
+	logouts := session.Logouts{Everywhere: account.NotBefore, AtProvider: e.providerLogout(b.Issuer, b.SID, b.Subject)}
+	switch {
+	case a.Login.Check(logouts) != nil, env.Version == 1 && logouts.AtProvider != 0:
 		return format.CodeLoginInvalid
-	case a.Login != nil && a.Login.UserID != b.UserID:
+	case a.Login.UserID != b.UserID:
 		return format.CodeForbidden
 	}
 	return format.CodeOK
@@ -102,7 +106,7 @@ func (e *entry) newSession(b *format.CreateBody, client session.Client, shown *f
 		Idle:     time.Duration(b.IdleMillis) * time.Millisecond,
 		Absolute: time.Duration(b.AbsMillis) * time.Millisecond,
 		Auth:     session.Auth{Issuer: b.Issuer, Subject: b.Subject, SID: b.SID, Method: b.Method, Time: b.AuthTime, Level: b.Level, Methods: b.Methods},
-		Client:   client, Label: b.Label,
+		Client:   client, Label: b.Label, Writable: b.Writable, Confined: b.WithinTenant && e.reached(format.LevelAccess),
 	}, e.now)
 	return format.SessionRecord{Session: s}, err
 }

@@ -23,9 +23,10 @@ func (e *entry) selectEvictions(b *format.CreateBody, shown *format.SessionRecor
 		return nil, format.Reply{}
 	}
 	// The stored number of the user's sessions includes expired ones that no sweep has
-	// removed yet, so count the live ones.
+	// removed yet, so count the live ones. A key that is limited to a tenant can name any user, so the
+	// sessions that it has created don't count against logins outside that tenant.
 	sessions := slices.DeleteFunc(e.userSessions(b.UserID), func(h format.SessionRecord) bool {
-		return h.Impersonated() || shown != nil && h.ID == shown.ID || b.WithinTenant && h.TenantID != b.TenantID
+		return h.Impersonated() || shown != nil && h.ID == shown.ID || (b.WithinTenant || h.Confined) && h.TenantID != b.TenantID
 	})
 	over := len(sessions) + 1 - int(min(b.MaxPerUser, maxUserSessions))
 	if over <= 0 {

@@ -20,9 +20,9 @@ const reasonImpersonator = "impersonator"
 // impersonate creates a session in which the actor's user acts for another one. The
 // actor's own session stores the id of the new one, so that both end together.
 func (e *entry) impersonate(env *format.Envelope, body *format.CreateBody) format.Reply {
-	a, c := e.mayImpersonate(env)
-	if c != format.CodeOK {
-		return refuse(c)
+	a, err := e.mayImpersonate(env)
+	if err != nil {
+		return refuseError(err)
 	}
 	switch {
 	case a.own.UserID == "":
@@ -40,7 +40,7 @@ func (e *entry) impersonate(env *format.Envelope, body *format.CreateBody) forma
 	if len(begun) >= session.MaxImpersonations || e.liveImpersonations(body.UserID) >= session.MaxImpersonations {
 		return refuseError(errImpersonateMany)
 	}
-	rec, err := e.newSession(body, a.Client, nil)
+	rec, err := e.newSession(body, env.Actor.Client, nil)
 	if err != nil {
 		return refuseError(err)
 	}
@@ -55,21 +55,13 @@ func (e *entry) impersonate(env *format.Envelope, body *format.CreateBody) forma
 	return sessionReply(&rec)
 }
 
-// mayImpersonate checks that the actor is a service with the token of a session that may
-// begin impersonations.
-func (e *entry) mayImpersonate(env *format.Envelope) (verifiedActor, format.Code) {
-	a, c := e.authorize(env.Actor)
-	switch {
-	case c != format.CodeOK:
-		return a, c
-	case a.own == nil:
-		return a, format.CodeSessionInvalid
-	case !a.Service:
-		return a, format.CodeForbidden
-	case a.own.Impersonated():
-		return a, format.CodeImpersonated
+// mayImpersonate verifies the actor, and checks that it may begin impersonations.
+func (e *entry) mayImpersonate(env *format.Envelope) (verifiedActor, error) {
+	a, err := e.authorize(env.Actor)
+	if err != nil {
+		return a, err
 	}
-	return a, format.CodeOK
+	return a, a.MayImpersonate()
 }
 
 // liveImpersonations returns how many live sessions there are in which staff acts for the
@@ -82,13 +74,19 @@ func (e *entry) liveImpersonations(user string) uint64 {
 	return a.Impersonated - e.overdue().impersonated[user]
 }
 
+// orphan is an impersonation whose staff member's session has ended.
+type orphan struct {
+	id  session.ID
+	key string // name of the API key that ended the staff member's session
+}
+
 // endImpersonations ends the sessions that staff has begun from sessions that have ended.
 // It runs after each command, because the command may still hold these sessions.
 func (e *entry) endImpersonations() {
 	for len(e.orphans) > 0 {
-		id := e.orphans[0]
-		e.orphans = e.orphans[1:]
-		if h, ok := e.session(id); ok && h.Impersonated() {
+		next := e.orphans[0]
+		e.orphans, e.actingKey = e.orphans[1:], next.key
+		if h, ok := e.session(next.id); ok && h.Impersonated() {
 			e.end(&h, session.EventRevoked, reasonImpersonator)
 		}
 	}

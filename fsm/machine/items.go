@@ -97,7 +97,7 @@ func (e *entry) nextItemVersion() uint64 {
 // condition of the command.
 func (e *entry) itemCommand(env *format.Envelope) (b format.ItemBody, h *storedItem, err error) {
 	b = bodyOf[format.ItemBody](e, env)
-	if s, c := e.authorize(env.Actor); c != format.CodeOK || !s.Service {
+	if _, err := e.authorize(env.Actor); err != nil || !env.Actor.Service {
 		return b, nil, session.ErrForbidden
 	}
 	if err := session.ValidItemName(session.ItemName{Namespace: b.Namespace, Key: b.Key}); err != nil {
@@ -226,8 +226,8 @@ func (e *entry) deleteItemsV2(env *format.Envelope) format.Reply {
 }
 
 func (e *entry) mayDeleteItems(a *session.Actor, b *format.ItemBody) bool {
-	s, c := e.authorize(a)
-	return c == format.CodeOK && s.Service && b.Owner != ""
+	_, err := e.authorize(a)
+	return err == nil && a.Service && b.Owner != ""
 }
 
 // itemsOf reads all items of an owner in one namespace. ok is false if their number

@@ -116,20 +116,14 @@ func (e *entry) endLogin(login [32]byte, b *format.LogoutBody) {
 	e.rememberToken(login, &ended)
 }
 
-// providerEnded reports whether a login is invalid because the identity provider has
-// ended it. The function "younger" gets the time of the provider's logout. It reports
-// whether the login is newer than the logout, and therefore valid.
-func (e *entry) providerEnded(issuer, sid, subject string, younger func(ended session.Time) bool) bool {
-	login := format.EndedLogin(issuer, sid)
-	if sid == "" {
-		login = format.EndedSubject(issuer, subject)
-	}
-	raw, there := e.get(format.IdempotencyKey(login))
+// providerLogout returns when the identity provider has ended a login, or 0 if no such logout is in
+// force.
+func (e *entry) providerLogout(issuer, sid, subject string) session.Time {
+	raw, there := e.get(format.LogoutKey(issuer, sid, subject))
 	if !there {
-		return false
+		return 0
 	}
-	ended := e.remembered(raw)
-	return !younger(ended.At) && e.now < ended.Until()
+	return e.remembered(raw).LogoutAt(e.now)
 }
 
 func (e *entry) remembered(raw []byte) *format.IdempotencyRecord {
@@ -145,7 +139,7 @@ func (e *entry) firstUse(token [32]byte) bool { return e.repeated(token, [32]byt
 
 // repeated returns what is stored about a logout token that was used before. A new token
 // is stored together with its digest, and the result is nil. Logout tokens are stored
-// like idempotency keys and count towards the limit of those keys.
+// like idempotency keys.
 func (e *entry) repeated(token [32]byte, asked [32]byte) *format.IdempotencyRecord {
 	key := format.IdempotencyKey(token)
 	if raw, used := e.get(key); used {

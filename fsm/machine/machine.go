@@ -10,7 +10,7 @@
 // # Invariants
 //
 //   - Readers see either all changes of a log entry or none.
-//   - The machine checks the actor of a command again when it applies the command.
+//   - The machine checks the API key and the actor of a command again when it applies the command.
 //   - A command that changes a session does not create it if it is missing.
 //   - Every change of a session appends its event in the same command.
 //   - A session in which staff acts for a user ends in the same entry in which the record of
@@ -225,7 +225,8 @@ type entry struct {
 	cachedAccount accountCache
 	previousEvent session.EventID // the event before the newest one in the history of the user in cachedAccount
 	cachedOverdue *overdue        // expired sessions; nil until a command needs them
-	orphans       []session.ID    // sessions that endImpersonations must end
+	orphans       []orphan        // sessions that endImpersonations must end
+	actingKey     string          // name of the API key that causes the current events
 	valueWork     int             // how much work for values the entry may still do
 	valueCounts   map[string]*valueCount
 	changedKeys   *session.StoredKeys // nil unless the entry has changed keys

@@ -56,7 +56,7 @@ func (m *Machine) AlwaysDirect() uint64 { return m.Limits.Rewrites / directShare
 // beginOperation stores a new bulk change, and returns the number that identifies it.
 func (e *entry) beginOperation(o format.Operation) uint64 {
 	e.meta.Operations++
-	o.Number, o.At, o.From = e.meta.Operations, e.now, e.index
+	o.Number, o.At, o.From, o.Key = e.meta.Operations, e.now, e.index, e.actingKey
 	e.insert(format.OperationKey(o.Number), format.EncodeOperation(&o))
 	e.m.ops = format.NewOperations(append(e.m.ops.All(), &o))
 	return o.Number
@@ -110,8 +110,11 @@ func readOperations(r storage.Reader) (*format.Operations, error) {
 func (e *entry) applyPending(h format.SessionRecord) (format.SessionRecord, bool) {
 	unseen := e.m.ops.NotApplied(&h, e.index)
 	next, changed := h, 0
+	// The events name the key of the bulk change, and not that of the command that reads the session.
+	defer func(reader string) { e.actingKey = reader }(e.actingKey)
 	for _, o := range unseen {
 		if o.Kind == format.OperationEnd {
+			e.actingKey = o.Key
 			h = next // readers have seen the earlier patches, so the event must include them
 			e.removeEnded(&h, o)
 			return format.SessionRecord{}, false
@@ -122,6 +125,7 @@ func (e *entry) applyPending(h format.SessionRecord) (format.SessionRecord, bool
 		}
 		if patched {
 			changed++
+			e.actingKey = o.Key
 		}
 	}
 	if changed == 0 {
@@ -167,7 +171,10 @@ func (e *entry) endAll(user string, keep *format.SessionRecord, counted *uint64)
 	ended = e.affected(ended, counted)
 	gone := a.Live - left
 	a.Ended += gone
-	a.Live, a.Impersonated = left, 0 // the session "keep" is never one in which staff acts for the user
+	a.Live, a.Impersonated = left, 0
+	if keep != nil && keep.Impersonated() {
+		a.Impersonated = 1
+	}
 	e.meta.Ended += gone
 	e.meta.Sessions -= gone
 	if left == 0 {

@@ -14,23 +14,17 @@ const maxPatchUserBytes = 64 << 20
 // patch changes the data of a session, its label, or both.
 func (e *entry) patch(env *format.Envelope) format.Reply {
 	body := bodyOf[format.PatchBody](e, env)
-	s, c := e.authorize(env.Actor)
-	if c != format.CodeOK {
-		return refuse(c)
+	s, h, err := e.authorizeFor(env.Actor, body.Target)
+	if err == nil {
+		err = mayPatch(s.Access, &h.Session, body.Patch)
 	}
-	h, c := e.target(&s, body.Target)
 	switch {
-	case c != format.CodeOK:
-		return refuse(c)
-	case !s.Service && (s.own == nil || (len(body.Patch) > 0 && h.ID != s.own.ID)):
-		// An actor that has only a login JWT may change nothing. An actor with a session
-		// may change that session, but only the labels of the user's other sessions.
-		return refuse(format.CodeForbidden)
+	case err != nil:
+		return refuseError(err)
 	case body.IfVersion != 0 && body.IfVersion != h.Version:
 		return refuse(format.CodeVersionConflict)
 	}
 	next, changed := h, false
-	var err error
 	if len(body.Patch) > 0 {
 		if next.Session, changed, err = next.Patched(body.Patch, e.now); err != nil {
 			return refuseError(err)
@@ -49,25 +43,42 @@ func (e *entry) patch(env *format.Envelope) format.Reply {
 	return sessionReply(&next)
 }
 
+// mayPatch checks a patch, which may be empty, against the session's own list of writable keys. Only the
+// proposing node knows the operator's lists.
+func mayPatch(a session.Access, s *session.Session, patch []byte) error {
+	if err := a.MayPatch(s, len(patch) > 0); err != nil || len(patch) == 0 || s.Writable == nil || a.WritesAnyField() {
+		return err
+	}
+	keys, err := session.PatchKeys(patch)
+	if err != nil {
+		return err
+	}
+	return a.MayWrite(keys, session.FieldLimits{Writable: s.Writable})
+}
+
 // patchUser applies one merge patch to all live sessions of a user. If the data of one
 // session would become too large, it changes none of them.
 func (e *entry) patchUser(env *format.Envelope) format.Reply {
 	body := bodyOf[format.PatchUserBody](e, env)
-	if c := e.mayPatchUser(env.Actor, body.UserID); c != format.CodeOK {
-		return refuse(c)
+	if err := e.mayPatchUser(env.Actor, body.UserID); err != nil {
+		return refuseError(err)
 	}
 	return e.patchAtOnce(e.userSessions(body.UserID), body.Patch)
 }
 
-func (e *entry) mayPatchUser(a *session.Actor, of string) format.Code {
-	s, c := e.authorize(a)
-	if c != format.CodeOK {
-		return c
+// errBeyondTenant refuses a command for all sessions of a user from an actor that reaches only some of
+// them. Nodes send a command for each session instead.
+var errBeyondTenant = session.ErrForbidden.With("the caller is limited to a tenant, and this command is not")
+
+func (e *entry) mayPatchUser(a *session.Actor, of string) error {
+	s, err := e.authorize(a)
+	switch {
+	case err != nil:
+		return err
+	case s.TenantID != "":
+		return errBeyondTenant
 	}
-	if user, confined := s.user(); !s.Service || of == "" || (confined && user != of) {
-		return format.CodeForbidden
-	}
-	return format.CodeOK
+	return s.MayPatchUser(of)
 }
 
 func (e *entry) patchAtOnce(sessions []format.SessionRecord, patch []byte) format.Reply {
@@ -102,8 +113,8 @@ func (e *entry) patchAtOnce(sessions []format.SessionRecord, patch []byte) forma
 // first reserve room for the patch in all sessions.
 func (e *entry) patchUserV2(env *format.Envelope) format.Reply {
 	body := bodyOf[format.PatchUserBody](e, env)
-	if c := e.mayPatchUser(env.Actor, body.UserID); c != format.CodeOK {
-		return refuse(c)
+	if err := e.mayPatchUser(env.Actor, body.UserID); err != nil {
+		return refuseError(err)
 	}
 	a, _ := e.account(body.UserID)
 	if body.Reserved != 0 {
@@ -135,8 +146,8 @@ func (e *entry) patchUserV2(env *format.Envelope) format.Reply {
 // at most one reservation. Requests with the same patch share it.
 func (e *entry) reserve(env *format.Envelope) format.Reply {
 	body := bodyOf[format.ReserveBody](e, env)
-	if c := e.mayPatchUser(env.Actor, body.UserID); c != format.CodeOK {
-		return refuse(c)
+	if err := e.mayPatchUser(env.Actor, body.UserID); err != nil {
+		return refuseError(err)
 	}
 	o := e.m.ops.Reservation(body.UserID)
 	if body.Release != 0 {

@@ -58,6 +58,23 @@ func (m *Machine) Account(user string) (a format.Account, at session.Index, err 
 	return a, seen.Index, err
 }
 
+// Logouts reads the logouts that concern a login from the current state, and returns the log index of
+// that state.
+func (m *Machine) Logouts(l *session.Login, now session.Time) (session.Logouts, session.Index, error) {
+	a, _, err := m.Account(l.UserID)
+	if err != nil {
+		return session.Logouts{}, session.Index{}, err
+	}
+	logouts := session.Logouts{Everywhere: a.NotBefore}
+	raw, there, seen, err := m.Get(format.LogoutKey(l.Issuer, l.SID, l.Subject))
+	if err != nil || !there {
+		return logouts, seen.Index, err
+	}
+	ended, err := format.DecodeIdempotency(raw)
+	logouts.AtProvider = ended.LogoutAt(now)
+	return logouts, seen.Index, err
+}
+
 // Session reads a session from this state of the table.
 func (v *View) Session(id session.ID) (rec format.SessionRecord, there bool, err error) {
 	raw, there, err := v.Get(format.SessionKey(id))

@@ -12,14 +12,10 @@ import (
 // derived from the previous secret.
 func (e *entry) rotate(env *format.Envelope) format.Reply {
 	body := bodyOf[format.RotateBody](e, env)
-	s, c := e.authorize(env.Actor)
-	if c != format.CodeOK {
-		return refuse(c)
-	}
-	h, c := e.target(&s, session.ID{})
+	_, h, err := e.authorizeFor(env.Actor, session.ID{})
 	switch {
-	case c != format.CodeOK:
-		return refuse(c)
+	case err != nil:
+		return refuseError(err)
 	case h.SecretStatus(env.Actor.Session.Hash, e.now) == session.SecretInGrace:
 		return sessionReply(&h)
 	case !h.Rotates(e.now):
@@ -86,13 +82,9 @@ func (e *entry) endGracePeriods(limit int) (more bool) {
 
 // refresh restarts the idle timeout of the actor's session.
 func (e *entry) refresh(env *format.Envelope) format.Reply {
-	s, c := e.authorize(env.Actor)
-	if c != format.CodeOK {
-		return refuse(c)
-	}
-	h, c := e.target(&s, session.ID{})
-	if c != format.CodeOK {
-		return refuse(c)
+	_, h, err := e.authorizeFor(env.Actor, session.ID{})
+	if err != nil {
+		return refuseError(err)
 	}
 	return e.extend(&h)
 }

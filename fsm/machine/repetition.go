@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/holdfastdb/holdfast/fsm/format"
+	"github.com/holdfastdb/holdfast/session"
 	"github.com/holdfastdb/holdfast/storage"
 )
 
@@ -28,7 +29,8 @@ const (
 
 // runOnce executes a command, unless it was executed before. Then it returns the stored reply
 // of the first execution. A command that is too old, or that its proposer no longer waits for,
-// gets outcome_unknown, because an earlier attempt may have taken effect.
+// gets outcome_unknown, because an earlier attempt may have taken effect. A command whose API key was
+// revoked is refused, whatever its type.
 func (e *entry) runOnce(env *format.Envelope, run func(*entry, *format.Envelope) format.Reply) format.Reply {
 	request := env.Request
 	if request == nil {
@@ -53,7 +55,10 @@ func (e *entry) runOnce(env *format.Envelope, run func(*entry, *format.Envelope)
 	case request.Sequence >= inc.Lowest+format.MaxOutstanding:
 		return refuse(format.CodeOverloaded)
 	}
-	p := e.runOncePerKey(env, run)
+	p := refuse(format.CodeKeyRevoked)
+	if env.Key.Hash == (session.KeyHash{}) || !e.storedKeys().Revoked(env.Key.Hash) {
+		p = e.runOncePerKey(env, run)
+	}
 	p.Index = cmp.Or(p.Index, e.index)
 	inc.Add(request.Sequence, p.StoredReply)
 	return p
@@ -173,8 +178,8 @@ func (e *entry) recreate(env *format.Envelope, key, raw []byte, first *format.Id
 		return refuse(c)
 	}
 	if body.Reason != "" {
-		if _, c := e.mayImpersonate(env); c != format.CodeOK {
-			return refuse(c)
+		if _, err := e.mayImpersonate(env); err != nil {
+			return refuseError(err)
 		}
 	}
 	rec, ok := e.session(first.StoredReply.ID)
@@ -192,9 +197,16 @@ func (e *entry) recreate(env *format.Envelope, key, raw []byte, first *format.Id
 	return p
 }
 
-// forget deletes the outcome of one Idempotency-Key.
+// forget deletes the outcome of one Idempotency-Key, or the record of a provider's logout.
 func (e *entry) forget(scope [32]byte, raw []byte, m *format.IdempotencyRecord) {
 	e.remove(format.IdempotencyKey(scope), raw)
+	if m.Command == format.CmdLogout {
+		spared := format.LogoutEndKey(m.Until(), scope)
+		if _, there := e.get(spared); there {
+			e.remove(spared, format.IndexValue)
+			return
+		}
+	}
 	e.remove(format.ForgetKey(m.Until(), scope), format.IndexValue)
 	e.meta.Idempotencies--
 }

@@ -247,16 +247,16 @@ func (e *entry) insertArchived(rec *format.SessionRecord, n *session.RestoreCoun
 	rec.Session = rec.Reinstated(e.now)
 	a, _ := e.account(rec.UserID)
 	begun := rec.CreatedAt
-	if e.meta.Level() >= format.LevelJoinIndex && rec.Auth.Method == session.MethodJWT && rec.Auth.Time != 0 {
+	if e.reached(format.LevelJoinIndex) && rec.Auth.Method == session.MethodJWT && rec.Auth.Time != 0 {
 		begun = min(begun, rec.Auth.Time) // of the provider's clock, as are the times of its logouts
 	}
-	younger := func(ended session.Time) bool { return e.meta.Level() >= format.LevelDeferred && begun > ended }
+	ended := e.providerLogout(rec.Auth.Issuer, rec.Auth.SID, rec.Auth.Subject)
 	switch {
 	case !rec.LiveAt(e.now),
 		rec.Impersonated(),
 		rec.UserID != "" && a.NotBefore != 0 && begun <= a.NotBefore,
 		rec.UserID != "" && a.Live >= maxUserSessions,
-		e.providerEnded(rec.Auth.Issuer, rec.Auth.SID, rec.Auth.Subject, younger):
+		ended != 0 && (begun <= ended || !e.reached(format.LevelDeferred)):
 		n.Dead++
 		return
 	}
@@ -341,7 +341,7 @@ func (e *entry) restoreNotBefore(user string, from *format.Account) {
 // that an identity provider has ended a login, or that a logout token was used.
 func (e *entry) restoreEnded(scope [32]byte, from *format.IdempotencyRecord) {
 	ended := format.IdempotencyRecord{Command: format.CmdLogout, At: min(from.At, e.now)}
-	if e.meta.Level() >= format.LevelDeferred {
+	if e.reached(format.LevelDeferred) {
 		ended.Body, ended.KeepMillis = from.Body, from.KeepMillis
 	}
 	if _, there := e.get(format.IdempotencyKey(scope)); !there && e.now < ended.Until() {

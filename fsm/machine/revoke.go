@@ -10,20 +10,16 @@ import (
 // revoke ends one session.
 func (e *entry) revoke(env *format.Envelope) format.Reply {
 	body := bodyOf[format.RevokeBody](e, env)
-	s, c := e.authorize(env.Actor)
-	if c != format.CodeOK {
-		return refuse(c)
+	s, h, err := e.authorizeFor(env.Actor, body.Target)
+	if err == nil {
+		err = s.MayRevoke(&h.Session)
 	}
-	h, c := e.target(&s, body.Target)
-	if c != format.CodeOK {
-		return refuse(c)
+	if err != nil {
+		return refuseError(err)
 	}
 	reason := reasonRevoked
-	switch {
-	case s.own != nil && s.own.ID == h.ID:
+	if s.Owns(&h.Session) {
 		reason = reasonLogout
-	case s.own != nil && s.own.Impersonated():
-		return refuse(format.CodeImpersonated)
 	}
 	e.end(&h, session.EventRevoked, reason)
 	return sessionReply(&h)
@@ -33,64 +29,75 @@ func (e *entry) revoke(env *format.Envelope) format.Reply {
 // earlier login JWTs of the user invalid.
 func (e *entry) revokeUser(env *format.Envelope) format.Reply {
 	body := bodyOf[format.RevokeUserBody](e, env)
-	s, user, c := e.revokeUserTarget(env.Actor, &body)
-	if c != format.CodeOK {
-		return refuse(c)
+	target, err := e.revokeUserTarget(env.Actor, &body)
+	if err != nil {
+		return refuseError(err)
 	}
-	return e.revokeAtOnce(&s, user, &body)
+	return e.revokeAtOnce(target, &body)
 }
 
 // revokeUserV2 is version 2 of revokeUser. It can end any number of sessions.
 func (e *entry) revokeUserV2(env *format.Envelope) format.Reply {
 	body := bodyOf[format.RevokeUserBody](e, env)
-	s, user, c := e.revokeUserTarget(env.Actor, &body)
-	if c != format.CodeOK {
-		return refuse(c)
+	target, err := e.revokeUserTarget(env.Actor, &body)
+	if err != nil {
+		return refuseError(err)
 	}
-	if user != "" {
-		if a, _ := e.account(user); !e.direct(a.Live + a.Ended) {
-			e.refuseLogins(user, e.now, time.Duration(body.KeepMillis)*time.Millisecond)
-			var keep *format.SessionRecord
-			if body.KeepCurrent {
-				keep = s.own
-			}
-			return countReply(e.endAll(user, keep, body.Counted))
+	if target.user != "" {
+		if a, _ := e.account(target.user); !e.direct(a.Live + a.Ended) {
+			e.refuseLogins(target.user, e.now, time.Duration(body.KeepMillis)*time.Millisecond)
+			return countReply(e.endAll(target.user, target.keep, body.Counted))
 		}
 	}
-	return e.revokeAtOnce(&s, user, &body)
+	return e.revokeAtOnce(target, &body)
 }
 
-// revokeUserTarget returns the user whose sessions the command ends. The user is empty
-// if the actor has an anonymous session.
-func (e *entry) revokeUserTarget(a *session.Actor, body *format.RevokeUserBody) (s verifiedActor, user string, c format.Code) {
-	if s, c = e.authorize(a); c != format.CodeOK {
-		return s, "", c
+// logoutTarget says which sessions a "log out everywhere" ends.
+type logoutTarget struct {
+	user string                // empty if the actor's session is anonymous
+	own  *format.SessionRecord // the actor's session, or nil
+	keep *format.SessionRecord // the session that doesn't end, or nil
+}
+
+// ErrKeptSession refuses a "log out everywhere" that would keep a session that the user doesn't have.
+// Otherwise, a typing error would end the session that the caller wants to keep.
+var ErrKeptSession = session.ErrNotFound.With("nothing was changed, because \"keep_id\" is no session of this user")
+
+func (e *entry) revokeUserTarget(a *session.Actor, body *format.RevokeUserBody) (logoutTarget, error) {
+	s, err := e.authorize(a)
+	if err != nil {
+		return logoutTarget{}, err
 	}
-	user, confined := s.user()
+	user, err := s.MayRevokeUser(body.UserID)
+	target := logoutTarget{user: user, own: s.own}
 	switch {
-	case s.own != nil && s.own.Impersonated():
-		return s, "", format.CodeImpersonated
-	case !confined && body.UserID == "":
-		return s, "", format.CodeInvalidRequest
-	case !confined:
-		user = body.UserID
-	case body.UserID != "" && body.UserID != user:
-		return s, "", format.CodeForbidden
+	case err != nil:
+		return target, err
+	case s.TenantID != "":
+		return target, errBeyondTenant
+	case body.KeepCurrent:
+		target.keep = s.own
+	case !body.Keep.IsZero():
+		h, ok := e.live(body.Keep)
+		if !ok || h.UserID != user {
+			return target, ErrKeptSession
+		}
+		target.keep = &h
 	}
-	return s, user, format.CodeOK
+	return target, nil
 }
 
-func (e *entry) revokeAtOnce(s *verifiedActor, user string, body *format.RevokeUserBody) (p format.Reply) {
+func (e *entry) revokeAtOnce(target logoutTarget, body *format.RevokeUserBody) (p format.Reply) {
 	var sessions []format.SessionRecord
 	switch {
-	case user != "":
-		sessions = e.userSessions(user)
-		e.refuseLogins(user, e.now, time.Duration(body.KeepMillis)*time.Millisecond)
-	case s.own != nil:
-		sessions = []format.SessionRecord{*s.own} // an anonymous session has no user, so no other session ends
+	case target.user != "":
+		sessions = e.userSessions(target.user)
+		e.refuseLogins(target.user, e.now, time.Duration(body.KeepMillis)*time.Millisecond)
+	case target.own != nil:
+		sessions = []format.SessionRecord{*target.own} // an anonymous session has no user, so no other session ends
 	}
 	for i := range sessions {
-		if body.KeepCurrent && s.own != nil && s.own.ID == sessions[i].ID {
+		if target.keep != nil && target.keep.ID == sessions[i].ID {
 			continue
 		}
 		e.end(&sessions[i], session.EventRevoked, reasonEverywhere)

@@ -129,7 +129,9 @@ func (e *entry) removeSession(h *format.SessionRecord, why session.EventType, re
 		e.meta.Revoked++
 	}
 	e.event(why, h, reason)
-	e.orphans = append(e.orphans, h.Impersonations...)
+	for _, id := range h.Impersonations {
+		e.orphans = append(e.orphans, orphan{id, e.actingKey})
+	}
 	h.Stored = nil
 }
 
@@ -227,6 +229,9 @@ func (e *entry) event(what session.EventType, rec *format.SessionRecord, reason 
 	added := session.Event{
 		ID: id, Time: e.now, Type: what, SessionID: rec.ID, UserID: rec.UserID, TenantID: rec.TenantID,
 		Version: rec.Version, Reason: reason, Impersonator: rec.Impersonator.UserID,
+	}
+	if what != session.EventExpired { // a command only notices an expiry
+		added.Key = e.actingKey
 	}
 	if inHistory(e.meta, &added) {
 		e.addToHistory(&added, &rec.Device)

@@ -1,6 +1,8 @@
 package machine
 
 import (
+	"errors"
+
 	"github.com/holdfastdb/holdfast/fsm/format"
 	"github.com/holdfastdb/holdfast/session"
 )
@@ -23,26 +25,19 @@ const reasonStepUp = "step_up"
 // node decrypts the current secret for the client.
 func (e *entry) stepUp(env *format.Envelope) format.Reply {
 	body := bodyOf[format.StepUpBody](e, env)
-	a, c := e.authorize(env.Actor)
-	switch {
-	case c == format.CodeForbidden:
-		return refuseError(errStepUpUser)
-	case c != format.CodeOK:
-		return refuse(c)
-	case a.own == nil:
-		return refuse(format.CodeSessionInvalid)
+	h, err := e.mayStepUp(env.Actor, body.Auth())
+	if err != nil {
+		return refuseError(err)
 	}
-	h, auth := a.own, body.Auth()
-	younger := func(ended session.Time) bool { return a.Login.IssuedAt/1000 > ended/1000 }
+	auth, keptLogin := body.Auth(), false
+	if e.reached(format.LevelAccess) {
+		if auth, err = h.Auth.Renewed(auth); err != nil {
+			return refuseError(err)
+		}
+		// Only a JWT that names the whole login proves that the provider has seen the user again.
+		keptLogin = auth.Issuer != "" && auth.SameLogin(h.Auth) && (env.Actor.Login == nil || !auth.SameLogin(body.Auth()))
+	}
 	switch {
-	case h.Impersonated():
-		return refuse(format.CodeImpersonated)
-	case h.UserID == "":
-		return refuseError(errStepUpAnonymous)
-	case a.Login == nil && !a.Service:
-		return refuse(format.CodeForbidden)
-	case a.Login != nil && e.providerEnded(auth.Issuer, auth.SID, auth.Subject, younger):
-		return refuse(format.CodeLoginInvalid)
 	case auth == h.Auth && h.Former(env.Actor.Session.Hash) != nil:
 		return sessionReply(h)
 	case auth.Time <= h.Auth.Time:
@@ -51,10 +46,10 @@ func (e *entry) stepUp(env *format.Envelope) format.Reply {
 		return refuseError(errStepUpEarly)
 	}
 	next := *h
-	var err error
 	if next.Session, err = h.Refreshed(e.now).SteppedUp(auth, body.Hash, body.Sealed, e.now); err != nil {
 		return refuseError(err)
 	}
+	next.KeptLogin = keptLogin
 	e.moveGraceKey(h.ID, h.Rotation.GraceUntil, next.Rotation.GraceUntil)
 	e.moveLoginKeys(h, &next)
 	e.save(&next)
@@ -62,10 +57,31 @@ func (e *entry) stepUp(env *format.Envelope) format.Reply {
 	return sessionReply(&next)
 }
 
+// mayStepUp returns the actor's session if the actor may give it this login.
+func (e *entry) mayStepUp(actor *session.Actor, auth session.Auth) (*format.SessionRecord, error) {
+	a, err := e.authorize(actor)
+	switch {
+	case errors.Is(err, session.ErrForbidden):
+		return nil, errStepUpUser
+	case err != nil:
+		return nil, err
+	case a.own == nil:
+		return nil, session.ErrSessionInvalid
+	case a.own.Impersonated():
+		return nil, session.ErrImpersonated
+	case a.own.UserID == "":
+		return nil, errStepUpAnonymous
+	case actor.Login != nil: // older commands name the provider's login only in the body
+		return a.own, actor.Login.Check(session.Logouts{AtProvider: e.providerLogout(auth.Issuer, auth.SID, auth.Subject)})
+	case !actor.Service:
+		return nil, session.ErrForbidden
+	}
+	return a.own, nil
+}
+
 // moveLoginKeys updates the indexes by login after the login of a session has changed.
 func (e *entry) moveLoginKeys(old, next *format.SessionRecord) {
-	was, is := &old.Auth, &next.Auth
-	if was.Issuer == is.Issuer && was.SID == is.SID && was.Subject == is.Subject {
+	if old.Auth.SameLogin(next.Auth) {
 		return
 	}
 	e.removeAll(format.LoginKeys(old))

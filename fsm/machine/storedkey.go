@@ -9,9 +9,6 @@ import (
 	"github.com/holdfastdb/holdfast/session"
 )
 
-// The role of keys for operators, as package auth names it.
-const roleOperator = "operator"
-
 var (
 	errKeyRevoked   = session.ErrChangeRefused.With("this key was revoked, and a revoked key never becomes valid again: create a new one")
 	errKeyDiffers   = session.ErrChangeRefused.With("the cluster has this key with another name or other rights: create a new key, and revoke this one")
@@ -130,7 +127,7 @@ func (e *entry) revokeKey(env *format.Envelope) format.Reply {
 	if !next.Valid() {
 		next.Name, next.Role = body.Name, body.Role
 	}
-	if next.Role == roleOperator && !body.Force && !e.hasOtherOperator(&body) {
+	if next.Role == session.RoleOperator && !body.Force && !e.hasOtherOperator(&body) {
 		return refuseError(errLastOperator)
 	}
 	next.Revoked = max(e.now, 1)
@@ -147,7 +144,7 @@ func (e *entry) hasOtherOperator(body *format.RevokeKeyBody) bool {
 		}
 	}
 	for hash, other := range keys.ByHash {
-		if hash != body.Hash && other.Valid() && other.Role == roleOperator {
+		if hash != body.Hash && other.Valid() && other.Role == session.RoleOperator {
 			return true
 		}
 	}

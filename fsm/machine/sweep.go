@@ -15,7 +15,7 @@ const maxSweep = 4096
 // key, because earlier sweeps have deleted all keys before it. New keys are always later
 // than the last sweep, so the next sweep misses none.
 type sweepMarks struct {
-	expiry, grace, notBefore, forget, itemExpiry, taken, history []byte
+	expiry, grace, notBefore, forget, logoutEnd, itemExpiry, taken, history []byte
 }
 
 // sweep removes expired sessions and items, and other data that is no longer needed. It also
@@ -34,6 +34,7 @@ func (e *entry) sweep(env *format.Envelope) format.Reply {
 		e.endGracePeriods(limit),
 		e.dropNotBefores(limit),
 		e.dropIdempotencies(limit, body.IdempotencyKeys),
+		e.dropLogouts(limit),
 		e.dropEvents(limit, time.Duration(body.EventMillis)*time.Millisecond, body.EventCount),
 		e.dropHistory(min(limit, maxHistoryDropped)),
 		e.dropTaken(limit),
@@ -160,7 +161,8 @@ func (e *entry) dropNotBefores(limit int) (more bool) {
 }
 
 // dropIdempotencies deletes the idempotency keys that have expired. If more than "keep"
-// are left, it also deletes the oldest ones.
+// are left, it also deletes the oldest ones. Any user can cause that, so from format.LevelAccess on,
+// it spares the logouts of identity providers and leaves them to dropLogouts.
 func (e *entry) dropIdempotencies(limit int, keep uint64) (more bool) {
 	pairs := e.dueSince(format.PrefixForget, &e.m.swept.forget, limit)
 	if e.meta.Idempotencies > keep+uint64(len(pairs)) {
@@ -168,18 +170,35 @@ func (e *entry) dropIdempotencies(limit int, keep uint64) (more bool) {
 		pairs = e.scan([]byte{format.PrefixForget}, format.PrefixEnd([]byte{format.PrefixForget}), int(min(excess, uint64(limit))))
 	}
 	for _, p := range pairs {
-		scope := [32]byte(format.KeyTail(p.key))
-		raw, ok := e.get(format.IdempotencyKey(scope))
-		if !ok {
-			panic(fmt.Sprintf("fsm: index key %x names an idempotency key that does not exist", p.key))
+		scope, raw, m := e.indexedIdempotency(p.key)
+		if m.Command == format.CmdLogout && e.now < m.Until() && e.reached(format.LevelAccess) {
+			e.remove(p.key, format.IndexValue)
+			e.insert(format.LogoutEndKey(m.Until(), scope), format.IndexValue)
+			e.meta.Idempotencies--
+			continue
 		}
-		m, err := format.DecodeIdempotency(raw)
-		if err != nil {
-			panic(fmt.Sprintf("fsm: %v", err))
-		}
-		e.forget(scope, raw, &m)
+		e.forget(scope, raw, m)
 	}
 	return len(pairs) == limit
+}
+
+// dropLogouts deletes the logouts that dropIdempotencies has spared, once they have expired.
+func (e *entry) dropLogouts(limit int) (more bool) {
+	pairs := e.dueSince(format.PrefixLogoutEnd, &e.m.swept.logoutEnd, limit)
+	for _, p := range pairs {
+		e.forget(e.indexedIdempotency(p.key))
+	}
+	return len(pairs) == limit
+}
+
+// indexedIdempotency reads the record that a key of a time-ordered index names.
+func (e *entry) indexedIdempotency(key []byte) (scope [32]byte, raw []byte, m *format.IdempotencyRecord) {
+	scope = [32]byte(format.KeyTail(key))
+	raw, ok := e.get(format.IdempotencyKey(scope))
+	if !ok {
+		panic(fmt.Sprintf("fsm: index key %x names an idempotency key that does not exist", key))
+	}
+	return scope, raw, e.remembered(raw)
 }
 
 // dropEvents deletes the events that are older than "age". If more than "keep" events are
@@ -230,7 +249,7 @@ func (m *Machine) CheapSweep(now session.Time) (cheap bool, err error) {
 // writes nothing to its log.
 func (m *Machine) SweepDue(now session.Time, b *format.SweepBody) (yes bool, err error) {
 	err = m.View(func(v *View) error {
-		due, err := v.due(now, format.PrefixExpiry, format.PrefixGrace, format.PrefixNotBefore, format.PrefixForget, format.PrefixItemExpiry)
+		due, err := v.due(now, format.PrefixExpiry, format.PrefixGrace, format.PrefixNotBefore, format.PrefixForget, format.PrefixLogoutEnd, format.PrefixItemExpiry)
 		if yes = due || v.Ops.Due(now); yes || err != nil {
 			return err
 		}

@@ -5,17 +5,16 @@ import (
 	"sync"
 
 	"github.com/holdfastdb/holdfast/api/redis"
+	"github.com/holdfastdb/holdfast/session"
 )
 
-// Keys are redis.Credentials: passwords with the namespaces that they permit.
+// Keys are passwords with the namespaces that they permit.
 type Keys struct {
 	NoFlush bool // of all passwords; set it before the first use
 
 	mu     sync.Mutex
 	grants map[string][]string
 }
-
-var _ redis.Credentials = (*Keys)(nil)
 
 // NewKeys returns credentials with one password.
 func NewKeys(password string, namespaces ...string) *Keys {
@@ -24,16 +23,21 @@ func NewKeys(password string, namespaces ...string) *Keys {
 
 // Grant implements redis.Credentials.
 func (k *Keys) Grant(password string) (redis.Grant, bool) {
+	check := func() error {
+		if _, ok := k.namespaces(password); !ok {
+			return session.ErrKeyRevoked
+		}
+		return nil
+	}
+	namespaces, ok := k.namespaces(password)
+	return redis.Grant{Namespaces: namespaces, NoFlush: k.NoFlush, Credential: &session.Credential{Check: check}}, ok
+}
+
+func (k *Keys) namespaces(password string) ([]string, bool) {
 	k.mu.Lock()
 	defer k.mu.Unlock()
 	namespaces, ok := k.grants[password]
-	return redis.Grant{Name: "test", Namespaces: slices.Clone(namespaces), NoFlush: k.NoFlush, Key: password}, ok
-}
-
-// Holds implements redis.Credentials.
-func (k *Keys) Holds(g redis.Grant) bool {
-	_, ok := k.Grant(g.Key.(string))
-	return ok
+	return slices.Clone(namespaces), ok
 }
 
 // Revoke removes a password.

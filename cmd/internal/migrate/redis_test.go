@@ -196,7 +196,7 @@ func TestWhatCannotBeCopiedIsCountedWithoutTheKeysOfSessions(t *testing.T) {
 
 // TestADryRunSaysWhatTheRunDoes copies to the Redis port of a node, with all of its limits.
 func TestADryRunSaysWhatTheRunDoes(t *testing.T) {
-	port, err := redis.New(redis.Config{Store: redistest.NewStore(), Credentials: redistest.NewKeys("key", "shop")})
+	port, err := redis.New(redis.Config{Store: redistest.NewStore(), Credentials: redistest.NewKeys("key", "shop").Grant})
 	must(t, err)
 	ln, err := net.Listen("tcp", "127.0.0.1:0")
 	must(t, err)

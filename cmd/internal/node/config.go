@@ -83,7 +83,7 @@ type Config struct {
 	JWTJWKSURL, JWTJWKSFile, JWTUserPrefix  []string
 	JWTTenantClaim, JWTAuthTimeClaim        string
 	JWTACRClaim, JWTAMRClaim                string
-	JWTLogoutAudience                       []string
+	JWTLogoutAudience, JWTWritableKeys      []string
 	JWTLogoutWithoutSID                     bool
 	JWTMachineTokens                        string
 	ProviderInternalURL                     []string
@@ -192,6 +192,7 @@ func (c *Config) loginFlags(f *settings.Flags) {
 	f.StringVar(&c.JWTACRClaim, "jwt-acr-claim", "", "claim with the authentication level, for issuers that do not send acr")
 	f.StringVar(&c.JWTAMRClaim, "jwt-amr-claim", "", "claim with the authentication methods, for issuers that do not send amr")
 	f.StringSliceVar(&c.JWTLogoutAudience, "jwt-logout-audience", nil, "additional audiences to accept in back-channel logout tokens, such as the client ID")
+	f.StringSliceVar(&c.JWTWritableKeys, "jwt-writable-keys", nil, "the only fields in session data that users may set in sessions from login JWTs, including at login; [] for none; by default, all but protected-keys")
 	f.BoolVar(&c.JWTLogoutWithoutSID, "jwt-logout-without-sid", false, "a back-channel logout with sid and sub also ends the user's sessions that have no sid")
 	f.WordVar(&c.JWTMachineTokens, "jwt-machine-tokens", machineTokensAllow, "allow or refuse login JWTs issued to an application rather than a person")
 	f.DurationVar(&c.JWTMaxLifetime, "jwt-max-lifetime", 24*time.Hour, "reject login JWTs with more time than this between iat and exp")
@@ -202,7 +203,7 @@ func (c *Config) sessionFlags(f *settings.Flags) {
 	f.DurationVar(&c.AbsoluteTimeout, "absolute-timeout", 24*time.Hour, "expire a session this long after its creation, even if it is active")
 	f.DurationVar(&c.TouchInterval, "touch-interval", time.Minute, "record the activity of one session at most this often")
 	f.DurationVar(&c.SweepInterval, "sweep-interval", time.Second, "how often the leader removes expired sessions")
-	f.StringSliceVar(&c.ProtectedKeys, "protected-keys", nil, "fields in session data that only a service or operator key may set; by default, users can change every field")
+	f.StringSliceVar(&c.ProtectedKeys, "protected-keys", nil, "fields in session data that only a service or operator key may set, in every session; name* matches a prefix")
 	f.StringVar(&c.TokenIssuer, "token-issuer", defaultTokenIssuer, "iss claim of the short-lived JWTs that Holdfast issues; the same on all nodes")
 	f.NamesVar(&c.WebhookAllow, "webhook-allow", nil, "private addresses or CIDR ranges that webhooks may connect to, with or without TLS; the same on all nodes")
 	f.IntVar(&c.MaxSessionsPerUser, "max-sessions-per-user", 0, "maximum live sessions per user; 0: only the built-in limit")

@@ -10,10 +10,12 @@ import (
 	"strings"
 	"sync"
 	"time"
+	"unicode"
 
 	"github.com/holdfastdb/holdfast/api/auth"
 	"github.com/holdfastdb/holdfast/cluster"
 	"github.com/holdfastdb/holdfast/cmd/internal/settings"
+	"github.com/holdfastdb/holdfast/session"
 )
 
 // Review looks for values that probably do not mean what the operator intended, and for values that earlier releases
@@ -48,14 +50,47 @@ func (c *Config) Review(read *settings.Reading) {
 		}
 	}
 	for setting, entries := range map[string][]string{
-		"protected-keys": c.ProtectedKeys, "jwt-audience": c.JWTAudience, "jwt-logout-audience": c.JWTLogoutAudience,
+		"jwt-writable-keys": c.JWTWritableKeys, "jwt-audience": c.JWTAudience, "jwt-logout-audience": c.JWTLogoutAudience,
 	} {
 		for _, entry := range entries {
-			if strings.ContainsAny(entry, " \t*;|，、；\"'`“”‘’()[]{}<>$\\") {
+			if strings.ContainsFunc(entry, isStray) || strings.Contains(entry, "*") {
 				read.Warn(setting, "separate the entries with commas, and write each in full", "%q is a single entry, and is compared literally", entry)
 			}
 		}
 	}
+	for _, entry := range c.ProtectedKeys {
+		if others := otherReadings(entry); others != nil {
+			read.Warn("protected-keys", "separate the entries with commas, and leave out comments", "%q is a single entry, but may mean %q, so both readings are protected", entry, others)
+		}
+	}
+}
+
+// isStray reports whether a character in a list entry was probably meant to separate or enclose entries.
+func isStray(r rune) bool {
+	return unicode.IsSpace(r) || strings.ContainsRune(",;|，、；\"'`“”‘’()[]{}<>$\\", r)
+}
+
+// otherReadings returns the fields that an entry of --protected-keys may stand for, besides itself.
+func otherReadings(entry string) (keys []string) {
+	for line := range strings.Lines(entry) {
+		line, _, _ = strings.Cut(line, "#")
+		keys = append(append(keys, strings.TrimSpace(line)), strings.FieldsFunc(line, isStray)...)
+	}
+	keys = slices.DeleteFunc(session.SortedKeys(keys), func(key string) bool { return key == entry || key == "" })
+	if len(keys) == 0 {
+		return nil
+	}
+	return keys
+}
+
+// protectedKeys returns the fields of every reading of --protected-keys. A field too many is noticed at once, while a missing
+// one leaves a hole.
+func (c Config) protectedKeys() []string {
+	keys := slices.Clone(c.ProtectedKeys)
+	for _, entry := range c.ProtectedKeys {
+		keys = append(keys, otherReadings(entry)...)
+	}
+	return keys
 }
 
 // dropUnused warns about hosts, origins and addresses to join that have no effect, and removes such addresses. The first

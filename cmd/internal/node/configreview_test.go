@@ -20,7 +20,7 @@ func TestSettingsThatMayNotMeanWhatWasIntendedAreWarnings(t *testing.T) {
 		"a prefix that had a space":         {"HOLDFAST_JWT_USER_PREFIX=a|, b|", `jwt-user-prefix is ["a|" "b|"]; earlier releases read the same text as ["a|" " b|"]`},
 		"prefixes that are as before":       {"HOLDFAST_JWT_USER_PREFIX=a|,b|", ""},
 		"keys with a space between them":    {"HOLDFAST_PROTECTED_KEYS=role plan", `protected-keys "role plan" is a single entry`},
-		"a pattern":                         {"HOLDFAST_PROTECTED_KEYS=role, plan*", `protected-keys "plan*" is a single entry`},
+		"a pattern":                         {"HOLDFAST_JWT_WRITABLE_KEYS=theme, cart*", `jwt-writable-keys "cart*" is a single entry`},
 		"another separator":                 {"HOLDFAST_PROTECTED_KEYS=role|plan", `protected-keys "role|plan" is a single entry`},
 		"a comma of another script":         {"HOLDFAST_PROTECTED_KEYS=role，plan", `protected-keys "role，plan" is a single entry`},
 		"a bracket":                         {"HOLDFAST_PROTECTED_KEYS=role,plan)", `protected-keys "plan)" is a single entry`},
@@ -39,6 +39,44 @@ func TestSettingsThatMayNotMeanWhatWasIntendedAreWarnings(t *testing.T) {
 		}
 		if c.want == "" && got != nil || c.want != "" && !slices.ContainsFunc(got, func(text string) bool { return strings.HasPrefix(text, c.want) }) {
 			t.Errorf("%s: %q", name, got)
+		}
+	}
+}
+
+func TestProtectedKeys_CoverEveryReading(t *testing.T) {
+	for _, text := range []string{"role plan", "role,plan # comment", "role plan #comment", "role;plan", "role|plan", "role，plan", "(role, plan)", "role\tplan", "ro*,plan", "“role”,“plan”"} {
+		for place, read := range map[string]func() (Config, []string){
+			"flag":     func() (Config, []string) { return parsed(t, "", nil, "--protected-keys", text) },
+			"variable": func() (Config, []string) { return parsed(t, "", []string{"HOLDFAST_PROTECTED_KEYS=" + text}) },
+			"list":     func() (Config, []string) { return parsed(t, "protected-keys: ['"+text+"']", nil) },
+		} {
+			cfg, faults := read()
+			if p := cfg.policy(); faults != nil || !p.Protects("role") || !p.Protects("plan") || p.Protects("comment") {
+				t.Errorf("%q as a %s protects %q, %v", text, place, p.ProtectedKeys, faults)
+			}
+		}
+	}
+	if cfg, _ := parsed(t, "", nil, "--protected-keys", "first name"); !cfg.policy().Protects("first name") {
+		t.Error("the literal reading is not protected")
+	}
+}
+
+func TestJWTWritableKeys_EmptyDiffersFromUnset(t *testing.T) {
+	for _, c := range []struct {
+		file          string
+		environ, args []string
+		want          []string
+	}{
+		{want: nil},
+		{args: []string{"--jwt-writable-keys", ""}, want: []string{}},
+		{args: []string{"--jwt-writable-keys=[]"}, want: []string{}},
+		{environ: []string{"HOLDFAST_JWT_WRITABLE_KEYS=[]"}, want: []string{}},
+		{file: "jwt-writable-keys: []", want: []string{}},
+		{file: "jwt-writable-keys: theme, cart", want: []string{"cart", "theme"}},
+	} {
+		cfg, faults := parsed(t, c.file, c.environ, c.args...)
+		if diff := cmp.Diff(c.want, cfg.policy().LoginWritable); diff != "" || faults != nil {
+			t.Errorf("%+v: %v %s", c, faults, diff)
 		}
 	}
 }

@@ -14,10 +14,17 @@ import (
 
 // joinKeys makes this node accept the keys that the cluster stores, and refuse those that it has revoked.
 func (s *Server) joinKeys() {
-	s.credentials.keys.Join(auth.Cluster{
-		Stored:  s.machine.StoredKeys,
-		Current: func() bool { return s.node.FreshAge() <= s.cfg.MaxStaleness },
-	})
+	s.credentials.keys.Join(auth.Cluster{Stored: s.machine.StoredKeys, Standing: s.standing})
+}
+
+func (s *Server) standing() session.Standing {
+	switch {
+	case s.node.FreshAge() <= s.cfg.MaxStaleness:
+		return session.Fresh
+	case s.node.Joined():
+		return session.Stale
+	}
+	return session.Joining
 }
 
 // endRevokedKeys ends event streams, logins to the console and connections to the Redis port after their keys were revoked.

@@ -24,7 +24,8 @@ func (c Config) policy() session.Policy {
 	return session.Policy{
 		ClientChange: change,
 		IdleTimeout:  c.IdleTimeout, AbsoluteTimeout: c.AbsoluteTimeout, TouchInterval: c.TouchInterval,
-		ProtectedKeys: c.ProtectedKeys, MaxPerUser: c.MaxSessionsPerUser, RejectOverLimit: c.MaxSessionsAction == actionReject,
+		ProtectedKeys: c.protectedKeys(), LoginWritable: session.SortedKeys(c.JWTWritableKeys),
+		MaxPerUser: c.MaxSessionsPerUser, RejectOverLimit: c.MaxSessionsAction == actionReject,
 	}
 }
 

@@ -5,7 +5,6 @@ import (
 	"errors"
 	"time"
 
-	"github.com/holdfastdb/holdfast/api/auth"
 	"github.com/holdfastdb/holdfast/api/figures"
 	"github.com/holdfastdb/holdfast/api/redis"
 	"github.com/holdfastdb/holdfast/cmd/internal/settings"
@@ -48,7 +47,7 @@ func (s *Server) openRedis() (err error) {
 		return nil
 	}
 	s.redis, err = redis.New(redis.Config{
-		Store: countedValues{s.sessions, s.requests}, Credentials: redisCredentials{s.credentials.keys}, TLS: s.credentials.tls(),
+		Store: countedValues{s.sessions, s.requests}, Credentials: s.redisGrant, TLS: s.credentials.tls(),
 		NodeAddr: s.cfg.redisNodeAddr(), Ready: func() bool { return s.node.Ready() == nil }, LeaderAnswers: s.leaderAnswers, Replicas: s.replicas,
 		Local: s.cfg.RedisConsistency == redisLocal, FinalDelete: s.cfg.RedisFinalDelete, ExpireSlack: s.cfg.RedisExpireSlack,
 		MaxConnections: s.cfg.RedisMaxConns, Timeout: s.cfg.RequestTimeout,
@@ -92,19 +91,9 @@ func failed(err error) bool {
 	return err != nil && !errors.Is(err, session.ErrInvalidRequest) && !errors.Is(err, session.ErrPayloadTooLarge)
 }
 
-// redisCredentials adapts the keys to the interface that package redis declares.
-type redisCredentials struct{ keys *auth.Keys }
-
-func (c redisCredentials) Grant(password string) (redis.Grant, bool) {
-	key, ok := c.keys.FindRedis(password)
-	revoked := func() bool {
-		c.keys.NoteUse(key)
-		return c.keys.Revoked(key)
-	}
-	return redis.Grant{Name: key.Name, Namespaces: key.Namespaces, NoFlush: key.NoFlush, Key: key, Revoked: revoked}, ok
-}
-
-func (c redisCredentials) Holds(grant redis.Grant) bool {
-	key, ok := grant.Key.(auth.Key)
-	return ok && c.keys.Holds(key)
+// redisGrant implements redis.Credentials.
+func (s *Server) redisGrant(password string) (redis.Grant, bool) {
+	keys := s.credentials.keys
+	key, ok := keys.FindRedis(password)
+	return redis.Grant{Namespaces: key.Namespaces, NoFlush: key.NoFlush, Credential: keys.Credential(key), NoteUse: func() { keys.NoteUse(key) }}, ok
 }

@@ -10,6 +10,7 @@ import (
 	"io"
 	"net/http"
 	"net/url"
+	"strings"
 	"time"
 
 	"github.com/holdfastdb/holdfast/cmd/internal/output"
@@ -26,12 +27,13 @@ type eventView struct {
 	SessionID string    `json:"session_id"`
 	UserID    string    `json:"user_id"`
 	Reason    string    `json:"reason"`
+	Key       string    `json:"key"`
 }
 
 // Events holds the flags of `holdfast events` and `holdfast events tail`.
 type Events struct {
 	remote.Remote
-	user, session, what, since string
+	user, session, what, key, since string
 }
 
 func (e *Events) Flags(f *settings.Flags) {
@@ -39,6 +41,7 @@ func (e *Events) Flags(f *settings.Flags) {
 	f.ExactVar(&e.user, "user-id", "", "only events of this user")
 	f.StringVar(&e.session, "session-id", "", "only events of this session")
 	f.WordVar(&e.what, "type", "", "only events of this type: created, updated, refreshed, rotated, revoked, expired, evicted, suspicious or refused")
+	f.StringVar(&e.key, "by-key", "", "only events that the API key with this name caused")
 	f.StringVar(&e.since, "since", "", "begin after the event with this id; 0-0 begins with the oldest stored event")
 }
 
@@ -74,7 +77,7 @@ func (e *Events) path(more url.Values) string {
 	if more == nil {
 		more = url.Values{}
 	}
-	for name, value := range map[string]string{"user_id": CleanName(e.user), "session_id": e.session, "type": e.what} {
+	for name, value := range map[string]string{"user_id": CleanName(e.user), "session_id": e.session, "type": e.what, "key": e.key} {
 		if value != "" {
 			more.Set(name, value)
 		}
@@ -127,7 +130,11 @@ func printEvent(stdout io.Writer, format string, raw []byte) (id string, err err
 		_, err = fmt.Fprintf(stdout, "%s\n", line.Bytes())
 		return e.ID, err
 	}
+	why := e.Reason
+	if e.Key != "" {
+		why = strings.TrimSpace(why + "  key=" + e.Key)
+	}
 	_, err = fmt.Fprintf(stdout, "%s  %-12s %-10s %s  %s  %s\n", e.Time.Format("2006-01-02T15:04:05.000Z"), output.Printable(e.ID),
-		output.Printable(e.Type), output.Printable(e.SessionID), output.Printable(cmp.Or(e.UserID, "-")), output.Printable(e.Reason))
+		output.Printable(e.Type), output.Printable(e.SessionID), output.Printable(cmp.Or(e.UserID, "-")), output.Printable(why))
 	return e.ID, err
 }

@@ -1,0 +1,68 @@
+package fsm
+
+import (
+	"context"
+	"slices"
+	"sync"
+
+	"github.com/holdfastdb/holdfast/fsm/format"
+	"github.com/holdfastdb/holdfast/session"
+)
+
+// The commands for all sessions of a user treat every session alike. If the caller may not touch all of
+// them, the node sends a command for each session instead, and the machine checks each one.
+
+// eachBatch is how many of these commands are under way at a time.
+const eachBatch = 64
+
+// reachable returns the live sessions of a user that the caller reaches and that "wanted" selects. It
+// includes every session whose creation was acknowledged before.
+func (s *Sessions) reachable(ctx context.Context, access session.Access, user string, wanted func(*session.Session) (bool, error)) (ids []session.ID, err error) {
+	_, err = s.eachOf(ctx, format.UserPrefix(user), 0, func(rec *format.SessionRecord) error {
+		if !access.Reaches(&rec.Session) {
+			return nil
+		}
+		selected, err := wanted(&rec.Session)
+		if selected {
+			ids = append(ids, rec.ID)
+		}
+		return err
+	})
+	return ids, err
+}
+
+// changeEach commits a command for each session, and adds the successes to the outcome. A session that
+// has ended in the meantime is no error.
+func (s *Sessions) changeEach(ids []session.ID, all *session.Outcome, change func(session.ID) (format.Reply, error)) error {
+	for batch := range slices.Chunk(ids, eachBatch) {
+		replies, faults := make([]format.Reply, len(batch)), make([]error, len(batch))
+		var running sync.WaitGroup
+		for i, id := range batch {
+			running.Go(func() { replies[i], faults[i] = change(id) })
+		}
+		running.Wait()
+		var first error
+		for i, err := range faults {
+			switch {
+			case err == nil:
+				all.Count++
+				all.Index = s.machine.IndexAt(max(all.Index.Index, replies[i].Index))
+			case session.CodeOf(err) != session.CodeNotFound && first == nil:
+				first = err
+			}
+		}
+		if first != nil {
+			return partly(first, all.Count)
+		}
+	}
+	return nil
+}
+
+// partly replaces an error that promises that nothing has happened, if some sessions were changed.
+func partly(err error, changed int) error {
+	switch code := session.CodeOf(err); {
+	case changed == 0, code == session.CodePayloadTooLarge, code == session.CodeInvalidRequest, code == session.CodeInternal:
+		return err
+	}
+	return session.ErrOutcomeUnknown.With("only some of the user's sessions were changed: send the request again")
+}

@@ -1,0 +1,175 @@
+package session
+
+import (
+	"slices"
+	"strings"
+)
+
+// This file has the rules for what a caller may touch, and credential.go has those for whether the
+// caller's credentials are still good. Reads, streams, and the state machine all call these rules.
+// The state machine also applies them to old log entries, so a new restriction must depend on a
+// field that those entries lack.
+
+// Access says which sessions a caller may read and change.
+type Access struct {
+	Own      *Session // the session whose token the caller sent, or nil
+	AllUsers bool     // the caller sent an API key and no session token
+	UserID   string   // the caller's user; empty with AllUsers, and for an anonymous session
+	TenantID string   // the only tenant that the caller can reach; empty if there is no such limit
+
+	service, forUser bool
+}
+
+// KeyAccess returns the access of an API key by itself. The tenant is empty unless the key is
+// limited to one.
+func KeyAccess(tenant string) Access { return Access{AllUsers: true, TenantID: tenant, service: true} }
+
+// Access returns what the actor may touch. The argument is the session of the actor's token, or nil
+// if there is no good token. A token narrows the access of the key that was sent with it.
+func (a *Actor) Access(own *Session) Access {
+	access := Access{Own: own, TenantID: a.TenantID, service: a.Service, forUser: a.ForUser}
+	switch {
+	case own != nil:
+		access.UserID = own.UserID
+		if own.Confined && a.TenantID == "" {
+			access.TenantID = own.TenantID
+		}
+	case a.Login != nil:
+		access.UserID = a.Login.UserID
+	default:
+		access.AllUsers = a.Service && a.Session == nil
+	}
+	return access
+}
+
+// Reaches reports whether the caller may see a session. Callers must treat any other session as
+// missing, so that nobody can probe for IDs.
+func (a Access) Reaches(s *Session) bool {
+	if a.TenantID != "" && a.TenantID != s.TenantID {
+		return false
+	}
+	return a.AllUsers || a.Owns(s) || a.UserID != "" && a.UserID == s.UserID
+}
+
+// Owns reports whether the caller sent the token of this session.
+func (a Access) Owns(s *Session) bool { return a.Own != nil && a.Own.ID == s.ID }
+
+func (a Access) impersonates() bool { return a.Own != nil && a.Own.Impersonated() }
+
+// User returns the user to whom a request applies: the one that it names, or else the caller's
+// own. The error is ErrForbidden if the caller can't reach the named user.
+func (a Access) User(named string) (string, error) {
+	switch {
+	case a.AllUsers:
+		return named, nil
+	case named != "" && named != a.UserID:
+		return "", ErrForbidden.With("user_id names another user, which needs a service key without Holdfast-Session")
+	}
+	return a.UserID, nil
+}
+
+// Tenant returns the tenant to which a request applies: the one that it names, or else the one to
+// which the caller is limited. The error is ErrForbidden if the caller can't reach the named tenant.
+func (a Access) Tenant(named string) (string, error) {
+	switch {
+	case a.TenantID == "":
+		return named, nil
+	case named != "" && named != a.TenantID:
+		return "", ErrForbidden.With("the key is limited to another tenant")
+	}
+	return a.TenantID, nil
+}
+
+// MayPatch returns an error unless the caller may change a session that it reaches: its data, or
+// only its label. Without an API key, a token changes the data of its own session only, and a login
+// JWT changes nothing.
+func (a Access) MayPatch(s *Session, data bool) error {
+	if a.service || a.Own != nil && (!data || a.Owns(s)) {
+		return nil
+	}
+	return ErrForbidden
+}
+
+// MayPatchUser returns an error unless the caller may patch the sessions of a user.
+func (a Access) MayPatchUser(user string) error {
+	if !a.service || user == "" {
+		return ErrForbidden
+	}
+	_, err := a.User(user)
+	return err
+}
+
+// MayRevoke returns an error unless the caller may end a session that it reaches.
+func (a Access) MayRevoke(s *Session) error {
+	if a.impersonates() && !a.Owns(s) {
+		return ErrImpersonated
+	}
+	return nil
+}
+
+// MayRevokeUser returns the user whom the caller logs out everywhere, or an error if it may not. The
+// user is empty if the caller's session is anonymous.
+func (a Access) MayRevokeUser(named string) (string, error) {
+	switch {
+	case a.impersonates():
+		return "", ErrImpersonated
+	case a.AllUsers && named == "":
+		return "", ErrInvalidRequest.With("the member \"user_id\" is missing: a service key without Holdfast-Session needs it")
+	}
+	return a.User(named)
+}
+
+// MayImpersonate returns an error unless the caller may create a session in which its user acts for
+// another one.
+func (a Access) MayImpersonate() error {
+	switch {
+	case a.Own == nil:
+		return ErrSessionInvalid
+	case !a.service:
+		return ErrForbidden
+	case a.impersonates():
+		return ErrImpersonated
+	}
+	return nil
+}
+
+// FieldLimits says which top-level keys of a session's data its user may write.
+type FieldLimits struct {
+	Protected []string // never these; an entry that ends in * is a prefix
+	Writable  []string // only these; nil means that there is no such list
+}
+
+func (l FieldLimits) protects(key string) bool {
+	return slices.ContainsFunc(l.Protected, func(entry string) bool {
+		prefix, isPattern := strings.CutSuffix(entry, "*")
+		return key == entry || isPattern && strings.HasPrefix(key, prefix)
+	})
+}
+
+// WritesAnyField reports whether FieldLimits don't apply to the caller. That takes an API key that
+// acts neither for a browser nor in an impersonation.
+func (a Access) WritesAnyField() bool { return a.service && !a.forUser && !a.impersonates() }
+
+// MayWrite returns an error unless the caller may set or remove these top-level keys of the data.
+func (a Access) MayWrite(keys []string, limits FieldLimits) error {
+	if a.WritesAnyField() {
+		return nil
+	}
+	for _, key := range keys {
+		switch {
+		case !limits.protects(key) && (limits.Writable == nil || slices.Contains(limits.Writable, key)):
+		case a.service && !a.forUser:
+			return ErrImpersonated.With("the user may not change the data key %q, so neither may staff who act for the user", trimmed(key, maxQuotedKey))
+		default:
+			return errProtected(key)
+		}
+	}
+	return nil
+}
+
+// maxQuotedKey limits how many bytes of a data key a message quotes.
+const maxQuotedKey = 64
+
+func errProtected(key string) error {
+	return ErrProtectedKey.With("only a service key may change the data key %q", trimmed(key, maxQuotedKey))
+}
