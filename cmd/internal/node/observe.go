@@ -26,9 +26,10 @@ func (s *Server) details() clusterstatus.Details {
 	if found := s.problems.Load(); found != nil {
 		d.Findings = *found
 	}
+	d.Findings = slices.Concat(d.Findings, s.notices.findings(time.Now()))
 	select {
 	case <-s.listening:
-		d.Findings = append(slices.Clip(d.Findings), s.logoutsInVain()...)
+		d.Findings = append(d.Findings, s.logoutsInVain()...)
 	default: // other nodes may ask before all parts are open
 	}
 	return d

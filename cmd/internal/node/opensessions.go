@@ -20,7 +20,7 @@ func (s *Server) openSessions() (err error) {
 	s.sessions, err = fsm.Open(fsm.Config{
 		Policy: s.cfg.policy(), LoginLifetime: s.cfg.JWTMaxLifetime + loginMargin, SweepInterval: s.cfg.SweepInterval,
 		DiskLow: s.disk.low.Load, SealKeys: s.node.SealKeys, MaxStreams: s.cfg.MaxStreams, Rand: rand.Reader, Logger: s.log.With("component", "sessions"),
-		LogoutsFile: filepath.Join(s.cfg.DataDir, "logouts.json"),
+		LogoutsFile: filepath.Join(s.cfg.DataDir, "logouts.json"), OnOverwrite: s.notices.overwrite.recorder(s.log),
 	}, s.node, s.machine)
 	if err != nil {
 		return err
@@ -49,6 +49,7 @@ func (s *Server) openAPI() error {
 	}
 	cfg.Keys, cfg.Logins, cfg.TLS = s.credentials.keys, s.credentials.logins, s.credentials.tls()
 	cfg.Logger, cfg.Metrics = s.log.With("component", "api"), s.registry
+	cfg.OnUntrustedProxy = s.notices.proxy.recorder(s.log)
 	if s.tracing != nil {
 		cfg.Tracer = s.tracing
 	}

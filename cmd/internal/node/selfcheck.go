@@ -2,7 +2,10 @@ package node
 
 import (
 	"context"
+	"log/slog"
+	"net/url"
 	"os"
+	"slices"
 	"strings"
 	"time"
 
@@ -12,6 +15,7 @@ import (
 	"github.com/holdfastdb/holdfast/cmd/internal/datadir"
 	"github.com/holdfastdb/holdfast/cmd/internal/health"
 	"github.com/holdfastdb/holdfast/cmd/internal/lifecycle"
+	"github.com/holdfastdb/holdfast/cmd/internal/settings"
 )
 
 const (
@@ -31,7 +35,7 @@ func (s *Server) checkSelf(ctx context.Context) {
 		for _, f := range found {
 			if key := f.Subject + f.Remedy; !logged[key] {
 				logged[key] = true
-				s.log.Warn("this node has a problem", "check", f.Subject, "reason", f.Text, "remedy", f.Remedy)
+				logProblem(s.log, f)
 			}
 		}
 		if !lifecycle.Pause(ctx, selfCheckInterval) {
@@ -40,8 +44,12 @@ func (s *Server) checkSelf(ctx context.Context) {
 	}
 }
 
+func logProblem(log *slog.Logger, f health.Finding) {
+	log.Warn("this node has a problem", "check", f.Subject, "reason", f.Text, "remedy", f.Remedy)
+}
+
 func (s *Server) findOwnProblems() []health.Finding {
-	found := s.credentials.outdated()
+	found := append(s.credentials.outdated(), s.cfg.plaintextProviders()...)
 	table := s.table.Stats()
 	for _, file := range []struct {
 		name       string
@@ -57,6 +65,19 @@ func (s *Server) findOwnProblems() []health.Finding {
 	}
 	families, _ := s.registry.Gather() // after an error, the result has the other metrics
 	return append(found, judgeMetrics(families, time.Now())...)
+}
+
+// plaintextProviders returns a finding if login providers on other machines have http:// URLs.
+func (c Config) plaintextProviders() []health.Finding {
+	plain := slices.DeleteFunc(slices.Concat(c.JWTIssuer, c.JWTJWKSURL), func(text string) bool {
+		u, err := url.Parse(text)
+		return err != nil || u.Scheme != "http" || settings.IsLoopback(u.Hostname())
+	})
+	if len(plain) == 0 {
+		return nil
+	}
+	return []health.Finding{health.Warning("issuer", "use https:// URLs in --jwt-issuer and --jwt-jwks-url",
+		"the login provider at %s has no TLS, so anyone on the network path can steal logins or replace its signing keys", strings.Join(plain, " and "))}
 }
 
 // judgeMetrics finds the problems that a node's own metrics show.

@@ -60,6 +60,7 @@ type Server struct {
 	tracing     *tracing                         // nil without --trace-endpoint
 	explain     Explain                          // nil in tests
 	problems    atomic.Pointer[[]health.Finding] // of this node: see checkSelf
+	notices     *notices
 
 	// drainAsked is closed when another node passes on an operator's request to drain this node.
 	drainAsked chan struct{}
@@ -84,7 +85,7 @@ func Open(cfg Config, log *slog.Logger, registry *prometheus.Registry) (_ *Serve
 	if err := cfg.Validate(); err != nil {
 		return nil, err
 	}
-	s := &Server{cfg: cfg, log: log, registry: registry, broken: make(chan error, 1), scrubAsked: make(chan struct{}, 1), keysRead: make(chan struct{}, 1), listening: make(chan struct{}), drainAsked: make(chan struct{}), requests: new(figures.Requests), redisPorts: newRedisPorts(), usedKeys: make(map[session.KeyHash]session.Time)}
+	s := &Server{cfg: cfg, log: log, registry: registry, broken: make(chan error, 1), scrubAsked: make(chan struct{}, 1), keysRead: make(chan struct{}, 1), listening: make(chan struct{}), drainAsked: make(chan struct{}), requests: new(figures.Requests), redisPorts: newRedisPorts(), notices: newNotices(), usedKeys: make(map[session.KeyHash]session.Time)}
 	if cfg.ConsoleAddr != "" {
 		s.figures = new(figures.History) // other nodes may ask for it as soon as openNode has opened the cluster port
 	}
