@@ -180,7 +180,7 @@ func (c *call) contextUntilDrain() (context.Context, context.CancelFunc) {
 // console ends the requests of its logins itself.
 func (c *call) contextUntilRevoked(parent context.Context) (context.Context, context.CancelFunc) {
 	ctx, cancel := context.WithCancel(session.WithCredential(parent, session.CredentialOf(c.ctx)))
-	if c.key == nil || !session.CredentialOf(ctx).Revocable() {
+	if c.key == nil {
 		return ctx, cancel
 	}
 	stop := c.s.cfg.Keys.WhenEnded(*c.key, cancel)

@@ -81,7 +81,7 @@ type call struct {
 
 	client   session.Client
 	staff    *auth.Staff // who makes the request with the console; nil for any other request
-	key      *auth.Key   // the API key of the request, once it was found; nil for the console
+	key      *auth.Key   // the API key of the request, once it was found; nil for the console and for signed requests
 	keyName  string      // name of the caller's key, for the log
 	operator bool        // the caller is an operator
 	support  bool        // the caller is support staff

@@ -1,8 +1,10 @@
 package api
 
 import (
+	"bytes"
 	"errors"
 	"net/http"
+	"slices"
 	"strings"
 
 	"github.com/holdfastdb/holdfast/api/auth"
@@ -108,42 +110,51 @@ func (c *call) identify() (caller, error) {
 }
 
 // findKey returns the service, operator or support key with this text, or that of a request which is signed with the cluster
-// key. The call then has the rights of the key's role.
+// key. The call then has the rights of the key's role, and its context has the credential.
 func (c *call) findKey(scheme, text string) (key auth.Key, ok bool) {
+	var credential *session.Credential
 	switch {
 	case strings.EqualFold(scheme, auth.ClusterScheme):
-		signer, err := c.signer(text)
-		key, ok = signer, err == nil
+		if credential, _ = c.signer(text); credential != nil {
+			key, ok = auth.ClusterCredential(), true
+		}
 	case strings.EqualFold(scheme, "Bearer") && c.s.cfg.Keys != nil && auth.IsKeyText(text):
-		key, ok = c.s.cfg.Keys.Find(text)
+		if key, ok = c.s.cfg.Keys.Find(text); ok && c.key == nil {
+			c.key, credential = &key, c.s.cfg.Keys.Credential(key)
+		}
 	}
 	c.setRole(key.Name, key.Role)
-	if ok && c.key == nil {
-		c.key = &key
-		c.ctx = session.WithCredential(c.ctx, c.s.cfg.Keys.Credential(key))
+	if credential != nil {
+		c.ctx = session.WithCredential(c.ctx, credential)
 	}
 	return key, ok
 }
 
-// signer verifies the signature of a request that was made with the cluster key. The handler can read the body again.
-func (c *call) signer(text string) (auth.Key, error) {
-	var secrets [][]byte
-	if c.s.cfg.RequestSecrets != nil {
-		secrets = c.s.cfg.RequestSecrets()
+// signer verifies the signature of a request that was made with the cluster key. The credential ends when a rotation removes
+// that key. The handler can read the body again.
+func (c *call) signer(text string) (*session.Credential, error) {
+	secrets := c.s.cfg.RequestSecrets
+	if secrets == nil {
+		secrets = func() [][]byte { return nil }
 	}
 	body, err := c.readAll()
 	if session.CodeOf(err) == session.CodePayloadTooLarge {
 		err = session.ErrPayloadTooLarge.With("A request of this size cannot be signed with the cluster key: use an operator key.")
 	}
 	if err != nil {
-		return auth.Key{}, err
+		return nil, err
 	}
 	c.unread(body)
-	name, err := auth.CheckRequest(secrets, c.started, c.r.Method, c.r.URL.RequestURI(), body, text)
+	secret, err := auth.CheckRequest(secrets(), c.started, c.r.Method, c.r.URL.RequestURI(), body, text)
 	if err != nil {
-		return auth.Key{}, session.ErrKeyInvalid.With("%v", err)
+		return nil, session.ErrKeyInvalid.With("%v", err)
 	}
-	return auth.ClusterCredential(name), nil
+	return &session.Credential{Key: session.KeyRef{Name: auth.ClusterKeyName}, Check: func() error {
+		if !slices.ContainsFunc(secrets(), func(valid []byte) bool { return bytes.Equal(valid, secret) }) {
+			return session.ErrKeyRevoked
+		}
+		return nil
+	}}, nil
 }
 
 // refuseUserHeaders refuses the headers that only a backend with a service key may send.

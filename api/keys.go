@@ -228,8 +228,8 @@ func (s *Server) revokeKey(c *call) error {
 // wait longer than RequestTimeout. A member refuses them only if it knows that the cluster decides about keys, so
 // keysEverywhere records which members know that.
 func (s *Server) keysEverywhere(c *call, index session.Index) (on, missing []string, err error) {
-	// The caller may have revoked its own key, so the context lacks the credential.
-	ctx, cancel := context.WithDeadline(session.WithCredential(c.r.Context(), nil), c.started.Add(s.cfg.writeTimeout-answerMargin))
+	// The caller may have revoked its own key, which must not end the wait.
+	ctx, cancel := context.WithDeadline(context.Background(), c.started.Add(s.cfg.writeTimeout-answerMargin))
 	defer cancel()
 	on, missing, err = s.cluster.Applied(ctx, index.Index)
 	before := s.cfg.StoredKeys.StoredKeys().Informed

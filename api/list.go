@@ -51,8 +51,8 @@ func (s *Server) list(c *call) error {
 func (s *Server) listAccess(c *call, who *caller, request *session.List) (session.Access, *session.View, error) {
 	switch {
 	case who.credential == credentialLogin:
-		actor := c.actor(who)
-		return actor.Access(nil), nil, s.sessions.CheckLogin(c.ctx, *actor.Login, request.Consistency)
+		err := s.sessions.CheckLogin(c.ctx, sessionLogin(who), request.Consistency)
+		return c.rechecked(who).Access(nil), nil, err
 	case who.credential == credentialKey && !who.hasToken:
 		return who.keyAccess(), nil, c.searchRequest(who, request)
 	}

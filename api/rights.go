@@ -19,11 +19,21 @@ func (s *Server) access(c *call, who *caller) (session.Access, session.Consisten
 	return access, session.Consistency{AtLeast: view.Index}, err // the session was read with the requested consistency
 }
 
-// sessionAccess returns the session that the request acts for, and what its holder may see.
+// sessionAccess returns the session that the request acts for, and what its holder may see in further reads.
 func (s *Server) sessionAccess(c *call, who *caller) (session.Access, *session.View, error) {
 	view, err := s.ownSession(c, who)
-	actor := session.Actor{TenantID: who.key.Tenant}
-	return actor.Access(&view.Session), &view, err
+	if err != nil {
+		return session.Access{}, &view, err
+	}
+	return c.rechecked(who).Access(&view.Session), &view, nil
+}
+
+// rechecked returns the actor of a request whose token or login JWT was just accepted. Further reads may wait, so from now on they
+// check those again, as they do the key.
+func (c *call) rechecked(who *caller) *session.Actor {
+	actor, sessions := c.actor(who), c.s.sessions
+	c.ctx = session.WithCredential(c.ctx, session.CredentialOf(c.ctx).And(func() error { return sessions.Recheck(&actor) }))
+	return &actor
 }
 
 // keyAccess returns what the caller's key may touch by itself.

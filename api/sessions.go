@@ -63,6 +63,8 @@ type Sessions interface {
 	Stats(ctx context.Context, at session.Consistency) (session.Stats, error)
 	// CheckLogin returns session.ErrLoginInvalid if a logout has ended the login.
 	CheckLogin(ctx context.Context, l session.Login, at session.Consistency) error
+	// Recheck returns an error if this node knows that the actor's token or login JWT is no longer good. It doesn't wait.
+	Recheck(a *session.Actor) error
 	// Index returns the index that this node has applied.
 	Index() session.Index
 	Items

@@ -1,6 +1,7 @@
 package api
 
 import (
+	"cmp"
 	"encoding/json"
 	"maps"
 	"net/http"
@@ -37,7 +38,7 @@ func (s *Server) createToken(c *call) error {
 	if err != nil {
 		return err
 	}
-	view, err := s.ownSession(c, &who)
+	_, view, err := s.sessionAccess(c, &who)
 	if err != nil {
 		return err
 	}
@@ -48,7 +49,7 @@ func (s *Server) createToken(c *call) error {
 		}
 	}
 	text, err := s.cfg.Tokens.Sign(c.ctx, claims)
-	if err != nil {
+	if err = cmp.Or(session.CredentialOf(c.ctx).Recheck(), err); err != nil { // Sign may have waited for a key
 		return err
 	}
 	c.index = view.Index

@@ -16,8 +16,9 @@ import (
 const eachBatch = 64
 
 // reachable returns the live sessions of a user that the caller reaches and that "wanted" selects. It
-// includes every session whose creation was acknowledged before.
-func (s *Sessions) reachable(ctx context.Context, access session.Access, user string, wanted func(*session.Session) (bool, error)) (ids []session.ID, err error) {
+// includes every session whose creation was acknowledged before. If there is none, the machine gets no
+// command to check, so reachable checks the actor again.
+func (s *Sessions) reachable(ctx context.Context, a *session.Actor, access session.Access, user string, wanted func(*session.Session) (bool, error)) (ids []session.ID, err error) {
 	_, err = s.eachOf(ctx, format.UserPrefix(user), 0, func(rec *format.SessionRecord) error {
 		if !access.Reaches(&rec.Session) {
 			return nil
@@ -28,6 +29,9 @@ func (s *Sessions) reachable(ctx context.Context, access session.Access, user st
 		}
 		return err
 	})
+	if err == nil && len(ids) == 0 {
+		_, err = s.checkActor(ctx, a, nil)
+	}
 	return ids, err
 }
 

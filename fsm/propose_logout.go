@@ -152,7 +152,7 @@ func (s *Sessions) revokeEach(ctx context.Context, c *session.RevokeUser, access
 	revoke := func(id session.ID) (format.Reply, error) {
 		return s.propose(ctx, format.Envelope{Type: format.CmdRevoke, Actor: &c.Actor}, &format.RevokeBody{Target: id})
 	}
-	others, err := s.reachable(ctx, access, user, func(x *session.Session) (bool, error) { return x.ID != c.Keep && !access.Owns(x), nil })
+	others, err := s.reachable(ctx, &c.Actor, access, user, func(x *session.Session) (bool, error) { return x.ID != c.Keep && !access.Owns(x), nil })
 	if err != nil {
 		return session.Outcome{}, err
 	}

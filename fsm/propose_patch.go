@@ -51,7 +51,7 @@ func (s *Sessions) patchEach(ctx context.Context, a *session.Actor, access sessi
 	if err := access.MayPatchUser(user); err != nil {
 		return session.Outcome{}, err
 	}
-	ids, err := s.reachable(ctx, access, user, func(x *session.Session) (bool, error) { return true, s.cfg.Policy.CheckPatch(access, x, patch) })
+	ids, err := s.reachable(ctx, a, access, user, func(x *session.Session) (bool, error) { return true, s.cfg.Policy.CheckPatch(access, x, patch) })
 	if err != nil {
 		return session.Outcome{}, err
 	}

@@ -117,6 +117,21 @@ func (s *Sessions) CheckLogin(ctx context.Context, l session.Login, at session.C
 	return s.checkLogin(&l, now)
 }
 
+// Recheck returns an error if this node knows that the actor's token or login JWT, which it has accepted before, is no longer
+// good. It doesn't wait.
+func (s *Sessions) Recheck(a *session.Actor) error {
+	now := session.Time(s.log.Now())
+	if a.Login != nil {
+		return s.checkLogin(a.Login, now)
+	}
+	var v session.View
+	seen, err := s.lookup(&v, a.Session.ID, &a.Session.Hash, now)
+	if err == nil && !seen.live {
+		err = session.AsOf(session.ErrSessionInvalid, v.Index)
+	}
+	return err
+}
+
 // checkLogin checks a login against the logouts that this node knows. A refusal is right even if this
 // node lags behind, because nothing undoes a logout.
 func (s *Sessions) checkLogin(l *session.Login, now session.Time) error {

@@ -1,6 +1,9 @@
 package session
 
-import "context"
+import (
+	"cmp"
+	"context"
+)
 
 // Actor identifies the caller of a command. The state machine checks the caller's rights
 // when it applies the command.
@@ -91,7 +94,7 @@ func (s *StoredKeys) Complete(node Standing) bool {
 	return node == Fresh || node == Stale && s.decisions == 0
 }
 
-// Credential is the API key or console login of a request. It travels in the request's context, so
+// Credential is what authorizes a request, usually an API key or a console login. It travels in the request's context, so
 // that every read and every command checks it again after waiting, whichever port it came through.
 type Credential struct {
 	Key KeyRef // zero for a console login without a key
@@ -117,6 +120,14 @@ func WithCredential(ctx context.Context, c *Credential) context.Context {
 func CredentialOf(ctx context.Context) *Credential {
 	c, _ := ctx.Value(credentialKey{}).(*Credential)
 	return c
+}
+
+// And returns a credential that also needs another check to pass. The receiver may be nil.
+func (c *Credential) And(check func() error) *Credential {
+	if c == nil {
+		return &Credential{Check: check}
+	}
+	return &Credential{Key: c.Key, Check: func() error { return cmp.Or(c.Recheck(), check()) }}
 }
 
 // Revocable reports whether there is a credential that can be revoked.

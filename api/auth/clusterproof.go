@@ -34,33 +34,34 @@ func SignRequest(secret []byte, now time.Time, method, path string, body []byte)
 	return at + "." + base64.RawURLEncoding.EncodeToString(requestMAC(secret, at, method, path, body))
 }
 
-// CheckRequest verifies a text of SignRequest. There is a secret for each valid cluster key. It returns the name that the
-// audit trail has for the caller.
-func CheckRequest(secrets [][]byte, now time.Time, method, path string, body []byte, text string) (keyName string, err error) {
+// CheckRequest verifies a text of SignRequest. There is a secret for each valid cluster key. It returns the one that
+// signed.
+func CheckRequest(secrets [][]byte, now time.Time, method, path string, body []byte, text string) (signer []byte, err error) {
 	at, sum, _ := strings.Cut(text, ".")
 	mac, err := base64.RawURLEncoding.DecodeString(sum)
 	if err != nil {
-		return "", errNotSigned
+		return nil, errNotSigned
 	}
-	signed := false
 	for _, secret := range secrets {
-		signed = hmac.Equal(mac, requestMAC(secret, at, method, path, body)) || signed
+		if hmac.Equal(mac, requestMAC(secret, at, method, path, body)) {
+			signer = secret
+		}
 	}
 	seconds, err := strconv.ParseInt(at, 10, 64)
-	if !signed || err != nil {
-		return "", errNotSigned
+	if signer == nil || err != nil {
+		return nil, errNotSigned
 	}
 	if age := now.Sub(time.Unix(seconds, 0)); age.Abs() > proofLifetime {
-		return "", fmt.Errorf("the request was signed at %s, but this node's clock says %s: set both clocks and repeat the command",
+		return nil, fmt.Errorf("the request was signed at %s, but this node's clock says %s: set both clocks and repeat the command",
 			time.Unix(seconds, 0).UTC().Format(time.RFC3339), now.UTC().Format(time.RFC3339))
 	}
-	return ClusterKeyName, nil
+	return signer, nil
 }
 
 // ClusterCredential returns the key of a request that CheckRequest has accepted. Its rights are those of an operator, and cannot
 // be revoked without a new cluster key.
-func ClusterCredential(keyName string) Key {
-	return Key{Name: keyName, Role: RoleOperator, hash: sha256.Sum256([]byte(proofPurpose)), signed: true}
+func ClusterCredential() Key {
+	return Key{Name: ClusterKeyName, Role: RoleOperator, hash: sha256.Sum256([]byte(proofPurpose))}
 }
 
 // requestMAC authenticates the parts of a request. Neither a time, a method nor a path contains a line feed in HTTP, so

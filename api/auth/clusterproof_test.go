@@ -1,6 +1,8 @@
 package auth
 
 import (
+	"bytes"
+	"slices"
 	"strings"
 	"testing"
 	"time"
@@ -32,7 +34,7 @@ func TestASignedRequestIsAcceptedForAMinuteAndOnlyUnchanged(t *testing.T) {
 		"empty":                 {[][]byte{secret}, 0, "POST", path, `{}`, "", "not signed"},
 	} {
 		who, err := CheckRequest(c.secrets, testNow.Add(c.after), c.method, c.path, []byte(c.body), c.text)
-		if c.want == "" && (err != nil || who != ClusterKeyName) {
+		if c.want == "" && (err != nil || !slices.ContainsFunc(c.secrets, func(s []byte) bool { return bytes.Equal(s, who) })) {
 			t.Errorf("%s: %q, %v", name, who, err)
 		} else if c.want != "" && (err == nil || !strings.Contains(err.Error(), c.want)) {
 			t.Errorf("%s: %v, want %q", name, err, c.want)

@@ -66,8 +66,7 @@ type Key struct {
 	// NoFlush forbids a key with RoleRedis to delete all values of a namespace at once.
 	NoFlush bool
 
-	hash   [sha256.Size]byte
-	signed bool // the request was signed with the cluster key
+	hash [sha256.Size]byte
 }
 
 // WithHash returns a key with the SHA-256 of its text, which is given in hex. It returns an error if no such key can exist.

@@ -207,8 +207,8 @@ func (k *Keys) WithState(name, sum string) (Key, bool) {
 // run several times for each request.
 func (k *Keys) Holds(key Key) bool {
 	stored := k.stored()
-	if key.signed || stored.Revoked(key.hash) {
-		return key.signed
+	if stored.Revoked(key.hash) {
+		return false
 	}
 	if now := stored.ByHash[key.hash]; now.Valid() {
 		return key.sameRights(StoredKey(key.hash, &now))
@@ -221,11 +221,8 @@ func (k Key) sameRights(other Key) bool {
 	return k.Role == other.Role && k.Tenant == other.Tenant && k.NoFlush == other.NoFlush && slices.Equal(k.Namespaces, other.Namespaces)
 }
 
-// Credential returns the credential of a request with a key that Find, FindRedis, or WithState has returned, or with a signature.
+// Credential returns the credential of a request with a key that Find, FindRedis, or WithState has returned.
 func (k *Keys) Credential(key Key) *session.Credential {
-	if key.signed {
-		return &session.Credential{Key: session.KeyRef{Name: key.Name}}
-	}
 	return &session.Credential{Key: session.KeyRef{Hash: key.hash, Name: key.Name}, Check: func() error {
 		if !k.Holds(key) {
 			return session.ErrKeyRevoked

@@ -67,9 +67,7 @@ func (u *keyUse) take() (used []session.KeyHash) {
 // NoteUse notes that a key is used. Find, FindRedis and WithState do so. Event streams and connections must, because they may use a
 // key for days.
 func (k *Keys) NoteUse(key Key) {
-	if !key.signed {
-		k.use.note(key.hash)
-	}
+	k.use.note(key.hash)
 }
 
 // TakeUsed returns the keys that were used since the last call. Only one goroutine may call it.

@@ -71,6 +71,18 @@ func TestALoginLastsWhileItIsUsedAndTwelveHoursAtMost(t *testing.T) {
 	}
 }
 
+func TestLogin_CannotBeginInTheFuture(t *testing.T) {
+	c := newCluster(t)
+	key := c.key(auth.RoleOperator, "ada")
+	b := c.node(nil).browser()
+	c.clock = 24 * time.Hour
+	b.login(key)
+	c.clock = 0
+	if got := b.who(); got != "Unauthorized" {
+		t.Errorf("got %s, want Unauthorized", got)
+	}
+}
+
 func TestALoginThatIsUsedSurvivesAChangeOfTheClusterKey(t *testing.T) {
 	c := newCluster(t)
 	key := c.key(auth.RoleOperator, "ada")

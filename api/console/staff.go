@@ -58,7 +58,8 @@ func earliest(a, b time.Time) time.Time {
 // staff returns what a login permits now. It returns false if the login has ended, or if its key or group has lost its
 // rights.
 func (s *Server) staff(l *login) (auth.Staff, bool) {
-	if !s.cfg.Now().Before(l.expiresAt()) || s.ended.has(l) {
+	// Only someone with a stolen cluster key can make a login begin in the future. Renewals would let it outlast a rotation.
+	if now := s.cfg.Now(); !now.Before(l.expiresAt()) || l.Begun > now.Add(idleLife).UnixMilli() || s.ended.has(l) {
 		return auth.Staff{}, false
 	}
 	if l.Key == "" {
