@@ -49,10 +49,11 @@ var allowedImports = map[string][]string{
 	"scripts":     {"cmd/child", "cmd/load", "api/resp", clusterStatus, durable},
 	"deploy":      {"scripts"},
 
-	"cmd/child":    nil, // as cmd/load
-	"cmd/load":     nil, // used by the program holdfast and by the scripts
-	"cmd/released": nil,
-	"cmd/simulate": {"session", "storage", "snapshot", "cluster", "fsm", machine, "api", "scripts"},
+	"cmd/child":       nil, // as cmd/load
+	"cmd/load":        nil, // used by the program holdfast and by the scripts
+	"cmd/released":    nil,
+	"cmd/accessmodel": {"cluster", "api", "api/resp", internal + "node"},
+	"cmd/simulate":    {"session", "storage", "snapshot", "cluster", "fsm", machine, "api", "scripts"},
 	"cmd/holdfast": {
 		"session", "storage", boltfile, "snapshot", "cluster", clusterStatus, format, "api", durable, textfile, "cmd/load",
 		internal + "node", internal + "datadir", internal + "checks", internal + "health", internal + "devcluster", internal + "remote", internal + "output",

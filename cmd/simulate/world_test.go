@@ -6,7 +6,6 @@ import (
 	"math/rand/v2"
 	"os"
 	"path/filepath"
-	"slices"
 	"sync"
 	"sync/atomic"
 	"testing"
@@ -27,7 +26,7 @@ type world struct {
 	dir    string // directory for the files of all nodes
 	record *history.Recorder
 	net    *simnet.Network
-	gossip gossip
+	gossip simnet.Gossip
 	nodes  []*node
 	ledger *ledger
 	policy session.Policy
@@ -59,9 +58,9 @@ func newWorld(dir string, size int, rng *rand.Rand) *world {
 		n := &node{id: fmt.Sprintf("n%d", i+1), number: uint8(i), world: w, diskFault: new(diskFault), starting: make(chan struct{}, 1)}
 		n.logTail, n.log, n.dir = &logTail{node: n}, newLogDisk(n.diskFault), w.newDir(n.id)
 		w.nodes = append(w.nodes, n)
-		w.gossip.ids = append(w.gossip.ids, n.id)
+		w.gossip = append(w.gossip, n.id)
 	}
-	w.record = history.NewRecorder(maxStaleness, w.gossip.ids...)
+	w.record = history.NewRecorder(maxStaleness, w.gossip...)
 	return w
 }
 
@@ -129,20 +128,6 @@ func (w *world) await(limit time.Duration, ok func() bool) bool {
 	}
 	return true
 }
-
-// gossip is a fake membership list, which always contains all nodes.
-type gossip struct{ ids []string }
-
-func (g *gossip) Members() []string              { return slices.Clone(g.ids) }
-func (*gossip) TriedAll() bool                   { return true }
-func (*gossip) SetKeys([][32]byte) error         { return nil }
-func (*gossip) Changed() <-chan struct{}         { return nil }
-func (*gossip) Address(string) (string, bool)    { return "", false }
-func (*gossip) Addresses(string) []string        { return nil }
-func (*gossip) Unreached() map[string]string     { return nil }
-func (*gossip) Duplicates() map[string][2]string { return nil }
-func (*gossip) Leave(context.Context)            {}
-func (*gossip) Close() error                     { return nil }
 
 // diskDir returns a directory on a RAM disk if there is one, because a real fsync would take longer than the rest of a
 // failover. The simulated disks alone decide what survives a power cut.

@@ -29,10 +29,12 @@ const (
 	maxTokenIssuerBytes = 256
 )
 
-// Config is the configuration of a node. Except for Version, each field holds the value of the flag with the same name.
+// Config is the configuration of a node. Except for the first two, each field holds the value of the flag with the same name.
 type Config struct {
 	// Version is the program's version. The cluster's status, metrics and traces show it.
 	Version string
+	// Simulation is nil in production.
+	Simulation *Simulation
 
 	Config string
 

@@ -5,9 +5,6 @@ import "context"
 // GiveWay exports giveWay for tests of running nodes.
 func (s *Server) GiveWay(ctx context.Context) (leadsOn bool) { return s.giveWay(ctx) }
 
-// Reload does what SIGHUP does.
-func (s *Server) Reload() { s.reload() }
-
 // The types of the messages that are sent to an OpenTelemetry collector.
 type (
 	OTLPRequest = otlpRequest

@@ -29,7 +29,7 @@ func (s *Server) standing() session.Standing {
 
 // endRevokedKeys ends event streams, logins to the console and connections to the Redis port after their keys were revoked.
 func (s *Server) endRevokedKeys(ctx context.Context) {
-	for {
+	for flushed := false; ; {
 		select {
 		case <-s.machine.KeysDecided():
 		case <-ctx.Done():
@@ -38,6 +38,10 @@ func (s *Server) endRevokedKeys(ctx context.Context) {
 		s.credentials.keys.Changed()
 		if s.redis != nil {
 			s.redis.CloseRevoked()
+		}
+		if !flushed {
+			// After a crash, this node must still know that the keys file alone doesn't count, even if it can't reach a leader.
+			flushed = s.table.Flush(ctx, 0, 0) == nil
 		}
 	}
 }

@@ -17,12 +17,15 @@ import (
 const loginMargin = 10 * time.Minute
 
 func (s *Server) openSessions() (err error) {
-	s.sessions, err = fsm.Open(fsm.Config{
+	cfg := fsm.Config{
 		Policy: s.cfg.policy(), LoginLifetime: s.cfg.JWTMaxLifetime + loginMargin, SweepInterval: s.cfg.SweepInterval,
 		DiskLow: s.disk.low.Load, SealKeys: s.node.SealKeys, MaxStreams: s.cfg.MaxStreams, Rand: rand.Reader, Logger: s.log.With("component", "sessions"),
 		LogoutsFile: filepath.Join(s.cfg.DataDir, "logouts.json"), OnOverwrite: s.notices.overwrite.recorder(s.log),
-	}, s.node, s.machine)
-	if err != nil {
+	}
+	if sim := s.cfg.Simulation; sim != nil {
+		cfg.MaxIdempotencyKeys = sim.MaxIdempotencyKeys
+	}
+	if s.sessions, err = fsm.Open(cfg, s.node, s.machine); err != nil {
 		return err
 	}
 	s.opened("sessions", s.sessions.Close)

@@ -37,6 +37,9 @@ func (e *PortError) Unwrap() error { return e.Err }
 // checkPorts closes the ports again and only reserves them. While a node opens its table, which may take minutes, it must refuse
 // connections, so that clients and load balancers use another node.
 func (s *Server) checkPorts() error {
+	if s.cfg.Simulation != nil {
+		return nil
+	}
 	var faults []error
 	for _, fault := range s.cfg.TryPorts() {
 		faults = append(faults, fault)
@@ -100,7 +103,7 @@ func (s *Server) serveClients(ctx context.Context) {
 	var serving sync.WaitGroup
 	defer serving.Wait()
 	for _, p := range s.ports {
-		listener, err := listen(p.flag, p.addr)
+		listener, err := s.cfg.listenForClients(p)
 		if err != nil {
 			s.fail(err)
 			return

@@ -49,7 +49,7 @@ func Serve(ctx context.Context, cfg Config, notes []settings.Note, explain Expla
 	}
 	if err == nil {
 		s.explain = explain
-		stopReloading, stopScrubs := lifecycle.OnEach(hangups, s.reload), lifecycle.OnEach(scrubs, s.scrubNow)
+		stopReloading, stopScrubs := lifecycle.OnEach(hangups, s.Reload), lifecycle.OnEach(scrubs, s.scrubNow)
 		err = s.Run(ctx)
 		stopReloading()
 		stopScrubs()
@@ -119,9 +119,9 @@ func (s *Server) closeInTime() error {
 	}
 }
 
-// reload rereads the keys, the certificate and the cluster keys. If a file is invalid, its previous content stays in use,
+// Reload does what SIGHUP does: it rereads the keys, the certificate and the cluster keys. If a file is invalid, its previous content stays in use,
 // and the other files are still read.
-func (s *Server) reload() {
+func (s *Server) Reload() {
 	s.credentials.reload()
 	found := s.findOwnProblems()
 	s.problems.Store(&found)

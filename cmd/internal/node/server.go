@@ -178,6 +178,9 @@ func (s *Server) openNode() (err error) {
 	if s.tracing != nil {
 		cfg.Tracer = clusterTracing{s.tracing.tracer}
 	}
+	if sim := s.cfg.Simulation; sim != nil {
+		cfg.Network, cfg.Peers = sim.Network, sim.Peers
+	}
 	if s.node, err = cluster.Open(cfg, s.machine); err != nil {
 		return err
 	}

@@ -1,0 +1,23 @@
+// Package accessmodel checks who may do what, on every route and port. It sends random requests to three real nodes, and compares
+// each response with a model of the access rules. The package consists of tests only; `make access FOR=1h` makes long runs.
+//
+// The model (model_test.go and operations_test.go) states the rules a second time. It imports only the standard library, so it
+// can't share a mistake with package session.
+//
+// A history (history_test.go) mixes requests with revocations, cuts a node off, restarts it, or replaces it with an empty one.
+// After each step, these must hold (checks_test.go):
+//
+//   - A request succeeds only if the model permits it. A request that waited must still be permitted when it continues.
+//   - A connected node doesn't reject a request that the model is sure about.
+//   - Responses and event streams reveal only what their callers may see.
+//   - No session, item, or Redis value appears, changes, or ends without a permitted request, and every logout takes effect.
+//
+// The nodes run in fake time (testing/synctest) on a simulated network, without TLS or gossip. Console logins use keys, because
+// a login at an OpenID provider would need a real socket.
+//
+// A failed history prints its seed and its last steps. To repeat it:
+//
+//	go test ./cmd/accessmodel -run TestAccess_RandomHistories -seed 7 -histories 1
+//
+// The scheduler and Raft's timeouts have no seed, so the steps can differ after the first fault.
+package accessmodel

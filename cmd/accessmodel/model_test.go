@@ -1,0 +1,364 @@
+package accessmodel
+
+import (
+	"slices"
+	"time"
+)
+
+// The settings of the nodes, and what the manual promises.
+const (
+	maxStaleness    = 2 * time.Second
+	sessionsPerUser = 6
+	protectedField  = "role"
+	issuer          = "https://id.example/"
+
+	replicationLag = 300 * time.Millisecond // until a connected node knows of a write
+	tokenGrace     = 30 * time.Second
+	cookieLife     = 15 * time.Minute
+	clockSlack     = time.Second
+	forever        = 1000 * time.Hour
+)
+
+// verdict says whether a request must fail, may succeed, or must succeed. The function min combines verdicts.
+type verdict int
+
+const (
+	no verdict = iota
+	maybe
+	yes
+)
+
+func (v verdict) String() string { return [...]string{"no", "maybe", "yes"}[v] }
+
+func onlyIf(condition bool) verdict {
+	if condition {
+		return yes
+	}
+	return no
+}
+
+func sureIf(condition bool) verdict { return max(maybe, onlyIf(condition)) }
+
+// life says until when a credential or a session is good.
+type life struct {
+	expires, ended time.Time
+	confirmed      bool // the call that ended it promised that every node knows
+	doubtful       bool // a call with an unknown outcome may have ended it
+}
+
+func (l *life) end(confirmed bool) {
+	if l.ended.IsZero() {
+		l.ended = time.Now()
+	}
+	l.confirmed = l.confirmed || confirmed
+}
+
+// good returns the verdict of a node that may be behind by the given time.
+func (l *life) good(lag time.Duration) verdict {
+	switch ended, expires := !l.ended.IsZero(), !l.expires.IsZero(); {
+	case ended && (l.confirmed || time.Since(l.ended) >= lag), expires && time.Since(l.expires) > clockSlack:
+		return no
+	case ended, l.doubtful, expires && time.Until(l.expires) < clockSlack:
+		return maybe
+	}
+	return yes
+}
+
+// role is a set of kinds of callers.
+type role uint
+
+const (
+	browser role = 1 << iota // has at most a session token
+	loginJWT
+	service
+	tenantService
+	support
+	operator
+	signer // has the cluster key
+	redisClient
+	consoleSupport
+	consoleOperator
+
+	anyRole    = 1<<iota - 1
+	operators  = operator | signer
+	allTenants = service | operators
+	backends   = allTenants | tenantService
+	staff      = support | consoleSupport | consoleOperator
+	admins     = operators | consoleOperator
+)
+
+type key struct {
+	life
+	name, text, tenant string
+	role               role
+	inFile, removed    bool // it is in keys.json; it was removed from there
+}
+
+// login is a login JWT. Its subject is its user.
+type login struct {
+	life
+	text, user, tenant, sid string
+	at                      time.Time
+}
+
+type cookie struct {
+	life
+	text string
+	key  *key
+}
+
+type token struct {
+	life
+	text    string
+	session *session
+}
+
+type session struct {
+	life
+	id, user, tenant string
+	confined         bool
+	staff            *session // of the person who impersonates the user
+	writable         []string // nil if it has no list
+	subject, sid     string   // of the provider's login
+	viaJWT           bool     // its latest login was a JWT
+	loggedIn         time.Time
+	tokens           []*token
+	values           []string // what its data may contain
+	mayEnd           bool     // until the next look at all sessions
+}
+
+func (s *session) good(lag time.Duration) verdict {
+	if s.staff != nil {
+		return min(s.life.good(lag), s.staff.good(lag))
+	}
+	return s.life.good(lag)
+}
+
+func (t *token) good(lag time.Duration) verdict { return min(t.life.good(lag), t.session.good(lag)) }
+
+// model holds everything that the cluster has handed out, including what has ended.
+type model struct {
+	loginWritable []string // --jwt-writable-keys
+	keys          []*key
+	logins        []*login
+	cookies       []*cookie
+	sessions      []*session
+}
+
+// caller holds the credentials of a request.
+type caller struct {
+	key     *key
+	cookie  *cookie
+	login   *login
+	token   *token
+	forUser bool // sends Holdfast-Authority: session
+}
+
+func (c caller) role() role {
+	switch {
+	case c.cookie != nil && c.cookie.key.role == support:
+		return consoleSupport
+	case c.cookie != nil:
+		return consoleOperator
+	case c.key != nil:
+		return c.key.role
+	case c.login != nil:
+		return loginJWT
+	}
+	return browser
+}
+
+// own returns the session of the caller's token, or nil.
+func (c caller) own() *session {
+	if c.token == nil {
+		return nil
+	}
+	return c.token.session
+}
+
+func (c caller) impersonates() bool { return c.token != nil && c.own().staff != nil }
+
+// user returns the only user whom the caller reaches, if there is such a limit.
+func (c caller) user() (user string, limited bool) {
+	switch {
+	case c.login != nil:
+		return c.login.user, true
+	case c.token != nil:
+		return c.own().user, true
+	}
+	return "", false
+}
+
+func (c caller) keyTenant() string {
+	if c.key == nil {
+		return ""
+	}
+	return c.key.tenant
+}
+
+// tenant returns the only tenant that the caller reaches, or "".
+func (c caller) tenant() string {
+	if c.keyTenant() == "" && c.token != nil && c.own().confined {
+		return c.own().tenant
+	}
+	return c.keyTenant()
+}
+
+func (c caller) reaches(s *session) bool {
+	user, limited := c.user()
+	return (c.tenant() == "" || c.tenant() == s.tenant) && (!limited || s == c.own() || user != "" && user == s.user)
+}
+
+// mayName reports whether a request may name this user and this tenant. Both may be empty.
+func (c caller) mayName(user, tenant string) bool {
+	own, limited := c.user()
+	return (user == "" || !limited || user == own) && (tenant == "" || c.keyTenant() == "" || tenant == c.keyTenant())
+}
+
+// tokenGood returns the verdict on the caller's token. Beside a key of another tenant, a token is as bad as an unknown one.
+func (c caller) tokenGood(lag time.Duration) verdict {
+	if c.token == nil {
+		return yes
+	}
+	return min(c.token.good(lag), onlyIf(c.keyTenant() == "" || c.keyTenant() == c.own().tenant))
+}
+
+// othersGood returns the verdict on the caller's other credentials.
+func (c caller) othersGood(lag time.Duration) verdict {
+	switch {
+	case c.cookie != nil: // the console responds to a logout before the cluster has stored it
+		return min(c.cookie.good(max(lag, replicationLag)), c.cookie.key.good(lag))
+	case c.key != nil:
+		return c.key.good(lag)
+	case c.login != nil:
+		return c.login.good(lag)
+	}
+	return yes
+}
+
+// userMayWrite reports whether a session's user may write a field of its data.
+func (m *model) userMayWrite(s *session, field string) bool {
+	list := s.writable
+	if list == nil && s.viaJWT {
+		list = m.loginWritable
+	}
+	return field != protectedField && (list == nil || slices.Contains(list, field))
+}
+
+func (m *model) mayWrite(c caller, s *session, field string) verdict {
+	if c.key != nil && c.forUser && c.token == nil {
+		return no
+	}
+	return onlyIf(c.key != nil && !c.forUser && !c.impersonates() || m.userMayWrite(s, field))
+}
+
+// sessionsOf returns the sessions of a user that the caller reaches, including ended ones.
+func (m *model) sessionsOf(c caller, user string) []*session {
+	return filter(m.sessions, func(s *session) bool { return c.reaches(s) && s.user == user && (user != "" || s == c.own()) })
+}
+
+func filter[T any](all []T, keep func(T) bool) []T {
+	return slices.DeleteFunc(slices.Clone(all), func(one T) bool { return !keep(one) })
+}
+
+func live(all []*session) []*session {
+	return filter(all, func(s *session) bool { return s.good(0) != no })
+}
+
+// effect is what a request changes if it succeeds.
+type effect struct {
+	creates              *session
+	renews               *session // may get a new token
+	ends, mayEnd, writes []*session
+	revokes              []*life // logins, keys, and cookies
+	everywhere           bool    // the response comes only when every node knows what has ended
+	then                 func(reply)
+}
+
+// reply holds the fields of successful responses that the model needs.
+type reply struct {
+	Token   string
+	Missing []string
+	Session struct {
+		ID string
+	}
+	cookie string
+}
+
+// judge returns the verdict on a request to a node that may be behind by the given time, and the request's effect.
+func (m *model) judge(r *request, lag time.Duration) (verdict, effect) {
+	op, c := r.op, r.caller
+	var v verdict
+	switch {
+	case op.public:
+		v = yes
+	case c.token == nil:
+		v = min(onlyIf(c.role()&op.alone != 0), c.othersGood(lag))
+	case op.ignoresToken:
+		v = min(maybe, onlyIf(c.role()&op.alone != 0), c.othersGood(lag))
+	case op.toleratesToken:
+		v = min(onlyIf(c.role()&op.withToken != 0), c.othersGood(lag))
+	default:
+		v = min(onlyIf(c.role()&op.withToken != 0), c.othersGood(lag), c.tokenGood(lag))
+	}
+	if v == no || op.rule == nil {
+		return v, effect{}
+	}
+	permitted, e := op.rule(m, r, lag)
+	if permitted == no {
+		return no, effect{}
+	}
+	return min(v, permitted), e
+}
+
+// apply records the effect of a request that has succeeded.
+func (m *model) apply(r *request, e effect, got reply) {
+	confirmed := e.everywhere && len(got.Missing) == 0
+	for _, s := range e.ends {
+		s.end(confirmed)
+	}
+	for _, l := range e.revokes {
+		l.end(confirmed)
+	}
+	m.allow(r, e)
+	if s := e.creates; s != nil {
+		s.id = got.Session.ID
+		s.tokens = []*token{{text: got.Token, session: s}}
+		m.sessions = append(m.sessions, s)
+	}
+	if s := e.renews; s != nil && got.Token != "" && !slices.ContainsFunc(s.tokens, func(t *token) bool { return t.text == got.Token }) {
+		s.tokens[len(s.tokens)-1].expires = time.Now().Add(tokenGrace)
+		s.tokens = append(s.tokens, &token{text: got.Token, session: s})
+	}
+	if e.then != nil {
+		e.then(got)
+	}
+}
+
+// doubt records the effect of a request whose outcome is unknown.
+func (m *model) doubt(r *request, e effect) {
+	e.mayEnd = slices.Concat(e.mayEnd, e.ends)
+	if e.renews != nil { // a provider's logout may match its new login
+		e.renews.mayEnd = true
+	}
+	m.allow(r, e)
+	for _, l := range e.revokes {
+		l.doubtful = true
+	}
+}
+
+func (m *model) allow(r *request, e effect) {
+	for _, s := range e.mayEnd {
+		s.mayEnd = true
+	}
+	for _, s := range e.writes {
+		s.values = append(s.values, r.value)
+	}
+}
+
+// noteTheft records that a replaced token may end its session, whatever the request is for.
+func (c caller) noteTheft() {
+	if c.token != nil && c.token.life.good(0) != yes {
+		c.own().mayEnd = true
+	}
+}
