@@ -43,7 +43,7 @@ var problemTypes = map[session.Code]problemType{
 	},
 	session.CodeProtectedKey: {
 		status: http.StatusForbidden, title: "The key is protected",
-		help: "This field of the session's data is listed in --protected-keys, so only a service or operator key can change it.",
+		help: "This field of the session's data is in --protected-keys or missing from the session's writable_keys, so only a service or operator key can change it.",
 	},
 	session.CodeCrossOrigin: {
 		status: http.StatusForbidden, title: "The write came from another origin",
@@ -131,7 +131,7 @@ var problemTypes = map[session.Code]problemType{
 	},
 	session.CodeImpersonated: {
 		status: http.StatusForbidden, title: "Not allowed while acting for a user",
-		help: "An impersonated session can't change protected keys, step up, impersonate, or revoke other sessions.",
+		help: "An impersonated session can't write fields that are closed to users, step up, impersonate, or revoke other sessions.",
 	},
 	session.CodeInternal: {
 		status: http.StatusInternalServerError, title: "Internal error",

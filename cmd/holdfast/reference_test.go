@@ -184,7 +184,7 @@ func limitTable(t *testing.T) string {
 		{"login histories", "kept " + kept("session", "HistoryKept") + ", at most " + number("fsm", "maxOldHistory") + " events across all users (about 2 GB of disk), on top of the event limit"},
 		{"event streams", "`--max-streams` per node, " + number("fsm", "maxStreamsOfOne") + " per session or user; a client must reconnect and resume if " + number("fsm", "maxQueued") + " events are waiting or sending one takes over " + kept("api", "streamWriteTimeout")},
 		{"webhooks", number("api/webhooks", "MaxWebhooks") + ", with " + number("api/webhooks", "maxFailed") + " failed events each"},
-		{"audit trail", "kept " + kept("session", "AuditKept") + ", at most " + number("fsm", "maxAudits") + " entries; fields are truncated to " + bytes("session", "MaxAuditTextBytes") + " bytes"},
+		{"audit trail", "kept " + kept("session", "AuditKept") + ", at most " + number("fsm", "maxAudits") + " recent entries and as many older administrative ones; fields are truncated to " + bytes("session", "MaxAuditTextBytes") + " bytes"},
 		{"console timeline", "kept " + kept("api/timeline", "kept") + ", at most " + bytes("api/timeline", "maxRecordBytes") + " (about 600 events)"},
 		{"API keys", number("session", "MaxStoredKeys") + " in the cluster, " + number("api/auth", "MaxKeys") + " in a keys file"},
 		{"cluster keys", number("cluster/pki", "maxKeys")},

@@ -50,6 +50,10 @@ func logProblem(log *slog.Logger, f health.Finding) {
 
 func (s *Server) findOwnProblems() []health.Finding {
 	found := append(s.credentials.outdated(), s.cfg.plaintextProviders()...)
+	if s.cfg.ClusterCA != "" && !s.cfg.ClusterCAOnly {
+		found = append(found, health.Warning("certificate", "set --cluster-ca-only once all nodes have a --cluster-cert",
+			"it accepts nodes without a certificate from --cluster-ca, so these certificates add no protection yet"))
+	}
 	table := s.table.Stats()
 	for _, file := range []struct {
 		name       string
