@@ -203,3 +203,24 @@ func TestPatch_ReportsAnOverwrittenField(t *testing.T) {
 		t.Errorf("got %q, want only tier", got)
 	}
 }
+
+func TestFollow_EndsWithAReplacedToken(t *testing.T) {
+	inBubble(t, 1, func(t *testing.T, l *memLog) {
+		m := l.raisedTo(format.LevelAccess).members[0]
+		old := m.login("ada", "{}").Token
+		time.Sleep(session.RotationGrace)
+		next := must.Get(m.Refresh(t.Context(), session.Refresh{Actor: holder(old), Token: old, Rotate: true}))(t)
+		stream := must.Get(m.Follow(t.Context(), session.Follow{Session: old.ID, Token: new(old.Proof()), After: session.EventID{Index: next.Index.Index + 1}}))(t)
+		defer stream.Close()
+		time.Sleep(session.RotationGrace + time.Second)
+		for _, patch := range []string{`{"a":1}`, `{"a":2}`, `{"a":3}`} {
+			must.Get(m.Patch(t.Context(), session.Patch{Actor: holder(*next.Token), Patch: []byte(patch)}))(t)
+		}
+		if e, err := stream.Next(t.Context()); err != nil || e.Type != session.EventRotated {
+			t.Errorf("got %+v, %v; want a rotation, so that the client doesn't reconnect", e, err)
+		}
+		_, err := stream.Next(t.Context())
+		wantCode(t, err, session.CodeSessionInvalid)
+		m.mustLive(*next.Token)
+	})
+}

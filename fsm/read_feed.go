@@ -57,6 +57,7 @@ type subscriber struct {
 	want session.Follow
 	// filter has the filters of "want" in the form that lists of events use.
 	filter session.ListEvents
+	last   session.Event // that forHolder has returned
 
 	// These fields are for the stored events from before the stream began. They need no
 	// lock, because only the goroutine that calls Next uses them.
@@ -284,25 +285,38 @@ func (d *feed) enqueue(to map[*subscriber]struct{}, e *session.Event) {
 // it began are no longer good.
 func (f *subscriber) Next(ctx context.Context) (session.Event, error) {
 	e, err := f.next(ctx)
-	if ended := cmp.Or(session.CredentialOf(ctx).Recheck(), f.checkToken()); ended != nil {
-		return session.Event{}, ended
+	if err := session.CredentialOf(ctx).Recheck(); err != nil {
+		return session.Event{}, err
+	}
+	if f.want.Token != nil {
+		return f.forHolder(e, err)
 	}
 	return e, err
 }
 
-// checkToken returns an error if the stream's token was replaced and has stopped working. The end of the
-// session is no error, because the stream still has to report it. An open stream doesn't count as a use
-// of the old token, which would end the session.
-func (f *subscriber) checkToken() error {
-	if f.want.Token == nil {
-		return nil
-	}
+// forHolder passes on the result of "next", unless the stream's token was replaced and has stopped working. The
+// end of the session is passed on, too.
+//
+// An open stream doesn't count as a use of the old token, but reconnecting would, and that ends the session. Clients
+// don't reconnect after a rotation, so a stream that began too late for that event gets one before it ends.
+func (f *subscriber) forHolder(e session.Event, err error) (session.Event, error) {
 	now := session.Time(f.s.log.Now())
-	rec, there, err := f.s.machine.Session(f.want.Token.ID)
-	if err == nil && there && rec.LiveAt(now) && !rec.Accepts(f.want.Token.Hash, now) {
-		return session.ErrSessionInvalid
+	rec, there, failed := f.s.machine.Session(f.want.Token.ID)
+	switch {
+	case failed != nil:
+		return session.Event{}, failed
+	case !there || !rec.LiveAt(now) || rec.Accepts(f.want.Token.Hash, now):
+	case f.last.Type == session.EventRotated:
+		return session.Event{}, session.ErrSessionInvalid
+	default:
+		e, err = session.Event{
+			ID: cmp.Or(f.last.ID, f.want.After), Type: session.EventRotated, Time: now, SessionID: rec.ID, UserID: rec.UserID, TenantID: rec.TenantID, Version: rec.Version,
+		}, nil
 	}
-	return err
+	if err == nil {
+		f.last = e
+	}
+	return e, err
 }
 
 func (f *subscriber) next(ctx context.Context) (session.Event, error) {
