@@ -35,6 +35,7 @@ func (h *history) judge(x *exchange) {
 		kept.caller.key, r = &unaware, &kept
 	}
 	x.verdict, x.effect = h.model.judge(r, h.lag(x))
+	x.othersGood = r.caller.othersGood(h.lag(x))
 }
 
 // checkResponse compares a response with the verdict from before it arrived.
@@ -62,11 +63,10 @@ func (h *history) checkResponse(x *exchange) {
 }
 
 var (
-	sessionIDs   = regexp.MustCompile(`"(?:id|session_id)":"([0-9a-f-]{36})"`)
-	userIDs      = regexp.MustCompile(`"user_id":"(\w+)"`)
-	tenantIDs    = regexp.MustCompile(`"tenant_id":"(\w+)"`)
-	endOfSession = regexp.MustCompile(`"type":"(revoked|evicted|expired)"`)
-	dataValue    = regexp.MustCompile(`"value\d+"`)
+	sessionIDs = regexp.MustCompile(`"(?:id|session_id)":"([0-9a-f-]{36})"`)
+	userIDs    = regexp.MustCompile(`"user_id":"(\w+)"`)
+	tenantIDs  = regexp.MustCompile(`"tenant_id":"(\w+)"`)
+	dataValue  = regexp.MustCompile(`"value\d+"`)
 )
 
 // checkContent checks that a response or an event reveals only what the caller may see.
@@ -125,9 +125,10 @@ func (h *history) checkOpen() {
 	for _, x := range h.streams {
 		for len(x.lines) > 0 {
 			line := <-x.lines
-			// The last event of a session tells its holder that it has ended.
-			isLast := x.caller.token != nil && endOfSession.MatchString(line)
-			if strings.HasPrefix(line, "data:") && x.verdict == no && !isLast {
+			// A session has no events after its end, so its stream may finish. The stream of a replaced token ends with a rotation.
+			c := x.caller
+			mayFinish := c.token != nil && x.othersGood != no && (c.own().good(0) != yes || strings.Contains(line, `"type":"rotated"`))
+			if strings.HasPrefix(line, "data:") && x.verdict == no && !mayFinish {
 				h.fatalf("the stream of %s continues: %s", x, line)
 			}
 			h.checkContent(x, line)

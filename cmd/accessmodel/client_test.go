@@ -37,10 +37,11 @@ type exchange struct {
 	cookie string
 	lines  chan string // of a stream
 
-	verdict  verdict
-	effect   effect
-	proposed bool // its node was still fresh, so it may have sent the command
-	checked  bool
+	verdict    verdict
+	othersGood verdict // the part of the verdict that is about other credentials than the token
+	effect     effect
+	proposed   bool // its node was still fresh, so it may have sent the command
+	checked    bool
 }
 
 func (op *operation) isRedis() bool { return strings.HasPrefix(op.id, "redis") }

@@ -361,14 +361,14 @@ func (h *history) disturb() {
 
 // heal reconnects the disturbed node. Whatever was sent to it can take effect only now, so only if it is still permitted.
 func (h *history) heal() {
+	var probes []*request // for the time in which the node catches up
+	for range 3 {
+		probes = append(probes, h.randomRequest(h.randomOperation()))
+	}
 	h.checkOpen()
 	h.logf("%s is connected again", h.disturbed)
 	for _, x := range h.waiting {
 		h.judge(x)
-	}
-	var probes []*request
-	for range 3 {
-		probes = append(probes, h.randomRequest(h.randomOperation()))
 	}
 	h.world.net.HealAll()
 	for _, r := range probes {

@@ -120,7 +120,7 @@ type session struct {
 	staff            *session // of the person who impersonates the user
 	writable         []string // nil if it has no list
 	subject, sid     string   // of the provider's login
-	viaJWT           bool     // its latest login was a JWT
+	viaJWT           verdict  // its latest login was a JWT; maybe if a token from before a step-up sees another login
 	loggedIn         time.Time
 	tokens           []*token
 	values           []string // what its data may contain
@@ -236,20 +236,24 @@ func (c caller) othersGood(lag time.Duration) verdict {
 	return yes
 }
 
-// userMayWrite reports whether a session's user may write a field of its data.
-func (m *model) userMayWrite(s *session, field string) bool {
-	list := s.writable
-	if list == nil && s.viaJWT {
-		list = m.loginWritable
+// userMayWrite says whether a session's user may write a field of its data.
+func (m *model) userMayWrite(s *session, field string) verdict {
+	switch {
+	case field == protectedField:
+		return no
+	case s.writable != nil:
+		return onlyIf(slices.Contains(s.writable, field))
+	case m.loginWritable != nil && !slices.Contains(m.loginWritable, field):
+		return yes - s.viaJWT
 	}
-	return field != protectedField && (list == nil || slices.Contains(list, field))
+	return yes
 }
 
 func (m *model) mayWrite(c caller, s *session, field string) verdict {
 	if c.key != nil && c.forUser && c.token == nil {
 		return no
 	}
-	return onlyIf(c.key != nil && !c.forUser && !c.impersonates() || m.userMayWrite(s, field))
+	return max(onlyIf(c.key != nil && !c.forUser && !c.impersonates()), m.userMayWrite(s, field))
 }
 
 // sessionsOf returns the sessions of a user that the caller reaches, including ended ones.

@@ -176,8 +176,8 @@ func create(m *model, r *request, lag time.Duration) (verdict, effect) {
 	var v verdict
 	if l := c.login; l != nil {
 		v = onlyIf((r.user == "" || r.user == l.user) && (r.tenant == "" || r.tenant == l.tenant))
-		s.user, s.tenant, s.subject, s.sid, s.viaJWT, s.loggedIn, s.writable = l.user, l.tenant, l.user, l.sid, true, l.at, m.loginWritable
-		v = min(v, onlyIf(m.userMayWrite(s, r.field)))
+		s.user, s.tenant, s.subject, s.sid, s.viaJWT, s.loggedIn, s.writable = l.user, l.tenant, l.user, l.sid, yes, l.at, m.loginWritable
+		v = min(v, m.userMayWrite(s, r.field))
 	} else {
 		s.confined, s.writable = c.keyTenant() != "", r.writable
 		if r.login.user == r.user {
@@ -186,9 +186,13 @@ func create(m *model, r *request, lag time.Duration) (verdict, effect) {
 		if r.flag && r.writable != nil {
 			s.expires = time.Now().Add(shortLife)
 		}
-		v = onlyIf(c.mayName("", r.tenant) && (!c.forUser || c.token != nil && m.userMayWrite(s, r.field)))
-		if own := c.own(); replaced != no && (own.staff != nil || own.user != "" && own.user != r.user || c.forUser && !m.userMayWrite(own, r.field)) {
-			v = min(v, yes-replaced)
+		v = onlyIf(c.mayName("", r.tenant))
+		if c.forUser {
+			v = min(v, m.mayWrite(c, s, r.field))
+		}
+		if own := c.own(); own != nil {
+			mayReplace := min(onlyIf(own.staff == nil && (own.user == "" || own.user == r.user)), m.mayWrite(c, own, r.field))
+			v = min(v, max(yes-replaced, mayReplace))
 		}
 	}
 	if replaced == yes {
@@ -230,7 +234,10 @@ func stepUp(r *request, subject, sid string, at time.Time) (verdict, effect) {
 	v := min(onlyIf(s.user != "" && s.staff == nil && samePerson), sureIf(at.Sub(s.loggedIn) > clockSlack && len(inUse) == 1))
 	return v, effect{renews: s, then: func(reply) {
 		if len(s.tokens) > len(tokens) { // otherwise the request was a repetition
-			s.subject, s.sid, s.loggedIn, s.viaJWT = cmp.Or(subject, s.subject), cmp.Or(sid, s.sid), at, r.caller.login != nil
+			s.subject, s.sid, s.loggedIn = cmp.Or(subject, s.subject), cmp.Or(sid, s.sid), at
+			if s.viaJWT != onlyIf(r.caller.login != nil) {
+				s.viaJWT = maybe
+			}
 		}
 	}}
 }
@@ -296,11 +303,9 @@ func patchUser(m *model, r *request, _ time.Duration) (verdict, effect) {
 	c, e := r.caller, effect{writes: live(m.sessionsOf(r.caller, r.someone()))}
 	v := onlyIf(c.mayName(r.someone(), "") && (c.token != nil || !c.forUser))
 	for _, s := range e.writes {
-		if m.mayWrite(c, s, r.field) == no {
-			v = min(v, yes-min(s.good(0), sureIf(!r.late))) // the session may end first
-			e.writes = filter(e.writes, func(other *session) bool { return other != s })
-		}
+		v = min(v, max(m.mayWrite(c, s, r.field), yes-min(s.good(0), sureIf(!r.late)))) // the session may end first
 	}
+	e.writes = filter(e.writes, func(s *session) bool { return m.mayWrite(c, s, r.field) != no })
 	return v, e
 }
 
