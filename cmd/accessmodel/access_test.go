@@ -44,7 +44,7 @@ func TestAccess_RandomHistories(t *testing.T) {
 	began := time.Now()
 	for range runtime.GOMAXPROCS(0) {
 		workers.Go(func() {
-			for n := started.Add(1) - 1; (n < *histories || time.Since(began) < *leastFor) && !t.Failed(); n = started.Add(1) - 1 {
+			for n := started.Add(1) - 1; n < *histories || time.Since(began) < *leastFor; n = started.Add(1) - 1 {
 				t.Run(fmt.Sprint("seed=", *firstSeed+n), func(t *testing.T) {
 					inCluster(t, *firstSeed+n, func(h *history) {
 						for range stepsPerHistory {

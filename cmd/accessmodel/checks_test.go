@@ -81,7 +81,7 @@ func (h *history) checkContent(x *exchange, text string) {
 			continue // checkSessions deals with sessions that the model doesn't know
 		}
 		s := h.model.sessions[at]
-		if !c.reaches(s) || x.replay && x.verdict == no && c.tokenGood(0) == no {
+		if !c.reaches(s) || x.replay && c.tokenGood(replicationLag) == no { // a repetition reads the session
 			h.fatalf("%s reveals %s", x, s)
 		}
 		if x.op.id == "introspect" && !x.late && s.good(replicationLag) == no {
