@@ -84,18 +84,14 @@ func Open(ctx context.Context, cfg Config, to *history.Recorder) (*World, error)
 		return nil, errors.Join(err, w.Close())
 	}
 	nodes := harness.ClusterConfig{Bin: cfg.Bin, Dir: cfg.Dir, Size: cfg.Size, Args: cfg.Args, Sites: sites}
-	if cfg.Start != Release { // the previous release may have no Redis port
-		nodes.RedisNamespace = redisNamespace
-	}
+	nodes.RedisNamespace = redisNamespace
 	cluster, err := harness.StartCluster(ctx, &w.children, nodes)
 	if err != nil {
 		return nil, errors.Join(fmt.Errorf("start %d nodes: %w", cfg.Size, err), w.Close())
 	}
 	w.Cluster = cluster
 	w.Transport = newTransport(w.Service, w.Addrs())
-	if w.Redis != "" {
-		w.Transport.useRedis(w.Redis, w.RedisAddrs())
-	}
+	w.Transport.useRedis(w.Redis, w.RedisAddrs())
 	watching, stop := context.WithCancel(context.WithoutCancel(ctx))
 	w.stop = stop
 	for i := range w.Nodes {
