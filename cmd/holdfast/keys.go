@@ -113,12 +113,33 @@ func (p *program) keysCreateVerb() *cobra.Command {
 				return err
 			}
 			fmt.Fprintf(p.stderr, "This key is shown only once. Servers read %s at the start and on SIGHUP.\n", k.file)
+			p.warnOfSharedLogins(k, func() []auth.Key {
+				keys, _ := auth.ListKeys(k.file)
+				return keys
+			})
 			if k.noFlush {
 				fmt.Fprintln(p.stderr, "Releases that do not know --no-flush refuse this file now: upgrade all nodes before they read it.")
 			}
 			return p.printKey(k, key)
 		},
 	})
+}
+
+// warnOfSharedLogins warns if the new key and another one are service keys without a tenant. list returns no keys if it
+// fails, because the new key must be printed in any case.
+func (p *program) warnOfSharedLogins(k *keysFlags, list func() []auth.Key) {
+	unrestricted := func(key auth.Key) bool { return key.Role == auth.RoleService && key.Tenant == "" }
+	if !unrestricted(k.key()) {
+		return
+	}
+	for _, other := range list() {
+		if other.Name != k.name && unrestricted(other) {
+			fmt.Fprintf(p.stderr, "The keys %s and %s both open every session, so their applications accept each other's logins.\n"+
+				"If the applications have different users, give each a tenant key (--tenant) instead:\n"+
+				"https://github.com/holdfastdb/holdfast/blob/main/docs/security.md#keys-limited-to-a-tenant\n", other.Name, k.name)
+			return
+		}
+	}
 }
 
 // printKey prints only the key on stdout, so that a script can read it.

@@ -83,6 +83,30 @@ const someKeys = `{"missing_nodes":["n3"],"keys":[
 {"name":"shop","role":"service","sha256":"bbb","created":"2025-01-31T12:00:00Z","source":"file","nodes":["n1","n2"]},
 {"name":"ops","role":"operator","sha256":"eee","created":"2026-12-01T08:00:00Z","source":"cluster"}]}`
 
+func TestKeysCreate_WarnsOfASecondUnrestrictedServiceKey(t *testing.T) {
+	n, file := newKeyNode(t, someKeys), filepath.Join(t.TempDir(), "keys.json")
+	for _, c := range []struct {
+		args  string
+		warns bool
+	}{
+		{"--role service --name acme --tenant acme --keys-file FILE", false},
+		{"--role operator --name ops --keys-file FILE", false},
+		{"--role service --name shop --keys-file FILE", false},
+		{"--role service --name office --keys-file FILE", true},
+		{"--role service --name office", true},
+		{"--role service --name office --tenant office", false},
+	} {
+		args := strings.Fields("keys create " + c.args)
+		if at := slices.Index(args, "FILE"); at >= 0 {
+			args[at] = file
+		}
+		code, out, errs := n.run(t, args...)
+		if code != exitDone || strings.Count(out, "\n") != 1 || strings.Contains(errs, "shop and office both open") != c.warns {
+			t.Errorf("%s: %d %q %s", c.args, code, out, errs)
+		}
+	}
+}
+
 // aHash is that of a key whose revocation was interrupted, so that it is no longer in the list.
 var aHash = strings.Repeat("0a", sha256.Size)
 

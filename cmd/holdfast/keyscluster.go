@@ -93,6 +93,13 @@ func (p *program) createInCluster(ctx context.Context, k *keysFlags) error {
 		return fmt.Errorf("%w; if holdfast keys list shows a key %s that was created just now, revoke it, because nobody has seen it", err, k.name)
 	}
 	fmt.Fprintln(p.stderr, "This key is shown only once. All nodes accept it.")
+	p.warnOfSharedLogins(k, func() (keys []auth.Key) {
+		list, _ := k.keysOfCluster(ctx)
+		for _, key := range list.Keys {
+			keys = append(keys, auth.Key{Name: key.Name, Role: key.Role, Tenant: key.Tenant})
+		}
+		return keys
+	})
 	return p.printKey(k, text)
 }
 
