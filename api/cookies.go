@@ -97,11 +97,12 @@ func (c *call) addCookie(line string) {
 }
 
 // setToken sets the token cookie. The browser keeps it for the given lifetime, which Cookie.MaxAge can shorten.
-func (c *call) setToken(token string, lifetime time.Duration) {
+// The user's choice decides whether the cookie outlives the browser.
+func (c *call) setToken(token string, lifetime time.Duration, remember session.Remember) {
 	jar := &c.s.cookies
 	seconds := wholeSeconds(lifetime)
 	switch {
-	case jar.maxAge < 0:
+	case remember == session.RememberNo, remember == session.RememberUnset && jar.maxAge < 0:
 		seconds = -1
 	case jar.maxAge > 0:
 		seconds = min(seconds, wholeSeconds(jar.maxAge))

@@ -258,3 +258,29 @@ func TestCookiesAreReadStrictly(t *testing.T) {
 	n.do("GET", "/api/sessions/current/", "", bearer(n.service), asCookie(tok)).wantCode(401, "session_invalid")
 	n.do("GET", "/api/sessions/current/", "", bearer(n.service), beside(tok), asCookie("x"), asCookie("y"), "Cookie: __Host-holdfast-index=rubbish").want(200)
 }
+
+func TestRemember_DecidesTheLifetimeOfEveryTokensCookie(t *testing.T) {
+	for _, c := range []struct {
+		site   time.Duration
+		choice string
+		want   string // the end of the cookie's value, and its first attribute
+	}{
+		{0, "false", "; Path"},
+		{0, "null", "; Max-Age=86"},
+		{-1, "true", "; Max-Age=86"},
+		{-1, "null", "; Path"},
+		{time.Hour, "true", "; Max-Age=3600;"},
+		{time.Hour, "false", "; Path"},
+	} {
+		n := newNode(t, func(config *Config) { config.Cookie.MaxAge = c.site })
+		service := bearer(n.service)
+		a := n.do("POST", "/api/sessions/create/", `{"user_id":"ada","remember":`+c.choice+`}`, service).want(201)
+		stepUp := `{"auth":{"time":"` + n.now().Format(time.RFC3339) + `"}}`
+		b := n.do("POST", "/api/sessions/step-up/", stepUp, service, "Holdfast-Session: "+a.text("token")).want(200)
+		for _, each := range []answer{a, b} {
+			if line := each.header.Get("Set-Cookie"); !strings.Contains(line, each.text("token")+c.want) {
+				t.Errorf("%+v: got %s", c, line)
+			}
+		}
+	}
+}

@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"encoding/json"
 	"net/http"
+	"strings"
 	"time"
 
 	"github.com/holdfastdb/holdfast/api/auth"
@@ -30,6 +31,7 @@ func (s *Server) create(c *call) error {
 	if err != nil {
 		return err
 	}
+	request.Lenient = c.prefersLenient()
 	created, err := s.createFor(c, &who, &request, body)
 	if err != nil {
 		if who.credential == credentialKey { // so that noteRefusedLogin knows the user
@@ -39,7 +41,7 @@ func (s *Server) create(c *call) error {
 	}
 	c.warnOfRejectedCookie()
 	text := created.Token.Reveal()
-	c.setToken(text, created.Session.AbsoluteExpiresAt.Sub(created.Session.CreatedAt))
+	c.setToken(text, created.Session.AbsoluteExpiresAt.Sub(created.Session.CreatedAt), request.Remember)
 	c.reportWrite(created.Index)
 	return s.answerSession(c, http.StatusCreated, &created.View, text, true)
 }
@@ -112,12 +114,33 @@ func (s *Server) createForService(c *call, request *session.Create, who *caller)
 
 func parseCreate(body []byte) (session.Create, error) {
 	var request session.Create
+	var remember *bool
 	err := readObject(body, members{
 		"user_id": &request.UserID, "tenant_id": &request.TenantID, "data": (*json.RawMessage)(&request.Data),
 		"idle_timeout": &request.IdleTimeout, "absolute_timeout": &request.AbsoluteTimeout,
-		"auth": authReader(&request.Auth), "carry": &request.Carry, "writable_keys": &request.Writable,
+		"auth": authReader(&request.Auth), "carry": &request.Carry, "writable_keys": &request.Writable, "remember": &remember,
 	})
+	switch {
+	case remember == nil:
+	case *remember:
+		request.Remember = session.RememberYes
+	default:
+		request.Remember = session.RememberNo
+	}
 	return request, err
+}
+
+// prefersLenient reports whether the request has "Prefer: handling=lenient" (RFC 7240). The caller then prefers a session
+// without writable_keys to an error while the cluster is being upgraded.
+func (c *call) prefersLenient() bool {
+	for _, line := range c.r.Header["Prefer"] {
+		for preference := range strings.SplitSeq(line, ",") {
+			if strings.EqualFold(strings.TrimSpace(preference), "handling=lenient") {
+				return true
+			}
+		}
+	}
+	return false
 }
 
 // authReader returns a function that reads the member "auth".

@@ -176,7 +176,7 @@ func (s *Server) answerRefreshed(c *call, refreshed *session.Refreshed) error {
 	if refreshed.Token != nil {
 		text = refreshed.Token.Reveal()
 		// The cookie lasts for the rest of the session's absolute lifetime.
-		c.setToken(text, refreshed.Session.AbsoluteExpiresAt.Sub(refreshed.Now))
+		c.setToken(text, refreshed.Session.AbsoluteExpiresAt.Sub(refreshed.Now), refreshed.Session.Remember)
 	}
 	c.reportWrite(refreshed.Index)
 	return s.answerSession(c, http.StatusOK, &refreshed.View, text, true)

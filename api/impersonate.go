@@ -57,6 +57,7 @@ func (c *call) impersonation() (request session.Impersonate, staff session.Token
 	if request, err = parseImpersonate(body); err != nil {
 		return request, staff, err
 	}
+	request.Lenient = c.prefersLenient()
 	if request.TenantID, err = who.keyAccess().Tenant(request.TenantID); err != nil {
 		return request, staff, err
 	}

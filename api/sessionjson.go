@@ -57,6 +57,9 @@ func (c *call) appendSession(dst []byte, x *session.Session, now session.Time, c
 	if x.Writable != nil {
 		dst = appendTexts(append(dst, `,"writable_keys":`...), x.Writable)
 	}
+	if x.Remember != session.RememberUnset {
+		dst = strconv.AppendBool(append(dst, `,"remember":`...), x.Remember == session.RememberYes)
+	}
 	if x.Confined {
 		dst = append(dst, `,"confined":true`...)
 	}

@@ -100,6 +100,7 @@ paths:
         - {$ref: "#/components/parameters/Authority"}
         - {$ref: "#/components/parameters/ClientIP"}
         - {$ref: "#/components/parameters/ClientUserAgent"}
+        - {$ref: "#/components/parameters/Prefer"}
       requestBody:
         content:
           application/json:
@@ -309,6 +310,7 @@ paths:
         - {$ref: "#/components/parameters/Authority"}
         - {$ref: "#/components/parameters/ClientIP"}
         - {$ref: "#/components/parameters/ClientUserAgent"}
+        - {$ref: "#/components/parameters/Prefer"}
       requestBody:
         required: true
         content:
@@ -2273,6 +2275,7 @@ components:
     IdempotencyKey: {name: Idempotency-Key, in: header, schema: {type: string, minLength: 1, maxLength: 255}}
     HoldfastSession: {name: Holdfast-Session, in: header, description: "With a service key, or with a login JWT on a step-up: the token of the session that the request acts for.", schema: {type: string}}
     Authority: {name: Holdfast-Authority, in: header, description: "`session`: write only the fields of `data` that the session's user may write, although the request has a service key. A write of `data` with this header and without `Holdfast-Session` gets 400.", schema: {type: string, const: session}}
+    Prefer: {name: Prefer, in: header, description: "`handling=lenient`: below feature level 6, create the session without `writable_keys` instead of responding with 503 `upgrade_pending`. The session in the response shows whether it has the list.", schema: {type: string}}
     ClientIP: {name: Holdfast-Client-IP, in: header, description: "With a service key: the user's IP address. Without it the session's address does not change.", schema: {type: string}}
     ClientUserAgent: {name: Holdfast-Client-User-Agent, in: header, description: "With a service key: the user's user agent.", schema: {type: string}}
     Consistency: {name: Holdfast-Consistency, in: header, schema: {type: string, enum: [local, strong]}}
@@ -2589,6 +2592,9 @@ components:
           description: "The only top-level fields of `data` that the user may write; `[]` for none. Without it, the user may write all but `--protected-keys`. At most 8 KiB in total. Needs a service key and feature level 6."
           maxItems: 256
           items: {type: string}
+        remember:
+          type: [boolean, "null"]
+          description: "Whether the cookie outlives the browser. Without it, `--cookie-max-age` decides. It doesn't change the timeouts. From feature level 6, the session stores the choice, which then also applies to rotated tokens."
     Session:
       type: object
       additionalProperties: false
@@ -2638,6 +2644,7 @@ components:
             sid: {type: string, format: uuid, description: Id of the staff member's own session.}
             reason: {type: string}
         writable_keys: {type: array, items: {type: string}, description: "The only top-level fields of `data` that the user may write. Absent if the session has no such list."}
+        remember: {type: boolean, description: "Whether the cookie outlives the browser. Absent if the login made no choice."}
         confined: {const: true, description: "Present if a key that is limited to a tenant created the session. Its token reaches only sessions of that tenant."}
         is_current: {type: boolean, description: "True if this is the session of the request's token, and in the answer to a create."}
     Time:

@@ -175,13 +175,23 @@ func TestWritableKeys_NeedTheirLevel(t *testing.T) {
 	})
 }
 
+func TestCreate_LenientLeavesOutWhatTheLevelLacks(t *testing.T) {
+	for level, stored := range map[uint16]bool{format.LevelJoinIndex: false, format.LevelAccess: true} {
+		m := newTestLog(t, 1).raisedTo(level).members[0]
+		created := m.created(session.Create{Actor: service(), UserID: "sam", Writable: []string{}, Lenient: true, Remember: session.RememberNo})
+		if s := m.mustLive(created.Token).Session; (s.Writable != nil) != stored || (s.Remember == session.RememberNo) != stored {
+			t.Errorf("level %d: got %+v", level, s)
+		}
+	}
+}
+
 func TestRestore_KeepsTheLimitsOfASession(t *testing.T) {
 	m := newTestLog(t, 1).raisedTo(format.LevelAccess).members[0]
-	token := m.created(session.Create{Actor: tenantKey("acme"), UserID: "ada", TenantID: "acme", Writable: []string{}}).Token
+	token := m.created(session.Create{Actor: tenantKey("acme"), UserID: "ada", TenantID: "acme", Writable: []string{}, Remember: session.RememberYes}).Token
 	archive := m.saved()
 	other := newTestLog(t, 1).raisedTo(format.LevelAccess).members[0]
 	other.mustRestore(archive, "all")
-	if s := other.mustLive(token).Session; !s.Confined || s.Writable == nil {
+	if s := other.mustLive(token).Session; !s.Confined || s.Writable == nil || s.Remember != session.RememberYes {
 		t.Errorf("got %+v", s)
 	}
 }

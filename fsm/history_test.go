@@ -181,6 +181,7 @@ func (c *choices) limit(e *format.Envelope, body format.CommandBody) {
 	case *format.CreateBody:
 		if e.Version > 2 {
 			b.Writable, b.WithinTenant = oneOf(c, nil, []string{}, []string{"a"}), e.Actor != nil && e.Actor.TenantID != ""
+			b.Remember = oneOf(c, session.RememberUnset, session.RememberYes, session.RememberNo)
 		}
 	case *format.RevokeUserBody:
 		if e.Version > 2 && c.n(2) == 1 {

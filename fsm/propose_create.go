@@ -19,6 +19,9 @@ func (s *Sessions) Create(ctx context.Context, c session.Create) (session.Create
 		c.Writable = s.cfg.Policy.LoginWritable
 	}
 	access, err := s.creatorAccess(ctx, &c.Actor)
+	if err == nil && c.Actor.Service && c.Lenient {
+		c.Writable, err = s.writableIfSupported(ctx, c.Writable)
+	}
 	if err != nil {
 		return session.Created{}, err
 	}
@@ -32,7 +35,7 @@ func (s *Sessions) Create(ctx context.Context, c session.Create) (session.Create
 	}
 	token, err := s.begin(ctx, &c.Actor, session.Start{
 		UserID: c.UserID, TenantID: c.TenantID,
-		Idle: idle, Absolute: absolute, Auth: c.Auth, Label: c.Label, Writable: c.Writable,
+		Idle: idle, Absolute: absolute, Auth: c.Auth, Label: c.Label, Writable: c.Writable, Remember: c.Remember,
 	})
 	if err != nil {
 		return session.Created{}, err
@@ -49,7 +52,7 @@ func (s *Sessions) Create(ctx context.Context, c session.Create) (session.Create
 		body.Level, body.Methods, body.WithinTenant = c.Auth.Level, c.Auth.Methods, c.Actor.TenantID != ""
 	}
 	if version > 2 { // before that, session.Policy.LimitsOf supplies the list of a session from a login JWT
-		body.Writable = c.Writable
+		body.Writable, body.Remember = c.Writable, c.Remember
 	}
 	e := format.Envelope{Type: format.CmdCreate, Actor: &c.Actor, Idem: c.Idempotency}
 	p, err := s.propose(ctx, e, &body)
@@ -105,10 +108,25 @@ func (s *Sessions) begin(ctx context.Context, a *session.Actor, c session.Start)
 	if a.Service && c.Writable != nil {
 		return token, s.requireLevel(ctx, format.LevelAccess)
 	}
-	if a.TenantID != "" || c.Writable != nil {
-		return token, s.awaitFirstRaise(ctx) // the session would otherwise lack its limits for as long as it lives
+	if a.TenantID != "" || c.Writable != nil || c.Remember != session.RememberUnset {
+		return token, s.awaitFirstRaise(ctx) // the session would otherwise lack these settings for as long as it lives
 	}
 	return token, nil
+}
+
+// writableIfSupported returns a list of writable keys, or nil if the cluster can't store it yet.
+func (s *Sessions) writableIfSupported(ctx context.Context, keys []string) ([]string, error) {
+	if keys == nil {
+		return nil, nil
+	}
+	if err := s.awaitFirstRaise(ctx); err != nil {
+		return nil, err
+	}
+	reached, err := s.reachedLevel(ctx, format.LevelAccess)
+	if reached < format.LevelAccess {
+		return nil, err
+	}
+	return keys, nil
 }
 
 // Impersonate creates a session in which the user of the actor's session acts for another
@@ -129,6 +147,9 @@ func (s *Sessions) Impersonate(ctx context.Context, c session.Impersonate) (sess
 	}
 	if access.Own != nil { // otherwise the request is a repetition, which the machine answers
 		err = access.MayImpersonate()
+	}
+	if err == nil && c.Lenient {
+		c.Writable, err = s.writableIfSupported(ctx, c.Writable)
 	}
 	if err == nil {
 		c.Data, err = s.cfg.Policy.CheckStart(access, c.Data, nil, c.Writable)

@@ -14,6 +14,7 @@ type Impersonate struct {
 	TenantID    string
 	Data        []byte
 	Writable    []string      // as in Create
+	Lenient     bool          // as in Create
 	Lifetime    time.Duration // 0 means MaxImpersonation
 	Reason      string
 	Idempotency *Idempotency

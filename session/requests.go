@@ -23,6 +23,8 @@ type Create struct {
 	AbsoluteTimeout time.Duration
 	Auth            Auth
 	Writable        []string // the only data keys that the user may write; nil means that there is no such list
+	Lenient         bool     // leave out Writable if the cluster's feature level is too low for it
+	Remember        Remember // left out if the cluster's feature level is too low for it
 	Carry           []string // data keys to copy from the anonymous session that ends
 	Label           string
 	Idempotency     *Idempotency

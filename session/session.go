@@ -30,6 +30,8 @@ type Session struct {
 	Confined bool
 	// KeptLogin is set if a step-up has renewed Auth.Time but kept an earlier login at the provider.
 	KeptLogin bool
+	// Remember is the user's choice at the login. Whoever sets the cookie for a new token follows it.
+	Remember Remember
 
 	Auth   Auth
 	Device Device
@@ -106,7 +108,18 @@ type Start struct {
 	Label    string
 	Writable []string
 	Confined bool
+	Remember Remember
 }
+
+// Remember says whether a session's cookie outlives the browser.
+type Remember uint8
+
+// The values are stored.
+const (
+	RememberUnset Remember = iota // the cookie's settings decide
+	RememberYes
+	RememberNo
+)
 
 // New returns a session that begins at the given time. The error is ErrPayloadTooLarge if
 // the data is too large, and ErrInvalidRequest if another value exceeds its limit. The
@@ -127,7 +140,7 @@ func New(c Start, at Time) (Session, error) {
 		ID: c.ID, UserID: c.UserID, TenantID: c.TenantID, Data: data, Version: 1,
 		CreatedAt: at, UpdatedAt: at, LastActiveAt: at,
 		IdleTimeout: c.Idle.Truncate(time.Millisecond), AbsoluteExpiresAt: at.Add(c.Absolute),
-		Auth: c.Auth, Writable: SortedKeys(c.Writable), Confined: c.Confined,
+		Auth: c.Auth, Writable: SortedKeys(c.Writable), Confined: c.Confined, Remember: c.Remember,
 		Device: Device{
 			IP: client.IP, UserAgent: client.UserAgent,
 			FirstIP: client.IP, FirstUserAgent: client.UserAgent, Label: c.Label,

@@ -77,6 +77,7 @@ func randomly[T any]() *rapid.Generator[T] {
 				return a
 			}).AsAny(),
 			reflect.TypeFor[session.Impersonator](): rapid.Just(session.Impersonator{UserID: "staff", SessionID: session.ID{1}, Reason: "ticket"}).AsAny(),
+			reflect.TypeFor[session.Remember]():     rapid.SampledFrom([]session.Remember{session.RememberUnset, session.RememberYes, session.RememberNo}).AsAny(),
 			reflect.TypeFor[[]session.ID]():         rapid.SliceOfN(rapid.Make[session.ID](), 0, session.MaxImpersonations).AsAny(),
 		},
 		Fields: map[reflect.Type]map[string]*rapid.Generator[any]{

@@ -34,7 +34,9 @@ type CreateBody struct {
 	// limits the evictions to the user's sessions of that tenant. From LevelAccess on, it also
 	// confines the session.
 	WithinTenant bool
-	Writable     []string // version 3: see session.Session
+	// These fields are used by version 3. See session.Session.
+	Writable []string
+	Remember session.Remember
 }
 
 // PatchBody is the body of the command that changes the data or the label of a session.
@@ -157,6 +159,7 @@ func (b *CreateBody) fields(f *form) {
 	f.text(20, &b.Reason)
 	f.bool(21, &b.WithinTenant)
 	f.textsOrAbsent(22, &b.Writable)
+	f.remember(23, &b.Remember)
 }
 
 func (b *PatchBody) fields(f *form) {

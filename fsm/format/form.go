@@ -157,6 +157,15 @@ func (f *form) millis(key uint64, v *time.Duration) {
 	}
 }
 
+func (f *form) remember(key uint64, v *session.Remember) {
+	n := uint64(*v)
+	f.uint(key, &n)
+	if f.reads {
+		*v = session.Remember(n)
+		f.refuse(n > uint64(session.RememberNo))
+	}
+}
+
 func (f *form) bool(key uint64, v *bool) {
 	if f.has(key) {
 		*v = f.readBool()

@@ -255,7 +255,7 @@ func goldenAccess() []golden {
 	rec := goldenRecord()
 	rec.Writable, rec.Confined, rec.KeptLogin = []string{"cart", "theme"}, true, true
 	closed := goldenRecord()
-	closed.Writable = []string{}
+	closed.Writable, closed.Remember = []string{}, session.RememberNo
 	event := session.Event{ID: session.EventID{Index: 300}, Time: midnight, Type: session.EventRevoked, SessionID: rec.ID, Key: "web"}
 	end := &Operation{Number: 12, Kind: OperationEnd, At: midnight, Scope: Scope{User: "alice"}, Reason: "everywhere", Key: "web"}
 	meta := Meta{Cluster: 1, Stamp: midnight, HistorySince: midnight, Audits: 3, OldAudits: 2, AuditFloor: 1_767_225_600_000_001}
@@ -269,7 +269,7 @@ func goldenAccess() []golden {
 		{"operation with a key", OperationKey(end.Number), end, EncodeOperation(end), readOperation(end.Number)},
 		{"meta with old audit entries", MetaStateKey, meta, EncodeMeta(&meta), func(b []byte) (any, error) { return DecodeMeta(b) }},
 		goldenCommand("create", Envelope{Type: CmdCreate, Version: 3, Key: key, Actor: &session.Actor{Service: true, TenantID: "acme", ForUser: true}},
-			&CreateBody{ID: rec.ID, Hash: rec.SecretHash, TenantID: "acme", IdleMillis: 1000, AbsMillis: 1000, WithinTenant: true, Writable: []string{"cart"}}),
+			&CreateBody{ID: rec.ID, Hash: rec.SecretHash, TenantID: "acme", IdleMillis: 1000, AbsMillis: 1000, WithinTenant: true, Writable: []string{"cart"}, Remember: session.RememberYes}),
 		goldenCommand("log out everywhere", Envelope{Type: CmdRevokeUser, Version: 3, Actor: &session.Actor{Login: login}},
 			&RevokeUserBody{UserID: "alice", KeepMillis: 1000, Keep: rec.ID}),
 	}

@@ -28,8 +28,8 @@ const (
 	// provider then ends only logins from before it.
 	LevelJoinIndex = 5
 	// LevelAccess also allows commands to name their API key and to describe their actor fully, so
-	// that the machine checks every credential. Sessions can be confined to a tenant and can list
-	// their writable keys. A step-up keeps the provider's login, and neither a provider's logouts nor
+	// that the machine checks every credential. Sessions can be confined to a tenant and can store
+	// their writable keys and "remember me". A step-up keeps the provider's login, and neither a provider's logouts nor
 	// administrative audit entries give way to routine records. No release knows this level yet, so
 	// other features may be added to it.
 	LevelAccess = 6

@@ -63,7 +63,7 @@ func deviceFields(f *form, d *session.Device) {
 func (rec *SessionRecord) hasRare() bool {
 	return len(rec.Rotation.Used) > 0 || rec.SuspiciousAt != 0 || rec.AppliedOperation != 0 || len(rec.Networks) > 0 ||
 		rec.Auth.Level != "" || rec.Auth.Methods != "" || rec.Impersonated() || len(rec.Impersonations) > 0 ||
-		rec.Writable != nil || rec.Confined || rec.KeptLogin
+		rec.Writable != nil || rec.Confined || rec.KeptLogin || rec.Remember != session.RememberUnset
 }
 
 // rare lists the fields that few sessions have.
@@ -104,6 +104,7 @@ func (rec *SessionRecord) rare(f *form) {
 	f.textsOrAbsent(15, &rec.Writable)
 	f.bool(16, &rec.Confined)
 	f.bool(17, &rec.KeptLogin)
+	f.remember(18, &rec.Remember)
 }
 
 const (
