@@ -43,6 +43,7 @@ type Event struct {
 
 	Impersonator *Impersonator `json:"act,omitempty"`    // the staff member who acts for the user, or nil
 	Device       *Device       `json:"device,omitempty"` // nil for updates and refreshes, and if it is unknown
+	Key          string        `json:"key,omitempty"`    // the name of the API key that caused the event, or ""
 }
 
 // EventPage is a page of events, oldest first. If there may be more events, Next is the position to pass to After.

@@ -25,6 +25,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"html/template"
 	"log"
 	"net/http"
 	"time"
@@ -40,7 +41,7 @@ import (
 	"github.com/holdfastdb/holdfast/client/webhooks"
 )
 
-var _ = []any{tokens.New, webhooks.New, errors.Is, fmt.Fprintln, log.Print, time.Now, scs.New, gorillastore.New, scsstore.New, twin.New, web.New}
+var _ = []any{template.New, tokens.New, webhooks.New, errors.Is, fmt.Fprintln, log.Print, time.Now, scs.New, gorillastore.New, scsstore.New, twin.New, web.New}
 `
 
 const snippet = `

@@ -31,6 +31,7 @@ type terms struct {
 	waitAll     bool
 	rotate      bool
 	replaces    string
+	lenient     bool
 	force       string // "true" or ""
 	dryRun      string // "true" or ""
 }
@@ -159,4 +160,10 @@ func Rotate() Option {
 // Replaces makes Client.Create end the browser's previous session, to which this token belongs.
 func Replaces(token string) Option {
 	return func(t *terms) { t.replaces = token }
+}
+
+// Lenient makes Client.Create and UserSession.Impersonate leave out WritableKeys instead of failing while the cluster
+// is below feature level 6. The returned session shows whether it has the list.
+func Lenient() Option {
+	return func(t *terms) { t.lenient = true }
 }

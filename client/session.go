@@ -24,6 +24,10 @@ type Session struct {
 	Device            Device          `json:"device"`
 	Impersonator      *Impersonator   `json:"act,omitempty"` // the staff member who acts for the user, or nil
 	IsCurrent         bool            `json:"is_current"`    // whether it is the session of the token in the request
+
+	WritableKeys []string `json:"writable_keys,omitzero"` // the only fields of Data that the user may write; nil if there is no list
+	Remember     *bool    `json:"remember,omitempty"`     // whether the cookie outlives the browser; nil if the login made no choice
+	Confined     bool     `json:"confined,omitempty"`     // whether a tenant key created the session
 }
 
 // Decode decodes Data into v, like json.Unmarshal.
@@ -58,6 +62,12 @@ type NewSession struct {
 	AbsoluteTimeout time.Duration // 0: the operator's default
 	Auth            *Auth
 	Carry           []string // keys of Data to copy from the anonymous session that the new one replaces (option Replaces)
+	// WritableKeys lists the only top-level fields of Data that the user may write. An empty list allows none, and nil
+	// allows all that the operator doesn't protect. A list needs feature level 6.
+	WritableKeys []string
+	// Remember is the user's choice whether the cookie outlives the browser. It doesn't change the timeouts. If it is
+	// nil, the cookie's settings decide.
+	Remember *bool
 }
 
 // MarshalJSON returns the body of the create request.
@@ -70,7 +80,9 @@ func (n NewSession) MarshalJSON() ([]byte, error) {
 		AbsoluteTimeout string   `json:"absolute_timeout,omitempty"`
 		Auth            *Auth    `json:"auth,omitempty"`
 		Carry           []string `json:"carry,omitempty"`
-	}{n.UserID, n.TenantID, n.Data, duration(n.IdleTimeout), duration(n.AbsoluteTimeout), n.Auth, n.Carry})
+		WritableKeys    []string `json:"writable_keys,omitzero"`
+		Remember        *bool    `json:"remember,omitempty"`
+	}{n.UserID, n.TenantID, n.Data, duration(n.IdleTimeout), duration(n.AbsoluteTimeout), n.Auth, n.Carry, n.WritableKeys, n.Remember})
 }
 
 func duration(d time.Duration) string {

@@ -37,17 +37,20 @@ type Impersonation struct {
 	TenantID string
 	Data     any           // must encode as a JSON object; nil means an empty one
 	Lifetime time.Duration // 0: one hour, which is also the maximum
+	// WritableKeys is as in NewSession. It is a pointer so that values of this type stay comparable.
+	WritableKeys *[]string
 }
 
 // MarshalJSON returns the body of the request.
 func (i Impersonation) MarshalJSON() ([]byte, error) {
 	return json.Marshal(struct {
-		UserID   string `json:"user_id"`
-		Reason   string `json:"reason"`
-		TenantID string `json:"tenant_id,omitempty"`
-		Data     any    `json:"data,omitempty"`
-		Lifetime string `json:"lifetime,omitempty"`
-	}{i.UserID, i.Reason, i.TenantID, i.Data, duration(i.Lifetime)})
+		UserID       string    `json:"user_id"`
+		Reason       string    `json:"reason"`
+		TenantID     string    `json:"tenant_id,omitempty"`
+		Data         any       `json:"data,omitempty"`
+		Lifetime     string    `json:"lifetime,omitempty"`
+		WritableKeys *[]string `json:"writable_keys,omitempty"`
+	}{i.UserID, i.Reason, i.TenantID, i.Data, duration(i.Lifetime), i.WritableKeys})
 }
 
 // Impersonate creates a session as another user. This UserSession must be the staff member's own session. It stays as
@@ -55,11 +58,11 @@ func (i Impersonation) MarshalJSON() ([]byte, error) {
 // key.
 func (s *UserSession) Impersonate(ctx context.Context, i Impersonation, options ...Option) (*Created, error) {
 	w := writeRequest{method: http.MethodPost, path: sessionsPath + "impersonate/", subject: s.subject()}
-	a, err := s.caller.writeJSON(ctx, w, i, s.caller.terms.with(options))
-	created, err := decode[Created](a, err)
-	if err == nil {
-		created.Index = a.index()
-		s.caller.client.written.note(sessionID(created.Token), created.Index)
+	t := s.caller.terms.with(options)
+	created, err := s.caller.begin(ctx, w, i, t)
+	if !t.lenient || !needsNewerNode(err) {
+		return created, err
 	}
-	return created, err
+	i.WritableKeys = nil
+	return s.caller.begin(ctx, w, i, t)
 }

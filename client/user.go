@@ -99,13 +99,36 @@ func (c *caller) create(ctx context.Context, session NewSession, options []Optio
 	// If a token is sent, the cluster also ends the session of this token. So the subject of the write is that session.
 	// Otherwise this client's later reads could return it as live.
 	w := writeRequest{method: http.MethodPost, path: sessionsPath + "create/", subject: sessionID(c.sentToken())}
-	a, err := c.writeJSON(ctx, w, session, c.terms.with(options))
+	t := c.terms.with(options)
+	created, err := c.begin(ctx, w, session, t)
+	if !needsNewerNode(err) {
+		return created, err
+	}
+	session.Remember = nil
+	if t.lenient {
+		session.WritableKeys = nil
+	}
+	return c.begin(ctx, w, session, t)
+}
+
+// begin sends a write that creates a session.
+func (c *caller) begin(ctx context.Context, w writeRequest, body any, t terms) (*Created, error) {
+	if t.lenient {
+		w.header = http.Header{"Prefer": {"handling=lenient"}}
+	}
+	a, err := c.writeJSON(ctx, w, body, t)
 	created, err := decode[Created](a, err)
 	if err == nil {
 		created.Index = a.index()
 		c.client.written.note(sessionID(created.Token), created.Index)
 	}
 	return created, err
+}
+
+// needsNewerNode reports whether a node of an older release has rejected a field of feature level 6.
+func needsNewerNode(err error) bool {
+	var rejected *Error
+	return errors.As(err, &rejected) && (rejected.Detail == `unknown member "remember"` || rejected.Detail == `unknown member "writable_keys"`)
 }
 
 // list returns a page of the caller's own sessions. With only a service key, it returns the sessions of the given user.

@@ -3,6 +3,7 @@ package twin
 import (
 	"net/http"
 	"net/url"
+	"slices"
 	"strconv"
 	"time"
 
@@ -47,6 +48,8 @@ type newSession struct {
 	AbsoluteTimeout string         `json:"absolute_timeout"`
 	Auth            holdfast.Auth  `json:"auth"`
 	Carry           []string       `json:"carry"`
+	WritableKeys    []string       `json:"writable_keys"`
+	Remember        *bool          `json:"remember"`
 
 	idle, absolute time.Duration
 	impersonator   *holdfast.Impersonator
@@ -123,10 +126,11 @@ func (c *call) current() (reply, error) {
 	return c.show(found, found), nil
 }
 
-// checkProtected refuses changes of Config.ProtectedKeys without a service key, and by staff who acts for the user.
+// checkProtected rejects changes of fields that are closed to users, unless a service makes them outside an impersonation.
 func (c *call) checkProtected(patch map[string]any, own *session) error {
-	for _, key := range c.twin.config.ProtectedKeys {
-		if _, ok := patch[key]; !ok {
+	for key := range patch {
+		listed := own == nil || own.WritableKeys == nil || slices.Contains(own.WritableKeys, key)
+		if listed && !slices.Contains(c.twin.config.ProtectedKeys, key) {
 			continue
 		}
 		if err := c.refuseImpersonator(own); err != nil {

@@ -92,11 +92,12 @@ func (c *call) impersonate() (reply, error) {
 		return reply{}, err
 	}
 	want := struct {
-		UserID   string `json:"user_id"`
-		Reason   string
-		TenantID string `json:"tenant_id"`
-		Data     map[string]any
-		Lifetime string
+		UserID       string `json:"user_id"`
+		Reason       string
+		TenantID     string `json:"tenant_id"`
+		Data         map[string]any
+		Lifetime     string
+		WritableKeys []string `json:"writable_keys"`
 	}{Data: map[string]any{}}
 	if err := c.read(&want); err != nil {
 		return reply{}, err
@@ -116,7 +117,7 @@ func (c *call) impersonate() (reply, error) {
 		}
 	}
 	created := c.twin.sessions.create(&newSession{
-		UserID: want.UserID, TenantID: want.TenantID, Data: want.Data, idle: lifetime, absolute: lifetime,
+		UserID: want.UserID, TenantID: want.TenantID, Data: want.Data, idle: lifetime, absolute: lifetime, WritableKeys: want.WritableKeys,
 		impersonator: &holdfast.Impersonator{UserID: staff.UserID, SessionID: staff.ID, Reason: want.Reason},
 	}, c.client, nil)
 	return reply{status: http.StatusCreated, body: map[string]any{

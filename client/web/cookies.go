@@ -44,6 +44,7 @@ type Cookie struct {
 	// separately for each such site. It needs http.SameSiteNoneMode.
 	Partitioned bool
 	// MaxAge limits how long a browser keeps its token. Default: as long as the session can last.
+	// NewSession.Remember decides for one login whether the cookie outlives the browser.
 	MaxAge time.Duration
 	// FormerName is the previous value of Name. Tokens in cookies with this name are still accepted, so that a change of
 	// Name logs nobody out.
@@ -185,9 +186,9 @@ func (c cookies) indexes(r *http.Request) (options []holdfast.Option) {
 	return options
 }
 
-// setToken sets the token cookie. A lifetime of 0 deletes it. If the argument "more" is true, it also deletes token
-// cookies that were set under another configuration.
-func (c cookies) setToken(w http.ResponseWriter, token string, lifetime time.Duration, more bool) {
+// setToken sets the token cookie. A lifetime of 0 deletes it. If the user has made no choice, remember is nil. If the
+// argument "more" is true, it also deletes token cookies that were set under another configuration.
+func (c cookies) setToken(w http.ResponseWriter, token string, lifetime time.Duration, remember *bool, more bool) {
 	remove(w, c.Name, c.FormerName)
 	if more {
 		c.removeOthers(w)
@@ -196,7 +197,7 @@ func (c cookies) setToken(w http.ResponseWriter, token string, lifetime time.Dur
 		lifetime = min(lifetime, c.MaxAge)
 	}
 	cookie := c.own(c.Name, token, lifetime)
-	if c.MaxAge < 0 && lifetime > 0 {
+	if outlives := remember == nil && c.MaxAge >= 0 || remember != nil && *remember; !outlives && lifetime > 0 {
 		cookie.MaxAge = 0 // no attribute Max-Age: the cookie lasts until the browser is closed
 	}
 	c.add(w, cookie)
@@ -245,11 +246,8 @@ func (c cookies) own(name, value string, lifetime time.Duration) http.Cookie {
 
 func (c cookies) add(w http.ResponseWriter, cookie http.Cookie) {
 	cookie.Secure, cookie.HttpOnly, cookie.SameSite = c.secure, true, c.SameSite
-	header := w.Header()
-	header.Add("Set-Cookie", cookie.String())
-	if !slices.Contains(header["Cache-Control"], cacheControl) {
-		header.Add("Cache-Control", cacheControl)
-	}
+	w.Header().Add("Set-Cookie", cookie.String())
+	hideCookiesFromCaches(w.Header())
 }
 
 // remove removes cookies with these names from the response.
@@ -260,6 +258,3 @@ func remove(w http.ResponseWriter, names ...string) {
 		return slices.Contains(names, name)
 	})
 }
-
-// cacheControl prevents a cache from sending one browser's cookie to another.
-const cacheControl = `no-cache="Set-Cookie"`

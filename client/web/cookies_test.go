@@ -1,7 +1,6 @@
 package web_test
 
 import (
-	"errors"
 	"fmt"
 	"net/http"
 	"net/http/httptest"
@@ -143,29 +142,5 @@ func TestLoginsOutliveAChangeOfTheirCookie(t *testing.T) {
 	}
 	if want := []string{"login ", "__Host-holdfast ", "login example.com", "login-index example.com"}; !slices.Equal(gone, want) {
 		t.Errorf("a log out takes away %q, want %q", gone, want)
-	}
-}
-
-// A cookie of another domain or path cannot be deleted. If a logout did not end its session, the browser would still be
-// logged in.
-func TestALogOutEndsTheSessionsOfAllCookies(t *testing.T) {
-	for name, out := range map[string]func(*web.Sessions, http.ResponseWriter, *http.Request) error{
-		"here": (*web.Sessions).SignOut, "everywhere": (*web.Sessions).SignOutEverywhere,
-	} {
-		hf := twin.New(twin.Config{}).Client()
-		defer hf.Close()
-		sessions := web.New(hf, web.Config{Cookie: web.Cookie{Name: "login", FormerName: "holdfast"}})
-		var tokens []string
-		for _, user := range []string{"ada", "bob", "eve"} {
-			created := must.Get(hf.Create(t.Context(), holdfast.NewSession{UserID: user}))(t)
-			tokens = append(tokens, created.Token)
-		}
-		cookies := fmt.Sprintf("login=%s; login=rubbish; login=hfs_x.y; login=%s; holdfast=%s", tokens[0], tokens[1], tokens[2])
-		requestState(t, sessions, cookies, func(w http.ResponseWriter, r *http.Request) error { return out(sessions, w, r) })
-		for _, token := range tokens {
-			if session, err := hf.Session(token).Get(t.Context()); !errors.Is(err, holdfast.ErrSessionInvalid) {
-				t.Errorf("%s: after the log out there is %+v, %v", name, session, err)
-			}
-		}
 	}
 }

@@ -1,7 +1,6 @@
 package web
 
 import (
-	"log/slog"
 	"net/http"
 	"net/netip"
 	"net/url"
@@ -10,13 +9,10 @@ import (
 
 // warnOfRejectedCookie logs, once, why a login over plain http does not last.
 func (s *Sessions) warnOfRejectedCookie(r *http.Request) {
-	if s.config.InsecureCookies || !rejectsSecureCookies(r) {
-		return
-	}
-	s.warned.Do(func() {
-		slog.WarnContext(r.Context(), "a login over http is lost, because browsers reject its cookie: open the site over https, or for a test set web.Config.InsecureCookies",
+	if !s.config.InsecureCookies && rejectsSecureCookies(r) {
+		s.warnOnce(r.Context(), "a login over http is lost, because browsers reject its cookie: open the site over https, or for a test set web.Config.InsecureCookies",
 			"origin", r.Header.Get("Origin"))
-	})
+	}
 }
 
 // rejectsSecureCookies reports whether a page that was opened over plain http has sent the request, so that its browser

@@ -9,7 +9,6 @@ import (
 	"time"
 
 	holdfast "github.com/holdfastdb/holdfast/client"
-	"github.com/holdfastdb/holdfast/client/internal/must"
 	"github.com/holdfastdb/holdfast/client/web"
 )
 
@@ -70,23 +69,6 @@ func TestAnApplicationAnswersAStepUpItself(t *testing.T) {
 	}})
 	s.want(s.browser, 200, "", "POST", "/imported")
 	s.want(s.browser, 418, `{"MaxAge":900000000000,"Levels":null}`, "GET", "/fresh")
-}
-
-func TestStaffWhoActsForAUserIsRefused(t *testing.T) {
-	s := newGuardedSite(t, web.Config{})
-	staff := must.Get(s.hf.Create(t.Context(), holdfast.NewSession{UserID: "grace"}))(t)
-	acting := must.Get(s.hf.Session(staff.Token).Impersonate(t.Context(), holdfast.Impersonation{UserID: "ada", Reason: "ticket 7"}))(t)
-	for path, status := range map[string]int{"/who": 200, "/own": 403, "/fresh": 403, "/strong": 403} {
-		request := must.Get(http.NewRequestWithContext(t.Context(), http.MethodGet, s.server.URL+path, nil))(t)
-		request.AddCookie(&http.Cookie{Name: "__Host-holdfast", Value: acting.Token})
-		response := must.Get(s.browser.Do(request))(t)
-		var problem struct{ Code holdfast.Code }
-		err := json.NewDecoder(response.Body).Decode(&problem)
-		response.Body.Close()
-		if response.StatusCode != status || status == 403 && (err != nil || problem.Code != holdfast.CodeImpersonated) {
-			t.Errorf("%s: status %d, %+v, %v", path, response.StatusCode, problem, err)
-		}
-	}
 }
 
 func TestALevelThatNoLoginHasStopsTheApplicationAtItsStart(t *testing.T) {

@@ -30,43 +30,33 @@ const (
 // call then returns the session of the first call. It must not create another session: the first call has ended the
 // anonymous session and moved its data, so the second session would lack this data.
 //
-// The first call creates an item, whose name is a hash of the old token and the login. When it has created the session,
-// it stores the new token in the item. The second call finds the item and waits for the new token.
+// The first call creates an item, whose name is a hash of the old token. When it has created the session, it stores the
+// new token in the item. The second call finds the item and waits for the new token.
 //
-// The new token is encrypted with a key that is derived from the old token and the service key. The cluster stores only
-// a hash of the service key. So an attacker who has the old token and a stolen disk cannot decrypt the new token. An
-// attacker who has the old token and logs in as another user gets another item, because the hash includes the user.
+// The new token is encrypted with a key that is derived from the old token, the login, and the service key. The cluster
+// stores only a hash of the service key. So an attacker who has the old token can't decrypt the new token, neither with a
+// stolen disk nor by logging in as another user.
 //
 // Calls do not share a session if the login is anonymous, because it does not prove who the user is, or if the client
 // has no service key.
 func (s *Sessions) createOnce(ctx context.Context, old string, session holdfast.NewSession, about []holdfast.Option) (*holdfast.Created, error) {
-	create := func() (*holdfast.Created, error) {
-		session := session
-		if session.Auth == nil && session.UserID != "" { // not in the hash below, because the time differs with each click
-			session.Auth = &holdfast.Auth{Time: time.Now()}
-		}
-		return s.hf.Create(ctx, session, slices.Concat(about, []holdfast.Option{holdfast.Replaces(old)})...)
-	}
 	login, err := json.Marshal(session)
 	key := servicekey.Of(s.hf)
 	if old == "" || session.UserID == "" || key == "" || err != nil {
-		return create() // if the login could not be encoded, this returns the error
+		return s.create(ctx, old, session, about) // if the login could not be encoded, this returns the error
 	}
-	sum := sha256.Sum256(append([]byte(old+"\n"), login...))
-	name := hex.EncodeToString(sum[:])
-	seal := sealer(key, old, name)
+	name, seal := signInName(old), sealer(key, old, login)
 	_, err = s.signIns.Set(ctx, name, nil, repeatedLoginTime, holdfast.IfAbsent())
 	if errors.Is(err, holdfast.ErrVersionConflict) {
 		if first := s.awaitFirstLogin(ctx, name, seal, about); first != nil {
 			return first, nil
 		}
-		return create()
+		return s.create(ctx, old, session, about)
 	}
-	if errors.Is(err, holdfast.ErrUnavailable) && !errors.Is(err, &holdfast.Error{Code: holdfast.CodeUpgradePending}) {
-		return nil, err // no node can answer, so creating a session would fail too
+	if err = s.unlessOptional(ctx, err); err != nil {
+		return nil, err
 	}
-	// After any other error, continue without the item. The only effect is that a repeated login is not detected.
-	created, err := create()
+	created, err := s.create(ctx, old, session, about)
 	if err != nil {
 		_ = s.signIns.Delete(context.WithoutCancel(ctx), name) // otherwise the next attempt would wait for this one
 		return nil, err
@@ -75,8 +65,57 @@ func (s *Sessions) createOnce(ctx context.Context, old string, session holdfast.
 	return created, nil
 }
 
+// create adds the defaults of this site to a session, and creates it.
+func (s *Sessions) create(ctx context.Context, old string, session holdfast.NewSession, about []holdfast.Option) (*holdfast.Created, error) {
+	options := slices.Concat(about, []holdfast.Option{holdfast.Replaces(old)})
+	if session.Auth == nil && session.UserID != "" {
+		session.Auth = &holdfast.Auth{Time: time.Now()}
+	}
+	if session.WritableKeys == nil && s.config.BrowserWritable != nil {
+		session.WritableKeys, options = s.config.BrowserWritable, append(options, holdfast.Lenient())
+	}
+	created, err := s.hf.Create(ctx, session, options...)
+	if err != nil {
+		return nil, err
+	}
+	if session.WritableKeys != nil && created.Session.WritableKeys == nil {
+		s.warnOnce(ctx, "the cluster is below feature level 6, so it doesn't enforce BrowserWritable for new sessions: upgrade all nodes")
+	}
+	if session.Remember != nil && created.Session.Remember == nil {
+		s.warnOnce(ctx, "the cluster is below feature level 6, so Remember lasts only until the token is replaced: upgrade all nodes")
+	}
+	return created, nil
+}
+
+// wasReplaced reports whether a login has replaced this token within the last minute, or is replacing it now.
+func (s *Sessions) wasReplaced(ctx context.Context, token string) (bool, error) {
+	if token == "" || servicekey.Of(s.hf) == "" {
+		return false, nil
+	}
+	_, err := s.signIns.Get(ctx, signInName(token), holdfast.Strong())
+	return err == nil, s.unlessOptional(ctx, err)
+}
+
+// signInName returns the name of the item for the login that replaces a token. All clients use the same name.
+func signInName(old string) string {
+	sum := sha256.Sum256([]byte(old))
+	return hex.EncodeToString(sum[:])
+}
+
+// unlessOptional returns the error of a call for an item of a login only if no node can answer. After any other error,
+// the login continues without the item.
+func (s *Sessions) unlessOptional(ctx context.Context, err error) error {
+	if errors.Is(err, holdfast.ErrUnavailable) && !errors.Is(err, &holdfast.Error{Code: holdfast.CodeUpgradePending}) {
+		return err
+	}
+	if errors.Is(err, holdfast.ErrForbidden) {
+		s.warnOnce(ctx, "double clicks and late responses can undo logins: give the service key the namespace holdfast.sign-ins")
+	}
+	return nil
+}
+
 // awaitFirstLogin waits for the result of the first login, which the current request repeats, and returns its session. It
-// returns nil if the first login failed or takes too long, or if its session has ended.
+// returns nil if the first login failed or takes too long, if it was a different login, or if its session has ended.
 func (s *Sessions) awaitFirstLogin(ctx context.Context, name string, seal cipher.AEAD, about []holdfast.Option) *holdfast.Created {
 	ctx, cancel := context.WithTimeout(ctx, firstLoginTimeout)
 	defer cancel()
@@ -105,10 +144,10 @@ func (s *Sessions) awaitFirstLogin(ctx context.Context, name string, seal cipher
 	}
 }
 
-// sealer returns a cipher that generates its own nonces. Its key is derived from the service key, the old token and the
-// item's name.
-func sealer(serviceKey, old, name string) cipher.AEAD {
-	key, err := hkdf.Key(sha256.New, []byte(old), []byte(serviceKey), "holdfast sign-in "+name, 32)
+// sealer returns a cipher that generates its own nonces. Its key is derived from the service key, the old token, and the
+// login.
+func sealer(serviceKey, old string, login []byte) cipher.AEAD {
+	key, err := hkdf.Key(sha256.New, []byte(old), []byte(serviceKey), "holdfast sign-in "+string(login), 32)
 	if err != nil {
 		panic(err) // impossible: HKDF can derive 32 bytes
 	}

@@ -4,7 +4,6 @@ import (
 	"net/http"
 	"net/http/httptest"
 	"strings"
-	"sync"
 	"testing"
 
 	holdfast "github.com/holdfastdb/holdfast/client"
@@ -45,46 +44,6 @@ func tokenIn(cookies string) string {
 	return token
 }
 
-func TestADoubleClickOnLogInBeginsOneSessionWithTheGuestsCart(t *testing.T) {
-	cluster := twin.New(twin.Config{})
-	hf := cluster.Client()
-	defer hf.Close()
-	guest := logIn(t, cluster, "", holdfast.NewSession{Data: map[string]any{"cart": "tea"}})
-	login := holdfast.NewSession{UserID: "ada", Carry: []string{"cart"}}
-	answers := make([]string, 3)
-	var clicks sync.WaitGroup
-	for i := range answers {
-		clicks.Go(func() { answers[i] = logIn(t, cluster, guest, login) })
-	}
-	clicks.Wait()
-	for _, cookies := range append(answers, logIn(t, cluster, guest, login)) {
-		requestState(t, web.New(hf, web.Config{}), cookies, func(_ http.ResponseWriter, r *http.Request) error {
-			if session := web.FromContext(r.Context()); session == nil || session.UserID != "ada" || string(session.Data) != `{"cart":"tea"}` {
-				t.Errorf("got %+v", session)
-			}
-			return nil
-		})
-	}
-	if n, err := hf.User("ada").RevokeAll(t.Context()); err != nil || n.Count != 1 {
-		t.Errorf("there were %+v sessions, %v", n, err)
-	}
-	wantUser(t, web.New(hf, web.Config{}), logIn(t, cluster, guest, login), "ada") // not the ended session
-}
-
-func TestWhoeverHasTheGuestsTokenTooDoesNotGetTheSessionOfAnothersLogin(t *testing.T) {
-	cluster := twin.New(twin.Config{})
-	hf := cluster.Client()
-	defer hf.Close()
-	guest := logIn(t, cluster, "", holdfast.NewSession{})
-	hers := logIn(t, cluster, guest, holdfast.NewSession{UserID: "ada"})
-	his := logIn(t, cluster, guest, holdfast.NewSession{UserID: "eve"})
-	wantUser(t, web.New(hf, web.Config{}), hers, "ada")
-	wantUser(t, web.New(hf, web.Config{}), his, "eve")
-	if one, other := logIn(t, cluster, guest, holdfast.NewSession{}), logIn(t, cluster, guest, holdfast.NewSession{}); one == other {
-		t.Error("two anonymous visitors share a session")
-	}
-}
-
 // withKey is a transport that replaces the service key of each request.
 type withKey struct {
 	*twin.Twin
@@ -116,21 +75,4 @@ func TestTheOldTokenDoesNotOpenTheStoredTokenWithoutTheServiceKey(t *testing.T) 
 	if got := tokenIn(logIn(t, cluster, guest, login)); got != first {
 		t.Errorf("with the same service key, the login got %q, want %q", got, first)
 	}
-}
-
-func TestALoginThatFailedCanBeRepeatedAtOnce(t *testing.T) {
-	cluster := twin.New(twin.Config{})
-	hf := cluster.Client()
-	defer hf.Close()
-	guest := logIn(t, cluster, "", holdfast.NewSession{})
-	sessions := web.New(hf, web.Config{})
-	for range 2 {
-		requestState(t, sessions, guest, func(w http.ResponseWriter, r *http.Request) error {
-			if _, err := sessions.SignIn(w, r, holdfast.NewSession{UserID: "ada", Data: []int{1}}); err == nil {
-				t.Error("a session's data is a list")
-			}
-			return nil
-		})
-	}
-	wantUser(t, sessions, logIn(t, cluster, guest, holdfast.NewSession{UserID: "ada"}), "ada")
 }

@@ -14,6 +14,7 @@ import (
 	"log/slog"
 	"net/http"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	holdfast "github.com/holdfastdb/holdfast/client"
@@ -25,6 +26,10 @@ type Config struct {
 	InsecureCookies bool
 	// Cookie configures the cookies. New panics if browsers would refuse them.
 	Cookie Cookie
+	// BrowserWritable lists the only fields of a session's data that its user may write, through a node or with
+	// holdfast.SessionAuthority. An empty list allows none. It applies to new sessions without NewSession.WritableKeys,
+	// once the cluster is at feature level 6. Default: all fields that the operator doesn't protect.
+	BrowserWritable []string
 	// CacheFor is how long the middleware may reuse a session that this process has read. The maximum is one second.
 	// Writes by this process or this browser are visible at once. Changes by others, including a logout, are visible
 	// after this time at the latest. Default: each request reads the session.
@@ -53,10 +58,10 @@ func (c Config) Validate() error { return c.Cookie.validate(c.InsecureCookies) }
 // Sessions manages the sessions of an application's visitors. It is safe for concurrent use.
 type Sessions struct {
 	hf      *holdfast.Client
-	signIns *holdfast.Items // for createOnce
+	signIns *holdfast.Items // see createOnce
 	config  Config
 	cookies cookies
-	warned  sync.Once // that browsers reject the cookie of a login over http
+	warned  sync.Map // the warnings that were logged
 }
 
 // New returns middleware that uses hf, which must have a service key. If hf has none, New logs a warning. It panics if the
@@ -91,6 +96,13 @@ func New(hf *holdfast.Client, config Config) *Sessions {
 	}
 }
 
+// warnOnce logs a warning, unless this process has already logged it.
+func (s *Sessions) warnOnce(ctx context.Context, message string, args ...any) {
+	if _, logged := s.warned.LoadOrStore(message, true); !logged {
+		slog.WarnContext(ctx, message, args...)
+	}
+}
+
 func failed(w http.ResponseWriter, r *http.Request, err error) {
 	var refusal *holdfast.Error
 	if errors.As(err, &refusal) && refused(refusal) {
@@ -121,6 +133,11 @@ type requestState struct {
 	token   string // "" if the browser has none
 	user    *holdfast.UserSession
 	session *holdfast.Session // nil if the user is signed out
+	// late is set if a login has replaced the token that the browser sent. The response must not overwrite the login's
+	// cookies.
+	late bool
+
+	begun atomic.Bool // the response's headers are written
 }
 
 // visitKey is the key of the requestState in a request's context.
@@ -132,7 +149,7 @@ type visitKey struct{}
 func (s *Sessions) Handler(next http.Handler) http.Handler {
 	checked := s.config.Origins.Handler(s.findSession(next))
 	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
-		w.Header().Add("Vary", "Cookie")
+		mergeHeader(w.Header(), "Vary", "Cookie")
 		checked.ServeHTTP(w, r)
 	})
 }
@@ -154,14 +171,14 @@ func (s *Sessions) findSession(next http.Handler) http.Handler {
 			}
 			v.session = session
 		}
-		next.ServeHTTP(w, r.WithContext(context.WithValue(r.Context(), visitKey{}, v)))
+		s.serveUncached(next, w, r.WithContext(context.WithValue(r.Context(), visitKey{}, v)), v)
 	})
 }
 
 // Protect refuses requests without a session and requests with an anonymous session.
 func (s *Sessions) Protect(next http.Handler) http.Handler {
 	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
-		if session := FromContext(r.Context()); session == nil || session.UserID == "" {
+		if !isSignedIn(r) {
 			s.config.SignedOut.ServeHTTP(w, r)
 			return
 		}
@@ -189,6 +206,12 @@ func FromContext(ctx context.Context) *holdfast.Session {
 	v.mu.Lock()
 	defer v.mu.Unlock()
 	return v.session
+}
+
+// isSignedIn reports whether a request has the session of a user.
+func isSignedIn(r *http.Request) bool {
+	session := FromContext(r.Context())
+	return session != nil && session.UserID != ""
 }
 
 func visitOf(r *http.Request) *requestState {

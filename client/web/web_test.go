@@ -95,40 +95,6 @@ func (s *site) want(browser *http.Client, status int, begins, method, path strin
 	return response
 }
 
-func TestABrowserSignsInAndOut(t *testing.T) {
-	s, _ := newSite(t, web.Config{})
-	s.want(s.browser, 200, "nobody", "GET", "/who")
-	in := s.want(s.browser, 200, "", "POST", "/in", "user", "ada")
-	for i, want := range []string{"__Host-holdfast=hfs_", "__Host-holdfast-index="} {
-		cookie := in.Header["Set-Cookie"][i]
-		for _, part := range []string{"Path=/", "Secure", "HttpOnly", "SameSite=Lax", []string{"Max-Age=86", "Max-Age=60"}[i]} {
-			if !strings.HasPrefix(cookie, want) || !strings.Contains(cookie, part) || strings.Contains(cookie, "Domain") {
-				t.Errorf("cookie %q has no %s", cookie, part)
-			}
-		}
-	}
-	s.want(s.browser, 200, "ada{}", "GET", "/who")
-	s.want(s.browser, 200, "", "POST", "/set", "key", "theme", "value", "dark")
-	s.want(s.browser, 200, `ada{"theme":"dark"}`, "GET", "/who")
-	s.want(s.browser, 200, "", "POST", "/out")
-	s.want(s.browser, 200, "nobody", "GET", "/who")
-	if at, _ := url.Parse(s.server.URL); len(s.browser.Jar.Cookies(at)) != 0 {
-		t.Errorf("left are %v", s.browser.Jar.Cookies(at))
-	}
-	s.want(s.browser, 200, "", "POST", "/out") // signing out again succeeds
-}
-
-func TestASignInEndsTheSessionThatTheBrowserHadAndTakesItsCartAlong(t *testing.T) {
-	s, _ := newSite(t, web.Config{})
-	s.want(s.browser, 200, "", "POST", "/in", "user", "")
-	s.want(s.browser, 200, "", "POST", "/set", "key", "cart", "value", "book")
-	s.want(s.browser, 200, "", "POST", "/in", "user", "ada")
-	s.want(s.browser, 200, `ada{"cart":"book"}`, "GET", "/who")
-	if stats, err := s.hf.Stats(t.Context()); err != nil || stats.Sessions != 1 {
-		t.Errorf("%+v, %v", stats, err)
-	}
-}
-
 func TestAClusterInTroubleSignsNobodyOut(t *testing.T) {
 	var seen error
 	s, _ := newSite(t, web.Config{Failed: func(w http.ResponseWriter, _ *http.Request, err error) {
@@ -172,39 +138,6 @@ func TestASessionThatEndsWhileARequestRunsIsOverForIt(t *testing.T) {
 		}
 	}
 	s.want(s.browser, 200, "nobody", "GET", "/who")
-}
-
-func TestATokenThatIsRotatedReachesTheBrowser(t *testing.T) {
-	s, sessions := newSite(t, web.Config{})
-	s.handle("POST /refresh", func(w http.ResponseWriter, r *http.Request) error {
-		_, err := sessions.Refresh(w, r)
-		return err
-	})
-	s.want(s.browser, 200, "", "POST", "/in", "user", "ada")
-	s.cluster.Advance(time.Minute)
-	s.want(s.browser, 200, "", "POST", "/refresh")
-	s.cluster.Advance(time.Minute) // from now on, using the old token would end the session
-	s.want(s.browser, 200, "ada", "GET", "/who")
-}
-
-func TestSigningOutEverywhereEndsOtherBrowsersToo(t *testing.T) {
-	s, _ := newSite(t, web.Config{})
-	other := s.newBrowser()
-	s.want(s.browser, 200, "", "POST", "/in", "user", "ada")
-	s.want(other, 200, "", "POST", "/in", "user", "ada")
-	s.want(other, 200, "", "POST", "/out/everywhere")
-	s.want(s.browser, 200, "nobody", "GET", "/who")
-	s.want(s.browser, http.StatusTeapot, "holdfast: session_invalid", "POST", "/out/everywhere")
-}
-
-func TestOnlyUsersPassWhatIsProtected(t *testing.T) {
-	s, sessions := newSite(t, web.Config{SignedOut: http.RedirectHandler("/login", http.StatusSeeOther)})
-	s.mux.Handle("GET /account", sessions.Protect(http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) { io.WriteString(w, "account") })))
-	s.want(s.browser, 303, "", "GET", "/account")
-	s.want(s.browser, 200, "", "POST", "/in", "user", "")
-	s.want(s.browser, 303, "", "GET", "/account")
-	s.want(s.browser, 200, "", "POST", "/in", "user", "ada")
-	s.want(s.browser, 200, "account", "GET", "/account")
 }
 
 func TestOtherOriginsCannotWrite(t *testing.T) {

@@ -1,0 +1,63 @@
+package web
+
+import (
+	"io"
+	"net/http"
+	"slices"
+	"strings"
+
+	"github.com/felixge/httpsnoop"
+)
+
+// serveUncached calls next, and keeps caches from giving its response to another visitor. It adds the headers just before
+// they are written, because next or its middleware may replace them.
+func (s *Sessions) serveUncached(next http.Handler, w http.ResponseWriter, r *http.Request, v *requestState) {
+	begin := func() {
+		if v.begun.Swap(true) {
+			return
+		}
+		header := w.Header()
+		mergeHeader(header, "Vary", "Cookie")
+		if slices.ContainsFunc(header["Set-Cookie"], func(line string) bool { return strings.HasPrefix(line, s.cookies.Name) }) {
+			hideCookiesFromCaches(header)
+		}
+	}
+	next.ServeHTTP(httpsnoop.Wrap(w, httpsnoop.Hooks{
+		WriteHeader: func(writeHeader httpsnoop.WriteHeaderFunc) httpsnoop.WriteHeaderFunc {
+			return func(status int) {
+				if status >= http.StatusOK { // more headers follow an informational response
+					begin()
+				}
+				writeHeader(status)
+			}
+		},
+		Write: func(write httpsnoop.WriteFunc) httpsnoop.WriteFunc {
+			return func(p []byte) (int, error) { begin(); return write(p) }
+		},
+		ReadFrom: func(readFrom httpsnoop.ReadFromFunc) httpsnoop.ReadFromFunc {
+			return func(from io.Reader) (int64, error) { begin(); return readFrom(from) }
+		},
+		Flush: func(flush httpsnoop.FlushFunc) httpsnoop.FlushFunc {
+			return func() { begin(); flush() }
+		},
+	}), r)
+	begin()
+}
+
+// hideCookiesFromCaches keeps a cache from sending one browser's cookie to another.
+func hideCookiesFromCaches(header http.Header) {
+	mergeHeader(header, "Cache-Control", `no-cache="Set-Cookie"`)
+}
+
+// mergeHeader adds an element to a header that is a list. The result is one line, because some middleware and proxies
+// read only one.
+func mergeHeader(header http.Header, name, element string) {
+	list := strings.Join(header[name], ", ")
+	for each := range strings.SplitSeq(list, ",") {
+		if each = strings.TrimSpace(each); each == "*" || strings.EqualFold(each, element) {
+			header.Set(name, list)
+			return
+		}
+	}
+	header.Set(name, strings.TrimPrefix(list+", "+element, ", "))
+}
