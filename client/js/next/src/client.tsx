@@ -7,7 +7,7 @@ import {
   type SessionProviderProps as ReactProviderProps,
 } from "@holdfast/react";
 import { useRouter } from "next/navigation.js";
-import { useEffect, useRef, useState, type ReactNode } from "react";
+import { Fragment, useEffect, useRef, useState, type ReactNode } from "react";
 import { configuredBasePath } from "./return-path.js";
 
 export {
@@ -36,7 +36,7 @@ export interface SessionProviderProps extends Omit<ReactProviderProps, "session"
 /**
  * The provider of @holdfast/react, for Next.js. When the session changes, for example by a logout in another tab or by
  * a webhook, it also asks the server to render the page again. After a logout, `protect` then redirects to the sign-in
- * page.
+ * page. When a user signs out or another one signs in, the children lose their state.
  */
 export function SessionProvider({ session, fetch, children, ...props }: SessionProviderProps): ReactNode {
   const [first] = useState(() => session);
@@ -56,9 +56,20 @@ export function SessionProvider({ session, fetch, children, ...props }: SessionP
   return (
     <ReactProvider {...props} basePath={basePath} session={rendered} fetch={send}>
       <RenderedSession state={stateOf(rendered)} />
-      {children}
+      <UsersState>{children}</UsersState>
     </ReactProvider>
   );
+}
+
+/**
+ * Discards the state of its children when a user leaves. With Cache Components, that includes the hidden pages that
+ * Next.js keeps for the back button, with everything that the user has typed. A guest's state survives a login.
+ */
+function UsersState({ children }: { children?: ReactNode }): ReactNode {
+  const user = useSession().session?.user_id ?? null;
+  const [shown, setShown] = useState({ user, departures: 0 });
+  if (user !== shown.user) setShown({ user, departures: shown.departures + (shown.user === null ? 0 : 1) });
+  return <Fragment key={shown.departures}>{children}</Fragment>;
 }
 
 /**

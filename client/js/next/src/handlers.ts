@@ -1,4 +1,12 @@
-import { sessionHandlers, type Application, type Browser, type BrowserHandler } from "@holdfast/node/adapter";
+import {
+  changeable,
+  failure,
+  keepPrivate,
+  sessionHandlers,
+  type Application,
+  type Browser,
+  type BrowserHandler,
+} from "@holdfast/node/adapter";
 
 export type Handler = (request: Request) => Promise<Response>;
 
@@ -25,4 +33,23 @@ export function routeHandlers(
     async (request) =>
       handler(request, await browser());
   return { GET: serve(GET), PATCH: serve(PATCH), DELETE: serve(DELETE), POST: serve(POST) };
+}
+
+export type RouteWrapper = <Asked extends Request, Rest extends unknown[]>(
+  handler: (request: Asked, ...rest: Rest) => Response | Promise<Response>,
+) => (request: Asked, ...rest: Rest) => Promise<Response>;
+
+/** Returns the function `withSession`. */
+export function routeWrapper({ origins }: Application<any>): RouteWrapper {
+  return (handler) =>
+    async (request, ...rest) => {
+      try {
+        origins.check(request.method, request.headers);
+        const response = changeable(await handler(request, ...rest));
+        keepPrivate(response.headers, true); // Next.js adds the cookies later, so assume that there are some
+        return response;
+      } catch (error) {
+        return failure(error);
+      }
+    };
 }

@@ -26,7 +26,7 @@ import { AsyncLocalStorage } from "node:async_hooks";
 import type { IncomingMessage, ServerResponse } from "node:http";
 import React from "react";
 import { guardOf, type Guard } from "./guard.js";
-import { routeHandlers, type Handlers, type RefreshHandlers } from "./handlers.js";
+import { routeHandlers, routeWrapper, type Handlers, type RefreshHandlers, type RouteWrapper } from "./handlers.js";
 import type { NextOptions } from "./options.js";
 import { sessionProxy, type Proxy } from "./proxy.js";
 import { configuredBasePath, signInAddress, stepUpAddress, wholeAddress } from "./return-path.js";
@@ -59,8 +59,10 @@ export interface NextHoldfast<Data extends object = AnyData> {
   /**
    * For actions and route handlers: changes the data of the session. The browser's next request sees the change,
    * whichever node answers.
+   *
+   * Set `fromBrowser` if the browser has sent the patch. It then can't change fields that are closed to users.
    */
-  updateSession(patch: Patch<Data>, options?: { ifMatch?: number }): Promise<Session<Data>>;
+  updateSession(patch: Patch<Data>, options?: { ifMatch?: number; fromBrowser?: boolean }): Promise<Session<Data>>;
   /**
    * Changes the data of all sessions of a user atomically. Use it in webhooks, which have no session, and in `after()`.
    * If an action or a route handler calls it, the browser's next request sees the change, whichever node answers.
@@ -77,6 +79,27 @@ export interface NextHoldfast<Data extends object = AnyData> {
    * if that fails. With `everywhere`, it throws a SessionInvalidError if the browser's session has already ended.
    */
   signOut(options?: { everywhere?: boolean }): Promise<void>;
+  /**
+   * For actions and route handlers: ends all sessions of the user except that of this browser, as after a change of the
+   * password.
+   */
+  signOutOthers(): Promise<void>;
+  /**
+   * Returns the sessions of the signed-in user, newest first. That of this browser has `is_current`. Throws a
+   * SessionInvalidError unless a user is signed in.
+   */
+  devices(): Promise<Session<Data>[]>;
+  /**
+   * For actions and route handlers: ends one of the sessions that `devices` returns, and reports whether the user had a
+   * session with this id. It never ends another user's session, so the id may come from the browser.
+   */
+  signOutDevice(id: string): Promise<boolean>;
+  /**
+   * Wraps a route handler that uses the session: `export const POST = withSession(handler)`. It rejects writes from other
+   * origins, turns errors of the functions above into responses such as 401 and 503, and keeps caches from giving the
+   * response to other visitors. Pages and actions need no wrapper.
+   */
+  withSession: RouteWrapper;
   /**
    * For actions and route handlers: records that the user has logged in again. `login.time` must be later than that of
    * the last login.
@@ -182,7 +205,7 @@ export function createHoldfast<Data extends object = AnyData>(options: NextOptio
       // address. `reads` returns the same object only in pages.
       return redirect(configuredBasePath() && reads() !== reads() ? wholeAddress(address, await headers()) : address);
     },
-    updateSession: async (patch, how) => (await browser()).update(patch, how),
+    updateSession: async (patch, how) => (await browser())[how?.fromBrowser ? "updateAsUser" : "update"](patch, how),
     async updateUser(userId, patch) {
       // Call `browser` before the write. While Next.js prerenders a static page, this call throws, so that a build
       // never writes.
@@ -193,6 +216,10 @@ export function createHoldfast<Data extends object = AnyData>(options: NextOptio
     },
     signIn: async (create) => (await browser()).signIn(create),
     signOut: async (how) => (await browser()).signOut(how),
+    signOutOthers: async () => (await browser()).signOutOthers(),
+    devices: async () => (await browser()).devices(),
+    signOutDevice: async (id) => (await browser()).signOutDevice(id),
+    withSession: routeWrapper(application),
     stepUp: async (login) => (await browser()).stepUp(login),
     impersonate: async (impersonation) => (await browser()).impersonate(impersonation),
     shortToken: async (wanted) => application.shortToken(await browser(), wanted),

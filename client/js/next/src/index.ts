@@ -1,5 +1,6 @@
 export { createHoldfast, type NextHoldfast, type SignedIn } from "./holdfast.js";
 export type { Handler, Handlers, RefreshHandlers } from "./handlers.js";
+export type { RouteWrapper } from "./handlers.js";
 export type { NextOptions } from "./options.js";
 export type { Guard } from "./guard.js";
 export { loginParameters, returnPath } from "./return-path.js";

@@ -50,6 +50,12 @@ test("the shop of docs/frontend.md lets ada in, and shows what she has chosen an
   const webhook = new Request("http://localhost:3000/payment/webhook", { method: "POST", body });
   expect((await new Browser().act(() => POST(webhook))).status).toBe(204);
   expect(await show("app/account/page.tsx")).toContain("theme is dark, your plan professional");
+
+  const { GET } = await reader.load("app/api/devices/route.ts");
+  const [{ id }] = await (await browser.fetch(GET)).json();
+  expect(await show("app/account/devices/page.tsx")).toMatch(new RegExp(`this device.*value="${id}"`));
+  await submit("app/account/devices/page.tsx", { id });
+  expect((await browser.fetch(GET)).status).toBe(401);
 });
 
 describe("its login at an OpenID provider", () => {

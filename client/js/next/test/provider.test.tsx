@@ -105,3 +105,30 @@ test("below a basePath, the browser calls the routes there, and finds the login 
   expect(assign).toHaveBeenCalledWith("/shop/login?return_to=%2Fpay%3Fplan%3Dpro");
   vi.unstubAllEnvs();
 });
+
+test("what a user has typed is gone when the user leaves, and what a guest has typed survives a login", async () => {
+  const input = (): HTMLInputElement => place.querySelector("input")!;
+  const as = (user_id: string | null, id: string) => {
+    const session = { ...ada(1), id, user_id, created_at: id };
+    fetch.mockImplementation(async () => Response.json({ session }));
+    return act(async () =>
+      root.render(
+        <AppRouterContext value={{ refresh } as unknown as AppRouterInstance}>
+          <SessionProvider session={session} fetch={fetch}>
+            <input />
+          </SessionProvider>
+        </AppRouterContext>,
+      ),
+    );
+  };
+  await as(null, "1");
+  input().value = "a guest's";
+  await as("ada", "2");
+  await as("ada", "3");
+  expect(input().value).toBe("a guest's");
+  await as("bob", "4");
+  expect(input().value).toBe("");
+  input().value = "bob's";
+  await as(null, "5");
+  expect(input().value).toBe("");
+});

@@ -61,10 +61,10 @@ export class Holdfast {
     body: CreateSession<Data> = {},
     context: CreateContext = {},
   ): Promise<Created<Data>> {
-    const { replaces, idempotencyKey, ...rest } = context;
+    const { replaces, idempotencyKey, lenient, ...rest } = context;
     if (replaces !== undefined) {
       try {
-        return await create(new Scope(this.#transport, rest, { token: replaces }), body, { idempotencyKey });
+        return await create(new Scope(this.#transport, rest, { token: replaces }), body, { idempotencyKey, lenient });
       } catch (error) {
         if (!(error instanceof HoldfastError) || error.code !== "forbidden") {
           throw error;
@@ -73,7 +73,7 @@ export class Holdfast {
       // The cluster has refused to replace the old session, because it belongs to another user. End it first.
       await this.session(replaces, rest).revoke();
     }
-    return create(new Scope(this.#transport, rest), body, { idempotencyKey });
+    return create(new Scope(this.#transport, rest), body, { idempotencyKey, lenient });
   }
 
   /**

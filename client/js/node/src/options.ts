@@ -16,8 +16,8 @@ export interface HoldfastOptions {
   /** Replaces the global `fetch`, for tests or for a custom HTTP agent. */
   fetch?: typeof globalThis.fetch | undefined;
   /**
-   * Logs the client's warnings: that HOLDFAST_KEY is not set, that no node answers, and that browsers reject the cookie of
-   * a login over http. Default: `console.warn`.
+   * Logs the client's warnings: that HOLDFAST_KEY is not set, that no node answers, and that a safeguard for logins
+   * can't work. Default: `console.warn`.
    */
   warn?: ((message: string) => void) | undefined;
 }
@@ -57,9 +57,16 @@ export interface WriteOptions {
    * call.
    */
   idempotencyKey?: string | undefined;
+  /**
+   * For a new session: leaves out `writable_keys` instead of failing while the cluster is below feature level 6. The
+   * returned session shows whether it has the list.
+   */
+  lenient?: boolean | undefined;
 }
 
 export interface CreateContext extends Context {
+  /** As in `WriteOptions`. */
+  lenient?: boolean | undefined;
   /** The token that the browser has sent. Its session ends when the new one begins. */
   replaces?: string | undefined;
   idempotencyKey?: string | undefined;

@@ -1,12 +1,13 @@
 import type { Answer } from "./answer.js";
 import { withDurations } from "./duration.js";
+import { HoldfastError } from "./errors.js";
 import { follow } from "./follow.js";
 import type { Context, PageOptions, RevokeAllOptions, WriteOptions } from "./options.js";
 import { pastedId } from "./pasted.js";
 import { orNull, Scope, withQuery } from "./scope.js";
 import type { Created, Device, SessionById, SessionPage, UserSession } from "./surface.js";
 import type { Transport } from "./transport.js";
-import type { AnyData, LoginDetails, OwnEvent, Revoked, Session } from "./types.js";
+import type { AnyData, CreateSession, Impersonate, LoginDetails, OwnEvent, Revoked, Session } from "./types.js";
 import { sessionId } from "./written.js";
 
 const current = "/api/sessions/current/";
@@ -36,9 +37,7 @@ export function tokenSession<Data extends object = AnyData>(
       scope.adopt(stepped.token);
       return stepped;
     },
-    async impersonate(request, options = {}) {
-      return created(scope, await scope.write("POST", "/api/sessions/impersonate/", options, withDurations(request)));
-    },
+    impersonate: (request, options = {}) => begin(scope, "/api/sessions/impersonate/", request, options),
     async shortToken(request, options = {}) {
       return (await scope.ask("/api/tokens/", withDurations(request), options)).json();
     },
@@ -104,8 +103,21 @@ export async function stepUp<Data extends object>(
   return stepped;
 }
 
-/** Converts the response to a request that has created a session. */
-export function created<Data extends object>(scope: Scope, answer: Answer): Created<Data> {
+/** Sends a write that creates a session. If the node is of an older release, sends it again without optional fields. */
+export async function begin<Data extends object>(
+  scope: Scope,
+  path: string,
+  body: CreateSession<Data> | Impersonate<Data>,
+  { lenient, ...options }: WriteOptions,
+): Promise<Created<Data>> {
+  const send = (fields: object): Promise<Answer> =>
+    scope.write("POST", path, options, { ...withDurations(body), ...fields }, lenient ? { Prefer: "handling=lenient" } : {});
+  const answer = await send({}).catch((error: unknown) => {
+    if (!(error instanceof HoldfastError && /^unknown member "(?:remember|writable_keys)"$/.test(error.detail ?? ""))) {
+      throw error;
+    }
+    return send({ remember: undefined, ...(lenient && { writable_keys: undefined }) });
+  });
   const made = answer.json<Omit<Created<Data>, "index">>();
   scope.transport.written.note(sessionId(made.token), answer.index);
   return { ...made, index: answer.index! };

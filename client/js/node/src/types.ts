@@ -26,6 +26,12 @@ export interface Session<Data extends object = AnyData> {
   device: SessionDevice;
   /** The staff member who uses this session in the name of its user. Absent in all other sessions. */
   act?: Impersonator | null;
+  /** The only top-level fields of `data` that the user may write. Absent if the session has no such list. */
+  writable_keys?: string[];
+  /** Whether the cookie outlives the browser. Absent if the login made no choice. */
+  remember?: boolean;
+  /** Present if a tenant key created the session. Its token then reaches only sessions of that tenant. */
+  confined?: true;
   /** Whether this session belongs to the token of the request. */
   is_current: boolean;
 }
@@ -100,6 +106,13 @@ export interface CreateSession<Data extends object = AnyData> {
   };
   /** The keys of `data` to copy from an anonymous session, whose token is in the option `replaces`. */
   carry?: string[];
+  /** The only top-level fields of `data` that the user may write; `[]` for none. Needs feature level 6. */
+  writable_keys?: readonly string[] | undefined;
+  /**
+   * The user's choice whether the cookie outlives the browser. It doesn't change the timeouts. Default: the cookie's
+   * option `maxAge` decides.
+   */
+  remember?: boolean | undefined;
 }
 
 /** The request to create a session in which a staff member acts for a user. */
@@ -109,6 +122,8 @@ export interface Impersonate<Data extends object = AnyData> {
   reason: string;
   tenant_id?: string | null;
   data?: Data;
+  /** As in `CreateSession`. */
+  writable_keys?: readonly string[] | undefined;
   /** Default and maximum: "1h". Nothing extends it. */
   lifetime?: string;
 }
@@ -153,6 +168,8 @@ export interface SessionEvent<Type extends EventType = EventType> {
   device?: SessionDevice;
   /** The staff member who acts for the user. Absent if the user acts. */
   act?: Impersonator | null;
+  /** The name of the API key that caused the event. Absent if there was none. */
+  key?: string;
 }
 
 /** An event that the user of a session receives. The last event of a session is "revoked" or "expired". */

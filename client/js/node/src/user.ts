@@ -1,7 +1,6 @@
-import { withDurations } from "./duration.js";
 import type { WriteOptions } from "./options.js";
 import { type Scope, sendable, withQuery } from "./scope.js";
-import { created, listSessions, revokeAll, stepUp } from "./session.js";
+import { begin, listSessions, revokeAll, stepUp } from "./session.js";
 import type { Created, Login, User } from "./surface.js";
 import type { CreateSession } from "./types.js";
 
@@ -27,10 +26,10 @@ export function jwtLogin<Data extends object>(scope: Scope): Login<Data> {
   };
 }
 
-export async function create<Data extends object>(
+export function create<Data extends object>(
   scope: Scope,
   body: CreateSession<Data>,
   options: WriteOptions,
 ): Promise<Created<Data>> {
-  return created(scope, await scope.write("POST", "/api/sessions/create/", options, withDurations(body)));
+  return begin(scope, "/api/sessions/create/", body, options);
 }

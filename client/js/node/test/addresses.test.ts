@@ -16,3 +16,20 @@ test.for(cases.addresses)("the cluster is told the address that the nearest prox
   await new Application({ client }).browser(headers, cookies).session()!.get();
   expect(sent.map((each) => each["Holdfast-Client-IP"])).toEqual([c.nearest]);
 });
+
+test.for(cases.addresses)("with trustedProxies, only their entries count: $name", (c) => {
+  const application = new Application({ key: "hfk_x", trustedProxies: cases.proxies });
+  const connection = { address: c.connection, forwardedFor: c.forwarded.join(", ") };
+  expect(application.addressOf(new Headers(), connection) ?? "").toBe(c.client);
+});
+
+test.for([
+  { trustedProxies: ["192.0.2.0/33"] },
+  { trustedProxies: ["proxy.example"] },
+  { trustedProxies: "192.0.2.0/24" },
+  { trustedOrigins: ["app.example"] },
+  { trustedOrigins: ["https://*.example"] },
+  { trustedOrigins: "https://app.example" },
+])("a mistake in a list stops the application when it starts: %j", (options) => {
+  expect(() => new Application({ key: "hfk_x", ...(options as object) })).toThrow(/must be a list such as/);
+});

@@ -34,6 +34,7 @@ export async function request(
     headers: { "Content-Type": "application/json", ...headers },
     body: JSON.stringify(body),
     cache: "no-store",
+    credentials: "include", // the routes may be on another origin
     keepalive: method === "DELETE", // the logout completes even if the page is closed
     signal: AbortSignal.timeout?.(timeout),
   } as RequestInit).catch((reason) => {

@@ -34,7 +34,7 @@ export function createStream(store: Store, page: Page): Stream {
   let timer: ReturnType<typeof setTimeout> | undefined;
 
   const open = (): void => {
-    const stream = source = new page.EventSource(store.base + "?events");
+    const stream = source = new page.EventSource(store.base + "?events", { withCredentials: true });
     opened = now();
     stream.onopen = () => store.load(true); // read what happened before the stream was open
     stream.onerror = () => {

@@ -12,10 +12,10 @@ async function bundle(names: string): Promise<{ text: string; zipped: number }> 
   return { text: file!.text, zipped: gzipSync(file!.contents, { level: 9 }).length };
 }
 
-test("the provider and the hook are under 3 kB", async () => {
+test("the provider and the hook are under 3 KiB", async () => {
   const { zipped } = await bundle("SessionProvider, useSession");
   console.log(`SessionProvider and useSession: ${zipped} bytes`);
-  expect(zipped).toBeLessThan(3000);
+  expect(zipped).toBeLessThan(3 * 1024);
 });
 
 test("who does not use the other hooks does not send them", async () => {

@@ -1,5 +1,8 @@
-import { beforeEach, expect, test } from "vitest";
+import { beforeEach, expect, test, vi } from "vitest";
 import { SessionError } from "../src/index.js";
+import { Store } from "../src/store.js";
+import { createStream } from "../src/stream.js";
+import type { Page } from "../src/tabs.js";
 import { Application } from "./application.js";
 import { Browser } from "./browser.js";
 import { holdTime, pass } from "./time.js";
@@ -104,4 +107,13 @@ test("a call that hangs is given up, and does not keep the next from being made"
   expect(tab.state).toMatchObject({ status: "authenticated", error: { code: "unreachable" } });
   await pass(2);
   expect(tab.state).toMatchObject({ isRefreshing: false, isStale: false });
+});
+
+test("requests and the stream send the cookie to routes on another origin", async () => {
+  const [fetch, EventSource] = [vi.fn(async () => new Response(null, { status: 204 })), vi.fn(class { addEventListener = vi.fn(); })];
+  const store = new Store(application.login(), "https://api.example/session", fetch);
+  createStream(store, { EventSource } as unknown as Page).keep();
+  await store.actions.signOut();
+  expect(EventSource).toHaveBeenCalledWith("https://api.example/session?events", { withCredentials: true });
+  expect(fetch).toHaveBeenCalledWith("https://api.example/session", expect.objectContaining({ credentials: "include" }));
 });

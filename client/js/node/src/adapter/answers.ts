@@ -29,6 +29,10 @@ export function detailedProblem(
 export const signedOut = (): Response =>
   problem(401, "session_invalid", "There is no valid session for this request.", { "WWW-Authenticate": "Session" });
 
+/** Reports whether a call was rejected because of its content. Status 401 means that the service key is wrong. */
+export const isRejection = ({ status, code }: HoldfastError): boolean =>
+  status >= 400 && status < 500 && status !== 401 && code !== "unexpected_answer";
+
 /**
  * Converts an error of a call to the cluster into a response for the browser. Only a session that has ended gives
  * status 401, because this status makes the browser show the user as signed out. An unavailable cluster and a wrong
@@ -42,7 +46,7 @@ export function failure(error: unknown): Response {
     throw error; // a bug: the framework logs it and answers with status 500
   }
   const { status, code, detail } = error;
-  if (status >= 400 && status < 500 && status !== 401) {
+  if (isRejection(error)) {
     return problem(status, code, detail, error.retryAfter ? { "Retry-After": String(error.retryAfter) } : {});
   }
   console.error(`a request was answered with status 503, because the session store has failed: ${error.message}`);

@@ -1,13 +1,15 @@
 import { Holdfast } from "../holdfast.js";
 import { Recent } from "../recent.js";
-import type { TokenSource } from "../tokens/source.js";
 import type { Items } from "../surface.js";
+import type { TokenSource } from "../tokens/source.js";
 import type { AnyData, ShortToken, ShortTokenRequest } from "../types.js";
 import { Browser, signedIn } from "./browser.js";
 import { CookieSettings } from "./cookie.js";
 import type { Cookies } from "./cookies.js";
 import type { WebOptions } from "./options.js";
+import { Origins } from "./origin.js";
 import { plainHttpOrigin } from "./plain-http.js";
+import { Proxies, type Connection } from "./proxies.js";
 
 /** The maximum number of requests for short tokens, such as for different services, whose tokens are kept. */
 const rememberedSources = 100;
@@ -15,27 +17,65 @@ const rememberedSources = 100;
 /** The client and the settings of a web application. */
 export class Application<Data extends object = AnyData> {
   readonly holdfast: Holdfast;
-  /** The repeated logins. They need a service key, so a missing one is reported when the application starts. */
+  /** The recent logins. They need a service key, so a missing one is reported when the application starts. */
   readonly signIns: Items;
   readonly browserWritable: readonly string[];
+  /** The list that new sessions store: the option `browserWritable`, if it is set. */
+  readonly writableKeys: readonly (keyof Data & string)[] | undefined;
   readonly rotate: boolean;
   readonly clientIP: WebOptions["clientIP"];
   /** Whether the cookies are restricted to https. */
   readonly secure: boolean;
   readonly cookie: CookieSettings;
+  readonly origins: Origins;
+  /**
+   * For each request whose token a login has replaced: the token of an anonymous session that lasts only for this
+   * request. Its cookie would overwrite the login's.
+   */
+  readonly lateTokens: WeakMap<object, string> = new WeakMap();
   readonly #tokens = new Recent<TokenSource>(rememberedSources);
+  readonly #proxies: Proxies | undefined;
   readonly #warn: (message: string) => void;
-  #hasWarned = false;
+  readonly #warned = new Set<string>();
 
   constructor(options: WebOptions<Data>) {
     this.holdfast = options.client ?? new Holdfast(options);
     this.signIns = this.holdfast.items("holdfast.sign-ins");
     this.browserWritable = options.browserWritable ?? [];
+    this.writableKeys = options.browserWritable;
     this.rotate = options.rotate ?? false;
     this.clientIP = options.clientIP;
-    this.#warn = options.warn ?? ((message) => console.warn(message));
     this.secure = !(options.insecureCookies ?? insecureByDefault());
     this.cookie = new CookieSettings(options.cookie, this.secure);
+    this.origins = new Origins(options.trustedOrigins);
+    this.#proxies = options.trustedProxies === undefined ? undefined : new Proxies(options.trustedProxies);
+    this.#warn = options.warn ?? ((message) => console.warn(message));
+  }
+
+  /** Returns the visitor's IP address. */
+  addressOf(headers: Headers, connection?: Connection): string | undefined {
+    const forwardedFor = headers.get("x-forwarded-for");
+    if (this.clientIP) {
+      return this.clientIP(headers);
+    }
+    return this.#proxies ? this.#proxies.client(connection ?? { forwardedFor }) : forwardedFor?.split(",").at(-1)?.trim();
+  }
+
+  /** Logs a warning, unless one about the same subject was logged before. */
+  warnOnce(message: string, subject: string = message): void {
+    if (!this.#warned.has(subject)) {
+      this.#warned.add(subject);
+      this.#warn(message);
+    }
+  }
+
+  /** Logs, once, why a login over plain http does not last. */
+  warnOfRejectedCookie(headers: Headers): void {
+    const origin = this.secure && plainHttpOrigin(headers);
+    if (origin) {
+      const remedy = "Open the site over https, or for a test set HOLDFAST_INSECURE_COOKIES=1.";
+      this.warnOnce(`the login at ${origin} is lost, because browsers reject its cookie over http. ${remedy}`, "http");
+    }
   }
 
   /** Returns a short token for the session of a browser. */
@@ -44,19 +84,6 @@ export class Application<Data extends object = AnyData> {
     const source = this.#tokens.get(name) ?? this.holdfast.tokenSource({ audience, lifetime, claims });
     this.#tokens.set(name, source);
     return source.shortToken(signedIn(browser.token), browser.context);
-  }
-
-  /** Logs, once, why a login over plain http does not last. */
-  warnOfRejectedCookie(headers: Headers): void {
-    const origin = this.secure && !this.#hasWarned ? plainHttpOrigin(headers) : undefined;
-    if (!origin) {
-      return;
-    }
-    this.#hasWarned = true;
-    this.#warn(
-      `the login at ${origin} is lost, because browsers reject its cookie over http. Open the site over ` +
-        "https, or for a test set HOLDFAST_INSECURE_COOKIES=1.",
-    );
   }
 
   /** Returns the browser that has sent a request. */

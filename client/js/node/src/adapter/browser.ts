@@ -1,11 +1,11 @@
-import { SessionInvalidError } from "../errors.js";
+import { HoldfastError, SessionInvalidError } from "../errors.js";
 import type { Context, GetOptions } from "../options.js";
 import type { UserSession } from "../surface.js";
 import type { AnyData, CreateSession, Impersonate, LoginDetails, Patch, Session } from "../types.js";
-import type { Application } from "./application.js";
 import type { ConfiguredAttributes } from "./cookie.js";
 import type { CookieAttributes, Cookies } from "./cookies.js";
-import { signInOnce } from "./sign-in.js";
+import { signInOnce, wasReplaced, withSiteDefaults } from "./sign-in.js";
+import type { Site as Application } from "./site.js";
 
 export type { CookieAttributes, Cookies };
 
@@ -14,6 +14,9 @@ export type { CookieAttributes, Cookies };
  * answers has applied the write.
  */
 const indexSeconds = 60;
+
+/** The most sessions that a node lists at once. */
+const largestPage = 200;
 
 /** The browser that has sent a request. Reads its cookies, and sets those of the response. */
 export class Browser<Data extends object = AnyData> {
@@ -25,6 +28,8 @@ export class Browser<Data extends object = AnyData> {
   readonly #application: Application<Data>;
   readonly #headers: Headers;
   readonly #cookies: Cookies;
+  readonly #request: object;
+  readonly #isAnswered: boolean;
   /** Further tokens that the browser has sent, in other cookies. */
   readonly #others: string[];
   /**
@@ -34,21 +39,29 @@ export class Browser<Data extends object = AnyData> {
   readonly context: Context;
 
   constructor(application: Application<Data>, headers: Headers, cookies: Cookies) {
+    const { arrival = {} } = cookies;
     const { cookie } = application;
     this.#application = application;
     this.#headers = headers;
     this.#cookies = cookies;
+    this.#request = arrival.request ?? headers;
+    this.#isAnswered = arrival.isAnswered ?? false;
     [this.token, ...this.#others] = cookie.tokens(headers, cookies);
+    this.token = this.#application.lateTokens.get(this.#request) ?? this.token;
     const acting = cookies.get(cookie.actingName)?.value;
     if (acting) {
       [this.#acting, this.#own, this.token] = [true, this.token, acting];
     }
-    const { clientIP } = application;
     this.context = {
       index: cookie.index(headers, cookies),
-      ip: clientIP ? clientIP(headers) : headers.get("x-forwarded-for")?.split(",").at(-1)?.trim(),
+      ip: application.addressOf(headers, arrival.connection),
       userAgent: headers.get("user-agent") ?? undefined,
     };
+  }
+
+  /** Throws an error with status 403 if the request is a write from a page of an origin that isn't trusted. */
+  checkOrigin(method: string | undefined): void {
+    this.#application.origins.check(method, this.#headers);
   }
 
   /**
@@ -80,23 +93,58 @@ export class Browser<Data extends object = AnyData> {
   }
 
   async signIn(create: CreateSession<Data>): Promise<Session<Data>> {
+    this.#expectResponse();
     this.#application.warnOfRejectedCookie(this.#headers);
     this.#stopActing();
+    if (!create.user_id && (this.#isLate || (await wasReplaced(this.#application, this.token)))) {
+      return this.#beginLate(create);
+    }
     const made = await signInOnce(this.#application, create, { ...this.context, replaces: this.token });
-    this.keepToken(made.token, made.session);
+    this.#application.lateTokens.delete(this.#request);
+    this.keepToken(made.token, { remember: create.remember, ...made.session }); // an old cluster doesn't store the choice
     this.keepIndex(made.index);
     return made.session;
   }
 
-  async update(patch: Patch<Data>, { ifMatch }: { ifMatch?: number } = {}): Promise<Session<Data>> {
-    const mine = signedIn(this.session());
-    const changed = await mine.update(patch, { ifMatch });
-    this.keepIndex(mine.index);
-    return changed;
+  get #isLate(): boolean {
+    return this.#application.lateTokens.has(this.#request);
+  }
+
+  /** Creates an anonymous session that lasts only for this request. */
+  async #beginLate(create: CreateSession<Data>): Promise<Session<Data>> {
+    const { token, session } = await signInOnce(this.#application, create, this.context);
+    this.#application.lateTokens.set(this.#request, token);
+    this.#use(token);
+    return session;
+  }
+
+  update(patch: Patch<Data>, { ifMatch }: { ifMatch?: number } = {}): Promise<Session<Data>> {
+    return this.#update(patch, ifMatch, {});
+  }
+
+  /** Like `update`, for a patch that the browser has sent. It can't change fields that are closed to users. */
+  updateAsUser(patch: Patch<Data>, { ifMatch }: { ifMatch?: number } = {}): Promise<Session<Data>> {
+    return this.#update(patch, ifMatch, { authority: "session" });
+  }
+
+  async #update(patch: Patch<Data>, ifMatch: number | undefined, rights: Context): Promise<Session<Data>> {
+    const mine = signedIn(this.session(rights));
+    try {
+      const changed = await mine.update(patch, { ifMatch });
+      this.keepIndex(mine.index);
+      return changed;
+    } catch (error) {
+      if (!(error instanceof SessionInvalidError && (await wasReplaced(this.#application, this.token)))) {
+        throw error;
+      }
+    }
+    await this.#beginLate({});
+    return this.#update(patch, ifMatch, rights);
   }
 
   /** Records that the user has logged in again. */
   async stepUp(login: LoginDetails): Promise<Session<Data>> {
+    this.#expectResponse();
     const mine = signedIn(this.session());
     const { session, token } = await mine.stepUp(login);
     this.keepToken(token, session);
@@ -106,7 +154,9 @@ export class Browser<Data extends object = AnyData> {
 
   /** Lets the staff member who uses this browser act for a user, until `signOut`. */
   async impersonate(request: Impersonate<Data>): Promise<Session<Data>> {
-    const made = await signedIn(this.session()).impersonate(request);
+    this.#expectResponse();
+    const staff = signedIn(this.session());
+    const made = await withSiteDefaults(this.#application, request, (body, options) => staff.impersonate(body, options));
     [this.#acting, this.#own] = [true, this.token];
     this.keepToken(made.token, made.session);
     this.keepIndex(made.index);
@@ -128,20 +178,72 @@ export class Browser<Data extends object = AnyData> {
     // here, and the browser's next request would use its session.
     await Promise.all(this.#others.map((token) => this.#application.holdfast.session(token, this.context).revoke()));
     const { cookie } = this.#application;
+    this.#application.lateTokens.delete(this.#request);
     this.#forgetFormer();
     this.#set(cookie.name, "", cookie.lasting(0));
     this.#set(cookie.indexName, "", cookie.lasting(0));
     this.#forgetShortToken();
   }
 
+  /** Ends all sessions of the user except that of this browser. */
+  async signOutOthers(): Promise<void> {
+    this.keepIndex((await signedIn(this.session()).revokeAll({ keepCurrent: true })).index);
+  }
+
+  /** Returns the sessions of the signed-in user, newest first. */
+  async devices(): Promise<Session<Data>[]> {
+    const { mine } = await this.#user();
+    const all: Session<Data>[] = [];
+    let cursor: string | undefined;
+    do {
+      const page = await mine.list({ limit: largestPage, cursor });
+      all.push(...page.sessions);
+      cursor = page.next;
+    } while (cursor);
+    return all;
+  }
+
+  /** Ends one session of the signed-in user, and reports whether the user had a session with this id. */
+  async signOutDevice(id: string): Promise<boolean> {
+    const { mine, session } = await this.#user();
+    if (id === session.id) {
+      await this.signOut();
+      return true;
+    }
+    try {
+      await mine.device(String(id)).revoke();
+    } catch (error) {
+      if (error instanceof HoldfastError && error.code === "not_found") {
+        return false;
+      }
+      throw error;
+    }
+    this.keepIndex(mine.index);
+    return true;
+  }
+
+  /** Reads the browser's session. Throws unless a user is signed in. */
+  async #user(): Promise<{ mine: UserSession<Data>; session: Session<Data> }> {
+    const { mine, session } = await this.read();
+    return signedIn(mine && session?.user_id ? { mine, session } : undefined);
+  }
+
+  /** Throws if it's too late to send the browser a new token. */
+  #expectResponse(): void {
+    if (this.#isAnswered) {
+      throw new Error("the response has begun, so the browser can't get a cookie: change the session earlier");
+    }
+  }
+
   keepToken(token: string, session: Session<object>): void {
     const { cookie } = this.#application;
+    const attributes = cookie.ofChoice(lifetime(session), session.remember);
     this.#use(token);
     if (this.#acting) {
-      return this.#set(cookie.actingName, token, cookie.ofToken(lifetime(session)));
+      return this.#set(cookie.actingName, token, attributes);
     }
     this.#forgetFormer();
-    this.#set(cookie.name, token, cookie.ofToken(lifetime(session)));
+    this.#set(cookie.name, token, attributes);
   }
 
   /** Sets the token that the following calls use. Only this class may change it. */
@@ -171,7 +273,7 @@ export class Browser<Data extends object = AnyData> {
   renewCookie(session: Session<object>): void {
     const { cookie } = this.#application;
     if (this.token && !this.#acting && !this.#cookies.get(cookie.name)?.value) {
-      this.#set(cookie.name, this.token, cookie.ofToken(lifetime(session)));
+      this.#set(cookie.name, this.token, cookie.ofChoice(lifetime(session), session.remember));
     }
   }
 
@@ -202,8 +304,10 @@ export class Browser<Data extends object = AnyData> {
   }
 
   #set(name: string, value: string, attributes: ConfiguredAttributes): void {
-    // The type of `set` allows only the default attributes, but the frameworks accept all that can be configured.
-    this.#cookies.set(name, value, attributes as CookieAttributes);
+    if (!this.#isLate) {
+      // The type of `set` allows only the default attributes, but the frameworks accept all that can be configured.
+      this.#cookies.set(name, value, attributes as CookieAttributes);
+    }
   }
 }
 

@@ -30,7 +30,8 @@ export interface CookieOptions {
   partitioned?: boolean | undefined;
   /**
    * The maximum lifetime of the cookie in seconds. With a negative number, the cookie lasts until the browser is
-   * closed. With 0, the default, it lasts until the absolute expiry of the session.
+   * closed. With 0, the default, it lasts until the absolute expiry of the session. `remember` decides for one login
+   * whether the cookie outlives the browser.
    */
   maxAge?: number | undefined;
   /**
@@ -88,8 +89,13 @@ export class CookieSettings {
 
   /** Returns the attributes of the cookie with a token. `seconds` is the time until the session expires. */
   ofToken(seconds: number): ConfiguredAttributes {
+    return this.ofChoice(seconds, undefined);
+  }
+
+  /** Like `ofToken`. `remember` is the user's choice whether the cookie outlives the browser. */
+  ofChoice(seconds: number, remember: boolean | undefined): ConfiguredAttributes {
     const max = this.#maxAge;
-    return max < 0 ? this.#attributes : this.lasting(max ? Math.min(max, seconds) : seconds);
+    return (remember ?? max >= 0) ? this.lasting(max > 0 ? Math.min(max, seconds) : seconds) : this.#attributes;
   }
 
   lasting(maxAge: number): ConfiguredAttributes {

@@ -1,3 +1,5 @@
+import type { Connection } from "./proxies.js";
+
 /**
  * Reads the cookies of a request and sets those of its response. The result of `cookies()` in Next.js has this
  * interface.
@@ -5,6 +7,16 @@
 export interface Cookies {
   get(name: string): { value: string } | undefined;
   set(name: string, value: string, attributes: CookieAttributes): unknown;
+  readonly arrival?: Arrival | undefined;
+}
+
+/** What an adapter knows about a request, apart from its headers and cookies. */
+export interface Arrival {
+  /** An object that is the same for all calls during the request. Default: the headers. */
+  request?: object | undefined;
+  connection?: Connection | undefined;
+  /** Whether the response's headers are already sent. */
+  isAnswered?: boolean | undefined;
 }
 
 export interface CookieAttributes {

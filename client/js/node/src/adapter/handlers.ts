@@ -2,7 +2,7 @@ import type { Patch, Session } from "../types.js";
 import { failure, json, problem, signedOut } from "./answers.js";
 import type { Application } from "./application.js";
 import type { Browser } from "./browser.js";
-import { isCrossOrigin } from "./origin.js";
+import { watchSignals } from "./shutdown.js";
 import { eventStream } from "./stream.js";
 
 /** The maximum length of a patch, in characters. */
@@ -21,6 +21,7 @@ export interface SessionHandlers {
 }
 
 export function sessionHandlers({ browserWritable, rotate }: Application<any>): SessionHandlers {
+  watchSignals();
   return {
     GET: guarded(read),
     PATCH: guarded((request, browser) => update(request, browser, browserWritable)),
@@ -43,12 +44,12 @@ export function sessionHandlers({ browserWritable, rotate }: Application<any>): 
 }
 
 function guarded(handler: BrowserHandler): BrowserHandler {
+  const checked: BrowserHandler = async (request, browser) => {
+    browser.checkOrigin(request.method);
+    return handler(request, browser);
+  };
   return async (request, browser) => {
-    const reads = request.method === "GET" || request.method === "HEAD";
-    if (!reads && isCrossOrigin(request.headers)) {
-      return problem(403, "cross_origin", "This write came from a page of another origin.");
-    }
-    const answer = await handler(request, browser).catch(failure);
+    const answer = await checked(request, browser).catch(failure);
     return request.method === "HEAD" ? withoutBody(answer) : answer;
   };
 }

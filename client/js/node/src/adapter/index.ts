@@ -5,6 +5,7 @@
 export { failure } from "./answers.js";
 export { Application } from "./application.js";
 export type { Browser, CookieAttributes, Cookies } from "./browser.js";
+export { changeable, keepPrivate } from "./caches.js";
 export type { ConfiguredAttributes, CookieOptions } from "./cookie.js";
 export { checked, isFresh, missingLogin, recent, refusal, type Requirements, type StepUp } from "./requirements.js";
 export { sessionHandlers, type BrowserHandler, type SessionHandlers } from "./handlers.js";

@@ -14,8 +14,10 @@ export interface WebOptions<Data extends object = AnyData> extends HoldfastOptio
    */
   client?: Holdfast | undefined;
   /**
-   * The keys of `data` that browsers may change with `useSession().update()`. Default: none. Do not list a key that
-   * your server trusts, such as `subscription_plan`: users can change the listed keys in the browser's console.
+   * The only fields of `data` that users may change: with `useSession().update()`, with the option `fromBrowser`, or
+   * by calling a node. Don't list a field that your server trusts, such as `subscription_plan`. Each new session stores
+   * the list, once the cluster is at feature level 6. Without this option, `useSession().update()` can change nothing,
+   * but the nodes accept every field that the operator doesn't protect.
    */
   browserWritable?: readonly (keyof Data & string)[] | undefined;
   /**
@@ -39,4 +41,15 @@ export interface WebOptions<Data extends object = AnyData> extends HoldfastOptio
    * X-Forwarded-For, which the proxy closest to this server has added. Behind two proxies, return the last but one.
    */
   clientIP?: ((headers: Headers) => string | undefined) | undefined;
+  /**
+   * The networks of your proxies, such as ["192.0.2.0/24"]. With this option, only their entries in X-Forwarded-For
+   * count. `[]` ignores the header, for a server without a proxy. `clientIP` takes precedence.
+   */
+  trustedProxies?: readonly string[] | undefined;
+  /**
+   * Other origins whose pages may send writes with the visitor's cookie, such as ["https://app.example.com"]. With this
+   * option, even if it is empty, the functions of @holdfast/node/routes reject writes from all other origins. Without
+   * it, only the routes for @holdfast/react and `visit` do.
+   */
+  trustedOrigins?: readonly string[] | undefined;
 }

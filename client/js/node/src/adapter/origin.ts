@@ -1,3 +1,28 @@
+import { HoldfastError } from "../errors.js";
+
+/** The origins whose pages may send writes with a visitor's cookie: that of the request itself, and the trusted ones. */
+export class Origins {
+  readonly #trusted: ReadonlySet<string>;
+
+  constructor(trusted: readonly string[] = []) {
+    if (!Array.isArray(trusted) || !trusted.every(isOrigin)) {
+      throw new TypeError(`trustedOrigins ${JSON.stringify(trusted)}: must be a list such as ["https://app.example.com"]`);
+    }
+    this.#trusted = new Set(trusted.map((text) => new URL(text).origin));
+  }
+
+  /** Throws an error with status 403 if a request is a write from a page of another origin. */
+  check(method: string | undefined, head: Headers): void {
+    const reads = method === "GET" || method === "HEAD" || method === "OPTIONS";
+    if (!reads && isCrossOrigin(head) && !this.#trusted.has(head.get("origin") ?? "")) {
+      const detail = "This write came from a page of another origin, which is not in trustedOrigins.";
+      throw new HoldfastError({ code: "cross_origin", status: 403, detail });
+    }
+  }
+}
+
+const isOrigin = (text: string): boolean => /^https?:\/\/[^*/?#]+\/?$/i.test(text) && URL.canParse(text);
+
 /**
  * Reports whether a page of another origin has caused this request. Browsers say so in Sec-Fetch-Site. Old browsers
  * send only Origin, and so do all browsers over http to another machine. A client that sends neither header is no

@@ -1,11 +1,11 @@
 import { HoldfastError, UnavailableError, VersionConflictError } from "../errors.js";
 import { serviceKeyOf } from "../holdfast.js";
-import type { CreateContext } from "../options.js";
+import type { CreateContext, WriteOptions } from "../options.js";
 import { Seal } from "../stores/seal.js";
 import { nameOf, type Name } from "../stores/texts.js";
 import type { Created, Items } from "../surface.js";
 import type { CreateSession } from "../types.js";
-import type { Application } from "./application.js";
+import type { Site } from "./site.js";
 
 /** Seconds in which an identical login of the same browser counts as a double click. */
 const repetitionSeconds = 60;
@@ -20,36 +20,38 @@ const pauseMs = 50;
  * a cart: the first request has already moved the data and ended the old session.
  *
  * Both requests contain the token of the old session. The first one stores the new token in an item, whose name is the
- * hash of the old token and the login. The second one finds it there. The login includes the user, so an attacker who
- * knows the old token and logs in as another user does not find the item.
+ * hash of the old token in all clients. The second one finds it there.
  *
- * The new token is encrypted with the old token and the service key. The cluster stores only a hash of the service key,
- * so an attacker who knows the old token cannot read the new one from a stolen disk.
+ * The new token is encrypted with the old token, the login, and the service key. The cluster stores only a hash of the
+ * service key. So an attacker who knows the old token can't decrypt the new one, neither with a stolen disk nor by
+ * logging in as another user.
  *
  * An anonymous login always creates a new session: it contains no proof of identity, so anybody who knows the old token
  * could repeat it. Without a service key, every login creates a new session.
  */
 export async function signInOnce<Data extends object>(
-  { holdfast, signIns: items }: Application<any>,
+  site: Site<any>,
   create: CreateSession<Data>,
   context: CreateContext,
 ): Promise<Created<Data>> {
+  const { holdfast, signIns: items } = site;
   const { replaces } = context;
   const serviceKey = serviceKeyOf(holdfast);
-  const begin = (): Promise<Created<Data>> => holdfast.create(withTime(create), context);
+  const begin = (): Promise<Created<Data>> =>
+    withSiteDefaults(site, withTime(create), (body, options) => holdfast.create(body, { ...context, ...options }));
   if (!replaces || !create.user_id || !serviceKey) {
     return begin();
   }
-  const name = await nameOf(JSON.stringify([replaces, create]));
-  const seal = new Seal([JSON.stringify([serviceKey, replaces])]);
-  if (!(await claim(items, name))) {
+  const name = await nameOf(replaces);
+  const seal = new Seal([JSON.stringify([serviceKey, replaces, create])]);
+  if (!(await claim(site, name))) {
     const token = await tokenOfFirst(items, name, seal);
     const mine = token === null ? undefined : holdfast.session<Data>(token, { ...context, consistency: "strong" });
     const session = await mine?.get();
     if (session) {
       return { token: token!, session, index: mine!.index! };
     }
-    return begin(); // the first login failed, or its session has ended
+    return begin(); // the first login failed or was a different one, or its session has ended
   }
   try {
     const made = await begin();
@@ -61,9 +63,36 @@ export async function signInOnce<Data extends object>(
   }
 }
 
+/** Reports whether a login has replaced this token within the last minute, or is replacing it now. */
+export async function wasReplaced(site: Site<any>, token: string | undefined): Promise<boolean> {
+  if (!token || !serviceKeyOf(site.holdfast)) {
+    return false;
+  }
+  const read = site.signIns.get(await nameOf(token), { consistency: "strong" });
+  return !!(await read.catch((error: unknown) => continueWithoutItem(site, error)));
+}
+
+/** Creates a session with the site's list of writable fields, and warns of what the cluster can't store yet. */
+export async function withSiteDefaults<Body extends Pick<CreateSession, "writable_keys" | "remember">, Data extends object>(
+  site: Site<any>,
+  body: Body,
+  create: (body: Body, options: WriteOptions) => Promise<Created<Data>>,
+): Promise<Created<Data>> {
+  const lenient = !body.writable_keys && !!site.writableKeys;
+  const made = await create(lenient ? { ...body, writable_keys: site.writableKeys } : body, { lenient });
+  const tooOld = (effect: string): void => site.warnOnce(`the cluster is below feature level 6, so ${effect}: upgrade all nodes`);
+  if (lenient && !made.session.writable_keys) {
+    tooOld("it doesn't enforce browserWritable for new sessions");
+  }
+  if (typeof body.remember === "boolean" && made.session.remember === undefined) {
+    tooOld("`remember` lasts only until the token is replaced");
+  }
+  return made;
+}
+
 /**
- * Adds the present time as that of the login, unless the application has described the login. The name of the item does
- * not depend on it, because it differs with each click.
+ * Adds the present time as that of the login, unless the application has described the login. The encryption of the new
+ * token does not depend on it, because it differs with each click.
  */
 function withTime<Data extends object>(create: CreateSession<Data>): CreateSession<Data> {
   return create.user_id && !create.auth ? { ...create, auth: { time: new Date().toISOString() } } : create;
@@ -73,19 +102,25 @@ function withTime<Data extends object>(create: CreateSession<Data>): CreateSessi
  * Creates the item of a login, and reports whether this is the login's first request. Also returns true if the cluster
  * cannot store items, because repeated logins cannot be detected then.
  */
-async function claim(items: Items, name: Name): Promise<boolean> {
+async function claim(site: Site<any>, name: Name): Promise<boolean> {
   try {
-    await items.set(name, "", { ttl: repetitionSeconds, ifAbsent: true });
-    return true;
+    await site.signIns.set(name, "", { ttl: repetitionSeconds, ifAbsent: true });
   } catch (error) {
     if (error instanceof VersionConflictError) {
       return false;
     }
-    if (error instanceof UnavailableError && error.code !== "upgrade_pending") {
-      throw error;
-    }
-    ignoreClusterErrors(error);
-    return true;
+    continueWithoutItem(site, error);
+  }
+  return true;
+}
+
+/** Handles the error of a call for the item of a login. Throws it only if no node can answer. */
+function continueWithoutItem(site: Site<any>, error: unknown): void {
+  if (!(error instanceof HoldfastError) || (error instanceof UnavailableError && error.code !== "upgrade_pending")) {
+    throw error;
+  }
+  if (error.code === "forbidden") {
+    site.warnOnce("double clicks and late responses can undo logins: give the service key the namespace holdfast.sign-ins");
   }
 }
 

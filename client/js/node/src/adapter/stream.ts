@@ -1,5 +1,6 @@
 import type { UnderlyingSource } from "node:stream/web";
 import type { OwnEvent } from "../types.js";
+import { onShutdown } from "./shutdown.js";
 
 /** Milliseconds between two comments in a stream without events. The comments keep proxies from closing the stream. */
 const pulseMs = 15_000;
@@ -7,13 +8,16 @@ const pulseMs = 15_000;
 /**
  * Returns a response that sends each event immediately, as Server-Sent Events. `no-transform` disables compression in
  * Next.js and in the `compression` middleware of Express, which would delay events. X-Accel-Buffering disables the
- * buffer of nginx. `stop` is called when the browser disconnects. The next event is requested only when the browser
- * reads, so a slow browser does not fill the memory of this process.
+ * buffer of nginx. `Connection: close` keeps the browser from reconnecting to a server that is shutting down.
+ *
+ * `stop` must end `events`. It is called when the browser disconnects or the process is told to stop. The next event is
+ * requested only when the browser reads, so a slow browser does not fill the memory of this process.
  */
 export function eventStream(events: AsyncIterable<OwnEvent>, stop: () => void): Response {
   const encoder = new TextEncoder();
   const iterator = events[Symbol.asyncIterator]();
   let next: Promise<IteratorResult<OwnEvent>> | undefined;
+  const forget = onShutdown(stop);
   const source: UnderlyingSource<Uint8Array> = {
     start: (controller) => controller.enqueue(encoder.encode("retry: 1000\n\n")),
     async pull(controller) {
@@ -30,18 +34,23 @@ export function eventStream(events: AsyncIterable<OwnEvent>, stop: () => void): 
       }
       next = undefined;
       if (result.done) {
+        forget();
         return controller.close();
       }
       const { id, type } = result.value;
       controller.enqueue(encoder.encode(`id: ${id}\nevent: ${type}\ndata: ${JSON.stringify(result.value)}\n\n`));
     },
-    cancel: stop,
+    cancel() {
+      forget();
+      stop();
+    },
   };
   const body = new ReadableStream(source, { highWaterMark: 0 });
   return new Response(body, {
     headers: {
       "Content-Type": "text/event-stream",
       "Cache-Control": "private, no-store, no-transform",
+      Connection: "close",
       "X-Accel-Buffering": "no",
     },
   });

@@ -2,6 +2,7 @@
 import { type SessionData, Store } from "express-session";
 import { HoldfastError, UnavailableError } from "../errors.js";
 import { idText } from "../id-text.js";
+import { Recent } from "../recent.js";
 import type { StoreOptions } from "../stores/options.js";
 import { Sessions } from "../stores/sessions.js";
 import { type Name, nameOf, Texts } from "../stores/texts.js";
@@ -36,7 +37,19 @@ export interface LifetimeOptions extends Omit<HoldfastStoreOptions, "ttl"> {
 /** A session as returned by `all`. The id is missing if it cannot be decrypted. */
 export type ListedSession = SessionData & { id?: string };
 
+/** A session as returned by `devices`. */
+export interface Device {
+  /** Identifies the session for `signOutDevice`. It isn't the id in the cookie, and grants no access. */
+  id: string;
+  /** Whether this is the session of the request. */
+  is_current: boolean;
+  session: SessionData;
+}
+
 const framework = "express-session";
+
+/** Seconds after `regenerate` in which requests with the old id get no cookie. */
+const replacedSeconds = 60;
 
 type Callback<Result = void> = (error?: any, result?: Result) => void;
 
@@ -50,6 +63,10 @@ export class HoldfastStore extends Store {
   readonly #sessions: Sessions<Stored>;
   readonly #stored: StoredSessions;
   readonly #responses = new Responses((session) => this.#unsaved(session));
+  /** Has an empty text for each id that `regenerate` has recently replaced. */
+  readonly #replaced: Texts;
+  /** Whether the last read of an id without a session has found it in `#replaced`. */
+  readonly #late = new Recent<boolean>(1000);
   #generate: (request: Request) => void = () => {};
 
   constructor(options?: HoldfastStoreOptions);
@@ -61,11 +78,19 @@ export class HoldfastStore extends Store {
     const { namespace = framework, login } = options;
     const logins = { ...options, namespace: `${namespace}.sid` };
     this.#sessions = new Sessions(this.#texts, login && new Texts(framework, logins));
+    this.#replaced = this.#texts.beside("holdfast.sign-ins");
     this.#stored = new StoredSessions(new SealedIds(this.#texts.secrets), options.serializer);
   }
 
   override get(sid: string, callback?: Callback<SessionData | null>): Promise<SessionData | null> {
-    return tell(callback, async () => this.#read(await nameOf(sid)));
+    return tell(callback, async () => {
+      const name = await nameOf(sid);
+      const session = await this.#read(name);
+      if (!session) {
+        this.#late.set(sid, !!(await this.#replaced.get(name).catch(() => null)));
+      }
+      return session;
+    });
   }
 
   /**
@@ -86,16 +111,25 @@ export class HoldfastStore extends Store {
 
   set generate(generate: (request: Request) => void) {
     this.#generate = (request) => {
+      const isLate = !request.session && this.#late.get(request.sessionID);
       generate(request);
+      isLate && this.#responses.drop(request.session);
       this.#responses.hold(request);
     };
   }
 
   override regenerate(request: Request, callback: (error?: any) => any): void {
-    super.regenerate(request, (error) => {
-      error && this.#responses.keepCookie(request.session);
-      callback(error);
-    });
+    const replace = (): void =>
+      void super.regenerate(request, (error) => {
+        error && this.#responses.keepCookie(request.session);
+        callback(error);
+      });
+    if (!this.#sessions.knows(request.session)) {
+      return replace();
+    }
+    // A login must not fail because the key lacks the namespace. An outage also makes `replace` fail.
+    const marked = nameOf(request.sessionID).then((name) => this.#replaced.set(name, "", { ttl: replacedSeconds }));
+    marked.catch(() => {}).then(() => process.nextTick(replace));
   }
 
   /**
@@ -183,6 +217,46 @@ export class HoldfastStore extends Store {
     });
   }
 
+  /** Returns the sessions of the request's user. Throws an error with status 401 if nobody is logged in. */
+  devices(request: Request): Promise<Device[]> {
+    return tell(undefined, async () => {
+      const current = await nameOf(request.sessionID);
+      const devices: Device[] = [];
+      for (const id of await this.#namesOfUser(request)) {
+        const session = await this.#read(id);
+        session && devices.push({ id, is_current: id === current, session });
+      }
+      return devices;
+    });
+  }
+
+  /**
+   * Ends one of the sessions that `devices` returns, and reports whether the user had a session with this id. It never
+   * ends another user's session, so the id may come from the browser.
+   */
+  signOutDevice(request: Request, id: string): Promise<boolean> {
+    return tell(undefined, async () => {
+      const name = (await this.#namesOfUser(request)).find((each) => each === id);
+      name && (await this.#sessions.delete(name));
+      return !!name;
+    });
+  }
+
+  async #namesOfUser({ session }: Request): Promise<Name[]> {
+    if (!this.#options.user) {
+      throw new TypeError("devices need the option `user`: new HoldfastStore({ user: (session) => … })");
+    }
+    const owner = session && this.#owner(session);
+    if (owner === undefined) {
+      throw Object.assign(new Error("nobody is logged in"), { status: 401, statusCode: 401, expose: true });
+    }
+    const all: Name[] = [];
+    for await (const names of this.#texts.names(owner)) {
+      all.push(...names);
+    }
+    return all;
+  }
+
   /**
    * Ends the sessions of a login (`sid`), or all sessions of a user (`sub`). Pass the claims of a verified logout token
    * (OpenID Connect Back-Channel Logout 1.0).
@@ -235,7 +309,9 @@ export class HoldfastStore extends Store {
     const owner = this.#owner(session);
     const login = this.#options.login?.(session) ?? undefined;
     const options = { ttl, most: ttl, owner, login, expires };
-    await this.#sessions[how](sid, this.#stored.ofOwner(sid, session, owner), options, session);
+    if (!(await this.#sessions[how](sid, this.#stored.ofOwner(sid, session, owner), options, session))) {
+      this.#responses.drop(session); // it has ended, perhaps by a login
+    }
   }
 
   /** Returns the id of the session's user, or undefined if nobody has logged in. */
@@ -311,5 +387,5 @@ function failure(error: unknown): unknown {
     return error;
   }
   const status = error instanceof UnavailableError ? 503 : 500;
-  return Object.assign(new Error(`the session store failed: ${error.message}`, { cause: error }), { status });
+  return Object.assign(new Error(`the session store failed: ${error.message}`, { cause: error }), { status, statusCode: status });
 }

@@ -30,6 +30,7 @@ export class Responses {
   readonly #unsaved: (session: Request["session"]) => boolean;
   readonly #held = new WeakSet<Response>();
   readonly #unreplaced = new WeakSet<object>();
+  readonly #dropped = new WeakSet<object>();
   #ending = false;
 
   /** `unsaved` reports whether a session has changes that are not stored yet. */
@@ -48,6 +49,11 @@ export class Responses {
    */
   keepCookie(session: object): void {
     this.#unreplaced.add(session);
+  }
+
+  /** Keeps the response from saving a session and from setting its cookie, which could overwrite that of a login. */
+  drop(session: object): void {
+    this.#dropped.add(session);
   }
 
   /**
@@ -87,7 +93,7 @@ export class Responses {
       const callback = given.find((argument) => typeof argument === "function");
       callback && response.once("finish", callback as () => void);
       const { session } = request;
-      if (state === "failed") {
+      if (state === "failed" || this.#dropped.has(session)) {
         return finish(content, false);
       }
       let unsaved: boolean;
@@ -100,7 +106,7 @@ export class Responses {
         return finish(content, !(session && this.#unreplaced.has(session)));
       }
       state = "saving";
-      save(session, response, (error) => (error ? fail(error, content) : finish(content, true)));
+      save(session, response, (error) => (error ? fail(error, content) : finish(content, !this.#dropped.has(session))));
       return response;
     }) as Response["end"];
   }

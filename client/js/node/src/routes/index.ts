@@ -5,7 +5,6 @@
 import type { IncomingMessage, ServerResponse } from "node:http";
 import { Application } from "../adapter/application.js";
 import type { WebOptions } from "../adapter/options.js";
-import { HoldfastError, SessionInvalidError, UnavailableError } from "../errors.js";
 import type { Holdfast } from "../holdfast.js";
 import { checked, recent, refusal, type Requirements } from "../adapter/requirements.js";
 import type {
@@ -22,11 +21,13 @@ import { allRoutes } from "./all-routes.js";
 import { browsersOf } from "./browsers.js";
 import { reply, type Middleware } from "./middleware.js";
 import type { Handler } from "./node-handler.js";
+import { visitOf, type Visit, type VisitOptions } from "./visit.js";
 
 export { isFresh, refusal, type Requirements } from "../adapter/requirements.js";
 export type { Middleware } from "./middleware.js";
 export { toNodeHandler, type Handler, type NodeHandler } from "./node-handler.js";
 export type { WebOptions };
+export type { Visit, VisitOptions };
 
 /**
  * The result of `createHoldfast`. The functions are those of @holdfast/next, with the request as the first parameter.
@@ -34,6 +35,11 @@ export type { WebOptions };
 export interface WebHoldfast<Data extends object = AnyData> {
   /** Handles all routes that @holdfast/react calls. Mount it at "/api/session", or at your own `basePath`. */
   handler: Handler;
+  /**
+   * Returns the functions below for one request, for the middleware of frameworks such as SvelteKit and Hono. They reject
+   * writes from other origins. Pass the response through `finish`, which adds the headers.
+   */
+  visit(request: Request | IncomingMessage, options?: VisitOptions): Visit<Data>;
   /**
    * Returns the visitor's session, or null if the visitor is signed out. Throws if no node can answer: do not treat the
    * visitor as signed out then. A "strong" read includes the latest writes of other servers.
@@ -46,6 +52,9 @@ export interface WebHoldfast<Data extends object = AnyData> {
    * Creates a session for a user whom you have authenticated, and ends the browser's previous session. If that one was
    * anonymous, the data keys in `carry` are copied from it. Without `create.auth`, the user counts as having logged in
    * now. The cookies are set in `response`, which may be the headers of a response that you create.
+   *
+   * If a login has replaced the request's token within the last minute, an anonymous session lasts only for this
+   * request, and so does a change by `updateSession`. A cookie for it would overwrite the login's.
    */
   signIn(
     request: Request | IncomingMessage,
@@ -62,16 +71,30 @@ export interface WebHoldfast<Data extends object = AnyData> {
     response: ServerResponse | Headers,
     options?: { everywhere?: boolean },
   ): Promise<void>;
+  /** Ends all sessions of the user except that of this browser, as after a change of the password. */
+  signOutOthers(request: Request | IncomingMessage, response: ServerResponse | Headers): Promise<void>;
   /**
    * Changes the data of the session, including keys that the browser may not change. The browser's next request sees
    * the change, whichever node answers.
+   *
+   * Set `fromBrowser` if the browser has sent the patch. It then can't change fields that are closed to users.
    */
   updateSession(
     request: Request | IncomingMessage,
     response: ServerResponse | Headers,
     patch: Patch<Data>,
-    options?: { ifMatch?: number },
+    options?: { ifMatch?: number; fromBrowser?: boolean },
   ): Promise<Session<Data>>;
+  /**
+   * Returns the sessions of the signed-in user, newest first. That of this browser has `is_current`. Throws a
+   * SessionInvalidError unless a user is signed in.
+   */
+  devices(request: Request | IncomingMessage): Promise<Session<Data>[]>;
+  /**
+   * Ends one of the sessions that `devices` returns, and reports whether the user had a session with this id. It never
+   * ends another user's session, so the id may come from the browser.
+   */
+  signOutDevice(request: Request | IncomingMessage, response: ServerResponse | Headers, id: string): Promise<boolean>;
   /**
    * Records that the user of the session has logged in again. `login.time` must be later than that of the last login.
    */
@@ -115,15 +138,16 @@ export function createHoldfast(options?: WebOptions): WebHoldfast;
 export function createHoldfast<Data extends object = AnyData>(options?: WebOptions<Data>): WebHoldfast<Data>;
 export function createHoldfast<Data extends object = AnyData>(options: WebOptions<Data> = {}): WebHoldfast<Data> {
   const application = new Application<Data>(options);
-  const browser = browsersOf(application);
-  const auth: WebHoldfast<Data>["auth"] = async (request, options) =>
-    (await browser(request).read(options).catch(rethrow)).session;
+  // An application without `trustedOrigins` may accept writes from other origins, such as a provider's form_post.
+  const checksOrigin = options.trustedOrigins !== undefined;
+  const of = (request: Request | IncomingMessage, response?: ServerResponse | Headers): Visit<Data> =>
+    visitOf(application, request, { response, checksOrigin });
   const require = (requirements: Requirements): Middleware => {
     checked(requirements);
     return async (request, response, next) => {
       let refused: Response | undefined;
       try {
-        refused = refusal(await auth(request), requirements);
+        refused = refusal(await of(request).auth(), requirements);
       } catch (error) {
         return next(error);
       }
@@ -131,31 +155,21 @@ export function createHoldfast<Data extends object = AnyData>(options: WebOption
     };
   };
   return {
-    handler: allRoutes(application, browser),
-    auth,
-    signIn: (request, response, create) => browser(request, response).signIn(create).catch(rethrow),
-    signOut: (request, response, how) => browser(request, response).signOut(how).catch(rethrow),
-    updateSession: (request, response, patch, how) => browser(request, response).update(patch, how).catch(rethrow),
-    stepUp: (request, response, login) => browser(request, response).stepUp(login).catch(rethrow),
-    impersonate: (request, response, wanted) => browser(request, response).impersonate(wanted).catch(rethrow),
-    shortToken: (request, wanted) => application.shortToken(browser(request), wanted).catch(rethrow),
+    handler: allRoutes(application, browsersOf(application)),
+    visit: (request, how) => visitOf(application, request, { ...how, checksOrigin: true }),
+    auth: (request, how) => of(request).auth(how),
+    signIn: (request, response, create) => of(request, response).signIn(create),
+    signOut: (request, response, how) => of(request, response).signOut(how),
+    signOutOthers: (request, response) => of(request, response).signOutOthers(),
+    updateSession: (request, response, patch, how) => of(request, response).updateSession(patch, how),
+    devices: (request) => of(request).devices(),
+    signOutDevice: (request, response, id) => of(request, response).signOutDevice(id),
+    stepUp: (request, response, login) => of(request, response).stepUp(login),
+    impersonate: (request, response, wanted) => of(request, response).impersonate(wanted),
+    shortToken: (request, wanted) => of(request).shortToken(wanted),
     requireFresh: (maxAge, ...levels) => require(recent(maxAge, levels)),
     requireLevel: (...levels) => require({ levels }),
     refuseImpersonation: require({}),
     holdfast: application.holdfast,
   };
-}
-
-/**
- * Adapts errors to Express, which uses their `status` for the response. A wrong service key must not give status 401,
- * which means that the visitor is signed out. If no node has answered, the status is 503 instead of 500.
- */
-function rethrow(error: unknown): never {
-  if (error instanceof UnavailableError && !error.status) {
-    throw new UnavailableError({ ...error, status: 503, cause: error });
-  }
-  if (error instanceof HoldfastError && error.status === 401 && !(error instanceof SessionInvalidError)) {
-    throw new Error(`the cluster rejected this server: ${error.message}`, { cause: error });
-  }
-  throw error;
 }

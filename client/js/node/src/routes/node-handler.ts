@@ -38,7 +38,11 @@ export function toNodeHandler(handler: Handler): NodeHandler {
 async function send(answer: Response, response: ServerResponse): Promise<void> {
   response.statusCode = answer.status;
   answer.headers.forEach((value, name) => {
-    name === "set-cookie" ? response.appendHeader(name, value) : response.setHeader(name, value);
+    if (name === "set-cookie") {
+      response.appendHeader(name, value);
+    } else if (name !== "connection" || response.req.httpVersionMajor < 2) {
+      response.setHeader(name, value);
+    }
   });
   if (answer.body) {
     await pipeline(Readable.fromWeb(answer.body), response);

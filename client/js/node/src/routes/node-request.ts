@@ -1,5 +1,6 @@
 import type { IncomingMessage } from "node:http";
 import type { TLSSocket } from "node:tls";
+import type { Connection } from "../adapter/proxies.js";
 
 /** A request of Node.js, with the properties that Express and its body parsers add. */
 type NodeRequest = IncomingMessage & {
@@ -16,7 +17,10 @@ type NodeRequest = IncomingMessage & {
  * With Express, its setting `trust proxy` determines them. Otherwise the headers of the closest proxy are trusted, as
  * in Next.js. Without a proxy, the address is that of the socket.
  */
-export function headersOf(request: IncomingMessage): Headers {
+export function headersOf(request: Request | IncomingMessage): Headers {
+  if (request.headers instanceof Headers) {
+    return request.headers;
+  }
   const { headers, socket, ip, app } = request as NodeRequest;
   // HTTP/2, which Vite uses over https, has pseudo-headers whose names begin with a colon. `:authority` replaces Host.
   const all = new Headers(Object.entries(headers as Record<string, string>).filter(([name]) => !name.startsWith(":")));
@@ -37,6 +41,18 @@ export function headersOf(request: IncomingMessage): Headers {
   return all;
 }
 
+/** The property in which `toRequest` passes on the connection. The symbol is the same in every copy of this package. */
+const original = Symbol.for("@holdfast/node connection");
+
+/** Returns the connection on which a request arrived. */
+export function connectionOf(request: Request | IncomingMessage): Connection {
+  if (request.headers instanceof Headers) {
+    return (request as { [original]?: Connection })[original] ?? { forwardedFor: request.headers.get("x-forwarded-for") };
+  }
+  const { socket, headers } = request as IncomingMessage;
+  return { address: socket?.remoteAddress, forwardedFor: headers["x-forwarded-for"]?.toString() };
+}
+
 /**
  * Converts a request of Node.js to a `Request`. Returns undefined if that is impossible: for TRACE, or an invalid host.
  */
@@ -48,7 +64,8 @@ export function toRequest(request: IncomingMessage): Request | undefined {
   const host = headers.get("x-forwarded-host") ?? headers.get("host") ?? "localhost";
   const body = method === "GET" || method === "HEAD" ? undefined : bodyOf(request);
   try {
-    return new Request(`${scheme}://${host}${originalUrl}`, { method, headers, body, duplex: "half" });
+    const converted = new Request(`${scheme}://${host}${originalUrl}`, { method, headers, body, duplex: "half" });
+    return Object.assign(converted, { [original]: connectionOf(request) });
   } catch {
     return undefined;
   }

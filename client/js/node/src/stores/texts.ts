@@ -53,6 +53,11 @@ export class Texts {
     this.#source = source;
   }
 
+  /** Returns the texts of another namespace, with the same client. They aren't encrypted, and reads are strong. */
+  beside(namespace: string): Texts {
+    return new Texts(namespace, { holdfast: this.#holdfast });
+  }
+
   /** Returns a text, or null if it does not exist or no secret decrypts it. */
   async get(name: Name): Promise<Text | null> {
     const item = await this.#items.get(name, this.#reading);

@@ -109,7 +109,8 @@ export class SessionRoutes {
     const body = call.json<object>();
     const acting = call.service && call.token !== undefined && kept.act;
     if (!call.service || acting) {
-      checkProtected(body, this.#protected, acting ? "impersonated" : "protected_key");
+      const unlisted = Object.keys(body).filter((key) => kept.choices.writable_keys?.includes(key) === false);
+      checkProtected(body, [...this.#protected, ...unlisted], acting ? "impersonated" : "protected_key");
     }
     if (!matches(call.header("if-match"), `"${kept.version}"`, `"${kept.id}.${kept.version}"`)) {
       throw versionConflict();

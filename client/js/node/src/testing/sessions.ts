@@ -22,6 +22,8 @@ interface Token {
 
 /** A session of the in-memory cluster. */
 export interface Kept extends Pick<Session, "id" | "user_id" | "tenant_id" | "data" | "version"> {
+  /** What the login has chosen. */
+  choices: Pick<Session, "writable_keys" | "remember">;
   /** The tokens of the session, oldest first. */
   tokens: Token[];
   created: number;
@@ -109,6 +111,10 @@ export class Sessions {
       ends: now + absolute,
       auth: { ...noAuth, ...body.auth },
       ...(act && { act }),
+      choices: {
+        ...(body.writable_keys && { writable_keys: body.writable_keys.toSorted() }),
+        ...(typeof body.remember === "boolean" && { remember: body.remember }),
+      },
       device: { ip: client.ip, user_agent: client.agent, name: client.agent, first_ip: client.ip, label: null },
     };
     this.#log.write();
@@ -231,6 +237,7 @@ export class Sessions {
       auth,
       device,
       ...(act && { act }),
+      ...kept.choices,
       is_current: kept === current,
     };
   }

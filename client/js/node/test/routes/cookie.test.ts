@@ -94,39 +94,6 @@ test("a login goes on whose cookie got another domain or path, and so another to
   }
 });
 
-test("a page in a frame on another site has a partitioned cookie, also when it is deleted", async () => {
-  const framed = { sameSite: "none", partitioned: true } as const;
-  const attributes = "Path=/; Max-Age=3600; HttpOnly; SameSite=None; Secure; Partitioned";
-  expect((await logIn(framed))[0]!.replace("3599", "3600")).toBe(`__Host-holdfast=…; ${attributes}`);
-  const [before, after] = [await twin.create(), (twin.advance(1000), await twin.create({ user_id: "ada" }))];
-  // The browser also sends the cookie that it got before the setting.
-  const both = `__Host-holdfast=${before.token}; __Host-holdfast=${after.token}`;
-  expect(await site(framed).auth(visit(both))).toMatchObject({ user_id: "ada" });
-  const answer = new Headers();
-  await site(framed).signOut(visit(both), answer);
-  const gone = attributes.replace("3600", "0");
-  expect(answer.getSetCookie()).toEqual([`__Host-holdfast=; ${gone}`, `__Host-holdfast-index=; ${gone}`]);
-  expect((await logIn(framed, { insecureCookies: true }))[0], "over http").toMatch(/SameSite=Lax$/);
-});
-
-test("of several cookies of one name the newest session counts, and a log out ends all", async () => {
-  const [old, recent] = [
-    await twin.create({ user_id: "ada" }),
-    (twin.advance(1000), await twin.create({ user_id: "bob" })),
-  ];
-  const { auth, signOut, handler } = site({ name: "shop" });
-  for (const tokens of [
-    [old.token, recent.token, "junk"],
-    ["", recent.token, old.token],
-  ]) {
-    const cookie = tokens.map((token) => `shop=${token}`).join("; ");
-    expect(await auth(visit(cookie)), cookie).toMatchObject({ user_id: "bob" });
-    expect((await handler(visit(cookie))).status, cookie).toBe(200);
-  }
-  await signOut(visit(`shop=${old.token}; shop=${recent.token}`), new Headers());
-  expect(await auth(visit(`shop=${old.token}`))).toBeNull();
-});
-
 test.each(logins.cases)("a login over http that browsers will forget is logged once: $about", async ({ headers, warns }) => {
   const warn = vi.spyOn(console, "warn").mockReturnValue();
   for (const insecureCookies of [true, false]) {

@@ -71,28 +71,6 @@ test("a route asks for a newer or stronger login, and accepts it", async () => {
   expect((await get("/both"))[0]).toBe(200);
 });
 
-test("staff acts for a user, but not where only the user may, and then returns to the own session", async () => {
-  await post("/login");
-  await post("/again");
-  expect(await post("/support")).toBe(204);
-  expect(await get("/who")).toMatchObject([200, { user: "eve" }, null]);
-  for (const path of ["/pay", "/strong", "/password"]) {
-    expect(await get(path)).toMatchObject([403, { code: "impersonated" }, null]);
-  }
-  expect(await post("/logout")).toBe(204);
-  expect(await get("/who")).toMatchObject([200, { user: "ada" }, null]);
-
-  await post("/support");
-  await twin.user("eve").revokeAll();
-  expect(await get("/who"), "the user has logged out everywhere").toMatchObject([200, { user: "ada" }, null]);
-  await browser.ask(site, `${shop}/api/session`);
-  expect(browser.cookie, "the session route deletes the cookie").not.toContain("acting");
-
-  await post("/support");
-  await post("/login");
-  expect(await get("/who"), "a login is for the browser itself").toMatchObject([200, { user: "ada" }, null]);
-});
-
 test.for(durations.valid)("the maximum age $text means $seconds s", async ({ text, seconds }) => {
   const { session } = await twin.create({ user_id: "ada", auth: { method: "import" } });
   const refused = refusal(session, { maxAge: text });

@@ -188,10 +188,10 @@ test("a cluster that cannot be reached is a 503 of Express's, and no fault of th
 test("a wrong service key does not look like a log out", async () => {
   const { auth, signIn, updateSession } = createHoldfast({ fetch: twin.fetch, key: "hfk_wrong" });
   const request = new Request(routes, { headers: { Cookie: `__Host-holdfast=${(await twin.create()).token}` } });
-  const calls = [auth(request), signIn(request, new Headers(), {}), updateSession(request, new Headers(), {})];
+  const calls = [() => auth(request), () => signIn(request, new Headers(), {}), () => updateSession(request, new Headers(), {})];
   for (const call of calls) {
-    await expect(call).rejects.toThrow("the cluster rejected this server: key_invalid");
-    await expect(call).rejects.not.toHaveProperty("status");
+    await expect(call()).rejects.toThrow("the cluster rejected this server: key_invalid");
+    await expect(call()).rejects.not.toHaveProperty("status");
   }
   const over = updateSession(new Request(routes), new Headers(), {});
   await expect(over, "and a session that is over does").rejects.toMatchObject({ status: 401 });

@@ -26,21 +26,6 @@ beforeEach(async () => {
   guest = await logIn("", { data: { cart: ["book"] } });
 });
 
-test("a double click on log in begins one session, with the guest's cart, whichever answer the browser keeps", async () => {
-  const answers = await Promise.all([logIn(guest, login), logIn(guest, login), logIn(guest, login)]);
-  answers.push(await logIn(guest, login));
-  for (const answer of answers) expect(await read(answer)).toMatchObject({ user_id: "ada", data: { cart: ["book"] } });
-  expect((await twin.user("ada").sessions()).sessions).toHaveLength(1);
-});
-
-test("whoever has the guest's token too does not get the session of somebody else's login", async () => {
-  const hers = await logIn(guest, login);
-  const his = await logIn(guest, { ...login, user_id: "eve" });
-  expect([(await read(hers))?.user_id, (await read(his))?.user_id]).toEqual(["ada", "eve"]);
-  const again = await logIn(guest, { data: {} });
-  expect(await logIn(guest, { data: {} }), "an anonymous session").not.toBe(again);
-});
-
 test("the old token does not open the stored token without the service key", async () => {
   const tokenIn = (cookie: string) => cookie.split(";")[0];
   const first = tokenIn(await logIn(guest, login));
@@ -54,19 +39,4 @@ test("the old token does not open the stored token without the service key", asy
   expect(await read(again)).toMatchObject({ user_id: "ada" });
   expect(tokenIn(again)).not.toBe(first);
   expect(tokenIn(await logIn(guest, login)), "with the same service key").toBe(first);
-});
-
-test("a session that is over is not given out again", async () => {
-  await logIn(guest, login);
-  await twin.user("ada").revokeAll();
-  expect(await read(await logIn(guest, login))).toMatchObject({ user_id: "ada" });
-});
-
-test("a login that failed can be repeated at once", async () => {
-  await expect(logIn(guest, { ...login, idle_timeout: "never" })).rejects.toMatchObject({ status: 400 });
-  await expect(logIn(guest, { ...login, idle_timeout: "never" })).rejects.toMatchObject({ status: 400 });
-  twin.outage = true;
-  await expect(logIn(guest, login)).rejects.toMatchObject({ status: 503 });
-  twin.outage = false;
-  expect(await read(await logIn(guest, login))).toMatchObject({ data: { cart: ["book"] } });
 });

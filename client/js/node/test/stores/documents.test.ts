@@ -44,7 +44,8 @@ afterEach(() => rmSync(program, { force: true }));
 
 test("the shop of docs/express.md lets ada in, and out everywhere", async () => {
   const listen = vi.spyOn(Server.prototype, "listen");
-  await run(examples("../../../../../docs/express.md")[0]!);
+  const guide = "../../../../../docs/express.md";
+  await run(examples(guide)[0]! + examples(guide, "## Show a user's devices")[0]!);
   const server = listen.mock.contexts[0] as Server;
   const ask = async (path: string, form?: Record<string, string>): Promise<string> => {
     const url = `http://127.0.0.1:${(server.address() as AddressInfo).port}${path}`;
@@ -56,6 +57,10 @@ test("the shop of docs/express.md lets ada in, and out everywhere", async () => 
   expect(await ask("/")).toContain("Log in");
   await ask("/login", { user: "ada", password: "lighthouse" });
   expect(await ask("/")).toContain("Hello ada, this is visit 1.");
+  const [, id] = /\(this device\)\s+<button name="id" value="(\w+)"/.exec(await ask("/devices"))!;
+  await ask("/devices", { id: id! });
+  expect(await ask("/")).toContain("Log in");
+  await ask("/login", { user: "ada", password: "lighthouse" });
   for (const click of ["first", "second"]) {
     expect(await ask("/logout-everywhere", {}), click).toContain("Redirecting to /");
     expect(await ask("/")).toContain("Log in");
@@ -126,9 +131,9 @@ test("the server of docs/frontend.md keeps the session of a React application", 
   };
   expect(await ask("GET", "/api/session")).toEqual([401, undefined]);
   expect(await ask("GET", "/api/orders")).toEqual([401, undefined]);
-  const form = new URLSearchParams({ user: "ada", password: "lighthouse" });
-  expect(await ask("POST", "/login", form), "as a page elsewhere can send it").toEqual([403, undefined]);
-  expect(await ask("POST", "/login", Object.fromEntries(form))).toEqual([204, undefined]);
+  const form = { user: "ada", password: "lighthouse" };
+  expect(await ask("POST", "/login", form, "cross-site")).toEqual([403, undefined]);
+  expect(await ask("POST", "/login", form)).toEqual([204, undefined]);
   expect(await ask("GET", "/api/session")).toEqual([200, "light"]);
   expect((await ask("GET", "/api/orders"))[0]).toBe(200);
   expect(await ask("PATCH", "/api/session", { theme: "dark" })).toEqual([200, "dark"]);
@@ -143,7 +148,7 @@ test("the server of docs/frontend.md keeps the session of a React application", 
 });
 
 test("the other set-ups in the documents run", async () => {
-  const [short, production] = examples("../../../../../docs/express.md", "## Your own application");
+  const [short, , production] = examples("../../../../../docs/express.md", "## Your own application");
   const [auth0, betterAuth] = examples("../../README.md", "## Stores for frameworks");
   await run(`import express from "express"; const app = express();\n${short}\n${production}`);
   expect(await run(auth0!)).toHaveProperty("auth0");

@@ -1,0 +1,119 @@
+import type { IncomingMessage, ServerResponse } from "node:http";
+import { isRejection } from "../adapter/answers.js";
+import type { Application } from "../adapter/application.js";
+import type { Browser } from "../adapter/browser.js";
+import { changeable, keepPrivate } from "../adapter/caches.js";
+import { HoldfastError, SessionInvalidError, UnavailableError } from "../errors.js";
+import type {
+  AnyData,
+  CreateSession,
+  Impersonate,
+  LoginDetails,
+  Patch,
+  Session,
+  ShortToken,
+  ShortTokenRequest,
+} from "../types.js";
+import { browserOf } from "./browsers.js";
+
+/** The session functions for one request. `WebHoldfast` describes each of them. */
+export interface Visit<Data extends object = AnyData> {
+  auth(options?: { consistency?: "local" | "strong" }): Promise<Session<Data> | null>;
+  signIn(create: CreateSession<Data>): Promise<Session<Data>>;
+  signOut(options?: { everywhere?: boolean }): Promise<void>;
+  signOutOthers(): Promise<void>;
+  updateSession(patch: Patch<Data>, options?: { ifMatch?: number; fromBrowser?: boolean }): Promise<Session<Data>>;
+  devices(): Promise<Session<Data>[]>;
+  signOutDevice(id: string): Promise<boolean>;
+  stepUp(login: LoginDetails): Promise<Session<Data>>;
+  impersonate(impersonation: Impersonate<Data>): Promise<Session<Data>>;
+  shortToken(wanted: ShortTokenRequest): Promise<ShortToken>;
+  /**
+   * Returns the response with the session's cookies, and with headers that keep caches from giving it to other visitors.
+   * If the request hasn't used the session, nothing changes.
+   */
+  finish(response: Response): Response;
+}
+
+export interface VisitOptions {
+  /** The visitor's IP address, if the framework knows it. Default: see the options `clientIP` and `trustedProxies`. */
+  address?: string | undefined;
+  /**
+   * Throws or returns the framework's HTTP error. The functions then throw that error if nobody is signed in (401), a
+   * request is rejected (such as 403), or no node can answer (503). Default: they throw a HoldfastError with that `status`.
+   */
+  httpError?: ((status: number, message: string) => unknown) | undefined;
+  /** For a request of Node.js: its response, which gets the headers without a call of `finish`. */
+  response?: ServerResponse | Headers | undefined;
+}
+
+/** Returns the session functions for a request. With `checksOrigin`, they reject writes from other origins. */
+export function visitOf<Data extends object>(
+  application: Application<Data>,
+  request: Request | IncomingMessage,
+  { address, httpError, response, checksOrigin }: VisitOptions & { checksOrigin: boolean },
+): Visit<Data> {
+  const cookies = new Headers();
+  let isUsed = false;
+  let isFinished = false;
+  const use = async <Result>(work: (browser: Browser<Data>) => Promise<Result>): Promise<Result> => {
+    isUsed = true;
+    try {
+      const own = request.headers instanceof Headers ? cookies : undefined;
+      const browser = browserOf(application, request, response ?? own, { address, isAnswered: isFinished });
+      if (checksOrigin) {
+        browser.checkOrigin(request.method);
+      }
+      return await work(browser);
+    } catch (error) {
+      throw forFramework(error, httpError);
+    }
+  };
+  return {
+    auth: (options) => use(async (browser) => (await browser.read(options)).session),
+    signIn: (create) => use((browser) => browser.signIn(create)),
+    signOut: (how) => use((browser) => browser.signOut(how)),
+    signOutOthers: () => use((browser) => browser.signOutOthers()),
+    updateSession: (patch, how) => use((browser) => browser[how?.fromBrowser ? "updateAsUser" : "update"](patch, how)),
+    devices: () => use((browser) => browser.devices()),
+    signOutDevice: (id) => use((browser) => browser.signOutDevice(id)),
+    stepUp: (login) => use((browser) => browser.stepUp(login)),
+    impersonate: (wanted) => use((browser) => browser.impersonate(wanted)),
+    shortToken: (wanted) => use((browser) => application.shortToken(browser, wanted)),
+    finish(given) {
+      isFinished = true;
+      if (!isUsed) {
+        return given;
+      }
+      const finished = changeable(given);
+      const lines = cookies.getSetCookie();
+      lines.forEach((line) => finished.headers.append("Set-Cookie", line));
+      keepPrivate(finished.headers, lines.length > 0);
+      return finished;
+    },
+  };
+}
+
+/**
+ * Gives an error the status that a browser should get, in the properties that Express, Fastify, NestJS, and h3 read. A
+ * wrong service key must not give status 401, which means that the visitor is signed out.
+ */
+function forFramework(error: unknown, httpError: VisitOptions["httpError"]): unknown {
+  if (!(error instanceof HoldfastError)) {
+    return error;
+  }
+  const isOutage = error instanceof UnavailableError;
+  const isSignedOut = error instanceof SessionInvalidError;
+  if (error.status === 401 && !isSignedOut) {
+    return new Error(`the cluster rejected this server: ${error.message}`, { cause: error });
+  }
+  const status = isSignedOut || isRejection(error) ? error.status : isOutage ? 503 : 500;
+  if (httpError && status !== 500) {
+    if (isOutage) {
+      console.error(`a request got status 503, because the session store has failed: ${error.message}`);
+    }
+    return httpError(status, isOutage ? "The session store cannot answer. Try again." : (error.detail ?? error.code));
+  }
+  const headers = isOutage ? { "Retry-After": String(error.retryAfter ?? 1) } : isSignedOut ? { "WWW-Authenticate": "Session" } : {};
+  return Object.assign(error, { status, statusCode: status, expose: status < 500, headers });
+}
