@@ -2,7 +2,6 @@
 
 import asyncio
 
-import holdfast_client.asgi  # needs no framework
 from holdfast_client import AsyncHoldfast, Holdfast
 
 sessions = Holdfast().sessions

@@ -1,6 +1,9 @@
 """Reads the token and the client's address from a request, and sets the cookie of the response."""
 
 from datetime import timedelta
+from typing import Any
+
+from django.http import HttpRequest
 
 from . import cookies
 from .addresses import address_of
@@ -33,7 +36,15 @@ def session_of(request):
 def give(request, session):
     """Sets the cookie of a session in the response."""
     request = plain(request)
-    request.user_session = request._holdfast_cookie = session
+    request.user_session = session
+    if session is None or session.id != getattr(request, "_holdfast_late", None):
+        request._holdfast_cookie = session
+
+
+def lend(request: HttpRequest, session: Any) -> None:
+    """Makes a session that of the request, without ever setting its cookie."""
+    plain(request)._holdfast_late = session.id
+    give(request, session)
 
 
 def take_away(request):
@@ -54,7 +65,8 @@ def set_cookie(request, response):
     # The session was created or refreshed just now, so ``last_active_at`` is the current time. The clock of this
     # machine is not used, because it may be wrong.
     age = session.absolute_expires_at - session.last_active_at if session else timedelta()
-    cookies.write(request, response, session.token if session else "", int(age.total_seconds()))
+    token, remember = (session.token, session.remember) if session else ("", None)
+    cookies.write(request, response, token, int(age.total_seconds()), remember)
 
 
 def described(request):

@@ -6,7 +6,7 @@ from django.conf import settings
 from django.core.exceptions import ImproperlyConfigured
 from django.core.signals import setting_changed
 
-from .client import Holdfast
+from .apierrors import SiteHoldfast
 
 DEFAULTS = {
     "ADDRESSES": None,  # the nodes or a load balancer: a list, or a text with commas. Default: $HOLDFAST_ADDR
@@ -22,6 +22,7 @@ DEFAULTS = {
     "TOKEN_ISSUER": "holdfast",  # the value of the nodes' flag --token-issuer
     "WEBHOOK_SECRET": None,  # the secret of the cluster's webhooks. Default: $HOLDFAST_WEBHOOK_SECRET
     "COOKIE": {},  # settings of the cookie that contains the session's token, such as NAME and DOMAIN
+    "BROWSER_WRITABLE": None,  # the only fields of a token session's data that its user may write; [] for none
     "IMPORTED_COOKIE": None,  # the name of session_manager's cookie, if you have imported the sessions of that app
     "SHADOW": None,  # the two session engines that django_holdfast.shadow combines
 }
@@ -41,7 +42,7 @@ def get_holdfast():
             f"HOLDFAST has no setting {', '.join(sorted(unknown))}: the settings are {', '.join(DEFAULTS)}"
         )
     try:
-        return Holdfast(
+        return SiteHoldfast(
             setting("ADDRESSES"),
             setting("KEY"),
             timeout=_seconds("TIMEOUT"),

@@ -78,8 +78,11 @@ def partition(response: HttpResponse) -> None:
             response.cookies[name] = partitioned
 
 
-def write(request: HttpRequest, response: HttpResponse, token: str, seconds: int) -> None:
-    """Sets the cookie with a token whose session expires after ``seconds``. Deletes the cookie if the token is ""."""
+def write(request: HttpRequest, response: HttpResponse, token: str, seconds: int, remember: Optional[bool] = None) -> None:
+    """Sets the cookie with a token whose session expires after ``seconds``. Deletes the cookie if the token is "".
+
+    ``remember`` is the user's choice whether the cookie outlives the browser.
+    """
     cookie = cookie_settings()
     secure = settings.SESSION_COOKIE_SECURE
     if cookie.former_name in request.COOKIES:
@@ -87,7 +90,7 @@ def write(request: HttpRequest, response: HttpResponse, token: str, seconds: int
     response.set_cookie(
         cookie.name,
         token,
-        max_age=cookie.age(seconds if token else 0),
+        max_age=cookie.age(seconds if token else 0, remember),
         path=cookie.path,
         domain=cookie.domain,
         secure=secure,

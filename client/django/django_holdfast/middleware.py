@@ -12,7 +12,8 @@ from django.utils.cache import patch_vary_headers
 
 from . import browser, cookies
 from .client import HoldfastError, ImpersonatedError, SessionInvalidError, UnavailableError
-from .client.errors import REFUSED
+from .client.cookies import NOT_CACHED, merged
+from .client.errors import is_rejection
 from .models import UserSession
 from .requirements import IMPERSONATED, Refusal, respond
 from .services import SessionService
@@ -94,7 +95,7 @@ class SessionMiddleware(middleware.SessionMiddleware):
 
     def process_response(self, request, response):
         # With SESSION_SAVE_EVERY_REQUEST, Django also saves unchanged sessions, to extend them. If this fails because
-        # no node can answer, or because another request has changed the session's key, ignore the error.
+        # no node can answer, ignore the error. If another request has changed the session's key, set no cookie.
         try:
             response = super().process_response(request, response)
         except UnavailableError as error:
@@ -102,7 +103,7 @@ class SessionMiddleware(middleware.SessionMiddleware):
                 return unavailable(error)
             logger.warning("a session was not extended: %s", error)
         except SessionInterrupted:
-            if request.session.modified or not getattr(request.session, "renewed", False):
+            if not getattr(request.session, "renewed", False):
                 raise
         if settings.SESSION_COOKIE_NAME in response.cookies:
             # Django before 5.2.14 omits ``Vary: Cookie`` with SESSION_SAVE_EVERY_REQUEST. A cache could then send the
@@ -112,6 +113,8 @@ class SessionMiddleware(middleware.SessionMiddleware):
         # concurrently, and this response, if it arrived last, would delete the new cookie.
         browser.set_cookie(request, response)
         cookies.partition(response)
+        if settings.SESSION_COOKIE_NAME in response.cookies or browser.cookie_name() in response.cookies:
+            response["Cache-Control"] = merged([response.get("Cache-Control", "")], NOT_CACHED)
         if "user_session" in vars(request):  # the response depends on the user, so a cache must not send it to others
             patch_vary_headers(response, ("Authorization", "Cookie"))
         return response
@@ -119,7 +122,7 @@ class SessionMiddleware(middleware.SessionMiddleware):
 
 def refused(error: HoldfastError) -> bool:
     """Reports whether a node has refused a call because of its content."""
-    return error.status in REFUSED and error.code != "unexpected_answer"
+    return is_rejection(error)
 
 
 def unavailable(error):

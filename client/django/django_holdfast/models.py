@@ -5,7 +5,7 @@ They have no tables. Use :class:`.services.SessionService` to read and change th
 """
 
 from datetime import datetime, timedelta
-from typing import Any, Dict, Optional, Union
+from typing import Any, Dict, List, Optional, Union
 
 from django.db import models
 from django.utils.dateparse import parse_datetime
@@ -60,7 +60,8 @@ class Elsewhere(models.Model):
 class UserSession(Elsewhere):
     """A session of a user or of an anonymous visitor.
 
-    For a session of ``SESSION_ENGINE``, only ``id``, ``user_id`` and ``expires_at`` are set.
+    For a session of ``SESSION_ENGINE``, only ``id``, ``user_id``, ``expires_at``, and the ``created_at`` and ``device``
+    of its login are set.
     """
 
     id = models.CharField("id", max_length=64, primary_key=True, help_text="It names the session, and opens nothing.")
@@ -80,6 +81,8 @@ class UserSession(Elsewhere):
     is_current = models.BooleanField("this one", null=True)
 
     token = None  # only set if the session is new, or was read by its token
+    writable_keys: Optional[List[str]] = None  # the only fields of the data that the user may write, if there is a list
+    remember: Optional[bool] = None  # whether the cookie outlives the browser, if the login made a choice
     read_at: Optional[datetime] = None  # when a node has answered, by the cluster's clock
 
     class Meta(Elsewhere.Meta):
@@ -92,6 +95,7 @@ class UserSession(Elsewhere):
     @classmethod
     def from_json(cls, answer: Dict[str, Any]) -> "UserSession":
         session = super().from_json(answer)
+        session.writable_keys, session.remember = answer.get("writable_keys"), answer.get("remember")
         if session.expires_at is not None:
             session.read_at = session.expires_at - timedelta(seconds=answer.get("expires_in", 0))
         return session

@@ -24,3 +24,8 @@ def begin_once(
     # The cluster does not store the SECRET_KEY, so the stored token cannot be decrypted without it.
     secret = salted_hmac("django_holdfast.repeated", old.encode(errors="replace"), algorithm="sha256").digest()
     return repeated.begin_once(get_items(), secret, old, login, create, find)
+
+
+def was_replaced(token: str) -> bool:
+    """Reports whether a login has replaced this token within the last minute, or is replacing it now."""
+    return repeated.was_replaced(get_items(), token)

@@ -23,14 +23,16 @@ from django.db.models import Model
 from django.http import HttpRequest
 from django.middleware.csrf import rotate_token
 from django.utils import timezone
+from django.utils.dateparse import parse_datetime
 
 from . import browser, cookies, imported, passwords, sessions, stepup, users
-from .client import HoldfastError, NotFoundError, SessionInvalidError, UnavailableError
+from .apierrors import api_error
+from .client import HoldfastError, NotFoundError, SessionInvalidError, UnavailableError, creating
 from .client.pasted import pasted_id, pasted_key
 from .conf import get_holdfast, setting
 from .models import SessionEvent, UserSession
 from .origins import other_site
-from .repeated import begin_once
+from .repeated import begin_once, was_replaced
 from .requirements import parse_duration
 
 SESSIONS = "/api/sessions/"
@@ -50,9 +52,13 @@ class SessionService:
         """Logs a user in, and returns the session with its ``token``. If ``user`` is None, the session is anonymous.
 
         The browser's previous session ends. If it was anonymous, the data keys in ``carry`` (a name or several) are
-        copied to the new session. ``more`` may contain ``tenant_id``, ``auth``, ``idle_timeout`` and
-        ``absolute_timeout``. A timeout is a number of seconds or a timedelta. If ``user`` is an object, Django's signal
-        ``user_logged_in`` is sent, which sets ``last_login``.
+        copied to the new session. ``more`` may contain ``tenant_id``, ``auth``, ``idle_timeout``,
+        ``absolute_timeout``, ``writable_keys`` (the only fields that the user may write), and ``remember`` (whether the
+        cookie outlives the browser). A timeout is a number of seconds or a timedelta. If ``user`` is an object, Django's
+        signal ``user_logged_in`` is sent, which sets ``last_login``.
+
+        If a login has replaced the request's token within the last minute, an anonymous session gets no cookie, which
+        would overwrite the login's.
 
         If a page of another site has sent the request, and its method is not GET, no cookie is set, and the browser
         keeps its session. Otherwise such a page could log its visitor in with another account. ``CSRF_TRUSTED_ORIGINS``
@@ -133,7 +139,7 @@ class SessionService:
 
         None removes a key, dicts are merged, and keys that the patch omits do not change. With ``if_version``, a
         VersionConflictError is raised if the session has another version. Set ``from_browser`` if a browser has sent
-        the patch: it then cannot change keys that the operator protects.
+        the patch: it then can't change fields that are closed to users, and ``session`` must have its token.
         """
         conditions = {}
         if if_version is not None:
@@ -142,6 +148,9 @@ class SessionService:
             conditions["Holdfast-Authority"] = "session"
         try:
             path, headers, token = whose(session)
+            if from_browser and token is None:
+                detail = "from_browser needs the session's token, and not its id: pass request.user_session"
+                raise api_error(HoldfastError("invalid_request", detail, status=400))
             headers.update(conditions)
             return renewed(session, found(get_holdfast().write("PATCH", path, data, headers), token))
         except (SessionInvalidError, NotFoundError):
@@ -174,12 +183,17 @@ class SessionService:
         return ended
 
     @staticmethod
-    def invalidate_all_sessions(user, *, keep=None):
+    def invalidate_all_sessions(user, *, keep=None, request: Optional[HttpRequest] = None):
         """Ends all sessions of a user, including those of ``SESSION_ENGINE``, and returns their number.
 
         ``keep`` is a session that continues: a :class:`.models.UserSession` with its token, or ``request.session``.
+        With ``request``, staff who impersonates a user gets an ImpersonatedError, and the user's own browser loses its
+        cookie.
         """
         headers, body = {}, {"user_id": users.id_of(user)}
+        own = None if request is None else browser.session_of(request)
+        for caller in (own, keep):
+            stepup.reject_impersonation(caller)
         if isinstance(keep, UserSession):
             headers["Holdfast-Session"] = keep.token
             body["keep_current"] = True
@@ -188,6 +202,8 @@ class SessionService:
         if setting("IMPORTED_COOKIE"):
             get_holdfast().items(imported.namespace()).delete_owned(body["user_id"])
         ended = json.loads(get_holdfast().write("POST", SESSIONS + "invalidate-all/", body, headers).body)["revoked"]
+        if own is not None and own.user_id == body["user_id"] and not isinstance(keep, UserSession):
+            browser.take_away(request)
         return ended + sessions.end_sessions(user, keep=keep if isinstance(keep, SessionBase) else None)
 
     @staticmethod
@@ -243,8 +259,7 @@ def begin(
 ) -> UserSession:
     """Creates a session that replaces the browser's session. The parameters are those of create_session."""
     body = {name: duration(value) if name.endswith("_timeout") else value for name, value in more.items()}
-    names = [carry] if isinstance(carry, str) else sorted(carry)
-    body.update(user_id=None if user is None else users.id_of(user), data=data, carry=names)
+    body.update(user_id=None if user is None else users.id_of(user), data=data, carry=creating.names(carry))
     if request is None:
         return create(user, body, {})
     headers, plain = browser.described(request), browser.plain(request)
@@ -253,6 +268,10 @@ def begin(
         logger.warning("a login from a page of %s got no cookie: its origin is not in CSRF_TRUSTED_ORIGINS", origin)
         return create(user, body, headers)
     shown = browser.shown_before_login(plain)
+    if user is None and was_replaced(shown):
+        session = create(user, body, headers)
+        browser.lend(request, session)
+        return session
     # If a browser repeats a login, it gets the same session again. But an anonymous login always gets a new session. It
     # needs no password, so anybody who knows the browser's old token could repeat it to get the new token.
     if shown and user is not None:
@@ -261,6 +280,7 @@ def begin(
         )
     else:
         session = replace(user, body, headers, request)
+    session.remember = body.get("remember")  # an old cluster doesn't store it
     browser.give(request, session)
     plain._holdfast_logged_in = True
     rotate_token(plain)  # gives the browser a new CSRF token, as Django's own login does
@@ -281,7 +301,7 @@ def create(user: Any, body: Dict[str, Any], headers: Dict[str, Any]) -> UserSess
     """Creates a session, and stores the hash of the user's password for it."""
     if isinstance(user, Model) and body.get("auth") is None:
         body = {**body, "auth": stepup.just_now()}
-    session = found(get_holdfast().write("POST", SESSIONS + "create/", body, headers))
+    session = found(creating.create(get_holdfast(), SESSIONS + "create/", body, headers, setting("BROWSER_WRITABLE")))
     passwords.remember(session, user if isinstance(user, Model) else session.user)
     return session
 
@@ -343,8 +363,10 @@ def djangos_own(user):
     for key in sessions.get_items().keys(users.primary_key_of(user) or "nobody"):
         item = sessions.find(key)
         if item is not None:
+            login = sessions.SessionStore().decode(item.value.decode(errors="replace")).get(sessions.LOGIN, {})
             expires_at = timezone.now() + timedelta(seconds=item.ttl)
-            active.append(UserSession(id=key, user_id=users.id_of(user), expires_at=expires_at))
+            known = {"created_at": parse_datetime(login.get("time", "")), "device": login.get("device")}
+            active.append(UserSession(id=key, user_id=users.id_of(user), expires_at=expires_at, **known))
     return active
 
 

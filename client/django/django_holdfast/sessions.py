@@ -11,25 +11,35 @@ A session that ends during a request stays ended, even if the request saves it.
 When the key of a session changes, as at a login, a marker replaces the value under the old key for a minute. It shows
 that the session has not ended. So a concurrent request that has read the old session, as after a double click, can
 change the key too. The marker does not contain the new key, so later requests with the old key find no session.
+They save nothing and set no cookie, which would overwrite the login's.
+
+A login also replaces a key whose session has ended or belongs to another user. The marker is then under a different
+name, because that session must stay ended.
 """
 
 from hashlib import sha256
 from typing import Any, Dict, Optional
 
 from asgiref.sync import sync_to_async
+from django.conf import settings
 from django.contrib.auth import SESSION_KEY as USER_ID
 from django.contrib.sessions.backends.base import VALID_KEY_CHARS, CreateError, SessionBase, UpdateError
 from django.contrib.sessions.exceptions import SessionInterrupted
+from django.http import HttpRequest
+from django.utils import timezone
 from django.utils.crypto import get_random_string
 
 from . import users
-from .client import Item, VersionConflictError
+from .addresses import address_of
+from .client import Item, UnavailableError, VersionConflictError
 from .conf import get_holdfast, setting
 
 # When the key of a session changes, this value is stored under the old key. It cannot be confused with a session,
 # whose value always contains colons.
 RENEWED = b"renewed"
 RENEWED_TTL = 60  # lifetime of the value RENEWED in seconds, longer than any request
+REPLACED = ".replaced"  # after the hash of an old key: the name of the marker for a session that has ended
+LOGIN = "_holdfast_login"  # the entry of a session with the time and the device of its login
 MOST_ATTEMPTS = 100  # maximum number of attempts to save a session while other requests save it too
 
 
@@ -65,6 +75,15 @@ def find(key: str) -> Optional[Item]:
     return None if item is None or item.value == RENEWED else item
 
 
+def note_login(request: Optional[HttpRequest], **_: Any) -> None:
+    """Receives ``user_logged_in``, and stores the time and the device of the login for the list of devices."""
+    session = getattr(request, "session", None)
+    if isinstance(session, SessionStore) and session.accessed and USER_ID in session:
+        agent = request.META.get("HTTP_USER_AGENT", "")[:512]
+        device = {"name": None, "ip": address_of(request) or None, "user_agent": agent or None}
+        session[LOGIN] = {"time": timezone.now().isoformat(), "device": device}
+
+
 class SessionStore(SessionBase):
     """Django's session store. Django's asynchronous methods call these methods in a thread."""
 
@@ -76,17 +95,49 @@ class SessionStore(SessionBase):
     _etag: Optional[str] = None
     # Whether the session key that the browser has sent was replaced by a new one within the last minute.
     renewed = False
+    # The key that the browser has sent, if its session has ended, or this request has ended it.
+    _abandoned: Optional[str] = None
+    _modified = False
+    _sets_cookie = False  # whether Django's middleware has decided to set the cookie after the next save
+    _is_new = False  # whether this object has created the key, so that no other request knows it
+
+    @property
+    def modified(self) -> bool:
+        """Whether Django's middleware must save the session and set its cookie. It must not once the key is replaced,
+        which may have happened since the session was read.
+        """
+        if self._modified and self.session_key and not self.renewed and self._etag is not None and not self._is_new:
+            try:
+                self._notice(get_items().get(hashed(self.session_key)))
+            except UnavailableError:
+                pass  # save() reports it
+        self._sets_cookie = self._modified and not (self.session_key and self.renewed)
+        return self._sets_cookie
+
+    @modified.setter
+    def modified(self, value: bool) -> None:
+        self._modified = value
+
+    def _notice(self, item: Optional[Item]) -> None:
+        """Sets ``renewed`` from the item under the session's key."""
+        if item is None:
+            self.renewed = get_items().get(hashed(self.session_key) + REPLACED) is not None
+        else:
+            self.renewed = item.value == RENEWED
 
     def load(self) -> Dict[str, Any]:
-        item = get_items().get(hashed(self.session_key)) if self.session_key else None
-        if item is None:
-            self._session_key = None
+        if not self.session_key:
             return {}
-        self._etag, self.renewed = item.etag, item.value == RENEWED
+        item = get_items().get(hashed(self.session_key))
+        self._notice(item)
         if self.renewed:
             # Do not reset the session key: Django would then delete the browser's cookie, which may already contain the
             # new key.
             return {}
+        if item is None:
+            self._abandoned, self._session_key = self.session_key, None
+            return {}
+        self._etag = item.etag
         return self.decode(item.value.decode(errors="replace"))
 
     def exists(self, session_key):
@@ -114,35 +165,49 @@ class SessionStore(SessionBase):
         value, owner = self.encode(data).encode(), str(data.get(USER_ID, ""))
         if must_create:
             self._etag = get_items().store(hashed(self.session_key), value, seconds, owner=owner, if_absent=True)
-            self.renewed = False
+            self.renewed, self._is_new = False, True
             if self._etag is None:
                 raise CreateError
         else:
             self._replace(value, seconds, owner)
+        if owner and self._abandoned:
+            get_items().put(hashed(self._abandoned) + REPLACED, RENEWED, RENEWED_TTL)
+            self._abandoned = None
 
     def _replace(self, value: bytes, seconds: float, owner: str) -> None:
         """Replaces the stored session, even if another request has changed it.
 
-        Raises an UpdateError if the session has ended or its key was changed.
+        Raises an UpdateError if the session has ended. If its key was changed, nothing is saved, and the error is
+        raised only to keep Django's middleware from setting the old key as the cookie.
         """
         key = hashed(self.session_key)
         for _ in range(MOST_ATTEMPTS):
             if self.renewed:
-                raise UpdateError
+                if self._sets_cookie or settings.SESSION_SAVE_EVERY_REQUEST:
+                    raise UpdateError
+                return
             if self._etag is not None:
                 self._etag = get_items().store(key, value, seconds, owner=owner, if_match=self._etag)
                 if self._etag is not None:
                     return
-            item = find(key)
-            if item is None:
+            item = get_items().get(key)
+            self._notice(item)
+            if item is None and not self.renewed:
                 raise UpdateError
-            self._etag = item.etag
+            self._etag = item and item.etag
         raise VersionConflictError("version_conflict", f"other requests changed the session {MOST_ATTEMPTS} times")
 
     def delete(self, session_key=None):
         session_key = session_key or self.session_key
         if session_key:
             get_items().delete(hashed(session_key))
+
+    def flush(self) -> None:
+        self._abandoned = self.session_key or self._abandoned
+        super().flush()
+
+    async def aflush(self) -> None:
+        await sync_to_async(self.flush)()
 
     def cycle_key(self):
         """Changes the key of the session. If a logged-in session has ended in the meantime, it stays ended, and the

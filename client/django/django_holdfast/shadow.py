@@ -13,7 +13,6 @@ Errors of the second engine are counted and logged, and do not affect users. The
 """
 
 import logging
-import threading
 import time
 from collections import Counter
 from datetime import timedelta
@@ -24,6 +23,7 @@ from django.contrib.sessions.backends.base import CreateError, SessionBase, Upda
 from django.utils import timezone
 
 from .client import HoldfastError
+from .client.process import process_lock
 from .conf import get_holdfast, setting
 
 REST = 5  # seconds without calls to the second engine after it has failed
@@ -45,11 +45,11 @@ class Tally:
 
     def __init__(self):
         self._counts = Counter()
-        self._lock = threading.Lock()
+        self._lock = process_lock()
         self._reported = time.monotonic()
 
     def add(self, outcome):
-        with self._lock:
+        with self._lock():
             self._counts[outcome] += 1
             if time.monotonic() - self._reported < REPORT:
                 return
@@ -60,7 +60,7 @@ class Tally:
                 counters().increment(f"{timezone.now():%Y-%m-%d}/{outcome}", counts[outcome], KEPT)
                 del counts[outcome]
         except HoldfastError:
-            with self._lock:
+            with self._lock():
                 self._counts.update(counts)  # keep the counts for the next report
 
 

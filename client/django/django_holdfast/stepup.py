@@ -3,15 +3,16 @@ methods.
 """
 
 from datetime import datetime, timezone
-from typing import Any, Dict, Optional
+from typing import Any, Dict, Iterable, Optional
 
 from django.http import HttpRequest
 
 from . import browser, passwords, users
-from .client import SessionInvalidError
-from .conf import get_holdfast
+from .apierrors import api_error
+from .client import ImpersonatedError, SessionInvalidError, creating
+from .conf import get_holdfast, setting
 from .models import AnySession, UserSession
-from .requirements import Duration
+from .requirements import IMPERSONATED, Duration
 
 
 def just_now() -> Dict[str, str]:
@@ -50,6 +51,7 @@ def impersonate(
     data: Optional[Dict[str, Any]] = None,
     tenant_id: Optional[str] = None,
     lifetime: Optional[Duration] = None,
+    writable_keys: Optional[Iterable[str]] = None,
 ) -> UserSession:
     """Creates a session in which a staff member acts for a user, and returns it with its ``token``.
 
@@ -61,9 +63,16 @@ def impersonate(
 
     _, headers, _ = services.whose(staff)
     body = {"user_id": users.id_of(user), "reason": reason, "data": data, "tenant_id": tenant_id}
+    body["writable_keys"] = writable_keys
     if lifetime is not None:
         body["lifetime"] = services.duration(lifetime)
-    given = {name: value for name, value in body.items() if value is not None}
-    session = services.found(get_holdfast().write("POST", services.SESSIONS + "impersonate/", given, headers))
+    path = services.SESSIONS + "impersonate/"
+    session = services.found(creating.create(get_holdfast(), path, body, headers, setting("BROWSER_WRITABLE")))
     passwords.remember(session, session.user)
     return session
+
+
+def reject_impersonation(session: Any) -> None:
+    """Raises an ImpersonatedError if this is a session in which staff acts for a user."""
+    if isinstance(session, UserSession) and session.act:
+        raise api_error(ImpersonatedError("impersonated", IMPERSONATED.body["detail"], status=403))

@@ -16,7 +16,6 @@ import logging
 import time
 from datetime import datetime, timezone
 from functools import lru_cache, wraps
-from threading import Lock
 from typing import Any, Callable, Dict, NamedTuple, Optional, Tuple
 
 import jwt
@@ -28,6 +27,7 @@ from .client import HoldfastError, UnavailableError
 from .client.errors import refusal
 from .client.holdfast import connect
 from .client.transport import Request
+from .client.process import process_lock
 from .conf import setting
 
 TYPE = "holdfast+jwt"  # the header typ of short tokens; no other JWT has it
@@ -66,7 +66,7 @@ class Verifier:
         self._audience = audience
         self._issuer = issuer
         self._read = read
-        self._lock = Lock()  # held while the keys are read, so that threads share one request
+        self._lock = process_lock()  # held while the keys are read, so that threads share one request
         self._keys: Dict[str, Any] = {}
         self._fresh = 0.0  # until when the keys are used without a request, on the monotonic clock
         self._asked: Optional[float] = None
@@ -104,7 +104,7 @@ class Verifier:
         key = self._keys.get(key_id)
         if key is not None and time.monotonic() < self._fresh:
             return key
-        with self._lock:
+        with self._lock():
             now = time.monotonic()
             if (key_id not in self._keys or now >= self._fresh) and (
                 self._asked is None or now - self._asked >= UNKNOWN_PAUSE

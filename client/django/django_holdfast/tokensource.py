@@ -10,11 +10,11 @@ verifies it.
 """
 
 import json
-from threading import Lock
 from time import monotonic
 from typing import Dict, Iterable, NamedTuple, Optional, Tuple
 
 from .client import HoldfastError, SessionInvalidError
+from .client.process import process_lock
 from .conf import get_holdfast
 from .models import AnySession, UserSession
 from .requirements import Duration
@@ -44,7 +44,7 @@ class TokenSource:
 
     def __init__(self, audience: str, *, lifetime: Duration = "5m", claims: Iterable[str] = ()) -> None:
         self._body = {"audience": audience, "lifetime": duration(lifetime), "claims": list(claims)}
-        self._lock = Lock()
+        self._lock = process_lock()
         self._kept: Dict[Key, Kept] = {}
 
     def token(self, session: AnySession) -> str:
@@ -65,7 +65,7 @@ class TokenSource:
         try:
             answer = get_holdfast().ask("/api/tokens/", self._body, headers, None if old is None else RENEWAL_TIMEOUT)
         except SessionInvalidError:
-            with self._lock:
+            with self._lock():
                 self._kept.pop(key, None)
             raise
         except HoldfastError:
@@ -77,12 +77,12 @@ class TokenSource:
         return new["token"]
 
     def _current(self, key: Key) -> Optional[Kept]:
-        with self._lock:
+        with self._lock():
             kept = self._kept.get(key)
             return kept if kept is not None and monotonic() < kept.expires else None
 
     def _keep(self, key: Key, token: Kept) -> None:
-        with self._lock:
+        with self._lock():
             self._kept.pop(key, None)  # so that the next line puts the token at the end of the dict
             self._kept[key] = token
             if len(self._kept) > MOST_TOKENS:

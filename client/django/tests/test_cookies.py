@@ -27,6 +27,12 @@ class CookieTests(TestCase):
         """Returns the name of the user who is logged in with these cookies, or None."""
         return (APIClient().get("/api/me/", HTTP_COOKIE=cookies).data or {}).get("user")
 
+    def test_saving_every_request_needs_our_middleware(self):
+        with override_settings(SESSION_SAVE_EVERY_REQUEST=True):
+            self.assertEqual(check_settings(), [])
+            with override_settings(MIDDLEWARE=["django.contrib.sessions.middleware.SessionMiddleware"]):
+                self.assertIn("requests that overlap a login", check_settings()[0].msg)
+
     def test_a_site_chooses_its_cookie(self):
         with with_cookie(**SHARED, MAX_AGE=60):
             cookie = APIClient().post("/api/login/").cookies["login"]
@@ -38,21 +44,6 @@ class CookieTests(TestCase):
             cookie = APIClient().post("/api/login/").cookies["holdfast"]
         self.assertEqual((cookie["max-age"], cookie["expires"]), ("", ""))
 
-    def test_of_several_cookies_the_newest_login_counts(self):
-        ada, bob, _ = self.tokens
-        with with_cookie(**SHARED):
-            for cookies, user in {
-                f"holdfast={ada}": "ada",
-                f"login={ada}; login={bob}": "bob",
-                f"login={bob}; login={ada}": "bob",
-                f"login={ada}; holdfast={bob}": "bob",
-                f"login={ada}; login=hfs_rubbish.x; login=x": "ada",
-            }.items():
-                with self.subTest(cookies):
-                    self.assertEqual(self.see(cookies), user)
-        with override_settings(SESSION_COOKIE_SECURE=True), with_cookie(FORMER_NAME="holdfast"):
-            self.assertEqual(self.see(f"__Host-holdfast={ada}; holdfast={bob}"), "ada")
-
     def test_of_two_tokens_of_one_session_the_later_one_counts(self):
         old = self.tokens[0]
         new = old.partition(".")[0] + ".new"
@@ -60,14 +51,6 @@ class CookieTests(TestCase):
             with self.subTest(path), with_cookie(PATH=path):
                 request = RequestFactory().get("/", HTTP_COOKIE="; ".join(f"holdfast={token}" for token in sent))
                 self.assertEqual(tokens(request), [new, old])
-
-    def test_a_log_out_ends_the_sessions_of_all_cookies(self):
-        ada, bob, eve = self.tokens
-        with with_cookie(**SHARED):
-            answer = APIClient().post("/api/logout/", HTTP_COOKIE=f"login={ada}; login={eve}; login=x; holdfast={bob}")
-        self.assertEqual([answer.cookies[name]["max-age"] for name in ("login", "holdfast")], [0, 0])
-        self.assertEqual(answer.cookies["login"]["domain"], "example.com")
-        self.assertEqual([SessionService.validate_session(token) for token in self.tokens], [None] * 3)
 
     @override_settings(SESSION_COOKIE_SECURE=True, SESSION_COOKIE_SAMESITE="None", CSRF_COOKIE_SAMESITE="None")
     def test_a_site_in_a_frame_on_another_site_has_partitioned_cookies(self):

@@ -27,7 +27,8 @@ from django_holdfast.services import SessionService
 from django_holdfast.sessions import SessionStore, end_sessions
 from django_holdfast.signals import session_suspicious
 class request: user = 0; session = SessionStore()
-INSTALLED_APPS, HOLDFAST = [], {"TIMEOUT": 1}
+from django.urls import path
+INSTALLED_APPS, HOLDFAST, urlpatterns = [], {"TIMEOUT": 1}, []
 MIDDLEWARE = ["django.contrib.sessions.middleware.SessionMiddleware"]
 """
 
@@ -67,7 +68,7 @@ class DocumentTests(SimpleTestCase):
                 )
 
             make_run, project, start = blocks("docs/django.md", "sh")[:3]
-            (urls,) = (code for code in blocks("docs/django.md", "python") if "urlpatterns" in code)
+            urls = "".join(code for code in blocks("docs/django.md", "python") if "urlpatterns" in code)
             script = f"set -e\n{project}cat > shop/urls.py <<'END'\n{urls}END\n{start}"
             env = {name: value for name, value in os.environ.items() if name != "DJANGO_SETTINGS_MODULE"}
             env["PYTHONPATH"] = os.pathsep.join([str(ROOT / "client" / "django"), env.get("PYTHONPATH", "")])

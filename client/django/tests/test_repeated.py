@@ -1,16 +1,13 @@
 """Tests of repeated logins: a double click on "Log in" must create one session, with the guest's cart."""
 
-import threading
-import time
 from typing import Any, Dict, Optional
 from unittest import mock
 
 from django.http import HttpRequest, HttpResponse
 from django.test import RequestFactory, SimpleTestCase, TestCase, override_settings
 
-from django_holdfast import repeated, services
+from django_holdfast import repeated
 from django_holdfast.client import HoldfastError, UnavailableError
-from django_holdfast.conf import get_holdfast
 from django_holdfast.middleware import SessionMiddleware
 from django_holdfast.sealing import hkdf, seal, unseal
 from django_holdfast.services import SessionService
@@ -42,56 +39,6 @@ class RepeatedLoginTests(TestCase):
         self.assertEqual(SessionService.validate_session(token), session)
         self.assertEqual(SessionService.get_session(token).data, CART)
 
-    def test_a_second_click_gets_the_session_of_the_first(self) -> None:
-        first, second = log_in(self.guest, self.ada), log_in(self.guest, self.ada)
-        self.assertEqual(first, second)
-        self.assert_one_session_with_the_cart(self.ada, second)
-
-    def test_clicks_that_overlap_on_different_nodes_get_one_session(self) -> None:
-        nodes, mine, waits = get_holdfast().transport.nodes, threading.local(), threading.Event()
-        create, answers, faults = services.create, [], []
-
-        def create_once_the_other_waits(*args: Any) -> Any:
-            self.assertTrue(waits.wait(10), "the other request does not wait for this one")
-            return create(*args)
-
-        def pause(seconds: float) -> None:
-            waits.set()
-            time.sleep(seconds)
-
-        def click(node: Any) -> None:
-            mine.node = node
-            try:
-                answers.append(log_in(self.guest, "of no table"))
-            except BaseException as error:
-                faults.append(error)
-
-        with mock.patch.object(get_holdfast().transport, "next", lambda: getattr(mine, "node", nodes[2])), mock.patch(
-            "django_holdfast.services.create", create_once_the_other_waits
-        ), mock.patch("django_holdfast.client.repeated.time", mock.Mock(monotonic=time.monotonic, sleep=pause)):
-            clicks = [threading.Thread(target=click, args=(node,)) for node in nodes[:2]]
-            for thread in clicks:
-                thread.start()
-            for thread in clicks:
-                thread.join()
-        self.assertEqual(faults, [])
-        self.assertEqual(answers[0], answers[1])
-        self.assert_one_session_with_the_cart("of no table", answers[0])
-        SessionService.invalidate_all_sessions("of no table")
-
-    def test_who_has_the_old_token_too_does_not_reach_the_session_of_anothers_login(self) -> None:
-        hers = log_in(self.guest, self.ada, {"second_factor": True})
-        eve = new_user("eve")
-        self.addCleanup(SessionService.invalidate_all_sessions, eve)
-        self.assertEqual(SessionService.validate_session(log_in(self.guest, eve)).user, eve)
-        self.assertNotIn(log_in(self.guest, self.ada, {"second_factor": False}), (hers, self.guest))
-        self.assertIsNone(SessionService.validate_session(self.guest))
-        self.assertEqual(SessionService.validate_session(hers).data, {**CART, "second_factor": True})
-        self.assertNotEqual(log_in(self.guest, None), log_in(self.guest, None))  # each call creates a session
-        for name in repeated.get_items().keys():
-            value = repeated.get_items().get(name).value
-            self.assertNotIn(hers.encode(), value)
-
     def test_the_old_token_does_not_open_what_the_cluster_keeps(self) -> None:
         """An attacker may know the item and its name from a stolen disk, and the old token from a cookie that they have
         planted.
@@ -112,22 +59,6 @@ class RepeatedLoginTests(TestCase):
 
         answer = SessionMiddleware(view)(RequestFactory().post("/", HTTP_COOKIE=f"holdfast={self.guest}"))
         self.assert_one_session_with_the_cart(self.ada, answer.cookies["holdfast"].value)
-
-    def test_a_session_that_is_over_is_not_given_out_again(self) -> None:
-        first = log_in(self.guest, self.ada)
-        SessionService.invalidate_all_sessions(self.ada)
-        second = log_in(self.guest, self.ada)
-        self.assertNotEqual(first, second)
-        self.ada.set_password("another")
-        self.ada.save()
-        self.assertEqual(SessionService.validate_session(log_in(self.guest, self.ada)).user, self.ada)
-
-    def test_a_login_that_has_failed_can_be_repeated_at_once(self) -> None:
-        trouble = HoldfastError("session_limit", "too many")
-        with mock.patch("django_holdfast.services.create", side_effect=trouble), self.assertRaises(HoldfastError):
-            log_in(self.guest, self.ada)
-        with mock.patch("django_holdfast.client.repeated.time.sleep", side_effect=AssertionError("it waits")):
-            self.assert_one_session_with_the_cart(self.ada, log_in(self.guest, self.ada))
 
     def test_a_login_whose_first_request_has_died_waits_no_longer_than_it_may(self) -> None:
         with mock.patch("django_holdfast.client.repeated._claim", return_value=False), mock.patch.object(

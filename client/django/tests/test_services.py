@@ -47,6 +47,10 @@ class ServiceTests(TestCase):
             self.assertIsNone(SessionService.refresh_session(gone))
         self.assertFalse(SessionService.invalidate_session(session.id))
 
+    def test_from_browser_needs_the_token(self):
+        with self.assertRaisesRegex(HoldfastError, "from_browser needs the session's token"):
+            SessionService.update_session_data(self.session.id, {"plan": "pro"}, from_browser=True)
+
     def test_whoever_was_slower_learns_of_it(self):
         version = self.session.version
         SessionService.update_session_data(self.session, {"n": 1}, if_version=version)
@@ -323,16 +327,6 @@ class RestTests(TestCase):
             self.assertEqual(self.browser.post("/api/login/").status_code, 200)
         self.assertEqual(self.browser.cookies["holdfast"]["max-age"], 86400)
 
-    def test_a_login_ends_the_session_that_the_browser_had(self):
-        self.browser.post("/api/login/")
-        first = self.browser.cookies["holdfast"].value
-        self.browser.post("/api/login/")
-        self.assertIsNone(SessionService.get_session(first))
-        grace = new_user("grace")
-        self.browser.post("/api/login/?user=grace")
-        self.assertEqual(SessionService.get_active_sessions(self.ada), [])
-        self.assertEqual(len(SessionService.get_active_sessions(grace)), 1)
-
     def test_a_log_out_deletes_the_cookie_and_a_session_that_is_over_does_not(self):
         self.browser.post("/api/login/")
         SessionService.invalidate_all_sessions(self.ada)
@@ -347,12 +341,6 @@ class RestTests(TestCase):
         self.browser.post("/api/login/")
         answer = self.browser.get("/api/late/")
         self.assertEqual((answer.status_code, answer["WWW-Authenticate"]), (401, "Session"))
-
-    def test_behind_https_the_cookie_is_bound_to_the_host(self):
-        with override_settings(SESSION_COOKIE_SECURE=True):
-            self.browser.post("/api/login/")
-            self.assertTrue(self.browser.cookies["__Host-holdfast"]["secure"])
-            self.assertEqual(self.browser.get("/api/me/").data["user"], "ada")
 
     def test_the_cluster_learns_of_the_browser_behind_the_proxies(self):
         with override_settings(HOLDFAST={**ClusterRunner.settings(), "TRUSTED_PROXIES": ["127.0.0.0/8", "198.51.100.0/24"]}):

@@ -74,6 +74,14 @@ class LateRequestTests(SimpleTestCase):
     def test_what_was_renewed_keeps_its_new_key_alone(self):
         session, late = self.late(n=1)
         session.cycle_key()
+        late.save()
+        self.assertFalse(late.modified)
+        self.assertFalse(late.exists(late.session_key))
+
+    def test_a_key_that_changes_just_before_the_save_is_not_set_as_the_cookie(self):
+        session, late = self.late(n=1)
+        self.assertTrue(late.modified)  # as Django's middleware asks
+        session.cycle_key()
         with self.assertRaises(UpdateError):
             late.save()
 
@@ -103,8 +111,7 @@ class LateRequestTests(SimpleTestCase):
         self.assertEqual(planted.load(), {})
         self.assertIsNone(SessionStore.remaining(old))
         planted["n"] = 1
-        with self.assertRaises(UpdateError):
-            planted.save()
+        planted.save()
         planted.cycle_key()  # as in a login
         self.assertEqual(dict(again(planted).items()), {"n": 1})
         self.assertEqual(SessionStore(old).load(), {})

@@ -1,12 +1,12 @@
 """The client for asyncio. Its calls run in threads, so the event loop never waits for a node."""
 
 import asyncio
-import os
 from concurrent.futures import ThreadPoolExecutor
 from functools import partial, wraps
 from typing import TYPE_CHECKING, Any, Awaitable, Callable, Generic, Optional, TypeVar, cast
 
 from .client import Items
+from .client.process import PerProcess
 from .holdfast import Holdfast
 from .sessions import Sessions
 
@@ -22,22 +22,12 @@ Sync = TypeVar("Sync")
 
 # Threads start when they are needed. If a request is cancelled, its call ends with its timeout at the latest, and calls
 # that still wait for a thread are never made.
-_threads = ThreadPoolExecutor(MOST_CALLS, "holdfast")
-
-
-def _forget_threads() -> None:
-    """Replaces the threads after a fork, because only the parent process has them."""
-    global _threads
-    _threads = ThreadPoolExecutor(MOST_CALLS, "holdfast")
-
-
-if hasattr(os, "register_at_fork"):  # not on Windows
-    os.register_at_fork(after_in_child=_forget_threads)
+_threads = PerProcess(lambda: ThreadPoolExecutor(MOST_CALLS, "holdfast"))
 
 
 async def in_thread(call: Callable[[], T]) -> T:
     """Makes a call in a thread, and returns its result."""
-    return await asyncio.get_running_loop().run_in_executor(_threads, call)
+    return await asyncio.get_running_loop().run_in_executor(_threads(), call)
 
 
 class Threaded(Generic[Sync]):

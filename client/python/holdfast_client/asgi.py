@@ -9,13 +9,24 @@
 For FastAPI, use ``fastapi``. ``web`` describes the settings in :class:`Site`.
 """
 
-from typing import Any, Awaitable, Callable, Dict, List, MutableMapping, Optional, Protocol, Sequence, Tuple
+import sys
+from typing import Any, Awaitable, Callable, Dict, Iterable, List, MutableMapping, Optional, Protocol, Sequence, Tuple
 
 from .aio import Threaded, in_thread, threaded
 from .client import HoldfastError
+from .client.errors import also
 from .models import UserSession
 from .requirements import Duration
-from .responses import RequestRefused, Response, WebRequest, explain, response_to
+from .responses import (
+    RequestRefused,
+    Response,
+    WebRequest,
+    explain,
+    is_instruction,
+    own_classes,
+    planned_response,
+    response_to,
+)
 from .web import Session, Site
 
 Scope = MutableMapping[str, Any]
@@ -60,6 +71,8 @@ class AsyncSession(Threaded[Session]):
     refresh = threaded(Session.refresh)
     log_out = threaded(Session.log_out)
     log_out_everywhere = threaded(Session.log_out_everywhere)
+    devices = threaded(Session.devices)
+    log_out_device = threaded(Session.log_out_device)
 
 
 class Connection(Protocol):
@@ -81,6 +94,7 @@ async def session_of(connection: Connection) -> AsyncSession:
             "no SessionMiddleware has seen this request: call app.add_middleware(SessionMiddleware), below all other "
             "middleware that uses the session"
         )
+    visit.scope = connection.scope
     session = visit.session()
     if not session.is_read:
         await in_thread(lambda: session.current)
@@ -91,6 +105,7 @@ class Visit:
     """A request, and its session if the application has used it."""
 
     def __init__(self, site: Site, scope: Scope) -> None:
+        self.scope = scope  # as the endpoint sees it; middleware may pass on copies
         self._site = site
         self._session: Optional[Session] = None
         self._is_answered = False
@@ -110,21 +125,61 @@ class Visit:
 
     def session(self) -> Session:
         if self._session is None:
-            self._session = Session(self._site, self.request)
+            self._session = Session(self._site, self.request, self._http_error)
             self._session.is_answered = self._is_answered
         return self._session
+
+    def _http_error(self, error: Exception) -> Exception:
+        """Returns a copy of an error that is also an HTTPException, so that middleware that catches all other errors
+        doesn't turn it into status 500. The application's handler for its status applies, unless there is one for its
+        class.
+        """
+        by_class, by_status = self.scope.get("starlette.exception_handlers") or (None, {})
+        response = planned_response(error, self.request, self._site.login_path)
+        if by_class is None or response is None or self.scope["type"] != "http" or hasattr(error, "status_code"):
+            return error
+        is_handled = any(each in by_class for each in own_classes(error))
+        if response.status in by_status and (is_handled or is_instruction(error, response)):
+            return error
+        headers = {name: value for name, value in response.headers.items() if name != "Content-Type"}
+        detail = getattr(error, "detail", response.detail)
+        both = also(error, _http_exception(), status_code=response.status, detail=detail, headers=headers)
+        if not is_handled:
+            by_class[type(both)] = _respond
+        return both
 
     @property
     def has_new_token(self) -> bool:
         return self._session is not None and self._session.has_new_token
 
-    def begin_response(self) -> List[Tuple[bytes, bytes]]:
-        """Returns the headers that the response needs because of the session."""
+    def response_to(self, error: Exception) -> Optional[Response]:
+        return response_to(error, self.request, self._site.login_path)
+
+    def begin_response(self, headers: Iterable[Tuple[bytes, bytes]] = ()) -> List[Tuple[bytes, bytes]]:
+        """Returns the headers of the response, with those that it needs because of the session."""
         self._is_answered = True
         if self._session is None:
-            return []
+            return list(headers)
         self._session.is_answered = True
-        return [(name.lower().encode(), value.encode("latin-1")) for name, value in self._session.headers()]
+        lines = self._session.add_headers((name.decode("latin-1"), value.decode("latin-1")) for name, value in headers)
+        return [(name.lower().encode("latin-1"), value.encode("latin-1")) for name, value in lines]
+
+
+def _http_exception() -> type:
+    """Returns the class of FastAPI's HTTP errors, or Starlette's if the application doesn't use FastAPI."""
+    kind: type = (sys.modules.get("fastapi") or sys.modules["starlette.exceptions"]).HTTPException
+    return kind
+
+
+async def _respond(request: Connection, error: Exception) -> App:
+    """Starlette's handler for the results of ``Visit._http_error``."""
+    response = request.scope["holdfast"].response_to(error)
+
+    async def send_response(scope: Scope, _: Receive, send: Send) -> None:
+        for message in messages(response, scope):
+            await send(message)
+
+    return send_response
 
 
 class SessionMiddleware:
@@ -149,7 +204,7 @@ class SessionMiddleware:
             nonlocal has_begun
             if message["type"] in ("http.response.start", "websocket.accept"):
                 has_begun = True
-                message = {**message, "headers": [*message.get("headers", ()), *visit.begin_response()]}
+                message = {**message, "headers": visit.begin_response(message.get("headers", ()))}
             await send(message)
 
         async def respond_unless_failed(message: Message) -> None:
@@ -162,7 +217,7 @@ class SessionMiddleware:
         try:
             await self._app(scope, receive, respond_unless_failed)
         except (HoldfastError, RequestRefused) as error:
-            response = response_to(error, visit.request, self._site.login_path)
+            response = visit.response_to(error)
             if response is None or (has_begun and scope["type"] == "http"):
                 raise
             last = messages(response, scope)

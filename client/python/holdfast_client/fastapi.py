@@ -65,7 +65,7 @@ def require_login(
 
     async def check(connection: HTTPConnection) -> LoggedInSession:
         session = await session_of(connection)
-        login.check(session.current)
+        session.sync.check(login)
         return LoggedInSession(session.sync)
 
     return check

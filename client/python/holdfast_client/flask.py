@@ -15,11 +15,13 @@ from functools import wraps
 from typing import Any, Callable, Optional, Sequence, TypeVar, cast, overload
 
 import flask
+from werkzeug.exceptions import HTTPException, default_exceptions
 from werkzeug.local import LocalProxy
 
 from .client import HoldfastError
+from .client.errors import also
 from .requirements import Duration
-from .responses import LoginCheck, RequestRefused, WebRequest, response_to
+from .responses import LoginCheck, RequestRefused, WebRequest, is_instruction, own_classes, planned_response, response_to
 from .web import Session, Site, return_path
 
 __all__ = ["Session", "SessionManager", "Site", "current_session", "login_required", "return_path"]
@@ -39,12 +41,55 @@ class SessionManager:
 
     def init_app(self, app: flask.Flask) -> None:
         app.extensions["holdfast"] = self
-        app.after_request(add_headers)
+        # Flask calls these functions in reverse order. This one comes last, so that no other replaces its headers.
+        app.after_request_funcs.setdefault(None, []).insert(0, add_headers)
+        for name in ("preprocess_request", "dispatch_request"):
+            setattr(app, name, self._with_http_errors(getattr(app, name)))
         app.register_error_handler(HoldfastError, self._respond)
         app.register_error_handler(RequestRefused, self._respond)
         app.context_processor(lambda: {"current_session": current_session})
 
+    def _with_http_errors(self, step: Callable[..., Any]) -> Callable[..., Any]:
+        """Converts the errors of the cluster when they leave the application's code. Until then they can't be
+        HTTPExceptions, whose ``code`` is a number.
+        """
+
+        @wraps(step)
+        def call(*args: Any, **kwargs: Any) -> Any:
+            try:
+                return step(*args, **kwargs)
+            except HoldfastError as error:
+                if self._is_handled(error):
+                    raise
+                raise self._http_error(error) from error.__cause__
+
+        return call
+
+    def _convert(self, error: Exception) -> Exception:
+        return self._http_error(error) if isinstance(error, RequestRefused) else error
+
+    def _http_error(self, error: Exception) -> Exception:
+        """Returns a copy of an error that is also an HTTPException, so that extensions with their own error handling
+        don't turn it into status 500. The application's handler for its status applies, unless there is one for its
+        class.
+        """
+        planned = planned_response(error, web_request(), self.site.login_path)
+        if planned is None or isinstance(error, HTTPException):
+            return error
+        keeps_response = self._is_handled(error) or is_instruction(error, planned)
+        base = HTTPException if keeps_response else default_exceptions.get(planned.status, HTTPException)
+        response = flask.Response(planned.body, planned.status, planned.headers)
+        more = {"data": response.get_json()} if response.is_json else {}  # the body, for Flask-RESTX
+        return also(error, base, code=planned.status, description=planned.detail, response=response, plain=error, **more)
+
+    def _is_handled(self, error: Exception) -> bool:
+        """Reports whether the application has its own handler for one of this package's classes of an error."""
+        handlers = flask.current_app.error_handler_spec
+        scopes = [handlers.get(name, {}).get(None, {}) for name in (None, *flask.request.blueprints)]
+        return any(scope.get(each, self._respond) != self._respond for scope in scopes for each in own_classes(error))
+
     def _respond(self, error: Exception) -> flask.Response:
+        error = getattr(error, "plain", error)
         response = response_to(error, web_request(), self.site.login_path)
         if response is None:
             raise error
@@ -58,7 +103,7 @@ def find_session() -> Session:
         manager = flask.current_app.extensions.get("holdfast")
         if manager is None:
             raise RuntimeError("the application has no SessionManager: call SessionManager(app)")
-        session = Session(manager.site, web_request())
+        session = Session(manager.site, web_request(), manager._convert)
         session.is_answered = KEY in environ  # by add_headers
         environ[KEY] = session
     return cast(Session, environ[KEY])
@@ -75,8 +120,9 @@ def add_headers(response: flask.Response) -> flask.Response:
     session = flask.request.environ.setdefault(KEY, None)
     if session is not None:
         session.is_answered = True
-        for name, value in session.headers():
-            response.headers.add(name, value)
+        lines = session.add_headers(response.headers)
+        response.headers.clear()
+        response.headers.extend(lines)
     return response
 
 
@@ -110,7 +156,7 @@ def login_required(
     def decorate(view: Callable[..., Any]) -> Callable[..., Any]:
         @wraps(view)
         def checked(*args: Any, **kwargs: Any) -> Any:
-            login.check(current_session.current)
+            current_session.check(login)
             return flask.current_app.ensure_sync(view)(*args, **kwargs)
 
         return checked

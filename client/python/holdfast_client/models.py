@@ -2,7 +2,7 @@
 
 from dataclasses import dataclass
 from datetime import datetime, timedelta
-from typing import Any, ClassVar, Dict, Optional
+from typing import Any, ClassVar, Dict, List, Optional
 
 CLOCK_TOLERANCE = timedelta(minutes=1)  # how far the clocks of the cluster and of an identity provider may differ
 
@@ -26,6 +26,8 @@ class UserSession:
     is_current: bool
     read_at: datetime  # when a node has answered, by the cluster's clock
     index: str = ""  # the position of the newest change in the cluster's log, if this is the answer to a write
+    writable_keys: Optional[List[str]] = None  # the only fields of the data that the user may write, if there is a list
+    remember: Optional[bool] = None  # whether the cookie outlives the browser, if the login made a choice
     _token: ClassVar[str] = ""
 
     @property
@@ -56,6 +58,8 @@ class UserSession:
             is_current=answer["is_current"],
             read_at=expires_at - timedelta(seconds=answer["expires_in"]),
             index=index,
+            writable_keys=answer.get("writable_keys"),
+            remember=answer.get("remember"),
         )
         object.__setattr__(session, "_token", token)  # the class is frozen
         return session

@@ -3,15 +3,18 @@
 import json
 import logging
 from http import HTTPStatus
-from typing import Any, Dict, Mapping, NamedTuple, Optional, Sequence
+from typing import Any, Callable, Dict, List, Mapping, NamedTuple, Optional, Sequence
 from urllib.parse import quote, urlencode, urlsplit
 
 from .client import HoldfastError, ImpersonatedError, SessionInvalidError, UnavailableError
-from .client.errors import REFUSED
+from .client.errors import is_rejection
 from .models import UserSession
 from .requirements import IMPERSONATED, Duration, Refusal, Requirement, fresh, level
 
 logger = logging.getLogger("holdfast_client")
+
+
+Converter = Callable[[Exception], Exception]  # turns an error into an HTTP error of a framework
 
 
 class WebRequest(NamedTuple):
@@ -44,6 +47,11 @@ class Response(NamedTuple):
     status: int
     headers: Dict[str, str]
     body: str
+
+    @property
+    def detail(self) -> str:
+        """The sentence that explains the error."""
+        return str(json.loads(self.body)["detail"]) if "json" in self.headers.get("Content-Type", "") else self.body
 
 
 class RequestRefused(Exception):
@@ -96,12 +104,33 @@ class LoginCheck:
 
 
 def response_to(error: BaseException, request: WebRequest, login_path: Optional[str]) -> Optional[Response]:
+    """Logs an error and returns its response, or None if the application must handle it."""
+    response = planned_response(error, request, login_path)
+    if isinstance(error, UnavailableError):
+        logger.error("the session store cannot answer: %s", error)
+    elif isinstance(error, CrossOriginError):
+        logger.warning("%s", error)
+    elif isinstance(error, HoldfastError) and is_rejection(error) and not isinstance(error, ImpersonatedError):
+        logger.warning("the session store has refused a call: %s", error)
+    return response
+
+
+def is_instruction(error: BaseException, response: Response) -> bool:
+    """Reports whether a response tells the browser how to log in, so that no general error page may replace it."""
+    return isinstance(error, StepUpRequired) or "Location" in response.headers
+
+
+def own_classes(error: BaseException) -> List[type]:
+    """Returns the classes of an error that belong to this package, for which an application may have a handler."""
+    return [each for each in type(error).__mro__ if issubclass(each, (HoldfastError, RequestRefused))]
+
+
+def planned_response(error: BaseException, request: WebRequest, login_path: Optional[str]) -> Optional[Response]:
     """Returns the response for an error, or None if the application must handle it.
 
     While no node can answer, the status is 503. Browsers then keep their cookies, so nobody is logged out.
     """
     if isinstance(error, UnavailableError):
-        logger.error("the session store cannot answer: %s", error)
         retry = {"Retry-After": str(error.retry_after or 1)}
         return explain(request, 503, error.code, "The session store cannot answer. Try again.", retry)
     if isinstance(error, (LoginRequired, SessionInvalidError)):
@@ -115,12 +144,10 @@ def response_to(error: BaseException, request: WebRequest, login_path: Optional[
             return redirect(login_path, {"return_to": request.page, **needed})
         return problem(error.refusal)
     if isinstance(error, CrossOriginError):
-        logger.warning("%s", error)
         return explain(request, 403, "cross_origin", "This write came from a page of another origin.")
     if isinstance(error, ImpersonatedError):
         return problem(IMPERSONATED)
-    if isinstance(error, HoldfastError) and error.status in REFUSED and error.code != "unexpected_answer":
-        logger.warning("the session store has refused a call: %s", error)
+    if isinstance(error, HoldfastError) and is_rejection(error):
         return explain(request, error.status, error.code, error.detail)
     return None
 

@@ -5,7 +5,7 @@ from datetime import datetime, timezone
 from typing import Any, Dict, Iterable, List, Mapping, Optional
 from urllib.parse import quote
 
-from .client import HoldfastError, SessionInvalidError
+from .client import HoldfastError, SessionInvalidError, creating
 from .client import Holdfast as Client
 from .client.node import Answer
 from .models import UserSession
@@ -36,12 +36,19 @@ class Sessions:
         carry: Iterable[str] = (),
         replaces: str = "",
         headers: Optional[Mapping[str, str]] = None,
+        remember: Optional[bool] = None,
+        writable_keys: Optional[Iterable[str]] = None,
+        browser_writable: Optional[Iterable[str]] = None,
     ) -> UserSession:
         """Creates a session, and returns it with its ``token``. If ``user_id`` is None, the session is anonymous.
 
         ``auth`` describes the login, for example ``{"acr": "aal2"}``. Its ``time`` is the current time if it has none.
         ``replaces`` is the token of the browser's previous session, which ends. If that one was anonymous, the data
         keys in ``carry`` are copied from it. A timeout is a text such as "30m", or a number of seconds.
+
+        ``remember`` is the user's choice whether the cookie outlives the browser. ``writable_keys`` are the only fields
+        of the data that the user may write, and need feature level 6. ``browser_writable`` is the default for them,
+        which is left out below that level.
         """
         body: Dict[str, Any] = {
             "user_id": user_id,
@@ -50,17 +57,19 @@ class Sessions:
             "tenant_id": tenant_id,
             "idle_timeout": seconds(idle_timeout),
             "absolute_timeout": seconds(absolute_timeout),
-            "carry": [carry] if isinstance(carry, str) else list(carry),
+            "carry": creating.names(carry),
+            "remember": remember,
+            "writable_keys": writable_keys,
         }
         path = SESSIONS + "create/"
         if replaces:
             try:
-                return found(self._client.write("POST", path, body, of(replaces, headers)))
+                return found(creating.create(self._client, path, body, of(replaces, headers), browser_writable))
             except HoldfastError as error:
                 if error.code != "forbidden":
                     raise
             self.end(replaces)  # it belongs to another user, and the cluster does not replace such a session
-        return found(self._client.write("POST", path, body, headers))
+        return found(creating.create(self._client, path, body, headers, browser_writable))
 
     def get(
         self, token: str, *, touch: bool = True, strong: bool = False, headers: Optional[Mapping[str, str]] = None
@@ -89,7 +98,7 @@ class Sessions:
         omits do not change.
 
         With ``if_version``, a VersionConflictError is raised if the session has another version. Set ``from_browser``
-        if a browser has sent the patch: it then cannot change keys that the operator protects.
+        if a browser has sent the patch: it then can't change fields that are closed to users.
         """
         more = {} if if_version is None else {"If-Match": f'"{if_version}"'}
         if from_browser:
@@ -123,12 +132,13 @@ class Sessions:
         path = f"{SESSIONS}by-id/{quote(session_id, safe='')}/"
         self._client.write("DELETE", path, None, of(current) if current else None)
 
-    def end_all(self, user_id: Optional[str] = None, *, keep: str = "") -> int:
+    def end_all(self, user_id: Optional[str] = None, *, keep: str = "", current: str = "") -> int:
         """Ends all sessions of a user, except the one with the token ``keep``, and returns their number. Once this
-        returns, every node rejects them.
+        returns, every node rejects them. With the token ``current``, the call has only the rights of that session.
         """
         body: Dict[str, Any] = {"user_id": user_id, "keep_current": bool(keep)}
-        answer = self._client.write("POST", SESSIONS + "invalidate-all/", body, of(keep) if keep else None)
+        caller = keep or current
+        answer = self._client.write("POST", SESSIONS + "invalidate-all/", body, of(caller) if caller else None)
         return int(json.loads(answer.body)["revoked"])
 
     def update_all(self, user_id: str, patch: Mapping[str, Any]) -> int:
@@ -138,12 +148,14 @@ class Sessions:
         answer = self._client.write("PATCH", SESSIONS, dict(patch), query={"user_id": user_id})
         return int(json.loads(answer.body)["updated"])
 
-    def list(self, user_id: str, *, current: str = "") -> List[UserSession]:
+    def list(
+        self, user_id: str, *, current: str = "", headers: Optional[Mapping[str, str]] = None
+    ) -> List[UserSession]:
         """Returns the live sessions of a user, newest first. The one with the token ``current`` has ``is_current``."""
         query: Dict[str, Any] = {"user_id": user_id, "limit": 200}
         listed: List[UserSession] = []
         while True:
-            page = json.loads(self._client.read(SESSIONS, of(current) if current else None, query=query).body)
+            page = json.loads(self._client.read(SESSIONS, of(current, headers) if current else headers, query=query).body)
             listed += map(UserSession.from_json, page["sessions"])
             query["cursor"] = page.get("next")
             if not query["cursor"]:

@@ -4,25 +4,41 @@ of :meth:`Session.headers` to the response.
 
 import logging
 import os
+from functools import wraps
 from hashlib import sha256
-from typing import Any, Dict, Iterable, List, Mapping, Optional, Sequence, Tuple
+from typing import Any, Callable, Dict, Iterable, List, Mapping, Optional, Sequence, Tuple, TypeVar, cast
 from urllib.parse import urlsplit
 
-from .client import cookies, repeated
+from .client import HoldfastError, Items, NotFoundError, SessionInvalidError, cookies, creating, repeated
 from .client.addresses import client_address, parse_networks
 from .client.cookies import CookieSettings
 from .client.holdfast import KeyMissingError
 from .client.logindex import later
 from .client.origins import other_site
-from .client.pasted import pasted_key
+from .client.pasted import pasted_id, pasted_key
 from .holdfast import Holdfast
 from .models import UserSession
 from .requirements import Duration
-from .responses import CrossOriginError, LoginCheck, LoginRequired, WebRequest
+from .responses import Converter, CrossOriginError, LoginCheck, LoginRequired, RequestRefused, WebRequest
 
 INDEX_LIFETIME = 60  # seconds after which every node that answers has applied a write
 
 logger = logging.getLogger("holdfast_client")
+
+_Method = TypeVar("_Method", bound=Callable[..., Any])
+
+
+def _for_framework(method: _Method) -> _Method:
+    """Makes a method of a Session raise the HTTP errors of its framework."""
+
+    @wraps(method)
+    def call(self: "Session", *args: Any, **kwargs: Any) -> Any:
+        try:
+            return method(self, *args, **kwargs)
+        except (HoldfastError, RequestRefused) as error:
+            raise self._convert(error) from error.__cause__
+
+    return cast(_Method, call)
 
 
 class Data(Dict[str, Any]):
@@ -44,6 +60,10 @@ class Site:
     networks, such as "192.0.2.0/24", whose ``X-Forwarded-For`` is trusted. ``trusted_origins`` are other sites whose
     pages may send writes, such as "https://admin.example.com". ``login_path`` is the page to which browsers are
     redirected if a page needs a login. Without it, they get status 401.
+
+    ``browser_writable`` lists the only fields of a session's data that its user may write, through a node or with
+    ``from_browser``. New sessions store the list, once the cluster is at feature level 6. Default: all fields that the
+    operator doesn't protect.
     """
 
     def __init__(
@@ -55,6 +75,7 @@ class Site:
         cookie: Optional[CookieSettings] = None,
         trusted_proxies: Iterable[str] = (),
         trusted_origins: Iterable[str] = (),
+        browser_writable: Optional[Iterable[str]] = None,
     ) -> None:
         self.secure = not (insecure_by_default() if insecure_cookies is None else insecure_cookies)
         self.cookie = cookie or CookieSettings(cookies.default_name(self.secure))
@@ -64,6 +85,7 @@ class Site:
         if isinstance(trusted_proxies, str) or isinstance(trusted_origins, str):
             raise TypeError("trusted_proxies and trusted_origins are lists")
         self.login_path = login_path
+        self.browser_writable = None if browser_writable is None else creating.names(browser_writable)
         self.trusted_proxies = parse_networks(tuple(trusted_proxies))
         self.trusted_origins = frozenset(origin.rstrip("/").lower() for origin in trusted_origins)
         self._holdfast = holdfast
@@ -101,21 +123,27 @@ class Session:
     ``data`` is empty.
     """
 
-    def __init__(self, site: Site, request: WebRequest) -> None:
-        """Raises a CrossOriginError if a page of another site has sent a write."""
+    def __init__(self, site: Site, request: WebRequest, convert: Optional[Converter] = None) -> None:
+        """Raises a CrossOriginError if a page of another site has sent a write. ``convert`` turns the errors of this
+        object into HTTP errors of the framework.
+        """
+        self._convert = convert or (lambda error: error)
         origin = other_site(request.method, request.headers, lambda origin: site.is_own(origin, request.headers))
         if origin is not None:
-            raise CrossOriginError(origin)
+            raise self._convert(CrossOriginError(origin))
         self._site = site
         self._request = request
         self._cookies: Dict[Tuple[Any, ...], str] = {}  # the lines Set-Cookie by name, domain, path and partitioned
         self._tokens = cookies.ranked(site.cookie, self._sent(site.cookie.name), self._sent(site.cookie.former_name))
         self._token = self._tokens[0] if self._tokens else ""
         self._current: Optional[UserSession] = None
+        # Whether a login has replaced the token that the browser sent. The response must not overwrite its cookies.
+        self._is_late = False
         self.is_read = not self._token  # whether ``current`` is known without a call
         self.is_answered = False  # set by the adapter when the response has begun, and no cookie can be set any more
 
     @property
+    @_for_framework
     def current(self) -> Optional[UserSession]:
         """All that the cluster knows about the session, or None if the browser has none."""
         if not self.is_read:
@@ -126,7 +154,7 @@ class Session:
     @property
     def has_new_token(self) -> bool:
         """Reports whether the browser needs a cookie of this response to stay logged in."""
-        return bool(self._token) and self._token not in self._tokens
+        return bool(self._token) and self._token not in self._tokens and not self._is_late
 
     @property
     def user_id(self) -> Optional[str]:
@@ -147,8 +175,14 @@ class Session:
         levels of the login, such as "aal2". Both refuse staff who acts for the user, and so does
         ``refuse_impersonation``.
         """
-        LoginCheck(max_age, levels, refuse_impersonation).check(self.current)
+        self.check(LoginCheck(max_age, levels, refuse_impersonation))
 
+    @_for_framework
+    def check(self, login: LoginCheck) -> None:
+        """Like :meth:`require_login`, for adapters."""
+        login.check(self.current)
+
+    @_for_framework
     def log_in(
         self,
         user_id: Optional[str],
@@ -159,25 +193,34 @@ class Session:
         tenant_id: Optional[str] = None,
         idle_timeout: Optional[Duration] = None,
         absolute_timeout: Optional[Duration] = None,
+        remember: Optional[bool] = None,
+        writable_keys: Optional[Iterable[str]] = None,
     ) -> UserSession:
         """Begins a session for a user whose password you have checked. The browser's previous session ends.
 
         If the visitor had an anonymous session, the data keys in ``carry`` are copied from it, for example a cart.
         ``auth`` describes the login, for example ``{"acr": "aal2"}``. A double click on "Log in" creates one session.
+
+        ``remember`` is the user's choice whether the cookie outlives the browser. It doesn't change the timeouts.
+        ``writable_keys`` replaces the site's ``browser_writable`` for this session, and needs feature level 6.
         """
         self._expect_response()
         sessions, about, old = self._site.holdfast.sessions, self._about(), self._token
+        is_late = user_id is None and (self._is_late or repeated.was_replaced(self._sign_ins(), old))
         login: Dict[str, Any] = {
             "data": data,
             "auth": auth,
-            "carry": [carry] if isinstance(carry, str) else list(carry),
+            "carry": creating.names(carry),
             "tenant_id": tenant_id,
             "idle_timeout": idle_timeout,
             "absolute_timeout": absolute_timeout,
+            "remember": remember,
+            "writable_keys": None if writable_keys is None else creating.names(writable_keys),
+            "browser_writable": self._site.browser_writable,
         }
 
         def create() -> UserSession:
-            return sessions.create(user_id, **login, replaces=old, headers=about)
+            return sessions.create(user_id, **login, replaces="" if is_late else old, headers=about)
 
         def find(token: str) -> Optional[UserSession]:
             return sessions.get(token, strong=True, headers=about)
@@ -187,21 +230,42 @@ class Session:
         if old and user_id is not None:
             # The cluster only stores a hash of the service key, so the item cannot be decrypted without the key.
             secret = sha256(f"{self._site.holdfast.authorization}\n{old}".encode(errors="replace")).digest()
-            items = self._site.holdfast.items("holdfast.sign-ins")
-            created = repeated.begin_once(items, secret, old, {"user_id": user_id, **login}, create, find)
+            created = repeated.begin_once(self._sign_ins(), secret, old, {"user_id": user_id, **login}, create, find)
         else:
             created = create()
-        return self._keep(created)
+        self._is_late = is_late
+        return self._keep(created, remember)
 
-    def update(self, patch: Mapping[str, Any], *, if_version: Optional[int] = None) -> UserSession:
+    @_for_framework
+    def update(
+        self, patch: Mapping[str, Any], *, if_version: Optional[int] = None, from_browser: bool = False
+    ) -> UserSession:
         """Applies a merge patch to the data of the session: None removes a key, dicts are merged, and keys that the
         patch omits do not change. A visitor without a session gets an anonymous one.
+
+        Set ``from_browser`` if the browser has sent the patch: it then can't change fields that are closed to users.
+
+        If a login has replaced the request's token within the last minute, the change lasts only for this request. A
+        cookie for a new session would overwrite the login's.
         """
         if self.current is None:
-            return self.log_in(None, without_none(patch))
-        sessions = self._site.holdfast.sessions
-        return self._keep(sessions.update(self._token, patch, if_version=if_version, headers=self._about()))
+            if not from_browser:
+                return self.log_in(None, without_none(patch))
+            self.log_in(None)  # only a patch can be limited to the rights of a session
+            if_version = None
+        sessions, about = self._site.holdfast.sessions, self._about()
+        try:
+            changed = sessions.update(
+                self._token, patch, if_version=if_version, from_browser=from_browser, headers=about
+            )
+        except SessionInvalidError:
+            if not repeated.was_replaced(self._sign_ins(), self._token):
+                raise
+            self._current, self._is_late = None, True
+            return self.update(patch, from_browser=from_browser)
+        return self._keep(changed)
 
+    @_for_framework
     def step_up(self, auth: Optional[Mapping[str, Any]] = None) -> UserSession:
         """Records that the user has authenticated again, for pages that need a recent or a strong login. ``auth``
         describes the new login, for example ``{"acr": "aal2"}``.
@@ -209,11 +273,13 @@ class Session:
         self._expect_response()
         return self._keep(self._site.holdfast.sessions.step_up(self._own_token(), auth, headers=self._about()))
 
+    @_for_framework
     def refresh(self) -> UserSession:
         """Gives the session a new token. Call this after a change of privileges."""
         self._expect_response()
         return self._keep(self._site.holdfast.sessions.refresh(self._own_token(), rotate=True, headers=self._about()))
 
+    @_for_framework
     def log_out(self) -> None:
         """Ends the session. If this fails, the browser keeps its cookie, because the token would still be valid."""
         self._expect_response()
@@ -221,30 +287,66 @@ class Session:
         # deleted here.
         for token in filter(None, [self._token, *cookies.others(self._tokens)]):
             self._site.holdfast.sessions.end(token)
-        self._token, self._current, self.is_read = "", None, True
+        self._token, self._current, self.is_read, self._is_late = "", None, True, False
         self._set(self._site.cookie.name, "", 0)
         self._set(self._index_name, "", 0)
         self._forget_former()
 
+    @_for_framework
     def log_out_everywhere(self, *, keep_this: bool = False) -> None:
         """Ends all sessions of the user, on all devices. With ``keep_this``, this browser stays logged in, as after a
-        change of the password.
+        change of the password. Staff who acts for the user can't do this.
         """
         self._expect_response()
-        if self.user_id is None:  # the session has ended, so the user is unknown
-            raise LoginRequired("log in first")
-        self._site.holdfast.sessions.end_all(self.user_id, keep=self._token if keep_this else "")
+        keep = self._token if keep_this else ""
+        self._site.holdfast.sessions.end_all(self._user().user_id, keep=keep, current=self._token)
         if not keep_this:
             self.log_out()
 
+    @_for_framework
+    def devices(self) -> List[UserSession]:
+        """Returns the sessions of the logged-in user, newest first. That of this browser has ``is_current``."""
+        return self._site.holdfast.sessions.list(self._user().user_id or "", current=self._token, headers=self._about())
+
+    @_for_framework
+    def log_out_device(self, session_id: str) -> bool:
+        """Ends one of the sessions that :meth:`devices` returns, and reports whether the user had a session with this
+        id. It never ends another user's session, so the id may come from the browser.
+        """
+        if session_id == self._user().id:
+            self.log_out()
+            return True
+        try:
+            self._site.holdfast.sessions.end_by_id(pasted_id(session_id) or "none", current=self._token)
+        except NotFoundError:
+            return False
+        self._set(self._index_name, self._site.holdfast.index, INDEX_LIFETIME)
+        return True
+
     def headers(self) -> List[Tuple[str, str]]:
-        """Returns the headers for the response. Caches must not give it to other users."""
-        lines = [("Set-Cookie", line) for line in self._cookies.values()]
-        return [("Vary", "Cookie"), *([("Cache-Control", 'no-cache="Set-Cookie"')] if lines else []), *lines]
+        """Returns the headers that a response needs because of the session."""
+        return self.add_headers([])
+
+    def add_headers(self, headers: Iterable[Tuple[str, str]]) -> List[Tuple[str, str]]:
+        """Returns the headers of a response with the session's cookies. Caches must not give it to other users."""
+        result = list(headers)
+        for name, element in [("Vary", "Cookie"), *([("Cache-Control", cookies.NOT_CACHED)] if self._cookies else [])]:
+            lines = [value for each, value in result if each.lower() == name.lower()]
+            result = [each for each in result if each[0].lower() != name.lower()]
+            result.append((name, cookies.merged(lines, element)))
+        return [*result, *(("Set-Cookie", line) for line in self._cookies.values())]
 
     def _expect_response(self) -> None:
         if self.is_answered:
             raise RuntimeError("the response has begun, so the browser cannot get a cookie: change the session earlier")
+
+    def _user(self) -> UserSession:
+        """Returns the session. Raises a LoginRequired unless a user is logged in."""
+        LoginCheck().check(self.current)
+        return cast(UserSession, self.current)
+
+    def _sign_ins(self) -> Items:
+        return self._site.holdfast.items("holdfast.sign-ins")
 
     def _own_token(self) -> str:
         if not self._token:
@@ -271,11 +373,14 @@ class Session:
         about = {"Holdfast-Client-IP": address, "Holdfast-Client-User-Agent": agent.strip(), "Holdfast-Index": index}
         return {name: value for name, value in about.items() if value}
 
-    def _keep(self, changed: UserSession) -> UserSession:
-        """Stores the state of the session after a write, and sets the cookies."""
+    def _keep(self, changed: UserSession, remember: Optional[bool] = None) -> UserSession:
+        """Stores the state of the session after a write, and sets the cookies. An old cluster doesn't store
+        ``remember``.
+        """
         if changed.token != self._token:
             self._token = changed.token
-            self._set(self._site.cookie.name, changed.token, changed.lifetime)
+            remember = changed.remember if remember is None else remember
+            self._set(self._site.cookie.name, changed.token, changed.lifetime, remember)
             self._forget_former()
             self._warn_of_http()
         self._current, self.is_read = changed, True
@@ -290,14 +395,18 @@ class Session:
             if not (is_shared and cookies.of_host(cookie.former_name)):
                 self._set(cookie.former_name, "", 0)
 
-    def _set(self, name: str, value: str, seconds: int, *, by_default: bool = False) -> None:
+    def _set(
+        self, name: str, value: str, seconds: int, remember: Optional[bool] = None, *, by_default: bool = False
+    ) -> None:
         """Sets a cookie, or deletes it if ``seconds`` is 0. With ``by_default``, it has no domain, the path "/", and no
         partitions.
         """
+        if self._is_late:
+            return
         cookie = self._site.cookie
         place = (None, "/", False) if by_default else (cookie.domain, cookie.path, cookie.partitioned)
         domain, path, partitioned = place
-        age = cookie.age(seconds) if name == cookie.name else seconds
+        age = cookie.age(seconds, remember) if name == cookie.name else seconds
         parts = [f"{name}={value}", f"Path={path}", "HttpOnly", f"SameSite={cookie.samesite}"]
         parts += [f"Domain={domain}"] if domain else []
         parts += [] if age is None else [f"Max-Age={age}"]

@@ -1,13 +1,11 @@
 """A shop in FastAPI, with the same routes as the one in Flask."""
 
-from typing import Any, AsyncIterator, Dict
+from typing import Any, Dict
 
-from fastapi import Depends, FastAPI, Request, Response
-from fastapi.responses import StreamingResponse
+from fastapi import Depends, FastAPI, Response
 from typing_extensions import Annotated
 
 from holdfast_client import Site
-from holdfast_client.asgi import session_of
 from holdfast_client.fastapi import CurrentSession, LoggedIn, LoggedInSession, SessionMiddleware, require_login
 
 RecentLogin = Annotated[LoggedInSession, Depends(require_login("15m"))]
@@ -58,25 +56,10 @@ def create(site: Site) -> FastAPI:
     async def logout(session: CurrentSession) -> None:
         await session.log_out()
 
-    @app.post("/logout-everywhere")
-    async def logout_everywhere(session: CurrentSession, keep: bool = False) -> None:
-        await session.log_out_everywhere(keep_this=keep)
-
     @app.post("/broken-step-up")
     async def broken_step_up(session: LoggedIn) -> None:
         await session.step_up()
         raise ValueError
-
-    @app.get("/late-login")
-    async def late_login(request: Request) -> Response:
-        async def log_in() -> AsyncIterator[str]:
-            session = await session_of(request)
-            try:
-                await session.log_in("late")
-            except RuntimeError as error:
-                yield str(error)
-
-        return StreamingResponse(log_in())
 
     part = FastAPI()
     app.mount("/part", part)

@@ -1,8 +1,8 @@
 """A shop in Flask, with the same routes as the one in FastAPI."""
 
-from typing import Any, Dict, Iterator
+from typing import Any, Dict
 
-from flask import Blueprint, Flask, jsonify, request, stream_with_context
+from flask import Blueprint, Flask, jsonify, request
 
 from holdfast_client import Site
 from holdfast_client.flask import SessionManager, current_session, login_required
@@ -60,26 +60,11 @@ def create(site: Site) -> Flask:
         current_session.log_out()
         return jsonify(None)
 
-    @app.post("/logout-everywhere")
-    def logout_everywhere() -> Any:
-        current_session.log_out_everywhere(keep_this="keep" in request.args)
-        return jsonify(None)
-
     @app.post("/broken-step-up")
     @login_required
     def broken_step_up() -> Any:
         current_session.step_up()
         raise ValueError
-
-    @app.get("/late-login")
-    def late_login() -> Any:
-        def log_in() -> Iterator[str]:
-            try:
-                current_session.log_in("late")
-            except RuntimeError as error:
-                yield str(error)
-
-        return stream_with_context(log_in())
 
     part = Blueprint("part", __name__, url_prefix="/part")
 

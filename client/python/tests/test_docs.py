@@ -70,7 +70,7 @@ class GuideTests(unittest.TestCase):
         real = {f"127.0.0.1:808{n}": node.address for n, node in enumerate(cluster.nodes, 1)}
         real.update({"127.0.0.1:8000": address, "--port 8000": "--port " + address.split(":")[1]})
         install, start = blocks(framework, "sh")
-        code = blocks(framework, "python")[0]
+        code = blocks(framework, "python")[0] + blocks("Show a user's devices", "python")[framework == "Flask"]
         script = f"set -e\n{blocks('Set up', 'sh')[1]}{install}cat > shop.py <<'END'\n{code}END\n{start}"
         env = {**os.environ, "PATH": f"{Path(sys.executable).parent}:{os.environ['PATH']}", "PYTHONUNBUFFERED": "1"}
         with open(directory / "log", "w+") as log:
@@ -79,7 +79,7 @@ class GuideTests(unittest.TestCase):
             )
             try:
                 until("the shop", lambda: shop.poll() is not None or said(["curl", "-s", f"http://{address}/"]))
-                for number, block in enumerate(blocks("Log in", "console")):
+                for number, block in enumerate(blocks("Log in", "console") + blocks("Show a user's devices", "console")):
                     if number == 1:  # before this block, the document says "Kill the leader"
                         leader = cluster.leader()
                         leader.end(signal.SIGKILL)

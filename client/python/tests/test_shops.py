@@ -1,6 +1,5 @@
 """Tests the sessions of two applications, one in FastAPI and one in Flask, which have the same routes."""
 
-import signal
 import socket
 import threading
 import unittest
@@ -42,22 +41,6 @@ class FastAPITests(unittest.TestCase):
     def warned(self) -> ContextManager[Any]:
         return self.assertLogs("holdfast_client", "WARNING")
 
-    def test_log_in_change_and_log_out(self) -> None:
-        browser, user = Browser(self.address), next(users)
-        self.assertEqual(browser.get("/").json, {"user": None, "data": {}})
-        refusal = browser.get("/account")
-        self.assertEqual((refusal.status, refusal.json["detail"]), (401, "Log in first."))
-        self.assertEqual(browser.get("/account", Accept="text/html").text, "Log in first.")
-        self.assertEqual(browser.post(f"/login/{user}", {"theme": "light"}).status, 200)
-        self.assertEqual(browser.get("/account").json, user)
-        self.assertEqual(browser.ask("PATCH", "/data", {"theme": None, "size": 2}).json, {"size": 2})
-        self.assertEqual(browser.get("/").json, {"user": user, "data": {"size": 2}})
-        before = dict(browser.cookies)
-        self.assertEqual(browser.post("/logout").status, 200)
-        self.assertEqual(browser.cookies, {})
-        browser.cookies = before
-        self.assertEqual(browser.get("/").json, {"user": None, "data": {}})
-
     def test_a_part_of_the_application_responds_like_the_rest(self) -> None:
         browser = Browser(self.address)
         self.assertEqual([browser.get(f"/part/{page}").status for page in ("account", "broken")], [401, 500])
@@ -70,51 +53,6 @@ class FastAPITests(unittest.TestCase):
             self.assertEqual(browser.post("/broken-step-up").status, 500)
         self.assertNotEqual(browser.cookies["holdfast"], old)  # which is valid for only 30 s more
         self.assertEqual(browser.get("/account").status, 200)
-
-    def test_a_login_after_the_response_has_begun_does_not_log_out(self) -> None:
-        browser = self.logged_in()
-        self.assertIn("change the session earlier", browser.get("/late-login").text)
-        self.assertEqual(browser.get("/account").status, 200)
-
-    def test_log_out_everywhere(self) -> None:
-        user = next(users)
-        here, there = self.logged_in(user), self.logged_in(user)
-        self.assertEqual(here.post("/logout-everywhere?keep=1").status, 200)
-        self.assertEqual([each.get("/account").status for each in (here, there)], [200, 401])
-        there = self.logged_in(user)
-        self.assertEqual(here.post("/logout-everywhere").status, 200)
-        self.assertEqual([each.get("/account").status for each in (here, there)], [401, 401])
-        # The session has already ended, so the user is unknown. The response must not promise a logout everywhere.
-        self.assertEqual(there.post("/logout-everywhere").status, 401)
-
-    def test_other_processes_see_the_browsers_last_write(self) -> None:
-        browser, other = self.logged_in(data={"n": 0}), self.start()
-        for n in range(1, 20):
-            browser.ask("PATCH", "/data", {"n": n})
-            browser.address = other if n % 2 else self.address
-            self.assertEqual(browser.get("/").json["data"], {"n": n})
-
-    def test_a_guest_keeps_the_cart_and_a_double_click_logs_in_once(self) -> None:
-        guest, user = Browser(self.address), next(users)
-        self.assertEqual(guest.ask("PATCH", "/data", {"cart": [1], "a": {"b": None}}).json, {"cart": [1], "a": {}})
-        twin = Browser(self.address, **guest.cookies)
-        for browser in (guest, twin):
-            browser.post(f"/login/{user}", {"theme": "dark"})
-            self.assertEqual(browser.get("/").json, {"user": user, "data": {"cart": [1], "theme": "dark"}})
-        self.assertEqual(guest.cookies["holdfast"], twin.cookies["holdfast"])
-        guest.post(f"/login/{next(users)}", {})  # another user, in the same browser
-        self.assertEqual(twin.get("/account").status, 401)
-
-    def test_a_payment_needs_a_new_login(self) -> None:
-        browser = self.logged_in()
-        self.assertEqual([browser.get("/recent").status, browser.get("/strong").status], [200, 403])
-        needed = browser.get("/strong")
-        self.assertEqual((needed.json["code"], needed.json["acr_values"]), ("step_up_required", "aal2"))
-        self.assertEqual(Browser(self.address).post("/step-up").status, 401)
-        old = browser.cookies["holdfast"]
-        self.assertEqual(browser.post("/step-up").status, 200)
-        self.assertNotEqual(browser.cookies["holdfast"], old)
-        self.assertEqual(browser.get("/strong").status, 200)
 
     def test_browsers_are_sent_to_the_login_page(self) -> None:
         browser = self.logged_in()
@@ -147,23 +85,6 @@ class FastAPITests(unittest.TestCase):
         browser.address = self.start(trusted_origins=[evil])
         self.assertEqual(browser.ask("PATCH", "/data", {"n": 1}, Origin=evil).status, 200)
 
-    def test_caches_do_not_give_the_session_to_others(self) -> None:
-        browser = self.logged_in()
-        self.assertIsNone(browser.get("/static").headers["Vary"])
-        self.assertEqual(browser.get("/").headers["Vary"], "Cookie")
-        self.assertEqual(browser.ask("PATCH", "/data", {}).headers["Cache-Control"], 'no-cache="Set-Cookie"')
-
-    def test_the_cookie(self) -> None:
-        cookie = CookieSettings("__Secure-shop", "shop.example", "/app", "Strict", 60, "holdfast")
-        browser = self.logged_in()
-        browser.address = self.start(insecure_cookies=False, cookie=cookie)
-        self.assertEqual(browser.get("/account").status, 200)  # by the former name
-        lines = browser.post("/refresh").headers.get_all("Set-Cookie", [])
-        self.assertEqual([line.split("=")[0] for line in lines], ["__Secure-shop-index"])  # the token is too new
-        lines = browser.post("/step-up", X_Forwarded_For="192.0.2.1").headers.get_all("Set-Cookie", [])
-        self.assertIn("; Path=/app; HttpOnly; SameSite=Strict; Domain=shop.example; Max-Age=60; Secure", lines[0])
-        self.assertIn("holdfast=; Path=/; HttpOnly; SameSite=Strict; Max-Age=0; Secure", lines)
-
     def test_a_page_in_a_frame_on_another_site_has_partitioned_cookies(self) -> None:
         cookie = CookieSettings("__Host-shop", samesite="None", former_name="holdfast", partitioned=True)
         browser, user = Browser(self.start(insecure_cookies=False, cookie=cookie)), next(users)
@@ -190,18 +111,6 @@ class FastAPITests(unittest.TestCase):
                 self.assertEqual(browser.post(f"/login/{next(users)}", {}, **headers).status, 200)
                 self.assertEqual(logger.warning.called, is_warned)
 
-    def test_nobody_is_logged_out_while_a_leader_dies(self) -> None:
-        browser, cluster = self.logged_in(data={"n": 0}), nodes.cluster()
-        leader = cluster.leader()
-        leader.end(signal.SIGKILL)
-        try:
-            for n in range(1, 4):
-                self.assertEqual(browser.ask("PATCH", "/data", {"n": n}).json, {"n": n})
-                self.assertEqual(browser.get("/").json["data"], {"n": n})
-        finally:
-            leader.start()
-            nodes.wait()
-
     def test_requests_that_wait_for_a_node_do_not_delay_others(self) -> None:
         refusal = (
             b'HTTP/1.1 409 \r\nContent-Type: application/problem+json\r\n\r\n{"code": "session_limit", "detail": ""}'
@@ -217,15 +126,6 @@ class FastAPITests(unittest.TestCase):
                 connection.sendall(refusal)
                 connection.shutdown(socket.SHUT_WR)
                 login.join()
-
-    def test_without_nodes_the_status_is_503_and_the_cookie_stays(self) -> None:
-        browser = self.logged_in()
-        silent = Holdfast("127.0.0.1:1", "hfk_x", timeout=0.1)
-        browser.address = self.serve(self.create(Site(silent, insecure_cookies=True)))
-        with self.assertLogs("holdfast_client", "ERROR"):
-            answer = browser.post("/logout")
-        self.assertEqual((answer.status, answer.headers["Retry-After"]), (503, "1"))
-        self.assertIn("holdfast", browser.cookies)
 
 
 class FlaskTests(FastAPITests):

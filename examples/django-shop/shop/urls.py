@@ -13,7 +13,7 @@ urlpatterns = [
     path("api/sessions/step-up/", views.log_in_again),
     path("api/sessions/impersonate/", views.Impersonation.as_view()),
     path("api/sessions/", views.devices),
-    path("api/sessions/by-id/<uuid:id>/", views.log_out_device),
+    path("api/sessions/by-id/<uuid:id>/", views.end_device),
     path("api/sessions/invalidate-all/", views.log_out_everywhere),
     path("api/password/", views.Password.as_view()),
     path("api/orders/token/", views.orders_token),

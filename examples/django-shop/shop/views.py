@@ -13,6 +13,7 @@ from rest_framework.response import Response
 from rest_framework.serializers import ModelSerializer
 from rest_framework.views import APIView
 
+from django_holdfast.devices import list_devices, log_out_device
 from django_holdfast.models import UserSession
 from django_holdfast.permissions import RefuseImpersonation, require_fresh
 from django_holdfast.services import SessionService
@@ -113,15 +114,13 @@ def orders_token(request: Request) -> Response:
 
 @api_view(["GET"])
 def devices(request):
-    sessions = SessionService.get_active_sessions(request.user, current=request.auth)
-    return Response({"sessions": SessionSerializer(sessions, many=True).data})
+    return Response({"sessions": SessionSerializer(list_devices(request), many=True).data})
 
 
 @api_view(["DELETE"])
-def log_out_device(request, id):
-    if str(id) not in {session.id for session in SessionService.get_active_sessions(request.user)}:
+def end_device(request, id):
+    if not log_out_device(request, str(id)):
         raise NotFound
-    SessionService.invalidate_session(str(id))
     return Response(status=204)
 
 
@@ -129,7 +128,7 @@ def log_out_device(request, id):
 def log_out_everywhere(request):
     """Ends all sessions of the user. With ``{"keep_current": true}``, the session of this request continues."""
     keep = request.auth if request.data.get("keep_current") else None
-    return Response({"revoked": SessionService.invalidate_all_sessions(request.user, keep=keep)})
+    return Response({"revoked": SessionService.invalidate_all_sessions(request.user, keep=keep, request=request)})
 
 
 class Payment(APIView):

@@ -22,9 +22,12 @@ class CookieSettings(NamedTuple):
     # for each such site. It needs the samesite "None".
     partitioned: bool = False
 
-    def age(self, seconds: int) -> Optional[int]:
-        """Returns the Max-Age of a cookie whose session expires after ``seconds``. None: until the browser is closed."""
-        if self.max_age < 0 and seconds > 0:
+    def age(self, seconds: int, remember: Optional[bool] = None) -> Optional[int]:
+        """Returns the Max-Age of a cookie whose session expires after ``seconds``. None: until the browser is closed.
+
+        ``remember`` is the user's choice whether the cookie outlives the browser.
+        """
+        if not (self.max_age >= 0 if remember is None else remember) and seconds > 0:
             return None
         return min(seconds, self.max_age) if self.max_age > 0 else seconds
 
@@ -96,3 +99,14 @@ def values(header: str, name: str) -> List[str]:
     """Returns all values of a cookie in the header ``Cookie``."""
     pairs = (pair.strip().partition("=") for pair in header.split(";"))
     return [value for its_name, _, value in pairs if its_name == name and value]
+
+
+NOT_CACHED = 'no-cache="Set-Cookie"'  # in Cache-Control, keeps a cache from sending one browser's cookie to another
+
+
+def merged(lines: Iterable[str], element: str) -> str:
+    """Adds an element to a header that is a list. The result is one line, because some middleware reads only one."""
+    text = ", ".join(filter(None, lines))
+    if {each.strip().lower() for each in text.split(",")} & {"*", element.lower()}:
+        return text
+    return f"{text}, {element}" if text else element

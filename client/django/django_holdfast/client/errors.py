@@ -1,7 +1,8 @@
 """The errors of the client. They never contain a token or a key."""
 
 import json
-from typing import Tuple
+from functools import lru_cache
+from typing import Any, Tuple
 
 
 class HoldfastError(Exception):
@@ -57,7 +58,25 @@ PASSING = frozenset({502, 503, 504})
 
 # The statuses with which a node refuses a call because of its content. 401 is not among them: it means that the node does
 # not accept the service key, and would tell a browser that its user is logged out.
-REFUSED = frozenset({400, 403, 404, 409, 413, 429})
+REFUSED = frozenset({400, 403, 404, 409, 412, 413, 429})
+
+
+def is_rejection(error: HoldfastError) -> bool:
+    """Reports whether a node has rejected a call because of its content."""
+    return error.status in REFUSED and error.code != "unexpected_answer"
+
+
+def also(error: Exception, base: type, **attributes: Any) -> Exception:
+    """Returns a copy of an error that is also an instance of ``base``, the class of a framework's HTTP errors."""
+    kind: Any = type(error)
+    both: Exception = Exception.__new__(_derived(kind, base), *error.args)
+    vars(both).update(vars(error), **attributes)
+    return both.with_traceback(error.__traceback__)
+
+
+@lru_cache(maxsize=None)
+def _derived(kind: type, base: type) -> Any:
+    return type(kind.__name__, (kind, base), {"__module__": kind.__module__, "__str__": Exception.__str__})
 
 
 def refusal(answer) -> HoldfastError:

@@ -14,6 +14,7 @@ from .items import Items, whole
 from .logindex import later
 from .node import Answer
 from .pasted import pasted_addresses, pasted_key
+from .process import PerProcess
 from .transport import Request, Transport
 
 DEFAULT_ADDRESS = "http://127.0.0.1:8080"
@@ -27,7 +28,9 @@ def connect(
     if isinstance(addresses, str):
         addresses = pasted_addresses(addresses) or [DEFAULT_ADDRESS]
     secure = any(address.strip().startswith("https:") for address in addresses)
-    return Transport(addresses, timeout, attempt_timeout, authorities.context(ca_file) if secure else None)
+    if secure and ca_file is not None:
+        authorities.context(ca_file)  # reports a wrong file now, and not at the first request
+    return Transport(addresses, timeout, attempt_timeout, PerProcess(lambda: authorities.context(ca_file)))
 
 
 class KeyMissingError(ValueError):
@@ -63,6 +66,11 @@ class Holdfast:
         self.transport = connect(addresses, timeout, attempt_timeout, ca_file)
         self.authorization = f"Bearer {key}"
         self._written = ""  # the position in the cluster's log of the newest write by this process
+
+    @property
+    def index(self) -> str:
+        """The position in the cluster's log of the newest write by this process, or ""."""
+        return self._written
 
     def read(self, path, headers=None, *, query=None) -> Answer:
         """Sends a read and returns the response. Raises a HoldfastError if the cluster rejects it."""

@@ -50,10 +50,12 @@ class Items:
         self._holdfast = holdfast
         self._path = f"/api/items/{quote(namespace, safe='')}/"
 
-    def get(self, key) -> Optional[Item]:
-        """Returns the item, or None if it does not exist."""
+    def get(self, key, *, strong: bool = False) -> Optional[Item]:
+        """Returns the item, or None if it does not exist. With ``strong``, the result includes the latest writes of
+        other processes.
+        """
         try:
-            return Item(self._holdfast.read(self._at(key)))
+            return Item(self._holdfast.read(self._at(key), {"Holdfast-Consistency": "strong"} if strong else None))
         except NotFoundError:
             return None
 

@@ -34,7 +34,7 @@ class Node:
         self.address = address
         self.failed = 0.0  # the time of the last failure, on the monotonic clock; 0 if the node works
         self.asked = False  # whether a readiness check is in progress; there is at most one
-        self._tls = tls
+        self._tls = tls  # an SSLContext, a function that returns one, or None
         # Pairs of a connection and the time of its last use, the latest on the right.
         self._idle: Deque[Tuple[http.client.HTTPConnection, float]] = deque()
 
@@ -53,7 +53,8 @@ class Node:
         scheme, host = urlsplit(self.address)[:2]
         connection: http.client.HTTPConnection
         if scheme == "https":
-            connection = http.client.HTTPSConnection(host, timeout=min(patience, CONNECT_TIMEOUT), context=self._tls)
+            context = self._tls() if callable(self._tls) else self._tls
+            connection = http.client.HTTPSConnection(host, timeout=min(patience, CONNECT_TIMEOUT), context=context)
         else:
             connection = http.client.HTTPConnection(host, timeout=min(patience, CONNECT_TIMEOUT))
         try:

@@ -3,9 +3,11 @@
 Both requests contain the token of the browser's old session. The first login ends that session, and copies its data to
 a new one. The second login would find no data, and create another session. Therefore both get the session of the first.
 
-The first request creates an item whose name is the hash of the old token and the login. It stores the new token there,
-encrypted with a secret that depends on the old token and on a key that the cluster does not store. So an attacker who
-knows the old token cannot decrypt the new one from a stolen disk.
+The first request creates an item whose name is the hash of the old token. It stores the new token there, encrypted with
+a secret that depends on the old token, on the login, and on a key that the cluster does not store. So an attacker who
+knows the old token can't decrypt the new one, neither with a stolen disk nor by logging in as another user.
+
+The item also tells the browser's other requests that they must not set a cookie, which would overwrite the login's.
 """
 
 import json
@@ -14,6 +16,7 @@ from hashlib import sha256
 from typing import Any, Callable, Dict, Optional, Protocol, TypeVar
 
 from ..sealing import seal, unseal
+from .creating import warn_once
 from .errors import HoldfastError, UnavailableError
 from .items import Items
 
@@ -45,7 +48,8 @@ def begin_once(
 
     ``old`` is the token that the browser has sent. ``find`` returns the session of a token, or None if it has ended.
     """
-    name = sha256(json.dumps([old, login]).encode()).hexdigest()
+    name = _name(old)
+    secret = sha256(secret + json.dumps(login).encode()).digest()
     if not _claim(items, name):
         first = _first(items, name, secret, find)
         return create() if first is None else first
@@ -59,6 +63,28 @@ def begin_once(
     return session
 
 
+def was_replaced(items: Items, token: str) -> bool:
+    """Reports whether a login has replaced this token within the last minute, or is replacing it now."""
+    try:
+        return bool(token) and items.get(_name(token), strong=True) is not None
+    except HoldfastError as error:
+        _continue_without_item(error)
+        return False
+
+
+def _name(old: str) -> str:
+    """Returns the name of the item for the login that replaces a token. All clients use the same name."""
+    return sha256(old.encode(errors="replace")).hexdigest()
+
+
+def _continue_without_item(error: HoldfastError) -> None:
+    """Handles the error of a call for the item of a login. Raises it only if no node can answer."""
+    if isinstance(error, UnavailableError):
+        raise error
+    if error.code == "forbidden":
+        warn_once(f"double clicks and late responses can undo logins: give the key their namespace ({error.detail})")
+
+
 def _claim(items: Items, name: str) -> bool:
     """Creates the item, and reports whether this is the first request of the login.
 
@@ -66,19 +92,18 @@ def _claim(items: Items, name: str) -> bool:
     """
     try:
         return items.put(name, b"", REPETITION, if_absent=True)
-    except UnavailableError:
-        raise  # no node can answer, so creating a session would fail too
-    except HoldfastError:
+    except HoldfastError as error:
+        _continue_without_item(error)
         return True
 
 
 def _first(items: Items, name: str, secret: bytes, find: Callable[[str], Optional[Session]]) -> Optional[Session]:
-    """Waits for the first login, and returns its session. Returns None if the login has failed or takes too long, or if
-    the session has ended.
+    """Waits for the first login, and returns its session. Returns None if the login has failed, takes too long, or was
+    a different one, or if the session has ended.
     """
     deadline = time.monotonic() + MAX_WAIT
     while time.monotonic() < deadline:
-        item = items.get(name)
+        item = items.get(name, strong=True)
         if item is None:
             return None
         if item.value:

@@ -103,6 +103,7 @@ class Transport:
         """Returns the first working node, or if all have failed, the one whose last failure is the longest ago."""
         if self._process != os.getpid():
             self._process = os.getpid()
+            self.nodes = random.sample(self.nodes, len(self.nodes))  # otherwise all workers would use the same node
             for node in self.nodes:
                 node.forget()
         for node in self.nodes:
