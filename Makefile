@@ -100,7 +100,7 @@ race-packages: # compiles what test-server will need
 RACE := GORACE=atexit_sleep_ms=50 $(ROOT)/scripts/race-tests $(GOTESTSUM)
 LONG := $(GO_TEST_FLAGS) -parallel 4 -timeout 25m
 SEPARATELY := $(if $(filter output-sync,$(.FEATURES)),--output-sync=target)
-CLIENT_TESTS := test-js test-client test-django test-python test-redis
+CLIENT_TESTS := test-js test-frameworks test-client test-django test-python test-redis
 
 # The clients are tested while the Go tests run.
 .PHONY: test-server
@@ -128,6 +128,15 @@ test-bench: build ## test `make bench` on real nodes; the clients of other store
 test-redis: build bin/gotestsum ## test applications that were written for Redis against real nodes; FAILOVER_TIME=60 kills leaders for a minute
 	@cd client/redis/express && $(NPM_CI)
 	@cd client/redis && HOLDFAST_BIN=$(ROOT)/bin/holdfast $(WITH_NODE) $(GOTESTSUM) -- $(LONG) ./...
+
+# npm copies the JavaScript clients, and doesn't notice when their files change. So copy them again.
+.PHONY: test-frameworks
+test-frameworks: export PATH := $(HOME)/.cache/holdfast/frameworks/bin:$(PATH)
+test-frameworks: build build-js bin/gotestsum ## run the same scenarios against every web framework on real nodes; ARGS='-run /Flask' selects some
+	@scripts/ci-packages frameworks
+	@cd client/frameworks && $(NPM_CI) && for each in node react next; do \
+		rm -rf node_modules/@holdfast/$$each/{dist,cjs} && cp -R ../js/$$each/{dist,cjs} node_modules/@holdfast/$$each || exit; done
+	@cd client/frameworks && HOLDFAST_BIN=$(ROOT)/bin/holdfast $(GOTESTSUM) -- $(LONG) -count=1 . $(ARGS)
 
 # npm ci reinstalls every package, so run it only if the lock file has changed since the last installation.
 # --include=dev installs the compiler even if NODE_ENV is production.
@@ -232,7 +241,7 @@ test-packages:
 
 .PHONY: lint
 lint: bin/staticcheck bin/gofumpt ## vet, staticcheck, gofumpt; check that the patches of `make mutants` apply
-	@for module in . client client/redis deploy/helm scripts/release scripts/bench; do \
+	@for module in . client client/frameworks client/redis deploy/helm scripts/release scripts/bench; do \
 		(cd $$module && echo "vet and staticcheck: $$module" && $(GO) vet ./... && GOGC=400 $(ROOT)/bin/staticcheck ./...) || exit; \
 	done
 	@out=$$(bin/gofumpt -l .); test -z "$$out" || { echo "gofumpt would change:"; echo "$$out"; exit 1; }

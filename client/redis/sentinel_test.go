@@ -28,7 +28,7 @@ func testSentinel(t *testing.T, cluster *nodes.Cluster, port redisPort) {
 			t.Fatal(err)
 		}
 		began := time.Now()
-		await(t, "following the leader", func() error {
+		nodes.Await(t, "following the leader", func() error {
 			_, leading, _ := strings.Cut(cluster.Leader(t).Redis, ":")
 			info, err := client.Info(t.Context(), "server").Result()
 			if err == nil && !strings.Contains(info, "\r\ntcp_port:"+leading+"\r\n") {

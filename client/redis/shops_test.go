@@ -11,7 +11,6 @@ import (
 	"path/filepath"
 	"strings"
 	"testing"
-	"time"
 
 	"github.com/holdfastdb/holdfast/client/internal/must"
 	"github.com/holdfastdb/holdfast/client/internal/nodes"
@@ -93,44 +92,17 @@ func (s *openShop) awaitReady(t *testing.T) {
 	t.Helper()
 	for _, url := range s.servers {
 		b := newBrowser(t, &openShop{servers: []string{url}})
-		await(t, s.name, func() error {
+		nodes.Await(t, s.name, func() error {
 			_, err := b.do(http.MethodGet, "/")
 			return err
 		})
 	}
 }
 
-// await waits until something works, such as a program that was started.
-func await(t *testing.T, what string, works func() error) {
-	t.Helper()
-	for began := time.Now(); ; time.Sleep(25 * time.Millisecond) {
-		err := works()
-		if err == nil {
-			return
-		}
-		if time.Since(began) > time.Minute {
-			t.Fatalf("%s does not work after a minute: %v", what, err)
-		}
-	}
-}
-
-// startProcess starts a program that ends with the test. If the test fails, it shows the end of the program's output.
+// startProcess starts a program that ends with the test.
 func startProcess(t *testing.T, dir string, env []string, command ...string) {
 	t.Helper()
-	log := must.Get(os.CreateTemp(t.TempDir(), "log"))(t)
-	program := must.Get(find(command[0]))(t)
-	process := exec.Command(program, command[1:]...)
-	process.Dir, process.Env, process.SysProcAttr = dir, append(os.Environ(), env...), nodes.DiesWithParent()
-	process.Stdout, process.Stderr = log, log
-	must.Do(t, process.Start())
-	t.Cleanup(func() {
-		_ = process.Process.Kill() // fails only if the process has already ended
-		_ = process.Wait()         // the log has the reason
-		log.Close()
-		if said, _ := os.ReadFile(log.Name()); t.Failed() {
-			t.Logf("%s:\n%s", strings.Join(command, " "), said[max(0, len(said)-3000):])
-		}
-	})
+	nodes.Run(t, dir, env, append([]string{must.Get(find(command[0]))(t)}, command[1:]...)...)
 }
 
 // find returns the path of a program.
@@ -170,7 +142,7 @@ func startBalancer(t *testing.T, cluster *nodes.Cluster) string {
 		env = append(env, fmt.Sprintf("HOLDFAST_N%d=%s", i+1, http), fmt.Sprintf("HOLDFAST_REDIS_N%d=%s", i+1, node.Redis))
 	}
 	startProcess(t, "../../deploy/lb", env, "haproxy", "-db", "-f", "haproxy.cfg", "-f", "haproxy-redis.cfg")
-	await(t, "HAProxy", func() error {
+	nodes.Await(t, "HAProxy", func() error {
 		conn, err := net.Dial("tcp", own[2])
 		if err != nil {
 			return err

@@ -19,7 +19,7 @@ import (
 	"time"
 )
 
-// startTime limits how long poll waits, for example until a node is ready.
+// startTime limits how long Await waits, for example until a node is ready.
 const startTime = time.Minute
 
 // binary returns the path of the server to test: HOLDFAST_BIN, or a binary that it builds from this repository.
@@ -111,11 +111,19 @@ func (c *Cluster) Addresses() []string {
 	return all
 }
 
+// TenantKey creates a service key for a new tenant, with these namespaces, which are separated by commas.
+func (c *Cluster) TenantKey(t testing.TB, namespaces string) string {
+	t.Helper()
+	name, node := fmt.Sprint("tenant", rand.Uint32()), c.Nodes[0]
+	return strings.TrimSpace(run(t, node.command[0], "keys", "create", "--addr", node.URL, "--key", c.Operator,
+		"--role", "service", "--name", name, "--tenant", name, "--namespaces", namespaces))
+}
+
 // Leader returns the leader. It waits until there is one.
 func (c *Cluster) Leader(t testing.TB) *Node {
 	t.Helper()
 	var leader *Node
-	poll(t, "a leader", func() error {
+	Await(t, "a leader", func() error {
 		for _, node := range c.Nodes {
 			if node.running() && node.answers("/leaderz") == nil {
 				leader = node
@@ -175,7 +183,7 @@ func (n *Node) running() bool {
 // AwaitReady waits until the node reports that it is ready.
 func (n *Node) AwaitReady(t testing.TB) {
 	t.Helper()
-	poll(t, n.URL, func() error {
+	Await(t, n.URL, func() error {
 		if !n.running() {
 			t.Fatal(n.URL, " has ended")
 		}
@@ -201,7 +209,7 @@ func (n *Node) Freeze(t testing.TB) {
 	t.Helper()
 	n.signal(t, syscall.SIGSTOP)
 	// The process may still answer for a moment. Wait until the kernel reports that all its threads have stopped.
-	poll(t, "the node to freeze", func() error {
+	Await(t, "the node to freeze", func() error {
 		var how syscall.WaitStatus
 		_, err := syscall.Wait4(n.process.Process.Pid, &how, syscall.WUNTRACED|syscall.WNOHANG, nil)
 		if err == nil && !how.Stopped() {
@@ -235,7 +243,8 @@ func (n *Node) answers(path string) error {
 	return nil
 }
 
-func poll(t testing.TB, what string, try func() error) {
+// Await waits until something works, such as a program that was started.
+func Await(t testing.TB, what string, try func() error) {
 	t.Helper()
 	for began := time.Now(); ; time.Sleep(25 * time.Millisecond) {
 		err := try()

@@ -1,0 +1,42 @@
+// The shop in Express, with the store for express-session.
+import { Holdfast } from "@holdfast/node";
+import { HoldfastStore } from "@holdfast/node/express-session";
+import session from "express-session";
+import { promisify } from "node:util";
+import { expressApp, gate, listen, options, pageOf } from "./shop.js";
+
+const store = new HoldfastStore({ holdfast: new Holdfast(options), user: ({ user_id }) => user_id });
+const app = expressApp();
+const cookie = { maxAge: 86_400_000 };
+app.use(session({ store, secret: "secret", name: "sessionid", cookie, resave: false, saveUninitialized: false }));
+
+app.get("/me", (request, response) => response.json(pageOf(request.session)));
+app.get("/account", ({ session }, response) => response.status(session.user_id ? 200 : 401).json(pageOf(session)));
+
+app.post("/login", async (request, response) => {
+  const { user, data, carry = [] } = request.body;
+  const old = request.session.user_id ? {} : request.session.data;
+  await promisify(request.session.regenerate).call(request.session);
+  const carried = Object.fromEntries(carry.map((key) => [key, old?.[key]]));
+  Object.assign(request.session, { user_id: user, data: { ...carried, ...data }, agent: request.get("user-agent") });
+  response.json(pageOf(request.session));
+});
+app.post("/data", async ({ session, body }, response) => {
+  await gate(body);
+  session.data = { ...session.data, ...body.patch };
+  response.json(pageOf(session));
+});
+app.post("/logout", async ({ session, body }, response) => {
+  if (body.everywhere && !session.user_id) return response.sendStatus(401);
+  await (body.everywhere ? store.revokeAll(session.user_id) : promisify(session.destroy).call(session));
+  response.clearCookie("sessionid").json(pageOf(null));
+});
+app.get("/devices", async (request, response) => {
+  const devices = await store.devices(request);
+  response.json({ devices: devices.map(({ id, is_current, session }) => ({ id, is_current, user_agent: session.agent })) });
+});
+app.post("/devices/logout", async (request, response) => {
+  response.json({ ended: await store.signOutDevice(request, request.body.id) });
+});
+
+listen(app);

@@ -1,0 +1,3 @@
+import { sessions } from "../../sessions.js";
+
+export const { GET, PATCH, DELETE } = sessions.handlers;

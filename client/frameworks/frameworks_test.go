@@ -1,0 +1,216 @@
+package frameworks
+
+import (
+	"fmt"
+	"os"
+	"os/exec"
+	"path/filepath"
+	"strings"
+	"sync"
+	"testing"
+
+	"github.com/holdfastdb/holdfast/client/internal/must"
+	"github.com/holdfastdb/holdfast/client/internal/nodes"
+)
+
+// feature is something that a scenario needs, and that some frameworks can't do.
+type feature string
+
+const (
+	ownSessions     feature = "Holdfast's own sessions"
+	clientAddresses feature = "the address of the connection"
+	streamedLogin   feature = "a login while the response is streamed"
+	errorPageCookie feature = "cookies on the error page"
+	impersonation   feature = "impersonation in the staff member's browser"
+	reactRoutes     feature = "the routes for @holdfast/react"
+	originCheck     feature = "a check of the origin"
+	cacheHeaders    feature = "headers for caches"
+	stepUp          feature = "step-up and rotation"
+	outageStatus    feature = "status 503 during an outage"
+)
+
+// framework is a shop in one framework.
+type framework struct {
+	name    string
+	cookie  string                      // the name of the session cookie, if it isn't __Host-holdfast
+	command func(t *testing.T) []string // runs in the directory apps
+	lacks   map[feature]string          // what it can't do, and why
+}
+
+const (
+	notInJavaScript = "only the JavaScript packages have these routes"
+	noSecondCookie  = "only the JavaScript packages keep the staff member's own cookie beside that of an impersonation"
+	ownCookie       = "the framework owns the cookie and the session's data"
+)
+
+var frameworks = []framework{
+	{name: "Express", command: tool("node", "express.js")},
+	{name: "Next.js", command: nextStart, lacks: map[feature]string{
+		clientAddresses: "Next.js doesn't tell route handlers the address, so trustedProxies: [] records none",
+		streamedLogin:   "Next.js doesn't tell when a response has begun",
+		errorPageCookie: "Next.js drops the cookies of a route handler that throws",
+	}},
+	{name: "Django", command: gunicorn("shop_django:app", "--threads=4"), lacks: map[feature]string{
+		impersonation: noSecondCookie, reactRoutes: notInJavaScript,
+		streamedLogin: "Django streams a response after all middleware has returned",
+	}},
+	{
+		name: "FastAPI", command: tool("uvicorn", "shop_fastapi:app", "--host=$HOST", "--port=$PORT", "--no-proxy-headers"),
+		lacks: map[feature]string{impersonation: noSecondCookie, reactRoutes: notInJavaScript},
+	},
+	{
+		name: "Flask", command: gunicorn("shop_flask:app", "--worker-class=gevent"),
+		lacks: map[feature]string{impersonation: noSecondCookie, reactRoutes: notInJavaScript},
+	},
+	{name: "Go", command: goShop, lacks: map[feature]string{impersonation: noSecondCookie, reactRoutes: notInJavaScript}},
+
+	{name: "express-session", cookie: "sessionid", command: tool("node", "express-session.js"), lacks: map[feature]string{
+		ownSessions: ownCookie, stepUp: ownCookie, cacheHeaders: ownCookie,
+		originCheck: "express-session leaves this to other middleware",
+	}},
+	{name: "Django engine", cookie: "sessionid", command: gunicorn("shop_django_engine:app", "--threads=4"), lacks: map[feature]string{
+		ownSessions: ownCookie, stepUp: ownCookie, cacheHeaders: ownCookie,
+		outageStatus: "Django's own middleware responds with status 500",
+	}},
+}
+
+// toolPath returns the path of a program that `scripts/ci-packages frameworks` installs.
+func toolPath(t *testing.T, name string) string {
+	t.Helper()
+	path := filepath.Join(must.Get(os.UserHomeDir())(t), ".cache", "holdfast", "frameworks", "bin", name)
+	if _, err := os.Stat(path); err != nil {
+		t.Fatalf("run `make test-frameworks`, which installs the frameworks: %v", err)
+	}
+	return path
+}
+
+func tool(name string, args ...string) func(*testing.T) []string {
+	return func(t *testing.T) []string { return append([]string{toolPath(t, name)}, args...) }
+}
+
+// gunicorn imports the application before it forks its workers.
+func gunicorn(app, workers string) func(*testing.T) []string {
+	return tool("gunicorn", app, "--bind=$HOST:$PORT", "--preload", "--no-control-socket", workers)
+}
+
+// build runs a command that builds an application.
+func build(dir string, command ...string) error {
+	process := exec.Command(command[0], command[1:]...)
+	process.Dir, process.Env = dir, append(os.Environ(), noTelemetry...)
+	if out, err := process.CombinedOutput(); err != nil {
+		return fmt.Errorf("%s: %w\n%s", strings.Join(command, " "), err, out)
+	}
+	return nil
+}
+
+var noTelemetry = []string{"NEXT_TELEMETRY_DISABLED=1", "NUXT_TELEMETRY_DISABLED=1"}
+
+// builtOnce returns a function that runs a build the first time it's called.
+func builtOnce() func(t *testing.T, dir string, command ...string) {
+	var once sync.Once
+	var err error
+	return func(t *testing.T, dir string, command ...string) {
+		once.Do(func() { err = build(dir, command...) })
+		must.Do(t, err)
+	}
+}
+
+var buildNext, buildGo = builtOnce(), builtOnce()
+
+func nextStart(t *testing.T) []string {
+	next := tool("node", "../node_modules/next/dist/bin/next")(t)
+	buildNext(t, "apps", append(next, "build", "next")...)
+	return append(next, "start", "next", "--hostname=$HOST", "--port=$PORT")
+}
+
+func goShop(t *testing.T) []string {
+	buildGo(t, "apps", "go", "build", "-o", "nethttp.generated.bin", "./nethttp")
+	return []string{"./nethttp.generated.bin"}
+}
+
+// scenario is a situation in which all frameworks must behave the same.
+type scenario struct {
+	name  string
+	run   func(*testing.T, *shop)
+	needs []feature
+}
+
+func needs(name string, run func(*testing.T, *shop), features ...feature) scenario {
+	return scenario{name, run, features}
+}
+
+var scenarios = []scenario{
+	needs("LogInAndOut", logInAndOut),
+	needs("LoginReplacesTheSession", loginReplacesTheSession),
+	needs("DoubleClick", doubleClick, ownSessions),
+	needs("FailedLoginCanBeRepeated", failedLoginCanBeRepeated, ownSessions),
+	needs("LateRequest", lateRequest),
+	needs("RequestInFlight", requestInFlight),
+	needs("LateRequestOfThePreviousUser", lateRequestOfThePreviousUser),
+	needs("EndedSessionBecomesAGuest", endedSessionBecomesAGuest),
+	needs("LogOutEverywhere", logOutEverywhere),
+	needs("LogOutOthers", logOutOthers, ownSessions),
+	needs("Devices", devices),
+	needs("DevicesOfAGuest", devicesOfAGuest),
+
+	needs("WritableFields", writableFields, ownSessions),
+	needs("OlderNodes", olderNodes, ownSessions),
+	needs("StepUp", requireStepUp, stepUp),
+	needs("ImpersonatorIsLimited", impersonatorIsLimited, ownSessions),
+	needs("StaffReturnsToItsOwnSession", staffReturnsToItsOwnSession, ownSessions, impersonation),
+	needs("OtherOrigins", otherOrigins, originCheck),
+	needs("ReactOnATrustedOrigin", reactOnATrustedOrigin, ownSessions, reactRoutes),
+	needs("TenantKeys", tenantKeys, ownSessions),
+
+	needs("DefaultCookie", defaultCookie, ownSessions),
+	needs("ConfiguredCookie", configuredCookie, ownSessions),
+	needs("PartitionedCookie", partitionedCookie, ownSessions),
+	needs("SeveralCookies", severalCookies, ownSessions),
+	needs("Caches", caches, cacheHeaders),
+	needs("ErrorPageBringsTheNewToken", errorPageBringsTheNewToken, stepUp, errorPageCookie),
+	needs("LoginAfterTheResponseHasBegun", loginAfterTheResponseHasBegun, ownSessions, streamedLogin),
+	needs("AddressWithoutAProxy", addressWithoutAProxy, ownSessions, clientAddresses),
+	needs("AddressBehindAProxy", addressBehindAProxy, ownSessions),
+
+	needs("OtherProcessSeesTheWrite", otherProcessSeesTheWrite),
+	needs("Outage", outage, outageStatus),
+	needs("WrongKey", wrongKey),
+	needs("ShutdownWithAnOpenStream", shutdownWithAnOpenStream, ownSessions, reactRoutes),
+	needs("Remember", remember, ownSessions), // last, because it waits until its tokens are old enough to be rotated
+}
+
+func TestFrameworks(t *testing.T) {
+	t.Parallel()
+	cluster := nodes.Start(t, "--protected-keys", "role")
+	for _, f := range frameworks {
+		t.Run(f.name, func(t *testing.T) {
+			t.Parallel()
+			s := openShop(t, f, cluster)
+			for _, each := range scenarios {
+				t.Run(each.name, func(t *testing.T) {
+					for _, needed := range each.needs {
+						if why, lacks := f.lacks[needed]; lacks {
+							t.Skipf("%s lacks %s: %s", f.name, needed, why)
+						}
+					}
+					each.run(t, s)
+				})
+			}
+		})
+	}
+}
+
+func TestFrameworks_LeaderDies(t *testing.T) {
+	t.Parallel()
+	cluster := nodes.Start(t)
+	var browsers []*browser
+	for _, f := range frameworks {
+		browsers = append(browsers, openShop(t, f, cluster).loggedIn(t, newUser()))
+	}
+	cluster.Leader(t).Kill()
+	for i, b := range browsers {
+		t.Log(frameworks[i].name)
+		b.patch("theme", "dark").want(200)
+		b.get("/account").want(200).wantData(`{"theme":"dark"}`)
+	}
+}

@@ -1,0 +1,12 @@
+module github.com/holdfastdb/holdfast/client/frameworks
+
+go 1.26.0
+
+require (
+	github.com/gorilla/handlers v1.5.2
+	github.com/holdfastdb/holdfast/client v0.0.0
+)
+
+require github.com/felixge/httpsnoop v1.1.0 // indirect
+
+replace github.com/holdfastdb/holdfast/client => ..
