@@ -2,6 +2,7 @@
 
 import asyncio
 
+import holdfast_client.asgi  # needs no framework
 from holdfast_client import AsyncHoldfast, Holdfast
 
 sessions = Holdfast().sessions
