@@ -46,7 +46,9 @@ func (h *history) checkResponse(x *exchange) {
 	case admitted:
 		// A repetition gets the stored outcome, even if the first attempt has ended its session or login.
 		repeats := x.replay && (x.caller.login != nil || x.caller.othersGood(0) != no)
-		if x.verdict == no && !repeats || x.status >= http.StatusInternalServerError {
+		// A login ignores a token whose session has ended, which may have happened while the login waited.
+		now, _ := h.model.judge(x.request, h.lag(x))
+		if max(x.verdict, now) == no && !repeats || x.status >= http.StatusInternalServerError {
 			h.fatalf("the model forbids this response")
 		}
 		h.checkContent(x, x.body)

@@ -192,7 +192,8 @@ func create(m *model, r *request, lag time.Duration) (verdict, effect) {
 		}
 		if own := c.own(); own != nil {
 			mayReplace := min(onlyIf(own.staff == nil && (own.user == "" || own.user == r.user)), m.mayWrite(c, own, r.field))
-			v = min(v, max(yes-replaced, mayReplace))
+			isLive := min(c.tokenGood(max(lag, replicationLag)), sureIf(!own.mayEnd)) // a node checks this with a local read
+			v = min(v, max(yes-isLive, mayReplace))
 		}
 	}
 	if replaced == yes {
