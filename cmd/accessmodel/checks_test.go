@@ -46,9 +46,10 @@ func (h *history) checkResponse(x *exchange) {
 	case admitted:
 		// A repetition gets the stored outcome, even if the first attempt has ended its session or login.
 		repeats := x.replay && (x.caller.login != nil || x.caller.othersGood(0) != no)
-		// A login ignores a token whose session has ended, which may have happened while the login waited.
-		now, _ := h.model.judge(x.request, h.lag(x))
-		if max(x.verdict, now) == no && !repeats || x.status >= http.StatusInternalServerError {
+		if x.verdict == no && x.op.id == "createSession" {
+			h.judge(x) // a login ignores a token whose session has ended, which may have happened while the login waited
+		}
+		if x.verdict == no && !repeats || x.status >= http.StatusInternalServerError {
 			h.fatalf("the model forbids this response")
 		}
 		h.checkContent(x, x.body)
