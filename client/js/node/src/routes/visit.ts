@@ -30,14 +30,17 @@ export interface Visit<Data extends object = AnyData> {
   shortToken(wanted: ShortTokenRequest): Promise<ShortToken>;
   /**
    * Returns the response with the session's cookies, and with headers that keep caches from giving it to other visitors.
-   * If the request hasn't used the session, nothing changes.
+   * It adds those even if the visit is unused, because a streamed part of the page or a subrequest may use the session.
    */
   finish(response: Response): Response;
 }
 
 export interface VisitOptions {
-  /** The visitor's IP address, if the framework knows it. Default: see the options `clientIP` and `trustedProxies`. */
-  address?: string | undefined;
+  /**
+   * Returns the visitor's IP address, if the framework knows it. It is called only if the request uses the session, and
+   * may throw. Default: see the options `clientIP` and `trustedProxies`.
+   */
+  address?: (() => string | undefined) | undefined;
   /**
    * Throws or returns the framework's HTTP error. The functions then throw that error if nobody is signed in (401), a
    * request is rejected (such as 403), or no node can answer (503). Default: they throw a HoldfastError with that `status`.
@@ -54,13 +57,11 @@ export function visitOf<Data extends object>(
   { address, httpError, response, checksOrigin }: VisitOptions & { checksOrigin: boolean },
 ): Visit<Data> {
   const cookies = new Headers();
-  let isUsed = false;
   let isFinished = false;
   const use = async <Result>(work: (browser: Browser<Data>) => Promise<Result>): Promise<Result> => {
-    isUsed = true;
     try {
       const own = request.headers instanceof Headers ? cookies : undefined;
-      const browser = browserOf(application, request, response ?? own, { address, isAnswered: isFinished });
+      const browser = browserOf(application, request, response ?? own, { address: tryTo(address), isAnswered: isFinished });
       if (checksOrigin) {
         browser.checkOrigin(request.method);
       }
@@ -82,9 +83,6 @@ export function visitOf<Data extends object>(
     shortToken: (wanted) => use((browser) => application.shortToken(browser, wanted)),
     finish(given) {
       isFinished = true;
-      if (!isUsed) {
-        return given;
-      }
       const finished = changeable(given);
       const lines = cookies.getSetCookie();
       lines.forEach((line) => finished.headers.append("Set-Cookie", line));
@@ -92,6 +90,15 @@ export function visitOf<Data extends object>(
       return finished;
     },
   };
+}
+
+/** SvelteKit, for example, throws instead of returning an address while it prerenders, or after a disconnect. */
+function tryTo(find: VisitOptions["address"]): string | undefined {
+  try {
+    return find?.();
+  } catch {
+    return undefined;
+  }
 }
 
 /**
