@@ -56,7 +56,7 @@ var allowedImports = map[string][]string{
 	"cmd/simulate":    {"session", "storage", "snapshot", "cluster", "fsm", machine, "api", "scripts"},
 	"cmd/holdfast": {
 		"session", "storage", boltfile, "snapshot", "cluster", clusterStatus, format, "api", durable, textfile, "cmd/load",
-		internal + "node", internal + "datadir", internal + "checks", internal + "health", internal + "devcluster", internal + "remote", internal + "output",
+		internal + "config", internal + "node", internal + "datadir", internal + "checks", internal + "health", internal + "devcluster", internal + "remote", internal + "output",
 		internal + "lifecycle", internal + "settings", internal + "archive", internal + "clusterops", internal + "sessionops", internal + "migrate", testkit,
 	},
 	internal + "output":    nil,
@@ -64,13 +64,15 @@ var allowedImports = map[string][]string{
 	internal + "settings":  {textfile},
 	internal + "remote":    {"session", "api", "cluster", internal + "output", internal + "settings"},
 	internal + "datadir":   {"cluster", machine, "storage", boltfile, durable, textfile, internal + "output"},
+	internal + "config":    {"session", "api", "cluster", internal + "datadir", internal + "settings"},
 	internal + "node": {
+		internal + "config",
 		"session", "storage", boltfile, "cluster", clusterStatus, "fsm", machine, format, "api", documents, webhooks, console, "api/redis", durable, textfile,
 		internal + "datadir", internal + "lifecycle", internal + "output", internal + "settings", internal + "health", testkit,
 	},
 	internal + "health": {clusterStatus, webhooks, textfile, internal + "output", testkit},
 	internal + "checks": {
-		"cluster", clusterStatus, "api", webhooks, durable, textfile, internal + "health", internal + "node", internal + "datadir", internal + "remote", internal + "output",
+		"cluster", clusterStatus, "api", webhooks, durable, textfile, internal + "health", internal + "config", internal + "datadir", internal + "remote", internal + "output",
 		internal + "settings", testkit,
 	},
 	internal + "devcluster": {
@@ -85,7 +87,7 @@ var allowedImports = map[string][]string{
 	},
 	internal + "migrate": {"session", "api/resp", internal + "output", internal + "lifecycle", internal + "settings", testkit},
 	testkit:              {clusterStatus, "snapshot", "scripts"},
-	nodetest:             {clusterStatus, "api", internal + "node", internal + "devcluster", internal + "remote", internal + "lifecycle", testkit},
+	nodetest:             {clusterStatus, "api", internal + "config", internal + "node", internal + "devcluster", internal + "remote", internal + "lifecycle", testkit},
 }
 
 const (

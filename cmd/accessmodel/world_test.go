@@ -19,6 +19,7 @@ import (
 
 	"github.com/holdfastdb/holdfast/cluster/pki"
 	"github.com/holdfastdb/holdfast/cluster/wire/simnet"
+	"github.com/holdfastdb/holdfast/cmd/internal/config"
 	"github.com/holdfastdb/holdfast/cmd/internal/node"
 	"github.com/holdfastdb/holdfast/scripts/harness/must"
 )
@@ -66,7 +67,7 @@ func (w *world) write(name, text string) {
 }
 
 func (w *world) start(id string) {
-	cfg, faults := node.ParseConfig(append([]string{
+	cfg, faults := config.Parse(append([]string{
 		"--node-id", id, "--data-dir", w.path(id), "--bootstrap-expect", "3", "--cluster-key-file", w.path(id + ".key"), "--keys-file", w.path("keys.json"),
 		"--cluster-addr", "127.0.0.1:1", "--gossip-addr", "127.0.0.1:2", "--http-addr", "127.0.0.1:3", "--redis-addr", "127.0.0.1:4", "--console-addr", "127.0.0.1:5",
 		"--jwt-issuer", issuer, "--jwt-audience", "shop", "--jwt-jwks-file", w.path("jwks.json"), "--jwt-tenant-claim", "org", "--jwt-max-lifetime", "13h",
@@ -75,12 +76,12 @@ func (w *world) start(id string) {
 		"--disk-reserve-bytes", "0", "--disk-low-bytes", "0", "--drain-wait", "0s",
 	}, w.flags...), nil)
 	must.Do(w.t, errors.Join(faults...))
-	cfg.Simulation = &node.Simulation{Network: w.net.Node(id), Peers: simnet.Gossip(nodeIDs), MaxIdempotencyKeys: maxIdempotencyKeys}
+	sim := node.Simulation{Network: w.net.Node(id), Peers: simnet.Gossip(nodeIDs), MaxIdempotencyKeys: maxIdempotencyKeys}
 	log := slog.New(slog.DiscardHandler)
 	if os.Getenv("HOLDFAST_TEST_LOG") != "" {
 		log = slog.New(slog.NewTextHandler(os.Stderr, nil)).With("node", id)
 	}
-	server := must.Get(node.Open(cfg, log, prometheus.NewRegistry()))(w.t)
+	server := must.Get(sim.Open(cfg, log, prometheus.NewRegistry()))(w.t)
 	ctx, cancel := context.WithCancel(context.Background())
 	ended := make(chan error, 1)
 	go func() { ended <- errors.Join(server.Run(ctx), server.Close()) }()

@@ -14,7 +14,7 @@ import (
 
 	"golang.org/x/sys/unix"
 
-	"github.com/holdfastdb/holdfast/cmd/internal/node"
+	"github.com/holdfastdb/holdfast/cmd/internal/config"
 )
 
 // fatalEnds are functions that crash the process, as a bug in Go code would. The test runs each of them in a process of its
@@ -26,7 +26,7 @@ var fatalEnds = map[string]func(){
 		select {}
 	},
 	"nil pointer": func() {
-		var none *node.Config
+		var none *config.Config
 		none.NodeID = "x"
 	},
 	"stack overflow": func() {

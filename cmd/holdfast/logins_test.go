@@ -21,7 +21,7 @@ import (
 	"github.com/golang-jwt/jwt/v5"
 
 	"github.com/holdfastdb/holdfast/api/auth"
-	"github.com/holdfastdb/holdfast/cmd/internal/node"
+	"github.com/holdfastdb/holdfast/cmd/internal/config"
 	"github.com/holdfastdb/holdfast/scripts/harness/must"
 )
 
@@ -306,7 +306,7 @@ func TestLoginsOfEachProviderWorkAsDocumented(t *testing.T) {
 				row[0] = p.flags(row[0])
 			}
 			standIn(t, key, p.pages)
-			cfg, _ := node.ParseConfig(strings.Fields(row[0]), nil)
+			cfg, _ := config.Parse(strings.Fields(row[0]), nil)
 			logins := must.Get(auth.OpenLogins(must.Get(cfg.Logins())(t)))(t)
 			defer logins.Close()
 			login, err := logins.Verify(t.Context(), issue(t, key, p.header, p.claims, nil))

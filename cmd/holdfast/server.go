@@ -7,12 +7,13 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/holdfastdb/holdfast/cmd/internal/checks"
+	"github.com/holdfastdb/holdfast/cmd/internal/config"
 	"github.com/holdfastdb/holdfast/cmd/internal/node"
 	"github.com/holdfastdb/holdfast/cmd/internal/settings"
 )
 
 func (p *program) serverVerb() *cobra.Command {
-	cfg := &node.Config{Version: versionText()}
+	cfg := &config.Config{Version: versionText()}
 	var notes []settings.Note
 	return p.command(verb{
 		use: "server", short: "run one node",

@@ -7,7 +7,7 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/holdfastdb/holdfast/cmd/internal/node"
+	"github.com/holdfastdb/holdfast/cmd/internal/config"
 )
 
 func TestDoctorReachesTheProviderOfTheConsole(t *testing.T) {
@@ -25,7 +25,7 @@ func TestDoctorReachesTheProviderOfTheConsole(t *testing.T) {
 		provider.URL + "/staff": "staff log in to the web console at " + provider.URL + "/authorize",
 		provider.URL + "/other": "nobody can log in to the web console at " + provider.URL + "/other: ",
 	} {
-		checks := &localChecks{cfg: node.Config{ConsoleOIDCIssuer: issuer, ConsoleOIDCClientID: "console"}}
+		checks := &localChecks{cfg: config.Config{ConsoleOIDCIssuer: issuer, ConsoleOIDCClientID: "console"}}
 		text := ""
 		for _, finding := range checks.consoleLogins(t.Context()) {
 			text += finding.Text

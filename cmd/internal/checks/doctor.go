@@ -7,7 +7,7 @@ import (
 	"slices"
 	"time"
 
-	"github.com/holdfastdb/holdfast/cmd/internal/node"
+	"github.com/holdfastdb/holdfast/cmd/internal/config"
 	"github.com/holdfastdb/holdfast/cmd/internal/output"
 	"github.com/holdfastdb/holdfast/cmd/internal/remote"
 	"github.com/holdfastdb/holdfast/cmd/internal/settings"
@@ -20,7 +20,7 @@ const doctorTimeout = 3 * time.Second
 // checks of a running cluster.
 type Doctor struct {
 	remote.Remote
-	Server node.Config
+	Server config.Config
 	Notes  []settings.Note
 
 	noServerFlags bool // Server comes from variables or from a running server, not from the command line

@@ -16,10 +16,10 @@ import (
 	"time"
 
 	"github.com/holdfastdb/holdfast/cluster/clusterstatus"
+	"github.com/holdfastdb/holdfast/cmd/internal/config"
 	"github.com/holdfastdb/holdfast/cmd/internal/datadir"
 	"github.com/holdfastdb/holdfast/cmd/internal/devcluster"
 	"github.com/holdfastdb/holdfast/cmd/internal/health"
-	"github.com/holdfastdb/holdfast/cmd/internal/node"
 	"github.com/holdfastdb/holdfast/cmd/internal/testkit"
 	"github.com/holdfastdb/holdfast/scripts/harness/must"
 	"github.com/holdfastdb/holdfast/storage/textfile/textfiletest"
@@ -35,7 +35,7 @@ func healthy(t *testing.T) *localChecks {
 	ports := testkit.FreePorts(t, 3)
 	data := filepath.Join(files.Dir, "n1")
 	must.Do(t, os.Mkdir(data, 0o700))
-	cfg, faults := node.ParseConfig([]string{
+	cfg, faults := config.Parse([]string{
 		"--node-id", "n1", "--data-dir", data, "--http-addr", ports[0], "--cluster-addr", ports[1], "--gossip-addr", ports[2],
 		"--cluster-key-file", files.ClusterKey(), "--keys-file", files.Keys(), "--bootstrap-expect", "1",
 		"--jwt-issuer", devcluster.Issuer, "--jwt-audience", devcluster.Audience, "--jwt-jwks-file", files.Jwks(),

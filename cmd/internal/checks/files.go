@@ -12,8 +12,8 @@ import (
 	"time"
 
 	"github.com/holdfastdb/holdfast/api/auth"
+	"github.com/holdfastdb/holdfast/cmd/internal/config"
 	"github.com/holdfastdb/holdfast/cmd/internal/health"
-	"github.com/holdfastdb/holdfast/cmd/internal/node"
 	"github.com/holdfastdb/holdfast/cmd/internal/output"
 	"github.com/holdfastdb/holdfast/storage/textfile/pemfile"
 	"github.com/holdfastdb/holdfast/storage/textfile/provided"
@@ -36,7 +36,7 @@ func (c *localChecks) keysFile() []health.Finding {
 		return nil
 	}
 	keys, err := auth.ListKeys(path)
-	if path == node.DefaultKeysFile && errors.Is(err, fs.ErrNotExist) {
+	if path == config.DefaultKeysFile && errors.Is(err, fs.ErrNotExist) {
 		return nil // the cluster stores the keys
 	}
 	if err != nil {

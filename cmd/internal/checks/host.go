@@ -9,16 +9,16 @@ import (
 	"time"
 
 	"github.com/holdfastdb/holdfast/cluster/pki"
+	"github.com/holdfastdb/holdfast/cmd/internal/config"
 	"github.com/holdfastdb/holdfast/cmd/internal/datadir"
 	"github.com/holdfastdb/holdfast/cmd/internal/health"
-	"github.com/holdfastdb/holdfast/cmd/internal/node"
 	"github.com/holdfastdb/holdfast/storage/durable"
 )
 
 // localChecks checks whether a server with the given configuration can run on this machine. Tests replace the functions
 // that ask the operating system.
 type localChecks struct {
-	cfg    node.Config
+	cfg    config.Config
 	failed bool // a server with this configuration has just failed to start
 
 	now         func() time.Time
@@ -35,7 +35,7 @@ type localChecks struct {
 	keys []string
 }
 
-func NewLocalChecks(cfg node.Config) *localChecks {
+func NewLocalChecks(cfg config.Config) *localChecks {
 	group := strconv.Itoa(os.Getegid())
 	if known, err := user.LookupGroupId(group); err == nil {
 		group = known.Name
@@ -48,7 +48,7 @@ func NewLocalChecks(cfg node.Config) *localChecks {
 
 // Explain returns what keeps a server on this machine from starting or, if it has started, from becoming ready. Only a server
 // that has failed calls it: it has the same user, settings, sandbox and mounts as the failure, but some checks take seconds.
-func Explain(ctx context.Context, cfg node.Config, started bool) []health.Finding {
+func Explain(ctx context.Context, cfg config.Config, started bool) []health.Finding {
 	c := NewLocalChecks(cfg)
 	c.failed = !started
 	if !started { // a slow disk does not keep it from starting
@@ -80,7 +80,7 @@ func (c *localChecks) configuration() []health.Finding {
 		return []health.Finding{health.Well("config", "the flags are valid")}
 	}
 	var found []health.Finding
-	for _, fault := range node.FaultsOf(err) {
+	for _, fault := range config.FaultsOf(err) {
 		found = append(found, health.Failure("config", "correct this flag: the server does not start with it", "%s", fault))
 	}
 	return found

@@ -13,8 +13,8 @@ import (
 	"strings"
 	"syscall"
 
+	"github.com/holdfastdb/holdfast/cmd/internal/config"
 	"github.com/holdfastdb/holdfast/cmd/internal/health"
-	"github.com/holdfastdb/holdfast/cmd/internal/node"
 	"github.com/holdfastdb/holdfast/cmd/internal/remote"
 	"github.com/holdfastdb/holdfast/cmd/internal/settings"
 )
@@ -87,7 +87,7 @@ func (c *Plugin) FindOwnNode(environ []string) {
 // nodeAddr returns the URL of a node on this machine that was started with the given arguments and environment. It returns ""
 // if they do not describe a node.
 func nodeAddr(args, environ []string) string {
-	cfg, _ := node.ParseConfig(args, environ) // the node runs, even if somebody has made a mistake in its file since
+	cfg, _ := config.Parse(args, environ) // the node runs, even if somebody has made a mistake in its file since
 	if args == nil && !(&Doctor{Server: cfg}).Local() {
 		return ""
 	}
@@ -96,7 +96,7 @@ func nodeAddr(args, environ []string) string {
 
 // ownURL returns the URL at which this machine reaches its own node. A server that listens on all addresses is reached at 127.0.0.1,
 // because an image without /etc/hosts does not know the name localhost.
-func ownURL(cfg node.Config) string {
+func ownURL(cfg config.Config) string {
 	host, port, _ := net.SplitHostPort(cfg.HTTPAddr) // no server runs with an invalid address
 	if ip := net.ParseIP(host); host == "" || ip != nil && ip.IsUnspecified() {
 		host = "127.0.0.1"

@@ -9,8 +9,8 @@ import (
 	"strconv"
 	"strings"
 
+	"github.com/holdfastdb/holdfast/cmd/internal/config"
 	"github.com/holdfastdb/holdfast/cmd/internal/health"
-	"github.com/holdfastdb/holdfast/cmd/internal/node"
 	"github.com/holdfastdb/holdfast/cmd/internal/settings"
 )
 
@@ -44,7 +44,7 @@ func unitServer(ctx context.Context) (args, environ []string) {
 // completeSettings adds what this process cannot know. In a container, the server may have further settings in its arguments. On a
 // machine with the systemd unit, the unit sets the data directory, and its server has all settings.
 func (d *Doctor) completeSettings(ctx context.Context) {
-	fromVariables, _ := node.ParseConfig(nil, os.Environ())
+	fromVariables, _ := config.Parse(nil, os.Environ())
 	d.noServerFlags = reflect.DeepEqual(d.Server, fromVariables)
 	var args, environ []string
 	switch {
@@ -54,7 +54,7 @@ func (d *Doctor) completeSettings(ctx context.Context) {
 		args, environ = unitServer(ctx)
 	}
 	if args != nil {
-		d.Server, _ = node.ParseConfig(args, environ) // the server runs with them, so they are valid
+		d.Server, _ = config.Parse(args, environ) // the server runs with them, so they are valid
 	}
 	if d.Server.NodeID == "" || d.Server.DataDir != "" {
 		return

@@ -12,7 +12,7 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/holdfastdb/holdfast/cmd/internal/node"
+	"github.com/holdfastdb/holdfast/cmd/internal/config"
 	"github.com/holdfastdb/holdfast/cmd/internal/testkit"
 	"github.com/holdfastdb/holdfast/scripts/harness/must"
 )
@@ -41,7 +41,7 @@ func TestDoctorWithoutFlagsAsksTheNodeThatTheUnitRuns(t *testing.T) {
 	t.Setenv("PATH", dir)
 
 	d := &Doctor{}
-	d.Server, _ = node.ParseConfig(nil, os.Environ())
+	d.Server, _ = config.Parse(nil, os.Environ())
 	d.completeSettings(t.Context())
 	if found := d.ExamineOwnCluster(t.Context()); len(found) == 0 || !strings.Contains(found[0].Text, pages.URL+" is not ready") {
 		t.Errorf("%+v", found)

@@ -16,8 +16,8 @@ import (
 
 	"github.com/holdfastdb/holdfast/api/auth"
 	"github.com/holdfastdb/holdfast/cluster/pki"
+	"github.com/holdfastdb/holdfast/cmd/internal/config"
 	"github.com/holdfastdb/holdfast/cmd/internal/datadir"
-	"github.com/holdfastdb/holdfast/cmd/internal/node"
 	"github.com/holdfastdb/holdfast/scripts/harness/must"
 )
 
@@ -92,7 +92,7 @@ func devClusterIn(t *testing.T, dir string, nodes int) *localCluster {
 func TestDevGivesItsServersFlagsWithoutFault(t *testing.T) {
 	c := devClusterIn(t, t.TempDir(), 3)
 	for i, n := range c.nodes {
-		cfg, faults := node.ParseConfig(n.args[1:], nil)
+		cfg, faults := config.Parse(n.args[1:], nil)
 		if faults != nil || cfg.Validate() != nil {
 			t.Fatal(faults, cfg.Validate())
 		}
@@ -118,7 +118,7 @@ func TestServersGetTheUsersFlags(t *testing.T) {
 	c := devClusterIn(t, t.TempDir(), 2)
 	c.flags.ServerFlags = []string{"--zone", "zone-of-{node}", "--drain-timeout=7s"}
 	for i, zone := range []string{"zone-of-n1", "zone-of-n2"} {
-		cfg, faults := node.ParseConfig(newServer(c, "holdfast", i).args[1:], nil)
+		cfg, faults := config.Parse(newServer(c, "holdfast", i).args[1:], nil)
 		if faults != nil || cfg.Zone != zone || cfg.DrainTimeout != 7*time.Second {
 			t.Errorf("node %d has zone %q and drain timeout %s: %v", i, cfg.Zone, cfg.DrainTimeout, faults)
 		}
@@ -130,7 +130,7 @@ func TestTheUsersLoginProviderTakesThePlaceOfTheIssuerOfDev(t *testing.T) {
 	const mine = "https://sso.shop.example"
 	for _, issuer := range [][]string{{"--jwt-issuer", mine}, {"--jwt-issuer=" + mine}} {
 		c.flags.ServerFlags = append(issuer, "--jwt-audience", "shop-web")
-		cfg, faults := node.ParseConfig(newServer(c, "holdfast", 0).args[1:], nil)
+		cfg, faults := config.Parse(newServer(c, "holdfast", 0).args[1:], nil)
 		if faults != nil || cfg.Validate() != nil || !slices.Equal(cfg.JWTIssuer, []string{mine}) || !slices.Equal(cfg.JWTAudience, []string{"shop-web"}) {
 			t.Errorf("%q: %q, %q, %v, %v", issuer, cfg.JWTIssuer, cfg.JWTAudience, faults, cfg.Validate())
 		}

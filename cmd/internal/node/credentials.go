@@ -9,13 +9,10 @@ import (
 	"time"
 
 	"github.com/holdfastdb/holdfast/api/auth"
+	"github.com/holdfastdb/holdfast/cmd/internal/config"
 	"github.com/holdfastdb/holdfast/cmd/internal/output"
 	"github.com/holdfastdb/holdfast/storage/textfile/provided"
 )
-
-// DefaultKeysFile is the keys file that the container image and the packages name in HOLDFAST_KEYS_FILE. It need not exist, as the
-// cluster stores keys itself. Any other path is an operator's choice, and a missing file there is an error.
-const DefaultKeysFile = "/etc/holdfast/keys.json"
 
 // credentials holds what is read from files that an operator may change while the server runs: service and operator keys,
 // the key sets of login issuers, and the TLS certificate.
@@ -29,20 +26,14 @@ type credentials struct {
 	log         *slog.Logger
 }
 
-// ProvidedFiles returns the paths of all files with keys and certificates that a running server reads again.
-func (c Config) ProvidedFiles() []string {
-	files := append([]string{c.KeysFile, c.ClusterKeyFile, c.TLSCert, c.TLSKey, c.ClusterCA, c.ClusterCert, c.ClusterCertKey}, c.JWTJWKSFile...)
-	return slices.DeleteFunc(files, isEmpty)
-}
-
 func isEmpty(path string) bool { return path == "" }
 
-func openCredentials(cfg Config, log *slog.Logger) (*credentials, error) {
+func openCredentials(cfg config.Config, log *slog.Logger) (*credentials, error) {
 	c := &credentials{files: cfg.ProvidedFiles(), onSignal: slices.DeleteFunc(append([]string{cfg.KeysFile}, cfg.JWTJWKSFile...), isEmpty), log: log}
 	times := c.changeTimes()
 	c.loaded.Store(&times)
 	open := auth.OpenKeys
-	if cfg.KeysFile == "" || cfg.KeysFile == DefaultKeysFile {
+	if cfg.KeysFile == "" || cfg.KeysFile == config.DefaultKeysFile {
 		open = auth.OpenOptionalKeys
 	}
 	var err error

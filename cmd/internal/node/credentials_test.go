@@ -8,17 +8,19 @@ import (
 	"path/filepath"
 	"strings"
 	"testing"
+
+	"github.com/holdfastdb/holdfast/cmd/internal/config"
 )
 
 func TestOnlyAKeysFileThatAnOperatorHasChosenMustExist(t *testing.T) {
 	for _, file := range []string{"../../../deploy/docker/Dockerfile", "../../../deploy/systemd/holdfast.env"} {
 		text, err := os.ReadFile(file)
-		if err != nil || !strings.Contains(string(text), "HOLDFAST_KEYS_FILE="+DefaultKeysFile+"\n") {
-			t.Errorf("%s does not name %s: %v", file, DefaultKeysFile, err)
+		if err != nil || !strings.Contains(string(text), "HOLDFAST_KEYS_FILE="+config.DefaultKeysFile+"\n") {
+			t.Errorf("%s does not name %s: %v", file, config.DefaultKeysFile, err)
 		}
 	}
-	for path, missing := range map[string]bool{"": false, DefaultKeysFile: false, filepath.Join(t.TempDir(), "kyes.json"): true} {
-		c, err := openCredentials(Config{KeysFile: path}, slog.New(slog.DiscardHandler))
+	for path, missing := range map[string]bool{"": false, config.DefaultKeysFile: false, filepath.Join(t.TempDir(), "kyes.json"): true} {
+		c, err := openCredentials(config.Config{KeysFile: path}, slog.New(slog.DiscardHandler))
 		if errors.Is(err, fs.ErrNotExist) != missing {
 			t.Errorf("%q: %v", path, err)
 		}

@@ -4,10 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"io/fs"
 	"log/slog"
-	"math"
-	"path/filepath"
 	"sync/atomic"
 	"syscall"
 	"time"
@@ -16,7 +13,6 @@ import (
 	"github.com/holdfastdb/holdfast/cmd/internal/datadir"
 	"github.com/holdfastdb/holdfast/cmd/internal/health"
 	"github.com/holdfastdb/holdfast/cmd/internal/lifecycle"
-	"github.com/holdfastdb/holdfast/cmd/internal/settings"
 )
 
 const (
@@ -26,38 +22,6 @@ const (
 	// node could take it.
 	giveWayPause = 10 * time.Second
 )
-
-// fitDisk lowers the defaults that would fill a disk below 1 GiB, or make it seem nearly full while it is empty. Values that an
-// operator has set stay as they are.
-func (c *Config) fitDisk(read *settings.Reading, size int64) {
-	for _, s := range []struct {
-		name  string
-		value *int64
-		share int64
-	}{
-		{"disk-low-bytes", &c.DiskLowBytes, 4},
-		{"disk-reserve-bytes", &c.DiskReserveBytes, 16},
-		{"snapshot-bytes", &c.SnapshotBytes, 16},
-		{"trailing-bytes", &c.TrailingBytes, 16},
-	} {
-		if read.Former(s.name) == nil {
-			*s.value = min(*s.value, size/s.share)
-		}
-	}
-}
-
-// diskSize returns the size of the disk for a data directory that may not exist yet. If the size is unknown, it returns a large
-// number.
-func diskSize(dir string) int64 {
-	_, size, err := datadir.DiskSpace(dir)
-	switch {
-	case err == nil:
-		return size
-	case errors.Is(err, fs.ErrNotExist) && dir != filepath.Dir(dir):
-		return diskSize(filepath.Dir(dir))
-	}
-	return math.MaxInt64
-}
 
 // disk watches the free space of the data directory. On a full disk, writes fail at random and the leadership changes every
 // few seconds. This node therefore acts earlier: while less space is free than --disk-low-bytes says, it refuses writes that

@@ -12,10 +12,7 @@ import (
 	"testing/synctest"
 	"time"
 
-	"github.com/spf13/pflag"
-
 	"github.com/holdfastdb/holdfast/cmd/internal/datadir"
-	"github.com/holdfastdb/holdfast/cmd/internal/settings"
 )
 
 func TestADiskIsLowBelowTheMarkAndWellOnlyAQuarterAboveIt(t *testing.T) {
@@ -54,28 +51,6 @@ func TestADiskWithoutInodesOrQuotaIsFull(t *testing.T) {
 		d.stoppedBy(&fs.PathError{Op: "open", Path: "raft.journal", Err: errno})
 		if d.reserve.Kept.Load() == full || strings.Contains(said.String(), "df -i") != full {
 			t.Errorf("%v: the reserve is kept: %t, log:\n%s", errno, d.reserve.Kept.Load(), &said)
-		}
-	}
-}
-
-func TestDefaultsFitASmallDiskAndSetValuesStay(t *testing.T) {
-	for _, c := range []struct {
-		size int64
-		args []string
-		want [4]int64 // in MiB
-	}{
-		{size: 20 << 30, want: [4]int64{256, 64, 64, 64}},
-		{size: 1 << 30, want: [4]int64{256, 64, 64, 64}},
-		{size: 160 << 20, want: [4]int64{40, 10, 10, 10}},
-		{size: 160 << 20, args: []string{"--disk-low-bytes", "256MiB", "--snapshot-bytes=64MiB"}, want: [4]int64{256, 10, 64, 10}},
-	} {
-		var cfg Config
-		flags := settings.Of(pflag.NewFlagSet("server", pflag.ContinueOnError))
-		cfg.Flags(flags)
-		cfg.fitDisk(flags.Parse(c.args, nil, nil), c.size)
-		got := [4]int64{cfg.DiskLowBytes >> 20, cfg.DiskReserveBytes >> 20, cfg.SnapshotBytes >> 20, cfg.TrailingBytes >> 20}
-		if got != c.want {
-			t.Errorf("%d bytes, %v: %v MiB, want %v", c.size, c.args, got, c.want)
 		}
 	}
 }

@@ -18,12 +18,10 @@ const loginMargin = 10 * time.Minute
 
 func (s *Server) openSessions() (err error) {
 	cfg := fsm.Config{
-		Policy: s.cfg.policy(), LoginLifetime: s.cfg.JWTMaxLifetime + loginMargin, SweepInterval: s.cfg.SweepInterval,
+		Policy: s.cfg.Policy(), LoginLifetime: s.cfg.JWTMaxLifetime + loginMargin, SweepInterval: s.cfg.SweepInterval,
 		DiskLow: s.disk.low.Load, SealKeys: s.node.SealKeys, MaxStreams: s.cfg.MaxStreams, Rand: rand.Reader, Logger: s.log.With("component", "sessions"),
 		LogoutsFile: filepath.Join(s.cfg.DataDir, "logouts.json"), OnOverwrite: s.notices.overwrite.recorder(s.log),
-	}
-	if sim := s.cfg.Simulation; sim != nil {
-		cfg.MaxIdempotencyKeys = sim.MaxIdempotencyKeys
+		MaxIdempotencyKeys: s.sim.MaxIdempotencyKeys,
 	}
 	if s.sessions, err = fsm.Open(cfg, s.node, s.machine); err != nil {
 		return err
@@ -46,7 +44,7 @@ func (s *Server) openTokens() (err error) {
 }
 
 func (s *Server) openAPI() error {
-	cfg, err := s.cfg.api()
+	cfg, err := s.cfg.API()
 	if err != nil {
 		return err
 	}

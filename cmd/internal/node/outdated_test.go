@@ -7,6 +7,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/holdfastdb/holdfast/cmd/internal/config"
 	"github.com/holdfastdb/holdfast/cmd/internal/testkit"
 	"github.com/holdfastdb/holdfast/scripts/harness/must"
 )
@@ -23,7 +24,7 @@ func TestANodeKnowsWhichFilesItHasNotLoaded(t *testing.T) {
 	const none = `{"version":1,"keys":[]}`
 	write(keys, none, began)
 	write(logins, `{"keys":[{"kid":"a","kty":"OKP","crv":"Ed25519","x":"11qYAYKxCrfVS_7TyWQHOg7hcvPapiMlrwIaaPcHURo"}]}`, began)
-	c := must.Get(openCredentials(Config{
+	c := must.Get(openCredentials(config.Config{
 		KeysFile: keys, TLSCert: cert, TLSKey: key, JWTIssuer: []string{"https://id.example"}, JWTAudience: []string{"shop"}, JWTJWKSFile: []string{logins},
 	}, slog.New(slog.DiscardHandler)))(t)
 	defer c.close()

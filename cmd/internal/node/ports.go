@@ -21,23 +21,13 @@ type port struct {
 	}
 }
 
-// PortError says why a node cannot listen at the address that a flag sets.
-type PortError struct {
-	Flag, Addr string
-	Err        error
-}
-
-func (e *PortError) Error() string { return e.Flag + ": " + e.Err.Error() }
-
-func (e *PortError) Unwrap() error { return e.Err }
-
 // checkPorts returns an error if this node cannot listen on all of its addresses. It replaces port 0 of a client address with
 // the port that the system has chosen.
 //
 // checkPorts closes the ports again and only reserves them. While a node opens its table, which may take minutes, it must refuse
 // connections, so that clients and load balancers use another node.
 func (s *Server) checkPorts() error {
-	if s.cfg.Simulation != nil {
+	if s.sim.Network != nil {
 		return nil
 	}
 	var faults []error
@@ -61,38 +51,6 @@ func (s *Server) checkPorts() error {
 	return nil
 }
 
-// TryPorts listens for a moment on all addresses of a node, and returns those that fail. It replaces port 0 of a client address.
-func (c *Config) TryPorts() (faults []*PortError) {
-	clusterAddr, gossipAddr := c.ClusterAddr, c.GossipAddr // package cluster chooses a port for 0
-	for _, p := range []struct {
-		flag string
-		addr *string
-	}{
-		{"http-addr", &c.HTTPAddr},
-		{"redis-addr", &c.RedisAddr},
-		{"console-addr", &c.ConsoleAddr},
-		{"admin-addr", &c.AdminAddr},
-		{"cluster-addr", &clusterAddr},
-		{"gossip-addr", &gossipAddr},
-	} {
-		if *p.addr == "" {
-			continue
-		}
-		listener, err := listen(p.flag, *p.addr)
-		if err == nil {
-			defer listener.Close() // only at the end, so that a port that two flags name is noticed
-			*p.addr = listener.Addr().String()
-		}
-		if err == nil && p.flag == "gossip-addr" {
-			err = tryPacket(p.flag, *p.addr)
-		}
-		if fault, failed := errors.AsType[*PortError](err); failed {
-			faults = append(faults, fault)
-		}
-	}
-	return faults
-}
-
 // serveClients opens the ports of clients once this node has caught up, and serves them until the servers shut down. If ctx ends
 // before, the ports stay closed.
 func (s *Server) serveClients(ctx context.Context) {
@@ -103,7 +61,7 @@ func (s *Server) serveClients(ctx context.Context) {
 	var serving sync.WaitGroup
 	defer serving.Wait()
 	for _, p := range s.ports {
-		listener, err := s.cfg.listenForClients(p)
+		listener, err := s.listenForClients(p)
 		if err != nil {
 			s.fail(err)
 			return
@@ -142,25 +100,4 @@ func awaitCaughtUp(ctx context.Context, node interface {
 			led = time.Now()
 		}
 	}
-}
-
-func listen(flag, addr string) (net.Listener, error) {
-	// Go's default is multipath TCP. In older kernels, it lacks the socket options with which api.Server refuses new
-	// connections when it shuts down (api/httpconn/finish_linux.go).
-	var plain net.ListenConfig
-	plain.SetMultipathTCP(false)
-	listener, err := plain.Listen(context.Background(), "tcp", addr)
-	if err != nil {
-		return nil, &PortError{flag, addr, err}
-	}
-	return listener, nil
-}
-
-// tryPacket returns an error if this node cannot receive UDP packets at an address.
-func tryPacket(flag, addr string) error {
-	conn, err := net.ListenPacket("udp", addr)
-	if err != nil {
-		return &PortError{flag, addr, err}
-	}
-	return conn.Close()
 }

@@ -14,6 +14,7 @@ import (
 
 	"github.com/prometheus/client_golang/prometheus"
 
+	"github.com/holdfastdb/holdfast/cmd/internal/config"
 	"github.com/holdfastdb/holdfast/cmd/internal/node"
 	"github.com/holdfastdb/holdfast/cmd/internal/node/nodetest"
 	"github.com/holdfastdb/holdfast/cmd/internal/testkit"
@@ -31,7 +32,7 @@ func (f onLine) Write(line []byte) (int, error) {
 // open opens a node as `holdfast server` does. It calls logged for each line of the log.
 func open(t *testing.T, args []string, logged onLine) (*node.Server, error) {
 	t.Helper()
-	cfg, faults := node.ParseConfig(args, nil)
+	cfg, faults := config.Parse(args, nil)
 	if faults != nil {
 		t.Fatal(faults)
 	}

@@ -6,6 +6,8 @@ import (
 	"slices"
 	"sync"
 	"time"
+
+	"github.com/holdfastdb/holdfast/cmd/internal/config"
 )
 
 const (
@@ -25,19 +27,11 @@ type redisPort struct {
 }
 
 func (s *Server) ownRedisPort() redisPort {
-	addr := s.cfg.redisNodeAddr()
-	if !isReachable(addr) {
+	addr := s.cfg.RedisNodeAddr()
+	if !config.IsReachable(addr) {
 		addr = ""
 	}
 	return redisPort{s.cfg.NodeID, addr}
-}
-
-// redisNodeAddr returns the address of this node's Redis port for clients. It may lack a host.
-func (c Config) redisNodeAddr() string {
-	if c.RedisAddr == "" {
-		return ""
-	}
-	return cmp.Or(c.RedisAdvertiseAddr, c.reachable(c.RedisAddr))
 }
 
 // redisPorts are the known addresses of the members' Redis ports. A member of an older release does not answer, and counts as one

@@ -5,19 +5,14 @@ import (
 	"fmt"
 
 	"github.com/holdfastdb/holdfast/cluster"
+	"github.com/holdfastdb/holdfast/cmd/internal/config"
 	"github.com/holdfastdb/holdfast/cmd/internal/datadir"
-)
-
-// Values of --when-removed: what a node does when it learns that it was removed from the cluster.
-const (
-	whenRemovedStop   = "stop"
-	whenRemovedRejoin = "rejoin"
 )
 
 // prepareRejoin empties the data directory of a node that has stopped for the given reason, if the node is to join the
 // cluster again at its next start. The caller must have closed the node before. The result is the given error, with a note
 // about the data.
-func prepareRejoin(cfg Config, reason error) error {
+func prepareRejoin(cfg config.Config, reason error) error {
 	h := &datadir.Healing{Dir: cfg.DataDir}
 	note := "its old data were deleted (--when-removed rejoin), and it joins again at its next start"
 	switch {
@@ -25,7 +20,7 @@ func prepareRejoin(cfg Config, reason error) error {
 		// Only some files may be missing, or somebody may have replaced them by an old copy, also by that of another node.
 		h.Keep, h.Identity = true, true
 		note = "the remaining files in its data directory, if any, were moved to a folder damaged-TIME"
-	case errors.Is(reason, cluster.ErrRemoved) && cfg.WhenRemoved == whenRemovedRejoin:
+	case errors.Is(reason, cluster.ErrRemoved) && cfg.WhenRemoved == config.WhenRemovedRejoin:
 		h.Identity = true
 	default:
 		return reason

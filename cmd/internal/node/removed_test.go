@@ -7,6 +7,7 @@ import (
 	"testing"
 
 	"github.com/holdfastdb/holdfast/cluster"
+	"github.com/holdfastdb/holdfast/cmd/internal/config"
 	"github.com/holdfastdb/holdfast/scripts/harness/must"
 )
 
@@ -24,7 +25,7 @@ func TestANodeThatHasLostItsStorageFindsAnEmptyDirectoryAtItsNextStart(t *testin
 		t.Run(test.name, func(t *testing.T) {
 			dir := filepath.Join(t.TempDir(), "data")
 			must.Do(t, test.found(dir))
-			if err := prepareRejoin(Config{DataDir: dir}, errStorageLost); !errors.Is(err, errStorageLost) {
+			if err := prepareRejoin(config.Config{DataDir: dir}, errStorageLost); !errors.Is(err, errStorageLost) {
 				t.Error(err)
 			}
 			if _, err := os.Stat(filepath.Join(dir, cluster.RejoinFile)); err != nil {

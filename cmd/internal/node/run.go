@@ -11,6 +11,7 @@ import (
 
 	"github.com/coreos/go-systemd/v22/daemon"
 
+	"github.com/holdfastdb/holdfast/cmd/internal/config"
 	"github.com/holdfastdb/holdfast/cmd/internal/datadir"
 	"github.com/holdfastdb/holdfast/cmd/internal/health"
 	"github.com/holdfastdb/holdfast/cmd/internal/lifecycle"
@@ -115,7 +116,7 @@ func (s *Server) serveAdmin(server *http.Server) {
 	if s.cfg.AdminAddr == "" {
 		return
 	}
-	listener, err := listen("admin-addr", s.cfg.AdminAddr)
+	listener, err := config.Listen("admin-addr", s.cfg.AdminAddr)
 	if err == nil {
 		err = server.Serve(listener)
 	}

@@ -18,8 +18,6 @@ import (
 )
 
 const (
-	// minSchedule is the shortest time between two scheduled archives.
-	minSchedule = time.Minute
 	// scheduleRetry is the pause after a failed attempt.
 	scheduleRetry = time.Minute
 	// beginTimeout is how long an operator's request for an archive waits until the archive begins.

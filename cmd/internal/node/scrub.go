@@ -10,12 +10,8 @@ import (
 	"github.com/holdfastdb/holdfast/storage"
 )
 
-const (
-	// scrubPause is the pause between two parts of the log. Without pauses, a scrub would slow down requests.
-	scrubPause = 20 * time.Millisecond
-	// minScrubInterval is the shortest --scrub-interval.
-	minScrubInterval = time.Minute
-)
+// scrubPause is the pause between two parts of the log. Without pauses, a scrub would slow down requests.
+const scrubPause = 20 * time.Millisecond
 
 // scrub looks for bits that have flipped on the disk, which neither bbolt nor the disk detects by itself. It rereads the
 // table and the log at each --scrub-interval, and at once when an operator asks for it. If it finds damage, this node

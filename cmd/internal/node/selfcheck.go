@@ -3,9 +3,7 @@ package node
 import (
 	"context"
 	"log/slog"
-	"net/url"
 	"os"
-	"slices"
 	"strings"
 	"time"
 
@@ -15,7 +13,6 @@ import (
 	"github.com/holdfastdb/holdfast/cmd/internal/datadir"
 	"github.com/holdfastdb/holdfast/cmd/internal/health"
 	"github.com/holdfastdb/holdfast/cmd/internal/lifecycle"
-	"github.com/holdfastdb/holdfast/cmd/internal/settings"
 )
 
 const (
@@ -49,7 +46,11 @@ func logProblem(log *slog.Logger, f health.Finding) {
 }
 
 func (s *Server) findOwnProblems() []health.Finding {
-	found := append(s.credentials.outdated(), s.cfg.plaintextProviders()...)
+	found := s.credentials.outdated()
+	if plain := s.cfg.PlaintextProviders(); len(plain) > 0 {
+		found = append(found, health.Warning("issuer", "use https:// URLs in --jwt-issuer and --jwt-jwks-url",
+			"the login provider at %s has no TLS, so anyone on the network path can steal logins or replace its signing keys", strings.Join(plain, " and ")))
+	}
 	if s.cfg.ClusterCA != "" && !s.cfg.ClusterCAOnly {
 		found = append(found, health.Warning("certificate", "set --cluster-ca-only once all nodes have a --cluster-cert",
 			"it accepts nodes without a certificate from --cluster-ca, so these certificates add no protection yet"))
@@ -69,19 +70,6 @@ func (s *Server) findOwnProblems() []health.Finding {
 	}
 	families, _ := s.registry.Gather() // after an error, the result has the other metrics
 	return append(found, judgeMetrics(families, time.Now())...)
-}
-
-// plaintextProviders returns a finding if login providers on other machines have http:// URLs.
-func (c Config) plaintextProviders() []health.Finding {
-	plain := slices.DeleteFunc(slices.Concat(c.JWTIssuer, c.JWTJWKSURL), func(text string) bool {
-		u, err := url.Parse(text)
-		return err != nil || u.Scheme != "http" || settings.IsLoopback(u.Hostname())
-	})
-	if len(plain) == 0 {
-		return nil
-	}
-	return []health.Finding{health.Warning("issuer", "use https:// URLs in --jwt-issuer and --jwt-jwks-url",
-		"the login provider at %s has no TLS, so anyone on the network path can steal logins or replace its signing keys", strings.Join(plain, " and "))}
 }
 
 // judgeMetrics finds the problems that a node's own metrics show.

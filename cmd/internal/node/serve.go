@@ -16,6 +16,7 @@ import (
 	"github.com/prometheus/client_golang/prometheus/collectors"
 
 	"github.com/holdfastdb/holdfast/cluster"
+	"github.com/holdfastdb/holdfast/cmd/internal/config"
 	"github.com/holdfastdb/holdfast/cmd/internal/health"
 	"github.com/holdfastdb/holdfast/cmd/internal/lifecycle"
 	"github.com/holdfastdb/holdfast/cmd/internal/output"
@@ -23,13 +24,13 @@ import (
 )
 
 // Explain returns what keeps a node from starting or, if it has started, from becoming ready. It may take seconds.
-type Explain func(ctx context.Context, cfg Config, started bool) []health.Finding
+type Explain func(ctx context.Context, cfg config.Config, started bool) []health.Finding
 
 // Serve runs a node until ctx ends or the process gets a signal. Other programs parse stderr as a log. So Serve logs an
 // error as one message, and returns output.ErrReported instead of the error. After a failure it also logs what explain finds.
-func Serve(ctx context.Context, cfg Config, notes []settings.Note, explain Explain, stderr io.Writer) error {
+func Serve(ctx context.Context, cfg config.Config, notes []settings.Note, explain Explain, stderr io.Writer) error {
 	lifecycle.SurviveLostReaders() // without a log, a node can still serve
-	log, err := cfg.logger(stderr)
+	log, err := cfg.Logger(stderr)
 	if err != nil {
 		return err
 	}

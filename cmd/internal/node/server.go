@@ -20,6 +20,7 @@ import (
 	"github.com/holdfastdb/holdfast/api/tokens"
 	"github.com/holdfastdb/holdfast/api/webhooks"
 	"github.com/holdfastdb/holdfast/cluster"
+	"github.com/holdfastdb/holdfast/cmd/internal/config"
 	"github.com/holdfastdb/holdfast/cmd/internal/datadir"
 	"github.com/holdfastdb/holdfast/cmd/internal/health"
 	"github.com/holdfastdb/holdfast/cmd/internal/lifecycle"
@@ -32,7 +33,8 @@ import (
 
 // Server is one running node with all its parts.
 type Server struct {
-	cfg         Config
+	cfg         config.Config
+	sim         Simulation // zero in production
 	log         *slog.Logger
 	registry    *prometheus.Registry
 	credentials *credentials
@@ -81,11 +83,15 @@ type closer struct {
 // Open opens all parts of a node; Run then serves requests. If Open fails, it closes what it has opened. The registry
 // must not be shared with another Server. The caller registers metrics of the whole process, such as those of the Go
 // runtime.
-func Open(cfg Config, log *slog.Logger, registry *prometheus.Registry) (_ *Server, err error) {
+func Open(cfg config.Config, log *slog.Logger, registry *prometheus.Registry) (*Server, error) {
+	return open(cfg, Simulation{}, log, registry)
+}
+
+func open(cfg config.Config, sim Simulation, log *slog.Logger, registry *prometheus.Registry) (_ *Server, err error) {
 	if err := cfg.Validate(); err != nil {
 		return nil, err
 	}
-	s := &Server{cfg: cfg, log: log, registry: registry, broken: make(chan error, 1), scrubAsked: make(chan struct{}, 1), keysRead: make(chan struct{}, 1), listening: make(chan struct{}), drainAsked: make(chan struct{}), requests: new(figures.Requests), redisPorts: newRedisPorts(), notices: newNotices(), usedKeys: make(map[session.KeyHash]session.Time)}
+	s := &Server{cfg: cfg, sim: sim, log: log, registry: registry, broken: make(chan error, 1), scrubAsked: make(chan struct{}, 1), keysRead: make(chan struct{}, 1), listening: make(chan struct{}), drainAsked: make(chan struct{}), requests: new(figures.Requests), redisPorts: newRedisPorts(), notices: newNotices(), usedKeys: make(map[session.KeyHash]session.Time)}
 	if cfg.ConsoleAddr != "" {
 		s.figures = new(figures.History) // other nodes may ask for it as soon as openNode has opened the cluster port
 	}
@@ -165,22 +171,20 @@ func (s *Server) openMachine() (err error) {
 }
 
 func (s *Server) openNode() (err error) {
-	cfg := s.cfg.cluster()
-	cfg.HTTPAddr = s.cfg.reachable(s.cfg.HTTPAddr)
+	cfg := s.cfg.Cluster()
+	cfg.HTTPAddr = s.cfg.Reachable(s.cfg.HTTPAddr)
 	cfg.KeysDigest, cfg.OnDrain = s.credentials.keys.Digest, func() { close(s.drainAsked) }
 	cfg.Disk = func() (free, size int64) {
 		disk, _ := s.readDisk() // zeros if the system does not report them
 		return disk.Free, disk.Size
 	}
 	cfg.Details, cfg.OnQuery = s.details, s.answerQuestion
-	cfg.PolicyDigest = s.cfg.policyDigest()
+	cfg.PolicyDigest = s.cfg.PolicyDigest()
 	cfg.Logger, cfg.Metrics = s.log, s.registry
 	if s.tracing != nil {
 		cfg.Tracer = clusterTracing{s.tracing.tracer}
 	}
-	if sim := s.cfg.Simulation; sim != nil {
-		cfg.Network, cfg.Peers = sim.Network, sim.Peers
-	}
+	cfg.Network, cfg.Peers = s.sim.Network, s.sim.Peers
 	if s.node, err = cluster.Open(cfg, s.machine); err != nil {
 		return err
 	}

@@ -1,10 +1,14 @@
 package node
 
 import (
+	"log/slog"
 	"net"
+
+	"github.com/prometheus/client_golang/prometheus"
 
 	"github.com/holdfastdb/holdfast/cluster"
 	"github.com/holdfastdb/holdfast/cluster/wire"
+	"github.com/holdfastdb/holdfast/cmd/internal/config"
 )
 
 // Simulation replaces all sockets of a node, so that tests can run whole clusters in fake time.
@@ -16,10 +20,15 @@ type Simulation struct {
 	MaxIdempotencyKeys uint64
 }
 
+// Open is like the function Open, but the node uses the simulated network.
+func (sim Simulation) Open(cfg config.Config, log *slog.Logger, registry *prometheus.Registry) (*Server, error) {
+	return open(cfg, sim, log, registry)
+}
+
 // listenForClients opens a port, or its simulation.
-func (c *Config) listenForClients(p port) (net.Listener, error) {
-	if c.Simulation != nil {
-		return c.Simulation.Network.Listen(p.flag)
+func (s *Server) listenForClients(p port) (net.Listener, error) {
+	if s.sim.Network != nil {
+		return s.sim.Network.Listen(p.flag)
 	}
-	return listen(p.flag, p.addr)
+	return config.Listen(p.flag, p.addr)
 }

@@ -10,6 +10,7 @@ import (
 
 	"github.com/prometheus/client_golang/prometheus"
 
+	"github.com/holdfastdb/holdfast/cmd/internal/config"
 	"github.com/holdfastdb/holdfast/cmd/internal/node"
 	"github.com/holdfastdb/holdfast/cmd/internal/node/nodetest"
 	"github.com/holdfastdb/holdfast/scripts/harness/must"
@@ -35,7 +36,7 @@ func TestANodeKeepsTheNameThatAnEarlierReleaseReadInItsFile(t *testing.T) {
 
 	// Earlier releases read 007 as the number 7 only in the YAML file. On the command line, 007 and 7 are different
 	// nodes.
-	cfg, _ := node.ParseConfig(append(n.Args[:len(n.Args)-2], "--node-id", "007"), nil)
+	cfg, _ := config.Parse(append(n.Args[:len(n.Args)-2], "--node-id", "007"), nil)
 	if _, err := node.Open(cfg, slog.New(slog.DiscardHandler), prometheus.NewRegistry()); err == nil || !strings.Contains(err.Error(), cfg.DataDir+` belongs to node "7", but this is node "007"`) {
 		t.Errorf("the directory of node 7 as that of 007: %v", err)
 	}

@@ -4,7 +4,6 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"net/url"
 	"time"
 
 	"github.com/prometheus/client_golang/prometheus"
@@ -139,22 +138,5 @@ func (s *Server) openTracing() error {
 		}
 		return nil
 	})
-	return nil
-}
-
-func (c Config) validateTracing() error {
-	if !(c.TraceRatio >= 0 && c.TraceRatio <= 1) {
-		return fmt.Errorf("trace-ratio %v: must be between 0 and 1", c.TraceRatio)
-	}
-	if c.TraceEndpoint == "" {
-		return nil
-	}
-	u, err := url.Parse(c.TraceEndpoint)
-	switch {
-	case err != nil || u.Host == "" || u.Scheme != "http" && u.Scheme != "https":
-		return errors.New("trace-endpoint: must be the base URL of an OTLP collector, such as http://127.0.0.1:4318")
-	case u.User != nil || u.RawQuery != "" || u.Fragment != "":
-		return errors.New("trace-endpoint: must be a URL without user, query and fragment, such as http://127.0.0.1:4318")
-	}
 	return nil
 }

@@ -2,14 +2,13 @@ package node
 
 import (
 	"errors"
-	"net/netip"
 
 	"github.com/holdfastdb/holdfast/api/webhooks"
 )
 
 // openWebhooks starts the delivery of events. It runs on every node and delivers on the leader only.
 func (s *Server) openWebhooks() error {
-	allow, err := s.cfg.webhookRanges()
+	allow, err := s.cfg.WebhookRanges()
 	if err != nil {
 		return err
 	}
@@ -23,9 +22,4 @@ func (s *Server) openWebhooks() error {
 		return errors.Join(s.sessions.PrepareKeyRemoval(remaining), s.webhooks.PrepareKeyRemoval(remaining))
 	})
 	return nil
-}
-
-// webhookRanges parses --webhook-allow.
-func (c Config) webhookRanges() ([]netip.Prefix, error) {
-	return parsePrefixes(c.WebhookAllow, "webhook-allow %q: must be an IP address or a CIDR range, such as 192.0.2.0/24")
 }

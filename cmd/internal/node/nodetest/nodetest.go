@@ -23,6 +23,7 @@ import (
 
 	"github.com/holdfastdb/holdfast/api/auth"
 	"github.com/holdfastdb/holdfast/cluster/clusterstatus"
+	"github.com/holdfastdb/holdfast/cmd/internal/config"
 	"github.com/holdfastdb/holdfast/cmd/internal/devcluster"
 	"github.com/holdfastdb/holdfast/cmd/internal/node"
 	"github.com/holdfastdb/holdfast/cmd/internal/remote"
@@ -119,7 +120,7 @@ func NewCluster(t *testing.T, size int, extra ...string) *Cluster {
 // Start opens and runs the node as `holdfast server` does.
 func (n *Node) Start() {
 	n.Cluster.T.Helper()
-	cfg, faults := node.ParseConfig(n.Args, nil)
+	cfg, faults := config.Parse(n.Args, nil)
 	if faults != nil {
 		n.Cluster.T.Fatal(faults)
 	}

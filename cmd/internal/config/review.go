@@ -1,10 +1,14 @@
-package node
+package config
 
 import (
 	"cmp"
 	"context"
+	"errors"
+	"io/fs"
+	"math"
 	"net"
 	"net/netip"
+	"path/filepath"
 	"slices"
 	"strconv"
 	"strings"
@@ -14,6 +18,7 @@ import (
 
 	"github.com/holdfastdb/holdfast/api/auth"
 	"github.com/holdfastdb/holdfast/cluster"
+	"github.com/holdfastdb/holdfast/cmd/internal/datadir"
 	"github.com/holdfastdb/holdfast/cmd/internal/settings"
 	"github.com/holdfastdb/holdfast/session"
 )
@@ -104,7 +109,7 @@ func (c *Config) dropUnused(read *settings.Reading) {
 			*list = former
 		}
 	}
-	served, _ := c.api() // Validate reports the error
+	served, _ := c.API() // Validate reports the error
 	if err := served.Unused(); err != nil {
 		for _, line := range FaultsOf(err) {
 			setting, text, _ := strings.Cut(line, " ")
@@ -185,4 +190,36 @@ func (c *Config) listenForOthers(read *settings.Reading, lookup func(ctx context
 			read.Warn(s.name, "write the IP address at which others should connect", "%s: this machine takes %s for a loopback address, so other machines cannot connect", *s.addr, host)
 		}
 	}
+}
+
+// fitDisk lowers the defaults that would fill a disk below 1 GiB, or make it seem nearly full while it is empty. Values that an
+// operator has set stay as they are.
+func (c *Config) fitDisk(read *settings.Reading, size int64) {
+	for _, s := range []struct {
+		name  string
+		value *int64
+		share int64
+	}{
+		{"disk-low-bytes", &c.DiskLowBytes, 4},
+		{"disk-reserve-bytes", &c.DiskReserveBytes, 16},
+		{"snapshot-bytes", &c.SnapshotBytes, 16},
+		{"trailing-bytes", &c.TrailingBytes, 16},
+	} {
+		if read.Former(s.name) == nil {
+			*s.value = min(*s.value, size/s.share)
+		}
+	}
+}
+
+// diskSize returns the size of the disk for a data directory that may not exist yet. If the size is unknown, it returns a large
+// number.
+func diskSize(dir string) int64 {
+	_, size, err := datadir.DiskSpace(dir)
+	switch {
+	case err == nil:
+		return size
+	case errors.Is(err, fs.ErrNotExist) && dir != filepath.Dir(dir):
+		return diskSize(filepath.Dir(dir))
+	}
+	return math.MaxInt64
 }

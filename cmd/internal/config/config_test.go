@@ -1,4 +1,4 @@
-package node
+package config
 
 import (
 	"errors"
@@ -35,7 +35,7 @@ func parsed(t *testing.T, file string, environ []string, args ...string) (Config
 		must.Do(t, os.WriteFile(path, []byte(file), 0o600))
 		args = append([]string{"--config", path}, args...)
 	}
-	cfg, faults := ParseConfig(args, environ)
+	cfg, faults := Parse(args, environ)
 	if len(faults) == 0 {
 		return cfg, nil
 	}
@@ -48,7 +48,7 @@ func withCompany(c *Config) {
 	c.ConsoleOIDCIssuer, c.ConsoleOIDCClientID, c.ConsoleOperators = "https://sso.example.com/", "console", []string{"platform"}
 }
 
-func TestEachFaultNamesItsFlag(t *testing.T) {
+func TestValidate_FaultNamesItsFlag(t *testing.T) {
 	for name, change := range map[string]func(*Config){"the defaults": func(*Config) {}, "logins at a provider": withCompany} {
 		cfg := usableConfig(t)
 		change(&cfg)
@@ -130,7 +130,7 @@ func TestEachFaultNamesItsFlag(t *testing.T) {
 	}
 }
 
-func TestSettingsReachTheHTTPServer(t *testing.T) {
+func TestAPI_GetsItsSettings(t *testing.T) {
 	file := "cookie-name: __Secure-login\ncookie-domain: example.com\ncookie-path: /app\ncookie-partitioned: yes\ncookie-former-name: __Host-holdfast\nhttp-idle-timeout: 620s\n"
 	cfg, faults := parsed(t, file, []string{"HOLDFAST_COOKIE_SAME_SITE=None"}, "--cookie-max-age", "-1s")
 	if faults != nil {
@@ -140,12 +140,12 @@ func TestSettingsReachTheHTTPServer(t *testing.T) {
 		Name: "__Secure-login", Domain: "example.com", Path: "/app", SameSite: "none", MaxAge: -time.Second,
 		Partitioned: true, FormerName: "__Host-holdfast",
 	}
-	if served, err := cfg.api(); err != nil || served.Cookie != want || served.IdleTimeout != 620*time.Second {
+	if served, err := cfg.API(); err != nil || served.Cookie != want || served.IdleTimeout != 620*time.Second {
 		t.Errorf("got %+v, %s, %v; want %+v", served.Cookie, served.IdleTimeout, err, want)
 	}
 }
 
-func TestOneFaultThatTwoPackagesFindIsNamedOnce(t *testing.T) {
+func TestValidate_ReportsSharedFaultOnce(t *testing.T) {
 	cfg := usableConfig(t)
 	cfg.NodeID = ""
 	cfg.Join = []string{"a:x", "b:y"}
@@ -155,34 +155,34 @@ func TestOneFaultThatTwoPackagesFindIsNamedOnce(t *testing.T) {
 	}
 }
 
-func TestOtherNodesAreToldAnAddressThatTheyCanReach(t *testing.T) {
+func TestReachable_ReplacesWildcardHost(t *testing.T) {
 	for _, c := range []struct{ listening, cluster, advertise, want string }{
 		{"127.0.0.1:8081", "192.0.2.1:7001", "", "127.0.0.1:8081"},
 		{"[::]:8081", "192.0.2.1:7001", "", "192.0.2.1:8081"},
 		{"0.0.0.0:8081", "0.0.0.0:7001", "n1.example:7001", "n1.example:8081"},
 	} {
 		cfg := Config{ClusterAddr: c.cluster, AdvertiseAddr: c.advertise}
-		if got := cfg.reachable(c.listening); got != c.want {
+		if got := cfg.Reachable(c.listening); got != c.want {
 			t.Errorf("%+v: %s", c, got)
 		}
 	}
 }
 
-func TestANameToJoinWithoutAPortMeansThePortOfGossip(t *testing.T) {
+func TestJoinAddrs_DefaultToGossipPort(t *testing.T) {
 	cfg := usableConfig(t)
 	cfg.GossipAddr = "192.0.2.1:7101"
 	cfg.Join = []string{"holdfast-1-x7k2", "n2:7200", "192.0.2.1", "2001:db8::1", "[2001:db8::2]", "[2001:db8::3]:7200"}
-	joined, err := cfg.cluster(), cfg.Validate()
+	joined, err := cfg.Cluster(), cfg.Validate()
 	want := []string{"holdfast-1-x7k2:7101", "n2:7200", "192.0.2.1:7101", "[2001:db8::1]:7101", "[2001:db8::2]:7101", "[2001:db8::3]:7200"}
 	if err != nil || !slices.Equal(joined.Join, want) {
 		t.Errorf("joins %q (%v), want %q", joined.Join, err, want)
 	}
 }
 
-func TestTrustedProxiesAreRangesOrSingleAddresses(t *testing.T) {
+func TestTrustedProxies_AcceptRangesAndAddresses(t *testing.T) {
 	cfg := usableConfig(t)
 	cfg.TrustedProxies = []string{"198.51.100.3/24", "192.0.2.1", "2001:db8::1", "::ffff:192.0.2.2", "::ffff:203.0.113.0/120"}
-	a := must.Get(cfg.api())(t)
+	a := must.Get(cfg.API())(t)
 	var got []string
 	for _, p := range a.TrustedProxies {
 		got = append(got, p.String())
@@ -190,4 +190,20 @@ func TestTrustedProxiesAreRangesOrSingleAddresses(t *testing.T) {
 	if want := "198.51.100.0/24 192.0.2.1/32 2001:db8::1/128 192.0.2.2/32 203.0.113.0/24"; strings.Join(got, " ") != want {
 		t.Errorf("got %s", got)
 	}
+}
+
+func TestValidate_TracingFlags(t *testing.T) {
+	for _, c := range []Config{
+		{TraceRatio: -0.1},
+		{TraceRatio: 1.1},
+		{TraceEndpoint: "127.0.0.1:4318"},
+		{TraceEndpoint: "ftp://h"},
+		{TraceEndpoint: "http://user:secret@h:4318"},
+		{TraceEndpoint: "http://h:4318/?a=b"},
+	} {
+		if err := c.validateTracing(); err == nil || strings.Contains(err.Error(), "secret") {
+			t.Errorf("%+v: %v", c, err)
+		}
+	}
+	must.Do(t, (Config{TraceEndpoint: "https://collector.internal:4318", TraceRatio: 0.5}).validateTracing())
 }

@@ -1,11 +1,11 @@
-package node
+package config
 
 import (
-	"cmp"
 	"errors"
 	"fmt"
 	"net"
 	"net/netip"
+	"net/url"
 	"slices"
 	"strings"
 
@@ -19,7 +19,8 @@ import (
 
 // This file converts the flags to the configurations of other packages. Each package validates its own configuration.
 
-func (c Config) policy() session.Policy {
+// Policy returns the rules for sessions.
+func (c Config) Policy() session.Policy {
 	change, _ := session.ParseClientChange(c.ClientChange) // validatePolicy reports the error
 	return session.Policy{
 		ClientChange: change,
@@ -37,12 +38,13 @@ const (
 
 func (c Config) validatePolicy() error {
 	return errors.Join(
-		c.policy().Validate(),
+		c.Policy().Validate(),
 		settings.OneOf("client-change", c.ClientChange, "off", "log", "revoke"),
 		settings.OneOf("max-sessions-action", c.MaxSessionsAction, actionEvict, actionReject))
 }
 
-func (c Config) cluster() cluster.Config {
+// Cluster returns the part of the configuration of package cluster that flags set.
+func (c Config) Cluster() cluster.Config {
 	return cluster.Config{
 		NodeID: c.NodeID, DataDir: c.DataDir, Zone: c.Zone, LeaderZone: c.LeaderZone, Role: c.Role, Version: c.Version,
 		ClusterAddr: c.ClusterAddr, AdvertiseAddr: c.AdvertiseAddr, GossipAddr: c.GossipAddr, Join: c.JoinAddrs(),
@@ -76,10 +78,11 @@ func (c Config) JoinAddrs() []string {
 	return addrs
 }
 
-func (c Config) api() (api.Config, error) {
+// API returns the part of the configuration of package api that flags set.
+func (c Config) API() (api.Config, error) {
 	proxies, err := parsePrefixes(c.TrustedProxies, "trusted-proxies %q: must be an IP address or a CIDR range")
 	return api.Config{
-		NodeID: c.NodeID, Policy: c.policy(), InsecureCookies: c.InsecureCookies, LogoutWithoutSID: c.JWTLogoutWithoutSID,
+		NodeID: c.NodeID, Policy: c.Policy(), InsecureCookies: c.InsecureCookies, LogoutWithoutSID: c.JWTLogoutWithoutSID,
 		Cookie: api.Cookie{
 			Name: c.CookieName, Domain: c.CookieDomain, Path: c.CookiePath, SameSite: c.CookieSameSite,
 			Partitioned: c.CookiePartitioned, MaxAge: c.CookieMaxAge, FormerName: c.CookieFormerName,
@@ -92,8 +95,8 @@ func (c Config) api() (api.Config, error) {
 }
 
 func (c Config) validateAPI() error {
-	cfg, err := c.api()
-	_, ranges := c.webhookRanges()
+	cfg, err := c.API()
+	_, ranges := c.WebhookRanges()
 	return errors.Join(err, ranges, cfg.Validate())
 }
 
@@ -179,18 +182,15 @@ func (c Config) validateLogins() error {
 	return errors.Join(err, settings.OneOf("jwt-machine-tokens", c.JWTMachineTokens, machineTokensAllow, machineTokensRefuse))
 }
 
-// reachable returns the address under which others reach a port of this node. If the node listens on all interfaces, the
-// address has the host of --advertise-addr or --cluster-addr.
-func (c Config) reachable(listening string) string {
-	host, port, err := net.SplitHostPort(listening)
-	if err != nil {
-		return listening
-	}
-	if ip, err := netip.ParseAddr(host); err != nil || !ip.IsUnspecified() {
-		return listening
-	}
-	if host, _, err = net.SplitHostPort(cmp.Or(c.AdvertiseAddr, c.ClusterAddr)); err != nil {
-		return listening
-	}
-	return net.JoinHostPort(host, port)
+// WebhookRanges parses --webhook-allow.
+func (c Config) WebhookRanges() ([]netip.Prefix, error) {
+	return parsePrefixes(c.WebhookAllow, "webhook-allow %q: must be an IP address or a CIDR range, such as 192.0.2.0/24")
+}
+
+// PlaintextProviders returns the http:// URLs of login providers on other machines.
+func (c Config) PlaintextProviders() []string {
+	return slices.DeleteFunc(slices.Concat(c.JWTIssuer, c.JWTJWKSURL), func(text string) bool {
+		u, err := url.Parse(text)
+		return err != nil || u.Scheme != "http" || settings.IsLoopback(u.Hostname())
+	})
 }

@@ -1,4 +1,4 @@
-package node
+package config
 
 import (
 	"crypto/sha256"
@@ -10,11 +10,11 @@ import (
 	"github.com/holdfastdb/holdfast/session"
 )
 
-// policyDigest returns a hash of the flags about sessions, logins and the Redis port. Each node applies its own flags,
+// PolicyDigest returns a hash of the flags about sessions, logins and the Redis port. Each node applies its own flags,
 // so these should be the same on all nodes. The cluster's status shows the hash, so that operators notice a difference.
 // Lists whose order has no meaning are sorted.
-func (c Config) policyDigest() string {
-	policy := c.policy()
+func (c Config) PolicyDigest() string {
+	policy := c.Policy()
 	policy.ProtectedKeys = sorted(policy.ProtectedKeys)
 	tokenIssuer := c.TokenIssuer
 	if tokenIssuer == defaultTokenIssuer {
@@ -42,7 +42,7 @@ func (c Config) policyDigest() string {
 		policy, c.JWTIssuer, sorted(c.JWTAudience), c.JWTUserPrefix, c.JWTTenantClaim, c.JWTMaxLifetime,
 		sorted(c.JWTLogoutAudience), c.JWTLogoutWithoutSID, c.JWTMachineTokens == machineTokensRefuse,
 		c.MaxStaleness - defaultMaxStaleness,
-		c.RedisConsistency == redisLocal, sorted(c.RedisFinalDelete), c.RedisExpireSlack - defaultRedisExpireSlack,
+		c.RedisConsistency == RedisLocal, sorted(c.RedisFinalDelete), c.RedisExpireSlack - defaultRedisExpireSlack,
 		tokenIssuer, sorted(c.WebhookAllow), c.JWTAuthTimeClaim, c.JWTACRClaim, c.JWTAMRClaim,
 	})
 	if err != nil {

@@ -1,4 +1,4 @@
-package node
+package config
 
 import (
 	"errors"
@@ -15,8 +15,8 @@ const (
 	logText = "text"
 )
 
-// logger returns a logger that writes to w. If w is nil, it only validates the flags.
-func (c Config) logger(w io.Writer) (*slog.Logger, error) {
+// Logger returns a logger that writes to w. If w is nil, it only validates the flags.
+func (c Config) Logger(w io.Writer) (*slog.Logger, error) {
 	var faults []error
 	var level slog.Level
 	// UnmarshalText also accepts offsets such as "INFO+2", but only the four names are allowed.

@@ -1,107 +1,13 @@
-package node
+package config
 
 import (
-	"errors"
-	"net"
-	"net/netip"
-	"strconv"
-	"strings"
 	"time"
-
-	"github.com/spf13/pflag"
 
 	"github.com/holdfastdb/holdfast/api"
 	"github.com/holdfastdb/holdfast/cluster"
 	"github.com/holdfastdb/holdfast/cmd/internal/settings"
 	"github.com/holdfastdb/holdfast/session"
 )
-
-// Limits of --http-idle-timeout. With a timeout of less than a second, clients could rarely reuse a connection.
-const (
-	minHTTPIdleTimeout = time.Second
-	maxHTTPIdleTimeout = 24 * time.Hour
-)
-
-const defaultMaxStaleness = 5 * time.Second
-
-const (
-	defaultTokenIssuer  = "holdfast"
-	maxTokenIssuerBytes = 256
-)
-
-// Config is the configuration of a node. Except for the first two, each field holds the value of the flag with the same name.
-type Config struct {
-	// Version is the program's version. The cluster's status, metrics and traces show it.
-	Version string
-	// Simulation is nil in production.
-	Simulation *Simulation
-
-	Config string
-
-	NodeID, DataDir, Zone, LeaderZone, Role string
-	HTTPAddr, AdminAddr                     string
-	ClusterAddr, AdvertiseAddr, GossipAddr  string
-	Join                                    []string
-	BootstrapExpect, ClusterSize            int
-	DeadServerAfter, StableTime             time.Duration
-	WhenRemoved                             string
-	ClusterKeyFile, KeysFile                string
-	ClusterCert, ClusterCertKey, ClusterCA  string
-	ClusterCAOnly                           bool
-	MaxStaleness, DiskTimeout               time.Duration
-	RaftMultiplier                          int
-	SnapshotBytes, TrailingBytes            int64
-	SnapshotSchedule                        time.Duration
-	SnapshotDir                             string
-	SnapshotKeep                            int
-	DiskLowBytes, DiskReserveBytes          int64
-	ScrubInterval                           time.Duration
-	TLSCert, TLSKey                         string
-	TrustedProxies, TrustedOrigins, Hosts   []string
-	CORSOrigins                             []string
-	InsecureCookies                         bool
-	CookieName, CookieDomain, CookiePath    string
-	CookieSameSite, CookieFormerName        string
-	CookiePartitioned                       bool
-	CookieMaxAge                            time.Duration
-	RequestTimeout, HTTPIdleTimeout         time.Duration
-	MaxConns                                int
-	RatePerAddress                          float64
-	RateBurst                               int
-	CreateRate, BadTokenRate                float64
-	MaxStreams                              int
-	RedisAddr, RedisAdvertiseAddr           string
-	RedisConsistency                        string
-	RedisFinalDelete                        []string
-	RedisExpireSlack                        time.Duration
-	RedisMaxConns                           int
-	ConsoleAddr, ConsoleURL                 string
-	ConsoleOIDCIssuer, ConsoleOIDCClientID  string
-	ConsoleOIDCSecretFile                   string
-	ConsoleGroupsClaim                      string
-	ConsoleOIDCScopes                       []string
-	ConsoleOperators, ConsoleSupport        []string
-	JWTIssuer, JWTAudience                  []string
-	JWTJWKSURL, JWTJWKSFile, JWTUserPrefix  []string
-	JWTTenantClaim, JWTAuthTimeClaim        string
-	JWTACRClaim, JWTAMRClaim                string
-	JWTLogoutAudience, JWTWritableKeys      []string
-	JWTLogoutWithoutSID                     bool
-	JWTMachineTokens                        string
-	ProviderInternalURL                     []string
-	JWTMaxLifetime                          time.Duration
-	IdleTimeout, AbsoluteTimeout            time.Duration
-	TouchInterval, SweepInterval            time.Duration
-	ProtectedKeys                           []string
-	TokenIssuer                             string
-	WebhookAllow                            []string
-	MaxSessionsPerUser                      int
-	MaxSessionsAction, ClientChange         string
-	DrainWait, DrainTimeout                 time.Duration
-	AccessLog, LogLevel, LogFormat          string
-	TraceEndpoint                           string
-	TraceRatio                              float64
-}
 
 // Flags declares the flags of a server and their defaults.
 func (c *Config) Flags(f *settings.Flags) {
@@ -138,7 +44,7 @@ func (c *Config) nodeFlags(f *settings.Flags) {
 	f.IntVar(&c.ClusterSize, "cluster-size", 0, "intended number of voters: dead voters are removed only if this many remain; default: bootstrap-expect or 3, whichever is larger")
 	f.DurationVar(&c.StableTime, "stable-time", 2*time.Second, "how long a new node must keep up before it becomes a voter")
 	f.DurationVar(&c.DeadServerAfter, "dead-server-after", 24*time.Hour, "remove members that have been unreachable this long, one at a time; negative: never")
-	f.WordVar(&c.WhenRemoved, "when-removed", whenRemovedStop, "what this node does when removed from the cluster: stop, or rejoin (delete its data, and join again at the next start)")
+	f.WordVar(&c.WhenRemoved, "when-removed", WhenRemovedStop, "what this node does when removed from the cluster: stop, or rejoin (delete its data, and join again at the next start)")
 	f.StringVar(&c.Zone, "zone", "", "availability zone or rack of this node; shown in cluster status, and checked by doctor")
 	f.StringVar(&c.LeaderZone, "leader-zone", "", "preferred zone for the leader when voters span regions; the same on all nodes")
 	f.DurationVar(&c.MaxStaleness, "max-staleness", defaultMaxStaleness, "reject reads after this long without confirmation that this node is up to date; the same on all nodes")
@@ -211,83 +117,4 @@ func (c *Config) sessionFlags(f *settings.Flags) {
 	f.IntVar(&c.MaxSessionsPerUser, "max-sessions-per-user", 0, "maximum live sessions per user; 0: only the built-in limit")
 	f.WordVar(&c.ClientChange, "client-change", session.ClientChangeLog.String(), "when a session is used from another network or user agent: off (do nothing), log (write an event) or revoke (end it)")
 	f.WordVar(&c.MaxSessionsAction, "max-sessions-action", actionEvict, "at max-sessions-per-user: evict the least recently active session, or reject the new one")
-}
-
-// Validate returns all faults of the configuration, joined. Each starts with the name of its flag, and a flag that several
-// checks refuse is reported by the first of them only.
-func (c Config) Validate() error {
-	var faults []error
-	named := make(map[string]bool)
-	for _, err := range []error{
-		c.validateOwn(), c.validateRedis(), c.validateConsole(), c.cluster().Validate(), c.validateLogins(), c.validateAPI(), c.validatePolicy(),
-	} {
-		if err == nil {
-			continue
-		}
-		group := make(map[string]bool)
-		for line := range strings.SplitSeq(err.Error(), "\n") {
-			flag, _, _ := strings.Cut(line, " ")
-			if flag = strings.TrimSuffix(flag, ":"); !named[flag] {
-				faults = append(faults, errors.New(line))
-			}
-			group[flag] = true
-		}
-		for flag := range group {
-			named[flag] = true
-		}
-	}
-	return errors.Join(faults...)
-}
-
-// validateOwn checks the flags that only this package uses.
-func (c Config) validateOwn() error {
-	_, logging := c.logger(nil)
-	gossipHost, _, _ := net.SplitHostPort(c.GossipAddr) // cluster.Config.Validate reports the error
-	return errors.Join(
-		settings.Check(isHostPort(c.HTTPAddr), "http-addr %q: must be HOST:PORT", c.HTTPAddr),
-		settings.Check(c.AdminAddr == "" || isHostPort(c.AdminAddr), "admin-addr %q: must be HOST:PORT", c.AdminAddr),
-		settings.Check(!settings.IsLinkLocal(gossipHost), "gossip-addr %q: must not be a link-local address, which other nodes cannot use: take another address of this machine", c.GossipAddr),
-		settings.Check((c.TLSCert == "") == (c.TLSKey == ""), "tls-cert and tls-key must be set together"),
-		settings.Check(c.DrainWait >= 0 && c.DrainTimeout > 0, "drain-wait must not be negative, and drain-timeout must be positive"),
-		settings.Check(c.HTTPIdleTimeout >= minHTTPIdleTimeout && c.HTTPIdleTimeout <= maxHTTPIdleTimeout,
-			"http-idle-timeout %s: must be between %s and 24h", c.HTTPIdleTimeout, minHTTPIdleTimeout),
-		settings.OneOf("when-removed", c.WhenRemoved, whenRemovedStop, whenRemovedRejoin),
-		settings.Check(c.MaxStreams > 0, "max-streams must be positive"),
-		settings.Check(c.SnapshotSchedule == 0 || c.SnapshotSchedule >= minSchedule, "snapshot-schedule %s: must be 0 or at least %s", c.SnapshotSchedule, minSchedule),
-		settings.Check(c.SnapshotSchedule < minSchedule || c.SnapshotDir != "", "snapshot-dir is required with snapshot-schedule"),
-		settings.Check(c.SnapshotKeep >= 1, "snapshot-keep %d: must be at least 1", c.SnapshotKeep),
-		settings.Check(c.DiskLowBytes >= 0, "disk-low-bytes must not be negative"),
-		settings.Check(c.DiskReserveBytes >= 0, "disk-reserve-bytes must not be negative"),
-		settings.Check(c.ScrubInterval >= minScrubInterval, "scrub-interval %s: must be at least %s", c.ScrubInterval, minScrubInterval),
-		settings.Check(c.SweepInterval >= 100*time.Millisecond, "sweep-interval %s: must be at least 100ms", c.SweepInterval),
-		settings.Check(len(c.TokenIssuer) >= 1 && len(c.TokenIssuer) <= maxTokenIssuerBytes, "token-issuer: must have 1 to %d bytes", maxTokenIssuerBytes),
-		c.validateTracing(), logging,
-	)
-}
-
-func isHostPort(addr string) bool {
-	_, _, err := net.SplitHostPort(addr)
-	return err == nil
-}
-
-// isReachable reports whether others can connect to an address: it names a host and a port, and not all interfaces.
-func isReachable(addr string) bool {
-	host, port, err := net.SplitHostPort(addr)
-	number, _ := strconv.ParseUint(port, 10, 16)
-	ip, _ := netip.ParseAddr(host) // the zero value for a name
-	return err == nil && host != "" && number != 0 && !ip.IsUnspecified()
-}
-
-// FaultsOf splits the error of Validate into one line for each fault.
-func FaultsOf(err error) []string { return strings.Split(err.Error(), "\n") }
-
-// ParseConfig reads a configuration as `holdfast server` does: from arguments, from the environment, and from the file that
-// --config names. It also returns the faults that it found.
-func ParseConfig(args, environ []string) (Config, []error) {
-	var c Config
-	flags := settings.Of(pflag.NewFlagSet("server", pflag.ContinueOnError))
-	c.Flags(flags)
-	read := flags.Parse(args, environ, nil)
-	c.Review(read)
-	return c, read.Faults(nil)
 }

@@ -1,18 +1,18 @@
-package node
+package config
 
 import (
 	"testing"
 	"time"
 )
 
-func TestThePolicysDigestTellsWhatMattersApart(t *testing.T) {
+func TestPolicyDigest_DiffersOnlyByPolicy(t *testing.T) {
 	plain := Config{IdleTimeout: time.Hour, ProtectedKeys: []string{"a", "b"}, JWTAudience: []string{"x", "y"}, ClientChange: "log", RedisExpireSlack: time.Minute}
 	same := plain
 	same.ProtectedKeys, same.JWTAudience = []string{"b", "a", "a"}, []string{"y", "x"}
 	same.TokenIssuer = "holdfast" // the default, which older releases do not have
 	same.NodeID, same.HTTPAddr, same.TLSCert = "n2", ":1", "cert"
-	if len(plain.policyDigest()) != 16 || same.policyDigest() != plain.policyDigest() {
-		t.Errorf("%s and %s", plain.policyDigest(), same.policyDigest())
+	if len(plain.PolicyDigest()) != 16 || same.PolicyDigest() != plain.PolicyDigest() {
+		t.Errorf("%s and %s", plain.PolicyDigest(), same.PolicyDigest())
 	}
 	for name, change := range map[string]func(*Config){
 		"idle timeout":         func(c *Config) { c.IdleTimeout++ },
@@ -34,14 +34,14 @@ func TestThePolicysDigestTellsWhatMattersApart(t *testing.T) {
 	} {
 		other := plain
 		change(&other)
-		if other.policyDigest() == plain.policyDigest() {
+		if other.PolicyDigest() == plain.PolicyDigest() {
 			t.Errorf("another %s has the same digest", name)
 		}
 	}
 }
 
 // The nodes of the commits f5dc4b17 and 96e44ea5 report these digests.
-func TestReleasesHaveTheSameDigestForTheSameFlags(t *testing.T) {
+func TestPolicyDigest_MatchesReleases(t *testing.T) {
 	for want, args := range map[string][]string{
 		"882295e65b4d05bb": nil,
 		"9e7dd7c1ee3fa67a": {
@@ -49,8 +49,8 @@ func TestReleasesHaveTheSameDigestForTheSameFlags(t *testing.T) {
 			"--jwt-issuer=https://127.0.0.1/", "--jwt-audience=y,x", "--jwt-user-prefix=a|", "--jwt-tenant-claim=org",
 		},
 	} {
-		if cfg, faults := parsed(t, "", nil, args...); cfg.policyDigest() != want || faults != nil {
-			t.Errorf("%q: %s %q, want %s", args, cfg.policyDigest(), faults, want)
+		if cfg, faults := parsed(t, "", nil, args...); cfg.PolicyDigest() != want || faults != nil {
+			t.Errorf("%q: %s %q, want %s", args, cfg.PolicyDigest(), faults, want)
 		}
 	}
 }

@@ -1,4 +1,4 @@
-package node
+package config
 
 import (
 	"context"
@@ -13,7 +13,7 @@ import (
 	"github.com/holdfastdb/holdfast/cmd/internal/settings"
 )
 
-func TestSettingsThatMayNotMeanWhatWasIntendedAreWarnings(t *testing.T) {
+func TestReview_WarnsAboutLikelyMistakes(t *testing.T) {
 	for name, c := range map[string]struct {
 		variable, want string
 	}{
@@ -51,12 +51,12 @@ func TestProtectedKeys_CoverEveryReading(t *testing.T) {
 			"list":     func() (Config, []string) { return parsed(t, "protected-keys: ['"+text+"']", nil) },
 		} {
 			cfg, faults := read()
-			if p := cfg.policy(); faults != nil || !p.Protects("role") || !p.Protects("plan") || p.Protects("comment") {
+			if p := cfg.Policy(); faults != nil || !p.Protects("role") || !p.Protects("plan") || p.Protects("comment") {
 				t.Errorf("%q as a %s protects %q, %v", text, place, p.ProtectedKeys, faults)
 			}
 		}
 	}
-	if cfg, _ := parsed(t, "", nil, "--protected-keys", "first name"); !cfg.policy().Protects("first name") {
+	if cfg, _ := parsed(t, "", nil, "--protected-keys", "first name"); !cfg.Policy().Protects("first name") {
 		t.Error("the literal reading is not protected")
 	}
 }
@@ -75,13 +75,13 @@ func TestJWTWritableKeys_EmptyDiffersFromUnset(t *testing.T) {
 		{file: "jwt-writable-keys: theme, cart", want: []string{"cart", "theme"}},
 	} {
 		cfg, faults := parsed(t, c.file, c.environ, c.args...)
-		if diff := cmp.Diff(c.want, cfg.policy().LoginWritable); diff != "" || faults != nil {
+		if diff := cmp.Diff(c.want, cfg.Policy().LoginWritable); diff != "" || faults != nil {
 			t.Errorf("%+v: %v %s", c, faults, diff)
 		}
 	}
 }
 
-func TestListsOfTheServerAreReadAsPeopleWriteThem(t *testing.T) {
+func TestParse_ListSpellings(t *testing.T) {
 	cfg, faults := parsed(t, "protected-keys: role, plan\njwt-audience: |\n  a\n  b\n", []string{"HOLDFAST_TRUSTED_PROXIES=192.0.2.1 192.0.2.2"}, "--join", "a:1, b:2",
 		"--jwt-issuer", "https://a/, https://b/", "--jwt-user-prefix", "a|, b|", "--jwt-jwks-url", ", https://b/keys", "--jwt-jwks-file", "a.json,")
 	if faults != nil {
@@ -92,7 +92,7 @@ func TestListsOfTheServerAreReadAsPeopleWriteThem(t *testing.T) {
 		t.Fatal(err, logins.Validate())
 	}
 	got := [][]string{
-		cfg.policy().ProtectedKeys, cfg.JWTAudience, cfg.TrustedProxies, cfg.Join,
+		cfg.Policy().ProtectedKeys, cfg.JWTAudience, cfg.TrustedProxies, cfg.Join,
 		{logins.Issuers[0].JWKSFile, logins.Issuers[0].JWKSURL, logins.Issuers[1].JWKSFile, logins.Issuers[1].JWKSURL, logins.Issuers[1].UserPrefix},
 	}
 	want := [][]string{{"role", "plan"}, {"a", "b"}, {"192.0.2.1", "192.0.2.2"}, {"a:1", "b:2"}, {"a.json", "", "", "https://b/keys", "b|"}}
@@ -101,7 +101,7 @@ func TestListsOfTheServerAreReadAsPeopleWriteThem(t *testing.T) {
 	}
 }
 
-func TestOtherMachinesCanReachANodeWhoseNameMeansLoopback(t *testing.T) {
+func TestReview_HostNameResolvesToLoopback(t *testing.T) {
 	// As on Debian, where /etc/hosts has the line "127.0.1.1 n1" on the machine n1.
 	hosts := map[string]string{"localhost": "127.0.0.1", "n1": "127.0.1.1", "n2": "192.0.2.2"}
 	lookup := func(_ context.Context, _, host string) ([]netip.Addr, error) {
@@ -134,7 +134,7 @@ func TestOtherMachinesCanReachANodeWhoseNameMeansLoopback(t *testing.T) {
 	}
 }
 
-func TestLinkLocalAddressesAreNoGossipAddresses(t *testing.T) {
+func TestParse_LinkLocalGossipAddress(t *testing.T) {
 	cfg, faults := parsed(t, "", nil, "--node-id", "n1", "--data-dir", "d", "--cluster-key-file", "k", "--cluster-addr", "[fe80::1%eth0]:7001", "--gossip-addr", "[fe80::1%eth0]:7101",
 		"--join", "fe80::2%eth0,[fe80::2%eth0],[fe80::2%eth0]:7101,n2:7101")
 	if faults != nil || !slices.Equal(cfg.Join, []string{"n2:7101"}) {
@@ -142,5 +142,27 @@ func TestLinkLocalAddressesAreNoGossipAddresses(t *testing.T) {
 	}
 	if err := cfg.Validate(); err == nil || !strings.HasPrefix(err.Error(), `gossip-addr "[fe80::1%eth0]:7101": must not be a link-local address`) {
 		t.Error(err)
+	}
+}
+
+func TestFitDisk_LowersOnlyDefaults(t *testing.T) {
+	for _, c := range []struct {
+		size int64
+		args []string
+		want [4]int64 // in MiB
+	}{
+		{size: 20 << 30, want: [4]int64{256, 64, 64, 64}},
+		{size: 1 << 30, want: [4]int64{256, 64, 64, 64}},
+		{size: 160 << 20, want: [4]int64{40, 10, 10, 10}},
+		{size: 160 << 20, args: []string{"--disk-low-bytes", "256MiB", "--snapshot-bytes=64MiB"}, want: [4]int64{256, 10, 64, 10}},
+	} {
+		var cfg Config
+		flags := settings.Of(pflag.NewFlagSet("server", pflag.ContinueOnError))
+		cfg.Flags(flags)
+		cfg.fitDisk(flags.Parse(c.args, nil, nil), c.size)
+		got := [4]int64{cfg.DiskLowBytes >> 20, cfg.DiskReserveBytes >> 20, cfg.SnapshotBytes >> 20, cfg.TrailingBytes >> 20}
+		if got != c.want {
+			t.Errorf("%d bytes, %v: %v MiB, want %v", c.size, c.args, got, c.want)
+		}
 	}
 }

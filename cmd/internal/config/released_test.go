@@ -1,4 +1,4 @@
-package node
+package config
 
 import (
 	"os"
@@ -14,7 +14,7 @@ import (
 )
 
 // The programs of the commits f5dc4b17 and 96e44ea5 started with these lines in a YAML file. The last ones had no effect.
-func TestAnUpgradedNodeStartsWithItsOldSettings(t *testing.T) {
+func TestParse_AcceptsReleasedSettings(t *testing.T) {
 	for line, warning := range map[string]string{
 		"trusted-origins: capacitor://localhost":    "",
 		"trusted-origins: [chrome-extension://abc]": "",
