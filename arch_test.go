@@ -65,8 +65,9 @@ var allowedImports = map[string][]string{
 	internal + "remote":    {"session", "api", "cluster", internal + "output", internal + "settings"},
 	internal + "datadir":   {"cluster", machine, "storage", boltfile, durable, textfile, internal + "output"},
 	internal + "config":    {"session", "api", "cluster", internal + "datadir", internal + "settings"},
+	internal + "peers":     {"session", "cluster"},
 	internal + "node": {
-		internal + "config",
+		internal + "config", internal + "peers",
 		"session", "storage", boltfile, "cluster", clusterStatus, "fsm", machine, format, "api", documents, webhooks, console, "api/redis", durable, textfile,
 		internal + "datadir", internal + "lifecycle", internal + "output", internal + "settings", internal + "health", testkit,
 	},

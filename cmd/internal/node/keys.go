@@ -2,12 +2,12 @@ package node
 
 import (
 	"context"
-	"sync"
 	"time"
 
 	"github.com/holdfastdb/holdfast/api"
 	"github.com/holdfastdb/holdfast/api/auth"
 	"github.com/holdfastdb/holdfast/cmd/internal/lifecycle"
+	"github.com/holdfastdb/holdfast/cmd/internal/peers"
 	"github.com/holdfastdb/holdfast/fsm/format"
 	"github.com/holdfastdb/holdfast/session"
 )
@@ -107,16 +107,9 @@ func (s *Server) keysInFile() []api.ListedKey {
 }
 
 // keyFiles asks all members for the keys in their files.
-func (s *Server) keyFiles(ctx context.Context) []api.KeyFile {
-	members := s.node.MemberIDs()
-	files := make([]api.KeyFile, len(members))
-	var asking sync.WaitGroup
-	for i, member := range members {
-		asking.Go(func() {
-			keys, err := ask[[]api.ListedKey](ctx, s.node, member, topicKeys, nil)
-			files[i] = api.KeyFile{Node: member, Keys: keys, Silent: err != nil}
-		})
+func (s *Server) keyFiles(ctx context.Context) (files []api.KeyFile) {
+	for _, a := range peers.AskAll[[]api.ListedKey](ctx, s.node, peers.Keys) {
+		files = append(files, api.KeyFile{Node: a.Member, Keys: a.Value, Silent: a.Err != nil})
 	}
-	asking.Wait()
 	return files
 }

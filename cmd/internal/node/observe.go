@@ -11,6 +11,7 @@ import (
 	"github.com/holdfastdb/holdfast/cluster/clusterstatus"
 	"github.com/holdfastdb/holdfast/cmd/internal/health"
 	"github.com/holdfastdb/holdfast/cmd/internal/lifecycle"
+	"github.com/holdfastdb/holdfast/cmd/internal/peers"
 	"github.com/holdfastdb/holdfast/fsm"
 )
 
@@ -94,7 +95,7 @@ func (s *Server) extendFigures(ctx context.Context, status clusterstatus.Status)
 		if m.ID == s.cfg.NodeID || m.State == clusterstatus.StateDown {
 			continue
 		}
-		points, err := ask[[]figures.Point](ctx, s.node, m.ID, topicFigures, nil)
+		points, err := peers.Ask[[]figures.Point](ctx, s.node, m.ID, peers.Figures, nil)
 		if err != nil || len(points) == 0 {
 			continue // it runs an earlier release, has no console, or does not answer
 		}

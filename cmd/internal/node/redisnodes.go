@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/holdfastdb/holdfast/cmd/internal/config"
+	"github.com/holdfastdb/holdfast/cmd/internal/peers"
 )
 
 const (
@@ -26,24 +27,27 @@ type redisPort struct {
 	Addr string `json:"addr"`
 }
 
-func (s *Server) ownRedisPort() redisPort {
-	addr := s.cfg.RedisNodeAddr()
-	if !config.IsReachable(addr) {
-		addr = ""
-	}
-	return redisPort{s.cfg.NodeID, addr}
-}
-
 // redisPorts are the known addresses of the members' Redis ports. A member of an older release does not answer, and counts as one
 // without the port.
 type redisPorts struct {
+	own redisPort
+
 	mu      sync.Mutex
 	addrs   map[string]string // by node id
 	learned chan struct{}     // receives a value after a change
 }
 
-func newRedisPorts() *redisPorts {
-	return &redisPorts{addrs: make(map[string]string), learned: make(chan struct{}, 1)}
+func newRedisPorts(node, addr string) *redisPorts {
+	if !config.IsReachable(addr) {
+		addr = ""
+	}
+	return &redisPorts{own: redisPort{node, addr}, addrs: map[string]string{node: addr}, learned: make(chan struct{}, 1)}
+}
+
+// exchange handles the topic peers.RedisPort.
+func (p *redisPorts) exchange(_ context.Context, asking redisPort) (redisPort, error) {
+	p.learn(asking, true)
+	return p.own, nil
 }
 
 // learn stores what a member has answered or told. If it has not answered, an address that was known before stays.
@@ -62,16 +66,16 @@ func (p *redisPorts) learn(port redisPort, answered bool) {
 
 // find returns the address that SENTINEL names as the master, and those of the other members. The master is empty without a leader, and
 // until the leader's address is known. If the leader has none, this node is the master: it accepts every command, too.
-func (p *redisPorts) find(own redisPort, leader string, members []string) (master string, others []string) {
+func (p *redisPorts) find(leader string, members []string) (master string, others []string) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	for _, member := range members {
-		if addr := p.addrs[member]; addr != "" && member != own.Node {
+		if addr := p.addrs[member]; addr != "" && member != p.own.Node {
 			others = append(others, addr)
 		}
 	}
 	if addr, known := p.addrs[leader]; known && leader != "" {
-		master = cmp.Or(addr, own.Addr)
+		master = cmp.Or(addr, p.own.Addr)
 	}
 	return master, others
 }
@@ -82,8 +86,6 @@ func (s *Server) followLeader(ctx context.Context) {
 	if s.redis == nil {
 		return
 	}
-	own := s.ownRedisPort()
-	s.redisPorts.learn(own, true)
 	var asking sync.WaitGroup
 	defer asking.Wait()
 	ctx, cancel := context.WithCancel(ctx)
@@ -98,13 +100,13 @@ func (s *Server) followLeader(ctx context.Context) {
 		members := s.node.MemberIDs()
 		if leader != "" && (leader != askedFor || !slices.Equal(members, asked)) {
 			for _, member := range members {
-				if member != own.Node {
-					asking.Go(func() { s.askRedisPort(ctx, member, own) })
+				if member != s.cfg.NodeID {
+					asking.Go(func() { s.askRedisPort(ctx, member) })
 				}
 			}
 		}
 		askedFor, asked = leader, members
-		s.redis.SetNodes(s.redisPorts.find(own, leader, members))
+		s.redis.SetNodes(s.redisPorts.find(leader, members))
 		select {
 		case <-changed:
 		case <-s.redisPorts.learned:
@@ -117,9 +119,9 @@ func (s *Server) followLeader(ctx context.Context) {
 	}
 }
 
-func (s *Server) askRedisPort(ctx context.Context, member string, own redisPort) {
+func (s *Server) askRedisPort(ctx context.Context, member string) {
 	ctx, cancel := context.WithTimeout(ctx, redisPortTimeout)
 	defer cancel()
-	port, err := ask[redisPort](ctx, s.node, member, topicRedisPort, own)
+	port, err := peers.Ask[redisPort](ctx, s.node, member, peers.RedisPort, s.redisPorts.own)
 	s.redisPorts.learn(redisPort{member, port.Addr}, err == nil)
 }

@@ -24,6 +24,7 @@ import (
 	"github.com/holdfastdb/holdfast/cmd/internal/datadir"
 	"github.com/holdfastdb/holdfast/cmd/internal/health"
 	"github.com/holdfastdb/holdfast/cmd/internal/lifecycle"
+	"github.com/holdfastdb/holdfast/cmd/internal/peers"
 	"github.com/holdfastdb/holdfast/fsm"
 	"github.com/holdfastdb/holdfast/fsm/format"
 	"github.com/holdfastdb/holdfast/fsm/machine"
@@ -91,7 +92,7 @@ func open(cfg config.Config, sim Simulation, log *slog.Logger, registry *prometh
 	if err := cfg.Validate(); err != nil {
 		return nil, err
 	}
-	s := &Server{cfg: cfg, sim: sim, log: log, registry: registry, broken: make(chan error, 1), scrubAsked: make(chan struct{}, 1), keysRead: make(chan struct{}, 1), listening: make(chan struct{}), drainAsked: make(chan struct{}), requests: new(figures.Requests), redisPorts: newRedisPorts(), notices: newNotices(), usedKeys: make(map[session.KeyHash]session.Time)}
+	s := &Server{cfg: cfg, sim: sim, log: log, registry: registry, broken: make(chan error, 1), scrubAsked: make(chan struct{}, 1), keysRead: make(chan struct{}, 1), listening: make(chan struct{}), drainAsked: make(chan struct{}), requests: new(figures.Requests), notices: newNotices(), usedKeys: make(map[session.KeyHash]session.Time)}
 	if cfg.ConsoleAddr != "" {
 		s.figures = new(figures.History) // other nodes may ask for it as soon as openNode has opened the cluster port
 	}
@@ -171,6 +172,7 @@ func (s *Server) openMachine() (err error) {
 }
 
 func (s *Server) openNode() (err error) {
+	s.redisPorts = newRedisPorts(s.cfg.NodeID, s.cfg.RedisNodeAddr())
 	cfg := s.cfg.Cluster()
 	cfg.HTTPAddr = s.cfg.Reachable(s.cfg.HTTPAddr)
 	cfg.KeysDigest, cfg.OnDrain = s.credentials.keys.Digest, func() { close(s.drainAsked) }
@@ -178,7 +180,7 @@ func (s *Server) openNode() (err error) {
 		disk, _ := s.readDisk() // zeros if the system does not report them
 		return disk.Free, disk.Size
 	}
-	cfg.Details, cfg.OnQuery = s.details, s.answerQuestion
+	cfg.Details, cfg.OnQuery = s.details, s.topics().Seal()
 	cfg.PolicyDigest = s.cfg.PolicyDigest()
 	cfg.Logger, cfg.Metrics = s.log, s.registry
 	if s.tracing != nil {
@@ -191,6 +193,28 @@ func (s *Server) openNode() (err error) {
 	s.opened("cluster", s.node.Close)
 	s.table.FlushInTurn(s.node.Turn)
 	return nil
+}
+
+// topics returns the handlers for questions from other members.
+func (s *Server) topics() *peers.Mux {
+	mux := new(peers.Mux)
+	peers.Handle(mux, peers.Archives, func(ctx context.Context, _ peers.Nothing) (nodeArchives, error) { return s.schedule.report(ctx), nil })
+	peers.Handle(mux, peers.Archive, s.schedule.contents)
+	peers.Handle(mux, peers.ArchiveNow, func(ctx context.Context, _ peers.Nothing) (peers.Nothing, error) {
+		if s.schedule == nil {
+			return nil, session.ErrChangeRefused.With("%s has no directory for archives: set --snapshot-dir and restart it, or choose another node", s.cfg.NodeID)
+		}
+		return nil, s.schedule.begin(ctx)
+	})
+	peers.Handle(mux, peers.Keys, func(context.Context, peers.Nothing) ([]api.ListedKey, error) { return s.keysInFile(), nil })
+	peers.Handle(mux, peers.RedisPort, s.redisPorts.exchange)
+	peers.Handle(mux, peers.Figures, func(context.Context, peers.Nothing) ([]figures.Point, error) {
+		if s.figures == nil {
+			return nil, nil
+		}
+		return s.figures.Since(0), nil
+	})
+	return mux
 }
 
 // fail makes Run stop this node and return err. Parts call it with an error from which the node cannot recover. After

@@ -6,11 +6,11 @@ import (
 	"errors"
 	"slices"
 	"strings"
-	"sync"
 	"time"
 
 	"github.com/holdfastdb/holdfast/api"
 	"github.com/holdfastdb/holdfast/cluster"
+	"github.com/holdfastdb/holdfast/cmd/internal/peers"
 	"github.com/holdfastdb/holdfast/session"
 )
 
@@ -27,20 +27,15 @@ type storedArchives struct {
 func (a storedArchives) List(ctx context.Context) (api.ArchiveList, error) {
 	ctx, cancel := context.WithTimeout(ctx, listTimeout)
 	defer cancel()
-	members := a.node.MemberIDs()
-	reports := make([]nodeArchives, len(members))
-	var asking sync.WaitGroup
-	for i, member := range members {
-		asking.Go(func() {
-			report, err := ask[nodeArchives](ctx, a.node, member, topicArchives, nil)
-			if err != nil {
-				report.Error = reasonOf(err)
-			}
-			report.Node = member
-			reports[i] = report
-		})
+	var reports []nodeArchives
+	for _, answer := range peers.AskAll[nodeArchives](ctx, a.node, peers.Archives) {
+		report := answer.Value
+		report.Node = answer.Member
+		if answer.Err != nil {
+			report.Error = reasonOf(answer.Err)
+		}
+		reports = append(reports, report)
 	}
-	asking.Wait()
 	return mergeArchives(reports), nil
 }
 
@@ -83,8 +78,8 @@ func (a storedArchives) Begin(ctx context.Context, member string) (string, error
 				"set --snapshot-dir on a node and restart it, or download an archive with holdfast snapshot save")
 		}
 	}
-	_, err := ask[struct{}](ctx, a.node, member, topicArchiveNow, nil)
-	return member, forClient(member, err, session.ErrChangeRefused.With("%s does not answer: start it, or choose another node", member))
+	_, err := peers.Ask[peers.Nothing](ctx, a.node, member, peers.ArchiveNow, nil)
+	return member, peers.ForClient(member, err, session.ErrChangeRefused.With("%s does not answer: start it, or choose another node", member))
 }
 
 // chooseArchiver returns the member that writes an archive if the caller does not name one: this node if it has a directory,
@@ -108,6 +103,6 @@ func chooseArchiver(members []api.ArchivingNode, own string) string {
 
 // Contents implements api.StoredArchives.
 func (a storedArchives) Contents(ctx context.Context, member, name string) (api.ArchiveContents, error) {
-	contents, err := ask[api.ArchiveContents](ctx, a.node, member, topicArchive, name)
-	return contents, forClient(member, err, session.ErrNotFound.With("%s does not answer: start it to read its archives", member))
+	contents, err := peers.Ask[api.ArchiveContents](ctx, a.node, member, peers.Archive, name)
+	return contents, peers.ForClient(member, err, session.ErrNotFound.With("%s does not answer: start it to read its archives", member))
 }

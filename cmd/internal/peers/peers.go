@@ -1,0 +1,165 @@
+// Package peers lets members ask each other questions, such as which backups they have. Questions need no leader and change nothing
+// that is replicated.
+//
+// Topics and their JSON are a protocol between releases: never rename a topic or a field, or change its meaning.
+package peers
+
+import (
+	"context"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"sync"
+
+	"github.com/holdfastdb/holdfast/cluster"
+	"github.com/holdfastdb/holdfast/session"
+)
+
+// Topic is the subject of a question.
+type Topic string
+
+// All topics, with their questions and answers.
+const (
+	Archives   Topic = "archives"    // nothing; answers api.ArchivingNode with its archives
+	Archive    Topic = "archive"     // the name of an archive; answers api.ArchiveContents
+	ArchiveNow Topic = "archive-now" // nothing; answers nothing, once an archive has begun
+	Keys       Topic = "keys"        // nothing; answers []api.ListedKey, the keys in the keys file
+	RedisPort  Topic = "redis-port"  // the Redis port of the node that asks; answers that of the member
+	Figures    Topic = "figures"     // nothing; answers []figures.Point, the oldest first, or nothing without a console
+)
+
+// Nothing is a question or an answer without content. Its only value is nil.
+type Nothing *struct{}
+
+// reply is the answer to a question. It contains either a value or an error for the client that has caused the question.
+type reply struct {
+	Value  json.RawMessage `json:"value,omitempty"`
+	Code   session.Code    `json:"code,omitempty"`
+	Detail string          `json:"detail,omitempty"`
+}
+
+// Mux passes each question to the handler of its topic. The zero value has no handlers.
+type Mux struct {
+	handlers map[Topic]func(ctx context.Context, body []byte) (any, error)
+	sealed   bool
+}
+
+// Handle registers the handler of a topic. If it returns a *session.Error, Ask returns the same error. Any other error counts as
+// no answer.
+func Handle[Q, A any](m *Mux, topic Topic, handler func(context.Context, Q) (A, error)) {
+	if m.sealed || m.handlers[topic] != nil {
+		panic("peers: topic " + topic + " is registered twice, or after Seal")
+	}
+	if m.handlers == nil {
+		m.handlers = make(map[Topic]func(context.Context, []byte) (any, error))
+	}
+	m.handlers[topic] = func(ctx context.Context, body []byte) (any, error) {
+		var question Q
+		if err := json.Unmarshal(body, &question); err != nil {
+			return nil, err
+		}
+		return handler(ctx, question)
+	}
+}
+
+// Seal ends the registration and returns the function for cluster.Config.OnQuery. Members may ask as soon as the cluster port is
+// open, so a handler must not use parts of a node that are opened later.
+func (m *Mux) Seal() func(ctx context.Context, topic string, body []byte) ([]byte, error) {
+	m.sealed = true
+	return m.answer
+}
+
+func (m *Mux) answer(ctx context.Context, topic string, body []byte) ([]byte, error) {
+	handler, ok := m.handlers[Topic(topic)]
+	if !ok {
+		return nil, fmt.Errorf("unknown topic %q", topic)
+	}
+	value, err := handler(ctx, body)
+	if known, ok := errors.AsType[*session.Error](err); ok {
+		return json.Marshal(reply{Code: known.Code, Detail: known.Detail})
+	}
+	if err != nil {
+		return nil, err
+	}
+	raw, err := json.Marshal(value)
+	if err != nil {
+		return nil, err
+	}
+	return json.Marshal(reply{Value: raw})
+}
+
+// Cluster delivers questions. *cluster.Node implements it.
+type Cluster interface {
+	MemberIDs() []string
+	Query(ctx context.Context, member, topic string, body []byte) ([]byte, error)
+}
+
+// The errors of Ask if a member has not answered. Their texts follow the member's id.
+var (
+	errSilent   = errors.New("does not answer")
+	errOutdated = errors.New("runs a release that does not support this: upgrade it")
+)
+
+// Ask asks a member a question and decodes the answer.
+func Ask[T any](ctx context.Context, c Cluster, member string, topic Topic, question any) (answer T, err error) {
+	body, err := json.Marshal(question)
+	if err != nil {
+		return answer, err
+	}
+	raw, err := c.Query(ctx, member, string(topic), body)
+	switch {
+	case errors.Is(err, context.Canceled):
+		return answer, err
+	case errors.Is(err, cluster.ErrUnknownMember):
+		return answer, session.ErrNotFound.With("the cluster has no member %q", member)
+	case errors.Is(err, cluster.ErrQueryUnknown):
+		return answer, errOutdated
+	case err != nil:
+		return answer, errSilent
+	}
+	var r reply
+	if err := json.Unmarshal(raw, &r); err != nil {
+		return answer, fmt.Errorf("decode the answer of %s: %w", member, err)
+	}
+	if r.Code != "" {
+		return answer, &session.Error{Code: r.Code, Detail: r.Detail}
+	}
+	if err := json.Unmarshal(r.Value, &answer); err != nil {
+		return answer, fmt.Errorf("decode the answer of %s: %w", member, err)
+	}
+	return answer, nil
+}
+
+// Answer is the result of Ask for one member.
+type Answer[T any] struct {
+	Member string
+	Value  T
+	Err    error
+}
+
+// AskAll asks all members at once, including this node.
+func AskAll[T any](ctx context.Context, c Cluster, topic Topic) []Answer[T] {
+	members := c.MemberIDs()
+	answers := make([]Answer[T], len(members))
+	var asking sync.WaitGroup
+	for i, member := range members {
+		asking.Go(func() {
+			value, err := Ask[T](ctx, c, member, topic, nil)
+			answers[i] = Answer[T]{member, value, err}
+		})
+	}
+	asking.Wait()
+	return answers
+}
+
+// ForClient returns the error of Ask for a client that has named the member. The argument "silent" is the error if the member
+// does not answer.
+func ForClient(member string, err, silent error) error {
+	switch {
+	case errors.Is(err, errOutdated):
+		return session.ErrUpgradePending.With("%s %v", member, errOutdated)
+	case errors.Is(err, errSilent):
+		return silent
+	}
+	return err
+}
