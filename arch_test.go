@@ -66,8 +66,9 @@ var allowedImports = map[string][]string{
 	internal + "datadir":   {"cluster", machine, "storage", boltfile, durable, textfile, internal + "output"},
 	internal + "config":    {"session", "api", "cluster", internal + "datadir", internal + "settings"},
 	internal + "peers":     {"session", "cluster"},
+	internal + "tracing":   {"api", "cluster"},
 	internal + "node": {
-		internal + "config", internal + "peers",
+		internal + "tracing", internal + "config", internal + "peers",
 		"session", "storage", boltfile, "cluster", clusterStatus, "fsm", machine, format, "api", documents, webhooks, console, "api/redis", durable, textfile,
 		internal + "datadir", internal + "lifecycle", internal + "output", internal + "settings", internal + "health", testkit,
 	},
@@ -127,9 +128,9 @@ var forbiddenDependencies = []struct {
 	{"storage", "github.com/hashicorp/raft", "the table must work behind any log"},
 	{"fsm", "github.com/hashicorp/raft", "the state machine must work behind any log"},
 	{"api", "github.com/hashicorp/raft", "handlers do not know how the state is replicated"},
-	{"cluster", "go.opentelemetry.io", "tracing is an interface here: see cmd/internal/node/doc.go"},
-	{"api", "go.opentelemetry.io", "tracing is an interface here: see cmd/internal/node/doc.go"},
-	{"cmd", "google.golang.org/grpc", "it would double the size of the program: see cmd/internal/node/doc.go"},
+	{"cluster", "go.opentelemetry.io", "tracing is an interface here: see cmd/internal/tracing"},
+	{"api", "go.opentelemetry.io", "tracing is an interface here: see cmd/internal/tracing"},
+	{"cmd", "google.golang.org/grpc", "it would double the size of the program: see cmd/internal/tracing"},
 }
 
 type listed struct {

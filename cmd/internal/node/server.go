@@ -25,6 +25,7 @@ import (
 	"github.com/holdfastdb/holdfast/cmd/internal/health"
 	"github.com/holdfastdb/holdfast/cmd/internal/lifecycle"
 	"github.com/holdfastdb/holdfast/cmd/internal/peers"
+	"github.com/holdfastdb/holdfast/cmd/internal/tracing"
 	"github.com/holdfastdb/holdfast/fsm"
 	"github.com/holdfastdb/holdfast/fsm/format"
 	"github.com/holdfastdb/holdfast/fsm/machine"
@@ -60,7 +61,7 @@ type Server struct {
 	timeline    *timeline.Recorder
 	flushes     prometheus.Histogram
 	scrubbed    scrubRecord
-	tracing     *tracing                         // nil without --trace-endpoint
+	tracing     *tracing.Tracer                  // nil without --trace-endpoint
 	explain     Explain                          // nil in tests
 	problems    atomic.Pointer[[]health.Finding] // of this node: see checkSelf
 	notices     *notices
@@ -142,6 +143,21 @@ func (s *Server) openCredentials() (err error) {
 	return nil
 }
 
+func (s *Server) openTracing() (err error) {
+	if s.cfg.TraceEndpoint == "" {
+		return nil
+	}
+	s.tracing, err = tracing.Open(tracing.Config{
+		Endpoint: s.cfg.TraceEndpoint, NodeID: s.cfg.NodeID, Version: s.cfg.Version, Ratio: s.cfg.TraceRatio,
+		Logger: s.log.With("component", "tracing"), Metrics: s.registry,
+	})
+	if err != nil {
+		return err
+	}
+	s.opened("tracing", s.tracing.Close)
+	return nil
+}
+
 func (s *Server) openTable() (err error) {
 	s.flushes = newFlushHistogram()
 	s.disk = &disk{mark: s.cfg.DiskLowBytes, log: s.log, read: s.readDisk}
@@ -184,7 +200,7 @@ func (s *Server) openNode() (err error) {
 	cfg.PolicyDigest = s.cfg.PolicyDigest()
 	cfg.Logger, cfg.Metrics = s.log, s.registry
 	if s.tracing != nil {
-		cfg.Tracer = clusterTracing{s.tracing.tracer}
+		cfg.Tracer = s.tracing.ForCluster()
 	}
 	cfg.Network, cfg.Peers = s.sim.Network, s.sim.Peers
 	if s.node, err = cluster.Open(cfg, s.machine); err != nil {

@@ -1,9 +1,19 @@
-package node
+// Package tracing sends spans to an OpenTelemetry collector. No other package imports OpenTelemetry: api and cluster each declare
+// the Tracer that they need, which keeps the library and its dependency on net/http out of the lower layers.
+//
+// The exporter in otlp.go is our own. The library's exporter would add grpc, genproto and protobuf, about 60 packages, for one
+// POST, and every collector accepts JSON on the same port and path.
+//
+// A trace does not continue on the leader, because a batch mixes the commands of many requests. The span "forward" covers the
+// leader's work. Spans never contain a path, query, header, body, address, user or error text, because callers may put tokens
+// there.
+package tracing
 
 import (
 	"context"
 	"errors"
 	"fmt"
+	"log/slog"
 	"time"
 
 	"github.com/prometheus/client_golang/prometheus"
@@ -22,28 +32,55 @@ import (
 // the collector.
 const traceQueue = 4096
 
-// tracing implements api.Tracer with OpenTelemetry, which package api does not import.
-type tracing struct {
-	tracer trace.Tracer
-	close  func(context.Context) error
+// Config is the configuration of a Tracer.
+type Config struct {
+	Endpoint        string // the collector's base URL
+	NodeID, Version string
+	// Ratio is the fraction of requests without a traceparent header that are traced. For the others, the header decides.
+	Ratio   float64
+	Logger  *slog.Logger
+	Metrics prometheus.Registerer
 }
 
-// openTracing returns a tracer that sends its spans to the given exporter. A traceparent header decides whether its
-// request is traced. Of the requests without this header, the given ratio is traced, chosen at random.
-func openTracing(node, version string, ratio float64, exporter sdktrace.SpanExporter) *tracing {
+// Tracer implements api.Tracer.
+type Tracer struct {
+	tracer   trace.Tracer
+	provider *sdktrace.TracerProvider
+	log      *slog.Logger
+}
+
+// Open starts sending spans to a collector.
+func Open(cfg Config) (*Tracer, error) {
+	exporter := newOTLP(cfg.Endpoint, cfg.Logger)
+	if err := errors.Join(cfg.Metrics.Register(exporter.sent), cfg.Metrics.Register(exporter.lost)); err != nil {
+		return nil, fmt.Errorf("register metrics: %w", err)
+	}
 	provider := sdktrace.NewTracerProvider(
-		sdktrace.WithSampler(sdktrace.ParentBased(sdktrace.TraceIDRatioBased(ratio))),
+		sdktrace.WithSampler(sdktrace.ParentBased(sdktrace.TraceIDRatioBased(cfg.Ratio))),
 		sdktrace.WithResource(resource.NewSchemaless(
-			attribute.String("service.name", "holdfast"), attribute.String("service.instance.id", node),
-			attribute.String("service.version", version),
+			attribute.String("service.name", "holdfast"), attribute.String("service.instance.id", cfg.NodeID),
+			attribute.String("service.version", cfg.Version),
 		)),
 		sdktrace.WithBatcher(exporter, sdktrace.WithMaxQueueSize(traceQueue), sdktrace.WithExportTimeout(traceTimeout)),
 	)
-	return &tracing{tracer: provider.Tracer("github.com/holdfastdb/holdfast"), close: provider.Shutdown}
+	return &Tracer{tracer: provider.Tracer("github.com/holdfastdb/holdfast"), provider: provider, log: cfg.Logger}, nil
 }
 
+// Close sends the last spans. It returns nil even if that fails, because lost spans don't make a shutdown a failure.
+func (t *Tracer) Close() error {
+	ctx, cancel := context.WithTimeout(context.Background(), traceCloseTimeout)
+	defer cancel()
+	if err := t.provider.Shutdown(ctx); err != nil {
+		t.log.Warn("could not send the last spans", "error", err)
+	}
+	return nil
+}
+
+// ForCluster returns the tracer for package cluster.
+func (t *Tracer) ForCluster() cluster.Tracer { return clusterTracing{t.tracer} }
+
 // Begin implements api.Tracer.
-func (t *tracing) Begin(ctx context.Context, began time.Time, traceparent string) (context.Context, func(api.Traced)) {
+func (t *Tracer) Begin(ctx context.Context, began time.Time, traceparent string) (context.Context, func(api.Traced)) {
 	if traceparent != "" {
 		ctx = propagation.TraceContext{}.Extract(ctx, propagation.MapCarrier{"traceparent": traceparent})
 	}
@@ -72,11 +109,6 @@ func (t *tracing) Begin(ctx context.Context, began time.Time, traceparent string
 
 // clusterTracing implements cluster.Tracer with OpenTelemetry.
 type clusterTracing struct{ tracer trace.Tracer }
-
-var (
-	_ api.Tracer     = (*tracing)(nil)
-	_ cluster.Tracer = clusterTracing{}
-)
 
 func (t clusterTracing) Traced(ctx context.Context) bool {
 	return trace.SpanFromContext(ctx).IsRecording()
@@ -115,28 +147,4 @@ func failSpan(span trace.Span, err error) {
 		reason = known.Unavailable()
 	}
 	span.SetStatus(codes.Error, reason)
-}
-
-// openTracing starts tracing if --trace-endpoint is set.
-func (s *Server) openTracing() error {
-	if s.cfg.TraceEndpoint == "" {
-		return nil
-	}
-	exporter := newOTLP(s.cfg.TraceEndpoint, s.log.With("component", "tracing"))
-	for _, c := range []prometheus.Counter{exporter.sent, exporter.lost} {
-		if err := s.registry.Register(c); err != nil {
-			return fmt.Errorf("register metrics: %w", err)
-		}
-	}
-	s.tracing = openTracing(s.cfg.NodeID, s.cfg.Version, s.cfg.TraceRatio, exporter)
-	s.opened("tracing", func() error {
-		ctx, cancel := context.WithTimeout(context.Background(), traceCloseTimeout)
-		defer cancel()
-		if err := s.tracing.close(ctx); err != nil {
-			// Do not return this error: lost spans do not make the shutdown a failure.
-			s.log.Warn("could not send the last spans", "error", err)
-		}
-		return nil
-	})
-	return nil
 }

@@ -1,4 +1,4 @@
-package node_test
+package tracing_test
 
 import (
 	"encoding/json"
@@ -9,9 +9,9 @@ import (
 	"sync"
 	"testing"
 
-	"github.com/holdfastdb/holdfast/cmd/internal/node"
 	"github.com/holdfastdb/holdfast/cmd/internal/node/nodetest"
 	"github.com/holdfastdb/holdfast/cmd/internal/testkit"
+	"github.com/holdfastdb/holdfast/cmd/internal/tracing"
 )
 
 // spanReceiver is an OTLP receiver that keeps the spans it gets.
@@ -19,7 +19,7 @@ type spanReceiver struct {
 	*httptest.Server
 	mu    sync.Mutex
 	raw   []string
-	spans []node.OTLPSpan
+	spans []tracing.OTLPSpan
 	nodes map[string]bool // service.instance.id
 	code  int             // the status with which it answers
 
@@ -35,7 +35,7 @@ func newSpanReceiver(t *testing.T) *spanReceiver {
 
 func (r *spanReceiver) ServeHTTP(w http.ResponseWriter, request *http.Request) {
 	raw, err := io.ReadAll(request.Body)
-	var message node.OTLPRequest
+	var message tracing.OTLPRequest
 	if err != nil || request.URL.Path != "/v1/traces" || request.Method != "POST" || request.Header.Get("Content-Type") != "application/json" {
 		http.Error(w, "no OTLP", http.StatusBadRequest)
 		return
@@ -59,7 +59,7 @@ func (r *spanReceiver) ServeHTTP(w http.ResponseWriter, request *http.Request) {
 	_, _ = w.Write([]byte(r.answer))
 }
 
-func attributeOf(all []node.OTLPPair, key string) string {
+func attributeOf(all []tracing.OTLPPair, key string) string {
 	for _, a := range all {
 		if a.Key == key {
 			switch {
@@ -74,10 +74,10 @@ func attributeOf(all []node.OTLPPair, key string) string {
 }
 
 // trace returns the spans of one trace by their names.
-func (r *spanReceiver) trace(id string) map[string]node.OTLPSpan {
+func (r *spanReceiver) trace(id string) map[string]tracing.OTLPSpan {
 	r.mu.Lock()
 	defer r.mu.Unlock()
-	found := make(map[string]node.OTLPSpan)
+	found := make(map[string]tracing.OTLPSpan)
 	for _, s := range r.spans {
 		if s.TraceID == id {
 			found[s.Name] = s
@@ -100,7 +100,7 @@ const (
 
 func parentOf(id, flags string) string { return "00-" + id + "-" + callersSpan + "-" + flags }
 
-func TestSpansOfRequestsReachACollectorAndHoldNoSecret(t *testing.T) {
+func TestSpans_ReachCollectorWithoutSecrets(t *testing.T) {
 	receiver := newSpanReceiver(t)
 	c := nodetest.NewCluster(t, 3, "--trace-endpoint", receiver.URL+"/", "--trace-ratio", "0")
 	leader := c.Leader()
@@ -160,7 +160,7 @@ func TestSpansOfRequestsReachACollectorAndHoldNoSecret(t *testing.T) {
 	}
 }
 
-func TestACollectorThatFailsIsSaidOnceAndCostsNobodyARequest(t *testing.T) {
+func TestExport_FailureIsLoggedOnce(t *testing.T) {
 	t.Run("unavailable", func(t *testing.T) { testFailingCollector(t, http.StatusServiceUnavailable, "{}") })
 	// opentelemetry.io/docs/specs/otlp, "Partial Success"; in JSON, 64-bit integers are strings.
 	t.Run("partial success", func(t *testing.T) {
