@@ -66,7 +66,7 @@ var allowedImports = map[string][]string{
 	internal + "datadir":   {"cluster", machine, "storage", boltfile, durable, textfile, internal + "output"},
 	internal + "config":    {"session", "api", "cluster", internal + "datadir", internal + "settings"},
 	internal + "peers":     {"session", "cluster"},
-	internal + "tracing":   {"api", "cluster"},
+	internal + "tracing":   {"api", "cluster", internal + "lifecycle"},
 	internal + "node": {
 		internal + "tracing", internal + "config", internal + "peers",
 		"session", "storage", boltfile, "cluster", clusterStatus, "fsm", machine, format, "api", documents, webhooks, console, "api/redis", durable, textfile,

@@ -4,50 +4,60 @@ import (
 	"bytes"
 	"context"
 	"encoding/json"
+	"errors"
 	"fmt"
 	"io"
 	"log/slog"
+	"math/rand/v2"
 	"net/http"
 	"strconv"
 	"strings"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"github.com/prometheus/client_golang/prometheus"
-	"go.opentelemetry.io/otel/attribute"
-	"go.opentelemetry.io/otel/codes"
 	sdktrace "go.opentelemetry.io/otel/sdk/trace"
-	"go.opentelemetry.io/otel/trace"
+
+	"github.com/holdfastdb/holdfast/cmd/internal/lifecycle"
 )
 
 const (
-	// traceTimeout limits one request to the collector.
-	traceTimeout = 10 * time.Second
-	// traceCloseTimeout limits how long a stopping node sends the last spans.
-	traceCloseTimeout = 2 * time.Second
-	// traceWarnPause is the shortest time between two log messages about spans that could not be sent.
-	traceWarnPause = time.Minute
+	// maxQueued limits the spans that wait to be sent. Further spans are dropped, so that requests never wait for the collector.
+	maxQueued = 4096
+	// postTimeout limits one request to the collector, and exportTimeout all attempts to send one batch.
+	postTimeout   = 10 * time.Second
+	exportTimeout = time.Minute
+	// The pause between two attempts doubles from minPause to maxPause.
+	minPause = 500 * time.Millisecond
+	maxPause = 8 * time.Second
+	// closeTimeout limits how long a stopping node sends the last spans.
+	closeTimeout = 2 * time.Second
+	// warnPause is the shortest time between two log messages about lost spans.
+	warnPause = time.Minute
 )
 
-// otlp is a span exporter that sends OTLP over HTTP in its JSON encoding (OpenTelemetry Protocol 1.x, "OTLP/HTTP Request").
-// It replaces the exporter of the OpenTelemetry library, which would add grpc and protobuf to the binary: see
-// the package comment. Spans that the collector refuses are dropped and counted.
+// otlp is a span exporter that sends OTLP over HTTP in its JSON encoding (opentelemetry.io/docs/specs/otlp, "OTLP/HTTP").
 type otlp struct {
 	url    string
 	client *http.Client
 	log    *slog.Logger
 
+	queued     atomic.Int64       // spans that are neither sent nor lost yet
 	sent, lost prometheus.Counter // spans
+
+	closing context.Context // ends when the node stops: each batch then gets one last attempt
+	aborted context.Context // ends closeTimeout later
 
 	mu     sync.Mutex
 	warned time.Time
 }
 
-func newOTLP(endpoint string, log *slog.Logger) *otlp {
+func newOTLP(closing, aborted context.Context, cfg Config) *otlp {
 	return &otlp{
-		url: strings.TrimSuffix(endpoint, "/") + "/v1/traces", log: log,
+		url: strings.TrimSuffix(cfg.Endpoint, "/") + "/v1/traces", log: cfg.Logger, closing: closing, aborted: aborted,
 		client: &http.Client{
-			Timeout: traceTimeout,
+			Transport: cfg.transport, Timeout: postTimeout,
 			// Do not follow redirects: spans go to the configured collector only.
 			CheckRedirect: func(*http.Request, []*http.Request) error { return http.ErrUseLastResponse },
 		},
@@ -60,16 +70,43 @@ func newOTLP(endpoint string, log *slog.Logger) *otlp {
 	}
 }
 
+// queue is the SDK's batch processor with a limit of our own, because the SDK doesn't say when it drops a span.
+type queue struct {
+	sdktrace.SpanProcessor
+	exporter *otlp
+}
+
+func newQueue(o *otlp) queue {
+	return queue{sdktrace.NewBatchSpanProcessor(o, sdktrace.WithMaxQueueSize(maxQueued)), o}
+}
+
+// OnEnd implements sdktrace.SpanProcessor.
+func (q queue) OnEnd(span sdktrace.ReadOnlySpan) {
+	if q.exporter.queued.Add(1) > maxQueued {
+		q.exporter.finish(1, 1, errQueueFull)
+		return
+	}
+	q.SpanProcessor.OnEnd(span)
+}
+
+var errQueueFull = errors.New("the queue is full: the collector is unavailable or too slow for --trace-ratio")
+
 // ExportSpans implements sdktrace.SpanExporter. It logs errors and returns nil, because the SDK would write a returned error
 // to stderr.
-func (o *otlp) ExportSpans(ctx context.Context, spans []sdktrace.ReadOnlySpan) error {
-	lost, err := o.post(ctx, spans)
-	if err != nil {
-		o.warn(err)
-	}
-	o.lost.Add(float64(lost))
-	o.sent.Add(float64(len(spans) - lost))
+func (o *otlp) ExportSpans(_ context.Context, spans []sdktrace.ReadOnlySpan) error {
+	lost, err := o.export(spans)
+	o.finish(len(spans), lost, err)
 	return nil
+}
+
+// finish counts spans that have left the queue.
+func (o *otlp) finish(spans, lost int, reason error) {
+	o.queued.Add(int64(-spans))
+	o.lost.Add(float64(lost))
+	o.sent.Add(float64(spans - lost))
+	if reason != nil {
+		o.warn(reason)
+	}
 }
 
 // Shutdown implements sdktrace.SpanExporter.
@@ -78,25 +115,48 @@ func (o *otlp) Shutdown(context.Context) error {
 	return nil
 }
 
-// post sends the spans to the collector. It returns how many of them are lost, and why.
-func (o *otlp) post(ctx context.Context, spans []sdktrace.ReadOnlySpan) (lost int, err error) {
+// transient is a failure after which OTLP tells clients to retry.
+type transient struct {
+	error
+	retryAfter time.Duration // 0 if the collector has not said
+}
+
+// export sends spans, and retries after transient failures. It returns how many spans are lost, and why.
+func (o *otlp) export(spans []sdktrace.ReadOnlySpan) (lost int, err error) {
 	body, err := json.Marshal(encodeSpans(spans))
 	if err != nil {
 		return len(spans), err
 	}
-	request, err := http.NewRequestWithContext(ctx, http.MethodPost, o.url, bytes.NewReader(body))
+	deadline := time.Now().Add(exportTimeout)
+	for pause := minPause; ; pause = min(2*pause, maxPause) {
+		rejected, err := o.post(body)
+		if err == nil || rejected > 0 {
+			return min(rejected, len(spans)), err
+		}
+		failure, retry := errors.AsType[transient](err)
+		wait := max(failure.retryAfter, pause/2+rand.N(pause/2)) // random, so that nodes don't retry in step
+		if !retry || o.closing.Err() != nil || wait > time.Until(deadline) {
+			return len(spans), err
+		}
+		lifecycle.Pause(o.closing, wait)
+	}
+}
+
+// post makes one attempt. It returns a number above 0 only if the collector has accepted the request but rejected some spans.
+func (o *otlp) post(body []byte) (rejected int, err error) {
+	request, err := http.NewRequestWithContext(o.aborted, http.MethodPost, o.url, bytes.NewReader(body))
 	if err != nil {
-		return len(spans), err
+		return 0, err
 	}
 	request.Header.Set("Content-Type", "application/json")
 	response, err := o.client.Do(request)
 	if err != nil {
-		return len(spans), err
+		return 0, transient{error: err}
 	}
 	defer response.Body.Close()
 	text, _ := io.ReadAll(io.LimitReader(response.Body, 64<<10)) // all of it, so that the connection can be used again
 	if response.StatusCode/100 != 2 {
-		return len(spans), fmt.Errorf("the collector answers %s", response.Status)
+		return 0, statusError(response)
 	}
 	// A collector that accepts only a part answers 200 as well (opentelemetry.io/docs/specs/otlp, "Partial Success").
 	var answer struct {
@@ -106,111 +166,38 @@ func (o *otlp) post(ctx context.Context, spans []sdktrace.ReadOnlySpan) (lost in
 		} `json:"partialSuccess"`
 	}
 	_ = json.Unmarshal(text, &answer) // the answer may be empty
-	rejected, _ := answer.PartialSuccess.RejectedSpans.Int64()
-	if rejected <= 0 {
+	count, _ := strconv.Atoi(answer.PartialSuccess.RejectedSpans.String())
+	if count <= 0 {
 		return 0, nil
 	}
-	return int(min(rejected, int64(len(spans)))), fmt.Errorf("the collector rejects %d: %s", rejected, answer.PartialSuccess.ErrorMessage)
+	return count, fmt.Errorf("the collector rejected %d: %s", count, answer.PartialSuccess.ErrorMessage)
+}
+
+func statusError(response *http.Response) error {
+	err := fmt.Errorf("the collector responded with %s", response.Status)
+	switch response.StatusCode {
+	case http.StatusTooManyRequests, http.StatusBadGateway, http.StatusServiceUnavailable, http.StatusGatewayTimeout:
+		return transient{err, retryAfter(response.Header.Get("Retry-After"))}
+	}
+	return err
+}
+
+// retryAfter parses the header Retry-After, which holds seconds or a date. It returns 0 for anything else.
+func retryAfter(header string) time.Duration {
+	if seconds, err := strconv.ParseUint(header, 10, 32); err == nil {
+		return time.Duration(seconds) * time.Second
+	}
+	if at, err := http.ParseTime(header); err == nil {
+		return time.Until(at)
+	}
+	return 0
 }
 
 func (o *otlp) warn(err error) {
 	o.mu.Lock()
 	defer o.mu.Unlock()
-	if now := time.Now(); now.Sub(o.warned) > traceWarnPause {
+	if now := time.Now(); now.Sub(o.warned) > warnPause {
 		o.warned = now
 		o.log.Warn("spans are lost", "error", err)
 	}
-}
-
-// These types are the part of OTLP's ExportTraceServiceRequest that is used here. In the JSON encoding names are
-// lowerCamelCase, ids are hex, and 64-bit integers are strings.
-type (
-	otlpRequest struct {
-		ResourceSpans []otlpResource `json:"resourceSpans"`
-	}
-	otlpResource struct {
-		Resource   otlpAttributes `json:"resource"`
-		ScopeSpans []otlpScope    `json:"scopeSpans"`
-	}
-	otlpAttributes struct {
-		Attributes []otlpPair `json:"attributes"`
-	}
-	otlpScope struct {
-		Scope struct {
-			Name string `json:"name"`
-		} `json:"scope"`
-		Spans []otlpSpan `json:"spans"`
-	}
-	otlpSpan struct {
-		TraceID    string     `json:"traceId"`
-		SpanID     string     `json:"spanId"`
-		ParentID   string     `json:"parentSpanId,omitempty"`
-		Name       string     `json:"name"`
-		Kind       int        `json:"kind"`
-		Start      string     `json:"startTimeUnixNano"`
-		End        string     `json:"endTimeUnixNano"`
-		Attributes []otlpPair `json:"attributes,omitempty"`
-		Status     otlpStatus `json:"status"`
-	}
-	otlpStatus struct {
-		Code    int    `json:"code,omitempty"` // 2 is an error
-		Message string `json:"message,omitempty"`
-	}
-	otlpPair struct {
-		Key   string    `json:"key"`
-		Value otlpValue `json:"value"`
-	}
-	otlpValue struct {
-		Text    *string `json:"stringValue,omitempty"`
-		Integer *string `json:"intValue,omitempty"`
-		Bool    *bool   `json:"boolValue,omitempty"`
-	}
-)
-
-// encodeSpans encodes spans of one trace provider, which all have the same resource and scope.
-func encodeSpans(spans []sdktrace.ReadOnlySpan) otlpRequest {
-	scope := otlpScope{}
-	resource := otlpResource{}
-	for _, s := range spans {
-		scope.Scope.Name = s.InstrumentationScope().Name
-		resource.Resource.Attributes = encodeAttributes(s.Resource().Attributes())
-		scope.Spans = append(scope.Spans, encodeSpan(s))
-	}
-	resource.ScopeSpans = []otlpScope{scope}
-	return otlpRequest{ResourceSpans: []otlpResource{resource}}
-}
-
-func encodeSpan(s sdktrace.ReadOnlySpan) otlpSpan {
-	nanos := func(t time.Time) string { return strconv.FormatInt(t.UnixNano(), 10) }
-	span := otlpSpan{
-		TraceID: s.SpanContext().TraceID().String(), SpanID: s.SpanContext().SpanID().String(), Name: s.Name(),
-		Kind: 1, Start: nanos(s.StartTime()), End: nanos(s.EndTime()), Attributes: encodeAttributes(s.Attributes()),
-	}
-	if s.SpanKind() == trace.SpanKindServer {
-		span.Kind = 2
-	}
-	if s.Parent().HasSpanID() {
-		span.ParentID = s.Parent().SpanID().String()
-	}
-	if s.Status().Code == codes.Error {
-		span.Status = otlpStatus{Code: 2, Message: s.Status().Description}
-	}
-	return span
-}
-
-func encodeAttributes(all []attribute.KeyValue) []otlpPair {
-	pairs := make([]otlpPair, 0, len(all))
-	for _, a := range all {
-		pair := otlpPair{Key: string(a.Key)}
-		switch a.Value.Type() {
-		case attribute.INT64:
-			pair.Value.Integer = new(strconv.FormatInt(a.Value.AsInt64(), 10))
-		case attribute.BOOL:
-			pair.Value.Bool = new(a.Value.AsBool())
-		default:
-			pair.Value.Text = new(a.Value.String())
-		}
-		pairs = append(pairs, pair)
-	}
-	return pairs
 }

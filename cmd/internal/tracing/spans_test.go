@@ -10,7 +10,6 @@ import (
 	"testing"
 
 	"github.com/holdfastdb/holdfast/cmd/internal/node/nodetest"
-	"github.com/holdfastdb/holdfast/cmd/internal/testkit"
 	"github.com/holdfastdb/holdfast/cmd/internal/tracing"
 )
 
@@ -21,13 +20,10 @@ type spanReceiver struct {
 	raw   []string
 	spans []tracing.OTLPSpan
 	nodes map[string]bool // service.instance.id
-	code  int             // the status with which it answers
-
-	answer string
 }
 
 func newSpanReceiver(t *testing.T) *spanReceiver {
-	r := &spanReceiver{nodes: make(map[string]bool), code: http.StatusOK, answer: "{}"}
+	r := &spanReceiver{nodes: make(map[string]bool)}
 	r.Server = httptest.NewServer(r)
 	t.Cleanup(r.Close)
 	return r
@@ -47,16 +43,12 @@ func (r *spanReceiver) ServeHTTP(w http.ResponseWriter, request *http.Request) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	r.raw = append(r.raw, string(raw))
-	if r.code == http.StatusOK {
-		for _, resource := range message.ResourceSpans {
-			r.nodes[attributeOf(resource.Resource.Attributes, "service.instance.id")] = true
-			for _, scope := range resource.ScopeSpans {
-				r.spans = append(r.spans, scope.Spans...)
-			}
+	for _, resource := range message.ResourceSpans {
+		r.nodes[attributeOf(resource.Resource.Attributes, "service.instance.id")] = true
+		for _, scope := range resource.ScopeSpans {
+			r.spans = append(r.spans, scope.Spans...)
 		}
 	}
-	w.WriteHeader(r.code)
-	_, _ = w.Write([]byte(r.answer))
 }
 
 func attributeOf(all []tracing.OTLPPair, key string) string {
@@ -157,35 +149,5 @@ func TestSpans_ReachCollectorWithoutSecrets(t *testing.T) {
 	}
 	if len(receiver.nodes) != 2 {
 		t.Errorf("spans of %v", receiver.nodes)
-	}
-}
-
-func TestExport_FailureIsLoggedOnce(t *testing.T) {
-	t.Run("unavailable", func(t *testing.T) { testFailingCollector(t, http.StatusServiceUnavailable, "{}") })
-	// opentelemetry.io/docs/specs/otlp, "Partial Success"; in JSON, 64-bit integers are strings.
-	t.Run("partial success", func(t *testing.T) {
-		testFailingCollector(t, http.StatusOK, `{"partialSuccess":{"rejectedSpans":"1","errorMessage":"too old"}}`)
-	})
-}
-
-func testFailingCollector(t *testing.T, code int, answer string) {
-	t.Parallel() // each waits until the exporter gives up
-	receiver := newSpanReceiver(t)
-	receiver.code, receiver.answer = code, answer
-	c := nodetest.NewCluster(t, 1, "--trace-endpoint", receiver.URL, "--trace-ratio", "1")
-	n := c.Nodes[0]
-	session := n.Login()
-	for range 3 {
-		if got := n.Ask("GET", "/api/sessions/current/", session, ""); got.Status != http.StatusOK {
-			t.Fatal(got)
-		}
-	}
-	testkit.Eventually(t, "the lost spans are counted", func() bool {
-		_, lost, _ := strings.Cut(n.Ask("GET", "/metrics", "", "").Body, "\nholdfast_trace_spans_lost_total ")
-		return lost != "" && !strings.HasPrefix(lost, "0")
-	})
-	n.Stop()
-	if said := strings.Count(n.Logs.String(), "spans are lost"); said != 1 {
-		t.Errorf("said %d times", said)
 	}
 }

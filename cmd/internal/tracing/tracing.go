@@ -14,6 +14,7 @@ import (
 	"errors"
 	"fmt"
 	"log/slog"
+	"net/http"
 	"time"
 
 	"github.com/prometheus/client_golang/prometheus"
@@ -28,10 +29,6 @@ import (
 	"github.com/holdfastdb/holdfast/cluster"
 )
 
-// traceQueue limits the number of spans that wait to be sent. Further spans are dropped, so that requests never wait for
-// the collector.
-const traceQueue = 4096
-
 // Config is the configuration of a Tracer.
 type Config struct {
 	Endpoint        string // the collector's base URL
@@ -40,40 +37,44 @@ type Config struct {
 	Ratio   float64
 	Logger  *slog.Logger
 	Metrics prometheus.Registerer
+
+	transport http.RoundTripper // only tests set it
 }
 
 // Tracer implements api.Tracer.
 type Tracer struct {
-	tracer   trace.Tracer
-	provider *sdktrace.TracerProvider
-	log      *slog.Logger
+	tracer            trace.Tracer
+	provider          *sdktrace.TracerProvider
+	beginClose, abort context.CancelFunc
 }
 
 // Open starts sending spans to a collector.
 func Open(cfg Config) (*Tracer, error) {
-	exporter := newOTLP(cfg.Endpoint, cfg.Logger)
+	t := new(Tracer)
+	var closing, aborted context.Context
+	closing, t.beginClose = context.WithCancel(context.Background())
+	aborted, t.abort = context.WithCancel(context.Background())
+	exporter := newOTLP(closing, aborted, cfg)
 	if err := errors.Join(cfg.Metrics.Register(exporter.sent), cfg.Metrics.Register(exporter.lost)); err != nil {
 		return nil, fmt.Errorf("register metrics: %w", err)
 	}
-	provider := sdktrace.NewTracerProvider(
+	t.provider = sdktrace.NewTracerProvider(
 		sdktrace.WithSampler(sdktrace.ParentBased(sdktrace.TraceIDRatioBased(cfg.Ratio))),
 		sdktrace.WithResource(resource.NewSchemaless(
 			attribute.String("service.name", "holdfast"), attribute.String("service.instance.id", cfg.NodeID),
 			attribute.String("service.version", cfg.Version),
 		)),
-		sdktrace.WithBatcher(exporter, sdktrace.WithMaxQueueSize(traceQueue), sdktrace.WithExportTimeout(traceTimeout)),
+		sdktrace.WithSpanProcessor(newQueue(exporter)),
 	)
-	return &Tracer{tracer: provider.Tracer("github.com/holdfastdb/holdfast"), provider: provider, log: cfg.Logger}, nil
+	t.tracer = t.provider.Tracer("github.com/holdfastdb/holdfast")
+	return t, nil
 }
 
-// Close sends the last spans. It returns nil even if that fails, because lost spans don't make a shutdown a failure.
+// Close tries to send the last spans for at most closeTimeout. Lost spans are logged, and are no error.
 func (t *Tracer) Close() error {
-	ctx, cancel := context.WithTimeout(context.Background(), traceCloseTimeout)
-	defer cancel()
-	if err := t.provider.Shutdown(ctx); err != nil {
-		t.log.Warn("could not send the last spans", "error", err)
-	}
-	return nil
+	t.beginClose()
+	defer time.AfterFunc(closeTimeout, t.abort).Stop()
+	return t.provider.Shutdown(context.Background())
 }
 
 // ForCluster returns the tracer for package cluster.
