@@ -67,8 +67,9 @@ var allowedImports = map[string][]string{
 	internal + "config":    {"session", "api", "cluster", internal + "datadir", internal + "settings"},
 	internal + "peers":     {"session", "cluster"},
 	internal + "tracing":   {"api", "cluster", internal + "lifecycle"},
+	internal + "backup":    {"session", "storage", durable, clusterStatus, format, "api", internal + "datadir", internal + "peers"},
 	internal + "node": {
-		internal + "tracing", internal + "config", internal + "peers",
+		internal + "backup", internal + "tracing", internal + "config", internal + "peers",
 		"session", "storage", boltfile, "cluster", clusterStatus, "fsm", machine, format, "api", documents, webhooks, console, "api/redis", durable, textfile,
 		internal + "datadir", internal + "lifecycle", internal + "output", internal + "settings", internal + "health", testkit,
 	},
@@ -81,7 +82,7 @@ var allowedImports = map[string][]string{
 		"api", "cmd/child", "cmd/load", internal + "datadir", internal + "remote", internal + "output", internal + "lifecycle", internal + "settings",
 		testkit,
 	},
-	internal + "archive":    {"api", format, "snapshot", durable, internal + "node", internal + "datadir", internal + "remote", internal + "output"},
+	internal + "archive":    {"api", format, "snapshot", durable, internal + "backup", internal + "datadir", internal + "remote", internal + "output"},
 	internal + "sessionops": {"session", spelling, textfile, internal + "remote", internal + "output", internal + "lifecycle", internal + "settings"},
 	internal + "clusterops": {
 		"api", webhooks, "cluster", clusterStatus, spelling, internal + "health", internal + "sessionops", internal + "remote", internal + "output", internal + "lifecycle",

@@ -10,7 +10,7 @@ import (
 	"time"
 
 	"github.com/holdfastdb/holdfast/api"
-	"github.com/holdfastdb/holdfast/cmd/internal/node"
+	"github.com/holdfastdb/holdfast/cmd/internal/backup"
 	"github.com/holdfastdb/holdfast/cmd/internal/output"
 	"github.com/holdfastdb/holdfast/fsm/format"
 	"github.com/holdfastdb/holdfast/snapshot"
@@ -54,7 +54,7 @@ func Inspect(ctx context.Context, stderr io.Writer, path string) (*Info, error) 
 func describe(ctx context.Context, path string, archive io.Reader, size int64) (*Info, error) {
 	held, fault := format.ReadArchive(ctx, archive, nil)
 	info := &Info{
-		File: path, ArchiveContents: node.DescribeArchive(&held, size, fault),
+		File: path, ArchiveContents: backup.Describe(&held, size, fault),
 		Kind: held.Header.Kind.String(), FormatVersion: snapshot.Version, Term: held.Header.Term, Time: held.Time(),
 		NotBefores: held.NotBefores, EndedLogins: held.EndedLogins, StateHash: fmt.Sprintf("%016x", held.Header.Hash),
 	}

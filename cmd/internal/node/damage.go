@@ -4,11 +4,14 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"io"
 	"time"
 
 	"github.com/holdfastdb/holdfast/cluster"
 	"github.com/holdfastdb/holdfast/cmd/internal/datadir"
 	"github.com/holdfastdb/holdfast/cmd/internal/output"
+	"github.com/holdfastdb/holdfast/fsm/machine"
+	"github.com/holdfastdb/holdfast/session"
 	"github.com/holdfastdb/holdfast/storage"
 )
 
@@ -46,3 +49,12 @@ func (s *Server) examine(err error) error {
 
 // examineTimeout limits how long examine reads the table.
 const examineTimeout = 20 * time.Second
+
+// saveState writes an archive of all data to w. It reads the whole table, and stops the node if it finds damage.
+func (s *Server) saveState(ctx context.Context, w io.Writer) (session.Index, error) {
+	at, err := s.sessions.Save(ctx, w)
+	if errors.Is(err, machine.ErrStateHash) || errors.Is(err, storage.ErrCorrupt) {
+		s.fail(err)
+	}
+	return at, err
+}

@@ -164,14 +164,10 @@ func (s *Server) exportScrubs(to scrape) {
 }
 
 func (s *Server) exportArchives(to scrape) {
-	var last scheduled
-	written := 0.0
-	if newest := s.schedule.last.Load(); newest != nil {
-		last, written = *newest, float64(newest.at.Unix())
-	}
-	to.gauge("archive_last_success_timestamp_seconds", "When the newest archive was written, in Unix seconds; 0 if there is none.", written)
-	to.gauge("archive_bytes", "Size in bytes of the newest archive in --snapshot-dir.", float64(last.bytes))
-	to.gauge("archive_seconds", "Seconds it took to write the newest archive; 0 if an earlier process wrote it.", last.took.Seconds())
-	to.counter("archive_failures_total", "Failed attempts to write an archive to --snapshot-dir.", s.schedule.fails.Load())
-	to.counter("archives_total", "Archives this process has written to --snapshot-dir.", s.schedule.made.Load())
+	f := s.schedule.Figures()
+	to.gauge("archive_last_success_timestamp_seconds", "When the newest archive was written, in Unix seconds; 0 if there is none.", float64(max(0, f.Newest.Unix())))
+	to.gauge("archive_bytes", "Size in bytes of the newest archive in --snapshot-dir.", float64(f.Bytes))
+	to.gauge("archive_seconds", "Seconds it took to write the newest archive; 0 if an earlier process wrote it.", f.Took.Seconds())
+	to.counter("archive_failures_total", "Failed attempts to write an archive to --snapshot-dir.", f.Failures)
+	to.counter("archives_total", "Archives this process has written to --snapshot-dir.", f.Written)
 }

@@ -9,6 +9,7 @@ import (
 
 	"github.com/holdfastdb/holdfast/api"
 	"github.com/holdfastdb/holdfast/api/tokens"
+	"github.com/holdfastdb/holdfast/cmd/internal/backup"
 	"github.com/holdfastdb/holdfast/fsm"
 )
 
@@ -55,11 +56,11 @@ func (s *Server) openAPI() error {
 		cfg.Tracer = s.tracing
 	}
 	cfg.MetricsHandler = promhttp.HandlerFor(s.registry, promhttp.HandlerOpts{})
-	cfg.Archives, cfg.Tokens, cfg.Webhooks = s.newArchives(), s.tokens, s.webhooks
+	cfg.Archives, cfg.Tokens, cfg.Webhooks = backup.NewTransfers(s.backups(), s.sessions.Restore, s.table.Stats), s.tokens, s.webhooks
 	cfg.StoredKeys, cfg.KeyFiles, cfg.RequestSecrets = s.sessions, s.keyFiles, s.node.RequestSecrets
 	s.openObserver()
 	cfg.Requests, cfg.Figures, cfg.Timeline = s.requests, s.figures, s.timeline
-	cfg.StoredArchives, cfg.Findings = storedArchives{node: s.node, own: s.cfg.NodeID}, s.findings
+	cfg.StoredArchives, cfg.Findings = backup.Stored{Cluster: s.node, NodeID: s.cfg.NodeID}, s.findings
 	if s.cfg.ConsoleAddr != "" {
 		cfg.ConsoleLinks = s.consoleLink
 	}

@@ -104,7 +104,7 @@ func (s *Server) run(ctx context.Context) error {
 // may not know the id before it is ready.
 func (s *Server) writeArchives(ctx context.Context) {
 	if s.schedule != nil && s.AwaitReady(ctx) {
-		s.schedule.run(ctx)
+		s.schedule.Run(ctx)
 	}
 }
 

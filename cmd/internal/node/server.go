@@ -20,6 +20,7 @@ import (
 	"github.com/holdfastdb/holdfast/api/tokens"
 	"github.com/holdfastdb/holdfast/api/webhooks"
 	"github.com/holdfastdb/holdfast/cluster"
+	"github.com/holdfastdb/holdfast/cmd/internal/backup"
 	"github.com/holdfastdb/holdfast/cmd/internal/config"
 	"github.com/holdfastdb/holdfast/cmd/internal/datadir"
 	"github.com/holdfastdb/holdfast/cmd/internal/health"
@@ -54,7 +55,7 @@ type Server struct {
 	sessions    *fsm.Sessions
 	tokens      *tokens.Signer
 	webhooks    *webhooks.Engine
-	schedule    *schedule // nil without --snapshot-dir
+	schedule    *backup.Schedule // nil without --snapshot-dir
 	api         *api.Server
 	requests    *figures.Requests // counted by the API, and reported to the other nodes
 	figures     *figures.History  // of the cluster; nil without --console-addr
@@ -187,6 +188,18 @@ func (s *Server) openMachine() (err error) {
 	return nil
 }
 
+func (s *Server) openSchedule() (err error) {
+	s.schedule, err = backup.NewSchedule(s.backups())
+	return err
+}
+
+func (s *Server) backups() backup.Config {
+	return backup.Config{
+		NodeID: s.cfg.NodeID, DataDir: s.cfg.DataDir, Dir: s.cfg.SnapshotDir, Every: s.cfg.SnapshotSchedule, Keep: s.cfg.SnapshotKeep,
+		KeepFree: s.cfg.DiskLowBytes, Save: s.saveState, Cluster: s.machine.Public, Logger: s.log.With("component", "archives"),
+	}
+}
+
 func (s *Server) openNode() (err error) {
 	s.redisPorts = newRedisPorts(s.cfg.NodeID, s.cfg.RedisNodeAddr())
 	cfg := s.cfg.Cluster()
@@ -214,14 +227,7 @@ func (s *Server) openNode() (err error) {
 // topics returns the handlers for questions from other members.
 func (s *Server) topics() *peers.Mux {
 	mux := new(peers.Mux)
-	peers.Handle(mux, peers.Archives, func(ctx context.Context, _ peers.Nothing) (nodeArchives, error) { return s.schedule.report(ctx), nil })
-	peers.Handle(mux, peers.Archive, s.schedule.contents)
-	peers.Handle(mux, peers.ArchiveNow, func(ctx context.Context, _ peers.Nothing) (peers.Nothing, error) {
-		if s.schedule == nil {
-			return nil, session.ErrChangeRefused.With("%s has no directory for archives: set --snapshot-dir and restart it, or choose another node", s.cfg.NodeID)
-		}
-		return nil, s.schedule.begin(ctx)
-	})
+	backup.Handle(mux, s.cfg.NodeID, s.schedule)
 	peers.Handle(mux, peers.Keys, func(context.Context, peers.Nothing) ([]api.ListedKey, error) { return s.keysInFile(), nil })
 	peers.Handle(mux, peers.RedisPort, s.redisPorts.exchange)
 	peers.Handle(mux, peers.Figures, func(context.Context, peers.Nothing) ([]figures.Point, error) {

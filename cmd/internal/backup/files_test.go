@@ -1,4 +1,4 @@
-package node
+package backup
 
 import (
 	"context"
@@ -13,7 +13,7 @@ import (
 	"github.com/holdfastdb/holdfast/session"
 )
 
-func TestAnArchiveOfTheDirectoryIsReadToItsEnd(t *testing.T) {
+func TestContents_ReadsWholeArchive(t *testing.T) {
 	outside, dir := t.TempDir(), filepath.Join(t.TempDir(), "archives")
 	must.Do(t, os.Mkdir(dir, 0o700))
 	s, _ := newTestSchedule(dir, time.Hour, 3)
@@ -64,7 +64,7 @@ func TestAnArchiveOfTheDirectoryIsReadToItsEnd(t *testing.T) {
 	}
 }
 
-func TestArchivesFromBeforeARestoreAreListedAsFormer(t *testing.T) {
+func TestReport_MarksArchivesBeforeRestore(t *testing.T) {
 	dir := t.TempDir()
 	s, _ := newTestSchedule(dir, time.Hour, 3)
 	for _, at := range []session.Index{{Cluster: 0xbeef, Index: 9}, {Cluster: scheduleCluster, Index: 1}} {

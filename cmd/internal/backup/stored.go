@@ -1,4 +1,4 @@
-package node
+package backup
 
 import (
 	"cmp"
@@ -9,7 +9,6 @@ import (
 	"time"
 
 	"github.com/holdfastdb/holdfast/api"
-	"github.com/holdfastdb/holdfast/cluster"
 	"github.com/holdfastdb/holdfast/cmd/internal/peers"
 	"github.com/holdfastdb/holdfast/session"
 )
@@ -17,18 +16,30 @@ import (
 // listTimeout is how long a member may take to list its archives.
 const listTimeout = 2 * time.Second
 
-// storedArchives implements api.StoredArchives: it asks the members, also this node, for what each of them has.
-type storedArchives struct {
-	node *cluster.Node
-	own  string // this node's id
+// Stored implements api.StoredArchives: it asks the members, also this node, for what each of them has.
+type Stored struct {
+	Cluster peers.Cluster
+	NodeID  string // of this node
+}
+
+// Handle lets members ask this node about its archives. The schedule may be nil.
+func Handle(mux *peers.Mux, nodeID string, s *Schedule) {
+	peers.Handle(mux, peers.Archives, func(ctx context.Context, _ peers.Nothing) (nodeArchives, error) { return s.report(ctx), nil })
+	peers.Handle(mux, peers.Archive, s.contents)
+	peers.Handle(mux, peers.ArchiveNow, func(ctx context.Context, _ peers.Nothing) (peers.Nothing, error) {
+		if s == nil {
+			return nil, session.ErrChangeRefused.With("%s has no directory for archives: set --snapshot-dir and restart it, or choose another node", nodeID)
+		}
+		return nil, s.begin(ctx)
+	})
 }
 
 // List implements api.StoredArchives.
-func (a storedArchives) List(ctx context.Context) (api.ArchiveList, error) {
+func (a Stored) List(ctx context.Context) (api.ArchiveList, error) {
 	ctx, cancel := context.WithTimeout(ctx, listTimeout)
 	defer cancel()
 	var reports []nodeArchives
-	for _, answer := range peers.AskAll[nodeArchives](ctx, a.node, peers.Archives) {
+	for _, answer := range peers.AskAll[nodeArchives](ctx, a.Cluster, peers.Archives) {
 		report := answer.Value
 		report.Node = answer.Member
 		if answer.Err != nil {
@@ -67,18 +78,18 @@ func mergeArchives(reports []nodeArchives) api.ArchiveList {
 }
 
 // Begin implements api.StoredArchives.
-func (a storedArchives) Begin(ctx context.Context, member string) (string, error) {
+func (a Stored) Begin(ctx context.Context, member string) (string, error) {
 	if member == "" {
 		list, err := a.List(ctx)
 		if err != nil {
 			return "", err
 		}
-		if member = chooseArchiver(list.Nodes, a.own); member == "" {
+		if member = chooseArchiver(list.Nodes, a.NodeID); member == "" {
 			return "", session.ErrChangeRefused.With("no running member has a directory for archives: " +
 				"set --snapshot-dir on a node and restart it, or download an archive with holdfast snapshot save")
 		}
 	}
-	_, err := peers.Ask[peers.Nothing](ctx, a.node, member, peers.ArchiveNow, nil)
+	_, err := peers.Ask[peers.Nothing](ctx, a.Cluster, member, peers.ArchiveNow, nil)
 	return member, peers.ForClient(member, err, session.ErrChangeRefused.With("%s does not answer: start it, or choose another node", member))
 }
 
@@ -102,7 +113,7 @@ func chooseArchiver(members []api.ArchivingNode, own string) string {
 }
 
 // Contents implements api.StoredArchives.
-func (a storedArchives) Contents(ctx context.Context, member, name string) (api.ArchiveContents, error) {
-	contents, err := peers.Ask[api.ArchiveContents](ctx, a.node, member, peers.Archive, name)
+func (a Stored) Contents(ctx context.Context, member, name string) (api.ArchiveContents, error) {
+	contents, err := peers.Ask[api.ArchiveContents](ctx, a.Cluster, member, peers.Archive, name)
 	return contents, peers.ForClient(member, err, session.ErrNotFound.With("%s does not answer: start it to read its archives", member))
 }

@@ -1,4 +1,4 @@
-package node
+package backup
 
 import (
 	"testing"
@@ -6,7 +6,7 @@ import (
 	"github.com/holdfastdb/holdfast/api"
 )
 
-func TestTheArchivesOfAllMembersBecomeOneList(t *testing.T) {
+func TestStored_MergesMembers(t *testing.T) {
 	list := mergeArchives([]nodeArchives{
 		{ArchivingNode: api.ArchivingNode{Node: "n1", Dir: "/a"}, Archives: []api.StoredArchive{{Name: "two", At: "2026-03-01T12:00:00Z"}, {Name: "four", At: "2026-03-01T10:00:00Z"}}},
 		{ArchivingNode: api.ArchivingNode{Node: "n2", Error: "n2 does not answer"}},
@@ -21,7 +21,7 @@ func TestTheArchivesOfAllMembersBecomeOneList(t *testing.T) {
 	}
 }
 
-func TestWithoutAChoiceAMemberThatCanWriteAnArchiveIsChosen(t *testing.T) {
+func TestStored_ChoosesMemberWithFolder(t *testing.T) {
 	for _, c := range []struct {
 		name    string
 		members []api.ArchivingNode

@@ -1,11 +1,10 @@
-package node
+package backup
 
 import (
 	"bufio"
 	"context"
 	"errors"
 	"fmt"
-	"log/slog"
 	"os"
 	"path/filepath"
 	"sync/atomic"
@@ -29,27 +28,18 @@ const (
 	partKept = 24 * time.Hour
 )
 
-// schedule writes archives into a folder, one at a time: at a fixed interval, and when an operator asks for one. It
+// Schedule writes archives into a folder, one at a time: at a fixed interval, and when an operator asks for one. It
 // deletes the oldest ones. The interval is counted from the time of the newest archive in the folder, not from the start of
 // this process: a restart neither skips an archive nor makes an additional one.
 //
 // The folder may be missing or not answer, for example because a NAS is down. The node starts, serves and stops nevertheless,
 // and the schedule tries again every minute.
-type schedule struct {
-	node   string // this node's id
+type Schedule struct {
+	cfg    Config
 	folder folder
-	every  time.Duration // 0: only when an operator asks
-	keep   int
-	save   saveFunc
 	mount  datadir.ArchiveMount
-	// keepFree is how many bytes of disk space an archive must leave free.
-	keepFree int64
-	// cluster returns the id that is in the names of this cluster's archives. Archives with another id are never deleted. A
-	// restore changes the id, so the archives from before a restore are kept.
-	cluster func() uint64
-	log     *slog.Logger
 
-	asked chan chan struct{} // requests for an archive; run closes the channel that it receives once the archive has begun
+	asked chan chan struct{} // requests for an archive; Run closes the channel that it receives once the archive has begun
 	reads chan struct{}      // holds one value for each archive that is being read
 
 	running atomic.Bool // an archive is being written
@@ -57,6 +47,38 @@ type schedule struct {
 	failing atomic.Pointer[failing] // nil if the last attempt succeeded
 	made    atomic.Uint64
 	fails   atomic.Uint64
+}
+
+// NewSchedule returns a schedule, or nil if there is no folder for archives. It does not look at the folder, which may hang.
+func NewSchedule(cfg Config) (*Schedule, error) {
+	if cfg.Dir == "" {
+		return nil, nil
+	}
+	dir, err := filepath.Abs(cfg.Dir) // operators see it, and copy archives from there
+	if err != nil {
+		return nil, fmt.Errorf("snapshot-dir: %w", err)
+	}
+	return &Schedule{
+		cfg: cfg, folder: newFolder(dir), mount: datadir.ArchiveMount{DataDir: cfg.DataDir},
+		asked: make(chan chan struct{}), reads: make(chan struct{}, maxArchiveReads),
+	}, nil
+}
+
+// Figures are a schedule's metrics.
+type Figures struct {
+	Newest            time.Time     // zero if there is no archive
+	Bytes             int64         // of the newest archive
+	Took              time.Duration // 0 if an earlier process wrote the newest archive
+	Written, Failures uint64
+}
+
+// Figures returns the metrics.
+func (s *Schedule) Figures() Figures {
+	f := Figures{Written: s.made.Load(), Failures: s.fails.Load()}
+	if last := s.last.Load(); last != nil {
+		f.Newest, f.Bytes, f.Took = last.at, last.bytes, last.took
+	}
+	return f
 }
 
 // scheduled describes the newest archive, for the metrics and the cluster's status.
@@ -72,17 +94,17 @@ type failing struct {
 	reason   string // of the last one
 }
 
-// run writes archives until ctx ends.
-func (s *schedule) run(ctx context.Context) {
-	wait := min(s.every, scheduleRetry)
+// Run writes archives until ctx ends.
+func (s *Schedule) Run(ctx context.Context) {
+	wait := min(s.cfg.Every, scheduleRetry)
 	err := s.probe(ctx)
 	switch {
 	case ctx.Err() != nil:
 		return
 	case err == nil:
 		wait = s.due(ctx, time.Now())
-	case s.every == 0:
-		s.log.Warn("archives will fail: this node cannot write to --snapshot-dir now", "dir", s.folder.path, "error", err)
+	case s.cfg.Every == 0:
+		s.cfg.Logger.Warn("archives will fail: this node cannot write to --snapshot-dir now", "dir", s.folder.path, "error", err)
 	default:
 		s.failed(err)
 	}
@@ -93,7 +115,7 @@ func (s *schedule) run(ctx context.Context) {
 			return
 		case err != nil:
 			s.failed(err)
-			wait = min(s.every, scheduleRetry)
+			wait = min(s.cfg.Every, scheduleRetry)
 		default:
 			s.failing.Store(nil)
 			wait = s.due(ctx, time.Now())
@@ -103,13 +125,13 @@ func (s *schedule) run(ctx context.Context) {
 }
 
 // failed counts a failure for the metrics and the cluster's status.
-func (s *schedule) failed(err error) {
+func (s *Schedule) failed(err error) {
 	s.fails.Add(1)
 	s.failing.Store(&failing{s.failures().attempts + 1, reasonOf(err)})
-	s.log.Error("an archive failed: this node serves without it, and tries again", "dir", s.folder.path, "error", err)
+	s.cfg.Logger.Error("an archive failed: this node serves without it, and tries again", "dir", s.folder.path, "error", err)
 }
 
-func (s *schedule) failures() failing {
+func (s *Schedule) failures() failing {
 	if f := s.failing.Load(); f != nil {
 		return *f
 	}
@@ -118,9 +140,9 @@ func (s *schedule) failures() failing {
 
 // await returns when the next archive is due after the given time, or when an operator asks for one. It returns false once ctx
 // has ended.
-func (s *schedule) await(ctx context.Context, wait time.Duration) bool {
+func (s *Schedule) await(ctx context.Context, wait time.Duration) bool {
 	var due <-chan time.Time
-	if s.every > 0 {
+	if s.cfg.Every > 0 {
 		timer := time.NewTimer(wait)
 		defer timer.Stop()
 		due = timer.C
@@ -137,8 +159,8 @@ func (s *schedule) await(ctx context.Context, wait time.Duration) bool {
 	return true
 }
 
-// begin makes run write an archive at once, and returns when it has begun.
-func (s *schedule) begin(ctx context.Context) error {
+// begin makes Run write an archive at once, and returns when it has begun.
+func (s *Schedule) begin(ctx context.Context) error {
 	ctx, cancel := context.WithTimeout(ctx, beginTimeout)
 	defer cancel()
 	if !s.running.Load() {
@@ -151,13 +173,13 @@ func (s *schedule) begin(ctx context.Context) error {
 		}
 	}
 	if s.running.Load() {
-		return session.ErrChangeRefused.With("%s is already writing an archive: wait until it has ended", s.node)
+		return session.ErrChangeRefused.With("%s is already writing an archive: wait until it has ended", s.cfg.NodeID)
 	}
-	return session.ErrChangeRefused.With("%s is not ready yet: wait, or choose another node", s.node)
+	return session.ErrChangeRefused.With("%s is not ready yet: wait, or choose another node", s.cfg.NodeID)
 }
 
 // due returns how long to wait for the next archive. It is at most one interval, even if the clock was set back.
-func (s *schedule) due(ctx context.Context, now time.Time) time.Duration {
+func (s *Schedule) due(ctx context.Context, now time.Time) time.Duration {
 	kept, err := s.archives(ctx)
 	if err != nil || len(kept) == 0 {
 		return 0 // s.write reports it if the folder cannot be read
@@ -165,11 +187,11 @@ func (s *schedule) due(ctx context.Context, now time.Time) time.Duration {
 	if s.last.Load() == nil {
 		s.last.Store(&scheduled{at: kept[0].at, bytes: kept[0].bytes})
 	}
-	return max(0, min(s.every, kept[0].at.Add(s.every).Sub(now)))
+	return max(0, min(s.cfg.Every, kept[0].at.Add(s.cfg.Every).Sub(now)))
 }
 
-// write makes one archive, and then deletes the oldest ones if there are more than s.keep.
-func (s *schedule) write(ctx context.Context) error {
+// write makes one archive, and then deletes the oldest ones if there are more than s.cfg.Keep.
+func (s *Schedule) write(ctx context.Context) error {
 	if err := s.prepare(ctx); err != nil {
 		return err
 	}
@@ -177,13 +199,13 @@ func (s *schedule) write(ctx context.Context) error {
 	// Delete old archives also after a failure. Perhaps they have filled the disk.
 	if old := s.retain(ctx); old != nil && err == nil {
 		// Do not return this error. The new archive is good, and after an error the caller would soon write another one.
-		s.log.Error("could not delete an old archive", "dir", s.folder.path, "error", old)
+		s.cfg.Logger.Error("could not delete an old archive", "dir", s.folder.path, "error", old)
 	}
 	return err
 }
 
 // prepare makes the folder if it does not exist, and deletes what a crash has left there.
-func (s *schedule) prepare(ctx context.Context) error {
+func (s *Schedule) prepare(ctx context.Context) error {
 	return s.folder.do(ctx, folderPatience, func() error {
 		if err := s.mount.Check(s.folder.path); err != nil {
 			return err
@@ -198,7 +220,7 @@ func (s *schedule) prepare(ctx context.Context) error {
 
 // probe checks that this process can write to the folder, so that an operator learns it at the start and not when the next
 // archive is due.
-func (s *schedule) probe(ctx context.Context) error {
+func (s *Schedule) probe(ctx context.Context) error {
 	if err := s.prepare(ctx); err != nil {
 		return err
 	}
@@ -210,7 +232,7 @@ func (s *schedule) probe(ctx context.Context) error {
 }
 
 // add writes an archive. If it fails, it leaves no file.
-func (s *schedule) add(ctx context.Context) error {
+func (s *Schedule) add(ctx context.Context) error {
 	began := time.Now()
 	part, err := s.create(ctx)
 	if err != nil {
@@ -227,22 +249,22 @@ func (s *schedule) add(ctx context.Context) error {
 	}
 	s.made.Add(1)
 	s.last.Store(&scheduled{at: began, bytes: size, took: time.Since(began)})
-	s.log.Info("archive written", "file", path, "index", at.String(), "bytes", size, "took", time.Since(began).String())
+	s.cfg.Logger.Info("archive written", "file", path, "index", at.String(), "bytes", size, "took", time.Since(began).String())
 	err = s.folder.do(ctx, folderPatience, func() error {
 		_ = part.Close() // its content is synced
 		return errors.Join(durable.SyncDir(s.folder.path), s.mount.Remember(s.folder.path))
 	})
 	if err != nil {
 		// The archive is complete, so this is no reason to write another one.
-		s.log.Warn("a power cut may undo the creation of the newest archive", "file", path, "error", err)
+		s.cfg.Logger.Warn("a power cut may undo the creation of the newest archive", "file", path, "error", err)
 	}
 	return nil
 }
 
 // create creates the file for an unfinished archive. Each node always uses the same name, so that failed attempts leave one
 // file at most, even if it cannot be deleted.
-func (s *schedule) create(ctx context.Context) (*os.File, error) {
-	path := filepath.Join(s.folder.path, fmt.Sprintf("%s%016x-%s%s", partPrefix, s.cluster(), s.node, datadir.PartSuffix))
+func (s *Schedule) create(ctx context.Context) (*os.File, error) {
+	path := filepath.Join(s.folder.path, fmt.Sprintf("%s%016x-%s%s", partPrefix, s.cfg.Cluster(), s.cfg.NodeID, datadir.PartSuffix))
 	return try(ctx, s.folder, folderPatience, func() (*os.File, error) {
 		if err := datadir.RemoveIfThere(path); err != nil {
 			return nil, err
@@ -251,7 +273,7 @@ func (s *schedule) create(ctx context.Context) (*os.File, error) {
 	})
 }
 
-func (s *schedule) discard(ctx context.Context, part *os.File) error {
+func (s *Schedule) discard(ctx context.Context, part *os.File) error {
 	return s.folder.do(ctx, folderPatience, func() error {
 		_ = part.Close()
 		return datadir.RemoveIfThere(part.Name())
@@ -259,9 +281,9 @@ func (s *schedule) discard(ctx context.Context, part *os.File) error {
 }
 
 // fill writes an archive and reads it back as a restore would, because older archives are deleted once this one exists.
-func (s *schedule) fill(ctx context.Context, part *os.File) (at session.Index, size int64, err error) {
-	limited := &spaceLimitedWriter{to: part, dir: s.folder.path, keepFree: s.keepFree}
-	at, size, err = writeArchive(ctx, part, folderFile{ctx: ctx, folder: s.folder, to: limited}, s.save)
+func (s *Schedule) fill(ctx context.Context, part *os.File) (at session.Index, size int64, err error) {
+	limited := &spaceLimitedWriter{to: part, dir: s.folder.path, keepFree: s.cfg.KeepFree}
+	at, size, err = writeArchive(ctx, part, folderFile{ctx: ctx, folder: s.folder, to: limited}, s.cfg.Save)
 	if err != nil {
 		return at, 0, err
 	}
@@ -277,7 +299,7 @@ func (s *schedule) fill(ctx context.Context, part *os.File) (at session.Index, s
 }
 
 // retain deletes old archives.
-func (s *schedule) retain(ctx context.Context) error {
+func (s *Schedule) retain(ctx context.Context) error {
 	kept, err := s.archives(ctx)
 	old := s.surplus(kept)
 	if err != nil || len(old) == 0 {
@@ -291,20 +313,20 @@ func (s *schedule) retain(ctx context.Context) error {
 	})
 }
 
-// surplus returns the archives to delete, so that the newest s.keep remain. Archives that another one has followed within half
+// surplus returns the archives to delete, so that the newest s.cfg.Keep remain. Archives that another one has followed within half
 // an interval are counted separately: otherwise an operator who saves several times during an incident would delete the
 // archives from before it. The argument has the newest archive first.
-func (s *schedule) surplus(kept []keptArchive) (old []keptArchive) {
+func (s *Schedule) surplus(kept []keptArchive) (old []keptArchive) {
 	var planned, additional int
 	var next time.Time // of the last one that counts as planned
 	for i, a := range kept {
 		count := &planned
-		if i > 0 && s.every > 0 && next.Sub(a.at) < s.every/2 {
+		if i > 0 && s.cfg.Every > 0 && next.Sub(a.at) < s.cfg.Every/2 {
 			count = &additional
 		} else {
 			next = a.at
 		}
-		if *count++; *count > s.keep {
+		if *count++; *count > s.cfg.Keep {
 			old = append(old, a)
 		}
 	}
@@ -312,7 +334,7 @@ func (s *schedule) surplus(kept []keptArchive) (old []keptArchive) {
 }
 
 // sweepParts deletes unfinished archives that a crash has left.
-func (s *schedule) sweepParts() {
+func (s *Schedule) sweepParts() {
 	names, _ := filepath.Glob(filepath.Join(s.folder.path, partPrefix+"*"+datadir.PartSuffix)) // the only possible error is a malformed pattern
 	for _, name := range names {
 		stat, err := os.Lstat(name)
@@ -320,24 +342,7 @@ func (s *schedule) sweepParts() {
 			continue
 		}
 		if err := datadir.RemoveIfThere(name); err != nil {
-			s.log.Warn("could not delete an unfinished archive", "file", name, "error", err)
+			s.cfg.Logger.Warn("could not delete an unfinished archive", "file", name, "error", err)
 		}
 	}
-}
-
-// openSchedule prepares the schedule if there is a folder for archives. It does not look at the folder, which may hang.
-func (s *Server) openSchedule() error {
-	if s.cfg.SnapshotDir == "" {
-		return nil
-	}
-	dir, err := filepath.Abs(s.cfg.SnapshotDir) // operators see it, and copy archives from there
-	if err != nil {
-		return fmt.Errorf("snapshot-dir: %w", err)
-	}
-	s.schedule = &schedule{
-		node: s.cfg.NodeID, folder: newFolder(dir), every: s.cfg.SnapshotSchedule, keep: s.cfg.SnapshotKeep, cluster: s.machine.Public,
-		log: s.log.With("component", "archives"), asked: make(chan chan struct{}), reads: make(chan struct{}, maxArchiveReads),
-		save: s.saveState, keepFree: s.cfg.DiskLowBytes, mount: datadir.ArchiveMount{DataDir: s.cfg.DataDir},
-	}
-	return nil
 }

@@ -1,4 +1,4 @@
-package node
+package backup
 
 import (
 	"bytes"
@@ -26,17 +26,17 @@ const scheduleCluster = 0xfeed
 
 // newTestSchedule returns a schedule whose archives have increasing indexes. If the test sets *fail, the next archives
 // fail with this error.
-func newTestSchedule(dir string, every time.Duration, keep int) (s *schedule, fail *error) {
+func newTestSchedule(dir string, every time.Duration, keep int) (s *Schedule, fail *error) {
 	fail = new(error)
 	index := uint64(0)
-	return &schedule{
-		node: "n1", folder: newFolder(dir), every: every, keep: keep, cluster: func() uint64 { return scheduleCluster }, log: slog.New(slog.DiscardHandler),
-		asked: make(chan chan struct{}), reads: make(chan struct{}, maxArchiveReads), mount: datadir.ArchiveMount{DataDir: dir},
-		save: func(_ context.Context, w io.Writer) (session.Index, error) {
+	s, _ = NewSchedule(Config{ // it only fails for a relative path
+		NodeID: "n1", DataDir: dir, Dir: dir, Every: every, Keep: keep, Cluster: func() uint64 { return scheduleCluster }, Logger: slog.New(slog.DiscardHandler),
+		Save: func(_ context.Context, w io.Writer) (session.Index, error) {
 			index++
 			return session.Index{Cluster: scheduleCluster, Index: index}, errors.Join(testkit.EmptyArchive(w), *fail)
 		},
-	}, fail
+	})
+	return s, fail
 }
 
 func namesIn(t *testing.T, dir string) (names []string) {
@@ -49,18 +49,18 @@ func namesIn(t *testing.T, dir string) (names []string) {
 }
 
 // scheduleFor runs a schedule for the given duration of synctest's fake time, and stops it.
-func scheduleFor(t *testing.T, s *schedule, d time.Duration) {
+func scheduleFor(t *testing.T, s *Schedule, d time.Duration) {
 	t.Helper()
 	ctx, cancel := context.WithCancel(t.Context())
 	done := make(chan struct{})
-	go func() { defer close(done); s.run(ctx) }()
+	go func() { defer close(done); s.Run(ctx) }()
 	time.Sleep(d) // fake time of synctest
 	synctest.Wait()
 	cancel()
 	<-done
 }
 
-func TestAScheduleCountsFromTheNewestArchiveAndKeepsTheLast(t *testing.T) {
+func TestSchedule_CountsFromNewestArchive(t *testing.T) {
 	dir := t.TempDir()
 	foreign := []string{
 		"notes.txt", "holdfast-000000000000beef-1-20000101T000000Z.archive", "holdfast-000000000000feed-1-20000101T000000Z.archive.bak",
@@ -111,29 +111,29 @@ func TestAScheduleCountsFromTheNewestArchiveAndKeepsTheLast(t *testing.T) {
 }
 
 // The node serves while its folder for archives is missing, and writes an archive soon after the folder is back.
-func TestAFolderThatIsMissingAtTheStartIsUsedOnceItIsThere(t *testing.T) {
+func TestSchedule_FolderAppearsLater(t *testing.T) {
 	missing := filepath.Join(t.TempDir(), "file")
 	must.Do(t, os.WriteFile(missing, nil, 0o600))
 	synctest.Test(t, func(t *testing.T) {
 		s, _ := newTestSchedule(filepath.Join(missing, "below"), time.Hour, 3)
 		ctx, cancel := context.WithCancel(t.Context())
 		defer cancel()
-		go s.run(ctx)
+		go s.Run(ctx)
 		time.Sleep(2*time.Minute + time.Second)
-		if s.fails.Load() != 3 || !s.status().Failing {
-			t.Errorf("%d failures: %+v", s.fails.Load(), s.status())
+		if s.fails.Load() != 3 || !s.Status().Failing {
+			t.Errorf("%d failures: %+v", s.fails.Load(), s.Status())
 		}
 		must.Do(t, os.Remove(missing))
 		time.Sleep(time.Minute)
 		synctest.Wait()
-		if s.made.Load() != 1 || s.status().Failing {
-			t.Errorf("%d archives: %+v", s.made.Load(), s.status())
+		if s.made.Load() != 1 || s.Status().Failing {
+			t.Errorf("%d archives: %+v", s.made.Load(), s.Status())
 		}
 	})
 }
 
 // Too many old archives may be the reason why the disk is full.
-func TestOldArchivesAreDeletedAlsoWhenANewOneFails(t *testing.T) {
+func TestRetention_RunsAfterFailure(t *testing.T) {
 	dir := t.TempDir()
 	s, fail := newTestSchedule(dir, time.Hour, 2)
 	for i := range 5 {
@@ -150,12 +150,12 @@ func TestOldArchivesAreDeletedAlsoWhenANewOneFails(t *testing.T) {
 }
 
 // A new archive must be read back successfully before an older one is deleted.
-func TestAScheduledArchiveThatIsNotSoundTakesNoPlace(t *testing.T) {
+func TestSchedule_DiscardsCorruptArchive(t *testing.T) {
 	dir := t.TempDir()
 	s, _ := newTestSchedule(dir, time.Hour, 1)
 	must.Do(t, s.write(t.Context()))
 	before := namesIn(t, dir)
-	s.save = func(_ context.Context, w io.Writer) (session.Index, error) {
+	s.cfg.Save = func(_ context.Context, w io.Writer) (session.Index, error) {
 		var whole bytes.Buffer
 		err := testkit.EmptyArchive(&whole)
 		_, short := w.Write(whole.Bytes()[:whole.Len()-1])
@@ -171,7 +171,7 @@ func TestAScheduledArchiveThatIsNotSoundTakesNoPlace(t *testing.T) {
 
 // A clock that was fast has given some archives a name with a future time. Archives that are written after the clock was
 // corrected still count as newer, because their log index is higher.
-func TestTheClockDoesNotDecideWhichArchiveIsTheNewest(t *testing.T) {
+func TestRetention_IgnoresClock(t *testing.T) {
 	dir := t.TempDir()
 	s, _ := newTestSchedule(dir, time.Hour, 2)
 	for _, index := range []uint64{0, 1} {
@@ -187,7 +187,7 @@ func TestTheClockDoesNotDecideWhichArchiveIsTheNewest(t *testing.T) {
 	}
 }
 
-func TestSavingOftenDeletesNoArchiveFromBeforeAnIncident(t *testing.T) {
+func TestRetention_CountsOnDemandSeparately(t *testing.T) {
 	dir := t.TempDir()
 	synctest.Test(t, func(t *testing.T) {
 		s, _ := newTestSchedule(dir, time.Hour, 3)
@@ -206,14 +206,14 @@ func TestSavingOftenDeletesNoArchiveFromBeforeAnIncident(t *testing.T) {
 
 // If an old archive cannot be deleted, the new archive must still count as a success. Otherwise the schedule would try
 // again every minute, and new archives would soon replace all older ones.
-func TestAnArchiveThatCannotBeRemovedDoesNotHastenTheNext(t *testing.T) {
+func TestRetention_FailureKeepsInterval(t *testing.T) {
 	dir := t.TempDir()
 	synctest.Test(t, func(t *testing.T) {
 		s, _ := newTestSchedule(dir, time.Hour, 1)
 		old := filepath.Join(dir, scheduledName(session.Index{Cluster: scheduleCluster}, time.Now().Add(-2*time.Hour)))
 		// The schedule asks for the cluster id after it has listed the directory. At that moment, the test replaces the
 		// old archive with a directory that os.Remove cannot delete.
-		s.cluster = func() uint64 {
+		s.cfg.Cluster = func() uint64 {
 			if s.made.Load() == 1 {
 				_ = os.Remove(old)
 				_ = os.MkdirAll(filepath.Join(old, "full"), 0o700) // checked below
@@ -228,7 +228,7 @@ func TestAnArchiveThatCannotBeRemovedDoesNotHastenTheNext(t *testing.T) {
 	})
 }
 
-func TestWhatACrashLeftIsRemovedOnceItIsOld(t *testing.T) {
+func TestSchedule_DeletesOldUnfinishedFiles(t *testing.T) {
 	dir := t.TempDir()
 	s, _ := newTestSchedule(dir, time.Hour, 3)
 	old, young := filepath.Join(dir, partPrefix+"1"+datadir.PartSuffix), filepath.Join(dir, partPrefix+"2"+datadir.PartSuffix)
@@ -243,7 +243,7 @@ func TestWhatACrashLeftIsRemovedOnceItIsOld(t *testing.T) {
 	}
 }
 
-func TestAnOperatorAsksForAnArchiveAtAnyTime(t *testing.T) {
+func TestSchedule_WritesOnDemand(t *testing.T) {
 	dir := t.TempDir()
 	synctest.Test(t, func(t *testing.T) {
 		s, fail := newTestSchedule(dir, 0, 3)
@@ -252,15 +252,15 @@ func TestAnOperatorAsksForAnArchiveAtAnyTime(t *testing.T) {
 		}
 		ctx, cancel := context.WithCancel(t.Context())
 		defer cancel()
-		go s.run(ctx)
+		go s.Run(ctx)
 		time.Sleep(100 * time.Hour)
 		if names := namesIn(t, dir); len(names) != 0 {
 			t.Fatalf("nobody has asked for %v", names)
 		}
 
-		save, wait := s.save, make(chan struct{})
-		s.save = func(ctx context.Context, w io.Writer) (session.Index, error) { <-wait; return save(ctx, w) }
-		if err := s.begin(t.Context()); err != nil || !s.report(t.Context()).Running || !s.status().Running {
+		save, wait := s.cfg.Save, make(chan struct{})
+		s.cfg.Save = func(ctx context.Context, w io.Writer) (session.Index, error) { <-wait; return save(ctx, w) }
+		if err := s.begin(t.Context()); err != nil || !s.report(t.Context()).Running || !s.Status().Running {
 			t.Fatalf("%v, %+v", err, s.report(t.Context()))
 		}
 		if err := s.begin(t.Context()); session.CodeOf(err) != session.CodeChangeRefused || !strings.Contains(err.Error(), "already writing") {
@@ -268,8 +268,8 @@ func TestAnOperatorAsksForAnArchiveAtAnyTime(t *testing.T) {
 		}
 		close(wait)
 		synctest.Wait()
-		if r := s.report(t.Context()); r.Running || len(r.Archives) != 1 || r.Failures != 0 || s.status().At != r.Archives[0].At {
-			t.Errorf("%+v, %+v", r, s.status())
+		if r := s.report(t.Context()); r.Running || len(r.Archives) != 1 || r.Failures != 0 || s.Status().At != r.Archives[0].At {
+			t.Errorf("%+v, %+v", r, s.Status())
 		}
 
 		*fail = errors.New("the disk is gone")
@@ -277,24 +277,24 @@ func TestAnOperatorAsksForAnArchiveAtAnyTime(t *testing.T) {
 			must.Do(t, s.begin(t.Context()))
 			synctest.Wait()
 		}
-		if r := s.report(t.Context()); r.Failures != 2 || r.Error != "the disk is gone" || s.status().Failures != 2 || !s.status().Failing || len(r.Archives) != 1 {
+		if r := s.report(t.Context()); r.Failures != 2 || r.Error != "the disk is gone" || s.Status().Failures != 2 || !s.Status().Failing || len(r.Archives) != 1 {
 			t.Errorf("after failures: %+v", r)
 		}
 		*fail = nil
 		must.Do(t, s.begin(t.Context()))
 		synctest.Wait()
-		if r := s.report(t.Context()); r.Failures != 0 || r.Error != "" || s.status().Failing || len(r.Archives) != 2 {
+		if r := s.report(t.Context()); r.Failures != 0 || r.Error != "" || s.Status().Failing || len(r.Archives) != 2 {
 			t.Errorf("after the failures: %+v", r)
 		}
 	})
 }
 
-func TestWithoutADirectoryThereAreNoArchives(t *testing.T) {
-	var none *schedule
+func TestSchedule_NilWithoutFolder(t *testing.T) {
+	var none *Schedule
 	if _, err := none.contents(t.Context(), "x"); session.CodeOf(err) != session.CodeNotFound {
 		t.Error(err)
 	}
-	if none.status() != nil || none.report(t.Context()).Dir != "" {
-		t.Errorf("%+v, %+v", none.status(), none.report(t.Context()))
+	if none.Status() != nil || none.report(t.Context()).Dir != "" {
+		t.Errorf("%+v, %+v", none.Status(), none.report(t.Context()))
 	}
 }

@@ -1,4 +1,4 @@
-package node
+package backup
 
 import (
 	"bufio"
@@ -42,14 +42,14 @@ type keptArchive struct {
 
 // archives lists this cluster's archives, the newest first. The order is that of the log index, because clocks may be
 // wrong.
-func (s *schedule) archives(ctx context.Context) ([]keptArchive, error) {
+func (s *Schedule) archives(ctx context.Context) ([]keptArchive, error) {
 	all, err := s.allArchives(ctx)
-	own := s.cluster()
+	own := s.cfg.Cluster()
 	return slices.DeleteFunc(all, func(a keptArchive) bool { return a.state.Cluster != own }), err
 }
 
 // allArchives lists the archives in the folder, also those of other clusters. In each cluster, the newest comes first.
-func (s *schedule) allArchives(ctx context.Context) ([]keptArchive, error) {
+func (s *Schedule) allArchives(ctx context.Context) ([]keptArchive, error) {
 	return try(ctx, s.folder, folderPatience, func() ([]keptArchive, error) { return archivesIn(s.folder.path) })
 }
 
@@ -85,19 +85,19 @@ type nodeArchives struct {
 }
 
 // report lists the archives in the directory and says how this node writes them.
-func (s *schedule) report(ctx context.Context) nodeArchives {
+func (s *Schedule) report(ctx context.Context) nodeArchives {
 	if s == nil {
 		return nodeArchives{}
 	}
 	failed := s.failures()
 	r := nodeArchives{ArchivingNode: api.ArchivingNode{
-		Dir: s.folder.path, ScheduleSeconds: int64(s.every / time.Second), Keep: s.keep, Running: s.running.Load(), Failures: failed.attempts, Error: failed.reason,
+		Dir: s.folder.path, ScheduleSeconds: int64(s.cfg.Every / time.Second), Keep: s.cfg.Keep, Running: s.running.Load(), Failures: failed.attempts, Error: failed.reason,
 	}}
 	all, err := s.allArchives(ctx)
 	if err != nil {
 		r.Error = err.Error()
 	}
-	own := s.cluster()
+	own := s.cfg.Cluster()
 	for _, a := range all[:min(len(all), maxListedArchives)] {
 		r.Archives = append(r.Archives, api.StoredArchive{
 			Name: a.name, At: a.at.Format(time.RFC3339), Bytes: a.bytes, Index: a.state.String(), Former: a.state.Cluster != own,
@@ -106,13 +106,13 @@ func (s *schedule) report(ctx context.Context) nodeArchives {
 	return r
 }
 
-// status describes the archives for the cluster's status. It is nil if this node has no directory for them.
-func (s *schedule) status() *clusterstatus.Archive {
+// Status describes the archives for the cluster's status. It is nil if this node has no directory for them.
+func (s *Schedule) Status() *clusterstatus.Archive {
 	if s == nil {
 		return nil
 	}
 	a := &clusterstatus.Archive{
-		Failures: s.fails.Load(), Failing: s.failing.Load() != nil, Running: s.running.Load(), ScheduleSeconds: int64(s.every / time.Second),
+		Failures: s.fails.Load(), Failing: s.failing.Load() != nil, Running: s.running.Load(), ScheduleSeconds: int64(s.cfg.Every / time.Second),
 	}
 	if last := s.last.Load(); last != nil {
 		a.At, a.Bytes = last.at.UTC().Format(time.RFC3339), last.bytes
@@ -122,7 +122,7 @@ func (s *schedule) status() *clusterstatus.Archive {
 
 // contents reads an archive of the directory to its end. The name comes from a request: it must be that of an archive, and
 // os.Root keeps symbolic links from leading out of the directory.
-func (s *schedule) contents(ctx context.Context, name string) (api.ArchiveContents, error) {
+func (s *Schedule) contents(ctx context.Context, name string) (api.ArchiveContents, error) {
 	if s == nil || !scheduledPattern.MatchString(name) {
 		return api.ArchiveContents{}, errNoArchive
 	}
@@ -130,25 +130,25 @@ func (s *schedule) contents(ctx context.Context, name string) (api.ArchiveConten
 	case s.reads <- struct{}{}:
 		defer func() { <-s.reads }()
 	default:
-		return api.ArchiveContents{}, session.ErrOverloaded.With("%s is already reading %d archives: try again later", s.node, maxArchiveReads)
+		return api.ArchiveContents{}, session.ErrOverloaded.With("%s is already reading %d archives: try again later", s.cfg.NodeID, maxArchiveReads)
 	}
 	file, err := try(ctx, s.folder, folderPatience, func() (*archiveOnDisk, error) { return openRegular(s.folder.path, name) })
 	switch {
 	case os.IsNotExist(err):
 		return api.ArchiveContents{}, errNoArchive
 	case err != nil:
-		return api.ArchiveContents{}, session.ErrNotFound.With("%s cannot read the archive: %v", s.node, err)
+		return api.ArchiveContents{}, session.ErrNotFound.With("%s cannot read the archive: %v", s.cfg.NodeID, err)
 	}
 	defer s.folder.do(ctx, folderPatience, file.Close) //nolint:errcheck // nothing was written
 	held, err := format.ReadArchive(ctx, bufio.NewReaderSize(folderFile{ctx: ctx, folder: s.folder, from: file}, 1<<20), nil)
 	if ctx.Err() != nil {
 		return api.ArchiveContents{}, ctx.Err()
 	}
-	return DescribeArchive(&held, file.size, err), nil
+	return Describe(&held, file.size, err), nil
 }
 
-// DescribeArchive describes an archive from the results of format.ReadArchive and the size of its file.
-func DescribeArchive(held *format.Contents, size int64, fault error) api.ArchiveContents {
+// Describe describes an archive from the results of format.ReadArchive and the size of its file.
+func Describe(held *format.Contents, size int64, fault error) api.ArchiveContents {
 	contents := api.ArchiveContents{
 		Whole: fault == nil, Cluster: fmt.Sprintf("%016x", held.Header.Cluster), Index: held.Header.Index, At: held.Time().UTC().Format(time.RFC3339Nano),
 		Sessions: held.Sessions, Users: held.Users, Anonymous: held.Anonymous, Items: held.Items, Events: held.Events,

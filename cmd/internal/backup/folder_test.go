@@ -1,4 +1,4 @@
-package node
+package backup
 
 import (
 	"context"
@@ -11,7 +11,7 @@ import (
 )
 
 // On a network drive whose server is down, each system call hangs. That must neither block the node nor use up its threads.
-func TestAFolderThatHangsBlocksNobodyForLong(t *testing.T) {
+func TestFolder_HangTimesOut(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		f, back, hanging := newFolder("/mnt/nas"), make(chan struct{}), atomic.Int32{}
 		hang := func() error { hanging.Add(1); <-back; return nil }
