@@ -68,8 +68,11 @@ var allowedImports = map[string][]string{
 	internal + "peers":     {"session", "cluster"},
 	internal + "tracing":   {"api", "cluster", internal + "lifecycle"},
 	internal + "backup":    {"session", "storage", durable, clusterStatus, format, "api", internal + "datadir", internal + "peers"},
+	internal + "credentials": {
+		"session", textfile, format, "api", documents, internal + "config", internal + "peers", internal + "health", internal + "lifecycle", internal + "output",
+	},
 	internal + "node": {
-		internal + "backup", internal + "tracing", internal + "config", internal + "peers",
+		internal + "credentials", internal + "backup", internal + "tracing", internal + "config", internal + "peers",
 		"session", "storage", boltfile, "cluster", clusterStatus, "fsm", machine, format, "api", documents, webhooks, console, "api/redis", durable, textfile,
 		internal + "datadir", internal + "lifecycle", internal + "output", internal + "settings", internal + "health", testkit,
 	},

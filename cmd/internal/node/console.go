@@ -38,8 +38,8 @@ func (s *Server) openConsole() error {
 		company.Secret = strings.TrimSpace(string(secret))
 	}
 	s.console, err = console.New(console.Config{
-		NodeID: s.cfg.NodeID, Version: s.cfg.Version, URL: s.cfg.ConsoleURL, TLS: s.credentials.tls(),
-		API: s.api, Keys: s.credentials.keys, OpenID: company, Documents: s.sessions, Audit: s.sessions,
+		NodeID: s.cfg.NodeID, Version: s.cfg.Version, URL: s.cfg.ConsoleURL, TLS: s.credentials.TLS(),
+		API: s.api, Keys: s.credentials.Keys, OpenID: company, Documents: s.sessions, Audit: s.sessions,
 		SealKeys: s.node.SealKeys, Cluster: s.machine.Cluster, Now: s.consoleTime, ClientIP: s.api.ClientIP,
 		Logger: s.log.With("component", "console"), PendingFile: filepath.Join(s.cfg.DataDir, "console.json"),
 	})

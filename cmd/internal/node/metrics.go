@@ -132,11 +132,10 @@ func (s *Server) logFileBytes() int64 {
 // exportFiles exports the version of this node, the expiry time of its TLS certificate and the digest of its keys file.
 func (s *Server) exportFiles(to scrape) {
 	to.info("build_info", "Always 1. The labels give the Holdfast and Go versions.", prometheus.Labels{"version": s.cfg.Version, "go_version": runtime.Version()})
-	if c := s.credentials.certificate; c != nil {
-		to.gauge("http_certificate_not_after_timestamp_seconds", "When the --tls-cert certificate expires, in Unix seconds.",
-			float64(c.current.Load().Leaf.NotAfter.Unix()))
+	if expiry := s.credentials.CertificateExpiry(); !expiry.IsZero() {
+		to.gauge("http_certificate_not_after_timestamp_seconds", "When the --tls-cert certificate expires, in Unix seconds.", float64(expiry.Unix()))
 	}
-	if digest := s.credentials.keys.Digest(); digest != "" {
+	if digest := s.credentials.Keys.Digest(); digest != "" {
 		to.info("http_keys_info", "Always 1. The label is a hash of --keys-file and must match on all nodes.",
 			prometheus.Labels{"digest": digest})
 	}

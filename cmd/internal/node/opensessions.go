@@ -1,6 +1,7 @@
 package node
 
 import (
+	"context"
 	"crypto/rand"
 	"path/filepath"
 	"time"
@@ -10,6 +11,7 @@ import (
 	"github.com/holdfastdb/holdfast/api"
 	"github.com/holdfastdb/holdfast/api/tokens"
 	"github.com/holdfastdb/holdfast/cmd/internal/backup"
+	"github.com/holdfastdb/holdfast/cmd/internal/credentials"
 	"github.com/holdfastdb/holdfast/fsm"
 )
 
@@ -28,7 +30,7 @@ func (s *Server) openSessions() (err error) {
 		return err
 	}
 	s.opened("sessions", s.sessions.Close)
-	s.joinKeys()
+	s.keys = s.credentials.Join(s.sessions, s.machine, s.node)
 	return nil
 }
 
@@ -49,7 +51,7 @@ func (s *Server) openAPI() error {
 	if err != nil {
 		return err
 	}
-	cfg.Keys, cfg.Logins, cfg.TLS = s.credentials.keys, s.credentials.logins, s.credentials.tls()
+	cfg.Keys, cfg.Logins, cfg.TLS = s.credentials.Keys, s.credentials.Logins, s.credentials.TLS()
 	cfg.Logger, cfg.Metrics = s.log.With("component", "api"), s.registry
 	cfg.OnUntrustedProxy = s.notices.proxy.recorder(s.log)
 	if s.tracing != nil {
@@ -57,7 +59,8 @@ func (s *Server) openAPI() error {
 	}
 	cfg.MetricsHandler = promhttp.HandlerFor(s.registry, promhttp.HandlerOpts{})
 	cfg.Archives, cfg.Tokens, cfg.Webhooks = backup.NewTransfers(s.backups(), s.sessions.Restore, s.table.Stats), s.tokens, s.webhooks
-	cfg.StoredKeys, cfg.KeyFiles, cfg.RequestSecrets = s.sessions, s.keyFiles, s.node.RequestSecrets
+	cfg.StoredKeys, cfg.RequestSecrets = s.sessions, s.node.RequestSecrets
+	cfg.KeyFiles = func(ctx context.Context) []api.KeyFile { return credentials.KeyFiles(ctx, s.node) }
 	s.openObserver()
 	cfg.Requests, cfg.Figures, cfg.Timeline = s.requests, s.figures, s.timeline
 	cfg.StoredArchives, cfg.Findings = backup.Stored{Cluster: s.node, NodeID: s.cfg.NodeID}, s.findings

@@ -16,7 +16,7 @@ func (s *Server) openRedis() (err error) {
 		return nil
 	}
 	s.redis, err = redis.New(redis.Config{
-		Store: countedValues{s.sessions, s.requests}, Credentials: s.redisGrant, TLS: s.credentials.tls(),
+		Store: countedValues{s.sessions, s.requests}, Credentials: s.redisGrant, TLS: s.credentials.TLS(),
 		NodeAddr: s.cfg.RedisNodeAddr(), Ready: func() bool { return s.node.Ready() == nil }, LeaderAnswers: s.leaderAnswers, Replicas: s.replicas,
 		Local: s.cfg.RedisConsistency == config.RedisLocal, FinalDelete: s.cfg.RedisFinalDelete, ExpireSlack: s.cfg.RedisExpireSlack,
 		MaxConnections: s.cfg.RedisMaxConns, Timeout: s.cfg.RequestTimeout,
@@ -62,7 +62,14 @@ func failed(err error) bool {
 
 // redisGrant implements redis.Credentials.
 func (s *Server) redisGrant(password string) (redis.Grant, bool) {
-	keys := s.credentials.keys
+	keys := s.credentials.Keys
 	key, ok := keys.FindRedis(password)
 	return redis.Grant{Namespaces: key.Namespaces, NoFlush: key.NoFlush, Credential: keys.Credential(key), NoteUse: func() { keys.NoteUse(key) }}, ok
+}
+
+// closeRevoked closes the connections to the Redis port whose keys are no longer valid.
+func (s *Server) closeRevoked() {
+	if s.redis != nil {
+		s.redis.CloseRevoked()
+	}
 }

@@ -65,12 +65,15 @@ func (s *Server) run(ctx context.Context) error {
 		}
 	})
 	for _, task := range []func(context.Context){
-		s.logReadiness, s.notifyWatchdog, s.scrub, s.auditKeys, s.endRevokedKeys, s.storeKeyUse, s.observe, s.writeArchives, s.watchDisk, s.watchFlushes, s.checkSelf, s.followLeader,
+		s.logReadiness, s.notifyWatchdog, s.scrub, s.credentials.FollowCertificate, s.whenReady(s.keys.AuditKeys), s.keys.StoreKeyUse,
+		s.observe, s.watchDisk, s.watchFlushes, s.checkSelf, s.followLeader,
 	} {
 		running.Go(func() { task(life) })
 	}
-	if c := s.credentials.certificate; c != nil {
-		running.Go(func() { c.follow(life, s.log) })
+	running.Go(func() { s.keys.EndRevoked(life, s.closeRevoked, func() error { return s.table.Flush(life, 0, 0) }) })
+	if s.schedule != nil {
+		// The schedule needs the cluster id to recognize its own archives, and a node may not know it before it is ready.
+		running.Go(func() { s.whenReady(s.schedule.Run)(life) })
 	}
 
 	var reason error
@@ -100,11 +103,12 @@ func (s *Server) run(ctx context.Context) error {
 	return reason
 }
 
-// writeArchives writes archives if there is a directory for them. It needs the cluster id to recognize its own archives. A node
-// may not know the id before it is ready.
-func (s *Server) writeArchives(ctx context.Context) {
-	if s.schedule != nil && s.AwaitReady(ctx) {
-		s.schedule.Run(ctx)
+// whenReady returns a task that starts once this node is ready.
+func (s *Server) whenReady(task func(context.Context)) func(context.Context) {
+	return func(ctx context.Context) {
+		if s.AwaitReady(ctx) {
+			task(ctx)
+		}
 	}
 }
 

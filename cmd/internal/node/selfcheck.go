@@ -46,7 +46,7 @@ func logProblem(log *slog.Logger, f health.Finding) {
 }
 
 func (s *Server) findOwnProblems() []health.Finding {
-	found := s.credentials.outdated()
+	found := s.credentials.Outdated()
 	if plain := s.cfg.PlaintextProviders(); len(plain) > 0 {
 		found = append(found, health.Warning("issuer", "use https:// URLs in --jwt-issuer and --jwt-jwks-url",
 			"the login provider at %s has no TLS, so anyone on the network path can steal logins or replace its signing keys", strings.Join(plain, " and ")))

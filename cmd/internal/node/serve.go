@@ -123,16 +123,10 @@ func (s *Server) closeInTime() error {
 // Reload does what SIGHUP does: it rereads the keys, the certificate and the cluster keys. If a file is invalid, its previous content stays in use,
 // and the other files are still read.
 func (s *Server) Reload() {
-	s.credentials.reload()
+	s.credentials.Reload()
 	found := s.findOwnProblems()
 	s.problems.Store(&found)
-	select {
-	case s.keysRead <- struct{}{}:
-	default:
-	}
-	if s.redis != nil {
-		s.redis.CloseRevoked()
-	}
+	s.closeRevoked()
 	if err := s.node.ReloadKeys(); err != nil {
 		s.log.Error("reload failed: keeping the previous cluster keys", "error", err)
 	}

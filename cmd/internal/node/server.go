@@ -22,6 +22,7 @@ import (
 	"github.com/holdfastdb/holdfast/cluster"
 	"github.com/holdfastdb/holdfast/cmd/internal/backup"
 	"github.com/holdfastdb/holdfast/cmd/internal/config"
+	"github.com/holdfastdb/holdfast/cmd/internal/credentials"
 	"github.com/holdfastdb/holdfast/cmd/internal/datadir"
 	"github.com/holdfastdb/holdfast/cmd/internal/health"
 	"github.com/holdfastdb/holdfast/cmd/internal/lifecycle"
@@ -30,7 +31,6 @@ import (
 	"github.com/holdfastdb/holdfast/fsm"
 	"github.com/holdfastdb/holdfast/fsm/format"
 	"github.com/holdfastdb/holdfast/fsm/machine"
-	"github.com/holdfastdb/holdfast/session"
 	"github.com/holdfastdb/holdfast/storage"
 )
 
@@ -40,7 +40,8 @@ type Server struct {
 	sim         Simulation // zero in production
 	log         *slog.Logger
 	registry    *prometheus.Registry
-	credentials *credentials
+	credentials *credentials.Credentials
+	keys        *credentials.Member
 	ports       []port          // those of clients
 	listening   chan struct{}   // closed when the ports of clients are open
 	redis       *redis.Server   // nil without --redis-addr
@@ -70,11 +71,9 @@ type Server struct {
 	// drainAsked is closed when another node passes on an operator's request to drain this node.
 	drainAsked chan struct{}
 
-	scrubAsked chan struct{}                    // receives a value when an operator asks for a scrub
-	keysRead   chan struct{}                    // receives a value when the keys file was read again
-	usedKeys   map[session.KeyHash]session.Time // hours in which keys were used and that are not stored yet; only for storeKeyUse
-	broken     chan error                       // receives the first error from which this node cannot recover
-	closers    []closer                         // for Close, in the order in which the parts were opened
+	scrubAsked chan struct{} // receives a value when an operator asks for a scrub
+	broken     chan error    // receives the first error from which this node cannot recover
+	closers    []closer      // for Close, in the order in which the parts were opened
 }
 
 // closer closes one part of the server. Its name appears in error messages.
@@ -94,7 +93,7 @@ func open(cfg config.Config, sim Simulation, log *slog.Logger, registry *prometh
 	if err := cfg.Validate(); err != nil {
 		return nil, err
 	}
-	s := &Server{cfg: cfg, sim: sim, log: log, registry: registry, broken: make(chan error, 1), scrubAsked: make(chan struct{}, 1), keysRead: make(chan struct{}, 1), listening: make(chan struct{}), drainAsked: make(chan struct{}), requests: new(figures.Requests), notices: newNotices(), usedKeys: make(map[session.KeyHash]session.Time)}
+	s := &Server{cfg: cfg, sim: sim, log: log, registry: registry, broken: make(chan error, 1), scrubAsked: make(chan struct{}, 1), listening: make(chan struct{}), drainAsked: make(chan struct{}), requests: new(figures.Requests), notices: newNotices()}
 	if cfg.ConsoleAddr != "" {
 		s.figures = new(figures.History) // other nodes may ask for it as soon as openNode has opened the cluster port
 	}
@@ -137,10 +136,10 @@ func (s *Server) Close() error {
 func (s *Server) Addr() string { return s.cfg.HTTPAddr }
 
 func (s *Server) openCredentials() (err error) {
-	if s.credentials, err = openCredentials(s.cfg, s.log); err != nil {
+	if s.credentials, err = credentials.Open(s.cfg, s.log); err != nil {
 		return err
 	}
-	s.opened("credentials", s.credentials.close)
+	s.opened("credentials", s.credentials.Close)
 	return nil
 }
 
@@ -204,7 +203,7 @@ func (s *Server) openNode() (err error) {
 	s.redisPorts = newRedisPorts(s.cfg.NodeID, s.cfg.RedisNodeAddr())
 	cfg := s.cfg.Cluster()
 	cfg.HTTPAddr = s.cfg.Reachable(s.cfg.HTTPAddr)
-	cfg.KeysDigest, cfg.OnDrain = s.credentials.keys.Digest, func() { close(s.drainAsked) }
+	cfg.KeysDigest, cfg.OnDrain = s.credentials.Keys.Digest, func() { close(s.drainAsked) }
 	cfg.Disk = func() (free, size int64) {
 		disk, _ := s.readDisk() // zeros if the system does not report them
 		return disk.Free, disk.Size
@@ -228,7 +227,7 @@ func (s *Server) openNode() (err error) {
 func (s *Server) topics() *peers.Mux {
 	mux := new(peers.Mux)
 	backup.Handle(mux, s.cfg.NodeID, s.schedule)
-	peers.Handle(mux, peers.Keys, func(context.Context, peers.Nothing) ([]api.ListedKey, error) { return s.keysInFile(), nil })
+	s.credentials.Handle(mux)
 	peers.Handle(mux, peers.RedisPort, s.redisPorts.exchange)
 	peers.Handle(mux, peers.Figures, func(context.Context, peers.Nothing) ([]figures.Point, error) {
 		if s.figures == nil {

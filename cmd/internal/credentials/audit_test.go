@@ -1,4 +1,4 @@
-package node
+package credentials
 
 import (
 	"path/filepath"
@@ -9,7 +9,7 @@ import (
 	"github.com/holdfastdb/holdfast/scripts/harness/must"
 )
 
-func TestAnEntryAboutAKeySaysWhatTheKeyMayDo(t *testing.T) {
+func TestKeyEntry_ListsPermissions(t *testing.T) {
 	for want, key := range map[string]auth.Key{
 		`{"role":"service","tenant":"acme","namespaces":["carts"]}`: {Role: auth.RoleService, Tenant: "acme", Namespaces: []string{"carts"}},
 		`{"role":"redis","namespaces":["shop"],"no_flush":true}`:    {Role: auth.RoleRedis, Namespaces: []string{"shop"}, NoFlush: true},
@@ -28,7 +28,7 @@ func TestAnEntryAboutAKeySaysWhatTheKeyMayDo(t *testing.T) {
 }
 
 // All nodes read copies of one file, and not at the same moment.
-func TestANodeWithAnOldKeysFileReportsNoChanges(t *testing.T) {
+func TestAuditKeys_IgnoresOlderFile(t *testing.T) {
 	at := time.Date(2026, 1, 1, 12, 0, 0, 0, time.UTC)
 	shop, late := auth.KeyState{Name: "shop"}, auth.KeyState{Name: "late"}
 	before := auditedKeys{at, []auth.KeyState{shop, late}}

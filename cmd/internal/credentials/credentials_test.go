@@ -1,4 +1,4 @@
-package node
+package credentials
 
 import (
 	"errors"
@@ -12,7 +12,7 @@ import (
 	"github.com/holdfastdb/holdfast/cmd/internal/config"
 )
 
-func TestOnlyAKeysFileThatAnOperatorHasChosenMustExist(t *testing.T) {
+func TestOpen_DefaultKeysFileIsOptional(t *testing.T) {
 	for _, file := range []string{"../../../deploy/docker/Dockerfile", "../../../deploy/systemd/holdfast.env"} {
 		text, err := os.ReadFile(file)
 		if err != nil || !strings.Contains(string(text), "HOLDFAST_KEYS_FILE="+config.DefaultKeysFile+"\n") {
@@ -20,12 +20,12 @@ func TestOnlyAKeysFileThatAnOperatorHasChosenMustExist(t *testing.T) {
 		}
 	}
 	for path, missing := range map[string]bool{"": false, config.DefaultKeysFile: false, filepath.Join(t.TempDir(), "kyes.json"): true} {
-		c, err := openCredentials(config.Config{KeysFile: path}, slog.New(slog.DiscardHandler))
+		c, err := Open(config.Config{KeysFile: path}, slog.New(slog.DiscardHandler))
 		if errors.Is(err, fs.ErrNotExist) != missing {
 			t.Errorf("%q: %v", path, err)
 		}
-		if path == "" && (c.keys.Digest() != "" || len(c.outdated()) > 0) {
-			t.Errorf("%q: %q, %v", path, c.keys.Digest(), c.outdated())
+		if path == "" && (c.Keys.Digest() != "" || len(c.Outdated()) > 0) {
+			t.Errorf("%q: %q, %v", path, c.Keys.Digest(), c.Outdated())
 		}
 	}
 }

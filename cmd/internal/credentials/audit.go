@@ -1,4 +1,4 @@
-package node
+package credentials
 
 import (
 	"context"
@@ -33,16 +33,16 @@ func (now auditedKeys) changesSince(before auditedKeys) []auth.KeyChange {
 	return auth.KeyChanges(before.Keys, now.Keys)
 }
 
-// auditKeys adds an entry to the audit trail for each key that has come, gone or changed. It compares the keys that this node
+// AuditKeys adds an entry to the audit trail for each key that has come, gone or changed. It compares the keys that this node
 // has read with those in keysDocument: at the start, as the file may have changed while the node was stopped, and after each
-// reload.
-func (s *Server) auditKeys(ctx context.Context) {
-	if s.cfg.KeysFile == "" || !s.AwaitReady(ctx) {
+// reload. The node must be ready.
+func (m *Member) AuditKeys(ctx context.Context) {
+	if m.cfg.KeysFile == "" {
 		return
 	}
 	var waiting []session.AuditEntry
 	for reported := false; ; {
-		err := s.auditChangedKeys(ctx, &waiting)
+		err := m.auditChangedKeys(ctx, &waiting)
 		var retry <-chan time.Time
 		if err != nil {
 			retry = time.After(auditKeysRetry)
@@ -52,12 +52,12 @@ func (s *Server) auditKeys(ctx context.Context) {
 			reported = false
 		case code == session.CodeUpgradePending, reported, ctx.Err() != nil:
 		default:
-			s.log.Warn("changed keys are not in the audit trail yet: trying again", "error", err)
+			m.log.Warn("changed keys are not in the audit trail yet: trying again", "error", err)
 			reported = true
 		}
 		select {
 		case <-retry:
-		case <-s.keysRead:
+		case <-m.reloaded:
 		case <-ctx.Done():
 			return
 		}
@@ -66,12 +66,12 @@ func (s *Server) auditKeys(ctx context.Context) {
 
 // auditChangedKeys makes one attempt. The document is written first, so that only one of the nodes that read the same file
 // adds the entries. They stay in "waiting" until a majority has stored them.
-func (s *Server) auditChangedKeys(ctx context.Context, waiting *[]session.AuditEntry) error {
+func (m *Member) auditChangedKeys(ctx context.Context, waiting *[]session.AuditEntry) error {
 	ctx, cancel := context.WithTimeout(ctx, auditKeysTimeout)
 	defer cancel()
-	now := auditedKeys{s.credentials.keys.Modified().UTC(), s.credentials.keys.States()}
+	now := auditedKeys{m.Keys.Modified().UTC(), m.Keys.States()}
 	var changes []auth.KeyChange
-	_, err := documents.Update(ctx, s.sessions, session.PutDocument{Name: keysDocument}, func(known *auditedKeys) error {
+	_, err := documents.Update(ctx, m.store, session.PutDocument{Name: keysDocument}, func(known *auditedKeys) error {
 		if changes = now.changesSince(*known); len(changes) > 0 {
 			*known = now
 		}
@@ -85,11 +85,11 @@ func (s *Server) auditChangedKeys(ctx context.Context, waiting *[]session.AuditE
 		if err != nil {
 			return err
 		}
-		entry.Node = s.cfg.NodeID
+		entry.Node = m.cfg.NodeID
 		*waiting = append(*waiting, entry)
 	}
 	for len(*waiting) > 0 {
-		if err := s.sessions.Audit(ctx, (*waiting)[0]); err != nil {
+		if err := m.store.Audit(ctx, (*waiting)[0]); err != nil {
 			return err
 		}
 		*waiting = (*waiting)[1:]

@@ -1,4 +1,4 @@
-package node
+package credentials
 
 import (
 	"bytes"
@@ -13,7 +13,7 @@ import (
 	"github.com/holdfastdb/holdfast/scripts/harness/must"
 )
 
-func TestARenewedCertificateIsUsedOnceItsKeyIsThere(t *testing.T) {
+func TestCertificate_RenewalWaitsForKey(t *testing.T) {
 	certFile, keyFile := testkit.Certificate(t)
 	newCert, newKey := testkit.Certificate(t)
 	synctest.Test(t, func(t *testing.T) {

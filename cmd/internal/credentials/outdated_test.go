@@ -1,4 +1,4 @@
-package node
+package credentials
 
 import (
 	"log/slog"
@@ -12,7 +12,7 @@ import (
 	"github.com/holdfastdb/holdfast/scripts/harness/must"
 )
 
-func TestANodeKnowsWhichFilesItHasNotLoaded(t *testing.T) {
+func TestOutdated_NamesUnloadedFiles(t *testing.T) {
 	cert, key := testkit.Certificate(t)
 	keys, logins := t.TempDir()+"/keys.json", t.TempDir()+"/jwks.json"
 	write := func(path, text string, changed time.Time) {
@@ -24,10 +24,10 @@ func TestANodeKnowsWhichFilesItHasNotLoaded(t *testing.T) {
 	const none = `{"version":1,"keys":[]}`
 	write(keys, none, began)
 	write(logins, `{"keys":[{"kid":"a","kty":"OKP","crv":"Ed25519","x":"11qYAYKxCrfVS_7TyWQHOg7hcvPapiMlrwIaaPcHURo"}]}`, began)
-	c := must.Get(openCredentials(config.Config{
+	c := must.Get(Open(config.Config{
 		KeysFile: keys, TLSCert: cert, TLSKey: key, JWTIssuer: []string{"https://id.example"}, JWTAudience: []string{"shop"}, JWTJWKSFile: []string{logins},
 	}, slog.New(slog.DiscardHandler)))(t)
-	defer c.close()
+	defer c.Close()
 	for _, step := range []struct {
 		name   string
 		change func()
@@ -35,15 +35,15 @@ func TestANodeKnowsWhichFilesItHasNotLoaded(t *testing.T) {
 	}{
 		{"loaded", func() {}, ""},
 		{"changed", func() { write(keys, none, began.Add(time.Second)) }, keys + " was changed after the last reload"},
-		{"reloaded", c.reload, ""},
-		{"a broken file", func() { write(keys, "{", began.Add(2*time.Second)); c.reload() }, keys + " was changed"},
-		{"repaired", func() { write(keys, none, began.Add(3*time.Second)); c.reload() }, ""},
-		{"a broken key set of logins", func() { write(logins, "{", began.Add(time.Second)); c.reload() }, logins + " was changed"},
+		{"reloaded", c.Reload, ""},
+		{"a broken file", func() { write(keys, "{", began.Add(2*time.Second)); c.Reload() }, keys + " was changed"},
+		{"repaired", func() { write(keys, none, began.Add(3*time.Second)); c.Reload() }, ""},
+		{"a broken key set of logins", func() { write(logins, "{", began.Add(time.Second)); c.Reload() }, logins + " was changed"},
 		{"an unchanged one", func() { must.Do(t, os.Chtimes(logins, began, began)) }, ""},
-		{"a broken certificate", func() { write(key, "", began); c.reload() }, "the previous certificate is still in use"},
+		{"a broken certificate", func() { write(key, "", began); c.Reload() }, "the previous certificate is still in use"},
 	} {
 		step.change()
-		found := c.outdated()
+		found := c.Outdated()
 		if len(found) == 0 && step.want == "" || len(found) == 1 && step.want != "" && strings.Contains(found[0].Text, step.want) {
 			continue
 		}

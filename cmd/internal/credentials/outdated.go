@@ -1,4 +1,4 @@
-package node
+package credentials
 
 import (
 	"os"
@@ -10,7 +10,7 @@ import (
 )
 
 // changeTimes returns when the files were changed that this node reads again only after SIGHUP. A missing file has no time.
-func (c *credentials) changeTimes() map[string]time.Time {
+func (c *Credentials) changeTimes() map[string]time.Time {
 	times := make(map[string]time.Time)
 	for _, path := range c.onSignal {
 		if stat, err := os.Stat(path); err == nil {
@@ -20,10 +20,10 @@ func (c *credentials) changeTimes() map[string]time.Time {
 	return times
 }
 
-// outdated says which files have a content that this node does not use: it was not reloaded, the reload failed, or a mount hides
+// Outdated says which files have a content that this node does not use: it was not reloaded, the reload failed, or a mount hides
 // the newer file.
-func (c *credentials) outdated() (found []health.Finding) {
-	for _, path := range c.files {
+func (c *Credentials) Outdated() (found []health.Finding) {
+	for _, path := range c.cfg.ProvidedFiles() {
 		if err := provided.CheckCurrent(path); err != nil {
 			found = append(found, health.Warning("reload", "mount the folder instead of the file, and restart the container", "%v", err))
 		}
