@@ -71,8 +71,9 @@ var allowedImports = map[string][]string{
 	internal + "credentials": {
 		"session", textfile, format, "api", documents, internal + "config", internal + "peers", internal + "health", internal + "lifecycle", internal + "output",
 	},
+	internal + "diskwatch": {"cluster", clusterStatus, "api", internal + "datadir", internal + "health", internal + "lifecycle", internal + "output"},
 	internal + "node": {
-		internal + "credentials", internal + "backup", internal + "tracing", internal + "config", internal + "peers",
+		internal + "diskwatch", internal + "credentials", internal + "backup", internal + "tracing", internal + "config", internal + "peers",
 		"session", "storage", boltfile, "cluster", clusterStatus, "fsm", machine, format, "api", documents, webhooks, console, "api/redis", durable, textfile,
 		internal + "datadir", internal + "lifecycle", internal + "output", internal + "settings", internal + "health", testkit,
 	},

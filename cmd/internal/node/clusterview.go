@@ -7,6 +7,7 @@ import (
 	"github.com/holdfastdb/holdfast/api"
 	"github.com/holdfastdb/holdfast/cluster"
 	"github.com/holdfastdb/holdfast/cluster/clusterstatus"
+	"github.com/holdfastdb/holdfast/cmd/internal/diskwatch"
 	"github.com/holdfastdb/holdfast/fsm"
 	"github.com/holdfastdb/holdfast/session"
 )
@@ -14,7 +15,7 @@ import (
 // clusterView adapts a cluster node to the interface that package api declares.
 type clusterView struct {
 	node *cluster.Node
-	disk *disk
+	disk *diskwatch.Space
 }
 
 func (v clusterView) IsLeader() bool { return v.node.Leading() }
@@ -28,7 +29,7 @@ func (v clusterView) Ready(context.Context) []api.Check {
 		}
 		checks = append(checks, check)
 	}
-	return append(checks, v.disk.check())
+	return append(checks, v.disk.Check())
 }
 
 func (v clusterView) Applied(ctx context.Context, index uint64) (on, missing []string, err error) {

@@ -1,112 +1,66 @@
 package node
 
 import (
+	"cmp"
 	"context"
-	"errors"
 	"fmt"
-	"log/slog"
-	"sync/atomic"
-	"syscall"
-	"time"
 
-	"github.com/holdfastdb/holdfast/api"
 	"github.com/holdfastdb/holdfast/cmd/internal/datadir"
-	"github.com/holdfastdb/holdfast/cmd/internal/health"
-	"github.com/holdfastdb/holdfast/cmd/internal/lifecycle"
+	"github.com/holdfastdb/holdfast/cmd/internal/diskwatch"
+	"github.com/holdfastdb/holdfast/storage"
 )
 
-const (
-	// diskCheckPause is the time between two checks of the free space.
-	diskCheckPause = time.Second
-	// giveWayPause is how long a leader with a full disk waits before it tries again to hand leadership over, if no other
-	// node could take it.
-	giveWayPause = 10 * time.Second
-)
-
-// disk watches the free space of the data directory. On a full disk, writes fail at random and the leadership changes every
-// few seconds. This node therefore acts earlier: while less space is free than --disk-low-bytes says, it refuses writes that
-// need space, hands leadership over and is not ready. It still accepts logouts and deletes.
-type disk struct {
-	mark int64 // --disk-low-bytes; 0 disables the check
-	log  *slog.Logger
-	read func() (datadir.Disk, error)
-	// reserve is the file that is deleted if the disk fills up further. It may be nil.
-	reserve *datadir.Reserve
-
-	low atomic.Bool
-}
-
-// open checks the free space before this node writes anything. If too little space is free for the node to run, open
-// deletes the reserve file.
-func (d *disk) open() {
-	if free, ok := d.look(); ok && d.reserve != nil {
-		d.reserve.Open(free)
+// diskWatchers returns the tasks that watch the data directory. Each returns nil when its context ends, or the error that stops
+// this node.
+func (s *Server) diskWatchers() []func(context.Context) error {
+	return []func(context.Context) error{
+		func(ctx context.Context) error { s.disk.Watch(ctx, s.giveWay); return nil },
+		func(ctx context.Context) error { return s.storage.Watch(ctx, s.checkStorage, s.leave) },
+		func(ctx context.Context) error { return diskwatch.Flushes(ctx, s.table.Committing, s.cfg.DiskTimeout) },
+		func(ctx context.Context) error { return s.scrubber.Run(ctx, s.cfg.ScrubInterval, s.scrub) },
 	}
 }
 
-// look measures the free space once and updates d.low. Once d.low is set, it stays set until the free space exceeds
-// --disk-low-bytes by a quarter. Otherwise, it could change with every write.
-func (d *disk) look() (free int64, ok bool) {
-	now, err := d.read()
-	free = now.Free
+func (s *Server) readDisk() (datadir.Disk, error) { return datadir.DiskOf(s.dir) }
+
+// checkStorage returns an error if the next start of this node would not find the files that it has open now, or could
+// not write to them.
+func (s *Server) checkStorage() error {
+	disk, _ := s.readDisk() // zeros if the system does not report them
+	return cmp.Or(s.table.CheckFile(), s.storage.CheckWritable(disk), s.node.CheckFiles())
+}
+
+func (s *Server) flushFailed(err error) {
+	if s.storage.FlushFailed(err) {
+		s.fail(err)
+	}
+}
+
+// scrub checks the log first, because it is shorter, and then the table.
+func (s *Server) scrub(ctx context.Context, rest func()) (entries int, err error) {
+	if entries, err = s.node.ScrubLog(ctx, rest); err != nil {
+		return entries, fmt.Errorf("scrub the log: %w", err)
+	}
+	return entries, s.machine.Scrub(ctx, storage.Gentle)
+}
+
+// leave hands leadership to a node that has its storage, and asks the leader whether this node may leave.
+func (s *Server) leave(ctx context.Context) error {
+	s.giveWay(ctx)
+	return s.node.Leave(ctx)
+}
+
+// giveWay transfers leadership to a node that has enough disk space, if this node leads. It reports whether this node still
+// leads afterwards: if no other node has space, it continues, so that logouts still work.
+func (s *Server) giveWay(ctx context.Context) (stillLeads bool) {
+	if !s.node.Leading() {
+		return false
+	}
+	ctx, cancel := context.WithTimeout(ctx, s.cfg.RequestTimeout)
+	defer cancel()
+	err := s.node.GiveWay(ctx, s.cfg.DiskLowBytes)
 	if err != nil {
-		if !errors.Is(err, datadir.ErrNoDiskFigure) {
-			d.log.Warn("could not read the free disk space", "error", err)
-		}
-		return 0, false
+		s.log.Warn("could not transfer the leadership", "error", err)
 	}
-	if d.mark == 0 {
-		return free, true
-	}
-	was := d.low.Load()
-	low := free < d.mark || was && free < d.mark+d.mark/4
-	d.low.Store(low)
-	switch {
-	case low && !was:
-		d.log.Error("the disk is nearly full: writes that need disk space are refused", "free_bytes", free, "mark_bytes", d.mark,
-			"remedy", health.FreeDisk+"; df -h shows the disks")
-	case was && !low:
-		d.log.Info("the disk has enough free space again", "free_bytes", free)
-	}
-	return free, true
-}
-
-// watch checks the free space until ctx ends. While too little is free, it calls giveWay at each check, because this node
-// may be elected again at any time. giveWay hands leadership over and reports whether this node still leads. While it
-// still leads, watch waits for giveWayPause between two calls.
-func (d *disk) watch(ctx context.Context, giveWay func(context.Context) (stillLeads bool)) {
-	var last time.Time
-	for lifecycle.Pause(ctx, diskCheckPause) {
-		if free, ok := d.look(); ok && d.reserve != nil {
-			d.reserve.Look(free)
-		}
-		switch {
-		case !d.low.Load():
-			last = time.Time{}
-		case time.Since(last) > giveWayPause && giveWay(ctx):
-			last = time.Now()
-		}
-	}
-}
-
-// stoppedBy deletes the reserve file if err means that the disk is full, so that this node can start again. The free space
-// doesn't show every full disk: the file system may be out of inodes, or this user may have reached a quota.
-func (d *disk) stoppedBy(err error) {
-	if !errors.Is(err, syscall.ENOSPC) && !errors.Is(err, syscall.EDQUOT) {
-		return
-	}
-	d.log.Error("a write failed because the disk is full",
-		"remedy", health.FreeDisk+"; if df -h shows free space, check the inodes (df -i) and the quota of the node's user")
-	if d.reserve.GiveBack("a write failed because the disk is full") {
-		d.log.Info("the reserve was deleted to free disk space: start this node again")
-	}
-}
-
-// check returns the line about the disk in /readyz.
-func (d *disk) check() api.Check {
-	c := api.Check{Name: api.CheckDisk, OK: !d.low.Load()}
-	if !c.OK {
-		c.Detail = fmt.Sprintf("the disk is nearly full: less than %d MiB are free (--disk-low-bytes)", d.mark>>20)
-	}
-	return c
+	return err != nil
 }

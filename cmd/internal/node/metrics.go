@@ -3,9 +3,11 @@ package node
 import (
 	"errors"
 	"fmt"
+	"math"
 	"os"
 	"path/filepath"
 	"runtime"
+	"time"
 
 	"github.com/prometheus/client_golang/prometheus"
 
@@ -54,6 +56,14 @@ func number(yes bool) float64 {
 		return 1
 	}
 	return 0
+}
+
+// unixSeconds returns 0 for the zero time.
+func unixSeconds(t time.Time) float64 {
+	if t.IsZero() {
+		return 0
+	}
+	return float64(t.UnixNano()) / 1e9
 }
 
 func newFlushHistogram() prometheus.Histogram {
@@ -110,13 +120,13 @@ func (s *Server) exportDisk(to scrape) {
 	disk, _ := s.readDisk() // zeros if the system does not report them
 	to.gauge("disk_free_bytes", "Free bytes available to the data directory.", float64(disk.Free))
 	to.gauge("disk_size_bytes", "Size of the data directory's disk in bytes.", float64(disk.Size))
-	to.gauge("disk_low", "1 while the node rejects writes because the disk is nearly full.", number(s.disk.low.Load()))
-	to.gauge("disk_low_mark_bytes", "Free bytes below which the disk counts as nearly full.", float64(s.disk.mark))
-	reserve := s.disk.reserve
+	to.gauge("disk_low", "1 while the node rejects writes because the disk is nearly full.", number(s.disk.Low()))
+	to.gauge("disk_low_mark_bytes", "Free bytes below which the disk counts as nearly full.", float64(s.cfg.DiskLowBytes))
+	reserve := s.disk.Reserve
 	to.gauge("disk_reserve_bytes", "Size in bytes of the reserve file (--disk-reserve-bytes); 0 if it does not exist.",
 		number(reserve.Kept.Load())*float64(reserve.Size))
 	to.counter("disk_reserve_released_total", "Times the reserve file was deleted to free space.", reserve.Released.Load())
-	to.gauge("storage_lost", "1 if the node's files have disappeared from its data directory, or the directory is read-only.", number(s.storage.lost() != ""))
+	to.gauge("storage_lost", "1 if the node's files have disappeared from its data directory, or the directory is read-only.", number(s.storage.Lost() != ""))
 	to.gauge("log_file_bytes", "Size of raft.db in bytes.", float64(s.logFileBytes()))
 }
 
@@ -153,18 +163,17 @@ func (s *Server) exportWebhooks(to scrape) {
 }
 
 func (s *Server) exportScrubs(to scrape) {
-	r := &s.scrubbed
-	seconds := func(ns int64) float64 { return float64(ns) / 1e9 }
-	to.gauge("scrub_last_start_timestamp_seconds", "When the last scrub started, in Unix seconds; 0 before this process's first scrub.", seconds(r.began.Load()))
-	to.gauge("scrub_last_success_timestamp_seconds", "When the last clean scrub finished, in Unix seconds; 0 before this process's first scrub.", seconds(r.succeeded.Load()))
-	to.gauge("scrub_last_duration_seconds", "Seconds the last clean scrub took.", seconds(r.took.Load()))
-	to.counter("scrub_successes_total", "Scrubs that found no corruption.", r.successes.Load())
-	to.counter("scrub_failures_total", "Scrubs that found corruption, which stops the node.", r.failures.Load())
+	f := s.scrubber.Figures()
+	to.gauge("scrub_last_start_timestamp_seconds", "When the last scrub started, in Unix seconds; 0 before this process's first scrub.", unixSeconds(f.Began))
+	to.gauge("scrub_last_success_timestamp_seconds", "When the last clean scrub finished, in Unix seconds; 0 before this process's first scrub.", unixSeconds(f.Succeeded))
+	to.gauge("scrub_last_duration_seconds", "Seconds the last clean scrub took.", f.Took.Seconds())
+	to.counter("scrub_successes_total", "Scrubs that found no corruption.", f.Successes)
+	to.counter("scrub_failures_total", "Scrubs that found corruption, which stops the node.", f.Failures)
 }
 
 func (s *Server) exportArchives(to scrape) {
 	f := s.schedule.Figures()
-	to.gauge("archive_last_success_timestamp_seconds", "When the newest archive was written, in Unix seconds; 0 if there is none.", float64(max(0, f.Newest.Unix())))
+	to.gauge("archive_last_success_timestamp_seconds", "When the newest archive was written, in Unix seconds; 0 if there is none.", math.Floor(unixSeconds(f.Newest)))
 	to.gauge("archive_bytes", "Size in bytes of the newest archive in --snapshot-dir.", float64(f.Bytes))
 	to.gauge("archive_seconds", "Seconds it took to write the newest archive; 0 if an earlier process wrote it.", f.Took.Seconds())
 	to.counter("archive_failures_total", "Failed attempts to write an archive to --snapshot-dir.", f.Failures)

@@ -22,7 +22,7 @@ func (s *Server) details() clusterstatus.Details {
 		counters.Sessions, counters.Created, counters.Ended, counters.Expired = stats.Sessions, stats.Created, stats.Revoked, stats.Expired
 	}
 	d := clusterstatus.Details{
-		DiskLow: s.disk.low.Load(), StorageLost: s.storage.lost(), Archive: s.schedule.Status(), Counters: &counters, Runtime: runtimeOnce(),
+		DiskLow: s.disk.Low(), StorageLost: s.storage.Lost(), Archive: s.schedule.Status(), Counters: &counters, Runtime: runtimeOnce(),
 	}
 	if found := s.problems.Load(); found != nil {
 		d.Findings = *found

@@ -22,7 +22,7 @@ const loginMargin = 10 * time.Minute
 func (s *Server) openSessions() (err error) {
 	cfg := fsm.Config{
 		Policy: s.cfg.Policy(), LoginLifetime: s.cfg.JWTMaxLifetime + loginMargin, SweepInterval: s.cfg.SweepInterval,
-		DiskLow: s.disk.low.Load, SealKeys: s.node.SealKeys, MaxStreams: s.cfg.MaxStreams, Rand: rand.Reader, Logger: s.log.With("component", "sessions"),
+		DiskLow: s.disk.Low, SealKeys: s.node.SealKeys, MaxStreams: s.cfg.MaxStreams, Rand: rand.Reader, Logger: s.log.With("component", "sessions"),
 		LogoutsFile: filepath.Join(s.cfg.DataDir, "logouts.json"), OnOverwrite: s.notices.overwrite.recorder(s.log),
 		MaxIdempotencyKeys: s.sim.MaxIdempotencyKeys,
 	}

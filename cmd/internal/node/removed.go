@@ -7,6 +7,7 @@ import (
 	"github.com/holdfastdb/holdfast/cluster"
 	"github.com/holdfastdb/holdfast/cmd/internal/config"
 	"github.com/holdfastdb/holdfast/cmd/internal/datadir"
+	"github.com/holdfastdb/holdfast/cmd/internal/diskwatch"
 )
 
 // prepareRejoin empties the data directory of a node that has stopped for the given reason, if the node is to join the
@@ -16,7 +17,7 @@ func prepareRejoin(cfg config.Config, reason error) error {
 	h := &datadir.Healing{Dir: cfg.DataDir}
 	note := "its old data were deleted (--when-removed rejoin), and it joins again at its next start"
 	switch {
-	case errors.Is(reason, errStorageLost):
+	case errors.Is(reason, diskwatch.ErrStorageLost):
 		// Only some files may be missing, or somebody may have replaced them by an old copy, also by that of another node.
 		h.Keep, h.Identity = true, true
 		note = "the remaining files in its data directory, if any, were moved to a folder damaged-TIME"

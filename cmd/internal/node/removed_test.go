@@ -8,6 +8,7 @@ import (
 
 	"github.com/holdfastdb/holdfast/cluster"
 	"github.com/holdfastdb/holdfast/cmd/internal/config"
+	"github.com/holdfastdb/holdfast/cmd/internal/diskwatch"
 	"github.com/holdfastdb/holdfast/scripts/harness/must"
 )
 
@@ -25,7 +26,7 @@ func TestANodeThatHasLostItsStorageFindsAnEmptyDirectoryAtItsNextStart(t *testin
 		t.Run(test.name, func(t *testing.T) {
 			dir := filepath.Join(t.TempDir(), "data")
 			must.Do(t, test.found(dir))
-			if err := prepareRejoin(config.Config{DataDir: dir}, errStorageLost); !errors.Is(err, errStorageLost) {
+			if err := prepareRejoin(config.Config{DataDir: dir}, diskwatch.ErrStorageLost); !errors.Is(err, diskwatch.ErrStorageLost) {
 				t.Error(err)
 			}
 			if _, err := os.Stat(filepath.Join(dir, cluster.RejoinFile)); err != nil {

@@ -13,6 +13,7 @@ import (
 
 	"github.com/holdfastdb/holdfast/cmd/internal/config"
 	"github.com/holdfastdb/holdfast/cmd/internal/datadir"
+	"github.com/holdfastdb/holdfast/cmd/internal/diskwatch"
 	"github.com/holdfastdb/holdfast/cmd/internal/health"
 	"github.com/holdfastdb/holdfast/cmd/internal/lifecycle"
 	"github.com/holdfastdb/holdfast/cmd/internal/output"
@@ -35,7 +36,7 @@ func (s *Server) Run(ctx context.Context) error {
 	if err == nil {
 		return nil
 	}
-	s.disk.stoppedBy(err)
+	s.disk.StoppedBy(err)
 	err = s.markDamaged(s.examine(err))
 	if datadir.IsDamage(err) {
 		// This process ends, and its metrics with it. So it reports the damage to the leader, which shows it in its own
@@ -59,14 +60,16 @@ func (s *Server) run(ctx context.Context) error {
 	starting, stopStarting := context.WithCancel(ctx)
 	defer stopStarting()
 	running.Go(func() { s.serveClients(starting) })
-	running.Go(func() {
-		if err := s.storage.watch(life, s.leave); err != nil {
-			s.fail(err)
-		}
-	})
+	for _, watch := range s.diskWatchers() {
+		running.Go(func() {
+			if err := watch(life); err != nil {
+				s.fail(err)
+			}
+		})
+	}
 	for _, task := range []func(context.Context){
-		s.logReadiness, s.notifyWatchdog, s.scrub, s.credentials.FollowCertificate, s.whenReady(s.keys.AuditKeys), s.keys.StoreKeyUse,
-		s.observe, s.watchDisk, s.watchFlushes, s.checkSelf, s.followLeader,
+		s.logReadiness, s.notifyWatchdog, s.credentials.FollowCertificate, s.whenReady(s.keys.AuditKeys), s.keys.StoreKeyUse,
+		s.observe, s.checkSelf, s.followLeader,
 	} {
 		running.Go(func() { task(life) })
 	}
@@ -86,7 +89,7 @@ func (s *Server) run(ctx context.Context) error {
 		s.drain()
 		return nil
 	case reason = <-s.broken:
-		if errors.Is(reason, errStorageLost) {
+		if errors.Is(reason, diskwatch.ErrStorageLost) {
 			s.drain() // the node still works
 			return reason
 		}
@@ -111,8 +114,6 @@ func (s *Server) whenReady(task func(context.Context)) func(context.Context) {
 		}
 	}
 }
-
-func (s *Server) watchDisk(ctx context.Context) { s.disk.watch(ctx, s.giveWay) }
 
 // serveAdmin serves /metrics, the health endpoints and pprof on --admin-addr, if that is set. This port is open before those of
 // clients, so that operators can watch a node that catches up.
@@ -186,21 +187,6 @@ func (s *Server) awaitOrExplain(ctx context.Context) (ready bool) {
 
 // readyCheckPause is the time between two checks of logReadiness.
 const readyCheckPause = 250 * time.Millisecond
-
-// giveWay transfers leadership to a node that has enough disk space, if this node leads. It reports whether this node still
-// leads afterwards: if no other node has space, it continues, so that logouts still work.
-func (s *Server) giveWay(ctx context.Context) (stillLeads bool) {
-	if !s.node.Leading() {
-		return false
-	}
-	ctx, cancel := context.WithTimeout(ctx, s.cfg.RequestTimeout)
-	defer cancel()
-	err := s.node.GiveWay(ctx, s.cfg.DiskLowBytes)
-	if err != nil {
-		s.log.Warn("could not transfer the leadership", "error", err)
-	}
-	return err != nil
-}
 
 // notify sends a state to systemd, if systemd has started this process as a notify service.
 func (s *Server) notify(state string) {

@@ -17,6 +17,7 @@ import (
 
 	"github.com/holdfastdb/holdfast/cluster"
 	"github.com/holdfastdb/holdfast/cmd/internal/config"
+	"github.com/holdfastdb/holdfast/cmd/internal/diskwatch"
 	"github.com/holdfastdb/holdfast/cmd/internal/health"
 	"github.com/holdfastdb/holdfast/cmd/internal/lifecycle"
 	"github.com/holdfastdb/holdfast/cmd/internal/output"
@@ -40,7 +41,7 @@ func Serve(ctx context.Context, cfg config.Config, notes []settings.Note, explai
 	addProcessor()
 	ctx, stop := lifecycle.Interruptible(ctx)
 	defer stop()
-	hangups, scrubs := lifecycle.Signals(syscall.SIGHUP), scrubSignals()
+	hangups, scrubs := lifecycle.Signals(syscall.SIGHUP), diskwatch.ScrubSignals()
 	registry := prometheus.NewRegistry()
 	registry.MustRegister(collectors.NewGoCollector(), collectors.NewProcessCollector(collectors.ProcessCollectorOpts{}))
 	err = cluster.InstallMetrics(registry)
@@ -50,7 +51,7 @@ func Serve(ctx context.Context, cfg config.Config, notes []settings.Note, explai
 	}
 	if err == nil {
 		s.explain = explain
-		stopReloading, stopScrubs := lifecycle.OnEach(hangups, s.Reload), lifecycle.OnEach(scrubs, s.scrubNow)
+		stopReloading, stopScrubs := lifecycle.OnEach(hangups, s.Reload), lifecycle.OnEach(scrubs, s.scrubber.Now)
 		err = s.Run(ctx)
 		stopReloading()
 		stopScrubs()

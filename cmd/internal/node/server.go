@@ -24,6 +24,7 @@ import (
 	"github.com/holdfastdb/holdfast/cmd/internal/config"
 	"github.com/holdfastdb/holdfast/cmd/internal/credentials"
 	"github.com/holdfastdb/holdfast/cmd/internal/datadir"
+	"github.com/holdfastdb/holdfast/cmd/internal/diskwatch"
 	"github.com/holdfastdb/holdfast/cmd/internal/health"
 	"github.com/holdfastdb/holdfast/cmd/internal/lifecycle"
 	"github.com/holdfastdb/holdfast/cmd/internal/peers"
@@ -48,8 +49,8 @@ type Server struct {
 	redisPorts  *redisPorts     // of all members
 	console     *console.Server // nil without --console-addr
 	dir         *os.File        // the data directory, which this node has locked
-	disk        *disk
-	storage     *storageWatch
+	disk        *diskwatch.Space
+	storage     *diskwatch.Files
 	table       *storage.Table
 	machine     *machine.Machine
 	node        *cluster.Node
@@ -62,7 +63,7 @@ type Server struct {
 	figures     *figures.History  // of the cluster; nil without --console-addr
 	timeline    *timeline.Recorder
 	flushes     prometheus.Histogram
-	scrubbed    scrubRecord
+	scrubber    *diskwatch.Scrubber
 	tracing     *tracing.Tracer                  // nil without --trace-endpoint
 	explain     Explain                          // nil in tests
 	problems    atomic.Pointer[[]health.Finding] // of this node: see checkSelf
@@ -71,9 +72,8 @@ type Server struct {
 	// drainAsked is closed when another node passes on an operator's request to drain this node.
 	drainAsked chan struct{}
 
-	scrubAsked chan struct{} // receives a value when an operator asks for a scrub
-	broken     chan error    // receives the first error from which this node cannot recover
-	closers    []closer      // for Close, in the order in which the parts were opened
+	broken  chan error // receives the first error from which this node cannot recover
+	closers []closer   // for Close, in the order in which the parts were opened
 }
 
 // closer closes one part of the server. Its name appears in error messages.
@@ -93,7 +93,7 @@ func open(cfg config.Config, sim Simulation, log *slog.Logger, registry *prometh
 	if err := cfg.Validate(); err != nil {
 		return nil, err
 	}
-	s := &Server{cfg: cfg, sim: sim, log: log, registry: registry, broken: make(chan error, 1), scrubAsked: make(chan struct{}, 1), listening: make(chan struct{}), drainAsked: make(chan struct{}), requests: new(figures.Requests), notices: newNotices()}
+	s := &Server{cfg: cfg, sim: sim, log: log, registry: registry, broken: make(chan error, 1), listening: make(chan struct{}), drainAsked: make(chan struct{}), requests: new(figures.Requests), notices: newNotices()}
 	if cfg.ConsoleAddr != "" {
 		s.figures = new(figures.History) // other nodes may ask for it as soon as openNode has opened the cluster port
 	}
@@ -160,10 +160,8 @@ func (s *Server) openTracing() (err error) {
 
 func (s *Server) openTable() (err error) {
 	s.flushes = newFlushHistogram()
-	s.disk = &disk{mark: s.cfg.DiskLowBytes, log: s.log, read: s.readDisk}
-	s.storage = &storageWatch{log: s.log, check: s.checkStorage}
-	s.disk.reserve = datadir.NewReserve(s.cfg.DataDir, s.cfg.DiskReserveBytes, s.cfg.DiskLowBytes, s.log)
-	s.disk.open()
+	s.disk = diskwatch.OpenSpace(s.readDisk, s.cfg.DiskLowBytes, datadir.NewReserve(s.cfg.DataDir, s.cfg.DiskReserveBytes, s.cfg.DiskLowBytes, s.log), s.log)
+	s.storage, s.scrubber = &diskwatch.Files{Dir: s.cfg.DataDir, Log: s.log}, diskwatch.NewScrubber(s.log)
 	slow := time.AfterFunc(time.Second, func() {
 		s.log.Info("reading the table: clients are refused until this node has caught up")
 	})
@@ -264,5 +262,3 @@ func (s *Server) AwaitReady(ctx context.Context) bool {
 		return false
 	}
 }
-
-func (s *Server) readDisk() (datadir.Disk, error) { return datadir.DiskOf(s.dir) }

@@ -1,4 +1,4 @@
-package node
+package diskwatch
 
 import (
 	"context"
@@ -15,10 +15,10 @@ import (
 	"github.com/holdfastdb/holdfast/cmd/internal/datadir"
 )
 
-func TestADiskIsLowBelowTheMarkAndWellOnlyAQuarterAboveIt(t *testing.T) {
+func TestSpace_LowUntilQuarterAboveMark(t *testing.T) {
 	var free int64
 	var fault error
-	d := &disk{mark: 1000, log: slog.New(slog.DiscardHandler), read: func() (datadir.Disk, error) { return datadir.Disk{Free: free}, fault }}
+	d := &Space{mark: 1000, log: slog.New(slog.DiscardHandler), read: func() (datadir.Disk, error) { return datadir.Disk{Free: free}, fault }}
 	for _, step := range []struct {
 		free  int64
 		fault error
@@ -36,34 +36,34 @@ func TestADiskIsLowBelowTheMarkAndWellOnlyAQuarterAboveIt(t *testing.T) {
 	} {
 		free, fault = step.free, step.fault
 		d.look()
-		if d.low.Load() != step.low || d.check().OK == step.low {
+		if d.low.Load() != step.low || d.Check().OK == step.low {
 			t.Errorf("%d bytes free, %v: low is %v", step.free, step.fault, d.low.Load())
 		}
 	}
 }
 
-func TestADiskWithoutInodesOrQuotaIsFull(t *testing.T) {
+func TestSpace_NoInodesOrQuotaReleasesReserve(t *testing.T) {
 	for errno, full := range map[syscall.Errno]bool{syscall.ENOSPC: true, syscall.EDQUOT: true, syscall.EIO: false} {
 		var said strings.Builder
 		log := slog.New(slog.NewTextHandler(&said, nil))
-		d := &disk{log: log, reserve: datadir.NewReserve(t.TempDir(), 4096, 0, log)}
-		d.reserve.Look(1 << 30)
-		d.stoppedBy(&fs.PathError{Op: "open", Path: "raft.journal", Err: errno})
-		if d.reserve.Kept.Load() == full || strings.Contains(said.String(), "df -i") != full {
-			t.Errorf("%v: the reserve is kept: %t, log:\n%s", errno, d.reserve.Kept.Load(), &said)
+		d := &Space{log: log, Reserve: datadir.NewReserve(t.TempDir(), 4096, 0, log)}
+		d.Reserve.Look(1 << 30)
+		d.StoppedBy(&fs.PathError{Op: "open", Path: "raft.journal", Err: errno})
+		if d.Reserve.Kept.Load() == full || strings.Contains(said.String(), "df -i") != full {
+			t.Errorf("%v: the reserve is kept: %t, log:\n%s", errno, d.Reserve.Kept.Load(), &said)
 		}
 	}
 }
 
-func TestANodeGivesWayWheneverItLeadsWithAFullDisk(t *testing.T) {
+func TestSpace_FullLeaderGivesWay(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		var free atomic.Int64
 		var leads atomic.Bool
 		var gaveWay []time.Duration
 		began := time.Now()
-		d := &disk{mark: 1000, log: slog.New(slog.DiscardHandler), read: func() (datadir.Disk, error) { return datadir.Disk{Free: free.Load()}, nil }}
+		d := &Space{mark: 1000, log: slog.New(slog.DiscardHandler), read: func() (datadir.Disk, error) { return datadir.Disk{Free: free.Load()}, nil }}
 		ctx, cancel := context.WithCancel(t.Context())
-		go d.watch(ctx, func(context.Context) bool {
+		go d.Watch(ctx, func(context.Context) bool {
 			if leads.Load() {
 				gaveWay = append(gaveWay, time.Since(began))
 			}

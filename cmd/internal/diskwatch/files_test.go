@@ -1,4 +1,4 @@
-package node
+package diskwatch
 
 import (
 	"context"
@@ -11,19 +11,20 @@ import (
 	"time"
 )
 
-func TestANodeWithoutItsStorageGoesOnUntilItMayLeave(t *testing.T) {
+func TestFiles_LostNodeServesUntilItMayLeave(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		var gone, mayLeave atomic.Bool
 		var asked atomic.Int32
-		w := &storageWatch{log: slog.New(slog.DiscardHandler), check: func() error {
+		w := &Files{Log: slog.New(slog.DiscardHandler)}
+		check := func() error {
 			if gone.Load() {
 				return fs.ErrNotExist
 			}
 			return nil
-		}}
+		}
 		ended := make(chan error, 1)
 		go func() {
-			ended <- w.watch(t.Context(), func(context.Context) error {
+			ended <- w.Watch(t.Context(), check, func(context.Context) error {
 				asked.Add(1)
 				if mayLeave.Load() {
 					return nil
@@ -36,20 +37,20 @@ func TestANodeWithoutItsStorageGoesOnUntilItMayLeave(t *testing.T) {
 		time.Sleep(storageCheckPause)
 		gone.Store(false)
 		time.Sleep(10 * storageCheckPause)
-		if w.lost() != "" || asked.Load() != 0 {
-			t.Errorf("after a moment without its files, %q is reported and it asked %d times", w.lost(), asked.Load())
+		if w.Lost() != "" || asked.Load() != 0 {
+			t.Errorf("after a moment without its files, %q is reported and it asked %d times", w.Lost(), asked.Load())
 		}
 		gone.Store(true)
 		time.Sleep(storageReportAfter * storageCheckPause)
-		if w.lost() != "file does not exist" || asked.Load() != 0 {
-			t.Errorf("when its files are gone, %q is reported and it asked %d times", w.lost(), asked.Load())
+		if w.Lost() != "file does not exist" || asked.Load() != 0 {
+			t.Errorf("when its files are gone, %q is reported and it asked %d times", w.Lost(), asked.Load())
 		}
 		time.Sleep(2 * storageLeaveEvery * storageCheckPause)
 		if asked.Load() != 2 {
 			t.Errorf("it asked %d times in two minutes", asked.Load())
 		}
 		mayLeave.Store(true)
-		if err := <-ended; !errors.Is(err, errStorageLost) || !errors.Is(err, fs.ErrNotExist) {
+		if err := <-ended; !errors.Is(err, ErrStorageLost) || !errors.Is(err, fs.ErrNotExist) {
 			t.Errorf("it left because of %v", err)
 		}
 	})
