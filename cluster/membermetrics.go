@@ -1,10 +1,12 @@
 package cluster
 
 import (
+	"slices"
 	"time"
 
 	"github.com/hashicorp/raft"
 	"github.com/prometheus/client_golang/prometheus"
+	dto "github.com/prometheus/client_model/go"
 )
 
 // memberCollector computes the metrics about members and cluster keys when Prometheus asks
@@ -114,4 +116,36 @@ func (ms *membership) memberSeen(id string) memberView {
 		up: silent <= ms.cfg.scaled(time.Second), differs: one.differs != 0,
 		lag: max(0, float64(applied)-float64(one.applied)), heard: silent.Seconds(), healthy: ms.keepsUp(one),
 	}
+}
+
+// Vitals are measurements that show problems of this node. Metrics show them, too.
+type Vitals struct {
+	CertificateExpiry time.Time     // zero if the node has no certificate yet
+	Uncertified       []string      // connected nodes without a valid certificate from the operator's authority, sorted
+	MeanAppend        time.Duration // of the log, since the node started
+}
+
+// Vitals returns the current measurements.
+func (n *Node) Vitals() (v Vitals) {
+	var appends dto.Metric
+	if n.metrics.appends.Write(&appends) == nil {
+		h := appends.GetHistogram()
+		v.MeanAppend = time.Duration(h.GetSampleSum() / float64(max(1, h.GetSampleCount())) * float64(time.Second))
+	}
+	authority := n.keys.authority.Load()
+	if authority == nil {
+		return v
+	}
+	if until, err := authority.NotAfter(); err == nil {
+		v.CertificateExpiry = until
+	}
+	if authority.HasOwn() {
+		for id, valid := range n.keys.mux.Check(authority.OwnIsValid) {
+			if !valid {
+				v.Uncertified = append(v.Uncertified, id)
+			}
+		}
+		slices.Sort(v.Uncertified)
+	}
+	return v
 }

@@ -104,4 +104,19 @@ func TestNodesWithCertificatesOfTheirOwnRefuseOneWithout(t *testing.T) {
 	})
 }
 
+func TestSelfCheck_NamesPeerWithoutCertificate(t *testing.T) {
+	cert, key := testkit.Certificate(t)
+	own := []string{"--cluster-cert", cert, "--cluster-cert-key", key, "--cluster-ca", cert}
+	c := nodetest.NewCluster(t, 2, own...)
+	first, last := c.Nodes[0], c.Nodes[1]
+	last.Stop()
+	last.Args = last.Args[:len(last.Args)-len(own)]
+	last.Start()
+	last.AwaitReady()
+	first.Server.Reload() // checks at once
+	if found := first.Ask("GET", "/cluster/status", "Bearer "+c.Operator, "").Body; !strings.Contains(found, "no valid certificate of --cluster-ca was seen from n2") {
+		t.Error(found)
+	}
+}
+
 var validPeer = regexp.MustCompile(`(?m)^holdfast_cluster_peer_certificate_valid\{.* 1$`)

@@ -7,8 +7,6 @@ import (
 	"strings"
 	"time"
 
-	dto "github.com/prometheus/client_model/go"
-
 	"github.com/holdfastdb/holdfast/cluster"
 	"github.com/holdfastdb/holdfast/cmd/internal/datadir"
 	"github.com/holdfastdb/holdfast/cmd/internal/health"
@@ -68,45 +66,35 @@ func (s *Server) findOwnProblems() []health.Finding {
 				"%d of %d MiB of %s are unused", file.free>>20, file.size>>20, file.name))
 		}
 	}
-	families, _ := s.registry.Gather() // after an error, the result has the other metrics
-	return append(found, judgeMetrics(families, time.Now())...)
+	v := vitals{Vitals: s.node.Vitals(), httpCertificate: s.credentials.CertificateExpiry()}
+	v.openFiles, v.maxFiles = countFiles()
+	return append(found, v.judge(time.Now())...)
 }
 
-// judgeMetrics finds the problems that a node's own metrics show.
-func judgeMetrics(families []*dto.MetricFamily, now time.Time) (found []health.Finding) {
-	expiry := func(name, remedy string, m *dto.Metric) {
-		if f := health.Expiry("certificate", name, remedy, time.Unix(int64(m.GetGauge().GetValue()), 0), now); f.Level != health.OK {
+// vitals are the measurements in which a node looks for problems. A zero value means that there is no measurement.
+type vitals struct {
+	cluster.Vitals
+	httpCertificate     time.Time // when it expires
+	openFiles, maxFiles uint64
+}
+
+func (v vitals) judge(now time.Time) (found []health.Finding) {
+	expiry := func(name, remedy string, at time.Time) {
+		if f := health.Expiry("certificate", name, remedy, at, now); !at.IsZero() && f.Level != health.OK {
 			found = append(found, f)
 		}
 	}
-	var open, limit float64
-	for _, family := range families {
-		for _, m := range family.GetMetric() {
-			switch strings.TrimPrefix(family.GetName(), "holdfast_") {
-			case "http_certificate_not_after_timestamp_seconds":
-				expiry("the HTTP certificate", "renew the file of --tls-cert", m)
-			case "cluster_certificate_not_after_timestamp_seconds":
-				expiry("the cluster certificate", "renew the file of --cluster-cert; without that flag, check the clock: the node renews the certificate ten days before it expires", m)
-			case "cluster_peer_certificate_valid":
-				if m.GetGauge().GetValue() == 0 {
-					found = append(found, health.Warning("certificate", "give that node a --cluster-cert before --cluster-ca-only is set: it would be refused",
-						"no valid certificate of --cluster-ca was seen from %s", m.GetLabel()[0].GetValue()))
-				}
-			case "cluster_log_append_duration_seconds":
-				appends := m.GetHistogram()
-				mean := time.Duration(appends.GetSampleSum() / float64(max(1, appends.GetSampleCount())) * float64(time.Second))
-				if mean >= slowAppend {
-					found = append(found, health.Warning("fsync", "use a local SSD with power-loss protection that no other busy program uses", "an append to the log takes %s on average", mean.Round(time.Microsecond)))
-				}
-			case "process_open_fds":
-				open = m.GetGauge().GetValue()
-			case "process_max_fds":
-				limit = m.GetGauge().GetValue()
-			}
-		}
+	expiry("the cluster certificate", "renew the file of --cluster-cert; without that flag, check the clock: the node renews the certificate ten days before it expires", v.CertificateExpiry)
+	if v.MeanAppend >= slowAppend {
+		found = append(found, health.Warning("fsync", "use a local SSD with power-loss protection that no other busy program uses", "an append to the log takes %s on average", v.MeanAppend.Round(time.Microsecond)))
 	}
-	if open > limit*8/10 {
-		found = append(found, health.Warning("open-files", "raise the limit (LimitNOFILE in the systemd unit), or lower --max-conns", "%.0f files are open; the limit is %.0f", open, limit))
+	for _, peer := range v.Uncertified {
+		found = append(found, health.Warning("certificate", "give that node a --cluster-cert before --cluster-ca-only is set: it would be refused",
+			"no valid certificate of --cluster-ca was seen from %s", peer))
+	}
+	expiry("the HTTP certificate", "renew the file of --tls-cert", v.httpCertificate)
+	if v.openFiles > v.maxFiles/10*8 {
+		found = append(found, health.Warning("open-files", "raise the limit (LimitNOFILE in the systemd unit), or lower --max-conns", "%d files are open; the limit is %d", v.openFiles, v.maxFiles))
 	}
 	return found
 }

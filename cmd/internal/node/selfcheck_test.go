@@ -1,42 +1,46 @@
 package node
 
 import (
+	"math"
+	"os"
 	"strings"
 	"testing"
 	"time"
 
-	dto "github.com/prometheus/client_model/go"
+	"github.com/holdfastdb/holdfast/cluster"
+	"github.com/holdfastdb/holdfast/scripts/harness/must"
 )
 
-func TestANodeFindsItsOwnProblemsInItsMetrics(t *testing.T) {
-	gauge := func(name string, value float64) *dto.MetricFamily {
-		node := "n3"
-		return &dto.MetricFamily{Name: &name, Metric: []*dto.Metric{{Gauge: &dto.Gauge{Value: &value}, Label: []*dto.LabelPair{{Value: &node}}}}}
-	}
-	appends := func(count uint64, sum float64) *dto.MetricFamily {
-		name := "holdfast_cluster_log_append_duration_seconds"
-		return &dto.MetricFamily{Name: &name, Metric: []*dto.Metric{{Histogram: &dto.Histogram{SampleCount: &count, SampleSum: &sum}}}}
-	}
+func TestVitals_Findings(t *testing.T) {
+	now := time.Unix(1_700_000_000, 0)
 	for _, c := range []struct {
-		name, subject, says string
-		metrics             []*dto.MetricFamily
+		vitals        vitals
+		subject, says string
 	}{
-		{"nothing wrong", "", "", []*dto.MetricFamily{
-			gauge("process_open_fds", 9), gauge("process_max_fds", 1024), gauge("holdfast_http_certificate_not_after_timestamp_seconds", 2e9),
-			gauge("holdfast_cluster_peer_certificate_valid", 1), appends(0, 0), appends(1000, 1),
-		}},
-		{"files that run out", "open-files", "900 files are open; the limit is 1024", []*dto.MetricFamily{gauge("process_open_fds", 900), gauge("process_max_fds", 1024)}},
-		{"a slow log", "fsync", "takes 50ms on average", []*dto.MetricFamily{appends(10, 0.5)}},
-		{"an old certificate", "certificate", "the HTTP certificate expired", []*dto.MetricFamily{gauge("holdfast_http_certificate_not_after_timestamp_seconds", 1e9)}},
-		{"a cluster certificate that ends", "certificate", "the cluster certificate expires in 24h", []*dto.MetricFamily{gauge("holdfast_cluster_certificate_not_after_timestamp_seconds", 1_700_086_400)}},
-		{"a node without a certificate", "certificate", "from n3", []*dto.MetricFamily{gauge("holdfast_cluster_peer_certificate_valid", 0)}},
+		{vitals{}, "", ""},
+		{vitals{Vitals: cluster.Vitals{MeanAppend: time.Millisecond}, httpCertificate: now.AddDate(1, 0, 0), openFiles: 9, maxFiles: math.MaxUint64}, "", ""},
+		{vitals{openFiles: 900, maxFiles: 1024}, "open-files", "900 files are open; the limit is 1024"},
+		{vitals{httpCertificate: now.Add(-time.Hour)}, "certificate", "the HTTP certificate expired"},
+		{vitals{Vitals: cluster.Vitals{MeanAppend: 50 * time.Millisecond}}, "fsync", "takes 50ms on average"},
+		{vitals{Vitals: cluster.Vitals{CertificateExpiry: now.Add(24 * time.Hour)}}, "certificate", "the cluster certificate expires in 24h"},
+		{vitals{Vitals: cluster.Vitals{Uncertified: []string{"n3"}}}, "certificate", "from n3"},
 	} {
-		found := judgeMetrics(c.metrics, time.Unix(1_700_000_000, 0))
+		found := c.vitals.judge(now)
 		if c.subject == "" && len(found) == 0 {
 			continue
 		}
 		if len(found) != 1 || found[0].Subject != c.subject || !strings.Contains(found[0].Text, c.says) || found[0].Remedy == "" {
-			t.Errorf("%s: %+v", c.name, found)
+			t.Errorf("%+v: %+v", c.vitals, found)
 		}
+	}
+}
+
+func TestCountFiles_SeesOpenFiles(t *testing.T) {
+	for range 100 {
+		file := must.Get(os.Open(os.DevNull))(t)
+		defer file.Close()
+	}
+	if open, limit := countFiles(); open < 100 || limit <= open {
+		t.Errorf("%d files are open, and the limit is %d", open, limit)
 	}
 }

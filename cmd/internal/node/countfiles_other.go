@@ -1,0 +1,5 @@
+//go:build !unix
+
+package node
+
+func countFiles() (open, limit uint64) { return 0, 0 }

@@ -1,0 +1,18 @@
+//go:build unix
+
+package node
+
+import (
+	"os"
+	"syscall"
+)
+
+// countFiles returns how many files this process has open, and how many it may open. Both are 0 if the system doesn't say.
+func countFiles() (open, limit uint64) {
+	var limits syscall.Rlimit
+	if syscall.Getrlimit(syscall.RLIMIT_NOFILE, &limits) != nil {
+		return 0, 0
+	}
+	files, _ := os.ReadDir("/dev/fd")
+	return uint64(len(files)), uint64(limits.Cur)
+}
