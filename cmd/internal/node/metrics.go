@@ -1,7 +1,6 @@
 package node
 
 import (
-	"errors"
 	"fmt"
 	"math"
 	"os"
@@ -29,7 +28,7 @@ func (s *Server) registerMetrics() error {
 			s.exportArchives(to)
 		}
 	}
-	if err := errors.Join(s.registry.Register(s.flushes), s.registry.Register(prometheus.CollectorFunc(collect))); err != nil {
+	if err := s.registry.Register(prometheus.CollectorFunc(collect)); err != nil {
 		return fmt.Errorf("register metrics: %w", err)
 	}
 	return nil

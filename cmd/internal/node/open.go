@@ -1,0 +1,255 @@
+package node
+
+import (
+	"context"
+	"crypto/rand"
+	"errors"
+	"fmt"
+	"path/filepath"
+	"time"
+
+	"github.com/prometheus/client_golang/prometheus/promhttp"
+
+	"github.com/holdfastdb/holdfast/api"
+	"github.com/holdfastdb/holdfast/api/figures"
+	"github.com/holdfastdb/holdfast/api/tokens"
+	"github.com/holdfastdb/holdfast/api/webhooks"
+	"github.com/holdfastdb/holdfast/cluster"
+	"github.com/holdfastdb/holdfast/cmd/internal/backup"
+	"github.com/holdfastdb/holdfast/cmd/internal/credentials"
+	"github.com/holdfastdb/holdfast/cmd/internal/datadir"
+	"github.com/holdfastdb/holdfast/cmd/internal/diskwatch"
+	"github.com/holdfastdb/holdfast/cmd/internal/peers"
+	"github.com/holdfastdb/holdfast/cmd/internal/tracing"
+	"github.com/holdfastdb/holdfast/fsm"
+	"github.com/holdfastdb/holdfast/fsm/format"
+	"github.com/holdfastdb/holdfast/fsm/machine"
+	"github.com/holdfastdb/holdfast/storage"
+	"github.com/holdfastdb/holdfast/storage/boltfile"
+)
+
+// This file opens the parts of a node, in the order in which Open calls these functions.
+
+func (s *Server) openCredentials() (err error) {
+	if s.credentials, err = credentials.Open(s.cfg, s.log); err != nil {
+		return err
+	}
+	s.opened("credentials", s.credentials.Close)
+	return nil
+}
+
+func (s *Server) openTracing() (err error) {
+	if s.cfg.TraceEndpoint == "" {
+		return nil
+	}
+	s.tracing, err = tracing.Open(tracing.Config{
+		Endpoint: s.cfg.TraceEndpoint, NodeID: s.cfg.NodeID, Version: s.cfg.Version, Ratio: s.cfg.TraceRatio,
+		Logger: s.log.With("component", "tracing"), Metrics: s.registry,
+	})
+	if err != nil {
+		return err
+	}
+	s.opened("tracing", s.tracing.Close)
+	return nil
+}
+
+// openDataDir creates the data directory if necessary and locks it for this process. It fails if the directory is marked as
+// damaged.
+func (s *Server) openDataDir() error {
+	err := datadir.PrivateDir(s.cfg.DataDir)
+	if cluster.IsReadOnly(err) {
+		return s.readOnlyError()
+	}
+	if err != nil {
+		return fmt.Errorf("data-dir: %w", err)
+	}
+	lock, err := datadir.LockDir(s.cfg.DataDir)
+	if err != nil {
+		return fmt.Errorf("data-dir: %w", err)
+	}
+	s.dir = lock
+	s.opened("data-dir", lock.Close)
+	if disk, _ := s.readDisk(); disk.ReadOnly {
+		return s.readOnlyError()
+	}
+	if err := datadir.RefuseDamaged(s.cfg.DataDir); err != nil {
+		return fmt.Errorf("data-dir: %w", err)
+	}
+	// Remove the unfinished copies that a killed compaction has left.
+	for _, name := range []string{datadir.TableFile, cluster.LogFile} {
+		if err := datadir.RemoveIfThere(filepath.Join(s.cfg.DataDir, name+boltfile.Suffix)); err != nil {
+			return fmt.Errorf("data-dir: %w", err)
+		}
+	}
+	aside, err := datadir.SetIdentityAside(s.cfg.DataDir)
+	if err != nil {
+		return fmt.Errorf("data-dir: %w", err)
+	}
+	if aside != "" {
+		s.log.Warn("identity.json is damaged, and this node writes a new one: the stored data are not affected", "damaged_file", aside)
+	}
+	return nil
+}
+
+func (s *Server) readOnlyError() error {
+	return fmt.Errorf("data-dir: %s is read-only for this process: %s", s.cfg.DataDir, datadir.AllowWriting(s.cfg.DataDir))
+}
+
+func (s *Server) openTable() (err error) {
+	flushes := newFlushHistogram()
+	if err := s.registry.Register(flushes); err != nil {
+		return fmt.Errorf("register metrics: %w", err)
+	}
+	s.disk = diskwatch.OpenSpace(s.readDisk, s.cfg.DiskLowBytes, datadir.NewReserve(s.cfg.DataDir, s.cfg.DiskReserveBytes, s.cfg.DiskLowBytes, s.log), s.log)
+	s.storage, s.scrubber = &diskwatch.Files{Dir: s.cfg.DataDir, Log: s.log}, diskwatch.NewScrubber(s.log)
+	slow := time.AfterFunc(time.Second, func() {
+		s.log.Info("reading the table: clients are refused until this node has caught up")
+	})
+	defer slow.Stop()
+	s.table, err = storage.Open(datadir.TablePath(s.cfg.DataDir), storage.Options{
+		Logger: s.log.With("component", "storage"), OnError: s.flushFailed, Scattered: format.ScatteredKey,
+		OnFlush: func(took time.Duration, _ int64) { flushes.Observe(took.Seconds()) },
+	})
+	if err != nil {
+		return fmt.Errorf("data-dir: %w", err)
+	}
+	s.opened("table", s.table.Close)
+	return nil
+}
+
+func (s *Server) openMachine() (err error) {
+	s.machine, err = machine.Open(s.table)
+	if err != nil {
+		return fmt.Errorf("data-dir: %w", err)
+	}
+	return nil
+}
+
+func (s *Server) openSchedule() (err error) {
+	s.schedule, err = backup.NewSchedule(s.backups())
+	return err
+}
+
+func (s *Server) backups() backup.Config {
+	return backup.Config{
+		NodeID: s.cfg.NodeID, DataDir: s.cfg.DataDir, Dir: s.cfg.SnapshotDir, Every: s.cfg.SnapshotSchedule, Keep: s.cfg.SnapshotKeep,
+		KeepFree: s.cfg.DiskLowBytes, Save: s.saveState, Cluster: s.machine.Public, Logger: s.log.With("component", "archives"),
+	}
+}
+
+func (s *Server) openNode() (err error) {
+	s.redisPorts = newRedisPorts(s.cfg.NodeID, s.cfg.RedisNodeAddr())
+	cfg := s.cfg.Cluster()
+	cfg.HTTPAddr = s.cfg.Reachable(s.cfg.HTTPAddr)
+	cfg.KeysDigest, cfg.OnDrain = s.credentials.Keys.Digest, func() { close(s.drainAsked) }
+	cfg.Disk = func() (free, size int64) {
+		disk, _ := s.readDisk() // zeros if the system does not report them
+		return disk.Free, disk.Size
+	}
+	cfg.Details, cfg.OnQuery = s.details, s.topics().Seal()
+	cfg.PolicyDigest = s.cfg.PolicyDigest()
+	cfg.Logger, cfg.Metrics = s.log, s.registry
+	if s.tracing != nil {
+		cfg.Tracer = s.tracing.ForCluster()
+	}
+	cfg.Network, cfg.Peers = s.sim.Network, s.sim.Peers
+	if s.node, err = cluster.Open(cfg, s.machine); err != nil {
+		return err
+	}
+	s.opened("cluster", s.node.Close)
+	s.table.FlushInTurn(s.node.Turn)
+	return nil
+}
+
+// topics returns the handlers for questions from other members.
+func (s *Server) topics() *peers.Mux {
+	mux := new(peers.Mux)
+	backup.Handle(mux, s.cfg.NodeID, s.schedule)
+	s.credentials.Handle(mux)
+	peers.Handle(mux, peers.RedisPort, s.redisPorts.exchange)
+	peers.Handle(mux, peers.Figures, func(context.Context, peers.Nothing) ([]figures.Point, error) {
+		if s.figures == nil {
+			return nil, nil
+		}
+		return s.figures.Since(0), nil
+	})
+	return mux
+}
+
+// Nodes tolerate a difference between clocks, so they may accept a login JWT for longer than --jwt-max-lifetime.
+// loginMargin is an upper bound for the additional time.
+const loginMargin = 10 * time.Minute
+
+func (s *Server) openSessions() (err error) {
+	cfg := fsm.Config{
+		Policy: s.cfg.Policy(), LoginLifetime: s.cfg.JWTMaxLifetime + loginMargin, SweepInterval: s.cfg.SweepInterval,
+		DiskLow: s.disk.Low, SealKeys: s.node.SealKeys, MaxStreams: s.cfg.MaxStreams, Rand: rand.Reader, Logger: s.log.With("component", "sessions"),
+		LogoutsFile: filepath.Join(s.cfg.DataDir, "logouts.json"), OnOverwrite: s.notices.overwrite.recorder(s.log),
+		MaxIdempotencyKeys: s.sim.MaxIdempotencyKeys,
+	}
+	if s.sessions, err = fsm.Open(cfg, s.node, s.machine); err != nil {
+		return err
+	}
+	s.opened("sessions", s.sessions.Close)
+	s.keys = s.credentials.Join(s.sessions, s.machine, s.node)
+	return nil
+}
+
+func (s *Server) openTokens() (err error) {
+	s.tokens, err = tokens.Open(tokens.Config{
+		Issuer: s.cfg.TokenIssuer, Secrets: s.node.TokenSecrets, Leading: s.node.Leading, Now: s.node.Now,
+		Rand: rand.Reader, Logger: s.log.With("component", "tokens"),
+	}, s.sessions)
+	if err != nil {
+		return err
+	}
+	s.opened("tokens", s.tokens.Close)
+	return nil
+}
+
+// openWebhooks starts the delivery of events. It runs on every node and delivers on the leader only.
+func (s *Server) openWebhooks() error {
+	allow, err := s.cfg.WebhookRanges()
+	if err != nil {
+		return err
+	}
+	s.webhooks = webhooks.Open(webhooks.Config{
+		Events: s.sessions, Documents: s.sessions, SealKeys: s.node.SealKeys, Leading: s.node.Leading, Cluster: s.machine.Cluster, Allow: allow,
+		Level:      func() uint16 { reached, _ := s.machine.Level(); return reached },
+		NamedAfter: s.machine.EventsNamedAfter, Logger: s.log.With("component", "webhooks"),
+	})
+	s.opened("webhooks", s.webhooks.Close)
+	s.node.BeforeKeyRemoval(func(remaining [][]byte) error {
+		return errors.Join(s.sessions.PrepareKeyRemoval(remaining), s.webhooks.PrepareKeyRemoval(remaining))
+	})
+	return nil
+}
+
+func (s *Server) openAPI() error {
+	cfg, err := s.cfg.API()
+	if err != nil {
+		return err
+	}
+	cfg.Keys, cfg.Logins, cfg.TLS = s.credentials.Keys, s.credentials.Logins, s.credentials.TLS()
+	cfg.Logger, cfg.Metrics = s.log.With("component", "api"), s.registry
+	cfg.OnUntrustedProxy = s.notices.proxy.recorder(s.log)
+	if s.tracing != nil {
+		cfg.Tracer = s.tracing
+	}
+	cfg.MetricsHandler = promhttp.HandlerFor(s.registry, promhttp.HandlerOpts{})
+	cfg.Archives, cfg.Tokens, cfg.Webhooks = backup.NewTransfers(s.backups(), s.sessions.Restore, s.table.Stats), s.tokens, s.webhooks
+	cfg.StoredKeys, cfg.RequestSecrets = s.sessions, s.node.RequestSecrets
+	cfg.KeyFiles = func(ctx context.Context) []api.KeyFile { return credentials.KeyFiles(ctx, s.node) }
+	s.openObserver()
+	cfg.Requests, cfg.Figures, cfg.Timeline = s.requests, s.figures, s.timeline
+	cfg.StoredArchives, cfg.Findings = backup.Stored{Cluster: s.node, NodeID: s.cfg.NodeID}, s.findings
+	if s.cfg.ConsoleAddr != "" {
+		cfg.ConsoleLinks = s.consoleLink
+	}
+	if err := s.registerMetrics(); err != nil {
+		return err
+	}
+	s.api, err = api.New(cfg, s.sessions, clusterView{node: s.node, disk: s.disk})
+	s.ports = append(s.ports, port{flag: "http-addr", addr: s.cfg.HTTPAddr, server: s.api})
+	return err
+}
