@@ -86,7 +86,7 @@ class DjangoSessionTests(ImportTests):
         source = importing.DjangoSessions(Session.objects, 1)
         row = Session(session_key="k", expire_date=timezone.now() + timedelta(days=1))
         rubbish = [(text, "") for text in ("", "rubbish:", "MQ:a number", '"', '"rubbish"')]
-        for row.session_data, owner in (packed, "7"), (plain, "7"), (pickled, ""), *rubbish:
+        for row.session_data, owner in [(packed, "7"), (plain, "7"), (pickled, ""), *rubbish]:
             self.assertEqual(source.item(row)[3], owner)
 
     def test_sessions_that_were_encoded_as_json_twice_go_on(self):
