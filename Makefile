@@ -174,7 +174,8 @@ test-js-runtimes:
 	@cd client/js && for runtime in $(RUNTIMES); do \
 		set -- $$runtime; package=$$1 name=$${1%@*}; shift; \
 		run() { $(WITH_NODE) npm exec --yes --prefer-offline --package=$$package -- $$name "$$@"; }; \
-		run --version >/dev/null || { echo "NOT CHECKED: the JavaScript client in $$package, which npm cannot install" >&2; continue; }; \
+		run --version >/dev/null || { echo "NOT CHECKED: the JavaScript client in $$package, which npm cannot install" >&2; \
+			test "$$HOLDFAST_TOOLS" != required || exit; continue; }; \
 		echo "make test-js: $$package"; \
 		run "$$@" node_modules/vitest/vitest.mjs run $(RUNTIME_TESTS) || exit; \
 	done
