@@ -46,56 +46,77 @@ var allowedImports = map[string][]string{
 	webhooks:      {"session", documents, device},
 	console:       {"session", documents, "api", durable, textfile},
 	"client":      nil, // a module of its own: see client/doc.go
-	"scripts":     {"cmd/child", "cmd/load", "api/resp", clusterStatus, durable},
-	"deploy":      {"scripts"},
+	"scripts":     {"cmd/child", "api/resp", clusterStatus, durable},
+	"deploy":      nil,
 
 	"cmd/child":       nil, // as cmd/load
 	"cmd/load":        nil, // used by the program holdfast and by the scripts
 	"cmd/released":    nil,
-	"cmd/accessmodel": {"cluster", "api", "api/resp", internal + "node"},
-	"cmd/simulate":    {"session", "storage", "snapshot", "cluster", "fsm", machine, "api", "scripts"},
+	"cmd/accessmodel": nil,
+	"cmd/simulate":    nil,
 	"cmd/holdfast": {
-		"session", "storage", boltfile, "snapshot", "cluster", clusterStatus, format, "api", durable, textfile, "cmd/load",
-		internal + "config", internal + "node", internal + "datadir", internal + "checks", internal + "health", internal + "devcluster", internal + "remote", internal + "output",
-		internal + "lifecycle", internal + "settings", internal + "archive", internal + "clusterops", internal + "sessionops", internal + "migrate", testkit,
+		boltfile, "cluster", clusterStatus, format, "api", "cmd/load",
+		internal + "config", internal + "node", internal + "datadir", internal + "checks", internal + "health", internal + "devcluster", internal + "remote",
+		internal + "output", internal + "lifecycle", internal + "settings", internal + "archive", internal + "clusterops", internal + "sessionops", internal + "migrate",
 	},
 	internal + "output":    nil,
 	internal + "lifecycle": nil,
 	internal + "settings":  {textfile},
 	internal + "remote":    {"session", "api", "cluster", internal + "output", internal + "settings"},
 	internal + "datadir":   {"cluster", machine, "storage", boltfile, durable, textfile, internal + "output"},
+	internal + "health":    {clusterStatus, webhooks, textfile, internal + "output"},
+
+	// The parts of a node. None of them imports it.
 	internal + "config":    {"session", "api", "cluster", internal + "datadir", internal + "settings"},
 	internal + "peers":     {"session", "cluster"},
 	internal + "tracing":   {"api", "cluster", internal + "lifecycle"},
 	internal + "backup":    {"session", "storage", durable, clusterStatus, format, "api", internal + "datadir", internal + "peers"},
+	internal + "diskwatch": {"cluster", clusterStatus, "api", internal + "datadir", internal + "health", internal + "lifecycle", internal + "output"},
 	internal + "credentials": {
 		"session", textfile, format, "api", documents, internal + "config", internal + "peers", internal + "health", internal + "lifecycle", internal + "output",
 	},
-	internal + "diskwatch": {"cluster", clusterStatus, "api", internal + "datadir", internal + "health", internal + "lifecycle", internal + "output"},
 	internal + "node": {
-		internal + "diskwatch", internal + "credentials", internal + "backup", internal + "tracing", internal + "config", internal + "peers",
-		"session", "storage", boltfile, "cluster", clusterStatus, "fsm", machine, format, "api", documents, webhooks, console, "api/redis", durable, textfile,
-		internal + "datadir", internal + "lifecycle", internal + "output", internal + "settings", internal + "health", testkit,
+		"session", "storage", boltfile, "cluster", clusterStatus, "fsm", machine, format, "api", webhooks, console, "api/redis", textfile,
+		internal + "config", internal + "peers", internal + "tracing", internal + "backup", internal + "diskwatch", internal + "credentials",
+		internal + "datadir", internal + "lifecycle", internal + "output", internal + "settings", internal + "health",
 	},
-	internal + "health": {clusterStatus, webhooks, textfile, internal + "output", testkit},
+
 	internal + "checks": {
 		"cluster", clusterStatus, "api", webhooks, durable, textfile, internal + "health", internal + "config", internal + "datadir", internal + "remote", internal + "output",
-		internal + "settings", testkit,
+		internal + "settings",
 	},
-	internal + "devcluster": {
-		"api", "cmd/child", "cmd/load", internal + "datadir", internal + "remote", internal + "output", internal + "lifecycle", internal + "settings",
-		testkit,
-	},
+	internal + "devcluster": {"api", "cmd/child", "cmd/load", internal + "datadir", internal + "remote", internal + "output", internal + "lifecycle", internal + "settings"},
 	internal + "archive":    {"api", format, "snapshot", durable, internal + "backup", internal + "datadir", internal + "remote", internal + "output"},
 	internal + "sessionops": {"session", spelling, textfile, internal + "remote", internal + "output", internal + "lifecycle", internal + "settings"},
 	internal + "clusterops": {
-		"api", webhooks, "cluster", clusterStatus, spelling, internal + "health", internal + "sessionops", internal + "remote", internal + "output", internal + "lifecycle",
+		"api", webhooks, "cluster", clusterStatus, internal + "health", internal + "sessionops", internal + "remote", internal + "output", internal + "lifecycle",
 		internal + "settings",
 	},
-	internal + "migrate": {"session", "api/resp", internal + "output", internal + "lifecycle", internal + "settings", testkit},
+	internal + "migrate": {"session", "api/resp", internal + "output", internal + "lifecycle", internal + "settings"},
 	testkit:              {clusterStatus, "snapshot", "scripts"},
-	nodetest:             {clusterStatus, "api", internal + "config", internal + "node", internal + "devcluster", internal + "remote", internal + "lifecycle", testkit},
+	nodetest:             {clusterStatus, "api", internal + "config", internal + "node", internal + "devcluster", internal + "remote", testkit},
 }
+
+// allowedInTests lists what the tests of a part may import in addition. All tests may import testHelpers.
+var allowedInTests = map[string][]string{
+	"api":     {"fsm", machine, format, "storage"},
+	"fsm":     {"storage"},
+	"scripts": {"api"},
+	"deploy":  {"api", "cmd/load"},
+
+	"cmd/released":    {"session", "storage", "cluster", "fsm", machine},
+	"cmd/accessmodel": {"cluster", "api", "api/resp", internal + "config", internal + "node"},
+	"cmd/simulate":    {"session", "storage", "cluster", "fsm", machine, format},
+	"cmd/holdfast":    {"session", "cmd/child"},
+
+	internal + "backup":     {"snapshot"},
+	internal + "checks":     {internal + "devcluster"},
+	internal + "devcluster": {"cluster", internal + "config"},
+	internal + "migrate":    {"api/redis"},
+	internal + "node":       {internal + "archive"},
+}
+
+var testHelpers = []string{"scripts", testkit, nodetest, simnet}
 
 const (
 	spelling      = "session/spelling"      // finds ids that look like another one; no stored value depends on it
@@ -139,11 +160,12 @@ var forbiddenDependencies = []struct {
 }
 
 type listed struct {
-	ImportPath string
-	GoFiles    []string
-	Imports    []string
-	Deps       []string
-	Standard   bool
+	ImportPath                string
+	GoFiles                   []string
+	Imports                   []string
+	TestImports, XTestImports []string
+	Deps                      []string
+	Standard                  bool
 }
 
 // packages lists the packages of the server's module and of the client's module.
@@ -155,7 +177,7 @@ func packages(t *testing.T) []listed {
 func packagesIn(t *testing.T, dir string) []listed {
 	t.Helper()
 	var stderr bytes.Buffer
-	cmd := exec.CommandContext(t.Context(), "go", "list", "-pgo=off", "-json=ImportPath,GoFiles,Imports,Deps,Standard", "./...")
+	cmd := exec.CommandContext(t.Context(), "go", "list", "-pgo=off", "-json=ImportPath,GoFiles,Imports,TestImports,XTestImports,Deps,Standard", "./...")
 	cmd.Dir, cmd.Stderr = dir, &stderr
 	out, err := cmd.Output()
 	if err != nil {
@@ -192,22 +214,40 @@ func within(library, path string) bool {
 	return path == library || strings.HasPrefix(path, library+"/")
 }
 
-func TestPartsImportOnlyWhatTheyMay(t *testing.T) {
+func TestImports_FollowTheTables(t *testing.T) {
+	inSource, inTests := map[[2]string]bool{}, map[[2]string]bool{} // pairs of the importing and the imported part
 	for _, p := range packages(t) {
 		from := part(p.ImportPath)
 		if from == "" {
 			continue
 		}
-		allowed, listed := allowedImports[from]
-		if !listed {
+		if _, listed := allowedImports[from]; !listed {
 			t.Errorf("%s: add the folder to allowedImports, and the reason for it to docs/architecture.md", p.ImportPath)
 		}
-		for _, i := range p.Imports {
-			if to := part(i); to != "" && to != from && !slices.Contains(allowed, to) {
-				t.Errorf("%s imports %s: %s may not import %s", p.ImportPath, i, from, to)
+		check := func(who string, imports, allowed []string, seen map[[2]string]bool) {
+			for _, i := range imports {
+				to := part(i)
+				seen[[2]string{from, to}] = true
+				if to != "" && to != from && !slices.Contains(allowed, to) {
+					t.Errorf("%s imports %s: %s may not import %s", who, i, from, to)
+				}
+			}
+		}
+		check(p.ImportPath, p.Imports, allowedImports[from], inSource)
+		check("a test of "+p.ImportPath, slices.Concat(p.TestImports, p.XTestImports), slices.Concat(allowedImports[from], allowedInTests[from], testHelpers), inTests)
+	}
+	// An entry that nothing needs would allow a new dependency without a review.
+	unused := func(name string, table map[string][]string, seen map[[2]string]bool) {
+		for from, allowed := range table {
+			for _, to := range allowed {
+				if !seen[[2]string{from, to}] {
+					t.Errorf("%s: %s does not import %s: remove the entry", name, from, to)
+				}
 			}
 		}
 	}
+	unused("allowedImports", allowedImports, inSource)
+	unused("allowedInTests", allowedInTests, inTests)
 }
 
 func TestTheBinaryContainsNoScriptsAndNoTestHelpers(t *testing.T) {
@@ -236,11 +276,12 @@ func TestOnlyTheBuildTagChaosAddsCrashes(t *testing.T) {
 
 func TestOnlyClusterImportsTheReplicationLibraries(t *testing.T) {
 	for _, p := range packages(t) {
-		// The scripts may import these libraries too: scripts/bench compares Holdfast with raft-boltdb.
-		if from := part(p.ImportPath); from == "cluster" || from == "scripts" || from == "" {
+		// The scripts may import these libraries too: scripts/bench compares Holdfast with raft-boltdb. The simulation replaces
+		// the disk under Raft.
+		if from := part(p.ImportPath); from == "cluster" || from == "scripts" || from == "cmd/simulate" || from == "" {
 			continue
 		}
-		for _, i := range p.Imports {
+		for _, i := range slices.Concat(p.Imports, p.TestImports, p.XTestImports) {
 			for _, library := range replicationLibraries {
 				if within(library, i) {
 					t.Errorf("%s imports %s: only cluster may", p.ImportPath, i)
