@@ -15,7 +15,7 @@ import json
 import logging
 import re
 from datetime import timedelta
-from typing import Any, Dict, Iterable, Optional, Tuple, Union
+from typing import Any, Dict, Iterable, Optional, Union
 
 from django.contrib.auth.signals import user_logged_in
 from django.contrib.sessions.backends.base import SessionBase
@@ -25,7 +25,7 @@ from django.middleware.csrf import rotate_token
 from django.utils import timezone
 from django.utils.dateparse import parse_datetime
 
-from . import browser, cookies, imported, passwords, sessions, stepup, users
+from . import browser, calls, cookies, imported, passwords, sessions, stepup, users
 from .apierrors import api_error
 from .client import HoldfastError, NotFoundError, SessionInvalidError, UnavailableError, creating
 from .client.pasted import pasted_id, pasted_key
@@ -33,11 +33,10 @@ from .conf import get_holdfast, setting
 from .models import SessionEvent, UserSession
 from .origins import other_site
 from .repeated import begin_once, was_replaced
-from .requirements import parse_duration
 
-SESSIONS = "/api/sessions/"
-CURRENT = "/api/sessions/current/"
-TOKEN = re.compile(r"hfs_[\w-]{1,100}\.[\w-]{1,100}", re.ASCII)
+SESSIONS = calls.SESSIONS
+CURRENT = calls.CURRENT
+TOKEN = calls.TOKEN
 
 logger = logging.getLogger("django_holdfast")
 
@@ -107,13 +106,13 @@ class SessionService:
         ``rotate`` after a change of privileges.
         """
         try:
-            _, headers, token = whose(session)
-            refreshed = found(get_holdfast().write("POST", SESSIONS + "refresh/", {"rotate": rotate}, headers), token)
+            _, headers, token = calls.whose(session)
+            refreshed = calls.found(get_holdfast().write("POST", SESSIONS + "refresh/", {"rotate": rotate}, headers), token)
         except SessionInvalidError:
             return None
         if request is not None and refreshed.token != token:
             browser.give(request, refreshed)
-        return renewed(session, refreshed)
+        return calls.renewed(session, refreshed)
 
     @staticmethod
     def update_session_auth_hash(
@@ -147,12 +146,12 @@ class SessionService:
         if from_browser:
             conditions["Holdfast-Authority"] = "session"
         try:
-            path, headers, token = whose(session)
+            path, headers, token = calls.whose(session)
             if from_browser and token is None:
                 detail = "from_browser needs the session's token, and not its id: pass request.user_session"
                 raise api_error(HoldfastError("invalid_request", detail, status=400))
             headers.update(conditions)
-            return renewed(session, found(get_holdfast().write("PATCH", path, data, headers), token))
+            return calls.renewed(session, calls.found(get_holdfast().write("PATCH", path, data, headers), token))
         except (SessionInvalidError, NotFoundError):
             return None
 
@@ -258,7 +257,7 @@ def begin(
     more: Dict[str, Any],
 ) -> UserSession:
     """Creates a session that replaces the browser's session. The parameters are those of create_session."""
-    body = {name: duration(value) if name.endswith("_timeout") else value for name, value in more.items()}
+    body = {name: calls.duration(value) if name.endswith("_timeout") else value for name, value in more.items()}
     body.update(user_id=None if user is None else users.id_of(user), data=data, carry=creating.names(carry))
     if request is None:
         return create(user, body, {})
@@ -301,7 +300,7 @@ def create(user: Any, body: Dict[str, Any], headers: Dict[str, Any]) -> UserSess
     """Creates a session, and stores the hash of the user's password for it."""
     if isinstance(user, Model) and body.get("auth") is None:
         body = {**body, "auth": stepup.just_now()}
-    session = found(creating.create(get_holdfast(), SESSIONS + "create/", body, headers, setting("BROWSER_WRITABLE")))
+    session = calls.found(creating.create(get_holdfast(), SESSIONS + "create/", body, headers, setting("BROWSER_WRITABLE")))
     passwords.remember(session, user if isinstance(user, Model) else session.user)
     return session
 
@@ -337,7 +336,7 @@ def end(session):
     session_id = session.id if isinstance(session, UserSession) else pasted_key(session or "")
     if _DJANGOS_ID.fullmatch(session_id or ""):
         return sessions.get_items().delete(session_id, if_match="*")
-    path, headers, _ = whose(session)
+    path, headers, _ = calls.whose(session)
     get_holdfast().write("DELETE", path, None, headers)
     return True
 
@@ -370,44 +369,29 @@ def djangos_own(user):
     return active
 
 
-def whose(session) -> Tuple[str, Dict[str, str], Optional[str]]:
-    """Returns the path and the headers for requests about a session, and its token if it is known."""
-    token = session.token if isinstance(session, UserSession) else pasted_key(session or "")
-    if token and TOKEN.fullmatch(token):
-        return CURRENT, {"Holdfast-Session": token}, token
-    session_id = session.id if isinstance(session, UserSession) else pasted_id(session or "")
-    if session_id:
-        return f"{SESSIONS}by-id/{session_id}/", {}, None
-    raise SessionInvalidError("session_invalid", "this is neither the token nor the id of a session")
-
-
 def read(session, headers) -> Optional[UserSession]:
     """Reads a session. Returns None if it has ended."""
     try:
-        path, identity, token = whose(session)
-        return found(get_holdfast().read(path, {**headers, **identity}), token)
+        path, identity, token = calls.whose(session)
+        return calls.found(get_holdfast().read(path, {**headers, **identity}), token)
     except (SessionInvalidError, NotFoundError):
         return None
 
 
-def found(answer, token=None) -> UserSession:
-    """Returns the session in the response of a node. Its token is the new one in the response, or else ``token``."""
-    body = json.loads(answer.body)
-    session = UserSession.from_json(body["session"])
-    session.token = body.get("token") or token
-    return session
+# Released programs may import these functions from here.
 
 
-def renewed(session, fresh) -> UserSession:
-    """Returns the state of a session after a change. If ``session`` is a UserSession, such as ``request.auth``, updates
-    this object and returns it.
-    """
-    if not isinstance(session, UserSession):
-        return fresh
-    vars(session).update(vars(fresh))
-    return session
+def whose(session):
+    return calls.whose(session)
 
 
-def duration(time) -> Optional[str]:
-    """Converts a duration, such as "30 min", to the format of the nodes."""
-    return None if time is None else f"{int(parse_duration(time).total_seconds())}s"
+def found(answer, token=None):
+    return calls.found(answer, token)
+
+
+def renewed(session, fresh):
+    return calls.renewed(session, fresh)
+
+
+def duration(time):
+    return calls.duration(time)

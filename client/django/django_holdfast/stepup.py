@@ -7,7 +7,7 @@ from typing import Any, Dict, Iterable, Optional
 
 from django.http import HttpRequest
 
-from . import browser, passwords, users
+from . import browser, calls, passwords, users
 from .apierrors import api_error
 from .client import ImpersonatedError, SessionInvalidError, creating
 from .conf import get_holdfast, setting
@@ -30,17 +30,15 @@ def step_up(
     time if it has none. It must be later than that of the previous login. ``session`` must be a token, or a UserSession
     with its ``token``.
     """
-    from . import services  # which imports this module
-
     try:
-        _, headers, token = services.whose(session)
+        _, headers, token = calls.whose(session)
         body = {"auth": {**just_now(), **(auth or {})}}
-        stepped = services.found(get_holdfast().write("POST", services.SESSIONS + "step-up/", body, headers), token)
+        stepped = calls.found(get_holdfast().write("POST", calls.SESSIONS + "step-up/", body, headers), token)
     except SessionInvalidError:
         return None
     if request is not None:
         browser.give(request, stepped)
-    return services.renewed(session, stepped)
+    return calls.renewed(session, stepped)
 
 
 def impersonate(
@@ -59,15 +57,13 @@ def impersonate(
     one lasts an hour at most. Check first that this staff member may act for this user. No cookie is set, and Django's
     signal ``user_logged_in`` is not sent.
     """
-    from . import services  # which imports this module
-
-    _, headers, _ = services.whose(staff)
+    _, headers, _ = calls.whose(staff)
     body = {"user_id": users.id_of(user), "reason": reason, "data": data, "tenant_id": tenant_id}
     body["writable_keys"] = writable_keys
     if lifetime is not None:
-        body["lifetime"] = services.duration(lifetime)
-    path = services.SESSIONS + "impersonate/"
-    session = services.found(creating.create(get_holdfast(), path, body, headers, setting("BROWSER_WRITABLE")))
+        body["lifetime"] = calls.duration(lifetime)
+    path = calls.SESSIONS + "impersonate/"
+    session = calls.found(creating.create(get_holdfast(), path, body, headers, setting("BROWSER_WRITABLE")))
     passwords.remember(session, session.user)
     return session
 

@@ -11,12 +11,8 @@ import { Sessions } from './pages/sessions'
 import { Start } from './pages/start'
 import { Timeline } from './pages/timeline'
 import { Webhooks } from './pages/webhooks'
+import type { PageProps } from './router'
 import { AuditIcon, BackupsIcon, ClusterIcon, KeysIcon, LiveIcon, SessionsIcon, StartIcon, TimelineIcon, WebhooksIcon, type IconView } from './ui/icons'
-
-export interface PageProps {
-  /** The decoded part of the path after the page's own path: the id in /sessions/{id}, or "". */
-  rest: string
-}
 
 export interface PageEntry {
   path: string

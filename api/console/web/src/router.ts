@@ -8,6 +8,11 @@ export interface Place {
   query: URLSearchParams
 }
 
+export interface PageProps {
+  /** The decoded part of the path after the page's own path: the id in /sessions/{id}, or "". */
+  rest: string
+}
+
 const current = (): Place => ({ path: location.pathname, query: new URLSearchParams(location.search) })
 
 export const place = signal<Place>({ path: '/', query: new URLSearchParams() })

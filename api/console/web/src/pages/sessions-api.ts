@@ -1,7 +1,7 @@
 // The calls of the API for sessions, users and their history.
 import { signal } from '@preact/signals'
 import { call, path, Problem } from '../http'
-import { bareID, findNearest } from './sessions-search'
+import { bareID, findNearest, type Selection } from './sessions-search'
 
 export interface Device {
   ip: string | null
@@ -65,9 +65,6 @@ export interface HistoryPage extends ListPage {
   events: SessionEvent[]
   complete_since: string
 }
-
-/** Whose sessions are meant, and on which devices. Without members, all sessions are. */
-export type Selection = Partial<Record<'user' | 'tenant' | 'address' | 'device' | 'label', string>>
 
 /** Which page of a list is meant. */
 interface PageOptions {

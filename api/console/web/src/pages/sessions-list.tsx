@@ -8,11 +8,11 @@ import { compareNames, formatCount, plural } from '../ui/format'
 import { Empty, Freshness, Loaded, notify, useAction } from '../ui/notes'
 import { Section } from '../ui/page'
 import { Ago } from '../ui/time'
-import { endedHere, findAlike, listSessions, type Selection, type Session, type SessionPage } from './sessions-api'
+import { endedHere, findAlike, listSessions, type Session, type SessionPage } from './sessions-api'
 import { askToEndAll, askToEndChosen } from './sessions-end'
 import { History } from './sessions-events'
 import { deviceName, legible, userName } from './sessions-login'
-import { listAddress, searchAddress } from './sessions-search'
+import { listAddress, searchAddress, type Selection } from './sessions-search'
 import { SessionTable } from './sessions-table'
 
 const orders = {

@@ -1,6 +1,8 @@
 // What the text in the search field means, and the addresses of the pages about it. Credentials are recognised here, so that
 // they are never sent.
-import type { Selection } from './sessions-api'
+
+/** Whose sessions are meant, and on which devices. Without members, all sessions are. */
+export type Selection = Partial<Record<'user' | 'tenant' | 'address' | 'device' | 'label', string>>
 
 export type Search =
   /** `users` is the beginning of a user id, the others are whole ids. */

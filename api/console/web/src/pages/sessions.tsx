@@ -1,7 +1,6 @@
 // Finds sessions by user, tenant, session id or token, and lists the newest ones.
 import { useEffect, useRef, useState } from 'preact/hooks'
-import type { PageProps } from '../pages'
-import { go, place } from '../router'
+import { go, place, type PageProps } from '../router'
 import { Choice } from '../ui/choice'
 import { Button } from '../ui/button'
 import { notify } from '../ui/notes'

@@ -1,17 +1,5 @@
 import { forbidden, invalid, Refusal, sessionInvalid } from "./refusal.js";
-import type { Client, Kept, KeptAuth, Sessions } from "./sessions.js";
-
-/** The claims of a login JWT or a logout token. The in-memory cluster does not verify signatures. */
-export interface Claims {
-  iss?: string;
-  sub?: string;
-  sid?: string;
-  iat: number;
-  /** When the user authenticated. Without it, a JWT cannot prove a new login. */
-  auth_time?: number;
-  acr?: string;
-  amr?: string[];
-}
+import type { Claims, Client, Kept, KeptAuth, Sessions } from "./sessions.js";
 
 /** A request to the in-memory cluster, with its credentials. */
 export class Call {

@@ -1,8 +1,19 @@
-import type { Claims } from "./call.js";
 import type { CreateSession, EventType, Impersonator, Session, SessionAuth, SessionDevice } from "../types.js";
 import type { Log } from "./log.js";
 import { mergePatch } from "./merge-patch.js";
 import { invalid, Refusal } from "./refusal.js";
+
+/** The claims of a login JWT or a logout token. The in-memory cluster does not verify signatures. */
+export interface Claims {
+  iss?: string;
+  sub?: string;
+  sid?: string;
+  iat: number;
+  /** When the user authenticated. Without it, a JWT cannot prove a new login. */
+  auth_time?: number;
+  acr?: string;
+  amr?: string[];
+}
 
 const minute = 60_000;
 /** Milliseconds for which a token still works after a rotation. A token younger than this is not rotated. */
