@@ -4,7 +4,7 @@ SHELL := bash
 GO ?= go
 FOR ?= 10s
 SEED ?= 1
-VERSION ?= $(shell git describe --tags --always --dirty 2>/dev/null || echo dev)
+VERSION ?= $(shell git describe --tags --match 'v*' --always --dirty 2>/dev/null || echo dev)
 LDFLAGS := -X main.version=$(VERSION) -X main.commit=$(shell git rev-parse HEAD 2>/dev/null)
 KEYS := .holdfast-dev/procfile
 # The quotes allow spaces in the path of the checkout.
@@ -87,7 +87,7 @@ nice-%:
 .PHONY: test-all bench-and-chaos race-packages
 test-all: build ## run the linters, and all tests, each once; installs the Debian packages that they need (scripts/ci-packages)
 	@$(call TOGETHER,-j2 bench-and-chaos nice-lint)
-	@$(call TOGETHER,-j4 test-console test-helm e2e SHORT=1 nice-race-packages)
+	@$(call TOGETHER,-j4 test-console test-helm test-workflows e2e SHORT=1 nice-race-packages)
 	@$(call TOGETHER,-j2 test-release nice-simulate FOR=0s ARGS=-failovers=1000)
 	$(MAKE) test-server
 bench-and-chaos:
@@ -226,7 +226,13 @@ manifests: ## write the manifests in deploy/kubernetes from the Helm chart
 
 .PHONY: release
 release: ## build everything that people install into dist/, with the version from CHANGELOG.md
-	cd scripts/release && $(GO) run . -out $(ROOT)/dist -platforms '$(PLATFORMS)' $(if $(filter command environment,$(origin VERSION)),-version $(VERSION)) $(UNCOMMITTED)
+	cd scripts/release && $(GO) run . -out $(ROOT)/dist -platforms '$(PLATFORMS)' $(if $(filter command environment,$(origin VERSION)),-version $(VERSION)) $(UNCOMMITTED) \
+		$(if $(TAG),-tag '$(TAG)' -image $(REGISTRY)/holdfast)
+
+REGISTRY ?= ghcr.io/holdfastdb
+.PHONY: publish
+publish: ## publish what `make release TAG=v1.2.3` has built; needs the same TAG, and the secrets in docs/contributing.md
+	scripts/publish dist '$(TAG)' $(REGISTRY)
 
 .PHONY: test-release
 test-release: PLATFORMS ?= $(shell $(GO) env GOOS)/$(shell $(GO) env GOARCH)
@@ -247,6 +253,15 @@ lint: bin/staticcheck bin/gofumpt ## vet, staticcheck, gofumpt; check that the p
 	done
 	@out=$$(bin/gofumpt -l .); test -z "$$out" || { echo "gofumpt would change:"; echo "$$out"; exit 1; }
 	@for patch in scripts/mutants/*.patch; do git apply --check "$$patch" || exit; done
+
+.PHONY: test-workflows
+test-workflows: export PATH := $(HOME)/.cache/holdfast/actionlint/bin:$(PATH)
+test-workflows: ## lint the workflows in .github, and the script that publishes releases
+	@scripts/ci-packages actionlint || { test "$$HOLDFAST_TOOLS" != required; exit; }; actionlint && shellcheck scripts/publish
+
+.PHONY: vuln
+vuln: ## look for known vulnerabilities in what the server and the Go client use; needs the network
+	for module in . client; do (cd $$module && $(GO) run golang.org/x/vuln/cmd/govulncheck@v1.11.0 $(ARGS) ./...) || exit; done
 
 .PHONY: fmt
 fmt: bin/gofumpt ## format the tree

@@ -11,7 +11,7 @@ import (
 )
 
 func TestCI_FailsIfAnInstallationFails(t *testing.T) {
-	for _, failing := range []string{"nothing", "", "helm", "python", "frameworks"} {
+	for _, failing := range []string{"nothing", "", "helm", "actionlint", "python", "frameworks"} {
 		dir := t.TempDir()
 		write(t, filepath.Join(dir, ".ci/run"), string(must.Get(os.ReadFile("../.ci/run"))(t)))
 		write(t, filepath.Join(dir, "scripts/ci-packages"), "#!/bin/sh\ntest \"$1\" != '"+failing+"'")

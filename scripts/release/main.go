@@ -13,15 +13,24 @@ import (
 	"github.com/dustin/go-humanize"
 )
 
+// options holds the flags.
+type options struct {
+	out, version, tag, image, platforms string
+	uncommitted                         bool
+}
+
 func main() {
-	out := flag.String("out", "dist", "directory for the results; it is emptied first")
-	version := flag.String("version", "", "version of the release, such as v1.2.3; default: from CHANGELOG.md")
-	only := flag.String("platforms", "", "platforms to build for, such as linux/amd64,darwin/arm64; default: all")
-	uncommitted := flag.Bool("uncommitted", false, "also build uncommitted changes, for tests")
+	var o options
+	flag.StringVar(&o.out, "out", "dist", "directory for the results; it is emptied first")
+	flag.StringVar(&o.version, "version", "", "version of the release, such as v1.2.3; default: from CHANGELOG.md")
+	flag.StringVar(&o.tag, "tag", "", "Git tag that is being released; it must name this commit and the version from CHANGELOG.md")
+	flag.StringVar(&o.image, "image", "", "repository in which the image will be published; the chart's default")
+	flag.StringVar(&o.platforms, "platforms", "", "platforms to build for, such as linux/amd64,darwin/arm64; default: all")
+	flag.BoolVar(&o.uncommitted, "uncommitted", false, "also build uncommitted changes, for tests")
 	flag.Parse()
 	ctx, stop := signal.NotifyContext(context.Background(), os.Interrupt)
 	defer stop()
-	if err := release(ctx, *out, *version, *only, *uncommitted); err != nil {
+	if err := release(ctx, o); err != nil {
 		fmt.Fprintln(os.Stderr, "release:", err)
 		os.Exit(1)
 	}
@@ -29,20 +38,25 @@ func main() {
 
 // release builds all results in a new directory, which then replaces the output directory. The output directory therefore
 // never contains files of two releases.
-func release(ctx context.Context, out, version, only string, uncommitted bool) error {
-	wanted, err := choosePlatforms(only)
+func release(ctx context.Context, o options) error {
+	wanted, err := choosePlatforms(o.platforms)
 	if err != nil {
 		return err
 	}
-	out, err = filepath.Abs(out)
+	out, err := filepath.Abs(o.out)
 	if err != nil {
 		return err
 	}
-	src, err := openSource(ctx, version, uncommitted)
+	src, err := openSource(ctx, o.version, o.uncommitted)
 	if err != nil {
 		return err
 	}
 	defer src.close()
+	if o.tag != "" {
+		if err := src.checkTag(ctx, o.tag); err != nil {
+			return err
+		}
+	}
 	fmt.Printf("release: holdfast %s, commit %s\n", src.version, src.commit)
 	dir, err := os.MkdirTemp(filepath.Dir(out), ".dist-")
 	if err != nil {
@@ -60,7 +74,7 @@ func release(ctx context.Context, out, version, only string, uncommitted bool) e
 		{"archives", func() error { return src.writeArchives(dir, builds) }},
 		{"Debian packages", func() error { return src.writeDebianPackages(dir, builds) }},
 		{"container images", func() error { return src.writeImages(dir, builds) }},
-		{"Helm chart", func() error { return src.writeChart(dir) }},
+		{"Helm chart", func() error { return src.writeChart(dir, o.image) }},
 		{"packages for JavaScript and Python", func() error { return src.packClients(ctx, dir) }},
 		{"SBOM", func() error { return src.writeSBOM(dir, builds) }},
 		{"release notes", func() error { return src.writeNotes(dir) }},

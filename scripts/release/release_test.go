@@ -49,7 +49,7 @@ func pack(t *testing.T) map[string][]byte {
 	t.Helper()
 	s, builds := fakeBuilds(t)
 	dir := t.TempDir()
-	for _, step := range []func(string, []build) error{s.writeArchives, s.writeDebianPackages, s.writeImages, func(dir string, _ []build) error { return s.writeChart(dir) }} {
+	for _, step := range []func(string, []build) error{s.writeArchives, s.writeDebianPackages, s.writeImages, func(dir string, _ []build) error { return s.writeChart(dir, "") }} {
 		if err := step(dir, builds); err != nil {
 			t.Fatal(err)
 		}
@@ -84,11 +84,11 @@ func TestTheSameCommitGivesTheSameBytes(t *testing.T) {
 func TestTheChartHasTheVersionAndTheAlerts(t *testing.T) {
 	s, _ := fakeBuilds(t)
 	dir := t.TempDir()
-	if err := s.writeChart(dir); err != nil {
+	if err := s.writeChart(dir, "registry.example.com/team/holdfast"); err != nil {
 		t.Fatal(err)
 	}
-	text := run(t, exec.Command("tar", "-xzOf", filepath.Join(dir, "holdfast-chart-1.2.3-rc.1.tgz"), "holdfast/Chart.yaml", "holdfast/files/alerts.yaml"))
-	for _, want := range []string{"\nversion: 1.2.3-rc.1\n", "\nappVersion: 1.2.3-rc.1\n", "- alert: HoldfastNoLeader\n"} {
+	text := run(t, exec.Command("tar", "-xzOf", filepath.Join(dir, "holdfast-chart-1.2.3-rc.1.tgz"), "holdfast/Chart.yaml", "holdfast/values.yaml", "holdfast/files/alerts.yaml"))
+	for _, want := range []string{"\nversion: 1.2.3-rc.1\n", "\nappVersion: 1.2.3-rc.1\n", "- alert: HoldfastNoLeader\n", "image:\n  repository: registry.example.com/team/holdfast\n"} {
 		if !strings.Contains(text, want) {
 			t.Errorf("%q is missing", want)
 		}
@@ -177,13 +177,53 @@ func TestTheVersionComesFromTheChangeLog(t *testing.T) {
 		{"CHANGELOG.md", "# Changelog\n\n## 0.4.0 - 2027-01-04\n\n## 0.3.0 - 2026-12-22\n", "v0.4.0"},
 		{"main.go", "package main\n", "v0.4.1-0.20231114221320-COMMIT"},
 	} {
-		write(t, filepath.Join(s.root, step.file), step.text)
-		run(t, exec.Command("git", "-C", s.root, "add", "."))
-		run(t, exec.Command("git", "-C", s.root, "-c", "user.name=test", "-c", "user.email=test@example.com", "-c", "commit.gpgsign=false", "commit", "-m", "change"))
-		s.commit = strings.TrimSpace(run(t, exec.Command("git", "-C", s.root, "rev-parse", "HEAD")))
+		commit(t, s, step.file, step.text)
 		got, err := s.versionOfChangeLog(t.Context())
 		if want := strings.Replace(step.want, "COMMIT", s.commit[:12], 1); err != nil || got != want {
 			t.Errorf("after a commit of %q: %q, %v; want %q", step.text, got, err, want)
 		}
 	}
+}
+
+func git(t *testing.T, s *source, args ...string) string {
+	t.Helper()
+	settings := []string{"-C", s.root, "-c", "user.name=test", "-c", "user.email=test@example.com", "-c", "commit.gpgsign=false", "-c", "tag.gpgsign=false"}
+	return strings.TrimSpace(run(t, exec.Command("git", append(settings, args...)...)))
+}
+
+func commit(t *testing.T, s *source, file, text string) {
+	t.Helper()
+	write(t, filepath.Join(s.root, file), text)
+	git(t, s, "add", ".")
+	git(t, s, "commit", "-m", "change")
+	s.commit = git(t, s, "rev-parse", "HEAD")
+}
+
+func TestCheckTag_MustAgreeWithChangeLog(t *testing.T) {
+	s := &source{root: t.TempDir(), version: "0.5.0"}
+	check := func(s *source, tag, want string) {
+		t.Helper()
+		if err := s.checkTag(t.Context(), tag); (err == nil) != (want == "") || err != nil && !strings.Contains(err.Error(), want) {
+			t.Errorf("%s: got %v, want %q", tag, err, want)
+		}
+	}
+	git(t, s, "init")
+	commit(t, s, "CHANGELOG.md", "## Unreleased\n\n## 0.4.0\n")
+	git(t, s, "tag", "v0.5.0")
+	check(s, "v0.5.0", "this commit is no release")
+
+	commit(t, s, "CHANGELOG.md", "## 0.5.0\n\n## 0.4.0\n")
+	check(s, "v0.5.0", "name the commit that is checked out")
+	for tag, want := range map[string]string{"v0.5.0": "", "v0.6.0": "CHANGELOG.md releases v0.5.0", "client/v0.5.0": "CHANGELOG.md releases v0.5.0"} {
+		git(t, s, "tag", "--force", "--annotate", "--message", tag, tag)
+		check(s, tag, want)
+	}
+
+	commit(t, s, "main.go", "package main\n")
+	git(t, s, "tag", "--force", "v0.5.0")
+	check(s, "v0.5.0", "this commit is no release")
+	shallow := *s
+	shallow.root = t.TempDir()
+	git(t, s, "clone", "--depth=1", "file://"+s.root, shallow.root)
+	check(&shallow, "v0.5.0", "git fetch --unshallow")
 }

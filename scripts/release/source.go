@@ -93,10 +93,32 @@ func (s *source) versionOfChangeLog(ctx context.Context) (string, error) {
 	if err != nil {
 		return "", err
 	}
-	if lastChange == s.commit && section(string(text), "Unreleased") == "" {
-		return newest, nil
+	if lastChange != s.commit || section(string(text), "Unreleased") != "" {
+		return module.PseudoVersion(semver.Major(newest), newest, s.time, s.commit[:12]), nil
 	}
-	return module.PseudoVersion(semver.Major(newest), newest, s.time, s.commit[:12]), nil
+	// In a shallow clone, the oldest commit seems to change every file.
+	shallow, err := output(ctx, s.root, "git", "rev-parse", "--is-shallow-repository")
+	if shallow == "true" {
+		return "", errors.New("the version comes from the history, and this clone is shallow: run git fetch --unshallow")
+	}
+	return newest, err
+}
+
+// checkTag returns an error unless the tag names this commit, and the change log says that this commit releases that version.
+func (s *source) checkTag(ctx context.Context, tag string) error {
+	released, err := s.versionOfChangeLog(ctx)
+	switch {
+	case err != nil:
+		return err
+	case module.IsPseudoVersion(released):
+		return fmt.Errorf(`tag %s: this commit is no release: tag the commit that renames the heading "Unreleased" in CHANGELOG.md`, tag)
+	case tag != released || tag != "v"+s.version:
+		return fmt.Errorf("tag %s: CHANGELOG.md releases %s, and the build has version v%s", tag, released, s.version)
+	}
+	if tagged, _ := output(ctx, s.root, "git", "rev-parse", "--verify", "refs/tags/"+tag+"^{commit}"); tagged != s.commit {
+		return fmt.Errorf("tag %s: must exist and name the commit that is checked out, %s", tag, s.commit)
+	}
+	return nil
 }
 
 // path returns the path of a file in the checkout, or of a generated file if its name begins with "made/".

@@ -1,0 +1,29 @@
+version: 2
+updates:
+  - package-ecosystem: gomod
+    directories: [/, /client, /client/frameworks, /client/redis, /deploy/helm, /scripts/bench, /scripts/release]
+    schedule: {interval: weekly}
+    cooldown: {default-days: 7}
+    groups:
+      # Review these on their own: they decide what is stored and replicated.
+      storage: {patterns: ["github.com/hashicorp/*", "go.etcd.io/bbolt"]}
+      go: {patterns: ["*"]}
+
+  # After an update in /api/console/web, run `make console` and commit the result.
+  - package-ecosystem: npm
+    directories: [/api/console/web, /client/js, /client/frameworks, /client/redis/express, /examples/next-shop]
+    schedule: {interval: weekly}
+    cooldown: {default-days: 7}
+    versioning-strategy: increase-if-necessary
+    groups:
+      npm: {patterns: ["*"], update-types: [minor, patch]}
+
+  - package-ecosystem: docker
+    directory: /deploy/docker
+    schedule: {interval: weekly}
+
+  - package-ecosystem: github-actions
+    directory: /
+    schedule: {interval: weekly}
+    groups:
+      actions: {patterns: ["*"]}
