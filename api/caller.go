@@ -313,7 +313,7 @@ func (c *call) actor(who *caller) session.Actor {
 
 func sessionLogin(who *caller) session.Login {
 	l := &who.login
-	return session.Login{UserID: l.UserID, IssuedAt: session.FromStd(l.Since), Issuer: l.Issuer, Subject: l.Subject, SID: l.SID}
+	return session.Login{UserID: l.UserID, IssuedAt: session.FromStd(l.Since), Issuer: l.Issuer, Subject: l.Subject, SID: l.SID, TenantID: l.TenantID}
 }
 
 // identifyService returns the caller and the requested consistency of a call that requires a service key.

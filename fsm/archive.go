@@ -75,6 +75,9 @@ func (s *Sessions) Restore(ctx context.Context, archive io.ReadSeeker, keep stri
 			at, err = r.end(ctx)
 		}
 	}
+	if err == nil {
+		err = r.revokeKeys(ctx, held.RevokedKeys)
+	}
 	if err != nil {
 		return session.RestoreOutcome{}, err
 	}
@@ -210,6 +213,21 @@ func (r *restorer) end(ctx context.Context) (format.RestoreState, error) {
 	return r.progress(ctx)
 }
 
+// revokeKeys revokes the keys that the archive's cluster had revoked, because the keys file of a new node may still list them.
+// The key of this request may be among them, so the commands don't depend on it.
+func (r *restorer) revokeKeys(ctx context.Context, keys []session.RevokeKey) error {
+	ctx = session.WithCredential(ctx, nil)
+	for _, k := range keys {
+		if r.s.machine.StoredKeys().Revoked(k.Hash) {
+			continue
+		}
+		if _, err := r.propose(ctx, format.CmdRevokeKey, &format.RevokeKeyBody{Hash: k.Hash, Name: k.Name, Role: k.Role, Force: true}); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
 // propose commits a command and retries it during elections. That is safe, because a
 // repeated command of a restore changes nothing.
 func (r *restorer) propose(ctx context.Context, what format.CommandType, body format.CommandBody) (p format.Reply, err error) {
@@ -273,7 +291,7 @@ func (c *chunker) add(key, value []byte) error {
 		if a, err := format.DecodeAccount(value); err != nil || a.Until == 0 {
 			return err
 		}
-	case format.PrefixIdempotency, format.PrefixDocument, format.PrefixAudit:
+	case format.PrefixIdempotency, format.PrefixCutoff, format.PrefixDocument, format.PrefixAudit:
 	default:
 		return nil
 	}

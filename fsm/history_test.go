@@ -118,7 +118,27 @@ func (c *choices) request(e *format.Envelope, now session.Time) {
 	}
 }
 
+// operatorCommand returns a command that logs everyone out, or that erases a user's events.
+func (c *choices) operatorCommand(now session.Time) []byte {
+	if c.n(3) == 0 {
+		b := &format.EraseEventsBody{UserID: oneOf(c, "alice", "bob")}
+		for index := range uint64(c.n(128)) { // all events up to some entry, because the oldest must go first
+			for ordinal := range uint32(12) {
+				b.Keys = append(b.Keys, format.EventKey(session.EventID{Index: index, Ordinal: ordinal}))
+			}
+		}
+		return format.EncodeCommand(format.Envelope{Type: format.CmdEraseEvents}, b)
+	}
+	return format.EncodeCommand(format.Envelope{Type: format.CmdRevokeAll}, &format.RevokeAllBody{
+		Selection: session.Selection{TenantID: oneOf(c, "", "acme"), CreatedAfter: oneOf(c, 0, c.at(now)), CreatedBefore: oneOf(c, 0, c.at(now))},
+		Empty:     session.Namespaces{Items: oneOf(c, nil, []string{"ns"}), Redis: oneOf(c, nil, []string{"ns"})},
+	})
+}
+
 func (c *choices) command(now session.Time) []byte {
+	if c.limiting && c.n(16) == 15 {
+		return c.operatorCommand(now)
+	}
 	e := format.Envelope{Type: format.CommandType(1 + c.n(int(format.CmdLogout+format.CmdDeleteItems-format.CmdRestored)))}
 	if e.Type > format.CmdLogout {
 		e.Type += format.CmdRestored - format.CmdLogout
@@ -183,6 +203,8 @@ func (c *choices) limit(e *format.Envelope, body format.CommandBody) {
 			b.Writable, b.WithinTenant = oneOf(c, nil, []string{}, []string{"a"}), e.Actor != nil && e.Actor.TenantID != ""
 			b.Remember = oneOf(c, session.RememberUnset, session.RememberYes, session.RememberNo)
 		}
+	case *format.SweepBody:
+		b.Hold = e.Version > 1 && c.n(2) == 1
 	case *format.RevokeUserBody:
 		if e.Version > 2 && c.n(2) == 1 {
 			b.Keep = c.id()

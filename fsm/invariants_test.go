@@ -60,6 +60,7 @@ type census struct {
 	versions                        map[uint64]bool   // versions of all items
 	values                          map[string]uint64 // values of the Redis port, by namespace
 	documents, audits, oldAudits    uint64
+	massEvents, oldMassEvents       uint64
 	oldHistory                      uint64                     // events that are only in histories
 	history                         map[string]session.EventID // the newest event in the history of each user
 }
@@ -81,6 +82,10 @@ func (c *census) count(key, value []byte) {
 		}
 		if a.Until != 0 {
 			c.indexes[string(format.NotBeforeKey(a.Until, string(key[1:])))] = true
+		}
+	case format.PrefixCutoff:
+		if at, err := format.DecodeCutoff(value); err != nil || at > c.meta.Stamp {
+			c.Errorf("cutoff of %q: %d, %v", key[1:], at, err)
 		}
 	case format.PrefixEvent:
 		c.countEvent(format.ParseEventKey(key), value)
@@ -238,6 +243,11 @@ func (c *census) countEvent(id session.EventID, value []byte) {
 		c.created++
 	}
 	c.countHistory(&e)
+	if e.Reason == "revoke_all" && id.Compare(c.meta.EventFloor) < 0 {
+		c.oldMassEvents++
+	} else if e.Reason == "revoke_all" {
+		c.massEvents++
+	}
 	switch {
 	case id.Compare(c.meta.EventFloor) < 0:
 		c.oldHistory++
@@ -338,6 +348,9 @@ func (c *census) checkMeta() {
 	}
 	if got != want {
 		c.Errorf("meta counts %+v, the state holds %+v", got, want)
+	}
+	if kept.MassEvents != c.massEvents || kept.OldMassEvents != c.oldMassEvents {
+		c.Errorf("meta counts %d and %d mass events, the state holds %d and %d", kept.MassEvents, kept.OldMassEvents, c.massEvents, c.oldMassEvents)
 	}
 	if c.created > kept.Created {
 		c.Errorf("%d events say created, and %d sessions were", c.created, kept.Created)

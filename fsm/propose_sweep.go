@@ -76,8 +76,9 @@ func (s *Sessions) Sweep(ctx context.Context) (session.Outcome, error) {
 // sweep sends sweep commands until nothing more has expired.
 func (s *Sessions) sweep(ctx context.Context, rest time.Duration) (session.Outcome, error) {
 	var all session.Outcome
-	for {
-		p, err := s.sweepOnce(ctx)
+	for first := true; ; first = false {
+		// The first command never waits for webhooks, so that a slow receiver can't stop the progress.
+		p, err := s.sweepOnce(ctx, !first && rest > 0 && s.cfg.WebhooksBehind())
 		one, err := s.outcome(p, err)
 		if err != nil {
 			return all, err
@@ -97,10 +98,11 @@ func (s *Sessions) sweep(ctx context.Context, rest time.Duration) (session.Outco
 	}
 }
 
-func (s *Sessions) sweepOnce(ctx context.Context) (format.Reply, error) {
+func (s *Sessions) sweepOnce(ctx context.Context, hold bool) (format.Reply, error) {
 	ctx, cancel := context.WithTimeout(ctx, sweepTimeout)
 	defer cancel()
 	body := s.sweepBody()
+	body.Hold = hold && s.version(format.CmdSweep) > 1
 	cheap, err := s.machine.CheapSweep(session.Time(s.log.Now()))
 	if err != nil {
 		return format.Reply{}, err

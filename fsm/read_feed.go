@@ -8,6 +8,7 @@ import (
 	"sync"
 	"time"
 
+	"github.com/holdfastdb/holdfast/fsm/format"
 	"github.com/holdfastdb/holdfast/fsm/machine"
 	"github.com/holdfastdb/holdfast/session"
 )
@@ -197,6 +198,7 @@ func (s *Sessions) runFeed(ctx context.Context) {
 	defer s.feed.close()
 	look := time.NewTicker(feedCheckInterval)
 	defer look.Stop()
+	var checked uint64
 	for {
 		added := s.machine.EventsAdded()
 		if s.feed.count() == 0 {
@@ -213,8 +215,23 @@ func (s *Sessions) runFeed(ctx context.Context) {
 			}
 		case <-look.C:
 			s.checkFeed(ctx)
+			// The event about a session that a bulk change has ended may come minutes later.
+			if last := s.machine.LastLogout(); last > checked {
+				checked = last
+				s.feed.dropSessions(s.awaitsRemoval)
+			}
 		}
 	}
+}
+
+// awaitsRemoval reports whether a session has ended but is still in the table.
+func (s *Sessions) awaitsRemoval(id session.ID) bool {
+	raw, stored, seen, err := s.machine.Get(format.SessionKey(id))
+	if err != nil || !stored {
+		return false
+	}
+	_, there, err := seen.Session(id, raw)
+	return err == nil && !there
 }
 
 // checkFeed ends all streams if this node can no longer tell that it is up to date.

@@ -35,6 +35,11 @@ func (s *Sessions) lookup(v *session.View, id session.ID, hash *session.SecretHa
 	case standing == session.SecretUsedUp:
 		return lookupResult{reuse: &format.ReuseBody{ID: id, Hash: *hash}}, nil
 	}
+	if rec.Impersonated() && seen.Ops.Any() { // a bulk change may have ended the staff member's session
+		if _, staff, err := s.machine.Session(rec.Impersonator.SessionID); err != nil || !staff {
+			return lookupResult{}, err
+		}
+	}
 	if v.Session, v.Now = rec.Session, now; hash != nil {
 		showLogin(&v.Session, hash)
 	}

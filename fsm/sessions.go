@@ -52,6 +52,9 @@ type Config struct {
 	// DiskLow reports whether this node's disk is nearly full. If so, writes that need
 	// more space are refused. If DiskLow is nil, they are never refused.
 	DiskLow func() bool
+	// WebhooksBehind reports whether webhooks have events left to read. Sweeps then remove the sessions that
+	// RevokeAll has ended only slowly, because each causes an event. It may be nil.
+	WebhooksBehind func() bool
 	// SealKeys returns the cluster's keys for secrets, the newest first. A rotation
 	// encrypts the new secret with the first key. For decryption, all keys are tried. Each
 	// has session.SealKeyLen bytes. Rotation fails if there is none.
@@ -89,6 +92,9 @@ func (c Config) withDefaults() Config {
 	}
 	if c.DiskLow == nil {
 		c.DiskLow = func() bool { return false }
+	}
+	if c.WebhooksBehind == nil {
+		c.WebhooksBehind = func() bool { return false }
 	}
 	if c.Logger == nil {
 		c.Logger = slog.New(slog.DiscardHandler)

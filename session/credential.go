@@ -46,14 +46,15 @@ func (s *Session) Accepts(hash SecretHash, now Time) bool {
 type Login struct {
 	UserID   string
 	IssuedAt Time // iat, or when the user authenticated if that is earlier
-	// These fields identify the login at its provider. Commands from before feature level 6 lack them.
+	// These fields identify the login at its provider, and its tenant. Commands from before feature level 6 lack them.
 	Issuer, Subject, SID string
+	TenantID             string
 }
 
 // Logouts holds the times of the latest logouts that concern a login. A time is zero if there was no
 // such logout.
 type Logouts struct {
-	Everywhere Time // of all logins of the user
+	Everywhere Time // of all logins of the user, the tenant, or the cluster
 	AtProvider Time // of this login only
 }
 

@@ -32,6 +32,7 @@ type Contents struct {
 	BlindingKey []byte // encrypted; nil if the cluster has never had a value
 	Documents   uint64 // settings of the cluster itself
 	Audits      uint64 // entries of the audit trail
+	RevokedKeys []session.RevokeKey
 }
 
 // ErrArchiveKind means that the archive was not written by Save, which writes archives
@@ -107,6 +108,11 @@ func (a *archiveChecker) pair(key, value []byte) error {
 		err = a.session(key, value)
 	case PrefixAccount:
 		err = a.account(key, value)
+	case PrefixCutoff:
+		_, err = DecodeCutoff(value)
+		err = errors.Join(err, session.ValidTenantID(string(key[1:])))
+	case PrefixStoredKey:
+		err = a.revokedKey(key, value)
 	case PrefixEvent:
 		err = a.event(key, value)
 	case PrefixIdempotency:
@@ -268,8 +274,17 @@ func (a *archiveChecker) account(key, value []byte) error {
 	return session.ValidUserID(string(key[1:]))
 }
 
+func (a *archiveChecker) revokedKey(key, value []byte) error {
+	hash, k, err := ParseStoredKey(key, value)
+	if err == nil && k.Revoked == 0 {
+		err = errMalformed
+	}
+	a.RevokedKeys = append(a.RevokedKeys, session.RevokeKey{Hash: hash, Name: k.Name, Role: k.Role, Force: true})
+	return err
+}
+
 func (a *archiveChecker) event(key, value []byte) error {
-	if len(key) != len(EventKey(session.EventID{})) {
+	if len(key) != eventKeyLen {
 		return errMalformed
 	}
 	a.Events++

@@ -52,6 +52,9 @@ const (
 	CmdCreateKey CommandType = 31 // accepts a key for backends, staff or the Redis port
 	CmdRevokeKey CommandType = 32
 	CmdNoteKeys  CommandType = 33 // records which keys were used
+
+	CmdRevokeAll   CommandType = 34 // ends the sessions of all users
+	CmdEraseEvents CommandType = 35 // deletes events of one user
 )
 
 // FirstVersion is the first version of every command. Releases may add versions, but
@@ -182,6 +185,7 @@ func actorFields(f *form, a *session.Actor) {
 		login.text(3, &a.Login.Issuer)
 		login.text(4, &a.Login.Subject)
 		login.text(5, &a.Login.SID)
+		login.text(6, &a.Login.TenantID)
 		f.close(&login)
 	}
 	f.text(5, &client.IP)

@@ -50,6 +50,21 @@ type SweepBody struct {
 	EventMillis     int64  // delete events that are older than this
 	EventCount      uint64 // delete the oldest events if there are more than this
 	IdempotencyKeys uint64 // delete the oldest idempotency keys if there are more than this
+	// Hold leaves the sessions that CmdRevokeAll has ended to a later sweep. It is new in version 2.
+	Hold bool
+}
+
+// RevokeAllBody is the body of the command that ends the sessions of all users.
+type RevokeAllBody struct {
+	session.Selection
+	Empty session.Namespaces
+}
+
+// EraseEventsBody is the body of the command that deletes events of one user. Histories link each event to the one before, so
+// the oldest events must be deleted first.
+type EraseEventsBody struct {
+	UserID string
+	Keys   [][]byte // results of EventKey
 }
 
 func (b *TouchBody) fields(f *form) {
@@ -88,4 +103,18 @@ func (b *SweepBody) fields(f *form) {
 	f.always().int(2, &b.EventMillis)
 	f.always().uint(3, &b.EventCount)
 	f.always().uint(4, &b.IdempotencyKeys)
+	f.bool(5, &b.Hold)
+}
+
+func (b *RevokeAllBody) fields(f *form) {
+	f.text(1, &b.TenantID)
+	f.time(2, &b.CreatedAfter)
+	f.time(3, &b.CreatedBefore)
+	texts(f, 4, &b.Empty.Items)
+	texts(f, 5, &b.Empty.Redis)
+}
+
+func (b *EraseEventsBody) fields(f *form) {
+	f.text(1, &b.UserID)
+	byteStrings(f, 2, &b.Keys, eventKeyLen)
 }

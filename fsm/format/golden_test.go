@@ -258,9 +258,11 @@ func goldenAccess() []golden {
 	closed.Writable, closed.Remember = []string{}, session.RememberNo
 	event := session.Event{ID: session.EventID{Index: 300}, Time: midnight, Type: session.EventRevoked, SessionID: rec.ID, Key: "web"}
 	end := &Operation{Number: 12, Kind: OperationEnd, At: midnight, Scope: Scope{User: "alice"}, Reason: "everywhere", Key: "web"}
-	meta := Meta{Cluster: 1, Stamp: midnight, HistorySince: midnight, Audits: 3, OldAudits: 2, AuditFloor: 1_767_225_600_000_001}
+	meta := Meta{Cluster: 1, Stamp: midnight, HistorySince: midnight, Audits: 3, OldAudits: 2, AuditFloor: 1_767_225_600_000_001, MassEvents: 5, OldMassEvents: 4}
+	selection := session.Selection{TenantID: "acme", CreatedAfter: midnight, CreatedBefore: midnight + 1}
+	mass := &Operation{Number: 13, Kind: OperationEnd, At: midnight, Scope: Scope{Mass: true, Selection: selection}, Reason: "revoke_all"}
 	key := session.KeyRef{Hash: fixed[session.KeyHash](0x30), Name: "web"}
-	login := &session.Login{UserID: "alice", IssuedAt: midnight, Issuer: "https://issuer.example/", Subject: "alice", SID: "s1"}
+	login := &session.Login{UserID: "alice", IssuedAt: midnight, Issuer: "https://issuer.example/", Subject: "alice", SID: "s1", TenantID: "acme"}
 	readRecord := func(b []byte) (any, error) { return DecodeSession(rec.ID, b) }
 	return []golden{
 		{"record with limits", SessionKey(rec.ID), rec, EncodeSession(&rec), readRecord},
@@ -272,6 +274,12 @@ func goldenAccess() []golden {
 			&CreateBody{ID: rec.ID, Hash: rec.SecretHash, TenantID: "acme", IdleMillis: 1000, AbsMillis: 1000, WithinTenant: true, Writable: []string{"cart"}, Remember: session.RememberYes}),
 		goldenCommand("log out everywhere", Envelope{Type: CmdRevokeUser, Version: 3, Actor: &session.Actor{Login: login}},
 			&RevokeUserBody{UserID: "alice", KeepMillis: 1000, Keep: rec.ID}),
+		{"operation for all users", OperationKey(mass.Number), mass, EncodeOperation(mass), readOperation(mass.Number)},
+		{"cutoff", CutoffKey("acme"), midnight, EncodeCutoff(midnight), func(b []byte) (any, error) { return DecodeCutoff(b) }},
+		goldenCommand("revoke all", Envelope{Type: CmdRevokeAll, Version: 1, Key: key},
+			&RevokeAllBody{Selection: selection, Empty: session.Namespaces{Items: []string{"django"}, Redis: []string{"shop"}}}),
+		goldenCommand("erase events", Envelope{Type: CmdEraseEvents, Version: 1}, &EraseEventsBody{UserID: "alice", Keys: [][]byte{EventKey(event.ID)}}),
+		goldenCommand("sweep that holds", Envelope{Type: CmdSweep, Version: 2}, &SweepBody{Limit: 50, Hold: true}),
 	}
 }
 

@@ -3,6 +3,7 @@ package format
 import (
 	"encoding/binary"
 	"errors"
+	"fmt"
 	"iter"
 
 	"github.com/cespare/xxhash/v2"
@@ -26,6 +27,7 @@ const (
 	PrefixProgress    = 0x18 // + 8 bytes that identify a bulk change
 	PrefixAccount     = 0x20 // + user
 	PrefixNotBefore   = 0x21 // + time of deletion + user
+	PrefixCutoff      = 0x22 // + tenant; or nothing, for all tenants
 	PrefixEvent       = 0x30 // + index, 8 bytes + ordinal, 4 bytes
 	PrefixIdempotency = 0x40 // + scope
 	PrefixForget      = 0x41 // + time of deletion + scope
@@ -44,9 +46,10 @@ const (
 // are big-endian. The name of an item is the length-prefixed namespace + the item's key.
 
 const (
-	idLen    = len(session.ID{})
-	scopeLen = 32
-	timeLen  = 8
+	idLen       = len(session.ID{})
+	scopeLen    = 32
+	timeLen     = 8
+	eventKeyLen = 13
 )
 
 var (
@@ -182,9 +185,29 @@ func NotBeforeKey(until session.Time, user string) []byte {
 	return QueueKey(PrefixNotBefore, until, user)
 }
 
+// CutoffKey returns the key of the time at which an operator last logged out everyone in a tenant, or in the cluster if the
+// tenant is empty. Login JWTs from that time or before are rejected.
+func CutoffKey(tenant string) []byte { return append([]byte{PrefixCutoff}, tenant...) }
+
+// EncodeCutoff encodes the value of a CutoffKey.
+func EncodeCutoff(at session.Time) []byte {
+	f := writeForm(nil)
+	f.time(1, &at)
+	return f.encoded()
+}
+
+// DecodeCutoff returns the argument of EncodeCutoff.
+func DecodeCutoff(raw []byte) (at session.Time, err error) {
+	f := readForm(raw)
+	if f.time(1, &at); f.end() != nil || at <= 0 {
+		return 0, fmt.Errorf("cutoff: %w", errMalformed)
+	}
+	return at, nil
+}
+
 // EventKey returns the key of an event. Events sort in the order in which they happened.
 func EventKey(id session.EventID) []byte {
-	key := binary.BigEndian.AppendUint64(append(make([]byte, 0, 13), PrefixEvent), id.Index)
+	key := binary.BigEndian.AppendUint64(append(make([]byte, 0, eventKeyLen), PrefixEvent), id.Index)
 	return binary.BigEndian.AppendUint32(key, id.Ordinal)
 }
 

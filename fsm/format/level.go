@@ -30,8 +30,8 @@ const (
 	// LevelAccess also allows commands to name their API key and to describe their actor fully, so
 	// that the machine checks every credential. Sessions can be confined to a tenant and can store
 	// their writable keys and "remember me". A step-up keeps the provider's login, and neither a provider's logouts nor
-	// administrative audit entries give way to routine records. No release knows this level yet, so
-	// other features may be added to it.
+	// administrative audit entries give way to routine records. Operators can log everyone out and erase a user,
+	// and archives hold revoked keys. No release knows this level yet, so other features may be added to it.
 	LevelAccess = 6
 
 	// KnownLevel is the highest feature level that this release knows.
@@ -52,7 +52,7 @@ var commandLevels = [...][]uint16{
 	CmdTouch:         {LevelFirst, LevelDeferred},
 	CmdRevoke:        {LevelFirst},
 	CmdRevokeUser:    {LevelFirst, LevelDeferred, LevelAccess},
-	CmdSweep:         {LevelFirst},
+	CmdSweep:         {LevelFirst, LevelAccess},
 	CmdRotate:        {LevelFirst},
 	CmdReuse:         {LevelFirst},
 	CmdLogout:        {LevelFirst, LevelDeferred, LevelJoinIndex},
@@ -77,6 +77,8 @@ var commandLevels = [...][]uint16{
 	CmdCreateKey:     {LevelJoinIndex},
 	CmdRevokeKey:     {LevelJoinIndex},
 	CmdNoteKeys:      {LevelJoinIndex},
+	CmdRevokeAll:     {LevelAccess},
+	CmdEraseEvents:   {LevelAccess},
 }
 
 // Versions returns how many versions of the command this release knows.

@@ -50,6 +50,10 @@ type Meta struct {
 	// OldAudits is the number of audit entries whose ids are below AuditFloor. All of them are
 	// administrative, and have outlasted routine entries of their time.
 	OldAudits, AuditFloor uint64
+
+	// MassEvents and OldMassEvents count those of Events and of OldHistory that CmdRevokeAll has caused.
+	// The limits of events don't apply to them, because they would push out the evidence of the incident.
+	MassEvents, OldMassEvents uint64
 }
 
 func (m *Meta) fields(f *form) {
@@ -81,6 +85,8 @@ func (m *Meta) fields(f *form) {
 		more.time(2, &m.HistorySince)
 		more.uint(3, &m.OldAudits)
 		more.uint(4, &m.AuditFloor)
+		more.uint(5, &m.MassEvents)
+		more.uint(6, &m.OldMassEvents)
 		f.close(&more)
 	}
 }

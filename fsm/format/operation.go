@@ -42,13 +42,15 @@ const (
 )
 
 // Scope selects the sessions or items of a bulk change: those of a user, of a login or
-// subject at an identity provider, of an owner in one namespace, or all values of a
-// namespace.
+// subject at an identity provider, of an owner in one namespace, all items of a
+// namespace, or a selection of the sessions of all users.
 type Scope struct {
 	User                 string
 	Issuer, SID, Subject string
 	withoutSID           bool // only the subject's sessions without a sid
 	Owner, Namespace     string
+	Mass                 bool // the sessions in Selection
+	Selection            session.Selection
 	// If receivedAt is set, the scope selects only logins from before the logout to which
 	// these times belong. See LogoutBody.
 	issuedAt, receivedAt session.Time
@@ -57,6 +59,8 @@ type Scope struct {
 // Covers reports whether the scope selects a session.
 func (s *Scope) Covers(rec *SessionRecord) bool {
 	switch {
+	case s.Mass:
+		return s.Selection.Covers(&rec.Session)
 	case s.User != "":
 		return rec.UserID == s.User
 	case s.Issuer == "" || rec.Auth.Issuer != s.Issuer || s.withoutSID && rec.Auth.SID != "":
@@ -87,6 +91,10 @@ func (s *Scope) endsLogin(of *session.Session) bool {
 // or items.
 func (s *Scope) Index() []byte {
 	switch {
+	case s.Mass && s.Selection.TenantID != "":
+		return TenantPrefix(s.Selection.TenantID)
+	case s.Mass:
+		return []byte{PrefixSession}
 	case s.User != "":
 		return UserPrefix(s.User)
 	case s.Owner != "":
@@ -115,6 +123,10 @@ func (o *Operation) fields(f *form) {
 	f.time(13, &o.issuedAt)
 	f.time(14, &o.receivedAt)
 	f.text(15, &o.Key)
+	f.bool(16, &o.Mass)
+	f.text(17, &o.Selection.TenantID)
+	f.time(18, &o.Selection.CreatedAfter)
+	f.time(19, &o.Selection.CreatedBefore)
 }
 
 // EncodeOperation encodes a bulk change. Its number is only in the key.

@@ -79,7 +79,7 @@ func (p *Operations) Due(now session.Time) bool {
 }
 
 // LastLogout returns the number that identifies the latest pending bulk change by which
-// an identity provider has ended sessions. It returns 0 if there is none.
+// an identity provider or an operator has ended sessions of any user. It returns 0 if there is none.
 func (p *Operations) LastLogout() (number uint64) {
 	if p == nil {
 		return 0
@@ -147,7 +147,17 @@ func (p *Operations) NotApplied(rec *SessionRecord, index uint64) (unseen []*Ope
 
 // Ends reports whether a pending bulk change has ended this session.
 func (p *Operations) Ends(rec *SessionRecord, index uint64) bool {
-	return slices.ContainsFunc(p.NotApplied(rec, index), func(o *Operation) bool { return o.Kind == OperationEnd })
+	return p.Ending(rec, index) != nil
+}
+
+// Ending returns the pending bulk change that has ended this session, or nil.
+func (p *Operations) Ending(rec *SessionRecord, index uint64) *Operation {
+	for _, o := range p.NotApplied(rec, index) {
+		if o.Kind == OperationEnd {
+			return o
+		}
+	}
+	return nil
 }
 
 // EndsUser reports whether a pending bulk change has ended all sessions of this session's user. In
@@ -189,6 +199,6 @@ func (p *Operations) Deleted(is *ItemRecord, namespace string, index uint64) boo
 		return false
 	}
 	return slices.ContainsFunc(p.others, func(o *Operation) bool {
-		return o.Kind == OperationDelete && is.Version <= o.Version && o.Owner == is.Owner && o.Namespace == namespace && o.validAt(index)
+		return o.Kind == OperationDelete && is.Version <= o.Version && (o.Owner == "" || o.Owner == is.Owner) && o.Namespace == namespace && o.validAt(index)
 	})
 }

@@ -42,11 +42,11 @@ func (b *RevokeKeyBody) fields(f *form) {
 	f.text(2, &b.Name)
 	f.text(3, &b.Role)
 	f.bool(4, &b.Force)
-	keyHashes(f, 5, &b.Operators)
+	byteStrings(f, 5, &b.Operators, len(b.Hash))
 }
 
 func (b *NoteKeysBody) fields(f *form) {
-	keyHashes(f, 1, &b.Used)
+	byteStrings(f, 1, &b.Used, len(session.KeyHash{}))
 	f.time(2, &b.At)
 	f.bool(3, &b.Inform)
 	texts(f, 4, &b.Informed)
@@ -78,8 +78,8 @@ func texts(f *form, key uint64, all *[]string) {
 	f.closeArray()
 }
 
-// keyHashes is an array of hashes.
-func keyHashes(f *form, key uint64, all *[][]byte) {
+// byteStrings is an array of byte strings of one length.
+func byteStrings(f *form, key uint64, all *[][]byte, length int) {
 	n, ok := f.array(key, len(*all))
 	if !ok {
 		return
@@ -89,7 +89,7 @@ func keyHashes(f *form, key uint64, all *[][]byte) {
 	}
 	for i := range *all {
 		f.bytesElement(&(*all)[i])
-		f.refuse(len((*all)[i]) != len(session.KeyHash{}))
+		f.refuse(len((*all)[i]) != length)
 	}
 	f.closeArray()
 }

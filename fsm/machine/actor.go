@@ -48,7 +48,7 @@ func (e *entry) checkLogin(l *session.Login) error {
 		return nil
 	}
 	a, _ := e.account(l.UserID)
-	logouts := session.Logouts{Everywhere: a.NotBefore}
+	logouts := session.Logouts{Everywhere: max(a.NotBefore, e.cutoff(l.TenantID))}
 	if l.Issuer != "" {
 		logouts.AtProvider = e.providerLogout(l.Issuer, l.SID, l.Subject)
 	}

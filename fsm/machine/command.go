@@ -40,7 +40,7 @@ var handlers = [...][]func(*entry, *format.Envelope) format.Reply{
 	format.CmdTouch:         {(*entry).touch, (*entry).touchFrom},
 	format.CmdRevoke:        {(*entry).revoke},
 	format.CmdRevokeUser:    {(*entry).revokeUser, (*entry).revokeUserV2, (*entry).revokeUserV2},
-	format.CmdSweep:         {(*entry).sweep},
+	format.CmdSweep:         {(*entry).sweep, (*entry).sweep},
 	format.CmdRotate:        {(*entry).rotate},
 	format.CmdReuse:         {(*entry).reuse},
 	format.CmdLogout:        {(*entry).logout, (*entry).logoutV2, (*entry).logoutV2},
@@ -65,6 +65,8 @@ var handlers = [...][]func(*entry, *format.Envelope) format.Reply{
 	format.CmdCreateKey:     {(*entry).createKey},
 	format.CmdRevokeKey:     {(*entry).revokeKey},
 	format.CmdNoteKeys:      {(*entry).noteKeys},
+	format.CmdRevokeAll:     {(*entry).revokeAll},
+	format.CmdEraseEvents:   {(*entry).eraseEvents},
 }
 
 // handlerOf returns the handler of a command, or nil if this release does not know the

@@ -82,7 +82,7 @@ func (e *entry) mayCreate(env *format.Envelope, b *format.CreateBody) format.Cod
 	// Older commands name the provider's login only in the body. After the provider has ended a
 	// login, version 1 also refuses newer JWTs with the same sid.
 	account, _ := e.account(a.Login.UserID)
-	logouts := session.Logouts{Everywhere: account.NotBefore, AtProvider: e.providerLogout(b.Issuer, b.SID, b.Subject)}
+	logouts := session.Logouts{Everywhere: max(account.NotBefore, e.cutoff(b.TenantID)), AtProvider: e.providerLogout(b.Issuer, b.SID, b.Subject)}
 	switch {
 	case a.Login.Check(logouts) != nil, env.Version == 1 && logouts.AtProvider != 0:
 		return format.CodeLoginInvalid

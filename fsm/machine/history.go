@@ -62,23 +62,34 @@ func (e *entry) dropHistory(limit int) (more bool) {
 	}
 	pairs := e.scan(from, format.EventKey(e.meta.EventFloor), limit)
 	for _, p := range pairs {
-		old, err := format.DecodeEvent(format.ParseEventKey(p.key), p.value)
-		if err != nil {
-			panic(fmt.Sprintf("fsm: %v", err))
-		}
-		if e.meta.OldHistory <= e.m.Limits.OldHistory && e.now < old.Time.Add(session.HistoryKept) {
+		old := decodeEvent(format.ParseEventKey(p.key), p.value)
+		if e.meta.OldHistory-e.meta.OldMassEvents <= e.m.Limits.OldHistory && e.now < old.Time.Add(session.HistoryKept) {
 			return false
 		}
-		e.remove(p.key, p.value)
+		e.removeFromHistory(&old, p.value)
 		e.m.swept.history = append(slices.Clip(p.key), 0)
 		e.meta.OldHistory--
+		e.meta.OldMassEvents -= mass(&old)
 		e.meta.HistorySince = max(e.meta.HistorySince, old.Time+1)
-		if a, raw := e.account(old.UserID); a.LastEvent == old.ID {
-			a.LastEvent = session.EventID{}
-			e.saveAccount(old.UserID, a, raw)
-		}
 	}
 	return len(pairs) == limit
+}
+
+// removeFromHistory deletes the oldest event of a user. The caller updates the stored numbers of events.
+func (e *entry) removeFromHistory(old *session.Event, stored []byte) {
+	e.remove(format.EventKey(old.ID), stored)
+	if a, raw := e.account(old.UserID); a.LastEvent == old.ID {
+		a.LastEvent = session.EventID{}
+		e.saveAccount(old.UserID, a, raw)
+	}
+}
+
+func decodeEvent(id session.EventID, raw []byte) session.Event {
+	ev, err := format.DecodeEvent(id, raw)
+	if err != nil {
+		panic(fmt.Sprintf("fsm: %v", err))
+	}
+	return ev
 }
 
 // historyDue reports whether dropHistory would delete an event.
@@ -86,7 +97,7 @@ func (v *View) historyDue(now session.Time, most uint64) (yes bool, err error) {
 	switch {
 	case v.Meta.OldHistory == 0:
 		return false, nil
-	case v.Meta.OldHistory > most:
+	case v.Meta.OldHistory-v.Meta.OldMassEvents > most:
 		return true, nil
 	}
 	err = v.Scan([]byte{format.PrefixEvent}, format.EventKey(v.Meta.EventFloor), func(key, value []byte) bool {

@@ -74,6 +74,22 @@ func (e *entry) liveImpersonations(user string) uint64 {
 	return a.Impersonated - e.overdue().impersonated[user]
 }
 
+// endedWithStaff ends an impersonation if a pending bulk change has ended the staff member's session, and reports whether it has.
+func (e *entry) endedWithStaff(h *format.SessionRecord) bool {
+	staff, there := e.stored(h.Impersonator.SessionID)
+	if !there || !e.reached(format.LevelAccess) {
+		return false
+	}
+	o := e.m.ops.Ending(&staff, e.index)
+	if o == nil {
+		return false
+	}
+	defer func(reader string) { e.actingKey = reader }(e.actingKey)
+	e.actingKey = o.Key
+	e.end(h, session.EventRevoked, reasonImpersonator)
+	return true
+}
+
 // orphan is an impersonation whose staff member's session has ended.
 type orphan struct {
 	id  session.ID

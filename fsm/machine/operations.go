@@ -197,13 +197,22 @@ func (e *entry) endAll(user string, keep *format.SessionRecord, counted *uint64)
 }
 
 // rewritePending continues the pending bulk changes, the oldest first. It rewrites at
-// most "limit" sessions and items, and reports whether any are left.
-func (e *entry) rewritePending(limit int) (more bool) {
+// most "limit" sessions and items, and reports whether any are left. Those of revokeAll may take
+// long, so they come last, and not at all if "hold" is set.
+func (e *entry) rewritePending(limit int, hold bool) (more bool) {
 	if !e.m.ops.Any() {
 		return false
 	}
-	before := e.hashed
+	var ordinary, masses []*format.Operation
 	for _, o := range e.m.ops.All() {
+		if !o.Mass {
+			ordinary = append(ordinary, o)
+		} else if !hold {
+			masses = append(masses, o)
+		}
+	}
+	before := e.hashed
+	for _, o := range append(ordinary, masses...) {
 		switch {
 		case o.Until != 0:
 		case o.Kind == format.OperationReserve:
@@ -269,7 +278,7 @@ func bytesAtOnce(o *format.Operation) int {
 // stores the result.
 func (e *entry) rewriteIndexed(o *format.Operation, key []byte) {
 	switch key[0] {
-	case format.PrefixUser:
+	case format.PrefixUser, format.PrefixTenant:
 		e.session(format.TailComplement(key))
 	case format.PrefixItemOwner:
 		e.item(string(key[len(format.OwnerKey(o.Owner, "")):]))

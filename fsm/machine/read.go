@@ -65,7 +65,11 @@ func (m *Machine) Logouts(l *session.Login, now session.Time) (session.Logouts, 
 	if err != nil {
 		return session.Logouts{}, session.Index{}, err
 	}
-	logouts := session.Logouts{Everywhere: a.NotBefore}
+	cutoff, err := readCutoff(l.TenantID, m.table.Get)
+	if err != nil {
+		return session.Logouts{}, session.Index{}, err
+	}
+	logouts := session.Logouts{Everywhere: max(a.NotBefore, cutoff)}
 	raw, there, seen, err := m.Get(format.LogoutKey(l.Issuer, l.SID, l.Subject))
 	if err != nil || !there {
 		return logouts, seen.Index, err

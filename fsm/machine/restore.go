@@ -100,7 +100,7 @@ func (e *entry) restoreChunk(env *format.Envelope) format.Reply {
 	case !ok:
 		return refuseError(errChunkAhead)
 	}
-	things, ok := decodeChunk(body.Pairs)
+	things, ok := decodeChunk(body.Pairs, e.meta.Level())
 	if !ok {
 		return refuseError(errChunkContent)
 	}
@@ -114,6 +114,8 @@ func (e *entry) restoreChunk(env *format.Envelope) format.Reply {
 			e.restoreItem(thing.item, at.Mode, &at.Applied)
 		case thing.account != nil:
 			e.restoreNotBefore(thing.user, thing.account)
+		case thing.cutoff != 0:
+			e.raiseCutoff(thing.tenant, min(thing.cutoff, e.now))
 		case thing.ended != nil:
 			e.restoreEnded(thing.scope, thing.ended)
 		case thing.document != nil:
@@ -148,7 +150,7 @@ func (e *entry) restoreEnd(env *format.Envelope) format.Reply {
 	return format.Reply{}
 }
 
-// chunkItem is one decoded pair of a chunk: a session, an item, the record about a user,
+// chunkItem is one decoded pair of a chunk: a session, an item, the record about a user, a cutoff,
 // the record that an identity provider has ended a login, a document, or an entry of the audit
 // trail. The fields for the others are empty.
 type chunkItem struct {
@@ -156,6 +158,8 @@ type chunkItem struct {
 	item     *storedItem // the archived item
 	account  *format.Account
 	user     string
+	cutoff   session.Time
+	tenant   string
 	ended    *format.IdempotencyRecord
 	scope    [32]byte
 	document *session.Document
@@ -165,14 +169,15 @@ type chunkItem struct {
 // decodeChunk decodes all pairs of a chunk before any of them is applied. ok is false if
 // one is malformed. The proposing node has already checked the archive more strictly with
 // format.ReadArchive.
-func decodeChunk(pairs [][]byte) (things []chunkItem, ok bool) {
+func decodeChunk(pairs [][]byte, level uint16) (things []chunkItem, ok bool) {
 	if len(pairs)%2 != 0 {
 		return nil, false
 	}
 	things = make([]chunkItem, len(pairs)/2)
 	for i := range things {
 		key, value := pairs[2*i], pairs[2*i+1]
-		if len(key) < 2 {
+		isCutoff := len(key) > 0 && key[0] == format.PrefixCutoff && level >= format.LevelAccess
+		if len(key) < 2 && !isCutoff {
 			return nil, false
 		}
 		var err error
@@ -206,7 +211,11 @@ func decodeChunk(pairs [][]byte) (things []chunkItem, ok bool) {
 			a, err = format.DecodeArchivedAudit(key, value)
 			t.audit = &a
 		default:
-			return nil, false
+			if !isCutoff {
+				return nil, false
+			}
+			t.tenant = string(key[1:])
+			t.cutoff, err = format.DecodeCutoff(value)
 		}
 		if err != nil {
 			return nil, false
@@ -254,6 +263,7 @@ func (e *entry) insertArchived(rec *format.SessionRecord, n *session.RestoreCoun
 	switch {
 	case !rec.LiveAt(e.now),
 		rec.Impersonated(),
+		begun <= e.cutoff(rec.TenantID),
 		rec.UserID != "" && a.NotBefore != 0 && begun <= a.NotBefore,
 		rec.UserID != "" && a.Live >= maxUserSessions,
 		ended != 0 && (begun <= ended || !e.reached(format.LevelDeferred)):

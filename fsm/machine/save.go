@@ -102,7 +102,8 @@ func eachPair(ctx context.Context, state *storage.Export, prefix []byte, fn func
 // Pending bulk changes are applied to each session, and the counts are corrected
 // accordingly.
 type archiveFilter struct {
-	ops *format.Operations
+	ops   *format.Operations
+	level uint16
 
 	// The counts in the table may still include sessions, users and items that pending
 	// bulk changes have ended or deleted. These fields say how many.
@@ -112,6 +113,14 @@ type archiveFilter struct {
 }
 
 func newArchiveFilter(ctx context.Context, state *storage.Export) (k archiveFilter, err error) {
+	err = eachPair(ctx, state, format.MetaStateKey, func(_, value []byte) error {
+		m, err := format.DecodeMeta(value)
+		k.level = m.Level()
+		return err
+	})
+	if err != nil {
+		return k, err
+	}
 	var all []*format.Operation
 	err = eachPair(ctx, state, []byte{format.PrefixOperation}, func(key, value []byte) error {
 		o, err := format.DecodeOperation(format.OperationNumber(key), value)
@@ -169,8 +178,10 @@ func (k *archiveFilter) apply(key, value []byte) ([]byte, error) {
 		case string(format.MetaBlindingKey):
 			return value, nil
 		}
-	case format.PrefixEvent, format.PrefixDocument, format.PrefixAudit:
+	case format.PrefixEvent, format.PrefixDocument, format.PrefixAudit, format.PrefixCutoff:
 		return value, nil
+	case format.PrefixStoredKey:
+		return k.revokedKey(key, value)
 	case format.PrefixAccount:
 		return k.account(string(key[1:]), value)
 	case format.PrefixItem:
@@ -190,6 +201,18 @@ func (k *archiveFilter) apply(key, value []byte) ([]byte, error) {
 		}
 	}
 	return nil, nil
+}
+
+// revokedKey leaves out valid keys, because a restore must not admit the operators of another cluster.
+func (k *archiveFilter) revokedKey(key, value []byte) ([]byte, error) {
+	if k.level < format.LevelAccess || len(key) == len(format.InformedKey) {
+		return nil, nil
+	}
+	_, stored, err := format.ParseStoredKey(key, value)
+	if err != nil || stored.Revoked == 0 {
+		return nil, err
+	}
+	return value, nil
 }
 
 func (k *archiveFilter) meta(value []byte) ([]byte, error) {

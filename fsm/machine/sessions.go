@@ -19,7 +19,10 @@ func (e *entry) session(id session.ID) (format.SessionRecord, bool) {
 	if !ok || !e.m.ops.Any() {
 		return h, ok
 	}
-	return e.applyPending(h)
+	if h, ok = e.applyPending(h); ok && h.Impersonated() && e.endedWithStaff(&h) {
+		return format.SessionRecord{}, false
+	}
+	return h, ok
 }
 
 // stored reads a session as it is in the table, without applying pending bulk changes. No
@@ -233,6 +236,7 @@ func (e *entry) event(what session.EventType, rec *format.SessionRecord, reason 
 	if what != session.EventExpired { // a command only notices an expiry
 		added.Key = e.actingKey
 	}
+	e.meta.MassEvents += mass(&added)
 	if inHistory(e.meta, &added) {
 		e.addToHistory(&added, &rec.Device)
 	}

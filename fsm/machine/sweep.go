@@ -38,7 +38,7 @@ func (e *entry) sweep(env *format.Envelope) format.Reply {
 		e.dropEvents(limit, time.Duration(body.EventMillis)*time.Millisecond, body.EventCount),
 		e.dropHistory(min(limit, maxHistoryDropped)),
 		e.dropTaken(limit),
-		e.rewritePending(limit),
+		e.rewritePending(limit, body.Hold),
 	} {
 		more = more || other
 	}
@@ -210,20 +210,19 @@ func (e *entry) dropEvents(limit int, age time.Duration, keep uint64) (more bool
 	pairs := e.scan(format.EventKey(e.meta.EventFloor), format.PrefixEnd([]byte{format.PrefixEvent}), limit)
 	for _, p := range pairs {
 		id := format.ParseEventKey(p.key)
-		ev, err := format.DecodeEvent(id, p.value)
-		if err != nil {
-			panic(fmt.Sprintf("fsm: %v", err))
-		}
-		if e.meta.Events <= keep && e.now < ev.Time.Add(age) {
+		ev := decodeEvent(id, p.value)
+		if e.meta.Events-e.meta.MassEvents <= keep && e.now < ev.Time.Add(age) {
 			e.meta.EventFloor = id
 			return false
 		}
 		if inHistory(e.meta, &ev) {
 			e.meta.OldHistory++
+			e.meta.OldMassEvents += mass(&ev)
 		} else {
 			e.remove(p.key, p.value)
 		}
 		e.meta.Events--
+		e.meta.MassEvents -= mass(&ev)
 		e.meta.EventFloor = session.EventID{Index: id.Index, Ordinal: id.Ordinal + 1}
 	}
 	return len(pairs) == limit
@@ -260,7 +259,7 @@ func (m *Machine) SweepDue(now session.Time, b *format.SweepBody) (yes bool, err
 		if yes, err = v.historyDue(now, m.Limits.OldHistory); yes || err != nil {
 			return err
 		}
-		if yes = v.Meta.Events > b.EventCount || v.Meta.Idempotencies > b.IdempotencyKeys; yes || v.Meta.Events == 0 {
+		if yes = v.Meta.Events-v.Meta.MassEvents > b.EventCount || v.Meta.Idempotencies > b.IdempotencyKeys; yes || v.Meta.Events == 0 {
 			return nil
 		}
 		return v.Scan(format.EventKey(v.Meta.EventFloor), format.PrefixEnd([]byte{format.PrefixEvent}), func(key, value []byte) bool {

@@ -180,20 +180,25 @@ func (c *valueChange) store() {
 // later entries remove them from the table. The count of the reply is their number.
 func (e *entry) flushValues(env *format.Envelope) format.Reply {
 	b := bodyOf[format.FlushValuesBody](e, env)
-	prefix := format.ValuePrefix(b.Namespace)
-	if len(e.scan(prefix, format.PrefixEnd(prefix), 1)) == 0 {
-		return format.Reply{}
+	return countReply(e.emptyNamespace(b.Namespace))
+}
+
+// emptyNamespace deletes all items of a namespace, and returns how many of them were values.
+func (e *entry) emptyNamespace(namespace string) (values uint64) {
+	prefix := format.ValuePrefix(namespace)
+	if len(e.scanKeys(prefix, format.PrefixEnd(prefix), 1)) == 0 {
+		return 0
 	}
 	for _, o := range e.m.ops.All() {
-		if o.Kind == format.OperationDelete && o.Owner == "" && o.Namespace == b.Namespace && o.Until == 0 {
+		if o.Kind == format.OperationDelete && o.Owner == "" && o.Namespace == namespace && o.Until == 0 {
 			e.dropOperation(o) // the new bulk change includes it
 		}
 	}
-	e.beginOperation(format.Operation{Kind: format.OperationDelete, Scope: format.Scope{Namespace: b.Namespace}, Version: e.nextItemVersion()})
-	count := e.valueCount(b.Namespace)
-	p := countReply(count.n)
+	e.beginOperation(format.Operation{Kind: format.OperationDelete, Scope: format.Scope{Namespace: namespace}, Version: e.nextItemVersion()})
+	count := e.valueCount(namespace)
+	values = count.n
 	count.set(0)
-	return p
+	return values
 }
 
 // valueCount is the number of values in one namespace. It includes expired values that no

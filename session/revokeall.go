@@ -1,0 +1,74 @@
+package session
+
+// Selection selects sessions by their tenant and the time of their creation. The zero value selects all sessions.
+type Selection struct {
+	TenantID string
+	// CreatedAfter is included and CreatedBefore is not. Zero means no limit.
+	CreatedAfter, CreatedBefore Time
+}
+
+// Covers reports whether the selection includes a session.
+func (s Selection) Covers(x *Session) bool {
+	return (s.TenantID == "" || s.TenantID == x.TenantID) && x.CreatedAt >= s.CreatedAfter && (s.CreatedBefore == 0 || x.CreatedAt < s.CreatedBefore)
+}
+
+// Namespaces names namespaces of items, and of values of the Redis port.
+type Namespaces struct {
+	Items, Redis []string
+}
+
+// MaxNamespaces limits the namespaces of each kind that RevokeAll empties or reports.
+const MaxNamespaces = 1000
+
+// RevokeAll asks to end the selected sessions of all users. Whatever the times in the selection, it also invalidates all
+// existing login JWTs, or those of the selected tenant.
+type RevokeAll struct {
+	Selection
+	Empty  Namespaces // to empty in the same step, because frameworks keep their own sessions there
+	DryRun bool       // only count
+}
+
+// Validate returns ErrInvalidRequest if the request can't mean what the operator wants.
+func (r *RevokeAll) Validate() error {
+	if r.CreatedBefore != 0 && r.CreatedBefore <= r.CreatedAfter {
+		return ErrInvalidRequest.With("no session can be created after %s and before %s: swap the times", r.CreatedAfter, r.CreatedBefore)
+	}
+	for _, names := range [][]string{r.Empty.Items, r.Empty.Redis} {
+		if len(names) > MaxNamespaces {
+			return ErrInvalidRequest.With("%d namespaces are too many: the limit is %d", len(names), MaxNamespaces)
+		}
+		for _, name := range names {
+			if err := ValidNamespace(name); err != nil {
+				return err
+			}
+		}
+	}
+	return ValidTenantID(r.TenantID)
+}
+
+// RevokedAll is the result of RevokeAll.
+type RevokedAll struct {
+	Outcome      // Count is the number of sessions shortly before they ended
+	Exact   bool // false if there was no time to count them all, so that Count is too low
+	// Emptied lists the namespaces in RevokeAll.Empty that held anything, and Untouched all other namespaces.
+	Emptied, Untouched Namespaces
+}
+
+// EraseUser asks to delete a person's sessions, items, events, and login history.
+type EraseUser struct {
+	UserID string
+	Owners []string // the person's other IDs as an owner of items
+	DryRun bool     // only count
+}
+
+// MaxErasedOwners limits EraseUser.Owners.
+const MaxErasedOwners = 16
+
+// Erased counts what EraseUser has deleted.
+type Erased struct {
+	Sessions, Items, Events int
+	Tenants                 []string // of those sessions and events, sorted
+	// Done is false if time ran out. The same request then continues.
+	Done  bool
+	Index Index
+}
