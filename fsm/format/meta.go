@@ -80,7 +80,7 @@ func (m *Meta) fields(f *form) {
 	f.uint(21, &m.LastAudit)
 	f.uint(22, &m.JournalLevelAt)
 	// A map has at most 23 fields, so the last one is another map.
-	if more, ok := f.open(23, m.HistorySince != 0); ok {
+	if more, ok := f.open(23, m.HistorySince != 0 || m.MassEvents != 0); ok {
 		more.uint(1, &m.OldHistory)
 		more.time(2, &m.HistorySince)
 		more.uint(3, &m.OldAudits)
