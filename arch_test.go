@@ -25,6 +25,7 @@ const module = "github.com/holdfastdb/holdfast/"
 var allowedImports = map[string][]string{
 	"session":     nil,
 	spelling:      nil,
+	durations:     nil,
 	"storage":     {durable, boltfile, crashpoint},
 	"snapshot":    {crashpoint},
 	crashpoint:    nil,
@@ -37,7 +38,7 @@ var allowedImports = map[string][]string{
 	"fsm":         {machine, format, "session", spelling, "snapshot", durable},
 	machine:       {format, "session", "storage", "snapshot"},
 	format:        {"session", "snapshot"},
-	"api":         {"session", spelling, documents, webhooks, device, httpconn, clusterStatus, durable, textfile},
+	"api":         {"session", spelling, durations, documents, webhooks, device, httpconn, clusterStatus, durable, textfile},
 	"api/redis":   {"session", "api/resp"},
 	"api/resp":    nil, // the protocol of Redis; independent of its commands
 	httpconn:      nil,
@@ -61,7 +62,7 @@ var allowedImports = map[string][]string{
 	},
 	internal + "output":    nil,
 	internal + "lifecycle": nil,
-	internal + "settings":  {textfile},
+	internal + "settings":  {textfile, durations},
 	internal + "remote":    {"session", "api", "cluster", internal + "output", internal + "settings"},
 	internal + "datadir":   {"cluster", machine, "storage", boltfile, durable, textfile, internal + "output"},
 	internal + "health":    {clusterStatus, webhooks, textfile, internal + "output"},
@@ -87,7 +88,7 @@ var allowedImports = map[string][]string{
 	},
 	internal + "devcluster": {"api", "cmd/child", "cmd/load", internal + "datadir", internal + "remote", internal + "output", internal + "lifecycle", internal + "settings"},
 	internal + "archive":    {"api", format, "snapshot", durable, internal + "backup", internal + "datadir", internal + "remote", internal + "output"},
-	internal + "sessionops": {"session", spelling, textfile, internal + "remote", internal + "output", internal + "lifecycle", internal + "settings"},
+	internal + "sessionops": {"session", "api", spelling, textfile, internal + "remote", internal + "output", internal + "lifecycle", internal + "settings"},
 	internal + "clusterops": {
 		"api", webhooks, "cluster", clusterStatus, internal + "health", internal + "sessionops", internal + "remote", internal + "output", internal + "lifecycle",
 		internal + "settings",
@@ -119,6 +120,7 @@ var allowedInTests = map[string][]string{
 var testHelpers = []string{"scripts", testkit, nodetest, simnet}
 
 const (
+	durations     = "session/duration"
 	spelling      = "session/spelling"      // finds ids that look like another one; no stored value depends on it
 	machine       = "fsm/machine"           // applies the log; does not know the settings of a node
 	format        = "fsm/format"            // commands and stored values as bytes

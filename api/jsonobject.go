@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/holdfastdb/holdfast/session"
+	"github.com/holdfastdb/holdfast/session/duration"
 )
 
 func isNull(value json.RawMessage) bool { return string(value) == "null" }
@@ -76,9 +77,9 @@ func readDuration(name string, value json.RawMessage, into *time.Duration) error
 	}
 	written := ""
 	wrongType := json.Unmarshal(value, &written)
-	d, err := time.ParseDuration(written)
+	d, err := duration.Parse(written)
 	if wrongType != nil || err != nil || d <= 0 {
-		return session.ErrInvalidRequest.With("the member %q must be a duration greater than zero, such as \"24h\" or \"30m\"", name)
+		return session.ErrInvalidRequest.With("the member %q must be a duration greater than zero, such as \"30m\", \"24h\", or \"30d\"", name)
 	}
 	*into = d
 	return nil

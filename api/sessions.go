@@ -43,6 +43,10 @@ type Sessions interface {
 	// RevokeUser ends all sessions of a user and invalidates the user's existing login JWTs. For a caller that is limited
 	// to a tenant, it ends only the sessions of that tenant.
 	RevokeUser(ctx context.Context, r session.RevokeUser) (session.Outcome, error)
+	// RevokeAll ends the selected sessions of all users, and EraseUser deletes what is stored about a person. Neither checks the
+	// caller's rights.
+	RevokeAll(ctx context.Context, r session.RevokeAll) (session.RevokedAll, error)
+	EraseUser(ctx context.Context, e session.EraseUser) (session.Erased, error)
 	// RevokeLogin ends the sessions of one login at an identity provider. Repeating a logout token changes nothing.
 	// Reusing its id for another logout returns session.ErrIdempotencyConflict. Without a majority, the node saves the
 	// logout, ends the sessions later, and returns session.ErrLogoutSaved.

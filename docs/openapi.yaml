@@ -1571,6 +1571,98 @@ paths:
                   url: {type: string, format: uri}
                   expires_at: {type: string, format: date-time}
         default: {$ref: "#/components/responses/Problem"}
+  /cluster/sessions/revoke-all/:
+    post:
+      operationId: revokeAllSessions
+      summary: Log everyone out.
+      description: |
+        Needs an operator key and feature level 6. Ends all sessions, or those of one tenant or time, with one write and one
+        audit entry. Like "log out everywhere", it responds once no node accepts the sessions. Their `revoked` events follow at
+        the pace of the webhooks, and counts include the sessions until then.
+
+        Whatever the time window, earlier login JWTs (the tenant's, with `tenant_id`) can't create sessions afterward.
+        Short-lived JWTs last until they expire.
+
+        Sessions that frameworks keep in items or Redis values don't end. The response names those namespaces, and
+        `empty_items` and `empty_redis` empty them completely, whatever the tenant and the time window.
+      security: [{bearer: []}]
+      parameters:
+        - {$ref: "#/components/parameters/DryRun"}
+      requestBody:
+        content:
+          application/json:
+            schema:
+              type: object
+              additionalProperties: false
+              properties:
+                tenant_id: {type: string, minLength: 1}
+                created_after: {type: string, examples: ["2026-12-24T18:00Z"], description: Includes this time. It needs a time zone.}
+                created_before: {type: string, examples: ["2026-12-25T09:00Z"], description: Excludes this time. It needs a time zone.}
+                empty_items: {type: [array, "null"], maxItems: 1000, items: {type: string}, description: Namespaces of items.}
+                empty_redis: {type: [array, "null"], maxItems: 1000, items: {type: string}, description: Namespaces of Redis values.}
+      responses:
+        "200":
+          description: What has ended, or would end.
+          headers:
+            Holdfast-Index: {$ref: "#/components/headers/Index"}
+            Holdfast-Node: {$ref: "#/components/headers/Node"}
+            Holdfast-Request-ID: {$ref: "#/components/headers/RequestID"}
+          content:
+            application/json:
+              schema:
+                type: object
+                required: [revoked, exact, index, emptied, untouched]
+                additionalProperties: false
+                properties:
+                  revoked: {type: integer, minimum: 0, description: The number of sessions shortly before they ended.}
+                  exact: {type: boolean, description: "False if there was no time to count them all, so that `revoked` is too low."}
+                  index: {type: integer, minimum: 0}
+                  emptied: {$ref: "#/components/schemas/Namespaces"}
+                  untouched: {$ref: "#/components/schemas/Namespaces"}
+                  missing: {type: array, items: {type: string}, description: "Only after 14 seconds: nodes that may still accept the sessions, for at most `max_staleness`."}
+        default: {$ref: "#/components/responses/Problem"}
+  /cluster/users/erase/:
+    post:
+      operationId: eraseUser
+      summary: Erase a person's sessions, items, events, and login history.
+      description: |
+        Needs an operator key and feature level 6. Logs the user out everywhere, in all tenants, and deletes the items that the
+        user owns in all namespaces. Only the time of the logout stays. If `done` is false, repeat the request.
+      security: [{bearer: []}]
+      parameters:
+        - {$ref: "#/components/parameters/DryRun"}
+      requestBody:
+        required: true
+        content:
+          application/json:
+            schema:
+              type: object
+              required: [user_id]
+              additionalProperties: false
+              properties:
+                user_id: {type: string, maxLength: 256}
+                owners: {type: [array, "null"], maxItems: 16, items: {type: string}, description: The person's other IDs as an owner of items.}
+      responses:
+        "200":
+          description: What this request has deleted, or would delete.
+          headers:
+            Holdfast-Index: {$ref: "#/components/headers/Index"}
+            Holdfast-Node: {$ref: "#/components/headers/Node"}
+            Holdfast-Request-ID: {$ref: "#/components/headers/RequestID"}
+          content:
+            application/json:
+              schema:
+                type: object
+                required: [sessions, items, events, tenants, done]
+                additionalProperties: false
+                properties:
+                  sessions: {type: integer, minimum: 0}
+                  items: {type: integer, minimum: 0}
+                  events: {type: integer, minimum: 0}
+                  tenants: {type: array, items: {type: string}, description: The tenants of these sessions and events.}
+                  done: {type: boolean}
+                  missing: {type: array, items: {type: string}, description: "Only after 14 seconds: nodes that may still accept the sessions, for at most `max_staleness`."}
+        default: {$ref: "#/components/responses/Problem"}
   /cluster/sweep/:
     post:
       operationId: sweep
@@ -2392,6 +2484,13 @@ components:
         application/problem+json:
           schema: {$ref: "#/components/schemas/Problem"}
   schemas:
+    Namespaces:
+      type: object
+      required: [items, redis]
+      additionalProperties: false
+      properties:
+        items: {type: array, items: {type: string}}
+        redis: {type: array, items: {type: string}}
     Key:
       type: object
       required: [name, role, sha256, created, source]
@@ -2569,7 +2668,7 @@ components:
         user_id: {type: [string, "null"], maxLength: 256}
         tenant_id: {type: [string, "null"], maxLength: 256}
         data: {type: [object, "null"], description: "At most 64 KiB as canonical JSON; {} by default."}
-        idle_timeout: {type: [string, "null"], examples: ["30m"]}
+        idle_timeout: {type: [string, "null"], examples: ["30m", "30d"]}
         absolute_timeout: {type: [string, "null"], examples: ["24h"]}
         auth:
           description: How and when the user authenticated. It is not checked.

@@ -1,6 +1,10 @@
 package session
 
-import "time"
+import (
+	"fmt"
+	"strings"
+	"time"
+)
 
 // Time is a time in milliseconds since the Unix epoch. It comes from the timestamps of
 // log entries, which are the same on all nodes. Compare two times with < and ==.
@@ -35,4 +39,16 @@ func (t Time) String() string { return string(t.AppendRFC3339(nil)) }
 // MarshalJSON returns the form of AppendRFC3339 as a JSON string.
 func (t Time) MarshalJSON() ([]byte, error) {
 	return append(t.AppendRFC3339([]byte{'"'}), '"'), nil
+}
+
+// ParseTime parses a time that a person has written: RFC 3339, with or without the seconds, and with a T or a space before the
+// hour. The time zone is required, because a guess could be wrong by hours.
+func ParseTime(text string) (Time, error) {
+	normal := strings.Replace(strings.ToUpper(strings.TrimSpace(text)), " ", "T", 1)
+	for _, layout := range []string{time.RFC3339, "2006-01-02T15:04Z07:00", "2006-01-02T15:04:05Z0700", "2006-01-02T15:04Z0700"} {
+		if at, err := time.Parse(layout, normal); err == nil && FromStd(at) > 0 {
+			return FromStd(at), nil
+		}
+	}
+	return 0, fmt.Errorf("%.64q is not a time with a zone, after 1970: write it as 2026-12-24T18:00Z or 2026-12-24T19:00+01:00", text)
 }

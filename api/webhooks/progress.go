@@ -18,6 +18,8 @@ type workerState struct {
 	waiting atomic.Int64 // users whose events wait
 	oldest  atomic.Int64 // time of the oldest event that waits, in Unix milliseconds; 0 if there is none
 	down    atomic.Bool
+	// behind is set while the worker has events left to read, unless its receiver is down.
+	behind atomic.Bool
 }
 
 // load continues from the stored progress.

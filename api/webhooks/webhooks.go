@@ -299,6 +299,18 @@ func (e *Engine) Figures() Figures {
 	return f
 }
 
+// Behind reports whether a webhook with a working receiver has events left to read.
+func (e *Engine) Behind() bool {
+	e.mu.Lock()
+	defer e.mu.Unlock()
+	for _, r := range e.workers {
+		if r.state.behind.Load() {
+			return true
+		}
+	}
+	return false
+}
+
 // PrepareKeyRemoval makes sure that the secrets can be read after a cluster key was removed. The argument holds the keys
 // for secrets that remain. If it returns an error, the old key must not be removed yet.
 func (e *Engine) PrepareKeyRemoval(remaining [][]byte) error {

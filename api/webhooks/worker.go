@@ -100,6 +100,7 @@ func (w *worker) run(ctx context.Context) (err error) {
 				break
 			}
 		}
+		w.state.behind.Store(!w.caughtUp && !w.health.down())
 		pause := w.interval
 		if !w.caughtUp && w.hasRoom() {
 			pause = 0 // there are further events to read

@@ -59,7 +59,7 @@ func (n *newSession) timeouts() error {
 	n.absolute = 24 * time.Hour
 	for text, into := range map[string]*time.Duration{n.AbsoluteTimeout: &n.absolute, n.IdleTimeout: &n.idle} {
 		if text != "" {
-			d, err := time.ParseDuration(text)
+			d, err := parseDuration(text)
 			if err != nil || d <= 0 {
 				return invalid(`%q is not a duration such as "30m" or "24h"`, text)
 			}

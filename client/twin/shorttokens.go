@@ -56,7 +56,7 @@ func (c *call) createShortToken() (reply, error) {
 	}
 	lifetime := 5 * time.Minute
 	if want.Lifetime != "" {
-		if lifetime, err = time.ParseDuration(want.Lifetime); err != nil || lifetime < 10*time.Second || lifetime > 10*time.Minute {
+		if lifetime, err = parseDuration(want.Lifetime); err != nil || lifetime < 10*time.Second || lifetime > 10*time.Minute {
 			return reply{}, invalid(`the member "lifetime" must be a duration from 10s to 10m`)
 		}
 	}

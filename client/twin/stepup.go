@@ -112,7 +112,7 @@ func (c *call) impersonate() (reply, error) {
 	}
 	lifetime := longestImpersonation
 	if want.Lifetime != "" {
-		if lifetime, err = time.ParseDuration(want.Lifetime); err != nil || lifetime <= 0 || lifetime > longestImpersonation {
+		if lifetime, err = parseDuration(want.Lifetime); err != nil || lifetime <= 0 || lifetime > longestImpersonation {
 			return reply{}, invalid(`the member "lifetime" must be a duration of at most 1h`)
 		}
 	}

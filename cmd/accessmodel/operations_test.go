@@ -118,6 +118,8 @@ var adminOperations = func() (all []*operation) {
 		{"removeNode", "DELETE /cluster/nodes/n9/", "", admins},
 		{"transferLeadership", "POST /cluster/transfer-leadership/", `{"to":"n9"}`, admins},
 		{"rotateClusterKey", "POST /cluster/key/nothing/", "", operators},
+		{"revokeAllSessions", "POST /cluster/sessions/revoke-all/?dry_run", "", admins},
+		{"eraseUser", "POST /cluster/users/erase/", `{"user_id":"nobody"}`, admins},
 		{"sweep", "POST /cluster/sweep/", "", operators},
 		{"saveSnapshot", "GET /cluster/snapshot/", "", admins},
 		{"restoreSnapshot", "PUT /cluster/snapshot/", "no archive", operators},
@@ -154,6 +156,7 @@ var adminOperations = func() (all []*operation) {
 var otherOperations = []*operation{
 	{id: "createKey", line: "POST /cluster/keys/", body: "{new key}", alone: operators, ignoresToken: true, rule: createKey},
 	{id: "revokeKey", line: "DELETE /cluster/keys/{victim}/?force=true", alone: admins, ignoresToken: true, rule: revokeKey},
+	{id: "revokeAllSessions", line: "POST /cluster/sessions/revoke-all/", body: `{"tenant_id":"{some tenant}"}`, alone: admins, ignoresToken: true, rule: logOutTenant},
 	{id: "createConsoleLink", line: "POST /login/links/", alone: operator | support, ignoresToken: true},
 	{id: "consoleLink", line: "POST /login/links/", alone: operator | support, ignoresToken: true},
 	{id: "consoleLogin", line: "POST /login", body: "key={key}", alone: operator | support, ignoresToken: true, needsNoLeader: true, rule: consoleLogin},
@@ -336,6 +339,14 @@ func logOutOthers(m *model, r *request, lag time.Duration) (verdict, effect) {
 	reached, _ := reachTarget(m, r, lag)
 	v, e := logOutEverywhere(m, r.caller, r.someone(), r.target)
 	return min(v, reached, onlyIf(r.target.user == r.someone())), e
+}
+
+func logOutTenant(m *model, r *request, _ time.Duration) (verdict, effect) {
+	return yes, effect{
+		ends:       filter(m.sessions, func(s *session) bool { return s.tenant == r.someTenant() }),
+		revokes:    m.livesOf(func(l *login) bool { return l.tenant == r.someTenant() }),
+		everywhere: true,
+	}
 }
 
 func reachTarget(_ *model, r *request, lag time.Duration) (verdict, effect) {

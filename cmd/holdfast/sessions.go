@@ -19,7 +19,8 @@ import (
 
 func (p *program) sessionsGroup() *cobra.Command {
 	cmd := p.group("sessions", "list, show, count and revoke sessions, and their history")
-	cmd.AddCommand(p.sessionsListVerb(), p.sessionsGetVerb(), p.sessionsHistoryVerb(), p.sessionsRevokeVerb(), p.sessionsRevokeUserVerb(), p.sessionsStatsVerb())
+	cmd.AddCommand(p.sessionsListVerb(), p.sessionsGetVerb(), p.sessionsHistoryVerb(), p.sessionsRevokeVerb(), p.sessionsRevokeUserVerb(),
+		p.sessionsRevokeAllVerb(), p.sessionsEraseUserVerb(), p.sessionsStatsVerb())
 	cmd.SetFlagErrorFunc(func(_ *cobra.Command, err error) error {
 		return &usageError{faults: []error{fmt.Errorf(`%w: flags follow the verb, as in "holdfast sessions list --user-id ada"`, err)}}
 	})
@@ -56,7 +57,10 @@ func (p *program) sessionsListVerb() *cobra.Command {
 			}
 			switch {
 			case len(args) == 1 && args[0] != "" && tenant == "":
-				user = args[0]
+				var err error
+				if user, err = sessionops.ReadUser(args[0], os.Stdin); err != nil {
+					return err
+				}
 			case len(args) > 0 || tenant == "" && len(filter) == 0:
 				return &usageError{faults: []error{errors.New(`one user or one tenant is required, or an address, device or label: "holdfast sessions list USER", "holdfast sessions list --tenant-id TENANT" or "holdfast sessions list --address 192.0.2.1"`)}}
 			}
@@ -83,7 +87,11 @@ func (p *program) sessionsHistoryVerb() *cobra.Command {
 		use: "history USER", short: "list the logins of a user, their ends and refused logins, newest first (service or support key)", args: 1,
 		flags: r.Flags, check: r.Check,
 		run: func(ctx context.Context, args []string) error {
-			return sessionops.History(ctx, r, p.console(), args[0])
+			user, err := sessionops.ReadUser(args[0], os.Stdin)
+			if err != nil {
+				return err
+			}
+			return sessionops.History(ctx, r, p.console(), user)
 		},
 	})
 }
@@ -122,14 +130,50 @@ func (p *program) sessionsRevokeUserVerb() *cobra.Command {
 	return p.command(verb{
 		use: "revoke-user USER", short: "end all sessions of a user, and refuse login JWTs issued before (service or support key)", args: 1,
 		long: "Ends all sessions of a user. The id is compared exactly. If the user has no session, and another user's id differs only in\n" +
-			"case, accents or blanks, the command names that user and ends with exit code 1. Without such a user the exit code is 0.",
+			"case, accents or blanks, the command names that user and ends with exit code 1. Without such a user the exit code is 0.\n" +
+			"With - as USER, the user IDs are read from standard input, one per line.",
 		flags: func(f *settings.Flags) {
 			r.Flags(f)
 			f.BoolVar(&wait, "wait", false, "wait until every node has applied it, list these nodes, and fail if one is missing")
 		},
 		check: r.Check,
 		run: func(ctx context.Context, args []string) error {
-			return sessionops.RevokeUser(ctx, r, p.console(), args[0], wait)
+			users, err := sessionops.ReadUsers(args[0], os.Stdin)
+			if err != nil {
+				return err
+			}
+			return sessionops.RevokeUsers(ctx, r, p.console(), users, wait)
+		},
+	})
+}
+
+func (p *program) sessionsRevokeAllVerb() *cobra.Command {
+	a := &sessionops.RevokeAll{}
+	return p.command(verb{
+		use: "revoke-all", short: "log everyone out, or one tenant, or the sessions of some hours (operator key)",
+		long: "Shows how many sessions would end, asks for confirmation, and ends them all at once. It returns when no node accepts\n" +
+			"them. Whatever the time window, earlier login JWTs (the tenant's, with --tenant-id) can't create sessions afterward.\n" +
+			"Short-lived JWTs last until they expire.\n\n" +
+			"Sessions that frameworks keep in items or Redis values don't end. The command names those namespaces, and empties\n" +
+			"the ones in --empty-items and --empty-redis.",
+		flags: a.Flags, check: a.Check, interruptible: true,
+		run: func(ctx context.Context, _ []string) error { return a.Run(ctx, p.console()) },
+	})
+}
+
+func (p *program) sessionsEraseUserVerb() *cobra.Command {
+	e := &sessionops.EraseUser{}
+	return p.command(verb{
+		use: "erase-user USER", short: "delete a person's sessions, items, events, and login history (operator key)", args: 1,
+		long: "Logs a user out everywhere, in all tenants, and deletes the user's items, events, and login history. Then it prints which\n" +
+			"copies remain, and how to remove them. With - as USER, the user IDs are read from standard input, one per line.",
+		flags: e.Flags, check: e.Check, interruptible: true,
+		run: func(ctx context.Context, args []string) error {
+			users, err := sessionops.ReadUsers(args[0], os.Stdin)
+			if err != nil {
+				return err
+			}
+			return e.Run(ctx, p.console(), users)
 		},
 	})
 }

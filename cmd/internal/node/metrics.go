@@ -151,7 +151,7 @@ func (s *Server) exportFiles(to scrape) {
 }
 
 func (s *Server) exportWebhooks(to scrape) {
-	f := s.webhooks.Figures()
+	f := s.webhooks.Load().Figures()
 	to.gauge("webhooks_active", "Webhooks this node is delivering to.", float64(f.Webhooks))
 	to.gauge("webhooks_down", "Webhooks whose receiver is down, so all their events are waiting.", float64(f.Down))
 	to.gauge("webhooks_waiting_users", "Users with undelivered events.", float64(f.Waiting))

@@ -61,7 +61,7 @@ type Server struct {
 	sessions    *fsm.Sessions
 	keys        *credentials.Member
 	tokens      *tokens.Signer
-	webhooks    *webhooks.Engine
+	webhooks    atomic.Pointer[webhooks.Engine]
 	timeline    *timeline.Recorder
 	api         *api.Server
 	redis       *redis.Server   // nil without --redis-addr

@@ -186,6 +186,10 @@ func (s *Server) openSessions() (err error) {
 		DiskLow: s.disk.Low, SealKeys: s.node.SealKeys, MaxStreams: s.cfg.MaxStreams, Rand: rand.Reader, Logger: s.log.With("component", "sessions"),
 		LogoutsFile: filepath.Join(s.cfg.DataDir, "logouts.json"), OnOverwrite: s.notices.overwrite.recorder(s.log),
 		MaxIdempotencyKeys: s.sim.MaxIdempotencyKeys,
+		WebhooksBehind: func() bool {
+			hooks := s.webhooks.Load() // they need the sessions, so they're opened later
+			return hooks != nil && hooks.Behind()
+		},
 	}
 	if s.sessions, err = fsm.Open(cfg, s.node, s.machine); err != nil {
 		return err
@@ -213,14 +217,15 @@ func (s *Server) openWebhooks() error {
 	if err != nil {
 		return err
 	}
-	s.webhooks = webhooks.Open(webhooks.Config{
+	hooks := webhooks.Open(webhooks.Config{
 		Events: s.sessions, Documents: s.sessions, SealKeys: s.node.SealKeys, Leading: s.node.Leading, Cluster: s.machine.Cluster, Allow: allow,
 		Level:      func() uint16 { reached, _ := s.machine.Level(); return reached },
 		NamedAfter: s.machine.EventsNamedAfter, Logger: s.log.With("component", "webhooks"),
 	})
-	s.opened("webhooks", s.webhooks.Close)
+	s.webhooks.Store(hooks)
+	s.opened("webhooks", hooks.Close)
 	s.node.BeforeKeyRemoval(func(remaining [][]byte) error {
-		return errors.Join(s.sessions.PrepareKeyRemoval(remaining), s.webhooks.PrepareKeyRemoval(remaining))
+		return errors.Join(s.sessions.PrepareKeyRemoval(remaining), hooks.PrepareKeyRemoval(remaining))
 	})
 	return nil
 }
@@ -237,7 +242,7 @@ func (s *Server) openAPI() error {
 		cfg.Tracer = s.tracing
 	}
 	cfg.MetricsHandler = promhttp.HandlerFor(s.registry, promhttp.HandlerOpts{})
-	cfg.Archives, cfg.Tokens, cfg.Webhooks = backup.NewTransfers(s.backups(), s.sessions.Restore, s.table.Stats), s.tokens, s.webhooks
+	cfg.Archives, cfg.Tokens, cfg.Webhooks = backup.NewTransfers(s.backups(), s.sessions.Restore, s.table.Stats), s.tokens, s.webhooks.Load()
 	cfg.StoredKeys, cfg.RequestSecrets = s.sessions, s.node.RequestSecrets
 	cfg.KeyFiles = func(ctx context.Context) []api.KeyFile { return credentials.KeyFiles(ctx, s.node) }
 	s.openObserver()

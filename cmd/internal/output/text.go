@@ -3,6 +3,7 @@ package output
 import (
 	"errors"
 	"fmt"
+	"strconv"
 	"strings"
 	"time"
 )
@@ -38,6 +39,9 @@ func Plural(n int, word string) string {
 	}
 	return word + "s"
 }
+
+// Count returns a number with its noun, such as "1 session" or "2 sessions".
+func Count(n int, word string) string { return strconv.Itoa(n) + " " + Plural(n, word) }
 
 // Days formats a duration for people. From 48 hours on it returns whole days.
 func Days(d time.Duration) string {

@@ -17,7 +17,6 @@ import (
 // next one.
 func History(ctx context.Context, r *remote.Remote, c output.Console, user string) error {
 	list, table := &output.ListWriter{W: c.Out}, &output.TableWriter{W: c.Out, Header: []any{"time", "event", "reason", "device", "ip", "session"}}
-	user = CleanName(user)
 	query := url.Values{"user_id": {user}, "limit": {"1000"}}
 	for found := false; ; {
 		var page struct {

@@ -41,14 +41,10 @@ func ReadIDs(args []string, stdin io.Reader) (*GivenIDs, error) {
 	seen := make(map[session.ID]bool)
 	for _, arg := range args {
 		if arg == "-" {
-			raw, err := io.ReadAll(io.LimitReader(stdin, maxInputBytes+1))
-			if err == nil && len(raw) > maxInputBytes {
-				err = fmt.Errorf("more than %d bytes: split the ids into several calls", maxInputBytes)
+			var err error
+			if arg, err = readInput(stdin); err != nil {
+				return nil, err
 			}
-			if err != nil {
-				return nil, fmt.Errorf("standard input: %w", err)
-			}
-			arg = string(textfile.Decode(raw))
 		}
 		text, err := replaceJSON(arg)
 		if err != nil {
@@ -76,6 +72,50 @@ func ReadIDs(args []string, stdin io.Reader) (*GivenIDs, error) {
 		return nil, errors.New("no session id was given")
 	}
 	return given, nil
+}
+
+func readInput(stdin io.Reader) (string, error) {
+	raw, err := io.ReadAll(io.LimitReader(stdin, maxInputBytes+1))
+	if err == nil && len(raw) > maxInputBytes {
+		err = fmt.Errorf("more than %d bytes: split the ids into several calls", maxInputBytes)
+	}
+	if err != nil {
+		return "", fmt.Errorf("standard input: %w", err)
+	}
+	return string(textfile.Decode(raw)), nil
+}
+
+// ReadUsers returns the user ID in an argument. For "-", it returns those in stdin, one per line.
+func ReadUsers(arg string, stdin io.Reader) (users []string, err error) {
+	if arg != "-" {
+		return []string{CleanName(arg)}, nil
+	}
+	text, err := readInput(stdin)
+	if err != nil {
+		return nil, err
+	}
+	seen := make(map[string]bool)
+	for line := range strings.Lines(text) {
+		if user := CleanName(line); trimBlanks(user) != "" && !seen[user] {
+			seen[user], users = true, append(users, user)
+		}
+	}
+	if len(users) == 0 {
+		return nil, errors.New("nothing was done: standard input has no user ID")
+	}
+	return users, nil
+}
+
+// ReadUser is ReadUsers for a command that takes exactly one user.
+func ReadUser(arg string, stdin io.Reader) (string, error) {
+	users, err := ReadUsers(arg, stdin)
+	switch {
+	case err != nil:
+		return "", err
+	case len(users) > 1:
+		return "", fmt.Errorf("expected one user ID, got %d", len(users))
+	}
+	return users[0], nil
 }
 
 // replaceJSON replaces each JSON object and array in a text with the session ids in it.

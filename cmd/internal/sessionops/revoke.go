@@ -135,11 +135,37 @@ func revokeOne(ctx context.Context, r *remote.Remote, id session.ID, first *atom
 	return fmt.Errorf("%w: %w", errNoNode, output.OneLine(faults))
 }
 
-// RevokeUser ends all sessions of a user. It returns an error if the user has none and another user's id looks the same. If
+// RevokeUsers ends all sessions of one user after the other. It stops when no node can end sessions.
+func RevokeUsers(ctx context.Context, r *remote.Remote, c output.Console, users []string, wait bool) error {
+	if len(users) == 1 {
+		return revokeUser(ctx, r, c, users[0], wait)
+	}
+	var faults []error
+	for i, user := range users {
+		if r.Output != output.JSON {
+			fmt.Fprintf(c.Out, "%s: ", typed(user))
+		}
+		err := revokeUser(ctx, r, c, user, wait)
+		if unsent, ok := errors.AsType[unsentError](err); ok {
+			fmt.Fprintln(c.Err, "failed")
+			if refused, ok := errors.AsType[*remote.Refusal](unsent.error); !ok || refused.Status != http.StatusBadRequest {
+				return errors.Join(append(faults, fmt.Errorf("stopped at %s, with %s left: %w", typed(user), output.Count(len(users)-i, "user"), err))...)
+			}
+		}
+		faults = append(faults, err)
+	}
+	return errors.Join(faults...)
+}
+
+// unsentError is the error of a logout that no node has confirmed.
+type unsentError struct{ error }
+
+func (e unsentError) Unwrap() error { return e.error }
+
+// revokeUser ends all sessions of a user. It returns an error if the user has none and another user's id looks the same. If
 // wait is set, it also lists the nodes that already refuse these sessions, and returns an error if a node may still accept
 // them.
-func RevokeUser(ctx context.Context, r *remote.Remote, c output.Console, user string, wait bool) error {
-	user = CleanName(user)
+func revokeUser(ctx context.Context, r *remote.Remote, c output.Console, user string, wait bool) error {
 	path := "/api/sessions/invalidate-all/"
 	if wait {
 		path += "?wait=all"
@@ -151,7 +177,7 @@ func RevokeUser(ctx context.Context, r *remote.Remote, c output.Console, user st
 		Missing   []string `json:"missing"`
 	}
 	if err := r.Send(ctx, http.MethodPost, path, map[string]string{"user_id": user}, &done); err != nil {
-		return err
+		return unsentError{err}
 	}
 	if r.Output == output.JSON {
 		if err := output.WriteJSON(c.Out, done); err != nil {
@@ -171,7 +197,7 @@ func RevokeUser(ctx context.Context, r *remote.Remote, c output.Console, user st
 	}
 	switch {
 	case len(done.Missing) > 0:
-		return fmt.Errorf("not yet applied on: %s", output.Listed(done.Missing))
+		return stillAccepting(done.Missing)
 	case wait && len(done.AppliedOn) == 0:
 		return errors.New("the sessions were revoked, but no node confirmed that it has applied the change")
 	}

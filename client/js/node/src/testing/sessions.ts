@@ -285,17 +285,17 @@ function newToken(id: string): string {
   return `hfs_${id}.${secret.replace(/\+/g, "-").replace(/\//g, "_").replace(/=/g, "")}`;
 }
 
-const units: Record<string, number> = { ms: 1, s: 1000, m: minute, h: 60 * minute };
+const units: Record<string, number> = { ms: 1, s: 1000, m: minute, h: 60 * minute, d: 1440 * minute, w: 10_080 * minute };
 
-/** Parses a duration in the format of Go, such as "1h30m". */
+/** Parses a duration such as "1h30m" or "30d". */
 export function duration(text: string | null | undefined): number | undefined {
   if (text === undefined || text === null) {
     return undefined;
   }
-  if (!/^([\d.]+(ms|s|m|h))+$/.test(text)) {
+  if (!/^([\d.]+(ms|s|m|h|d|w))+$/.test(text)) {
     throw invalid(`${JSON.stringify(text)} is not a duration: write it like "30m" or "24h"`);
   }
-  return [...text.matchAll(/([\d.]+)(ms|s|m|h)/g)].reduce(
+  return [...text.matchAll(/([\d.]+)(ms|s|m|h|d|w)/g)].reduce(
     (sum, [, count, unit]) => sum + Number(count) * units[unit!]!,
     0,
   );

@@ -1,0 +1,127 @@
+package api
+
+import (
+	"encoding/json"
+	"net/http"
+
+	"github.com/holdfastdb/holdfast/session"
+)
+
+// RevokedAll is the response of POST /cluster/sessions/revoke-all/.
+type RevokedAll struct {
+	Revoked   int        `json:"revoked"`
+	Exact     bool       `json:"exact"` // false if there was no time to count all sessions
+	Index     uint64     `json:"index"`
+	Emptied   Namespaces `json:"emptied"`
+	Untouched Namespaces `json:"untouched"`
+	Missing   []string   `json:"missing,omitempty"` // nodes that may still accept the sessions
+}
+
+// Namespaces names namespaces of items, and of Redis values.
+type Namespaces struct {
+	Items []string `json:"items"`
+	Redis []string `json:"redis"`
+}
+
+func namespacesOf(n session.Namespaces) Namespaces {
+	return Namespaces{Items: append([]string{}, n.Items...), Redis: append([]string{}, n.Redis...)}
+}
+
+// revokeAll answers POST /cluster/sessions/revoke-all/.
+func (s *Server) revokeAll(c *call) (err error) {
+	var request session.RevokeAll
+	if request.DryRun, err = c.onlyDryRun(); err != nil {
+		return err
+	}
+	err = c.readMembers(members{
+		"tenant_id": limitingText(&request.TenantID), "created_after": limitingTime(&request.CreatedAfter), "created_before": limitingTime(&request.CreatedBefore),
+		"empty_items": &request.Empty.Items, "empty_redis": &request.Empty.Redis,
+	})
+	if err != nil {
+		return err
+	}
+	done, err := s.sessions.RevokeAll(c.ctx, request)
+	if err != nil {
+		return err
+	}
+	response := RevokedAll{Revoked: done.Count, Exact: done.Exact, Index: done.Index.Index, Emptied: namespacesOf(done.Emptied), Untouched: namespacesOf(done.Untouched)}
+	if !request.DryRun {
+		response.Missing = s.unconfirmed(c, done.Index)
+	}
+	return c.answerJSON(http.StatusOK, response)
+}
+
+// Erased is the response of POST /cluster/users/erase/.
+type Erased struct {
+	Sessions int      `json:"sessions"`
+	Items    int      `json:"items"`
+	Events   int      `json:"events"`
+	Tenants  []string `json:"tenants"`
+	Done     bool     `json:"done"`              // false if time ran out; the same request continues
+	Missing  []string `json:"missing,omitempty"` // nodes that may still accept the sessions
+}
+
+// eraseUser answers POST /cluster/users/erase/.
+func (s *Server) eraseUser(c *call) (err error) {
+	var request session.EraseUser
+	if request.DryRun, err = c.onlyDryRun(); err != nil {
+		return err
+	}
+	if err := c.readMembers(members{"user_id": &request.UserID, "owners": &request.Owners}); err != nil {
+		return err
+	}
+	done, err := s.sessions.EraseUser(c.ctx, request)
+	if err != nil {
+		return err
+	}
+	response := Erased{Sessions: done.Sessions, Items: done.Items, Events: done.Events, Tenants: append([]string{}, done.Tenants...), Done: done.Done}
+	if !request.DryRun {
+		response.Missing = s.unconfirmed(c, done.Index)
+	}
+	return c.answerJSON(http.StatusOK, response)
+}
+
+// unconfirmed waits until no node accepts the sessions that a write has ended. If time runs out, it returns the nodes that may.
+func (s *Server) unconfirmed(c *call, index session.Index) []string {
+	c.reportWrite(index)
+	if _, missing, err := s.appliedEverywhere(c, index); err != nil {
+		return missing
+	}
+	return nil
+}
+
+// onlyDryRun reads ?dry_run, and rejects all other parameters. If ?tenant_id=acme or ?dry=1 were ignored, the request would do far
+// more than the caller wants.
+func (c *call) onlyDryRun() (bool, error) {
+	dry, err := c.flag("dry_run")
+	if ignored := c.ignoredParameters(); err == nil && ignored != "" {
+		err = session.ErrInvalidRequest.With("unknown parameter %q: the only one is dry_run, and everything else belongs in the JSON body", truncate(ignored))
+	}
+	return dry, err
+}
+
+// limitingText reads a member that narrows a request. It rejects null and "", which an unset variable in a script would send.
+func limitingText(into *string) func(string, json.RawMessage) error {
+	return func(name string, value json.RawMessage) error {
+		err := members{name: into}.read(name, value)
+		if err == nil && *into == "" {
+			err = session.ErrInvalidRequest.With("the member %q is empty: leave it out if there is to be no limit", name)
+		}
+		return err
+	}
+}
+
+// limitingTime is limitingText for a time.
+func limitingTime(into *session.Time) func(string, json.RawMessage) error {
+	return func(name string, value json.RawMessage) error {
+		var text string
+		if err := limitingText(&text)(name, value); err != nil {
+			return err
+		}
+		at, err := session.ParseTime(text)
+		if *into = at; err != nil {
+			return session.ErrInvalidRequest.With("the member %q: %v", name, err)
+		}
+		return nil
+	}
+}
