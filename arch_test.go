@@ -28,6 +28,7 @@ var allowedImports = map[string][]string{
 	durations:     nil,
 	"storage":     {durable, boltfile, crashpoint},
 	"snapshot":    {crashpoint},
+	encryption:    {"snapshot", textfile},
 	crashpoint:    nil,
 	durable:       nil,
 	boltfile:      {durable},
@@ -56,7 +57,7 @@ var allowedImports = map[string][]string{
 	"cmd/accessmodel": nil,
 	"cmd/simulate":    nil,
 	"cmd/holdfast": {
-		boltfile, "cluster", clusterStatus, format, "api", "cmd/load",
+		boltfile, encryption, "cluster", clusterStatus, format, "api", "cmd/load",
 		internal + "config", internal + "node", internal + "datadir", internal + "checks", internal + "health", internal + "devcluster", internal + "remote",
 		internal + "output", internal + "lifecycle", internal + "settings", internal + "archive", internal + "clusterops", internal + "sessionops", internal + "migrate",
 	},
@@ -68,17 +69,18 @@ var allowedImports = map[string][]string{
 	internal + "health":    {clusterStatus, webhooks, textfile, internal + "output"},
 
 	// The parts of a node. None of them imports it.
-	internal + "config":    {"session", "api", "cluster", internal + "datadir", internal + "settings"},
-	internal + "peers":     {"session", "cluster"},
-	internal + "tracing":   {"api", "cluster", internal + "lifecycle"},
-	internal + "backup":    {"session", "storage", durable, clusterStatus, format, "api", internal + "datadir", internal + "peers"},
-	internal + "diskwatch": {"cluster", clusterStatus, "api", internal + "datadir", internal + "health", internal + "lifecycle", internal + "output"},
+	internal + "config":     {"session", encryption, "api", "cluster", internal + "datadir", internal + "settings"},
+	internal + "problemlog": {internal + "health"},
+	internal + "peers":      {"session", "cluster"},
+	internal + "tracing":    {"api", "cluster", internal + "lifecycle"},
+	internal + "backup":     {"session", encryption, "storage", durable, clusterStatus, format, "api", internal + "datadir", internal + "peers"},
+	internal + "diskwatch":  {"cluster", clusterStatus, "api", internal + "datadir", internal + "health", internal + "lifecycle", internal + "output"},
 	internal + "credentials": {
-		"session", textfile, format, "api", documents, internal + "config", internal + "peers", internal + "health", internal + "lifecycle", internal + "output",
+		"session", "cluster", textfile, format, "api", documents, internal + "config", internal + "peers", internal + "health", internal + "lifecycle", internal + "output",
 	},
 	internal + "node": {
 		"session", "storage", boltfile, "cluster", clusterStatus, "fsm", machine, format, "api", webhooks, console, "api/redis", textfile,
-		internal + "config", internal + "peers", internal + "tracing", internal + "backup", internal + "diskwatch", internal + "credentials",
+		internal + "config", internal + "problemlog", internal + "peers", internal + "tracing", internal + "backup", internal + "diskwatch", internal + "credentials",
 		internal + "datadir", internal + "lifecycle", internal + "output", internal + "settings", internal + "health",
 	},
 
@@ -87,7 +89,7 @@ var allowedImports = map[string][]string{
 		internal + "settings",
 	},
 	internal + "devcluster": {"api", "cmd/child", "cmd/load", internal + "datadir", internal + "remote", internal + "output", internal + "lifecycle", internal + "settings"},
-	internal + "archive":    {"api", format, "snapshot", durable, internal + "backup", internal + "datadir", internal + "remote", internal + "output"},
+	internal + "archive":    {"api", webhooks, internal + "health", format, "snapshot", encryption, durable, internal + "backup", internal + "datadir", internal + "remote", internal + "output"},
 	internal + "sessionops": {"session", "api", spelling, textfile, internal + "remote", internal + "output", internal + "lifecycle", internal + "settings"},
 	internal + "clusterops": {
 		"api", webhooks, "cluster", clusterStatus, internal + "health", internal + "sessionops", internal + "remote", internal + "output", internal + "lifecycle",
@@ -120,6 +122,7 @@ var allowedInTests = map[string][]string{
 var testHelpers = []string{"scripts", testkit, nodetest, simnet}
 
 const (
+	encryption    = "snapshot/encryption"
 	durations     = "session/duration"
 	spelling      = "session/spelling"      // finds ids that look like another one; no stored value depends on it
 	machine       = "fsm/machine"           // applies the log; does not know the settings of a node

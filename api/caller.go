@@ -119,7 +119,10 @@ func (c *call) findKey(scheme, text string) (key auth.Key, ok bool) {
 			key, ok = auth.ClusterCredential(), true
 		}
 	case strings.EqualFold(scheme, "Bearer") && c.s.cfg.Keys != nil && auth.IsKeyText(text):
-		if key, ok = c.s.cfg.Keys.Find(text); ok && c.key == nil {
+		if key, ok = c.s.cfg.Keys.Find(text); !ok && c.route.whileStale {
+			key, ok = c.s.cfg.Keys.FindLastKnown(text)
+		}
+		if ok && c.key == nil {
 			c.key, credential = &key, c.s.cfg.Keys.Credential(key)
 		}
 	}

@@ -194,10 +194,12 @@ func TestANodeThatIsCutOffAcceptsKeysOnlyWhileFilesAloneDecide(t *testing.T) {
 		keys.Put(session.KeyHash{1}, session.StoredKey{Revoked: 1})
 		return 0
 	})
-	n.do("GET", "/cluster/status/", "", bearer(n.operator)).wantCode(503, "stale_node").has("on a machine that has the cluster key")
-	n.do("GET", "/cluster/status/", "", signed("GET", "/cluster/status/", "")).want(200)
-	n.cutOff = false
 	n.do("GET", "/cluster/status/", "", bearer(n.operator)).want(200)
+	n.do("GET", "/cluster/status/", "", bearer(n.service)).wantCode(503, "stale_node")
+	n.do("GET", "/api/stats/", "", bearer(n.operator)).wantCode(503, "stale_node").has("use the cluster key")
+	n.do("GET", "/api/stats/", "", signed("GET", "/api/stats/", "")).want(200)
+	n.cutOff = false
+	n.do("GET", "/api/stats/", "", bearer(n.operator)).want(200)
 }
 
 func TestASignedRequestIsThatOfAnOperator(t *testing.T) {

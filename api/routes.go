@@ -21,6 +21,7 @@ type route struct {
 	withLogin    bool         // the call accepts the token of a session together with a login JWT
 	tenant       tenantAccess // what the call opens to keys that are limited to a tenant
 	staff        staffAccess  // what the call opens to people who use the console, and to support keys
+	whileStale   bool         // an operator key that this node last knew as valid is enough
 	probe        bool         // a health check; a 503 is expected and is not logged
 	audit        *auditRule   // how calls appear in the audit trail; nil if they do not
 	metrics      *routeMetrics
@@ -66,10 +67,10 @@ func routeTable() []*route {
 		{method: "POST", path: "/api/items/:namespace/:key/take/", handle: (*Server).takeItem, tenant: tenantItems, writes: true},
 		{method: "POST", path: "/api/items/:namespace/:key/increment/", handle: (*Server).incrementItem, tenant: tenantItems, writes: true},
 
-		{method: "GET", path: "/cluster/status/", handle: (*Server).clusterStatus, staff: staffOperators},
+		{method: "GET", path: "/cluster/status/", handle: (*Server).clusterStatus, staff: staffOperators, whileStale: true},
 		{method: "GET", path: "/cluster/timeline/", handle: (*Server).listTimeline, staff: staffOperators},
 		{method: "GET", path: "/cluster/figures/", handle: (*Server).listFigures, staff: staffOperators},
-		{method: "GET", path: "/cluster/findings/", handle: (*Server).clusterFindings, staff: staffOperators},
+		{method: "GET", path: "/cluster/findings/", handle: (*Server).clusterFindings, staff: staffOperators, whileStale: true},
 		{method: "POST", path: "/cluster/nodes/:id/promote/", handle: changeMember(ActionPromote), staff: staffOperators, writes: true, audit: auditMember("node.promote", ":id")},
 		{method: "POST", path: "/cluster/nodes/:id/demote/", handle: changeMember(ActionDemote), staff: staffOperators, writes: true, audit: auditMember("node.demote", ":id")},
 		{method: "POST", path: "/cluster/nodes/:id/drain/", handle: changeMember(ActionDrain), staff: staffOperators, writes: true, audit: auditMember("node.drain", ":id")},

@@ -230,6 +230,9 @@ func (s *Server) admit(c *call) error {
 // handle checks that the caller may use the route, and runs the route's handler. If the call belongs in the audit trail,
 // handleAudited records it first. Calls that have only a session token are never audited.
 func (s *Server) handle(c *call) error {
+	if c.staff != nil && c.staff.LastKnown && !c.route.whileStale {
+		return auth.ErrOutdated
+	}
 	entry, err := s.auditEntry(c)
 	if err != nil {
 		return err

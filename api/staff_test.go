@@ -110,8 +110,13 @@ func TestSupportStaffUsesOnlyTheRoutesThatAreOpenToIt(t *testing.T) {
 func TestTheConsoleOffersOperatorsWhatTheRoutesOpen(t *testing.T) {
 	n := newStaffNode(t)
 	operator, nobody := n.console(operatorAda), n.console(auth.Staff{Role: auth.RoleService, Key: "web"})
+	lastKnown := n.console(auth.Staff{Role: auth.RoleOperator, Key: "ops", LastKnown: true})
+	operator.do("GET", "/api/sessions/by-id/"+n.phone.id+"/", "").want(200).wantMember("session.data.cart", "private")
 	for _, rt := range routeTable() {
 		path := strings.ReplaceAll(rt.path, ":", "")
+		if a := lastKnown.plain(rt.method, path); (a.status == 503) == rt.whileStale {
+			t.Errorf("%s %s: an operator on a stale node gets %d %s", rt.method, rt.path, a.status, a.body)
+		}
 		if a := operator.plain(rt.method, path); (a.status == 403) != (rt.staff == staffNothing) {
 			t.Errorf("%s %s: an operator gets %d %s", rt.method, rt.path, a.status, a.body)
 		}
@@ -119,7 +124,6 @@ func TestTheConsoleOffersOperatorsWhatTheRoutesOpen(t *testing.T) {
 			t.Errorf("%s %s: a person without a role for the console gets %d %s", rt.method, rt.path, a.status, a.body)
 		}
 	}
-	operator.do("GET", "/api/sessions/by-id/"+n.phone.id+"/", "").want(200).wantMember("session.data.cart", "private")
 	operator.plain("POST", "/cluster/keys/").want(403) // a new key would outlive the login
 }
 

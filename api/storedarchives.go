@@ -35,7 +35,8 @@ type StoredArchive struct {
 	Index string `json:"index"` // the state that it contains, as a Holdfast-Index
 	// Former is set if the archive has another cluster id: it is from before a restore, or another cluster uses the same
 	// directory.
-	Former bool `json:"former,omitempty"`
+	Former    bool `json:"former,omitempty"`
+	Encrypted bool `json:"encrypted,omitempty"`
 }
 
 // ArchivingNode says how a member writes archives.
@@ -51,9 +52,11 @@ type ArchivingNode struct {
 
 // ArchiveContents describes an archive that was read to its end.
 type ArchiveContents struct {
-	Whole     bool   `json:"whole"`           // the archive can be restored
-	Fault     string `json:"fault,omitempty"` // why it cannot; the other members are then not reliable
-	Cluster   string `json:"cluster"`         // 16 hex digits
+	Whole bool   `json:"whole"`           // the archive can be restored
+	Fault string `json:"fault,omitempty"` // why it cannot; the other members are then not reliable
+	// Encrypted is set for an encrypted archive. A node can only tell whether the file is unchanged, so it reports no counts.
+	Encrypted bool   `json:"encrypted,omitempty"`
+	Cluster   string `json:"cluster"` // 16 hex digits
 	Index     uint64 `json:"index"`
 	At        string `json:"at"` // time of the last write that it contains
 	Sessions  uint64 `json:"sessions"`

@@ -269,6 +269,17 @@ func (n *Node) RotateKey(ctx context.Context, step string, given *pki.Key) (KeyS
 // nodes recognize this node by that key.
 func (n *Node) ReloadKeys() error { return n.keys.reloadKeys() }
 
+// CheckKeyFile returns an error if this node couldn't start again with its key file.
+func (n *Node) CheckKeyFile() error { return n.keys.checkKeyFile() }
+
+// WriteKeyFile writes the keys in use to the key file or, if that fails, to RescuedKeyFile. It returns the path, which is empty if the
+// key file was in order.
+func (n *Node) WriteKeyFile() (path string, err error) { return n.keys.writeKeyFile() }
+
+// ArchiveKeys returns SealKeys, followed by those of former cluster keys in the key file and in the file with OldKeysSuffix.
+// They must only be used to open an archive.
+func (n *Node) ArchiveKeys() ([][]byte, error) { return n.keys.archiveKeys() }
+
 // BeforeKeyRemoval sets a function that is called before this node removes a cluster key. Its
 // argument is what SealKeys returns for the remaining keys. The function must encrypt data
 // anew that would be lost without the old key. If it returns an error, the key is not removed.

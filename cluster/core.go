@@ -27,8 +27,9 @@ type core struct {
 	metrics *nodeMetrics
 	process uint64 // a random id of this run of the node; never 0
 
-	mark  *watermark // the index up to which this node has applied the log
-	clock logClock
+	mark    *watermark // the index up to which this node has applied the log
+	clock   logClock
+	history history
 
 	peers  Peers
 	client *wire.Client
@@ -69,10 +70,11 @@ type core struct {
 }
 
 func newCore(cfg Config, machine Machine) *core {
-	index, _, stamp := machine.Applied()
+	index, term, stamp := machine.Applied()
 	c := &core{
 		cfg: cfg, log: cfg.Logger.With("component", "cluster"), machine: machine, process: rand.Uint64() | 1,
-		mark: newWatermark(index), membershipLock: newContextLock(), done: make(chan struct{}),
+		history: history{start: logPoint{index, term, stamp}},
+		mark:    newWatermark(index), membershipLock: newContextLock(), done: make(chan struct{}),
 	}
 	c.ctx, c.cancel = context.WithCancel(context.Background())
 	c.announceLeader()

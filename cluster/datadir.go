@@ -69,3 +69,23 @@ func mustRejoin(dir string) (bool, error) {
 	}
 	return err == nil, nil
 }
+
+// TrimLog deletes the log entries before the given index from a data directory that no process has open. The state machine must have
+// that entry on disk. It returns the number of deleted entries.
+func TrimLog(dir string, durable uint64) (deleted uint64, err error) {
+	file, err := raftstore.Open(dir)
+	if err != nil {
+		return 0, err
+	}
+	defer func() { err = errors.Join(err, file.Close()) }()
+	first, err := file.FirstIndex()
+	if err != nil {
+		return 0, err
+	}
+	last, err := file.LastIndex()
+	keep := min(durable, last) // one entry always stays, because a node with an empty log may form a new cluster
+	if err != nil || first == 0 || first >= keep {
+		return 0, err
+	}
+	return keep - first, file.DeleteRange(first, keep-1)
+}

@@ -62,6 +62,8 @@ var (
 	ErrCorrupt = raftstore.ErrCorrupt
 	// ErrDiverged: this node's state differs from the leader's.
 	ErrDiverged = raftstore.ErrDiverged
+	// ErrOtherHistory: this node has applied entries that the cluster doesn't have. Its data is intact.
+	ErrOtherHistory = errors.New("this node has writes that the cluster has lost")
 	// ErrIdentity: identity.json is damaged. Only Open returns it.
 	ErrIdentity = errors.New("the file is damaged")
 	// ErrMachine: the state machine could not apply an entry. Its data is damaged, or the

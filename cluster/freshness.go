@@ -46,8 +46,11 @@ func (f *provenFresh) now(age time.Duration) int64 {
 // are up to date.
 type freshness struct {
 	*core
-	proofs *sharedAnswer[*provenFresh] // the leader's answers to this node
-	rounds *sharedAnswer[proof]        // this node's checks that it still leads
+	keys *keyRotation
+	// introduced is set once this node has compared its history and its cluster keys with those of a leader.
+	introduced atomic.Bool
+	proofs     *sharedAnswer[*provenFresh] // the leader's answers to this node
+	rounds     *sharedAnswer[proof]        // this node's checks that it still leads
 	// lastProof is the last proof that this node is up to date, or nil before the first one.
 	// raft.LastContact proves less: heartbeats carry no commit index, and a node also updates
 	// LastContact when it grants a vote.
@@ -138,6 +141,17 @@ func (fr *freshness) askLeader(ctx context.Context) (proof, error) {
 	leader, ok := fr.leader()
 	if !ok || leader == fr.cfg.NodeID {
 		return proof{}, errNotConfirmed
+	}
+	if !fr.introduced.Load() {
+		r, err := fr.reportOf(ctx, leader)
+		if err == nil {
+			err = fr.compareHistory(r)
+		}
+		if err != nil {
+			return proof{}, err
+		}
+		fr.keys.learnRemoved(r.RemovedKeys)
+		fr.introduced.Store(true)
 	}
 	return fr.callAsk(ctx, leader)
 }

@@ -112,6 +112,9 @@ func (c *core) callAsk(ctx context.Context, leader string) (proof, error) {
 		c.stop(err)
 		return proof{}, err
 	}
+	if q.applied > a.last {
+		return proof{}, c.stopForHistory(leader, fmt.Sprintf("its log ends at index %d", a.last))
+	}
 	return a.proof, nil
 }
 
@@ -139,6 +142,9 @@ func (n *Node) serveAsk(ctx context.Context, from string, q askBody) (askAnswer,
 	n.membership.damaged.answers(from, time.Now())
 	n.transport.Load().SendCommit() // the follower needs it to use the proof
 	verdict := n.membership.verdict(from, follower)
+	if verdict == 0 && follower.differs != 0 { // until a majority says whose state is right, the follower must not serve its own
+		return askAnswer{}, errNotExecuted
+	}
 	if !proven {
 		var err error
 		if p, err = n.freshness.rounds.join(ctx); err != nil {

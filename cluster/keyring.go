@@ -36,6 +36,7 @@ type keysInUse struct {
 	// empty at other times.
 	pending string
 	retired []retiredKey
+	removed []string // see identity.Removed
 }
 
 // retiredKey is a removed key that can still decrypt old data until the given time.
@@ -63,13 +64,21 @@ func (kr *keyRotation) readKeys() ([]pki.Key, error) {
 	if err != nil {
 		return nil, err
 	}
-	valid := slices.DeleteFunc(slices.Clone(keys), kr.wasRemoved)
-	if len(valid) == len(keys) || len(valid) == 0 { // the caller reports a file without valid keys
+	valid := kr.withoutRemoved(keys)
+	if len(valid) == len(keys) {
 		return keys, nil
 	}
-	kr.log.Warn("ignoring a key in the cluster key file, because the cluster has removed it", "file", kr.cfg.KeyFile,
-		"keys", namesOf(keys), "used", namesOf(valid), "do", "remove it from the file")
+	kr.log.Warn("a key in the cluster key file only opens backups, because the cluster has removed it", "file", kr.cfg.KeyFile,
+		"keys", namesOf(keys), "used", namesOf(valid), "do", "remove it from the file after the restore")
 	return valid, nil
+}
+
+// withoutRemoved returns the keys that no rotation has removed. If there are none, it returns all keys, and the caller reports them.
+func (kr *keyRotation) withoutRemoved(keys []pki.Key) []pki.Key {
+	if valid := slices.DeleteFunc(slices.Clone(keys), kr.wasRemoved); len(valid) > 0 {
+		return valid
+	}
+	return keys
 }
 
 func (kr *keyRotation) wasRemoved(key pki.Key) bool {
@@ -88,7 +97,7 @@ func (kr *keyRotation) openKeys() error {
 	if err != nil {
 		return err
 	}
-	kr.keyring.Store(&keysInUse{keys: keys, pending: id.Pending})
+	kr.keyring.Store(&keysInUse{keys: keys, pending: id.Pending, removed: id.Removed})
 	return nil
 }
 
@@ -101,7 +110,7 @@ func (kr *keyRotation) beforeKeyRemoval(prepare func(remaining [][]byte) error) 
 // the next ones.
 func (kr *keyRotation) prepareRemoval(next []pki.Key) error {
 	prepare := kr.beforeRemoval.Load()
-	removed := func(key pki.Key) bool { return !slices.Contains(next, key) }
+	removed := func(key pki.Key) bool { return !slices.Contains(next, key) && !kr.wasRemoved(key) }
 	if prepare == nil || !slices.ContainsFunc(kr.keyring.Load().keys, removed) {
 		return nil
 	}
@@ -140,15 +149,10 @@ func (kr *keyRotation) useKeys(keys []pki.Key) error {
 	if slices.Equal(before.keys, keys) {
 		return nil
 	}
+	if err := kr.checkSuccession(keys); err != nil {
+		return err
+	}
 	names := namesOf(keys)
-	if first := before.keys[0].Name(); !slices.Contains(names, first) {
-		return fmt.Errorf("cluster key file %s lacks key %s, which this node uses: put the new key first, "+
-			"wait until every node has done so, and then remove the old one", kr.cfg.KeyFile, first)
-	}
-	if !slices.Contains(before.keys, keys[0]) {
-		return fmt.Errorf("cluster key file %s begins with key %s, which is new to this node and may be unknown to others: "+
-			"first add it as the second key on every node", kr.cfg.KeyFile, names[0])
-	}
 	if err := kr.prepareRemoval(keys); err != nil {
 		return err
 	}
@@ -167,12 +171,29 @@ func (kr *keyRotation) useKeys(keys []pki.Key) error {
 	if err := kr.peers.SetKeys(eachKey(keys, pki.Key.Gossip)); err != nil {
 		return err
 	}
-	kr.keyring.Store(&keysInUse{keys: keys, pending: id.Pending, retired: before.retire(keys, time.Now())})
+	kr.keyring.Store(&keysInUse{keys: keys, pending: id.Pending, removed: id.Removed, retired: before.retire(keys, time.Now())})
 	dropped := 0
 	if kr.mux != nil {
 		dropped = kr.mux.DropPeers()
 	}
 	kr.log.Info("cluster keys changed", "keys", names, "signs", names[0], "pending", id.Pending, "connections_dropped", dropped)
+	return nil
+}
+
+// checkSuccession returns an error unless this node can go from the keys in use to the given ones without losing the others.
+func (kr *keyRotation) checkSuccession(keys []pki.Key) error {
+	inUse := kr.keyring.Load().keys
+	switch {
+	case !slices.Contains(keys, inUse[0]) && kr.wasRemoved(keys[0]):
+		return fmt.Errorf("cluster key file %s has key %s, which a rotation has removed, and lacks key %s, which this node uses",
+			kr.cfg.KeyFile, keys[0].Name(), inUse[0].Name())
+	case !slices.Contains(keys, inUse[0]):
+		return fmt.Errorf("cluster key file %s lacks key %s, which this node uses: put the new key first, "+
+			"wait until every node has done so, and then remove the old one", kr.cfg.KeyFile, inUse[0].Name())
+	case !slices.Contains(inUse, keys[0]):
+		return fmt.Errorf("cluster key file %s begins with key %s, which is new to this node and may be unknown to others: "+
+			"first add it as the second key on every node", kr.cfg.KeyFile, keys[0].Name())
+	}
 	return nil
 }
 
@@ -186,7 +207,7 @@ func (s *keysInUse) retire(next []pki.Key, now time.Time) []retiredKey {
 		}
 	}
 	for _, key := range s.keys {
-		if !slices.Contains(next, key) {
+		if !slices.Contains(next, key) && !slices.Contains(s.removed, key.Name()) { // see learnRemoved
 			rest = append(rest, retiredKey{key: key, until: now.Add(sealGrace)})
 		}
 	}

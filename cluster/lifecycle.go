@@ -24,7 +24,7 @@ func newNode(c *core) *Node {
 	n.keys.keyring.Store(new(keysInUse))
 	n.formation = &formation{core: c, keys: n.keys, startRaft: n.startRaft}
 	n.membership = &membership{core: c, keys: n.keys}
-	n.freshness = &freshness{core: c, proofs: newSharedAnswer[*provenFresh](), rounds: newSharedAnswer[proof]()}
+	n.freshness = &freshness{core: c, keys: n.keys, proofs: newSharedAnswer[*provenFresh](), rounds: newSharedAnswer[proof]()}
 	n.forwards = &batcher{send: n.forward, atOnce: forwardsAtOnce, closed: c.ctx, tasks: &c.tasks}
 	n.commits = &batcher{send: n.commit, atOnce: entriesAtOnce, closed: c.ctx, tasks: &c.tasks}
 	c.self = n.report
@@ -161,6 +161,13 @@ func (n *Node) startRaft() error {
 	g := raftnet.New(stream, raftnet.Config{
 		Timeout: n.cfg.scaled(raftnet.CallTimeout), Logger: config.Logger, Tasks: &n.tasks, Applied: n.mark.applied, CatchingUp: n.catchingUp,
 		HandedOver: n.lastLeader.handedOver, JoinIndex: n.joinIndex.Load(), Replaced: n.formation.stopReplaced,
+		LastApplied: func() (index, term uint64) {
+			index, term, _ = n.machine.Applied()
+			return index, term
+		},
+		OtherHistory: func(leader string, index uint64) {
+			_ = n.stopForHistory(leader, fmt.Sprintf("it has another entry at index %d", index))
+		},
 	})
 	n.transport.Store(g)
 	if _, _, stored, _ := n.machine.Durable(); len(stored) > 0 {

@@ -80,6 +80,7 @@ func (f *raftFSM) applyOne(l *raft.Log) (answer any) {
 	case raftstore.KindOpening:
 		_, _, before := f.node.machine.Applied()
 		f.node.lastLeader.recordOpening(e.Stamp, before)
+		f.node.history.recordOpening(logPoint{l.Index, l.Term, e.Stamp})
 		f.node.machine.Begin(l.Index, l.Term, e.Stamp, e.Cluster)
 	case raftstore.KindBatch:
 		replies = f.node.machine.Apply(l.Index, l.Term, e.Stamp, e.Commands)
@@ -101,8 +102,14 @@ func (f *raftFSM) Snapshot() (raft.FSMSnapshot, error) {
 
 // Restore imports a snapshot that the leader sent.
 func (f *raftFSM) Restore(archive io.ReadCloser) error {
-	if f.halted.Load() {
+	if f.halted.Load() || errors.Is(f.node.stopReason(), ErrOtherHistory) {
 		return errHalted
+	}
+	if f.node.history.start.Index > 0 && f.node.freshness.lastProof.Load() == nil {
+		reports, _ := f.node.reports(f.node.ctx, f.node.otherMembers())
+		if err := f.node.compareHistory(reports...); err != nil {
+			return err
+		}
 	}
 	crashpoint.Pass("cluster/before import")
 	if err := f.node.machine.Import(archive); err != nil {

@@ -80,6 +80,10 @@ type report struct {
 	SilenceMS map[string]int64 `json:"silence_ms,omitempty"`
 	// Waits is why the node is in no cluster yet; empty if it is in one.
 	Waits string `json:"waits,omitempty"`
+	// Openings are the first opening entries that the node's process has applied; see history.go.
+	Openings []logPoint `json:"openings,omitempty"`
+	// RemovedKeys are the names of cluster keys that rotations have removed.
+	RemovedKeys []string `json:"removed_keys,omitempty"`
 	// Details comes from Config.Details.
 	Details clusterstatus.Details `json:"details,omitzero"`
 }
@@ -106,6 +110,7 @@ func (n *Node) report() report {
 		r.Details.StorageLost = clusterstatus.StorageReadOnly
 	}
 	r.HashIndex, r.Hash = n.machine.Hash()
+	r.Openings, r.RemovedKeys = n.history.reported(), n.keys.keyring.Load().removed
 	r.ClusterKeys, r.PendingKey = n.keys.keyNames(), n.keys.pendingKey()
 	_, _, r.StampMS = n.machine.Applied()
 	r.Reached, r.Level = n.machine.Level()
@@ -174,9 +179,13 @@ func (ms *membership) status(ctx context.Context) (clusterstatus.Status, error) 
 		Cluster: fmt.Sprintf("%016x", ms.machine.Public()), Leader: own.Leader, Term: own.Term, FeatureLevel: own.Reached,
 		Members: make([]clusterstatus.Member, 0, len(reports)+len(failed)),
 	}
-	// Leave out nodes of other clusters, which gossip may have found.
+	// Gossip may have found nodes of other clusters. If one of them answers in place of a member, that member is down.
 	reports = slices.DeleteFunc(reports, func(r report) bool {
-		return own.Cluster != 0 && r.Cluster != 0 && r.Cluster != own.Cluster
+		foreign := own.Cluster != 0 && r.Cluster != 0 && r.Cluster != own.Cluster
+		if foreign {
+			failed[r.ID] = errForeign
+		}
+		return foreign
 	})
 	var furthest report
 	for _, r := range reports {
@@ -248,10 +257,14 @@ func (r *report) member(server raft.Server, furthest report, leader string, maxS
 	return m
 }
 
+var errForeign = errors.New(clusterstatus.ReasonOtherCluster)
+
 // downMember returns the status of a member that could not be asked because of err.
 func downMember(server raft.Server, addr string, err error) clusterstatus.Member {
 	detail := "does not answer"
-	if reason := wire.Reason(err); reason != clusterstatus.ReasonSilent {
+	if errors.Is(err, errForeign) {
+		detail += ": " + clusterstatus.ReasonOtherCluster
+	} else if reason := wire.Reason(err); reason != clusterstatus.ReasonSilent {
 		detail += ": " + reason
 	}
 	return clusterstatus.Member{

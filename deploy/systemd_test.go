@@ -53,7 +53,7 @@ func TestSystemdTakesTheUnit(t *testing.T) {
 func TestTheUnitWaitsForADrainAndWatchesANodeThatIsAlone(t *testing.T) {
 	u := unit(t)
 	for name, want := range map[string]string{
-		"Type": "notify", "Restart": "on-failure", "RestartPreventExitStatus": "2", "StartLimitIntervalSec": "0",
+		"Type": "notify", "Restart": "on-failure", "RestartPreventExitStatus": "2 3", "StartLimitIntervalSec": "0",
 		// For systemd, a node has started when it is ready, which needs a quorum. With a start timeout, systemd would
 		// kill a node that waits for the others.
 		"TimeoutStartSec": "infinity",

@@ -1906,6 +1906,7 @@ paths:
                         bytes: {type: integer, minimum: 0}
                         index: {type: string, pattern: '^[0-9a-f]{16}\.[0-9]+$', description: "The state that it contains, as in `Holdfast-Index`."}
                         former: {type: boolean, description: "It has another cluster id: it is from before a restore, or from another cluster that uses the same directory."}
+                        encrypted: {type: boolean, description: The archive is encrypted with age.}
                   nodes:
                     type: array
                     items:
@@ -1981,6 +1982,7 @@ paths:
                   at: {type: string, format: date-time, description: Time of the last write that it contains.}
                   sessions: {type: integer, minimum: 0}
                   users: {type: integer, minimum: 0, description: Users with a session.}
+                  encrypted: {type: boolean, description: "Nodes can't open an encrypted archive: `whole` then says that the file is unchanged, `at` is when it was written, and the counts are 0."}
                   anonymous_sessions: {type: integer, minimum: 0}
                   items: {type: integer, minimum: 0}
                   events: {type: integer, minimum: 0}

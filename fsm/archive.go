@@ -178,7 +178,7 @@ func (r *restorer) apply(ctx context.Context, archive io.Reader, size, from uint
 		})
 		return nil
 	}
-	cut := chunker{size: size, sessions: r.mode != format.RestoreNone, values: r.values, send: send, afterSessions: func() error {
+	cut := chunker{size: size, sessions: r.mode != format.RestoreNone, values: r.values, document: r.s.cfg.RestoreDocument, send: send, afterSessions: func() error {
 		if flying.Wait(); ctx.Err() != nil {
 			return context.Cause(ctx)
 		}
@@ -265,6 +265,7 @@ type chunker struct {
 	size     uint64
 	sessions bool // include sessions and items
 	values   *reblinder
+	document func(name string, value []byte) ([]byte, error) // may be nil
 	send     func(pairs [][]byte) error
 	// afterSessions is called between the chunk with the last session and the next one. It
 	// waits until all sent chunks are applied.
@@ -309,6 +310,16 @@ func (c *chunker) add(key, value []byte) error {
 		if err := c.flush(); err != nil {
 			return err
 		}
+	}
+	if key[0] == format.PrefixDocument && c.document != nil { // after counting its size, so that every release makes the same chunks
+		d, err := format.DecodeArchivedDocument(key, value)
+		if err == nil {
+			d.Value, err = c.document(d.Name, d.Value)
+		}
+		if err != nil {
+			return err
+		}
+		value = format.EncodeDocument(&d)
 	}
 	c.pairs = append(c.pairs, bytes.Clone(key), bytes.Clone(value))
 	c.bytes += more

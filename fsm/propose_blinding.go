@@ -42,6 +42,12 @@ func (s *Sessions) blinder() (*blinding, error) {
 	return b, nil
 }
 
+// CheckValues returns an error if this node can't decrypt the keys of values.
+func (s *Sessions) CheckValues() error {
+	_, err := s.blinder()
+	return err
+}
+
 // openBlinding decrypts the blinding key with one of the cluster's keys, and returns the
 // position of that key.
 func openBlinding(sealKeys [][]byte, sealed []byte) (key session.BlindingKey, at int, ok bool) {

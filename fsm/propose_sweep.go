@@ -33,7 +33,6 @@ const (
 func (s *Sessions) runSweeper(ctx context.Context) {
 	tick := time.NewTicker(s.cfg.SweepInterval)
 	defer tick.Stop()
-	unreadable := false
 	for idle := 0; ; idle++ {
 		select {
 		case <-ctx.Done():
@@ -42,11 +41,7 @@ func (s *Sessions) runSweeper(ctx context.Context) {
 		}
 		// Decrypt the blinding key as soon as it exists, so that the node has it even if it
 		// misses a change of the cluster key.
-		_, err := s.blinder()
-		if err != nil && !unreadable {
-			s.cfg.Logger.Error("the keys of the Redis port's values cannot be read", "error", err)
-		}
-		unreadable = err != nil
+		_ = s.CheckValues() // the node reports an error as a finding
 		if !s.log.Leading() {
 			continue
 		}

@@ -9,8 +9,8 @@ import (
 )
 
 var errArchiveKey = session.ErrInvalidRequest.With("nothing was changed: the archive contains values of the Redis port, whose keys are encrypted with " +
-	"the cluster key of the cluster that made the archive, and this node does not have that cluster key: append it as the last line to " +
-	"the cluster key file of every node, send SIGHUP, and try again; remove it after the restore")
+	"the cluster key that the archive's cluster had at the time. Copy that key to a file next to this node's cluster key file, with the same owner " +
+	"and mode and the suffix .old, such as /etc/holdfast/cluster.key.old, and try again; delete the file after the restore")
 
 // reblinder changes the values of an archive from the blinding key of the cluster that made
 // the archive to the blinding key of this cluster. A nil reblinder changes nothing.
@@ -22,8 +22,21 @@ func (s *Sessions) archiveBlinding(held *format.Contents, mode format.RestoreMod
 	if held.Values == 0 || mode == format.RestoreNone {
 		return nil, nil
 	}
-	key, _, ok := openBlinding(s.sealKeys(), held.BlindingKey)
-	if !ok {
+	// A cluster keeps its blinding key through all rotations, so its own archives need no former cluster key.
+	if own, _ := s.blinder(); own != nil {
+		if _, _, err := own.plainKey(held.FirstValue[0], held.FirstValue[1]); err == nil {
+			return own, nil
+		}
+	}
+	keys, err := s.sealKeys(), error(nil)
+	if s.cfg.ArchiveKeys != nil {
+		keys, err = s.cfg.ArchiveKeys()
+	}
+	key, _, ok := openBlinding(keys, held.BlindingKey)
+	switch {
+	case !ok && err != nil:
+		return nil, session.ErrInvalidRequest.With("nothing was changed: the archive needs a former cluster key: %v", err)
+	case !ok:
 		return nil, errArchiveKey
 	}
 	blinder, err := session.NewBlinder(key)
@@ -54,15 +67,21 @@ func (r *reblinder) item(key, value []byte) ([]byte, []byte, error) {
 	if r == nil || !isValue {
 		return key, value, nil
 	}
-	is, err := format.DecodeItem(value)
-	if err != nil {
-		return nil, nil, err
-	}
-	plain, err := r.from.Decrypt(namespace, session.BlindedKey([]byte(name.Key)), is.Sealed)
+	plain, is, err := r.from.plainKey(key, value)
 	if err != nil {
 		return nil, nil, err
 	}
 	blinded := r.to.Blind(namespace, plain)
 	is.Sealed = r.to.Encrypt(blinded, plain)
 	return format.ValueKey(name.Namespace, blinded), format.EncodeItem(&is), nil
+}
+
+// plainKey decodes a stored value, and decrypts its key. It fails if the value has another blinding key.
+func (b *blinding) plainKey(key, value []byte) (plain string, is format.ItemRecord, err error) {
+	name, _ := format.ParseItemName(key)
+	if is, err = format.DecodeItem(value); err != nil {
+		return "", is, err
+	}
+	plain, err = b.Decrypt(strings.TrimPrefix(name.Namespace, format.ValueNamespacePrefix), session.BlindedKey([]byte(name.Key)), is.Sealed)
+	return plain, is, err
 }

@@ -59,6 +59,10 @@ type Config struct {
 	// encrypts the new secret with the first key. For decryption, all keys are tried. Each
 	// has session.SealKeyLen bytes. Rotation fails if there is none.
 	SealKeys func() [][]byte
+	// ArchiveKeys is like SealKeys, but includes former keys, which may only open archives. The default is SealKeys.
+	ArchiveKeys func() ([][]byte, error)
+	// RestoreDocument returns the value with which an archived document is restored if the cluster lacks it. It may be nil.
+	RestoreDocument func(name string, value []byte) ([]byte, error)
 	// Rand is the source of random bytes, for example for tokens. It is
 	// crypto/rand.Reader, except in tests.
 	Rand io.Reader
@@ -147,7 +151,8 @@ func Open(cfg Config, log Log, machine *machine.Machine) (*Sessions, error) {
 	cfg = cfg.withDefaults()
 	saved, err := openSavedLogouts(cfg.LogoutsFile)
 	if err != nil {
-		cfg.Logger.Error("back-channel logouts from before the start can't be read: their sessions stay valid", "file", cfg.LogoutsFile, "error", err)
+		cfg.Logger.Error("back-channel logouts from before the start can't be read: their sessions stay valid", "file", cfg.LogoutsFile, "error", err,
+			"until", "restart", "remedy", "repeat the logouts since the outage with holdfast sessions revoke-user or revoke-all")
 	}
 	ctx, cancel := context.WithCancel(context.Background())
 	s := &Sessions{

@@ -46,7 +46,7 @@ func TestValuesAreRestoredIntoANewCluster(t *testing.T) {
 	for name, prepare := range map[string]func(*testing.T, *member){
 		"without a blinding key": func(*testing.T, *member) {},
 		"with another blinding key": func(t *testing.T, m *member) {
-			must.Get(m.ensureBlinder(t.Context(), nil))(t)
+			must.Get(m.ensureBlinder(t.Context(), &session.BlindingKey{7}))(t)
 		},
 	} {
 		t.Run(name, func(t *testing.T) {
@@ -56,7 +56,7 @@ func TestValuesAreRestoredIntoANewCluster(t *testing.T) {
 			prepare(t, m)
 			_, err := m.restore(archive, "all")
 			wantCode(t, err, session.CodeInvalidRequest)
-			if !strings.Contains(err.Error(), "append it as the last line") {
+			if !strings.Contains(err.Error(), "the suffix .old") {
 				t.Errorf("the refusal says %v", err)
 			}
 			setKeys(&keys, 2, 1)

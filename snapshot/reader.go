@@ -27,6 +27,11 @@ type Reader struct {
 	value  []byte
 }
 
+// IsEncrypted reports whether data begins like a file that age has encrypted, in binary or in ASCII.
+func IsEncrypted(data []byte) bool {
+	return bytes.HasPrefix(data, []byte("age-encr")) || bytes.HasPrefix(data, []byte("-----BEG"))
+}
+
 // NewReader reads the header of an archive. If the archive cannot be used, the error wraps
 // ErrForeign, ErrNewer or ErrDamaged.
 func NewReader(r io.Reader) (*Reader, error) {
@@ -35,6 +40,9 @@ func NewReader(r io.Reader) (*Reader, error) {
 	head := make([]byte, preambleBytes)
 	if err := fill(in, head, "preamble"); err != nil {
 		return nil, err
+	}
+	if IsEncrypted(head) {
+		return nil, fmt.Errorf("archive: %w: it's encrypted, so decrypt it with age -d, or use holdfast snapshot restore --identity", ErrForeign)
 	}
 	size, err := headerSize(head)
 	if err != nil {

@@ -112,7 +112,7 @@ func (k *Keys) stored() *session.StoredKeys {
 
 // ErrOutdated refuses a request because this node is Outdated.
 var ErrOutdated = session.ErrStaleNode.With("This node hasn't joined its cluster yet or has lost contact with it, so it can't tell whether the key was revoked. " +
-	"Ask another node, or run the holdfast command without a key on a machine that has the cluster key.")
+	"Ask another node. An operator key still works for holdfast cluster status, doctor, and rescue; for other commands, use the cluster key on a node's machine.")
 
 // Outdated reports whether the cluster may have revoked keys without this node's knowledge. Find then accepts no key. If the
 // cluster has never created or revoked one, the file alone counts on its members, and operators can use it during an outage.
@@ -129,6 +129,21 @@ func (k *Keys) Find(text string) (Key, bool) {
 	}
 	k.NoteUse(key)
 	return key, true
+}
+
+// FindLastKnown returns the operator key with this text on a member that is Outdated, if the key was valid when the member last heard
+// from the others. Such a key may only log in to the console, and read the status and the findings.
+func (k *Keys) FindLastKnown(text string) (Key, bool) {
+	key, ok := k.find(text)
+	if !ok || !k.isLastKnown(key) {
+		return Key{}, false
+	}
+	k.NoteUse(key)
+	return key, true
+}
+
+func (k *Keys) isLastKnown(key Key) bool {
+	return key.Role == RoleOperator && k.Outdated() && k.cluster.Load().Standing() == session.Stale
 }
 
 // FindRedis returns the key for the Redis port with this text. It also does if this node is Outdated, because the port then
@@ -181,22 +196,27 @@ func (k *Keys) NameOf(hash session.KeyHash) string {
 }
 
 // WithState returns the valid key that has this name and this KeyState.Sum.
-func (k *Keys) WithState(name, sum string) (Key, bool) {
-	if k.Outdated() {
-		return Key{}, false
+// If lastKnown is set, the key has only the rights that FindLastKnown describes.
+func (k *Keys) WithState(name, sum string) (key Key, lastKnown, ok bool) {
+	outdated := k.Outdated()
+	if key, ok = k.withState(name, sum); !ok || outdated && !k.isLastKnown(key) {
+		return Key{}, false, false
 	}
+	k.NoteUse(key)
+	return key, outdated, true
+}
+
+func (k *Keys) withState(name, sum string) (Key, bool) {
 	for hash, stored := range k.stored().ByHash {
 		if stored.Name != name || !stored.Valid() {
 			continue
 		}
 		if key := StoredKey(hash, &stored); key.State().Sum == sum {
-			k.NoteUse(key)
 			return key, true
 		}
 	}
 	for _, key := range k.File() {
 		if key.Name == name && key.State().Sum == sum && k.Holds(key) {
-			k.NoteUse(key)
 			return key, true
 		}
 	}

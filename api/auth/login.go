@@ -285,11 +285,11 @@ func (l *Logins) fill(login *Login, issuer *tokenIssuer, claims jwt.MapClaims) e
 func (i *trustedIssuer) warnWithoutTime(log *slog.Logger) {
 	i.without.Do(func() {
 		if i.AuthTimeClaim != "" {
-			log.Warn("a login JWT of this issuer lacks the claim of --jwt-auth-time-claim: if it comes from a refresh token, it undoes a log out everywhere",
+			log.Warn("a login JWT of this issuer lacks the claim of --jwt-auth-time-claim: if it comes from a refresh token, it undoes a log out everywhere", "until", "restart",
 				"issuer", i.Issuer.Issuer, "claim", i.AuthTimeClaim, "do", "add the claim to refreshed tokens, too, or revoke the refresh tokens of users who log out everywhere")
 			return
 		}
-		log.Warn("login JWTs of this issuer do not say when users authenticated: a recent token counts as a recent login, also after a log out everywhere",
+		log.Warn("login JWTs of this issuer do not say when users authenticated: a recent token counts as a recent login, also after a log out everywhere", "until", "restart",
 			"issuer", i.Issuer.Issuer, "do", "set --jwt-auth-time-claim, as docs/logins.md describes")
 	})
 }

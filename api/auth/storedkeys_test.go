@@ -40,11 +40,11 @@ func TestTheClusterDecidesBeforeTheFile(t *testing.T) {
 		t.Error("who comes after the revocation does not learn of it")
 	}
 	ops, ok := keys.Find(inFile)
-	if named, same := keys.WithState("ops", ops.State().Sum); !ok || !same || named.Role != RoleOperator {
+	if named, _, same := keys.WithState("ops", ops.State().Sum); !ok || !same || named.Role != RoleOperator {
 		t.Errorf("%+v, %v, %+v, %v", ops, ok, named, same)
 	}
 	client, ok := keys.FindRedis(redis)
-	if named, same := keys.WithState("ops", client.State().Sum); !ok || !same || named.Role != RoleRedis || !keys.Holds(client) {
+	if named, _, same := keys.WithState("ops", client.State().Sum); !ok || !same || named.Role != RoleRedis || !keys.Holds(client) {
 		t.Errorf("%+v, %v, %+v, %v", client, ok, named, same)
 	}
 	if _, ok := keys.Find(redis); ok {
@@ -54,8 +54,12 @@ func TestTheClusterDecidesBeforeTheFile(t *testing.T) {
 	if _, ok := keys.Find(inFile); ok || !keys.Outdated() {
 		t.Error("a node that is cut off accepts a key that may have been revoked")
 	}
-	if _, ok := keys.WithState("ops", ops.State().Sum); ok {
-		t.Error("a node that is cut off accepts a login")
+	if _, lastKnown, ok := keys.WithState("ops", ops.State().Sum); !ok || !lastKnown {
+		t.Error("a node that is cut off doesn't limit an operator's login")
+	}
+	standing = session.Joining
+	if _, _, ok := keys.WithState("ops", ops.State().Sum); ok {
+		t.Error("a node that is no member accepts a login")
 	}
 }
 

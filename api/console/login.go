@@ -145,13 +145,16 @@ func (s *Server) findKey(text string) (auth.Key, error) {
 		return auth.Key{}, &failedLogin{http.StatusForbidden, "This node accepts no keys.", "Log in at your company's provider, or start the node with --keys-file."}
 	}
 	key, ok := s.cfg.Keys.Find(text)
+	if !ok {
+		key, ok = s.cfg.Keys.FindLastKnown(text)
+	}
 	switch {
 	case text == "":
 		return key, &failedLogin{http.StatusBadRequest, "The key is missing.", "Paste an operator key (hfo_…) or a support key (hfp_…)."}
 	case !ok && strings.HasPrefix(text, "hfs_"):
 		return key, &failedLogin{http.StatusUnauthorized, "This is the token of a session, not a key.", "Log in with your own key. The page Sessions then finds the session."}
 	case !ok && s.cfg.Keys.Outdated():
-		return key, &failedLogin{http.StatusServiceUnavailable, "This node has lost contact with the other nodes, and your key may have been revoked meanwhile.", "Ask another node, or run holdfast cluster status on a machine that has the cluster key."}
+		return key, &failedLogin{http.StatusServiceUnavailable, "This node has lost contact with the other nodes, and your key may have been revoked meanwhile.", "Ask another node, or use an operator key that this node already knew."}
 	case !ok:
 		return key, &failedLogin{http.StatusUnauthorized, "This node does not know the key.", "Check that you have copied all of it, and that holdfast keys list shows it."}
 	case !opensConsole(key):

@@ -60,7 +60,7 @@ type record struct {
 func newRecorder(path string, store func(context.Context, record) error, log *slog.Logger) *recorder {
 	r := &recorder{log: log, path: path, store: store, wake: make(chan struct{}, 1)}
 	if err := r.load(); err != nil {
-		log.Error("logins and logouts of the console from before the start are not recorded", "file", path, "error", err)
+		log.Error("logins and logouts of the console from before the start are not recorded", "file", path, "error", err, "until", "restart")
 	}
 	r.ctx, r.stop = context.WithCancel(context.Background())
 	r.running.Go(r.run)

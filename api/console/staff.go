@@ -69,8 +69,8 @@ func (s *Server) staff(l *login) (auth.Staff, bool) {
 	if s.cfg.Keys == nil {
 		return auth.Staff{}, false
 	}
-	key, ok := s.cfg.Keys.WithState(l.Key, l.KeySum)
-	return auth.Staff{Role: key.Role, Key: l.Key}, ok
+	key, lastKnown, ok := s.cfg.Keys.WithState(l.Key, l.KeySum)
+	return auth.Staff{Role: key.Role, Key: l.Key, LastKnown: lastKnown}, ok
 }
 
 // identify returns the login in the request's cookie and who it belongs to, or false if there is no valid one.
@@ -166,10 +166,10 @@ func (s *Server) serveAPI(w http.ResponseWriter, r *http.Request) {
 		return
 	}
 	s.renew(w, l)
-	credential := &session.Credential{Check: func() error { return s.recheck(*l) }}
+	credential := &session.Credential{Check: func() error { return s.recheck(*l, staff) }}
 	ctx, cancel := context.WithCancel(session.WithCredential(r.Context(), credential))
 	if l.Key != "" {
-		key, _ := s.cfg.Keys.WithState(l.Key, l.KeySum)
+		key, _, _ := s.cfg.Keys.WithState(l.Key, l.KeySum)
 		credential.Key = s.cfg.Keys.Credential(key).Key
 		defer s.cfg.Keys.WhenEnded(key, cancel)()
 	}
@@ -182,10 +182,13 @@ func (s *Server) serveAPI(w http.ResponseWriter, r *http.Request) {
 
 // recheck returns an error if the login of a running request has ended. An idle page may follow a stream for longer than
 // idleLife, so only the other reasons count.
-func (s *Server) recheck(l login) error {
+func (s *Server) recheck(l login, began auth.Staff) error {
 	l.Renewed = s.cfg.Now().UnixMilli()
-	if _, ok := s.staff(&l); !ok {
+	switch now, ok := s.staff(&l); {
+	case !ok:
 		return errLoggedOut
+	case now.LastKnown && !began.LastKnown:
+		return auth.ErrOutdated
 	}
 	return nil
 }

@@ -144,7 +144,7 @@ func (e *Engine) view(ctx context.Context, d session.Document) (Webhook, error) 
 	}
 	w := describe(strings.TrimPrefix(d.Name, configPrefix), &hook)
 	if hook.Cluster != e.cfg.Cluster() {
-		w.Enabled, w.DisabledReason = false, foreignReason
+		w.Enabled, w.DisabledReason = false, cmp.Or(hook.Reason, foreignReason)
 	}
 	p, _, err := read[progress](ctx, e.cfg.Documents, progressPrefix+w.ID, session.Consistency{})
 	if err != nil {

@@ -3,7 +3,9 @@ package webhooks
 import (
 	"context"
 	"encoding/json"
+	"fmt"
 	"slices"
+	"strings"
 	"time"
 
 	"github.com/holdfastdb/holdfast/api/documents"
@@ -136,3 +138,23 @@ func (h *record) opened(clusterKeys [][]byte, id string, now time.Time) ([]secre
 
 // stamp returns the time as documents store it.
 func stamp(t time.Time) time.Time { return t.UTC().Truncate(time.Millisecond) }
+
+// RestoredReason says why a webhook is off that a restore has brought back.
+const RestoredReason = "it came back with a restore, and may have been deleted or changed since the backup: check its URL, enable it, and rotate its secret"
+
+// Restored returns the value with which an archived document comes into a cluster that lacks it. A webhook comes back disabled
+// and without its progress, so that it never receives the events from the time when it didn't exist.
+func Restored(name string, value []byte) ([]byte, error) {
+	switch {
+	case strings.HasPrefix(name, progressPrefix), strings.HasPrefix(name, failedPrefix):
+		return []byte("{}"), nil
+	case strings.HasPrefix(name, configPrefix):
+		var hook record
+		if err := json.Unmarshal(value, &hook); err != nil {
+			return nil, fmt.Errorf("document %s: %w", name, err)
+		}
+		hook.Enabled, hook.Cluster, hook.Reason = false, 0, RestoredReason
+		return encode(hook), nil
+	}
+	return value, nil
+}

@@ -13,11 +13,12 @@ const (
 
 // Reasons why a node cannot reach another one, as they appear in Member.Detail.
 const (
-	ReasonRefused     = "connection refused" // no node runs there, or a firewall refuses the connection
-	ReasonSilent      = "no answer"          // the machine is down, or a firewall drops the packets
-	ReasonNoRoute     = "no route to host"   // the machine is down, or a firewall says so, as firewalld does
-	ReasonOtherKey    = "has another cluster key"
-	ReasonUnknownHost = "no such host name"
+	ReasonRefused      = "connection refused" // no node runs there, or a firewall refuses the connection
+	ReasonSilent       = "no answer"          // the machine is down, or a firewall drops the packets
+	ReasonNoRoute      = "no route to host"   // the machine is down, or a firewall says so, as firewalld does
+	ReasonOtherKey     = "has another cluster key"
+	ReasonOtherCluster = "a node of another cluster answers in its place"
+	ReasonUnknownHost  = "no such host name"
 )
 
 // Status is the cluster as one node sees it.

@@ -4,6 +4,7 @@ import (
 	"bytes"
 	"errors"
 	"fmt"
+	"io/fs"
 	"os"
 	"strings"
 
@@ -21,6 +22,22 @@ import (
 // it cannot change a secret that is mounted read-only, for example by Kubernetes.
 func ReplaceKeyFile(path string, keys []Key) error {
 	if err := replaceKeyFile(path, keys); err != nil {
+		return fmt.Errorf("cluster key file %s cannot be rewritten: %w", path, err)
+	}
+	return nil
+}
+
+// RestoreKeyFile writes a key file in place of one that is missing or has the wrong content. That content is kept, in a file
+// with the suffix ".replaced".
+func RestoreKeyFile(path string, keys []Key) error {
+	before, err := os.ReadFile(path)
+	if err == nil {
+		err = durable.Replace(path+".replaced", before)
+	}
+	if err == nil || errors.Is(err, fs.ErrNotExist) {
+		err = durable.Replace(path, keyFile(nil, keys))
+	}
+	if err != nil {
 		return fmt.Errorf("cluster key file %s cannot be rewritten: %w", path, err)
 	}
 	return nil

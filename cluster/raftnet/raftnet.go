@@ -63,16 +63,19 @@ type Transport struct {
 	distances distances
 	quiet     *time.Timer // calls SendCommit once commitPause has passed without a commit
 
-	raft       atomic.Pointer[raft.Raft]
-	applied    func() uint64 // the index up to which this node has applied the log
-	catchingUp func() bool   // reports whether this node lost its data and has not caught up
-	handedOver func()        // called when the leader hands the leadership over to this node
-	timeout    time.Duration // the timeout of one call
-	turn       time.Duration // the time between the elections that two followers of a dead leader start
-	consume    chan raft.RPC
-	stop       chan struct{}
-	once       sync.Once
-	closing    error
+	raft         atomic.Pointer[raft.Raft]
+	applied      func() uint64 // the index up to which this node has applied the log
+	lastApplied  func() (index, term uint64)
+	otherHistory func(leader string, index uint64)
+	refusing     bool          // otherHistory was called; only for the method "forward"
+	catchingUp   func() bool   // reports whether this node lost its data and has not caught up
+	handedOver   func()        // called when the leader hands the leadership over to this node
+	timeout      time.Duration // the timeout of one call
+	turn         time.Duration // the time between the elections that two followers of a dead leader start
+	consume      chan raft.RPC
+	stop         chan struct{}
+	once         sync.Once
+	closing      error
 }
 
 var (
@@ -94,6 +97,10 @@ type Config struct {
 	// Its arguments are the ids of the other node and of its cluster. The latter is 0 if the
 	// other node does not know it yet.
 	Replaced func(peer string, cluster uint64)
+	// LastApplied returns the last entry that the state machine has applied. OtherHistory is called if the leader has an entry at the
+	// given index that contradicts it, and must stop the node. Both may be nil.
+	LastApplied  func() (index, term uint64)
+	OtherHistory func(leader string, index uint64)
 }
 
 func New(s *Connections, c Config) *Transport {
@@ -107,16 +114,18 @@ func New(s *Connections, c Config) *Transport {
 			Logger:                  c.Logger,
 			MsgpackUseNewTimeFormat: true,
 		}),
-		stream:     s,
-		tasks:      c.Tasks,
-		distances:  distances{samples: make(map[string]*sample)},
-		applied:    c.Applied,
-		catchingUp: c.CatchingUp,
-		handedOver: c.HandedOver,
-		timeout:    c.Timeout,
-		turn:       c.Timeout / 25, // 100 ms, enough for an election
-		consume:    make(chan raft.RPC),
-		stop:       make(chan struct{}),
+		stream:       s,
+		tasks:        c.Tasks,
+		distances:    distances{samples: make(map[string]*sample)},
+		applied:      c.Applied,
+		catchingUp:   c.CatchingUp,
+		lastApplied:  c.LastApplied,
+		otherHistory: c.OtherHistory,
+		handedOver:   c.HandedOver,
+		timeout:      c.Timeout,
+		turn:         c.Timeout / 25, // 100 ms, enough for an election
+		consume:      make(chan raft.RPC),
+		stop:         make(chan struct{}),
 	}
 	g.early = newEarlyAppender(g)
 	g.quiet = time.AfterFunc(math.MaxInt64, g.SendCommit) // SendCommitSoon starts it
@@ -139,6 +148,10 @@ func (g *Transport) forward() {
 		case rpc := <-g.NetworkTransport.Consumer():
 			switch args := rpc.Command.(type) {
 			case *raft.AppendEntriesRequest:
+				if !g.sharesHistory(args) {
+					rpc.Respond(nil, raft.ErrTransportShutdown)
+					continue
+				}
 				skipApplied(args, g.applied())
 			case *raft.InstallSnapshotRequest:
 				rpc.Reader = &incomingSnapshot{data: rpc.Reader, leader: string(args.ID), transport: g}

@@ -11,7 +11,7 @@ import "github.com/hashicorp/raft"
 // library would refuse it, and all further attempts too. The library could also find an
 // outdated entry, which a snapshot has replaced (hashicorp/raft#697).
 //
-// This is safe. All applied entries are committed, in a term that is not later than this
+// This is safe if sharesHistory holds. All applied entries are committed, in a term that is not later than this
 // node's own, and Raft refuses appends of earlier terms. So the sender's log has them too. The
 // logs therefore agree up to "applied", and Raft compares the rest as usual. A node that has
 // lost its log but not its table begins in the term of the leader that lets it join, not in
@@ -27,4 +27,38 @@ func skipApplied(args *raft.AppendEntriesRequest, applied uint64) {
 	// This node's log may contain entries after the new ones. They were not compared with
 	// the leader's log, so they must not be committed yet.
 	args.LeaderCommitIndex = min(args.LeaderCommitIndex, max(applied, reach))
+}
+
+// sharesHistory checks what skipApplied relies on, which no longer holds if a majority was rolled back to older disks. After a
+// contradiction, it rejects all appends, so that this node's log and state stay as they are.
+func (g *Transport) sharesHistory(args *raft.AppendEntriesRequest) bool {
+	if g.refusing || g.lastApplied == nil {
+		return !g.refusing
+	}
+	index, term := g.lastApplied()
+	at := contradiction(args, index, term)
+	if at == 0 {
+		return true
+	}
+	// The log of a former leader may differ. Raft rejects its appends.
+	if r := g.raft.Load(); r == nil || args.Term < r.CurrentTerm() {
+		return r != nil
+	}
+	g.refusing = true
+	g.otherHistory(string(args.ID), at)
+	return false
+}
+
+// contradiction returns the index of an entry in an append that can't be in one log with the given entry, or 0.
+func contradiction(args *raft.AppendEntriesRequest, index, term uint64) uint64 {
+	contradicts := func(i, t uint64) bool { return i != 0 && (i < index && t > term || i == index && t != term) }
+	if contradicts(args.PrevLogEntry, args.PrevLogTerm) {
+		return args.PrevLogEntry
+	}
+	for _, l := range args.Entries {
+		if contradicts(l.Index, l.Term) {
+			return l.Index
+		}
+	}
+	return 0
 }

@@ -15,6 +15,10 @@ import (
 // lag returns how far the node of a request may be behind when it responds.
 func (h *history) lag(x *exchange) time.Duration {
 	switch {
+	case x.late && x.op.takesLastKnownKey && x.caller.role()&admins != 0:
+		return forever
+	case x.late && x.op.needsNoLeader && x.caller.key != nil:
+		return maxStaleness + replicationLag
 	case x.late && x.op.needsNoLeader:
 		return forever
 	case !x.op.reads():

@@ -27,14 +27,15 @@ type operation struct {
 	// line and body are templates, which the client fills with the request's arguments.
 	line, body string
 
-	alone, withToken role // who may call it without and with a session token
-	public           bool // it ignores all credentials
-	ignoresToken     bool // it may ignore or reject a session token
-	toleratesToken   bool // a token that isn't good counts as none
-	needsNoLeader    bool // a node that is cut off for long still serves it
-	anyStatus        bool // its arguments may be useless, so every status but 401, 403, and 503 means that the caller got in
-	stream           bool
-	weight           int // how much more often than others it is chosen
+	alone, withToken  role // who may call it without and with a session token
+	public            bool // it ignores all credentials
+	ignoresToken      bool // it may ignore or reject a session token
+	toleratesToken    bool // a token that isn't good counts as none
+	needsNoLeader     bool // a node that is cut off for long still serves it
+	takesLastKnownKey bool // such a node accepts an operator key that may have been revoked since
+	anyStatus         bool // its arguments may be useless, so every status but 401, 403, and 503 means that the caller got in
+	stream            bool
+	weight            int // how much more often than others it is chosen
 
 	// rule checks the arguments, once the caller has passed.
 	rule func(m *model, r *request, lag time.Duration) (verdict, effect)
@@ -137,7 +138,10 @@ var adminOperations = func() (all []*operation) {
 		{"listFailedEvents", "GET /cluster/webhooks/none/failed/", "", admins},
 		{"redeliverEvents", "POST /cluster/webhooks/none/redeliver/", "", admins},
 	} {
-		all = append(all, &operation{id: o.id, line: o.line, body: o.body, alone: o.who, ignoresToken: true, needsNoLeader: true, anyStatus: true})
+		all = append(all, &operation{
+			id: o.id, line: o.line, body: o.body, alone: o.who, ignoresToken: true, needsNoLeader: true, anyStatus: true,
+			takesLastKnownKey: o.id == "getClusterStatus" || o.id == "getClusterFindings",
+		})
 	}
 	for _, o := range [][2]string{
 		{"livez", "/livez/"},
@@ -159,7 +163,7 @@ var otherOperations = []*operation{
 	{id: "revokeAllSessions", line: "POST /cluster/sessions/revoke-all/", body: `{"tenant_id":"{some tenant}"}`, alone: admins, ignoresToken: true, rule: logOutTenant},
 	{id: "createConsoleLink", line: "POST /login/links/", alone: operator | support, ignoresToken: true},
 	{id: "consoleLink", line: "POST /login/links/", alone: operator | support, ignoresToken: true},
-	{id: "consoleLogin", line: "POST /login", body: "key={key}", alone: operator | support, ignoresToken: true, needsNoLeader: true, rule: consoleLogin},
+	{id: "consoleLogin", line: "POST /login", body: "key={key}", alone: operator | support, ignoresToken: true, needsNoLeader: true, takesLastKnownKey: true, rule: consoleLogin},
 	{id: "consoleLogout", line: "POST /logout", public: true, rule: consoleLogout},
 	{id: "redisGet", line: "GET k", alone: redisClient, ignoresToken: true, weight: 2},
 	{id: "redisSet", line: "SET {value} v", alone: redisClient, ignoresToken: true, weight: 4},

@@ -6,6 +6,7 @@ import (
 
 	"github.com/spf13/cobra"
 
+	"github.com/holdfastdb/holdfast/cluster/pki"
 	"github.com/holdfastdb/holdfast/cmd/internal/datadir"
 	"github.com/holdfastdb/holdfast/cmd/internal/settings"
 )
@@ -16,10 +17,14 @@ func (p *program) clusterKeyGroup() *cobra.Command {
 	cmd.AddCommand(p.rotateVerb(), p.command(verb{
 		use: "create", short: "generate a cluster key and write it to a new file; copy this file to every node",
 		flags: func(f *settings.Flags) {
-			f.PathVar(&out, "out", "", "the file to create, with mode 0600; an existing file is not replaced")
+			f.PathVar(&out, "out", "", "the file to create, with mode 0600; an existing file is not replaced; - for standard output")
 		},
 		check: func() error { return settings.Required("out", out) },
 		run: func(context.Context, []string) error {
+			if out == "-" {
+				_, err := fmt.Fprintln(p.stdout, pki.NewKey().Reveal())
+				return err
+			}
 			if err := datadir.CreateClusterKey(out); err != nil {
 				return err
 			}

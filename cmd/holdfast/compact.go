@@ -13,7 +13,7 @@ import (
 )
 
 func (p *program) compactVerb() *cobra.Command {
-	dir := ""
+	dir, trimLog := "", false
 	return p.command(verb{
 		use: "compact", short: "shrink the files of a stopped node",
 		long: "bbolt's files never shrink: deleted data leave free pages, which later writes use again. This verb copies table.db and\n" +
@@ -21,10 +21,11 @@ func (p *program) compactVerb() *cobra.Command {
 			"space for the new file beside the old one. If it fails, the old files are unchanged.",
 		flags: func(f *settings.Flags) {
 			f.PathVar(&dir, "data-dir", "", "data directory of the node, which must be stopped")
+			f.BoolVar(&trimLog, "trim-log", false, "also delete the Raft log's old entries, which may hold erased data; a node that lags behind this one then gets a full copy")
 		},
 		check: func() error { return settings.Required("data-dir", dir) },
 		run: func(context.Context, []string) error {
-			return datadir.CompactFiles(dir, func(name string, r boltfile.Result) {
+			return datadir.CompactFiles(dir, trimLog, func(name string, r boltfile.Result) {
 				fmt.Fprintf(p.stdout, "%s: %.1f MiB before, %.1f MiB now, in %s\n", name, mebibytes(r.Before), mebibytes(r.After), r.Took.Round(time.Millisecond))
 			})
 		},

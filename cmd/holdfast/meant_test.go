@@ -63,7 +63,7 @@ func TestAnIDMayBeginWithAHyphen(t *testing.T) {
 	}
 	for args, want := range map[string]string{
 		"sessions revoke-user -ada":    `write "--" before it: holdfast sessions revoke-user -- -ada`,
-		"sessions list --user-id -ada": `write "--" before it: holdfast sessions list -- -ada`,
+		"sessions list --user-id -ada": `write --user-id=-ada`,
 	} {
 		if code, _, errs := verbAgainst(t, node, strings.Fields(args)...); code != exitUsage || !strings.Contains(errs, want) {
 			t.Errorf("%s: exit code %d: %s", args, code, errs)

@@ -10,6 +10,7 @@ import (
 
 	"github.com/holdfastdb/holdfast/cluster"
 	"github.com/holdfastdb/holdfast/cmd/internal/datadir"
+	"github.com/holdfastdb/holdfast/cmd/internal/health"
 	"github.com/holdfastdb/holdfast/cmd/internal/output"
 	"github.com/holdfastdb/holdfast/cmd/internal/settings"
 )
@@ -46,19 +47,23 @@ func (p *program) recoverNode(dir, confirm string) error {
 		}
 		fmt.Fprintf(p.stdout, "\nrecovered: %s is the only member of the new cluster %016x.\n", words.NodeID, id)
 		fmt.Fprintln(p.stdout, "Start it. Once it is the leader, run holdfast heal --force --yes --keep on each other node, and start it: it joins as a new member.")
+		fmt.Fprintf(p.stdout, "\n%s\n", health.DecideAgain(lastWrite(words)))
 		return nil
 	})
 }
 
-func (p *program) printRecovery(w cluster.RecoverySummary) {
-	last := "never"
-	if !w.Time.IsZero() {
-		last = w.Time.UTC().Format(time.RFC3339)
+func lastWrite(w cluster.RecoverySummary) string {
+	if w.Time.IsZero() {
+		return "never"
 	}
+	return w.Time.UTC().Format(time.RFC3339)
+}
+
+func (p *program) printRecovery(w cluster.RecoverySummary) {
 	rows := [][]any{
 		{"node", w.NodeID},
 		{"cluster", fmt.Sprintf("%016x", w.Cluster)},
-		{"last entry", fmt.Sprintf("index %d of term %d, written %s", w.Index, w.Term, last)},
+		{"last entry", fmt.Sprintf("index %d of term %d, written %s", w.Index, w.Term, lastWrite(w))},
 		{"voters were", output.Listed(w.Voters)},
 		{"non-voters were", output.Listed(w.Others)},
 	}

@@ -22,7 +22,11 @@ func TestARemovedNodeWithItsOldDataJoinsAgainWhereTheOperatorWantsIt(t *testing.
 		got, err := c.nodes[0].request("DELETE", "/cluster/nodes/n3", "Bearer "+c.Operator, "")
 		return err == nil && got.Status == http.StatusOK
 	})
-	for _, args := range [][]string{nil, nil, {"--when-removed", "rejoin"}} { // by default, it stays out
+	n.Args = []string{"--removed-exit-code", "3"}
+	if n.start(); n.awaitEnd().ExitCode() != 3 {
+		t.Errorf("with the setting of the systemd unit: %v", n.awaitEnd())
+	}
+	for _, args := range [][]string{nil, {"--when-removed", "rejoin", "--removed-exit-code", "3"}} { // by default, it stays out
 		n.Args = args
 		n.start()
 		n.awaitFailure("this node was removed from the cluster")

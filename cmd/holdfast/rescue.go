@@ -13,8 +13,8 @@ func (p *program) rescueVerb() *cobra.Command {
 	r := &checks.Rescue{}
 	return p.command(verb{
 		use: "rescue", short: "print the steps to recover from a lost majority; changes nothing",
-		long: "Asks running nodes (--addr) and reads the data of stopped nodes on this machine (--data-dir). Nodes without a leader may\n" +
-			"reject API keys, so run it as root on a node with HOLDFAST_KEY unset: it then uses the cluster key. It prints\n" +
+		long: "Asks running nodes (--addr) and reads the data of stopped nodes on this machine (--data-dir). It needs an operator key,\n" +
+			"or the cluster key, which root on a node can read. It prints\n" +
 			"whether the majority is lost, which survivor has the newest data, since when writes may be missing, and the next command\n" +
 			"for each node. It changes nothing itself: run the command, then run this again.\n\n" +
 			"For a survivor that is stopped on another machine, run this there with --data-dir, and add the --survivor that it\n" +

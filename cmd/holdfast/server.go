@@ -2,6 +2,7 @@ package main
 
 import (
 	"context"
+	"errors"
 	"slices"
 
 	"github.com/spf13/cobra"
@@ -19,7 +20,7 @@ func (p *program) serverVerb() *cobra.Command {
 		use: "server", short: "run one node",
 		long: "Runs one node until SIGTERM or SIGINT, which drain it; a second signal ends the process at once.\n\n" +
 			"SIGHUP reads the keys file, the login key sets, the certificate and the cluster key file again. SIGUSR1 checks all\n" +
-			"stored data for damage.\n\n" +
+			"stored data for damage. SIGUSR2 writes the cluster key in use to its file, if that no longer has it.\n\n" +
 			"Each flag can also be set by an environment variable (--node-id by HOLDFAST_NODE_ID) or by a key of the YAML file that\n" +
 			"--config names. Flags take precedence over the environment, and the environment over the file.",
 		flags: cfg.Flags, check: func() error { return cfg.Validate() },
@@ -28,7 +29,11 @@ func (p *program) serverVerb() *cobra.Command {
 			notes = slices.Concat(read.Warnings, read.UnknownVariables)
 		},
 		run: func(ctx context.Context, _ []string) error {
-			return node.Serve(ctx, *cfg, notes, checks.Explain, p.stderr)
+			err := node.Serve(ctx, *cfg, notes, checks.Explain, p.stderr)
+			if errors.Is(err, node.ErrRemoved) {
+				return exitError(cfg.RemovedExitCode)
+			}
+			return err
 		},
 	})
 }

@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"slices"
 	"time"
 
 	"github.com/spf13/cobra"
@@ -13,6 +14,7 @@ import (
 	"github.com/holdfastdb/holdfast/cmd/internal/output"
 	"github.com/holdfastdb/holdfast/cmd/internal/remote"
 	"github.com/holdfastdb/holdfast/cmd/internal/settings"
+	"github.com/holdfastdb/holdfast/snapshot/encryption"
 )
 
 func (p *program) snapshotGroup() *cobra.Command {
@@ -23,6 +25,8 @@ func (p *program) snapshotGroup() *cobra.Command {
 
 func (p *program) snapshotSaveVerb() *cobra.Command {
 	r, overwrite := &remote.Remote{}, false
+	var publicKeys []string
+	var to encryption.Recipients
 	return p.command(verb{
 		use: "save FILE", short: "download an archive from a node (operator key)", args: 1,
 		long: "Downloads the state of the cluster at one log index. The archive holds every write that was acknowledged before the\n" +
@@ -33,17 +37,24 @@ func (p *program) snapshotSaveVerb() *cobra.Command {
 		flags: func(f *settings.Flags) {
 			r.Flags(f)
 			f.BoolVar(&overwrite, "overwrite", false, "replace FILE if it exists")
+			f.NamesVar(&publicKeys, "encrypt-to", nil, "encrypt the archive to these age public keys (age1…), or to those in these files")
 		},
-		check: r.Check, interruptible: true,
+		check: func() (err error) {
+			if to, err = encryption.ParseRecipients(publicKeys); err != nil {
+				err = fmt.Errorf("encrypt-to: %w", err)
+			}
+			return errors.Join(r.Check(), err)
+		},
+		interruptible: true,
 		run: func(ctx context.Context, args []string) error {
 			began, said := time.Now(), p.stdout
 			var info *archive.Info
 			var err error
 			if args[0] == "-" {
 				said = p.stderr
-				info, err = archive.Stream(ctx, p.console(), r)
+				info, err = archive.Stream(ctx, p.console(), r, to)
 			} else {
-				info, err = archive.Save(ctx, p.stderr, r, args[0], overwrite)
+				info, err = archive.Save(ctx, p.stderr, r, args[0], overwrite, to)
 			}
 			if err != nil {
 				return err
@@ -69,14 +80,23 @@ func (p *program) snapshotListVerb() *cobra.Command {
 
 func (p *program) snapshotInspectVerb() *cobra.Command {
 	format := output.Table
+	var identities identityFlag
 	return p.command(verb{
 		use: "inspect FILE", short: "check an archive and show what it contains", args: 1,
-		long: "Reads the whole archive and verifies its checksum, the state hash, each record and the counts. Needs no node and no\n" +
-			"key. Ends with exit code 1 and the reason if the archive cannot be restored.",
-		flags: func(f *settings.Flags) { f.WordVarP(&format, "output", "o", output.Table, "table or json") },
+		long: "Reads the whole archive and verifies its checksum, the state hash, each record and the counts. Needs no node, and no\n" +
+			"key unless it's encrypted. Ends with exit code 1 and the reason if the archive cannot be restored. With - as FILE, it reads\n" +
+			"standard input.",
+		flags: func(f *settings.Flags) {
+			f.WordVarP(&format, "output", "o", output.Table, "table or json")
+			identities.declare(f)
+		},
 		check: func() error { return settings.OneOf("output", format, output.Table, output.JSON) },
 		run: func(ctx context.Context, args []string) error {
-			info, err := archive.Inspect(ctx, p.stderr, args[0])
+			keys, err := identities.read(args[0])
+			if err != nil {
+				return err
+			}
+			info, err := archive.Inspect(ctx, p.stderr, args[0], keys)
 			if info == nil {
 				return err
 			}
@@ -94,6 +114,7 @@ func (p *program) snapshotInspectVerb() *cobra.Command {
 
 func (p *program) snapshotRestoreVerb() *cobra.Command {
 	r := &archive.Restore{}
+	var identities identityFlag
 	return p.command(verb{
 		use: "restore FILE", short: "write the data of an archive into the cluster (operator key)", args: 1,
 		long: "In a cluster that has had sessions, each session that is live and also in the archive gets the data of the archive.\n" +
@@ -103,10 +124,11 @@ func (p *program) snapshotRestoreVerb() *cobra.Command {
 			"before which logins are refused.\n\n" +
 			"The whole archive is checked before anything is changed. An interrupted restore may still finish, and\n" +
 			"repeating a finished one overwrites newer writes. If the node stops or logs \"restore failed\", run the same command\n" +
-			"again; any node continues it.",
+			"again; any node continues it. With - as FILE, it reads standard input.",
 		flags: func(f *settings.Flags) {
 			r.Flags(f)
 			f.WordVar(&r.Sessions, "sessions", "", "all or none: which sessions to restore into a cluster that has never had one")
+			identities.declare(f)
 			f.BoolVarP(&r.Yes, "yes", "y", false, "do not ask for confirmation")
 		},
 		check: func() error {
@@ -117,6 +139,29 @@ func (p *program) snapshotRestoreVerb() *cobra.Command {
 			return errors.Join(err, settings.OneOf("sessions", r.Sessions, "all", "none"))
 		},
 		interruptible: true,
-		run:           func(ctx context.Context, args []string) error { return r.Run(ctx, p.console(), args[0]) },
+		run: func(ctx context.Context, args []string) (err error) {
+			if r.Keys, err = identities.read(args[0]); err != nil {
+				return fmt.Errorf("nothing was changed: %w", err)
+			}
+			return r.Run(ctx, p.console(), args[0])
+		},
 	})
+}
+
+// identityFlag holds the files with the private keys for an encrypted archive.
+type identityFlag struct{ paths []string }
+
+func (i *identityFlag) declare(f *settings.Flags) {
+	f.PathPlacesVar(&i.paths, "identity", "files with the age private keys for an encrypted archive; - for standard input")
+}
+
+func (i *identityFlag) read(archivePath string) (encryption.Identities, error) {
+	if archivePath == "-" && slices.Contains(i.paths, "-") {
+		return nil, errors.New("the archive and --identity can't both come from standard input")
+	}
+	keys, err := encryption.ReadIdentities(i.paths)
+	if err != nil {
+		return nil, fmt.Errorf("identity: %w", err)
+	}
+	return keys, nil
 }

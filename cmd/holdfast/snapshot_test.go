@@ -94,7 +94,7 @@ func TestAnArchiveOnTheStandardOutputIsWholeOrTheCommandFails(t *testing.T) {
 			w.Header().Set("Content-Length", strconv.Itoa(c.length))
 			_, _ = w.Write(whole[:c.sent])
 		}, "snapshot", "save", "-")
-		if code != c.code || !strings.Contains(errs, c.said) || out != string(whole[:c.sent]) {
+		if code != c.code || !strings.Contains(errs, c.said) || (out == string(whole)) != (code == exitDone) {
 			t.Errorf("%s: %d, %d of %d bytes, %s", name, code, len(out), len(whole), errs)
 		}
 	}
@@ -264,15 +264,20 @@ func TestWhoeverInterruptsARestoreLearnsThatItGoesOn(t *testing.T) {
 }
 
 // A restore reads the archive twice: to check it, and to send it. A pipe is empty after the first time.
-func TestARestoreFromAPipeIsRefused(t *testing.T) {
+func TestRestore_SendsAllOfAPipe(t *testing.T) {
 	from, to, err := os.Pipe()
 	if err != nil {
 		t.Fatal(err)
 	}
 	defer from.Close()
 	must.Do(t, errors.Join(testkit.EmptyArchive(to), to.Close()))
-	code, _, errs := verbAgainst(t, answering(http.StatusBadRequest, "{}"), "snapshot", "restore", fmt.Sprintf("/dev/fd/%d", from.Fd()), "--yes")
-	if code != exitFailed || !strings.Contains(errs, "read twice") {
-		t.Errorf("%d %s", code, errs)
+	var sent, want bytes.Buffer
+	must.Do(t, testkit.EmptyArchive(&want))
+	code, _, errs := verbAgainst(t, func(w http.ResponseWriter, r *http.Request) {
+		_, _ = sent.ReadFrom(r.Body)
+		answering(http.StatusOK, "{}")(w, r)
+	}, "snapshot", "restore", fmt.Sprintf("/dev/fd/%d", from.Fd()), "--yes")
+	if code != exitDone || !bytes.Equal(sent.Bytes(), want.Bytes()) {
+		t.Errorf("%d, %d of %d bytes: %s", code, sent.Len(), want.Len(), errs)
 	}
 }

@@ -25,13 +25,14 @@ type Contents struct {
 	Events      uint64
 	Items       uint64
 	Pairs       uint64
-	RawBytes    int64  // total size of keys and values before compression
-	Checksum    []byte // SHA-256
-	Level       uint16 // feature level of the cluster that wrote the archive; clusters below that level cannot restore it
-	Values      uint64 // items that are values of the Redis port
-	BlindingKey []byte // encrypted; nil if the cluster has never had a value
-	Documents   uint64 // settings of the cluster itself
-	Audits      uint64 // entries of the audit trail
+	RawBytes    int64     // total size of keys and values before compression
+	Checksum    []byte    // SHA-256
+	Level       uint16    // feature level of the cluster that wrote the archive; clusters below that level cannot restore it
+	Values      uint64    // items that are values of the Redis port
+	FirstValue  [2][]byte // the key and the record of the first of them
+	BlindingKey []byte    // encrypted; nil if the cluster has never had a value
+	Documents   uint64    // settings of the cluster itself
+	Audits      uint64    // entries of the audit trail
 	RevokedKeys []session.RevokeKey
 }
 
@@ -121,7 +122,9 @@ func (a *archiveChecker) pair(key, value []byte) error {
 		var is ItemRecord
 		a.Items++
 		if is, err = DecodeArchivedItem(key, value); is.Kind != session.NoValue {
-			a.Values++
+			if a.Values++; a.Values == 1 {
+				a.FirstValue = [2][]byte{bytes.Clone(key), bytes.Clone(value)}
+			}
 		}
 	case PrefixDocument:
 		a.Documents++

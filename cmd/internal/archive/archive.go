@@ -1,7 +1,6 @@
 package archive
 
 import (
-	"bufio"
 	"context"
 	"errors"
 	"fmt"
@@ -14,6 +13,7 @@ import (
 	"github.com/holdfastdb/holdfast/cmd/internal/output"
 	"github.com/holdfastdb/holdfast/fsm/format"
 	"github.com/holdfastdb/holdfast/snapshot"
+	"github.com/holdfastdb/holdfast/snapshot/encryption"
 )
 
 // Info describes an archive file. It is the JSON output of `holdfast snapshot inspect`.
@@ -29,45 +29,77 @@ type Info struct {
 	StateHash     string    `json:"state_hash"`
 }
 
-// Inspect reads and verifies a whole archive. For a damaged archive it returns both a description and an error that says
-// why the archive cannot be restored. If the file is not an archive, the description is nil.
-func Inspect(ctx context.Context, stderr io.Writer, path string) (*Info, error) {
-	file, err := os.Open(path)
+// Inspect reads and verifies a whole archive, from standard input if the path is "-". For a damaged archive it returns both a
+// description and an error that says why the archive cannot be restored. If the file is not an archive, or the keys don't open it,
+// the description is nil.
+func Inspect(ctx context.Context, stderr io.Writer, path string, keys encryption.Identities) (*Info, error) {
+	file, err := open(path)
 	if err != nil {
 		return nil, err
 	}
 	defer file.Close()
+	return inspect(ctx, stderr, path, file, keys)
+}
+
+func open(path string) (*os.File, error) {
+	switch {
+	case path != "-":
+		return os.Open(path)
+	case output.IsTerminal(os.Stdin):
+		return nil, errors.New("- stands for standard input, which is a terminal: name a file, or pipe the archive in")
+	}
+	return os.Stdin, nil
+}
+
+func inspect(ctx context.Context, stderr io.Writer, path string, file *os.File, keys encryption.Identities) (info *Info, err error) {
 	stat, err := file.Stat()
 	if err != nil {
 		return nil, err
 	}
 	bar := output.NewByteBar(stderr, "read", stat.Size())
 	defer bar.Close()
-	info, err := describe(ctx, path, io.TeeReader(bufio.NewReaderSize(file, 1<<20), bar), stat.Size())
+	archive, encrypted, err := keys.Decrypt(io.TeeReader(file, bar))
+	if err == nil {
+		var size byteCount
+		held, fault := format.ReadArchive(ctx, io.TeeReader(archive, &size), nil)
+		if err = fault; fault == nil || !errors.Is(fault, snapshot.ErrForeign) && ctx.Err() == nil {
+			if !encrypted {
+				size = max(size, byteCount(stat.Size()))
+			}
+			info = describe(path, &held, int64(size), fault)
+			info.Encrypted = encrypted
+		}
+	}
 	if err != nil {
 		err = fmt.Errorf("%s: %w", output.Printable(path), err)
 	}
 	return info, err
 }
 
-// describe reads and verifies a whole archive of the given size. It returns the same as Inspect.
-func describe(ctx context.Context, path string, archive io.Reader, size int64) (*Info, error) {
-	held, fault := format.ReadArchive(ctx, archive, nil)
-	info := &Info{
-		File: path, ArchiveContents: backup.Describe(&held, size, fault),
+// byteCount is a writer that only counts.
+type byteCount int64
+
+func (n *byteCount) Write(p []byte) (int, error) {
+	*n += byteCount(len(p))
+	return len(p), nil
+}
+
+// describe describes an archive from the results of format.ReadArchive and its size without encryption.
+func describe(path string, held *format.Contents, size int64, fault error) *Info {
+	return &Info{
+		File: path, ArchiveContents: backup.Describe(held, size, fault),
 		Kind: held.Header.Kind.String(), FormatVersion: snapshot.Version, Term: held.Header.Term, Time: held.Time(),
 		NotBefores: held.NotBefores, EndedLogins: held.EndedLogins, StateHash: fmt.Sprintf("%016x", held.Header.Hash),
 	}
-	if fault != nil && (errors.Is(fault, snapshot.ErrForeign) || ctx.Err() != nil) {
-		info = nil
-	}
-	return info, fault
 }
 
 func (v *Info) Print(w io.Writer) {
 	state := "whole"
 	if !v.Whole {
 		state = "NOT whole: what follows is what was read before the fault, and is not to be believed"
+	}
+	if v.Encrypted {
+		state += ", encrypted"
 	}
 	output.WriteTable(w, []any{"archive", ""}, [][]any{
 		{"file", v.File},

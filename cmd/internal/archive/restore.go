@@ -5,21 +5,27 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"math"
 	"net/http"
 	"os"
 	"strings"
 	"time"
 
 	"github.com/holdfastdb/holdfast/api"
+	"github.com/holdfastdb/holdfast/api/webhooks"
+	"github.com/holdfastdb/holdfast/cmd/internal/health"
 	"github.com/holdfastdb/holdfast/cmd/internal/output"
 	"github.com/holdfastdb/holdfast/cmd/internal/remote"
+	"github.com/holdfastdb/holdfast/snapshot/encryption"
+	"github.com/holdfastdb/holdfast/storage/durable"
 )
 
 // Restore holds the options of `holdfast snapshot restore`.
 type Restore struct {
 	remote.Remote
 	Sessions string // "all" or "none" if the cluster has never had a session, otherwise empty
-	Yes      bool   // do not ask the operator for a confirmation
+	Keys     encryption.Identities
+	Yes      bool // do not ask the operator for a confirmation
 }
 
 // errInterrupted is returned if the operator interrupts the command before the restore has ended.
@@ -27,10 +33,12 @@ var errInterrupted = errors.New("interrupted: a node that had the whole archive 
 	"after that, the same command would restore the archive again, over what was written since")
 
 func (r *Restore) Run(ctx context.Context, c output.Console, path string) error {
-	if file, err := os.Stat(path); err == nil && !file.Mode().IsRegular() {
-		return fmt.Errorf("nothing was changed: %s is no file that can be read twice, to check and to send it: save it first", output.Printable(path))
+	file, err := openSeekable(path)
+	if err != nil {
+		return fmt.Errorf("nothing was changed: %w", err)
 	}
-	info, err := Inspect(ctx, c.Err, path)
+	defer file.Close()
+	info, err := inspect(ctx, c.Err, path, file, r.Keys)
 	if err != nil {
 		return fmt.Errorf("nothing was changed: %w", err)
 	}
@@ -44,7 +52,7 @@ func (r *Restore) Run(ctx context.Context, c output.Console, path string) error 
 		}
 	}
 	var done api.RestoreAnswer
-	err = r.Transfer(ctx, func(addr string) error { return r.upload(ctx, c.Err, addr, path, &done) })
+	err = r.Transfer(ctx, func(addr string) error { return r.upload(ctx, c.Err, addr, file, info.Bytes, &done) })
 	switch {
 	case err != nil && ctx.Err() != nil:
 		return errInterrupted
@@ -52,6 +60,7 @@ func (r *Restore) Run(ctx context.Context, c output.Console, path string) error 
 		return inFlags(err)
 	}
 	if r.Output == output.JSON {
+		r.advise(ctx, c.Err, info)
 		return output.WriteJSON(c.Out, done)
 	}
 	apart := done.Sessions != nil // the restore did not continue an interrupted one, and the node is of this release
@@ -61,7 +70,50 @@ func (r *Restore) Run(ctx context.Context, c output.Console, path string) error 
 	fmt.Fprintf(c.Out, "restored %s; unchanged: %s; not restored: %s\nthe cluster is %s from index %d on; took %s\n",
 		counted(done.Restored, done.Sessions.Restored, apart), counted(done.Unchanged, done.Sessions.Unchanged, apart), counted(done.Dead, done.Sessions.Dead, apart),
 		output.Printable(done.Cluster), done.Index, time.Duration(done.TookMS)*time.Millisecond)
+	r.advise(ctx, c.Out, info)
 	return nil
+}
+
+// openSeekable opens an archive that is to be read twice, to check and to send it. It copies a pipe into a temporary file without a name.
+func openSeekable(path string) (*os.File, error) {
+	file, err := open(path)
+	if err != nil {
+		return nil, err
+	}
+	if stat, err := file.Stat(); err == nil && (stat.Mode().IsRegular() || stat.IsDir()) {
+		return file, nil
+	}
+	defer file.Close()
+	spool, err := durable.TempFile(os.TempDir())
+	if err != nil {
+		return nil, fmt.Errorf("an archive from a pipe needs a temporary file, so set TMPDIR to a folder with enough space: %w", err)
+	}
+	if _, err = io.Copy(spool, file); err == nil {
+		_, err = spool.Seek(0, io.SeekStart)
+	}
+	if err != nil {
+		return nil, errors.Join(err, spool.Close())
+	}
+	return spool, nil
+}
+
+// advise names what the restore may have undone.
+func (r *Restore) advise(ctx context.Context, w io.Writer, info *Info) {
+	since := info.Time.UTC().Format(time.RFC3339)
+	if r.Sessions != "" {
+		fmt.Fprintf(w, "\n%s\n", health.DecideAgain(since))
+	} else {
+		fmt.Fprintf(w, "\nLogouts and revoked keys stay in force. But restored data is as of %s: if a role or a plan in it has changed since, write it again.\n", since)
+	}
+	var list struct{ Webhooks []webhooks.Webhook }
+	if err := r.Ask(ctx, http.MethodGet, "/cluster/webhooks/", &list); err != nil {
+		fmt.Fprintf(w, "Deleted webhooks come back disabled. To see them, run holdfast webhooks list; it has just failed: %v\n", err)
+	}
+	for _, hook := range list.Webhooks {
+		if hook.DisabledReason == webhooks.RestoredReason {
+			fmt.Fprintf(w, "The webhook %s to %s has come back, disabled. Delete it again, or rotate its secret and enable it.\n", output.Printable(hook.ID), output.Printable(hook.URL))
+		}
+	}
 }
 
 func counted(all, sessions uint64, apart bool) string {
@@ -85,13 +137,8 @@ func inFlags(err error) error {
 }
 
 // upload sends the archive to one node.
-func (r *Restore) upload(ctx context.Context, stderr io.Writer, addr, path string, out *api.RestoreAnswer) error {
-	file, err := os.Open(path)
-	if err != nil {
-		return err
-	}
-	defer file.Close()
-	stat, err := file.Stat()
+func (r *Restore) upload(ctx context.Context, stderr io.Writer, addr string, file *os.File, size int64, out *api.RestoreAnswer) error {
+	archive, _, err := r.Keys.Decrypt(io.NewSectionReader(file, 0, math.MaxInt64))
 	if err != nil {
 		return err
 	}
@@ -99,13 +146,13 @@ func (r *Restore) upload(ctx context.Context, stderr io.Writer, addr, path strin
 	if r.Sessions != "" {
 		target += "?sessions=" + r.Sessions
 	}
-	bar := output.NewByteBar(stderr, "restore", stat.Size())
+	bar := output.NewByteBar(stderr, "restore", size)
 	defer bar.Close()
-	request, err := r.NewRequest(ctx, addr, http.MethodPut, target, io.TeeReader(file, bar))
+	request, err := r.NewRequest(ctx, addr, http.MethodPut, target, io.TeeReader(archive, bar))
 	if err != nil {
 		return err
 	}
-	request.ContentLength = stat.Size()
+	request.ContentLength = size
 	request.Header.Set("Content-Type", "application/octet-stream")
 	request.Header.Set("Expect", "100-continue") // a node can refuse the request before the whole archive is sent
 	response, err := remote.Do(remote.TransferClient, addr, request)

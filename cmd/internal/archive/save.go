@@ -5,12 +5,15 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"net/http"
 	"os"
 	"path/filepath"
 
+	"github.com/holdfastdb/holdfast/cmd/internal/backup"
 	"github.com/holdfastdb/holdfast/cmd/internal/datadir"
 	"github.com/holdfastdb/holdfast/cmd/internal/output"
 	"github.com/holdfastdb/holdfast/cmd/internal/remote"
+	"github.com/holdfastdb/holdfast/snapshot/encryption"
 	"github.com/holdfastdb/holdfast/storage/durable"
 )
 
@@ -29,8 +32,8 @@ func checkTarget(path string, overwrite bool) error {
 	return nil
 }
 
-// Save downloads an archive. The file gets its final name only after it has been read back without an error.
-func Save(ctx context.Context, stderr io.Writer, r *remote.Remote, path string, overwrite bool) (*Info, error) {
+// Save downloads an archive, and encrypts it if there are recipients. The file gets its final name only after it has been read back without an error.
+func Save(ctx context.Context, stderr io.Writer, r *remote.Remote, path string, overwrite bool, to encryption.Recipients) (*Info, error) {
 	if err := checkTarget(path, overwrite); err != nil {
 		return nil, err
 	}
@@ -45,16 +48,12 @@ func Save(ctx context.Context, stderr io.Writer, r *remote.Remote, path string, 
 		return nil, err
 	}
 	_ = durable.InheritOwner(part) // network drives may refuse this, and the archive is good nevertheless
-	bar := output.NewByteBar(stderr, "save", response.ContentLength)
-	_, err = io.Copy(part, io.TeeReader(response.Body, bar))
-	err = errors.Join(err, durable.Close(part))
-	bar.Close()
-	if err != nil {
+	info, digest, err := receive(ctx, stderr, part, response, to)
+	if err = errors.Join(err, durable.Close(part)); err != nil {
 		return nil, errors.Join(fmt.Errorf("%s: the archive did not arrive whole: %w", addr, err), os.Remove(part.Name()))
 	}
-	info, err := Inspect(ctx, stderr, part.Name())
-	if err != nil {
-		return nil, errors.Join(fmt.Errorf("what %s has sent is no sound archive: %w", addr, err), os.Remove(part.Name()))
+	if err := readBack(part.Name(), digest); err != nil {
+		return nil, errors.Join(fmt.Errorf("the archive was damaged on its way to the disk: %w", err), os.Remove(part.Name()))
 	}
 	info.File = path
 	if err := os.Rename(part.Name(), path); err != nil {
@@ -66,9 +65,28 @@ func Save(ctx context.Context, stderr io.Writer, r *remote.Remote, path string, 
 	return info, nil
 }
 
+// receive verifies a download on its way to w.
+func receive(ctx context.Context, stderr, w io.Writer, response *http.Response, to encryption.Recipients) (info *Info, digest string, err error) {
+	bar := output.NewByteBar(stderr, "save", response.ContentLength)
+	defer bar.Close()
+	held, digest, err := backup.Encrypt(ctx, w, io.TeeReader(response.Body, bar), to)
+	info = describe("-", &held, response.ContentLength, err)
+	info.Encrypted = len(to) > 0
+	return info, digest, err
+}
+
+func readBack(path, digest string) error {
+	file, err := os.Open(path)
+	if err != nil {
+		return err
+	}
+	defer file.Close()
+	return backup.CheckDigest(file, digest)
+}
+
 // Stream writes an archive to c.Out and verifies it on the way. After an error, c.Out has a part of an archive, which must not
 // be kept.
-func Stream(ctx context.Context, c output.Console, r *remote.Remote) (*Info, error) {
+func Stream(ctx context.Context, c output.Console, r *remote.Remote, to encryption.Recipients) (*Info, error) {
 	if output.IsTerminal(c.Out) {
 		return nil, errors.New("an archive cannot be shown on a terminal: name a file instead of -, or redirect the output")
 	}
@@ -77,9 +95,7 @@ func Stream(ctx context.Context, c output.Console, r *remote.Remote) (*Info, err
 		return nil, err
 	}
 	defer response.Body.Close()
-	bar := output.NewByteBar(c.Err, "save", response.ContentLength)
-	info, err := describe(ctx, "-", io.TeeReader(response.Body, io.MultiWriter(c.Out, bar)), response.ContentLength)
-	bar.Close()
+	info, _, err := receive(ctx, c.Err, c.Out, response, to)
 	if err == nil {
 		err = syncFile(c.Out)
 	}

@@ -15,15 +15,17 @@ import (
 
 	"github.com/holdfastdb/holdfast/cmd/internal/datadir"
 	"github.com/holdfastdb/holdfast/session"
+	"github.com/holdfastdb/holdfast/snapshot/encryption"
 )
 
 // Config is the configuration of a node's backups.
 type Config struct {
 	NodeID, DataDir string
-	Dir             string        // the folder for archives; empty if there is none
-	Every           time.Duration // 0: only when an operator asks
-	Keep            int           // how many archives to keep in Dir
-	KeepFree        int64         // bytes of disk space that an archive must leave free
+	Dir             string                // the folder for archives; empty if there is none
+	Every           time.Duration         // 0: only when an operator asks
+	Keep            int                   // how many archives to keep in Dir
+	KeepFree        int64                 // bytes of disk space that an archive must leave free
+	Recipients      encryption.Recipients // of the archives in Dir; without any, they are plaintext
 	Save            SaveFunc
 	// Cluster returns the id that is in the names of this cluster's archives. Archives with another id are never deleted. A
 	// restore changes the id, so the archives from before a restore are kept.

@@ -16,6 +16,7 @@ import (
 	"github.com/holdfastdb/holdfast/cluster/clusterstatus"
 	"github.com/holdfastdb/holdfast/fsm/format"
 	"github.com/holdfastdb/holdfast/session"
+	"github.com/holdfastdb/holdfast/snapshot/encryption"
 )
 
 const (
@@ -25,11 +26,16 @@ const (
 	maxListedArchives = 1000
 )
 
-// scheduledPattern matches the names that scheduledName returns: cluster id, index and time.
-var scheduledPattern = regexp.MustCompile(`^holdfast-([0-9a-f]{16})-([0-9]{1,20})-([0-9]{8}T[0-9]{6}Z)\.archive$`)
+// scheduledPattern matches the names that scheduledName returns: cluster id, index, time, and the digest of an encrypted file.
+var scheduledPattern = regexp.MustCompile(`^holdfast-([0-9a-f]{16})-([0-9]{1,20})-([0-9]{8}T[0-9]{6}Z)(?:\.archive|-([0-9a-f]{16})\.archive\.age)$`)
 
-func scheduledName(at session.Index, made time.Time) string {
-	return strings.TrimSuffix(archiveName(at), ".archive") + "-" + made.UTC().Format(scheduleTime) + ".archive"
+// scheduledName names an archive. A node can't read an encrypted one, so that name has a digest, with which it can still find damage.
+func scheduledName(at session.Index, made time.Time, digest string) string {
+	name := strings.TrimSuffix(archiveName(at), ".archive") + "-" + made.UTC().Format(scheduleTime)
+	if digest == "" {
+		return name + ".archive"
+	}
+	return name + "-" + digest + ".archive" + encryption.Suffix
 }
 
 // keptArchive is an archive in the directory, as its name describes it.
@@ -101,6 +107,7 @@ func (s *Schedule) report(ctx context.Context) nodeArchives {
 	for _, a := range all[:min(len(all), maxListedArchives)] {
 		r.Archives = append(r.Archives, api.StoredArchive{
 			Name: a.name, At: a.at.Format(time.RFC3339), Bytes: a.bytes, Index: a.state.String(), Former: a.state.Cluster != own,
+			Encrypted: strings.HasSuffix(a.name, encryption.Suffix),
 		})
 	}
 	return r
@@ -140,7 +147,11 @@ func (s *Schedule) contents(ctx context.Context, name string) (api.ArchiveConten
 		return api.ArchiveContents{}, session.ErrNotFound.With("%s cannot read the archive: %v", s.cfg.NodeID, err)
 	}
 	defer s.folder.do(ctx, folderPatience, file.Close) //nolint:errcheck // nothing was written
-	held, err := format.ReadArchive(ctx, bufio.NewReaderSize(folderFile{ctx: ctx, folder: s.folder, from: file}, 1<<20), nil)
+	in := bufio.NewReaderSize(folderFile{ctx: ctx, folder: s.folder, from: file}, 1<<20)
+	if strings.HasSuffix(name, encryption.Suffix) {
+		return describeEncrypted(name, in, file.size), ctx.Err()
+	}
+	held, err := format.ReadArchive(ctx, in, nil)
 	if ctx.Err() != nil {
 		return api.ArchiveContents{}, ctx.Err()
 	}

@@ -26,7 +26,7 @@ func TestContents_ReadsWholeArchive(t *testing.T) {
 
 	raw := must.Get(os.ReadFile(filepath.Join(dir, whole)))(t)
 	named := func(index uint64) string {
-		return scheduledName(session.Index{Cluster: scheduleCluster, Index: index}, time.Unix(1_700_000_000, 0))
+		return scheduledName(session.Index{Cluster: scheduleCluster, Index: index}, time.Unix(1_700_000_000, 0), "")
 	}
 	damaged, link, folder, secret := named(7), named(8), named(9), named(10)
 	for _, err := range []error{
@@ -68,7 +68,7 @@ func TestReport_MarksArchivesBeforeRestore(t *testing.T) {
 	dir := t.TempDir()
 	s, _ := newTestSchedule(dir, time.Hour, 3)
 	for _, at := range []session.Index{{Cluster: 0xbeef, Index: 9}, {Cluster: scheduleCluster, Index: 1}} {
-		must.Do(t, os.WriteFile(filepath.Join(dir, scheduledName(at, time.Unix(1_700_000_000, 0))), []byte("12"), 0o600))
+		must.Do(t, os.WriteFile(filepath.Join(dir, scheduledName(at, time.Unix(1_700_000_000, 0), "")), []byte("12"), 0o600))
 	}
 	r := s.report(t.Context())
 	if len(r.Archives) != 2 || !r.Archives[0].Former || r.Archives[1].Former || r.Archives[1].Index != "000000000000feed.1" || r.Archives[1].Bytes != 2 {

@@ -238,8 +238,8 @@ func (s *Schedule) add(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
-	at, size, err := s.fill(ctx, part)
-	path := filepath.Join(s.folder.path, scheduledName(at, began))
+	at, size, digest, err := s.fill(ctx, part)
+	path := filepath.Join(s.folder.path, scheduledName(at, began, digest))
 	if err == nil {
 		err = s.folder.do(ctx, folderPatience, func() error { return os.Rename(part.Name(), path) })
 	}
@@ -280,22 +280,33 @@ func (s *Schedule) discard(ctx context.Context, part *os.File) error {
 	})
 }
 
-// fill writes an archive and reads it back as a restore would, because older archives are deleted once this one exists.
-func (s *Schedule) fill(ctx context.Context, part *os.File) (at session.Index, size int64, err error) {
+// fill writes an archive and reads it back, because older archives are deleted once this one exists. The digest is empty unless the
+// archive is encrypted.
+func (s *Schedule) fill(ctx context.Context, part *os.File) (at session.Index, size int64, digest string, err error) {
+	save := s.cfg.Save
+	if len(s.cfg.Recipients) > 0 {
+		save = encrypting(save, s.cfg.Recipients, &digest)
+	}
 	limited := &spaceLimitedWriter{to: part, dir: s.folder.path, keepFree: s.cfg.KeepFree}
-	at, size, err = writeArchive(ctx, part, folderFile{ctx: ctx, folder: s.folder, to: limited}, s.cfg.Save)
+	at, size, err = writeArchive(ctx, part, folderFile{ctx: ctx, folder: s.folder, to: limited}, save)
 	if err != nil {
-		return at, 0, err
+		return at, 0, "", err
 	}
 	// A slow drive may need long for this. At this point, the archive no longer keeps the table from reusing its space.
 	patience := folderPatience + time.Duration(size/slowestDrive)*time.Second
 	if err := s.folder.do(ctx, patience, part.Sync); err != nil {
-		return at, 0, err
+		return at, 0, "", err
 	}
-	if _, err := format.ReadArchive(ctx, bufio.NewReaderSize(folderFile{ctx: ctx, folder: s.folder, from: part}, 1<<20), nil); err != nil {
-		return at, 0, fmt.Errorf("the archive is damaged after it was written: %w", err)
+	written := bufio.NewReaderSize(folderFile{ctx: ctx, folder: s.folder, from: part}, 1<<20)
+	if digest != "" {
+		err = CheckDigest(written, digest)
+	} else {
+		_, err = format.ReadArchive(ctx, written, nil)
 	}
-	return at, size, nil
+	if err != nil {
+		return at, 0, "", fmt.Errorf("the archive is damaged after it was written: %w", err)
+	}
+	return at, size, digest, nil
 }
 
 // retain deletes old archives.

@@ -15,11 +15,15 @@ import (
 	"testing/synctest"
 	"time"
 
+	"filippo.io/age"
+
 	"github.com/holdfastdb/holdfast/cmd/internal/datadir"
 	"github.com/holdfastdb/holdfast/cmd/internal/testkit"
+	"github.com/holdfastdb/holdfast/fsm/format"
 	"github.com/holdfastdb/holdfast/scripts/harness/must"
 	"github.com/holdfastdb/holdfast/session"
 	"github.com/holdfastdb/holdfast/snapshot"
+	"github.com/holdfastdb/holdfast/snapshot/encryption"
 )
 
 const scheduleCluster = 0xfeed
@@ -137,7 +141,7 @@ func TestRetention_RunsAfterFailure(t *testing.T) {
 	dir := t.TempDir()
 	s, fail := newTestSchedule(dir, time.Hour, 2)
 	for i := range 5 {
-		name := scheduledName(session.Index{Cluster: scheduleCluster, Index: uint64(i)}, time.Unix(1_700_000_000, 0).Add(time.Duration(i)*time.Hour))
+		name := scheduledName(session.Index{Cluster: scheduleCluster, Index: uint64(i)}, time.Unix(1_700_000_000, 0).Add(time.Duration(i)*time.Hour), "")
 		must.Do(t, os.WriteFile(filepath.Join(dir, name), nil, 0o600))
 	}
 	*fail = syscall.ENOSPC
@@ -175,7 +179,7 @@ func TestRetention_IgnoresClock(t *testing.T) {
 	dir := t.TempDir()
 	s, _ := newTestSchedule(dir, time.Hour, 2)
 	for _, index := range []uint64{0, 1} {
-		name := scheduledName(session.Index{Cluster: scheduleCluster, Index: index}, time.Now().Add(1000*time.Hour))
+		name := scheduledName(session.Index{Cluster: scheduleCluster, Index: index}, time.Now().Add(1000*time.Hour), "")
 		must.Do(t, os.WriteFile(filepath.Join(dir, name), nil, 0o600))
 	}
 	for range 3 { // with the indexes 1, 2 and 3
@@ -210,7 +214,7 @@ func TestRetention_FailureKeepsInterval(t *testing.T) {
 	dir := t.TempDir()
 	synctest.Test(t, func(t *testing.T) {
 		s, _ := newTestSchedule(dir, time.Hour, 1)
-		old := filepath.Join(dir, scheduledName(session.Index{Cluster: scheduleCluster}, time.Now().Add(-2*time.Hour)))
+		old := filepath.Join(dir, scheduledName(session.Index{Cluster: scheduleCluster}, time.Now().Add(-2*time.Hour), ""))
 		// The schedule asks for the cluster id after it has listed the directory. At that moment, the test replaces the
 		// old archive with a directory that os.Remove cannot delete.
 		s.cfg.Cluster = func() uint64 {
@@ -296,5 +300,47 @@ func TestSchedule_NilWithoutFolder(t *testing.T) {
 	}
 	if none.Status() != nil || none.report(t.Context()).Dir != "" {
 		t.Errorf("%+v, %+v", none.Status(), none.report(t.Context()))
+	}
+}
+
+func TestSchedule_EncryptsListsAndPrunesWithoutAPrivateKey(t *testing.T) {
+	dir, key := t.TempDir(), must.Get(age.GenerateX25519Identity())(t)
+	s, fail := newTestSchedule(dir, 0, 2)
+	s.cfg.Recipients = encryption.Recipients{key.Recipient()}
+	for range 3 {
+		must.Do(t, s.write(t.Context()))
+	}
+	if *fail = errors.New("no state"); s.write(t.Context()) == nil {
+		t.Error("a failed archive counts as written")
+	}
+	listed := s.report(t.Context()).Archives
+	if names := namesIn(t, dir); len(names) != 2 || len(listed) != 2 || !listed[0].Encrypted {
+		t.Fatalf("the folder has %v, and the list %+v", names, listed)
+	}
+	path := filepath.Join(dir, listed[0].Name)
+	sealed := must.Get(os.ReadFile(path))(t)
+	must.Get(format.ReadArchive(t.Context(), must.Get(age.Decrypt(bytes.NewReader(sealed), key))(t), nil))(t)
+	if got := must.Get(s.contents(t.Context(), listed[0].Name))(t); !got.Whole || !got.Encrypted || got.Index != 3 {
+		t.Errorf("an intact file: %+v", got)
+	}
+	sealed[len(sealed)-1] ^= 1
+	must.Do(t, os.WriteFile(path, sealed, 0o600))
+	if got := must.Get(s.contents(t.Context(), listed[0].Name))(t); got.Whole {
+		t.Errorf("a flipped bit: %+v", got)
+	}
+}
+
+func TestEncrypt_DamagedArchiveCannotBeDecrypted(t *testing.T) {
+	key := must.Get(age.GenerateX25519Identity())(t)
+	var archive, out bytes.Buffer
+	must.Do(t, testkit.EmptyArchive(&archive))
+	archive.Truncate(archive.Len() - 1)
+	if _, _, err := Encrypt(t.Context(), &out, &archive, encryption.Recipients{key.Recipient()}); !errors.Is(err, snapshot.ErrDamaged) {
+		t.Fatalf("error %v, want damage", err)
+	}
+	if plain, err := age.Decrypt(&out, key); err == nil {
+		if _, err := io.ReadAll(plain); err == nil {
+			t.Error("age accepts the output")
+		}
 	}
 }

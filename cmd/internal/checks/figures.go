@@ -51,6 +51,13 @@ func (l *limits) judge(nodes []probed, status *clusterstatus.Status, now time.Ti
 		if warning := health.StorageWarning(*status); warning != "" {
 			add(health.Bad, "storage", "%s", warning)
 		}
+		for _, m := range status.Members {
+			for _, f := range m.Findings {
+				if f.Level == health.Bad {
+					add(health.Bad, f.Subject, "%s reports that %s", m.ID, f.Text)
+				}
+			}
+		}
 		leader = status.Leader
 		quorum, _ = health.QuorumOf(*status)
 	}

@@ -16,6 +16,7 @@ import (
 type Rescue struct {
 	addrs     []string
 	key       string
+	keyFile   string
 	dirs      []string
 	survivors []string
 }
@@ -23,12 +24,13 @@ type Rescue struct {
 func (r *Rescue) Flags(f *settings.Flags) {
 	f.NamesVar(&r.addrs, "addr", nil, "nodes of the cluster, including those that may be down, HOST:PORT or a URL, separated by commas")
 	f.StringVar(&r.key, "key", "", "operator key; better set in "+settings.Variable("key"))
+	remote.ClusterKeyFlag(f, &r.keyFile)
 	f.PathPlacesVar(&r.dirs, "data-dir", "data directories of stopped nodes on this machine, separated by commas")
 	f.NamesVar(&r.survivors, "survivor", nil, "NODE:TERM:INDEX of stopped nodes on other machines, as holdfast rescue --data-dir prints it there")
 }
 
 func (r *Rescue) Check() error {
-	r.key = cmp.Or(r.key, remote.ClusterKey(""))
+	r.key = cmp.Or(r.key, remote.ClusterKey(r.keyFile))
 	faults := []error{remote.CheckAddrs(r.addrs)}
 	for _, text := range r.survivors {
 		_, err := parseSurvivor(text)

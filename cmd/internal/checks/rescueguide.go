@@ -203,6 +203,7 @@ func (g *guide) steps(best survivor) {
 	g.run(stopCommand, "cp -a "+output.ShellQuote(dir)+" "+output.ShellQuote(saved), datadir.RecoverCommand(dir, best.confirmation()), startCommand)
 	g.say("3. Run this with the HTTP address of %s. It prints what to do with the other nodes:", best.id)
 	g.run("holdfast rescue --addr " + unknownAddr)
+	g.say("4. %s", health.DecideAgain(timeText(best.until)))
 }
 
 // timeText formats a time in whole seconds, rounded down.

@@ -14,6 +14,7 @@ import (
 	"github.com/spf13/pflag"
 
 	"github.com/holdfastdb/holdfast/cmd/internal/settings"
+	"github.com/holdfastdb/holdfast/snapshot/encryption"
 )
 
 // Limits of --http-idle-timeout. With a timeout of less than a second, clients could rarely reuse a connection.
@@ -57,6 +58,7 @@ type Config struct {
 	BootstrapExpect, ClusterSize            int
 	DeadServerAfter, StableTime             time.Duration
 	WhenRemoved                             string
+	RemovedExitCode                         int
 	ClusterKeyFile, KeysFile                string
 	ClusterCert, ClusterCertKey, ClusterCA  string
 	ClusterCAOnly                           bool
@@ -65,6 +67,7 @@ type Config struct {
 	SnapshotBytes, TrailingBytes            int64
 	SnapshotSchedule                        time.Duration
 	SnapshotDir                             string
+	SnapshotEncryptTo                       []string
 	SnapshotKeep                            int
 	DiskLowBytes, DiskReserveBytes          int64
 	ScrubInterval                           time.Duration
@@ -153,10 +156,12 @@ func (c Config) validateOwn() error {
 		settings.Check(c.DrainWait >= 0 && c.DrainTimeout > 0, "drain-wait must not be negative, and drain-timeout must be positive"),
 		settings.Check(c.HTTPIdleTimeout >= minHTTPIdleTimeout && c.HTTPIdleTimeout <= maxHTTPIdleTimeout,
 			"http-idle-timeout %s: must be between %s and 24h", c.HTTPIdleTimeout, minHTTPIdleTimeout),
+		settings.Check(c.RemovedExitCode >= 0 && c.RemovedExitCode <= 125, "removed-exit-code %d: must be 0 to 125", c.RemovedExitCode),
 		settings.OneOf("when-removed", c.WhenRemoved, WhenRemovedStop, WhenRemovedRejoin),
 		settings.Check(c.MaxStreams > 0, "max-streams must be positive"),
 		settings.Check(c.SnapshotSchedule == 0 || c.SnapshotSchedule >= minSchedule, "snapshot-schedule %s: must be 0 or at least %s", c.SnapshotSchedule, minSchedule),
 		settings.Check(c.SnapshotSchedule < minSchedule || c.SnapshotDir != "", "snapshot-dir is required with snapshot-schedule"),
+		errorOf(c.SnapshotRecipients()),
 		settings.Check(c.SnapshotKeep >= 1, "snapshot-keep %d: must be at least 1", c.SnapshotKeep),
 		settings.Check(c.DiskLowBytes >= 0, "disk-low-bytes must not be negative"),
 		settings.Check(c.DiskReserveBytes >= 0, "disk-reserve-bytes must not be negative"),
@@ -203,3 +208,17 @@ func (c Config) ProvidedFiles() []string {
 	files := append([]string{c.KeysFile, c.ClusterKeyFile, c.TLSCert, c.TLSKey, c.ClusterCA, c.ClusterCert, c.ClusterCertKey}, c.JWTJWKSFile...)
 	return slices.DeleteFunc(files, func(path string) bool { return path == "" })
 }
+
+// SnapshotRecipients returns the keys of --snapshot-encrypt-to.
+func (c Config) SnapshotRecipients() (encryption.Recipients, error) {
+	if slices.Contains(c.SnapshotEncryptTo, "-") {
+		return nil, errors.New("snapshot-encrypt-to: a server can't read standard input: write the public key itself")
+	}
+	keys, err := encryption.ParseRecipients(c.SnapshotEncryptTo)
+	if err != nil {
+		return nil, fmt.Errorf("snapshot-encrypt-to: %w", err)
+	}
+	return keys, nil
+}
+
+func errorOf[T any](_ T, err error) error { return err }

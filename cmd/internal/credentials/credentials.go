@@ -6,6 +6,7 @@ package credentials
 
 import (
 	"context"
+	"crypto/sha256"
 	"crypto/tls"
 	"errors"
 	"log/slog"
@@ -29,13 +30,14 @@ type Credentials struct {
 	certificate *certificate                         // nil without --tls-cert
 	onSignal    []string                             // files that are read again only after SIGHUP
 	loaded      atomic.Pointer[map[string]time.Time] // when the files in onSignal were changed whose content is in use
+	atStart     map[string][sha256.Size]byte         // of the files that are read only at the start
 	reloaded    chan struct{}                        // receives a value after each reload
 	log         *slog.Logger
 }
 
 // Open reads the files that the configuration names.
 func Open(cfg config.Config, log *slog.Logger) (*Credentials, error) {
-	c := &Credentials{cfg: cfg, reloaded: make(chan struct{}, 1), log: log}
+	c := &Credentials{cfg: cfg, atStart: digestsOf(append([]string{cfg.Config, cfg.ConsoleOIDCSecretFile}, cfg.SnapshotEncryptTo...)...), reloaded: make(chan struct{}, 1), log: log}
 	c.onSignal = slices.DeleteFunc(append([]string{cfg.KeysFile}, cfg.JWTJWKSFile...), func(path string) bool { return path == "" })
 	times := c.changeTimes()
 	c.loaded.Store(&times)

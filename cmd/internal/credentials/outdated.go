@@ -1,10 +1,13 @@
 package credentials
 
 import (
+	"crypto/sha256"
+	"maps"
 	"os"
 	"slices"
 	"time"
 
+	"github.com/holdfastdb/holdfast/cluster/pki"
 	"github.com/holdfastdb/holdfast/cmd/internal/health"
 	"github.com/holdfastdb/holdfast/storage/textfile/provided"
 )
@@ -28,6 +31,7 @@ func (c *Credentials) Outdated() (found []health.Finding) {
 			found = append(found, health.Warning("reload", "mount the folder instead of the file, and restart the container", "%v", err))
 		}
 	}
+	found = append(found, c.unusableAtStart()...)
 	if c.certificate != nil && c.certificate.failing.Load() {
 		found = append(found, health.Warning("reload", "let this node read both files, and make sure that they belong together: the log has the reason",
 			"%s and %s cannot be used, so the previous certificate is still in use", c.certificate.certFile, c.certificate.keyFile))
@@ -39,4 +43,37 @@ func (c *Credentials) Outdated() (found []health.Finding) {
 		}
 	}
 	return found
+}
+
+// unusableAtStart checks the files that this node needs at its next start and doesn't reload on a signal.
+func (c *Credentials) unusableAtStart() (found []health.Finding) {
+	const remedy = "repair the file before you restart this node; sudo holdfast doctor on its machine checks all files"
+	for _, path := range slices.Sorted(maps.Keys(c.atStart)) {
+		content, err := os.ReadFile(path)
+		if err != nil {
+			found = append(found, health.Failure("restart", remedy, "it can't start again: %v", err))
+		} else if sha256.Sum256(content) != c.atStart[path] {
+			found = append(found, health.Warning("restart", "check the change with sudo holdfast doctor on its machine, and restart this node", "%s was changed after the start", path))
+		}
+	}
+	if files := c.cfg.Cluster().Certificates; files != (pki.Files{}) {
+		if _, err := files.Load(c.cfg.NodeID, time.Now()); err != nil {
+			found = append(found, health.Failure("restart", remedy, "it can't start again with its cluster certificates: %v", err))
+		}
+	}
+	return found
+}
+
+// digestsOf returns the SHA-256 of each regular file. It leaves out pipes, which can't be read twice.
+func digestsOf(paths ...string) map[string][sha256.Size]byte {
+	digests := make(map[string][sha256.Size]byte)
+	for _, path := range paths {
+		if stat, err := os.Stat(path); err != nil || !stat.Mode().IsRegular() {
+			continue
+		}
+		if content, err := os.ReadFile(path); err == nil {
+			digests[path] = sha256.Sum256(content)
+		}
+	}
+	return digests
 }

@@ -11,9 +11,9 @@ import (
 	"github.com/holdfastdb/holdfast/storage/boltfile"
 )
 
-// CompactFiles rewrites the table and the log of a stopped node without their free pages. It passes the result for each
-// file to the callback.
-func CompactFiles(dir string, done func(name string, r boltfile.Result)) (err error) {
+// CompactFiles rewrites the table and the log of a stopped node without their free pages. With trimLog, it first deletes the log
+// entries that the table includes. It passes the result for each file to the callback.
+func CompactFiles(dir string, trimLog bool, done func(name string, r boltfile.Result)) (err error) {
 	if _, err := os.Stat(dir); err != nil {
 		return err
 	}
@@ -24,6 +24,11 @@ func CompactFiles(dir string, done func(name string, r boltfile.Result)) (err er
 	defer func() { err = errors.Join(err, lock.Close()) }()
 	if err := RefuseDamaged(dir); err != nil {
 		return err
+	}
+	if trimLog {
+		if err := dropApplied(dir); err != nil {
+			return fmt.Errorf("trim the log: %w", err)
+		}
 	}
 	for _, file := range []struct {
 		name    string
@@ -40,4 +45,16 @@ func CompactFiles(dir string, done func(name string, r boltfile.Result)) (err er
 		done(file.name, r)
 	}
 	return nil
+}
+
+func dropApplied(dir string) error {
+	path := filepath.Join(dir, TableFile)
+	if err := storage.Inspect(path); err != nil { // the log may be needed to rebuild a damaged table
+		return err
+	}
+	point, err := storage.PointOf(path)
+	if err == nil {
+		_, err = cluster.TrimLog(dir, point.Index)
+	}
+	return err
 }

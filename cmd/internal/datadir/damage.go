@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"github.com/holdfastdb/holdfast/cluster"
+	"github.com/holdfastdb/holdfast/cmd/internal/output"
 	"github.com/holdfastdb/holdfast/fsm/machine"
 	"github.com/holdfastdb/holdfast/storage"
 	"github.com/holdfastdb/holdfast/storage/durable"
@@ -30,6 +31,8 @@ type Marker struct {
 	Time   time.Time `json:"time"`
 	NodeID string    `json:"node_id"`
 	Reason string    `json:"reason"`
+	// Intact is set if the data isn't damaged, but has writes that the cluster has lost.
+	Intact bool `json:"intact,omitempty"`
 }
 
 // IsDamage reports whether an error means that stored data are damaged, or differ from those of the cluster. A full or
@@ -54,7 +57,16 @@ func RefuseDamaged(dir string) error {
 	if err != nil || m == nil {
 		return err
 	}
-	return fmt.Errorf("this node stopped itself at %s: %s; %s", m.Time.UTC().Format(time.RFC3339), m.Reason, Remedy(dir))
+	return fmt.Errorf("this node stopped itself at %s: %s; %s", m.Time.UTC().Format(time.RFC3339), m.Reason, m.Remedy(dir))
+}
+
+// Remedy says what to do about a directory with this marker.
+func (m *Marker) Remedy(dir string) string {
+	if !m.Intact {
+		return Remedy(dir)
+	}
+	return "the other nodes were probably rolled back to older disks, and " + output.ShellQuote(dir) + " may have the only copy of some logouts, " +
+		"so delete nothing: follow https://github.com/holdfastdb/holdfast/blob/main/docs/trouble.md#only-disk-snapshots-are-left"
 }
 
 // ReadMarker returns the marker that says why the directory counts as damaged, or nil if there is none.

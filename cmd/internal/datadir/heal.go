@@ -25,13 +25,15 @@ type Healing struct {
 	Identity bool
 }
 
-// Diagnose returns the reason why the directory counts as damaged, or an empty string.
+// Diagnose returns the reason why the directory counts as damaged, or an empty string. If the directory may have the only
+// copy of some writes, it sets Keep.
 func (h *Healing) Diagnose() (string, error) {
 	m, err := ReadMarker(h.Dir)
 	if err != nil {
 		return "", err
 	}
 	if m != nil {
+		h.Keep = h.Keep || m.Intact
 		return m.Reason, nil
 	}
 	err = errors.Join(storage.Inspect(filepath.Join(h.Dir, TableFile)), cluster.Inspect(h.Dir))

@@ -46,7 +46,10 @@ func WithRecovery(dir string, readOnly bool, use func(*cluster.Recovery) error) 
 		return err
 	}
 	defer func() { err = errors.Join(err, r.Close()) }()
-	return use(r)
+	if err := use(r); err != nil || readOnly {
+		return err
+	}
+	return RemoveIfThere(filepath.Join(dir, markerFile)) // this node's history is now the cluster's
 }
 
 // refuseToRecover returns an error if the directory is marked as damaged: a cluster that is recovered from it would treat
@@ -54,7 +57,7 @@ func WithRecovery(dir string, readOnly bool, use func(*cluster.Recovery) error) 
 // be the last copy of the data.
 func refuseToRecover(dir string) error {
 	m, err := ReadMarker(dir)
-	if err != nil || m == nil {
+	if err != nil || m == nil || m.Intact {
 		return err
 	}
 	return fmt.Errorf("this node stopped itself: %s: use another survivor, or restore a backup; do not heal it while no "+

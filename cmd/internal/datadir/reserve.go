@@ -117,7 +117,7 @@ func (r *Reserve) check() {
 	}
 	r.useless = true
 	r.Kept.Store(false)
-	r.log.Warn("this file system keeps no disk space for the reserve file, so this node has no reserve: raise --disk-low-bytes by the size of the reserve",
+	r.log.Warn("this file system keeps no disk space for the reserve file, so this node has no reserve: raise --disk-low-bytes by the size of the reserve", "until", "restart",
 		"bytes", r.Size, "allocated_bytes", allocated(stat))
 	if err := os.Remove(r.path); err != nil {
 		r.log.Warn("could not delete the reserve file", "error", err)

@@ -59,15 +59,20 @@ func newBalancer(addrs, healthAddrs []string) *balancer {
 		b.targets = append(b.targets, &target{addr: addr, healthAddr: healthAddrs[i]})
 	}
 	silent := log.New(io.Discard, "", 0)
-	b.server = &http.Server{
-		Handler: &httputil.ReverseProxy{
-			Rewrite: func(r *httputil.ProxyRequest) {
-				r.Out.URL.Scheme, r.Out.URL.Host = "http", "node" // RoundTrip replaces the host
-				r.Out.Host = r.In.Host
-				r.SetXForwarded()
-			},
-			Transport: b, FlushInterval: -1, ErrorHandler: balancerProblem, ErrorLog: silent,
+	proxy := &httputil.ReverseProxy{
+		Rewrite: func(r *httputil.ProxyRequest) {
+			r.Out.URL.Scheme, r.Out.URL.Host = "http", "node" // RoundTrip replaces the host
+			r.Out.Host = r.In.Host
+			r.SetXForwarded()
 		},
+		Transport: b, FlushInterval: -1, ErrorHandler: balancerProblem, ErrorLog: silent,
+	}
+	b.server = &http.Server{
+		Handler: http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+			// Otherwise the first byte of the response would close the request's body, which the proxy may still be reading.
+			_ = http.NewResponseController(w).EnableFullDuplex()
+			proxy.ServeHTTP(w, r)
+		}),
 		ReadHeaderTimeout: 5 * time.Second, ErrorLog: silent,
 	}
 	return b

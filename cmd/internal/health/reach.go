@@ -49,6 +49,7 @@ func reachRemedy(text string) string {
 		{clusterstatus.ReasonSilent, Connect},
 		{clusterstatus.ReasonNoRoute, Connect},
 		{clusterstatus.ReasonOtherKey, "copy the cluster key file of a node that is in the cluster to the one that is not, and restart that one"},
+		{clusterstatus.ReasonOtherCluster, "stop that node or move it to another address, and start the real member; give each cluster its own cluster key"},
 		{clusterstatus.ReasonUnknownHost, "correct host names that are unknown"},
 	} {
 		if strings.Contains(text, r[0]) && !slices.Contains(remedies, r[1]) {

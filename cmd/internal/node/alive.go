@@ -16,7 +16,7 @@ import (
 func (s *Server) notifyWatchdog(ctx context.Context) {
 	within, err := daemon.SdWatchdogEnabled(false)
 	if err != nil {
-		s.log.Warn("the watchdog settings of systemd are invalid: no notifications are sent", "error", err)
+		s.log.Warn("the watchdog settings of systemd are invalid: no notifications are sent", "error", err, "until", "restart")
 	}
 	if within <= 0 {
 		return

@@ -26,5 +26,5 @@ func TestAServerWritesScheduledArchivesThatAreWhole(t *testing.T) {
 	if err != nil || len(names) != 1 {
 		t.Fatal(names, err)
 	}
-	must.Get(archive.Inspect(t.Context(), io.Discard, names[0]))(t)
+	must.Get(archive.Inspect(t.Context(), io.Discard, names[0], nil))(t)
 }

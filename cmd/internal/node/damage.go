@@ -23,11 +23,15 @@ func (s *Server) markDamaged(err error) error {
 		return fmt.Errorf("%w; to join it, keep this node stopped, run holdfast heal --force --yes --keep --data-dir %s and start it again; "+
 			"the old files stay in a folder damaged-TIME", err, output.ShellQuote(s.cfg.DataDir))
 	}
-	if !datadir.IsDamage(err) {
+	marker := datadir.Marker{NodeID: s.cfg.NodeID, Reason: output.OneLine([]error{err}).Error(), Intact: errors.Is(err, cluster.ErrOtherHistory)}
+	if !marker.Intact && !datadir.IsDamage(err) {
 		return err
 	}
-	told := fmt.Errorf("the data of this node are damaged: %w; %s", err, datadir.Remedy(s.cfg.DataDir))
-	if failed := datadir.WriteMarker(s.cfg.DataDir, datadir.Marker{NodeID: s.cfg.NodeID, Reason: output.OneLine([]error{err}).Error()}); failed != nil {
+	told := fmt.Errorf("%w; %s", err, marker.Remedy(s.cfg.DataDir))
+	if !marker.Intact {
+		told = fmt.Errorf("the data of this node are damaged: %w", told)
+	}
+	if failed := datadir.WriteMarker(s.cfg.DataDir, marker); failed != nil {
 		return errors.Join(told, fmt.Errorf("the damage could not be recorded: %w", failed))
 	}
 	return told

@@ -33,6 +33,7 @@ import (
 	"github.com/holdfastdb/holdfast/cmd/internal/diskwatch"
 	"github.com/holdfastdb/holdfast/cmd/internal/health"
 	"github.com/holdfastdb/holdfast/cmd/internal/lifecycle"
+	"github.com/holdfastdb/holdfast/cmd/internal/problemlog"
 	"github.com/holdfastdb/holdfast/cmd/internal/tracing"
 	"github.com/holdfastdb/holdfast/fsm"
 	"github.com/holdfastdb/holdfast/fsm/machine"
@@ -74,6 +75,7 @@ type Server struct {
 	figures    *figures.History // of the cluster; nil without --console-addr
 	redisPorts *redisPorts      // of all members
 	notices    *notices
+	logged     *problemlog.Handler
 	problems   atomic.Pointer[[]health.Finding] // see checkSelf
 
 	listening  chan struct{} // closed when the ports of clients are open
@@ -98,8 +100,9 @@ func open(cfg config.Config, sim Simulation, log *slog.Logger, registry *prometh
 	if err := cfg.Validate(); err != nil {
 		return nil, err
 	}
+	logged := problemlog.New(log.Handler())
 	s := &Server{
-		cfg: cfg, sim: sim, log: log, registry: registry,
+		cfg: cfg, sim: sim, log: slog.New(logged), logged: logged, registry: registry,
 		requests: new(figures.Requests), notices: newNotices(),
 		listening: make(chan struct{}), drainAsked: make(chan struct{}), broken: make(chan error, 1),
 	}

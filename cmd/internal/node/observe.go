@@ -27,7 +27,7 @@ func (s *Server) details() clusterstatus.Details {
 	if found := s.problems.Load(); found != nil {
 		d.Findings = *found
 	}
-	d.Findings = slices.Concat(d.Findings, s.notices.findings(time.Now()))
+	d.Findings = slices.Concat(d.Findings, s.notices.findings(time.Now()), s.logged.Findings(time.Now()))
 	select {
 	case <-s.listening:
 		d.Findings = append(d.Findings, s.logoutsInVain()...)

@@ -4,6 +4,8 @@ import (
 	"context"
 	"log/slog"
 	"os"
+	"path/filepath"
+	"slices"
 	"strings"
 	"time"
 
@@ -25,9 +27,7 @@ const (
 func (s *Server) checkSelf(ctx context.Context) {
 	logged := make(map[string]bool)
 	for {
-		found := s.findOwnProblems()
-		s.problems.Store(&found)
-		for _, f := range found {
+		for _, f := range s.updateProblems() {
 			if key := f.Subject + f.Remedy; !logged[key] {
 				logged[key] = true
 				logProblem(s.log, f)
@@ -39,12 +39,22 @@ func (s *Server) checkSelf(ctx context.Context) {
 	}
 }
 
+func (s *Server) updateProblems() []health.Finding {
+	found := s.findOwnProblems()
+	s.problems.Store(&found)
+	return found
+}
+
 func logProblem(log *slog.Logger, f health.Finding) {
 	log.Warn("this node has a problem", "check", f.Subject, "reason", f.Text, "remedy", f.Remedy)
 }
 
 func (s *Server) findOwnProblems() []health.Finding {
-	found := s.credentials.Outdated()
+	found := slices.Concat(s.credentials.Outdated(), s.checkClusterKey())
+	if err := s.sessions.CheckValues(); err != nil {
+		found = append(found, health.Failure("redis", "give this node the cluster key file of the others; if that key is lost, follow docs/operations.md#if-you-lose-the-cluster-key",
+			"it can't read Redis values, so its Redis port returns LOADING: %v", err))
+	}
 	if plain := s.cfg.PlaintextProviders(); len(plain) > 0 {
 		found = append(found, health.Warning("issuer", "use https:// URLs in --jwt-issuer and --jwt-jwks-url",
 			"the login provider at %s has no TLS, so anyone on the network path can steal logins or replace its signing keys", strings.Join(plain, " and ")))
@@ -69,6 +79,22 @@ func (s *Server) findOwnProblems() []health.Finding {
 	v := vitals{Vitals: s.node.Vitals(), httpCertificate: s.credentials.CertificateExpiry()}
 	v.openFiles, v.maxFiles = countFiles()
 	return append(found, v.judge(time.Now())...)
+}
+
+// checkClusterKey finds out whether this node could start again with its cluster key file.
+func (s *Server) checkClusterKey() (found []health.Finding) {
+	rescued := filepath.Join(s.cfg.DataDir, cluster.RescuedKeyFile)
+	_, missing := os.Stat(rescued)
+	switch err := s.node.CheckKeyFile(); {
+	case err != nil && missing == nil:
+		return append(found, health.Failure("cluster-key", "don't restart it; the key in use is in "+rescued+": copy it into the key file or the secret, and reload", "it can't start again: %v", err))
+	case err != nil:
+		return append(found, health.Failure("cluster-key", "don't restart it; have it write the key in use with "+health.CommandsFor(runtimeOnce(), s.cfg.NodeID).WriteKey+
+			", and give that key to whatever manages the file", "it can't start again: %v", err))
+	case missing == nil:
+		return append(found, health.Warning("cluster-key", "delete the file", "%s has the cluster key, so anyone with a copy of the data directory gets it", rescued))
+	}
+	return nil
 }
 
 // vitals are the measurements in which a node looks for problems. A zero value means that there is no measurement.

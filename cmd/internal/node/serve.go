@@ -17,7 +17,6 @@ import (
 
 	"github.com/holdfastdb/holdfast/cluster"
 	"github.com/holdfastdb/holdfast/cmd/internal/config"
-	"github.com/holdfastdb/holdfast/cmd/internal/diskwatch"
 	"github.com/holdfastdb/holdfast/cmd/internal/health"
 	"github.com/holdfastdb/holdfast/cmd/internal/lifecycle"
 	"github.com/holdfastdb/holdfast/cmd/internal/output"
@@ -26,6 +25,9 @@ import (
 
 // Explain returns what keeps a node from starting or, if it has started, from becoming ready. It may take seconds.
 type Explain func(ctx context.Context, cfg config.Config, started bool) []health.Finding
+
+// ErrRemoved is what Serve returns instead of output.ErrReported if the node was removed, and a restart would change nothing.
+var ErrRemoved = fmt.Errorf("%w: this node was removed", output.ErrReported)
 
 // Serve runs a node until ctx ends or the process gets a signal. Other programs parse stderr as a log. So Serve logs an
 // error as one message, and returns output.ErrReported instead of the error. After a failure it also logs what explain finds.
@@ -41,7 +43,8 @@ func Serve(ctx context.Context, cfg config.Config, notes []settings.Note, explai
 	addProcessor()
 	ctx, stop := lifecycle.Interruptible(ctx)
 	defer stop()
-	hangups, scrubs := lifecycle.Signals(syscall.SIGHUP), diskwatch.ScrubSignals()
+	hangups := lifecycle.Signals(syscall.SIGHUP)
+	scrubs, keyRequests := lifecycle.UserSignals()
 	registry := prometheus.NewRegistry()
 	registry.MustRegister(collectors.NewGoCollector(), collectors.NewProcessCollector(collectors.ProcessCollectorOpts{}))
 	err = cluster.InstallMetrics(registry)
@@ -52,7 +55,9 @@ func Serve(ctx context.Context, cfg config.Config, notes []settings.Note, explai
 	if err == nil {
 		s.explain = explain
 		stopReloading, stopScrubs := lifecycle.OnEach(hangups, s.Reload), lifecycle.OnEach(scrubs, s.scrubber.Now)
+		stopKeyRequests := lifecycle.OnEach(keyRequests, s.WriteKeyFile)
 		err = s.Run(ctx)
+		stopKeyRequests()
 		stopReloading()
 		stopScrubs()
 		err = prepareRejoin(cfg, errors.Join(err, s.closeInTime()))
@@ -65,6 +70,9 @@ func Serve(ctx context.Context, cfg config.Config, notes []settings.Note, explai
 		log.Error("failed", "error", output.OneLine([]error{err}).Error())
 		if !errors.Is(err, errStillOpen) {
 			logFindings(log, "this node cannot start", explain(context.WithoutCancel(ctx), cfg, false))
+		}
+		if errors.Is(err, cluster.ErrRemoved) && cfg.WhenRemoved != config.WhenRemovedRejoin {
+			return ErrRemoved
 		}
 		return output.ErrReported
 	}
@@ -125,10 +133,22 @@ func (s *Server) closeInTime() error {
 // and the other files are still read.
 func (s *Server) Reload() {
 	s.credentials.Reload()
-	found := s.findOwnProblems()
-	s.problems.Store(&found)
+	defer s.updateProblems()
 	s.closeRevoked()
 	if err := s.node.ReloadKeys(); err != nil {
 		s.log.Error("reload failed: keeping the previous cluster keys", "error", err)
+	}
+}
+
+// WriteKeyFile does what SIGUSR2 does: it writes the cluster keys in use to disk, if the key file no longer has them.
+func (s *Server) WriteKeyFile() {
+	defer s.updateProblems()
+	switch path, err := s.node.WriteKeyFile(); {
+	case err != nil:
+		s.log.Error("the cluster key in use can't be written", "error", err, "remedy", "let this node write to the file's folder, and send SIGUSR2 again")
+	case path == "":
+		s.log.Info("nothing was written, because the cluster key file has the key in use", "file", s.cfg.ClusterKeyFile)
+	default:
+		s.log.Info("wrote the cluster key in use", "file", path)
 	}
 }

@@ -49,7 +49,12 @@ func (r *Remote) NodeFlags(f *settings.Flags) {
 	r.flags = f
 	f.NamesVar(&r.Addrs, "addr", []string{DefaultAddr}, "nodes, HOST:PORT or a URL, separated by commas; if one does not answer, the next one is used")
 	f.StringVar(&r.Key, "key", "", "service, operator or support key; better set in "+settings.Variable("key")+", because other users of this machine can see flags")
-	f.PathVar(&r.clusterKeyFile, "cluster-key-file", packagedClusterKey, "without a key, requests are signed with the cluster key in this file, and have the rights of an operator")
+	ClusterKeyFlag(f, &r.clusterKeyFile)
+}
+
+// ClusterKeyFlag declares the flag with which every command finds the cluster key.
+func ClusterKeyFlag(f *settings.Flags, path *string) {
+	f.PathVar(path, "cluster-key-file", packagedClusterKey, "without a key, requests are signed with the cluster key in this file, and have the rights of an operator")
 }
 
 func (r *Remote) Check() error {
@@ -151,7 +156,7 @@ func (r *Remote) SendOne(ctx context.Context, addr, method, path string, body []
 	if !answered || refused.Code != string(session.CodeStaleNode) || r.Signs() || !looks {
 		return err
 	}
-	// A node that is cut off accepts no API key, because the others may have revoked it. It still accepts the cluster key, which
+	// A node that is cut off accepts hardly any API key, because the others may have revoked it. It still accepts the cluster key, which
 	// is used only to look at the cluster: a change must not get more rights than the API key has.
 	signing := &Remote{Key: ClusterKey(r.clusterKeyFile)}
 	if signing.Key == "" {

@@ -278,6 +278,10 @@ func (f *Flags) readArgs(r *Reading, args []string) {
 		case flag.NoOptDefVal != "":
 			value = flag.NoOptDefVal
 			r.switches[len(r.Args)] = name
+		case !hasNext && len(args) > 0 && !strings.HasPrefix(args[0], "--") && f.lookup(args[0]) == nil:
+			r.fault(flag.Name, "%s: a value is required; if %s is the value, write %[1]s=%[2]s", name, args[0])
+			args = args[1:]
+			continue
 		case !hasNext:
 			r.fault(flag.Name, "%s: a value is required", name)
 			continue

@@ -179,4 +179,18 @@ inChromium('sessions on three real nodes', () => {
     await page.getByText('Not up to date').waitFor({ state: 'detached' })
     await staff.leave(/status of 503/)
   })
+
+  test('all end when an operator logs everyone out', async () => {
+    const { token } = await logIn('erin', firefox)
+    const staff = await arrive('/sessions')
+    const dialog = staff.page.getByRole('dialog')
+    await staff.press('Log everyone out')
+    await dialog.getByLabel('Created after').fill('2020-01-01T00:00')
+    await staff.inspect()
+    await dialog.getByRole('button', { name: 'Count the sessions' }).click()
+    await dialog.getByRole('button', { name: 'Log them out' }).click()
+    await staff.page.getByText('Every node rejects them.').waitFor()
+    expect(await acceptedBy(token)).toEqual([])
+    await staff.leave()
+  })
 })

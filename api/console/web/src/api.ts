@@ -1,4 +1,5 @@
 // The calls of the API that the console uses, and the JSON of their answers. docs/openapi.yaml describes both.
+import { signal } from '@preact/signals'
 import { call, path } from './http'
 
 export type Role = 'operator' | 'support'
@@ -11,7 +12,14 @@ export interface Me {
   cluster?: string
 }
 
-export const getMe = (signal?: AbortSignal) => call<Me>('GET', '/console/me/', { signal })
+/** The role of whoever has logged in, for actions that only operators are offered. */
+export const role = signal<Role | undefined>(undefined)
+
+export async function getMe(abort?: AbortSignal): Promise<Me> {
+  const me = await call<Me>('GET', '/console/me/', { signal: abort })
+  role.value = me.staff?.role
+  return me
+}
 
 export interface Member {
   id: string

@@ -48,6 +48,8 @@ export interface Contents {
   whole: boolean
   /** Why it cannot. The other members are then not reliable. */
   fault?: string
+  /** Nodes can only tell whether an encrypted file is unchanged, so the counts are 0. */
+  encrypted?: boolean
   index: number
   /** Time of the last write that it contains. */
   at: string

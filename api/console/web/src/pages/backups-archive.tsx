@@ -56,6 +56,7 @@ export function ArchivePage({ node, name }: { node: string; name: string }) {
 
 function Counts({ of: found }: { of: Contents }) {
   if (!found.whole) return <Callout level="fail"><strong>This archive cannot be restored.</strong> {found.fault}</Callout>
+  if (found.encrypted) return <p class="note"><Mark level="ok" /> Encrypted, and unchanged since it was written. Only a private key shows what it contains.</p>
   const counts: [string, number][] = [['Sessions', found.sessions], ['Users', found.users], ['Items', found.items], ['Events', found.events], ['Audit entries', found.audit_entries]]
   return (
     <>

@@ -8,5 +8,5 @@ export const archivePath = (dir: string, name: string): string => (dir ? `${dir.
 
 /** `addr` is the address of the node's HTTP interface, if it is known. */
 export function restoreCommands(path: string, addr?: string): string {
-  return `export ${addr ? `HOLDFAST_ADDR=${quote(addr)} ` : ''}HOLDFAST_KEY=hfo_…\nholdfast snapshot restore ${quote(path)}`
+  return `export ${addr ? `HOLDFAST_ADDR=${quote(addr)} ` : ''}HOLDFAST_KEY=hfo_…\nholdfast snapshot restore ${path.endsWith('.age') ? '--identity KEY_FILE ' : ''}${quote(path)}`
 }

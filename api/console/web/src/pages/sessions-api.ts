@@ -168,3 +168,23 @@ export interface Ended {
 /** Ends all sessions of a user, or all except for one. The answer can take 14 seconds, if a node has just failed. */
 export const endSessionsOf = (user: string, keepID?: string) =>
   change(call<Ended>('POST', '/api/sessions/invalidate-all/', { body: { user_id: user, keep_id: keepID }, timeoutMS: 20_000 }))
+
+/** Which sessions "log everyone out" ends. Times are in RFC 3339 format. */
+export interface Everyone {
+  tenant_id?: string
+  created_after?: string
+  created_before?: string
+}
+
+export interface EndedForEveryone extends Ended {
+  /** False if there was no time to count all sessions. */
+  exact: boolean
+  /** The namespaces in which frameworks may keep sessions of their own. */
+  untouched: { items: string[]; redis: string[] }
+}
+
+const revokeAll = '/cluster/sessions/revoke-all/'
+
+export const countEveryone = (body: Everyone) => call<EndedForEveryone>('POST', revokeAll, { body, query: { dry_run: 'true' }, timeoutMS: 20_000 })
+
+export const endEveryone = (body: Everyone) => change(call<EndedForEveryone>('POST', revokeAll, { body, timeoutMS: 20_000 }))

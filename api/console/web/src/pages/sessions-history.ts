@@ -26,6 +26,7 @@ const ends: Record<string, string> = {
   logout: 'Logged out',
   revoked: 'Ended from another device, by a service or by staff',
   everywhere: 'Logged out everywhere',
+  revoke_all: 'An operator logged everyone out',
   replaced: 'Replaced by a new login in the same browser',
   token_reused: 'Ended, because an old token was used and may be stolen',
   client_changed: 'Ended, because the use was suspicious',

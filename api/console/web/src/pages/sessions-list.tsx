@@ -1,5 +1,6 @@
 // A list of sessions: how many there are, what to do with several of them, and a filter.
 import { useEffect, useState } from 'preact/hooks'
+import { role } from '../api'
 import { usePages, usePoll } from '../poll'
 import { go, useKept } from '../router'
 import { saveTable, type Format } from '../tables'
@@ -11,6 +12,7 @@ import { Ago } from '../ui/time'
 import { endedHere, findAlike, listSessions, type Session, type SessionPage } from './sessions-api'
 import { askToEndAll, askToEndChosen } from './sessions-end'
 import { History } from './sessions-events'
+import { askToEndEveryone } from './sessions-everyone'
 import { deviceName, legible, userName } from './sessions-login'
 import { listAddress, searchAddress, type Selection } from './sessions-search'
 import { SessionTable } from './sessions-table'
@@ -62,6 +64,9 @@ export function SessionList({ of }: { of: Selection }) {
           <>
             <Button onClick={refresh}>Refresh</Button>
             {user !== undefined && sessions.length > 0 && <Button onClick={() => askToEndAll(user, changed)}>Log out everywhere</Button>}
+            {role.value === 'operator' && Object.keys(of).every((name) => name === 'tenant') && (
+              <Button onClick={() => askToEndEveryone(tenant, refresh)}>Log everyone out</Button>
+            )}
           </>
         }
       >
