@@ -97,6 +97,8 @@ func (e *EraseUser) eraseOne(ctx context.Context, c output.Console, user string)
 		total.Sessions, total.Items, total.Events = total.Sessions+part.Sessions, total.Items+part.Items, total.Events+part.Events
 		total.Done, total.Missing = part.Done, part.Missing
 	}
+	// If a node has failed halfway, the one that continued has found less.
+	total.Sessions, total.Items, total.Events = max(total.Sessions, found.Sessions), max(total.Items, found.Items), max(total.Events, found.Events)
 	return true, errors.Join(e.report(c, "erased", user, &total), stillAccepting(total.Missing))
 }
 
