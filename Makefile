@@ -221,6 +221,10 @@ test-python: build ## test the package for FastAPI and Flask against real nodes;
 test-helm manifests: export PATH := $(PATH):$(HOME)/.cache/holdfast/helm/bin
 test-helm: ## test the Helm chart in deploy/helm
 	@if scripts/ci-packages helm; then export HOLDFAST_TOOLS=required; fi; cd deploy/helm && $(GO) test $(GO_TEST_FLAGS) -count=1 .
+.PHONY: test-kubernetes
+test-kubernetes: build ## run the manual's procedures on the Kubernetes cluster in HOLDFAST_TEST_CONTEXT; it drains a machine
+	@test -n "$$HOLDFAST_TEST_CONTEXT" || { echo "set HOLDFAST_TEST_CONTEXT to the kubectl context of a test cluster: see docs/contributing.md" >&2; exit 2; }
+	cd deploy/helm && $(GO) test $(GO_TEST_FLAGS) -count=1 -timeout 60m -v ./live
 manifests: ## write the manifests in deploy/kubernetes from the Helm chart
 	@scripts/ci-packages helm && cd deploy/helm && $(GO) test $(GO_TEST_FLAGS) -count=1 -run TestThePlainManifests . -update
 

@@ -40,9 +40,10 @@ var allowedImports = map[string][]string{
 	machine:       {format, "session", "storage", "snapshot"},
 	format:        {"session", "snapshot"},
 	"api":         {"session", spelling, durations, documents, webhooks, device, httpconn, clusterStatus, durable, textfile},
-	"api/redis":   {"session", "api/resp"},
+	"api/redis":   {"session", optionalTLS, "api/resp"},
 	"api/resp":    nil, // the protocol of Redis; independent of its commands
-	httpconn:      nil,
+	httpconn:      {optionalTLS},
+	optionalTLS:   nil,
 	device:        nil,
 	documents:     {"session"},
 	webhooks:      {"session", documents, device},
@@ -123,6 +124,7 @@ var testHelpers = []string{"scripts", testkit, nodetest, simnet}
 
 const (
 	encryption    = "snapshot/encryption"
+	optionalTLS   = "api/optionaltls"
 	durations     = "session/duration"
 	spelling      = "session/spelling"      // finds ids that look like another one; no stored value depends on it
 	machine       = "fsm/machine"           // applies the log; does not know the settings of a node

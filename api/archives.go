@@ -56,6 +56,11 @@ func (s *Server) saveSnapshot(c *call) error {
 	if s.cfg.Archives == nil {
 		return errNoArchives
 	}
+	return c.sendArchive(s.cfg.Archives.Save)
+}
+
+// sendArchive sends the archive that a function opens.
+func (c *call) sendArchive(open func(context.Context) (Archive, error)) error {
 	c.streamed = true
 	if c.r.Method == http.MethodHead { // do not make an archive only to report its size
 		c.w.Header()[headerContentType] = octets
@@ -68,7 +73,7 @@ func (s *Server) saveSnapshot(c *call) error {
 	if err := control.SetWriteDeadline(time.Time{}); err != nil {
 		return err
 	}
-	archive, err := s.cfg.Archives.Save(ctx)
+	archive, err := open(ctx)
 	if err != nil {
 		return err
 	}
@@ -95,7 +100,7 @@ func (s *Server) saveSnapshot(c *call) error {
 			return nil
 		}
 		if err != nil {
-			s.log.Error("reading an archive failed during its download", "error", err, "request_id", c.requestID)
+			c.s.log.Error("reading an archive failed during its download", "error", err, "request_id", c.requestID)
 			break
 		}
 	}

@@ -98,6 +98,8 @@ type Config struct {
 
 	// TLS enables HTTPS (HTTP/1.1 and HTTP/2).
 	TLS *tls.Config
+	// TLSOptional also accepts plain HTTP on the same port.
+	TLSOptional bool
 	// RequestTimeout limits the work on one request (default 5s).
 	RequestTimeout time.Duration
 	// IdleTimeout limits the wait for the next request (default 2m).

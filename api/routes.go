@@ -90,6 +90,7 @@ func routeTable() []*route {
 		{method: "POST", path: "/cluster/archives/", handle: forStoredArchives(beginArchive), staff: staffOperators, writes: true, audit: &auditRule{action: "archive.create", target: "node"}},
 		{method: "GET", path: "/cluster/archives/:node/:name/", handle: forStoredArchives(archiveContents), staff: staffOperators},
 
+		{method: "GET", path: "/cluster/archives/:node/:name/file/", handle: forStoredArchives(downloadArchive), staff: staffOperators, audit: &auditRule{action: "archive.download", target: ":name", details: []string{":node"}}},
 		{method: "GET", path: "/cluster/webhooks/", handle: forWebhooks(listWebhooks), staff: staffOperators},
 		{method: "POST", path: "/cluster/webhooks/", handle: forWebhooks(createWebhook), writes: true, audit: &auditRule{action: "webhook.create", target: "url", details: []string{"events", "tenant_id"}}},
 		{method: "GET", path: "/cluster/webhooks/:id/", handle: forWebhooks(getWebhook), staff: staffOperators},

@@ -124,7 +124,7 @@ func (s *Server) Serve(ln net.Listener) error {
 	s.mu.Unlock()
 	serving := net.Listener(limited)
 	if s.cfg.TLS != nil {
-		serving = limited.TLS(s.http.TLSConfig, s.cfg.headerTimeout, s.log)
+		serving = limited.TLS(s.http.TLSConfig, s.cfg.TLSOptional, s.cfg.headerTimeout, s.log)
 	}
 	err := s.http.Serve(serving)
 	limited.EndAccept()

@@ -16,6 +16,8 @@ type StoredArchives interface {
 	Begin(ctx context.Context, node string) (string, error)
 	// Contents reads a whole archive and says what it contains. Only ctx limits the time.
 	Contents(ctx context.Context, node, name string) (ArchiveContents, error)
+	// Open returns the file of an archive, which is fetched from the member while it's read.
+	Open(ctx context.Context, node, name string) (Archive, error)
 }
 
 // ArchiveList lists the archives of all members.
@@ -125,4 +127,17 @@ func archiveContents(a StoredArchives, c *call) error {
 		return err
 	}
 	return c.answerJSON(http.StatusOK, contents)
+}
+
+// downloadArchive answers GET /cluster/archives/:node/:name/file/.
+func downloadArchive(a StoredArchives, c *call) error {
+	node, err := c.param("node")
+	if err != nil {
+		return err
+	}
+	name, err := c.param("name")
+	if err != nil {
+		return err
+	}
+	return c.sendArchive(func(ctx context.Context) (Archive, error) { return a.Open(ctx, node, name) })
 }

@@ -3,6 +3,8 @@ package api
 import (
 	"context"
 	"errors"
+	"io"
+	"strings"
 	"testing"
 
 	"github.com/holdfastdb/holdfast/session"
@@ -44,6 +46,21 @@ func (f *fixedArchives) Contents(ctx context.Context, node, name string) (Archiv
 		return ArchiveContents{}, ctx.Err()
 	}
 	return ArchiveContents{Whole: true, Cluster: "1122334455667788", Index: 42, At: "2026-03-01T11:59:59Z", Sessions: 3}, nil
+}
+
+func (f *fixedArchives) Open(_ context.Context, node, name string) (Archive, error) {
+	if node != "n1" || name != fixedName {
+		return Archive{}, session.ErrNotFound
+	}
+	return Archive{ReadCloser: io.NopCloser(strings.NewReader("the bytes")), Size: 9, Name: name}, nil
+}
+
+func TestDownloadArchive_IsAuditedAndOnlyForOperators(t *testing.T) {
+	n := newNode(t, func(c *Config) { c.StoredArchives = &fixedArchives{} })
+	path := "/cluster/archives/n1/" + fixedName + "/file/"
+	n.do("GET", path, "", bearer(n.service)).want(403)
+	n.do("GET", path, "", bearer(n.operator)).want(200).has("the bytes")
+	n.do("GET", "/api/audit/?action=archive.download", "", bearer(n.operator)).want(200).has(fixedName)
 }
 
 func TestOperatorsListMakeAndReadTheArchivesOfTheMembers(t *testing.T) {

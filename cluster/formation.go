@@ -106,7 +106,11 @@ func (fo *formation) tryJoinOrForm() error {
 			members = slices.DeleteFunc(members, func(id string) bool { return id == r.ID })
 		}
 	}
-	if len(members) != fo.cfg.BootstrapExpect {
+	if len(members) > fo.cfg.BootstrapExpect {
+		return fmt.Errorf("found %d of %d nodes, and a new cluster forms only with exactly that many, so that two can't form at once: "+
+			"restart all nodes with --bootstrap-expect %[1]d, or stop %[3]d of them until the cluster has formed", len(members), fo.cfg.BootstrapExpect, len(members)-fo.cfg.BootstrapExpect)
+	}
+	if len(members) < fo.cfg.BootstrapExpect {
 		return fmt.Errorf("found %d of %d nodes%s%s", len(members), fo.cfg.BootstrapExpect, describeMissing(fo.peers.Unreached()), describeDuplicates(fo.peers.Duplicates()))
 	}
 	if unreachable != nil {

@@ -1992,6 +1992,27 @@ paths:
                   raw_bytes: {type: integer, minimum: 0, description: Size of the content without compression.}
                   sha256: {type: string}
         default: {$ref: "#/components/responses/Problem"}
+  /cluster/archives/{node}/{name}/file/:
+    get:
+      operationId: downloadArchive
+      summary: Download an archive that a member has stored.
+      description: Needs an operator key. Any node streams the file from that member, as it is, so an encrypted archive stays encrypted.
+      security: [{bearer: []}]
+      parameters:
+        - {name: node, in: path, required: true, schema: {type: string}, description: The member's id.}
+        - {name: name, in: path, required: true, schema: {type: string}, description: The name of the archive in the list.}
+      responses:
+        "200":
+          description: The file, with its length.
+          headers:
+            Content-Disposition: {schema: {type: string, pattern: '^attachment; filename="[0-9A-Za-z.-]+"$'}}
+            Holdfast-Index: {$ref: "#/components/headers/Index"}
+            Holdfast-Node: {$ref: "#/components/headers/Node"}
+            Holdfast-Request-ID: {$ref: "#/components/headers/RequestID"}
+          content:
+            application/octet-stream:
+              schema: {type: string}
+        default: {$ref: "#/components/responses/Problem"}
   /cluster/webhooks/:
     get:
       operationId: listWebhooks

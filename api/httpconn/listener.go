@@ -7,6 +7,8 @@ import (
 	"sync"
 	"sync/atomic"
 	"time"
+
+	"github.com/holdfastdb/holdfast/api/optionaltls"
 )
 
 // Listener limits the open connections. At the limit it stops accepting, and further connections wait in the kernel's
@@ -125,6 +127,9 @@ func (c *countedConn) SetState(state http.ConnState) { c.state.Store(int32(state
 func ConnState(c net.Conn, state http.ConnState) {
 	if secure, ok := c.(*tls.Conn); ok { // HTTP/2
 		c = secure.NetConn()
+	}
+	if peeked, ok := c.(*optionaltls.Peeked); ok {
+		c = peeked.Conn
 	}
 	if counted, ok := c.(interface{ SetState(http.ConnState) }); ok {
 		counted.SetState(state)

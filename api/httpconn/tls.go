@@ -10,6 +10,8 @@ import (
 	"strings"
 	"sync"
 	"time"
+
+	"github.com/holdfastdb/holdfast/api/optionaltls"
 )
 
 // tlsListener completes the TLS handshake before net/http sees a connection. net/http serves HTTP/2 connections
@@ -19,9 +21,10 @@ import (
 //	                                                    └▶ HTTP/1: *Conn around *tls.Conn
 type tlsListener struct {
 	*Listener
-	config  *tls.Config
-	timeout time.Duration
-	log     *slog.Logger
+	config   *tls.Config
+	optional bool // plain HTTP is accepted, too
+	timeout  time.Duration
+	log      *slog.Logger
 
 	ready  chan net.Conn
 	failed chan error
@@ -33,10 +36,10 @@ type tlsListener struct {
 }
 
 // TLS returns the listener for HTTPS. The configuration must come from WithALPN. A handshake may take as long as the
-// timeout.
-func (l *Listener) TLS(config *tls.Config, timeout time.Duration, log *slog.Logger) net.Listener {
+// timeout. If optional is set, the listener also accepts plain HTTP.
+func (l *Listener) TLS(config *tls.Config, optional bool, timeout time.Duration, log *slog.Logger) net.Listener {
 	h := &tlsListener{
-		Listener: l, config: config, timeout: timeout, log: log,
+		Listener: l, config: config, optional: optional, timeout: timeout, log: log,
 		ready: make(chan net.Conn), failed: make(chan error),
 	}
 	h.ctx, h.cancel = context.WithCancel(context.Background())
@@ -82,7 +85,21 @@ func (h *tlsListener) acceptLoop() {
 func (h *tlsListener) handshake(raw *countedConn) {
 	ctx, cancel := context.WithTimeout(h.ctx, h.timeout)
 	defer cancel()
-	secure := tls.Server(raw, h.config)
+	stream := net.Conn(raw)
+	if h.optional {
+		stop := context.AfterFunc(ctx, func() { raw.Close() })
+		peeked, isTLS, err := optionaltls.Peek(raw)
+		switch {
+		case !stop() || err != nil:
+			raw.Close()
+			return
+		case !isTLS:
+			h.pass(&Conn{stream: peeked, counted: raw, refuse: h.refuse}, raw)
+			return
+		}
+		stream = peeked
+	}
+	secure := tls.Server(stream, h.config)
 	if err := secure.HandshakeContext(ctx); err != nil {
 		if plain, ok := errors.AsType[tls.RecordHeaderError](err); ok && plain.Conn != nil && looksLikeHTTP(plain.RecordHeader) {
 			_ = plain.Conn.SetWriteDeadline(time.Now().Add(lingerTime))
@@ -96,6 +113,11 @@ func (h *tlsListener) handshake(raw *countedConn) {
 	if secure.ConnectionState().NegotiatedProtocol != "h2" {
 		out = &Conn{stream: secure, counted: raw, refuse: h.refuse}
 	}
+	h.pass(out, raw)
+}
+
+// pass hands a connection to net/http.
+func (h *tlsListener) pass(out net.Conn, raw *countedConn) {
 	select {
 	case h.ready <- out:
 	case <-h.ctx.Done():

@@ -22,6 +22,8 @@ type Config struct {
 	Credentials Credentials
 	// TLS requires every connection to use TLS; nil serves plain TCP.
 	TLS *tls.Config
+	// TLSOptional also accepts connections without TLS.
+	TLSOptional bool
 	// NodeAddr is the address ("host:port") under which clients reach this port. The host may be empty or 0.0.0.0 if it is not known.
 	NodeAddr string
 	// Ready reports whether this node can answer reads (default: always). SENTINEL needs it while no master is known.

@@ -9,6 +9,8 @@ import (
 	"sync"
 	"sync/atomic"
 	"time"
+
+	"github.com/holdfastdb/holdfast/api/optionaltls"
 )
 
 // Server serves the Redis port of one node.
@@ -79,7 +81,11 @@ func (s *Server) Serve(ln net.Listener) error {
 
 // accept starts serving a connection, if there is room for it.
 func (s *Server) accept(raw net.Conn) {
-	if s.cfg.TLS != nil {
+	switch {
+	case s.cfg.TLS == nil:
+	case s.cfg.TLSOptional:
+		raw = optionaltls.Server(raw, s.cfg.TLS)
+	default:
 		raw = tls.Server(raw, s.cfg.TLS)
 	}
 	c := s.newConn(raw)

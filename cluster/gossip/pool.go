@@ -31,6 +31,7 @@ type Pool struct {
 	announced netip.Addr // the address at which other nodes reach this one
 
 	seeds    seeds
+	attempts attempts
 	triedAll atomic.Bool // every known address was tried at least once since Open
 	// unreached has the result of the last attempt to join missing nodes: see Unreached.
 	unreached atomic.Pointer[map[string]string]

@@ -2,6 +2,7 @@ package gossip
 
 import (
 	"cmp"
+	"context"
 	"maps"
 	"strings"
 	"sync"
@@ -14,10 +15,11 @@ import (
 const (
 	// rejoinInterval is the time between attempts to reach known nodes that are missing.
 	rejoinInterval = 10 * time.Second
-	// lonelyInterval is the maximum time between attempts to join other nodes in two cases:
-	// no other node is reachable, or this node has restarted with a new address and the
-	// others still refuse that address.
+	// lonelyInterval is the maximum time between attempts to join other nodes in three cases:
+	// no other node is reachable, some are missing within startingFor, or this node has restarted
+	// with a new address and the others still refuse that address.
 	lonelyInterval = time.Second
+	startingFor    = time.Minute
 	// After a restart with a new address, this node tries every second to join the other
 	// nodes. They refuse the new address until they have declared the old one dead. This
 	// node stops trying when nobody has announced the old address within the last
@@ -29,14 +31,15 @@ const (
 // forgets dead nodes. Without look, the two halves of a cluster would therefore not find
 // each other again after a long partition.
 func (p *Pool) look() {
-	for {
+	for began := time.Now(); ; {
+		round := time.Now()
 		if p.join() {
 			p.triedAll.Store(true)
 		}
 		p.learn()
 		interval := cmp.Or(p.c.rejoinInterval, rejoinInterval)
-		if len(p.roster.list()) <= 1 || p.roster.contested() {
-			interval = min(interval, lonelyInterval)
+		if len(p.roster.list()) <= 1 || p.roster.contested() || !p.TriedAll() || time.Since(began) < startingFor && len(p.Unreached()) > 0 {
+			interval = min(interval, max(lonelyInterval-time.Since(round), lonelyInterval/10))
 		}
 		if !p.wait(interval) {
 			p.learn()
@@ -95,26 +98,80 @@ func (p *Pool) follow() {
 	_ = former.Shutdown() // returns no error, because the transport stays open
 }
 
-// join tries to reach all missing nodes concurrently, so that a dead one does not delay the
-// others. It reports whether it has tried all known addresses.
+// join tries to reach all missing nodes concurrently. It waits at most lonelyInterval: after a restart of all machines, most known
+// addresses are dead, and must not delay the next lookup. It reports whether it has tried all known addresses at least once.
 func (p *Pool) join() (all bool) {
 	wanted, all := p.missing()
-	unreached := maps.Clone(p.seeds.unknown)
-	var mu sync.Mutex
-	var tries sync.WaitGroup
+	list := p.list
+	var started []<-chan struct{}
 	for addr := range wanted {
-		tries.Go(func() {
-			if _, err := p.list.Join([]string{addr}); err != nil && p.ctx.Err() == nil {
-				p.failed(addr, err)
-				mu.Lock()
-				defer mu.Unlock()
-				unreached[addr] = describeFailure(err)
-			}
-		})
+		if done := p.attempts.begin(addr); done != nil {
+			started = append(started, done)
+			p.tasks.Go(func() {
+				reason := ""
+				if _, err := list.Join([]string{addr}); err != nil && p.ctx.Err() == nil {
+					p.failed(addr, err)
+					reason = describeFailure(err)
+				}
+				p.attempts.end(addr, reason)
+			})
+		}
 	}
-	tries.Wait()
+	limit, cancel := context.WithTimeout(p.ctx, lonelyInterval)
+	defer cancel()
+	for _, done := range started {
+		select {
+		case <-done:
+		case <-limit.Done():
+		}
+	}
+	unreached, tried := p.attempts.results(wanted)
+	maps.Copy(unreached, p.seeds.unknown)
 	p.unreached.Store(&unreached)
-	return all
+	return all && tried
+}
+
+// attempts records the attempts to join other nodes, by gossip address.
+type attempts struct {
+	mu      sync.Mutex
+	running map[string]chan struct{}
+	reasons map[string]string // why the last attempt has failed; empty if it has succeeded
+}
+
+// begin returns a channel that end closes, or nil if an attempt is already running.
+func (a *attempts) begin(addr string) <-chan struct{} {
+	a.mu.Lock()
+	defer a.mu.Unlock()
+	if a.running == nil {
+		a.running, a.reasons = make(map[string]chan struct{}), make(map[string]string)
+	}
+	if a.running[addr] != nil {
+		return nil
+	}
+	a.running[addr] = make(chan struct{})
+	return a.running[addr]
+}
+
+func (a *attempts) end(addr, reason string) {
+	a.mu.Lock()
+	defer a.mu.Unlock()
+	close(a.running[addr])
+	delete(a.running, addr)
+	a.reasons[addr] = reason
+}
+
+// results returns why the wanted addresses weren't reached, and whether each of them has a result. It forgets all other addresses.
+func (a *attempts) results(wanted map[string]struct{}) (unreached map[string]string, all bool) {
+	a.mu.Lock()
+	defer a.mu.Unlock()
+	maps.DeleteFunc(a.reasons, func(addr, _ string) bool { _, keep := wanted[addr]; return !keep })
+	unreached = make(map[string]string)
+	for addr, reason := range a.reasons {
+		if reason != "" {
+			unreached[addr] = reason
+		}
+	}
+	return unreached, len(a.reasons) == len(wanted)
 }
 
 // Unreached returns the gossip addresses and host names at which this node found nobody when it

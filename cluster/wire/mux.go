@@ -120,17 +120,17 @@ func (m *Mux) Dial(ctx context.Context, id, protocol string) (net.Conn, error) {
 	if len(addrs) == 0 {
 		return nil, fmt.Errorf("dial node %s: %w", id, ErrUnknownNode)
 	}
-	raw, err := m.connect(ctx, id, addrs)
+	conn, reached, err := m.dialAt(ctx, id, protocol, addrs)
+	if err != nil && reached != "" && len(addrs) > 1 && reached != addrs[1] {
+		// A name server may still have the node's former address, which now belongs to another node.
+		if other, _, failed := m.dialAt(ctx, id, protocol, addrs[1:]); failed == nil {
+			conn, err = other, nil
+		}
+	}
 	if err != nil {
-		return nil, fmt.Errorf("dial node %s: %w", id, err)
+		return nil, err
 	}
-	retransmitQuickly(raw)
-	conn := &Conn{Conn: tls.Client(raw, m.c.Authority.ClientTLS(id, protocol)), raw: raw, mux: m, peer: id}
-	if err := conn.HandshakeContext(ctx); err != nil {
-		_ = raw.Close()
-		m.logDialFailure(id, raw.RemoteAddr(), err)
-		return nil, fmt.Errorf("dial node %s at %s: %w", id, raw.RemoteAddr(), err)
-	}
+	raw := conn.raw
 	if !m.track(conn) {
 		_ = raw.Close()
 		return nil, fmt.Errorf("dial node %s at %s: %w", id, raw.RemoteAddr(), net.ErrClosed)
@@ -140,6 +140,22 @@ func (m *Mux) Dial(ctx context.Context, id, protocol string) (net.Conn, error) {
 		return nil, fmt.Errorf("dial node %s at %s: %w", id, raw.RemoteAddr(), err)
 	}
 	return conn, nil
+}
+
+// dialAt connects to the first address that answers, and completes the handshake there. It also returns that address.
+func (m *Mux) dialAt(ctx context.Context, id, protocol string, addrs []string) (_ *Conn, reached string, _ error) {
+	raw, err := m.connect(ctx, id, addrs)
+	if err != nil {
+		return nil, "", fmt.Errorf("dial node %s: %w", id, err)
+	}
+	retransmitQuickly(raw)
+	conn := &Conn{Conn: tls.Client(raw, m.c.Authority.ClientTLS(id, protocol)), raw: raw, mux: m, peer: id}
+	if err := conn.HandshakeContext(ctx); err != nil {
+		_ = raw.Close()
+		m.logDialFailure(id, raw.RemoteAddr(), err)
+		return nil, raw.RemoteAddr().String(), fmt.Errorf("dial node %s at %s: %w", id, raw.RemoteAddr(), err)
+	}
+	return conn, raw.RemoteAddr().String(), nil
 }
 
 // recheck verifies the certificate of the other node again, after the connection was added

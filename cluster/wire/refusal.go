@@ -34,7 +34,7 @@ func (m *Mux) logFallback(id, first, used string, err error) {
 		err = context.DeadlineExceeded // it has not answered within fallbackAfter
 	}
 	m.c.Logger.Warn("a node does not answer at its advertised address, so its gossip address is used",
-		"node", id, "advertised", first, "used", used, "reason", Reason(err), "do", "repair the name server, or correct --advertise-addr on that node")
+		"node", id, "advertised", first, "used", used, "reason", Reason(err), "do", "if this outlasts the name server's cache, repair the name server, or correct --advertise-addr on that node")
 }
 
 // level returns the log level for a failed handshake with a node, or with a client at an

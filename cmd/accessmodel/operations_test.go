@@ -128,6 +128,7 @@ var adminOperations = func() (all []*operation) {
 		{"listArchives", "GET /cluster/archives/", "", admins},
 		{"beginArchive", "POST /cluster/archives/", `{"node":"n9"}`, admins},
 		{"getArchiveContents", "GET /cluster/archives/n9/nothing/", "", admins},
+		{"downloadArchive", "GET /cluster/archives/n9/nothing/file/", "", admins},
 		{"listWebhooks", "GET /cluster/webhooks/", "", admins},
 		{"createWebhook", "POST /cluster/webhooks/", `{"url":"no URL"}`, operators},
 		{"getWebhook", "GET /cluster/webhooks/none/", "", admins},

@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"io/fs"
+	"os"
 	"slices"
 	"strings"
 	"time"
@@ -13,6 +14,8 @@ import (
 
 	"github.com/holdfastdb/holdfast/api"
 	"github.com/holdfastdb/holdfast/api/auth"
+	"github.com/holdfastdb/holdfast/cluster/clusterstatus"
+	"github.com/holdfastdb/holdfast/cmd/internal/health"
 	"github.com/holdfastdb/holdfast/cmd/internal/output"
 	"github.com/holdfastdb/holdfast/cmd/internal/remote"
 	"github.com/holdfastdb/holdfast/cmd/internal/sessionops"
@@ -34,7 +37,7 @@ type keysFlags struct {
 	file, role, name, tenant string
 	namespaces               []string
 	noFlush, force           bool
-	addrGiven                bool // on the command line, because HOLDFAST_ADDR may be set for other commands
+	addrGiven, fileGiven     bool // on the command line, because HOLDFAST_ADDR may be set for other commands
 }
 
 // inFile reports whether the command works on a keys file, and not on the cluster.
@@ -63,12 +66,20 @@ func (k *keysFlags) checkPlace() error {
 // keysCommand creates the command of a verb that works on the cluster or on a keys file.
 func (p *program) keysCommand(k *keysFlags, v verb) *cobra.Command {
 	v.long += keysLong
+	check := v.check
+	v.check = func() error {
+		// In a pod, the file is read-only or missing, so only the cluster can be meant. An existing file can still be listed.
+		if _, missing := os.Stat(k.file); p.ownNode != "" && !k.fileGiven && health.Runtime() == clusterstatus.RuntimeKubernetes && (missing != nil || v.use != "list") {
+			k.addrGiven = true
+		}
+		return check()
+	}
 	cmd := p.command(v)
 	run := cmd.RunE
 	cmd.RunE = func(cmd *cobra.Command, args []string) error {
-		k.addrGiven = hasFlag(args, "--addr")
+		k.addrGiven, k.fileGiven = hasFlag(args, "--addr"), hasFlag(args, "--keys-file")
 		err := run(cmd, args)
-		if err == nil && k.inFile() && !hasFlag(args, "--keys-file") && !cmd.Flags().Changed("help") { // the image sets the variable
+		if err == nil && k.inFile() && !k.fileGiven && !cmd.Flags().Changed("help") { // the image sets the variable
 			fmt.Fprintf(p.stderr, "This command used only the file in %s. For the keys of the cluster, add --addr HOST:PORT.\n", settings.Variable("keys-file"))
 		}
 		if _, ofFile := errors.AsType[*fs.PathError](err); k.inFile() && (ofFile || errors.Is(err, auth.ErrNoSuchKey)) {

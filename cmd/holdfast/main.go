@@ -30,6 +30,7 @@ func realMain() int {
 
 // program is one invocation of holdfast, with its environment and outputs. Tests replace these.
 type program struct {
+	ownNode        string // URL of the node in whose container the command runs, or ""
 	environ        []string
 	stdout, stderr io.Writer
 }

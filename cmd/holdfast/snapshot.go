@@ -19,21 +19,36 @@ import (
 
 func (p *program) snapshotGroup() *cobra.Command {
 	cmd := p.group("snapshot", "save, list, check and restore archives of the whole state")
-	cmd.AddCommand(p.snapshotSaveVerb(), p.snapshotListVerb(), p.snapshotInspectVerb(), p.snapshotRestoreVerb())
+	cmd.AddCommand(p.snapshotSaveVerb(), p.snapshotListVerb(), p.snapshotDownloadVerb(), p.snapshotInspectVerb(), p.snapshotRestoreVerb())
 	return cmd
 }
 
 func (p *program) snapshotSaveVerb() *cobra.Command {
+	return p.downloadingVerb(verb{
+		use: "save FILE", short: "download an archive from a node (operator key)", args: 1,
+		long: "Downloads the state of the cluster at one log index. The archive holds every write that was acknowledged before the\n" +
+			"call.",
+	})
+}
+
+func (p *program) snapshotDownloadVerb() *cobra.Command {
+	return p.downloadingVerb(verb{
+		use: "download NAME FILE", short: "download an archive that a node has written to its --snapshot-dir (operator key)", args: 2,
+		long: "NAME comes from holdfast snapshot list, or is the word newest. Any node streams the archive from the one that has it.\n" +
+			"An encrypted archive stays encrypted.",
+	})
+}
+
+// downloadingVerb completes a verb whose last argument is the file for an archive. An argument before it names a stored archive.
+func (p *program) downloadingVerb(v verb) *cobra.Command {
 	r, overwrite := &remote.Remote{}, false
 	var publicKeys []string
 	var to encryption.Recipients
 	return p.command(verb{
-		use: "save FILE", short: "download an archive from a node (operator key)", args: 1,
-		long: "Downloads the state of the cluster at one log index. The archive holds every write that was acknowledged before the\n" +
-			"call. The download goes to FILE.….part, is read back and synced, and is renamed to FILE only then: FILE is always\n" +
-			"complete.\n\n" +
-			"With - as FILE, the archive goes to the standard output, and the table to the standard error. The archive is then\n" +
-			"checked on its way. If the exit code is not 0, it is not complete: in a pipeline, set -o pipefail.",
+		use: v.use, short: v.short, args: v.args,
+		long: v.long + "\n\nThe download is verified on its way to FILE.….part, which is synced, read back, and only then renamed. So FILE is\n" +
+			"always complete. With - as FILE, the archive goes to the standard output, and the table to the standard error. If the\n" +
+			"exit code is not 0, the archive is not complete: in a pipeline, set -o pipefail.",
 		flags: func(f *settings.Flags) {
 			r.Flags(f)
 			f.BoolVar(&overwrite, "overwrite", false, "replace FILE if it exists")
@@ -49,12 +64,18 @@ func (p *program) snapshotSaveVerb() *cobra.Command {
 		run: func(ctx context.Context, args []string) error {
 			began, said := time.Now(), p.stdout
 			var info *archive.Info
+			var from archive.Source
 			var err error
-			if args[0] == "-" {
+			if len(args) == 2 {
+				if from, err = archive.FindStored(ctx, r, args[0], to); err != nil {
+					return err
+				}
+			}
+			if file := args[len(args)-1]; file == "-" {
 				said = p.stderr
-				info, err = archive.Stream(ctx, p.console(), r, to)
+				info, err = archive.Stream(ctx, p.console(), r, from, to)
 			} else {
-				info, err = archive.Save(ctx, p.stderr, r, args[0], overwrite, to)
+				info, err = archive.Save(ctx, p.stderr, r, from, file, overwrite, to)
 			}
 			if err != nil {
 				return err

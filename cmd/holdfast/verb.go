@@ -10,6 +10,7 @@ import (
 	"github.com/spf13/cobra"
 	"github.com/spf13/pflag"
 
+	"github.com/holdfastdb/holdfast/cmd/internal/checks"
 	"github.com/holdfastdb/holdfast/cmd/internal/lifecycle"
 	"github.com/holdfastdb/holdfast/cmd/internal/output"
 	"github.com/holdfastdb/holdfast/cmd/internal/settings"
@@ -49,6 +50,12 @@ func (p *program) command(v verb) *cobra.Command {
 		read := flags.Parse(args, p.environ, knownVariables(cmd.Root()))
 		if help, err := cmd.Flags().GetBool("help"); err == nil && help {
 			return cmd.Help()
+		}
+		if addr := cmd.Flags().Lookup("addr"); addr != nil {
+			// With --addr, doctor would skip the checks of this machine.
+			if p.ownNode = checks.UseOwnNode(p.environ); p.ownNode != "" && !addr.Changed && cmd.Name() != "doctor" {
+				addr.Changed = addr.Value.Set(p.ownNode) == nil
+			}
 		}
 		if v.review != nil {
 			v.review(read)

@@ -67,7 +67,8 @@ func decode(t *testing.T, document string) (string, meta.Object) {
 		t.Fatalf("%v\n%s", err, document)
 	}
 	object := map[string]meta.Object{
-		"apps/v1 StatefulSet": &apps.StatefulSet{}, "v1 Service": &core.Service{}, "policy/v1 PodDisruptionBudget": &policy.PodDisruptionBudget{},
+		"apps/v1 StatefulSet": &apps.StatefulSet{}, "v1 Service": &core.Service{}, "v1 ConfigMap": &core.ConfigMap{}, "v1 ServiceAccount": &core.ServiceAccount{},
+		"policy/v1 PodDisruptionBudget":      &policy.PodDisruptionBudget{},
 		"networking.k8s.io/v1 NetworkPolicy": &networking.NetworkPolicy{}, "networking.k8s.io/v1 Ingress": &networking.Ingress{},
 		"monitoring.coreos.com/v1 ServiceMonitor": &monitoring.ServiceMonitor{}, "monitoring.coreos.com/v1 PrometheusRule": &monitoring.PrometheusRule{},
 	}[of.APIVersion+" "+of.Kind]
@@ -86,10 +87,10 @@ func TestEveryObjectIsValid(t *testing.T) {
 		values, release, name string
 		objects               int
 	}{
-		{"plain.yaml", "holdfast", "holdfast", 5},
-		{"tls.yaml", "shop", "shop-holdfast", 4},
-		{"everything.yaml", "holdfast-shop", "holdfast-shop", 8},
-		{"everything.yaml", long, long[:52], 8},
+		{"plain.yaml", "holdfast", "holdfast", 6},
+		{"tls.yaml", "shop", "shop-holdfast", 6},
+		{"everything.yaml", "holdfast-shop", "holdfast-shop", 11},
+		{"everything.yaml", long, long[:52], 11},
 	} {
 		t.Run(c.release+" "+c.values, func(t *testing.T) {
 			objects := render(t, c.release, "holdfast", c.values)
@@ -97,12 +98,18 @@ func TestEveryObjectIsValid(t *testing.T) {
 				t.Errorf("%d objects, want %d", len(objects), c.objects)
 			}
 			for key, object := range objects {
+				if labels := object.GetLabels(); object.GetNamespace() != "web" || labels["app.kubernetes.io/name"] != c.name || (labels["owner"] == "shop") != (c.values == "everything.yaml") {
+					t.Errorf("%s has the namespace %q and the labels %v", key, object.GetNamespace(), labels)
+				}
 				if faults := validation.IsDNS1035Label(object.GetName()); faults != nil {
 					t.Errorf("%s: %v", key, faults)
 				}
 			}
 			set := objects["StatefulSet/"+c.name].(*apps.StatefulSet)
 			pod := set.Spec.Template
+			if len(set.Spec.Selector.MatchLabels) != 1 || len(set.Spec.VolumeClaimTemplates[0].Labels) != 0 {
+				t.Errorf("labels in immutable fields: %v, %v", set.Spec.Selector, set.Spec.VolumeClaimTemplates[0].Labels)
+			}
 			for name, value := range pod.Labels {
 				if faults := validation.IsValidLabelValue(value); faults != nil {
 					t.Errorf("label %s: %v", name, faults)
@@ -209,6 +216,10 @@ func TestCommonIdiomsOfChartsWork(t *testing.T) {
 	for _, c := range []struct{ release, set, want string }{
 		{"holdfast", "resources=null", "kind: StatefulSet"},
 		{"holdfast", "persistence.storageClass=-", `storageClassName: ""`},
+		{"holdfast", "bootstrapExpect=null,replicas=5", `expect: "5"`},
+		{"holdfast", "bootstrapExpect=null,replicas=1", `expect: "1"`},
+		{"holdfast", "serviceAccountName=mine", "serviceAccountName: mine"},
+		{"holdfast", "readinessProbe.tcpSocket.port=http", "periodSeconds: 2\n            tcpSocket:"},
 		{"shop.example", "replicas=3", "set fullnameOverride"},
 		{"shop.example", "fullnameOverride=shop", "serviceName: shop-nodes"},
 	} {
@@ -221,7 +232,7 @@ func TestCommonIdiomsOfChartsWork(t *testing.T) {
 
 // `make manifests` runs this test with -update.
 func TestThePlainManifestsComeFromTheChart(t *testing.T) {
-	source := regexp.MustCompile(`(?m)^# Source: .*\n`)
+	source := regexp.MustCompile(`(?m)^(# Source: |  namespace: ).*\n`) // kubectl chooses the namespace
 	for _, name := range []string{"networkpolicy.yaml", "poddisruptionbudget.yaml", "service.yaml", "statefulset.yaml"} {
 		text, errs, err := helm(t, "template", "holdfast", "holdfast", "--values", "testdata/plain.yaml", "--show-only", "templates/"+name)
 		if err != nil {

@@ -3,7 +3,8 @@ apiVersion: networking.k8s.io/v1
 kind: NetworkPolicy
 metadata:
   name: holdfast
-  labels: {app.kubernetes.io/name: holdfast}
+  labels:
+    app.kubernetes.io/name: holdfast
 spec:
   podSelector:
     matchLabels: {app.kubernetes.io/name: holdfast}

@@ -3,7 +3,8 @@ apiVersion: policy/v1
 kind: PodDisruptionBudget
 metadata:
   name: holdfast
-  labels: {app.kubernetes.io/name: holdfast}
+  labels:
+    app.kubernetes.io/name: holdfast
 spec:
   maxUnavailable: 1
   selector:

@@ -61,3 +61,4 @@ if [ "$now" -lt "$wanted" ]; then
 fi
 kubectl rollout status statefulset "$set_name"
 holdfast cluster status
+echo "Now set replicas: $wanted in your Helm values or manifest. Until then, Helm rejects upgrades; never force one." >&2

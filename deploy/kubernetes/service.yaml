@@ -3,7 +3,8 @@ apiVersion: v1
 kind: Service
 metadata:
   name: holdfast
-  labels: {app.kubernetes.io/name: holdfast}
+  labels:
+    app.kubernetes.io/name: holdfast
 spec:
   type: ClusterIP
   selector: {app.kubernetes.io/name: holdfast}
@@ -16,7 +17,9 @@ apiVersion: v1
 kind: Service
 metadata:
   name: holdfast-nodes
-  labels: {app.kubernetes.io/name: holdfast, app.kubernetes.io/component: nodes}
+  labels:
+    app.kubernetes.io/component: nodes
+    app.kubernetes.io/name: holdfast
 spec:
   clusterIP: None
   publishNotReadyAddresses: true
@@ -26,3 +29,17 @@ spec:
     - {name: cluster, port: 7001, targetPort: cluster}
     - {name: gossip-tcp, port: 7101, targetPort: gossip-tcp, protocol: TCP}
     - {name: gossip-udp, port: 7101, targetPort: gossip-udp, protocol: UDP}
+---
+# An address that leads to some node and never changes. After a restart of all pods, the nodes find each other through it, while
+# the DNS cache still has their former addresses.
+apiVersion: v1
+kind: Service
+metadata:
+  name: holdfast-join
+  labels:
+    app.kubernetes.io/name: holdfast
+spec:
+  publishNotReadyAddresses: true
+  selector: {app.kubernetes.io/name: holdfast}
+  ports:
+    - {name: gossip-tcp, port: 7101, targetPort: gossip-tcp, protocol: TCP}

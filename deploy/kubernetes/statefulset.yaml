@@ -3,7 +3,8 @@ apiVersion: apps/v1
 kind: StatefulSet
 metadata:
   name: holdfast
-  labels: {app.kubernetes.io/name: holdfast}
+  labels:
+    app.kubernetes.io/name: holdfast
 spec:
   serviceName: holdfast-nodes
   replicas: 3
@@ -54,13 +55,15 @@ spec:
             - --http-addr=:8080
             # For applications that keep their sessions in Redis.
             - --redis-addr=:6379
+            # The name that Sentinel clients get. It resolves in every namespace.
+            - --redis-advertise-addr=$(HOLDFAST_NODE_ID).holdfast-nodes.$(POD_NAMESPACE).svc:6379
             # The web console: kubectl port-forward holdfast-0 7610, then open http://127.0.0.1:7610
             - --console-addr=127.0.0.1:7610
             - --cluster-addr=:7001
             - --advertise-addr=$(HOLDFAST_NODE_ID).holdfast-nodes:7001
             - --gossip-addr=[$(POD_IP)]:7101 # the brackets are for IPv6, and do no harm with IPv4
-            - --join=holdfast-nodes:7101
-            # Only for a new cluster. It doesn't change with the number of replicas.
+            - --join=holdfast-nodes:7101,holdfast-join:7101
+            # A new cluster forms with exactly this many nodes. An existing cluster ignores it.
             - --bootstrap-expect=3
             # After scaling down and up again, a pod gets its old volume, but the cluster no longer accepts the data on
             # it. With this flag, the node deletes the data and joins again.
@@ -79,6 +82,8 @@ spec:
               valueFrom: {fieldRef: {fieldPath: metadata.name}}
             - name: POD_IP
               valueFrom: {fieldRef: {fieldPath: status.podIP}}
+            - name: POD_NAMESPACE
+              valueFrom: {fieldRef: {fieldPath: metadata.namespace}}
             # 90 % of the memory limit: near it, Go collects garbage more often.
             - name: GOMEMLIMIT
               value: "1932735283"
@@ -91,19 +96,28 @@ spec:
           # Check only whether the process answers. A probe that depends on the quorum would make the kubelet restart the
           # nodes that the cluster is waiting for.
           startupProbe:
-            httpGet: {path: /livez, port: http, scheme: HTTP}
+            failureThreshold: 900
+            httpGet:
+              path: /livez
+              port: http
+              scheme: HTTP
             periodSeconds: 2
-            failureThreshold: 900 # half an hour, for a slow disk: a node that is ended while it reads its data begins again
           livenessProbe:
-            httpGet: {path: /livez, port: http, scheme: HTTP}
+            failureThreshold: 6
+            httpGet:
+              path: /livez
+              port: http
+              scheme: HTTP
             periodSeconds: 10
             timeoutSeconds: 5
-            failureThreshold: 6
           readinessProbe:
-            httpGet: {path: /readyz, port: http, scheme: HTTP}
+            failureThreshold: 1
+            httpGet:
+              path: /readyz
+              port: http
+              scheme: HTTP
             periodSeconds: 2
             timeoutSeconds: 2
-            failureThreshold: 1
           resources:
             limits:
               memory: 2Gi
@@ -122,7 +136,8 @@ spec:
           secret: {secretName: holdfast-keys, defaultMode: 0440}
   # Kubernetes refuses every change below this line. So nothing here may depend on the version of the chart.
   volumeClaimTemplates:
-    - metadata: {name: data}
+    - metadata:
+        name: data
       spec:
         accessModes: [ReadWriteOnce]
         resources: {requests: {storage: 10Gi}}

@@ -27,6 +27,8 @@ type Info struct {
 	NotBefores    uint64    `json:"not_befores"`
 	EndedLogins   uint64    `json:"ended_logins"`
 	StateHash     string    `json:"state_hash"`
+
+	unopened bool // it's encrypted, so only the file was checked
 }
 
 // Inspect reads and verifies a whole archive, from standard input if the path is "-". For a damaged archive it returns both a
@@ -100,6 +102,10 @@ func (v *Info) Print(w io.Writer) {
 	}
 	if v.Encrypted {
 		state += ", encrypted"
+	}
+	if v.unopened {
+		output.WriteTable(w, []any{"archive", ""}, [][]any{{"file", v.File}, {"state", state}, {"written", v.At}, {"size", fmt.Sprintf("%d bytes", v.Bytes)}})
+		return
 	}
 	output.WriteTable(w, []any{"archive", ""}, [][]any{
 		{"file", v.File},

@@ -2,13 +2,18 @@ package archive
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"io"
 	"net/http"
+	"net/url"
+	"path"
+	"slices"
 
 	"github.com/holdfastdb/holdfast/api"
 	"github.com/holdfastdb/holdfast/cmd/internal/output"
 	"github.com/holdfastdb/holdfast/cmd/internal/remote"
+	"github.com/holdfastdb/holdfast/snapshot/encryption"
 )
 
 // List prints the archives that the nodes have written to their --snapshot-dir, and what keeps a node from writing them.
@@ -31,4 +36,35 @@ func List(ctx context.Context, r *remote.Remote, stdout io.Writer) error {
 		}
 	}
 	return nil
+}
+
+// Source says which archive to download. The zero value is a new one, of the present state.
+type Source struct{ stored api.StoredArchive }
+
+func (s Source) path() string {
+	if s.stored.Name == "" {
+		return "/cluster/snapshot"
+	}
+	return "/cluster/archives/" + url.PathEscape(s.stored.Node) + "/" + url.PathEscape(s.stored.Name) + "/file/"
+}
+
+// Newest stands for the cluster's newest stored archive in place of a name.
+const Newest = "newest"
+
+// FindStored returns the stored archive with this name. If it's already encrypted, it can't have other recipients.
+func FindStored(ctx context.Context, r *remote.Remote, name string, to encryption.Recipients) (Source, error) {
+	var list api.ArchiveList
+	if err := r.Ask(ctx, http.MethodGet, "/cluster/archives/", &list); err != nil {
+		return Source{}, err
+	}
+	at := slices.IndexFunc(list.Archives, func(a api.StoredArchive) bool { return a.Name == path.Base(name) || name == Newest && !a.Former })
+	switch {
+	case at < 0 && name == Newest:
+		return Source{}, errors.New("no running node has an archive since the cluster's last restore: holdfast snapshot list shows older ones, and what fails")
+	case at < 0:
+		return Source{}, fmt.Errorf("no running node has an archive named %s: holdfast snapshot list shows the names", output.Printable(name))
+	case list.Archives[at].Encrypted && len(to) > 0:
+		return Source{}, errors.New("the archive is already encrypted: leave out --encrypt-to")
+	}
+	return Source{list.Archives[at]}, nil
 }

@@ -33,11 +33,11 @@ func checkTarget(path string, overwrite bool) error {
 }
 
 // Save downloads an archive, and encrypts it if there are recipients. The file gets its final name only after it has been read back without an error.
-func Save(ctx context.Context, stderr io.Writer, r *remote.Remote, path string, overwrite bool, to encryption.Recipients) (*Info, error) {
+func Save(ctx context.Context, stderr io.Writer, r *remote.Remote, from Source, path string, overwrite bool, to encryption.Recipients) (*Info, error) {
 	if err := checkTarget(path, overwrite); err != nil {
 		return nil, err
 	}
-	response, addr, err := r.Download(ctx, "/cluster/snapshot")
+	response, addr, err := r.Download(ctx, from.path())
 	if err != nil {
 		return nil, err
 	}
@@ -48,7 +48,7 @@ func Save(ctx context.Context, stderr io.Writer, r *remote.Remote, path string, 
 		return nil, err
 	}
 	_ = durable.InheritOwner(part) // network drives may refuse this, and the archive is good nevertheless
-	info, digest, err := receive(ctx, stderr, part, response, to)
+	info, digest, err := from.receive(ctx, stderr, part, response, to)
 	if err = errors.Join(err, durable.Close(part)); err != nil {
 		return nil, errors.Join(fmt.Errorf("%s: the archive did not arrive whole: %w", addr, err), os.Remove(part.Name()))
 	}
@@ -66,9 +66,16 @@ func Save(ctx context.Context, stderr io.Writer, r *remote.Remote, path string, 
 }
 
 // receive verifies a download on its way to w.
-func receive(ctx context.Context, stderr, w io.Writer, response *http.Response, to encryption.Recipients) (info *Info, digest string, err error) {
+func (s Source) receive(ctx context.Context, stderr, w io.Writer, response *http.Response, to encryption.Recipients) (info *Info, digest string, err error) {
 	bar := output.NewByteBar(stderr, "save", response.ContentLength)
 	defer bar.Close()
+	if s.stored.Encrypted { // only the digest in its name can be checked
+		contents, digest := backup.DescribeEncrypted(s.stored.Name, io.TeeReader(response.Body, io.MultiWriter(w, bar)), response.ContentLength)
+		if !contents.Whole {
+			return nil, "", errors.New(contents.Fault)
+		}
+		return &Info{File: "-", ArchiveContents: contents, unopened: true}, digest, nil
+	}
 	held, digest, err := backup.Encrypt(ctx, w, io.TeeReader(response.Body, bar), to)
 	info = describe("-", &held, response.ContentLength, err)
 	info.Encrypted = len(to) > 0
@@ -86,16 +93,16 @@ func readBack(path, digest string) error {
 
 // Stream writes an archive to c.Out and verifies it on the way. After an error, c.Out has a part of an archive, which must not
 // be kept.
-func Stream(ctx context.Context, c output.Console, r *remote.Remote, to encryption.Recipients) (*Info, error) {
+func Stream(ctx context.Context, c output.Console, r *remote.Remote, from Source, to encryption.Recipients) (*Info, error) {
 	if output.IsTerminal(c.Out) {
 		return nil, errors.New("an archive cannot be shown on a terminal: name a file instead of -, or redirect the output")
 	}
-	response, addr, err := r.Download(ctx, "/cluster/snapshot")
+	response, addr, err := r.Download(ctx, from.path())
 	if err != nil {
 		return nil, err
 	}
 	defer response.Body.Close()
-	info, _, err := receive(ctx, c.Err, c.Out, response, to)
+	info, _, err := from.receive(ctx, c.Err, c.Out, response, to)
 	if err == nil {
 		err = syncFile(c.Out)
 	}

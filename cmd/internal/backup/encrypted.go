@@ -66,14 +66,17 @@ func encrypting(save SaveFunc, to encryption.Recipients, digest *string) SaveFun
 	}
 }
 
-// describeEncrypted says what a node knows about an encrypted archive: what its name says, and whether the file is unchanged.
-func describeEncrypted(name string, file io.Reader, size int64) api.ArchiveContents {
+// DescribeEncrypted says what anyone without the key knows about an encrypted archive: what its name says, and whether the file is unchanged.
+func DescribeEncrypted(name string, file io.Reader, size int64) (_ api.ArchiveContents, digest string) {
 	parts := scheduledPattern.FindStringSubmatch(name)
+	if parts == nil {
+		return api.ArchiveContents{Encrypted: true, Fault: "the name isn't that of a stored archive"}, ""
+	}
 	index, _ := strconv.ParseUint(parts[2], 10, 64)
 	at, _ := time.Parse(scheduleTime, parts[3])
 	contents := api.ArchiveContents{Whole: true, Encrypted: true, Cluster: parts[1], Index: index, At: at.Format(time.RFC3339), Bytes: size}
 	if err := CheckDigest(file, parts[4]); err != nil {
 		contents.Whole, contents.Fault = false, err.Error()
 	}
-	return contents
+	return contents, parts[4]
 }

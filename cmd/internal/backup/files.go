@@ -149,7 +149,8 @@ func (s *Schedule) contents(ctx context.Context, name string) (api.ArchiveConten
 	defer s.folder.do(ctx, folderPatience, file.Close) //nolint:errcheck // nothing was written
 	in := bufio.NewReaderSize(folderFile{ctx: ctx, folder: s.folder, from: file}, 1<<20)
 	if strings.HasSuffix(name, encryption.Suffix) {
-		return describeEncrypted(name, in, file.size), ctx.Err()
+		contents, _ := DescribeEncrypted(name, in, file.size)
+		return contents, ctx.Err()
 	}
 	held, err := format.ReadArchive(ctx, in, nil)
 	if ctx.Err() != nil {

@@ -1,8 +1,10 @@
 package backup
 
 import (
+	"bytes"
 	"context"
 	"errors"
+	"io"
 	"os"
 	"path/filepath"
 	"strings"
@@ -80,5 +82,20 @@ func TestReport_MarksArchivesBeforeRestore(t *testing.T) {
 	s.folder.path = filepath.Join(dir, "gone")
 	if r := s.report(t.Context()); !strings.Contains(r.Error, "gone") || r.Dir == "" {
 		t.Errorf("%+v", r)
+	}
+}
+
+func TestRemoteFile_ReadsAnArchiveOfSeveralParts(t *testing.T) {
+	dir := t.TempDir()
+	s, _ := newTestSchedule(dir, 0, 1)
+	name, content := scheduledName(session.Index{Cluster: scheduleCluster, Index: 1}, time.Now(), ""), bytes.Repeat([]byte("0123456"), partBytes/3)
+	must.Do(t, os.WriteFile(filepath.Join(dir, name), content, 0o600))
+	file := &remoteFile{ask: func(offset int64) (filePart, error) { return s.readPart(t.Context(), partRequest{name, offset}) }}
+	file.part = must.Get(file.ask(0))(t)
+	if got := must.Get(io.ReadAll(file))(t); !bytes.Equal(got, content) {
+		t.Errorf("%d of %d bytes, or others", len(got), len(content))
+	}
+	if _, err := s.readPart(t.Context(), partRequest{Name: "../" + name}); !errors.Is(err, session.ErrNotFound) {
+		t.Errorf("a path outside the folder: %v", err)
 	}
 }

@@ -26,6 +26,7 @@ type Stored struct {
 func Handle(mux *peers.Mux, nodeID string, s *Schedule) {
 	peers.Handle(mux, peers.Archives, func(ctx context.Context, _ peers.Nothing) (nodeArchives, error) { return s.report(ctx), nil })
 	peers.Handle(mux, peers.Archive, s.contents)
+	peers.Handle(mux, peers.ArchivePart, s.readPart)
 	peers.Handle(mux, peers.ArchiveNow, func(ctx context.Context, _ peers.Nothing) (peers.Nothing, error) {
 		if s == nil {
 			return nil, session.ErrChangeRefused.With("%s has no directory for archives: set --snapshot-dir and restart it, or choose another node", nodeID)

@@ -65,6 +65,9 @@ func (c *localChecks) certificate() []health.Finding {
 			setFile{"tls-cert", c.cfg.TLSCert}, setFile{"tls-key", c.cfg.TLSKey})
 	}
 	found := []health.Finding{c.validity("tls", c.cfg.TLSCert, pair.Leaf)}
+	if c.cfg.TLSOptional {
+		found = append(found, health.TLSOptional())
+	}
 	if remedy := closeCommand(c.cfg.TLSKey, 0o077); remedy != "" {
 		found = append(found, health.Warning("tls", remedy, "other users can read the private key %s", c.cfg.TLSKey))
 	}

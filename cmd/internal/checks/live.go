@@ -84,6 +84,29 @@ func (c *Plugin) FindOwnNode(environ []string) {
 	}
 }
 
+// UseOwnNode returns the URL of the running node whose environment this command shares, as in a container, or "" if there is none.
+// From then on, requests trust that node's certificate.
+func UseOwnNode(environ []string) string {
+	if cfg, _ := config.Parse(nil, environ); cfg.DataDir == "" { // every image sets it
+		return ""
+	}
+	args, environ := ownServer(environ)
+	if args == nil {
+		return ""
+	}
+	cfg, _ := config.Parse(args, environ) // the node runs with them
+	trustOwn(cfg)
+	return ownURL(cfg)
+}
+
+// trustOwn makes requests trust the certificate of a node on this machine. If this user can't read it, they report the unknown
+// authority.
+func trustOwn(cfg config.Config) {
+	if _, port, err := net.SplitHostPort(cfg.HTTPAddr); err == nil && cfg.TLSCert != "" {
+		_ = remote.TrustOwnNode(port, cfg.TLSCert)
+	}
+}
+
 // nodeAddr returns the URL of a node on this machine that was started with the given arguments and environment. It returns ""
 // if they do not describe a node.
 func nodeAddr(args, environ []string) string {

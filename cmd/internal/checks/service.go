@@ -92,9 +92,7 @@ func (d *Doctor) ExamineOwnCluster(ctx context.Context) []health.Finding {
 	if id, _ := NewLocalChecks(d.Server).servingNode(ctx); id != d.Server.NodeID {
 		return nil // ExamineHost says that it does not run
 	}
-	if d.Server.TLSCert != "" { // the certificate does not name the loopback address
-		return []health.Finding{health.Warning("status", "add --addr https://HOST:PORT, with a host name from the node's certificate", "only this machine is checked, not the cluster")}
-	}
+	trustOwn(d.Server)
 	d.Addrs = []string{ownURL(d.Server)}
 	return d.ExamineCluster(ctx)
 }

@@ -72,6 +72,7 @@ type Config struct {
 	DiskLowBytes, DiskReserveBytes          int64
 	ScrubInterval                           time.Duration
 	TLSCert, TLSKey                         string
+	TLSOptional                             bool
 	TrustedProxies, TrustedOrigins, Hosts   []string
 	CORSOrigins                             []string
 	InsecureCookies                         bool
@@ -161,6 +162,7 @@ func (c Config) validateOwn() error {
 		settings.Check(c.MaxStreams > 0, "max-streams must be positive"),
 		settings.Check(c.SnapshotSchedule == 0 || c.SnapshotSchedule >= minSchedule, "snapshot-schedule %s: must be 0 or at least %s", c.SnapshotSchedule, minSchedule),
 		settings.Check(c.SnapshotSchedule < minSchedule || c.SnapshotDir != "", "snapshot-dir is required with snapshot-schedule"),
+		settings.Check(!c.TLSOptional || c.TLSCert != "", "tls-optional needs tls-cert"),
 		errorOf(c.SnapshotRecipients()),
 		settings.Check(c.SnapshotKeep >= 1, "snapshot-keep %d: must be at least 1", c.SnapshotKeep),
 		settings.Check(c.DiskLowBytes >= 0, "disk-low-bytes must not be negative"),

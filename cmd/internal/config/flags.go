@@ -68,6 +68,7 @@ func (c *Config) httpFlags(f *settings.Flags) {
 	f.PathVar(&c.KeysFile, "keys-file", "", "file of additional API keys, from holdfast keys create --keys-file; reloaded on SIGHUP")
 	f.PathVar(&c.TLSCert, "tls-cert", "", "PEM certificate for http-addr, redis-addr and console-addr, with its chain; reloaded every minute")
 	f.PathVar(&c.TLSKey, "tls-key", "", "PEM private key of tls-cert")
+	f.BoolVar(&c.TLSOptional, "tls-optional", false, "with tls-cert, also accept clients without TLS on http-addr and redis-addr, while they switch to it")
 	f.NamesVar(&c.TrustedProxies, "trusted-proxies", nil, "addresses or CIDR ranges of proxies whose X-Forwarded-For and Forwarded headers are trusted")
 	f.NamesVar(&c.TrustedOrigins, "trusted-origins", nil, "scheme://host[:port] of other origins that may send writes with cookies")
 	f.NamesVar(&c.CORSOrigins, "cors-origins", nil, "scheme://host[:port] of other origins whose pages may send requests with cookies and read the responses")

@@ -241,6 +241,7 @@ func (s *Server) openAPI() error {
 	}
 	cfg.Keys, cfg.Logins, cfg.TLS = s.credentials.Keys, s.credentials.Logins, s.credentials.TLS()
 	cfg.Logger, cfg.Metrics = s.log.With("component", "api"), s.registry
+	cfg.TLSOptional = s.cfg.TLSOptional
 	cfg.OnUntrustedProxy = s.notices.proxy.recorder(s.log)
 	if s.tracing != nil {
 		cfg.Tracer = s.tracing

@@ -59,6 +59,9 @@ func (s *Server) findOwnProblems() []health.Finding {
 		found = append(found, health.Warning("issuer", "use https:// URLs in --jwt-issuer and --jwt-jwks-url",
 			"the login provider at %s has no TLS, so anyone on the network path can steal logins or replace its signing keys", strings.Join(plain, " and ")))
 	}
+	if s.cfg.TLSOptional {
+		found = append(found, health.TLSOptional())
+	}
 	if s.cfg.ClusterCA != "" && !s.cfg.ClusterCAOnly {
 		found = append(found, health.Warning("certificate", "set --cluster-ca-only once all nodes have a --cluster-cert",
 			"it accepts nodes without a certificate from --cluster-ca, so these certificates add no protection yet"))

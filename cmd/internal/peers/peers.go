@@ -20,12 +20,13 @@ type Topic string
 
 // All topics, with their questions and answers.
 const (
-	Archives   Topic = "archives"    // nothing; answers api.ArchivingNode with its archives
-	Archive    Topic = "archive"     // the name of an archive; answers api.ArchiveContents
-	ArchiveNow Topic = "archive-now" // nothing; answers nothing, once an archive has begun
-	Keys       Topic = "keys"        // nothing; answers []api.ListedKey, the keys in the keys file
-	RedisPort  Topic = "redis-port"  // the Redis port of the node that asks; answers that of the member
-	Figures    Topic = "figures"     // nothing; answers []figures.Point, the oldest first, or nothing without a console
+	Archives    Topic = "archives"     // nothing; answers api.ArchivingNode with its archives
+	Archive     Topic = "archive"      // the name of an archive; answers api.ArchiveContents
+	ArchivePart Topic = "archive-part" // the name of an archive and an offset; answers the size of the file and some of its bytes
+	ArchiveNow  Topic = "archive-now"  // nothing; answers nothing, once an archive has begun
+	Keys        Topic = "keys"         // nothing; answers []api.ListedKey, the keys in the keys file
+	RedisPort   Topic = "redis-port"   // the Redis port of the node that asks; answers that of the member
+	Figures     Topic = "figures"      // nothing; answers []figures.Point, the oldest first, or nothing without a console
 )
 
 // Nothing is a question or an answer without content. Its only value is nil.

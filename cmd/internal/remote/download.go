@@ -22,7 +22,7 @@ const (
 // TransferClient sends and receives archives. It has no time limit for a whole transfer, because large archives take long.
 var TransferClient = &http.Client{
 	Transport: &http.Transport{
-		Proxy: nil, DisableKeepAlives: true, ExpectContinueTimeout: transferDial, TLSHandshakeTimeout: transferDial,
+		Proxy: nil, DisableKeepAlives: true, ExpectContinueTimeout: transferDial, DialTLSContext: dialTLS,
 		DialContext: (&net.Dialer{Timeout: transferDial}).DialContext,
 	},
 	CheckRedirect: func(*http.Request, []*http.Request) error { return http.ErrUseLastResponse },

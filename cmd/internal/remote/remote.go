@@ -81,6 +81,9 @@ func BaseURL(addr string) (string, error) {
 	text := addr
 	if !strings.Contains(text, "://") {
 		text = "http://" + text
+		if trusted.Load().isAt(addr) {
+			text = "https://" + addr
+		}
 	}
 	if !strings.Contains(text, "%25") {
 		text = strings.Replace(text, "%", "%25", 1) // the zone of an IPv6 address, such as fe80::1%eth0
@@ -260,6 +263,6 @@ func ReadAtMost(body io.Reader, limit int64) (io.Reader, error) {
 // AskClient sends all requests except the transfers of archives. It follows no redirect, because the API key is only for
 // the nodes that the operator named.
 var AskClient = &http.Client{
-	Transport:     &http.Transport{Proxy: nil, DisableKeepAlives: true},
+	Transport:     &http.Transport{Proxy: nil, DisableKeepAlives: true, DialTLSContext: dialTLS},
 	CheckRedirect: func(*http.Request, []*http.Request) error { return http.ErrUseLastResponse },
 }

@@ -5,3 +5,4 @@ redis: {enabled: false}
 console: {enabled: false}
 networkPolicy: {enabled: false}
 podDisruptionBudget: {enabled: false}
+podAntiAffinity: soft

@@ -50,3 +50,28 @@ The job of the metrics. The alerts need "holdfast" in its name, and one job for 
 {{- define "holdfast.job" -}}
 {{ .Release.Namespace }}/{{ include "holdfast.name" . }}{{ if not (contains "holdfast" (include "holdfast.name" .)) }}-holdfast{{ end }}
 {{- end -}}
+
+{{/*
+The namespace and the labels of an object. Takes a list: the context, and labels that the object has in addition.
+*/}}
+{{- define "holdfast.meta" -}}
+{{- $root := first . -}}
+namespace: {{ $root.Release.Namespace | quote }}
+  labels: {{- mergeOverwrite (deepCopy $root.Values.commonLabels) (last .) (include "holdfast.labels" $root | fromYaml) | toYaml | nindent 4 }}
+{{- end -}}
+
+{{/*
+A probe. Takes a list: the context, the path, and the probe's values. These may replace the request by another check.
+*/}}
+{{- define "holdfast.probe" -}}
+{{- $probe := omit (last .) "enabled" -}}
+{{- if not (or $probe.exec $probe.tcpSocket $probe.grpc) -}}
+{{- $request := dict "path" (index . 1) "port" "http" "scheme" (ternary "HTTPS" "HTTP" (not (empty (first .).Values.tls.secretName))) -}}
+{{- $probe = mergeOverwrite (dict "httpGet" $request) $probe -}}
+{{- end -}}
+{{- toYaml $probe -}}
+{{- end -}}
+
+{{- define "holdfast.serviceAccount" -}}
+{{- .Values.serviceAccount.name | default .Values.serviceAccountName | default (ternary (include "holdfast.name" .) "" .Values.serviceAccount.create) -}}
+{{- end -}}

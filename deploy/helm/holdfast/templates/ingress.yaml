@@ -6,7 +6,7 @@ apiVersion: networking.k8s.io/v1
 kind: Ingress
 metadata:
   name: {{ include "holdfast.name" . }}
-  labels: {{ include "holdfast.labels" . }}
+  {{ include "holdfast.meta" (list . dict) }}
   {{- with .Values.ingress.annotations }}
   annotations: {{- toYaml . | nindent 4 }}
   {{- end }}

@@ -3,7 +3,7 @@ apiVersion: monitoring.coreos.com/v1
 kind: ServiceMonitor
 metadata:
   name: {{ include "holdfast.name" . }}
-  labels: {{- include "holdfast.labels" . | fromYaml | merge (deepCopy .Values.serviceMonitor.labels) | toYaml | nindent 4 }}
+  {{ include "holdfast.meta" (list . .Values.serviceMonitor.labels) }}
 spec:
   # The service between nodes also has those that are not ready.
   selector:
@@ -25,7 +25,7 @@ apiVersion: monitoring.coreos.com/v1
 kind: PrometheusRule
 metadata:
   name: {{ include "holdfast.name" . }}
-  labels: {{- include "holdfast.labels" . | fromYaml | merge (deepCopy .Values.prometheusRule.labels) | toYaml | nindent 4 }}
+  {{ include "holdfast.meta" (list . .Values.prometheusRule.labels) }}
 spec:
   {{- .Files.Get "files/alerts.yaml" | nindent 2 }}
 {{- end }}

@@ -4,7 +4,7 @@ apiVersion: networking.k8s.io/v1
 kind: NetworkPolicy
 metadata:
   name: {{ include "holdfast.name" . }}
-  labels: {{ include "holdfast.labels" . }}
+  {{ include "holdfast.meta" (list . dict) }}
 spec:
   podSelector:
     matchLabels: {{ include "holdfast.labels" . }}
@@ -15,6 +15,12 @@ spec:
         {{- if .Values.redis.enabled }}
         - {port: redis, protocol: TCP}
         {{- end }}
+      {{- with .Values.networkPolicy.from }}
+      from:
+        - podSelector:
+            matchLabels: {{ include "holdfast.labels" $ }}
+        {{- toYaml . | nindent 8 }}
+      {{- end }}
     - from:
         - podSelector:
             matchLabels: {{ include "holdfast.labels" . }}

@@ -4,7 +4,7 @@ apiVersion: policy/v1
 kind: PodDisruptionBudget
 metadata:
   name: {{ include "holdfast.name" . }}
-  labels: {{ include "holdfast.labels" . }}
+  {{ include "holdfast.meta" (list . dict) }}
 spec:
   maxUnavailable: 1
   selector:

@@ -4,7 +4,7 @@ apiVersion: v1
 kind: Service
 metadata:
   name: {{ $name }}
-  labels: {{ include "holdfast.labels" . }}
+  {{ include "holdfast.meta" (list . dict) }}
   {{- with .Values.service.annotations }}
   annotations: {{- toYaml . | nindent 4 }}
   {{- end }}
@@ -22,7 +22,7 @@ apiVersion: v1
 kind: Service
 metadata:
   name: {{ $name }}-nodes
-  labels: {app.kubernetes.io/name: {{ $name }}, app.kubernetes.io/component: nodes}
+  {{ include "holdfast.meta" (list . (dict "app.kubernetes.io/component" "nodes")) }}
 spec:
   clusterIP: None
   publishNotReadyAddresses: true
@@ -32,3 +32,16 @@ spec:
     - {name: cluster, port: 7001, targetPort: cluster}
     - {name: gossip-tcp, port: 7101, targetPort: gossip-tcp, protocol: TCP}
     - {name: gossip-udp, port: 7101, targetPort: gossip-udp, protocol: UDP}
+---
+# An address that leads to some node and never changes. After a restart of all pods, the nodes find each other through it, while
+# the DNS cache still has their former addresses.
+apiVersion: v1
+kind: Service
+metadata:
+  name: {{ $name }}-join
+  {{ include "holdfast.meta" (list . dict) }}
+spec:
+  publishNotReadyAddresses: true
+  selector: {{ include "holdfast.labels" . }}
+  ports:
+    - {name: gossip-tcp, port: 7101, targetPort: gossip-tcp, protocol: TCP}

@@ -1,6 +1,11 @@
 {{- $name := include "holdfast.name" . -}}
-{{- $expect := int .Values.bootstrapExpect -}}
 {{- $replicas := int .Values.replicas -}}
+{{- $follows := kindIs "invalid" .Values.bootstrapExpect -}}
+{{- $expect := ternary $replicas (int .Values.bootstrapExpect) $follows -}}
+{{- $running := int ((lookup "apps/v1" "StatefulSet" .Release.Namespace $name).spec).replicas -}}
+{{- if and $replicas (gt $running $replicas) -}}
+{{- fail (printf "replicas is %d, but %d nodes are running, and stopping some would leave them as voters: set replicas: %d. To shrink the cluster, run scale.sh first" $replicas $running $running) -}}
+{{- end -}}
 {{- if and $replicas (lt $replicas $expect) -}}
 {{- fail (printf "replicas is %d, but a new cluster waits for %d nodes: also set bootstrapExpect=%d, or 0 if the cluster exists" $replicas $expect $replicas) -}}
 {{- end -}}
@@ -12,7 +17,7 @@ apiVersion: apps/v1
 kind: StatefulSet
 metadata:
   name: {{ $name }}
-  labels: {{ include "holdfast.labels" . }}
+  {{ include "holdfast.meta" (list . dict) }}
   {{- with .Values.annotations }}
   annotations: {{- toYaml . | nindent 4 }}
   {{- end }}
@@ -28,7 +33,7 @@ spec:
     matchLabels: {{ include "holdfast.labels" . }}
   template:
     metadata:
-      labels: {{- include "holdfast.labels" . | fromYaml | mergeOverwrite (deepCopy .Values.podLabels) | toYaml | nindent 8 }}
+      labels: {{- include "holdfast.labels" . | fromYaml | mergeOverwrite (deepCopy .Values.commonLabels) (deepCopy .Values.podLabels) | toYaml | nindent 8 }}
       {{- with .Values.podAnnotations }}
       annotations: {{- toYaml . | nindent 8 }}
       {{- end }}
@@ -37,7 +42,7 @@ spec:
       terminationGracePeriodSeconds: {{ .Values.terminationGracePeriodSeconds }}
       automountServiceAccountToken: false
       enableServiceLinks: false
-      {{- with .Values.serviceAccountName }}
+      {{- with include "holdfast.serviceAccount" . }}
       serviceAccountName: {{ . }}
       {{- end }}
       {{- with .Values.priorityClassName }}
@@ -59,6 +64,14 @@ spec:
       affinity:
         {{- if .Values.affinity }}
         {{- toYaml .Values.affinity | nindent 8 }}
+        {{- else if eq .Values.podAntiAffinity "soft" }}
+        podAntiAffinity:
+          preferredDuringSchedulingIgnoredDuringExecution:
+            - weight: 100
+              podAffinityTerm:
+                topologyKey: kubernetes.io/hostname
+                labelSelector:
+                  matchLabels: {{ include "holdfast.labels" . }}
         {{- else }}
         podAntiAffinity:
           requiredDuringSchedulingIgnoredDuringExecution:
@@ -76,6 +89,9 @@ spec:
           labelSelector:
             matchLabels: {{ include "holdfast.labels" . }}
         {{- end }}
+      {{- with concat .Values.initContainers .Values.extraInitContainers }}
+      initContainers: {{- toYaml . | nindent 8 }}
+      {{- end }}
       containers:
         - name: holdfast
           image: {{ include "holdfast.image" . }}
@@ -88,6 +104,8 @@ spec:
             {{- if .Values.redis.enabled }}
             # For applications that keep their sessions in Redis.
             - --redis-addr=:6379
+            # The name that Sentinel clients get. It resolves in every namespace.
+            - --redis-advertise-addr=$(HOLDFAST_NODE_ID).{{ $name }}-nodes.$(POD_NAMESPACE).svc:6379
             {{- end }}
             {{- if .Values.console.enabled }}
             # The web console: kubectl port-forward {{ $name }}-0 7610, then open http{{ if .Values.tls.secretName }}s{{ end }}://127.0.0.1:7610
@@ -96,9 +114,9 @@ spec:
             - --cluster-addr=:7001
             - --advertise-addr=$(HOLDFAST_NODE_ID).{{ $name }}-nodes:7001
             - --gossip-addr=[$(POD_IP)]:7101 # the brackets are for IPv6, and do no harm with IPv4
-            - --join={{ $name }}-nodes:7101
-            # Only for a new cluster. It doesn't change with the number of replicas.
-            - --bootstrap-expect={{ $expect }}
+            - --join={{ $name }}-nodes:7101,{{ $name }}-join:7101
+            # A new cluster forms with exactly this many nodes. An existing cluster ignores it.
+            - --bootstrap-expect={{ ternary "$(BOOTSTRAP_EXPECT)" $expect $follows }}
             # After scaling down and up again, a pod gets its old volume, but the cluster no longer accepts the data on
             # it. With this flag, the node deletes the data and joins again.
             - --when-removed=rejoin
@@ -111,6 +129,9 @@ spec:
             {{- if .Values.tls.secretName }}
             - --tls-cert=/etc/holdfast-https/tls.crt
             - --tls-key=/etc/holdfast-https/tls.key
+            {{- if .Values.tls.optional }}
+            - --tls-optional
+            {{- end }}
             {{- end }}
             {{- with .Values.trustedProxies }}
             # The addresses of the ingress controller's pods. Without this, all clients seem to have the same address and
@@ -130,6 +151,12 @@ spec:
               valueFrom: {fieldRef: {fieldPath: metadata.name}}
             - name: POD_IP
               valueFrom: {fieldRef: {fieldPath: status.podIP}}
+            - name: POD_NAMESPACE
+              valueFrom: {fieldRef: {fieldPath: metadata.namespace}}
+            {{- if $follows }}
+            - name: BOOTSTRAP_EXPECT
+              valueFrom: {configMapKeyRef: {name: {{ $name }}-bootstrap, key: expect}}
+            {{- end }}
             {{- with include "holdfast.memory" . }}
             # 90 % of the memory limit: near it, Go collects garbage more often.
             - name: GOMEMLIMIT
@@ -138,6 +165,9 @@ spec:
             {{- with .Values.extraEnv }}
             {{- toYaml . | nindent 12 }}
             {{- end }}
+          {{- with concat .Values.envFrom .Values.extraEnvFrom }}
+          envFrom: {{- toYaml . | nindent 12 }}
+          {{- end }}
           ports:
             - {name: http, containerPort: 8080}
             {{- if .Values.redis.enabled }}
@@ -148,21 +178,12 @@ spec:
             - {name: gossip-udp, containerPort: 7101, protocol: UDP}
           # Check only whether the process answers. A probe that depends on the quorum would make the kubelet restart the
           # nodes that the cluster is waiting for.
-          {{- $scheme := ternary "HTTPS" "HTTP" (not (empty .Values.tls.secretName)) }}
-          startupProbe:
-            httpGet: {path: /livez, port: http, scheme: {{ $scheme }}}
-            periodSeconds: 2
-            failureThreshold: 900 # half an hour, for a slow disk: a node that is ended while it reads its data begins again
-          livenessProbe:
-            httpGet: {path: /livez, port: http, scheme: {{ $scheme }}}
-            periodSeconds: 10
-            timeoutSeconds: 5
-            failureThreshold: 6
-          readinessProbe:
-            httpGet: {path: /readyz, port: http, scheme: {{ $scheme }}}
-            periodSeconds: 2
-            timeoutSeconds: 2
-            failureThreshold: 1
+          {{- range $probe := list "startupProbe" "livenessProbe" "readinessProbe" }}
+          {{- $values := get $.Values $probe }}
+          {{- if and $values (ne (toString $values.enabled) "false") }}
+          {{ $probe }}: {{- include "holdfast.probe" (list $ (ternary "/readyz" "/livez" (eq $probe "readinessProbe")) $values) | nindent 12 }}
+          {{- end }}
+          {{- end }}
           resources: {{- toYaml .Values.resources | nindent 12 }}
           securityContext:
             allowPrivilegeEscalation: false
@@ -181,6 +202,9 @@ spec:
             {{- with .Values.extraVolumeMounts }}
             {{- toYaml . | nindent 12 }}
             {{- end }}
+        {{- with .Values.extraContainers }}
+        {{- toYaml . | nindent 8 }}
+        {{- end }}
       volumes:
         - name: keys
           secret: {secretName: {{ include "holdfast.secret" . }}, defaultMode: 0440}
@@ -197,7 +221,11 @@ spec:
         {{- end }}
   # Kubernetes refuses every change below this line. So nothing here may depend on the version of the chart.
   volumeClaimTemplates:
-    - metadata: {name: data}
+    - metadata:
+        name: data
+        {{- with .Values.persistence.annotations }}
+        annotations: {{- toYaml . | nindent 10 }}
+        {{- end }}
       spec:
         accessModes: [ReadWriteOnce]
         {{- with .Values.persistence.storageClass }}

@@ -62,6 +62,7 @@ const actions: Record<string, string> = {
   'cluster.sweep': 'Removed expired sessions',
   'snapshot.save': 'Downloaded a backup',
   'snapshot.restore': 'Restored a backup',
+  'archive.download': 'Downloaded a stored backup',
   'archive.create': 'Saved a backup',
   'webhook.create': 'Added a webhook',
   'webhook.update': 'Changed a webhook',

@@ -1,0 +1,41 @@
+package main
+
+import (
+	"bufio"
+	"crypto/tls"
+	"fmt"
+	"net"
+	"net/http"
+	"testing"
+
+	"github.com/holdfastdb/holdfast/cmd/internal/testkit"
+	"github.com/holdfastdb/holdfast/scripts/harness"
+	"github.com/holdfastdb/holdfast/scripts/harness/must"
+)
+
+func TestTLSOptional_BothPortsAcceptBothProtocols(t *testing.T) {
+	t.Parallel()
+	cert, key := testkit.Certificate(t)
+	c := newProcesses(t, harness.ClusterConfig{Size: 1, RedisNamespace: "shop", Args: []string{"--tls-cert", cert, "--tls-key", key, "--tls-optional"}})
+	c.startAll() // without TLS
+	n := c.nodes[0]
+	c.says(exitDone, "doctor", "also accepts clients without TLS")
+
+	trust := &tls.Config{InsecureSkipVerify: true} // the test's address isn't in the certificate
+	for _, http2 := range []bool{false, true} {
+		transport := &http.Transport{TLSClientConfig: trust.Clone(), ForceAttemptHTTP2: http2}
+		response := must.Get((&http.Client{Transport: transport}).Get("https://" + n.HTTPAddr + "/readyz"))(t)
+		response.Body.Close()
+		if transport.CloseIdleConnections(); response.StatusCode != http.StatusOK || (response.ProtoMajor == 2) != http2 {
+			t.Errorf("%s over %s", response.Status, response.Proto)
+		}
+	}
+	for _, conn := range []net.Conn{must.Get(net.Dial("tcp", n.RedisAddr))(t), must.Get(tls.Dial("tcp", n.RedisAddr, trust))(t)} {
+		fmt.Fprintf(conn, "AUTH %s\r\n", c.Redis)
+		if reply, err := bufio.NewReader(conn).ReadString('\n'); reply != "+OK\r\n" {
+			t.Errorf("%T: %q, %v", conn, reply, err)
+		}
+		conn.Close()
+	}
+	n.stop()
+}
