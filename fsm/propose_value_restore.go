@@ -73,6 +73,16 @@ func (r *reblinder) item(key, value []byte) ([]byte, []byte, error) {
 	}
 	blinded := r.to.Blind(namespace, plain)
 	is.Sealed = r.to.Encrypt(blinded, plain)
+	if is.Kind == session.MembersValue {
+		members, err := format.DecodeValueFields(is.Value)
+		if err == nil {
+			members, err = r.from.OpenMembers(members)
+		}
+		if err != nil {
+			return nil, nil, err
+		}
+		is.Value = format.EncodeValueFields(r.to.SealMembers(blinded, members))
+	}
 	return format.ValueKey(name.Namespace, blinded), format.EncodeItem(&is), nil
 }
 

@@ -2,6 +2,8 @@ package fsm
 
 import (
 	"context"
+	"errors"
+	"slices"
 	"time"
 
 	"github.com/holdfastdb/holdfast/fsm/format"
@@ -22,6 +24,13 @@ func (s *Sessions) ChangeValues(ctx context.Context, c session.ChangeValues) ([]
 	}
 	if err := s.requireCommand(ctx, format.CmdChangeValues); err != nil {
 		return nil, err
+	}
+	if slices.ContainsFunc(c.Ops, func(op session.ValueOp) bool { return op.Kind.OnMembers() }) {
+		if err := s.requireLevel(ctx, format.LevelAccess); errors.Is(err, session.ErrUpgradePending) {
+			return nil, session.ErrInvalidRequest.With("sets need feature level 6: upgrade all nodes of Holdfast") // clients mustn't wait for that
+		} else if err != nil {
+			return nil, err
+		}
 	}
 	blinder, err := s.ensureBlinder(ctx, nil)
 	if err != nil {
@@ -89,7 +98,9 @@ func newChangeValuesBody(c *session.ChangeValues, blinder *blinding) *format.Cha
 		if op.Kind.Creates() {
 			o.Sealed = blinder.Encrypt(o.Key, op.Key)
 		}
-		if len(op.Fields) > 0 {
+		if op.Kind.OnMembers() {
+			o.Fields = format.EncodeValueFields(blinder.SealMembers(o.Key, op.Fields))
+		} else if len(op.Fields) > 0 {
 			o.Fields = format.EncodeValueFields(session.OrderedFields(op.Fields))
 		}
 	}

@@ -36,7 +36,13 @@ func (s *Sessions) ReadValues(ctx context.Context, r session.ReadValues) (sessio
 			}
 			blind(blinder)
 		}
-		return lookupValues(s.machine, namespace, keys, now, read.Values)
+		found, err := lookupValues(s.machine, namespace, keys, now, read.Values)
+		for i := range read.Values {
+			if v := &read.Values[i]; err == nil && v.Kind == session.MembersValue {
+				v.Fields, err = s.knownBlinding.Load().OpenMembers(v.Fields)
+			}
+		}
+		return found, err
 	}
 	if r.Hint {
 		now, err := s.clock(ctx)

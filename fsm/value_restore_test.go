@@ -1,11 +1,13 @@
 package fsm
 
 import (
+	"bytes"
 	"strings"
 	"sync/atomic"
 	"testing"
 	"time"
 
+	"github.com/holdfastdb/holdfast/fsm/format"
 	"github.com/holdfastdb/holdfast/scripts/harness/must"
 	"github.com/holdfastdb/holdfast/session"
 )
@@ -81,5 +83,38 @@ func TestValuesAreRestoredIntoANewCluster(t *testing.T) {
 				t.Errorf("the keys are %+v, %v", page, err)
 			}
 		})
+	}
+}
+
+func TestSets_MembersAreHiddenAndSurviveARestoreUnderAnotherKey(t *testing.T) {
+	var old, keys atomic.Pointer[[][]byte]
+	from := newValueLog(t, clusterKeys(&old, 1)).members[0]
+	members := func(kind session.ValueOpKind, names ...string) session.ValueOp {
+		op := session.ValueOp{Kind: kind, Key: "user:1"}
+		for _, name := range names {
+			op.Fields = append(op.Fields, session.ValueField{Name: name})
+		}
+		return op
+	}
+	largest := strings.Repeat("x", session.MaxValueBytes-len("secret-id"))
+	from.change(members(session.AddMembers, "secret-id", largest))
+	if results := must.Get(from.ChangeValues(t.Context(), session.ChangeValues{Namespace: "app", Ops: []session.ValueOp{members(session.AddMembers, "y")}}))(t); results[0].Fault != session.ValueTooLarge {
+		t.Errorf("a full set grows: %+v", results)
+	}
+	archive := from.saved()
+	must.Get(format.ReadArchive(t.Context(), bytes.NewReader(archive), func(_, value []byte) error {
+		if bytes.Contains(value, []byte("secret-id")) {
+			t.Error("a member is stored in plaintext")
+		}
+		return nil
+	}))(t)
+
+	m := newValueLog(t, clusterKeys(&keys, 2)).members[0]
+	must.Get(m.ensureBlinder(t.Context(), &session.BlindingKey{7}))(t)
+	setKeys(&keys, 2, 1)
+	m.mustRestore(archive, "all")
+	m.change(members(session.RemoveMembers, largest))
+	if v := m.value("user:1"); v.Kind != session.MembersValue || len(v.Fields) != 1 || v.Fields[0].Name != "secret-id" {
+		t.Errorf("kind %d, with %d members", v.Kind, len(v.Fields))
 	}
 }

@@ -94,6 +94,33 @@ func (b *Blinder) Decrypt(namespace string, blinded BlindedKey, sealed []byte) (
 	return key, nil
 }
 
+// MemberOverhead is how many bytes SealMembers adds to each member.
+const MemberOverhead = len(BlindedKey{})
+
+// SealMembers hides the members of the set with the given key, because they're often session IDs. Equal members of one set give
+// equal results, so the state machine can compare them. In other sets, they give other results.
+func (b *Blinder) SealMembers(set BlindedKey, members []ValueField) []ValueField {
+	scope := "\x00" + string(set[:]) // no namespace begins like this
+	sealed := make([]ValueField, len(members))
+	for i, m := range members {
+		blinded := b.Blind(scope, m.Name)
+		sealed[i].Name = string(blinded[:]) + string(b.Encrypt(blinded, m.Name))
+	}
+	return OrderedFields(sealed)
+}
+
+// OpenMembers reverses SealMembers.
+func (b *Blinder) OpenMembers(sealed []ValueField) ([]ValueField, error) {
+	members := make([]ValueField, len(sealed))
+	for i, m := range sealed {
+		if len(m.Name) < MemberOverhead {
+			return nil, errBlinded
+		}
+		members[i].Name = string(b.Encrypt(BlindedKey([]byte(m.Name[:MemberOverhead])), m.Name[MemberOverhead:])) // the cipher is its own inverse
+	}
+	return OrderedFields(members), nil
+}
+
 const blindingPurpose = "holdfast blinding key v1"
 
 // Seal encrypts the key for the holders of a cluster key.

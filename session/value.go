@@ -2,12 +2,12 @@ package session
 
 import "time"
 
-// A Value is what a client of the Redis port stores under a key: a string or a hash. The
+// A Value is what a client of the Redis port stores under a key: a string, a hash, or a set. The
 // cluster stores it as an item, in a namespace that the HTTP interface cannot name.
 type Value struct {
 	Kind   ValueKind
 	Data   []byte       // of a string; never modified in place
-	Fields []ValueField // of a hash, in ascending order of their names
+	Fields []ValueField // of a hash, or the members of a set without data; in ascending order of their names
 	// ExpiresAt is 0 if the value never expires.
 	ExpiresAt Time
 	// Revision changes with each change of the value or its expiry, and is unique in the
@@ -24,7 +24,11 @@ const (
 	HashValue   ValueKind = 2
 	// FinallyDeleted is what a final deletion leaves; see ValueOp.Final. Readers see NoValue.
 	FinallyDeleted ValueKind = 3
+	MembersValue   ValueKind = 4 // a set, from feature level 6
 )
+
+// Conflicts reports whether a command for the wanted kind finds a value of another kind. A missing value fits every command.
+func (k ValueKind) Conflicts(wanted ValueKind) bool { return k != NoValue && k != wanted }
 
 // ValueField is a field of a hash.
 type ValueField struct {
@@ -88,11 +92,30 @@ const (
 	// Unlike SetValue, it is not stopped by Final, because it renames values or copies them
 	// from a Redis server. The result is 1.
 	PutValue ValueOpKind = 7
+	// AddMembers, RemoveMembers, and PutMembers do for a set what SetFields, DeleteFields, and PutValue do for a hash. The members
+	// are the names of Fields.
+	AddMembers    ValueOpKind = 8
+	RemoveMembers ValueOpKind = 9
+	PutMembers    ValueOpKind = 10
 )
+
+// OnMembers reports whether an operation of this kind is for sets.
+func (k ValueOpKind) OnMembers() bool { return k >= AddMembers }
+
+// Puts reports whether an operation of this kind replaces a whole value, also after a final deletion.
+func (k ValueOpKind) Puts() bool { return k == PutValue || k == PutMembers }
+
+// container returns the kind of value whose fields an operation of this kind changes.
+func (k ValueOpKind) container() ValueKind {
+	if k.OnMembers() {
+		return MembersValue
+	}
+	return HashValue
+}
 
 // Creates reports whether an operation of this kind can create a value.
 func (k ValueOpKind) Creates() bool {
-	return k == SetValue || k == SetFields || k == AddToValue || k == PutValue
+	return k == SetValue || k == SetFields || k == AddToValue || k == AddMembers || k.Puts()
 }
 
 // ValueOp changes one value. If its condition does not hold, the result is 0 and nothing
@@ -109,6 +132,8 @@ type ValueOp struct {
 	// AddToValue of the key change nothing, although they report success. It ends when the
 	// deleted value would have expired, but not before FinalDeleteKept and not after MaxTTL.
 	Final bool
+	// Sealed is set if the members are those of Blinder.SealMembers, which are longer than what the limits apply to.
+	Sealed bool
 }
 
 // FinalDeleteKept is how long a final deletion is remembered at least.

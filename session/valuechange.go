@@ -25,13 +25,13 @@ func (v *Value) Change(op *ValueOp, now Time) (result ValueResult, changed bool)
 	switch op.Kind {
 	case SetValue:
 		result, changed = v.replace(op, Value{Kind: StringValue, Data: op.Data, ExpiresAt: expiry})
-	case PutValue:
+	case PutValue, PutMembers:
 		next := Value{Kind: StringValue, Data: op.Data, ExpiresAt: expiry}
 		if op.Fields != nil {
-			next = Value{Kind: HashValue, Fields: slices.Clone(OrderedFields(op.Fields)), ExpiresAt: expiry}
+			next = Value{Kind: op.Kind.container(), Fields: slices.Clone(OrderedFields(op.Fields)), ExpiresAt: expiry}
 		}
 		result, changed = v.replace(op, next)
-	case SetFields:
+	case SetFields, AddMembers:
 		result, changed = v.setFields(op)
 	case AddToValue:
 		if result, changed = v.add(op); changed && before.Kind == NoValue {
@@ -41,7 +41,7 @@ func (v *Value) Change(op *ValueOp, now Time) (result ValueResult, changed bool)
 		if changed = v.Kind != NoValue && op.If.allows(v, expiry); changed {
 			v.ExpiresAt, result.Number = expiry, 1
 		}
-	case DeleteFields:
+	case DeleteFields, RemoveMembers:
 		result, changed = v.deleteFields(op)
 	case DeleteValue:
 		if changed = v.Kind != NoValue && op.If.allows(v, 0); changed {
@@ -62,7 +62,7 @@ func (v *Value) Change(op *ValueOp, now Time) (result ValueResult, changed bool)
 func (v *Value) changeDeleted(op *ValueOp, now Time) (result ValueResult, changed bool) {
 	var next Value
 	result, changed = next.Change(op, now)
-	if changed = changed && op.Kind == PutValue; changed {
+	if changed = changed && op.Kind.Puts(); changed {
 		*v = next
 	}
 	return result, changed
@@ -113,11 +113,19 @@ func (v *Value) replace(op *ValueOp, next Value) (ValueResult, bool) {
 	switch {
 	case !op.If.allows(v, next.ExpiresAt):
 		return ValueResult{}, false
-	case next.Size() > MaxValueBytes || len(next.Fields) > MaxValueFields:
+	case op.exceeds(next.Size(), len(next.Fields)):
 		return ValueResult{Fault: ValueTooLarge}, false
 	}
 	*v = next
 	return ValueResult{Number: 1}, true
+}
+
+// exceeds reports whether the value that the operation would leave, with this size and number of fields, is too large.
+func (op *ValueOp) exceeds(size, fields int) bool {
+	if op.Sealed {
+		size -= fields * MemberOverhead
+	}
+	return size > MaxValueBytes || fields > MaxValueFields
 }
 
 // Size returns the number of bytes that MaxValueBytes limits.
@@ -137,7 +145,7 @@ func (v *Value) Field(name string) (at int, found bool) {
 
 func (v *Value) setFields(op *ValueOp) (ValueResult, bool) {
 	switch {
-	case v.Kind == StringValue:
+	case v.Kind.Conflicts(op.Kind.container()):
 		return ValueResult{Fault: WrongKind}, false
 	case len(op.Fields) == 0:
 		return ValueResult{}, false
@@ -159,7 +167,7 @@ func (v *Value) setFields(op *ValueOp) (ValueResult, bool) {
 			added = append(added, f)
 		}
 	}
-	if size > MaxValueBytes || len(v.Fields)+len(added) > MaxValueFields {
+	if op.exceeds(size, len(v.Fields)+len(added)) {
 		return ValueResult{Fault: ValueTooLarge}, false
 	}
 	for _, f := range fields {
@@ -168,7 +176,7 @@ func (v *Value) setFields(op *ValueOp) (ValueResult, bool) {
 		}
 	}
 	v.insert(added)
-	v.Kind = HashValue
+	v.Kind = op.Kind.container()
 	return ValueResult{Number: int64(len(added))}, true
 }
 
@@ -190,7 +198,7 @@ func (v *Value) add(op *ValueOp) (ValueResult, bool) {
 		return ValueResult{}, false
 	}
 	if len(op.Fields) == 0 {
-		if v.Kind == HashValue {
+		if v.Kind.Conflicts(StringValue) {
 			return ValueResult{Fault: WrongKind}, false
 		}
 		sum, fault := addTo(v.Data, v.Kind == NoValue, op.By)
@@ -200,7 +208,7 @@ func (v *Value) add(op *ValueOp) (ValueResult, bool) {
 		v.Kind, v.Data = StringValue, strconv.AppendInt(nil, sum, 10)
 		return ValueResult{Number: sum}, true
 	}
-	if v.Kind == StringValue {
+	if v.Kind.Conflicts(HashValue) {
 		return ValueResult{Fault: WrongKind}, false
 	}
 	field := ValueField{Name: op.Fields[0].Name}
@@ -236,7 +244,7 @@ func addTo(text []byte, absent bool, by int64) (sum int64, fault ValueFault) {
 }
 
 func (v *Value) deleteFields(op *ValueOp) (ValueResult, bool) {
-	if v.Kind == StringValue {
+	if v.Kind.Conflicts(op.Kind.container()) {
 		return ValueResult{Fault: WrongKind}, false
 	}
 	if !op.If.allows(v, v.ExpiresAt) {

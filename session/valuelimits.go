@@ -46,7 +46,7 @@ func (c *ChangeValues) Validate() error {
 		if len(op.Key) > MaxValueKeyBytes {
 			return errLongValueKey(op.Key)
 		}
-		if op.Kind < SetValue || op.Kind > PutValue || op.Expiry.Mode > ExpiresAt || op.If > IfEarlier {
+		if op.Kind < SetValue || op.Kind > PutMembers || op.Expiry.Mode > ExpiresAt || op.If > IfEarlier {
 			return ErrInvalidRequest.With("change %d of a value is of an unknown kind", i+1)
 		}
 		if op.needsFields() && len(op.Fields) == 0 {
@@ -66,7 +66,7 @@ func (c *ChangeValues) Validate() error {
 }
 
 func (op *ValueOp) needsFields() bool {
-	return op.Kind == SetFields || op.Kind == DeleteFields || op.Kind == PutValue && op.Fields != nil
+	return op.Kind == SetFields || op.Kind == DeleteFields || op.Kind.OnMembers() || op.Kind == PutValue && op.Fields != nil
 }
 
 func (op *ValueOp) usesFirstField() bool {

@@ -145,6 +145,34 @@ var conversations = map[string]string{
 		HSETNX s a 1
 		HINCRBY s a 1
 		HDEL s a
+		SADD s a
+		SMEMBERS s
+		SADD set a b a
+		SADD set b c
+		TYPE set
+		SCARD set
+		SCARD none
+		SISMEMBER set a
+		SMISMEMBER set x c
+		SSCAN set 0 MATCH c COUNT 100
+		SSCAN set 0 TYPE set
+		GET set
+		INCR set
+		STRLEN set
+		HSET set a 1
+		HGETALL set
+		HDEL set a
+		HINCRBY set a 1
+		HSET hash a 1
+		SADD hash a
+		SREM hash a
+		MULTI
+		SREM set a b x
+		RENAME set moved
+		SMEMBERS moved
+		EXEC
+		SREM moved c
+		EXISTS moved
 		HLEN s
 		HEXISTS s a
 		HKEYS s

@@ -28,6 +28,11 @@ type Config struct {
 	NodeAddr string
 	// Ready reports whether this node can answer reads (default: always). SENTINEL needs it while no master is known.
 	Ready func() bool
+	// Stale reports whether this node has been without a leader for longer than an election takes (default: never). It then sends
+	// clients away. It's called for every command.
+	Stale func() bool
+	// OnRefused is called when an authenticated client sends something that Holdfast doesn't support. It may be nil.
+	OnRefused func(Refusal)
 	// LeaderAnswers waits until the leader, or the next one, answers this node, and reports whether it did before the context ended
 	// (default: always).
 	LeaderAnswers func(context.Context) bool
@@ -74,6 +79,12 @@ func (c Config) Validate() error {
 func (c *Config) setDefaults() {
 	if c.Ready == nil {
 		c.Ready = func() bool { return true }
+	}
+	if c.Stale == nil {
+		c.Stale = func() bool { return false }
+	}
+	if c.OnRefused == nil {
+		c.OnRefused = func(Refusal) {}
 	}
 	if c.LeaderAnswers == nil {
 		c.LeaderAnswers = func(context.Context) bool { return true }

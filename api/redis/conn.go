@@ -17,10 +17,11 @@ import (
 // conn is the connection of one client. A single goroutine reads its commands, executes them in their order and writes the
 // replies. Other goroutines use only the last group of fields, except for tellMaster.
 type conn struct {
-	srv *Server
-	net net.Conn
-	id  int64
-	ctx context.Context // ends when the connection is closed, so that a command that still waits is never executed
+	srv    *Server
+	net    net.Conn
+	id     int64
+	opened time.Time
+	ctx    context.Context // ends when the connection is closed, so that a command that still waits is never executed
 
 	in      input
 	parser  resp.Parser
@@ -48,7 +49,7 @@ type conn struct {
 }
 
 func (s *Server) newConn(raw net.Conn) *conn {
-	c := &conn{srv: s, net: raw, id: s.lastID.Add(1), limited: true}
+	c := &conn{srv: s, net: raw, id: s.lastID.Add(1), opened: time.Now(), limited: true}
 	ctx, cancel := context.WithCancel(s.ctx)
 	c.ctx, c.waits.parent = ctx, ctx
 	c.close = sync.OnceFunc(func() {
@@ -138,11 +139,11 @@ func (c *conn) limitReceiving() {
 	stopping := c.srv.stopping.Load()
 	var limit time.Duration
 	switch {
-	case stopping && time.Since(*c.srv.stopped.Load()) > maxBusyTime && len(c.in.bytes()) == 0:
+	case stopping && time.Since(*c.srv.stopped.Load()) > maxBusyTime && time.Since(c.opened) > requestLife && len(c.in.bytes()) == 0:
 		c.closing = true
 		return
 	case stopping:
-		limit = quietBeforeClose
+		limit = c.quietBeforeClose()
 	case c.grant.Load() == nil:
 		return
 	case len(c.in.bytes()) > 0: // a part of a command
@@ -158,6 +159,15 @@ func (c *conn) limitReceiving() {
 	if !stopping && c.srv.stopping.Load() {
 		c.limitReceiving() // Shutdown may have set a deadline that this one has replaced
 	}
+}
+
+// quietBeforeClose returns how long a shutdown lets this connection be quiet. PHP and Perl open one for each web request, and some
+// applications take its end for a missing session, so a new connection may finish its request.
+func (c *conn) quietBeforeClose() time.Duration {
+	if c.awaitsMaster.Load() {
+		return quietBeforeClose
+	}
+	return max(quietBeforeClose, requestLife-time.Since(c.opened))
 }
 
 // end closes the connection. A client that was sent a last reply can still read it.

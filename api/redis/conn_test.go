@@ -12,7 +12,9 @@ import (
 	"net/http"
 	"net/http/httptest"
 	"slices"
+	"strconv"
 	"strings"
+	"sync/atomic"
 	"testing"
 	"testing/synctest"
 	"time"
@@ -168,6 +170,7 @@ func TestStrangersDoNotKeepClientsOut(t *testing.T) {
 func TestAShutdownWaitsForCommandsAndQuietClients(t *testing.T) {
 	inFakeTime(t, nil, func(t *testing.T, s *served, p *pipes) {
 		idle, busy := p.dial(t), p.dial(t)
+		time.Sleep(time.Minute) // they belong to a pool
 		s.store.Fail = func(string) error {
 			time.Sleep(500 * time.Millisecond)
 			return nil
@@ -339,4 +342,60 @@ func TestTheMetricsCountCommandsConnectionsAndWaits(t *testing.T) {
 		}
 		time.Sleep(time.Second)
 	})
+}
+
+func TestShutdown_LetsAWebRequestFinishOnItsNewConnection(t *testing.T) {
+	inFakeTime(t, nil, func(t *testing.T, s *served, p *pipes) {
+		c, ended := p.dial(t), make(chan error)
+		c.want("OK", "SET", "session", "v")
+		go func() { ended <- s.Shutdown(context.Background()) }()
+		time.Sleep(3 * time.Second) // the page is rendered
+		c.want("OK", "SET", "session", "w")
+		must.Do(t, <-ended)
+	})
+}
+
+func TestStaleNode_SendsEveryClientAway(t *testing.T) {
+	var stale atomic.Bool
+	inFakeTime(t, func(c *redis.Config) { c.Stale = stale.Load }, func(t *testing.T, s *served, p *pipes) {
+		for _, command := range []string{"SET k v", "AUTH " + password, "SENTINEL get-master-addr-by-name mymaster", ""} {
+			stale.Store(false)
+			c := p.dial(t)
+			c.do("MULTI")
+			synctest.Wait()
+			stale.Store(true)
+			if command == "" {
+				s.CloseIdle()
+			} else if reply := c.do(strings.Fields(command)...); !strings.Contains(reply, "LOADING") {
+				t.Errorf("%s: %s", command, reply)
+			}
+			if _, err := c.Receive(); !errors.Is(err, io.EOF) {
+				t.Errorf("%s: the connection stays: %v", command, err)
+			}
+		}
+	})
+}
+
+func TestRefusals_NameCommandsButNoArguments(t *testing.T) {
+	var told []string
+	inFakeTime(t, func(c *redis.Config) { c.OnRefused = func(r redis.Refusal) { told = append(told, r.What) } }, func(t *testing.T, _ *served, p *pipes) {
+		c, full := p.dial(t), []string{"SADD", "all"}
+		for i := range 4096 {
+			full = append(full, strconv.Itoa(i))
+		}
+		c.do(full...)
+		for _, command := range []string{
+			"lpush secret x", "CONFIG SET notify-keyspace-events Ex", "SUBSCRIBE secret", "hfr_secret", "EVAL secret 0", "SADD all secret",
+			"CLIENT MAINT_NOTIFICATIONS on", "CLUSTER NODES", "EVALSHA " + strings.Repeat("0", 40) + " 0", "RESET", "LLEN stranger",
+		} {
+			c.do(strings.Fields(command)...)
+		}
+	})
+	want := []string{
+		"LPUSH", "CONFIG SET", "SUBSCRIBE", "an unknown command", "the Lua script with the SHA-1 e5e9fa1ba31ecd1ae84f75caaa474f3a663f05f4",
+		"SADD beyond 4,096 entries or 512 KiB",
+	}
+	if !slices.Equal(told, want) {
+		t.Errorf("%q\nwant %q", told, want)
+	}
 }

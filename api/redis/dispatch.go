@@ -11,7 +11,7 @@ const maxCommandNameBytes = 16
 func commandTable() map[string]*command {
 	table := make(map[string]*command)
 	for _, group := range [][]*command{
-		authCommands(), transactionCommands(), stringCommands(), hashCommands(), keyCommands(), scanCommands(), scriptCommands(),
+		authCommands(), transactionCommands(), stringCommands(), hashCommands(), setCommands(), keyCommands(), scanCommands(), scriptCommands(),
 		serverCommands(), subscribeCommands(),
 	} {
 		for _, cmd := range group {
@@ -40,6 +40,8 @@ func (s *Server) find(name []byte) *command {
 func (c *conn) execute(args [][]byte) {
 	cmd := c.srv.find(args[0])
 	switch {
+	case c.srv.cfg.Stale():
+		c.sendAway()
 	case cmd == nil:
 		c.refuseUnknown(args)
 	case cmd.arity > 0 && len(args) != cmd.arity, len(args) < -cmd.arity:
@@ -64,6 +66,15 @@ func (c *conn) execute(args [][]byte) {
 	}
 }
 
+// sendAway answers a command on a node that is cut off, and closes the connection. No reply moves all Sentinel clients to another
+// node: Predis and Lettuce give up after an empty one, and redis-rb stays after LOADING. But all of them move on if AUTH or HELLO fails,
+// or if the connection ends. The command isn't executed, so clients may repeat it.
+func (c *conn) sendAway() {
+	c.queue = nil
+	c.refuse(errLoading)
+	c.closing = true
+}
+
 // refuse answers a command with an error without executing it. In a transaction, EXEC fails then.
 func (c *conn) refuse(text string) {
 	if c.queue != nil {
@@ -83,6 +94,7 @@ func (c *conn) refuseUnknown(args [][]byte) {
 		c.out.Bytes, c.closing = c.out.Bytes[:0], true
 		return
 	}
+	c.noteUnknown(string(name))
 	var list strings.Builder
 	for _, arg := range args[1:] {
 		if list.Len() >= quoted {
@@ -110,6 +122,7 @@ func group(name string, subcommands map[string]subcommand) *command {
 		sub, known := subcommands[word]
 		switch {
 		case !known:
+			c.noteUnknown(name + " " + word)
 			c.out.Error("ERR unknown subcommand '" + string(args[1][:min(len(args[1]), 128)]) + "'. Try " + strings.ToUpper(name) + " HELP.")
 		case sub.arity > 0 && len(args) != sub.arity, len(args) < -sub.arity:
 			c.out.Error(wrongArity(name + "|" + word))

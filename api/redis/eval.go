@@ -3,6 +3,7 @@ package redis
 import (
 	"crypto/sha1"
 	"encoding/hex"
+	"slices"
 	"strings"
 	"sync"
 
@@ -21,8 +22,9 @@ type scripts struct {
 
 func newScripts() *scripts {
 	s := &scripts{byTokens: make(map[string]*script), bySHA: make(map[string]*script), variants: make(map[string]*script)}
-	for i := range knownScripts {
-		known := &knownScripts[i]
+	all := slices.Concat(knownScripts, lockScripts)
+	for i := range all {
+		known := &all[i]
 		s.byTokens[known.tokens] = known
 		for _, sha := range known.shas {
 			s.bySHA[sha] = known
@@ -80,6 +82,7 @@ func scriptCommands() []*command {
 			"load": {3, func(c *conn, args [][]byte) {
 				found, sha := c.srv.scripts.load(string(args[2]))
 				if found == nil {
+					c.noteScript(sha)
 					c.out.Error(errUnknownScript)
 					return
 				}

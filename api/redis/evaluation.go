@@ -40,7 +40,7 @@ func (e *evaluation) held() (held, ok bool) {
 	held = len(e.args) > 0
 	for i := range e.keys {
 		v := e.value(i)
-		if v.Kind == session.HashValue {
+		if v.Kind.Conflicts(session.StringValue) {
 			e.w.Error(errWrongType)
 			return false, false
 		}

@@ -72,7 +72,7 @@ func oneIf(condition bool) int64 {
 // ofHash returns an answer for a hash. A value that does not exist is an empty hash.
 func ofHash(answer func(w *resp.Writer, st *step, v *session.Value)) func(w *resp.Writer, st *step) {
 	return func(w *resp.Writer, st *step) {
-		if st.values[0].Kind == session.StringValue {
+		if st.values[0].Kind.Conflicts(session.HashValue) {
 			w.Error(errWrongType)
 			return
 		}

@@ -42,6 +42,8 @@ func kindName(kind session.ValueKind) string {
 		return "string"
 	case session.HashValue:
 		return "hash"
+	case session.MembersValue:
+		return "set"
 	}
 	return "none"
 }
@@ -77,7 +79,7 @@ func changeDeleteIf(st *step) string {
 	}
 	st.transact = func(v *view, w *resp.Writer, st *step) {
 		switch value := &st.values[0]; {
-		case value.Kind == session.HashValue:
+		case value.Kind.Conflicts(session.StringValue):
 			w.Error(errWrongType)
 		case value.Kind == session.NoValue || (string(value.Data) == string(st.args[3])) != equal:
 			w.Int(0)
@@ -109,6 +111,9 @@ func rename(onlyNew bool) func(v *view, w *resp.Writer, st *step) {
 			return
 		case from != to:
 			op := session.ValueOp{Kind: session.PutValue, Key: to, Data: value.Data, Fields: value.Fields, Expiry: session.ValueExpiry{Mode: session.NeverExpires}}
+			if value.Kind == session.MembersValue {
+				op.Kind = session.PutMembers
+			}
 			if value.ExpiresAt != 0 {
 				op.Expiry = session.ValueExpiry{Mode: session.ExpiresAt, At: value.ExpiresAt}
 			}

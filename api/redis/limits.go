@@ -51,6 +51,8 @@ const (
 	quietBeforeClose = 50 * time.Millisecond
 	// maxBusyTime is how long a shutdown waits for a client to be quiet.
 	maxBusyTime = time.Second
+	// requestLife is the age up to which a shutdown lets a connection end by itself.
+	requestLife = 5 * time.Second
 	// lingerTime and lingerBytes limit how long, and how many bytes, the server reads after its last reply. If a connection
 	// is closed with unread bytes, TCP resets it, and the client may lose the reply.
 	lingerTime  = 500 * time.Millisecond

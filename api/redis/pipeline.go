@@ -97,7 +97,9 @@ func (c *conn) flush() {
 func (c *conn) count(steps []step) {
 	c.busy.Store(0)
 	for i := range steps {
-		steps[i].cmd.counts.add(steps[i].failed)
+		if steps[i].cmd.counts.add(steps[i].failed); steps[i].failed {
+			c.noteFailed(&steps[i])
+		}
 	}
 }
 

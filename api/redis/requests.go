@@ -90,7 +90,7 @@ func (c *conn) seemToChangeNothing(ops []session.ValueOp, keys []string) bool {
 // mayChangeNothing reports whether the operations might all be without effect, so that it is worth looking.
 func mayChangeNothing(ops []session.ValueOp) bool {
 	for i := range ops {
-		if ops[i].Kind == session.AddToValue || ops[i].Kind == session.PutValue {
+		if ops[i].Kind == session.AddToValue || ops[i].Kind.Puts() {
 			return false
 		}
 	}

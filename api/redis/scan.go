@@ -46,47 +46,57 @@ func (c *conn) scanPage(cursor uint64, limit int) (session.ValuesScanned, error)
 
 const defaultScanCount = 10
 
-func (c *conn) runScan(args [][]byte) {
-	cursor, err := strconv.ParseUint(string(args[1]), 10, 64)
+// scanOptions are the arguments of SCAN and SSCAN.
+type scanOptions struct {
+	cursor        uint64
+	pattern, kind string
+	limit         int64
+}
+
+// parseScan parses a cursor and the options that follow it.
+func parseScan(args [][]byte, hasTypes bool) (o scanOptions, fault string) {
+	cursor, err := strconv.ParseUint(string(args[0]), 10, 64)
 	if err != nil {
-		c.out.Error("ERR invalid cursor")
-		return
+		return o, "ERR invalid cursor"
 	}
-	pattern, kind, limit := "*", "", int64(defaultScanCount)
-	for options := args[2:]; len(options) > 0; options = options[2:] {
-		if len(options) == 1 {
-			c.out.Error(errSyntax)
-			return
-		}
-		value := string(options[1])
-		switch strings.ToLower(string(options[0])) {
-		case "match":
-			pattern = value
-		case "type":
-			kind = strings.ToLower(value)
-		case "count":
+	o = scanOptions{cursor: cursor, pattern: "*", limit: defaultScanCount}
+	for options := args[1:]; len(options) > 0; options = options[2:] {
+		switch name := strings.ToLower(string(options[0])); {
+		case len(options) == 1:
+			return o, errSyntax
+		case name == "match":
+			o.pattern = string(options[1])
+		case name == "type" && hasTypes:
+			o.kind = strings.ToLower(string(options[1]))
+		case name == "count":
 			n, ok := parseInt(options[1])
 			if !ok {
-				c.out.Error(errNotInteger)
-				return
+				return o, errNotInteger
 			}
-			if limit = n; n < 1 {
-				c.out.Error(errSyntax)
-				return
+			if o.limit = n; n < 1 {
+				return o, errSyntax
 			}
 		default:
-			c.out.Error(errSyntax)
-			return
+			return o, errSyntax
 		}
 	}
-	page, err := c.scanPage(cursor, int(min(limit, 1<<20)))
+	return o, ""
+}
+
+func (c *conn) runScan(args [][]byte) {
+	scan, fault := parseScan(args[1:], true)
+	if fault != "" {
+		c.out.Error(fault)
+		return
+	}
+	page, err := c.scanPage(scan.cursor, int(min(scan.limit, 1<<20)))
 	if err != nil {
 		c.out.Error(c.srv.storeErrorText(err))
 		return
 	}
 	var keys []string
 	for _, key := range page.Keys {
-		if (kind == "" || kind == kindName(key.Kind)) && matches(pattern, key.Key) {
+		if (scan.kind == "" || scan.kind == kindName(key.Kind)) && matches(scan.pattern, key.Key) {
 			keys = append(keys, key.Key)
 		}
 	}

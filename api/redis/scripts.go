@@ -114,7 +114,7 @@ var knownScripts = []script{
 			deleted := int64(0)
 			for i, key := range e.keys {
 				switch v := e.value(i); {
-				case v.Kind == session.HashValue:
+				case v.Kind.Conflicts(session.StringValue):
 					e.w.Error(errWrongType)
 					return
 				case v.Kind == session.StringValue && bytes.Equal(v.Data, e.arg(0)):
@@ -287,7 +287,7 @@ func takeLocks(e *evaluation) {
 	for i := range e.keys {
 		switch v := e.value(i); {
 		case free:
-		case v.Kind == session.HashValue:
+		case v.Kind.Conflicts(session.StringValue):
 			e.w.Error(errWrongType)
 			return
 		case !bytes.Equal(v.Data[:min(len(own), len(v.Data))], own):

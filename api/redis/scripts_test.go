@@ -49,6 +49,14 @@ var libraryScripts = []struct{ name, sha, equivalent string }{
 	{"refresh (Laravel)", "d5f94f1848f0c54fff99d99dbc4d54184a157c02", ifHeld + `
 		if ARGV[2] == '0' then redis.call('PERSIST', KEYS[1]) else redis.call('EXPIRE', KEYS[1], ARGV[2]) end
 		return 1`},
+	{"release (redsync 4.10)", "00583931c4e4d483f6233879c133c71ed5393f9d", ifHeld + `return redis.call('DEL', KEYS[1])`},
+	{"release (redsync)", "e950836ed1e694540c503ef9972b8de518044d3b", `if redis.call('EXISTS', KEYS[1]) == 0 then return -1 end ` + ifHeld + `return redis.call('DEL', KEYS[1])`},
+	{"refresh (redsync)", "d75bb8b5bd13532ddedd17762e772346e39b321e", ifHeld + `return redis.call('PEXPIRE', KEYS[1], ARGV[2])`},
+	{"acquire or refresh (redsync)", "b6b55c439e02c6f52ffb8be7ec8c0d0ac816ea79", `if redis.call('EXISTS', KEYS[1]) == 0 then redis.call('SET', KEYS[1], ARGV[1], 'PX', ARGV[2]) return 1 end ` + ifHeld + `return redis.call('PEXPIRE', KEYS[1], ARGV[2])`},
+	{"DECRBY (Nextcloud)", "720b40cb66cef1579f2ef16ec69b3da8c85510e9", `if redis.call('EXISTS', KEYS[1]) == 0 then return 'NEX' end return redis.call('DECRBY', KEYS[1], ARGV[1])`},
+	{"swap (Nextcloud)", "94eac401502554c02b811e3199baddde62d976d4", ifHeld + `redis.call('SET', KEYS[1], ARGV[2]) return 1`},
+	{"delete another value (Nextcloud)", "75526f8048b13ce94a41b58eee59c664b4990ab2", `return redis.call('GET', KEYS[1]) == ARGV[1] and 0 or redis.call('DEL', KEYS[1])`},
+	{"refresh (Nextcloud)", "fa4acbc946d23ef41d7d3910880b60e6e4972d72", ifHeld + `redis.call('EXPIRE', KEYS[1], ARGV[2]) return 1`},
 	{"add (Laravel)", "a08c9c69b7c07ae2485190873b90d128a23e502d", `return redis.call('SET', KEYS[1], ARGV[1], 'EX', ARGV[2], 'NX')`},
 	{"GETDEL (better-auth)", "0775ac0b9041d23a100b54ce39e3010003a22726", `return redis.call('GETDEL', KEYS[1])`},
 	{"INCR (better-auth)", "ebd3cc05b1e73798b9e59a5db2d6c5dc10c862cc", `

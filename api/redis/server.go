@@ -10,11 +10,14 @@ import (
 	"sync/atomic"
 	"time"
 
+	"github.com/prometheus/client_golang/prometheus"
+
 	"github.com/holdfastdb/holdfast/api/optionaltls"
 )
 
 // Server serves the Redis port of one node.
 type Server struct {
+	refused  *prometheus.CounterVec
 	cfg      Config
 	slack    expirySlack
 	commands map[string]*command
@@ -137,8 +140,14 @@ func (s *Server) each(f func(*conn)) {
 	}
 }
 
+// CloseIdle closes the connections on which no command is under way. A stale node calls it, so that subscribers and pools move to
+// another node.
+func (s *Server) CloseIdle() {
+	s.each(func(c *conn) { _ = c.net.SetReadDeadline(time.Now()) })
+}
+
 // Shutdown stops listening and closes each connection once its client has been quiet for a moment, so that no command is
-// lost. A client that is never quiet loses its connection after maxBusyTime. When ctx ends, Shutdown closes the remaining
+// lost. A new connection gets time to end by itself, and one that is never quiet ends after maxBusyTime. When ctx ends, Shutdown closes the remaining
 // connections. It returns after all of them have ended.
 func (s *Server) Shutdown(ctx context.Context) error {
 	now := time.Now()
@@ -153,7 +162,7 @@ func (s *Server) Shutdown(ctx context.Context) error {
 			faults = append(faults, err)
 		}
 	}
-	s.each(func(c *conn) { _ = c.net.SetReadDeadline(time.Now().Add(quietBeforeClose)) })
+	s.each(func(c *conn) { _ = c.net.SetReadDeadline(time.Now().Add(c.quietBeforeClose())) })
 	ended := make(chan struct{})
 	go func() {
 		s.running.Wait()

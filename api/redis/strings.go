@@ -81,7 +81,7 @@ func answerStrings(w *resp.Writer, st *step) {
 }
 
 func answerLength(w *resp.Writer, st *step) {
-	if st.values[0].Kind == session.HashValue {
+	if st.values[0].Kind.Conflicts(session.StringValue) {
 		w.Error(errWrongType)
 		return
 	}
@@ -120,7 +120,7 @@ func changeSet(st *step) string {
 
 // getAndSet sets a string and writes the old one.
 func getAndSet(v *view, w *resp.Writer, st *step, op session.ValueOp) {
-	if st.values[0].Kind == session.HashValue {
+	if st.values[0].Kind.Conflicts(session.StringValue) {
 		w.Error(errWrongType)
 		return
 	}

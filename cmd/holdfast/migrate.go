@@ -20,9 +20,9 @@ func (p *program) migrateGroup() *cobra.Command {
 func (p *program) migrateRedisVerb() *cobra.Command {
 	r := &migrate.Redis{}
 	return p.command(verb{
-		use: "redis", short: "copy strings and hashes from a running Redis to the Redis port of a node",
-		long: "Copies one database with its expiry times. The Redis server is only read. Keys of other types are left out and\n" +
-			"counted.\n\n" +
+		use: "redis", short: "copy strings, hashes, and sets from a running Redis to the Redis port of a node",
+		long: "Copies one database with its expiry times. The Redis server is only read. Keys of other types are left out, with\n" +
+			"a warning. A set that the cluster already has gets the missing members.\n\n" +
 			"Repeat it as often as you like: it writes only what the cluster does not have, and values that differ and expire\n" +
 			"later than in the cluster. Redis does not tell when a key was changed, but frameworks renew the expiry of a session\n" +
 			"whenever they save it.\n\n" +
@@ -42,6 +42,9 @@ func (p *program) migrateRedisVerb() *cobra.Command {
 			} else {
 				result.Print(p.stdout)
 			}
+			for _, warning := range result.Warnings() {
+				fmt.Fprintln(p.stderr, "warning: "+warning)
+			}
 			switch {
 			case ctx.Err() != nil:
 				return errors.New("interrupted: run the same command again to copy the rest")
@@ -49,6 +52,8 @@ func (p *program) migrateRedisVerb() *cobra.Command {
 				return fmt.Errorf("%w; run the same command again to copy the rest", err)
 			case len(result.Refused) > 0:
 				return errors.New("some strings or hashes were refused: see the list above")
+			case r.Strict && len(result.Warnings()) > 0:
+				return errors.New("some keys were not copied, and --strict is set")
 			}
 			return nil
 		},

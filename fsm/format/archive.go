@@ -224,9 +224,13 @@ func (i *ItemRecord) validValue(name session.ItemName) error {
 	}
 	again := ItemRecord{Item: session.Item{Version: i.Version}, QueuedAt: i.QueuedAt, Born: i.Born, Sealed: i.Sealed}
 	again.SetValue(&v)
+	size := v.Size()
+	if v.Kind == session.MembersValue {
+		size -= len(v.Fields) * session.MemberOverhead
+	}
 	namespace, ok := strings.CutPrefix(name.Namespace, ValueNamespacePrefix)
-	if !ok || len(name.Key) != len(session.BlindedKey{}) || len(i.Sealed) > session.MaxValueKeyBytes || i.Kind > session.FinallyDeleted ||
-		v.Size() > session.MaxValueBytes || v.Kind == session.HashValue && len(v.Fields) == 0 || !bytes.Equal(EncodeItem(&again), EncodeItem(i)) {
+	if !ok || len(name.Key) != len(session.BlindedKey{}) || len(i.Sealed) > session.MaxValueKeyBytes || i.Kind > session.MembersValue ||
+		size > session.MaxValueBytes || (v.Kind == session.HashValue || v.Kind == session.MembersValue) && len(v.Fields) == 0 || !bytes.Equal(EncodeItem(&again), EncodeItem(i)) {
 		return errMalformed
 	}
 	return session.ValidNamespace(namespace)

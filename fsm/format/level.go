@@ -67,7 +67,7 @@ var commandLevels = [...][]uint16{
 	CmdDeleteItem:    {LevelItems},
 	CmdDeleteItems:   {LevelItems, LevelDeferred},
 	CmdReserve:       {LevelDeferred},
-	CmdChangeValues:  {LevelDeferred},
+	CmdChangeValues:  {LevelDeferred, LevelAccess},
 	CmdFlushValues:   {LevelDeferred},
 	CmdBlinding:      {LevelDeferred},
 	CmdStepUp:        {LevelDeferred},

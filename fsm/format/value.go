@@ -41,7 +41,7 @@ func (i *ItemRecord) DecodeValue() (v session.Value, err error) {
 	switch i.Kind {
 	case session.StringValue:
 		v.Data = i.Value
-	case session.HashValue:
+	case session.HashValue, session.MembersValue:
 		if v.Fields, err = DecodeValueFields(i.Value); err != nil {
 			return session.Value{}, fmt.Errorf("value: %w", err)
 		}
@@ -52,7 +52,7 @@ func (i *ItemRecord) DecodeValue() (v session.Value, err error) {
 // SetValue stores a value in the item. It does not change the item's version.
 func (i *ItemRecord) SetValue(v *session.Value) {
 	i.Kind, i.Value = v.Kind, v.Data
-	if v.Kind == session.HashValue {
+	if v.Kind == session.HashValue || v.Kind == session.MembersValue {
 		i.Value = EncodeValueFields(v.Fields)
 	}
 	if i.ExpiresAt = min(v.ExpiresAt, neverExpires-1); v.ExpiresAt == 0 {
@@ -124,7 +124,7 @@ func cutPart(raw []byte) (part, rest []byte, ok bool) {
 
 // IsValue reports whether readers see a value of this kind.
 func IsValue(kind session.ValueKind) bool {
-	return kind == session.StringValue || kind == session.HashValue
+	return kind == session.StringValue || kind == session.HashValue || kind == session.MembersValue
 }
 
 // EncodeBlinding encodes the value of MetaBlindingKey. Its argument is the result of

@@ -55,7 +55,7 @@ var handlers = [...][]func(*entry, *format.Envelope) format.Reply{
 	format.CmdDeleteItem:    {(*entry).deleteItem},
 	format.CmdDeleteItems:   {(*entry).deleteItems, (*entry).deleteItemsV2},
 	format.CmdReserve:       {(*entry).reserve},
-	format.CmdChangeValues:  {(*entry).changeValues},
+	format.CmdChangeValues:  {(*entry).changeValues, (*entry).changeValues},
 	format.CmdFlushValues:   {(*entry).flushValues},
 	format.CmdBlinding:      {(*entry).setBlinding},
 	format.CmdStepUp:        {(*entry).stepUp},

@@ -33,6 +33,7 @@ type valueChange struct {
 	values    map[session.BlindedKey]*changingValue
 	order     []*changingValue // in the order in which they were read
 	work      int
+	knowsSets bool // from version 2 of the command
 }
 
 type changingValue struct {
@@ -47,7 +48,7 @@ type changingValue struct {
 // not hold, it changes nothing.
 func (e *entry) changeValues(env *format.Envelope) format.Reply {
 	b := bodyOf[format.ChangeValuesBody](e, env)
-	c := valueChange{entry: e, namespace: b.Namespace, values: make(map[session.BlindedKey]*changingValue, len(b.Ops))}
+	c := valueChange{entry: e, namespace: b.Namespace, knowsSets: env.Version > format.FirstVersion, values: make(map[session.BlindedKey]*changingValue, len(b.Ops))}
 	results, err := c.execute(&b)
 	switch {
 	case err == errEntryFull:
@@ -146,6 +147,9 @@ func (c *valueChange) change(v *changingValue, o *format.ValueOp) (session.Value
 		if op.Fields, err = format.DecodeValueFields(o.Fields); err != nil {
 			return session.ValueResult{}, session.ErrInvalidRequest
 		}
+	}
+	if op.Sealed = op.Kind.OnMembers(); op.Sealed && !c.knowsSets {
+		return session.ValueResult{}, nil // as for any unknown kind
 	}
 	result, changed := v.Change(&op, c.now)
 	if !changed {

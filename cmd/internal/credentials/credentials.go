@@ -94,6 +94,11 @@ func (c *Credentials) CertificateExpiry() time.Time {
 	return c.certificate.current.Load().Leaf.NotAfter
 }
 
+// Covers reports whether the certificate is valid for a host. Without --tls-cert, it's true.
+func (c *Credentials) Covers(host string) bool {
+	return c.certificate == nil || c.certificate.current.Load().Leaf.VerifyHostname(host) == nil
+}
+
 // FollowCertificate picks up renewed certificates until ctx ends.
 func (c *Credentials) FollowCertificate(ctx context.Context) {
 	if c.certificate != nil {

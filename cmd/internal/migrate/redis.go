@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"io"
 	"net/url"
+	"strings"
 
 	"github.com/holdfastdb/holdfast/api/resp"
 	"github.com/holdfastdb/holdfast/cmd/internal/output"
@@ -14,6 +15,7 @@ import (
 
 // Redis holds the options of `holdfast migrate redis`.
 type Redis struct {
+	Strict            bool
 	From, To          string
 	Match             string
 	Overwrite, DryRun bool
@@ -27,6 +29,7 @@ func (r *Redis) Flags(f *settings.Flags) {
 	f.StringVar(&r.To, "to", "", "the Redis port of a node, redis://:KEY@HOST:PORT/DATABASE; better set in "+settings.Variable("to"))
 	f.StringVar(&r.Match, "match", "", "copy only keys that match this pattern, such as sess:*")
 	f.BoolVar(&r.Overwrite, "overwrite", false, "replace values in the cluster that differ, also newer ones; only while no application uses the cluster")
+	f.BoolVar(&r.Strict, "strict", false, "exit with code 1 if any key was left out, or was not copied because it is finally deleted")
 	f.BoolVar(&r.DryRun, "dry-run", false, "say what would be copied, and change nothing")
 	f.WordVarP(&r.Output, "output", "o", output.Table, "table or json")
 }
@@ -66,6 +69,8 @@ func (r *Redis) Run(ctx context.Context, stderr io.Writer) (*Result, error) {
 	if err := target.requireNode(ctx); err != nil {
 		return nil, err
 	}
+	_, err = target.server.do(ctx, "SCARD", "holdfast:probe")
+	source.copiesSets = err == nil || !strings.Contains(err.Error(), "unknown command")
 	size, err := server.do(ctx, "DBSIZE")
 	if err != nil {
 		return nil, err

@@ -175,7 +175,7 @@ func TestWhatCannotBeCopiedIsCountedWithoutTheKeysOfSessions(t *testing.T) {
 		}
 	}
 	for _, key := range []string{"DataProtection-Keys", "queues:default", "secret-1"} {
-		if _, err := from.SetAdd(key, "x"); err != nil {
+		if _, err := from.ZAdd(key, 1, "x"); err != nil {
 			t.Fatal(err)
 		}
 	}
@@ -185,10 +185,10 @@ func TestWhatCannotBeCopiedIsCountedWithoutTheKeysOfSessions(t *testing.T) {
 	must(t, to.Set("h", "a string"))
 	must(t, from.Set("sess:1", "x"))
 	result := run(t, migration(t, from, to))
-	check(t, result, "strings=1 hashes=0 unchanged=0 kept=0 list=3 set=3 the cluster has a string with this name=1 too large=2")
+	check(t, result, "strings=1 hashes=0 unchanged=0 kept=0 list=3 zset=3 the cluster has a string with this name=1 too large=2")
 	var text strings.Builder
 	result.Print(&text)
-	if !strings.Contains(text.String(), "type list: queue:*") || !strings.Contains(text.String(), "type set: DataProtection-Keys queues:default *") ||
+	if !strings.Contains(text.String(), "type list: queue:*") || !strings.Contains(text.String(), "type zset: DataProtection-Keys queues:default *") ||
 		strings.Contains(text.String(), "secret") {
 		t.Error(text.String())
 	}
@@ -318,5 +318,24 @@ func must(t *testing.T, err error) {
 	t.Helper()
 	if err != nil {
 		t.Fatal(err)
+	}
+}
+
+func TestMigration_MergesSetsAndWarnsAboutWhatIsMissing(t *testing.T) {
+	from, to := miniredis.RunT(t), node(t)
+	members := func(server *miniredis.Miniredis, key string, names ...string) {
+		_, err := server.SetAdd(key, names...)
+		must(t, err)
+	}
+	members(from, "user:1", "old", "both")
+	members(to, "user:1", "both", "new")
+	members(from, "index:all", strings.Repeat("x", 512<<10+1))
+	result := run(t, migration(t, from, to))
+	got, err := to.Members("user:1")
+	if warnings := result.Warnings(); err != nil || strings.Join(got, " ") != "both new old" || len(result.Refused) > 0 || len(warnings) != 1 || !strings.Contains(warnings[0], "index:all") {
+		t.Errorf("the set has %v (%v), and the warnings are %q", got, err, warnings)
+	}
+	if again := run(t, migration(t, from, to)); again.Sets != 0 {
+		t.Errorf("a second run copies %d sets", again.Sets)
 	}
 }

@@ -20,6 +20,7 @@ const (
 const (
 	stringType  = "string"
 	hashType    = "hash"
+	setType     = "set"
 	missingType = "none"
 )
 
@@ -27,8 +28,9 @@ const (
 type redisEntry struct {
 	key     string
 	text    string            // of a string
-	fields  map[string]string // of a hash; nil for a string
-	expires time.Time         // by this machine's clock; zero if the key never expires
+	fields  map[string]string // of a hash, or the members of a set; nil for a string
+	isSet   bool
+	expires time.Time // by this machine's clock; zero if the key never expires
 }
 
 // size returns the number of bytes in the value.
@@ -47,7 +49,9 @@ func (e *redisEntry) sameValue(other *redisEntry) bool {
 // readCommands returns the commands that read an entry: one for its time to live, and one for its value.
 func (e *redisEntry) readCommands() [][]string {
 	get := "GET"
-	if e.fields != nil {
+	if e.isSet {
+		get = "SMEMBERS"
+	} else if e.fields != nil {
 		get = "HGETALL"
 	}
 	return [][]string{{"PTTL", e.key}, {get, e.key}}
@@ -64,7 +68,10 @@ func (e *redisEntry) set(ttl, value resp.Reply) bool {
 		e.text = value.Text
 		return value.Kind != resp.NullKind
 	}
-	for i := 0; i+1 < len(value.List); i += 2 {
+	for i := 0; e.isSet && i < len(value.List); i++ {
+		e.fields[value.List[i].Text] = ""
+	}
+	for i := 0; !e.isSet && i+1 < len(value.List); i += 2 {
 		e.fields[value.List[i].Text] = value.List[i+1].Text
 	}
 	return len(value.List) > 0
@@ -72,9 +79,10 @@ func (e *redisEntry) set(ttl, value resp.Reply) bool {
 
 // redisSource reads the keys of a Redis server page by page.
 type redisSource struct {
-	server *redisServer
-	match  string // pattern of the keys; empty for all
-	result *Result
+	server     *redisServer
+	match      string // pattern of the keys; empty for all
+	copiesSets bool   // the node supports them
+	result     *Result
 }
 
 // scan returns the keys at a cursor, and the cursor of the next page, which is "0" after the last one.
@@ -101,7 +109,7 @@ func (s *redisSource) read(ctx context.Context, keys []string, use func([]redisE
 	var commands [][]string
 	for _, key := range keys {
 		// One of STRLEN and HLEN fails, depending on the type.
-		commands = append(commands, []string{"TYPE", key}, []string{"STRLEN", key}, []string{"HLEN", key})
+		commands = append(commands, []string{"TYPE", key}, []string{"STRLEN", key}, []string{"HLEN", key}, []string{"SCARD", key})
 	}
 	about, err := s.server.pipeline(ctx, commands)
 	if err != nil {
@@ -110,21 +118,21 @@ func (s *redisSource) read(ctx context.Context, keys []string, use func([]redisE
 	var wanted []redisEntry
 	size := 0
 	for i, key := range keys {
-		kind, bytes, fields := about[3*i], about[3*i+1].Int(), about[3*i+2].Int()
+		kind, bytes, fields := about[4*i], about[4*i+1].Int(), max(about[4*i+2].Int(), about[4*i+3].Int())
 		switch {
 		case kind.Kind == resp.ErrorKind:
 			return s.server.refused("TYPE", kind)
 		case kind.Text == missingType:
 			continue // deleted or expired meanwhile
-		case kind.Text != stringType && kind.Text != hashType:
+		case kind.Text != stringType && kind.Text != hashType && (kind.Text != setType || !s.copiesSets):
 			s.result.leaveOut(kind.Text, key)
 			continue
 		case len(key) > session.MaxValueKeyBytes || bytes > session.MaxValueBytes || fields > session.MaxValueFields:
-			s.result.refuse("too large", key)
+			s.result.refuse("too large", &redisEntry{key: key, isSet: kind.Text == setType})
 			continue
 		}
-		entry := redisEntry{key: key}
-		if kind.Text == hashType {
+		entry := redisEntry{key: key, isSet: kind.Text == setType}
+		if kind.Text != stringType {
 			entry.fields = make(map[string]string, fields)
 		}
 		wanted = append(wanted, entry)
@@ -152,10 +160,10 @@ func (s *redisSource) readValues(ctx context.Context, entries []redisEntry, use 
 		ttl, value := replies[2*i], replies[2*i+1]
 		switch {
 		case value.Kind == resp.ErrorKind: // the type has changed since TYPE
-			s.result.refuse(value.Text, entry.key)
+			s.result.refuse(value.Text, &entry)
 		case !entry.set(ttl, value): // deleted or expired since TYPE
 		case entry.size() > session.MaxValueBytes:
-			s.result.refuse("too large", entry.key)
+			s.result.refuse("too large", &entry)
 		default:
 			found = append(found, entry)
 		}

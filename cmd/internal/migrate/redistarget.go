@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"maps"
 	"net/url"
 	"slices"
 	"strconv"
@@ -15,7 +16,7 @@ import (
 )
 
 const (
-	writeKeys  = 300       // keys that are written together
+	writeKeys  = 250       // keys that are written together
 	writeBytes = 256 << 10 // of their values; a larger value is written alone
 	retryTime  = time.Minute
 	retryPause = 500 * time.Millisecond
@@ -134,6 +135,7 @@ const (
 	unchanged
 	kept // the cluster has a newer value
 	refused
+	deleted // the cluster ignores writes to the key, because of a final delete
 )
 
 // change is what the migration does with one entry.
@@ -165,7 +167,7 @@ func (t *redisTarget) compare(ctx context.Context, entries []redisEntry) ([]chan
 	changes := make([]change, len(entries))
 	for i := range entries {
 		ttl, value := replies[2*i], replies[2*i+1]
-		there := &redisEntry{key: entries[i].key}
+		there := &redisEntry{key: entries[i].key, isSet: entries[i].isSet}
 		if entries[i].fields != nil {
 			there.fields = make(map[string]string)
 		}
@@ -187,12 +189,27 @@ func (t *redisTarget) decide(from, there *redisEntry, otherType bool) change {
 	case there == nil:
 	case otherType && from.fields != nil:
 		return change{outcome: refused, reason: "the cluster has a string with this name"}
+	case from.isSet && !t.overwrite: // both sides may have added members, and an index must list every session
+		return from.addMissing(there)
 	case !otherType && from.sameValue(there) && !from.expiresAfter(there):
 		return change{outcome: unchanged}
 	case !t.overwrite && !from.expiresAfter(there):
 		return change{outcome: kept}
 	}
 	return change{outcome: copied, commands: from.writeCommands(there)}
+}
+
+// addMissing returns the change that leaves the union of two sets, with the later expiry.
+func (e *redisEntry) addMissing(there *redisEntry) change {
+	union := *e
+	union.fields = maps.Clone(there.fields)
+	maps.Copy(union.fields, e.fields)
+	if !e.expiresAfter(there) {
+		if union.expires = there.expires; union.sameValue(there) {
+			return change{outcome: unchanged}
+		}
+	}
+	return change{outcome: copied, commands: union.writeCommands(there)}
 }
 
 // expiresAfter reports whether an entry expires later than the one in the cluster.
@@ -215,8 +232,13 @@ func (e *redisEntry) writeCommands(there *redisEntry) [][]string {
 		return [][]string{set}
 	}
 	set, remove := []string{"HSET", e.key}, []string{"HDEL", e.key}
+	if e.isSet {
+		set, remove = []string{"SADD", e.key}, []string{"SREM", e.key}
+	}
 	for name, value := range e.fields {
-		set = append(set, name, value)
+		if set = append(set, name); !e.isSet {
+			set = append(set, value)
+		}
 	}
 	commands := [][]string{set}
 	if there != nil {
@@ -242,7 +264,10 @@ var errAborted = errors.New("the transaction was refused")
 func (t *redisTarget) apply(ctx context.Context, changes []change) error {
 	commands := [][]string{{"MULTI"}}
 	for i := range changes {
-		commands = append(commands, changes[i].commands...)
+		if own := &changes[i].commands; len(*own) > 0 {
+			*own = append(*own, []string{"EXISTS", (*own)[0][1]}) // after a final delete, the writes report success and change nothing
+			commands = append(commands, *own...)
+		}
 	}
 	if len(commands) == 1 {
 		return nil
@@ -278,6 +303,8 @@ func (t *redisTarget) apply(ctx context.Context, changes []change) error {
 		at += len(own)
 		if failed := slices.IndexFunc(own, isError); failed >= 0 {
 			changes[i].outcome, changes[i].reason = refused, own[failed].Text
+		} else if len(own) > 0 && own[len(own)-1].Int() == 0 {
+			changes[i].outcome = deleted
 		}
 	}
 	return nil

@@ -12,10 +12,13 @@ import (
 
 // Result counts what a migration did with the keys of a Redis server.
 type Result struct {
-	DryRun    bool `json:"dry_run"`
-	Strings   int  `json:"copied_strings"`
-	Hashes    int  `json:"copied_hashes"`
-	Unchanged int  `json:"unchanged"`
+	DryRun  bool `json:"dry_run"`
+	Strings int  `json:"copied_strings"`
+	Hashes  int  `json:"copied_hashes"`
+	Sets    int  `json:"copied_sets"`
+	// Deleted counts the keys that weren't copied, because --redis-final-delete has marked them. A dry run can't see that.
+	Deleted   int `json:"finally_deleted"`
+	Unchanged int `json:"unchanged"`
 	// Kept is the number of keys whose value in the cluster differs and is newer.
 	Kept int `json:"kept"`
 	// LeftOut has the keys with other types, by type.
@@ -47,7 +50,11 @@ func (r *Result) add(entry *redisEntry, c *change) {
 	case c.outcome == kept:
 		r.Kept++
 	case c.outcome == refused:
-		r.refuse(c.reason, entry.key)
+		r.refuse(c.reason, entry)
+	case c.outcome == deleted:
+		r.Deleted++
+	case entry.isSet:
+		r.Sets++
 	case entry.fields != nil:
 		r.Hashes++
 	default:
@@ -62,11 +69,15 @@ func (r *Result) leaveOut(kind, key string) {
 	count(r.LeftOut, kind, key)
 }
 
-func (r *Result) refuse(reason, key string) {
+func (r *Result) refuse(reason string, entry *redisEntry) {
+	if entry.isSet { // scripts rely on an exit code that sets don't affect
+		r.leaveOut("set that doesn't fit", entry.key)
+		return
+	}
 	if _, known := r.Refused[reason]; !known && len(r.Refused) >= maxReasons {
 		reason = "other reasons"
 	}
-	count(r.Refused, reason, pattern(key))
+	count(r.Refused, reason, pattern(entry.key))
 }
 
 // pattern returns a pattern for the keys that have the same beginning as this one.
@@ -100,7 +111,7 @@ func (r *Result) Print(w io.Writer) {
 		done = "to copy"
 	}
 	rows := [][]any{
-		{done, r.Strings + r.Hashes, fmt.Sprintf("%d strings, %d hashes", r.Strings, r.Hashes)},
+		{done, r.Strings + r.Hashes + r.Sets, fmt.Sprintf("%d strings, %d hashes, %d sets", r.Strings, r.Hashes, r.Sets)},
 		{"unchanged", r.Unchanged, "the cluster has the same value"},
 	}
 	if r.Kept > 0 {
@@ -115,4 +126,17 @@ func (r *Result) Print(w io.Writer) {
 		rows = append(rows, []any{"refused", group.Keys, fmt.Sprintf("%s: %s", reason, strings.Join(group.Patterns, " "))})
 	}
 	output.WriteTable(w, []any{"result", "keys", "which"}, rows)
+}
+
+// Warnings describes the keys that the cluster lacks, although copying them hasn't failed.
+func (r *Result) Warnings() (warnings []string) {
+	for _, kind := range slices.Sorted(maps.Keys(r.LeftOut)) {
+		warnings = append(warnings, fmt.Sprintf("NOT copied: %s (type %s): %s. Whatever uses such keys must stay in Redis",
+			output.Count(r.LeftOut[kind].Keys, "key"), kind, output.Printable(strings.Join(r.LeftOut[kind].Patterns, " "))))
+	}
+	if r.Deleted > 0 {
+		warnings = append(warnings, fmt.Sprintf("NOT copied: %s that the cluster has finally deleted. That's right for sessions that were logged out there; "+
+			"if others are missing, --redis-final-delete matches too much", output.Count(r.Deleted, "key")))
+	}
+	return warnings
 }

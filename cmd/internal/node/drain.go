@@ -30,10 +30,19 @@ func (s *Server) drain() {
 	if err := s.bounded(s.node.Drain); err != nil {
 		s.log.Warn("could not transfer the leadership: the other nodes elect a leader", "error", err)
 	}
+	// The HTTP port closes last: once its health check fails, a load balancer cuts the other connections, too.
+	_ = s.bounded(func(ctx context.Context) error {
+		s.closePorts(ctx, s.ports[1:])
+		s.closePorts(ctx, s.ports[:1])
+		return nil
+	})
+}
+
+func (s *Server) closePorts(ctx context.Context, ports []port) {
 	var closing sync.WaitGroup
-	for _, p := range s.ports {
+	for _, p := range ports {
 		closing.Go(func() {
-			if err := s.bounded(p.server.Shutdown); err != nil {
+			if err := p.server.Shutdown(ctx); err != nil {
 				s.log.Warn("aborted open requests", "addr", p.addr, "error", err)
 			}
 		})

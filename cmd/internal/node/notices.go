@@ -2,10 +2,13 @@ package node
 
 import (
 	"log/slog"
+	"maps"
 	"slices"
+	"strings"
 	"sync"
 	"time"
 
+	"github.com/holdfastdb/holdfast/api/redis"
 	"github.com/holdfastdb/holdfast/cmd/internal/health"
 )
 
@@ -27,10 +30,14 @@ type notice struct {
 }
 
 // notices holds one notice for each risk.
-type notices struct{ overwrite, proxy notice }
+type notices struct {
+	overwrite, proxy notice
+	refused          refusals
+}
 
 func newNotices() *notices {
 	return &notices{
+		refused: refusals{last: make(map[redis.Refusal]time.Time)},
 		overwrite: notice{
 			subject: "writable-keys", text: "users have changed existing fields of their sessions' data that no list covers: %q",
 			remedy: "if your backend trusts such a field, add it to --protected-keys; better, list the fields that users may write: " +
@@ -73,5 +80,45 @@ func (all *notices) findings(now time.Time) (found []health.Finding) {
 		}
 		n.mu.Unlock()
 	}
+	return append(found, all.refused.findings(now)...)
+}
+
+// maxRefusals limits the pairs of a command and an API key that a node remembers.
+const maxRefusals = 128
+
+// refusals records what the Redis port has refused. It logs each command once for each API key.
+type refusals struct {
+	mu   sync.Mutex
+	last map[redis.Refusal]time.Time
+}
+
+func (r *refusals) add(log *slog.Logger, refusal redis.Refusal, now time.Time) {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	if _, known := r.last[refusal]; !known {
+		maps.DeleteFunc(r.last, func(_ redis.Refusal, at time.Time) bool { return now.Sub(at) > noticeLife })
+		if len(r.last) >= maxRefusals {
+			return
+		}
+		log.Warn("the Redis port refused a command", "command", refusal.What, "key", refusal.Key, "remedy", refusal.Remedy)
+	}
+	r.last[refusal] = now
+}
+
+// findings returns one finding for the commands that have the same API key and remedy.
+func (r *refusals) findings(now time.Time) (found []health.Finding) {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	commands := make(map[redis.Refusal][]string)
+	for refusal, at := range r.last {
+		if group := (redis.Refusal{Key: refusal.Key, Remedy: refusal.Remedy}); now.Sub(at) <= noticeLife {
+			commands[group] = append(commands[group], refusal.What)
+		}
+	}
+	for group, names := range commands {
+		slices.Sort(names)
+		found = append(found, health.Warning("redis", group.Remedy, "in the last 24 hours, its Redis port refused %s from the API key %s", strings.Join(names, ", "), group.Key))
+	}
+	slices.SortFunc(found, func(a, b health.Finding) int { return strings.Compare(a.Text, b.Text) })
 	return found
 }

@@ -30,7 +30,7 @@ func (s *Server) details() clusterstatus.Details {
 	d.Findings = slices.Concat(d.Findings, s.notices.findings(time.Now()), s.logged.Findings(time.Now()))
 	select {
 	case <-s.listening:
-		d.Findings = append(d.Findings, s.logoutsInVain()...)
+		d.Findings = slices.Concat(d.Findings, s.logoutsInVain(), s.redisFindings())
 	default: // other nodes may ask before all parts are open
 	}
 	return d

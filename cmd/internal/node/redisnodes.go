@@ -94,6 +94,7 @@ func (s *Server) followLeader(ctx context.Context) {
 	defer tick.Stop()
 	var askedFor string
 	var asked []string
+	isCutOff, wasCutOff := s.isCutOff(time.Now()), false
 	for {
 		changed := s.node.LeaderChanged()
 		leader, _ := s.node.Leader()
@@ -107,6 +108,11 @@ func (s *Server) followLeader(ctx context.Context) {
 		}
 		askedFor, asked = leader, members
 		s.redis.SetNodes(s.redisPorts.find(leader, members))
+		if isCutOff() != wasCutOff {
+			if wasCutOff = !wasCutOff; wasCutOff {
+				s.redis.CloseIdle()
+			}
+		}
 		select {
 		case <-changed:
 		case <-s.redisPorts.learned:

@@ -3,11 +3,14 @@ package node
 import (
 	"context"
 	"errors"
+	"net"
+	"slices"
 	"time"
 
 	"github.com/holdfastdb/holdfast/api/figures"
 	"github.com/holdfastdb/holdfast/api/redis"
 	"github.com/holdfastdb/holdfast/cmd/internal/config"
+	"github.com/holdfastdb/holdfast/cmd/internal/health"
 	"github.com/holdfastdb/holdfast/session"
 )
 
@@ -18,12 +21,38 @@ func (s *Server) openRedis() (err error) {
 	s.redis, err = redis.New(redis.Config{
 		Store: countedValues{s.sessions, s.requests}, Credentials: s.redisGrant, TLS: s.credentials.TLS(), TLSOptional: s.cfg.TLSOptional,
 		NodeAddr: s.cfg.RedisNodeAddr(), Ready: func() bool { return s.node.Ready() == nil }, LeaderAnswers: s.leaderAnswers, Replicas: s.replicas,
+		Stale: s.isCutOff(time.Now()), OnRefused: func(r redis.Refusal) { s.notices.refused.add(s.log, r, time.Now()) },
 		Local: s.cfg.RedisConsistency == config.RedisLocal, FinalDelete: s.cfg.RedisFinalDelete, ExpireSlack: s.cfg.RedisExpireSlack,
 		MaxConnections: s.cfg.RedisMaxConns, Timeout: s.cfg.RequestTimeout,
 		Version: s.cfg.Version, Logger: s.log.With("component", "redis"), Metrics: s.registry,
 	})
 	s.ports = append(s.ports, port{flag: "redis-addr", addr: s.cfg.RedisAddr, server: s.redis})
 	return err
+}
+
+// longElection is more than an ordinary election takes.
+const longElection = 5 * time.Second
+
+// isCutOff returns a function that reports whether this node is stale, and has been without a leader for longer than an election.
+func (s *Server) isCutOff(started time.Time) func() bool {
+	limit := max(s.cfg.MaxStaleness, longElection)
+	return func() bool { return s.node.FreshAge() > limit && time.Since(started) > limit }
+}
+
+// redisFindings says why Sentinel clients can't use the address that this node announces.
+func (s *Server) redisFindings() (found []health.Finding) {
+	const remedy = "set --redis-advertise-addr to an address that leads only to this node, and that its certificate names; only Sentinel clients use it"
+	own := s.redisPorts.own.Addr
+	if own == "" {
+		return nil
+	}
+	if _, others := s.redisPorts.find("", s.node.MemberIDs()); slices.Contains(others, own) {
+		found = append(found, health.Warning("redis", remedy, "another node announces the same Redis address, %s, so Sentinel clients may never reach the leader", own))
+	}
+	if host, _, _ := net.SplitHostPort(own); !s.credentials.Covers(host) {
+		found = append(found, health.Warning("redis", remedy, "its certificate lacks %s, the name that Sentinel clients get", host))
+	}
+	return found
 }
 
 func (s *Server) leaderAnswers(ctx context.Context) bool {

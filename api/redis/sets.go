@@ -1,0 +1,76 @@
+package redis
+
+import (
+	"github.com/holdfastdb/holdfast/api/resp"
+	"github.com/holdfastdb/holdfast/session"
+)
+
+// setCommands are the commands for sets, in which applications list the sessions of a user.
+func setCommands() []*command {
+	return []*command{
+		{name: "sadd", arity: -3, keys: oneKey, change: changeMembers(session.AddMembers), answer: answerSum},
+		{name: "srem", arity: -3, keys: oneKey, change: changeMembers(session.RemoveMembers), answer: answerSum},
+		{name: "smembers", arity: 2, keys: oneKey, answer: ofSet(func(w *resp.Writer, _ *step, v *session.Value) {
+			w.Set(len(v.Fields))
+			for _, member := range v.Fields {
+				w.String(member.Name)
+			}
+		})},
+		{name: "sismember", arity: 3, keys: oneKey, answer: ofSet(writeMembership)},
+		{name: "smismember", arity: -3, keys: oneKey, answer: ofSet(func(w *resp.Writer, st *step, v *session.Value) {
+			w.Array(len(st.args) - 2)
+			writeMembership(w, st, v)
+		})},
+		{name: "scard", arity: 2, keys: oneKey, answer: ofSet(func(w *resp.Writer, _ *step, v *session.Value) {
+			w.Int(int64(len(v.Fields)))
+		})},
+		{name: "sscan", arity: -3, keys: oneKey, answer: ofSet(scanMembers)},
+	}
+}
+
+func changeMembers(kind session.ValueOpKind) func(*step) string {
+	return func(st *step) string {
+		op := session.ValueOp{Kind: kind, Key: st.key(), Fields: make([]session.ValueField, len(st.args)-2)}
+		for i, member := range st.args[2:] {
+			op.Fields[i].Name = string(member)
+		}
+		st.ops = []session.ValueOp{op}
+		return ""
+	}
+}
+
+// ofSet returns an answer for a set. A value that does not exist is an empty set.
+func ofSet(answer func(w *resp.Writer, st *step, v *session.Value)) func(w *resp.Writer, st *step) {
+	return func(w *resp.Writer, st *step) {
+		if st.values[0].Kind.Conflicts(session.MembersValue) {
+			w.Error(errWrongType)
+			return
+		}
+		answer(w, st, &st.values[0])
+	}
+}
+
+func writeMembership(w *resp.Writer, st *step, v *session.Value) {
+	for _, member := range st.args[2:] {
+		_, found := v.Field(string(member))
+		w.Int(oneIf(found))
+	}
+}
+
+// scanMembers answers SSCAN with all members at once, as Redis does for small sets.
+func scanMembers(w *resp.Writer, st *step, v *session.Value) {
+	scan, fault := parseScan(st.args[2:], false)
+	if fault != "" {
+		w.Error(fault)
+		return
+	}
+	var members []string
+	for _, member := range v.Fields {
+		if matches(scan.pattern, member.Name) {
+			members = append(members, member.Name)
+		}
+	}
+	w.Array(2)
+	w.String("0")
+	writeStrings(w, members)
+}
