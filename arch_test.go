@@ -49,6 +49,7 @@ var allowedImports = map[string][]string{
 	webhooks:      {"session", documents, device},
 	console:       {"session", documents, "api", durable, textfile},
 	"client":      nil, // a module of its own: see client/doc.go
+	devProvider:   nil,
 	"scripts":     {"cmd/child", "api/resp", clusterStatus, durable},
 	"deploy":      nil,
 
@@ -89,7 +90,7 @@ var allowedImports = map[string][]string{
 		"cluster", clusterStatus, "api", webhooks, durable, textfile, internal + "health", internal + "config", internal + "datadir", internal + "remote", internal + "output",
 		internal + "settings",
 	},
-	internal + "devcluster": {"api", "cmd/child", "cmd/load", internal + "datadir", internal + "remote", internal + "output", internal + "lifecycle", internal + "settings"},
+	internal + "devcluster": {"api", devProvider, "cmd/child", "cmd/load", internal + "datadir", internal + "remote", internal + "output", internal + "lifecycle", internal + "settings"},
 	internal + "archive":    {"api", webhooks, internal + "health", format, "snapshot", encryption, durable, internal + "backup", internal + "datadir", internal + "remote", internal + "output"},
 	internal + "sessionops": {"session", "api", spelling, textfile, internal + "remote", internal + "output", internal + "lifecycle", internal + "settings"},
 	internal + "clusterops": {
@@ -103,15 +104,15 @@ var allowedImports = map[string][]string{
 
 // allowedInTests lists what the tests of a part may import in addition. All tests may import testHelpers.
 var allowedInTests = map[string][]string{
-	"api":     {"fsm", machine, format, "storage"},
+	"api":     {devProvider, "fsm", machine, format, "storage"},
 	"fsm":     {"storage"},
 	"scripts": {"api"},
-	"deploy":  {"api", "cmd/load"},
+	"deploy":  {"api", devProvider, "cmd/load"},
 
 	"cmd/released":    {"session", "storage", "cluster", "fsm", machine},
 	"cmd/accessmodel": {"cluster", "api", "api/resp", internal + "config", internal + "node"},
 	"cmd/simulate":    {"session", "storage", "cluster", "fsm", machine, format},
-	"cmd/holdfast":    {"session", "cmd/child"},
+	"cmd/holdfast":    {"session", devProvider, "cmd/child"},
 
 	internal + "backup":     {"snapshot"},
 	internal + "checks":     {internal + "devcluster"},
@@ -124,6 +125,7 @@ var testHelpers = []string{"scripts", testkit, nodetest, simnet}
 
 const (
 	encryption    = "snapshot/encryption"
+	devProvider   = "api/sso/devprovider"
 	optionalTLS   = "api/optionaltls"
 	durations     = "session/duration"
 	spelling      = "session/spelling"      // finds ids that look like another one; no stored value depends on it

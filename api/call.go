@@ -31,6 +31,7 @@ const (
 	headerIfMatch      = "If-Match"
 	headerIfNoneMatch  = "If-None-Match"
 	headerLastEventID  = "Last-Event-Id"
+	headerLocation     = "Location"
 	headerRetryAfter   = "Retry-After"
 	headerSetCookie    = "Set-Cookie"
 	headerChallenge    = "Www-Authenticate"

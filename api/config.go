@@ -57,6 +57,8 @@ type Config struct {
 	Logins *auth.Logins
 	// Tokens signs short-lived JWTs for sessions; nil signs none.
 	Tokens *tokens.Signer
+	// ForwardAuth configures the routes under /auth/. They need Tokens.
+	ForwardAuth ForwardAuth
 	// LogoutWithoutSID extends a back-channel logout that names both sid and sub: it also ends the subject's sessions
 	// that have no sid.
 	LogoutWithoutSID bool

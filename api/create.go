@@ -78,6 +78,8 @@ func (s *Server) createForLogin(request *session.Create, who *caller) error {
 		return session.ErrForbidden.With("the member \"tenant_id\" differs from the tenant of the login JWT")
 	case request.Auth != (session.Auth{}):
 		return session.ErrForbidden.With("the member \"auth\" needs a service key, because a login JWT already contains its values")
+	case !request.Profile.IsZero():
+		return session.ErrForbidden.With("the members \"app\", \"email\", and \"groups\" need a service key, because applications trust them")
 	case request.Writable != nil:
 		return session.ErrForbidden.With("the member \"writable_keys\" needs a service key: for login JWTs, the operator sets --jwt-writable-keys")
 	case longer(request.IdleTimeout, s.cfg.Policy.IdleTimeout), longer(request.AbsoluteTimeout, s.cfg.Policy.AbsoluteTimeout):
@@ -119,6 +121,7 @@ func parseCreate(body []byte) (session.Create, error) {
 		"user_id": &request.UserID, "tenant_id": &request.TenantID, "data": (*json.RawMessage)(&request.Data),
 		"idle_timeout": &request.IdleTimeout, "absolute_timeout": &request.AbsoluteTimeout,
 		"auth": authReader(&request.Auth), "carry": &request.Carry, "writable_keys": &request.Writable, "remember": &remember,
+		"app": &request.Profile.App, "email": &request.Profile.Email, "groups": &request.Profile.Groups,
 	})
 	switch {
 	case remember == nil:

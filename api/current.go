@@ -192,24 +192,34 @@ func (s *Server) deleteCurrent(c *call) error {
 	if _, err := who.needSession(); err != nil && !who.hasToken {
 		return err
 	}
+	var idem *session.Idempotency
 	if who.validToken {
-		request := session.Revoke{Actor: c.actor(&who)}
-		if request.Idempotency, err = c.idempotency(&who, nil); err != nil {
+		if idem, err = c.idempotency(&who, nil); err != nil {
 			return err
 		}
-		outcome, err := s.sessions.Revoke(c.ctx, request)
+	}
+	if err := s.endOwnSession(c, &who, idem); err != nil {
+		return err
+	}
+	return c.noContent()
+}
+
+// endOwnSession ends the caller's session if it's still live, and deletes the browser's cookies.
+func (s *Server) endOwnSession(c *call, who *caller, idem *session.Idempotency) error {
+	if who.validToken {
+		outcome, err := s.sessions.Revoke(c.ctx, session.Revoke{Actor: c.actor(who), Idempotency: idem})
 		if err != nil && session.CodeOf(err) != session.CodeSessionInvalid {
 			return err
 		}
 		// If the session had already ended, there is no outcome, and the index for the answer is in the error.
 		c.index = cmp.Or(outcome.Index, session.IndexOf(err))
 	}
-	if err := s.revokeOtherTokens(c, &who); err != nil {
+	if err := s.revokeOtherTokens(c, who); err != nil {
 		return err
 	}
 	c.clearToken()
 	c.clearIndexCookie()
-	return c.noContent()
+	return nil
 }
 
 // revokeOtherTokens ends the sessions of the browser's other token cookies. The answer cannot delete cookies that were

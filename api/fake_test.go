@@ -23,7 +23,8 @@ import (
 type memory struct {
 	*fsm.Sessions
 	*memoryLog
-	policy session.Policy
+	policy   session.Policy
+	provider struct{ fsm.Provider } // tests that store refresh tokens set it
 
 	events   []session.Event
 	streams  []*memoryStream
@@ -63,7 +64,7 @@ func newMemory(t testing.TB) *memory {
 		IdleTimeout: time.Hour, AbsoluteTimeout: 24 * time.Hour, TouchInterval: time.Second, ProtectedKeys: []string{"plan"}, MaxPerUser: 5, RejectOverLimit: true,
 	}}
 	m.Sessions = must(fsm.Open(fsm.Config{
-		Policy: m.policy, LoginLifetime: time.Hour, SweepInterval: 1000 * time.Hour, Rand: rand.Reader,
+		Policy: m.policy, LoginLifetime: time.Hour, SweepInterval: 1000 * time.Hour, Rand: rand.Reader, Provider: &m.provider,
 		SealKeys: func() [][]byte { return [][]byte{make([]byte, session.SealKeyLen)} },
 	}, log, log.machine))
 	t.Cleanup(func() {

@@ -86,6 +86,10 @@ func (c *call) problem(code session.Code, status int, detail string, extra []byt
 	if kind.challenge != "" {
 		c.set(headerChallenge, kind.challenge)
 	}
+	if c.route != nil && c.route.forPeople && acceptsHTML(c.r.Header) {
+		_ = c.showPage(status, problemPage(code, detail)) // the template can't fail
+		return
+	}
 	_ = c.send(status, appendProblem(nil, code, kind.title, status, detail, requestID, extra))
 }
 

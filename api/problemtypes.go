@@ -133,6 +133,14 @@ var problemTypes = map[session.Code]problemType{
 		status: http.StatusForbidden, title: "Not allowed while acting for a user",
 		help: "An impersonated session can't write fields that are closed to users, step up, impersonate, or revoke other sessions.",
 	},
+	session.CodeNoProviderTokens: {
+		status: http.StatusConflict, title: "The session has no provider tokens",
+		help: "The session is valid, but its provider tokens were never stored, have expired, were lost during a refresh, or stayed behind in a restore. Send the user to the login again.",
+	},
+	session.CodeProviderFailed: { // not 502 or 503, for which load balancers and clients would take this node out of service
+		status: http.StatusFailedDependency, title: "The identity provider has failed", retryAfter: "2",
+		help: "The access token has expired, and the identity provider didn't refresh it. The session stays valid. Try again; the node's log has the reason.",
+	},
 	session.CodeInternal: {
 		status: http.StatusInternalServerError, title: "Internal error",
 		help: "The node's log has the details under the request ID.",

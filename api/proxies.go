@@ -19,6 +19,12 @@ func (p proxies) trusts(address netip.Addr) bool {
 	return slices.ContainsFunc(p, func(prefix netip.Prefix) bool { return prefix.Contains(address) })
 }
 
+// trustsPeer reports whether a request comes directly from a trusted proxy.
+func (p proxies) trustsPeer(r *http.Request) bool {
+	peer, err := netip.ParseAddrPort(r.RemoteAddr)
+	return err == nil && p.trusts(peer.Addr().Unmap().WithZone(""))
+}
+
 // ClientIP returns the IP address of the client that sent a request, also if a trusted proxy has forwarded it.
 func (s *Server) ClientIP(r *http.Request) string {
 	ip := s.proxies.clientIP(r)

@@ -22,6 +22,7 @@ type route struct {
 	tenant       tenantAccess // what the call opens to keys that are limited to a tenant
 	staff        staffAccess  // what the call opens to people who use the console, and to support keys
 	whileStale   bool         // an operator key that this node last knew as valid is enough
+	forPeople    bool         // browsers show the response, so errors are pages
 	probe        bool         // a health check; a 503 is expected and is not logged
 	audit        *auditRule   // how calls appear in the audit trail; nil if they do not
 	metrics      *routeMetrics
@@ -36,6 +37,8 @@ func routeTable() []*route {
 		{method: "GET", path: "/api/sessions/current/", handle: (*Server).current, tenant: tenantSessions},
 		{method: "PATCH", path: "/api/sessions/current/", handle: (*Server).patchCurrent, tenant: tenantSessions, writes: true, audit: auditPatch("session.update", "")},
 		{method: "DELETE", path: "/api/sessions/current/", handle: (*Server).deleteCurrent, tenant: tenantSessions, writes: true, audit: auditSession("session.end", "")},
+		{method: "PUT", path: "/api/sessions/current/provider-tokens/", handle: (*Server).setProviderTokens, tenant: tenantSessions, writes: true, audit: auditSession("session.set_tokens", "")},
+		{method: "POST", path: "/api/sessions/current/access-token/", handle: (*Server).accessToken, tenant: tenantSessions, audit: auditSession("session.access_token", "")},
 		{method: "POST", path: "/api/sessions/refresh/", handle: (*Server).refresh, tenant: tenantSessions, writes: true, audit: auditSession("session.refresh", "")},
 		{method: "POST", path: "/api/sessions/step-up/", handle: (*Server).stepUp, tenant: tenantSessions, writes: true, withLogin: true, audit: auditSession("session.step_up", "")},
 		{method: "POST", path: "/api/sessions/impersonate/", handle: (*Server).impersonate, tenant: tenantSessions, writes: true, audit: &auditRule{action: "session.impersonate", target: "user_id", details: []string{"reason", "tenant_id"}, check: (*Server).checkImpersonation}},
@@ -66,6 +69,12 @@ func routeTable() []*route {
 		{method: "POST", path: "/api/items/:namespace/:key/touch/", handle: (*Server).touchItem, tenant: tenantItems, writes: true},
 		{method: "POST", path: "/api/items/:namespace/:key/take/", handle: (*Server).takeItem, tenant: tenantItems, writes: true},
 		{method: "POST", path: "/api/items/:namespace/:key/increment/", handle: (*Server).incrementItem, tenant: tenantItems, writes: true},
+
+		{method: "GET", path: "/auth/check/", handle: (*Server).check, forPeople: true},
+		{method: "GET", path: "/auth/login/", handle: (*Server).beginLogin, forPeople: true},
+		{method: "GET", path: "/auth/callback/", handle: (*Server).finishLogin, forPeople: true, endsSession: true},
+		{method: "GET", path: "/auth/logout/", handle: (*Server).logOut, forPeople: true},
+		{method: "POST", path: "/auth/logout/", handle: (*Server).logOut, forPeople: true},
 
 		{method: "GET", path: "/cluster/status/", handle: (*Server).clusterStatus, staff: staffOperators, whileStale: true},
 		{method: "GET", path: "/cluster/timeline/", handle: (*Server).listTimeline, staff: staffOperators},

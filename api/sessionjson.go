@@ -60,6 +60,11 @@ func (c *call) appendSession(dst []byte, x *session.Session, now session.Time, c
 	if x.Remember != session.RememberUnset {
 		dst = strconv.AppendBool(append(dst, `,"remember":`...), x.Remember == session.RememberYes)
 	}
+	if p := &x.Profile; !p.IsZero() {
+		dst = appendOptional(append(dst, `,"app":`...), p.App)
+		dst = appendOptional(append(dst, `,"email":`...), p.Email)
+		dst = appendTexts(append(dst, `,"groups":`...), p.Groups)
+	}
 	if x.Confined {
 		dst = append(dst, `,"confined":true`...)
 	}

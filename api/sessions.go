@@ -38,6 +38,11 @@ type Sessions interface {
 	StepUp(ctx context.Context, c session.StepUp) (session.Refreshed, error)
 	// Impersonate creates a session in which the user of the caller's session acts for another user.
 	Impersonate(ctx context.Context, c session.Impersonate) (session.Created, error)
+	// SetTokens stores an identity provider's tokens for the caller's session, and AccessToken returns them with an access token that
+	// is valid, after a refresh if necessary. StoredTokens neither refreshes them nor checks the caller's rights.
+	SetTokens(ctx context.Context, c session.SetTokens) (session.Outcome, error)
+	AccessToken(ctx context.Context, a session.Actor, at session.Consistency) (session.ProviderTokens, session.View, error)
+	StoredTokens(id session.ID) (session.ProviderTokens, error)
 	// Revoke ends the target session, or the caller's own if there is no target.
 	Revoke(ctx context.Context, r session.Revoke) (session.Outcome, error)
 	// RevokeUser ends all sessions of a user and invalidates the user's existing login JWTs. For a caller that is limited

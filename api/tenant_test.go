@@ -46,7 +46,7 @@ func (n *tenantNode) ofGlobex() (session.Session, session.Item) {
 	return view.Session, item.Item
 }
 
-// tenantCases has a request for every operation in docs/openapi.yaml, except those under /cluster/. The request has a key of the tenant acme and names
+// tenantCases has a request for every operation in docs/openapi.yaml, except those under /cluster/ and /auth/. The request has a key of the tenant acme and names
 // what belongs to globex, wherever the operation accepts such a name. SESSION and ID stand for the token and the id of
 // globex's session.
 var tenantCases = map[string]struct {
@@ -62,6 +62,8 @@ var tenantCases = map[string]struct {
 	"refreshSession":        {path: "/api/sessions/refresh/", headers: "Holdfast-Session: SESSION", body: `{"rotate":true}`, status: 401},
 	"stepUpSession":         {path: "/api/sessions/step-up/", headers: "Holdfast-Session: SESSION", body: `{"auth":{"time":"2026-03-01T12:00:00Z"}}`, status: 401},
 	"impersonateUser":       {path: "/api/sessions/impersonate/", headers: "Holdfast-Session: SESSION", body: `{"user_id":"u2","reason":"r"}`, status: 401},
+	"setProviderTokens":     {path: providerTokensPath, headers: "Holdfast-Session: SESSION", body: `{"access_token":"a"}`, status: 401},
+	"getAccessToken":        {path: accessTokenPath, headers: "Holdfast-Session: SESSION", status: 401},
 	"listOwnEvents":         {path: "/api/sessions/events/", headers: "Holdfast-Session: SESSION", status: 401},
 	"followCurrentSession":  {path: "/api/sessions/current/events/", headers: "Holdfast-Session: SESSION", status: 401},
 	"listEvents":            {path: "/api/events/?user_id=u1", status: 200},
@@ -108,6 +110,9 @@ func TestAKeyOfATenantReachesNothingOfAnotherOnAnyRoute(t *testing.T) {
 				delete(left, operation.OperationID)
 				if strings.HasPrefix(path, "/cluster/") {
 					c.path, c.status, ok = strings.NewReplacer("{", "", "}", "").Replace(path), 403, true
+				}
+				if strings.HasPrefix(path, "/auth/") { // they ignore Authorization; TestCheck_WhoPasses covers the sessions of tenant keys
+					c.path, c.status, ok = path, 404, true
 				}
 				if !ok {
 					t.Fatalf("%s %s: decide what it opens to keys that are limited to a tenant (route.tenant), and add it to tenantCases", method, path)

@@ -73,6 +73,9 @@ func (s *Server) tokenRequest(c *call) (tokenRequest, error) {
 	case request.lifetime < tokens.MinLifetime || request.lifetime > tokens.MaxLifetime:
 		return request, session.ErrInvalidRequest.With("the member \"lifetime\" must be between %s and %s", tokens.MinLifetime, tokens.MaxLifetime)
 	}
+	if _, isApp := s.cfg.ForwardAuth.app(request.audience); isApp { // not every application will look for the claim app
+		return request, session.ErrForbidden.With("the audience is an application in --auth-apps, and only /auth/check issues JWTs for it")
+	}
 	for _, name := range request.claims {
 		if !s.cfg.Policy.Protects(name) {
 			return request, session.ErrInvalidRequest.With("the claim %q is not a protected key: users could change it, so the operator must first add it to --protected-keys", truncate(name))

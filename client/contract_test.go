@@ -45,6 +45,7 @@ func contract(t *testing.T, s subject) {
 	t.Run("a write", func(t *testing.T) { writeContract(t, s) })
 	t.Run("a step-up", func(t *testing.T) { stepUpContract(t, s) })
 	t.Run("an impersonation", func(t *testing.T) { impersonationContract(t, s) })
+	t.Run("forward authentication", func(t *testing.T) { providerContract(t, s) })
 	t.Run("a short token", func(t *testing.T) { shortTokenContract(t, s) })
 	t.Run("text that is no valid UTF-8", func(t *testing.T) { textContract(t, s) })
 	t.Run("events", func(t *testing.T) { eventContract(t, s) })

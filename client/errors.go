@@ -42,6 +42,8 @@ const (
 	CodeInternal             Code = "internal"
 	CodeQuorumAtRisk         Code = "quorum_at_risk"
 	CodeChangeRefused        Code = "change_refused"
+	CodeNoProviderTokens     Code = "no_provider_tokens"
+	CodeProviderFailed       Code = "provider_failed"
 )
 
 // Codes of errors from this client.
@@ -78,6 +80,10 @@ var (
 	ErrProtectedKey = &Error{Code: CodeProtectedKey, Detail: "only a service key may change this key of the data"}
 	// ErrImpersonated: staff uses the session in the name of its user, and such a session does not permit the call.
 	ErrImpersonated = &Error{Code: CodeImpersonated, Detail: "a session in which staff acts for the user does not permit this call"}
+	// ErrNoProviderTokens: the session is valid, but has no usable tokens of the identity provider. Send the user to the login.
+	ErrNoProviderTokens = &Error{Code: CodeNoProviderTokens, Detail: "the session has no valid tokens of the identity provider"}
+	// ErrProviderFailed: the identity provider didn't refresh an expired access token. The session is valid, so try again.
+	ErrProviderFailed = &Error{Code: CodeProviderFailed, Detail: "the identity provider didn't refresh the access token"}
 	// ErrNotFound: the session or item does not exist, or the caller has no access to it.
 	ErrNotFound = &Error{Code: CodeNotFound, Detail: "the session or item does not exist, or belongs to another user"}
 	// ErrVersionConflict: the condition IfVersion, IfMatch or IfAbsent does not hold, because another write came first.

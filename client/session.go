@@ -28,6 +28,11 @@ type Session struct {
 	WritableKeys []string `json:"writable_keys,omitzero"` // the only fields of Data that the user may write; nil if there is no list
 	Remember     *bool    `json:"remember,omitempty"`     // whether the cookie outlives the browser; nil if the login made no choice
 	Confined     bool     `json:"confined,omitempty"`     // whether a tenant key created the session
+
+	// These fields are for forward authentication. See NewSession.
+	App    string   `json:"app,omitempty"`
+	Email  string   `json:"email,omitempty"`
+	Groups []string `json:"groups,omitempty"`
 }
 
 // Decode decodes Data into v, like json.Unmarshal.
@@ -68,6 +73,10 @@ type NewSession struct {
 	// Remember is the user's choice whether the cookie outlives the browser. It doesn't change the timeouts. If it is
 	// nil, the cookie's settings decide.
 	Remember *bool
+	// App is the application that the session opens behind forward authentication, which passes Email and Groups on to it. They
+	// need feature level 6.
+	App, Email string
+	Groups     []string
 }
 
 // MarshalJSON returns the body of the create request.
@@ -82,7 +91,10 @@ func (n NewSession) MarshalJSON() ([]byte, error) {
 		Carry           []string `json:"carry,omitempty"`
 		WritableKeys    []string `json:"writable_keys,omitzero"`
 		Remember        *bool    `json:"remember,omitempty"`
-	}{n.UserID, n.TenantID, n.Data, duration(n.IdleTimeout), duration(n.AbsoluteTimeout), n.Auth, n.Carry, n.WritableKeys, n.Remember})
+		App             string   `json:"app,omitempty"`
+		Email           string   `json:"email,omitempty"`
+		Groups          []string `json:"groups,omitempty"`
+	}{n.UserID, n.TenantID, n.Data, duration(n.IdleTimeout), duration(n.AbsoluteTimeout), n.Auth, n.Carry, n.WritableKeys, n.Remember, n.App, n.Email, n.Groups})
 }
 
 func duration(d time.Duration) string {

@@ -150,7 +150,7 @@ func TestThePodsOfTheSetAreNodesOfOneCluster(t *testing.T) {
 	settings := map[string]string{"HOLDFAST_NODE_ID": "holdfast-0"}
 	var args []string
 	for _, arg := range c.Args[1:] {
-		arg = strings.NewReplacer("$(HOLDFAST_NODE_ID)", "holdfast-0", "$(POD_IP)", "::1").Replace(arg)
+		arg = strings.NewReplacer("$(HOLDFAST_NODE_ID)", "holdfast-0", "$(POD_IP)", "::1", "$(POD_NAMESPACE)", "shop").Replace(arg)
 		name, value, _ := strings.Cut(strings.TrimPrefix(arg, "--"), "=")
 		settings[variable(name)], args = value, append(args, arg)
 	}
@@ -159,7 +159,7 @@ func TestThePodsOfTheSetAreNodesOfOneCluster(t *testing.T) {
 	}
 	accepted(t, map[string]string{"HOLDFAST_NODE_ID": "holdfast-0"}, args...)
 	s := set.Spec
-	if settings["HOLDFAST_JOIN"] != s.ServiceName+":7101" || settings["HOLDFAST_ADVERTISE_ADDR"] != "holdfast-0."+s.ServiceName+":7001" {
+	if settings["HOLDFAST_JOIN"] != s.ServiceName+":7101,holdfast-join:7101" || settings["HOLDFAST_ADVERTISE_ADDR"] != "holdfast-0."+s.ServiceName+":7001" {
 		t.Errorf("the nodes of %s meet at %s and are reached at %s", s.ServiceName, settings["HOLDFAST_JOIN"], settings["HOLDFAST_ADVERTISE_ADDR"])
 	}
 	if s.Replicas != 3 || settings["HOLDFAST_BOOTSTRAP_EXPECT"] != "3" {

@@ -185,7 +185,7 @@ func (f *fakeNodes) checkRequest(t *testing.T) {
 	if got.Host != f.balancer || got.RequestURI != "/api/x%2Fy?a=%2F&b" || got.ContentLength != tooBig {
 		t.Errorf("the node received %d bytes for %q of %q", got.ContentLength, got.RequestURI, got.Host)
 	}
-	for _, path := range []string{"/cluster/status", "/%63luster/status", "/CLUSTER/status", "/metrics", "/debug/pprof/heap"} {
+	for _, path := range []string{"/cluster/status", "/%63luster/status", "/CLUSTER/status", "/metrics", "/debug/pprof/heap", "/auth/check", "/auth/check/"} {
 		if status, seen := f.exchange(t, "GET", path, ""); status != http.StatusNotFound || len(seen) != 0 {
 			t.Errorf("%s: status %d, the nodes received %d requests", path, status, len(seen))
 		}

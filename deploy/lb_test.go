@@ -24,7 +24,7 @@ func TestHAProxyTakesItsFileWithoutAWarning(t *testing.T) {
 func nginxMain(t *testing.T, dir, file string) (path string) {
 	t.Helper()
 	path = filepath.Join(dir, "nginx.conf")
-	text := strings.ReplaceAll("daemon off; master_process off; pid DIR/pid; error_log stderr; events { worker_connections 1024; }\n"+
+	text := strings.ReplaceAll("daemon off; master_process off; user daemon daemon; pid DIR/pid; error_log stderr; events { worker_connections 1024; }\n"+
 		"http { client_body_temp_path DIR/b; proxy_temp_path DIR/p;\n"+
 		"fastcgi_temp_path DIR/f; uwsgi_temp_path DIR/u; scgi_temp_path DIR/s; include "+file+"; }\n", "DIR", dir)
 	must.Do(t, os.WriteFile(path, []byte(text), 0o600))

@@ -183,6 +183,69 @@ paths:
       responses:
         "204": {$ref: "#/components/responses/Gone"}
         default: {$ref: "#/components/responses/Problem"}
+  /api/sessions/current/provider-tokens/:
+    put:
+      operationId: setProviderTokens
+      summary: Store an identity provider's tokens with the session.
+      description: |
+        Needs a service key with `Holdfast-Session`, and feature level 6. The tokens replace those that the session had, are stored
+        encrypted, and end with the session. Backups and events never contain them. A `refresh_token` needs the `issuer` and
+        `client_id` that the nodes have in `--auth-oidc-issuer` and `--auth-oidc-client-id`. An impersonated session gets 403
+        `impersonated`.
+      parameters:
+        - {$ref: "#/components/parameters/IdempotencyKey"}
+        - {$ref: "#/components/parameters/HoldfastSession"}
+      requestBody:
+        required: true
+        content:
+          application/json:
+            schema:
+              type: object
+              required: [access_token]
+              additionalProperties: false
+              properties:
+                access_token: {type: string, description: "Both tokens together may have 64 KiB."}
+                refresh_token: {type: [string, "null"]}
+                expires_in: {type: [integer, "null"], minimum: 0, description: "Seconds until the access token expires. Without it, the token is refreshed every 5 minutes."}
+                issuer: {type: [string, "null"], description: The provider that issued the tokens.}
+                client_id: {type: [string, "null"], description: The client for which it issued them.}
+      responses:
+        "204":
+          description: The tokens are stored.
+          headers:
+            Holdfast-Index: {$ref: "#/components/headers/Index"}
+            Holdfast-Node: {$ref: "#/components/headers/Node"}
+            Holdfast-Request-ID: {$ref: "#/components/headers/RequestID"}
+        default: {$ref: "#/components/responses/Problem"}
+  /api/sessions/current/access-token/:
+    post:
+      operationId: getAccessToken
+      summary: Get a valid access token of the identity provider, which the node refreshes if necessary.
+      description: |
+        Needs a service key with `Holdfast-Session`. In the last minute of the token's life, one node refreshes it, and other requests
+        get the old token or wait. If the provider responds with `invalid_grant`, the session ends, and this call gets 401. The session
+        stays valid after 409 `no_provider_tokens` and 424 `provider_failed`. An impersonated session gets 403 `impersonated`.
+      parameters:
+        - {$ref: "#/components/parameters/Consistency"}
+        - {$ref: "#/components/parameters/Index"}
+        - {$ref: "#/components/parameters/HoldfastSession"}
+      responses:
+        "200":
+          description: The access token.
+          headers:
+            Holdfast-Index: {$ref: "#/components/headers/Index"}
+            Holdfast-Node: {$ref: "#/components/headers/Node"}
+            Holdfast-Request-ID: {$ref: "#/components/headers/RequestID"}
+          content:
+            application/json:
+              schema:
+                type: object
+                required: [access_token, expires_at]
+                additionalProperties: false
+                properties:
+                  access_token: {type: string}
+                  expires_at: {type: [string, "null"], format: date-time, description: Null if the provider didn't say.}
+        default: {$ref: "#/components/responses/Problem"}
   /api/sessions/refresh/:
     post:
       operationId: refreshSession
@@ -325,6 +388,9 @@ paths:
                 tenant_id: {type: [string, "null"], maxLength: 256}
                 data: {type: [object, "null"], description: "At most 64 KiB as canonical JSON; {} by default."}
                 writable_keys: {$ref: "#/components/schemas/Create/properties/writable_keys"}
+                app: {$ref: "#/components/schemas/Create/properties/app"}
+                email: {$ref: "#/components/schemas/Create/properties/email"}
+                groups: {$ref: "#/components/schemas/Create/properties/groups"}
                 lifetime: {type: [string, "null"], examples: ["15m"], description: "At most 1h, which is the default."}
       responses:
         "201":
@@ -845,7 +911,8 @@ paths:
         claims are `iss` (`--token-issuer`), `sub` (the user id; absent for an anonymous session), `aud`, `iat`, `exp`,
         `jti`, `sid` (the session id), `tenant_id`, `acr`, `amr`, `auth_time`, `act` (`{"sub"}`: the staff member who
         acts for the user) and `data`. Those without a value are absent. The JWT lives on until `exp` after its session
-        was revoked. Holdfast itself accepts no such JWT.
+        was revoked. Holdfast itself accepts no such JWT. The audience can't be an application in `--auth-apps`, and only
+        `/auth/check` issues the claims `app`, `email`, and `groups`.
       parameters:
         - {$ref: "#/components/parameters/Consistency"}
         - {$ref: "#/components/parameters/ConsistencyQuery"}
@@ -1255,6 +1322,83 @@ paths:
                   entries: {type: array, items: {$ref: "#/components/schemas/AuditEntry"}}
                   next: {type: string}
         default: {$ref: "#/components/responses/Problem"}
+  /auth/check/:
+    get:
+      operationId: checkRequest
+      summary: Tell a reverse proxy whether a visitor is logged in to an application, and who it is.
+      description: |
+        Needs `--auth-apps`, and must come from an address in `--trusted-proxies`. The proxy forwards the visitor's headers, of which only
+        the cookie identifies the user. The read counts as activity. A list is satisfied by any one of its entries, and an unknown parameter
+        is an error. Without a fitting session, a page navigation gets 302, and any other request 401. A missing group or tenant, a write
+        from another site, and a forged `X-Auth-Request-` header get 403.
+      security: [{sessionCookie: []}, {sessionCookieInsecure: []}]
+      parameters:
+        - {name: app, in: query, required: true, description: "The application's name in `--auth-apps`.", schema: {type: string}}
+        - {name: groups, in: query, description: Comma-separated groups., schema: {type: string}}
+        - {name: tenant, in: query, description: "Comma-separated tenant IDs, or `*` for any. A `confined` session passes only with this parameter.", schema: {type: string}}
+        - {name: acr, in: query, description: Comma-separated levels of the login., schema: {type: string}}
+        - {name: max_age, in: query, description: "How long ago the user may have authenticated, such as `15m`; at least `10s`.", schema: {type: string}}
+        - {name: redirect, in: query, description: "`false` turns 302 into 401 with the same `Location`, for nginx.", schema: {type: boolean}}
+        - {name: X-Forwarded-Method, in: header, required: true, description: The method of the visitor's request., schema: {type: string}}
+        - {name: X-Forwarded-Uri, in: header, required: true, description: Its path and query., schema: {type: string}}
+        - {name: X-Forwarded-Host, in: header, description: "Its host, if that differs from `Host`.", schema: {type: string}}
+        - {name: Holdfast-Key, in: header, description: "A service key, if the application needs the provider's access token.", schema: {type: string}}
+      responses:
+        "200":
+          description: The visitor may pass. Every header is present even if it's empty.
+          headers:
+            Holdfast-Index: {$ref: "#/components/headers/Index"}
+            Holdfast-Node: {$ref: "#/components/headers/Node"}
+            Holdfast-Request-ID: {$ref: "#/components/headers/RequestID"}
+            X-Auth-Request-User: {description: The user ID., schema: {type: string}}
+            X-Auth-Request-Email: {description: The session's email address., schema: {type: string}}
+            X-Auth-Request-Groups: {description: "Comma-separated groups. A comma within a name is written `%2C`.", schema: {type: string}}
+            X-Auth-Request-Tenant: {description: The tenant ID., schema: {type: string}}
+            X-Auth-Request-Access-Token: {description: "The provider's access token, with `Holdfast-Key`.", schema: {type: string}}
+            Authorization: {description: "`Bearer` and a short-lived JWT with the claims `app`, `email`, and `groups`.", schema: {type: string}}
+            Cookie: {description: The visitor's cookies without those of Holdfast., schema: {type: string}}
+        "302": {$ref: "#/components/responses/Redirect"}
+        default: {$ref: "#/components/responses/PageOrProblem"}
+  /auth/login/:
+    get:
+      operationId: beginLogin
+      summary: Send the browser to the identity provider, to log in to the application at the request's host.
+      security: []
+      parameters:
+        - {name: rd, in: query, description: "Where to go afterward: a path, or a URL in `--auth-apps`, of at most 2 KiB. Anything else leads to `/`.", schema: {type: string}}
+        - {name: acr, in: query, description: Space-separated levels to ask for., schema: {type: string}}
+        - {name: max_age, in: query, description: How long ago the user may have authenticated., schema: {type: string}}
+        - {name: choose, in: query, description: Let the user choose another account., schema: {type: string}}
+      responses:
+        "303": {$ref: "#/components/responses/Redirect"}
+        default: {$ref: "#/components/responses/PageOrProblem"}
+  /auth/callback/:
+    get:
+      operationId: finishLogin
+      summary: Create the session and set its cookie. The identity provider sends the browser here.
+      security: []
+      parameters:
+        - {name: code, in: query, description: From the provider., schema: {type: string}}
+        - {name: state, in: query, description: From the provider., schema: {type: string}}
+      responses:
+        "303": {$ref: "#/components/responses/Redirect"}
+        default: {$ref: "#/components/responses/PageOrProblem"}
+  /auth/logout/:
+    get:
+      operationId: showLogout
+      summary: Log out if the user has followed a link on the application's own pages, and otherwise show a button.
+      security: [{sessionCookie: []}, {sessionCookieInsecure: []}, {}]
+      responses:
+        "200": {$ref: "#/components/responses/Page"}
+        default: {$ref: "#/components/responses/PageOrProblem"}
+    post:
+      operationId: logOut
+      summary: End the session in the cookie. With `--auth-oidc-logout`, also send the browser to the provider's logout.
+      security: [{sessionCookie: []}, {sessionCookieInsecure: []}, {}]
+      responses:
+        "200": {$ref: "#/components/responses/Page"}
+        "303": {$ref: "#/components/responses/Redirect"}
+        default: {$ref: "#/components/responses/PageOrProblem"}
   /cluster/status/:
     get:
       operationId: getClusterStatus
@@ -2487,12 +2631,26 @@ components:
         Holdfast-Node: {$ref: "#/components/headers/Node"}
         Holdfast-Request-ID: {$ref: "#/components/headers/RequestID"}
         Set-Cookie: {$ref: "#/components/headers/SetCookie"}
+    Redirect:
+      description: The browser goes to `Location`.
+      headers:
+        Location: {required: true, schema: {type: string}}
+    Page:
+      description: A page for the user.
+      content:
+        text/html: {schema: {type: string}}
+    PageOrProblem:
+      description: An error, as a page if the request accepts `text/html`.
+      content:
+        text/html: {schema: {type: string}}
+        application/problem+json:
+          schema: {$ref: "#/components/schemas/Problem"}
     Problem:
       description: |
         400 `invalid_request` · 401 `session_invalid`, `login_invalid`, `key_invalid` · 403 `forbidden`, `protected_key`,
         `cross_origin`, `impersonated` · 404 `not_found` · 405 `method_not_allowed` with `Allow` · 409 `session_limit`,
-        `idempotency_conflict`, `quorum_at_risk`, `change_refused` · 412 `version_conflict` · 413 `payload_too_large` · 415 `unsupported_media_type` · 421
-        `misdirected_request` · 429 `rate_limited`, on /leaderz
+        `idempotency_conflict`, `quorum_at_risk`, `change_refused`, `no_provider_tokens` · 412 `version_conflict` · 413 `payload_too_large` · 415 `unsupported_media_type` · 421
+        `misdirected_request` · 424 `provider_failed` · 429 `rate_limited`, on /leaderz
         `not_leader` · 431 `headers_too_large` · 500 `internal` · 503 `no_leader`,
         `stale_node`, `draining`, `overloaded`, `outcome_unknown`, `upgrade_pending` · 507 `disk_low`. 429, 503 and 507 carry `Retry-After`. A
         login JWT whose issuer's keys are not available is answered with 503 `stale_node`, because it may be valid.
@@ -2714,6 +2872,9 @@ components:
           description: "The only top-level fields of `data` that the user may write; `[]` for none. Without it, the user may write all but `--protected-keys`. At most 8 KiB in total. Needs a service key and feature level 6."
           maxItems: 256
           items: {type: string}
+        app: {type: [string, "null"], pattern: "^[a-z0-9._-]{0,64}$", description: "The application that the session opens at `/auth/check`. Like `email` and `groups`, it needs a service key and feature level 6, and never changes."}
+        email: {type: [string, "null"], maxLength: 256, description: The address that applications get. Set it only if it's verified.}
+        groups: {type: [array, "null"], maxItems: 128, items: {type: string, minLength: 1}, description: "The groups that applications get, with at most 4 KiB in total."}
         remember:
           type: [boolean, "null"]
           description: "Whether the cookie outlives the browser. Without it, `--cookie-max-age` decides. It doesn't change the timeouts. From feature level 6, the session stores the choice, which then also applies to rotated tokens."
@@ -2767,6 +2928,9 @@ components:
             reason: {type: string}
         writable_keys: {type: array, items: {type: string}, description: "The only top-level fields of `data` that the user may write. Absent if the session has no such list."}
         remember: {type: boolean, description: "Whether the cookie outlives the browser. Absent if the login made no choice."}
+        app: {type: [string, "null"], description: "The application that the session opens. `app`, `email`, and `groups` are absent if none of them is set."}
+        email: {type: [string, "null"], description: The address that applications get.}
+        groups: {type: array, items: {type: string}, description: "The groups that applications get, sorted."}
         confined: {const: true, description: "Present if a key that is limited to a tenant created the session. Its token reaches only sessions of that tenant."}
         is_current: {type: boolean, description: "True if this is the session of the request's token, and in the answer to a create."}
     Time:

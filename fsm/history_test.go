@@ -118,6 +118,19 @@ func (c *choices) request(e *format.Envelope, now session.Time) {
 	}
 }
 
+// tokensCommand returns a command that stores or refreshes a provider's tokens.
+func (c *choices) tokensCommand() []byte {
+	sealed := []byte("sealed")
+	if c.n(2) == 0 {
+		actor := &session.Actor{Service: c.n(8) > 0, Session: &session.Proof{ID: c.id(), Hash: c.hash()}}
+		return format.EncodeCommand(format.Envelope{Type: format.CmdSetTokens, Actor: actor}, &format.SetTokensBody{Sealed: sealed})
+	}
+	return format.EncodeCommand(format.Envelope{Type: format.CmdRefreshTokens}, &format.RefreshTokensBody{
+		ID: c.id(), Step: format.RefreshStep(max(1, c.n(8)-1)), Claim: uint64(c.n(3)), WaitMillis: oneOf[int64](c, 0, 15_000), Sealed: sealed,
+		Seen: format.TokensDigest(format.EncodeTokens(&format.TokensRecord{Sealed: sealed})),
+	})
+}
+
 // operatorCommand returns a command that logs everyone out, or that erases a user's events.
 func (c *choices) operatorCommand(now session.Time) []byte {
 	if c.n(3) == 0 {
@@ -138,6 +151,9 @@ func (c *choices) operatorCommand(now session.Time) []byte {
 func (c *choices) command(now session.Time) []byte {
 	if c.limiting && c.n(16) == 15 {
 		return c.operatorCommand(now)
+	}
+	if c.limiting && c.n(5) == 4 {
+		return c.tokensCommand()
 	}
 	e := format.Envelope{Type: format.CommandType(1 + c.n(int(format.CmdLogout+format.CmdDeleteItems-format.CmdRestored)))}
 	if e.Type > format.CmdLogout {

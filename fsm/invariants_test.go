@@ -83,6 +83,10 @@ func (c *census) count(key, value []byte) {
 		if a.Until != 0 {
 			c.indexes[string(format.NotBeforeKey(a.Until, string(key[1:])))] = true
 		}
+	case format.PrefixTokens:
+		if r, err := format.DecodeTokens(value); err != nil || !bytes.Equal(format.EncodeTokens(&r), value) {
+			c.Errorf("tokens of %s: %v", format.TailID(key), err)
+		}
 	case format.PrefixCutoff:
 		if at, err := format.DecodeCutoff(value); err != nil || at > c.meta.Stamp {
 			c.Errorf("cutoff of %q: %d, %v", key[1:], at, err)
@@ -178,6 +182,9 @@ func (c *census) countSession(id session.ID, value []byte) {
 		if rec.Impersonated() && rec.LiveAt(c.meta.Stamp) {
 			c.checkImpersonation(&rec)
 		}
+	}
+	if rec.HasTokens {
+		c.indexes[string(format.TokensKey(id))] = true
 	}
 	for key := range format.IndexKeys(&rec) {
 		c.indexes[string(key)] = true
@@ -299,7 +306,7 @@ func (c *census) checkIndexes() {
 	}
 	for key := range c.pairs {
 		isIndex := key[0] > format.PrefixSession && key[0] <= format.PrefixGrace || key[0] == format.PrefixNotBefore || key[0] == format.PrefixForget ||
-			key[0] == format.PrefixLogoutEnd || key[0] == format.PrefixItemOwner || key[0] == format.PrefixItemExpiry
+			key[0] == format.PrefixTokens || key[0] == format.PrefixLogoutEnd || key[0] == format.PrefixItemOwner || key[0] == format.PrefixItemExpiry
 		if isIndex && !c.indexes[key] {
 			c.Errorf("index key %x points at nothing", key)
 		}

@@ -18,7 +18,7 @@ type blinding struct {
 	*session.Blinder
 }
 
-var errNoSealKey = session.ErrStaleNode.With("this node does not have the cluster key with which the keys of values are encrypted: " +
+var errNoSealKey = session.ErrStaleNode.With("this node does not have the cluster key with which Redis keys and provider tokens are encrypted: " +
 	"try another node, and compare the cluster key files")
 
 // blinder returns what hides the keys of values, or nil if this node knows of no value yet.
@@ -120,7 +120,7 @@ func (s *Sessions) resealBlinding(ctx context.Context) error {
 // If it returns an error, the old key must not be removed yet.
 func (s *Sessions) PrepareKeyRemoval(remaining [][]byte) error {
 	if err := s.sealBlindingFor(context.Background(), remaining); err != nil {
-		return fmt.Errorf("the keys of the Redis port's values are still encrypted with the old cluster key, try again: %w", err)
+		return fmt.Errorf("Redis keys and provider tokens are still encrypted with the old cluster key, try again: %w", err)
 	}
 	return nil
 }

@@ -35,7 +35,7 @@ func (s *Sessions) Create(ctx context.Context, c session.Create) (session.Create
 	}
 	token, err := s.begin(ctx, &c.Actor, session.Start{
 		UserID: c.UserID, TenantID: c.TenantID,
-		Idle: idle, Absolute: absolute, Auth: c.Auth, Label: c.Label, Writable: c.Writable, Remember: c.Remember,
+		Idle: idle, Absolute: absolute, Auth: c.Auth, Label: c.Label, Writable: c.Writable, Remember: c.Remember, Profile: c.Profile,
 	})
 	if err != nil {
 		return session.Created{}, err
@@ -52,7 +52,7 @@ func (s *Sessions) Create(ctx context.Context, c session.Create) (session.Create
 		body.Level, body.Methods, body.WithinTenant = c.Auth.Level, c.Auth.Methods, c.Actor.TenantID != ""
 	}
 	if version > 2 { // before that, session.Policy.LimitsOf supplies the list of a session from a login JWT
-		body.Writable, body.Remember = c.Writable, c.Remember
+		body.Writable, body.Remember, body.Profile = c.Writable, c.Remember, c.Profile
 	}
 	e := format.Envelope{Type: format.CmdCreate, Actor: &c.Actor, Idem: c.Idempotency}
 	p, err := s.propose(ctx, e, &body)
@@ -105,7 +105,7 @@ func (s *Sessions) begin(ctx context.Context, a *session.Actor, c session.Start)
 	if _, err = session.New(c, now); err != nil {
 		return session.Token{}, err
 	}
-	if a.Service && c.Writable != nil {
+	if a.Service && c.Writable != nil || !c.Profile.IsZero() {
 		return token, s.requireLevel(ctx, format.LevelAccess)
 	}
 	if a.TenantID != "" || c.Writable != nil || c.Remember != session.RememberUnset {
@@ -159,7 +159,7 @@ func (s *Sessions) Impersonate(ctx context.Context, c session.Impersonate) (sess
 	}
 	lifetime := cmp.Or(c.Lifetime, session.MaxImpersonation)
 	token, err := s.begin(ctx, &c.Actor, session.Start{
-		UserID: c.UserID, TenantID: c.TenantID, Idle: lifetime, Absolute: lifetime, Writable: c.Writable,
+		UserID: c.UserID, TenantID: c.TenantID, Idle: lifetime, Absolute: lifetime, Writable: c.Writable, Profile: c.Profile,
 	})
 	if err != nil {
 		return session.Created{}, err
@@ -167,7 +167,7 @@ func (s *Sessions) Impersonate(ctx context.Context, c session.Impersonate) (sess
 	p, err := s.propose(ctx, format.Envelope{Type: format.CmdCreate, Actor: &c.Actor, Idem: c.Idempotency}, &format.CreateBody{
 		ID: token.ID, Hash: token.Hash(), UserID: c.UserID, TenantID: c.TenantID, Data: c.Data,
 		IdleMillis: lifetime.Milliseconds(), AbsMillis: lifetime.Milliseconds(), Reason: c.Reason,
-		WithinTenant: c.Actor.TenantID != "", Writable: c.Writable,
+		WithinTenant: c.Actor.TenantID != "", Writable: c.Writable, Profile: c.Profile,
 	})
 	if err != nil {
 		return session.Created{}, err

@@ -72,7 +72,11 @@ type Config struct {
 	// OnOverwrite is called when a user changes an existing key of the data in a session that has no
 	// list of writable keys. It must be fast, and may be nil.
 	OnOverwrite func(key string)
-	Logger      *slog.Logger // optional
+	// Provider refreshes the tokens of sessions. Without it, sessions can't store a refresh token.
+	Provider Provider
+	// OnRefresh is called with the result of each refresh: one of RefreshResults. It may be nil.
+	OnRefresh func(result string)
+	Logger    *slog.Logger // optional
 }
 
 func (c Config) withDefaults() Config {
@@ -99,6 +103,9 @@ func (c Config) withDefaults() Config {
 	}
 	if c.WebhooksBehind == nil {
 		c.WebhooksBehind = func() bool { return false }
+	}
+	if c.OnRefresh == nil {
+		c.OnRefresh = func(string) {}
 	}
 	if c.Logger == nil {
 		c.Logger = slog.New(slog.DiscardHandler)
@@ -133,6 +140,7 @@ type Sessions struct {
 	written   writtenValues
 	saved     *savedLogouts
 	inVain    logoutsInVain
+	refreshes *refreshes
 	searches  *rate.Limiter // of batches that searches read
 	// knownBlinding is nil until this node knows that the cluster has a blinding key.
 	knownBlinding atomic.Pointer[blinding]
@@ -158,6 +166,7 @@ func Open(cfg Config, log Log, machine *machine.Machine) (*Sessions, error) {
 	s := &Sessions{
 		cfg: cfg, log: log, machine: machine, saved: saved, numbers: requestNumbers{rand: cfg.Rand},
 		touches: newTouches(), feed: newFeed(cfg.MaxStreams), searches: rate.NewLimiter(searchRate, searchBurst), stop: cancel,
+		refreshes: newRefreshes(),
 	}
 	s.done.Go(func() { s.runSweeper(ctx) })
 	s.done.Go(func() { s.runTouches(ctx) })
@@ -170,6 +179,7 @@ func Open(cfg Config, log Log, machine *machine.Machine) (*Sessions, error) {
 // yet are lost. A touch records that a session was used, so these sessions may expire
 // earlier by up to one touch interval.
 func (s *Sessions) Close() error {
+	s.refreshes.close()
 	s.stop()
 	s.done.Wait()
 	return nil

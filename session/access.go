@@ -121,7 +121,14 @@ func (a Access) MayRevokeUser(named string) (string, error) {
 
 // MayImpersonate returns an error unless the caller may create a session in which its user acts for
 // another one.
-func (a Access) MayImpersonate() error {
+func (a Access) MayImpersonate() error { return a.backendOfUser() }
+
+// MayUseTokens returns an error unless the caller may read and replace the provider's tokens of its own session. That takes an
+// API key, because browsers must never get them.
+func (a Access) MayUseTokens() error { return a.backendOfUser() }
+
+// backendOfUser returns an error unless a backend acts for a session that its user has begun.
+func (a Access) backendOfUser() error {
 	switch {
 	case a.Own == nil:
 		return ErrSessionInvalid

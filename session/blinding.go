@@ -19,7 +19,7 @@ import (
 // cookie. So the cluster stores a value under a BlindedKey, together with the encrypted key.
 // Both are computed with the BlindingKey, which the cluster draws once and stores encrypted.
 
-// BlindingKey is the cluster's secret for hiding the keys of values. It never changes,
+// BlindingKey is the cluster's secret for hiding the keys of values and for encrypting ProviderTokens. It never changes,
 // because it determines where each value is stored.
 type BlindingKey [32]byte
 

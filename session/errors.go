@@ -40,6 +40,8 @@ const (
 	CodeChangeRefused        Code = "change_refused"
 	CodeUpgradePending       Code = "upgrade_pending"
 	CodeImpersonated         Code = "impersonated"
+	CodeNoProviderTokens     Code = "no_provider_tokens"
+	CodeProviderFailed       Code = "provider_failed"
 )
 
 // Error is an error for a client: a stable code, and a sentence that says what to

@@ -13,6 +13,7 @@ type Impersonate struct {
 	UserID      string
 	TenantID    string
 	Data        []byte
+	Profile     Profile
 	Writable    []string      // as in Create
 	Lenient     bool          // as in Create
 	Lifetime    time.Duration // 0 means MaxImpersonation

@@ -22,6 +22,7 @@ type Create struct {
 	IdleTimeout     time.Duration
 	AbsoluteTimeout time.Duration
 	Auth            Auth
+	Profile         Profile
 	Writable        []string // the only data keys that the user may write; nil means that there is no such list
 	Lenient         bool     // leave out Writable if the cluster's feature level is too low for it
 	Remember        Remember // left out if the cluster's feature level is too low for it

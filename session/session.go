@@ -33,8 +33,12 @@ type Session struct {
 	// Remember is the user's choice at the login. Whoever sets the cookie for a new token follows it.
 	Remember Remember
 
-	Auth   Auth
-	Device Device
+	// HasTokens is set while the table holds ProviderTokens for the session.
+	HasTokens bool
+
+	Profile Profile
+	Auth    Auth
+	Device  Device
 	// Networks are the earlier networks of the session, the most recent last. Those of
 	// Device.IP and Device.FirstIP are not repeated here. A change sets a new slice,
 	// because copies of the session share the old one.
@@ -109,6 +113,7 @@ type Start struct {
 	Writable []string
 	Confined bool
 	Remember Remember
+	Profile  Profile
 }
 
 // Remember says whether a session's cookie outlives the browser.
@@ -135,12 +140,17 @@ func New(c Start, at Time) (Session, error) {
 			return Session{}, err
 		}
 	}
+	var groups []string
+	if len(c.Profile.Groups) > 0 {
+		groups = SortedKeys(c.Profile.Groups)
+	}
 	client := c.Client.Trimmed()
 	return Session{
 		ID: c.ID, UserID: c.UserID, TenantID: c.TenantID, Data: data, Version: 1,
 		CreatedAt: at, UpdatedAt: at, LastActiveAt: at,
 		IdleTimeout: c.Idle.Truncate(time.Millisecond), AbsoluteExpiresAt: at.Add(c.Absolute),
 		Auth: c.Auth, Writable: SortedKeys(c.Writable), Confined: c.Confined, Remember: c.Remember,
+		Profile: Profile{App: c.Profile.App, Email: c.Profile.Email, Groups: groups},
 		Device: Device{
 			IP: client.IP, UserAgent: client.UserAgent,
 			FirstIP: client.IP, FirstUserAgent: client.UserAgent, Label: c.Label,
@@ -156,7 +166,7 @@ func (c Start) valid() error {
 	if c.Idle < MinIdle || c.Idle > min(c.Absolute, MaxIdle) || c.Absolute > MaxAbsolute {
 		return ErrInvalidRequest.With("an idle timeout of %v and an absolute one of %v are out of bounds", c.Idle, c.Absolute)
 	}
-	return cmp.Or(ValidUserID(c.UserID), ValidTenantID(c.TenantID), ValidLabel(c.Label), ValidAuth(c.Auth), ValidWritable(c.Writable))
+	return cmp.Or(ValidUserID(c.UserID), ValidTenantID(c.TenantID), ValidLabel(c.Label), ValidAuth(c.Auth), ValidWritable(c.Writable), c.Profile.Valid())
 }
 
 // Patched returns the session with a merge patch applied to Data, and whether Data has

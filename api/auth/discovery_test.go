@@ -278,7 +278,7 @@ func TestASlowProviderCanBeUsed(t *testing.T) {
 
 func TestTheKeysOfASlowProviderAreThereWhenTheBrowserComesBack(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		p, err := OpenProvider(testIssuer, testAudience, nil, nil)
+		p, err := OpenProvider(LoginConfig{Issuers: []Issuer{{Issuer: testIssuer}}}, testAudience)
 		if err != nil {
 			t.Fatal(err)
 		}

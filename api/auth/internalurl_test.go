@@ -54,7 +54,7 @@ func TestAProviderIsCalledAtItsInternalAddress(t *testing.T) {
 			if _, err := l.Verify(t.Context(), signFrom(t, public+"/realms/shop")); err != nil {
 				t.Error(err)
 			}
-			console := must.Get(OpenProvider(public+"/realms/shop", "console", urls, nil))(t)
+			console := must.Get(OpenProvider(LoginConfig{Issuers: []Issuer{{Issuer: public + "/realms/shop"}}, InternalURLs: urls}, "console"))(t)
 			defer console.Close()
 			endpoints, err := console.Endpoints(t.Context())
 			if err != nil || endpoints.Authorization != public+"/auth?a=b" || endpoints.Token != public+"/token" {

@@ -32,6 +32,8 @@ type Issuer struct {
 	// LogoutAudiences are accepted in logout tokens in addition to Audiences. Providers address logout tokens to a
 	// client, but access tokens to an API.
 	LogoutAudiences []string
+	// LogoutOnly accepts the issuer's logout tokens, but no login JWTs. Its users log in through forward authentication.
+	LogoutOnly bool
 	// RefuseMachines refuses tokens whose subject is a client application instead of a person.
 	RefuseMachines bool
 	// JWKSURL is the address of the key set. If it is empty, the address comes from the issuer's discovery document. An
@@ -63,6 +65,28 @@ type LoginConfig struct {
 	// Now is the clock for checking exp, nbf and iat. Default: time.Now.
 	Now    func() time.Time
 	Logger *slog.Logger // nil discards the log
+}
+
+// WithClient adds the provider at which forward authentication logs users in, so that its back-channel logouts are accepted. It also
+// returns how that provider's ID tokens are read. If the provider issues login JWTs too, both kinds of login give the same user ID.
+func (c LoginConfig) WithClient(provider Issuer, clientID string) (LoginConfig, Issuer) {
+	c.Issuers = slices.Clone(c.Issuers)
+	for i := range c.Issuers {
+		known := &c.Issuers[i]
+		tenant, ofTenant := tenantIn(known.Issuer, provider.Issuer)
+		if known.Issuer != provider.Issuer && !ofTenant && !isGoogle(known.Issuer, provider.Issuer) {
+			continue
+		}
+		known.LogoutAudiences = append(slices.Clone(known.LogoutAudiences), clientID)
+		same := *known
+		if ofTenant {
+			same.Issuer, same.UserPrefix = provider.Issuer, known.UserPrefix+tenant+"|"
+		}
+		return c, same
+	}
+	provider.Audiences, provider.LogoutOnly = []string{clientID}, true
+	c.Issuers = append(c.Issuers, provider)
+	return c, provider
 }
 
 func (c *LoginConfig) setDefaults() {

@@ -74,7 +74,7 @@ func OpenLogins(cfg LoginConfig) (*Logins, error) {
 	)
 	for _, issuer := range cfg.Issuers {
 		trusted := &trustedIssuer{Issuer: issuer, source: newKeySource(life, issuer, fetcher{l.client, fetchTimeout, cfg.InternalURLs}, cfg.Logger)}
-		if issuer.OmitsAuthTime() {
+		if issuer.OmitsAuthTime() && !issuer.LogoutOnly {
 			trusted.warnWithoutTime(cfg.Logger)
 		}
 		l.issuers = append(l.issuers, trusted)
@@ -224,22 +224,34 @@ func (i *tokenIssuer) key(ctx context.Context, token *jwt.Token) (any, error) {
 // login checks the claims of a token whose signature is valid, and returns its content. If it refuses the token, it still returns
 // the UserID, so that the log can say whose login was refused.
 func (l *Logins) login(issuer *tokenIssuer, claims jwt.MapClaims) (Login, error) {
-	subject, err := textClaim(claims, "sub", session.MaxSubjectBytes)
-	if err != nil || subject == "" {
-		return Login{}, invalid("the claim sub must be a string of 1 to %d bytes without control characters", session.MaxSubjectBytes)
+	if issuer.LogoutOnly {
+		return Login{}, invalid("this node does not accept login JWTs of the issuer: add it to --jwt-issuer")
 	}
-	login := Login{Issuer: issuer.name, Subject: subject}
-	if login.UserID, err = issuer.userID(subject); err != nil {
+	login, err := issuer.login(claims)
+	if err != nil {
 		return Login{}, err
 	}
-	if err := l.fill(&login, issuer, claims); err != nil {
+	if err = l.checkLogin(issuer, claims); err == nil {
+		err = l.describe(&login, issuer, claims)
+	}
+	if err != nil {
 		return Login{UserID: login.UserID}, err
 	}
 	return login, nil
 }
 
-// fill checks all claims but sub, and sets the other fields of the login.
-func (l *Logins) fill(login *Login, issuer *tokenIssuer, claims jwt.MapClaims) error {
+// login returns a Login with only the fields that name the user.
+func (i *tokenIssuer) login(claims jwt.MapClaims) (Login, error) {
+	subject, err := textClaim(claims, "sub", session.MaxSubjectBytes)
+	if err != nil || subject == "" {
+		return Login{}, invalid("the claim sub must be a string of 1 to %d bytes without control characters", session.MaxSubjectBytes)
+	}
+	user, err := i.userID(subject)
+	return Login{UserID: user, Issuer: i.name, Subject: subject}, err
+}
+
+// checkLogin checks the audience, the kind, and the times of a login JWT.
+func (l *Logins) checkLogin(issuer *tokenIssuer, claims jwt.MapClaims) error {
 	if !isForClient(claims, issuer.Audiences) {
 		if err := checkAudience(claims, issuer.Audiences); err != nil {
 			return err
@@ -259,6 +271,15 @@ func (l *Logins) fill(login *Login, issuer *tokenIssuer, claims jwt.MapClaims) e
 		return invalid("the claim exp is missing")
 	case expires.Sub(issued) > l.cfg.MaxLifetime:
 		return invalid("the time between iat and exp exceeds the limit of %s", l.cfg.MaxLifetime)
+	}
+	return nil
+}
+
+// describe sets the fields of a login that say when and how the user logged in.
+func (l *Logins) describe(login *Login, issuer *tokenIssuer, claims jwt.MapClaims) error {
+	issued, _, err := dateClaim(claims, "iat")
+	if err != nil {
+		return err
 	}
 	login.IssuedAt = issued.Truncate(time.Second)
 	login.Since = login.IssuedAt

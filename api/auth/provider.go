@@ -6,7 +6,6 @@ import (
 	"encoding/json"
 	"errors"
 	"fmt"
-	"log/slog"
 	"net/http"
 	"slices"
 	"strings"
@@ -24,22 +23,35 @@ const (
 )
 
 // Provider is an OpenID provider where people log in with a browser, by the authorization code flow. It checks their ID
-// tokens. Package console sends the requests of the flow.
+// tokens. Package sso sends the requests of the flow.
 type Provider struct {
 	logins   *Logins
 	clientID string
 }
 
-// OpenProvider returns the provider with this issuer, for the client with this id. It sends no request yet.
-func OpenProvider(issuer, clientID string, urls []InternalURL, logger *slog.Logger) (*Provider, error) {
-	logins, err := OpenLogins(LoginConfig{Logger: logger, InternalURLs: urls, Issuers: []Issuer{
-		{Issuer: issuer, Audiences: []string{clientID}, AuthTimeClaim: "auth_time"}, // nothing depends on the time
-	}})
+// OpenProvider returns the provider of the configuration's first issuer, for the client with this id. It sends no request yet.
+func OpenProvider(cfg LoginConfig, clientID string) (*Provider, error) {
+	issuer := cfg.Issuers[0]
+	issuer.Audiences, issuer.LogoutOnly = []string{clientID}, false
+	cfg.Issuers = []Issuer{issuer}
+	logins, err := OpenLogins(cfg)
 	if err != nil {
 		return nil, err
 	}
 	logins.limit = maxIDTokenBytes
 	return &Provider{logins: logins, clientID: clientID}, nil
+}
+
+// Login returns the login that a verified ID token proves, as if that token were a login JWT. The error is session.ErrLoginInvalid
+// if a session can't store a claim.
+func (p *Provider) Login(who Identity) (Login, error) {
+	issuer := p.logins.issuers[0]
+	named := &tokenIssuer{trustedIssuer: issuer, name: issuer.Issuer.Issuer}
+	login, err := named.login(who.claims)
+	if err == nil {
+		err = p.logins.describe(&login, named, who.claims)
+	}
+	return login, err
 }
 
 // Transport sends requests to the provider, at its internal address if there is one.
@@ -52,6 +64,7 @@ func (p *Provider) Close() error { return p.logins.Close() }
 type Endpoints struct {
 	Authorization, Token string   // URLs
 	UserInfo             string   // URL, or "" if the provider has no such endpoint
+	EndSession           string   // the same
 	Scopes               []string // that the provider supports; may be incomplete
 	// SecretInBody is set if the provider expects the client's secret in the body of a request for tokens instead of the
 	// header Authorization.
@@ -79,6 +92,7 @@ func (p *Provider) Endpoints(ctx context.Context) (Endpoints, error) {
 		Authorization string   `json:"authorization_endpoint"`
 		Token         string   `json:"token_endpoint"`
 		UserInfo      string   `json:"userinfo_endpoint"`
+		EndSession    string   `json:"end_session_endpoint"`
 		Scopes        []string `json:"scopes_supported"`
 		ClientAuth    []string `json:"token_endpoint_auth_methods_supported"`
 	}
@@ -90,8 +104,9 @@ func (p *Provider) Endpoints(ctx context.Context) (Endpoints, error) {
 	authorization, noAuthorization := fetcher.endpoint(issuer.Issuer, "authorization_endpoint", document.Authorization)
 	token, noToken := fetcher.endpoint(issuer.Issuer, "token_endpoint", document.Token)
 	userInfo, _ := fetcher.endpoint(issuer.Issuer, "userinfo_endpoint", document.UserInfo) // most providers need no request there
+	endSession, _ := fetcher.endpoint(issuer.Issuer, "end_session_endpoint", document.EndSession)
 	return Endpoints{
-		Authorization: authorization, Token: token, UserInfo: userInfo, Scopes: document.Scopes,
+		Authorization: authorization, Token: token, UserInfo: userInfo, EndSession: endSession, Scopes: document.Scopes,
 		SecretInBody: len(document.ClientAuth) > 0 && !slices.Contains(document.ClientAuth, "client_secret_basic"),
 	}, errors.Join(noAuthorization, noToken)
 }
@@ -109,6 +124,8 @@ type Identity struct {
 	// TooManyGroups is set if the provider has left out the groups because they are too many. Microsoft Entra does so above 200
 	// (learn.microsoft.com/entra/identity-platform/access-token-claims-reference, "Groups overage claim").
 	TooManyGroups bool
+
+	claims jwt.MapClaims // of the ID token
 }
 
 // IsWhole reports whether the provider has nothing to add at its UserInfo endpoint.
@@ -179,11 +196,15 @@ func (p *Provider) identity(claims jwt.MapClaims, groupsClaim string) (who Ident
 	if who.Subject == "" {
 		return Identity{}, invalid("the claim sub is missing")
 	}
-	verified := claims["email_verified"]
+	verified, said := claims["email_verified"]
+	if !said {
+		verified = claims["xms_edov"] // Microsoft Entra's optional claim: the owner of the domain has verified the address
+	}
 	who.EmailVerified = who.Email != "" && (verified == true || verified == "true") // Cognito sends a string
 	if isGoogle(p.logins.issuers[0].Issuer.Issuer, googleIssuer) {
 		who.EmailVerified = who.EmailVerified && googleOwns(who.Email, claims)
 	}
 	who.readGroups(claims, groupsClaim)
+	who.claims = claims
 	return who, nil
 }

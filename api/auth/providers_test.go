@@ -244,7 +244,7 @@ func TestGoogleVouchesOnlyForAddressesThatItManages(t *testing.T) {
 		{googleIssuer, jwt.MapClaims{"email": "ada@gmail.com"}, false},
 		{"https://sso.example", jwt.MapClaims{"email": "ada@mail.example", "email_verified": true}, true},
 	} {
-		p := must.Get(OpenProvider(c.issuer, "console", nil, nil))(t)
+		p := must.Get(OpenProvider(LoginConfig{Issuers: []Issuer{{Issuer: c.issuer}}}, "console"))(t)
 		c.claims["sub"] = "u1"
 		who, err := p.identity(c.claims, "groups")
 		if err != nil || who.EmailVerified != c.want {

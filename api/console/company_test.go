@@ -20,6 +20,7 @@ import (
 	"golang.org/x/oauth2"
 
 	"github.com/holdfastdb/holdfast/api/auth"
+	"github.com/holdfastdb/holdfast/api/sso"
 	"github.com/holdfastdb/holdfast/scripts/harness/must"
 )
 
@@ -125,7 +126,7 @@ func companyNode(t *testing.T, p *provider, change func(*OpenID)) *node {
 	return c.node(func(cfg *Config) {
 		cfg.URL = consoleURL
 		cfg.OpenID = OpenID{
-			Issuer: p.URL, ClientID: "console", Secret: "s3cret", GroupsClaim: "groups",
+			OpenID:    sso.OpenID{Issuer: auth.Issuer{Issuer: p.URL}, ClientID: "console", Secret: "s3cret", GroupsClaim: "groups"},
 			Operators: []string{"holdfast-operators"}, Support: []string{"Help Desk", "alice@example.com"},
 		}
 		if change != nil {
@@ -198,7 +199,7 @@ func TestAPersonWhoseGroupLosesItsRoleIsLoggedOut(t *testing.T) {
 	p.logIn(t, b, url.Values{"code": {"the-code"}})
 	restarted := n.cluster.node(func(cfg *Config) {
 		cfg.URL = consoleURL
-		cfg.OpenID = OpenID{Issuer: p.URL, ClientID: "console", Operators: []string{"holdfast-operators"}}
+		cfg.OpenID = OpenID{OpenID: sso.OpenID{Issuer: auth.Issuer{Issuer: p.URL}, ClientID: "console"}, Operators: []string{"holdfast-operators"}}
 	})
 	if before, after := b.who(), b.at(restarted).who(); before != "support u1" || after != "Unauthorized" {
 		t.Errorf("%s, then %s", before, after)
@@ -310,7 +311,7 @@ func TestTheLogSaysThatTheProviderHasAFault(t *testing.T) {
 	p.noIssuer = true
 	var log strings.Builder
 	b := newCluster(t).node(func(cfg *Config) {
-		cfg.Logger, cfg.URL, cfg.OpenID = slog.New(slog.NewTextHandler(&log, nil)), consoleURL, OpenID{Issuer: p.URL, ClientID: "console"}
+		cfg.Logger, cfg.URL, cfg.OpenID = slog.New(slog.NewTextHandler(&log, nil)), consoleURL, OpenID{OpenID: sso.OpenID{Issuer: auth.Issuer{Issuer: p.URL}, ClientID: "console"}}
 	}).browser()
 	for range 10 {
 		b.get("/login/sso")
@@ -371,17 +372,5 @@ func TestALoginIsTriedOnceWithoutWhatTheProviderRefuses(t *testing.T) {
 		if who := b.who(); who != "support u1" {
 			t.Errorf("%s: %s", name, who)
 		}
-	}
-}
-
-func TestAScopeAndThePromptMayBothBeRefused(t *testing.T) {
-	begun := &companyLogin{Scopes: []string{"openid", "email", "groups"}, Choose: true}
-	for _, code := range []string{"invalid_scope", "invalid_request"} {
-		if begun = begun.nextAttempt(code, ""); begun == nil {
-			t.Fatalf("%s ends the login", code)
-		}
-	}
-	if begun.Choose || len(begun.Scopes) != 2 {
-		t.Errorf("%+v", begun)
 	}
 }

@@ -67,7 +67,7 @@ func (c *Config) validate() error {
 	if c.API == nil || c.PendingFile == "" || c.Documents == nil || c.Audit == nil || c.SealKeys == nil || c.Cluster == nil || c.Now == nil || c.ClientIP == nil || c.Logger == nil {
 		return errors.New("console: the configuration is incomplete")
 	}
-	if c.Keys == nil && c.OpenID.Issuer == "" {
+	if c.Keys == nil && c.OpenID.Issuer.Issuer == "" {
 		return errors.New("console: nobody could log in without keys and without an OpenID provider")
 	}
 	return nil

@@ -125,7 +125,7 @@ func (s *Server) createLink(w http.ResponseWriter, r *http.Request) {
 	}
 }
 
-var errLinkUsed = &failedLogin{http.StatusUnauthorized, "This link does not work any more.", "Each link works once, and for 15 minutes. Get a new one with holdfast console, or log in here."}
+var errLinkUsed = &failedLogin{Status: http.StatusUnauthorized, Problem: "This link does not work any more.", Remedy: "Each link works once, and for 15 minutes. Get a new one with holdfast console, or log in here."}
 
 // followLink logs the browser in with the code of a link.
 func (s *Server) followLink(w http.ResponseWriter, r *http.Request, code string) {
@@ -165,8 +165,8 @@ func (s *Server) useLink(ctx context.Context, code string) (*login, error) {
 		return nil, errLinkUsed
 	case lacksMajority(err):
 		return nil, &failedLogin{
-			http.StatusServiceUnavailable, "Links that work once need a majority of the nodes, which is missing now.",
-			"Log in with your key. If that fails too, run holdfast doctor as root on a node.",
+			Status: http.StatusServiceUnavailable, Problem: "Links that work once need a majority of the nodes, which is missing now.",
+			Remedy: "Log in with your key. If that fails too, run holdfast doctor as root on a node.",
 		}
 	}
 	return l, err

@@ -16,6 +16,7 @@ import (
 	"time"
 
 	"github.com/holdfastdb/holdfast/api/auth"
+	"github.com/holdfastdb/holdfast/api/sso"
 	"github.com/holdfastdb/holdfast/session"
 )
 
@@ -44,15 +45,9 @@ type loginPage struct {
 }
 
 // failedLogin is the reason why a login failed, as the login page shows it.
-type failedLogin struct {
-	status  int
-	Problem string
-	Remedy  string
-}
+type failedLogin = sso.Failure
 
-func (f *failedLogin) Error() string { return f.Problem }
-
-var errNoRights = &failedLogin{http.StatusForbidden, "Your key or your group has lost its rights.", "Ask the operators of the cluster."}
+var errNoRights = &failedLogin{Status: http.StatusForbidden, Problem: "Your key or your group has lost its rights.", Remedy: "Ask the operators of the cluster."}
 
 // showPage answers with the login page.
 func (s *Server) showPage(w http.ResponseWriter, r *http.Request, status int, page loginPage) {
@@ -71,13 +66,13 @@ func (s *Server) showFailure(w http.ResponseWriter, r *http.Request, err error) 
 	failed, ok := errors.AsType[*failedLogin](err)
 	if !ok {
 		s.cfg.Logger.Error("a console login failed", "error", err)
-		failed = &failedLogin{http.StatusInternalServerError, "This node could not log you in.", "Its log has the reason. Try another node."}
+		failed = &failedLogin{Status: http.StatusInternalServerError, Problem: "This node could not log you in.", Remedy: "Its log has the reason. Try another node."}
 	}
-	if ok && failed.status >= http.StatusInternalServerError {
+	if ok && failed.Status >= http.StatusInternalServerError {
 		s.faults.Do(func() { s.cfg.Logger.Warn("a console login failed", "error", failed.Problem, "remedy", failed.Remedy) })
 	}
 	_, other := errors.AsType[*otherAccount](err)
-	s.showPage(w, r, failed.status, loginPage{Failure: failed, Choose: other})
+	s.showPage(w, r, failed.Status, loginPage{Failure: failed, Choose: other})
 }
 
 // showLogin answers GET /login. If the address contains the code of a link, the page only has a button, which logs in. Opening the
@@ -108,7 +103,7 @@ func (s *Server) showLogin(w http.ResponseWriter, r *http.Request) {
 func (s *Server) logIn(w http.ResponseWriter, r *http.Request) {
 	r.Body = http.MaxBytesReader(w, r.Body, maxFormBytes)
 	if err := r.ParseForm(); err != nil {
-		s.showFailure(w, r, &failedLogin{http.StatusBadRequest, "The form could not be read.", "Paste only the key."})
+		s.showFailure(w, r, &failedLogin{Status: http.StatusBadRequest, Problem: "The form could not be read.", Remedy: "Paste only the key."})
 		return
 	}
 	if code := r.PostForm.Get("code"); code != "" {
@@ -131,7 +126,7 @@ func (s *Server) logIn(w http.ResponseWriter, r *http.Request) {
 func (s *Server) countFailure(w http.ResponseWriter, r *http.Request, err error, code session.Code, method string) error {
 	if wait, ok := s.failures.Allow(s.cfg.ClientIP(r), time.Now()); !ok {
 		w.Header().Set("Retry-After", strconv.Itoa(int(math.Ceil(wait.Seconds()))))
-		return &failedLogin{http.StatusTooManyRequests, "Too many logins from your address have failed.", "Wait some seconds and try again."}
+		return &failedLogin{Status: http.StatusTooManyRequests, Problem: "Too many logins from your address have failed.", Remedy: "Wait some seconds and try again."}
 	}
 	if s.refused.Allow() {
 		s.record(r, record{Action: "console.login", Failure: code, Method: method}, auth.Staff{})
@@ -142,7 +137,7 @@ func (s *Server) countFailure(w http.ResponseWriter, r *http.Request, err error,
 // findKey returns the key with this text, if it opens the console.
 func (s *Server) findKey(text string) (auth.Key, error) {
 	if s.cfg.Keys == nil {
-		return auth.Key{}, &failedLogin{http.StatusForbidden, "This node accepts no keys.", "Log in at your company's provider, or start the node with --keys-file."}
+		return auth.Key{}, &failedLogin{Status: http.StatusForbidden, Problem: "This node accepts no keys.", Remedy: "Log in at your company's provider, or start the node with --keys-file."}
 	}
 	key, ok := s.cfg.Keys.Find(text)
 	if !ok {
@@ -150,15 +145,15 @@ func (s *Server) findKey(text string) (auth.Key, error) {
 	}
 	switch {
 	case text == "":
-		return key, &failedLogin{http.StatusBadRequest, "The key is missing.", "Paste an operator key (hfo_…) or a support key (hfp_…)."}
+		return key, &failedLogin{Status: http.StatusBadRequest, Problem: "The key is missing.", Remedy: "Paste an operator key (hfo_…) or a support key (hfp_…)."}
 	case !ok && strings.HasPrefix(text, "hfs_"):
-		return key, &failedLogin{http.StatusUnauthorized, "This is the token of a session, not a key.", "Log in with your own key. The page Sessions then finds the session."}
+		return key, &failedLogin{Status: http.StatusUnauthorized, Problem: "This is the token of a session, not a key.", Remedy: "Log in with your own key. The page Sessions then finds the session."}
 	case !ok && s.cfg.Keys.Outdated():
-		return key, &failedLogin{http.StatusServiceUnavailable, "This node has lost contact with the other nodes, and your key may have been revoked meanwhile.", "Ask another node, or use an operator key that this node already knew."}
+		return key, &failedLogin{Status: http.StatusServiceUnavailable, Problem: "This node has lost contact with the other nodes, and your key may have been revoked meanwhile.", Remedy: "Ask another node, or use an operator key that this node already knew."}
 	case !ok:
-		return key, &failedLogin{http.StatusUnauthorized, "This node does not know the key.", "Check that you have copied all of it, and that holdfast keys list shows it."}
+		return key, &failedLogin{Status: http.StatusUnauthorized, Problem: "This node does not know the key.", Remedy: "Check that you have copied all of it, and that holdfast keys list shows it."}
 	case !opensConsole(key):
-		return key, &failedLogin{http.StatusForbidden, "This key belongs to a backend and does not open the console.", "Create a key for a person: holdfast keys create --role support, or --role operator."}
+		return key, &failedLogin{Status: http.StatusForbidden, Problem: "This key belongs to a backend and does not open the console.", Remedy: "Create a key for a person: holdfast keys create --role support, or --role operator."}
 	}
 	return key, nil
 }

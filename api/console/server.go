@@ -14,6 +14,7 @@ import (
 	"golang.org/x/time/rate"
 
 	"github.com/holdfastdb/holdfast/api/limit"
+	"github.com/holdfastdb/holdfast/api/sso"
 	"github.com/holdfastdb/holdfast/session"
 )
 
@@ -34,7 +35,7 @@ type Server struct {
 	files    map[string]*file
 	styles   []string // paths of the style sheets for the login page
 	icon     string   // path of the icon
-	seals    sealer
+	seals    sso.Sealer
 	ended    *endedLogins
 	company  *company // nil without an OpenID provider
 	failures *limit.Addresses
@@ -52,7 +53,7 @@ func New(cfg Config) (*Server, error) {
 		return nil, err
 	}
 	s := &Server{
-		cfg: cfg, secure: cfg.TLS != nil || strings.HasPrefix(cfg.URL, "https:"), seals: sealer{cfg.SealKeys},
+		cfg: cfg, secure: cfg.TLS != nil || strings.HasPrefix(cfg.URL, "https:"), seals: cfg.SealKeys,
 		failures: limit.NewAddresses(1, 10), refused: rate.NewLimiter(rate.Every(time.Minute), 5), faults: rate.Sometimes{First: 5, Interval: time.Minute}, origins: http.NewCrossOriginProtection(),
 	}
 	if cfg.URL != "" {
@@ -65,7 +66,7 @@ func New(cfg Config) (*Server, error) {
 		return nil, fmt.Errorf("console: %w", err)
 	}
 	s.styles, s.icon = pageFiles(s.files)
-	if s.company, err = openCompany(cfg.OpenID, cfg.URL, cfg.Logger); err != nil {
+	if s.company, err = s.openCompany(); err != nil {
 		return nil, fmt.Errorf("console: %w", err)
 	}
 	s.ended = newEndedLogins(cfg.Documents)

@@ -81,7 +81,7 @@ func (s *Server) identify(r *http.Request) (*login, auth.Staff, bool) {
 			continue
 		}
 		l := new(login)
-		outdated, ok := s.seals.open(forLogin, cookie.Value, l)
+		outdated, ok := s.seals.Open(forLogin, cookie.Value, l)
 		if !ok {
 			continue
 		}

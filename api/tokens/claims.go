@@ -31,6 +31,10 @@ type Claims struct {
 	Level     string   `json:"acr,omitempty"`
 	Methods   []string `json:"amr,omitempty"`
 	Actor     Actor    `json:"act,omitzero"`
+	// Only Signer.ForApp sets these claims, so App proves that the session has passed a check.
+	App    string   `json:"app,omitempty"`
+	Email  string   `json:"email,omitempty"`
+	Groups []string `json:"groups,omitempty"`
 	// Data has the requested protected keys that the session's data has. It is nil if none was requested.
 	Data map[string]json.RawMessage `json:"data,omitzero"`
 }

@@ -44,6 +44,7 @@ type Signer struct {
 	documents documents.Store
 	stop      context.CancelFunc
 	done      sync.WaitGroup
+	cache     cache
 
 	mu       sync.Mutex
 	held     []Key               // of the valid cluster keys, the main one first
@@ -190,6 +191,10 @@ var errNoKey = session.ErrStaleNode.With("this node has none of the keys with wh
 
 // Sign returns a JWT with these claims. It adds the issuer and a random id.
 func (s *Signer) Sign(ctx context.Context, claims Claims) (string, error) {
+	return s.sign(ctx, claims, MaxBytes)
+}
+
+func (s *Signer) sign(ctx context.Context, claims Claims, limit int) (string, error) {
 	set, err := s.current(ctx)
 	if err != nil {
 		return "", err
@@ -207,8 +212,8 @@ func (s *Signer) Sign(ctx context.Context, claims Claims) (string, error) {
 	}
 	claims.Issuer, claims.ID = s.cfg.Issuer, base64.RawURLEncoding.EncodeToString(random[:])
 	text, err := key.Sign(claims)
-	if err == nil && len(text) > MaxBytes {
-		return "", session.ErrInvalidRequest.With("the JWT would have %d bytes, but the limit is %d: ask for fewer claims", len(text), MaxBytes)
+	if err == nil && len(text) > limit {
+		return "", session.ErrInvalidRequest.With("the JWT would have %d bytes, but the limit is %d: ask for fewer claims", len(text), limit)
 	}
 	return text, err
 }

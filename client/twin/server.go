@@ -38,7 +38,7 @@ type written struct {
 
 func (t *Twin) newRoutes() *http.ServeMux {
 	mux := http.NewServeMux()
-	for _, routes := range []map[string]handler{sessionRoutes, tokenRoutes, eventRoutes, itemRoutes} {
+	for _, routes := range []map[string]handler{sessionRoutes, tokenRoutes, providerRoutes, eventRoutes, itemRoutes} {
 		for pattern, handle := range routes {
 			mux.HandleFunc(pattern, func(w http.ResponseWriter, r *http.Request) { t.serve(w, r, handle) })
 		}

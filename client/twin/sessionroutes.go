@@ -50,6 +50,9 @@ type newSession struct {
 	Carry           []string       `json:"carry"`
 	WritableKeys    []string       `json:"writable_keys"`
 	Remember        *bool          `json:"remember"`
+	App             string         `json:"app"`
+	Email           string         `json:"email"`
+	Groups          []string       `json:"groups"`
 
 	idle, absolute time.Duration
 	impersonator   *holdfast.Impersonator

@@ -115,7 +115,7 @@ func TestAccess_ModelKnowsEveryRoute(t *testing.T) {
 }
 
 func TestAccess_ModelSharesNoCodeWithTheServer(t *testing.T) {
-	for _, name := range []string{"model_test.go", "operations_test.go"} {
+	for _, name := range []string{"model_test.go", "operations_test.go", "forwardauth_test.go"} {
 		for _, imported := range must.Get(parser.ParseFile(gotoken.NewFileSet(), name, nil, parser.ImportsOnly))(t).Imports {
 			if strings.Contains(imported.Path.Value, ".") {
 				t.Errorf("%s imports %s", name, imported.Path.Value)

@@ -70,10 +70,11 @@ func (h *history) checkResponse(x *exchange) {
 }
 
 var (
-	sessionIDs = regexp.MustCompile(`"(?:id|session_id)":"([0-9a-f-]{36})"`)
-	userIDs    = regexp.MustCompile(`"user_id":"(\w+)"`)
-	tenantIDs  = regexp.MustCompile(`"tenant_id":"(\w+)"`)
-	dataValue  = regexp.MustCompile(`"value\d+"`)
+	sessionIDs   = regexp.MustCompile(`"(?:id|session_id)":"([0-9a-f-]{36})"`)
+	userIDs      = regexp.MustCompile(`"user_id":"(\w+)"`)
+	tenantIDs    = regexp.MustCompile(`"tenant_id":"(\w+)"`)
+	accessTokens = regexp.MustCompile(`access-value\d+`)
+	dataValue    = regexp.MustCompile(`"value\d+"`)
 )
 
 // checkContent checks that a response or an event reveals only what the caller may see.
@@ -103,6 +104,12 @@ func (h *history) checkContent(x *exchange, text string) {
 	for _, match := range tenantIDs.FindAllStringSubmatch(text, -1) {
 		if c.tenant() != "" && c.tenant() != match[1] {
 			h.fatalf("%s reveals something about %s", x, match[1])
+		}
+	}
+	for _, access := range accessTokens.FindAllString(text, -1) {
+		mayRead := (x.op.id == "getAccessToken" || x.op.sendsProxyKey) && c.role()&backends != 0 && c.token != nil && !c.impersonates()
+		if !mayRead || !c.reaches(c.own()) || !slices.Contains(c.own().accessTokens, access) {
+			h.fatalf("%s reveals the provider's token %s", x, access)
 		}
 	}
 	_, isUser := c.user()

@@ -52,7 +52,7 @@ func (h *history) operationFor(c caller) *operation {
 
 func (op *operation) opensTo(r role, withToken bool) bool {
 	if withToken {
-		return op.withToken&r != 0
+		return op.cookieOnly || op.withToken&r != 0
 	}
 	return op.alone&r != 0
 }
@@ -62,7 +62,7 @@ func (op *operation) canSend(r role, withToken bool) bool {
 	if r&(consoleSupport|consoleOperator) != 0 { // the console's port has its own pages at all other paths
 		return !withToken && (op.id == "consoleLogout" || strings.Contains(op.line, " /api/") || strings.Contains(op.line, " /cluster/"))
 	}
-	return !withToken || r != loginJWT || op.withToken&loginJWT != 0 // elsewhere, nodes ignore the cookie beside a login JWT
+	return !withToken || r != loginJWT || op.cookieOnly || op.withToken&loginJWT != 0 // elsewhere, nodes ignore the cookie beside a login JWT
 }
 
 // randomRequest mostly chooses a kind of caller to whom the operation is open, so that the finer rules decide.
@@ -171,7 +171,7 @@ func (h *history) randomSession(anyOne bool, c caller) *session {
 	return choose(h, anyOne, list, func(s *session) verdict { return s.good(0) }, func() {
 		create := &request{
 			op: operationNamed("createSession", 0), caller: caller{key: h.observer},
-			user: pick(h, users), tenant: pick(h, tenants), field: "plan", value: h.name("value"), login: h.randomLogin(true),
+			user: pick(h, users), tenant: pick(h, tenants), app: "wiki", field: "plan", value: h.name("value"), login: h.randomLogin(true),
 		}
 		h.send(create, h.connectedNode())
 	})
@@ -184,6 +184,9 @@ func (h *history) requestBy(c caller, op *operation) *request {
 		field: pick(h, []string{"theme", "theme", "plan", protectedField}), value: h.name("value"), writable: pick(h, [][]string{nil, nil, {}, {"theme"}}),
 		login: h.randomLogin(true), flag: h.oneIn(2), fresh: newKey(h.name("key"), pick(h, keyRoles), pick(h, tenants[1:])),
 		victim: pick(h, filter(h.model.keys, func(k *key) bool { return k.role != signer })),
+	}
+	if c.login == nil || h.oneIn(8) {
+		r.app = pick(h, []string{"", "wiki", "wiki", "blog"})
 	}
 	r.target = h.randomSession(h.oneIn(5), caller{key: c.key, login: c.login, token: c.token})
 	if own, limited := c.user(); limited && op.id != "impersonateUser" && !h.oneIn(4) {

@@ -21,7 +21,7 @@ import (
 )
 
 // clientID is the place on the network from which all requests come. It is never cut off.
-const clientID = "client"
+const clientID = "192.0.2.1:1"
 
 // exchange is a request on its way to a node.
 type exchange struct {
@@ -46,10 +46,12 @@ type exchange struct {
 
 func (op *operation) isRedis() bool { return strings.HasPrefix(op.id, "redis") }
 
+func (op *operation) isForwardAuth() bool { return strings.Contains(op.line, " /auth/") }
+
 func (op *operation) isConsole() bool { return strings.HasPrefix(op.id, "console") }
 
 func (op *operation) reads() bool {
-	return strings.HasPrefix(op.line, "GET ") || op.id == "introspect" || op.id == "createToken" || op.id == "consoleLogin" || op.id == "redisScan"
+	return strings.HasPrefix(op.line, "GET ") || op.id == "introspect" || op.id == "createToken" || op.id == "getAccessToken" || op.id == "consoleLogin" || op.id == "redisScan"
 }
 
 // signJWT returns a token from the login provider.
@@ -69,6 +71,7 @@ func (w *world) fill(template string, r *request) string {
 	for name, text := range map[string]func() string{
 		"{someone}": r.someone, "{some tenant}": r.someTenant,
 		"{namespace}": func() string { return r.namespace },
+		"{app}":       r.someApp,
 		"{field}":     func() string { return r.field },
 		"{value}":     func() string { return r.value },
 		"{flag}":      func() string { return strconv.FormatBool(r.flag) },
@@ -111,6 +114,9 @@ func (w *world) sessionBody(r *request, body map[string]any) string {
 	body["data"] = map[string]string{r.field: r.value}
 	if r.tenant != "" {
 		body["tenant_id"] = r.tenant
+	}
+	if r.app != "" {
+		body["app"], body["groups"] = r.app, []string{r.field}
 	}
 	if r.caller.login == nil && r.writable != nil {
 		body["writable_keys"] = r.writable
@@ -171,6 +177,8 @@ func (w *world) httpRequest(x *exchange, line, body string) *http.Request {
 		h.Set("Authorization", "Bearer "+c.bearer())
 	}
 	switch {
+	case x.op.isForwardAuth():
+		forward(r, x)
 	case c.token == nil:
 	case c.key != nil:
 		h.Set("Holdfast-Session", c.token.text)
@@ -180,6 +188,19 @@ func (w *world) httpRequest(x *exchange, line, body string) *http.Request {
 		h.Set("Authorization", "Session "+c.token.text)
 	}
 	return r
+}
+
+// forward adds what a proxy would. The caller's Authorization stays, and must have no effect.
+func forward(r *http.Request, x *exchange) {
+	r.Host = x.someApp() + ".example"
+	r.Header.Set("X-Forwarded-Method", http.MethodGet)
+	r.Header.Set("X-Forwarded-Uri", "/")
+	if x.op.sendsProxyKey {
+		r.Header.Set("Holdfast-Key", cmp.Or(x.caller.bearer(), "none"))
+	}
+	if x.caller.token != nil {
+		r.Header.Set("Cookie", "holdfast="+x.caller.token.text)
+	}
 }
 
 func (w *world) dial(id, port string) (net.Conn, error) {
@@ -212,7 +233,7 @@ func (w *world) sendHTTP(x *exchange, r *http.Request) {
 	}
 	body, err := io.ReadAll(response.Body)
 	if err == nil {
-		x.status, x.body = response.StatusCode, string(body)
+		x.status, x.body = response.StatusCode, string(body)+response.Header.Get("X-Auth-Request-Access-Token")
 	}
 	for _, c := range response.Cookies() {
 		x.cookie = cmp.Or(x.cookie, c.Name+"="+c.Value)
@@ -222,6 +243,12 @@ func (w *world) sendHTTP(x *exchange, r *http.Request) {
 // sendRedis sends a command on the exchange's connection, or on a new one.
 func (w *world) sendRedis(x *exchange, command []string) {
 	commands := [][]string{command}
+	if x.conn != nil {
+		if _, err := x.conn.Write(nil); err != nil { // a node closes idle connections while it's stale, and clients reconnect
+			_ = x.conn.Close()
+			x.conn = nil
+		}
+	}
 	if x.conn == nil {
 		conn, err := w.dial(x.node, "redis-addr")
 		if err != nil {

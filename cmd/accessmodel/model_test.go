@@ -117,6 +117,9 @@ type session struct {
 	life
 	id, user, tenant string
 	confined         bool
+	app, group       string   // for forward authentication
+	accessTokens     []string // that requests have tried to store
+	hasTokens        bool
 	staff            *session // of the person who impersonates the user
 	writable         []string // nil if it has no list
 	subject, sid     string   // of the provider's login
@@ -272,6 +275,7 @@ func live(all []*session) []*session {
 // effect is what a request changes if it succeeds.
 type effect struct {
 	creates              *session
+	storesTokens         *session
 	renews               *session // may get a new token
 	ends, mayEnd, writes []*session
 	revokes              []*life // logins, keys, and cookies
@@ -296,6 +300,8 @@ func (m *model) judge(r *request, lag time.Duration) (verdict, effect) {
 	switch {
 	case op.public:
 		v = yes
+	case op.cookieOnly:
+		v = min(onlyIf(c.token != nil), caller{token: c.token}.tokenGood(lag))
 	case c.token == nil:
 		v = min(onlyIf(c.role()&op.alone != 0), c.othersGood(lag))
 	case op.ignoresToken:
@@ -357,6 +363,9 @@ func (m *model) allow(r *request, e effect) {
 	}
 	for _, s := range e.writes {
 		s.values = append(s.values, r.value)
+	}
+	if s := e.storesTokens; s != nil {
+		s.accessTokens = append(s.accessTokens, "access-"+r.value)
 	}
 }
 

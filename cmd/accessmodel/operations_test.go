@@ -11,14 +11,14 @@ type request struct {
 	op     *operation
 	caller caller
 
-	user, tenant, namespace string // empty if the request names none
-	field, value            string // the value is unique
-	writable                []string
-	target                  *session
-	login                   *login // to name in "auth" or in a logout token
-	victim, fresh           *key
-	flag                    bool
-	late                    bool // other requests may take effect at the same time
+	user, tenant, namespace, app string // empty if the request names none
+	field, value                 string // the value is unique
+	writable                     []string
+	target                       *session
+	login                        *login // to name in "auth" or in a logout token
+	victim, fresh                *key
+	flag                         bool
+	late                         bool // other requests may take effect at the same time
 }
 
 // operation is one way to use a route or a command.
@@ -29,6 +29,8 @@ type operation struct {
 
 	alone, withToken  role // who may call it without and with a session token
 	public            bool // it ignores all credentials
+	cookieOnly        bool // it ignores all credentials but the token
+	sendsProxyKey     bool // the caller's key goes into Holdfast-Key
 	ignoresToken      bool // it may ignore or reject a session token
 	toleratesToken    bool // a token that isn't good counts as none
 	needsNoLeader     bool // a node that is cut off for long still serves it
@@ -48,7 +50,7 @@ const (
 )
 
 // operations lists every route, some of them in several variants.
-var operations = slices.Concat(sessionOperations, itemOperations, adminOperations, otherOperations)
+var operations = slices.Concat(sessionOperations, forwardAuthOperations, itemOperations, adminOperations, otherOperations)
 
 var sessionOperations = []*operation{
 	{id: "createSession", line: "POST /api/sessions/create/", body: "{create}", alone: loginJWT | backends, withToken: loginJWT | backends, toleratesToken: true, rule: create, weight: 14},
@@ -173,6 +175,7 @@ var otherOperations = []*operation{
 
 // The arguments with these names are never empty.
 func (r *request) someone() string    { return cmp.Or(r.user, "ada") }
+func (r *request) someApp() string    { return cmp.Or(r.app, "wiki") }
 func (r *request) someTenant() string { return cmp.Or(r.tenant, "acme") }
 
 func create(m *model, r *request, lag time.Duration) (verdict, effect) {
@@ -183,11 +186,12 @@ func create(m *model, r *request, lag time.Duration) (verdict, effect) {
 	}
 	var v verdict
 	if l := c.login; l != nil {
-		v = onlyIf((r.user == "" || r.user == l.user) && (r.tenant == "" || r.tenant == l.tenant))
+		v = onlyIf((r.user == "" || r.user == l.user) && (r.tenant == "" || r.tenant == l.tenant) && r.app == "")
 		s.user, s.tenant, s.subject, s.sid, s.viaJWT, s.loggedIn, s.writable = l.user, l.tenant, l.user, l.sid, yes, l.at, m.loginWritable
 		v = min(v, m.userMayWrite(s, r.field))
 	} else {
 		s.confined, s.writable = c.keyTenant() != "", r.writable
+		s.setProfile(r)
 		if r.login.user == r.user {
 			s.subject, s.sid = r.login.user, r.login.sid
 		}
@@ -271,6 +275,7 @@ func impersonate(m *model, r *request, _ time.Duration) (verdict, effect) {
 		user: r.someone(), tenant: cmp.Or(c.keyTenant(), r.tenant), confined: c.keyTenant() != "", staff: own, writable: r.writable, values: []string{r.value},
 	}
 	s.expires = time.Now().Add(time.Hour)
+	s.setProfile(r)
 	begun := filter(live(m.sessions), func(other *session) bool { return other.staff != nil })
 	return min(
 		onlyIf(own.user != "" && own.user != s.user && own.staff == nil && c.mayName("", r.tenant)),

@@ -73,6 +73,7 @@ func (w *world) start(id string) {
 		"--jwt-issuer", issuer, "--jwt-audience", "shop", "--jwt-jwks-file", w.path("jwks.json"), "--jwt-tenant-claim", "org", "--jwt-max-lifetime", "13h",
 		"--max-staleness", maxStaleness.String(), "--max-sessions-per-user", strconv.Itoa(sessionsPerUser), "--protected-keys", protectedField,
 		"--idle-timeout", "24h", "--create-rate", "0", "--bad-token-rate", "0", "--insecure-cookies",
+		"--auth-apps", "wiki=http://wiki.example,blog=http://blog.example", "--trusted-proxies", "192.0.2.1",
 		"--disk-reserve-bytes", "0", "--disk-low-bytes", "0", "--drain-wait", "0s",
 	}, w.flags...), nil)
 	must.Do(w.t, errors.Join(faults...))

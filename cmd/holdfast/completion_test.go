@@ -69,7 +69,7 @@ func TestCompletionOffersValuesAndFilesWhereTheyFit(t *testing.T) {
 		"snapshot restore --yes ":    files,
 		"snapshot restore --addr ":   noFiles,
 		"completion ":                "bash\nzsh\nfish\n" + noFiles,
-		"snapshot ":                  "inspect\nlist\nrestore\nsave\n" + noFiles,
+		"snapshot ":                  "download\ninspect\nlist\nrestore\nsave\n" + noFiles,
 		"snapshot restore --jwt-x= ": files,
 	} {
 		if got := said(t, append([]string{cobra.ShellCompNoDescRequestCmd}, strings.Split(line, " ")...)...); got != want {

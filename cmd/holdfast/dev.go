@@ -24,6 +24,7 @@ func (p *program) devVerb() *cobra.Command {
 			f.PathVar(&d.DataDir, "data-dir", devcluster.DefaultDir, "directory for keys, logs and data")
 			f.IntVar(&d.Port, "port", devcluster.DefaultPort, "port of the load balancer; the servers use the next ports, and all other ports shift by the same distance")
 			f.NamesVar(&d.ProtectedKeys, "protected-keys", nil, "fields in session data that only a service or operator key may set")
+			f.BoolVar(&d.ForwardAuth, "forward-auth", false, "also run an example application behind forward authentication on 127.0.0.1:8100, with an identity provider")
 			f.BoolVar(&d.Chaos, "chaos", false, "kill the leader repeatedly with SIGKILL while clients send requests; exit code 1 if a request fails")
 			f.DurationVar(&d.ChaosFor, "chaos-for", 0, "stop chaos after this time; 0 to run until interrupted")
 			f.DurationVar(&d.ChaosEvery, "chaos-every", devcluster.ChaosEvery, "time between two kills; longer if a server is not ready again in time")

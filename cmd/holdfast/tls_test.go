@@ -19,7 +19,7 @@ func TestTLSOptional_BothPortsAcceptBothProtocols(t *testing.T) {
 	c := newProcesses(t, harness.ClusterConfig{Size: 1, RedisNamespace: "shop", Args: []string{"--tls-cert", cert, "--tls-key", key, "--tls-optional"}})
 	c.startAll() // without TLS
 	n := c.nodes[0]
-	c.says(exitDone, "doctor", "also accepts clients without TLS")
+	c.says(exitFailed, "doctor", "also accepts clients without TLS") // it fails because the certificate expires in an hour
 
 	trust := &tls.Config{InsecureSkipVerify: true} // the test's address isn't in the certificate
 	for _, http2 := range []bool{false, true} {

@@ -55,6 +55,9 @@ const (
 
 	CmdRevokeAll   CommandType = 34 // ends the sessions of all users
 	CmdEraseEvents CommandType = 35 // deletes events of one user
+
+	CmdSetTokens     CommandType = 36 // stores a provider's tokens for a session
+	CmdRefreshTokens CommandType = 37 // begins or ends their refresh
 )
 
 // FirstVersion is the first version of every command. Releases may add versions, but

@@ -37,6 +37,7 @@ type CreateBody struct {
 	// These fields are used by version 3. See session.Session.
 	Writable []string
 	Remember session.Remember
+	Profile  session.Profile
 }
 
 // PatchBody is the body of the command that changes the data or the label of a session.
@@ -158,8 +159,13 @@ func (b *CreateBody) fields(f *form) {
 	f.text(19, &b.Methods)
 	f.text(20, &b.Reason)
 	f.bool(21, &b.WithinTenant)
-	f.textsOrAbsent(22, &b.Writable)
-	f.remember(23, &b.Remember)
+	// A map has at most 23 fields, so those of version 3 have their own.
+	if more, ok := f.open(22, b.Writable != nil || b.Remember != session.RememberUnset || !b.Profile.IsZero()); ok {
+		more.textsOrAbsent(1, &b.Writable)
+		more.remember(2, &b.Remember)
+		more.profile(3, &b.Profile)
+		f.close(&more)
+	}
 }
 
 func (b *PatchBody) fields(f *form) {

@@ -264,14 +264,22 @@ func goldenAccess() []golden {
 	key := session.KeyRef{Hash: fixed[session.KeyHash](0x30), Name: "web"}
 	login := &session.Login{UserID: "alice", IssuedAt: midnight, Issuer: "https://issuer.example/", Subject: "alice", SID: "s1", TenantID: "acme"}
 	readRecord := func(b []byte) (any, error) { return DecodeSession(rec.ID, b) }
+	profile := session.Profile{App: "wiki", Email: "alice@example.com", Groups: []string{"admins", "staff"}}
+	ofApp, tokens := closed, TokensRecord{Sealed: []byte("sealed"), Claim: 7, Until: midnight, Doubtful: true}
+	ofApp.Profile, ofApp.HasTokens = profile, true
 	return []golden{
+		{"record with a profile and tokens", SessionKey(rec.ID), ofApp, EncodeSession(&ofApp), readRecord},
+		{"provider tokens", TokensKey(rec.ID), tokens, EncodeTokens(&tokens), func(b []byte) (any, error) { return DecodeTokens(b) }},
+		goldenCommand("set tokens", Envelope{Type: CmdSetTokens, Version: 1}, &SetTokensBody{Sealed: tokens.Sealed}),
+		goldenCommand("refresh tokens", Envelope{Type: CmdRefreshTokens, Version: 1},
+			&RefreshTokensBody{ID: rec.ID, Step: RefreshDone, Claim: 7, Seen: 8, WaitMillis: 2000, Sealed: tokens.Sealed}),
 		{"record with limits", SessionKey(rec.ID), rec, EncodeSession(&rec), readRecord},
 		{"record without writable keys", SessionKey(rec.ID), closed, EncodeSession(&closed), readRecord},
 		{"event with a key", EventKey(event.ID), event, EncodeEvent(&event), func(b []byte) (any, error) { return DecodeEvent(event.ID, b) }},
 		{"operation with a key", OperationKey(end.Number), end, EncodeOperation(end), readOperation(end.Number)},
 		{"meta with old audit entries", MetaStateKey, meta, EncodeMeta(&meta), func(b []byte) (any, error) { return DecodeMeta(b) }},
 		goldenCommand("create", Envelope{Type: CmdCreate, Version: 3, Key: key, Actor: &session.Actor{Service: true, TenantID: "acme", ForUser: true}},
-			&CreateBody{ID: rec.ID, Hash: rec.SecretHash, TenantID: "acme", IdleMillis: 1000, AbsMillis: 1000, WithinTenant: true, Writable: []string{"cart"}, Remember: session.RememberYes}),
+			&CreateBody{ID: rec.ID, Hash: rec.SecretHash, TenantID: "acme", IdleMillis: 1000, AbsMillis: 1000, WithinTenant: true, Writable: []string{"cart"}, Remember: session.RememberYes, Profile: profile}),
 		goldenCommand("log out everywhere", Envelope{Type: CmdRevokeUser, Version: 3, Actor: &session.Actor{Login: login}},
 			&RevokeUserBody{UserID: "alice", KeepMillis: 1000, Keep: rec.ID}),
 		{"operation for all users", OperationKey(mass.Number), mass, EncodeOperation(mass), readOperation(mass.Number)},

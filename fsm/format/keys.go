@@ -25,6 +25,7 @@ const (
 	PrefixGrace       = 0x16 // + time when the previous secret becomes invalid + session id
 	PrefixOperation   = 0x17 // + number, 8 bytes
 	PrefixProgress    = 0x18 // + 8 bytes that identify a bulk change
+	PrefixTokens      = 0x19 // + session id
 	PrefixAccount     = 0x20 // + user
 	PrefixNotBefore   = 0x21 // + time of deletion + user
 	PrefixCutoff      = 0x22 // + tenant; or nothing, for all tenants

@@ -31,7 +31,7 @@ const (
 	// that the machine checks every credential. Sessions can be confined to a tenant and can store
 	// their writable keys and "remember me". A step-up keeps the provider's login, and neither a provider's logouts nor
 	// administrative audit entries give way to routine records. Operators can log everyone out and erase a user,
-	// and archives hold revoked keys. No release knows this level yet, so other features may be added to it.
+	// and archives hold revoked keys. Sessions can have a profile and a provider's tokens. No release knows this level yet, so other features may be added to it.
 	LevelAccess = 6
 
 	// KnownLevel is the highest feature level that this release knows.
@@ -79,6 +79,8 @@ var commandLevels = [...][]uint16{
 	CmdNoteKeys:      {LevelJoinIndex},
 	CmdRevokeAll:     {LevelAccess},
 	CmdEraseEvents:   {LevelAccess},
+	CmdSetTokens:     {LevelAccess},
+	CmdRefreshTokens: {LevelAccess},
 }
 
 // Versions returns how many versions of the command this release knows.

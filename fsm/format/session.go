@@ -63,7 +63,8 @@ func deviceFields(f *form, d *session.Device) {
 func (rec *SessionRecord) hasRare() bool {
 	return len(rec.Rotation.Used) > 0 || rec.SuspiciousAt != 0 || rec.AppliedOperation != 0 || len(rec.Networks) > 0 ||
 		rec.Auth.Level != "" || rec.Auth.Methods != "" || rec.Impersonated() || len(rec.Impersonations) > 0 ||
-		rec.Writable != nil || rec.Confined || rec.KeptLogin || rec.Remember != session.RememberUnset
+		rec.Writable != nil || rec.Confined || rec.KeptLogin || rec.Remember != session.RememberUnset ||
+		!rec.Profile.IsZero() || rec.HasTokens
 }
 
 // rare lists the fields that few sessions have.
@@ -105,6 +106,15 @@ func (rec *SessionRecord) rare(f *form) {
 	f.bool(16, &rec.Confined)
 	f.bool(17, &rec.KeptLogin)
 	f.remember(18, &rec.Remember)
+	f.profile(19, &rec.Profile)
+	f.bool(22, &rec.HasTokens)
+}
+
+// profile uses three keys, beginning with the given one.
+func (f *form) profile(key uint64, p *session.Profile) {
+	f.text(key, &p.App)
+	f.text(key+1, &p.Email)
+	texts(f, key+2, &p.Groups)
 }
 
 const (

@@ -67,6 +67,8 @@ var handlers = [...][]func(*entry, *format.Envelope) format.Reply{
 	format.CmdNoteKeys:      {(*entry).noteKeys},
 	format.CmdRevokeAll:     {(*entry).revokeAll},
 	format.CmdEraseEvents:   {(*entry).eraseEvents},
+	format.CmdSetTokens:     {(*entry).setTokens},
+	format.CmdRefreshTokens: {(*entry).refreshTokens},
 }
 
 // handlerOf returns the handler of a command, or nil if this release does not know the

@@ -106,7 +106,7 @@ func (e *entry) newSession(b *format.CreateBody, client session.Client, shown *f
 		Idle:     time.Duration(b.IdleMillis) * time.Millisecond,
 		Absolute: time.Duration(b.AbsMillis) * time.Millisecond,
 		Auth:     session.Auth{Issuer: b.Issuer, Subject: b.Subject, SID: b.SID, Method: b.Method, Time: b.AuthTime, Level: b.Level, Methods: b.Methods},
-		Client:   client, Label: b.Label, Writable: b.Writable, Remember: b.Remember,
+		Client:   client, Label: b.Label, Writable: b.Writable, Remember: b.Remember, Profile: b.Profile,
 		Confined: b.WithinTenant && e.reached(format.LevelAccess),
 	}, e.now)
 	return format.SessionRecord{Session: s}, err

@@ -98,7 +98,8 @@ func eachPair(ctx context.Context, state *storage.Export, prefix []byte, fn func
 // archiveFilter decides what an archive for the operator holds. It leaves out indexes,
 // which a restore creates again, and data that only this cluster needs: the outcomes of
 // earlier commands, and the copies that takeItem has stored. It also leaves out the
-// encrypted secrets of rotations, which a thief could decrypt with a stolen old token.
+// encrypted secrets of rotations, which a thief could decrypt with a stolen old token,
+// and the tokens of identity providers, which would outlive a logout there.
 // Pending bulk changes are applied to each session, and the counts are corrected
 // accordingly.
 type archiveFilter struct {
@@ -249,7 +250,7 @@ func (k *archiveFilter) account(user string, value []byte) ([]byte, error) {
 
 func (k *archiveFilter) session(key, value []byte) ([]byte, error) {
 	rec, err := format.DecodeSession(format.TailID(key), value)
-	if err != nil || rec.Rotation.GraceUntil == 0 && rec.AppliedOperation == 0 && k.ops == nil {
+	if err != nil || rec.Rotation.GraceUntil == 0 && rec.AppliedOperation == 0 && !rec.HasTokens && k.ops == nil {
 		return value, err
 	}
 	there, err := k.ops.Apply(&rec, 0)
@@ -257,5 +258,6 @@ func (k *archiveFilter) session(key, value []byte) ([]byte, error) {
 		return nil, err
 	}
 	rec.Session, rec.AppliedOperation = rec.WithoutGrace(), 0
+	rec.HasTokens = false
 	return format.EncodeSession(&rec), nil
 }

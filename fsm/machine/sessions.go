@@ -125,6 +125,7 @@ func (e *entry) end(h *format.SessionRecord, why session.EventType, reason strin
 func (e *entry) removeSession(h *format.SessionRecord, why session.EventType, reason string) {
 	e.remove(format.SessionKey(h.ID), h.Stored)
 	e.removeAll(format.IndexKeys(h))
+	e.dropTokens(h)
 	e.cachedOverdue.removed(h.ID)
 	if why == session.EventExpired {
 		e.meta.Expired++

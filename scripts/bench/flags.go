@@ -94,7 +94,7 @@ func defaultDir(quick bool) string {
 // rowNames returns the names that the flag -rows accepts.
 func rowNames() []string {
 	var names []string
-	for _, c := range slices.Concat(cells(), redisCells) {
+	for _, c := range slices.Concat(cells(), redisCells, checkCells) {
 		names = append(names, c.name)
 	}
 	for _, s := range scenarios {

@@ -5,7 +5,7 @@
 //
 //   - A cell (cells.go) is a load of one kind, such as 64 clients that create sessions. It is measured with a normal and with
 //     a large store, with a plain HTTP server (floor.go), and with peers: other products, such as etcd (peers.go).
-//   - The Redis port (redisport.go) is compared with redis-server.
+//   - The Redis port (redisport.go) is compared with redis-server, and forward authentication (forwardauth.go) with oauth2-proxy.
 //   - A scenario (scenarios.go) is an event, such as a restart or the death of the leader.
 //
 // Package load sends all requests. The program is a module of its own, so that the server's go.mod does not name the client
@@ -60,7 +60,7 @@ func (b *bench) run(ctx context.Context) (err error) {
 		b.say("smoke run with small stores: its figures are meaningless")
 	}
 	// The cells come last, because the peers run until the end of the program.
-	for _, measure := range []func(context.Context) error{b.measureScenarios, b.measureRedisPort, b.measureCells} {
+	for _, measure := range []func(context.Context) error{b.measureScenarios, b.measureRedisPort, b.measureCheck, b.measureCells} {
 		if err := measure(ctx); err != nil {
 			return err
 		}

@@ -22,3 +22,9 @@ func Program(name string) (string, error) {
 	}
 	return "", fmt.Errorf("%s is not installed; run scripts/ci-packages to install it: %w", name, exec.ErrNotFound)
 }
+
+// FromCondaForge returns where `scripts/ci-packages GROUP` installs a program.
+func FromCondaForge(group, name string) string {
+	home, _ := os.UserHomeDir() // without one, the program isn't found
+	return filepath.Join(home, ".cache", "holdfast", group, "bin", name)
+}

@@ -5,7 +5,7 @@ They have no tables. Use :class:`.services.SessionService` to read and change th
 """
 
 from datetime import datetime, timedelta
-from typing import Any, Dict, List, Optional, Union
+from typing import Any, Dict, List, Optional, Tuple, Union
 
 from django.db import models
 from django.utils.dateparse import parse_datetime
@@ -83,6 +83,9 @@ class UserSession(Elsewhere):
     token = None  # only set if the session is new, or was read by its token
     writable_keys: Optional[List[str]] = None  # the only fields of the data that the user may write, if there is a list
     remember: Optional[bool] = None  # whether the cookie outlives the browser, if the login made a choice
+    app: Optional[str] = None  # the application that the session opens behind forward authentication
+    email: Optional[str] = None
+    groups: Tuple[str, ...] = ()
     read_at: Optional[datetime] = None  # when a node has answered, by the cluster's clock
 
     class Meta(Elsewhere.Meta):
@@ -96,6 +99,7 @@ class UserSession(Elsewhere):
     def from_json(cls, answer: Dict[str, Any]) -> "UserSession":
         session = super().from_json(answer)
         session.writable_keys, session.remember = answer.get("writable_keys"), answer.get("remember")
+        session.app, session.email, session.groups = answer.get("app"), answer.get("email"), tuple(answer.get("groups", ()))
         if session.expires_at is not None:
             session.read_at = session.expires_at - timedelta(seconds=answer.get("expires_in", 0))
         return session

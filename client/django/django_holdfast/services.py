@@ -27,10 +27,10 @@ from django.utils.dateparse import parse_datetime
 
 from . import browser, calls, cookies, imported, passwords, sessions, stepup, users
 from .apierrors import api_error
-from .client import HoldfastError, NotFoundError, SessionInvalidError, UnavailableError, creating
+from .client import HoldfastError, NotFoundError, SessionInvalidError, UnavailableError, creating, provider
 from .client.pasted import pasted_id, pasted_key
 from .conf import get_holdfast, setting
-from .models import SessionEvent, UserSession
+from .models import AnySession, SessionEvent, UserSession
 from .origins import other_site
 from .repeated import begin_once, was_replaced
 
@@ -52,8 +52,9 @@ class SessionService:
 
         The browser's previous session ends. If it was anonymous, the data keys in ``carry`` (a name or several) are
         copied to the new session. ``more`` may contain ``tenant_id``, ``auth``, ``idle_timeout``,
-        ``absolute_timeout``, ``writable_keys`` (the only fields that the user may write), and ``remember`` (whether the
-        cookie outlives the browser). A timeout is a number of seconds or a timedelta. If ``user`` is an object, Django's
+        ``absolute_timeout``, ``writable_keys`` (the only fields that the user may write), ``remember`` (whether the
+        cookie outlives the browser), and ``app``, ``email``, and ``groups`` (for forward authentication).
+        A timeout is a number of seconds or a timedelta. If ``user`` is an object, Django's
         signal ``user_logged_in`` is sent, which sets ``last_login``.
 
         If a login has replaced the request's token within the last minute, an anonymous session gets no cookie, which
@@ -113,6 +114,20 @@ class SessionService:
         if request is not None and refreshed.token != token:
             browser.give(request, refreshed)
         return calls.renewed(session, refreshed)
+
+    @staticmethod
+    def set_provider_tokens(session: AnySession, tokens: Dict[str, Any]) -> None:
+        """Stores the identity provider's tokens with the session, encrypted. ``tokens`` is the provider's token response. For a
+        refresh token, add the ``issuer`` and ``client_id`` that the nodes are configured with.
+        """
+        provider.set_tokens(get_holdfast(), calls.whose(session)[1], tokens)
+
+    @staticmethod
+    def get_access_token(session: AnySession) -> str:
+        """Returns a valid access token of the identity provider, which the cluster refreshes if necessary. The session is still
+        valid after the errors with the codes ``no_provider_tokens`` and ``provider_failed``.
+        """
+        return provider.access_token(get_holdfast(), calls.whose(session)[1])
 
     @staticmethod
     def update_session_auth_hash(

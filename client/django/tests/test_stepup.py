@@ -86,6 +86,12 @@ class ShortTokenTests(TestCase):
         self.addCleanup(SessionService.invalidate_all_sessions, self.ada)
         wait_for_levels(self.ada)
 
+    def test_a_session_has_a_profile_and_provider_tokens(self) -> None:
+        session = SessionService.create_session(self.ada, app="wiki", groups=["staff"])
+        self.assertEqual((session.app, session.email, session.groups), ("wiki", None, ("staff",)))
+        SessionService.set_provider_tokens(session, {"access_token": "access", "token_type": "Bearer"})
+        self.assertEqual(SessionService.get_access_token(session), "access")
+
     def test_another_service_recognizes_the_user(self) -> None:
         auth = {"time": "2026-01-01T12:00:00Z", "acr": "aal2", "amr": ["otp"]}
         session = SessionService.create_session(self.ada, tenant_id="shop", auth=auth)

@@ -56,6 +56,8 @@ class AsyncSessions(Threaded[Sessions]):
     update = threaded(Sessions.update)
     refresh = threaded(Sessions.refresh)
     step_up = threaded(Sessions.step_up)
+    set_provider_tokens = threaded(Sessions.set_provider_tokens)
+    access_token = threaded(Sessions.access_token)
     end = threaded(Sessions.end)
     end_by_id = threaded(Sessions.end_by_id)
     end_all = threaded(Sessions.end_all)

@@ -68,6 +68,8 @@ class AsyncSession(Threaded[Session]):
     log_in = threaded(Session.log_in)
     update = threaded(Session.update)
     step_up = threaded(Session.step_up)
+    set_provider_tokens = threaded(Session.set_provider_tokens)
+    access_token = threaded(Session.access_token)
     refresh = threaded(Session.refresh)
     log_out = threaded(Session.log_out)
     log_out_everywhere = threaded(Session.log_out_everywhere)

@@ -2,7 +2,7 @@
 
 from dataclasses import dataclass
 from datetime import datetime, timedelta
-from typing import Any, ClassVar, Dict, List, Optional
+from typing import Any, ClassVar, Dict, List, Optional, Tuple
 
 CLOCK_TOLERANCE = timedelta(minutes=1)  # how far the clocks of the cluster and of an identity provider may differ
 
@@ -28,6 +28,9 @@ class UserSession:
     index: str = ""  # the position of the newest change in the cluster's log, if this is the answer to a write
     writable_keys: Optional[List[str]] = None  # the only fields of the data that the user may write, if there is a list
     remember: Optional[bool] = None  # whether the cookie outlives the browser, if the login made a choice
+    app: Optional[str] = None  # the application that the session opens behind forward authentication
+    email: Optional[str] = None
+    groups: Tuple[str, ...] = ()
     _token: ClassVar[str] = ""
 
     @property
@@ -60,6 +63,9 @@ class UserSession:
             index=index,
             writable_keys=answer.get("writable_keys"),
             remember=answer.get("remember"),
+            app=answer.get("app"),
+            email=answer.get("email"),
+            groups=tuple(answer.get("groups", ())),
         )
         object.__setattr__(session, "_token", token)  # the class is frozen
         return session

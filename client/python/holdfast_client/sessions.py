@@ -5,7 +5,7 @@ from datetime import datetime, timezone
 from typing import Any, Dict, Iterable, List, Mapping, Optional
 from urllib.parse import quote
 
-from .client import HoldfastError, SessionInvalidError, creating
+from .client import HoldfastError, SessionInvalidError, creating, provider
 from .client import Holdfast as Client
 from .client.node import Answer
 from .models import UserSession
@@ -39,6 +39,9 @@ class Sessions:
         remember: Optional[bool] = None,
         writable_keys: Optional[Iterable[str]] = None,
         browser_writable: Optional[Iterable[str]] = None,
+        app: Optional[str] = None,
+        email: Optional[str] = None,
+        groups: Optional[Iterable[str]] = None,
     ) -> UserSession:
         """Creates a session, and returns it with its ``token``. If ``user_id`` is None, the session is anonymous.
 
@@ -49,6 +52,9 @@ class Sessions:
         ``remember`` is the user's choice whether the cookie outlives the browser. ``writable_keys`` are the only fields
         of the data that the user may write, and need feature level 6. ``browser_writable`` is the default for them,
         which is left out below that level.
+
+        ``app`` is the application that the session opens behind forward authentication, which passes ``email`` and
+        ``groups`` on to it.
         """
         body: Dict[str, Any] = {
             "user_id": user_id,
@@ -60,6 +66,9 @@ class Sessions:
             "carry": creating.names(carry),
             "remember": remember,
             "writable_keys": writable_keys,
+            "app": app,
+            "email": email,
+            "groups": None if groups is None else creating.names(groups),
         }
         path = SESSIONS + "create/"
         if replaces:
@@ -120,6 +129,18 @@ class Sessions:
         """
         body = {"auth": with_time(auth)}
         return found(self._client.write("POST", SESSIONS + "step-up/", body, of(token, headers)), token)
+
+    def set_provider_tokens(self, token: str, tokens: Mapping[str, Any]) -> None:
+        """Stores the identity provider's tokens with the session, encrypted. ``tokens`` is the provider's token response. For a
+        refresh token, add the ``issuer`` and ``client_id`` that the nodes are configured with.
+        """
+        provider.set_tokens(self._client, of(token), tokens)
+
+    def access_token(self, token: str) -> str:
+        """Returns a valid access token of the identity provider, which the cluster refreshes if necessary. The session is still
+        valid after the errors with the codes ``no_provider_tokens`` and ``provider_failed``.
+        """
+        return provider.access_token(self._client, of(token))
 
     def end(self, token: str) -> None:
         """Ends a session. Does nothing if it has already ended."""

@@ -195,6 +195,9 @@ class Session:
         absolute_timeout: Optional[Duration] = None,
         remember: Optional[bool] = None,
         writable_keys: Optional[Iterable[str]] = None,
+        app: Optional[str] = None,
+        email: Optional[str] = None,
+        groups: Optional[Iterable[str]] = None,
     ) -> UserSession:
         """Begins a session for a user whose password you have checked. The browser's previous session ends.
 
@@ -203,6 +206,7 @@ class Session:
 
         ``remember`` is the user's choice whether the cookie outlives the browser. It doesn't change the timeouts.
         ``writable_keys`` replaces the site's ``browser_writable`` for this session, and needs feature level 6.
+        ``app``, ``email``, and ``groups`` are for forward authentication.
         """
         self._expect_response()
         sessions, about, old = self._site.holdfast.sessions, self._about(), self._token
@@ -218,6 +222,8 @@ class Session:
             "writable_keys": None if writable_keys is None else creating.names(writable_keys),
             "browser_writable": self._site.browser_writable,
         }
+        if app or email or groups:  # otherwise, servers with an older release wouldn't recognize a repeated login
+            login.update(app=app, email=email, groups=creating.names(groups or ()))
 
         def create() -> UserSession:
             return sessions.create(user_id, **login, replaces="" if is_late else old, headers=about)
@@ -272,6 +278,20 @@ class Session:
         """
         self._expect_response()
         return self._keep(self._site.holdfast.sessions.step_up(self._own_token(), auth, headers=self._about()))
+
+    @_for_framework
+    def set_provider_tokens(self, tokens: Mapping[str, Any]) -> None:
+        """Stores the identity provider's tokens with the session, encrypted. ``tokens`` is the provider's token response. For a
+        refresh token, add the ``issuer`` and ``client_id`` that the nodes are configured with.
+        """
+        self._site.holdfast.sessions.set_provider_tokens(self._own_token(), tokens)
+
+    @_for_framework
+    def access_token(self) -> str:
+        """Returns a valid access token of the identity provider, which the cluster refreshes if necessary. The session is still
+        valid after the errors with the codes ``no_provider_tokens`` and ``provider_failed``.
+        """
+        return self._site.holdfast.sessions.access_token(self._own_token())
 
     @_for_framework
     def refresh(self) -> UserSession:

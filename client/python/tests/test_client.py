@@ -64,6 +64,18 @@ class SessionsTests(unittest.IsolatedAsyncioTestCase):
         with self.assertRaises(SessionInvalidError):
             sessions.refresh(session.token)
 
+    def test_provider_tokens_end_with_their_session(self) -> None:
+        sessions = connect().sessions
+        session = sessions.create("grace", app="wiki", email="grace@example.com", groups="staff")
+        self.assertEqual((session.app, session.email, session.groups), ("wiki", "grace@example.com", ("staff",)))
+        with self.assertRaisesRegex(HoldfastError, "no_provider_tokens"):
+            sessions.access_token(session.token)
+        sessions.set_provider_tokens(session.token, {"access_token": "access", "expires_in": "3600", "scope": "openid"})
+        self.assertEqual(sessions.access_token(session.token), "access")
+        sessions.end(session.token)
+        with self.assertRaises(SessionInvalidError):
+            sessions.access_token(session.token)
+
     def test_the_error_for_very_long_data_names_the_limit(self) -> None:
         token = connect().sessions.create("carol").token
         with self.assertRaisesRegex(HoldfastError, "payload_too_large"):  # the node stops reading

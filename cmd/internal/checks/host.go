@@ -64,7 +64,7 @@ func Explain(ctx context.Context, cfg config.Config, started bool) []health.Find
 // Examine runs all checks of this machine and of the server's configuration.
 func (c *localChecks) Examine(ctx context.Context) []health.Finding {
 	return slices.Concat(
-		c.configuration(), c.clusterKey(), c.clusterCertificate(), c.dataDir(), c.keysFile(), c.certificate(), c.logins(ctx), c.consoleLogins(ctx),
+		c.configuration(), c.clusterKey(), c.clusterCertificate(), c.dataDir(), c.keysFile(), c.certificate(), c.logins(ctx), c.singleSignOn(ctx),
 		c.ports(ctx), c.joins(ctx),
 	)
 }

@@ -97,6 +97,12 @@ type Config struct {
 	ConsoleGroupsClaim                      string
 	ConsoleOIDCScopes                       []string
 	ConsoleOperators, ConsoleSupport        []string
+	AuthApps, AuthAllow, AuthGroups         []string
+	AuthGroupsClaim, AuthUserPrefix         string
+	AuthOIDCIssuer, AuthOIDCClientID        string
+	AuthOIDCSecretFile                      string
+	AuthOIDCScopes, AuthOIDCParams          []string
+	AuthOIDCLogout                          bool
 	JWTIssuer, JWTAudience                  []string
 	JWTJWKSURL, JWTJWKSFile, JWTUserPrefix  []string
 	JWTTenantClaim, JWTAuthTimeClaim        string
@@ -125,7 +131,7 @@ func (c Config) Validate() error {
 	var faults []error
 	named := make(map[string]bool)
 	for _, err := range []error{
-		c.validateOwn(), c.validateRedis(), c.validateConsole(), c.Cluster().Validate(), c.validateLogins(), c.validateAPI(), c.validatePolicy(),
+		c.validateOwn(), c.validateRedis(), c.validateConsole(), c.Cluster().Validate(), c.validateForwardAuth(), c.validateLogins(), c.validateAPI(), c.validatePolicy(),
 	} {
 		if err == nil {
 			continue

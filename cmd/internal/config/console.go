@@ -50,13 +50,17 @@ func (c Config) validateConsoleLogins() error {
 		return settings.Check(c.ConsoleOIDCClientID+c.ConsoleOIDCSecretFile == "" && len(c.ConsoleOperators)+len(c.ConsoleSupport)+len(c.ConsoleOIDCScopes) == 0,
 			"console-oidc-issuer is required with the other flags for logins at a provider")
 	}
-	u, err := url.Parse(c.ConsoleOIDCIssuer)
-	isIssuer := err == nil && u.Host != "" && (u.Scheme == "https" || u.Scheme == "http" && settings.IsLoopback(u.Hostname())) && !strings.Contains(c.ConsoleOIDCIssuer, auth.TenantPart)
 	return errors.Join(
-		settings.Check(isIssuer, "console-oidc-issuer %q: must be the https address of one issuer", c.ConsoleOIDCIssuer),
+		settings.Check(isOneIssuer(c.ConsoleOIDCIssuer), "console-oidc-issuer %q: must be the https address of one issuer", c.ConsoleOIDCIssuer),
 		settings.Check(c.ConsoleURL != "", "console-url is required with console-oidc-issuer"),
 		settings.Check(c.ConsoleOIDCClientID != "", "console-oidc-client-id is required with console-oidc-issuer"),
 		settings.Check(c.ConsoleGroupsClaim != "", "console-groups-claim is required with console-oidc-issuer"),
 		settings.Check(len(c.ConsoleOperators)+len(c.ConsoleSupport) > 0, "console-operators or console-support is required with console-oidc-issuer: otherwise nobody could log in there"),
 	)
+}
+
+// isOneIssuer reports whether a text is the address of a provider to which a node may send a client secret.
+func isOneIssuer(text string) bool {
+	u, err := url.Parse(text)
+	return err == nil && u.Host != "" && (u.Scheme == "https" || u.Scheme == "http" && settings.IsLoopback(u.Hostname())) && !strings.Contains(text, auth.TenantPart)
 }

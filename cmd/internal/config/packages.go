@@ -81,8 +81,10 @@ func (c Config) JoinAddrs() []string {
 // API returns the part of the configuration of package api that flags set.
 func (c Config) API() (api.Config, error) {
 	proxies, err := parsePrefixes(c.TrustedProxies, "trusted-proxies %q: must be an IP address or a CIDR range")
+	forwardAuth, apps := c.ForwardAuth()
 	return api.Config{
-		NodeID: c.NodeID, Policy: c.Policy(), InsecureCookies: c.InsecureCookies, LogoutWithoutSID: c.JWTLogoutWithoutSID,
+		ForwardAuth: forwardAuth,
+		NodeID:      c.NodeID, Policy: c.Policy(), InsecureCookies: c.InsecureCookies, LogoutWithoutSID: c.JWTLogoutWithoutSID,
 		Cookie: api.Cookie{
 			Name: c.CookieName, Domain: c.CookieDomain, Path: c.CookiePath, SameSite: c.CookieSameSite,
 			Partitioned: c.CookiePartitioned, MaxAge: c.CookieMaxAge, FormerName: c.CookieFormerName,
@@ -91,7 +93,7 @@ func (c Config) API() (api.Config, error) {
 		RequestTimeout: c.RequestTimeout, IdleTimeout: c.HTTPIdleTimeout, MaxConns: c.MaxConns,
 		RatePerAddress: c.RatePerAddress, RateBurst: c.RateBurst, CreateRate: c.CreateRate, BadTokenRate: c.BadTokenRate,
 		TrustedProxies: proxies, AccessLog: c.AccessLog, MetricsOnAdmin: c.AdminAddr != "",
-	}, err
+	}, errors.Join(err, apps)
 }
 
 func (c Config) validateAPI() error {
@@ -141,8 +143,14 @@ const (
 // --jwt-jwks-url, --jwt-jwks-file and --jwt-user-prefix belongs to the first issuer, and so on; an empty value means the
 // default.
 func (c Config) Logins() (auth.LoginConfig, error) {
+	cfg, _, err := c.issuers()
+	return cfg, err
+}
+
+// issuers also returns how the ID tokens of --auth-oidc-issuer are read.
+func (c Config) issuers() (cfg auth.LoginConfig, client auth.Issuer, err error) {
 	urls, err := auth.ParseInternalURLs(c.ProviderInternalURL)
-	cfg := auth.LoginConfig{MaxLifetime: c.JWTMaxLifetime, InternalURLs: urls}
+	cfg = auth.LoginConfig{MaxLifetime: c.JWTMaxLifetime, InternalURLs: urls}
 	faults := []error{err}
 	place := func(flag string, list []string, i int) string {
 		switch {
@@ -168,10 +176,17 @@ func (c Config) Logins() (auth.LoginConfig, error) {
 			LogoutAudiences: c.JWTLogoutAudience, RefuseMachines: c.JWTMachineTokens == machineTokensRefuse,
 		})
 	}
-	if len(c.JWTIssuer) == 0 && len(c.JWTAudience)+len(c.JWTJWKSURL)+len(c.JWTJWKSFile)+len(c.JWTUserPrefix)+len(c.JWTTenantClaim)+len(c.JWTLogoutAudience) > 0 {
+	if c.AuthOIDCIssuer != "" && c.AuthOIDCClientID != "" {
+		cfg, client = cfg.WithClient(auth.Issuer{
+			Issuer: c.AuthOIDCIssuer, UserPrefix: c.AuthUserPrefix, TenantClaim: c.JWTTenantClaim,
+			AuthTimeClaim: c.JWTAuthTimeClaim, LevelClaim: c.JWTACRClaim, MethodsClaim: c.JWTAMRClaim,
+		}, c.AuthOIDCClientID)
+	}
+	unused := len(c.JWTAudience)+len(c.JWTJWKSURL)+len(c.JWTJWKSFile)+len(c.JWTUserPrefix)+len(c.JWTLogoutAudience) > 0
+	if len(c.JWTIssuer) == 0 && (unused || c.JWTTenantClaim != "" && c.AuthOIDCIssuer == "") {
 		faults = append(faults, errors.New("jwt-issuer is required with any other jwt- flag"))
 	}
-	return cfg, errors.Join(faults...)
+	return cfg, client, errors.Join(faults...)
 }
 
 func (c Config) validateLogins() error {

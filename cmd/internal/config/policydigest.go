@@ -26,24 +26,27 @@ func (c Config) PolicyDigest() string {
 		Tenant                       string
 		Lifetime                     time.Duration
 		// These fields are omitted at their defaults, so that nodes of releases without these flags have the same digest.
-		LogoutAudiences  []string      `json:",omitempty"`
-		LogoutWithoutSID bool          `json:",omitempty"`
-		RefuseMachines   bool          `json:",omitempty"`
-		MaxStaleness     time.Duration `json:",omitempty"`
-		RedisLocal       bool          `json:",omitempty"`
-		RedisFinalDelete []string      `json:",omitempty"`
-		RedisExpireSlack time.Duration `json:",omitempty"`
-		TokenIssuer      string        `json:",omitempty"`
-		WebhookAllow     []string      `json:",omitempty"`
-		AuthTimeClaim    string        `json:",omitempty"`
-		LevelClaim       string        `json:",omitempty"`
-		MethodsClaim     string        `json:",omitempty"`
+		LogoutAudiences     []string      `json:",omitempty"`
+		LogoutWithoutSID    bool          `json:",omitempty"`
+		RefuseMachines      bool          `json:",omitempty"`
+		MaxStaleness        time.Duration `json:",omitempty"`
+		RedisLocal          bool          `json:",omitempty"`
+		RedisFinalDelete    []string      `json:",omitempty"`
+		RedisExpireSlack    time.Duration `json:",omitempty"`
+		TokenIssuer         string        `json:",omitempty"`
+		WebhookAllow        []string      `json:",omitempty"`
+		AuthTimeClaim       string        `json:",omitempty"`
+		LevelClaim          string        `json:",omitempty"`
+		MethodsClaim        string        `json:",omitempty"`
+		Apps, Allow, Groups []string      `json:",omitempty"`
+		AuthClient          string        `json:",omitempty"`
 	}{
 		policy, c.JWTIssuer, sorted(c.JWTAudience), c.JWTUserPrefix, c.JWTTenantClaim, c.JWTMaxLifetime,
 		sorted(c.JWTLogoutAudience), c.JWTLogoutWithoutSID, c.JWTMachineTokens == machineTokensRefuse,
 		c.MaxStaleness - defaultMaxStaleness,
 		c.RedisConsistency == RedisLocal, sorted(c.RedisFinalDelete), c.RedisExpireSlack - defaultRedisExpireSlack,
 		tokenIssuer, sorted(c.WebhookAllow), c.JWTAuthTimeClaim, c.JWTACRClaim, c.JWTAMRClaim,
+		sorted(c.AuthApps), sorted(c.AuthAllow), sorted(c.AuthGroups), c.AuthOIDCIssuer + c.AuthOIDCClientID + c.AuthUserPrefix,
 	})
 	if err != nil {
 		panic("digest of the policy: " + err.Error()) // impossible: the struct holds only strings, numbers and booleans

@@ -46,7 +46,7 @@ func (c *Config) Review(read *settings.Reading) {
 			read.Warn(setting, "write the name of one claim", "%q is compared literally, and probably no login JWT has such a claim", claim)
 		}
 	}
-	issuers := append([]string{c.ConsoleOIDCIssuer}, c.JWTIssuer...)
+	issuers := append([]string{c.ConsoleOIDCIssuer, c.AuthOIDCIssuer}, c.JWTIssuer...)
 	urls, _ := auth.ParseInternalURLs(c.ProviderInternalURL) // Validate reports the error
 	for _, u := range urls {
 		if !slices.ContainsFunc(issuers, u.Serves) {

@@ -24,7 +24,7 @@ import (
 // the key sets of login issuers, and the TLS certificate.
 type Credentials struct {
 	Keys   *auth.Keys
-	Logins *auth.Logins // nil without --jwt-issuer
+	Logins *auth.Logins // nil without --jwt-issuer and --auth-oidc-issuer
 
 	cfg         config.Config
 	certificate *certificate                         // nil without --tls-cert
@@ -37,7 +37,7 @@ type Credentials struct {
 
 // Open reads the files that the configuration names.
 func Open(cfg config.Config, log *slog.Logger) (*Credentials, error) {
-	c := &Credentials{cfg: cfg, atStart: digestsOf(append([]string{cfg.Config, cfg.ConsoleOIDCSecretFile}, cfg.SnapshotEncryptTo...)...), reloaded: make(chan struct{}, 1), log: log}
+	c := &Credentials{cfg: cfg, atStart: digestsOf(append([]string{cfg.Config, cfg.ConsoleOIDCSecretFile, cfg.AuthOIDCSecretFile}, cfg.SnapshotEncryptTo...)...), reloaded: make(chan struct{}, 1), log: log}
 	c.onSignal = slices.DeleteFunc(append([]string{cfg.KeysFile}, cfg.JWTJWKSFile...), func(path string) bool { return path == "" })
 	times := c.changeTimes()
 	c.loaded.Store(&times)
@@ -57,7 +57,7 @@ func Open(cfg config.Config, log *slog.Logger) (*Credentials, error) {
 			return nil, err
 		}
 	}
-	if len(cfg.JWTIssuer) > 0 {
+	if len(cfg.JWTIssuer) > 0 || cfg.AuthOIDCIssuer != "" {
 		logins, err := cfg.Logins()
 		if err != nil {
 			return nil, err

@@ -41,6 +41,7 @@ type Options struct {
 	DataDir              string
 	Port                 int
 	ProtectedKeys        []string
+	ForwardAuth          bool
 	Chaos                bool
 	ChaosFor, ChaosEvery time.Duration
 	ChaosRate            int
@@ -57,6 +58,7 @@ func (d *Options) Check() error {
 		settings.Check(d.ChaosEvery >= time.Second, "chaos-every %s: want at least 1s", d.ChaosEvery),
 		settings.Check(d.ChaosRate >= 1 && d.ChaosRate <= maxChaosRate, "chaos-rate %d: want 1 to %d", d.ChaosRate, maxChaosRate),
 		settings.Check(d.Port >= lowestPort && d.Port <= highestPort, "port %d: want %d to %d", d.Port, lowestPort, highestPort),
+		settings.Check(!d.ForwardAuth || d.Port <= 65535+DefaultPort-devProviderPort, "port %d: is too high for --forward-auth", d.Port),
 		settings.Required("data-dir", d.DataDir),
 	)
 }
@@ -73,7 +75,7 @@ type localCluster struct {
 // Run runs a development cluster until ctx ends. Then it stops all servers and waits until they have ended.
 func Run(ctx context.Context, flags *Options, stdout io.Writer) (err error) {
 	if flags.Chaos && flags.hasIssuer() {
-		return errors.New("--chaos needs the login issuer of holdfast dev: leave out --jwt-issuer")
+		return errors.New("--chaos needs the login issuer of holdfast dev: leave out --jwt-issuer and --forward-auth")
 	}
 	dir, err := filepath.Abs(flags.DataDir)
 	if err != nil {
@@ -135,6 +137,13 @@ func Run(ctx context.Context, flags *Options, stdout io.Writer) (err error) {
 	consoleBalancer.server.Handler = c.withExperiment(consoleBalancer.server.Handler)
 	servingConsole := consoleBalancer.Start(console)
 	defer func() { err = errors.Join(err, consoleBalancer.Close(), <-servingConsole) }()
+	if flags.ForwardAuth {
+		stopApp, fault := c.serveForwardAuth()
+		if fault != nil {
+			return fault
+		}
+		defer func() { err = errors.Join(err, stopApp()) }()
+	}
 	return c.run(ctx)
 }
 
@@ -144,6 +153,9 @@ func (c *localCluster) checkPorts() error {
 	ports := []int{c.flags.Port, c.port(devRedisPort, -1), c.port(devConsolePort, -1)}
 	for i := range c.nodes {
 		ports = append(ports, c.port(DefaultPort, i), c.port(devRedisPort, i), c.port(devConsolePort, i), c.port(devClusterPort, i), c.port(devGossipPort, i))
+	}
+	if c.flags.ForwardAuth {
+		ports = append(ports, c.port(devAppPort, -1), c.port(devProviderPort, -1))
 	}
 	for _, port := range ports {
 		listener, err := net.Listen("tcp", loopback(port))

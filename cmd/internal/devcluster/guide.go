@@ -36,9 +36,13 @@ func (c *localCluster) guide(console string) (string, error) {
 		return "", err
 	}
 	node := func(i int) string { return "http://" + c.nodes[min(i, len(c.nodes)-1)].httpAddr }
+	app := ""
+	if c.flags.ForwardAuth {
+		app = c.appURL()
+	}
 	var b strings.Builder
 	err = t.Execute(&b, map[string]any{
-		"Console": console, "ConsoleURL": c.consoleURL(), "Service": service, "Operator": operator,
+		"App": app, "Console": console, "ConsoleURL": c.consoleURL(), "Service": service, "Operator": operator,
 		"HasIssuer": c.flags.hasIssuer(), "RedisKey": redis, "RedisAddr": c.redisAddr(),
 		"First": node(0), "Second": node(1), "Third": node(2), "Balancer": "http://" + loopback(c.flags.Port),
 		"Nodes": strings.Join(c.addrs(DefaultPort), ","), "Survives": len(c.nodes) > 2,

@@ -44,6 +44,7 @@ func TestTheCommandsForOperatorsSucceed(t *testing.T) {
 		"n1:8080", loopback(port+1), "9080", fmt.Sprint(drillPort), "9081", fmt.Sprint(drillPort+1),
 		"/etc/holdfast", ".holdfast-dev", "https://gateway.example", receiver.URL,
 		"restore holdfast.archive", "restore --yes holdfast.archive", // on a terminal, the command asks
+		"revoke-all ", "revoke-all --yes ", "erase-user ", "erase-user --yes ",
 		"curl ", "curl --fail ",
 	)
 	prelude := fmt.Sprintf(`export PATH="$PWD/bin:$PATH" HOLDFAST_ADDR=%s HOLDFAST_KEY=$(cat .holdfast-dev/operator.key)

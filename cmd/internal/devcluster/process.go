@@ -56,6 +56,9 @@ func newServer(c *localCluster, program string, i int) *server {
 	if !c.flags.hasIssuer() {
 		n.args = append(n.args, "--jwt-issuer", Issuer, "--jwt-audience", Audience, "--jwt-jwks-file", c.files.Jwks())
 	}
+	if c.flags.ForwardAuth {
+		n.args = append(n.args, c.forwardAuthFlags()...)
+	}
 	if len(c.flags.ProtectedKeys) > 0 {
 		n.args = append(n.args, "--protected-keys", strings.Join(c.flags.ProtectedKeys, ","))
 	}
@@ -85,12 +88,12 @@ func CheckServerFlags(args []string) error {
 	return nil
 }
 
-// hasIssuer reports whether the servers accept the logins of the user's own provider. They refuse those of Files.Login then,
+// hasIssuer reports whether the servers accept the logins of another provider. They refuse those of Files.Login then,
 // because user ids have no prefix only with a single issuer.
 func (d *Options) hasIssuer() bool {
-	return slices.ContainsFunc(d.ServerFlags, func(arg string) bool {
+	return d.ForwardAuth || slices.ContainsFunc(d.ServerFlags, func(arg string) bool {
 		name, _, _ := strings.Cut(arg, "=")
-		return name == "--jwt-issuer"
+		return name == "--jwt-issuer" || name == "--auth-oidc-issuer"
 	})
 }
 

@@ -263,20 +263,21 @@ var errAborted = errors.New("the transaction was refused")
 // apply executes the changes in one transaction. It sets the outcome of those that the node refuses.
 func (t *redisTarget) apply(ctx context.Context, changes []change) error {
 	commands := [][]string{{"MULTI"}}
+	// After a final delete, writes report success and change nothing. Only a read after the transaction shows that.
+	var checks [][]string
 	for i := range changes {
-		if own := &changes[i].commands; len(*own) > 0 {
-			*own = append(*own, []string{"EXISTS", (*own)[0][1]}) // after a final delete, the writes report success and change nothing
-			commands = append(commands, *own...)
+		if own := changes[i].commands; len(own) > 0 {
+			commands, checks = append(commands, own...), append(checks, []string{"EXISTS", own[0][1]})
 		}
 	}
 	if len(commands) == 1 {
 		return nil
 	}
-	replies, err := t.server.pipeline(ctx, append(commands, []string{"EXEC"}))
+	replies, err := t.server.pipeline(ctx, slices.Concat(commands, [][]string{{"EXEC"}}, checks))
 	if err != nil {
 		return err
 	}
-	results := replies[len(replies)-1]
+	results, exists := replies[len(commands)], replies[len(commands)+1:]
 	switch {
 	case results.Kind == resp.NullKind:
 		return errConflict
@@ -301,11 +302,15 @@ func (t *redisTarget) apply(ctx context.Context, changes []change) error {
 	for i := range changes {
 		own := results.List[at : at+len(changes[i].commands)]
 		at += len(own)
+		if len(own) == 0 {
+			continue
+		}
 		if failed := slices.IndexFunc(own, isError); failed >= 0 {
 			changes[i].outcome, changes[i].reason = refused, own[failed].Text
-		} else if len(own) > 0 && own[len(own)-1].Int() == 0 {
+		} else if !isError(exists[0]) && exists[0].Int() == 0 {
 			changes[i].outcome = deleted
 		}
+		exists = exists[1:]
 	}
 	return nil
 }

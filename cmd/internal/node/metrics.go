@@ -11,6 +11,7 @@ import (
 	"github.com/prometheus/client_golang/prometheus"
 
 	"github.com/holdfastdb/holdfast/cluster"
+	"github.com/holdfastdb/holdfast/fsm"
 )
 
 // registerMetrics registers the statistics of packages that must not import Prometheus. Each scrape reads them once.
@@ -177,4 +178,15 @@ func (s *Server) exportArchives(to scrape) {
 	to.gauge("archive_seconds", "Seconds it took to write the newest archive; 0 if an earlier process wrote it.", f.Took.Seconds())
 	to.counter("archive_failures_total", "Failed attempts to write an archive to --snapshot-dir.", f.Failures)
 	to.counter("archives_total", "Archives this process has written to --snapshot-dir.", f.Written)
+}
+
+// countRefreshes returns the function for fsm.Config.OnRefresh.
+func countRefreshes(registry *prometheus.Registry) (func(result string), error) {
+	refreshes := prometheus.NewCounterVec(prometheus.CounterOpts{
+		Name: "holdfast_provider_refreshes_total", Help: "Refreshes of access tokens at the identity provider, by result: refreshed, failed, rejected (the session ended), or lost (it has no tokens now).",
+	}, []string{"result"})
+	for _, result := range fsm.RefreshResults {
+		refreshes.WithLabelValues(result)
+	}
+	return func(result string) { refreshes.WithLabelValues(result).Inc() }, registry.Register(refreshes)
 }

@@ -23,6 +23,7 @@ import (
 	"github.com/holdfastdb/holdfast/api/console"
 	"github.com/holdfastdb/holdfast/api/figures"
 	"github.com/holdfastdb/holdfast/api/redis"
+	"github.com/holdfastdb/holdfast/api/sso"
 	"github.com/holdfastdb/holdfast/api/timeline"
 	"github.com/holdfastdb/holdfast/api/tokens"
 	"github.com/holdfastdb/holdfast/api/webhooks"
@@ -50,6 +51,7 @@ type Server struct {
 
 	// The parts, in the order in which they are opened.
 	credentials *credentials.Credentials
+	provider    *sso.Client     // nil without --auth-oidc-issuer
 	tracing     *tracing.Tracer // nil without --trace-endpoint
 	dir         *os.File        // the data directory, which this node has locked
 	disk        *diskwatch.Space
@@ -117,7 +119,7 @@ func open(cfg config.Config, sim Simulation, log *slog.Logger, registry *prometh
 	// The checks of the ports and of the files in the configuration come first, so that a port in use or a missing file is
 	// reported before a data directory is created.
 	for _, open := range []func() error{
-		s.checkPorts, s.openCredentials, s.openTracing, s.openDataDir, s.openTable, s.openMachine, s.openSchedule,
+		s.checkPorts, s.openCredentials, s.openProvider, s.openTracing, s.openDataDir, s.openTable, s.openMachine, s.openSchedule,
 		s.openNode, s.openSessions, s.openTokens, s.openWebhooks, s.openAPI, s.openRedis, s.openConsole,
 	} {
 		if err := open(); err != nil {

@@ -195,6 +195,12 @@ func (s *Server) openSessions() (err error) {
 			return hooks != nil && hooks.Behind()
 		},
 	}
+	if s.provider != nil {
+		cfg.Provider = s.provider
+	}
+	if cfg.OnRefresh, err = countRefreshes(s.registry); err != nil {
+		return err
+	}
 	if s.sessions, err = fsm.Open(cfg, s.node, s.machine); err != nil {
 		return err
 	}
@@ -241,7 +247,7 @@ func (s *Server) openAPI() error {
 	}
 	cfg.Keys, cfg.Logins, cfg.TLS = s.credentials.Keys, s.credentials.Logins, s.credentials.TLS()
 	cfg.Logger, cfg.Metrics = s.log.With("component", "api"), s.registry
-	cfg.TLSOptional = s.cfg.TLSOptional
+	cfg.TLSOptional, cfg.ForwardAuth.Login = s.cfg.TLSOptional, s.provider
 	cfg.OnUntrustedProxy = s.notices.proxy.recorder(s.log)
 	if s.tracing != nil {
 		cfg.Tracer = s.tracing

@@ -7,6 +7,7 @@ import {
   type LoginDetails,
   type Patch,
   type Session,
+  type ProviderTokens,
   type ShortToken,
   type ShortTokenRequest,
 } from "@holdfast/node";
@@ -116,6 +117,13 @@ export interface NextHoldfast<Data extends object = AnyData> {
    * @holdfast/node/tokens keeps and renews the token.
    */
   shortToken(wanted: ShortTokenRequest): Promise<ShortToken>;
+  /** Stores the identity provider's tokens with the session, encrypted. They end with it. Needs feature level 6. */
+  setProviderTokens(tokens: ProviderTokens): Promise<void>;
+  /**
+   * Returns a valid access token of the identity provider, which the cluster refreshes if necessary. The session is still valid
+   * after the errors with the codes `no_provider_tokens` and `provider_failed`.
+   */
+  accessToken(): Promise<string>;
   /**
    * Requires a login within `maxAge`, such as "15m", and if you name `levels`, with one of these strengths. Use it
    * around a route handler, an API route of the Pages Router, or the function in `proxy.ts`:
@@ -222,6 +230,8 @@ export function createHoldfast<Data extends object = AnyData>(options: NextOptio
     withSession: routeWrapper(application),
     stepUp: async (login) => (await browser()).stepUp(login),
     impersonate: async (impersonation) => (await browser()).impersonate(impersonation),
+    setProviderTokens: async (tokens) => (await browser()).setProviderTokens(tokens),
+    accessToken: async () => (await browser()).accessToken(),
     shortToken: async (wanted) => application.shortToken(await browser(), wanted),
     requireFresh: (maxAge, ...levels) => guard(recent(maxAge, levels)),
     requireLevel: (...levels) => guard({ levels }),

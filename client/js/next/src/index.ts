@@ -5,4 +5,5 @@ export type { NextOptions } from "./options.js";
 export type { Guard } from "./guard.js";
 export { loginParameters, returnPath } from "./return-path.js";
 export type { Proxy } from "./proxy.js";
+export type { ProviderTokens } from "@holdfast/node";
 export { HoldfastError, SessionInvalidError, UnavailableError, VersionConflictError } from "@holdfast/node";

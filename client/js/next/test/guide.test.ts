@@ -77,7 +77,6 @@ describe("its login at an OpenID provider", () => {
     );
     reader.follow("## The first login", "## Log in with Auth0");
     reader.follow("## Log in with Auth0", "## In production");
-    reader.write("lib/access-token.ts", example("next-shop/lib/access-token.ts"));
     const login = example("next-shop/lib/login.ts");
     const offline = login.replace('scope: "openid email"', 'scope: "openid email offline_access", prompt: "consent"');
     reader.write("lib/login.ts", offline);
@@ -93,7 +92,7 @@ describe("its login at an OpenID provider", () => {
     open("app/login/start/route.ts", `/login/start?return_to=/account${more}`);
   const finish = async (asked: string, user?: string): Promise<string> =>
     open("app/login/callback/route.ts", await provider.visit(atProvider, asked, user));
-  const token = async (): Promise<string> => browser.render((await reader.load("lib/access-token.ts")).accessToken);
+  const token = async (): Promise<string> => browser.render((await reader.load("lib/session.ts")).accessToken);
 
   test("leads back to the page that was wanted, or says why not", async () => {
     const tabs = [await begin(), await begin()];
@@ -126,10 +125,16 @@ describe("its login at an OpenID provider", () => {
   });
 
   test("gives the server an access token, which is renewed once, and which the browser cannot read", async () => {
-    await finish(await begin(), "ada");
+    const callback = reader.text.split("// app/login/callback/route.ts\n")[1]!.split("const accept")[0]!;
+    const accept = /async function accept[^`]*/.exec(reader.text)![0];
+    reader.write("app/with-tokens/route.ts", callback.replace("{ signIn }", "{ setProviderTokens, signIn }") + accept);
+    reader.compile();
+    await open("app/with-tokens/route.ts", await provider.visit(atProvider, await begin(), "ada"));
     const first = await token();
     expect(await token()).toBe(first);
-    vi.setSystemTime(Date.now() + 55 * 60_000);
+    vi.setSystemTime(Date.now() + 59 * 60_000);
+    await show("app/account/page.tsx"); // keeps the session alive
+    vi.setSystemTime(Date.now() + 2 * 60_000);
     const [renewed, same] = await Promise.all([token(), token()]);
     expect([renewed === first, renewed === same]).toEqual([false, true]);
     const { GET } = await reader.load("app/api/session/route.ts");
@@ -161,12 +166,13 @@ describe("its login at an OpenID provider", () => {
     await finish(await begin(), "ada");
     const { POST } = await reader.load("app/logout/route.ts");
     const end: Response = await browser.act(() => POST());
-    expect(await leadsTo(token())).toBe("/login");
+    await expect(token()).rejects.toMatchObject({ code: "session_invalid" });
+    expect(end.headers.get("location")).toContain("id_token_hint=ey");
     expect(await provider.logOut(atProvider, end.headers.get("location")!)).toBe(`${home}/`);
 
     await finish(await begin(), "ada");
     await provider.logOut(atProvider);
-    expect(await leadsTo(token())).toBe("/login");
+    await expect(token()).rejects.toMatchObject({ code: "session_invalid" });
   });
 });
 

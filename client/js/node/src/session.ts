@@ -41,6 +41,13 @@ export function tokenSession<Data extends object = AnyData>(
     async shortToken(request, options = {}) {
       return (await scope.ask("/api/tokens/", withDurations(request), options)).json();
     },
+    async setProviderTokens({ access_token, refresh_token, expires_in, issuer, client_id }, options = {}) {
+      const tokens = { access_token, refresh_token, expires_in, issuer, client_id };
+      await scope.write("PUT", `${current}provider-tokens/`, options, tokens);
+    },
+    async accessToken(options = {}) {
+      return (await scope.ask(`${current}access-token/`, {}, options)).json<{ access_token: string }>().access_token;
+    },
     list: (options = {}) => listSessions(scope, {}, options),
     revokeAll: ({ keepCurrent = false, ...options } = {}) => revokeAll(scope, { keep_current: keepCurrent }, options),
     device: (id) => sessionById(scope, id),

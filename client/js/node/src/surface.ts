@@ -18,6 +18,7 @@ import type {
   Revoked,
   Session,
   SessionEvent,
+  ProviderTokens,
   ShortToken,
   ShortTokenRequest,
 } from "./types.js";
@@ -53,6 +54,13 @@ export interface UserSession<Data extends object = AnyData> {
    * keeps tokens, and renews them in time.
    */
   shortToken(request: ShortTokenRequest, options?: CallOptions): Promise<ShortToken>;
+  /** Stores the identity provider's tokens with the session, encrypted. They end with it. Needs feature level 6. */
+  setProviderTokens(tokens: ProviderTokens, options?: WriteOptions): Promise<void>;
+  /**
+   * Returns a valid access token of the identity provider, which the cluster refreshes if necessary. The session is still valid
+   * after the errors with the codes `no_provider_tokens` and `provider_failed`.
+   */
+  accessToken(options?: CallOptions): Promise<string>;
   /** Ends the session. Also succeeds if the session has already ended. */
   revoke(options?: WriteOptions): Promise<void>;
   /** Lists the sessions of the same user, newest first. */

@@ -32,6 +32,10 @@ export interface Session<Data extends object = AnyData> {
   remember?: boolean;
   /** Present if a tenant key created the session. Its token then reaches only sessions of that tenant. */
   confined?: true;
+  /** For forward authentication; see `CreateSession`. All three are absent if none is set. */
+  app?: string | null;
+  email?: string | null;
+  groups?: string[];
   /** Whether this session belongs to the token of the request. */
   is_current: boolean;
 }
@@ -113,6 +117,23 @@ export interface CreateSession<Data extends object = AnyData> {
    * option `maxAge` decides.
    */
   remember?: boolean | undefined;
+  /** The application that the session opens behind forward authentication. Needs feature level 6, as do the next two. */
+  app?: string | undefined;
+  /** The verified address that the application gets. */
+  email?: string | undefined;
+  /** The groups that the application gets. */
+  groups?: readonly string[] | undefined;
+}
+
+/** The tokens that an identity provider has issued for a session's user. Other fields of a token response are ignored. */
+export interface ProviderTokens {
+  access_token: string;
+  refresh_token?: string | undefined;
+  /** Seconds until the access token expires. */
+  expires_in?: number | undefined;
+  /** A refresh token needs the nodes' `--auth-oidc-issuer` here, and their `--auth-oidc-client-id` in `client_id`. */
+  issuer?: string | undefined;
+  client_id?: string | undefined;
 }
 
 /** The request to create a session in which a staff member acts for a user. */

@@ -99,6 +99,20 @@ export function stepUpContract(open: () => Promise<Subject>): void {
     });
   });
 
+  describe("a session for forward authentication", () => {
+    test("has a profile, and provider tokens that end with it", async () => {
+      const made = await holdfast.create({ user_id: somebody(), app: "wiki", groups: ["staff", "admins"] });
+      expect(made.session).toMatchObject({ app: "wiki", email: null, groups: ["admins", "staff"] });
+      const session = holdfast.session(made.token);
+      await expect(session.accessToken()).rejects.toMatchObject({ code: "no_provider_tokens" });
+      const response = { access_token: "access", expires_in: 3600, token_type: "Bearer" };
+      await session.setProviderTokens(response);
+      expect(await session.accessToken()).toBe("access");
+      await session.revoke();
+      await expect(session.accessToken()).rejects.toMatchObject({ code: "session_invalid" });
+    });
+  });
+
   describe("a short token", () => {
     test("tells another service who the user is", async () => {
       const user = somebody();

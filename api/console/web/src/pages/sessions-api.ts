@@ -29,6 +29,10 @@ export interface Session {
   device: Device
   /** The member of the staff who acts for the user in this session. */
   act?: { sub: string; sid: string; reason: string }
+  /** What forward authentication tells an application. */
+  app?: string | null
+  email?: string | null
+  groups?: string[]
 }
 
 /** A page of a list. Without `next` it is the last one. */

@@ -28,6 +28,7 @@ const ends: Record<string, string> = {
   everywhere: 'Logged out everywhere',
   revoke_all: 'An operator logged everyone out',
   replaced: 'Replaced by a new login in the same browser',
+  refresh_rejected: 'Ended, because the identity provider rejected its refresh token',
   token_reused: 'Ended, because an old token was used and may be stolen',
   client_changed: 'Ended, because the use was suspicious',
   provider: 'Logged out by the identity provider',

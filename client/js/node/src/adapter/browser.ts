@@ -1,7 +1,7 @@
 import { HoldfastError, SessionInvalidError } from "../errors.js";
 import type { Context, GetOptions } from "../options.js";
 import type { UserSession } from "../surface.js";
-import type { AnyData, CreateSession, Impersonate, LoginDetails, Patch, Session } from "../types.js";
+import type { AnyData, CreateSession, Impersonate, LoginDetails, Patch, ProviderTokens, Session } from "../types.js";
 import type { ConfiguredAttributes } from "./cookie.js";
 import type { CookieAttributes, Cookies } from "./cookies.js";
 import { signInOnce, wasReplaced, withSiteDefaults } from "./sign-in.js";
@@ -150,6 +150,14 @@ export class Browser<Data extends object = AnyData> {
     this.keepToken(token, session);
     this.keepIndex(mine.index);
     return session;
+  }
+
+  async setProviderTokens(tokens: ProviderTokens): Promise<void> {
+    await signedIn(this.session()).setProviderTokens(tokens);
+  }
+
+  async accessToken(): Promise<string> {
+    return signedIn(this.session()).accessToken();
   }
 
   /** Lets the staff member who uses this browser act for a user, until `signOut`. */

@@ -14,6 +14,7 @@ import type {
   LoginDetails,
   Patch,
   Session,
+  ProviderTokens,
   ShortToken,
   ShortTokenRequest,
 } from "../types.js";
@@ -118,6 +119,13 @@ export interface WebHoldfast<Data extends object = AnyData> {
    * @holdfast/node/tokens keeps and renews the token.
    */
   shortToken(request: Request | IncomingMessage, wanted: ShortTokenRequest): Promise<ShortToken>;
+  /** Stores the identity provider's tokens with the session, encrypted. They end with it. Needs feature level 6. */
+  setProviderTokens(request: Request | IncomingMessage, tokens: ProviderTokens): Promise<void>;
+  /**
+   * Returns a valid access token of the identity provider, which the cluster refreshes if necessary. The session is still valid
+   * after the errors with the codes `no_provider_tokens` and `provider_failed`.
+   */
+  accessToken(request: Request | IncomingMessage): Promise<string>;
   /**
    * Returns a middleware for Express that requires a login within `maxAge`, such as "15m", and if you name `levels`,
    * with one of these strengths. Otherwise the response has status 403 and the code "step_up_required".
@@ -166,6 +174,8 @@ export function createHoldfast<Data extends object = AnyData>(options: WebOption
     signOutDevice: (request, response, id) => of(request, response).signOutDevice(id),
     stepUp: (request, response, login) => of(request, response).stepUp(login),
     impersonate: (request, response, wanted) => of(request, response).impersonate(wanted),
+    setProviderTokens: (request, tokens) => of(request).setProviderTokens(tokens),
+    accessToken: (request) => of(request).accessToken(),
     shortToken: (request, wanted) => of(request).shortToken(wanted),
     requireFresh: (maxAge, ...levels) => require(recent(maxAge, levels)),
     requireLevel: (...levels) => require({ levels }),

@@ -11,6 +11,7 @@ import type {
   LoginDetails,
   Patch,
   Session,
+  ProviderTokens,
   ShortToken,
   ShortTokenRequest,
 } from "../types.js";
@@ -28,6 +29,8 @@ export interface Visit<Data extends object = AnyData> {
   stepUp(login: LoginDetails): Promise<Session<Data>>;
   impersonate(impersonation: Impersonate<Data>): Promise<Session<Data>>;
   shortToken(wanted: ShortTokenRequest): Promise<ShortToken>;
+  setProviderTokens(tokens: ProviderTokens): Promise<void>;
+  accessToken(): Promise<string>;
   /**
    * Returns the response with the session's cookies, and with headers that keep caches from giving it to other visitors.
    * It adds those even if the visit is unused, because a streamed part of the page or a subrequest may use the session.
@@ -80,6 +83,8 @@ export function visitOf<Data extends object>(
     signOutDevice: (id) => use((browser) => browser.signOutDevice(id)),
     stepUp: (login) => use((browser) => browser.stepUp(login)),
     impersonate: (wanted) => use((browser) => browser.impersonate(wanted)),
+    setProviderTokens: (tokens) => use((browser) => browser.setProviderTokens(tokens)),
+    accessToken: () => use((browser) => browser.accessToken()),
     shortToken: (wanted) => use((browser) => application.shortToken(browser, wanted)),
     finish(given) {
       isFinished = true;

@@ -1,4 +1,4 @@
-import type { CreateSession, EventType, Impersonator, Session, SessionAuth, SessionDevice } from "../types.js";
+import type { CreateSession, EventType, Impersonator, ProviderTokens, Session, SessionAuth, SessionDevice } from "../types.js";
 import type { Log } from "./log.js";
 import { mergePatch } from "./merge-patch.js";
 import { invalid, Refusal } from "./refusal.js";
@@ -34,7 +34,9 @@ interface Token {
 /** A session of the in-memory cluster. */
 export interface Kept extends Pick<Session, "id" | "user_id" | "tenant_id" | "data" | "version"> {
   /** What the login has chosen. */
-  choices: Pick<Session, "writable_keys" | "remember">;
+  choices: Pick<Session, "writable_keys" | "remember" | "app" | "email" | "groups">;
+  /** The identity provider's tokens, and when they were issued. */
+  provider?: ProviderTokens & { since: number };
   /** The tokens of the session, oldest first. */
   tokens: Token[];
   created: number;
@@ -125,6 +127,11 @@ export class Sessions {
       choices: {
         ...(body.writable_keys && { writable_keys: body.writable_keys.toSorted() }),
         ...(typeof body.remember === "boolean" && { remember: body.remember }),
+        ...((body.app || body.email || body.groups?.length) && {
+          app: body.app ?? null,
+          email: body.email ?? null,
+          groups: [...new Set(body.groups)].sort(),
+        }),
       },
       device: { ip: client.ip, user_agent: client.agent, name: client.agent, first_ip: client.ip, label: null },
     };

@@ -1,16 +1,16 @@
 import type { GenerateKeyPairResult } from "jose";
-import type { ShortToken, ShortTokenRequest } from "../types.js";
+import type { ProviderTokens, ShortToken, ShortTokenRequest } from "../types.js";
 import type { Call } from "./call.js";
-import { invalid } from "./refusal.js";
+import { forbidden, invalid, Refusal } from "./refusal.js";
 import type { Reply, Route, State } from "./route.js";
-import { duration } from "./sessions.js";
+import { duration, type Kept } from "./sessions.js";
 
 const keyId = "twin";
 
 /** Loads the package only when a test needs a short token, because it is optional. */
 const jose = (): Promise<typeof import("jose")> => import("jose");
 
-/** The routes for short tokens and their public keys. */
+/** The routes for short tokens, their public keys, and the identity provider's tokens. */
 export function tokenRoutes({ log, sessions }: State, protectedKeys: readonly string[]): Route[] {
   let made: Promise<GenerateKeyPairResult> | undefined;
   const keys = (): Promise<GenerateKeyPairResult> => (made ??= jose().then(({ generateKeyPair }) => generateKeyPair("ES256")));
@@ -56,7 +56,39 @@ export function tokenRoutes({ log, sessions }: State, protectedKeys: readonly st
     return { keys: [{ ...key, kid: keyId, alg: "ES256", use: "sig" }] };
   };
 
+  const backendSession = (call: Call): Kept => {
+    if (!call.service) {
+      throw forbidden("This call needs a service key.");
+    }
+    call.checkNotActing();
+    return call.session();
+  };
+
+  const setProviderTokens = (call: Call): Reply => {
+    const [kept, tokens] = [backendSession(call), call.json<ProviderTokens>()];
+    if (!tokens.access_token) {
+      throw invalid("access_token is missing");
+    }
+    kept.provider = { ...tokens, since: log.now };
+    return { status: 204 };
+  };
+
+  /** Calls no provider. It refreshes an expired token by making one up. */
+  const accessToken = (call: Call): Reply => {
+    const tokens = backendSession(call).provider;
+    const expired = !!tokens?.expires_in && log.now - tokens.since >= tokens.expires_in * 1000;
+    if (!tokens || (expired && !tokens.refresh_token)) {
+      throw new Refusal(409, "no_provider_tokens", "the session has no valid tokens of the identity provider");
+    }
+    if (expired) {
+      Object.assign(tokens, { access_token: crypto.randomUUID(), since: log.now });
+    }
+    return { body: { access_token: tokens.access_token } };
+  };
+
   return [
+    ["PUT", "/api/sessions/current/provider-tokens", setProviderTokens],
+    ["POST", "/api/sessions/current/access-token", accessToken],
     ["POST", "/api/tokens", issue],
     ["GET", "/.well-known/jwks.json", () => ({ body: publish() })],
   ];

@@ -1,6 +1,7 @@
-package console
+package sso
 
 import (
+	"bytes"
 	"crypto/aes"
 	"crypto/cipher"
 	"crypto/hkdf"
@@ -11,25 +12,20 @@ import (
 	"fmt"
 )
 
-// sealer encrypts values that browsers keep. Its key is derived from the cluster key, so every node can decrypt what another
+// Sealer encrypts values that browsers keep. Its key is derived from the cluster key, so every node can decrypt what another
 // one has encrypted, and nobody else can read or change it.
-type sealer struct {
-	clusterKeys func() [][]byte
-}
+// It returns the cluster's keys: the first one encrypts, and all of them decrypt.
+type Sealer func() [][]byte
 
-// Purposes of encrypted values. A value can only be decrypted for the purpose for which it was encrypted.
-const (
-	forLogin   = "login v1"
-	forCompany = "company login v1"
-)
-
-// seal returns the encrypted JSON of a value, as text for a cookie.
-func (s sealer) seal(purpose string, value any) (string, error) {
-	plain, err := json.Marshal(value)
-	if err != nil {
+// Seal returns the encrypted JSON of a value, as text for a cookie. It can only be decrypted for the same purpose.
+func (s Sealer) Seal(purpose string, value any) (string, error) {
+	var plain bytes.Buffer
+	encoder := json.NewEncoder(&plain)
+	encoder.SetEscapeHTML(false) // each & in a URL would take six bytes of the cookie
+	if err := encoder.Encode(value); err != nil {
 		return "", err
 	}
-	keys := s.clusterKeys()
+	keys := s()
 	if len(keys) == 0 {
 		return "", errors.New("this node has no cluster key yet")
 	}
@@ -37,17 +33,17 @@ func (s sealer) seal(purpose string, value any) (string, error) {
 	if err != nil {
 		return "", err
 	}
-	return base64.RawURLEncoding.EncodeToString(aead.Seal(nil, nil, plain, []byte(purpose))), nil
+	return base64.RawURLEncoding.EncodeToString(aead.Seal(nil, nil, plain.Bytes(), []byte(purpose))), nil
 }
 
-// open decrypts a value of seal. ok is false for any other text, and if the cluster key has been removed since. outdated reports
+// Open decrypts a value of Seal. ok is false for any other text, and if the cluster key has been removed since. outdated reports
 // whether there is a newer cluster key.
-func (s sealer) open(purpose, text string, into any) (outdated, ok bool) {
+func (s Sealer) Open(purpose, text string, into any) (outdated, ok bool) {
 	sealed, err := base64.RawURLEncoding.DecodeString(text)
 	if err != nil {
 		return false, false
 	}
-	for i, key := range s.clusterKeys() {
+	for i, key := range s() {
 		aead, err := cipherFrom(key)
 		if err != nil {
 			return false, false

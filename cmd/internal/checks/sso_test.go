@@ -22,12 +22,12 @@ func TestDoctorReachesTheProviderOfTheConsole(t *testing.T) {
 	defer provider.Close()
 	for issuer, want := range map[string]string{
 		"":                      "",
-		provider.URL + "/staff": "staff log in to the web console at " + provider.URL + "/authorize",
+		provider.URL + "/staff": "people log in to the web console at " + provider.URL + "/authorize",
 		provider.URL + "/other": "nobody can log in to the web console at " + provider.URL + "/other: ",
 	} {
 		checks := &localChecks{cfg: config.Config{ConsoleOIDCIssuer: issuer, ConsoleOIDCClientID: "console"}}
 		text := ""
-		for _, finding := range checks.consoleLogins(t.Context()) {
+		for _, finding := range checks.singleSignOn(t.Context()) {
 			text += finding.Text
 		}
 		if !strings.HasPrefix(text, want) || want == "" && text != "" {

@@ -1,0 +1,311 @@
+package api
+
+import (
+	"bytes"
+	"encoding/base64"
+	"fmt"
+	"maps"
+	"net/url"
+	"slices"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/golang-jwt/jwt/v5"
+
+	"github.com/holdfastdb/holdfast/api/auth"
+	"github.com/holdfastdb/holdfast/api/tokens"
+	"github.com/holdfastdb/holdfast/session"
+)
+
+func TestForwardAuth_OffUntilConfigured(t *testing.T) {
+	n := newNode(t, nil)
+	for _, line := range []string{"GET /auth/check?app=wiki", "GET /auth/login", "GET /auth/callback", "GET /auth/logout", "POST /auth/logout"} {
+		method, path, _ := strings.Cut(line, " ")
+		n.do(method, path, "").wantCode(404, "not_found").has("--auth-apps")
+	}
+}
+
+func TestCheck_DescribesTheUser(t *testing.T) {
+	s := newSite(t, nil)
+	groups := []string{"staff", "a,b", "admins"}
+	for i := range 500 {
+		groups = append(groups, fmt.Sprint("/departments/engineering/team-", i))
+	}
+	s.provider.Users["ada"]["groups"], s.provider.Users["ada"]["org"] = groups, "acme"
+	b := s.browser()
+	login := b.check("app=wiki", navigation...).want(302).header.Get("Location")
+	b.logIn("ada", login).want(303).wantHeader("Location", wikiURL+"/page?a=1")
+
+	got := b.check("app=wiki&groups=x,a%2Cb&tenant=acme", "Authorization: Bearer the application's own", "Holdfast-Touch: no").want(200)
+	got.wantHeader("X-Auth-Request-User", "ada").wantHeader("X-Auth-Request-Email", "ada@example.com").wantHeader("X-Auth-Request-Tenant", "acme")
+	got.wantHeader("X-Auth-Request-Groups", "a%2Cb,admins,staff").wantHeader("Cookie", "theme=dark")
+	same(t, []string{""}, got.header["X-Auth-Request-Access-Token"])
+	if got.header["Set-Cookie"] != nil || !s.sessions.touched || len(b.cookies) != 1 {
+		t.Errorf("the check has set %q, or was no activity; the browser has %v", got.header["Set-Cookie"], b.cookies)
+	}
+	var claims tokens.Claims
+	if _, _, err := jwt.NewParser().ParseUnverified(strings.TrimPrefix(got.header.Get("Authorization"), "Bearer "), &claims); err != nil {
+		t.Fatal(err)
+	}
+	same(t, "wiki wiki ada ada@example.com [a,b admins staff]", fmt.Sprintf("%s %s %s %s %v", claims.App, claims.Audience, claims.Subject, claims.Email, claims.Groups))
+	b.check("app=wiki").wantHeader("Authorization", got.header.Get("Authorization"))
+	s.wait(3 * time.Minute)
+	if b.check("app=wiki").header.Get("Authorization") == got.header.Get("Authorization") {
+		t.Error("a JWT that expires soon was handed out again")
+	}
+	s.do("GET", "/api/sessions/current/", "", token(b.token())).wantMember("session.app", "wiki").wantMember("session.auth.subject", "ada")
+	s.do("POST", "/api/tokens/", `{"audience":"wiki"}`, token(b.token())).wantCode(403, "forbidden")
+	other := s.do("POST", "/api/tokens/", `{"audience":"shop"}`, token(b.token())).text("token")
+	if payload := must(base64.RawURLEncoding.DecodeString(strings.Split(other, ".")[1])); bytes.Contains(payload, []byte(`"app"`)) {
+		t.Errorf("any session can get %s", payload)
+	}
+}
+
+func TestCheck_WhoPasses(t *testing.T) {
+	s := newSite(t, nil)
+	tenantKey := must(auth.AddKey(s.keysFile, auth.Key{Name: "acme", Role: auth.RoleService, Tenant: "acme", Created: time.Now()}))
+	if err := s.server.cfg.Keys.Reload(); err != nil {
+		t.Fatal(err)
+	}
+	recent := `"auth":{"acr":"mfa","time":"` + s.now().Add(-time.Minute).Format(time.RFC3339) + `"}`
+	for i, test := range []struct {
+		key, session, query string
+		status              int
+	}{
+		{s.service, `"app":"wiki"`, "", 200},
+		{s.service, `"app":"blog"`, "", 401},
+		{s.service, `"data":{"app":"wiki"}`, "", 401},
+		{s.service, `"app":"wiki","user_id":null`, "", 401},
+		{s.service, `"app":"wiki","user_id":"admin "`, "", 403},
+		{s.service, `"app":"wiki","groups":["admins"]`, "&groups=admins,owners", 200},
+		{s.service, `"app":"wiki","groups":["admins2"],"data":{"groups":["admins"]}`, "&groups=admins", 403},
+		{s.service, `"app":"wiki","tenant_id":"acme"`, "&tenant=globex", 403},
+		{s.service, `"app":"wiki"`, "&tenant=*", 403},
+		{tenantKey, `"app":"wiki"`, "", 403},
+		{tenantKey, `"app":"wiki"`, "&tenant=globex", 403},
+		{tenantKey, `"app":"wiki"`, "&tenant=acme", 200},
+		{s.service, `"app":"wiki",` + recent, "&acr=hwk,mfa&max_age=2m", 200},
+		{s.service, `"app":"wiki",` + recent, "&max_age=30", 401},
+		{s.service, `"app":"wiki",` + recent, "&acr=hwk", 401},
+		{s.service, `"app":"wiki"`, "&max_age=30d", 401},
+	} {
+		if !strings.Contains(test.session, "user_id") {
+			test.session += fmt.Sprintf(`,"user_id":"u%d"`, i)
+		}
+		if got := s.backendSession(test.key, "{"+test.session+"}").check("app=wiki" + test.query); got.status != test.status {
+			t.Errorf("%s with %q: %d %s", test.session, test.query, got.status, got.body)
+		}
+	}
+	b := s.backendSession(s.service, `{"user_id":"ada","app":"wiki"}`)
+	s.browser().check("app=wiki", token(b.token())).want(401) // only the cookie counts
+}
+
+func TestCheck_RejectsAMistakenProxy(t *testing.T) {
+	s := newSite(t, nil)
+	b := s.loggedIn("ada")
+	for _, query := range []string{"", "groups=staff", "app=wiki&group=admins", "app=wiki&groups=", "app=wiki&groups=a&groups=b", "app=wiki&max_age=0", "app=blog", "app=shop"} {
+		b.check(query).wantCode(400, "invalid_request")
+	}
+	b.send("GET", "/auth/check?app=wiki").wantCode(400, "invalid_request").has("X-Forwarded-Method")
+	b.check("app=wiki", "Holdfast-Key: hfk_unknown").wantCode(403, "forbidden")
+	same(t, 1, strings.Count(s.log.String(), "correct the proxy's configuration"))
+	newSite(t, func(cfg *Config) { cfg.TrustedProxies = nil }).browser().check("app=wiki").wantCode(403, "forbidden").has("--trusted-proxies")
+}
+
+func TestCheck_JudgesTheVisitorsRequest(t *testing.T) {
+	s := newSite(t, nil)
+	in, out := s.loggedIn("ada"), s.browser()
+	for _, test := range []struct {
+		method, headers string
+		in, out         int
+	}{
+		{"GET", "Accept: text/html", 200, 302},
+		{"GET", "Sec-Fetch-Mode: navigate|Sec-Fetch-Dest: document|Sec-Fetch-Site: cross-site", 200, 302},
+		{"GET", "Sec-Fetch-Mode: navigate|Sec-Fetch-Dest: iframe", 200, 401},
+		{"GET", "Sec-Fetch-Mode: navigate|Sec-Fetch-Dest: document|Sec-Purpose: prefetch", 200, 401},
+		{"GET", "Accept: text/html|Sec-Fetch-Mode: cors", 200, 401},
+		{"GET", "Accept: image/png", 200, 401},
+		{"POST", "Accept: text/html|Sec-Fetch-Site: same-origin", 200, 401},
+		{"POST", "Sec-Fetch-Site: same-site", 403, 403},
+		{"DELETE", "Origin: https://blog.example", 403, 403},
+		{"GET", "Sec-WebSocket-Key: x|Origin: https://blog.example", 403, 403},
+		{"GET", "Sec-WebSocket-Key: x|Origin: " + wikiURL, 200, 401},
+		{"GET", "X-Auth-Request-User: root", 200, 401},
+		{"GET", "x-auth_request.user: root", 403, 403},
+	} {
+		headers := append(strings.Split(test.headers, "|"), "X-Forwarded-Uri: /", "X-Forwarded-Method: "+test.method)
+		if a, b := in.send("GET", "/auth/check?app=wiki", headers...), out.send("GET", "/auth/check?app=wiki", headers...); a.status != test.in || b.status != test.out {
+			t.Errorf("%s with %s: %d and %d, want %d and %d", test.method, test.headers, a.status, b.status, test.in, test.out)
+		}
+	}
+	out.check("app=wiki&redirect=false", navigation...).want(401).wantHeader("Location", wikiURL+"/auth/login?rd=%2Fpage%3Fa%3D1")
+
+	s.sessions.mu.Lock()
+	s.sessions.fail = session.ErrStaleNode
+	s.sessions.mu.Unlock()
+	if got := in.check("app=wiki", navigation...).want(503).has("haven&#39;t been logged out"); got.header["Location"] != nil {
+		t.Error("an outage leads to the login")
+	}
+	in.send("POST", "/auth/logout").want(503)
+	if in.token() == "" {
+		t.Error("a logout that failed has deleted the cookie")
+	}
+}
+
+func TestLogin_WhoMayEnter(t *testing.T) {
+	s := newSite(t, nil)
+	for name, test := range map[string]struct {
+		claims jwt.MapClaims
+		status int
+	}{
+		"listed domain":        {jwt.MapClaims{"email": "x@Partner.example", "email_verified": true}, 303},
+		"verified by Entra":    {jwt.MapClaims{"email": "x@partner.example", "xms_edov": true}, 303},
+		"unverified":           {jwt.MapClaims{"email": "x@partner.example"}, 403},
+		"subdomain":            {jwt.MapClaims{"email": "x@evil.partner.example", "email_verified": true}, 403},
+		"domain as local part": {jwt.MapClaims{"email": "x@partner.example@evil.example", "email_verified": true}, 403},
+		"domain as group":      {jwt.MapClaims{"groups": []string{"@partner.example", "*"}}, 403},
+		"group only passed on": {jwt.MapClaims{"groups": []string{"admins", "<script>"}}, 403},
+	} {
+		user := strings.ReplaceAll(name, " ", "-")
+		s.provider.Users[user] = test.claims
+		b := s.browser()
+		if got := b.logIn(user, "/auth/login"); got.status != test.status || (b.token() != "") != (test.status == 303) || strings.Contains(got.body, "<script>") {
+			t.Errorf("%s: %d %s", name, got.status, got.body)
+		}
+	}
+	s.browser().logIn("eve", "/auth/login").has("--auth-allow").has("Use another account")
+
+	b := s.loggedIn("bob")
+	s.server.cfg.ForwardAuth.Allow = []string{"ada@example.com"} // as after a restart with other flags
+	b.check("app=wiki").want(401)
+
+	idToken := s.provider.Sign(jwt.MapClaims{"sub": "eve", "aud": "wiki"})
+	s.do("POST", "/api/sessions/create/", "", bearer(idToken)).wantCode(401, "login_invalid")
+	n := newNode(t, nil)
+	n.do("POST", "/api/sessions/create/", `{"app":"wiki"}`, bearer(n.jwt("eve", nil))).wantCode(403, "forbidden")
+	for _, body := range []string{`{"app":"My Wiki"}`, `{"groups":[" admins"]}`, `{"email":"a\nb"}`, `{"groups":["` + strings.Repeat("x", 4097) + `"]}`} {
+		n.do("POST", "/api/sessions/create/", body, bearer(n.service)).wantCode(400, "invalid_request")
+	}
+}
+
+func TestLogin_ReturnsOnlyToConfiguredHosts(t *testing.T) {
+	b := newSite(t, nil).browser()
+	long := "/d?" + strings.Repeat("a=1&", 500)
+	for wanted, to := range map[string]string{
+		"https://blog.example/a": "https://blog.example/a", "//evil.example": wikiURL + "//evil.example", long: wikiURL + long, long + long: wikiURL + "/",
+		"https://evil.example/": wikiURL + "/", wikiURL + ".evil.example/": wikiURL + "/", wikiURL + "@evil.example/": wikiURL + "/", "javascript:alert(1)": wikiURL + "/",
+	} {
+		delete(b.cookies, "__Host-holdfast")
+		begun := b.send("GET", "/auth/login?rd="+url.QueryEscape(wanted))
+		if cookie := begun.header.Get("Set-Cookie"); len(cookie) > 4096 {
+			t.Errorf("browsers ignore a cookie of %d bytes", len(cookie))
+		}
+		callback, _ := b.atProvider(begun, "ada")
+		b.send("GET", callback).wantHeader("Location", to)
+		b.send("POST", "/auth/logout")
+	}
+	b.do("GET", "/auth/login", "", "X-Forwarded-Host: evil.example").wantCode(421, "misdirected_request")
+}
+
+func TestLogin_SeveralTabsShareOneSession(t *testing.T) {
+	s := newSite(t, nil)
+	b := s.browser()
+	var callbacks []string
+	for i := range 8 {
+		callback, _ := b.atProvider(b.send("GET", fmt.Sprint("/auth/login?rd=/tab", i)), "ada")
+		callbacks = append(callbacks, callback)
+	}
+	s.browser().send("GET", callbacks[0]).want(400).has("another browser")
+	s.wait(time.Second)
+	for i, callback := range slices.Backward(callbacks) {
+		b.send("GET", callback).wantHeader("Location", fmt.Sprint(wikiURL, "/tab", i))
+	}
+	b.send("GET", callbacks[0]).wantHeader("Location", wikiURL+"/") // the back button
+	if created := s.do("GET", "/api/stats/", "", bearer(s.service)).body; len(b.cookies) != 1 || !strings.Contains(created, `"created":1,`) {
+		t.Errorf("cookies %v, stats %s", b.cookies, created)
+	}
+}
+
+func TestLogin_StaysEndedAfterALogout(t *testing.T) {
+	for name, logOut := range map[string]func(*browser){
+		"everywhere": func(b *browser) { b.do("POST", "/api/sessions/invalidate-all/", "", token(b.token())).want(200) },
+		"revoke-all": func(b *browser) { b.do("POST", "/cluster/sessions/revoke-all/", "", bearer(b.operator)).want(200) },
+		"back channel": func(b *browser) {
+			events := map[string]any{"http://schemas.openid.net/event/backchannel-logout": map[string]any{}}
+			form := "logout_token=" + b.site.provider.Sign(jwt.MapClaims{"sub": "ada", "aud": "wiki", "jti": "1", "events": events})
+			b.do("POST", "/api/backchannel-logout/", form, "Content-Type: application/x-www-form-urlencoded").want(200)
+		},
+	} {
+		s := newSite(t, nil)
+		b := s.loggedIn("ada")
+		s.wait(2 * time.Second)
+		logOut(b)
+		s.wait(2 * time.Second)
+		b.check("app=wiki").want(401)
+		callback, askedFirst := b.atProvider(b.send("GET", "/auth/login"), "ada")
+		again := b.send("GET", callback)
+		b.check("app=wiki").want(401)
+		callback, asked := b.atProvider(again, "ada")
+		b.send("GET", callback).want(303)
+		if b.check("app=wiki").want(200); askedFirst || !asked || !strings.Contains(again.header.Get("Location"), "max_age=0") {
+			t.Errorf("%s: the provider has asked for a password: %t, then %t", name, askedFirst, asked)
+		}
+	}
+}
+
+func TestLogin_MeetsRequirementsOrStops(t *testing.T) {
+	s := newSite(t, nil)
+	b := s.loggedIn("ada")
+	s.wait(10 * time.Minute)
+	for _, query := range []string{"app=wiki&max_age=5m", "app=wiki&acr=mfa"} {
+		b.logIn("ada", b.check(query, navigation...).want(302).header.Get("Location")).want(303)
+		b.check(query).want(200)
+		s.wait(time.Second)
+	}
+	b.logIn("ada", b.check("app=wiki&acr=hwk", navigation...).header.Get("Location")).want(403).has("stronger login")
+	b.check("app=wiki").want(200)
+
+	s.provider.Users["bob"]["auth_time"] = nil // as Google
+	b = s.browser()
+	callback, _ := b.atProvider(b.logIn("bob", "/auth/login?max_age=300"), "bob")
+	b.send("GET", callback).want(403).has("auth_time")
+}
+
+func TestLogin_StrictCookieNeedsAPageInBetween(t *testing.T) {
+	s := newSite(t, func(cfg *Config) { cfg.Cookie.SameSite = "strict" })
+	s.browser().logIn("ada", "/auth/login?rd=/a").want(200).wantHeader("Refresh", "0; url="+wikiURL+"/a")
+}
+
+func TestLogout_NeedsTheUsersIntent(t *testing.T) {
+	s := newSite(t, nil)
+	b := s.loggedIn("ada")
+	copied := s.browser()
+	maps.Copy(copied.cookies, b.cookies)
+	b.send("GET", "/auth/logout", append(navigation, "Sec-Fetch-Site: cross-site")...).want(200).has("<button>")
+	b.send("GET", "/auth/logout", "Sec-Fetch-Mode: no-cors", "Sec-Fetch-Site: same-origin").want(200).has("<button>")
+	b.send("POST", "/auth/logout", "Sec-Fetch-Site: cross-site").want(403)
+	b.check("app=wiki").want(200)
+	b.send("GET", "/auth/logout", append(navigation, "Sec-Fetch-Site: same-origin")...).want(200).has("You are logged out")
+	copied.check("app=wiki").want(401)
+	b.send("POST", "/auth/logout").want(200)
+	same(t, "", b.token())
+
+	b = newSite(t, func(cfg *Config) { cfg.ForwardAuth.LogoutAtProvider = true }).loggedIn("ada")
+	to := must(url.Parse(b.send("POST", "/auth/logout").want(303).header.Get("Location")))
+	if query := to.Query(); to.Path != "/logout" || query.Get("post_logout_redirect_uri") != wikiURL+"/auth/logout" || !strings.HasPrefix(query.Get("id_token_hint"), "ey") {
+		t.Errorf("the logout leads to %s", to)
+	}
+}
+
+func TestParseApps_RejectsWhatCannotWork(t *testing.T) {
+	same(t, []App{{"wiki", "https://wiki.example"}, {"wiki", "https://wiki.example:8443"}}, must(ParseApps([]string{"wiki=https://Wiki.example:443/", "wiki=https://wiki.example:8443"}, false, Cookie{})))
+	for apps, says := range map[string]string{
+		"https://wiki.example": "NAME=URL", "wiki=wiki.example": "NAME=URL", "wiki=https://wiki.example/docs": "without a user, a path", "wiki=http://wiki.example": "use https",
+		"a=https://x.example b=https://x.example:8443": "share its cookie",
+	} {
+		if _, err := ParseApps(strings.Fields(apps), false, Cookie{}); err == nil || !strings.Contains(err.Error(), says) {
+			t.Errorf("%s: %v", apps, err)
+		}
+	}
+}

@@ -1,0 +1,244 @@
+package api
+
+import (
+	"cmp"
+	"errors"
+	"net/http"
+	"net/url"
+	"strconv"
+	"strings"
+	"unicode"
+
+	"github.com/holdfastdb/holdfast/api/auth"
+	"github.com/holdfastdb/holdfast/session"
+)
+
+// The headers with which a check describes the user. Except for the tenant, they have the names that oauth2-proxy uses.
+const (
+	identityPrefix    = "X-Auth-Request-"
+	headerUser        = identityPrefix + "User"
+	headerEmail       = identityPrefix + "Email"
+	headerGroups      = identityPrefix + "Groups"
+	headerTenant      = identityPrefix + "Tenant"
+	headerAccessToken = identityPrefix + "Access-Token"
+
+	// headerProxyKey has the proxy's service key. Authorization can't, because it belongs to the visitor.
+	headerProxyKey = "Holdfast-Key"
+)
+
+var errNoForwardAuth = session.ErrNotFound.With("forward authentication is off: start the nodes with --auth-apps")
+
+// check serves GET /auth/check, with which a proxy asks whether to pass a request on. It never sets a cookie, which proxies would drop.
+func (s *Server) check(c *call) error {
+	if len(s.cfg.ForwardAuth.Apps) == 0 {
+		return errNoForwardAuth
+	}
+	request, err := s.readCheck(c)
+	if err != nil {
+		if s.notes.allow("check", c.started) { // nginx shows nobody the response
+			s.log.Warn("a forward authentication check failed: correct the proxy's configuration", "reason", err, "request_id", c.requestID)
+		}
+		return err
+	}
+	if err := cmp.Or(rejectForgedIdentity(c.r.Header), s.rejectCrossSite(c, &request)); err != nil {
+		return err
+	}
+	who, err := c.cookieCaller()
+	if err != nil {
+		return err
+	}
+	view, err := s.cookieSession(c, &who, true)
+	if err != nil {
+		return err
+	}
+	if view == nil || !s.opens(&view.Session, request.app.Name) {
+		return s.demandLogin(c, &request)
+	}
+	if err := request.need.forbids(&view.Session); err != nil {
+		return err
+	}
+	if !request.need.hasLevel(&view.Session.Auth) || !request.need.isRecent(&view.Session.Auth, view.Now) {
+		return s.demandLogin(c, &request)
+	}
+	access, err := s.checkedAccessToken(c, &who, &request, &view.Session)
+	switch {
+	case errors.Is(err, session.ErrSessionInvalid), errors.Is(err, session.ErrNoTokens):
+		return s.demandLogin(c, &request)
+	case err != nil:
+		return err
+	}
+	return s.admitUser(c, view, access)
+}
+
+// checkRequest is the visitor's request, as the proxy describes it, and what the proxy requires.
+type checkRequest struct {
+	app               App
+	need              requirements
+	method, host, uri string
+	key               *auth.Key // the proxy's; nil unless it asks for the provider's access token
+}
+
+// readCheck reads what the proxy has added to the visitor's headers.
+func (s *Server) readCheck(c *call) (r checkRequest, err error) {
+	if !s.proxies.trustsPeer(c.r) {
+		return r, session.ErrForbidden.With("only proxies may call the check: add %s to --trusted-proxies", s.proxies.clientIP(c.r))
+	}
+	if r.need, err = parseRequirements(c.r.URL.RawQuery); err != nil {
+		return r, err
+	}
+	r.method, r.host, r.uri = c.r.Header.Get("X-Forwarded-Method"), c.forwardedHost(), c.r.Header.Get("X-Forwarded-Uri")
+	if len(c.r.Header["X-Forwarded-Method"]) != 1 || r.method == "" || r.uri == "" {
+		return r, session.ErrInvalidRequest.With("the proxy must set the headers X-Forwarded-Method and X-Forwarded-Uri")
+	}
+	var known bool
+	if r.app, known = s.cfg.ForwardAuth.appAt(r.host); !known {
+		r.app, _ = s.cfg.ForwardAuth.app(r.need.app)
+	}
+	if r.app.Name != r.need.app {
+		return r, session.ErrInvalidRequest.With("--auth-apps has no application %q at the host %s", truncate(r.need.app), truncate(r.host))
+	}
+	text, there, err := c.header(headerProxyKey)
+	if err != nil || !there {
+		return r, err
+	}
+	key, ok := c.findKey("Bearer", text)
+	switch {
+	case ok && !c.support:
+		r.key = &key
+	case s.cfg.Keys != nil && s.cfg.Keys.Outdated():
+		err = auth.ErrOutdated
+	default: // not 401, which proxies take for a missing login
+		err = session.ErrForbidden.With("the header %s has no valid service key", headerProxyKey)
+	}
+	return r, err
+}
+
+// rejectForgedIdentity rejects a visitor's header that an application could mistake for one of ours. Proxies replace the exact names,
+// but CGI, PHP, and WSGI read X_Auth_Request_User as the same header. An application that comes from oauth2-proxy may also trust
+// names that we don't send.
+func rejectForgedIdentity(h http.Header) error {
+	for name := range h {
+		switch name {
+		case headerUser, headerEmail, headerGroups, headerTenant, headerAccessToken:
+			continue
+		}
+		if len(name) <= len(identityPrefix) || name[0] != 'X' {
+			continue
+		}
+		dashed := strings.Map(func(r rune) rune {
+			if unicode.IsLetter(r) {
+				return r
+			}
+			return '-'
+		}, name[:len(identityPrefix)])
+		if strings.EqualFold(dashed, identityPrefix) {
+			return session.ErrForbidden.With("Only the proxy may set the header %s.", truncate(name))
+		}
+	}
+	return nil
+}
+
+// rejectCrossSite rejects a write that a page of another origin has sent. A WebSocket counts as one, because any page can open it
+// with the user's cookies.
+func (s *Server) rejectCrossSite(c *call, r *checkRequest) error {
+	visitor := http.Request{Method: strings.ToUpper(r.method), Host: r.host, Header: c.r.Header, URL: c.r.URL}
+	if c.r.Header["Sec-Websocket-Key"] != nil || c.r.Header["Sec-Websocket-Version"] != nil {
+		visitor.Method = http.MethodPost
+	}
+	if c.r.Header.Get("Origin") != r.app.Origin && s.origins.Check(&visitor) != nil {
+		return session.ErrCrossOrigin.With("A page of another site sent this request. To allow that, an operator can add the site to --trusted-origins.")
+	}
+	return nil
+}
+
+// opens reports whether a session is a login to the application. People whom the operator has removed from Allow lose theirs at once.
+func (s *Server) opens(of *session.Session, app string) bool {
+	return of.UserID != "" && of.Profile.App == app && (!s.isOwnLogin(of) || s.cfg.ForwardAuth.allows(&of.Profile))
+}
+
+// isOwnLogin reports whether a session with an application comes from /auth/callback, and not from a backend.
+func (s *Server) isOwnLogin(of *session.Session) bool {
+	if s.cfg.ForwardAuth.Login == nil || of.Auth.Method != session.MethodJWT {
+		return false
+	}
+	issuer, _ := s.cfg.ForwardAuth.Login.Client()
+	return of.Auth.Issuer == issuer
+}
+
+// checkedAccessToken returns the provider's access token if the proxy has sent a key. A session without one still passes, unless a
+// silent trip to the provider can get it new tokens.
+func (s *Server) checkedAccessToken(c *call, who *caller, r *checkRequest, of *session.Session) (string, error) {
+	if r.key == nil || of.Impersonated() || !session.KeyAccess(r.key.Tenant).Reaches(of) {
+		return "", nil
+	}
+	proxy := caller{credential: credentialKey, key: *r.key, token: who.token, hasToken: true, validToken: true}
+	tokens, _, err := s.sessions.AccessToken(c.ctx, c.actor(&proxy), session.Consistency{})
+	if errors.Is(err, session.ErrNoTokens) && !(s.isOwnLogin(of) && isNavigation(c.r.Header, r.method)) {
+		err = nil
+	}
+	return tokens.Access, err
+}
+
+// demandLogin sends a navigation to the login, and responds to anything else with 401. Each redirect would leave a cookie.
+func (s *Server) demandLogin(c *call, r *checkRequest) error {
+	if s.cfg.ForwardAuth.Login == nil || !isNavigation(c.r.Header, r.method) {
+		return session.ErrSessionInvalid
+	}
+	query := url.Values{}
+	if len(r.uri) <= maxReturnBytes {
+		query.Set("rd", r.uri)
+	}
+	if r.need.levels != nil {
+		query.Set("acr", strings.Join(r.need.levels, " "))
+	}
+	if r.need.maxAge != 0 {
+		query.Set("max_age", strconv.FormatInt(wholeSeconds(r.need.maxAge), 10))
+	}
+	c.set(headerLocation, r.app.Origin+"/auth/login?"+query.Encode())
+	if r.need.noRedirect {
+		return session.ErrSessionInvalid
+	}
+	return c.send(http.StatusFound, nil)
+}
+
+// admitUser responds with the headers for the application. It sends each even if it's empty, so that it replaces the visitor's copy.
+func (s *Server) admitUser(c *call, view *session.View, accessToken string) error {
+	of := &view.Session
+	for _, value := range [...]string{of.UserID, of.TenantID, of.Profile.Email} {
+		if strings.TrimSpace(value) != value { // in a header, the user "ada " would become "ada"
+			return session.ErrForbidden.With("Your user ID, tenant, or email address begins or ends with a space, so it can't be passed on.")
+		}
+	}
+	jwt, err := s.cfg.Tokens.ForApp(c.ctx, of, view.Now)
+	if err != nil {
+		return err
+	}
+	groups := make([]string, len(of.Profile.Groups))
+	for i, group := range of.Profile.Groups {
+		groups[i] = strings.ReplaceAll(group, ",", "%2C")
+	}
+	values := []string{of.UserID, of.Profile.Email, strings.Join(groups, ","), of.TenantID, accessToken, "Bearer " + jwt, s.otherCookies(c.r.Header[headerCookie])}
+	h := c.w.Header()
+	for i, name := range [...]string{headerUser, headerEmail, headerGroups, headerTenant, headerAccessToken, headerAuth, headerCookie} {
+		h[name] = values[i : i+1 : i+1]
+	}
+	c.index, c.scripted = view.Index, true
+	return c.send(http.StatusOK, nil)
+}
+
+// otherCookies returns the header Cookie without Holdfast's own cookies. With the token, an application could act as the user.
+func (s *Server) otherCookies(lines []string) string {
+	var kept []string
+	for _, line := range lines {
+		for pair := range strings.SplitSeq(line, ";") {
+			pair = strings.Trim(pair, " \t")
+			name, _, _ := strings.Cut(pair, "=")
+			ours := name == s.cookies.token || name == s.cookies.index || name == s.cookies.formerToken && name != "" ||
+				s.cfg.ForwardAuth.Login != nil && s.cfg.ForwardAuth.Login.IsCookie(name)
+			if !ours && pair != "" {
+				kept = append(kept, pair)
+			}
+		}
+	}
+	return strings.Join(kept, "; ")
+}

@@ -1,0 +1,280 @@
+package api
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"net/http"
+	"net/url"
+	"strings"
+	"time"
+	"unicode"
+
+	"github.com/holdfastdb/holdfast/api/auth"
+	"github.com/holdfastdb/holdfast/api/sso"
+	"github.com/holdfastdb/holdfast/session"
+)
+
+const (
+	// maxReturnBytes limits the URL to which a login returns, and maxLevelsBytes the levels that it asks for. Both go into a cookie.
+	maxReturnBytes = 2 << 10
+	maxLevelsBytes = 256
+
+	callbackPath = "/auth/callback"
+	logoutPath   = "/auth/logout"
+)
+
+// browserAt returns the application on whose host a browser has opened one of the pages under /auth/, and identifies the browser.
+func (s *Server) browserAt(c *call, needsLogin bool) (App, caller, error) {
+	f := &s.cfg.ForwardAuth
+	app, ok := f.appAt(c.forwardedHost())
+	switch {
+	case len(f.Apps) == 0:
+		return app, caller{}, errNoForwardAuth
+	case needsLogin && f.Login == nil:
+		return app, caller{}, session.ErrNotFound.With("The login is off: an operator must start the nodes with --auth-oidc-issuer.")
+	case !ok:
+		return app, caller{}, session.ErrMisdirectedRequest.With("--auth-apps has no application at %s. If that isn't the host in your address bar, the proxy must pass the header Host on.", truncate(c.forwardedHost()))
+	}
+	who, err := c.cookieCaller()
+	return app, who, err
+}
+
+// beginLogin serves GET /auth/login: it sends the browser to the provider.
+func (s *Server) beginLogin(c *call) error {
+	app, _, err := s.browserAt(c, true)
+	if err != nil {
+		return err
+	}
+	query := c.r.URL.Query()
+	begun := &sso.Attempt{Next: s.returnURL(app, query.Get("rd")), Choose: query.Has("choose"), Levels: strings.Fields(query.Get("acr"))}
+	if len(query.Get("acr")) > maxLevelsBytes {
+		return session.ErrInvalidRequest.With("the parameter acr is longer than %d bytes", maxLevelsBytes)
+	}
+	if query.Has("max_age") {
+		if begun.MaxAge, err = parseMaxAge(query.Get("max_age")); err != nil {
+			return session.ErrInvalidRequest.With("the parameter max_age %v", err)
+		}
+	}
+	return s.sendToProvider(c, app, begun)
+}
+
+func (s *Server) sendToProvider(c *call, app App, begun *sso.Attempt) error {
+	return s.showFailure(c, begun, s.cfg.ForwardAuth.Login.Begin(c, c.r, app.Origin+callbackPath, begun))
+}
+
+// returnURL returns where the browser goes after the login. Anybody can put the parameter into a link, so it must be a path, or a
+// URL of a configured application.
+func (s *Server) returnURL(app App, wanted string) string {
+	if strings.HasPrefix(wanted, "/") {
+		wanted = app.Origin + wanted
+	}
+	for _, known := range s.cfg.ForwardAuth.Apps {
+		path, ok := strings.CutPrefix(wanted, known.Origin)
+		if ok && len(path) <= maxReturnBytes && (path == "" || path[0] == '/') && !strings.HasPrefix(path, logoutPath) && !strings.ContainsFunc(path, unicode.IsControl) {
+			return wanted
+		}
+	}
+	return app.Origin + "/"
+}
+
+// finishLogin serves GET /auth/callback, to which the provider sends the browser back.
+func (s *Server) finishLogin(c *call) error {
+	app, who, err := s.browserAt(c, true)
+	if err != nil {
+		return err
+	}
+	present, err := s.cookieSession(c, &who, false)
+	if err != nil {
+		return err
+	}
+	loggedIn := present != nil && s.opens(&present.Session, app.Name)
+	begun := s.cfg.ForwardAuth.Login.Take(c, c.r)
+	switch {
+	case begun == nil && loggedIn: // a reload, or the back button
+		return s.enter(c, app.Origin+"/")
+	case begun == nil:
+		return s.showFailure(c, &sso.Attempt{}, &sso.Failure{
+			Status: http.StatusBadRequest, Problem: "This login can't be completed.",
+			Remedy: "It was completed before, is more than an hour old, or began in another browser. If logging in again fails too, allow cookies for this site.",
+		})
+	case loggedIn && !begun.Choose && present.Session.CreatedAt.Std().After(begun.Began()) && unmet(begun, &present.Session.Auth, present.Now) == nil:
+		return s.enter(c, begun.Next) // another tab was faster, and a new session would end that tab's
+	}
+	if next := begun.Retry(c.r.URL.Query()); next != nil {
+		return s.sendToProvider(c, app, next)
+	}
+	if err := takeFromLimit(c, s.limits.creates, limitLogins); err != nil {
+		return err
+	}
+	err = s.logIn(c, app, &who, begun)
+	switch {
+	case err == nil:
+		return s.enter(c, begun.Next)
+	case !begun.Fresh && (errors.Is(err, session.ErrLoginInvalid) || err == error(errLoginTooOld)):
+		// The provider has logged the user in silently, from a login that is too old or that the user has ended here.
+		begun.Fresh = true
+		return s.sendToProvider(c, app, begun)
+	}
+	return s.showFailure(c, begun, err)
+}
+
+var (
+	errLoginTooOld = &sso.Failure{
+		Status: http.StatusForbidden, Problem: "This page needs a recent login, and your identity provider didn't confirm one.",
+		Remedy: "Log out at the provider, and try again. If it keeps failing, the provider doesn't send the claim auth_time.",
+	}
+	errLoginTooWeak = &sso.Failure{
+		Status: http.StatusForbidden, Problem: "This page needs a stronger login, such as one with a second factor.",
+		Remedy: "Set one up at your identity provider, and try again.",
+	}
+)
+
+// unmet returns an error if the check would send the browser back to the login.
+func unmet(begun *sso.Attempt, login *session.Auth, now session.Time) error {
+	need := requirements{maxAge: begun.MaxAge}
+	if len(begun.Levels) > 0 {
+		need.levels = begun.Levels
+	}
+	switch {
+	case !need.hasLevel(login):
+		return errLoginTooWeak
+	case !need.isRecent(login, now):
+		return errLoginTooOld
+	}
+	return nil
+}
+
+// logIn creates a session for the person whom the provider has sent back, and sets its cookie.
+func (s *Server) logIn(c *call, app App, who *caller, begun *sso.Attempt) error {
+	f := &s.cfg.ForwardAuth
+	person, err := f.Login.Finish(c.r, app.Origin+callbackPath, begun)
+	if err != nil {
+		return err
+	}
+	if who.login, err = f.Login.Login(person.Identity); err != nil {
+		return err
+	}
+	if !who.login.HasAuthTime {
+		who.login.AuthTime = time.Time{} // the token's own time says nothing, because the provider may have asked for no password
+	}
+	who.credential, c.login = credentialLogin, &who.login
+	request := session.Create{
+		Actor: c.actor(who), UserID: who.login.UserID, TenantID: who.login.TenantID, Auth: loginAuth(&who.login), Profile: f.profileOf(app, &person.Identity),
+	}
+	if !f.allows(&request.Profile) {
+		return cmp.Or(person.NoUserInfo, s.notAllowed(c, &person.Identity))
+	}
+	if err := cmp.Or(unmet(begun, &request.Auth, session.FromStd(f.Login.Now())), person.Tokens.Valid()); err != nil {
+		return err
+	}
+
+	ctx, cancel := context.WithTimeout(c.r.Context(), s.cfg.RequestTimeout) // the provider may have used up the call's time
+	defer cancel()
+	created, err := s.sessions.Create(ctx, request)
+	if err != nil {
+		return err
+	}
+	proof := created.Token.Proof()
+	if _, err := s.sessions.SetTokens(ctx, session.SetTokens{Actor: session.Actor{Service: true, Session: &proof}, Tokens: person.Tokens, Lifetime: person.Lifetime}); err != nil {
+		return err
+	}
+	c.index = created.Index
+	c.setToken(created.Token.Reveal(), created.Session.AbsoluteExpiresAt.Sub(created.Session.CreatedAt), session.RememberUnset)
+	return nil
+}
+
+// otherAccount is a failure after which the person can only try another account at the provider.
+type otherAccount struct{ sso.Failure }
+
+func (o *otherAccount) Unwrap() error { return &o.Failure }
+
+func (s *Server) notAllowed(c *call, who *auth.Identity) error {
+	f := &s.cfg.ForwardAuth
+	c.noteRefusedLogin(session.ErrForbidden.With("the user isn't listed in --auth-allow"))
+	return &otherAccount{sso.Failure{
+		Status: http.StatusForbidden, Problem: fmt.Sprintf("You are logged in at %s as %s, but you may not use this application.", f.Login.Host(), sso.Person(*who)),
+		Remedy: f.Login.Explain(*who, f.Allow) + " An operator can add a group or a verified address to --auth-allow.",
+	}}
+}
+
+// enter sends a browser that has its cookie to the application.
+func (s *Server) enter(c *call, to string) error {
+	if s.cfg.Cookie.SameSite == "strict" { // a redirect would still count as coming from the provider's site
+		c.set("Refresh", "0; url="+to)
+		return c.showPage(http.StatusOK, page{Title: "You are logged in.", Link: to, Action: "Continue"})
+	}
+	c.set(headerLocation, to)
+	return c.send(http.StatusSeeOther, nil)
+}
+
+// showFailure shows why a login has failed, with a link that begins it again. It returns other errors, and nil, unchanged.
+func (s *Server) showFailure(c *call, begun *sso.Attempt, err error) error {
+	failed, ok := errors.AsType[*sso.Failure](err)
+	if !ok {
+		return err
+	}
+	if failed.Status >= http.StatusInternalServerError && s.notes.allow("forward login", c.started) {
+		s.log.Warn("a forward authentication login failed", "error", failed.Problem, "remedy", failed.Remedy)
+	}
+	shown := page{Title: failed.Problem, Text: failed.Remedy, Link: "/auth/login?" + url.Values{"rd": {begun.Next}}.Encode(), Action: "Log in again"}
+	if _, other := errors.AsType[*otherAccount](err); other {
+		shown.Link, shown.Action = shown.Link+"&choose", "Use another account"
+	}
+	return c.showPage(failed.Status, shown)
+}
+
+// logOut serves GET and POST /auth/logout. Most applications can only link to a logout, so a click on the application's own pages is
+// enough. Any other GET shows a button.
+func (s *Server) logOut(c *call) error {
+	app, who, err := s.browserAt(c, false)
+	if err != nil {
+		return err
+	}
+	visitor := checkRequest{app: app, method: c.r.Method, host: c.forwardedHost()}
+	if err := s.rejectCrossSite(c, &visitor); err != nil {
+		return err
+	}
+	clicked := isNavigation(c.r.Header, c.r.Method) && c.r.Header.Get("Sec-Fetch-Site") == "same-origin"
+	if who.hasToken && c.r.Method != http.MethodPost && !clicked {
+		return c.showPage(http.StatusOK, page{Title: "Do you want to log out?", Form: logoutPath, Action: "Log out"})
+	}
+	atProvider, err := s.endCookieSession(c, app, &who)
+	switch {
+	case err != nil:
+		return err
+	case atProvider != "":
+		c.set(headerLocation, atProvider)
+		return c.send(http.StatusSeeOther, nil)
+	}
+	// The application itself would send the browser to the provider, which may log it in again at once.
+	return c.showPage(http.StatusOK, page{Title: "You are logged out.", Link: "/", Action: "Log in again"})
+}
+
+// endCookieSession ends the session in the browser's cookie. It returns where the browser also ends its login at the provider, or "".
+func (s *Server) endCookieSession(c *call, app App, who *caller) (atProvider string, err error) {
+	if !who.hasToken {
+		return "", nil
+	}
+	view, err := s.cookieSession(c, who, false)
+	if err != nil {
+		return "", err
+	}
+	var tokens session.ProviderTokens
+	if view != nil {
+		tokens, _ = s.sessions.StoredTokens(view.Session.ID) // the provider may do without the ID token
+	}
+	if err := s.endOwnSession(c, who, nil); err != nil {
+		return "", err
+	}
+	// After an idle timeout, the user is still logged in at the provider, and still wants that to end.
+	f := &s.cfg.ForwardAuth
+	if !f.LogoutAtProvider || f.Login == nil || view != nil && !s.isOwnLogin(&view.Session) {
+		return "", nil
+	}
+	if atProvider, err = f.Login.LogoutURL(c.ctx, tokens.ID, app.Origin+logoutPath); err != nil {
+		return "", session.ErrProviderFailed.With("You are logged out here, but you may still be logged in at %s, which doesn't respond.", f.Login.Host())
+	}
+	return atProvider, nil
+}

@@ -1,0 +1,145 @@
+package api
+
+import (
+	"cmp"
+	"crypto/ed25519"
+	"log/slog"
+	"net/http"
+	"net/http/cookiejar"
+	"net/http/httptest"
+	"net/netip"
+	"strings"
+	"sync/atomic"
+	"testing"
+	"time"
+
+	"github.com/holdfastdb/holdfast/api/auth"
+	"github.com/holdfastdb/holdfast/api/sso"
+	"github.com/holdfastdb/holdfast/api/sso/devprovider"
+)
+
+const wikiURL = "https://wiki.example"
+
+// site is a node that protects the applications wiki and blog, with its identity provider.
+type site struct {
+	*node
+	provider *devprovider.Provider
+	// onRefresh may handle a refresh instead of the provider, or around it.
+	onRefresh atomic.Pointer[func(w http.ResponseWriter, r *http.Request)]
+	refreshes atomic.Int32
+}
+
+func newSite(t *testing.T, change func(*Config)) *site {
+	s := new(site)
+	server := httptest.NewUnstartedServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+		handle := s.provider.ServeHTTP
+		if r.PostFormValue("refresh_token") != "" {
+			s.refreshes.Add(1)
+			handle = *cmp.Or(s.onRefresh.Load(), &handle)
+		}
+		handle(w, r)
+	}))
+	s.provider = devprovider.New("http://"+server.Listener.Addr().String(), ed25519.NewKeyFromSeed(make([]byte, ed25519.SeedSize)))
+	s.provider.Now = func() time.Time { return s.now() }
+	server.Start()
+	t.Cleanup(server.Close)
+	logins, issuer := auth.LoginConfig{Now: s.provider.Now}.WithClient(auth.Issuer{Issuer: s.provider.Issuer, TenantClaim: "org"}, "wiki")
+	client := must(sso.Open(sso.Config{
+		OpenID: sso.OpenID{Issuer: issuer, ClientID: "wiki", GroupsClaim: "groups"}, Flags: "auth", Cookie: "holdfast-login", Purpose: "test", Secure: true,
+		Seals: func() [][]byte { return [][]byte{make([]byte, 32)} }, Now: s.provider.Now, TokenClock: s.provider.Now, Logger: slog.New(slog.DiscardHandler),
+	}))
+	verifier := must(auth.OpenLogins(logins))
+	t.Cleanup(func() { _, _ = client.Close(), verifier.Close() })
+	s.node = newNode(t, func(cfg *Config) {
+		cfg.TrustedProxies, cfg.Logins = []netip.Prefix{netip.MustParsePrefix("127.0.0.1/32")}, verifier
+		cfg.ForwardAuth = ForwardAuth{
+			Apps: []App{{"wiki", wikiURL}, {"blog", "https://blog.example"}}, Login: client, Allow: []string{"staff", "@partner.example"}, Groups: []string{"admins", "a,b"},
+		}
+		if change != nil {
+			change(cfg)
+		}
+	})
+	s.sessions.provider.Provider = client
+	return s
+}
+
+func (s *site) wait(d time.Duration) {
+	s.sessions.mu.Lock()
+	defer s.sessions.mu.Unlock()
+	s.sessions.now = s.sessions.now.Add(d)
+}
+
+// browser has cookies for the wiki and for the provider.
+type browser struct {
+	*site
+	cookies  map[string]string
+	provider *http.Client
+}
+
+func (s *site) browser() *browser {
+	return &browser{s, make(map[string]string), &http.Client{
+		Jar: must(cookiejar.New(nil)), Transport: &http.Transport{DisableKeepAlives: true}, CheckRedirect: s.client.CheckRedirect,
+	}}
+}
+
+func (b *browser) token() string { return b.cookies["__Host-holdfast"] }
+
+// send sends a request as the proxy forwards it.
+func (b *browser) send(method, target string, headers ...string) answer {
+	b.t.Helper()
+	cookies := "Cookie: theme=dark"
+	for name, value := range b.cookies {
+		cookies += "; " + name + "=" + value
+	}
+	got := b.do(method, strings.TrimPrefix(target, wikiURL), "", append(headers, cookies, "X-Forwarded-Host: wiki.example")...)
+	for _, c := range (&http.Response{Header: got.header}).Cookies() {
+		if b.cookies[c.Name] = c.Value; c.MaxAge < 0 {
+			delete(b.cookies, c.Name)
+		}
+	}
+	return got
+}
+
+// navigation holds the headers of a click on a link.
+var navigation = []string{"Accept: text/html", "Sec-Fetch-Mode: navigate", "Sec-Fetch-Dest: document"}
+
+func (b *browser) check(query string, headers ...string) answer {
+	b.t.Helper()
+	return b.send("GET", "/auth/check?"+query, append(headers, "X-Forwarded-Method: GET", "X-Forwarded-Uri: /page?a=1")...)
+}
+
+// atProvider follows a redirect to the provider, and returns the callback's URL. If the provider asks, the user logs in.
+func (b *browser) atProvider(redirect answer, user string) (callback string, asked bool) {
+	b.t.Helper()
+	for _, to := range []string{redirect.want(303).header.Get("Location"), redirect.header.Get("Location") + "&user=" + user} {
+		response := must(b.provider.Get(to))
+		response.Body.Close()
+		if callback = response.Header.Get("Location"); callback != "" {
+			break
+		}
+		asked = true
+	}
+	return callback, asked
+}
+
+// logIn opens a login URL, and returns the callback's response.
+func (b *browser) logIn(user, target string) answer {
+	b.t.Helper()
+	callback, _ := b.atProvider(b.send("GET", target, navigation...), user)
+	return b.send("GET", callback, navigation...)
+}
+
+func (s *site) loggedIn(user string) *browser {
+	s.t.Helper()
+	b := s.browser()
+	b.logIn(user, "/auth/login").wantHeader("Location", wikiURL+"/")
+	return b
+}
+
+// backendSession returns a browser with a session that a backend has created.
+func (s *site) backendSession(key, body string) *browser {
+	s.t.Helper()
+	b := s.browser()
+	b.cookies["__Host-holdfast"] = s.do("POST", "/api/sessions/create/", body, bearer(key)).want(201).text("token")
+	return b
+}

@@ -1,0 +1,57 @@
+package api
+
+import (
+	"bytes"
+	"crypto/sha256"
+	"encoding/base64"
+	"html/template"
+	"net/http"
+
+	"github.com/holdfastdb/holdfast/session"
+)
+
+// page is a message for a person at a browser, with at most one thing to do next.
+type page struct {
+	Title, Text string
+	Link, Form  string // where Action leads: by GET, or by POST
+	Action      string
+}
+
+const pageStyle = `:root{color-scheme:light dark}body{font:1rem/1.5 system-ui,sans-serif;max-width:36rem;margin:20vh auto 0;padding:0 1rem}` +
+	`h1{font-size:1.25rem}button{font:inherit;padding:.4rem 1rem}`
+
+var (
+	pageTemplate = template.Must(template.New("page").Parse(`<!doctype html>
+<html lang="en"><head><meta charset="utf-8"><meta name="viewport" content="width=device-width"><title>{{.Title}}</title>
+<link rel="icon" href="data:,"><style>` + pageStyle + `</style></head>
+<body><h1>{{.Title}}</h1>{{with .Text}}<p>{{.}}</p>{{end}}
+{{- if .Link}}<p><a href="{{.Link}}">{{.Action}}</a></p>{{end}}
+{{- if .Form}}<form method="post" action="{{.Form}}"><button>{{.Action}}</button></form>{{end}}</body></html>
+`))
+	styleHash  = sha256.Sum256([]byte(pageStyle))
+	pagePolicy = noFrames[0] + "; img-src data:; style-src 'sha256-" + base64.StdEncoding.EncodeToString(styleHash[:]) + "'"
+)
+
+func (c *call) showPage(status int, p page) error {
+	var body bytes.Buffer
+	if err := pageTemplate.Execute(&body, p); err != nil {
+		return err
+	}
+	c.set(headerContentType, "text/html; charset=utf-8")
+	c.set("Content-Security-Policy", pagePolicy)
+	c.set("Referrer-Policy", "same-origin") // the callback's URL has the login's code
+	c.scripted = true                       // the policy is set
+	return c.send(status, body.Bytes())
+}
+
+// problemPage is the page for an error on a route that people open.
+func problemPage(code session.Code, detail string) page {
+	switch kind := problemTypes[code]; {
+	case code == session.CodeSessionInvalid:
+		return page{Title: "You aren't logged in.", Link: "/", Action: "Go to the start page"}
+	case kind.status >= http.StatusInternalServerError:
+		return page{Title: "The login service is unavailable.", Text: "You haven't been logged out. Reload this page in a moment. The reason: " + detail}
+	default:
+		return page{Title: kind.title, Text: detail}
+	}
+}

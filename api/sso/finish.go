@@ -1,0 +1,131 @@
+package sso
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"net/http"
+	"strings"
+	"time"
+
+	"golang.org/x/oauth2"
+
+	"github.com/holdfastdb/holdfast/api/auth"
+	"github.com/holdfastdb/holdfast/session"
+)
+
+// maxHintBytes limits the ID token that is kept for the logout. It becomes part of a URL, and is optional there.
+const maxHintBytes = 6 << 10
+
+// Result is a finished login.
+type Result struct {
+	auth.Identity
+	Tokens   session.ProviderTokens // without times
+	Lifetime time.Duration          // of the access token; 0 if unknown
+	// NoUserInfo is why the groups are unknown, if the provider's UserInfo endpoint has failed. The person may not need any.
+	NoUserInfo error
+}
+
+// Finish exchanges the code in a request to the callback for an ID token, verifies it, and returns who has logged in. If the token
+// lacks the person's groups or verified address, Finish also asks the provider's UserInfo endpoint.
+func (c *Client) Finish(r *http.Request, callback string, begun *Attempt) (Result, error) {
+	query := r.URL.Query()
+	if code := query.Get("error"); code != "" {
+		return Result{}, c.rejectedLogin(code, query.Get("error_description"))
+	}
+	ctx, cancel := context.WithTimeout(r.Context(), timeout)
+	defer cancel()
+	endpoints, err := c.endpoints(ctx)
+	if err != nil {
+		return Result{}, err
+	}
+	issued, err := c.oauth(&endpoints, callback, begun.Scopes).Exchange(context.WithValue(ctx, oauth2.HTTPClient, c.http), query.Get("code"), oauth2.VerifierOption(begun.Verifier))
+	if err != nil {
+		return Result{}, c.rejectedCode(err)
+	}
+	result := Result{Tokens: c.tokens(issued), Lifetime: lifetimeOf(issued)}
+	idToken, _ := issued.Extra("id_token").(string)
+	if result.Identity, err = c.provider.Verify(ctx, idToken, begun.Nonce, c.cfg.GroupsClaim); err != nil {
+		return Result{}, c.rejectedToken(err)
+	}
+	if len(idToken) <= maxHintBytes {
+		result.Tokens.ID = idToken
+	}
+	if result.IsWhole() || endpoints.UserInfo == "" {
+		return result, nil
+	}
+	result.Identity, err = c.provider.Complete(ctx, result.Identity, endpoints.UserInfo, issued, c.cfg.GroupsClaim)
+	if err != nil && !result.HasGroups {
+		result.NoUserInfo = &Failure{http.StatusBadGateway, fmt.Sprintf("%s does not say which groups you are in: %v.", c.Host(), err), "Try again."}
+	}
+	return result, nil
+}
+
+// Login returns the login that a result proves, with the user's ID.
+func (c *Client) Login(who auth.Identity) (auth.Login, error) {
+	login, err := c.provider.Login(who)
+	if err != nil {
+		return login, c.rejectedToken(err)
+	}
+	return login, nil
+}
+
+// rejectedLogin explains why the provider sent the browser back without a code.
+func (c *Client) rejectedLogin(code, description string) error {
+	problem, remedy := "%s has rejected the login%s.", "Try again, or ask the people who manage your company's logins."
+	switch code {
+	case "access_denied":
+		problem = "The login at %s was canceled or denied%s."
+	case "invalid_scope":
+		remedy = fmt.Sprintf("An operator must set --%s-oidc-scopes to scopes that the provider allows for this client.", c.cfg.Flags)
+	}
+	return &Failure{http.StatusForbidden, fmt.Sprintf(problem, c.Host(), because(code, description)), remedy}
+}
+
+// rejectedCode explains why the provider issued no token.
+func (c *Client) rejectedCode(err error) error {
+	rejected, ok := errors.AsType[*oauth2.RetrieveError](err)
+	switch {
+	case !ok:
+		return &Failure{http.StatusBadGateway, fmt.Sprintf("%s doesn't respond: %v.", c.Host(), err), "Try again."}
+	case rejected.ErrorCode == "invalid_client" || rejected.ErrorCode == "unauthorized_client":
+		return &Failure{
+			http.StatusBadGateway, fmt.Sprintf("%s doesn't accept Holdfast's client ID and secret.", c.Host()),
+			fmt.Sprintf("An operator must check --%[1]s-oidc-client-id and --%[1]s-oidc-secret-file.", c.cfg.Flags),
+		}
+	}
+	return &Failure{
+		http.StatusBadGateway, fmt.Sprintf("%s refuses to complete the login%s.", c.Host(), because(rejected.ErrorCode, rejected.ErrorDescription)),
+		"Log in again: a login at the provider can be used once, and only for a short time.",
+	}
+}
+
+// rejectedToken explains why an ID token wasn't accepted.
+func (c *Client) rejectedToken(err error) error {
+	invalid, ok := errors.AsType[*session.Error](err)
+	switch {
+	case !ok:
+		return err
+	case invalid.Code == session.CodeStaleNode:
+		return &Failure{
+			http.StatusServiceUnavailable, fmt.Sprintf("This node does not have the current keys of %s.", c.Host()),
+			"Try again in a few seconds. If it keeps failing, the node's log says why.",
+		}
+	}
+	return &Failure{
+		http.StatusBadGateway, fmt.Sprintf("The ID token of %s is not accepted: %s.", c.Host(), strings.TrimSuffix(invalid.Detail, ".")),
+		"Try again. If it keeps failing, check the client at the provider, and the clocks of the provider and this node.",
+	}
+}
+
+// because returns the texts of a provider's error as the end of a sentence.
+func because(code, description string) string {
+	text := code
+	if description != "" {
+		text = strings.TrimSuffix(description, ".") + " (" + code + ")"
+	}
+	if text == "" {
+		return ""
+	}
+	return ": " + text[:min(len(text), 300)]
+}

@@ -1,0 +1,207 @@
+// Package sso logs browsers in at an OpenID provider, by the authorization code flow with PKCE, and refreshes their tokens. The
+// console and forward authentication both use it.
+//
+// It knows nothing of sessions or roles: the caller decides who may enter.
+//
+// # Invariants
+//
+//   - A login that has begun is stored only in an encrypted cookie of its own, so any node can finish it, and tabs don't
+//     disturb each other.
+//   - The client secret goes only to the token endpoint of the configured issuer, and never follows a redirect.
+package sso
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"log/slog"
+	"net/http"
+	"net/http/httptrace"
+	"net/url"
+	"sync/atomic"
+	"time"
+
+	"golang.org/x/oauth2"
+
+	"github.com/holdfastdb/holdfast/api/auth"
+	"github.com/holdfastdb/holdfast/session"
+)
+
+const (
+	// timeout limits the requests to the provider for one step of a login.
+	timeout = 10 * time.Second
+	// discoveryKept is how long the provider's endpoints are cached. Otherwise, any visitor could make nodes call the provider.
+	discoveryKept = time.Minute
+)
+
+// OpenID describes a client at an OpenID provider.
+type OpenID struct {
+	// Issuer is the provider's address, exactly as in its discovery document, and says how its claims are read.
+	Issuer auth.Issuer
+	// InternalURLs are the addresses at which this node calls providers, if browsers use other ones.
+	InternalURLs []auth.InternalURL
+	// ClientID and Secret come from the provider. Without a secret, only PKCE protects the login.
+	ClientID, Secret string
+	// Scopes are what a login asks for; none selects the usual ones.
+	Scopes []string
+	// Params are further parameters of every login, such as audience.
+	Params map[string]string
+	// GroupsClaim is the name of the claim with the person's groups or roles.
+	GroupsClaim string
+}
+
+// Config configures a Client.
+type Config struct {
+	OpenID
+	// Flags is the first word of the flags that messages name: "console" or "auth".
+	Flags string
+	// Cookie begins the names of the cookies with logins that have begun, and Purpose separates their encryption from others.
+	Cookie, Purpose string
+	// PlainCookie also stores the newest login under the name Cookie itself, the only one that releases before 0.4.0 read.
+	PlainCookie bool
+	Secure      bool // browsers use HTTPS
+	Seals       Sealer
+	// Now returns the time, which should differ little between the nodes.
+	Now func() time.Time
+	// TokenClock is the clock by which ID tokens expire. The default is the wall clock, as for login JWTs.
+	TokenClock func() time.Time
+	Logger     *slog.Logger
+}
+
+// Client talks to one provider. Any goroutine may use it.
+type Client struct {
+	cfg        Config
+	provider   *auth.Provider
+	http       *http.Client
+	discovered atomic.Pointer[discovery]
+}
+
+type discovery struct {
+	auth.Endpoints
+	at time.Time
+}
+
+// Failure is why a login failed, in words for the person at the browser.
+type Failure struct {
+	Status  int
+	Problem string
+	Remedy  string
+}
+
+func (f *Failure) Error() string { return f.Problem }
+
+// Open returns a Client. It sends no request yet. The caller must call Close.
+func Open(cfg Config) (*Client, error) {
+	provider, err := auth.OpenProvider(auth.LoginConfig{Issuers: []auth.Issuer{cfg.Issuer}, InternalURLs: cfg.InternalURLs, Now: cfg.TokenClock, Logger: cfg.Logger}, cfg.ClientID)
+	if err != nil {
+		return nil, err
+	}
+	return &Client{cfg: cfg, provider: provider, http: &http.Client{
+		Transport: provider.Transport(), Timeout: timeout,
+		CheckRedirect: func(*http.Request, []*http.Request) error { return http.ErrUseLastResponse },
+	}}, nil
+}
+
+// Close aborts running downloads and waits for their goroutines.
+func (c *Client) Close() error { return c.provider.Close() }
+
+// Client returns the provider's issuer and the client ID.
+func (c *Client) Client() (issuer, clientID string) { return c.cfg.Issuer.Issuer, c.cfg.ClientID }
+
+// Now returns the time by which logins expire.
+func (c *Client) Now() time.Time { return c.cfg.Now() }
+
+// Host returns the provider's host, by which people know it.
+func (c *Client) Host() string {
+	issuer, err := url.Parse(c.cfg.Issuer.Issuer)
+	if err != nil || issuer.Host == "" {
+		return c.cfg.Issuer.Issuer
+	}
+	return issuer.Host
+}
+
+// endpoints returns what the provider's discovery document says.
+func (c *Client) endpoints(ctx context.Context) (auth.Endpoints, error) {
+	if known := c.discovered.Load(); known != nil && time.Since(known.at) < discoveryKept {
+		return known.Endpoints, nil
+	}
+	endpoints, err := c.provider.Endpoints(ctx)
+	if err != nil {
+		return endpoints, &Failure{
+			http.StatusBadGateway, fmt.Sprintf("%s doesn't respond as an OpenID provider: %v.", c.Host(), err),
+			fmt.Sprintf("Try again. If it keeps failing, check --%s-oidc-issuer, or set --provider-internal-url if nodes need another address than browsers.", c.cfg.Flags),
+		}
+	}
+	c.discovered.Store(&discovery{endpoints, time.Now()})
+	return endpoints, nil
+}
+
+// oauth returns the settings for requests to the provider.
+func (c *Client) oauth(endpoints *auth.Endpoints, callback string, scopes []string) *oauth2.Config {
+	style := oauth2.AuthStyleInHeader // never AuthStyleAutoDetect, which sends a single-use token twice
+	if endpoints.SecretInBody || c.cfg.Secret == "" {
+		style = oauth2.AuthStyleInParams
+	}
+	return &oauth2.Config{
+		ClientID: c.cfg.ClientID, ClientSecret: c.cfg.Secret, RedirectURL: callback, Scopes: scopes,
+		Endpoint: oauth2.Endpoint{AuthURL: endpoints.Authorization, TokenURL: endpoints.Token, AuthStyle: style},
+	}
+}
+
+// Refresh implements fsm.Provider.
+func (c *Client) Refresh(ctx context.Context, token string) (session.ProviderTokens, time.Duration, error) {
+	endpoints, err := c.endpoints(ctx)
+	if err != nil {
+		return session.ProviderTokens{}, 0, fmt.Errorf("%w: %w", session.ErrNotRefreshed, err)
+	}
+	var connected atomic.Bool
+	ctx = httptrace.WithClientTrace(ctx, &httptrace.ClientTrace{GotConn: func(httptrace.GotConnInfo) { connected.Store(true) }})
+	issued, err := c.oauth(&endpoints, "", nil).TokenSource(context.WithValue(ctx, oauth2.HTTPClient, c.http), &oauth2.Token{RefreshToken: token}).Token()
+	if err == nil {
+		return c.tokens(issued), lifetimeOf(issued), nil
+	}
+	rejected, responded := errors.AsType[*oauth2.RetrieveError](err)
+	if responded { // the library's message can quote the body, which may contain a token
+		err = fmt.Errorf("%s responded with %s%s", c.Host(), rejected.Response.Status, because(rejected.ErrorCode, ""))
+	}
+	switch certain := responded && rejected.Response.StatusCode < http.StatusInternalServerError; {
+	case certain && rejected.ErrorCode == "invalid_grant":
+		err = session.ErrGrantInvalid
+	case certain, !connected.Load():
+		err = fmt.Errorf("%w: %w", session.ErrNotRefreshed, err)
+	}
+	return session.ProviderTokens{}, 0, err
+}
+
+func (c *Client) tokens(issued *oauth2.Token) session.ProviderTokens {
+	return session.ProviderTokens{Issuer: c.cfg.Issuer.Issuer, ClientID: c.cfg.ClientID, Access: issued.AccessToken, Refresh: issued.RefreshToken}
+}
+
+// lifetimeOf returns how long an access token lasts, or 0 if the provider didn't say.
+func lifetimeOf(issued *oauth2.Token) time.Duration {
+	if issued.Expiry.IsZero() {
+		return 0
+	}
+	return max(time.Until(issued.Expiry).Round(time.Second), time.Second)
+}
+
+// LogoutURL returns where a browser ends its login at the provider (OpenID Connect RP-Initiated Logout 1.0), or "" if the provider
+// has no such page. The ID token may be empty.
+func (c *Client) LogoutURL(ctx context.Context, idToken, back string) (string, error) {
+	endpoints, err := c.endpoints(ctx)
+	if err != nil || endpoints.EndSession == "" {
+		return "", err
+	}
+	to, err := url.Parse(endpoints.EndSession)
+	if err != nil {
+		return "", err
+	}
+	query := to.Query()
+	query.Set("client_id", c.cfg.ClientID)
+	query.Set("post_logout_redirect_uri", back)
+	if idToken != "" {
+		query.Set("id_token_hint", idToken)
+	}
+	to.RawQuery = query.Encode()
+	return to.String(), nil
+}

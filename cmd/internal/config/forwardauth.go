@@ -1,0 +1,74 @@
+package config
+
+import (
+	"errors"
+	"slices"
+	"strconv"
+	"strings"
+	"time"
+
+	"github.com/holdfastdb/holdfast/api"
+	"github.com/holdfastdb/holdfast/api/sso"
+	"github.com/holdfastdb/holdfast/cmd/internal/settings"
+	"github.com/holdfastdb/holdfast/session"
+)
+
+func (c *Config) forwardAuthFlags(f *settings.Flags) {
+	f.NamesVar(&c.AuthApps, "auth-apps", nil, "NAME=URL of each application that a proxy protects with /auth/check, such as wiki=https://wiki.example.com; off by default")
+	f.GroupsVar(&c.AuthAllow, "auth-allow", "who may log in to auth-apps: groups, verified email addresses, @ and a domain of such addresses, or * for all users of the provider")
+	f.GroupsVar(&c.AuthGroups, "auth-groups", "groups that checks can require and applications get, besides those in auth-allow; a person's other groups are dropped")
+	f.StringVar(&c.AuthGroupsClaim, "auth-groups-claim", defaultGroupsClaim, "ID token claim with a person's groups or roles; may be nested, as in realm_access.roles")
+	f.StringVar(&c.AuthUserPrefix, "auth-user-prefix", "", "prefix added to the sub claim to form user IDs, if jwt-issuer names only other providers")
+	f.StringVar(&c.AuthOIDCIssuer, "auth-oidc-issuer", "", "issuer URL of the OpenID provider that logs users in to auth-apps and refreshes sessions' access tokens, exactly as in its discovery document")
+	f.StringVar(&c.AuthOIDCClientID, "auth-oidc-client-id", "", "OpenID client ID at auth-oidc-issuer")
+	f.PathVar(&c.AuthOIDCSecretFile, "auth-oidc-secret-file", "", "file with the client secret; empty for a public client")
+	f.NamesVar(&c.AuthOIDCScopes, "auth-oidc-scopes", nil, "scopes that logins request; default: profile, email and, if supported, groups")
+	f.StringSliceVar(&c.AuthOIDCParams, "auth-oidc-params", nil, "NAME=VALUE of further parameters for the provider's login page, such as audience=https://api.example.com or prompt=consent")
+	f.BoolVar(&c.AuthOIDCLogout, "auth-oidc-logout", false, "/auth/logout also ends the login at the provider")
+}
+
+// ForwardAuth returns the settings of forward authentication, except for the client that logs users in.
+func (c Config) ForwardAuth() (api.ForwardAuth, error) {
+	apps, err := api.ParseApps(c.AuthApps, c.InsecureCookies, api.Cookie{Domain: c.CookieDomain})
+	return api.ForwardAuth{Apps: apps, Allow: c.AuthAllow, Groups: c.AuthGroups, LogoutAtProvider: c.AuthOIDCLogout}, err
+}
+
+// AuthOpenID returns the client at --auth-oidc-issuer, without its secret.
+func (c Config) AuthOpenID() (sso.OpenID, error) {
+	logins, issuer, err := c.issuers()
+	// Providers must say when the user authenticated only if a login has max_age, and "log out everywhere" depends on that time.
+	// This value is longer than any session, so it never causes a prompt.
+	params := map[string]string{"max_age": strconv.Itoa(int(session.MaxAbsolute / time.Second))}
+	faults := []error{err}
+	for _, text := range c.AuthOIDCParams {
+		name, value, _ := strings.Cut(text, "=")
+		own := []string{"client_id", "redirect_uri", "response_type", "response_mode", "scope", "state", "nonce", "code_challenge", "code_challenge_method"}
+		faults = append(faults, settings.Check(name != "" && value != "" && !slices.Contains(own, name), "auth-oidc-params %q: must be NAME=VALUE, and no parameter that Holdfast sets itself", text))
+		params[name] = value
+	}
+	return sso.OpenID{
+		Issuer: issuer, InternalURLs: logins.InternalURLs, ClientID: c.AuthOIDCClientID, Scopes: c.AuthOIDCScopes, Params: params, GroupsClaim: c.AuthGroupsClaim,
+	}, errors.Join(faults...)
+}
+
+func (c Config) validateForwardAuth() error {
+	hasApps := len(c.AuthApps) > 0
+	faults := errors.Join(
+		settings.Check(!hasApps || len(c.TrustedProxies) > 0, "trusted-proxies is required with auth-apps: list the addresses of the proxies that call /auth/check"),
+		settings.Check(hasApps || len(c.AuthAllow)+len(c.AuthGroups) == 0, "auth-apps is required with auth-allow and auth-groups"),
+	)
+	if c.AuthOIDCIssuer == "" {
+		unused := len(c.AuthOIDCClientID+c.AuthOIDCSecretFile+c.AuthUserPrefix) + len(c.AuthAllow) + len(c.AuthGroups) + len(c.AuthOIDCScopes) + len(c.AuthOIDCParams)
+		return errors.Join(faults, settings.Check(unused == 0 && !c.AuthOIDCLogout, "auth-oidc-issuer is required with the other flags for logins to auth-apps"))
+	}
+	client, err := c.AuthOpenID()
+	anyone := strings.HasSuffix(c.AuthOIDCIssuer, "//accounts.google.com")
+	return errors.Join(faults, err,
+		settings.Check(isOneIssuer(c.AuthOIDCIssuer), "auth-oidc-issuer %q: must be the https address of one issuer", c.AuthOIDCIssuer),
+		settings.Check(c.AuthOIDCClientID != "", "auth-oidc-client-id is required with auth-oidc-issuer"),
+		settings.Check(c.AuthGroupsClaim != "", "auth-groups-claim is required with auth-oidc-issuer"),
+		settings.Check(c.AuthUserPrefix == "" || c.AuthUserPrefix == client.Issuer.UserPrefix, "auth-user-prefix has no effect, because jwt-issuer names the same provider: use jwt-user-prefix"),
+		settings.Check(!hasApps || len(c.AuthAllow) > 0, "auth-allow is required with auth-apps and auth-oidc-issuer: list who may enter, such as @example.com"),
+		settings.Check(!anyone || !slices.Contains(c.AuthAllow, "*"), "auth-allow *: anyone can get a Google account: list your domain, such as @example.com"),
+	)
+}

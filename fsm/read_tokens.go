@@ -1,0 +1,143 @@
+package fsm
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"time"
+
+	"github.com/holdfastdb/holdfast/fsm/format"
+	"github.com/holdfastdb/holdfast/session"
+)
+
+const (
+	// refreshPoll is how often a request looks for the result of another node's refresh.
+	refreshPoll = 10 * time.Millisecond
+	// refreshPatience is how long a request waits for its node's refresh although the old access token still works. Some
+	// providers revoke the old token as soon as they issue a new one.
+	refreshPatience = time.Second
+)
+
+// storedTokens are the provider's tokens of a session, as this node has read them.
+type storedTokens struct {
+	session.ProviderTokens
+	format.TokensRecord
+	digest uint64
+}
+
+// StoredTokens returns the provider's tokens of a session without refreshing them, or session.ErrNoTokens. It doesn't check the
+// caller's rights.
+func (s *Sessions) StoredTokens(id session.ID) (session.ProviderTokens, error) {
+	stored, err := s.storedTokens(id)
+	return stored.ProviderTokens, err
+}
+
+func (s *Sessions) storedTokens(id session.ID) (t storedTokens, err error) {
+	raw, there, _, err := s.machine.Get(format.TokensKey(id))
+	if err != nil || !there {
+		return t, cmp.Or[error](err, session.ErrNoTokens)
+	}
+	if t.TokensRecord, err = format.DecodeTokens(raw); err != nil {
+		return t, err
+	}
+	b, err := s.blinder()
+	if b == nil {
+		return t, cmp.Or[error](err, errNoSealKey)
+	}
+	t.digest = format.TokensDigest(raw)
+	t.ProviderTokens, err = b.key.OpenTokens(id, t.Sealed)
+	return t, err
+}
+
+// AccessToken returns the provider's tokens of the actor's session, with an access token that hasn't expired. It refreshes one that
+// expires soon. The errors session.ErrNoTokens and session.ErrProviderFailed leave the session alive.
+func (s *Sessions) AccessToken(ctx context.Context, a session.Actor, at session.Consistency) (session.ProviderTokens, session.View, error) {
+	if a.Session == nil {
+		return session.ProviderTokens{}, session.View{}, session.ErrSessionInvalid
+	}
+	for tried, confirmed := false, at.Strong; ; at.Strong = false {
+		v, t, err := s.tokensFor(ctx, &a, at)
+		usable := err == nil && t.UsableAt(v.Now)
+		renewable := err == nil && s.canRefresh(&t.ProviderTokens)
+		if err == nil && !usable && !renewable {
+			err = session.ErrNoTokens
+		}
+		switch blocked := v.Now < t.Until; {
+		case errors.Is(err, session.ErrNoTokens) && !confirmed: // another node may have just stored them
+			confirmed = true
+			_, err = s.waitReadable(ctx, session.Consistency{Strong: true})
+		case err != nil:
+		case usable && (v.Now < t.RenewAt || !renewable || blocked || tried):
+			return t.ProviderTokens, v, nil
+		case blocked && t.Claim == 0:
+			err = session.ErrProviderFailed // the last attempt has just failed
+		case blocked:
+			err = awaitRefresh(ctx, time.After(refreshPoll))
+		default:
+			tried = true
+			err = s.refreshAndWait(ctx, v.Session.ID, &t, usable)
+		}
+		if err != nil {
+			return session.ProviderTokens{}, session.View{}, err
+		}
+	}
+}
+
+// tokensFor checks the actor, and reads its session and that session's tokens.
+func (s *Sessions) tokensFor(ctx context.Context, a *session.Actor, at session.Consistency) (session.View, storedTokens, error) {
+	v, found, err := s.find(ctx, a.Session.ID, &a.Session.Hash, a.Client, at)
+	if err == nil && !found {
+		err = session.AsOf(session.ErrSessionInvalid, v.Index)
+	}
+	if err == nil {
+		err = cmp.Or(a.Check(&v.Session), a.Access(&v.Session).MayUseTokens())
+	}
+	if err != nil {
+		return v, storedTokens{}, err
+	}
+	t, err := s.storedTokens(v.Session.ID)
+	return v, t, err
+}
+
+// canRefresh reports whether the tokens come from the configured provider and client. Another client would get invalid_grant.
+func (s *Sessions) canRefresh(t *session.ProviderTokens) bool {
+	if s.cfg.Provider == nil || t.Refresh == "" {
+		return false
+	}
+	issuer, clientID := s.cfg.Provider.Client()
+	return t.Issuer == issuer && t.ClientID == clientID
+}
+
+// refreshAndWait starts or joins this node's refresh of a session's tokens, and waits for its end. It waits only briefly if the old
+// token is usable.
+func (s *Sessions) refreshAndWait(ctx context.Context, id session.ID, old *storedTokens, usable bool) error {
+	done, err := s.refreshes.start(id, func(ctx context.Context) { s.refresh(ctx, id, old) })
+	if !usable {
+		if err != nil {
+			return err
+		}
+		return awaitRefresh(ctx, done)
+	}
+	if err == nil {
+		patient, cancel := context.WithTimeout(ctx, refreshPatience)
+		defer cancel()
+		_ = awaitRefresh(patient, done) // the caller falls back on the old token
+	}
+	return nil
+}
+
+// awaitRefresh waits for a value. It gives up shortly before the deadline, so that the response blames the provider and not this
+// node, which a load balancer would take out of service.
+func awaitRefresh[T any](ctx context.Context, ready <-chan T) error {
+	if deadline, ok := ctx.Deadline(); ok {
+		var cancel context.CancelFunc
+		ctx, cancel = context.WithDeadline(ctx, deadline.Add(-5*refreshPoll))
+		defer cancel()
+	}
+	select {
+	case <-ready:
+		return nil
+	case <-ctx.Done():
+		return session.ErrProviderFailed
+	}
+}

@@ -1,0 +1,116 @@
+package fsm
+
+import (
+	"bytes"
+	"context"
+	"fmt"
+	"testing"
+	"time"
+
+	"github.com/holdfastdb/holdfast/fsm/format"
+	"github.com/holdfastdb/holdfast/scripts/harness/must"
+	"github.com/holdfastdb/holdfast/session"
+)
+
+// singleUse is a provider that accepts only its newest refresh token.
+type singleUse struct {
+	calls  int
+	valid  string
+	during func() // runs before the response
+}
+
+func (*singleUse) Client() (issuer, clientID string) { return "iss", "client" }
+
+func (p *singleUse) Refresh(_ context.Context, token string) (session.ProviderTokens, time.Duration, error) {
+	if p.calls++; token != p.valid {
+		return session.ProviderTokens{}, 0, session.ErrGrantInvalid
+	}
+	if p.valid = fmt.Sprint("secret-refresh-", p.calls); p.during != nil {
+		p.during()
+	}
+	return session.ProviderTokens{Access: fmt.Sprint("secret-access-", p.calls), Refresh: p.valid}, time.Minute, nil
+}
+
+// withExpiredToken returns a member with a session whose access token has expired.
+func withExpiredToken(t *testing.T) (*member, *singleUse, session.Token) {
+	p := &singleUse{valid: "secret-refresh-0"}
+	m := newTestMember(t, func(c *Config) { c.Provider = p })
+	m.log.entry(format.EncodeCommand(format.Envelope{Type: format.CmdLevel}, &format.LevelBody{Level: format.LevelAccess}))
+	token := m.login("ada", `{}`).Token
+	must.Get(m.SetTokens(t.Context(), session.SetTokens{Actor: backendOf(token), Lifetime: time.Minute, Tokens: session.ProviderTokens{
+		Issuer: "iss", ClientID: "client", Access: "secret-access-0", Refresh: p.valid,
+	}}))(t)
+	m.log.advance(2 * time.Minute)
+	return m, p, token
+}
+
+func (m *member) accessToken(token session.Token) (string, error) {
+	tokens, _, err := m.AccessToken(context.Background(), backendOf(token), session.Consistency{})
+	return tokens.Access, err
+}
+
+func TestRefresh_LogoutDuringItStaysALogout(t *testing.T) {
+	m, p, token := withExpiredToken(t)
+	p.during = func() { must.Get(m.Revoke(t.Context(), session.Revoke{Actor: holder(token)}))(t) }
+	_, err := m.accessToken(token)
+	wantCode(t, err, session.CodeSessionInvalid)
+	if m.mustDead(token); m.stored(format.TokensKey(token.ID)) != nil {
+		t.Error("the tokens have outlived their session")
+	}
+}
+
+func TestRefresh_AfterTheClaimOfADeadNode(t *testing.T) {
+	for _, usedUp := range []bool{false, true} {
+		m, p, token := withExpiredToken(t)
+		claim := func(id uint64) format.Code {
+			return m.log.entry(format.EncodeCommand(format.Envelope{Type: format.CmdRefreshTokens}, &format.RefreshTokensBody{
+				ID: token.ID, Step: format.RefreshClaim, Claim: id, Seen: format.TokensDigest(m.stored(format.TokensKey(token.ID))), WaitMillis: claimLifetime.Milliseconds(),
+			}))[0].Code
+		}
+		if first, again, other := claim(1), claim(1), claim(2); first != format.CodeOK || again != format.CodeOK || other != format.CodeVersionConflict {
+			t.Errorf("a claim gets %d, its repetition %d, and another one %d", first, again, other)
+		}
+		if usedUp {
+			p.valid = "lost with the node"
+		}
+		m.log.advance(claimLifetime)
+		access, err := m.accessToken(token)
+		if usedUp {
+			wantCode(t, err, session.CodeNoProviderTokens)
+		} else if access != "secret-access-1" {
+			t.Errorf("%q, %v", access, err)
+		}
+		if m.mustLive(token); p.calls != 1 {
+			t.Errorf("%d calls", p.calls)
+		}
+	}
+}
+
+func TestRefresh_NotWithAnotherClient(t *testing.T) {
+	m, p, token := withExpiredToken(t)
+	m.cfg.Provider = otherClient{p}
+	_, err := m.accessToken(token)
+	wantCode(t, err, session.CodeNoProviderTokens)
+	m.mustLive(token)
+}
+
+type otherClient struct{ *singleUse }
+
+func (otherClient) Client() (issuer, clientID string) { return "iss", "another client" }
+
+func TestProviderTokens_StayOutOfBackups(t *testing.T) {
+	m, _, token := withExpiredToken(t)
+	must.Get(m.accessToken(token))(t)
+	if stored := m.stored(format.TokensKey(token.ID)); len(stored) == 0 || bytes.Contains(stored, []byte("secret-")) {
+		t.Errorf("the table holds %q", stored)
+	}
+	contents := must.Get(format.ReadArchive(t.Context(), bytes.NewReader(m.saved()), func(key, _ []byte) error {
+		if key[0] == format.PrefixTokens {
+			t.Error("the backup has the tokens")
+		}
+		return nil
+	}))(t)
+	if contents.Sessions != 1 {
+		t.Errorf("the backup has %d sessions", contents.Sessions)
+	}
+}

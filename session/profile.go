@@ -1,0 +1,52 @@
+package session
+
+import (
+	"cmp"
+	"strings"
+)
+
+// Profile holds what forward authentication tells an application about the user. Only the built-in login or a service key can set
+// it, and only when the session is created.
+type Profile struct {
+	App    string // the only application that the session opens; empty if it opens none
+	Email  string
+	Groups []string // sorted; never modified in place
+}
+
+// Limits of a Profile. It travels in the headers of every request, twice.
+const (
+	MaxAppBytes    = 64
+	MaxEmailBytes  = 256
+	MaxGroups      = 128
+	MaxGroupsBytes = 4 << 10 // all groups of a session together
+)
+
+// IsZero reports whether no field is set.
+func (p *Profile) IsZero() bool { return p.App == "" && p.Email == "" && len(p.Groups) == 0 }
+
+// Valid returns ErrInvalidRequest if a field is beyond its limits.
+func (p *Profile) Valid() error {
+	size := 0
+	for _, group := range p.Groups {
+		size += len(group)
+		if err := validName("groups", group, MaxGroupsBytes); err != nil {
+			return err
+		}
+		if group == "" || strings.TrimSpace(group) != group { // in a header, " admins" would become "admins"
+			return ErrInvalidRequest.With("groups has an entry that is empty, or begins or ends with a space")
+		}
+	}
+	if len(p.Groups) > MaxGroups || size > MaxGroupsBytes {
+		return ErrInvalidRequest.With("groups has %d entries with %d bytes; the limits are %d and %d: pass on only the groups that applications use",
+			len(p.Groups), size, MaxGroups, MaxGroupsBytes)
+	}
+	return cmp.Or(ValidApp(p.App), validName("email", p.Email, MaxEmailBytes))
+}
+
+// ValidApp returns an error if s can't name an application. The name needs no escaping in a URL or a proxy's configuration.
+func ValidApp(s string) error {
+	if len(s) > MaxAppBytes || strings.Trim(s, "abcdefghijklmnopqrstuvwxyz0123456789-_.") != "" {
+		return ErrInvalidRequest.With("app must be up to %d lowercase letters, digits, \"-\", \"_\", and \".\"", MaxAppBytes)
+	}
+	return nil
+}

@@ -1,0 +1,122 @@
+package session
+
+import (
+	"cmp"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"io"
+	"log/slog"
+	"time"
+)
+
+// ProviderTokens are the tokens that an identity provider has issued for a session's user.
+type ProviderTokens struct {
+	Issuer   string
+	ClientID string
+	Access   string
+	Refresh  string
+	ID       string // only for the logout at the provider
+	// ExpiresAt is when Access expires, by the log's clock. It's zero if the provider didn't say.
+	ExpiresAt Time
+	RenewAt   Time
+}
+
+// MaxProviderTokensBytes limits all provider tokens of a session together.
+const MaxProviderTokensBytes = 64 << 10
+
+const (
+	// renewMargin is how long before its expiry an access token is refreshed, unless that's more than half of its lifetime.
+	renewMargin = time.Minute
+	// renewUnknown is the age at which an access token with an unknown lifetime is refreshed.
+	renewUnknown = 5 * time.Minute
+)
+
+// Errors of reading a session's access token.
+var (
+	ErrNoTokens       = &Error{Code: CodeNoProviderTokens, Detail: "the session has no valid tokens of the identity provider: send the user to the login again"}
+	ErrProviderFailed = &Error{Code: CodeProviderFailed, Detail: "the access token has expired, and the identity provider hasn't refreshed it: try again"}
+)
+
+// Errors of calling the provider. Any other error means that the provider may have used up the refresh token.
+var (
+	ErrGrantInvalid = errors.New("the provider has rejected the refresh token")
+	ErrNotRefreshed = errors.New("the provider hasn't accepted the request")
+)
+
+// Valid returns ErrInvalidRequest unless the tokens can be stored, and can travel in a header.
+func (t *ProviderTokens) Valid() error {
+	if t.Access == "" {
+		return ErrInvalidRequest.With("access_token is missing")
+	}
+	if size := len(t.Access) + len(t.Refresh) + len(t.ID); size > MaxProviderTokensBytes {
+		return ErrInvalidRequest.With("the provider's tokens have %d bytes; the limit is %d", size, MaxProviderTokensBytes)
+	}
+	return cmp.Or(validName("access_token", t.Access, MaxProviderTokensBytes), validName("refresh_token", t.Refresh, MaxProviderTokensBytes))
+}
+
+// SetLifetime sets the times of an access token that was issued at the given time. A lifetime of zero is unknown.
+func (t *ProviderTokens) SetLifetime(issued Time, lifetime time.Duration) {
+	t.ExpiresAt, t.RenewAt = 0, issued.Add(renewUnknown)
+	if lifetime > 0 {
+		lifetime = min(lifetime, MaxAbsolute)
+		t.ExpiresAt, t.RenewAt = issued.Add(lifetime), issued.Add(max(lifetime-renewMargin, lifetime/2))
+	}
+}
+
+// UsableAt reports whether the access token hasn't expired at the given time.
+func (t *ProviderTokens) UsableAt(now Time) bool { return t.ExpiresAt == 0 || now < t.ExpiresAt }
+
+// LogValue returns "***".
+func (ProviderTokens) LogValue() slog.Value { return slog.StringValue(redacted) }
+
+// tokensJSON is the stored form of ProviderTokens, before it's encrypted.
+type tokensJSON struct {
+	Issuer    string `json:"issuer"`
+	ClientID  string `json:"client_id"`
+	Access    string `json:"access_token"`
+	Refresh   string `json:"refresh_token,omitempty"`
+	ID        string `json:"id_token,omitempty"`
+	ExpiresAt int64  `json:"expires_at,omitempty"`
+	RenewAt   int64  `json:"renew_at"`
+}
+
+// tokensPurpose must never change, because it determines the keys of stored tokens.
+const tokensPurpose = "holdfast provider tokens v1"
+
+// SealTokens encrypts the tokens of a session. Unlike a cluster key, the blinding key never changes, so a rotation rewrites no tokens.
+func (k BlindingKey) SealTokens(rand io.Reader, id ID, t *ProviderTokens) ([]byte, error) {
+	sealer, err := NewSealer(k[:], id[:], tokensPurpose)
+	if err != nil {
+		return nil, err
+	}
+	plain, err := json.Marshal(tokensJSON{t.Issuer, t.ClientID, t.Access, t.Refresh, t.ID, int64(t.ExpiresAt), int64(t.RenewAt)})
+	if err != nil {
+		return nil, err
+	}
+	return sealer.Seal(rand, plain, nil)
+}
+
+// OpenTokens reverses SealTokens.
+func (k BlindingKey) OpenTokens(id ID, sealed []byte) (t ProviderTokens, err error) {
+	sealer, err := NewSealer(k[:], id[:], tokensPurpose)
+	if err != nil {
+		return t, err
+	}
+	plain, ok := sealer.Open(sealed, nil)
+	if !ok {
+		return t, fmt.Errorf("the provider tokens of session %s can't be decrypted", id)
+	}
+	var s tokensJSON
+	err = json.Unmarshal(plain, &s)
+	return ProviderTokens{s.Issuer, s.ClientID, s.Access, s.Refresh, s.ID, Time(s.ExpiresAt), Time(s.RenewAt)}, err
+}
+
+// SetTokens requests that the actor's session stores these tokens instead of its present ones.
+type SetTokens struct {
+	Actor    Actor
+	Tokens   ProviderTokens // without times
+	Lifetime time.Duration  // of the access token; 0 if unknown
+	// Idempotency keeps a late repetition from storing a refresh token that has been used since.
+	Idempotency *Idempotency
+}
