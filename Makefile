@@ -120,8 +120,9 @@ test-client: build bin/gotestsum ## test the Go client against real nodes
 	@cd client && HOLDFAST_BIN=$(ROOT)/bin/holdfast CGO_ENABLED=1 $(RACE) -- -race $(LONG) ./...
 
 .PHONY: test-bench
-test-bench: build ## test `make bench` on real nodes; the clients of other stores take long to build
+test-bench: build ## check the pinned costs of requests, and test `make bench` on real nodes
 	@scripts/ci-packages redis-server
+	$(GO) test $(GO_TEST_FLAGS) -run '^$$' -bench '^BenchmarkCost$$' -benchtime 3x ./api
 	cd scripts/bench && $(GO) test $(GO_TEST_FLAGS) -timeout 20m .
 
 .PHONY: test-redis

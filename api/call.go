@@ -73,6 +73,7 @@ type call struct {
 	w         http.ResponseWriter
 	r         *http.Request
 	ctx       context.Context // ends at the request's deadline
+	deadline  deadlineContext // the first value of ctx
 	started   time.Time
 	requestID string
 	route     *route
@@ -99,17 +100,33 @@ type call struct {
 	status   int           // 0 until the head is written
 	size     int           // bytes of the body
 	streamed bool          // the answer was an event stream or an archive
+
+	// values saves an allocation for each of the first headers that the method "set" adds.
+	values     [4]string
+	usedValues int
 }
 
 // newRequestID returns an id that names a request in the logs. It is not secret. The node ignores ids sent by clients, because
 // they could forge log lines.
 func newRequestID() string {
-	id := binary.LittleEndian.AppendUint64(nil, rand.Uint64())
-	return hex.EncodeToString(binary.LittleEndian.AppendUint32(id, rand.Uint32()))
+	var id [12]byte
+	var text [2 * len(id)]byte
+	binary.LittleEndian.PutUint64(id[:], rand.Uint64())
+	binary.LittleEndian.PutUint32(id[8:], rand.Uint32())
+	hex.Encode(text[:], id[:])
+	return string(text[:])
 }
 
 // set sets a header of the answer to one value. The key must be in canonical form.
-func (c *call) set(key, value string) { c.w.Header()[key] = []string{value} }
+func (c *call) set(key, value string) {
+	if c.usedValues == len(c.values) {
+		c.w.Header()[key] = []string{value}
+		return
+	}
+	n := c.usedValues
+	c.values[n], c.usedValues = value, n+1
+	c.w.Header()[key] = c.values[n : n+1 : n+1]
+}
 
 // Header, WriteHeader and Write implement http.ResponseWriter for handlers from other packages.
 func (c *call) Header() http.Header { return c.w.Header() }

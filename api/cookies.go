@@ -83,11 +83,10 @@ func (j *cookieJar) line(name, value string, maxAge int64) string {
 
 // cookieLine returns a Set-Cookie line. With a negative maxAge the cookie lasts until the browser is closed.
 func cookieLine(name, value string, maxAge int64, attributes string) string {
-	line := name + "=" + value
-	if maxAge >= 0 {
-		line += "; Max-Age=" + strconv.FormatInt(maxAge, 10)
+	if maxAge < 0 {
+		return name + "=" + value + attributes
 	}
-	return line + attributes
+	return name + "=" + value + "; Max-Age=" + strconv.FormatInt(maxAge, 10) + attributes
 }
 
 // addCookie adds a Set-Cookie line to the answer.

@@ -43,6 +43,7 @@ type memory struct {
 type memoryLog struct {
 	mu      sync.Mutex
 	machine *machine.Machine
+	table   *storage.Table
 	now     session.Time
 	index   uint64
 	fail    error               // if set, every call returns this error
@@ -56,7 +57,7 @@ func newMemory(t testing.TB) *memory {
 	table := must(storage.Open(filepath.Join(t.TempDir(), "state.db"), storage.Options{
 		FlushInterval: time.Hour, FlushBytes: 1 << 40, InitialMmapSize: 1 << 20, Scattered: format.ScatteredKey, BufferBytes: 1 << 20,
 	}))
-	log := &memoryLog{machine: must(machine.Open(table)), now: session.FromStd(time.Date(2026, 3, 1, 12, 0, 0, 0, time.UTC)), index: 10}
+	log := &memoryLog{machine: must(machine.Open(table)), table: table, now: session.FromStd(time.Date(2026, 3, 1, 12, 0, 0, 0, time.UTC)), index: 10}
 	log.machine.Begin(log.index-1, 1, int64(log.now), testCluster)
 	level := format.EncodeCommand(format.Envelope{Type: format.CmdLevel}, &format.LevelBody{Level: format.KnownLevel})
 	log.machine.Apply(log.index, 1, int64(log.now), [][]byte{level})

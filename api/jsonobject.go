@@ -1,6 +1,7 @@
 package api
 
 import (
+	"bytes"
 	"encoding/base64"
 	"encoding/json"
 	"slices"
@@ -37,7 +38,13 @@ func (m members) read(name string, value json.RawMessage) error {
 		return readDuration(name, value, into)
 	case *[]byte:
 		return readBytes(name, value, into)
-	case *string, **string:
+	case *string:
+		if value[0] == '"' && bytes.IndexByte(value, '\\') < 0 {
+			*into = string(value[1 : len(value)-1])
+			return nil
+		}
+		wanted = "a string"
+	case **string:
 		wanted = "a string"
 	case *bool, **bool:
 		wanted = "true or false"

@@ -49,8 +49,11 @@ func (p proxies) ignoresHeaders(r *http.Request) bool {
 // X-Forwarded-For that is not a trusted proxy. Addresses before that one could be forged by the client. Without
 // X-Forwarded-For, the header Forwarded (RFC 7239) is used.
 func (p proxies) clientIP(r *http.Request) string {
-	peer, err := netip.ParseAddrPort(r.RemoteAddr)
-	if len(p) == 0 || err != nil {
+	var peer netip.AddrPort
+	if len(p) > 0 {
+		peer, _ = netip.ParseAddrPort(r.RemoteAddr)
+	}
+	if !peer.IsValid() {
 		host, _ := splitHost(r.RemoteAddr)
 		return host
 	}

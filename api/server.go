@@ -171,9 +171,10 @@ func (s *Server) Shutdown(ctx context.Context) error {
 // serve answers with a problem document. The argument "staff" is nil unless the request comes from the console.
 func (s *Server) serve(w http.ResponseWriter, r *http.Request, staff *auth.Staff) {
 	began := time.Now()
-	ctx, cancel := context.WithTimeout(r.Context(), s.cfg.RequestTimeout)
-	defer cancel()
-	c := &call{s: s, w: w, r: r, ctx: ctx, started: began, requestID: newRequestID(), staff: staff}
+	c := &call{s: s, w: w, r: r, started: began, requestID: newRequestID(), staff: staff}
+	c.deadline.parent, c.deadline.at = r.Context(), began.Add(s.cfg.RequestTimeout)
+	c.ctx = &c.deadline
+	defer c.deadline.stop()
 	if staff != nil {
 		c.setRole(staff.Key, staff.Role)
 	}

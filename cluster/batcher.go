@@ -16,18 +16,20 @@ type batcher struct {
 	// send sends one batch. It returns a result for each command, or an error for all of them.
 	send   func(commands [][]byte) ([]commandResult, error)
 	atOnce int             // how many small batches may be in flight
+	crowd  int             // from how many commands at a time a batch waits longer
 	closed context.Context // ends when the node closes
 	tasks  *wire.Tasks
 
 	mu       sync.Mutex  // guards everything below, and the queued commands
 	timer    *time.Timer // calls sendNext when the next batch need not wait any more; nil before the first wait
 	queue    []*queuedCommand
-	bytes    int       // the size of the commands in the queue
-	lastSent time.Time // when the last batch was sent
-	inFlight int       // the number of batches without an answer
-	commands int       // the number of commands in these batches
-	lastDone time.Time // when the last batch was answered
-	atATime  int       // the number of commands that were in flight or queued just before that
+	bytes    int           // the size of the commands in the queue
+	lastSent time.Time     // when the last batch was sent
+	inFlight int           // the number of batches without an answer
+	commands int           // the number of commands in these batches
+	lastDone time.Time     // when the last batch was answered
+	lastTook time.Duration // how long the last batch was in flight
+	atATime  int           // the number of commands that were in flight or queued just before that
 }
 
 // commandResult is the result of one attempt to commit a command.
@@ -161,6 +163,7 @@ func (b *batcher) sendBatch(batch []*queuedCommand) {
 	b.mu.Lock()
 	b.inFlight--
 	b.lastDone, b.atATime = time.Now(), b.commands+len(b.queue)
+	b.lastTook = b.lastDone.Sub(batch[0].result.sent)
 	b.commands -= len(batch)
 	for i, c := range batch {
 		c.result.reply, c.result.index, c.result.err = results[i].reply, results[i].index, results[i].err
@@ -193,6 +196,12 @@ const (
 	// batches save processor time. With fewer commands, the wait would double their latency.
 	gatherFrom  = 16
 	gatherLimit = 2 * time.Millisecond
+	// Under heavy load, callers need longer to return, and they would split into groups that take turns. So
+	// with a crowd, a batch waits for up to twice as long as the previous one took, at most crowdLimit. That saves
+	// a tenth of the processor time. With smaller crowds, it would raise the latency at moderate load by a quarter.
+	entriesCrowd  = 2 * gatherFrom
+	forwardsCrowd = gatherFrom // a follower sees only its share of the callers
+	crowdLimit    = 20 * time.Millisecond
 	// If the answers are slow because the nodes are far apart, a batch is still sent maxBatchWait after
 	// the previous one, unless lateAtOnce are in flight. maxBatchWait is longer than a usual fsync.
 	lateAtOnce   = 32
@@ -210,7 +219,11 @@ func (b *batcher) untilDue() time.Duration {
 	full := len(b.queue) >= maxBatchCommands || b.bytes >= maxBatchBytes
 	switch {
 	case busy && b.inFlight == 0 && len(b.queue) < b.atATime && !full:
-		return gatherLimit - time.Since(b.lastDone)
+		limit := gatherLimit
+		if b.atATime >= b.crowd {
+			limit = min(max(limit, 2*b.lastTook), crowdLimit)
+		}
+		return limit - time.Since(b.lastDone)
 	case b.inFlight < atOnce, full && b.inFlight < fullAtOnce:
 		return 0
 	case b.inFlight < lateAtOnce:

@@ -15,7 +15,7 @@ import (
 
 // runBatcher returns a batcher whose batches succeed once the given function returns.
 func runBatcher(t *testing.T, atOnce int, send func(commands int)) *batcher {
-	b := &batcher{atOnce: atOnce, closed: t.Context(), tasks: new(wire.Tasks)}
+	b := &batcher{atOnce: atOnce, crowd: entriesCrowd, closed: t.Context(), tasks: new(wire.Tasks)}
 	b.send = func(commands [][]byte) ([]commandResult, error) {
 		send(len(commands))
 		return make([]commandResult, len(commands)), nil
@@ -99,6 +99,32 @@ func TestManyCallersShareABatchAgain(t *testing.T) {
 			}
 			if got := [2]int{<-sizes, <-sizes}; got != [2]int{c.callers, c.want} {
 				t.Errorf("%d callers: batches of %v", c.callers, got)
+			}
+		})
+	}
+}
+
+// Slow callers would split into groups that take turns. A crowd waits for them, but never longer than its limit.
+func TestACrowdWaitsLongerForItsCallers(t *testing.T) {
+	for _, c := range []struct {
+		callers    int
+		took, want time.Duration
+	}{
+		{entriesCrowd - 1, 4 * time.Millisecond, gatherLimit},
+		{entriesCrowd, 4 * time.Millisecond, 8 * time.Millisecond},
+		{entriesCrowd, time.Microsecond, gatherLimit},
+		{entriesCrowd, time.Second, crowdLimit},
+	} {
+		synctest.Test(t, func(t *testing.T) {
+			b := runBatcher(t, entriesAtOnce, func(commands int) {
+				if commands > 1 {
+					time.Sleep(c.took)
+				}
+			})
+			b.do(t.Context(), tiny(c.callers))
+			began := time.Now()
+			if b.do(t.Context(), tiny(1)); time.Since(began) != c.want {
+				t.Errorf("%+v: the first caller to return waited %v", c, time.Since(began))
 			}
 		})
 	}

@@ -202,6 +202,9 @@ func (c *choices) command(now session.Time) []byte {
 	if c.limiting {
 		c.limit(&e, body)
 	}
+	if b, ok := body.(*format.CreateBody); ok && e.Version > 2 {
+		b.Data, _ = session.CanonicalObject(b.Data) // as the proposing node does
+	}
 	return format.EncodeCommand(e, body)
 }
 

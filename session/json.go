@@ -4,6 +4,7 @@ import (
 	"bytes"
 	"encoding/json"
 	"slices"
+	"sync"
 	"unicode/utf8"
 )
 
@@ -50,6 +51,7 @@ func EachMember(raw []byte, each func(name string, value json.RawMessage) error)
 	if err != nil {
 		return err
 	}
+	defer p.release()
 	if p.out[0] != '{' {
 		return ErrInvalidRequest.With("the JSON must be an object")
 	}
@@ -86,15 +88,17 @@ func canonical(raw []byte) ([]byte, error) {
 	if err != nil {
 		return nil, err
 	}
+	defer p.release()
 	return p.out, nil
 }
 
-// parse parses any JSON value. An outermost object or array has the given depth.
+// parse parses any JSON value. An outermost object or array has the given depth. The caller releases the parser.
 func parse(raw []byte, depth int) (*parser, error) {
 	if !utf8.Valid(raw) {
 		return nil, ErrInvalidRequest.With("the JSON is not valid UTF-8")
 	}
-	p := &parser{in: raw, out: make([]byte, 0, len(raw)), members: make([]member, 0, 16)}
+	p := parsers.Get().(*parser)
+	p.in, p.out = raw, make([]byte, 0, len(raw))
 	if err := p.value(depth); err != nil {
 		return nil, err
 	}
@@ -121,6 +125,18 @@ type parser struct {
 type member struct {
 	key             []byte
 	from, value, to int
+}
+
+var parsers = sync.Pool{New: func() any { return new(parser) }}
+
+// release lets another call of parse use the parser's buffers, except for the output. Large buffers aren't kept.
+func (p *parser) release() {
+	if cap(p.members) > 64 || cap(p.spare) > 8<<10 {
+		return
+	}
+	clear(p.members[:cap(p.members)]) // they point into the input
+	*p = parser{members: p.members[:0], spare: p.spare}
+	parsers.Put(p)
 }
 
 func (p *parser) fault(what string) error {

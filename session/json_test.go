@@ -1,6 +1,7 @@
 package session
 
 import (
+	"bytes"
 	"encoding/json"
 	"errors"
 	"fmt"
@@ -197,6 +198,22 @@ func TestEachMemberIsCanonicalAndMayBeData(t *testing.T) {
 		err := EachMember([]byte(refused), func(string, json.RawMessage) error { return nil })
 		if !errors.Is(err, ErrInvalidRequest) {
 			t.Errorf("%s: got %v", refused, err)
+		}
+	}
+}
+
+func TestEveryByteThatNeedsAnEscapeIsFoundAtEveryPosition(t *testing.T) {
+	for _, filler := range []byte{' ', '!', '#', ']', 0x7f, 0x80, 0xff} {
+		for c := range 256 {
+			for at := range 19 {
+				text, want := bytes.Repeat([]byte{filler}, 19), 19
+				if text[at] = byte(c); !plain(byte(c)) {
+					want = at
+				}
+				if got := plainPrefix(text); got != want {
+					t.Fatalf("%q: %d plain bytes, want %d", text, got, want)
+				}
+			}
 		}
 	}
 }

@@ -1,6 +1,7 @@
 package session
 
 import (
+	"encoding/binary"
 	"strconv"
 	"unicode/utf16"
 	"unicode/utf8"
@@ -11,14 +12,30 @@ const hexDigits = "0123456789abcdef"
 // plain reports whether a byte needs no escape in a string.
 func plain(c byte) bool { return c >= 0x20 && c != '"' && c != '\\' }
 
+// plainPrefix returns how many bytes at the beginning of a text need no escape.
+func plainPrefix(text []byte) int {
+	const ones, highs = 0x0101010101010101, 0x8080808080808080
+	n := 0
+	for ; n+8 <= len(text); n += 8 {
+		// Test eight bytes at once. The expression (w - ones*k) &^ w has a high bit if and only if a byte of w is less than k.
+		w := binary.LittleEndian.Uint64(text[n:])
+		quotes, backslashes := w^(ones*'"'), w^(ones*'\\')
+		if ((w-ones*0x20)&^w|(quotes-ones)&^quotes|(backslashes-ones)&^backslashes)&highs != 0 {
+			break
+		}
+	}
+	for n < len(text) && plain(text[n]) {
+		n++
+	}
+	return n
+}
+
 // string reads a quoted string, writes its canonical form and returns its unescaped
 // content. Without an escape, the result shares memory with the input.
 func (p *parser) string() ([]byte, error) {
 	start := p.pos
 	p.pos++
-	for p.pos < len(p.in) && plain(p.in[p.pos]) {
-		p.pos++
-	}
+	p.pos += plainPrefix(p.in[p.pos:])
 	// The capacity is limited so that an append copies s and does not overwrite the
 	// input.
 	s := p.in[start+1 : p.pos : p.pos]

@@ -114,6 +114,8 @@ type Start struct {
 	Confined bool
 	Remember Remember
 	Profile  Profile
+	// Canonical says that Data is a result of CanonicalObject. The session then shares its memory.
+	Canonical bool
 }
 
 // Remember says whether a session's cookie outlives the browser.
@@ -133,10 +135,12 @@ func New(c Start, at Time) (Session, error) {
 	if err := c.valid(); err != nil {
 		return Session{}, err
 	}
-	data := []byte("{}")
-	if len(c.Data) > 0 {
+	data := c.Data
+	if len(data) == 0 {
+		data = []byte("{}")
+	} else if !c.Canonical {
 		var err error
-		if data, err = CanonicalObject(c.Data); err != nil {
+		if data, err = CanonicalObject(data); err != nil {
 			return Session{}, err
 		}
 	}

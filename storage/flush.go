@@ -272,14 +272,13 @@ func (t *Table) writeFrozen(tx *bbolt.Tx) (*changeBuffer, error) {
 	scattered := &sortedRun{}
 	buffer := t.buffers.Load() || !t.changes.empty() // a buffered change would override a later pair in data
 	sleeps := pacer{pace: Steady, began: time.Now()} // three nodes on one machine often flush at the same time
-	for n := t.frozen.head.next[0]; n != nil; n = n.next[0] {
+	for n := t.frozen.head.next; n != nil; n = n.next {
 		if !t.needsFastFlush() {
 			sleeps.read(len(n.key) + len(n.value))
 		}
-		c := change{key: n.key, value: n.value, deleted: n.deleted}
 		if buffer && t.o.Scattered(n.key) {
-			scattered.add(c)
-		} else if err := c.apply(data); err != nil {
+			scattered.add(n.change)
+		} else if err := n.apply(data); err != nil {
 			return nil, err
 		}
 	}

@@ -1,9 +1,12 @@
 package storage
 
-import "bytes"
+import (
+	"bytes"
+	"encoding/binary"
+	"slices"
+)
 
 const (
-	maxHeight = 16 // each level has a quarter of the nodes of the level below, so this suits up to 4^16 keys
 	// nodeBytes is added to memtable.bytes for each pair, in addition to the size of its
 	// key and value. About 100 bytes are for the node, and the rest for the pages that
 	// change when the pair is flushed.
@@ -11,127 +14,110 @@ const (
 	// expectedKeys is the number of keys for which the filter is made. A memtable is usually
 	// flushed when it has half as many.
 	expectedKeys = 20_000
+	leafSlots    = 64  // a leaf with this many slots is split
+	slab         = 128 // nodes that are allocated at once
 )
 
-// memtable is an ordered map: a skip list (Pugh, 1990). It has no lock of its own; the
+// memtable is an ordered map: a linked list of nodes, with an index of two levels. It has no lock of its own; the
 // caller must hold one. If a key is deleted, its node stays in the list and is marked as
 // deleted. Otherwise a read would find the old value in the file.
+//
+// A search mostly waits for memory. So the index consists of arrays that contain the beginnings of the keys, and a
+// search rarely reads a node or a key.
 type memtable struct {
-	head   *memnode
-	height int // of the highest node
+	head   *memnode // has no key, and precedes all other nodes
+	leaves [][]slot // one slot for each node, including the head, in ascending order
+	firsts []slot   // the first slot of each leaf
 	bytes  int64
 	len    int
-	seed   uint64
-	known  filter // the keys in the list
-
-	// The memory for nodes and links is allocated in large pieces. All of it is released
-	// together with the memtable.
-	nodes []memnode
-	links []*memnode
+	known  filter    // the keys in the list
+	spare  []memnode // the unused rest of a slab
 }
 
 type memnode struct {
-	key     []byte
-	value   []byte
-	deleted bool
-	next    []*memnode
+	change
+	next *memnode
 }
 
-const slab = 128 // nodes
+// slot refers to a node.
+type slot struct {
+	start keyStart
+	node  *memnode
+}
+
+// keyStart holds the first 16 bytes of a key, padded with zeros.
+type keyStart struct{ high, low uint64 }
+
+func startOf(key []byte) keyStart {
+	var padded [16]byte
+	copy(padded[:], key)
+	return keyStart{binary.BigEndian.Uint64(padded[:]), binary.BigEndian.Uint64(padded[8:])}
+}
 
 func newMemtable() *memtable {
-	return &memtable{
-		head: &memnode{next: make([]*memnode, maxHeight)}, height: 1, seed: 0x9e3779b97f4a7c15, known: newFilter(expectedKeys),
-	}
+	head := slot{node: &memnode{}}
+	return &memtable{head: head.node, leaves: [][]slot{newLeaf(head)}, firsts: []slot{head}, known: newFilter(expectedKeys)}
 }
 
-// apply adds the writes of a batch, which must be sorted by key. If there are several
-// writes to a key, the last one wins. The memtable does not copy the keys and values.
-// Readers wait during apply, so it must be fast. Therefore, the search for each key begins
-// where the previous search ended. Searches from the beginning of the list would take three
-// times as long.
-func (m *memtable) apply(writes []write) {
-	var before [maxHeight]*memnode // on each level, the last node before the key
-	for level := range before {
-		before[level] = m.head
-	}
-	for _, w := range writes {
-		m.advance(&before, w.key)
-		m.put(&before, w)
-	}
-}
+func newLeaf(slots ...slot) []slot { return append(make([]slot, 0, leafSlots), slots...) }
 
-// advance sets before[level], on each level of the skip list, to the last node whose key is
-// less than the given one. The given key must not be less than that of the previous call.
-// The search climbs to the highest level on which there are nodes to skip, and descends
-// from there.
-func (m *memtable) advance(before *[maxHeight]*memnode, key []byte) {
-	level := 0
-	for level < m.height && before[level].isFollowed(level, key) {
-		level++
-	}
-	if level == 0 {
-		return
-	}
-	n := before[level-1]
-	for level--; level >= 0; level-- {
-		for n.isFollowed(level, key) {
-			n = n.next[level]
+// lastAtMost returns the position of the last slot whose key is not greater than the given one. The first slot must have such a key.
+func lastAtMost(slots []slot, start keyStart, key []byte) int {
+	low, high := 0, len(slots)
+	for high-low > 1 {
+		middle := int(uint(low+high) / 2)
+		s := &slots[middle]
+		if s.start.high < start.high || s.start.high == start.high &&
+			(s.start.low < start.low || s.start.low == start.low && bytes.Compare(s.node.key, key) <= 0) {
+			low = middle
+		} else {
+			high = middle
 		}
-		before[level] = n
+	}
+	return low
+}
+
+// find returns the place of the last node whose key is not greater than the given one, and whether the keys are equal.
+func (m *memtable) find(start keyStart, key []byte) (leaf, at int, equal bool) {
+	leaf = lastAtMost(m.firsts, start, key)
+	at = lastAtMost(m.leaves[leaf], start, key)
+	s := &m.leaves[leaf][at]
+	return leaf, at, s.start == start && s.node != m.head && bytes.Equal(s.node.key, key)
+}
+
+// apply adds the writes of a batch, in their order. The memtable does not copy the keys and values.
+func (m *memtable) apply(writes []change) {
+	for _, w := range writes {
+		start := startOf(w.key)
+		leaf, at, equal := m.find(start, w.key)
+		found := m.leaves[leaf][at].node
+		if equal {
+			m.bytes += int64(len(w.value) - len(found.value))
+			found.value, found.deleted = w.value, w.deleted
+			continue
+		}
+		if len(m.spare) == 0 {
+			m.spare = make([]memnode, slab)
+		}
+		n := &m.spare[0]
+		m.spare = m.spare[1:]
+		n.change, n.next, found.next = w, found.next, n
+		m.index(leaf, at+1, slot{start, n})
+		m.known.add(hashOf(w.key))
+		m.len++
+		m.bytes += int64(len(w.key) + len(w.value) + nodeBytes)
 	}
 }
 
-// isFollowed reports whether there is a next node on this level whose key is less than the
-// given one.
-func (n *memnode) isFollowed(level int, key []byte) bool {
-	next := n.next[level]
-	return next != nil && bytes.Compare(next.key, key) < 0
-}
-
-func (m *memtable) put(before *[maxHeight]*memnode, w write) {
-	if at := before[0].next[0]; at != nil && bytes.Equal(at.key, w.key) {
-		m.bytes += int64(len(w.value) - len(at.value))
-		at.value, at.deleted = w.value, w.deleted
-		return
+// index inserts a slot into a leaf, and splits the leaf if it is full then.
+func (m *memtable) index(leaf, at int, s slot) {
+	slots := slices.Insert(m.leaves[leaf], at, s)
+	if len(slots) == leafSlots {
+		upper := newLeaf(slots[leafSlots/2:]...)
+		m.leaves, m.firsts = slices.Insert(m.leaves, leaf+1, upper), slices.Insert(m.firsts, leaf+1, upper[0])
+		slots = slots[:leafSlots/2]
 	}
-	n := m.node(m.randomHeight())
-	n.key, n.value, n.deleted = w.key, w.value, w.deleted
-	for level := range n.next {
-		n.next[level] = before[level].next[level]
-		before[level].next[level] = n
-	}
-	m.known.add(hashOf(n.key))
-	m.height = max(m.height, len(n.next))
-	m.len++
-	m.bytes += int64(len(w.key) + len(w.value) + nodeBytes)
-}
-
-// node returns an unused node with the given height.
-func (m *memtable) node(height int) *memnode {
-	if len(m.nodes) == 0 {
-		m.nodes = make([]memnode, slab)
-	}
-	if len(m.links) < height {
-		m.links = make([]*memnode, slab+maxHeight)
-	}
-	n := &m.nodes[0]
-	m.nodes = m.nodes[1:]
-	n.next = m.links[:height:height]
-	m.links = m.links[height:]
-	return n
-}
-
-// randomHeight returns the height of a new node. It uses xorshift, because that is fast.
-func (m *memtable) randomHeight() int {
-	m.seed ^= m.seed << 13
-	m.seed ^= m.seed >> 7
-	m.seed ^= m.seed << 17
-	h := 1
-	for x := m.seed; x&3 == 0 && h < maxHeight; x >>= 2 {
-		h++
-	}
-	return h
+	m.leaves[leaf] = slots
 }
 
 // get returns the node of the key, or nil if there is none. The node may be marked as
@@ -140,24 +126,26 @@ func (m *memtable) get(key []byte, hash uint64) *memnode {
 	if !m.known.mayHave(hash) {
 		return nil
 	}
-	if n := m.seek(key); n != nil && bytes.Equal(n.key, key) {
-		return n
+	if leaf, at, equal := m.find(startOf(key), key); equal {
+		return m.leaves[leaf][at].node
 	}
 	return nil
 }
 
 // seek returns the first node whose key is not less than the given one, or nil if there is
 // none.
-func (m *memtable) seek(key []byte) *memnode { return m.lastBefore(key).next[0] }
+func (m *memtable) seek(key []byte) *memnode { return m.lastBefore(key).next }
 
 // lastBefore returns the last node whose key is less than the given one. If there is none,
 // it returns m.head, which has no key.
 func (m *memtable) lastBefore(key []byte) *memnode {
-	n := m.head
-	for level := m.height - 1; level >= 0; level-- {
-		for n.isFollowed(level, key) {
-			n = n.next[level]
-		}
+	leaf, at, equal := m.find(startOf(key), key)
+	switch {
+	case !equal:
+		return m.leaves[leaf][at].node
+	case at > 0:
+		return m.leaves[leaf][at-1].node
 	}
-	return n
+	previous := m.leaves[leaf-1]
+	return previous[len(previous)-1].node
 }

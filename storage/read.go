@@ -119,7 +119,7 @@ func (r Reader) Scan(from, to []byte, fn func(key, value []byte) bool) error {
 				if newest == nil {
 					newest = n
 				}
-				levels[i] = n.next[0]
+				levels[i] = n.next
 			}
 		}
 		passed := bytes.Equal(file.key, next)

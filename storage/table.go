@@ -258,7 +258,6 @@ func (t *Table) setDisk(next *disk) {
 // table does not copy the keys and values of the batch, so they must not be changed. If
 // writes arrive faster than the disk can store them, Write waits for a flush.
 func (t *Table) Write(b *Batch) {
-	b.Sort()
 	t.mu.Lock()
 	defer t.mu.Unlock()
 	t.awaitRoom()

@@ -110,14 +110,12 @@ var (
 	errChecksum = errors.New("command does not match its checksum")
 )
 
-// commandRoom is the memory for an encoded command. Only commands with much data need more.
-const commandRoom = 512
-
 // EncodeCommand encodes a command: a CRC-32C, then the envelope in CBOR. The body is nil for commands
 // that have none.
 func EncodeCommand(e Envelope, body CommandBody) []byte {
 	e.Version = max(e.Version, FirstVersion)
-	f := writeForm(make([]byte, crcLen, commandRoom))
+	room := borrow()
+	f := writeForm(room.bytes[:crcLen])
 	e.fields(&f)
 	if inner, ok := f.open(8, body != nil); ok {
 		body.fields(&inner)
@@ -126,7 +124,7 @@ func EncodeCommand(e Envelope, body CommandBody) []byte {
 	e.keyFields(&f)
 	raw := f.encoded()
 	binary.BigEndian.PutUint32(raw, crc32.Checksum(raw[crcLen:], castagnoli))
-	return raw
+	return room.release(raw)
 }
 
 // fields lists what precedes the body.

@@ -181,12 +181,10 @@ func (f *form) formerSecret(s *session.FormerSecret) {
 	f.text(9, &s.Auth.Methods)
 }
 
-// recordOverhead is the approximate size of an encoded record without its data.
-const recordOverhead = 512
-
 // EncodeSession encodes a session. The id is only in the key.
 func EncodeSession(rec *SessionRecord) []byte {
-	return appendRecord(make([]byte, 0, recordOverhead+len(rec.Data)), rec)
+	room := borrow()
+	return room.release(appendRecord(room.bytes, rec))
 }
 
 func appendRecord(dst []byte, rec *SessionRecord) []byte {

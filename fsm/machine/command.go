@@ -10,11 +10,12 @@ import (
 // command. If it skipped the command instead, and a node with another release executed
 // it, the states of the two nodes would diverge.
 func (e *entry) apply(command []byte) format.Reply {
-	env, err := format.DecodeEnvelope(command)
-	if err != nil {
+	var err error
+	if e.envelope, err = format.DecodeEnvelope(command); err != nil {
 		panic(fmt.Sprintf("fsm: entry %d: %v", e.index, err))
 	}
-	run := handlerOf(&env)
+	env := &e.envelope
+	run := handlerOf(env)
 	if run == nil {
 		if env.Ignorable {
 			return refuse(format.CodeIgnored)
@@ -23,7 +24,7 @@ func (e *entry) apply(command []byte) format.Reply {
 			e.index, env.Type, env.Version))
 	}
 	e.actingKey = env.Key.Name
-	p := e.runOnce(&env, run)
+	p := e.runOnce(env, run)
 	e.endImpersonations()
 	return p
 }
@@ -33,7 +34,7 @@ func (e *entry) apply(command []byte) format.Reply {
 // the previous one.
 var handlers = [...][]func(*entry, *format.Envelope) format.Reply{
 	format.CmdTick:          {func(*entry, *format.Envelope) format.Reply { return format.Reply{} }},
-	format.CmdCreate:        {(*entry).create, (*entry).createV2, (*entry).createV2},
+	format.CmdCreate:        {(*entry).create, (*entry).create, (*entry).create},
 	format.CmdPatch:         {(*entry).patch},
 	format.CmdPatchUser:     {(*entry).patchUser, (*entry).patchUserV2},
 	format.CmdRefresh:       {(*entry).refresh},
@@ -85,10 +86,14 @@ func bodyOf[T any, B interface {
 	*T
 	format.CommandBody
 }](e *entry, env *format.Envelope) (body T) {
-	if err := format.DecodeBody(env, B(&body)); err != nil {
+	e.decodeBody(env, B(&body))
+	return body
+}
+
+func (e *entry) decodeBody(env *format.Envelope, into format.CommandBody) {
+	if err := format.DecodeBody(env, into); err != nil {
 		panic(fmt.Sprintf("fsm: entry %d: %v", e.index, err))
 	}
-	return body
 }
 
 func refuse(c format.Code) format.Reply {

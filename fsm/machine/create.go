@@ -11,25 +11,17 @@ import (
 // create starts a new session. If the actor presents the token of a live session, that
 // session ends in the same command. The new session never keeps the old token, which
 // prevents session fixation.
+//
+// Version 1 refuses to create a session for a user who already has maxUserSessions. Version 2
+// can end some of these sessions instead, and can create a session in which the actor acts for
+// another user. In version 3, the proposing node guarantees that the data is canonical.
 func (e *entry) create(env *format.Envelope) format.Reply {
-	body := bodyOf[format.CreateBody](e, env)
-	return e.createWith(env, &body, e.selectEvictions)
-}
-
-// createV2 executes version 2 of the create command. Version 1 refuses to create a
-// session for a user who already has maxUserSessions. Version 2 can end some of these
-// sessions instead, and can create a session in which the actor acts for another user.
-func (e *entry) createV2(env *format.Envelope) format.Reply {
-	body := bodyOf[format.CreateBody](e, env)
-	if body.Reason != "" {
-		return e.impersonate(env, &body)
+	e.creation = format.CreateBody{}
+	body := &e.creation
+	e.decodeBody(env, body)
+	if env.Version > 1 && body.Reason != "" {
+		return e.impersonate(env, body)
 	}
-	return e.createWith(env, &body, e.selectEvictionsV2)
-}
-
-// createWith creates a session. If the user is at the session limit, the function "room"
-// returns the sessions to evict, or a refusal.
-func (e *entry) createWith(env *format.Envelope, body *format.CreateBody, room func(*format.CreateBody, *format.SessionRecord) ([]format.SessionRecord, format.Reply)) format.Reply {
 	a := env.Actor
 	if c := e.mayCreate(env, body); c != format.CodeOK {
 		return refuse(c)
@@ -51,11 +43,11 @@ func (e *entry) createWith(env *format.Envelope, body *format.CreateBody, room f
 		// and that its stored outcome was deleted since. A create never overwrites a session.
 		return refuse(format.CodeOutcomeUnknown)
 	}
-	rec, err := e.newSession(body, a.Client, shown)
+	rec, err := e.newSession(env, body, shown)
 	if err != nil {
 		return refuseError(err)
 	}
-	evicted, refusal := room(body, shown)
+	evicted, refusal := e.makeRoom(env.Version, body, shown)
 	if refusal.Code != format.CodeOK {
 		return refusal
 	}
@@ -93,20 +85,21 @@ func (e *entry) mayCreate(env *format.Envelope, b *format.CreateBody) format.Cod
 }
 
 // newSession returns the record to store for the new session.
-func (e *entry) newSession(b *format.CreateBody, client session.Client, shown *format.SessionRecord) (format.SessionRecord, error) {
-	data := b.Data
+func (e *entry) newSession(env *format.Envelope, b *format.CreateBody, shown *format.SessionRecord) (format.SessionRecord, error) {
+	data, canonical := b.Data, env.Version > 2
 	if len(b.Carry) > 0 && shown != nil && shown.UserID == "" {
+		canonical = false
 		var err error
 		if data, err = mergeCarried(b.Data, shown.Data, b.Carry); err != nil {
 			return format.SessionRecord{}, err
 		}
 	}
 	s, err := session.New(session.Start{
-		ID: b.ID, Hash: b.Hash, UserID: b.UserID, TenantID: b.TenantID, Data: data,
+		ID: b.ID, Hash: b.Hash, UserID: b.UserID, TenantID: b.TenantID, Data: data, Canonical: canonical,
 		Idle:     time.Duration(b.IdleMillis) * time.Millisecond,
 		Absolute: time.Duration(b.AbsMillis) * time.Millisecond,
 		Auth:     session.Auth{Issuer: b.Issuer, Subject: b.Subject, SID: b.SID, Method: b.Method, Time: b.AuthTime, Level: b.Level, Methods: b.Methods},
-		Client:   client, Label: b.Label, Writable: b.Writable, Remember: b.Remember, Profile: b.Profile,
+		Client:   env.Actor.Client, Label: b.Label, Writable: b.Writable, Remember: b.Remember, Profile: b.Profile,
 		Confined: b.WithinTenant && e.reached(format.LevelAccess),
 	}, e.now)
 	return format.SessionRecord{Session: s}, err

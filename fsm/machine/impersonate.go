@@ -31,7 +31,7 @@ func (e *entry) impersonate(env *format.Envelope, body *format.CreateBody) forma
 		return refuseError(errImpersonateSelf)
 	}
 	if _, there := e.session(body.ID); there {
-		return refuse(format.CodeOutcomeUnknown) // as in createWith
+		return refuse(format.CodeOutcomeUnknown) // as in create
 	}
 	begun := slices.DeleteFunc(slices.Clone(a.own.Impersonations), func(id session.ID) bool {
 		_, live := e.live(id)
@@ -40,7 +40,7 @@ func (e *entry) impersonate(env *format.Envelope, body *format.CreateBody) forma
 	if len(begun) >= session.MaxImpersonations || e.liveImpersonations(body.UserID) >= session.MaxImpersonations {
 		return refuseError(errImpersonateMany)
 	}
-	rec, err := e.newSession(body, env.Actor.Client, nil)
+	rec, err := e.newSession(env, body, nil)
 	if err != nil {
 		return refuseError(err)
 	}

@@ -56,6 +56,7 @@ type Machine struct {
 
 	// Only the goroutine that applies the log uses these fields.
 	logTable     logTable
+	stage        stage
 	meta         format.Meta
 	metaRaw      []byte // encoded meta as stored; nil before the first entry
 	incarnations map[uint64]*format.Incarnation
@@ -156,6 +157,7 @@ func (m *Machine) load() error {
 	}
 	at.Index.Cluster, at.Ops = m.meta.Public(), m.ops
 	at.stamp, at.cluster, at.level, at.named = m.meta.Stamp, m.meta.Cluster, m.meta.Level(), m.meta.JournalLevelAt
+	m.stage = stage{table: &m.logTable, last: map[uint64]int{}, hash: at.hash}
 	m.position.Store(at)
 	m.writing.Store(at.Applied)
 	return nil
@@ -168,7 +170,7 @@ func (m *Machine) Apply(index, term uint64, stamp int64, commands [][]byte) (rep
 	if index <= m.position.Load().Applied {
 		return nil
 	}
-	e := m.begin(index, stamp, len(commands))
+	e := m.begin(index, stamp)
 	replies = make([][]byte, len(commands))
 	for i, command := range commands {
 		p := e.apply(command)
@@ -185,7 +187,7 @@ func (m *Machine) Begin(index, term uint64, stamp int64, cluster uint64) {
 	if index <= m.position.Load().Applied {
 		return
 	}
-	e := m.begin(index, stamp, 0)
+	e := m.begin(index, stamp)
 	if m.meta.Cluster == 0 {
 		m.meta.Cluster = cluster
 	}
@@ -200,7 +202,7 @@ func (m *Machine) Rename(index, term, cluster uint64) error {
 	if at := m.position.Load().Applied; index <= at {
 		return fmt.Errorf("cannot start a log at index %d: the state is already at index %d", index, at)
 	}
-	e := m.begin(index, 0, 0)
+	e := m.begin(index, 0)
 	m.meta.Cluster, m.meta.Renamed = cluster, 0
 	m.finish(e, term)
 	return nil
@@ -230,13 +232,17 @@ type entry struct {
 	valueWork     int             // how much work for values the entry may still do
 	valueCounts   map[string]*valueCount
 	changedKeys   *session.StoredKeys // nil unless the entry has changed keys
+
+	// The current command is decoded into these fields, so that not every command allocates its own.
+	envelope format.Envelope
+	creation format.CreateBody
 }
 
-func (m *Machine) begin(index uint64, stamp int64, commands int) *entry {
+func (m *Machine) begin(index uint64, stamp int64) *entry {
 	m.meta.Stamp = max(m.meta.Stamp, session.Time(stamp))
 	m.ops = m.ops.WithoutCompleted() // earlier entries have deleted the others from the table
 	return &entry{
-		stage: newStage(&m.logTable, m.position.Load().hash, commands), m: m,
+		stage: &m.stage, m: m,
 		meta: &m.meta, index: index, now: m.meta.Stamp, budget: m.Limits.Rewrites, valueWork: m.Limits.ValueWork,
 	}
 }

@@ -3,6 +3,7 @@ package machine
 import (
 	"bytes"
 	"fmt"
+	"hash/maphash"
 	"slices"
 	"sync/atomic"
 
@@ -20,7 +21,8 @@ import (
 type stage struct {
 	table   *logTable
 	pending []write        // in the order of the first write to each key
-	at      map[string]int // position in "pending", by key
+	last    map[uint64]int // by the hash of a key: 1 + the position of the last write in "pending" whose key has this hash
+	batch   storage.Batch
 	hash    uint64
 	hashed  int // total size of the values written, replaced and removed
 }
@@ -29,21 +31,19 @@ type write struct {
 	key     []byte
 	value   []byte // must not be changed
 	deleted bool
+	earlier int // 1 + the position of the previous write whose key has the same hash, or 0
 }
 
-// writesOfCommand is the approximate number of keys that one command writes.
-const writesOfCommand = 6
+// keptWrites is the number of writes up to which the stage keeps its memory for the next entry.
+const keptWrites = 4096
 
-func newStage(table *logTable, hash uint64, commands int) *stage {
-	n := writesOfCommand * (commands + 1)
-	return &stage{table: table, pending: make([]write, 0, n), at: make(map[string]int, n), hash: hash}
-}
+var stageSeed = maphash.MakeSeed()
 
 // get reads a value. It panics if the table cannot be read, because a node must not
 // continue with damaged data.
 func (s *stage) get(key []byte) ([]byte, bool) {
-	if i, ok := s.at[string(key)]; ok {
-		return s.pending[i].value, !s.pending[i].deleted
+	if w := s.find(key, s.last[maphash.Bytes(stageSeed, key)]); w != nil {
+		return w.value, !w.deleted
 	}
 	value, ok, err := s.table.Get(key)
 	if err != nil {
@@ -80,12 +80,24 @@ func (s *stage) put(key, value []byte) {
 }
 
 func (s *stage) set(w write) {
-	if i, ok := s.at[string(w.key)]; ok {
-		s.pending[i] = w
+	hash := maphash.Bytes(stageSeed, w.key)
+	w.earlier = s.last[hash]
+	if old := s.find(w.key, w.earlier); old != nil {
+		old.value, old.deleted = w.value, w.deleted
 		return
 	}
-	s.at[string(w.key)] = len(s.pending)
 	s.pending = append(s.pending, w)
+	s.last[hash] = len(s.pending)
+}
+
+// find returns the pending write to a key, or nil. The second argument is the key's entry in s.last.
+func (s *stage) find(key []byte, at int) *write {
+	for ; at > 0; at = s.pending[at-1].earlier {
+		if w := &s.pending[at-1]; bytes.Equal(w.key, key) {
+			return w
+		}
+	}
+	return nil
 }
 
 type pair struct{ key, value []byte }
@@ -136,18 +148,24 @@ func (s *stage) scanWith(from, to []byte, limit int, keep func(value []byte) []b
 	return out
 }
 
-// commit writes all changes to the table in one batch.
+// commit writes all changes to the table in one batch, and empties the stage for the next entry.
 func (s *stage) commit() {
-	var batch storage.Batch
-	batch.Grow(len(s.pending))
+	s.batch.Grow(len(s.pending))
 	for i := range s.pending {
 		if w := &s.pending[i]; w.deleted {
-			batch.Delete(w.key)
+			s.batch.Delete(w.key)
 		} else {
-			batch.Put(w.key, w.value)
+			s.batch.Put(w.key, w.value)
 		}
 	}
-	s.table.Write(&batch)
+	s.table.Write(&s.batch)
+	if len(s.pending) > keptWrites {
+		*s = stage{table: s.table, hash: s.hash, last: map[uint64]int{}}
+	}
+	s.batch.Reset()
+	clear(s.pending)
+	clear(s.last)
+	s.pending, s.hashed = s.pending[:0], 0
 }
 
 // logTable wraps the table for the goroutine that applies the log. It numbers each call
@@ -184,7 +202,6 @@ func (t *logTable) Scan(from, to []byte, fn func(key, value []byte) bool) error 
 }
 
 func (t *logTable) Write(b *storage.Batch) {
-	b.Sort() // before t.begin, because sorting can take long without waiting for the disk
 	t.begin()
 	defer t.end()
 	t.Table.Write(b)

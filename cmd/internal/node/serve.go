@@ -41,6 +41,9 @@ func Serve(ctx context.Context, cfg config.Config, notes []settings.Note, explai
 		log.Warn("a setting may not have the intended effect", "reason", note.Text, "remedy", note.Remedy)
 	}
 	addProcessor()
+	if cfg.AdminAddr == "" {
+		runtime.MemProfileRate = 0 // only the admin port serves the profile, which costs 1% of the processor time
+	}
 	ctx, stop := lifecycle.Interruptible(ctx)
 	defer stop()
 	hangups := lifecycle.Signals(syscall.SIGHUP)

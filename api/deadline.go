@@ -1,0 +1,58 @@
+package api
+
+import (
+	"context"
+	"sync"
+	"sync/atomic"
+	"time"
+)
+
+// deadlineContext is like the result of context.WithDeadline, but starts its timer only when someone waits. Most requests are
+// reads that wait for nothing, and a timer would take a twentieth of their time.
+type deadlineContext struct {
+	parent context.Context
+	at     time.Time
+
+	once    sync.Once
+	started atomic.Bool // the next two fields are set
+	timed   context.Context
+	cancel  context.CancelFunc
+}
+
+func (d *deadlineContext) start() context.Context {
+	d.once.Do(func() {
+		d.timed, d.cancel = context.WithDeadline(d.parent, d.at)
+		d.started.Store(true)
+	})
+	return d.timed
+}
+
+// stop releases the timer, if there is one.
+func (d *deadlineContext) stop() {
+	if d.started.Load() {
+		d.cancel()
+	}
+}
+
+func (d *deadlineContext) Deadline() (time.Time, bool) {
+	if earlier, ok := d.parent.Deadline(); ok && earlier.Before(d.at) {
+		return earlier, true
+	}
+	return d.at, true
+}
+
+func (d *deadlineContext) Done() <-chan struct{} { return d.start().Done() }
+
+func (d *deadlineContext) Err() error {
+	if !d.started.Load() && d.parent.Err() == nil && time.Until(d.at) > 0 {
+		return nil
+	}
+	return d.start().Err()
+}
+
+func (d *deadlineContext) Value(key any) any {
+	if d.started.Load() {
+		return d.timed.Value(key)
+	}
+	return d.parent.Value(key)
+}
