@@ -256,7 +256,11 @@ func (s *Server) cookieSession(c *call, who *caller, touch bool) (*session.View,
 	if !who.validToken {
 		return nil, nil
 	}
-	view, err := s.sessions.Get(c.ctx, who.token, c.client, touch, session.Consistency{InvalidTokens: c.invalidTokens(who)})
+	at := session.Consistency{InvalidTokens: c.invalidTokens(who)}
+	if text, _ := cookie(c.r.Header[headerCookie], s.cookies.index); text != "" {
+		at.AtLeast, _ = session.ParseIndex(text) // an invalid one is ignored, because a check can't delete it
+	}
+	view, err := s.sessions.Get(c.ctx, who.token, c.client, touch, at)
 	if errors.Is(err, session.ErrSessionInvalid) {
 		return nil, nil
 	}

@@ -101,6 +101,18 @@ func TestCheck_WhoPasses(t *testing.T) {
 	s.browser().check("app=wiki", token(b.token())).want(401) // only the cookie counts
 }
 
+func TestCheck_SeesTheBrowsersLastWrite(t *testing.T) {
+	s := newSite(t, nil)
+	b := s.loggedIn("ada")
+	b.check("app=wiki").want(200) // the first check also reads the signing key
+	for text, want := range map[string]uint64{s.sessions.Index().String(): s.sessions.Index().Index, "damaged": 0} {
+		b.cookies["__Host-holdfast-index"] = text
+		b.check("app=wiki").want(200).wantHeader("Set-Cookie", "")
+		_, _, at := s.sessions.last()
+		same(t, want, at.AtLeast.Index)
+	}
+}
+
 func TestCheck_RejectsAMistakenProxy(t *testing.T) {
 	s := newSite(t, nil)
 	b := s.loggedIn("ada")
