@@ -9,6 +9,8 @@ LDFLAGS := -X main.version=$(VERSION) -X main.commit=$(shell git rev-parse HEAD 
 KEYS := .holdfast-dev/procfile
 # The quotes allow spaces in the path of the checkout.
 ROOT := "$(CURDIR)"
+# RECORD=name makes `make bench`, `make chaos`, `make chaos-all`, and `make simulate` write docs/results/name.json.
+RECORDING = $(if $(RECORD),-commit $(VERSION) -record $(ROOT)/docs/results/$(RECORD).json)
 WITH_NODE := $(ROOT)/scripts/with-node
 
 # All commands use the same build settings, so that nothing is compiled twice. cgo is off, because only the race
@@ -280,7 +282,7 @@ fuzz: ## run each fuzz test for FOR (default 10s; 1000x means 1000 inputs)
 # in cmd/simulate.
 .PHONY: simulate
 simulate: ## inject faults into simulated clusters for FOR (default 10s), beginning with seed SEED, and check all invariants
-	@cd cmd/simulate && $(GO) test $(GO_TEST_FLAGS) -count=1 -timeout=0 -run=TestSimulation -for=$(FOR) -seed=$(SEED) $(ARGS)
+	@cd cmd/simulate && $(GO) test $(GO_TEST_FLAGS) -count=1 -timeout=0 -run=TestSimulation -for=$(FOR) -seed=$(SEED) $(RECORDING) $(ARGS)
 
 .PHONY: access
 access: ## check random requests on every route and port against a model of the access rules for FOR, beginning with seed SEED
@@ -293,7 +295,7 @@ mutants: ## introduce faults into the code one by one, and check that a test det
 .PHONY: bench
 bench: export GOFLAGS := $(filter-out -pgo=off,$(GOFLAGS))
 bench: build bin/bench ## measure three nodes; PEERS=nats,etcd,redis compares them with these stores; ARGS='-quick' makes a smoke run
-	bin/bench $(if $(PEERS),-peers $(PEERS)) $(ARGS)
+	bin/bench $(if $(PEERS),-peers $(PEERS)) $(RECORDING) $(ARGS)
 
 .PHONY: bin/bench
 bin/bench:
@@ -305,7 +307,7 @@ archive: build bin/bench ## measure a save and a restore of 1 million sessions; 
 
 # The targets below inject faults into real nodes. If they run as root, each node has its own network and disk; see
 # docs/proof.md.
-CHAOS := $(GO) run ./scripts/chaos -bin bin/holdfast -hooks-bin bin/holdfast-chaos -older-bin bin/holdfast-older -commit $(VERSION)
+CHAOS := $(GO) run ./scripts/chaos -bin bin/holdfast -hooks-bin bin/holdfast-chaos -older-bin bin/holdfast-older $(RECORDING)
 FAULTS ?= all
 NODES ?= 3
 
@@ -324,8 +326,8 @@ crashpoints: ## crash real nodes at each crash point of their code, and check al
 	$(MAKE) chaos FAULTS=crash FOR=1s
 
 .PHONY: chaos-all
-chaos-all: chaos-bins ## inject all faults on three and on five nodes, for FOR=2m each, and add the results to docs/proof-ledger.json
-	$(CHAOS) -nodes 3,5 -for $(FOR) -ledger docs/proof-ledger.json $(ARGS)
+chaos-all: chaos-bins ## inject all faults on three and on five nodes, for FOR=2m each
+	$(CHAOS) -nodes 3,5 -for $(FOR) $(ARGS)
 
 .PHONY: chaos-short
 chaos-short: build ## a short run for every commit: a few faults on three and on five nodes, in 2 to 3 minutes

@@ -12,34 +12,22 @@ import (
 	"sync"
 	"testing"
 	"time"
+
+	"github.com/holdfastdb/holdfast/scripts/results"
 )
 
 var (
 	firstSeed     = flag.Uint64("seed", 1, "first seed; each run uses the next one")
 	leastFor      = flag.Duration("for", 0, "minimum duration of the test")
+	resultsFile   = flag.String("record", "", "file for the totals, which is rewritten every minute")
+	commit        = flag.String("commit", "", "commit of the source, for -record")
 	leastFailover = flag.Int("failovers", 0, "minimum number of failovers")
 )
-
-// totals holds the sums over several runs. To add the totals of several processes, start each process with the NextSeed of
-// the previous one, so that no seed is used twice.
-type totals struct {
-	Failovers  int      `json:"failovers"`
-	Operations int      `json:"operations"` // number of checked answers
-	States     int      `json:"states"`     // state hashes that were compared between nodes
-	Archives   int      `json:"archives"`   // snapshots that nodes received
-	Faults     int      `json:"faults"`
-	Seeds      int      `json:"seeds"`
-	FirstSeed  uint64   `json:"first_seed"`
-	NextSeed   uint64   `json:"next_seed"`
-	Seconds    float64  `json:"seconds"`
-	Simulated  float64  `json:"simulated_seconds"`
-	Broken     []uint64 `json:"broken_seeds"`
-}
 
 // TestSimulation makes one run for each seed. It uses all processors.
 func TestSimulation(t *testing.T) {
 	defer debug.SetGCPercent(debug.SetGCPercent(400)) // runs need little memory but produce much garbage
-	s := &series{all: totals{FirstSeed: *firstSeed, NextSeed: *firstSeed, Broken: []uint64{}}, began: time.Now(), told: time.Now()}
+	s := &series{all: results.Simulation{Origin: results.Here(*commit), Pattern: *faultPattern, FirstSeed: *firstSeed, NextSeed: *firstSeed, Broken: []uint64{}}, began: time.Now(), told: time.Now()}
 	if one, ok := chosenSeed(); ok {
 		s.all.FirstSeed, s.all.NextSeed = one, one
 		s.one(t)
@@ -51,13 +39,13 @@ func TestSimulation(t *testing.T) {
 			for s.more() && !(t.Failed() && failfast()) {
 				s.one(t)
 				if s.due() {
-					s.print()
+					s.print(t)
 				}
 			}
 		})
 	}
 	workers.Wait()
-	s.print()
+	s.print(t)
 }
 
 // failfast reports whether the flag -failfast is set. With this flag, the testing package skips all runs after a failure, so
@@ -81,21 +69,26 @@ type series struct {
 	began time.Time
 
 	mu   sync.Mutex
-	all  totals
+	all  results.Simulation
 	told time.Time // when the totals were last printed
 }
 
 // print prints the totals so far as one line of JSON. The last line contains the final totals.
-func (s *series) print() {
+func (s *series) print(t *testing.T) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	s.told = time.Now()
 	s.all.Seconds = time.Since(s.began).Seconds()
 	line, err := json.Marshal(s.all)
 	if err != nil {
-		panic(err) // the struct contains only numbers
+		panic(err) // the struct contains only numbers and strings
 	}
 	fmt.Printf("%s\n", line)
+	if *resultsFile != "" {
+		if err := results.Write(*resultsFile, s.all); err != nil {
+			t.Error(err)
+		}
+	}
 }
 
 // due reports whether the totals were last printed more than a minute ago.

@@ -3,11 +3,14 @@ package main
 import (
 	"context"
 	"fmt"
+	"math"
 	"math/rand/v2"
 	"slices"
+	"time"
 
 	"github.com/holdfastdb/holdfast/cmd/load"
 	"github.com/holdfastdb/holdfast/scripts/harness"
+	"github.com/holdfastdb/holdfast/scripts/results"
 )
 
 // cell is a load of one kind. Without a rate, the clients send requests as fast as possible, and the throughput is measured.
@@ -37,17 +40,17 @@ func cells() []cell {
 }
 
 // figure returns what the cell measures, as text and as the number by which stores are compared.
-func (c cell) figure(r load.Result) (text string, value float64) {
+func (c cell) figure(m results.Cell) (text string, value float64) {
 	switch {
 	case c.rate == 0:
-		return fmt.Sprintf("%.0f/s", r.OperationsPerSecond), r.OperationsPerSecond
+		return fmt.Sprintf("%.0f/s", m.PerSecond), m.PerSecond
 	case c.profile == load.Write:
-		text, value = milliseconds(r.Latency.Max), r.Latency.Max
+		text, value = milliseconds(m.Max), m.Max
 	default:
-		text, value = milliseconds(r.Latency.P50)+", "+milliseconds(r.Latency.P99), r.Latency.P99
+		text, value = milliseconds(m.P50)+", "+milliseconds(m.P99), m.P99
 	}
-	if r.OperationsPerSecond < .9*c.rate { // then the latency is mostly that of a growing queue
-		text += fmt.Sprintf(" (overloaded: %.0f/s)", r.OperationsPerSecond)
+	if m.PerSecond < .9*c.rate { // then the latency is mostly that of a growing queue
+		text += fmt.Sprintf(" (overloaded: %.0f/s)", m.PerSecond)
 	}
 	return text, value
 }
@@ -57,18 +60,16 @@ type store struct {
 	name    string
 	options load.Options // where the requests go, and the stored sessions
 	pids    []int        // of the nodes
-	cluster *cluster     // nodes of Holdfast, which are paused while other stores are measured; otherwise nil
 }
 
-func (c *cluster) store(name string) store { return store{name, c.options(), c.pids(), c} }
+func (c *cluster) store(name string) store { return store{name, c.options(), c.pids()} }
 
 // chosen returns those of the cells that the flag -rows selects.
 func (b *bench) chosen(cells []cell) []cell {
 	return slices.DeleteFunc(slices.Clone(cells), func(c cell) bool { return !b.selected(c.name) })
 }
 
-// measureCells measures each selected cell with all stores, one right after the other, so that changes of the machine's speed
-// matter little.
+// measureCells measures each selected cell with all stores.
 func (b *bench) measureCells(ctx context.Context) error {
 	chosen := b.chosen(cells())
 	if len(chosen) == 0 {
@@ -82,17 +83,19 @@ func (b *bench) measureCells(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
-	if err := c.pause(); err != nil {
-		return err
-	}
 	stores := []store{c.store("Holdfast")}
+	if b.against != "" {
+		other, err := b.startCluster(ctx, b.some, harness.ClusterConfig{Bin: b.against})
+		if err != nil {
+			return fmt.Errorf("-against: %w", err)
+		}
+		b.noteVersion(ctx, "other build", b.against, "version")
+		stores = append(stores, other.store("other build"))
+	}
 	if !b.small {
 		large, err := b.openLargeStore(ctx)
 		if err != nil {
 			return fmt.Errorf("large store: %w", err)
-		}
-		if err := large.pause(); err != nil {
-			return err
 		}
 		stores = append(stores, large.store("large store"))
 	}
@@ -115,64 +118,85 @@ func (b *bench) measureCells(ctx context.Context) error {
 	return nil
 }
 
-// compare measures a cell with each store. The ratios in the report refer to the first store.
+// compare measures a cell with each store. The stores take short turns, because the machine's speed drifts within seconds. The
+// ratios in the report refer to the first store.
 func (b *bench) compare(ctx context.Context, c cell, stores []store) error {
-	var first float64
-	for i, s := range stores {
-		r, note, err := b.measure(ctx, c, s)
+	for run := 1; run <= b.runs; run++ {
+		measured, err := b.takeTurns(ctx, c, stores)
 		if err != nil {
-			return fmt.Errorf("%s of %s: %w", c.name, s.name, err)
+			return err
 		}
-		text, value := c.figure(r)
-		if i == 0 {
-			first = value
-		} else {
-			text += fmt.Sprintf(" = %.2f × %s", value/first, stores[0].name)
+		_, first := c.figure(measured[0])
+		for i, m := range measured {
+			text, value := c.figure(m)
+			if i > 0 {
+				text += fmt.Sprintf(" = %.2f × %s", value/first, stores[0].name)
+			}
+			note := fmt.Sprintf("median %s, 99th percentile %s, longest %s; a request takes %.0f µs of processor time, %.2f reads and writes, and %.2f wake-ups",
+				milliseconds(m.P50), milliseconds(m.P99), milliseconds(m.Max), m.CPU, m.Syscalls, m.WakeUps)
+			if m.Errors > 0 {
+				note += fmt.Sprintf("; %d ERRORS", m.Errors)
+			}
+			m.Row, m.Store, m.Run = c.name, stores[i].name, run
+			b.results.Cells = append(b.results.Cells, m)
+			b.print(c.name, fmt.Sprintf("%-12s %s", m.Store, text), note)
 		}
-		b.report(c.name, fmt.Sprintf("%-12s %s", s.name, text), note)
 	}
 	return nil
 }
 
-// measure measures a cell with one store. The note describes the latency, the errors and the processor time.
-func (b *bench) measure(ctx context.Context, c cell, s store) (r load.Result, note string, err error) {
-	options := s.options
-	options.Profile, options.Clients, options.RatePerSecond, options.Duration = c.profile, c.clients, c.rate, b.cell
+// takeTurns makes one run of a cell with all stores. Throughput and latencies are the means of a store's turns. Its usage covers the
+// whole run, because a store may put work off until after its turn.
+func (b *bench) takeTurns(ctx context.Context, c cell, stores []store) ([]results.Cell, error) {
+	turns, lasts := b.turns, b.cell/time.Duration(b.turns)
 	switch {
 	case c.profile == load.Write:
-		options.Duration = b.slowest
+		turns, lasts = 1, b.slowest
 	case c.rate > 0:
-		options.Duration = 4 * b.cell // a 99th percentile needs more time than a throughput
+		lasts *= 2 // a 99th percentile needs more time than a throughput
 	}
-	options.WarmUp, options.Seed = options.Duration/10, rand.Uint64()
+	measured, requests, before := make([]results.Cell, len(stores)), make([]float64, len(stores)), make([]usage, len(stores))
+	for i, s := range stores {
+		before[i] = usageOf(s.pids)
+	}
+	for turn := range turns {
+		for place := range stores {
+			i := (place + turn) % len(stores)
+			r, err := c.send(ctx, stores[i].options, lasts)
+			if err != nil {
+				return nil, fmt.Errorf("%s of %s: %w", c.name, stores[i].name, err)
+			}
+			if r.Errors > 0 {
+				b.say("%s of %s: %s", c.name, stores[i].name, r.MostFrequentError())
+			}
+			m, batch, share := &measured[i], float64(max(c.batch, 1)), 1/float64(turns)
+			m.PerSecond += r.OperationsPerSecond * batch * share
+			m.P50, m.P99, m.Max, m.Errors = m.P50+r.Latency.P50*share, m.P99+r.Latency.P99*share, max(m.Max, r.Latency.Max), m.Errors+r.Errors
+			requests[i] += float64(r.Operations) * batch
+		}
+	}
+	if err := harness.Pause(ctx, b.cell/5); err != nil { // for the last store's flush
+		return nil, err
+	}
+	for i, s := range stores {
+		m, after := &measured[i], usageOf(s.pids)
+		each := func(total int64) float64 { return math.Round(100*float64(total)/requests[i]) / 100 }
+		m.CPU, m.Syscalls, m.WakeUps = math.Round(each((after.cpu - before[i].cpu).Microseconds())), each(after.syscalls-before[i].syscalls), each(after.wakeUps-before[i].wakeUps)
+		m.PerSecond, m.P50, m.P99, m.Max = math.Round(m.PerSecond), math.Round(m.P50), math.Round(m.P99), math.Round(m.Max)
+	}
+	return measured, nil
+}
+
+// send sends the cell's load for one turn.
+func (c cell) send(ctx context.Context, options load.Options, lasts time.Duration) (r load.Result, err error) {
+	options.Profile, options.Clients, options.RatePerSecond, options.Duration, options.Seed = c.profile, c.clients, c.rate, lasts, rand.Uint64()
 	if c.profile == load.Create {
 		options.Tokens = nil // other cells use only the sessions that were there before
 	}
-	if s.cluster != nil {
-		if err := s.cluster.resume(ctx, b.election); err != nil {
-			return r, "", err
-		}
-	}
-	before := processTime(s.pids)
-	r, err = load.Run(ctx, options)
 	for err == nil && r.Operations+r.Errors == 0 { // a smoke run is so short that a busy machine may answer nothing meanwhile
 		r, err = load.Run(ctx, options)
 	}
-	spent := processTime(s.pids) - before
-	if err = errorOf(r, err); err != nil {
-		return r, "", err
-	}
-	if c.batch > 0 {
-		r.Operations *= c.batch
-		r.OperationsPerSecond *= float64(c.batch)
-	}
-	// The result does not count the requests of the warm-up, but the nodes have spent time on them, too.
-	perRequest := spent.Seconds() / (float64(r.Operations) * 1.1) * 1e6
-	note = fmt.Sprintf("%s; %.0f µs of processor time a request", latencies(r), perRequest)
-	if s.cluster != nil {
-		err = s.cluster.pause()
-	}
-	return r, note, err
+	return r, errorOf(r, err)
 }
 
 // errorOf returns an error if a run failed or no request succeeded. Without this check, the report would show a latency of 0.

@@ -1,14 +1,12 @@
 package main
 
 import (
-	"bytes"
+	"cmp"
 	"context"
 	"fmt"
 	"math/rand/v2"
 	"net/http"
 	"os"
-	"strconv"
-	"strings"
 	"syscall"
 	"time"
 
@@ -30,7 +28,7 @@ func (b *bench) startCluster(ctx context.Context, sessions int, cfg harness.Clus
 	if err != nil {
 		return nil, err
 	}
-	cfg.Bin, cfg.Dir, cfg.Size = b.bin, dir, nodeCount
+	cfg.Bin, cfg.Dir, cfg.Size = cmp.Or(cfg.Bin, b.bin), dir, nodeCount
 	started, err := harness.StartCluster(ctx, &b.children, cfg)
 	if err != nil {
 		return nil, err
@@ -88,11 +86,11 @@ func (c *cluster) signal(s syscall.Signal) error {
 func (c *cluster) awaitIdle(ctx context.Context) error {
 	const window, busy = 400 * time.Millisecond, 100 * time.Millisecond
 	for began := time.Now(); time.Since(began) < time.Minute; {
-		before := processTime(c.pids())
+		before := usageOf(c.pids()).cpu
 		if err := harness.Pause(ctx, window); err != nil {
 			return err
 		}
-		if processTime(c.pids())-before < busy {
+		if usageOf(c.pids()).cpu-before < busy {
 			break
 		}
 	}
@@ -106,22 +104,6 @@ func (c *cluster) pids() []int {
 		pids = append(pids, n.Child().PID())
 	}
 	return pids
-}
-
-// processTime returns the processor time that running processes have used, or 0 if the system has no /proc.
-func processTime(pids []int) time.Duration {
-	const tick = time.Second / 100 // the unit in /proc is the same on all systems that Go supports
-	sum := 0
-	for _, pid := range pids {
-		raw, _ := os.ReadFile(fmt.Sprintf("/proc/%d/stat", pid))
-		// These are the fields after the program's name, which is in parentheses. The 12th is the user time, the 13th the system time.
-		if fields := strings.Fields(string(raw[bytes.LastIndexByte(raw, ')')+1:])); len(fields) >= 13 {
-			user, _ := strconv.Atoi(fields[11])
-			system, _ := strconv.Atoi(fields[12])
-			sum += user + system
-		}
-	}
-	return time.Duration(sum) * tick
 }
 
 // follower returns a node that is not the leader.

@@ -1,6 +1,7 @@
 package main
 
 import (
+	"cmp"
 	"errors"
 	"flag"
 	"fmt"
@@ -13,9 +14,11 @@ import (
 
 // config holds the values of the flags.
 type config struct {
-	bin, dir, floor string
-	rows, peers     []string
-	quick, small    bool
+	bin, against, dir, floor string
+	record, commit           string
+	runs                     int
+	rows, peers              []string
+	quick, small             bool
 	sizes
 }
 
@@ -23,6 +26,7 @@ type config struct {
 type sizes struct {
 	few, some, many, large int           // numbers of sessions in the stores
 	repeats                int           // how often nodes are killed
+	turns                  int           // into which the time of a cell is divided
 	pairs                  int           // number of requests with each kind of invalid token
 	cell                   time.Duration // how long each throughput is measured
 	baseline               time.Duration // how long the load before an event is measured
@@ -32,24 +36,29 @@ type sizes struct {
 
 var (
 	fullSizes = sizes{
-		few: 10_000, some: 100_000, many: 1_000_000, large: 3_000_000, repeats: 10, pairs: 10_000,
+		few: 10_000, some: 100_000, many: 1_000_000, large: 3_000_000, repeats: 10, turns: 5, pairs: 10_000,
 		cell: 5 * time.Second, baseline: 10 * time.Second, slowest: 2 * time.Minute, election: time.Second,
 	}
 	smokeSizes = sizes{
-		few: 500, some: 2_000, many: 5_000, large: 5_000, repeats: 1, pairs: 200,
+		few: 500, some: 2_000, many: 5_000, large: 5_000, repeats: 1, turns: 1, pairs: 200,
 		cell: 100 * time.Millisecond, baseline: time.Second, slowest: 2 * time.Second, election: 50 * time.Millisecond,
 	}
 )
 
 // parseFlags returns the values of the flags, or all errors at once.
 func parseFlags(args []string) (config, error) {
-	cfg := config{sizes: fullSizes}
+	var cfg config
 	var rows, others string
 	flags := flag.NewFlagSet("bench", flag.ContinueOnError)
 	flags.StringVar(&cfg.bin, "bin", "bin/holdfast", "holdfast binary")
 	flags.StringVar(&cfg.dir, "dir", "", "directory for the nodes' data, on the disk to measure; by default holdfast-bench in your cache directory."+
-		" The store with 3 million sessions stays there, 15 GB")
-	flags.BoolVar(&cfg.small, "small", false, "measure without the store with 3 million sessions")
+		" The large store stays there, 5 GB for each million sessions")
+	flags.StringVar(&cfg.against, "against", "", "another holdfast binary to compare with, such as the previous release")
+	flags.IntVar(&cfg.runs, "runs", 1, "how often each load is measured")
+	flags.IntVar(&cfg.large, "large", 0, "number of sessions in the large store; by default 3 million")
+	flags.StringVar(&cfg.record, "record", "", "file for the results")
+	flags.StringVar(&cfg.commit, "commit", "", "commit of the binary, for -record")
+	flags.BoolVar(&cfg.small, "small", false, "measure without the large store")
 	flags.StringVar(&rows, "rows", "", "rows to measure, separated by commas; a prefix selects all rows that begin with it: "+strings.Join(rowNames(), " "))
 	flags.StringVar(&others, "peers", "", "other products to compare with, separated by commas: nats,etcd,redis; their servers must be in PATH")
 	flags.BoolVar(&cfg.quick, "quick", false, "make a smoke run with small stores in a temporary directory; its figures are meaningless")
@@ -73,9 +82,15 @@ func parseFlags(args []string) (config, error) {
 	if cfg.rows, err = selectRows(rows); err != nil {
 		faults = append(faults, fmt.Errorf("-rows: %w", err))
 	}
-	if cfg.quick {
-		cfg.sizes = smokeSizes
+	if cfg.runs < 1 || cfg.large < 0 {
+		faults = append(faults, errors.New("-runs and -large must be positive"))
 	}
+	chosen := fullSizes
+	if cfg.quick {
+		chosen = smokeSizes
+	}
+	chosen.large = cmp.Or(cfg.large, chosen.large)
+	cfg.sizes = chosen
 	if cfg.dir == "" {
 		cfg.dir = defaultDir(cfg.quick)
 	}

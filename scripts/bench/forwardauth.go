@@ -84,6 +84,7 @@ func (b *bench) startOAuth2Proxy(ctx context.Context, issuer string) (store, err
 		return store{}, err
 	}
 	program, _ := oauth2Proxy() // the caller has checked
+	b.noteVersion(ctx, "oauth2-proxy", program, "--version")
 	host, port, _ := net.SplitHostPort(addrs[0])
 	n := &peerNodes{dir: b.work, name: "oauth2-proxy", children: &b.children}
 	listens := func(addr string) error {

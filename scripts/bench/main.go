@@ -19,11 +19,13 @@ import (
 	"fmt"
 	"io"
 	"os"
-	"runtime"
+	"os/exec"
 	"slices"
+	"strings"
 	"time"
 
 	"github.com/holdfastdb/holdfast/scripts/harness"
+	"github.com/holdfastdb/holdfast/scripts/results"
 )
 
 func main() { os.Exit(harness.Main("bench", parseFlags, run)) }
@@ -34,6 +36,7 @@ type bench struct {
 	out      io.Writer
 	work     string // directory of this run, which is deleted at its end
 	children harness.Children
+	results  results.Bench
 }
 
 func run(ctx context.Context, cfg config) error {
@@ -55,7 +58,8 @@ func (b *bench) run(ctx context.Context) (err error) {
 		b.children.KillAll()
 		err = errors.Join(err, os.RemoveAll(b.work))
 	}()
-	b.say("%d cores, %s, data in %s", runtime.NumCPU(), runtime.Version(), b.work)
+	b.results = results.Bench{Origin: results.Here(b.commit), Versions: map[string]string{}}
+	b.say("%s, data in %s", b.results.Machine, b.work)
 	if b.quick {
 		b.say("smoke run with small stores: its figures are meaningless")
 	}
@@ -65,7 +69,19 @@ func (b *bench) run(ctx context.Context) (err error) {
 			return err
 		}
 	}
-	return nil
+	if b.record == "" {
+		return nil
+	}
+	return results.Write(b.record, b.results)
+}
+
+// noteVersion records the first line that a program prints about its version.
+func (b *bench) noteVersion(ctx context.Context, name, program string, args ...string) {
+	out, err := exec.CommandContext(ctx, program, args...).Output()
+	if err != nil {
+		out = []byte("unknown")
+	}
+	b.results.Versions[name], _, _ = strings.Cut(string(out), "\n")
 }
 
 func (b *bench) selected(row string) bool { return slices.Contains(b.rows, row) }
@@ -75,8 +91,13 @@ func (b *bench) say(format string, args ...any) {
 	fmt.Fprintf(os.Stderr, "%s  %s\n", time.Now().Format("15:04:05"), fmt.Sprintf(format, args...))
 }
 
-// report prints a result as soon as it is measured.
+// report prints and records the result of a scenario.
 func (b *bench) report(row, figure, note string) {
+	b.results.Events = append(b.results.Events, results.Event{Row: row, Figure: figure, Note: note})
+	b.print(row, figure, note)
+}
+
+func (b *bench) print(row, figure, note string) {
 	fmt.Fprintf(b.out, "%-15s  %-45s  %s\n", row, figure, note)
 }
 

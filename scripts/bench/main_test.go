@@ -10,6 +10,7 @@ import (
 	"github.com/holdfastdb/holdfast/cmd/load"
 	"github.com/holdfastdb/holdfast/scripts/harness/must"
 	"github.com/holdfastdb/holdfast/scripts/harness/needed"
+	"github.com/holdfastdb/holdfast/scripts/results"
 )
 
 // TestMain lets the test binary also act as the floor server, which bench starts as a process of its own.
@@ -22,31 +23,37 @@ func TestMain(m *testing.M) {
 
 func TestEveryRowIsMeasuredOnRealNodes(t *testing.T) {
 	needed.Program(t, "redis-server")
-	cfg := must.Get(parseFlags([]string{"-quick", "-bin", "../../bin/holdfast", "-dir", t.TempDir(), "-peers", "redis"}))(t)
+	cfg := must.Get(parseFlags([]string{"-quick", "-bin", "../../bin/holdfast", "-dir", t.TempDir(), "-peers", "redis", "-against", "../../bin/holdfast"}))(t)
+	cfg.record, cfg.commit = filepath.Join(t.TempDir(), "results.json"), "abc"
 	var out strings.Builder
 	must.Do(t, (&bench{config: cfg, out: &out}).run(t.Context()))
-	results := make(map[string]int)
+	lines := make(map[string]int)
 	for line := range strings.Lines(out.String()) {
 		name, figures, _ := strings.Cut(line, " ")
-		results[name]++
+		lines[name]++
 		if name == "get-64" && strings.Contains(figures, "ERRORS") {
 			t.Error(line)
 		}
 	}
 	for _, name := range rowNames() {
-		if results[name] == 0 {
+		if lines[name] == 0 {
 			t.Errorf("%s has no result", name)
 		}
 	}
-	if n := results["get-64"]; n != 4 {
-		t.Errorf("get-64 was measured with %d stores, want both of Holdfast, redis and the floor", n)
+	if n := lines["get-64"]; n != 5 {
+		t.Errorf("get-64 was measured with %d stores, want three of Holdfast, redis and the floor", n)
+	}
+	var recorded results.Bench
+	must.Do(t, results.Read(cfg.record, &recorded))
+	if n := strings.Count(out.String(), "\n"); len(recorded.Cells)+len(recorded.Events) != n || recorded.Commit != "abc" || !strings.Contains(recorded.Versions["redis"], "v=") {
+		t.Errorf("%d results were printed, and the file has %+v", n, recorded)
 	}
 }
 
 func TestTheLargeStoreIsContinued(t *testing.T) {
 	dir := t.TempDir()
 	open := func(sessions int) []string {
-		cfg := config{bin: "../../bin/holdfast", dir: dir, rows: []string{"get-1"}, sizes: smokeSizes}
+		cfg := config{bin: "../../bin/holdfast", dir: dir, runs: 1, rows: []string{"get-1"}, sizes: smokeSizes}
 		cfg.large = sessions
 		must.Do(t, run(t.Context(), cfg))
 		tokens := must.Get(os.ReadFile(filepath.Join(dir, "large-store", "tokens")))(t)
@@ -81,7 +88,7 @@ func TestRowsAreSelectedByTheStartOfTheirNames(t *testing.T) {
 }
 
 func TestALatencyUnderOverloadIsMarked(t *testing.T) {
-	r := load.Result{OperationsPerSecond: 500, Latency: load.Latency{P50: 900, P99: 5000, Max: 9000}}
+	r := results.Cell{PerSecond: 500, P50: 900, P99: 5000, Max: 9000}
 	for _, test := range []struct {
 		cell  cell
 		text  string

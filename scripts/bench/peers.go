@@ -69,6 +69,7 @@ type peerSessions struct {
 // startPeer starts the nodes of a peer and creates sessions.
 func (b *bench) startPeer(ctx context.Context, name string) (store, error) {
 	b.say("%s: starting three nodes with %d sessions", name, b.some)
+	b.noteVersion(ctx, name, peers[name].program, "--version")
 	n := &peerNodes{dir: b.work, name: name, children: &b.children}
 	d, err := peers[name].start(ctx, n)
 	if err != nil {

@@ -26,6 +26,7 @@ func (b *bench) measureRedisPort(ctx context.Context) error {
 	if len(local)+len(strong) == 0 {
 		return nil
 	}
+	b.noteVersion(ctx, "redis-server", "redis-server", "--version")
 	n := &peerNodes{dir: b.work, name: "redis-server", children: &b.children}
 	d, err := startRedis(ctx, n)
 	if err != nil {

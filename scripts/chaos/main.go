@@ -39,7 +39,7 @@ type config struct {
 	lasts, longest, trip    time.Duration
 	rate                    float64
 	seed                    uint64
-	dir, ledger, failed     string
+	dir, record, failed     string
 	short                   bool
 	loopback                bool // the nodes have no networks and disks of their own
 }
@@ -59,14 +59,14 @@ func parseFlags(args []string) (config, error) {
 	f.StringVar(&c.bin, "bin", "bin/holdfast", "holdfast binary for the nodes")
 	f.StringVar(&c.hooksBin, "hooks-bin", "", "holdfast binary built with the tag chaos, for the fault crash")
 	f.StringVar(&c.olderBin, "older-bin", "", "holdfast binary of the previous release, for clusters with both releases")
-	f.StringVar(&c.commit, "commit", "", "commit of the binary, for the ledger")
+	f.StringVar(&c.commit, "commit", "", "commit of the binary, for -record")
 	names := f.String("faults", "all", "names of faults, separated by commas")
 	sizes := f.String("nodes", "3", "cluster sizes, separated by commas; each size has a run of its own")
 	f.DurationVar(&c.lasts, "for", time.Minute, "how long each run injects faults; each fault happens at least once")
 	f.Float64Var(&c.rate, "rate", 6000, "requests a second from all clients together")
 	f.Uint64Var(&c.seed, "seed", rand.Uint64(), "seed for all random choices")
 	f.StringVar(&c.dir, "dir", fastDir(), "directory for the data of the nodes; a faster disk lets a run check more requests")
-	f.StringVar(&c.ledger, "ledger", "", "file to which successful runs are added")
+	f.StringVar(&c.record, "record", "", "file to which the results are added; it starts over for each commit")
 	f.StringVar(&c.failed, "failed", "chaos-failed", "directory for the requests and logs of failed runs")
 	f.DurationVar(&c.longest, "longest", 0, "maximum duration of faults with a random duration; 0 uses the limit of each fault")
 	f.DurationVar(&c.trip, "trip", 0, "puts a minority of the nodes into another region: the time that a packet takes there and back, for example 80ms")
@@ -99,12 +99,13 @@ func parseFlags(args []string) (config, error) {
 	return c, errors.Join(faults...)
 }
 
+const memoryDir = "/dev/shm"
+
 // fastDir returns a directory in memory (/dev/shm) if the machine has one, because fsync is fast there. Simulated power
 // cuts still work: they affect disk images, which are files in this directory.
 func fastDir() string {
-	const memory = "/dev/shm"
-	if stat, err := os.Stat(memory); err == nil && stat.IsDir() {
-		return memory
+	if stat, err := os.Stat(memoryDir); err == nil && stat.IsDir() {
+		return memoryDir
 	}
 	return os.TempDir()
 }
@@ -137,8 +138,7 @@ func run(ctx context.Context, c config) error {
 	return errors.Join(faults...)
 }
 
-// runAndReport makes a run and prints its results. If the run succeeded, they are added to the ledger, a file with the
-// results of all runs.
+// runAndReport makes a run and prints its results, and records them on request.
 func (c config) runAndReport(ctx context.Context, this plan) error {
 	if err := ctx.Err(); err != nil {
 		return err
@@ -148,8 +148,8 @@ func (c config) runAndReport(ctx context.Context, this plan) error {
 		return err
 	}
 	r.print(os.Stdout)
-	if err = errors.Join(err, r.err()); err != nil || c.ledger == "" {
+	if err = errors.Join(err, r.err()); c.record == "" || ctx.Err() != nil {
 		return err
 	}
-	return record(c.ledger, r)
+	return errors.Join(err, c.addToRecord(r, err))
 }

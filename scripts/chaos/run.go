@@ -53,7 +53,7 @@ var flags = []string{
 
 // run starts a cluster, lets clients use it while faults happen, and checks the history. The result is nil if the run did
 // not begin.
-func (c config) run(ctx context.Context, this plan) (r *results, err error) {
+func (c config) run(ctx context.Context, this plan) (r *outcome, err error) {
 	home := world.Config{
 		Bin: c.bin, HooksBin: c.hooksBin, OlderBin: c.olderBin, Size: this.size, Namespaces: !c.loopback, DiskBytes: diskBytes, Args: flags, Trip: c.trip,
 	}
@@ -84,14 +84,14 @@ func (c config) run(ctx context.Context, this plan) (r *results, err error) {
 	if err != nil {
 		return nil, err
 	}
-	r = &results{Commit: c.commit, Nodes: this.size}
+	r = &outcome{Nodes: this.size}
 	err = c.play(ctx, this, w, to, r)
 	if err != nil {
 		err = errors.Join(err, w.LogTails())
 	}
 	err = errors.Join(err, w.Close())
 	r.History = to.History()
-	r.Breaches = w.Transport.Unexpected()
+	r.Breaches, r.ByFeature = w.Transport.Unexpected(), w.Transport.ByFeature()
 	judge(r)
 	if errors.Join(err, r.err()) != nil && ctx.Err() == nil {
 		err = errors.Join(err, c.keep(home.Dir, r.History))
@@ -100,7 +100,7 @@ func (c config) run(ctx context.Context, this plan) (r *results, err error) {
 }
 
 // play runs the clients and injects the faults. After that it reads every session and item once more through every node.
-func (c config) play(ctx context.Context, this plan, w *world.World, to *history.Recorder, r *results) error {
+func (c config) play(ctx context.Context, this plan, w *world.World, to *history.Recorder, r *outcome) error {
 	if c.usesWebhook() {
 		receiver, err := w.OpenWebhook(ctx)
 		if err != nil {
@@ -112,6 +112,9 @@ func (c config) play(ctx context.Context, this plan, w *world.World, to *history
 	using, stop := context.WithCancel(ctx)
 	var running sync.WaitGroup
 	running.Go(func() { c.runClients(using, clients, this) })
+	if w.HasNewestFeatures() {
+		running.Go(func() { w.ReplaceKeys(using) })
+	}
 	var followers sync.WaitGroup
 	defer followers.Wait()
 	following, unfollow := context.WithCancel(ctx)
@@ -142,7 +145,7 @@ func (c config) play(ctx context.Context, this plan, w *world.World, to *history
 }
 
 // injectFaults injects one fault at a time.
-func (c config) injectFaults(ctx context.Context, this plan, w *world.World, to *history.Recorder, r *results) error {
+func (c config) injectFaults(ctx context.Context, this plan, w *world.World, to *history.Recorder, r *outcome) error {
 	if err := harness.Pause(ctx, time.Second); err != nil { // gives every client time to start
 		return err
 	}
@@ -197,7 +200,7 @@ func (c config) runClients(ctx context.Context, clients *traffic.Traffic, this p
 }
 
 // judge measures the effect of the faults and checks the invariants.
-func judge(r *results) {
+func judge(r *outcome) {
 	if len(r.Faults) == 0 {
 		return
 	}

@@ -227,8 +227,14 @@ func (c *client) list(user uint32, h consistency) {
 
 // create creates a session, or returns nil if the client got no token.
 func (c *client) create(user uint32, idle time.Duration) *session {
+	return c.createWith(user, Request{Idle: idle})
+}
+
+// createWith is create with further options.
+func (c *client) createWith(user uint32, r Request) *session {
 	s := &session{user: user}
-	a := c.do(c.node(), s, Request{Kind: history.Create, User: name(user), N: c.n.Add(1), Idle: idle})
+	r.Kind, r.User, r.N = history.Create, name(user), c.n.Add(1)
+	a := c.do(c.node(), s, r)
 	if a.Outcome != history.OK || a.Token == "" {
 		return nil
 	}

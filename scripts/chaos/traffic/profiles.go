@@ -173,9 +173,10 @@ func (c *client) useEnded() {
 
 func (c *client) logoutStorm() {
 	user := c.users.Add(1)
+	tenant := user%16 == 0
 	var open []*session
 	for range 1 + c.random.IntN(4) {
-		if s := c.create(user, 0); s != nil {
+		if s := c.createWith(user, Request{Tenant: tenant}); s != nil {
 			open = append(open, s)
 			c.read(c.node(), s, c.randomConsistency())
 		}
@@ -190,7 +191,7 @@ func (c *client) logoutStorm() {
 	case 1:
 		c.logOutTwice(open[0])
 	}
-	c.revokeAll(user)
+	c.do(c.node(), &session{user: user}, Request{Kind: history.RevokeAll, User: name(user), AtLeast: c.index, Tenant: tenant})
 	c.writeEnded(open[len(open)-1])
 	h := c.randomConsistency()
 	for _, s := range open {

@@ -5,7 +5,7 @@ import "github.com/holdfastdb/holdfast/scripts/chaos/history"
 // useTokens gets JWTs for a session and verifies each with the keys of all other nodes. After the logout, it asks every node
 // for another JWT.
 func (c *client) useTokens() {
-	s := c.create(c.users.Add(1), 0)
+	s := c.createWith(c.users.Add(1), Request{Proxied: true})
 	if s == nil {
 		return
 	}
@@ -36,7 +36,7 @@ func (c *client) useTokens() {
 
 func (c *client) issue(node int, s *session, h consistency) Answer {
 	r := c.asked(history.Issue, h)
-	r.Token = s.token
+	r.Token, r.Proxied = s.token, h != strong && c.chance(60) // a proxy can't ask for a strong read
 	return c.do(node, s, r)
 }
 

@@ -30,6 +30,11 @@ type Request struct {
 	AtLeast   string // a Holdfast-Index from an earlier answer, or ""
 	Strong    bool
 	Idle      time.Duration // the idle timeout of a new session; 0 uses the server's default
+	// Tenant is set for Create and RevokeAll if all sessions of User are created this way. A transport may then give the user
+	// a tenant of its own, and let an operator log that whole tenant out.
+	Tenant bool
+	// Proxied is set for Create and Issue. A transport may then get the JWT as a proxy does, with forward authentication.
+	Proxied bool
 
 	Item  string        // the key of the item
 	TTL   time.Duration // for Put, Add, Replace, Increment and Touch, in whole seconds

@@ -1,6 +1,7 @@
 package world
 
 import (
+	"cmp"
 	"context"
 	"encoding/base64"
 	"encoding/json"
@@ -24,6 +25,7 @@ import (
 // It never repeats a write.
 type Transport struct {
 	service  string // the API key for requests that do not use a session token
+	operator string // an operator's API key; empty unless World.HasNewestFeatures
 	addrs    []string
 	clients  []*http.Transport // by node
 	password string            // of the Redis port
@@ -31,12 +33,13 @@ type Transport struct {
 
 	mu         sync.Mutex
 	unexpected map[string]int // answers that no client should ever get, with how often each arrived
+	byFeature  map[string]int
 }
 
 var _ traffic.Transport = (*Transport)(nil)
 
 func newTransport(service string, addrs []string) *Transport {
-	d := &Transport{service: service, addrs: addrs, unexpected: make(map[string]int)}
+	d := &Transport{service: service, addrs: addrs, unexpected: make(map[string]int), byFeature: make(map[string]int)}
 	for range addrs {
 		d.clients = append(d.clients, &http.Transport{MaxIdleConnsPerHost: 4096, DisableCompression: true})
 	}
@@ -47,7 +50,11 @@ func newTransport(service string, addrs []string) *Transport {
 func (d *Transport) Nodes() int { return len(d.addrs) }
 
 // Do implements traffic.Transport.
-func (d *Transport) Do(ctx context.Context, node int, r traffic.Request) traffic.Answer {
+func (d *Transport) Do(ctx context.Context, node int, r traffic.Request) (a traffic.Answer) {
+	if d.operator == "" {
+		r.Tenant, r.Proxied = false, false
+	}
+	defer d.countFeature(&r, &a)
 	if r.Redis {
 		return d.doValue(ctx, node, &r)
 	}
@@ -122,9 +129,15 @@ func (d *Transport) newRequest(ctx context.Context, node int, r *traffic.Request
 		method, path, authorization = "DELETE", current, session
 	case history.RevokeAll:
 		method, path, authorization, body = "POST", "/api/sessions/invalidate-all/", service, fmt.Sprintf(`{"user_id":%q}`, r.User)
+		if r.Tenant {
+			path, authorization, body = "/cluster/sessions/revoke-all/", "Bearer "+d.operator, fmt.Sprintf(`{"tenant_id":%q}`, r.User)
+		}
 	case history.List:
 		method, path, authorization = "GET", "/api/sessions/?limit=200&user_id="+r.User, service
 	case history.Issue:
+		if r.Proxied {
+			return d.newCheck(ctx, node, r)
+		}
 		method, path, authorization, body = "POST", "/api/tokens/", session, `{"audience":"chaos"}`
 	case history.Verify:
 		method, path, authorization = "GET", "/.well-known/jwks.json", service
@@ -183,6 +196,12 @@ func createBody(r *traffic.Request) string {
 	}
 	if r.Token != "" {
 		optional += `"reason":"chaos",`
+	}
+	if r.Tenant {
+		optional += fmt.Sprintf(`"tenant_id":%q,`, r.User)
+	}
+	if r.Proxied {
+		optional += `"app":"wiki",`
 	}
 	if r.Idle != 0 {
 		optional += fmt.Sprintf(`"idle_timeout":"%dms",`, r.Idle.Milliseconds())
@@ -250,7 +269,7 @@ func (d *Transport) read(r *traffic.Request, response *http.Response, body []byt
 		}
 		well = told.Next == "" // no user has more sessions than fit on one page
 	case r.Kind == history.Issue:
-		a.Token = told.Token
+		a.Token = cmp.Or(told.Token, strings.TrimPrefix(response.Header.Get("Authorization"), "Bearer "))
 		well = a.Token != ""
 	case r.Item != "":
 		well = readItem(&a, r, response.Header, body, &told)

@@ -1,9 +1,9 @@
 package main
 
 import (
-	"encoding/json"
-	"os"
+	"errors"
 	"path/filepath"
+	"reflect"
 	"strings"
 	"testing"
 	"time"
@@ -12,11 +12,13 @@ import (
 	"github.com/holdfastdb/holdfast/scripts/chaos/fault"
 	"github.com/holdfastdb/holdfast/scripts/chaos/history"
 	"github.com/holdfastdb/holdfast/scripts/harness/must"
+	"github.com/holdfastdb/holdfast/scripts/results"
 )
 
-func resultsOf(pauses ...time.Duration) *results {
-	r := &results{Commit: "c0ffee", Nodes: 3, History: &history.History{Ops: make([]history.Op, 100), Leaderships: make([]history.Leadership, 3)}}
+func resultsOf(pauses ...time.Duration) *outcome {
+	r := &outcome{ByFeature: map[string]int{"redis": 1}, Nodes: 3, History: &history.History{Ops: make([]history.Op, 100), Leaderships: make([]history.Leadership, 3)}}
 	r.History.Ops[99].Call = 7 * time.Second
+	r.History.Ops[0].Outcome, r.History.Ops[1].Outcome = history.OK, history.Refused
 	for _, p := range pauses {
 		r.Faults = append(r.Faults, fault.Occurrence{
 			Row: "kill-leader", LeaderKilled: true, Measured: fault.Measured{WritePause: p, Requests: 10, NewLeaders: 1, Failed: 1},
@@ -25,32 +27,21 @@ func resultsOf(pauses ...time.Duration) *results {
 	return r
 }
 
-func TestTheLedgerAddsUpAllRuns(t *testing.T) {
-	path := filepath.Join(t.TempDir(), "ledger.json")
-	const runs = 20
-	for i := range runs {
-		must.Do(t, record(path, resultsOf(time.Duration(i)*100*time.Millisecond, 700*time.Millisecond)))
+func TestTheRecordAddsUpTheRunsOfOneCommit(t *testing.T) {
+	c := config{record: filepath.Join(t.TempDir(), "chaos.json"), commit: "older", dir: "/var/tmp"}
+	must.Do(t, c.addToRecord(resultsOf(time.Hour), nil))
+	c.commit = "c0ffee"
+	must.Do(t, c.addToRecord(resultsOf(700*time.Millisecond, 50*time.Millisecond), nil))
+	must.Do(t, c.addToRecord(resultsOf(time.Minute), errors.New("I6 is broken\nand more")))
+	must.Do(t, c.addToRecord(resultsOf(80*time.Millisecond), nil))
+	var got results.Chaos
+	must.Do(t, results.Read(c.record, &got))
+	want := results.Chaos{
+		Origin: got.Origin, Disk: "disk", Runs: 2, FailedRuns: []string{"I6 is broken"}, Seconds: 14, Responses: 2, ByFeature: map[string]int{"redis": 2},
+		Faults: 3, LeadersKilled: 3, LeaderChanges: 4, Rows: map[string]results.Fault{"kill-leader/3": {Requests: 30, Failed: 3, Pauses: []int{50, 80, 700}}},
 	}
-	l := must.Get(readLedger(path))(t)
-	want := totals{Runs: runs, Seconds: 7 * runs, Operations: 100 * runs, Faults: 2 * runs, LeadersKilled: 2 * runs, LeaderChanges: 2 * runs}
-	if l.Totals != want {
-		t.Errorf("totals %+v, want %+v", l.Totals, want)
-	}
-	row := l.Rows["kill-leader/3"]
-	if row.Occurrences != 2*runs || row.Operations != 20*runs || row.LeaderChanges != 2*runs || row.Failed != 2*runs || row.Commit != "c0ffee" {
-		t.Errorf("%+v", row)
-	}
-	if row.P50 != 690 || row.P99 < 1800 || row.P99 > 1900 || row.Max != 1900 {
-		t.Errorf("pauses of %d, %d and %d ms", row.P50, row.P99, row.Max)
-	}
-}
-
-func TestAnEmptyLedgerIsValidToo(t *testing.T) {
-	path := filepath.Join(t.TempDir(), "ledger.json")
-	must.Do(t, record(path, resultsOf()))
-	raw, err := os.ReadFile(path)
-	if err != nil || !json.Valid(raw) {
-		t.Errorf("%s, %v", raw, err)
+	if !reflect.DeepEqual(got, want) || got.Commit != "c0ffee" {
+		t.Errorf("got  %+v\nwant %+v", got, want)
 	}
 }
 

@@ -14,9 +14,9 @@ import (
 	"github.com/holdfastdb/holdfast/scripts/chaos/history"
 )
 
-// results holds the results of one run.
-type results struct {
-	Commit    string
+// outcome holds the results of one run.
+type outcome struct {
+	ByFeature map[string]int // numbers of checked responses
 	Nodes     int
 	History   *history.History
 	Judgement check.Judgement
@@ -27,7 +27,7 @@ type results struct {
 }
 
 // err returns nil if no promise was broken and the run was thorough enough to show that.
-func (r *results) err() error {
+func (r *outcome) err() error {
 	faults := []error{r.Judgement.Err()}
 	for _, b := range r.Breaches {
 		faults = append(faults, errors.New(b))
@@ -40,7 +40,7 @@ func (r *results) err() error {
 
 // print writes what was done, the effect of each fault on clients, and the result for each invariant. A broken invariant is
 // shown with the requests that prove it.
-func (r *results) print(out io.Writer) {
+func (r *outcome) print(out io.Writer) {
 	fmt.Fprintf(out, "\n%d faults on %d nodes, %d requests, %d leaders\n\n", len(r.Faults), r.Nodes, len(r.History.Ops), len(r.History.Leaderships))
 	faults := make(map[string][]fault.Occurrence)
 	for _, o := range append([]fault.Occurrence{r.Control}, r.Faults...) {

@@ -1,0 +1,138 @@
+// Package results defines the files in docs/results, from which the manual takes its figures. `make bench`, `make chaos-all`,
+// and `make simulate` write them. A file holds the runs of one commit; Git has the older ones.
+package results
+
+import (
+	"encoding/json"
+	"fmt"
+	"os"
+	"regexp"
+	"runtime"
+	"strings"
+	"time"
+)
+
+// Origin says where a file's figures come from.
+type Origin struct {
+	Commit  string `json:"commit"`
+	Date    string `json:"date"`
+	Machine string `json:"machine"`
+}
+
+// Here returns the origin of a run that begins now.
+func Here(commit string) Origin {
+	machine := fmt.Sprintf("%d cores", runtime.NumCPU())
+	if model := ProcValue("/proc/cpuinfo", "model name"); model != "" {
+		machine += " of " + model
+	}
+	var kib float64
+	if _, err := fmt.Sscan(ProcValue("/proc/meminfo", "MemTotal"), &kib); err == nil {
+		machine += fmt.Sprintf(", %.0f GiB", kib/(1<<20))
+	}
+	return Origin{commit, time.Now().UTC().Format(time.DateOnly), fmt.Sprintf("%s, %s/%s, %s", machine, runtime.GOOS, runtime.GOARCH, runtime.Version())}
+}
+
+// ProcValue returns a value from a file with lines of the form "name: value", or "" on systems without that file.
+func ProcValue(path, name string) string {
+	text, _ := os.ReadFile(path)
+	for line := range strings.Lines(string(text)) {
+		if key, value, _ := strings.Cut(line, ":"); strings.TrimSpace(key) == name {
+			return strings.TrimSpace(value)
+		}
+	}
+	return ""
+}
+
+// Bench holds the results of `make bench`.
+type Bench struct {
+	Origin
+	Versions map[string]string `json:"versions,omitempty"` // of the other programs that were measured
+	Cells    []Cell            `json:"cells,omitempty"`
+	Events   []Event           `json:"events,omitempty"`
+}
+
+// Cell is one run of one load with one store.
+type Cell struct {
+	Row       string  `json:"row"`
+	Store     string  `json:"store"`
+	Run       int     `json:"run"`
+	PerSecond float64 `json:"per_second"`
+	P50       float64 `json:"p50_us"`
+	P99       float64 `json:"p99_us"`
+	Max       float64 `json:"max_us"`
+	Errors    uint64  `json:"errors"`
+	// These are per request, summed over the store's processes.
+	CPU      float64 `json:"cpu_us"`
+	Syscalls float64 `json:"reads_and_writes"` // system calls
+	WakeUps  float64 `json:"wake_ups"`         // of threads
+}
+
+// Event is the result of a scenario, such as a restart.
+type Event struct {
+	Row    string `json:"row"`
+	Figure string `json:"figure"`
+	Note   string `json:"note"`
+}
+
+// Chaos holds the sums over runs of `make chaos`.
+type Chaos struct {
+	Origin
+	Disk          string           `json:"disk"` // "memory" or "disk"
+	Runs          int              `json:"runs"`
+	FailedRuns    []string         `json:"failed_runs"` // the reason for each; the other sums leave these runs out
+	Seconds       int              `json:"seconds"`
+	Responses     int              `json:"responses"` // that were checked: all except errors of availability
+	ByFeature     map[string]int   `json:"responses_by_feature"`
+	Faults        int              `json:"faults"`
+	LeadersKilled int              `json:"leaders_killed"` // by SIGKILL, a crash point, or a power cut
+	LeaderChanges int              `json:"leader_changes"`
+	Rows          map[string]Fault `json:"rows"` // the key consists of the fault and the cluster size: "kill-leader/3"
+}
+
+// Fault holds the effects of one fault on clusters of one size.
+type Fault struct {
+	Requests int   `json:"requests"`
+	Failed   int   `json:"failed_elsewhere"` // requests through nodes that the fault did not hit
+	Pauses   []int `json:"pauses_ms"`        // the longest time without acknowledged writes in each occurrence, sorted
+}
+
+// Simulation holds the sums over the runs of `make simulate`.
+type Simulation struct {
+	Origin
+	Pattern    string   `json:"faults_drawn,omitempty"` // selects the faults; empty for all
+	Failovers  int      `json:"failovers"`
+	Operations int      `json:"operations"` // number of checked responses
+	States     int      `json:"states"`     // state hashes that were compared between nodes
+	Archives   int      `json:"archives"`   // snapshots that nodes received
+	Faults     int      `json:"faults"`
+	Seeds      int      `json:"seeds"`
+	FirstSeed  uint64   `json:"first_seed"`
+	NextSeed   uint64   `json:"next_seed"` // start here to continue without using a seed twice
+	Seconds    float64  `json:"seconds"`
+	Simulated  float64  `json:"simulated_seconds"`
+	Broken     []uint64 `json:"broken_seeds"`
+}
+
+// Read reads a file of results.
+func Read(path string, into any) error {
+	raw, err := os.ReadFile(path)
+	if err != nil {
+		return err
+	}
+	if err := json.Unmarshal(raw, into); err != nil {
+		return fmt.Errorf("%s: %w", path, err)
+	}
+	return nil
+}
+
+// deepLine matches the line breaks within the elements of a member.
+var deepLine = regexp.MustCompile(`\n\t\t\t+|\n\t\t([}\]])`)
+
+// Write writes a file of results, with one line for each measurement.
+func Write(path string, all any) error {
+	text, err := json.MarshalIndent(all, "", "\t")
+	if err != nil {
+		return err
+	}
+	return os.WriteFile(path, append(deepLine.ReplaceAll(text, []byte("$1")), '\n'), 0o644)
+}
