@@ -20,6 +20,7 @@ type cell struct {
 	profile load.Profile
 	clients int
 	rate    float64 // requests per second of all clients together
+	spread  bool    // reads go to all sessions, and not only to the active ones
 	batch   uint64  // commands in each request to a Redis port; otherwise 0
 }
 
@@ -31,6 +32,7 @@ func cells() []cell {
 			list = append(list, cell{name: fmt.Sprintf("%s-%d", profile, clients), profile: profile, clients: clients})
 		}
 	}
+	list = slices.Insert(list, 3, cell{name: "get-spread", profile: load.Get, clients: 64, spread: true})
 	for _, profile := range []load.Profile{load.Patch, load.Create} {
 		for _, rate := range []float64{500, 2000} {
 			list = append(list, cell{name: fmt.Sprintf("%s-at-%.0f", profile, rate), profile: profile, clients: 64, rate: rate})
@@ -58,11 +60,26 @@ func (c cell) figure(m results.Cell) (text string, value float64) {
 // store is what a cell is measured with: nodes of Holdfast, the floor server or a peer.
 type store struct {
 	name    string
-	options load.Options // where the requests go, and the stored sessions
-	pids    []int        // of the nodes
+	options load.Options  // where the requests go, and the stored sessions
+	active  *load.Options // like options, with the active sessions only; nil if all are active
+	pids    []int         // of the nodes
 }
 
-func (c *cluster) store(name string) store { return store{name, c.options(), c.pids()} }
+func (c *cluster) store(name string) store {
+	return store{name: name, options: c.options(), pids: c.pids()}
+}
+
+// withActive selects the sessions that are read, evenly from all. A user makes many requests in a minute, and only the first one records
+// activity, which takes a write. Reads of all sessions at random would mostly measure these writes.
+func (b *bench) withActive(s store) store {
+	all, active := s.options.Tokens, s.options
+	active.Tokens = &load.Tokens{}
+	for i := range b.active {
+		_ = active.Tokens.Add(all.At(i * all.Len() / b.active)) // the token is valid
+	}
+	s.active = &active
+	return s
+}
 
 // chosen returns those of the cells that the flag -rows selects.
 func (b *bench) chosen(cells []cell) []cell {
@@ -83,21 +100,21 @@ func (b *bench) measureCells(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
-	stores := []store{c.store("Holdfast")}
+	stores := []store{b.withActive(c.store("Holdfast"))}
 	if b.against != "" {
 		other, err := b.startCluster(ctx, b.some, harness.ClusterConfig{Bin: b.against})
 		if err != nil {
 			return fmt.Errorf("-against: %w", err)
 		}
 		b.noteVersion(ctx, "other build", b.against, "version")
-		stores = append(stores, other.store("other build"))
+		stores = append(stores, b.withActive(other.store("other build")))
 	}
 	if !b.small {
 		large, err := b.openLargeStore(ctx)
 		if err != nil {
 			return fmt.Errorf("large store: %w", err)
 		}
-		stores = append(stores, large.store("large store"))
+		stores = append(stores, b.withActive(large.store("large store")))
 	}
 	for _, name := range b.peers {
 		peer, err := b.startPeer(ctx, name)
@@ -156,13 +173,21 @@ func (b *bench) takeTurns(ctx context.Context, c cell, stores []store) ([]result
 		lasts *= 2 // a 99th percentile needs more time than a throughput
 	}
 	measured, requests, before := make([]results.Cell, len(stores)), make([]float64, len(stores)), make([]usage, len(stores))
+	for _, s := range stores { // a warm-up
+		if _, err := c.send(ctx, s, b.cell/10); err != nil {
+			return nil, fmt.Errorf("%s of %s: %w", c.name, s.name, err)
+		}
+	}
+	if err := harness.Pause(ctx, b.cell/5); err != nil {
+		return nil, err
+	}
 	for i, s := range stores {
 		before[i] = usageOf(s.pids)
 	}
 	for turn := range turns {
 		for place := range stores {
 			i := (place + turn) % len(stores)
-			r, err := c.send(ctx, stores[i].options, lasts)
+			r, err := c.send(ctx, stores[i], lasts)
 			if err != nil {
 				return nil, fmt.Errorf("%s of %s: %w", c.name, stores[i].name, err)
 			}
@@ -188,7 +213,11 @@ func (b *bench) takeTurns(ctx context.Context, c cell, stores []store) ([]result
 }
 
 // send sends the cell's load for one turn.
-func (c cell) send(ctx context.Context, options load.Options, lasts time.Duration) (r load.Result, err error) {
+func (c cell) send(ctx context.Context, s store, lasts time.Duration) (r load.Result, err error) {
+	options := s.options
+	if c.profile == load.Get && !c.spread && s.active != nil {
+		options = *s.active
+	}
 	options.Profile, options.Clients, options.RatePerSecond, options.Duration, options.Seed = c.profile, c.clients, c.rate, lasts, rand.Uint64()
 	if c.profile == load.Create {
 		options.Tokens = nil // other cells use only the sessions that were there before

@@ -25,6 +25,7 @@ type config struct {
 // sizes holds what differs between a full run and a smoke run.
 type sizes struct {
 	few, some, many, large int           // numbers of sessions in the stores
+	active                 int           // sessions of a store that are read
 	repeats                int           // how often nodes are killed
 	turns                  int           // into which the time of a cell is divided
 	pairs                  int           // number of requests with each kind of invalid token
@@ -36,11 +37,11 @@ type sizes struct {
 
 var (
 	fullSizes = sizes{
-		few: 10_000, some: 100_000, many: 1_000_000, large: 3_000_000, repeats: 10, turns: 5, pairs: 10_000,
+		few: 10_000, some: 100_000, many: 1_000_000, large: 3_000_000, active: 2000, repeats: 10, turns: 5, pairs: 10_000,
 		cell: 5 * time.Second, baseline: 10 * time.Second, slowest: 2 * time.Minute, election: time.Second,
 	}
 	smokeSizes = sizes{
-		few: 500, some: 2_000, many: 5_000, large: 5_000, repeats: 1, turns: 1, pairs: 200,
+		few: 500, some: 2_000, many: 5_000, large: 5_000, active: 100, repeats: 1, turns: 1, pairs: 200,
 		cell: 100 * time.Millisecond, baseline: time.Second, slowest: 2 * time.Second, election: 50 * time.Millisecond,
 	}
 )

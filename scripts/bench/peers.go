@@ -80,7 +80,11 @@ func (b *bench) startPeer(ctx context.Context, name string) (store, error) {
 	if err == nil && r.Errors > 0 {
 		err = errors.New(r.MostFrequentError())
 	}
-	return store{name: name, options: load.Options{Send: s.send}, pids: n.pids()}, err
+	active := &peerSessions{driver: d}
+	for i := range b.active {
+		active.keys = append(active.keys, s.keys[i*b.some/b.active])
+	}
+	return store{name: name, options: load.Options{Send: s.send}, active: &load.Options{Send: active.send}, pids: n.pids()}, err
 }
 
 func (s *peerSessions) send(ctx context.Context, client int, kind string) error {
