@@ -47,7 +47,7 @@ const transferIdle = 30 * time.Second
 // transferChunk is the number of bytes that a download sends before it extends the write deadline.
 const transferChunk = 256 << 10
 
-var errNoArchives = session.ErrNotFound.With("this server is not configured for archives")
+var errNoArchives = session.ErrNotFound.With("this server is not configured for backups")
 
 var octets = []string{"application/octet-stream"}
 
@@ -100,7 +100,7 @@ func (c *call) sendArchive(open func(context.Context) (Archive, error)) error {
 			return nil
 		}
 		if err != nil {
-			c.s.log.Error("reading an archive failed during its download", "error", err, "request_id", c.requestID)
+			c.s.log.Error("reading a backup failed during its download", "error", err, "request_id", c.requestID)
 			break
 		}
 	}
@@ -122,7 +122,7 @@ func (s *Server) restoreSnapshot(c *call) error {
 	case there && sessions != "all" && sessions != "none":
 		return session.ErrInvalidRequest.With("the parameter sessions must be all or none")
 	case c.r.Header[headerContentCode] != nil:
-		return session.ErrUnsupportedMediaType.With("the archive must not have a Content-Encoding")
+		return session.ErrUnsupportedMediaType.With("the backup must not have a Content-Encoding")
 	}
 	c.streamed = true
 	control := http.NewResponseController(c.w)
@@ -168,7 +168,7 @@ func (u *upload) Read(p []byte) (int, error) {
 			return n, err
 		}
 	case err != nil:
-		err = session.ErrInvalidRequest.With("the upload ended early or made no progress for 30 s; nothing was changed")
+		err = session.ErrInvalidRequest.With("the upload ended early or stalled for 30 s; nothing was changed")
 	}
 	return n, err
 }

@@ -212,7 +212,7 @@ func TestAnArchiveOfAnySizeIsRestoredForAnOperatorAlone(t *testing.T) {
 	if s.restored != nil {
 		t.Error("something was restored")
 	}
-	s.fail = session.ErrInvalidRequest.With("the archive is damaged")
+	s.fail = session.ErrInvalidRequest.With("the backup is damaged")
 	n.do("PUT", "/cluster/snapshot/", "x", as, bearer(n.operator)).wantCode(400, "invalid_request")
 	none := newNode(t, nil)
 	none.do("PUT", "/cluster/snapshot/", "x", as, bearer(none.operator)).wantCode(404, "not_found")

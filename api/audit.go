@@ -107,7 +107,7 @@ func (s *Server) auditFailure(c *call, entry session.AuditEntry, reason error) {
 	ctx, cancel := c.contextForRecord()
 	defer cancel()
 	if err := s.sessions.Audit(ctx, entry); err != nil && session.CodeOf(err) != session.CodeUpgradePending {
-		s.log.Warn("the audit trail does not say that a change has failed", "action", entry.Action, "request_id", entry.RequestID,
+		s.log.Warn("a failed change could not be recorded in the audit trail", "action", entry.Action, "request_id", entry.RequestID,
 			"code", string(entry.Failure), "error", err)
 	}
 }

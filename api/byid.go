@@ -115,7 +115,7 @@ func (c *call) labelPatch(who *caller, of session.ID) (request session.Patch, ve
 	request = session.Patch{Actor: c.actor(who)}
 	err = session.EachMember(body, func(name string, value json.RawMessage) error {
 		if name != "label" {
-			return session.ErrInvalidRequest.With("unknown member %q: with a session token only the label can be changed", truncate(name))
+			return session.ErrInvalidRequest.With("unknown field %q: with a session token only the label can be changed", truncate(name))
 		}
 		return clearable(&request.Label)(name, value) // null removes the label
 	})
@@ -123,7 +123,7 @@ func (c *call) labelPatch(who *caller, of session.ID) (request session.Patch, ve
 		return request, nil, err
 	}
 	if request.Label == nil {
-		return request, nil, session.ErrInvalidRequest.With("the member \"label\" is missing")
+		return request, nil, session.ErrInvalidRequest.With("the field \"label\" is missing")
 	}
 	request.Idempotency, err = c.idempotency(who, body)
 	return request, versions, err

@@ -181,7 +181,7 @@ func (c *call) bearer(text string) (caller, error) {
 	case auth.IsKeyText(text) && c.s.cfg.Keys != nil && c.s.cfg.Keys.Outdated():
 		return caller{}, auth.ErrOutdated
 	case auth.IsKeyText(text):
-		return caller{}, session.ErrKeyInvalid.With("This node does not accept the key: it was revoked, or nobody has created it. holdfast keys list shows the valid keys.")
+		return caller{}, session.ErrKeyInvalid.With("This key was revoked or never created. holdfast keys list shows the valid keys.")
 	case auth.IsRedisKeyText(text):
 		return caller{}, session.ErrKeyInvalid.With("A key that begins with hfr_ is the password of the Redis port. This call needs a service key, hfk_….")
 	case strings.HasPrefix(text, "hfs_"):

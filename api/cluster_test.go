@@ -74,9 +74,9 @@ func TestOperatorsTakeTheStepsOfAKeyRotation(t *testing.T) {
 	if strings.Contains(n.log.String(), key) {
 		t.Error("the key is in the log")
 	}
-	n.cluster.refuse = session.ErrChangeRefused.With("n3 does not answer")
+	n.cluster.refuse = session.ErrChangeRefused.With("n3 does not respond")
 	a := n.do("POST", "/cluster/key/use", "", bearer(n.operator)).wantCode(409, "change_refused")
-	if !strings.Contains(a.body, "n3 does not answer") {
+	if !strings.Contains(a.body, "n3 does not respond") {
 		t.Error(a.body)
 	}
 }
@@ -120,9 +120,9 @@ func TestTheTimelineIsListedForOperators(t *testing.T) {
 		c.Timeline = timeline.New(store, func() (time.Time, bool) { return time.Time{}, false }, slog.New(slog.DiscardHandler))
 	})
 	const election = `{"at":"2026-03-01T13:00:00.000Z","kind":"election","level":"warn","node":"n2",` +
-		`"text":"n2 took over from n1, which did not answer. Writes paused for 0.6 s.","pause_ms":612,"count":1}`
+		`"text":"n2 took over from n1, which stopped responding. Writes paused for 0.6 s.","pause_ms":612,"count":1}`
 	const archive = `{"at":"2026-03-01T16:00:00.000Z","kind":"archive","level":"info","node":"n2",` +
-		`"text":"n2 saved 3 archives, the last one with 1.0 MiB.","count":3,"since":"2026-03-01T14:00:00.000Z","by":"ada"}`
+		`"text":"n2 saved 3 backups; the latest is 1.0 MiB.","count":3,"since":"2026-03-01T14:00:00.000Z","by":"ada"}`
 	const rest = `,"complete_since":"2026-03-01T12:00:00.000Z","elections":1,"longest_pause_ms":612}`
 	for _, c := range []struct {
 		path, key string

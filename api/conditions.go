@@ -17,7 +17,7 @@ const (
 )
 
 // errWeak is the version conflict for weakVersion. Nodes send only strong ETags.
-var errWeak = session.ErrVersionConflict.With("a weak ETag (W/) in If-Match never matches: a proxy has weakened it, usually because it compressed the answer; " +
+var errWeak = session.ErrVersionConflict.With("a weak ETag (W/) in If-Match never matches: a proxy has weakened it, usually because it compressed the response; " +
 	"turn off compression there, or read with Accept-Encoding: identity")
 
 // anyVersion is the result of ifMatch for a write without a condition. Commands accept any version if the required one

@@ -90,7 +90,7 @@ func (m everyAnswer) Run() int {
 		for _, operation := range item.Operations() {
 			for status := range operation.Responses.Map() {
 				if _, ok := answered.Load(operation.OperationID + " " + status); !ok {
-					fmt.Fprintf(os.Stderr, "no test has seen the answer %q of %s\n", status, operation.OperationID)
+					fmt.Fprintf(os.Stderr, "no test has seen the response %q of %s\n", status, operation.OperationID)
 					code = 1
 				}
 			}

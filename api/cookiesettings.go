@@ -66,7 +66,7 @@ func (k Cookie) validate(insecure bool) error {
 		case !isCookieName(named.name) && named.name != "":
 			fault("%s %q: must be up to %d letters, digits, \"-\", \"_\" and \".\"", named.flag, named.name, maxCookieName)
 		case insecure && (hasPrefixFold(named.name, hostPrefix) || hasPrefixFold(named.name, securePrefix)):
-			fault("%s %q: browsers refuse a cookie with this prefix without Secure: choose another name or remove --insecure-cookies", named.flag, named.name)
+			fault("%s %q: browsers reject a cookie with this prefix without Secure: choose another name or remove --insecure-cookies", named.flag, named.name)
 		}
 	}
 	if k.FormerName == k.Name {
@@ -79,7 +79,7 @@ func (k Cookie) validate(insecure bool) error {
 		fault("cookie-path %q: must begin with / and consist of printable ASCII characters except the semicolon", k.Path)
 	}
 	if hasPrefixFold(k.Name, hostPrefix) && (k.Domain != "" || k.Path != "/") {
-		fault("cookie-name %q: browsers refuse a cookie with this prefix that has a domain or a path other than /: choose a name without %s, such as __Secure-holdfast", k.Name, hostPrefix)
+		fault("cookie-name %q: browsers reject a cookie with this prefix that has a domain or a path other than /: choose a name without %s, such as __Secure-holdfast", k.Name, hostPrefix)
 	}
 	switch k.SameSite {
 	case "lax", "strict":

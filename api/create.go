@@ -73,15 +73,15 @@ func (s *Server) createForLogin(request *session.Create, who *caller) error {
 	login := &who.login
 	switch {
 	case request.UserID != "" && request.UserID != login.UserID:
-		return session.ErrForbidden.With("the member \"user_id\" differs from the user of the login JWT")
+		return session.ErrForbidden.With("the field \"user_id\" differs from the user of the login JWT")
 	case request.TenantID != "" && request.TenantID != login.TenantID:
-		return session.ErrForbidden.With("the member \"tenant_id\" differs from the tenant of the login JWT")
+		return session.ErrForbidden.With("the field \"tenant_id\" differs from the tenant of the login JWT")
 	case request.Auth != (session.Auth{}):
-		return session.ErrForbidden.With("the member \"auth\" needs a service key, because a login JWT already contains its values")
+		return session.ErrForbidden.With("the field \"auth\" needs a service key, because a login JWT already contains its values")
 	case !request.Profile.IsZero():
-		return session.ErrForbidden.With("the members \"app\", \"email\", and \"groups\" need a service key, because applications trust them")
+		return session.ErrForbidden.With("the fields \"app\", \"email\", and \"groups\" need a service key, because applications trust them")
 	case request.Writable != nil:
-		return session.ErrForbidden.With("the member \"writable_keys\" needs a service key: for login JWTs, the operator sets --jwt-writable-keys")
+		return session.ErrForbidden.With("the field \"writable_keys\" needs a service key: for login JWTs, the operator sets --jwt-writable-keys")
 	case longer(request.IdleTimeout, s.cfg.Policy.IdleTimeout), longer(request.AbsoluteTimeout, s.cfg.Policy.AbsoluteTimeout):
 		return session.ErrForbidden.With("timeouts longer than the operator's defaults need a service key")
 	}
@@ -153,7 +153,7 @@ func authReader(auth *session.Auth) func(string, json.RawMessage) error {
 			return nil
 		}
 		if value[0] != '{' {
-			return session.ErrInvalidRequest.With("the member \"auth\" must be an object")
+			return session.ErrInvalidRequest.With("the field \"auth\" must be an object")
 		}
 		var methods []string
 		var at time.Time

@@ -94,7 +94,7 @@ func (c *call) noteRefusedLogin(err error) {
 	ctx, cancel := c.contextForRecord()
 	defer cancel()
 	if err := c.s.sessions.RecordRefusal(ctx, refusal); err != nil {
-		c.s.log.Debug("the history of the user does not say that a login was refused", "request_id", c.requestID, "error", err)
+		c.s.log.Debug("a rejected login could not be recorded in the user's history", "request_id", c.requestID, "error", err)
 	}
 }
 

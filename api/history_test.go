@@ -82,7 +82,7 @@ func TestOperatorsLearnWhySomebodyCannotLogIn(t *testing.T) {
 		"grace: the user has logged out since: send the user to the login issuer with max_age=0",
 		"ada: the token has expired",
 		"alan: the token was issued in the future",
-		"linus: the user has reached the limit of sessions: end one first",
+		"linus: the user has reached the session limit: revoke a session first",
 		"barbara: timeouts longer than the operator's defaults need a service key",
 		"barbara: there is no live session for this request: log in again",
 	}

@@ -44,10 +44,10 @@ func (s *Server) introspect(c *call) error {
 // parseTokens parses the member "tokens". A malformed token, or null, becomes nil and is answered as not active.
 func parseTokens(texts []*string) ([]*session.Token, error) {
 	if texts == nil {
-		return nil, session.ErrInvalidRequest.With("the member \"tokens\" is missing: send an array of at most %d session tokens", session.MaxIntrospect)
+		return nil, session.ErrInvalidRequest.With("the field \"tokens\" is missing: send an array of at most %d session tokens", session.MaxIntrospect)
 	}
 	if len(texts) > session.MaxIntrospect {
-		return nil, session.ErrInvalidRequest.With("the member \"tokens\" has %d tokens, but the limit is %d", len(texts), session.MaxIntrospect)
+		return nil, session.ErrInvalidRequest.With("the field \"tokens\" has %d tokens, but the limit is %d", len(texts), session.MaxIntrospect)
 	}
 	tokens := make([]*session.Token, len(texts))
 	for i, text := range texts {

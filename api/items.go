@@ -17,7 +17,7 @@ import (
 // itemsRequest reads the parts that all calls about items share: the caller, the consistency and the namespace. The caller
 // must have a service key.
 func (c *call) itemsRequest() (who caller, at session.Consistency, namespace string, err error) {
-	if who, at, err = c.identifyForAll("items do not belong to a session"); err == nil {
+	if who, at, err = c.identifyForAll("items belong to no session"); err == nil {
 		namespace, err = c.param("namespace")
 	}
 	return who, at, namespace, err

@@ -117,7 +117,7 @@ func parseItems(body []byte, shared session.WriteItem) ([]session.PutItem, error
 	case err != nil:
 		return nil, err
 	case len(items) == 0:
-		return nil, session.ErrInvalidRequest.With("the member \"items\" must hold at least one item")
+		return nil, session.ErrInvalidRequest.With("the field \"items\" must hold at least one item")
 	case len(items) > MaxItems:
 		return nil, session.ErrPayloadTooLarge.With("one call can put at most %d items", MaxItems)
 	}

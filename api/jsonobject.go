@@ -26,6 +26,7 @@ func (m members) read(name string, value json.RawMessage) error {
 	wanted := ""
 	switch into := m[name].(type) {
 	case nil:
+		// Clients match this text to detect a node that doesn't know a new field.
 		return session.ErrInvalidRequest.With("unknown member %q", truncate(name))
 	case func(name string, value json.RawMessage) error:
 		return into(name, value)
@@ -56,7 +57,7 @@ func (m members) read(name string, value json.RawMessage) error {
 		wanted = "an array of strings"
 		var elements []*string
 		if json.Unmarshal(value, &elements) == nil && slices.Contains(elements, nil) {
-			return session.ErrInvalidRequest.With("the member %q must be %s: it contains null", name, wanted)
+			return session.ErrInvalidRequest.With("the field %q must be %s: it contains null", name, wanted)
 		}
 	case *[]*string: // nil stands for null
 		wanted = "an array of strings"
@@ -64,7 +65,7 @@ func (m members) read(name string, value json.RawMessage) error {
 		wanted = "an array"
 	}
 	if json.Unmarshal(value, m[name]) != nil {
-		return session.ErrInvalidRequest.With("the member %q must be %s", name, wanted)
+		return session.ErrInvalidRequest.With("the field %q must be %s", name, wanted)
 	}
 	return nil
 }
@@ -86,7 +87,7 @@ func readDuration(name string, value json.RawMessage, into *time.Duration) error
 	wrongType := json.Unmarshal(value, &written)
 	d, err := duration.Parse(written)
 	if wrongType != nil || err != nil || d <= 0 {
-		return session.ErrInvalidRequest.With("the member %q must be a duration greater than zero, such as \"30m\", \"24h\", or \"30d\"", name)
+		return session.ErrInvalidRequest.With("the field %q must be a duration greater than zero, such as \"30m\", \"24h\", or \"30d\"", name)
 	}
 	*into = d
 	return nil
@@ -98,7 +99,7 @@ func readBytes(name string, value json.RawMessage, into *[]byte) error {
 	wrongType := json.Unmarshal(value, &written)
 	decoded, err := base64.StdEncoding.Strict().DecodeString(written)
 	if wrongType != nil || err != nil {
-		return session.ErrInvalidRequest.With("the member %q must be a string in padded base64", name)
+		return session.ErrInvalidRequest.With("the field %q must be a string in padded base64", name)
 	}
 	*into = decoded
 	return nil

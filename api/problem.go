@@ -19,7 +19,7 @@ var problemContent = []string{"application/problem+json"}
 // answered without details.
 func (c *call) fail(err error) {
 	if c.status != 0 {
-		c.s.log.Error("request failed after the answer was started", "error", err, "request_id", c.requestID)
+		c.s.log.Error("request failed after the response had started", "error", err, "request_id", c.requestID)
 		return
 	}
 	code, detail := session.CodeInternal, "The request could not be served."
@@ -131,12 +131,12 @@ func (s *Server) errorPage(c *call) error {
 // refusalErrors are the errors for requests that are refused before they reach a handler.
 var refusalErrors = map[httpconn.Refusal]*session.Error{
 	httpconn.Malformed:      session.ErrInvalidRequest.With("the request is not valid HTTP/1.1, or uses an unsupported transfer coding or expectation"),
-	httpconn.BareLineFeed:   session.ErrInvalidRequest.With("a line in the head of the request ends in a bare line feed"),
+	httpconn.BareLineFeed:   session.ErrInvalidRequest.With("a request header ends in a bare line feed"),
 	httpconn.FoldedHeader:   session.ErrInvalidRequest.With("a header of the request is folded over several lines"),
 	httpconn.TwoLengths:     session.ErrInvalidRequest.With("the request specifies the length of its body more than once"),
 	httpconn.HTTP10Coding:   session.ErrInvalidRequest.With("Transfer-Encoding is not allowed in an HTTP/1.0 request"),
 	httpconn.PlainOnTLSPort: session.ErrInvalidRequest.With("this port requires HTTPS, but the request was sent without TLS"),
-	httpconn.HeadTooLarge:   session.ErrHeadersTooLarge.With("the head of the request exceeds the limit of %d bytes", httpconn.MaxHeadBytes),
+	httpconn.HeadTooLarge:   session.ErrHeadersTooLarge.With("the request's headers exceed the limit of %d bytes", httpconn.MaxHeadBytes),
 }
 
 // refusalAnswer returns the complete HTTP answer to a request that was refused before it reached a handler.
@@ -168,7 +168,7 @@ func checkHeadSize(r *http.Request) error {
 		}
 	}
 	if size > httpconn.MaxHeadBytes {
-		return session.ErrHeadersTooLarge.With("the head of the request exceeds the limit of %d bytes", httpconn.MaxHeadBytes)
+		return session.ErrHeadersTooLarge.With("the request's headers exceed the limit of %d bytes", httpconn.MaxHeadBytes)
 	}
 	return nil
 }

@@ -115,14 +115,14 @@ var problemTypes = map[session.Code]problemType{
 	},
 	session.CodeDiskLow: {
 		status: http.StatusInsufficientStorage, title: "The disk is nearly full", retryAfter: "30",
-		help: "The disk is nearly full, so writes that need space are refused. Reads and logouts still work.",
+		help: "The disk is nearly full, so writes that need space are rejected. Reads and logouts still work.",
 	},
 	session.CodeQuorumAtRisk: {
 		status: http.StatusConflict, title: "The quorum would be lost",
 		help: "The change would leave too few healthy voters. Repair or add a node first, or override with ?force=true.",
 	},
 	session.CodeChangeRefused: {
-		status: http.StatusConflict, title: "The change is refused",
+		status: http.StatusConflict, title: "The change was rejected",
 		help: "Nothing was changed. The detail field says why.",
 	},
 	session.CodeUpgradePending: {
@@ -130,7 +130,7 @@ var problemTypes = map[session.Code]problemType{
 		help: "A member is down or runs a release without this feature. Upgrade every member, or remove members that are gone for good.",
 	},
 	session.CodeImpersonated: {
-		status: http.StatusForbidden, title: "Not allowed while acting for a user",
+		status: http.StatusForbidden, title: "Not allowed while impersonating",
 		help: "An impersonated session can't write fields that are closed to users, step up, impersonate, or revoke other sessions.",
 	},
 	session.CodeNoProviderTokens: {

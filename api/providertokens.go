@@ -30,7 +30,7 @@ func (s *Server) setProviderTokens(c *call) error {
 		return err
 	}
 	if seconds < 0 {
-		return session.ErrInvalidRequest.With("the member \"expires_in\" must not be negative")
+		return session.ErrInvalidRequest.With("the field \"expires_in\" must not be negative")
 	}
 	request.Lifetime = time.Duration(min(seconds, wholeSeconds(session.MaxAbsolute))) * time.Second
 	outcome, err := s.sessions.SetTokens(c.ctx, request)

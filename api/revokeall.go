@@ -105,7 +105,7 @@ func limitingText(into *string) func(string, json.RawMessage) error {
 	return func(name string, value json.RawMessage) error {
 		err := members{name: into}.read(name, value)
 		if err == nil && *into == "" {
-			err = session.ErrInvalidRequest.With("the member %q is empty: leave it out if there is to be no limit", name)
+			err = session.ErrInvalidRequest.With("the field %q is empty: omit it if you want no limit", name)
 		}
 		return err
 	}

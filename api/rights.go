@@ -65,12 +65,12 @@ func (c *call) limitToTenant(who *caller) error {
 	case tenantItems:
 		namespace, err := c.param("namespace")
 		if err == nil && !slices.Contains(who.key.Namespaces, namespace) {
-			err = session.ErrForbidden.With("the key is limited to a tenant, and opens no items in this namespace")
+			err = session.ErrForbidden.With("this key is limited to a tenant, and can't access items in this namespace")
 		}
 		return err
 	case tenantNothing:
 	}
-	return session.ErrForbidden.With("the key is limited to a tenant, and this call is not")
+	return session.ErrForbidden.With("this key is limited to a tenant, but this call covers all tenants")
 }
 
 func (c *call) limitSessions(who *caller) error {
@@ -129,7 +129,7 @@ func (c *call) checkStaff() error {
 	switch {
 	case c.support:
 		if c.route.staff != staffSupport {
-			return session.ErrForbidden.With("support staff can only list, find and end sessions, and list events")
+			return session.ErrForbidden.With("support staff can only list, find, and revoke sessions, and list events")
 		}
 	case c.staff == nil:
 	case !c.operator:

@@ -176,7 +176,7 @@ func (r *routes) find(c *call) error {
 	if strings.HasPrefix(path, "/api/items/") {
 		return session.ErrNotFound.With("no resource has this path: a slash in an item's key must arrive as %%2F, but some proxies decode it")
 	}
-	return session.ErrNotFound.With("no resource has this path")
+	return session.ErrNotFound.With("no resource has this path; /openapi.json lists them all, and the manual is at https://github.com/holdfastdb/holdfast")
 }
 
 func (r *routes) allowed(path string) string {

@@ -37,7 +37,7 @@ func (s *Server) stepUp(c *call) error {
 			return err
 		}
 	} else if request.Auth.Time == 0 {
-		return session.ErrInvalidRequest.With("the member \"auth.time\" is missing: it says when the user has logged in again")
+		return session.ErrInvalidRequest.With("the field \"auth.time\" is missing: set it to the time at which the user logged in again")
 	}
 	if request.Idempotency, err = c.idempotency(&who, body); err != nil {
 		return err
@@ -54,7 +54,7 @@ func (s *Server) stepUp(c *call) error {
 func newLogin(login *auth.Login, named *session.Auth) (session.Auth, error) {
 	switch {
 	case *named != session.Auth{}:
-		return session.Auth{}, session.ErrForbidden.With("the member \"auth\" needs a service key, because a login JWT already contains its values")
+		return session.Auth{}, session.ErrForbidden.With("the field \"auth\" needs a service key, because a login JWT already contains its values")
 	case !login.HasAuthTime:
 		return session.Auth{}, session.ErrLoginInvalid.With("The login JWT does not say when the user authenticated: ask the login issuer for the claim auth_time, usually with max_age, or name the claim that has the time in --jwt-auth-time-claim.")
 	}

@@ -22,14 +22,14 @@ const fixedName = "holdfast-1122334455667788-42-20260301T120000Z.archive"
 func (f *fixedArchives) List(context.Context) (ArchiveList, error) {
 	return ArchiveList{
 		Newest: "2026-03-01T12:00:00Z", Archives: []StoredArchive{{Node: "n1", Name: fixedName, At: "2026-03-01T12:00:00Z", Bytes: 9, Index: "1122334455667788.42"}},
-		Nodes: []ArchivingNode{{Node: "n1", Dir: "/backups", Keep: 7}, {Node: "n2", Error: "does not answer"}},
+		Nodes: []ArchivingNode{{Node: "n1", Dir: "/backups", Keep: 7}, {Node: "n2", Error: "does not respond"}},
 	}, nil
 }
 
 func (f *fixedArchives) Begin(_ context.Context, node string) (string, error) {
 	f.asked = append(f.asked, node)
 	if node == "n2" {
-		return "", session.ErrChangeRefused.With("n2 does not answer")
+		return "", session.ErrChangeRefused.With("n2 does not respond")
 	}
 	return "n1", nil
 }

@@ -69,9 +69,9 @@ func (s *Server) tokenRequest(c *call) (tokenRequest, error) {
 	case err != nil:
 		return request, err
 	case request.audience == "" || len(request.audience) > tokens.MaxAudienceBytes:
-		return request, session.ErrInvalidRequest.With("the member \"audience\" must name the service that the JWT is for, in 1 to %d bytes", tokens.MaxAudienceBytes)
+		return request, session.ErrInvalidRequest.With("the field \"audience\" must name the service that the JWT is for, in 1 to %d bytes", tokens.MaxAudienceBytes)
 	case request.lifetime < tokens.MinLifetime || request.lifetime > tokens.MaxLifetime:
-		return request, session.ErrInvalidRequest.With("the member \"lifetime\" must be between %s and %s", tokens.MinLifetime, tokens.MaxLifetime)
+		return request, session.ErrInvalidRequest.With("the field \"lifetime\" must be between %s and %s", tokens.MinLifetime, tokens.MaxLifetime)
 	}
 	if _, isApp := s.cfg.ForwardAuth.app(request.audience); isApp { // not every application will look for the claim app
 		return request, session.ErrForbidden.With("the audience is an application in --auth-apps, and only /auth/check issues JWTs for it")

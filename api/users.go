@@ -64,7 +64,7 @@ func (s *Server) listTenants(c *call) error {
 		return err
 	}
 	if !there {
-		return session.ErrInvalidRequest.With("the parameter like is required: the id of a tenant")
+		return session.ErrInvalidRequest.With("the parameter like is required: the ID of a tenant")
 	}
 	found, err := s.sessions.TenantsLike(c.ctx, id, at)
 	if err != nil {

@@ -30,7 +30,7 @@ func (s *Server) invalidateAll(c *call) error {
 		return err
 	}
 	if !who.validToken && request.KeepCurrent {
-		return session.ErrInvalidRequest.With("the member \"keep_current\" needs a session token, which identifies the current session")
+		return session.ErrInvalidRequest.With("the field \"keep_current\" needs a session token, which identifies the current session")
 	}
 	if request.Keep, err = keptSession(&who, keepID); err != nil {
 		return err
@@ -92,11 +92,11 @@ func keptSession(who *caller, text *string) (session.ID, error) {
 	case text == nil:
 		return session.ID{}, nil
 	case who.credential != credentialKey || who.hasToken:
-		return session.ID{}, session.ErrInvalidRequest.With("the member \"keep_id\" needs a key without Holdfast-Session: with a session token, use \"keep_current\"")
+		return session.ID{}, session.ErrInvalidRequest.With("the field \"keep_id\" needs a key without Holdfast-Session: with a session token, use \"keep_current\"")
 	}
 	id, err := session.FindID(*text)
 	if err == nil && id.IsZero() { // zero would mean that no session is kept
-		err = session.ErrInvalidRequest.With("the member \"keep_id\" is not the id of a session")
+		err = session.ErrInvalidRequest.With("the field \"keep_id\" is not the ID of a session")
 	}
 	return id, err
 }

@@ -151,7 +151,7 @@ func (c *caller) call(ctx context.Context, r *request, t terms) (*answer, error)
 	if a.status >= http.StatusMultipleChoices || a.index() == "" {
 		err := c.refusal(a)
 		if err.Code == CodeUnexpectedAnswer && strings.Contains(r.path, "%2F") {
-			err.Detail = fmt.Sprintf("a proxy answered with status %d, perhaps because the key contains a slash: "+
+			err.Detail = fmt.Sprintf("a proxy responded with status %d, perhaps because the key contains a slash: "+
 				"Apache needs AllowEncodedSlashes NoDecode, and nocanon in ProxyPass", a.status)
 		}
 		return a, err
@@ -239,7 +239,7 @@ func decode[T any](a *answer, err error) (*T, error) {
 	}
 	v := new(T)
 	if err := json.Unmarshal(a.body, v); err != nil {
-		detail := "the answer cannot be read: check that this client is as new as the nodes"
+		detail := "the response cannot be read: check that this client is as new as the nodes"
 		return nil, &Error{Code: CodeUnexpectedAnswer, Status: a.status, Detail: detail, cause: err}
 	}
 	return v, nil

@@ -95,7 +95,7 @@ var (
 	ErrIdempotencyConflict = &Error{Code: CodeIdempotencyConflict, Detail: "the Idempotency-Key was used for another write: generate a new one"}
 	// ErrUnavailable: no node could answer in time. The session may still be live, so keep it and try again. A write may
 	// have been executed. If you repeat it with the same IdempotencyKey, it is executed only once.
-	ErrUnavailable = &Error{Code: CodeUnavailable, Detail: "no node could answer: try again"}
+	ErrUnavailable = &Error{Code: CodeUnavailable, Detail: "no node responded: try again"}
 )
 
 // Error returns the code and the detail.

@@ -111,7 +111,7 @@ func (n *nodes) reportSilence() {
 	if fault != nil {
 		about = append(about, "error", fault)
 	}
-	slog.Warn("no answer from Holdfast for a second", about...)
+	slog.Warn("no response from Holdfast for a second", about...)
 }
 
 // checkFailed starts readiness checks for failed nodes, in the background. It is called only when the process makes a

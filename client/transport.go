@@ -101,7 +101,7 @@ func interrupted(caller context.Context, lastErr error) error {
 	if !errors.Is(caller.Err(), context.DeadlineExceeded) {
 		return fmt.Errorf("holdfast: %w", context.Cause(caller))
 	}
-	err := &Error{Code: CodeTimeout, Detail: "no node answered within the caller's deadline", cause: caller.Err()}
+	err := &Error{Code: CodeTimeout, Detail: "no node responded within the caller's deadline", cause: caller.Err()}
 	if known, ok := lastErr.(*Error); ok {
 		err.Detail += " (" + known.Detail + ")"
 	}
@@ -148,7 +148,7 @@ func (t *transport) send(ctx context.Context, node *node, r *request, body io.Re
 // timeout.
 func explain(ctx context.Context, node *node, err error) *Error {
 	if ctx.Err() != nil {
-		return &Error{Code: CodeTimeout, Detail: node.url + " did not answer in time", cause: err}
+		return &Error{Code: CodeTimeout, Detail: node.url + " did not respond in time", cause: err}
 	}
 	var outer *url.Error // unwrap it, because it repeats the whole address
 	if errors.As(err, &outer) {

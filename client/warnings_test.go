@@ -83,7 +83,7 @@ func (o outage) RoundTrip(r *http.Request) (*http.Response, error) {
 }
 
 func TestAnOutageIsLoggedAfterASecondAndThenOncePerMinute(t *testing.T) {
-	const line = `level=WARN msg="no answer from Holdfast for a second" addresses=http://a.invalid`
+	const line = `level=WARN msg="no response from Holdfast for a second" addresses=http://a.invalid`
 	for name, nodes := range map[string]struct {
 		answer func() (*http.Response, error) // nil: none
 		want   string

@@ -155,7 +155,7 @@ func describeMissing(unreached map[string]string) (text string) {
 // there are none.
 func describeDuplicates(duplicates map[string][2]string) (text string) {
 	for _, id := range slices.Sorted(maps.Keys(duplicates)) {
-		text += fmt.Sprintf(": %s and %s have the same node id, %s: set another --node-id (HOLDFAST_NODE_ID) on one of them",
+		text += fmt.Sprintf(": %s and %s have the same node ID, %s: set another --node-id (HOLDFAST_NODE_ID) on one of them",
 			duplicates[id][0], duplicates[id][1], id)
 	}
 	return text

@@ -56,7 +56,7 @@ func (fo *formation) askReportedLeader(leaderless time.Duration) {
 		return
 	}
 	if _, err := fo.callAsk(ctx, newest.Leader); err != nil {
-		fo.log.Debug("the leader that other nodes report does not answer", "leader", newest.Leader, "error", err)
+		fo.log.Debug("the leader that other nodes report does not respond", "leader", newest.Leader, "error", err)
 	}
 }
 

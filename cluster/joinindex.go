@@ -100,6 +100,6 @@ func (fo *formation) stopReplaced(peer string, cluster uint64) {
 	if cluster != 0 && cluster == fo.ownCluster() {
 		fo.stop(err)
 	} else if fo.otherClusters.Allow(peer, time.Now()) {
-		fo.log.Warn("refused a node that expects newer data on this one", "node", peer, "error", err)
+		fo.log.Warn("rejected a node that expects newer data on this one", "node", peer, "error", err)
 	}
 }

@@ -60,7 +60,7 @@ var mustAgree = []struct {
 		func(r report) (string, string) { return "", strings.Join(r.ClusterKeys, " ") },
 	},
 	{
-		"the members' flags for sessions or logins differ: the same request may get different answers from different nodes",
+		"the members' flags for sessions or logins differ: the same request may get different responses from different nodes",
 		"start every node with the same flags, including --max-staleness; cluster status -o json shows each node's policy_digest",
 		func(r report) (string, string) { return r.Version, r.PolicyDigest }, // each release may have other flags
 	},

@@ -151,7 +151,7 @@ func (kr *keyRotation) memberKeys(ctx context.Context) rotation {
 		r = append(r, m)
 	}
 	for id := range failed {
-		r = append(r, memberKeys{id: id, reason: "does not answer"})
+		r = append(r, memberKeys{id: id, reason: "does not respond"})
 	}
 	slices.SortFunc(r, func(a, b memberKeys) int { return cmp.Compare(a.id, b.id) })
 	return r
@@ -201,7 +201,7 @@ func (kr *keyRotation) runKeyStep(ctx context.Context, step string, given *pki.K
 // it sent the key to others. With a second new key, the rotation could not finish.
 func (kr *keyRotation) runInstall(ctx context.Context, r rotation, target string, given *pki.Key) (KeyStep, error) {
 	if silent := r.lacking(func(memberKeys) bool { return true }, ""); silent != nil && r.idle() {
-		return KeyStep{}, impossible("a rotation can start only if every member answers: %s", strings.Join(silent, ", "))
+		return KeyStep{}, impossible("a rotation can start only if every member responds: %s", strings.Join(silent, ", "))
 	}
 	key, err := kr.newKey(ctx, r, target, given)
 	if err != nil {
@@ -244,7 +244,7 @@ func (kr *keyRotation) newKey(ctx context.Context, r rotation, target string, gi
 		}
 		reason = err
 	}
-	return pki.Key{}, impossible("no member that answers has key %s, the new key of the rotation in progress: %v", target, reason)
+	return pki.Key{}, impossible("no responding member has key %s, the new key of the rotation in progress: %v", target, reason)
 }
 
 // onMembers makes a step on every member that answers and has not made it yet. The given

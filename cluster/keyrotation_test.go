@@ -174,16 +174,16 @@ func TestARotationWaitsForANodeThatIsDownAndTheLeaderBringsItTheKey(t *testing.T
 		down, other := s.others(leader.id)[0].id, s.others(leader.id)[1]
 		before := other.node.KeyNames()[0]
 		s.kill(down)
-		s.refused(other, KeyInstall, "a rotation can start only", down+" does not answer")
+		s.refused(other, KeyInstall, "a rotation can start only", down+" does not respond")
 		s.keysAre(file, before)
 		// Install a new key on the leader, as if the step had begun before the third node
 		// went down.
 		must.Do(t, leader.node.keys.installKey(pki.NewKey()))
 		installed := s.step(other, KeyInstall)
-		if len(installed.Done) != 2 || len(installed.Missing) != 1 || installed.Missing[0] != (KeyMissing{down, "does not answer"}) {
+		if len(installed.Done) != 2 || len(installed.Missing) != 1 || installed.Missing[0] != (KeyMissing{down, "does not respond"}) {
 			t.Fatalf("%+v", installed)
 		}
-		s.refused(other, KeyUse, down+" does not answer")
+		s.refused(other, KeyUse, down+" does not respond")
 		s.start(down)
 		s.eventually(30*time.Second, "the node has the key", func() bool {
 			return slices.Contains(s.nodes[down].node.KeyNames(), installed.Key)
@@ -191,7 +191,7 @@ func TestARotationWaitsForANodeThatIsDownAndTheLeaderBringsItTheKey(t *testing.T
 		s.keysAre(file, before, installed.Key)
 		s.step(other, KeyUse)
 		s.kill(down)
-		s.refused(other, KeyRemove, down+" does not answer")
+		s.refused(other, KeyRemove, down+" does not respond")
 		s.start(down)
 		s.eventually(30*time.Second, "the node is back", func() bool {
 			_, err := other.node.RotateKey(s.t.Context(), KeyRemove, nil)
@@ -209,7 +209,7 @@ func TestNoSecondKeyIsDrawnWhileALeaderIsLostThatDrewOne(t *testing.T) {
 		must.Do(t, lost.node.keys.installKey(drawn))
 		s.kill(lost.id)
 		next := s.leader()
-		s.refused(next, KeyInstall, lost.id+" does not answer")
+		s.refused(next, KeyInstall, lost.id+" does not respond")
 		mine := pki.NewKey()
 		if _, err := next.node.RotateKey(s.t.Context(), KeyInstall, &mine); !errors.Is(err, ErrImpossible) {
 			t.Errorf("a key of the operator's own: %v", err)

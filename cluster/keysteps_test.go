@@ -43,7 +43,7 @@ func TestMembersThatDisagreeTooMuchAreNamed(t *testing.T) {
 		target string
 		says   string
 	}{
-		{"one key", rotation{{id: "n1", keys: []string{"a"}}, {id: "n2", reason: "does not answer"}}, "a", ""},
+		{"one key", rotation{{id: "n1", keys: []string{"a"}}, {id: "n2", reason: "does not respond"}}, "a", ""},
 		{"half installed", rotation{{id: "n1", keys: []string{"a", "b"}, pending: "b"}, {id: "n2", keys: []string{"a"}}}, "b", ""},
 		{"half used", rotation{{id: "n1", keys: []string{"b", "a"}}, {id: "n2", keys: []string{"a", "b"}, pending: "b"}}, "b", ""},
 		{"half removed", rotation{{id: "n1", keys: []string{"b"}}, {id: "n2", keys: []string{"b", "a"}}}, "b", ""},

@@ -46,7 +46,7 @@ func (ms *membership) handOver(ctx context.Context, suitable func(*report) bool)
 		sameLeader := ms.untilLeaderChanges()
 		err := ms.awaitFuture(r.LeadershipTransferToServer(raft.ServerID(id), ms.address(raft.ServerID(id))))
 		if err != nil && r.State() == raft.Leader { // a transfer to another region may succeed after its timeout
-			failure = fmt.Errorf("transfer the leadership to %s: %w", id, err)
+			failure = fmt.Errorf("transfer leadership to %s: %w", id, err)
 			continue
 		}
 		for r.State() == raft.Leader {

@@ -50,7 +50,7 @@ func (fo *formation) join(ctx context.Context, reports []report) error {
 	return refusal
 }
 
-var errReplaced = errors.New("another process has joined with the same node id and another data directory")
+var errReplaced = errors.New("another process has joined with the same node ID and another data directory")
 
 // warnRefused logs that this leader refuses a node, once a minute for each reason.
 func (ms *membership) warnRefused(message, node string, reason error) {
@@ -76,7 +76,7 @@ func (ms *membership) serveJoin(ctx context.Context, from string, body []byte) (
 		joinIndex, err = ms.admit(ctx, from, level, store)
 	}
 	if err != nil {
-		ms.warnRefused("refused a node that asked to join", from, err)
+		ms.warnRefused("rejected a node that asked to join", from, err)
 		return nil, err
 	}
 	return binary.BigEndian.AppendUint64(binary.BigEndian.AppendUint64(nil, ms.raft.Load().CurrentTerm()), joinIndex), nil
@@ -97,8 +97,8 @@ func (ms *membership) admit(ctx context.Context, from string, level uint16, stor
 	timeout := ms.cfg.scaled(2 * time.Second)
 	if ms.configured(from) {
 		if ms.alive(ctx, from) {
-			return 0, fmt.Errorf("a node %q is in the cluster and alive: no two processes may have one id; "+
-				"stop the other one, or give this one an id and a data directory of its own", from)
+			return 0, fmt.Errorf("a node %q is already running in the cluster, and two processes can't share an ID; "+
+				"stop the other one, or give this one its own ID and data directory", from)
 		}
 		if err := ms.awaitFuture(r.RemoveServer(raft.ServerID(from), 0, timeout)); err != nil {
 			return 0, fmt.Errorf("remove %s: %w", from, err)

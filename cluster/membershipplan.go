@@ -130,7 +130,7 @@ func planPromotion(m clusterstatus.Member, after *voterCount) error {
 	case m.Voter:
 		return nil
 	case m.State == clusterstatus.StateDown:
-		return impossible("%s does not answer: it must keep up before it can become a voter", m.ID)
+		return impossible("%s does not respond: it must keep up before it can become a voter", m.ID)
 	case m.Role == RoleReader:
 		return impossible("%s was started with --role %s, which never votes: start it with --role %s", m.ID, RoleReader, RoleVoter)
 	case m.Lag > maxLag:
@@ -145,7 +145,7 @@ func planPromotion(m clusterstatus.Member, after *voterCount) error {
 
 func planDemotion(m clusterstatus.Member, after *voterCount) error {
 	if m.State == clusterstatus.StateDown {
-		return impossible("%s does not answer: it would become a voter again when it returns; remove it instead", m.ID)
+		return impossible("%s does not respond: it would become a voter again when it returns; remove it instead", m.ID)
 	}
 	after.subtract(m)
 	return nil
@@ -186,7 +186,7 @@ func planTransfer(m clusterstatus.Member, to string) error {
 	case !m.Voter:
 		return impossible("%s is a non-voter", m.ID)
 	case !m.Healthy:
-		return impossible("%s is not healthy: it does not answer, lags, drains or is not fresh", m.ID)
+		return impossible("%s is not healthy: it is unreachable, lagging, draining, or not fresh", m.ID)
 	}
 	return nil
 }

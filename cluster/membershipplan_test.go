@@ -75,7 +75,7 @@ func TestAChangeSaysWhatItDoesToTheFailureToleranceOrWhyItIsRefused(t *testing.T
 		{"transfer to the leader", "hhh", Change{Verb: VerbTransfer, ID: "n1"}, 3, 1, false, nil},
 		{"transfer to one that is down", "hhd", Change{Verb: VerbTransfer, ID: "n3"}, 3, 0, true, ErrImpossible},
 		{"transfer to one without a vote", "hhn", Change{Verb: VerbTransfer, ID: "n3"}, 2, 0, true, ErrImpossible},
-		{"an unknown verb", "hhh", Change{Verb: "praise", ID: "n1"}, 3, 1, true, ErrImpossible},
+		{"an unknown command", "hhh", Change{Verb: "praise", ID: "n1"}, 3, 1, true, ErrImpossible},
 	} {
 		t.Run(c.name, func(t *testing.T) {
 			e, err := plan(members(c.members), c.change)

@@ -21,10 +21,10 @@ func (fo *formation) reportOtherCluster(peer string, cluster uint64) {
 	}
 	addr, _ := fo.peers.Address(peer)
 	own := fo.machine.Cluster()
-	message, do := "refused a node of another cluster that has the same cluster key", "give each cluster a key of its own, and correct --join"
+	message, do := "rejected a node of another cluster that has the same cluster key", "give each cluster a key of its own, and correct --join"
 	switch {
 	case Succeeds(own, cluster):
-		message = "refused a node that has data from before this cluster was recovered"
+		message = "rejected a node that has data from before this cluster was recovered"
 		do = "on that node, stop the server, run holdfast heal --force --yes --keep, and start it again"
 	case Succeeds(cluster, own):
 		message = "met a cluster that was recovered from this one"
@@ -105,7 +105,7 @@ func Succeeds(newer, older uint64) bool {
 // otherCluster returns the error of a node that meets the leader of another cluster.
 func otherCluster(ours, theirs uint64, leader string) error {
 	if Succeeds(theirs, ours) {
-		return fmt.Errorf("%w: they belong to cluster %016x, from which cluster %016x was recovered; its leader is node %s",
+		return fmt.Errorf("%w: it belongs to cluster %016x, from which cluster %016x was recovered; its leader is node %s",
 			ErrSuperseded, ours, theirs, leader)
 	}
 	return fmt.Errorf("%w: it belongs to cluster %016x, but leader %s to %016x", ErrOtherCluster, ours, leader, theirs)

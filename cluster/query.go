@@ -53,7 +53,7 @@ func (n *Node) answerQuery(ctx context.Context, topic string, body []byte) ([]by
 	}
 	answer, err := n.cfg.OnQuery(ctx, topic, body)
 	if err == nil && len(answer) > MaxQueryBytes {
-		return nil, fmt.Errorf("the answer has %d bytes, more than %d", len(answer), MaxQueryBytes)
+		return nil, fmt.Errorf("the response has %d bytes, more than %d", len(answer), MaxQueryBytes)
 	}
 	return answer, err
 }

@@ -45,7 +45,7 @@ func TestAMemberAnswersQuestionsAlsoWithoutAMajority(t *testing.T) {
 			if _, err := ask(member, "tea", ""); err == nil || !strings.Contains(err.Error(), "no such topic: tea") {
 				t.Errorf("%s: a refusal became %v", member, err)
 			}
-			if _, err := ask(member, "large", ""); err == nil || !strings.Contains(err.Error(), "the answer has 1048577 bytes") {
+			if _, err := ask(member, "large", ""); err == nil || !strings.Contains(err.Error(), "the response has 1048577 bytes") {
 				t.Errorf("%s: an answer that is too large: %v", member, err)
 			}
 		}

@@ -113,7 +113,7 @@ func (f *raftFSM) Restore(archive io.ReadCloser) error {
 	}
 	crashpoint.Pass("cluster/before import")
 	if err := f.node.machine.Import(archive); err != nil {
-		return fmt.Errorf("import the archive: %w", err)
+		return fmt.Errorf("import the snapshot: %w", err)
 	}
 	crashpoint.Pass("cluster/after import")
 	index, term, stamp := f.node.machine.Applied()

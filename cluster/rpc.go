@@ -164,7 +164,7 @@ func decodeReport(b []byte, id string) (report, error) {
 		return report{}, fmt.Errorf("%w: %w", errMalformed, err)
 	}
 	if r.ID != id {
-		return report{}, fmt.Errorf("%w: %q answered for %s", errMalformed, r.ID, id)
+		return report{}, fmt.Errorf("%w: %q responded in place of %s", errMalformed, r.ID, id)
 	}
 	return r, nil
 }

@@ -261,7 +261,7 @@ var errForeign = errors.New(clusterstatus.ReasonOtherCluster)
 
 // downMember returns the status of a member that could not be asked because of err.
 func downMember(server raft.Server, addr string, err error) clusterstatus.Member {
-	detail := "does not answer"
+	detail := "does not respond"
 	if errors.Is(err, errForeign) {
 		detail += ": " + clusterstatus.ReasonOtherCluster
 	} else if reason := wire.Reason(err); reason != clusterstatus.ReasonSilent {

@@ -44,10 +44,10 @@ func TestTheStatusOfAMemberKeepsItsJSON(t *testing.T) {
 			`"applied_at":"2026-03-01T12:00:00.000Z","lag":10,"lag_ms":500,"feature_level":0,"disk_free_bytes":0,` +
 			`"disk_size_bytes":0,"disk_low":false,"state_hash":"0:0000000000000000","keys_digest":"","healthy":false,` +
 			`"clock":"2026-03-01T12:00:00.000Z","detail":"10 entries behind"}`},
-		{"a member that does not answer", downMember(raft.Server{ID: "n9"}, "h9:7000", context.DeadlineExceeded), `{"id":"n9","http_addr":"",` +
+		{"a member that does not respond", downMember(raft.Server{ID: "n9"}, "h9:7000", context.DeadlineExceeded), `{"id":"n9","http_addr":"",` +
 			`"cluster_addr":"h9:7000","version":"","role":"","zone":"","voter":true,"demoted":false,"state":"down",` +
 			`"last_contact_ms":-1,"applied_index":0,"lag":0,"lag_ms":0,"feature_level":0,"disk_free_bytes":0,"disk_size_bytes":0,` +
-			`"disk_low":false,"state_hash":"","keys_digest":"","healthy":false,"detail":"does not answer"}`},
+			`"disk_low":false,"state_hash":"","keys_digest":"","healthy":false,"detail":"does not respond"}`},
 		{"the cluster", clusterstatus.Status{Members: []clusterstatus.Member{}}, `{"cluster":"","leader":"","term":0,` +
 			`"healthy":false,"failure_tolerance":0,"feature_level":0,"members":[]}`},
 	} {

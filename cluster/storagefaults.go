@@ -27,7 +27,7 @@ import (
 var (
 	errReadOnly = errors.New(clusterstatus.StorageReadOnly)
 	// errRefusesWrites is the answer to all writes if the other nodes cannot continue.
-	errRefusesWrites = &Error{reason: "disk_low", detail: "this node takes no writes", cause: errReadOnly}
+	errRefusesWrites = &Error{reason: "disk_low", detail: "this node accepts no writes", cause: errReadOnly}
 )
 
 // readOnlyPause is the time before each check whether the other nodes can continue. If one

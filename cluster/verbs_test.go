@@ -342,7 +342,7 @@ func TestAProcessWhoseIDWasTakenOverIsToldToStop(t *testing.T) {
 		s.kill(one.id)
 		s.wipe(one.id)
 		s.start(one.id)
-		s.eventually(20*time.Second, "the second directory has the id", func() bool {
+		s.eventually(20*time.Second, "the second directory has the ID", func() bool {
 			return one.node.Ready() == nil && s.isVoter(one.id)()
 		})
 		ask := func(store uint64) byte {
@@ -351,7 +351,7 @@ func TestAProcessWhoseIDWasTakenOverIsToldToStop(t *testing.T) {
 			return a.verdict
 		}
 		_, err := leader.node.membership.serveJoin(s.t.Context(), one.id, encodeJoin(math.MaxUint16, one.node.store+1, nil))
-		if err == nil || !strings.Contains(err.Error(), "alive") || !s.isVoter(one.id)() {
+		if err == nil || !strings.Contains(err.Error(), "already running") || !s.isVoter(one.id)() {
 			t.Errorf("a second process has joined, or the first has lost its vote: %v", err)
 		}
 		if ask(one.node.store+1)&verdictRemoved == 0 || log.Count("asked to join") != 1 || log.Count("told to stop") != 1 {

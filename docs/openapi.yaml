@@ -4,66 +4,133 @@ info:
   version: "1"
   license: {name: Apache-2.0, identifier: Apache-2.0}
   description: |
-    A replicated session store. Every node answers for every session.
+    Holdfast is a replicated session store. Every node serves every request.
 
-    **Paths.** The trailing slash of a path is optional. Paths are matched as they are sent: `//`, `..` and unnecessary
-    escapes are answered with 404, except within an item's key. `HEAD` works wherever `GET` does.
+    ## Credentials
 
-    **Credentials.** A request acts with one credential. `Authorization` takes precedence. The token cookie is used if
-    `Authorization` is missing or has another scheme. On a create with a login JWT, the cookie names the session that
-    the new one replaces; on a step-up, the session to renew. Cookies sent with a service key are ignored. A login JWT
-    on a call that needs a session token is answered with 403 `forbidden`.
+    | Credential | How to send it | Who uses it |
+    |---|---|---|
+    | Session token | `Authorization: Session hfs_…`, or the cookie | Browsers and mobile apps |
+    | Login JWT | `Authorization: Bearer eyJ…` | Browsers and mobile apps, to create a session |
+    | Service key | `Authorization: Bearer hfk_…`, plus `Holdfast-Session: hfs_…` to act for one session | Backends |
+    | Operator key | `Authorization: Bearer hfo_…` | People and tools that run the cluster; it also does everything a service key does |
+    | Support key | `Authorization: Bearer hfp_…` | Support staff |
 
-    `Holdfast-Session` restricts a request with a service key to that session's user: the id of another user's session
-    is answered with 404, and another `user_id` with 403. Without a service key, `Holdfast-Session`,
-    `Holdfast-Client-IP` and `Holdfast-Client-User-Agent` are answered with 400. Only a step-up accepts `Holdfast-Session`
-    with a login JWT.
+    A request acts with one credential, and `Authorization` takes precedence. The cookie counts only if `Authorization` is missing or has
+    another scheme, with two exceptions: next to a login JWT, it names the session that a login replaces or a step-up renews. Cookies
+    sent with a service key are ignored. A login JWT on a call that needs a session token gets 403 `forbidden`.
 
-    A service key may be limited to a tenant. It reaches only sessions of that tenant: a token of another tenant's
-    session counts as invalid (401), its id as unknown (404), and another `tenant_id` is answered with 403. A create
-    sets the key's tenant. Calls for all sessions of a user concern those of the tenant, lists without a parameter have
-    all sessions of the tenant, and items are open in the key's namespaces only. Calls for all tenants
-    (`/api/stats/`, `/cluster/…`) are answered with 403. The sessions that such a key creates are `confined`: their
-    tokens reach only the user's sessions in that tenant.
+    `Holdfast-Session` limits a service key to that session's user: another user's session ID gets 404, and another `user_id` gets 403.
+    Without a service key, `Holdfast-Session`, `Holdfast-Client-IP`, and `Holdfast-Client-User-Agent` get 400. Only a step-up accepts
+    `Holdfast-Session` with a login JWT.
 
-    A node that hasn't joined its cluster yet, or that may have missed a revocation, rejects keys with 503 `stale_node`.
-    A request that waits is checked again, and gets 401 if its key was revoked in the meantime.
+    A service key can be limited to a tenant. Another tenant's token then counts as invalid (401), its session ID as unknown (404), and
+    another `tenant_id` gets 403. New sessions get the key's tenant, and are `confined`: their tokens reach only the user's sessions in
+    that tenant. Calls about a user's sessions cover only that tenant, a list without parameters returns all of the tenant's sessions,
+    and items are limited to the key's namespaces. Calls that cover all tenants (`/api/stats/`, `/cluster/…`) get 403.
 
-    A support key lists, finds and ends sessions of all users, lists events, and creates links to the web console. In its
-    answers `data` is an empty object, and `data_hidden` is true. Any other call that needs a credential is answered with
-    403, and so is `Holdfast-Session` beside such a key.
+    A support key can list, find, and revoke the sessions of all users, list events, and create console links. In its responses, `data`
+    is empty and `data_hidden` is true. Any other call that needs a credential gets 403, and so does `Holdfast-Session` with this key.
 
-    **Cookies.** A write with a cookie from another origin is answered with 403 `cross_origin`. If a cookie whose name
-    begins with `__Host-` is sent twice, the answer is 400, even with `Authorization`, unless that is a service key.
-    Cookies with other names, and all with `--cookie-partitioned`, may be sent more than once; the newest session is used.
+    A node that hasn't joined its cluster yet, or that may have missed a revocation, rejects keys with 503 `stale_node`. A request that
+    waits is checked again, and gets 401 if its key was revoked in the meantime.
 
-    **Bodies**, except for the values of items, are JSON objects in UTF-8 of at most 512 KiB (1 MiB for a call that puts
-    several items). The `Content-Type` is `application/json`, or `application/merge-patch+json` for merge patches;
-    `charset=utf-8` is allowed. A body may begin with a byte-order mark. Duplicate names, unknown members, invalid UTF-8,
-    unpaired surrogates and data after the object are answered with 400. An optional body may be omitted, together with
-    its `Content-Type`. A `Content-Encoding` is answered with 415.
+    ## Cookies
 
-    **Query parameters.** Case, `-` and `_` in their names do not count: `dry-run` is `dry_run`. Lists continue after `cursor`
-    or `after`. If several spellings of a name are sent, the documented one counts. Unknown parameters are ignored; if the call
-    changes the cluster, the log names them. A `+` in a value means a space, so `ada+shop@example.com` finds nothing: send
-    a plus sign as `%2B`. The header `Holdfast-Hint` of an answer names a parameter with a `+`.
+    A write with a cookie from another origin gets 403 `cross_origin`. Sending a `__Host-` cookie twice gets 400, unless the request has a
+    service key. Cookies with other names, and all cookies with `--cookie-partitioned`, may be sent more than once, and the newest
+    session wins.
 
-    **Consistency.** Every answer has the headers `Holdfast-Index` and `Holdfast-Node`. A request can send
-    `Holdfast-Index`: the answer then comes from a fresh node that has applied at least this index.
-    `Holdfast-Consistency`, or `?consistency=`, selects the consistency level; if both are sent, they must be equal.
-    Writes check these values but do not use them. Every successful write also sets its index as a cookie for 60
-    seconds. If a request has an index in a header and in a cookie, the later one of the same cluster is used. An
-    invalid index cookie is answered with 400 and deleted.
+    ## Paths and parameters
 
-    **Errors** are problem documents (RFC 9457). All 401 answers with the code `session_invalid` have the same body. 401
-    answers have no `request_id`. Malformed requests (two body lengths, a bare line feed, a folded header, a head of
-    more than 32 KiB, a transfer coding in HTTP/1.0) are also answered with a problem document, and the connection is
-    closed. A target in absolute form that names another host is answered with 421. A write that is answered with 401 may have
-    taken effect before its session ended, if the leader changed meanwhile.
+    The trailing slash is optional. Paths are matched as sent, so `//`, `..`, and unnecessary escapes get 404, except within an item's key.
+    `HEAD` works wherever `GET` does.
 
-    **Idempotency-Key** (1 to 255 printable ASCII characters) is accepted on every write. Its scope consists of the
-    credential (the service key, the user of the login JWT, or the session), the session that the request acts for, the
-    method, the path and the query. On a create, the replaced session is not part of the scope.
+    Parameter names ignore case, `-`, and `_`, so `dry-run` is `dry_run`. If you send several spellings, the documented one counts. Unknown
+    parameters are ignored, but the log names them if the call changes the cluster. To get a list's next page, pass the response's `next`
+    as `cursor` or `after`.
+
+    A `+` in a value means a space, so `ada+shop@example.com` finds nothing. Send a plus sign as `%2B`. The `Holdfast-Hint` response header
+    names any parameter that has a `+`.
+
+    ## Bodies
+
+    Except for the values of items, bodies are JSON objects in UTF-8, of up to 512 KiB (1 MiB when you put several items). The
+    `Content-Type` is `application/json`, or `application/merge-patch+json` for a merge patch, optionally with `charset=utf-8`. A byte order
+    mark is allowed. If the body is optional, you can omit it along with its `Content-Type`.
+
+    Duplicate or unknown fields, invalid UTF-8, unpaired surrogates, and data after the object get 400. A `Content-Encoding` gets 415.
+
+    Durations are strings with a unit, such as `"90s"`, `"30m"`, `"24h"`, or `"30d"`. Times are in RFC 3339 format.
+
+    ## Consistency
+
+    Every response has the `Holdfast-Index` and `Holdfast-Node` headers. To read your own writes on any node, send the last write's
+    `Holdfast-Index` with the next request. For browsers, every successful write also sets the index as a cookie for 60 seconds. If a
+    request has both, the later index of the same cluster counts. An invalid index cookie gets 400 and is deleted.
+
+    To see everyone's acknowledged writes, send `Holdfast-Consistency: strong` or `?consistency=strong`. If you send both, they must match.
+    Writes validate these values but don't need them.
+
+    ## Retries
+
+    Every write accepts an `Idempotency-Key` of 1 to 255 printable ASCII characters. A retry with the same key is applied only once. The
+    key's scope is the credential (the service key, the login JWT's user, or the session), the session that the request acts for, the
+    method, the path, and the query. For a login, the replaced session isn't part of the scope.
+
+    ## Errors
+
+    Errors are problem documents (RFC 9457) with a stable `code`. All 401 responses with the code `session_invalid` have the same body, and
+    no 401 has a `request_id`. If the leader changes during a write, that write may take effect and still get a 401 because its session
+    has ended since.
+
+    A malformed request (two body lengths, a bare line feed, a folded header, more than 32 KiB of headers, or a transfer coding in HTTP/1.0)
+    gets a problem document, and the node closes the connection. An absolute URL that names another host gets 421.
+tags:
+  - name: sessions
+    x-displayName: Sessions
+    description: "Create a session, and read, update, and end the session whose token the request carries."
+    x-order: [createSession, getCurrentSession, patchCurrentSession, refreshSession, stepUpSession, impersonateUser, deleteCurrentSession]
+  - name: users
+    x-displayName: Users and devices
+    description: "List, update, and revoke the sessions of a user, a tenant, or everyone."
+    x-order: [listSessions, getSessionByID, patchSessionByID, deleteSessionByID, patchUserSessions, invalidateAllSessions, backchannelLogout, listUsers, listTenants, getStats, revokeAllSessions, eraseUser]
+  - name: tokens
+    x-displayName: Tokens
+    description: "Get short-lived JWTs and a provider's access tokens, and check session tokens in bulk."
+    x-order: [createToken, publicKeys, setProviderTokens, getAccessToken, introspect]
+  - name: events
+    x-displayName: Events
+    description: "List or stream what happens to sessions."
+    x-order: [listOwnEvents, followCurrentSession, listEvents, getHistory]
+  - name: items
+    x-displayName: Items
+    description: "Store expiring values that only your backend can read. Every call needs a service key without `Holdfast-Session`."
+    x-order: [putItem, getItem, touchItem, takeItem, incrementItem, deleteItem, listItems, putItems, deleteItemsOfOwner]
+  - name: forward-auth
+    x-displayName: Forward authentication
+    description: "Let a reverse proxy log visitors in and check their requests."
+    x-order: [beginLogin, finishLogin, checkRequest, showLogout, logOut]
+  - name: cluster
+    x-displayName: Cluster
+    description: "Check the cluster and change its members."
+    x-order: [getClusterStatus, getClusterFindings, getTimeline, getFigures, promoteNode, demoteNode, drainNode, removeNode, transferLeadership, sweep]
+  - name: keys
+    x-displayName: Keys and the audit trail
+    description: "Manage API keys and the cluster key, and see who changed what."
+    x-order: [createKey, listKeys, revokeKey, rotateClusterKey, createConsoleLink, listAudit]
+  - name: backups
+    x-displayName: Backups
+    description: "Download, store, verify, and restore backups. Paths and fields call a backup an archive or a snapshot."
+    x-order: [saveSnapshot, restoreSnapshot, beginArchive, listArchives, getArchiveContents, downloadArchive]
+  - name: webhooks
+    x-displayName: Webhooks
+    description: "Manage the endpoints that receive session events. Every call needs an operator key."
+    x-order: [createWebhook, listWebhooks, getWebhook, updateWebhook, testWebhook, rotateWebhookSecret, listFailedEvents, redeliverEvents, deleteWebhook]
+  - name: health
+    x-displayName: Health and metadata
+    description: "Probe a node. These calls need no credential."
+    x-order: [livez, readyz, leaderz, metrics, openapi, errorPage]
 servers:
   - url: /
 security:
@@ -75,21 +142,25 @@ paths:
   /api/sessions/create/:
     post:
       operationId: createSession
+      tags: [sessions]
       summary: Create a session.
       description: |
-        Needs a login JWT or a service key. Without either the answer is 401 `login_invalid`, and with a session token
-        alone 403.
+        Needs a login JWT or a service key. Without either, the response is 401 `login_invalid`. A session token alone gets 403.
 
-        With a login JWT, `user_id` is its claim `sub`, preceded by the issuer's prefix if there are several issuers,
-        and `tenant_id` comes from the tenant claim. The body may repeat both values but not change them (403). `auth`,
-        `writable_keys`, and timeouts longer than the operator's defaults are also answered with 403. `data` and `carry` may
-        name only fields that `--jwt-writable-keys` and `--protected-keys` let users write (403 `protected_key`).
+        With a **service key**, you can set every field. If `user_id` is missing, null, or empty, the session is anonymous.
 
-        With a service key, all members may be set. Without `user_id` the session is anonymous.
+        With a **login JWT**, `user_id` is the `sub` claim, preceded by the issuer's `--jwt-user-prefix` if it has one, and `tenant_id`
+        comes from the tenant claim. The body may repeat both values, but changing them gets 403. So do `auth`, `writable_keys`, `app`,
+        `email`, `groups`, and timeouts longer than the operator's defaults. `data` and `carry` may name only fields that
+        `--jwt-writable-keys` and `--protected-keys` let users write (403 `protected_key`).
 
-        If a session token is sent too, in a cookie or in `Holdfast-Session`, the same command ends that session. A
-        token whose session has already ended is ignored. If `Holdfast-Session` is the session of a user, `user_id` must
-        be the same user (403).
+        If the request also has a session token, in a cookie or in `Holdfast-Session`, the new session replaces that one. A token
+        whose session has already ended is ignored. If `Holdfast-Session` belongs to a user, `user_id` must be the same user (403).
+      x-codeSamples:
+        - lang: Shell
+          source: |
+            curl $HOLDFAST/api/sessions/create/ -H "Authorization: Bearer $KEY" \
+              --json '{"user_id":"ada","data":{"theme":"light"},"writable_keys":["theme"]}'
       security: [{bearer: []}]
       parameters:
         - {$ref: "#/components/parameters/IdempotencyKey"}
@@ -122,16 +193,21 @@ paths:
                 required: [token, session]
                 additionalProperties: false
                 properties:
-                  token: {type: string, pattern: "^hfs_[0-9a-f-]{36}\\.[A-Za-z0-9_-]{43}$"}
-                  session: {$ref: "#/components/schemas/Session"}
+                  token: {type: string, pattern: "^hfs_[0-9a-f-]{36}\\.[A-Za-z0-9_-]{43}$", description: "The session's token. Keep it secret."}
+                  session: {$ref: "#/components/schemas/Session", description: "The session."}
         default: {$ref: "#/components/responses/Problem"}
   /api/sessions/current/:
     get:
       operationId: getCurrentSession
-      summary: Get the session of the request.
+      tags: [sessions]
+      summary: Get the current session.
       description: |
-        Never waits for a write. The read counts as activity unless `Holdfast-Touch` is `no`. A service key without
-        `Holdfast-Session` is answered with 401 `session_invalid`, like any request without a session token.
+        Returns the session whose token the request carries. The read counts as activity unless `Holdfast-Touch` is `no`, but it never
+        waits for that write. A service key without `Holdfast-Session` gets 401 `session_invalid`, like any request without a token.
+      x-codeSamples:
+        - lang: Shell
+          source: |
+            curl $HOLDFAST/api/sessions/current/ -H "Authorization: Session $TOKEN"
       parameters:
         - {$ref: "#/components/parameters/Consistency"}
         - {$ref: "#/components/parameters/ConsistencyQuery"}
@@ -147,11 +223,18 @@ paths:
         default: {$ref: "#/components/responses/Problem"}
     patch:
       operationId: patchCurrentSession
-      summary: Change the session's data with a merge patch (RFC 7396).
+      tags: [sessions]
+      summary: Update the session's data.
       description: |
-        Without a service key, a patch can't set or remove a field that is in `--protected-keys`, or that the session's
-        `writable_keys` doesn't list (403 `protected_key`). A backend that forwards a browser's patch sends
-        `Holdfast-Authority: session`, so that the same limits apply.
+        The body is a JSON merge patch (RFC 7396): objects are merged, and null deletes a field.
+
+        Without a service key, a patch can't set or delete a field that is in `--protected-keys`, or that the session's `writable_keys`
+        doesn't list (403 `protected_key`). A backend that forwards a browser's patch sends `Holdfast-Authority: session`, so that the
+        same limits apply.
+      x-codeSamples:
+        - lang: Shell
+          source: |
+            curl -X PATCH $HOLDFAST/api/sessions/current/ -H "Authorization: Session $TOKEN" --json '{"theme":"dark"}'
       parameters:
         - {$ref: "#/components/parameters/IfMatch"}
         - {$ref: "#/components/parameters/IdempotencyKey"}
@@ -168,10 +251,15 @@ paths:
         default: {$ref: "#/components/responses/Problem"}
     delete:
       operationId: deleteCurrentSession
+      tags: [sessions]
       summary: Log out.
       description: |
-        A token that is malformed, or whose session has already ended, is also answered with 204. Without a token the
-        answer is 401. Both cookies are deleted.
+        Revokes the session and deletes both cookies. A malformed token, or one whose session has already ended, also gets 204. A request
+        without a token gets 401.
+      x-codeSamples:
+        - lang: Shell
+          source: |
+            curl -X DELETE $HOLDFAST/api/sessions/current/ -H "Authorization: Session $TOKEN"
       parameters:
         - {$ref: "#/components/parameters/IdempotencyKey"}
         - {$ref: "#/components/parameters/Consistency"}
@@ -186,12 +274,17 @@ paths:
   /api/sessions/current/provider-tokens/:
     put:
       operationId: setProviderTokens
-      summary: Store an identity provider's tokens with the session.
+      tags: [tokens]
+      summary: Store a provider's tokens with the session.
       description: |
-        Needs a service key with `Holdfast-Session`, and feature level 6. The tokens replace those that the session had, are stored
-        encrypted, and end with the session. Backups and events never contain them. A `refresh_token` needs the `issuer` and
-        `client_id` that the nodes have in `--auth-oidc-issuer` and `--auth-oidc-client-id`. An impersonated session gets 403
-        `impersonated`.
+        Needs a service key with `Holdfast-Session`, and feature level 6. The tokens replace any earlier ones, are stored encrypted, and
+        end with the session. Backups and events never contain them. With a `refresh_token`, `issuer` and `client_id` must match the
+        nodes' `--auth-oidc-issuer` and `--auth-oidc-client-id`. An impersonated session gets 403 `impersonated`.
+      x-codeSamples:
+        - lang: Shell
+          source: |
+            curl -X PUT $HOLDFAST/api/sessions/current/provider-tokens/ -H "Authorization: Bearer $KEY" -H "Holdfast-Session: $TOKEN" \
+              --json '{"access_token":"2YotnFZFEjr1zCsicMWpAA","expires_in":3600}'
       parameters:
         - {$ref: "#/components/parameters/IdempotencyKey"}
         - {$ref: "#/components/parameters/HoldfastSession"}
@@ -204,8 +297,8 @@ paths:
               required: [access_token]
               additionalProperties: false
               properties:
-                access_token: {type: string, description: "Both tokens together may have 64 KiB."}
-                refresh_token: {type: [string, "null"]}
+                access_token: {type: string, description: "Both tokens together are limited to 64 KiB."}
+                refresh_token: {type: [string, "null"], description: "The provider's refresh token."}
                 expires_in: {type: [integer, "null"], minimum: 0, description: "Seconds until the access token expires. Without it, the token is refreshed every 5 minutes."}
                 issuer: {type: [string, "null"], description: The provider that issued the tokens.}
                 client_id: {type: [string, "null"], description: The client for which it issued them.}
@@ -220,11 +313,17 @@ paths:
   /api/sessions/current/access-token/:
     post:
       operationId: getAccessToken
-      summary: Get a valid access token of the identity provider, which the node refreshes if necessary.
+      tags: [tokens]
+      summary: Get the provider's access token.
       description: |
-        Needs a service key with `Holdfast-Session`. In the last minute of the token's life, one node refreshes it, and other requests
-        get the old token or wait. If the provider responds with `invalid_grant`, the session ends, and this call gets 401. The session
-        stays valid after 409 `no_provider_tokens` and 424 `provider_failed`. An impersonated session gets 403 `impersonated`.
+        Needs a service key with `Holdfast-Session`. In the token's last minute, one node refreshes it, and other requests get the old
+        token or wait. If the provider responds with `invalid_grant`, the session ends, and this call gets 401. The session stays valid
+        after 409 `no_provider_tokens` and 424 `provider_failed`. An impersonated session gets 403 `impersonated`.
+      x-after: setProviderTokens
+      x-codeSamples:
+        - lang: Shell
+          source: |
+            curl -X POST $HOLDFAST/api/sessions/current/access-token/ -H "Authorization: Bearer $KEY" -H "Holdfast-Session: $TOKEN"
       parameters:
         - {$ref: "#/components/parameters/Consistency"}
         - {$ref: "#/components/parameters/Index"}
@@ -243,18 +342,25 @@ paths:
                 required: [access_token, expires_at]
                 additionalProperties: false
                 properties:
-                  access_token: {type: string}
+                  access_token: {type: string, description: "The provider's access token."}
                   expires_at: {type: [string, "null"], format: date-time, description: Null if the provider didn't say.}
         default: {$ref: "#/components/responses/Problem"}
   /api/sessions/refresh/:
     post:
       operationId: refreshSession
-      summary: Extend the idle expiry, but not beyond the absolute expiry, and optionally rotate the token.
+      tags: [sessions]
+      summary: Extend the session or rotate its token.
       description: |
-        With `{"rotate":true}` the session gets a new token, in the answer and in the cookie. The old token remains
-        valid for 30 seconds, and all requests that rotate it during this time get the same new token. A token younger
-        than 30 seconds is not rotated; the answer then has no `token`. After the 30 seconds, using the old token ends
-        the session, because either the old or the new token must have been stolen.
+        Resets the idle timeout. It never extends the absolute expiry.
+
+        With `{"rotate":true}`, the session also gets a new token, in the response and in the cookie. The old token stays valid for 30
+        seconds, and every request that rotates it in that time gets the same new token. After that, using the old token revokes the
+        session, because one of the two tokens must have been stolen. A token that is less than 30 seconds old isn't rotated, and the
+        response then has no `token`.
+      x-codeSamples:
+        - lang: Shell
+          source: |
+            curl -X POST $HOLDFAST/api/sessions/refresh/ -H "Authorization: Session $TOKEN"
       parameters:
         - {$ref: "#/components/parameters/IdempotencyKey"}
         - {$ref: "#/components/parameters/Consistency"}
@@ -270,7 +376,7 @@ paths:
               type: object
               additionalProperties: false
               properties:
-                rotate: {type: [boolean, "null"]}
+                rotate: {type: [boolean, "null"], description: "Also replace the token."}
       responses:
         "200":
           description: The session, and the new token if it was rotated. The token cannot be read again.
@@ -289,29 +395,34 @@ paths:
                 additionalProperties: false
                 properties:
                   token: {type: string, pattern: "^hfs_"}
-                  session: {$ref: "#/components/schemas/Session"}
+                  session: {$ref: "#/components/schemas/Session", description: "The session."}
         default: {$ref: "#/components/responses/Problem"}
   /api/sessions/step-up/:
     post:
       operationId: stepUpSession
-      summary: Renew the login of a session after its user has authenticated again.
+      tags: [sessions]
+      summary: Step up the session.
       description: |
-        The session keeps its id, its data and its absolute expiry. It gets the new `auth` and a new token. There are two
-        ways to prove the login:
+        Records that the user has authenticated again. The session keeps its ID, data, and absolute expiry, and gets a new `auth` and a
+        new token. There are two ways to prove the login:
 
-        - `Authorization: Bearer <login JWT>`, with the session token in its cookie or in `Holdfast-Session`. The JWT must
-          have the claim `auth_time`. The body is empty; `auth` is answered with 403.
-        - A service key, `Holdfast-Session`, and `auth` in the body with at least `time`.
+        - A login JWT in `Authorization`, with the session token in its cookie or in `Holdfast-Session`. The JWT must have the
+          `auth_time` claim. Send no body: `auth` gets 403.
+        - A service key, `Holdfast-Session`, and a body with at least `auth.time`.
 
-        The login must belong to the session's user and be newer than `auth.time` of the session, otherwise the answer is
-        401 `login_invalid` with the reason. So is another subject of the session's issuer. A session in which staff acts
-        for the user is answered with 403 `impersonated`.
+        The login must belong to the session's user and be newer than the session's `auth.time`. Otherwise, or if it names another
+        subject of the same issuer, the response is 401 `login_invalid` with the reason. An impersonated session gets 403 `impersonated`.
 
-        If `auth` omits `issuer`, `subject`, or `sid`, the session keeps its own, so that the provider's logouts still find
-        it. It never keeps `acr` or `amr`.
+        If `auth` omits `issuer`, `subject`, or `sid`, the session keeps its own, so that the provider's logouts still find it. It never
+        keeps `acr` or `amr`.
 
-        The old token remains valid for 30 seconds, but a request with it still reads the old `auth`. It cannot be
-        exchanged for the new token, except by repeating the same step-up.
+        The old token stays valid for 30 seconds, but requests with it still see the old `auth`. It can't be exchanged for the new token,
+        except by repeating the same step-up.
+      x-codeSamples:
+        - lang: Shell
+          source: |
+            curl $HOLDFAST/api/sessions/step-up/ -H "Authorization: Bearer $KEY" -H "Holdfast-Session: $TOKEN" \
+              --json "{\"auth\":{\"time\":\"$(date -u +%FT%TZ)\",\"acr\":\"aal2\"}}"
       security: [{bearer: []}]
       parameters:
         - {$ref: "#/components/parameters/IdempotencyKey"}
@@ -347,22 +458,28 @@ paths:
                 additionalProperties: false
                 properties:
                   token: {type: string, pattern: "^hfs_"}
-                  session: {$ref: "#/components/schemas/Session"}
+                  session: {$ref: "#/components/schemas/Session", description: "The session."}
         default: {$ref: "#/components/responses/Problem"}
   /api/sessions/impersonate/:
     post:
       operationId: impersonateUser
-      summary: Create a session in which a member of the staff acts for another user.
+      tags: [sessions]
+      summary: Impersonate a user.
       description: |
-        Needs a service key, and in `Holdfast-Session` the staff member's own session, which stays as it is. The backend
-        decides whether this person may act for the user. The answer has the new token in the body only, and no cookie.
+        Creates a session in which a staff member acts for a user. Needs a service key, and the staff member's own token in
+        `Holdfast-Session`. That session doesn't change. Your backend decides who may impersonate whom. The new token is only in the
+        body; the response sets no cookie.
 
-        The new session has `act`, and ends after `lifetime` at the latest, however it is used. It also ends with the staff
-        member's session and with the user's "log out everywhere". It does not count for the limit of sessions for each
-        user. Requests with its token cannot change fields that the user may not write, step up, impersonate or end other sessions (403
-        `impersonated`), even with a service key.
+        The new session has an `act` field. It ends after `lifetime`, with the staff member's session, or with the user's "log out
+        everywhere", whichever comes first. It doesn't count toward `--max-sessions-per-user`. Even with a service key, requests with its
+        token can't write fields that are closed to users, step up, impersonate, or revoke other sessions (403 `impersonated`).
 
-        A user can have 16 such sessions, and a staff session can have begun 16 (409 `session_limit`).
+        A user can be impersonated in 16 sessions at once, and a staff session can have 16 impersonations (409 `session_limit`).
+      x-codeSamples:
+        - lang: Shell
+          source: |
+            curl $HOLDFAST/api/sessions/impersonate/ -H "Authorization: Bearer $KEY" -H "Holdfast-Session: $TOKEN" \
+              --json '{"user_id":"grace","reason":"ticket 4711","lifetime":"15m"}'
       security: [{bearer: []}]
       parameters:
         - {$ref: "#/components/parameters/IdempotencyKey"}
@@ -383,9 +500,9 @@ paths:
               required: [user_id, reason]
               additionalProperties: false
               properties:
-                user_id: {type: string, maxLength: 256, description: "The user to act for, who must be another one than the staff member."}
-                reason: {type: string, minLength: 1, maxLength: 256, description: "For example the number of a support case. It is stored in the session."}
-                tenant_id: {type: [string, "null"], maxLength: 256}
+                user_id: {type: string, maxLength: 256, description: "The user to act for, who can't be the staff member."}
+                reason: {type: string, minLength: 1, maxLength: 256, description: "For example, a ticket number. It is stored in the session."}
+                tenant_id: {type: [string, "null"], maxLength: 256, description: "The tenant's ID."}
                 data: {type: [object, "null"], description: "At most 64 KiB as canonical JSON; {} by default."}
                 writable_keys: {$ref: "#/components/schemas/Create/properties/writable_keys"}
                 app: {$ref: "#/components/schemas/Create/properties/app"}
@@ -409,15 +526,20 @@ paths:
                 additionalProperties: false
                 properties:
                   token: {type: string, pattern: "^hfs_"}
-                  session: {$ref: "#/components/schemas/Session"}
+                  session: {$ref: "#/components/schemas/Session", description: "The session."}
         default: {$ref: "#/components/responses/Problem"}
   /api/sessions/events/:
     get:
       operationId: listOwnEvents
-      summary: List the events of all sessions of the caller's user, oldest first.
+      tags: [events]
+      summary: List the current user's events.
       description: |
-        An anonymous session gets only its own events. Events are deleted after some time, or when their number exceeds
-        a limit.
+        Returns the events of all of the user's sessions, oldest first. An anonymous session gets only its own. Events are deleted when
+        they get too old or too many.
+      x-codeSamples:
+        - lang: Shell
+          source: |
+            curl "$HOLDFAST/api/sessions/events/?limit=1" -H "Authorization: Session $TOKEN"
       parameters:
         - {$ref: "#/components/parameters/After"}
         - {$ref: "#/components/parameters/EventLimit"}
@@ -434,13 +556,20 @@ paths:
   /api/sessions/current/events/:
     get:
       operationId: followCurrentSession
-      summary: Follow the events of the caller's session as Server-Sent Events.
+      tags: [events]
+      summary: Follow the current session.
       description: |
-        The events are `updated`, `refreshed` (also after a rotation), `revoked` (also if the session was evicted by the
-        limit of sessions for each user) and `expired`. The stream ends after `revoked` and `expired`. The data of an
-        event is the event object. To resume an interrupted stream on any node, without missing or repeated events, send
-        the last event's id in `Last-Event-ID`. A stream also ends when its node is draining or no longer fresh, when
-        the client reads too slowly, and when its key or token stops working. A comment is sent every 15 seconds.
+        Streams the session's events as Server-Sent Events: `updated`, `refreshed` (also after a rotation), `revoked` (also after an
+        eviction), and `expired`. Each one's data is an event object. The stream ends after `revoked` or `expired`.
+
+        To resume on any node without missing or repeating an event, send the last event's ID in `Last-Event-ID`. A stream also ends when
+        its node is draining or no longer fresh, when the client reads too slowly, and when its key or token stops working. The node sends
+        a comment every 15 seconds.
+      x-after: patchCurrentSession
+      x-codeSamples:
+        - lang: Shell
+          source: |
+            curl -N --max-time 3 "$HOLDFAST/api/sessions/current/events/?after=0-0" -H "Authorization: Session $TOKEN"
       parameters:
         - {$ref: "#/components/parameters/LastEventID"}
         - {$ref: "#/components/parameters/After"}
@@ -465,14 +594,20 @@ paths:
   /api/events/:
     get:
       operationId: listEvents
-      summary: List the events of all users, oldest first, or follow new ones.
+      tags: [events]
+      summary: List or follow all events.
       description: |
-        Needs a service or support key without `Holdfast-Session`. With `Accept: text/event-stream` the answer is a
-        stream of new events as Server-Sent Events, named by their types. `Last-Event-ID` resumes a stream on any node.
+        Needs a service or support key without `Holdfast-Session`. Returns the events of all users, oldest first. With
+        `Accept: text/event-stream`, the response is a stream of new events, named by their types. `Last-Event-ID` resumes a stream on any
+        node.
+      x-codeSamples:
+        - lang: Shell
+          source: |
+            curl "$HOLDFAST/api/events/?type=created&limit=1" -H "Authorization: Bearer $KEY"
       security: [{bearer: []}]
       parameters:
-        - {name: user_id, in: query, schema: {type: string, maxLength: 256}}
-        - {name: session_id, in: query, schema: {type: string}, description: "In the same form as the id of `/api/sessions/by-id/{id}/`."}
+        - {name: user_id, in: query, schema: {type: string, maxLength: 256}, description: "Only this user's."}
+        - {name: session_id, in: query, schema: {type: string}, description: "In the same form as the ID of `/api/sessions/by-id/{id}/`."}
         - {name: key, in: query, schema: {type: string, minLength: 1}, description: The name of the API key that caused the event.}
         - {name: type, in: query, schema: {type: string, enum: [created, updated, refreshed, rotated, revoked, expired, evicted, suspicious, refused]}}
         - {$ref: "#/components/parameters/LastEventID"}
@@ -487,15 +622,21 @@ paths:
   /api/history/:
     get:
       operationId: getHistory
-      summary: List the logins of a user, their ends and refused logins, newest first.
+      tags: [events]
+      summary: Get a user's login history.
       description: |
-        Needs a service or support key and `user_id`. With a session token, or a service key and `Holdfast-Session`, it is the
-        history of the session's user. It also has what has endangered a session. Events are kept for 30 days, whatever happens
-        to `/api/events/`, unless there are more than 5,000,000 older ones than that list has.
+        Returns a user's logins, logouts, rejected logins, and suspicious events, newest first. Needs a service or support key and
+        `user_id`. With a session token, or a service key and `Holdfast-Session`, it returns the history of that session's user.
+
+        Histories keep events for 30 days, even after `/api/events/` has dropped them, up to 5,000,000 such events across all users.
+      x-codeSamples:
+        - lang: Shell
+          source: |
+            curl "$HOLDFAST/api/history/?user_id=ada&limit=1" -H "Authorization: Bearer $KEY"
       parameters:
-        - {name: user_id, in: query, schema: {type: string, maxLength: 256}}
-        - {name: session_id, in: query, schema: {type: string}, description: "In the same form as the id of `/api/sessions/by-id/{id}/`."}
-        - {name: cursor, in: query, schema: {type: string}, description: "The member `next` of the previous page."}
+        - {name: user_id, in: query, schema: {type: string, maxLength: 256}, description: "Only this user's."}
+        - {name: session_id, in: query, schema: {type: string}, description: "In the same form as the ID of `/api/sessions/by-id/{id}/`."}
+        - {name: cursor, in: query, schema: {type: string}, description: "The `next` field of the previous page."}
         - {$ref: "#/components/parameters/EventLimit"}
         - {$ref: "#/components/parameters/Consistency"}
         - {$ref: "#/components/parameters/ConsistencyQuery"}
@@ -519,16 +660,21 @@ paths:
                 additionalProperties: false
                 properties:
                   events: {type: array, items: {$ref: "#/components/schemas/Event"}}
-                  next: {type: string}
+                  next: {type: string, description: "Pass it with the next request to get the next page."}
                   complete_since: {type: string, format: date-time, description: No event from this time or later is missing.}
         default: {$ref: "#/components/responses/Problem"}
   /api/introspect/:
     post:
       operationId: introspect
+      tags: [tokens]
       summary: Check up to 100 session tokens.
       description: |
-        Needs a service key without `Holdfast-Session`. The answer has a result for each token, in the same order:
-        whether the session is live, and the session. With `touch`, the call counts as activity of each live session.
+        Needs a service key without `Holdfast-Session`. Returns one result per token, in the same order: whether the session is live, and
+        the session itself. With `touch`, the call counts as activity of each live session.
+      x-codeSamples:
+        - lang: Shell
+          source: |
+            curl $HOLDFAST/api/introspect/ -H "Authorization: Bearer $KEY" --json "{\"tokens\":[\"$TOKEN\"]}"
       security: [{bearer: []}]
       parameters:
         - {$ref: "#/components/parameters/Consistency"}
@@ -544,7 +690,7 @@ paths:
               additionalProperties: false
               properties:
                 tokens: {type: array, maxItems: 100, items: {type: string}}
-                touch: {type: [boolean, "null"]}
+                touch: {type: [boolean, "null"], description: "Whether the check counts as activity."}
       responses:
         "200":
           description: One result for each token.
@@ -566,20 +712,28 @@ paths:
                       required: [active]
                       additionalProperties: false
                       properties:
-                        active: {type: boolean}
-                        session: {$ref: "#/components/schemas/Session"}
+                        active: {type: boolean, description: "Whether the token belongs to a live session."}
+                        session: {$ref: "#/components/schemas/Session", description: "The session."}
         default: {$ref: "#/components/responses/Problem"}
   /api/backchannel-logout/:
     post:
       operationId: backchannelLogout
-      summary: OpenID Connect Back-Channel Logout 1.0.
+      tags: [users]
+      summary: Receive a back-channel logout.
       description: |
-        The identity provider's logout token is the only credential. With `sid`, it ends the sessions of one login; with
-        `--jwt-logout-without-sid`, also those sessions of `sub` that have no `sid`. With `sub` alone, it ends all
-        sessions of the subject and invalidates the subject's older login JWTs. Repeating a token changes nothing and is
-        answered with 200. Every invalid request is answered with 400, as section 2.8 of the specification requires.
-        A node that can't reach a majority responds with 503 `outcome_unknown`, so that the sender retries. It also saves the
-        logout, rejects the sessions immediately, and ends them as soon as it reaches a majority.
+        Implements OpenID Connect Back-Channel Logout 1.0. Your identity provider makes this call, and its logout token is the only
+        credential.
+
+        A token with `sid` revokes the sessions of one login; with `--jwt-logout-without-sid`, also those sessions of `sub` that have no
+        `sid`. A token with only `sub` revokes all of the subject's sessions, and blocks their earlier login JWTs. Repeating a token changes
+        nothing and gets 200. Every invalid request gets 400, as section 2.8 of the specification requires.
+
+        A node that can't reach a majority responds with 503 `outcome_unknown`, so that the sender retries. It also saves the logout,
+        rejects the sessions immediately, and revokes them once it reaches a majority.
+      x-codeSamples:
+        - lang: Shell
+          source: |
+            curl $HOLDFAST/api/backchannel-logout/ -d "logout_token=$LOGOUT_TOKEN"
       security: []
       requestBody:
         required: true
@@ -592,7 +746,7 @@ paths:
                 logout_token: {type: string}
       responses:
         "200":
-          description: How many sessions were ended, and the index of the write.
+          description: How many sessions were revoked, and the index of the write.
           headers:
             Holdfast-Index: {$ref: "#/components/headers/Index"}
             Holdfast-Node: {$ref: "#/components/headers/Node"}
@@ -605,32 +759,39 @@ paths:
                 required: [revoked, index]
                 additionalProperties: false
                 properties:
-                  revoked: {type: integer, minimum: 0}
-                  index: {type: integer, minimum: 0}
+                  revoked: {type: integer, minimum: 0, description: "The number of revoked sessions."}
+                  index: {type: integer, minimum: 0, description: "The log index of the change."}
         default: {$ref: "#/components/responses/Problem"}
   /api/sessions/:
     get:
       operationId: listSessions
-      summary: List the live sessions of a user, of a tenant or of all users, newest first.
+      tags: [users]
+      summary: List sessions.
       description: |
-        A session token or a login JWT lists the sessions of its own user; another `user_id`, or any `tenant_id`, is
-        answered with 403. An anonymous session lists only itself. A service key without `Holdfast-Session` needs
-        `user_id` or `tenant_id`. A support or operator key without them lists the sessions of all users. `is_current` is
-        true for the session of the request's token. A page can have fewer than `limit` sessions, because the `data` of
-        a page is limited to 4 MiB. There are more sessions as long as the answer has `next`.
+        Returns live sessions, newest first. What you get depends on the credential:
 
-        With such a key, `address`, `device` and `label` select sessions. For one page, the node reads at most 20,000
-        sessions, fewer if their `data` is large. It then answers with those that it has found, possibly none;
-        `searched_to` says how far back it has come, and `next` continues. A node slows down constant searching, so that
-        other requests are hardly slower.
+        - A session token or a login JWT lists its own user's sessions. Another `user_id`, or any `tenant_id`, gets 403. An anonymous
+          session lists only itself.
+        - A service key without `Holdfast-Session` needs `user_id` or `tenant_id`.
+        - A support or operator key without either lists the sessions of all users, and can filter them by `address`, `device`, or `label`.
+
+        `is_current` is true for the session of the request's token. A page can have fewer than `limit` sessions, because its `data` is
+        limited to 4 MiB. Keep going as long as the response has `next`.
+
+        With a filter, the node reads at most 20,000 sessions per page, fewer if their `data` is large. It returns those that match,
+        possibly none, and `searched_to` says how far back it got. A node slows down constant searching to protect other requests.
+      x-codeSamples:
+        - lang: Shell
+          source: |
+            curl "$HOLDFAST/api/sessions/?limit=1" -H "Authorization: Session $TOKEN"
       parameters:
-        - {name: user_id, in: query, schema: {type: string, maxLength: 256}}
-        - {name: tenant_id, in: query, schema: {type: string, maxLength: 256}}
+        - {name: user_id, in: query, schema: {type: string, maxLength: 256}, description: "Only this user's."}
+        - {name: tenant_id, in: query, schema: {type: string, maxLength: 256}, description: "Only this tenant's."}
         - {name: address, in: query, schema: {type: string}, description: "An IP address, a network such as `192.0.2.0/24`, or the beginning of an address: of the session's last client, or of its first."}
-        - {name: device, in: query, schema: {type: string}, description: "A part of `device.name` or `device.user_agent`, in any case."}
-        - {name: label, in: query, schema: {type: string}, description: "A part of `device.label`, in any case."}
-        - {name: limit, in: query, schema: {type: integer, minimum: 1, maximum: 200, default: 50}}
-        - {name: cursor, in: query, schema: {type: string}}
+        - {name: device, in: query, schema: {type: string}, description: "A part of `device.name` or `device.user_agent`, ignoring case."}
+        - {name: label, in: query, schema: {type: string}, description: "A part of `device.label`, ignoring case."}
+        - {name: limit, in: query, schema: {type: integer, minimum: 1, maximum: 200, default: 50}, description: "The page size."}
+        - {name: cursor, in: query, schema: {type: string}, description: "The `next` field of the previous page."}
         - {$ref: "#/components/parameters/Consistency"}
         - {$ref: "#/components/parameters/ConsistencyQuery"}
         - {$ref: "#/components/parameters/Index"}
@@ -653,7 +814,7 @@ paths:
                 additionalProperties: false
                 properties:
                   sessions: {type: array, items: {$ref: "#/components/schemas/Session"}}
-                  next: {type: string}
+                  next: {type: string, description: "Pass it with the next request to get the next page."}
                   total:
                     type: integer
                     minimum: 1
@@ -667,13 +828,18 @@ paths:
         default: {$ref: "#/components/responses/Problem"}
     patch:
       operationId: patchUserSessions
-      summary: Apply one merge patch to all live sessions of a user.
+      tags: [users]
+      summary: Update all of a user's sessions.
       description: |
-        Needs a service key. Either all sessions are patched or none, and no reader sees a partial change. `If-Match` is
-        answered with 400, because each session has its own version.
+        Needs a service key. Applies one merge patch to all of the user's live sessions. Either all of them change or none does, and no
+        reader sees a partial change. `If-Match` gets 400, because each session has its own version.
 
-        If the caller is limited to a tenant or to the user's rights, the sessions change one after the other. After 503
-        `outcome_unknown`, send the request again.
+        If the caller is limited to a tenant or to the user's permissions, the sessions change one at a time. After 503 `outcome_unknown`,
+        send the request again.
+      x-codeSamples:
+        - lang: Shell
+          source: |
+            curl -X PATCH "$HOLDFAST/api/sessions/?user_id=ada" -H "Authorization: Bearer $KEY" --json '{"plan":"professional"}'
       security: [{bearer: []}]
       parameters:
         - {name: user_id, in: query, required: true, schema: {type: string, minLength: 1, maxLength: 256}}
@@ -701,25 +867,32 @@ paths:
                 required: [updated, index]
                 additionalProperties: false
                 properties:
-                  updated: {type: integer, minimum: 0}
-                  index: {type: integer, minimum: 0}
+                  updated: {type: integer, minimum: 0, description: "The number of updated sessions."}
+                  index: {type: integer, minimum: 0, description: "The log index of the change."}
         default: {$ref: "#/components/responses/Problem"}
   /api/users/:
     get:
       operationId: listUsers
-      summary: Find users with live sessions by the beginning of their ids.
+      tags: [users]
+      summary: Find users.
       description: |
-        Needs a service or support key without `Holdfast-Session`. Case, accents, blanks and invisible characters do not
-        matter. All other calls compare ids exactly: if they find nothing, this one with `whole` finds the id that was
-        meant. The users are in the order of their ids, except that the one whose id is exactly `prefix` comes first. A
-        page can have fewer than `limit` users, or none. There are more as long as the answer has `next`.
+        Needs a service or support key without `Holdfast-Session`. Returns users with live sessions whose IDs begin with `prefix`,
+        ignoring case, accents, spaces, and invisible characters. All other calls compare IDs exactly, so if one finds nothing, use this call
+        with `whole` to find the ID that was meant.
+
+        Users are sorted by ID, except that an exact match comes first. A page can have fewer than `limit` users, or none. Keep going as long
+        as the response has `next`.
+      x-codeSamples:
+        - lang: Shell
+          source: |
+            curl "$HOLDFAST/api/users/?prefix=AD" -H "Authorization: Bearer $KEY"
       security: [{bearer: []}]
       parameters:
         - {name: prefix, in: query, schema: {type: string, maxLength: 256}}
-        - {name: whole, in: query, schema: {type: boolean, default: false}, description: "Leave out ids that are longer than `prefix`. Without `tenant_id` or a tenant's key, this also finds users who have only a history. Earlier releases ignore it."}
+        - {name: whole, in: query, schema: {type: boolean, default: false}, description: "Omit IDs that are longer than `prefix`. Without `tenant_id` or a tenant's key, this also finds users who have only a history. Earlier releases ignore it."}
         - {name: tenant_id, in: query, schema: {type: string, maxLength: 256}, description: "Only users with sessions in this tenant. Only these are counted, among the newest 256 sessions of each user."}
-        - {name: limit, in: query, schema: {type: integer, minimum: 1, maximum: 200, default: 50}}
-        - {name: cursor, in: query, schema: {type: string}}
+        - {name: limit, in: query, schema: {type: integer, minimum: 1, maximum: 200, default: 50}, description: "The page size."}
+        - {name: cursor, in: query, schema: {type: string}, description: "The `next` field of the previous page."}
         - {$ref: "#/components/parameters/Consistency"}
         - {$ref: "#/components/parameters/ConsistencyQuery"}
         - {$ref: "#/components/parameters/Index"}
@@ -744,19 +917,23 @@ paths:
                       required: [user_id, sessions]
                       additionalProperties: false
                       properties:
-                        user_id: {type: string}
+                        user_id: {type: string, description: "The user's ID."}
                         sessions: {type: integer, minimum: 0, description: Live sessions. They may include some that have just expired. 0 only with `whole`.}
                         last_login: {type: string, format: date-time, description: When the newest session began. Absent without live sessions.}
-                  next: {type: string}
+                  next: {type: string, description: "Pass it with the next request to get the next page."}
         default: {$ref: "#/components/responses/Problem"}
   /api/tenants/:
     get:
       operationId: listTenants
-      summary: Find tenants whose ids look like another one.
+      tags: [users]
+      summary: Find tenants with a similar ID.
       description: |
-        Needs a service or support key without `Holdfast-Session` and without a tenant. Ids of tenants are compared
-        exactly. If a call finds nothing for one, this call names up to 50 tenants with live sessions whose ids differ
-        only in case, accents, blanks or invisible characters. The tenant with the given id is among them.
+        Needs a service or support key without a tenant and without `Holdfast-Session`. Other calls compare tenant IDs exactly. This one
+        returns up to 50 tenants with live sessions whose IDs match `like`, ignoring case, accents, spaces, and invisible characters.
+      x-codeSamples:
+        - lang: Shell
+          source: |
+            curl "$HOLDFAST/api/tenants/?like=ACME" -H "Authorization: Bearer $KEY"
       security: [{bearer: []}]
       parameters:
         - {name: like, in: query, required: true, schema: {type: string, maxLength: 256}}
@@ -765,7 +942,7 @@ paths:
         - {$ref: "#/components/parameters/Index"}
       responses:
         "200":
-          description: The tenants. Those with shorter ids come first.
+          description: The tenants. Those with shorter IDs come first.
           headers:
             Holdfast-Node: {$ref: "#/components/headers/Node"}
             Holdfast-Request-ID: {$ref: "#/components/headers/RequestID"}
@@ -781,29 +958,31 @@ paths:
   /api/sessions/invalidate-all/:
     post:
       operationId: invalidateAllSessions
-      summary: "Log out everywhere: end all sessions of a user."
+      tags: [users]
+      summary: Log out everywhere.
       description: |
-        The user's earlier logins are refused for 400 days. A login JWT is as old as its `iat` or `auth_time`, whichever is
-        earlier, so a refresh token does not help. Times are compared in whole seconds.
-        `keep_current` needs a session token (400 without one). `user_id` is required for a service key without
-        `Holdfast-Session`. With any other credential it may only repeat the caller's own user (403). If the caller's
-        own session ends, its token cookie is deleted.
+        Revokes all of a user's sessions, and blocks the user's earlier logins for 400 days. A login JWT is as old as its `iat` or
+        `auth_time`, whichever is earlier, so a refresh token doesn't get around the block. Times are compared in whole seconds.
 
-        The answer is sent when every node refuses the sessions: usually after about 20 ms, after up to `max_staleness`
-        if a node has just crashed or lost its connection, and after 14 seconds at the latest. `?wait=all` adds the members that
-        have applied the write, and the missing ones.
+        A service key without `Holdfast-Session` must send `user_id`. With any other credential, `user_id` may only repeat the caller's own
+        user (403). If the caller's own session ends, the response deletes its cookie.
 
-        Each node refuses all of the sessions at the same moment, however many there are. If there are more than 256,
-        their events follow over several seconds.
+        To keep one session, send `keep_current` with a session token (400 without one), or `keep_id` with a key and no
+        `Holdfast-Session`. If `keep_id` isn't one of the user's live sessions, the response is 404 and no session ends.
 
-        With a key that is limited to a tenant, or a `confined` session, the user's sessions of that tenant end one after
-        the other. Login JWTs stay valid, and a request that is repeated with its `Idempotency-Key` is executed again. If the answer is 503
-        `outcome_unknown`, some sessions may be left: send the request again.
+        The call returns once every node rejects the sessions. If a node has just crashed or been cut off, that takes up to
+        `--max-staleness`. After 14 seconds, the call returns anyway and lists the unconfirmed nodes in `missing`. Each node rejects all of
+        the sessions at the same moment. If there are more than 256, their events follow over several seconds.
 
-        `keep_id` is `keep_current` for callers with a key and without `Holdfast-Session`. If it isn't a live session of
-        the user, the response is 404, and no session ends.
+        With a tenant key or a `confined` session, only the user's sessions in that tenant end, one at a time. Login JWTs then stay valid,
+        and a request that is repeated with its `Idempotency-Key` runs again. After 503 `outcome_unknown`, some sessions may be left, so send
+        the request again.
+      x-codeSamples:
+        - lang: Shell
+          source: |
+            curl $HOLDFAST/api/sessions/invalidate-all/ -H "Authorization: Session $TOKEN" --json '{"keep_current":true}'
       parameters:
-        - {name: wait, in: query, schema: {type: string, enum: [all]}}
+        - {name: wait, in: query, schema: {type: string, enum: [all]}, description: "Adds `applied_on` and `missing` to the response."}
         - {$ref: "#/components/parameters/IdempotencyKey"}
         - {$ref: "#/components/parameters/Consistency"}
         - {$ref: "#/components/parameters/ConsistencyQuery"}
@@ -818,12 +997,12 @@ paths:
               type: object
               additionalProperties: false
               properties:
-                keep_current: {type: [boolean, "null"]}
-                keep_id: {type: [string, "null"], description: The id of the session that does not end.}
-                user_id: {type: [string, "null"], maxLength: 256}
+                keep_current: {type: [boolean, "null"], description: "Keep the session whose token the request carries."}
+                keep_id: {type: [string, "null"], description: The ID of the session to keep.}
+                user_id: {type: [string, "null"], maxLength: 256, description: "The user's ID."}
       responses:
         "200":
-          description: How many sessions were ended, and the index of the write.
+          description: How many sessions were revoked, and the index of the write.
           headers:
             Holdfast-Index: {$ref: "#/components/headers/Index"}
             Holdfast-Node: {$ref: "#/components/headers/Node"}
@@ -836,21 +1015,25 @@ paths:
                 required: [revoked, index]
                 additionalProperties: false
                 properties:
-                  revoked: {type: integer, minimum: 0}
-                  index: {type: integer, minimum: 0}
-                  applied_on: {type: array, items: {type: string}, description: "With ?wait=all: ids of the members that have applied the write."}
-                  missing: {type: array, items: {type: string}, description: "With ?wait=all: members that are down or refuse reads. Without it, this is only present if the call took 14 seconds: these nodes may still accept the sessions, for at most `max_staleness`."}
+                  revoked: {type: integer, minimum: 0, description: "The number of revoked sessions."}
+                  index: {type: integer, minimum: 0, description: "The log index of the change."}
+                  applied_on: {type: array, items: {type: string}, description: "With ?wait=all: IDs of the members that have applied the write."}
+                  missing: {type: array, items: {type: string}, description: "With ?wait=all: members that are down or reject reads. Without it, this is only present if the call took 14 seconds: these nodes may still accept the sessions, for at most `max_staleness`."}
         default: {$ref: "#/components/responses/Problem"}
   /api/sessions/by-id/{id}/:
     parameters:
-      - {name: id, in: path, required: true, schema: {type: string}, description: "The session's id. For ids pasted by people, surrounding white space, upper case and a complete session token are accepted. Programs must not send the token, because proxies log paths."}
+      - {name: id, in: path, required: true, schema: {type: string}, description: "The session's ID. For IDs pasted by people, surrounding white space, upper case and a complete session token are accepted. Programs must not send the token, because proxies log paths."}
     get:
       operationId: getSessionByID
-      summary: Get a session by its public id.
+      tags: [users]
+      summary: Get a session by its ID.
       description: |
-        A session token, or `Holdfast-Session`, can read the sessions of its own user. A service key without
-        `Holdfast-Session`, or a support key, can read any session. Other users' sessions, unknown ids and invalid ids are
-        all answered with 404.
+        A session token, or `Holdfast-Session`, can read its own user's sessions. A service key without `Holdfast-Session`, or a support
+        key, can read any session. Other users' sessions, unknown IDs, and invalid IDs all get 404.
+      x-codeSamples:
+        - lang: Shell
+          source: |
+            curl $HOLDFAST/api/sessions/by-id/$ID/ -H "Authorization: Bearer $KEY"
       parameters:
         - {$ref: "#/components/parameters/Consistency"}
         - {$ref: "#/components/parameters/ConsistencyQuery"}
@@ -866,11 +1049,16 @@ paths:
         default: {$ref: "#/components/responses/Problem"}
     patch:
       operationId: patchSessionByID
-      summary: Change the label of an own session, or the data of any session.
+      tags: [users]
+      summary: Label a session or update its data.
       description: |
-        With a session token, or `Holdfast-Session`, the body is `{"label":"…"}`; null removes the label. With a service
-        key without `Holdfast-Session` it is a merge patch for `data`. `If-Match` refers to the version of `data` in
-        both cases.
+        With a session token, or `Holdfast-Session`, the body is `{"label":"…"}` and names one of the user's devices; null removes the
+        label. With a service key and no `Holdfast-Session`, the body is a merge patch for `data`. In both cases, `If-Match` refers to the
+        version of `data`.
+      x-codeSamples:
+        - lang: Shell
+          source: |
+            curl -X PATCH $HOLDFAST/api/sessions/by-id/$ID/ -H "Authorization: Session $TOKEN" --json '{"label":"Work laptop"}'
       parameters:
         - {$ref: "#/components/parameters/IfMatch"}
         - {$ref: "#/components/parameters/IdempotencyKey"}
@@ -887,7 +1075,15 @@ paths:
         default: {$ref: "#/components/responses/Problem"}
     delete:
       operationId: deleteSessionByID
-      summary: End a session.
+      tags: [users]
+      summary: Revoke a session by its ID.
+      description: |
+        A session token, or `Holdfast-Session`, can revoke only its own user's sessions; any other ID gets 404. A service key without
+        `Holdfast-Session`, or a support key, can revoke any session.
+      x-codeSamples:
+        - lang: Shell
+          source: |
+            curl -X DELETE $HOLDFAST/api/sessions/by-id/$ID/ -H "Authorization: Session $TOKEN"
       parameters:
         - {$ref: "#/components/parameters/IdempotencyKey"}
         - {$ref: "#/components/parameters/Consistency"}
@@ -902,17 +1098,22 @@ paths:
   /api/tokens/:
     post:
       operationId: createToken
-      summary: Get a short-lived JWT, with which other services recognize the session's user.
+      tags: [tokens]
+      summary: Get a short-lived JWT.
       description: |
-        Needs a session token, or a service key with `Holdfast-Session`. The node signs the JWT; nothing is stored. The
-        read counts as activity unless `Holdfast-Touch` is `no`.
+        Returns a JWT with which other services can identify the session's user. Needs a session token, or a service key with
+        `Holdfast-Session`. The node signs the JWT and stores nothing. The call counts as activity unless `Holdfast-Touch` is `no`.
 
-        The JWT is signed with ES256. Its header has `typ` `holdfast+jwt` and a `kid` of `/.well-known/jwks.json`. Its
-        claims are `iss` (`--token-issuer`), `sub` (the user id; absent for an anonymous session), `aud`, `iat`, `exp`,
-        `jti`, `sid` (the session id), `tenant_id`, `acr`, `amr`, `auth_time`, `act` (`{"sub"}`: the staff member who
-        acts for the user) and `data`. Those without a value are absent. The JWT lives on until `exp` after its session
-        was revoked. Holdfast itself accepts no such JWT. The audience can't be an application in `--auth-apps`, and only
-        `/auth/check` issues the claims `app`, `email`, and `groups`.
+        The JWT is signed with ES256. Its header has the `typ` `holdfast+jwt`, and a `kid` from `/.well-known/jwks.json`. Its claims are
+        `iss` (`--token-issuer`), `sub` (the user ID), `aud`, `iat`, `exp`, `jti`, `sid` (the session ID), `tenant_id`, `acr`, `amr`,
+        `auth_time`, `act` (the impersonating staff member, as `{"sub"}`), and `data`. Empty claims are omitted.
+
+        The JWT stays valid until `exp`, even after a logout. Holdfast itself never accepts it. The audience can't be an application in
+        `--auth-apps`, and only `/auth/check` issues the claims `app`, `email`, and `groups`.
+      x-codeSamples:
+        - lang: Shell
+          source: |
+            curl $HOLDFAST/api/tokens/ -H "Authorization: Session $TOKEN" --json '{"audience":"orders"}'
       parameters:
         - {$ref: "#/components/parameters/Consistency"}
         - {$ref: "#/components/parameters/ConsistencyQuery"}
@@ -935,7 +1136,7 @@ paths:
                 claims:
                   type: [array, "null"]
                   items: {type: string}
-                  description: "Keys of the session's data that the claim `data` should have. Only those in `--protected-keys` are allowed. The JWT may have 4 KiB."
+                  description: "Fields of the session's data to copy into the `data` claim. Only those in `--protected-keys` are allowed. The JWT is limited to 4 KiB."
       responses:
         "200":
           description: The JWT.
@@ -951,20 +1152,27 @@ paths:
                 additionalProperties: false
                 properties:
                   token: {type: string, maxLength: 4096}
-                  expires_at: {type: string, format: date-time}
+                  expires_at: {type: string, format: date-time, description: "When it expires."}
                   expires_in: {type: integer, minimum: 0, description: "Seconds until `expires_at`. Use it instead of a clock that may be wrong."}
         default: {$ref: "#/components/responses/Problem"}
   /api/items/{namespace}/:
     get:
       operationId: listItems
-      summary: List the keys of the live items in a namespace, or of one owner there, in byte order.
-      description: Needs a service key without `Holdfast-Session`, like all calls for items.
+      tags: [items]
+      summary: List keys.
+      description: |
+        Returns the keys of a namespace's live items, or of one owner's, in byte order.
+      x-after: putItem
+      x-codeSamples:
+        - lang: Shell
+          source: |
+            curl "$HOLDFAST/api/items/carts/?owner=ada" -H "Authorization: Bearer $KEY"
       security: [{bearer: []}]
       parameters:
         - {$ref: "#/components/parameters/Namespace"}
-        - {name: owner, in: query, schema: {type: string, maxLength: 256}}
-        - {name: limit, in: query, schema: {type: integer, minimum: 1, maximum: 200, default: 50}}
-        - {name: cursor, in: query, schema: {type: string}}
+        - {name: owner, in: query, schema: {type: string, maxLength: 256}, description: "Only this owner's items."}
+        - {name: limit, in: query, schema: {type: integer, minimum: 1, maximum: 200, default: 50}, description: "The page size."}
+        - {name: cursor, in: query, schema: {type: string}, description: "The `next` field of the previous page."}
         - {$ref: "#/components/parameters/Consistency"}
         - {$ref: "#/components/parameters/ConsistencyQuery"}
         - {$ref: "#/components/parameters/Index"}
@@ -983,16 +1191,23 @@ paths:
                 additionalProperties: false
                 properties:
                   keys: {type: array, items: {type: string}}
-                  next: {type: string}
+                  next: {type: string, description: "Pass it with the next request to get the next page."}
         default: {$ref: "#/components/responses/Problem"}
     post:
       operationId: putItems
-      summary: Put up to 512 items in one call, for imports.
+      tags: [items]
+      summary: Put up to 512 items.
       description: |
-        Each item is a separate write, like a `PUT`, but costs only a third of a separate call. Readers may see some of
-        the items before the others. If an item is invalid, none is written. `If-None-Match: *` only creates items and
-        `If-Match: *` only replaces them; an item for which this fails has the result 412. Any other error applies to
-        the whole call: send it again.
+        Meant for imports. Each item is a separate write, like a `PUT`, but cheaper than a separate call. Readers may see some of the items
+        before the others. If one item is invalid, none is written.
+
+        `If-None-Match: *` only creates items, and `If-Match: *` only replaces them. An item that fails its condition gets the result 412.
+        Any other error applies to the whole call, so send it again.
+      x-codeSamples:
+        - lang: Shell
+          source: |
+            curl $HOLDFAST/api/items/carts/ -H "Authorization: Bearer $KEY" \
+              --json '{"items":[{"key":"cart-8","value":"WyJsYW1wIl0=","ttl":3600,"owner":"grace"}]}'
       security: [{bearer: []}]
       parameters:
         - {$ref: "#/components/parameters/Namespace"}
@@ -1024,8 +1239,8 @@ paths:
                       key: {type: string, minLength: 1, maxLength: 512, description: Not percent-encoded; unique within the call.}
                       value: {type: string, contentEncoding: base64}
                       ttl: {type: integer, minimum: 1, maximum: 34560000, description: Seconds.}
-                      owner: {type: string, maxLength: 256}
-                      content_type: {type: string, maxLength: 256}
+                      owner: {type: string, maxLength: 256, description: "The item's owner."}
+                      content_type: {type: string, maxLength: 256, description: "The value's media type."}
       responses:
         "200":
           description: A result for each item, in the same order, and the index of the last write.
@@ -1053,8 +1268,15 @@ paths:
         default: {$ref: "#/components/responses/Problem"}
     delete:
       operationId: deleteItemsOfOwner
-      summary: Delete all items of an owner in a namespace.
-      description: All items disappear at the same moment, however many there are.
+      tags: [items]
+      summary: Delete an owner's items.
+      description: |
+        Deletes all of an owner's items in the namespace. They all disappear at the same moment, however many there are.
+      x-after: putItem
+      x-codeSamples:
+        - lang: Shell
+          source: |
+            curl -X DELETE "$HOLDFAST/api/items/carts/?owner=ada" -H "Authorization: Bearer $KEY"
       security: [{bearer: []}]
       parameters:
         - {$ref: "#/components/parameters/Namespace"}
@@ -1078,13 +1300,19 @@ paths:
                 required: [deleted, index]
                 additionalProperties: false
                 properties:
-                  deleted: {type: integer, minimum: 0}
-                  index: {type: integer, minimum: 0}
+                  deleted: {type: integer, minimum: 0, description: "The number of deleted items."}
+                  index: {type: integer, minimum: 0, description: "The log index of the change."}
         default: {$ref: "#/components/responses/Problem"}
   /api/items/{namespace}/{key}/:
     get:
       operationId: getItem
-      summary: Get the value of an item.
+      tags: [items]
+      summary: Get an item.
+      x-after: putItem
+      x-codeSamples:
+        - lang: Shell
+          source: |
+            curl $HOLDFAST/api/items/carts/cart-7/ -H "Authorization: Bearer $KEY"
       security: [{bearer: []}]
       parameters:
         - {$ref: "#/components/parameters/Namespace"}
@@ -1114,11 +1342,16 @@ paths:
         default: {$ref: "#/components/responses/Problem"}
     put:
       operationId: putItem
+      tags: [items]
       summary: Create or replace an item.
       description: |
-        The value is any sequence of up to 64 KiB. `If-None-Match: *` only creates the item and `If-Match` only replaces
-        it; otherwise the answer is 412 `version_conflict`. Writes are answered with 503 `upgrade_pending` until all
-        members support items.
+        The body is the value: any bytes, up to 64 KiB. `If-None-Match: *` only creates the item, and `If-Match` only replaces it. If the
+        condition fails, the response is 412 `version_conflict`. Writes get 503 `upgrade_pending` until all members support items.
+      x-codeSamples:
+        - lang: Shell
+          source: |
+            curl -X PUT $HOLDFAST/api/items/carts/cart-7/ -H "Authorization: Bearer $KEY" \
+              -H 'Holdfast-TTL: 3600' -H 'Holdfast-Owner: ada' --json '["book"]'
       security: [{bearer: []}]
       parameters:
         - {$ref: "#/components/parameters/Namespace"}
@@ -1140,8 +1373,15 @@ paths:
         default: {$ref: "#/components/responses/Problem"}
     delete:
       operationId: deleteItem
+      tags: [items]
       summary: Delete an item.
-      description: The answer is 204 even if the item does not exist. With `If-Match` it is 412 in that case.
+      description: |
+        The response is 204 even if the item doesn't exist, unless you send `If-Match`, which then gets 412.
+      x-after: putItem
+      x-codeSamples:
+        - lang: Shell
+          source: |
+            curl -X DELETE $HOLDFAST/api/items/carts/cart-7/ -H "Authorization: Bearer $KEY"
       security: [{bearer: []}]
       parameters:
         - {$ref: "#/components/parameters/Namespace"}
@@ -1153,7 +1393,7 @@ paths:
         - {$ref: "#/components/parameters/Index"}
       responses:
         "204":
-          description: The item does not exist any more.
+          description: The item does not exist anymore.
           headers:
             Holdfast-Index: {$ref: "#/components/headers/Index"}
             Holdfast-Node: {$ref: "#/components/headers/Node"}
@@ -1163,7 +1403,15 @@ paths:
   /api/items/{namespace}/{key}/touch/:
     post:
       operationId: touchItem
-      summary: Set a new time to live without sending the value. The ETag does not change.
+      tags: [items]
+      summary: Extend an item's lifetime.
+      description: |
+        Sets a new time to live without sending the value. The ETag doesn't change.
+      x-after: putItem
+      x-codeSamples:
+        - lang: Shell
+          source: |
+            curl -X POST $HOLDFAST/api/items/carts/cart-7/touch/ -H "Authorization: Bearer $KEY" -H 'Holdfast-TTL: 7200'
       security: [{bearer: []}]
       parameters:
         - {$ref: "#/components/parameters/Namespace"}
@@ -1180,10 +1428,16 @@ paths:
   /api/items/{namespace}/{key}/take/:
     post:
       operationId: takeItem
-      summary: Read an item and delete it. Only one of several concurrent callers gets it.
+      tags: [items]
+      summary: Read and delete an item.
       description: |
-        A repetition with the same `Idempotency-Key` gets the same value for ten minutes, or until items of 64 MiB have
-        been taken since. After that it is answered with 409 `idempotency_conflict`.
+        Only one of several concurrent callers gets the item, which suits one-time codes. A retry with the same `Idempotency-Key` gets the
+        same value for ten minutes, or until 64 MiB of other items have been taken. After that, it gets 409 `idempotency_conflict`.
+      x-after: putItem
+      x-codeSamples:
+        - lang: Shell
+          source: |
+            curl -X POST $HOLDFAST/api/items/carts/cart-7/take/ -H "Authorization: Bearer $KEY"
       security: [{bearer: []}]
       parameters:
         - {$ref: "#/components/parameters/Namespace"}
@@ -1206,11 +1460,16 @@ paths:
   /api/items/{namespace}/{key}/increment/:
     post:
       operationId: incrementItem
-      summary: Add to an integer, exactly once.
+      tags: [items]
+      summary: Increment a counter.
       description: |
-        If the item does not exist, it is created with the value `by` and with the TTL and the owner of this call. Later
-        calls do not extend its lifetime. The value must stay between -(2^53 - 1) and 2^53 - 1. If the item's value is
-        not an integer, the answer is 400.
+        Adds `by` to an integer, exactly once. If the item doesn't exist, it's created with the value `by`, and with this call's TTL and
+        owner. Later calls don't extend its lifetime. The value must stay between -(2^53 - 1) and 2^53 - 1. If the item isn't an integer,
+        the response is 400.
+      x-codeSamples:
+        - lang: Shell
+          source: |
+            curl -X POST $HOLDFAST/api/items/attempts/ada/increment/ -H "Authorization: Bearer $KEY" -H 'Holdfast-TTL: 300'
       security: [{bearer: []}]
       parameters:
         - {$ref: "#/components/parameters/Namespace"}
@@ -1254,12 +1513,15 @@ paths:
   /api/stats/:
     get:
       operationId: getStats
-      summary: Get counts over all users.
+      tags: [users]
+      summary: Count sessions and items.
       description: |
-        Needs a service key without `Holdfast-Session`. `created`, `revoked` and `expired` count sessions since the
-        cluster was formed. Sessions that have expired, or that an identity provider has ended, are counted as live
-        until they are removed. This usually takes about a second, and about 20 seconds after 100,000 sessions have
-        ended at once.
+        Needs a service key without `Holdfast-Session`. `created`, `revoked`, and `expired` count sessions since the cluster was formed.
+        Sessions that have expired, or that an identity provider has ended, count as live until the sweep removes them, usually within a second.
+      x-codeSamples:
+        - lang: Shell
+          source: |
+            curl $HOLDFAST/api/stats/ -H "Authorization: Bearer $KEY"
       security: [{bearer: []}]
       parameters:
         - {$ref: "#/components/parameters/Consistency"}
@@ -1283,24 +1545,32 @@ paths:
                   items: {type: integer, minimum: 0, description: Live items.}
                   users: {type: integer, minimum: 0, description: Users with a live session.}
                   created: {type: integer, minimum: 0}
-                  revoked: {type: integer, minimum: 0}
-                  expired: {type: integer, minimum: 0}
+                  revoked: {type: integer, minimum: 0, description: "The number of revoked sessions."}
+                  expired: {type: integer, minimum: 0, description: "The number of expired sessions."}
                   events: {type: integer, minimum: 0}
                   database_bytes: {type: integer, minimum: 0, description: Size of this node's database file.}
         default: {$ref: "#/components/responses/Problem"}
   /api/audit/:
     get:
       operationId: listAudit
-      summary: List administrative changes and who made them, oldest first.
+      tags: [keys]
+      summary: Read the audit trail.
       description: |
-        Needs an operator key. An entry is written before each change. If the change is refused or fails, another entry with the same `request_id` has the reason in `failure`. Entries are kept for 400 days, and at most 100,000.
+        Needs an operator key. Returns administrative changes and who made them, oldest first. Holdfast writes an entry before each change.
+        If the change is rejected or fails, a second entry with the same `request_id` has the reason in `failure`. Entries are kept for 400
+        days, up to 100,000 of them.
+      x-after: sweep
+      x-codeSamples:
+        - lang: Shell
+          source: |
+            curl "$HOLDFAST/api/audit/?action=cluster.sweep&limit=1" -H "Authorization: Bearer $OPERATOR_KEY"
       security: [{bearer: []}]
       parameters:
         - {name: action, in: query, schema: {type: string}, description: "An action, such as `node.remove`, or a group of actions, such as `node.`."}
         - {name: key, in: query, schema: {type: string}, description: The name of a key.}
         - {name: user_id, in: query, schema: {type: string}, description: "The person who has used the console, or whose session was sent with the key."}
-        - {name: target, in: query, schema: {type: string}}
-        - {name: after, in: query, schema: {type: string}, description: "Only entries after the one with this id. Ids are microseconds since 1970, so a time works too."}
+        - {name: target, in: query, schema: {type: string}, description: "The node, session, or user that was changed."}
+        - {name: after, in: query, schema: {type: string}, description: "Only entries after the one with this ID. IDs are microseconds since 1970, so a time works too."}
         - {$ref: "#/components/parameters/EventLimit"}
         - {$ref: "#/components/parameters/Consistency"}
         - {$ref: "#/components/parameters/ConsistencyQuery"}
@@ -1320,17 +1590,25 @@ paths:
                 additionalProperties: false
                 properties:
                   entries: {type: array, items: {$ref: "#/components/schemas/AuditEntry"}}
-                  next: {type: string}
+                  next: {type: string, description: "Pass it with the next request to get the next page."}
         default: {$ref: "#/components/responses/Problem"}
   /auth/check/:
     get:
       operationId: checkRequest
-      summary: Tell a reverse proxy whether a visitor is logged in to an application, and who it is.
+      tags: [forward-auth]
+      summary: Check a visitor's request.
       description: |
-        Needs `--auth-apps`, and must come from an address in `--trusted-proxies`. The proxy forwards the visitor's headers, of which only
-        the cookie identifies the user. The read counts as activity. A list is satisfied by any one of its entries, and an unknown parameter
-        is an error. Without a fitting session, a page navigation gets 302, and any other request 401. A missing group or tenant, a write
-        from another site, and a forged `X-Auth-Request-` header get 403.
+        Tells a reverse proxy whether a visitor is logged in to an application, and who they are. Needs `--auth-apps`, and must come from an
+        address in `--trusted-proxies`. The proxy forwards the visitor's headers, and only the cookie identifies the user. The check counts
+        as activity. A list is satisfied by any one of its entries, and an unknown parameter is an error.
+
+        Without a suitable session, a page navigation gets 302, and any other request gets 401. A missing group or tenant, a write from
+        another site, and a forged `X-Auth-Request-` header get 403.
+      x-after: finishLogin
+      x-codeSamples:
+        - lang: Shell
+          source: |
+            curl -b jar "$HOLDFAST/auth/check?app=demo" -H 'X-Forwarded-Method: GET' -H 'X-Forwarded-Uri: /orders'
       security: [{sessionCookie: []}, {sessionCookieInsecure: []}]
       parameters:
         - {name: app, in: query, required: true, description: "The application's name in `--auth-apps`.", schema: {type: string}}
@@ -1362,7 +1640,14 @@ paths:
   /auth/login/:
     get:
       operationId: beginLogin
-      summary: Send the browser to the identity provider, to log in to the application at the request's host.
+      tags: [forward-auth]
+      summary: Begin a login.
+      description: |
+        Sends the browser to the identity provider, to log in to the application at the request's host.
+      x-codeSamples:
+        - lang: Shell
+          source: |
+            curl -c jar "$APP/auth/login?rd=/orders"
       security: []
       parameters:
         - {name: rd, in: query, description: "Where to go afterward: a path, or a URL in `--auth-apps`, of at most 2 KiB. Anything else leads to `/`.", schema: {type: string}}
@@ -1375,7 +1660,15 @@ paths:
   /auth/callback/:
     get:
       operationId: finishLogin
-      summary: Create the session and set its cookie. The identity provider sends the browser here.
+      tags: [forward-auth]
+      summary: Finish a login.
+      description: |
+        The identity provider sends the browser here. The node creates the session, sets its cookie, and redirects to where the login began.
+      x-after: beginLogin
+      x-codeSamples:
+        - lang: Shell
+          source: |
+            curl -b jar -c jar "$APP/auth/callback?code=$CODE&state=$STATE"
       security: []
       parameters:
         - {name: code, in: query, description: From the provider., schema: {type: string}}
@@ -1386,14 +1679,30 @@ paths:
   /auth/logout/:
     get:
       operationId: showLogout
-      summary: Log out if the user has followed a link on the application's own pages, and otherwise show a button.
+      tags: [forward-auth]
+      summary: Log out by link.
+      description: |
+        Logs the user out if they followed a link on the application's own pages. Otherwise, it shows a button to confirm.
+      x-after: finishLogin
+      x-codeSamples:
+        - lang: Shell
+          source: |
+            curl -b jar $APP/auth/logout
       security: [{sessionCookie: []}, {sessionCookieInsecure: []}, {}]
       responses:
         "200": {$ref: "#/components/responses/Page"}
         default: {$ref: "#/components/responses/PageOrProblem"}
     post:
       operationId: logOut
-      summary: End the session in the cookie. With `--auth-oidc-logout`, also send the browser to the provider's logout.
+      tags: [forward-auth]
+      summary: Log out by form.
+      description: |
+        Revokes the session in the cookie. With `--auth-oidc-logout`, it also sends the browser to the provider's logout page.
+      x-after: finishLogin
+      x-codeSamples:
+        - lang: Shell
+          source: |
+            curl -b jar -c jar -X POST $APP/auth/logout
       security: [{sessionCookie: []}, {sessionCookieInsecure: []}, {}]
       responses:
         "200": {$ref: "#/components/responses/Page"}
@@ -1402,12 +1711,18 @@ paths:
   /cluster/status/:
     get:
       operationId: getClusterStatus
-      summary: Get the status of the cluster and of each member.
-      description: Needs an operator key.
+      tags: [cluster]
+      summary: Get the cluster's status.
+      description: |
+        Needs an operator key. Returns the leader, and the state of each member.
+      x-codeSamples:
+        - lang: Shell
+          source: |
+            curl $HOLDFAST/cluster/status -H "Authorization: Bearer $OPERATOR_KEY"
       security: [{bearer: []}]
       responses:
         "200":
-          description: The members. A member that did not answer has only the values that other nodes know.
+          description: The members. For an unreachable member, only the values that other nodes know are set.
           headers:
             Holdfast-Index: {$ref: "#/components/headers/Index"}
             Holdfast-Node: {$ref: "#/components/headers/Node"}
@@ -1419,11 +1734,16 @@ paths:
   /cluster/findings/:
     get:
       operationId: getClusterFindings
-      summary: Check the cluster, and say what to do.
+      tags: [cluster]
+      summary: Check the cluster for problems.
       description: |
-        Needs an operator key. The findings are those of `holdfast doctor` that a node can make by itself: about the
-        members, webhooks and archives. They are given as this node sees the cluster, also without a leader or a
-        majority. Without a leader there are none about webhooks.
+        Needs an operator key. Returns those findings of `holdfast doctor` that a node can make by itself, about the members, webhooks, and
+        backups. They describe the cluster as this node sees it, even without a leader or a majority. Without a leader, there are none about
+        webhooks.
+      x-codeSamples:
+        - lang: Shell
+          source: |
+            curl $HOLDFAST/cluster/findings/ -H "Authorization: Bearer $OPERATOR_KEY"
       security: [{bearer: []}]
       responses:
         "200":
@@ -1440,7 +1760,7 @@ paths:
                 additionalProperties: false
                 properties:
                   level: {type: string, enum: [ok, warn, fail], description: The worst level of the findings.}
-                  summary: {type: string, description: "One or two short sentences, such as `Healthy. May lose one more node.`"}
+                  summary: {type: string, description: "One or two short sentences, such as `Healthy. The cluster tolerates one more node failure.`"}
                   findings:
                     type: array
                     items:
@@ -1457,12 +1777,16 @@ paths:
   /cluster/timeline/:
     get:
       operationId: getTimeline
-      summary: List what has happened to the cluster, newest first.
+      tags: [cluster]
+      summary: Get the cluster's timeline.
       description: |
-        Needs an operator key. The timeline has changes of the leader and how long writes paused, nodes that failed, came
-        back, joined or left, full and lost disks, archives, restores and key rotations. The leader records them every two
-        seconds. Events are kept for 7 days, and at most about 600. The answer comes from the node's own copy, so it
-        needs no leader.
+        Needs an operator key. Returns what has happened to the cluster, newest first: leader changes and how long writes paused; nodes that
+        failed, came back, joined, or left; full and lost disks; backups, restores, and key rotations. The leader records these events every
+        two seconds, and keeps about 600 of them for up to 7 days. The node responds from its own copy, so it needs no leader.
+      x-codeSamples:
+        - lang: Shell
+          source: |
+            curl $HOLDFAST/cluster/timeline/ -H "Authorization: Bearer $OPERATOR_KEY"
       security: [{bearer: []}]
       parameters:
         - {name: since, in: query, schema: {type: string, format: date-time}, description: Only events since this time. The default is a day ago.}
@@ -1489,11 +1813,16 @@ paths:
   /cluster/figures/:
     get:
       operationId: getFigures
-      summary: Get the figures of the last 15 minutes for live charts.
+      tags: [cluster]
+      summary: Get data for live charts.
       description: |
-        Needs an operator key. Nodes without `--console-addr` answer 404. Each node takes a point every two seconds, at
-        the same times, so a client may continue with the points of another node. A node that has just started gets the
-        earlier points from the others.
+        Needs an operator key. Returns the last 15 minutes of rates and latencies. A node without `--console-addr` responds with 404. All
+        nodes take a point every two seconds, at the same times, so a client can switch nodes. A node that has just started gets earlier
+        points from the others.
+      x-codeSamples:
+        - lang: Shell
+          source: |
+            curl $HOLDFAST/cluster/figures/ -H "Authorization: Bearer $OPERATOR_KEY"
       security: [{bearer: []}]
       parameters:
         - {name: since, in: query, schema: {type: integer, minimum: 0}, description: "Only points after this time, in milliseconds since 1970."}
@@ -1518,13 +1847,17 @@ paths:
   /cluster/nodes/{id}/promote/:
     post:
       operationId: promoteNode
-      summary: Make a member a voter.
+      tags: [cluster]
+      summary: Promote a member.
       description: |
-        Needs an operator key. A reader, a node that lags behind and a node that does not answer are refused, even with
-        `force`.
+        Needs an operator key. Makes a member a voter. A reader, a lagging node, and an unreachable node can't be promoted, even with `force`.
+      x-codeSamples:
+        - lang: Shell
+          source: |
+            curl -X POST "$HOLDFAST/cluster/nodes/n3/promote/?dry_run=true" -H "Authorization: Bearer $OPERATOR_KEY"
       security: [{bearer: []}]
       parameters:
-        - {name: id, in: path, required: true, schema: {type: string}, description: The node's id.}
+        - {name: id, in: path, required: true, schema: {type: string}, description: The node's ID.}
         - {$ref: "#/components/parameters/Force"}
         - {$ref: "#/components/parameters/DryRun"}
       responses:
@@ -1541,13 +1874,18 @@ paths:
   /cluster/nodes/{id}/demote/:
     post:
       operationId: demoteNode
-      summary: Remove a member's vote.
+      tags: [cluster]
+      summary: Demote a member.
       description: |
-        Needs an operator key. The member still serves reads and is not promoted automatically. If it is the leader, it
-        transfers the leadership first.
+        Needs an operator key. The member loses its vote, keeps serving reads, and isn't promoted automatically. If it's the leader, it
+        transfers leadership first.
+      x-codeSamples:
+        - lang: Shell
+          source: |
+            curl -X POST "$HOLDFAST/cluster/nodes/n3/demote/?dry_run=true" -H "Authorization: Bearer $OPERATOR_KEY"
       security: [{bearer: []}]
       parameters:
-        - {name: id, in: path, required: true, schema: {type: string}, description: The node's id.}
+        - {name: id, in: path, required: true, schema: {type: string}, description: The node's ID.}
         - {$ref: "#/components/parameters/Force"}
         - {$ref: "#/components/parameters/DryRun"}
       responses:
@@ -1564,14 +1902,18 @@ paths:
   /cluster/nodes/{id}/drain/:
     post:
       operationId: drainNode
-      summary: Drain a member and stop its process.
+      tags: [cluster]
+      summary: Drain and stop a member.
       description: |
-        Needs an operator key. This has the same effect as SIGTERM: the node reports that it is not ready, waits for the
-        load balancer, transfers the leadership and finishes its requests. It remains a member. The answer is sent when
-        draining has begun.
+        Needs an operator key. Has the same effect as SIGTERM: the node reports that it isn't ready, waits for the load balancer, transfers
+        leadership, finishes its requests, and exits. It stays a member. The call returns once draining has begun.
+      x-codeSamples:
+        - lang: Shell
+          source: |
+            curl -X POST "$HOLDFAST/cluster/nodes/n3/drain/?dry_run=true" -H "Authorization: Bearer $OPERATOR_KEY"
       security: [{bearer: []}]
       parameters:
-        - {name: id, in: path, required: true, schema: {type: string}, description: The node's id.}
+        - {name: id, in: path, required: true, schema: {type: string}, description: The node's ID.}
         - {$ref: "#/components/parameters/Force"}
         - {$ref: "#/components/parameters/DryRun"}
       responses:
@@ -1588,13 +1930,18 @@ paths:
   /cluster/nodes/{id}/:
     delete:
       operationId: removeNode
-      summary: Remove a member from the cluster.
+      tags: [cluster]
+      summary: Remove a member.
       description: |
-        Needs an operator key. The removed node logs this and stops. If it is the leader, it transfers the leadership
-        first. The last voter cannot be removed.
+        Needs an operator key. The removed node logs this and exits. If it's the leader, it transfers leadership first. The last voter can't
+        be removed.
+      x-codeSamples:
+        - lang: Shell
+          source: |
+            curl -X DELETE "$HOLDFAST/cluster/nodes/n3/?dry_run=true" -H "Authorization: Bearer $OPERATOR_KEY"
       security: [{bearer: []}]
       parameters:
-        - {name: id, in: path, required: true, schema: {type: string}, description: The node's id.}
+        - {name: id, in: path, required: true, schema: {type: string}, description: The node's ID.}
         - {$ref: "#/components/parameters/Force"}
         - {$ref: "#/components/parameters/DryRun"}
       responses:
@@ -1611,9 +1958,14 @@ paths:
   /cluster/transfer-leadership/:
     post:
       operationId: transferLeadership
-      summary: Transfer the leadership to another voter.
+      tags: [cluster]
+      summary: Transfer leadership.
       description: |
         Needs an operator key. Without `to`, the healthy voter with the most recent log becomes the leader.
+      x-codeSamples:
+        - lang: Shell
+          source: |
+            curl -X POST "$HOLDFAST/cluster/transfer-leadership/?dry_run=true" -H "Authorization: Bearer $OPERATOR_KEY"
       security: [{bearer: []}]
       parameters:
         - {$ref: "#/components/parameters/Force"}
@@ -1625,7 +1977,7 @@ paths:
               type: object
               additionalProperties: false
               properties:
-                to: {type: string, description: The id of a healthy voter.}
+                to: {type: string, description: The ID of a healthy voter.}
       responses:
         "200":
           description: The effect on the failure tolerance, or the expected effect with `dry_run`.
@@ -1640,16 +1992,22 @@ paths:
   /cluster/key/{step}/:
     post:
       operationId: rotateClusterKey
-      summary: Perform a step of a cluster key rotation on every member.
+      tags: [keys]
+      summary: Rotate the cluster key.
       description: |
-        Needs an operator key. The steps are, in this order: `install` makes every member accept a second key, `use`
-        makes it sign with the new key, and `remove` deletes the old key. Each member writes its own key file first.
-        Repeating a completed step succeeds. To continue an interrupted rotation, begin again with `install`, which does
-        not generate another key then.
+        Needs an operator key. Runs one step of a rotation on every member. `holdfast cluster-key rotate` runs all three:
 
-        `use` is refused (409 `change_refused`) unless every member has the new key, and `remove` unless every member
-        signs with it. A member that is down counts as missing. Answers and logs contain the names of keys, never the
-        keys.
+        1. `install` makes every member accept a second key.
+        2. `use` makes every member sign with the new key. It gets 409 `change_refused` unless every member has that key.
+        3. `remove` deletes the old key. It gets 409 `change_refused` unless every member signs with the new key.
+
+        Each member writes its own key file first. A member that is down counts as missing. Repeating a completed step succeeds. To continue
+        an interrupted rotation, start again with `install`, which then doesn't generate another key. Responses and logs contain only the
+        keys' names, never the keys.
+      x-codeSamples:
+        - lang: Shell
+          source: |
+            curl -X POST $HOLDFAST/cluster/key/install/ -H "Authorization: Bearer $OPERATOR_KEY"
       security: [{bearer: []}]
       parameters:
         - {name: step, in: path, required: true, schema: {type: string, enum: [install, use, remove]}}
@@ -1677,7 +2035,7 @@ paths:
                 properties:
                   step: {type: string, enum: [install, use, remove]}
                   key: {type: string, pattern: "^[0-9a-f]{16}$", description: The name of the new key.}
-                  done: {type: array, items: {type: string}, description: Ids of the members that have completed the step.}
+                  done: {type: array, items: {type: string}, description: IDs of the members that have completed the step.}
                   missing:
                     type: array
                     description: The members that have not.
@@ -1692,11 +2050,16 @@ paths:
   /login/links/:
     post:
       operationId: createConsoleLink
-      summary: Create a link that opens the web console once.
+      tags: [keys]
+      summary: Create a login link for the console.
       description: |
-        Needs an operator key or a support key. The first browser that opens the link is logged in to the web console with
-        the rights of the key. The link works for 15 minutes. The console's own address serves the same call. The answer is
-        503 `no_leader` without a majority of the nodes, and 404 if the node has no console.
+        Needs an operator or support key. The first browser that opens the link within 15 minutes is logged in to the web console with that
+        key's permissions. The console's own address also serves this call. The response is 503 `no_leader` without a majority, and 404 if
+        the node has no console.
+      x-codeSamples:
+        - lang: Shell
+          source: |
+            curl -X POST $HOLDFAST/login/links/ -H "Authorization: Bearer $OPERATOR_KEY"
       security: [{bearer: []}]
       responses:
         "201":
@@ -1713,22 +2076,27 @@ paths:
                 additionalProperties: false
                 properties:
                   url: {type: string, format: uri}
-                  expires_at: {type: string, format: date-time}
+                  expires_at: {type: string, format: date-time, description: "When it expires."}
         default: {$ref: "#/components/responses/Problem"}
   /cluster/sessions/revoke-all/:
     post:
       operationId: revokeAllSessions
+      tags: [users]
       summary: Log everyone out.
       description: |
-        Needs an operator key and feature level 6. Ends all sessions, or those of one tenant or time, with one write and one
-        audit entry. Like "log out everywhere", it responds once no node accepts the sessions. Their `revoked` events follow at
-        the pace of the webhooks, and counts include the sessions until then.
+        Needs an operator key and feature level 6. Revokes all sessions, or those of one tenant or time window, with one write and one audit
+        entry. Like "log out everywhere", it returns once no node accepts the sessions. Their `revoked` events follow at the pace of the
+        webhooks, and counts include the sessions until then.
 
-        Whatever the time window, earlier login JWTs (the tenant's, with `tenant_id`) can't create sessions afterward.
-        Short-lived JWTs last until they expire.
+        Whatever the time window, earlier login JWTs (the tenant's, with `tenant_id`) can't create sessions afterward. Short-lived JWTs last
+        until they expire.
 
-        Sessions that frameworks keep in items or Redis values don't end. The response names those namespaces, and
-        `empty_items` and `empty_redis` empty them completely, whatever the tenant and the time window.
+        Sessions that frameworks keep in items or Redis values aren't covered. The response names those namespaces. `empty_items` and
+        `empty_redis` empty them completely, whatever the tenant and the time window.
+      x-codeSamples:
+        - lang: Shell
+          source: |
+            curl $HOLDFAST/cluster/sessions/revoke-all/ -H "Authorization: Bearer $OPERATOR_KEY" --json '{"tenant_id":"acme"}'
       security: [{bearer: []}]
       parameters:
         - {$ref: "#/components/parameters/DryRun"}
@@ -1739,14 +2107,14 @@ paths:
               type: object
               additionalProperties: false
               properties:
-                tenant_id: {type: string, minLength: 1}
+                tenant_id: {type: string, minLength: 1, description: "The tenant's ID."}
                 created_after: {type: string, examples: ["2026-12-24T18:00Z"], description: Includes this time. It needs a time zone.}
                 created_before: {type: string, examples: ["2026-12-25T09:00Z"], description: Excludes this time. It needs a time zone.}
                 empty_items: {type: [array, "null"], maxItems: 1000, items: {type: string}, description: Namespaces of items.}
                 empty_redis: {type: [array, "null"], maxItems: 1000, items: {type: string}, description: Namespaces of Redis values.}
       responses:
         "200":
-          description: What has ended, or would end.
+          description: What was revoked, or would be.
           headers:
             Holdfast-Index: {$ref: "#/components/headers/Index"}
             Holdfast-Node: {$ref: "#/components/headers/Node"}
@@ -1760,7 +2128,7 @@ paths:
                 properties:
                   revoked: {type: integer, minimum: 0, description: The number of sessions shortly before they ended.}
                   exact: {type: boolean, description: "False if there was no time to count them all, so that `revoked` is too low."}
-                  index: {type: integer, minimum: 0}
+                  index: {type: integer, minimum: 0, description: "The log index of the change."}
                   emptied: {$ref: "#/components/schemas/Namespaces"}
                   untouched: {$ref: "#/components/schemas/Namespaces"}
                   missing: {type: array, items: {type: string}, description: "Only after 14 seconds: nodes that may still accept the sessions, for at most `max_staleness`."}
@@ -1768,10 +2136,15 @@ paths:
   /cluster/users/erase/:
     post:
       operationId: eraseUser
-      summary: Erase a person's sessions, items, events, and login history.
+      tags: [users]
+      summary: Erase a user.
       description: |
-        Needs an operator key and feature level 6. Logs the user out everywhere, in all tenants, and deletes the items that the
-        user owns in all namespaces. Only the time of the logout stays. If `done` is false, repeat the request.
+        Needs an operator key and feature level 6. Logs the user out everywhere, in all tenants, and deletes their events, login history, and
+        the items they own in any namespace. Only the time of the logout stays. If `done` is false, repeat the request.
+      x-codeSamples:
+        - lang: Shell
+          source: |
+            curl $HOLDFAST/cluster/users/erase/ -H "Authorization: Bearer $OPERATOR_KEY" --json '{"user_id":"ada"}'
       security: [{bearer: []}]
       parameters:
         - {$ref: "#/components/parameters/DryRun"}
@@ -1784,7 +2157,7 @@ paths:
               required: [user_id]
               additionalProperties: false
               properties:
-                user_id: {type: string, maxLength: 256}
+                user_id: {type: string, maxLength: 256, description: "The user's ID."}
                 owners: {type: [array, "null"], maxItems: 16, items: {type: string}, description: The person's other IDs as an owner of items.}
       responses:
         "200":
@@ -1810,8 +2183,14 @@ paths:
   /cluster/sweep/:
     post:
       operationId: sweep
-      summary: Remove expired sessions and items now.
-      description: Needs an operator key.
+      tags: [cluster]
+      summary: Remove expired data now.
+      description: |
+        Needs an operator key. The leader does this by itself every `--sweep-interval`.
+      x-codeSamples:
+        - lang: Shell
+          source: |
+            curl -X POST $HOLDFAST/cluster/sweep/ -H "Authorization: Bearer $OPERATOR_KEY"
       security: [{bearer: []}]
       responses:
         "200":
@@ -1827,24 +2206,28 @@ paths:
                 required: [expired]
                 additionalProperties: false
                 properties:
-                  expired: {type: integer, minimum: 0}
+                  expired: {type: integer, minimum: 0, description: "The number of expired sessions."}
         default: {$ref: "#/components/responses/Problem"}
   /cluster/snapshot/:
     get:
       operationId: saveSnapshot
-      summary: Download an archive of the whole state.
+      tags: [backups]
+      summary: Download a new backup.
       description: |
-        Needs an operator key. The archive is a consistent state at the index in the answer's header, and has every
-        write that was acknowledged before the call. It contains no tokens. docs/formats.md describes its format. It
-        ends with its own SHA-256, so an incomplete download can be detected.
+        Needs an operator key. The backup is a consistent copy at the index in the response's header, with every write that was acknowledged
+        before the call. It contains no tokens. It ends with its own SHA-256, so you can detect an incomplete download.
 
-        The answer begins when the archive is complete, which takes longer for a larger state. After that the download
-        may pause for up to 30 seconds. The answer is 503 `overloaded` while other archives are being downloaded, and
-        507 `disk_low` if the node has no space for the archive.
+        The response begins once the backup is complete, which takes longer for more data. After that, the client may pause for up to 30
+        seconds. The response is 503 `overloaded` while other backups are being downloaded, and 507 `disk_low` if the node has no space for
+        the backup.
+      x-codeSamples:
+        - lang: Shell
+          source: |
+            curl $HOLDFAST/cluster/snapshot/ -H "Authorization: Bearer $OPERATOR_KEY" -o holdfast.archive
       security: [{bearer: []}]
       responses:
         "200":
-          description: The archive, with its length.
+          description: The backup, with its length.
           headers:
             Content-Disposition: {schema: {type: string, pattern: '^attachment; filename="[0-9A-Za-z.-]+"$'}}
             Holdfast-Index: {$ref: "#/components/headers/Index"}
@@ -1856,24 +2239,29 @@ paths:
         default: {$ref: "#/components/responses/Problem"}
     put:
       operationId: restoreSnapshot
-      summary: Restore an archive.
+      tags: [backups]
+      summary: Restore a backup.
       description: |
-        Needs an operator key. The body is a downloaded archive of any size that fits on the node's disk. The upload may
-        pause for up to 30 seconds. The archive is read completely first. If it is incomplete, altered, from a later
-        release or of another kind, the answer is 400 `invalid_request` with the reason, and nothing is changed.
+        Needs an operator key. The body is an unencrypted backup, of any size that fits on the node's disk. The upload may pause for up to 30
+        seconds. The node reads the whole backup first. If it's incomplete, altered, from a later release, or not a backup, the response is
+        400 `invalid_request` with the reason, and nothing changes.
 
-        **If the cluster has had sessions**, those sessions of the archive that are live get the archive's data and
-        label, and a higher `version`. Their secrets, timeouts and activity do not change. Sessions that have ended stay
-        ended, and sessions newer than the archive are not changed. For each user the later not-before is used.
+        **If the cluster has had sessions**, each live session that is also in the backup gets the backup's data and label, and a higher
+        `version`. Its token, timeouts, and activity don't change. Revoked sessions stay revoked, and newer sessions don't change. For each
+        user, the later "log out everywhere" applies. The `sessions` parameter is rejected.
 
-        **If the cluster has never had a session**, `sessions` is required. With `all`, every session that has not
-        expired is restored with its secret, **even if its user has logged out since the archive was made**. With
-        `none`, only the not-befores are restored, and all users must log in again. In any other cluster `sessions` is
-        refused.
+        **If the cluster has never had a session**, `sessions` is required. With `all`, every unexpired session is restored with its token,
+        **even if its user has logged out since the backup**. With `none`, only the times of "log out everywhere" are restored, and everyone
+        must log in again.
 
-        The cluster serves requests during the restore. Afterwards it has a new cluster id, and a `Holdfast-Index` from
-        before has no effect. The restore continues if the client disconnects. If it was interrupted (503), repeat the
-        call on any node to continue it.
+        The cluster keeps serving requests during the restore. Afterward it has a new cluster ID, so an earlier `Holdfast-Index` has no effect.
+        The restore continues if the client disconnects. If it was interrupted (503), repeat the call on any node to continue.
+      x-after: saveSnapshot
+      x-codeSamples:
+        - lang: Shell
+          source: |
+            curl -X PUT $HOLDFAST/cluster/snapshot/ -H "Authorization: Bearer $OPERATOR_KEY" \
+              -H 'Content-Type: application/octet-stream' --data-binary @holdfast.archive
       security: [{bearer: []}]
       parameters:
         - {name: sessions, in: query, schema: {type: string, enum: [all, none]}}
@@ -1885,7 +2273,7 @@ paths:
       responses:
         "200":
           description: |
-            Counts of the archive's sessions and items by the result of the restore. `sessions` has the shares of sessions. It is
+            Counts of the backup's sessions and items by the result of the restore. `sessions` counts only the sessions. It is
             missing if the restore continued an interrupted one that had already restored items.
           headers:
             Holdfast-Index: {$ref: "#/components/headers/Index"}
@@ -1898,28 +2286,33 @@ paths:
                 required: [restored, skipped_dead, unchanged, index, cluster, took_ms]
                 additionalProperties: false
                 properties:
-                  restored: {type: integer, minimum: 0}
-                  skipped_dead: {type: integer, minimum: 0}
-                  unchanged: {type: integer, minimum: 0}
+                  restored: {type: integer, minimum: 0, description: "Changed to their state in the backup."}
+                  skipped_dead: {type: integer, minimum: 0, description: "Not restored, because they have expired or were deleted."}
+                  unchanged: {type: integer, minimum: 0, description: "Already as in the backup."}
                   sessions:
                     type: object
                     required: [restored, skipped_dead, unchanged]
                     additionalProperties: false
                     properties:
-                      restored: {type: integer, minimum: 0}
-                      skipped_dead: {type: integer, minimum: 0}
-                      unchanged: {type: integer, minimum: 0}
-                  index: {type: integer, minimum: 1}
-                  cluster: {type: string, pattern: "^[0-9a-f]{16}$"}
-                  took_ms: {type: integer, minimum: 0}
+                      restored: {type: integer, minimum: 0, description: "Changed to their state in the backup."}
+                      skipped_dead: {type: integer, minimum: 0, description: "Not restored, because they have expired or were deleted."}
+                      unchanged: {type: integer, minimum: 0, description: "Already as in the backup."}
+                  index: {type: integer, minimum: 1, description: "The log index of the change."}
+                  cluster: {type: string, pattern: "^[0-9a-f]{16}$", description: "The cluster's ID."}
+                  took_ms: {type: integer, minimum: 0, description: "How long it took."}
         default: {$ref: "#/components/responses/Problem"}
   /cluster/keys/:
     get:
       operationId: listKeys
-      summary: List the valid keys, by name.
+      tags: [keys]
+      summary: List API keys.
       description: |
-        Needs an operator key. The list has the keys that the cluster stores, and those in the keys files of all members
-        (`--keys-file`). No answer has the text of a key. A revoked key is not listed, even if a file still has it.
+        Needs an operator key. Returns the valid keys, sorted by name: those that the cluster stores, and those in any member's `--keys-file`.
+        No response contains a key itself. A revoked key isn't listed, even if a file still has it.
+      x-codeSamples:
+        - lang: Shell
+          source: |
+            curl $HOLDFAST/cluster/keys/ -H "Authorization: Bearer $OPERATOR_KEY"
       security: [{bearer: []}, {clusterKey: []}]
       responses:
         "200":
@@ -1936,18 +2329,26 @@ paths:
                 additionalProperties: false
                 properties:
                   keys: {type: array, items: {$ref: "#/components/schemas/Key"}}
-                  missing_nodes: {type: array, items: {type: string}, description: Members whose files are not in the list. They do not answer or run an older release.}
+                  missing_nodes: {type: array, items: {type: string}, description: "Members whose files aren't in the list, because they don't respond or run an older release."}
         default: {$ref: "#/components/responses/Problem"}
     post:
       operationId: createKey
-      summary: Make all nodes accept a new key.
+      tags: [keys]
+      summary: Create an API key.
       description: |
-        Needs an operator key. The client makes the key: the prefix of its role (`hfk_` for `service`, `hfo_` for `operator`, `hfp_`
-        for `support`, `hfr_` for `redis`) and 32 random bytes in unpadded base64url. It sends only the SHA-256 of this text, so it
-        can repeat the request. There can be 4,096 valid keys, each with a name of its own.
+        Needs an operator key. The client generates the key: its role's prefix (`hfk_` for `service`, `hfo_` for `operator`, `hfp_` for
+        `support`, `hfr_` for `redis`), followed by 32 random bytes in unpadded base64url. It sends only the key's SHA-256, so it can safely
+        retry. A cluster can have 4,096 valid keys, each with its own name.
 
-        The answer is 409 `change_refused` if the key was revoked, because a revoked key never becomes valid again, and 503
-        `upgrade_pending` until every member runs a release that knows such keys.
+        The response is 409 `change_refused` if the key was revoked, because a revoked key never becomes valid again. It's 503
+        `upgrade_pending` below feature level 5.
+      x-codeSamples:
+        - lang: Shell
+          source: |
+            NEW_KEY=hfk_$(head -c 32 /dev/urandom | base64 | tr '+/' '-_' | tr -d =)
+            SHA256=$(printf %s "$NEW_KEY" | sha256sum | cut -c 1-64)
+            curl $HOLDFAST/cluster/keys/ -H "Authorization: Bearer $OPERATOR_KEY" \
+              --json "{\"name\":\"shop\",\"role\":\"service\",\"sha256\":\"$SHA256\"}"
       security: [{bearer: []}, {clusterKey: []}]
       requestBody:
         required: true
@@ -1960,9 +2361,9 @@ paths:
               properties:
                 name: {type: string, pattern: "^[A-Za-z0-9._-]{1,64}$"}
                 role: {type: string, enum: [service, operator, support, redis]}
-                sha256: {type: string, pattern: "^[0-9A-Fa-f]{64}$"}
+                sha256: {type: string, pattern: "^[0-9A-Fa-f]{64}$", description: "The SHA-256 hash, in hexadecimal."}
                 tenant: {type: string, description: Limits a service key to the sessions of this tenant.}
-                namespaces: {type: array, maxItems: 16, items: {type: string}, description: "Those that a key with the role `redis` or with a tenant opens."}
+                namespaces: {type: array, maxItems: 16, items: {type: string}, description: "The namespaces that a `redis` key or a tenant key can access."}
                 no_flush: {type: boolean, description: "Forbids a key with the role `redis` to delete all values of a namespace at once."}
       responses:
         "200":
@@ -1983,14 +2384,19 @@ paths:
   /cluster/keys/{sha256}/:
     delete:
       operationId: revokeKey
-      summary: Revoke a key forever.
+      tags: [keys]
+      summary: Revoke an API key.
       description: |
-        Needs an operator key. The answer is 200 once no node accepts the key. Event streams, connections to the Redis port and
-        logins to the web console that use the key end, too. A key in a keys file can also be revoked, and stays revoked although
-        the file has it. The last operator key is revoked only with `force`; without it, the answer is 409 `change_refused`.
+        Needs an operator key. Returns 200 once no node accepts the key. Event streams, Redis connections, and console logins that use the key
+        end too. You can also revoke a key from a keys file, and it stays revoked even though the file has it. Revoking the last operator key
+        gets 409 `change_refused`, unless you send `force`.
 
-        A node that is cut off refuses all keys after `--max-staleness`, and the call waits for that. The answer is 503
-        `outcome_unknown` if some nodes may still accept the key; the detail names them. Repeat the call then.
+        A node that is cut off rejects all keys after `--max-staleness`, and the call waits for that. If some nodes may still accept the key,
+        the response is 503 `outcome_unknown` and names them. Repeat the call until it succeeds.
+      x-codeSamples:
+        - lang: Shell
+          source: |
+            curl -X DELETE $HOLDFAST/cluster/keys/$SHA256/ -H "Authorization: Bearer $OPERATOR_KEY"
       security: [{bearer: []}, {clusterKey: []}]
       parameters:
         - {name: sha256, in: path, required: true, schema: {type: string, pattern: "^[0-9A-Fa-f]{64}$"}, description: The SHA-256 of the key.}
@@ -2009,22 +2415,27 @@ paths:
                 required: [name, sha256, applied_on, missing]
                 additionalProperties: false
                 properties:
-                  name: {type: string, description: Empty if only a node that does not answer may have the key.}
-                  sha256: {type: string}
+                  name: {type: string, description: Empty if only an unreachable node may have the key.}
+                  sha256: {type: string, description: "The SHA-256 hash, in hexadecimal."}
                   applied_on: {type: array, items: {type: string}, description: Members that know that the key is revoked.}
-                  missing: {type: array, items: {type: string}, description: "Members that are down or cut off, and refuse all keys."}
+                  missing: {type: array, items: {type: string}, description: "Members that are down or cut off, and reject all keys."}
         default: {$ref: "#/components/responses/Problem"}
   /cluster/archives/:
     get:
       operationId: listArchives
-      summary: List the archives that the members have written, the newest first.
+      tags: [backups]
+      summary: List stored backups.
       description: |
-        Needs an operator key. Members write archives to their `--snapshot-dir`, regularly with `--snapshot-schedule`
-        and on demand with the next call. The list has the newest 1,000 archives of each member. It needs no leader.
+        Needs an operator key. Members write backups to their `--snapshot-dir`, on a `--snapshot-schedule` and on demand. The list has each
+        member's newest 1,000 backups, newest first. It needs no leader.
+      x-codeSamples:
+        - lang: Shell
+          source: |
+            curl $HOLDFAST/cluster/archives/ -H "Authorization: Bearer $OPERATOR_KEY"
       security: [{bearer: []}]
       responses:
         "200":
-          description: The archives, and every member.
+          description: The backups, and every member.
           headers:
             Holdfast-Index: {$ref: "#/components/headers/Index"}
             Holdfast-Node: {$ref: "#/components/headers/Node"}
@@ -2036,7 +2447,7 @@ paths:
                 required: [archives, nodes]
                 additionalProperties: false
                 properties:
-                  newest: {type: string, format: date-time, description: When the newest archive of this cluster was written; missing if there is none.}
+                  newest: {type: string, format: date-time, description: When the newest backup of this cluster was written; missing if there is none.}
                   archives:
                     type: array
                     items:
@@ -2044,13 +2455,13 @@ paths:
                       required: [node, name, at, bytes, index]
                       additionalProperties: false
                       properties:
-                        node: {type: string}
+                        node: {type: string, description: "The node's ID."}
                         name: {type: string, description: Name of the file.}
                         at: {type: string, format: date-time, description: "When it was written, by the node's clock."}
-                        bytes: {type: integer, minimum: 0}
+                        bytes: {type: integer, minimum: 0, description: "The size in bytes."}
                         index: {type: string, pattern: '^[0-9a-f]{16}\.[0-9]+$', description: "The state that it contains, as in `Holdfast-Index`."}
-                        former: {type: boolean, description: "It has another cluster id: it is from before a restore, or from another cluster that uses the same directory."}
-                        encrypted: {type: boolean, description: The archive is encrypted with age.}
+                        former: {type: boolean, description: "It has another cluster ID: it is from before a restore, or from another cluster that uses the same directory."}
+                        encrypted: {type: boolean, description: The backup is encrypted with age.}
                   nodes:
                     type: array
                     items:
@@ -2058,21 +2469,26 @@ paths:
                       required: [node, schedule_seconds, keep, failures, running]
                       additionalProperties: false
                       properties:
-                        node: {type: string}
+                        node: {type: string, description: "The node's ID."}
                         dir: {type: string, description: Its `--snapshot-dir`; missing if it has none.}
-                        schedule_seconds: {type: integer, minimum: 0, description: Time between two archives; 0 if it writes them only on demand.}
-                        keep: {type: integer, minimum: 0, description: "Its `--snapshot-keep`. With a schedule, the directory may have up to twice as many archives."}
-                        failures: {type: integer, minimum: 0, description: Attempts that failed since its last archive.}
-                        running: {type: boolean, description: It is writing an archive.}
-                        error: {type: string, description: "Why the last attempt failed, or why nothing is known about this node, for example because it does not answer."}
+                        schedule_seconds: {type: integer, minimum: 0, description: Time between two backups; 0 if it writes them only on demand.}
+                        keep: {type: integer, minimum: 0, description: "Its `--snapshot-keep`. With a schedule, the directory may have up to twice as many backups."}
+                        failures: {type: integer, minimum: 0, description: Attempts that failed since its last backup.}
+                        running: {type: boolean, description: It is writing a backup.}
+                        error: {type: string, description: "Why the last attempt failed, or why nothing is known about this node, for example because it does not respond."}
         default: {$ref: "#/components/responses/Problem"}
     post:
       operationId: beginArchive
-      summary: Make a member write an archive.
+      tags: [backups]
+      summary: Have a member store a backup.
       description: |
-        Needs an operator key. The answer is sent when the archive has begun; the list shows when it has ended or failed.
-        A member writes one archive at a time. The answer is 409 `change_refused` if it is writing one, if it does not
-        answer, and if it, or without `node` every member, has no `--snapshot-dir`.
+        Needs an operator key. Returns once the backup has begun; the list of stored backups shows when it has finished or failed. A member
+        writes one backup at a time. The response is 409 `change_refused` if the member is already writing one, doesn't respond, or has no
+        `--snapshot-dir`.
+      x-codeSamples:
+        - lang: Shell
+          source: |
+            curl $HOLDFAST/cluster/archives/ -H "Authorization: Bearer $OPERATOR_KEY" --json '{"node":"n1"}'
       security: [{bearer: []}]
       requestBody:
         content:
@@ -2081,10 +2497,10 @@ paths:
               type: object
               additionalProperties: false
               properties:
-                node: {type: string, description: "The member's id; by default the node that is asked, or another one if that has no directory."}
+                node: {type: string, description: "The member's ID; by default the node that is asked, or another one if that has no directory."}
       responses:
         "202":
-          description: The archive has begun.
+          description: The backup has begun.
           headers:
             Holdfast-Index: {$ref: "#/components/headers/Index"}
             Holdfast-Node: {$ref: "#/components/headers/Node"}
@@ -2096,18 +2512,22 @@ paths:
   /cluster/archives/{node}/{name}/:
     get:
       operationId: getArchiveContents
-      summary: Read an archive of a member, and say what it contains.
+      tags: [backups]
+      summary: Verify a stored backup.
       description: |
-        Needs an operator key. The member reads and verifies the whole archive, which takes a few seconds for each
-        gigabyte and at most 10 minutes, and stops when the client disconnects. A member reads at most two archives at a
-        time, and answers 503 `overloaded` to further calls.
+        Needs an operator key. The member reads and verifies the whole backup, and reports what it contains. That takes at most 10 minutes,
+        and stops if the client disconnects. A member reads two backups at a time; further calls get 503 `overloaded`.
+      x-codeSamples:
+        - lang: Shell
+          source: |
+            curl $HOLDFAST/cluster/archives/n1/$BACKUP/ -H "Authorization: Bearer $OPERATOR_KEY"
       security: [{bearer: []}]
       parameters:
-        - {name: node, in: path, required: true, schema: {type: string}, description: The member's id.}
-        - {name: name, in: path, required: true, schema: {type: string}, description: The name of the archive in the list.}
+        - {name: node, in: path, required: true, schema: {type: string}, description: The member's ID.}
+        - {name: name, in: path, required: true, schema: {type: string}, description: The name of the backup in the list.}
       responses:
         "200":
-          description: The contents, also of an archive that is damaged.
+          description: The contents, also of a backup that is damaged.
           headers:
             Holdfast-Index: {$ref: "#/components/headers/Index"}
             Holdfast-Node: {$ref: "#/components/headers/Node"}
@@ -2119,32 +2539,38 @@ paths:
                 required: [whole, cluster, index, at, sessions, users, anonymous_sessions, items, events, audit_entries, documents, bytes, raw_bytes, sha256]
                 additionalProperties: false
                 properties:
-                  whole: {type: boolean, description: The archive can be restored.}
-                  fault: {type: string, description: "Why it cannot; then the other members are not reliable."}
-                  cluster: {type: string, pattern: "^[0-9a-f]{16}$"}
-                  index: {type: integer, minimum: 0}
+                  whole: {type: boolean, description: The backup can be restored.}
+                  fault: {type: string, description: "Why it can't be restored; the other fields are then unreliable."}
+                  cluster: {type: string, pattern: "^[0-9a-f]{16}$", description: "The cluster's ID."}
+                  index: {type: integer, minimum: 0, description: "The log index of the change."}
                   at: {type: string, format: date-time, description: Time of the last write that it contains.}
                   sessions: {type: integer, minimum: 0}
                   users: {type: integer, minimum: 0, description: Users with a session.}
-                  encrypted: {type: boolean, description: "Nodes can't open an encrypted archive: `whole` then says that the file is unchanged, `at` is when it was written, and the counts are 0."}
-                  anonymous_sessions: {type: integer, minimum: 0}
+                  encrypted: {type: boolean, description: "Nodes can't open an encrypted backup: `whole` then says that the file is unchanged, `at` is when it was written, and the counts are 0."}
+                  anonymous_sessions: {type: integer, minimum: 0, description: "The number of sessions without a user."}
                   items: {type: integer, minimum: 0}
                   events: {type: integer, minimum: 0}
                   audit_entries: {type: integer, minimum: 0}
                   documents: {type: integer, minimum: 0, description: "Settings of the cluster itself, such as webhooks."}
-                  bytes: {type: integer, minimum: 0}
+                  bytes: {type: integer, minimum: 0, description: "The size in bytes."}
                   raw_bytes: {type: integer, minimum: 0, description: Size of the content without compression.}
-                  sha256: {type: string}
+                  sha256: {type: string, description: "The SHA-256 hash, in hexadecimal."}
         default: {$ref: "#/components/responses/Problem"}
   /cluster/archives/{node}/{name}/file/:
     get:
       operationId: downloadArchive
-      summary: Download an archive that a member has stored.
-      description: Needs an operator key. Any node streams the file from that member, as it is, so an encrypted archive stays encrypted.
+      tags: [backups]
+      summary: Download a stored backup.
+      description: |
+        Needs an operator key. Any node streams the file from the member that has it. An encrypted backup stays encrypted.
+      x-codeSamples:
+        - lang: Shell
+          source: |
+            curl $HOLDFAST/cluster/archives/n1/$BACKUP/file/ -H "Authorization: Bearer $OPERATOR_KEY" -o stored.archive
       security: [{bearer: []}]
       parameters:
-        - {name: node, in: path, required: true, schema: {type: string}, description: The member's id.}
-        - {name: name, in: path, required: true, schema: {type: string}, description: The name of the archive in the list.}
+        - {name: node, in: path, required: true, schema: {type: string}, description: The member's ID.}
+        - {name: name, in: path, required: true, schema: {type: string}, description: The name of the backup in the list.}
       responses:
         "200":
           description: The file, with its length.
@@ -2160,8 +2586,14 @@ paths:
   /cluster/webhooks/:
     get:
       operationId: listWebhooks
-      summary: List the webhooks, the oldest first.
-      description: Needs an operator key, like all calls for webhooks. docs/webhooks.md describes what receivers get.
+      tags: [webhooks]
+      summary: List webhooks.
+      description: |
+        Returns all webhooks, oldest first.
+      x-codeSamples:
+        - lang: Shell
+          source: |
+            curl $HOLDFAST/cluster/webhooks/ -H "Authorization: Bearer $OPERATOR_KEY"
       security: [{bearer: []}]
       responses:
         "200":
@@ -2176,10 +2608,16 @@ paths:
         default: {$ref: "#/components/responses/Problem"}
     post:
       operationId: createWebhook
-      summary: Add a webhook, which gets the events from now on.
+      tags: [webhooks]
+      summary: Create a webhook.
       description: |
-        Only `url` is required. There can be 32 webhooks. The answer is 503 `upgrade_pending` until every member runs a
-        release with webhooks.
+        The webhook gets events from now on. Only `url` is required. A cluster can have 32 webhooks. The response is 503 `upgrade_pending`
+        below feature level 3.
+      x-codeSamples:
+        - lang: Shell
+          source: |
+            curl $HOLDFAST/cluster/webhooks/ -H "Authorization: Bearer $OPERATOR_KEY" \
+              --json '{"url":"https://gateway.example/hook","events":["session.revoked"]}'
       security: [{bearer: []}]
       requestBody:
         required: true
@@ -2188,7 +2626,7 @@ paths:
             schema: {$ref: "#/components/schemas/WebhookSettings"}
       responses:
         "201":
-          description: The webhook with its secret. No later answer contains this secret.
+          description: The webhook with its secret. No later response contains the secret.
           headers:
             Holdfast-Index: {$ref: "#/components/headers/Index"}
             Holdfast-Node: {$ref: "#/components/headers/Node"}
@@ -2200,10 +2638,17 @@ paths:
   /cluster/webhooks/{id}/:
     get:
       operationId: getWebhook
-      summary: Show a webhook and the state of its deliveries.
+      tags: [webhooks]
+      summary: Get a webhook.
+      description: |
+        Returns the webhook and the state of its deliveries.
+      x-codeSamples:
+        - lang: Shell
+          source: |
+            curl $HOLDFAST/cluster/webhooks/$WEBHOOK/ -H "Authorization: Bearer $OPERATOR_KEY"
       security: [{bearer: []}]
       parameters:
-        - {name: id, in: path, required: true, schema: {type: string}, description: Id of the webhook.}
+        - {name: id, in: path, required: true, schema: {type: string}, description: ID of the webhook.}
       responses:
         "200":
           description: The webhook.
@@ -2217,11 +2662,17 @@ paths:
         default: {$ref: "#/components/responses/Problem"}
     patch:
       operationId: updateWebhook
-      summary: Change settings of a webhook.
-      description: Members that are missing stay as they are. A webhook that is enabled again continues where it stopped.
+      tags: [webhooks]
+      summary: Update a webhook.
+      description: |
+        Fields that you omit don't change. A webhook that you enable again resumes where it stopped.
+      x-codeSamples:
+        - lang: Shell
+          source: |
+            curl -X PATCH $HOLDFAST/cluster/webhooks/$WEBHOOK/ -H "Authorization: Bearer $OPERATOR_KEY" --json '{"description":"API gateway"}'
       security: [{bearer: []}]
       parameters:
-        - {name: id, in: path, required: true, schema: {type: string}, description: Id of the webhook.}
+        - {name: id, in: path, required: true, schema: {type: string}, description: ID of the webhook.}
       requestBody:
         required: true
         content:
@@ -2240,10 +2691,17 @@ paths:
         default: {$ref: "#/components/responses/Problem"}
     delete:
       operationId: deleteWebhook
-      summary: Delete a webhook, with its failed events.
+      tags: [webhooks]
+      summary: Delete a webhook.
+      description: |
+        Also deletes its failed events.
+      x-codeSamples:
+        - lang: Shell
+          source: |
+            curl -X DELETE $HOLDFAST/cluster/webhooks/$WEBHOOK/ -H "Authorization: Bearer $OPERATOR_KEY"
       security: [{bearer: []}]
       parameters:
-        - {name: id, in: path, required: true, schema: {type: string}, description: Id of the webhook.}
+        - {name: id, in: path, required: true, schema: {type: string}, description: ID of the webhook.}
       responses:
         "204":
           description: The webhook is deleted. Deliveries stop within a second.
@@ -2255,14 +2713,20 @@ paths:
   /cluster/webhooks/{id}/test/:
     post:
       operationId: testWebhook
-      summary: Send a test event, and wait for the receiver's answer.
-      description: The node that gets the request sends an event of the type `webhook.test`, also if the webhook is disabled.
+      tags: [webhooks]
+      summary: Send a test event.
+      description: |
+        The node sends a `webhook.test` event and waits for the receiver's response, even if the webhook is disabled.
+      x-codeSamples:
+        - lang: Shell
+          source: |
+            curl -X POST $HOLDFAST/cluster/webhooks/$WEBHOOK/test/ -H "Authorization: Bearer $OPERATOR_KEY"
       security: [{bearer: []}]
       parameters:
-        - {name: id, in: path, required: true, schema: {type: string}, description: Id of the webhook.}
+        - {name: id, in: path, required: true, schema: {type: string}, description: ID of the webhook.}
       responses:
         "200":
-          description: What became of the test event.
+          description: The result of the test.
           headers:
             Holdfast-Index: {$ref: "#/components/headers/Index"}
             Holdfast-Node: {$ref: "#/components/headers/Node"}
@@ -2274,14 +2738,20 @@ paths:
   /cluster/webhooks/{id}/rotate-secret/:
     post:
       operationId: rotateWebhookSecret
-      summary: Give a webhook a new secret.
-      description: For 24 hours, requests are signed with the old secret as well.
+      tags: [webhooks]
+      summary: Rotate a webhook's secret.
+      description: |
+        For the next 24 hours, requests are signed with both the old and the new secret.
+      x-codeSamples:
+        - lang: Shell
+          source: |
+            curl -X POST $HOLDFAST/cluster/webhooks/$WEBHOOK/rotate-secret/ -H "Authorization: Bearer $OPERATOR_KEY"
       security: [{bearer: []}]
       parameters:
-        - {name: id, in: path, required: true, schema: {type: string}, description: Id of the webhook.}
+        - {name: id, in: path, required: true, schema: {type: string}, description: ID of the webhook.}
       responses:
         "200":
-          description: The webhook with its new secret. No later answer contains this secret.
+          description: The webhook with its new secret. No later response contains the secret.
           headers:
             Holdfast-Index: {$ref: "#/components/headers/Index"}
             Holdfast-Node: {$ref: "#/components/headers/Node"}
@@ -2293,11 +2763,17 @@ paths:
   /cluster/webhooks/{id}/failed/:
     get:
       operationId: listFailedEvents
-      summary: List the events that were given up, the oldest first.
-      description: An event is given up after it has failed for 24 hours. The list has at most 1,000 events.
+      tags: [webhooks]
+      summary: List failed events.
+      description: |
+        Returns up to 1,000 events that still failed after 24 hours, oldest first.
+      x-codeSamples:
+        - lang: Shell
+          source: |
+            curl $HOLDFAST/cluster/webhooks/$WEBHOOK/failed/ -H "Authorization: Bearer $OPERATOR_KEY"
       security: [{bearer: []}]
       parameters:
-        - {name: id, in: path, required: true, schema: {type: string}, description: Id of the webhook.}
+        - {name: id, in: path, required: true, schema: {type: string}, description: ID of the webhook.}
       responses:
         "200":
           description: The failed events.
@@ -2312,10 +2788,17 @@ paths:
   /cluster/webhooks/{id}/redeliver/:
     post:
       operationId: redeliverEvents
-      summary: Deliver failed events again, and try events that wait at once.
+      tags: [webhooks]
+      summary: Redeliver failed events.
+      description: |
+        Also sends waiting events immediately, instead of at their next retry.
+      x-codeSamples:
+        - lang: Shell
+          source: |
+            curl -X POST $HOLDFAST/cluster/webhooks/$WEBHOOK/redeliver/ -H "Authorization: Bearer $OPERATOR_KEY"
       security: [{bearer: []}]
       parameters:
-        - {name: id, in: path, required: true, schema: {type: string}, description: Id of the webhook.}
+        - {name: id, in: path, required: true, schema: {type: string}, description: ID of the webhook.}
       requestBody:
         content:
           application/json:
@@ -2323,7 +2806,7 @@ paths:
               type: object
               additionalProperties: false
               properties:
-                event_ids: {type: [array, "null"], minItems: 1, items: {type: string}, description: "Ids of failed events; without it, all."}
+                event_ids: {type: [array, "null"], minItems: 1, items: {type: string}, description: "IDs of failed events; without it, all."}
       responses:
         "200":
           description: How many failed events will be delivered again.
@@ -2338,7 +2821,14 @@ paths:
   /livez/:
     get:
       operationId: livez
-      summary: Check that the process is running.
+      tags: [health]
+      summary: Check that the process is alive.
+      description: |
+        Use this for liveness probes.
+      x-codeSamples:
+        - lang: Shell
+          source: |
+            curl $HOLDFAST/livez
       security: []
       responses:
         "200":
@@ -2354,14 +2844,18 @@ paths:
   /readyz/:
     get:
       operationId: readyz
-      summary: Check whether this node may serve requests.
+      tags: [health]
+      summary: Check that the node is ready.
       description: |
-        If it is not ready, the answer is 503 `draining`, `stale_node` or `disk_low`. `draincode` replaces the status
-        while the node is draining; HAProxy needs 404.
+        Use this for a load balancer's health checks. A node that isn't ready responds with 503 `draining`, `stale_node`, or `disk_low`.
+      x-codeSamples:
+        - lang: Shell
+          source: |
+            curl "$HOLDFAST/readyz?verbose"
       security: []
       parameters:
-        - {name: verbose, in: query, allowEmptyValue: true, description: Include the checks in the answer., schema: {type: string}}
-        - {name: draincode, in: query, schema: {type: integer, minimum: 400, maximum: 599}}
+        - {name: verbose, in: query, allowEmptyValue: true, description: Include the checks in the response., schema: {type: string}}
+        - {name: draincode, in: query, schema: {type: integer, minimum: 400, maximum: 599}, description: "The status to return while the node is draining. HAProxy needs 404."}
       responses:
         "200":
           description: Ready.
@@ -2390,7 +2884,14 @@ paths:
   /leaderz/:
     get:
       operationId: leaderz
-      summary: "Check whether this node is the leader: 200 on the leader, 429 on other nodes."
+      tags: [health]
+      summary: Check whether the node is the leader.
+      description: |
+        The leader responds with 200, and other nodes with 429.
+      x-codeSamples:
+        - lang: Shell
+          source: |
+            curl $LEADER/leaderz
       security: []
       responses:
         "200":
@@ -2422,8 +2923,14 @@ paths:
   /metrics/:
     get:
       operationId: metrics
+      tags: [health]
       summary: Get Prometheus metrics.
-      description: The answer is 404 if metrics are served on the admin address.
+      description: |
+        With `--admin-addr`, that address serves the metrics, and this call gets 404.
+      x-codeSamples:
+        - lang: Shell
+          source: |
+            curl $HOLDFAST/metrics
       security: []
       responses:
         "200":
@@ -2438,10 +2945,15 @@ paths:
   /.well-known/jwks.json/:
     get:
       operationId: publicKeys
-      summary: Get the public keys of the JWTs from `POST /api/tokens/`, as a JSON Web Key Set (RFC 7517).
+      tags: [tokens]
+      summary: Get the keys that verify short-lived JWTs.
       description: |
-        May be cached for 5 minutes, and read by pages of every origin. A new key is published for 10 minutes before it
-        signs, and an old one for 15 minutes after it has signed for the last time.
+        Returns a JSON Web Key Set (RFC 7517). You may cache it for 5 minutes, and pages of any origin may read it. A new key is published 10
+        minutes before it first signs, and an old one stays for 15 minutes after it last signed.
+      x-codeSamples:
+        - lang: Shell
+          source: |
+            curl $HOLDFAST/.well-known/jwks.json
       security: []
       responses:
         "200":
@@ -2478,7 +2990,12 @@ paths:
   /openapi.json/:
     get:
       operationId: openapi
-      summary: Get this document.
+      tags: [health]
+      summary: Get the OpenAPI document.
+      x-codeSamples:
+        - lang: Shell
+          source: |
+            curl $HOLDFAST/openapi.json -o openapi.json
       security: []
       responses:
         "200":
@@ -2493,7 +3010,14 @@ paths:
   /errors/{code}/:
     get:
       operationId: errorPage
-      summary: Explain an error code. The `type` of a problem document points to this page.
+      tags: [health]
+      summary: Explain an error code.
+      description: |
+        The `type` field of an error points to this page.
+      x-codeSamples:
+        - lang: Shell
+          source: |
+            curl $HOLDFAST/errors/session_invalid
       security: []
       parameters:
         - {name: code, in: path, required: true, schema: {type: string}}
@@ -2525,43 +3049,43 @@ components:
       in: header
       name: Authorization
       description: |
-        `Holdfast-Cluster <proof>`: the request is signed with the cluster key, and has the rights of an operator key. It is accepted
+        `Holdfast-Cluster <proof>`: the request is signed with the cluster key, and has an operator's permissions. It is accepted
         wherever an operator key is, also by a node that is cut off. The commands of `holdfast` send it on a machine that has the
         cluster key. The proof is valid for a minute, and for this method, path, query and body only.
   parameters:
     Force: {name: force, in: query, schema: {type: boolean, default: false}, description: Make the change even if the quorum is lost.}
     DryRun: {name: dry_run, in: query, schema: {type: boolean, default: false}, description: Return the effect without making the change.}
-    IdempotencyKey: {name: Idempotency-Key, in: header, schema: {type: string, minLength: 1, maxLength: 255}}
+    IdempotencyKey: {name: Idempotency-Key, in: header, description: "A random value that makes the write safe to retry.", schema: {type: string, minLength: 1, maxLength: 255}}
     HoldfastSession: {name: Holdfast-Session, in: header, description: "With a service key, or with a login JWT on a step-up: the token of the session that the request acts for.", schema: {type: string}}
     Authority: {name: Holdfast-Authority, in: header, description: "`session`: write only the fields of `data` that the session's user may write, although the request has a service key. A write of `data` with this header and without `Holdfast-Session` gets 400.", schema: {type: string, const: session}}
     Prefer: {name: Prefer, in: header, description: "`handling=lenient`: below feature level 6, create the session without `writable_keys` instead of responding with 503 `upgrade_pending`. The session in the response shows whether it has the list.", schema: {type: string}}
     ClientIP: {name: Holdfast-Client-IP, in: header, description: "With a service key: the user's IP address. Without it the session's address does not change.", schema: {type: string}}
     ClientUserAgent: {name: Holdfast-Client-User-Agent, in: header, description: "With a service key: the user's user agent.", schema: {type: string}}
-    Consistency: {name: Holdfast-Consistency, in: header, schema: {type: string, enum: [local, strong]}}
-    ConsistencyQuery: {name: consistency, in: query, schema: {type: string, enum: [local, strong]}}
-    Index: {name: Holdfast-Index, in: header, schema: {type: string, pattern: "^[0-9a-f]{16}\\.[0-9]+$"}}
-    Touch: {name: Holdfast-Touch, in: header, schema: {type: string, enum: ["yes", "no"]}}
-    After: {name: after, in: query, description: "The id of an event: return only later events.", schema: {type: string, pattern: "^[0-9]+-[0-9]+$"}}
-    EventLimit: {name: limit, in: query, schema: {type: integer, minimum: 1, maximum: 1000, default: 100}}
-    LastEventID: {name: Last-Event-ID, in: header, description: "The id of the last event received.", schema: {type: string}}
+    Consistency: {name: Holdfast-Consistency, in: header, description: "`strong` includes all acknowledged writes, at the cost of a round trip to the leader.", schema: {type: string, enum: [local, strong]}}
+    ConsistencyQuery: {name: consistency, in: query, description: "The same as `Holdfast-Consistency`.", schema: {type: string, enum: [local, strong]}}
+    Index: {name: Holdfast-Index, in: header, description: "From the response to an earlier write. The node waits until it has applied that write.", schema: {type: string, pattern: "^[0-9a-f]{16}\\.[0-9]+$"}}
+    Touch: {name: Holdfast-Touch, in: header, description: "`no` reads without counting as activity.", schema: {type: string, enum: ["yes", "no"]}}
+    After: {name: after, in: query, description: "The ID of an event: return only later events.", schema: {type: string, pattern: "^[0-9]+-[0-9]+$"}}
+    EventLimit: {name: limit, in: query, description: "The page size.", schema: {type: integer, minimum: 1, maximum: 1000, default: 100}}
+    LastEventID: {name: Last-Event-ID, in: header, description: "The ID of the last event received.", schema: {type: string}}
     IfMatch: {name: If-Match, in: header, description: "Strong ETags of the session, as `\"7\"` or `\"<id>.7\"`, at most 16 versions; or `*`. `\"7-gzip\"`, from a proxy that compresses, is accepted too. 412 `version_conflict` if the session has none of these versions.", schema: {type: string}}
     IfItemMatch: {name: If-Match, in: header, description: "Strong ETags, at most 16; or `*`. 412 `version_conflict` if the item has none of these versions.", schema: {type: string}}
     IfNoneMatch: {name: If-None-Match, in: header, description: "ETags, or `*`. 304 if one of them is the current version. For a session, `\"<id>.7\"` is accepted too.", schema: {type: string}}
-    IfNoneMatchCurrent: {name: If-None-Match, in: header, description: "`\"<id>.7\"`: the session's id, a dot and its version; or a list. 304 if one of them is the request's session in its current version. The ETag alone, `\"7\"`, is answered with 200, because after another login the new session may have the same version.", schema: {type: string}}
+    IfNoneMatchCurrent: {name: If-None-Match, in: header, description: "`\"<id>.7\"`: the session's ID, a dot and its version; or a list. 304 if one of them is the request's session in its current version. The ETag alone, `\"7\"`, gets 200, because after another login the new session may have the same version.", schema: {type: string}}
     IfAbsent: {name: If-None-Match, in: header, description: "`*`: 412 `version_conflict` if the item exists.", schema: {type: string, const: "*"}}
-    Namespace: {name: namespace, in: path, required: true, schema: {type: string, pattern: "^[A-Za-z0-9][A-Za-z0-9._-]{0,63}$"}}
-    ItemKey: {name: key, in: path, required: true, description: "1 to 512 bytes of UTF-8 without control characters, percent-encoded; a slash in the key is `%2F`. `.` and `..` are refused. Do not use a credential as a key, because proxies log paths: use its SHA-256.", schema: {type: string}}
+    Namespace: {name: namespace, in: path, description: "Up to 64 letters, digits, `.`, `_`, and `-`. It needs no setup.", required: true, schema: {type: string, pattern: "^[A-Za-z0-9][A-Za-z0-9._-]{0,63}$"}}
+    ItemKey: {name: key, in: path, required: true, description: "1 to 512 bytes of UTF-8 without control characters, percent-encoded; a slash in the key is `%2F`. `.` and `..` are rejected. Do not use a credential as a key, because proxies log paths: use its SHA-256.", schema: {type: string}}
     TTL: {name: Holdfast-TTL, in: header, required: true, description: "The item's time to live in seconds, at most 400 days.", schema: {type: integer, minimum: 1, maximum: 34560000}}
     Owner: {name: Holdfast-Owner, in: header, description: "The item's owner, by which items can be listed and deleted; at most 256 bytes of UTF-8. HTTP removes spaces around a header's value.", schema: {type: string, maxLength: 256}}
     OwnerQuery: {name: owner, in: query, description: "The item's owner, for names with surrounding spaces or control characters. Takes precedence over `Holdfast-Owner`.", schema: {type: string, maxLength: 256}}
   headers:
     ETag: {description: "The quoted version of the session's data. Another session may have the same version.", required: true, schema: {type: string, pattern: "^\"[1-9][0-9]*\"$"}}
     ItemETag: {description: "The quoted version of the value. A version is never used for another value.", required: true, schema: {type: string, pattern: "^\"[1-9][0-9]*\"$"}}
-    TTL: {description: "Seconds until the item expires, by the log's clock, rounded down.", required: true, schema: {type: integer, minimum: 0}}
-    ExpiresIn: {description: "Seconds until the session expires, by the log's clock, rounded down.", required: true, schema: {type: integer, minimum: 0}}
-    Index: {description: "Cluster id and log index. Send it with the next request, so that the answer includes this write.", required: true, schema: {type: string, pattern: "^[0-9a-f]{16}\\.[0-9]+$"}}
-    Node: {description: The node that answered., required: true, schema: {type: string}}
-    RequestID: {description: "A random id, which also appears in the node's log.", required: true, schema: {type: string, pattern: "^[0-9a-f]{24}$"}}
+    TTL: {description: "Seconds until the item expires, rounded down.", required: true, schema: {type: integer, minimum: 0}}
+    ExpiresIn: {description: "Seconds until the session expires, rounded down.", required: true, schema: {type: integer, minimum: 0}}
+    Index: {description: "Cluster ID and log index. Send it with the next request, so that the response includes this write.", required: true, schema: {type: string, pattern: "^[0-9a-f]{16}\\.[0-9]+$"}}
+    Node: {description: The node that responded., required: true, schema: {type: string}}
+    RequestID: {description: "A random ID, which also appears in the node's log.", required: true, schema: {type: string, pattern: "^[0-9a-f]{24}$"}}
     RetryAfter: {description: Seconds., schema: {type: integer, minimum: 1}}
     SetCookie: {schema: {type: string}}
     Challenge: {schema: {type: string}}
@@ -2589,7 +3113,7 @@ components:
             required: [session]
             additionalProperties: false
             properties:
-              session: {$ref: "#/components/schemas/Session"}
+              session: {$ref: "#/components/schemas/Session", description: "The session."}
     Events:
       description: A page of events. If there may be more, `next` is the value of `after` for the next page.
       headers:
@@ -2604,7 +3128,7 @@ components:
             additionalProperties: false
             properties:
               events: {type: array, items: {$ref: "#/components/schemas/Event"}}
-              next: {type: string}
+              next: {type: string, description: "Pass it with the next request to get the next page."}
         text/event-stream:
           schema: {type: string}
     NotModified:
@@ -2653,7 +3177,7 @@ components:
         `misdirected_request` · 424 `provider_failed` · 429 `rate_limited`, on /leaderz
         `not_leader` · 431 `headers_too_large` · 500 `internal` · 503 `no_leader`,
         `stale_node`, `draining`, `overloaded`, `outcome_unknown`, `upgrade_pending` · 507 `disk_low`. 429, 503 and 507 carry `Retry-After`. A
-        login JWT whose issuer's keys are not available is answered with 503 `stale_node`, because it may be valid.
+        login JWT whose issuer's keys are not available gets 503 `stale_node`, because it may be valid.
       headers:
         Holdfast-Index: {$ref: "#/components/headers/Index"}
         Holdfast-Node: {$ref: "#/components/headers/Node"}
@@ -2679,12 +3203,12 @@ components:
       properties:
         name: {type: string}
         role: {type: string, enum: [service, operator, support, redis]}
-        sha256: {type: string, pattern: "^[0-9a-f]{64}$"}
+        sha256: {type: string, pattern: "^[0-9a-f]{64}$", description: "The SHA-256 hash, in hexadecimal."}
         created: {type: string, format: date-time}
         last_used: {type: string, format: date-time, description: "The hour in which the key was last used; missing if it is not known."}
-        tenant: {type: string}
-        namespaces: {type: array, items: {type: string}}
-        no_flush: {type: boolean}
+        tenant: {type: string, description: "The tenant that the key is limited to."}
+        namespaces: {type: array, items: {type: string}, description: "The namespaces that the key is limited to."}
+        no_flush: {type: boolean, description: "Whether the Redis key may not flush."}
         source: {type: string, enum: [cluster, file], description: "`cluster`: the cluster stores the key. `file`: only keys files have it."}
         nodes: {type: array, items: {type: string}, description: Members that have the key in a keys file.}
     Event:
@@ -2693,20 +3217,20 @@ components:
       additionalProperties: false
       properties:
         id: {type: string, pattern: "^[0-9]+-[0-9]+$", description: "Unique and ascending. It begins with the log index of the write. Use it to resume a list or a stream."}
-        type: {type: string, enum: [created, updated, refreshed, rotated, revoked, expired, evicted, suspicious, refused]}
-        time: {type: string, format: date-time}
-        session_id: {type: string, description: Empty for a refused login.}
-        user_id: {type: [string, "null"]}
-        tenant_id: {type: [string, "null"]}
-        version: {type: integer, minimum: 0, description: "Version of the session's data after the change; 0 for a refused login."}
-        reason: {type: [string, "null"], description: "The reason for the types revoked, evicted, suspicious and refused, and `step_up` for rotated."}
+        type: {type: string, enum: [created, updated, refreshed, rotated, revoked, expired, evicted, suspicious, refused], description: "What happened."}
+        time: {type: string, format: date-time, description: "When it happened."}
+        session_id: {type: string, description: Empty for a rejected login.}
+        user_id: {type: [string, "null"], description: "The user's ID."}
+        tenant_id: {type: [string, "null"], description: "The tenant's ID."}
+        version: {type: integer, minimum: 0, description: "Version of the session's data after the change; 0 for a rejected login."}
+        reason: {type: [string, "null"], description: "The reason for the types `revoked`, `evicted`, `suspicious`, and `refused`; `step_up` for `rotated`."}
         act:
-          description: Present if a member of the staff acts for the user in the session.
+          description: Present if a staff member impersonates the user in the session.
           type: object
           additionalProperties: false
           required: [sub]
           properties:
-            sub: {type: string, description: User id of the staff member.}
+            sub: {type: string, description: User ID of the staff member.}
         key: {type: string, description: "Name of the API key whose request caused the event. Only callers with a key and without `Holdfast-Session` see it."}
         device:
           $ref: "#/components/schemas/Session/properties/device"
@@ -2729,11 +3253,11 @@ components:
             role: {type: [string, "null"], description: "The role of the key or the person: `service`, `operator` or `support`."}
             tenant_id: {type: [string, "null"], description: The tenant that the key is limited to.}
             user_id: {type: [string, "null"], description: "The person who has used the console, or whose session was sent in `Holdfast-Session`."}
-            session_id: {type: [string, "null"]}
+            session_id: {type: [string, "null"], description: "The session's ID."}
         details: {type: [object, "null"], description: "More about the change, such as the names of changed keys of `data`. It never has the values of `data`."}
-        failure: {type: [string, "null"], description: "The code of the error, if the change was refused or failed."}
+        failure: {type: [string, "null"], description: "The code of the error, if the change was rejected or failed."}
         ip: {type: [string, "null"], description: The address from which the request came.}
-        node: {type: string, description: The node that answered the request.}
+        node: {type: string, description: The node that handled the request.}
         request_id: {type: [string, "null"], description: Also in the logs of that node.}
     TimelineEvent:
       type: object
@@ -2747,34 +3271,34 @@ components:
             `election`, `start` (the cluster was formed, or all nodes had been down), `join`, `leave`, `down`, `up`,
             `promote`, `demote`, `restore`, `key_rotation`, `archive`, `archive_failed`, `disk_low`, `disk_ok`,
             `storage_lost` or `upgrade`. Later releases may add kinds.
-        level: {type: string, enum: [info, warn, fail], description: "`warn`: something failed, and the cluster went on. `fail`: requests failed."}
-        node: {type: string}
+        level: {type: string, enum: [info, warn, fail], description: "`warn`: something failed, and the cluster kept working. `fail`: requests failed."}
+        node: {type: string, description: "The node's ID."}
         text: {type: string, description: One or two sentences for people.}
         pause_ms: {type: integer, minimum: 0, description: How long no write was possible at a change of the leader.}
         until: {type: string, format: date-time, description: When a node that was down came back.}
         count: {type: integer, minimum: 1, description: "How often the event has occurred. Repeated events are combined."}
         since: {type: string, format: date-time, description: When an event that has occurred several times occurred first.}
-        by: {type: string, description: "Who has caused it, from the audit trail: a person, or the name of a key."}
+        by: {type: string, description: "Who caused it, from the audit trail: a person, or the name of a key."}
     Figures:
       type: object
-      description: Rates are per second over the whole cluster. What is unknown is null.
+      description: Rates are per second for the whole cluster. Unknown values are null.
       required: [at, requests, writes, errors, read_p50_ms, read_p99_ms, write_p50_ms, write_p99_ms, sessions, created, ended, expired, leader, nodes]
       additionalProperties: false
       properties:
         at: {type: integer, description: Milliseconds since 1970.}
         requests: {type: [number, "null"], description: "Requests to `/api/`, and those of the Redis port."}
-        writes: {type: [number, "null"], description: Those of them that change something.}
-        errors: {type: [number, "null"], description: "Those with a status of 500 or above, or a corresponding error of the Redis port."}
-        read_p50_ms: {type: [number, "null"]}
-        read_p99_ms: {type: [number, "null"]}
-        write_p50_ms: {type: [number, "null"]}
-        write_p99_ms: {type: [number, "null"]}
+        writes: {type: [number, "null"], description: Requests that change something.}
+        errors: {type: [number, "null"], description: "Requests with a status of 500 or above, or a corresponding error of the Redis port."}
+        read_p50_ms: {type: [number, "null"], description: "The median latency of reads."}
+        read_p99_ms: {type: [number, "null"], description: "The 99th percentile of the latency of reads."}
+        write_p50_ms: {type: [number, "null"], description: "The median latency of writes."}
+        write_p99_ms: {type: [number, "null"], description: "The 99th percentile of the latency of writes."}
         sessions: {type: [integer, "null"], description: Live sessions.}
         created: {type: [number, "null"]}
         ended: {type: [number, "null"], description: "By a logout, a revocation or a limit."}
-        expired: {type: [number, "null"]}
+        expired: {type: [number, "null"], description: "The number of expired sessions."}
         leader: {type: string, description: Empty if the node that was asked knows no leader.}
-        nodes: {type: integer, minimum: 0, description: Members that answered.}
+        nodes: {type: integer, minimum: 0, description: Members that responded.}
     WebhookSettings:
       type: object
       additionalProperties: false
@@ -2783,7 +3307,7 @@ components:
         events: {type: [array, "null"], minItems: 1, items: {$ref: "#/components/schemas/WebhookEvent"}, description: All types by default.}
         tenant_id: {type: [string, "null"], maxLength: 256, description: "Only events of this tenant; by default, or with null, those of all."}
         description: {type: [string, "null"], maxLength: 256}
-        enabled: {type: [boolean, "null"]}
+        enabled: {type: [boolean, "null"], description: "Whether events are delivered."}
     WebhookEvent:
       type: string
       enum: [session.created, session.revoked, session.expired, session.suspicious]
@@ -2795,12 +3319,12 @@ components:
         id: {type: string, pattern: "^wh_[0-9a-f]{16}$"}
         url: {type: string}
         events: {type: array, items: {$ref: "#/components/schemas/WebhookEvent"}}
-        tenant_id: {type: [string, "null"]}
+        tenant_id: {type: [string, "null"], description: "The tenant's ID."}
         description: {type: string}
-        enabled: {type: boolean}
+        enabled: {type: boolean, description: "Whether events are delivered."}
         disabled_reason: {type: string, description: Present if Holdfast has disabled the webhook.}
         created_at: {type: string, format: date-time}
-        secret: {type: string, pattern: "^whsec_[0-9A-Za-z+/]+=*$", description: Present only in the answer that makes the secret.}
+        secret: {type: string, pattern: "^whsec_[0-9A-Za-z+/]+=*$", description: Present only in the response that creates the secret.}
         status:
           description: The state of the deliveries, at most a few seconds old.
           type: object
@@ -2813,11 +3337,11 @@ components:
               description: |
                 `retrying`: events of some users fail. `down`: the receiver as a whole fails, and all events wait.
                 `secret_unreadable`: the cluster has lost the key that encrypts the secret; the webhook needs a new one.
-            waiting_users: {type: integer, minimum: 0, description: Users whose events wait for an answer or for another attempt.}
-            failed_events: {type: integer, minimum: 0, description: Events that were given up.}
+            waiting_users: {type: integer, minimum: 0, description: Users whose events are waiting for a response or a retry.}
+            failed_events: {type: integer, minimum: 0, description: Events in the failed list.}
             oldest_waiting_at: {type: [string, "null"], format: date-time, description: Time of the oldest event that waits.}
-            last_success_at: {type: [string, "null"], format: date-time}
-            last_failure_at: {type: [string, "null"], format: date-time}
+            last_success_at: {type: [string, "null"], format: date-time, description: "When a delivery last succeeded."}
+            last_failure_at: {type: [string, "null"], format: date-time, description: "When a delivery last failed."}
             last_problem: {type: string, description: Reason of the last failure.}
     WebhookTest:
       type: object
@@ -2825,9 +3349,9 @@ components:
       required: [ok, duration_ms]
       properties:
         ok: {type: boolean, description: Whether the receiver has accepted the event.}
-        status: {type: integer, description: Status of the receiver's answer.}
+        status: {type: integer, description: Status of the receiver's response.}
         problem: {type: string, description: Why the event was not accepted.}
-        duration_ms: {type: integer, minimum: 0}
+        duration_ms: {type: integer, minimum: 0, description: "How long the receiver took."}
     FailedEvent:
       type: object
       additionalProperties: false
@@ -2836,43 +3360,43 @@ components:
         event_id: {type: string, pattern: "^[0-9]+-[0-9]+$"}
         type: {$ref: "#/components/schemas/WebhookEvent"}
         time: {type: string, format: date-time, description: "Time of the event. Like `type`, it is missing if the event is no longer kept."}
-        session_id: {type: string, format: uuid}
-        user_id: {type: string}
-        failed_at: {type: string, format: date-time}
-        attempts: {type: integer, minimum: 1}
+        session_id: {type: string, format: uuid, description: "The session's ID."}
+        user_id: {type: string, description: "The user's ID."}
+        failed_at: {type: string, format: date-time, description: "When the event moved to the failed list."}
+        attempts: {type: integer, minimum: 1, description: "The number of delivery attempts."}
         problem: {type: string, description: Reason of the last failure.}
         redelivery_requested: {type: boolean}
     Create:
       type: object
       additionalProperties: false
       properties:
-        user_id: {type: [string, "null"], maxLength: 256}
-        tenant_id: {type: [string, "null"], maxLength: 256}
+        user_id: {type: [string, "null"], maxLength: 256, description: "Your ID for the user. Without it, or with an empty string, the session is anonymous."}
+        tenant_id: {type: [string, "null"], maxLength: 256, description: "The app or organization that the user belongs to."}
         data: {type: [object, "null"], description: "At most 64 KiB as canonical JSON; {} by default."}
-        idle_timeout: {type: [string, "null"], examples: ["30m", "30d"]}
-        absolute_timeout: {type: [string, "null"], examples: ["24h"]}
+        idle_timeout: {type: [string, "null"], examples: ["30m", "30d"], description: "How long the session lasts without activity, at most 90 days. Default: `--idle-timeout`."}
+        absolute_timeout: {type: [string, "null"], examples: ["24h"], description: "How long the session lasts in total, at most 400 days. Default: `--absolute-timeout`."}
         auth:
-          description: How and when the user authenticated. It is not checked.
+          description: How and when the user authenticated. Holdfast stores it as sent.
           type: [object, "null"]
           additionalProperties: false
           properties:
-            issuer: {type: [string, "null"]}
-            subject: {type: [string, "null"]}
-            sid: {type: [string, "null"]}
-            method: {type: [string, "null"]}
-            time: {type: [string, "null"], format: date-time}
+            issuer: {type: [string, "null"], description: "The identity provider. Back-channel logout needs it, along with `subject` or `sid`."}
+            subject: {type: [string, "null"], description: "The user's ID at the provider."}
+            sid: {type: [string, "null"], description: "The provider's ID for this login."}
+            method: {type: [string, "null"], description: "Your own name for the login method, such as `password`."}
+            time: {type: [string, "null"], format: date-time, description: "When the user authenticated."}
             acr: {type: [string, "null"], maxLength: 128, description: "Level of assurance, for example `aal2`."}
             amr: {type: [array, "null"], maxItems: 16, items: {type: string, minLength: 1, maxLength: 64}, description: "Methods, for example `pwd` and `otp`."}
         carry:
           type: [array, "null"]
-          description: Unprotected keys of data to copy from the anonymous session that ends.
+          description: Unprotected fields of `data` to copy from the anonymous session that this one replaces, such as a guest's cart.
           items: {type: string}
         writable_keys:
           type: [array, "null"]
           description: "The only top-level fields of `data` that the user may write; `[]` for none. Without it, the user may write all but `--protected-keys`. At most 8 KiB in total. Needs a service key and feature level 6."
           maxItems: 256
           items: {type: string}
-        app: {type: [string, "null"], pattern: "^[a-z0-9._-]{0,64}$", description: "The application that the session opens at `/auth/check`. Like `email` and `groups`, it needs a service key and feature level 6, and never changes."}
+        app: {type: [string, "null"], pattern: "^[a-z0-9._-]{0,64}$", description: "The application that the session is valid for at `/auth/check`. Like `email` and `groups`, it needs a service key and feature level 6, and never changes."}
         email: {type: [string, "null"], maxLength: 256, description: The address that applications get. Set it only if it's verified.}
         groups: {type: [array, "null"], maxItems: 128, items: {type: string, minLength: 1}, description: "The groups that applications get, with at most 4 KiB in total."}
         remember:
@@ -2883,61 +3407,63 @@ components:
       additionalProperties: false
       required: [id, user_id, tenant_id, data, version, created_at, updated_at, last_active_at, idle_expires_at, absolute_expires_at, expires_at, expires_in, auth, device, is_current]
       properties:
-        id: {type: string, pattern: "^[0-9a-f]{8}-[0-9a-f]{4}-[0-9a-f]{4}-[0-9a-f]{4}-[0-9a-f]{12}$"}
-        user_id: {type: [string, "null"], description: Null for an anonymous session.}
-        tenant_id: {type: [string, "null"]}
-        data: {type: object, description: Empty for support staff.}
+        id: {type: string, pattern: "^[0-9a-f]{8}-[0-9a-f]{4}-[0-9a-f]{4}-[0-9a-f]{4}-[0-9a-f]{12}$", description: "The session's public ID. It grants no access, so you can show and log it."}
+        user_id: {type: [string, "null"], description: "Your ID for the user; null for an anonymous session."}
+        tenant_id: {type: [string, "null"], description: "The app or organization that the user belongs to, or null."}
+        data: {type: object, description: "Your own fields, up to 64 KiB. The user can read them. Empty for support staff."}
         data_hidden: {const: true, description: "Present only for support staff, who may not read `data`."}
-        version: {type: integer, minimum: 1, description: "The number in the ETag. Only changes of data increase it."}
-        created_at: {$ref: "#/components/schemas/Time"}
-        updated_at: {$ref: "#/components/schemas/Time"}
-        last_active_at: {$ref: "#/components/schemas/Time"}
-        idle_expires_at: {$ref: "#/components/schemas/Time"}
-        absolute_expires_at: {$ref: "#/components/schemas/Time"}
-        expires_at: {$ref: "#/components/schemas/Time"}
-        expires_in: {type: integer, minimum: 0, description: "Seconds until the session expires, by the log's clock, rounded down."}
+        version: {type: integer, minimum: 1, description: "Starts at 1 and rises with each change of `data`. It's the number in the ETag."}
+        created_at: {$ref: "#/components/schemas/Time", description: "When the user logged in."}
+        updated_at: {$ref: "#/components/schemas/Time", description: "When `data` last changed."}
+        last_active_at: {$ref: "#/components/schemas/Time", description: "When the session was last used, to within `--touch-interval`."}
+        idle_expires_at: {$ref: "#/components/schemas/Time", description: "When the session expires if it isn't used again."}
+        absolute_expires_at: {$ref: "#/components/schemas/Time", description: "When the session expires even if it's used."}
+        expires_at: {$ref: "#/components/schemas/Time", description: "The earlier of the two expiry times."}
+        expires_in: {type: integer, minimum: 0, description: "Seconds until the session expires, rounded down."}
         auth:
+          description: "How and when the user authenticated."
           type: object
           additionalProperties: false
           required: [issuer, subject, method, time]
           properties:
-            issuer: {type: [string, "null"]}
-            subject: {type: [string, "null"]}
+            issuer: {type: [string, "null"], description: "The identity provider."}
+            subject: {type: [string, "null"], description: "The user's ID at the provider."}
             method: {type: [string, "null"], description: "`jwt` for a login JWT, otherwise the value set by the service."}
             time: {description: "When the user authenticated; null if unknown. For a login JWT this is its claim `auth_time`, or `iat` without that claim.", anyOf: [{$ref: "#/components/schemas/Time"}, {type: "null"}]}
             acr: {type: string, description: "Level of assurance, from the claim `acr`. Absent if unknown."}
             amr: {type: array, items: {type: string}, description: "Methods, from the claim `amr`. Absent if unknown."}
         device:
+          description: "The client that uses the session."
           type: object
           additionalProperties: false
           required: [ip, user_agent, name, first_ip, label]
           properties:
-            ip: {type: [string, "null"]}
-            user_agent: {type: [string, "null"]}
+            ip: {type: [string, "null"], description: "The most recent IP address."}
+            user_agent: {type: [string, "null"], description: "The most recent user agent."}
             name: {type: [string, "null"], description: "Derived from the user agent, for example `Firefox on Linux`."}
-            first_ip: {type: [string, "null"]}
-            label: {type: [string, "null"]}
+            first_ip: {type: [string, "null"], description: "The IP address at login."}
+            label: {type: [string, "null"], description: "A name that the user gave this device."}
         act:
-          description: Present if a member of the staff acts for the user in this session.
+          description: Present if a staff member impersonates the user in this session.
           type: object
           additionalProperties: false
           required: [sub, sid, reason]
           properties:
-            sub: {type: string, description: User id of the staff member.}
-            sid: {type: string, format: uuid, description: Id of the staff member's own session.}
-            reason: {type: string}
+            sub: {type: string, description: User ID of the staff member.}
+            sid: {type: string, format: uuid, description: ID of the staff member's own session.}
+            reason: {type: string, description: "Why the staff member impersonates the user."}
         writable_keys: {type: array, items: {type: string}, description: "The only top-level fields of `data` that the user may write. Absent if the session has no such list."}
         remember: {type: boolean, description: "Whether the cookie outlives the browser. Absent if the login made no choice."}
-        app: {type: [string, "null"], description: "The application that the session opens. `app`, `email`, and `groups` are absent if none of them is set."}
+        app: {type: [string, "null"], description: "The application that the session is valid for. `app`, `email`, and `groups` are absent if none of them is set."}
         email: {type: [string, "null"], description: The address that applications get.}
         groups: {type: array, items: {type: string}, description: "The groups that applications get, sorted."}
         confined: {const: true, description: "Present if a key that is limited to a tenant created the session. Its token reaches only sessions of that tenant."}
-        is_current: {type: boolean, description: "True if this is the session of the request's token, and in the answer to a create."}
+        is_current: {type: boolean, description: "True if this is the session of the request's token, and in the response to a login."}
     Time:
       type: string
       pattern: "^[0-9]{4}-[0-9]{2}-[0-9]{2}T[0-9]{2}:[0-9]{2}:[0-9]{2}\\.[0-9]{3}Z$"
     Problem:
-      description: A problem document without further members.
+      description: A problem document without further fields.
       allOf: [{$ref: "#/components/schemas/AnyProblem"}]
       unevaluatedProperties: false
     AnyProblem:
@@ -2945,10 +3471,10 @@ components:
       required: [type, title, status, code, detail]
       properties:
         type: {type: string, pattern: "^/errors/[a-z_]+$", description: Path of a page on this node that explains the code.}
-        title: {type: string}
+        title: {type: string, description: "A short name for the error."}
         status: {type: integer, minimum: 400, maximum: 599}
         code: {type: string, pattern: "^[a-z_]+$", description: "Stable. Programs should use this to distinguish errors."}
-        detail: {type: string}
+        detail: {type: string, description: "An explanation for people. Its wording may change."}
         request_id: {type: string, description: "The same as the header Holdfast-Request-ID; missing with 401."}
     Check:
       type: object
@@ -2957,7 +3483,7 @@ components:
       properties:
         name: {type: string}
         ok: {type: boolean}
-        detail: {type: string}
+        detail: {type: string, description: "An explanation for people. Its wording may change."}
     Ready:
       type: object
       additionalProperties: false
@@ -2975,11 +3501,11 @@ components:
       type: object
       required: [cluster, leader, term, healthy, failure_tolerance, members]
       properties:
-        cluster: {type: string, pattern: "^[0-9a-f]{16}$"}
+        cluster: {type: string, pattern: "^[0-9a-f]{16}$", description: "The cluster's ID."}
         leader: {type: string}
-        term: {type: integer, minimum: 0}
-        healthy: {type: boolean}
-        failure_tolerance: {type: integer, minimum: 0}
+        term: {type: integer, minimum: 0, description: "The Raft term."}
+        healthy: {type: boolean, description: "Whether it has no known problem."}
+        failure_tolerance: {type: integer, minimum: 0, description: "How many more voters can fail before writes stop."}
         feature_level: {type: integer, minimum: 0, description: "Feature level of the log. It rises once every member supports the next level."}
         members:
           type: array
@@ -2988,47 +3514,47 @@ components:
             required: [id, http_addr, cluster_addr, version, role, voter, state, last_contact_ms, applied_index, lag, state_hash, healthy]
             properties:
               id: {type: string}
-              http_addr: {type: string}
-              cluster_addr: {type: string}
+              http_addr: {type: string, description: "The member's address for clients."}
+              cluster_addr: {type: string, description: "The member's address for other nodes."}
               version: {type: string}
               role: {type: string}
-              zone: {type: string}
-              voter: {type: boolean}
+              zone: {type: string, description: "The node's `--zone`."}
+              voter: {type: boolean, description: "Whether the member votes."}
               demoted: {type: boolean, description: An operator has removed its vote.}
               state: {type: string, description: "leader, follower, candidate, joining, draining or down"}
-              last_contact_ms: {type: integer}
-              applied_index: {type: integer, minimum: 0}
+              last_contact_ms: {type: integer, description: "Milliseconds since the member last confirmed that its data is current; -1 if unknown."}
+              applied_index: {type: integer, minimum: 0, description: "The index of the last log entry that the member has applied."}
               applied_at: {type: string, format: date-time, description: "Log time of the last entry that the member has applied."}
               last_log_index: {type: integer, minimum: 1, description: Index of the last entry in its log.}
               last_log_term: {type: integer, minimum: 1, description: Term of that entry.}
               data_dir: {type: string, description: Absolute path of the data directory.}
-              lag: {type: integer, minimum: 0}
+              lag: {type: integer, minimum: 0, description: "How many log entries the member is behind."}
               lag_ms: {type: integer, minimum: 0, description: "Log time behind the most advanced member, in milliseconds."}
               feature_level: {type: integer, minimum: 0, description: Highest feature level that the member's release supports.}
               disk_free_bytes: {type: integer, minimum: 0, description: 0 if unknown.}
-              disk_size_bytes: {type: integer, minimum: 0}
-              disk_low: {type: boolean, description: "The member refuses writes that need disk space, because its disk is nearly full."}
-              storage_lost: {type: string, description: "Which files have left the data directory, or that it is read-only. The member works on, but loses its data when it restarts."}
+              disk_size_bytes: {type: integer, minimum: 0, description: "The size of the data directory's disk."}
+              disk_low: {type: boolean, description: "The member rejects writes that need disk space, because its disk is nearly full."}
+              storage_lost: {type: string, description: "Which files have left the data directory, or that it is read-only. The member keeps working, but loses its data when it restarts."}
               archive:
                 type: object
-                description: The archives that the member writes itself. Absent without `--snapshot-dir`.
+                description: The backups that the member writes itself. Absent without `--snapshot-dir`.
                 required: [bytes, failures, failing, running, schedule_seconds]
                 properties:
                   at: {type: string, format: date-time, description: Time of the newest one. Absent if there is none.}
                   bytes: {type: integer, minimum: 0, description: Size of the newest one.}
-                  failures: {type: integer, minimum: 0, description: Archives that failed since the member started.}
+                  failures: {type: integer, minimum: 0, description: Backups that failed since the member started.}
                   failing: {type: boolean, description: The last attempt failed.}
-                  running: {type: boolean, description: An archive is being written.}
-                  schedule_seconds: {type: integer, minimum: 0, description: "Time between two archives. 0: only on demand."}
-              state_hash: {type: string}
-              keys_digest: {type: string}
+                  running: {type: boolean, description: A backup is being written.}
+                  schedule_seconds: {type: integer, minimum: 0, description: "Time between two backups. 0: only on demand."}
+              state_hash: {type: string, description: "A hash of the member's data at a log index."}
+              keys_digest: {type: string, description: "A hash of the member's keys file."}
               policy_digest: {type: string, pattern: "^[0-9a-f]{16}$", description: "Digest of the flags for sessions and logins, which must be the same on every node."}
               cluster_keys: {type: array, items: {type: string, pattern: "^[0-9a-f]{16}$"}, description: "Names of the accepted cluster keys. The member signs with the first."}
-              healthy: {type: boolean}
+              healthy: {type: boolean, description: "Whether it has no known problem."}
               healthy_since: {type: string, format: date-time, description: "By the member's own clock; missing while it is not healthy."}
-              clock: {type: string, format: date-time, description: The member's clock when it answered.}
+              clock: {type: string, format: date-time, description: The member's clock when it responded.}
               started: {type: string, format: date-time, description: "Start of the member's process, by its own clock."}
-              detail: {type: string}
+              detail: {type: string, description: "An explanation for people. Its wording may change."}
               runtime: {type: string, description: "What has started the member: `systemd`, `container` or `kubernetes`. Absent if unknown."}
               findings:
                 type: array
@@ -3040,17 +3566,17 @@ components:
                     level: {type: string, enum: [warn, fail]}
                     subject: {type: string}
                     text: {type: string}
-                    remedy: {type: string}
+                    remedy: {type: string, description: "What to do."}
     MembershipEffect:
       type: object
       required: [action, node, changed, leader, voters_before, voters, failure_tolerance_before, failure_tolerance]
       additionalProperties: false
       properties:
         action: {type: string, enum: [promote, demote, drain, remove, transfer-leadership]}
-        node: {type: string}
+        node: {type: string, description: "The node's ID."}
         changed: {type: boolean, description: "False for a dry run, and if there was nothing to change."}
         leader: {type: string}
-        voters_before: {type: integer, minimum: 0}
-        voters: {type: integer, minimum: 0}
+        voters_before: {type: integer, minimum: 0, description: "The number of voters before the change."}
+        voters: {type: integer, minimum: 0, description: "The number of voters after the change."}
         failure_tolerance_before: {type: integer, description: "How many more healthy voters may fail; negative without a quorum."}
-        failure_tolerance: {type: integer}
+        failure_tolerance: {type: integer, description: "How many more voters can fail before writes stop."}

@@ -204,7 +204,7 @@ func (r *restorer) end(ctx context.Context) (format.RestoreState, error) {
 	var raw [8]byte
 	for binary.BigEndian.Uint64(raw[:]) == 0 {
 		if _, err := io.ReadFull(r.s.cfg.Rand, raw[:]); err != nil {
-			return format.RestoreState{}, fmt.Errorf("draw a cluster id: %w", err)
+			return format.RestoreState{}, fmt.Errorf("draw a cluster ID: %w", err)
 		}
 	}
 	if _, err := r.propose(ctx, format.CmdRestored, &format.RestoreEndBody{ID: r.id, Chunks: r.chunks, Cluster: binary.BigEndian.Uint64(raw[:])}); err != nil {

@@ -357,9 +357,9 @@ func TestWhoHadManySessionsLogsInOnceTheyHaveEnded(t *testing.T) {
 		end    func(*memLog) error
 	}{
 		{"by their provider, logins at the limit evict", false, endedByProvider},
-		{"by their provider, logins at the limit are refused", true, endedByProvider},
+		{"by their provider, logins at the limit are rejected", true, endedByProvider},
 		{"by time, behind many others, logins at the limit evict", false, endedByTime},
-		{"by time, behind many others, logins at the limit are refused", true, endedByTime},
+		{"by time, behind many others, logins at the limit are rejected", true, endedByTime},
 	} {
 		t.Run(c.name, func(t *testing.T) {
 			l := newTestLog(t, 2, func(c2 *Config) {

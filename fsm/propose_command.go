@@ -195,7 +195,7 @@ func (s *Sessions) currentView(ctx context.Context, id session.ID, actor *sessio
 	}
 	v, found, err := s.find(ctx, id, nil, session.Client{}, session.Consistency{AtLeast: at})
 	if err == nil && !found {
-		err = session.AsOf(session.ErrSessionInvalid.With("the session has ended since this request was first answered"), v.Index)
+		err = session.AsOf(session.ErrSessionInvalid.With("the session has ended since this request first succeeded"), v.Index)
 	}
 	return v, err
 }

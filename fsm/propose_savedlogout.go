@@ -180,7 +180,7 @@ func (s *Sessions) saveLogout(body format.LogoutBody, reason error) error {
 		return reason
 	}
 	if first {
-		s.cfg.Logger.Warn("the cluster takes no back-channel logouts at the moment: this node applies them later and already refuses their sessions, but the other nodes accept them", "reason", reason)
+		s.cfg.Logger.Warn("the cluster can't commit back-channel logouts right now: this node applies them later and already rejects their sessions, but the other nodes accept them", "reason", reason)
 	}
 	s.feed.dropSessions(s.endedBySaved)
 	return session.ErrLogoutSaved

@@ -8,8 +8,8 @@ import (
 	"github.com/holdfastdb/holdfast/session"
 )
 
-var errArchiveKey = session.ErrInvalidRequest.With("nothing was changed: the archive contains values of the Redis port, whose keys are encrypted with " +
-	"the cluster key that the archive's cluster had at the time. Copy that key to a file next to this node's cluster key file, with the same owner " +
+var errArchiveKey = session.ErrInvalidRequest.With("nothing was changed: the backup contains values of the Redis port, whose keys are encrypted with " +
+	"the cluster key that the backup's cluster had at the time. Copy that key to a file next to this node's cluster key file, with the same owner " +
 	"and mode and the suffix .old, such as /etc/holdfast/cluster.key.old, and try again; delete the file after the restore")
 
 // reblinder changes the values of an archive from the blinding key of the cluster that made
@@ -35,7 +35,7 @@ func (s *Sessions) archiveBlinding(held *format.Contents, mode format.RestoreMod
 	key, _, ok := openBlinding(keys, held.BlindingKey)
 	switch {
 	case !ok && err != nil:
-		return nil, session.ErrInvalidRequest.With("nothing was changed: the archive needs a former cluster key: %v", err)
+		return nil, session.ErrInvalidRequest.With("nothing was changed: the backup needs a former cluster key: %v", err)
 	case !ok:
 		return nil, errArchiveKey
 	}

@@ -180,7 +180,7 @@ func TestNothingThatIsStoredContainsTheKeyOfAValue(t *testing.T) {
 		look(fmt.Sprint("entry ", i+1), bytes.Join(e.commands, nil))
 	}
 	must.Get(format.ReadArchive(t.Context(), bytes.NewReader(archive), func(key, value []byte) error {
-		look("the archive", slices.Concat(key, value))
+		look("the backup", slices.Concat(key, value))
 		return nil
 	}))(t)
 	file := must.Get(os.ReadFile(m.path))(t)

@@ -114,7 +114,7 @@ func (a Access) MayRevokeUser(named string) (string, error) {
 	case a.impersonates():
 		return "", ErrImpersonated
 	case a.AllUsers && named == "":
-		return "", ErrInvalidRequest.With("the member \"user_id\" is missing: a service key without Holdfast-Session needs it")
+		return "", ErrInvalidRequest.With("the field \"user_id\" is missing: a service key without Holdfast-Session needs it")
 	}
 	return a.User(named)
 }
@@ -166,7 +166,7 @@ func (a Access) MayWrite(keys []string, limits FieldLimits) error {
 		switch {
 		case !limits.protects(key) && (limits.Writable == nil || slices.Contains(limits.Writable, key)):
 		case a.service && !a.forUser:
-			return ErrImpersonated.With("the user may not change the data key %q, so neither may staff who act for the user", trimmed(key, maxQuotedKey))
+			return ErrImpersonated.With("the user may not change the field %q, so neither may staff who impersonate the user", trimmed(key, maxQuotedKey))
 		default:
 			return errProtected(key)
 		}
@@ -178,5 +178,5 @@ func (a Access) MayWrite(keys []string, limits FieldLimits) error {
 const maxQuotedKey = 64
 
 func errProtected(key string) error {
-	return ErrProtectedKey.With("only a service key may change the data key %q", trimmed(key, maxQuotedKey))
+	return ErrProtectedKey.With("only a service key may change the field %q", trimmed(key, maxQuotedKey))
 }

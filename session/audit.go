@@ -28,7 +28,7 @@ func (id AuditID) String() string { return strconv.FormatUint(uint64(id), 10) }
 func ParseAuditID(s string) (AuditID, error) {
 	n, ok := parseDecimal(s, 64)
 	if !ok {
-		return 0, ErrInvalidRequest.With("the id of an audit entry is a decimal number, as an earlier answer gave it")
+		return 0, ErrInvalidRequest.With("an audit entry's ID is a decimal number from an earlier response")
 	}
 	return AuditID(n), nil
 }

@@ -78,7 +78,7 @@ func (b *Blinder) Encrypt(blinded BlindedKey, key string) []byte {
 	return sealed
 }
 
-var errBlinded = errors.New("the encrypted key of a value does not belong to the value: the data are damaged, or from another cluster")
+var errBlinded = errors.New("the encrypted key of a value does not belong to the value: the data is damaged, or from another cluster")
 
 // Decrypt reverses Encrypt. It returns an error if the result does not match the blinded key.
 func (b *Blinder) Decrypt(namespace string, blinded BlindedKey, sealed []byte) (key string, err error) {

@@ -61,29 +61,29 @@ var (
 	ErrLoginInvalid         = &Error{Code: CodeLoginInvalid, Detail: "the user has logged out since: send the user to the login issuer with max_age=0"}
 	ErrKeyInvalid           = &Error{Code: CodeKeyInvalid, Detail: "the key is not accepted"}
 	ErrForbidden            = &Error{Code: CodeForbidden, Detail: "the credential does not permit this request"}
-	ErrProtectedKey         = &Error{Code: CodeProtectedKey, Detail: "only a service key may change this key of the data"}
+	ErrProtectedKey         = &Error{Code: CodeProtectedKey, Detail: "only a service key may change this field of the data"}
 	ErrCrossOrigin          = &Error{Code: CodeCrossOrigin, Detail: "a write with a session cookie must come from the same origin"}
 	ErrNotFound             = &Error{Code: CodeNotFound, Detail: "the resource does not exist"}
 	ErrMethodNotAllowed     = &Error{Code: CodeMethodNotAllowed, Detail: "this path does not support that method"}
-	ErrSessionLimit         = &Error{Code: CodeSessionLimit, Detail: "the user has reached the limit of sessions: end one first"}
+	ErrSessionLimit         = &Error{Code: CodeSessionLimit, Detail: "the user has reached the session limit: revoke a session first"}
 	ErrIdempotencyConflict  = &Error{Code: CodeIdempotencyConflict, Detail: "this Idempotency-Key was used for another request: generate a new one"}
-	ErrVersionConflict      = &Error{Code: CodeVersionConflict, Detail: "the session has changed since: read it and try again"}
+	ErrVersionConflict      = &Error{Code: CodeVersionConflict, Detail: "the session has changed: read it and try again"}
 	ErrPayloadTooLarge      = &Error{Code: CodePayloadTooLarge, Detail: "the body is too large"}
 	ErrUnsupportedMediaType = &Error{Code: CodeUnsupportedMediaType, Detail: "the Content-Type must be application/json"}
 	ErrMisdirectedRequest   = &Error{Code: CodeMisdirectedRequest, Detail: "this server does not serve that host"}
 	ErrRateLimited          = &Error{Code: CodeRateLimited, Detail: "too many requests: wait and try again"}
 	ErrHeadersTooLarge      = &Error{Code: CodeHeadersTooLarge, Detail: "the headers are too large"}
 	ErrNoLeader             = &Error{Code: CodeNoLeader, Detail: "the cluster has no leader at the moment: try again"}
-	ErrStaleNode            = &Error{Code: CodeStaleNode, Detail: "this node cannot prove that it is up to date: try again or ask another node"}
-	ErrDraining             = &Error{Code: CodeDraining, Detail: "this node is draining: ask another node"}
+	ErrStaleNode            = &Error{Code: CodeStaleNode, Detail: "this node can't confirm that it is up to date: try again or use another node"}
+	ErrDraining             = &Error{Code: CodeDraining, Detail: "this node is draining: use another node"}
 	ErrOverloaded           = &Error{Code: CodeOverloaded, Detail: "this node is overloaded: try again"}
 	ErrOutcomeUnknown       = &Error{Code: CodeOutcomeUnknown, Detail: "the write may or may not have happened: read before trying again, or repeat it with the same Idempotency-Key"}
-	ErrDiskLow              = &Error{Code: CodeDiskLow, Detail: "the disk is nearly full: writes that need space are refused; logouts are accepted"}
+	ErrDiskLow              = &Error{Code: CodeDiskLow, Detail: "the disk is nearly full: writes that need space are rejected; logouts are accepted"}
 	ErrQuorumAtRisk         = &Error{Code: CodeQuorumAtRisk, Detail: "the change would lose the cluster's quorum"}
 	ErrChangeRefused        = &Error{Code: CodeChangeRefused, Detail: "the cluster's current state does not allow this change"}
 	ErrUpgradePending       = &Error{Code: CodeUpgradePending, Detail: "a member of the cluster runs a release that does not support this request: upgrade every member"}
-	ErrImpersonated         = &Error{Code: CodeImpersonated, Detail: "a session in which staff acts for the user does not permit this request"}
-	ErrInternal             = &Error{Code: CodeInternal, Detail: "the node failed to answer: see its log"}
+	ErrImpersonated         = &Error{Code: CodeImpersonated, Detail: "an impersonated session can't make this request"}
+	ErrInternal             = &Error{Code: CodeInternal, Detail: "the node failed to respond: see its log"}
 )
 
 // ErrLogoutSaved is the response to a provider's logout that only the receiving node knows so far.

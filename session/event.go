@@ -75,7 +75,7 @@ func ParseEventID(s string) (EventID, error) {
 	i, ok := parseDecimal(index, 64)
 	o, also := parseDecimal(ordinal, 32)
 	if !ok || !also {
-		return EventID{}, ErrInvalidRequest.With("an event id is two decimal numbers with a dash between, as an earlier answer gave it")
+		return EventID{}, ErrInvalidRequest.With("an event ID is two decimal numbers joined by a dash, from an earlier response")
 	}
 	return EventID{Index: i, Ordinal: uint32(o)}, nil
 }

@@ -49,7 +49,7 @@ func (id ID) append(dst []byte) []byte {
 func ParseID(s string) (ID, error) {
 	id, ok := parseID(s)
 	if !ok {
-		return ID{}, ErrInvalidRequest.With("a session id is a lower-case UUID of version 7, 36 characters long")
+		return ID{}, ErrInvalidRequest.With("a session ID is a lowercase UUID of version 7, 36 characters long")
 	}
 	return id, nil
 }

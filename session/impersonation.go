@@ -49,7 +49,7 @@ func (c *Impersonate) Valid() error {
 	case strings.TrimSpace(c.Reason) == "":
 		return ErrInvalidRequest.With("reason is required: say why you act for this user")
 	case c.Lifetime != 0 && (c.Lifetime < MinIdle || c.Lifetime > MaxImpersonation):
-		return ErrInvalidRequest.With("lifetime must lie between %v and %v", MinIdle, MaxImpersonation)
+		return ErrInvalidRequest.With("lifetime must be between %v and %v", MinIdle, MaxImpersonation)
 	}
 	return validName("reason", c.Reason, MaxReasonBytes)
 }

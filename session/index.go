@@ -67,7 +67,7 @@ func (i Index) AppendText(dst []byte) ([]byte, error) {
 func ParseIndex(s string) (Index, error) {
 	i, ok := parseIndex(s)
 	if !ok {
-		return Index{}, ErrInvalidRequest.With("an index is 16 lower-case hexadecimal digits, a dot and a decimal number, as an earlier answer gave it")
+		return Index{}, ErrInvalidRequest.With("an index is 16 lowercase hexadecimal digits, a dot, and a decimal number, from an earlier response")
 	}
 	return i, nil
 }

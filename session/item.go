@@ -70,7 +70,7 @@ func (i Item) Incremented(by int64) (Item, int64, error) {
 		return i, 0, ErrInvalidRequest.With("the item's value is not a whole number, so it cannot be incremented")
 	}
 	if n += by; !countable(by) || !countable(n) {
-		return i, 0, ErrInvalidRequest.With("a count must lie between -%d and %d", MaxCount, MaxCount)
+		return i, 0, ErrInvalidRequest.With("a count must be between -%d and %d", MaxCount, MaxCount)
 	}
 	i.Value = strconv.AppendInt(nil, n, 10)
 	return i, n, nil

@@ -35,13 +35,13 @@ func (p Policy) Validate() error {
 		faults = append(faults, errors.New("touch-interval must be positive"))
 	}
 	if p.IdleTimeout < MinIdle || p.IdleTimeout > MaxIdle {
-		faults = append(faults, fmt.Errorf("idle-timeout must lie between %v and %v", MinIdle, MaxIdle))
+		faults = append(faults, fmt.Errorf("idle-timeout must be between %v and %v", MinIdle, MaxIdle))
 	}
 	if p.IdleTimeout < 2*p.TouchInterval {
 		faults = append(faults, fmt.Errorf("idle-timeout must be at least twice touch-interval (%v)", p.TouchInterval))
 	}
 	if p.AbsoluteTimeout < p.IdleTimeout || p.AbsoluteTimeout > MaxAbsolute {
-		faults = append(faults, fmt.Errorf("absolute-timeout must lie between idle-timeout and %v", MaxAbsolute))
+		faults = append(faults, fmt.Errorf("absolute-timeout must be between idle-timeout and %v", MaxAbsolute))
 	}
 	if p.MaxPerUser < 0 {
 		faults = append(faults, errors.New("max-sessions-per-user must not be negative"))
@@ -84,7 +84,7 @@ func (p Policy) Timeouts(c Create) (idle, absolute time.Duration, err error) {
 	idle, absolute = idle.Truncate(time.Millisecond), absolute.Truncate(time.Millisecond)
 	switch {
 	case absolute < MinIdle || absolute > maxAbsolute:
-		return 0, 0, ErrInvalidRequest.With("absolute_timeout must lie between %v and %v", MinIdle, maxAbsolute)
+		return 0, 0, ErrInvalidRequest.With("absolute_timeout must be between %v and %v", MinIdle, maxAbsolute)
 	case idle > maxIdle:
 		return 0, 0, ErrInvalidRequest.With("idle_timeout must be at most %v", maxIdle)
 	case c.IdleTimeout != 0 && idle < 2*p.TouchInterval:

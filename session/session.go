@@ -165,7 +165,7 @@ func New(c Start, at Time) (Session, error) {
 
 func (c Start) valid() error {
 	if c.ID.IsZero() {
-		return ErrInvalidRequest.With("a session needs an id")
+		return ErrInvalidRequest.With("a session needs an ID")
 	}
 	if c.Idle < MinIdle || c.Idle > min(c.Absolute, MaxIdle) || c.Absolute > MaxAbsolute {
 		return ErrInvalidRequest.With("an idle timeout of %v and an absolute one of %v are out of bounds", c.Idle, c.Absolute)

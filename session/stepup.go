@@ -95,7 +95,7 @@ func (s *Session) Former(h SecretHash) *FormerSecret {
 // returns ErrInvalidRequest for values that a session cannot store.
 func JoinMethods(amr []string) (string, error) {
 	if slices.ContainsFunc(amr, func(one string) bool { return one == "" || strings.Contains(one, " ") }) {
-		return "", ErrInvalidRequest.With("auth.amr has an empty value or one with a blank")
+		return "", ErrInvalidRequest.With("auth.amr has an empty value or one with a space")
 	}
 	joined := strings.Join(amr, " ")
 	return joined, validMethods(joined)

@@ -39,7 +39,7 @@ type Proof struct {
 func Mint(rand io.Reader, at Time) (Token, error) {
 	id, err := newID(rand, at)
 	if err != nil {
-		return Token{}, fmt.Errorf("draw a session id: %w", err)
+		return Token{}, fmt.Errorf("draw a session ID: %w", err)
 	}
 	t := Token{ID: id}
 	if _, err := io.ReadFull(rand, t.Secret[:]); err != nil {

@@ -19,13 +19,13 @@ const (
 
 // ErrDamaged means that an archive is incomplete, was changed, or has data after
 // its end.
-var ErrDamaged = errors.New("the archive is damaged")
+var ErrDamaged = errors.New("the backup is damaged")
 
 // ErrNewer means that a later release has written the archive.
-var ErrNewer = errors.New("the archive was written by a later release")
+var ErrNewer = errors.New("the backup was written by a later release")
 
 // ErrForeign means that the data is not an archive.
-var ErrForeign = errors.New("this is not a Holdfast archive")
+var ErrForeign = errors.New("this is not a Holdfast backup")
 
 // Kind is the purpose of an archive.
 type Kind uint8

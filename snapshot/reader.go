@@ -42,11 +42,11 @@ func NewReader(r io.Reader) (*Reader, error) {
 		return nil, err
 	}
 	if IsEncrypted(head) {
-		return nil, fmt.Errorf("archive: %w: it's encrypted, so decrypt it with age -d, or use holdfast snapshot restore --identity", ErrForeign)
+		return nil, fmt.Errorf("backup: %w: it's encrypted, so decrypt it with age -d, or use holdfast snapshot restore --identity", ErrForeign)
 	}
 	size, err := headerSize(head)
 	if err != nil {
-		return nil, fmt.Errorf("archive: %w", err)
+		return nil, fmt.Errorf("backup: %w", err)
 	}
 	head = append(head, make([]byte, size)...)
 	if err := fill(in, head[preambleBytes:], "header"); err != nil {
@@ -56,7 +56,7 @@ func NewReader(r io.Reader) (*Reader, error) {
 	body := &checksumReader{in: in, sum: sum}
 	z, err := zstd.NewReader(body, zstd.WithDecoderConcurrency(1), zstd.WithDecoderMaxWindow(windowBytes), zstd.WithDecoderLowmem(true))
 	if err != nil {
-		return nil, fmt.Errorf("archive: %w", err)
+		return nil, fmt.Errorf("backup: %w", err)
 	}
 	return &Reader{header: decodeHeader(head[preambleBytes:]), body: body, zstd: z, plain: bufio.NewReaderSize(z, 64<<10)}, nil
 }
@@ -112,7 +112,7 @@ func (r *Reader) next() error {
 		return r.readError("pair", err)
 	}
 	if size > MaxKeyBytes || valueSize > MaxValueBytes {
-		return fmt.Errorf("archive: a pair of %d and %d bytes: %w", size, valueSize, ErrDamaged)
+		return fmt.Errorf("backup: a pair of %d and %d bytes: %w", size, valueSize, ErrDamaged)
 	}
 	r.key, r.value = sized(r.key, size), sized(r.value, valueSize)
 	if _, err := io.ReadFull(r.plain, r.key); err != nil {
@@ -132,15 +132,15 @@ func (r *Reader) end() error {
 		return r.readError("count", err)
 	}
 	if pairs != r.pairs {
-		return fmt.Errorf("archive: %d pairs, its end says %d: %w", r.pairs, pairs, ErrDamaged)
+		return fmt.Errorf("backup: %d pairs, its end says %d: %w", r.pairs, pairs, ErrDamaged)
 	}
 	if _, err := r.plain.ReadByte(); err == nil {
-		return fmt.Errorf("archive: there is more data after the pairs: %w", ErrDamaged)
+		return fmt.Errorf("backup: there is more data after the pairs: %w", ErrDamaged)
 	} else if !errors.Is(err, io.EOF) {
 		return r.readError("end", err)
 	}
 	if !bytes.Equal(r.body.held, r.body.sum.Sum(nil)) {
-		return fmt.Errorf("archive: the checksum does not match: %w", ErrDamaged)
+		return fmt.Errorf("backup: the checksum does not match: %w", ErrDamaged)
 	}
 	crashpoint.Pass("snapshot/read")
 	return io.EOF
@@ -158,7 +158,7 @@ func sized(b []byte, n uint64) []byte {
 // returns ErrDamaged. The decoder's error does not distinguish the two.
 func (r *Reader) readError(where string, err error) error {
 	if r.body.failed != nil {
-		return fmt.Errorf("archive: %s: %w", where, r.body.failed)
+		return fmt.Errorf("backup: %s: %w", where, r.body.failed)
 	}
 	return damage(where, err)
 }
@@ -167,9 +167,9 @@ func (r *Reader) readError(where string, err error) error {
 // that the archive is complete.
 func damage(where string, err error) error {
 	if errors.Is(err, io.EOF) || errors.Is(err, io.ErrUnexpectedEOF) {
-		return fmt.Errorf("archive: %s: %w: it is cut short", where, ErrDamaged)
+		return fmt.Errorf("backup: %s: %w: it is cut short", where, ErrDamaged)
 	}
-	return fmt.Errorf("archive: %s: %w: %w", where, ErrDamaged, err)
+	return fmt.Errorf("backup: %s: %w: %w", where, ErrDamaged, err)
 }
 
 // checksumReader reads an archive's body and computes its SHA-256. The last 32 bytes are

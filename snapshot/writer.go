@@ -27,17 +27,17 @@ type Writer struct {
 func NewWriter(w io.Writer, h Header) (*Writer, error) {
 	head, err := h.encode()
 	if err != nil {
-		return nil, fmt.Errorf("archive: %w", err)
+		return nil, fmt.Errorf("backup: %w", err)
 	}
 	sum := sha256.New()
 	both := io.MultiWriter(w, sum)
 	if _, err := both.Write(head); err != nil {
-		return nil, fmt.Errorf("archive: %w", err)
+		return nil, fmt.Errorf("backup: %w", err)
 	}
 	body, err := zstd.NewWriter(both, zstd.WithEncoderConcurrency(1),
 		zstd.WithEncoderLevel(zstd.SpeedFastest), zstd.WithWindowSize(windowBytes), zstd.WithLowerEncoderMem(true))
 	if err != nil {
-		return nil, fmt.Errorf("archive: %w", err)
+		return nil, fmt.Errorf("backup: %w", err)
 	}
 	return &Writer{out: w, sum: sum, body: body}, nil
 }
@@ -46,14 +46,14 @@ func NewWriter(w io.Writer, h Header) (*Writer, error) {
 // or the value is longer than MaxValueBytes.
 func (w *Writer) Put(key, value []byte) error {
 	if len(key) == 0 || len(key) > MaxKeyBytes || len(value) > MaxValueBytes {
-		return fmt.Errorf("archive: a pair of %d and %d bytes is out of bounds", len(key), len(value))
+		return fmt.Errorf("backup: a pair of %d and %d bytes is out of bounds", len(key), len(value))
 	}
 	w.buf = binary.AppendUvarint(w.buf[:0], uint64(len(key)))
 	w.buf = binary.AppendUvarint(w.buf, uint64(len(value)))
 	w.buf = append(append(w.buf, key...), value...)
 	w.pairs++
 	if _, err := w.body.Write(w.buf); err != nil {
-		return fmt.Errorf("archive: %w", err)
+		return fmt.Errorf("backup: %w", err)
 	}
 	return nil
 }
@@ -63,11 +63,11 @@ func (w *Writer) Put(key, value []byte) error {
 func (w *Writer) Close() error {
 	_, err := w.body.Write(binary.AppendUvarint([]byte{0}, w.pairs))
 	if err = errors.Join(err, w.body.Close()); err != nil {
-		return fmt.Errorf("archive: %w", err)
+		return fmt.Errorf("backup: %w", err)
 	}
 	crashpoint.Pass("snapshot/before checksum")
 	if _, err := w.out.Write(w.sum.Sum(nil)); err != nil {
-		return fmt.Errorf("archive: %w", err)
+		return fmt.Errorf("backup: %w", err)
 	}
 	crashpoint.Pass("snapshot/written")
 	return nil

@@ -66,14 +66,14 @@ func (f fetcher) get(ctx context.Context, address string, token *oauth2.Token, l
 	}
 	response, err := f.client.Do(request)
 	if _, unknown := errors.AsType[x509.UnknownAuthorityError](err); unknown {
-		return nil, fmt.Errorf("%w: if the authority is your own, set SSL_CERT_DIR to a folder with its certificate", err)
+		return nil, fmt.Errorf("%w: if you use a private CA, set SSL_CERT_DIR to a directory with its certificate", err)
 	}
 	if err != nil {
 		return nil, err
 	}
 	defer response.Body.Close()
 	if response.StatusCode != http.StatusOK {
-		err = fmt.Errorf("%s answered %s", target(response.Request), response.Status)
+		err = fmt.Errorf("%s responded with %s", target(response.Request), response.Status)
 		if response.StatusCode == http.StatusNotFound || response.StatusCode == http.StatusGone {
 			err = fmt.Errorf("%w: %w", errNoDocument, err)
 		}

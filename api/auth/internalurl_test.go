@@ -149,7 +149,7 @@ func TestAFaultAtAnInternalAddressSaysWhatToCorrect(t *testing.T) {
 		t.Errorf("a certificate of an unknown authority: %v", err)
 	}
 	client.Transport.(*providerTransport).internal[0].TLSClientConfig.RootCAs = server.Client().Transport.(*http.Transport).TLSClientConfig.RootCAs
-	if err := get(); err == nil || !strings.Contains(err.Error(), server.URL+"/keys (host name sso.example.com) answered 404") {
+	if err := get(); err == nil || !strings.Contains(err.Error(), server.URL+"/keys (host name sso.example.com) responded with 404") {
 		t.Errorf("a proxy that does not know the public name: %v", err)
 	}
 }

@@ -165,17 +165,17 @@ func (k Key) CheckLimits() error {
 	role, tenant, namespaces := k.Role, k.Tenant, k.Namespaces
 	switch {
 	case k.NoFlush && role != RoleRedis:
-		return fmt.Errorf("no-flush: only a key with the role %q can flush", RoleRedis)
+		return fmt.Errorf("no-flush: applies only to keys with the role %q", RoleRedis)
 	case tenant != "" && role != RoleService:
 		return fmt.Errorf("tenant: only a key with the role %q can be limited to one", RoleService)
 	case session.ValidTenantID(tenant) != nil:
 		return fmt.Errorf("tenant: %q must have at most %d bytes of UTF-8 without control characters", tenant, session.MaxTenantIDBytes)
 	case role != RoleRedis && tenant == "" && len(namespaces) > 0:
-		return fmt.Errorf("namespaces: only a key with the role %q or with a tenant has them", RoleRedis)
+		return fmt.Errorf("namespaces: apply only to keys with the role %q or with a tenant", RoleRedis)
 	case role == RoleRedis && len(namespaces) == 0:
 		return fmt.Errorf("namespaces: a key with the role %q needs at least one", RoleRedis)
 	case len(namespaces) > MaxKeyNamespaces:
-		return fmt.Errorf("namespaces: a key can have up to %d, and not %d", MaxKeyNamespaces, len(namespaces))
+		return fmt.Errorf("namespaces: a key can have up to %d, got %d", MaxKeyNamespaces, len(namespaces))
 	}
 	for i, name := range namespaces {
 		switch {
@@ -184,7 +184,7 @@ func (k Key) CheckLimits() error {
 		case slices.Contains(namespaces[:i], name):
 			return fmt.Errorf("namespaces: %q occurs twice", name)
 		case role == RoleRedis && name == redisDefaultUser && i > 0:
-			return fmt.Errorf("namespaces: %q must be the first one, because that is also the user name of clients that name none", name)
+			return fmt.Errorf("namespaces: %q must come first, because it is also the default Redis user name", name)
 		}
 	}
 	return nil

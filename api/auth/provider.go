@@ -147,7 +147,7 @@ func (p *Provider) Complete(ctx context.Context, who Identity, endpoint string, 
 		return who, err
 	}
 	if more.Subject != who.Subject {
-		return who, fmt.Errorf("%s has answered about another person", endpoint)
+		return who, fmt.Errorf("%s returned information about another person", endpoint)
 	}
 	if who.Email == "" || strings.EqualFold(who.Email, more.Email) && !who.EmailVerified {
 		who.Email, who.EmailVerified = more.Email, more.EmailVerified

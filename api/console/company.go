@@ -98,8 +98,8 @@ var errNoCompany = &failedLogin{Status: http.StatusNotFound, Problem: "This node
 
 // errNotBegun explains why the provider's response does not log anybody in.
 var errNotBegun = &failedLogin{
-	Status: http.StatusBadRequest, Problem: "This login cannot be completed.",
-	Remedy: "It was completed before, is more than an hour old, or was begun in another browser. Log in again. If that fails, too, open the console at the address in --console-url, and allow its cookies.",
+	Status: http.StatusBadRequest, Problem: "This login can't be completed.",
+	Remedy: "It was already completed, is more than an hour old, or began in another browser. Log in again. If that fails too, open the console at the address in --console-url, and allow its cookies.",
 }
 
 // beginCompanyLogin serves GET /login/sso: it sends the browser to the provider.

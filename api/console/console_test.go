@@ -321,7 +321,7 @@ func TestAFailedLoginSaysWhatToDo(t *testing.T) {
 	}{
 		{"", http.StatusBadRequest, "The key is missing."},
 		{"hfo_" + strings.Repeat("A", 43), http.StatusUnauthorized, "This node does not know the key."},
-		{"hfs_x.y", http.StatusUnauthorized, "This is the token of a session"},
+		{"hfs_x.y", http.StatusUnauthorized, "This is a session token"},
 		{service, http.StatusForbidden, "holdfast keys create --role support"},
 		{strings.Repeat("A", maxFormBytes), http.StatusBadRequest, "Paste only the key."},
 	} {

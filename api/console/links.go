@@ -83,7 +83,7 @@ func (s *Server) Link(ctx context.Context, key auth.Key, address string) (Link, 
 		return nil
 	})
 	if lacksMajority(err) {
-		return Link{}, session.ErrNoLeader.With("A link that works once needs a majority of the nodes, which is missing now. Log in at %s/login with your key. If that fails too, run holdfast doctor as root on a node.", address)
+		return Link{}, session.ErrNoLeader.With("One-time links need a majority of the nodes, which is unavailable. Log in at %s/login with your key. If that fails too, run holdfast doctor as root on a node.", address)
 	}
 	return Link{URL: address + "/login?code=" + code, ExpiresAt: time.UnixMilli(link.Until).UTC()}, err
 }
@@ -125,7 +125,7 @@ func (s *Server) createLink(w http.ResponseWriter, r *http.Request) {
 	}
 }
 
-var errLinkUsed = &failedLogin{Status: http.StatusUnauthorized, Problem: "This link does not work any more.", Remedy: "Each link works once, and for 15 minutes. Get a new one with holdfast console, or log in here."}
+var errLinkUsed = &failedLogin{Status: http.StatusUnauthorized, Problem: "This link no longer works.", Remedy: "A link works once, within 15 minutes. Get a new one with holdfast console, or log in here."}
 
 // followLink logs the browser in with the code of a link.
 func (s *Server) followLink(w http.ResponseWriter, r *http.Request, code string) {
@@ -165,7 +165,7 @@ func (s *Server) useLink(ctx context.Context, code string) (*login, error) {
 		return nil, errLinkUsed
 	case lacksMajority(err):
 		return nil, &failedLogin{
-			Status: http.StatusServiceUnavailable, Problem: "Links that work once need a majority of the nodes, which is missing now.",
+			Status: http.StatusServiceUnavailable, Problem: "One-time links need a majority of the nodes, which is unavailable.",
 			Remedy: "Log in with your key. If that fails too, run holdfast doctor as root on a node.",
 		}
 	}

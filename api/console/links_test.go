@@ -62,7 +62,7 @@ func TestALinkWorksOnceAndForAQuarterOfAnHour(t *testing.T) {
 	if got := alice.follow(alice.link(key) + "&next=/sessions/1"); got.Header().Get("Location") != "/sessions/1" {
 		t.Errorf("a link to a page leads to %s", got.Header().Get("Location"))
 	}
-	if got := n.browser().follow(link); got.Code != http.StatusUnauthorized || !strings.Contains(got.Body.String(), "This link does not work any more.") {
+	if got := n.browser().follow(link); got.Code != http.StatusUnauthorized || !strings.Contains(got.Body.String(), "This link no longer works.") {
 		t.Errorf("another browser: %d %s", got.Code, got.Body)
 	}
 

@@ -47,7 +47,7 @@ type loginPage struct {
 // failedLogin is the reason why a login failed, as the login page shows it.
 type failedLogin = sso.Failure
 
-var errNoRights = &failedLogin{Status: http.StatusForbidden, Problem: "Your key or your group has lost its rights.", Remedy: "Ask the operators of the cluster."}
+var errNoRights = &failedLogin{Status: http.StatusForbidden, Problem: "Your key or group no longer has access.", Remedy: "Ask the cluster's operators."}
 
 // showPage answers with the login page.
 func (s *Server) showPage(w http.ResponseWriter, r *http.Request, status int, page loginPage) {
@@ -92,7 +92,7 @@ func (s *Server) showLogin(w http.ResponseWriter, r *http.Request) {
 		s.showFailure(w, r, errNotBegun)
 		return
 	case query.Get("ended") == "company" && s.company != nil:
-		page.Notice = fmt.Sprintf("You are logged out. You may still be logged in at %s, so this browser might need no password for the next login. If other people use it, log out there, too.", s.company.host())
+		page.Notice = fmt.Sprintf("You are logged out. You may still be logged in at %s, so the next login in this browser might not ask for a password. On a shared computer, log out there too.", s.company.host())
 	case query.Has("ended"):
 		page.Notice = "You are logged out."
 	}
@@ -126,7 +126,7 @@ func (s *Server) logIn(w http.ResponseWriter, r *http.Request) {
 func (s *Server) countFailure(w http.ResponseWriter, r *http.Request, err error, code session.Code, method string) error {
 	if wait, ok := s.failures.Allow(s.cfg.ClientIP(r), time.Now()); !ok {
 		w.Header().Set("Retry-After", strconv.Itoa(int(math.Ceil(wait.Seconds()))))
-		return &failedLogin{Status: http.StatusTooManyRequests, Problem: "Too many logins from your address have failed.", Remedy: "Wait some seconds and try again."}
+		return &failedLogin{Status: http.StatusTooManyRequests, Problem: "Too many logins from your address have failed.", Remedy: "Wait a few seconds and try again."}
 	}
 	if s.refused.Allow() {
 		s.record(r, record{Action: "console.login", Failure: code, Method: method}, auth.Staff{})
@@ -137,7 +137,7 @@ func (s *Server) countFailure(w http.ResponseWriter, r *http.Request, err error,
 // findKey returns the key with this text, if it opens the console.
 func (s *Server) findKey(text string) (auth.Key, error) {
 	if s.cfg.Keys == nil {
-		return auth.Key{}, &failedLogin{Status: http.StatusForbidden, Problem: "This node accepts no keys.", Remedy: "Log in at your company's provider, or start the node with --keys-file."}
+		return auth.Key{}, &failedLogin{Status: http.StatusForbidden, Problem: "This node accepts no keys.", Remedy: "Use single sign-on, or start the node with --keys-file."}
 	}
 	key, ok := s.cfg.Keys.Find(text)
 	if !ok {
@@ -147,13 +147,13 @@ func (s *Server) findKey(text string) (auth.Key, error) {
 	case text == "":
 		return key, &failedLogin{Status: http.StatusBadRequest, Problem: "The key is missing.", Remedy: "Paste an operator key (hfo_…) or a support key (hfp_…)."}
 	case !ok && strings.HasPrefix(text, "hfs_"):
-		return key, &failedLogin{Status: http.StatusUnauthorized, Problem: "This is the token of a session, not a key.", Remedy: "Log in with your own key. The page Sessions then finds the session."}
+		return key, &failedLogin{Status: http.StatusUnauthorized, Problem: "This is a session token, not a key.", Remedy: "Log in with your own key, then search for the token on the Sessions page."}
 	case !ok && s.cfg.Keys.Outdated():
-		return key, &failedLogin{Status: http.StatusServiceUnavailable, Problem: "This node has lost contact with the other nodes, and your key may have been revoked meanwhile.", Remedy: "Ask another node, or use an operator key that this node already knew."}
+		return key, &failedLogin{Status: http.StatusServiceUnavailable, Problem: "This node has lost contact with the other nodes, so it can't tell whether your key was revoked.", Remedy: "Ask another node, or use an operator key that this node already knew."}
 	case !ok:
 		return key, &failedLogin{Status: http.StatusUnauthorized, Problem: "This node does not know the key.", Remedy: "Check that you have copied all of it, and that holdfast keys list shows it."}
 	case !opensConsole(key):
-		return key, &failedLogin{Status: http.StatusForbidden, Problem: "This key belongs to a backend and does not open the console.", Remedy: "Create a key for a person: holdfast keys create --role support, or --role operator."}
+		return key, &failedLogin{Status: http.StatusForbidden, Problem: "This is a backend's key, which can't open the console.", Remedy: "Create a key for a person: holdfast keys create --role support, or --role operator."}
 	}
 	return key, nil
 }

@@ -152,7 +152,7 @@ func (s *Server) store(ctx context.Context, r record) error {
 	})
 }
 
-var errLoggedOut = session.ErrSessionInvalid.With("Log in to the console: your login has ended, or its key or group has lost its rights.")
+var errLoggedOut = session.ErrSessionInvalid.With("Log in to the console again: your login has ended, or your key or group no longer has access.")
 
 // serveAPI passes a request on to the API.
 func (s *Server) serveAPI(w http.ResponseWriter, r *http.Request) {

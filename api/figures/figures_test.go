@@ -131,7 +131,7 @@ func TestAChartGoesOnWhileTheLeaderDies(t *testing.T) {
 			c.members[0].down, c.members[0].started, c.members[0].requests = false, "b", new(Requests)
 			c.serve(8)
 		}, "n2", `{"at":0,"requests":10,"writes":2.5,"errors":1.25,"read_p50_ms":null,"read_p99_ms":null,"write_p50_ms":null,"write_p99_ms":null,"sessions":104,"created":0,"ended":0,"expired":0,"leader":"n2","nodes":3}`},
-		{"an archive was restored", func() { c.state = clusterstatus.Counters{Sessions: 7, Created: 7} }, "n2", `{"at":0,"requests":0,"writes":0,"errors":0,"read_p50_ms":null,"read_p99_ms":null,"write_p50_ms":null,"write_p99_ms":null,"sessions":7,"created":null,"ended":null,"expired":null,"leader":"n2","nodes":3}`},
+		{"a backup was restored", func() { c.state = clusterstatus.Counters{Sessions: 7, Created: 7} }, "n2", `{"at":0,"requests":0,"writes":0,"errors":0,"read_p50_ms":null,"read_p99_ms":null,"write_p50_ms":null,"write_p99_ms":null,"sessions":7,"created":null,"ended":null,"expired":null,"leader":"n2","nodes":3}`},
 	}
 	for _, s := range steps {
 		s.change()

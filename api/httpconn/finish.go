@@ -33,7 +33,7 @@ const (
 func Finish(ctx context.Context, listeners []*Listener, log *slog.Logger) {
 	for _, ln := range listeners {
 		if err := refuseNewConnections(ln.raw); err != nil && !errors.Is(err, errors.ErrUnsupported) && !errors.Is(err, net.ErrClosed) {
-			log.Warn("the kernel cannot refuse new connections (Linux 5.7 and later can): the shutdown may reset connections that are not accepted yet", "error", err)
+			log.Warn("the kernel cannot reject new connections (Linux 5.7 and later can): the shutdown may reset connections that are not accepted yet", "error", err)
 		}
 	}
 	sleep(ctx, handshakeGrace)

@@ -16,7 +16,7 @@ import (
 func refuseNewConnections(ln net.Listener) error {
 	return withSocket(ln, func(fd int) error {
 		if err := unix.SetsockoptInt(fd, unix.SOL_SOCKET, unix.SO_BINDTOIFINDEX, math.MaxInt32); err != nil {
-			return fmt.Errorf("refuse new connections to %s: %w", ln.Addr(), err)
+			return fmt.Errorf("reject new connections to %s: %w", ln.Addr(), err)
 		}
 		return nil
 	})

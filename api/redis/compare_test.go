@@ -491,7 +491,7 @@ var differences = map[string]struct{ reply, why string }{
 	`differences: CONFIG SET save x`: {"(error) ERR unknown subcommand 'SET'. Try CONFIG HELP.", "operators configure a node with flags"},
 	`differences: SELECT 2`:          {"(error) ERR Command not allowed inside a transaction", "a transaction changes one namespace"},
 	`differences: DBSIZE`:            {"(error) ERR Command not allowed inside a transaction", "it concerns all keys"},
-	`differences: EXEC`:              {"(error) EXECABORT Transaction discarded because of previous errors.", "SELECT was refused"},
+	`differences: EXEC`:              {"(error) EXECABORT Transaction discarded because of previous errors.", "SELECT was rejected"},
 	`differences: WAIT 0 0`:          {"(integer) 1", "each write is on a majority of the nodes"},
 }
 

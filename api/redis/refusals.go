@@ -15,7 +15,7 @@ type Refusal struct {
 }
 
 const (
-	keepInRedis = "give the application's queue, cache, and pub/sub another URL, which leads to Redis; only its sessions and locks belong here"
+	keepInRedis = "give the application's queue, cache, and pub/sub a URL that points to Redis; only its sessions and locks belong here"
 	otherLabel  = "other"
 	scriptLabel = "script"
 	fullLabel   = "too_large"

@@ -72,7 +72,7 @@ func (c *Client) Login(who auth.Identity) (auth.Login, error) {
 
 // rejectedLogin explains why the provider sent the browser back without a code.
 func (c *Client) rejectedLogin(code, description string) error {
-	problem, remedy := "%s has rejected the login%s.", "Try again, or ask the people who manage your company's logins."
+	problem, remedy := "%s has rejected the login%s.", "Try again, or ask the people who manage your identity provider."
 	switch code {
 	case "access_denied":
 		problem = "The login at %s was canceled or denied%s."
@@ -95,7 +95,7 @@ func (c *Client) rejectedCode(err error) error {
 		}
 	}
 	return &Failure{
-		http.StatusBadGateway, fmt.Sprintf("%s refuses to complete the login%s.", c.Host(), because(rejected.ErrorCode, rejected.ErrorDescription)),
+		http.StatusBadGateway, fmt.Sprintf("%s rejected the login%s.", c.Host(), because(rejected.ErrorCode, rejected.ErrorDescription)),
 		"Log in again: a login at the provider can be used once, and only for a short time.",
 	}
 }

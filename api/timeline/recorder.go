@@ -125,7 +125,7 @@ func (r *Recorder) List(since time.Time, limit int) (Page, error) {
 		// No leader can record that there is none.
 		p.Events = slices.Insert(p.Events, 0, View{
 			At: session.FromStd(since), Kind: KindDown, Level: LevelFail, Count: 1,
-			Text: "This node finds no leader, so writes through it fail. Later events appear here once it reaches a majority of the voters.",
+			Text: "This node can't find a leader, so writes through it fail. Later events will appear here once it reaches a majority of the voters.",
 		})
 		p.Events = p.Events[:min(len(p.Events), limit)]
 	}

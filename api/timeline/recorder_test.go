@@ -138,11 +138,11 @@ func TestTheNextLeaderContinuesTheTimeline(t *testing.T) {
 	s.elect("n1", Election{Former: "n2", HandedOver: true, Pause: 10 * time.Millisecond})
 	s.watch(10*time.Second, first)
 	got := strings.Join(texts(t, first), "\n")
-	want := `The cluster was formed. n1 is its first leader.
+	want := `The cluster was formed, with n1 as its first leader.
 n1 stopped unexpectedly, and was back after 13 s.
-n2 took over from n1, which did not answer. Writes paused for 1.0 s.
-The disk of n3 is nearly full. The node refuses writes that need disk space.
-n2 handed the leadership over to n1. Writes paused for 10 ms.`
+n2 took over from n1, which stopped responding. Writes paused for 1.0 s.
+The disk of n3 is nearly full. The node rejects writes that need disk space.
+n2 transferred leadership to n1. Writes paused for 10 ms.`
 	if got != want {
 		t.Errorf("got\n%s\nwant\n%s", got, want)
 	}

@@ -14,9 +14,9 @@ func (e *event) text() string {
 		return e.electionText()
 	case KindStart:
 		if e.Cause == causeFormed {
-			return fmt.Sprintf("The cluster was formed. %s is its first leader.", e.Node)
+			return fmt.Sprintf("The cluster was formed, with %s as its first leader.", e.Node)
 		}
-		return fmt.Sprintf("The cluster started again after all nodes had been down. Nothing was written for %s.", span(e.PauseMS))
+		return fmt.Sprintf("The cluster restarted after all nodes were down. Writes paused for %s.", span(e.PauseMS))
 	case KindJoin:
 		return e.Node + " joined the cluster."
 	case KindLeave:
@@ -29,37 +29,37 @@ func (e *event) text() string {
 		}
 		return fmt.Sprintf("%s is back after %s.", e.Node, span(e.AwayMS))
 	case KindUpgrade:
-		text := fmt.Sprintf("%s runs %s now (was %s).", e.Node, e.To, e.From)
+		text := fmt.Sprintf("%s now runs %s (was %s).", e.Node, e.To, e.From)
 		if e.AwayMS > 0 {
-			text += fmt.Sprintf(" It was away for %s.", span(e.AwayMS))
+			text += fmt.Sprintf(" It was down for %s.", span(e.AwayMS))
 		}
 		return text
 	case KindPromote:
 		return e.Node + " became a voter."
 	case KindDemote:
 		if e.Cause == causeOperator {
-			return e.Node + " is no voter any more."
+			return e.Node + " is no longer a voter."
 		}
-		return e.Node + " must catch up before it is a voter again."
+		return e.Node + " must catch up before it can vote again."
 	case KindRestore:
 		if e.Cause == causeFailed {
-			return "An archive could not be restored."
+			return "A backup could not be restored."
 		}
-		return "An archive was restored."
+		return "A backup was restored."
 	case KindKeyRotation:
 		if e.Cause == causeUsed {
 			return "All nodes use a new cluster key."
 		}
-		return "The old cluster key is not accepted any more."
+		return "The old cluster key is no longer accepted."
 	case KindArchive:
 		return e.archiveText()
 	case KindArchiveFailed:
 		if e.Count > 1 {
-			return fmt.Sprintf("%s failed %d times to save an archive. Its log has the reason.", e.Node, e.Count)
+			return fmt.Sprintf("%s failed %d times to save a backup. Its log has the reason.", e.Node, e.Count)
 		}
-		return e.Node + " failed to save an archive. Its log has the reason."
+		return e.Node + " failed to save a backup. Its log has the reason."
 	case KindDiskLow:
-		return fmt.Sprintf("The disk of %s is nearly full. The node refuses writes that need disk space.", e.Node)
+		return fmt.Sprintf("The disk of %s is nearly full. The node rejects writes that need disk space.", e.Node)
 	case KindDiskOK:
 		return fmt.Sprintf("The disk of %s has enough free space again.", e.Node)
 	case KindStorageLost:
@@ -72,47 +72,47 @@ func (e *event) electionText() string {
 	pause := span(e.PauseMS)
 	switch {
 	case e.Count > 1:
-		return fmt.Sprintf("The leader changed %d times. The last one is %s. Writes paused for at most %s each time.", e.Count, e.Node, pause)
+		return fmt.Sprintf("The leader changed %d times, and is now %s. Writes paused for at most %s each time.", e.Count, e.Node, pause)
 	case e.Cause == causeHandedOver:
-		return fmt.Sprintf("%s handed the leadership over to %s. Writes paused for %s.", e.From, e.Node, pause)
+		return fmt.Sprintf("%s transferred leadership to %s. Writes paused for %s.", e.From, e.Node, pause)
 	case e.From == e.Node:
-		return fmt.Sprintf("%s had lost contact with the majority, and leads again. Writes paused for %s.", e.Node, pause)
+		return fmt.Sprintf("%s lost contact with the majority, and is the leader again. Writes paused for %s.", e.Node, pause)
 	case e.From == "":
-		return fmt.Sprintf("%s became the leader after a majority of the nodes had been down. Writes paused for at most %s.", e.Node, pause)
+		return fmt.Sprintf("%s became the leader after a majority of the nodes was down. Writes paused for at most %s.", e.Node, pause)
 	}
-	return fmt.Sprintf("%s took over from %s, which did not answer. Writes paused for %s.", e.Node, e.From, pause)
+	return fmt.Sprintf("%s took over from %s, which stopped responding. Writes paused for %s.", e.Node, e.From, pause)
 }
 
 func (e *event) downText() string {
 	away := span(e.Until - e.At)
 	switch {
 	case e.Count > 1:
-		return fmt.Sprintf("%s was away %d times.", e.Node, e.Count)
+		return fmt.Sprintf("%s was down %d times.", e.Node, e.Count)
 	case e.Cause == causeStopped && e.Until == 0:
 		return e.Node + " was stopped."
 	case e.Cause == causeStopped:
 		return fmt.Sprintf("%s was stopped, and was back after %s.", e.Node, away)
 	case e.Until == 0 && e.Left <= 0:
-		return e.Node + " does not answer. If another voter fails, writes fail."
+		return e.Node + " isn't responding. If another voter fails, writes will fail."
 	case e.Until == 0:
-		return e.Node + " does not answer."
+		return e.Node + " isn't responding."
 	case e.Cause == causeRestarted:
 		return fmt.Sprintf("%s stopped unexpectedly, and was back after %s.", e.Node, away)
 	}
-	return fmt.Sprintf("%s did not answer for %s.", e.Node, away)
+	return fmt.Sprintf("%s did not respond for %s.", e.Node, away)
 }
 
 func (e *event) archiveText() string {
 	size := humanize.IBytes(uint64(max(e.Bytes, 0)))
 	switch {
 	case e.Cause == causeDownload && e.Count > 1:
-		return fmt.Sprintf("%d archives were downloaded from %s.", e.Count, e.Node)
+		return fmt.Sprintf("%d backups were downloaded from %s.", e.Count, e.Node)
 	case e.Cause == causeDownload:
-		return fmt.Sprintf("An archive was downloaded from %s.", e.Node)
+		return fmt.Sprintf("A backup was downloaded from %s.", e.Node)
 	case e.Count > 1:
-		return fmt.Sprintf("%s saved %d archives, the last one with %s.", e.Node, e.Count, size)
+		return fmt.Sprintf("%s saved %d backups; the latest is %s.", e.Node, e.Count, size)
 	}
-	return fmt.Sprintf("%s saved an archive of %s.", e.Node, size)
+	return fmt.Sprintf("%s saved a backup (%s).", e.Node, size)
 }
 
 // span returns a duration with its one or two largest units.

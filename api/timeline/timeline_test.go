@@ -101,7 +101,7 @@ func (s *scene) want(hours int, lines ...string) {
 	}
 }
 
-const formed = "12:00:00 info The cluster was formed. n1 is its first leader."
+const formed = "12:00:00 info The cluster was formed, with n1 as its first leader."
 
 func TestTheStoryOfALeaderThatIsKilled(t *testing.T) {
 	s := newScene(t)
@@ -110,13 +110,13 @@ func TestTheStoryOfALeaderThatIsKilled(t *testing.T) {
 	s.elect("n2", Election{Former: "n1", Pause: 600 * time.Millisecond})
 	s.pass(6 * time.Second)
 	s.want(24, formed,
-		"12:10:00 warn n1 does not answer. If another voter fails, writes fail.",
-		"12:10:00 warn n2 took over from n1, which did not answer. Writes paused for 0.6 s.")
+		"12:10:00 warn n1 isn't responding. If another voter fails, writes will fail.",
+		"12:10:00 warn n2 took over from n1, which stopped responding. Writes paused for 0.6 s.")
 	s.start("n1")
 	s.pass(time.Minute)
 	s.want(24, formed,
 		"12:10:00 warn n1 stopped unexpectedly, and was back after 8.6 s.",
-		"12:10:00 warn n2 took over from n1, which did not answer. Writes paused for 0.6 s.")
+		"12:10:00 warn n2 took over from n1, which stopped responding. Writes paused for 0.6 s.")
 }
 
 func TestALostMajorityIsToldFromItsBeginning(t *testing.T) {
@@ -134,8 +134,8 @@ func TestALostMajorityIsToldFromItsBeginning(t *testing.T) {
 	s.want(24, formed,
 		"12:10:00 warn n2 stopped unexpectedly, and was back after 11 s.",
 		"12:10:00 warn n3 stopped unexpectedly, and was back after 15 s.",
-		"12:10:09 fail n1 had lost contact with the majority, and leads again. Writes paused for 9.0 s.",
-		"12:11:15 warn n2 does not answer. If another voter fails, writes fail.")
+		"12:10:09 fail n1 lost contact with the majority, and is the leader again. Writes paused for 9.0 s.",
+		"12:11:15 warn n2 isn't responding. If another voter fails, writes will fail.")
 }
 
 func TestARollingUpgradeIsNoFailure(t *testing.T) {
@@ -157,9 +157,9 @@ func TestARollingUpgradeIsNoFailure(t *testing.T) {
 	s.member("n1").Version = "1.1.0"
 	s.pass(time.Minute)
 	s.want(24, formed,
-		"12:10:06 info n3 runs 1.1.0 now (was 1.0.0). It was away for 4.0 s. (ada@example.com)",
-		"12:12:08 info n1 handed the leadership over to n2. Writes paused for 12 ms.",
-		"12:12:10 info n1 runs 1.1.0 now (was 1.0.0). It was away for 4.0 s.")
+		"12:10:06 info n3 now runs 1.1.0 (was 1.0.0). It was down for 4.0 s. (ada@example.com)",
+		"12:12:08 info n1 transferred leadership to n2. Writes paused for 12 ms.",
+		"12:12:10 info n1 now runs 1.1.0 (was 1.0.0). It was down for 4.0 s.")
 }
 
 func TestAClusterThatWasDownTellsItOnce(t *testing.T) {
@@ -174,11 +174,11 @@ func TestAClusterThatWasDownTellsItOnce(t *testing.T) {
 	s.pass(8 * time.Second)
 	s.start("n1")
 	s.pass(2 * time.Second)
-	want := []string{formed, "12:15:00 fail The cluster started again after all nodes had been down. Nothing was written for 5 min."}
+	want := []string{formed, "12:15:00 fail The cluster restarted after all nodes were down. Writes paused for 5 min."}
 	s.want(24, want...)
 	s.stop("n3")
 	s.pass(6 * time.Second)
-	s.want(24, append(want, "12:15:12 warn n3 does not answer. If another voter fails, writes fail.")...)
+	s.want(24, append(want, "12:15:12 warn n3 isn't responding. If another voter fails, writes will fail.")...)
 }
 
 func TestALongOutageHasABeginningAndAnEnd(t *testing.T) {
@@ -190,7 +190,7 @@ func TestALongOutageHasABeginningAndAnEnd(t *testing.T) {
 	s.want(24, formed, "12:10:02 warn n3 stopped unexpectedly, and was back after 5 min.", "12:15:02 info n3 is back after 5 min.")
 	s.stop("n2")
 	s.pass(30 * time.Hour)
-	s.want(1, "12:15:12 warn n2 does not answer. If another voter fails, writes fail.")
+	s.want(1, "12:15:12 warn n2 isn't responding. If another voter fails, writes will fail.")
 }
 
 func TestEventsOfMembers(t *testing.T) {
@@ -207,10 +207,10 @@ func TestEventsOfMembers(t *testing.T) {
 			s.status.FailureTolerance++
 		}, ""},
 		{"a fast restart", func() { s.start("n3") }, "info n3 started again."},
-		{"a full disk", func() { s.member("n1").DiskLow = true }, "warn The disk of n1 is nearly full. The node refuses writes that need disk space."},
+		{"a full disk", func() { s.member("n1").DiskLow = true }, "warn The disk of n1 is nearly full. The node rejects writes that need disk space."},
 		{"a deleted data directory", func() { s.member("n1").StorageLost = "raft.db is gone" }, "warn The data directory of n1 is gone or read-only."},
 		{"space on the disk", func() { s.member("n1").DiskLow = false }, "info The disk of n1 has enough free space again."},
-		{"a demotion", func() { s.member("n3").Voter, s.member("n3").Demoted = false, true }, "info n3 is no voter any more."},
+		{"a demotion", func() { s.member("n3").Voter, s.member("n3").Demoted = false, true }, "info n3 is no longer a voter."},
 		{"a promotion", func() { s.member("n3").Voter, s.member("n3").Demoted = true, false }, "info n3 became a voter."},
 		{"a new node", func() {
 			s.status.Members = append(s.status.Members, clusterstatus.Member{ID: "n4", State: "follower", Started: "x", Version: "1.0.0", Configured: true, ClusterKeys: []string{"k1"}})
@@ -227,13 +227,13 @@ func TestEventsOfMembers(t *testing.T) {
 			for _, id := range []string{"n1", "n2", "n3"} {
 				s.member(id).ClusterKeys = []string{"k2"}
 			}
-		}, "info The old cluster key is not accepted any more."},
-		{"a restore", func() { s.status.Cluster = "c2" }, "info An archive was restored."},
-		{"a directory for archives", func() { s.member("n1").Archive = &clusterstatus.Archive{} }, ""},
-		{"an archive", func() { s.member("n1").Archive = &clusterstatus.Archive{At: s.clock(), Bytes: 12 << 20} }, "info n1 saved an archive of 12 MiB."},
-		{"a failed archive", func() { s.member("n1").Archive.Failures++ }, "warn n1 failed to save an archive. Its log has the reason."},
-		{"an archive of another node", func() { s.member("n2").Archive = &clusterstatus.Archive{At: "2026-03-01T11:59:00Z"} }, ""},
-		{"a leader without a majority", func() { s.elect("n1", Election{Former: "n1", Pause: 12 * time.Second}) }, "fail n1 had lost contact with the majority, and leads again. Writes paused for 12 s."},
+		}, "info The old cluster key is no longer accepted."},
+		{"a restore", func() { s.status.Cluster = "c2" }, "info A backup was restored."},
+		{"a directory for backups", func() { s.member("n1").Archive = &clusterstatus.Archive{} }, ""},
+		{"a backup", func() { s.member("n1").Archive = &clusterstatus.Archive{At: s.clock(), Bytes: 12 << 20} }, "info n1 saved a backup (12 MiB)."},
+		{"a failed archive", func() { s.member("n1").Archive.Failures++ }, "warn n1 failed to save a backup. Its log has the reason."},
+		{"a backup of another node", func() { s.member("n2").Archive = &clusterstatus.Archive{At: "2026-03-01T11:59:00Z"} }, ""},
+		{"a leader without a majority", func() { s.elect("n1", Election{Former: "n1", Pause: 12 * time.Second}) }, "fail n1 lost contact with the majority, and is the leader again. Writes paused for 12 s."},
 	} {
 		before := len(s.record.Events)
 		c.change()
@@ -265,12 +265,12 @@ func TestRepeatedEventsAreCombined(t *testing.T) {
 		"12:10:14 warn n3 stopped unexpectedly, and was back after 6.0 s.",
 		"12:10:26 warn n3 stopped unexpectedly, and was back after 6.0 s.",
 		"12:10:38 warn n3 stopped unexpectedly, and was back after 6.0 s.",
-		"13:49:56 warn n3 was away 496 times.",
-		"13:50:00 warn n1 took over from n2, which did not answer. Writes paused for 0 ms.",
-		"13:50:02 warn n2 took over from n1, which did not answer. Writes paused for 10 ms.",
-		"13:50:04 warn n1 took over from n2, which did not answer. Writes paused for 20 ms.",
-		"13:50:06 warn n2 took over from n1, which did not answer. Writes paused for 30 ms.",
-		"13:51:18 warn The leader changed 36 times. The last one is n2. Writes paused for at most 0.4 s each time.")
+		"13:49:56 warn n3 was down 496 times.",
+		"13:50:00 warn n1 took over from n2, which stopped responding. Writes paused for 0 ms.",
+		"13:50:02 warn n2 took over from n1, which stopped responding. Writes paused for 10 ms.",
+		"13:50:04 warn n1 took over from n2, which stopped responding. Writes paused for 20 ms.",
+		"13:50:06 warn n2 took over from n1, which stopped responding. Writes paused for 30 ms.",
+		"13:51:18 warn The leader changed 36 times, and is now n2. Writes paused for at most 0.4 s each time.")
 	if page := s.record.page(0, 1); page.Elections != 40 || page.LongestPauseMS != 390 || len(page.Events) != 1 {
 		t.Errorf("%+v", page)
 	}
@@ -290,9 +290,9 @@ func TestArchivesOfADayAreOneEvent(t *testing.T) {
 		s.pass(time.Minute)
 	}
 	s.want(24, formed,
-		"23:11:02 info n2 saved 12 archives, the last one with 12 MiB.",
-		"03:11:02 info n2 saved 4 archives, the last one with 16 MiB.",
-		"04:40:02 warn n2 failed 30 times to save an archive. Its log has the reason.")
+		"23:11:02 info n2 saved 12 backups; the latest is 12 MiB.",
+		"03:11:02 info n2 saved 4 backups; the latest is 16 MiB.",
+		"04:40:02 warn n2 failed 30 times to save a backup. Its log has the reason.")
 }
 
 func TestTheFirstArchivesOfANewClusterAreEvents(t *testing.T) {
@@ -303,9 +303,9 @@ func TestTheFirstArchivesOfANewClusterAreEvents(t *testing.T) {
 	s.member("n3").Archive = &clusterstatus.Archive{At: s.clock(), Bytes: 1 << 20}
 	s.pass(time.Minute)
 	s.want(1,
-		"12:10:00 info The cluster was formed. n1 is its first leader.",
-		"12:10:02 warn n2 failed to save an archive. Its log has the reason.",
-		"12:10:02 info n3 saved an archive of 1.0 MiB.")
+		"12:10:00 info The cluster was formed, with n1 as its first leader.",
+		"12:10:02 warn n2 failed to save a backup. Its log has the reason.",
+		"12:10:02 info n3 saved a backup (1.0 MiB).")
 }
 
 func TestTheTimelineOfAnUpgradedClusterBeginsWithTheUpgrade(t *testing.T) {
@@ -327,8 +327,8 @@ func TestALeaderThatIsKilledBeforeTheFirstRecordIsInTheTimeline(t *testing.T) {
 	s.elect("n2", Election{Former: "n1", Pause: 600 * time.Millisecond})
 	s.pass(6 * time.Second)
 	s.want(1,
-		"12:09:59 warn n1 does not answer. If another voter fails, writes fail.",
-		"12:10:00 warn n2 took over from n1, which did not answer. Writes paused for 0.6 s.")
+		"12:09:59 warn n1 isn't responding. If another voter fails, writes will fail.",
+		"12:10:00 warn n2 took over from n1, which stopped responding. Writes paused for 0.6 s.")
 }
 
 func TestAnArchiveOnDemandNamesWhoAskedForIt(t *testing.T) {
@@ -356,10 +356,10 @@ func TestAnArchiveOnDemandNamesWhoAskedForIt(t *testing.T) {
 	ask(2, session.CodeChangeRefused) // the node was writing one
 	save()
 	s.want(1,
-		"13:11:02 info n2 saved 2 archives, the last one with 2.0 MiB.",
-		"13:12:02 warn n1 failed to save an archive. Its log has the reason.",
-		"13:12:02 info n2 saved an archive of 3.0 MiB. (ops)",
-		"13:14:02 info n2 saved 2 archives, the last one with 5.0 MiB.")
+		"13:11:02 info n2 saved 2 backups; the latest is 2.0 MiB.",
+		"13:12:02 warn n1 failed to save a backup. Its log has the reason.",
+		"13:12:02 info n2 saved a backup (3.0 MiB). (ops)",
+		"13:14:02 info n2 saved 2 backups; the latest is 5.0 MiB.")
 }
 
 func TestARefusedDownloadIsNoEvent(t *testing.T) {
@@ -392,11 +392,11 @@ func TestTheAuditTrailNamesWhoDidIt(t *testing.T) {
 	s.elect("n1", Election{Former: "n2", HandedOver: true, Pause: 9 * time.Millisecond})
 	s.pass(time.Minute)
 	s.want(1,
-		"13:10:00 info n1 handed the leadership over to n2. Writes paused for 9 ms. (ops)",
-		"13:10:00 info An archive was downloaded from n1. (ada@example.com)",
-		"13:10:00 warn An archive could not be restored. (ops)",
-		"13:10:02 info n3 saved an archive of 1.0 MiB. (ops)",
-		"13:11:00 info n2 handed the leadership over to n1. Writes paused for 9 ms.")
+		"13:10:00 info n1 transferred leadership to n2. Writes paused for 9 ms. (ops)",
+		"13:10:00 info A backup was downloaded from n1. (ada@example.com)",
+		"13:10:00 warn A backup could not be restored. (ops)",
+		"13:10:02 info n3 saved a backup (1.0 MiB). (ops)",
+		"13:11:00 info n2 transferred leadership to n1. Writes paused for 9 ms.")
 }
 
 func TestADrainedNodeDidNotStopUnexpectedly(t *testing.T) {

@@ -208,7 +208,7 @@ func (s *Signer) sign(ctx context.Context, claims Claims, limit int) (string, er
 	}
 	var random [16]byte
 	if _, err := io.ReadFull(s.cfg.Rand, random[:]); err != nil {
-		return "", fmt.Errorf("draw the id of a JWT: %w", err)
+		return "", fmt.Errorf("draw the ID of a JWT: %w", err)
 	}
 	claims.Issuer, claims.ID = s.cfg.Issuer, base64.RawURLEncoding.EncodeToString(random[:])
 	text, err := key.Sign(claims)

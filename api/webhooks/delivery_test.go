@@ -341,7 +341,7 @@ func TestASlowReceiverDoesNotDelayOthers(t *testing.T) {
 		sleep(time.Second)
 		equal(t, "fast", fast.ids("ann"), want)
 		sleep(20 * time.Second)
-		if s := c.get(n, w.ID).Status; s.LastProblem != "no answer within 15s" {
+		if s := c.get(n, w.ID).Status; s.LastProblem != "no response within 15s" {
 			t.Errorf("status: %+v", s)
 		}
 	})

@@ -88,7 +88,7 @@ func describe(id string, hook *record) Webhook {
 
 // foreignReason says why a webhook is off that this cluster got from an archive, or from the data of a cluster that had lost
 // its majority.
-const foreignReason = "it was made for another cluster, or before holdfast recover: enable it if this cluster shall deliver to it"
+const foreignReason = "it was created in another cluster, or before holdfast recover: enable it if this cluster should deliver to it"
 
 // List returns all webhooks, the oldest first.
 func (e *Engine) List(ctx context.Context) ([]Webhook, error) {
@@ -125,7 +125,7 @@ func (e *Engine) find(ctx context.Context, id string) (session.Document, error) 
 	return d, err
 }
 
-var errUnknown = session.ErrNotFound.With("no webhook has this id")
+var errUnknown = session.ErrNotFound.With("no webhook has this ID")
 
 const idPrefix = "wh_"
 
@@ -175,7 +175,7 @@ func (e *Engine) view(ctx context.Context, d session.Document) (Webhook, error) 
 // Create adds a webhook. It gets the events from now on.
 func (e *Engine) Create(ctx context.Context, s Settings) (Webhook, error) {
 	if s.URL == nil {
-		return Webhook{}, session.ErrInvalidRequest.With("the member url is missing")
+		return Webhook{}, session.ErrInvalidRequest.With("the field url is missing")
 	}
 	if s.Events == nil {
 		all := EventTypes()

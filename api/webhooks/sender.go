@@ -146,7 +146,7 @@ func (s *sender) send(ctx context.Context, m message, secrets []secret) (o outco
 	if err != nil {
 		o.problem = clipError(err)
 		if ctx.Err() != nil {
-			o.problem = fmt.Sprintf("no answer within %s", o.took.Round(time.Millisecond))
+			o.problem = fmt.Sprintf("no response within %s", o.took.Round(time.Millisecond))
 		}
 		return o
 	}
@@ -155,7 +155,7 @@ func (s *sender) send(ctx context.Context, m message, secrets []secret) (o outco
 	_ = response.Body.Close()
 	o.status = response.StatusCode
 	if o.status < 200 || o.status > 299 {
-		o.problem = fmt.Sprintf("the answer had the status %d", o.status)
+		o.problem = fmt.Sprintf("the receiver responded with status %d", o.status)
 		o.retryAfter = parseRetryAfter(response.Header.Get("Retry-After"), time.Now())
 	}
 	return o

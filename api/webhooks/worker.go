@@ -36,7 +36,7 @@ const (
 )
 
 // errGone means that the receiver wants no further requests.
-var errGone = errors.New("the receiver has answered 410 Gone")
+var errGone = errors.New("the receiver responded with 410 Gone")
 
 // worker delivers the events of one webhook while this node leads. One goroutine owns all fields, and each open request
 // has a goroutine that only sends.
@@ -284,7 +284,7 @@ func (w *worker) finished(ctx context.Context, r *result) error {
 		w.ready = append(w.ready, q)
 		if w.health.failures > 1 && !w.reported { // the first failures may be those of a few events
 			w.reported = true
-			w.log.Warn("a webhook's receiver fails: its events wait", "webhook", w.id, "problem", r.problem)
+			w.log.Warn("a webhook's receiver is failing: its events are waiting", "webhook", w.id, "problem", r.problem)
 		}
 		return nil
 	}
@@ -335,7 +335,7 @@ func (w *worker) releaseWaiting() {
 
 // giveUp moves the first event of a queue to the dead-letter list.
 func (w *worker) giveUp(ctx context.Context, q *queue, r *result, now time.Time) error {
-	w.log.Warn("a webhook's receiver does not accept an event: it was given up", "webhook", w.id, "event", r.id, "problem", r.problem)
+	w.log.Warn("a webhook's receiver kept rejecting an event: it moved to the failed list", "webhook", w.id, "event", r.id, "problem", r.problem)
 	if q.missed == nil {
 		w.totals.givenUp.Add(1)
 		w.failures.add(failedEvent{Event: r.id, FailedAt: stamp(now), Attempts: q.attempts, Problem: r.problem})

@@ -75,7 +75,7 @@ func (k Cookie) validate(insecure bool) error {
 	k = k.withDefaults(insecure)
 	for _, name := range []string{k.Name, k.FormerName} {
 		if insecure && (hasPrefixFold(name, hostPrefix) || hasPrefixFold(name, securePrefix)) {
-			fault("browsers refuse the cookie %s without Secure: choose another name, or leave out InsecureCookies", name)
+			fault("browsers reject the cookie %s without Secure: choose another name, or leave out InsecureCookies", name)
 		}
 	}
 	if err := (&http.Cookie{Name: k.Name, Domain: k.Domain, Path: k.Path}).Valid(); err != nil {
@@ -88,10 +88,10 @@ func (k Cookie) validate(insecure bool) error {
 		fault("the path of a cookie must begin with /, and %q does not", k.Path)
 	}
 	if hasPrefixFold(k.Name, hostPrefix) && (k.Domain != "" || k.Path != "/") {
-		fault("browsers refuse the cookie %s with a domain, or another path than /: choose a name without %s, such as __Secure-holdfast", k.Name, hostPrefix)
+		fault("browsers reject the cookie %s with a domain, or another path than /: choose a name without %s, such as __Secure-holdfast", k.Name, hostPrefix)
 	}
 	if insecure && k.SameSite == http.SameSiteNoneMode {
-		fault("browsers refuse a cookie with SameSite=None and without Secure: leave out InsecureCookies")
+		fault("browsers reject a cookie with SameSite=None and without Secure: leave out InsecureCookies")
 	}
 	if k.Partitioned && k.SameSite != http.SameSiteNoneMode {
 		fault("browsers send a partitioned cookie to frames on other sites only with SameSite: http.SameSiteNoneMode")

@@ -106,15 +106,15 @@ func (s *Sessions) warnOnce(ctx context.Context, message string, args ...any) {
 func failed(w http.ResponseWriter, r *http.Request, err error) {
 	var refusal *holdfast.Error
 	if errors.As(err, &refusal) && refused(refusal) {
-		slog.WarnContext(r.Context(), "the session store has refused a call", "error", err)
+		slog.WarnContext(r.Context(), "the session store rejected a call", "error", err)
 		problem(w, refusal.Status, map[string]any{
 			"code": refusal.Code, "title": http.StatusText(refusal.Status), "detail": refusal.Detail,
 		})
 		return
 	}
-	slog.ErrorContext(r.Context(), "the session store cannot answer", "error", err)
+	slog.ErrorContext(r.Context(), "the session store is unavailable", "error", err)
 	w.Header().Set("Retry-After", "1")
-	http.Error(w, "The session store cannot answer. Try again.", http.StatusServiceUnavailable)
+	http.Error(w, "The session store is unavailable. Try again.", http.StatusServiceUnavailable)
 }
 
 // refused reports whether a node has refused a call because of its content. Status 401 is not such a refusal: it means

@@ -25,7 +25,7 @@ var errMeta = errors.New("malformed gossip metadata")
 // encodeMeta returns an error if the metadata are too large for memberlist.
 func encodeMeta(id, clusterAddr string) ([]byte, error) {
 	if id == "" || len(id) > maxText || len(clusterAddr) > maxText {
-		return nil, fmt.Errorf("gossip metadata: node id of %d and cluster address of %d bytes, want 1 to %d and at most %d",
+		return nil, fmt.Errorf("gossip metadata: node ID of %d and cluster address of %d bytes, want 1 to %d and at most %d",
 			len(id), len(clusterAddr), maxText, maxText)
 	}
 	b := make([]byte, metaFixed, metaFixed+2+len(id)+len(clusterAddr))
@@ -33,7 +33,7 @@ func encodeMeta(id, clusterAddr string) ([]byte, error) {
 	b = append(append(b, byte(len(id))), id...)
 	b = append(append(b, byte(len(clusterAddr))), clusterAddr...)
 	if len(b) > memberlist.MetaMaxSize {
-		return nil, fmt.Errorf("gossip metadata have %d bytes, at most %d fit: shorten the node id or the cluster address",
+		return nil, fmt.Errorf("gossip metadata have %d bytes, at most %d fit: shorten the node ID or the cluster address",
 			len(b), memberlist.MetaMaxSize)
 	}
 	return b, nil

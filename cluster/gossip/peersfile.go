@@ -89,7 +89,7 @@ func decodePeers(raw []byte) (peersDocument, error) {
 	}
 	for _, p := range d.Peers {
 		if p.ID == "" {
-			return peersDocument{}, errors.New("peer without an id")
+			return peersDocument{}, errors.New("peer without an ID")
 		}
 	}
 	return d, nil

@@ -117,7 +117,7 @@ func TestTwoProcessesWithOneIDAreNoticed(t *testing.T) {
 	until(t, "they meet", func() bool { return sees(a, "n1", "n2") })
 	twin := open(t, config("n2", a.Addr()))
 	until(t, "the conflict is logged", func() bool {
-		return log.Count("a node id is announced from two addresses", "known="+b.Addr(), "refused="+twin.Addr()) == 1
+		return log.Count("a node ID is announced from two addresses", "known="+b.Addr(), "refused="+twin.Addr()) == 1
 	})
 	if got := a.Duplicates()["n2"]; got != [2]string{b.Addr(), twin.Addr()} {
 		t.Errorf("the nodes with the id n2 are said to be at %v", got)

@@ -104,7 +104,7 @@ func (r *roster) NotifyConflict(existing, other *memberlist.Node) {
 	r.twice[existing.Name] = c
 	r.mu.Unlock()
 	if r.conflicts.Allow(existing.Name, c.at) {
-		r.log.Warn("a node id is announced from two addresses", "node", existing.Name, "known", c.known, "refused", c.refused,
+		r.log.Warn("a node ID is announced from two addresses", "node", existing.Name, "known", c.known, "refused", c.refused,
 			"do", "if both nodes are running, set another --node-id on one of them")
 	}
 }

@@ -23,7 +23,7 @@ var (
 // or underscores.
 func CheckNodeID(id string) error {
 	if !nodeID.MatchString(id) {
-		return fmt.Errorf("node id %q: must be 1 to 64 letters, digits, dots, dashes or underscores", id)
+		return fmt.Errorf("node ID %q: must be 1 to 64 letters, digits, dots, dashes or underscores", id)
 	}
 	return nil
 }

@@ -48,7 +48,7 @@ func (a *Authority) ClientTLS(id, protocol string) *tls.Config {
 			return err
 		}
 		if found != id {
-			return fmt.Errorf("node %s answered where node %s was expected", found, id)
+			return fmt.Errorf("node %s responded where node %s was expected", found, id)
 		}
 		return nil
 	}

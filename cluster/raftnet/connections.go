@@ -139,7 +139,7 @@ func (s *Connections) Dial(address raft.ServerAddress, timeout time.Duration) (n
 		}
 	}
 	_ = conn.Close()
-	return nil, fmt.Errorf("send the cluster id to %s: %w", address, err)
+	return nil, fmt.Errorf("send the cluster ID to %s: %w", address, err)
 }
 
 // track records an open connection, and returns conn. Close closes all recorded

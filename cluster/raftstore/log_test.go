@@ -99,7 +99,7 @@ func TestALogIsDroppedAsFarAsAnArchiveHasReplacedIt(t *testing.T) {
 	}{
 		{"an empty log", 0, 0, 7, 3, 0, 0},
 		{"the table is of this log", 3, 9, 7, 2, 3, 9},
-		{"the archive is further on", 3, 9, 12, 2, 0, 0},
+		{"the backup is further on", 3, 9, 12, 2, 0, 0},
 		{"it ends where the log does", 3, 9, 9, 3, 0, 0},
 		{"it ends within a tail of another term", 3, 9, 7, 3, 8, 9},
 		{"the log begins behind it", 8, 9, 7, 2, 8, 9},

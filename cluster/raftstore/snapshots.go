@@ -184,7 +184,7 @@ func (f stoppable) Close() error { return f.file.Close() }
 func (s *SnapshotStore) export() (*raft.SnapshotMeta, io.ReadCloser, error) {
 	file, err := durable.TempFile(s.spool)
 	if err != nil {
-		return nil, nil, fmt.Errorf("spool an archive: %w", err)
+		return nil, nil, fmt.Errorf("spool a snapshot: %w", err)
 	}
 	meta, err := s.exportTo(file)
 	if err != nil {
@@ -225,7 +225,7 @@ func (s *SnapshotStore) Installed(index uint64) {
 	s.mu.Unlock()
 	last, err := s.Logs.LastIndex()
 	if again && err == nil && last > index {
-		s.Fail(fmt.Errorf("%w: the archive of index %d was sent twice and the log ends at %d", ErrDiverged, index, last))
+		s.Fail(fmt.Errorf("%w: the snapshot of index %d was sent twice and the log ends at %d", ErrDiverged, index, last))
 	}
 }
 
@@ -244,7 +244,7 @@ func (k *sink) Write(p []byte) (int, error) {
 	if k.file == nil {
 		file, err := durable.TempFile(k.store.spool)
 		if err != nil {
-			return 0, fmt.Errorf("spool an archive: %w", err)
+			return 0, fmt.Errorf("spool a snapshot: %w", err)
 		}
 		k.file = file
 	}
@@ -262,7 +262,7 @@ func (k *sink) Close() error {
 	// An old snapshot that arrives late must not replace a newer state.
 	if applied := k.store.Applied(); k.meta.Index < applied {
 		return errors.Join(
-			fmt.Errorf("archive of index %d is older than this node's state at %d", k.meta.Index, applied),
+			fmt.Errorf("snapshot of index %d is older than this node's state at %d", k.meta.Index, applied),
 			k.file.Close())
 	}
 	size, err := k.file.Seek(0, io.SeekEnd)
@@ -270,7 +270,7 @@ func (k *sink) Close() error {
 		_, err = k.file.Seek(0, io.SeekStart)
 	}
 	if err != nil {
-		return errors.Join(fmt.Errorf("rewind the archive: %w", err), k.file.Close())
+		return errors.Join(fmt.Errorf("rewind the snapshot: %w", err), k.file.Close())
 	}
 	k.meta.Size = size
 	k.store.mu.Lock()

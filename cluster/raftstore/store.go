@@ -143,7 +143,7 @@ func (s *Store) journalStart() (at journalStart, err error) {
 		at, err = decodeJournalStart(value)
 	}
 	if err != nil {
-		return at, fmt.Errorf("%w: the id of the journal: %w", ErrCorrupt, err)
+		return at, fmt.Errorf("%w: the ID of the journal: %w", ErrCorrupt, err)
 	}
 	return at, nil
 }

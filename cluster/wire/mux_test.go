@@ -62,7 +62,7 @@ func TestDialDemandsTheIDInTheCertificate(t *testing.T) {
 	m, l, d, key := target(t, silent)
 	a := newMux(t, "a", d, newAuthority(t, "a", key), silent)
 	d.addrs.Store("c", m.Addr().String())
-	if _, err := a.Dial(within(t), "c", "test/1"); err == nil || !strings.Contains(err.Error(), "node b answered where node c") {
+	if _, err := a.Dial(within(t), "c", "test/1"); err == nil || !strings.Contains(err.Error(), "node b responded where node c") {
 		t.Fatalf("took b for c: %v", err)
 	}
 	stranger := newMux(t, "stranger", d, newAuthority(t, "stranger", pki.NewKey()), silent)

@@ -33,7 +33,7 @@ func (m *Mux) logFallback(id, first, used string, err error) {
 	if err == nil {
 		err = context.DeadlineExceeded // it has not answered within fallbackAfter
 	}
-	m.c.Logger.Warn("a node does not answer at its advertised address, so its gossip address is used",
+	m.c.Logger.Warn("a node does not respond at its advertised address, so its gossip address is used",
 		"node", id, "advertised", first, "used", used, "reason", Reason(err), "do", "if this outlasts the name server's cache, repair the name server, or correct --advertise-addr on that node")
 }
 

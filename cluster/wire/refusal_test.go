@@ -39,7 +39,7 @@ func TestAWrongClusterKeyIsNamedOnBothSidesAndOnlyNowAndThen(t *testing.T) {
 			t.Errorf("the node with the wrong key warned %d times about %s", n, id)
 		}
 	}
-	until(t, "all were refused", func() bool { return there.Count("refused") == tries })
+	until(t, "all were rejected", func() bool { return there.Count("refused") == tries })
 	if n := there.Count("level=WARN", "from=127.0.0.1:", "another cluster key"); n != 1 {
 		t.Errorf("the node with the right key warned %d times", n)
 	}

@@ -70,7 +70,7 @@ func (sc *serverConn) request(tasks *sync.WaitGroup, f frame) {
 	// exceeds twice the limit, the connection is closed.
 	switch n := sc.busy.Add(1); {
 	case n > 2*maxHandlers:
-		sc.fail(errors.New("peer does not read its answers"))
+		sc.fail(errors.New("peer does not read its responses"))
 		return
 	case n > maxHandlers:
 		sc.out.put(frame{kind: kindFailure, method: codeBusy, id: f.id, body: []byte(ErrBusy.Error())})

@@ -35,7 +35,7 @@ const defaultDataBytes = 350
 
 func (b *benchFlags) flags(f *settings.Flags) {
 	b.Remote.Flags(f)
-	f.Describe("key", "service key; better set in "+settings.Variable("key"))
+	f.Describe("key", "service key; prefer setting "+settings.Variable("key"))
 	f.WordsVar(&b.profiles, "profile", []string{"create", "get", "patch", "mixed"}, "profiles to measure, in this order: create, get, patch, mixed (95 % get, 5 % patch)")
 	f.IntVar(&b.clients, "clients", load.DefaultClients, "number of concurrent clients, each with one connection, spread evenly over the nodes")
 	f.DurationVar(&b.duration, "duration", 10*time.Second, "how long each profile is measured")
@@ -83,9 +83,9 @@ func (b *benchFlags) options(profile load.Profile) load.Options {
 func (p *program) benchVerb() *cobra.Command {
 	b := &benchFlags{}
 	return p.command(verb{
-		use: "bench", short: "measure running nodes (service key)",
-		long: "Sends requests with real sessions to running nodes, and prints the operations per second and their latencies.\n" +
-			"It creates sessions that stay until they expire: do not use it on a production cluster.",
+		use: "bench", short: "measure the speed of running nodes (service key)",
+		long: "Sends requests with real sessions to running nodes, and prints the throughput and latencies.\n" +
+			"The sessions stay until they expire, so don't run it against a production cluster.",
 		flags: b.flags, check: b.check, interruptible: true,
 		run: func(ctx context.Context, _ []string) error { return p.bench(ctx, b) },
 	})

@@ -26,10 +26,10 @@ var pluginWords = [...]string{"OK", "WARNING", "CRITICAL", "UNKNOWN"}
 func (p *program) checkVerb() *cobra.Command {
 	c, named := &checks.Plugin{}, false
 	cmd := p.command(verb{
-		use: "check", short: "check nodes or the cluster for a monitoring system: one line and an exit code",
-		long: "A monitoring plugin (Nagios, Icinga): it prints one line with performance data, and exits with 0 OK, 1 WARNING, 2 CRITICAL\n" +
-			"or 3 UNKNOWN (wrong usage, or a key that is refused). Without a key it reads /livez, /readyz and /metrics of each --addr.\n" +
-			"With an operator key it also asks one of them for the state of the whole cluster.",
+		use: "check", short: "check nodes or the cluster for a monitoring system such as Nagios",
+		long: "Works as a Nagios or Icinga plugin: prints one line with performance data, and exits with 0 (OK), 1 (WARNING), 2 (CRITICAL),\n" +
+			"or 3 (UNKNOWN: a usage error or a rejected key). Without a key, it reads /livez, /readyz, and /metrics of each --addr.\n" +
+			"With an operator key, it also checks the whole cluster.",
 		flags: c.Flags, check: c.Check, run: func(ctx context.Context, _ []string) error { return p.check(ctx, c, named) },
 		misused: func(faults []error) error {
 			return p.pluginLine(pluginUnknown, output.OneLine(faults).Error()+`; run "holdfast check --help" for the flags`, nil)

@@ -91,27 +91,27 @@ func TestCheckIsAMonitoringPlugin(t *testing.T) {
 	}{
 		{"three nodes that are well", "", nil, []http.Handler{follower, leader, follower}, 0, []string{"HOLDFAST OK: 3 nodes healthy", "leads", "survives the loss of 1 more node", "nodes=3;;;0 down=0;~:0;~:1;0 tolerance=1;1:;0:;0 lag=7;~:999;~:99999;0 fresh=0.125s;~:2;~:5;0", "disk_free=60%;20:;10:;0"}},
 		{"one follower alone", "", nil, []http.Handler{follower}, 0, []string{"OK: 1 node healthy"}},
-		{"one of three is gone", "", nil, []http.Handler{leader, follower, nil}, 1, []string{"WARNING", "does not answer", "down=1;"}},
+		{"one of three is gone", "", nil, []http.Handler{leader, follower, nil}, 1, []string{"WARNING", "does not respond", "down=1;"}},
 		{"one may be gone", "", []string{"--warn-down", "2"}, []http.Handler{leader, follower, nil}, 0, []string{"OK: 2 of 3 nodes healthy", "down=1;~:1;~:1;0"}},
 		{"two of three are gone", "", nil, []http.Handler{follower, nil, nil}, 2, []string{"CRITICAL"}},
-		{"the only one is gone", "", nil, []http.Handler{nil}, 2, []string{"CRITICAL", "does not answer"}},
+		{"the only one is gone", "", nil, []http.Handler{nil}, 2, []string{"CRITICAL", "does not respond"}},
 		{"the only one is not ready", "", nil, []http.Handler{testkit.Pages{NotReady: true}}, 2, []string{"is not ready (fresh: last proof / is 7s old)"}},
 		{"the leader says that none may be lost", "", nil, []http.Handler{testkit.Pages{Leads: true, Metrics: "holdfast_cluster_failure_tolerance 0\n"}}, 1, []string{"WARNING: survives the loss of 0 more nodes"}},
 		{"a disk is filling", "", nil, []http.Handler{testkit.Pages{Leads: true, Metrics: "holdfast_disk_free_bytes 15\nholdfast_disk_size_bytes 100\n"}}, 1, []string{"15 % of the disk"}},
 		{"a disk is nearly full", "", nil, []http.Handler{testkit.Pages{Leads: true, Metrics: "holdfast_disk_free_bytes 5\nholdfast_disk_size_bytes 100\n"}}, 2, []string{"5 % of the disk", "disk_free=5%"}},
 		{"a certificate ends", "", nil, []http.Handler{testkit.Pages{Leads: true, Metrics: soon}}, 2, []string{"CRITICAL", "cluster certificate", "24h"}},
 		{"metrics that break off are none", "", nil, []http.Handler{testkit.Pages{Leads: true, Metrics: wellMetrics + "holdfast_disk_free_bytes{"}}, 0, []string{"OK: 1 node healthy; "}},
-		{"a node that was not fresh for long", "", []string{"--warn-fresh", "10ms", "--crit-fresh", "1m"}, []http.Handler{leader}, 1, []string{"last proved that it is up to date 125ms ago"}},
-		{"the whole cluster", key, nil, []http.Handler{testkit.Pages{Status: statusWith(wellMember)}}, 0, []string{"OK: 3 nodes healthy; n1 leads; survives the loss of 1 more node", "nodes=3"}},
-		{"a member is down", key, nil, []http.Handler{testkit.Pages{Status: statusWith(`{"id":"n3","voter":true,"state":"down","last_contact_ms":-1,"detail":"does not answer"}`)}}, 1, []string{"WARNING: n3 does not answer", "down=1"}},
+		{"a node that was not fresh for long", "", []string{"--warn-fresh", "10ms", "--crit-fresh", "1m"}, []http.Handler{leader}, 1, []string{"last confirmed that it is up to date 125ms ago"}},
+		{"the whole cluster", key, nil, []http.Handler{testkit.Pages{Status: statusWith(wellMember)}}, 0, []string{"OK: 3 nodes healthy; n1 is the leader; survives the loss of 1 more node", "nodes=3"}},
+		{"a member is down", key, nil, []http.Handler{testkit.Pages{Status: statusWith(`{"id":"n3","voter":true,"state":"down","last_contact_ms":-1,"detail":"does not respond"}`)}}, 1, []string{"WARNING: n3 does not respond", "down=1"}},
 		{"a member lags", key, nil, []http.Handler{testkit.Pages{Status: statusWith(`{"id":"n3","voter":true,"state":"follower","lag":200000,"healthy":true}`)}}, 2, []string{"CRITICAL: n3 is 200000 entries behind"}},
 		{"no leader", key, nil, []http.Handler{testkit.Pages{Status: strings.Replace(statusWith(wellMember), `"leader":"n1"`, `"leader":""`, 1)}}, 2, []string{"there is no leader"}},
 		{"a name that would break the line", key, nil, []http.Handler{testkit.Pages{Status: statusWith(`{"id":"a|b\nc","state":"down","detail":"x"}`)}}, 1, []string{"a/b c x"}},
 		{"a key that is refused", "hfo_wrong", nil, []http.Handler{testkit.Pages{Status: statusWith(wellMember)}}, 3, []string{"UNKNOWN", "401 key_invalid"}},
 		{"a key that is refused, and a node that is gone", "hfo_wrong", nil, []http.Handler{follower, nil}, 1, []string{"WARNING", "401 key_invalid"}},
 		{"the majority is lost", key, nil, []http.Handler{withStatus(lost(""))}, 2, []string{"HOLDFAST CRITICAL: 2 of 3 voters are down: n2, n3. Writes fail |"}},
-		{"not all nodes are named", "", nil, []http.Handler{alone, nil}, 2, []string{"does not answer"}},
-		{"nodes are gone, but a leader is known", "", nil, []http.Handler{testkit.Pages{Metrics: "holdfast_cluster_voters 3\nholdfast_cluster_leader_known 1\n"}, nil, nil}, 2, []string{"does not answer"}},
+		{"not all nodes are named", "", nil, []http.Handler{alone, nil}, 2, []string{"does not respond"}},
+		{"nodes are gone, but a leader is known", "", nil, []http.Handler{testkit.Pages{Metrics: "holdfast_cluster_voters 3\nholdfast_cluster_leader_known 1\n"}, nil, nil}, 2, []string{"does not respond"}},
 		{"the port of a node that is down is open", key, nil, []http.Handler{withStatus(lost(open.Addr().String()))}, 2, []string{"there is no leader"}},
 		{"another node knows a leader", key, nil, []http.Handler{withStatus(lost("")), testkit.Pages{Status: statusWith(wellMember)}}, 1, []string{"WARNING: http://127.0.0.1"}},
 		{"wrong usage", "", []string{"--warn-lag", "x", "--crit-disk", "50", "--no"}, []http.Handler{leader}, 3, []string{"UNKNOWN", "unknown flag --no", `--warn-lag: "x" is not a whole number`, "crit-disk 50: must not be less severe than warn-disk 20"}},
@@ -183,7 +183,7 @@ func TestCheckEndsInTimeWhenANodeHangs(t *testing.T) {
 	})
 	t.Cleanup(func() { close(released) })
 	code, line := plugin(t, "hfo_secret", []string{"--timeout", "2s"}, hanging, testkit.Pages{Status: statusWith(wellMember)})
-	if code != pluginWarning || !strings.Contains(line, "does not answer") || !strings.Contains(line, "tolerance=1") {
+	if code != pluginWarning || !strings.Contains(line, "does not respond") || !strings.Contains(line, "tolerance=1") {
 		t.Error(code, line)
 	}
 }

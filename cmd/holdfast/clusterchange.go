@@ -24,8 +24,8 @@ func memberVerbs() []memberVerb {
 	return []memberVerb{
 		{api.ActionPromote, "make a member a voter (operator key)", "makes %s a voter", "%s is a voter", false},
 		{api.ActionDemote, "make a voter a non-voter, which still serves reads (operator key)", "makes %s a non-voter", "%s is a non-voter", false},
-		{api.ActionDrain, "drain a member and end its process, as SIGTERM does; it stays a member (operator key)", "drains %s and ends its process", "%s is draining", true},
-		{api.ActionRemove, "remove a member from the cluster permanently and end its process (operator key)", "removes %s from the cluster", "%s was removed", true},
+		{api.ActionDrain, "drain a member and stop its process, as SIGTERM does; it stays a member (operator key)", "drains %s and stops its process", "%s is draining", true},
+		{api.ActionRemove, "remove a member from the cluster permanently and stop its process (operator key)", "removes %s from the cluster", "%s was removed", true},
 	}
 }
 
@@ -37,9 +37,9 @@ func (p *program) memberVerb(v memberVerb) *cobra.Command {
 		flags: func(f *settings.Flags) {
 			r.Flags(f)
 			f.BoolVar(&force, "force", false, "make the change even if the cluster loses its quorum")
-			f.BoolVar(&dryRun, "dry-run", false, "print what would be done, and change nothing")
+			f.BoolVar(&dryRun, "dry-run", false, "print what would happen, and change nothing")
 			if v.endsNode {
-				f.BoolVarP(&yes, "yes", "y", false, "do not ask for confirmation; without a terminal, nothing is asked")
+				f.BoolVarP(&yes, "yes", "y", false, "don't ask for confirmation; the command never asks without a terminal")
 			}
 		},
 		check: r.Check,
@@ -62,8 +62,8 @@ func (p *program) transferVerb() *cobra.Command {
 		use: string(api.ActionTransfer), short: "transfer leadership to the most up-to-date healthy voter, or to a named one (operator key)",
 		flags: func(f *settings.Flags) {
 			r.Flags(f)
-			f.StringVar(&to, "to", "", "id of the node that becomes the leader")
-			f.BoolVar(&dryRun, "dry-run", false, "print what would be done, and change nothing")
+			f.StringVar(&to, "to", "", "ID of the node that should become the leader")
+			f.BoolVar(&dryRun, "dry-run", false, "print what would happen, and change nothing")
 		},
 		check: r.Check,
 		run: func(ctx context.Context, _ []string) error {
@@ -77,13 +77,13 @@ func (p *program) transferVerb() *cobra.Command {
 func (p *program) moveVerb() *cobra.Command {
 	o := &clusterops.MoveOptions{}
 	return p.command(verb{
-		use: "move-to ZONE", short: "give the votes and the leadership to the nodes of one zone (operator key)", args: 1,
-		long: "Gives a vote to each node of the zone, transfers the leadership there, and takes the votes of all other nodes, which go on\n" +
-			"serving reads. Users stay logged in, and no request fails. If it is interrupted, the cluster works, and the same command\n" +
-			"continues. docs/regions.md describes clusters in two regions.",
+		use: "move-to ZONE", short: "move all voters and the leader to one zone (operator key)", args: 1,
+		long: "Promotes the nodes in the zone, makes one of them the leader, and demotes all other nodes, which keep\n" +
+			"serving reads. Users stay logged in, and no request fails. If the command is interrupted, the cluster keeps working; run it\n" +
+			"again to continue. See docs/regions.md for clusters in two regions.",
 		flags: func(f *settings.Flags) {
 			o.Flags(f)
-			f.BoolVarP(&o.Yes, "yes", "y", false, "do not ask for confirmation")
+			f.BoolVarP(&o.Yes, "yes", "y", false, "don't ask for confirmation")
 			f.BoolVar(&o.DryRun, "dry-run", false, "print the steps, and change nothing")
 		},
 		check: o.Check, interruptible: true,

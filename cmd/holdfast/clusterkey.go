@@ -15,9 +15,9 @@ func (p *program) clusterKeyGroup() *cobra.Command {
 	cmd := p.group("cluster-key", "create and rotate the cluster key, the secret that all nodes of a cluster share")
 	out := ""
 	cmd.AddCommand(p.rotateVerb(), p.command(verb{
-		use: "create", short: "generate a cluster key and write it to a new file; copy this file to every node",
+		use: "create", short: "generate a cluster key and write it to a new file, which you copy to every node",
 		flags: func(f *settings.Flags) {
-			f.PathVar(&out, "out", "", "the file to create, with mode 0600; an existing file is not replaced; - for standard output")
+			f.PathVar(&out, "out", "", "file to create, with mode 0600; never overwrites a file; - for standard output")
 		},
 		check: func() error { return settings.Required("out", out) },
 		run: func(context.Context, []string) error {
@@ -28,7 +28,7 @@ func (p *program) clusterKeyGroup() *cobra.Command {
 			if err := datadir.CreateClusterKey(out); err != nil {
 				return err
 			}
-			_, err := fmt.Fprintf(p.stdout, "wrote a new cluster key to %s; keep it secret: anybody who has it can join the cluster as a node\n", out)
+			_, err := fmt.Fprintf(p.stdout, "wrote a new cluster key to %s; keep it secret: anyone who has it can join the cluster as a node\n", out)
 			return err
 		},
 	}))

@@ -16,8 +16,8 @@ func (p *program) rotateVerb() *cobra.Command {
 	r, wait, resume := &remote.Remote{}, time.Duration(0), false
 	return p.command(verb{
 		use: "rotate", short: "replace the cluster key of the running cluster (operator key)",
-		long: "Makes every node accept a new key, then use it, then remove the old one. Each node updates its key file before each\n" +
-			"step. To continue an interrupted rotation, run this again. No key is printed.",
+		long: "Makes every node accept a new key, then use it, and then drop the old one. Each node updates its key file before each\n" +
+			"step. If the rotation is interrupted, run the command again. It never prints a key.",
 		flags: func(f *settings.Flags) {
 			r.Flags(f)
 			f.DurationVar(&wait, "wait", clusterops.RotateWait, "how long to wait for nodes that have not completed a step; 0 tries each step once")

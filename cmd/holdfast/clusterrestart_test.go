@@ -104,7 +104,7 @@ func TestClusterRestartGoesOnOnlyWhenTheNodeIsWell(t *testing.T) {
 		change              func(*clusterstatus.Status)
 	}{
 		{"not restarted", "true {node}", "stopped at n2: not healthy within 1s: it has not been restarted; ", nil},
-		{"does not answer", "", "it does not answer", change("n2", func(m *clusterstatus.Member) { m.State, m.Healthy, m.Started = clusterstatus.StateDown, false, "" })},
+		{"does not respond", "", "it does not respond", change("n2", func(m *clusterstatus.Member) { m.State, m.Healthy, m.Started = clusterstatus.StateDown, false, "" })},
 		{"lags", "", "not healthy within 1s: 7 entries behind; ", change("n2", func(m *clusterstatus.Member) { m.Healthy, m.Detail = false, "7 entries behind" })},
 		{"no vote", "", "it is not a voter yet", change("n2", func(m *clusterstatus.Member) { m.Voter = false })},
 		{"no leader", "", "there is no leader", func(s *clusterstatus.Status) { change("n2", func(*clusterstatus.Member) { s.Leader = "" })(s) }},
@@ -130,7 +130,7 @@ func TestClusterRestartBeginsOnlyWhereNothingIsLost(t *testing.T) {
 		name, want string
 		change     func(*clusterstatus.Status)
 	}{
-		{"another node is down", "n3 is not healthy: does not answer", func(s *clusterstatus.Status) { s.Members[2] = testkit.MemberIn("n3", clusterstatus.StateDown) }},
+		{"another node is down", "n3 is not healthy: does not respond", func(s *clusterstatus.Status) { s.Members[2] = testkit.MemberIn("n3", clusterstatus.StateDown) }},
 		{"no node may be lost", "writes would fail until it is back", func(s *clusterstatus.Status) { s.FailureTolerance = 0 }},
 		{"there is no leader", "run holdfast doctor", func(s *clusterstatus.Status) { s.Leader = "" }},
 	} {

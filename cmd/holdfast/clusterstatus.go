@@ -25,11 +25,11 @@ func (p *program) clusterStatusVerb() *cobra.Command {
 	r := &remote.Remote{}
 	var wide, fail bool
 	return p.command(verb{
-		use: "status", short: "show the leader, the health of each node, and how many more nodes may fail (operator key)",
+		use: "status", short: "show the leader, each node's health, and how many more nodes can fail (operator key)",
 		flags: func(f *settings.Flags) {
 			r.Flags(f)
-			f.BoolVar(&wide, "wide", false, "show all columns; without this flag the table fits into 80 characters")
-			f.BoolVar(&fail, "fail", false, "end with exit code 1 if there is no leader")
+			f.BoolVar(&wide, "wide", false, "show all columns; by default, the table fits in 80 characters")
+			f.BoolVar(&fail, "fail", false, "exit with code 1 if there is no leader")
 		},
 		check: r.Check,
 		run: func(ctx context.Context, _ []string) error {

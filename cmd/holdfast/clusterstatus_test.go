@@ -11,13 +11,13 @@ import (
 const statusAnswer = `{"cluster":"00000000000000aa","leader":"n1","term":7,"healthy":true,"failure_tolerance":1,"members":[
 
 {"id":"n1","http_addr":"h1","cluster_addr":"c1","version":"v1","role":"voter","voter":true,"state":"leader","last_contact_ms":12,"applied_index":99,"state_hash":"99:ab","keys_digest":"k","healthy":true},
-{"id":"n2\u001b[2J","http_addr":"h2","cluster_addr":"c2","version":"v1","role":"voter","voter":true,"state":"down","last_contact_ms":-1,"healthy":false,"detail":"does not answer"}]}`
+{"id":"n2\u001b[2J","http_addr":"h2","cluster_addr":"c2","version":"v1","role":"voter","voter":true,"state":"down","last_contact_ms":-1,"healthy":false,"detail":"does not respond"}]}`
 
 // largeStatus has the longest values that nodes report, and a node name as in Kubernetes.
 const largeStatus = `{"cluster":"5b267ca64fa5e50a","leader":"holdfast-0","term":70000,"healthy":false,"failure_tolerance":1,"feature_level":3,"members":[
 
 {"id":"holdfast-0","http_addr":"holdfast-0.holdfast.default.svc.cluster.local:8080","cluster_addr":"holdfast-0.holdfast.default.svc.cluster.local:7000","version":"v1.22.333","role":"voter","zone":"eu-central-1a","voter":true,"state":"leader","last_contact_ms":12,"applied_index":99000000,"lag":0,"disk_free_bytes":1099511627776,"disk_size_bytes":1099511627776,"state_hash":"99000000:0123456789abcdef","cluster_keys":["aa"],"keys_digest":"k","healthy":true,"healthy_since":"2026-07-01T10:00:00.000Z"},
-{"id":"holdfast-1","cluster_addr":"holdfast-1.holdfast.default.svc.cluster.local:7000","voter":true,"state":"down","last_contact_ms":-1,"healthy":false,"detail":"does not answer"},
+{"id":"holdfast-1","cluster_addr":"holdfast-1.holdfast.default.svc.cluster.local:7000","voter":true,"state":"down","last_contact_ms":-1,"healthy":false,"detail":"does not respond"},
 {"id":"holdfast-2","http_addr":"h","cluster_addr":"c","version":"v1.22.334","role":"voter","voter":false,"demoted":true,"state":"candidate","last_contact_ms":28356,"applied_index":98000000,"lag":1000000,"lag_ms":3600000,"disk_free_bytes":1,"disk_size_bytes":2,"state_hash":"1:1","cluster_keys":["bb"],"keys_digest":"l","healthy":false,"detail":"last proof of freshness is 28.356s old"}]}`
 
 func TestClusterStatusFitsIntoEightyColumns(t *testing.T) {

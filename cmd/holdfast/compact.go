@@ -16,9 +16,9 @@ func (p *program) compactVerb() *cobra.Command {
 	dir, trimLog := "", false
 	return p.command(verb{
 		use: "compact", short: "shrink the files of a stopped node",
-		long: "bbolt's files never shrink: deleted data leave free pages, which later writes use again. This verb copies table.db and\n" +
-			"raft.db without the free pages, verifies the copies, and then replaces the old files with them. It needs free disk\n" +
-			"space for the new file beside the old one. If it fails, the old files are unchanged.",
+		long: "The data files never shrink by themselves: deleted data leaves free pages, which later writes reuse. This command copies table.db and\n" +
+			"raft.db without the free pages, verifies the copies, and then replaces the old files. It needs enough free disk\n" +
+			"space for a second copy. If it fails, the old files are unchanged.",
 		flags: func(f *settings.Flags) {
 			f.PathVar(&dir, "data-dir", "", "data directory of the node, which must be stopped")
 			f.BoolVar(&trimLog, "trim-log", false, "also delete the Raft log's old entries, which may hold erased data; a node that lags behind this one then gets a full copy")

@@ -19,8 +19,8 @@ func (p *program) completionVerb() *cobra.Command {
 	}
 	shells := []string{"bash", "zsh", "fish"}
 	cmd = p.command(verb{
-		use: "completion SHELL", short: "print a script that completes verbs and flags in bash, zsh or fish", args: 1,
-		long: "Prints a script for a shell: bash, zsh or fish. To use it in all new shells:\n\n" +
+		use: "completion SHELL", short: "print a script that completes commands and flags in bash, zsh, or fish", args: 1,
+		long: "Prints a completion script for bash, zsh, or fish. To use it in all new shells:\n\n" +
 			"  holdfast completion bash > ~/.local/share/bash-completion/completions/holdfast\n" +
 			"  holdfast completion zsh > \"${fpath[1]}/_holdfast\"\n" +
 			"  holdfast completion fish > ~/.config/fish/completions/holdfast.fish",

@@ -18,9 +18,9 @@ import (
 func (p *program) consoleVerb() *cobra.Command {
 	r := &remote.Remote{}
 	return p.command(verb{
-		use: "console", short: "print a link that opens the web console once, without typing a key (operator or support key)",
-		long: "Prints a link that opens the web console with the rights of your key. It works once, and for 15 minutes.\n" +
-			"--addr is the HTTP address of a node, or that of a web console (--console-addr).",
+		use: "console", short: "print a one-time login link for the web console (operator or support key)",
+		long: "Prints a link that opens the web console with your key's permissions. It works once, within 15 minutes.\n" +
+			"--addr is a node's HTTP address or its console address (--console-addr).",
 		flags: r.Flags, check: r.Check,
 		run: func(ctx context.Context, _ []string) error {
 			var link struct {
@@ -34,7 +34,7 @@ func (p *program) consoleVerb() *cobra.Command {
 				return output.WriteJSON(p.stdout, link)
 			}
 			if command := tunnelFor(link.URL, r.Addrs[0]); command != "" {
-				fmt.Fprintf(p.stderr, "The console accepts connections of its own machine only. Connect first: %s\n", command)
+				fmt.Fprintf(p.stderr, "The console accepts only connections from its own machine. Open a tunnel first: %s\n", command)
 			}
 			_, err := fmt.Fprintln(p.stdout, link.URL)
 			return err

@@ -17,10 +17,10 @@ import (
 func (p *program) devLoginVerb() *cobra.Command {
 	dir, user := "", ""
 	return p.command(verb{
-		use: "login", short: "print a fresh login JWT of the development cluster's issuer",
+		use: "login", short: "print a login JWT for the development cluster",
 		flags: func(f *settings.Flags) {
 			f.PathVar(&dir, "data-dir", devcluster.DefaultDir, "the data directory of holdfast dev")
-			f.ExactVar(&user, "user", devcluster.DefaultUser, "the user who logs in, for the claim sub")
+			f.ExactVar(&user, "user", devcluster.DefaultUser, "user to log in, which becomes the sub claim")
 		},
 		check: func() error { return errors.Join(settings.Required("data-dir", dir), settings.Required("user", user)) },
 		run: func(context.Context, []string) error {

@@ -19,11 +19,11 @@ func (p *program) doctorVerb() *cobra.Command {
 	d := &checks.Doctor{}
 	return p.command(verb{
 		use: "doctor", short: "check this machine or a running cluster for common problems, and say how to fix them",
-		long: "With the flags of a server (or --config, or HOLDFAST_ variables) it checks this machine, and with --addr a running cluster.\n" +
+		long: "With a server's flags (or --config, or HOLDFAST_ variables), it checks this machine. With --addr, it checks a running cluster.\n" +
 			"On the machine or in the container of a running node, it needs no flags, and checks both.\n" +
-			"It prints one line for each check, ok, warn or FAIL, and what to do. It changes nothing, and can run beside the server.\n" +
-			"To measure the disk, it writes a small file to the data directory and deletes it. It prints no secret, and ends with\n" +
-			"exit code 1 if there is a FAIL.",
+			"It prints one line per check (ok, warn, or FAIL) and what to do. It changes nothing, and can run alongside the server.\n" +
+			"To measure the disk, it writes a small file to the data directory and deletes it. It prints no secrets, and exits with\n" +
+			"code 1 if a check fails.",
 		flags: d.Flags, review: d.Review, check: d.Check, interruptible: true,
 		run: func(ctx context.Context, _ []string) error {
 			var findings []health.Finding

@@ -50,7 +50,7 @@ func TestCheckAndDoctorSeeARealCluster(t *testing.T) {
 		})
 	}
 	c.Nodes[2].Stop()
-	if code, line := run(append([]string{"check", "--addr", addrs[0]}, lenient...)...); code != pluginWarning || !strings.Contains(line, "n3 does not answer") {
+	if code, line := run(append([]string{"check", "--addr", addrs[0]}, lenient...)...); code != pluginWarning || !strings.Contains(line, "n3 does not respond") {
 		t.Error(code, line)
 	}
 	if code, out := run("doctor", "--addr", addrs[0]); code != exitFailed || !strings.Contains(out, "FAIL  member        n3 is down. n3 at ") {

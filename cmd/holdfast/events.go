@@ -14,7 +14,7 @@ import (
 func (p *program) eventsGroup() *cobra.Command {
 	e := &sessionops.Events{}
 	cmd := p.command(verb{
-		use: "events", short: "list the stored events of sessions, oldest first (service or support key)",
+		use: "events", short: "list stored session events, oldest first (service or support key)",
 		flags: e.Flags, check: e.Check, more: true,
 		run: func(ctx context.Context, args []string) error {
 			if len(args) > 0 {
@@ -31,12 +31,12 @@ func (p *program) eventsTailVerb() *cobra.Command {
 	e := &sessionops.Events{}
 	stored := false
 	return p.command(verb{
-		use: "tail", short: "print the events of sessions as they happen (service or support key)",
-		long: "Prints one line for each event until it is interrupted. If a node fails, it continues with the next node of --addr,\n" +
-			"after the last event that was printed: no event is missed or printed twice.",
+		use: "tail", short: "print session events as they happen (service or support key)",
+		long: "Prints one line per event until you interrupt it. If a node fails, it continues with the next node in --addr,\n" +
+			"without missing or repeating an event.",
 		flags: func(f *settings.Flags) {
 			e.Flags(f)
-			f.BoolVar(&stored, "no-follow", false, "list the stored events, as holdfast events does, and end")
+			f.BoolVar(&stored, "no-follow", false, "list the stored events, as holdfast events does, and exit")
 		},
 		check: e.Check, interruptible: true,
 		run: func(ctx context.Context, _ []string) error {

@@ -186,7 +186,7 @@ func TestSessionsAreListedReadAndEnded(t *testing.T) {
 		{"sessions get " + sessionA, exitDone, []string{"alice"}, ""},
 		{"sessions get", exitUsage, nil, "usage: holdfast sessions get ID"},
 		{"sessions get " + sessionB, exitFailed, nil, "not_found"},
-		{"sessions get nothing", exitFailed, nil, "nothing: contains no session id"},
+		{"sessions get nothing", exitFailed, nil, "nothing: contains no session ID"},
 		{"sessions revoke " + sessionB + " " + sessionA, exitFailed, []string{"revoked 1 session(s)"}, sessionB + ": "},
 		{"sessions revoke " + sessionA, exitDone, []string{"revoked 1 session(s)"}, ""},
 		{"sessions revoke-user alice", exitFailed, []string{"revoked 2 session(s)"}, "n3"},

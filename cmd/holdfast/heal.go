@@ -16,14 +16,14 @@ import (
 func (p *program) healVerb() *cobra.Command {
 	h := &datadir.Healing{}
 	return p.command(verb{
-		use: "heal", short: "delete the damaged data of a stopped node, so that it joins the cluster again and receives a copy",
-		long: "For a node that stopped itself because its data are damaged. Deletes its table, its log and the file that marks the\n" +
-			"damage, and keeps its identity and the addresses of the other nodes. At its next start the node joins the cluster as a\n" +
-			"non-voter, receives the whole state, and becomes a voter again once it has caught up. Without --yes it only prints what\n" +
+		use: "heal", short: "discard a stopped node's damaged data, so that it rejoins and gets a fresh copy",
+		long: "Use this on a node that stopped because its data is damaged. It deletes the node's table, log, and damage\n" +
+			"marker, and keeps its identity and the other nodes' addresses. At its next start, the node joins as a\n" +
+			"non-voter, receives all data, and becomes a voter again once it has caught up. Without --yes, the command only prints what\n" +
 			"it would do. Heal one node at a time, while the others have a majority.",
 		flags: func(f *settings.Flags) {
 			f.PathVar(&h.Dir, "data-dir", "", "data directory of the node, which must be stopped")
-			f.BoolVar(&h.Yes, "yes", false, "heal the node; without this flag, only print what would be done")
+			f.BoolVar(&h.Yes, "yes", false, "heal the node; without this flag, only print what would happen")
 			f.BoolVar(&h.Keep, "keep", false, "move the damaged files to damaged-TIME in the data directory instead of deleting them")
 			f.BoolVar(&h.Force, "force", false, "heal the node even if no damage is known")
 			f.BoolVar(&h.LoseEverything, "lose-everything", false, "heal the node even if no other node is known to have the data")

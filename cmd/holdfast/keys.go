@@ -22,11 +22,11 @@ import (
 	"github.com/holdfastdb/holdfast/cmd/internal/settings"
 )
 
-const keysLong = "Works on the keys of the running cluster. On the machine of a node, root needs no operator key for this: that is how you create\n" +
-	"the first one. With --keys-file, it works on a file with keys instead, unless --addr is given."
+const keysLong = "Manages the running cluster's keys. As root on a node, you need no operator key, which is how you create\n" +
+	"the first one. With --keys-file and no --addr, it manages that file instead."
 
 func (p *program) keysGroup() *cobra.Command {
-	cmd := p.group("keys", "create, list and revoke the keys of backends, operators, support staff and Redis clients")
+	cmd := p.group("keys", "create, list, and revoke API keys for backends, operators, support staff, and Redis clients")
 	cmd.AddCommand(p.keysCreateVerb(), p.keysListVerb(), p.keysRevokeVerb())
 	return cmd
 }
@@ -48,7 +48,7 @@ func (k *keysFlags) key() auth.Key {
 }
 
 func (k *keysFlags) fileFlag(f *settings.Flags) {
-	f.PathVar(&k.file, "keys-file", "", "work on this file with hashes of keys, which servers read, and not on the cluster")
+	f.PathVar(&k.file, "keys-file", "", "manage this file of key hashes, which servers read, instead of the cluster")
 }
 
 func (k *keysFlags) nameFlag(f *settings.Flags) {
@@ -101,10 +101,10 @@ func (p *program) keysCreateVerb() *cobra.Command {
 		use: "create", short: "create a key and print it once; only its hash is stored (operator key)",
 		flags: func(f *settings.Flags) {
 			k.nameFlag(f)
-			f.WordVar(&k.role, "role", "", "service (a backend), operator (who runs the cluster), support (who finds and ends sessions) or redis (an application that uses the Redis port)")
-			f.LimitVar(&k.tenant, "tenant", "for the role service: the tenant to whose sessions the key is limited; such a key opens only the items of its namespaces")
-			f.NamesVar(&k.namespaces, "namespaces", nil, "the namespaces that the key opens, separated by commas; for the role redis, where database 0 is the first one, and for keys with a tenant")
-			f.BoolVar(&k.noFlush, "no-flush", false, "for the role redis: refuse FLUSHDB and FLUSHALL; upgrade all nodes before you create such a key")
+			f.WordVar(&k.role, "role", "", "service (a backend), operator (runs the cluster), support (finds and revokes sessions), or redis (an application on the Redis port)")
+			f.LimitVar(&k.tenant, "tenant", "for the service role: limit the key to this tenant's sessions, and to the items in --namespaces")
+			f.NamesVar(&k.namespaces, "namespaces", nil, "comma-separated namespaces that the key can access; for tenant keys and the redis role, where the first one is database 0")
+			f.BoolVar(&k.noFlush, "no-flush", false, "for the redis role: reject FLUSHDB and FLUSHALL; upgrade all nodes before you create such a key")
 			k.NodeFlags(f)
 			k.fileFlag(f)
 		},
@@ -123,13 +123,13 @@ func (p *program) keysCreateVerb() *cobra.Command {
 			if err != nil {
 				return err
 			}
-			fmt.Fprintf(p.stderr, "This key is shown only once. Servers read %s at the start and on SIGHUP.\n", k.file)
+			fmt.Fprintf(p.stderr, "This key is shown only once. Servers read %s at startup and on SIGHUP.\n", k.file)
 			p.warnOfSharedLogins(k, func() []auth.Key {
 				keys, _ := auth.ListKeys(k.file)
 				return keys
 			})
 			if k.noFlush {
-				fmt.Fprintln(p.stderr, "Releases that do not know --no-flush refuse this file now: upgrade all nodes before they read it.")
+				fmt.Fprintln(p.stderr, "Releases that do not know --no-flush reject this file now: upgrade all nodes before they read it.")
 			}
 			return p.printKey(k, key)
 		},
@@ -145,9 +145,9 @@ func (p *program) warnOfSharedLogins(k *keysFlags, list func() []auth.Key) {
 	}
 	for _, other := range list() {
 		if other.Name != k.name && unrestricted(other) {
-			fmt.Fprintf(p.stderr, "The keys %s and %s both open every session, so their applications accept each other's logins.\n"+
+			fmt.Fprintf(p.stderr, "The keys %s and %s can both access every session, so their applications accept each other's logins.\n"+
 				"If the applications have different users, give each a tenant key (--tenant) instead:\n"+
-				"https://github.com/holdfastdb/holdfast/blob/main/docs/security.md#keys-limited-to-a-tenant\n", other.Name, k.name)
+				"https://github.com/holdfastdb/holdfast/blob/main/docs/tenants.md\n", other.Name, k.name)
 			return
 		}
 	}
@@ -159,7 +159,7 @@ func (p *program) printKey(k *keysFlags, key string) error {
 		fmt.Fprintf(p.stderr, "It is the password of the Redis port: redis://:KEY@HOST:6379/0, where database 0 is %s.\n", k.namespaces[0])
 	}
 	if _, err := fmt.Fprintln(p.stdout, key); err != nil {
-		return fmt.Errorf("the key %s was created, but nobody has seen it: revoke it, and create it again: %w", k.name, err)
+		return fmt.Errorf("the key %s was created, but couldn't be shown: revoke it, and create it again: %w", k.name, err)
 	}
 	return nil
 }
@@ -167,7 +167,7 @@ func (p *program) printKey(k *keysFlags, key string) error {
 func (p *program) keysListVerb() *cobra.Command {
 	k := &keysFlags{}
 	return p.keysCommand(k, verb{
-		use: "list", short: "list the keys: their roles and limits, when each was created and last used, and which nodes have it in a file (operator key)",
+		use: "list", short: "list API keys, with their roles, limits, and last use (operator key)",
 		flags: func(f *settings.Flags) {
 			k.Remote.Flags(f)
 			k.fileFlag(f)
@@ -210,11 +210,11 @@ func (p *program) keysRevokeVerb() *cobra.Command {
 	k := &keysFlags{}
 	return p.keysCommand(k, verb{
 		use: "revoke", short: "revoke a key, and return once no node accepts it (operator key)", more: true,
-		long: "holdfast keys revoke NAME revokes every key with this name. If you have a leaked key and don't know its name, give the\n" +
-			"key in place of NAME.\n",
+		long: "holdfast keys revoke NAME revokes every key with this name. If you have a leaked key and don't know its name, pass the\n" +
+			"key itself instead of NAME.\n",
 		flags: func(f *settings.Flags) {
 			k.nameFlag(f)
-			f.BoolVar(&k.force, "force", false, "revoke even the last operator key; to create a new one, run holdfast keys create as root on the machine of a node")
+			f.BoolVar(&k.force, "force", false, "revoke even the last operator key; to create a new one, run holdfast keys create as root on a node")
 			k.NodeFlags(f)
 			k.fileFlag(f)
 		},

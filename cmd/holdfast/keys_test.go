@@ -101,7 +101,7 @@ func TestKeysCreate_WarnsOfASecondUnrestrictedServiceKey(t *testing.T) {
 			args[at] = file
 		}
 		code, out, errs := n.run(t, args...)
-		if code != exitDone || strings.Count(out, "\n") != 1 || strings.Contains(errs, "shop and office both open") != c.warns {
+		if code != exitDone || strings.Count(out, "\n") != 1 || strings.Contains(errs, "shop and office can both access") != c.warns {
 			t.Errorf("%s: %d %q %s", c.args, code, out, errs)
 		}
 	}
@@ -126,7 +126,7 @@ func TestKeysAreRevokedByNameWhereverTheyAre(t *testing.T) {
 		{[]string{"--name", "ops"}, exitFailed, []string{"DELETE /cluster/keys/eee/"}, []string{"the last operator key: add --force"}},
 		{[]string{"ops", "--force"}, exitDone, []string{"DELETE /cluster/keys/eee/?force=true"}, []string{"revoked ops"}},
 		{[]string{aHash}, exitDone, []string{"DELETE /cluster/keys/" + aHash + "/"}, []string{"revoked " + aHash + ": no node accepts it"}},
-		{[]string{"shpo"}, exitFailed, nil, []string{`did you mean "shop"?`, "n3 did not answer"}},
+		{[]string{"shpo"}, exitFailed, nil, []string{`did you mean "shop"?`, "n3 did not respond"}},
 	} {
 		n := newKeyNode(t, someKeys)
 		code, out, errs := n.run(t, append([]string{"keys", "revoke"}, c.args...)...)

@@ -109,7 +109,7 @@ func (p *program) listInCluster(ctx context.Context, k *keysFlags) error {
 		return err
 	}
 	if len(list.MissingNodes) > 0 {
-		fmt.Fprintf(p.stderr, "Keys that only the keys file of %s has are missing here, because it does not answer.\n", strings.Join(list.MissingNodes, " or "))
+		fmt.Fprintf(p.stderr, "%s does not respond, so keys that are only in its keys file are missing here.\n", strings.Join(list.MissingNodes, " or "))
 	}
 	if k.Output == output.JSON {
 		return output.WriteJSON(p.stdout, list.Keys)
@@ -119,7 +119,7 @@ func (p *program) listInCluster(ctx context.Context, k *keysFlags) error {
 	for _, key := range list.Keys {
 		used := ""
 		if !key.LastUsed.IsZero() {
-			used = key.LastUsed.Format(minutes)
+			used = slices.MaxFunc([]time.Time{key.LastUsed, key.Created}, time.Time.Compare).Format(minutes) // the hour may have begun earlier
 		}
 		rows = append(rows, []any{
 			key.Name, string(key.Role), key.Created.Format(minutes), used, key.Tenant, strings.Join(key.Namespaces, ", "), strings.Join(key.Nodes, ", "),
@@ -165,7 +165,7 @@ func (p *program) revokeInCluster(ctx context.Context, k *keysFlags) error {
 			faults = append(faults, err)
 			continue
 		case err != nil:
-			faults = append(faults, fmt.Errorf("%w; to go on, run holdfast keys revoke %s", err, key.SHA256))
+			faults = append(faults, fmt.Errorf("%w; to continue, run holdfast keys revoke %s", err, key.SHA256))
 			continue
 		}
 		inFiles = inFiles || len(key.Nodes) > 0
@@ -213,7 +213,7 @@ func noKeyNamed(name string, keys []api.ListedKey, missing string) error {
 		text = fmt.Sprintf("did you mean %q?", near)
 	}
 	if missing != "" {
-		text += fmt.Sprintf("; %s did not answer, and may have one in its keys file", missing)
+		text += fmt.Sprintf("; %s did not respond, and may have one in its keys file", missing)
 	}
 	return fmt.Errorf("%w: %q: %s", auth.ErrNoSuchKey, name, text)
 }

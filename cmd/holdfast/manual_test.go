@@ -29,8 +29,8 @@ var sampleAnswers = map[string]map[string]string{
 	},
 	"trouble.md": {
 		"cluster/status": `{"cluster":"5b267ca64fa5e50a","leader":"","term":2,"feature_level":5,"healthy":false,"failure_tolerance":0,"members":[
-{"id":"n1","cluster_addr":"192.0.2.11:7001","voter":true,"state":"down","last_contact_ms":-1,"healthy":false,"detail":"does not answer"},
-{"id":"n2","cluster_addr":"192.0.2.12:7001","voter":true,"state":"down","last_contact_ms":-1,"healthy":false,"detail":"does not answer"},
+{"id":"n1","cluster_addr":"192.0.2.11:7001","voter":true,"state":"down","last_contact_ms":-1,"healthy":false,"detail":"does not respond"},
+{"id":"n2","cluster_addr":"192.0.2.12:7001","voter":true,"state":"down","last_contact_ms":-1,"healthy":false,"detail":"does not respond"},
 {"id":"n3","voter":true,"state":"candidate","last_contact_ms":22900,"disk_free_bytes":84,"disk_size_bytes":100,"healthy":false}]}`,
 	},
 }

@@ -62,7 +62,7 @@ func TestAnIDMayBeginWithAHyphen(t *testing.T) {
 		answering(200, `{"sessions":[{}]}`)(w, r)
 	}
 	for args, want := range map[string]string{
-		"sessions revoke-user -ada":    `write "--" before it: holdfast sessions revoke-user -- -ada`,
+		"sessions revoke-user -ada":    `put "--" before it: holdfast sessions revoke-user -- -ada`,
 		"sessions list --user-id -ada": `write --user-id=-ada`,
 	} {
 		if code, _, errs := verbAgainst(t, node, strings.Fields(args)...); code != exitUsage || !strings.Contains(errs, want) {

@@ -12,7 +12,7 @@ import (
 )
 
 func (p *program) migrateGroup() *cobra.Command {
-	cmd := p.group("migrate", "copy the sessions of another store into the cluster")
+	cmd := p.group("migrate", "copy sessions from another store into the cluster")
 	cmd.AddCommand(p.migrateRedisVerb())
 	return cmd
 }
@@ -21,16 +21,16 @@ func (p *program) migrateRedisVerb() *cobra.Command {
 	r := &migrate.Redis{}
 	return p.command(verb{
 		use: "redis", short: "copy strings, hashes, and sets from a running Redis to the Redis port of a node",
-		long: "Copies one database with its expiry times. The Redis server is only read. Keys of other types are left out, with\n" +
+		long: "Copies one database, with expiration times, and never changes Redis. It skips keys of other types, with\n" +
 			"a warning. A set that the cluster already has gets the missing members.\n\n" +
-			"Repeat it as often as you like: it writes only what the cluster does not have, and values that differ and expire\n" +
-			"later than in the cluster. Redis does not tell when a key was changed, but frameworks renew the expiry of a session\n" +
+			"You can repeat it as often as you like: it writes only keys that the cluster lacks, and values that differ and expire\n" +
+			"later than the cluster's. Redis doesn't record when a key changed, but frameworks renew a session's expiration\n" +
 			"whenever they save it.\n\n" +
-			"To move without logging anybody out, run it while the applications still use Redis, change their REDIS_URL, and run it\n" +
-			"again at once for the sessions of the last minutes. A session that was deleted in the cluster in between comes back,\n" +
-			"unless --redis-final-delete of the nodes matches it.\n\n" +
-			"Some frameworks, such as scs, give a session a fixed end. Its changes do not move the expiry, so use --overwrite in the\n" +
-			"last run before the applications change.",
+			"To move without logging anyone out, run it while the applications still use Redis, change their REDIS_URL, and immediately run it\n" +
+			"again to copy the newest sessions. A session that was deleted in the cluster in between comes back,\n" +
+			"unless it matches the nodes' --redis-final-delete.\n\n" +
+			"Some frameworks, such as scs, give sessions a fixed expiration, so a change doesn't show. For those, add --overwrite to the\n" +
+			"last run before you switch the applications.",
 		flags: r.Flags, check: r.Check, interruptible: true,
 		run: func(ctx context.Context, _ []string) error {
 			result, err := r.Run(ctx, p.stderr)
@@ -51,7 +51,7 @@ func (p *program) migrateRedisVerb() *cobra.Command {
 			case err != nil:
 				return fmt.Errorf("%w; run the same command again to copy the rest", err)
 			case len(result.Refused) > 0:
-				return errors.New("some strings or hashes were refused: see the list above")
+				return errors.New("some strings or hashes were rejected: see the list above")
 			case r.Strict && len(result.Warnings()) > 0:
 				return errors.New("some keys were not copied, and --strict is set")
 			}

@@ -68,7 +68,7 @@ func TestTheClusterKeyIsRotatedUnderLoadThoughANodeIsDownMeanwhile(t *testing.T)
 		down.stop()
 		rotate := c.command("cluster-key", "rotate", "--wait", patience.String())
 		testkit.Eventually(t, "the rotation waits for the node that is down", func() bool {
-			return strings.Contains(rotate.output.String(), "install  waits: ") && strings.Contains(rotate.output.String(), down.ID+" does not answer")
+			return strings.Contains(rotate.output.String(), "install  waits: ") && strings.Contains(rotate.output.String(), down.ID+" does not respond")
 		})
 		progress()
 		down.start()
@@ -108,7 +108,7 @@ func TestTheClusterKeyIsRotatedUnderLoadThoughANodeIsDownMeanwhile(t *testing.T)
 	}
 	again := c.command("cluster-key", "rotate", "--resume")
 	again.succeeds()
-	if said := again.output.String(); !strings.Contains(said, "no rotation to continue: every node that answers has only key "+fresh.Name()) {
+	if said := again.output.String(); !strings.Contains(said, "no rotation to continue: every responding node has only key "+fresh.Name()) {
 		t.Errorf("nothing is under way, and it says %q", said)
 	}
 }

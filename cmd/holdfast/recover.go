@@ -18,12 +18,12 @@ import (
 func (p *program) recoverVerb() *cobra.Command {
 	var dir, confirm string
 	return p.command(verb{
-		use: "recover", short: "make a new cluster from one surviving node, after the majority was lost permanently",
-		long: "Run it on a stopped node. Without --confirm it changes nothing, and prints which data this node has and which may be\n" +
-			"lost. Run holdfast rescue first: it compares the survivors, and prints every step before and after this one.",
+		use: "recover", short: "start a new cluster from one surviving node, after the majority was lost permanently",
+		long: "Run this on a stopped node. Without --confirm, it changes nothing, and prints what data the node has and what may be\n" +
+			"lost. Run holdfast rescue first: it compares the survivors, and prints the steps before and after this one.",
 		flags: func(f *settings.Flags) {
 			f.PathVar(&dir, "data-dir", "", "data directory of the surviving node, which must be stopped")
-			f.StringVar(&confirm, "confirm", "", "the confirmation NODE:TERM:INDEX that the run without this flag printed")
+			f.StringVar(&confirm, "confirm", "", "the NODE:TERM:INDEX that the command printed without this flag")
 		},
 		check: func() error { return settings.Required("data-dir", dir) },
 		run:   func(context.Context, []string) error { return p.recoverNode(dir, confirm) },

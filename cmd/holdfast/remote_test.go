@@ -41,7 +41,7 @@ func TestCommandsSayWhatTheNodeAnswers(t *testing.T) {
 		problem  = `{"type":"/errors/forbidden","title":"Forbidden","status":403,"code":"forbidden","detail":"This needs an operator key."}`
 		hostile  = `{"code":"forbid\u001b[2Jden","detail":"\u001b[2Jno\u202e"}`
 		archives = `{"newest":"2026-03-01T12:00:00Z","archives":[{"node":"n1","name":"holdfast-a.archive","at":"2026-03-01T12:00:00Z","bytes":9,"index":"a.1"}],` +
-			`"nodes":[{"node":"n1","dir":"/b"},{"node":"n2","error":"does not answer"}]}`
+			`"nodes":[{"node":"n1","dir":"/b"},{"node":"n2","error":"does not respond"}]}`
 		secret = `{"feature_level":%d,"id":"wh_7ecb15130c7e1f90","secret":"whsec_new"}`
 		rotate = "webhooks rotate-secret wh_7ecb15130c7e1f90"
 	)
@@ -54,24 +54,24 @@ func TestCommandsSayWhatTheNodeAnswers(t *testing.T) {
 	}{
 		{"cleanup", 200, `{"expired":3}`, exitDone, []string{"removed 3 expired session(s) and item(s)\n"}},
 		{"sessions stats", 200, `{"sessions":5,"users":4,"database_bytes":1048576}`, exitDone, []string{"1.0 MiB"}},
-		{"cleanup", 403, problem, exitFailed, []string{"answers: This needs an operator key (403 forbidden)\n"}},
+		{"cleanup", 403, problem, exitFailed, []string{"responds: This needs an operator key (403 forbidden)\n"}},
 		{"cleanup", 500, "<html>", exitFailed, []string{"Internal Server Error (500)"}},
 		{"cleanup", 200, "<html>", exitFailed, []string{"not JSON"}},
 		{"events tail", 403, hostile, exitFailed, []string{"forbid"}},
 		{"events tail", 403, problem, exitFailed, []string{"forbidden"}},
 		{"events tail --type nothing --since x --session-id 1", 200, "", exitUsage, []string{"type", "since", "session-id"}},
 		{"cluster watch", 403, problem, exitFailed, []string{"403 forbidden"}},
-		{"cluster status --wide", 200, statusAnswer, exitDone, []string{"leader", "12ms", "99:ab", "no: does not answer", "term 7, leader n1", "\nNOT healthy: \"n2\\x1b[2J is down\"; run holdfast doctor\n"}},
+		{"cluster status --wide", 200, statusAnswer, exitDone, []string{"leader", "12ms", "99:ab", "no: does not respond", "term 7, leader n1", "\nNOT healthy: \"n2\\x1b[2J is down\"; run holdfast doctor\n"}},
 		{"cluster status -o json", 200, statusAnswer, exitDone, []string{`"failure_tolerance": 1`}},
 		{"cluster status --fail", 200, statusAnswer, exitDone, []string{"00000000000000aa"}},
 		{"cluster status", 200, headless, exitDone, []string{"00000000000000aa"}},
 		{"cluster status --fail", 200, headless, exitFailed, []string{"00000000000000aa"}},
 		{"cluster status --fail --wide", 200, headless, exitFailed, []string{"00000000000000aa"}},
 		{"cluster status --fail -o json", 200, headless, exitFailed, []string{"00000000000000aa"}},
-		{"snapshot list", 200, archives, exitDone, []string{"2026-03-01T12:00:00Z", "holdfast-a.archive", "n2: does not answer"}},
+		{"snapshot list", 200, archives, exitDone, []string{"2026-03-01T12:00:00Z", "holdfast-a.archive", "n2: does not respond"}},
 		{"snapshot list -o json", 200, archives, exitDone, []string{`"newest"`}},
-		{rotate, 200, fmt.Sprintf(secret, 3), exitDone, []string{"whsec_new\n", "A secret that was replaced before ends now."}},
-		{rotate, 200, fmt.Sprintf(secret, 4), exitDone, []string{"the last 3 keep their 24 hours, and any others end now."}},
+		{rotate, 200, fmt.Sprintf(secret, 3), exitDone, []string{"whsec_new\n", "Any earlier secret stops working now."}},
+		{rotate, 200, fmt.Sprintf(secret, 4), exitDone, []string{"the last 3 keep their 24 hours, and any others stop working now."}},
 		// An older cluster has its keys in files only.
 		{"keys list", 404, `{"code":"not_found"}`, exitFailed, []string{"upgrade all nodes, or add --keys-file FILE"}},
 		{"keys revoke shop", 404, `{"code":"not_found"}`, exitFailed, []string{"upgrade all nodes, or add --keys-file FILE"}},

@@ -18,10 +18,10 @@ func (p *program) serverVerb() *cobra.Command {
 	var notes []settings.Note
 	return p.command(verb{
 		use: "server", short: "run one node",
-		long: "Runs one node until SIGTERM or SIGINT, which drain it; a second signal ends the process at once.\n\n" +
-			"SIGHUP reads the keys file, the login key sets, the certificate and the cluster key file again. SIGUSR1 checks all\n" +
-			"stored data for damage. SIGUSR2 writes the cluster key in use to its file, if that no longer has it.\n\n" +
-			"Each flag can also be set by an environment variable (--node-id by HOLDFAST_NODE_ID) or by a key of the YAML file that\n" +
+		long: "Runs one node. SIGTERM or SIGINT drains and stops it; a second signal stops it immediately.\n\n" +
+			"SIGHUP reloads the keys file, the login key sets, the certificate, and the cluster key file. SIGUSR1 checks all\n" +
+			"stored data for damage. SIGUSR2 writes the cluster key in use to its file, if the file no longer has it.\n\n" +
+			"You can also set each flag with an environment variable (HOLDFAST_NODE_ID for --node-id) or in the YAML file that\n" +
 			"--config names. Flags take precedence over the environment, and the environment over the file.",
 		flags: cfg.Flags, check: func() error { return cfg.Validate() },
 		review: func(read *settings.Reading) {

@@ -18,11 +18,11 @@ import (
 )
 
 func (p *program) sessionsGroup() *cobra.Command {
-	cmd := p.group("sessions", "list, show, count and revoke sessions, and their history")
+	cmd := p.group("sessions", "list, show, count, and revoke sessions")
 	cmd.AddCommand(p.sessionsListVerb(), p.sessionsGetVerb(), p.sessionsHistoryVerb(), p.sessionsRevokeVerb(), p.sessionsRevokeUserVerb(),
 		p.sessionsRevokeAllVerb(), p.sessionsEraseUserVerb(), p.sessionsStatsVerb())
 	cmd.SetFlagErrorFunc(func(_ *cobra.Command, err error) error {
-		return &usageError{faults: []error{fmt.Errorf(`%w: flags follow the verb, as in "holdfast sessions list --user-id ada"`, err)}}
+		return &usageError{faults: []error{fmt.Errorf(`%w: flags follow the command, as in "holdfast sessions list --user-id ada"`, err)}}
 	})
 	return cmd
 }
@@ -33,16 +33,16 @@ func (p *program) sessionsListVerb() *cobra.Command {
 	var limit int
 	var all bool
 	return p.command(verb{
-		use: "list", short: "list the live sessions of a user or a tenant, or from an address or device, newest first (service or support key)", more: true,
+		use: "list", short: "list live sessions by user, tenant, address, or device, newest first (service or support key)", more: true,
 		flags: func(f *settings.Flags) {
 			r.Flags(f)
 			f.ExactVar(&user, "user-id", "", "list the sessions of this user; the same as the argument USER")
 			f.ExactVar(&tenant, "tenant-id", "", "list the sessions of this tenant")
-			f.ExactVar(&address, "address", "", "list the sessions from this IP address, network such as 192.0.2.0/24, or beginning of an address")
+			f.ExactVar(&address, "address", "", "list the sessions from this IP address, address prefix, or network such as 192.0.2.0/24")
 			f.ExactVar(&device, "device", "", "list the sessions whose device name or user agent contains this text")
 			f.ExactVar(&label, "label", "", "list the sessions whose label contains this text")
 			f.IntVar(&limit, "limit", 50, "maximum number of sessions; 0 for no limit")
-			f.BoolVar(&all, "all", false, "list all sessions, whatever --limit says")
+			f.BoolVar(&all, "all", false, "list all sessions, regardless of --limit")
 		},
 		check: func() error { return errors.Join(r.Check(), settings.Check(limit >= 0, "limit must not be negative")) },
 		run: func(ctx context.Context, args []string) error {
@@ -84,7 +84,7 @@ func (p *program) sessionsGetVerb() *cobra.Command {
 func (p *program) sessionsHistoryVerb() *cobra.Command {
 	r := &remote.Remote{}
 	return p.command(verb{
-		use: "history USER", short: "list the logins of a user, their ends and refused logins, newest first (service or support key)", args: 1,
+		use: "history USER", short: "list a user's logins, logouts, and rejected logins, newest first (service or support key)", args: 1,
 		flags: r.Flags, check: r.Check,
 		run: func(ctx context.Context, args []string) error {
 			user, err := sessionops.ReadUser(args[0], os.Stdin)
@@ -99,14 +99,14 @@ func (p *program) sessionsHistoryVerb() *cobra.Command {
 func (p *program) sessionsRevokeVerb() *cobra.Command {
 	r, yes := &remote.Remote{}, false
 	return p.command(verb{
-		use: "revoke ID…", short: "end sessions (service or support key)", args: 1, more: true,
-		long: "Ends sessions, and reports those that do not exist. Each ID may also be a whole token, of which only the id is sent.\n" +
-			"With - in place of an ID, the ids are read from standard input. They may stand anywhere in a text, such as a log, a\n" +
-			"table or JSON. In JSON, only the members id and session_id of sessions count. When no node can end sessions, the\n" +
+		use: "revoke ID…", short: "revoke sessions (service or support key)", args: 1, more: true,
+		long: "Revokes sessions, and reports any that don't exist. Instead of an ID, you can pass a whole token; only its ID is sent.\n" +
+			"With - as ID, the command reads IDs from standard input. They can appear anywhere in a text, such as a log, a\n" +
+			"table, or JSON. In JSON, only the id and session_id fields of sessions count. If no node can revoke sessions, the\n" +
 			"command stops.",
 		flags: func(f *settings.Flags) {
 			r.Flags(f)
-			f.BoolVarP(&yes, "yes", "y", false, "do not ask for confirmation before several sessions end; without a terminal, nothing is asked")
+			f.BoolVarP(&yes, "yes", "y", false, "don't ask for confirmation before revoking several sessions; the command never asks without a terminal")
 		},
 		check: r.Check,
 		run: func(ctx context.Context, args []string) error {
@@ -128,13 +128,13 @@ func (p *program) sessionsRevokeUserVerb() *cobra.Command {
 	r := &remote.Remote{}
 	var wait bool
 	return p.command(verb{
-		use: "revoke-user USER", short: "end all sessions of a user, and refuse login JWTs issued before (service or support key)", args: 1,
-		long: "Ends all sessions of a user. The id is compared exactly. If the user has no session, and another user's id differs only in\n" +
-			"case, accents or blanks, the command names that user and ends with exit code 1. Without such a user the exit code is 0.\n" +
+		use: "revoke-user USER", short: "log a user out everywhere, and reject their earlier login JWTs (service or support key)", args: 1,
+		long: "Revokes all of a user's sessions. The ID must match exactly. If the user has no sessions, and another user's ID differs only in\n" +
+			"case, accents, or spaces, the command names that user and exits with code 1. Otherwise, it exits with code 0.\n" +
 			"With - as USER, the user IDs are read from standard input, one per line.",
 		flags: func(f *settings.Flags) {
 			r.Flags(f)
-			f.BoolVar(&wait, "wait", false, "wait until every node has applied it, list these nodes, and fail if one is missing")
+			f.BoolVar(&wait, "wait", false, "wait until every node has applied the logout, list those nodes, and fail if one is missing")
 		},
 		check: r.Check,
 		run: func(ctx context.Context, args []string) error {
@@ -150,11 +150,11 @@ func (p *program) sessionsRevokeUserVerb() *cobra.Command {
 func (p *program) sessionsRevokeAllVerb() *cobra.Command {
 	a := &sessionops.RevokeAll{}
 	return p.command(verb{
-		use: "revoke-all", short: "log everyone out, or one tenant, or the sessions of some hours (operator key)",
-		long: "Shows how many sessions would end, asks for confirmation, and ends them all at once. It returns when no node accepts\n" +
+		use: "revoke-all", short: "log everyone out, or only one tenant or time window (operator key)",
+		long: "Shows how many sessions it would revoke, asks for confirmation, and revokes them all at once. It returns when no node accepts\n" +
 			"them. Whatever the time window, earlier login JWTs (the tenant's, with --tenant-id) can't create sessions afterward.\n" +
 			"Short-lived JWTs last until they expire.\n\n" +
-			"Sessions that frameworks keep in items or Redis values don't end. The command names those namespaces, and empties\n" +
+			"Sessions that frameworks keep in items or Redis values aren't covered. The command names those namespaces, and empties\n" +
 			"the ones in --empty-items and --empty-redis.",
 		flags: a.Flags, check: a.Check, interruptible: true,
 		run: func(ctx context.Context, _ []string) error { return a.Run(ctx, p.console()) },
@@ -181,7 +181,7 @@ func (p *program) sessionsEraseUserVerb() *cobra.Command {
 func (p *program) sessionsStatsVerb() *cobra.Command {
 	r := &remote.Remote{}
 	return p.command(verb{
-		use: "stats", short: "count sessions, items and users, and the sessions that have ended (service key)",
+		use: "stats", short: "count sessions, items, and users (service key)",
 		flags: r.Flags, check: r.Check,
 		run: func(ctx context.Context, _ []string) error { return sessionops.PrintStatistics(ctx, r, p.stdout) },
 	})
@@ -190,7 +190,7 @@ func (p *program) sessionsStatsVerb() *cobra.Command {
 func (p *program) cleanupVerb() *cobra.Command {
 	r := &remote.Remote{}
 	return p.command(verb{
-		use: "cleanup", short: "remove expired sessions and items now, before the next sweep (operator key)",
+		use: "cleanup", short: "remove expired sessions and items now, instead of at the next sweep (operator key)",
 		flags: r.Flags, check: r.Check,
 		run: func(ctx context.Context, _ []string) error {
 			var swept struct {

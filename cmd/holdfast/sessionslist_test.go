@@ -173,7 +173,7 @@ func TestALargeAnswerIsReadWholeOrCalledTooLarge(t *testing.T) {
 		t.Errorf("%d, %d sessions: %s", code, strings.Count(out, sessionA), errs)
 	}
 	code, _, errs = verbAgainst(t, page(200<<10), "sessions", "list", "--user-id", "alice", "--limit", "200")
-	if code != exitFailed || !strings.Contains(errs, "answers with more than 32 MiB") {
+	if code != exitFailed || !strings.Contains(errs, "responds with more than 32 MiB") {
 		t.Errorf("%d %s", code, errs)
 	}
 }

@@ -18,24 +18,24 @@ import (
 )
 
 func (p *program) snapshotGroup() *cobra.Command {
-	cmd := p.group("snapshot", "save, list, check and restore archives of the whole state")
+	cmd := p.group("snapshot", "save, list, inspect, and restore backups")
 	cmd.AddCommand(p.snapshotSaveVerb(), p.snapshotListVerb(), p.snapshotDownloadVerb(), p.snapshotInspectVerb(), p.snapshotRestoreVerb())
 	return cmd
 }
 
 func (p *program) snapshotSaveVerb() *cobra.Command {
 	return p.downloadingVerb(verb{
-		use: "save FILE", short: "download an archive from a node (operator key)", args: 1,
-		long: "Downloads the state of the cluster at one log index. The archive holds every write that was acknowledged before the\n" +
+		use: "save FILE", short: "download a new backup from a node (operator key)", args: 1,
+		long: "Downloads a consistent backup of the cluster. It contains every write that was acknowledged before the\n" +
 			"call.",
 	})
 }
 
 func (p *program) snapshotDownloadVerb() *cobra.Command {
 	return p.downloadingVerb(verb{
-		use: "download NAME FILE", short: "download an archive that a node has written to its --snapshot-dir (operator key)", args: 2,
-		long: "NAME comes from holdfast snapshot list, or is the word newest. Any node streams the archive from the one that has it.\n" +
-			"An encrypted archive stays encrypted.",
+		use: "download NAME FILE", short: "download a backup that a node has written to its --snapshot-dir (operator key)", args: 2,
+		long: "NAME is a name from holdfast snapshot list, or the word newest. Any node can stream the backup from the node that has it.\n" +
+			"An encrypted backup stays encrypted.",
 	})
 }
 
@@ -46,13 +46,13 @@ func (p *program) downloadingVerb(v verb) *cobra.Command {
 	var to encryption.Recipients
 	return p.command(verb{
 		use: v.use, short: v.short, args: v.args,
-		long: v.long + "\n\nThe download is verified on its way to FILE.….part, which is synced, read back, and only then renamed. So FILE is\n" +
-			"always complete. With - as FILE, the archive goes to the standard output, and the table to the standard error. If the\n" +
-			"exit code is not 0, the archive is not complete: in a pipeline, set -o pipefail.",
+		long: v.long + "\n\nThe command verifies the download as it writes FILE.….part, then syncs it, reads it back, and renames it, so FILE is\n" +
+			"always complete. With - as FILE, the backup goes to standard output, and the summary to standard error. If the\n" +
+			"exit code isn't 0, the backup is incomplete, so use set -o pipefail in a pipeline.",
 		flags: func(f *settings.Flags) {
 			r.Flags(f)
 			f.BoolVar(&overwrite, "overwrite", false, "replace FILE if it exists")
-			f.NamesVar(&publicKeys, "encrypt-to", nil, "encrypt the archive to these age public keys (age1…), or to those in these files")
+			f.NamesVar(&publicKeys, "encrypt-to", nil, "encrypt the backup to these age public keys (age1…), or to those in these files")
 		},
 		check: func() (err error) {
 			if to, err = encryption.ParseRecipients(publicKeys); err != nil {
@@ -93,7 +93,7 @@ func (p *program) downloadingVerb(v verb) *cobra.Command {
 func (p *program) snapshotListVerb() *cobra.Command {
 	r := &remote.Remote{}
 	return p.command(verb{
-		use: "list", short: "list the archives that the nodes have written to their --snapshot-dir (operator key)",
+		use: "list", short: "list the backups that the nodes have written to their --snapshot-dir (operator key)",
 		flags: r.Flags, check: r.Check,
 		run: func(ctx context.Context, _ []string) error { return archive.List(ctx, r, p.stdout) },
 	})
@@ -103,9 +103,9 @@ func (p *program) snapshotInspectVerb() *cobra.Command {
 	format := output.Table
 	var identities identityFlag
 	return p.command(verb{
-		use: "inspect FILE", short: "check an archive and show what it contains", args: 1,
-		long: "Reads the whole archive and verifies its checksum, the state hash, each record and the counts. Needs no node, and no\n" +
-			"key unless it's encrypted. Ends with exit code 1 and the reason if the archive cannot be restored. With - as FILE, it reads\n" +
+		use: "inspect FILE", short: "verify a backup and show what it contains", args: 1,
+		long: "Reads the whole backup and verifies its checksum, state hash, records, and counts. It needs no node, and no\n" +
+			"key unless the backup is encrypted. If the backup can't be restored, it prints why and exits with code 1. With - as FILE, it reads\n" +
 			"standard input.",
 		flags: func(f *settings.Flags) {
 			f.WordVarP(&format, "output", "o", output.Table, "table or json")
@@ -137,20 +137,20 @@ func (p *program) snapshotRestoreVerb() *cobra.Command {
 	r := &archive.Restore{}
 	var identities identityFlag
 	return p.command(verb{
-		use: "restore FILE", short: "write the data of an archive into the cluster (operator key)", args: 1,
-		long: "In a cluster that has had sessions, each session that is live and also in the archive gets the data of the archive.\n" +
-			"Ended sessions stay ended, newer sessions are not changed, and tokens stay valid.\n\n" +
-			"A cluster that has never had a session needs --sessions. With all, every session that has not expired is restored,\n" +
-			"also those that were logged out after the archive was made. With none, no session is restored, only the logout times\n" +
-			"before which logins are refused.\n\n" +
-			"The whole archive is checked before anything is changed. An interrupted restore may still finish, and\n" +
+		use: "restore FILE", short: "restore a backup into the cluster (operator key)", args: 1,
+		long: "In a cluster that has had sessions, each live session that is also in the backup reverts to the backup's data.\n" +
+			"Revoked sessions stay revoked, newer sessions don't change, and tokens stay valid.\n\n" +
+			"A cluster that has never had a session needs --sessions. With all, every unexpired session is restored,\n" +
+			"including those logged out after the backup. With none, no session is restored, only the logout times\n" +
+			"that block earlier logins.\n\n" +
+			"The whole backup is verified before anything changes. An interrupted restore may still finish, and\n" +
 			"repeating a finished one overwrites newer writes. If the node stops or logs \"restore failed\", run the same command\n" +
 			"again; any node continues it. With - as FILE, it reads standard input.",
 		flags: func(f *settings.Flags) {
 			r.Flags(f)
 			f.WordVar(&r.Sessions, "sessions", "", "all or none: which sessions to restore into a cluster that has never had one")
 			identities.declare(f)
-			f.BoolVarP(&r.Yes, "yes", "y", false, "do not ask for confirmation")
+			f.BoolVarP(&r.Yes, "yes", "y", false, "don't ask for confirmation")
 		},
 		check: func() error {
 			err := errors.Join(r.Check(), r.NeedsAPIKey(auth.RoleOperator))
@@ -173,12 +173,12 @@ func (p *program) snapshotRestoreVerb() *cobra.Command {
 type identityFlag struct{ paths []string }
 
 func (i *identityFlag) declare(f *settings.Flags) {
-	f.PathPlacesVar(&i.paths, "identity", "files with the age private keys for an encrypted archive; - for standard input")
+	f.PathPlacesVar(&i.paths, "identity", "files with the age private keys for an encrypted backup; - for standard input")
 }
 
 func (i *identityFlag) read(archivePath string) (encryption.Identities, error) {
 	if archivePath == "-" && slices.Contains(i.paths, "-") {
-		return nil, errors.New("the archive and --identity can't both come from standard input")
+		return nil, errors.New("the backup and --identity can't both come from standard input")
 	}
 	keys, err := encryption.ReadIdentities(i.paths)
 	if err != nil {

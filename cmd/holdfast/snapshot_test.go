@@ -87,8 +87,8 @@ func TestAnArchiveOnTheStandardOutputIsWholeOrTheCommandFails(t *testing.T) {
 		said         string
 	}{
 		"whole":                  {len(whole), len(whole), exitDone, "sha256"},
-		"cut by the connection":  {len(whole), len(whole) / 2, exitFailed, "the archive is not complete"},
-		"cut before it was sent": {len(whole) - 1, len(whole) - 1, exitFailed, "the archive is not complete"},
+		"cut by the connection":  {len(whole), len(whole) / 2, exitFailed, "the backup is not complete"},
+		"cut before it was sent": {len(whole) - 1, len(whole) - 1, exitFailed, "the backup is not complete"},
 	} {
 		code, out, errs := verbAgainst(t, func(w http.ResponseWriter, _ *http.Request) {
 			w.Header().Set("Content-Length", strconv.Itoa(c.length))
@@ -137,7 +137,7 @@ func TestAnArchiveReplacesPlainFilesOnly(t *testing.T) {
 	must.Do(t, os.Symlink("/dev/null", link))
 	for _, path := range []string{link, dir} {
 		code, _, errs := verbAgainst(t, node, "snapshot", "save", path, "--overwrite")
-		if code != exitFailed || !strings.Contains(errs, "no plain file") {
+		if code != exitFailed || !strings.Contains(errs, "not a regular file") {
 			t.Errorf("%s: %d %q", path, code, errs)
 		}
 	}
@@ -157,7 +157,7 @@ func TestInspectSaysWhatIsWrongWithAnArchive(t *testing.T) {
 	newer := bytes.Clone(whole)
 	newer[9] = 200
 	for name, broken := range map[string][]byte{
-		"cut short": whole[:len(whole)-40], "damaged": flipped, "later release": newer, "not a Holdfast archive": []byte("PK\x03\x04 something else entirely"),
+		"cut short": whole[:len(whole)-40], "damaged": flipped, "later release": newer, "not a Holdfast backup": []byte("PK\x03\x04 something else entirely"),
 	} {
 		must.Do(t, os.WriteFile(path, broken, 0o600))
 		code, out, errs := holdfast(t, nil, "snapshot", "inspect", path, "-o", "json")
@@ -258,7 +258,7 @@ func TestWhoeverInterruptsARestoreLearnsThatItGoesOn(t *testing.T) {
 	defer node.Close()
 	var errs bytes.Buffer
 	p := &program{environ: []string{"HOLDFAST_KEY=hfo_secret"}, stdout: io.Discard, stderr: &errs}
-	if code := p.main(ctx, []string{"snapshot", "restore", path, "--yes", "--addr", node.URL}); code != exitFailed || !strings.Contains(errs.String(), "goes on") {
+	if code := p.main(ctx, []string{"snapshot", "restore", path, "--yes", "--addr", node.URL}); code != exitFailed || !strings.Contains(errs.String(), "it continues") {
 		t.Errorf("%d %s", code, errs.String())
 	}
 }

@@ -89,7 +89,7 @@ func (v verb) faults(cmd *cobra.Command, read *settings.Reading) []error {
 	}
 	faults := read.Faults(complaints)
 	if read.UnknownFlag != "" && (v.args > 0 || v.more) {
-		faults = append(faults, fmt.Errorf(`if %s is an id, write "--" before it: %s -- %[1]s`, output.ShellQuote(read.UnknownFlag), cmd.CommandPath()))
+		faults = append(faults, fmt.Errorf(`if %s is an ID, put "--" before it: %s -- %[1]s`, output.ShellQuote(read.UnknownFlag), cmd.CommandPath()))
 	}
 	if len(read.Args) < v.args {
 		faults = append(faults, fmt.Errorf("usage: %s %s", cmd.Parent().CommandPath(), v.use))
@@ -156,15 +156,15 @@ func unknownVerb(group *cobra.Command, word string) error {
 		meant = verbs[settings.Nearest(word, all)]
 	}
 	if meant == nil {
-		return fmt.Errorf("unknown verb %q", word)
+		return fmt.Errorf("unknown command %q", word)
 	}
-	return fmt.Errorf("unknown verb %q: did you mean \"%s\"?", word, strings.Join(meant, `" or "`))
+	return fmt.Errorf("unknown command %q: did you mean \"%s\"?", word, strings.Join(meant, `" or "`))
 }
 
 // flagWithoutVerb returns the error for a command line that has a flag before the verb, or flags and no verb.
 func flagWithoutVerb(cmd *cobra.Command, err error) error {
 	if unknown, ok := errors.AsType[*pflag.NotExistError](err); ok && slices.Contains(knownVariables(cmd.Root()), unknown.GetSpecifiedName()) {
-		err = fmt.Errorf(`%w: flags follow the verb, as in "holdfast server --node-id n1"`, err)
+		err = fmt.Errorf(`%w: flags follow the command, as in "holdfast server --node-id n1"`, err)
 	}
 	return &usageError{faults: []error{err}}
 }

@@ -48,11 +48,11 @@ func TestAWatchSurvivesTheNodeThatItAsks(t *testing.T) {
 	second.Set(testkit.ClusterOf("n2", testkit.MemberIn("n1", clusterstatus.StateDown), n2))
 	first.Break()
 	await(t, out, "  leader n2 (was n1), term 7\n")
-	await(t, out, "  n1 is down (was leader): does not answer\n")
+	await(t, out, "  n1 is down (was leader): does not respond\n")
 	second.Break()
-	await(t, out, "  no node answers: ")
+	await(t, out, "  no node responds: ")
 	first.Set(testkit.ClusterOf("n1", n1, n2))
-	await(t, out, one.URL+" answers\n")
+	await(t, out, one.URL+" responds\n")
 	if code := interrupt(); code != exitDone {
 		t.Errorf("exit code %d", code)
 	}

@@ -21,19 +21,19 @@ func (p *program) webhooksGroup() *cobra.Command {
 			return clusterops.GetWebhook(ctx, r, p.stdout, args[0])
 		}),
 		p.webhooksCreateVerb(), p.webhooksUpdateVerb(),
-		p.webhookVerb("delete ID", "delete a webhook with its failed events (operator key)", 1, func(ctx context.Context, r *remote.Remote, args []string) error {
+		p.webhookVerb("delete ID", "delete a webhook and its failed events (operator key)", 1, func(ctx context.Context, r *remote.Remote, args []string) error {
 			return clusterops.DeleteWebhook(ctx, r, p.stdout, args[0])
 		}),
-		p.webhookVerb("test ID", "send a test event, and show the receiver's answer (operator key)", 1, func(ctx context.Context, r *remote.Remote, args []string) error {
+		p.webhookVerb("test ID", "send a test event, and show the receiver's response (operator key)", 1, func(ctx context.Context, r *remote.Remote, args []string) error {
 			return clusterops.TestWebhook(ctx, r, p.stdout, args[0])
 		}),
 		p.webhookVerb("rotate-secret ID", "print a new secret; the old one stays valid for 24 hours (operator key)", 1, func(ctx context.Context, r *remote.Remote, args []string) error {
 			return clusterops.RotateWebhookSecret(ctx, r, p.console(), args[0])
 		}),
-		p.webhookVerb("failed ID", "list the events that were given up after 24 hours (operator key)", 1, func(ctx context.Context, r *remote.Remote, args []string) error {
+		p.webhookVerb("failed ID", "list the events that still failed after 24 hours (operator key)", 1, func(ctx context.Context, r *remote.Remote, args []string) error {
 			return clusterops.ListFailedEvents(ctx, r, p.stdout, args[0])
 		}),
-		p.webhookVerb("redeliver ID [EVENT…]", "deliver failed events again, all or the given ones (operator key)", 1, func(ctx context.Context, r *remote.Remote, args []string) error {
+		p.webhookVerb("redeliver ID [EVENT…]", "redeliver all failed events, or only the given ones (operator key)", 1, func(ctx context.Context, r *remote.Remote, args []string) error {
 			return clusterops.RedeliverEvents(ctx, r, p.stdout, args[0], args[1:])
 		}),
 	)
@@ -58,9 +58,9 @@ type webhookFlags struct {
 
 func (w *webhookFlags) Flags(f *settings.Flags) {
 	w.Remote.Flags(f)
-	f.NamesVar(&w.events, "events", nil, "types of events, separated by commas: session.created, session.revoked, session.expired, session.suspicious; default: all")
+	f.NamesVar(&w.events, "events", nil, "comma-separated event types: session.created, session.revoked, session.expired, session.suspicious; default: all")
 	f.LimitVar(&w.tenant, "tenant-id", "only events of this tenant")
-	f.StringVar(&w.description, "description", "", "a note of one line")
+	f.StringVar(&w.description, "description", "", "one-line note")
 }
 
 func (w *webhookFlags) members() map[string]any {
@@ -95,19 +95,19 @@ func (p *program) webhooksUpdateVerb() *cobra.Command {
 	var to string
 	var enable, disable, allTenants bool
 	return p.command(verb{
-		use: "update ID", short: "change settings of a webhook, or enable or disable it (operator key)", args: 1,
+		use: "update ID", short: "change a webhook's settings, or enable or disable it (operator key)", args: 1,
 		flags: func(f *settings.Flags) {
 			w.Flags(f)
 			f.StringVar(&to, "url", "", "new URL of the receiver")
 			f.BoolVar(&allTenants, "all-tenants", false, "deliver the events of all tenants again")
-			f.BoolVar(&enable, "enable", false, "deliver events again, beginning where the deliveries stopped")
+			f.BoolVar(&enable, "enable", false, "resume deliveries where they stopped")
 			f.BoolVar(&disable, "disable", false, "deliver nothing until the webhook is enabled again")
 		},
 		check: func() error {
 			return errors.Join(
 				w.Check(),
-				settings.Check(!enable || !disable, "enable and disable exclude each other"),
-				settings.Check(!allTenants || w.tenant == "", "all-tenants and tenant-id exclude each other"),
+				settings.Check(!enable || !disable, "enable and disable can't be combined"),
+				settings.Check(!allTenants || w.tenant == "", "all-tenants and tenant-id can't be combined"),
 				settings.Check(len(w.members()) > 0 || to != "" || allTenants || enable || disable,
 					"nothing to change: add url, events, tenant-id, all-tenants, description, enable or disable"),
 			)

@@ -88,7 +88,7 @@ func (w *writer) verify(k kind, answer *response) (code, detail string) {
 	case answer.status != want:
 		code, detail = string(answer.member("code")), string(answer.member("detail"))
 		problem := strings.TrimSpace(code + " " + detail)
-		return code, fmt.Sprintf("%s answers %d instead of %d: %s", node, answer.status, want, problem)
+		return code, fmt.Sprintf("%s responds with %d instead of %d: %s", node, answer.status, want, problem)
 	case k == readEnded:
 		w.forgetChecked()
 		return "", ""
@@ -118,7 +118,7 @@ func (w *writer) acknowledged(k kind, node string, answer *response) (code, deta
 	s := &w.checked
 	s.index = append(s.index[:0], answer.index...)
 	if len(s.index) == 0 {
-		return "malformed_response", fmt.Sprintf("%s answers without Holdfast-Index", node)
+		return "malformed_response", fmt.Sprintf("%s responds without Holdfast-Index", node)
 	}
 	switch k {
 	case create:

@@ -67,7 +67,7 @@ func TestEveryBrokenPromiseIsNoticed(t *testing.T) {
 		{"a session that is served after its logout", Stale, "node n7 serves a session that was logged out", func(w http.ResponseWriter, r *http.Request, number int) bool {
 			return number == requestsOfALife-1 && reply(http.MethodGet, `{"session":{"data":{}}}`)(w, r, number)
 		}},
-		{"a refused write", "no_leader", "node n7 answers 503 instead of 200: no_leader why no_leader", func(w http.ResponseWriter, r *http.Request, _ int) bool {
+		{"a rejected write", "no_leader", "node n7 responds with 503 instead of 200: no_leader why no_leader", func(w http.ResponseWriter, r *http.Request, _ int) bool {
 			if r.Method != http.MethodPatch {
 				return false
 			}
@@ -75,7 +75,7 @@ func TestEveryBrokenPromiseIsNoticed(t *testing.T) {
 			problem(w, http.StatusServiceUnavailable, "no_leader")
 			return true
 		}},
-		{"a write without an index", "malformed_response", "node n7 answers without Holdfast-Index", reply(http.MethodPatch, `{}`)},
+		{"a write without an index", "malformed_response", "node n7 responds without Holdfast-Index", reply(http.MethodPatch, `{}`)},
 		{"a read that is no JSON", "malformed_response", "node n7: invalid character", reply(http.MethodGet, `<html>`)},
 	} {
 		t.Run(test.name, func(t *testing.T) {

@@ -52,7 +52,7 @@ func (l *connection) exchange(request []byte, now time.Duration) (*response, err
 	}
 	err := l.answer.read(l.in)
 	if err == nil && l.in.Buffered() > 0 {
-		err = fmt.Errorf("%w: more than one answer", errMalformed)
+		err = fmt.Errorf("%w: more than one response", errMalformed)
 	}
 	return &l.answer, err
 }

@@ -38,11 +38,11 @@ type Contents struct {
 
 // ErrArchiveKind means that the archive was not written by Save, which writes archives
 // for operators. Nodes send each other archives of another kind.
-var ErrArchiveKind = errors.New("the archive was not written by holdfast snapshot save")
+var ErrArchiveKind = errors.New("the backup was not written by holdfast snapshot save")
 
 // errContents means that the archive's checksum is correct, but its content is not
 // valid.
-var errContents = fmt.Errorf("the archive's content is not valid: %w", snapshot.ErrDamaged)
+var errContents = fmt.Errorf("the backup's content is not valid: %w", snapshot.ErrDamaged)
 
 // ReadArchive reads a saved archive and verifies its checksum, its state hash, its counts
 // and every record. Unless "each" is nil, it is called for every key-value pair in the
@@ -61,7 +61,7 @@ func ReadArchive(ctx context.Context, r io.Reader, each func(key, value []byte) 
 	case kind == snapshot.Member:
 		return a.Contents, fmt.Errorf("it is an archive for members of a cluster: %w", ErrArchiveKind)
 	case kind != snapshot.Saved:
-		return a.Contents, fmt.Errorf("unknown archive kind %d: %w", kind, snapshot.ErrNewer)
+		return a.Contents, fmt.Errorf("unknown backup kind %d: %w", kind, snapshot.ErrNewer)
 	}
 	for {
 		key, value, err := archive.Next()
@@ -155,7 +155,7 @@ func (a *archiveChecker) meta(key, value []byte) error {
 		err = errMalformed
 	}
 	if err == nil && state.CheckLevel() != nil {
-		err = fmt.Errorf("the archive has feature level %d, and this release knows %d: %w", state.Level(), KnownLevel, snapshot.ErrNewer)
+		err = fmt.Errorf("the backup has feature level %d, and this release knows %d: %w", state.Level(), KnownLevel, snapshot.ErrNewer)
 	}
 	a.state, a.Level = &state, state.Level()
 	return err
@@ -327,4 +327,4 @@ func (a *archiveChecker) finish() error {
 func (c *Contents) Time() time.Time { return session.Time(c.Header.Stamp).Std() }
 
 // ErrArchiveHash means that an archive does not contain the state that its header names.
-var ErrArchiveHash = errors.New("the archive's content does not match the state hash in its header")
+var ErrArchiveHash = errors.New("the backup's content does not match the state hash in its header")

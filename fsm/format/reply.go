@@ -107,7 +107,7 @@ func (p *Reply) Err() error {
 	case p.Code == CodeOK:
 		return nil
 	case int(p.Code) >= len(sentinels):
-		return session.ErrInternal.With("a newer node refused the command with code %d", p.Code)
+		return session.ErrInternal.With("a newer node rejected the command with code %d", p.Code)
 	case p.Detail != "":
 		return sentinels[p.Code].With("%s", p.Detail)
 	}

@@ -18,12 +18,12 @@ import (
 // inserted.
 
 var (
-	errNeverHad = session.ErrInvalidRequest.With("this cluster has never had a session or an item, so it does not know which ones in the archive have ended: " +
-		"add sessions=all to restore all that have not expired, including sessions that were logged out after the archive was made, " +
-		"or sessions=none to restore only the times before which logins are refused")
+	errNeverHad = session.ErrInvalidRequest.With("this cluster has never had a session or an item, so it does not know which ones in the backup have ended: " +
+		"add sessions=all to restore all that have not expired, including sessions that were logged out after the backup was made, " +
+		"or sessions=none to restore only the times before which logins are rejected")
 	errHasHad = session.ErrInvalidRequest.With("this cluster has had sessions or items, so a restore only updates those that still exist: " +
 		"remove the parameter sessions, which is for a cluster that has never had any")
-	errHalfFilled = session.ErrInvalidRequest.With("a restore of this archive with sessions=all is not finished: " +
+	errHalfFilled = session.ErrInvalidRequest.With("a restore of this backup with sessions=all is not finished: " +
 		"add sessions=all to continue it, because otherwise the remaining sessions would be lost")
 	errUnderWay = session.ErrInvalidRequest.With("another restore is in progress, and nothing was changed: wait until it has ended; " +
 		"a restore that makes no progress can be replaced after two minutes")

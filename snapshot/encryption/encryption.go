@@ -110,8 +110,8 @@ func ReadIdentities(paths []string) (all Identities, err error) {
 
 // The errors of an archive that can't be opened for lack of its key.
 var (
-	ErrNoKey    = errors.New("the archive is encrypted: add --identity with the file that has its private key")
-	ErrWrongKey = errors.New("the archive is encrypted to other keys than those of --identity")
+	ErrNoKey    = errors.New("the backup is encrypted: add --identity with the file that has its private key")
+	ErrWrongKey = errors.New("the backup is encrypted to other keys than those of --identity")
 )
 
 // Decrypt returns the plain archive, whether or not r is encrypted.

@@ -20,7 +20,7 @@ def api_error(error: HoldfastError) -> Exception:
     from rest_framework.exceptions import APIException, ErrorDetail  # REST framework is optional
 
     if isinstance(error, UnavailableError):
-        detail = ErrorDetail("The session store cannot answer. Try again.", error.code)
+        detail = ErrorDetail("The session store is unavailable. Try again.", error.code)
         return also(error, APIException, status_code=503, detail=detail, wait=error.retry_after or 1)
     detail = ErrorDetail(error.detail, error.code)
     if isinstance(error, SessionInvalidError):

@@ -15,7 +15,7 @@ class Unavailable(exceptions.APIException):
     """No node could answer. The session may still be live, so do not log the user out."""
 
     status_code = 503
-    default_detail = "The session store cannot answer. Try again."
+    default_detail = "The session store is unavailable. Try again."
     default_code = "unavailable"
     wait = 1  # value of the header Retry-After, in seconds
 
@@ -56,5 +56,5 @@ class SessionAuthentication(authentication.SessionAuthentication):
                 return browser.session_of(request)
             return SessionService.validate_session(token, request=request) if token else None
         except UnavailableError as error:
-            logger.error("the session store cannot answer: %s", error)
+            logger.error("the session store is unavailable: %s", error)
             raise Unavailable from error

@@ -89,7 +89,7 @@ class SessionMiddleware(middleware.SessionMiddleware):
         if isinstance(exception, ImpersonatedError):
             return respond(IMPERSONATED)
         if isinstance(exception, HoldfastError) and refused(exception):
-            logger.warning("the session store has refused a call: %s", exception)
+            logger.warning("the session store rejected a call: %s", exception)
             status, code, detail = exception.status, exception.code, exception.detail
             return respond(Refusal({"code": code, "title": HTTPStatus(status).phrase, "status": status, "detail": detail}))
 
@@ -127,7 +127,7 @@ def refused(error: HoldfastError) -> bool:
 
 def unavailable(error):
     """Returns the response for requests that need a session while no node can answer."""
-    logger.error("the session store cannot answer: %s", error)
-    response = HttpResponse("The session store cannot answer. Try again.", status=503, content_type="text/plain")
+    logger.error("the session store is unavailable: %s", error)
+    response = HttpResponse("The session store is unavailable. Try again.", status=503, content_type="text/plain")
     response["Retry-After"] = str(error.retry_after or 1)
     return response

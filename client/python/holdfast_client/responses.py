@@ -74,7 +74,7 @@ class CrossOriginError(RequestRefused):
     """A page of another site has sent a write, which could act in the name of the visitor."""
 
     def __init__(self, origin: str) -> None:
-        super().__init__(f"a write from a page of {origin} was refused: its origin is not in trusted_origins")
+        super().__init__(f"a write from a page of {origin} was rejected: its origin is not in trusted_origins")
 
 
 class LoginCheck:
@@ -107,11 +107,11 @@ def response_to(error: BaseException, request: WebRequest, login_path: Optional[
     """Logs an error and returns its response, or None if the application must handle it."""
     response = planned_response(error, request, login_path)
     if isinstance(error, UnavailableError):
-        logger.error("the session store cannot answer: %s", error)
+        logger.error("the session store is unavailable: %s", error)
     elif isinstance(error, CrossOriginError):
         logger.warning("%s", error)
     elif isinstance(error, HoldfastError) and is_rejection(error) and not isinstance(error, ImpersonatedError):
-        logger.warning("the session store has refused a call: %s", error)
+        logger.warning("the session store rejected a call: %s", error)
     return response
 
 
@@ -132,7 +132,7 @@ def planned_response(error: BaseException, request: WebRequest, login_path: Opti
     """
     if isinstance(error, UnavailableError):
         retry = {"Retry-After": str(error.retry_after or 1)}
-        return explain(request, 503, error.code, "The session store cannot answer. Try again.", retry)
+        return explain(request, 503, error.code, "The session store is unavailable. Try again.", retry)
     if isinstance(error, (LoginRequired, SessionInvalidError)):
         if login_path and request.is_navigation:
             return redirect(login_path, {"return_to": request.page})

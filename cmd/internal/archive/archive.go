@@ -48,7 +48,7 @@ func open(path string) (*os.File, error) {
 	case path != "-":
 		return os.Open(path)
 	case output.IsTerminal(os.Stdin):
-		return nil, errors.New("- stands for standard input, which is a terminal: name a file, or pipe the archive in")
+		return nil, errors.New("- stands for standard input, which is a terminal: name a file, or pipe the backup in")
 	}
 	return os.Stdin, nil
 }
@@ -98,16 +98,16 @@ func describe(path string, held *format.Contents, size int64, fault error) *Info
 func (v *Info) Print(w io.Writer) {
 	state := "whole"
 	if !v.Whole {
-		state = "NOT whole: what follows is what was read before the fault, and is not to be believed"
+		state = "INCOMPLETE: the following was read before the error, and is not reliable"
 	}
 	if v.Encrypted {
 		state += ", encrypted"
 	}
 	if v.unopened {
-		output.WriteTable(w, []any{"archive", ""}, [][]any{{"file", v.File}, {"state", state}, {"written", v.At}, {"size", fmt.Sprintf("%d bytes", v.Bytes)}})
+		output.WriteTable(w, []any{"backup", ""}, [][]any{{"file", v.File}, {"state", state}, {"written", v.At}, {"size", fmt.Sprintf("%d bytes", v.Bytes)}})
 		return
 	}
-	output.WriteTable(w, []any{"archive", ""}, [][]any{
+	output.WriteTable(w, []any{"backup", ""}, [][]any{
 		{"file", v.File},
 		{"state", state},
 		{"kind", fmt.Sprintf("%s, format version %d", v.Kind, v.FormatVersion)},
@@ -115,7 +115,7 @@ func (v *Info) Print(w io.Writer) {
 		{"index", fmt.Sprintf("%d, term %d", v.Index, v.Term)},
 		{"last write", v.Time.Format(time.RFC3339)},
 		{"sessions", fmt.Sprintf("%d of %d users, %d of them anonymous", v.Sessions, v.Users, v.Anonymous)},
-		{"remembered", fmt.Sprintf("%d log outs everywhere, %d logins that a provider has ended", v.NotBefores, v.EndedLogins)},
+		{"remembered", fmt.Sprintf("%d from \"log out everywhere\", %d from a provider", v.NotBefores, v.EndedLogins)},
 		{"events", fmt.Sprint(v.Events)},
 		{"items", fmt.Sprint(v.Items)},
 		{"audit trail", fmt.Sprintf("%d entries", v.Audits)},

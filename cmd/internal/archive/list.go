@@ -60,11 +60,11 @@ func FindStored(ctx context.Context, r *remote.Remote, name string, to encryptio
 	at := slices.IndexFunc(list.Archives, func(a api.StoredArchive) bool { return a.Name == path.Base(name) || name == Newest && !a.Former })
 	switch {
 	case at < 0 && name == Newest:
-		return Source{}, errors.New("no running node has an archive since the cluster's last restore: holdfast snapshot list shows older ones, and what fails")
+		return Source{}, errors.New("no running node has a backup since the cluster's last restore: holdfast snapshot list shows older ones, and what fails")
 	case at < 0:
-		return Source{}, fmt.Errorf("no running node has an archive named %s: holdfast snapshot list shows the names", output.Printable(name))
+		return Source{}, fmt.Errorf("no running node has a backup named %s: holdfast snapshot list shows the names", output.Printable(name))
 	case list.Archives[at].Encrypted && len(to) > 0:
-		return Source{}, errors.New("the archive is already encrypted: leave out --encrypt-to")
+		return Source{}, errors.New("the backup is already encrypted: omit --encrypt-to")
 	}
 	return Source{list.Archives[at]}, nil
 }

@@ -29,8 +29,8 @@ type Restore struct {
 }
 
 // errInterrupted is returned if the operator interrupts the command before the restore has ended.
-var errInterrupted = errors.New("interrupted: a node that had the whole archive by then goes on, and says in its log when the restore has ended; " +
-	"after that, the same command would restore the archive again, over what was written since")
+var errInterrupted = errors.New("interrupted: if a node had received the whole backup, it continues, and logs when the restore has ended; " +
+	"after that, the same command would restore the backup again, and overwrite newer writes")
 
 func (r *Restore) Run(ctx context.Context, c output.Console, path string) error {
 	file, err := openSeekable(path)
@@ -47,7 +47,7 @@ func (r *Restore) Run(ctx context.Context, c output.Console, path string) error 
 		fmt.Fprintln(c.Out)
 	}
 	if !r.Yes {
-		if err := c.Confirm(ctx, "Restore this archive into the cluster? Data that was written since is lost. [yes/no] "); err != nil {
+		if err := c.Confirm(ctx, "Restore this backup into the cluster? Newer changes to its data will be lost. [yes/no] "); err != nil {
 			return err
 		}
 	}
@@ -86,7 +86,7 @@ func openSeekable(path string) (*os.File, error) {
 	defer file.Close()
 	spool, err := durable.TempFile(os.TempDir())
 	if err != nil {
-		return nil, fmt.Errorf("an archive from a pipe needs a temporary file, so set TMPDIR to a folder with enough space: %w", err)
+		return nil, fmt.Errorf("a backup from a pipe needs a temporary file, so set TMPDIR to a folder with enough space: %w", err)
 	}
 	if _, err = io.Copy(spool, file); err == nil {
 		_, err = spool.Seek(0, io.SeekStart)

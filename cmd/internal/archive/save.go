@@ -25,9 +25,9 @@ func checkTarget(path string, overwrite bool) error {
 	case err != nil: // usually there is no such file; any other problem is reported when the file is created
 		return nil
 	case !there.Mode().IsRegular():
-		return fmt.Errorf("%s is no plain file, and an archive would take its place: choose another name, or - for the standard output", output.Printable(path))
+		return fmt.Errorf("%s is not a regular file, and the backup would replace it: choose another name, or - for standard output", output.Printable(path))
 	case !overwrite:
-		return fmt.Errorf("%s is there already: choose another name, or --overwrite", output.Printable(path))
+		return fmt.Errorf("%s already exists: choose another name, or add --overwrite", output.Printable(path))
 	}
 	return nil
 }
@@ -50,17 +50,17 @@ func Save(ctx context.Context, stderr io.Writer, r *remote.Remote, from Source, 
 	_ = durable.InheritOwner(part) // network drives may refuse this, and the archive is good nevertheless
 	info, digest, err := from.receive(ctx, stderr, part, response, to)
 	if err = errors.Join(err, durable.Close(part)); err != nil {
-		return nil, errors.Join(fmt.Errorf("%s: the archive did not arrive whole: %w", addr, err), os.Remove(part.Name()))
+		return nil, errors.Join(fmt.Errorf("%s: the download is incomplete: %w", addr, err), os.Remove(part.Name()))
 	}
 	if err := readBack(part.Name(), digest); err != nil {
-		return nil, errors.Join(fmt.Errorf("the archive was damaged on its way to the disk: %w", err), os.Remove(part.Name()))
+		return nil, errors.Join(fmt.Errorf("the backup was damaged on its way to the disk: %w", err), os.Remove(part.Name()))
 	}
 	info.File = path
 	if err := os.Rename(part.Name(), path); err != nil {
 		return nil, errors.Join(err, datadir.RemoveIfThere(part.Name()))
 	}
 	if err := durable.SyncDir(filepath.Dir(path)); err != nil {
-		fmt.Fprintf(stderr, "warning: the archive is complete, but a power cut may undo its creation: %v\n", err)
+		fmt.Fprintf(stderr, "warning: the backup is complete, but a power cut may undo its creation: %v\n", err)
 	}
 	return info, nil
 }
@@ -95,7 +95,7 @@ func readBack(path, digest string) error {
 // be kept.
 func Stream(ctx context.Context, c output.Console, r *remote.Remote, from Source, to encryption.Recipients) (*Info, error) {
 	if output.IsTerminal(c.Out) {
-		return nil, errors.New("an archive cannot be shown on a terminal: name a file instead of -, or redirect the output")
+		return nil, errors.New("a backup cannot be shown on a terminal: name a file instead of -, or redirect the output")
 	}
 	response, addr, err := r.Download(ctx, from.path())
 	if err != nil {
@@ -107,7 +107,7 @@ func Stream(ctx context.Context, c output.Console, r *remote.Remote, from Source
 		err = syncFile(c.Out)
 	}
 	if err != nil {
-		return nil, fmt.Errorf("%s: the archive is not complete, do not keep it: %w", addr, err)
+		return nil, fmt.Errorf("%s: the backup is not complete, do not keep it: %w", addr, err)
 	}
 	return info, nil
 }

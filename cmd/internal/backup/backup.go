@@ -62,7 +62,7 @@ func enoughRoom(dir string, keepFree, wanted int64) error {
 		return nil
 	}
 	if err == nil && free-keepFree < wanted {
-		err = session.ErrDiskLow.With("not enough disk space on this node: an archive may need %d MiB, and %d MiB are free, of which %d MiB must stay free",
+		err = session.ErrDiskLow.With("not enough disk space on this node: a backup may need %d MiB, and %d MiB are free, of which %d MiB must stay free",
 			(wanted+1<<20-1)>>20, free>>20, keepFree>>20) // an archive needs less than 1 MiB, but not 0
 	}
 	return err

@@ -43,7 +43,7 @@ func (s *Schedule) readPart(ctx context.Context, r partRequest) (filePart, error
 	case os.IsNotExist(err):
 		return part, errNoArchive
 	case err != nil:
-		return part, session.ErrNotFound.With("%s cannot read the archive: %v", s.cfg.NodeID, err)
+		return part, session.ErrNotFound.With("%s cannot read the backup: %v", s.cfg.NodeID, err)
 	}
 	return part, nil
 }
@@ -54,7 +54,7 @@ func (a Stored) Open(ctx context.Context, member, name string) (api.Archive, err
 		ctx, cancel := context.WithTimeout(ctx, folderPatience+listTimeout)
 		defer cancel()
 		part, err := peers.Ask[filePart](ctx, a.Cluster, member, peers.ArchivePart, partRequest{name, offset})
-		return part, peers.ForClient(member, err, session.ErrNotFound.With("%s does not answer: start it to read its archives", member))
+		return part, peers.ForClient(member, err, session.ErrNotFound.With("%s does not respond: start it to read its backups", member))
 	}}
 	var err error
 	if file.part, err = file.ask(0); err != nil {

@@ -70,7 +70,7 @@ func encrypting(save SaveFunc, to encryption.Recipients, digest *string) SaveFun
 func DescribeEncrypted(name string, file io.Reader, size int64) (_ api.ArchiveContents, digest string) {
 	parts := scheduledPattern.FindStringSubmatch(name)
 	if parts == nil {
-		return api.ArchiveContents{Encrypted: true, Fault: "the name isn't that of a stored archive"}, ""
+		return api.ArchiveContents{Encrypted: true, Fault: "the name isn't that of a stored backup"}, ""
 	}
 	index, _ := strconv.ParseUint(parts[2], 10, 64)
 	at, _ := time.Parse(scheduleTime, parts[3])

@@ -137,14 +137,14 @@ func (s *Schedule) contents(ctx context.Context, name string) (api.ArchiveConten
 	case s.reads <- struct{}{}:
 		defer func() { <-s.reads }()
 	default:
-		return api.ArchiveContents{}, session.ErrOverloaded.With("%s is already reading %d archives: try again later", s.cfg.NodeID, maxArchiveReads)
+		return api.ArchiveContents{}, session.ErrOverloaded.With("%s is already reading %d backups: try again later", s.cfg.NodeID, maxArchiveReads)
 	}
 	file, err := try(ctx, s.folder, folderPatience, func() (*archiveOnDisk, error) { return openRegular(s.folder.path, name) })
 	switch {
 	case os.IsNotExist(err):
 		return api.ArchiveContents{}, errNoArchive
 	case err != nil:
-		return api.ArchiveContents{}, session.ErrNotFound.With("%s cannot read the archive: %v", s.cfg.NodeID, err)
+		return api.ArchiveContents{}, session.ErrNotFound.With("%s cannot read the backup: %v", s.cfg.NodeID, err)
 	}
 	defer s.folder.do(ctx, folderPatience, file.Close) //nolint:errcheck // nothing was written
 	in := bufio.NewReaderSize(folderFile{ctx: ctx, folder: s.folder, from: file}, 1<<20)
@@ -172,7 +172,7 @@ func Describe(held *format.Contents, size int64, fault error) api.ArchiveContent
 	return contents
 }
 
-var errNoArchive = session.ErrNotFound.With("the node has no archive with this name: it may have been deleted because a newer one was written")
+var errNoArchive = session.ErrNotFound.With("the node has no backup with this name: it may have been deleted because a newer one was written")
 
 // archiveOnDisk is an open file and its size.
 type archiveOnDisk struct {

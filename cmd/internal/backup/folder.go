@@ -38,7 +38,7 @@ func try[T any](ctx context.Context, f folder, patience time.Duration, step func
 		if ctx.Err() != nil {
 			return ctx.Err()
 		}
-		return fmt.Errorf("%s does not answer: check the network drive and its server", f.path)
+		return fmt.Errorf("%s does not respond: check the network drive and its server", f.path)
 	}
 	select {
 	case f.steps <- struct{}{}:

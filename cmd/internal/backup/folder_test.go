@@ -17,7 +17,7 @@ func TestFolder_HangTimesOut(t *testing.T) {
 		hang := func() error { hanging.Add(1); <-back; return nil }
 		for range 3 * folderSteps {
 			began := time.Now()
-			if err := f.do(t.Context(), folderPatience, hang); err == nil || !strings.Contains(err.Error(), "/mnt/nas does not answer") || time.Since(began) != folderPatience {
+			if err := f.do(t.Context(), folderPatience, hang); err == nil || !strings.Contains(err.Error(), "/mnt/nas does not respond") || time.Since(began) != folderPatience {
 				t.Errorf("after %s: %v", time.Since(began), err)
 			}
 		}

@@ -104,7 +104,7 @@ func (s *Schedule) Run(ctx context.Context) {
 	case err == nil:
 		wait = s.due(ctx, time.Now())
 	case s.cfg.Every == 0:
-		s.cfg.Logger.Warn("archives will fail: this node cannot write to --snapshot-dir now", "dir", s.folder.path, "error", err)
+		s.cfg.Logger.Warn("backups will fail: this node cannot write to --snapshot-dir now", "dir", s.folder.path, "error", err)
 	default:
 		s.failed(err)
 	}
@@ -128,7 +128,7 @@ func (s *Schedule) Run(ctx context.Context) {
 func (s *Schedule) failed(err error) {
 	s.fails.Add(1)
 	s.failing.Store(&failing{s.failures().attempts + 1, reasonOf(err)})
-	s.cfg.Logger.Error("an archive failed: this node serves without it, and tries again", "dir", s.folder.path, "error", err)
+	s.cfg.Logger.Error("a backup failed: this node keeps serving requests, and will try again", "dir", s.folder.path, "error", err)
 }
 
 func (s *Schedule) failures() failing {
@@ -173,7 +173,7 @@ func (s *Schedule) begin(ctx context.Context) error {
 		}
 	}
 	if s.running.Load() {
-		return session.ErrChangeRefused.With("%s is already writing an archive: wait until it has ended", s.cfg.NodeID)
+		return session.ErrChangeRefused.With("%s is already writing a backup: wait until it has ended", s.cfg.NodeID)
 	}
 	return session.ErrChangeRefused.With("%s is not ready yet: wait, or choose another node", s.cfg.NodeID)
 }
@@ -199,7 +199,7 @@ func (s *Schedule) write(ctx context.Context) error {
 	// Delete old archives also after a failure. Perhaps they have filled the disk.
 	if old := s.retain(ctx); old != nil && err == nil {
 		// Do not return this error. The new archive is good, and after an error the caller would soon write another one.
-		s.cfg.Logger.Error("could not delete an old archive", "dir", s.folder.path, "error", old)
+		s.cfg.Logger.Error("could not delete an old backup", "dir", s.folder.path, "error", old)
 	}
 	return err
 }
@@ -256,7 +256,7 @@ func (s *Schedule) add(ctx context.Context) error {
 	})
 	if err != nil {
 		// The archive is complete, so this is no reason to write another one.
-		s.cfg.Logger.Warn("a power cut may undo the creation of the newest archive", "file", path, "error", err)
+		s.cfg.Logger.Warn("a power cut may undo the creation of the newest backup", "file", path, "error", err)
 	}
 	return nil
 }
@@ -304,7 +304,7 @@ func (s *Schedule) fill(ctx context.Context, part *os.File) (at session.Index, s
 		_, err = format.ReadArchive(ctx, written, nil)
 	}
 	if err != nil {
-		return at, 0, "", fmt.Errorf("the archive is damaged after it was written: %w", err)
+		return at, 0, "", fmt.Errorf("the backup is damaged after it was written: %w", err)
 	}
 	return at, size, digest, nil
 }
@@ -353,7 +353,7 @@ func (s *Schedule) sweepParts() {
 			continue
 		}
 		if err := datadir.RemoveIfThere(name); err != nil {
-			s.cfg.Logger.Warn("could not delete an unfinished archive", "file", name, "error", err)
+			s.cfg.Logger.Warn("could not delete an unfinished backup", "file", name, "error", err)
 		}
 	}
 }

@@ -29,7 +29,7 @@ func Handle(mux *peers.Mux, nodeID string, s *Schedule) {
 	peers.Handle(mux, peers.ArchivePart, s.readPart)
 	peers.Handle(mux, peers.ArchiveNow, func(ctx context.Context, _ peers.Nothing) (peers.Nothing, error) {
 		if s == nil {
-			return nil, session.ErrChangeRefused.With("%s has no directory for archives: set --snapshot-dir and restart it, or choose another node", nodeID)
+			return nil, session.ErrChangeRefused.With("%s has no directory for backups: set --snapshot-dir and restart it, or choose another node", nodeID)
 		}
 		return nil, s.begin(ctx)
 	})
@@ -86,12 +86,12 @@ func (a Stored) Begin(ctx context.Context, member string) (string, error) {
 			return "", err
 		}
 		if member = chooseArchiver(list.Nodes, a.NodeID); member == "" {
-			return "", session.ErrChangeRefused.With("no running member has a directory for archives: " +
-				"set --snapshot-dir on a node and restart it, or download an archive with holdfast snapshot save")
+			return "", session.ErrChangeRefused.With("no running member has a directory for backups: " +
+				"set --snapshot-dir on a node and restart it, or download a backup with holdfast snapshot save")
 		}
 	}
 	_, err := peers.Ask[peers.Nothing](ctx, a.Cluster, member, peers.ArchiveNow, nil)
-	return member, peers.ForClient(member, err, session.ErrChangeRefused.With("%s does not answer: start it, or choose another node", member))
+	return member, peers.ForClient(member, err, session.ErrChangeRefused.With("%s does not respond: start it, or choose another node", member))
 }
 
 // chooseArchiver returns the member that writes an archive if the caller does not name one: this node if it has a directory,
@@ -116,5 +116,5 @@ func chooseArchiver(members []api.ArchivingNode, own string) string {
 // Contents implements api.StoredArchives.
 func (a Stored) Contents(ctx context.Context, member, name string) (api.ArchiveContents, error) {
 	contents, err := peers.Ask[api.ArchiveContents](ctx, a.Cluster, member, peers.Archive, name)
-	return contents, peers.ForClient(member, err, session.ErrNotFound.With("%s does not answer: start it to read its archives", member))
+	return contents, peers.ForClient(member, err, session.ErrNotFound.With("%s does not respond: start it to read its backups", member))
 }

@@ -40,7 +40,7 @@ func (a *Transfers) Save(ctx context.Context) (api.Archive, error) {
 	select {
 	case a.slots <- struct{}{}:
 	default:
-		return api.Archive{}, session.ErrOverloaded.With("this node is already writing or sending %d archives: try again later, or use another node", maxArchives)
+		return api.Archive{}, session.ErrOverloaded.With("this node is already writing or sending %d backups: try again later, or use another node", maxArchives)
 	}
 	file, err := durable.TempFile(a.spool())
 	if err != nil {
@@ -82,7 +82,7 @@ func (a *Transfers) Restore(ctx context.Context, archive io.Reader, sessions str
 	done, err := a.restore(ctx, file, sessions)
 	switch {
 	case err != nil && ctx.Err() != nil:
-		err = session.ErrOutcomeUnknown.With("this node is stopping before the restore has ended: send the same archive to another node, which continues the restore")
+		err = session.ErrOutcomeUnknown.With("this node is stopping before the restore has ended: send the same backup to another node, which continues the restore")
 	case err != nil:
 		a.cfg.Logger.Warn("restore failed", "error", err)
 	default:

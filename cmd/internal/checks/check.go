@@ -23,7 +23,7 @@ type Plugin struct {
 
 func (c *Plugin) Flags(f *settings.Flags) {
 	f.NamesVar(&c.Addrs, "addr", []string{remote.DefaultAddr}, "nodes to check, HOST:PORT or a URL, separated by commas")
-	f.StringVar(&c.Key, "key", "", "operator key, to check the whole cluster by /cluster/status; better set in "+settings.Variable("key"))
+	f.StringVar(&c.Key, "key", "", "operator key, to check the whole cluster by /cluster/status; prefer setting "+settings.Variable("key"))
 	f.DurationVar(&c.Timeout, "timeout", 10*time.Second, "time limit for the whole check")
 	f.BoolVar(&c.Live, "live", false, "check only that each node's process is alive, not the quorum; without --addr, it finds the node in this container by the node's own settings")
 	c.limits.flags(f)

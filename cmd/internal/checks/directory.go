@@ -48,7 +48,7 @@ func (c *localChecks) dataDir() []health.Finding {
 	}
 	found := []health.Finding{health.Well("data-dir", "the server can use %s", dir), c.identity()}
 	if m, err := datadir.ReadMarker(dir); err == nil && m != nil {
-		found = append(found, health.Failure("damage", datadir.Remedy(dir), "this node stopped itself because its data are damaged: %s", m.Reason))
+		found = append(found, health.Failure("damage", datadir.Remedy(dir), "this node stopped itself because its data is damaged: %s", m.Reason))
 	}
 	return append(found, c.disk(dir)...)
 }
@@ -60,7 +60,7 @@ func (c *localChecks) denied(path string) health.Finding {
 	if stat, err := os.Stat(path); err == nil && stat.Mode().Perm()&0o600 != 0o600 { // for example, a copy of a read-only backup
 		return health.Failure("data-dir", c.asRoot(chown+"; chmod -R u+rwX "+dir), "%s has mode %04o, so even its owner can't read and write it", path, stat.Mode().Perm())
 	}
-	return health.Failure("data-dir", c.asRoot(chown), "%s belongs to another user than %s, who runs this server", path, c.user)
+	return health.Failure("data-dir", c.asRoot(chown), "%s doesn't belong to %s, the user who runs this server", path, c.user)
 }
 
 // readOnly returns the finding about a folder in which nobody can create files.
@@ -121,11 +121,11 @@ func (c *localChecks) disk(dir string) []health.Finding {
 	const mib = 1 << 20
 	mark := c.cfg.DiskLowBytes
 	if free < mark {
-		return []health.Finding{health.Failure("disk", remedy, "%d MiB are free, below --disk-low-bytes (%d MiB): logins are refused", free/mib, mark/mib)}
+		return []health.Finding{health.Failure("disk", remedy, "%d MiB are free, below --disk-low-bytes (%d MiB): logins are rejected", free/mib, mark/mib)}
 	}
 	found := health.Well("disk", "%d of %d MiB are free", free/mib, size/mib)
 	if free < 2*mark || free < size/10 {
-		found = health.Warning("disk", remedy, "%d of %d MiB are free; below %d MiB logins are refused", free/mib, size/mib, mark/mib)
+		found = health.Warning("disk", remedy, "%d of %d MiB are free; below %d MiB logins are rejected", free/mib, size/mib, mark/mib)
 	}
 	return []health.Finding{found, c.syncTime(dir)}
 }

@@ -28,7 +28,7 @@ type Doctor struct {
 
 func (d *Doctor) Flags(f *settings.Flags) {
 	f.NamesVar(&d.Addrs, "addr", nil, "nodes of a running cluster, HOST:PORT or a URL, separated by commas")
-	f.StringVar(&d.Key, "key", "", "operator key, to check the whole cluster by /cluster/status; better set in "+settings.Variable("key"))
+	f.StringVar(&d.Key, "key", "", "operator key, to check the whole cluster by /cluster/status; prefer setting "+settings.Variable("key"))
 	f.WordVarP(&d.Output, "output", "o", output.Table, "table or json")
 	d.Server.Flags(f)
 }

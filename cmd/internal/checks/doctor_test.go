@@ -138,7 +138,7 @@ func TestDoctorFindsWhatGoesWrongOnAMachine(t *testing.T) {
 			page := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) { _, _ = w.Write([]byte("<html>")) }))
 			t.Cleanup(page.Close)
 			c.cfg.JWTJWKSFile, c.cfg.JWTJWKSURL = nil, []string{page.URL}
-		}, health.Bad, "logins", "see what this address answers"},
+		}, health.Bad, "logins", "check what this address returns"},
 		{"an issuer without its slash", func(t *testing.T, c *localChecks) {
 			keys := must.Get(os.ReadFile(c.cfg.JWTJWKSFile[0]))(t)
 			var issuer *httptest.Server
@@ -154,7 +154,7 @@ func TestDoctorFindsWhatGoesWrongOnAMachine(t *testing.T) {
 		}, health.Warn, "logins", "they must be equal, byte for byte"},
 		{"a port in use", func(t *testing.T, c *localChecks) { listen(t, c.cfg.ClusterAddr) }, health.Bad, "ports", "cluster-addr"},
 		{"an address of another machine", func(_ *testing.T, c *localChecks) { c.cfg.GossipAddr = "192.0.2.7:7101" }, health.Bad, "ports", "cannot assign requested address"},
-		{"nobody to join", func(t *testing.T, c *localChecks) { c.cfg.Join = []string{testkit.DeadAddr(t), c.cfg.GossipAddr} }, health.Warn, "join", "no node answers at"},
+		{"nobody to join", func(t *testing.T, c *localChecks) { c.cfg.Join = []string{testkit.DeadAddr(t), c.cfg.GossipAddr} }, health.Warn, "join", "no node responds at"},
 		{"a name that is none", func(_ *testing.T, c *localChecks) { c.cfg.Join = []string{"nowhere.invalid:7101"} }, health.Warn, "join", "nowhere.invalid"},
 		{"a Redis port in use", func(t *testing.T, c *localChecks) {
 			c.cfg.RedisAddr = testkit.DeadAddr(t)

@@ -76,7 +76,7 @@ func (l *limits) judge(nodes []probed, status *clusterstatus.Status, now time.Ti
 		add(level, "nodes", "%s", strings.Join(unhealthy, ", "))
 	}
 	if leader != "" {
-		add(health.OK, "leader", "%s leads", leader)
+		add(health.OK, "leader", "%s is the leader", leader)
 	} else if status != nil {
 		add(health.Bad, "leader", "there is no leader")
 	}

@@ -78,7 +78,7 @@ func (c *localChecks) certificate() []health.Finding {
 		}
 	}
 	if len(pair.Certificate) == 1 && !bytes.Equal(pair.Leaf.RawIssuer, pair.Leaf.RawSubject) {
-		found = append(found, health.Warning("tls", "append the intermediate certificates, if there are any: without them some clients refuse the certificate", "%s has no intermediate certificates", c.cfg.TLSCert))
+		found = append(found, health.Warning("tls", "append the intermediate certificates, if there are any: without them some clients reject the certificate", "%s has no intermediate certificates", c.cfg.TLSCert))
 	}
 	return found
 }
@@ -116,7 +116,7 @@ func (c *localChecks) logins(ctx context.Context) []health.Finding {
 	}
 	for _, set := range logins.KeySets(ctx) {
 		if set.Err != nil {
-			remedy := "see what this address answers: it must be the provider's key set, with a key for RS256, PS256, ES256 or EdDSA"
+			remedy := "check what this address returns: it must be the provider's key set, with a key for RS256, PS256, ES256, or EdDSA"
 			if _, unreachable := errors.AsType[*url.Error](set.Err); unreachable {
 				remedy = "allow this machine to connect to it, or set --provider-internal-url if it needs another address"
 			}

@@ -100,7 +100,7 @@ func (c *localChecks) clusterKey() []health.Finding {
 		c.keys = append(c.keys, key.Name())
 	}
 	if len(keys) > 1 {
-		return []health.Finding{health.Warning("cluster-key", "unless a rotation is in progress, remove the old keys: anybody who has one of them can join as a node",
+		return []health.Finding{health.Warning("cluster-key", "unless a rotation is in progress, remove the old keys: anyone who has one of them can join as a node",
 			"%s contains %d keys, all of them valid; the first is %s", c.cfg.ClusterKeyFile, len(keys), c.keys[0])}
 	}
 	return []health.Finding{health.Well("cluster-key", "%s contains key %s", c.cfg.ClusterKeyFile, c.keys[0])}

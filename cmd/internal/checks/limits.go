@@ -63,7 +63,7 @@ func (l *limits) figures() figures {
 		down:        {label: "down", flag: "down"},
 		tolerance:   {label: "tolerance", flag: "tolerance", lowIsBad: true},
 		lag:         {label: "lag", flag: "lag", text: "%s is %s entries behind"},
-		fresh:       {label: "fresh", flag: "fresh", unit: "s", text: "%s last proved that it is up to date %s ago"},
+		fresh:       {label: "fresh", flag: "fresh", unit: "s", text: "%s last confirmed that it is up to date %s ago"},
 		certificate: {label: "certificate", flag: "cert", unit: "s", lowIsBad: true, text: "%s expires in %s"},
 		disk:        {label: "disk_free", flag: "disk", unit: "%", lowIsBad: true, text: "%[2]s %% of the disk of %[1]s is free"},
 	}

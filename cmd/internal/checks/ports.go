@@ -90,13 +90,13 @@ func (c *localChecks) joins(ctx context.Context) (found []health.Finding) {
 			continue
 		}
 		if err := reach(ctx, addr); err != nil {
-			found = append(found, health.Warning("join", health.Connect, "no node answers at %s: %v", addr, err))
+			found = append(found, health.Warning("join", health.Connect, "no node responds at %s: %v", addr, err))
 		} else {
 			found = append(found, health.Well("join", "%s can be reached by TCP", addr))
 		}
 	}
 	if found == nil && c.cfg.BootstrapExpect > 1 {
-		found = append(found, health.Warning("join", "name the gossip addresses of the other nodes in --join; in a shell, quote a list with blanks",
+		found = append(found, health.Warning("join", "list the other nodes' gossip addresses in --join; in a shell, quote a list that contains spaces",
 			"this node expects %d nodes, and knows no address of another one", c.cfg.BootstrapExpect))
 	}
 	return found

@@ -52,12 +52,12 @@ func probeOne(ctx context.Context, addr string) probed {
 	}
 	live, _, err := fetch(ctx, remote.AskClient, base+"/livez")
 	if err != nil {
-		p.problem = fmt.Sprintf("%s does not answer: %v", addr, err)
+		p.problem = fmt.Sprintf("%s does not respond: %v", addr, err)
 		return p
 	}
 	p.id = live.Header.Get("Holdfast-Node")
 	if live.StatusCode != http.StatusOK {
-		p.problem = fmt.Sprintf("%s answers /livez with %d", addr, live.StatusCode)
+		p.problem = fmt.Sprintf("%s responds to /livez with %d", addr, live.StatusCode)
 		return p
 	}
 	p.alive = true

@@ -28,7 +28,7 @@ func (d *Doctor) ExamineCluster(ctx context.Context) []health.Finding {
 	case answered && refused.Status == http.StatusNotFound:
 		return append(found, health.Warning("status", "use the --http-addr of these nodes as --addr to check the whole cluster, too", "the state of the cluster is not served at an --admin-addr"))
 	case answered && refused.Status/100 == 4:
-		return append(found, health.Failure("status", "use a valid operator key; on the machine of a node, root needs none: unset "+settings.Variable("key"), "%v", err))
+		return append(found, health.Failure("status", "use a valid operator key; root on a node needs none: unset "+settings.Variable("key"), "%v", err))
 	case err != nil:
 		return append(found, health.Failure("status", "read the logs of the nodes", "%v", err))
 	case status == nil: // no node answers, which nodesFound reports
@@ -59,6 +59,6 @@ func nodesFound(nodes []probed) health.Finding {
 	if problems == nil {
 		return health.Well("nodes", "all nodes of --addr are ready")
 	}
-	return health.Failure("nodes", "start nodes that do not run; if one stops again or is not ready, its log says what to do: "+health.CommandsFor(health.Runtime(), "POD").Log+
-		"; if one runs and does not answer, open its HTTP port to this machine", "%s", strings.Join(problems, ", "))
+	return health.Failure("nodes", "start any nodes that aren't running; if one stops again or is not ready, its log says what to do: "+health.CommandsFor(health.Runtime(), "POD").Log+
+		"; if one is running but does not respond, open its HTTP port to this machine", "%s", strings.Join(problems, ", "))
 }

@@ -23,7 +23,7 @@ type Rescue struct {
 
 func (r *Rescue) Flags(f *settings.Flags) {
 	f.NamesVar(&r.addrs, "addr", nil, "nodes of the cluster, including those that may be down, HOST:PORT or a URL, separated by commas")
-	f.StringVar(&r.key, "key", "", "operator key; better set in "+settings.Variable("key"))
+	f.StringVar(&r.key, "key", "", "operator key; prefer setting "+settings.Variable("key"))
 	remote.ClusterKeyFlag(f, &r.keyFile)
 	f.PathPlacesVar(&r.dirs, "data-dir", "data directories of stopped nodes on this machine, separated by commas")
 	f.NamesVar(&r.survivors, "survivor", nil, "NODE:TERM:INDEX of stopped nodes on other machines, as holdfast rescue --data-dir prints it there")

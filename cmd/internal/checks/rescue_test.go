@@ -32,7 +32,7 @@ func TestRescueNamesTheNextStep(t *testing.T) {
 	demoted.status.Members = []clusterstatus.Member{{ID: "s1", Voter: true, Demoted: true}, {ID: "s2", Demoted: true}}
 	beside := &rescueState{status: status("n1"), led: true, voters: []string{"n1", "n3", "n4"}, found: []survivor{{id: "n2", place: "n2 (this machine)"}}}
 	beside.status.FailureTolerance = 1
-	unasked := &rescueState{status: status("n1"), led: true, voters: []string{"n1", "n3", "n4"}, silent: []string{"h:2 does not answer"}}
+	unasked := &rescueState{status: status("n1"), led: true, voters: []string{"n1", "n3", "n4"}, silent: []string{"h:2 does not respond"}}
 	unasked.status.FailureTolerance = 1
 	replaced := lost(runs("n5", 2, 11))
 	replaced.blank = []string{"n1", "n2"}
@@ -50,14 +50,14 @@ func TestRescueNamesTheNextStep(t *testing.T) {
 		}, ""},
 		{"a survivor on another machine", lost(survivor{id: "n5", place: "n5", term: 3, index: 4}, runs("n3", 2, 9)), []string{"continue with n5", "--data-dir DATA_DIR --confirm n5:3:4"}, ""},
 		{"a release that does not tell the end of its log", lost(runs("n3", 2, 9), runs("n5", 0, 0)), []string{"n5 may have newer data than the others", "it runs\nan old release", "rescue --data-dir DATA_DIR"}, "holdfast recover"},
-		{"data that cannot be used", lost(survivor{id: "n3", fault: "bad"}), []string{"n3 cannot be used: bad", "Restore an archive"}, "holdfast recover"},
+		{"data that cannot be used", lost(survivor{id: "n3", fault: "bad"}), []string{"n3 cannot be used: bad", "Restore a backup"}, "holdfast recover"},
 		{"a network that is cut", apart, []string{"The majority is not lost: 3 of 5 voters are running", "holdfast doctor --addr x"}, "holdfast recover"},
 		{"a survivor that hangs", hangs, []string{"3 of 5 voters are down: n1, n2, n4.", "n5 may have newer data", "the other nodes cannot reach it", "Restart it"}, "holdfast recover"},
-		{"nobody answers", &rescueState{silent: []string{"h:1 does not answer"}}, []string{"No node with data answers. h:1 does not answer"}, "holdfast recover"},
+		{"nobody answers", &rescueState{silent: []string{"h:1 does not respond"}}, []string{"No node with data responds. h:1 does not respond"}, "holdfast recover"},
 		{"a recovered cluster", old, []string{"Some nodes are missing: n2.", "the last line of its log says what to do"}, "two clusters"},
-		{"a recovered region whose nodes had no votes", demoted, []string{"one after the other", "holdfast cluster promote s2"}, "promote s1"},
+		{"a recovered region whose nodes had no votes", demoted, []string{"one at a time", "holdfast cluster promote s2"}, "promote s1"},
 		{"a new cluster beside a survivor", beside, []string{"If it has none of your old sessions", "move their data directories away", "Some nodes are missing: n2 (this machine)"}, "Nothing has to be recovered"},
-		{"a node that was asked and is in no cluster", unasked, []string{"Some nodes are missing: h:2 does not answer", "It survives the loss of 1 more node"}, "only voter"},
+		{"a node that was asked and is in no cluster", unasked, []string{"Some nodes are missing: h:2 does not respond", "It survives the loss of 1 more node"}, "only voter"},
 		{"replaced machines that run", replaced, []string{
 			"Running with an empty data directory: n1, n2.", "just not mounted", "Stop n1, n2:",
 		}, ""},

@@ -65,7 +65,7 @@ func (g *guide) write() (done bool) {
 			"If they do not elect a leader within seconds, this says why:", g.quorum.Up+len(g.quorum.Apart), g.quorum.Voters)
 		g.run("holdfast doctor --addr " + output.ShellQuote(strings.Join(g.addrs, ",")))
 	case len(g.found) == 0:
-		g.say("No node with data answers. %s", strings.Join(g.silent, "; "))
+		g.say("No node with data responds. %s", strings.Join(g.silent, "; "))
 		g.say("Start the nodes that have data. If that fails, run this on each machine that still has its disk:")
 		g.run(examineCommand)
 		if len(g.blank) > 0 {
@@ -88,8 +88,8 @@ func (g *guide) write() (done bool) {
 // leads handles a cluster that has a leader. It reports whether nothing is left to do.
 func (g *guide) leads() (done bool) {
 	g.say("%s is the leader of cluster %s. No recovery is needed.\n"+
-		"If it has none of your old sessions (holdfast sessions stats counts them), replaced machines have formed a new cluster. Delete\n"+
-		"no data: stop these machines, move their data directories away, and start the old nodes with their data.", g.status.Leader, g.status.Cluster)
+		"If it has none of your old sessions (holdfast sessions stats counts them), replaced machines have formed a new cluster. Don't delete\n"+
+		"anything: stop these machines, move their data directories away, and start the old nodes with their data.", g.status.Leader, g.status.Cluster)
 	var stopped []string
 	for _, m := range g.status.Members {
 		if m.State == clusterstatus.StateDown {
@@ -106,13 +106,13 @@ func (g *guide) leads() (done bool) {
 	}
 	if len(g.voters) == 1 {
 		g.say("%s is the only voter: its loss would lose every session. Start the other nodes of the cluster with their previous flags,\n"+
-			"one after the other: a majority of the old voters would go on as the old cluster, and serve the same users.\n"+
-			"A node whose disk is lost joins with an empty data directory. A node that still has old data ends; the last line of its\n"+
+			"one at a time: a majority of the old voters would continue as the old cluster, and serve the same users.\n"+
+			"A node whose disk is lost joins with an empty data directory. A node that still has old data exits, and the last line of its\n"+
 			"log contains the command after which it can join. Run it before you start the next node.", g.voters[0])
 		g.run(startCommand)
 	} else if len(stopped) > 0 {
-		g.say("Some nodes are missing: %s.\nStart them with their data, one after the other. If a node ends, the last line of its log says what to do.\n"+
-			"Leave out the addresses of nodes that are lost permanently.", strings.Join(stopped, "; "))
+		g.say("Some nodes are missing: %s.\nStart them with their data, one at a time. If a node exits, the last line of its log says what to do.\n"+
+			"Omit the addresses of nodes that are lost permanently.", strings.Join(stopped, "; "))
 	}
 	if g.status.FailureTolerance > 0 {
 		g.say("It survives the loss of %d more %s.", g.status.FailureTolerance, output.Plural(g.status.FailureTolerance, "node"))
@@ -120,7 +120,7 @@ func (g *guide) leads() (done bool) {
 	}
 	for _, m := range g.status.Members {
 		if m.Demoted && !m.Voter {
-			g.say("%s has no vote, because an operator has taken it. Give it back:", m.ID)
+			g.say("%s has no vote, because an operator demoted it. Promote it again:", m.ID)
 			g.run("holdfast cluster promote " + output.ShellQuote(m.ID))
 		}
 	}
@@ -166,7 +166,7 @@ func (g *guide) recoverBest(startable, missing, mute []string) {
 		return
 	}
 	if len(usable) == 0 {
-		g.say("None of these nodes has usable data. Restore an archive into a new cluster: see holdfast snapshot restore --help")
+		g.say("None of these nodes has usable data. Restore a backup into a new cluster: see holdfast snapshot restore --help")
 		return
 	}
 	needed := max(1, len(missing)-(len(g.voters)-1)/2)

@@ -138,7 +138,7 @@ func (w *rescueState) addStopped(dir string) error {
 	case errors.Is(err, datadir.ErrDirInUse) && w.find(one.id).runs:
 		return nil
 	case errors.Is(err, datadir.ErrDirInUse):
-		return fmt.Errorf("data-dir %s: node %s is running on it: leave out this directory, and add the node's HTTP address to --addr", dir, one.id)
+		return fmt.Errorf("data-dir %s: node %s is running on it: omit this directory, and add the node's HTTP address to --addr", dir, one.id)
 	case recovered && !w.led:
 		return fmt.Errorf("data-dir %s: %w, keep the other nodes stopped, and run this with the HTTP address of %s", dir, err, one.id)
 	case err != nil:

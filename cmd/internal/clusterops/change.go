@@ -40,9 +40,9 @@ func MemberChange(action api.Action, node, will, did string) Change {
 // TransferLeadership returns a transfer of the leadership to a member, or to the most up-to-date healthy voter if the id is
 // empty.
 func TransferLeadership(to string) Change {
-	c := Change{Method: http.MethodPost, Path: "/cluster/transfer-leadership", Body: map[string]string{}, Will: "transfers the leadership", Did: "the leadership was transferred"}
+	c := Change{Method: http.MethodPost, Path: "/cluster/transfer-leadership", Body: map[string]string{}, Will: "transfers leadership", Did: "leadership was transferred"}
 	if to != "" {
-		c.Node, c.Body, c.Will, c.Did = to, map[string]string{"to": to}, c.Will+" to "+to, to+" leads"
+		c.Node, c.Body, c.Will, c.Did = to, map[string]string{"to": to}, c.Will+" to "+to, to+" is the leader"
 	}
 	return c
 }
@@ -121,12 +121,8 @@ func tolerance(e api.MembershipEffect) string {
 func voters(n int) string { return fmt.Sprintf("%d %s", n, output.Plural(n, "voter")) }
 
 func survives(before, after int) string {
-	switch {
-	case after < 0:
+	if after < 0 {
 		return "the cluster LOSES ITS QUORUM: writes fail until enough voters are back"
-	case after == 0:
-		return fmt.Sprintf("the cluster then does not survive the loss of a node (now: the loss of %d)", max(0, before))
-	default:
-		return fmt.Sprintf("the cluster then survives the loss of %d (now: %d)", after, max(0, before))
 	}
+	return fmt.Sprintf("the cluster will tolerate %d node %s (now: %d)", after, output.Plural(after, "failure"), max(0, before))
 }

@@ -33,7 +33,7 @@ func Move(ctx context.Context, c output.Console, o *MoveOptions, zone string) er
 	}
 	done, left, err := move(ctx, steps, o, zone)
 	if err != nil && ctx.Err() != nil {
-		err = errors.New("interrupted: the cluster works, and the same command continues")
+		err = errors.New("interrupted: the cluster keeps working; run the same command to continue")
 	}
 	if o.Output == output.Table {
 		return err
@@ -69,7 +69,7 @@ func move(ctx context.Context, c output.Console, o *MoveOptions, zone string) (d
 			}
 		}
 		if len(steps) == 0 {
-			fmt.Fprintf(c.Out, "done: all voters are in zone %s, and %s leads\n", output.Printable(zone), output.Printable(status.Leader))
+			fmt.Fprintf(c.Out, "done: all voters are in zone %s, and %s is the leader\n", output.Printable(zone), output.Printable(status.Leader))
 		}
 		if len(steps) == 0 || o.DryRun {
 			return done, left, nil
@@ -86,7 +86,7 @@ func move(ctx context.Context, c output.Console, o *MoveOptions, zone string) (d
 		}
 		// A step may take effect although it has failed, such as a transfer to a distant node. The next plan will tell.
 		if failures++; failures == moveTries || !lifecycle.Pause(ctx, time.Second) {
-			return done, left, fmt.Errorf("%s: %w; the cluster works, and the same command continues", output.Printable(steps[0].Will), err)
+			return done, left, fmt.Errorf("%s: %w; the cluster keeps working; run the same command to continue", output.Printable(steps[0].Will), err)
 		}
 	}
 }
@@ -105,15 +105,15 @@ func planMove(s clusterstatus.Status, zone string) ([]Change, error) {
 	zones := make(map[string]bool)
 	for _, m := range s.Members {
 		if m.State == clusterstatus.StateDown {
-			return nil, fmt.Errorf("%s does not answer, so its zone is unknown: start it, or remove it with holdfast cluster remove", output.Printable(m.ID))
+			return nil, fmt.Errorf("%s does not respond, so its zone is unknown: start it, or remove it with holdfast cluster remove", output.Printable(m.ID))
 		}
 		zones[m.Zone] = true
 		switch {
 		case m.Zone != zone && m.Voter:
-			demote = append(demote, MemberChange(api.ActionDemote, m.ID, "takes the vote of %s", "%s has no vote"))
+			demote = append(demote, MemberChange(api.ActionDemote, m.ID, "demotes %s", "%s is a non-voter"))
 		case m.Zone != zone || m.Role == cluster.RoleReader:
 		case !m.Voter:
-			promote = append(promote, MemberChange(api.ActionPromote, m.ID, "gives %s a vote", "%s has a vote"))
+			promote = append(promote, MemberChange(api.ActionPromote, m.ID, "promotes %s", "%s is a voter"))
 			fallthrough
 		default:
 			if successor == "" || m.ID == s.Leader {

@@ -33,14 +33,14 @@ func TestAMoveGivesVotesBeforeItTakesThem(t *testing.T) {
 		want    string
 		refused string
 	}{
-		{zone: "south", want: "gives n4 a vote, gives n5 a vote, transfers the leadership to n4, takes the vote of n1, takes the vote of n2, takes the vote of n3"},
-		{zone: "south", want: "gives n5 a vote, takes the vote of n2, takes the vote of n3", change: func(s *clusterstatus.Status) {
+		{zone: "south", want: "promotes n4, promotes n5, transfers leadership to n4, demotes n1, demotes n2, demotes n3"},
+		{zone: "south", want: "promotes n5, demotes n2, demotes n3", change: func(s *clusterstatus.Status) {
 			s.Leader, s.Members[0].Voter, s.Members[3].Voter = "n4", false, true // a move was interrupted
 		}},
 		{zone: "north"},
 		{zone: "west", refused: "the zones are north south"},
 		{zone: "south", refused: "set --zone on the nodes", change: func(s *clusterstatus.Status) { s.Members = []clusterstatus.Member{{ID: "n1", Voter: true}} }},
-		{zone: "north", refused: "n3 does not answer", change: func(s *clusterstatus.Status) {
+		{zone: "north", refused: "n3 does not respond", change: func(s *clusterstatus.Status) {
 			s.Members[2] = clusterstatus.Member{ID: "n3", Voter: true, State: clusterstatus.StateDown} // it would lose its vote
 		}},
 		{zone: "south", refused: "no leader", change: func(s *clusterstatus.Status) { s.Leader = "" }},
@@ -89,7 +89,7 @@ func TestAMoveTakesOneStepAfterTheOther(t *testing.T) {
 	o := &MoveOptions{Remote: remote.Remote{Addrs: []string{node.URL}, Output: output.Table}, Yes: true}
 	err := Move(t.Context(), output.Console{Out: &said, Err: &said}, o, "south")
 	want := []string{"promote n4", "promote n5", "n4 leads", "demote n1", "demote n2", "demote n3"}
-	if err != nil || !slices.Equal(changes, want) || !strings.HasSuffix(said.String(), "done: all voters are in zone south, and n4 leads\n") {
+	if err != nil || !slices.Equal(changes, want) || !strings.HasSuffix(said.String(), "done: all voters are in zone south, and n4 is the leader\n") {
 		t.Errorf("%v, the changes are %q:\n%s", err, changes, &said)
 	}
 }
@@ -99,7 +99,7 @@ func TestAnInterruptedMoveBlamesNoNode(t *testing.T) {
 	cancel()
 	o := &MoveOptions{Remote: remote.Remote{Addrs: []string{"127.0.0.1:1"}, Output: output.Table}}
 	err := Move(interrupted, output.Console{Out: io.Discard, Err: io.Discard}, o, "south")
-	if err == nil || !strings.Contains(err.Error(), "the same command continues") {
+	if err == nil || !strings.Contains(err.Error(), "run the same command to continue") {
 		t.Errorf("got %v", err)
 	}
 }

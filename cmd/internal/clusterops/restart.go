@@ -74,7 +74,7 @@ func (r *rollingRestart) run(ctx context.Context, nodes []string) error {
 		return r.report(nil)
 	}
 	if r.Command != "" && !r.Yes {
-		if err := r.console.Confirm(ctx, "Restart these nodes, one after the other? [yes/no] "); err != nil {
+		if err := r.console.Confirm(ctx, "Restart these nodes, one at a time? [yes/no] "); err != nil {
 			return err
 		}
 	}
@@ -179,7 +179,7 @@ func (r *rollingRestart) next(ctx context.Context) (node string, err error) {
 
 // await waits until a node runs in a new process and is healthy, and has its vote again if it had one before.
 func (r *rollingRestart) await(ctx context.Context, before clusterstatus.Member) error {
-	lacks := "no node has answered since the restart"
+	lacks := "no node has responded since the restart"
 	for {
 		status, err := r.cluster.ask(ctx, r.Key)
 		if _, refused := errors.AsType[*remote.Refusal](err); refused {

@@ -100,7 +100,7 @@ func mayRestart(s clusterstatus.Status, m clusterstatus.Member) error {
 func lacking(before, now clusterstatus.Member, leader string) string {
 	switch {
 	case now.State == clusterstatus.StateDown:
-		return "it does not answer"
+		return "it does not respond"
 	case sameProcess(before, now):
 		return "it has not been restarted"
 	case leader == "":

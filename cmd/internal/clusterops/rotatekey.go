@@ -107,7 +107,7 @@ func (k *keyRotation) begun(ctx context.Context) (bool, error) {
 	if k.remote.Output == output.JSON {
 		return false, output.WriteJSON(k.stdout, k.done)
 	}
-	fmt.Fprintf(k.stdout, "no rotation to continue: every node that answers has only key %s\n", output.Printable(k.done.Key))
+	fmt.Fprintf(k.stdout, "no rotation to continue: every responding node has only key %s\n", output.Printable(k.done.Key))
 	return false, nil
 }
 

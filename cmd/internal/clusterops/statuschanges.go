@@ -16,15 +16,15 @@ func (w *statusPoller) changes(now *statusPoller) []string {
 	case now.status == nil && w.status == nil && w.silence != "":
 		return nil
 	case now.status == nil:
-		return []string{"no node answers: " + output.Printable(now.silence)}
+		return []string{"no node responds: " + output.Printable(now.silence)}
 	case !w.seen:
 		return describeCluster(*now.status)
 	case w.status == nil:
-		return append([]string{fmt.Sprintf("%s answers", now.from)}, describeCluster(*now.status)...)
+		return append([]string{fmt.Sprintf("%s responds", now.from)}, describeCluster(*now.status)...)
 	}
 	changes := statusChanges(*w.status, *now.status)
 	if w.from != now.from {
-		changes = append([]string{fmt.Sprintf("%s does not answer or knows no leader; now asking %s", w.from, now.from)}, changes...)
+		changes = append([]string{fmt.Sprintf("%s does not respond or knows no leader; now asking %s", w.from, now.from)}, changes...)
 	}
 	return changes
 }
@@ -42,7 +42,7 @@ func statusChanges(old, now clusterstatus.Status) []string {
 	var said []string
 	say := func(format string, args ...any) { said = append(said, fmt.Sprintf(format, args...)) }
 	if old.Cluster != now.Cluster {
-		say("the cluster is %s (was %s): a restored archive, or another cluster", output.Printable(now.Cluster), output.Printable(old.Cluster))
+		say("the cluster is %s (was %s): a restored backup, or another cluster", output.Printable(now.Cluster), output.Printable(old.Cluster))
 	}
 	if old.Leader != now.Leader {
 		say("leader %s (was %s), term %d", leaderName(now), leaderName(old), now.Term)

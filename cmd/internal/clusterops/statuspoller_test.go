@@ -30,7 +30,7 @@ func TestOnlyWhatAnOperatorWouldBeToldIsAChange(t *testing.T) {
 			s.Leader, s.Term = "n2", 8
 			s.Members[0], s.Members[1] = testkit.MemberIn("n1", clusterstatus.StateDown), testkit.MemberIn("n2", "leader")
 			s.Healthy, s.FailureTolerance = false, 0
-		}, []string{"leader n2 (was n1), term 8", "n1 is down (was leader): does not answer", "n2 is leader (was follower)", "NOT healthy: n1 is down; run holdfast doctor"}},
+		}, []string{"leader n2 (was n1), term 8", "n1 is down (was leader): does not respond", "n2 is leader (was follower)", "NOT healthy: n1 is down; run holdfast doctor"}},
 		{"an election that changed nothing", func(s *clusterstatus.Status) { s.Term = 9 }, []string{"term 9 (was 7), the leader is still n1"}},
 		{"a node joins", func(s *clusterstatus.Status) {
 			n4 := testkit.MemberIn("n4", "follower")
@@ -46,7 +46,7 @@ func TestOnlyWhatAnOperatorWouldBeToldIsAChange(t *testing.T) {
 		{"a zone and a level", func(s *clusterstatus.Status) { s.FeatureLevel, s.Members[2].Zone = 2, "b" }, []string{"feature level 2 (was 0)", "n3 has zone b (was none)"}},
 		{"not healthy", func(s *clusterstatus.Status) { s.Members[2].Healthy, s.Members[2].Detail = false, "12 entries behind" }, []string{"n3 is not healthy: 12 entries behind", "NOT healthy: n3 is not healthy; run holdfast doctor"}},
 		{"keys", func(s *clusterstatus.Status) { s.Members[2].KeysDigest = "x" }, []string{"NOT healthy: the nodes' keys files differ; run holdfast doctor"}},
-		{"another cluster", func(s *clusterstatus.Status) { s.Cluster = "00000000000000bb" }, []string{"the cluster is 00000000000000bb (was 00000000000000aa): a restored archive, or another cluster"}},
+		{"another cluster", func(s *clusterstatus.Status) { s.Cluster = "00000000000000bb" }, []string{"the cluster is 00000000000000bb (was 00000000000000aa): a restored backup, or another cluster"}},
 		{"a name that moves the cursor", func(s *clusterstatus.Status) { s.Members[2].ID = "\x1b[2J" }, []string{`"\x1b[2J" is new: follower`, "n3 is no longer a member"}},
 	} {
 		t.Run(c.name, func(t *testing.T) {

@@ -103,7 +103,7 @@ func (s *screen) draw(stdout io.Writer, w *statusPoller, changes []string, now t
 	s.recently = s.recently[max(0, len(s.recently)-screenHistory):]
 	var picture bytes.Buffer
 	if w.status == nil {
-		fmt.Fprintf(&picture, "%s  no node answers: %s\n", now.Format(time.TimeOnly), output.Printable(w.silence))
+		fmt.Fprintf(&picture, "%s  no node responds: %s\n", now.Format(time.TimeOnly), output.Printable(w.silence))
 	} else {
 		fmt.Fprintf(&picture, "%s  as %s sees it\n\n", now.Format(time.TimeOnly), w.from)
 		PrintStatus(&picture, *w.status)

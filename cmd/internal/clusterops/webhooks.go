@@ -112,9 +112,9 @@ func RotateWebhookSecret(ctx context.Context, r *remote.Remote, c output.Console
 	if err := r.Ask(ctx, http.MethodGet, "/cluster/status", &status); err != nil {
 		return err
 	}
-	older := "A secret that was replaced before ends now"
+	older := "Any earlier secret stops working now"
 	if kept := webhooks.FormerSecrets(status.FeatureLevel) - 1; kept > 0 {
-		older = fmt.Sprintf("Of the secrets that were replaced before, the last %d keep their 24 hours, and any others end now", kept)
+		older = fmt.Sprintf("Of the earlier secrets, the last %d keep their 24 hours, and any others stop working now", kept)
 	}
 	return sendForSecret(ctx, r, c, webhookPath(id, "rotate-secret/"), nil,
 		"has a new secret; for 24 hours its requests are signed with the old one too. "+older)
@@ -165,9 +165,9 @@ func TestWebhook(ctx context.Context, r *remote.Remote, stdout io.Writer, id str
 			return err
 		}
 	} else if tested.OK {
-		fmt.Fprintf(stdout, "the receiver has accepted a test event after %d ms (status %d)\n", tested.Millis, tested.Status)
+		fmt.Fprintf(stdout, "the receiver accepted a test event after %d ms (status %d)\n", tested.Millis, tested.Status)
 	} else {
-		fmt.Fprintf(stdout, "the receiver has not accepted a test event: %s\n", output.Printable(tested.Problem))
+		fmt.Fprintf(stdout, "the receiver didn't accept a test event: %s\n", output.Printable(tested.Problem))
 	}
 	if !tested.OK {
 		return output.ErrReported
@@ -209,6 +209,6 @@ func RedeliverEvents(ctx context.Context, r *remote.Remote, stdout io.Writer, id
 	if r.Output == output.JSON {
 		return output.WriteJSON(stdout, answer)
 	}
-	_, err := fmt.Fprintf(stdout, "%d failed %s will be delivered again, and events that wait are tried now\n", answer.Redelivered, output.Plural(answer.Redelivered, "event"))
+	_, err := fmt.Fprintf(stdout, "%d failed %s will be delivered again, and waiting events are sent now\n", answer.Redelivered, output.Plural(answer.Redelivered, "event"))
 	return err
 }

@@ -37,7 +37,7 @@ func (c *Config) Review(read *settings.Reading) {
 	former := read.Former("jwt-user-prefix")
 	if len(former) == len(c.JWTUserPrefix) && !slices.Equal(former, c.JWTUserPrefix) {
 		read.Warn("jwt-user-prefix", "end the older sessions or wait until they expire, and write the setting as it is read now",
-			"is %q; earlier releases read the same text as %q, and sessions from that time have such user ids", c.JWTUserPrefix, former)
+			"is %q; earlier releases read the same text as %q, and sessions from that time have such user IDs", c.JWTUserPrefix, former)
 	}
 	for setting, claim := range map[string]string{
 		"jwt-tenant-claim": c.JWTTenantClaim, "jwt-auth-time-claim": c.JWTAuthTimeClaim, "jwt-acr-claim": c.JWTACRClaim, "jwt-amr-claim": c.JWTAMRClaim,
@@ -65,7 +65,7 @@ func (c *Config) Review(read *settings.Reading) {
 	}
 	for _, entry := range c.ProtectedKeys {
 		if others := otherReadings(entry); others != nil {
-			read.Warn("protected-keys", "separate the entries with commas, and leave out comments", "%q is a single entry, but may mean %q, so both readings are protected", entry, others)
+			read.Warn("protected-keys", "separate the entries with commas, and omit comments", "%q is a single entry, but may mean %q, so both readings are protected", entry, others)
 		}
 	}
 }

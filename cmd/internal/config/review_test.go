@@ -113,7 +113,7 @@ func TestReview_HostNameResolvesToLoopback(t *testing.T) {
 	}
 	for _, c := range []struct{ name, flags, want, warnings string }{
 		{"the machine's own name", "--cluster-addr n1:7001 --gossip-addr n1:7101 --join n1:7101,n2:7101", "n1:7001 :7001 :7101", "cluster-addr gossip-addr"},
-		{"a name server that does not answer", "--advertise-addr n1:1 --cluster-addr :1 --gossip-addr n1:2 --join n3", "n1:1 :1 :2", "gossip-addr"},
+		{"a name server that does not respond", "--advertise-addr n1:1 --cluster-addr :1 --gossip-addr n1:2 --join n3", "n1:1 :1 :2", "gossip-addr"},
 		{"users could connect to more than before", "--http-addr n1:8080 --join n2:7101", "  ", "http-addr"},
 		{"all nodes on one machine", "--cluster-addr n1:7001 --gossip-addr n1:7101 --join n1:7102,localhost:7103", " n1:7001 n1:7101", ""},
 		{"a loopback address", "--cluster-addr 127.0.0.1:7001 --gossip-addr localhost:7101 --join n2:7101 --http-addr localhost:8080", " 127.0.0.1:7001 localhost:7101", "cluster-addr gossip-addr"},

@@ -36,7 +36,7 @@ func (m ArchiveMount) Check(dir string) error {
 	if err != nil || apart && len(now) >= len(before) {
 		return err
 	}
-	return fmt.Errorf("the disk for archives is not mounted at %s: mount it, or delete %s if archives should go to the disk that is there now", before, file)
+	return fmt.Errorf("the disk for backups is not mounted at %s: mount it, or delete %s if backups should go to the disk that is there now", before, file)
 }
 
 // Remember stores where the disk is mounted to which an archive in dir was written. It stores nothing if this is the disk of

@@ -203,7 +203,7 @@ func harmless(r *http.Request, err error) bool {
 }
 
 func balancerProblem(w http.ResponseWriter, _ *http.Request, err error) {
-	problem(w, http.StatusBadGateway, fmt.Sprintf("The development balancer got no answer: %v. The request may have been carried out.", err))
+	problem(w, http.StatusBadGateway, fmt.Sprintf("The development balancer got no response: %v. The request may have been executed.", err))
 }
 
 // problem answers with an error that a later attempt may not get, as a problem document.

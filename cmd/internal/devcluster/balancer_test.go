@@ -100,7 +100,7 @@ func TestTheBalancerRepeatsOnlyWhatDoesNoHarm(t *testing.T) {
 	if err := json.NewDecoder(response.Body).Decode(&problem); err != nil || response.StatusCode != http.StatusBadGateway {
 		t.Error(response.Status, err)
 	}
-	if !strings.Contains(problem.Detail, "may have been carried out") {
+	if !strings.Contains(problem.Detail, "may have been executed") {
 		t.Error(problem.Detail)
 	}
 }

@@ -136,7 +136,7 @@ func freeDevPort(t *testing.T, nodes int) int {
 
 func devPortsFree(port, nodes int) bool {
 	c := &localCluster{flags: &Options{Nodes: nodes, Port: port}}
-	wanted := []int{port, c.port(devRedisPort, -1), c.port(devConsolePort, -1)}
+	wanted := []int{port, c.port(devRedisPort, -1), c.port(devConsolePort, -1), c.port(devAppPort, -1), c.port(devProviderPort, -1)}
 	for i := range nodes {
 		wanted = append(wanted, c.port(DefaultPort, i), c.port(devClusterPort, i), c.port(devGossipPort, i), c.port(devRedisPort, i), c.port(devConsolePort, i))
 	}
@@ -170,7 +170,7 @@ func TestChaosFailsNoRequest(t *testing.T) {
 	if !strings.Contains(guide, "/login?code=") {
 		t.Errorf("there is no link to the console:\n%s", guide)
 	}
-	counts := regexp.MustCompile(`of chaos: (\d+) requests, 0 failed, 0 stale reads; the leader was killed (\d+) times, writes went on (\d+) times`).FindStringSubmatch(report)
+	counts := regexp.MustCompile(`of chaos: (\d+) requests, 0 failed, 0 stale reads; the leader was killed (\d+) times, writes resumed (\d+) times`).FindStringSubmatch(report)
 	if counts == nil || counts[1] == "0" || counts[2] == "0" || counts[3] == "0" {
 		t.Errorf("no leader was killed under load:\n%s", report)
 	}

@@ -52,12 +52,12 @@ type Options struct {
 func (d *Options) Check() error {
 	const lowestPort, highestPort = DefaultPort - devClusterPort + 1, 65535 - maxDevNodes
 	return errors.Join(
-		settings.Check(d.Nodes >= 1 && d.Nodes <= maxDevNodes, "nodes %d: want 1 to %d", d.Nodes, maxDevNodes),
-		settings.Check(!d.Chaos || d.Nodes >= 3, "chaos needs at least 3 nodes: fewer survive the loss of none"),
-		settings.Check(d.ChaosFor == 0 || d.ChaosFor > 0 && d.Chaos, "chaos-for: want a time above 0, with --chaos"),
-		settings.Check(d.ChaosEvery >= time.Second, "chaos-every %s: want at least 1s", d.ChaosEvery),
-		settings.Check(d.ChaosRate >= 1 && d.ChaosRate <= maxChaosRate, "chaos-rate %d: want 1 to %d", d.ChaosRate, maxChaosRate),
-		settings.Check(d.Port >= lowestPort && d.Port <= highestPort, "port %d: want %d to %d", d.Port, lowestPort, highestPort),
+		settings.Check(d.Nodes >= 1 && d.Nodes <= maxDevNodes, "nodes %d: must be 1 to %d", d.Nodes, maxDevNodes),
+		settings.Check(!d.Chaos || d.Nodes >= 3, "chaos needs at least 3 nodes, because a smaller cluster can't lose one"),
+		settings.Check(d.ChaosFor == 0 || d.ChaosFor > 0 && d.Chaos, "chaos-for: must be positive, and needs --chaos"),
+		settings.Check(d.ChaosEvery >= time.Second, "chaos-every %s: must be at least 1s", d.ChaosEvery),
+		settings.Check(d.ChaosRate >= 1 && d.ChaosRate <= maxChaosRate, "chaos-rate %d: must be 1 to %d", d.ChaosRate, maxChaosRate),
+		settings.Check(d.Port >= lowestPort && d.Port <= highestPort, "port %d: must be %d to %d", d.Port, lowestPort, highestPort),
 		settings.Check(!d.ForwardAuth || d.Port <= 65535+DefaultPort-devProviderPort, "port %d: is too high for --forward-auth", d.Port),
 		settings.Required("data-dir", d.DataDir),
 	)
@@ -75,7 +75,7 @@ type localCluster struct {
 // Run runs a development cluster until ctx ends. Then it stops all servers and waits until they have ended.
 func Run(ctx context.Context, flags *Options, stdout io.Writer) (err error) {
 	if flags.Chaos && flags.hasIssuer() {
-		return errors.New("--chaos needs the login issuer of holdfast dev: leave out --jwt-issuer and --forward-auth")
+		return errors.New("--chaos needs the login issuer of holdfast dev: omit --jwt-issuer and --forward-auth")
 	}
 	dir, err := filepath.Abs(flags.DataDir)
 	if err != nil {
@@ -102,7 +102,7 @@ func Run(ctx context.Context, flags *Options, stdout io.Writer) (err error) {
 	// The lock keeps this process from overwriting the logs and pid files of another `holdfast dev` with the same directory.
 	lock, err := datadir.LockDir(dir)
 	if errors.Is(err, datadir.ErrDirInUse) {
-		return fmt.Errorf("a development cluster already runs with %s: use it, or start another one with another --data-dir and --port", dir)
+		return fmt.Errorf("a development cluster is already running with %s: use it, or start another one with another --data-dir and --port", dir)
 	}
 	if err != nil {
 		return err
@@ -188,7 +188,7 @@ func (c *localCluster) run(ctx context.Context) error {
 	ctx, cancel := context.WithCancelCause(ctx)
 	defer cancel(nil)
 	var running sync.WaitGroup
-	c.term.say("starting %d servers; their logs are in %s", len(c.nodes), filepath.Join(c.files.Dir, "n*.log"))
+	c.term.say("starting %s, with logs in %s", output.Count(len(c.nodes), "node"), filepath.Join(c.files.Dir, "n*.log"))
 	for _, n := range c.nodes {
 		running.Go(func() {
 			if err := n.supervise(serving); err != nil {
@@ -197,7 +197,7 @@ func (c *localCluster) run(ctx context.Context) error {
 		})
 	}
 	err := c.use(ctx)
-	c.term.say("stopping the servers")
+	c.term.say("stopping the nodes")
 	stop(nil)
 	running.Wait()
 	return err

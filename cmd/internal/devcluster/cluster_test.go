@@ -209,7 +209,7 @@ func TestASecondDevLeavesTheFilesOfTheFirstAlone(t *testing.T) {
 	first := must.Get(datadir.LockDir(dir))(t)
 	defer first.Close()
 	err := Run(t.Context(), &Options{DataDir: dir, Port: DefaultPort}, io.Discard)
-	if err == nil || !strings.Contains(err.Error(), "already runs with "+dir) {
+	if err == nil || !strings.Contains(err.Error(), "already running with "+dir) {
 		t.Error(err)
 	}
 }

@@ -48,7 +48,7 @@ func (c *localCluster) refusal(ctx context.Context) string {
 	if dead == 0 || len(c.nodes)-dead-1 > len(c.nodes)/2 {
 		return ""
 	}
-	return fmt.Sprintf("A dead node starts again after %.0f s; killing another one first would stop all writes.", devRestartPause.Seconds())
+	return fmt.Sprintf("A killed node restarts after %.0f s; killing another one before then would stop all writes.", devRestartPause.Seconds())
 }
 
 // showRefusal tells the console's pages whether their button can kill the leader now.
@@ -65,7 +65,7 @@ func (c *localCluster) killLeader(w http.ResponseWriter, r *http.Request) {
 	}
 	for _, n := range c.nodes {
 		if n.leads(r.Context()) && n.kill(devRestartPause) {
-			c.term.say("the console has killed %s, the leader; it starts again in %s", n.id, devRestartPause)
+			c.term.say("the console killed %s, the leader; it restarts in %s", n.id, devRestartPause)
 			w.Header().Set("Content-Type", "application/json")
 			_ = json.NewEncoder(w).Encode(map[string]string{"node": n.id})
 			return

@@ -47,8 +47,8 @@ func TestThePagesOfTheConsoleKillTheLeader(t *testing.T) {
 		{"POST", "same-site", http.StatusForbidden, "cross-origin", false}, // another port of the same host
 		{"GET", "same-origin", http.StatusOK, `{"refusal":""}`, false},
 		{"POST", "same-origin", http.StatusOK, `{"node":"n2"}`, true},
-		{"GET", "same-origin", http.StatusOK, `{"refusal":"A dead node starts again after 5 s; `, true},
-		{"POST", "same-origin", http.StatusServiceUnavailable, "killing another one first would stop all writes", true},
+		{"GET", "same-origin", http.StatusOK, `{"refusal":"A killed node restarts after 5 s; `, true},
+		{"POST", "same-origin", http.StatusServiceUnavailable, "killing another one before then would stop all writes", true},
 	} {
 		r := httptest.NewRequest(step.method, "http://127.0.0.1:7610/dev/kill-leader", nil)
 		r.Header.Set("Sec-Fetch-Site", step.site)

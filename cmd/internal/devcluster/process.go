@@ -78,7 +78,7 @@ var ownFlags = []string{
 // the rest.
 func CheckServerFlags(args []string) error {
 	if len(args) > 0 && !strings.HasPrefix(args[0], "--") {
-		return fmt.Errorf("unexpected argument %q: only flags for the servers follow, after --", args[0])
+		return fmt.Errorf("unexpected argument %q: only flags for the nodes may follow --", args[0])
 	}
 	for _, arg := range args {
 		if name, _, _ := strings.Cut(arg, "="); slices.Contains(ownFlags, name) {
@@ -117,7 +117,7 @@ func (n *server) supervise(ctx context.Context) error {
 		}
 		wait, wanted := n.restartPause()
 		if !wanted {
-			n.cluster.term.say("%s died (%v); it starts again in %s", n.id, err, wait)
+			n.cluster.term.say("%s died (%v); it restarts in %s", n.id, err, wait)
 		}
 		if state != nil && state.Exited() { // the server was not killed by a signal, so its log says why it ended
 			n.cluster.term.say("%s", n.lastLogLines())

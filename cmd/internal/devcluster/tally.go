@@ -129,7 +129,7 @@ func (t *tally) pauseFigures() (median, longest time.Duration) {
 func (t *tally) summary(now time.Time, repeated uint64) []string {
 	t.mu.Lock()
 	defer t.mu.Unlock()
-	lines := []string{fmt.Sprintf("%s of chaos: %d requests, %d failed, %d stale reads; the leader was killed %d times, writes went on %d times",
+	lines := []string{fmt.Sprintf("%s of chaos: %d requests, %d failed, %d stale reads; the leader was killed %d times, writes resumed %d times",
 		now.Sub(t.began).Round(time.Second), t.requests, t.failed, t.stale, t.kills, t.failovers)}
 	if len(t.pauses) > 0 {
 		median, longest := t.pauseFigures()
@@ -137,7 +137,7 @@ func (t *tally) summary(now time.Time, repeated uint64) []string {
 			seconds(median), seconds(longest), repeated))
 	}
 	if t.skipped > 0 {
-		lines = append(lines, fmt.Sprintf("%d requests were not sent, as too many waited for their answers", t.skipped))
+		lines = append(lines, fmt.Sprintf("%d requests were not sent, because too many were waiting for responses", t.skipped))
 	}
 	for _, failure := range t.failures {
 		lines = append(lines, "wrong, "+failure)

@@ -78,7 +78,7 @@ func (w *Files) Watch(ctx context.Context, check func() error, leave func(contex
 		if w.Lost() == clusterstatus.StorageReadOnly {
 			advice = "the data on disk is intact; repair the file system and restart the node"
 		}
-		w.Log.Error("this node has lost its storage and must go on without it: "+advice, "lost", w.Lost(), "reason", refusal)
+		w.Log.Error("this node has lost its storage and must continue without it: "+advice, "lost", w.Lost(), "reason", refusal)
 	}
 	return nil
 }

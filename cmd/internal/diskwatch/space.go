@@ -68,7 +68,7 @@ func (d *Space) look() (free int64, ok bool) {
 	d.low.Store(low)
 	switch {
 	case low && !was:
-		d.log.Error("the disk is nearly full: writes that need disk space are refused", "free_bytes", free, "mark_bytes", d.mark,
+		d.log.Error("the disk is nearly full: writes that need disk space are rejected", "free_bytes", free, "mark_bytes", d.mark,
 			"remedy", health.FreeDisk+"; df -h shows the disks")
 	case was && !low:
 		d.log.Info("the disk has enough free space again", "free_bytes", free)

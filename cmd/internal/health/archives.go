@@ -20,7 +20,7 @@ func archivesFound(s clusterstatus.Status, now time.Time) []Finding {
 			continue
 		}
 		if a.Failing {
-			return []Finding{Warning("archives", "check the free space and the owner of its --snapshot-dir, and read its log: "+CommandsFor(m.Runtime, m.ID).Log, "the last archive of %s failed", m.ID)}
+			return []Finding{Warning("archives", "check the free space and the owner of its --snapshot-dir, and read its log: "+CommandsFor(m.Runtime, m.ID).Log, "the last backup of %s failed", m.ID)}
 		}
 		if a.ScheduleSeconds > 0 && (schedule == 0 || a.ScheduleSeconds < schedule) {
 			schedule = a.ScheduleSeconds
@@ -38,9 +38,9 @@ func archivesFound(s clusterstatus.Status, now time.Time) []Finding {
 	case newest.IsZero() && pending:
 		return nil
 	case newest.IsZero():
-		return []Finding{Warning("archives", remedy, "no archive has been written yet")}
+		return []Finding{Warning("archives", remedy, "no backup has been written yet")}
 	case age > due:
-		return []Finding{Warning("archives", remedy, "the newest archive is %s old, on %s", output.Days(age), who)}
+		return []Finding{Warning("archives", remedy, "the newest backup is %s old, on %s", output.Days(age), who)}
 	}
-	return []Finding{Well("archives", "the newest archive is %s old, on %s", age.Round(time.Second), who)}
+	return []Finding{Well("archives", "the newest backup is %s old, on %s", age.Round(time.Second), who)}
 }

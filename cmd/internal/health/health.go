@@ -67,7 +67,7 @@ func Summary(s clusterstatus.Status, found []Finding) string {
 	if q, leaderless := QuorumOf(s); leaderless && q.Lost() {
 		return fmt.Sprintf("No leader. Writes fail; %s.", q.describeDown())
 	} else if leaderless {
-		return "No leader. Writes wait until the voters have elected one."
+		return "No leader. Writes wait until the voters elect one."
 	}
 	trouble := "Healthy"
 	if worst := worstOf(found); worst != "" {
@@ -80,13 +80,13 @@ func Summary(s clusterstatus.Status, found []Finding) string {
 	case s.Leader == "":
 		return "This node is not in a cluster yet."
 	case len(s.Members) == 1:
-		return trouble + ". This is a single node: its loss stops everything."
+		return trouble + ". This is a single node, so losing it stops everything."
 	case s.FailureTolerance == 0:
-		return trouble + ". The loss of one more node stops all writes."
+		return trouble + ". Losing one more node would stop all writes."
 	case s.FailureTolerance == 1:
-		return trouble + ". May lose one more node."
+		return trouble + ". The cluster tolerates one more node failure."
 	}
-	return fmt.Sprintf("%s. May lose %d more nodes.", trouble, s.FailureTolerance)
+	return fmt.Sprintf("%s. The cluster tolerates %d more node failures.", trouble, s.FailureTolerance)
 }
 
 // Verdict is like Summary, in a line for the command line.

@@ -26,7 +26,7 @@ func healthy() clusterstatus.Status {
 }
 
 func down(m *clusterstatus.Member, reason string) {
-	*m = clusterstatus.Member{ID: m.ID, ClusterAddr: m.ClusterAddr, Voter: true, State: clusterstatus.StateDown, Detail: "does not answer" + reason}
+	*m = clusterstatus.Member{ID: m.ID, ClusterAddr: m.ClusterAddr, Voter: true, State: clusterstatus.StateDown, Detail: "does not respond" + reason}
 }
 
 func lose(members ...*clusterstatus.Member) {
@@ -54,7 +54,7 @@ func TestWhatIsWrongWithAClusterIsFoundWithItsRemedy(t *testing.T) {
 		{"a member lags", func(_ *clusterstatus.Status, _, _, three *clusterstatus.Member) {
 			three.Healthy, three.Detail = false, "9 entries behind"
 		}, Warn, "member", "n3 is not healthy: 9 entries behind", "read its log"},
-		{"an election", func(s *clusterstatus.Status, _, _, _ *clusterstatus.Member) { s.Leader = "" }, Bad, "leader", "there is no leader", "elects a leader by itself"},
+		{"an election", func(s *clusterstatus.Status, _, _, _ *clusterstatus.Member) { s.Leader = "" }, Bad, "leader", "there is no leader", "for the voters to elect a leader"},
 		{"a lost majority", func(s *clusterstatus.Status, _, two, three *clusterstatus.Member) {
 			s.Leader = ""
 			down(two, ": connect: connection refused")
@@ -100,11 +100,11 @@ func TestWhatIsWrongWithAClusterIsFoundWithItsRemedy(t *testing.T) {
 		}, Warn, "cluster-key", "n1, n2, n3: aa and bb", "finish the rotation"},
 		{"clocks apart", func(_ *clusterstatus.Status, _, two, _ *clusterstatus.Member) { two.Clock = ago(3 * time.Second) }, Warn, "clocks", "is 3s ahead of that of n2", "chronyd"},
 		{"two voters in one zone", func(_ *clusterstatus.Status, _, _, three *clusterstatus.Member) { three.Zone = "a" }, Warn, "zones", `2 of 3 voters are in zone "a"`, "spread the voters"},
-		{"a disk that fills", func(_ *clusterstatus.Status, _, _, three *clusterstatus.Member) { three.DiskFreeBytes = 10 }, Warn, "disk", "the disk of n3 is 10 % free", "delete files of other programs"},
-		{"a full disk", func(_ *clusterstatus.Status, _, _, three *clusterstatus.Member) { three.DiskLow = true }, Bad, "disk", "the disk of n3 is nearly full", "delete files of other programs"},
-		{"no archive", func(_ *clusterstatus.Status, _, two, _ *clusterstatus.Member) { two.Archive = nil }, Warn, "archives", "no archive has been written yet", "--snapshot-schedule"},
+		{"a disk that fills", func(_ *clusterstatus.Status, _, _, three *clusterstatus.Member) { three.DiskFreeBytes = 10 }, Warn, "disk", "the disk of n3 is 10 % free", "delete other programs' files"},
+		{"a full disk", func(_ *clusterstatus.Status, _, _, three *clusterstatus.Member) { three.DiskLow = true }, Bad, "disk", "the disk of n3 is nearly full", "delete other programs' files"},
+		{"no backup", func(_ *clusterstatus.Status, _, two, _ *clusterstatus.Member) { two.Archive = nil }, Warn, "archives", "no backup has been written yet", "--snapshot-schedule"},
 		{"a late archive", func(_ *clusterstatus.Status, _, two, _ *clusterstatus.Member) { two.Archive.At = ago(3 * time.Hour) }, Warn, "archives", "3h0m0s old, on n2", "read the logs"},
-		{"a failed archive", func(_ *clusterstatus.Status, _, two, _ *clusterstatus.Member) { two.Archive.Failing = true }, Warn, "archives", "the last archive of n2 failed", "--snapshot-dir"},
+		{"a failed archive", func(_ *clusterstatus.Status, _, two, _ *clusterstatus.Member) { two.Archive.Failing = true }, Warn, "archives", "the last backup of n2 failed", "--snapshot-dir"},
 		{"what a member has found", func(_ *clusterstatus.Status, _, two, _ *clusterstatus.Member) {
 			two.Findings = []Finding{Warning("reload", "systemctl reload holdfast", "keys.json was changed")}
 		}, Warn, "reload", "n2 reports that keys.json was changed", "systemctl reload"},
@@ -157,17 +157,17 @@ func TestASentenceSaysWhatIsWrongAndWhatMayStillFail(t *testing.T) {
 		change           func(s *clusterstatus.Status, m *clusterstatus.Member)
 		summary, verdict string
 	}{
-		{"healthy", func(*clusterstatus.Status, *clusterstatus.Member) {}, "Healthy. May lose one more node.", "healthy: survives the loss of 1 more node"},
-		{"five voters", func(s *clusterstatus.Status, _ *clusterstatus.Member) { s.FailureTolerance = 2 }, "Healthy. May lose 2 more nodes.", "healthy: survives the loss of 2 more nodes"},
-		{"one is down", func(s *clusterstatus.Status, m *clusterstatus.Member) { s.FailureTolerance = 0; down(m, "") }, "n3 is down. The loss of one more node stops all writes.", "NOT healthy: n3 is down; run holdfast doctor"},
+		{"healthy", func(*clusterstatus.Status, *clusterstatus.Member) {}, "Healthy. The cluster tolerates one more node failure.", "healthy: survives the loss of 1 more node"},
+		{"five voters", func(s *clusterstatus.Status, _ *clusterstatus.Member) { s.FailureTolerance = 2 }, "Healthy. The cluster tolerates 2 more node failures.", "healthy: survives the loss of 2 more nodes"},
+		{"one is down", func(s *clusterstatus.Status, m *clusterstatus.Member) { s.FailureTolerance = 0; down(m, "") }, "n3 is down. Losing one more node would stop all writes.", "NOT healthy: n3 is down; run holdfast doctor"},
 		{"one lags", func(_ *clusterstatus.Status, m *clusterstatus.Member) {
 			m.Healthy, m.Detail = false, "9 entries behind"
-		}, "n3 is not healthy. May lose one more node.", "NOT healthy: n3 is not healthy; run holdfast doctor"},
-		{"keys files differ", func(_ *clusterstatus.Status, m *clusterstatus.Member) { m.KeysDigest = "x" }, "The nodes' keys files differ. May lose one more node.", "NOT healthy: the nodes' keys files differ; run holdfast doctor"},
+		}, "n3 is not healthy. The cluster tolerates one more node failure.", "NOT healthy: n3 is not healthy; run holdfast doctor"},
+		{"keys files differ", func(_ *clusterstatus.Status, m *clusterstatus.Member) { m.KeysDigest = "x" }, "The nodes' keys files differ. The cluster tolerates one more node failure.", "NOT healthy: the nodes' keys files differ; run holdfast doctor"},
 		{"a certificate expires", func(_ *clusterstatus.Status, m *clusterstatus.Member) {
 			m.Findings = []Finding{Expiry("certificate", "its certificate", "renew it", now, now)}
-		}, "n3 reports that its certificate expired 0s ago. May lose one more node.", "NOT healthy: n3 reports that its certificate expired 0s ago; run holdfast doctor"},
-		{"an election", func(s *clusterstatus.Status, _ *clusterstatus.Member) { s.Leader = "" }, "No leader. Writes wait until the voters have elected one.", "NOT healthy: there is no leader; run holdfast doctor"},
+		}, "n3 reports that its certificate expired 0s ago. The cluster tolerates one more node failure.", "NOT healthy: n3 reports that its certificate expired 0s ago; run holdfast doctor"},
+		{"an election", func(s *clusterstatus.Status, _ *clusterstatus.Member) { s.Leader = "" }, "No leader. Writes wait until the voters elect one.", "NOT healthy: there is no leader; run holdfast doctor"},
 		{"a lost majority", func(s *clusterstatus.Status, m *clusterstatus.Member) {
 			s.Leader = ""
 			down(m, "")
@@ -175,7 +175,7 @@ func TestASentenceSaysWhatIsWrongAndWhatMayStillFail(t *testing.T) {
 		}, "No leader. Writes fail; 2 of 3 voters are down: n2, n3.", "NOT healthy: 2 of 3 voters are down; run holdfast doctor"},
 		{"a single node", func(s *clusterstatus.Status, _ *clusterstatus.Member) {
 			s.Members, s.FailureTolerance = s.Members[:1], 0
-		}, "Healthy. This is a single node: its loss stops everything.", "healthy, but the loss of one node stops all writes: add nodes"},
+		}, "Healthy. This is a single node, so losing it stops everything.", "healthy, but the loss of one node stops all writes: add nodes"},
 		{"a node that waits", func(s *clusterstatus.Status, m *clusterstatus.Member) {
 			joining(m, "found 1 of 3 nodes")
 			s.Leader, s.Members = "", s.Members[2:]

@@ -13,7 +13,7 @@ import (
 )
 
 // FreeDisk is the remedy for a disk that is nearly full.
-const FreeDisk = "delete files of other programs from the disk of the data directory, or enlarge it; keep the files of the data directory"
+const FreeDisk = "delete other programs' files from the data directory's disk, or grow the disk; keep the files in the data directory"
 
 // diskSmall is the free space on a member's disk, in percent, below which it is reported.
 const diskSmall = 15
@@ -32,14 +32,14 @@ func membersFound(s clusterstatus.Status) (found []Finding) {
 		case m.State == clusterstatus.StateDown:
 			port := m.ClusterAddr[strings.LastIndex(m.ClusterAddr, ":")+1:]
 			found = append(found, Failure("member", "start it with its data; if it is running, open TCP port "+port+" to it in the firewalls; if it stops again, its log says why: "+
-				CommandsFor(RuntimeOf(s), m.ID).Log+"; if its disk is lost, start an empty node with the same id",
+				CommandsFor(RuntimeOf(s), m.ID).Log+"; if its disk is lost, start an empty node with the same ID",
 				"%s is down. %s", m.ID, describeUnreachable(m)))
 		default:
 			found = append(found, Warning("member", "if this persists, read its log: "+CommandsFor(m.Runtime, m.ID).Log, "%s is not healthy: %s", m.ID, cmp.Or(m.Detail, "reason unknown")))
 		}
 		if free := m.DiskFreeBytes * 100 / max(1, m.DiskSizeBytes); m.DiskLow {
 			enough = false
-			found = append(found, Failure("disk", FreeDisk, "the disk of %s is nearly full: it refuses logins and patches", m.ID))
+			found = append(found, Failure("disk", FreeDisk, "the disk of %s is nearly full: it rejects logins and updates", m.ID))
 		} else if m.DiskSizeBytes > 0 && free < diskSmall {
 			enough = false
 			found = append(found, Warning("disk", FreeDisk, "the disk of %s is %d %% free", m.ID, free))
@@ -132,11 +132,11 @@ func Differences(s clusterstatus.Status) (found []Finding) {
 		},
 		{
 			differ(s, everywhere, func(m clusterstatus.Member) string { return cmp.Or(m.KeysDigest, "none") }), "all running nodes have the same keys file",
-			Failure("keys-file", "copy one keys file to all nodes, and send SIGHUP to every server: until then some nodes refuse keys that others accept", "the nodes' keys files differ"),
+			Failure("keys-file", "copy one keys file to all nodes, and send SIGHUP to every server: until then some nodes reject keys that others accept", "the nodes' keys files differ"),
 		},
 		{
 			strings.Contains(keys, ";") || strings.Contains(keys, " and "), "all running nodes have the same cluster key",
-			Warning("cluster-key", "run holdfast cluster-key rotate to finish the rotation: until then anybody who has the old key can join as a node", "more than one cluster key is valid: %s", keys),
+			Warning("cluster-key", "run holdfast cluster-key rotate to finish the rotation: until then anyone who has the old key can join as a node", "more than one cluster key is valid: %s", keys),
 		},
 		{ // each release may compute the digest from other flags
 			differ(s, version, func(m clusterstatus.Member) string { return m.PolicyDigest }), "all running nodes have the same flags for sessions and logins",
@@ -144,7 +144,7 @@ func Differences(s clusterstatus.Status) (found []Finding) {
 		},
 		{ // at different indexes, different hashes are normal
 			differ(s, index, hash), "the states of all members agree",
-			Failure("state-hash", "restart no node, and keep all data; if a node stops itself because its data differ, its log says what to do", "the states of the members differ: %s", describeGroups(group(s, hash))),
+			Failure("state-hash", "restart no node, and keep all data; if a node stops itself because its data differs, its log says what to do", "the states of the members differ: %s", describeGroups(group(s, hash))),
 		},
 	} {
 		if !c.differ {
@@ -179,6 +179,6 @@ func clocksFound(s clusterstatus.Status) []Finding {
 	if apart < clocksApart {
 		return []Finding{Well("clocks", "the members' clocks differ by at most %s", apart)}
 	}
-	return []Finding{Warning("clocks", "run chronyd or systemd-timesyncd on both: with a wrong clock a node may refuse login JWTs; sessions are not affected",
+	return []Finding{Warning("clocks", "run chronyd or systemd-timesyncd on both: with a wrong clock a node may reject login JWTs; sessions are not affected",
 		"the clock of %s is %s ahead of that of %s", clocks[last], apart, clocks[first])}
 }

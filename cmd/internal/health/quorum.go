@@ -18,7 +18,7 @@ import (
 const MajorityLost = "majority"
 
 // Apart is the Detail of a member that is down for the nodes, but answers the machine that judges them.
-const Apart = "answers this machine, but not the other nodes"
+const Apart = "responds to this machine, but not to the other nodes"
 
 // Quorum counts the voters of a cluster that has no leader.
 type Quorum struct {
@@ -93,7 +93,7 @@ func leaderFound(s clusterstatus.Status) []Finding {
 		return []Finding{Failure("leader", "check the network between the cluster ports, and the logs of these nodes; delete no data, because enough voters are running",
 			"there is no leader; this machine can reach %s, but the other nodes cannot", strings.Join(q.Apart, ", "))}
 	}
-	return []Finding{Failure("leader", "wait a few seconds: a majority of the voters elects a leader by itself; if this stays, "+openPorts,
+	return []Finding{Failure("leader", "wait a few seconds for the voters to elect a leader; if this persists, "+openPorts,
 		"there is no leader: writes fail")}
 }
 
@@ -110,7 +110,7 @@ func lostFound(s clusterstatus.Status, q Quorum) Finding {
 	start, command := fmt.Sprintf("start %d of them with their data, and nothing is lost", q.Needed()-q.Up-len(q.Apart)), CommandsFor(RuntimeOf(s), "").Start
 	if strings.Contains(text, clusterstatus.ReasonSilent) || strings.Contains(text, clusterstatus.ReasonNoRoute) {
 		text += " If another node knows a leader, only this one is cut off."
-		start = "if they run, " + openPorts + "; otherwise " + start
+		start = "if they are running, " + openPorts + "; otherwise " + start
 	}
 	rescue := "holdfast rescue --addr " + output.ShellQuote(strings.Join(survivors, ","))
 	f := Failure(MajorityLost, start+" ("+command+"); if their disks are lost permanently, run "+rescue, "%s", text)

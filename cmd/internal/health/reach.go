@@ -28,7 +28,7 @@ func describeWaiting(s clusterstatus.Status) string {
 // describeUnreachable says where and why the other members cannot reach one that is down.
 func describeUnreachable(m clusterstatus.Member) string {
 	reason := clusterstatus.ReasonSilent
-	if _, known, ok := strings.Cut(m.Detail, "does not answer: "); ok {
+	if _, known, ok := strings.Cut(m.Detail, "does not respond: "); ok {
 		reason = strings.TrimPrefix(known, "connect: ")
 	}
 	return fmt.Sprintf("%s at %s: %s", m.ID, m.ClusterAddr, reason)
@@ -37,7 +37,7 @@ func describeUnreachable(m clusterstatus.Member) string {
 const (
 	openPorts = "open the ports of --cluster-addr (TCP) and --gossip-addr (TCP and UDP) in the firewalls of both machines"
 	// Connect is the remedy if a node cannot connect to others.
-	Connect = "start the nodes that do not run; if they run, " + openPorts + ", or correct the addresses in --join"
+	Connect = "start any nodes that aren't running; if they are running, " + openPorts + ", or correct the addresses in --join"
 )
 
 // reachRemedy says what to do about the reasons in a text why nodes cannot reach others. A firewall may cause each of the first

@@ -44,7 +44,7 @@ func storageFound(s clusterstatus.Status) []Finding {
 	case len(lost) == 0:
 		return nil
 	case len(lost) == 1 && lost[clusterstatus.StorageReadOnly] != nil:
-		return []Finding{Failure("storage", "repair the disks of one node after the other, that of the leader last; see "+storageRunbook, "%s", text)}
+		return []Finding{Failure("storage", "repair the disks one node at a time, the leader last; see "+storageRunbook, "%s", text)}
 	case warning == "":
 		return []Finding{Failure("storage", "wait a minute: such nodes restart one at a time and get their data from the others; if one does not, check its disk and restart it", "%s", text)}
 	}

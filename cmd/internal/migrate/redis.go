@@ -25,8 +25,8 @@ type Redis struct {
 }
 
 func (r *Redis) Flags(f *settings.Flags) {
-	f.StringVar(&r.From, "from", "", "the Redis server, redis://USER:PASSWORD@HOST:PORT/DATABASE, or rediss:// with TLS; better set in "+settings.Variable("from")+", because other users of this machine can see flags")
-	f.StringVar(&r.To, "to", "", "the Redis port of a node, redis://:KEY@HOST:PORT/DATABASE; better set in "+settings.Variable("to"))
+	f.StringVar(&r.From, "from", "", "the Redis server, redis://USER:PASSWORD@HOST:PORT/DATABASE, or rediss:// with TLS; prefer setting "+settings.Variable("from")+", because other users of this machine can see flags")
+	f.StringVar(&r.To, "to", "", "the Redis port of a node, redis://:KEY@HOST:PORT/DATABASE; prefer setting "+settings.Variable("to"))
 	f.StringVar(&r.Match, "match", "", "copy only keys that match this pattern, such as sess:*")
 	f.BoolVar(&r.Overwrite, "overwrite", false, "replace values in the cluster that differ, also newer ones; only while no application uses the cluster")
 	f.BoolVar(&r.Strict, "strict", false, "exit with code 1 if any key was left out, or was not copied because it is finally deleted")

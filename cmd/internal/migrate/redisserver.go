@@ -111,7 +111,7 @@ func (s *redisServer) do(ctx context.Context, command ...string) (resp.Reply, er
 
 // refused returns the error for an error reply. It names only the command, because the arguments are secret.
 func (s *redisServer) refused(command string, reply resp.Reply) error {
-	return fmt.Errorf("%s answers to %s: %w", s.address.Host, command, resp.Error(reply.Text))
+	return fmt.Errorf("%s replies to %s: %w", s.address.Host, command, resp.Error(reply.Text))
 }
 
 // pipeline sends commands and returns their replies, in the same order. An error means that the connection cannot be used

@@ -96,7 +96,7 @@ func (s *redisSource) scan(ctx context.Context, cursor string) (keys []string, n
 		return nil, "", err
 	}
 	if len(reply.List) != 2 {
-		return nil, "", resp.ProtocolError("the answer to SCAN has no cursor")
+		return nil, "", resp.ProtocolError("the reply to SCAN has no cursor")
 	}
 	for _, key := range reply.List[1].List {
 		keys = append(keys, key.Text)

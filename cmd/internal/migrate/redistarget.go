@@ -58,7 +58,7 @@ func (t *redisTarget) write(ctx context.Context, entries []redisEntry) error {
 }
 
 // errConflict is the error if a client has changed one of the keys between reading and writing it.
-var errConflict = errors.New("other clients change the same keys all the time")
+var errConflict = errors.New("other clients keep changing the same keys")
 
 // writeTogether writes entries in one transaction. It begins again if the node dies or has no leader, or if a client has
 // changed one of the keys meanwhile.
@@ -258,7 +258,7 @@ func (e *redisEntry) writeCommands(there *redisEntry) [][]string {
 }
 
 // errAborted is the error if the node has refused a whole transaction, because of one command or of its size.
-var errAborted = errors.New("the transaction was refused")
+var errAborted = errors.New("the transaction was rejected")
 
 // apply executes the changes in one transaction. It sets the outcome of those that the node refuses.
 func (t *redisTarget) apply(ctx context.Context, changes []change) error {
@@ -296,7 +296,7 @@ func (t *redisTarget) apply(ctx context.Context, changes []change) error {
 		}
 		return errAborted
 	case len(results.List) != len(commands)-1:
-		return resp.ProtocolError("the answer to EXEC has the wrong length")
+		return resp.ProtocolError("the reply to EXEC has the wrong length")
 	}
 	at := 0
 	for i := range changes {

@@ -17,7 +17,7 @@ func TestAServerWritesScheduledArchivesThatAreWhole(t *testing.T) {
 	c := nodetest.NewCluster(t, 1, "--snapshot-schedule", "1m", "--snapshot-dir", dir)
 	n := c.Nodes[0]
 	// Wait for the metrics, because they change a moment after the file appears.
-	testkit.Eventually(t, "the metrics show one archive and no failure", func() bool {
+	testkit.Eventually(t, "the metrics show one backup and no failure", func() bool {
 		metrics := n.Ask("GET", "/metrics", "", "").Body
 		return strings.Contains(metrics, "holdfast_archives_total 1\n") && strings.Contains(metrics, "holdfast_archive_failures_total 0\n") &&
 			!strings.Contains(metrics, "holdfast_archive_last_success_timestamp_seconds 0\n") && !strings.Contains(metrics, "holdfast_archive_bytes 0\n")

@@ -29,7 +29,7 @@ func (s *Server) markDamaged(err error) error {
 	}
 	told := fmt.Errorf("%w; %s", err, marker.Remedy(s.cfg.DataDir))
 	if !marker.Intact {
-		told = fmt.Errorf("the data of this node are damaged: %w", told)
+		told = fmt.Errorf("this node's data is damaged: %w", told)
 	}
 	if failed := datadir.WriteMarker(s.cfg.DataDir, marker); failed != nil {
 		return errors.Join(told, fmt.Errorf("the damage could not be recorded: %w", failed))

@@ -60,7 +60,7 @@ func (s *Server) giveWay(ctx context.Context) (stillLeads bool) {
 	defer cancel()
 	err := s.node.GiveWay(ctx, s.cfg.DiskLowBytes)
 	if err != nil {
-		s.log.Warn("could not transfer the leadership", "error", err)
+		s.log.Warn("could not transfer leadership", "error", err)
 	}
 	return err != nil
 }

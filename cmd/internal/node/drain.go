@@ -28,7 +28,7 @@ func (s *Server) drain() {
 	s.waitForBalancer()
 
 	if err := s.bounded(s.node.Drain); err != nil {
-		s.log.Warn("could not transfer the leadership: the other nodes elect a leader", "error", err)
+		s.log.Warn("could not transfer leadership: the other nodes elect a leader", "error", err)
 	}
 	// The HTTP port closes last: once its health check fails, a load balancer cuts the other connections, too.
 	_ = s.bounded(func(ctx context.Context) error {

@@ -100,7 +100,7 @@ func (r *refusals) add(log *slog.Logger, refusal redis.Refusal, now time.Time) {
 		if len(r.last) >= maxRefusals {
 			return
 		}
-		log.Warn("the Redis port refused a command", "command", refusal.What, "key", refusal.Key, "remedy", refusal.Remedy)
+		log.Warn("the Redis port rejected a command", "command", refusal.What, "key", refusal.Key, "remedy", refusal.Remedy)
 	}
 	r.last[refusal] = now
 }
@@ -117,7 +117,7 @@ func (r *refusals) findings(now time.Time) (found []health.Finding) {
 	}
 	for group, names := range commands {
 		slices.Sort(names)
-		found = append(found, health.Warning("redis", group.Remedy, "in the last 24 hours, its Redis port refused %s from the API key %s", strings.Join(names, ", "), group.Key))
+		found = append(found, health.Warning("redis", group.Remedy, "in the last 24 hours, its Redis port rejected %s from the API key %s", strings.Join(names, ", "), group.Key))
 	}
 	slices.SortFunc(found, func(a, b health.Finding) int { return strings.Compare(a.Text, b.Text) })
 	return found

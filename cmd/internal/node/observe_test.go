@@ -20,7 +20,7 @@ func TestTheTimelineAndTheChartsTellWhatHappenedToTheCluster(t *testing.T) {
 		})
 	}
 	old := c.Leader()
-	await(old, "The cluster was formed.")
+	await(old, "The cluster was formed, with")
 	// The node that should take over may lose the election to the old leader. GiveWay must then hand leadership over again at
 	// once.
 	if old.Server.GiveWay(t.Context()) {
@@ -30,7 +30,7 @@ func TestTheTimelineAndTheChartsTellWhatHappenedToTheCluster(t *testing.T) {
 	if next == old {
 		t.Error("it leads")
 	}
-	await(next, old.Args[1]+" handed the leadership over to "+next.Args[1]+".")
+	await(next, old.Args[1]+" transferred leadership to "+next.Args[1]+".")
 	if alone := nodetest.NewCluster(t, 1).Leader(); !alone.Server.GiveWay(t.Context()) || alone.Cluster.Leader() != alone {
 		t.Error("with nobody to take over it has to lead on")
 	}

@@ -86,7 +86,7 @@ func (s *Server) openDataDir() error {
 		return fmt.Errorf("data-dir: %w", err)
 	}
 	if aside != "" {
-		s.log.Warn("identity.json is damaged, and this node writes a new one: the stored data are not affected", "damaged_file", aside)
+		s.log.Warn("identity.json is damaged, and this node writes a new one: the stored data is not affected", "damaged_file", aside)
 	}
 	return nil
 }
@@ -103,7 +103,7 @@ func (s *Server) openTable() (err error) {
 	s.disk = diskwatch.OpenSpace(s.readDisk, s.cfg.DiskLowBytes, datadir.NewReserve(s.cfg.DataDir, s.cfg.DiskReserveBytes, s.cfg.DiskLowBytes, s.log), s.log)
 	s.storage, s.scrubber = &diskwatch.Files{Dir: s.cfg.DataDir, Log: s.log}, diskwatch.NewScrubber(s.log)
 	slow := time.AfterFunc(time.Second, func() {
-		s.log.Info("reading the table: clients are refused until this node has caught up")
+		s.log.Info("reading the table: clients are rejected until this node has caught up")
 	})
 	defer slow.Stop()
 	s.table, err = storage.Open(datadir.TablePath(s.cfg.DataDir), storage.Options{

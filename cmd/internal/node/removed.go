@@ -15,7 +15,7 @@ import (
 // about the data.
 func prepareRejoin(cfg config.Config, reason error) error {
 	h := &datadir.Healing{Dir: cfg.DataDir}
-	note := "its old data were deleted (--when-removed rejoin), and it joins again at its next start"
+	note := "its old data was deleted (--when-removed rejoin), and it joins again at its next start"
 	switch {
 	case errors.Is(reason, diskwatch.ErrStorageLost):
 		// Only some files may be missing, or somebody may have replaced them by an old copy, also by that of another node.

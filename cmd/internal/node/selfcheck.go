@@ -118,7 +118,7 @@ func (v vitals) judge(now time.Time) (found []health.Finding) {
 		found = append(found, health.Warning("fsync", "use a local SSD with power-loss protection that no other busy program uses", "an append to the log takes %s on average", v.MeanAppend.Round(time.Microsecond)))
 	}
 	for _, peer := range v.Uncertified {
-		found = append(found, health.Warning("certificate", "give that node a --cluster-cert before --cluster-ca-only is set: it would be refused",
+		found = append(found, health.Warning("certificate", "give that node a --cluster-cert before --cluster-ca-only is set: it would be rejected",
 			"no valid certificate of --cluster-ca was seen from %s", peer))
 	}
 	expiry("the HTTP certificate", "renew the file of --tls-cert", v.httpCertificate)

@@ -97,7 +97,7 @@ type Cluster interface {
 
 // The errors of Ask if a member has not answered. Their texts follow the member's id.
 var (
-	errSilent   = errors.New("does not answer")
+	errSilent   = errors.New("does not respond")
 	errOutdated = errors.New("runs a release that does not support this: upgrade it")
 )
 
@@ -120,13 +120,13 @@ func Ask[T any](ctx context.Context, c Cluster, member string, topic Topic, ques
 	}
 	var r reply
 	if err := json.Unmarshal(raw, &r); err != nil {
-		return answer, fmt.Errorf("decode the answer of %s: %w", member, err)
+		return answer, fmt.Errorf("decode the response of %s: %w", member, err)
 	}
 	if r.Code != "" {
 		return answer, &session.Error{Code: r.Code, Detail: r.Detail}
 	}
 	if err := json.Unmarshal(r.Value, &answer); err != nil {
-		return answer, fmt.Errorf("decode the answer of %s: %w", member, err)
+		return answer, fmt.Errorf("decode the response of %s: %w", member, err)
 	}
 	return answer, nil
 }

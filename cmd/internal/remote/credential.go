@@ -49,7 +49,7 @@ func (r *Remote) checkKey() error {
 		return settings.Check(!strings.ContainsFunc(r.Key, isStray), "key: contains more than a key: use only the text that begins with hfk_ or hfo_")
 	}
 	if _, err := pki.ParseKeyFile(r.clusterKeyFile); err != nil {
-		return fmt.Errorf("key is required: set %s, or add --key KEY; on the machine of a node, root needs none (%w)", settings.Variable("key"), err)
+		return fmt.Errorf("key is required: set %s, or add --key KEY; root on a node needs none (%w)", settings.Variable("key"), err)
 	}
 	r.Key = signWith + r.clusterKeyFile
 	if r.clusterKeyFile == packagedClusterKey && !r.flags.IsSet("addr") {
@@ -61,7 +61,7 @@ func (r *Remote) checkKey() error {
 // NeedsAPIKey returns an error if there is only the cluster key, for a command that cannot sign its requests. The role is that of
 // the key that the command needs.
 func (r *Remote) NeedsAPIKey(role auth.Role) error {
-	return settings.Check(!r.Signs(), "key is required, as the cluster key does not suffice for this: holdfast keys create --role %s --name NAME prints one. Set it in %s",
+	return settings.Check(!r.Signs(), "key is required, because the cluster key isn't enough for this: holdfast keys create --role %s --name NAME prints one. Set it in %s",
 		role, settings.Variable("key"))
 }
 

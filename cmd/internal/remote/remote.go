@@ -47,14 +47,14 @@ func (r *Remote) Flags(f *settings.Flags) {
 // NodeFlags declares the flags that say where to send requests, and with which key.
 func (r *Remote) NodeFlags(f *settings.Flags) {
 	r.flags = f
-	f.NamesVar(&r.Addrs, "addr", []string{DefaultAddr}, "nodes, HOST:PORT or a URL, separated by commas; if one does not answer, the next one is used")
-	f.StringVar(&r.Key, "key", "", "service, operator or support key; better set in "+settings.Variable("key")+", because other users of this machine can see flags")
+	f.NamesVar(&r.Addrs, "addr", []string{DefaultAddr}, "comma-separated nodes, as HOST:PORT or URLs; if one doesn't respond, the next one is used")
+	f.StringVar(&r.Key, "key", "", "service, operator or support key; prefer setting "+settings.Variable("key")+", because other users of this machine can see flags")
 	ClusterKeyFlag(f, &r.clusterKeyFile)
 }
 
 // ClusterKeyFlag declares the flag with which every command finds the cluster key.
 func ClusterKeyFlag(f *settings.Flags, path *string) {
-	f.PathVar(path, "cluster-key-file", packagedClusterKey, "without a key, requests are signed with the cluster key in this file, and have the rights of an operator")
+	f.PathVar(path, "cluster-key-file", packagedClusterKey, "without a key, requests are signed with the cluster key in this file, and have an operator's permissions")
 }
 
 func (r *Remote) Check() error {
@@ -108,7 +108,7 @@ type Refusal struct {
 
 func (r *Refusal) Error() string {
 	sentence := cmp.Or(r.Detail, r.Title, http.StatusText(r.Status))
-	text := fmt.Sprintf("%s answers: %s (%d", r.addr, output.Printable(strings.TrimSuffix(sentence, ".")), r.Status)
+	text := fmt.Sprintf("%s responds: %s (%d", r.addr, output.Printable(strings.TrimSuffix(sentence, ".")), r.Status)
 	if r.Code != "" {
 		text += " " + output.Printable(r.Code)
 	}
@@ -210,7 +210,7 @@ func Do(client *http.Client, addr string, request *http.Request) (*http.Response
 		if inner, ok := errors.AsType[*url.Error](err); ok {
 			err = inner.Err
 		}
-		return nil, fmt.Errorf("%s does not answer: %w", addr, err)
+		return nil, fmt.Errorf("%s does not respond: %w", addr, err)
 	}
 	if response.StatusCode/100 == 2 {
 		return response, nil
@@ -235,7 +235,7 @@ func Decode(addr string, response *http.Response, out any) error {
 		return err
 	}
 	if err := json.NewDecoder(bytes.NewReader(answer)).Decode(out); err != nil {
-		return fmt.Errorf("the answer of %s is not JSON: %w", addr, err)
+		return fmt.Errorf("the response of %s is not JSON: %w", addr, err)
 	}
 	return nil
 }
@@ -244,9 +244,9 @@ func readAnswer(addr string, body io.Reader) ([]byte, error) {
 	answer, err := io.ReadAll(io.LimitReader(body, MaxAnswer+1))
 	switch {
 	case err != nil:
-		return nil, fmt.Errorf("the answer of %s ended early: %w", addr, err)
+		return nil, fmt.Errorf("the response of %s ended early: %w", addr, err)
 	case len(answer) > MaxAnswer:
-		return nil, fmt.Errorf("%s answers with more than %d MiB: check whether this is a Holdfast node", addr, MaxAnswer>>20)
+		return nil, fmt.Errorf("%s responds with more than %d MiB: check whether this is a Holdfast node", addr, MaxAnswer>>20)
 	}
 	return answer, nil
 }
@@ -255,7 +255,7 @@ func readAnswer(addr string, body io.Reader) ([]byte, error) {
 func ReadAtMost(body io.Reader, limit int64) (io.Reader, error) {
 	raw, err := io.ReadAll(io.LimitReader(body, limit+1))
 	if err == nil && int64(len(raw)) > limit {
-		err = fmt.Errorf("the answer has more than %d bytes", limit)
+		err = fmt.Errorf("the response has more than %d bytes", limit)
 	}
 	return bytes.NewReader(raw), err
 }

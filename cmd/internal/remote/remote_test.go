@@ -52,7 +52,7 @@ func TestTheClusterKeyHelpsWhereANodeThatIsCutOffAcceptsNoAPIKey(t *testing.T) {
 
 func TestAnUploadCannotBeSignedWithTheClusterKey(t *testing.T) {
 	r := &Remote{Key: signWith + "cluster.key"}
-	_, err := r.NewRequest(t.Context(), DefaultAddr, http.MethodPut, "/cluster/snapshot", io.LimitReader(strings.NewReader("an archive"), 4))
+	_, err := r.NewRequest(t.Context(), DefaultAddr, http.MethodPut, "/cluster/snapshot", io.LimitReader(strings.NewReader("a backup"), 4))
 	if err == nil || !strings.Contains(err.Error(), "keys create --role operator") {
 		t.Error(err)
 	}

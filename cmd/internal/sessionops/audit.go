@@ -28,11 +28,11 @@ type AuditTrail struct {
 
 func (a *AuditTrail) Flags(f *settings.Flags) {
 	a.Remote.Flags(f)
-	f.DurationVar(&a.since, "since", 7*24*time.Hour, "begin this long ago; 0: with the oldest entry")
+	f.DurationVar(&a.since, "since", 7*24*time.Hour, "show entries from this long ago; 0: from the oldest entry")
 	f.StringVar(&a.action, "action", "", "only this action, such as node.remove, or a group of actions, such as node.")
-	f.StringVar(&a.key, "by-key", "", "only changes with the key of this name")
+	f.StringVar(&a.key, "by-key", "", "only changes made with the key of this name")
 	f.LimitVar(&a.user, "by-user", "only changes by this user, whose session was sent with the key")
-	f.LimitVar(&a.target, "target", "only changes of this node, session or user")
+	f.LimitVar(&a.target, "target", "only changes to this node, session, or user")
 }
 
 func (a *AuditTrail) Check() error {
@@ -137,7 +137,7 @@ func writeAudit(to *output.TableWriter, entries []json.RawMessage) error {
 	for _, raw := range entries {
 		var e auditEntry
 		if err := json.Unmarshal(raw, &e); err != nil {
-			return fmt.Errorf("the answer contains an audit entry that cannot be decoded: %w", err)
+			return fmt.Errorf("the response contains an audit entry that cannot be decoded: %w", err)
 		}
 		details := string(e.Details)
 		if details == "null" {

@@ -25,7 +25,7 @@ func (e *EraseUser) Flags(f *settings.Flags) {
 	e.Remote.Flags(f)
 	f.NamesVar(&e.owners, "owner", nil, "the person's other IDs as an owner of items, such as a primary key in Django")
 	f.BoolVar(&e.dryRun, "dry-run", false, "only show what would be erased")
-	f.BoolVarP(&e.yes, "yes", "y", false, "do not ask for confirmation")
+	f.BoolVarP(&e.yes, "yes", "y", false, "don't ask for confirmation")
 }
 
 // Run erases one user after the other, and then prints what remains of them.
@@ -84,7 +84,7 @@ func (e *EraseUser) eraseOne(ctx context.Context, c output.Console, user string)
 	}
 	if !e.yes {
 		describeErased(c.Err, "this erases", user, &found)
-		if err := c.Confirm(ctx, "Erase them for good? [yes/no] "); err != nil {
+		if err := c.Confirm(ctx, "Erase them permanently? [yes/no] "); err != nil {
 			return false, err
 		}
 	}

@@ -42,7 +42,7 @@ func (e *Events) Flags(f *settings.Flags) {
 	f.StringVar(&e.session, "session-id", "", "only events of this session")
 	f.WordVar(&e.what, "type", "", "only events of this type: created, updated, refreshed, rotated, revoked, expired, evicted, suspicious or refused")
 	f.StringVar(&e.key, "by-key", "", "only events that the API key with this name caused")
-	f.StringVar(&e.since, "since", "", "begin after the event with this id; 0-0 begins with the oldest stored event")
+	f.StringVar(&e.since, "since", "", "begin after the event with this ID; 0-0 begins with the oldest stored event")
 }
 
 func (e *Events) Check() error {
@@ -53,7 +53,7 @@ func (e *Events) Check() error {
 	}
 	if e.since != "" {
 		if _, err := session.ParseEventID(e.since); err != nil {
-			faults = append(faults, errors.New("since: must be the id of an event, such as 4711-0, as holdfast events prints it"))
+			faults = append(faults, errors.New("since: must be the ID of an event, such as 4711-0, as holdfast events prints it"))
 		}
 	}
 	if e.session != "" {

@@ -49,7 +49,7 @@ func (e *Events) Follow(ctx context.Context, c output.Console) error {
 			wait = firstStreamPause
 		}
 		if err != nil {
-			fmt.Fprintf(c.Err, "holdfast: %v: asking the next node\n", err)
+			fmt.Fprintf(c.Err, "holdfast: %v: trying the next node\n", err)
 		}
 		lifecycle.Pause(ctx, time.Duration(float64(wait)*(0.5+rand.Float64())))
 		wait = min(2*wait, lastStreamPause)

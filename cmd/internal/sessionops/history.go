@@ -38,7 +38,7 @@ func History(ctx context.Context, r *remote.Remote, c output.Console, user strin
 		if query.Set("cursor", page.Next); page.Next != "" {
 			continue
 		}
-		fmt.Fprintf(c.Err, "holdfast: this is complete since %s\n", page.Since.Format(output.TimeFormat))
+		fmt.Fprintf(c.Err, "holdfast: the history is complete since %s\n", page.Since.Format(output.TimeFormat))
 		if r.Output == output.JSON {
 			if err := list.End(); err != nil {
 				return err

@@ -69,7 +69,7 @@ func ReadIDs(args []string, stdin io.Reader) (*GivenIDs, error) {
 		}
 	}
 	if len(given.IDs)+len(given.Others) == 0 {
-		return nil, errors.New("no session id was given")
+		return nil, errors.New("no session ID was given")
 	}
 	return given, nil
 }
@@ -77,7 +77,7 @@ func ReadIDs(args []string, stdin io.Reader) (*GivenIDs, error) {
 func readInput(stdin io.Reader) (string, error) {
 	raw, err := io.ReadAll(io.LimitReader(stdin, maxInputBytes+1))
 	if err == nil && len(raw) > maxInputBytes {
-		err = fmt.Errorf("more than %d bytes: split the ids into several calls", maxInputBytes)
+		err = fmt.Errorf("more than %d bytes: split the IDs into several calls", maxInputBytes)
 	}
 	if err != nil {
 		return "", fmt.Errorf("standard input: %w", err)
@@ -176,7 +176,7 @@ func readID(args []string, stdin io.Reader) (id session.ID, err error) {
 	case err != nil:
 		return id, err
 	case len(given.IDs) > 1:
-		return id, fmt.Errorf("expected one session id, got %d", len(given.IDs))
+		return id, fmt.Errorf("expected one session ID, got %d", len(given.IDs))
 	case len(given.IDs) == 0:
 		return id, given.fault()
 	}
@@ -200,7 +200,7 @@ func (g *GivenIDs) fault() error {
 	return fmt.Errorf("%s: %w", text, errNoID)
 }
 
-var errNoID = errors.New("contains no session id: a session id has 36 characters, and holdfast sessions list USER prints them")
+var errNoID = errors.New("contains no session ID: a session ID has 36 characters, and holdfast sessions list USER prints them")
 
 // CleanName removes a byte-order mark and control characters around the name of a user or a node, such as the line end of
 // the file that it was copied from. Names contain no control characters, but may contain other white space.

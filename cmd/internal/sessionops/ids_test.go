@@ -22,10 +22,10 @@ func TestSessionIDsAreReadFromStandardInputHoweverTheyWereSaved(t *testing.T) {
 			t.Errorf("%s: %v, %v", name, given, err)
 		}
 	}
-	if _, err := ReadIDs([]string{"-"}, strings.NewReader(strings.Repeat(" ", maxInputBytes+1))); err == nil || !strings.Contains(err.Error(), "split the ids") {
+	if _, err := ReadIDs([]string{"-"}, strings.NewReader(strings.Repeat(" ", maxInputBytes+1))); err == nil || !strings.Contains(err.Error(), "split the IDs") {
 		t.Errorf("more than the limit: %v", err)
 	}
-	if _, err := ReadIDs([]string{"\r", "-"}, strings.NewReader("\r\n")); err == nil || !strings.Contains(err.Error(), "no session id was given") {
+	if _, err := ReadIDs([]string{"\r", "-"}, strings.NewReader("\r\n")); err == nil || !strings.Contains(err.Error(), "no session ID was given") {
 		t.Errorf("empty lines alone: %v", err)
 	}
 }

@@ -73,7 +73,7 @@ func askIfKnown(ctx context.Context, r *remote.Remote, path string, out any) err
 		return nil
 	}
 	if err != nil {
-		return fmt.Errorf("nothing was found, and the search for similar ids failed: %w", err)
+		return fmt.Errorf("nothing was found, and the search for similar IDs failed: %w", err)
 	}
 	return nil
 }
@@ -89,7 +89,7 @@ func didYouMean(wanted string, ids []string) error {
 	for _, id := range alike[:min(len(alike), named)] {
 		words = append(words, typed(id))
 	}
-	return fmt.Errorf("nothing was found for %s: did you mean %s? Ids are compared exactly", typed(wanted), strings.Join(words, " or "))
+	return fmt.Errorf("nothing was found for %s: did you mean %s? IDs must match exactly", typed(wanted), strings.Join(words, " or "))
 }
 
 // typed returns an id as it can be typed into a shell. It escapes what cannot be seen: blanks other than a space, and

@@ -23,7 +23,7 @@ var (
 	// errNoNode means that no node has confirmed that it has ended a session.
 	errNoNode = errors.New("no node has confirmed the end of the session")
 	// errNotTried is the error for the sessions that follow one with errNoNode.
-	errNotTried = errors.New("not tried, as no node can end sessions now: run the command again later")
+	errNotTried = errors.New("not tried, because no node can revoke sessions now: run the command again later")
 )
 
 // Revoke ends sessions and prints how many. It stops when no node can end sessions. Its error names the sessions that have

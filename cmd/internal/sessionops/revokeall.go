@@ -35,8 +35,8 @@ func (a *RevokeAll) Flags(f *settings.Flags) {
 	f.LimitVar(&a.request.Before, "created-before", "only sessions created before this time")
 	f.NamesVar(&a.request.Items, "empty-items", nil, "also delete all items in these namespaces, whatever the tenant and the times")
 	f.NamesVar(&a.request.Redis, "empty-redis", nil, "also delete all Redis values in these namespaces, whatever the tenant and the times")
-	f.BoolVar(&a.dryRun, "dry-run", false, "only show what would end")
-	f.BoolVarP(&a.yes, "yes", "y", false, "do not ask for confirmation")
+	f.BoolVar(&a.dryRun, "dry-run", false, "only show what would be revoked")
+	f.BoolVarP(&a.yes, "yes", "y", false, "don't ask for confirmation")
 }
 
 func (a *RevokeAll) Check() error {

@@ -139,7 +139,7 @@ func writeRows(to *output.TableWriter, sessions []json.RawMessage) error {
 	for _, raw := range sessions {
 		var s sessionView
 		if err := json.Unmarshal(raw, &s); err != nil {
-			return fmt.Errorf("the answer contains a session that cannot be decoded: %w", err)
+			return fmt.Errorf("the response contains a session that cannot be decoded: %w", err)
 		}
 		rows = append(rows, []any{
 			s.ID, s.user(), s.TenantID, cmp.Or(s.Device.Label, s.Device.Name), s.Device.IP, s.Version, s.CreatedAt.Format(output.TimeFormat), s.LastActiveAt.Format(output.TimeFormat),

@@ -83,7 +83,7 @@ func (f *Flags) ExactVar(p *string, name, def, usage string) {
 func (f *Flags) LimitVar(p *string, name, usage string) {
 	read := func(text string) (string, error) {
 		if clean(text) == "" {
-			return "", errors.New("must not be empty: leave out the flag if there is to be no limit")
+			return "", errors.New("must not be empty: omit the flag if you want no limit")
 		}
 		return text, nil
 	}

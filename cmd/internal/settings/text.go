@@ -76,7 +76,7 @@ func parseSwitch(text string) (bool, error) {
 	case "false", "no", "off", "0", "f", "n", "disabled":
 		return false, nil
 	}
-	return false, fmt.Errorf("%q is not a switch value: write yes or no", text)
+	return false, fmt.Errorf("%q is not a boolean: write yes or no", text)
 }
 
 // thousands matches whole numbers with points between the thousands, as in German or Spanish: 10.000 is ten thousand

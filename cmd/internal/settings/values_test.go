@@ -95,7 +95,7 @@ func TestSwitchesWordsAndNumbersAreReadAsPeopleWriteThem(t *testing.T) {
 	}
 	_, _, faults := read(t, "", nil, "--insecure-cookies=maybe", "--max-conns=1.5", "--trace-ratio=1%")
 	want := []string{
-		`--insecure-cookies: "maybe" is not a switch value: write yes or no`, `--max-conns: "1.5" is not a whole number`, `--trace-ratio: "1%" is not a number`,
+		`--insecure-cookies: "maybe" is not a boolean: write yes or no`, `--max-conns: "1.5" is not a whole number`, `--trace-ratio: "1%" is not a number`,
 	}
 	if diff := cmp.Diff(want, faults); diff != "" {
 		t.Error(diff)

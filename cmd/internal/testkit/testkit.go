@@ -49,7 +49,7 @@ func ClusterOf(leader string, members ...clusterstatus.Member) clusterstatus.Sta
 func MemberIn(id, state string) clusterstatus.Member {
 	m := clusterstatus.Member{ID: id, State: state, Voter: true, Healthy: state != clusterstatus.StateDown, Version: "v1", Role: "voter", HTTPAddr: "h-" + id + ":1"}
 	if state == clusterstatus.StateDown {
-		m.Detail = "does not answer"
+		m.Detail = "does not respond"
 	}
 	return m
 }

@@ -6,9 +6,9 @@ import { serve, startCluster } from './server.mjs'
 const { link, stop } = await startCluster()
 const browser = await launch()
 try {
-  const page = await openTab(browser, [], { viewport: { width: 800, height: 548 }, deviceScaleFactor: 1.4 })
+  const page = await openTab(browser, [], { viewport: { width: 1180, height: 640 }, deviceScaleFactor: 1.25 })
   /** @param {string} name */
-  const take = (name) => page.screenshot({ path: `../../../docs/images/${name}.png` })
+  const take = (name) => page.screenshot({ path: `../../../docs/images/${name}.png`, fullPage: true })
   /** @param {string} name */
   const open = (name) => page.getByRole('navigation').getByRole('link', { name }).click()
   await page.goto(await serve(link))
@@ -24,7 +24,7 @@ try {
   await open('Start')
   await page.getByRole('button', { name: 'Kill the leader, n' }).click()
   await page.getByText('ada is still logged in on').waitFor()
-  await page.getByText('A dead node starts again').waitFor()
+  await page.getByText('A killed node restarts').waitFor()
   await take('start')
 
   await open('Timeline')

@@ -20,7 +20,7 @@ inChromium('on three real nodes', () => {
     await staff.press('Save now')
     await staff.told(/^n\d has saved an archive of/)
     await staff.inspect()
-    const [download] = await Promise.all([page.waitForEvent('download'), page.getByRole('link', { name: 'Download a new archive' }).click()])
+    const [download] = await Promise.all([page.waitForEvent('download'), page.getByRole('link', { name: 'Download a new backup' }).click()])
     expect(cluster.run(['snapshot', 'inspect', await download.path()])).toMatch(/sessions/)
     await page.getByRole('table', { name: 'Archives' }).getByRole('rowheader').getByRole('link').first().click()
     await page.getByText('Complete and undamaged.').waitFor()
@@ -45,7 +45,7 @@ inChromium('on three real nodes', () => {
     const staff = await arrive('/webhooks')
     await staff.page.getByRole('row', { name: /The answer had the status 502\./ }).getByRole('link').click()
     await staff.press('Send a test')
-    await staff.told('The receiver has refused a test event. The answer had the status 502.')
+    await staff.told('The receiver rejected a test event. The answer had the status 502.')
     await staff.press('Rotate the secret')
     await staff.page.getByRole('dialog').getByRole('button', { name: 'Rotate the secret' }).click()
     await staff.page.getByText('whsec_').waitFor()
@@ -123,7 +123,7 @@ inChromium('on three real nodes', () => {
     })
     await page.route('**/cluster/**', () => {}) // no answer, and no error
     await page.clock.fastForward('03:00:00') // the laptop sleeps
-    await heading.getByText('No news from this node. Last answer: 3 h ago.').waitFor()
+    await heading.getByText('No response from this node. Last response: 3 h ago.').waitFor()
     expect(await heading.innerText()).not.toContain('Healthy')
     await page.unroute('**/cluster/**')
     await heading.getByText('Healthy.').waitFor()
@@ -187,7 +187,7 @@ inChromium('on three real nodes', () => {
     await staff.sees(/The loss of one more node stops all writes/)
     other.start()
     await row(page, other.id, 'Voter')
-    await staff.sees(/Healthy\. May lose one more node/)
+    await staff.sees(/Healthy\. The cluster tolerates one more node failure/)
     await staff.leave()
   })
 
@@ -216,11 +216,11 @@ inChromium('on three real nodes', () => {
       arrive('/', { at: survivor }), arrive('/live', { at: survivor }), arrive('/timeline', { at: survivor }), arrive('/', { at: leader }),
     ])
     await Promise.all([row(overview.page, leader.id, 'Leader'), row(onLeader.page, leader.id, 'Leader'), live.sees('Live'), timeline.sees('Timeline')])
-    await live.page.getByText(`${leader.id} leads`).waitFor()
+    await live.page.getByText(`The leader is ${leader.id}`).waitFor()
     const { token } = await logIn('ada', firefox)
 
     await leader.kill()
-    await onLeader.told(/Not up to date: The node does not answer/)
+    await onLeader.told(/Not up to date: The node does not respond/)
     await row(overview.page, leader.id, 'Down')
     const next = await cluster.leader()
     await row(overview.page, next.id, 'Leader')
@@ -233,7 +233,7 @@ inChromium('on three real nodes', () => {
     await overview.press('Close')
     const election = new RegExp(`${next.id} took over from ${leader.id}, which did not answer\\. Writes paused for [\\d.]+ m?s\\.`)
     await Promise.all([overview, timeline].map(({ page }) => page.getByRole('listitem').filter({ hasText: election }).getByText(/^[\d.]+ m?s pause$/).waitFor()))
-    await live.page.getByText(new RegExp(`^${next.id} leads since `)).waitFor()
+    await live.page.getByText(new RegExp(`^The leader is ${next.id}, elected at `)).waitFor()
     await whileWriting(survivor, token, () => expect.poll(() => live.page.getByRole('figure', { name: 'Writes' }).getByRole('definition').innerText()).toMatch(/[1-9]/))
     await Promise.all([live.inspect(), timeline.inspect()])
 

@@ -18,7 +18,7 @@ inChromium('on three real nodes', () => {
     await staff.page.getByRole('alert').getByText('This key belongs to a backend').waitFor()
     await staff.inspect()
     await staff.loginWith(cluster.operator)
-    await staff.sees(/Healthy\. May lose one more node/)
+    await staff.sees(/Healthy\. The cluster tolerates one more node failure/)
     expect(await staff.page.evaluate(() => document.cookie)).toBe('') // no script can read the login
     await staff.leave(/status of 40[13]/)
   })

@@ -14,12 +14,12 @@ inChromium('a development cluster', () => {
     const staff = await Staff.arrive(browser, link.origin)
     const { page } = staff
     const kill = page.getByRole('button', { name: /^Kill the leader/, disabled: false })
-    const reason = page.getByText('A dead node starts again after 5 s; killing another one first would stop all writes.')
+    const reason = page.getByText('A killed node restarts after 5 s; killing another one first would stop all writes.')
     await page.goto(link.href)
     await staff.press('Open the console')
     await staff.press('Log ada in')
     await page.getByText('ada is logged in on n1, n2 and n3.').waitFor()
-    const survived = page.getByText(/^n\d is dead\. n\d leads now\. ada is still logged in on n\d and n\d\.$/)
+    const survived = page.getByText(/^n\d is dead\. n\d is the new leader\. ada is still logged in on n\d and n\d\.$/)
     await Promise.all([kill.click(), reason.waitFor(), survived.waitFor()]) // all of this passes in a few seconds
     await page.getByText('ada is logged in on n1, n2 and n3.').waitFor()
     await staff.inspect()

@@ -79,7 +79,7 @@ export async function call<Answer>(method: string, to: string, options: CallOpti
     text = await answer.text()
   } catch (cause) {
     if (options.signal?.aborted) throw cause
-    throw new Problem('unreachable', 0, request.signal.aborted ? 'The node did not answer in time.' : 'The node does not answer.')
+    throw new Problem('unreachable', 0, request.signal.aborted ? 'The node did not respond in time.' : 'The node does not respond.')
   } finally {
     clearTimeout(limit)
     options.signal?.removeEventListener('abort', stop)
@@ -89,7 +89,7 @@ export async function call<Answer>(method: string, to: string, options: CallOpti
   if (answer.ok) return parse(text) as Answer
   if (answer.status === 401) goToLogin()
   const { code, title, detail } = (parse(text) ?? {}) as Partial<Record<'code' | 'title' | 'detail', string>>
-  throw new Problem(code ?? `http_${answer.status}`, answer.status, sentence(detail || title || `The node answered with status ${answer.status}.`))
+  throw new Problem(code ?? `http_${answer.status}`, answer.status, sentence(detail || title || `The node responded with status ${answer.status}.`))
 }
 
 /**

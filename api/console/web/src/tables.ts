@@ -3,9 +3,12 @@ import writeWorkbook from 'write-excel-file/universal'
 
 type Cell = string | number | null | undefined
 
+/** Escapes the underscore of a text such as `_x0061_`, which a spreadsheet would read as the character with this code. */
+const literal = (text: string) => text.replace(/_(?=x[0-9a-f]{4}_)/gi, '_x005F_')
+
 /** Writes rows as an .xlsx file. Texts stay texts there, so an id of many digits keeps them all. */
 export const toWorkbook = (rows: Cell[][]): Promise<Blob> =>
-  writeWorkbook(rows.map((row) => row.map((cell) => (typeof cell === 'number' ? { type: Number, value: cell } : cell ? { type: String, value: cell, format: '@' } : null)))).toBlob()
+  writeWorkbook(rows.map((row) => row.map((cell) => (typeof cell === 'number' ? { type: Number, value: cell } : cell ? { type: String, value: literal(cell), format: '@' } : null)))).toBlob()
 
 /**
  * Writes rows as CSV (RFC 4180), with a byte order mark, which tells Excel that the file is UTF-8. A text that a spreadsheet

@@ -23,6 +23,11 @@ test('ids stay texts in a workbook', async () => {
   expect(read('xl/worksheets/sheet1.xml').match(/ t="s"/g)).toHaveLength(3)
 })
 
+test('a text that looks like an escape of a workbook stays as it is', async () => {
+  const files = unzipSync(new Uint8Array(await (await toWorkbook([['_x0061_da', '_x0041_x0042_', 'a_x_b']])).arrayBuffer()))
+  expect(strFromU8(files['xl/sharedStrings.xml'] ?? new Uint8Array()).match(/(?<=<t[^>]*>)[^<]*/g)).toEqual(['_x005F_x0061_da', '_x005F_x0041_x005F_x0042_', 'a_x_b'])
+})
+
 test('a spreadsheet takes no text for a formula', () => {
   expect(toCSV([['user', 'sessions'], ['=1+1', -3], ['+49', null], ['-x', 0], ['@sum', 1], ['\tx', 1], ['\r=x', 1], ['a "b", c\nd', 2]])).toBe(
     "\ufeffuser,sessions\r\n'=1+1,-3\r\n'+49,\r\n'-x,0\r\n'@sum,1\r\n'\tx,1\r\n\"'\r=x\",1\r\n\"a \"\"b\"\", c\nd\",2\r\n",

@@ -12,9 +12,9 @@ const member = (rest: Partial<Member>): Member => ({
 })
 
 test.each([
-  ['Healthy. May lose one more node.', ['Healthy.', 'May lose one more node.']],
+  ['Healthy. The cluster tolerates one more node failure.', ['Healthy.', 'The cluster tolerates one more node failure.']],
   ['No leader. Writes fail; 2 of 3 voters are down: n1.example.com, n2.example.com.', ['No leader.', 'Writes fail; 2 of 3 voters are down: n1.example.com, n2.example.com.']],
-  ['n1.example.com is down. May lose no more nodes.', ['n1.example.com is down.', 'May lose no more nodes.']],
+  ['n1.example.com is down. Losing one more node would stop all writes.', ['n1.example.com is down.', 'Losing one more node would stop all writes.']],
   ['Healthy', ['Healthy', '']],
 ])('%s', (summary, parts) => {
   expect(splitSummary(summary)).toEqual(parts)

@@ -21,7 +21,7 @@ test('a problem document becomes a Problem with a sentence', async () => {
 test('an answer that is no JSON becomes a Problem, too', async () => {
   answer(502, '<html>Bad Gateway</html>')
   const problem = await failure(call('GET', '/'))
-  expect([problem.code, problem.message, problem.passing]).toEqual(['http_502', 'The node answered with status 502.', true])
+  expect([problem.code, problem.message, problem.passing]).toEqual(['http_502', 'The node responded with status 502.', true])
 })
 
 test('a node that does not answer is a passing problem', async () => {

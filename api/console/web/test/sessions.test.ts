@@ -65,10 +65,10 @@ const event = (number: number, type: string, more: Partial<SessionEvent> = {}): 
 describe('the history', () => {
   test.each([
     [event(1, 'created'), 'Logged in'],
-    [event(1, 'created', { act: { sub: 'alice' } }), 'alice began to act for ada'],
+    [event(1, 'created', { act: { sub: 'alice' } }), 'alice started impersonating ada'],
     [event(1, 'rotated', { reason: 'step_up' }), 'Logged in again in the same session'],
     [event(1, 'suspicious', { reason: 'token_reused' }), 'Suspicious: an old token was used'],
-    [event(1, 'refused', { reason: 'the login has expired', session_id: '' }), 'Login refused: the login has expired'],
+    [event(1, 'refused', { reason: 'the login has expired', session_id: '' }), 'Login rejected: the login has expired'],
     [event(1, 'revoked', { reason: 'everywhere' }), 'Logged out everywhere'],
     [event(1, 'revoked', { reason: 'a_later_reason' }), 'Ended: a_later_reason'],
     [event(1, 'a_later_type'), 'a_later_type'],

@@ -10,7 +10,7 @@ test('the summary names the longest pause', () => {
   const answer = { events: [], complete_since: '', elections: 0, longest_pause_ms: 0 }
   expect(summarize(answer)).toBe('No elections. Writes never paused.')
   expect(summarize({ ...answer, elections: 1, longest_pause_ms: 612 })).toBe('1 election. Writes paused for 0.6 s.')
-  expect(summarize({ ...answer, elections: 3, longest_pause_ms: 4 })).toBe('3 elections. The longest pause of writes was 4 ms.')
+  expect(summarize({ ...answer, elections: 3, longest_pause_ms: 4 })).toBe('3 elections. The longest write pause was 4 ms.')
 })
 
 test('without a leader, the summary does not praise the past', () => {

@@ -147,7 +147,7 @@ class Transport:
 def explain(node, error) -> UnavailableError:
     """Converts a network error into an UnavailableError."""
     if isinstance(error, socket.timeout):  # before Python 3.10, this is not a TimeoutError
-        return UnavailableError("timeout", f"{node.address} did not answer in time")
+        return UnavailableError("timeout", f"{node.address} did not respond in time")
     reason = f"{type(error).__name__}: {error}"
     advice = "check the address, and whether the node is running"
     return UnavailableError("unreachable", f"{node.address} cannot be reached ({reason}): {advice}")

@@ -94,7 +94,7 @@ export function createTokens<Data extends object = AnyData>(options: TokenOption
       const { browser, known } = await read(request);
       if (known || !browser.token) return known ?? null;
       const detail =
-        "the browser has a session but no short token: see that tokenProxy runs for this path, and a node answers";
+        "the browser has a session but no short token: check that tokenProxy runs for this path, and that a node responds";
       throw new UnavailableError({ code: "token_missing", status: 503, detail });
     },
   };

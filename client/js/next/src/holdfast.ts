@@ -268,7 +268,7 @@ const impersonated = (): HoldfastError =>
   new HoldfastError({ code: "impersonated", status: 403, detail: "only the user may see this page, and not staff" });
 
 const noRedirect =
-  "protect() redirects in the App Router only. Here call auth(), and if nobody is signed in, answer with a redirect: " +
+  "protect() redirects in the App Router only. Here call auth(), and if nobody is logged in, return a redirect: " +
   "getServerSideProps returns { redirect: { destination, permanent: false } }, an API route calls response.redirect().";
 
 /**

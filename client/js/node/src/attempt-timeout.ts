@@ -50,7 +50,7 @@ export class AttemptTimeout {
   explain(node: string, error: unknown): UnavailableError {
     this.#caller?.throwIfAborted();
     if (this.#expired) {
-      return new UnavailableError({ code: "timeout", detail: `${node} did not answer in time` });
+      return new UnavailableError({ code: "timeout", detail: `${node} did not respond in time` });
     }
     const fault = networkFault(error);
     if (!fault) {

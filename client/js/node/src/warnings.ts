@@ -49,7 +49,7 @@ export class Warnings {
       this.#last = now;
       const unknown = !fault || fault.code === "timeout";
       const reason = unknown ? "check the addresses, and whether the nodes are running" : fault.message;
-      this.#log(`no answer from Holdfast for a second, at ${this.#addresses.join()}: ${reason}`);
+      this.#log(`no response from Holdfast for a second, at ${this.#addresses.join()}: ${reason}`);
     }
   }
 }

@@ -100,7 +100,7 @@ describe("an outage", () => {
       await vi.advanceTimersByTimeAsync(999);
       expect(logged()).toEqual([]);
       await vi.advanceTimersByTimeAsync(1);
-      const line = `no answer from Holdfast for a second, at http://a.invalid: ${reason}`;
+      const line = `no response from Holdfast for a second, at http://a.invalid: ${reason}`;
       expect(logged()).toEqual([expect.stringContaining(line)]);
       call(holdfast, stop.signal).catch(() => {});
       await vi.advanceTimersByTimeAsync(58_999);

@@ -24,7 +24,7 @@ export function Audit() {
   const trail = usePoll((signal) => readTrail(Date.now() - ranges[range], signal), 0, [range])
   return (
     <Page
-      title="Audit trail" lead="Who has changed the cluster, its keys and its sessions, and what was refused."
+      title="Audit trail" lead="Who changed the cluster, its keys, and its sessions, and what was rejected."
       actions={<Choice label="Time" value={range} onChange={setRange} options={[['day', 'Day'], ['month', 'Month'], ['all', 'All']]} />}
     >
       <Freshness of={trail} />
@@ -39,11 +39,11 @@ const step = 100
 function Entries({ of: { entries, more }, filter, refresh }: { of: Trail; filter: string; refresh: () => void }) {
   const [shown, setShown] = useKept('shown', step)
   const found = entries.filter((entry) => matches(entry, filter))
-  if (found.length === 0) return <Empty title={entries.length === 0 ? 'Nobody has changed anything in this time.' : 'No entry matches the filter.'} />
+  if (found.length === 0) return <Empty title={entries.length === 0 ? 'No changes in this period.' : 'No entry matches the filter.'} />
   return (
     <>
       <div class="list-head">
-        <p role="status">{plural(found.length, 'entry', 'entries')}{more && <> <Mark level="warn" /> The newest are missing, because there are too many: choose a shorter time.</>}</p>
+        <p role="status">{plural(found.length, 'entry', 'entries')}{more && <> <Mark level="warn" /> There are too many entries, so the newest are missing. Choose a shorter period.</>}</p>
         <div class="actions">
           <Button onClick={refresh}>Refresh</Button>
           <Button title="As a workbook (.xlsx)" onClick={() => save('xlsx', found)}>Export</Button>

@@ -23,7 +23,7 @@ export interface ArchiveNode {
   keep: number
   /** Attempts that failed since the last archive. */
   failures: number
-  /** It is writing an archive now. */
+  /** It is writing a backup now. */
   running: boolean
   /** Why the last attempt failed, or, without `dir`, why nothing is known about the node. */
   error?: string

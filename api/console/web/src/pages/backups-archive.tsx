@@ -30,21 +30,21 @@ export function ArchivePage({ node, name }: { node: string; name: string }) {
   return (
     <div ref={top}>
       <Page
-        title={`Archive on ${node}`}
+        title={`Backup on ${node}`}
         lead={archive && <>{formatMoment(Date.parse(archive.at))}, <Ago at={archive.at} />, {formatBytes(archive.bytes)}</>}
-        actions={<a href="/backups">All archives</a>}
+        actions={<a href="/backups">All backups</a>}
       >
         <p><code>{dir ? archivePath(dir, name) : name}</code></p>
         <Section title="Contents">
-          {contents.data ? <Counts of={contents.data} /> : contents.problem ? <Trouble problem={contents.problem} retry={contents.refresh} /> : <p role="status"><progress aria-label="Reading" /> Reading the archive…</p>}
+          {contents.data ? <Counts of={contents.data} /> : contents.problem ? <Trouble problem={contents.problem} retry={contents.refresh} /> : <p role="status"><progress aria-label="Reading" /> Reading the backup…</p>}
         </Section>
         {usable && (
           <Section title="Restore">
             <p>In a terminal on {node}, with an operator key:</p>
             <Commands>{restoreCommands(archivePath(dir ?? '', name), addr)}</Commands>
             <ul class="points">
-              <li>The command checks the archive, shows what it contains, and asks before it changes anything. The cluster serves meanwhile.</li>
-              <li>Live sessions get back their data of that time. Sessions that have ended stay ended, newer ones stay as they are.</li>
+              <li>The command verifies the backup, shows what it contains, and asks before it changes anything. The cluster keeps serving requests.</li>
+              <li>Live sessions revert to their data in the backup. Revoked sessions stay revoked, and newer sessions don’t change.</li>
               <li>A new, empty cluster needs <code>--sessions all</code> or <code>--sessions none</code>: with <code>all</code>, people who have logged out since are logged in again.</li>
             </ul>
           </Section>
@@ -55,13 +55,13 @@ export function ArchivePage({ node, name }: { node: string; name: string }) {
 }
 
 function Counts({ of: found }: { of: Contents }) {
-  if (!found.whole) return <Callout level="fail"><strong>This archive cannot be restored.</strong> {found.fault}</Callout>
+  if (!found.whole) return <Callout level="fail"><strong>This backup can’t be restored.</strong> {found.fault}</Callout>
   if (found.encrypted) return <p class="note"><Mark level="ok" /> Encrypted, and unchanged since it was written. Only a private key shows what it contains.</p>
   const counts: [string, number][] = [['Sessions', found.sessions], ['Users', found.users], ['Items', found.items], ['Events', found.events], ['Audit entries', found.audit_entries]]
   return (
     <>
       <div class="contents"><Facts of={counts.map(([name, count]) => [name, formatCount(count)])} /></div>
-      <p class="note"><Mark level="ok" /> Complete and undamaged. The last write in it is from {formatMoment(Date.parse(found.at))}.</p>
+      <p class="note"><Mark level="ok" /> Complete and undamaged. Its last write is from {formatMoment(Date.parse(found.at))}.</p>
     </>
   )
 }

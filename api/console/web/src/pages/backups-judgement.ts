@@ -18,7 +18,7 @@ export function formatPlan(everyMS: number): string {
 export const silent = ({ nodes }: Archives): string[] => nodes.filter(({ dir, error }) => !dir && error).map(({ node }) => node)
 
 /** What is wrong with the archives of a node, if anything. */
-export const troubleOf = ({ failures, error }: ArchiveNode): string | undefined => (failures > 0 && error ? `The last archive failed: ${error}` : error)
+export const troubleOf = ({ failures, error }: ArchiveNode): string | undefined => (failures > 0 && error ? `The last backup failed: ${error}` : error)
 
 /** A save on demand: the node, and what was known before it began. */
 export interface Save {
@@ -52,5 +52,5 @@ export function followSave(save: Save, { archives, nodes }: Archives, now: numbe
   if (node?.running) return { state: 'saving' }
   if (node && node.failures > save.failures) return { state: 'failed', why: node.error ?? 'Its log has the reason.' }
   if (now - save.at < lostMS) return { state: 'saving' }
-  return { state: 'failed', why: node?.error ?? 'It does not write one any more. Its log has the reason.' }
+  return { state: 'failed', why: node?.error ?? 'It has stopped writing the backup. Its log has the reason.' }
 }

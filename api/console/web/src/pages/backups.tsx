@@ -29,7 +29,7 @@ function ArchiveList() {
   return (
     <Page
       title="Backups"
-      lead="An archive is the whole state of the cluster in one file."
+      lead="A backup is all of the cluster’s data in one file."
       actions={possible && <Button kind="primary" busy={save !== undefined} onClick={start}>Save now</Button>}
     >
       <Freshness of={polled} />
@@ -39,7 +39,7 @@ function ArchiveList() {
             <Newest of={data} save={save} />
             <ArchiveTable of={data.archives} />
             <Nodes of={data.nodes} />
-            <Section title="A copy elsewhere">
+            <Section title="Keep a copy elsewhere">
               <p><Download />. In a terminal on any machine, with an operator key, this command does the same:</p>
               <Commands>holdfast snapshot save holdfast.archive</Commands>
             </Section>
@@ -68,8 +68,8 @@ function useSave(data: Archives | undefined, refresh: () => void) {
     const progress = followSave(running, data, Date.now())
     if (progress.state === 'saving') return
     setSave(undefined)
-    if (progress.state === 'saved') notify(`${running.node} has saved an archive of ${formatBytes(progress.archive.bytes)}.`)
-    else notify(`${running.node} has saved no archive: ${progress.why}`, 'fail')
+    if (progress.state === 'saved') notify(`${running.node} saved a backup (${formatBytes(progress.archive.bytes)}).`)
+    else notify(`${running.node} couldn’t save a backup: ${progress.why}`, 'fail')
   }, [running, data])
 
   const start = async () => {
@@ -91,14 +91,14 @@ function Newest({ of: data, save }: { of: Archives; save: Save | 'asked' | undef
   const finding = health.value.data?.findings.find(({ subject }) => subject === 'archives')
   const writing = data.nodes.filter(({ running }) => running).map(({ node }) => node)
   return (
-    <section class="newest" aria-label="Newest archive">
+    <section class="newest" aria-label="Newest backup">
       <p class="newest-age">{data.newest ? <Ago at={data.newest} /> : silent(data).length > 0 ? 'Unknown' : 'None yet'}</p>
       {finding && <p class="newest-text"><Mark level={finding.level} /> {sentence(finding.text)} {finding.remedy && sentence(finding.remedy)}</p>}
       <p class="newest-progress" role="status">
         {typeof save === 'object' ? (
-          <><progress aria-label="Saving" /> {save.node} is writing an archive, for {formatDuration(Math.max(1_000, now.value - save.at))}.</>
+          <><progress aria-label="Saving" /> {save.node} is writing a backup, for {formatDuration(Math.max(1_000, now.value - save.at))}.</>
         ) : save ? <><progress aria-label="Saving" /> Asking the cluster…</> : writing.length > 0 && (
-          <><progress aria-label="Saving" /> {writing.join(', ')} {writing.length > 1 ? 'are' : 'is'} writing an archive.</>
+          <><progress aria-label="Saving" /> {writing.join(', ')} {writing.length > 1 ? 'are' : 'is'} writing a backup.</>
         )}
       </p>
     </section>
@@ -120,7 +120,7 @@ function ArchiveTable({ of: archives }: { of: Archive[] }) {
           columns={[
             { title: 'Age', kind: 'name', cell: ({ node, name, at }) => <a href={archiveAddress(node, name)}><Ago at={at} /></a> },
             { title: 'Written', kind: 'short', cell: ({ at }) => <>{formatDay(Date.parse(at), now.value)}, {formatClock(Date.parse(at))}</> },
-            { title: 'Node', cell: ({ node, former }) => <>{node}{former && <> <Badge>former cluster id</Badge></>}</> },
+            { title: 'Node', cell: ({ node, former }) => <>{node}{former && <> <Badge>former cluster ID</Badge></>}</> },
             { title: 'Size', kind: 'number', cell: ({ bytes }) => formatBytes(bytes) },
           ]}
         />
@@ -134,12 +134,12 @@ function Nodes({ of: nodes }: { of: ArchiveNode[] }) {
   return (
     <Section title="Nodes">
       <Table
-        caption="What the nodes do for backups"
+        caption="Backup settings of the nodes"
         rows={nodes}
         rowKey={({ node }) => node}
         columns={[
           { title: 'Node', kind: 'name', cell: ({ node }) => node },
-          { title: 'Plan', cell: ({ dir, schedule_seconds: seconds, error }) => (dir ? (seconds ? formatPlan(seconds * 1000) : 'only on demand') : error ? <span class="dim">unknown</span> : <span class="dim">no archives</span>) },
+          { title: 'Plan', cell: ({ dir, schedule_seconds: seconds, error }) => (dir ? (seconds ? formatPlan(seconds * 1000) : 'only on demand') : error ? <span class="dim">unknown</span> : <span class="dim">no backups</span>) },
           { title: 'Keeps', cell: ({ dir, keep }) => (dir && keep ? plural(keep, 'archive') : <span class="dim">–</span>) },
           { title: 'Directory', cell: ({ dir }) => (dir ? <code>{dir}</code> : <span class="dim">–</span>) },
           {
@@ -157,17 +157,17 @@ function Nodes({ of: nodes }: { of: ArchiveNode[] }) {
 }
 
 /** A link to a new archive. The download begins once the node has written it. */
-const Download = () => <a href="/cluster/snapshot/" download>Download a new archive</a>
+const Download = () => <a href="/cluster/snapshot/" download>Download a new backup</a>
 
 /** What to do if no node has a directory for archives. */
 function NoDirectory({ of: data }: { of: Archives }) {
   const missing = silent(data)
   return (
-    <Empty title="No node makes archives.">
-      {missing.length > 0 && <p><Mark level="warn" /> No answer from {missing.join(', ')}, which may have some.</p>}
-      <p>If all nodes are lost, so are all sessions, and everybody must log in again. Start at least one node, better two, with these flags:</p>
+    <Empty title="No node writes backups.">
+      {missing.length > 0 && <p><Mark level="warn" /> No response from {missing.join(', ')}, which may have some.</p>}
+      <p>If all nodes are lost, so are all sessions, and everyone must log in again. Start at least one node, preferably two, with these flags:</p>
       <Commands>--snapshot-dir /var/backups/holdfast --snapshot-schedule 1h</Commands>
-      <p>The directory should be on another disk than the data. Until then: <Download />, or use this command with an operator key:</p>
+      <p>The directory should be on a different disk from the data. Until then: <Download />, or use this command with an operator key:</p>
       <Commands>holdfast snapshot save holdfast.archive</Commands>
     </Empty>
   )

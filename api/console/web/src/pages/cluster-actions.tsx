@@ -20,20 +20,20 @@ export function offers({ id, voter, role, state }: Member, leader: string): Offe
   const up = state !== 'down'
   const all: (Offer | false)[] = [
     voter && up && id !== leader && {
-      action: 'transfer-leadership', name: `Make ${id} the leader`, result: `${id} leads.`,
-      text: leader ? `${leader} hands the leadership over to ${id}. Writes pause for a moment; no request fails.` : `${id} becomes the leader.`,
+      action: 'transfer-leadership', name: `Make ${id} the leader`, result: `${id} is the leader.`,
+      text: leader ? `${leader} transfers leadership to ${id}. Writes pause for a moment; no request fails.` : `${id} becomes the leader.`,
     },
     !voter && role === 'voter' && up && {
-      action: 'promote', name: `Promote ${id}`, result: `${id} is a voter.`, text: `${id} becomes a voter and counts for the majority.`,
+      action: 'promote', name: `Promote ${id}`, result: `${id} is a voter.`, text: `${id} becomes a voter and counts toward the majority.`,
     },
     voter && up && {
       action: 'demote', name: `Demote ${id}`, result: `${id} is a non-voter.`, text: `${id} loses its vote. It still receives all data and serves reads.`,
     },
     up && {
       action: 'drain', name: `Drain ${id}`, result: `${id} is draining.`, danger: true,
-      text: `${id} finishes its requests, and its process ends. It stays a member: start it again to bring it back.`,
+      text: `${id} finishes its requests, and its process stops. It stays a member: start it again to bring it back.`,
     },
-    { action: 'remove', name: `Remove ${id}`, result: `${id} was removed.`, danger: true, text: `${id} leaves the cluster permanently${up ? ', and its process ends' : ''}.` },
+    { action: 'remove', name: `Remove ${id}`, result: `${id} was removed.`, danger: true, text: `${id} leaves the cluster permanently${up ? ', and its process stops' : ''}.` },
   ]
   return all.filter((offer) => offer !== false)
 }
@@ -65,7 +65,7 @@ async function explained(action: MemberAction, node: string, dryRun: boolean): P
     return await changeMember(action, node, dryRun)
   } catch (cause) {
     if (!(cause instanceof Problem) || cause.code !== 'quorum_at_risk') throw cause
-    throw new Problem(cause.code, cause.status, `This would stop all writes, because too few voters would be left. Repair or add a node first. Only the command line can do it anyway: holdfast cluster ${action} ${node} --force`)
+    throw new Problem(cause.code, cause.status, `This would stop all writes, because too few voters would be left. Repair or add a node first. To do it anyway, run: holdfast cluster ${action} ${node} --force`)
   }
 }
 
@@ -75,7 +75,7 @@ export const tolerated = (count: number): string => (count <= 0 ? 'no node' : co
 function EffectView({ effect }: { effect: Effect }) {
   const rows: [string, string, string][] = [
     ['Voters', String(effect.voters_before), String(effect.voters)],
-    ['May fail', tolerated(effect.failure_tolerance_before), tolerated(effect.failure_tolerance)],
+    ['Failures tolerated', tolerated(effect.failure_tolerance_before), tolerated(effect.failure_tolerance)],
   ]
   return (
     <>
@@ -87,7 +87,7 @@ function EffectView({ effect }: { effect: Effect }) {
           ))}
         </tbody>
       </table>
-      {effect.failure_tolerance <= 0 && <p class="effect-warning"><Mark level="warn" /> The loss of one more voter then stops all writes.</p>}
+      {effect.failure_tolerance <= 0 && <p class="effect-warning"><Mark level="warn" /> Losing one more voter would then stop all writes.</p>}
     </>
   )
 }

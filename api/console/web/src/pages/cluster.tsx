@@ -36,7 +36,7 @@ export function Cluster() {
   )
 }
 
-/** Splits "Healthy. May lose one more node." after the first sentence. */
+/** Splits "Healthy. The cluster tolerates one more node failure." after the first sentence. */
 export function splitSummary(summary: string): [first: string, rest: string] {
   const end = summary.search(/[.!?]\s/)
   return end < 0 ? [summary, ''] : [summary.slice(0, end + 1), summary.slice(end + 1).trim()]
@@ -46,7 +46,7 @@ export function splitSummary(summary: string): [first: string, rest: string] {
 function Summary() {
   const { data, at = 0 } = health.value
   if (!data) return <>Cluster</>
-  const [first, rest] = isOutdated.value ? ['No news from this node.', <>Last answer: <Ago at={at} />.</>] : splitSummary(data.summary)
+  const [first, rest] = isOutdated.value ? ['No response from this node.', <>Last response: <Ago at={at} />.</>] : splitSummary(data.summary)
   return (
     <span class="summary" aria-live="polite">
       <Mark level={isOutdated.value ? 'fail' : data.level} />

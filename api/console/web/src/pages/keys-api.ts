@@ -27,3 +27,10 @@ export const listKeys = (signal?: AbortSignal) => call<Keys>('GET', '/cluster/ke
 
 /** Returns once no node accepts the key, which can take 15 seconds. The last operator key is refused without force. */
 export const revokeKey = (sha256: string, force: boolean) => call<unknown>('DELETE', path`/cluster/keys/${sha256}/`, { query: { force }, timeoutMS: 20_000 })
+
+/** The cluster knows only the hour of a key's last use, and that hour may have begun before the key was created. */
+export function describeLastUse(hour: string, created: string, now: number): string {
+  const hours = Math.ceil((now - Math.max(Date.parse(hour), Date.parse(created) || 0)) / 3_600_000)
+  if (hours <= 1) return 'in the last hour'
+  return hours <= 48 ? `in the last ${hours} hours` : `${Math.floor(hours / 24)} days ago`
+}

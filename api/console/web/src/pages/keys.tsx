@@ -7,14 +7,13 @@ import { confirm, type Question } from '../ui/confirm'
 import { Empty, Freshness, Loaded } from '../ui/notes'
 import { Page, Section } from '../ui/page'
 import { Table } from '../ui/table'
-import { Ago } from '../ui/time'
+import { Ago, now } from '../ui/time'
 import { quote } from './backups-restore'
-import { listKeys, revokeKey, type Key } from './keys-api'
+import { describeLastUse, listKeys, revokeKey, type Key } from './keys-api'
 import { Callout, Commands } from './parts'
 import { legible } from './sessions-login'
 
 const pollMS = 10_000
-const hourMS = 3_600_000
 
 export function Keys() {
   const keys = usePoll(listKeys, pollMS)
@@ -24,7 +23,7 @@ export function Keys() {
     askToRevoke(key, inFiles, () => setLeftInFiles((others) => [...others, ...inFiles]), keys.refresh)
   }
   return (
-    <Page title="Keys" lead="The keys of backends, operators, support staff and Redis clients, and when each was last used.">
+    <Page title="Keys" lead="The keys of backends, operators, support staff, and Redis clients, and when each was last used.">
       <Freshness of={keys} />
       {leftInFiles.length > 0 && (
         <Section title="Revoked, but still in keys files">
@@ -34,13 +33,13 @@ export function Keys() {
       <Loaded from={keys}>
         {({ keys: list, missing_nodes: missing = [] }) => (
           <>
-            {missing.length > 0 && <Callout level="warn">Keys that only the keys file of {missing.join(' or ')} has are missing here, because it does not answer.</Callout>}
+            {missing.length > 0 && <Callout level="warn">Keys that only the keys file of {missing.join(' or ')} has are missing here, because it does not respond.</Callout>}
             {list.length === 0 ? <Empty title="There are no keys." /> : <KeyTable of={list} ask={(key) => ask(key, list)} />}
           </>
         )}
       </Loaded>
       <Section title="Create a key">
-        <p>Run this as root on the machine of a node, or anywhere with an operator key. The command prints the new key once.</p>
+        <p>Run this as root on a node, or anywhere with an operator key. The command prints the new key once.</p>
         <Commands>{'holdfast keys create --role service --name shop'}</Commands>
       </Section>
     </Page>
@@ -59,7 +58,7 @@ function KeyTable({ of: keys, ask }: { of: Key[]; ask: (key: Key) => void }) {
         { title: 'Role', kind: 'short', cell: ({ role }) => role },
         { title: 'Limited to', cell: (key) => describeLimits(key) || <span class="dim">–</span> },
         { title: 'Created', kind: 'short', cell: ({ created }) => (Date.parse(created) > 0 ? <Ago at={created} /> : <span class="dim">unknown</span>) },
-        { title: 'Last used', kind: 'short', cell: ({ last_used: at }) => <LastUse at={at} /> },
+        { title: 'Last used', kind: 'short', cell: (key) => <LastUse of={key} /> },
         { title: 'Stored in', cell: describePlace },
         { title: 'Actions', kind: 'actions', cell: (key) => <Button kind="quiet" aria-label={`Revoke ${legible(key.name)}`} onClick={() => ask(key)}>Revoke</Button> },
       ]}
@@ -76,16 +75,12 @@ function describePlace({ source, nodes = [] }: Key): string {
   return nodes.length > 0 ? `cluster, and ${files}` : 'cluster'
 }
 
-/** The cluster knows only the hour, so minutes would be wrong. */
-function LastUse({ at }: { at: string | undefined }) {
-  if (!at) return <span class="dim">unknown</span>
-  return Date.now() - Date.parse(at) < hourMS ? <>this hour</> : <Ago at={at} />
-}
+const LastUse = ({ of }: { of: Key }) => (of.last_used ? <>{describeLastUse(of.last_used, of.created, now.value)}</> : <span class="dim">unknown</span>)
 
 const whatStops: Record<Key['role'], string> = {
-  service: 'All nodes refuse the backends that use this key, and their event streams end. Users keep their sessions.',
-  operator: 'Commands and tools that use this key stop working. Everybody who logged in to the console with it is logged out, and so are you if you did.',
-  support: 'Tools that use this key stop working, and everybody who logged in to the console with it is logged out.',
+  service: 'All nodes reject the backends that use this key, and their event streams end. Users keep their sessions.',
+  operator: 'Commands and tools that use this key stop working. Everyone who logged in to the console with it is logged out, and so are you if you did.',
+  support: 'Tools that use this key stop working, and everyone who logged in to the console with it is logged out.',
   redis: 'Applications that use this key lose their connections to the Redis port, and cannot open new ones.',
 }
 
@@ -118,7 +113,7 @@ function askToRevoke(key: Key, inFiles: Key[], revoked: () => void, done: () => 
     text: (
       <>
         <p>{whatStops[key.role]} A revoked key never becomes valid again.</p>
-        <p>Role: {key.role}. Stored in: {describePlace(key)}. Last used: <LastUse at={key.last_used} />.</p>
+        <p>Role: {key.role}. Stored in: {describePlace(key)}. Last used: <LastUse of={key} />.</p>
         {inFiles.map((each) => <FilesToClean key={rowKey(each)} of={each} />)}
       </>
     ),
@@ -133,7 +128,7 @@ function askToRevoke(key: Key, inFiles: Key[], revoked: () => void, done: () => 
 function FilesToClean({ of: { name, nodes = [] } }: { of: Key }) {
   return (
     <>
-      <p>The keys file of {nodes.join(', ')} has {legible(name)}. This cluster refuses the key all the same, but a new cluster would accept it from an old file. After the revocation, remove it on each of these nodes:</p>
+      <p>The keys file of {nodes.join(', ')} has {legible(name)}. This cluster still rejects the key, but a new cluster would accept it from an old file. After the revocation, remove it on each of these nodes:</p>
       <Commands>{`holdfast keys revoke --keys-file /etc/holdfast/keys.json --name ${quote(name)}`}</Commands>
     </>
   )

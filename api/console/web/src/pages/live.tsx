@@ -43,10 +43,10 @@ export function Live() {
 /** Says who leads, and since when if that is known. */
 function Leader({ points }: { points: Point[] }) {
   const last = points.findLast((point) => point.leader !== null)
-  if (!last) return <>No figures yet.</>
+  if (!last) return <>No data yet.</>
   if (!last.leader) return <><strong class="fault">No leader.</strong> Requests wait or fail until there is one.</>
   const election = findElections(points).at(-1)
-  return <>{last.leader} leads{election && <> since <Clock at={election.at} /></>}.</>
+  return <>The leader is {last.leader}{election && <>, elected at <Clock at={election.at} /></>}.</>
 }
 
 const stepMS = 2_000

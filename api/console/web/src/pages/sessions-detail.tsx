@@ -94,9 +94,9 @@ const ended = (id: string, user: string): PageProps => ({
 const missing = (id: string): PageProps => ({
   title: 'No such session',
   children: (
-    <Empty title="Nothing is known about this id.">
+    <Empty title="Nothing is known about this ID.">
       <p><code>{id}</code></p>
-      <p>Perhaps it is that of a user who is logged out: <a href={searchAddress({ kind: 'user', id })}>show the history</a>, or <a href="/sessions">search again</a>.</p>
+      <p>It may belong to a user who is logged out: <a href={searchAddress({ kind: 'user', id })}>show the history</a>, or <a href="/sessions">search again</a>.</p>
     </Empty>
   ),
 })
@@ -113,7 +113,7 @@ function Details({ of: session }: { of: Session }) {
     ['Groups', session.groups?.join(', ')],
     ['Tenant', session.tenant_id && <a href={searchAddress({ kind: 'tenant', id: session.tenant_id })}>{session.tenant_id}</a>],
     ['Browser', device.user_agent],
-    ['Session id', <><code>{session.id}</code> <Copy text={session.id} label="Copy the session id" /></>],
+    ['Session ID', <><code>{session.id}</code> <Copy text={session.id} label="Copy the session ID" /></>],
   ]
   return (
     <Section title="Details">

@@ -71,10 +71,10 @@ export function askToEndAll(id: string, changed: () => void): void {
   const user = legible(id)
   confirm({
     title: `Log out ${user} everywhere?`,
-    text: <p>{user} must log in again on every device. Logins that have begun before are refused, too.</p>,
+    text: <p>{user} must log in again on every device. Their earlier logins can’t create new sessions.</p>,
     action: 'Log out everywhere',
     danger: true,
-    preview: () => preview(id, `${user} has no live session. Logins that have begun are refused.`),
+    preview: () => preview(id, `${user} has no live session. Their earlier logins can’t create new sessions.`),
     done: changed,
     act: async () => report(user, await endSessionsOf(id), 'session'),
   })
@@ -86,7 +86,7 @@ function report(user: string, { revoked, missing = [] }: Ended, noun: string): s
     notify(`${missing.join(', ')} did not confirm that the sessions of ${user} have ended, and may accept them for a few more seconds.`, 'fail')
     return `Ended ${plural(revoked, noun)} of ${user}.`
   }
-  return revoked === 0 ? `${user} had no ${noun}.` : `Ended ${plural(revoked, noun)} of ${user}. Every node refuses ${revoked === 1 ? 'it' : 'them'}.`
+  return revoked === 0 ? `${user} had no ${noun}.` : `Ended ${plural(revoked, noun)} of ${user}. Every node rejects ${revoked === 1 ? 'it' : 'them'}.`
 }
 
 /** Says how many sessions of a user will end, and on which devices. */

@@ -46,8 +46,8 @@ export function describe({ type, reason, act, user_id: user }: SessionEvent): Pi
   const because = reason ? `: ${reason}` : ''
   switch (type) {
     case 'created':
-      if (reason === 'restored') return { level: 'info', text: 'Restored from an archive' }
-      if (act) return { level: 'warn', text: `${act.sub} began to act for ${user}` }
+      if (reason === 'restored') return { level: 'info', text: 'Restored from a backup' }
+      if (act) return { level: 'warn', text: `${act.sub} started impersonating ${user}` }
       return { level: 'info', text: 'Logged in' }
     case 'rotated':
       return { level: 'info', text: 'Logged in again in the same session' }
@@ -58,7 +58,7 @@ export function describe({ type, reason, act, user_id: user }: SessionEvent): Pi
     case 'expired':
       return { level: 'end', text: 'Expired' }
     case 'refused':
-      return { level: 'warn', text: `Login refused${because}` }
+      return { level: 'warn', text: `Login rejected${because}` }
     case 'suspicious':
       return { level: 'warn', text: suspicions[reason ?? ''] ?? `Suspicious${because}` }
     default:

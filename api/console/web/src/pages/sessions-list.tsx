@@ -114,7 +114,7 @@ function Tools({ of, sessions, selected, choose, order, setOrder, changed }: Too
           {Object.entries(orders).map(([key, [name]]) => <option key={key} value={key}>{name}</option>)}
         </select>
       )}
-      <Button onClick={() => choose(new Set(all ? [] : sessions.map(({ id }) => id)))}>{all ? 'Choose none' : 'Choose all'}</Button>
+      <Button onClick={() => choose(new Set(all ? [] : sessions.map(({ id }) => id)))}>{all ? 'Select none' : 'Select all'}</Button>
       {selected.length > 0 && <Button kind="warning" onClick={() => askToEndChosen(selected, changed)}>End {plural(selected.length, 'session')}</Button>}
       <Export of={of} selected={selected} />
     </div>
@@ -124,7 +124,7 @@ function Tools({ of, sessions, selected, choose, order, setOrder, changed }: Too
 /** Says how many sessions there are, and how many of them were read. */
 function Extent({ of: pages, shown }: { of: SessionPage[]; shown: number }) {
   const last = pages.at(-1)
-  if (last?.searched_to) return <>{plural(shown, 'live session')} found{last.next ? <>. Searched are the logins since <Ago at={last.searched_to} />.</> : ' among all.'}</>
+  if (last?.searched_to) return <>{plural(shown, 'live session')} found{last.next ? <>. The search covers logins since <Ago at={last.searched_to} />.</> : ' among all.'}</>
   const total = pages[0]?.total ?? (last?.next ? undefined : shown)
   if (total === undefined) return <>The newest {plural(shown, 'session')}</>
   return <>{plural(total, 'live session')}{last?.next && `, of which the newest ${formatCount(shown)} are shown`}</>

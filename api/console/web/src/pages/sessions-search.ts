@@ -14,14 +14,14 @@ const uuid7 = '[0-9a-f]{8}-[0-9a-f]{4}-7[0-9a-f]{3}-[89ab][0-9a-f]{3}-[0-9a-f]{1
 const sessionID = new RegExp(`^${uuid7}$`, 'i')
 const token = new RegExp(`hfs_(${uuid7})`, 'i')
 
-/** Returns the session id of a token that is somewhere in the text, for example in a copied header. */
+/** Returns the session ID of a token that is somewhere in the text, for example in a copied header. */
 export const idOfToken = (text: string): string | undefined => token.exec(text)?.[1]?.toLowerCase()
 
 const credentials: [pattern: RegExp, advice: string][] = [
-  [/hfs_/i, 'That was only a part of a session token. Paste the whole token, or the session id.'],
+  [/hfs_/i, 'That was only a part of a session token. Paste the whole token, or the session ID.'],
   [/\bhf[a-z]_[\w-]{16}/, 'That was a key, and keys find no sessions. It was not sent anywhere.'],
-  [/\beyJ[\w-]+\.[\w-]+/, 'That was a JWT. Search for the user id that it names. It was not sent anywhere.'],
-  [/^\d[.,]\d+E\+\d+$/i, 'A spreadsheet has rounded this number. Copy the id from the place where it came from.'],
+  [/\beyJ[\w-]+\.[\w-]+/, 'That was a JWT. Search for the user ID that it names. It was not sent anywhere.'],
+  [/^\d[.,]\d+E\+\d+$/i, 'A spreadsheet has rounded this number. Copy the ID from its original source.'],
 ]
 
 /** Returns what to search for, or undefined for an empty text. A session id is one in every scope. */

@@ -26,7 +26,7 @@ export function Users({ prefix }: { prefix: string }) {
       <Freshness of={pages} />
       <Section title={`Users that begin with “${legible(prefix)}”`}>
         {users[0] && users[0].user_id !== prefix && (
-          <p class="dim">They are logged in. Others are found by their whole id only. <a href={address}>Show the history of “{legible(prefix)}”</a></p>
+          <p class="dim">They are logged in. To find others, enter their whole ID. <a href={address}>Show the history of “{legible(prefix)}”</a></p>
         )}
         <Loaded from={pages}>
           {() => (

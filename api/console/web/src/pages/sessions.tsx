@@ -1,4 +1,4 @@
-// Finds sessions by user, tenant, session id or token, and lists the newest ones.
+// Finds sessions by user, tenant, session ID or token, and lists the newest ones.
 import { useEffect, useRef, useState } from 'preact/hooks'
 import { go, place, type PageProps } from '../router'
 import { Choice } from '../ui/choice'
@@ -19,7 +19,7 @@ function Search() {
   const selection = selectionOf(query)
   const prefix = query.get('users')
   return (
-    <Page title="Sessions" subject={prefix ?? selection.user ?? selection.tenant} lead="Find out where somebody is logged in, and log them out.">
+    <Page title="Sessions" subject={prefix ?? selection.user ?? selection.tenant} lead="Find out where someone is logged in, and log them out.">
       <SearchForm scope={selection.tenant ? 'tenant' : 'users'} text={prefix ?? selection.user ?? selection.tenant ?? ''} />
       {prefix ? <Users key={prefix} prefix={prefix} /> : <SessionList key={listAddress(selection)} of={selection} />}
     </Page>
@@ -28,7 +28,7 @@ function Search() {
 
 /**
  * The search field. It has no name and no history, so that the browser neither sends nor stores a pasted token. As soon as
- * it holds a token, it is cleared, and only the session id is used.
+ * it holds a token, it is cleared, and only the session ID is used.
  */
 function SearchForm({ scope, text }: { scope: 'users' | 'tenant'; text: string }) {
   const field = useRef<HTMLInputElement>(null)
@@ -46,7 +46,7 @@ function SearchForm({ scope, text }: { scope: 'users' | 'tenant'; text: string }
 
   const openToken = (id: string) => {
     clear()
-    notify('Only the session id of the token was used. Its secret was discarded.')
+    notify('Only the session ID of the token was used. Its secret was discarded.')
     go(searchAddress({ kind: 'session', id }))
   }
   const input = () => {
@@ -68,12 +68,12 @@ function SearchForm({ scope, text }: { scope: 'users' | 'tenant'; text: string }
     }
   }
 
-  const hint = chosen === 'users' ? 'User id or its beginning' : 'Tenant id'
+  const hint = chosen === 'users' ? 'User ID or prefix' : 'Tenant ID'
   return (
     <form class="search" role="search" onSubmit={submit}>
       <Choice label="Search for" value={chosen} onChange={setChosen} options={[['users', 'User'], ['tenant', 'Tenant']]} />
       <input
-        ref={field} type="search" class="search-field" onInput={input} aria-label={`${hint}, session id or token`} placeholder={hint}
+        ref={field} type="search" class="search-field" onInput={input} aria-label={`${hint}, session ID or token`} placeholder={hint}
         aria-describedby="search-advice" autoComplete="off" autoCapitalize="none" spellcheck={false} enterKeyHint="search"
       />
       <Button type="submit" kind="primary">Find</Button>

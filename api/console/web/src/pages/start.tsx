@@ -30,7 +30,7 @@ const logIn = () => call<Experiment>('POST', '/dev/session')
 export function Start() {
   const experiment = usePoll(read, 500)
   return (
-    <Page title="Kill the leader, and stay logged in" lead="These nodes run on your machine. Each one has the sessions of all users. One of them leads: it puts the changes in order.">
+    <Page title="Kill the leader, and stay logged in" lead="These nodes run on your machine. Each one has the sessions of all users. One of them is the leader, which puts the changes in order.">
       <Freshness of={experiment} />
       <Loaded from={experiment}>{(data) => <Nodes of={data} refresh={experiment.refresh} />}</Loaded>
     </Page>
@@ -51,7 +51,7 @@ function Nodes({ of: data, refresh }: { of: Experiment; refresh: () => void }) {
       <p class="start-result" role="status">{explain(data)}</p>
       {isAlive(data) ? (
         <KillLeader kind="danger" leader={leader?.id} possible={survives && leader !== undefined} done={refresh}>
-          {survives ? 'The node ends at once, as by kill -9, and starts again after 5 seconds. Meanwhile this page asks every node for the session, twice a second.'
+          {survives ? 'This kills the node with kill -9, and it restarts after 5 seconds. The page asks every node for the session twice a second.'
             : 'A cluster survives the loss of a node only if it has three or more.'}
         </KillLeader>
       ) : (
@@ -60,9 +60,9 @@ function Nodes({ of: data, refresh }: { of: Experiment; refresh: () => void }) {
           <p class="note start-hint">This creates a session, as your application does after it has checked a password.</p>
         </>
       )}
-      <Section title="And then?">
+      <Section title="Next steps">
         <ul class="points">
-          <li>{id ? <a href={`/sessions/${id}`}>Log {user} out</a> : <a href="/sessions">Log somebody out</a>}, as support staff do. Every node refuses the session at once.</li>
+          <li>{id ? <a href={`/sessions/${id}`}>Log {user} out</a> : <a href="/sessions">Log someone out</a>}, as support staff do. Every node rejects the session at once.</li>
           <li><a href="/">Cluster</a> shows the state of the nodes, and <a href="/live">Live</a> how long writes paused.</li>
           <li>The terminal in which the nodes run has keys and commands for your own application.</li>
         </ul>
@@ -99,7 +99,7 @@ function Node({ node: { id, up, leads, session }, user }: { node: StartNode; use
   return (
     <li class={leads ? 'start-node leads' : up ? 'start-node' : 'start-node dead'}>
       <strong>{id}</strong> {leads ? <Badge tone="accent">Leader</Badge> : !up && <Badge tone="fail">Dead</Badge>}
-      <p>{session === 200 ? <><Mark level="ok" /> {user} is logged in</> : session === 401 ? <>{user} is logged out</> : <span class="dim">{up ? 'No session' : 'No answer'}</span>}</p>
+      <p>{session === 200 ? <><Mark level="ok" /> {user} is logged in</> : session === 401 ? <>{user} is logged out</> : <span class="dim">{up ? 'No session' : 'No response'}</span>}</p>
     </li>
   )
 }
@@ -112,9 +112,9 @@ export function explain(data: Experiment): string {
   const names = (of: StartNode[]) => lists.format(of.map((node) => node.id))
   const leader = nodes.find(({ leads }) => leads)
   const dead = nodes.filter(({ up }) => !up)
-  if (!id) return leader ? `${leader.id} leads. Nobody is logged in yet.` : 'The nodes elect a leader.'
+  if (!id) return leader ? `${leader.id} is the leader. Nobody is logged in yet.` : 'The nodes are electing a leader.'
   if (!isAlive(data)) return `${user} is logged out, on every node.`
   const accepting = names(nodes.filter(({ session }) => session === 200))
-  if (dead.length === 0) return accepting ? `${user} is logged in on ${accepting}.` : 'The nodes elect a leader.'
-  return `${names(dead)} is dead. ${leader ? `${leader.id} leads now.` : 'The others elect a leader.'} ${accepting ? `${user} is still logged in on ${accepting}.` : ''}`.trim()
+  if (dead.length === 0) return accepting ? `${user} is logged in on ${accepting}.` : 'The nodes are electing a leader.'
+  return `${names(dead)} is dead. ${leader ? `${leader.id} is the new leader.` : 'The others are electing a leader.'} ${accepting ? `${user} is still logged in on ${accepting}.` : ''}`.trim()
 }

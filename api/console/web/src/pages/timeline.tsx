@@ -56,16 +56,16 @@ export function Timeline() {
   )
 }
 
-/** "3 elections. The longest pause of writes was 0.6 s." */
+/** "3 elections. The longest write pause was 0.6 s." */
 export function summarize({ events: [newest], elections, longest_pause_ms }: Answer): string {
   if (newest?.kind === 'down' && newest.level === 'fail' && !newest.node) return 'There is no leader now.' // the event says more
   if (elections === 0) return 'No elections. Writes never paused.'
-  return `${plural(elections, 'election')}. ${elections === 1 ? 'Writes paused for' : 'The longest pause of writes was'} ${formatDuration(longest_pause_ms)}.`
+  return `${plural(elections, 'election')}. ${elections === 1 ? 'Writes paused for' : 'The longest write pause was'} ${formatDuration(longest_pause_ms)}.`
 }
 
 function Nothing({ filter }: { filter: Filter }) {
-  const titles = { all: 'Nothing happened in this time.', problems: 'No problems in this time.', people: 'Nobody changed the cluster in this time.' }
-  return <Empty title={titles[filter]}><p>Elections, nodes that come and go, restores, key rotations and archives appear here.</p></Empty>
+  const titles = { all: 'Nothing happened in this period.', problems: 'No problems in this period.', people: 'Nobody changed the cluster in this period.' }
+  return <Empty title={titles[filter]}><p>Elections, nodes that come and go, restores, key rotations, and backups appear here.</p></Empty>
 }
 
 /** Groups events, newest first, by the day of the reader's time zone. */

@@ -23,7 +23,7 @@ const pollMS = 5_000
 function WebhookList() {
   const webhooks = usePoll(listWebhooks, pollMS)
   return (
-    <Page title="Webhooks" lead="Your receivers of session events, and whether they answer.">
+    <Page title="Webhooks" lead="Your receivers of session events, and whether they respond.">
       <Freshness of={webhooks} />
       <Loaded from={webhooks}>
         {(list) => list.length === 0 ? (
@@ -37,7 +37,7 @@ function WebhookList() {
             columns={[
               { title: 'Receiver', kind: 'name', cell: ({ id, url, description }) => <><a href={`/webhooks/${id}`}>{url}</a>{description && <small class="webhook-note">{description}</small>}</> },
               { title: 'State', cell: (webhook) => <State of={webhook} /> },
-              { title: 'Given up', kind: 'number', cell: ({ status }) => formatCount(status?.failed_events ?? 0) },
+              { title: 'Failed', kind: 'number', cell: ({ status }) => formatCount(status?.failed_events ?? 0) },
               { title: 'Last success', kind: 'short', cell: ({ status }) => <Moment at={status?.last_success_at} /> },
             ]}
           />
@@ -53,9 +53,9 @@ const Moment = ({ at }: { at: string | null | undefined }) => (at ? <Ago at={at}
 function describeProblem({ enabled, disabled_reason: reason, status }: Webhook): string | undefined {
   if (status?.state === 'secret_unreadable') return 'Sends nothing, because its secret is lost: rotate it.'
   if (!enabled) return `Disabled${reason ? `: ${reason}` : ''}`
-  if (status?.state === 'down') return 'The receiver fails, and all events wait.'
-  if (status?.state === 'retrying') return `Events of ${plural(status.waiting_users, 'user')} fail, and are tried again.`
-  if (status?.failed_events) return 'Works, but some events were given up.'
+  if (status?.state === 'down') return 'The receiver is failing, and all events are waiting.'
+  if (status?.state === 'retrying') return `Events of ${plural(status.waiting_users, 'user')} are failing, and will be retried.`
+  if (status?.failed_events) return 'Works, but some events failed.'
   return undefined
 }
 
@@ -76,16 +76,16 @@ function WebhookPage({ id }: { id: string }) {
   const [busy, run] = useAction(refresh)
   const test = async () => {
     const { ok, problem = '', duration_ms: ms } = await testWebhook(id)
-    if (ok) return `The receiver has accepted a test event after ${formatDuration(ms)}.`
-    throw new Error(`The receiver has refused a test event. ${sentence(problem)}`)
+    if (ok) return `The receiver accepted a test event after ${formatDuration(ms)}.`
+    throw new Error(`The receiver rejected a test event. ${sentence(problem)}`)
   }
   const sendAgain = (events?: string[]) => run(async () => {
     const { redelivered } = await redeliver(id, events)
-    return redelivered > 0 ? `${plural(redelivered, 'event')} will be sent again.` : 'No event had failed. Those that wait are tried now.'
+    return redelivered > 0 ? `${plural(redelivered, 'event')} will be sent again.` : 'No event had failed. Waiting events are being sent now.'
   })
   const askToRotate = () => confirm({
     title: 'Give this webhook a new secret?', action: 'Rotate the secret', done: refresh,
-    text: <p>You see the new secret once, and put it into the receiver. For 24 hours, events are signed with both.</p>,
+    text: <p>The new secret is shown once. Give it to the receiver. For 24 hours, events are signed with both.</p>,
     act: async () => {
       setSecret((await rotateSecret(id)).secret ?? '')
       return 'The webhook has a new secret.'
@@ -107,7 +107,7 @@ function WebhookPage({ id }: { id: string }) {
       <Freshness of={webhook} />
       {secret && <Secret text={secret} />}
       <Loaded from={webhook}>{(found) => <Details of={found} />}</Loaded>
-      <Section title="Failed events" note="Given up after 24 hours" actions={data && <Button busy={busy} onClick={() => sendAgain()}>Send all again</Button>}>
+      <Section title="Failed events" note="Still failing after 24 hours" actions={data && <Button busy={busy} onClick={() => sendAgain()}>Send all again</Button>}>
         <Loaded from={failed}>{(events) => <FailedEvents of={events} sendAgain={sendAgain} />}</Loaded>
       </Section>
     </Page>
@@ -117,7 +117,7 @@ function WebhookPage({ id }: { id: string }) {
 function Secret({ text }: { text: string }) {
   return (
     <Callout level="warn">
-      <strong>Copy the new secret now: nobody can show it again.</strong><br /><code>{text}</code> <Copy text={text} label="Copy the secret" />
+      <strong>Copy the new secret now: it can’t be shown again.</strong><br /><code>{text}</code> <Copy text={text} label="Copy the secret" />
     </Callout>
   )
 }
@@ -129,7 +129,7 @@ function Details({ of: webhook }: { of: Webhook }) {
     ['Tenant', webhook.tenant_id ?? 'All'],
     ['Last success', <Moment at={status?.last_success_at} />],
     ['Last failure', <Moment at={status?.last_failure_at} />],
-    ['Oldest event that waits', status?.oldest_waiting_at ? <Ago at={status.oldest_waiting_at} /> : 'None'],
+    ['Oldest waiting event', status?.oldest_waiting_at ? <Ago at={status.oldest_waiting_at} /> : 'None'],
   ]
   return (
     <>
@@ -140,7 +140,7 @@ function Details({ of: webhook }: { of: Webhook }) {
 }
 
 function FailedEvents({ of: events, sendAgain }: { of: FailedEvent[]; sendAgain: (events: string[]) => void }) {
-  if (events.length === 0) return <p class="dim">No event was given up.</p>
+  if (events.length === 0) return <p class="dim">No failed events.</p>
   return (
     <Table
       caption="Failed events" rows={[...events].reverse()} rowKey={({ event_id: id }) => id}
@@ -148,7 +148,7 @@ function FailedEvents({ of: events, sendAgain }: { of: FailedEvent[]; sendAgain:
         { title: 'Event', kind: 'name', cell: ({ type = 'No longer kept' }) => type },
         { title: 'User', cell: ({ user_id: user, session_id: session }) => (user ? <a href={searchAddress({ kind: 'user', id: user })}>{user}</a> : session ?? <span class="dim">–</span>) },
         { title: 'Problem', cell: ({ problem, attempts }) => <>{sentence(problem)} <small class="dim">{plural(attempts, 'attempt')}</small></> },
-        { title: 'Given up', kind: 'short', cell: ({ failed_at: at }) => <Ago at={at} /> },
+        { title: 'Failed', kind: 'short', cell: ({ failed_at: at }) => <Ago at={at} /> },
         { title: 'Actions', kind: 'actions', cell: ({ event_id: id, redelivery_requested: sent }) => (sent ? <span class="dim">On its way</span> : <Button kind="quiet" onClick={() => sendAgain([id])}>Send again</Button>) },
       ]}
     />

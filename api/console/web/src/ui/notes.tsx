@@ -65,7 +65,7 @@ export function Freshness({ of: { data, problem, at = 0 } }: { of: Polled<unknow
     <div class="freshness" role="status">
       {data !== undefined && (problem || now.value - at > oldMS) && (
         <p>
-          <Mark level="warn" /> {problem ? `Not up to date: ${problem.message}` : 'Perhaps not up to date.'} {problem?.passing && 'Trying again.'}{' '}
+          <Mark level="warn" /> {problem ? `Not up to date: ${problem.message}` : 'May be out of date.'} {problem?.passing && 'Trying again.'}{' '}
           <span class="dim">Last data: <Ago at={at} />.</span>
         </p>
       )}
@@ -78,7 +78,7 @@ export function Trouble({ problem, retry }: { problem: Problem; retry?: () => vo
   return (
     <div class="empty" role="alert">
       <p class="empty-title"><Mark level="fail" /> {problem.message}</p>
-      {problem.passing && <p>The page tries again by itself.</p>}
+      {problem.passing && <p>The page keeps trying.</p>}
       {retry && problem.passing && <Button onClick={retry}>Try again</Button>}
     </div>
   )
@@ -110,5 +110,5 @@ function Loading() {
     const timer = setTimeout(() => setLate(true), patienceMS)
     return () => clearTimeout(timer)
   }, [])
-  return <p class="loading" role="status">{late ? 'The node is busy, or waits for the leader. This can take 10 seconds…' : 'Loading…'}</p>
+  return <p class="loading" role="status">{late ? 'The node is busy, or waiting for the leader. This can take 10 seconds…' : 'Loading…'}</p>
 }

@@ -103,7 +103,7 @@ class Command(BaseCommand):
                 "their users stay logged in."
             )
         if work.refusal:
-            self.stderr.write(f"The last refused row: {work.refusal}")
+            self.stderr.write(f"The last rejected row: {work.refusal}")
 
     def line(self, work, total, began):
         counts, seconds = work.counts, max(time.monotonic() - began, 0.001)

@@ -34,5 +34,5 @@ LINES = {
     "revoked": "… revoked",
     "expired": "… expired",
     "events": "stored events",
-    "database_bytes": "bytes in the database of the node that answered",
+    "database_bytes": "bytes in the database of the node that responded",
 }

@@ -49,8 +49,8 @@ export function failure(error: unknown): Response {
   if (isRejection(error)) {
     return problem(status, code, detail, error.retryAfter ? { "Retry-After": String(error.retryAfter) } : {});
   }
-  console.error(`a request was answered with status 503, because the session store has failed: ${error.message}`);
-  return problem(503, status === 401 ? "misconfigured" : code, "The session store cannot answer. Try again.", {
+  console.error(`a request got status 503, because the session store failed: ${error.message}`);
+  return problem(503, status === 401 ? "misconfigured" : code, "The session store is unavailable. Try again.", {
     "Retry-After": String(error.retryAfter ?? 1),
   });
 }

@@ -124,7 +124,7 @@ function forFramework(error: unknown, httpError: VisitOptions["httpError"]): unk
     if (isOutage) {
       console.error(`a request got status 503, because the session store has failed: ${error.message}`);
     }
-    return httpError(status, isOutage ? "The session store cannot answer. Try again." : (error.detail ?? error.code));
+    return httpError(status, isOutage ? "The session store is unavailable. Try again." : (error.detail ?? error.code));
   }
   const headers = isOutage ? { "Retry-After": String(error.retryAfter ?? 1) } : isSignedOut ? { "WWW-Authenticate": "Session" } : {};
   return Object.assign(error, { status, statusCode: status, expose: status < 500, headers });
