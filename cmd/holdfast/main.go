@@ -95,5 +95,6 @@ func (p *program) root() *cobra.Command {
 		p.completionVerb(), p.manVerb(),
 		p.compactVerb(), p.healVerb(), p.rescueVerb(), p.recoverVerb(),
 	)
+	addExamples(root)
 	return root
 }

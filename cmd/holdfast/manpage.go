@@ -15,7 +15,7 @@ func (p *program) manVerb() *cobra.Command {
 	var cmd *cobra.Command
 	cmd = p.command(verb{
 		use: "man", short: "print the manual page",
-		long: "Prints one manual page for all verbs. To read it, and to install it:\n\n" +
+		long: "Prints one manual page for all commands. To read or install it:\n\n" +
 			"  holdfast man | man -l -\n" +
 			"  holdfast man > /usr/local/share/man/man1/holdfast.1",
 		run: func(context.Context, []string) error {
@@ -36,7 +36,7 @@ func manPage(root *cobra.Command) []byte {
 	for _, section := range []struct{ title, text string }{
 		{"ENVIRONMENT", "Every flag can also be set by an environment variable: --node-id by HOLDFAST_NODE_ID. A flag takes precedence over its variable, and a variable " +
 			"over the file of --config. Durations need a unit, as in 90s, 30m or 1h30m; sizes may have one, as in 64MiB."},
-		{"EXIT STATUS", "0 for success, 1 for failure, 2 for wrong usage. 1 also means that nothing was found for an id, but that there is a similar one, " +
+		{"EXIT STATUS", "0 for success, 1 for failure, 2 for a usage error. 1 also means that nothing was found for an ID, but a similar one exists, " +
 			"which the message names. holdfast check has the exit codes of monitoring plugins: " +
 			"0 OK, 1 WARNING, 2 CRITICAL, 3 UNKNOWN."},
 	} {
@@ -57,6 +57,7 @@ func manVerbs(page *bytes.Buffer, group *cobra.Command) {
 					fmt.Fprintf(page, ".PP\n%s\n", roff(paragraph))
 				}
 			}
+			fmt.Fprintf(page, ".PP\nExample:\n.PP\n.nf\n%s\n.fi\n", roff(cmd.Example))
 			cmd.Flags().VisitAll(func(flag *pflag.Flag) { manFlag(page, flag) })
 		}
 		manVerbs(page, cmd)

@@ -2,19 +2,12 @@ package devcluster
 
 import (
 	"fmt"
-	"net/http"
-	"net/http/httptest"
 	"os"
-	"os/exec"
-	"path/filepath"
 	"regexp"
 	"strings"
 	"testing"
-	"time"
 
-	"github.com/holdfastdb/holdfast/scripts/harness"
 	"github.com/holdfastdb/holdfast/scripts/harness/must"
-	"github.com/holdfastdb/holdfast/scripts/harness/needed"
 )
 
 var (
@@ -28,47 +21,20 @@ var (
 
 // Types the commands of the pages for operators, in their order, with the addresses and keys of a development cluster.
 func TestTheCommandsForOperatorsSucceed(t *testing.T) {
-	needed.Time(t)
-	if _, err := exec.LookPath("curl"); err != nil {
-		t.Skip("NOT CHECKED: the commands for operators: ", err)
-	}
-	dir := t.TempDir()
-	must.Do(t, os.Mkdir(filepath.Join(dir, "bin"), 0o700))
-	must.Get(harness.Build(t.Context(), filepath.Join(dir, "bin")))(t)
-	port := freeDevPort(t, 3)
-	startDev(t, dir, "--port", fmt.Sprint(port), "--", "--webhook-allow", "127.0.0.1")
-	receiver := httptest.NewServer(http.HandlerFunc(func(http.ResponseWriter, *http.Request) {}))
-	defer receiver.Close()
+	t.Parallel()
+	s := newStage(t)
 	drillPort := freeDevPort(t, 3)
 	local := strings.NewReplacer(
-		"n1:8080", loopback(port+1), "9080", fmt.Sprint(drillPort), "9081", fmt.Sprint(drillPort+1),
-		"/etc/holdfast", ".holdfast-dev", "https://gateway.example", receiver.URL,
+		"n1:8080", loopback(s.port+1), "9080", fmt.Sprint(drillPort), "9081", fmt.Sprint(drillPort+1),
+		"/etc/holdfast", ".holdfast-dev",
 		"restore holdfast.archive", "restore --yes holdfast.archive", // on a terminal, the command asks
 		"revoke-all ", "revoke-all --yes ", "erase-user ", "erase-user --yes ",
 		"curl ", "curl --fail ",
 	)
-	prelude := fmt.Sprintf(`export PATH="$PWD/bin:$PATH" HOLDFAST_ADDR=%s HOLDFAST_KEY=$(cat .holdfast-dev/operator.key)
-		JWT=$(holdfast dev login)
-	`, loopback(port+1))
-	run := func(page, command string) string {
-		for deadline := time.Now().Add(time.Minute); ; time.Sleep(time.Second) {
-			shell := exec.CommandContext(t.Context(), "sh", "-c", prelude+command)
-			shell.Dir = dir
-			said, err := shell.CombinedOutput()
-			warned := strings.HasPrefix(command, "holdfast check ") && shell.ProcessState.ExitCode() == 1 // of a small disk, for example
-			if err == nil || warned {
-				return string(said)
-			}
-			// On a busy machine, the cluster may be unhealthy for a moment.
-			if time.Now().After(deadline) {
-				t.Fatalf("%s: $ %s\n%s%v", page, command, said, err)
-			}
-		}
-	}
-
-	run("the key that security.md revokes", "holdfast keys create --role service --name shop")
+	s.env["JWT"] = strings.TrimSpace(s.run("holdfast dev login", succeeds))
+	s.run("holdfast keys create --role service --name shop", succeeds) // keys.md revokes it
 	hook := ""
-	for _, page := range []string{"install", "trouble", "runbooks/README", "security", "console", "webhooks", "operations"} {
+	for _, page := range []string{"install", "trouble", "runbooks/README", "keys", "logout", "tenants", "personal-data", "console", "webhooks", "operations"} {
 		text := string(must.Get(os.ReadFile("../../../docs/" + page + ".md"))(t))
 		commands := runnable.FindAllString(strings.Join(shellBlock.FindAllString(text, -1), "\n"), -1)
 		if len(commands) == 0 {
@@ -77,9 +43,11 @@ func TestTheCommandsForOperatorsSucceed(t *testing.T) {
 		for _, command := range commands {
 			command = webhookID.ReplaceAllString(local.Replace(command), hook)
 			if args, starts := strings.CutPrefix(command, "holdfast dev "); starts {
-				startDev(t, dir, strings.Fields(args)...)
+				startDev(t, s.dir, strings.Fields(args)...)
 			} else if !needsMachines.MatchString(command) {
-				said := run(page, command)
+				said := s.run(command, func(_ string, code int) bool {
+					return code == 0 || code == 1 && strings.HasPrefix(command, "holdfast check ") // a warning, of a small disk for example
+				})
 				if id := webhookID.FindString(said); id != "" {
 					hook = id
 				}

@@ -24,6 +24,8 @@ var (
 	sessionToken = regexp.MustCompile(`hfs_[\w.-]+`)
 )
 
+const logIn = `curl 127.0.0.1:8080/api/sessions/create/ -H "Authorization: Bearer $KEY" -H 'Content-Type: application/json' -d '{"user_id":"ada"}'`
+
 // Types the commands of the pages for new users, on other ports than those of the pages.
 func TestTheFirstPagesShowWhatCommandsPrint(t *testing.T) {
 	if _, err := exec.LookPath("curl"); err != nil {
@@ -40,13 +42,17 @@ func TestTheFirstPagesShowWhatCommandsPrint(t *testing.T) {
 	ports := strings.NewReplacer("127.0.0.1:808", fmt.Sprintf("127.0.0.1:%d", port/10), "127.0.0.1:7610", loopback(devConsolePort+port-DefaultPort))
 	key := strings.TrimSpace(string(must.Get(os.ReadFile(filepath.Join(dir, ".holdfast-dev", "service.key")))(t)))
 
-	for _, name := range []string{"README.md", "docs/http.md", "docs/tour.md"} {
+	for _, name := range []string{
+		"README.md", "docs/http.md", "docs/tour.md", "docs/mobile.md",
+		"docs/protected-keys.md", "docs/rotation.md", "docs/step-up.md", "docs/impersonation.md", "docs/short-lived-jwts.md",
+	} {
 		waitForAll(t, port)
 		blocks := transcript.FindAllStringSubmatch(string(must.Get(os.ReadFile("../../../"+name))(t)), -1)
 		if len(blocks) == 0 {
 			t.Errorf("%s has no commands", name)
 		}
-		token := ""
+		// Some pages continue with a session from docs/http.md.
+		token := sessionToken.FindString(typeCommand(t, dir, ports.Replace(logIn), `{"token":…`, "KEY="+key))
 		for _, block := range blocks {
 			for step := range strings.SplitSeq(block[1], "\n$ ") {
 				command, shown, _ := strings.Cut(step, "\n")

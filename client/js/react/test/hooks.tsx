@@ -1,7 +1,8 @@
+import { readFileSync, rmSync, writeFileSync } from "node:fs";
 import { act, type ReactNode, StrictMode, Suspense, useEffect, version } from "react";
 import { createRoot, hydrateRoot, type Root } from "react-dom/client";
 import { renderToString } from "react-dom/server";
-import { afterEach, beforeEach, expect, test, vi } from "vitest";
+import { afterEach, beforeEach, expect, onTestFinished, test, vi } from "vitest";
 import {
   type Session, SessionProvider, type SessionState, SignedIn, SignedOut, useAuth, useDevices, useSession, useSubscription, useTenant,
 } from "../src/index.js";
@@ -202,6 +203,23 @@ export function testHooks(major: string): void {
       { user: null, isAuthenticated: false, isLoading: false, needsOnboarding: false },
       { id: null, name: null }, { plan: null, status: null },
     ]);
+  });
+
+  test("the example of the README shows the user and the devices", async () => {
+    const program = `${import.meta.dirname}/readme-${major}.generated.tsx`;
+    const [, code] = /```tsx\n([^]*?)```/.exec(readFileSync(`${import.meta.dirname}/../README.md`, "utf8"))!;
+    writeFileSync(program, code!.replace("@holdfast/react", "../src/index.js"));
+    onTestFinished(() => {
+      rmSync(program);
+      vi.unstubAllGlobals();
+    });
+    const sessions = [newSession({ id: "laptop", is_current: true }), newSession({ id: "phone", is_current: false })];
+    vi.stubGlobal("fetch", (async (input, init) =>
+      String(input).includes("devices") ? Response.json({ sessions }) : application.fetch(input, init)) satisfies typeof fetch);
+    const { App } = await import(/* @vite-ignore */ program) as { App: () => ReactNode };
+    await render(<App />);
+    await wait(1);
+    expect(text()).toMatch(/^Hello, .+\(this device\).*Log out this device$/);
   });
 
   test("useDevices lists page by page, ends a session, and shows nobody the devices of another", async () => {

@@ -1,8 +1,9 @@
+import type { Holdfast } from "@holdfast/node";
 import { createTwin } from "@holdfast/node/testing";
 import { readFileSync, rmSync, writeFileSync } from "node:fs";
 import { Server } from "node:http";
 import type { AddressInfo } from "node:net";
-import { afterEach, beforeEach, expect, test, vi } from "vitest";
+import { afterEach, beforeEach, expect, onTestFinished, test, vi } from "vitest";
 import { Browser } from "./browser.js";
 import { balance, Provider } from "./provider.js";
 
@@ -153,4 +154,24 @@ test("the other set-ups in the documents run", async () => {
   await run(`import express from "express"; const app = express();\n${short}\n${production}`);
   expect(await run(auth0!)).toHaveProperty("auth0");
   expect(await run(betterAuth!)).toHaveProperty("auth");
+});
+
+test("the example of the project's README logs ada in and out", async () => {
+  const { holdfast, token, session } = await run(`${examples("../../../../../README.md")[0]}export { holdfast, token, session };`);
+  expect(session).toMatchObject({ user_id: "ada" });
+  expect(await (holdfast as Holdfast).session(token as string).get()).toBeNull();
+});
+
+test("the routes of the package's README list and end devices", async () => {
+  const before = `import express from "express"; const app = express(); const checkPassword = () => "ada";`;
+  const { server } = await run(`${before}\n${examples("../../README.md", "## Routes for React")[0]}export const server = app.listen(0);`);
+  onTestFinished(() => void (server as Server).close());
+  const browser = new Browser();
+  const ask = (method: string, path: string): Promise<Response> =>
+    browser.ask(network, `http://127.0.0.1:${((server as Server).address() as AddressInfo).port}${path}`, undefined, { method });
+  await ask("POST", "/login");
+  const [device] = (await (await ask("GET", "/devices")).json()) as { id: string }[];
+  expect(device).toMatchObject({ user_id: "ada", is_current: true });
+  expect((await ask("DELETE", `/devices/${crypto.randomUUID()}`)).status).toBe(404);
+  expect((await ask("DELETE", `/devices/${device!.id}`)).status).toBe(204);
 });
