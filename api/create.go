@@ -115,13 +115,37 @@ func (s *Server) createForService(c *call, request *session.Create, who *caller)
 }
 
 func parseCreate(body []byte) (session.Create, error) {
-	var request session.Create
+	request := session.Create{Canonical: true}
 	var remember *bool
-	err := readObject(body, members{
-		"user_id": &request.UserID, "tenant_id": &request.TenantID, "data": (*json.RawMessage)(&request.Data),
-		"idle_timeout": &request.IdleTimeout, "absolute_timeout": &request.AbsoluteTimeout,
-		"auth": authReader(&request.Auth), "carry": &request.Carry, "writable_keys": &request.Writable, "remember": &remember,
-		"app": &request.Profile.App, "email": &request.Profile.Email, "groups": &request.Profile.Groups,
+	err := session.EachMember(body, func(name string, value json.RawMessage) error {
+		var into any // a map of members would cost more than parsing the body
+		switch name {
+		case "user_id":
+			into = &request.UserID
+		case "tenant_id":
+			into = &request.TenantID
+		case "data":
+			into = (*json.RawMessage)(&request.Data)
+		case "idle_timeout":
+			into = &request.IdleTimeout
+		case "absolute_timeout":
+			into = &request.AbsoluteTimeout
+		case "auth":
+			into = authReader(&request.Auth)
+		case "carry":
+			into = &request.Carry
+		case "writable_keys":
+			into = &request.Writable
+		case "remember":
+			into = &remember
+		case "app":
+			into = &request.Profile.App
+		case "email":
+			into = &request.Profile.Email
+		case "groups":
+			into = &request.Profile.Groups
+		}
+		return readMember(name, value, into)
 	})
 	switch {
 	case remember == nil:

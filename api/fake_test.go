@@ -60,7 +60,7 @@ func newMemory(t testing.TB) *memory {
 	log := &memoryLog{machine: must(machine.Open(table)), table: table, now: session.FromStd(time.Date(2026, 3, 1, 12, 0, 0, 0, time.UTC)), index: 10}
 	log.machine.Begin(log.index-1, 1, int64(log.now), testCluster)
 	level := format.EncodeCommand(format.Envelope{Type: format.CmdLevel}, &format.LevelBody{Level: format.KnownLevel})
-	log.machine.Apply(log.index, 1, int64(log.now), [][]byte{level})
+	log.machine.Apply(log.index, 1, int64(log.now), [][]byte{level}, true)
 	m := &memory{memoryLog: log, policy: session.Policy{
 		IdleTimeout: time.Hour, AbsoluteTimeout: 24 * time.Hour, TouchInterval: time.Second, ProtectedKeys: []string{"plan"}, MaxPerUser: 5, RejectOverLimit: true,
 	}}
@@ -83,7 +83,7 @@ func (l *memoryLog) Propose(_ context.Context, command []byte) (reply []byte, in
 		return nil, 0, l.fail
 	}
 	l.index++
-	replies := l.machine.Apply(l.index, 1, int64(l.now), [][]byte{command})
+	replies := l.machine.Apply(l.index, 1, int64(l.now), [][]byte{command}, true)
 	l.now++
 	return replies[0], l.index, nil
 }

@@ -23,8 +23,13 @@ func readObject(body []byte, known members) error { return session.EachMember(bo
 
 // read stores the value of one member.
 func (m members) read(name string, value json.RawMessage) error {
+	return readMember(name, value, m[name])
+}
+
+// readMember stores the value of a member. The target is like an entry of "members", or nil if the member is unknown.
+func readMember(name string, value json.RawMessage, target any) error {
 	wanted := ""
-	switch into := m[name].(type) {
+	switch into := target.(type) {
 	case nil:
 		// Clients match this text to detect a node that doesn't know a new field.
 		return session.ErrInvalidRequest.With("unknown member %q", truncate(name))
@@ -64,7 +69,7 @@ func (m members) read(name string, value json.RawMessage) error {
 	case *[]json.RawMessage:
 		wanted = "an array"
 	}
-	if json.Unmarshal(value, m[name]) != nil {
+	if json.Unmarshal(value, target) != nil {
 		return session.ErrInvalidRequest.With("the field %q must be %s", name, wanted)
 	}
 	return nil
@@ -74,7 +79,7 @@ func (m members) read(name string, value json.RawMessage) error {
 func clearable(into **string) func(string, json.RawMessage) error {
 	return func(name string, value json.RawMessage) error {
 		*into = new(string)
-		return members{name: *into}.read(name, value)
+		return readMember(name, value, *into)
 	}
 }
 

@@ -14,9 +14,10 @@ type Machine interface {
 	// a later time, that time applies to this entry too. So time never goes back.
 	//
 	// An entry that is already applied is skipped, and Apply returns nil. Otherwise Apply
-	// returns one reply for each command. The commands belong to the log: the machine must
-	// not change them, and if it keeps one, the whole entry stays in memory.
-	Apply(index, term uint64, stamp int64, commands [][]byte) (replies [][]byte)
+	// returns one reply for each command, unless "awaited" is false: then nobody reads them.
+	// The commands belong to the log: the machine must not change them, and if it keeps one,
+	// the whole entry stays in memory.
+	Apply(index, term uint64, stamp int64, commands [][]byte, awaited bool) (replies [][]byte)
 
 	// Waiting returns the number of the disk operation for which Apply, Begin or Configure
 	// is waiting, or 0 if there is none. Each operation gets a new number. So if the result

@@ -173,6 +173,8 @@ func (n *Node) commit(commands [][]byte) ([]commandResult, error) {
 		return nil, errNotExecuted
 	}
 	n.metrics.batchCommands.Observe(float64(len(commands)))
+	n.committing.Add(1)
+	defer n.committing.Add(-1)
 	future := n.raft.Load().ApplyLog(raft.Log{Data: raftstore.EncodeBatch(n.clock.now(), commands)}, enqueueTimeout)
 	if err := n.awaitFuture(future); err != nil {
 		return nil, attemptError(err)

@@ -83,7 +83,7 @@ func (f *raftFSM) applyOne(l *raft.Log) (answer any) {
 		f.node.history.recordOpening(logPoint{l.Index, l.Term, e.Stamp})
 		f.node.machine.Begin(l.Index, l.Term, e.Stamp, e.Cluster)
 	case raftstore.KindBatch:
-		replies = f.node.machine.Apply(l.Index, l.Term, e.Stamp, e.Commands)
+		replies = f.node.machine.Apply(l.Index, l.Term, e.Stamp, e.Commands, f.node.committing.Load() > 0)
 	}
 	f.node.hashes.record(f.node.machine.Hash())
 	return replies

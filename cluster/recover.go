@@ -247,7 +247,7 @@ func (r *Recovery) apply(l *raft.Log) (err error) {
 		if e.Kind == raftstore.KindOpening {
 			r.machine.Begin(l.Index, l.Term, e.Stamp, e.Cluster)
 		} else {
-			r.machine.Apply(l.Index, l.Term, e.Stamp, e.Commands)
+			r.machine.Apply(l.Index, l.Term, e.Stamp, e.Commands, false)
 		}
 	}
 	return nil

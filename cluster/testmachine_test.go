@@ -85,7 +85,7 @@ func openTestMachine(d *disk) *testMachine {
 	return &testMachine{disk: d, state: d.table.clone()}
 }
 
-func (m *testMachine) Apply(index, term uint64, stamp int64, commands [][]byte) [][]byte {
+func (m *testMachine) Apply(index, term uint64, stamp int64, commands [][]byte, awaited bool) [][]byte {
 	m.mu.Lock()
 	hold := m.hold
 	m.mu.Unlock()

@@ -65,7 +65,7 @@ func newBenchMember(b *testing.B, idle time.Duration) (m *member, requests uint6
 // apply applies the commands as one log entry and returns their replies.
 func apply(t tester, m *member, commands [][]byte) [][]byte {
 	at, _, _ := m.machine.Applied()
-	return m.machine.Apply(at+1, 1, int64(m.log.now), commands)
+	return m.machine.Apply(at+1, 1, int64(m.log.now), commands, true)
 }
 
 // perCommand reports the average time of one command.

@@ -409,7 +409,7 @@ func TestOneLogMakesOneStateHoweverItIsReplayed(t *testing.T) {
 			},
 			"handed out twice": func(m *member, i int) {
 				for k, e := range m.log.entries {
-					if replies := m.machine.Apply(uint64(k+1), 1, int64(e.stamp), e.commands); replies != nil {
+					if replies := m.machine.Apply(uint64(k+1), 1, int64(e.stamp), e.commands, true); replies != nil {
 						t.Fatal("an entry was applied twice")
 					}
 				}
@@ -462,7 +462,7 @@ func FuzzApply(f *testing.F) {
 				m.Begin(uint64(i+1), 1, int64(e.stamp), testCluster)
 				continue
 			}
-			for _, reply := range m.Apply(uint64(i+1), 1, int64(e.stamp), e.commands) {
+			for _, reply := range m.Apply(uint64(i+1), 1, int64(e.stamp), e.commands, true) {
 				must.Get(format.DecodeReply(reply))(t)
 			}
 		}

@@ -284,7 +284,7 @@ func (m *member) catchUp() (replies [][]byte) {
 			m.machine.Begin(uint64(i+1), 1, int64(e.stamp), testCluster)
 			continue
 		}
-		replies = m.machine.Apply(uint64(i+1), 1, int64(e.stamp), e.commands)
+		replies = m.machine.Apply(uint64(i+1), 1, int64(e.stamp), e.commands, true)
 	}
 	return replies
 }

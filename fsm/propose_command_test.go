@@ -99,7 +99,7 @@ func TestWhatTheMachineCannotReadStopsTheNode(t *testing.T) {
 	} {
 		t.Run(name, func(t *testing.T) {
 			m := newTestMember(t)
-			mustPanic(t, c.says, func() { m.machine.Apply(2, 1, int64(midnight), [][]byte{c.command}) })
+			mustPanic(t, c.says, func() { m.machine.Apply(2, 1, int64(midnight), [][]byte{c.command}, true) })
 		})
 	}
 }

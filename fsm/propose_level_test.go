@@ -86,7 +86,7 @@ func TestACommandThatRaisesTheLevelTooFarStopsTheNode(t *testing.T) {
 			t.Errorf("it says %q", broken)
 		}
 	}()
-	m.machine.Apply(index+1, term, stamp, [][]byte{command})
+	m.machine.Apply(index+1, term, stamp, [][]byte{command}, true)
 }
 
 func TestANodeThatIsBehindAsksForTheLevelBeforeItRefuses(t *testing.T) {

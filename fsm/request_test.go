@@ -143,7 +143,7 @@ func TestARequestBelowItsOwnLowestIsImpossible(t *testing.T) {
 		t.Run(name, func(t *testing.T) {
 			l := newTestLog(t, 1)
 			mustPanic(t, "below its own lowest", func() {
-				l.members[0].machine.Apply(2, 1, int64(midnight), [][]byte{format.EncodeCommand(format.Envelope{Type: format.CmdRefresh, Request: &r}, nil)})
+				l.members[0].machine.Apply(2, 1, int64(midnight), [][]byte{format.EncodeCommand(format.Envelope{Type: format.CmdRefresh, Request: &r}, nil)}, true)
 			})
 		})
 	}

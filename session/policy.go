@@ -128,7 +128,7 @@ func (p Policy) CheckPatch(a Access, s *Session, patch []byte) error {
 // must be allowed to write the data and the carried keys, both in the new session, which gets the list
 // "writable", and in its own. Not even a service key may carry one of ProtectedKeys, because the value
 // would come from an anonymous session.
-func (p Policy) CheckStart(a Access, data []byte, carry, writable []string) ([]byte, error) {
+func (p Policy) CheckStart(a Access, data []byte, isCanonical bool, carry, writable []string) ([]byte, error) {
 	if at := slices.IndexFunc(carry, p.Protects); at >= 0 {
 		return nil, errProtected(carry[at])
 	}
@@ -138,7 +138,11 @@ func (p Policy) CheckStart(a Access, data []byte, carry, writable []string) ([]b
 	if err := a.MayWrite(carry, FieldLimits{Writable: writable}); err != nil || len(data) == 0 {
 		return nil, err
 	}
-	data, err := ReceivedObject(data)
+	read := ReceivedObject
+	if isCanonical && data[0] == '{' {
+		read = checkSize
+	}
+	data, err := read(data)
 	if err != nil {
 		return nil, err
 	}

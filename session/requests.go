@@ -19,6 +19,7 @@ type Create struct {
 	UserID          string
 	TenantID        string
 	Data            []byte
+	Canonical       bool // Data is in canonical form, as EachMember returns it
 	IdleTimeout     time.Duration
 	AbsoluteTimeout time.Duration
 	Auth            Auth

@@ -31,7 +31,7 @@ type changeBuffer struct {
 // mergedRuns is how many of the newest runs are merged at once, when the oldest of them is
 // less than mergedRuns times as large as the newest. A greater number means fewer copies,
 // but more runs that a read must search.
-const mergedRuns = 4
+const mergedRuns = 6
 
 func (b *changeBuffer) empty() bool { return len(b.runs) == 0 && b.draining == nil }
 

@@ -228,7 +228,7 @@ func (b *changeBuffer) storeRun(tx *bbolt.Tx, run *sortedRun) (*changeBuffer, er
 
 // move writes up to n changes of the previous generation to the bucket "data", and returns
 // the buffer without them. After the last one, it deletes the generation from the file.
-func (b *changeBuffer) move(tx *bbolt.Tx, n int) (*changeBuffer, error) {
+func (b *changeBuffer) move(tx *bbolt.Tx, n int, values *valueArena) (*changeBuffer, error) {
 	if b.draining == nil || n <= 0 {
 		return b, nil
 	}
@@ -239,7 +239,7 @@ func (b *changeBuffer) move(tx *bbolt.Tx, n int) (*changeBuffer, error) {
 	var last change
 	for i := b.moved; i < next.moved; i++ {
 		last = b.draining.at(i)
-		if err := last.apply(data); err != nil {
+		if err := last.apply(data, values); err != nil {
 			return nil, err
 		}
 	}
@@ -257,11 +257,11 @@ func (b *changeBuffer) move(tx *bbolt.Tx, n int) (*changeBuffer, error) {
 }
 
 // apply makes the change in the bucket "data".
-func (c change) apply(data *bbolt.Bucket) error {
+func (c change) apply(data *bbolt.Bucket, values *valueArena) error {
 	if c.deleted {
 		return data.Delete(c.key)
 	}
-	return data.Put(c.key, withChecksum(c.key, c.value))
+	return data.Put(c.key, values.withChecksum(c.key, c.value))
 }
 
 // moveAtOnce is the number of changes in each transaction of moveAll.
@@ -275,7 +275,7 @@ func moveAll(db *bbolt.DB, buffer *changeBuffer) error {
 			buffer = buffer.drain()
 		}
 		err := db.Update(func(tx *bbolt.Tx) (err error) {
-			buffer, err = buffer.move(tx, moveAtOnce)
+			buffer, err = buffer.move(tx, moveAtOnce, new(valueArena))
 			return err
 		})
 		if err != nil {

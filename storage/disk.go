@@ -23,7 +23,16 @@ type disk struct {
 	changes   *changeBuffer         // changes that are not yet in data
 	scattered func(key []byte) bool // reports whether changes may contain the key
 	cursors   sync.Pool             // contains values of type *bbolt.Cursor, for single reads
+	missed    atomic.Pointer[gap]   // where the last search for an ordered key found nothing
 	users     atomic.Int64          // number of users; when it reaches 0, the transaction ends
+}
+
+// gap is a range of keys that the file doesn't have. New session IDs ascend, so the check that one is unused falls into the
+// same gap as the previous check, and needs no search.
+type gap struct{ from, to []byte } // "to" is the next key of the file, or nil
+
+func (g *gap) has(key []byte) bool {
+	return g != nil && bytes.Compare(g.from, key) <= 0 && (g.to == nil || bytes.Compare(key, g.to) < 0)
 }
 
 // openDisk returns the current state of the file, which includes the given buffered changes.
@@ -52,16 +61,23 @@ func (d *disk) unpin() {
 // get returns the value of key. If it comes from the file, it is a copy, because bbolt's
 // memory is not valid after the transaction. The second argument is the key's hash.
 func (d *disk) get(key []byte, hash uint64) (value []byte, ok bool, err error) {
-	if d.scattered(key) {
+	scattered := d.scattered(key)
+	if scattered {
 		if c, ok := d.changes.get(key, hash); ok {
 			return c.value, !c.deleted, nil
 		}
 	}
 	defer recoverDamage(&err, debug.SetPanicOnFault(true))
+	if !scattered && d.missed.Load().has(key) {
+		return nil, false, nil
+	}
 	c := d.cursors.Get().(*bbolt.Cursor)
 	found, stored := c.Seek(key)
 	d.cursors.Put(c)
 	if found == nil || !bytes.Equal(found, key) {
+		if !scattered {
+			d.missed.Store(&gap{bytes.Clone(key), found})
+		}
 		return nil, false, nil
 	}
 	if value, err = checkedValue(key, stored); err != nil {

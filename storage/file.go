@@ -150,6 +150,23 @@ func withChecksum(key, value []byte) []byte {
 	return appendWithChecksum(make([]byte, 0, crcLen+len(value)), key, value)
 }
 
+// valueArena holds the stored values of one transaction, which bbolt needs until the commit. The next transaction reuses the memory.
+type valueArena []byte
+
+// reset frees the values of the previous transaction.
+func (a *valueArena) reset() { *a = (*a)[:0] }
+
+// withChecksum returns the stored form of a value.
+func (a *valueArena) withChecksum(key, value []byte) []byte {
+	const maxBytes = 8 << 20 // more than a usual flush writes
+	if need := crcLen + len(value); cap(*a)-len(*a) < need {
+		*a = make([]byte, 0, max(min(2*cap(*a), maxBytes), need)) // the earlier values must stay where they are
+	}
+	from := len(*a)
+	*a = appendWithChecksum(*a, key, value)
+	return (*a)[from:len(*a):len(*a)]
+}
+
 func appendWithChecksum(b, key, value []byte) []byte {
 	return append(binary.BigEndian.AppendUint32(b, checksum(key, value)), value...)
 }

@@ -269,6 +269,7 @@ func (t *Table) commit() (next *disk, err error) {
 func (t *Table) writeFrozen(tx *bbolt.Tx) (*changeBuffer, error) {
 	data := tx.Bucket(dataBucket)
 	data.FillPercent = mixedFill
+	t.values.reset()
 	scattered := &sortedRun{}
 	buffer := t.buffers.Load() || !t.changes.empty() // a buffered change would override a later pair in data
 	sleeps := pacer{pace: Steady, began: time.Now()} // three nodes on one machine often flush at the same time
@@ -278,7 +279,7 @@ func (t *Table) writeFrozen(tx *bbolt.Tx) (*changeBuffer, error) {
 		}
 		if buffer && t.o.Scattered(n.key) {
 			scattered.add(n.change)
-		} else if err := n.apply(data); err != nil {
+		} else if err := n.apply(data, &t.values); err != nil {
 			return nil, err
 		}
 	}
@@ -305,5 +306,5 @@ func (t *Table) writeScattered(tx *bbolt.Tx, run *sortedRun) (changes *changeBuf
 	if changes, err = changes.storeRun(tx, run); err != nil {
 		return nil, err
 	}
-	return changes.move(tx, moveRatio*run.len())
+	return changes.move(tx, moveRatio*run.len(), &t.values)
 }

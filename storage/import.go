@@ -46,7 +46,7 @@ type importer struct {
 	bytes int
 	// values contains the values of the current transaction with their checksums. bbolt
 	// reads them at the commit, so they must not change before that.
-	values []byte
+	values valueArena
 }
 
 func (w *importer) put(key, value []byte) (err error) {
@@ -54,11 +54,11 @@ func (w *importer) put(key, value []byte) (err error) {
 		if w.tx, err = w.db.Begin(true); err != nil {
 			return err
 		}
-		w.values = w.values[:0]
+		w.values.reset()
 	}
 	data := w.tx.Bucket(dataBucket)
 	data.FillPercent = orderedFill
-	if err := data.Put(key, w.withChecksum(key, value)); err != nil {
+	if err := data.Put(key, w.values.withChecksum(key, value)); err != nil {
 		return err
 	}
 	if w.bytes += len(key) + len(value); w.bytes >= importBytes {
@@ -66,18 +66,6 @@ func (w *importer) put(key, value []byte) (err error) {
 		err, w.tx = w.tx.Commit(), nil
 	}
 	return err
-}
-
-// withChecksum returns the stored form of a value: its checksum and the value. Many values share
-// one allocation. An import has millions of pairs, and with an allocation for each, the
-// garbage collector would take longer than writing the pairs.
-func (w *importer) withChecksum(key, value []byte) []byte {
-	if need := crcLen + len(value); cap(w.values)-len(w.values) < need {
-		w.values = make([]byte, 0, max(2*importBytes, need)) // a new buffer, as bbolt needs the old one until the commit
-	}
-	from := len(w.values)
-	w.values = appendWithChecksum(w.values, key, value)
-	return w.values[from:len(w.values):len(w.values)]
 }
 
 func (w *importer) finish(p Point) error {

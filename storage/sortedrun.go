@@ -4,6 +4,7 @@ import (
 	"bytes"
 	"encoding/binary"
 	"fmt"
+	"slices"
 	"sort"
 )
 
@@ -116,47 +117,45 @@ func (r *sortedRun) get(key []byte, hash uint64) (change, bool) {
 	return change{}, false
 }
 
-// mergeAll returns a run with the changes of all given runs, the oldest of which is the first.
-// It is not prepared for reads.
-func mergeAll(runs []*sortedRun) *sortedRun {
-	if len(runs) == 1 {
-		return runs[0]
-	}
-	middle := len(runs) / 2
-	return joinRuns(mergeAll(runs[:middle]), mergeAll(runs[middle:]))
-}
-
-// mergeRuns is like mergeAll, but the runs and the result are prepared for reads.
+// mergeRuns returns a run with the changes of all given runs, the oldest of which is the first. If
+// several contain a key, the newest change is kept. The runs and the result are prepared for reads.
 func mergeRuns(runs []*sortedRun) *sortedRun {
 	if len(runs) == 1 {
 		return runs[0]
 	}
-	return mergeAll(runs).finish()
-}
-
-// joinRuns returns a run with the changes of both. If both contain a key, the newer change is
-// kept.
-func joinRuns(older, newer *sortedRun) *sortedRun {
-	merged := &sortedRun{
-		data:    make([]byte, 0, len(older.data)+len(newer.data)),
-		offsets: make([]uint32, 0, older.len()+newer.len()),
+	type head struct {
+		run *sortedRun
+		at  int
+		key []byte
 	}
-	i := 0
-	for j := range newer.offsets {
-		key, order := newer.at(j).key, 1
-		for ; i < older.len(); i++ {
-			if order = bytes.Compare(older.at(i).key, key); order >= 0 {
-				break
+	var heads []head // of the runs that have changes left, the newest first
+	size, count := 0, 0
+	for _, r := range slices.Backward(runs) {
+		if r.len() > 0 {
+			heads = append(heads, head{r, 0, r.at(0).key})
+		}
+		size, count = size+len(r.data), count+r.len()
+	}
+	merged := &sortedRun{data: make([]byte, 0, size), offsets: make([]uint32, 0, count), known: newFilter(count)}
+	var last []byte
+	for len(heads) > 0 {
+		least := 0
+		for i := 1; i < len(heads); i++ {
+			if bytes.Compare(heads[i].key, heads[least].key) < 0 {
+				least = i
 			}
-			merged.copy(older, i)
 		}
-		if order == 0 {
-			i++
+		h := &heads[least]
+		if !bytes.Equal(h.key, last) {
+			merged.copy(h.run, h.at)
+			merged.known.add(hashOf(h.key))
+			last = h.key
 		}
-		merged.copy(newer, j)
-	}
-	for ; i < older.len(); i++ {
-		merged.copy(older, i)
+		if h.at++; h.at < h.run.len() {
+			h.key = h.run.at(h.at).key
+		} else {
+			heads = slices.Delete(heads, least, least+1)
+		}
 	}
 	return merged
 }

@@ -7,8 +7,9 @@ import (
 )
 
 // moveBytes is the approximate size of the transaction of a move. A write of the term or the
-// vote waits for one such transaction.
-const moveBytes = 256 << 10
+// vote waits for one such transaction. Each transaction also writes the last few entries of the
+// previous one again, because they share a node of bbolt's tree. Under load, that's 300 KB.
+const moveBytes = 1 << 20
 
 // startMove begins to move the oldest entries of the tail to raft.db. No other move may be
 // in progress.

@@ -36,9 +36,9 @@ type witness struct {
 	hashes map[uint64]uint64 // by index
 }
 
-func (w *witness) Apply(index, term uint64, stamp int64, commands [][]byte) [][]byte {
+func (w *witness) Apply(index, term uint64, stamp int64, commands [][]byte, awaited bool) [][]byte {
 	defer w.see()
-	return w.Machine.Apply(index, term, stamp, commands)
+	return w.Machine.Apply(index, term, stamp, commands, awaited)
 }
 
 func (w *witness) Begin(index, term uint64, stamp int64, cluster uint64) {

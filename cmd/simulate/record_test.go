@@ -17,9 +17,9 @@ type recordingMachine struct {
 	disk *tableDisk
 }
 
-func (w recordingMachine) Apply(index, term uint64, stamp int64, commands [][]byte) [][]byte {
+func (w recordingMachine) Apply(index, term uint64, stamp int64, commands [][]byte, awaited bool) [][]byte {
 	defer w.recordState()
-	return w.Machine.Apply(index, term, stamp, commands)
+	return w.Machine.Apply(index, term, stamp, commands, awaited)
 }
 
 func (w recordingMachine) Begin(index, term uint64, stamp int64, cluster uint64) {

@@ -163,19 +163,23 @@ func (m *Machine) load() error {
 	return nil
 }
 
-// Apply applies one log entry and returns a reply for each command. It returns nil for an
-// entry that was applied before. The argument "stamp" is the time of the entry. If the
+// Apply applies one log entry and returns a reply for each command. It returns nil for an entry that was
+// applied before, or whose replies aren't awaited. The argument "stamp" is the time of the entry. If the
 // previous entry has a later time, that time is used instead.
-func (m *Machine) Apply(index, term uint64, stamp int64, commands [][]byte) (replies [][]byte) {
+func (m *Machine) Apply(index, term uint64, stamp int64, commands [][]byte, awaited bool) (replies [][]byte) {
 	if index <= m.position.Load().Applied {
 		return nil
 	}
 	e := m.begin(index, stamp)
-	replies = make([][]byte, len(commands))
+	if awaited {
+		replies = make([][]byte, len(commands))
+	}
 	for i, command := range commands {
 		p := e.apply(command)
-		p.Now, p.Index = e.now, cmp.Or(p.Index, index)
-		replies[i] = format.EncodeReply(&p)
+		if awaited {
+			p.Now, p.Index = e.now, cmp.Or(p.Index, index)
+			replies[i] = format.EncodeReply(&p)
+		}
 	}
 	m.finish(e, term)
 	return replies

@@ -169,6 +169,8 @@ func (b *bench) takeTurns(ctx context.Context, c cell, stores []store) ([]result
 	switch {
 	case c.profile == load.Write:
 		turns, lasts = 1, b.slowest
+	case c.profile == load.Create && c.rate == 0 && c.clients > 1:
+		turns *= 3 // the table merges its buffered index changes in bursts, many seconds apart
 	case c.rate > 0:
 		lasts *= 2 // a 99th percentile needs more time than a throughput
 	}
