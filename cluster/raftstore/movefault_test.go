@@ -61,7 +61,7 @@ func TestCloseAfterAFailedAppendWaitsForTheMove(t *testing.T) {
 // A write of the term or the vote waits for the transaction in progress.
 func TestATransactionMovesOnlyAFewEntries(t *testing.T) {
 	s, last := openMoving(t, func(s *Store) { s.transactions.RLock() })
-	s.add(t, last+1, 1, 1000, 4000)
+	s.add(t, last+1, 1, 1000, 8000)
 	all := s.tailBytes
 	s.transactions.RUnlock()
 	must.Do(t, s.awaitMove())
