@@ -120,7 +120,7 @@ func (s *Sessions) resealBlinding(ctx context.Context) error {
 // If it returns an error, the old key must not be removed yet.
 func (s *Sessions) PrepareKeyRemoval(remaining [][]byte) error {
 	if err := s.sealBlindingFor(context.Background(), remaining); err != nil {
-		return fmt.Errorf("Redis keys and provider tokens are still encrypted with the old cluster key, try again: %w", err)
+		return fmt.Errorf("the Redis keys and provider tokens are still encrypted with the old cluster key, try again: %w", err)
 	}
 	return nil
 }
