@@ -2,8 +2,10 @@ package simulate
 
 import (
 	"encoding/json"
+	"errors"
 	"flag"
 	"fmt"
+	"io/fs"
 	"regexp"
 	"runtime"
 	"runtime/debug"
@@ -19,7 +21,7 @@ import (
 var (
 	firstSeed     = flag.Uint64("seed", 1, "first seed; each run uses the next one")
 	leastFor      = flag.Duration("for", 0, "minimum duration of the test")
-	resultsFile   = flag.String("record", "", "file for the totals, which is rewritten every minute")
+	resultsFile   = flag.String("record", "", "file for the totals, rewritten every minute; a series with the same commit and faults is continued")
 	commit        = flag.String("commit", "", "commit of the source, for -record")
 	leastFailover = flag.Int("failovers", 0, "minimum number of failovers")
 )
@@ -33,6 +35,7 @@ func TestSimulation(t *testing.T) {
 		s.one(t)
 		return
 	}
+	s.resume(t)
 	var workers sync.WaitGroup
 	for range runtime.GOMAXPROCS(0) {
 		workers.Go(func() {
@@ -66,11 +69,23 @@ func chosenSeed() (seed uint64, ok bool) {
 
 // series holds the runs of one process.
 type series struct {
-	began time.Time
+	began   time.Time
+	earlier float64 // seconds that the series ran before it was resumed
 
 	mu   sync.Mutex
 	all  results.Simulation
 	told time.Time // when the totals were last printed
+}
+
+// resume continues the series in the -record file, if it has the same commit, machine, and faults.
+func (s *series) resume(t *testing.T) {
+	var recorded results.Simulation
+	if err := results.Read(*resultsFile, &recorded); err != nil && !errors.Is(err, fs.ErrNotExist) {
+		t.Fatal(err)
+	}
+	if recorded.Commit == s.all.Commit && recorded.Machine == s.all.Machine && recorded.Pattern == s.all.Pattern {
+		s.all, s.earlier = recorded, recorded.Seconds
+	}
 }
 
 // print prints the totals so far as one line of JSON. The last line contains the final totals.
@@ -78,7 +93,7 @@ func (s *series) print(t *testing.T) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	s.told = time.Now()
-	s.all.Seconds = time.Since(s.began).Seconds()
+	s.all.Seconds = s.earlier + time.Since(s.began).Seconds()
 	line, err := json.Marshal(s.all)
 	if err != nil {
 		panic(err) // the struct contains only numbers and strings
