@@ -2,6 +2,8 @@ module github.com/holdfastdb/holdfast/client
 
 go 1.25.0
 
+ignore node_modules
+
 require (
 	github.com/alexedwards/scs/v2 v2.9.0
 	github.com/felixge/httpsnoop v1.1.0
