@@ -3,6 +3,7 @@ package main
 import (
 	"context"
 	"fmt"
+	"maps"
 	"math"
 	"math/rand/v2"
 	"slices"
@@ -86,16 +87,17 @@ func (b *bench) chosen(cells []cell) []cell {
 	return slices.DeleteFunc(slices.Clone(cells), func(c cell) bool { return !b.selected(c.name) })
 }
 
-// measureCells measures each selected cell with all stores.
+// measureCells measures each selected cell with all stores, and takes the profiles.
 func (b *bench) measureCells(ctx context.Context) error {
 	chosen := b.chosen(cells())
-	if len(chosen) == 0 {
+	if len(chosen) == 0 && !b.selected(profileRow) && !b.selected(largeProfileRow) {
 		return nil
 	}
 	c, err := b.startCluster(ctx, b.some, harness.ClusterConfig{})
 	if err != nil {
 		return err
 	}
+	profiled := map[string]*cluster{profileRow: c}
 	floor, err := b.startFloor(ctx, c)
 	if err != nil {
 		return err
@@ -115,6 +117,7 @@ func (b *bench) measureCells(ctx context.Context) error {
 			return fmt.Errorf("large store: %w", err)
 		}
 		stores = append(stores, b.withActive(large.store("large store")))
+		profiled[largeProfileRow] = large
 	}
 	for _, name := range b.peers {
 		peer, err := b.startPeer(ctx, name)
@@ -130,6 +133,11 @@ func (b *bench) measureCells(ctx context.Context) error {
 		}
 		if err := b.compare(ctx, cell, with); err != nil {
 			return err
+		}
+	}
+	for _, row := range slices.Sorted(maps.Keys(profiled)) { // last, because a profile adds sessions to one store only
+		if err := b.measureProfile(ctx, row, profiled[row]); err != nil {
+			return fmt.Errorf("%s: %w", row, err)
 		}
 	}
 	return nil

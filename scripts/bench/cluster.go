@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"context"
 	"fmt"
+	"io"
 	"math/rand/v2"
 	"net/http"
 	"os"
@@ -17,8 +18,9 @@ import (
 // cluster is three nodes of Holdfast with sessions.
 type cluster struct {
 	*harness.Cluster
-	dir    string
-	tokens *load.Tokens // of the sessions
+	dir        string
+	tokens     *load.Tokens // of the sessions
+	adminAddrs []string     // for metrics and profiles
 }
 
 // startCluster starts three nodes and creates sessions.
@@ -29,11 +31,23 @@ func (b *bench) startCluster(ctx context.Context, sessions int, cfg harness.Clus
 		return nil, err
 	}
 	cfg.Bin, cfg.Dir, cfg.Size = cmp.Or(cfg.Bin, b.bin), dir, nodeCount
+	if cfg.Sites == nil {
+		if cfg.Sites, err = harness.OnLoopback(dir, nodeCount); err != nil {
+			return nil, err
+		}
+	}
+	adminAddrs, err := harness.FreeAddrs(nodeCount)
+	if err != nil {
+		return nil, err
+	}
+	for i, addr := range adminAddrs {
+		cfg.Sites[i].Args = append(cfg.Sites[i].Args, "--admin-addr", addr)
+	}
 	started, err := harness.StartCluster(ctx, &b.children, cfg)
 	if err != nil {
 		return nil, err
 	}
-	c := &cluster{Cluster: started, dir: dir, tokens: &load.Tokens{}}
+	c := &cluster{Cluster: started, dir: dir, tokens: &load.Tokens{}, adminAddrs: adminAddrs}
 	if _, _, err := load.Preload(ctx, c.options(), sessions); err != nil {
 		return nil, err
 	}
@@ -123,6 +137,23 @@ func get(ctx context.Context, n *harness.Node, path, authorization string) (http
 	ctx, cancel := context.WithTimeout(ctx, load.DefaultTimeout)
 	defer cancel()
 	return n.Request(ctx, http.MethodGet, path, authorization, "")
+}
+
+// download returns the body of the response to a GET request that needs no key.
+func download(ctx context.Context, addr, path string) ([]byte, error) {
+	request, err := http.NewRequestWithContext(ctx, http.MethodGet, "http://"+addr+path, nil)
+	if err != nil {
+		return nil, err
+	}
+	response, err := http.DefaultClient.Do(request)
+	if err != nil {
+		return nil, err
+	}
+	defer response.Body.Close()
+	if response.StatusCode != http.StatusOK {
+		return nil, fmt.Errorf("GET %s: %s", request.URL, response.Status)
+	}
+	return io.ReadAll(response.Body)
 }
 
 // readSession reads a session through one node.

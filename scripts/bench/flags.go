@@ -32,17 +32,18 @@ type sizes struct {
 	cell                   time.Duration // how long each throughput is measured
 	baseline               time.Duration // how long the load before an event is measured
 	slowest                time.Duration // duration of the row slowest-writes
+	profile                time.Duration // duration of a CPU profile, in whole seconds
 	election               time.Duration // how long paused nodes need to elect a leader
 }
 
 var (
 	fullSizes = sizes{
 		few: 10_000, some: 100_000, many: 1_000_000, large: 3_000_000, active: 2000, repeats: 10, turns: 5, pairs: 10_000,
-		cell: 5 * time.Second, baseline: 10 * time.Second, slowest: 2 * time.Minute, election: time.Second,
+		cell: 5 * time.Second, baseline: 10 * time.Second, slowest: 2 * time.Minute, profile: 20 * time.Second, election: time.Second,
 	}
 	smokeSizes = sizes{
 		few: 500, some: 2_000, many: 5_000, large: 5_000, active: 100, repeats: 1, turns: 1, pairs: 200,
-		cell: 100 * time.Millisecond, baseline: time.Second, slowest: 2 * time.Second, election: 50 * time.Millisecond,
+		cell: 100 * time.Millisecond, baseline: time.Second, slowest: 2 * time.Second, profile: time.Second, election: 50 * time.Millisecond,
 	}
 )
 
@@ -116,7 +117,7 @@ func rowNames() []string {
 	for _, s := range scenarios {
 		names = append(names, s.name)
 	}
-	return names
+	return append(names, profileRow, largeProfileRow)
 }
 
 // selectRows returns the rows that begin with one of the words in the value, or all rows if it is empty.

@@ -4,8 +4,11 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"io/fs"
+	"path/filepath"
 	"slices"
 	"strings"
+	"syscall"
 	"time"
 
 	"github.com/holdfastdb/holdfast/cmd/load"
@@ -20,6 +23,7 @@ var scenarios = []struct {
 	measure func(*bench, context.Context, *cluster) error
 }{
 	{"heap", true, (*bench).measureHeap},
+	{"disk", true, (*bench).measureDisk},
 	{"restart", true, (*bench).measureRestart},
 	{"join", true, (*bench).measureJoin},
 	{"archive", true, (*bench).measureArchive}, // last, because the disk is still busy afterwards
@@ -70,19 +74,35 @@ func (b *bench) measureHeap(ctx context.Context, c *cluster) error {
 		return err
 	}
 	greatest := 0.
-	for _, n := range c.Nodes {
-		_, metrics, err := get(ctx, n, "/metrics", "")
+	for _, addr := range c.adminAddrs {
+		metrics, err := download(ctx, addr, "/metrics")
 		if err != nil {
 			return err
 		}
 		var heap float64
 		_, value, _ := strings.Cut(string(metrics), "\ngo_memstats_heap_inuse_bytes ")
 		if _, err := fmt.Sscan(value, &heap); err != nil {
-			return fmt.Errorf("the metrics of %s have no size of the heap: %w", n.ID, err)
+			return fmt.Errorf("the metrics of %s have no size of the heap: %w", addr, err)
 		}
 		greatest = max(greatest, heap)
 	}
 	b.report("heap", fmt.Sprintf("%.0f MiB", greatest/(1<<20)), fmt.Sprintf("Go heap of a node with %d sessions", b.many))
+	return nil
+}
+
+// measureDisk reports the space that the first node's files take.
+func (b *bench) measureDisk(_ context.Context, c *cluster) error {
+	var blocks int64
+	err := filepath.Walk(c.Nodes[0].Dir, func(_ string, info fs.FileInfo, err error) error {
+		if err == nil {
+			blocks += info.Sys().(*syscall.Stat_t).Blocks
+		}
+		return err
+	})
+	if err != nil {
+		return err
+	}
+	b.report("disk", fmt.Sprintf("%.1f GB", float64(blocks)*512/1e9), fmt.Sprintf("data directory of a node with %d sessions", b.many))
 	return nil
 }
 
