@@ -89,7 +89,7 @@ func TestCheckIsAMonitoringPlugin(t *testing.T) {
 		code  int
 		want  []string
 	}{
-		{"three nodes that are well", "", nil, []http.Handler{follower, leader, follower}, 0, []string{"HOLDFAST OK: 3 nodes healthy", "leads", "survives the loss of 1 more node", "nodes=3;;;0 down=0;~:0;~:1;0 tolerance=1;1:;0:;0 lag=7;~:999;~:99999;0 fresh=0.125s;~:2;~:5;0", "disk_free=60%;20:;10:;0"}},
+		{"three nodes that are well", "", nil, []http.Handler{follower, leader, follower}, 0, []string{"HOLDFAST OK: 3 nodes healthy", "is the leader", "survives the loss of 1 more node", "nodes=3;;;0 down=0;~:0;~:1;0 tolerance=1;1:;0:;0 lag=7;~:999;~:99999;0 fresh=0.125s;~:2;~:5;0", "disk_free=60%;20:;10:;0"}},
 		{"one follower alone", "", nil, []http.Handler{follower}, 0, []string{"OK: 1 node healthy"}},
 		{"one of three is gone", "", nil, []http.Handler{leader, follower, nil}, 1, []string{"WARNING", "does not respond", "down=1;"}},
 		{"one may be gone", "", []string{"--warn-down", "2"}, []http.Handler{leader, follower, nil}, 0, []string{"OK: 2 of 3 nodes healthy", "down=1;~:1;~:1;0"}},

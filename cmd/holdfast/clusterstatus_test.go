@@ -49,7 +49,7 @@ func TestADeadNodeHasDashesInPlaceOfFigures(t *testing.T) {
 		{[]string{"holdfast-1", "down", "yes", "-", "-", "-", "NO"}, nil},
 		{[]string{
 			"holdfast-1", "down", "yes", "-", "-", "holdfast-1.holdfast.default.svc.cluster.local:7000", "-", "-", "-", "-", "-", "-",
-			"no:", "does", "not", "answer",
+			"no:", "does", "not", "respond",
 		}, []string{"--wide"}},
 	} {
 		_, out, _ := verbAgainst(t, answering(200, largeStatus), append([]string{"cluster", "status"}, test.args...)...)

@@ -92,7 +92,7 @@ func TestRescueLeadsFromThreeLostDisksOfFiveToAWholeCluster(t *testing.T) {
 	best.recoverAsTold(said)
 	best.start()
 	best.awaitReady()
-	if _, said = c.holdfast(rescue...); !strings.Contains(said, "n3 is the only voter") || !strings.Contains(said, "A node that still has old data ends") {
+	if _, said = c.holdfast(rescue...); !strings.Contains(said, "n3 is the only voter") || !strings.Contains(said, "A node that still has old data exits") {
 		t.Errorf("once the node leads:\n%s", said)
 	}
 	if got := best.ask("GET", "/api/sessions/current/", ended, ""); got.Status != http.StatusUnauthorized {

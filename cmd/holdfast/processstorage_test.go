@@ -40,7 +40,7 @@ func TestADeletedDataDirectoryLogsNobodyOut(t *testing.T) {
 		n.loseStorage()
 	}
 	for _, n := range c.nodes {
-		testkit.Eventually(t, n.ID+" knows that it must go on", func() bool { return n.logged("must go on without it") })
+		testkit.Eventually(t, n.ID+" knows that it must go on", func() bool { return n.logged("must continue without it") })
 	}
 	big := strings.Repeat("x", 60<<10)
 	for i := range 10 << 20 / len(big) { // more than the journal holds

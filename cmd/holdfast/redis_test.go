@@ -23,7 +23,7 @@ func TestRedisPort_MistakesAreNamed(t *testing.T) {
 	for _, command := range []string{"LLEN a-secret", "LLEN a-secret", "RPUSH a-secret x", "SET sess:1 x", "DEL sess:1"} {
 		_, _ = client.Do(strings.Fields(command)...)
 	}
-	c.says(exitDone, "doctor", "refused LLEN, RPUSH from the API key", "announces the same Redis address")
+	c.says(exitDone, "doctor", "rejected LLEN, RPUSH from the API key", "announces the same Redis address")
 	metrics := n.ask("GET", "/metrics", "", "").Body
 	if strings.Count(n.log(), `"LLEN"`) != 1 || n.logged("a-secret") || !strings.Contains(metrics, `holdfast_redis_refused_total{command="llen"} 2`) {
 		t.Error("the log or the metrics are wrong")

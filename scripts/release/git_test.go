@@ -23,7 +23,7 @@ func TestInstall_FromTheRepository(t *testing.T) {
 		cmd.Env = append(os.Environ(), "GOBIN="+dir, "GOFLAGS="+testBuildFlags, "CGO_ENABLED=0", "GOPRIVATE=github.com/holdfastdb", "GOVCS=*:all",
 			"GIT_CONFIG_COUNT=2", "GIT_CONFIG_KEY_0=url.file://"+s.root+".insteadOf", "GIT_CONFIG_VALUE_0=https://github.com/holdfastdb/holdfast",
 			"GIT_CONFIG_KEY_1=url.file://"+s.root+".insteadOf", "GIT_CONFIG_VALUE_1=https://github.com/holdfastdb/holdfast.git",
-			"GIT_ALLOW_PROTOCOL=file")
+			"GIT_ALLOW_PROTOCOL=file", "PIP_NO_INDEX=1", "PIP_NO_BUILD_ISOLATION=0") // for pip, 0 turns the isolation off
 		return cmd
 	}
 	// Users compile with the CPU profile, which takes minutes. So only check that the compiler can read it.
@@ -35,7 +35,10 @@ func TestInstall_FromTheRepository(t *testing.T) {
 	_, section, _ := strings.Cut(string(readme), "\n## Install\n")
 	// The latest commit is this one.
 	commands := strings.NewReplacer("sh\n", "", "@latest", "@"+s.commit, ".git#", ".git@"+s.commit+"#").Replace(strings.Split(section, "```")[1])
-	run(t, command("sh", "-ec", "python3 -m venv venv; . venv/bin/activate; go mod init app\n"+commands))
+	// Django and setuptools are the system's, so that pip needs no registry.
+	const setUp = `/usr/bin/python3 -m venv --system-site-packages --without-pip venv; pip() { venv/bin/python -m pip "$@"; }; go mod init app`
+	run(t, command(filepath.Join(s.root, "scripts/ci-packages"), "python3-django", "python3-pip", "python3-setuptools", "python3-wheel"))
+	run(t, command("sh", "-ec", setUp+"\n"+commands))
 	run(t, command(filepath.Join(dir, "venv/bin/python"), "-c", "import django_holdfast; from holdfast_client import Holdfast"))
 	if said := run(t, command(filepath.Join(dir, "holdfast"), "version")); !strings.Contains(said, "commit "+s.commit[:12]+", feature level ") {
 		t.Error(said)

@@ -3,9 +3,12 @@ package devcluster
 import (
 	"fmt"
 	"os"
+	"path/filepath"
 	"regexp"
 	"strings"
 	"testing"
+
+	"filippo.io/age"
 
 	"github.com/holdfastdb/holdfast/scripts/harness/must"
 )
@@ -33,6 +36,9 @@ func TestTheCommandsForOperatorsSucceed(t *testing.T) {
 	)
 	s.env["JWT"] = strings.TrimSpace(s.run("holdfast dev login", succeeds))
 	s.run("holdfast keys create --role service --name shop", succeeds) // keys.md revokes it
+	identity := must.Get(age.GenerateX25519Identity())(t)              // in operations.md, age-keygen writes these files
+	must.Do(t, os.WriteFile(filepath.Join(s.dir, "backup.key"), []byte(identity.String()), 0o600))
+	must.Do(t, os.WriteFile(filepath.Join(s.dir, "backup.pub"), []byte(identity.Recipient().String()), 0o600))
 	hook := ""
 	for _, page := range []string{"install", "trouble", "runbooks/README", "keys", "logout", "tenants", "personal-data", "console", "webhooks", "operations"} {
 		text := string(must.Get(os.ReadFile("../../../docs/" + page + ".md"))(t))

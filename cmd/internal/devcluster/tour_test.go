@@ -51,13 +51,15 @@ func TestTheFirstPagesShowWhatCommandsPrint(t *testing.T) {
 		if len(blocks) == 0 {
 			t.Errorf("%s has no commands", name)
 		}
-		// Some pages continue with a session from docs/http.md.
-		token := sessionToken.FindString(typeCommand(t, dir, ports.Replace(logIn), `{"token":…`, "KEY="+key))
+		token := ""
 		for _, block := range blocks {
 			for step := range strings.SplitSeq(block[1], "\n$ ") {
 				command, shown, _ := strings.Cut(step, "\n")
 				if strings.Contains(command, "[1-3]") {
 					waitForAll(t, port)
+				}
+				if token == "" && strings.Contains(command, "$TOKEN") { // the page continues with a session from docs/http.md
+					token = sessionToken.FindString(typeCommand(t, dir, ports.Replace(logIn), `{"token":…`, "KEY="+key))
 				}
 				got := typeCommand(t, dir, ports.Replace(command), shown, "KEY="+key, "TOKEN="+token)
 				token = cmp.Or(sessionToken.FindString(got), token)

@@ -171,13 +171,13 @@ test("stale subscription: a plan that ends elsewhere ends on every open page", a
   }
 });
 
-test("sensitive data in cookies: there is a token and an index, and no script sees either", async () => {
+test("sensitive data in cookies: there is a token, an index, and a logout hint, and no script sees them", async () => {
   const { visitor, page } = await Visitor.customer();
   const cookies = await visitor.context.cookies(shop);
   const token = cookies.find(({ name }) => name === "holdfast")!.value;
   expect(token).toMatch(/^hfs_[\w-]{36}\.[\w-]{43}$/);
   expect(cookies.find(({ name }) => name === "holdfast-index")!.value).toMatch(/^[0-9a-f]{16}\.\d+$/);
-  expect(cookies).toHaveLength(2);
+  expect(cookies.map(({ name }) => name).sort()).toEqual(["holdfast", "holdfast-index", "logout-hint"]);
   expect(cookies.every(({ httpOnly, sameSite }) => httpOnly && sameSite === "Lax")).toBe(true);
   expect(await page.evaluate(() => document.cookie)).toBe("");
 

@@ -15,7 +15,7 @@ inChromium('on three real nodes', () => {
     await staff.loginWith(`${cluster.operator}x`)
     await staff.page.getByRole('alert').getByText('This node does not know the key.').waitFor()
     await staff.loginWith(cluster.service)
-    await staff.page.getByRole('alert').getByText('This key belongs to a backend').waitFor()
+    await staff.page.getByRole('alert').getByText("This is a backend's key").waitFor()
     await staff.inspect()
     await staff.loginWith(cluster.operator)
     await staff.sees(/Healthy\. The cluster tolerates one more node failure/)

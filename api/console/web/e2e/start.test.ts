@@ -14,7 +14,7 @@ inChromium('a development cluster', () => {
     const staff = await Staff.arrive(browser, link.origin)
     const { page } = staff
     const kill = page.getByRole('button', { name: /^Kill the leader/, disabled: false })
-    const reason = page.getByText('A killed node restarts after 5 s; killing another one first would stop all writes.')
+    const reason = page.getByText('A killed node restarts after 5 s; killing another one before then would stop all writes.')
     await page.goto(link.href)
     await staff.press('Open the console')
     await staff.press('Log ada in')

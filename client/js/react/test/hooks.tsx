@@ -213,6 +213,7 @@ export function testHooks(major: string): void {
       rmSync(program);
       vi.unstubAllGlobals();
     });
+    application.login({});
     const sessions = [newSession({ id: "laptop", is_current: true }), newSession({ id: "phone", is_current: false })];
     vi.stubGlobal("fetch", (async (input, init) =>
       String(input).includes("devices") ? Response.json({ sessions }) : application.fetch(input, init)) satisfies typeof fetch);
