@@ -78,6 +78,9 @@ info:
     key's scope is the credential (the service key, the login JWT's user, or the session), the session that the request acts for, the
     method, the path, and the query. For a login, the replaced session isn't part of the scope.
 
+    Nodes store no tokens, so a retried login returns the same session with a new token, and the earlier token stops working. After one
+    minute, or once the session has ended or rotated its token, the retry gets 409 `idempotency_conflict`.
+
     ## Errors
 
     Errors are problem documents (RFC 9457) with a stable `code`. All 401 responses with the code `session_invalid` have the same body, and
@@ -1603,7 +1606,7 @@ paths:
         as activity. A list is satisfied by any one of its entries, and an unknown parameter is an error.
 
         Without a suitable session, a page navigation gets 302, and any other request gets 401. A missing group or tenant, a write from
-        another site, and a forged `X-Auth-Request-` header get 403.
+        another site, and an `X-Auth-Request-` header that the proxy wouldn't replace get 403.
       x-after: finishLogin
       x-codeSamples:
         - lang: Shell

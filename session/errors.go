@@ -66,7 +66,7 @@ var (
 	ErrNotFound             = &Error{Code: CodeNotFound, Detail: "the resource does not exist"}
 	ErrMethodNotAllowed     = &Error{Code: CodeMethodNotAllowed, Detail: "this path does not support that method"}
 	ErrSessionLimit         = &Error{Code: CodeSessionLimit, Detail: "the user has reached the session limit: revoke a session first"}
-	ErrIdempotencyConflict  = &Error{Code: CodeIdempotencyConflict, Detail: "this Idempotency-Key was used for another request: generate a new one"}
+	ErrIdempotencyConflict  = &Error{Code: CodeIdempotencyConflict, Detail: "this Idempotency-Key was used for another request, or for a login that can't be repeated anymore: generate a new one"}
 	ErrVersionConflict      = &Error{Code: CodeVersionConflict, Detail: "the session has changed: read it and try again"}
 	ErrPayloadTooLarge      = &Error{Code: CodePayloadTooLarge, Detail: "the body is too large"}
 	ErrUnsupportedMediaType = &Error{Code: CodeUnsupportedMediaType, Detail: "the Content-Type must be application/json"}

@@ -119,7 +119,7 @@ func (c *call) once(handle handler) (reply, error) {
 	}
 	if before, ok := c.twin.writes[s]; ok {
 		if before.body != string(c.body) {
-			return reply{}, refuse(http.StatusConflict, holdfast.CodeIdempotencyConflict, "the Idempotency-Key was used for another request: generate a new one")
+			return reply{}, refuse(http.StatusConflict, holdfast.CodeIdempotencyConflict, "this Idempotency-Key was used for another request, or for a login that can't be repeated anymore: generate a new one")
 		}
 		return before.again(), nil
 	}

@@ -49,7 +49,7 @@ func (r *Remote) checkKey() error {
 		return settings.Check(!strings.ContainsFunc(r.Key, isStray), "key: contains more than a key: use only the text that begins with hfk_ or hfo_")
 	}
 	if _, err := pki.ParseKeyFile(r.clusterKeyFile); err != nil {
-		return fmt.Errorf("key is required: set %s, or add --key KEY; root on a node needs none (%w)", settings.Variable("key"), err)
+		return fmt.Errorf("key is required: set %s, or add --key KEY; on a node, root can use the cluster key instead, with --cluster-key-file (%w)", settings.Variable("key"), err)
 	}
 	r.Key = signWith + r.clusterKeyFile
 	if r.clusterKeyFile == packagedClusterKey && !r.flags.IsSet("addr") {

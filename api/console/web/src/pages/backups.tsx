@@ -111,10 +111,10 @@ function ArchiveTable({ of: archives }: { of: Archive[] }) {
   const [shown, setShown] = useKept('shown', step)
   if (archives.length === 0) return null
   return (
-    <Section title="Archives" note={plural(archives.length, 'file')}>
+    <Section title="Stored backups" note={plural(archives.length, 'file')}>
       <div class="archives">
         <Table
-          caption="Archives"
+          caption="Stored backups"
           rows={archives.slice(0, shown)}
           rowKey={archiveKey}
           columns={[
@@ -140,7 +140,7 @@ function Nodes({ of: nodes }: { of: ArchiveNode[] }) {
         columns={[
           { title: 'Node', kind: 'name', cell: ({ node }) => node },
           { title: 'Plan', cell: ({ dir, schedule_seconds: seconds, error }) => (dir ? (seconds ? formatPlan(seconds * 1000) : 'only on demand') : error ? <span class="dim">unknown</span> : <span class="dim">no backups</span>) },
-          { title: 'Keeps', cell: ({ dir, keep }) => (dir && keep ? plural(keep, 'archive') : <span class="dim">–</span>) },
+          { title: 'Keeps', cell: ({ dir, keep }) => (dir && keep ? plural(keep, 'backup') : <span class="dim">–</span>) },
           { title: 'Directory', cell: ({ dir }) => (dir ? <code>{dir}</code> : <span class="dim">–</span>) },
           {
             title: 'State',

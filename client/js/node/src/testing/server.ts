@@ -83,7 +83,7 @@ export class Server implements State {
       throw new Refusal(
         409,
         "idempotency_conflict",
-        "this Idempotency-Key was used for another request: generate a new one",
+        "this Idempotency-Key was used for another request, or for a login that can't be repeated anymore: generate a new one",
       );
     }
     if (before) {
