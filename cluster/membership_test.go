@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"strings"
 	"testing"
 	"time"
 
@@ -203,6 +204,33 @@ func TestAFollowerFarBehindCatchesUpByAnArchive(t *testing.T) {
 		s.start(behind.id)
 		s.mustRead(behind, "later", "x", 0, true)
 		s.mustRead(behind, "k0", "v", 0, true)
+		s.converge()
+	})
+}
+
+func TestSnapshot_SlowTransferUnderLoadIsNotRepeated(t *testing.T) {
+	simulate(t, 3, func(c *Config) { c.SnapshotBytes, c.TrailingEntries = 4<<10, 50 }, func(s *sim) {
+		leader := s.leader()
+		behind := s.others(leader.id)[0]
+		writeFor := func(d time.Duration) {
+			for range d / (50 * time.Millisecond) {
+				s.mustSet(leader, "k", strings.Repeat("v", 500))
+				time.Sleep(50 * time.Millisecond)
+			}
+		}
+		s.kill(behind.id)
+		writeFor(5 * time.Second)
+		leader.disk.mu.Lock()
+		leader.disk.exportTakes = 10 * time.Second
+		leader.disk.mu.Unlock()
+		s.start(behind.id)
+		writeFor(40 * time.Second)
+		if sent := leader.node.counts.Exported.Load(); sent != 1 {
+			t.Errorf("the leader sent %d snapshots, want 1", sent)
+		}
+		if first, last, err := leader.node.logs.Bounds(); err != nil || last-first > 100 {
+			t.Errorf("long after the transfer, the leader still keeps entries %d to %d: %v", first, last, err)
+		}
 		s.converge()
 	})
 }

@@ -150,7 +150,7 @@ func (n *Node) runCompactor(r *raft.Raft) {
 func (n *Node) tuneRaft(r *raft.Raft) {
 	config := r.ReloadableConfig()
 	next := config
-	next.TrailingLogs = uint64(max(1, n.logs.Tail(n.cfg.TrailingBytes, n.cfg.TrailingEntries)))
+	next.TrailingLogs = uint64(max(1, n.logs.Tail(n.cfg.TrailingBytes, n.cfg.TrailingEntries))) + n.snapshots.AwaitedEntries(r.LastIndex())
 	if !n.catchingUp() {
 		next.HeartbeatTimeout, next.ElectionTimeout = n.cfg.scaled(electionTimeout), n.cfg.scaled(electionTimeout)
 	}

@@ -9,6 +9,7 @@ import (
 	"maps"
 	"strings"
 	"sync"
+	"time"
 )
 
 // testState is the state of a testMachine.
@@ -40,6 +41,7 @@ type disk struct {
 	// reached and known are the results of the method Level. Set them before the node is
 	// opened.
 	reached, known uint16
+	exportTakes    time.Duration
 }
 
 // testMachine applies commands "<request> set <key> <value>".
@@ -191,8 +193,9 @@ func (m *testMachine) Flush(index, term uint64) error {
 
 func (m *testMachine) Export(w io.Writer) (index, term uint64, configuration []byte, configurationIndex uint64, err error) {
 	m.disk.mu.Lock()
-	t := m.disk.table.clone()
+	t, takes := m.disk.table.clone(), m.disk.exportTakes
 	m.disk.mu.Unlock()
+	time.Sleep(takes)
 	return t.Index, t.Term, t.Conf, t.ConfIndex, gob.NewEncoder(w).Encode(t)
 }
 

@@ -29,6 +29,7 @@ import (
 //     has imported it. So if the node crashes before that, it keeps its old state.
 type SnapshotStore struct {
 	SnapshotConfig
+	transfers
 	// spool is the directory for snapshots that are being sent or received.
 	spool string
 
@@ -186,13 +187,15 @@ func (s *SnapshotStore) export() (*raft.SnapshotMeta, io.ReadCloser, error) {
 	if err != nil {
 		return nil, nil, fmt.Errorf("spool a snapshot: %w", err)
 	}
+	index, _, _, _ := s.Machine.Durable()
+	sent := exported{file, s.transfers.begin(index)}
 	meta, err := s.exportTo(file)
 	if err != nil {
-		return nil, nil, errors.Join(fmt.Errorf("export the state: %w", err), file.Close())
+		return nil, nil, errors.Join(fmt.Errorf("export the state: %w", err), sent.Close())
 	}
 	s.Counts.Exported.Add(1)
 	crashpoint.Pass("cluster/archive exported")
-	return meta, file, nil
+	return meta, sent, nil
 }
 
 func (s *SnapshotStore) exportTo(file *os.File) (*raft.SnapshotMeta, error) {
