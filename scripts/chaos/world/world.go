@@ -265,6 +265,10 @@ func (w *World) AwaitHealth(ctx context.Context) error {
 			if err := n.Answers(ctx, "/readyz"); err != nil {
 				return err
 			}
+			// A node stays ready for some seconds without its leader. A strong read proves that it has caught up.
+			if _, _, err := n.Request(ctx, "GET", "/api/sessions/?user_id=nobody&consistency=strong", "Bearer "+w.Service, ""); err != nil {
+				return err
+			}
 		}
 		s, err := w.Status(ctx, w.Nodes[0])
 		if err != nil {
