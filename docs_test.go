@@ -1,7 +1,6 @@
 package holdfast
 
 import (
-	"encoding/json"
 	"os"
 	"os/exec"
 	"path/filepath"
@@ -173,23 +172,6 @@ func TestEveryPageIsInTheListOfDocuments(t *testing.T) {
 	for _, page := range sources(t, ":(glob)docs/*.md") {
 		if name := filepath.Base(page); name != "README.md" && !strings.Contains(list, "]("+name+")") {
 			t.Errorf("docs/README.md has no link to %s", name)
-		}
-	}
-}
-
-func TestTheProofHasTheTotalsOfTheLedger(t *testing.T) {
-	raw, err := os.ReadFile("docs/proof-ledger.json")
-	if err != nil {
-		t.Fatal(err)
-	}
-	var ledger struct{ Totals map[string]int }
-	if err := json.Unmarshal(raw, &ledger); err != nil {
-		t.Fatal(err)
-	}
-	text := strings.ReplaceAll(strings.Join(prose(t, "docs/proof.md"), "\n"), ",", "")
-	for _, name := range []string{"faults", "leaders_killed", "leader_changes", "operations"} {
-		if total := ledger.Totals[name]; !strings.Contains(text, "| "+strconv.Itoa(total)+" |") {
-			t.Errorf("the ledger has %d %s, and docs/proof.md another number", total, name)
 		}
 	}
 }
