@@ -100,11 +100,11 @@ func (f figures) events(name, row string) []results.Event {
 }
 
 func (f figures) version(name, program string) string {
-	version := regexp.MustCompile(`\d+\.\d+\.\d+`).FindString(record[results.Bench](f.t, name).Versions[program])
-	if version == "" {
+	version := regexp.MustCompile(`[ v=](\d+\.\d+\.\d+)`).FindStringSubmatch(record[results.Bench](f.t, name).Versions[program])
+	if version == nil {
 		f.t.Fatalf("%s.json has no version of %s", name, program)
 	}
-	return version
+	return version[1]
 }
 
 // pauses returns the write pauses of a fault on three nodes, in seconds.
@@ -160,6 +160,7 @@ func (f figures) latency() string {
 
 func (f figures) previousRelease() string {
 	rows := []string{"CPU time per request, compared with " + f.version("bench", "other build") + " | Change in each run"}
+	sign := strings.NewReplacer("+0%", "0%", "-0%", "0%", "-", "−")
 	for _, l := range []line{
 		{"Logins, 64 clients", "create-64"},
 		{"Logins, 256 clients", "create-256"},
@@ -170,7 +171,7 @@ func (f figures) previousRelease() string {
 	} {
 		var changes []string
 		for _, ratio := range ratios(f.runs("bench", l.row, "Holdfast", cpu), f.runs("bench", l.row, "other build", cpu)) {
-			changes = append(changes, strings.Replace(fmt.Sprintf("%+.0f%%", 100*(ratio-1)), "-", "−", 1))
+			changes = append(changes, sign.Replace(fmt.Sprintf("%+.0f%%", 100*(ratio-1))))
 		}
 		rows = append(rows, l.title+" | "+strings.Join(changes, ", "))
 	}
@@ -192,7 +193,7 @@ func (f figures) ports() string {
 		rows = append(rows, l.title+" | Redis "+f.version("ports", "redis-server")+" | "+f.compared("ports", l.row, "Holdfast", "redis-server", perSecond, rounded))
 	}
 	return table(append(rows,
-		"`/auth/check` | oauth2-proxy "+f.version("ports", "oauth2-proxy")+" | "+f.compared("ports", "check-64", "Holdfast", "oauth2-proxy", perSecond, rounded)))
+		"`/auth/check` | oauth2-proxy | "+f.compared("ports", "check-64", "Holdfast", "oauth2-proxy", perSecond, rounded)))
 }
 
 func (f figures) failover() string {
