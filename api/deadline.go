@@ -7,8 +7,8 @@ import (
 	"time"
 )
 
-// deadlineContext is like the result of context.WithDeadline, but starts its timer only when someone waits. Most requests are
-// reads that wait for nothing, and a timer would take a twentieth of their time.
+// deadlineContext works like context.WithDeadline, but starts its timer only when a caller waits on it. Most requests are
+// reads that never block, and a timer would add about 5% to their CPU time.
 type deadlineContext struct {
 	parent context.Context
 	at     time.Time

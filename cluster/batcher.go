@@ -16,7 +16,7 @@ type batcher struct {
 	// send sends one batch. It returns a result for each command, or an error for all of them.
 	send   func(commands [][]byte) ([]commandResult, error)
 	atOnce int             // how many small batches may be in flight
-	crowd  int             // from how many commands at a time a batch waits longer
+	crowd  int             // with this many concurrent commands, batches wait longer; see crowdLimit
 	closed context.Context // ends when the node closes
 	tasks  *wire.Tasks
 
@@ -196,9 +196,10 @@ const (
 	// batches save processor time. With fewer commands, the wait would double their latency.
 	gatherFrom  = 16
 	gatherLimit = 2 * time.Millisecond
-	// Under heavy load, callers need longer to return, and they would split into groups that take turns. So
-	// with a crowd, a batch waits for up to twice as long as the previous one took, at most crowdLimit. That saves
-	// a tenth of the processor time. With smaller crowds, it would raise the latency at moderate load by a quarter.
+	// A crowd is a number of concurrent commands that counts as heavy load. Callers then take longer to send their
+	// next command, and gatherLimit would split them over several small batches. So a batch waits up to twice as
+	// long as the previous one took, but never longer than crowdLimit. This saves about 10% of the CPU time. Lower
+	// thresholds would raise the latency at moderate load by about 25%.
 	entriesCrowd  = 2 * gatherFrom
 	forwardsCrowd = gatherFrom // a follower sees only its share of the callers
 	crowdLimit    = 20 * time.Millisecond

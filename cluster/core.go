@@ -48,8 +48,8 @@ type core struct {
 	election       atomic.Pointer[Election] // how this node last became the leader
 	draining       atomic.Bool              // this node is about to end
 	readOnly       atomic.Bool              // a write has failed because the file system is read-only
-	committing     atomic.Int32             // the number of entries whose replies this node awaits; followers need none
 	refusesWrites  atomic.Bool              // the same, and the other nodes cannot continue without this one
+	committing     atomic.Int32             // how many entries this node has proposed as the leader and is still waiting for
 	operatorCalls  atomic.Int64             // the number of calls of onLeader in progress
 	membershipLock contextLock              // held during a change of the membership or a step of a key rotation
 

@@ -14,7 +14,8 @@ type Machine interface {
 	// a later time, that time applies to this entry too. So time never goes back.
 	//
 	// An entry that is already applied is skipped, and Apply returns nil. Otherwise Apply
-	// returns one reply for each command, unless "awaited" is false: then nobody reads them.
+	// returns one reply for each command. If awaited is false, no caller on this node is waiting
+	// for the replies, and Apply may return nil.
 	// The commands belong to the log: the machine must not change them, and if it keeps one,
 	// the whole entry stays in memory.
 	Apply(index, term uint64, stamp int64, commands [][]byte, awaited bool) (replies [][]byte)

@@ -150,7 +150,8 @@ func withChecksum(key, value []byte) []byte {
 	return appendWithChecksum(make([]byte, 0, crcLen+len(value)), key, value)
 }
 
-// valueArena holds the stored values of one transaction, which bbolt needs until the commit. The next transaction reuses the memory.
+// valueArena is a buffer for the values that one transaction writes. bbolt doesn't copy values, so they must stay unchanged until
+// the commit. The next transaction reuses the buffer.
 type valueArena []byte
 
 // reset frees the values of the previous transaction.

@@ -20,8 +20,8 @@ type transfer struct {
 	until time.Time // zero while the snapshot is being exported, sent, or imported
 }
 
-// begin records a transfer. After the call of end, the receiver gets as long again to catch up. That limits the growth of the log
-// even if the receiver never does.
+// begin records a transfer, and returns a function to call when it ends. The log entries are then kept for as long as the transfer
+// took, so that the receiver can catch up. The time limit bounds the log's size even if the receiver never catches up.
 func (t *transfers) begin(index uint64) (end func()) {
 	t.mu.Lock()
 	defer t.mu.Unlock()

@@ -18,7 +18,7 @@ func (e *entry) makeRoom(version uint8, b *format.CreateBody, shown *format.Sess
 	return e.selectEvictionsV2(b, shown)
 }
 
-// selectEvictions is makeRoom for version 1 of the create command.
+// selectEvictions chooses the sessions to evict for version 1 of the create command.
 func (e *entry) selectEvictions(b *format.CreateBody, shown *format.SessionRecord) ([]format.SessionRecord, format.Reply) {
 	if b.UserID == "" {
 		return nil, format.Reply{}
@@ -60,7 +60,7 @@ func (e *entry) otherSessions(user string, shown *format.SessionRecord) uint64 {
 	return a.Live - a.Impersonated
 }
 
-// selectEvictionsV2 is makeRoom for later versions of the create command. If the user
+// selectEvictionsV2 chooses the sessions to evict from version 2 of the create command on. If the user
 // has more sessions than one log entry can read, the proposing node chooses the sessions
 // to evict and sends their ids in the command. A command with too few ids is refused with
 // format.CodeChooseEvictions, and the node sends it again with more.

@@ -163,9 +163,9 @@ func (m *Machine) load() error {
 	return nil
 }
 
-// Apply applies one log entry and returns a reply for each command. It returns nil for an entry that was
-// applied before, or whose replies aren't awaited. The argument "stamp" is the time of the entry. If the
-// previous entry has a later time, that time is used instead.
+// Apply applies one log entry and returns a reply for each command. It returns nil if the entry was already
+// applied, or if awaited is false, which means that no caller needs the replies. stamp is the entry's time.
+// If the previous entry has a later time, Apply uses that time instead.
 func (m *Machine) Apply(index, term uint64, stamp int64, commands [][]byte, awaited bool) (replies [][]byte) {
 	if index <= m.position.Load().Applied {
 		return nil

@@ -12,7 +12,7 @@ import (
 	"time"
 )
 
-// Origin says where a file's figures come from.
+// Origin records the commit, the date, and the machine of a measurement.
 type Origin struct {
 	Commit  string `json:"commit"`
 	Date    string `json:"date"`
@@ -125,10 +125,10 @@ func Read(path string, into any) error {
 	return nil
 }
 
-// deepLine matches the line breaks within the elements of a member.
+// deepLine matches the line breaks that json.MarshalIndent puts inside a single measurement.
 var deepLine = regexp.MustCompile(`\n\t\t\t+|\n\t\t([}\]])`)
 
-// Write writes a file of results, with one line for each measurement.
+// Write saves results as JSON. Each measurement gets one line, which keeps diffs readable.
 func Write(path string, all any) error {
 	text, err := json.MarshalIndent(all, "", "\t")
 	if err != nil {

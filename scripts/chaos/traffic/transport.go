@@ -33,7 +33,8 @@ type Request struct {
 	// Tenant is set for Create and RevokeAll if all sessions of User are created this way. A transport may then give the user
 	// a tenant of its own, and let an operator log that whole tenant out.
 	Tenant bool
-	// Proxied is set for Create and Issue. A transport may then get the JWT as a proxy does, with forward authentication.
+	// Proxied marks a session for forward authentication. For such a session, the transport may send an Issue request to
+	// /auth/check, as a reverse proxy would. It applies only to Create and Issue.
 	Proxied bool
 
 	Item  string        // the key of the item

@@ -20,8 +20,8 @@ import (
 // forwardAuthArgs turn forward authentication on for sessions that a backend creates.
 var forwardAuthArgs = []string{"--auth-apps", "wiki=https://wiki.example.com", "--trusted-proxies", "127.0.0.1," + clientAddr}
 
-// HasNewestFeatures reports whether all nodes stay on the release under test. Only then do clients use forward authentication,
-// revoke-all, and keys that they replace.
+// HasNewestFeatures reports whether no node runs the previous release. Only then does the test use forward authentication and
+// revoke-all, and create and revoke API keys.
 func (w *World) HasNewestFeatures() bool { return w.cfg.Start != Release }
 
 // newCheck returns the request with which a proxy checks a visitor's cookie.
@@ -92,7 +92,7 @@ func (d *Transport) status(ctx context.Context, node int, method, path, key, bod
 	return response.StatusCode
 }
 
-// countFeature counts a response that will be checked, if its request has used one of the features that the results name.
+// countFeature adds a response to the total of the feature that it tests, such as the Redis port. Failed requests don't count.
 func (d *Transport) countFeature(r *traffic.Request, a *traffic.Answer) {
 	switch {
 	case a.Outcome == history.Unknown || a.Outcome == history.Refused:

@@ -1,4 +1,4 @@
-// Load is the application in the Kubernetes test. It sends 5 logins and 20 reads a second without retries, half of them on new
+// Command load is the application in the Kubernetes test. It sends 5 logins and 20 reads a second without retries, half of them on new
 // connections, for at most two hours. The test controls it on port 9000:
 //
 //	/target?url=&key=  sets where requests go; without a URL, they pause
