@@ -16,20 +16,18 @@ type batcher struct {
 	// send sends one batch. It returns a result for each command, or an error for all of them.
 	send   func(commands [][]byte) ([]commandResult, error)
 	atOnce int             // how many small batches may be in flight
-	crowd  int             // with this many concurrent commands, batches wait longer; see crowdLimit
 	closed context.Context // ends when the node closes
 	tasks  *wire.Tasks
 
 	mu       sync.Mutex  // guards everything below, and the queued commands
 	timer    *time.Timer // calls sendNext when the next batch need not wait any more; nil before the first wait
 	queue    []*queuedCommand
-	bytes    int           // the size of the commands in the queue
-	lastSent time.Time     // when the last batch was sent
-	inFlight int           // the number of batches without an answer
-	commands int           // the number of commands in these batches
-	lastDone time.Time     // when the last batch was answered
-	lastTook time.Duration // how long the last batch was in flight
-	atATime  int           // the number of commands that were in flight or queued just before that
+	bytes    int       // the size of the commands in the queue
+	lastSent time.Time // when the last batch was sent
+	inFlight int       // the number of batches without an answer
+	commands int       // the number of commands in these batches
+	lastDone time.Time // when the last batch was answered
+	atATime  int       // the number of commands that were in flight or queued just before that
 }
 
 // commandResult is the result of one attempt to commit a command.
@@ -163,7 +161,6 @@ func (b *batcher) sendBatch(batch []*queuedCommand) {
 	b.mu.Lock()
 	b.inFlight--
 	b.lastDone, b.atATime = time.Now(), b.commands+len(b.queue)
-	b.lastTook = b.lastDone.Sub(batch[0].result.sent)
 	b.commands -= len(batch)
 	for i, c := range batch {
 		c.result.reply, c.result.index, c.result.err = results[i].reply, results[i].index, results[i].err
@@ -193,16 +190,10 @@ const (
 	// Callers that were answered together send their next commands together, a moment later. With
 	// gatherFrom or more commands at a time, the next batch therefore waits for these callers, but at
 	// most until gatherLimit after the previous batch, and only one small batch is in flight. Larger
-	// batches save processor time. With fewer commands, the wait would double their latency.
+	// batches save processor time. With fewer commands, the wait would double their latency. A longer limit
+	// saves up to 10% more, but doubles the latency if requests arrive at a fixed rate, whatever the answers.
 	gatherFrom  = 16
 	gatherLimit = 2 * time.Millisecond
-	// A crowd is a number of concurrent commands that counts as heavy load. Callers then take longer to send their
-	// next command, and gatherLimit would split them over several small batches. So a batch waits up to twice as
-	// long as the previous one took, but never longer than crowdLimit. This saves about 10% of the CPU time. Lower
-	// thresholds would raise the latency at moderate load by about 25%.
-	entriesCrowd  = 2 * gatherFrom
-	forwardsCrowd = gatherFrom // a follower sees only its share of the callers
-	crowdLimit    = 20 * time.Millisecond
 	// If the answers are slow because the nodes are far apart, a batch is still sent maxBatchWait after
 	// the previous one, unless lateAtOnce are in flight. maxBatchWait is longer than a usual fsync.
 	lateAtOnce   = 32
@@ -220,11 +211,7 @@ func (b *batcher) untilDue() time.Duration {
 	full := len(b.queue) >= maxBatchCommands || b.bytes >= maxBatchBytes
 	switch {
 	case busy && b.inFlight == 0 && len(b.queue) < b.atATime && !full:
-		limit := gatherLimit
-		if b.atATime >= b.crowd {
-			limit = min(max(limit, 2*b.lastTook), crowdLimit)
-		}
-		return limit - time.Since(b.lastDone)
+		return gatherLimit - time.Since(b.lastDone)
 	case b.inFlight < atOnce, full && b.inFlight < fullAtOnce:
 		return 0
 	case b.inFlight < lateAtOnce:

@@ -15,7 +15,7 @@ import (
 
 // runBatcher returns a batcher whose batches succeed once the given function returns.
 func runBatcher(t *testing.T, atOnce int, send func(commands int)) *batcher {
-	b := &batcher{atOnce: atOnce, crowd: entriesCrowd, closed: t.Context(), tasks: new(wire.Tasks)}
+	b := &batcher{atOnce: atOnce, closed: t.Context(), tasks: new(wire.Tasks)}
 	b.send = func(commands [][]byte) ([]commandResult, error) {
 		send(len(commands))
 		return make([]commandResult, len(commands)), nil
@@ -104,30 +104,27 @@ func TestManyCallersShareABatchAgain(t *testing.T) {
 	}
 }
 
-// Slow callers would split into groups that take turns. A crowd waits for them, but never longer than its limit.
-func TestACrowdWaitsLongerForItsCallers(t *testing.T) {
-	for _, c := range []struct {
-		callers    int
-		took, want time.Duration
-	}{
-		{entriesCrowd - 1, 4 * time.Millisecond, gatherLimit},
-		{entriesCrowd, 4 * time.Millisecond, 8 * time.Millisecond},
-		{entriesCrowd, time.Microsecond, gatherLimit},
-		{entriesCrowd, time.Second, crowdLimit},
-	} {
-		synctest.Test(t, func(t *testing.T) {
-			b := runBatcher(t, entriesAtOnce, func(commands int) {
-				if commands > 1 {
-					time.Sleep(c.took)
-				}
+// Real users don't wait for each other's answers. If a batch waited for as many commands as the last one had, batches and
+// latency would keep growing.
+func TestSteadyArrivalsWaitForTwoBatchesAtMost(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		const took = 8 * time.Millisecond
+		b := runBatcher(t, entriesAtOnce, func(int) { time.Sleep(took) })
+		waits := make([]time.Duration, 1000)
+		var callers sync.WaitGroup
+		for i := range waits {
+			callers.Go(func() {
+				began := time.Now()
+				b.do(t.Context(), tiny(1))
+				waits[i] = time.Since(began)
 			})
-			b.do(t.Context(), tiny(c.callers))
-			began := time.Now()
-			if b.do(t.Context(), tiny(1)); time.Since(began) != c.want {
-				t.Errorf("%+v: the first caller to return waited %v", c, time.Since(began))
-			}
-		})
-	}
+			time.Sleep(250 * time.Microsecond)
+		}
+		callers.Wait()
+		if longest := slices.Max(waits); longest > 2*took+gatherLimit {
+			t.Errorf("a caller waited %v", longest)
+		}
+	})
 }
 
 // Callers whose commands left alone share a batch as soon as there are many of them.

@@ -25,8 +25,8 @@ func newNode(c *core) *Node {
 	n.formation = &formation{core: c, keys: n.keys, startRaft: n.startRaft}
 	n.membership = &membership{core: c, keys: n.keys}
 	n.freshness = &freshness{core: c, keys: n.keys, proofs: newSharedAnswer[*provenFresh](), rounds: newSharedAnswer[proof]()}
-	n.forwards = &batcher{send: n.forward, atOnce: forwardsAtOnce, crowd: forwardsCrowd, closed: c.ctx, tasks: &c.tasks}
-	n.commits = &batcher{send: n.commit, atOnce: entriesAtOnce, crowd: entriesCrowd, closed: c.ctx, tasks: &c.tasks}
+	n.forwards = &batcher{send: n.forward, atOnce: forwardsAtOnce, closed: c.ctx, tasks: &c.tasks}
+	n.commits = &batcher{send: n.commit, atOnce: entriesAtOnce, closed: c.ctx, tasks: &c.tasks}
 	c.self = n.report
 	return n
 }
