@@ -1,7 +1,5 @@
 package storage
 
-import "bytes"
-
 // changeBuffer contains changes that a flush has written to disk, but not yet to the place
 // of their keys.
 //
@@ -61,16 +59,12 @@ func (b *changeBuffer) drain() *changeBuffer {
 	return &changeBuffer{generation: b.generation + 1, draining: mergeRuns(b.runs)}
 }
 
-// sources returns all runs, the newest first.
+// sources returns all runs, the oldest first.
 func (b *changeBuffer) sources() []*sortedRun {
-	all := make([]*sortedRun, 0, len(b.runs)+1)
-	for i := len(b.runs) - 1; i >= 0; i-- {
-		all = append(all, b.runs[i])
+	if b.draining == nil {
+		return b.runs
 	}
-	if b.draining != nil {
-		all = append(all, b.draining)
-	}
-	return all
+	return append([]*sortedRun{b.draining}, b.runs...)
 }
 
 // get returns the newest change of a key. The second argument is the key's hash.
@@ -86,44 +80,5 @@ func (b *changeBuffer) get(key []byte, hash uint64) (change, bool) {
 	return b.draining.get(key, hash)
 }
 
-// changeCursor iterates over the newest change of each key in ascending order. After the
-// last one, the field "key" is nil.
-type changeCursor struct {
-	change
-	sources []*sortedRun // the newest first
-	next    []int        // for each source, the position of its next change
-}
-
-func (b *changeBuffer) seek(from []byte) changeCursor {
-	if b.empty() {
-		return changeCursor{}
-	}
-	c := changeCursor{sources: b.sources()}
-	c.next = make([]int, len(c.sources))
-	for i, r := range c.sources {
-		c.next[i] = r.seek(from)
-	}
-	c.advance()
-	return c
-}
-
-// advance moves the cursor to the next key.
-func (c *changeCursor) advance() {
-	c.change = change{}
-	for i, r := range c.sources {
-		if c.next[i] == r.len() {
-			continue
-		}
-		if found := r.at(c.next[i]); c.key == nil || bytes.Compare(found.key, c.key) < 0 {
-			c.change = found
-		}
-	}
-	if c.key == nil {
-		return
-	}
-	for i, r := range c.sources {
-		if c.next[i] < r.len() && bytes.Equal(r.at(c.next[i]).key, c.key) {
-			c.next[i]++
-		}
-	}
-}
+// seek returns a cursor at the first key that is not less than the given one.
+func (b *changeBuffer) seek(from []byte) changeCursor { return seekRuns(b.sources(), from) }

@@ -203,7 +203,7 @@ func (h *storedRuns) merge(size int) (*sortedRun, error) {
 }
 
 // storeRun writes a run to the file, and returns the buffer with it.
-func (b *changeBuffer) storeRun(tx *bbolt.Tx, run *sortedRun) (*changeBuffer, error) {
+func (b *changeBuffer) storeRun(tx *bbolt.Tx, run *sortedRun, values *valueArena) (*changeBuffer, error) {
 	bucket, err := tx.CreateBucketIfNotExists(changesBucket(b.generation))
 	if err != nil {
 		return nil, err
@@ -219,7 +219,7 @@ func (b *changeBuffer) storeRun(tx *bbolt.Tx, run *sortedRun) (*changeBuffer, er
 			end += len(run.encoded(i))
 		}
 		key := binary.BigEndian.AppendUint32(binary.BigEndian.AppendUint32(nil, b.nextRun), part)
-		if err := bucket.Put(key, withChecksum(key, run.data[from:end])); err != nil {
+		if err := bucket.Put(key, values.withChecksum(key, run.data[from:end])); err != nil {
 			return nil, err
 		}
 	}

@@ -32,5 +32,5 @@ func (f filter) mayHave(hash uint64) bool {
 // place returns the word of the filter that belongs to a key, and the three bits that the
 // key sets in this word.
 func (f filter) place(h uint64) (word *uint64, bits uint64) {
-	return &f[h%uint64(len(f))], 1<<(h>>58) | 1<<(h>>52&63) | 1<<(h>>46&63)
+	return &f[uint64(uint32(h))*uint64(len(f))>>32], 1<<(h>>58) | 1<<(h>>52&63) | 1<<(h>>46&63)
 }

@@ -270,20 +270,19 @@ func (t *Table) writeFrozen(tx *bbolt.Tx) (*changeBuffer, error) {
 	data := tx.Bucket(dataBucket)
 	data.FillPercent = mixedFill
 	t.values.reset()
-	scattered := &sortedRun{}
-	buffer := t.buffers.Load() || !t.changes.empty() // a buffered change would override a later pair in data
-	sleeps := pacer{pace: Steady, began: time.Now()} // three nodes on one machine often flush at the same time
+	scattered := &t.scattered
+	scattered.reset()
+	buffer := t.buffers.Load() || !t.changes.empty()                          // a buffered change would override a later pair in data
+	sleeps := pacer{pace: Steady, began: time.Now(), hurry: t.needsFastFlush} // three nodes on one machine often flush at the same time
 	for n := t.frozen.head.next; n != nil; n = n.next {
-		if !t.needsFastFlush() {
-			sleeps.read(len(n.key) + len(n.value))
-		}
+		sleeps.read(len(n.key) + len(n.value))
 		if buffer && t.o.Scattered(n.key) {
 			scattered.add(n.change)
 		} else if err := n.apply(data, &t.values); err != nil {
 			return nil, err
 		}
 	}
-	changes, err := t.writeScattered(tx, scattered)
+	changes, err := t.writeScattered(tx, scattered.clone())
 	if err != nil {
 		return nil, err
 	}
@@ -303,7 +302,7 @@ func (t *Table) writeScattered(tx *bbolt.Tx, run *sortedRun) (changes *changeBuf
 	if changes.draining == nil && changes.bytes >= t.o.BufferBytes {
 		changes = changes.drain()
 	}
-	if changes, err = changes.storeRun(tx, run); err != nil {
+	if changes, err = changes.storeRun(tx, run, &t.values); err != nil {
 		return nil, err
 	}
 	return changes.move(tx, moveRatio*run.len(), &t.values)

@@ -49,9 +49,12 @@ type slot struct {
 type keyStart struct{ high, low uint64 }
 
 func startOf(key []byte) keyStart {
-	var padded [16]byte
-	copy(padded[:], key)
-	return keyStart{binary.BigEndian.Uint64(padded[:]), binary.BigEndian.Uint64(padded[8:])}
+	if len(key) < 16 {
+		var padded [16]byte
+		copy(padded[:], key)
+		key = padded[:]
+	}
+	return keyStart{binary.BigEndian.Uint64(key), binary.BigEndian.Uint64(key[8:])}
 }
 
 func newMemtable() *memtable {

@@ -25,8 +25,9 @@ const (
 // pacer slows a long read or a flush down to its Pace by sleeping in between.
 type pacer struct {
 	pace  Pace
-	began time.Time // the end of the last sleep
-	bytes int       // number of bytes since the last check of the time
+	hurry func() bool // if set, reports whether to skip the next sleep
+	began time.Time   // the end of the last sleep
+	bytes int         // number of bytes since the last check of the time
 }
 
 // read sleeps if at least paceWork has passed since the last sleep. Call it after each read or
@@ -36,7 +37,7 @@ func (p *pacer) read(bytes int) {
 		return
 	}
 	p.bytes = 0
-	if time.Since(p.began) >= paceWork {
+	if time.Since(p.began) >= paceWork && (p.hurry == nil || !p.hurry()) {
 		// Do not sleep in proportion to the elapsed time. On a busy machine, the read
 		// spends most of that time waiting for a core, and would almost stop.
 		time.Sleep(paceWork * time.Duration(p.pace))

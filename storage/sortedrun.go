@@ -83,18 +83,27 @@ func (r *sortedRun) add(c change) {
 	r.data = appendChange(r.data, c)
 }
 
-// copy appends the change at position i of another run. Its key must be greater than all keys
-// in the run.
-func (r *sortedRun) copy(from *sortedRun, i int) {
-	r.offsets = append(r.offsets, uint32(len(r.data)))
-	r.data = append(r.data, from.encoded(i)...)
+// reset empties an unfinished run, and keeps its memory.
+func (r *sortedRun) reset() { r.data, r.offsets = r.data[:0], r.offsets[:0] }
+
+// clone returns a copy of an unfinished run, without spare capacity.
+func (r *sortedRun) clone() *sortedRun {
+	return &sortedRun{data: bytes.Clone(r.data), offsets: slices.Clone(r.offsets)}
 }
 
 // finish prepares the run for reads. No change can be added afterwards.
 func (r *sortedRun) finish() *sortedRun {
 	r.known = newFilter(r.len())
-	for i := range r.offsets {
-		r.known.add(hashOf(r.at(i).key))
+	// Most additions miss the CPU's cache. In a loop of their own, they wait for memory at the same time.
+	var hashes [256]uint64
+	for from := 0; from < r.len(); from += len(hashes) {
+		some := hashes[:min(len(hashes), r.len()-from)]
+		for i := range some {
+			some[i] = hashOf(r.at(from + i).key)
+		}
+		for _, hash := range some {
+			r.known.add(hash)
+		}
 	}
 	return r
 }
@@ -115,47 +124,4 @@ func (r *sortedRun) get(key []byte, hash uint64) (change, bool) {
 		}
 	}
 	return change{}, false
-}
-
-// mergeRuns returns a run with the changes of all given runs, the oldest of which is the first. If
-// several contain a key, the newest change is kept. The runs and the result are prepared for reads.
-func mergeRuns(runs []*sortedRun) *sortedRun {
-	if len(runs) == 1 {
-		return runs[0]
-	}
-	type head struct {
-		run *sortedRun
-		at  int
-		key []byte
-	}
-	var heads []head // of the runs that have changes left, the newest first
-	size, count := 0, 0
-	for _, r := range slices.Backward(runs) {
-		if r.len() > 0 {
-			heads = append(heads, head{r, 0, r.at(0).key})
-		}
-		size, count = size+len(r.data), count+r.len()
-	}
-	merged := &sortedRun{data: make([]byte, 0, size), offsets: make([]uint32, 0, count), known: newFilter(count)}
-	var last []byte
-	for len(heads) > 0 {
-		least := 0
-		for i := 1; i < len(heads); i++ {
-			if bytes.Compare(heads[i].key, heads[least].key) < 0 {
-				least = i
-			}
-		}
-		h := &heads[least]
-		if !bytes.Equal(h.key, last) {
-			merged.copy(h.run, h.at)
-			merged.known.add(hashOf(h.key))
-			last = h.key
-		}
-		if h.at++; h.at < h.run.len() {
-			h.key = h.run.at(h.at).key
-		} else {
-			heads = slices.Delete(heads, least, least+1)
-		}
-	}
-	return merged
 }

@@ -127,9 +127,10 @@ type Table struct {
 
 	// flushing is locked during a flush and during an import, because both replace the
 	// state on disk. It must be locked before mu.
-	flushing sync.Mutex
-	values   valueArena     // for the flush in progress
-	retired  sync.WaitGroup // waits for the goroutines that close old files after an import
+	flushing  sync.Mutex
+	values    valueArena     // for the flush in progress
+	scattered sortedRun      // the same; its memory is reused
+	retired   sync.WaitGroup // waits for the goroutines that close old files after an import
 
 	// mu protects the fields from here to the next empty line.
 	mu       sync.RWMutex
