@@ -42,6 +42,13 @@ func cells() []cell {
 	return append(list, cell{name: "slowest-writes", profile: load.Write, clients: peerClients, rate: 2000})
 }
 
+// loginsPerSecond is how many logins a saturating cell sends for each second of its nominal length. If such a cell ran for a fixed
+// time, a faster store would end up with more sessions, and do its periodic work in other runs than a slower one.
+const loginsPerSecond = 5000
+
+// fills reports whether the cell creates sessions as fast as a store can take them.
+func (c cell) fills() bool { return c.profile == load.Create && c.rate == 0 && c.clients > 1 }
+
 // figure returns what the cell measures, as text and as the number by which stores are compared.
 func (c cell) figure(m results.Cell) (text string, value float64) {
 	switch {
@@ -177,7 +184,7 @@ func (b *bench) takeTurns(ctx context.Context, c cell, stores []store) ([]result
 	switch {
 	case c.profile == load.Write:
 		turns, lasts = 1, b.slowest
-	case c.profile == load.Create && c.rate == 0 && c.clients > 1:
+	case c.fills():
 		turns *= 3 // the table merges its buffered index changes in bursts, many seconds apart
 	case c.rate > 0:
 		lasts *= 2 // a 99th percentile needs more time than a throughput
@@ -231,6 +238,9 @@ func (c cell) send(ctx context.Context, s store, lasts time.Duration) (r load.Re
 	options.Profile, options.Clients, options.RatePerSecond, options.Duration, options.Seed = c.profile, c.clients, c.rate, lasts, rand.Uint64()
 	if c.profile == load.Create {
 		options.Tokens = nil // other cells use only the sessions that were there before
+	}
+	if c.fills() {
+		options.Duration, options.Count = 0, uint64(math.Ceil(lasts.Seconds()*loginsPerSecond))
 	}
 	for err == nil && r.Operations+r.Errors == 0 { // a smoke run is so short that a busy machine may answer nothing meanwhile
 		r, err = load.Run(ctx, options)
