@@ -35,14 +35,15 @@ var allowedImports = map[string][]string{
 	textfile:      nil, // reads all text files that people write
 	clusterStatus: nil,
 	simnet:        nil,
-	"cluster":     {clusterStatus, durable, textfile, boltfile, crashpoint},
+	socket:        nil,
+	"cluster":     {socket, clusterStatus, durable, textfile, boltfile, crashpoint},
 	"fsm":         {machine, format, "session", spelling, "snapshot", durable},
 	machine:       {format, "session", "storage", "snapshot"},
 	format:        {"session", "snapshot"},
 	"api":         {"session", spelling, durations, documents, webhooks, device, httpconn, clusterStatus, durable, textfile},
-	"api/redis":   {"session", optionalTLS, "api/resp"},
+	"api/redis":   {"session", optionalTLS, socket, "api/resp"},
 	"api/resp":    nil, // the protocol of Redis; independent of its commands
-	httpconn:      {optionalTLS},
+	httpconn:      {optionalTLS, socket},
 	optionalTLS:   nil,
 	device:        nil,
 	documents:     {"session"},
@@ -137,6 +138,7 @@ const (
 	textfile      = "storage/textfile"      // reads files that people edit; does not use the rest of storage
 	clusterStatus = "cluster/clusterstatus" // the JSON of GET /cluster/status; independent of Raft
 	simnet        = "cluster/wire/simnet"   // the network of simulated clusters; only tests import it
+	socket        = "cluster/wire/socket"   // reads and writes TCP connections, for every port
 	documents     = "api/documents"         // changes JSON that all nodes share; does not know what it means
 	webhooks      = "api/webhooks"          // delivers events; does not know the API's routes
 	device        = "api/device"            // names devices; used by answers and by webhooks

@@ -8,6 +8,8 @@ import (
 	"sync/atomic"
 	"time"
 
+	"github.com/holdfastdb/holdfast/cluster/wire/socket"
+
 	"github.com/holdfastdb/holdfast/api/optionaltls"
 )
 
@@ -74,7 +76,7 @@ func (l *Listener) accept() (*countedConn, error) {
 		}
 		return nil, err
 	}
-	counted := &countedConn{Conn: raw, ln: l, accepted: time.Now()}
+	counted := &countedConn{Conn: socket.Direct(raw), ln: l, accepted: time.Now()}
 	l.mu.Lock()
 	l.conns[counted] = true
 	l.mu.Unlock()

@@ -1,10 +1,11 @@
 package redis
 
 import (
-	"io"
 	"net"
 	"sync"
 	"syscall"
+
+	"github.com/holdfastdb/holdfast/cluster/wire/socket"
 )
 
 // input holds the bytes that a client has sent and that were not parsed yet. It has a buffer only while there are any, so
@@ -40,9 +41,9 @@ func returnBuffer(b []byte) {
 
 func (in *input) init(conn net.Conn) {
 	in.conn = conn
-	if tcp, ok := conn.(*net.TCPConn); ok && canReadSocket {
-		if socket, err := tcp.SyscallConn(); err == nil {
-			in.socket, in.attempt = socket, in.readSocket
+	if plain, ok := conn.(syscall.Conn); ok && socket.Supported {
+		if raw, err := plain.SyscallConn(); err == nil {
+			in.socket, in.attempt = raw, in.readSocket
 			return
 		}
 	}
@@ -94,17 +95,12 @@ func (in *input) fillEmpty() error {
 }
 
 // readSocket reads once. It reports false if no bytes have arrived yet.
-func (in *input) readSocket(fd uintptr) bool {
+func (in *input) readSocket(fd uintptr) (ready bool) {
 	in.buffer = takeBuffer()
-	n, again, err := readSocket(fd, in.buffer)
-	if n <= 0 {
+	if in.to, ready, in.err = socket.TryRead(fd, in.buffer); in.to == 0 {
 		in.release()
 	}
-	in.to = max(n, 0)
-	if in.err = err; err == nil && n == 0 {
-		in.err = io.EOF
-	}
-	return !again
+	return ready
 }
 
 func (in *input) release() {

@@ -10,6 +10,8 @@ import (
 	"sync/atomic"
 	"time"
 
+	"github.com/holdfastdb/holdfast/cluster/wire/socket"
+
 	"github.com/prometheus/client_golang/prometheus"
 
 	"github.com/holdfastdb/holdfast/api/optionaltls"
@@ -66,7 +68,7 @@ func (s *Server) Serve(ln net.Listener) error {
 		raw, err := ln.Accept()
 		switch {
 		case err == nil:
-			s.accept(raw)
+			s.accept(socket.Direct(raw))
 		case s.stopping.Load():
 		case errors.Is(err, net.ErrClosed):
 			return fmt.Errorf("serve %s: %w", ln.Addr(), err)

@@ -9,6 +9,8 @@ import (
 	"net"
 	"slices"
 	"time"
+
+	"github.com/holdfastdb/holdfast/cluster/wire/socket"
 )
 
 // acceptRetry is the pause after a failed accept, for example if there are no free
@@ -20,7 +22,7 @@ func (m *Mux) accept() {
 		raw, err := m.listener.Accept()
 		if err == nil {
 			retransmitQuickly(raw)
-			m.startHandshake(raw)
+			m.startHandshake(socket.Direct(raw))
 			continue
 		}
 		if errors.Is(err, net.ErrClosed) {

@@ -2,6 +2,7 @@ package wire
 
 import (
 	"net"
+	"syscall"
 	"testing"
 
 	"golang.org/x/sys/unix"
@@ -15,7 +16,7 @@ func eachEnd(t *testing.T, check func(end string, fd int)) {
 	a := newMux(t, "a", d, newAuthority(t, "a", key), silent)
 	here, there := connect(t, a, "b", l, "test/1")
 	for end, conn := range map[string]net.Conn{"who dials": here, "who accepts": there} {
-		raw := must.Get(conn.(*Conn).raw.(*net.TCPConn).SyscallConn())(t)
+		raw := must.Get(conn.(*Conn).raw.(syscall.Conn).SyscallConn())(t)
 		must.Do(t, raw.Control(func(fd uintptr) { check(end, int(fd)) }))
 	}
 }
