@@ -68,8 +68,17 @@ func (e *Export) Each(pace Pace, fn func(key, value []byte) error) error {
 // only during the call. The argument "pace" limits the processor time.
 func (e *Export) Range(pace Pace, from, to []byte, fn func(key, value []byte) error) error {
 	sleeps := pacer{pace: pace, began: time.Now()}
+	ahead := &readAhead{}
+	if pace != Gentle {
+		// If an import has replaced the file at this path, the requests are useless but harmless.
+		if file, willNeed := openForAdvice(e.Path); file != nil {
+			defer file.Close()
+			defer ahead.start(file, willNeed, uint64(e.disk.data.Root()), from, to)()
+		}
+	}
 	c, err := e.disk.seek(from)
 	for err == nil && c.key != nil && (to == nil || bytes.Compare(c.key, to) < 0) {
+		ahead.reached(c.key)
 		var value []byte
 		if value, err = c.value(); err == nil {
 			sleeps.read(len(c.key) + len(value))

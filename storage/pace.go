@@ -14,7 +14,7 @@ type Pace int
 const (
 	Full   Pace = 0 // does not sleep; for a process that serves no requests
 	Steady Pace = 1 // uses half of a core; for reads whose result somebody waits for
-	Gentle Pace = 2 // uses a third of a core; for reads in the background
+	Gentle Pace = 2 // uses a third of a core, and reads one page at a time; for reads in the background
 )
 
 const (

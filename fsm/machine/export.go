@@ -19,7 +19,7 @@ func (m *Machine) Export(w io.Writer) (index, term uint64, configuration []byte,
 	}
 	defer func() { err = errors.Join(err, state.Close()) }()
 	a := exporter{to: w, point: state.Point}
-	if err := state.Each(storage.Gentle, a.put); err != nil {
+	if err := state.Each(storage.Steady, a.put); err != nil {
 		return 0, 0, nil, 0, err
 	}
 	if err := a.finish(); err != nil {

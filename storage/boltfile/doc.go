@@ -1,5 +1,5 @@
 // Package boltfile checks the structure of a bbolt file, and compacts a file that has many
-// free pages.
+// free pages. It also tells where the leaves of a tree are.
 //
 // The pages of bbolt have no checksum. If a bit of a page has changed, bbolt panics,
 // sometimes in a goroutine of its own, or it silently misses pairs. So Check must read the

@@ -1,6 +1,7 @@
 package boltfile
 
 import (
+	"bytes"
 	"errors"
 	"os"
 	"path/filepath"
@@ -17,12 +18,16 @@ func FuzzCheck(f *testing.F) {
 		at := page * os.Getpagesize()
 		f.Add(uint32(at), golden[at:at+96])
 	}
-	f.Fuzz(func(t *testing.T, at uint32, bytes []byte) {
+	f.Fuzz(func(t *testing.T, at uint32, changed []byte) {
 		data := append([]byte(nil), golden...)
-		copy(data[int(at)%len(data):], bytes)
+		copy(data[int(at)%len(data):], changed)
 		must.Do(t, os.WriteFile(path, data, 0o600))
 		if _, err := Check(path, nil); err != nil && !errors.Is(err, ErrDamaged) {
 			t.Fatal(err)
+		}
+		for root := range uint64(len(data) / os.Getpagesize()) {
+			for range Leaves(bytes.NewReader(data), root, nil, nil) { // must end, and not panic
+			}
 		}
 	})
 }
