@@ -47,7 +47,7 @@ func BenchmarkCost(b *testing.B) {
 		request func() *http.Request
 		most    cost
 	}{
-		"login": {login, cost{allocations: 75, bytes: 9_300, rows: 9}}, // 6 rows for the session, and 3 for the entry
+		"login": {login, cost{allocations: 73, bytes: 9_200, rows: 9}}, // 6 rows for the session, and 3 for the entry
 		"read":  {read, cost{allocations: 11.5, bytes: 1000}},
 	} {
 		b.Run(name, func(b *testing.B) {

@@ -98,8 +98,11 @@ func IncarnationKey(incarnation uint64) []byte {
 }
 
 // SessionKey returns the key of a session.
-func SessionKey(id session.ID) []byte {
-	return append(append(make([]byte, 0, 1+idLen), PrefixSession), id[:]...)
+func SessionKey(id session.ID) []byte { return AppendSessionKey(make([]byte, 0, 1+idLen), id) }
+
+// AppendSessionKey appends the result of SessionKey.
+func AppendSessionKey(dst []byte, id session.ID) []byte {
+	return append(append(dst, PrefixSession), id[:]...)
 }
 
 // UserPrefix returns the prefix of the index keys of a user's sessions.
@@ -176,8 +179,11 @@ func ProgressKey(number uint64) []byte {
 }
 
 // AccountKey returns the key of the record about a user.
-func AccountKey(user string) []byte {
-	return append(append(make([]byte, 0, 1+len(user)), PrefixAccount), user...)
+func AccountKey(user string) []byte { return AppendAccountKey(make([]byte, 0, 1+len(user)), user) }
+
+// AppendAccountKey appends the result of AccountKey.
+func AppendAccountKey(dst []byte, user string) []byte {
+	return append(append(dst, PrefixAccount), user...)
 }
 
 // NotBeforeKey returns the key of a user in the index of "log out everywhere" times that must be

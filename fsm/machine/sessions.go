@@ -31,7 +31,7 @@ func (e *entry) stored(id session.ID) (format.SessionRecord, bool) {
 	if id.IsZero() {
 		return format.SessionRecord{}, false
 	}
-	raw, ok := e.get(format.SessionKey(id))
+	raw, ok := e.get(format.AppendSessionKey(e.lookup[:0], id))
 	if !ok {
 		return format.SessionRecord{}, false
 	}
@@ -167,7 +167,7 @@ func (e *entry) account(user string) (a format.Account, raw []byte) {
 	if e.cachedAccount.known && e.cachedAccount.user == user {
 		return e.cachedAccount.Account, e.cachedAccount.raw
 	}
-	raw, ok := e.get(format.AccountKey(user))
+	raw, ok := e.get(format.AppendAccountKey(e.lookup[:0], user))
 	if ok {
 		var err error
 		if a, err = format.DecodeAccount(raw); err != nil {

@@ -23,6 +23,7 @@ type stage struct {
 	pending []write        // in the order of the first write to each key
 	last    map[uint64]int // by the hash of a key: 1 + the position of the last write in "pending" whose key has this hash
 	batch   storage.Batch
+	lookup  [64]byte // room for a key that is only read
 	hash    uint64
 	hashed  int // total size of the values written, replaced and removed
 }
