@@ -191,7 +191,7 @@ const (
 	// gatherFrom or more commands at a time, the next batch therefore waits for these callers, but at
 	// most until gatherLimit after the previous batch, and only one small batch is in flight. Larger
 	// batches save processor time. With fewer commands, the wait would double their latency. A longer limit
-	// saves up to 10% more, but doubles the latency if requests arrive at a fixed rate, whatever the answers.
+	// would save up to 10% more, but can double the latency if requests keep arriving at a fixed rate.
 	gatherFrom  = 16
 	gatherLimit = 2 * time.Millisecond
 	// If the answers are slow because the nodes are far apart, a batch is still sent maxBatchWait after

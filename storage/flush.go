@@ -272,8 +272,9 @@ func (t *Table) writeFrozen(tx *bbolt.Tx) (*changeBuffer, error) {
 	t.values.reset()
 	scattered := &t.scattered
 	scattered.reset()
-	buffer := t.buffers.Load() || !t.changes.empty()                          // a buffered change would override a later pair in data
-	sleeps := pacer{pace: Steady, began: time.Now(), hurry: t.needsFastFlush} // three nodes on one machine often flush at the same time
+	buffer := t.buffers.Load() || !t.changes.empty() // a buffered change would override a later pair in data
+	// The flush rests in between, because three nodes on one machine often flush at the same time.
+	sleeps := pacer{pace: Steady, began: time.Now(), hurry: t.needsFastFlush}
 	for n := t.frozen.head.next; n != nil; n = n.next {
 		sleeps.read(len(n.key) + len(n.value))
 		if buffer && t.o.Scattered(n.key) {

@@ -129,7 +129,7 @@ type Table struct {
 	// state on disk. It must be locked before mu.
 	flushing  sync.Mutex
 	values    valueArena     // for the flush in progress
-	scattered sortedRun      // the same; its memory is reused
+	scattered sortedRun      // collects the scattered keys of the flush in progress
 	retired   sync.WaitGroup // waits for the goroutines that close old files after an import
 
 	// mu protects the fields from here to the next empty line.

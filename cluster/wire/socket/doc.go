@@ -2,6 +2,6 @@
 //
 // The scheduler assumes that any system call may block. If the kernel interrupts one, for example to run the process that a
 // write has woken, the scheduler moves the other goroutines to a new thread, and then polls every 20 µs for a while. But
-// Go's sockets never block, so this work is wasted. Avoiding it saves about 4% of a busy node's CPU time. Waiting for a
+// Go's sockets never block, so this work is wasted. Avoiding it saves a few percent of a node's CPU time. Waiting for a
 // socket, deadlines, and Close are still the job of the package net.
 package socket
