@@ -71,10 +71,15 @@ type store struct {
 	options load.Options  // where the requests go, and the stored sessions
 	active  *load.Options // like options, with the active sessions only; nil if all are active
 	pids    []int         // of the nodes
+	dirs    []string      // their data directories
 }
 
 func (c *cluster) store(name string) store {
-	return store{name: name, options: c.options(), pids: c.pids()}
+	s := store{name: name, options: c.options(), pids: c.pids()}
+	for _, n := range c.Nodes {
+		s.dirs = append(s.dirs, n.Dir)
+	}
+	return s
 }
 
 // withActive selects the sessions that are read, evenly from all. A user makes many requests in a minute, and only the first one records
@@ -190,6 +195,12 @@ func (b *bench) takeTurns(ctx context.Context, c cell, stores []store) ([]result
 		lasts *= 2 // a 99th percentile needs more time than a throughput
 	}
 	measured, requests, before := make([]results.Cell, len(stores)), make([]float64, len(stores)), make([]usage, len(stores))
+	// Some systems drop unused pages from memory. The store that was filled first would then wait for the disk more often.
+	for _, s := range stores {
+		if err := readFiles(ctx, s.dirs...); err != nil {
+			return nil, err
+		}
+	}
 	for _, s := range stores { // a warm-up
 		if _, err := c.send(ctx, s, b.cell/10); err != nil {
 			return nil, fmt.Errorf("%s of %s: %w", c.name, s.name, err)

@@ -53,6 +53,13 @@ func (n *peerNodes) dirOf(node int) string {
 	return filepath.Join(n.dir, fmt.Sprintf("%s%d", n.name, node+1))
 }
 
+func (n *peerNodes) dirs() (dirs []string) {
+	for node := range n.running {
+		dirs = append(dirs, n.dirOf(node))
+	}
+	return dirs
+}
+
 func (n *peerNodes) pids() []int {
 	var pids []int
 	for _, child := range n.running {

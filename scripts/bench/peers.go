@@ -84,7 +84,7 @@ func (b *bench) startPeer(ctx context.Context, name string) (store, error) {
 	for i := range b.active {
 		active.keys = append(active.keys, s.keys[i*b.some/b.active])
 	}
-	return store{name: name, options: load.Options{Send: s.send}, active: &load.Options{Send: active.send}, pids: n.pids()}, err
+	return store{name: name, options: load.Options{Send: s.send}, active: &load.Options{Send: active.send}, pids: n.pids(), dirs: n.dirs()}, err
 }
 
 func (s *peerSessions) send(ctx context.Context, client int, kind string) error {

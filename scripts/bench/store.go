@@ -95,19 +95,32 @@ func (b *bench) fillStore(ctx context.Context, c *cluster, path string) error {
 	return nil
 }
 
-// readFiles reads all files in a directory, so that the system has them in memory. Otherwise the first request that needs a
+// readFiles reads all files in the directories, so that the system has them in memory. Otherwise the first request that needs a
 // page would take longer.
-func readFiles(ctx context.Context, dir string) error {
-	return filepath.WalkDir(dir, func(path string, entry fs.DirEntry, err error) error {
-		if err != nil || !entry.Type().IsRegular() || ctx.Err() != nil {
+func readFiles(ctx context.Context, dirs ...string) error {
+	for _, dir := range dirs {
+		err := filepath.WalkDir(dir, func(path string, entry fs.DirEntry, err error) error {
+			if err == nil && entry.Type().IsRegular() {
+				err = readFile(path)
+			}
+			if errors.Is(err, fs.ErrNotExist) { // a running node has removed it
+				err = nil
+			}
 			return errors.Join(err, ctx.Err())
-		}
-		file, err := os.Open(path)
+		})
 		if err != nil {
 			return err
 		}
-		defer file.Close()
-		_, err = io.Copy(io.Discard, file)
+	}
+	return nil
+}
+
+func readFile(path string) error {
+	file, err := os.Open(path)
+	if err != nil {
 		return err
-	})
+	}
+	defer file.Close()
+	_, err = io.Copy(io.Discard, file)
+	return err
 }
