@@ -18,16 +18,19 @@ type batcher struct {
 	atOnce int             // how many small batches may be in flight
 	closed context.Context // ends when the node closes
 	tasks  *wire.Tasks
+	slow   reminder // tells callers to begin watching their contexts
 
 	mu       sync.Mutex  // guards everything below, and the queued commands
 	timer    *time.Timer // calls sendNext when the next batch need not wait any more; nil before the first wait
 	queue    []*queuedCommand
-	bytes    int       // the size of the commands in the queue
-	lastSent time.Time // when the last batch was sent
-	inFlight int       // the number of batches without an answer
-	commands int       // the number of commands in these batches
-	lastDone time.Time // when the last batch was answered
-	atATime  int       // the number of commands that were in flight or queued just before that
+	bytes    int           // the size of the commands in the queue
+	lastSent time.Time     // when the last batch was sent
+	inFlight int           // the number of batches without an answer
+	commands int           // the number of commands in these batches
+	lastDone time.Time     // when the last batch was answered
+	atATime  int           // the number of commands that were in flight or queued just before that
+	lastTook time.Duration // how long the last batch was in flight
+	gather   gathering
 }
 
 // commandResult is the result of one attempt to commit a command.
@@ -44,17 +47,26 @@ type commandResult struct {
 type queuedCommand struct {
 	command []byte
 	result  commandResult // so far: errNotExecuted in the queue, errAttemptUnknown in flight
-	done    chan struct{} // closed when the batch is answered
+	done    chan bool     // receives true when the batch is answered, and false for a reminder; has room for both
 }
 
 // do sends commands and returns their results. It stops waiting when ctx ends or the node closes. A
 // command in flight then gets errAttemptUnknown. A queued command gets errNotExecuted and is never sent.
+//
+// Watching a request's context would take 3% of a login's CPU time. So a single command with a distant deadline
+// begins to watch only after a reminder, and may notice a cancellation that much later.
 func (b *batcher) do(ctx context.Context, commands [][]byte) []commandResult {
 	if ctx.Err() != nil {
 		return slices.Repeat([]commandResult{{err: errNotExecuted}}, len(commands))
 	}
 	queued := b.add(commands)
 	b.sendNext()
+	if deadline, ok := ctx.Deadline(); ok && len(queued) == 1 && time.Until(deadline) > 2*remindAfter {
+		c := &queued[0]
+		if b.slow.add(c.done); <-c.done {
+			return []commandResult{c.result}
+		}
+	}
 	results := make([]commandResult, len(commands))
 	for i := range queued {
 		c := &queued[i]
@@ -73,7 +85,7 @@ func (b *batcher) do(ctx context.Context, commands [][]byte) []commandResult {
 func (b *batcher) add(commands [][]byte) []queuedCommand {
 	queued := make([]queuedCommand, len(commands))
 	for i, command := range commands {
-		queued[i] = queuedCommand{command: command, result: commandResult{err: errNotExecuted}, done: make(chan struct{})}
+		queued[i] = queuedCommand{command: command, result: commandResult{err: errNotExecuted}, done: make(chan bool, 2)}
 	}
 	b.mu.Lock()
 	defer b.mu.Unlock()
@@ -107,9 +119,10 @@ func (b *batcher) sendNext() {
 			b.timer.Reset(wait)
 			return
 		}
+		full := b.full()
 		batch := b.take()
 		b.tasks.Go(func() {
-			b.sendBatch(batch)
+			b.sendBatch(batch, full)
 			b.sendNext()
 		})
 	}
@@ -121,6 +134,9 @@ const (
 	maxBatchCommands = 512
 	maxBatchBytes    = 128 << 10
 )
+
+// full reports whether the queue has enough commands for a full batch.
+func (b *batcher) full() bool { return len(b.queue) >= maxBatchCommands || b.bytes >= maxBatchBytes }
 
 // take removes the commands of the next batch from the queue.
 func (b *batcher) take() []*queuedCommand {
@@ -148,8 +164,8 @@ func (b *batcher) take() []*queuedCommand {
 	return batch
 }
 
-// sendBatch sends a batch and gives its commands their results.
-func (b *batcher) sendBatch(batch []*queuedCommand) {
+// sendBatch sends a batch, which may be a full one, and gives its commands their results.
+func (b *batcher) sendBatch(batch []*queuedCommand, full bool) {
 	commands := make([][]byte, len(batch))
 	for i, c := range batch {
 		commands[i] = c.command
@@ -162,12 +178,19 @@ func (b *batcher) sendBatch(batch []*queuedCommand) {
 	b.inFlight--
 	b.lastDone, b.atATime = time.Now(), b.commands+len(b.queue)
 	b.commands -= len(batch)
+	b.lastTook = b.lastDone.Sub(batch[0].result.sent)
+	switch {
+	case full:
+		b.gather.answered(len(batch), 0)
+	case b.atATime >= gatherFrom:
+		b.gather.answered(len(batch), b.atATime-len(batch))
+	}
 	for i, c := range batch {
 		c.result.reply, c.result.index, c.result.err = results[i].reply, results[i].index, results[i].err
 	}
 	b.mu.Unlock()
 	for _, c := range batch {
-		close(c.done)
+		c.done <- true
 	}
 }
 
@@ -190,8 +213,8 @@ const (
 	// Callers that were answered together send their next commands together, a moment later. With
 	// gatherFrom or more commands at a time, the next batch therefore waits for these callers, but at
 	// most until gatherLimit after the previous batch, and only one small batch is in flight. Larger
-	// batches save processor time. With fewer commands, the wait would double their latency. A longer limit
-	// would save up to 10% more, but can double the latency if requests keep arriving at a fixed rate.
+	// batches save processor time. With fewer commands, the wait would double their latency.
+	// The type gathering can raise the limit.
 	gatherFrom  = 16
 	gatherLimit = 2 * time.Millisecond
 	// If the answers are slow because the nodes are far apart, a batch is still sent maxBatchWait after
@@ -208,10 +231,10 @@ func (b *batcher) untilDue() time.Duration {
 	if busy {
 		atOnce = 1
 	}
-	full := len(b.queue) >= maxBatchCommands || b.bytes >= maxBatchBytes
+	full := b.full()
 	switch {
 	case busy && b.inFlight == 0 && len(b.queue) < b.atATime && !full:
-		return gatherLimit - time.Since(b.lastDone)
+		return b.gather.limit(b.lastTook) - time.Since(b.lastDone)
 	case b.inFlight < atOnce, full && b.inFlight < fullAtOnce:
 		return 0
 	case b.inFlight < lateAtOnce:

@@ -104,13 +104,13 @@ func TestManyCallersShareABatchAgain(t *testing.T) {
 	}
 }
 
-// Real users don't wait for each other's answers. If a batch waited for as many commands as the last one had, batches and
+// Most users don't wait for each other's answers. If each batch waited for as many commands as the last one had, batches and
 // latency would keep growing.
-func TestSteadyArrivalsWaitForTwoBatchesAtMost(t *testing.T) {
+func TestSteadyArrivalsRarelyWaitLong(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		const took = 8 * time.Millisecond
 		b := runBatcher(t, entriesAtOnce, func(int) { time.Sleep(took) })
-		waits := make([]time.Duration, 1000)
+		waits := make([]time.Duration, 16_000)
 		var callers sync.WaitGroup
 		for i := range waits {
 			callers.Go(func() {
@@ -121,10 +121,67 @@ func TestSteadyArrivalsWaitForTwoBatchesAtMost(t *testing.T) {
 			time.Sleep(250 * time.Microsecond)
 		}
 		callers.Wait()
-		if longest := slices.Max(waits); longest > 2*took+gatherLimit {
-			t.Errorf("a caller waited %v", longest)
+		slices.Sort(waits)
+		if most := waits[len(waits)*95/100]; most > 2*took+gatherLimit {
+			t.Errorf("one caller in 20 waited %v or longer", most)
 		}
 	})
+}
+
+// On a busy machine, callers need longer than gatherLimit to return.
+func TestSlowCallersOfAFixedGroupShareABatch(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		const group, rounds, took = 64, 200, 8 * time.Millisecond
+		var batches atomic.Int64
+		b := runBatcher(t, entriesAtOnce, func(int) { batches.Add(1); time.Sleep(took) })
+		var callers sync.WaitGroup
+		for i := range group {
+			callers.Go(func() {
+				for range rounds {
+					time.Sleep(time.Duration(i) * 100 * time.Microsecond)
+					b.do(t.Context(), tiny(1))
+				}
+			})
+		}
+		callers.Wait()
+		if n := batches.Load(); n > rounds*11/10 {
+			t.Errorf("%d batches for %d rounds", n, rounds)
+		}
+	})
+}
+
+func TestACallerWithADeadlineStopsWaitingInTime(t *testing.T) {
+	for name, c := range map[string]struct {
+		deadline, cancel, closing, latest time.Duration
+	}{
+		"a near deadline":    {deadline: remindAfter / 2, latest: remindAfter / 2},
+		"a distant deadline": {deadline: time.Second, latest: time.Second},
+		"an early cancel":    {deadline: time.Minute, cancel: time.Millisecond, latest: 2 * remindAfter},
+		"a late cancel":      {deadline: time.Minute, cancel: time.Second, latest: time.Second},
+		"a closing node":     {deadline: time.Minute, closing: time.Millisecond, latest: 2 * remindAfter},
+	} {
+		synctest.Test(t, func(t *testing.T) {
+			b := runBatcher(t, entriesAtOnce, func(int) { <-t.Context().Done() })
+			closed, closeNode := context.WithCancel(t.Context())
+			defer closeNode()
+			b.closed = closed
+			for range 2 { // the second time, the reminder has been idle
+				ctx, cancel := context.WithTimeout(t.Context(), c.deadline)
+				defer cancel()
+				if c.cancel > 0 {
+					time.AfterFunc(c.cancel, cancel)
+				}
+				if c.closing > 0 {
+					time.AfterFunc(c.closing, closeNode)
+				}
+				began := time.Now()
+				if err := b.do(ctx, tiny(1))[0].err; err == nil || time.Since(began) > c.latest {
+					t.Errorf("%s: %v after %v", name, err, time.Since(began))
+				}
+				time.Sleep(time.Second)
+			}
+		})
+	}
 }
 
 // Callers whose commands left alone share a batch as soon as there are many of them.
