@@ -48,6 +48,14 @@ func (b *bench) startCluster(ctx context.Context, sessions int, cfg harness.Clus
 		return nil, err
 	}
 	c := &cluster{Cluster: started, dir: dir, tokens: &load.Tokens{}, adminAddrs: adminAddrs}
+	// A single client uses the first node. If that were the leader in only one of the clusters, they couldn't be compared.
+	follower, err := c.follower(ctx)
+	if err != nil {
+		return nil, err
+	}
+	if follower != c.Nodes[0] {
+		c.Nodes[0], c.Nodes[1], adminAddrs[0], adminAddrs[1] = c.Nodes[1], c.Nodes[0], adminAddrs[1], adminAddrs[0]
+	}
 	if _, _, err := load.Preload(ctx, c.options(), sessions); err != nil {
 		return nil, err
 	}
