@@ -221,7 +221,7 @@ func (f figures) largeStores() string {
 		events = append(events, l.title+" | "+f.events("large", l.row)[0].Figure)
 	}
 	backup := f.events("large", "archive")
-	events = append(events, "Adding a node under load | "+f.events("join", "join")[0].Figure, "A backup | "+backup[0].Figure+", "+backup[1].Figure)
+	events = append(events, "Adding a node under load | "+f.events("large", "join")[0].Figure, "A backup | "+backup[0].Figure+", "+backup[1].Figure)
 	rows := []string{"Requests per second, 64 clients | Large store | Normal store | Ratio"}
 	for _, l := range []line{{"Reads", "get-64"}, {"Updates", "patch-64"}, {"Logins", "create-64"}} {
 		rows = append(rows, l.title+" | "+f.compared("large", l.row, "large store", "Holdfast", perSecond, rounded))
@@ -231,7 +231,7 @@ func (f figures) largeStores() string {
 
 func (f figures) origins() string {
 	rows := []string{"Record | Commit | Date | Machine"}
-	for _, name := range []string{"bench", "ports", "large", "join", "chaos"} {
+	for _, name := range []string{"bench", "ports", "large", "chaos"} {
 		o := record[results.Origin](f.t, name)
 		rows = append(rows, fmt.Sprintf("[%s.json](results/%[1]s.json) | %s | %s | %s", name, o.Commit, o.Date, o.Machine))
 	}
