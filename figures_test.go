@@ -258,7 +258,7 @@ func (f figures) totals() string {
 
 func (f figures) stall() string {
 	s := record[results.Simulation](f.t, "stall")
-	return fmt.Sprintf("A search with only such faults made [%s runs](results/stall.json) with %s faults. Runs that failed: %d.", grouped(s.Seeds), grouped(s.Faults), len(s.Broken))
+	return fmt.Sprintf("We tried to reproduce it in [%s runs](results/stall.json) that injected %s faults of those kinds. Failed runs: %d.", grouped(s.Seeds), grouped(s.Faults), len(s.Broken))
 }
 
 func ratios(ours, theirs []float64) []float64 {

@@ -53,8 +53,8 @@ type queuedCommand struct {
 // do sends commands and returns their results. It stops waiting when ctx ends or the node closes. A
 // command in flight then gets errAttemptUnknown. A queued command gets errNotExecuted and is never sent.
 //
-// Watching a request's context would take 3% of a login's CPU time. So a single command with a distant deadline
-// begins to watch only after a reminder, and may notice a cancellation that much later.
+// Calling Done on a request's context starts a timer, which costs about 3% of a login's CPU time. So if there is only
+// one command and its deadline is far away, do ignores ctx and the node's closing for up to 2*remindAfter.
 func (b *batcher) do(ctx context.Context, commands [][]byte) []commandResult {
 	if ctx.Err() != nil {
 		return slices.Repeat([]commandResult{{err: errNotExecuted}}, len(commands))
@@ -214,7 +214,7 @@ const (
 	// gatherFrom or more commands at a time, the next batch therefore waits for these callers, but at
 	// most until gatherLimit after the previous batch, and only one small batch is in flight. Larger
 	// batches save processor time. With fewer commands, the wait would double their latency.
-	// The type gathering can raise the limit.
+	// On a busy machine, a batch may wait longer than gatherLimit; see gathering.go.
 	gatherFrom  = 16
 	gatherLimit = 2 * time.Millisecond
 	// If the answers are slow because the nodes are far apart, a batch is still sent maxBatchWait after

@@ -70,7 +70,7 @@ func (e *Export) Range(pace Pace, from, to []byte, fn func(key, value []byte) er
 	sleeps := pacer{pace: pace, began: time.Now()}
 	ahead := &readAhead{}
 	if pace != Gentle {
-		// If an import has replaced the file at this path, the requests are useless but harmless.
+		// An import may have replaced the file at this path. The scan then prefetches from the wrong file, which only wastes time.
 		if file, willNeed := openForAdvice(e.Path); file != nil {
 			defer file.Close()
 			defer ahead.start(file, willNeed, uint64(e.disk.data.Root()), from, to)()

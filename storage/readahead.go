@@ -8,11 +8,11 @@ import (
 	"github.com/holdfastdb/holdfast/storage/boltfile"
 )
 
-// aheadLeaves is how many leaves are requested at once. At most three such groups wait for the disk, so that a sync of the log
-// doesn't queue behind many reads.
+// aheadLeaves is how many leaves are prefetched as a group. It's small, because syncs of the Raft log share the disk, and would
+// have to wait behind a long queue of reads.
 const aheadLeaves = 16
 
-// maxAheadBytes limits the request for one leaf with large values.
+// maxAheadBytes is the most that is prefetched of one leaf. A leaf with large values can span many pages.
 const maxAheadBytes = 128 << 10
 
 // readAhead asks the system for the leaves that a scan will read next. bbolt turns the system's own read-ahead off, and the leaves

@@ -48,7 +48,7 @@ func (b *bench) startCluster(ctx context.Context, sessions int, cfg harness.Clus
 		return nil, err
 	}
 	c := &cluster{Cluster: started, dir: dir, tokens: &load.Tokens{}, adminAddrs: adminAddrs}
-	// A single client uses the first node. If that were the leader in only one of the clusters, they couldn't be compared.
+	// Put a follower first. Runs with one client use only the first node, and a leader would answer faster than a follower.
 	follower, err := c.follower(ctx)
 	if err != nil {
 		return nil, err

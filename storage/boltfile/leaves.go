@@ -16,9 +16,11 @@ type Leaf struct {
 	Offset int64  // of its first page in the file
 }
 
-// Leaves yields the leaves of the tree with the given root that may have keys with from ≤ key < to, in the order of the keys. Nil
-// means no limit. It reads only the branch pages and one leaf, so a caller can tell the system which pages it will need. An open
-// transaction must keep the tree from changing. Leaves yields nothing for a single page, and ends at a damaged page.
+// Leaves yields, in key order, the leaves of a tree that may contain keys with from ≤ key < to. A nil bound means no limit.
+// Callers use it to prefetch leaves, so it reads only the branch pages and the first leaf.
+//
+// The caller must hold a transaction that keeps the tree from changing. Leaves yields nothing if the tree is a single page, and
+// stops at a damaged page.
 func Leaves(file io.ReaderAt, root uint64, from, to []byte) iter.Seq[Leaf] {
 	return func(yield func(Leaf) bool) {
 		height := 0

@@ -17,7 +17,8 @@ const Supported = true
 // maxCallBytes limits one system call, because the garbage collector can't stop a thread during the call.
 const maxCallBytes = 256 << 10
 
-// Direct returns a faster connection with the same results and errors. It returns anything but plain TCP unchanged.
+// Direct wraps a *net.TCPConn so that Read and Write bypass the scheduler. Their results and errors stay the same. Any other kind of
+// connection is returned unchanged.
 func Direct(conn net.Conn) net.Conn {
 	tcp, ok := conn.(*net.TCPConn)
 	if !ok {
@@ -71,7 +72,8 @@ func (c *direct) Read(into []byte) (int, error) {
 
 func (c *direct) Write(data []byte) (int, error) { return c.run("write", &c.out, c.raw.Write, data) }
 
-// run lets the package net repeat the transfer's attempt whenever the socket is ready, until it has finished.
+// run performs one Read or Write. "repeat" is a method of syscall.RawConn, which calls t.attempt until it returns true, and
+// waits for the socket in between.
 func (c *direct) run(op string, t *transfer, repeat func(func(fd uintptr) bool) error, data []byte) (int, error) {
 	t.mu.Lock()
 	defer t.mu.Unlock()
