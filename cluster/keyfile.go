@@ -59,18 +59,24 @@ func (kr *keyRotation) archiveKeys() ([][]byte, error) {
 	return append(kr.sealKeys(), eachKey(append(inFile, old...), pki.Key.Seal)...), err
 }
 
+// newlyRemoved returns the names that aren't recorded as removed yet, except for that of the signing key.
+func (s *keysInUse) newlyRemoved(names []string) []string {
+	return slices.DeleteFunc(slices.Clone(names), func(name string) bool {
+		return len(s.keys) == 0 || name == s.keys[0].Name() || slices.Contains(s.removed, name)
+	})
+}
+
 // learnRemoved records the keys that the leader knows as removed. Otherwise a node that joined after a rotation would take the old key
 // in its file for the new key of the next rotation.
 func (kr *keyRotation) learnRemoved(names []string) {
+	// A proof of freshness waits for this call, and the lock's holder may be reading the key file from a hung mount.
+	if len(kr.keyring.Load().newlyRemoved(names)) == 0 {
+		return
+	}
 	kr.changingKeys.Lock()
 	defer kr.changingKeys.Unlock()
 	next := *kr.keyring.Load()
-	names = slices.DeleteFunc(slices.Clone(names), func(name string) bool {
-		return len(next.keys) == 0 || name == next.keys[0].Name() || slices.Contains(next.removed, name)
-	})
-	if len(names) == 0 {
-		return
-	}
+	names = next.newlyRemoved(names)
 	kr.identity.Lock()
 	id, err := readIdentity(kr.cfg.DataDir)
 	if err == nil {

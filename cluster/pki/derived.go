@@ -100,7 +100,7 @@ func newIssuer(key Key) (issuer, error) {
 func (a *Authority) leaf(now time.Time) (*tls.Certificate, error) {
 	var own *tls.Certificate
 	if a.own != nil {
-		own = a.own.latest(now).cert
+		own = a.own.latest(now, lookInterval).cert
 	}
 	a.mu.Lock()
 	defer a.mu.Unlock()

@@ -1,6 +1,7 @@
 package pki
 
 import (
+	"context"
 	"crypto/tls"
 	"crypto/x509"
 	"errors"
@@ -19,6 +20,8 @@ const (
 	// lookInterval is the minimum time between two looks at certificate files that have not
 	// caused a refusal.
 	lookInterval = time.Second
+	// lookPatience is how long after the start of a look handshakes stop waiting for it. The files may be on a hung mount.
+	lookPatience = 500 * time.Millisecond
 	// maxReads is how often the files are read if they change at the same time.
 	maxReads = 3
 	// maxVerdicts is the maximum number of nodes about which an ownFiles remembers whether
@@ -72,11 +75,14 @@ type ownFiles struct {
 	files Files
 	log   *slog.Logger
 
-	mu      sync.Mutex
+	// Only the running look uses the next two fields.
+	seen  []fs.FileInfo // of the files whose content is current
+	fault string        // the last logged reason why changed files are not used, as reason returns it
+
+	mu      sync.Mutex // never held during file access
 	current material
-	seen    []fs.FileInfo // of the files whose content is current
 	looked  time.Time
-	fault   string // the last logged reason why changed files are not used, as reason returns it
+	looking <-chan struct{} // nil unless a look is running; closed at its end or after lookPatience
 	// reread is the pool at the last call of Reread.
 	reread *x509.CertPool
 	// verdicts contains the last logged result of the check of each other node's certificate:
@@ -101,24 +107,37 @@ func openFiles(c Config) (*ownFiles, error) {
 	return o, err
 }
 
-// latest returns the content of the certificate files. It looks for changes at most once in
-// lookInterval.
-func (o *ownFiles) latest(now time.Time) material {
+// latest returns the content of the certificate files. It first looks for changes, unless the last look is younger than maxAge.
+func (o *ownFiles) latest(now time.Time, maxAge time.Duration) material {
 	o.mu.Lock()
 	defer o.mu.Unlock()
-	if since := now.Sub(o.looked); since < 0 || since >= lookInterval {
-		o.look(now)
+	if o.looking == nil && now.Sub(o.looked).Abs() >= maxAge {
+		ctx, done := context.WithTimeout(context.Background(), lookPatience)
+		o.looked, o.looking = now, ctx.Done()
+		go func() {
+			defer done()
+			next, changed := o.look(now)
+			o.mu.Lock()
+			defer o.mu.Unlock()
+			o.looking = nil
+			if changed {
+				o.current = next
+			}
+		}()
+	}
+	if looking := o.looking; looking != nil {
+		o.mu.Unlock()
+		<-looking
+		o.mu.Lock()
 	}
 	return o.current
 }
 
-// look reads the certificate files if they have changed, and reports whether it did. If the
-// new content is not valid, the previous content stays in use. The caller holds o.mu.
-func (o *ownFiles) look(now time.Time) bool {
-	o.looked = now
+// look reads the certificate files if they have changed. It reports whether they have new, valid content.
+func (o *ownFiles) look(now time.Time) (next material, changed bool) {
 	if seen, err := o.stat(); err == nil && unchanged(o.seen, seen) {
 		o.warnOfOldFiles()
-		return false
+		return material{}, false
 	}
 	next, seen, err := o.read(now)
 	if err != nil {
@@ -128,18 +147,18 @@ func (o *ownFiles) look(now time.Time) bool {
 			o.log.Warn("the changed cluster certificates are not valid, keeping the previous ones", "error", err)
 		}
 		o.fault = reason(err)
-		return false
+		return material{}, false
 	}
-	o.current, o.seen, o.fault = next, seen, ""
+	o.seen, o.fault = seen, ""
 	attrs := []any{"ca", o.files.CA}
 	if next.cert != nil {
 		attrs = append(attrs, "cert", o.files.Cert, "not_after", next.cert.Leaf.NotAfter)
 	}
 	o.log.Info("cluster certificates read again", attrs...)
-	return true
+	return next, true
 }
 
-// warnOfOldFiles logs once that a mount hides a newer certificate file. The caller holds o.mu.
+// warnOfOldFiles logs once that a mount hides a newer certificate file.
 func (o *ownFiles) warnOfOldFiles() {
 	for _, path := range o.paths() {
 		err := provided.CheckCurrent(path)
@@ -260,13 +279,12 @@ func (m material) verify(id string, chain []*x509.Certificate, now time.Time) er
 // verify checks the certificate of another node, which has already proved the cluster key.
 // Unless Files.Only is set, it only reports a certificate that is not valid.
 func (o *ownFiles) verify(id string, chain []*x509.Certificate, now time.Time) error {
-	err := o.latest(now).verify(id, chain, now)
+	err := o.latest(now, lookInterval).verify(id, chain, now)
+	if err != nil { // perhaps the operator has just added the authority of this certificate
+		err = o.latest(now, 0).verify(id, chain, now)
+	}
 	o.mu.Lock()
 	defer o.mu.Unlock()
-	// Perhaps the operator has just added the authority of this certificate.
-	if err != nil && o.look(now) {
-		err = o.current.verify(id, chain, now)
-	}
 	o.report(id, err)
 	if o.files.Only {
 		return err
@@ -312,7 +330,7 @@ func (a *Authority) HasOwn() bool { return a.own != nil }
 // shown a certificate of an operator's authority that is valid now.
 func (a *Authority) OwnIsValid(id string, state tls.ConnectionState) bool {
 	now := a.now()
-	return a.own != nil && a.own.latest(now).verify(id, state.PeerCertificates, now) == nil
+	return a.own != nil && a.own.latest(now, lookInterval).verify(id, state.PeerCertificates, now) == nil
 }
 
 // Reread looks for changes of an operator's certificate files. It reports whether other
@@ -323,9 +341,9 @@ func (a *Authority) Reread() bool {
 		return false
 	}
 	o := a.own
+	o.latest(a.now(), 0)
 	o.mu.Lock()
 	defer o.mu.Unlock()
-	o.look(a.now())
 	changed := !o.current.pool.Equal(o.reread)
 	o.reread = o.current.pool
 	return changed
