@@ -119,7 +119,7 @@ var sections = []struct {
 	},
 	{title: "Webhooks", pattern: regexp.MustCompile(`^holdfast_webhooks_`), says: "Only the leader delivers events."},
 	{
-		title: "Storage and backups", pattern: regexp.MustCompile(`^holdfast_(storage|disk|log|scrub|archive|snapshot)`),
+		title: "Storage and backups", pattern: regexp.MustCompile(`^holdfast_(storage|disk|log_file|scrub|archive|snapshot)`),
 		says: "The archive (backup) series require `--snapshot-schedule`. A scrub checks stored data for corruption.",
 	},
 	{

@@ -1,6 +1,7 @@
 package devcluster
 
 import (
+	"bufio"
 	"bytes"
 	"context"
 	"errors"
@@ -204,5 +205,15 @@ func TestChaosEndsWithAFailureIfOneRequestFailed(t *testing.T) {
 	}
 	if !strings.Contains(out.String(), "wrong, after") || strings.Contains(out.String(), " 0 failed") {
 		t.Errorf("the failures are not told:\n%s", &out)
+	}
+}
+
+func TestTerminal_NeverBlocks(t *testing.T) {
+	paused, w := io.Pipe()
+	defer paused.Close()
+	term, _ := newTerminal(w)
+	term.say("n1 died")
+	if got, err := bufio.NewReader(paused).ReadString('\n'); got != "n1 died\n" {
+		t.Errorf("got %q, %v", got, err)
 	}
 }

@@ -91,7 +91,9 @@ func Run(ctx context.Context, flags *Options, stdout io.Writer) (err error) {
 	if there := files.nodes(); there > 0 && there != flags.Nodes {
 		return fmt.Errorf("%s holds a cluster of %d nodes: use --nodes %d, or another --data-dir", dir, there, there)
 	}
-	c := &localCluster{flags: flags, files: files, term: newTerminal(stdout)}
+	term, flush := newTerminal(stdout)
+	defer flush()
+	c := &localCluster{flags: flags, files: files, term: term}
 	program, err := os.Executable()
 	if err != nil {
 		return err

@@ -5,6 +5,7 @@ import (
 	"io"
 	"sync"
 
+	"github.com/holdfastdb/holdfast/cmd/internal/lifecycle"
 	"github.com/holdfastdb/holdfast/cmd/internal/output"
 )
 
@@ -20,7 +21,14 @@ type terminal struct {
 	status string // the status line; empty if there is none
 }
 
-func newTerminal(w io.Writer) *terminal { return &terminal{w: w, screen: output.IsTerminal(w)} }
+// newTerminal returns a terminal that never blocks, so that paused output doesn't keep a node from restarting. Call flush before
+// the process exits.
+func newTerminal(w io.Writer) (t *terminal, flush func()) {
+	queue := lifecycle.NewOutput(w, func(dropped uint64) {
+		fmt.Fprintf(w, "dropped %d lines because stdout was blocked or closed\n", dropped)
+	})
+	return &terminal{w: queue, screen: output.IsTerminal(w)}, queue.Flush
+}
 
 func (t *terminal) say(format string, args ...any) {
 	t.mu.Lock()

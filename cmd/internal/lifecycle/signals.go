@@ -9,8 +9,9 @@ import (
 	"time"
 )
 
-// Interruptible returns a context that ends at the first SIGINT or SIGTERM. A second signal ends the process at once.
-func Interruptible(ctx context.Context) (context.Context, func()) {
+// Interruptible returns a context that ends at the first SIGINT or SIGTERM. A second signal calls beforeExit and ends the
+// process.
+func Interruptible(ctx context.Context, beforeExit ...func()) (context.Context, func()) {
 	ctx, cancel := context.WithCancel(ctx)
 	signals := make(chan os.Signal, 2)
 	signal.Notify(signals, os.Interrupt, syscall.SIGTERM)
@@ -24,6 +25,9 @@ func Interruptible(ctx context.Context) (context.Context, func()) {
 		}
 		select {
 		case <-signals:
+			for _, do := range beforeExit {
+				do()
+			}
 			os.Exit(1)
 		case <-stopped:
 		}
@@ -52,10 +56,6 @@ func StartAgain() error {
 	return syscall.Exec(program, os.Args, os.Environ())
 }
 
-// SurviveLostReaders keeps this process running when the program that reads its output ends. Otherwise SIGPIPE would end it at
-// the next write to stdout or stderr. Such writes now return an error.
-func SurviveLostReaders() { signal.Ignore(syscall.SIGPIPE) }
-
 // OnEach calls a function for each signal, until the returned function is called. The returned function waits for a call
 // in progress.
 func OnEach(signals <-chan os.Signal, do func()) (stop func()) {
@@ -74,6 +74,21 @@ func OnEach(signals <-chan os.Signal, do func()) (stop func()) {
 	return func() {
 		close(stopped)
 		calls.Wait()
+	}
+}
+
+// Within calls a function that may hang in a system call, and reports whether it returned in time. If not, it keeps running.
+func Within(limit time.Duration, do func()) bool {
+	done := make(chan struct{})
+	go func() {
+		defer close(done)
+		do()
+	}()
+	select {
+	case <-done:
+		return true
+	case <-time.After(limit):
+		return false
 	}
 }
 

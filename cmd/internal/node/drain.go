@@ -7,6 +7,8 @@ import (
 	"time"
 
 	"github.com/coreos/go-systemd/v22/daemon"
+
+	"github.com/holdfastdb/holdfast/cmd/internal/lifecycle"
 )
 
 // drain stops this node without losing a request:
@@ -22,7 +24,7 @@ import (
 // the next one: the data survive even a kill -9.
 func (s *Server) drain() {
 	s.log.Info("draining", "wait", s.cfg.DrainWait.String())
-	s.notify(daemon.SdNotifyStopping)
+	lifecycle.Within(time.Second, func() { s.notify(daemon.SdNotifyStopping) }) // blocks while systemd's socket is full
 	s.node.BeginDrain()
 	s.api.Drain()
 	s.waitForBalancer()

@@ -52,7 +52,7 @@ func (s *Server) Run(ctx context.Context) error {
 func (s *Server) run(ctx context.Context) error {
 	life, end := context.WithCancel(context.Background())
 	var running sync.WaitGroup
-	defer running.Wait()
+	defer s.awaitTasks(running.Wait)
 	defer end()
 	admin := &http.Server{Handler: s.api.AdminHandler(), ReadHeaderTimeout: 5 * time.Second}
 	defer admin.Close()
@@ -104,6 +104,16 @@ func (s *Server) run(ctx context.Context) error {
 		_ = p.server.Shutdown(stop)
 	}
 	return reason
+}
+
+// tasksTimeout is how long a stopping node waits for its background tasks.
+const tasksTimeout = 3 * time.Second
+
+// awaitTasks waits a limited time for tasks that were told to stop. Nothing can interrupt a task that reads from a hung mount.
+func (s *Server) awaitTasks(wait func()) {
+	if !lifecycle.Within(tasksTimeout, wait) {
+		s.log.Warn("stopping without a background task that is stuck", "remedy", "check the mounts of this node's keys, certificates, and data")
+	}
 }
 
 // whenReady returns a task that starts once this node is ready.

@@ -26,17 +26,23 @@ import (
 // Explain returns what keeps a node from starting or, if it has started, from becoming ready. It may take seconds.
 type Explain func(ctx context.Context, cfg config.Config, started bool) []health.Finding
 
+// explainTimeout limits how long Explain may delay the exit. It reads files whose file system may hang.
+const explainTimeout = 10 * time.Second
+
 // ErrRemoved is what Serve returns instead of output.ErrReported if the node was removed, and a restart would change nothing.
 var ErrRemoved = fmt.Errorf("%w: this node was removed", output.ErrReported)
 
 // Serve runs a node until ctx ends or the process gets a signal. Other programs parse stderr as a log. So Serve logs an
 // error as one message, and returns output.ErrReported instead of the error. After a failure it also logs what explain finds.
 func Serve(ctx context.Context, cfg config.Config, notes []settings.Note, explain Explain, stderr io.Writer) error {
-	lifecycle.SurviveLostReaders() // without a log, a node can still serve
-	log, err := cfg.Logger(stderr)
+	registry := prometheus.NewRegistry()
+	log, flush, err := openLog(cfg, stderr, registry)
 	if err != nil {
 		return err
 	}
+	ctx, stop := lifecycle.Interruptible(ctx, flush)
+	defer stop()
+	defer flush()
 	for _, note := range notes {
 		log.Warn("a setting may not have the intended effect", "reason", note.Text, "remedy", note.Remedy)
 	}
@@ -44,11 +50,8 @@ func Serve(ctx context.Context, cfg config.Config, notes []settings.Note, explai
 	if cfg.AdminAddr == "" {
 		runtime.MemProfileRate = 0 // only the admin port serves the profile, which costs 1% of the processor time
 	}
-	ctx, stop := lifecycle.Interruptible(ctx)
-	defer stop()
 	hangups := lifecycle.Signals(syscall.SIGHUP)
 	scrubs, keyRequests := lifecycle.UserSignals()
-	registry := prometheus.NewRegistry()
 	registry.MustRegister(collectors.NewGoCollector(), collectors.NewProcessCollector(collectors.ProcessCollectorOpts{}))
 	err = cluster.InstallMetrics(registry)
 	var s *Server
@@ -60,19 +63,18 @@ func Serve(ctx context.Context, cfg config.Config, notes []settings.Note, explai
 		stopReloading, stopScrubs := lifecycle.OnEach(hangups, s.Reload), lifecycle.OnEach(scrubs, s.scrubber.Now)
 		stopKeyRequests := lifecycle.OnEach(keyRequests, s.WriteKeyFile)
 		err = s.Run(ctx)
-		stopKeyRequests()
-		stopReloading()
-		stopScrubs()
+		s.awaitTasks(func() { stopKeyRequests(); stopReloading(); stopScrubs() })
 		err = prepareRejoin(cfg, errors.Join(err, s.closeInTime()))
 	}
 	if errors.Is(err, syscall.EINTR) {
 		log.Warn("the file system interrupted a write, which is no fault of the disk: the next start continues", "error", err)
+		flush()
 		err = continueAfter(ctx, err, lifecycle.StartAgain)
 	}
 	if err != nil {
 		log.Error("failed", "error", output.OneLine([]error{err}).Error())
 		if !errors.Is(err, errStillOpen) {
-			logFindings(log, "this node cannot start", explain(context.WithoutCancel(ctx), cfg, false))
+			lifecycle.Within(explainTimeout, func() { logFindings(log, "this node cannot start", explain(context.WithoutCancel(ctx), cfg, false)) })
 		}
 		if errors.Is(err, cluster.ErrRemoved) && cfg.WhenRemoved != config.WhenRemovedRejoin {
 			return ErrRemoved
@@ -81,6 +83,25 @@ func Serve(ctx context.Context, cfg config.Config, notes []settings.Note, explai
 	}
 	log.Info("stopped")
 	return nil
+}
+
+// openLog returns a logger that never blocks, and a function to call before the process exits.
+func openLog(cfg config.Config, stderr io.Writer, registry *prometheus.Registry) (log *slog.Logger, flush func(), err error) {
+	direct, err := cfg.Logger(stderr)
+	if err != nil {
+		return nil, nil, err
+	}
+	queue := lifecycle.NewOutput(stderr, func(dropped uint64) {
+		direct.Error("dropped log lines because stderr was blocked or closed", "lines", dropped, "remedy", "check the program that reads this log")
+	})
+	registry.MustRegister(prometheus.NewCounterFunc(prometheus.CounterOpts{
+		Name: "holdfast_log_lines_dropped_total", Help: "Log lines dropped because stderr was blocked or closed.",
+	}, func() float64 { return float64(queue.Dropped()) }))
+	log, _ = cfg.Logger(queue) // the flags were checked above
+	// Libraries that use package log, such as net/http, would otherwise write to stderr directly.
+	slog.SetDefault(log)
+	slog.SetLogLoggerLevel(slog.LevelWarn)
+	return log, queue.Flush, nil
 }
 
 // continueAfter starts this process again after an interrupted write: bbolt does not repeat an fdatasync that returned EINTR, as
@@ -120,16 +141,11 @@ var errStillOpen = errors.New("closing was aborted")
 // closeInTime calls Close and stops waiting after twice --disk-timeout, so that a hanging disk does not keep the process
 // from ending. No acknowledged write is lost, because the log already contains them all.
 func (s *Server) closeInTime() error {
-	closed := make(chan error, 1)
-	go func() { closed <- s.Close() }()
-	limit := time.NewTimer(2 * s.cfg.DiskTimeout)
-	defer limit.Stop()
-	select {
-	case err := <-closed:
-		return err
-	case <-limit.C:
+	var err error
+	if !lifecycle.Within(2*s.cfg.DiskTimeout, func() { err = s.Close() }) {
 		return fmt.Errorf("%w: it took longer than %s", errStillOpen, 2*s.cfg.DiskTimeout)
 	}
+	return err
 }
 
 // Reload does what SIGHUP does: it rereads the keys, the certificate and the cluster keys. If a file is invalid, its previous content stays in use,
