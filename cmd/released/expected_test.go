@@ -24,9 +24,11 @@ type expected struct {
 	Items   map[string]*string `json:"items"` // values in hexadecimal; null if the item does not exist
 	Events  []event            `json:"events"`
 	Stats   stats              `json:"stats"`
-	// ArchivedItems is the number of items in the archive, if it differs from Stats.Items. An archive omits values that a pending
-	// FLUSHDB has yet to remove.
-	ArchivedItems uint64 `json:"archived_items"`
+	// These are the numbers in the archive, if they differ from Stats. An archive omits what a pending FLUSHDB or revoke-all
+	// has yet to remove.
+	ArchivedItems    uint64 `json:"archived_items"`
+	ArchivedSessions uint64 `json:"archived_sessions"`
+	ArchivedUsers    uint64 `json:"archived_users"`
 }
 
 type live struct {

@@ -66,6 +66,9 @@ func TestTheArchiveOfEachReleaseIsRestored(t *testing.T) {
 			changed := want.Live["patched"]
 			changed.Session.Data = []byte(`{"plan":"pro"}`)
 			want.Live["patched"] = changed
+			if want.ArchivedSessions > 0 {
+				want.Stats.Sessions, want.Stats.Users = want.ArchivedSessions, want.ArchivedUsers
+			}
 			if _, there := want.Live["impersonation"]; there { // a restore leaves impersonations out
 				delete(want.Live, "impersonation")
 				want.Stats.Sessions--
