@@ -64,6 +64,7 @@ func TestOutput_DeliversLastLineAndReportsGaps(t *testing.T) {
 					t.Errorf("Flush took %s", took)
 				}
 				time.Sleep(time.Minute)
+				synctest.Wait()
 				if last := r.lines[len(r.lines)-1]; last != "last" {
 					t.Errorf("the last line is %q", last)
 				}
