@@ -3,7 +3,10 @@ package cluster
 import (
 	"fmt"
 	"slices"
+	"strings"
 	"sync"
+
+	"github.com/hashicorp/raft"
 )
 
 // Raft assumes that no node forgets what it has written. If a majority is rolled back to disk snapshots, the cluster reuses log
@@ -11,6 +14,8 @@ import (
 // those indexes, or let a snapshot replace the only copy of its own. So it stops with ErrOtherHistory as soon as one of these shows
 // the difference:
 //
+//   - A serving majority lacks what this node has (stopIfMajorityDiffers). This node asks before it starts Raft, where a higher term
+//     would make it the leader and stop the majority instead.
 //   - An append disagrees with the last entry that this node has applied (package raftnet).
 //   - The leader's log is shorter than what this node has applied (callAsk).
 //   - Another member has applied an opening entry that can't precede this node's state. This node asks before it first serves a
@@ -54,6 +59,34 @@ func (h *history) reported() []logPoint {
 	return slices.Clone(h.openings)
 }
 
+// stopIfMajorityDiffers stops this node if a majority of the voters serves another history, and reports whether it did. It waits
+// at most a second for their reports.
+//
+// A majority has stored each entry that this node has applied, and a majority has reached the term of each entry in this node's
+// log, committed or not. So a single member may lag behind in either respect, but a majority can't.
+func (c *core) stopIfMajorityDiffers() bool {
+	_, _, stored, _ := c.machine.Durable()
+	voters, _ := Voters(stored) // none if the table has no configuration yet
+	start := c.history.start
+	var last raft.Log
+	if _, index, err := c.logs.Bounds(); err == nil && index > 0 {
+		_ = c.logs.Lookup(index, &last) // checkStores has verified the entry
+	}
+	reports, _ := c.reports(c.ctx, voters)
+	var differing []string
+	for _, r := range reports {
+		differs := r.Term < max(start.Term, last.Term) || r.LastIndex < start.Index || slices.ContainsFunc(r.Openings, start.excludes)
+		if differs && r.Ready && r.Cluster == c.machine.Cluster() {
+			differing = append(differing, r.ID)
+		}
+	}
+	if 2*len(differing) <= len(voters) {
+		return false
+	}
+	_ = c.stopForHistory("the majority", strings.Join(differing, ", ")+" serve another history")
+	return true
+}
+
 // compareHistory stops this node and returns the reason if a report shows another history.
 func (c *core) compareHistory(reports ...report) error {
 	for _, r := range reports {
@@ -69,9 +102,9 @@ func (c *core) compareHistory(reports ...report) error {
 
 // stopForHistory stops this node because its history differs from that of another one, and returns the reason.
 func (c *core) stopForHistory(other, how string) error {
-	at := c.history.start
+	index, term, stamp := c.machine.Applied()
 	err := fmt.Errorf("%w: its data goes up to index %d of term %d, written at %s, and %s doesn't have all of it: %s",
-		ErrOtherHistory, at.Index, at.Term, timeText(at.Stamp), other, how)
+		ErrOtherHistory, index, term, timeText(stamp), other, how)
 	c.stop(err)
 	return err
 }

@@ -35,12 +35,18 @@ func (s *sim) diskSnapshot(one *simNode) (rollBack func()) {
 func TestHistory_NodeWithANewerDiskStopsBeforeItServesAndKeepsItsData(t *testing.T) {
 	for name, c := range map[string]struct {
 		writes           int // after the rollback; the newer disk has 20
+		elections        int // that only the newer disk has seen
 		trimmed, restart bool
+		unflushed        bool // only the newer disk's log has the writes
 	}{
 		"shorter log":                    {writes: 0},
 		"longer log":                     {writes: 40},
 		"longer log, restarted leader":   {writes: 40, restart: true},
 		"log that only a snapshot holds": {writes: 40, trimmed: true},
+		"higher term":                    {elections: 4},
+		"higher term, longer log":        {elections: 4, writes: 40},
+		"higher term, restarted leader":  {elections: 4, writes: 40, restart: true},
+		"higher term, only in the log":   {elections: 4, writes: 40, unflushed: true},
 	} {
 		t.Run(name, func(t *testing.T) {
 			simulate(t, 3, func(cfg *Config) {
@@ -52,6 +58,13 @@ func TestHistory_NodeWithANewerDiskStopsBeforeItServesAndKeepsItsData(t *testing
 				s.mustSet(s.leader(), "logout", "no")
 				s.converge()
 				rollBacks := []func(){s.diskSnapshot(s.nodes["n1"]), s.diskSnapshot(s.nodes["n2"])}
+				index, term, _ := newer.machine.Applied()
+				must.Do(t, newer.machine.Flush(index, term))
+				older := newer.disk.table.clone()
+				for range c.elections {
+					must.Do(t, s.leader().node.TransferLeadership(s.t.Context()))
+					time.Sleep(2 * time.Second)
+				}
 				for range 20 {
 					s.mustSet(s.leader(), "logout", "yes")
 				}
@@ -60,6 +73,9 @@ func TestHistory_NodeWithANewerDiskStopsBeforeItServesAndKeepsItsData(t *testing
 				for i, id := range s.ids {
 					s.kill(id)
 					rollBacks[i]()
+				}
+				if c.unflushed {
+					newer.disk.table = older
 				}
 				before := newer.disk.table.clone()
 
@@ -78,6 +94,7 @@ func TestHistory_NodeWithANewerDiskStopsBeforeItServesAndKeepsItsData(t *testing
 					}
 				}
 				s.leader()
+				time.Sleep(2 * time.Second)
 				s.start("n3")
 				if value, err := s.read(newer, "logout", 0, false, 5*time.Second); err == nil {
 					t.Errorf("n3 serves %q", value)
@@ -88,6 +105,46 @@ func TestHistory_NodeWithANewerDiskStopsBeforeItServesAndKeepsItsData(t *testing
 				}
 				s.kill("n3")
 				s.mustSet(s.leader(), "after", "it")
+			})
+		})
+	}
+}
+
+func TestHistory_HealthyNodeStarts(t *testing.T) {
+	for name, prepare := range map[string]func(s *sim, leader *simNode){
+		"uncommitted tail": func(s *sim, leader *simNode) {
+			s.isolate(leader.id)
+			for range 20 {
+				_, _ = s.set(leader, "lost", "write", time.Millisecond)
+			}
+			s.mustSet(s.leader(leader.id), "other", "write")
+			s.net.HealAll()
+		},
+		"a serving member lags behind": func(s *sim, leader *simNode) {
+			lagging := s.others(leader.id)[0]
+			s.isolate(lagging.id)
+			s.mustSet(leader, "missed", "write")
+			s.kill(s.others(leader.id)[1].id)
+			s.diskSnapshot(leader)
+			s.kill(leader.id)
+			s.net.HealAll()
+		},
+		"an unreachable member": func(s *sim, leader *simNode) { s.isolate(s.others(leader.id)[0].id) },
+	} {
+		t.Run(name, func(t *testing.T) {
+			simulate(t, 3, nil, func(s *sim) {
+				leader := s.leader()
+				s.mustSet(leader, "logout", "yes")
+				s.converge()
+				s.diskSnapshot(leader) // flushes the table
+				prepare(s, leader)
+				s.kill(leader.id)
+				began := time.Now()
+				s.start(leader.id)
+				if took := time.Since(began); took > time.Second {
+					t.Errorf("the start took %s", took)
+				}
+				s.mustSet(leader, "after", "the start")
 			})
 		})
 	}

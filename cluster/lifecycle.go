@@ -66,6 +66,9 @@ func (n *Node) openParts() error {
 	}
 	n.formation.starting.Lock()
 	defer n.formation.starting.Unlock()
+	if n.stopIfMajorityDiffers() {
+		return nil // Done and Err report it
+	}
 	return n.startRaft()
 }
 

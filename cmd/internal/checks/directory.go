@@ -48,7 +48,7 @@ func (c *localChecks) dataDir() []health.Finding {
 	}
 	found := []health.Finding{health.Well("data-dir", "the server can use %s", dir), c.identity()}
 	if m, err := datadir.ReadMarker(dir); err == nil && m != nil {
-		found = append(found, health.Failure("damage", datadir.Remedy(dir), "this node stopped itself because its data is damaged: %s", m.Reason))
+		found = append(found, health.Failure("damage", m.Remedy(dir), "this node stopped itself: %s", m.Reason))
 	}
 	return append(found, c.disk(dir)...)
 }

@@ -107,6 +107,9 @@ func TestDoctorFindsWhatGoesWrongOnAMachine(t *testing.T) {
 		{"a node that took itself out of service", func(t *testing.T, c *localChecks) {
 			must.Do(t, datadir.WriteMarker(c.cfg.DataDir, datadir.Marker{NodeID: "n1", Reason: "the table is damaged: page 7"}))
 		}, health.Bad, "damage", "the table is damaged: page 7"},
+		{"writes that the cluster has lost", func(t *testing.T, c *localChecks) {
+			must.Do(t, datadir.WriteMarker(c.cfg.DataDir, datadir.Marker{Reason: "lost writes", Intact: true}))
+		}, health.Bad, "damage", "only-disk-snapshots-are-left"},
 		{"a damaged identity", func(t *testing.T, c *localChecks) {
 			write(t, filepath.Join(c.cfg.DataDir, "identity.json"), "\x00", 0o600)
 		}, health.Bad, "identity", "damaged"},

@@ -10,6 +10,16 @@ import (
 	"github.com/holdfastdb/holdfast/scripts/harness/must"
 )
 
+func TestHeal_KeepsDataThatDiffersFromTheLeaders(t *testing.T) {
+	h, m := Healing{Dir: t.TempDir()}, Marker{Reason: cluster.ErrDiverged.Error()}
+	must.Do(t, os.WriteFile(filepath.Join(h.Dir, cluster.PeersFile), []byte(`{"peers":[{"id":"n2"},{"id":"n3"}]}`), 0o600))
+	must.Do(t, WriteMarker(h.Dir, m))
+	must.Get(h.Diagnose())(t)
+	if remedy := m.Remedy(h.Dir); !h.Keep || !strings.Contains(remedy, "--keep") {
+		t.Errorf("Keep is %t, and the remedy is %q", h.Keep, remedy)
+	}
+}
+
 func TestOnlyDataThatOtherNodesHaveMayBeDeleted(t *testing.T) {
 	for peers, want := range map[string]bool{
 		``:                                    false,

@@ -7,6 +7,7 @@ import (
 	"io/fs"
 	"os"
 	"path/filepath"
+	"strings"
 	"time"
 
 	"github.com/holdfastdb/holdfast/cluster"
@@ -35,6 +36,10 @@ type Marker struct {
 	Intact bool `json:"intact,omitempty"`
 }
 
+// diverged reports whether the node stopped because its state differs from the leader's. A rollback can look like that, so the
+// data may have the only copy of some logouts.
+func (m *Marker) diverged() bool { return strings.Contains(m.Reason, cluster.ErrDiverged.Error()) }
+
 // IsDamage reports whether an error means that stored data are damaged, or differ from those of the cluster. A full or
 // failing disk and the removal of a node are no damage: the stored data are intact.
 func IsDamage(err error) bool {
@@ -62,6 +67,10 @@ func RefuseDamaged(dir string) error {
 
 // Remedy says what to do about a directory with this marker.
 func (m *Marker) Remedy(dir string) string {
+	if !m.Intact && m.diverged() && CopiesOf(dir).Majority {
+		return "to continue with the leader's data, run " + HealCommand(output.ShellQuote(dir)) + " --keep and start the node again; " +
+			"the old files stay in a folder damaged-TIME"
+	}
 	if !m.Intact {
 		return Remedy(dir)
 	}

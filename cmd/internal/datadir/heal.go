@@ -33,7 +33,7 @@ func (h *Healing) Diagnose() (string, error) {
 		return "", err
 	}
 	if m != nil {
-		h.Keep = h.Keep || m.Intact
+		h.Keep = h.Keep || m.Intact || m.diverged()
 		return m.Reason, nil
 	}
 	err = errors.Join(storage.Inspect(filepath.Join(h.Dir, TableFile)), cluster.Inspect(h.Dir))
