@@ -41,9 +41,12 @@ func scriptSHA(text string) string {
 
 // load returns the function for a script and remembers its SHA-1. It returns nil if the script is not known.
 func (s *scripts) load(text string) (found *script, sha string) {
-	found, sha = s.byTokens[scriptSHA(luaTokens(text))], scriptSHA(text)
-	if found == nil || s.bySHA[sha] != nil {
+	sha = scriptSHA(text)
+	if found = s.bySHA[sha]; found != nil {
 		return found, sha
+	}
+	if found = s.byTokens[scriptSHA(luaTokens(text))]; found == nil {
+		return nil, sha
 	}
 	s.mu.Lock()
 	defer s.mu.Unlock()

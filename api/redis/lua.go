@@ -1,6 +1,7 @@
 package redis
 
 import (
+	"slices"
 	"strings"
 )
 
@@ -60,7 +61,7 @@ func luaToken(text string) int {
 		for n < len(text) && inLuaName(text[n]) {
 			n++
 		}
-	case len(text) > 1 && strings.Contains("== ~= <= >= ..", text[:2]):
+	case len(text) > 1 && slices.Contains([]string{"==", "~=", "<=", ">=", ".."}, text[:2]):
 		n = 2
 	}
 	return n

@@ -29,13 +29,13 @@ var knownScripts = []script{
 		run: releaseLock,
 	},
 	{ // redis-py: the same
-		tokens: "dcea9fa0471713f3890f819f71615f92e4f9f3d5", shas: []string{"c3f8721cbb97f72bc19e972846bd7aaf91901658"}, run: releaseLock,
+		tokens: "6013ae0c95eeba7b3e33a88fc8d25a77f4b550fe", shas: []string{"c3f8721cbb97f72bc19e972846bd7aaf91901658"}, run: releaseLock,
 	},
 	{ // redis-py: add ARGV[2] milliseconds to the lock's life; if ARGV[3] is not "0", replace it
-		tokens: "54e93509303db297b444991be39a5c027c27c6c1", shas: []string{"a4e8783852e6b949f9ef3a97212805108459a890"}, run: extendLock,
+		tokens: "d8a398966e7abc78a880ed5663c322deb19842b9", shas: []string{"a4e8783852e6b949f9ef3a97212805108459a890"}, run: extendLock,
 	},
 	{ // redis-py: let the lock live for ARGV[2] milliseconds
-		tokens: "0f313b87bd886040e948f5211003835a241d941f", shas: []string{"1cac51482acf5858da00f6d685d68f886cd6b6b2"}, run: refreshLock,
+		tokens: "c71cad0a6ec0d7d5ebef9ee0a7da090bd349b10e", shas: []string{"1cac51482acf5858da00f6d685d68f886cd6b6b2"}, run: refreshLock,
 	},
 	{ // redislock 0.9: the same
 		tokens: "dc8ad6110baa7f60ed379b4db40a165d3c7e1ae1", shas: []string{"a7aba3bc5d6e99b3003da8b9d80a63b9f4092ecf"}, run: refreshLock,
@@ -51,13 +51,13 @@ var knownScripts = []script{
 		},
 	},
 	{ // redislock 0.9: take the lock for ARGV[3] milliseconds if it is free, or if its first ARGV[2] bytes are ours
-		tokens: "4a2b5df003485e99234c1f293d1747807405fc91", shas: []string{"80a1b5f2cfccec3b7119ba7721d2127682b691a7"}, run: takeLocks,
+		tokens: "b19c94448ea1aebe54aa951eff3aac50ccb31f4e", shas: []string{"80a1b5f2cfccec3b7119ba7721d2127682b691a7"}, run: takeLocks,
 	},
 	{ // redislock 0.10: the same for several locks
-		tokens: "62fe3573e3095e409b360eb5882683aee4e66ce3", shas: []string{"eb0c00d98f6f33b4262419a509002884540f30be"}, run: takeLocks,
+		tokens: "f7aa619eb92739677049bfbe12341195c3a5cccc", shas: []string{"eb0c00d98f6f33b4262419a509002884540f30be"}, run: takeLocks,
 	},
 	{ // redislock 0.10: the shortest life of several locks
-		tokens: "f5d87dc37c03ea1e2f3ed434361d6e3edba481b1", shas: []string{"66e1084c2d842a7e8c271925aae90219fac4e129"},
+		tokens: "394acbf37721c0c10e33d05f9cf5f4fedd69d29a", shas: []string{"66e1084c2d842a7e8c271925aae90219fac4e129"},
 		run: func(e *evaluation) {
 			e.ifHeld(func() {
 				shortest := int64(0)
@@ -71,7 +71,7 @@ var knownScripts = []script{
 		},
 	},
 	{ // redislock 0.10: let several locks live for ARGV[2] milliseconds
-		tokens: "e84c0de2fc0a6577537af6cb959121b586e65490", shas: []string{"5a22d7e8431313862816d4416b5e46dd70fc340d"},
+		tokens: "0a8311e71106eda9ec023fd68b05c891e02e07a4", shas: []string{"5a22d7e8431313862816d4416b5e46dd70fc340d"},
 		run: func(e *evaluation) {
 			e.ifHeld(func() {
 				if e.expireAll(1, time.Millisecond) {
@@ -81,7 +81,7 @@ var knownScripts = []script{
 		},
 	},
 	{ // redislock 0.10: delete several locks
-		tokens: "11602eb9f447c43b0bff0e7d140bd1a3f0947d60", shas: []string{"9470c810040e272ee6c579d8d4331aaf6332a7b1"},
+		tokens: "de763e30c39a72305ff2f0515efc7811226eedaa", shas: []string{"9470c810040e272ee6c579d8d4331aaf6332a7b1"},
 		run: func(e *evaluation) {
 			e.ifHeld(func() {
 				e.deleteAll()
@@ -106,7 +106,7 @@ var knownScripts = []script{
 		},
 	},
 	{ // redlock 4 and 5: delete those of several locks that are ours
-		tokens: "e2c94f1057a963bf6c7e46216fa82e69e75e97b3",
+		tokens: "d170c1b6d0d1e4e4392607d9d8789dc336c35116",
 		shas: []string{
 			"517e7ed95f00c0c4a209c6a7afcc6ab797d30b85", "0f0f23b9048b36752b5be114f357ba083449f908", "e4612211c9f8f51c257e26e056b0a654b3187242",
 		},
@@ -126,7 +126,7 @@ var knownScripts = []script{
 		},
 	},
 	{ // Spring Integration: take the lock for ARGV[2] milliseconds if it is free or ours
-		tokens: "302cc3b3bbc0730bd9cde18d69da6202f980dfc8", shas: []string{"175897a4e379e99e79a54937be09226f76cdcfe5"},
+		tokens: "0d20c5ad7349c4468e22e291e221d1c3b42bc72e", shas: []string{"175897a4e379e99e79a54937be09226f76cdcfe5"},
 		run: func(e *evaluation) {
 			held, ok := e.held()
 			if ok && !held && !e.free() {
@@ -147,7 +147,7 @@ var knownScripts = []script{
 		},
 	},
 	{ // Spring Integration: delete the lock
-		tokens: "bf00249998afa7b138e5f3552e1cc0dc57fee961", shas: []string{"f0f9038aa2b6d6c3436c72d147573ea2a58f0ef2"},
+		tokens: "b6f40696fd8cf8d1ac1977b5260ca14e58e1afbe", shas: []string{"f0f9038aa2b6d6c3436c72d147573ea2a58f0ef2"},
 		run: func(e *evaluation) {
 			e.ifHeld(func() {
 				e.deleteAll()
@@ -180,7 +180,7 @@ var knownScripts = []script{
 		answer: answerSet,
 	},
 	{ // better-auth: GETDEL
-		tokens: "f55452f77609ccbde72222c9ef802e6a1a64e8d6", shas: []string{"0775ac0b9041d23a100b54ce39e3010003a22726"},
+		tokens: "c6b47fa812be78e7bdde78426c1f9acb22a2a27d", shas: []string{"0775ac0b9041d23a100b54ce39e3010003a22726"},
 		run: func(e *evaluation) {
 			if writeString(e.w, e.value(0)) {
 				e.deleteAll()
@@ -188,7 +188,7 @@ var knownScripts = []script{
 		},
 	},
 	{ // better-auth: INCR, and EXPIRE by ARGV[1] seconds if the result is 1
-		tokens: "2759114be4115627cb1684967368392a5ecd386f", shas: []string{"ebd3cc05b1e73798b9e59a5db2d6c5dc10c862cc"},
+		tokens: "b1db51bdfbbfc7a3b4e3a49392ecdc1189e1bd5b", shas: []string{"ebd3cc05b1e73798b9e59a5db2d6c5dc10c862cc"},
 		run: func(e *evaluation) {
 			if sum, ok := e.change(session.ValueOp{Kind: session.AddToValue, Key: e.keys[0], By: 1}); ok && (sum != 1 || e.expireAll(0, time.Second)) {
 				e.w.Int(sum)
@@ -196,7 +196,7 @@ var knownScripts = []script{
 		},
 	},
 	{ // django-redis: INCRBY if the key exists
-		tokens: "cb8117ba39ded425cc3d69c249cd00fde21cb459", shas: []string{"f4a7da3e5d8ea3b46642af08427151cae0190400"},
+		tokens: "5ee990a0de766838f636650cfac03af6473c8c04", shas: []string{"f4a7da3e5d8ea3b46642af08427151cae0190400"},
 		run: func(e *evaluation) {
 			if e.value(0).Kind == session.NoValue {
 				e.w.Null()

@@ -167,13 +167,17 @@ func TestTheLayoutOfAScriptDoesNotMatter(t *testing.T) {
 	for _, text := range []string{
 		"if redis.call('get',KEYS[1])==ARGV[1] then return redis.call('del',KEYS[1]) else return 0 end",
 		"-- release\r\n\tif redis.call(\"get\", KEYS[1]) == ARGV[1] then --[[ ours ]] return redis.call(\"del\", KEYS[1]);\nelse\n\treturn 0\nend -- the end",
+		// redsync's release script, with and without spaces around the assignment
+		`local val = redis.call("GET", KEYS[1]) if val == ARGV[1] then return redis.call("DEL", KEYS[1]) elseif val == false then return -1 else return 0 end`,
+		`local val=redis.call("GET", KEYS[1]) if val == ARGV[1] then return redis.call("DEL", KEYS[1]) elseif val == false then return -1 else return 0 end`,
 	} {
 		c.want("OK", "SET", "lock", "me")
 		c.want("(integer) 0", "EVAL", text, "1", "lock", "you")
 		c.want("(integer) 1", "EVAL", text, "1", "lock", "me")
 		sha := must.Get(c.Do("SCRIPT", "LOAD", text))(t)
 		c.want("[(integer) 1 (integer) 0]", "SCRIPT", "EXISTS", sha.Text, strings.Repeat("0", 40))
-		c.want("(integer) 0", "EVALSHA", sha.Text, "1", "lock", "me")
+		c.want("OK", "SET", "lock", "me")
+		c.want("(integer) 1", "EVALSHA", sha.Text, "1", "lock", "me")
 	}
 	for _, text := range []string{"return 1", "if redis.call('get',KEYS[1]) == ARGV[1] then return redis.call('del',KEYS[2]) else return 0 end", "'", "--[["} {
 		c.want("(error) ERR this script is not supported: Holdfast runs the scripts of common session layers and locks, and no other Lua", "EVAL", text, "1", "k")
