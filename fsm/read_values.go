@@ -67,11 +67,15 @@ func lookupValues(m *machine.Machine, namespace string, keys [][]byte, now sessi
 		return all, err
 	}
 	all.live = true
+	size := 0
 	for i := range keys {
 		if values[i], err = seen.Value(namespace, raw[i]); err != nil {
 			return all, err
 		}
 		v := &values[i]
+		if size += v.ReadSize(); size > session.MaxValueReadBytes {
+			return all, session.ErrReadTooLarge
+		}
 		if v.LiveAt(now) {
 			continue
 		}

@@ -31,6 +31,22 @@ func (m *member) read(r session.ReadValues) string {
 	return strings.Join(all, " ")
 }
 
+func TestReadValues_LimitsMemory(t *testing.T) {
+	leader := newValueLog(t).members[0]
+	fields := make([]session.ValueField, session.MaxValueFields)
+	for i := range fields {
+		fields[i].Name = fmt.Sprint(i)
+	}
+	leader.change(setOp("string", strings.Repeat("x", 500_000), time.Hour))
+	leader.change(session.ValueOp{Kind: session.SetFields, Key: "hash", Fields: fields})
+	for _, key := range []string{"string", "hash"} {
+		_, err := leader.ReadValues(t.Context(), session.ReadValues{Namespace: "app", Keys: slices.Repeat([]string{key}, 300)})
+		if err != session.ErrReadTooLarge {
+			t.Errorf("%s: got %v", key, err)
+		}
+	}
+}
+
 func TestOnlyAMissingValueIsConfirmedByTheLeader(t *testing.T) {
 	l := newValueLog(t)
 	leader, follower := l.members[0], l.members[1]

@@ -45,6 +45,8 @@ type step struct {
 	keys  keyRange // with last as the position of the last key
 	fault string   // the error reply of a command that cannot be executed
 
+	matcher *matcher // shared by the steps of a transaction; otherwise nil
+
 	ops      []session.ValueOp // of a command that only writes
 	answer   func(w *resp.Writer, st *step)
 	transact func(v *view, w *resp.Writer, st *step)

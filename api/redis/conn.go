@@ -119,7 +119,8 @@ func (c *conn) executeInput() {
 
 // send sends the replies that were written.
 func (c *conn) send() {
-	if len(c.out.Bytes) == 0 {
+	if len(c.out.Bytes) == 0 || c.out.Muted {
+		c.out.Bytes = c.out.Bytes[:0]
 		return
 	}
 	if now := time.Now(); c.sendBy.Sub(now) < sendTimeout { // so the deadline is set at most once in sendTimeout
@@ -127,7 +128,7 @@ func (c *conn) send() {
 		_ = c.net.SetWriteDeadline(c.sendBy)
 	}
 	if _, err := c.net.Write(c.out.Bytes); err != nil {
-		c.closing = true
+		c.closing, c.out.Muted = true, true
 	}
 	c.out.Bytes = c.out.Bytes[:0]
 }

@@ -21,6 +21,7 @@ const (
 	errOverflow      = "ERR increment or decrement would overflow"
 	errTooLarge      = "ERR the value or the command is too large: at most 512 KiB, 1024 changed keys and 4096 fields of hashes are allowed"
 	errLongKey       = "ERR the key is too long: at most 1024 bytes are allowed"
+	errPattern       = "ERR the pattern takes too long to match: use a shorter pattern, or fewer patterns in one transaction"
 	errNoDatabase    = "ERR DB index is out of range"
 	errAborted       = "EXECABORT Transaction discarded because of previous errors."
 	errMaxClients    = "ERR max number of clients reached"

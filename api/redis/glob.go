@@ -1,20 +1,35 @@
 package redis
 
+// matcher matches glob patterns, and gives up after maxMatchWork in total.
+type matcher struct{ work int }
+
+// exhausted reports whether the matcher has given up. Its results are then incomplete.
+func (m *matcher) exhausted() bool { return m.work > maxMatchWork }
+
+// matches is for patterns or texts that are too short to exhaust a matcher.
+func matches(pattern, text string) bool { return new(matcher).matches(pattern, text) }
+
 // matches reports whether a text matches a glob pattern of Redis: * stands for any bytes, ? for one byte, [a-z] for one of
 // several, [^a-z] for one of the others. A backslash removes the meaning of the next byte.
 //
 // Its time is limited by the product of both lengths, because only the last * is tried again.
-func matches(pattern, text string) bool {
+func (m *matcher) matches(pattern, text string) bool {
 	p, t := 0, 0
 	star, from := -1, 0 // the position after the last *, and where its text ends at present
-	for t < len(text) {
-		if p < len(pattern) {
-			if pattern[p] == '*' {
-				p++
-				star, from = p, t
-				continue
-			}
-			if next, ok := matchByte(pattern, p, text[t]); ok {
+	for !m.exhausted() {
+		m.work++
+		switch {
+		case star == len(pattern):
+			return true
+		case p < len(pattern) && pattern[p] == '*':
+			p++
+			star, from = p, t
+			continue
+		case t == len(text):
+			return p == len(pattern)
+		case p < len(pattern):
+			next, ok := matchByte(pattern, p, text[t])
+			if m.work += next - p - 1; ok {
 				p, t = next, t+1
 				continue
 			}
@@ -25,10 +40,7 @@ func matches(pattern, text string) bool {
 		from++
 		p, t = star, from
 	}
-	for p < len(pattern) && pattern[p] == '*' {
-		p++
-	}
-	return p == len(pattern)
+	return false
 }
 
 // matchByte compares one byte with the element of the pattern at a position. It returns the position after the element.

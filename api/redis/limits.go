@@ -16,10 +16,9 @@ const (
 	maxQueued      = session.MaxValueOps
 	maxQueuedBytes = maxCommandBytes
 	maxWatched     = session.MaxValueReads
-	// maxTransactionReply limits the replies of a transaction that reads and writes, because they are sent only after the
-	// writes have taken effect.
-	maxTransactionReply = 64 << 20
 
+	// maxMatchWork limits the comparisons of a pattern's bytes with a text's: in one command, one transaction, or one page of KEYS.
+	maxMatchWork = 64 << 20
 	// maxListedBytes limits the reply to KEYS.
 	maxListedBytes   = 32 << 20
 	maxSubscriptions = 64 // of one connection

@@ -1,7 +1,6 @@
 package redis
 
 import (
-	"slices"
 	"sync"
 
 	"github.com/holdfastdb/holdfast/session"
@@ -79,18 +78,30 @@ func (c *conn) flush() {
 	if len(p.steps) == 0 {
 		return
 	}
-	switch p.access {
-	case reading:
-		c.read(p.steps, p.reads)
-	case writing:
-		c.write(p.steps)
-	}
-	for i := range p.steps {
-		p.steps[i].reply(c, nil)
-	}
-	c.count(p.steps)
-	clear(p.steps) // they refer to values
+	c.executePipelined(p.steps, p.access)
 	p.steps, p.access, p.size, p.reads = p.steps[:0], noAccess, changeSize{}, 0
+}
+
+// executePipelined executes steps and writes their replies. It splits reads whose values are too large together.
+func (c *conn) executePipelined(steps []step, kind access) {
+	switch kind {
+	case reading:
+		keys := readKeys(steps)
+		found, err := c.read(session.ReadValues{Keys: keys, Strong: !c.srv.cfg.Local})
+		if half := len(steps) / 2; err == session.ErrReadTooLarge && half > 0 {
+			c.executePipelined(steps[:half], kind)
+			c.executePipelined(steps[half:], kind)
+			return
+		}
+		c.setValues(steps, found, err)
+	case writing:
+		c.write(steps)
+	}
+	for i := range steps {
+		steps[i].reply(c, nil)
+	}
+	c.count(steps)
+	clear(steps) // they refer to values
 }
 
 // count counts commands in the metrics, after their replies were written.
@@ -113,15 +124,19 @@ func (c *conn) executeAlone(st step) {
 	c.count(steps)
 }
 
-// read sets the values of all steps that need any.
-func (c *conn) read(steps []step, n int) {
-	keys := make([]string, 0, n)
+// readKeys returns the keys of all steps that only read.
+func readKeys(steps []step) []string {
+	keys := make([]string, 0, len(steps))
 	for i := range steps {
 		if steps[i].access() == reading {
 			keys = steps[i].appendKeys(keys)
 		}
 	}
-	found, err := c.readValues(keys, !c.srv.cfg.Local)
+	return keys
+}
+
+// setValues gives each step its part of the values of readKeys, or the error.
+func (c *conn) setValues(steps []step, found session.ValuesRead, err error) {
 	fault := ""
 	if err != nil {
 		fault = c.srv.storeErrorText(err)
@@ -137,23 +152,6 @@ func (c *conn) read(steps []step, n int) {
 			st.now, st.values, rest = found.Now, rest[:n:n], rest[n:]
 		}
 	}
-}
-
-// readValues reads any number of values. More than session.MaxValueReads are not read from the same state.
-func (c *conn) readValues(keys []string, strong bool) (session.ValuesRead, error) {
-	request := session.ReadValues{Namespace: c.client.namespace, Keys: keys, Strong: strong}
-	if len(keys) <= session.MaxValueReads {
-		return c.readOnce(request)
-	}
-	var all session.ValuesRead
-	for request.Keys = range slices.Chunk(keys, session.MaxValueReads) {
-		some, err := c.readOnce(request)
-		if err != nil {
-			return all, err
-		}
-		all.Now, all.Values = some.Now, append(all.Values, some.Values...)
-	}
-	return all, nil
 }
 
 // write executes the operations of all steps.

@@ -4,8 +4,10 @@ import (
 	"context"
 	"errors"
 	"math/rand/v2"
+	"slices"
 	"time"
 
+	"github.com/holdfastdb/holdfast/api/resp"
 	"github.com/holdfastdb/holdfast/session"
 )
 
@@ -39,7 +41,45 @@ func await[T any](c *conn, request func(context.Context) (T, error)) (T, error) 
 	return answer, err
 }
 
+// read returns values of the client's namespace. It reads a repeated key once, so the results share their data and fields. More
+// than session.MaxValueReads different keys are not read from the same state.
+func (c *conn) read(r session.ReadValues) (session.ValuesRead, error) {
+	r.Namespace = c.client.namespace
+	if len(r.Keys) == 1 {
+		return c.readOnce(r)
+	}
+	keys, position := r.Keys, make(map[string]int, len(r.Keys))
+	distinct := make([]string, 0, len(keys))
+	for _, key := range keys {
+		if _, repeated := position[key]; !repeated {
+			position[key], distinct = len(distinct), append(distinct, key)
+		}
+	}
+	var values []session.Value
+	all, size := session.ValuesRead{Values: make([]session.Value, len(keys))}, 0
+	for r.Keys = range slices.Chunk(distinct, session.MaxValueReads) {
+		some, err := c.readOnce(r)
+		if err != nil {
+			return all, err
+		}
+		for i := range some.Values {
+			size += some.Values[i].ReadSize()
+		}
+		if size > session.MaxValueReadBytes {
+			return all, session.ErrReadTooLarge
+		}
+		all.Now, values = some.Now, append(values, some.Values...)
+	}
+	for i, key := range keys {
+		all.Values[i] = values[position[key]]
+	}
+	return all, nil
+}
+
 func (c *conn) readOnce(r session.ReadValues) (session.ValuesRead, error) {
+	if r.Hint { // not worth waiting for
+		return c.srv.cfg.Store.ReadValues(c.context(), r)
+	}
 	return await(c, func(ctx context.Context) (session.ValuesRead, error) { return c.srv.cfg.Store.ReadValues(ctx, r) })
 }
 
@@ -50,7 +90,7 @@ func (c *conn) changeOnce(r session.ChangeValues) ([]session.ValueResult, error)
 // changeSome executes operations that fit into one change. It does not write to the log if they change nothing.
 func (c *conn) changeSome(ops []session.ValueOp) ([]session.ValueResult, error) {
 	if keys := keysOf(ops); c.seemToChangeNothing(ops, keys) {
-		found, err := c.readOnce(session.ReadValues{Namespace: c.client.namespace, Keys: keys, Strong: true})
+		found, err := c.read(session.ReadValues{Keys: keys, Strong: true})
 		if err != nil {
 			return nil, err
 		}
@@ -76,7 +116,7 @@ func (c *conn) seemToChangeNothing(ops []session.ValueOp, keys []string) bool {
 		return false
 	}
 	for _, n := range []int{1, len(ops)} {
-		found, err := c.srv.cfg.Store.ReadValues(c.context(), session.ReadValues{Namespace: c.client.namespace, Keys: keys[:n], Hint: true})
+		found, err := c.read(session.ReadValues{Keys: keys[:n], Hint: true})
 		if err != nil {
 			return false
 		}
@@ -112,6 +152,9 @@ func (c *conn) try(ops []session.ValueOp, keys []string, found session.ValuesRea
 // transact executes commands that read and change values, all at once. It tries them on a view of the current values, and
 // proposes the changes on the condition that no value has changed meanwhile. If one has, it starts again. It reports false
 // if a watched value has changed since WATCH. Before the replies, it calls begin, which may write to c.out.
+//
+// No reply may be sent before the changes are made, and the replies can be much larger than the values. So transact runs the
+// commands a second time to send the replies, instead of keeping them.
 func (c *conn) transact(steps []step, watched []session.ValueGuard, begin func()) (ok bool, err error) {
 	var keys []string
 	for i := range steps {
@@ -123,11 +166,8 @@ func (c *conn) transact(steps []step, watched []session.ValueGuard, begin func()
 	if len(keys) > session.MaxValueReads {
 		return false, session.ErrPayloadTooLarge
 	}
-	full, from, failed := c.out.Full, len(c.out.Bytes), c.out.Errors
-	c.out.Full = nil // no reply is sent before the changes are made
-	defer func() { c.out.Full = full }()
 	for began, attempt := time.Now(), 0; ; attempt++ {
-		found, err := c.readOnce(session.ReadValues{Namespace: c.client.namespace, Keys: keys, Strong: true})
+		found, err := c.read(session.ReadValues{Keys: keys, Strong: true})
 		if err != nil {
 			return false, err
 		}
@@ -137,21 +177,28 @@ func (c *conn) transact(steps []step, watched []session.ValueGuard, begin func()
 				return false, nil
 			}
 		}
-		begin()
+		unsent := resp.Writer{Muted: true}
 		for i := range steps {
-			if v.execute(c, &steps[i]); len(c.out.Bytes)-from > maxTransactionReply {
-				c.out.Bytes, c.out.Errors = c.out.Bytes[:from], failed
-				return false, session.ErrPayloadTooLarge
+			if st := &steps[i]; st.access() >= writing {
+				if v.execute(st); st.transact != nil {
+					st.transact(v, &unsent, st)
+				}
+				st.values = nil
 			}
 		}
-		if len(v.ops) == 0 {
-			return true, nil
+		if len(v.ops) > 0 {
+			_, err = c.changeOnce(session.ChangeValues{Namespace: c.client.namespace, Guards: v.guards(), Ops: v.ops})
 		}
-		_, err = c.changeOnce(session.ChangeValues{Namespace: c.client.namespace, Guards: v.guards(), Ops: v.ops})
 		if err == nil {
+			begin()
+			v = newView(c.srv.slack, keys, found)
+			for i := range steps {
+				v.execute(&steps[i])
+				steps[i].reply(c, v)
+				steps[i].values = nil // each step may have another copy of the fields
+			}
 			return true, nil
 		}
-		c.out.Bytes, c.out.Errors = c.out.Bytes[:from], failed
 		if !errors.Is(err, session.ErrVersionConflict) {
 			return false, err
 		}

@@ -37,11 +37,25 @@ func scanCommands() []*command {
 	}
 }
 
-func (c *conn) scanPage(cursor uint64, limit int) (session.ValuesScanned, error) {
-	request := session.ScanValues{Namespace: c.client.namespace, Cursor: cursor, Limit: limit, Strong: !c.srv.cfg.Local}
-	return await(c, func(ctx context.Context) (session.ValuesScanned, error) {
+// scanPage returns the matching keys of one page, and the next cursor.
+func (c *conn) scanPage(scan scanOptions) (keys []string, next uint64, fault string) {
+	request := session.ScanValues{Namespace: c.client.namespace, Cursor: scan.cursor, Limit: int(min(scan.limit, 1<<20)), Strong: !c.srv.cfg.Local}
+	page, err := await(c, func(ctx context.Context) (session.ValuesScanned, error) {
 		return c.srv.cfg.Store.ScanValues(ctx, request)
 	})
+	if err != nil {
+		return nil, 0, c.srv.storeErrorText(err)
+	}
+	var m matcher
+	for _, key := range page.Keys {
+		if (scan.kind == "" || scan.kind == kindName(key.Kind)) && m.matches(scan.pattern, key.Key) {
+			keys = append(keys, key.Key)
+		}
+	}
+	if m.exhausted() {
+		return nil, 0, errPattern
+	}
+	return keys, page.Next, ""
 }
 
 const defaultScanCount = 10
@@ -89,19 +103,13 @@ func (c *conn) runScan(args [][]byte) {
 		c.out.Error(fault)
 		return
 	}
-	page, err := c.scanPage(scan.cursor, int(min(scan.limit, 1<<20)))
-	if err != nil {
-		c.out.Error(c.srv.storeErrorText(err))
+	keys, next, fault := c.scanPage(scan)
+	if fault != "" {
+		c.out.Error(fault)
 		return
 	}
-	var keys []string
-	for _, key := range page.Keys {
-		if (scan.kind == "" || scan.kind == kindName(key.Kind)) && matches(scan.pattern, key.Key) {
-			keys = append(keys, key.Key)
-		}
-	}
 	c.out.Array(2)
-	c.out.String(strconv.FormatUint(page.Next, 10))
+	c.out.String(strconv.FormatUint(next, 10))
 	writeStrings(&c.out, keys)
 }
 
@@ -120,22 +128,19 @@ func (c *conn) runKeys(args [][]byte) {
 	pattern, size := string(args[1]), 0
 	var keys []string
 	for cursor, first := uint64(0), true; first || cursor != 0; first = false {
-		page, err := c.scanPage(cursor, 1000)
-		if err != nil {
-			c.out.Error(c.srv.storeErrorText(err))
+		page, next, fault := c.scanPage(scanOptions{cursor: cursor, pattern: pattern, limit: 1000})
+		if fault != "" {
+			c.out.Error(fault)
 			return
 		}
-		for _, key := range page.Keys {
-			if matches(pattern, key.Key) {
-				keys = append(keys, key.Key)
-				size += len(key.Key)
-			}
+		for _, key := range page {
+			size += len(key)
 		}
 		if size > maxListedBytes {
 			c.out.Error("ERR too many keys: list them with SCAN")
 			return
 		}
-		cursor = page.Next
+		keys, cursor = append(keys, page...), next
 	}
 	writeStrings(&c.out, keys)
 }

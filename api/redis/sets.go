@@ -1,6 +1,8 @@
 package redis
 
 import (
+	"cmp"
+
 	"github.com/holdfastdb/holdfast/api/resp"
 	"github.com/holdfastdb/holdfast/session"
 )
@@ -64,11 +66,16 @@ func scanMembers(w *resp.Writer, st *step, v *session.Value) {
 		w.Error(fault)
 		return
 	}
+	m := cmp.Or(st.matcher, new(matcher))
 	var members []string
 	for _, member := range v.Fields {
-		if matches(scan.pattern, member.Name) {
+		if m.matches(scan.pattern, member.Name) {
 			members = append(members, member.Name)
 		}
+	}
+	if m.exhausted() {
+		w.Error(errPattern)
+		return
 	}
 	w.Array(2)
 	w.String("0")

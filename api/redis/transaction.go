@@ -50,7 +50,7 @@ func (c *conn) enqueue(cmd *command, args [][]byte) {
 	q := c.queue
 	size := 0
 	for _, arg := range args {
-		size += len(arg)
+		size += max(len(arg), 1) // an empty argument takes memory, too
 	}
 	if q.bytes += size; q.bytes > maxQueuedBytes || len(q.commands) >= maxQueued {
 		c.refuse("ERR the transaction is too large: at most 1024 commands with 512 KiB are allowed")
@@ -83,13 +83,13 @@ func (c *conn) runWatch(args [][]byte) {
 		if !known && !slices.Contains(keys, key) {
 			keys = append(keys, key)
 		}
-	}
-	if len(c.watched)+len(keys) > maxWatched {
-		c.out.Error("ERR too many keys are watched: at most 1024 are allowed")
-		return
+		if len(c.watched)+len(keys) > maxWatched {
+			c.out.Error("ERR too many keys are watched: at most 1024 are allowed")
+			return
+		}
 	}
 	if len(keys) > 0 {
-		found, err := c.readValues(keys, true)
+		found, err := c.read(session.ReadValues{Keys: keys, Strong: true})
 		if err != nil {
 			c.out.Error(c.srv.storeErrorText(err))
 			return
@@ -110,9 +110,10 @@ func (c *conn) runExec([][]byte) {
 	case q.broken:
 		c.out.Error(errAborted)
 	default:
-		steps := make([]step, len(q.commands))
+		steps, shared := make([]step, len(q.commands)), new(matcher)
 		for i, queued := range q.commands {
 			c.srv.prepare(&steps[i], queued.cmd, queued.args)
+			steps[i].matcher = shared
 		}
 		c.queue, c.watched = nil, nil
 		c.executeTogether(steps, watched)
@@ -143,7 +144,8 @@ func (c *conn) executeTogether(steps []step, watched []session.ValueGuard) {
 		}
 	default:
 		if kinds[reading] > 0 {
-			c.read(steps, reads)
+			found, err := c.read(session.ReadValues{Keys: readKeys(steps), Strong: !c.srv.cfg.Local})
+			c.setValues(steps, found, err)
 		}
 		if kinds[writing] > 0 {
 			c.write(steps)

@@ -47,8 +47,8 @@ func (v *view) value(key string) *session.Value {
 	return &session.Value{}
 }
 
-// execute executes a step on the view and writes its reply.
-func (v *view) execute(c *conn, st *step) {
+// execute loads a step's values and executes its operations on the view.
+func (v *view) execute(st *step) {
 	if st.access() != noAccess {
 		v.load(st)
 		st.results = st.results[:0]
@@ -56,7 +56,6 @@ func (v *view) execute(c *conn, st *step) {
 			st.results = append(st.results, v.change(op))
 		}
 	}
-	st.reply(c, v)
 }
 
 // change executes an operation on the view. An operation that changes nothing is not collected. Neither is one that only

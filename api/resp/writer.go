@@ -11,6 +11,8 @@ type Writer struct {
 	// Full is called after a string if there are at least Limit bytes. It sends them, for example. It may be nil.
 	Full  func()
 	Limit int
+	// Muted makes Bulk and String write nothing, because nobody will read the replies.
+	Muted bool
 }
 
 const lineEnd = "\r\n"
@@ -52,6 +54,9 @@ func (w *Writer) Int(n int64) {
 
 // Bulk writes a string of any bytes.
 func (w *Writer) Bulk(data []byte) {
+	if w.Muted {
+		return
+	}
 	w.header('$', len(data))
 	w.Bytes = append(w.Bytes, data...)
 	w.endString()
@@ -59,6 +64,9 @@ func (w *Writer) Bulk(data []byte) {
 
 // String writes a string of any bytes.
 func (w *Writer) String(text string) {
+	if w.Muted {
+		return
+	}
 	w.header('$', len(text))
 	w.Bytes = append(w.Bytes, text...)
 	w.endString()

@@ -208,31 +208,34 @@ func (m *Machine) Durable() (index, term uint64, configuration []byte, configura
 func (m *Machine) HasReached(t session.Time) bool { return m.position.Load().stamp >= t }
 
 // GetAll reads the values of several keys from one state, and stores them in the argument
-// "values". A value is nil if its key does not exist.
+// "values". A value is nil if its key does not exist. It fails with session.ErrReadTooLarge
+// as soon as it has read too much.
 func (m *Machine) GetAll(keys, values [][]byte) (s Seen, err error) {
 	if len(keys) == 1 {
 		values[0], _, s, err = m.Get(keys[0])
 		return s, err
 	}
-	for range getTries {
-		p := m.position.Load()
+	getAll := func(get func(key []byte) ([]byte, bool, error)) (err error) {
+		size := 0
 		for i, key := range keys {
-			if values[i], _, err = m.table.Get(key); err != nil {
-				return s, err
-			}
-		}
-		if m.writing.Load() == p.Applied {
-			return p.Seen, nil
-		}
-	}
-	err = m.View(func(v *View) (err error) {
-		s = v.Seen
-		for i := range keys {
-			if values[i], _, err = v.Get(keys[i]); err != nil {
+			if values[i], _, err = get(key); err != nil {
 				return err
+			}
+			if size += len(values[i]); size > session.MaxValueReadBytes {
+				return session.ErrReadTooLarge
 			}
 		}
 		return nil
+	}
+	for range getTries {
+		p := m.position.Load()
+		if err := getAll(m.table.Get); err != nil || m.writing.Load() == p.Applied {
+			return p.Seen, err
+		}
+	}
+	err = m.View(func(v *View) error {
+		s = v.Seen
+		return getAll(v.Get)
 	})
 	return s, err
 }
