@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"github.com/holdfastdb/holdfast/cluster/clusterstatus"
@@ -27,6 +28,8 @@ type Node struct {
 	pending  pendingCommands
 	forwards *batcher // sends batches with Node.forward
 	commits  *batcher // sends batches with Node.commit
+	bulk     bulkPace
+	applying atomic.Int64 // see ApplyTime
 
 	opened  time.Time // when Open was called, by the clock in Config.Wall
 	network wire.Network
@@ -170,6 +173,13 @@ func (n *Node) Voters() int { return len(n.voters()) }
 // node is not the leader. It also returns 0 while a member has been silent for more than
 // a second, because that member may come back with an older release.
 func (n *Node) MemberLevel() uint16 { return n.membership.memberLevel() }
+
+// AdmitBulk reports whether bulk work may propose its next command now. It returns false while a member is falling behind.
+// A member that is down or cut off delays the work once, by at most two seconds.
+func (n *Node) AdmitBulk() bool { return n.admitBulk() }
+
+// ApplyTime returns how long the state machine has spent applying entries since Open.
+func (n *Node) ApplyTime() time.Duration { return time.Duration(n.applying.Load()) }
 
 // Query asks a member a question, which the function Config.OnQuery of that member answers.
 // It needs no leader and no majority. The question may be asked at any time and must change

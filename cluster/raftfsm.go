@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"io"
 	"sync/atomic"
+	"time"
 
 	"github.com/hashicorp/raft"
 
@@ -28,13 +29,14 @@ func (f *raftFSM) Apply(l *raft.Log) any { return f.ApplyBatch([]*raft.Log{l})[0
 func (f *raftFSM) ApplyBatch(logs []*raft.Log) []any {
 	defer f.node.watch.BeginSteps("a read or write of the table", f.node.machine.Waiting)()
 	crashpoint.Pass("cluster/before apply")
-	answers := make([]any, len(logs))
+	answers, began := make([]any, len(logs)), time.Now()
 	for i, l := range logs {
 		answers[i] = f.applyOne(l)
 		if f.halted.Load() {
 			return answers
 		}
 	}
+	f.node.applying.Add(int64(time.Since(began)))
 	_, _, stamp := f.node.machine.Applied()
 	f.node.clock.advance(stamp)
 	f.node.mark.advance(logs[len(logs)-1].Index)
