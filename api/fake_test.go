@@ -112,8 +112,10 @@ func (l *memoryLog) Now() int64 {
 	return int64(l.now)
 }
 
-func (*memoryLog) Leading() bool       { return true }
-func (*memoryLog) MemberLevel() uint16 { return format.KnownLevel }
+func (*memoryLog) AdmitBulk() bool          { return true }
+func (*memoryLog) ApplyTime() time.Duration { return 0 }
+func (*memoryLog) Leading() bool            { return true }
+func (*memoryLog) MemberLevel() uint16      { return format.KnownLevel }
 
 func (m *memory) Get(ctx context.Context, token session.Token, client session.Client, touch bool, at session.Consistency) (session.View, error) {
 	m.mu.Lock()

@@ -169,6 +169,9 @@ func (r *restorer) apply(ctx context.Context, archive io.Reader, size, from uint
 		case <-ctx.Done():
 			return context.Cause(ctx)
 		}
+		if err := r.s.awaitBulk(ctx); err != nil {
+			return err
+		}
 		flying.Go(func() {
 			defer func() { <-seats }()
 			body := format.RestoreChunkBody{ID: r.id, Number: number, Pairs: pairs}

@@ -20,6 +20,7 @@ var newLogs = map[string]func(entries int) []logEntry{
 	"log-storedkeys.v1.hex": chosen(15, 6000).storedKeys,
 	"log-logouts.v3.hex":    chosen(16, 6000).logouts,
 	"log-access.v1.hex":     func(n int) []logEntry { return chosen(17, 30_000).access(2 * n) },
+	"log-sweep.v3.hex":      func(n int) []logEntry { return chosen(18, 30_000).retention(2 * n) },
 }
 
 // Each file holds a log and the state hash after each of its entries. Every later
@@ -102,6 +103,18 @@ func (c *choices) access(n int) []logEntry {
 	entries := c.storedKeys(n)
 	raise := format.EncodeCommand(format.Envelope{Type: format.CmdLevel}, &format.LevelBody{Level: format.LevelAccess})
 	entries[3].commands = append([][]byte{raise}, entries[3].commands...)
+	return entries
+}
+
+// retention returns a log at the level at which sweeps delete histories as early as other events.
+func (c *choices) retention(n int) []logEntry {
+	entries := c.access(n)
+	raise := format.EncodeCommand(format.Envelope{Type: format.CmdLevel}, &format.LevelBody{Level: format.LevelRetention})
+	entries[4].commands = append([][]byte{raise}, entries[4].commands...)
+	for i := 8; i < len(entries); i += 4 {
+		body := &format.SweepBody{Limit: 2, EventMillis: 60_000, EventCount: 20, IdempotencyKeys: 5, Operation: uint64(i % 3 * i / 20)}
+		entries[i].commands = append(entries[i].commands, format.EncodeCommand(format.Envelope{Type: format.CmdSweep, Version: 3}, body))
+	}
 	return entries
 }
 

@@ -224,6 +224,9 @@ func (c *choices) limit(e *format.Envelope, body format.CommandBody) {
 		}
 	case *format.SweepBody:
 		b.Hold = e.Version > 1 && c.n(2) == 1
+		if e.Version > 2 && c.n(4) == 3 {
+			b.Operation = uint64(c.n(8))
+		}
 	case *format.RevokeUserBody:
 		if e.Version > 2 && c.n(2) == 1 {
 			b.Keep = c.id()

@@ -9,6 +9,7 @@ import (
 	"os"
 	"path/filepath"
 	"sync"
+	"sync/atomic"
 	"testing"
 	"time"
 
@@ -59,8 +60,10 @@ type memLog struct {
 
 	// Faults that a test can cause.
 	leaderless  bool
-	memberLevel uint16 // highest feature level that all members know; 0 if a member does not answer
-	answersLost int    // number of commands to commit twice, as if the first answer was lost
+	memberLevel uint16      // highest feature level that all members know; 0 if a member does not answer
+	answersLost int         // number of commands to commit twice, as if the first answer was lost
+	lagging     atomic.Bool // a member is falling behind
+	applyTime   atomic.Int64
 
 	// Counters and hooks for tests.
 	proposals int
@@ -365,6 +368,12 @@ func (m *member) MemberLevel() uint16 {
 	defer m.log.mu.Unlock()
 	return m.log.memberLevel
 }
+
+// AdmitBulk implements Log.
+func (m *member) AdmitBulk() bool { return !m.log.lagging.Load() }
+
+// ApplyTime implements Log.
+func (m *member) ApplyTime() time.Duration { return time.Duration(m.log.applyTime.Load()) }
 
 // Leading implements Log.
 func (m *member) Leading() bool {

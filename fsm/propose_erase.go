@@ -9,11 +9,12 @@ import (
 	"time"
 
 	"github.com/holdfastdb/holdfast/fsm/format"
+	"github.com/holdfastdb/holdfast/fsm/machine"
 	"github.com/holdfastdb/holdfast/session"
 )
 
 const (
-	// eraseBatch is how many events one command deletes.
+	// eraseBatch is how many events, sessions, or items one command deletes.
 	eraseBatch = 256
 	// deliveryPause is the time in which webhooks and streams can read the events about the end of a user's sessions, before
 	// these events are erased.
@@ -121,14 +122,25 @@ func (e *eraser) deleteItems(ctx context.Context, owner string) error {
 	return nil
 }
 
-// awaitRemoval sweeps until the sessions and items that have ended have left the table. Removing a session causes its last event.
+// awaitRemoval completes the bulk changes that have ended the user's sessions and items, so that these leave the table.
+// Removing a session causes its last event.
 func (e *eraser) awaitRemoval(ctx context.Context) error {
-	for more := true; more; {
-		p, err := e.s.sweepOnce(ctx, true)
+	for {
+		number, err := e.pendingOperation(ctx)
 		if err != nil {
 			return err
 		}
-		more = p.More
+		if number == 0 {
+			break
+		}
+		if err := e.s.awaitBulk(ctx); err != nil {
+			return err
+		}
+		body := e.s.sweepBody()
+		body.Limit, body.Hold, body.Operation = eraseBatch, true, number
+		if _, err := e.s.proposeSweep(ctx, body); err != nil {
+			return err
+		}
 	}
 	if e.result.Sessions == 0 {
 		return nil
@@ -141,6 +153,22 @@ func (e *eraser) awaitRemoval(ctx context.Context) error {
 	}
 }
 
+// pendingOperation returns the number of a bulk change that removes sessions or items of the user, or 0 if there is none.
+func (e *eraser) pendingOperation(ctx context.Context) (number uint64, err error) {
+	if _, err := e.s.waitReadable(ctx, session.Consistency{Strong: true}); err != nil {
+		return 0, err
+	}
+	err = e.s.machine.View(func(v *machine.View) error {
+		for _, o := range v.Ops.All() {
+			if o.Kind == format.OperationEnd && o.User == e.UserID || o.Owner == e.UserID || slices.Contains(e.Owners, o.Owner) {
+				number = o.Number
+			}
+		}
+		return nil
+	})
+	return number, err
+}
+
 func (e *eraser) eraseEvents(ctx context.Context) error {
 	keys, err := e.findEvents(ctx)
 	if err != nil || e.DryRun {
@@ -148,6 +176,9 @@ func (e *eraser) eraseEvents(ctx context.Context) error {
 		return err
 	}
 	for batch := range slices.Chunk(keys, eraseBatch) {
+		if err := e.s.awaitBulk(ctx); err != nil {
+			return err
+		}
 		p, err := e.s.propose(ctx, format.Envelope{Type: format.CmdEraseEvents}, &format.EraseEventsBody{UserID: e.UserID, Keys: batch})
 		if err != nil {
 			return err

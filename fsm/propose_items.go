@@ -26,6 +26,9 @@ func (s *Sessions) PutItems(ctx context.Context, puts []session.PutItem) ([]sess
 	if err := s.requireCommand(ctx, format.CmdPutItem); err != nil {
 		return nil, err
 	}
+	if err := s.awaitBulk(ctx); err != nil {
+		return nil, err
+	}
 	commands := make([][]byte, len(puts))
 	for i := range puts {
 		c := &puts[i]

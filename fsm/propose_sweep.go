@@ -1,24 +1,32 @@
 package fsm
 
 import (
+	"cmp"
 	"context"
 	"time"
 
 	"github.com/holdfastdb/holdfast/fsm/format"
+	"github.com/holdfastdb/holdfast/fsm/machine"
 	"github.com/holdfastdb/holdfast/session"
 )
 
+// A sweep is a series of commands, and each may remove a limited number of rows. The limit has two parts:
+//
+//   - A share of what was written since the previous command. With it, removal outruns any rate of writes.
+//   - Spare work, which removes a backlog at a steady rate. A command covers the whole time since the previous one, so the
+//     latency between the nodes doesn't matter. Spare work yields to requests and to members that fall behind.
 const (
-	// sweepBatch is how many sessions, and how many items, one sweep command removes. That
-	// takes about 0.5 ms, in which a node applies no other command.
+	// sweepBatch is the least spare work of a command. Removing that many sessions takes about 0.5 ms, in which a node
+	// applies no other command.
 	sweepBatch = 50
-	// cheapSweepBatch is the limit of a sweep that only deletes events and idempotency keys. It takes no longer than one that removes sweepBatch sessions.
-	cheapSweepBatch = 500
-	// sweepPause is the pause between two sweep commands. With it, two cores remove 6,000
-	// expired sessions a second, and the p99 latency of reads is 1.8 times the usual one.
-	// Batches of 200 sessions every 25 ms remove as many, but the latency is then 2.6
-	// times the usual one.
+	// sweepPause is the least time between two commands. The rate of spare work is sweepBatch for each sweepPause.
 	sweepPause = 5 * time.Millisecond
+	// A sweep waits for its command before it sends the next one, unless sweepOwed records were written in the meantime.
+	// So commands stay small under any load. At most sweepsAtOnce are in flight.
+	sweepOwed    = 512
+	sweepsAtOnce = 64
+	// oldSweepLimit is the largest limit below format.LevelRetention, where nothing bounds the bytes that a command removes.
+	oldSweepLimit = 500
 	// sweepTimeout limits one sweep command.
 	sweepTimeout = 10 * time.Second
 	// sweepAnyway is the number of intervals after which the leader sweeps even if
@@ -27,23 +35,28 @@ const (
 	sweepAnyway = 60
 )
 
-// runSweeper sweeps on the leader until ctx ends. After a change of the leader, the next one
-// continues what is pending. During an election, two nodes may sweep at the same time. That is
-// harmless, because a sweep changes only what is due by the time of its log entry.
-func (s *Sessions) runSweeper(ctx context.Context) {
+// everyInterval calls chore once in each SweepInterval, until ctx ends.
+func (s *Sessions) everyInterval(ctx context.Context, chore func()) {
 	tick := time.NewTicker(s.cfg.SweepInterval)
 	defer tick.Stop()
-	for idle := 0; ; idle++ {
+	for {
 		select {
 		case <-ctx.Done():
 			return
 		case <-tick.C:
+			chore()
 		}
+	}
+}
+
+// runUpkeep maintains the feature level and the blinding key. It has its own goroutine, because a sweep may never end.
+func (s *Sessions) runUpkeep(ctx context.Context) {
+	s.everyInterval(ctx, func() {
 		// Decrypt the blinding key as soon as it exists, so that the node has it even if it
 		// misses a change of the cluster key.
 		_ = s.CheckValues() // the node reports an error as a finding
 		if !s.log.Leading() {
-			continue
+			return
 		}
 		if err := s.raiseLevel(ctx); err != nil && ctx.Err() == nil {
 			s.cfg.Logger.Warn("the feature level could not be raised", "error", err)
@@ -51,59 +64,163 @@ func (s *Sessions) runSweeper(ctx context.Context) {
 		if err := s.resealBlinding(ctx); err != nil && ctx.Err() == nil {
 			s.cfg.Logger.Warn("the blinding key could not be encrypted with the new cluster key", "error", err)
 		}
+	})
+}
+
+// runSweeper sweeps on the leader until ctx ends. After a change of the leader, the next one
+// continues what is pending. During an election, two nodes may sweep at the same time. That is
+// harmless, because a sweep changes only what is due by the time of its log entry.
+func (s *Sessions) runSweeper(ctx context.Context) {
+	idle := 0
+	s.everyInterval(ctx, func() {
+		if !s.log.Leading() {
+			return
+		}
 		due, err := s.machine.SweepDue(session.Time(s.log.Now()), s.sweepBody())
-		if err == nil && (due || idle >= sweepAnyway) {
+		if idle++; err == nil && (due || idle > sweepAnyway) {
 			idle = 0
-			_, err = s.sweep(ctx, sweepPause)
+			_, err = s.sweep(ctx, true)
 		}
 		if err != nil && ctx.Err() == nil {
 			s.cfg.Logger.Warn("sweep failed", "error", err)
 		}
-	}
+	})
 }
 
 // Sweep removes everything that has expired, and completes the changes of many sessions that are
 // pending.
 func (s *Sessions) Sweep(ctx context.Context) (session.Outcome, error) {
-	return s.sweep(ctx, 0)
+	return s.sweep(ctx, false)
 }
 
-// sweep sends sweep commands until nothing more has expired.
-func (s *Sessions) sweep(ctx context.Context, rest time.Duration) (session.Outcome, error) {
-	var all session.Outcome
-	for first := true; ; first = false {
-		// The first command never waits for webhooks, so that a slow receiver can't stop the progress.
-		p, err := s.sweepOnce(ctx, !first && rest > 0 && s.cfg.WebhooksBehind())
-		one, err := s.outcome(p, err)
-		if err != nil {
-			return all, err
-		}
-		all.Count += one.Count
-		all.Index = one.Index
-		if !p.More {
-			return all, nil
-		}
-		timer := time.NewTimer(rest)
+// sweep sends commands until one of them leaves nothing to remove. A sweep in the background also ends when this node
+// stops leading, and it waits for webhooks.
+func (s *Sessions) sweep(ctx context.Context, background bool) (session.Outcome, error) {
+	commands := sweepCommands{s: s, ended: make(chan sweepResult, sweepsAtOnce)}
+	pace := s.newSweepPace()
+	tick := time.NewTicker(sweepPause)
+	defer tick.Stop()
+	commands.send(ctx, sweepBatch, false)
+	for unheld := time.Now(); !commands.done; {
 		select {
+		case result := <-commands.ended:
+			commands.receive(result)
+			continue
 		case <-ctx.Done():
-			timer.Stop()
-			return all, session.ErrOverloaded.With("the sweep did not finish in time: repeat it to remove the rest")
-		case <-timer.C:
+			commands.stop(session.ErrOverloaded.With("the sweep did not finish in time: repeat it to remove the rest"))
+			continue
+		case <-tick.C:
 		}
+		if background && !s.log.Leading() {
+			break
+		}
+		limit := pace.next(commands.flying)
+		if limit == 0 {
+			continue
+		}
+		// One command in each interval doesn't wait for webhooks, so that a slow receiver can't stop the progress.
+		hold := background && time.Since(unheld) < s.cfg.SweepInterval && s.cfg.WebhooksBehind()
+		if !hold {
+			unheld = time.Now()
+		}
+		commands.send(ctx, limit, hold)
+	}
+	return commands.wait()
+}
+
+// sweepCommands sends the commands of one sweep, and adds up their results.
+type sweepCommands struct {
+	s      *Sessions
+	ended  chan sweepResult
+	flying int
+	all    session.Outcome
+	done   bool
+	err    error // the first error
+}
+
+type sweepResult struct {
+	reply format.Reply
+	err   error
+}
+
+func (c *sweepCommands) send(ctx context.Context, limit uint64, hold bool) {
+	body := c.s.sweepBody()
+	body.Limit, body.Hold = limit, hold
+	c.flying++
+	go func() {
+		reply, err := c.s.proposeSweep(ctx, body)
+		c.ended <- sweepResult{reply, err}
+	}()
+}
+
+func (c *sweepCommands) receive(r sweepResult) {
+	c.flying--
+	if r.err != nil || !r.reply.More {
+		c.stop(r.err)
+	}
+	if r.err == nil {
+		c.all.Count += int(r.reply.Count)
+		c.all.Index = c.s.machine.IndexAt(max(c.all.Index.Index, r.reply.Index))
 	}
 }
 
-func (s *Sessions) sweepOnce(ctx context.Context, hold bool) (format.Reply, error) {
+func (c *sweepCommands) stop(err error) { c.done, c.err = true, cmp.Or(c.err, err) }
+
+// wait waits for the commands in flight, and returns the outcome of all commands.
+func (c *sweepCommands) wait() (session.Outcome, error) {
+	for c.flying > 0 {
+		c.receive(<-c.ended)
+	}
+	return c.all, c.err
+}
+
+// sweepPace chooses the limits of the commands of one sweep.
+type sweepPace struct {
+	s       *Sessions
+	written uint64        // the part of Machine.Written that earlier commands have covered
+	spare   uint64        // the last spare work
+	spareAt time.Time     // when it was sent
+	busy    time.Duration // Log.ApplyTime at that moment
+}
+
+func (s *Sessions) newSweepPace() *sweepPace {
+	return &sweepPace{s: s, written: s.machine.Written(), spare: sweepBatch, spareAt: time.Now(), busy: s.log.ApplyTime()}
+}
+
+// next returns the limit of the next command, or 0 if it's too early for one.
+func (p *sweepPace) next(flying int) uint64 {
+	owed := min(p.s.machine.Written()-p.written, machine.MaxSweep/2)
+	limit := owed + owed/4
+	switch {
+	case flying == 0 && p.s.log.AdmitBulk():
+		limit += p.spareWork()
+	case owed < sweepOwed || flying == sweepsAtOnce:
+		return 0
+	}
+	p.written += owed
+	return limit
+}
+
+// spareWork returns the spare work for the time since the last one. The work halves while the machine is busy most of
+// the time, for example because the rows must be read from a slow disk.
+func (p *sweepPace) spareWork() uint64 {
+	elapsed, busy := time.Since(p.spareAt), p.s.log.ApplyTime()
+	most := min(2*p.spare, machine.MaxSweep/4)
+	if busy-p.busy > elapsed/2 {
+		most = p.spare / 2
+	}
+	p.spare = max(min(uint64(sweepBatch*elapsed/sweepPause), most), sweepBatch)
+	p.spareAt, p.busy = time.Now(), busy
+	return p.spare
+}
+
+// proposeSweep commits one sweep command, without the fields that the cluster's feature level lacks.
+func (s *Sessions) proposeSweep(ctx context.Context, body *format.SweepBody) (format.Reply, error) {
 	ctx, cancel := context.WithTimeout(ctx, sweepTimeout)
 	defer cancel()
-	body := s.sweepBody()
-	body.Hold = hold && s.version(format.CmdSweep) > 1
-	cheap, err := s.machine.CheapSweep(session.Time(s.log.Now()))
-	if err != nil {
-		return format.Reply{}, err
-	}
-	if cheap {
-		body.Limit = cheapSweepBatch
+	version := s.version(format.CmdSweep)
+	if version < 3 {
+		body.Limit, body.Operation, body.Hold = min(body.Limit, oldSweepLimit), 0, body.Hold && version == 2
 	}
 	p, err := s.proposeRepeatable(ctx, format.Envelope{Type: format.CmdSweep}, body)
 	if err == nil {
@@ -119,3 +236,18 @@ func (s *Sessions) sweepBody() *format.SweepBody {
 		IdempotencyKeys: s.cfg.MaxIdempotencyKeys,
 	}
 }
+
+// awaitBulk waits until bulk work may send its next command.
+func (s *Sessions) awaitBulk(ctx context.Context) error {
+	for !s.log.AdmitBulk() {
+		select {
+		case <-ctx.Done():
+			return session.ErrOverloaded.With("a member of the cluster is falling behind: try again")
+		case <-time.After(bulkPause):
+		}
+	}
+	return nil
+}
+
+// bulkPause is how often waiting bulk work asks whether it may continue.
+const bulkPause = 2 * time.Millisecond

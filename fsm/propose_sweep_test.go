@@ -105,16 +105,59 @@ func TestASweepComesInPiecesWithRestsBetween(t *testing.T) {
 	})
 }
 
-// A cluster that has reached MaxEvents deletes an event for each new one. That must not take
-// as many commands as removing sessions, which is more work for each of them.
-func TestASweepThatOnlyDeletesEventsTakesFewCommands(t *testing.T) {
-	l := newTestLog(t, 1, func(c *Config) { c.MaxEvents = 10 })
-	fill(t, l, 2000)
-	n := l.counted()
-	must.Get(l.members[0].Sweep(t.Context()))(t)
-	if got := l.counted() - n; got > 2000/cheapSweepBatch+1 || len(l.members[0].events()) != 10 {
-		t.Errorf("%d commands, and %d events are left", got, len(l.members[0].events()))
-	}
+// endlessBacklog lets 1,000 sessions expire while a member is falling behind, so that the sweep doesn't end.
+func endlessBacklog(t *testing.T, l *memLog) {
+	fill(t, l, 3000)
+	l.lagging.Store(true)
+	pass(3 * time.Second)
+}
+
+func TestSweep_WaitsForLaggingMemberButKeepsPaceWithWrites(t *testing.T) {
+	inBubble(t, 1, func(t *testing.T, l *memLog) {
+		m := l.deferring(directSessions).members[0]
+		endlessBacklog(t, l)
+		if got := m.Figures().Swept; got != sweepBatch {
+			t.Fatalf("%d sessions were removed while a member was falling behind", got)
+		}
+		for range sweepOwed {
+			m.login("bob", "")
+		}
+		pass(sweepPause)
+		if got := m.Figures().Swept - sweepBatch; got != sweepOwed*5/4 {
+			t.Errorf("%d sessions were removed after %d logins", got, sweepOwed)
+		}
+		l.lagging.Store(false)
+		pass(time.Second)
+		if got := m.Figures().Swept; got != 1000 {
+			t.Errorf("%d sessions were removed in the end", got)
+		}
+	})
+}
+
+func TestSweep_DoesNotStarveUpkeep(t *testing.T) {
+	inBubble(t, 1, func(t *testing.T, l *memLog) {
+		endlessBacklog(t, l)
+		l.set(func() { l.memberLevel = format.KnownLevel })
+		pass(time.Second)
+		if reached, _ := l.members[0].machine.Level(); reached != format.KnownLevel {
+			t.Errorf("the feature level is %d", reached)
+		}
+	})
+}
+
+func TestSweep_SpareWorkFollowsLatencyAndYieldsToBusyMachine(t *testing.T) {
+	inBubble(t, 1, func(t *testing.T, l *memLog) {
+		pace := l.members[0].newSweepPace()
+		var limits []uint64
+		for _, busy := range []time.Duration{0, 0, 0, 0, 0, 41, 41, 41, 41, 41, 40} {
+			pass(80 * time.Millisecond)
+			l.applyTime.Add(int64(busy * time.Millisecond))
+			limits = append(limits, pace.next(0))
+		}
+		if want := []uint64{100, 200, 400, 800, 800, 400, 200, 100, 50, 50, 100}; !slices.Equal(limits, want) {
+			t.Errorf("the limits are %v, want %v", limits, want)
+		}
+	})
 }
 
 // pieces returns how many sweep commands it takes to remove n sessions. The last
@@ -142,7 +185,7 @@ func TestASweepWhoseCallerGoesAwaySaysThatMoreIsDue(t *testing.T) {
 	l.advance(time.Second)
 	ctx, cancel := context.WithCancel(t.Context())
 	cancel()
-	out, err := l.members[0].sweep(ctx, time.Hour)
+	out, err := l.members[0].sweep(ctx, false)
 	wantCode(t, err, session.CodeOverloaded)
 	if out.Count != sweepBatch {
 		t.Errorf("%d swept", out.Count)

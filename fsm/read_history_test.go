@@ -116,16 +116,16 @@ func TestOtherEventsDoNotReplaceAHistory(t *testing.T) {
 	if _, since := m.historyOf(session.ListHistory{UserID: "ada"}); logins() != 2 || since != began+1 {
 		t.Errorf("at the limit, %d logins are left since %s", logins(), since)
 	}
-	l.advance(session.HistoryKept)
+	l.advance(session.DefaultEventRetention)
 	m.login("bob", "")
 	sweep()
 	if _, since := m.historyOf(session.ListHistory{UserID: "ada"}); logins() != 3 || since != began.Add(time.Second)+1 {
 		t.Errorf("after 30 days, %d events are left since %s: want the expiry of three sessions", logins(), since)
 	}
-	l.advance(session.HistoryKept)
+	l.advance(session.DefaultEventRetention)
 	sweep()
 	sweep()
-	l.advance(session.HistoryKept)
+	l.advance(session.DefaultEventRetention)
 	sweep()
 	if m.stored(format.AccountKey("ada")) != nil {
 		t.Error("the record about a user without a history is left")

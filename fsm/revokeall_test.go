@@ -1,6 +1,7 @@
 package fsm
 
 import (
+	"bytes"
 	"context"
 	"fmt"
 	"math"
@@ -189,12 +190,12 @@ func TestRevokeAll_WaitsForWebhooksAndBlocksNoOtherChange(t *testing.T) {
 	m.revokeAll(t, session.Selection{})
 	m.createIn("", "ada")
 	must.Get(m.RevokeUser(t.Context(), session.RevokeUser{Actor: service(), UserID: "ada"}))(t)
-	must.Get(m.sweep(t.Context(), time.Nanosecond))(t)
+	must.Get(m.sweep(t.Context(), true))(t)
 	if got := m.meta(); got.MassEvents == 0 || got.MassEvents > sweepBatch || got.Ended != 0 {
 		t.Errorf("while webhooks are behind: %+v", got)
 	}
 	behind = false
-	must.Get(m.sweep(t.Context(), time.Nanosecond))(t)
+	must.Get(m.sweep(t.Context(), true))(t)
 	if m.pending().Any() {
 		t.Error("the sweep did not finish")
 	}
@@ -284,6 +285,39 @@ func TestEraseUser_LeavesOnlyTheLogout(t *testing.T) {
 			}
 		})
 	}
+}
+
+func TestEraseUser_DoesNotWaitForBacklog(t *testing.T) {
+	m := newDeferringMember(t)
+	fill(t, m.log, 300) // 100 of alice's sessions expire
+	m.createIn("", "ada")
+	m.putOwned(t, "carts", "1", "ada")
+	must.Get(m.RevokeUser(t.Context(), session.RevokeUser{Actor: service(), UserID: "alice"}))(t)
+	got := must.Get(m.EraseUser(t.Context(), session.EraseUser{UserID: "ada"}))(t)
+	if left := m.meta(); !got.Done || got.Events != 2 || left.Items != 0 || left.Ended != 300 {
+		t.Errorf("%+v, and the table has %+v", got, left)
+	}
+}
+
+func TestRestore_WaitsForLaggingMember(t *testing.T) {
+	var archive bytes.Buffer
+	source := newDeferringMember(t)
+	token := source.login("ada", "").Token
+	must.Get(source.Save(t.Context(), &archive))(t)
+	inBubble(t, 1, func(t *testing.T, l *memLog) {
+		m := l.deferring(directSessions).members[0]
+		l.lagging.Store(true)
+		done := make(chan error)
+		go func() {
+			_, err := m.Restore(t.Context(), bytes.NewReader(archive.Bytes()), "all")
+			done <- err
+		}()
+		pass(time.Second)
+		m.mustDead(token)
+		l.lagging.Store(false)
+		must.Do(t, <-done)
+		m.mustLive(token)
+	})
 }
 
 func TestRestore_KeepsKeysRevoked(t *testing.T) {

@@ -19,7 +19,6 @@ import (
 // Defaults of Config.
 const (
 	defaultSweepInterval   = time.Second
-	defaultEventsKept      = 30 * 24 * time.Hour
 	defaultMaxEvents       = 1_000_000
 	defaultMaxIdempotences = 100_000
 	defaultMaxStreams      = 5_000
@@ -41,7 +40,7 @@ type Config struct {
 	// SweepInterval is how often the leader looks for expired sessions and items. The
 	// default is one second.
 	SweepInterval time.Duration
-	// Events are deleted after EventsKept (by default 30 days), or earlier if there are
+	// Events and histories are deleted after EventsKept (by default 30 days). Events are deleted earlier if there are
 	// more than MaxEvents (by default 1,000,000).
 	EventsKept time.Duration
 	MaxEvents  uint64
@@ -87,7 +86,7 @@ func (c Config) withDefaults() Config {
 		c.LogoutKept = max(session.MaxAbsolute, c.LoginLifetime)
 	}
 	if c.EventsKept == 0 {
-		c.EventsKept = defaultEventsKept
+		c.EventsKept = session.DefaultEventRetention
 	}
 	if c.MaxEvents == 0 {
 		c.MaxEvents = defaultMaxEvents
@@ -169,6 +168,7 @@ func Open(cfg Config, log Log, machine *machine.Machine) (*Sessions, error) {
 		refreshes: newRefreshes(),
 	}
 	s.done.Go(func() { s.runSweeper(ctx) })
+	s.done.Go(func() { s.runUpkeep(ctx) })
 	s.done.Go(func() { s.runTouches(ctx) })
 	s.done.Go(func() { s.runFeed(ctx) })
 	s.done.Go(func() { s.runSavedLogouts(ctx) })
@@ -207,6 +207,10 @@ type Log interface {
 	// MemberLevel returns the highest feature level that all members know. It returns 0 if
 	// this node is not the leader or if a member has not answered lately.
 	MemberLevel() uint16
+	// AdmitBulk reports whether bulk work may send its next command now. It doesn't while a member is falling behind.
+	AdmitBulk() bool
+	// ApplyTime returns how long this node's machine has spent applying entries.
+	ApplyTime() time.Duration
 }
 
 // errReadOnly is the answer to all writes, logouts included, while the file systems of most nodes are read-only.

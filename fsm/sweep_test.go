@@ -2,10 +2,13 @@ package fsm
 
 import (
 	"slices"
+	"strconv"
+	"strings"
 	"testing"
 	"time"
 
 	"github.com/holdfastdb/holdfast/fsm/format"
+	"github.com/holdfastdb/holdfast/fsm/machine"
 	"github.com/holdfastdb/holdfast/scripts/harness/must"
 	"github.com/holdfastdb/holdfast/session"
 )
@@ -230,10 +233,8 @@ func TestASweepGoesInPiecesAndForgetsEventsByAgeAndCount(t *testing.T) {
 		}
 		l.entry(creates...)
 		l.advance(time.Second)
-		n := l.counted()
-		out := must.Get(m.Sweep(t.Context()))(t)
-		if got := l.counted() - n; out.Count != 1300 || got != pieces(1300) {
-			t.Errorf("%d swept in %d commands", out.Count, got)
+		if out := must.Get(m.Sweep(t.Context()))(t); out.Count != 1300 || m.Figures().Sweeps < 2 {
+			t.Errorf("%d swept in %d commands", out.Count, m.Figures().Sweeps)
 		}
 	})
 	t.Run("old events", func(t *testing.T) {
@@ -268,11 +269,10 @@ func TestASweepGoesInPiecesAndForgetsEventsByAgeAndCount(t *testing.T) {
 		for range 1200 {
 			l.entry(format.EncodeCommand(format.Envelope{Type: format.CmdRefresh, Actor: new(holder(token))}, nil))
 		}
-		n := l.counted()
 		must.Get(m.Sweep(t.Context()))(t)
 		left := m.events()
-		if got := l.counted() - n; got != 1196/cheapSweepBatch+1 || len(left) != 5 || left[4].ID.Index != 1202 {
-			t.Errorf("%d commands have left %d events, up to %s", got, len(left), left[len(left)-1].ID)
+		if len(left) != 5 || left[4].ID.Index != 1202 {
+			t.Errorf("%d events are left, up to %s", len(left), left[len(left)-1].ID)
 		}
 	})
 }
@@ -288,4 +288,66 @@ func TestAnAbsoluteExpiryIsNotExtended(t *testing.T) {
 	}
 	l.advance(40 * time.Minute)
 	m.mustDead(token)
+}
+
+func TestSweep_RetentionAppliesToHistoriesFromLevel7(t *testing.T) {
+	for level, want := range map[uint16]int{format.LevelAccess: 1, format.LevelRetention: 0} {
+		l := newTestLog(t, 2, func(c *Config) { c.EventsKept = time.Minute })
+		m := l.members[0]
+		l.memberLevel = level
+		must.Do(t, m.raiseLevel(t.Context()))
+		m.login("alice", "")
+		l.advance(time.Minute)
+		must.Get(m.Sweep(t.Context()))(t)
+		page := must.Get(m.History(t.Context(), session.ListHistory{UserID: "alice"}))(t)
+		if due := must.Get(m.machine.SweepDue(l.now, m.sweepBody()))(t); len(page.Events) != want || due {
+			t.Errorf("level %d: %d events are left, and a sweep is due: %v", level, len(page.Events), due)
+		}
+	}
+}
+
+// Operators can shorten the retention after events have moved into the histories.
+func TestSweep_ShorterRetentionMakesOldHistoriesDue(t *testing.T) {
+	l := newTestLog(t, 1, func(c *Config) { c.MaxEvents = 1 }).deferring(directSessions)
+	m := l.members[0]
+	m.login("alice", "")
+	l.advance(time.Minute)
+	m.login("bob", "")
+	must.Get(m.Sweep(t.Context()))(t)
+	body := m.sweepBody()
+	body.EventMillis = time.Minute.Milliseconds()
+	if !must.Get(m.machine.SweepDue(l.now, body))(t) {
+		t.Error("no sweep is due")
+	}
+}
+
+func TestSweep_LargeCommandIsBoundedByBytes(t *testing.T) {
+	const items, size = 1100, session.MaxItemBytes
+	l := newTestLog(t, 1).deferring(directSessions)
+	m := l.members[0]
+	for i := range items {
+		l.entry(format.EncodeCommand(format.Envelope{Type: format.CmdPutItem, Actor: &session.Actor{Service: true}},
+			&format.ItemBody{Namespace: "sess", Key: strconv.Itoa(i), Value: make([]byte, size), TTLMillis: 1000}))
+	}
+	l.advance(time.Second)
+	body := m.sweepBody()
+	body.Limit = 2000
+	first, second := must.Get(m.proposeSweep(t.Context(), body))(t), must.Get(m.proposeSweep(t.Context(), body))(t)
+	if first.Count != 64<<20/size || !first.More || first.Count+second.Count != items || second.More {
+		t.Errorf("the commands removed %d and %d items", first.Count, second.Count)
+	}
+}
+
+func TestSweep_LargeCommandSparesCopiesOfTakenItems(t *testing.T) {
+	const most = 10_000
+	l := newTestLog(t, 1).deferring(directSessions).limited(func(n *machine.Limits) { n.TakenBytes = most })
+	m := l.members[0]
+	for range 20 {
+		m.put("a", strings.Repeat("x", 1000))
+		must.Get(m.TakeItem(t.Context(), aboutItem("a")))(t)
+	}
+	must.Get(m.Sweep(t.Context()))(t)
+	if n := m.meta().TakenBytes; n > most || n < most-1100 {
+		t.Errorf("the copies have %d bytes", n)
+	}
 }

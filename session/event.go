@@ -102,5 +102,5 @@ type Event struct {
 	Previous EventID
 }
 
-// HistoryKept is how long the events of histories are kept.
-const HistoryKept = 30 * 24 * time.Hour
+// DefaultEventRetention is how long events and histories are kept, unless the operator chooses another time.
+const DefaultEventRetention = 30 * 24 * time.Hour

@@ -2,6 +2,7 @@ package format
 
 import (
 	"fmt"
+	"time"
 
 	"github.com/holdfastdb/holdfast/session"
 )
@@ -47,11 +48,19 @@ type Touch struct {
 // SweepBody is the body of the command that removes what has expired.
 type SweepBody struct {
 	Limit           uint64 // the sweep removes at most this many sessions, this many items, and so on
-	EventMillis     int64  // delete events that are older than this
+	EventMillis     int64  // delete events that are older than this; from version 3 on, also those in histories
 	EventCount      uint64 // delete the oldest events if there are more than this
 	IdempotencyKeys uint64 // delete the oldest idempotency keys if there are more than this
 	// Hold leaves the sessions that CmdRevokeAll has ended to a later sweep. It is new in version 2.
 	Hold bool
+	// Operation is the number of a bulk change that the sweep continues, ahead of older ones. It does nothing else then.
+	// It is new in version 3.
+	Operation uint64
+}
+
+// EventsKept returns EventMillis as a duration.
+func (b *SweepBody) EventsKept() time.Duration {
+	return time.Duration(b.EventMillis) * time.Millisecond
 }
 
 // RevokeAllBody is the body of the command that ends the sessions of all users.
@@ -104,6 +113,7 @@ func (b *SweepBody) fields(f *form) {
 	f.always().uint(3, &b.EventCount)
 	f.always().uint(4, &b.IdempotencyKeys)
 	f.bool(5, &b.Hold)
+	f.uint(6, &b.Operation)
 }
 
 func (b *RevokeAllBody) fields(f *form) {

@@ -324,6 +324,7 @@ func goldenFiles() map[string][]golden {
 		"counts.v2.hex": goldenCounts(), "redis.v1.hex": goldenRedis(), "documents.v1.hex": goldenDocuments(), "audit.v1.hex": goldenAudits(),
 		"stepup.v1.hex": goldenStepUps(), "history.v1.hex": goldenHistory(), "storedkeys.v1.hex": goldenKeys(),
 		"logout.v3.hex": goldenLogouts(), "access.v1.hex": goldenAccess(),
+		"sweep.v3.hex": {goldenCommand("sweep of one bulk change", Envelope{Type: CmdSweep, Version: 3}, &SweepBody{Limit: 256, Operation: 7})},
 	}
 }
 

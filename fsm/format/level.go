@@ -31,11 +31,14 @@ const (
 	// that the machine checks every credential. Sessions can be confined to a tenant and can store
 	// their writable keys and "remember me". A step-up keeps the provider's login, and neither a provider's logouts nor
 	// administrative audit entries give way to routine records. Operators can log everyone out and erase a user,
-	// and archives hold revoked keys. Sessions can have a profile and a provider's tokens. No release knows this level yet, so other features may be added to it.
+	// and archives hold revoked keys. Sessions can have a profile and a provider's tokens.
 	LevelAccess = 6
+	// LevelRetention also allows sweeps that delete histories as early as other events. No release knows this level yet,
+	// so other features may be added to it.
+	LevelRetention = 7
 
 	// KnownLevel is the highest feature level that this release knows.
-	KnownLevel = LevelAccess
+	KnownLevel = LevelRetention
 )
 
 // ErrNewerLevel means that a later release has written the state.
@@ -52,7 +55,7 @@ var commandLevels = [...][]uint16{
 	CmdTouch:         {LevelFirst, LevelDeferred},
 	CmdRevoke:        {LevelFirst},
 	CmdRevokeUser:    {LevelFirst, LevelDeferred, LevelAccess},
-	CmdSweep:         {LevelFirst, LevelAccess},
+	CmdSweep:         {LevelFirst, LevelAccess, LevelRetention},
 	CmdRotate:        {LevelFirst},
 	CmdReuse:         {LevelFirst},
 	CmdLogout:        {LevelFirst, LevelDeferred, LevelJoinIndex},

@@ -14,6 +14,7 @@ var released = map[uint16]string{
 	3: "2.2 4.2 6.2 8.2 12.2 22.2 23.1 24.1 25.1 26.1 27.1 28.1 29.1",
 	4: "30.1",
 	5: "12.3 31.1 32.1 33.1",
+	6: "2.3 8.3 9.2 24.2 34.1 35.1 36.1 37.1",
 }
 
 func TestCommandLevel_ReleasedLevelsAreFrozen(t *testing.T) {

@@ -24,8 +24,12 @@ func (e *entry) apply(command []byte) format.Reply {
 			e.index, env.Type, env.Version))
 	}
 	e.actingKey = env.Key.Name
+	before := len(e.pending)
 	p := e.runOnce(env, run)
 	e.endImpersonations()
+	if env.Type != format.CmdSweep {
+		e.written += max(1, recordsIn(e.pending[before:]))
+	}
 	return p
 }
 
@@ -41,7 +45,7 @@ var handlers = [...][]func(*entry, *format.Envelope) format.Reply{
 	format.CmdTouch:         {(*entry).touch, (*entry).touchFrom},
 	format.CmdRevoke:        {(*entry).revoke},
 	format.CmdRevokeUser:    {(*entry).revokeUser, (*entry).revokeUserV2, (*entry).revokeUserV2},
-	format.CmdSweep:         {(*entry).sweep, (*entry).sweep},
+	format.CmdSweep:         {(*entry).sweep, (*entry).sweep, (*entry).sweepV3},
 	format.CmdRotate:        {(*entry).rotate},
 	format.CmdReuse:         {(*entry).reuse},
 	format.CmdLogout:        {(*entry).logout, (*entry).logoutV2, (*entry).logoutV2},

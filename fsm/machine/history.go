@@ -3,6 +3,7 @@ package machine
 import (
 	"fmt"
 	"slices"
+	"time"
 
 	"github.com/holdfastdb/holdfast/fsm/format"
 	"github.com/holdfastdb/holdfast/session"
@@ -16,9 +17,10 @@ const (
 	// maxOldHistory limits the events that are older than those in the list of all events. The
 	// oldest are deleted first.
 	maxOldHistory = 5_000_000
-	// maxHistoryDropped limits how many events of histories one command deletes, because each
-	// deletion reads the record about a user.
+	// Versions 1 and 2 of the sweep command delete at most maxHistoryDropped events of histories, and keep
+	// such events for fixedHistoryKept.
 	maxHistoryDropped = 100
+	fixedHistoryKept  = 30 * 24 * time.Hour
 )
 
 // hasHistory reports whether events of this log entry belong to histories.
@@ -52,7 +54,7 @@ func (e *entry) addToHistory(added *session.Event, device *session.Device) {
 }
 
 // dropHistory deletes the events that are only in histories, if they are too old or too many.
-func (e *entry) dropHistory(limit int) (more bool) {
+func (e *entry) dropHistory(limit int, kept time.Duration) (more bool) {
 	if e.meta.OldHistory == 0 {
 		return false
 	}
@@ -63,7 +65,7 @@ func (e *entry) dropHistory(limit int) (more bool) {
 	pairs := e.scan(from, format.EventKey(e.meta.EventFloor), limit)
 	for _, p := range pairs {
 		old := decodeEvent(format.ParseEventKey(p.key), p.value)
-		if e.meta.OldHistory-e.meta.OldMassEvents <= e.m.Limits.OldHistory && e.now < old.Time.Add(session.HistoryKept) {
+		if e.meta.OldHistory-e.meta.OldMassEvents <= e.m.Limits.OldHistory && e.now < old.Time.Add(kept) {
 			return false
 		}
 		e.removeFromHistory(&old, p.value)
@@ -93,7 +95,7 @@ func decodeEvent(id session.EventID, raw []byte) session.Event {
 }
 
 // historyDue reports whether dropHistory would delete an event.
-func (v *View) historyDue(now session.Time, most uint64) (yes bool, err error) {
+func (v *View) historyDue(now session.Time, most uint64, kept time.Duration) (yes bool, err error) {
 	switch {
 	case v.Meta.OldHistory == 0:
 		return false, nil
@@ -102,7 +104,7 @@ func (v *View) historyDue(now session.Time, most uint64) (yes bool, err error) {
 	}
 	err = v.Scan([]byte{format.PrefixEvent}, format.EventKey(v.Meta.EventFloor), func(key, value []byte) bool {
 		oldest, err := format.DecodeEvent(format.ParseEventKey(key), value)
-		yes = err == nil && now >= oldest.Time.Add(session.HistoryKept)
+		yes = err == nil && now >= oldest.Time.Add(kept)
 		return false
 	})
 	return yes, err

@@ -1,6 +1,7 @@
 package machine
 
 import (
+	"bytes"
 	"fmt"
 	"time"
 
@@ -294,11 +295,15 @@ func takenUntil(m *format.Meta, now session.Time, most uint64) []byte {
 }
 
 // dropTaken deletes the copies of taken items that are older than takenKept. If the
-// copies together exceed maxTakenBytes, it also deletes the oldest ones. It reports
-// whether there may be more to delete.
-func (e *entry) dropTaken(limit int) (more bool) {
+// copies together exceed maxTakenBytes, it also deletes the oldest ones: as many as necessary if "spare"
+// is set, and otherwise as many as the limit allows. It reports whether there may be more to delete.
+func (e *entry) dropTaken(limit int, spare bool) (more bool) {
 	pairs := e.scanSince(format.PrefixTaken, &e.m.swept.taken, takenUntil(e.meta, e.now, e.m.Limits.TakenBytes), limit)
 	for _, p := range pairs {
+		if spare && bytes.Compare(p.key, takenUntil(e.meta, e.now, e.m.Limits.TakenBytes)) >= 0 {
+			e.m.swept.taken = p.key
+			return false
+		}
 		e.remove(p.key, p.value)
 		e.meta.TakenBytes -= uint64(len(p.value))
 	}

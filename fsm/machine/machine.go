@@ -74,6 +74,7 @@ type Machine struct {
 	// equals the index in position, the write is complete and position describes the
 	// table.
 	writing atomic.Uint64
+	written atomic.Uint64 // see Written
 }
 
 // position describes the last log entry in the table.
@@ -228,6 +229,7 @@ type entry struct {
 	now           session.Time
 	ordinal       uint32 // number of the next event in this entry
 	budget        uint64 // how many sessions and items the entry may still rewrite
+	written       uint64 // what the entry adds to Machine.Written
 	cachedAccount accountCache
 	previousEvent session.EventID // the event before the newest one in the history of the user in cachedAccount
 	cachedOverdue *overdue        // expired sessions; nil until a command needs them
@@ -269,6 +271,7 @@ func (m *Machine) finish(e *entry, term uint64) {
 	m.writing.Store(e.index)
 	e.commit()
 	m.logTable.Advance(e.index, term)
+	m.written.Add(e.written)
 	if e.changedKeys != nil {
 		m.replaceKeys(e.changedKeys)
 	}

@@ -232,6 +232,17 @@ func (e *entry) rewritePending(limit int, hold bool) (more bool) {
 	return false
 }
 
+// rewriteOnly continues the bulk change with this number, and reports whether it's still pending.
+func (e *entry) rewriteOnly(number uint64, limit int) (more bool) {
+	for _, o := range e.m.ops.All() {
+		if o.Number == number && o.Until == 0 && o.Kind != format.OperationReserve {
+			_, whole := e.rewriteFor(o, limit)
+			return !whole
+		}
+	}
+	return false
+}
+
 // rewriteFor continues one bulk change from where the last log entry stopped. It returns
 // how many sessions or items it has rewritten, and whether the bulk change is now
 // complete. If it is complete, rewriteFor deletes it.

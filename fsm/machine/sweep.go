@@ -2,14 +2,23 @@ package machine
 
 import (
 	"fmt"
+	"math"
+	"slices"
 	"time"
 
 	"github.com/holdfastdb/holdfast/fsm/format"
 	"github.com/holdfastdb/holdfast/session"
 )
 
-// maxSweep limits how many sessions and items one sweep command removes.
-const maxSweep = 4096
+const (
+	// MaxSweep limits how many sessions and items one sweep command removes.
+	MaxSweep = 4096
+	// maxSweepBytes is approximately how many bytes of sessions, and how many of items, version 3 removes.
+	maxSweepBytes = 64 << 20
+	// eventsPerRecord is how many events version 3 may delete for each session that it may remove. The writes that the
+	// sweep keeps pace with cause events, and so does the removal of a session.
+	eventsPerRecord = 4
+)
 
 // sweepMarks holds one key for each time-ordered index. The next sweep starts at this
 // key, because earlier sweeps have deleted all keys before it. New keys are always later
@@ -18,32 +27,58 @@ type sweepMarks struct {
 	expiry, grace, notBefore, forget, logoutEnd, itemExpiry, taken, history []byte
 }
 
-// sweep removes expired sessions and items, and other data that is no longer needed. It also
-// continues changes of many sessions, which readers have seen since they were committed. The
-// command says how many of each kind it may remove. The reply says whether there is more
-// to remove.
+// sweepRules holds what differs between the versions of the sweep command.
+type sweepRules struct {
+	limit       int // of sessions, of items, and of most other kinds of rows
+	bytes       int // of sessions, and of items
+	events      int
+	history     int
+	historyKept time.Duration
+	spareTaken  bool // delete no more copies of taken items than necessary
+}
+
+// sweep applies versions 1 and 2.
 func (e *entry) sweep(env *format.Envelope) format.Reply {
 	body := bodyOf[format.SweepBody](e, env)
-	limit := int(min(max(body.Limit, 1), maxSweep))
-	var p format.Reply
-	sessions, more := e.expire(format.PrefixExpiry, &e.m.swept.expiry, limit, e.expiringSession)
-	items, others := e.expire(format.PrefixItemExpiry, &e.m.swept.itemExpiry, limit, e.expiringItem)
-	p.Count = uint64(sessions + items)
-	for _, other := range []bool{
-		others,
-		e.endGracePeriods(limit),
-		e.dropNotBefores(limit),
-		e.dropIdempotencies(limit, body.IdempotencyKeys),
-		e.dropLogouts(limit),
-		e.dropEvents(limit, time.Duration(body.EventMillis)*time.Millisecond, body.EventCount),
-		e.dropHistory(min(limit, maxHistoryDropped)),
-		e.dropTaken(limit),
-		e.rewritePending(limit, body.Hold),
-	} {
-		more = more || other
+	limit := int(min(max(body.Limit, 1), MaxSweep))
+	return e.sweepAll(&body, sweepRules{
+		limit: limit, bytes: math.MaxInt, events: limit, history: min(limit, maxHistoryDropped), historyKept: fixedHistoryKept,
+	})
+}
+
+// sweepV3 applies version 3, in which every kind of row keeps pace with the limit.
+func (e *entry) sweepV3(env *format.Envelope) format.Reply {
+	body := bodyOf[format.SweepBody](e, env)
+	limit := int(min(max(body.Limit, 1), MaxSweep))
+	if body.Operation != 0 {
+		return format.Reply{More: e.rewriteOnly(body.Operation, limit)}
 	}
+	return e.sweepAll(&body, sweepRules{
+		limit: limit, bytes: maxSweepBytes, events: eventsPerRecord * limit, history: eventsPerRecord * limit,
+		historyKept: body.EventsKept(), spareTaken: true,
+	})
+}
+
+// sweepAll removes expired sessions and items, and other data that is no longer needed. It also
+// continues changes of many sessions, which readers have seen since they were committed. The
+// reply says whether there is more to remove.
+func (e *entry) sweepAll(body *format.SweepBody, r sweepRules) (p format.Reply) {
+	sessions, moreSessions := e.expire(format.PrefixExpiry, &e.m.swept.expiry, r, e.expiringSession)
+	items, moreItems := e.expire(format.PrefixItemExpiry, &e.m.swept.itemExpiry, r, e.expiringItem)
+	p.Count = uint64(sessions + items)
+	p.More = slices.Contains([]bool{
+		moreSessions,
+		moreItems,
+		e.endGracePeriods(r.limit),
+		e.dropNotBefores(r.limit),
+		e.dropIdempotencies(r.limit, body.IdempotencyKeys),
+		e.dropLogouts(r.limit),
+		e.dropEvents(r.events, body.EventsKept(), body.EventCount),
+		e.dropHistory(r.history, r.historyKept),
+		e.dropTaken(r.limit, r.spareTaken),
+		e.rewritePending(r.limit, body.Hold),
+	}, true)
 	e.forgetIncarnations()
-	p.More = more
 	return p
 }
 
@@ -84,9 +119,13 @@ type expiring interface {
 // session or item to which a key of the expiry index belongs. If the session or item now
 // expires later than the key says, the key is moved to the new time. If it has already
 // ended together with many others, "find" deletes the key and returns nil.
-func (e *entry) expire(prefix byte, mark *[]byte, limit int, find func(tail []byte) expiring) (expired int, more bool) {
-	pairs := e.dueSince(prefix, mark, limit)
+func (e *entry) expire(prefix byte, mark *[]byte, r sweepRules, find func(tail []byte) expiring) (expired int, more bool) {
+	pairs, before := e.dueSince(prefix, mark, r.limit), e.hashed
 	for _, p := range pairs {
+		if e.hashed-before > r.bytes {
+			*mark = p.key
+			return expired, true
+		}
 		m := find(format.KeyTail(p.key))
 		if m == nil {
 			if _, there := e.get(p.key); !there {
@@ -104,7 +143,7 @@ func (e *entry) expire(prefix byte, mark *[]byte, limit int, find func(tail []by
 		e.remove(p.key, format.IndexValue)
 		e.insert(format.QueueKey(prefix, m.requeue(e), format.KeyTail(p.key)), format.IndexValue)
 	}
-	return expired, len(pairs) == limit
+	return expired, len(pairs) == r.limit
 }
 
 func (e *entry) expiringSession(tail []byte) expiring {
@@ -228,22 +267,6 @@ func (e *entry) dropEvents(limit int, age time.Duration, keep uint64) (more bool
 	return len(pairs) == limit
 }
 
-// CheapSweep reports whether a sweep would find no session, item or user to change, and no
-// copy of a taken item to delete. A sweep may delete more copies than it has to, so a large
-// one could delete copies that are still needed.
-func (m *Machine) CheapSweep(now session.Time) (cheap bool, err error) {
-	err = m.View(func(v *View) error {
-		due, err := v.due(now, format.PrefixExpiry, format.PrefixGrace, format.PrefixNotBefore, format.PrefixItemExpiry)
-		if err != nil || due || v.Ops.Due(now) {
-			return err
-		}
-		copies, err := v.holds([]byte{format.PrefixTaken}, takenUntil(&v.Meta, now, m.Limits.TakenBytes))
-		cheap = !copies
-		return err
-	})
-	return cheap, err
-}
-
 // SweepDue reports whether a sweep would change anything, so that an idle cluster
 // writes nothing to its log.
 func (m *Machine) SweepDue(now session.Time, b *format.SweepBody) (yes bool, err error) {
@@ -256,7 +279,11 @@ func (m *Machine) SweepDue(now session.Time, b *format.SweepBody) (yes bool, err
 		if yes || err != nil {
 			return err
 		}
-		if yes, err = v.historyDue(now, m.Limits.OldHistory); yes || err != nil {
+		historyKept := b.EventsKept()
+		if v.Meta.Level() < format.LevelRetention {
+			historyKept = fixedHistoryKept
+		}
+		if yes, err = v.historyDue(now, m.Limits.OldHistory, historyKept); yes || err != nil {
 			return err
 		}
 		if yes = v.Meta.Events-v.Meta.MassEvents > b.EventCount || v.Meta.Idempotencies > b.IdempotencyKeys; yes || v.Meta.Events == 0 {
@@ -264,9 +291,23 @@ func (m *Machine) SweepDue(now session.Time, b *format.SweepBody) (yes bool, err
 		}
 		return v.Scan(format.EventKey(v.Meta.EventFloor), format.PrefixEnd([]byte{format.PrefixEvent}), func(key, value []byte) bool {
 			oldest, err := format.DecodeEvent(format.ParseEventKey(key), value)
-			yes = err == nil && now >= oldest.Time.Add(time.Duration(b.EventMillis)*time.Millisecond)
+			yes = err == nil && now >= oldest.Time.Add(b.EventsKept())
 			return false
 		})
 	})
 	return yes, err
 }
+
+// recordsIn counts the sessions and items that the writes store.
+func recordsIn(writes []write) (n uint64) {
+	for i := range writes {
+		if w := &writes[i]; !w.deleted && (w.key[0] == format.PrefixSession || w.key[0] == format.PrefixItem) {
+			n++
+		}
+	}
+	return n
+}
+
+// Written measures the work that commands have left for sweeps since this process started. It counts each
+// session or item that a command has stored, and at least one for each command.
+func (m *Machine) Written() uint64 { return m.written.Load() }
