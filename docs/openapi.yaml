@@ -631,7 +631,7 @@ paths:
         Returns a user's logins, logouts, rejected logins, and suspicious events, newest first. Needs a service or support key and
         `user_id`. With a session token, or a service key and `Holdfast-Session`, it returns the history of that session's user.
 
-        Histories keep events for 30 days, even after `/api/events/` has dropped them, up to 5,000,000 such events across all users.
+        Histories keep events for `--event-retention` (30 days by default), even after `/api/events/` has dropped them, up to 5,000,000 such events across all users.
       x-codeSamples:
         - lang: Shell
           source: |

@@ -18,7 +18,7 @@ func (p *program) serverVerb() *cobra.Command {
 	var notes []settings.Note
 	return p.command(verb{
 		use: "server", short: "run one node",
-		long: "Runs one node. SIGTERM or SIGINT drains and stops it; a second signal stops it immediately.\n\n" +
+		long: "Runs one node. SIGTERM or SIGINT drains and stops it; a second signal stops it without draining.\n\n" +
 			"SIGHUP reloads the keys file, the login key sets, the certificate, and the cluster key file. SIGUSR1 checks all\n" +
 			"stored data for damage. SIGUSR2 writes the cluster key in use to its file, if the file no longer has it.\n\n" +
 			"You can also set each flag with an environment variable (HOLDFAST_NODE_ID for --node-id) or in the YAML file that\n" +

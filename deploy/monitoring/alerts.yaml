@@ -271,7 +271,7 @@ groups:
           severity: warning
         annotations:
           summary: "{{ $value }} webhook receivers of {{ $labels.job }} are failing"
-          description: "Their events are queued, and are deleted after 30 days."
+          description: "Their events are queued, and are deleted after --event-retention (30 days by default)."
           runbook_url: https://github.com/holdfastdb/holdfast/blob/main/docs/runbooks/README.md#holdfastwebhookdown
       - alert: HoldfastArchiveTooOld
         expr: time() - max by (job) (holdfast_archive_last_success_timestamp_seconds) > 2 * 86400

@@ -801,7 +801,7 @@ tests:
           - exp_labels: {severity: warning, job: holdfast}
             exp_annotations:
               summary: "2 webhook receivers of holdfast are failing"
-              description: "Their events are queued, and are deleted after 30 days."
+              description: "Their events are queued, and are deleted after --event-retention (30 days by default)."
               runbook_url: https://github.com/holdfastdb/holdfast/blob/main/docs/runbooks/README.md#holdfastwebhookdown
   - name: HoldfastWebhookDown stays silent
     interval: 1m

@@ -14,6 +14,7 @@ import (
 	"github.com/spf13/pflag"
 
 	"github.com/holdfastdb/holdfast/cmd/internal/settings"
+	"github.com/holdfastdb/holdfast/session"
 	"github.com/holdfastdb/holdfast/snapshot/encryption"
 )
 
@@ -114,6 +115,7 @@ type Config struct {
 	JWTMaxLifetime                          time.Duration
 	IdleTimeout, AbsoluteTimeout            time.Duration
 	TouchInterval, SweepInterval            time.Duration
+	EventRetention                          time.Duration
 	ProtectedKeys                           []string
 	TokenIssuer                             string
 	WebhookAllow                            []string
@@ -175,6 +177,7 @@ func (c Config) validateOwn() error {
 		settings.Check(c.DiskReserveBytes >= 0, "disk-reserve-bytes must not be negative"),
 		settings.Check(c.ScrubInterval >= minScrubInterval, "scrub-interval %s: must be at least %s", c.ScrubInterval, minScrubInterval),
 		settings.Check(c.SweepInterval >= 100*time.Millisecond, "sweep-interval %s: must be at least 100ms", c.SweepInterval),
+		settings.Check(c.EventRetention >= time.Second && c.EventRetention <= session.MaxAbsolute, "event-retention %s: must be from 1s to 400d", c.EventRetention),
 		settings.Check(len(c.TokenIssuer) >= 1 && len(c.TokenIssuer) <= maxTokenIssuerBytes, "token-issuer: must have 1 to %d bytes", maxTokenIssuerBytes),
 		c.validateTracing(), logging,
 	)

@@ -109,6 +109,7 @@ func TestValidate_FaultNamesItsFlag(t *testing.T) {
 		"http-idle-timeout 25h":                  func(c *Config) { c.HTTPIdleTimeout = 25 * time.Hour },
 		"absolute-timeout":                       func(c *Config) { c.AbsoluteTimeout = time.Minute },
 		"touch-interval":                         func(c *Config) { c.TouchInterval = 0 },
+		"event-retention":                        func(c *Config) { c.EventRetention = 0 },
 		"sweep-interval":                         func(c *Config) { c.SweepInterval = 0 },
 		"token-issuer":                           func(c *Config) { c.TokenIssuer = "" },
 		"max-sessions-per-user":                  func(c *Config) { c.MaxSessionsPerUser = -1 },

@@ -115,6 +115,7 @@ func (c *Config) sessionFlags(f *settings.Flags) {
 	f.DurationVar(&c.AbsoluteTimeout, "absolute-timeout", 24*time.Hour, "expire a session this long after its creation, even if it is active")
 	f.DurationVar(&c.TouchInterval, "touch-interval", time.Minute, "record the activity of one session at most this often")
 	f.DurationVar(&c.SweepInterval, "sweep-interval", time.Second, "how often the leader removes expired sessions")
+	f.DurationVar(&c.EventRetention, "event-retention", session.DefaultEventRetention, "how long to keep events and login histories (1s to 400d); the same on all nodes")
 	f.StringSliceVar(&c.ProtectedKeys, "protected-keys", nil, "fields in session data that only a service or operator key may set, in every session; name* matches a prefix")
 	f.StringVar(&c.TokenIssuer, "token-issuer", defaultTokenIssuer, "iss claim of the short-lived JWTs that Holdfast issues; the same on all nodes")
 	f.NamesVar(&c.WebhookAllow, "webhook-allow", nil, "private addresses or CIDR ranges that webhooks may connect to, with or without TLS; the same on all nodes")

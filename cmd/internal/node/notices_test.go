@@ -45,3 +45,16 @@ func TestNotices_AppearInTheLogAndTheFindings(t *testing.T) {
 	wantWarning(true, "http://id.example/ has no TLS")
 	wantWarning(false, "--trusted-proxies")
 }
+
+func TestEventRetention_DeletesHistoriesAndWarns(t *testing.T) {
+	c := nodetest.NewCluster(t, 1, "--event-retention", "1s")
+	n := c.Nodes[0]
+	if got := n.Ask("POST", "/api/sessions/create/", "Bearer "+c.Service, `{"user_id":"ada"}`); got.Status != http.StatusCreated {
+		t.Fatal(got)
+	}
+	testkit.Eventually(t, "the login has left the history", func() bool {
+		got := n.Ask("GET", "/api/history/?user_id=ada", "Bearer "+c.Operator, "")
+		return got.Status == http.StatusOK && !strings.Contains(got.Body, `"created"`)
+	})
+	testkit.Eventually(t, "the log has the warning", func() bool { return strings.Contains(n.Logs.String(), "webhooks may miss events") })
+}

@@ -189,7 +189,7 @@ func (s *Server) openSessions() (err error) {
 		Policy: s.cfg.Policy(), LoginLifetime: s.cfg.JWTMaxLifetime + loginMargin, SweepInterval: s.cfg.SweepInterval,
 		DiskLow: s.disk.Low, SealKeys: s.node.SealKeys, MaxStreams: s.cfg.MaxStreams, Rand: rand.Reader, Logger: s.log.With("component", "sessions"),
 		LogoutsFile: filepath.Join(s.cfg.DataDir, "logouts.json"), OnOverwrite: s.notices.overwrite.recorder(s.log),
-		MaxIdempotencyKeys: s.sim.MaxIdempotencyKeys, ArchiveKeys: s.node.ArchiveKeys, RestoreDocument: webhooks.Restored,
+		EventsKept: s.cfg.EventRetention, MaxIdempotencyKeys: s.sim.MaxIdempotencyKeys, ArchiveKeys: s.node.ArchiveKeys, RestoreDocument: webhooks.Restored,
 		WebhooksBehind: func() bool {
 			hooks := s.webhooks.Load() // they need the sessions, so they're opened later
 			return hooks != nil && hooks.Behind()

@@ -21,13 +21,15 @@ const (
 	compactMinFree = 256 << 20
 	// slowAppend is the average duration of an append to the log that is reported. Every write waits for the disks of a majority.
 	slowAppend = 10 * time.Millisecond
+	// safeRetention is the shortest --event-retention that lets a webhook's receiver be down for a day.
+	safeRetention = 24 * time.Hour
 )
 
 // checkSelf looks once a minute for problems that only this node can see. It logs each once, and the other nodes show them.
 func (s *Server) checkSelf(ctx context.Context) {
 	logged := make(map[string]bool)
 	for {
-		for _, f := range s.updateProblems() {
+		for _, f := range slices.Concat(s.updateProblems(), s.checkRetention()) {
 			if key := f.Subject + f.Remedy; !logged[key] {
 				logged[key] = true
 				logProblem(s.log, f)
@@ -49,6 +51,16 @@ func logProblem(log *slog.Logger, f health.Finding) {
 	log.Warn("this node has a problem", "check", f.Subject, "reason", f.Text, "remedy", f.Remedy)
 }
 
+// checkRetention warns about a short --event-retention. The log always gets the warning, but it's a finding only while
+// the cluster has webhooks.
+func (s *Server) checkRetention() []health.Finding {
+	if s.cfg.EventRetention >= safeRetention {
+		return nil
+	}
+	return []health.Finding{health.Warning("event-retention", "if you use webhooks, set --event-retention to 24h or more",
+		"it keeps events for only %v, so webhooks may miss events while their receivers are down", s.cfg.EventRetention)}
+}
+
 func (s *Server) findOwnProblems() []health.Finding {
 	found := slices.Concat(s.credentials.Outdated(), s.checkClusterKey())
 	if err := s.sessions.CheckValues(); err != nil {
@@ -58,6 +70,9 @@ func (s *Server) findOwnProblems() []health.Finding {
 	if plain := s.cfg.PlaintextProviders(); len(plain) > 0 {
 		found = append(found, health.Warning("issuer", "use https:// URLs in --jwt-issuer and --jwt-jwks-url",
 			"the login provider at %s has no TLS, so anyone on the network path can steal logins or replace its signing keys", strings.Join(plain, " and ")))
+	}
+	if s.webhooks.Load().Figures().Webhooks > 0 {
+		found = append(found, s.checkRetention()...)
 	}
 	if s.cfg.TLSOptional {
 		found = append(found, health.TLSOptional())
