@@ -781,8 +781,8 @@ paths:
         `is_current` is true for the session of the request's token. A page can have fewer than `limit` sessions, because its `data` is
         limited to 4 MiB. Keep going as long as the response has `next`.
 
-        With a filter, the node reads at most 20,000 sessions per page, fewer if their `data` is large. It returns those that match,
-        possibly none, and `searched_to` says how far back it got. A node slows down constant searching to protect other requests.
+        The node reads at most 20,000 sessions per page, including ended ones that it hasn't deleted yet, so a page can even be empty.
+        With a filter, `searched_to` says how far back it got. A node slows down constant searching to protect other requests.
       x-codeSamples:
         - lang: Shell
           source: |
@@ -1164,7 +1164,8 @@ paths:
       tags: [items]
       summary: List keys.
       description: |
-        Returns the keys of a namespace's live items, or of one owner's, in byte order.
+        Returns the keys of a namespace's live items, or of one owner's, in byte order. A page can have fewer than `limit` keys, or none.
+        Keep going as long as the response has `next`.
       x-after: putItem
       x-codeSamples:
         - lang: Shell

@@ -58,12 +58,15 @@ func (s *Sessions) ListItems(ctx context.Context, l session.ListItems) (session.
 		return session.ItemPage{}, err
 	}
 	var page session.ItemPage
+	var own string // the last key that was read
+	effort := beginSearch(ctx)
 	page.Index, err = s.walk(ctx, from, format.PrefixEnd(prefix), func(v *machine.View, key, value []byte) (bool, error) {
-		if len(page.Keys) == limit {
-			page.Next = page.Keys[limit-1]
+		if len(page.Keys) == limit || effort.exhausted() {
+			page.Next = own
 			return false, nil
 		}
-		own := string(key[len(prefix):])
+		effort.read++
+		own = string(key[len(prefix):])
 		var err error
 		if l.Owner != "" {
 			if value, _, err = v.Get(format.ItemKey(namespace + own)); err != nil {

@@ -44,8 +44,8 @@ const (
 	// not exhaust the memory. A page of the default length always fits.
 	maxPageBytes = 4 << 20
 
-	// maxSearched and maxSearchTime limit the sessions that a search reads for one page. At the
-	// limit, the page is returned even if it is not full.
+	// maxSearched and maxSearchTime limit what a list reads for one page, including the rows that
+	// have ended and await the sweep. At the limit, the page is returned even if it is not full.
 	maxSearched   = 20_000
 	maxSearchTime = 2 * time.Second
 	// searchRate is how many batches a second all searches of this node read together. With it,
@@ -69,7 +69,7 @@ func (s *Sessions) List(ctx context.Context, l session.List) (session.Page, erro
 	if err != nil {
 		return session.Page{}, err
 	}
-	list := lister{want: &l, limit: limit, saved: s.saved, isSearch: l.Match != nil || l.UserID == "" && l.TenantID == ""}
+	list := lister{want: &l, limit: limit, saved: s.saved}
 	if l.Cursor != "" {
 		if list.last, err = session.ParseID(l.Cursor); err != nil {
 			return session.Page{}, session.ErrInvalidRequest.With("the cursor is not valid: use the one that the previous page has returned")
@@ -78,7 +78,9 @@ func (s *Sessions) List(ctx context.Context, l session.List) (session.Page, erro
 	if list.page.Now, err = s.waitReadable(ctx, l.Consistency); err != nil {
 		return session.Page{}, err
 	}
-	if err = s.readPage(ctx, list.isSearch, list.readBatch); err != nil {
+	list.searchEffort = beginSearch(ctx)
+	isSearch := l.Match != nil || l.UserID == "" && l.TenantID == ""
+	if err = s.readPage(ctx, isSearch, list.readBatch); err != nil {
 		return session.Page{}, err
 	}
 	if l.Match != nil && !list.last.IsZero() {
@@ -113,23 +115,32 @@ func (s *Sessions) readPage(ctx context.Context, isSearch bool, readBatch func(*
 
 var errListTooSlow = session.ErrOverloaded.With("the list took too long: ask for a smaller page")
 
-// searchEffort is what a search has done for one page.
+// searchEffort is what a list has done for one page.
 type searchEffort struct {
-	began time.Time // of the first batch
-	read  int       // sessions and users that were read, see searchUnit
+	until time.Time
+	read  int // rows that were read, see searchUnit
 }
 
-// exhausted reports whether the page must be returned even if it is not full.
+// beginSearch allows a page at most half of the time that the request has left.
+func beginSearch(ctx context.Context) searchEffort {
+	allowed := maxSearchTime
+	if deadline, ok := ctx.Deadline(); ok {
+		allowed = min(allowed, time.Until(deadline)/2)
+	}
+	return searchEffort{until: time.Now().Add(allowed)}
+}
+
+// exhausted reports whether the page must be returned even if it is not full. Every page reads
+// at least one batch, so the cursor always advances.
 func (e *searchEffort) exhausted() bool {
-	return e.read >= maxSearched || time.Since(e.began) > maxSearchTime
+	return e.read >= maxSearched || e.read >= listBatch && time.Now().After(e.until)
 }
 
 // lister reads one page of sessions.
 type lister struct {
-	want     *session.List
-	limit    int
-	isSearch bool // the sessions to read may be far more than those on the page
-	saved    *savedLogouts
+	want  *session.List
+	limit int
+	saved *savedLogouts
 
 	searchEffort
 	page session.Page
@@ -144,7 +155,7 @@ type lister struct {
 // readBatch reads the next sessions. It reports whether there may be more for this page.
 func (l *lister) readBatch(v *machine.View) (more bool, err error) {
 	if l.page.Index.IsZero() {
-		l.page.Index, l.began = v.Index, time.Now()
+		l.page.Index = v.Index
 		if err := l.count(v); err != nil {
 			return false, err
 		}
@@ -153,7 +164,7 @@ func (l *lister) readBatch(v *machine.View) (more bool, err error) {
 	var fault error
 	err = l.scan(v, func(id session.ID) bool {
 		switch {
-		case len(l.page.Sessions) == l.limit, l.isSearch && l.exhausted():
+		case len(l.page.Sessions) == l.limit, l.exhausted():
 			l.page.Next = l.last.String()
 			return false
 		case l.read >= end:

@@ -2,6 +2,7 @@ package fsm
 
 import (
 	"context"
+	"fmt"
 	"slices"
 	"strings"
 	"testing"
@@ -180,6 +181,48 @@ func TestASearchStopsAfterItsLimitAndGoesOn(t *testing.T) {
 	}
 	if len(page.Sessions) != 1 || page.Sessions[0].ID != ids[1] || page.Next != "" || page.SearchedTo != ids[0].Time() {
 		t.Errorf("%d sessions, next %q, searched to %v", len(page.Sessions), page.Next, page.SearchedTo)
+	}
+}
+
+// lateContext is the context of a request that has no time to spare, although it hasn't ended yet.
+type lateContext struct{ context.Context }
+
+func (lateContext) Deadline() (time.Time, bool) { return time.Now(), true }
+
+func TestList_PagesThroughExpiredSessions(t *testing.T) {
+	l := newTestLog(t, 1)
+	m := l.members[0]
+	fill(t, l, maxSearched+1)
+	l.advance(2 * time.Hour)
+	for _, ask := range []session.List{{UserID: "alice"}, {TenantID: "acme"}} {
+		for ctx, want := range map[context.Context]int{t.Context(): 2, lateContext{t.Context()}: maxSearched/listBatch + 1} {
+			pages := 0
+			for ask.Cursor = ""; pages == 0 || ask.Cursor != ""; pages++ {
+				ask.Cursor = must.Get(m.List(ctx, ask))(t).Next
+			}
+			if pages != want {
+				t.Errorf("%+v has %d pages, want %d", ask, pages, want)
+			}
+		}
+	}
+}
+
+func TestListItems_PagesThroughExpiredItems(t *testing.T) {
+	l := newTestLog(t, 1).raisedTo(format.KnownLevel)
+	m := l.members[0]
+	for i := range listBatch + 1 {
+		ttl := time.Second
+		if i == listBatch {
+			ttl = time.Hour
+		}
+		must.Get(m.PutItem(t.Context(), putOf(fmt.Sprintf("%03d", i), "1", ttl)))(t)
+	}
+	l.advance(time.Minute)
+	ctx := lateContext{t.Context()}
+	first := must.Get(m.ListItems(ctx, session.ListItems{Namespace: named("").Namespace}))(t)
+	second := must.Get(m.ListItems(ctx, session.ListItems{Namespace: named("").Namespace, Cursor: first.Next}))(t)
+	if len(first.Keys) != 0 || !slices.Equal(second.Keys, []string{"256"}) || second.Next != "" {
+		t.Errorf("the pages are %+v and %+v", first, second)
 	}
 }
 

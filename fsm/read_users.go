@@ -5,7 +5,6 @@ import (
 	"cmp"
 	"context"
 	"slices"
-	"time"
 
 	"github.com/holdfastdb/holdfast/fsm/format"
 	"github.com/holdfastdb/holdfast/fsm/machine"
@@ -23,7 +22,7 @@ func (s *Sessions) ListUsers(ctx context.Context, q session.ListUsers) (session.
 	if _, err := s.waitReadable(ctx, q.Consistency); err != nil {
 		return session.UserPage{}, err
 	}
-	list := userLister{want: &q, limit: limit, search: spelling.NewSearch(q.Prefix, q.Whole), from: q.Cursor}
+	list := userLister{want: &q, limit: limit, search: spelling.NewSearch(q.Prefix, q.Whole), from: q.Cursor, searchEffort: beginSearch(ctx)}
 	err = s.readPage(ctx, true, list.readBatch)
 	return list.page, err
 }
@@ -42,7 +41,7 @@ type userLister struct {
 // readBatch reads the next accounts. It reports whether there may be more for this page.
 func (l *userLister) readBatch(v *machine.View) (more bool, err error) {
 	if l.page.Index.IsZero() {
-		l.page.Index, l.began = v.Index, time.Now()
+		l.page.Index = v.Index
 		if l.want.Cursor == "" && l.want.Prefix != "" {
 			raw, ok, err := v.Get(format.AccountKey(l.want.Prefix))
 			if ok && err == nil {
@@ -61,7 +60,7 @@ func (l *userLister) readBatch(v *machine.View) (more bool, err error) {
 			l.from = string(key[1:])
 			l.read++
 			switch {
-			case l.search.Next(l.from) != l.from: // continue at the next id that may be found
+			case l.search.Next(l.from) != l.from && !l.exhausted(): // continue at the next id that may be found
 				return false
 			case len(l.page.Users) == l.limit || l.exhausted():
 				l.page.Next = l.from
@@ -127,7 +126,7 @@ func (s *Sessions) TenantsLike(ctx context.Context, id string, at session.Consis
 	if _, err := s.waitReadable(ctx, at); err != nil {
 		return nil, err
 	}
-	search, effort, from := spelling.NewSearch(id, true), searchEffort{began: time.Now()}, []byte{format.PrefixTenant}
+	search, effort, from := spelling.NewSearch(id, true), beginSearch(ctx), []byte{format.PrefixTenant}
 	err = s.readPage(ctx, true, func(v *machine.View) (more bool, err error) {
 		for end := effort.read + listBatch; effort.read < end && err == nil; effort.read++ {
 			more = false

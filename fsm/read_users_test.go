@@ -93,3 +93,13 @@ func TestUsersAreFoundByTheBeginningOfTheirIDs(t *testing.T) {
 		t.Errorf("anna's last login in acme is %+v, %v", page.Users, err)
 	}
 }
+
+func TestListUsers_PagesThroughSkippedUsers(t *testing.T) {
+	m := newTestMember(t)
+	for i := range 2 * listBatch {
+		m.login(string(rune('가'+i)), "") // the search can skip only one of these at a time
+	}
+	if page := must.Get(m.ListUsers(lateContext{t.Context()}, session.ListUsers{Prefix: "x"}))(t); page.Next == "" {
+		t.Error("the search read all users, although its time was up")
+	}
+}
