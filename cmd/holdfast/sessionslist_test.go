@@ -24,6 +24,7 @@ import (
 type sessionsNode struct {
 	sessions, pageSize int
 	refuses            string // a request with this cursor fails
+	total              int    // in each page
 
 	out     nodetest.Buffer
 	mu      sync.Mutex
@@ -50,7 +51,7 @@ func (n *sessionsNode) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	if to < n.sessions {
 		next = fmt.Sprintf(`,"next":"%d"`, to)
 	}
-	fmt.Fprintf(w, `{"sessions":[%s]%s}`, strings.Join(page, ","), next)
+	fmt.Fprintf(w, `{"sessions":[%s]%s,"total":%d}`, strings.Join(page, ","), next, n.total)
 }
 
 // numberedSession returns the session with this number. The higher the number, the longer is the name of its user.
@@ -119,7 +120,7 @@ func TestAListIsWholeOrSaysHowManyAreLeftOut(t *testing.T) {
 		flags string
 		want  int
 	}{{"", 50}, {"-o json", 50}, {"--limit 0", 70}, {"--limit 50 --all", 70}, {"--limit 200", 70}, {"--limit 70", 70}, {"--limit 64", 64}, {"--limit 65 -o json", 65}, {"--limit 1", 1}} {
-		n := &sessionsNode{sessions: 70, pageSize: 32}
+		n := &sessionsNode{sessions: 70, pageSize: 32, total: 70}
 		code, errs := n.list(t, strings.Fields(c.flags)...)
 		if got := strings.Count(n.out.String(), "0195"); code != exitDone || got != c.want {
 			t.Errorf("%q prints %d sessions, want %d: %s", c.flags, got, c.want, errs)
@@ -127,6 +128,14 @@ func TestAListIsWholeOrSaysHowManyAreLeftOut(t *testing.T) {
 		if said := strings.Contains(errs, fmt.Sprintf("sessions left out: %d;", 70-c.want)); said != (c.want < 70) {
 			t.Errorf("%q: %q", c.flags, errs)
 		}
+	}
+}
+
+func TestSessionsList_RequestsOnlyWhatItPrints(t *testing.T) {
+	n := &sessionsNode{sessions: 1000, pageSize: 200}
+	code, errs := n.list(t)
+	if code != exitDone || len(n.printed) != 1 || !strings.Contains(errs, "add --all") {
+		t.Errorf("exit code %d after %d requests: %s", code, len(n.printed), errs)
 	}
 }
 

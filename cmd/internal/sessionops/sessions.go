@@ -6,7 +6,6 @@ import (
 	"encoding/json"
 	"fmt"
 	"io"
-	"math"
 	"net/http"
 	"net/url"
 	"os"
@@ -46,7 +45,7 @@ func (s *sessionView) user() string {
 }
 
 // List prints the sessions of a user, of a tenant or of everybody, up to the given limit. The query selects some of them
-// by their devices. List prints each page before it asks for the next one. If there are more sessions, it says how many.
+// by their devices. List prints each page before it asks for the next one.
 func List(ctx context.Context, r *remote.Remote, c output.Console, user, tenant string, query url.Values, limit int) error {
 	if user = CleanName(user); user != "" {
 		query.Set("user_id", user)
@@ -59,16 +58,9 @@ func List(ctx context.Context, r *remote.Remote, c output.Console, user, tenant 
 	if r.Output == output.JSON {
 		write = list.Write
 	}
-	listed, more, err := eachPage(ctx, r, query, limit, write)
+	listed, err := eachPage(ctx, r, c, query, limit, write)
 	if err != nil {
 		return err
-	}
-	if more {
-		left, _, err := eachPage(ctx, r, query, math.MaxInt, func([]json.RawMessage) error { return nil })
-		if err != nil {
-			return err
-		}
-		fmt.Fprintf(c.Err, "holdfast: sessions left out: %d; add --all to list them\n", left)
 	}
 	if r.Output == output.JSON {
 		if err := list.End(); err != nil {
@@ -87,26 +79,35 @@ func List(ctx context.Context, r *remote.Remote, c output.Console, user, tenant 
 }
 
 // eachPage requests a list of sessions page by page and passes each page to a callback, until it has received the given
-// number of sessions. It returns how many it has received, and whether there are more. A page may have fewer sessions than
-// were requested. Another call with the same query continues the list.
-func eachPage(ctx context.Context, r *remote.Remote, query url.Values, limit int, use func([]json.RawMessage) error) (listed int, more bool, err error) {
+// number of sessions. It returns how many it has received, and says if there are more. A page may have fewer sessions than
+// were requested, or none.
+func eachPage(ctx context.Context, r *remote.Remote, c output.Console, query url.Values, limit int, use func([]json.RawMessage) error) (listed int, err error) {
 	for {
 		query.Set("limit", strconv.Itoa(min(limit-listed, session.MaxListLimit)))
 		var page struct {
 			Sessions []json.RawMessage `json:"sessions"`
 			Next     string            `json:"next"`
+			Total    int               `json:"total"` // 0 for a tenant or a search
 		}
 		if err := r.Ask(ctx, http.MethodGet, "/api/sessions/?"+query.Encode(), &page); err != nil {
-			return listed, false, err
+			return listed, err
 		}
 		if err := use(page.Sessions); err != nil {
-			return listed, false, err
+			return listed, err
 		}
 		listed += len(page.Sessions)
-		query.Set("cursor", page.Next)
-		if listed >= limit || page.Next == "" {
-			return listed, page.Next != "", nil
+		switch {
+		case page.Next == "":
+			return listed, nil
+		case listed < limit:
+			query.Set("cursor", page.Next)
+			continue
+		case page.Total > listed:
+			fmt.Fprintf(c.Err, "holdfast: sessions left out: %d; add --all to list them\n", page.Total-listed)
+		default:
+			fmt.Fprintln(c.Err, "holdfast: older sessions may be left out; add --all to list them")
 		}
+		return listed, nil
 	}
 }
 
