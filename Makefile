@@ -9,7 +9,7 @@ LDFLAGS := -X main.version=$(VERSION) -X main.commit=$(shell git rev-parse HEAD 
 KEYS := .holdfast-dev/procfile
 # The quotes allow spaces in the path of the checkout.
 ROOT := "$(CURDIR)"
-# RECORD=name makes `make bench`, `make chaos`, `make chaos-all`, and `make simulate` write docs/results/name.json.
+# RECORD=name makes `make bench`, `make chaos`, `make chaos-all`, `make simulate`, and `make soak` write docs/results/name.json.
 RECORDING = $(if $(RECORD),-commit $(VERSION) -record $(ROOT)/docs/results/$(RECORD).json)
 WITH_NODE := $(ROOT)/scripts/with-node
 
@@ -93,7 +93,7 @@ test-all: build ## run the linters, and all tests, each once; installs the Debia
 	@$(call TOGETHER,-j2 test-release nice-simulate FOR=0s ARGS=-failovers=1000)
 	$(MAKE) test-server
 bench-and-chaos:
-	@$(MAKE) -j1 test-bench chaos-short
+	@$(MAKE) -j1 test-bench chaos-short soak
 race-packages: # compiles what test-server will need
 	@CGO_ENABLED=1 $(GO) build -race ./api ./cluster
 
@@ -304,6 +304,10 @@ bin/bench:
 .PHONY: archive
 archive: build bin/bench ## measure a save and a restore of 1 million sessions; ARGS='-quick' makes a smoke run
 	bin/bench -rows archive $(ARGS)
+
+.PHONY: soak
+soak: build ## keep three nodes under a steady load for FOR (default 1m), and fail if anything keeps growing; RATE=0 is full load
+	$(GO) run ./scripts/soak $(if $(filter file,$(origin FOR)),,-for $(FOR)) $(if $(RATE),-rate $(RATE)) $(RECORDING) $(ARGS)
 
 # The targets below inject faults into real nodes. If they run as root, each node has its own network and disk; see
 # docs/proof.md.

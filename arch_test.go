@@ -51,7 +51,7 @@ var allowedImports = map[string][]string{
 	console:       {"session", documents, "api", durable, textfile},
 	"client":      nil, // a module of its own: see client/doc.go
 	devProvider:   nil,
-	"scripts":     {"cmd/child", "api/resp", clusterStatus, durable},
+	"scripts":     {"cmd/child", "api/resp", clusterStatus, "storage", durable},
 	"deploy":      nil,
 
 	"cmd/child":       nil, // as cmd/load

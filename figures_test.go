@@ -1,6 +1,7 @@
 package holdfast
 
 import (
+	"cmp"
 	"flag"
 	"fmt"
 	"os"
@@ -27,7 +28,7 @@ func TestFigures(t *testing.T) {
 			"summary": f.summary, "throughput": f.throughput, "latency": f.latency, "previous-release": f.previousRelease,
 			"profile": f.profile, "ports": f.ports, "failover": f.failover, "large-stores": f.largeStores, "origins": f.origins,
 		},
-		"docs/proof.md": {"totals": f.totals, "stall": f.stall},
+		"docs/proof.md": {"totals": f.totals, "stall": f.stall, "soak": f.soak},
 	} {
 		text := string(must.Get(os.ReadFile(page))(t))
 		want := text
@@ -259,6 +260,28 @@ func (f figures) totals() string {
 func (f figures) stall() string {
 	s := record[results.Simulation](f.t, "stall")
 	return fmt.Sprintf("We tried to reproduce it in [%s runs](results/stall.json) that injected %s faults of those kinds. Failed runs: %d.", grouped(s.Seeds), grouped(s.Faults), len(s.Broken))
+}
+
+// soak shows the long runs that have been recorded, and names those that haven't.
+func (f figures) soak() string {
+	rows := []string{"Record | Commit | Minutes | Logins per second | Leaders killed | Failed requests | Measures that stayed level | Measures that grew"}
+	for _, name := range []string{"soak", "soak-full"} {
+		if _, err := os.Stat("docs/results/" + name + ".json"); err != nil {
+			rows = append(rows, name+".json | not recorded"+strings.Repeat(" | ", 6))
+			continue
+		}
+		s, level, grew := record[results.Soak](f.t, name), 0, []string{}
+		for _, series := range s.Series {
+			if series.Failed() {
+				grew = append(grew, series.Name)
+			} else if series.Verdict == results.Level {
+				level++
+			}
+		}
+		rows = append(rows, fmt.Sprintf("[%s.json](results/%[1]s.json) | %s | %d | %s | %d | %s | %d | %s",
+			name, s.Commit, s.Seconds/60, rounded(float64(s.Logins/s.Seconds)), s.LeadersKilled, grouped(s.Failed), level, cmp.Or(strings.Join(grew, ", "), "None")))
+	}
+	return table(rows)
 }
 
 func ratios(ours, theirs []float64) []float64 {

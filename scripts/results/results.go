@@ -1,5 +1,5 @@
 // Package results defines the files in docs/results, from which the manual takes its figures. `make bench`, `make chaos-all`,
-// and `make simulate` write them. A file holds the runs of one commit; Git has the older ones.
+// `make simulate`, and `make soak` write them. A file holds the runs of one commit; Git has the older ones.
 package results
 
 import (
@@ -112,6 +112,35 @@ type Simulation struct {
 	Simulated  float64  `json:"simulated_seconds"`
 	Broken     []uint64 `json:"broken_seeds"`
 }
+
+// Soak holds one run of `make soak`.
+type Soak struct {
+	Origin
+	Rate          int      `json:"rate"` // 0 for full load
+	Seconds       int      `json:"seconds"`
+	Logins        int      `json:"logins"`
+	RedisWrites   int      `json:"redis_writes"`
+	Deliveries    int      `json:"webhook_deliveries"`
+	Failed        int      `json:"failed_elsewhere"` // requests through the nodes that were never killed
+	LeadersKilled int      `json:"leaders_killed"`
+	Series        []Series `json:"series"`
+}
+
+// Series is one thing that `make soak` has measured.
+type Series struct {
+	Name    string `json:"name"`
+	Lows    [3]int `json:"lows"` // the lowest value in each quarter after the first
+	Verdict string `json:"verdict"`
+}
+
+// The verdicts with which a Series passes.
+const (
+	Level    = "level"
+	Outlives = "not checked: kept longer than the run"
+)
+
+// Failed reports whether the series made the run fail.
+func (s Series) Failed() bool { return s.Verdict != Level && s.Verdict != Outlives }
 
 // Read reads a file of results.
 func Read(path string, into any) error {
