@@ -36,7 +36,7 @@ func (s *Sessions) ReadValues(ctx context.Context, r session.ReadValues) (sessio
 			}
 			blind(blinder)
 		}
-		found, err := lookupValues(s.machine, namespace, keys, now, read.Values)
+		found, err := lookupValues(s.machine, namespace, keys, now, read.Values, r.Exceeds)
 		for i := range read.Values {
 			if v := &read.Values[i]; err == nil && v.Kind == session.MembersValue {
 				v.Fields, err = s.knownBlinding.Load().OpenMembers(v.Fields)
@@ -60,9 +60,9 @@ func (s *Sessions) ReadValues(ctx context.Context, r session.ReadValues) (sessio
 
 // lookupValues reads the values with the given keys of the table. The result is "live" only if
 // all of them are.
-func lookupValues(m *machine.Machine, namespace string, keys [][]byte, now session.Time, values []session.Value) (all lookupResult, err error) {
+func lookupValues(m *machine.Machine, namespace string, keys [][]byte, now session.Time, values []session.Value, tooLarge func(size int) bool) (all lookupResult, err error) {
 	raw := make([][]byte, len(keys))
-	seen, err := m.GetAll(keys, raw)
+	seen, err := m.GetAll(keys, raw, tooLarge)
 	if err != nil {
 		return all, err
 	}
@@ -73,7 +73,7 @@ func lookupValues(m *machine.Machine, namespace string, keys [][]byte, now sessi
 			return all, err
 		}
 		v := &values[i]
-		if size += v.ReadSize(); size > session.MaxValueReadBytes {
+		if size += v.ReadSize(); tooLarge(size) {
 			return all, session.ErrReadTooLarge
 		}
 		if v.LiveAt(now) {

@@ -40,7 +40,7 @@ func TestReadValues_LimitsMemory(t *testing.T) {
 	leader.change(setOp("string", strings.Repeat("x", 500_000), time.Hour))
 	leader.change(session.ValueOp{Kind: session.SetFields, Key: "hash", Fields: fields})
 	for _, key := range []string{"string", "hash"} {
-		_, err := leader.ReadValues(t.Context(), session.ReadValues{Namespace: "app", Keys: slices.Repeat([]string{key}, 300)})
+		_, err := leader.ReadValues(t.Context(), session.ReadValues{Namespace: "app", Keys: slices.Repeat([]string{key}, 300), Bounded: true})
 		if err != session.ErrReadTooLarge {
 			t.Errorf("%s: got %v", key, err)
 		}

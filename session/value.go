@@ -46,12 +46,15 @@ const (
 	MaxValueChangeBytes = MaxValueBytes + 4*MaxValueKeyBytes
 	MaxValueOps         = 1024 // in one ChangeValues; it may have as many guards
 	MaxValueReads       = 1024 // keys in one ReadValues
-	// MaxValueReadBytes limits the memory for the values of one ReadValues; see ReadSize.
+	// MaxValueReadBytes limits the memory for the values of a ReadValues that is Bounded; see ReadSize.
 	MaxValueReadBytes = 64 << 20
 )
 
 // ErrReadTooLarge is the error of a read that exceeds MaxValueReadBytes. Compare it with ==, because errors.Is compares only codes.
-var ErrReadTooLarge = ErrInvalidRequest.With("the values are too large to read at once: at most 64 MiB are allowed, so use fewer keys")
+var ErrReadTooLarge = ErrInvalidRequest.With("the values are too large for a script: at most 64 MiB are allowed, so use fewer keys")
+
+// Exceeds reports whether values of this size are too large for the read.
+func (r *ReadValues) Exceeds(size int) bool { return r.Bounded && size > MaxValueReadBytes }
 
 // ReadSize returns about how much memory a decoded value takes.
 func (v *Value) ReadSize() int { return v.Size() + 64*len(v.Fields) }
@@ -60,6 +63,8 @@ func (v *Value) ReadSize() int { return v.Size() + 64*len(v.Fields) }
 type ReadValues struct {
 	Namespace string
 	Keys      []string // a repeated key is read and decoded again
+	// Bounded makes the read fail with ErrReadTooLarge instead of exceeding MaxValueReadBytes.
+	Bounded bool
 	// Strong requires that the answer includes every write that was acknowledged before.
 	// Without it, only those that this node has acknowledged are certain to be included.
 	Strong bool

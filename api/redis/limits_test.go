@@ -96,7 +96,7 @@ func TestTransaction_CountsEmptyArguments(t *testing.T) {
 	}
 }
 
-func TestRead_LimitsCommandsButNotPipelines(t *testing.T) {
+func TestRead_LimitsOnlyScripts(t *testing.T) {
 	s := serve(t, nil)
 	c, value := s.dial(t), make([]byte, session.MaxValueBytes)
 	exists := []string{"EXISTS"}
@@ -105,7 +105,13 @@ func TestRead_LimitsCommandsButNotPipelines(t *testing.T) {
 		op := session.ValueOp{Kind: session.SetValue, Key: strconv.Itoa(i), Data: value}
 		must.Get(s.store.ChangeValues(t.Context(), session.ChangeValues{Namespace: "n0", Ops: []session.ValueOp{op}}))(t)
 	}
-	c.want("(error) ERR "+session.ErrReadTooLarge.Detail, exists...)
+	c.want("(integer) 129", exists...)
+	c.exec(exists, []string{"INCR", "n"})
+	if got := c.next(); !strings.Contains(got, "129") {
+		t.Errorf("a transaction got %s", got)
+	}
+	release := slices.Concat([]string{"EVALSHA", "9470c810040e272ee6c579d8d4331aaf6332a7b1", "129"}, exists[1:], []string{"owner"})
+	c.want("(error) ERR "+session.ErrReadTooLarge.Detail, release...)
 	for _, key := range exists[1:] {
 		c.Send("STRLEN", key)
 	}

@@ -86,9 +86,9 @@ func (c *conn) flush() {
 func (c *conn) executePipelined(steps []step, kind access) {
 	switch kind {
 	case reading:
-		keys := readKeys(steps)
-		found, err := c.read(session.ReadValues{Keys: keys, Strong: !c.srv.cfg.Local})
-		if half := len(steps) / 2; err == session.ErrReadTooLarge && half > 0 {
+		found, err := c.read(session.ReadValues{Keys: readKeys(steps), Strong: !c.srv.cfg.Local, Bounded: len(steps) > 1})
+		if err == session.ErrReadTooLarge {
+			half := len(steps) / 2
 			c.executePipelined(steps[:half], kind)
 			c.executePipelined(steps[half:], kind)
 			return

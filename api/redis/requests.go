@@ -5,6 +5,7 @@ import (
 	"errors"
 	"math/rand/v2"
 	"slices"
+	"strings"
 	"time"
 
 	"github.com/holdfastdb/holdfast/api/resp"
@@ -65,7 +66,7 @@ func (c *conn) read(r session.ReadValues) (session.ValuesRead, error) {
 		for i := range some.Values {
 			size += some.Values[i].ReadSize()
 		}
-		if size > session.MaxValueReadBytes {
+		if r.Exceeds(size) {
 			return all, session.ErrReadTooLarge
 		}
 		all.Now, values = some.Now, append(values, some.Values...)
@@ -166,8 +167,9 @@ func (c *conn) transact(steps []step, watched []session.ValueGuard, begin func()
 	if len(keys) > session.MaxValueReads {
 		return false, session.ErrPayloadTooLarge
 	}
+	script := len(steps) == 1 && strings.HasPrefix(steps[0].cmd.name, "eval")
 	for began, attempt := time.Now(), 0; ; attempt++ {
-		found, err := c.read(session.ReadValues{Keys: keys, Strong: true})
+		found, err := c.read(session.ReadValues{Keys: keys, Strong: true, Bounded: script})
 		if err != nil {
 			return false, err
 		}

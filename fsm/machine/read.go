@@ -209,8 +209,8 @@ func (m *Machine) HasReached(t session.Time) bool { return m.position.Load().sta
 
 // GetAll reads the values of several keys from one state, and stores them in the argument
 // "values". A value is nil if its key does not exist. It fails with session.ErrReadTooLarge
-// as soon as it has read too much.
-func (m *Machine) GetAll(keys, values [][]byte) (s Seen, err error) {
+// as soon as tooLarge accepts the size of what it has read.
+func (m *Machine) GetAll(keys, values [][]byte, tooLarge func(size int) bool) (s Seen, err error) {
 	if len(keys) == 1 {
 		values[0], _, s, err = m.Get(keys[0])
 		return s, err
@@ -221,7 +221,7 @@ func (m *Machine) GetAll(keys, values [][]byte) (s Seen, err error) {
 			if values[i], _, err = get(key); err != nil {
 				return err
 			}
-			if size += len(values[i]); size > session.MaxValueReadBytes {
+			if size += len(values[i]); tooLarge(size) {
 				return session.ErrReadTooLarge
 			}
 		}
