@@ -2,6 +2,7 @@ package redis
 
 import (
 	"context"
+	"crypto/tls"
 	"errors"
 	"io"
 	"net"
@@ -10,6 +11,7 @@ import (
 	"sync/atomic"
 	"time"
 
+	"github.com/holdfastdb/holdfast/api/optionaltls"
 	"github.com/holdfastdb/holdfast/api/resp"
 	"github.com/holdfastdb/holdfast/session"
 )
@@ -19,6 +21,7 @@ import (
 type conn struct {
 	srv    *Server
 	net    net.Conn
+	socket net.Conn // net without TLS
 	id     int64
 	opened time.Time
 	ctx    context.Context // ends when the connection is closed, so that a command that still waits is never executed
@@ -48,8 +51,22 @@ type conn struct {
 	close        func()                // may be called repeatedly
 }
 
-func (s *Server) newConn(raw net.Conn) *conn {
-	c := &conn{srv: s, net: raw, id: s.lastID.Add(1), opened: time.Now(), limited: true}
+// abort closes the connection without TLS's last message, which can wait for seconds if the client isn't reading.
+func (c *conn) abort() {
+	_ = c.socket.Close()
+	c.close()
+}
+
+func (s *Server) newConn(socket net.Conn) *conn {
+	raw := socket
+	switch {
+	case s.cfg.TLS == nil:
+	case s.cfg.TLSOptional:
+		raw = optionaltls.Server(socket, s.cfg.TLS)
+	default:
+		raw = tls.Server(socket, s.cfg.TLS)
+	}
+	c := &conn{srv: s, net: raw, socket: socket, id: s.lastID.Add(1), opened: time.Now(), limited: true}
 	ctx, cancel := context.WithCancel(s.ctx)
 	c.ctx, c.waits.parent = ctx, ctx
 	c.close = sync.OnceFunc(func() {

@@ -254,6 +254,27 @@ func TestTheConnectionMayUseTLS(t *testing.T) {
 	}
 }
 
+func TestCloseRevoked_DoesNotWaitForTLSClient(t *testing.T) {
+	certificates := httptest.NewTLSServer(nil) // only its certificate is used
+	certificates.Close()
+	withTLS := func(c *redis.Config) {
+		c.TLS = &tls.Config{Certificates: certificates.TLS.Certificates, SessionTicketsDisabled: true}
+	}
+	inFakeTime(t, withTLS, func(t *testing.T, s *served, p *pipes) {
+		client, server := net.Pipe()
+		defer client.Close()
+		p.accepted <- server
+		conn := tls.Client(client, &tls.Config{InsecureSkipVerify: true})
+		(&connection{t, conn, resp.NewClient(conn, 1<<20)}).want("OK", "AUTH", password)
+		synctest.Wait()
+		s.keys.Revoke(password)
+		began := time.Now()
+		if s.CloseRevoked(); time.Since(began) > 0 {
+			t.Errorf("it waited for %v", time.Since(began))
+		}
+	})
+}
+
 func TestTheServerTellsClientsWhatTheyLookFor(t *testing.T) {
 	s := serve(t, nil)
 	c := s.dial(t)

@@ -2,7 +2,6 @@ package redis
 
 import (
 	"context"
-	"crypto/tls"
 	"errors"
 	"fmt"
 	"net"
@@ -13,8 +12,6 @@ import (
 	"github.com/holdfastdb/holdfast/cluster/wire/socket"
 
 	"github.com/prometheus/client_golang/prometheus"
-
-	"github.com/holdfastdb/holdfast/api/optionaltls"
 )
 
 // Server serves the Redis port of one node.
@@ -86,13 +83,6 @@ func (s *Server) Serve(ln net.Listener) error {
 
 // accept starts serving a connection, if there is room for it.
 func (s *Server) accept(raw net.Conn) {
-	switch {
-	case s.cfg.TLS == nil:
-	case s.cfg.TLSOptional:
-		raw = optionaltls.Server(raw, s.cfg.TLS)
-	default:
-		raw = tls.Server(raw, s.cfg.TLS)
-	}
 	c := s.newConn(raw)
 	s.mu.Lock()
 	full := len(s.conns) >= s.cfg.MaxConnections && !s.evict()
@@ -123,7 +113,7 @@ func (s *Server) evict() bool {
 		return false
 	}
 	delete(s.conns, oldest)
-	oldest.close()
+	oldest.abort()
 	return true
 }
 
@@ -174,7 +164,7 @@ func (s *Server) Shutdown(ctx context.Context) error {
 	case <-ended:
 	case <-ctx.Done():
 		faults = append(faults, fmt.Errorf("some redis connections were not idle in time: %w", ctx.Err()))
-		s.each(func(c *conn) { c.close() })
+		s.each(func(c *conn) { c.abort() })
 	}
 	s.cancel()
 	<-ended
@@ -185,7 +175,7 @@ func (s *Server) Shutdown(ctx context.Context) error {
 func (s *Server) CloseRevoked() {
 	s.each(func(c *conn) {
 		if grant := c.grant.Load(); grant != nil && grant.revoked() {
-			c.close()
+			c.abort()
 		}
 	})
 }
