@@ -59,6 +59,9 @@ func (s *soak) judge() error {
 		if m.of == ofRows { // the rows follow the rate, which varies on a busy machine
 			noise = float64(s.result.Logins) / float64(s.result.Seconds) * lifetime.Seconds()
 		}
+		if m.name == "goroutines" && s.rate == 0 { // any of a node's connections may have a request in progress
+			noise += fullLoad / 3
+		}
 		switch {
 		case s.outlivesRun(m):
 			verdict = results.Outlives

@@ -51,10 +51,11 @@ func (c config) nodeArgs() []string {
 	if c.retention > 0 {
 		args = append(args, "--event-retention", c.retention.String())
 	}
-	if c.rate > 0 { // at a moderate rate, the log wouldn't reach its default size during the warm-up
-		args = append(args, "--snapshot-bytes", "1MiB", "--trailing-bytes", "1MiB")
+	logBytes := "1MiB" // the log wouldn't reach its default size during the warm-up
+	if c.rate == 0 {
+		logBytes = "12MiB"
 	}
-	return args
+	return append(args, "--snapshot-bytes", logBytes, "--trailing-bytes", logBytes)
 }
 
 func run(ctx context.Context, c config) error {

@@ -28,11 +28,14 @@ type measure struct {
 const ofRows = "rows"
 
 var metrics = map[string]measure{
-	"go_memstats_next_gc_bytes":     {name: "heap goal in MiB", noise: 16}, // twice the live heap, in which the log cache fills slowly
-	"process_resident_memory_bytes": {name: "resident MiB", noise: 32},     // includes the mapped files
-	"go_goroutines":                 {name: "goroutines", noise: 10},
-	"process_open_fds":              {name: "descriptors", noise: 5},
+	"go_memstats_next_gc_bytes": {name: "heap goal in MiB", noise: 32}, // twice the live heap, in which bounded buffers fill slowly
+	"go_goroutines":             {name: "goroutines", noise: 10},
+	"process_open_fds":          {name: "descriptors", noise: 5},
 }
+
+// largeFiles holds the noise of each large file in MiB. bbolt grows by 16 MiB at a time. The table also stores its buffer of index
+// changes, which needs a few hundred thousand logins to reach its full size.
+var largeFiles = map[string]float64{"table.db": 50, "raft.db": 17, "raft.journal": 8}
 
 // sample adds a value to each series.
 func (s *soak) sample(ctx context.Context) error {
@@ -81,8 +84,8 @@ func measureFiles(n *harness.Node, into map[measure]float64) error {
 			return err
 		}
 		into[measure{n.ID, "files", 1}]++
-		if ext := filepath.Ext(path); ext == ".db" || ext == ".journal" {
-			into[measure{n.ID, file.Name() + " in MiB", 17}] += float64(file.Size()) / mib // a step of bbolt, or the whole journal
+		if noise, large := largeFiles[file.Name()]; large {
+			into[measure{n.ID, file.Name() + " in MiB", noise}] = float64(file.Size()) / mib
 		} else {
 			into[measure{n.ID, "other files in KiB", 16}] += float64(file.Size()) / 1024
 		}

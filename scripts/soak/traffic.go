@@ -18,7 +18,10 @@ import (
 	"github.com/holdfastdb/holdfast/scripts/results"
 )
 
-const requestTimeout = 15 * time.Second
+const (
+	requestTimeout = 15 * time.Second
+	fullLoad       = 256 // connections
+)
 
 // traffic is the load on a cluster, and the receiver of its webhook.
 type traffic struct {
@@ -44,7 +47,7 @@ func startTraffic(ctx context.Context, cluster *harness.Cluster, rate int) (*tra
 		t.receiver.Close()
 		return nil, fmt.Errorf("create a webhook: %w", err)
 	}
-	connections, turns := 256, (<-chan time.Time)(nil)
+	connections, turns := fullLoad, (<-chan time.Time)(nil)
 	if rate > 0 {
 		connections, turns = 32, time.Tick(time.Second/time.Duration(rate))
 	}
