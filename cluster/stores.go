@@ -129,7 +129,7 @@ func (n *Node) endRaft() {
 // computes how many entries to keep. When enough bytes were written, it takes a snapshot,
 // after which Raft deletes the older entries.
 func (n *Node) runCompactor(r *raft.Raft) {
-	var done int64
+	done := min(0, n.cfg.TrailingBytes-n.estimateLogBytes()) // what earlier processes have written counts too
 	for range every(n.ctx, time.Second) {
 		n.tuneRaft(r)
 		written := n.logs.Written()
@@ -142,6 +142,20 @@ func (n *Node) runCompactor(r *raft.Raft) {
 			n.log.Warn("could not compact the log", "error", err)
 		}
 	}
+}
+
+// estimateLogBytes estimates the size of the log's entries from a sample of them.
+func (n *Node) estimateLogBytes() (size int64) {
+	const samples = 256
+	first, last, err := n.logs.Bounds()
+	step := (last-first)/samples + 1
+	var entry raft.Log
+	for index := first; err == nil && index <= last && n.ctx.Err() == nil; index += step {
+		if n.logs.Lookup(index, &entry) == nil {
+			size += int64(len(entry.Data)) * int64(step)
+		}
+	}
+	return size
 }
 
 // tuneRaft sets how many entries Raft keeps after a snapshot. Once a node has caught up, tuneRaft
