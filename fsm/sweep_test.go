@@ -351,3 +351,27 @@ func TestSweep_LargeCommandSparesCopiesOfTakenItems(t *testing.T) {
 		t.Errorf("the copies have %d bytes", n)
 	}
 }
+
+func TestSweep_RemovesBacklogInTableOrder(t *testing.T) {
+	l := newTestLog(t, 2).deferring(directSessions)
+	m := l.members[0]
+	id := func(i int) session.ID { return session.ID{1, byte(i)} }
+	for i := range 200 {
+		lifetime := int64(1000 + i%10) // so that the expiry index visits every tenth session
+		if i == 30 {
+			lifetime = 60_000
+		}
+		l.entry(format.EncodeCommand(format.Envelope{Type: format.CmdCreate, Actor: &session.Actor{Service: true}},
+			&format.CreateBody{ID: id(i), UserID: "alice", IdleMillis: lifetime, AbsMillis: lifetime}))
+	}
+	l.advance(2 * time.Second)
+	first := must.Get(m.proposeSweep(t.Context(), m.sweepBody()))(t)
+	for i := range 31 {
+		if stored := m.stored(format.SessionKey(id(i))) != nil; stored != (i == 30) {
+			t.Errorf("session %d is stored: %v", i, stored)
+		}
+	}
+	if rest := must.Get(m.Sweep(t.Context()))(t); first.Count != sweepBatch || rest.Count != 199-sweepBatch {
+		t.Errorf("removed %d and then %d sessions", first.Count, rest.Count)
+	}
+}

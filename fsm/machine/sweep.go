@@ -35,6 +35,7 @@ type sweepRules struct {
 	history     int
 	historyKept time.Duration
 	spareTaken  bool // delete no more copies of taken items than necessary
+	neighbors   bool // begin with expireNeighbors
 }
 
 // sweep applies versions 1 and 2.
@@ -55,17 +56,43 @@ func (e *entry) sweepV3(env *format.Envelope) format.Reply {
 	}
 	return e.sweepAll(&body, sweepRules{
 		limit: limit, bytes: maxSweepBytes, events: eventsPerRecord * limit, history: eventsPerRecord * limit,
-		historyKept: body.EventsKept(), spareTaken: true,
+		historyKept: body.EventsKept(), spareTaken: true, neighbors: true,
 	})
+}
+
+// expireNeighbors removes the session that is due first, and those that follow it in the table, until it meets a live one. It
+// returns their number. In a large backlog, the order of the expiry index jumps around the table, so each removal would read and
+// write a page of its own.
+func (e *entry) expireNeighbors(r sweepRules) (expired int) {
+	from, to := overdueKeys(e.m.swept.expiry, e.now)
+	due := e.scanKeys(from, to, r.limit)
+	if len(due) < r.limit {
+		return 0
+	}
+	before := e.hashed
+	for _, p := range e.scanKeys(format.SessionKey(format.TailID(due[0].key)), []byte{format.PrefixSession + 1}, r.limit) {
+		h, there := e.session(format.TailID(p.key))
+		if !there || h.LiveAt(e.now) || e.hashed-before > r.bytes {
+			break
+		}
+		e.end(&h, session.EventExpired, "")
+		expired++
+	}
+	return expired
 }
 
 // sweepAll removes expired sessions and items, and other data that is no longer needed. It also
 // continues changes of many sessions, which readers have seen since they were committed. The
 // reply says whether there is more to remove.
 func (e *entry) sweepAll(body *format.SweepBody, r sweepRules) (p format.Reply) {
-	sessions, moreSessions := e.expire(format.PrefixExpiry, &e.m.swept.expiry, r, e.expiringSession)
+	rest := r
+	if r.neighbors {
+		p.Count = uint64(e.expireNeighbors(r))
+		rest.limit = max(r.limit-int(p.Count), 1) // at least one, which moves the mark past the removed keys
+	}
+	sessions, moreSessions := e.expire(format.PrefixExpiry, &e.m.swept.expiry, rest, e.expiringSession)
 	items, moreItems := e.expire(format.PrefixItemExpiry, &e.m.swept.itemExpiry, r, e.expiringItem)
-	p.Count = uint64(sessions + items)
+	p.Count += uint64(sessions + items)
 	p.More = slices.Contains([]bool{
 		moreSessions,
 		moreItems,
