@@ -45,7 +45,7 @@ func (s *Session) Accepts(hash SecretHash, now Time) bool {
 // Login holds the claims of a verified login JWT.
 type Login struct {
 	UserID   string
-	IssuedAt Time // iat, or when the user authenticated if that is earlier
+	IssuedAt Time // when the JWT was issued, or when the user authenticated if that is earlier
 	// These fields identify the login at its provider, and its tenant. Commands from before feature level 6 lack them.
 	Issuer, Subject, SID string
 	TenantID             string

@@ -36,3 +36,21 @@ func TestANewTokenDoesNotMakeALoginYounger(t *testing.T) {
 		}
 	}
 }
+
+func TestIssueTime_TrustsOnlyAPlausibleAuthTime(t *testing.T) {
+	for _, test := range []struct {
+		authTime  any
+		now, want int64
+	}{
+		{nil, 1300, 1000},
+		{json.Number("900"), 1300, 1000},
+		{json.Number("1300"), 1300, 1300},
+		{json.Number("1301"), 2000, 1000},
+		{json.Number("1200"), 1000, 1000},
+	} {
+		got, err := issueTime(jwt.MapClaims{"iat": json.Number("1000"), "auth_time": test.authTime}, time.Unix(test.now, 0))
+		if err != nil || got.Unix() != test.want {
+			t.Errorf("%+v: %d, %v", test, got.Unix(), err)
+		}
+	}
+}

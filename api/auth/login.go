@@ -25,9 +25,9 @@ type Login struct {
 	Issuer   string
 	Subject  string
 	SID      string    // session id at the provider, for back-channel logout; may be empty
-	IssuedAt time.Time // whole seconds
+	IssuedAt time.Time // whole seconds; see issueTime
 	AuthTime time.Time // when the user authenticated, or zero if that is unknown
-	// Since is the earliest time in the token: iat, or a time at which the user authenticated. A logout refuses logins from
+	// Since is the earliest time in the token: IssuedAt, or a time at which the user authenticated. A logout refuses logins from
 	// before it by this time, because a refresh token gives an old login new tokens, with a new iat.
 	Since time.Time
 
@@ -277,7 +277,7 @@ func (l *Logins) checkLogin(issuer *tokenIssuer, claims jwt.MapClaims) error {
 
 // describe sets the fields of a login that say when and how the user logged in.
 func (l *Logins) describe(login *Login, issuer *tokenIssuer, claims jwt.MapClaims) error {
-	issued, _, err := dateClaim(claims, "iat")
+	issued, err := issueTime(claims, l.cfg.Now())
 	if err != nil {
 		return err
 	}

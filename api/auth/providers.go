@@ -4,6 +4,7 @@ import (
 	"net/url"
 	"slices"
 	"strings"
+	"time"
 
 	"github.com/golang-jwt/jwt/v5"
 )
@@ -29,6 +30,33 @@ func isGoogle(a, b string) bool {
 	return slices.Contains(names, a) && slices.Contains(names, b)
 }
 
+// IsGoogle reports whether Google runs the issuer.
+func (i Issuer) IsGoogle() bool { return i.inDomain("google.com") }
+
+// IsEntra reports whether the issuer is a tenant of Microsoft Entra, in any of its clouds.
+func (i Issuer) IsEntra() bool {
+	return i.inDomain("microsoftonline.com", "microsoftonline.us", "microsoftonline.cn", "chinacloudapi.cn", "microsoft.com", "sts.windows.net",
+		"login.windows.net", "ciamlogin.com", "b2clogin.com")
+}
+
+func (i Issuer) inDomain(domains ...string) bool {
+	issuer, err := url.Parse(i.Issuer)
+	return err == nil && slices.ContainsFunc(domains, func(domain string) bool {
+		return strings.HasSuffix("."+strings.ToLower(issuer.Hostname()), "."+domain)
+	})
+}
+
+// issueTime returns when a token was issued at the earliest. Entra dates iat five minutes back, so a later auth_time is the better
+// bound. Adding five minutes to every iat instead would revive logins from just before a logout.
+func issueTime(claims jwt.MapClaims, now time.Time) (time.Time, error) {
+	issued, _, err := dateClaim(claims, "iat")
+	at, _, _ := dateClaim(claims, "auth_time")
+	if at.After(issued) && at.Sub(issued) <= 5*time.Minute && !at.After(now.Add(leeway)) {
+		issued = at
+	}
+	return issued, err
+}
+
 // googleOwns reports whether Google itself knows who has a verified address: it is one of Gmail or of a Workspace domain. Any
 // other one was verified once, and may have another owner now
 // (developers.google.com/identity/gsi/web/guides/verify-google-id-token).
@@ -41,8 +69,7 @@ func googleOwns(email string, claims jwt.MapClaims) bool {
 // configured in its place. Auth0 does so, and drops custom claims of that name
 // (auth0.com/docs/secure/tokens/json-web-tokens/create-custom-claims).
 func (i Issuer) OmitsAuthTime() bool {
-	issuer, err := url.Parse(i.Issuer)
-	return err == nil && i.AuthTimeClaim == "" && strings.HasSuffix(issuer.Hostname(), ".auth0.com")
+	return i.AuthTimeClaim == "" && i.inDomain("auth0.com")
 }
 
 // tenantIn returns the tenant in an issuer's name. The pattern is the name with TenantPart in place of the tenant. If the
