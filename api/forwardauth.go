@@ -25,7 +25,9 @@ type ForwardAuth struct {
 	Allow []string
 	// Groups are passed on to applications, like those in Allow. A person may be in hundreds of others.
 	Groups []string
-	// LogoutAtProvider makes a logout end the login at the provider, too.
+	// TrustedDomains are the domains whose email addresses count as verified, whatever the provider says.
+	TrustedDomains []string
+	// LogoutAtProvider makes a logout end the login at the provider, and that login's other sessions.
 	LogoutAtProvider bool
 }
 
@@ -113,6 +115,12 @@ func (f *ForwardAuth) profileOf(app App, who *auth.Identity) session.Profile {
 		}
 	}
 	return p
+}
+
+// trusts reports whether an email address is in one of TrustedDomains.
+func (f *ForwardAuth) trusts(email string) bool {
+	name, domain, _ := strings.Cut(email, "@")
+	return name != "" && slices.ContainsFunc(f.TrustedDomains, func(trusted string) bool { return sameASCII(trusted, domain) })
 }
 
 // isAddress reports whether an entry of Allow is about email addresses only. Google's groups look like addresses, so an entry with
@@ -277,6 +285,17 @@ func isNavigation(h http.Header, method string) bool {
 	}
 	dest := h.Get("Sec-Fetch-Dest")
 	return h.Get("Sec-Fetch-Mode") == "navigate" && (dest == "document" || dest == "empty") // "empty" if a service worker passes it on
+}
+
+// inFrame reports whether a browser is about to show the response in a frame.
+func inFrame(h http.Header) bool {
+	return h.Get("Sec-Fetch-Dest") == "iframe" || h.Get("Sec-Fetch-Dest") == "frame"
+}
+
+// canLogIn reports whether a request may be redirected to the login. A frame in another site's page would get none of the cookies.
+func canLogIn(h http.Header, method string) bool {
+	site := h.Get("Sec-Fetch-Site")
+	return isNavigation(h, method) || method == http.MethodGet && inFrame(h) && (site == "same-site" || site == "same-origin")
 }
 
 func acceptsHTML(h http.Header) bool { return strings.Contains(h.Get("Accept"), "text/html") }

@@ -134,7 +134,8 @@ func TestCheck_JudgesTheVisitorsRequest(t *testing.T) {
 	}{
 		{"GET", "Accept: text/html", 200, 302},
 		{"GET", "Sec-Fetch-Mode: navigate|Sec-Fetch-Dest: document|Sec-Fetch-Site: cross-site", 200, 302},
-		{"GET", "Sec-Fetch-Mode: navigate|Sec-Fetch-Dest: iframe", 200, 401},
+		{"GET", "Sec-Fetch-Mode: navigate|Sec-Fetch-Dest: iframe|Sec-Fetch-Site: cross-site", 200, 401},
+		{"GET", "Sec-Fetch-Mode: navigate|Sec-Fetch-Dest: iframe|Sec-Fetch-Site: same-site", 200, 302},
 		{"GET", "Sec-Fetch-Mode: navigate|Sec-Fetch-Dest: document|Sec-Purpose: prefetch", 200, 401},
 		{"GET", "Accept: text/html|Sec-Fetch-Mode: cors", 200, 401},
 		{"GET", "Accept: image/png", 200, 401},
@@ -302,12 +303,77 @@ func TestLogout_NeedsTheUsersIntent(t *testing.T) {
 	copied.check("app=wiki").want(401)
 	b.send("POST", "/auth/logout").want(200)
 	same(t, "", b.token())
+}
 
-	b = newSite(t, func(cfg *Config) { cfg.ForwardAuth.LogoutAtProvider = true }).loggedIn("ada")
-	to := must(url.Parse(b.send("POST", "/auth/logout").want(303).header.Get("Location")))
-	if query := to.Query(); to.Path != "/logout" || query.Get("post_logout_redirect_uri") != wikiURL+"/auth/logout" || !strings.HasPrefix(query.Get("id_token_hint"), "ey") {
-		t.Errorf("the logout leads to %s", to)
+func TestLogout_EndsTheLoginsOtherSessions(t *testing.T) {
+	for name, test := range map[string]struct {
+		without    []string // claims
+		atProvider bool
+		idle       time.Duration
+		other      int
+	}{
+		"by sid":                 {[]string{"auth_time"}, true, 0, 401},
+		"by auth_time":           {[]string{"sid"}, true, 0, 401},
+		"after an idle timeout":  {nil, true, 50 * time.Minute, 401},
+		"an unidentified login":  {[]string{"sid", "auth_time"}, true, 0, 200},
+		"without the provider's": {nil, false, 0, 200},
+	} {
+		t.Run(name, func(t *testing.T) {
+			s := newSite(t, func(cfg *Config) { cfg.ForwardAuth.LogoutAtProvider = test.atProvider })
+			for _, claim := range test.without {
+				s.provider.Users["ada"][claim] = nil
+			}
+			b := s.loggedIn("ada")
+			s.wait(time.Second + test.idle)
+			other, phone := b.anotherSession("ada"), s.loggedIn("ada")
+			s.wait(test.idle)
+			b.send("POST", "/auth/logout")
+			b.check("app=wiki").want(401)
+			other.check("app=wiki").want(test.other)
+			phone.check("app=wiki").want(200)
+		})
 	}
+}
+
+func TestLogout_HintIsSealedSmallAndHidden(t *testing.T) {
+	s := newSite(t, func(cfg *Config) { cfg.ForwardAuth.LogoutAtProvider = true })
+	for _, padding := range []int{0, 1000, 2000, 5000} {
+		s.provider.Users["ada"]["padding"] = strings.Repeat("x", padding)
+		b := s.browser()
+		lines := b.logIn("ada", "/auth/login").header["Set-Cookie"]
+		hint := lines[slices.IndexFunc(lines, func(line string) bool { return strings.HasPrefix(line, "__Secure-hint-") })]
+		if len(hint) > 3300 || strings.Contains(hint, "eyJhbGci") || !strings.Contains(hint, "; Path=/auth/logout;") || !strings.Contains(hint, "HttpOnly") {
+			t.Errorf("the cookie is %s", hint)
+		}
+		b.check("app=wiki").want(200).wantHeader("Cookie", "theme=dark")
+		delete(b.cookies, "__Host-holdfast")
+		b.send("GET", "/auth/logout", append(navigation, "Sec-Fetch-Site: cross-site")...).want(200).has("<button>")
+		b.send("POST", "/auth/logout").want(303)
+		b.send("GET", "/auth/logout", navigation...).want(200).has("You are logged out") // back from the provider
+	}
+}
+
+func TestLogin_InAFrame(t *testing.T) {
+	frame := []string{"Accept: text/html", "Sec-Fetch-Mode: navigate", "Sec-Fetch-Dest: iframe", "Sec-Fetch-Site: same-site"}
+	open := func(b *browser) answer {
+		callback, asked := b.atProvider(b.send("GET", b.check("app=wiki", frame...).want(302).header.Get("Location"), frame...), "ada")
+		same(t, false, asked)
+		return b.send("GET", callback, frame...)
+	}
+	wantLink := func(got answer) {
+		got.want(401).has(`href="/auth/login?rd=https%3A%2F%2Fwiki.example%2Fpage%3Fa%3D1" target="_blank"`)
+		same(t, false, strings.Contains(got.header.Get("Content-Security-Policy"), "frame-ancestors"))
+	}
+	s := newSite(t, nil)
+	wantLink(open(s.browser()))
+
+	b := s.loggedIn("ada")
+	clear(b.cookies)
+	open(b).wantHeader("Location", wikiURL+"/page?a=1")
+	b.check("app=wiki", frame...).want(200)
+
+	b.do("POST", "/api/sessions/invalidate-all/", "", token(b.token())).want(200)
+	wantLink(open(b))
 }
 
 func TestParseApps_RejectsWhatCannotWork(t *testing.T) {

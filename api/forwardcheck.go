@@ -181,7 +181,7 @@ func (s *Server) checkedAccessToken(c *call, who *caller, r *checkRequest, of *s
 
 // demandLogin sends a navigation to the login, and responds to anything else with 401. Each redirect would leave a cookie.
 func (s *Server) demandLogin(c *call, r *checkRequest) error {
-	if s.cfg.ForwardAuth.Login == nil || !isNavigation(c.r.Header, r.method) {
+	if s.cfg.ForwardAuth.Login == nil || !canLogIn(c.r.Header, r.method) {
 		return session.ErrSessionInvalid
 	}
 	query := url.Values{}

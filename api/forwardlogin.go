@@ -49,6 +49,7 @@ func (s *Server) beginLogin(c *call) error {
 	}
 	query := c.r.URL.Query()
 	begun := &sso.Attempt{Next: s.returnURL(app, query.Get("rd")), Choose: query.Has("choose"), Levels: strings.Fields(query.Get("acr"))}
+	begun.Silent = inFrame(c.r.Header) // providers don't let their pages appear in frames
 	if len(query.Get("acr")) > maxLevelsBytes {
 		return session.ErrInvalidRequest.With("the parameter acr is longer than %d bytes", maxLevelsBytes)
 	}
@@ -109,18 +110,38 @@ func (s *Server) finishLogin(c *call) error {
 		return err
 	}
 	err = s.logIn(c, app, &who, begun)
+	other, _ := errors.AsType[*otherAccount](err)
 	switch {
 	case err == nil:
 		return s.enter(c, begun.Next)
-	case !begun.Fresh && (errors.Is(err, session.ErrLoginInvalid) || err == error(errLoginTooOld)):
+	case other != nil && other.next != nil:
+		return s.sendToProvider(c, app, other.next)
+	case !begun.Fresh && !begun.Silent && (errors.Is(err, session.ErrLoginInvalid) || err == error(errLoginTooOld)):
 		// The provider has logged the user in silently, from a login that is too old or that the user has ended here.
 		begun.Fresh = true
 		return s.sendToProvider(c, app, begun)
 	}
-	return s.showFailure(c, begun, err)
+	return s.showFailure(c, begun, c.explainRejection(err))
+}
+
+// explainRejection returns a failure for a login from which no session can be created. It returns other errors unchanged.
+func (c *call) explainRejection(err error) error {
+	rejected, ok := errors.AsType[*session.Error](err)
+	if !ok || problemTypes[rejected.Code].status >= http.StatusInternalServerError {
+		return err
+	}
+	c.noteRefusedLogin(err)
+	if rejected.Code == session.CodeLoginInvalid {
+		return errLoginEnded
+	}
+	return &sso.Failure{Status: problemTypes[rejected.Code].status, Problem: "Your login can't be accepted.", Remedy: "The reason: " + strings.TrimSuffix(rejected.Detail, ".") + "."}
 }
 
 var (
+	errLoginEnded = &sso.Failure{
+		Status: http.StatusUnauthorized, Problem: "You were logged out, and your identity provider didn't confirm a new login.",
+		Remedy: "Log out at the provider, and try again. With some providers, you have to wait five minutes.",
+	}
 	errLoginTooOld = &sso.Failure{
 		Status: http.StatusForbidden, Problem: "This page needs a recent login, and your identity provider didn't confirm one.",
 		Remedy: "Log out at the provider, and try again. If it keeps failing, the provider doesn't send the claim auth_time.",
@@ -160,11 +181,18 @@ func (s *Server) logIn(c *call, app App, who *caller, begun *sso.Attempt) error 
 		who.login.AuthTime = time.Time{} // the token's own time says nothing, because the provider may have asked for no password
 	}
 	who.credential, c.login = credentialLogin, &who.login
+	person.EmailVerified = person.EmailVerified || f.trusts(person.Email)
 	request := session.Create{
 		Actor: c.actor(who), UserID: who.login.UserID, TenantID: who.login.TenantID, Auth: loginAuth(&who.login), Profile: f.profileOf(app, &person.Identity),
 	}
+	if f.LogoutAtProvider { // people who are rejected below are logged in at the provider all the same
+		hint := sso.LogoutHint{UserID: request.UserID, SID: request.Auth.SID, AuthTime: int64(request.Auth.Time), IDToken: person.Tokens.ID}
+		if err := f.Login.KeepHint(c, logoutPath, hint); err != nil {
+			return err
+		}
+	}
 	if !f.allows(&request.Profile) {
-		return cmp.Or(person.NoUserInfo, s.notAllowed(c, &person.Identity))
+		return cmp.Or(person.NoUserInfo, s.notAllowed(c, begun, &person.Identity))
 	}
 	if err := cmp.Or(unmet(begun, &request.Auth, session.FromStd(f.Login.Now())), person.Tokens.Valid()); err != nil {
 		return err
@@ -186,14 +214,17 @@ func (s *Server) logIn(c *call, app App, who *caller, begun *sso.Attempt) error 
 }
 
 // otherAccount is a failure after which the person can only try another account at the provider.
-type otherAccount struct{ sso.Failure }
+type otherAccount struct {
+	next *sso.Attempt // the login to begin instead of showing the failure, or nil
+	sso.Failure
+}
 
 func (o *otherAccount) Unwrap() error { return &o.Failure }
 
-func (s *Server) notAllowed(c *call, who *auth.Identity) error {
+func (s *Server) notAllowed(c *call, begun *sso.Attempt, who *auth.Identity) error {
 	f := &s.cfg.ForwardAuth
 	c.noteRefusedLogin(session.ErrForbidden.With("the user isn't listed in --auth-allow"))
-	return &otherAccount{sso.Failure{
+	return &otherAccount{f.Login.ChooseAgain(begun, *who), sso.Failure{
 		Status: http.StatusForbidden, Problem: fmt.Sprintf("You are logged in at %s as %s, but you may not use this application.", f.Login.Host(), sso.Person(*who)),
 		Remedy: f.Login.Explain(*who, f.Allow) + " An operator can add a group or a verified address to --auth-allow.",
 	}}
@@ -203,7 +234,7 @@ func (s *Server) notAllowed(c *call, who *auth.Identity) error {
 func (s *Server) enter(c *call, to string) error {
 	if s.cfg.Cookie.SameSite == "strict" { // a redirect would still count as coming from the provider's site
 		c.set("Refresh", "0; url="+to)
-		return c.showPage(http.StatusOK, page{Title: "You are logged in.", Link: to, Action: "Continue"})
+		return c.showPage(http.StatusOK, page{Title: "You are logged in.", Link: to, Action: "Continue", InFrame: inFrame(c.r.Header)})
 	}
 	c.set(headerLocation, to)
 	return c.send(http.StatusSeeOther, nil)
@@ -218,7 +249,15 @@ func (s *Server) showFailure(c *call, begun *sso.Attempt, err error) error {
 	if failed.Status >= http.StatusInternalServerError && s.notes.allow("forward login", c.started) {
 		s.log.Warn("a forward authentication login failed", "error", failed.Problem, "remedy", failed.Remedy)
 	}
-	shown := page{Title: failed.Problem, Text: failed.Remedy, Link: "/auth/login?" + url.Values{"rd": {begun.Next}}.Encode(), Action: "Log in again"}
+	shown := page{
+		Title: failed.Problem, Text: failed.Remedy + " For help, ask the people who run this site.",
+		Link: "/auth/login?" + url.Values{"rd": {begun.Next}}.Encode(), Action: "Log in again",
+	}
+	if inFrame(c.r.Header) { // if the login fails in the tab too, the tab says why
+		return c.showPage(http.StatusUnauthorized, page{
+			Title: "You aren't logged in.", Text: "Log in, and then reload this page.", Link: shown.Link, Action: "Log in in a new tab", InFrame: true,
+		})
+	}
 	if _, other := errors.AsType[*otherAccount](err); other {
 		shown.Link, shown.Action = shown.Link+"&choose", "Use another account"
 	}
@@ -236,45 +275,85 @@ func (s *Server) logOut(c *call) error {
 	if err := s.rejectCrossSite(c, &visitor); err != nil {
 		return err
 	}
+	f := &s.cfg.ForwardAuth
+	var hints []sso.LogoutHint
+	if f.LogoutAtProvider {
+		hints = f.Login.Hints(c.r)
+	}
 	clicked := isNavigation(c.r.Header, c.r.Method) && c.r.Header.Get("Sec-Fetch-Site") == "same-origin"
-	if who.hasToken && c.r.Method != http.MethodPost && !clicked {
+	if (who.hasToken || hints != nil) && c.r.Method != http.MethodPost && !clicked {
 		return c.showPage(http.StatusOK, page{Title: "Do you want to log out?", Form: logoutPath, Action: "Log out"})
 	}
-	atProvider, err := s.endCookieSession(c, app, &who)
-	switch {
-	case err != nil:
-		return err
-	case atProvider != "":
-		c.set(headerLocation, atProvider)
-		return c.send(http.StatusSeeOther, nil)
-	}
-	// The application itself would send the browser to the provider, which may log it in again at once.
-	return c.showPage(http.StatusOK, page{Title: "You are logged out.", Link: "/", Action: "Log in again"})
-}
-
-// endCookieSession ends the session in the browser's cookie. It returns where the browser also ends its login at the provider, or "".
-func (s *Server) endCookieSession(c *call, app App, who *caller) (atProvider string, err error) {
-	if !who.hasToken {
-		return "", nil
-	}
-	view, err := s.cookieSession(c, who, false)
+	view, err := s.cookieSession(c, &who, false)
 	if err != nil {
-		return "", err
-	}
-	var tokens session.ProviderTokens
-	if view != nil {
-		tokens, _ = s.sessions.StoredTokens(view.Session.ID) // the provider may do without the ID token
-	}
-	if err := s.endOwnSession(c, who, nil); err != nil {
-		return "", err
+		return err
 	}
 	// After an idle timeout, the user is still logged in at the provider, and still wants that to end.
-	f := &s.cfg.ForwardAuth
-	if !f.LogoutAtProvider || f.Login == nil || view != nil && !s.isOwnLogin(&view.Session) {
-		return "", nil
+	atProvider := f.LogoutAtProvider && (hints != nil || who.hasToken && view == nil)
+	if f.LogoutAtProvider && view != nil && s.isOwnLogin(&view.Session) {
+		of := &view.Session
+		tokens, _ := s.sessions.StoredTokens(of.ID) // the provider may do without the ID token
+		atProvider, hints = true, append(hints, sso.LogoutHint{UserID: of.UserID, SID: of.Auth.SID, AuthTime: int64(of.Auth.Time), IDToken: tokens.ID})
 	}
-	if atProvider, err = f.Login.LogoutURL(c.ctx, tokens.ID, app.Origin+logoutPath); err != nil {
-		return "", session.ErrProviderFailed.With("You are logged out here, but you may still be logged in at %s, which doesn't respond.", f.Login.Host())
+	var idToken string
+	for _, hint := range hints { // before the browser loses its cookie, so that it can try again after an error
+		if err := s.endOtherSessions(c, hint, who.token.ID); err != nil {
+			return err
+		}
+		idToken = cmp.Or(hint.IDToken, idToken)
 	}
-	return atProvider, nil
+	if who.hasToken {
+		if err := s.endOwnSession(c, &who, nil); err != nil {
+			return err
+		}
+	}
+	if atProvider {
+		return s.logOutAtProvider(c, app, idToken)
+	}
+	return c.showPage(http.StatusOK, loggedOutPage)
+}
+
+// loggedOutPage ends a logout. The application itself would send the browser to the provider, which may log it in again at once.
+var loggedOutPage = page{Title: "You are logged out.", Link: "/", Action: "Log in again"}
+
+// endOtherSessions revokes the sessions of a login at the provider, except for the caller's own. Without a sid or an auth_time, it
+// can't tell them from the sessions on the user's other devices, and revokes none.
+func (s *Server) endOtherSessions(c *call, login sso.LogoutHint, own session.ID) error {
+	list := session.List{UserID: login.UserID, Consistency: session.Consistency{Strong: true}}
+	for {
+		found, err := s.sessions.List(c.ctx, list)
+		if err != nil {
+			return err
+		}
+		for _, other := range found.Sessions {
+			same := other.Auth.SID == login.SID && (login.SID != "" || login.AuthTime != 0 && int64(other.Auth.Time) == login.AuthTime)
+			if !same || other.ID == own || !s.isOwnLogin(&other) {
+				continue
+			}
+			_, err := s.sessions.Revoke(c.ctx, session.Revoke{Actor: session.Actor{Service: true, Client: c.client}, Target: other.ID})
+			if err != nil && !errors.Is(err, session.ErrNotFound) {
+				return err
+			}
+		}
+		if list.Cursor = found.Next; list.Cursor == "" {
+			return nil
+		}
+	}
+}
+
+// logOutAtProvider sends the browser to the provider's logout page, if there is one.
+func (s *Server) logOutAtProvider(c *call, app App, idToken string) error {
+	provider := s.cfg.ForwardAuth.Login
+	to, err := provider.LogoutURL(c.ctx, idToken, app.Origin+logoutPath)
+	if err != nil { // the browser keeps its hint for the next try
+		return c.showPage(http.StatusBadGateway, page{
+			Title: fmt.Sprintf("You are logged out here, but you may still be logged in at %s, which doesn't respond.", provider.Host()), Form: logoutPath, Action: "Try again",
+		})
+	}
+	provider.DropHint(c, logoutPath)
+	if to == "" {
+		return c.showPage(http.StatusOK, loggedOutPage)
+	}
+	c.set(headerLocation, to)
+	return c.send(http.StatusSeeOther, nil)
 }

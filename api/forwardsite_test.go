@@ -27,6 +27,7 @@ type site struct {
 	// onRefresh may handle a refresh instead of the provider, or around it.
 	onRefresh atomic.Pointer[func(w http.ResponseWriter, r *http.Request)]
 	refreshes atomic.Int32
+	ignored   []string // NAME=VALUE of the login's parameters that the provider ignores
 }
 
 func newSite(t *testing.T, change func(*Config)) *site {
@@ -45,7 +46,8 @@ func newSite(t *testing.T, change func(*Config)) *site {
 	t.Cleanup(server.Close)
 	logins, issuer := auth.LoginConfig{Now: s.provider.Now}.WithClient(auth.Issuer{Issuer: s.provider.Issuer, TenantClaim: "org"}, "wiki")
 	client := must(sso.Open(sso.Config{
-		OpenID: sso.OpenID{Issuer: issuer, ClientID: "wiki", GroupsClaim: "groups"}, Flags: "auth", Cookie: "holdfast-login", Purpose: "test", Secure: true,
+		OpenID: sso.OpenID{Issuer: issuer, ClientID: "wiki", GroupsClaim: "groups", Scopes: []string{"email"}, NeedsGroups: true},
+		Flags:  "auth", Cookie: "holdfast-login", Purpose: "test", Secure: true,
 		Seals: func() [][]byte { return [][]byte{make([]byte, 32)} }, Now: s.provider.Now, TokenClock: s.provider.Now, Logger: slog.New(slog.DiscardHandler),
 	}))
 	verifier := must(auth.OpenLogins(logins))
@@ -112,6 +114,9 @@ func (b *browser) check(query string, headers ...string) answer {
 func (b *browser) atProvider(redirect answer, user string) (callback string, asked bool) {
 	b.t.Helper()
 	for _, to := range []string{redirect.want(303).header.Get("Location"), redirect.header.Get("Location") + "&user=" + user} {
+		for _, parameter := range b.ignored {
+			to = strings.Replace(to, "&"+parameter, "", 1)
+		}
 		response := must(b.provider.Get(to))
 		response.Body.Close()
 		if callback = response.Header.Get("Location"); callback != "" {
@@ -134,6 +139,14 @@ func (s *site) loggedIn(user string) *browser {
 	b := s.browser()
 	b.logIn(user, "/auth/login").wantHeader("Location", wikiURL+"/")
 	return b
+}
+
+// anotherSession returns a browser with b's login at the provider and a session of its own, as at another application.
+func (b *browser) anotherSession(user string) *browser {
+	b.t.Helper()
+	other := &browser{b.site, make(map[string]string), b.provider}
+	other.logIn(user, "/auth/login").want(303)
+	return other
 }
 
 // backendSession returns a browser with a session that a backend has created.

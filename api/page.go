@@ -6,6 +6,7 @@ import (
 	"encoding/base64"
 	"html/template"
 	"net/http"
+	"strings"
 
 	"github.com/holdfastdb/holdfast/session"
 )
@@ -15,6 +16,8 @@ type page struct {
 	Title, Text string
 	Link, Form  string // where Action leads: by GET, or by POST
 	Action      string
+	// InFrame lets any page embed this one, and opens Link in a new tab. Never set it with Form, whose button could be clickjacked.
+	InFrame bool
 }
 
 const pageStyle = `:root{color-scheme:light dark}body{font:1rem/1.5 system-ui,sans-serif;max-width:36rem;margin:20vh auto 0;padding:0 1rem}` +
@@ -25,7 +28,7 @@ var (
 <html lang="en"><head><meta charset="utf-8"><meta name="viewport" content="width=device-width"><title>{{.Title}}</title>
 <link rel="icon" href="data:,"><style>` + pageStyle + `</style></head>
 <body><h1>{{.Title}}</h1>{{with .Text}}<p>{{.}}</p>{{end}}
-{{- if .Link}}<p><a href="{{.Link}}">{{.Action}}</a></p>{{end}}
+{{- if .Link}}<p><a href="{{.Link}}"{{if .InFrame}} target="_blank"{{end}}>{{.Action}}</a></p>{{end}}
 {{- if .Form}}<form method="post" action="{{.Form}}"><button>{{.Action}}</button></form>{{end}}</body></html>
 `))
 	styleHash  = sha256.Sum256([]byte(pageStyle))
@@ -38,7 +41,11 @@ func (c *call) showPage(status int, p page) error {
 		return err
 	}
 	c.set(headerContentType, "text/html; charset=utf-8")
-	c.set("Content-Security-Policy", pagePolicy)
+	policy := pagePolicy
+	if p.InFrame {
+		policy = strings.Replace(policy, "; frame-ancestors 'none'", "", 1)
+	}
+	c.set("Content-Security-Policy", policy)
 	c.set("Referrer-Policy", "same-origin") // the callback's URL has the login's code
 	c.scripted = true                       // the policy is set
 	return c.send(status, body.Bytes())

@@ -1,6 +1,7 @@
 package console
 
 import (
+	"errors"
 	"fmt"
 	"net/http"
 	"net/url"
@@ -142,6 +143,10 @@ func (s *Server) endCompanyLogin(w http.ResponseWriter, r *http.Request) {
 		return
 	}
 	l, err := s.companyLogin(r, begun)
+	if other, ok := errors.AsType[*otherAccount](err); ok && other.next != nil {
+		s.sendToProvider(w, r, other.next)
+		return
+	}
 	if err == nil {
 		err = s.begin(w, r, l, "openid", begun.Next)
 	}
@@ -152,7 +157,10 @@ func (s *Server) endCompanyLogin(w http.ResponseWriter, r *http.Request) {
 }
 
 // otherAccount is a failedLogin after which the person can only try another account at the provider.
-type otherAccount struct{ failedLogin }
+type otherAccount struct {
+	next *sso.Attempt // the login to begin instead of showing the failure, or nil
+	failedLogin
+}
 
 func (o *otherAccount) Unwrap() error { return &o.failedLogin }
 
@@ -171,7 +179,7 @@ func (s *Server) companyLogin(r *http.Request, begun *sso.Attempt) (*login, erro
 	case s.refused.Allow():
 		s.record(r, record{Action: "console.login", Failure: session.CodeForbidden, Method: "openid"}, auth.Staff{Person: l.Person})
 	}
-	return nil, &otherAccount{failedLogin{
+	return nil, &otherAccount{s.company.ChooseAgain(begun, who.Identity), failedLogin{
 		Status: http.StatusForbidden, Problem: fmt.Sprintf("You are logged in at %s as %s, but you may not use this console.", s.company.Host(), l.Person),
 		Remedy: s.company.Explain(who.Identity, slices.Concat(s.company.Operators, s.company.Support)) +
 			" An operator can add a group or a verified address to --console-operators or --console-support.",

@@ -343,7 +343,7 @@ func TestALoginIsTriedOnceWithoutWhatTheProviderRefuses(t *testing.T) {
 		"Cognito":                                {[]string{"openid", "email", "phone", "profile"}, nil, "", "invalid_scope", "", "openid email", ""},
 		"one named scope":                        {nil, []string{"email", "roles", "org"}, "", "invalid_scope", "unknown scope 'roles'", "openid email org", ""},
 		"Keycloak, after a login in another tab": {nil, nil, "", "temporarily_unavailable", "authentication_expired", "openid profile email", ""},
-		"choosing accounts":                      {nil, nil, "&again", "invalid_request", "prompt is not supported", "openid profile email", ""},
+		"choosing accounts":                      {nil, nil, "&again", "invalid_request", "prompt is not supported", "openid profile email", "login"},
 		"a scope, after a login without rights":  {[]string{"groups"}, nil, "&again", "invalid_scope", "", "openid profile email", "select_account"},
 		"the person gives up":                    {nil, nil, "&again", "access_denied", "", "", ""},
 		"another error":                          {nil, nil, "", "server_error", "", "", ""},

@@ -12,6 +12,8 @@ import (
 	"time"
 
 	"golang.org/x/oauth2"
+
+	"github.com/holdfastdb/holdfast/api/auth"
 )
 
 const (
@@ -29,6 +31,7 @@ type Attempt struct {
 	Levels []string      `json:"levels,omitempty"`  // the accepted values of acr
 	MaxAge time.Duration `json:"max_age,omitempty"` // how long ago the person may have authenticated; 0 is no limit
 	Fresh  bool          `json:"fresh,omitempty"`   // the person must authenticate now
+	Silent bool          `json:"silent,omitempty"`  // the provider must show no page
 
 	State    string   `json:"state"`
 	Nonce    string   `json:"nonce"`
@@ -52,6 +55,9 @@ func (c *Client) Begin(w http.ResponseWriter, r *http.Request, callback string, 
 	}
 	if len(begun.Scopes) == 0 {
 		begun.Scopes = endpoints.Asked(c.cfg.Scopes)
+		if c.cfg.NeedsGroups && slices.Contains(endpoints.Scopes, "groups") && !slices.Contains(begun.Scopes, "groups") {
+			begun.Scopes = append(begun.Scopes, "groups")
+		}
 	}
 	begun.State, begun.Nonce, begun.Verifier = rand.Text(), rand.Text(), oauth2.GenerateVerifier()
 	begun.Until = c.cfg.Now().Add(attemptLife).UnixMilli()
@@ -64,8 +70,8 @@ func (c *Client) Begin(w http.ResponseWriter, r *http.Request, callback string, 
 		set(name, value)
 	}
 	set("nonce", begun.Nonce)
-	if begun.Choose {
-		set("prompt", strings.TrimSpace("select_account "+c.cfg.Params["prompt"]))
+	if prompt := c.prompt(begun); prompt != "" {
+		set("prompt", prompt)
 	}
 	if len(begun.Levels) > 0 {
 		set("acr_values", strings.Join(begun.Levels, " "))
@@ -78,6 +84,39 @@ func (c *Client) Begin(w http.ResponseWriter, r *http.Request, callback string, 
 	options = append(options, oauth2.S256ChallengeOption(begun.Verifier))
 	http.Redirect(w, r, c.oauth(&endpoints, callback, begun.Scopes).AuthCodeURL(begun.State, options...), http.StatusSeeOther)
 	return nil
+}
+
+// prompt returns the parameter that says which pages the provider shows.
+func (c *Client) prompt(begun *Attempt) string {
+	var own string
+	switch {
+	case begun.Silent:
+		return "none" // the standard allows no other value with it
+	case begun.Fresh:
+		own = "login" // LemonLDAP::NG, Cognito, and authentik ignore max_age=0
+	case begun.Choose:
+		own = "select_account"
+	}
+	configured := c.cfg.Params["prompt"]
+	if own != "" && (configured == "none" || c.cfg.Issuer.IsEntra()) { // Entra rejects several values
+		return own
+	}
+	if strings.Contains(configured, own) {
+		return configured
+	}
+	return strings.TrimSpace(own + " " + configured)
+}
+
+// ChooseAgain returns the login to begin after the caller has rejected a person who wanted another account, or nil if it would not
+// help. Keycloak and LemonLDAP::NG ignore select_account and return the login that they have, so they must ask for a password.
+func (c *Client) ChooseAgain(begun *Attempt, who auth.Identity) *Attempt {
+	login, _ := c.provider.Login(who) // after an error, the time is unknown
+	if !begun.Choose || login.HasAuthTime && login.AuthTime.After(begun.Began()) {
+		return nil
+	}
+	next := *begun
+	next.Choose, next.Fresh = false, true
+	return &next
 }
 
 // Retry returns the login to begin after the provider has rejected one, or nil if it would not help. A provider may know
@@ -95,7 +134,7 @@ func (begun *Attempt) Retry(callback url.Values) *Attempt {
 	case code == "invalid_scope" && !begun.Fewer:
 		next.Scopes, next.Fewer = withoutRefused(begun.Scopes, description), true
 	case code != "invalid_scope" && begun.Choose:
-		next.Choose = false
+		next.Choose, next.Fresh = false, true
 	default:
 		return nil
 	}
@@ -123,8 +162,10 @@ type keptAttempt struct {
 	size   int
 }
 
-// IsCookie reports whether a cookie with this name holds a login that has begun.
-func (c *Client) IsCookie(name string) bool { return strings.HasPrefix(name, c.cookieName()) }
+// IsCookie reports whether a cookie with this name holds a login that has begun, or a LogoutHint.
+func (c *Client) IsCookie(name string) bool {
+	return strings.HasPrefix(name, c.cookieName()) || name == c.hintCookie()
+}
 
 // cookieName returns how the cookies' names begin. With "__Host-", no other host can set them.
 func (c *Client) cookieName() string {
@@ -136,18 +177,18 @@ func (c *Client) cookieName() string {
 
 // setCookie sets a cookie, or deletes it if the value is empty. It's never SameSite=Strict, because browsers must send it when the
 // provider sends them back.
-func (c *Client) setCookie(w http.ResponseWriter, name, value string) {
-	seconds := int(attemptLife / time.Second)
+func (c *Client) setCookie(w http.ResponseWriter, name, value, path string, life time.Duration) {
+	seconds := int(life / time.Second)
 	if value == "" {
 		seconds = -1
 	}
-	http.SetCookie(w, &http.Cookie{Name: name, Value: value, Path: "/", MaxAge: seconds, Secure: c.cfg.Secure, HttpOnly: true, SameSite: http.SameSiteLaxMode})
+	http.SetCookie(w, &http.Cookie{Name: name, Value: value, Path: path, MaxAge: seconds, Secure: c.cfg.Secure, HttpOnly: true, SameSite: http.SameSiteLaxMode})
 }
 
 // attempts returns the logins that this browser has begun, the newest one first. Those that can't be decrypted come last.
 func (c *Client) attempts(r *http.Request) (begun []keptAttempt) {
 	for _, cookie := range r.Cookies() {
-		if c.IsCookie(cookie.Name) {
+		if strings.HasPrefix(cookie.Name, c.cookieName()) {
 			kept := keptAttempt{cookie: cookie.Name, size: len(cookie.Value)}
 			c.cfg.Seals.Open(c.cfg.Purpose, cookie.Value, &kept.Attempt)
 			begun = append(begun, kept)
@@ -166,17 +207,17 @@ func (c *Client) keep(w http.ResponseWriter, r *http.Request, begun *Attempt) er
 	size := len(sealed)
 	if c.cfg.PlainCookie {
 		size += len(sealed)
-		c.setCookie(w, c.cookieName(), sealed)
+		c.setCookie(w, c.cookieName(), sealed, "/", attemptLife)
 	}
 	for _, older := range c.attempts(r) {
 		if older.cookie == c.cookieName() {
 			continue // it was just replaced
 		}
 		if size += older.size; size > maxAttemptBytes {
-			c.setCookie(w, older.cookie, "")
+			c.setCookie(w, older.cookie, "", "/", 0)
 		}
 	}
-	c.setCookie(w, c.cookieName()+"-"+begun.State[:8], sealed)
+	c.setCookie(w, c.cookieName()+"-"+begun.State[:8], sealed, "/", attemptLife)
 	return nil
 }
 
@@ -186,7 +227,7 @@ func (c *Client) Take(w http.ResponseWriter, r *http.Request) (found *Attempt) {
 	for _, begun := range c.attempts(r) {
 		if state != "" && begun.State == state && c.cfg.Now().UnixMilli() < begun.Until {
 			found = &begun.Attempt
-			c.setCookie(w, begun.cookie, "")
+			c.setCookie(w, begun.cookie, "", "/", 0)
 		}
 	}
 	return found

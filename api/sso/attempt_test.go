@@ -16,3 +16,25 @@ func TestRetry_DropsScopeAndPrompt(t *testing.T) {
 		t.Errorf("%+v", begun)
 	}
 }
+
+func TestPrompt_KeepsTheConfiguredValueWherePossible(t *testing.T) {
+	const entra = "https://login.microsoftonline.com/tenant/v2.0"
+	for _, test := range []struct {
+		issuer, configured string
+		begun              Attempt
+		want               string
+	}{
+		{entra, "consent", Attempt{}, "consent"},
+		{entra, "consent", Attempt{Choose: true}, "select_account"},
+		{"", "consent", Attempt{Fresh: true, Choose: true}, "login consent"},
+		{"", "login", Attempt{Fresh: true}, "login"},
+		{"", "none", Attempt{Fresh: true}, "login"},
+		{"", "consent", Attempt{Silent: true}, "none"},
+	} {
+		var c Client
+		c.cfg.Issuer.Issuer, c.cfg.Params = test.issuer, map[string]string{"prompt": test.configured}
+		if got := c.prompt(&test.begun); got != test.want {
+			t.Errorf("%+v: %q", test, got)
+		}
+	}
+}

@@ -14,9 +14,6 @@ import (
 	"github.com/holdfastdb/holdfast/session"
 )
 
-// maxHintBytes limits the ID token that is kept for the logout. It becomes part of a URL, and is optional there.
-const maxHintBytes = 6 << 10
-
 // Result is a finished login.
 type Result struct {
 	auth.Identity
@@ -48,7 +45,7 @@ func (c *Client) Finish(r *http.Request, callback string, begun *Attempt) (Resul
 	if result.Identity, err = c.provider.Verify(ctx, idToken, begun.Nonce, c.cfg.GroupsClaim); err != nil {
 		return Result{}, c.rejectedToken(err)
 	}
-	if len(idToken) <= maxHintBytes {
+	if len(idToken) <= maxLogoutURLBytes {
 		result.Tokens.ID = idToken
 	}
 	if result.IsWhole() || endpoints.UserInfo == "" {

@@ -48,6 +48,8 @@ type OpenID struct {
 	Params map[string]string
 	// GroupsClaim is the name of the claim with the person's groups or roles.
 	GroupsClaim string
+	// NeedsGroups adds the scope "groups" to Scopes if the provider supports it. Dex and Okta send no groups without it.
+	NeedsGroups bool
 }
 
 // Config configures a Client.
@@ -183,25 +185,4 @@ func lifetimeOf(issued *oauth2.Token) time.Duration {
 		return 0
 	}
 	return max(time.Until(issued.Expiry).Round(time.Second), time.Second)
-}
-
-// LogoutURL returns where a browser ends its login at the provider (OpenID Connect RP-Initiated Logout 1.0), or "" if the provider
-// has no such page. The ID token may be empty.
-func (c *Client) LogoutURL(ctx context.Context, idToken, back string) (string, error) {
-	endpoints, err := c.endpoints(ctx)
-	if err != nil || endpoints.EndSession == "" {
-		return "", err
-	}
-	to, err := url.Parse(endpoints.EndSession)
-	if err != nil {
-		return "", err
-	}
-	query := to.Query()
-	query.Set("client_id", c.cfg.ClientID)
-	query.Set("post_logout_redirect_uri", back)
-	if idToken != "" {
-		query.Set("id_token_hint", idToken)
-	}
-	to.RawQuery = query.Encode()
-	return to.String(), nil
 }

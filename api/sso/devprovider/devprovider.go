@@ -87,6 +87,7 @@ func (p *Provider) describe(w http.ResponseWriter, _ *http.Request) {
 	respond(w, http.StatusOK, map[string]any{
 		"issuer": p.Issuer, "jwks_uri": p.Issuer + "/keys", "authorization_endpoint": p.Issuer + "/authorize", "token_endpoint": p.Issuer + "/token",
 		"end_session_endpoint": p.Issuer + "/logout", "id_token_signing_alg_values_supported": []string{"EdDSA"},
+		"scopes_supported": []string{"openid", "profile", "email", "groups"},
 	})
 }
 
@@ -109,6 +110,7 @@ func (p *Provider) authorize(w http.ResponseWriter, r *http.Request) {
 	seconds, err := strconv.Atoi(query.Get("max_age"))
 	tooOld := err == nil && p.Now().Sub(present.at) >= time.Duration(seconds)*time.Second
 	strong := slices.Contains(strings.Fields(query.Get("acr_values")), StrongLevel)
+	mustAsk, prompt := present.subject == "" || tooOld || strong && present.level == "", query.Get("prompt")
 	switch user := query.Get("user"); {
 	case p.Users[user] != nil:
 		present = login{subject: user, sid: rand.Text(), at: p.Now()}
@@ -117,7 +119,10 @@ func (p *Provider) authorize(w http.ResponseWriter, r *http.Request) {
 		}
 		p.logins[present.sid] = present
 		http.SetCookie(w, &http.Cookie{Name: loginCookie, Value: present.sid, HttpOnly: true, SameSite: http.SameSiteLaxMode})
-	case present.subject == "" || tooOld || strong && present.level == "" || strings.Contains(query.Get("prompt"), "select_account"):
+	case mustAsk && prompt == "none":
+		http.Redirect(w, r, query.Get("redirect_uri")+"?"+url.Values{"error": {"login_required"}, "state": {query.Get("state")}}.Encode(), http.StatusSeeOther)
+		return
+	case mustAsk || strings.Contains(prompt, "login") || strings.Contains(prompt, "select_account"):
 		_ = loginPage.Execute(w, map[string]any{"Users": p.Users, "URL": r.URL.RequestURI()}) // as in respond
 		return
 	}
@@ -143,9 +148,9 @@ func (p *Provider) issue(w http.ResponseWriter, r *http.Request) {
 	})
 }
 
-// Sign returns a JWT of this provider that is valid for an hour.
+// Sign returns a JWT of this provider that is valid for an hour. It keeps the claim iat, if there is one.
 func (p *Provider) Sign(claims jwt.MapClaims) string {
-	claims["iss"], claims["iat"], claims["exp"] = p.Issuer, p.Now().Unix(), p.Now().Add(time.Hour).Unix()
+	claims["iss"], claims["iat"], claims["exp"] = p.Issuer, cmp.Or[any](claims["iat"], p.Now().Unix()), p.Now().Add(time.Hour).Unix()
 	token := jwt.NewWithClaims(jwt.SigningMethodEdDSA, claims)
 	token.Header["kid"] = "dev"
 	text, err := token.SignedString(p.key)

@@ -99,6 +99,7 @@ type Config struct {
 	ConsoleOIDCScopes                       []string
 	ConsoleOperators, ConsoleSupport        []string
 	AuthApps, AuthAllow, AuthGroups         []string
+	AuthTrustEmailDomains                   []string
 	AuthGroupsClaim, AuthUserPrefix         string
 	AuthOIDCIssuer, AuthOIDCClientID        string
 	AuthOIDCSecretFile                      string

@@ -18,19 +18,20 @@ func (c *Config) forwardAuthFlags(f *settings.Flags) {
 	f.GroupsVar(&c.AuthAllow, "auth-allow", "who may log in to auth-apps: groups, verified email addresses, @ and a domain of such addresses, or * for all users of the provider")
 	f.GroupsVar(&c.AuthGroups, "auth-groups", "groups that checks can require and applications get, besides those in auth-allow; a person's other groups are dropped")
 	f.StringVar(&c.AuthGroupsClaim, "auth-groups-claim", defaultGroupsClaim, "ID token claim with a person's groups or roles; may be nested, as in realm_access.roles")
+	f.NamesVar(&c.AuthTrustEmailDomains, "auth-trust-email-domains", nil, "domains, such as example.com, whose email addresses count as verified even if the provider doesn't say so; safe only if users can't choose or edit their address")
 	f.StringVar(&c.AuthUserPrefix, "auth-user-prefix", "", "prefix added to the sub claim to form user IDs, if jwt-issuer names only other providers")
 	f.StringVar(&c.AuthOIDCIssuer, "auth-oidc-issuer", "", "issuer URL of the OpenID provider that logs users in to auth-apps and refreshes sessions' access tokens, exactly as in its discovery document")
 	f.StringVar(&c.AuthOIDCClientID, "auth-oidc-client-id", "", "OpenID client ID at auth-oidc-issuer")
 	f.PathVar(&c.AuthOIDCSecretFile, "auth-oidc-secret-file", "", "file with the client secret; empty for a public client")
-	f.NamesVar(&c.AuthOIDCScopes, "auth-oidc-scopes", nil, "scopes that logins request; default: profile, email and, if supported, groups")
+	f.NamesVar(&c.AuthOIDCScopes, "auth-oidc-scopes", nil, "scopes that logins request; default: profile, email and, if supported, groups, which is also added to your list if auth-allow or auth-groups names a group")
 	f.StringSliceVar(&c.AuthOIDCParams, "auth-oidc-params", nil, "NAME=VALUE of further parameters for the provider's login page, such as audience=https://api.example.com or prompt=consent")
-	f.BoolVar(&c.AuthOIDCLogout, "auth-oidc-logout", false, "/auth/logout also ends the login at the provider")
+	f.BoolVar(&c.AuthOIDCLogout, "auth-oidc-logout", false, "/auth/logout also ends the login at the provider, and its sessions in the other applications")
 }
 
 // ForwardAuth returns the settings of forward authentication, except for the client that logs users in.
 func (c Config) ForwardAuth() (api.ForwardAuth, error) {
 	apps, err := api.ParseApps(c.AuthApps, c.InsecureCookies, api.Cookie{Domain: c.CookieDomain})
-	return api.ForwardAuth{Apps: apps, Allow: c.AuthAllow, Groups: c.AuthGroups, LogoutAtProvider: c.AuthOIDCLogout}, err
+	return api.ForwardAuth{Apps: apps, Allow: c.AuthAllow, Groups: c.AuthGroups, TrustedDomains: c.AuthTrustEmailDomains, LogoutAtProvider: c.AuthOIDCLogout}, err
 }
 
 // AuthOpenID returns the client at --auth-oidc-issuer, without its secret.
@@ -48,6 +49,7 @@ func (c Config) AuthOpenID() (sso.OpenID, error) {
 	}
 	return sso.OpenID{
 		Issuer: issuer, InternalURLs: logins.InternalURLs, ClientID: c.AuthOIDCClientID, Scopes: c.AuthOIDCScopes, Params: params, GroupsClaim: c.AuthGroupsClaim,
+		NeedsGroups: len(c.AuthGroups) > 0 || slices.ContainsFunc(c.AuthAllow, func(entry string) bool { return entry != "*" && !strings.Contains(entry, "@") }),
 	}, errors.Join(faults...)
 }
 
@@ -58,17 +60,22 @@ func (c Config) validateForwardAuth() error {
 		settings.Check(hasApps || len(c.AuthAllow)+len(c.AuthGroups) == 0, "auth-apps is required with auth-allow and auth-groups"),
 	)
 	if c.AuthOIDCIssuer == "" {
-		unused := len(c.AuthOIDCClientID+c.AuthOIDCSecretFile+c.AuthUserPrefix) + len(c.AuthAllow) + len(c.AuthGroups) + len(c.AuthOIDCScopes) + len(c.AuthOIDCParams)
+		unused := len(c.AuthOIDCClientID+c.AuthOIDCSecretFile+c.AuthUserPrefix) + len(c.AuthAllow) + len(c.AuthGroups) + len(c.AuthOIDCScopes) + len(c.AuthOIDCParams) + len(c.AuthTrustEmailDomains)
 		return errors.Join(faults, settings.Check(unused == 0 && !c.AuthOIDCLogout, "auth-oidc-issuer is required with the other flags for logins to auth-apps"))
 	}
 	client, err := c.AuthOpenID()
 	anyone := strings.HasSuffix(c.AuthOIDCIssuer, "//accounts.google.com")
+	for _, domain := range c.AuthTrustEmailDomains {
+		faults = errors.Join(faults, settings.Check(domain != "" && domain[0] != '.' && !strings.ContainsAny(domain, "@*/: "), "auth-trust-email-domains %q: must be one domain, such as example.com", domain))
+	}
 	return errors.Join(faults, err,
 		settings.Check(isOneIssuer(c.AuthOIDCIssuer), "auth-oidc-issuer %q: must be the https address of one issuer", c.AuthOIDCIssuer),
 		settings.Check(c.AuthOIDCClientID != "", "auth-oidc-client-id is required with auth-oidc-issuer"),
 		settings.Check(c.AuthGroupsClaim != "", "auth-groups-claim is required with auth-oidc-issuer"),
 		settings.Check(c.AuthUserPrefix == "" || c.AuthUserPrefix == client.Issuer.UserPrefix, "auth-user-prefix has no effect, because jwt-issuer names the same provider: use jwt-user-prefix"),
 		settings.Check(!hasApps || len(c.AuthAllow) > 0, "auth-allow is required with auth-apps and auth-oidc-issuer: list who may enter, such as @example.com"),
+		settings.Check(len(c.AuthTrustEmailDomains) == 0 || !client.Issuer.IsGoogle() && !client.Issuer.IsEntra(),
+			"auth-trust-email-domains can't be used with Google or Microsoft Entra, where an account can have someone else's address: remove it, and for Entra, add the optional claim xms_edov"),
 		settings.Check(!anyone || !slices.Contains(c.AuthAllow, "*"), "auth-allow *: anyone can get a Google account: list your domain, such as @example.com"),
 	)
 }

@@ -41,6 +41,7 @@ func (c Config) PolicyDigest() string {
 		Apps, Allow, Groups []string      `json:",omitempty"`
 		AuthClient          string        `json:",omitempty"`
 		EventRetention      time.Duration `json:",omitempty"`
+		TrustedDomains      []string      `json:",omitempty"`
 	}{
 		policy, c.JWTIssuer, sorted(c.JWTAudience), c.JWTUserPrefix, c.JWTTenantClaim, c.JWTMaxLifetime,
 		sorted(c.JWTLogoutAudience), c.JWTLogoutWithoutSID, c.JWTMachineTokens == machineTokensRefuse,
@@ -48,7 +49,7 @@ func (c Config) PolicyDigest() string {
 		c.RedisConsistency == RedisLocal, sorted(c.RedisFinalDelete), c.RedisExpireSlack - defaultRedisExpireSlack,
 		tokenIssuer, sorted(c.WebhookAllow), c.JWTAuthTimeClaim, c.JWTACRClaim, c.JWTAMRClaim,
 		sorted(c.AuthApps), sorted(c.AuthAllow), sorted(c.AuthGroups), c.AuthOIDCIssuer + c.AuthOIDCClientID + c.AuthUserPrefix,
-		c.EventRetention - session.DefaultEventRetention,
+		c.EventRetention - session.DefaultEventRetention, sorted(c.AuthTrustEmailDomains),
 	})
 	if err != nil {
 		panic("digest of the policy: " + err.Error()) // impossible: the struct holds only strings, numbers and booleans

@@ -1,0 +1,107 @@
+package api
+
+import (
+	"net/url"
+	"strings"
+	"testing"
+	"time"
+)
+
+// revokedLogin returns a browser whose user has logged out everywhere, but is still logged in at the provider.
+func (s *site) revokedLogin() *browser {
+	s.t.Helper()
+	b := s.loggedIn("ada")
+	s.wait(2 * time.Second)
+	b.do("POST", "/api/sessions/invalidate-all/", "", token(b.token())).want(200)
+	s.wait(2 * time.Second)
+	return b
+}
+
+// logInTwice opens a login URL, whose callback must send the browser to the provider again. It returns the second callback's response.
+func (b *browser) logInTwice(user, target string) answer {
+	b.t.Helper()
+	callback, _ := b.atProvider(b.logIn(user, target), user)
+	return b.send("GET", callback, navigation...)
+}
+
+// logOut returns the parameters that the provider's logout page gets.
+func (b *browser) logOut() url.Values {
+	b.t.Helper()
+	return must(url.Parse(b.send("POST", "/auth/logout").want(303).header.Get("Location"))).Query()
+}
+
+func TestForwardAuth_ProviderQuirks(t *testing.T) {
+	for name, run := range map[string]func(*testing.T, *site){
+		"LemonLDAP, Cognito, and authentik ignore max_age=0": func(_ *testing.T, s *site) {
+			s.ignored = []string{"max_age=0"}
+			b := s.revokedLogin()
+			b.logInTwice("ada", "/auth/login").want(303)
+			b.check("app=wiki").want(200)
+		},
+		"a provider never asks for the password again": func(_ *testing.T, s *site) {
+			s.ignored = []string{"max_age=0", "prompt=login"}
+			b := s.revokedLogin()
+			b.logInTwice("ada", "/auth/login").want(401).has("ask the people who run this site").has("Log in again")
+			b.check("app=wiki").want(401)
+		},
+		"Keycloak and LemonLDAP ignore select_account": func(t *testing.T, s *site) {
+			s.ignored = []string{"prompt=select_account"}
+			b := s.browser()
+			b.logIn("eve", "/auth/login").want(403).has("&amp;choose")
+			b.logInTwice("eve", "/auth/login?choose").want(403)
+			same(t, true, b.logOut().Has("id_token_hint"))
+			b.logInTwice("ada", "/auth/login?choose").want(303)
+			b.check("app=wiki").want(200)
+		},
+		"Entra dates iat five minutes back": func(_ *testing.T, s *site) {
+			s.ignored = []string{"max_age=0", "prompt=login"}
+			s.provider.Users["ada"]["iat"] = s.now().Add(-5 * time.Minute).Unix()
+			b := s.revokedLogin()
+			s.provider.Users["ada"]["iat"] = s.now().Add(-5 * time.Minute).Unix()
+			b.logInTwice("ada", "/auth/login").want(401)
+			s.ignored = nil
+			b.logInTwice("ada", "/auth/login?max_age=2m").want(303)
+			b.check("app=wiki&max_age=2m").want(200)
+		},
+		"Entra rejects a large logout hint": func(t *testing.T, s *site) {
+			s.provider.Users["ada"]["padding"] = strings.Repeat("x", 2600)
+			same(t, false, s.loggedIn("ada").logOut().Has("id_token_hint"))
+		},
+		"Cognito needs logout_uri": func(t *testing.T, s *site) {
+			query := s.loggedIn("ada").logOut()
+			same(t, []string{"wiki", wikiURL + logoutPath, wikiURL + logoutPath}, []string{query.Get("client_id"), query.Get("logout_uri"), query.Get("post_logout_redirect_uri")})
+		},
+		"Okta needs id_token_hint after the session has expired": func(t *testing.T, s *site) {
+			b := s.loggedIn("ada")
+			s.wait(48 * time.Hour)
+			same(t, true, b.logOut().Has("id_token_hint"))
+		},
+		"Okta needs an id_token_hint that is too large for the cookie": func(t *testing.T, s *site) {
+			s.provider.Users["ada"]["padding"] = strings.Repeat("x", 2000)
+			same(t, true, s.loggedIn("ada").logOut().Has("id_token_hint"))
+		},
+		"authentik, Pocket ID, and LemonLDAP don't verify addresses": func(_ *testing.T, s *site) {
+			s.provider.Users["eve"] = map[string]any{"email": "eve@Partner.example", "email_verified": false}
+			s.browser().logIn("eve", "/auth/login").want(403)
+			s.server.cfg.ForwardAuth.TrustedDomains = []string{"partner.example"}
+			s.loggedIn("eve").check("app=wiki").wantHeader("X-Auth-Request-Email", "eve@Partner.example")
+			for _, email := range []string{"bob@example.com", "bob@sub.partner.example", "bob@partner.example@example.com"} {
+				s.provider.Users["bob"] = map[string]any{"email": email, "groups": "staff"}
+				s.loggedIn("bob").check("app=wiki").want(200).wantHeader("X-Auth-Request-Email", "")
+			}
+		},
+		"Dex needs the scope groups": func(t *testing.T, s *site) {
+			to := must(url.Parse(s.browser().send("GET", "/auth/login").header.Get("Location")))
+			same(t, "openid email groups", to.Query().Get("scope"))
+		},
+		"a provider sends what no session can store": func(_ *testing.T, s *site) {
+			s.server.cfg.ForwardAuth.Groups = []string{" admins"}
+			s.provider.Users["ada"]["groups"] = []string{"staff", " admins"}
+			s.browser().logIn("ada", "/auth/login").want(400).has("ask the people who run this site").has("Log in again")
+		},
+	} {
+		t.Run(name, func(t *testing.T) {
+			run(t, newSite(t, func(cfg *Config) { cfg.ForwardAuth.LogoutAtProvider = true }))
+		})
+	}
+}
