@@ -258,7 +258,11 @@ func (s *Server) showFailure(c *call, begun *sso.Attempt, err error) error {
 			Title: "You aren't logged in.", Text: "Log in, and then reload this page.", Link: shown.Link, Action: "Log in in a new tab", InFrame: true,
 		})
 	}
-	if _, other := errors.AsType[*otherAccount](err); other {
+	_, other := errors.AsType[*otherAccount](err)
+	switch {
+	case begun.Fresh && s.cfg.ForwardAuth.LogoutAtProvider && (other || failed == errLoginEnded): // the provider may insist on its login
+		shown.Link, shown.Form, shown.Action = "", logoutPath, "Log out"
+	case other:
 		shown.Link, shown.Action = shown.Link+"&choose", "Use another account"
 	}
 	return c.showPage(failed.Status, shown)

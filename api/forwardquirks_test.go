@@ -41,14 +41,14 @@ func TestForwardAuth_ProviderQuirks(t *testing.T) {
 		"a provider never asks for the password again": func(_ *testing.T, s *site) {
 			s.ignored = []string{"max_age=0", "prompt=login"}
 			b := s.revokedLogin()
-			b.logInTwice("ada", "/auth/login").want(401).has("ask the people who run this site").has("Log in again")
+			b.logInTwice("ada", "/auth/login").want(401).has("ask the people who run this site").has("<button>Log out")
 			b.check("app=wiki").want(401)
 		},
 		"Keycloak and LemonLDAP ignore select_account": func(t *testing.T, s *site) {
 			s.ignored = []string{"prompt=select_account"}
 			b := s.browser()
 			b.logIn("eve", "/auth/login").want(403).has("&amp;choose")
-			b.logInTwice("eve", "/auth/login?choose").want(403)
+			b.logInTwice("eve", "/auth/login?choose").want(403).has("<button>Log out")
 			same(t, true, b.logOut().Has("id_token_hint"))
 			b.logInTwice("ada", "/auth/login?choose").want(303)
 			b.check("app=wiki").want(200)

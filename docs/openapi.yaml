@@ -1701,7 +1701,8 @@ paths:
       tags: [forward-auth]
       summary: Log out by form.
       description: |
-        Revokes the session in the cookie. With `--auth-oidc-logout`, it also sends the browser to the provider's logout page.
+        Revokes the session in the cookie. With `--auth-oidc-logout`, it also revokes the login's other sessions, and sends the
+        browser to the provider's logout page.
       x-after: finishLogin
       x-codeSamples:
         - lang: Shell

@@ -374,3 +374,20 @@ func TestALoginIsTriedOnceWithoutWhatTheProviderRefuses(t *testing.T) {
 		}
 	}
 }
+
+func TestCompanyLogin_AsksForThePasswordIfSelectAccountIsIgnored(t *testing.T) {
+	p := newProvider(t)
+	p.claims = jwt.MapClaims{"groups": []string{"Guests"}}
+	b := companyNode(t, p, func(*OpenID) {}).browser()
+	response := b.get("/login/sso?again")
+	for _, prompt := range []string{"select_account", "login"} {
+		p.asked = must.Get(url.Parse(response.Header().Get("Location")))(t).Query()
+		if p.asked.Get("prompt") != prompt {
+			t.Fatalf("the provider got %v, want the prompt %s", p.asked, prompt)
+		}
+		response = b.get("/login/sso/callback?code=the-code&state=" + p.asked.Get("state"))
+	}
+	if response.Code != http.StatusForbidden {
+		t.Errorf("status %d", response.Code)
+	}
+}
