@@ -146,17 +146,18 @@ type requirements struct {
 	levels          []string
 	maxAge          time.Duration
 	noRedirect      bool
+	preflight       bool // CORS preflights pass without a session
 }
 
 // parseRequirements reads the query of a check. It rejects whatever it doesn't know, because an ignored typing error would let
 // everyone in. It also requires "app", so that every working proxy configuration has a query: otherwise, Caddy sends the visitor's.
 func parseRequirements(query string) (need requirements, err error) {
-	var seen [6]bool
+	var seen [7]bool
 	for pair := range strings.SplitSeq(query, "&") {
 		name, value, _ := strings.Cut(pair, "=")
-		i := slices.Index([]string{"app", "groups", "tenant", "acr", "max_age", "redirect"}, name)
+		i := slices.Index([]string{"app", "groups", "tenant", "acr", "max_age", "preflight", "redirect"}, name)
 		if query != "" && (i < 0 || seen[i] || value == "") {
-			return need, session.ErrInvalidRequest.With("the check's URL has the parameter %q, but takes only app, groups, tenant, acr, max_age, and redirect, each once and with a value", truncate(name))
+			return need, session.ErrInvalidRequest.With("the check's URL has the parameter %q, but takes only app, groups, tenant, acr, max_age, preflight, and redirect, each once and with a value", truncate(name))
 		}
 		seen[max(i, 0)] = true
 		switch name {
@@ -170,6 +171,11 @@ func parseRequirements(query string) (need requirements, err error) {
 			need.levels, err = splitList(value)
 		case "max_age":
 			need.maxAge, err = parseMaxAge(value)
+		case "preflight":
+			need.preflight = value == "allow"
+			if !need.preflight {
+				err = errors.New("write preflight=allow, or leave it out")
+			}
 		case "redirect":
 			var redirect bool
 			redirect, err = strconv.ParseBool(value)
@@ -223,13 +229,14 @@ func (need *requirements) isRecent(login *session.Auth, now session.Time) bool {
 // forbids returns an error if the session's user lacks a group or a tenant. A new login wouldn't help.
 func (need *requirements) forbids(s *session.Session) error {
 	inGroup := slices.ContainsFunc(need.groups, func(group string) bool { return slices.Contains(s.Profile.Groups, group) })
-	inTenant := s.TenantID != "" && (slices.Contains(need.tenants, s.TenantID) || slices.Contains(need.tenants, "*"))
+	named := s.TenantID != "*" && slices.Contains(need.tenants, s.TenantID)
+	inTenant := named || s.TenantID != "" && slices.Contains(need.tenants, "*")
 	switch {
 	case need.groups != nil && !inGroup:
 		return session.ErrForbidden.With("You aren't in a group that may open this page. If you have just joined one, log out and in again.")
 	case need.tenants != nil && !inTenant:
 		return session.ErrForbidden.With("Your organization may not open this page.")
-	case s.Confined && !inTenant: // that key can name any application, user, and group
+	case s.Confined && !named: // that key can name any application, user, and group
 		return session.ErrForbidden.With("A key that is limited to a tenant created this session, so the check's URL must name that tenant.")
 	}
 	return nil

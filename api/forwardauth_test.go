@@ -85,6 +85,9 @@ func TestCheck_WhoPasses(t *testing.T) {
 		{tenantKey, `"app":"wiki"`, "", 403},
 		{tenantKey, `"app":"wiki"`, "&tenant=globex", 403},
 		{tenantKey, `"app":"wiki"`, "&tenant=acme", 200},
+		{tenantKey, `"app":"wiki"`, "&tenant=*", 403},
+		{tenantKey, `"app":"wiki"`, "&tenant=*,acme", 200},
+		{s.service, `"app":"wiki","tenant_id":"acme"`, "&tenant=*", 200},
 		{s.service, `"app":"wiki",` + recent, "&acr=hwk,mfa&max_age=2m", 200},
 		{s.service, `"app":"wiki",` + recent, "&max_age=30", 401},
 		{s.service, `"app":"wiki",` + recent, "&acr=hwk", 401},
@@ -116,7 +119,7 @@ func TestCheck_SeesTheBrowsersLastWrite(t *testing.T) {
 func TestCheck_RejectsAMistakenProxy(t *testing.T) {
 	s := newSite(t, nil)
 	b := s.loggedIn("ada")
-	for _, query := range []string{"", "groups=staff", "app=wiki&group=admins", "app=wiki&groups=", "app=wiki&groups=a&groups=b", "app=wiki&max_age=0", "app=blog", "app=shop"} {
+	for _, query := range []string{"", "groups=staff", "app=wiki&group=admins", "app=wiki&groups=", "app=wiki&groups=a&groups=b", "app=wiki&max_age=0", "app=wiki&preflight=no", "app=blog", "app=shop"} {
 		b.check(query).wantCode(400, "invalid_request")
 	}
 	b.send("GET", "/auth/check?app=wiki").wantCode(400, "invalid_request").has("X-Forwarded-Method")
@@ -146,6 +149,8 @@ func TestCheck_JudgesTheVisitorsRequest(t *testing.T) {
 		{"GET", "Sec-WebSocket-Key: x|Origin: " + wikiURL, 200, 401},
 		{"GET", "X-Auth-Request-User: root", 200, 401},
 		{"GET", "x-auth_request.user: root", 403, 403},
+		{"GET", "X-Auth-Request-Preferred-Username: root", 403, 403},
+		{"GET", "X-Auth-Request-Claim-1: root", 403, 403},
 	} {
 		headers := append(strings.Split(test.headers, "|"), "X-Forwarded-Uri: /", "X-Forwarded-Method: "+test.method)
 		if a, b := in.send("GET", "/auth/check?app=wiki", headers...), out.send("GET", "/auth/check?app=wiki", headers...); a.status != test.in || b.status != test.out {
@@ -163,6 +168,40 @@ func TestCheck_JudgesTheVisitorsRequest(t *testing.T) {
 	in.send("POST", "/auth/logout").want(503)
 	if in.token() == "" {
 		t.Error("a logout that failed has deleted the cookie")
+	}
+}
+
+func TestCheck_RejectsDotSegments(t *testing.T) {
+	b := newSite(t, nil).loggedIn("ada")
+	for status, uris := range map[int]string{
+		403: `/a/../b /a/./b /a/.. /a/..?q /a/..#f /a/..%2fb /a%2F%2E%2e%2Fb /a/%252e%252e/b /100%/%25%32%65./b /a\..\b /a/..%5cb /a/..;x/b /a/..%00 /a/%c0%ae%c0%ae/b`,
+		200: `/ /tree/feature%2Fx /.well-known/a /a..b/... /compare/a...b /100%25 /a;b=.. /?next=/../a /%`,
+	} {
+		for uri := range strings.FieldsSeq(uris) {
+			if got := b.send("GET", "/auth/check?app=wiki", "X-Forwarded-Method: GET", "X-Forwarded-Uri: "+uri); got.status != status {
+				t.Errorf("%s: %d, want %d", uri, got.status, status)
+			}
+		}
+	}
+}
+
+func TestCheck_PreflightPassesAsNobody(t *testing.T) {
+	s := newSite(t, nil)
+	const origin, asks = "|Origin: https://blog.example", "|Access-Control-Request-Method: PUT"
+	check := func(b *browser, query, request string) answer {
+		return b.send("GET", "/auth/check?app=wiki"+query, strings.Split("X-Forwarded-Uri: /|X-Forwarded-Method: "+request, "|")...)
+	}
+	for _, b := range []*browser{s.browser(), s.loggedIn("ada")} {
+		got := check(b, "&groups=nobody&preflight=allow", "OPTIONS"+origin+asks).want(200).wantHeader("Cookie", "theme=dark")
+		for _, name := range []string{headerUser, headerEmail, headerGroups, headerTenant, headerAccessToken, headerAuth} {
+			same(t, []string{""}, got.header[name])
+		}
+	}
+	check(s.browser(), "", "OPTIONS"+origin+asks).want(401)
+	for _, request := range []string{
+		"GET" + origin + asks, "OPTIONS" + origin, "OPTIONS" + asks, "OPTIONS" + origin + asks + "|Content-Type: text/plain", "OPTIONS" + origin + asks + "|X-HTTP-Method-Override: GET",
+	} {
+		check(s.browser(), "&preflight=allow", request).want(401)
 	}
 }
 

@@ -2,9 +2,11 @@ package api
 
 import (
 	"cmp"
+	"encoding/hex"
 	"errors"
 	"net/http"
 	"net/url"
+	"slices"
 	"strconv"
 	"strings"
 	"unicode"
@@ -40,12 +42,15 @@ func (s *Server) check(c *call) error {
 		}
 		return err
 	}
-	if err := cmp.Or(rejectForgedIdentity(c.r.Header), s.rejectCrossSite(c, &request)); err != nil {
+	if err := cmp.Or(rejectForgedIdentity(c.r.Header), rejectDotSegments(request.uri), s.rejectCrossSite(c, &request)); err != nil {
 		return err
 	}
 	who, err := c.cookieCaller()
 	if err != nil {
 		return err
+	}
+	if request.need.preflight && isPreflight(c.r.Header, request.method) {
+		return s.sendIdentity(c, new(session.Session), "", "")
 	}
 	view, err := s.cookieSession(c, &who, true)
 	if err != nil {
@@ -115,7 +120,7 @@ func (s *Server) readCheck(c *call) (r checkRequest, err error) {
 
 // rejectForgedIdentity rejects a visitor's header that an application could mistake for one of ours. Proxies replace the exact names,
 // but CGI, PHP, and WSGI read X_Auth_Request_User as the same header. An application that comes from oauth2-proxy may also trust
-// names that we don't send.
+// names that we don't send. That includes the names that the sample files reserve, because older copies don't replace them.
 func rejectForgedIdentity(h http.Header) error {
 	for name := range h {
 		switch name {
@@ -136,6 +141,47 @@ func rejectForgedIdentity(h http.Header) error {
 		}
 	}
 	return nil
+}
+
+// rejectDotSegments rejects a path with a segment "." or "..". The proxy has chosen the requirements by its own reading of the path,
+// and the application may read it differently: some decode it twice, take a backslash for a slash, or drop what follows a semicolon.
+func rejectDotSegments(uri string) error {
+	path, _, _ := strings.Cut(uri, "?")
+	path = strings.ReplaceAll(unescapeFully(path), "\xc0\xae", ".") // overlong UTF-8
+	for segment := range strings.FieldsFuncSeq(path, func(r rune) bool { return r == '/' || r == '\\' }) {
+		if end := strings.IndexAny(segment, ";#\x00"); end >= 0 {
+			segment = segment[:end]
+		}
+		if segment == "." || segment == ".." { // not 400, which nginx would turn into 500
+			return session.ErrForbidden.With(`The address has "." or ".." as a part of its path.`)
+		}
+	}
+	return nil
+}
+
+// unescapeFully decodes percent-escapes, including those that decoding produces. It keeps invalid ones as they are.
+func unescapeFully(text string) string {
+	out := make([]byte, 0, len(text))
+	for i := range len(text) {
+		out = append(out, text[i])
+		for n := len(out); n >= 3 && out[n-3] == '%'; n = len(out) {
+			var decoded [1]byte
+			if _, err := hex.Decode(decoded[:], out[n-2:]); err != nil {
+				break
+			}
+			out = append(out[:n-3], decoded[0])
+		}
+	}
+	return string(out)
+}
+
+// isPreflight reports whether a request looks like a browser's CORS preflight, which has no body and can't stand for another method.
+// Proxies hide the body from the check, so the sample files also reject one themselves.
+func isPreflight(h http.Header, method string) bool {
+	has := func(name string) bool { return h[name] != nil }
+	return method == http.MethodOptions && has("Origin") && h.Get("Access-Control-Request-Method") != "" &&
+		cmp.Or(h.Get("Content-Length"), "0") == "0" &&
+		!slices.ContainsFunc([]string{"Content-Type", "X-Http-Method-Override", "X-Http-Method", "X-Method-Override"}, has)
 }
 
 // rejectCrossSite rejects a write that a page of another origin has sent. A WebSocket counts as one, because any page can open it
@@ -201,7 +247,7 @@ func (s *Server) demandLogin(c *call, r *checkRequest) error {
 	return c.send(http.StatusFound, nil)
 }
 
-// admitUser responds with the headers for the application. It sends each even if it's empty, so that it replaces the visitor's copy.
+// admitUser lets a session's user pass, with a JWT for the application.
 func (s *Server) admitUser(c *call, view *session.View, accessToken string) error {
 	of := &view.Session
 	for _, value := range [...]string{of.UserID, of.TenantID, of.Profile.Email} {
@@ -213,16 +259,22 @@ func (s *Server) admitUser(c *call, view *session.View, accessToken string) erro
 	if err != nil {
 		return err
 	}
+	c.index = view.Index
+	return s.sendIdentity(c, of, accessToken, "Bearer "+jwt)
+}
+
+// sendIdentity responds with the headers for the application. It sends each even if it's empty, so that it replaces the visitor's copy.
+func (s *Server) sendIdentity(c *call, of *session.Session, accessToken, authorization string) error {
 	groups := make([]string, len(of.Profile.Groups))
 	for i, group := range of.Profile.Groups {
 		groups[i] = strings.ReplaceAll(group, ",", "%2C")
 	}
-	values := []string{of.UserID, of.Profile.Email, strings.Join(groups, ","), of.TenantID, accessToken, "Bearer " + jwt, s.otherCookies(c.r.Header[headerCookie])}
+	values := []string{of.UserID, of.Profile.Email, strings.Join(groups, ","), of.TenantID, accessToken, authorization, s.otherCookies(c.r.Header[headerCookie])}
 	h := c.w.Header()
 	for i, name := range [...]string{headerUser, headerEmail, headerGroups, headerTenant, headerAccessToken, headerAuth, headerCookie} {
 		h[name] = values[i : i+1 : i+1]
 	}
-	c.index, c.scripted = view.Index, true
+	c.scripted = true
 	return c.send(http.StatusOK, nil)
 }
 

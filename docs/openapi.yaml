@@ -1607,7 +1607,7 @@ paths:
         as activity. A list is satisfied by any one of its entries, and an unknown parameter is an error.
 
         Without a suitable session, a page navigation gets 302, and any other request gets 401. A missing group or tenant, a write from
-        another site, and an `X-Auth-Request-` header that the proxy wouldn't replace get 403.
+        another site, a path with a dot segment, and an `X-Auth-Request-` header that the proxy wouldn't replace get 403.
       x-after: finishLogin
       x-codeSamples:
         - lang: Shell
@@ -1617,9 +1617,10 @@ paths:
       parameters:
         - {name: app, in: query, required: true, description: "The application's name in `--auth-apps`.", schema: {type: string}}
         - {name: groups, in: query, description: Comma-separated groups., schema: {type: string}}
-        - {name: tenant, in: query, description: "Comma-separated tenant IDs, or `*` for any. A `confined` session passes only with this parameter.", schema: {type: string}}
+        - {name: tenant, in: query, description: "Comma-separated tenant IDs, or `*` for any. A `confined` session passes only if its tenant is named.", schema: {type: string}}
         - {name: acr, in: query, description: Comma-separated levels of the login., schema: {type: string}}
         - {name: max_age, in: query, description: "How long ago the user may have authenticated, such as `15m`; at least `10s`.", schema: {type: string}}
+        - {name: preflight, in: query, description: "`allow` lets CORS preflights pass without a session, with empty identity headers.", schema: {type: string}}
         - {name: redirect, in: query, description: "`false` turns 302 into 401 with the same `Location`, for nginx.", schema: {type: boolean}}
         - {name: X-Forwarded-Method, in: header, required: true, description: The method of the visitor's request., schema: {type: string}}
         - {name: X-Forwarded-Uri, in: header, required: true, description: Its path and query., schema: {type: string}}
