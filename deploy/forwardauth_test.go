@@ -1,18 +1,24 @@
 package deploy
 
 import (
+	"bufio"
 	"crypto/ed25519"
 	"errors"
 	"fmt"
 	"io"
+	"net"
 	"net/http"
 	"net/http/cookiejar"
 	"net/http/httptest"
+	"net/url"
 	"os"
 	"os/exec"
 	"path/filepath"
+	"regexp"
+	"slices"
 	"strconv"
 	"strings"
+	"sync/atomic"
 	"testing"
 	"time"
 
@@ -22,7 +28,8 @@ import (
 	"github.com/holdfastdb/holdfast/scripts/harness/needed"
 )
 
-// These tests run the proxies with the files in forward-auth, in front of real nodes. Only the addresses are replaced.
+// These tests run the proxies with the files in forward-auth, in front of real nodes. They replace the addresses, exempt /public/
+// as the guide does, and allow preflights for /admin.
 
 // protectedApp is an application behind a proxy. It responds with the headers that reach it.
 type protectedApp struct {
@@ -32,15 +39,16 @@ type protectedApp struct {
 	provider *devprovider.Provider
 }
 
-func startProtectedApp(t *testing.T, proxy string) *protectedApp {
-	program, dir := needed.Program(t, harness.FromCondaForge("proxies", proxy)), t.TempDir()
-	free := must.Get(harness.FreeAddrs(2))(t)
-	app := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
-		size, _ := io.Copy(io.Discard, r.Body)
-		fmt.Fprintf(w, "%s %s with %d bytes\r\n", r.Method, r.RequestURI, size)
-		_ = r.Header.Write(w)
-	}))
-	t.Cleanup(app.Close)
+// forEachProxy runs a test behind each proxy. Debian's nginx is older than conda-forge's, and reads repeated headers differently.
+func forEachProxy(t *testing.T, test func(t *testing.T, program string)) {
+	for _, name := range []string{"nginx", "caddy", "traefik"} {
+		t.Run(name, func(t *testing.T) { test(t, needed.Program(t, harness.FromCondaForge("proxies", name))) })
+	}
+	t.Run("debian-nginx", func(t *testing.T) { test(t, needed.Program(t, "nginx")) })
+}
+
+func startProtectedApp(t *testing.T, program string) *protectedApp {
+	dir, free := t.TempDir(), must.Get(harness.FreeAddrs(2))(t)
 	provider := httptest.NewUnstartedServer(nil)
 	a := &protectedApp{t: t, url: "http://" + free[0], provider: devprovider.New("http://"+provider.Listener.Addr().String(), ed25519.NewKeyFromSeed(make([]byte, ed25519.SeedSize)))}
 	provider.Config.Handler = a.provider
@@ -53,20 +61,50 @@ func startProtectedApp(t *testing.T, proxy string) *protectedApp {
 		"--auth-apps", "wiki=" + a.url, "--auth-allow", "staff", "--auth-groups", "admins", "--auth-oidc-issuer", a.provider.Issuer, "--auth-oidc-client-id", "wiki",
 		"--auth-oidc-logout", "--trusted-proxies", "127.0.0.0/8", "--insecure-cookies",
 	}}))(t)
-	nodes := a.cluster.Addrs()
+	startProxy(t, program, free, a.cluster.Addrs())
+	return a
+}
+
+// showRequest is the application.
+func showRequest(w http.ResponseWriter, r *http.Request) {
+	if r.Header.Get("Upgrade") == "websocket" && strings.EqualFold(r.Header.Get("Connection"), "upgrade") {
+		w.Header().Set("Upgrade", "websocket")
+		w.Header().Set("Connection", "Upgrade")
+		w.WriteHeader(http.StatusSwitchingProtocols)
+		return
+	}
+	size, _ := io.Copy(io.Discard, r.Body)
+	fmt.Fprintf(w, "%s %s with %d bytes\r\n", r.Method, r.RequestURI, size)
+	_ = r.Header.Write(w)
+}
+
+// startProxy starts an application, and a proxy at free[0]. Traefik also needs free[1].
+func startProxy(t *testing.T, program string, free, nodes []string) {
+	proxy, dir, app := filepath.Base(program), t.TempDir(), httptest.NewServer(http.HandlerFunc(showRequest))
+	t.Cleanup(app.Close)
+	_, guide, _ := strings.Cut(read(t, "../docs/forward-auth.md"), "## Exempt a path")
+	exempt := regexp.MustCompile("(?s)```\\w+(\n.*?)```").FindAllStringSubmatch(guide, 3)
+	const preflights = "wiki-preflight: {entryPoints: [web], rule: 'Method(`OPTIONS`) && PathPrefix(`/admin`)', middlewares: [holdfast-no-body, wiki-admin], service: wiki}"
+	extend := strings.NewReplacer(
+		"groups=admins", "groups=admins&preflight=allow",
+		"include holdfast-routes.conf;", "include holdfast-routes.conf; access_log off; underscores_in_headers on;"+exempt[0][1],
+		"import holdfast_routes", "import holdfast_routes"+exempt[1][1],
+		"routers:", "routers:"+strings.ReplaceAll(exempt[2][1]+preflights, "\n", "\n    "),
+	)
 	replace := strings.NewReplacer(
-		"listen 8000", "listen "+free[0], `":8000"`, strconv.Quote(free[0]), "http://:8000", a.url, "127.0.0.1:8001", free[1], "127.0.0.1:3000", app.Listener.Addr().String(),
-		"127.0.0.1:8081", nodes[0], "127.0.0.1:8082", nodes[1], "127.0.0.1:8083", nodes[2],
-		"include holdfast-routes.conf;", "include holdfast-routes.conf; access_log off; client_max_body_size 8m; underscores_in_headers on;",
+		"listen 8000", "listen "+free[0], `":8000"`, strconv.Quote(free[0]), "http://:8000 {", "http://"+free[0]+" {\nbind "+free[0][:strings.LastIndex(free[0], ":")], "127.0.0.1:8001", free[1],
+		"127.0.0.1:3000", app.Listener.Addr().String(), "127.0.0.1:8081", nodes[0], "127.0.0.1:8082", nodes[1], "127.0.0.1:8083", nodes[2],
 	)
 	for _, path := range must.Get(filepath.Glob("forward-auth/" + proxy + "/*"))(t) {
-		must.Do(t, os.WriteFile(filepath.Join(dir, filepath.Base(path)), []byte(replace.Replace(read(t, path))), 0o600))
+		must.Do(t, os.WriteFile(filepath.Join(dir, filepath.Base(path)), []byte(replace.Replace(extend.Replace(read(t, path)))), 0o600))
 	}
 	cmd := exec.Command(program, map[string][]string{
 		"nginx": {"-p", dir, "-c", nginxMain(t, dir, "wiki.conf"), "-e", "stderr"}, "caddy": {"run", "--adapter", "caddyfile", "--config", "Caddyfile"}, "traefik": {"--configFile", "traefik.yml"},
 	}[proxy]...)
 	cmd.Dir, cmd.Env = dir, append(os.Environ(), "HOME="+dir, "XDG_DATA_HOME="+dir, "XDG_CONFIG_HOME="+dir)
 	cmd.Stderr = t.Output()
+	var children harness.Children
+	t.Cleanup(children.KillAll)
 	must.Get(children.Run(cmd))(t)
 	must.Do(t, harness.Poll(t.Context(), 30*time.Second, func() error {
 		response, err := send(t, free[0], "GET", "/", "")
@@ -75,7 +113,6 @@ func startProtectedApp(t *testing.T, proxy string) *protectedApp {
 		}
 		return err
 	}))
-	return a
 }
 
 type visitor struct {
@@ -100,13 +137,11 @@ func (v *visitor) expect(status int, text, method, target, body string, header .
 	response := must.Get(v.client.Do(request))(v.t)
 	defer response.Body.Close()
 	page = string(must.Get(io.ReadAll(response.Body))(v.t))
-	if response.StatusCode != status && (status != anyServerError || response.StatusCode < 500) || !strings.Contains(page, text) {
+	if response.StatusCode != status || !strings.Contains(page, text) {
 		v.t.Fatalf("%s %s: %s at %s, want %d and %q:\n%.2000s", method, target, response.Status, response.Request.URL, status, text, page)
 	}
 	return page, response.Request.URL.String()
 }
-
-const anyServerError = 500
 
 // logIn opens a page, and chooses the user at the provider. It returns the application's page.
 func (v *visitor) logIn(user, path string) string {
@@ -117,56 +152,152 @@ func (v *visitor) logIn(user, path string) string {
 }
 
 func TestForwardAuth_BehindEachProxy(t *testing.T) {
-	for _, proxy := range []string{"nginx", "caddy", "traefik"} {
-		t.Run(proxy, func(t *testing.T) {
-			a := startProtectedApp(t, proxy)
-			ada, bob := a.visitor(), a.visitor()
-			ada.expect(401, "", "GET", "/api/data", "", "Accept", "application/json")
-			ada.expect(401, "", "POST", "/form", "a=b", "Accept", "text/html")
-
-			page := ada.logIn("ada", "/admin/a%2Fb?x=1&y=%26")
-			for _, want := range []string{"User: ada\r", "Email: ada@example.com\r", "Groups: admins,staff\r", "Authorization: Bearer ey"} {
-				if !strings.Contains(page, want) {
-					t.Errorf("the application lacks %q:\n%s", want, page)
-				}
+	forEachProxy(t, func(t *testing.T, program string) {
+		a := startProtectedApp(t, program)
+		ada, bob := a.visitor(), a.visitor()
+		page := ada.logIn("ada", "/admin/a%2Fb?x=1&y=%26")
+		for _, want := range []string{"User: ada\r", "Email: ada@example.com\r", "Groups: admins,staff\r", "Authorization: Bearer ey"} {
+			if !strings.Contains(page, want) {
+				t.Errorf("the application lacks %q:\n%s", want, page)
 			}
-			bob.logIn("bob", "/")
-			bob.checkForgeries()
-			bob.expect(200, "POST /upload with 3000000 bytes", "POST", "/upload", strings.Repeat("x", 3e6), "Origin", a.url)
-			bob.expect(403, "", "POST", "/upload", "x", "Sec-Fetch-Site", "same-site", "X-Forwarded-Method", "GET")
-			bob.expect(200, "GET /auth/check?app=wiki with", "GET", "/auth/check?app=wiki", "") // the application's page, not the check
+		}
+		bob.logIn("bob", "/")
+		cookie := bob.client.Jar.Cookies(must.Get(url.Parse(a.url))(t))[0].String()
+		for _, request := range proxyRequests(cookie) {
+			request.check(t, strings.TrimPrefix(a.url, "http://"))
+		}
+		bob.expect(200, "You are logged out", "POST", "/auth/logout", "")
+		bob.expect(200, "stands in for", "GET", "/", "", "Accept", "text/html")
 
-			bob.expect(200, "You are logged out", "POST", "/auth/logout", "")
-			bob.expect(200, "stands in for", "GET", "/", "", "Accept", "text/html")
-
-			must.Get(a.cluster.Leader(t.Context()))(t).Kill()
-			for range 12 {
-				ada.expect(200, "User: ada", "POST", "/", "x")
-			}
-			a.cluster.Kill()
-			ada.expect(anyServerError, "", "GET", "/", "", "Accept", "text/html")
-		})
-	}
+		must.Get(a.cluster.Leader(t.Context()))(t).Kill()
+		for range 12 {
+			ada.expect(200, "User: ada", "POST", "/", "x")
+		}
+		a.cluster.Kill()
+		ada.expect(200, "GET /public/ with", "GET", "/public/", "")
+		if filepath.Base(program) != "traefik" { // it has no pages of its own
+			ada.expect(503, outagePage, "GET", "/", "", "Accept", "text/html")
+			ada.expect(503, outagePage, "GET", "/auth/login", "", "Accept", "text/html")
+		}
+	})
 }
 
-// checkForgeries checks that bob can't influence what the application learns about him, or what the check requires.
-func (v *visitor) checkForgeries() {
-	v.t.Helper()
-	for _, path := range []string{"/admin", "/admin?app=wiki", "/admin?groups=staff", "/admin?app=wiki&groups=staff"} {
-		v.expect(403, "", "GET", path, "")
-	}
-	v.expect(200, "User: bob", "GET", "/?app=blog&groups=nobody&page=2", "")
-	v.expect(403, "", "GET", "/", "", "X_Auth_Request_User", "forged")
-	v.expect(403, "", "GET", "/", "", "X-Auth-Request-Preferred-Username", "forged")
+const outagePage = "The login service is unavailable"
 
-	forged := []string{"Authorization", "Bearer forged"}
-	for _, name := range []string{"User", "Email", "Groups", "Tenant", "Access-Token"} {
-		forged = append(forged, "X-Auth-Request-"+name, "forged")
+// The node here is a stand-in, which shows what it receives and can lose its quorum at once.
+func TestForwardAuth_ProxyNamesVisitorAndShowsOutage(t *testing.T) {
+	forEachProxy(t, func(t *testing.T, program string) {
+		var down atomic.Bool
+		var failedProbes atomic.Int32
+		node := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+			switch {
+			case r.URL.Path == "/livez":
+			case down.Load():
+				if r.URL.Path == "/readyz" {
+					failedProbes.Add(1)
+				}
+				http.Error(w, outagePage, http.StatusServiceUnavailable)
+			case r.URL.Path == "/auth/check" && r.Header["Cookie"] == nil:
+				w.WriteHeader(http.StatusUnauthorized)
+			default:
+				w.Header().Set("X-Auth-Request-Claim-4", r.Header.Get("X-Forwarded-For"))
+			}
+		}))
+		t.Cleanup(node.Close)
+		free := must.Get(harness.FreeAddrs(2))(t)
+		startProxy(t, program, free, slices.Repeat([]string{node.Listener.Addr().String()}, 3))
+		v := (&protectedApp{t: t, url: "http://" + free[0]}).visitor()
+		v.expect(200, "Claim-4: 127.0.0.1\r", "GET", "/", "", "Cookie", "a=b", "X-Forwarded-For", "192.0.2.1")
+
+		down.Store(true)
+		must.Do(t, harness.Poll(t.Context(), 30*time.Second, func() error {
+			if filepath.Base(program) != "nginx" && failedProbes.Load() <= 3 { // nginx sends none
+				return errors.New("the proxy hasn't noticed the outage")
+			}
+			return nil
+		}))
+		v.expect(503, outagePage, "GET", "/", "", "Accept", "text/html")
+	})
+}
+
+// proxyRequest is a request as it's sent, and what may come of it. The application must never see the word "forged", a placeholder, the
+// session's token, or an upgrade to HTTP/2, which would bypass the proxy.
+type proxyRequest struct {
+	line, headers, body string // "|" separates the headers
+	statuses            string // those that are acceptable
+	sees                string // a regular expression for what the application gets, if the status is 200
+}
+
+// proxyRequests is the table for every proxy. The cookie is that of bob, who isn't an admin.
+func proxyRequests(cookie string) []proxyRequest {
+	const (
+		preflight = "Origin: https://other.example|Access-Control-Request-Method: PUT"
+		webSocket = "|Connection: Upgrade|Upgrade: websocket|Sec-WebSocket-Version: 13|Sec-WebSocket-Key: AAAAAAAAAAAAAAAAAAAAAA=="
+		isBob     = `(?s)Authorization: Bearer ey.*Groups: staff\r.*User: bob\r`
+	)
+	bob, big := "Cookie: "+cookie, "theme="+strings.Repeat("x", 6000)
+	table := []proxyRequest{
+		{"GET /api/data", "Accept: application/json", "", "401", ""},
+		{"POST /form", "Accept: text/html|Content-Length: 3", "a=b", "401", ""},
+		{"GET /", bob + "|Authorization: Bearer forged", "", "200", isBob},
+		{"GET /", bob + "; " + big, "", "200", "Cookie: " + big + "\r"},
+		{"GET /public/", "Authorization: Basic YTpi", "", "200", "Authorization: Basic YTpi"},
+		{"GET /?app=blog&groups=nobody&next=/../a", bob, "", "200", isBob},
+		{"GET x:http://wiki.example/admin", bob, "", "400 404", ""},
+		{"GET /auth/check?app=wiki", bob, "", "200", `GET /auth/check\?app=wiki with`}, // the application's page, not the check
+
+		{"POST /upload", bob + "|Content-Length: 3000000", strings.Repeat("x", 3e6), "200", "with 3000000 bytes"},
+		{"POST /upload", bob + "|Sec-Fetch-Site: same-site|X-Forwarded-Method: GET", "", "403", ""},
+		{"GET /socket", bob + webSocket, "", "101", ""},
+		{"GET /socket", bob + webSocket + "|Origin: https://other.example", "", "403", ""},
+		{"GET /", bob + "|Connection: Upgrade, HTTP2-Settings|Upgrade: h2c|HTTP2-Settings: AAMAAABk", "", "200", isBob},
+
+		{"OPTIONS /", preflight, "", "401", ""},
+		{"OPTIONS /admin", preflight, "", "200", "OPTIONS /admin with 0 bytes"},
+		{"OPTIONS /admin", preflight + "|Content-Length: 0|Authorization: forged", "", "200", "with 0 bytes"},
+		{"OPTIONS /admin", preflight + "|X-Auth-Request-User: forged", "", "200 400", ""},
+		{"OPTIONS /admin", preflight + "|Content-Length: 1", "x", "400", ""},
+		{"OPTIONS /admin", preflight + "|Transfer-Encoding: chunked", "2\r\nxx\r\n0\r\n\r\n", "400 401", ""},
+		{"OPTIONS /admin", "Origin: https://other.example|Access-Control-Request-Method:|Content-Length: 1", "x", "400 401", ""},
+		{"OPTIONS /admin", "Origin: https://other.example", "", "401", ""},
+		{"GET /admin", preflight + "|X-Forwarded-Method: OPTIONS", "", "401", ""},
 	}
-	big := "theme=" + strings.Repeat("x", 6000)
-	alone, _ := v.expect(200, "User: bob", "GET", "/", "", forged...)
-	beside, _ := v.expect(200, "Cookie: "+big+"\r", "GET", "/", "", "Cookie", big)
-	if strings.Contains(alone, "forged") || strings.Contains(alone+beside, "hfs_") {
-		v.t.Errorf("the application has received a forged header or the session's token:\n%s\n%.500s", alone, beside)
+	for name := range strings.FieldsSeq("User Email Groups Tenant Access-Token Preferred-Username Claim-1 Claim-2 Claim-3 Claim-4") {
+		name = "X-Auth-Request-" + name
+		for _, header := range []string{name, strings.ToLower(name), strings.ReplaceAll(name, "-", "_"), strings.Replace(name, "-", "_", 2), strings.ReplaceAll(name, "-", "."), name + ":|" + name} {
+			table = append(table,
+				proxyRequest{"GET /public/", header + ": forged", "", "200 400", ""},
+				proxyRequest{"GET /", bob + "|" + header + ": forged", "", "200 400 403", isBob})
+		}
+	}
+	for name := range strings.FieldsSeq("X-Auth-Request-User x-auth-request-groups Authorization") {
+		table = append(table, proxyRequest{"GET /", bob + "|Connection: keep-alive|Connection: te, " + name, "", "200 400", isBob})
+	}
+	for path := range strings.FieldsSeq("/admin /admin?app=wiki&groups=staff /ADMIN/users /%61dmin /%41DMIN /admin;x/users /admin%2Fusers") {
+		table = append(table, proxyRequest{"GET " + path, bob, "", "403", ""})
+	}
+	for path := range strings.FieldsSeq(`/admin/..%2fx /admin%2F%2e%2E%2Fpublic/x /public/..%2Fadmin /public/%252e%252e/admin /public/%25%32%65./admin
+		/public/..\admin /public/..%5cadmin /public/..;x/admin /public/.%3b/x /public/..%00 /public/%c0%ae%c0%ae/admin /admin/..#
+		/%2561dmin /;x/admin /\x/admin /%2Fadmin /admin/../public/x /admin/%2e%2E/public/x /public/./x /public/../admin //x/admin`) {
+		table = append(table, proxyRequest{"GET " + path, bob, "", "400", ""})
+	}
+	for path := range strings.FieldsSeq("/tree/feature%2Flogin /.well-known/a /compare/a...b/... /100%25 /a%2520b /;jsessionid=1 /caf%C3%A9") {
+		table = append(table, proxyRequest{"GET " + path, bob, "", "200", "GET " + regexp.QuoteMeta(path) + " with"})
+	}
+	return table
+}
+
+// check sends the request without a client, which would correct it.
+func (r proxyRequest) check(t *testing.T, addr string) {
+	conn := must.Get(new(net.Dialer).DialContext(t.Context(), "tcp", addr))(t)
+	defer conn.Close()
+	must.Do(t, conn.SetDeadline(time.Now().Add(30*time.Second)))
+	must.Get(fmt.Fprintf(conn, "%s HTTP/1.1\r\nHost: %s\r\n%s\r\n\r\n%s", r.line, addr, strings.ReplaceAll(r.headers, "|", "\r\n"), r.body))(t)
+	response := must.Get(http.ReadResponse(bufio.NewReader(conn), nil))(t)
+	defer response.Body.Close()
+	page := must.Get(io.ReadAll(response.Body))(t)
+	wrong := regexp.MustCompile(`forged|\{http\.|hfs_|(?s)Http2-Settings.*Upgrade: h2c`).Match(page) || !regexp.MustCompile(r.sees).Match(page)
+	if !strings.Contains(r.statuses, strconv.Itoa(response.StatusCode)) || response.StatusCode == http.StatusOK && wrong {
+		t.Errorf("%s with %.200s: %s, want %s and %.100q:\n%.1000s", r.line, r.headers, response.Status, r.statuses, r.sees, page)
 	}
 }

@@ -7,11 +7,17 @@ http:
       service: wiki
     wiki-admin:
       entryPoints: [web]
-      rule: PathPrefix(`/admin`)
+      rule: PathRegexp(`(?i)^/admin`) # many applications ignore case
       middlewares: [wiki-admin]
       service: wiki
 
-    # These two routers serve all applications.
+    # These routers serve all applications. The first rejects a CORS preflight that announces a body, which the check can't see.
+    holdfast-preflight-body:
+      entryPoints: [web]
+      rule: Method(`OPTIONS`) && HeaderRegexp(`Access-Control-Request-Method`, `^`) && HeaderRegexp(`Content-Length`, `[1-9]`)
+      priority: 10000
+      middlewares: [holdfast-400]
+      service: noop@internal
     holdfast-login:
       entryPoints: [web]
       rule: Path(`/auth/login`) || Path(`/auth/callback`) || Path(`/auth/logout`)
@@ -23,6 +29,20 @@ http:
       rule: Path(`/auth/check`)
       middlewares: [holdfast-retry]
       service: holdfast
+    # These two respond to holdfast-guard. The first rejects paths that an application may read differently: with a dot segment, a letter or
+    # digit encoded twice, or an empty segment.
+    holdfast-ambiguous-path:
+      entryPoints: [holdfast]
+      rule: >-
+        HeaderRegexp(`X-Forwarded-Uri`, `(?i)^[^?]*(/|\x5c|%(25)*(2f|5c))(\.|%(25)*2e|%c0%ae){1,2}($|[/\x5c;?#]|%(25)*(2f|5c|3b|23|00))`) ||
+        HeaderRegexp(`X-Forwarded-Uri`, `(?i)^[^?]*(%(25)+([235]?%)?(3\d|[46][1-9a-f]|[57][\da])|//)|^/(;[^/?]*)?(/|\x5c|%(25)*(2f|5c))|^[^/]`)
+      middlewares: [holdfast-400]
+      service: noop@internal
+    holdfast-ok:
+      entryPoints: [holdfast]
+      rule: Path(`/ok`)
+      middlewares: [holdfast-200]
+      service: noop@internal
 
   middlewares:
     wiki:
@@ -36,12 +56,33 @@ http:
           - X-Auth-Request-Groups
           - X-Auth-Request-Tenant
           - X-Auth-Request-Access-Token
+          - X-Auth-Request-Preferred-Username
+          - X-Auth-Request-Claim-1
+          - X-Auth-Request-Claim-2
+          - X-Auth-Request-Claim-3
+          - X-Auth-Request-Claim-4
           - Authorization
           - Cookie
     wiki-admin:
       forwardAuth:
         <<: *check
         address: http://127.0.0.1:8001/auth/check?app=wiki&groups=admins
+
+    # This removes a visitor's identity headers in any spelling. Only forwardAuth removes headers by a pattern, so it asks Traefik itself.
+    holdfast-guard:
+      forwardAuth:
+        address: http://127.0.0.1:8001/ok
+        trustForwardHeader: false
+        authRequestHeaders: [Accept]
+        authResponseHeadersRegex: (?i)^x[^a-z]auth[^a-z]request[^a-z]
+    # This rejects a request with a body, even one of unknown length. It's for a router that admits CORS preflights.
+    holdfast-no-body:
+      forwardAuth: {address: "http://127.0.0.1:8001/ok", trustForwardHeader: false, forwardBody: true, maxBodySize: 0}
+    # No visitor has this address, so these two respond with a fixed status.
+    holdfast-200:
+      ipAllowList: {sourceRange: [255.255.255.255], rejectStatusCode: 200}
+    holdfast-400:
+      ipAllowList: {sourceRange: [255.255.255.255], rejectStatusCode: 400}
     holdfast-retry:
       retry:
         attempts: 4
@@ -51,14 +92,21 @@ http:
       loadBalancer:
         servers:
           - url: http://127.0.0.1:3000
+    # If no node is ready, any node that still runs shows the page about the outage.
     holdfast:
-      loadBalancer:
+      failover: {service: holdfast-ready, fallback: holdfast-running}
+    holdfast-ready:
+      loadBalancer: &nodes
         servers:
           - url: http://127.0.0.1:8081
           - url: http://127.0.0.1:8082
           - url: http://127.0.0.1:8083
         healthCheck: {path: /readyz, interval: 500ms, timeout: 2s}
         serversTransport: holdfast
+    holdfast-running:
+      loadBalancer:
+        <<: *nodes
+        healthCheck: {path: /livez, interval: 500ms, timeout: 2s}
 
   serversTransports:
     holdfast:
