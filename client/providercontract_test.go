@@ -19,7 +19,7 @@ func providerContract(t *testing.T, s subject) {
 	if _, err := user.AccessToken(ctx); !errors.Is(err, holdfast.ErrNoProviderTokens) {
 		t.Errorf("without tokens: %v", err)
 	}
-	must.Do(t, user.SetProviderTokens(ctx, holdfast.ProviderTokens{AccessToken: "access", ExpiresIn: 3600}))
+	must.Do(t, user.SetProviderTokens(ctx, holdfast.ProviderTokens{AccessToken: "access", ExpiresIn: 3600, RefreshExpiresIn: 1800}))
 	if got := must.Get(user.AccessToken(ctx))(t); got != "access" {
 		t.Errorf("got %q", got)
 	}

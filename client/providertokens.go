@@ -10,6 +10,8 @@ type ProviderTokens struct {
 	AccessToken  string `json:"access_token"`
 	RefreshToken string `json:"refresh_token,omitempty"`
 	ExpiresIn    int64  `json:"expires_in,omitempty"` // seconds until the access token expires; 0 if unknown
+	// RefreshExpiresIn is the same for the refresh token. With it, the session outlives a refresh token that has expired.
+	RefreshExpiresIn int64 `json:"refresh_expires_in,omitempty"`
 	// A refresh token needs the values that the nodes have in --auth-oidc-issuer and --auth-oidc-client-id.
 	Issuer   string `json:"issuer,omitempty"`
 	ClientID string `json:"client_id,omitempty"`
@@ -20,6 +22,10 @@ type ProviderTokens struct {
 func (s *UserSession) SetProviderTokens(ctx context.Context, tokens ProviderTokens, options ...Option) error {
 	w := writeRequest{method: http.MethodPut, path: sessionsPath + "current/provider-tokens/", subject: s.subject()}
 	_, err := s.caller.writeJSON(ctx, w, tokens, s.caller.terms.with(options))
+	if needsNewerNode(err) {
+		tokens.RefreshExpiresIn = 0
+		_, err = s.caller.writeJSON(ctx, w, tokens, s.caller.terms.with(options))
+	}
 	return err
 }
 

@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"net/http"
+	"slices"
 	"time"
 )
 
@@ -125,10 +126,12 @@ func (c *caller) begin(ctx context.Context, w writeRequest, body any, t terms) (
 	return created, err
 }
 
-// needsNewerNode reports whether a node of an older release has rejected a field of feature level 6.
+// needsNewerNode reports whether a node of an older release has rejected an optional field.
 func needsNewerNode(err error) bool {
 	var rejected *Error
-	return errors.As(err, &rejected) && (rejected.Detail == `unknown member "remember"` || rejected.Detail == `unknown member "writable_keys"`)
+	return errors.As(err, &rejected) && slices.Contains([]string{
+		`unknown member "remember"`, `unknown member "writable_keys"`, `unknown member "refresh_expires_in"`,
+	}, rejected.Detail)
 }
 
 // list returns a page of the caller's own sessions. With only a service key, it returns the sessions of the given user.

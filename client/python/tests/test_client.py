@@ -70,7 +70,8 @@ class SessionsTests(unittest.IsolatedAsyncioTestCase):
         self.assertEqual((session.app, session.email, session.groups), ("wiki", "grace@example.com", ("staff",)))
         with self.assertRaisesRegex(HoldfastError, "no_provider_tokens"):
             sessions.access_token(session.token)
-        sessions.set_provider_tokens(session.token, {"access_token": "access", "expires_in": "3600", "scope": "openid"})
+        response = {"access_token": "access", "expires_in": "3600", "refresh_expires_in": 1800, "scope": "openid"}
+        sessions.set_provider_tokens(session.token, response)
         self.assertEqual(sessions.access_token(session.token), "access")
         sessions.end(session.token)
         with self.assertRaises(SessionInvalidError):

@@ -41,9 +41,13 @@ export function tokenSession<Data extends object = AnyData>(
     async shortToken(request, options = {}) {
       return (await scope.ask("/api/tokens/", withDurations(request), options)).json();
     },
-    async setProviderTokens({ access_token, refresh_token, expires_in, issuer, client_id }, options = {}) {
+    async setProviderTokens({ access_token, refresh_token, expires_in, refresh_expires_in, issuer, client_id }, options = {}) {
       const tokens = { access_token, refresh_token, expires_in, issuer, client_id };
-      await scope.write("PUT", `${current}provider-tokens/`, options, tokens);
+      const send = (body: object): Promise<Answer> => scope.write("PUT", `${current}provider-tokens/`, options, body);
+      await send({ ...tokens, refresh_expires_in }).catch((error: unknown) => {
+        const olderNode = error instanceof HoldfastError && error.detail === 'unknown member "refresh_expires_in"';
+        return olderNode ? send(tokens) : Promise.reject(error);
+      });
     },
     async accessToken(options = {}) {
       return (await scope.ask(`${current}access-token/`, {}, options)).json<{ access_token: string }>().access_token;

@@ -131,6 +131,8 @@ export interface ProviderTokens {
   refresh_token?: string | undefined;
   /** Seconds until the access token expires. */
   expires_in?: number | undefined;
+  /** Seconds until the refresh token expires. With it, the session outlives a refresh token that has expired. */
+  refresh_expires_in?: number | undefined;
   /** A refresh token needs the nodes' `--auth-oidc-issuer` here, and their `--auth-oidc-client-id` in `client_id`. */
   issuer?: string | undefined;
   client_id?: string | undefined;

@@ -105,7 +105,7 @@ export function stepUpContract(open: () => Promise<Subject>): void {
       expect(made.session).toMatchObject({ app: "wiki", email: null, groups: ["admins", "staff"] });
       const session = holdfast.session(made.token);
       await expect(session.accessToken()).rejects.toMatchObject({ code: "no_provider_tokens" });
-      const response = { access_token: "access", expires_in: 3600, token_type: "Bearer" };
+      const response = { access_token: "access", expires_in: 3600, refresh_expires_in: 1800, token_type: "Bearer" };
       await session.setProviderTokens(response);
       expect(await session.accessToken()).toBe("access");
       await session.revoke();
