@@ -135,7 +135,7 @@ var problemTypes = map[session.Code]problemType{
 	},
 	session.CodeNoProviderTokens: {
 		status: http.StatusConflict, title: "The session has no provider tokens",
-		help: "The session is valid, but its provider tokens were never stored, have expired, were lost during a refresh, or stayed behind in a restore. Send the user to the login again.",
+		help: "The session is valid, but its provider tokens were never stored, have expired, can't be refreshed, or stayed behind in a restore. Send the user to the login again.",
 	},
 	session.CodeProviderFailed: { // not 502 or 503, for which load balancers and clients would take this node out of service
 		status: http.StatusFailedDependency, title: "The identity provider has failed", retryAfter: "2",

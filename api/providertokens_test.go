@@ -23,6 +23,12 @@ func (s *site) refreshWith(handle func(w http.ResponseWriter, r *http.Request)) 
 	s.onRefresh.Store(&handle)
 }
 
+func respondJSON(w http.ResponseWriter, status int, body string) {
+	w.Header().Set("Content-Type", "application/json")
+	w.WriteHeader(status)
+	fmt.Fprint(w, body)
+}
+
 func TestAccessToken_OnlyForBackends(t *testing.T) {
 	s := newSite(t, nil)
 	b := s.loggedIn("ada")
@@ -49,17 +55,27 @@ func TestProviderTokens_FromABackend(t *testing.T) {
 	put(`{"access_token":"a","refresh_token":"r","issuer":"`+s.provider.Issuer+`","client_id":"shop"}`).wantCode(400, "invalid_request")
 	put(`{"refresh_token":"r"}`).wantCode(400, "invalid_request").has("access_token is missing")
 	put(`{"access_token":"`+strings.Repeat("a", 65<<10)+`"}`).wantCode(400, "invalid_request")
-	put(`{"access_token":"a","expires_in":60}`).want(204)
-	s.wait(59 * time.Second)
-	b.accessToken().wantMember("access_token", "a")
-	s.wait(time.Second)
-	b.accessToken().wantCode(409, "no_provider_tokens")
+	for _, field := range []string{
+		`"issuer":"` + strings.Repeat("i", 513) + `"`, `"client_id":"` + strings.Repeat("c", 513) + `"`,
+		`"expires_in":-1`, `"expires_in":"soon"`, `"expires_in":"NaN"`, `"refresh_expires_in":{}`,
+	} {
+		put(`{"access_token":"a",`+field+`}`).wantCode(400, "invalid_request")
+	}
+	for _, fields := range []string{
+		`"expires_in":60`, `"expires_in":"60"`, `"expires_in":59.5,"refresh_token":null,"refresh_expires_in":null`,
+		`"expires_in":60,"token_type":"Bearer","scope":["openid"],"id_token":"x","not-before-policy":0,"refresh_expires_in":1e30`,
+	} {
+		put(`{"access_token":"a",` + fields + `}`).want(204)
+		s.wait(59 * time.Second)
+		b.accessToken().wantMember("access_token", "a")
+		s.wait(time.Second)
+		b.accessToken().wantCode(409, "no_provider_tokens")
+	}
 
 	var shown []string
 	s.refreshWith(func(w http.ResponseWriter, r *http.Request) {
 		shown = append(shown, r.PostFormValue("refresh_token"))
-		w.Header().Set("Content-Type", "application/json")
-		fmt.Fprintf(w, `{"access_token":"new%d"}`, len(shown))
+		respondJSON(w, 200, fmt.Sprintf(`{"access_token":"new%d"}`, len(shown)))
 	})
 	put(`{"access_token":"a","refresh_token":"r","expires_in":60,"issuer":"` + s.provider.Issuer + `","client_id":"wiki"}`).want(204)
 	for _, want := range []string{"new1", "new2"} {
@@ -72,19 +88,30 @@ func TestProviderTokens_FromABackend(t *testing.T) {
 func TestRefresh_Outcomes(t *testing.T) {
 	respond := func(status int, code string) func(*site, http.ResponseWriter, *http.Request) {
 		return func(_ *site, w http.ResponseWriter, _ *http.Request) {
-			w.Header().Set("Content-Type", "application/json")
-			w.WriteHeader(status)
-			fmt.Fprintf(w, `{"error":%q}`, code)
+			respondJSON(w, status, `{"error":"`+code+`"}`)
 		}
 	}
 	for name, test := range map[string]struct {
 		fault         func(*site, http.ResponseWriter, *http.Request)
 		during, after int // the status while the provider fails, and once it works again
 	}{
-		"the user was disabled":     {respond(400, "invalid_grant"), 401, 401},
-		"the client secret expired": {respond(401, "invalid_client"), 424, 200},
-		"rate limit":                {respond(429, "slow_down"), 424, 200},
-		"server error":              {respond(503, "invalid_grant"), 424, 200},
+		"the user was disabled":      {respond(400, "invalid_grant"), 401, 401},
+		"the client secret expired":  {respond(401, "invalid_client"), 424, 200},
+		"rate limit":                 {respond(429, "slow_down"), 424, 200},
+		"rate limit with any code":   {respond(429, "invalid_grant"), 424, 200},
+		"Keycloak, wrong secret":     {respond(401, "unauthorized_client"), 424, 200},
+		"maintenance":                {respond(400, "temporarily_unavailable"), 424, 200},
+		"firewall":                   {respond(403, ""), 424, 200},
+		"server error":               {respond(503, "invalid_grant"), 424, 200},
+		"Dex, server error":          {respond(500, "invalid_request"), 424, 200},
+		"Dex or Zitadel, dead token": {respond(400, "invalid_request"), 409, 409},
+		"Entra, dead token":          {respond(400, "interaction_required"), 409, 409},
+		"Pocket ID, dead token":      {respond(403, "access_denied"), 409, 409},
+		"unknown code":               {respond(200, "bad_refresh_token"), 409, 409},
+		"no code":                    {respond(400, ""), 409, 409},
+		"the new token is too long": {func(_ *site, w http.ResponseWriter, _ *http.Request) {
+			respondJSON(w, 200, `{"access_token":"`+strings.Repeat("a", 65<<10)+`"}`)
+		}, 409, 409},
 		"the response is lost": {func(s *site, _ http.ResponseWriter, r *http.Request) {
 			s.provider.ServeHTTP(httptest.NewRecorder(), r)
 			panic(http.ErrAbortHandler)
@@ -107,9 +134,59 @@ func TestRefresh_Outcomes(t *testing.T) {
 				t.Errorf("the session is alive: %t", alive)
 			}
 			if test.after == 409 {
-				b.check("app=wiki", append(navigation, "Holdfast-Key: "+s.service)...).want(302) // for new tokens
+				page := append(navigation, "Holdfast-Key: "+s.service)
+				b.logIn("ada", b.check("app=wiki", page...).want(302).header.Get("Location"))
+				b.check("app=wiki", page...).want(200).wantHeader("X-Auth-Request-Access-Token", b.accessToken().want(200).text("access_token"))
 			}
 		})
+	}
+}
+
+// The provider rejects a refresh token with invalid_grant, half an hour after it was stored.
+func TestRefresh_ExpiredTokenKeepsTheSession(t *testing.T) {
+	for name, test := range map[string]struct {
+		stored, refreshed string // the fields that a backend stores, and those of a refresh a minute later
+		want              int
+	}{
+		"expired":                   {`"refresh_expires_in":1800`, "", 409},
+		"about to expire":           {`"refresh_expires_in":1805`, "", 409},
+		"another name":              {`"refresh_token_expires_in":"1800"`, "", 409},
+		"not expired":               {`"refresh_expires_in":3600`, "", 401},
+		"never expires":             {`"refresh_expires_in":0`, "", 401},
+		"expired after a refresh":   {`"scope":""`, `"refresh_token":"r2","refresh_expires_in":1700`, 409},
+		"extended by a refresh":     {`"refresh_expires_in":1800`, `"refresh_expires_in":3600`, 401},
+		"kept by a refresh":         {`"refresh_expires_in":1800`, `"scope":""`, 409},
+		"replaced by a lasting one": {`"refresh_expires_in":1800`, `"refresh_token":"r2"`, 401},
+	} {
+		t.Run(name, func(t *testing.T) {
+			s := newSite(t, nil)
+			b := s.backendSession(s.service, `{"user_id":"ada"}`)
+			body := fmt.Sprintf(`{"access_token":"a","refresh_token":"r","expires_in":60,"issuer":%q,"client_id":"wiki",%s}`, s.provider.Issuer, test.stored)
+			s.do("PUT", providerTokensPath, body, bearer(s.service), beside(b.token())).want(204)
+			s.wait(time.Minute)
+			if test.refreshed != "" {
+				s.refreshWith(func(w http.ResponseWriter, _ *http.Request) {
+					respondJSON(w, 200, `{"access_token":"b","expires_in":60,`+test.refreshed+`}`)
+				})
+				b.accessToken().wantMember("access_token", "b")
+				s.onRefresh.Store(nil)
+			}
+			s.wait(29 * time.Minute)
+			b.accessToken().want(test.want)
+			b.accessToken().want(test.want)
+		})
+	}
+}
+
+func TestRefresh_DeadTokenKeepsTheLogoutHint(t *testing.T) {
+	s := newSite(t, func(cfg *Config) { cfg.ForwardAuth.LogoutAtProvider = true })
+	b := s.loggedIn("ada")
+	b.cookies = map[string]string{"__Host-holdfast": b.token()} // a large ID token fits in no cookie
+	s.wait(6 * time.Minute)
+	s.refreshWith(func(w http.ResponseWriter, _ *http.Request) { respondJSON(w, 400, `{"error":"invalid_request"}`) })
+	b.accessToken().want(409)
+	if to := b.send("POST", logoutPath).want(303).header.Get("Location"); !strings.Contains(to, "id_token_hint=") {
+		t.Errorf("the logout continues at %s", to)
 	}
 }
 

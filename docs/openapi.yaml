@@ -282,7 +282,8 @@ paths:
       description: |
         Needs a service key with `Holdfast-Session`, and feature level 6. The tokens replace any earlier ones, are stored encrypted, and
         end with the session. Backups and events never contain them. With a `refresh_token`, `issuer` and `client_id` must match the
-        nodes' `--auth-oidc-issuer` and `--auth-oidc-client-id`. An impersonated session gets 403 `impersonated`.
+        nodes' `--auth-oidc-issuer` and `--auth-oidc-client-id`. An impersonated session gets 403 `impersonated`. Other fields of the
+        provider's token response are ignored.
       x-codeSamples:
         - lang: Shell
           source: |
@@ -298,13 +299,13 @@ paths:
             schema:
               type: object
               required: [access_token]
-              additionalProperties: false
               properties:
                 access_token: {type: string, description: "Both tokens together are limited to 64 KiB."}
                 refresh_token: {type: [string, "null"], description: "The provider's refresh token."}
-                expires_in: {type: [integer, "null"], minimum: 0, description: "Seconds until the access token expires. Without it, the token is refreshed every 5 minutes."}
-                issuer: {type: [string, "null"], description: The provider that issued the tokens.}
-                client_id: {type: [string, "null"], description: The client for which it issued them.}
+                expires_in: {type: [number, string, "null"], minimum: 0, description: "Seconds until the access token expires. Without it, the token is refreshed every 5 minutes."}
+                refresh_expires_in: {type: [number, string, "null"], minimum: 0, description: "Seconds until the refresh token expires, or 0 if it doesn't. Also read as `refresh_token_expires_in`. Ignored below feature level 7."}
+                issuer: {type: [string, "null"], description: "The provider that issued the tokens, in up to 512 bytes."}
+                client_id: {type: [string, "null"], description: "The client for which it issued them, in up to 512 bytes."}
       responses:
         "204":
           description: The tokens are stored.
@@ -320,8 +321,8 @@ paths:
       summary: Get the provider's access token.
       description: |
         Needs a service key with `Holdfast-Session`. In the token's last minute, one node refreshes it, and other requests get the old
-        token or wait. If the provider responds with `invalid_grant`, the session ends, and this call gets 401. The session stays valid
-        after 409 `no_provider_tokens` and 424 `provider_failed`. An impersonated session gets 403 `impersonated`.
+        token or wait. If the provider rejects an unexpired refresh token with `invalid_grant`, the session ends, and this call gets 401.
+        The session stays valid after 409 `no_provider_tokens` and 424 `provider_failed`. An impersonated session gets 403 `impersonated`.
       x-after: setProviderTokens
       x-codeSamples:
         - lang: Shell

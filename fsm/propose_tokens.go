@@ -5,6 +5,7 @@ import (
 	"context"
 	"encoding/binary"
 	"errors"
+	"fmt"
 	"io"
 	"sync"
 	"time"
@@ -19,9 +20,9 @@ import (
 type Provider interface {
 	// Client returns the provider's issuer, and the ID under which the provider knows this cluster.
 	Client() (issuer, clientID string)
-	// Refresh exchanges a refresh token. The result has no refresh token if the old one stays valid, and the lifetime is 0 if it's
-	// unknown. The errors are session.ErrGrantInvalid, session.ErrNotRefreshed, or any other if the outcome is unknown.
-	Refresh(ctx context.Context, token string) (tokens session.ProviderTokens, lifetime time.Duration, err error)
+	// Refresh exchanges a refresh token. The result has no refresh token if the old one stays valid. The errors are
+	// session.ErrGrantInvalid, session.ErrTokenDead, session.ErrNotRefreshed, or any other if the outcome is unknown.
+	Refresh(ctx context.Context, token string) (session.ProviderTokens, session.Lifetimes, error)
 }
 
 const (
@@ -66,12 +67,20 @@ func (s *Sessions) SetTokens(ctx context.Context, c session.SetTokens) (session.
 	if err != nil {
 		return session.Outcome{}, err
 	}
-	c.Tokens.SetLifetime(session.Time(s.log.Now()), c.Lifetime)
-	sealed, err := b.key.SealTokens(s.cfg.Rand, access.Own.ID, &c.Tokens)
+	c.Tokens.SetLifetimes(session.Time(s.log.Now()), c.Lifetime)
+	sealed, err := s.sealTokens(b.key, access.Own.ID, c.Tokens)
 	if err != nil {
 		return session.Outcome{}, err
 	}
 	return s.outcome(s.propose(ctx, format.Envelope{Type: format.CmdSetTokens, Actor: &c.Actor, Idem: c.Idempotency}, &format.SetTokensBody{Sealed: sealed}))
+}
+
+// sealTokens encrypts the fields of the tokens that the cluster's feature level allows.
+func (s *Sessions) sealTokens(key session.BlindingKey, id session.ID, tokens session.ProviderTokens) ([]byte, error) {
+	if level, _ := s.machine.Level(); level < format.LevelRetention {
+		tokens.StaleAt = 0
+	}
+	return key.SealTokens(s.cfg.Rand, id, &tokens)
 }
 
 // checkProvider returns an error if the tokens include a refresh token that no node could use.
@@ -103,52 +112,72 @@ func (s *Sessions) refresh(ctx context.Context, id session.ID, old *storedTokens
 		return
 	}
 	end := format.RefreshTokensBody{ID: id, Step: format.RefreshFailed, Claim: claim}
+	result := resultFailed
 	if err == nil { // otherwise the claim may have been committed nevertheless, and is released
-		end.Step, end.Sealed = s.callProvider(calling, id, old.ProviderTokens)
+		end.Step, end.Sealed, result = s.callProvider(calling, id, old.ProviderTokens)
 		end.WaitMillis = refreshBackoff.Milliseconds()
 	}
 	storing, cancel := context.WithTimeout(ctx, storeTimeout)
 	defer cancel()
 	p, err := s.commitStep(storing, &end)
 	switch {
-	case end.Step == format.RefreshDone:
-		s.cfg.OnRefresh(resultRefreshed)
-	case end.Step != format.RefreshRejected || err != nil:
-		s.cfg.OnRefresh(resultFailed)
-	case p.Count == 0:
-		s.cfg.OnRefresh(resultLost)
-	default:
-		s.cfg.OnRefresh(resultRejected)
+	case result == resultRejected && err != nil:
+		result = resultFailed
+	case result == resultRejected && p.Count == 0:
+		result = resultLost
 	}
+	s.cfg.OnRefresh(result)
 }
 
-// callProvider returns the step that ends a refresh, with the new tokens if there are any.
-func (s *Sessions) callProvider(ctx context.Context, id session.ID, tokens session.ProviderTokens) (format.RefreshStep, []byte) {
-	asked := session.Time(s.log.Now())
-	issued, lifetime, err := s.cfg.Provider.Refresh(ctx, tokens.Refresh)
+// callProvider returns the step that ends a refresh, the tokens that replace the old ones if there are any, and the result.
+func (s *Sessions) callProvider(ctx context.Context, id session.ID, old session.ProviderTokens) (format.RefreshStep, []byte, string) {
+	tokens, err := s.exchange(ctx, old)
+	if errors.Is(err, session.ErrGrantInvalid) {
+		return format.RefreshRejected, nil, resultRejected
+	}
+	result := resultRefreshed
+	if errors.Is(err, session.ErrTokenDead) {
+		s.refreshes.drops.Do(func() {
+			s.cfg.Logger.Info("a session has lost its provider tokens; its user gets new ones at the next login", "reason", err)
+		})
+		tokens, result, err = old.Dropped(), resultLost, nil
+	}
 	var sealed []byte
 	if err == nil {
-		tokens.Access, tokens.Refresh = issued.Access, cmp.Or(issued.Refresh, tokens.Refresh)
-		tokens.SetLifetime(asked, lifetime)
-		err = tokens.Valid()
+		sealed, err = s.sealTokens(s.knownBlinding.Load().key, id, tokens) // the key has decrypted the old ones
 	}
 	if err == nil {
-		sealed, err = s.knownBlinding.Load().key.SealTokens(s.cfg.Rand, id, &tokens) // it has decrypted the old ones
-	}
-	switch {
-	case err == nil:
-		return format.RefreshDone, sealed
-	case errors.Is(err, session.ErrGrantInvalid):
-		return format.RefreshRejected, nil
+		return format.RefreshDone, sealed, result
 	}
 	s.refreshes.warnings.Do(func() {
 		s.cfg.Logger.Warn("the identity provider didn't refresh an access token; the session stays", "error", err,
 			"remedy", "check that the provider is up, and that the secret in --auth-oidc-secret-file hasn't expired")
 	})
 	if errors.Is(err, session.ErrNotRefreshed) {
-		return format.RefreshFailed, nil
+		return format.RefreshFailed, nil, resultFailed
 	}
-	return format.RefreshUnknown, nil
+	return format.RefreshUnknown, nil, resultFailed
+}
+
+// exchange asks the provider for the tokens that replace these. Its errors are those of Provider.Refresh.
+func (s *Sessions) exchange(ctx context.Context, tokens session.ProviderTokens) (session.ProviderTokens, error) {
+	asked := session.Time(s.log.Now())
+	issued, lifetimes, err := s.cfg.Provider.Refresh(ctx, tokens.Refresh)
+	if errors.Is(err, session.ErrGrantInvalid) && tokens.StaleAt != 0 && asked >= tokens.StaleAt {
+		err = fmt.Errorf("%w: it has expired", session.ErrTokenDead)
+	}
+	if err != nil {
+		return tokens, err
+	}
+	if issued.Refresh != "" && issued.Refresh != tokens.Refresh {
+		tokens.Refresh, tokens.StaleAt = issued.Refresh, 0
+	}
+	tokens.Access = issued.Access
+	tokens.SetLifetimes(asked, lifetimes)
+	if err := tokens.Valid(); err != nil { // another attempt would fail in the same way
+		return tokens, fmt.Errorf("%w: %w", session.ErrTokenDead, err)
+	}
+	return tokens, nil
 }
 
 // commitStep proposes a step of a refresh until the machine has accepted or rejected it, or ctx ends. Then it waits until this node
@@ -180,6 +209,7 @@ type refreshes struct {
 	ctx      context.Context
 	abort    context.CancelFunc
 	warnings rate.Sometimes
+	drops    rate.Sometimes
 	done     sync.WaitGroup
 
 	mu      sync.Mutex
@@ -188,7 +218,7 @@ type refreshes struct {
 }
 
 func newRefreshes() *refreshes {
-	r := &refreshes{running: make(map[session.ID]chan struct{}), warnings: rate.Sometimes{Interval: time.Minute}}
+	r := &refreshes{running: make(map[session.ID]chan struct{}), warnings: rate.Sometimes{Interval: time.Minute}, drops: rate.Sometimes{Interval: time.Minute}}
 	r.ctx, r.abort = context.WithCancel(context.Background())
 	return r
 }

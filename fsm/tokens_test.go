@@ -21,14 +21,14 @@ type singleUse struct {
 
 func (*singleUse) Client() (issuer, clientID string) { return "iss", "client" }
 
-func (p *singleUse) Refresh(_ context.Context, token string) (session.ProviderTokens, time.Duration, error) {
+func (p *singleUse) Refresh(_ context.Context, token string) (session.ProviderTokens, session.Lifetimes, error) {
 	if p.calls++; token != p.valid {
-		return session.ProviderTokens{}, 0, session.ErrGrantInvalid
+		return session.ProviderTokens{}, session.Lifetimes{}, session.ErrGrantInvalid
 	}
 	if p.valid = fmt.Sprint("secret-refresh-", p.calls); p.during != nil {
 		p.during()
 	}
-	return session.ProviderTokens{Access: fmt.Sprint("secret-access-", p.calls), Refresh: p.valid}, time.Minute, nil
+	return session.ProviderTokens{Access: fmt.Sprint("secret-access-", p.calls), Refresh: p.valid}, session.Lifetimes{Access: time.Minute}, nil
 }
 
 // withExpiredToken returns a member with a session whose access token has expired.
@@ -37,7 +37,7 @@ func withExpiredToken(t *testing.T) (*member, *singleUse, session.Token) {
 	m := newTestMember(t, func(c *Config) { c.Provider = p })
 	m.log.entry(format.EncodeCommand(format.Envelope{Type: format.CmdLevel}, &format.LevelBody{Level: format.LevelAccess}))
 	token := m.login("ada", `{}`).Token
-	must.Get(m.SetTokens(t.Context(), session.SetTokens{Actor: backendOf(token), Lifetime: time.Minute, Tokens: session.ProviderTokens{
+	must.Get(m.SetTokens(t.Context(), session.SetTokens{Actor: backendOf(token), Lifetime: session.Lifetimes{Access: time.Minute, Refresh: time.Minute}, Tokens: session.ProviderTokens{
 		Issuer: "iss", ClientID: "client", Access: "secret-access-0", Refresh: p.valid,
 	}}))(t)
 	m.log.advance(2 * time.Minute)
@@ -83,6 +83,13 @@ func TestRefresh_AfterTheClaimOfADeadNode(t *testing.T) {
 		if m.mustLive(token); p.calls != 1 {
 			t.Errorf("%d calls", p.calls)
 		}
+	}
+}
+
+func TestSetTokens_RefreshLifetimeRequiresLevel7(t *testing.T) {
+	m, _, token := withExpiredToken(t)
+	if stored := must.Get(m.StoredTokens(token.ID))(t); stored.StaleAt != 0 {
+		t.Errorf("at level 6, the refresh token expires at %v", stored.StaleAt)
 	}
 }
 

@@ -7,6 +7,8 @@ import (
 	"fmt"
 	"io"
 	"log/slog"
+	"math"
+	"strconv"
 	"time"
 )
 
@@ -20,13 +22,30 @@ type ProviderTokens struct {
 	// ExpiresAt is when Access expires, by the log's clock. It's zero if the provider didn't say.
 	ExpiresAt Time
 	RenewAt   Time
+	// StaleAt is when Refresh is about to expire. It's zero if the provider didn't say.
+	StaleAt Time
+}
+
+// Lifetimes says how long a provider's tokens last. Zero is unknown.
+type Lifetimes struct{ Access, Refresh time.Duration }
+
+// RefreshLifetimeFields are the names under which providers send the seconds that a refresh token lasts. No standard has one.
+var RefreshLifetimeFields = []string{"refresh_expires_in", "refresh_token_expires_in"}
+
+// ParseLifetime reads the seconds in a field of a token response, and reports whether they're valid.
+func ParseLifetime(text string) (time.Duration, bool) {
+	seconds, err := strconv.ParseFloat(text, 64)
+	if valid := err == nil && seconds >= 0; !valid {
+		return 0, false
+	}
+	return time.Duration(math.Ceil(min(seconds, MaxAbsolute.Seconds()))) * time.Second, true
 }
 
 // MaxProviderTokensBytes limits all provider tokens of a session together.
 const MaxProviderTokensBytes = 64 << 10
 
 const (
-	// renewMargin is how long before its expiry an access token is refreshed, unless that's more than half of its lifetime.
+	// renewMargin is how long before its expiry a token counts as expiring, unless that's more than half of its lifetime.
 	renewMargin = time.Minute
 	// renewUnknown is the age at which an access token with an unknown lifetime is refreshed.
 	renewUnknown = 5 * time.Minute
@@ -35,12 +54,13 @@ const (
 // Errors of reading a session's access token.
 var (
 	ErrNoTokens       = &Error{Code: CodeNoProviderTokens, Detail: "the session has no valid tokens of the identity provider: send the user to the login again"}
-	ErrProviderFailed = &Error{Code: CodeProviderFailed, Detail: "the access token has expired, and the identity provider hasn't refreshed it: try again"}
+	ErrProviderFailed = &Error{Code: CodeProviderFailed, Detail: "the access token has expired, and the identity provider hasn't refreshed it: try again, and ask an operator if it keeps failing"}
 )
 
 // Errors of calling the provider. Any other error means that the provider may have used up the refresh token.
 var (
 	ErrGrantInvalid = errors.New("the provider has rejected the refresh token")
+	ErrTokenDead    = errors.New("the provider can't use the refresh token") // unlike ErrGrantInvalid, it says nothing about the user
 	ErrNotRefreshed = errors.New("the provider hasn't accepted the request")
 )
 
@@ -52,17 +72,26 @@ func (t *ProviderTokens) Valid() error {
 	if size := len(t.Access) + len(t.Refresh) + len(t.ID); size > MaxProviderTokensBytes {
 		return ErrInvalidRequest.With("the provider's tokens have %d bytes; the limit is %d", size, MaxProviderTokensBytes)
 	}
-	return cmp.Or(validName("access_token", t.Access, MaxProviderTokensBytes), validName("refresh_token", t.Refresh, MaxProviderTokensBytes))
+	return cmp.Or(
+		validName("access_token", t.Access, MaxProviderTokensBytes), validName("refresh_token", t.Refresh, MaxProviderTokensBytes),
+		validName("issuer", t.Issuer, MaxIssuerBytes), validName("client_id", t.ClientID, MaxIssuerBytes),
+	)
 }
 
-// SetLifetime sets the times of an access token that was issued at the given time. A lifetime of zero is unknown.
-func (t *ProviderTokens) SetLifetime(issued Time, lifetime time.Duration) {
+// SetLifetimes sets the times of tokens that were issued at the given time.
+func (t *ProviderTokens) SetLifetimes(issued Time, lifetimes Lifetimes) {
+	expiring := func(lifetime time.Duration) Time { return issued.Add(max(lifetime-renewMargin, lifetime/2)) }
 	t.ExpiresAt, t.RenewAt = 0, issued.Add(renewUnknown)
-	if lifetime > 0 {
-		lifetime = min(lifetime, MaxAbsolute)
-		t.ExpiresAt, t.RenewAt = issued.Add(lifetime), issued.Add(max(lifetime-renewMargin, lifetime/2))
+	if access := min(lifetimes.Access, MaxAbsolute); access > 0 {
+		t.ExpiresAt, t.RenewAt = issued.Add(access), expiring(access)
+	}
+	if lifetimes.Refresh > 0 {
+		t.StaleAt = expiring(lifetimes.Refresh)
 	}
 }
+
+// Dropped returns what remains of tokens that can't be refreshed: the ID token, which a logout at the provider may need.
+func (t *ProviderTokens) Dropped() ProviderTokens { return ProviderTokens{ID: t.ID, ExpiresAt: 1} }
 
 // UsableAt reports whether the access token hasn't expired at the given time.
 func (t *ProviderTokens) UsableAt(now Time) bool { return t.ExpiresAt == 0 || now < t.ExpiresAt }
@@ -79,6 +108,7 @@ type tokensJSON struct {
 	ID        string `json:"id_token,omitempty"`
 	ExpiresAt int64  `json:"expires_at,omitempty"`
 	RenewAt   int64  `json:"renew_at"`
+	StaleAt   int64  `json:"stale_at,omitempty"`
 }
 
 // tokensPurpose must never change, because it determines the keys of stored tokens.
@@ -90,7 +120,7 @@ func (k BlindingKey) SealTokens(rand io.Reader, id ID, t *ProviderTokens) ([]byt
 	if err != nil {
 		return nil, err
 	}
-	plain, err := json.Marshal(tokensJSON{t.Issuer, t.ClientID, t.Access, t.Refresh, t.ID, int64(t.ExpiresAt), int64(t.RenewAt)})
+	plain, err := json.Marshal(tokensJSON{t.Issuer, t.ClientID, t.Access, t.Refresh, t.ID, int64(t.ExpiresAt), int64(t.RenewAt), int64(t.StaleAt)})
 	if err != nil {
 		return nil, err
 	}
@@ -109,14 +139,14 @@ func (k BlindingKey) OpenTokens(id ID, sealed []byte) (t ProviderTokens, err err
 	}
 	var s tokensJSON
 	err = json.Unmarshal(plain, &s)
-	return ProviderTokens{s.Issuer, s.ClientID, s.Access, s.Refresh, s.ID, Time(s.ExpiresAt), Time(s.RenewAt)}, err
+	return ProviderTokens{s.Issuer, s.ClientID, s.Access, s.Refresh, s.ID, Time(s.ExpiresAt), Time(s.RenewAt), Time(s.StaleAt)}, err
 }
 
 // SetTokens requests that the actor's session stores these tokens instead of its present ones.
 type SetTokens struct {
 	Actor    Actor
 	Tokens   ProviderTokens // without times
-	Lifetime time.Duration  // of the access token; 0 if unknown
+	Lifetime Lifetimes
 	// Idempotency keeps a late repetition from storing a refresh token that has been used since.
 	Idempotency *Idempotency
 }

@@ -6,7 +6,6 @@ import (
 	"fmt"
 	"net/http"
 	"strings"
-	"time"
 
 	"golang.org/x/oauth2"
 
@@ -18,7 +17,7 @@ import (
 type Result struct {
 	auth.Identity
 	Tokens   session.ProviderTokens // without times
-	Lifetime time.Duration          // of the access token; 0 if unknown
+	Lifetime session.Lifetimes
 	// NoUserInfo is why the groups are unknown, if the provider's UserInfo endpoint has failed. The person may not need any.
 	NoUserInfo error
 }
@@ -40,7 +39,7 @@ func (c *Client) Finish(r *http.Request, callback string, begun *Attempt) (Resul
 	if err != nil {
 		return Result{}, c.rejectedCode(err)
 	}
-	result := Result{Tokens: c.tokens(issued), Lifetime: lifetimeOf(issued)}
+	result := Result{Tokens: c.tokens(issued), Lifetime: lifetimesOf(issued)}
 	idToken, _ := issued.Extra("id_token").(string)
 	if result.Identity, err = c.provider.Verify(ctx, idToken, begun.Nonce, c.cfg.GroupsClaim); err != nil {
 		return Result{}, c.rejectedToken(err)

@@ -151,38 +151,57 @@ func (c *Client) oauth(endpoints *auth.Endpoints, callback string, scopes []stri
 }
 
 // Refresh implements fsm.Provider.
-func (c *Client) Refresh(ctx context.Context, token string) (session.ProviderTokens, time.Duration, error) {
+func (c *Client) Refresh(ctx context.Context, token string) (session.ProviderTokens, session.Lifetimes, error) {
 	endpoints, err := c.endpoints(ctx)
 	if err != nil {
-		return session.ProviderTokens{}, 0, fmt.Errorf("%w: %w", session.ErrNotRefreshed, err)
+		return session.ProviderTokens{}, session.Lifetimes{}, fmt.Errorf("%w: %w", session.ErrNotRefreshed, err)
 	}
 	var connected atomic.Bool
 	ctx = httptrace.WithClientTrace(ctx, &httptrace.ClientTrace{GotConn: func(httptrace.GotConnInfo) { connected.Store(true) }})
 	issued, err := c.oauth(&endpoints, "", nil).TokenSource(context.WithValue(ctx, oauth2.HTTPClient, c.http), &oauth2.Token{RefreshToken: token}).Token()
 	if err == nil {
-		return c.tokens(issued), lifetimeOf(issued), nil
+		return c.tokens(issued), lifetimesOf(issued), nil
 	}
 	rejected, responded := errors.AsType[*oauth2.RetrieveError](err)
 	if responded { // the library's message can quote the body, which may contain a token
 		err = fmt.Errorf("%s responded with %s%s", c.Host(), rejected.Response.Status, because(rejected.ErrorCode, ""))
 	}
 	switch certain := responded && rejected.Response.StatusCode < http.StatusInternalServerError; {
-	case certain && rejected.ErrorCode == "invalid_grant":
+	case certain && blamesToken(rejected) && rejected.ErrorCode == "invalid_grant":
 		err = session.ErrGrantInvalid
+	case certain && blamesToken(rejected):
+		err = fmt.Errorf("%w: %w", session.ErrTokenDead, err)
 	case certain, !connected.Load():
 		err = fmt.Errorf("%w: %w", session.ErrNotRefreshed, err)
 	}
-	return session.ProviderTokens{}, 0, err
+	return session.ProviderTokens{}, session.Lifetimes{}, err
+}
+
+// blamesToken reports whether a provider has rejected a refresh because of the token. Providers use many codes for that, so it
+// lists the others. Keycloak responds to a wrong client secret with unauthorized_client.
+func blamesToken(rejected *oauth2.RetrieveError) bool {
+	status := rejected.Response.StatusCode
+	switch rejected.ErrorCode {
+	case "invalid_client", "unauthorized_client", "temporarily_unavailable", "server_error", "slow_down":
+		return false
+	case "": // with another status, the response may come from a firewall
+		return status == http.StatusBadRequest
+	}
+	return status != http.StatusTooManyRequests && status != http.StatusRequestTimeout
 }
 
 func (c *Client) tokens(issued *oauth2.Token) session.ProviderTokens {
 	return session.ProviderTokens{Issuer: c.cfg.Issuer.Issuer, ClientID: c.cfg.ClientID, Access: issued.AccessToken, Refresh: issued.RefreshToken}
 }
 
-// lifetimeOf returns how long an access token lasts, or 0 if the provider didn't say.
-func lifetimeOf(issued *oauth2.Token) time.Duration {
-	if issued.Expiry.IsZero() {
-		return 0
+func lifetimesOf(issued *oauth2.Token) (lifetimes session.Lifetimes) {
+	if !issued.Expiry.IsZero() {
+		lifetimes.Access = max(time.Until(issued.Expiry).Round(time.Second), time.Second)
 	}
-	return max(time.Until(issued.Expiry).Round(time.Second), time.Second)
+	for _, name := range session.RefreshLifetimeFields {
+		if lifetime, ok := session.ParseLifetime(fmt.Sprint(issued.Extra(name))); ok {
+			lifetimes.Refresh = lifetime
+		}
+	}
+	return lifetimes
 }

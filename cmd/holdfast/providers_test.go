@@ -32,7 +32,7 @@ type realProvider struct {
 }
 
 var realProviders = map[string]realProvider{
-	"oidc-provider": {oidcProvider, "--auth-oidc-scopes email,groups,offline_access --auth-oidc-params prompt=consent"},
+	"oidc-provider": {oidcProvider, "--auth-oidc-scopes profile,email,offline_access --auth-oidc-params prompt=consent"},
 	"LemonLDAP": {command: func(t *testing.T, _, addr string) *exec.Cmd {
 		needed.Program(t, "/usr/share/lemonldap-ng/bin/purgeCentralCache") // a part of the portal's package
 		return exec.Command(needed.Program(t, "plackup"), "--env", "deployment", "--listen", addr, "lemonldap.psgi")

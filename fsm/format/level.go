@@ -33,8 +33,8 @@ const (
 	// administrative audit entries give way to routine records. Operators can log everyone out and erase a user,
 	// and archives hold revoked keys. Sessions can have a profile and a provider's tokens.
 	LevelAccess = 6
-	// LevelRetention also allows sweeps that delete histories as early as other events. No release knows this level yet,
-	// so other features may be added to it.
+	// LevelRetention also allows sweeps that delete histories as early as other events, and a provider's tokens can say
+	// when the refresh token expires. No release knows this level yet, so other features may be added to it.
 	LevelRetention = 7
 
 	// KnownLevel is the highest feature level that this release knows.

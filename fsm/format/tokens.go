@@ -60,7 +60,7 @@ type RefreshStep uint8
 // A refresh begins with RefreshClaim, and ends with one of the other steps.
 const (
 	RefreshClaim    RefreshStep = iota + 1
-	RefreshDone                 // the provider has issued new tokens
+	RefreshDone                 // other tokens replace the old ones
 	RefreshFailed               // the refresh token is certainly unused
 	RefreshUnknown              // it may be used up
 	RefreshRejected             // the provider has responded with invalid_grant
