@@ -72,7 +72,7 @@ var allowedImports = map[string][]string{
 	internal + "health":    {clusterStatus, webhooks, textfile, internal + "output"},
 
 	// The parts of a node. None of them imports it.
-	internal + "config":     {"session", encryption, "api", "cluster", internal + "datadir", internal + "settings"},
+	internal + "config":     {"session", encryption, textfile, "api", "cluster", internal + "datadir", internal + "settings"},
 	internal + "problemlog": {internal + "health"},
 	internal + "peers":      {"session", "cluster"},
 	internal + "tracing":    {"api", "cluster", internal + "lifecycle"},

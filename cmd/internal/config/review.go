@@ -9,6 +9,7 @@ import (
 	"net"
 	"net/netip"
 	"path/filepath"
+	"regexp"
 	"slices"
 	"strconv"
 	"strings"
@@ -63,11 +64,42 @@ func (c *Config) Review(read *settings.Reading) {
 			}
 		}
 	}
+	for _, entry := range c.AuthAllow {
+		if why, remedy := c.whyAllowsNobody(entry); why != "" {
+			read.Warn("auth-allow", remedy, "%q %s", entry, why)
+		}
+	}
 	for _, entry := range c.ProtectedKeys {
 		if others := otherReadings(entry); others != nil {
 			read.Warn("protected-keys", "separate the entries with commas, and omit comments", "%q is a single entry, but may mean %q, so both readings are protected", entry, others)
 		}
 	}
+}
+
+// bareDomain matches what is probably a domain, and not the name of a group.
+var bareDomain = regexp.MustCompile(`(?i)^\.?([a-z0-9-]+\.)+(com|org|net|edu|gov|io|dev|[a-z]{2})$`)
+
+// whyAllowsNobody returns why an entry of --auth-allow probably matches no one and what to do, or "" if it can match.
+func (c *Config) whyAllowsNobody(entry string) (why, remedy string) {
+	domain, isDomain := strings.CutPrefix(entry, "@")
+	isAddress := strings.Contains(entry, "@")
+	switch {
+	case entry == "*":
+		return "", ""
+	case strings.Contains(entry, "*"):
+		return "matches no one, because * works only on its own", "write @ and each domain in full, such as @example.com"
+	case isDomain && (domain == "" || domain[0] == '.' || strings.Contains(domain, "@") || strings.ContainsFunc(domain, isStray)):
+		return "matches no one, because it isn't one domain", "write @ and each domain in full, and separate the entries with commas"
+	case isAddress && !strings.Contains(entry, "=") && strings.ContainsFunc(entry, isStray):
+		return "is a single entry, so it matches no address", "write only the addresses, and separate them with commas"
+	case isDomain && len(c.AuthOIDCScopes) > 0 && !slices.Contains(c.AuthOIDCScopes, "email"):
+		return "matches no one if the provider needs the scope email to send addresses", "add email to --auth-oidc-scopes"
+	case bareDomain.MatchString(entry):
+		return "matches only a group with this name", "for the addresses in a domain, write @" + strings.TrimPrefix(entry, ".")
+	case !isAddress && (&auth.Issuer{Issuer: c.AuthOIDCIssuer}).IsGoogle():
+		return "matches no one, because Google's logins have no groups", "list addresses, or @ and your domain"
+	}
+	return "", ""
 }
 
 // isStray reports whether a character in a list entry was probably meant to separate or enclose entries.

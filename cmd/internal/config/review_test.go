@@ -166,3 +166,29 @@ func TestFitDisk_LowersOnlyDefaults(t *testing.T) {
 		}
 	}
 }
+
+func TestReview_WarnsAboutAllowEntriesThatMatchNobody(t *testing.T) {
+	const google = "--auth-oidc-issuer=https://accounts.google.com"
+	for _, c := range []struct{ entries, flag, want string }{
+		{entries: "*,@example.com,ada@example.com,staff,team.backend,Domain Admins,/eng/ops"},
+		{entries: "CN=Web Staff@example.com"},
+		{entries: "@example.com,ada@example.com", flag: google},
+		{entries: "example.com", want: "matches only a group"},
+		{entries: "*@example.com", want: "works only on its own"},
+		{entries: "@*.example.com", want: "works only on its own"},
+		{entries: "@.example.com", want: "isn't one domain"},
+		{entries: "@example.com @example.org", want: "isn't one domain"},
+		{entries: "ada@example.com;bob@example.com", want: "is a single entry"},
+		{entries: "@example.com", flag: "--auth-oidc-scopes=profile", want: "the scope email"},
+		{entries: "staff", flag: google, want: "no groups"},
+	} {
+		var cfg Config
+		flags := settings.Of(pflag.NewFlagSet("server", pflag.ContinueOnError))
+		cfg.Flags(flags)
+		read := flags.Parse(append(strings.Fields(c.flag), "--auth-allow", c.entries), nil, nil)
+		cfg.Review(read)
+		if got := read.Warnings; c.want == "" && len(got) > 0 || c.want != "" && (len(got) != 1 || !strings.Contains(got[0].Text, c.want)) {
+			t.Errorf("%s %s: %v", c.entries, c.flag, got)
+		}
+	}
+}

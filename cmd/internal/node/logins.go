@@ -2,33 +2,17 @@ package node
 
 import (
 	"context"
-	"fmt"
 	"net"
 	"net/netip"
 	"net/url"
 	"path/filepath"
-	"strings"
 	"time"
 
 	"github.com/holdfastdb/holdfast/api/auth"
 	"github.com/holdfastdb/holdfast/api/console"
 	"github.com/holdfastdb/holdfast/api/sso"
-	"github.com/holdfastdb/holdfast/storage/textfile"
+	"github.com/holdfastdb/holdfast/cmd/internal/config"
 )
-
-const maxSecretBytes = 4 << 10
-
-// readSecret returns the client secret in a file, or "" if no file is named.
-func readSecret(flag, path string) (string, error) {
-	if path == "" {
-		return "", nil
-	}
-	secret, err := textfile.Read(path, maxSecretBytes)
-	if err != nil {
-		return "", fmt.Errorf("%s: %w", flag, err)
-	}
-	return strings.TrimSpace(string(secret)), nil
-}
 
 // openProvider opens the client that logs users in to applications, and refreshes the access tokens of sessions.
 func (s *Server) openProvider() error {
@@ -39,7 +23,7 @@ func (s *Server) openProvider() error {
 	if err != nil {
 		return err
 	}
-	if client.Secret, err = readSecret("auth-oidc-secret-file", s.cfg.AuthOIDCSecretFile); err != nil {
+	if client.Secret, err = config.ReadSecret("auth-oidc-secret-file", s.cfg.AuthOIDCSecretFile); err != nil {
 		return err
 	}
 	s.provider, err = sso.Open(sso.Config{
@@ -61,7 +45,7 @@ func (s *Server) openConsole() error {
 	if err != nil {
 		return err
 	}
-	secret, err := readSecret("console-oidc-secret-file", s.cfg.ConsoleOIDCSecretFile)
+	secret, err := config.ReadSecret("console-oidc-secret-file", s.cfg.ConsoleOIDCSecretFile)
 	if err != nil {
 		return err
 	}
