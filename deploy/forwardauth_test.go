@@ -166,6 +166,11 @@ func TestForwardAuth_BehindEachProxy(t *testing.T) {
 		for _, request := range proxyRequests(cookie) {
 			request.check(t, strings.TrimPrefix(a.url, "http://"))
 		}
+		for path, want := range map[string]string{"/admin": "4 ok, 0 warn, 0 FAIL", "/public/": " 0 FAIL"} {
+			if _, out := holdfast(t, nil, "doctor", "--url", a.url+path); !strings.Contains(out, want) {
+				t.Errorf("doctor for %s:\n%s", path, out)
+			}
+		}
 		bob.expect(200, "You are logged out", "POST", "/auth/logout", "")
 		bob.expect(200, "stands in for", "GET", "/", "", "Accept", "text/html")
 

@@ -21,6 +21,7 @@ func (p *program) doctorVerb() *cobra.Command {
 		use: "doctor", short: "check this machine or a running cluster for common problems, and say how to fix them",
 		long: "With a server's flags (or --config, or HOLDFAST_ variables), it checks this machine. With --addr, it checks a running cluster.\n" +
 			"On the machine or in the container of a running node, it needs no flags, and checks both.\n" +
+			"With --url, it checks the proxy in front of a page that forward authentication protects or exempts.\n" +
 			"It prints one line per check (ok, warn, or FAIL) and what to do. It changes nothing, and can run alongside the server.\n" +
 			"To measure the disk, it writes a small file to the data directory and deletes it. It prints no secrets, and exits with\n" +
 			"code 1 if a check fails.",
@@ -37,6 +38,9 @@ func (p *program) doctorVerb() *cobra.Command {
 				findings = append(findings, d.ExamineCluster(ctx)...)
 			} else {
 				findings = append(findings, d.ExamineOwnCluster(ctx)...)
+			}
+			if d.URL != "" {
+				findings = append(findings, d.ExamineSite(ctx)...)
 			}
 			if ctx.Err() != nil {
 				return errors.New("interrupted")

@@ -20,6 +20,7 @@ const doctorTimeout = 3 * time.Second
 // checks of a running cluster.
 type Doctor struct {
 	remote.Remote
+	URL    string // a page behind forward authentication
 	Server config.Config
 	Notes  []settings.Note
 
@@ -29,6 +30,7 @@ type Doctor struct {
 func (d *Doctor) Flags(f *settings.Flags) {
 	f.NamesVar(&d.Addrs, "addr", nil, "nodes of a running cluster, HOST:PORT or a URL, separated by commas")
 	f.StringVar(&d.Key, "key", "", "operator key, to check the whole cluster by /cluster/status; prefer setting "+settings.Variable("key"))
+	f.StringVar(&d.URL, "url", "", "a page behind forward authentication, to check its proxy as a visitor without a login")
 	f.WordVarP(&d.Output, "output", "o", output.Table, "table or json")
 	d.Server.Flags(f)
 }
@@ -41,10 +43,14 @@ func (d *Doctor) Local() bool {
 
 func (d *Doctor) Check() error {
 	d.Key = cmp.Or(d.Key, remote.ClusterKey(d.Server.ClusterKeyFile))
-	return errors.Join(
+	var site error
+	if d.URL != "" {
+		_, site = parseSite(d.URL)
+	}
+	return errors.Join(site,
 		settings.OneOf("output", d.Output, output.Table, output.JSON),
 		remote.CheckAddrs(d.Addrs),
-		settings.Check(d.Local() || len(d.Addrs) > 0, "add a server's flags or --config to check this machine, or --addr to check a running cluster. With the systemd unit, run as root: set -a; . /etc/holdfast/holdfast.env; holdfast doctor"),
+		settings.Check(d.Local() || len(d.Addrs) > 0 || d.URL != "", "add a server's flags or --config to check this machine, or --addr to check a running cluster. With the systemd unit, run as root: set -a; . /etc/holdfast/holdfast.env; holdfast doctor"),
 	)
 }
 

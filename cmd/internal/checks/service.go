@@ -50,7 +50,7 @@ func (d *Doctor) completeSettings(ctx context.Context) {
 	switch {
 	case d.noServerFlags && d.Local():
 		args, environ = ownServer(os.Environ())
-	case d.noServerFlags && len(d.Addrs) == 0:
+	case d.noServerFlags && len(d.Addrs) == 0 && d.URL == "":
 		args, environ = unitServer(ctx)
 	}
 	if args != nil {

@@ -1,0 +1,75 @@
+package checks
+
+import (
+	"fmt"
+	"net/http"
+	"net/http/httptest"
+	"slices"
+	"strings"
+	"testing"
+
+	"github.com/holdfastdb/holdfast/cmd/internal/health"
+)
+
+// faultyProxy protects /admin, shows the request's headers on all other pages, and has one fault.
+func faultyProxy(fault string) http.HandlerFunc {
+	return func(w http.ResponseWriter, r *http.Request) {
+		path := r.URL.Path
+		if fault != "case" {
+			path = strings.ToLower(path)
+		}
+		forged := r.Header.Get("X-Auth-Request-Tenant") != "" || fault != "underscores" && r.Header.Get("X_Auth_Request_Tenant") != ""
+		dots := strings.Contains(path, "..")
+		if fault == "encoded dots" {
+			dots = strings.Contains(r.RequestURI, "/../")
+		}
+		switch {
+		case fault == "down":
+			w.WriteHeader(http.StatusServiceUnavailable)
+		case forged && fault != "removes headers", dots:
+			w.WriteHeader(http.StatusBadRequest)
+		case path == "/auth/login" && fault != "login":
+			http.Redirect(w, r, "https://id.example/authorize?code_challenge=x", http.StatusSeeOther)
+		case path == "/auth/login", strings.HasPrefix(path, "/admin"):
+			http.Redirect(w, r, "/auth/login?rd=x", http.StatusFound)
+		case fault != "removes headers":
+			fmt.Fprint(w, r.Header)
+		}
+	}
+}
+
+func TestDoctorURL_FindsUnsafeProxies(t *testing.T) {
+	for _, c := range []struct {
+		fault, path string
+		want        []string
+	}{
+		{"", "/admin", nil},
+		{"", "", []string{"warn site"}},
+		{"down", "/admin", []string{"fail site"}},
+		{"login", "/admin", []string{"fail login"}},
+		{"case", "/admin", []string{"fail paths"}},
+		{"encoded dots", "/admin", []string{"fail paths"}},
+		{"underscores", "/public", []string{"warn site", "fail headers"}},
+		{"removes headers", "/public", []string{"warn site", "warn headers"}},
+	} {
+		proxy := httptest.NewServer(faultyProxy(c.fault))
+		var got []string
+		for _, f := range (&Doctor{URL: proxy.URL + c.path}).ExamineSite(t.Context()) {
+			if f.Level != health.OK {
+				got = append(got, f.Level.String()+" "+f.Subject)
+			}
+		}
+		proxy.Close()
+		if !slices.Equal(got, c.want) {
+			t.Errorf("%q at %q: got %q, want %q", c.fault, c.path, got, c.want)
+		}
+	}
+}
+
+func TestDoctorURL_RejectsOtherAddresses(t *testing.T) {
+	for _, text := range []string{"wiki.example.com", "ftp://wiki.example.com", "https://ada:secret@wiki.example.com"} {
+		if err := (&Doctor{URL: text}).Check(); err == nil || !strings.Contains(err.Error(), "url: write") {
+			t.Errorf("%s: %v", text, err)
+		}
+	}
+}
