@@ -204,6 +204,8 @@ func TestForwardAuth_ProxyNamesVisitorAndShowsOutage(t *testing.T) {
 				http.Error(w, outagePage, http.StatusServiceUnavailable)
 			case r.URL.Path == "/auth/check" && r.Header["Cookie"] == nil:
 				w.WriteHeader(http.StatusUnauthorized)
+			case r.Header.Get("Cookie") == "provider=failed":
+				http.Error(w, "ask an operator", http.StatusFailedDependency)
 			default:
 				w.Header().Set("X-Auth-Request-Claim-4", r.Header.Get("X-Forwarded-For"))
 			}
@@ -213,6 +215,7 @@ func TestForwardAuth_ProxyNamesVisitorAndShowsOutage(t *testing.T) {
 		startProxy(t, program, free, slices.Repeat([]string{node.Listener.Addr().String()}, 3))
 		v := (&protectedApp{t: t, url: "http://" + free[0]}).visitor()
 		v.expect(200, "Claim-4: 127.0.0.1\r", "GET", "/", "", "Cookie", "a=b", "X-Forwarded-For", "192.0.2.1")
+		v.expect(424, "ask an operator", "GET", "/", "", "Cookie", "provider=failed")
 
 		down.Store(true)
 		must.Do(t, harness.Poll(t.Context(), 30*time.Second, func() error {
