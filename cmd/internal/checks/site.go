@@ -119,11 +119,12 @@ func (s site) dotSegments(ctx context.Context) health.Finding {
 		switch v := s.visit(ctx, path, "", ""); {
 		case v.err != nil:
 			return v.failure()
+		case v.status/100 == 3 && v.location == strings.TrimSuffix(s.path, "/")+"/x": // the browser asks again, for the resolved path
 		case v.status != http.StatusBadRequest && v.status != http.StatusForbidden:
 			return health.Failure("paths", replaceSample, "%s gets %d instead of 400, so such a path may reach a page without its check", path, v.status)
 		}
 	}
-	return health.Well("paths", "paths with dot segments are rejected")
+	return health.Well("paths", "paths with dot segments don't get through")
 }
 
 // forgedHeaders checks that a visitor's identity headers don't reach the application on a path without the check.

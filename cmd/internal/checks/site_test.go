@@ -26,6 +26,8 @@ func faultyProxy(fault string) http.HandlerFunc {
 		switch {
 		case fault == "down":
 			w.WriteHeader(http.StatusServiceUnavailable)
+		case fault == "resolves dots" && dots:
+			http.Redirect(w, r, "/admin/x", http.StatusTemporaryRedirect)
 		case forged && fault != "removes headers", dots:
 			w.WriteHeader(http.StatusBadRequest)
 		case path == "/auth/login" && fault != "login":
@@ -44,6 +46,7 @@ func TestDoctorURL_FindsUnsafeProxies(t *testing.T) {
 		want        []string
 	}{
 		{"", "/admin", nil},
+		{"resolves dots", "/admin", nil},
 		{"", "", []string{"warn site"}},
 		{"down", "/admin", []string{"fail site"}},
 		{"login", "/admin", []string{"fail login"}},
