@@ -82,7 +82,7 @@ var allowedImports = map[string][]string{
 		"session", "cluster", textfile, format, "api", documents, internal + "config", internal + "peers", internal + "health", internal + "lifecycle", internal + "output",
 	},
 	internal + "node": {
-		"session", "storage", boltfile, "cluster", clusterStatus, "fsm", machine, format, "api", webhooks, console, "api/redis", textfile,
+		"session", "storage", boltfile, "cluster", clusterStatus, "fsm", machine, format, "api", webhooks, console, "api/redis",
 		internal + "config", internal + "problemlog", internal + "peers", internal + "tracing", internal + "backup", internal + "diskwatch", internal + "credentials",
 		internal + "datadir", internal + "lifecycle", internal + "output", internal + "settings", internal + "health",
 	},
