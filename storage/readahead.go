@@ -24,6 +24,22 @@ type readAhead struct {
 	groups   [2][]boltfile.Leaf // the requested groups that the scan hasn't reached
 }
 
+// Prefetch asks the system for the first pages of a range, and doesn't wait for them. It's for callers that read a long range
+// in small steps.
+func (t *Table) Prefetch(from, to []byte) {
+	t.mu.RLock()
+	d, err := t.pinDisk()
+	t.mu.RUnlock()
+	if err != nil {
+		return // the next read reports it
+	}
+	defer d.unpin()
+	if file, willNeed := openForAdvice(t.path); file != nil {
+		defer file.Close()
+		new(readAhead).start(file, willNeed, uint64(d.data.Root()), from, to)()
+	}
+}
+
 // start requests the first leaves of a range, and returns a function that must be called after the scan.
 func (a *readAhead) start(file *os.File, willNeed func(offset, length int64), root uint64, from, to []byte) (stop func()) {
 	a.file, a.willNeed = file, willNeed

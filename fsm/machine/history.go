@@ -62,8 +62,9 @@ func (e *entry) dropHistory(limit int, kept time.Duration) (more bool) {
 	if from == nil {
 		from = []byte{format.PrefixEvent}
 	}
-	pairs := e.scan(from, format.EventKey(e.meta.EventFloor), limit)
-	for _, p := range pairs {
+	read := 0
+	for p := range e.each(from, format.EventKey(e.meta.EventFloor), limit) {
+		read++
 		old := decodeEvent(format.ParseEventKey(p.key), p.value)
 		if e.meta.OldHistory-e.meta.OldMassEvents <= e.m.Limits.OldHistory && e.now < old.Time.Add(kept) {
 			return false
@@ -74,7 +75,7 @@ func (e *entry) dropHistory(limit int, kept time.Duration) (more bool) {
 		e.meta.OldMassEvents -= mass(&old)
 		e.meta.HistorySince = max(e.meta.HistorySince, old.Time+1)
 	}
-	return len(pairs) == limit
+	return read == limit
 }
 
 // removeFromHistory deletes the oldest event of a user. The caller updates the stored numbers of events.

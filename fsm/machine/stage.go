@@ -4,6 +4,7 @@ import (
 	"bytes"
 	"fmt"
 	"hash/maphash"
+	"iter"
 	"slices"
 	"sync/atomic"
 
@@ -107,6 +108,21 @@ type pair struct{ key, value []byte }
 // them.
 func (s *stage) scan(from, to []byte, limit int) []pair {
 	return s.scanWith(from, to, limit, slices.Clone)
+}
+
+// each yields the result of scan. It's for callers that often stop at the first pair: only then does it read the others.
+func (s *stage) each(from, to []byte, limit int) iter.Seq[pair] {
+	return func(yield func(pair) bool) {
+		first := s.scan(from, to, 1)
+		if len(first) == 0 || !yield(first[0]) || limit == 1 {
+			return
+		}
+		for _, p := range s.scan(append(slices.Clip(first[0].key), 0), to, limit-1) {
+			if !yield(p) {
+				return
+			}
+		}
+	}
 }
 
 // scanKeys is like scan, but copies no value from the table.

@@ -69,14 +69,19 @@ func (e *entry) expireNeighbors(r sweepRules) (expired int) {
 	if len(due) < r.limit {
 		return 0
 	}
-	before := e.hashed
-	for _, p := range e.scanKeys(format.SessionKey(format.TailID(due[0].key)), []byte{format.PrefixSession + 1}, r.limit) {
+	before, end := e.hashed, []byte{format.PrefixSession + 1}
+	neighbors := e.scanKeys(format.SessionKey(format.TailID(due[0].key)), end, r.limit)
+	for _, p := range neighbors {
 		h, there := e.session(format.TailID(p.key))
 		if !there || h.LiveAt(e.now) || e.hashed-before > r.bytes {
 			break
 		}
 		e.end(&h, session.EventExpired, "")
 		expired++
+	}
+	if expired == r.limit {
+		// No write is applied while the next command waits for the disk.
+		e.table.Prefetch(neighbors[expired-1].key, end)
 	}
 	return expired
 }
@@ -273,8 +278,9 @@ func (e *entry) dropEvents(limit int, age time.Duration, keep uint64) (more bool
 	if e.meta.Events == 0 {
 		return false
 	}
-	pairs := e.scan(format.EventKey(e.meta.EventFloor), format.PrefixEnd([]byte{format.PrefixEvent}), limit)
-	for _, p := range pairs {
+	read := 0
+	for p := range e.each(format.EventKey(e.meta.EventFloor), format.PrefixEnd([]byte{format.PrefixEvent}), limit) {
+		read++
 		id := format.ParseEventKey(p.key)
 		ev := decodeEvent(id, p.value)
 		if e.meta.Events-e.meta.MassEvents <= keep && e.now < ev.Time.Add(age) {
@@ -291,7 +297,7 @@ func (e *entry) dropEvents(limit int, age time.Duration, keep uint64) (more bool
 		e.meta.MassEvents -= mass(&ev)
 		e.meta.EventFloor = session.EventID{Index: id.Index, Ordinal: id.Ordinal + 1}
 	}
-	return len(pairs) == limit
+	return read == limit
 }
 
 // SweepDue reports whether a sweep would change anything, so that an idle cluster
