@@ -217,10 +217,10 @@ func (f figures) largeStores() string {
 		{"A node's heap, without the page cache", "heap"},
 		{"A node's data directory", "disk"},
 		{"Restarting a killed node", "restart"},
-		{"Removing them all after they expire at once", "expiry"},
 	} {
 		events = append(events, l.title+" | "+f.events("large", l.row)[0].Figure)
 	}
+	events = append(events, "Removing them all after they expire at once | "+f.events("expiry", "expiry")[0].Figure)
 	backup := f.events("large", "archive")
 	events = append(events, "Adding a node under load | "+f.events("large", "join")[0].Figure, "A backup | "+backup[0].Figure+", "+backup[1].Figure)
 	rows := []string{"Requests per second, 64 clients | Large store | Normal store | Ratio"}
@@ -232,7 +232,7 @@ func (f figures) largeStores() string {
 
 func (f figures) origins() string {
 	rows := []string{"Record | Commit | Date | Machine"}
-	for _, name := range []string{"bench", "ports", "large", "chaos"} {
+	for _, name := range []string{"bench", "ports", "large", "expiry", "chaos"} {
 		o := record[results.Origin](f.t, name)
 		rows = append(rows, fmt.Sprintf("[%s.json](results/%[1]s.json) | %s | %s | %s", name, o.Commit, o.Date, o.Machine))
 	}
