@@ -82,7 +82,7 @@ func (c *call) noteRefusedLogin(err error) {
 	kind := "login"
 	if c.login != nil && c.login.UserID != "" {
 		refusal.UserID, refusal.TenantID = c.login.UserID, c.login.TenantID
-		kind += " " + refusal.UserID + " " + refusal.Reason
+		kind += " " + refusal.TenantID + " " + refusal.UserID + " " + refusal.Reason
 	}
 	if !c.s.notes.allow(kind, c.started) {
 		return

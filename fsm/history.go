@@ -76,7 +76,7 @@ const (
 )
 
 // RecordRefusal adds a refused login to the history of its user. Within refusalPause, it records
-// each reason only once, and at most maxRefusals in total, so that repeated attempts do not fill
+// each reason only once, and at most maxRefusals for each tenant, so that repeated attempts do not fill
 // the log. Below feature level 4 it records nothing.
 func (s *Sessions) RecordRefusal(ctx context.Context, r session.Refusal) error {
 	if reached, _ := s.machine.Level(); reached < format.CmdRefusal.Level(format.FirstVersion) {
@@ -86,13 +86,13 @@ func (s *Sessions) RecordRefusal(ctx context.Context, r session.Refusal) error {
 		return err // a service key may have named anything
 	}
 	r = r.Trimmed()
-	recent, err := s.History(ctx, session.ListHistory{UserID: r.UserID, Limit: maxRefusals})
+	recent, err := s.History(ctx, session.ListHistory{UserID: r.UserID, TenantID: r.TenantID, Limit: maxRefusals})
 	if err != nil {
 		return err
 	}
 	refused, now := 0, session.Time(s.log.Now())
 	for _, e := range recent.Events {
-		if e.Type != session.EventRefused || now.Sub(e.Time) >= refusalPause {
+		if e.Type != session.EventRefused || e.TenantID != r.TenantID || now.Sub(e.Time) >= refusalPause {
 			continue
 		}
 		if refused++; e.Reason == r.Reason || refused == maxRefusals {
