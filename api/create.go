@@ -58,7 +58,7 @@ func (s *Server) createFor(c *call, who *caller, request *session.Create, body [
 	if err != nil {
 		return created, err
 	}
-	if request.Actor, err = c.starter(who, len(request.Data) > 0); err != nil {
+	if request.Actor, err = c.starter(who, len(request.Data) > 0 || len(request.Carry) > 0 && who.hasToken); err != nil {
 		return created, err
 	}
 	if request.Idempotency, err = c.idempotency(who, body); err != nil {

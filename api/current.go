@@ -90,7 +90,7 @@ func (c *call) dataActor(who *caller) (session.Actor, error) {
 	return actor, nil
 }
 
-// starter is call.actor for a request that creates a session, with or without data.
+// starter is call.actor for a request that creates a session, with or without data of its own or carried data.
 func (c *call) starter(who *caller, hasData bool) (session.Actor, error) {
 	if hasData {
 		return c.dataActor(who)

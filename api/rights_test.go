@@ -104,6 +104,15 @@ func TestABackendMayWaiveItsKeysRights(t *testing.T) {
 	}
 }
 
+func TestCarry_HasTheLimitsOfTheUsersWrites(t *testing.T) {
+	n := newNode(t, nil)
+	guest, _ := n.login(`{"data":{"cart":1,"role":"admin","credit":5},"writable_keys":["cart","role"]}`)
+	with := []string{bearer(n.service), beside(guest), "Holdfast-Authority: session"}
+	n.do("POST", "/api/sessions/create/", `{"user_id":"u1","carry":["role"],"writable_keys":["cart"]}`, with...).wantCode(403, "protected_key")
+	n.do("POST", "/api/sessions/create/", `{"user_id":"u1","carry":["credit"]}`, with...).wantCode(403, "protected_key")
+	n.do("POST", "/api/sessions/create/", `{"user_id":"u1","carry":["cart"],"writable_keys":["cart"]}`, with...).want(201).wantMember("session.data.cart", 1.0)
+}
+
 func TestLoginJWTsDoOnlyWhatTheyMay(t *testing.T) {
 	n := newNode(t, nil)
 	_, id := n.login(`{"user_id":"u1"}`)

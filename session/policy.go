@@ -135,7 +135,7 @@ func (p Policy) CheckStart(a Access, data []byte, isCanonical bool, carry, writa
 	if len(carry) > MaxCarryKeys {
 		return nil, ErrInvalidRequest.With("carry names %d keys; the limit is %d", len(carry), MaxCarryKeys)
 	}
-	if err := a.MayWrite(carry, FieldLimits{Writable: writable}); err != nil || len(data) == 0 {
+	if err := cmp.Or(a.MayWrite(carry, FieldLimits{Writable: writable}), a.MayWrite(carry, p.LimitsOf(a.Own))); err != nil || len(data) == 0 {
 		return nil, err
 	}
 	read := ReceivedObject
