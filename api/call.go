@@ -94,6 +94,8 @@ type call struct {
 	scripted bool
 	// staleCookies is set if the browser may have further token cookies, besides the one that this request uses.
 	staleCookies bool
+	// unfinished is set if a retry must run the handler again, although it has succeeded; see handleOnce.
+	unfinished bool
 
 	index    session.Index // Holdfast-Index of the answer; zero stands for the index that this node has applied
 	code     session.Code  // code of the problem document; empty if the answer is no problem document

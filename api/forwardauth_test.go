@@ -228,9 +228,13 @@ func TestLogin_WhoMayEnter(t *testing.T) {
 	}
 	s.browser().logIn("eve", "/auth/login").has("--auth-allow").has("Use another account")
 
-	b := s.loggedIn("bob")
+	b, steppedUp := s.loggedIn("bob"), s.loggedIn("bob")
+	stepUp := `{"auth":{"method":"otp","time":"` + s.now().Add(10*time.Second).Format(time.RFC3339) + `"}}`
+	s.do("POST", "/api/sessions/step-up/", stepUp, bearer(s.service), beside(steppedUp.token())).want(200)
+	steppedUp.check("app=wiki").want(200)
 	s.server.cfg.ForwardAuth.Allow = []string{"ada@example.com"} // as after a restart with other flags
 	b.check("app=wiki").want(401)
+	steppedUp.check("app=wiki").want(401)
 
 	idToken := s.provider.Sign(jwt.MapClaims{"sub": "eve", "aud": "wiki"})
 	s.do("POST", "/api/sessions/create/", "", bearer(idToken)).wantCode(401, "login_invalid")

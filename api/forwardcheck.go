@@ -199,7 +199,13 @@ func (s *Server) rejectCrossSite(c *call, r *checkRequest) error {
 
 // opens reports whether a session is a login to the application. People whom the operator has removed from Allow lose theirs at once.
 func (s *Server) opens(of *session.Session, app string) bool {
-	return of.UserID != "" && of.Profile.App == app && (!s.isOwnLogin(of) || s.cfg.ForwardAuth.allows(&of.Profile))
+	return of.UserID != "" && of.Profile.App == app && (!s.wasOwnLogin(of) || s.cfg.ForwardAuth.allows(&of.Profile))
+}
+
+// wasOwnLogin is like isOwnLogin, but stays true after a step-up.
+func (s *Server) wasOwnLogin(of *session.Session) bool {
+	former := session.Session{Auth: session.Auth{Method: session.MethodJWT, Issuer: of.FormerIssuer}}
+	return s.isOwnLogin(of) || of.FormerIssuer != "" && s.isOwnLogin(&former)
 }
 
 // isOwnLogin reports whether a session with an application comes from /auth/callback, and not from a backend.

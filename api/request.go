@@ -310,6 +310,8 @@ func (c *call) idempotency(who *caller, body []byte) (*session.Idempotency, erro
 	hashParts(scope, c.r.Method, strings.TrimSuffix(c.r.URL.EscapedPath(), "/"), c.r.URL.RawQuery)
 	id := &session.Idempotency{Body: sha256.Sum256(body)}
 	scope.Sum(id.Scope[:0])
+	hashParts(scope, "secret", key) // the key again, so that the result can't be computed from Scope
+	scope.Sum(id.Secret[:0])
 	return id, nil
 }
 

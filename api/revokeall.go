@@ -33,7 +33,18 @@ func (s *Server) revokeAll(c *call) (err error) {
 	if request.DryRun, err = c.onlyDryRun(); err != nil {
 		return err
 	}
-	err = c.readMembers(members{
+	who, err := c.identify()
+	if err != nil {
+		return err
+	}
+	body, err := c.readBody(false)
+	if err != nil {
+		return err
+	}
+	if request.Idempotency, err = c.idempotency(&who, body); err != nil {
+		return err
+	}
+	err = readObject(body, members{
 		"tenant_id": limitingText(&request.TenantID), "created_after": limitingTime(&request.CreatedAfter), "created_before": limitingTime(&request.CreatedBefore),
 		"empty_items": &request.Empty.Items, "empty_redis": &request.Empty.Redis,
 	})
@@ -78,6 +89,7 @@ func (s *Server) eraseUser(c *call) (err error) {
 	if !request.DryRun {
 		response.Missing = s.unconfirmed(c, done.Index)
 	}
+	c.unfinished = request.DryRun || !done.Done || len(response.Missing) > 0
 	return c.answerJSON(http.StatusOK, response)
 }
 

@@ -16,6 +16,7 @@ type route struct {
 	method, path string // the path ends in a slash; without the slash it is served too
 	handle       func(*Server, *call) error
 	writes       bool         // the call changes something: refuse it if it has a cookie and comes from another origin
+	remembered   bool         // the call is for operators, and a retry with its Idempotency-Key gets the stored response
 	maxBody      int64        // limit of the body in bytes, if it is larger than MaxBodyBytes
 	endsSession  bool         // the call creates a session, and ends the one whose token is sent with it
 	withLogin    bool         // the call accepts the token of a session together with a login JWT
@@ -91,7 +92,7 @@ func routeTable() []*route {
 		{method: "POST", path: "/cluster/keys/", handle: forKeys((*Server).createKey), writes: true, audit: &auditRule{action: "key.create", target: "name", details: []string{"role", "sha256", "tenant", "namespaces", "no_flush"}}},
 		{method: "DELETE", path: "/cluster/keys/:sha256/", handle: forKeys((*Server).revokeKey), staff: staffOperators, writes: true, audit: &auditRule{action: "key.revoke", named: nameOfKey, details: []string{":sha256", "?force"}}},
 		{method: "POST", path: "/cluster/sessions/revoke-all/", handle: (*Server).revokeAll, staff: staffOperators, writes: true, audit: &auditRule{action: "cluster.revoke_all", target: "tenant_id", details: []string{"created_after", "created_before", "empty_items", "empty_redis"}, dryRun: true}},
-		{method: "POST", path: "/cluster/users/erase/", handle: (*Server).eraseUser, staff: staffOperators, writes: true, audit: &auditRule{action: "user.erase", target: "user_id", dryRun: true}},
+		{method: "POST", path: "/cluster/users/erase/", handle: (*Server).eraseUser, staff: staffOperators, writes: true, remembered: true, audit: &auditRule{action: "user.erase", target: "user_id", dryRun: true}},
 		{method: "POST", path: "/cluster/sweep/", handle: (*Server).sweep, writes: true, audit: &auditRule{action: "cluster.sweep"}},
 		{method: "GET", path: "/cluster/snapshot/", handle: (*Server).saveSnapshot, staff: staffOperators, audit: &auditRule{action: "snapshot.save"}},
 		{method: "PUT", path: "/cluster/snapshot/", handle: (*Server).restoreSnapshot, writes: true, audit: &auditRule{action: "snapshot.restore", details: []string{"?sessions"}}},
@@ -101,14 +102,14 @@ func routeTable() []*route {
 
 		{method: "GET", path: "/cluster/archives/:node/:name/file/", handle: forStoredArchives(downloadArchive), staff: staffOperators, audit: &auditRule{action: "archive.download", target: ":name", details: []string{":node"}}},
 		{method: "GET", path: "/cluster/webhooks/", handle: forWebhooks(listWebhooks), staff: staffOperators},
-		{method: "POST", path: "/cluster/webhooks/", handle: forWebhooks(createWebhook), writes: true, audit: &auditRule{action: "webhook.create", target: "url", details: []string{"events", "tenant_id"}}},
+		{method: "POST", path: "/cluster/webhooks/", handle: forWebhooks(createWebhook), writes: true, remembered: true, audit: &auditRule{action: "webhook.create", target: "url", details: []string{"events", "tenant_id"}}},
 		{method: "GET", path: "/cluster/webhooks/:id/", handle: forWebhooks(getWebhook), staff: staffOperators},
-		{method: "PATCH", path: "/cluster/webhooks/:id/", handle: forWebhooks(patchWebhook), staff: staffOperators, writes: true, audit: &auditRule{action: "webhook.update", target: ":id", details: []string{"url", "events", "tenant_id", "enabled"}, changedKeys: true}},
-		{method: "DELETE", path: "/cluster/webhooks/:id/", handle: forWebhooks(deleteWebhook), writes: true, audit: &auditRule{action: "webhook.delete", target: ":id"}},
+		{method: "PATCH", path: "/cluster/webhooks/:id/", handle: forWebhooks(patchWebhook), staff: staffOperators, writes: true, remembered: true, audit: &auditRule{action: "webhook.update", target: ":id", details: []string{"url", "events", "tenant_id", "enabled"}, changedKeys: true}},
+		{method: "DELETE", path: "/cluster/webhooks/:id/", handle: forWebhooks(deleteWebhook), writes: true, remembered: true, audit: &auditRule{action: "webhook.delete", target: ":id"}},
 		{method: "POST", path: "/cluster/webhooks/:id/test/", handle: forWebhooks(testWebhook), staff: staffOperators, writes: true, audit: &auditRule{action: "webhook.test", target: ":id"}},
-		{method: "POST", path: "/cluster/webhooks/:id/rotate-secret/", handle: forWebhooks(rotateWebhookSecret), staff: staffOperators, writes: true, audit: &auditRule{action: "webhook.rotate_secret", target: ":id"}},
+		{method: "POST", path: "/cluster/webhooks/:id/rotate-secret/", handle: forWebhooks(rotateWebhookSecret), staff: staffOperators, writes: true, remembered: true, audit: &auditRule{action: "webhook.rotate_secret", target: ":id"}},
 		{method: "GET", path: "/cluster/webhooks/:id/failed/", handle: forWebhooks(failedEvents), staff: staffOperators},
-		{method: "POST", path: "/cluster/webhooks/:id/redeliver/", handle: forWebhooks(redeliverEvents), staff: staffOperators, writes: true, audit: &auditRule{action: "webhook.redeliver", target: ":id"}},
+		{method: "POST", path: "/cluster/webhooks/:id/redeliver/", handle: forWebhooks(redeliverEvents), staff: staffOperators, writes: true, remembered: true, audit: &auditRule{action: "webhook.redeliver", target: ":id"}},
 
 		{method: "POST", path: "/login/links/", handle: (*Server).createConsoleLink, staff: staffSupport},
 

@@ -257,6 +257,9 @@ func (s *Server) runHandler(c *call) error {
 		if err != nil {
 			return err
 		}
+		if c.route.remembered {
+			return s.handleOnce(c, &who)
+		}
 	}
 	return c.route.handle(s, c)
 }

@@ -74,6 +74,9 @@ type Sessions interface {
 	CheckLogin(ctx context.Context, l session.Login, at session.Consistency) error
 	// Recheck returns an error if this node knows that the actor's token or login JWT is no longer good. It doesn't wait.
 	Recheck(a *session.Actor) error
+	// Remember stores the response to a completed write. Recall returns it to a retry, and nil to any other request.
+	Remember(ctx context.Context, idem *session.Idempotency, response []byte) error
+	Recall(ctx context.Context, idem *session.Idempotency) ([]byte, error)
 	// Index returns the index that this node has applied.
 	Index() session.Index
 	Items

@@ -157,10 +157,6 @@ func TestAKeyOfATenantEndsNoSessionOfAnother(t *testing.T) {
 		for _, token := range others {
 			m.mustLive(token)
 		}
-		if budget > 0 {
-			m.mustDead(first)
-		} else {
-			m.mustLive(first)
-		}
+		m.mustDead(first)
 	}
 }

@@ -106,7 +106,7 @@ func (c *choices) access(n int) []logEntry {
 	return entries
 }
 
-// retention returns a log at the level at which sweeps delete histories as early as other events.
+// retention returns a log at the level at which sweeps delete histories as early as other events, and tenants have pools.
 func (c *choices) retention(n int) []logEntry {
 	entries := c.access(n)
 	raise := format.EncodeCommand(format.Envelope{Type: format.CmdLevel}, &format.LevelBody{Level: format.LevelRetention})
@@ -114,6 +114,22 @@ func (c *choices) retention(n int) []logEntry {
 	for i := 8; i < len(entries); i += 4 {
 		body := &format.SweepBody{Limit: 2, EventMillis: 60_000, EventCount: 20, IdempotencyKeys: 5, Operation: uint64(i % 3 * i / 20)}
 		entries[i].commands = append(entries[i].commands, format.EncodeCommand(format.Envelope{Type: format.CmdSweep, Version: 3}, body))
+	}
+	for i := 6; i < len(entries); i++ {
+		e := format.Envelope{Type: format.CmdCreate, Version: 4, Actor: &session.Actor{Service: true, TenantID: oneOf(c, "acme", "globex")}}
+		var body format.CommandBody = &format.CreateBody{
+			ID: c.id(), Hash: c.hash(), UserID: "alice", TenantID: e.Actor.TenantID, IdleMillis: 60_000, AbsMillis: 90_000, WithinTenant: true,
+			MaxPerUser: uint64(c.n(3)), Evict: new(c.id())[:],
+		}
+		switch i % 10 {
+		case 3:
+			e, body = format.Envelope{Type: format.CmdRemember, Version: 1}, &format.RememberBody{Count: 2, Sealed: []byte("sealed")}
+		case 7:
+			e = format.Envelope{Type: format.CmdRevokeAll, Version: 2}
+			body = &format.RevokeAllBody{Selection: session.Selection{TenantID: "acme"}, Empty: session.Namespaces{Redis: []string{"ns"}}, Final: true}
+		}
+		c.request(&e, entries[i].stamp)
+		entries[i].commands = append(entries[i].commands, format.EncodeCommand(e, body))
 	}
 	return entries
 }

@@ -166,7 +166,7 @@ func (c *choices) command(now session.Time) []byte {
 		}
 		e.Version = e.Type.Versions() - uint8(c.n(8)/7)*(e.Type.Versions()-1)
 		if e.Version > 2 {
-			e.Version -= uint8(c.n(2))
+			e.Version -= uint8(c.n(int(e.Version) - 1))
 		}
 	}
 	var body format.CommandBody
@@ -221,6 +221,13 @@ func (c *choices) limit(e *format.Envelope, body format.CommandBody) {
 		if e.Version > 2 {
 			b.Writable, b.WithinTenant = oneOf(c, nil, []string{}, []string{"a"}), e.Actor != nil && e.Actor.TenantID != ""
 			b.Remember = oneOf(c, session.RememberUnset, session.RememberYes, session.RememberNo)
+		}
+		if e.Version > 3 && e.Idem != nil {
+			b.Sealed = []byte("sealed")
+		}
+	case *format.ChangeValuesBody:
+		for i := range b.Ops {
+			b.Ops[i].Guarded = e.Version > 2 && c.n(2) == 1
 		}
 	case *format.SweepBody:
 		b.Hold = e.Version > 1 && c.n(2) == 1
@@ -387,7 +394,7 @@ func replay(t *testing.T, entries []logEntry, between func(m *member, i int)) (h
 }
 
 func TestOneLogMakesOneStateHoweverItIsReplayed(t *testing.T) {
-	for seed, kind := range []func(*choices, int) []logEntry{(*choices).history, (*choices).loginHistory, (*choices).history, (*choices).access} {
+	for seed, kind := range []func(*choices, int) []logEntry{(*choices).history, (*choices).loginHistory, (*choices).history, (*choices).access, (*choices).retention} {
 		entries := kind(chosen(uint64(seed), 40_000), 400)
 		want := replay(t, entries, func(*member, int) {})
 		for name, between := range map[string]func(m *member, i int){
@@ -440,6 +447,15 @@ func TestOneLogMakesOneStateHoweverItIsReplayed(t *testing.T) {
 				}
 			})
 		}
+	}
+}
+
+func TestRandomLogs_KeepTheInvariantsAtLevel7(t *testing.T) {
+	for seed := range uint64(6) {
+		replay(t, chosen(seed, 40_000).retention(150), func(m *member, _ int) {
+			m.machine.Limits.Rewrites = seed % 3 * 8
+			checkMachine(t, m.machine)
+		})
 	}
 }
 

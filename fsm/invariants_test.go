@@ -17,7 +17,7 @@ func checkMachine(t tester, m *machine.Machine) {
 	if err := m.Check(); err != nil {
 		t.Errorf("%v", err)
 	}
-	c := census{tester: t, m: m, pairs: map[string][]byte{}, live: map[string]uint64{}, ended: map[string]uint64{}, impersonated: map[string]uint64{}, indexes: map[string]bool{}, versions: map[uint64]bool{}, values: map[string]uint64{}, history: map[string]session.EventID{}}
+	c := census{tester: t, m: m, pairs: map[string][]byte{}, live: map[string]uint64{}, ended: map[string]uint64{}, pools: map[format.Pool]format.Tally{}, indexes: map[string]bool{}, versions: map[uint64]bool{}, values: map[string]uint64{}, history: map[string]session.EventID{}}
 	must.Do(t, m.View(func(v *machine.View) error {
 		c.ops = v.Ops
 		return v.Scan([]byte{0}, nil, func(key, value []byte) bool {
@@ -34,6 +34,7 @@ func checkMachine(t tester, m *machine.Machine) {
 	}
 	c.checkIndexes()
 	c.checkAccounts()
+	c.checkTallies()
 	c.checkMeta()
 	c.checkValueCounts()
 	c.checkHash()
@@ -51,12 +52,12 @@ type census struct {
 	sessions, events, idempotencies uint64
 	created                         uint64            // events about the creation of a session
 	live                            map[string]uint64 // sessions of each user
-	impersonated                    map[string]uint64 // sessions in which staff acts for the user
+	pools                           map[format.Pool]format.Tally
 	ended                           map[string]uint64 // ended sessions that are still in the table, by user
 	operations                      []uint64
 	indexes                         map[string]bool // all index keys that the table must hold
 	oldest                          session.EventID
-	items, takenBytes               uint64
+	items, takenBytes, tallies      uint64
 	versions                        map[uint64]bool   // versions of all items
 	values                          map[string]uint64 // values of the Redis port, by namespace
 	documents, audits, oldAudits    uint64
@@ -133,6 +134,8 @@ func (c *census) count(key, value []byte) {
 		}
 	case format.PrefixStoredKey:
 		c.countKey(key, value)
+	case format.PrefixTally:
+		c.tallies++
 	case format.PrefixMeta, format.PrefixValueCount:
 	default:
 		c.Errorf("key %x is of no kind", key)
@@ -176,9 +179,7 @@ func (c *census) countSession(id session.ID, value []byte) {
 		if rec.UserID != "" {
 			c.live[rec.UserID]++
 		}
-		if rec.Impersonated() {
-			c.impersonated[rec.UserID]++
-		}
+		c.pools[rec.Pool()] = c.pools[rec.Pool()].Plus(format.TallyOf(&rec), 1)
 		if rec.Impersonated() && rec.LiveAt(c.meta.Stamp) {
 			c.checkImpersonation(&rec)
 		}
@@ -326,10 +327,27 @@ func (c *census) checkAccounts() {
 			if a, _ := format.DecodeAccount(value); a.LastEvent != c.history[key[1:]] {
 				c.Errorf("the history of %q ends with %s, and its account names %s", key[1:], c.history[key[1:]], a.LastEvent)
 			}
-			if a, _ := format.DecodeAccount(value); a.Live != c.live[key[1:]] || a.Ended != c.ended[key[1:]] || a.Impersonated != c.impersonated[key[1:]] || (a.Until == 0) != (a.NotBefore == 0) {
+			if a, _ := format.DecodeAccount(value); a.Live != c.live[key[1:]] || a.Ended != c.ended[key[1:]] || c.pools[format.Pool{User: key[1:]}] != (format.Tally{Live: a.Live - a.Apart, Impersonated: a.Impersonated}) || (a.Until == 0) != (a.NotBefore == 0) {
 				c.Errorf("the account of %q is %+v, with %d sessions", key[1:], a, c.live[key[1:]])
 			}
 		}
+	}
+}
+
+func (c *census) checkTallies() {
+	c.Helper()
+	var want uint64
+	for pool, tally := range c.pools {
+		if pool.Tenant == "" {
+			continue
+		}
+		want++
+		if stored := c.pairs[string(format.TallyKey(pool))]; !bytes.Equal(stored, format.EncodeTally(tally)) {
+			c.Errorf("the tally of %+v is %x, want %+v", pool, stored, tally)
+		}
+	}
+	if c.tallies != want {
+		c.Errorf("the table has %d tallies for %d pools", c.tallies, want)
 	}
 }
 

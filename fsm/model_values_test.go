@@ -122,7 +122,7 @@ func (r *valueTrial) valueActions() map[string]func(*rapid.T) {
 		},
 		"flush the values": func(t *rapid.T) {
 			expect(t, r.any(t).FlushValues(ctx, "app"), true, "")
-			clear(r.values)
+			maps.DeleteFunc(r.values, func(_ string, v modelledValue) bool { return v.Kind != session.FinallyDeleted })
 		},
 		"save the values": func(t *rapid.T) { r.saved, r.kept = r.any(t).saved(), maps.Clone(r.values) },
 		"restore the values": func(t *rapid.T) {

@@ -33,7 +33,7 @@ func (s *Sessions) Create(ctx context.Context, c session.Create) (session.Create
 	if err != nil {
 		return session.Created{}, err
 	}
-	token, err := s.begin(ctx, &c.Actor, session.Start{
+	token, err := s.begin(ctx, &c.Actor, c.Idempotency, session.Start{
 		UserID: c.UserID, TenantID: c.TenantID,
 		Idle: idle, Absolute: absolute, Auth: c.Auth, Label: c.Label, Writable: c.Writable, Remember: c.Remember, Profile: c.Profile,
 	})
@@ -54,10 +54,13 @@ func (s *Sessions) Create(ctx context.Context, c session.Create) (session.Create
 	if version > 2 { // before that, session.Policy.LimitsOf supplies the list of a session from a login JWT
 		body.Writable, body.Remember, body.Profile = c.Writable, c.Remember, c.Profile
 	}
+	if body.Sealed, err = s.sealForRetry(token.Secret[:], c.Idempotency); err != nil {
+		return session.Created{}, err
+	}
 	e := format.Envelope{Type: format.CmdCreate, Actor: &c.Actor, Idem: c.Idempotency}
 	p, err := s.propose(ctx, e, &body)
 	for p.Code == format.CodeChooseEvictions && ctx.Err() == nil {
-		if body.Evict, err = s.chooseEvictions(ctx, c.UserID, int(p.Count), p.Index); err != nil {
+		if body.Evict, err = s.chooseEvictions(ctx, format.Pool{User: c.UserID, Tenant: c.Actor.TenantID}, int(p.Count), p.Index); err != nil {
 			return session.Created{}, err
 		}
 		if len(body.Evict) == 0 && body.Reject {
@@ -68,10 +71,26 @@ func (s *Sessions) Create(ctx context.Context, c session.Create) (session.Create
 	if err != nil {
 		return session.Created{}, err
 	}
-	view, err := s.replyView(ctx, &p, nil) // nil, because the command has ended the actor's session
-	// If the request was repeated, p.id is the session of the first attempt, which now has
-	// the secret of this token.
-	return session.Created{Token: session.Token{ID: p.ID, Secret: token.Secret}, View: view}, err
+	return s.createdBy(ctx, &p, token, c.Idempotency)
+}
+
+// createdBy returns the session of a reply, and its token. That is the proposed token, unless the request is a retry.
+func (s *Sessions) createdBy(ctx context.Context, p *format.Reply, proposed session.Token, idem *session.Idempotency) (session.Created, error) {
+	view, err := s.changedView(ctx, p, nil) // nil, because a login ends the actor's session
+	created := session.Created{Token: session.Token{ID: p.ID, Secret: proposed.Secret}, View: view}
+	if err != nil || p.ID == proposed.ID || view.Session.SecretHash.Matches(proposed.Secret) {
+		return created, err
+	}
+	first, err := s.recall(ctx, idem, session.Consistency{AtLeast: view.Index})
+	switch {
+	case err != nil:
+		return session.Created{}, session.ErrOutcomeUnknown // other errors would claim that there is no session
+	case first == nil || len(first.Sealed) == 0 || !first.Hash.Equal(view.Session.SecretHash):
+		return session.Created{}, session.ErrIdempotencyConflict
+	}
+	secret, err := s.openForRetry(first.Sealed, idem)
+	copy(created.Token.Secret[:], secret)
+	return created, err
 }
 
 // creatorAccess returns the access with which the actor writes the data of a new session. The session
@@ -91,7 +110,7 @@ func (s *Sessions) creatorAccess(ctx context.Context, a *session.Actor) (session
 // begin draws the id and the secret of a new session. It refuses everything that the
 // machine would refuse, so that invalid requests do not reach the log. The caller has
 // checked the session's data.
-func (s *Sessions) begin(ctx context.Context, a *session.Actor, c session.Start) (session.Token, error) {
+func (s *Sessions) begin(ctx context.Context, a *session.Actor, idem *session.Idempotency, c session.Start) (session.Token, error) {
 	now, err := s.clock(ctx)
 	if err != nil {
 		return session.Token{}, err
@@ -108,7 +127,7 @@ func (s *Sessions) begin(ctx context.Context, a *session.Actor, c session.Start)
 	if a.Service && c.Writable != nil || !c.Profile.IsZero() {
 		return token, s.requireLevel(ctx, format.LevelAccess)
 	}
-	if a.TenantID != "" || c.Writable != nil || c.Remember != session.RememberUnset {
+	if a.TenantID != "" || c.Writable != nil || c.Remember != session.RememberUnset || idem != nil {
 		return token, s.awaitFirstRaise(ctx) // the session would otherwise lack these settings for as long as it lives
 	}
 	return token, nil
@@ -158,20 +177,23 @@ func (s *Sessions) Impersonate(ctx context.Context, c session.Impersonate) (sess
 		return session.Created{}, err
 	}
 	lifetime := cmp.Or(c.Lifetime, session.MaxImpersonation)
-	token, err := s.begin(ctx, &c.Actor, session.Start{
+	token, err := s.begin(ctx, &c.Actor, c.Idempotency, session.Start{
 		UserID: c.UserID, TenantID: c.TenantID, Idle: lifetime, Absolute: lifetime, Writable: c.Writable, Profile: c.Profile,
 	})
+	if err != nil {
+		return session.Created{}, err
+	}
+	sealed, err := s.sealForRetry(token.Secret[:], c.Idempotency)
 	if err != nil {
 		return session.Created{}, err
 	}
 	p, err := s.propose(ctx, format.Envelope{Type: format.CmdCreate, Actor: &c.Actor, Idem: c.Idempotency}, &format.CreateBody{
 		ID: token.ID, Hash: token.Hash(), UserID: c.UserID, TenantID: c.TenantID, Data: c.Data,
 		IdleMillis: lifetime.Milliseconds(), AbsMillis: lifetime.Milliseconds(), Reason: c.Reason,
-		WithinTenant: c.Actor.TenantID != "", Writable: c.Writable, Profile: c.Profile,
+		WithinTenant: c.Actor.TenantID != "", Writable: c.Writable, Profile: c.Profile, Sealed: sealed,
 	})
 	if err != nil {
 		return session.Created{}, err
 	}
-	view, err := s.changedView(ctx, &p, nil)
-	return session.Created{Token: session.Token{ID: p.ID, Secret: token.Secret}, View: view}, err
+	return s.createdBy(ctx, &p, token, c.Idempotency)
 }

@@ -17,10 +17,10 @@ import (
 // takes a large part of a second, so the result is kept for the next logins.
 type evictionQueues struct {
 	mu     sync.Mutex
-	queues map[string]*evictionQueue // by user
+	queues map[format.Pool]*evictionQueue
 }
 
-// evictionQueue holds sessions of one user, the least recently active first.
+// evictionQueue holds sessions of one pool, the least recently active first.
 type evictionQueue struct {
 	mu     sync.Mutex
 	read   session.Time
@@ -39,7 +39,7 @@ type evictionRank uint8
 
 const (
 	rankEnded    evictionRank = iota // the session has ended, but is still in the table
-	rankConfined                     // a key that is limited to a tenant must not be able to push out the user's other sessions
+	rankConfined                     // a confined session in the shared pool, which must not push out the others; see machine/pool.go
 	rankOther
 )
 
@@ -55,19 +55,19 @@ const (
 	// include those that have expired a moment ago. If the policy refuses logins at the
 	// limit, refusalLifetime is also the pause before an empty queue is filled again.
 	refusalLifetime = time.Second
-	// maxEvictionQueues limits the number of users whose queues are kept.
+	// maxEvictionQueues limits the number of pools whose queues are kept.
 	maxEvictionQueues = 64
 )
 
-func (v *evictionQueues) of(user string) *evictionQueue {
+func (v *evictionQueues) of(pool format.Pool) *evictionQueue {
 	v.mu.Lock()
 	defer v.mu.Unlock()
-	q := v.queues[user]
+	q := v.queues[pool]
 	if q != nil {
 		return q
 	}
 	if v.queues == nil {
-		v.queues = make(map[string]*evictionQueue)
+		v.queues = make(map[format.Pool]*evictionQueue)
 	}
 	for other := range v.queues {
 		if len(v.queues) < maxEvictionQueues {
@@ -76,7 +76,7 @@ func (v *evictionQueues) of(user string) *evictionQueue {
 		delete(v.queues, other)
 	}
 	q = &evictionQueue{}
-	v.queues[user] = q
+	v.queues[pool] = q
 	return q
 }
 
@@ -84,8 +84,8 @@ func (v *evictionQueues) of(user string) *evictionQueue {
 // in. It is called after the machine has refused the login with format.CodeChooseEvictions, in
 // the log entry with the given index. If the policy is to refuse logins at the limit,
 // chooseEvictions returns only sessions that have ended, because live ones must stay.
-func (s *Sessions) chooseEvictions(ctx context.Context, user string, n int, index uint64) (ids []byte, err error) {
-	q := s.evictions.of(user)
+func (s *Sessions) chooseEvictions(ctx context.Context, pool format.Pool, n int, index uint64) (ids []byte, err error) {
+	q := s.evictions.of(pool)
 	q.mu.Lock()
 	defer q.mu.Unlock()
 	now, err := s.clock(ctx)
@@ -109,7 +109,7 @@ func (s *Sessions) chooseEvictions(ctx context.Context, user string, n int, inde
 				break // the user has no other session to evict
 			}
 			again = false
-			if q.queue, err = s.leastActive(ctx, user, index); err != nil {
+			if q.queue, err = s.leastActive(ctx, pool, index); err != nil {
 				return nil, err
 			}
 			q.read, q.logout = now, logout
@@ -128,19 +128,19 @@ func (s *Sessions) chooseEvictions(ctx context.Context, user string, n int, inde
 	return ids, nil
 }
 
-// leastActive reads all sessions of a user. It returns them by rank, and the least
+// leastActive reads all sessions of a user. It returns those of the pool by rank, and the least
 // recently active ones first.
-func (s *Sessions) leastActive(ctx context.Context, user string, index uint64) ([]evictionCandidate, error) {
+func (s *Sessions) leastActive(ctx context.Context, pool format.Pool, index uint64) ([]evictionCandidate, error) {
 	now, err := s.waitReadable(ctx, session.Consistency{AtLeast: s.machine.IndexAt(index)})
 	if err != nil {
 		return nil, err
 	}
 	var all []evictionCandidate
-	prefix := format.UserPrefix(user)
+	prefix := format.UserPrefix(pool.User)
 	_, err = s.walk(ctx, prefix, format.PrefixEnd(prefix), func(v *machine.View, key, _ []byte) (bool, error) {
 		id := format.TailComplement(key)
 		rec, counted, err := v.CountedSession(id)
-		if err != nil || !counted {
+		if err != nil || !counted || rec.Pool() != pool {
 			return err == nil, err
 		}
 		there, err := v.Ops.Apply(&rec, v.Applied)
@@ -148,7 +148,7 @@ func (s *Sessions) leastActive(ctx context.Context, user string, index uint64) (
 		switch {
 		case !there || !rec.LiveAt(now):
 			one.rank = rankEnded
-		case rec.Confined:
+		case rec.Confined && !rec.Apart:
 			one.rank = rankConfined
 		}
 		if one.rank == rankEnded || !s.cfg.Policy.RejectOverLimit && !rec.Impersonated() {

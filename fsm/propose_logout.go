@@ -122,7 +122,7 @@ func (s *Sessions) RevokeUser(ctx context.Context, c session.RevokeUser) (sessio
 	}
 	version := s.version(format.CmdRevokeUser)
 	if access.TenantID != "" || !c.Keep.IsZero() && version < 3 {
-		return s.revokeEach(ctx, &c, access, user)
+		return s.once(ctx, c.Idempotency, func() (session.Outcome, error) { return s.revokeEach(ctx, &c, access, user) })
 	}
 	if c.KeepCurrent && access.Own != nil {
 		c.Keep = access.Own.ID

@@ -22,7 +22,7 @@ func (s *Sessions) PatchUser(ctx context.Context, c session.PatchUser) (session.
 		return session.Outcome{}, err
 	}
 	if access.TenantID != "" || !access.WritesAnyField() {
-		return s.patchEach(ctx, &c.Actor, access, c.UserID, patch)
+		return s.once(ctx, c.Idempotency, func() (session.Outcome, error) { return s.patchEach(ctx, &c.Actor, access, c.UserID, patch) })
 	}
 	body := format.PatchUserBody{UserID: c.UserID, Patch: patch}
 	p, err := s.proposeAs(ctx, format.CmdPatchUser, c.Actor, c.Idempotency, &body)

@@ -34,9 +34,16 @@ func (s *Sessions) RevokeAll(ctx context.Context, c session.RevokeAll) (session.
 	if err != nil || c.DryRun {
 		return result, err
 	}
-	p, err := s.propose(ctx, format.Envelope{Type: format.CmdRevokeAll}, &format.RevokeAllBody{Selection: c.Selection, Empty: c.Empty})
+	body, counts := format.RevokeAllBody{Selection: c.Selection, Empty: c.Empty}, s.version(format.CmdRevokeAll) > 1
+	if counts {
+		body.Final, body.Counted = s.cfg.FinalKey != nil, uint64(result.Count)
+	}
+	p, err := s.propose(ctx, format.Envelope{Type: format.CmdRevokeAll, Idem: c.Idempotency}, &body)
 	if err != nil {
 		return session.RevokedAll{}, err
+	}
+	if counts {
+		result.Count = int(p.Count) // that of the first attempt, if this is a retry
 	}
 	s.written.flush(p.Index)
 	result.Index = s.machine.IndexAt(p.Index)

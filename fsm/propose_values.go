@@ -37,6 +37,11 @@ func (s *Sessions) ChangeValues(ctx context.Context, c session.ChangeValues) ([]
 		return nil, err
 	}
 	body := newChangeValuesBody(&c, blinder)
+	if s.cfg.FinalKey != nil && s.version(format.CmdChangeValues) > 2 {
+		for i, op := range c.Ops {
+			body.Ops[i].Guarded = op.Kind.Creates() && s.cfg.FinalKey(op.Key)
+		}
+	}
 	for {
 		p, err := s.propose(ctx, format.Envelope{Type: format.CmdChangeValues}, body)
 		if p.Code != format.CodeEntryFull {

@@ -60,6 +60,8 @@ type Config struct {
 	SealKeys func() [][]byte
 	// ArchiveKeys is like SealKeys, but includes former keys, which may only open archives. The default is SealKeys.
 	ArchiveKeys func() ([][]byte, error)
+	// FinalKey reports whether deletions of a Redis key are final. It's nil if that is true of no key.
+	FinalKey func(key string) bool
 	// RestoreDocument returns the value with which an archived document is restored if the cluster lacks it. It may be nil.
 	RestoreDocument func(name string, value []byte) ([]byte, error)
 	// Rand is the source of random bytes, for example for tokens. It is

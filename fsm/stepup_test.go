@@ -178,3 +178,16 @@ func TestALoginFromBeforeALogoutDoesNotStepUp(t *testing.T) {
 		m.steppedUp(renewal(token, "alice", "aal2", l.now))
 	}
 }
+
+func TestStepUp_KeepsTheLimitsOfALoginJWT(t *testing.T) {
+	l := newTestLog(t, 1).deferring(directSessions)
+	m := l.members[0]
+	token := m.created(session.Create{Actor: loginOf("alice", l.now), UserID: "alice", Auth: session.Auth{Issuer: "iss", Method: session.MethodJWT}}).Token
+	m.cfg.Policy.LoginWritable = []string{"theme"} // as after a restart with the flag
+	for range 2 {
+		l.advance(time.Minute)
+		token = *m.steppedUp(session.StepUp{Actor: backendOf(token), Token: token, Auth: session.Auth{Method: "otp", Time: l.now}}).Token
+		_, err := m.Patch(t.Context(), session.Patch{Actor: holder(token), Patch: []byte(`{"role":"admin"}`)})
+		wantCode(t, err, session.CodeProtectedKey)
+	}
+}

@@ -291,3 +291,53 @@ func TestAChangeThatFindsItsEntryFullIsProposedAgain(t *testing.T) {
 		t.Errorf("n is %s, and the first attempt had an entry of its own", v.Data)
 	}
 }
+
+func TestEmptyRedis_DeletesFinally(t *testing.T) {
+	for name, between := range map[string]func(m *member){
+		"at once":       func(*member) {},
+		"after a sweep": func(m *member) { must.Get(m.Sweep(t.Context()))(t) },
+		"after a flush": func(m *member) { must.Do(t, m.FlushValues(t.Context(), "app")) },
+		"emptied twice": func(m *member) {
+			must.Get(m.RevokeAll(t.Context(), session.RevokeAll{Empty: session.Namespaces{Redis: []string{"app"}}}))(t)
+		},
+		"after the values would have expired": func(m *member) {
+			m.log.advance(2 * time.Minute)
+			must.Get(m.Sweep(t.Context()))(t)
+		},
+	} {
+		t.Run(name, func(t *testing.T) {
+			l := newValueLog(t, func(c *Config) { c.FinalKey = func(key string) bool { return strings.HasPrefix(key, "sess:") } })
+			m := l.members[0]
+			m.change(setOp("sess:active", "a", time.Minute), setOp("sess:out", "a", time.Minute), setOp("cache", "a", 0))
+			m.change(session.ValueOp{Kind: session.DeleteValue, Key: "sess:out", Final: true})
+			must.Get(m.RevokeAll(t.Context(), session.RevokeAll{Empty: session.Namespaces{Redis: []string{"app"}}}))(t)
+			between(m)
+			l.check()
+			saved := func() (keys []string) {
+				for _, key := range []string{"sess:active", "sess:out", "sess:new", "cache"} {
+					if m.change(setOp(key, "b", time.Minute)); string(m.value(key).Data) == "b" {
+						keys = append(keys, key)
+					}
+				}
+				return keys
+			}
+			if got := saved(); !slices.Equal(got, []string{"sess:new", "cache"}) || must.Get(m.CountValues(t.Context(), "app"))(t) != 2 {
+				t.Errorf("late saves have created %q", got)
+			}
+			l.advance(session.FinalDeleteKept)
+			if got := saved(); len(got) != 4 {
+				t.Errorf("after an hour, saves create only %q", got)
+			}
+		})
+	}
+}
+
+func TestEmptyRedis_LeavesNothingWithoutFinalDeletes(t *testing.T) {
+	m := newValueLog(t).members[0]
+	m.change(setOp("sess:active", "a", 0))
+	must.Get(m.RevokeAll(t.Context(), session.RevokeAll{Empty: session.Namespaces{Redis: []string{"app"}}}))(t)
+	must.Get(m.Sweep(t.Context()))(t)
+	if n := m.meta().Items; n != 0 {
+		t.Errorf("%d items are left", n)
+	}
+}

@@ -106,7 +106,7 @@ func (p Policy) LimitsOf(s *Session) FieldLimits {
 	limits := FieldLimits{Protected: p.ProtectedKeys}
 	switch {
 	case s == nil:
-	case s.Writable == nil && s.Auth.Method == MethodJWT:
+	case s.Writable == nil && (s.Auth.Method == MethodJWT || s.FormerIssuer != ""):
 		limits.Writable = p.LoginWritable
 	default:
 		limits.Writable = s.Writable

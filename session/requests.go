@@ -10,6 +10,9 @@ import (
 type Idempotency struct {
 	Scope [32]byte
 	Body  [32]byte
+	// Secret is another hash of the Idempotency-Key. It never leaves the node that has the request, so only a retry can
+	// decrypt what the first attempt has encrypted with it.
+	Secret Secret
 }
 
 // Create requests a new session. The session of Actor.Session, if any, ends in the

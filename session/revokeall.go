@@ -24,8 +24,9 @@ const MaxNamespaces = 1000
 // existing login JWTs, or those of the selected tenant.
 type RevokeAll struct {
 	Selection
-	Empty  Namespaces // to empty in the same step, because frameworks keep their own sessions there
-	DryRun bool       // only count
+	Empty       Namespaces // to empty in the same step, because frameworks keep their own sessions there
+	DryRun      bool       // only count
+	Idempotency *Idempotency
 }
 
 // Validate returns ErrInvalidRequest if the request can't mean what the operator wants.

@@ -30,6 +30,9 @@ type Session struct {
 	Confined bool
 	// KeptLogin is set if a step-up has renewed Auth.Time but kept an earlier login at the provider.
 	KeptLogin bool
+	// FormerIssuer is set once a step-up has replaced a login JWT with another kind of login, or with another issuer's. It's the
+	// issuer of that JWT, whose rules still apply to the session.
+	FormerIssuer string
 	// Remember is the user's choice at the login. Whoever sets the cookie for a new token follows it.
 	Remember Remember
 

@@ -13,6 +13,9 @@ type Value struct {
 	// Revision changes with each change of the value or its expiry, and is unique in the
 	// cluster. It is 0 if there is no value.
 	Revision uint64
+	// Emptied is set with FinallyDeleted if the value went with its whole namespace. Keys are blinded, so only a later
+	// operation can tell whether this deletion is final; see ValueOp.Guarded.
+	Emptied bool
 }
 
 // ValueKind is the type of a value. Kinds are stored and append-only.
@@ -145,6 +148,8 @@ type ValueOp struct {
 	// AddToValue of the key change nothing, although they report success. It ends when the
 	// deleted value would have expired, but not before FinalDeleteKept and not after MaxTTL.
 	Final bool
+	// Guarded is set if deletions of this key are final.
+	Guarded bool
 	// Sealed is set if the members are those of Blinder.SealMembers, which are longer than what the limits apply to.
 	Sealed bool
 }

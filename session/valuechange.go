@@ -51,25 +51,25 @@ func (v *Value) Change(op *ValueOp, now Time) (result ValueResult, changed bool)
 	if changed && !v.LiveAt(now) {
 		*v = Value{}
 		if op.Final && before.Kind != NoValue {
-			*v = before.finallyDeleted(now)
+			*v = before.AfterFinalDelete(now)
 		}
 	}
 	return result, changed
 }
 
 // changeDeleted is Change for a key whose value was deleted finally. An operation has the
-// result that it has without a value. Only PutValue takes effect.
+// result that it has without a value. Only PutValue takes effect, unless the deletion turns out not to be final.
 func (v *Value) changeDeleted(op *ValueOp, now Time) (result ValueResult, changed bool) {
 	var next Value
 	result, changed = next.Change(op, now)
-	if changed = changed && op.Kind.Puts(); changed {
+	if changed = changed && (op.Kind.Puts() || v.Emptied && !op.Guarded); changed {
 		*v = next
 	}
 	return result, changed
 }
 
-// finallyDeleted returns what is left of the value after a final deletion.
-func (v *Value) finallyDeleted(now Time) Value {
+// AfterFinalDelete returns what is left of the value after a final deletion.
+func (v *Value) AfterFinalDelete(now Time) Value {
 	until := now.Add(MaxTTL)
 	if v.ExpiresAt != 0 {
 		until = min(until, max(v.ExpiresAt, now.Add(FinalDeleteKept)))

@@ -1,6 +1,7 @@
 package redis
 
 import (
+	"slices"
 	"strings"
 	"time"
 
@@ -50,11 +51,12 @@ func kindName(kind session.ValueKind) string {
 
 // deletion returns the operation that deletes a key for DEL and UNLINK.
 func (s *Server) deletion(key string) session.ValueOp {
-	op := session.ValueOp{Kind: session.DeleteValue, Key: key}
-	for _, pattern := range s.cfg.FinalDelete {
-		op.Final = op.Final || matches(pattern, key)
-	}
-	return op
+	return session.ValueOp{Kind: session.DeleteValue, Key: key, Final: MatchesAny(s.cfg.FinalDelete, key)}
+}
+
+// MatchesAny reports whether a key matches one of the glob patterns.
+func MatchesAny(patterns []string, key string) bool {
+	return slices.ContainsFunc(patterns, func(pattern string) bool { return matches(pattern, key) })
 }
 
 func changeDelete(st *step) string {

@@ -58,6 +58,8 @@ const (
 
 	CmdSetTokens     CommandType = 36 // stores a provider's tokens for a session
 	CmdRefreshTokens CommandType = 37 // begins or ends their refresh
+
+	CmdRemember CommandType = 38 // stores the outcome of a write that took several commands
 )
 
 // FirstVersion is the first version of every command. Releases may add versions, but

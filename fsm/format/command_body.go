@@ -67,6 +67,15 @@ func (b *SweepBody) EventsKept() time.Duration {
 type RevokeAllBody struct {
 	session.Selection
 	Empty session.Namespaces
+	// These fields are used by version 2.
+	Final   bool   // the emptied values leave a mark; see session.Value.Emptied
+	Counted uint64 // the sessions that the proposing node has counted, for the reply
+}
+
+// RememberBody is the body of the command that stores the outcome of its envelope's Idempotency-Key.
+type RememberBody struct {
+	Count  uint64
+	Sealed []byte // see IdempotencyRecord
 }
 
 // EraseEventsBody is the body of the command that deletes events of one user. Histories link each event to the one before, so
@@ -122,6 +131,13 @@ func (b *RevokeAllBody) fields(f *form) {
 	f.time(3, &b.CreatedBefore)
 	texts(f, 4, &b.Empty.Items)
 	texts(f, 5, &b.Empty.Redis)
+	f.bool(6, &b.Final)
+	f.uint(7, &b.Counted)
+}
+
+func (b *RememberBody) fields(f *form) {
+	f.uint(1, &b.Count)
+	f.bytes(2, &b.Sealed)
 }
 
 func (b *EraseEventsBody) fields(f *form) {

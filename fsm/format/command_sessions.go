@@ -38,6 +38,8 @@ type CreateBody struct {
 	Writable []string
 	Remember session.Remember
 	Profile  session.Profile
+	// Sealed is used by version 4, if the request has an Idempotency-Key. See IdempotencyRecord.
+	Sealed []byte
 }
 
 // PatchBody is the body of the command that changes the data or the label of a session.
@@ -159,11 +161,12 @@ func (b *CreateBody) fields(f *form) {
 	f.text(19, &b.Methods)
 	f.text(20, &b.Reason)
 	f.bool(21, &b.WithinTenant)
-	// A map has at most 23 fields, so those of version 3 have their own.
-	if more, ok := f.open(22, b.Writable != nil || b.Remember != session.RememberUnset || !b.Profile.IsZero()); ok {
+	// A map has at most 23 fields, so those of later versions have their own.
+	if more, ok := f.open(22, b.Writable != nil || b.Remember != session.RememberUnset || !b.Profile.IsZero() || len(b.Sealed) > 0); ok {
 		more.textsOrAbsent(1, &b.Writable)
 		more.remember(2, &b.Remember)
 		more.profile(3, &b.Profile)
+		more.bytes(6, &b.Sealed)
 		f.close(&more)
 	}
 }

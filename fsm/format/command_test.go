@@ -19,7 +19,7 @@ var bodies = []func(*rapid.T) CommandBody{
 	draw[CreateBody], draw[PatchBody], draw[PatchUserBody], draw[ReserveBody], draw[RevokeBody], draw[RevokeUserBody], draw[TouchBody], draw[SweepBody],
 	draw[RotateBody], draw[ReuseBody], draw[StepUpBody], draw[LogoutBody], draw[LevelBody], draw[RestoreBeginBody], draw[RestoreChunkBody],
 	draw[RestoreEndBody], draw[ItemBody], draw[ChangeValuesBody], draw[FlushValuesBody], draw[BlindingBody], draw[PutDocumentBody], draw[AuditBody],
-	draw[RefusalBody], draw[CreateKeyBody], draw[RevokeKeyBody], draw[NoteKeysBody],
+	draw[RefusalBody], draw[CreateKeyBody], draw[RevokeKeyBody], draw[NoteKeysBody], draw[RevokeAllBody], draw[RememberBody],
 }
 
 func draw[T any, B interface {
@@ -39,6 +39,9 @@ func TestACommandReadsBackAsItWasWritten(t *testing.T) {
 	rapid.Check(t, func(t *rapid.T) {
 		e := randomly[Envelope]().Draw(t, "envelope")
 		e.Body, e.Version = nil, max(e.Version, FirstVersion)
+		if e.Idem != nil {
+			e.Idem.Secret = session.Secret{} // never in a command
+		}
 		for _, draw := range bodies {
 			body := draw(t)
 			for _, body := range []CommandBody{body, emptyLike(body)} {

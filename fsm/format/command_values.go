@@ -28,6 +28,7 @@ type ValueOp struct {
 	Expiry     int64 // milliseconds: a duration or a time
 	If         uint8
 	Final      bool
+	Guarded    bool // version 3
 }
 
 func (b *ChangeValuesBody) fields(f *form) {
@@ -78,6 +79,7 @@ func (o *ValueOp) fields(f *form) {
 	f.int(8, &o.Expiry)
 	small(f, 9, &o.If)
 	f.bool(10, &o.Final)
+	f.bool(11, &o.Guarded)
 }
 
 // BlindingBody is the body of the command that stores the encrypted blinding key. It takes

@@ -317,6 +317,28 @@ func goldenCounts() (all []golden) {
 	return all
 }
 
+// goldenTenants returns what level 7 adds for pools, retries, and final deletes.
+func goldenTenants() []golden {
+	rec, sealed := goldenRecord(), []byte("sealed")
+	rec.Confined, rec.Apart, rec.FormerIssuer = true, true, "https://first.example/"
+	account, tally := Account{Live: 3, Apart: 2}, Tally{Live: 2, Impersonated: 1}
+	outcome := IdempotencyRecord{Command: CmdRemember, At: midnight, StoredReply: StoredReply{Index: 300}, Sealed: sealed}
+	mark := ItemRecord{Item: session.Item{Version: 5, ExpiresAt: midnight}, QueuedAt: midnight, Born: 4, Kind: session.FinallyDeleted, Emptied: true}
+	emptying := &Operation{Number: 3, Kind: OperationDelete, At: midnight, Scope: Scope{Namespace: ":shop"}, Version: 6, KeepsFinal: true, MakesFinal: true}
+	return []golden{
+		{"record in a tenant's pool", SessionKey(rec.ID), rec, EncodeSession(&rec), func(b []byte) (any, error) { return DecodeSession(rec.ID, b) }},
+		{"account with pools", AccountKey(rec.UserID), account, EncodeAccount(account), func(b []byte) (any, error) { return DecodeAccount(b) }},
+		{"tally", TallyKey(rec.Pool()), tally, EncodeTally(tally), func(b []byte) (any, error) { return DecodeTally(b) }},
+		{"remembered response", IdempotencyKey([32]byte{1}), outcome, EncodeIdempotency(&outcome), func(b []byte) (any, error) { return DecodeIdempotency(b) }},
+		{"emptied value", ValueKey(":shop", session.BlindedKey{1}), mark, EncodeItem(&mark), func(b []byte) (any, error) { return DecodeItem(b) }},
+		{"operation that deletes finally", OperationKey(3), emptying, EncodeOperation(emptying), readOperation(3)},
+		goldenCommand("create", Envelope{Type: CmdCreate, Version: 4}, &CreateBody{ID: rec.ID, IdleMillis: 1000, AbsMillis: 1000, Sealed: sealed}),
+		goldenCommand("remember", Envelope{Type: CmdRemember, Version: 1}, &RememberBody{Count: 2, Sealed: sealed}),
+		goldenCommand("revoke all", Envelope{Type: CmdRevokeAll, Version: 2}, &RevokeAllBody{Final: true, Counted: 2}),
+		goldenCommand("guarded write", Envelope{Type: CmdChangeValues, Version: 3}, &ChangeValuesBody{Namespace: ":shop", Ops: []ValueOp{{Kind: 1, Guarded: true}}}),
+	}
+}
+
 // goldenFiles returns what each file in testdata holds.
 func goldenFiles() map[string][]golden {
 	return map[string][]golden{
@@ -324,7 +346,8 @@ func goldenFiles() map[string][]golden {
 		"counts.v2.hex": goldenCounts(), "redis.v1.hex": goldenRedis(), "documents.v1.hex": goldenDocuments(), "audit.v1.hex": goldenAudits(),
 		"stepup.v1.hex": goldenStepUps(), "history.v1.hex": goldenHistory(), "storedkeys.v1.hex": goldenKeys(),
 		"logout.v3.hex": goldenLogouts(), "access.v1.hex": goldenAccess(),
-		"sweep.v3.hex": {goldenCommand("sweep of one bulk change", Envelope{Type: CmdSweep, Version: 3}, &SweepBody{Limit: 256, Operation: 7})},
+		"sweep.v3.hex":   {goldenCommand("sweep of one bulk change", Envelope{Type: CmdSweep, Version: 3}, &SweepBody{Limit: 256, Operation: 7})},
+		"tenants.v1.hex": goldenTenants(),
 	}
 }
 

@@ -19,8 +19,9 @@ type ItemRecord struct {
 	Born uint64
 
 	// The following fields are set only in items that are values of the Redis port.
-	Kind   session.ValueKind
-	Sealed []byte // the encrypted key of the value; see session.Blinder
+	Kind    session.ValueKind
+	Sealed  []byte // the encrypted key of the value; see session.Blinder
+	Emptied bool   // see session.Value
 }
 
 func (i *ItemRecord) fields(f *form) {
@@ -33,6 +34,7 @@ func (i *ItemRecord) fields(f *form) {
 	f.uint(7, &i.Born)
 	small(f, 8, &i.Kind)
 	f.bytes(9, &i.Sealed)
+	f.bool(10, &i.Emptied)
 }
 
 // EncodeItem encodes an item. The name is only in the key.

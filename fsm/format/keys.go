@@ -29,6 +29,7 @@ const (
 	PrefixAccount     = 0x20 // + user
 	PrefixNotBefore   = 0x21 // + time of deletion + user
 	PrefixCutoff      = 0x22 // + tenant; or nothing, for all tenants
+	PrefixTally       = 0x23 // + length-prefixed user + tenant
 	PrefixEvent       = 0x30 // + index, 8 bytes + ordinal, 4 bytes
 	PrefixIdempotency = 0x40 // + scope
 	PrefixForget      = 0x41 // + time of deletion + scope
@@ -70,7 +71,7 @@ var (
 // values: the indexes by user and the like. It is the value of storage.Options.Scattered.
 func ScatteredKey(key []byte) bool {
 	switch key[0] {
-	case PrefixUser, PrefixTenant, PrefixSID, PrefixSubject, PrefixAccount, PrefixIdempotency, PrefixItemOwner:
+	case PrefixUser, PrefixTenant, PrefixSID, PrefixSubject, PrefixAccount, PrefixTally, PrefixIdempotency, PrefixItemOwner:
 		return true
 	}
 	return false

@@ -34,7 +34,9 @@ const (
 	// and archives hold revoked keys. Sessions can have a profile and a provider's tokens.
 	LevelAccess = 6
 	// LevelRetention also allows sweeps that delete histories as early as other events, and a provider's tokens can say
-	// when the refresh token expires. No release knows this level yet, so other features may be added to it.
+	// when the refresh token expires. Each tenant has its own limits for a user, a retried login returns the same token, and
+	// a step-up keeps the issuer of the session's login JWT. Writes that take several commands can be retried, and final deletes outlast
+	// the emptying of a namespace. No release knows this level yet, so other features may be added to it.
 	LevelRetention = 7
 
 	// KnownLevel is the highest feature level that this release knows.
@@ -48,7 +50,7 @@ var ErrNewerLevel = errors.New("a later release has written this data: " +
 // commandLevels holds the feature level of each version of each command, beginning with version 1.
 var commandLevels = [...][]uint16{
 	CmdTick:          {LevelFirst},
-	CmdCreate:        {LevelFirst, LevelDeferred, LevelAccess},
+	CmdCreate:        {LevelFirst, LevelDeferred, LevelAccess, LevelRetention},
 	CmdPatch:         {LevelFirst},
 	CmdPatchUser:     {LevelFirst, LevelDeferred},
 	CmdRefresh:       {LevelFirst},
@@ -70,7 +72,7 @@ var commandLevels = [...][]uint16{
 	CmdDeleteItem:    {LevelItems},
 	CmdDeleteItems:   {LevelItems, LevelDeferred},
 	CmdReserve:       {LevelDeferred},
-	CmdChangeValues:  {LevelDeferred, LevelAccess},
+	CmdChangeValues:  {LevelDeferred, LevelAccess, LevelRetention},
 	CmdFlushValues:   {LevelDeferred},
 	CmdBlinding:      {LevelDeferred},
 	CmdStepUp:        {LevelDeferred},
@@ -80,10 +82,11 @@ var commandLevels = [...][]uint16{
 	CmdCreateKey:     {LevelJoinIndex},
 	CmdRevokeKey:     {LevelJoinIndex},
 	CmdNoteKeys:      {LevelJoinIndex},
-	CmdRevokeAll:     {LevelAccess},
+	CmdRevokeAll:     {LevelAccess, LevelRetention},
 	CmdEraseEvents:   {LevelAccess},
 	CmdSetTokens:     {LevelAccess},
 	CmdRefreshTokens: {LevelAccess},
+	CmdRemember:      {LevelRetention},
 }
 
 // Versions returns how many versions of the command this release knows.

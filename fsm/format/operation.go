@@ -25,6 +25,8 @@ type Operation struct {
 	Key     string // name of the API key that asked for it, for the events
 	Patch   []byte // in canonical form
 	Version uint64 // deletes only items up to this version
+	// KeepsFinal leaves the marks of final deletions in place. MakesFinal also replaces each value by such a mark.
+	KeepsFinal, MakesFinal bool
 
 	// Log indexes of the entries that have created ("from") and deleted ("until") the
 	// bulk change. While it is pending, "until" is 0. Neither index is stored.
@@ -127,6 +129,8 @@ func (o *Operation) fields(f *form) {
 	f.text(17, &o.Selection.TenantID)
 	f.time(18, &o.Selection.CreatedAfter)
 	f.time(19, &o.Selection.CreatedBefore)
+	f.bool(20, &o.KeepsFinal)
+	f.bool(21, &o.MakesFinal)
 }
 
 // EncodeOperation encodes a bulk change. Its number is only in the key.

@@ -195,10 +195,19 @@ func (o *Operation) ApplyTo(rec *SessionRecord) (changed bool, err error) {
 // Deleted reports whether a pending delete of many items includes the item. The argument
 // "index" is the log index of the state from which the item was read.
 func (p *Operations) Deleted(is *ItemRecord, namespace string, index uint64) bool {
+	return p.Deleting(is, namespace, index) != nil
+}
+
+// Deleting returns the first pending delete of many items that includes the item, or nil.
+func (p *Operations) Deleting(is *ItemRecord, namespace string, index uint64) *Operation {
 	if p == nil {
-		return false
+		return nil
 	}
-	return slices.ContainsFunc(p.others, func(o *Operation) bool {
-		return o.Kind == OperationDelete && is.Version <= o.Version && (o.Owner == "" || o.Owner == is.Owner) && o.Namespace == namespace && o.validAt(index)
-	})
+	for _, o := range p.others {
+		kept := o.KeepsFinal && is.Kind == session.FinallyDeleted
+		if o.Kind == OperationDelete && !kept && is.Version <= o.Version && (o.Owner == "" || o.Owner == is.Owner) && o.Namespace == namespace && o.validAt(index) {
+			return o
+		}
+	}
+	return nil
 }

@@ -170,6 +170,9 @@ type IdempotencyRecord struct {
 	// Hash is the secret hash that the last create command with this Idempotency-Key has
 	// set. If the session now has another hash, its secret was replaced since.
 	Hash session.SecretHash
+	// Sealed is that secret, or the response that CmdRemember has stored. It's encrypted with the cluster key and
+	// session.Idempotency.Secret, and empty before level 7.
+	Sealed []byte
 	// KeepMillis is how long a logout by an identity provider is stored. It matters only
 	// if it is longer than IdempotencyKept.
 	KeepMillis int64
@@ -192,6 +195,7 @@ func (m *IdempotencyRecord) fields(f *form) {
 		f.fixed(8, m.Hash[:])
 	}
 	f.int(9, &m.KeepMillis)
+	f.bytes(10, &m.Sealed)
 }
 
 // EncodeIdempotency encodes the outcome of a request with an Idempotency-Key.

@@ -15,6 +15,7 @@ type SessionRecord struct {
 	session.Session
 	QueuedAt         session.Time
 	AppliedOperation uint64 // number of the last bulk change that this record includes
+	Apart            bool   // the session is counted in its tenant's Pool
 	Stored           []byte // the record as the table holds it, for the state hash; only package machine sets it
 }
 
@@ -64,7 +65,7 @@ func (rec *SessionRecord) hasRare() bool {
 	return len(rec.Rotation.Used) > 0 || rec.SuspiciousAt != 0 || rec.AppliedOperation != 0 || len(rec.Networks) > 0 ||
 		rec.Auth.Level != "" || rec.Auth.Methods != "" || rec.Impersonated() || len(rec.Impersonations) > 0 ||
 		rec.Writable != nil || rec.Confined || rec.KeptLogin || rec.Remember != session.RememberUnset ||
-		!rec.Profile.IsZero() || rec.HasTokens
+		!rec.Profile.IsZero() || rec.HasTokens || rec.FormerIssuer != ""
 }
 
 // rare lists the fields that few sessions have.
@@ -108,6 +109,11 @@ func (rec *SessionRecord) rare(f *form) {
 	f.remember(18, &rec.Remember)
 	f.profile(19, &rec.Profile)
 	f.bool(22, &rec.HasTokens)
+	if more, ok := f.open(23, rec.Apart || rec.FormerIssuer != ""); ok {
+		more.bool(1, &rec.Apart)
+		more.text(2, &rec.FormerIssuer)
+		f.close(&more)
+	}
 }
 
 // profile uses three keys, beginning with the given one.
@@ -227,7 +233,8 @@ type Account struct {
 	NotBefore session.Time // login JWTs issued at or before this time are refused; 0 if none is refused
 	Until     session.Time // when notBefore is deleted
 	Ended     uint64       // sessions that "log out everywhere" has ended, but that are still in the table
-	// Impersonated is how many of the sessions in "live" staff has begun to act for the
+	Apart     uint64       // sessions in Live that are counted in a tenant's Pool
+	// Impersonated is how many of the other sessions in Live staff has begun to act for the
 	// user. They do not count towards the user's session limit.
 	Impersonated uint64
 	// LastEvent is the newest event in the user's history, which continues with Event.Previous.
@@ -243,6 +250,7 @@ func (a *Account) fields(f *form) {
 	f.uint(5, &a.Impersonated)
 	f.uint(6, &a.LastEvent.Index)
 	small(f, 7, &a.LastEvent.Ordinal)
+	f.uint(8, &a.Apart)
 }
 
 // EncodeAccount encodes the record about a user.

@@ -34,7 +34,7 @@ func ValuePrefix(namespace string) []byte {
 
 // DecodeValue returns the value that an item holds. Its data point into the item.
 func (i *ItemRecord) DecodeValue() (v session.Value, err error) {
-	v = session.Value{Kind: i.Kind, Revision: i.Version, ExpiresAt: i.ExpiresAt}
+	v = session.Value{Kind: i.Kind, Revision: i.Version, ExpiresAt: i.ExpiresAt, Emptied: i.Emptied}
 	if v.ExpiresAt == neverExpires {
 		v.ExpiresAt = 0
 	}
@@ -51,7 +51,7 @@ func (i *ItemRecord) DecodeValue() (v session.Value, err error) {
 
 // SetValue stores a value in the item. It does not change the item's version.
 func (i *ItemRecord) SetValue(v *session.Value) {
-	i.Kind, i.Value = v.Kind, v.Data
+	i.Kind, i.Value, i.Emptied = v.Kind, v.Data, v.Emptied && v.Kind == session.FinallyDeleted
 	if v.Kind == session.HashValue || v.Kind == session.MembersValue {
 		i.Value = EncodeValueFields(v.Fields)
 	}

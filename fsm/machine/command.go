@@ -38,7 +38,7 @@ func (e *entry) apply(command []byte) format.Reply {
 // the previous one.
 var handlers = [...][]func(*entry, *format.Envelope) format.Reply{
 	format.CmdTick:          {func(*entry, *format.Envelope) format.Reply { return format.Reply{} }},
-	format.CmdCreate:        {(*entry).create, (*entry).create, (*entry).create},
+	format.CmdCreate:        {(*entry).create, (*entry).create, (*entry).create, (*entry).create},
 	format.CmdPatch:         {(*entry).patch},
 	format.CmdPatchUser:     {(*entry).patchUser, (*entry).patchUserV2},
 	format.CmdRefresh:       {(*entry).refresh},
@@ -60,7 +60,7 @@ var handlers = [...][]func(*entry, *format.Envelope) format.Reply{
 	format.CmdDeleteItem:    {(*entry).deleteItem},
 	format.CmdDeleteItems:   {(*entry).deleteItems, (*entry).deleteItemsV2},
 	format.CmdReserve:       {(*entry).reserve},
-	format.CmdChangeValues:  {(*entry).changeValues, (*entry).changeValues},
+	format.CmdChangeValues:  {(*entry).changeValues, (*entry).changeValues, (*entry).changeValues},
 	format.CmdFlushValues:   {(*entry).flushValues},
 	format.CmdBlinding:      {(*entry).setBlinding},
 	format.CmdStepUp:        {(*entry).stepUp},
@@ -70,10 +70,11 @@ var handlers = [...][]func(*entry, *format.Envelope) format.Reply{
 	format.CmdCreateKey:     {(*entry).createKey},
 	format.CmdRevokeKey:     {(*entry).revokeKey},
 	format.CmdNoteKeys:      {(*entry).noteKeys},
-	format.CmdRevokeAll:     {(*entry).revokeAll},
+	format.CmdRevokeAll:     {(*entry).revokeAll, (*entry).revokeAll},
 	format.CmdEraseEvents:   {(*entry).eraseEvents},
 	format.CmdSetTokens:     {(*entry).setTokens},
 	format.CmdRefreshTokens: {(*entry).refreshTokens},
+	format.CmdRemember:      {(*entry).remember},
 }
 
 // handlerOf returns the handler of a command, or nil if this release does not know the

@@ -17,15 +17,15 @@ const maxUnswept = 2000
 // overdue holds the sessions that have expired but are still in the table, because no
 // sweep has removed them yet.
 type overdue struct {
-	sessions     map[session.ID]overdueSession
-	ofUsers      map[string]uint64 // user to number of expired sessions
-	impersonated map[string]uint64 // the same for sessions in which staff acts for the user
-	more         bool              // true if maxUnswept was reached: there may be more expired sessions
+	sessions map[session.ID]overdueSession
+	ofUsers  map[string]uint64
+	ofPools  map[format.Pool]format.Tally
+	more     bool // true if maxUnswept was reached: there may be more expired sessions
 }
 
 type overdueSession struct {
-	user         string
-	impersonated bool
+	pool  format.Pool
+	tally format.Tally
 }
 
 // overdue returns the expired sessions of all users, at most maxUnswept. Only the first
@@ -38,17 +38,15 @@ func (e *entry) overdue() *overdue {
 	most := e.m.Limits.Unswept
 	pairs := e.scan(from, to, most)
 	e.cachedOverdue = &overdue{
-		sessions: make(map[session.ID]overdueSession), ofUsers: make(map[string]uint64), impersonated: make(map[string]uint64),
+		sessions: make(map[session.ID]overdueSession), ofUsers: make(map[string]uint64), ofPools: make(map[format.Pool]format.Tally),
 		more: len(pairs) == most,
 	}
 	for _, p := range pairs {
 		h, ok := e.stored(format.TailID(p.key))
 		if ok && !h.LiveAt(e.now) && !e.m.ops.EndsUser(&h, e.index) {
-			e.cachedOverdue.sessions[h.ID] = overdueSession{h.UserID, h.Impersonated()}
-			e.cachedOverdue.ofUsers[h.UserID]++
-			if h.Impersonated() {
-				e.cachedOverdue.impersonated[h.UserID]++
-			}
+			s := overdueSession{h.Pool(), format.TallyOf(&h)}
+			e.cachedOverdue.sessions[h.ID] = s
+			e.cachedOverdue.count(s, +1)
 		}
 	}
 	return e.cachedOverdue
@@ -73,17 +71,27 @@ func (o *overdue) removed(id session.ID) {
 	if o == nil {
 		return
 	}
-	s, ok := o.sessions[id]
-	if !ok {
+	if s, ok := o.sessions[id]; ok {
+		delete(o.sessions, id)
+		o.count(s, -1)
+	}
+}
+
+// forget updates the counts after a bulk change has ended all sessions of a user.
+func (o *overdue) forget(user string) {
+	if o.ofUsers[user] == 0 {
 		return
 	}
-	delete(o.sessions, id)
-	if o.ofUsers[s.user] > 0 {
-		o.ofUsers[s.user]--
+	for id, s := range o.sessions {
+		if s.pool.User == user {
+			o.removed(id)
+		}
 	}
-	if s.impersonated && o.impersonated[s.user] > 0 {
-		o.impersonated[s.user]--
-	}
+}
+
+func (o *overdue) count(s overdueSession, by int) {
+	o.ofUsers[s.pool.User] += uint64(by)
+	o.ofPools[s.pool] = o.ofPools[s.pool].Plus(s.tally, by)
 }
 
 // MayCountEnded reports whether this log entry may wrongly count ended sessions of a user

@@ -23,16 +23,20 @@ func (e *entry) selectEvictions(b *format.CreateBody, shown *format.SessionRecor
 	if b.UserID == "" {
 		return nil, format.Reply{}
 	}
-	there := e.otherSessions(b.UserID, shown)
+	there := e.otherSessions(e.poolOf(b), shown)
 	if there >= maxUserSessions {
 		return nil, refuse(format.CodeSessionLimit)
 	}
 	if b.MaxPerUser == 0 || there < b.MaxPerUser {
 		return nil, format.Reply{}
 	}
-	// The stored number of the user's sessions includes expired ones that no sweep has
-	// removed yet, so count the live ones. A key that is limited to a tenant can name any user, so the
-	// sessions that it has created don't count against logins outside that tenant.
+	return e.searchEvictions(b, shown)
+}
+
+// searchEvictions reads all sessions of the user, and chooses those to evict.
+func (e *entry) searchEvictions(b *format.CreateBody, shown *format.SessionRecord) ([]format.SessionRecord, format.Reply) {
+	// A key that is limited to a tenant can name any user, so the sessions that it has created don't count against logins
+	// outside that tenant.
 	sessions := slices.DeleteFunc(e.userSessions(b.UserID), func(h format.SessionRecord) bool {
 		return h.Impersonated() || shown != nil && h.ID == shown.ID || (b.WithinTenant || h.Confined) && h.TenantID != b.TenantID
 	})
@@ -49,15 +53,14 @@ func (e *entry) selectEvictions(b *format.CreateBody, shown *format.SessionRecor
 	return sessions[:over], format.Reply{}
 }
 
-// otherSessions returns the number of the user's sessions, without the one that the new
+// otherSessions returns the number of a pool's sessions, without the one that the new
 // session replaces and those in which staff acts for the user. Expired sessions that no
 // sweep has removed yet are included.
-func (e *entry) otherSessions(user string, shown *format.SessionRecord) uint64 {
-	a, _ := e.account(user)
-	if shown != nil && shown.UserID == user && !shown.Impersonated() {
-		return a.Live - a.Impersonated - 1
+func (e *entry) otherSessions(p format.Pool, shown *format.SessionRecord) uint64 {
+	if shown != nil && shown.Pool() == p && !shown.Impersonated() {
+		return e.tally(p).Logins() - 1
 	}
-	return a.Live - a.Impersonated
+	return e.tally(p).Logins()
 }
 
 // selectEvictionsV2 chooses the sessions to evict from version 2 of the create command on. If the user
@@ -69,22 +72,32 @@ func (e *entry) selectEvictionsV2(b *format.CreateBody, shown *format.SessionRec
 	if b.MaxPerUser != 0 {
 		limit = min(limit, b.MaxPerUser)
 	}
-	if b.UserID == "" || e.otherSessions(b.UserID, shown) < limit {
+	if b.UserID == "" {
 		return nil, format.Reply{}
 	}
-	if a, _ := e.account(b.UserID); limit < maxUserSessions && e.direct(a.Live+a.Ended) {
-		return e.selectEvictions(b, shown)
-	}
-	if b.WithinTenant {
+	a, _ := e.account(b.UserID)
+	pool := e.poolOf(b)
+	switch {
+	case a.Live < limit:
+		return nil, format.Reply{}
+	case (pool.Tenant != "" || a.Apart > 0) && a.Live+a.Ended <= e.m.Limits.Rewrites:
+		// A tenant's sessions share the limit even if only some are confined, and no tally counts them together. So this
+		// search must not depend on how much work the entry has already done.
+		return e.searchEvictions(b, shown)
+	case e.otherSessions(pool, shown) < limit:
+		return nil, format.Reply{}
+	case limit < maxUserSessions && e.direct(a.Live+a.Ended):
+		return e.searchEvictions(b, shown)
+	case b.WithinTenant && !e.reached(format.LevelRetention):
 		// Nobody has counted the user's sessions of this tenant, and those of other tenants must
 		// stay. So only maxUserSessions applies.
-		if e.otherSessions(b.UserID, shown) >= maxUserSessions {
+		if e.otherSessions(pool, shown) >= maxUserSessions {
 			return nil, refuse(format.CodeSessionLimit)
 		}
 		return nil, format.Reply{}
 	}
 	live, removed := e.proposedEvictions(b, shown)
-	there := e.otherSessions(b.UserID, shown) - (e.unswept(b.UserID) - e.overdue().impersonated[b.UserID])
+	there := e.otherSessions(pool, shown) - e.overdue().ofPools[pool].Logins()
 	switch {
 	case there < limit:
 		return nil, format.Reply{}
@@ -102,20 +115,23 @@ func (e *entry) selectEvictionsV2(b *format.CreateBody, shown *format.SessionRec
 
 // proposedEvictions reads the sessions that the proposing node has chosen to evict. It
 // returns the live ones, and deletes the ended ones from the table. The second result is
-// how many of the deleted sessions were counted in account.live.
+// how many of the deleted sessions were counted in the pool.
 func (e *entry) proposedEvictions(b *format.CreateBody, shown *format.SessionRecord) (live []format.SessionRecord, removed int) {
+	pool := e.poolOf(b)
 	for _, id := range evictions(b) {
-		before := e.otherSessions(b.UserID, shown)
+		before := e.otherSessions(pool, shown)
 		h, ok := e.session(id)
 		switch {
 		case !ok || h.UserID != b.UserID || (shown != nil && h.ID == shown.ID):
 		case !h.LiveAt(e.now):
 			e.end(&h, session.EventExpired, "")
-		case h.Impersonated():
+		case h.Impersonated(), h.Pool() != pool:
+		case !h.Apart && e.belongsApart(&h):
+			e.setApart(&h)
 		case !slices.ContainsFunc(live, func(one format.SessionRecord) bool { return one.ID == h.ID }):
 			live = append(live, h)
 		}
-		if e.otherSessions(b.UserID, shown) < before {
+		if e.otherSessions(pool, shown) < before {
 			removed++
 		}
 	}

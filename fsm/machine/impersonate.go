@@ -37,7 +37,7 @@ func (e *entry) impersonate(env *format.Envelope, body *format.CreateBody) forma
 		_, live := e.live(id)
 		return !live
 	})
-	if len(begun) >= session.MaxImpersonations || e.liveImpersonations(body.UserID) >= session.MaxImpersonations {
+	if len(begun) >= session.MaxImpersonations || e.liveImpersonations(e.poolOf(body)) >= session.MaxImpersonations {
 		return refuseError(errImpersonateMany)
 	}
 	rec, err := e.newSession(env, body, nil)
@@ -64,14 +64,13 @@ func (e *entry) mayImpersonate(env *format.Envelope) (verifiedActor, error) {
 	return a, a.MayImpersonate()
 }
 
-// liveImpersonations returns how many live sessions there are in which staff acts for the
-// user.
-func (e *entry) liveImpersonations(user string) uint64 {
-	a, _ := e.account(user)
-	if a.Impersonated < session.MaxImpersonations {
-		return a.Impersonated
+// liveImpersonations returns how many live sessions of a pool are impersonations.
+func (e *entry) liveImpersonations(p format.Pool) uint64 {
+	n := e.tally(p).Impersonated
+	if n < session.MaxImpersonations {
+		return n
 	}
-	return a.Impersonated - e.overdue().impersonated[user]
+	return n - e.overdue().ofPools[p].Impersonated
 }
 
 // endedWithStaff ends an impersonation if a pending bulk change has ended the staff member's session, and reports whether it has.

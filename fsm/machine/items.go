@@ -35,10 +35,9 @@ func (e *entry) item(name string) *storedItem {
 	}
 	h.raw = raw
 	if e.m.ops.Any() {
-		if of, _ := format.ParseItemName(format.ItemKey(name)); e.m.ops.Deleted(&h.ItemRecord, of.Namespace, e.index) {
-			h.Kind = session.NoValue // the number of values excludes it already
-			e.removeItem(h)
-			return &storedItem{name: name}
+		of, _ := format.ParseItemName(format.ItemKey(name))
+		if o := e.m.ops.Deleting(&h.ItemRecord, of.Namespace, e.index); o != nil {
+			return e.removeEmptied(h, o)
 		}
 	}
 	return h

@@ -69,7 +69,7 @@ func (e *entry) logoutAtOnce(body *format.LogoutBody) format.Reply {
 // endLogins ends all live sessions that the scope selects, and returns their number.
 func (e *entry) endLogins(of *format.Scope) (n uint64) {
 	prefix := of.Index()
-	for _, pair := range e.scan(prefix, format.PrefixEnd(prefix), maxUserSessions+1) {
+	for _, pair := range e.scan(prefix, format.PrefixEnd(prefix), e.scanLimit(maxUserSessions+1)) {
 		h, ok := e.indexed(pair.key, format.TailID(pair.key))
 		if !ok || !h.LiveAt(e.now) || !of.Covers(&h) {
 			continue

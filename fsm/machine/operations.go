@@ -171,9 +171,10 @@ func (e *entry) endAll(user string, keep *format.SessionRecord, counted *uint64)
 	ended = e.affected(ended, counted)
 	gone := a.Live - left
 	a.Ended += gone
-	a.Live, a.Impersonated = left, 0
-	if keep != nil && keep.Impersonated() {
-		a.Impersonated = 1
+	a.Live = left
+	e.emptyPools(&a, user)
+	if keep != nil {
+		e.countInPool(&a, keep, +1)
 	}
 	e.meta.Ended += gone
 	e.meta.Sessions -= gone
@@ -188,8 +189,7 @@ func (e *entry) endAll(user string, keep *format.SessionRecord, counted *uint64)
 		}
 	}
 	e.beginOperation(format.Operation{Kind: format.OperationEnd, Scope: format.Scope{User: user}, Reason: reasonEverywhere})
-	delete(e.overdue().ofUsers, user)
-	delete(e.overdue().impersonated, user)
+	e.overdue().forget(user)
 	if keep != nil {
 		e.save(keep)
 	}

@@ -115,8 +115,7 @@ func loadIncarnations(table *storage.Table) (map[uint64]*format.Incarnation, err
 }
 
 // recreateWindow is how long a client can repeat a request that creates a session. The time
-// starts with the first attempt. A repetition creates no second session, but gets a new
-// secret for the first one.
+// starts with the first attempt. A repetition creates no second session.
 const recreateWindow = time.Minute
 
 // runOncePerKey executes a command. If a command with the same Idempotency-Key has succeeded
@@ -145,8 +144,12 @@ func (e *entry) runOncePerKey(env *format.Envelope, run func(*entry, *format.Env
 	}
 	p.Index = e.index
 	first = format.IdempotencyRecord{Body: env.Idem.Body, Command: env.Type, At: e.now, StoredReply: p.StoredReply}
-	if env.Type == format.CmdCreate {
-		first.Hash = bodyOf[format.CreateBody](e, env).Hash
+	switch env.Type {
+	case format.CmdRemember:
+		first.Sealed = bodyOf[format.RememberBody](e, env).Sealed
+	case format.CmdCreate:
+		body := bodyOf[format.CreateBody](e, env)
+		first.Hash, first.Sealed = body.Hash, body.Sealed
 	}
 	e.put(key, format.EncodeIdempotency(&first))
 	e.insert(format.ForgetKey(first.At.Add(format.IdempotencyKept), env.Idem.Scope), format.IndexValue)
@@ -154,10 +157,15 @@ func (e *entry) runOncePerKey(env *format.Envelope, run func(*entry, *format.Env
 	return p
 }
 
+// remember changes nothing itself. runOncePerKey stores its reply.
+func (e *entry) remember(env *format.Envelope) format.Reply {
+	return countReply(bodyOf[format.RememberBody](e, env).Count)
+}
+
 // answerRepetition answers a request whose Idempotency-Key was used before.
 func (e *entry) answerRepetition(env *format.Envelope, key, raw []byte, first *format.IdempotencyRecord) format.Reply {
 	switch {
-	case first.Body != env.Idem.Body || first.Command != env.Type:
+	case first.Body != env.Idem.Body || first.Command != env.Type && first.Command != format.CmdRemember:
 		return refuse(format.CodeIdempotencyConflict)
 	case env.Type == format.CmdCreate:
 		return e.recreate(env, key, raw, first)
@@ -166,8 +174,9 @@ func (e *entry) answerRepetition(env *format.Envelope, key, raw []byte, first *f
 }
 
 // recreate answers a repeated request to create a session. Only the first answer
-// contained the secret of the session, and the client has probably lost it. So the
-// session gets the new secret that the repeated command contains. The repetition is
+// contained the secret of the session, and the client has probably lost it. The proposing node
+// decrypts that secret from the stored outcome. If the outcome lacks it, the session gets
+// the new secret that the repeated command contains instead. The repetition is
 // refused if the session has ended or its secret has changed since the first attempt.
 func (e *entry) recreate(env *format.Envelope, key, raw []byte, first *format.IdempotencyRecord) format.Reply {
 	body := bodyOf[format.CreateBody](e, env)
@@ -187,14 +196,27 @@ func (e *entry) recreate(env *format.Envelope, key, raw []byte, first *format.Id
 	case e.now.Sub(first.At) > recreateWindow,
 		!ok || !rec.LiveAt(e.now) || !rec.SecretHash.Equal(first.Hash):
 		return refuse(format.CodeIdempotencyConflict)
+	case e.reached(format.LevelRetention) && !provesSameLogin(&body, &rec.Session):
+		return refuseError(errOtherLogin)
+	case len(first.Sealed) == 0:
+		rec.SecretHash, rec.SecretSetAt = body.Hash, e.now
+		e.save(&rec)
+		first.Hash, first.Sealed = body.Hash, body.Sealed
+		e.replace(key, raw, format.EncodeIdempotency(first))
 	}
-	rec.SecretHash, rec.SecretSetAt = body.Hash, e.now
-	e.save(&rec)
-	first.Hash = body.Hash
-	e.replace(key, raw, format.EncodeIdempotency(first))
 	p := format.Reply{StoredReply: first.StoredReply, Record: rec.Stored}
 	p.Index, p.Version = e.index, rec.Version
 	return p
+}
+
+var errOtherLogin = session.ErrIdempotencyConflict.With("this Idempotency-Key was used with a login JWT that has another tenant, sid, acr, or amr, " +
+	"or a later auth_time: use a new Idempotency-Key for each login")
+
+// provesSameLogin reports whether a repeated command may have the session of the first one. The scope and the body of
+// a request don't cover the claims of its login JWT, which the provider may have renewed between two attempts.
+func provesSameLogin(b *format.CreateBody, first *session.Session) bool {
+	return b.TenantID == first.TenantID && first.Auth.SameLogin(session.Auth{Issuer: b.Issuer, Subject: b.Subject, SID: b.SID}) &&
+		b.Level == first.Auth.Level && b.Methods == first.Auth.Methods && b.AuthTime >= first.Auth.Time
 }
 
 // forget deletes the outcome of one Idempotency-Key, or the record of a provider's logout.

@@ -253,7 +253,7 @@ func (e *entry) insertArchived(rec *format.SessionRecord, n *session.RestoreCoun
 		n.Unchanged++ // an existing session is never overwritten
 		return
 	}
-	rec.Session = rec.Reinstated(e.now)
+	rec.Session, rec.Apart = rec.Reinstated(e.now), e.belongsApart(rec)
 	a, _ := e.account(rec.UserID)
 	begun := rec.CreatedAt
 	if e.reached(format.LevelJoinIndex) && rec.Auth.Method == session.MethodJWT && rec.Auth.Time != 0 {
@@ -265,7 +265,7 @@ func (e *entry) insertArchived(rec *format.SessionRecord, n *session.RestoreCoun
 		rec.Impersonated(),
 		begun <= e.cutoff(rec.TenantID),
 		rec.UserID != "" && a.NotBefore != 0 && begun <= a.NotBefore,
-		rec.UserID != "" && a.Live >= maxUserSessions,
+		rec.UserID != "" && e.tally(rec.Pool()).Live >= maxUserSessions,
 		ended != 0 && (begun <= ended || !e.reached(format.LevelDeferred)):
 		n.Dead++
 		return

@@ -14,17 +14,17 @@ func (e *entry) revokeAll(env *format.Envelope) format.Reply {
 	body := bodyOf[format.RevokeAllBody](e, env)
 	e.raiseCutoff(body.TenantID, e.now)
 	for _, namespace := range body.Empty.Items {
-		e.emptyNamespace(namespace)
+		e.emptyNamespace(namespace, false)
 	}
 	for _, namespace := range body.Empty.Redis {
-		e.emptyNamespace(format.ValueNamespace(namespace))
+		e.emptyNamespace(format.ValueNamespace(namespace), body.Final)
 	}
 	e.beginOperation(format.Operation{Kind: format.OperationEnd, Scope: format.Scope{Mass: true, Selection: body.Selection}, Reason: reasonAll})
 	if limit := e.mostDirect(); limit > 0 && e.direct(limit) {
 		all := e.m.ops.All()
 		e.rewriteFor(all[len(all)-1], int(limit))
 	}
-	return format.Reply{}
+	return countReply(body.Counted)
 }
 
 // raiseCutoff invalidates a tenant's login JWTs up to the given time, or those of all tenants if the tenant is empty.

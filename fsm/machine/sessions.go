@@ -8,7 +8,7 @@ import (
 	"github.com/holdfastdb/holdfast/session"
 )
 
-// maxUserSessions is how many sessions a user can have at most, whatever limit the
+// maxUserSessions is how many sessions a user can have in one pool, whatever limit the
 // operator sets. Sessions in which staff acts for the user are not included.
 const maxUserSessions = 100_000
 
@@ -56,7 +56,7 @@ func (e *entry) live(id session.ID) (format.SessionRecord, bool) {
 // userSessions returns the live sessions of a user, the newest first.
 func (e *entry) userSessions(user string) []format.SessionRecord {
 	prefix := format.UserPrefix(user)
-	pairs := e.scan(prefix, format.PrefixEnd(prefix), maxUserSessions+session.MaxImpersonations+1)
+	pairs := e.scan(prefix, format.PrefixEnd(prefix), e.scanLimit(maxUserSessions+session.MaxImpersonations+1))
 	sessions := make([]format.SessionRecord, 0, len(pairs))
 	for _, p := range pairs {
 		if h, ok := e.indexed(p.key, format.TailComplement(p.key)); ok && h.LiveAt(e.now) {
@@ -92,13 +92,13 @@ func (e *entry) save(rec *format.SessionRecord) {
 
 // add inserts a new session with its index keys.
 func (e *entry) add(rec *format.SessionRecord, reason string) {
-	rec.QueuedAt, rec.AppliedOperation = rec.ExpiresAt(), e.lastOperation()
+	rec.QueuedAt, rec.AppliedOperation, rec.Apart = rec.ExpiresAt(), e.lastOperation(), e.belongsApart(rec)
 	rec.Stored = format.EncodeSession(rec)
 	e.insert(format.SessionKey(rec.ID), rec.Stored)
 	e.insertAll(format.IndexKeys(rec))
 	e.meta.Sessions++
 	e.meta.Created++
-	e.count(&rec.Session, +1)
+	e.count(rec, +1)
 	e.event(session.EventCreated, rec, reason)
 	e.endUnusableReservation(rec)
 }
@@ -116,7 +116,7 @@ func (e *entry) moveGraceKey(id session.ID, old, next session.Time) {
 // end removes a session and its index keys, and updates the stored numbers of sessions.
 func (e *entry) end(h *format.SessionRecord, why session.EventType, reason string) {
 	e.meta.Sessions--
-	e.count(&h.Session, -1)
+	e.count(h, -1)
 	e.removeSession(h, why, reason)
 }
 
@@ -196,15 +196,13 @@ func (e *entry) saveAccount(user string, a format.Account, old []byte) {
 
 // count updates the numbers of the user's sessions and the number of users with sessions,
 // after a session was added (+1) or removed (-1). It ignores anonymous sessions.
-func (e *entry) count(s *session.Session, by int) {
-	user := s.UserID
+func (e *entry) count(rec *format.SessionRecord, by int) {
+	user := rec.UserID
 	if user == "" {
 		return
 	}
 	a, raw := e.account(user)
-	if s.Impersonated() {
-		a.Impersonated += uint64(by)
-	}
+	e.countInPool(&a, rec, by)
 	if by < 0 && a.Live == 0 {
 		panic("fsm: the number of a user's sessions would become negative")
 	}

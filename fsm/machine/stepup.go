@@ -1,6 +1,7 @@
 package machine
 
 import (
+	"cmp"
 	"errors"
 
 	"github.com/holdfastdb/holdfast/fsm/format"
@@ -50,6 +51,9 @@ func (e *entry) stepUp(env *format.Envelope) format.Reply {
 		return refuseError(err)
 	}
 	next.KeptLogin = keptLogin
+	if was := h.Auth; e.reached(format.LevelRetention) && was.Method == session.MethodJWT && (auth.Method != was.Method || auth.Issuer != was.Issuer) {
+		next.FormerIssuer = cmp.Or(h.FormerIssuer, was.Issuer)
+	}
 	e.moveGraceKey(h.ID, h.Rotation.GraceUntil, next.Rotation.GraceUntil)
 	e.moveLoginKeys(h, &next)
 	e.save(&next)

@@ -133,7 +133,7 @@ func (c *valueChange) spend(work int) error {
 
 func (c *valueChange) change(v *changingValue, o *format.ValueOp) (session.ValueResult, error) {
 	op := session.ValueOp{
-		Kind: session.ValueOpKind(o.Kind), Data: o.Data, By: o.By, If: session.ValueCondition(o.If), Final: o.Final,
+		Kind: session.ValueOpKind(o.Kind), Data: o.Data, By: o.By, If: session.ValueCondition(o.If), Final: o.Final, Guarded: o.Guarded,
 		Expiry: session.ValueExpiry{Mode: session.ValueExpiryMode(o.ExpiryMode)},
 	}
 	switch op.Expiry.Mode {
@@ -184,25 +184,45 @@ func (c *valueChange) store() {
 // later entries remove them from the table. The count of the reply is their number.
 func (e *entry) flushValues(env *format.Envelope) format.Reply {
 	b := bodyOf[format.FlushValuesBody](e, env)
-	return countReply(e.emptyNamespace(b.Namespace))
+	return countReply(e.emptyNamespace(b.Namespace, false))
 }
 
-// emptyNamespace deletes all items of a namespace, and returns how many of them were values.
-func (e *entry) emptyNamespace(namespace string) (values uint64) {
+// emptyNamespace deletes all items of a namespace, and returns how many of them were values. If "final" is
+// set, each value leaves the mark of a final deletion.
+func (e *entry) emptyNamespace(namespace string, final bool) (values uint64) {
 	prefix := format.ValuePrefix(namespace)
 	if len(e.scanKeys(prefix, format.PrefixEnd(prefix), 1)) == 0 {
 		return 0
 	}
 	for _, o := range e.m.ops.All() {
-		if o.Kind == format.OperationDelete && o.Owner == "" && o.Namespace == namespace && o.Until == 0 {
+		if o.Kind == format.OperationDelete && o.Owner == "" && o.Namespace == namespace && o.Until == 0 && (final || !o.MakesFinal) {
 			e.dropOperation(o) // the new bulk change includes it
 		}
 	}
-	e.beginOperation(format.Operation{Kind: format.OperationDelete, Scope: format.Scope{Namespace: namespace}, Version: e.nextItemVersion()})
+	e.beginOperation(format.Operation{
+		Kind: format.OperationDelete, Scope: format.Scope{Namespace: namespace}, Version: e.nextItemVersion(),
+		KeepsFinal: e.reached(format.LevelRetention), MakesFinal: final,
+	})
 	count := e.valueCount(namespace)
 	values = count.n
 	count.set(0)
 	return values
+}
+
+// removeEmptied removes an item that a bulk change has deleted, and returns what is left of it.
+func (e *entry) removeEmptied(h *storedItem, o *format.Operation) *storedItem {
+	h.Kind = session.NoValue // the number of values excludes it already
+	mark := (&session.Value{ExpiresAt: h.ExpiresAt}).AfterFinalDelete(o.At)
+	if !o.MakesFinal || !h.LiveAt(o.At) || !mark.LiveAt(e.now) {
+		e.removeItem(h)
+		return &storedItem{name: h.name}
+	}
+	mark.Emptied = true
+	next := format.ItemRecord{Born: h.Born, Sealed: h.Sealed}
+	next.SetValue(&mark)
+	next.Version = h.Version
+	e.saveItem(h, next)
+	return e.item(h.name)
 }
 
 // valueCount is the number of values in one namespace. It includes expired values that no

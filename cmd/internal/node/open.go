@@ -12,6 +12,7 @@ import (
 
 	"github.com/holdfastdb/holdfast/api"
 	"github.com/holdfastdb/holdfast/api/figures"
+	"github.com/holdfastdb/holdfast/api/redis"
 	"github.com/holdfastdb/holdfast/api/tokens"
 	"github.com/holdfastdb/holdfast/api/webhooks"
 	"github.com/holdfastdb/holdfast/cluster"
@@ -194,6 +195,9 @@ func (s *Server) openSessions() (err error) {
 			hooks := s.webhooks.Load() // they need the sessions, so they're opened later
 			return hooks != nil && hooks.Behind()
 		},
+	}
+	if patterns := s.cfg.RedisFinalDelete; len(patterns) > 0 {
+		cfg.FinalKey = func(key string) bool { return redis.MatchesAny(patterns, key) }
 	}
 	if s.provider != nil {
 		cfg.Provider = s.provider
