@@ -74,12 +74,21 @@ info:
 
     ## Retries
 
-    Every write accepts an `Idempotency-Key` of 1 to 255 printable ASCII characters. A retry with the same key is applied only once. The
+    Writes accept an `Idempotency-Key` of 1 to 255 printable ASCII characters. A retry with the same key is applied only once. The
     key's scope is the credential (the service key, the login JWT's user, or the session), the session that the request acts for, the
     method, the path, and the query. For a login, the replaced session isn't part of the scope.
 
-    Nodes store no tokens, so a retried login returns the same session with a new token, and the earlier token stops working. After one
-    minute, or once the session has ended or rotated its token, the retry gets 409 `idempotency_conflict`.
+    A retried login returns the same session and token. It gets 409 `idempotency_conflict` after one minute, once the session has ended
+    or rotated its token, or if its login JWT has another tenant, `sid`, `acr`, or `amr`, or an earlier `auth_time`.
+
+    Only completed writes are remembered. Some writes take several steps: erasing a user, changing a webhook, and changing a user's sessions
+    with a tenant key, a `confined` session, or `Holdfast-Authority`. If one of these fails or isn't done, a retry runs it again, which
+    continues it. So after a 503 for a new webhook, list the webhooks before you retry.
+
+    Routes that don't list the header ignore it. Repeating them does no harm, except that a backup is made or restored again, and a
+    webhook gets another test message.
+
+    Below feature level 7, a retried login gets a new token that replaces the earlier one, and writes of several steps always run again.
 
     ## Errors
 
@@ -978,8 +987,8 @@ paths:
         `--max-staleness`. After 14 seconds, the call returns anyway and lists the unconfirmed nodes in `missing`. Each node rejects all of
         the sessions at the same moment. If there are more than 256, their events follow over several seconds.
 
-        With a tenant key or a `confined` session, only the user's sessions in that tenant end, one at a time. Login JWTs then stay valid,
-        and a request that is repeated with its `Idempotency-Key` runs again. After 503 `outcome_unknown`, some sessions may be left, so send
+        With a tenant key or a `confined` session, only the user's sessions in that tenant end, one at a time. Login JWTs then stay valid.
+        After 503 `outcome_unknown`, some sessions may be left, so send
         the request again.
       x-codeSamples:
         - lang: Shell
@@ -2106,6 +2115,7 @@ paths:
             curl $HOLDFAST/cluster/sessions/revoke-all/ -H "Authorization: Bearer $OPERATOR_KEY" --json '{"tenant_id":"acme"}'
       security: [{bearer: []}]
       parameters:
+        - {$ref: "#/components/parameters/IdempotencyKey"}
         - {$ref: "#/components/parameters/DryRun"}
       requestBody:
         content:
@@ -2154,6 +2164,7 @@ paths:
             curl $HOLDFAST/cluster/users/erase/ -H "Authorization: Bearer $OPERATOR_KEY" --json '{"user_id":"ada"}'
       security: [{bearer: []}]
       parameters:
+        - {$ref: "#/components/parameters/IdempotencyKey"}
         - {$ref: "#/components/parameters/DryRun"}
       requestBody:
         required: true
@@ -2626,6 +2637,8 @@ paths:
             curl $HOLDFAST/cluster/webhooks/ -H "Authorization: Bearer $OPERATOR_KEY" \
               --json '{"url":"https://gateway.example/hook","events":["session.revoked"]}'
       security: [{bearer: []}]
+      parameters:
+        - {$ref: "#/components/parameters/IdempotencyKey"}
       requestBody:
         required: true
         content:
@@ -2679,6 +2692,7 @@ paths:
             curl -X PATCH $HOLDFAST/cluster/webhooks/$WEBHOOK/ -H "Authorization: Bearer $OPERATOR_KEY" --json '{"description":"API gateway"}'
       security: [{bearer: []}]
       parameters:
+        - {$ref: "#/components/parameters/IdempotencyKey"}
         - {name: id, in: path, required: true, schema: {type: string}, description: ID of the webhook.}
       requestBody:
         required: true
@@ -2708,6 +2722,7 @@ paths:
             curl -X DELETE $HOLDFAST/cluster/webhooks/$WEBHOOK/ -H "Authorization: Bearer $OPERATOR_KEY"
       security: [{bearer: []}]
       parameters:
+        - {$ref: "#/components/parameters/IdempotencyKey"}
         - {name: id, in: path, required: true, schema: {type: string}, description: ID of the webhook.}
       responses:
         "204":
@@ -2755,6 +2770,7 @@ paths:
             curl -X POST $HOLDFAST/cluster/webhooks/$WEBHOOK/rotate-secret/ -H "Authorization: Bearer $OPERATOR_KEY"
       security: [{bearer: []}]
       parameters:
+        - {$ref: "#/components/parameters/IdempotencyKey"}
         - {name: id, in: path, required: true, schema: {type: string}, description: ID of the webhook.}
       responses:
         "200":
@@ -2805,6 +2821,7 @@ paths:
             curl -X POST $HOLDFAST/cluster/webhooks/$WEBHOOK/redeliver/ -H "Authorization: Bearer $OPERATOR_KEY"
       security: [{bearer: []}]
       parameters:
+        - {$ref: "#/components/parameters/IdempotencyKey"}
         - {name: id, in: path, required: true, schema: {type: string}, description: ID of the webhook.}
       requestBody:
         content:

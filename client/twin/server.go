@@ -17,7 +17,6 @@ type reply struct {
 	status int
 	header map[string]string
 	body   any                     // a []byte is sent unchanged, any other value as JSON
-	again  func() reply            // returns the answer to a repeated request; if nil, the first answer is repeated
 	stream func(eventSender) error // if set, writes an endless body; it runs without the lock of the Twin
 }
 
@@ -32,8 +31,8 @@ type scope struct {
 
 // written is a write with an Idempotency-Key and its answer.
 type written struct {
-	body  string
-	again func() reply
+	body   string
+	answer reply
 }
 
 func (t *Twin) newRoutes() *http.ServeMux {
@@ -121,14 +120,11 @@ func (c *call) once(handle handler) (reply, error) {
 		if before.body != string(c.body) {
 			return reply{}, refuse(http.StatusConflict, holdfast.CodeIdempotencyConflict, "this Idempotency-Key was used for another request, or for a login that can't be repeated anymore: generate a new one")
 		}
-		return before.again(), nil
+		return before.answer, nil
 	}
 	answer, err := handle(c)
 	if err == nil {
-		if answer.again == nil {
-			answer.again = func() reply { return answer }
-		}
-		c.twin.writes[s] = written{string(c.body), answer.again}
+		c.twin.writes[s] = written{string(c.body), answer}
 	}
 	return answer, err
 }

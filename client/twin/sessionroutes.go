@@ -104,18 +104,9 @@ func (c *call) create() (reply, error) {
 		return reply{}, refuse(http.StatusForbidden, holdfast.CodeForbidden, "with Holdfast-Session, the new session must belong to the user of that session")
 	}
 	created := c.twin.sessions.create(&want, c.client, shown)
-	answer := func() reply {
-		return reply{status: http.StatusCreated, body: map[string]any{
-			"token": created.newest().text, "session": c.twin.sessions.show(created, created),
-		}}
-	}
-	first := answer()
-	first.again = func() reply { // a repetition gets a new token, because real nodes do not store tokens
-		created.tokens = nil
-		created.addToken(c.twin.log.now())
-		return answer()
-	}
-	return first, nil
+	return reply{status: http.StatusCreated, body: map[string]any{
+		"token": created.newest().text, "session": c.twin.sessions.show(created, created),
+	}}, nil
 }
 
 func (c *call) current() (reply, error) {
