@@ -1,6 +1,7 @@
 package api
 
 import (
+	"net/http"
 	"net/url"
 	"strings"
 	"testing"
@@ -30,8 +31,36 @@ func (b *browser) logOut() url.Values {
 	return must(url.Parse(b.send("POST", "/auth/logout").want(303).header.Get("Location"))).Query()
 }
 
+// deadRefreshToken returns the case of a provider that rejects a refresh. The session stays, and a page gets new tokens from a login.
+func deadRefreshToken(status int, code string) func(*testing.T, *site) {
+	return func(_ *testing.T, s *site) {
+		b := s.loggedIn("ada")
+		s.wait(6 * time.Minute)
+		s.refreshWith(func(w http.ResponseWriter, _ *http.Request) { respondJSON(w, status, `{"error":"`+code+`"}`) })
+		b.accessToken().want(409)
+		b.check("app=wiki").want(200)
+		b.logIn("ada", b.check("app=wiki", append(navigation, "Holdfast-Key: "+s.service)...).want(302).header.Get("Location"))
+		b.accessToken().want(200)
+	}
+}
+
 func TestForwardAuth_ProviderQuirks(t *testing.T) {
 	for name, run := range map[string]func(*testing.T, *site){
+		"Dex and Zitadel reject a dead refresh token": deadRefreshToken(400, "invalid_request"),
+		"Entra rejects a dead refresh token":          deadRefreshToken(400, "interaction_required"),
+		"Pocket ID rejects a dead refresh token":      deadRefreshToken(403, "access_denied"),
+		"Keycloak expires an unused refresh token": func(_ *testing.T, s *site) {
+			b := s.loggedIn("ada")
+			s.wait(6 * time.Minute)
+			s.refreshWith(func(w http.ResponseWriter, _ *http.Request) {
+				respondJSON(w, 200, `{"access_token":"b","expires_in":300,"refresh_token":"r2","refresh_expires_in":1800}`)
+			})
+			b.accessToken().want(200)
+			s.onRefresh.Store(nil) // the provider would now respond with invalid_grant
+			s.wait(30 * time.Minute)
+			b.accessToken().want(409)
+			b.check("app=wiki").want(200)
+		},
 		"LemonLDAP, Cognito, and authentik ignore max_age=0": func(_ *testing.T, s *site) {
 			s.ignored = []string{"max_age=0"}
 			b := s.revokedLogin()

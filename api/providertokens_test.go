@@ -95,20 +95,17 @@ func TestRefresh_Outcomes(t *testing.T) {
 		fault         func(*site, http.ResponseWriter, *http.Request)
 		during, after int // the status while the provider fails, and once it works again
 	}{
-		"the user was disabled":      {respond(400, "invalid_grant"), 401, 401},
-		"the client secret expired":  {respond(401, "invalid_client"), 424, 200},
-		"rate limit":                 {respond(429, "slow_down"), 424, 200},
-		"rate limit with any code":   {respond(429, "invalid_grant"), 424, 200},
-		"Keycloak, wrong secret":     {respond(401, "unauthorized_client"), 424, 200},
-		"maintenance":                {respond(400, "temporarily_unavailable"), 424, 200},
-		"firewall":                   {respond(403, ""), 424, 200},
-		"server error":               {respond(503, "invalid_grant"), 424, 200},
-		"Dex, server error":          {respond(500, "invalid_request"), 424, 200},
-		"Dex or Zitadel, dead token": {respond(400, "invalid_request"), 409, 409},
-		"Entra, dead token":          {respond(400, "interaction_required"), 409, 409},
-		"Pocket ID, dead token":      {respond(403, "access_denied"), 409, 409},
-		"unknown code":               {respond(200, "bad_refresh_token"), 409, 409},
-		"no code":                    {respond(400, ""), 409, 409},
+		"the user was disabled":     {respond(400, "invalid_grant"), 401, 401},
+		"the client secret expired": {respond(401, "invalid_client"), 424, 200},
+		"rate limit":                {respond(429, "slow_down"), 424, 200},
+		"rate limit with any code":  {respond(429, "invalid_grant"), 424, 200},
+		"Keycloak, wrong secret":    {respond(401, "unauthorized_client"), 424, 200},
+		"maintenance":               {respond(400, "temporarily_unavailable"), 424, 200},
+		"firewall":                  {respond(403, ""), 424, 200},
+		"server error":              {respond(503, "invalid_grant"), 424, 200},
+		"Dex, server error":         {respond(500, "invalid_request"), 424, 200},
+		"unknown code":              {respond(200, "bad_refresh_token"), 409, 409},
+		"no code":                   {respond(400, ""), 409, 409},
 		"the new token is too long": {func(_ *site, w http.ResponseWriter, _ *http.Request) {
 			respondJSON(w, 200, `{"access_token":"`+strings.Repeat("a", 65<<10)+`"}`)
 		}, 409, 409},
