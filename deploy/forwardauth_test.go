@@ -156,7 +156,7 @@ func TestForwardAuth_BehindEachProxy(t *testing.T) {
 		a := startProtectedApp(t, program)
 		ada, bob := a.visitor(), a.visitor()
 		page := ada.logIn("ada", "/admin/a%2Fb?x=1&y=%26")
-		for _, want := range []string{"User: ada\r", "Email: ada@example.com\r", "Groups: admins,staff\r", "Authorization: Bearer ey"} {
+		for _, want := range []string{"User: ada\r", "Email: ada@example.com\r", "Groups: admins,staff\r", "X-Forwarded-Proto: http\r", "Authorization: Bearer ey"} {
 			if !strings.Contains(page, want) {
 				t.Errorf("the application lacks %q:\n%s", want, page)
 			}
