@@ -66,13 +66,13 @@ func (s *Server) check(c *call) error {
 		return s.demandLogin(c, &request)
 	}
 	access, err := s.checkedAccessToken(c, &who, &request, &view.Session)
-	switch {
-	case errors.Is(err, session.ErrSessionInvalid), errors.Is(err, session.ErrNoTokens):
-		return s.demandLogin(c, &request)
-	case err != nil:
-		return err
+	if err == nil {
+		err = s.admitUser(c, &who, view, access)
 	}
-	return s.admitUser(c, view, access)
+	if errors.Is(err, session.ErrSessionInvalid) || errors.Is(err, session.ErrNoTokens) {
+		return s.demandLogin(c, &request)
+	}
+	return err
 }
 
 // checkRequest is the visitor's request, as the proxy describes it, and what the proxy requires.
@@ -254,7 +254,7 @@ func (s *Server) demandLogin(c *call, r *checkRequest) error {
 }
 
 // admitUser lets a session's user pass, with a JWT for the application.
-func (s *Server) admitUser(c *call, view *session.View, accessToken string) error {
+func (s *Server) admitUser(c *call, who *caller, view *session.View, accessToken string) error {
 	of := &view.Session
 	for _, value := range [...]string{of.UserID, of.TenantID, of.Profile.Email} {
 		if strings.TrimSpace(value) != value { // in a header, the user "ada " would become "ada"
@@ -262,7 +262,7 @@ func (s *Server) admitUser(c *call, view *session.View, accessToken string) erro
 		}
 	}
 	jwt, err := s.cfg.Tokens.ForApp(c.ctx, of, view.Now)
-	if err != nil {
+	if err = cmp.Or(s.sessions.Recheck(new(c.actor(who))), err); err != nil { // ForApp may have waited for a key
 		return err
 	}
 	c.index = view.Index
