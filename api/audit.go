@@ -129,7 +129,7 @@ func (s *Server) auditEntry(c *call) (*session.AuditEntry, error) {
 		}
 	}
 	entry := &session.AuditEntry{
-		Key: key.Name, Role: string(key.Role), TenantID: key.Tenant, Action: rule.action, IP: s.proxies.clientIP(c.r), Node: s.cfg.NodeID, RequestID: c.requestID,
+		Key: key.Name, Role: string(key.Role), TenantID: session.TenantOf(key.Tenant), Action: rule.action, IP: s.proxies.clientIP(c.r), Node: s.cfg.NodeID, RequestID: c.requestID,
 	}
 	members, err := c.auditedMembers(rule)
 	if err != nil {

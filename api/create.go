@@ -35,7 +35,7 @@ func (s *Server) create(c *call) error {
 	created, err := s.createFor(c, &who, &request, body)
 	if err != nil {
 		if who.credential == credentialKey { // so that noteRefusedLogin knows the user
-			c.login = &auth.Login{UserID: request.UserID, TenantID: cmp.Or(who.key.Tenant, request.TenantID)}
+			c.login = &auth.Login{UserID: request.UserID, TenantID: session.TenantOf(cmp.Or(who.key.Tenant, request.TenantID))}
 		}
 		return err
 	}
@@ -96,7 +96,7 @@ func longer(asked, allowed time.Duration) bool { return allowed > 0 && asked > a
 // belong to the same user. If it names an anonymous session, or one that has ended, the new session may belong to
 // anybody.
 func (s *Server) createForService(c *call, request *session.Create, who *caller) (err error) {
-	if request.TenantID, err = who.keyAccess().Tenant(request.TenantID); err != nil {
+	if request.TenantID, err = who.keyAccess().TenantOfNew(request.TenantID); err != nil {
 		return err
 	}
 	if !who.validToken {

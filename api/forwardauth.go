@@ -236,7 +236,7 @@ func (need *requirements) forbids(s *session.Session) error {
 		return session.ErrForbidden.With("You aren't in a group that may open this page. If you have just joined one, log out and in again.")
 	case need.tenants != nil && !inTenant:
 		return session.ErrForbidden.With("Your organization may not open this page.")
-	case s.Confined && !named: // that key can name any application, user, and group
+	case s.Confined && s.TenantID != "" && !named: // that key can name any application, user, and group
 		return session.ErrForbidden.With("A key that is limited to a tenant created this session, so the check's URL must name that tenant.")
 	}
 	return nil

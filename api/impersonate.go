@@ -58,7 +58,7 @@ func (c *call) impersonation() (request session.Impersonate, staff session.Token
 		return request, staff, err
 	}
 	request.Lenient = c.prefersLenient()
-	if request.TenantID, err = who.keyAccess().Tenant(request.TenantID); err != nil {
+	if request.TenantID, err = who.keyAccess().TenantOfNew(request.TenantID); err != nil {
 		return request, staff, err
 	}
 	if request.Actor, err = c.starter(&who, len(request.Data) > 0); err != nil {

@@ -38,6 +38,7 @@ type ListedKey struct {
 	Created    time.Time `json:"created"`
 	LastUsed   time.Time `json:"last_used,omitzero"` // in whole hours
 	Tenant     string    `json:"tenant,omitempty"`
+	NoTenant   bool      `json:"no_tenant,omitempty"`
 	Namespaces []string  `json:"namespaces,omitempty"`
 	NoFlush    bool      `json:"no_flush,omitempty"`
 	Source     string    `json:"source,omitempty"` // sourceCluster or sourceFile
@@ -53,9 +54,16 @@ const (
 // ListKey returns the description of a key.
 func ListKey(k auth.Key) ListedKey {
 	hash := k.Hash()
+	tenant, noTenant := k.TenantFields()
 	return ListedKey{
-		Name: k.Name, Role: k.Role, SHA256: hex.EncodeToString(hash[:]), Created: k.Created, Tenant: k.Tenant, Namespaces: k.Namespaces, NoFlush: k.NoFlush,
+		Name: k.Name, Role: k.Role, SHA256: hex.EncodeToString(hash[:]), Created: k.Created,
+		Tenant: tenant, NoTenant: noTenant, Namespaces: k.Namespaces, NoFlush: k.NoFlush,
 	}
+}
+
+// IsPlain reports whether the key is a service key that reaches all sessions.
+func (k *ListedKey) IsPlain() bool {
+	return k.Role == auth.RoleService && k.Tenant == "" && !k.NoTenant
 }
 
 // hash returns the SHA-256 that a member has reported.
@@ -142,16 +150,20 @@ func mergeKeys(stored *session.StoredKeys, files []KeyFile) []ListedKey {
 
 // createKey answers POST /cluster/keys/. The client has made the key and sends only its hash, so that it can repeat the request.
 func (s *Server) createKey(c *call) error {
-	var role, hash string
+	var role, hash, tenant string
+	var noTenant bool
 	var k auth.Key
 	err := c.readMembers(members{
-		"name": &k.Name, "role": &role, "sha256": &hash, "tenant": &k.Tenant, "namespaces": &k.Namespaces, "no_flush": &k.NoFlush,
+		"name": &k.Name, "role": &role, "sha256": &hash, "tenant": &tenant, "no_tenant": &noTenant, "namespaces": &k.Namespaces, "no_flush": &k.NoFlush,
 	})
 	if err != nil {
 		return err
 	}
 	k.Role = auth.Role(role)
-	if k, err = k.WithHash(hash); err != nil {
+	if k, err = k.WithTenant(tenant, noTenant); err == nil {
+		k, err = k.WithHash(hash)
+	}
+	if err != nil {
 		return session.ErrInvalidRequest.With("%v", err)
 	}
 	outcome, err := s.cfg.StoredKeys.CreateKey(c.ctx, session.CreateKey{Hash: k.Hash(), Key: session.StoredKey{

@@ -82,7 +82,7 @@ func (c *call) listRequest(who *caller) (request session.List, err error) {
 // searchRequest reads the parameters that only a key without Holdfast-Session may send. A service key must name a user or a
 // tenant: a backend that does not know its user must not get the sessions of all users.
 func (c *call) searchRequest(who *caller, request *session.List) (err error) {
-	if who.key.Role == auth.RoleService && who.key.Tenant == "" && request.UserID == "" && request.TenantID == "" {
+	if who.key.Role == auth.RoleService && session.TenantOf(who.key.Tenant) == "" && request.UserID == "" && request.TenantID == "" {
 		return session.ErrInvalidRequest.With("a service key without Holdfast-Session needs ?user_id= or ?tenant_id=; " +
 			"support and operator keys also list the sessions of all users")
 	}

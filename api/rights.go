@@ -39,7 +39,7 @@ func (c *call) rechecked(who *caller) *session.Actor {
 // keyAccess returns what the caller's key may touch by itself.
 func (w *caller) keyAccess() session.Access { return session.KeyAccess(w.key.Tenant) }
 
-// tenantAccess says what a route opens to keys that are limited to a tenant.
+// tenantAccess says what a route opens to keys that are limited to a tenant, or to session.NoTenant.
 type tenantAccess uint8
 
 const (
@@ -59,18 +59,22 @@ func (c *call) limitToTenant(who *caller) error {
 	if who.key.Tenant == "" {
 		return nil
 	}
+	limit := "a tenant"
+	if who.key.Tenant == session.NoTenant {
+		limit = "sessions without a tenant"
+	}
 	switch c.route.tenant {
 	case tenantSessions:
 		return c.limitSessions(who)
 	case tenantItems:
 		namespace, err := c.param("namespace")
 		if err == nil && !slices.Contains(who.key.Namespaces, namespace) {
-			err = session.ErrForbidden.With("this key is limited to a tenant, and can't access items in this namespace")
+			err = session.ErrForbidden.With("this key is limited to %s, and can't access items in this namespace: create a key that has it in --namespaces", limit)
 		}
 		return err
 	case tenantNothing:
 	}
-	return session.ErrForbidden.With("this key is limited to a tenant, but this call covers all tenants")
+	return session.ErrForbidden.With("this key is limited to %s, but this call covers all tenants", limit)
 }
 
 func (c *call) limitSessions(who *caller) error {

@@ -55,7 +55,7 @@ func (s *Sessions) readHistory(ctx context.Context, q *session.ListHistory, next
 		case ctx.Err() != nil:
 			return session.ErrOverloaded.With("the history took too long to read: ask for a smaller page")
 		}
-		matches := (q.TenantID == "" || q.TenantID == e.TenantID) && (q.Session.IsZero() || q.Session == e.SessionID)
+		matches := session.InTenant(q.TenantID, e.TenantID) && (q.Session.IsZero() || q.Session == e.SessionID)
 		if matches && len(page.Events) == q.Limit || read == maxHistoryRead {
 			page.Next = next
 			return nil

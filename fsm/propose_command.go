@@ -51,6 +51,11 @@ func (s *Sessions) numberCommand(ctx context.Context, e format.Envelope, body fo
 	if err != nil {
 		return nil, request, err
 	}
+	if e.Actor != nil {
+		if err := s.requireLevelOfLimit(ctx, e.Actor.TenantID); err != nil {
+			return nil, request, err
+		}
+	}
 	if e.Key, err = s.checkCredential(ctx); err != nil {
 		return nil, request, err
 	}

@@ -84,7 +84,7 @@ func (v *evictionQueues) of(pool format.Pool) *evictionQueue {
 // in. It is called after the machine has refused the login with format.CodeChooseEvictions, in
 // the log entry with the given index. If the policy is to refuse logins at the limit,
 // chooseEvictions returns only sessions that have ended, because live ones must stay.
-func (s *Sessions) chooseEvictions(ctx context.Context, pool format.Pool, n int, index uint64) (ids []byte, err error) {
+func (s *Sessions) chooseEvictions(ctx context.Context, pool format.Pool, replaced *session.Proof, n int, index uint64) (ids []byte, err error) {
 	q := s.evictions.of(pool)
 	q.mu.Lock()
 	defer q.mu.Unlock()
@@ -121,7 +121,8 @@ func (s *Sessions) chooseEvictions(ctx context.Context, pool format.Pool, n int,
 		if err != nil {
 			return nil, err
 		}
-		if next.rank == rankEnded || (there && rec.LastActiveAt == next.active) {
+		isReplaced := replaced != nil && replaced.ID == next.id // the machine doesn't count it
+		if next.rank == rankEnded || there && rec.LastActiveAt == next.active && !isReplaced {
 			ids = append(ids, next.id[:]...)
 		}
 	}
@@ -129,12 +130,14 @@ func (s *Sessions) chooseEvictions(ctx context.Context, pool format.Pool, n int,
 }
 
 // leastActive reads all sessions of a user. It returns those of the pool by rank, and the least
-// recently active ones first.
+// recently active ones first. With session.NoTenant, it reads the shared pool, but spares the sessions of tenants.
 func (s *Sessions) leastActive(ctx context.Context, pool format.Pool, index uint64) ([]evictionCandidate, error) {
 	now, err := s.waitReadable(ctx, session.Consistency{AtLeast: s.machine.IndexAt(index)})
 	if err != nil {
 		return nil, err
 	}
+	noTenant := pool.Tenant == session.NoTenant
+	pool.Tenant = session.TenantOf(pool.Tenant)
 	var all []evictionCandidate
 	prefix := format.UserPrefix(pool.User)
 	_, err = s.walk(ctx, prefix, format.PrefixEnd(prefix), func(v *machine.View, key, _ []byte) (bool, error) {
@@ -148,6 +151,9 @@ func (s *Sessions) leastActive(ctx context.Context, pool format.Pool, index uint
 		switch {
 		case !there || !rec.LiveAt(now):
 			one.rank = rankEnded
+		case noTenant && rec.TenantID == "": // the app's sessions from before and after its new key rank alike
+		case noTenant && !rec.Confined:
+			return err == nil, err
 		case rec.Confined && !rec.Apart:
 			one.rank = rankConfined
 		}

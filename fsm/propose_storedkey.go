@@ -16,7 +16,19 @@ func (s *Sessions) StoredKeys() *session.StoredKeys { return s.machine.StoredKey
 // key that was revoked is refused. A nearly full disk does not matter, as somebody may need a key
 // to free it.
 func (s *Sessions) CreateKey(ctx context.Context, c session.CreateKey) (session.Outcome, error) {
+	if err := s.requireLevelOfLimit(ctx, c.Key.TenantID); err != nil {
+		return session.Outcome{}, err
+	}
 	return s.changeKeys(ctx, format.CmdCreateKey, &format.CreateKeyBody{Hash: c.Hash, Key: c.Key})
+}
+
+// requireLevelOfLimit returns an error unless all members understand a key's limit to a tenant. Older releases
+// would take session.NoTenant for a tenant's ID, and their state would diverge.
+func (s *Sessions) requireLevelOfLimit(ctx context.Context, tenant string) error {
+	if tenant != session.NoTenant {
+		return nil
+	}
+	return s.requireLevel(ctx, format.LevelRetention)
 }
 
 // RevokeKey revokes a key forever. The count of the outcome is 0 if it was revoked before. Each node

@@ -91,7 +91,7 @@ func readEventBatch(v *machine.View, q *session.ListEvents, page *session.EventP
 }
 
 func wants(q *session.ListEvents, e *session.Event) bool {
-	return (q.UserID == "" || q.UserID == e.UserID) && (q.TenantID == "" || q.TenantID == e.TenantID) && (q.Session.IsZero() || q.Session == e.SessionID) &&
+	return (q.UserID == "" || q.UserID == e.UserID) && session.InTenant(q.TenantID, e.TenantID) && (q.Session.IsZero() || q.Session == e.SessionID) &&
 		(q.Type == 0 || q.Type == e.Type) && (q.Key == "" || q.Key == e.Key)
 }
 

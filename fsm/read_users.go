@@ -102,7 +102,7 @@ func (l *userLister) add(v *machine.View, id string, account []byte) error {
 			return false
 		}
 		var there bool
-		if _, there, fault = v.Get(format.TenantKey(l.want.TenantID, newest)); there {
+		if there, fault = inTenant(v, l.want.TenantID, newest); there {
 			user.Sessions++
 			user.LastLogin = max(user.LastLogin, newest.Time())
 		}
@@ -113,6 +113,16 @@ func (l *userLister) add(v *machine.View, id string, account []byte) error {
 		l.page.Users = append(l.page.Users, user)
 	}
 	return cmp.Or(err, fault)
+}
+
+// inTenant reports whether a session is in a tenant, which may be session.NoTenant.
+func inTenant(v *machine.View, tenant string, id session.ID) (bool, error) {
+	if tenant == session.NoTenant { // the index by tenant lacks these sessions
+		rec, there, err := v.Session(id)
+		return there && rec.TenantID == "", err
+	}
+	_, there, err := v.Get(format.TenantKey(tenant, id))
+	return there, err
 }
 
 // maxTenantsLike limits the answer of TenantsLike.

@@ -1,6 +1,7 @@
 package session
 
 import (
+	"cmp"
 	"slices"
 	"strings"
 )
@@ -10,12 +11,28 @@ import (
 // The state machine also applies them to old log entries, so a new restriction must depend on a
 // field that those entries lack.
 
+// NoTenant takes the place of a tenant in the limit of a key, a caller, or a query, and selects the sessions
+// without a tenant. It's not a valid tenant ID, so code that mistakes it for one finds and creates nothing.
+// Commands can contain it from feature level 7 on.
+const NoTenant = "\x00"
+
+// TenantOf returns the tenant of the sessions that a limit selects.
+func TenantOf(limit string) string {
+	if limit == NoTenant {
+		return ""
+	}
+	return limit
+}
+
+// InTenant reports whether a limit selects the sessions of a tenant. An empty limit selects all sessions.
+func InTenant(limit, tenant string) bool { return limit == "" || TenantOf(limit) == tenant }
+
 // Access says which sessions a caller may read and change.
 type Access struct {
 	Own      *Session // the session whose token the caller sent, or nil
 	AllUsers bool     // the caller sent an API key and no session token
 	UserID   string   // the caller's user; empty with AllUsers, and for an anonymous session
-	TenantID string   // the only tenant that the caller can reach; empty if there is no such limit
+	TenantID string   // the only tenant that the caller can reach, or NoTenant; empty if there is no such limit
 
 	service, forUser bool
 }
@@ -32,7 +49,7 @@ func (a *Actor) Access(own *Session) Access {
 	case own != nil:
 		access.UserID = own.UserID
 		if own.Confined && a.TenantID == "" {
-			access.TenantID = own.TenantID
+			access.TenantID = cmp.Or(own.TenantID, NoTenant)
 		}
 	case a.Login != nil:
 		access.UserID = a.Login.UserID
@@ -45,7 +62,7 @@ func (a *Actor) Access(own *Session) Access {
 // Reaches reports whether the caller may see a session. Callers must treat any other session as
 // missing, so that nobody can probe for IDs.
 func (a Access) Reaches(s *Session) bool {
-	if a.TenantID != "" && a.TenantID != s.TenantID {
+	if !InTenant(a.TenantID, s.TenantID) {
 		return false
 	}
 	return a.AllUsers || a.Owns(s) || a.UserID != "" && a.UserID == s.UserID
@@ -74,10 +91,20 @@ func (a Access) Tenant(named string) (string, error) {
 	switch {
 	case a.TenantID == "":
 		return named, nil
+	case named != "" && a.TenantID == NoTenant:
+		return "", ErrForbidden.With("the key is limited to sessions without a tenant")
 	case named != "" && named != a.TenantID:
 		return "", ErrForbidden.With("the key is limited to another tenant")
 	}
 	return a.TenantID, nil
+}
+
+// TenantOfNew is like Tenant, but returns the tenant of a session that the caller creates.
+func (a Access) TenantOfNew(named string) (string, error) {
+	if a.TenantID == NoTenant && named == "" {
+		return "", nil
+	}
+	return a.Tenant(named)
 }
 
 // MayPatch returns an error unless the caller may change a session that it reaches: its data, or

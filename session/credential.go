@@ -9,7 +9,7 @@ import (
 // when it applies the command.
 type Actor struct {
 	Service  bool   // the caller sent an API key
-	TenantID string // the tenant to which that key is limited, or empty
+	TenantID string // the tenant to which that key is limited, NoTenant, or empty
 	// ForUser is set if a backend forwards data that a browser wrote. The key then doesn't lift the
 	// FieldLimits.
 	ForUser bool

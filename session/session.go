@@ -26,7 +26,8 @@ type Session struct {
 	// session has no such list, and empty if the user may write nothing.
 	Writable []string
 	// Confined is set if a key that is limited to a tenant created the session. That key can name any
-	// user, so the session's token reaches only sessions of the same tenant.
+	// user, so the session's token reaches only sessions of the same tenant. With a key that is limited to
+	// NoTenant, the session has no tenant, and its token reaches only sessions without one.
 	Confined bool
 	// KeptLogin is set if a step-up has renewed Auth.Time but kept an earlier login at the provider.
 	KeptLogin bool

@@ -25,7 +25,7 @@ type KeyHash [32]byte
 type StoredKey struct {
 	Name       string
 	Role       string
-	TenantID   string
+	TenantID   string // may be NoTenant
 	Namespaces []string
 	NoFlush    bool
 

@@ -18,8 +18,10 @@
 //	  ]
 //	}
 //
-// The version is 5 if a key has no_flush, otherwise 4 if one has the role support, otherwise 3 if a key has a tenant, otherwise 2 if a key has the role redis,
-// and otherwise 1, so that older releases can read the file. A key consists of "hfk_" (role service), "hfo_" (role operator),
+// The version is the lowest one that supports the keys, so that older releases can read the file: 6 for no_tenant, 5 for no_flush,
+// 4 for the role support, 3 for a tenant, 2 for the role redis, and otherwise 1.
+//
+// A key consists of "hfk_" (role service), "hfo_" (role operator),
 // "hfp_" (role support) or "hfr_" (role redis) and 32 random bytes in unpadded base64url, which URLs hold without escapes.
 // Nobody can guess 32 random bytes, so a plain SHA-256 is sufficient and no slow password hash is needed. The hash includes the
 // prefix, so a key cannot be used as one of another role. A file with a newer version or an unknown field is refused, because

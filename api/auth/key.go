@@ -57,8 +57,8 @@ type Key struct {
 	Name    string
 	Role    Role
 	Created time.Time // UTC, in whole seconds
-	// Tenant limits a key with RoleService to the sessions of one tenant, and to the items in Namespaces. Keys without a
-	// tenant are not limited.
+	// Tenant limits a key with RoleService to the sessions of one tenant, and to the items in Namespaces. It may be
+	// session.NoTenant. If it's empty, the key is not limited.
 	Tenant string
 	// Namespaces are those that the key opens, if it has RoleRedis or a tenant. On the Redis port, database 0 is the first
 	// one.
@@ -67,6 +67,29 @@ type Key struct {
 	NoFlush bool
 
 	hash [sha256.Size]byte
+}
+
+// WithTenant returns a key with the limit that the fields "tenant" and "no_tenant" of a file or a request describe.
+func (k Key) WithTenant(tenant string, none bool) (Key, error) {
+	switch {
+	case none && tenant != "":
+		return k, errors.New("tenant and no-tenant can't be combined")
+	case none:
+		tenant = session.NoTenant
+	case tenant == session.NoTenant:
+		return k, errTenant(tenant)
+	}
+	k.Tenant = tenant
+	return k, nil
+}
+
+// TenantFields returns the arguments of WithTenant.
+func (k Key) TenantFields() (tenant string, none bool) {
+	return session.TenantOf(k.Tenant), k.Tenant == session.NoTenant
+}
+
+func errTenant(tenant string) error {
+	return fmt.Errorf("tenant: %q must have at most %d bytes of UTF-8 without control characters", tenant, session.MaxTenantIDBytes)
 }
 
 // WithHash returns a key with the SHA-256 of its text, which is given in hex. It returns an error if no such key can exist.
@@ -166,12 +189,14 @@ func (k Key) CheckLimits() error {
 	switch {
 	case k.NoFlush && role != RoleRedis:
 		return fmt.Errorf("no-flush: applies only to keys with the role %q", RoleRedis)
+	case tenant == session.NoTenant && role != RoleService:
+		return fmt.Errorf("no-tenant: applies only to keys with the role %q", RoleService)
 	case tenant != "" && role != RoleService:
 		return fmt.Errorf("tenant: only a key with the role %q can be limited to one", RoleService)
-	case session.ValidTenantID(tenant) != nil:
-		return fmt.Errorf("tenant: %q must have at most %d bytes of UTF-8 without control characters", tenant, session.MaxTenantIDBytes)
+	case session.ValidTenantID(session.TenantOf(tenant)) != nil:
+		return errTenant(tenant)
 	case role != RoleRedis && tenant == "" && len(namespaces) > 0:
-		return fmt.Errorf("namespaces: apply only to keys with the role %q or with a tenant", RoleRedis)
+		return fmt.Errorf("namespaces: apply only to keys with the role %q or with a tenant, and to no-tenant keys", RoleRedis)
 	case role == RoleRedis && len(namespaces) == 0:
 		return fmt.Errorf("namespaces: a key with the role %q needs at least one", RoleRedis)
 	case len(namespaces) > MaxKeyNamespaces:

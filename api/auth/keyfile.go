@@ -21,12 +21,13 @@ const (
 	// keyFileVersion is the version of a file that every release can read.
 	keyFileVersion = 1
 	// The versions of a file with keys for the Redis port, with keys that are limited to a tenant, with keys for support staff,
-	// and with keys that may not flush. Releases that do not know such keys refuse the file.
-	redisKeyFileVersion   = 2
-	tenantKeyFileVersion  = 3
-	supportKeyFileVersion = 4
-	noFlushKeyFileVersion = 5
-	maxKeyFileBytes       = 1 << 20
+	// with keys that may not flush, and with keys for sessions without a tenant. Releases that do not know such keys refuse the file.
+	redisKeyFileVersion    = 2
+	tenantKeyFileVersion   = 3
+	supportKeyFileVersion  = 4
+	noFlushKeyFileVersion  = 5
+	noTenantKeyFileVersion = 6
+	maxKeyFileBytes        = 1 << 20
 )
 
 // ErrNoSuchKey is returned by RevokeKey if the file has no key with the given name.
@@ -41,6 +42,7 @@ type keyEntry struct {
 	Name       string    `json:"name"`
 	Role       Role      `json:"role"`
 	Tenant     string    `json:"tenant,omitempty"`
+	NoTenant   bool      `json:"no_tenant,omitempty"`
 	Namespaces []string  `json:"namespaces,omitempty"`
 	NoFlush    bool      `json:"no_flush,omitempty"`
 	SHA256     string    `json:"sha256"`
@@ -120,8 +122,8 @@ func parseKeyFile(raw []byte) ([]Key, error) {
 	if err := json.Unmarshal(raw, &head); err != nil {
 		return nil, atLine(raw, err)
 	}
-	if head.Version < keyFileVersion || head.Version > noFlushKeyFileVersion {
-		return nil, fmt.Errorf("format version %d is not supported: this binary reads versions %d to %d", head.Version, keyFileVersion, noFlushKeyFileVersion)
+	if head.Version < keyFileVersion || head.Version > noTenantKeyFileVersion {
+		return nil, fmt.Errorf("format version %d is not supported: this binary reads versions %d to %d", head.Version, keyFileVersion, noTenantKeyFileVersion)
 	}
 	decoder := json.NewDecoder(bytes.NewReader(raw))
 	decoder.DisallowUnknownFields()
@@ -164,19 +166,26 @@ func atLine(raw []byte, err error) error {
 }
 
 func (e keyEntry) key() (Key, error) {
-	key := Key{Name: e.Name, Role: e.Role, Created: e.Created.UTC(), Tenant: e.Tenant, Namespaces: e.Namespaces, NoFlush: e.NoFlush}
+	key, err := Key{Name: e.Name, Role: e.Role, Created: e.Created.UTC(), Namespaces: e.Namespaces, NoFlush: e.NoFlush}.WithTenant(e.Tenant, e.NoTenant)
+	if err != nil {
+		return Key{}, err
+	}
 	return key.WithHash(e.SHA256)
 }
 
 func writeKeyFile(path string, keys []Key) error {
 	file := keyFile{Version: keyFileVersion, Keys: make([]keyEntry, 0, len(keys))}
 	for _, k := range keys {
+		tenant, noTenant := k.TenantFields()
 		file.Keys = append(file.Keys, keyEntry{
-			Name: k.Name, Role: k.Role, Tenant: k.Tenant, Namespaces: k.Namespaces, NoFlush: k.NoFlush, SHA256: hex.EncodeToString(k.hash[:]), Created: k.Created,
+			Name: k.Name, Role: k.Role, Tenant: tenant, NoTenant: noTenant, Namespaces: k.Namespaces, NoFlush: k.NoFlush,
+			SHA256: hex.EncodeToString(k.hash[:]), Created: k.Created,
 		})
 		switch {
+		case noTenant:
+			file.Version = noTenantKeyFileVersion
 		case k.NoFlush:
-			file.Version = noFlushKeyFileVersion
+			file.Version = max(file.Version, noFlushKeyFileVersion)
 		case k.Role == RoleSupport:
 			file.Version = max(file.Version, supportKeyFileVersion)
 		case k.Tenant != "":

@@ -15,6 +15,7 @@ import (
 	"time"
 
 	"github.com/holdfastdb/holdfast/scripts/harness/must"
+	"github.com/holdfastdb/holdfast/session"
 	"github.com/holdfastdb/holdfast/storage/textfile/textfiletest"
 )
 
@@ -98,7 +99,7 @@ func TestAFileThatIsBrokenChangesNothing(t *testing.T) {
 	keys := must.Get(OpenKeys(path))(t)
 	for name, content := range map[string]string{
 		"not JSON":                   "hfk",
-		"newer version":              `{"version":6,"keys":[]}`,
+		"newer version":              `{"version":7,"keys":[]}`,
 		"no version":                 `{"keys":[]}`,
 		"unknown field":              `{"version":1,"keys":[],"more":1}`,
 		"unknown role":               `{"version":1,"keys":[{"name":"a","role":"root","sha256":"` + strings.Repeat("0", 64) + `"}]}`,
@@ -223,6 +224,7 @@ func TestOnlyAFileWithNewKindsOfKeysNeedsANewerRelease(t *testing.T) {
 		{Name: "acme", Role: RoleService, Tenant: "acme"},
 		{Name: "desk", Role: RoleSupport},
 		{Name: "blog", Role: RoleRedis, Namespaces: []string{"blog"}, NoFlush: true},
+		{Name: "office", Role: RoleService, Tenant: session.NoTenant},
 	}
 	for i, key := range keys {
 		must.Get(AddKey(path, key))(t)

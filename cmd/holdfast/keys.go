@@ -1,6 +1,7 @@
 package main
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -15,6 +16,7 @@ import (
 	"github.com/holdfastdb/holdfast/api"
 	"github.com/holdfastdb/holdfast/api/auth"
 	"github.com/holdfastdb/holdfast/cluster/clusterstatus"
+	"github.com/holdfastdb/holdfast/cmd/internal/checks"
 	"github.com/holdfastdb/holdfast/cmd/internal/health"
 	"github.com/holdfastdb/holdfast/cmd/internal/output"
 	"github.com/holdfastdb/holdfast/cmd/internal/remote"
@@ -36,15 +38,24 @@ type keysFlags struct {
 	remote.Remote
 	file, role, name, tenant string
 	namespaces               []string
-	noFlush, force           bool
+	noTenant, noFlush, force bool
 	addrGiven, fileGiven     bool // on the command line, because HOLDFAST_ADDR may be set for other commands
 }
 
 // inFile reports whether the command works on a keys file, and not on the cluster.
 func (k *keysFlags) inFile() bool { return k.file != "" && !k.addrGiven }
 
-func (k *keysFlags) key() auth.Key {
-	return auth.Key{Name: k.name, Role: auth.Role(k.role), Created: time.Now(), Tenant: k.tenant, Namespaces: k.namespaces, NoFlush: k.noFlush}
+// signInsNamespace is where the clients keep recent logins. An app can't log users in without it.
+const signInsNamespace = "holdfast.sign-ins"
+
+// key returns the key that the flags describe.
+func (k *keysFlags) key() (auth.Key, error) {
+	key := auth.Key{Name: k.name, Role: auth.Role(k.role), Created: time.Now(), Namespaces: k.namespaces, NoFlush: k.noFlush}
+	if k.noTenant && len(k.namespaces) == 0 {
+		key.Namespaces = []string{signInsNamespace}
+	}
+	key, err := key.WithTenant(k.tenant, k.noTenant)
+	return key, cmp.Or(err, key.CheckLimits())
 }
 
 func (k *keysFlags) fileFlag(f *settings.Flags) {
@@ -103,51 +114,63 @@ func (p *program) keysCreateVerb() *cobra.Command {
 			k.nameFlag(f)
 			f.WordVar(&k.role, "role", "", "service (a backend), operator (runs the cluster), support (finds and revokes sessions), or redis (an application on the Redis port)")
 			f.LimitVar(&k.tenant, "tenant", "for the service role: limit the key to this tenant's sessions, and to the items in --namespaces")
-			f.NamesVar(&k.namespaces, "namespaces", nil, "comma-separated namespaces that the key can access; for tenant keys and the redis role, where the first one is database 0")
+			f.BoolVar(&k.noTenant, "no-tenant", false, "for the service role: limit the key to sessions without a tenant, and to the items in --namespaces (by default "+signInsNamespace+")")
+			f.NamesVar(&k.namespaces, "namespaces", nil, "comma-separated namespaces that the key can access; for --tenant, --no-tenant, and the redis role, where the first one is database 0")
 			f.BoolVar(&k.noFlush, "no-flush", false, "for the redis role: reject FLUSHDB and FLUSHALL; upgrade all nodes before you create such a key")
 			k.NodeFlags(f)
 			k.fileFlag(f)
 		},
 		check: func() error {
+			_, limits := k.key()
 			return errors.Join(
 				k.checkPlace(),
 				settings.OneOf("role", k.role, string(auth.RoleService), string(auth.RoleOperator), string(auth.RoleSupport), string(auth.RoleRedis)),
 				settings.Required("name", k.name),
-				k.key().CheckLimits())
+				limits)
 		},
 		run: func(ctx context.Context, _ []string) error {
+			key, _ := k.key() // check has reported the error
 			if !k.inFile() {
-				return p.createInCluster(ctx, k)
+				return p.createInCluster(ctx, k, key)
 			}
-			key, err := auth.AddKey(k.file, k.key())
+			text, err := auth.AddKey(k.file, key)
 			if err != nil {
 				return err
 			}
 			fmt.Fprintf(p.stderr, "This key is shown only once. Servers read %s at startup and on SIGHUP.\n", k.file)
-			p.warnOfSharedLogins(k, func() []auth.Key {
+			p.warnOfSharedLogins(api.ListKey(key), func() (listed []api.ListedKey) {
 				keys, _ := auth.ListKeys(k.file)
-				return keys
+				for _, key := range keys {
+					listed = append(listed, api.ListKey(key))
+				}
+				return listed
 			})
 			if k.noFlush {
 				fmt.Fprintln(p.stderr, "Releases that do not know --no-flush reject this file now: upgrade all nodes before they read it.")
 			}
-			return p.printKey(k, key)
+			if k.noTenant {
+				fmt.Fprintln(p.stderr, "Releases that do not know --no-tenant reject this file now: upgrade all nodes before they read it.")
+			}
+			return p.printKey(k, text)
 		},
 	})
 }
 
-// warnOfSharedLogins warns if the new key and another one are service keys without a tenant. list returns no keys if it
+// warnOfSharedLogins warns if a new service key means that one application accepts another one's logins. list returns no keys if it
 // fails, because the new key must be printed in any case.
-func (p *program) warnOfSharedLogins(k *keysFlags, list func() []auth.Key) {
-	unrestricted := func(key auth.Key) bool { return key.Role == auth.RoleService && key.Tenant == "" }
-	if !unrestricted(k.key()) {
+func (p *program) warnOfSharedLogins(created api.ListedKey, list func() []api.ListedKey) {
+	if created.Role != auth.RoleService || created.NoTenant {
 		return
 	}
-	for _, other := range list() {
-		if other.Name != k.name && unrestricted(other) {
+	keys := list()
+	for _, f := range checks.PlainKeys(keys) {
+		fmt.Fprintf(p.stderr, "Warning: %s.\nTo do: %s\n", f.Text, f.Remedy)
+	}
+	for _, other := range keys {
+		if other.Name != created.Name && created.IsPlain() && other.IsPlain() {
 			fmt.Fprintf(p.stderr, "The keys %s and %s can both access every session, so their applications accept each other's logins.\n"+
 				"If the applications have different users, give each a tenant key (--tenant) instead:\n"+
-				"https://github.com/holdfastdb/holdfast/blob/main/docs/tenants.md\n", other.Name, k.name)
+				"https://github.com/holdfastdb/holdfast/blob/main/docs/tenants.md\n", other.Name, created.Name)
 			return
 		}
 	}
@@ -157,6 +180,10 @@ func (p *program) warnOfSharedLogins(k *keysFlags, list func() []auth.Key) {
 func (p *program) printKey(k *keysFlags, key string) error {
 	if k.role == string(auth.RoleRedis) {
 		fmt.Fprintf(p.stderr, "It is the password of the Redis port: redis://:KEY@HOST:6379/0, where database 0 is %s.\n", k.namespaces[0])
+	}
+	if k.noTenant && len(k.namespaces) == 0 {
+		fmt.Fprintf(p.stderr, "It can access only the items in %s. If the app uses Django, a session store, or items of its own,\n"+
+			"create a key with --namespaces instead: %s\n", signInsNamespace, checks.NoTenantManual)
 	}
 	if _, err := fmt.Fprintln(p.stdout, key); err != nil {
 		return fmt.Errorf("the key %s was created, but couldn't be shown: revoke it, and create it again: %w", k.name, err)
@@ -188,14 +215,16 @@ func (p *program) keysListVerb() *cobra.Command {
 				Role       auth.Role `json:"role"`
 				Created    time.Time `json:"created"`
 				Tenant     string    `json:"tenant,omitempty"`
+				NoTenant   bool      `json:"no_tenant,omitempty"`
 				Namespaces []string  `json:"namespaces,omitempty"`
 				NoFlush    bool      `json:"no_flush,omitempty"`
 			}
 			list := make([]entry, 0, len(keys))
 			rows := make([][]any, 0, len(keys))
 			for _, key := range keys {
-				list = append(list, entry{key.Name, key.Role, key.Created, key.Tenant, key.Namespaces, key.NoFlush})
-				rows = append(rows, []any{key.Name, string(key.Role), key.Created.Format(time.RFC3339), key.Tenant, strings.Join(key.Namespaces, ", ")})
+				tenant, noTenant := key.TenantFields()
+				list = append(list, entry{key.Name, key.Role, key.Created, tenant, noTenant, key.Namespaces, key.NoFlush})
+				rows = append(rows, []any{key.Name, string(key.Role), key.Created.Format(time.RFC3339), tenantCell(tenant, noTenant), strings.Join(key.Namespaces, ", ")})
 			}
 			if k.Output == output.JSON {
 				return output.WriteJSON(p.stdout, list)
@@ -204,6 +233,14 @@ func (p *program) keysListVerb() *cobra.Command {
 			return nil
 		},
 	})
+}
+
+// tenantCell returns a key's entry in the TENANT column.
+func tenantCell(tenant string, none bool) string {
+	if none {
+		return "(no tenant)"
+	}
+	return tenant
 }
 
 func (p *program) keysRevokeVerb() *cobra.Command {

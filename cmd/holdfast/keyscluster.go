@@ -78,14 +78,19 @@ func (p *program) changeKeys(ctx context.Context, k *keysFlags, method, path str
 }
 
 // createInCluster generates a key and sends its hash to the cluster, so a repeated request adds no second key.
-func (p *program) createInCluster(ctx context.Context, k *keysFlags) error {
-	text, err := auth.NewKeyText(auth.Role(k.role))
+func (p *program) createInCluster(ctx context.Context, k *keysFlags, key auth.Key) error {
+	text, err := auth.NewKeyText(key.Role)
 	if err != nil {
 		return err
 	}
-	err = p.changeKeys(ctx, k, http.MethodPost, keysPath, map[string]any{
-		"name": k.name, "role": k.role, "sha256": hashIn(text), "tenant": k.tenant, "namespaces": k.namespaces, "no_flush": k.noFlush,
-	})
+	request := map[string]any{"name": k.name, "role": k.role, "sha256": hashIn(text), "tenant": k.tenant, "namespaces": key.Namespaces, "no_flush": k.noFlush}
+	if k.noTenant { // older releases reject the field, even if it's false
+		request["no_tenant"] = true
+	}
+	err = p.changeKeys(ctx, k, http.MethodPost, keysPath, request)
+	if isFinal(err) && strings.Contains(err.Error(), "no_tenant") {
+		return fmt.Errorf("%w; this node's release doesn't know --no-tenant: upgrade all nodes first", err)
+	}
 	if isFinal(err) {
 		return explainMissing(err)
 	}
@@ -93,12 +98,9 @@ func (p *program) createInCluster(ctx context.Context, k *keysFlags) error {
 		return fmt.Errorf("%w; if holdfast keys list shows a key %s that was created just now, revoke it, because nobody has seen it", err, k.name)
 	}
 	fmt.Fprintln(p.stderr, "This key is shown only once. All nodes accept it.")
-	p.warnOfSharedLogins(k, func() (keys []auth.Key) {
+	p.warnOfSharedLogins(api.ListKey(key), func() []api.ListedKey {
 		list, _ := k.keysOfCluster(ctx)
-		for _, key := range list.Keys {
-			keys = append(keys, auth.Key{Name: key.Name, Role: key.Role, Tenant: key.Tenant})
-		}
-		return keys
+		return list.Keys
 	})
 	return p.printKey(k, text)
 }
@@ -122,7 +124,7 @@ func (p *program) listInCluster(ctx context.Context, k *keysFlags) error {
 			used = slices.MaxFunc([]time.Time{key.LastUsed, key.Created}, time.Time.Compare).Format(minutes) // the hour may have begun earlier
 		}
 		rows = append(rows, []any{
-			key.Name, string(key.Role), key.Created.Format(minutes), used, key.Tenant, strings.Join(key.Namespaces, ", "), strings.Join(key.Nodes, ", "),
+			key.Name, string(key.Role), key.Created.Format(minutes), used, tenantCell(key.Tenant, key.NoTenant), strings.Join(key.Namespaces, ", "), strings.Join(key.Nodes, ", "),
 		})
 	}
 	output.WriteTable(p.stdout, []any{"name", "role", "created", "last used", "tenant", "namespaces", "in keys file of"}, rows)

@@ -80,7 +80,7 @@ func (e *entry) selectEvictionsV2(b *format.CreateBody, shown *format.SessionRec
 	switch {
 	case a.Live < limit:
 		return nil, format.Reply{}
-	case (pool.Tenant != "" || a.Apart > 0) && a.Live+a.Ended <= e.m.Limits.Rewrites:
+	case (b.WithinTenant && e.reached(format.LevelRetention) || a.Apart > 0) && a.Live+a.Ended <= e.m.Limits.Rewrites:
 		// A tenant's sessions share the limit even if only some are confined, and no tally counts them together. So this
 		// search must not depend on how much work the entry has already done.
 		return e.searchEvictions(b, shown)

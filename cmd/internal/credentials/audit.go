@@ -99,11 +99,13 @@ func (m *Member) auditChangedKeys(ctx context.Context, waiting *[]session.AuditE
 
 // keyEntry returns the entry about a changed key. It says what the key may do now, so that one sees if a limit was lifted.
 func keyEntry(c *auth.KeyChange) (session.AuditEntry, error) {
+	tenant, noTenant := auth.Key{Tenant: c.Key.Tenant}.TenantFields()
 	details, err := json.Marshal(struct {
 		Role       auth.Role `json:"role"`
 		Tenant     string    `json:"tenant,omitempty"`
+		NoTenant   bool      `json:"no_tenant,omitempty"`
 		Namespaces []string  `json:"namespaces,omitempty"`
 		NoFlush    bool      `json:"no_flush,omitempty"`
-	}{c.Key.Role, c.Key.Tenant, c.Key.Namespaces, c.Key.NoFlush})
+	}{c.Key.Role, tenant, noTenant, c.Key.Namespaces, c.Key.NoFlush})
 	return session.AuditEntry{Action: c.Action, Target: c.Key.Name, Details: details}, err
 }

@@ -10,6 +10,8 @@ export interface Key {
   /** The beginning of the hour in which the key was last used. */
   last_used?: string
   tenant?: string
+  /** The key reaches only sessions without a tenant. */
+  no_tenant?: boolean
   namespaces?: string[]
   no_flush?: boolean
   source: 'cluster' | 'file'

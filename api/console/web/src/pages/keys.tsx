@@ -66,8 +66,8 @@ function KeyTable({ of: keys, ask }: { of: Key[]; ask: (key: Key) => void }) {
   )
 }
 
-const describeLimits = ({ tenant, namespaces, no_flush: noFlush }: Key): string =>
-  [tenant && `tenant ${legible(tenant)}`, namespaces?.length && `namespaces ${namespaces.join(', ')}`, noFlush && 'cannot flush'].filter(Boolean).join('; ')
+const describeLimits = ({ tenant, no_tenant: noTenant, namespaces, no_flush: noFlush }: Key): string =>
+  [tenant && `tenant ${legible(tenant)}`, noTenant && 'sessions without a tenant', namespaces?.length && `namespaces ${namespaces.join(', ')}`, noFlush && 'cannot flush'].filter(Boolean).join('; ')
 
 function describePlace({ source, nodes = [] }: Key): string {
   const files = `keys file of ${nodes.join(', ')}`
