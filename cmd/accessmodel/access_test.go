@@ -87,6 +87,23 @@ func TestAccess_EveryCallerOnEveryRoute(t *testing.T) {
 	})
 }
 
+// A node's first check waits for the key that signs its JWT, which takes a leader.
+func TestAccess_CheckThatWaitedSeesALogout(t *testing.T) {
+	inCluster(t, 0, func(h *history) {
+		c := caller{token: live(h.model.sessions)[0].tokens[0]}
+		h.wait(replicationLag)
+		h.disturbed, h.freshUntil = nodeIDs[0], time.Now().Add(maxStaleness+replicationLag)
+		for _, other := range h.connectedNodes() {
+			h.world.net.Reject(h.disturbed, other)
+		}
+		h.send(&request{op: operationNamed("checkRequest", 0), caller: c}, h.disturbed)
+		h.await("the logout", func() bool { return h.observe("DELETE /api/sessions/by-id/"+c.own().id+"/").outcome() != unavailable })
+		c.own().end(false)
+		h.wait(maxStaleness + replicationLag)
+		h.heal()
+	})
+}
+
 func TestAccess_ModelKnowsEveryRoute(t *testing.T) {
 	inCluster(t, 0, func(h *history) {
 		var document struct {

@@ -80,6 +80,9 @@ var (
 // checkContent checks that a response or an event reveals only what the caller may see.
 func (h *history) checkContent(x *exchange, text string) {
 	c := x.caller
+	if strings.Contains(text, `\u0000`) {
+		h.fatalf("%s shows a key's limit to sessions without a tenant as a tenant", x)
+	}
 	if x.op.anyStatus || x.op.id == "createSession" || x.op.id == "impersonateUser" {
 		return // these show nothing about sessions, or only the new one, or they are for operators
 	}
@@ -235,6 +238,17 @@ func (h *history) checkSessions(unsure ...effect) {
 	}
 	for _, id := range lost {
 		h.observe("DELETE /api/sessions/by-id/" + id + "/")
+	}
+}
+
+// checkLimit checks that a login has left its user within the session limit. It must follow checkSessions.
+func (h *history) checkLimit(x *exchange) {
+	s := x.effect.creates
+	if s == nil || s.staff != nil || x.replay || x.outcome() != admitted {
+		return
+	}
+	if n := len(h.model.rivals(s)); n >= sessionsPerUser {
+		h.fatalf("%s has passed the limit, beside %d other sessions", s, n)
 	}
 }
 

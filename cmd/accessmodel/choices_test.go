@@ -13,7 +13,7 @@ import (
 var (
 	users    = []string{"ada", "bob", "eve"}
 	tenants  = []string{"", "acme", "globex"}
-	keyRoles = []role{service, tenantService, operator, support, redisClient}
+	keyRoles = []role{service, tenantService, noTenantService, operator, support, redisClient}
 	allRoles = append([]role{browser, loginJWT, signer, consoleSupport, consoleOperator}, keyRoles...)
 )
 
@@ -68,7 +68,7 @@ func (op *operation) canSend(r role, withToken bool) bool {
 // randomRequest mostly chooses a kind of caller to whom the operation is open, so that the finer rules decide.
 func (h *history) randomRequest(op *operation) *request {
 	for anyone := op.public || h.oneIn(5); ; {
-		r, withToken := pick(h, append(allRoles, browser, browser, loginJWT, tenantService, tenantService)), h.oneIn(2)
+		r, withToken := pick(h, append(allRoles, browser, browser, loginJWT, tenantService, tenantService, noTenantService)), h.oneIn(2)
 		if op.toleratesToken && op.alone != 0 {
 			withToken = h.oneIn(5)
 		}
@@ -148,7 +148,15 @@ func (h *history) newLogin(user string) *login {
 	if earlier := filter(h.model.logins, func(other *login) bool { return other.user == l.user }); len(earlier) > 0 && h.oneIn(4) {
 		l.sid = pick(h, earlier).sid // some providers keep the sid when the user authenticates again
 	}
-	claims := jwt.MapClaims{"sub": l.user, "sid": l.sid, "iat": l.at.Unix(), "auth_time": l.at.Unix()}
+	return h.issue(l)
+}
+
+// issue signs the JWT of a login.
+func (h *history) issue(l *login) *login {
+	claims := jwt.MapClaims{"sub": l.user, "sid": l.sid, "iat": l.at.Unix(), "auth_time": l.at.Unix(), "jti": h.name("jwt")}
+	if l.level != "" {
+		claims["acr"] = l.level
+	}
 	if l.tenant != "" {
 		claims["org"] = l.tenant
 	}
@@ -194,7 +202,7 @@ func (h *history) requestBy(c caller, op *operation) *request {
 	} else if h.oneIn(2) {
 		r.user = r.target.user
 	}
-	if c.login != nil && !h.oneIn(4) {
+	if (c.login != nil || c.role() == noTenantService) && !h.oneIn(4) {
 		r.tenant = ""
 	}
 	if same := filter(h.model.logins, func(l *login) bool { return l.user == r.user }); len(same) > 0 && h.oneIn(2) {

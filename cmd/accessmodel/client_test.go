@@ -29,6 +29,7 @@ type exchange struct {
 	node           string
 	idempotencyKey string
 	replay         bool     // it repeats an earlier request with the same Idempotency-Key
+	remembered     bool     // the nodes certainly have the outcome of that request, so this one must change nothing
 	conn           net.Conn // stays open for a stream and for Redis
 
 	done   chan struct{} // closed when the fields below are set

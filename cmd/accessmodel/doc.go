@@ -11,6 +11,8 @@
 //   - A connected node doesn't reject a request that the model is sure about.
 //   - Responses and event streams reveal only what their callers may see.
 //   - No session, item, or Redis value appears, changes, or ends without a permitted request, and every logout takes effect.
+//   - A login stays within the user's limits, and other tenants' confined sessions don't count (limits_test.go).
+//   - A write that is repeated with its Idempotency-Key applies once, and every token of a repeated login works (retries_test.go).
 //
 // The nodes run in fake time (testing/synctest) on a simulated network, without TLS or gossip. Console logins use keys, because
 // a login at an OpenID provider would need a real socket.

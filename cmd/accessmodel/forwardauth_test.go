@@ -28,14 +28,14 @@ func (s *session) setProfile(r *request) {
 func check(group string, needsTenant bool) func(*model, *request, time.Duration) (verdict, effect) {
 	return func(_ *model, r *request, _ time.Duration) (verdict, effect) {
 		s := r.caller.own()
-		inTenant := needsTenant && s.tenant == r.someTenant() || !needsTenant && !s.confined
+		inTenant := needsTenant && s.tenant == r.someTenant() || !needsTenant && (!s.confined || s.tenant == "")
 		return onlyIf(s.user != "" && s.app == r.someApp() && inTenant && (group == "" || s.group == group)), effect{}
 	}
 }
 
 func checkWithKey(m *model, r *request, lag time.Duration) (verdict, effect) {
 	v, _ := check("", false)(m, r, lag)
-	return min(v, onlyIf(r.caller.role()&(service|tenantService|operator) != 0), r.caller.othersGood(lag)), effect{}
+	return min(v, onlyIf(r.caller.role()&(service|tenantService|noTenantService|operator) != 0), r.caller.othersGood(lag)), effect{}
 }
 
 func logOutCookie(m *model, r *request, lag time.Duration) (verdict, effect) {

@@ -56,6 +56,9 @@ func newHistory(t *testing.T, seed uint64) *history {
 	if seed%2 == 1 {
 		h.model.loginWritable, flags = []string{"theme"}, []string{"--jwt-writable-keys", "theme"}
 	}
+	if seed%4 == 3 {
+		h.model.rejectsAtLimit, flags = true, append(flags, "--max-sessions-action", "reject")
+	}
 	h.world = newWorld(t, flags...)
 	h.observer.inFile, h.redisObserver.inFile = true, true
 	for _, r := range keyRoles {
@@ -106,6 +109,8 @@ func (h *history) step() {
 		h.disturb()
 	case n < 33 && h.disturbed != "":
 		h.heal()
+	case n >= 94:
+		h.sendTwice(h.randomRequest(pick(h, repeatable)))
 	default:
 		h.send(h.randomRequest(h.randomOperation()), h.randomNode())
 	}
@@ -152,6 +157,7 @@ func (h *history) run(x *exchange) {
 	if !x.op.reads() || x.caller.token != nil {
 		h.checkSessions()
 	}
+	h.checkLimit(x)
 	h.checkOpen()
 }
 
@@ -174,7 +180,7 @@ func (h *history) begin(x *exchange) {
 // finish checks a response, and records what follows from it.
 func (h *history) finish(x *exchange) {
 	h.checkResponse(x)
-	if x.op.id == "invalidateAllSessions" || x.op.id == "backchannelLogout" {
+	if x.op.id == "invalidateAllSessions" || x.op.id == "backchannelLogout" || x.op.id == "revokeAllSessions" && !x.op.anyStatus {
 		h.lastLogout = time.Now()
 	}
 	switch got := x.outcome(); {
@@ -184,7 +190,7 @@ func (h *history) finish(x *exchange) {
 		got := reply{cookie: x.cookie}
 		_ = json.Unmarshal([]byte(x.body), &got) // some responses aren't JSON
 		h.model.apply(x.request, x.effect, got)
-	case got != rejected && !x.late:
+	case got != rejected && !x.late && !x.remembered:
 		h.model.doubt(x.request, x.effect)
 	}
 	h.keepOpen(x)

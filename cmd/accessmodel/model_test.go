@@ -1,6 +1,7 @@
 package accessmodel
 
 import (
+	"cmp"
 	"slices"
 	"time"
 )
@@ -9,6 +10,7 @@ import (
 const (
 	maxStaleness    = 2 * time.Second
 	sessionsPerUser = 6
+	impersonations  = 16 // of one user, and by one session
 	protectedField  = "role"
 	issuer          = "https://id.example/"
 
@@ -72,6 +74,7 @@ const (
 	loginJWT
 	service
 	tenantService
+	noTenantService // reaches only sessions without a tenant
 	support
 	operator
 	signer // has the cluster key
@@ -82,10 +85,16 @@ const (
 	anyRole    = 1<<iota - 1
 	operators  = operator | signer
 	allTenants = service | operators
-	backends   = allTenants | tenantService
+	backends   = allTenants | tenantService | noTenantService
 	staff      = support | consoleSupport | consoleOperator
 	admins     = operators | consoleOperator
 )
+
+// noTenant is the tenant of a key, or of a caller, that reaches only sessions without a tenant.
+const noTenant = "(none)"
+
+// within reports whether a caller that is limited to a tenant, or to "" if it has no limit, reaches a session's tenant.
+func within(limit, tenant string) bool { return limit == "" || limit == cmp.Or(tenant, noTenant) }
 
 type key struct {
 	life
@@ -97,8 +106,8 @@ type key struct {
 // login is a login JWT. Its subject is its user.
 type login struct {
 	life
-	text, user, tenant, sid string
-	at                      time.Time
+	text, user, tenant, sid, level string
+	at                             time.Time
 }
 
 type cookie struct {
@@ -141,11 +150,12 @@ func (t *token) good(lag time.Duration) verdict { return min(t.life.good(lag), t
 
 // model holds everything that the cluster has handed out, including what has ended.
 type model struct {
-	loginWritable []string // --jwt-writable-keys
-	keys          []*key
-	logins        []*login
-	cookies       []*cookie
-	sessions      []*session
+	loginWritable  []string // --jwt-writable-keys
+	rejectsAtLimit bool     // --max-sessions-action reject
+	keys           []*key
+	logins         []*login
+	cookies        []*cookie
+	sessions       []*session
 }
 
 // caller holds the credentials of a request.
@@ -202,14 +212,22 @@ func (c caller) keyTenant() string {
 // tenant returns the only tenant that the caller reaches, or "".
 func (c caller) tenant() string {
 	if c.keyTenant() == "" && c.token != nil && c.own().confined {
-		return c.own().tenant
+		return cmp.Or(c.own().tenant, noTenant)
 	}
 	return c.keyTenant()
 }
 
+// tenantOfNew returns the tenant of a session that the caller's key creates.
+func (c caller) tenantOfNew(named string) string {
+	if c.keyTenant() == noTenant {
+		return ""
+	}
+	return cmp.Or(c.keyTenant(), named)
+}
+
 func (c caller) reaches(s *session) bool {
 	user, limited := c.user()
-	return (c.tenant() == "" || c.tenant() == s.tenant) && (!limited || s == c.own() || user != "" && user == s.user)
+	return within(c.tenant(), s.tenant) && (!limited || s == c.own() || user != "" && user == s.user)
 }
 
 // mayName reports whether a request may name this user and this tenant. Both may be empty.
@@ -223,7 +241,7 @@ func (c caller) tokenGood(lag time.Duration) verdict {
 	if c.token == nil {
 		return yes
 	}
-	return min(c.token.good(lag), onlyIf(c.keyTenant() == "" || c.keyTenant() == c.own().tenant))
+	return min(c.token.good(lag), onlyIf(within(c.keyTenant(), c.own().tenant)))
 }
 
 // othersGood returns the verdict on the caller's other credentials.
@@ -262,6 +280,34 @@ func (m *model) mayWrite(c caller, s *session, field string) verdict {
 // sessionsOf returns the sessions of a user that the caller reaches, including ended ones.
 func (m *model) sessionsOf(c caller, user string) []*session {
 	return filter(m.sessions, func(s *session) bool { return c.reaches(s) && s.user == user && (user != "" || s == c.own()) })
+}
+
+// rivals returns the live sessions that count toward the same session limit as s. A confined session competes only within its tenant.
+func (m *model) rivals(s *session) []*session {
+	return filter(live(m.sessions), func(other *session) bool {
+		apart := (s.confined || other.confined) && s.tenant != other.tenant
+		return other != s && s.user != "" && other.user == s.user && other.staff == nil && !apart
+	})
+}
+
+// slotsOf returns the tenant whose impersonation slots a session uses, or "" for those that all other sessions share.
+func (s *session) slotsOf() string {
+	if s.confined {
+		return s.tenant
+	}
+	return ""
+}
+
+// hasRoom says whether a limit admits one more session beside these live ones.
+func hasRoom(r *request, others []*session, limit int) verdict {
+	certain := filter(others, func(s *session) bool { return s.good(0) == yes && !s.mayEnd })
+	switch {
+	case r.late:
+		return maybe
+	case len(certain) >= limit:
+		return no
+	}
+	return sureIf(len(others) < limit)
 }
 
 func filter[T any](all []T, keep func(T) bool) []T {

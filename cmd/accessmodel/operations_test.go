@@ -45,7 +45,7 @@ type operation struct {
 
 const (
 	holders = browser | backends // who can use a session token
-	// onlyTenantNamespace is the namespace of keys with a tenant, and of Redis keys.
+	// onlyTenantNamespace is the namespace of keys that are limited to a tenant or to none, and of Redis keys.
 	onlyTenantNamespace = "carts"
 )
 
@@ -179,7 +179,7 @@ func (r *request) someApp() string    { return cmp.Or(r.app, "wiki") }
 func (r *request) someTenant() string { return cmp.Or(r.tenant, "acme") }
 
 func create(m *model, r *request, lag time.Duration) (verdict, effect) {
-	c, s := r.caller, &session{user: r.user, tenant: cmp.Or(r.caller.keyTenant(), r.tenant), values: []string{r.value}}
+	c, s := r.caller, &session{user: r.user, tenant: r.caller.tenantOfNew(r.tenant), values: []string{r.value}}
 	e, replaced := effect{creates: s}, no
 	if c.token != nil {
 		replaced = c.tokenGood(lag)
@@ -213,10 +213,13 @@ func create(m *model, r *request, lag time.Duration) (verdict, effect) {
 	} else if replaced == maybe {
 		e.mayEnd = []*session{c.own()}
 	}
-	// Only sessions of the same user make room, and only those that a key with a tenant could end itself.
-	others := live(m.sessionsOf(caller{key: c.key}, s.user))
-	if r.late || len(others) >= sessionsPerUser {
-		e.mayEnd = append(e.mayEnd, filter(others, func(other *session) bool { return other.staff == nil })...)
+	rivals := filter(m.rivals(s), func(other *session) bool { return !slices.Contains(e.ends, other) })
+	room := hasRoom(r, rivals, sessionsPerUser)
+	if m.rejectsAtLimit {
+		return min(v, max(room, min(maybe, onlyIf(replaced == maybe)))), e
+	}
+	if room != yes {
+		e.mayEnd = append(e.mayEnd, rivals...)
 	}
 	return v, e
 }
@@ -272,14 +275,17 @@ func stepUpWithClaims(_ *model, r *request, _ time.Duration) (verdict, effect) {
 func impersonate(m *model, r *request, _ time.Duration) (verdict, effect) {
 	c, own := r.caller, r.caller.own()
 	s := &session{
-		user: r.someone(), tenant: cmp.Or(c.keyTenant(), r.tenant), confined: c.keyTenant() != "", staff: own, writable: r.writable, values: []string{r.value},
+		user: r.someone(), tenant: c.tenantOfNew(r.tenant), confined: c.keyTenant() != "", staff: own, writable: r.writable, values: []string{r.value},
 	}
 	s.expires = time.Now().Add(time.Hour)
 	s.setProfile(r)
-	begun := filter(live(m.sessions), func(other *session) bool { return other.staff != nil })
+	byStaff := filter(live(m.sessions), func(other *session) bool { return other.staff == own })
+	ofUser := filter(live(m.sessions), func(other *session) bool {
+		return other.staff != nil && other.user == s.user && other.slotsOf() == s.slotsOf()
+	})
 	return min(
 		onlyIf(own.user != "" && own.user != s.user && own.staff == nil && c.mayName("", r.tenant)),
-		m.mayWrite(c, s, r.field), m.mayWrite(c, own, r.field), sureIf(len(begun) < 16),
+		m.mayWrite(c, s, r.field), m.mayWrite(c, own, r.field), hasRoom(r, byStaff, impersonations), hasRoom(r, ofUser, impersonations),
 	), effect{creates: s}
 }
 

@@ -126,15 +126,14 @@ func (w *world) writeKeys(keys []*key) {
 }
 
 var keyKinds = map[role]struct{ name, prefix string }{
-	service: {"service", "hfk_"}, tenantService: {"service", "hfk_"}, operator: {"operator", "hfo_"}, support: {"support", "hfp_"}, redisClient: {"redis", "hfr_"},
+	service: {"service", "hfk_"}, tenantService: {"service", "hfk_"}, noTenantService: {"service", "hfk_"},
+	operator: {"operator", "hfo_"}, support: {"support", "hfp_"}, redisClient: {"redis", "hfr_"},
 }
 
 func newKey(name string, r role, tenant string) *key {
 	secret := sha256.Sum256([]byte(name))
 	k := &key{name: name, role: r, text: keyKinds[r].prefix + base64.RawURLEncoding.EncodeToString(secret[:])}
-	if r == tenantService {
-		k.tenant = tenant
-	}
+	k.tenant = map[role]string{tenantService: tenant, noTenantService: noTenant}[r]
 	return k
 }
 
@@ -148,7 +147,10 @@ func keyJSON(k *key) string {
 	if k.role == tenantService {
 		text += fmt.Sprintf(`,"tenant":%q`, k.tenant)
 	}
-	if k.role&(tenantService|redisClient) != 0 {
+	if k.role == noTenantService {
+		text += `,"no_tenant":true`
+	}
+	if k.role&(tenantService|noTenantService|redisClient) != 0 {
 		text += fmt.Sprintf(`,"namespaces":[%q]`, onlyTenantNamespace)
 	}
 	return text + "}"
