@@ -60,6 +60,9 @@ func (p *program) command(v verb) *cobra.Command {
 		if v.review != nil {
 			v.review(read)
 		} else {
+			for _, name := range flags.Names() {
+				read.WarnIfEmpty(name, "it has no effect")
+			}
 			for _, warning := range read.Warnings {
 				fmt.Fprintf(p.stderr, "%s: %s; to do: %s\n", cmd.CommandPath(), warning.Text, warning.Remedy)
 			}

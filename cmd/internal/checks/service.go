@@ -6,6 +6,7 @@ import (
 	"os/exec"
 	"os/user"
 	"reflect"
+	"slices"
 	"strconv"
 	"strings"
 
@@ -54,7 +55,9 @@ func (d *Doctor) completeSettings(ctx context.Context) {
 		args, environ = unitServer(ctx)
 	}
 	if args != nil {
-		d.Server, _ = config.Parse(args, environ) // the server runs with them, so they are valid
+		var read *settings.Reading
+		d.Server, read = config.Read(args, environ) // the server runs with them, so they are valid
+		d.Notes = append(d.Notes, slices.DeleteFunc(read.Warnings, func(n settings.Note) bool { return slices.Contains(d.Notes, n) })...)
 	}
 	if d.Server.NodeID == "" || d.Server.DataDir != "" {
 		return

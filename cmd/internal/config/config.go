@@ -190,12 +190,18 @@ func FaultsOf(err error) []string { return strings.Split(err.Error(), "\n") }
 // Parse reads a configuration as `holdfast server` does: from arguments, from the environment, and from the file that
 // --config names. It also returns the faults that it found.
 func Parse(args, environ []string) (Config, []error) {
+	c, read := Read(args, environ)
+	return c, read.Faults(nil)
+}
+
+// Read is like Parse, but also returns the warnings.
+func Read(args, environ []string) (Config, *settings.Reading) {
 	var c Config
 	flags := settings.Of(pflag.NewFlagSet("server", pflag.ContinueOnError))
 	c.Flags(flags)
 	read := flags.Parse(args, environ, nil)
 	c.Review(read)
-	return c, read.Faults(nil)
+	return c, read
 }
 
 func (c Config) validateTracing() error {

@@ -27,6 +27,7 @@ import (
 // Review looks for values that probably do not mean what the operator intended, and for values that earlier releases
 // parsed differently. It adds a warning about each of them to read.Warnings.
 func (c *Config) Review(read *settings.Reading) {
+	c.warnOfEmpty(read)
 	c.keepStoredName(read)
 	c.dropUnused(read)
 	c.fitDisk(read, diskSize(c.DataDir))

@@ -2,7 +2,10 @@ package config
 
 import (
 	"context"
+	"fmt"
 	"net/netip"
+	"os"
+	"path/filepath"
 	"slices"
 	"strings"
 	"testing"
@@ -11,6 +14,7 @@ import (
 	"github.com/spf13/pflag"
 
 	"github.com/holdfastdb/holdfast/cmd/internal/settings"
+	"github.com/holdfastdb/holdfast/scripts/harness/must"
 )
 
 func TestReview_WarnsAboutLikelyMistakes(t *testing.T) {
@@ -189,6 +193,42 @@ func TestReview_WarnsAboutAllowEntriesThatMatchNobody(t *testing.T) {
 		cfg.Review(read)
 		if got := read.Warnings; c.want == "" && len(got) > 0 || c.want != "" && (len(got) != 1 || !strings.Contains(got[0].Text, c.want)) {
 			t.Errorf("%s %s: %v", c.entries, c.flag, got)
+		}
+	}
+}
+
+func TestReview_WarnsOfEmptyProtections(t *testing.T) {
+	for _, p := range protections {
+		_, read := Read(nil, []string{settings.Variable(p.setting) + "="})
+		if want := settings.Variable(p.setting) + " is empty, so " + p.consequence; len(read.Warnings) != 1 || read.Warnings[0].Text != want || read.Faults(nil) != nil {
+			t.Errorf("%s: %+v, %v", p.setting, read.Warnings, read.Faults(nil))
+		}
+	}
+	blank := filepath.Join(t.TempDir(), "blank.yaml")
+	must.Do(t, os.WriteFile(blank, nil, 0o600))
+	for _, c := range []struct{ file, variable, flag, want string }{
+		{flag: "--snapshot-encrypt-to=", want: "--snapshot-encrypt-to is empty"},
+		{flag: "--protected-keys= , ", want: "--protected-keys is empty"},
+		{file: `tls-cert: ""`, want: "holdfast.yaml is empty"},
+		{file: `protected-keys: [""]`, want: "holdfast.yaml is empty"},
+		{flag: "--config=" + blank, want: blank + " is empty"},
+		{file: "protected-keys: role", flag: "--protected-keys=", want: "--protected-keys is empty"},
+		{variable: "HOLDFAST_PROTECTED_KEYS=\"\"\r", want: "HOLDFAST_PROTECTED_KEYS is empty"},
+		{variable: "HOLDFAST_JWT_WRITABLE_KEYS=", want: "for none, write []"},
+		{variable: "HOLDFAST_PROTECTED_KEYS=", file: "protected-keys: role"},
+		{variable: "HOLDFAST_SNAPSHOT_SCHEDULE=", flag: "--snapshot-schedule=0"},
+		{variable: "HOLDFAST_ZONE="},
+		{flag: "--jwt-writable-keys="},
+	} {
+		args := []string{c.flag}
+		if c.file != "" {
+			path := filepath.Join(t.TempDir(), "holdfast.yaml")
+			must.Do(t, os.WriteFile(path, []byte(c.file), 0o600))
+			args = append(args, "--config", path)
+		}
+		_, read := Read(args, []string{c.variable})
+		if said := fmt.Sprint(read.Warnings); !strings.Contains(said, c.want) || c.want == "" && read.Warnings != nil || read.Faults(nil) != nil {
+			t.Errorf("%+v: %s, %v", c, said, read.Faults(nil))
 		}
 	}
 }

@@ -47,14 +47,15 @@ func (f *Flags) readEnvironment(r *Reading, environ, known []string) {
 		if meant == nil || ofService(name, value) {
 			continue
 		}
-		// An empty variable counts as not set. Docker Compose passes an empty variable if the compose file names it and
-		// nobody has set it.
-		if clean(value) == "" {
-			continue
-		}
 		setting := strings.ToLower(strings.NewReplacer("_", "-", ".", "-").Replace(meant[1]))
 		ours := strings.HasPrefix(name, EnvPrefix)
 		switch {
+		case clean(value) == "":
+			// An empty variable counts as not set. Docker Compose passes an empty variable if the compose file names it and
+			// nobody has set it.
+			if ours && f.exists(setting) {
+				r.empty[setting] = name
+			}
 		case ours && f.exists(setting):
 			values[setting] = value
 		case !ours || !slices.Contains(known, setting):

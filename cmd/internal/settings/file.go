@@ -7,6 +7,7 @@ import (
 	"fmt"
 	"io"
 	"maps"
+	"os"
 	"regexp"
 	"slices"
 	"strings"
@@ -31,6 +32,9 @@ func (f *Flags) readFile(r *Reading, path string) {
 	if err != nil {
 		r.fault(configFlag, "config %s: %w", path, err)
 		return
+	}
+	if stat, err := os.Stat(path); err == nil && stat.Mode().IsRegular() && stat.Size() == 0 { // as after a failed template
+		r.Warn(configFlag, "write the settings into it, or don't name it", "%s is empty", path)
 	}
 	if more {
 		r.Warn(configFlag, "merge the documents into one", "%s: only the first YAML document is read, up to the line ---", path)
@@ -61,7 +65,7 @@ func (f *Flags) readFile(r *Reading, path string) {
 		}
 		if l, ok := flag.Value.(*list); ok && !l.names && isList(&node) {
 			l.add(listEntries(&node))
-			f.remember(flag, former)
+			f.remember(r, flag, place, former)
 			continue
 		}
 		f.assign(r, flag, place, text, former)

@@ -29,6 +29,8 @@ type Reading struct {
 	faults   []Note
 	flags    *Flags
 	switches map[int]string // maps the index of an argument in Args to the switch before it, as in "--yes no"
+	// empty maps each setting that was given without a value to its flag, variable, or YAML key.
+	empty map[string]string
 }
 
 // Note is a message to the operator about a setting.
@@ -42,7 +44,7 @@ type Note struct {
 // Parse sets each setting from the arguments, or else from the environment, or else from the YAML file that --config
 // names. The caller also passes the settings of other commands, because a variable for one of them is no mistake.
 func (f *Flags) Parse(args, environ, known []string) *Reading {
-	r := &Reading{flags: f, switches: make(map[int]string)}
+	r := &Reading{flags: f, switches: make(map[int]string), empty: make(map[string]string)}
 	home := ""
 	for _, pair := range environ {
 		if value, ok := strings.CutPrefix(pair, "HOME="); ok {
@@ -60,8 +62,34 @@ func (f *Flags) Parse(args, environ, known []string) *Reading {
 			f.locate(r, name, home)
 		}
 		f.warnOfEntries(r, name)
+		f.checkEmpty(r, name)
 	}
 	return r
+}
+
+// checkEmpty forgets that a setting was empty if it has a value from elsewhere. Otherwise, it applies RejectEmpty.
+func (f *Flags) checkEmpty(r *Reading, name string) {
+	if flag := f.set.Lookup(name); flag.Changed && !isEmpty(flag) {
+		delete(r.empty, name)
+	}
+	if place, remedy := r.empty[name], f.needValue[name]; place != "" && remedy != "" {
+		r.fault(name, "%s: must not be empty: %s", place, remedy)
+	}
+}
+
+// isEmpty reports whether a setting is a blank text, or a list without an entry.
+func isEmpty(flag *pflag.Flag) bool {
+	if l, ok := flag.Value.(*list); ok {
+		return strings.Join(*l.target, "") == ""
+	}
+	return !containsNumber(flag) && clean(flag.Value.String()) == ""
+}
+
+// WarnIfEmpty adds a warning if a setting was given without a value, as happens when a script or a template lacks a variable.
+func (r *Reading) WarnIfEmpty(setting, consequence string) {
+	if place := r.empty[setting]; place != "" && r.flags.needValue[setting] == "" {
+		r.Warnings = append(r.Warnings, Note{setting, place + " is empty, so " + consequence, "give it a value, or remove it"})
+	}
 }
 
 // Names returns the names of all settings, sorted.
@@ -98,12 +126,15 @@ func (f *Flags) assign(r *Reading, flag *pflag.Flag, place, text, former string)
 	if containsNumber(flag) {
 		warnOfOtherReading(r, flag, text, former)
 	}
-	f.remember(flag, former)
+	f.remember(r, flag, place, former)
 }
 
 // remember marks a setting as set, and keeps the value that earlier releases read.
-func (f *Flags) remember(flag *pflag.Flag, former string) {
+func (f *Flags) remember(r *Reading, flag *pflag.Flag, place, former string) {
 	flag.Changed = true
+	if isEmpty(flag) {
+		r.empty[flag.Name] = place
+	}
 	if flag.Value.Type() != "stringSlice" {
 		f.former[flag.Name] = []string{former}
 	} else if entries, err := csv.NewReader(strings.NewReader(former)).Read(); err == nil {

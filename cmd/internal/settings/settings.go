@@ -14,7 +14,6 @@
 package settings
 
 import (
-	"errors"
 	"strconv"
 	"strings"
 	"time"
@@ -33,11 +32,13 @@ type Flags struct {
 	// former contains the values of each setting as earlier releases would have read them. For example, they read the path
 	// 007 in a YAML file as 7, so an upgraded node may have its data in the directory 7.
 	former map[string][]string
+	// needValue contains the remedy for each setting that must not be empty.
+	needValue map[string]string
 }
 
 // Of returns a Flags that declares its settings in the given pflag.FlagSet.
 func Of(set *pflag.FlagSet) *Flags {
-	return &Flags{set: set, paths: make(map[string]func() []*string), former: make(map[string][]string)}
+	return &Flags{set: set, paths: make(map[string]func() []*string), former: make(map[string][]string), needValue: make(map[string]string)}
 }
 
 // value is a setting of one kind. It implements pflag.Value.
@@ -81,14 +82,13 @@ func (f *Flags) ExactVar(p *string, name, def, usage string) {
 // LimitVar declares a text setting that limits something, such as to a tenant. Like ExactVar it uses the text as given, but it
 // refuses an empty one: with --tenant "$TENANT" and an unset variable, there would be no limit.
 func (f *Flags) LimitVar(p *string, name, usage string) {
-	read := func(text string) (string, error) {
-		if clean(text) == "" {
-			return "", errors.New("must not be empty: omit the flag if you want no limit")
-		}
-		return text, nil
-	}
-	declare(f, value[string]{p, "string", read, identity}, name, "", "", usage)
+	f.ExactVar(p, name, "", usage)
+	f.RejectEmpty(name, "omit the flag if you want no limit")
 }
+
+// RejectEmpty makes an empty flag or variable an error. It's for settings without which a command does harm that a warning
+// can't undo.
+func (f *Flags) RejectEmpty(name, remedy string) { f.needValue[name] = remedy }
 
 // WordVar declares a setting whose value is one of a few words. The word's case does not matter. The caller checks that
 // the word is allowed.

@@ -1,0 +1,40 @@
+package main
+
+import (
+	"net/http"
+	"net/http/httptest"
+	"strings"
+	"testing"
+)
+
+func TestEmptyValue_IsRejectedOrNamed(t *testing.T) {
+	const plain = ": must not be empty: omit it if you want a backup in plain text"
+	_, sendBackup := fakeSave(t)
+	for _, c := range []struct {
+		variable, command string
+		code              int
+		says              string
+	}{
+		{"", "snapshot save - --encrypt-to=", exitUsage, "--encrypt-to" + plain},
+		{"", "snapshot save - --encrypt-to=,", exitUsage, "--encrypt-to" + plain},
+		{"", "snapshot download newest - --encrypt-to=''", exitUsage, "--encrypt-to" + plain},
+		{"HOLDFAST_ENCRYPT_TO=", "snapshot save -", exitUsage, "HOLDFAST_ENCRYPT_TO" + plain},
+		{"HOLDFAST_TENANT=", "keys create --role service --name shop", exitUsage, "HOLDFAST_TENANT: must not be empty"},
+		{"HOLDFAST_TENANT_ID=", "sessions revoke-all --yes", exitUsage, "HOLDFAST_TENANT_ID: must not be empty"},
+		{"HOLDFAST_DRY_RUN=", "cluster promote n2", exitDone, "HOLDFAST_DRY_RUN is empty, so it has no effect"},
+		{"", "events --user-id=", exitDone, "--user-id is empty, so it has no effect"},
+	} {
+		node := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+			if r.URL.Path == "/cluster/snapshot" {
+				sendBackup(w, r)
+				return
+			}
+			answering(http.StatusOK, "{}")(w, r)
+		}))
+		code, _, errs := holdfast(t, []string{"HOLDFAST_KEY=hfo_secret", "HOLDFAST_ADDR=" + node.URL, c.variable}, strings.Fields(c.command)...)
+		node.Close()
+		if code != c.code || !strings.Contains(errs, c.says) {
+			t.Errorf("%s %s: %d %s", c.variable, c.command, code, errs)
+		}
+	}
+}
