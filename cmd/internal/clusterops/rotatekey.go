@@ -6,6 +6,8 @@ import (
 	"fmt"
 	"io"
 	"net/http"
+	"regexp"
+	"slices"
 	"strings"
 	"time"
 
@@ -44,7 +46,7 @@ type keyRotation struct {
 	remote *remote.Remote
 	until  time.Time
 
-	said string // the last printed line; an equal one is not printed again
+	said []string // the printed lines, without what varies; none is printed again
 	done rotated
 }
 
@@ -137,12 +139,16 @@ func (k *keyRotation) make(ctx context.Context, step, result string) error {
 	}
 }
 
+// varying matches what differs between two errors with the same cause: the name of a temporary file, and a connection's own port.
+var varying = regexp.MustCompile(`\.new-\d+|:\d+->`)
+
 func (k *keyRotation) say(format string, args ...any) {
 	line := fmt.Sprintf(format, args...)
-	if k.remote.Output == output.Table && line != k.said {
+	gist := varying.ReplaceAllString(line, "")
+	if k.remote.Output == output.Table && !slices.Contains(k.said, gist) {
 		fmt.Fprintln(k.stdout, line)
+		k.said = append(k.said, gist)
 	}
-	k.said = line
 }
 
 func missingNodes(missing []api.KeyMissing) error {
