@@ -25,6 +25,15 @@ func (kr *keyRotation) checkKeyFile() error {
 	return kr.checkSuccession(kr.withoutRemoved(keys))
 }
 
+// KeyFileChanged reports whether the key file is valid, and has other keys than those in use.
+func (n *Node) KeyFileChanged() bool {
+	kr := n.keys
+	kr.changingKeys.Lock()
+	defer kr.changingKeys.Unlock()
+	keys, err := pki.ParseKeyFile(kr.cfg.KeyFile)
+	return err == nil && !slices.Equal(kr.withoutRemoved(keys), kr.keyring.Load().keys)
+}
+
 // RescuedKeyFile is the file in the data directory to which WriteKeyFile writes if the key file is read-only.
 const RescuedKeyFile = "cluster.key.rescued"
 

@@ -1,11 +1,18 @@
 package main
 
 import (
+	"errors"
+	"os"
+	"path/filepath"
 	"strings"
 	"testing"
+	"time"
 
+	"github.com/holdfastdb/holdfast/cluster/pki"
 	"github.com/holdfastdb/holdfast/cmd/internal/node/nodetest"
 	"github.com/holdfastdb/holdfast/cmd/internal/testkit"
+	"github.com/holdfastdb/holdfast/scripts/harness"
+	"github.com/holdfastdb/holdfast/scripts/harness/must"
 )
 
 // `holdfast check`, `holdfast doctor` and `holdfast cluster watch` read metrics and JSON fields by name. Only this test
@@ -55,5 +62,38 @@ func TestCheckAndDoctorSeeARealCluster(t *testing.T) {
 	}
 	if code, out := run("doctor", "--addr", addrs[0]); code != exitFailed || !strings.Contains(out, "FAIL  member        n3 is down. n3 at ") {
 		t.Error(code, out)
+	}
+}
+
+func TestDoctor_NamesFilesThatTheNodeHasNotLoaded(t *testing.T) {
+	settings := filepath.Join(t.TempDir(), "holdfast.yaml")
+	must.Do(t, os.WriteFile(settings, []byte("zone: a\n"), 0o600))
+	cert, key := testkit.Certificate(t)
+	addr := testkit.FreePorts(t, 1)[0]
+	c := nodetest.NewCluster(t, 1, "--config", settings, "--http-addr", addr, "--tls-cert", cert, "--tls-key", key)
+	n := c.Nodes[0]
+	doctor := func() string {
+		_, out, errs := holdfast(t, nil, append([]string{"doctor"}, n.Args...)...)
+		return out + errs
+	}
+	for _, step := range []struct{ path, more, says string }{
+		{c.Files.Keys(), "\n", "keys-file " + c.Files.Keys() + " was changed after the last reload"},
+		{c.Files.Jwks(), "\n", "jwt-jwks-file " + c.Files.Jwks() + " was changed after the last reload"},
+		{c.Files.ClusterKey(), pki.NewKey().Reveal() + "\n", "cluster-key-file " + c.Files.ClusterKey() + " was changed after the last reload"},
+		{settings, "log-format: text\n", settings + " was changed after the start"},
+		{cert, "-----BEGIN CERTIFICATE-----\n", "the previous certificate is still in use"},
+	} {
+		if said := doctor(); strings.Contains(said, "warn  reload") {
+			t.Fatalf("before %s changes:\n%s", step.path, said)
+		}
+		must.Do(t, os.WriteFile(step.path, append(must.Get(os.ReadFile(step.path))(t), step.more...), 0o600))
+		// Well before the self-check of every minute.
+		must.Do(t, harness.Poll(t.Context(), 20*time.Second, func() error {
+			if said := doctor(); !strings.Contains(said, step.says) {
+				return errors.New(said)
+			}
+			return nil
+		}))
+		n.Server.Reload()
 	}
 }

@@ -1,7 +1,9 @@
 package checks
 
 import (
+	"cmp"
 	"context"
+	"net/http"
 	"os"
 	"os/exec"
 	"os/user"
@@ -10,8 +12,10 @@ import (
 	"strconv"
 	"strings"
 
+	"github.com/holdfastdb/holdfast/cluster/clusterstatus"
 	"github.com/holdfastdb/holdfast/cmd/internal/config"
 	"github.com/holdfastdb/holdfast/cmd/internal/health"
+	"github.com/holdfastdb/holdfast/cmd/internal/remote"
 	"github.com/holdfastdb/holdfast/cmd/internal/settings"
 )
 
@@ -87,9 +91,10 @@ func (d *Doctor) ExamineHost(ctx context.Context) []health.Finding {
 }
 
 // ExamineOwnCluster asks the node that runs on this machine what it sees, because messages about the cluster say only "run holdfast
-// doctor". It asks nothing if the command line has a server's flags: scripts check settings that way, and rely on the exit code.
+// doctor". If the command line has a server's flags, it only warns about files that the node hasn't loaded: scripts check settings
+// that way, and rely on the exit code.
 func (d *Doctor) ExamineOwnCluster(ctx context.Context) []health.Finding {
-	if !d.noServerFlags || d.Server.NodeID == "" {
+	if d.Server.NodeID == "" {
 		return nil
 	}
 	if id, _ := NewLocalChecks(d.Server).servingNode(ctx); id != d.Server.NodeID {
@@ -97,7 +102,32 @@ func (d *Doctor) ExamineOwnCluster(ctx context.Context) []health.Finding {
 	}
 	trustOwn(d.Server)
 	d.Addrs = []string{ownURL(d.Server)}
+	if !d.noServerFlags {
+		return d.unloadedFiles(ctx)
+	}
 	return d.ExamineCluster(ctx)
+}
+
+// unloadedFiles asks this machine's node which of its files have changed since it read them.
+func (d *Doctor) unloadedFiles(ctx context.Context) (found []health.Finding) {
+	ctx, cancel := context.WithTimeout(ctx, doctorTimeout)
+	defer cancel()
+	own := remote.Remote{Addrs: d.Addrs, Key: cmp.Or(remote.ClusterKey(d.Server.ClusterKeyFile), d.Key)}
+	if own.Key == "" {
+		return nil // ExamineHost says why the cluster key can't be read
+	}
+	var status clusterstatus.Status
+	if err := own.Ask(ctx, http.MethodGet, "/cluster/status", &status); err != nil {
+		return []health.Finding{health.Warning("reload", "if you have changed a file, reload the node", "the node doesn't say whether it has loaded its files: %v", err)}
+	}
+	for _, m := range status.Members {
+		for _, f := range m.Findings {
+			if m.ID == d.Server.NodeID && (f.Subject == "reload" || f.Subject == "restart") {
+				found = append(found, health.Warning(f.Subject, f.Remedy, "%s reports that %s", m.ID, f.Text))
+			}
+		}
+	}
+	return found
 }
 
 // serviceUser returns the user of the systemd unit or, without one, the owner of the data directory.

@@ -45,12 +45,16 @@ func (c *certificate) Get(*tls.ClientHelloInfo) (*tls.Certificate, error) {
 // follow reads the files again every minute, because certbot and cert-manager replace them without telling the node.
 func (c *certificate) follow(ctx context.Context, log *slog.Logger) {
 	for lifecycle.Pause(ctx, certificateInterval) {
-		before, failing := c.current.Load(), c.failing.Load()
-		if err := c.reload(); err != nil && !failing {
-			log.Warn("the renewed certificate cannot be used: keeping the previous one", "error", err)
-		}
-		if now := c.current.Load(); !bytes.Equal(now.Certificate[0], before.Certificate[0]) {
-			log.Info("using the renewed certificate", "cert", c.certFile, "not_after", now.Leaf.NotAfter)
-		}
+		c.renew(log)
+	}
+}
+
+func (c *certificate) renew(log *slog.Logger) {
+	before, failing := c.current.Load(), c.failing.Load()
+	if err := c.reload(); err != nil && !failing {
+		log.Warn("the renewed certificate cannot be used: keeping the previous one", "error", err)
+	}
+	if now := c.current.Load(); !bytes.Equal(now.Certificate[0], before.Certificate[0]) {
+		log.Info("using the renewed certificate", "cert", c.certFile, "not_after", now.Leaf.NotAfter)
 	}
 }

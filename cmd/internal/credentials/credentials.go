@@ -106,6 +106,13 @@ func (c *Credentials) FollowCertificate(ctx context.Context) {
 	}
 }
 
+// RenewCertificate picks up a renewed certificate now.
+func (c *Credentials) RenewCertificate() {
+	if c.certificate != nil {
+		c.certificate.renew(c.log)
+	}
+}
+
 // Reload reads every file again. If a file is invalid, its previous content stays in use, and the other files are still
 // read.
 func (c *Credentials) Reload() {

@@ -2,9 +2,11 @@ package credentials
 
 import (
 	"crypto/sha256"
+	"fmt"
 	"maps"
 	"os"
 	"slices"
+	"strings"
 	"time"
 
 	"github.com/holdfastdb/holdfast/cluster/pki"
@@ -39,10 +41,31 @@ func (c *Credentials) Outdated() (found []health.Finding) {
 	loaded, now := *c.loaded.Load(), c.changeTimes()
 	for _, path := range slices.Compact(slices.Clone(c.onSignal)) {
 		if !now[path].Equal(loaded[path]) {
-			found = append(found, health.Warning("reload", "run "+health.CommandsFor(health.Runtime(), "").Reload+"; if this changes nothing, the log has the reason", "%s was changed after the last reload", path))
+			flag := "jwt-jwks-file"
+			if path == c.cfg.KeysFile {
+				flag = "keys-file"
+			}
+			found = append(found, NotReloaded(flag, path))
 		}
 	}
 	return found
+}
+
+// NotReloaded returns the finding for a file whose changes take effect only after SIGHUP.
+func NotReloaded(flag, path string) health.Finding {
+	return health.Warning("reload", "run "+health.CommandsFor(health.Runtime(), "").Reload+"; if this changes nothing, the log has the reason",
+		"%s %s was changed after the last reload", flag, path)
+}
+
+// Fingerprint returns a text that changes when a file with keys, certificates, or settings changes. It reads none of them.
+func (c *Credentials) Fingerprint() string {
+	var text strings.Builder
+	for _, path := range slices.Concat(c.cfg.ProvidedFiles(), slices.Sorted(maps.Keys(c.atStart))) {
+		if stat, err := os.Stat(path); err == nil {
+			fmt.Fprintln(&text, path, stat.ModTime().UnixNano(), stat.Size(), stat.Mode())
+		}
+	}
+	return text.String()
 }
 
 // unusableAtStart checks the files that this node needs at its next start and doesn't reload on a signal.

@@ -15,8 +15,9 @@ import (
 
 // clusterView adapts a cluster node to the interface that package api declares.
 type clusterView struct {
-	node *cluster.Node
-	disk *diskwatch.Space
+	node       *cluster.Node
+	disk       *diskwatch.Space
+	checkFiles func(context.Context)
 }
 
 func (v clusterView) IsLeader() bool { return v.node.Leading() }
@@ -39,6 +40,7 @@ func (v clusterView) Applied(ctx context.Context, index uint64) (on, missing []s
 }
 
 func (v clusterView) Status(ctx context.Context) (clusterstatus.Status, error) {
+	v.checkFiles(ctx)
 	status, err := v.node.Status(ctx)
 	return status, fsm.AsSession(err)
 }

@@ -14,6 +14,7 @@ import (
 	"log/slog"
 	"net"
 	"os"
+	"sync"
 	"sync/atomic"
 	"time"
 
@@ -79,6 +80,8 @@ type Server struct {
 	notices    *notices
 	logged     *problemlog.Handler
 	problems   atomic.Pointer[[]health.Finding] // see checkSelf
+	checking   sync.Mutex                       // keeps an older self-check from overwriting problems
+	fileChecks chan chan struct{}               // see checkFiles
 
 	listening  chan struct{} // closed when the ports of clients are open
 	drainAsked chan struct{} // closed when another node passes on an operator's request to drain this node
@@ -106,7 +109,7 @@ func open(cfg config.Config, sim Simulation, log *slog.Logger, registry *prometh
 	s := &Server{
 		cfg: cfg, sim: sim, log: slog.New(logged), logged: logged, registry: registry,
 		requests: new(figures.Requests), notices: newNotices(),
-		listening: make(chan struct{}), drainAsked: make(chan struct{}), broken: make(chan error, 1),
+		listening: make(chan struct{}), drainAsked: make(chan struct{}), broken: make(chan error, 1), fileChecks: make(chan chan struct{}),
 	}
 	if cfg.ConsoleAddr != "" {
 		s.figures = new(figures.History)

@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"github.com/holdfastdb/holdfast/cluster"
+	"github.com/holdfastdb/holdfast/cmd/internal/credentials"
 	"github.com/holdfastdb/holdfast/cmd/internal/datadir"
 	"github.com/holdfastdb/holdfast/cmd/internal/health"
 	"github.com/holdfastdb/holdfast/cmd/internal/lifecycle"
@@ -17,6 +18,10 @@ import (
 
 const (
 	selfCheckInterval = time.Minute
+	// fileCheckInterval is how often a node looks for changes to its keys, certificates, and settings.
+	fileCheckInterval = time.Second
+	// fileCheckPatience is how long a request for the status waits for that look. The files may be on a hung mount.
+	fileCheckPatience = 250 * time.Millisecond
 	// compactMinFree is the smallest free space in a file for which a compaction is recommended.
 	compactMinFree = 256 << 20
 	// slowAppend is the average duration of an append to the log that is reported. Every write waits for the disks of a majority.
@@ -41,7 +46,46 @@ func (s *Server) checkSelf(ctx context.Context) {
 	}
 }
 
+// watchFiles repeats the self-check as soon as a file has changed, because operators run holdfast doctor right after an edit.
+func (s *Server) watchFiles(ctx context.Context) {
+	tick := time.NewTicker(fileCheckInterval)
+	defer tick.Stop()
+	seen := ""
+	for {
+		done := make(chan struct{})
+		select {
+		case <-ctx.Done():
+			return
+		case <-tick.C:
+		case done = <-s.fileChecks:
+		}
+		if now := s.credentials.Fingerprint(); now != seen {
+			seen = now
+			s.credentials.RenewCertificate()
+			s.updateProblems()
+		}
+		close(done)
+	}
+}
+
+// checkFiles makes watchFiles look now, and waits briefly for it.
+func (s *Server) checkFiles(ctx context.Context) {
+	ctx, cancel := context.WithTimeout(ctx, fileCheckPatience)
+	defer cancel()
+	done := make(chan struct{})
+	select {
+	case s.fileChecks <- done:
+	case <-ctx.Done():
+	}
+	select {
+	case <-done:
+	case <-ctx.Done():
+	}
+}
+
 func (s *Server) updateProblems() []health.Finding {
+	s.checking.Lock()
+	defer s.checking.Unlock()
 	found := s.findOwnProblems()
 	s.problems.Store(&found)
 	return found
@@ -109,6 +153,8 @@ func (s *Server) checkClusterKey() (found []health.Finding) {
 	case err != nil:
 		return append(found, health.Failure("cluster-key", "don't restart it; have it write the key in use with "+health.CommandsFor(runtimeOnce(), s.cfg.NodeID).WriteKey+
 			", and give that key to whatever manages the file", "it can't start again: %v", err))
+	case s.node.KeyFileChanged():
+		return append(found, credentials.NotReloaded("cluster-key-file", s.cfg.ClusterKeyFile))
 	case missing == nil:
 		return append(found, health.Warning("cluster-key", "delete the file", "%s has the cluster key, so anyone with a copy of the data directory gets it", rescued))
 	}
