@@ -206,6 +206,8 @@ func (s *Server) logIn(c *call, app App, who *caller, begun *sso.Attempt) error 
 	}
 	proof := created.Token.Proof()
 	if _, err := s.sessions.SetTokens(ctx, session.SetTokens{Actor: session.Actor{Service: true, Session: &proof}, Tokens: person.Tokens, Lifetime: person.Lifetime}); err != nil {
+		// Nobody gets this session's token, but it would count toward the user's limit. If this fails too, the session expires.
+		_, _ = s.sessions.Revoke(ctx, session.Revoke{Actor: session.Actor{Service: true, Client: c.client}, Target: created.Session.ID})
 		return err
 	}
 	c.index = created.Index

@@ -4,6 +4,8 @@ import (
 	"context"
 	"crypto/ed25519"
 	"flag"
+	"fmt"
+	"io"
 	"net"
 	"net/http"
 	"net/http/cookiejar"
@@ -11,12 +13,14 @@ import (
 	"os"
 	"path/filepath"
 	"regexp"
+	"strings"
 	"sync"
 	"sync/atomic"
 	"testing"
 	"time"
 
 	"github.com/holdfastdb/holdfast/api/sso/devprovider"
+	"github.com/holdfastdb/holdfast/cluster/pki"
 	"github.com/holdfastdb/holdfast/cmd/internal/node/nodetest"
 	"github.com/holdfastdb/holdfast/cmd/internal/testkit"
 	"github.com/holdfastdb/holdfast/scripts/harness"
@@ -60,6 +64,16 @@ func startProtected(t *testing.T, flags ...string) *protectedCluster {
 // logIn begins a login on one node and finishes it on another. It returns the session's token.
 func (c *protectedCluster) logIn() string {
 	c.t.Helper()
+	token, page := c.tryLogIn()
+	if token == "" {
+		c.t.Fatalf("the login ends with %s", page)
+	}
+	return token
+}
+
+// tryLogIn returns the session's token, or else the last page.
+func (c *protectedCluster) tryLogIn() (token, page string) {
+	c.t.Helper()
 	jar := must.Get(cookiejar.New(nil))(c.t)
 	hop := 0
 	client := http.Client{Jar: jar, Transport: &http.Transport{DisableKeepAlives: true, DialContext: func(ctx context.Context, network, addr string) (net.Conn, error) {
@@ -76,14 +90,13 @@ func (c *protectedCluster) logIn() string {
 		return nil
 	}
 	response := must.Get(client.Get("http://wiki.example/auth/login"))(c.t)
-	response.Body.Close()
+	defer response.Body.Close()
 	for _, cookie := range jar.Cookies(response.Request.URL) {
 		if cookie.Name == "holdfast" {
-			return cookie.Value
+			return cookie.Value, ""
 		}
 	}
-	c.t.Fatalf("the login ends with %s at %s", response.Status, response.Request.URL)
-	return ""
+	return "", fmt.Sprintf("%s at %s: %s", response.Status, response.Request.URL, must.Get(io.ReadAll(response.Body))(c.t))
 }
 
 func (n *processNode) accessToken(token string) (nodetest.Answer, error) {
@@ -220,5 +233,64 @@ func TestProviderTokens_SurviveRotationButNotRestore(t *testing.T) {
 	fresh.says(exitDone, "snapshot restore --yes --sessions all "+backup)
 	if got := must.Get(fresh.nodes[0].accessToken(token))(t); got.Member(t, "code") != "no_provider_tokens" || fresh.accepting("Session "+token) != 1 {
 		t.Errorf("after a restore: %v", got)
+	}
+}
+
+// The test follows "If you lose the cluster key" in docs/operations.md.
+func TestLostClusterKey_ManualBringsLoginsBack(t *testing.T) {
+	t.Parallel()
+	c := nodetest.NewCluster(t, 1)
+	n := operated(c).Nodes[0]
+	store := func(authorization string) nodetest.Answer {
+		return n.Ask("PUT", "/api/sessions/current/provider-tokens/", "Bearer "+c.Service, `{"access_token":"a"}`, "Holdfast-Session", strings.TrimPrefix(authorization, "Session "))
+	}
+	restartWithout := func(path string) {
+		n.Stop()
+		must.Do(t, os.RemoveAll(path))
+		n.Start()
+		n.AwaitReady()
+		operated(c)
+	}
+	ada, dir, backup := n.Login(), filepath.Join(c.Files.Dir, "n1"), filepath.Join(t.TempDir(), "backup")
+	if got := store(ada); got.Status != http.StatusNoContent {
+		t.Fatal(got)
+	}
+
+	must.Do(t, os.WriteFile(c.Files.ClusterKey(), []byte(pki.NewKey().Reveal()), 0o600))
+	restartWithout(filepath.Join(dir, "identity.json"))
+	if got := store(ada); got.Status != http.StatusServiceUnavailable || !strings.Contains(got.Body, "operations.md#if-you-lose-the-cluster-key") {
+		t.Errorf("with the new key: %v", got)
+	}
+	testkit.Eventually(t, "doctor reports it", func() bool {
+		_, out, _ := holdfast(t, []string{"HOLDFAST_KEY=" + c.Operator}, "doctor", "--addr", n.URL)
+		return strings.Contains(out, "can't read Redis values or provider tokens")
+	})
+
+	if code, _, errs := snapshotVerb(c, "save", backup, "--addr", n.URL); code != exitDone {
+		t.Fatal(errs)
+	}
+	restartWithout(dir)
+	mustRestore(c, n, backup, "--sessions", "all")
+	if got := store(ada); got.Status != http.StatusNoContent {
+		t.Errorf("after the restore: %v", got)
+	}
+}
+
+func TestLostClusterKey_LoginNamesTheStepsAndLeavesNoSession(t *testing.T) {
+	t.Parallel()
+	c := startProtected(t)
+	c.logIn()
+	for _, n := range c.nodes {
+		n.stop()
+		must.Do(t, os.Remove(filepath.Join(n.Dir, "identity.json")))
+	}
+	must.Do(t, os.WriteFile(c.ClusterKeyFile(), []byte(pki.NewKey().Reveal()), 0o600))
+	c.startAll()
+	if token, page := c.tryLogIn(); token != "" || !strings.Contains(page, "operations.md#if-you-lose-the-cluster-key") {
+		t.Errorf("the login ends with %s", page)
+	}
+	c.converge()
+	if got := c.nodes[0].ask("GET", "/api/sessions/?user_id=ada", "Bearer "+c.Service, ""); len(got.Member(t, "sessions").([]any)) != 1 {
+		t.Errorf("want only the earlier session: %v", got)
 	}
 }

@@ -107,9 +107,9 @@ func (s *Server) checkRetention() []health.Finding {
 
 func (s *Server) findOwnProblems() []health.Finding {
 	found := slices.Concat(s.credentials.Outdated(), s.checkClusterKey())
-	if err := s.sessions.CheckValues(); err != nil {
+	if s.sessions.CheckValues() != nil {
 		found = append(found, health.Failure("redis", "give this node the cluster key file of the others; if that key is lost, follow docs/operations.md#if-you-lose-the-cluster-key",
-			"it can't read Redis values, so its Redis port returns LOADING: %v", err))
+			"it can't read Redis values or provider tokens, so its Redis port returns LOADING, and logins of forward authentication fail"))
 	}
 	if plain := s.cfg.PlaintextProviders(); len(plain) > 0 {
 		found = append(found, health.Warning("issuer", "use https:// URLs in --jwt-issuer and --jwt-jwks-url",
