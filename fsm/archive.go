@@ -119,9 +119,18 @@ type restorer struct {
 	apart    bool                  // whether "sessions" is known
 }
 
+// errNotEmpty replaces the machine's reply, whose text can't change, and whose advice doesn't bring back a lost cluster.
+var errNotEmpty = session.ErrInvalidRequest.With("nothing was changed: this cluster has had sessions or items, and even one login counts. " +
+	"To restore a lost cluster, stop all traffic, including monitors that log in, and start again with empty nodes: " +
+	"see docs/operations.md#restore-a-lost-cluster. Without the parameter sessions, a restore only reverts sessions that still exist here, and brings none back")
+
 // begin begins the restore or continues it, and returns its state.
 func (r *restorer) begin(ctx context.Context) (format.RestoreState, error) {
-	if _, err := r.propose(ctx, format.CmdRestore, &format.RestoreBeginBody{ID: r.id, Mode: uint8(r.mode), Size: restoreChunkBytes}); err != nil {
+	_, err := r.propose(ctx, format.CmdRestore, &format.RestoreBeginBody{ID: r.id, Mode: uint8(r.mode), Size: restoreChunkBytes})
+	if r.mode != format.RestoreData && errors.Is(err, session.ErrInvalidRequest) { // the machine rejects these modes for no other reason
+		err = errNotEmpty
+	}
+	if err != nil {
 		return format.RestoreState{}, err
 	}
 	return r.progress(ctx)

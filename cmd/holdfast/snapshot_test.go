@@ -281,3 +281,24 @@ func TestRestore_SendsAllOfAPipe(t *testing.T) {
 		t.Errorf("%d, %d of %d bytes: %s", code, sent.Len(), want.Len(), errs)
 	}
 }
+
+func TestRestore_AfterALoginSaysToStartOver(t *testing.T) {
+	path := filepath.Join(t.TempDir(), "a")
+	lost := nodetest.NewCluster(t, 1)
+	lost.Nodes[0].Login()
+	if code, _, errs := snapshotVerb(lost, "save", path, "--addr", lost.Nodes[0].URL); code != exitDone {
+		t.Fatal(errs)
+	}
+	if code, _, errs := snapshotVerb(operated(lost), "restore", path, "--yes", "--addr", lost.Nodes[0].URL); code != exitDone || errs != "" {
+		t.Errorf("into its own cluster: %d %s", code, errs)
+	}
+	c := operated(nodetest.NewCluster(t, 1))
+	c.Nodes[0].Login()
+	restore := []string{"restore", path, "--yes", "--addr", c.Nodes[0].URL}
+	if code, _, errs := snapshotVerb(c, append(restore, "--sessions", "all")...); code != exitFailed || !strings.Contains(errs, "start again with empty nodes") {
+		t.Errorf("with --sessions: %d %s", code, errs)
+	}
+	if code, _, errs := snapshotVerb(c, restore...); code != exitDone || !strings.Contains(errs, "no session or item was restored") || !strings.Contains(errs, "empty nodes") {
+		t.Errorf("without: %d %s", code, errs)
+	}
+}

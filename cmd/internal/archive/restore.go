@@ -59,6 +59,7 @@ func (r *Restore) Run(ctx context.Context, c output.Console, path string) error 
 	case err != nil:
 		return inFlags(err)
 	}
+	defer r.warnIfFruitless(c.Err, done)
 	if r.Output == output.JSON {
 		r.advise(ctx, c.Err, info)
 		return output.WriteJSON(c.Out, done)
@@ -72,6 +73,20 @@ func (r *Restore) Run(ctx context.Context, c output.Console, path string) error 
 		output.Printable(done.Cluster), done.Index, time.Duration(done.TookMS)*time.Millisecond)
 	r.advise(ctx, c.Out, info)
 	return nil
+}
+
+// warnIfFruitless says so if the cluster has none of the backup's sessions and items after the restore.
+func (r *Restore) warnIfFruitless(w io.Writer, done api.RestoreAnswer) {
+	if done.Restored+done.Unchanged > 0 || r.Sessions == "none" {
+		return
+	}
+	why := "none of those in the backup exist in this cluster. To restore a lost cluster, start again with empty nodes, and add --sessions all: see docs/operations.md#restore-a-lost-cluster"
+	if done.Dead == 0 {
+		why = "the backup has none"
+	} else if r.Sessions == "all" {
+		why = "those in the backup have all expired or ended"
+	}
+	fmt.Fprintln(w, "warning: no session or item was restored, because "+why)
 }
 
 // openSeekable opens an archive that is to be read twice, to check and to send it. It copies a pipe into a temporary file without a name.
