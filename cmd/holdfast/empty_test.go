@@ -38,3 +38,15 @@ func TestEmptyValue_IsRejectedOrNamed(t *testing.T) {
 		}
 	}
 }
+
+func TestEmptyResult_IsNamedInTheLastLine(t *testing.T) {
+	for command, want := range map[string]string{
+		"snapshot list":        "no running node has a backup in its --snapshot-dir\n",
+		"webhooks list":        "there are no webhooks\n",
+		"webhooks failed wh_1": "this webhook has no failed events\n",
+	} {
+		if code, _, errs := verbAgainst(t, answering(http.StatusOK, "{}"), strings.Fields(command)...); code != exitDone || errs != want {
+			t.Errorf("%s: %d %q", command, code, errs)
+		}
+	}
+}

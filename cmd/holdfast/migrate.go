@@ -55,6 +55,7 @@ func (p *program) migrateRedisVerb() *cobra.Command {
 			case r.Strict && len(result.Warnings()) > 0:
 				return errors.New("some keys were not copied, and --strict is set")
 			}
+			p.console().SayIfNone(result.Found(), "found no keys to copy: check the database number in --from, and --match")
 			return nil
 		},
 	})

@@ -35,4 +35,5 @@ func TestRedisPort_MistakesAreNamed(t *testing.T) {
 	migrate := "migrate redis --from redis://" + old.Addr() + " --to redis://:" + c.Redis + "@" + n.RedisAddr
 	c.says(exitDone, migrate, "1 sets", "warning: NOT copied: 1 key that the cluster has finally deleted")
 	c.says(exitFailed, migrate+" --strict", "--strict is set")
+	c.says(exitDone, migrate+" --match session:*", "found no keys to copy")
 }

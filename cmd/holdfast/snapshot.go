@@ -96,7 +96,7 @@ func (p *program) snapshotListVerb() *cobra.Command {
 	return p.command(verb{
 		use: "list", short: "list the backups that the nodes have written to their --snapshot-dir (operator key)",
 		flags: r.Flags, check: r.Check,
-		run: func(ctx context.Context, _ []string) error { return archive.List(ctx, r, p.stdout) },
+		run: func(ctx context.Context, _ []string) error { return archive.List(ctx, r, p.console()) },
 	})
 }
 

@@ -15,7 +15,7 @@ func (p *program) webhooksGroup() *cobra.Command {
 	cmd := p.group("webhooks", "deliver session events to HTTP endpoints")
 	cmd.AddCommand(
 		p.webhookVerb("list", "list the webhooks and their states (operator key)", 0, func(ctx context.Context, r *remote.Remote, _ []string) error {
-			return clusterops.ListWebhooks(ctx, r, p.stdout)
+			return clusterops.ListWebhooks(ctx, r, p.console())
 		}),
 		p.webhookVerb("get ID", "show one webhook and the state of its deliveries (operator key)", 1, func(ctx context.Context, r *remote.Remote, args []string) error {
 			return clusterops.GetWebhook(ctx, r, p.stdout, args[0])
@@ -31,7 +31,7 @@ func (p *program) webhooksGroup() *cobra.Command {
 			return clusterops.RotateWebhookSecret(ctx, r, p.console(), args[0])
 		}),
 		p.webhookVerb("failed ID", "list the events that still failed after 24 hours (operator key)", 1, func(ctx context.Context, r *remote.Remote, args []string) error {
-			return clusterops.ListFailedEvents(ctx, r, p.stdout, args[0])
+			return clusterops.ListFailedEvents(ctx, r, p.console(), args[0])
 		}),
 		p.webhookVerb("redeliver ID [EVENT…]", "redeliver all failed events, or only the given ones (operator key)", 1, func(ctx context.Context, r *remote.Remote, args []string) error {
 			return clusterops.RedeliverEvents(ctx, r, p.stdout, args[0], args[1:])

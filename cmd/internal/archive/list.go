@@ -4,7 +4,6 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"io"
 	"net/http"
 	"net/url"
 	"path"
@@ -17,24 +16,25 @@ import (
 )
 
 // List prints the archives that the nodes have written to their --snapshot-dir, and what keeps a node from writing them.
-func List(ctx context.Context, r *remote.Remote, stdout io.Writer) error {
+func List(ctx context.Context, r *remote.Remote, c output.Console) error {
 	var list api.ArchiveList
 	if err := r.Ask(ctx, http.MethodGet, "/cluster/archives/", &list); err != nil {
 		return err
 	}
 	if r.Output == output.JSON {
-		return output.WriteJSON(stdout, list)
+		return output.WriteJSON(c.Out, list)
 	}
 	rows := make([][]any, 0, len(list.Archives))
 	for _, a := range list.Archives {
 		rows = append(rows, []any{a.At, a.Node, a.Bytes, a.Name})
 	}
-	output.WriteTable(stdout, []any{"written", "node", "bytes", "name"}, rows)
+	output.WriteTable(c.Out, []any{"written", "node", "bytes", "name"}, rows)
 	for _, n := range list.Nodes {
 		if n.Error != "" {
-			fmt.Fprintf(stdout, "%s: %s\n", output.Printable(n.Node), output.Printable(n.Error))
+			fmt.Fprintf(c.Out, "%s: %s\n", output.Printable(n.Node), output.Printable(n.Error))
 		}
 	}
+	c.SayIfNone(len(rows), "no running node has a backup in its --snapshot-dir")
 	return nil
 }
 

@@ -30,7 +30,7 @@ func webhookPath(id, rest string) string {
 func CleanWebhook(text string) string { return strings.Trim(text, " \t\r\n\uFEFF\"'“”„‘’") }
 
 // ListWebhooks prints all webhooks.
-func ListWebhooks(ctx context.Context, r *remote.Remote, stdout io.Writer) error {
+func ListWebhooks(ctx context.Context, r *remote.Remote, c output.Console) error {
 	var list struct {
 		Webhooks []webhooks.Webhook `json:"webhooks"`
 	}
@@ -38,13 +38,14 @@ func ListWebhooks(ctx context.Context, r *remote.Remote, stdout io.Writer) error
 		return err
 	}
 	if r.Output == output.JSON {
-		return output.WriteJSON(stdout, list.Webhooks)
+		return output.WriteJSON(c.Out, list.Webhooks)
 	}
 	rows := make([][]any, 0, len(list.Webhooks))
 	for _, w := range list.Webhooks {
 		rows = append(rows, []any{w.ID, w.Status.State, w.Status.WaitingUsers, w.Status.FailedEvents, w.URL, w.Description})
 	}
-	output.WriteTable(stdout, []any{"id", "state", "users waiting", "events failed", "url", "description"}, rows)
+	output.WriteTable(c.Out, []any{"id", "state", "users waiting", "events failed", "url", "description"}, rows)
+	c.SayIfNone(len(rows), "there are no webhooks")
 	return nil
 }
 
@@ -176,7 +177,7 @@ func TestWebhook(ctx context.Context, r *remote.Remote, stdout io.Writer, id str
 }
 
 // ListFailedEvents prints the events that a webhook's receiver has not accepted for a day.
-func ListFailedEvents(ctx context.Context, r *remote.Remote, stdout io.Writer, id string) error {
+func ListFailedEvents(ctx context.Context, r *remote.Remote, c output.Console, id string) error {
 	var list struct {
 		Events []webhooks.FailedEvent `json:"events"`
 	}
@@ -184,13 +185,14 @@ func ListFailedEvents(ctx context.Context, r *remote.Remote, stdout io.Writer, i
 		return err
 	}
 	if r.Output == output.JSON {
-		return output.WriteJSON(stdout, list.Events)
+		return output.WriteJSON(c.Out, list.Events)
 	}
 	rows := make([][]any, 0, len(list.Events))
 	for _, e := range list.Events {
 		rows = append(rows, []any{e.EventID, cmp.Or(e.Type, "no longer kept"), cmp.Or(e.UserID, "-"), e.FailedAt, e.Attempts, e.Problem})
 	}
-	output.WriteTable(stdout, []any{"event", "type", "user", "failed at", "attempts", "problem"}, rows)
+	output.WriteTable(c.Out, []any{"event", "type", "user", "failed at", "attempts", "problem"}, rows)
+	c.SayIfNone(len(rows), "this webhook has no failed events")
 	return nil
 }
 

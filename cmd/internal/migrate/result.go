@@ -43,6 +43,9 @@ func newResult(dryRun bool) *Result {
 	return &Result{DryRun: dryRun, LeftOut: make(map[string]*Group), Refused: make(map[string]*Group)}
 }
 
+// Found returns the number of keys that the cluster could take, whether or not they were copied.
+func (r *Result) Found() int { return r.Strings + r.Hashes + r.Sets + r.Deleted + r.Unchanged + r.Kept }
+
 func (r *Result) add(entry *redisEntry, c *change) {
 	switch {
 	case c.outcome == unchanged:

@@ -49,3 +49,10 @@ const (
 	WrapOff = "\x1b[?7l"
 	WrapOn  = "\x1b[?7h"
 )
+
+// SayIfNone prints a last line for a command that has found nothing. It goes to Err, because scripts count the lines on Out.
+func (c Console) SayIfNone(found int, text string) {
+	if found == 0 {
+		fmt.Fprintln(c.Err, text)
+	}
+}
