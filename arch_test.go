@@ -67,7 +67,7 @@ var allowedImports = map[string][]string{
 	internal + "output":    nil,
 	internal + "lifecycle": nil,
 	internal + "settings":  {textfile, durations},
-	internal + "remote":    {"session", "api", "cluster", internal + "output", internal + "settings"},
+	internal + "remote":    {"session", "api", "cluster", textfile, internal + "output", internal + "settings"},
 	internal + "datadir":   {"cluster", machine, "storage", boltfile, durable, textfile, internal + "output"},
 	internal + "health":    {clusterStatus, webhooks, textfile, internal + "output"},
 

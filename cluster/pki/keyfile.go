@@ -43,7 +43,7 @@ func ParseKeyFile(path string) ([]Key, error) {
 	if err != nil {
 		return nil, fmt.Errorf("cluster key file: %w", err)
 	}
-	keys, err := ParseKeys(string(text))
+	keys, err := ParseKeys(string(textfile.BareKeys(text)))
 	if err != nil {
 		return nil, fmt.Errorf("cluster key file %s: %w", path, err)
 	}

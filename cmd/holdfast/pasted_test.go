@@ -4,9 +4,17 @@ import (
 	"bytes"
 	"net/http"
 	"net/http/httptest"
+	"os"
+	"path/filepath"
 	"slices"
 	"strings"
 	"testing"
+
+	"filippo.io/age"
+
+	"github.com/holdfastdb/holdfast/cluster/pki"
+	"github.com/holdfastdb/holdfast/cmd/internal/testkit"
+	"github.com/holdfastdb/holdfast/scripts/harness/must"
 )
 
 const tokenA = "hfs_" + sessionA + "." + secretA
@@ -98,5 +106,30 @@ func TestAKeyIsSentWithoutWhatItsFileHasAroundIt(t *testing.T) {
 		if code != exitDone || sent != "Bearer "+key {
 			t.Errorf("%q: %d %s, sent %q", text, code, errs, sent)
 		}
+	}
+}
+
+func TestKeyFiles_WorkAsPasted(t *testing.T) {
+	_, node := fakeSave(t)
+	identity := must.Get(age.GenerateX25519Identity())(t)
+	for _, form := range []string{"  KEY \t\r\n", "\uFEFF# ops\r\n\"KEY\"\r\n", "export BACKUP='KEY'\n", "Public key: KEY\n", "- KEY # ada\n", "“KEY”,"} {
+		dir := t.TempDir()
+		file := func(name, key string) string {
+			must.Do(t, os.WriteFile(filepath.Join(dir, name), []byte(strings.Replace(form, "KEY", key, 1)), 0o600))
+			return filepath.Join(dir, name)
+		}
+		key, backup := pki.NewKey(), filepath.Join(dir, "backup")
+		if keys, err := pki.ParseKeyFile(file("cluster.key", key.Reveal())); err != nil || !slices.Equal(keys, []pki.Key{key}) {
+			t.Errorf("%q as a cluster key: %v", form, err)
+		}
+		if code, _, errs := verbAgainst(t, node, "snapshot", "save", backup, "--encrypt-to", file("public", identity.Recipient().String())); code != exitDone {
+			t.Errorf("%q as a public key: %s", form, errs)
+		}
+		if code, out, errs := holdfast(t, nil, "snapshot", "inspect", backup, "--identity", file("private", identity.String())); code != exitDone || !strings.Contains(out, "encrypted") {
+			t.Errorf("%q as a private key: %s%s", form, out, errs)
+		}
+	}
+	if code, _, errs := holdfast(t, []string{"HOLDFAST_KEY=HOLDFAST_KEY=hfo_" + secretA, "HOLDFAST_ADDR=" + testkit.DeadAddr(t)}, "webhooks", "list"); code != exitUsage || !strings.Contains(errs, "contains more than a key") {
+		t.Errorf("a whole line of an env file: %d %s", code, errs)
 	}
 }

@@ -48,7 +48,7 @@ func ParseRecipients(entries []string) (all Recipients, err error) {
 		if bytes.Contains(bytes.ToUpper(text), []byte(privatePrefix)) {
 			return nil, errors.New("this is a private key, which doesn't belong here: age-keygen -y FILE prints its public key")
 		}
-		keys, err := age.ParseRecipients(bytes.NewReader(text))
+		keys, err := age.ParseRecipients(bytes.NewReader(textfile.BareKeys(text)))
 		if err != nil {
 			return nil, fmt.Errorf("%s: %w", entry, err)
 		}
@@ -99,7 +99,7 @@ func ReadIdentities(paths []string) (all Identities, err error) {
 		if snapshot.IsEncrypted(text) {
 			return nil, fmt.Errorf("%s is encrypted itself: pass it on with age -d %[1]s | holdfast … --identity -", path)
 		}
-		keys, err := age.ParseIdentities(bytes.NewReader(text))
+		keys, err := age.ParseIdentities(bytes.NewReader(textfile.BareKeys(text)))
 		if err != nil {
 			return nil, fmt.Errorf("%s has no age private key (%s…): %w", path, privatePrefix, err)
 		}

@@ -3,7 +3,7 @@
 // This package converts it to UTF-8 with line feeds. Read every such file through it,
 // so that byte-order marks, UTF-16 and CRLF work the same everywhere.
 //
-// It knows encodings and line ends, not what a file contains.
+// It knows encodings, line ends, and what people paste around a key, but not what a file means.
 package textfile
 
 import (
@@ -11,6 +11,7 @@ import (
 	"fmt"
 	"io"
 	"os"
+	"regexp"
 
 	"golang.org/x/text/encoding"
 	"golang.org/x/text/encoding/unicode"
@@ -57,6 +58,19 @@ func Decode(raw []byte) []byte {
 	raw = bytes.ReplaceAll(raw, byteOrderMark, nil)
 	raw = bytes.ReplaceAll(raw, []byte("\r\n"), []byte("\n"))
 	return bytes.ReplaceAll(raw, []byte("\r"), []byte("\n"))
+}
+
+// pastedKey matches a line with one key, as in an env file, in YAML, or in a list: export NAME="key", # comment
+var pastedKey = regexp.MustCompile(`^(?:- +)?(?:[\w .-]+[=:]\s*)?["'“‘]?([\w+-]+)["'”’]?[,;]?(?:\s+#.*)?$`)
+
+// BareKeys removes what people paste around keys that consist of letters, digits, and hyphens: spaces, quotes, a name before the
+// key, and a comment after it. Other lines only lose their spaces, and all lines keep their numbers.
+func BareKeys(text []byte) []byte {
+	lines := bytes.Split(text, []byte("\n"))
+	for i, line := range lines {
+		lines[i] = pastedKey.ReplaceAll(bytes.TrimSpace(line), []byte("$1"))
+	}
+	return bytes.Join(lines, []byte("\n"))
 }
 
 // utf16Of returns the kind of UTF-16 (little-endian or big-endian) in which the text is

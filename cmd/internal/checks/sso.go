@@ -63,6 +63,9 @@ func (c *localChecks) provider(ctx context.Context, client oidcClient) []health.
 		found[0] = health.Failure(flags, "compare --"+flags+"-oidc-client-id and --"+flags+"-oidc-secret-file with the client at the provider",
 			"nobody can log in to %s: %s rejects the client's ID or secret", client.target, client.issuer)
 	}
+	if doubt := config.DoubtSecret(client.secretFile, secret); doubt != "" {
+		found = append(found, health.Warning(flags, config.SecretRemedy, "%s", doubt))
+	}
 	if client.logsOut && endpoints.EndSession == "" {
 		found = append(found, health.Warning(flags, "turn on RP-initiated logout at the provider if it has that, or else remove --auth-oidc-logout",
 			"%s announces no logout endpoint, so people stay logged in there after they log out of an application", client.issuer))

@@ -23,7 +23,7 @@ func (s *Server) openProvider() error {
 	if err != nil {
 		return err
 	}
-	if client.Secret, err = config.ReadSecret("auth-oidc-secret-file", s.cfg.AuthOIDCSecretFile); err != nil {
+	if client.Secret, err = s.readSecret("auth-oidc-secret-file", s.cfg.AuthOIDCSecretFile); err != nil {
 		return err
 	}
 	s.provider, err = sso.Open(sso.Config{
@@ -45,7 +45,7 @@ func (s *Server) openConsole() error {
 	if err != nil {
 		return err
 	}
-	secret, err := config.ReadSecret("console-oidc-secret-file", s.cfg.ConsoleOIDCSecretFile)
+	secret, err := s.readSecret("console-oidc-secret-file", s.cfg.ConsoleOIDCSecretFile)
 	if err != nil {
 		return err
 	}
@@ -90,4 +90,12 @@ func (s *Server) consoleLink(ctx context.Context, key auth.Key, host string) (st
 	}
 	link, err := s.console.Link(ctx, key, scheme+listening)
 	return link.URL, link.ExpiresAt, err
+}
+
+func (s *Server) readSecret(flag, path string) (string, error) {
+	secret, err := config.ReadSecret(flag, path)
+	if doubt := config.DoubtSecret(path, secret); err == nil && doubt != "" {
+		s.log.Warn("a setting may not have the intended effect", "reason", flag+" "+doubt, "remedy", config.SecretRemedy)
+	}
+	return secret, err
 }

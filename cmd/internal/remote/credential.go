@@ -41,7 +41,7 @@ func (r *Remote) Signs() bool { return strings.HasPrefix(r.Key, signWith) }
 // This gives nobody new rights, because whoever has the cluster key can act as any node. It is also safe over plain HTTP: a
 // listener learns no secret, and can only repeat the same request for a minute.
 func (r *Remote) checkKey() error {
-	isStray := func(c rune) bool { return c <= ' ' || c > '~' }
+	isStray := func(c rune) bool { return c <= ' ' || c > '~' || strings.ContainsRune(`="',`, c) }
 	switch {
 	case r.Signs():
 		return nil

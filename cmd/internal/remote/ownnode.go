@@ -7,11 +7,11 @@ import (
 	"encoding/pem"
 	"fmt"
 	"net"
-	"os"
 	"strings"
 	"sync/atomic"
 
 	"github.com/holdfastdb/holdfast/cmd/internal/settings"
+	"github.com/holdfastdb/holdfast/storage/textfile"
 )
 
 // ownNode is the node in whose container, or on whose machine, this command runs.
@@ -27,7 +27,7 @@ var trusted atomic.Pointer[ownNode]
 // TrustOwnNode makes all requests of this process trust the certificate of the node at the given port of this machine, because an
 // image has no private CA. Verification stays on: on loopback, the node must show that certificate, whichever names it has.
 func TrustOwnNode(port, certFile string) error {
-	text, err := os.ReadFile(certFile)
+	text, err := textfile.Read(certFile, 1<<20)
 	if err != nil {
 		return err
 	}
