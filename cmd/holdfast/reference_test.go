@@ -157,7 +157,7 @@ func limitTable(t *testing.T) string {
 	out.WriteString(row("What", "Limit") + "|---|---|\n")
 	for _, limit := range [][2]string{
 		{"session data", bytes(limits, "MaxDataBytes") + " of canonical JSON, " + number(limits, "MaxDepth") + " levels deep"},
-		{"sessions per user", number("fsm", "MaxUserSessions")},
+		{"sessions per user, in each tenant with a key and outside them", number("fsm", "MaxUserSessions")},
 		{"sessions evicted by one login", number("fsm", "maxEvictions")},
 		{"timeouts a service key can request", "idle " + kept(limits, "MaxIdle") + ", absolute " + kept(limits, "MaxAbsolute") + "; a login JWT can only shorten `--idle-timeout` and `--absolute-timeout`"},
 		{`"log out everywhere"`, "rejects earlier login JWTs for " + kept(limits, "MaxAbsolute")},
