@@ -18,7 +18,7 @@ const (
 )
 
 // secretInAudit matches keys, tokens and JWTs that a caller has put in the wrong place.
-var secretInAudit = regexp.MustCompile(`(?i:hf[skorp]_)[\w.-]*|eyJ[\w-]+\.[\w-]+\.[\w-]*`)
+var secretInAudit = regexp.MustCompile(`(?i:hf[skorp]_)[\w.-]*|eyJ[\w-]+\.[\w-]+\.[\w-]*|[\da-f-]{36}\.[\w-]{43}`)
 
 // auditedDetails encodes the details of an entry, and masks secrets in them. It decodes the values from the body first: in
 // the body, escapes such as \u0068 can hide a secret and make a text six times as long.

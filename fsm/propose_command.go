@@ -1,6 +1,7 @@
 package fsm
 
 import (
+	"cmp"
 	"context"
 	"encoding/binary"
 	"errors"
@@ -47,6 +48,9 @@ func (s *Sessions) numberCommand(ctx context.Context, e format.Envelope, body fo
 	if grows(e.Type) && s.cfg.DiskLow() {
 		return nil, request, session.ErrDiskLow
 	}
+	if err := noCredentials(body); err != nil {
+		return nil, request, err
+	}
 	now, err := s.clock(ctx)
 	if err != nil {
 		return nil, request, err
@@ -65,6 +69,31 @@ func (s *Sessions) numberCommand(ctx context.Context, e format.Envelope, body fo
 	reached, _ := s.machine.Level()
 	e.Request, e.ProposedAt, e.Version = &request, now, s.version(e.Type)
 	return format.EncodeCommand(e.AtLevel(reached), body), request, nil
+}
+
+// noCredentials returns an error if a command would store a credential that was sent in place of an ID.
+func noCredentials(body format.CommandBody) error {
+	var user, tenant, subject, owner string
+	switch b := body.(type) {
+	case *format.CreateBody:
+		user, tenant, subject = b.UserID, b.TenantID, b.Subject
+	case *format.StepUpBody:
+		subject = b.Subject
+	case *format.RefusalBody:
+		user, tenant = b.UserID, b.TenantID
+	case *format.RevokeUserBody:
+		user = b.UserID
+	case *format.PatchUserBody:
+		user = b.UserID
+	case *format.ReserveBody:
+		user = b.UserID
+	case *format.RevokeAllBody:
+		tenant = b.TenantID
+	case *format.ItemBody:
+		owner = b.Owner
+	}
+	return cmp.Or(session.NoCredential("user_id", user), session.NoCredential("tenant_id", tenant),
+		session.NoCredential("auth.subject", subject), session.NoCredential("the owner", owner))
 }
 
 // checkCredential checks the API key or console login of a request that is about to propose a command.
