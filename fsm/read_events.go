@@ -35,6 +35,16 @@ func (s *Sessions) ListEvents(ctx context.Context, q session.ListEvents) (sessio
 	return s.readEvents(ctx, &q)
 }
 
+// Event reads an event from the current state of this node. It returns nil if the event was deleted.
+func (s *Sessions) Event(id session.EventID) (*session.Event, error) {
+	raw, there, _, err := s.machine.Get(format.EventKey(id))
+	if err != nil || !there {
+		return nil, err
+	}
+	e, err := format.DecodeEvent(id, raw)
+	return &e, err
+}
+
 // readEvents reads a page of events from the current state of this node.
 func (s *Sessions) readEvents(ctx context.Context, q *session.ListEvents) (session.EventPage, error) {
 	page := session.EventPage{Next: q.After, More: true}

@@ -368,3 +368,25 @@ func TestProgressIsStoredAtMostOnceASecond(t *testing.T) {
 		}
 	})
 }
+
+func TestDelivery_RetriesSkipErasedEvents(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		r := &receiver{}
+		c := newCluster(t, map[string]*receiver{"shop": r})
+		c.hook(c.nodeThatLooks(true, time.Second), "shop")
+		r.broken.Store(true)
+		c.log.add(session.EventCreated, "ada")
+		c.log.add(session.EventRevoked, "ada")
+		bob := c.log.add(session.EventCreated, "bob")
+		sleep(time.Minute)
+		c.log.erase("ada")
+		later := c.log.add(session.EventCreated, "ada")
+		r.broken.Store(false)
+		sleep(time.Hour)
+		equal(t, "ada", r.ids("ada"), []string{later})
+		equal(t, "bob", r.ids("bob"), []string{bob})
+		if !slices.ContainsFunc(r.all(), func(m received) bool { return m.Type == eventsMissed }) {
+			t.Error("the receiver doesn't learn that it has missed events")
+		}
+	})
+}

@@ -25,10 +25,11 @@ const testCluster = 7
 
 // eventLog is an event log in memory.
 type eventLog struct {
-	mu     sync.Mutex
-	events []session.Event
-	index  uint64
-	floor  session.EventID
+	mu        sync.Mutex
+	events    []session.Event
+	histories []session.Event // also the events below the floor
+	index     uint64
+	floor     session.EventID
 }
 
 func (l *eventLog) Index() session.Index {
@@ -43,7 +44,7 @@ func (l *eventLog) add(kind session.EventType, user string) string {
 	defer l.mu.Unlock()
 	l.index++
 	e := session.Event{ID: session.EventID{Index: l.index}, Time: session.FromStd(time.Now()), Type: kind, UserID: user, TenantID: "acme"}
-	l.events = append(l.events, e)
+	l.events, l.histories = append(l.events, e), append(l.histories, e)
 	return e.ID.String()
 }
 
@@ -53,6 +54,24 @@ func (l *eventLog) deleteBefore(index uint64) {
 	defer l.mu.Unlock()
 	l.floor = session.EventID{Index: index}
 	l.events = slices.DeleteFunc(l.events, func(e session.Event) bool { return e.ID.Compare(l.floor) < 0 })
+}
+
+// erase deletes the events of a user, as an erasure does.
+func (l *eventLog) erase(user string) {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	erased := func(e session.Event) bool { return e.UserID == user }
+	l.events, l.histories = slices.DeleteFunc(l.events, erased), slices.DeleteFunc(l.histories, erased)
+}
+
+func (l *eventLog) Event(id session.EventID) (*session.Event, error) {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	at, found := slices.BinarySearchFunc(l.histories, id, func(e session.Event, id session.EventID) int { return e.ID.Compare(id) })
+	if !found {
+		return nil, nil
+	}
+	return new(l.histories[at]), nil
 }
 
 func (l *eventLog) ListEvents(_ context.Context, q session.ListEvents) (session.EventPage, error) {

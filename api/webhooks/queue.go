@@ -94,6 +94,25 @@ func (w *worker) readMore(ctx context.Context, q *queue) error {
 	return nil
 }
 
+// skipErased reads the first event of a queue again, because an erasure may have changed or deleted it while it waited. It
+// reports whether it has removed the event from the queue.
+func (w *worker) skipErased(ctx context.Context, q *queue) (bool, error) {
+	if q.missed != nil || q.events[0].UserID == "" {
+		return false, nil
+	}
+	id := q.events[0].ID
+	stored, err := w.events.Event(id)
+	if err != nil {
+		return false, err
+	}
+	if stored != nil {
+		q.events[0] = *stored
+		return false, nil
+	}
+	w.miss(preceding(id), id)
+	return true, w.advance(ctx, q, id.String())
+}
+
 // eventAt reads one event. It returns nil if the event was deleted.
 func eventAt(ctx context.Context, events Events, id session.EventID) (*session.Event, error) {
 	page, err := events.ListEvents(ctx, session.ListEvents{After: preceding(id), Limit: 1})

@@ -41,6 +41,8 @@ const (
 // Events is the event log.
 type Events interface {
 	ListEvents(ctx context.Context, q session.ListEvents) (session.EventPage, error)
+	// Event returns nil if the event is neither in the log nor in a user's history.
+	Event(id session.EventID) (*session.Event, error)
 	Index() session.Index
 }
 

@@ -94,7 +94,9 @@ func (w *worker) run(ctx context.Context) (err error) {
 		if err = w.look(ctx, now); err != nil {
 			break
 		}
-		w.send(sending, now)
+		if err = w.send(sending, now); err != nil {
+			break
+		}
 		if now.Sub(w.storedAt) >= w.savePause {
 			if err = w.save(ctx, now); err != nil {
 				break
@@ -227,17 +229,24 @@ func (w *worker) miss(from, to session.EventID) {
 }
 
 // send starts requests for the queues that are ready.
-func (w *worker) send(ctx context.Context, now time.Time) {
+func (w *worker) send(ctx context.Context, now time.Time) error {
 	for len(w.ready) > 0 && w.open < maxParallel && !now.Before(w.health.notBefore) {
 		probe := w.health.down()
 		if probe && w.open > 0 {
-			return
+			return nil
 		}
 		if probe {
 			w.chooseProbe()
 		}
 		q := w.ready[0]
 		w.ready = w.ready[1:]
+		skipped, err := w.skipErased(ctx, q)
+		if err != nil {
+			return err
+		}
+		if skipped {
+			continue
+		}
 		w.open++
 		m, secrets := q.message(), w.secrets()
 		sent := m.named(w.hook.Cluster, w.namedAfter())
@@ -245,6 +254,7 @@ func (w *worker) send(ctx context.Context, now time.Time) {
 			w.results <- result{outcome: w.sender.send(ctx, sent, secrets), queue: q, id: m.id, probe: probe}
 		}()
 	}
+	return nil
 }
 
 // chooseProbe moves the queue to the front that says most about the receiver: the one that it has refused least often.
