@@ -3,7 +3,9 @@ package api
 import (
 	"encoding/json"
 	"net/http"
+	"slices"
 
+	"github.com/holdfastdb/holdfast/api/auth"
 	"github.com/holdfastdb/holdfast/session"
 )
 
@@ -45,7 +47,7 @@ func (s *Server) revokeAll(c *call) (err error) {
 		return err
 	}
 	err = readObject(body, members{
-		"tenant_id": limitingText(&request.TenantID), "created_after": limitingTime(&request.CreatedAfter), "created_before": limitingTime(&request.CreatedBefore),
+		"tenant_id": limiting(&request.TenantID), "created_after": limitingTime(&request.CreatedAfter), "created_before": limitingTime(&request.CreatedBefore),
 		"empty_items": &request.Empty.Items, "empty_redis": &request.Empty.Redis,
 	})
 	if err != nil {
@@ -62,14 +64,18 @@ func (s *Server) revokeAll(c *call) (err error) {
 	return c.answerJSON(http.StatusOK, response)
 }
 
-// Erased is the response of POST /cluster/users/erase/.
+// Erased is the response of POST /cluster/users/erase/. See session.Erased.
 type Erased struct {
-	Sessions int      `json:"sessions"`
-	Items    int      `json:"items"`
-	Events   int      `json:"events"`
-	Tenants  []string `json:"tenants"`
-	Done     bool     `json:"done"`              // false if time ran out; the same request continues
-	Missing  []string `json:"missing,omitempty"` // nodes that may still accept the sessions
+	Sessions       int      `json:"sessions"`
+	Items          int      `json:"items"`
+	Events         int      `json:"events"`
+	Impersonations int      `json:"impersonation_events,omitempty"`
+	Tenants        []string `json:"tenants"`
+	WithoutTenant  bool     `json:"without_tenant,omitempty"`
+	Namespaces     []string `json:"namespaces,omitempty"`
+	Untouched      []string `json:"untouched_namespaces,omitempty"`
+	Done           bool     `json:"done"`              // false if time ran out; the same request continues
+	Missing        []string `json:"missing,omitempty"` // nodes that may still accept the sessions
 }
 
 // eraseUser answers POST /cluster/users/erase/.
@@ -78,19 +84,44 @@ func (s *Server) eraseUser(c *call) (err error) {
 	if request.DryRun, err = c.onlyDryRun(); err != nil {
 		return err
 	}
-	if err := c.readMembers(members{"user_id": &request.UserID, "owners": &request.Owners}); err != nil {
+	err = c.readMembers(members{
+		"user_id": &request.UserID, "owners": &request.Owners, "tenant_id": limiting(&request.TenantID), "namespaces": limiting(&request.Namespaces),
+	})
+	if err != nil {
 		return err
+	}
+	if request.TenantID != "" && request.Namespaces == nil {
+		request.Namespaces = s.ownNamespaces(c, request.TenantID)
 	}
 	done, err := s.sessions.EraseUser(c.ctx, request)
 	if err != nil {
 		return err
 	}
-	response := Erased{Sessions: done.Sessions, Items: done.Items, Events: done.Events, Tenants: append([]string{}, done.Tenants...), Done: done.Done}
+	response := Erased{
+		Sessions: done.Sessions, Items: done.Items, Events: done.Events, Impersonations: done.Impersonations, Done: done.Done,
+		Tenants: append([]string{}, done.Tenants...), WithoutTenant: done.WithoutTenant, Namespaces: done.Namespaces, Untouched: done.Untouched,
+	}
 	if !request.DryRun {
 		response.Missing = s.unconfirmed(c, done.Index)
 	}
 	c.unfinished = request.DryRun || !done.Done || len(response.Missing) > 0
 	return c.answerJSON(http.StatusOK, response)
+}
+
+// ownNamespaces returns the namespaces of a tenant's API keys, except those that another tenant's key has too.
+func (s *Server) ownNamespaces(c *call, tenant string) []string {
+	if s.cfg.StoredKeys == nil || s.cfg.KeyFiles == nil {
+		return nil
+	}
+	var own, others []string
+	for _, key := range mergeKeys(s.cfg.StoredKeys.StoredKeys(), s.keyFiles(c)) {
+		if key.Tenant == tenant {
+			own = append(own, key.Namespaces...)
+		} else if key.Role != auth.RoleRedis {
+			others = append(others, key.Namespaces...)
+		}
+	}
+	return slices.DeleteFunc(own, func(namespace string) bool { return slices.Contains(others, namespace) })
 }
 
 // unconfirmed waits until no node accepts the sessions that a write has ended. If time runs out, it returns the nodes that may.
@@ -112,22 +143,22 @@ func (c *call) onlyDryRun() (bool, error) {
 	return dry, err
 }
 
-// limitingText reads a member that narrows a request. It rejects null and "", which an unset variable in a script would send.
-func limitingText(into *string) func(string, json.RawMessage) error {
+// limiting reads a member that narrows a request. It rejects null, "", and [], which an unset variable in a script would send.
+func limiting[T string | []string](into *T) func(string, json.RawMessage) error {
 	return func(name string, value json.RawMessage) error {
 		err := members{name: into}.read(name, value)
-		if err == nil && *into == "" {
+		if err == nil && len(*into) == 0 {
 			err = session.ErrInvalidRequest.With("the field %q is empty: omit it if you want no limit", name)
 		}
 		return err
 	}
 }
 
-// limitingTime is limitingText for a time.
+// limitingTime is limiting for a time.
 func limitingTime(into *session.Time) func(string, json.RawMessage) error {
 	return func(name string, value json.RawMessage) error {
 		var text string
-		if err := limitingText(&text)(name, value); err != nil {
+		if err := limiting(&text)(name, value); err != nil {
 			return err
 		}
 		at, err := session.ParseTime(text)

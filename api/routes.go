@@ -92,7 +92,7 @@ func routeTable() []*route {
 		{method: "POST", path: "/cluster/keys/", handle: forKeys((*Server).createKey), writes: true, audit: &auditRule{action: "key.create", target: "name", details: []string{"role", "sha256", "tenant", "no_tenant", "namespaces", "no_flush"}}},
 		{method: "DELETE", path: "/cluster/keys/:sha256/", handle: forKeys((*Server).revokeKey), staff: staffOperators, writes: true, audit: &auditRule{action: "key.revoke", named: nameOfKey, details: []string{":sha256", "?force"}}},
 		{method: "POST", path: "/cluster/sessions/revoke-all/", handle: (*Server).revokeAll, staff: staffOperators, writes: true, audit: &auditRule{action: "cluster.revoke_all", target: "tenant_id", details: []string{"created_after", "created_before", "empty_items", "empty_redis"}, dryRun: true}},
-		{method: "POST", path: "/cluster/users/erase/", handle: (*Server).eraseUser, staff: staffOperators, writes: true, remembered: true, audit: &auditRule{action: "user.erase", target: "user_id", dryRun: true}},
+		{method: "POST", path: "/cluster/users/erase/", handle: (*Server).eraseUser, staff: staffOperators, writes: true, remembered: true, audit: &auditRule{action: "user.erase", target: "user_id", details: []string{"tenant_id", "namespaces"}, dryRun: true}},
 		{method: "POST", path: "/cluster/sweep/", handle: (*Server).sweep, writes: true, audit: &auditRule{action: "cluster.sweep"}},
 		{method: "GET", path: "/cluster/snapshot/", handle: (*Server).saveSnapshot, staff: staffOperators, audit: &auditRule{action: "snapshot.save"}},
 		{method: "PUT", path: "/cluster/snapshot/", handle: (*Server).restoreSnapshot, writes: true, audit: &auditRule{action: "snapshot.restore", details: []string{"?sessions"}}},

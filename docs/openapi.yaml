@@ -2158,6 +2158,7 @@ paths:
       description: |
         Needs an operator key and feature level 6. Logs the user out everywhere, in all tenants, and deletes their events, login history, and
         the items they own in any namespace. Only the time of the logout stays. If `done` is false, repeat the request.
+        `tenant_id` and `namespaces` limit the erasure, and need feature level 7.
       x-codeSamples:
         - lang: Shell
           source: |
@@ -2177,6 +2178,8 @@ paths:
               properties:
                 user_id: {type: string, maxLength: 256, description: "The user's ID."}
                 owners: {type: [array, "null"], maxItems: 16, items: {type: string}, description: The person's other IDs as an owner of items.}
+                tenant_id: {type: string, minLength: 1, maxLength: 256, description: "Only the sessions and events of this tenant. Earlier login JWTs then keep working."}
+                namespaces: {type: array, minItems: 1, items: {type: string}, description: "Only the items in these namespaces. With `tenant_id`, the default is those that only this tenant's keys have."}
       responses:
         "200":
           description: What this request has deleted, or would delete.
@@ -2192,9 +2195,13 @@ paths:
                 additionalProperties: false
                 properties:
                   sessions: {type: integer, minimum: 0}
-                  items: {type: integer, minimum: 0}
+                  items: {type: integer, minimum: 0, description: Includes the copies of taken items.}
                   events: {type: integer, minimum: 0}
+                  impersonation_events: {type: integer, minimum: 1, description: "Events of users whom the person impersonated. They stay, but lose their `device`."}
                   tenants: {type: array, items: {type: string}, description: The tenants of these sessions and events.}
+                  without_tenant: {type: boolean, description: True if some of them have no tenant.}
+                  namespaces: {type: array, items: {type: string}, description: The namespaces of these items.}
+                  untouched_namespaces: {type: array, items: {type: string}, description: Namespaces outside the limits in which the same owners have items.}
                   done: {type: boolean}
                   missing: {type: array, items: {type: string}, description: "Only after 14 seconds: nodes that may still accept the sessions, for at most `max_staleness`."}
         default: {$ref: "#/components/responses/Problem"}

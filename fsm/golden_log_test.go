@@ -19,6 +19,7 @@ var newLogs = map[string]func(entries int) []logEntry{
 	"log-history.v1.hex":    chosen(14, 6000).loginHistory,
 	"log-storedkeys.v1.hex": chosen(15, 6000).storedKeys,
 	"log-logouts.v3.hex":    chosen(16, 6000).logouts,
+	"log-erase.v1.hex":      erasures,
 	"log-access.v1.hex":     func(n int) []logEntry { return chosen(17, 30_000).access(2 * n) },
 	"log-sweep.v3.hex":      func(n int) []logEntry { return chosen(18, 30_000).retention(2 * n) },
 }

@@ -2,6 +2,7 @@ package fsm
 
 import (
 	"bytes"
+	"cmp"
 	"context"
 	"maps"
 	"math"
@@ -21,23 +22,38 @@ const (
 	deliveryPause = time.Second
 )
 
-// EraseUser logs a user out everywhere, and deletes the user's items in all namespaces, events, and login history. Only the time
-// of the logout stays. The caller must have checked that an operator asks for it. If ctx ends first, the result says so, and the same
-// request continues.
+// EraseUser logs a user out, and deletes the user's items, events, and login history. Only the time of the logout stays. The
+// caller must have checked that an operator asks for it. If ctx ends first, the result says so, and the same request continues.
 func (s *Sessions) EraseUser(ctx context.Context, c session.EraseUser) (session.Erased, error) {
 	if err := validErasure(&c); err != nil {
 		return session.Erased{}, err
 	}
-	if err := s.requireCommand(ctx, format.CmdEraseEvents); err != nil {
+	needed := format.CmdEraseEvents
+	if c.Limited() {
+		needed = format.CmdErase
+	}
+	if err := s.requireCommand(ctx, needed); err != nil {
 		return session.Erased{}, err
 	}
-	e := eraser{s: s, EraseUser: c, tenants: make(map[string]bool)}
-	err := e.run(ctx)
-	e.result.Done, e.result.Tenants = err == nil, slices.Sorted(maps.Keys(e.tenants))
+	level, err := s.reachedLevel(ctx, format.LevelRetention)
+	if err != nil {
+		return session.Erased{}, err
+	}
+	c.Owners = session.SortedKeys(append([]string{c.UserID}, c.Owners...))
+	e := eraser{s: s, EraseUser: c, thorough: level >= format.LevelRetention, tenants: map[string]bool{}, namespaces: map[string]bool{}}
+	err = e.run(ctx)
+	e.result.Done, e.result.WithoutTenant = err == nil, e.tenants[""]
+	e.result.Tenants, e.result.Namespaces = sortedNames(e.tenants), sortedNames(e.namespaces)
+	e.result.Untouched = session.SortedKeys(e.result.Untouched)
 	if ctx.Err() != nil && !e.result.Index.IsZero() {
 		return e.result, nil
 	}
 	return e.result, err
+}
+
+func sortedNames(set map[string]bool) []string {
+	delete(set, "")
+	return slices.Sorted(maps.Keys(set))
 }
 
 func validErasure(c *session.EraseUser) error {
@@ -49,82 +65,165 @@ func validErasure(c *session.EraseUser) error {
 	case slices.Contains(c.Owners, ""):
 		return session.ErrInvalidRequest.With("an owner is empty")
 	}
+	err := cmp.Or(session.NoCredential("user_id", c.UserID), session.ValidUserID(c.UserID), session.ValidTenantID(c.TenantID))
 	for _, owner := range c.Owners {
-		if err := session.ValidOwner(owner); err != nil {
-			return err
-		}
+		err = cmp.Or(err, session.NoCredential("an owner", owner), session.ValidOwner(owner))
 	}
-	return session.ValidUserID(c.UserID)
+	for _, namespace := range c.Namespaces {
+		err = cmp.Or(err, session.ValidNamespace(namespace))
+	}
+	return err
 }
 
-// eraser does the work of one call of EraseUser.
+// eraser does the work of one call of EraseUser. Its Owners include the user.
 type eraser struct {
 	session.EraseUser
-	s       *Sessions
-	result  session.Erased
-	tenants map[string]bool
+	s                   *Sessions
+	thorough            bool // the cluster knows format.CmdErase
+	result              session.Erased
+	tenants, namespaces map[string]bool
 }
 
 func (e *eraser) run(ctx context.Context) error {
-	if err := e.endSessions(ctx); err != nil {
-		return err
-	}
-	for _, owner := range session.SortedKeys(append([]string{e.UserID}, e.Owners...)) {
-		if err := e.deleteItems(ctx, owner); err != nil {
+	for _, step := range []func(context.Context) error{
+		e.endSessions, e.deleteItems, e.deleteTaken, e.removeEnded, e.awaitRemoval, e.eraseDevices, e.eraseEvents,
+	} {
+		if err := step(ctx); err != nil {
 			return err
 		}
 	}
-	if !e.DryRun {
-		if err := e.awaitRemoval(ctx); err != nil {
-			return err
-		}
-	}
-	return e.eraseEvents(ctx)
+	return nil
 }
 
-func (e *eraser) noteTenant(tenant string) {
-	if tenant != "" {
-		e.tenants[tenant] = true
+func (e *eraser) coversTenant(tenant string) bool { return e.TenantID == "" || e.TenantID == tenant }
+
+func (e *eraser) coversNamespace(namespace string) bool {
+	return !e.Limited() || slices.Contains(e.Namespaces, namespace)
+}
+
+// commit proposes one command for each batch of keys, unless this is a dry run. It returns the sum of the replies' counts.
+func (e *eraser) commit(ctx context.Context, what format.CommandType, keys [][]byte, body func(batch [][]byte) format.CommandBody) (count int, err error) {
+	if e.DryRun {
+		return len(keys), nil
 	}
+	for batch := range slices.Chunk(keys, eraseBatch) {
+		if err := e.s.awaitBulk(ctx); err != nil {
+			return count, err
+		}
+		p, err := e.s.propose(ctx, format.Envelope{Type: what}, body(batch))
+		if err != nil {
+			return count, err
+		}
+		count += int(p.Count)
+		e.result.Index = e.s.machine.IndexAt(p.Index)
+	}
+	return count, nil
 }
 
 func (e *eraser) endSessions(ctx context.Context) error {
-	live, err := e.s.eachOf(ctx, format.UserPrefix(e.UserID), 0, func(rec *format.SessionRecord) error {
-		e.noteTenant(rec.TenantID)
+	var ended session.Outcome
+	_, err := e.s.eachOf(ctx, format.UserPrefix(e.UserID), 0, func(rec *format.SessionRecord) error {
+		if e.coversTenant(rec.TenantID) {
+			e.tenants[rec.TenantID] = true
+			ended.Count++
+		}
 		return nil
 	})
 	if err != nil {
 		return err
 	}
-	ended := session.Outcome{Count: int(live), Index: e.s.machine.Index()}
+	ended.Index = e.s.machine.Index()
 	if !e.DryRun {
-		ended, err = e.s.RevokeUser(ctx, session.RevokeUser{Actor: session.Actor{Service: true}, UserID: e.UserID})
+		ended, err = e.s.RevokeUser(ctx, session.RevokeUser{Actor: session.Actor{Service: true, TenantID: e.TenantID}, UserID: e.UserID})
 	}
 	e.result.Sessions, e.result.Index = ended.Count, ended.Index
 	return err
 }
 
-func (e *eraser) deleteItems(ctx context.Context, owner string) error {
-	names, err := e.s.namespaces(format.OwnerKey(owner, ""), math.MaxInt)
-	if err != nil {
-		return err
-	}
-	for _, namespace := range names {
-		live, err := e.s.countItems(ctx, namespace, owner)
-		if err == nil && !e.DryRun {
-			_, err = e.s.DeleteItems(ctx, session.DeleteItems{Actor: session.Actor{Service: true}, Namespace: namespace, Owner: owner})
-		}
+func (e *eraser) deleteItems(ctx context.Context) error {
+	for _, owner := range e.Owners {
+		names, err := e.s.namespaces(format.OwnerKey(owner, ""), math.MaxInt)
 		if err != nil {
 			return err
 		}
-		e.result.Items += int(live)
+		for _, namespace := range names {
+			if err := e.deleteItemsIn(ctx, namespace, owner); err != nil {
+				return err
+			}
+		}
 	}
 	return nil
+}
+
+func (e *eraser) deleteItemsIn(ctx context.Context, namespace, owner string) error {
+	if !e.coversNamespace(namespace) {
+		e.result.Untouched = append(e.result.Untouched, namespace)
+		return nil
+	}
+	live, err := e.s.countItems(ctx, namespace, owner)
+	if err == nil && !e.DryRun {
+		_, err = e.s.DeleteItems(ctx, session.DeleteItems{Actor: session.Actor{Service: true}, Namespace: namespace, Owner: owner})
+	}
+	if err == nil && live > 0 {
+		e.result.Items += int(live)
+		e.namespaces[namespace] = true
+	}
+	return err
+}
+
+// deleteTaken deletes the copies that let a client repeat the take of an item.
+func (e *eraser) deleteTaken(ctx context.Context) error {
+	if !e.thorough {
+		return nil
+	}
+	var keys [][]byte
+	_, err := e.s.walk(ctx, []byte{format.PrefixTaken}, []byte{format.PrefixTaken + 1}, func(_ *machine.View, key, value []byte) (bool, error) {
+		taken, err := format.DecodeItem(value)
+		if err == nil && slices.Contains(e.Owners, taken.Owner) && e.coversNamespace(taken.TakenFrom) {
+			keys = append(keys, bytes.Clone(key))
+			e.namespaces[taken.TakenFrom] = true
+		}
+		return err == nil, err
+	})
+	if err == nil {
+		_, err = e.commit(ctx, format.CmdErase, keys, func(batch [][]byte) format.CommandBody { return &format.EraseBody{Taken: batch} })
+	}
+	if err == nil {
+		e.result.Items += len(keys)
+	}
+	return err
+}
+
+// removeEnded removes the sessions that had ended or expired before the erasure, and still await a sweep. That sweep would add
+// events with the person's address.
+func (e *eraser) removeEnded(ctx context.Context) error {
+	if !e.thorough {
+		return nil
+	}
+	if _, err := e.s.waitReadable(ctx, session.Consistency{Strong: true}); err != nil {
+		return err
+	}
+	var keys [][]byte
+	prefix := format.UserPrefix(e.UserID)
+	_, err := e.s.walk(ctx, prefix, format.PrefixEnd(prefix), func(v *machine.View, key, _ []byte) (bool, error) {
+		rec, _, err := v.CountedSession(format.TailComplement(key))
+		if err == nil && e.coversTenant(rec.TenantID) {
+			keys = append(keys, format.SessionKey(rec.ID))
+		}
+		return err == nil, err
+	})
+	if err == nil {
+		_, err = e.commit(ctx, format.CmdErase, keys, func(batch [][]byte) format.CommandBody { return &format.EraseBody{Sessions: batch} })
+	}
+	return err
 }
 
 // awaitRemoval completes the bulk changes that have ended the user's sessions and items, so that these leave the table.
 // Removing a session causes its last event.
 func (e *eraser) awaitRemoval(ctx context.Context) error {
+	if e.DryRun {
+		return nil
+	}
 	for {
 		number, err := e.pendingOperation(ctx)
 		if err != nil {
@@ -153,14 +252,14 @@ func (e *eraser) awaitRemoval(ctx context.Context) error {
 	}
 }
 
-// pendingOperation returns the number of a bulk change that removes sessions or items of the user, or 0 if there is none.
+// pendingOperation returns the number of a bulk change that names the user or an owner, or 0 if there is none.
 func (e *eraser) pendingOperation(ctx context.Context) (number uint64, err error) {
 	if _, err := e.s.waitReadable(ctx, session.Consistency{Strong: true}); err != nil {
 		return 0, err
 	}
 	err = e.s.machine.View(func(v *machine.View) error {
 		for _, o := range v.Ops.All() {
-			if o.Kind == format.OperationEnd && o.User == e.UserID || o.Owner == e.UserID || slices.Contains(e.Owners, o.Owner) {
+			if o.Kind != format.OperationReserve && o.User == e.UserID || slices.Contains(e.Owners, o.Owner) {
 				number = o.Number
 			}
 		}
@@ -169,35 +268,68 @@ func (e *eraser) pendingOperation(ctx context.Context) (number uint64, err error
 	return number, err
 }
 
-func (e *eraser) eraseEvents(ctx context.Context) error {
-	keys, err := e.findEvents(ctx)
-	if err != nil || e.DryRun {
-		e.result.Events = len(keys)
-		return err
+// eraseDevices removes the person's address and browser from the histories of the users whom the person has impersonated. The audit
+// trail names those users, which saves a search of all histories.
+func (e *eraser) eraseDevices(ctx context.Context) error {
+	if !e.thorough {
+		return nil
 	}
-	for batch := range slices.Chunk(keys, eraseBatch) {
-		if err := e.s.awaitBulk(ctx); err != nil {
-			return err
-		}
-		p, err := e.s.propose(ctx, format.Envelope{Type: format.CmdEraseEvents}, &format.EraseEventsBody{UserID: e.UserID, Keys: batch})
+	users := make(map[string]bool)
+	for page := (session.AuditPage{More: true}); page.More; {
+		var err error
+		page, err = e.s.ListAudit(ctx, session.ListAudit{Action: "session.impersonate", UserID: e.UserID, After: page.Next, Limit: session.MaxEventLimit})
 		if err != nil {
 			return err
 		}
-		e.result.Events += int(p.Count)
-		e.result.Index = e.s.machine.IndexAt(p.Index)
+		for i := range page.Entries {
+			users[page.Entries[i].Target] = true
+		}
 	}
-	return nil
+	var keys [][]byte
+	for _, user := range sortedNames(users) {
+		err := e.eachInHistory(ctx, user, func(event *session.Event) {
+			if event.Impersonator == e.UserID && event.Device != (session.Device{}) && e.coversTenant(event.TenantID) {
+				keys = append(keys, format.EventKey(event.ID))
+			}
+		})
+		if err != nil {
+			return err
+		}
+	}
+	_, err := e.commit(ctx, format.CmdErase, keys, func(batch [][]byte) format.CommandBody { return &format.EraseBody{Devices: batch} })
+	if err == nil {
+		e.result.Impersonations = len(keys)
+	}
+	return err
 }
 
-// findEvents returns the keys of the user's events, the oldest first.
+func (e *eraser) eraseEvents(ctx context.Context) error {
+	for {
+		keys, err := e.findEvents(ctx)
+		if err != nil {
+			return err
+		}
+		what, body := format.CmdErase, func(batch [][]byte) format.CommandBody { return &format.EraseBody{Events: batch} }
+		if !e.thorough {
+			what, body = format.CmdEraseEvents, func(batch [][]byte) format.CommandBody { return &format.EraseEventsBody{UserID: e.UserID, Keys: batch} }
+		}
+		erased, err := e.commit(ctx, what, keys, body)
+		e.result.Events += erased
+		if err != nil || erased == len(keys) { // otherwise, a sweep or another erasure has changed the history
+			return err
+		}
+	}
+}
+
+// findEvents returns the user's events as the command needs them, the oldest first.
 func (e *eraser) findEvents(ctx context.Context) (keys [][]byte, err error) {
 	if _, err := e.s.waitReadable(ctx, session.Consistency{Strong: true}); err != nil {
 		return nil, err
 	}
-	add := func(events []session.Event) {
-		for i := range events {
-			keys = append(keys, format.EventKey(events[i].ID))
-			e.noteTenant(events[i].TenantID)
+	following := make(map[session.EventID]session.EventID) // the next event in the history, by the event to delete
+	add := func(event *session.Event, next session.EventID) {
+		if e.coversTenant(event.TenantID) {
+			following[event.ID], e.tenants[event.TenantID] = next, true
 		}
 	}
 	// Events move from the list into the history meanwhile, so the history is read last.
@@ -205,17 +337,34 @@ func (e *eraser) findEvents(ctx context.Context) (keys [][]byte, err error) {
 		if page, err = e.s.readEvents(ctx, &session.ListEvents{UserID: e.UserID, After: page.Next, Limit: session.MaxEventLimit}); err != nil {
 			return nil, err
 		}
-		add(page.Events)
-	}
-	for q := (session.ListHistory{UserID: e.UserID, Limit: session.MaxEventLimit}); ; {
-		page, err := e.s.History(ctx, q)
-		if err != nil {
-			return nil, err
+		for i := range page.Events {
+			add(&page.Events[i], session.EventID{})
 		}
-		add(page.Events)
-		if q.Cursor = page.Next; q.Cursor == (session.EventID{}) {
-			slices.SortFunc(keys, bytes.Compare)
-			return slices.CompactFunc(keys, bytes.Equal), nil
+	}
+	var next session.EventID
+	err = e.eachInHistory(ctx, e.UserID, func(event *session.Event) {
+		add(event, next)
+		next = event.ID
+	})
+	for _, id := range slices.SortedFunc(maps.Keys(following), session.EventID.Compare) {
+		if e.thorough {
+			keys = append(keys, format.EventLink(id, following[id]))
+		} else {
+			keys = append(keys, format.EventKey(id))
+		}
+	}
+	return keys, err
+}
+
+// eachInHistory passes the events in a user's history to a function, the newest first.
+func (e *eraser) eachInHistory(ctx context.Context, user string, use func(*session.Event)) error {
+	for q := (session.ListHistory{UserID: user, Limit: session.MaxEventLimit, Consistency: session.Consistency{Strong: true}}); ; {
+		page, err := e.s.History(ctx, q)
+		for i := range page.Events {
+			use(&page.Events[i])
+		}
+		if q.Cursor = page.Next; err != nil || q.Cursor == (session.EventID{}) {
+			return err
 		}
 	}
 }

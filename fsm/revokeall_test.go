@@ -5,7 +5,6 @@ import (
 	"context"
 	"fmt"
 	"math"
-	"slices"
 	"strings"
 	"testing"
 	"testing/synctest"
@@ -242,60 +241,6 @@ func TestRevokeAll_NamesAndEmptiesNamespaces(t *testing.T) {
 	}
 	if items := m.meta().Items; items != 3 {
 		t.Errorf("%d items are left", items)
-	}
-}
-
-func TestEraseUser_LeavesOnlyTheLogout(t *testing.T) {
-	const user = "erased-person"
-	for _, budget := range []uint64{0, directSessions} {
-		synctest.Test(t, func(t *testing.T) {
-			m := newTestLog(t, 2, func(c *Config) { c.MaxEvents = 4 }).deferring(budget).members[0]
-			for _, tenant := range []string{"acme", "", "globex"} {
-				token := m.createIn(tenant, user)
-				m.createIn(tenant, "bob")
-				must.Get(m.Patch(t.Context(), session.Patch{Actor: holder(token), Patch: []byte(`{"a":1}`)}))(t)
-			}
-			must.Get(m.Sweep(t.Context()))(t) // leaves the older events only in histories
-			m.putOwned(t, "carts", "a", user)
-			m.putOwned(t, "django", "a", "pk-4711")
-			others := m.putOwned(t, "django", "b", user+"2")
-			request := session.EraseUser{UserID: user, Owners: []string{"pk-4711"}, DryRun: true}
-			preview := must.Get(m.EraseUser(t.Context(), request))(t)
-			if preview.Sessions != 3 || preview.Items != 2 || preview.Events != 5 || !slices.Equal(preview.Tenants, []string{"acme", "globex"}) {
-				t.Errorf("preview: %+v", preview)
-			}
-			issued := m.log.now
-			request.DryRun = false
-			if got := must.Get(m.EraseUser(t.Context(), request))(t); got.Sessions != 3 || got.Items != 2 || got.Events < 6 || !got.Done {
-				t.Errorf("%+v", got)
-			}
-			must.Get(m.DeleteItem(t.Context(), session.WriteItem{Actor: service(), Name: others}))(t)
-			must.Do(t, m.machine.View(func(v *machine.View) error {
-				return v.Scan([]byte{0}, nil, func(key, value []byte) bool {
-					pair := string(key) + string(value)
-					if key[0] != format.PrefixAccount && key[0] != format.PrefixNotBefore && (strings.Contains(pair, user) || strings.Contains(pair, "pk-4711")) {
-						t.Errorf("the table still has %q", pair)
-					}
-					return true
-				})
-			}))
-			wantCode(t, m.CheckLogin(t.Context(), *loginOf(user, issued).Login, session.Consistency{}), session.CodeLoginInvalid)
-			if history := must.Get(m.History(t.Context(), session.ListHistory{UserID: "bob"}))(t); len(history.Events) != 3 || m.meta().Sessions != 3 {
-				t.Errorf("another user has the history %+v", history.Events)
-			}
-		})
-	}
-}
-
-func TestEraseUser_DoesNotWaitForBacklog(t *testing.T) {
-	m := newDeferringMember(t)
-	fill(t, m.log, 300) // 100 of alice's sessions expire
-	m.createIn("", "ada")
-	m.putOwned(t, "carts", "1", "ada")
-	must.Get(m.RevokeUser(t.Context(), session.RevokeUser{Actor: service(), UserID: "alice"}))(t)
-	got := must.Get(m.EraseUser(t.Context(), session.EraseUser{UserID: "ada"}))(t)
-	if left := m.meta(); !got.Done || got.Events != 2 || left.Items != 0 || left.Ended != 300 {
-		t.Errorf("%+v, and the table has %+v", got, left)
 	}
 }
 

@@ -59,16 +59,27 @@ type RevokedAll struct {
 type EraseUser struct {
 	UserID string
 	Owners []string // the person's other IDs as an owner of items
-	DryRun bool     // only count
+	// TenantID limits the erasure to the sessions and events of one tenant, and Namespaces to the items in these namespaces.
+	// Items have no tenant, so with a tenant and without namespaces, all items stay.
+	TenantID   string
+	Namespaces []string
+	DryRun     bool // only count
 }
+
+// Limited reports whether the erasure may leave something of the user.
+func (e *EraseUser) Limited() bool { return e.TenantID != "" || len(e.Namespaces) > 0 }
 
 // MaxErasedOwners limits EraseUser.Owners.
 const MaxErasedOwners = 16
 
-// Erased counts what EraseUser has deleted.
+// Erased describes what EraseUser has deleted. Its lists are sorted.
 type Erased struct {
-	Sessions, Items, Events int
-	Tenants                 []string // of those sessions and events, sorted
+	Sessions, Items, Events int      // Items includes the copies of taken items
+	Impersonations          int      // events of other users that have lost the person's device
+	Tenants                 []string // of those sessions and events
+	WithoutTenant           bool     // some of them have no tenant
+	Namespaces              []string // of those items
+	Untouched               []string // the namespaces in which items of the same owners stay
 	// Done is false if time ran out. The same request then continues.
 	Done  bool
 	Index Index

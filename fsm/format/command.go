@@ -60,6 +60,7 @@ const (
 	CmdRefreshTokens CommandType = 37 // begins or ends their refresh
 
 	CmdRemember CommandType = 38 // stores the outcome of a write that took several commands
+	CmdErase    CommandType = 39 // deletes what is left of a person
 )
 
 // FirstVersion is the first version of every command. Releases may add versions, but

@@ -85,6 +85,22 @@ type EraseEventsBody struct {
 	Keys   [][]byte // results of EventKey
 }
 
+// EraseBody is the body of the command that deletes what is left of a person. It has only keys, so that the log doesn't name the person.
+type EraseBody struct {
+	Sessions [][]byte // results of SessionKey; only sessions that have ended or expired are removed
+	Taken    [][]byte // results of TakenKey
+	Events   [][]byte // results of EventLink, the oldest first
+	Devices  [][]byte // results of EventKey; these events stay, but lose their device
+}
+
+// EventLink encodes the ID of an event and that of the next one in its history, which is zero if there is none.
+func EventLink(id, next session.EventID) []byte { return append(EventKey(id), EventKey(next)...) }
+
+// ParseEventLink returns the arguments of EventLink.
+func ParseEventLink(link []byte) (id, next session.EventID) {
+	return ParseEventKey(link), ParseEventKey(link[eventKeyLen:])
+}
+
 func (b *TouchBody) fields(f *form) {
 	if n, ok := f.arrayOrNull(1, len(b.Touches), b.Touches == nil); ok {
 		if f.reads {
@@ -143,4 +159,11 @@ func (b *RememberBody) fields(f *form) {
 func (b *EraseEventsBody) fields(f *form) {
 	f.text(1, &b.UserID)
 	byteStrings(f, 2, &b.Keys, eventKeyLen)
+}
+
+func (b *EraseBody) fields(f *form) {
+	byteStrings(f, 1, &b.Sessions, 1+idLen)
+	byteStrings(f, 2, &b.Taken, len(TakenKey(0)))
+	byteStrings(f, 3, &b.Events, 2*eventKeyLen)
+	byteStrings(f, 4, &b.Devices, eventKeyLen)
 }

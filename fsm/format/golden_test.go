@@ -291,6 +291,17 @@ func goldenAccess() []golden {
 	}
 }
 
+func goldenErasure() []golden {
+	event, taken := session.EventID{Index: 300, Ordinal: 2}, ItemRecord{Item: session.Item{Version: 7, Owner: "alice"}, TakenFrom: "carts"}
+	return []golden{
+		{"copy of a taken item", TakenKey(8), taken, EncodeItem(&taken), func(b []byte) (any, error) { return DecodeItem(b) }},
+		goldenCommand("erase", Envelope{Type: CmdErase, Version: 1}, &EraseBody{
+			Sessions: [][]byte{SessionKey(fixed[session.ID](0x10))}, Taken: [][]byte{TakenKey(8)},
+			Events: [][]byte{EventLink(event, session.EventID{Index: 301})}, Devices: [][]byte{EventKey(event)},
+		}),
+	}
+}
+
 // goldenTouch returns version 2 of the command that records the use of sessions, and a
 // session that stores networks.
 func goldenTouch() []golden {
@@ -348,6 +359,7 @@ func goldenFiles() map[string][]golden {
 		"logout.v3.hex": goldenLogouts(), "access.v1.hex": goldenAccess(),
 		"sweep.v3.hex":   {goldenCommand("sweep of one bulk change", Envelope{Type: CmdSweep, Version: 3}, &SweepBody{Limit: 256, Operation: 7})},
 		"tenants.v1.hex": goldenTenants(),
+		"erase.v1.hex":   goldenErasure(),
 	}
 }
 

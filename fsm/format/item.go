@@ -22,6 +22,9 @@ type ItemRecord struct {
 	Kind    session.ValueKind
 	Sealed  []byte // the encrypted key of the value; see session.Blinder
 	Emptied bool   // see session.Value
+
+	// TakenFrom is the namespace in the copy of a taken item. It's empty before level 7.
+	TakenFrom string
 }
 
 func (i *ItemRecord) fields(f *form) {
@@ -35,6 +38,7 @@ func (i *ItemRecord) fields(f *form) {
 	small(f, 8, &i.Kind)
 	f.bytes(9, &i.Sealed)
 	f.bool(10, &i.Emptied)
+	f.text(11, &i.TakenFrom)
 }
 
 // EncodeItem encodes an item. The name is only in the key.

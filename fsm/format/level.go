@@ -67,7 +67,7 @@ var commandLevels = [...][]uint16{
 	CmdRestored:      {LevelItems},
 	CmdPutItem:       {LevelItems},
 	CmdTouchItem:     {LevelItems},
-	CmdTakeItem:      {LevelItems},
+	CmdTakeItem:      {LevelItems, LevelRetention},
 	CmdIncrementItem: {LevelItems},
 	CmdDeleteItem:    {LevelItems},
 	CmdDeleteItems:   {LevelItems, LevelDeferred},
@@ -87,6 +87,7 @@ var commandLevels = [...][]uint16{
 	CmdSetTokens:     {LevelAccess},
 	CmdRefreshTokens: {LevelAccess},
 	CmdRemember:      {LevelRetention},
+	CmdErase:         {LevelRetention},
 }
 
 // Versions returns how many versions of the command this release knows.

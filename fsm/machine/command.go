@@ -55,7 +55,7 @@ var handlers = [...][]func(*entry, *format.Envelope) format.Reply{
 	format.CmdRestored:      {(*entry).restoreEnd},
 	format.CmdPutItem:       {(*entry).putItem},
 	format.CmdTouchItem:     {(*entry).touchItem},
-	format.CmdTakeItem:      {(*entry).takeItem},
+	format.CmdTakeItem:      {(*entry).takeItem, (*entry).takeItem},
 	format.CmdIncrementItem: {(*entry).incrementItem},
 	format.CmdDeleteItem:    {(*entry).deleteItem},
 	format.CmdDeleteItems:   {(*entry).deleteItems, (*entry).deleteItemsV2},
@@ -75,6 +75,7 @@ var handlers = [...][]func(*entry, *format.Envelope) format.Reply{
 	format.CmdSetTokens:     {(*entry).setTokens},
 	format.CmdRefreshTokens: {(*entry).refreshTokens},
 	format.CmdRemember:      {(*entry).remember},
+	format.CmdErase:         {(*entry).erase},
 }
 
 // handlerOf returns the handler of a command, or nil if this release does not know the

@@ -271,16 +271,21 @@ const (
 )
 
 // takeItem returns an item and deletes it in the same command. It stores a copy, in case
-// the client repeats the request. The version in the reply identifies the copy.
+// the client repeats the request. The version in the reply identifies the copy. From version 2
+// of the command on, the copy names its namespace, so that an erasure can be limited to some.
 func (e *entry) takeItem(env *format.Envelope) format.Reply {
-	_, h, err := e.liveItemCommand(env)
+	b, h, err := e.liveItemCommand(env)
 	if err != nil {
 		return refuseError(err)
 	}
 	e.removeItem(h)
-	version := e.nextItemVersion()
-	e.insert(format.TakenKey(version), h.raw)
-	e.meta.TakenBytes += uint64(len(h.raw))
+	version, copied := e.nextItemVersion(), h.raw
+	if env.Version > 1 {
+		h.TakenFrom = b.Namespace
+		copied = format.EncodeItem(&h.ItemRecord)
+	}
+	e.insert(format.TakenKey(version), copied)
+	e.meta.TakenBytes += uint64(len(copied))
 	return format.Reply{StoredReply: format.StoredReply{Version: version, Count: 1}, Record: h.raw}
 }
 

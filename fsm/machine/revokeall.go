@@ -59,33 +59,6 @@ func readCutoff(tenant string, get func(key []byte) ([]byte, bool, error)) (at s
 	return max(at, all), err
 }
 
-// eraseEvents deletes events of one user. The count of the reply is their number.
-func (e *entry) eraseEvents(env *format.Envelope) (p format.Reply) {
-	body := bodyOf[format.EraseEventsBody](e, env)
-	for _, key := range body.Keys {
-		id := format.ParseEventKey(key)
-		key = format.EventKey(id) // the table must not keep a part of the command
-		raw, there := e.get(key)
-		if !there {
-			continue
-		}
-		erased := decodeEvent(id, raw)
-		if erased.UserID != body.UserID {
-			continue
-		}
-		if id.Compare(e.meta.EventFloor) < 0 {
-			e.meta.OldHistory--
-			e.meta.OldMassEvents -= mass(&erased)
-		} else {
-			e.meta.Events--
-			e.meta.MassEvents -= mass(&erased)
-		}
-		e.removeFromHistory(&erased, raw)
-		p.Count++
-	}
-	return p
-}
-
 // mass returns 1 for an event that revokeAll has caused, and 0 for any other.
 func mass(ev *session.Event) uint64 {
 	if ev.Type == session.EventRevoked && ev.Reason == reasonAll {
