@@ -43,10 +43,10 @@ func TestACommandThatFindsNothingNamesTheIDThatWasMeant(t *testing.T) {
 		{"audit --by-user ada@example.com", exitFailed, "did you mean Ada@Example.com?"},
 		{"audit --by-key ops", exitFailed, "did you mean Ops?"},
 		{"audit --target n2", exitFailed, "did you mean N2?"},
-		{"sessions revoke-user bob", exitDone, ""},
-		{"audit --by-key bob", exitDone, ""},
+		{"sessions revoke-user bob", exitDone, "found no sessions of bob"},
+		{"audit --by-key bob", exitDone, "found no audit entries"},
 	} {
-		if code, _, errs := verbAgainst(t, node(true), strings.Fields(c.args)...); code != c.code || !strings.Contains(errs, c.says) || c.says == "" && errs != "" {
+		if code, _, errs := verbAgainst(t, node(true), strings.Fields(c.args)...); code != c.code || !strings.Contains(errs, c.says) {
 			t.Errorf("%s: exit code %d: %s, want %s", c.args, code, errs, c.says)
 		}
 		if code, _, errs := verbAgainst(t, node(false), strings.Fields(c.args)...); code != exitDone && !strings.HasPrefix(c.args, "audit") {

@@ -124,6 +124,9 @@ func (p *program) sessionsRevokeVerb() *cobra.Command {
 	})
 }
 
+const listsOfUsers = "Pass - as USER to read user IDs from standard input, one per line. Each line is taken literally. If a line matches nobody,\n" +
+	"but has a user's ID in quotes, CSV, or JSON, the command names that ID and exits with code 1."
+
 func (p *program) sessionsRevokeUserVerb() *cobra.Command {
 	r := &remote.Remote{}
 	var wait bool
@@ -131,7 +134,7 @@ func (p *program) sessionsRevokeUserVerb() *cobra.Command {
 		use: "revoke-user USER", short: "log a user out everywhere, and reject their earlier login JWTs (service or support key)", args: 1,
 		long: "Revokes all of a user's sessions. The ID must match exactly. If the user has no sessions, and another user's ID differs only in\n" +
 			"case, accents, or spaces, the command names that user and exits with code 1. Otherwise, it exits with code 0.\n" +
-			"Pass - as USER to read user IDs from standard input, one per line.",
+			listsOfUsers,
 		flags: func(f *settings.Flags) {
 			r.Flags(f)
 			f.BoolVar(&wait, "wait", false, "wait until every node has applied the logout, list those nodes, and fail if one is missing")
@@ -166,7 +169,8 @@ func (p *program) sessionsEraseUserVerb() *cobra.Command {
 	return p.command(verb{
 		use: "erase-user USER", short: "delete a person's sessions, items, events, and login history (operator key)", args: 1,
 		long: "Logs a user out everywhere, in all tenants, and deletes the user's items, events, and login history. Then it prints which\n" +
-			"copies remain, and how to remove them. Pass - as USER to read user IDs from standard input, one per line.",
+			"copies remain, and how to remove them. If the same ID is a different person in each tenant, add --tenant-id.\n" +
+			listsOfUsers,
 		flags: e.Flags, check: e.Check, interruptible: true,
 		run: func(ctx context.Context, args []string) error {
 			users, err := sessionops.ReadUsers(args[0], os.Stdin)

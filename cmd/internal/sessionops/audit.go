@@ -36,7 +36,7 @@ func (a *AuditTrail) Flags(f *settings.Flags) {
 }
 
 func (a *AuditTrail) Check() error {
-	return errors.Join(a.Remote.Check(), settings.Check(a.since >= 0, "since must not be negative"))
+	return errors.Join(a.Remote.Check(), settings.Check(a.since >= 0, "since must not be negative"), noCredential("by-user", a.user), noCredential("target", a.target))
 }
 
 // auditEntry holds the fields of the API's audit entry that the table shows.
@@ -72,7 +72,11 @@ func (a *AuditTrail) Print(ctx context.Context, c output.Console) error {
 	if err != nil || found {
 		return err
 	}
-	return a.meant(ctx)
+	if err := a.meant(ctx); err != nil {
+		return err
+	}
+	sayNone(c, "audit entries")
+	return nil
 }
 
 // eachPage reads the entries that the flags and the filter select, and passes each page to a callback.

@@ -46,7 +46,7 @@ func (e *Events) Flags(f *settings.Flags) {
 }
 
 func (e *Events) Check() error {
-	faults := []error{e.Remote.Check()}
+	faults := []error{e.Remote.Check(), noCredential("user-id", e.user)}
 	if e.what != "" {
 		_, err := session.ParseEventType(e.what)
 		faults = append(faults, named("type", err))
@@ -108,7 +108,10 @@ func (e *Events) List(ctx context.Context, c output.Console) error {
 		found = found || len(page.Events) > 0
 		if page.Next == "" {
 			if !found && e.user != "" {
-				return hintAtUser(ctx, &e.Remote, c, CleanName(e.user))
+				return hintAtUser(ctx, &e.Remote, c, "events", CleanName(e.user))
+			}
+			if !found {
+				sayNone(c, "events")
 			}
 			return nil
 		}

@@ -45,7 +45,7 @@ func History(ctx context.Context, r *remote.Remote, c output.Console, user strin
 			}
 		}
 		if !found {
-			return hintAtUser(ctx, r, c, user)
+			return hintAtUser(ctx, r, c, "events", user)
 		}
 		return nil
 	}

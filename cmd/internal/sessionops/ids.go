@@ -88,14 +88,17 @@ func readInput(stdin io.Reader) (string, error) {
 // ReadUsers returns the user ID in an argument. For "-", it returns those in stdin, one per line.
 func ReadUsers(arg string, stdin io.Reader) (users []string, err error) {
 	if arg != "-" {
-		return []string{CleanName(arg)}, nil
+		return []string{CleanName(arg)}, noCredential("the user ID", arg)
 	}
 	text, err := readInput(stdin)
 	if err != nil {
 		return nil, err
 	}
 	seen := make(map[string]bool)
-	for line := range strings.Lines(text) {
+	for i, line := range strings.Split(text, "\n") {
+		if err := noCredential(fmt.Sprintf("line %d", i+1), line); err != nil {
+			return nil, err
+		}
 		if user := CleanName(line); trimBlanks(user) != "" && !seen[user] {
 			seen[user], users = true, append(users, user)
 		}
@@ -104,6 +107,14 @@ func ReadUsers(arg string, stdin io.Reader) (users []string, err error) {
 		return nil, errors.New("nothing was done: standard input has no user ID")
 	}
 	return users, nil
+}
+
+// noCredential returns an error if a text that should be a user ID has a credential, which must not be sent or printed.
+func noCredential(what, text string) error {
+	if session.NoCredential(what, text) == nil {
+		return nil
+	}
+	return fmt.Errorf("nothing was sent: %s contains a session token, an API key, or a JWT; to find the user of a token, pass it to holdfast sessions get", what)
 }
 
 // ReadUser is ReadUsers for a command that takes exactly one user.
@@ -188,16 +199,20 @@ func (g *GivenIDs) fault() error {
 	if len(g.Others) == 0 {
 		return nil
 	}
-	const longest = 60 // characters of the line that the error quotes
-	first := []rune(g.Others[0])
-	if len(first) > longest {
-		first = append(first[:longest], '…')
-	}
-	text := output.Printable(string(first))
+	text := output.Printable(clipped(g.Others[0]))
 	if more := len(g.Others) - 1; more > 0 {
 		text += fmt.Sprintf(" and %d more %s", more, output.Plural(more, "line"))
 	}
 	return fmt.Errorf("%s: %w", text, errNoID)
+}
+
+// clipped returns as much of a line as an error quotes.
+func clipped(line string) string {
+	const longest = 60
+	if characters := []rune(line); len(characters) > longest {
+		return string(characters[:longest]) + "…"
+	}
+	return line
 }
 
 var errNoID = errors.New("contains no session ID: a session ID has 36 characters, and holdfast sessions list USER prints them")

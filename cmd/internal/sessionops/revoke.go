@@ -1,7 +1,6 @@
 package sessionops
 
 import (
-	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -137,23 +136,25 @@ func revokeOne(ctx context.Context, r *remote.Remote, id session.ID, first *atom
 
 // RevokeUsers ends all sessions of one user after the other. It stops when no node can end sessions.
 func RevokeUsers(ctx context.Context, r *remote.Remote, c output.Console, users []string, wait bool) error {
-	if len(users) == 1 {
-		return revokeUser(ctx, r, c, users[0], wait)
-	}
 	var faults []error
+	var unmatched []string
 	for i, user := range users {
-		if r.Output != output.JSON {
+		if len(users) > 1 && r.Output != output.JSON {
 			fmt.Fprintf(c.Out, "%s: ", typed(user))
 		}
-		err := revokeUser(ctx, r, c, user, wait)
-		if unsent, ok := errors.AsType[unsentError](err); ok {
+		revoked, err := revokeUser(ctx, r, c, user, wait)
+		if unsent, ok := errors.AsType[unsentError](err); ok && len(users) > 1 {
 			fmt.Fprintln(c.Err, "failed")
 			if refused, ok := errors.AsType[*remote.Refusal](unsent.error); !ok || refused.Status != http.StatusBadRequest {
 				return errors.Join(append(faults, fmt.Errorf("stopped at %s, with %s left: %w", typed(user), output.Count(len(users)-i, "user"), err))...)
 			}
 		}
+		if err == nil && revoked == 0 {
+			unmatched = append(unmatched, user)
+		}
 		faults = append(faults, err)
 	}
+	sayUnmatched(c, "sessions", unmatched, users)
 	return errors.Join(faults...)
 }
 
@@ -162,10 +163,11 @@ type unsentError struct{ error }
 
 func (e unsentError) Unwrap() error { return e.error }
 
-// revokeUser ends all sessions of a user. It returns an error if the user has none and another user's id looks the same. If
-// wait is set, it also lists the nodes that already refuse these sessions, and returns an error if a node may still accept
-// them.
-func revokeUser(ctx context.Context, r *remote.Remote, c output.Console, user string, wait bool) error {
+// revokeUser ends all sessions of a user, and returns their number. It returns an error if the user has none and another user may
+// have been meant. If wait is set, it also lists the nodes that already refuse these sessions, and returns an error if a node may
+// still accept them.
+func revokeUser(ctx context.Context, r *remote.Remote, c output.Console, user string, wait bool) (uint64, error) {
+	like := func(id string) ([]string, error) { return usersLike(ctx, r, id) }
 	path := "/api/sessions/invalidate-all/"
 	if wait {
 		path += "?wait=all"
@@ -177,11 +179,11 @@ func revokeUser(ctx context.Context, r *remote.Remote, c output.Console, user st
 		Missing   []string `json:"missing"`
 	}
 	if err := r.Send(ctx, http.MethodPost, path, map[string]string{"user_id": user}, &done); err != nil {
-		return unsentError{err}
+		return 0, unsentError{explainInvalid(err, user, like)}
 	}
 	if r.Output == output.JSON {
 		if err := output.WriteJSON(c.Out, done); err != nil {
-			return err
+			return 0, err
 		}
 	} else {
 		fmt.Fprintf(c.Out, "revoked %d session(s)\n", done.Revoked)
@@ -190,16 +192,12 @@ func revokeUser(ctx context.Context, r *remote.Remote, c output.Console, user st
 		}
 	}
 	if done.Revoked == 0 {
-		alike, err := usersLike(ctx, r, user)
-		if err = cmp.Or(err, didYouMean(user, alike)); err != nil {
-			return err
+		if err := checkMeant(user, like); err != nil {
+			return 0, err
 		}
 	}
-	switch {
-	case len(done.Missing) > 0:
-		return stillAccepting(done.Missing)
-	case wait && len(done.AppliedOn) == 0:
-		return errors.New("the sessions were revoked, but no node confirmed that it has applied the change")
+	if wait && len(done.AppliedOn)+len(done.Missing) == 0 {
+		return done.Revoked, errors.New("the sessions were revoked, but no node confirmed that it has applied the change")
 	}
-	return nil
+	return done.Revoked, stillAccepting(done.Missing)
 }

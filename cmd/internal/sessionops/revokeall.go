@@ -85,12 +85,16 @@ func (a *RevokeAll) report(ctx context.Context, c output.Console, result *api.Re
 	return a.checkTenant(ctx, c, result)
 }
 
-// checkTenant returns an error if the tenant has no sessions, and that of a similar name has.
+// checkTenant says so if nothing has matched. It returns an error if the tenant has no sessions, and that of a similar name has.
 func (a *RevokeAll) checkTenant(ctx context.Context, c output.Console, result *api.RevokedAll) error {
-	if a.request.Tenant == "" || result.Revoked > 0 {
-		return nil
+	switch {
+	case result.Revoked > 0 || !result.Exact:
+	case a.request.Tenant != "":
+		return hintAtTenant(ctx, &a.Remote, c, "sessions", a.request.Tenant)
+	default:
+		sayNone(c, "sessions")
 	}
-	return hintAtTenant(ctx, &a.Remote, c, a.request.Tenant)
+	return nil
 }
 
 // describe prints a result. The verbs say whether it has happened.

@@ -71,10 +71,11 @@ func List(ctx context.Context, r *remote.Remote, c output.Console, user, tenant 
 	case listed > 0:
 		return nil
 	case user != "":
-		return hintAtUser(ctx, r, c, user)
+		return hintAtUser(ctx, r, c, "sessions", user)
 	case tenant != "":
-		return hintAtTenant(ctx, r, c, tenant)
+		return hintAtTenant(ctx, r, c, "sessions", tenant)
 	}
+	sayNone(c, "sessions")
 	return nil
 }
 
