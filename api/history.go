@@ -87,7 +87,7 @@ func (c *call) noteRefusedLogin(err error) {
 	if !c.s.notes.allow(kind, c.started) {
 		return
 	}
-	c.s.log.Warn("a login was refused", "user_id", refusal.UserID, "reason", refusal.Reason, "request_id", c.requestID)
+	c.s.log.Warn("a login was refused", "user_id", clipAudited(refusal.UserID), "reason", refusal.Reason, "request_id", c.requestID)
 	if refusal.UserID == "" || !c.s.refusedLogins.AllowN(c.started, 1) {
 		return
 	}

@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"context"
 	"errors"
+	"slices"
 	"time"
 
 	"github.com/holdfastdb/holdfast/fsm/format"
@@ -98,6 +99,15 @@ func (s *Sessions) RecordRefusal(ctx context.Context, r session.Refusal) error {
 		if refused++; e.Reason == r.Reason || refused == maxRefusals {
 			return nil
 		}
+	}
+	account, _, err := s.machine.Account(r.UserID)
+	if err != nil {
+		return err
+	}
+	// An erasure leaves a logout without a history. The person's devices keep trying, which must not bring their addresses back.
+	known := func(e session.Event) bool { return e.Type != session.EventRefused || e.Device != session.Device{} }
+	if account.NotBefore != 0 && !slices.ContainsFunc(recent.Events, known) {
+		r.Client = session.Client{}
 	}
 	_, err = s.propose(ctx, format.Envelope{Type: format.CmdRefusal, Actor: &session.Actor{Client: r.Client}},
 		&format.RefusalBody{UserID: r.UserID, TenantID: r.TenantID, Reason: r.Reason})

@@ -155,11 +155,11 @@ func TestUserID_CredentialIsNeverStored(t *testing.T) {
 			`POST /api/sessions/create/ {"user_id":"bob","auth":{"issuer":"i","subject":"ID"}}`, `POST /api/sessions/impersonate/ {"user_id":"ID","reason":"r"}`,
 			`POST /api/sessions/invalidate-all/ {"user_id":"ID"}`, `PATCH /api/sessions/?user_id=ID {"a":1}`,
 			`POST /cluster/users/erase/ {"user_id":"ID"}`, `POST /cluster/users/erase/ {"user_id":"bob","owners":["ID"]}`,
-			`POST /cluster/sessions/revoke-all/ {"tenant_id":"ID"}`, `PUT /api/items/carts/k/?ttl=60&owner=ID text`, `DELETE /api/items/carts/?owner=ID `,
-			`POST /api/items/carts/k/increment/?ttl=60&owner=ID `, `POST /api/items/carts/ {"items":[{"key":"k","value":"","ttl":60,"owner":"ID"}]}`,
+			`POST /cluster/sessions/revoke-all/ {"tenant_id":"ID"}`, `PUT /api/items/carts/k/?owner=ID text`, `DELETE /api/items/carts/?owner=ID `,
+			`POST /api/items/carts/k/increment/?owner=ID `, `POST /api/items/carts/ {"items":[{"key":"k","value":"","ttl":60,"owner":"ID"}]}`,
 		} {
 			parts := strings.SplitN(request, " ", 3)
-			var headers []string
+			headers := []string{"Holdfast-TTL", "60"}
 			if strings.Contains(request, "impersonate") {
 				headers = []string{"Holdfast-Session", token}
 			}

@@ -36,7 +36,8 @@ const (
 	// LevelRetention also allows sweeps that delete histories as early as other events, and a provider's tokens can say
 	// when the refresh token expires. Each tenant has its own limits for a user, a retried login returns the same token, and
 	// a step-up keeps the issuer of the session's login JWT. Writes that take several commands can be retried, and final deletes outlast
-	// the emptying of a namespace. No release knows this level yet, so other features may be added to it.
+	// the emptying of a namespace. An erasure can be limited to a tenant, and deletes copies of taken items.
+	// No release knows this level yet, so other features may be added to it.
 	LevelRetention = 7
 
 	// KnownLevel is the highest feature level that this release knows.
