@@ -87,6 +87,21 @@ func TestAccess_EveryCallerOnEveryRoute(t *testing.T) {
 	})
 }
 
+// Few sessions in random histories are confined. This test sends each kind of token by itself, while its user ID is in every tenant.
+func TestAccess_EveryKindOfTokenOnEveryRoute(t *testing.T) {
+	inCluster(t, 0, func(h *history) {
+		for _, op := range filter(operations, func(op *operation) bool { return op.opensTo(browser, true) }) {
+			for _, by := range h.creators() {
+				h.create(creator{h.observer, ""}, "ada", nil)
+				target := h.create(creator{h.observer, "acme"}, "ada", nil)
+				r := h.requestBy(caller{token: h.create(by, "ada", nil).tokens[0]}, op)
+				r.target, r.app = target, "wiki"
+				h.send(r, h.connectedNode())
+			}
+		}
+	})
+}
+
 // A node's first check waits for the key that signs its JWT, which takes a leader.
 func TestAccess_CheckThatWaitedSeesALogout(t *testing.T) {
 	inCluster(t, 0, func(h *history) {

@@ -22,7 +22,7 @@ func (h *history) creators() []creator {
 
 // create sends a login or, with a member of the staff, an impersonation. It returns the new session, or nil.
 func (h *history) create(by creator, user string, staff *session) *session {
-	r := &request{op: operationNamed("createSession", 0), caller: caller{key: by.key}, user: user, tenant: by.tenant, field: "plan", value: h.name("value"), login: &login{user: "nobody"}}
+	r := &request{op: operationNamed("createSession", 0), caller: caller{key: by.key}, user: user, tenant: by.tenant, app: "wiki", field: "plan", value: h.name("value"), login: &login{user: "nobody"}}
 	if staff != nil {
 		r.op, r.caller.token = operationNamed("impersonateUser", 0), staff.tokens[0]
 	}

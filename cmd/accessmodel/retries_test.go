@@ -71,7 +71,8 @@ func (h *history) repeatLogin(first *exchange) {
 			other.doubtful = true // an earlier logout of the other tenant may cover it
 			c.login = h.issue(&other)
 			x := h.repeat(first, c)
-			if x.outcome() == admitted || x.status != http.StatusConflict && first.tenant == "" {
+			failsEarlier := other.tenant != s.tenant && (x.status == http.StatusUnauthorized || x.status == http.StatusForbidden && first.tenant != "")
+			if x.status != http.StatusConflict && !failsEarlier {
 				h.fatalf("%s is another login, but doesn't get 409", x)
 			}
 		}
@@ -87,6 +88,7 @@ func (h *history) repeatLogin(first *exchange) {
 	if got.Session.ID != s.id {
 		h.fatalf("%s doesn't return %s", again, s)
 	}
+	h.wait(replicationLag) // until then, a node may accept a token that the repetition has replaced
 	for _, t := range []*token{s.tokens[0], {text: got.Token, session: s}} {
 		h.send(&request{op: operationNamed("getCurrentSession", 0), caller: caller{token: t}}, h.connectedNode())
 	}
