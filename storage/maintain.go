@@ -38,5 +38,15 @@ func PointOf(path string) (Point, error) {
 	return p, nil
 }
 
+// MoveBuffered moves the buffered changes of the file at path to the places of their keys. Until then, the file still has the
+// keys that they delete. No process may have the file open.
+func MoveBuffered(path string) error {
+	t, err := Open(path, Options{}) // without scattered keys, nothing stays in the buffer
+	if err != nil {
+		return err
+	}
+	return t.Close()
+}
+
 // errFound ends a Check that has found what it was looking for.
 var errFound = errors.New("found")

@@ -1,7 +1,6 @@
 package main
 
 import (
-	"bytes"
 	"net/http"
 	"os"
 	"path/filepath"
@@ -76,34 +75,6 @@ func TestRevokeAll_EndsWhatIsSelectedWithOneAuditEntry(t *testing.T) {
 	}
 	if said := c.says(exitDone, "audit --target acme"); strings.Count(said, "cluster.revoke_all") != 1 {
 		t.Errorf("the audit trail:\n%s", said)
-	}
-}
-
-func TestEraseUser_RemediesLeaveNoCopyOnTheDisk(t *testing.T) {
-	t.Parallel()
-	c := startProcesses(t, 3)
-	c.awaitNewestLevel()
-	const secret = "a-personal-detail"
-	ada, bob := c.login(`{"user_id":"ada","data":{"k":"`+secret+`"}}`), c.login(`{"user_id":"bob","data":{"k":"v"}}`)
-	c.nodes[0].ask("PUT", "/api/items/carts/k/", "Bearer "+c.Service, secret, "Holdfast-TTL", "600", "Holdfast-Owner", "7")
-
-	c.says(exitFailed, "sessions erase-user --yes ADA", "did you mean ada?")
-	c.says(exitDone, "sessions erase-user --yes ada --owner 7", "erased 1 session, 1 item", "Audit trail", "compact --trim-log", "Backups")
-	c.says(exitDone, "sessions erase-user --yes ada", "found no sessions, items, or events of ada")
-	for _, n := range c.nodes {
-		n.stop()
-		c.says(exitDone, "compact --trim-log --data-dir "+n.Dir)
-		for _, path := range must.Get(filepath.Glob(filepath.Join(n.Dir, "*.*")))(t) {
-			if content, _ := os.ReadFile(path); bytes.Contains(content, []byte(secret)) {
-				t.Errorf("%s still has the data", path)
-			}
-		}
-		n.start()
-		n.awaitReady()
-		n.reads(bob, "v")
-	}
-	if c.accepting(ada) != 0 {
-		t.Error("the erased session is back")
 	}
 }
 

@@ -29,6 +29,9 @@ func CompactFiles(dir string, trimLog bool, done func(name string, r boltfile.Re
 		if err := dropApplied(dir); err != nil {
 			return fmt.Errorf("trim the log: %w", err)
 		}
+		if err := storage.MoveBuffered(filepath.Join(dir, TableFile)); err != nil {
+			return err
+		}
 	}
 	for _, file := range []struct {
 		name    string
