@@ -29,6 +29,8 @@ info:
     that tenant. Calls about a user's sessions cover only that tenant, a list without parameters returns all of the tenant's sessions,
     and items are limited to the key's namespaces. Calls that cover all tenants (`/api/stats/`, `/cluster/…`) get 403.
 
+    A service key with `no_tenant` has the same limits, but reaches the sessions that have no tenant. Its lists must name a user.
+
     A support key can list, find, and revoke the sessions of all users, list events, and create console links. In its responses, `data`
     is empty and `data_hidden` is true. Any other call that needs a credential gets 403, and so does `Holdfast-Session` with this key.
 
@@ -1627,7 +1629,7 @@ paths:
       parameters:
         - {name: app, in: query, required: true, description: "The application's name in `--auth-apps`.", schema: {type: string}}
         - {name: groups, in: query, description: Comma-separated groups., schema: {type: string}}
-        - {name: tenant, in: query, description: "Comma-separated tenant IDs, or `*` for any. A `confined` session passes only if its tenant is named.", schema: {type: string}}
+        - {name: tenant, in: query, description: "Comma-separated tenant IDs, or `*` for any. A `confined` session with a tenant passes only if that tenant is named.", schema: {type: string}}
         - {name: acr, in: query, description: Comma-separated levels of the login., schema: {type: string}}
         - {name: max_age, in: query, description: "How long ago the user may have authenticated, such as `15m`; at least `10s`.", schema: {type: string}}
         - {name: preflight, in: query, description: "`allow` lets CORS preflights pass without a session, with empty identity headers.", schema: {type: string}}
@@ -2366,7 +2368,7 @@ paths:
         retry. A cluster can have 4,096 valid keys, each with its own name.
 
         The response is 409 `change_refused` if the key was revoked, because a revoked key never becomes valid again. It's 503
-        `upgrade_pending` below feature level 5.
+        `upgrade_pending` below feature level 5, or with `no_tenant`, below level 7.
       x-codeSamples:
         - lang: Shell
           source: |
@@ -2388,7 +2390,8 @@ paths:
                 role: {type: string, enum: [service, operator, support, redis]}
                 sha256: {type: string, pattern: "^[0-9A-Fa-f]{64}$", description: "The SHA-256 hash, in hexadecimal."}
                 tenant: {type: string, description: Limits a service key to the sessions of this tenant.}
-                namespaces: {type: array, maxItems: 16, items: {type: string}, description: "The namespaces that a `redis` key or a tenant key can access."}
+                no_tenant: {type: boolean, description: "Limits a service key to the sessions without a tenant. It can't be combined with `tenant`."}
+                namespaces: {type: array, maxItems: 16, items: {type: string}, description: "The namespaces that a `redis` key, or a key with `tenant` or `no_tenant`, can access."}
                 no_flush: {type: boolean, description: "Forbids a key with the role `redis` to delete all values of a namespace at once."}
       responses:
         "200":
@@ -3238,6 +3241,7 @@ components:
         created: {type: string, format: date-time}
         last_used: {type: string, format: date-time, description: "The hour in which the key was last used; missing if it is not known."}
         tenant: {type: string, description: "The tenant that the key is limited to."}
+        no_tenant: {type: boolean, description: "Whether the key is limited to sessions without a tenant."}
         namespaces: {type: array, items: {type: string}, description: "The namespaces that the key is limited to."}
         no_flush: {type: boolean, description: "Whether the Redis key may not flush."}
         source: {type: string, enum: [cluster, file], description: "`cluster`: the cluster stores the key. `file`: only keys files have it."}
@@ -3488,7 +3492,7 @@ components:
         app: {type: [string, "null"], description: "The application that the session is valid for. `app`, `email`, and `groups` are absent if none of them is set."}
         email: {type: [string, "null"], description: The address that applications get.}
         groups: {type: array, items: {type: string}, description: "The groups that applications get, sorted."}
-        confined: {const: true, description: "Present if a key that is limited to a tenant created the session. Its token reaches only sessions of that tenant."}
+        confined: {const: true, description: "Present if a key with `tenant` or `no_tenant` created the session. Its token reaches only sessions with the same `tenant_id`, which may be null."}
         is_current: {type: boolean, description: "True if this is the session of the request's token, and in the response to a login."}
     Time:
       type: string

@@ -34,7 +34,8 @@ func (d *Doctor) ExamineCluster(ctx context.Context) []health.Finding {
 	case status == nil: // no node answers, which nodesFound reports
 		return found
 	}
-	return append(found, health.Report(*status, d.webhooks(ctx), time.Now())...)
+	found = append(found, health.Report(*status, d.webhooks(ctx), time.Now())...)
+	return append(found, d.ExamineKeys(ctx)...)
 }
 
 // webhooks asks the cluster for its webhooks. It returns nothing if the nodes run a release without them.
