@@ -18,7 +18,6 @@ type batcher struct {
 	atOnce int             // how many small batches may be in flight
 	closed context.Context // ends when the node closes
 	tasks  *wire.Tasks
-	slow   reminder // tells callers to begin watching their contexts
 
 	mu       sync.Mutex  // guards everything below, and the queued commands
 	timer    *time.Timer // calls sendNext when the next batch need not wait any more; nil before the first wait
@@ -47,26 +46,17 @@ type commandResult struct {
 type queuedCommand struct {
 	command []byte
 	result  commandResult // so far: errNotExecuted in the queue, errAttemptUnknown in flight
-	done    chan bool     // receives true when the batch is answered, and false for a reminder; has room for both
+	done    chan struct{} // closed when the batch is answered
 }
 
 // do sends commands and returns their results. It stops waiting when ctx ends or the node closes. A
 // command in flight then gets errAttemptUnknown. A queued command gets errNotExecuted and is never sent.
-//
-// Calling Done on a request's context starts a timer, which costs about 3% of a login's CPU time. So if there is only
-// one command and its deadline is far away, do ignores ctx and the node's closing for up to 2*remindAfter.
 func (b *batcher) do(ctx context.Context, commands [][]byte) []commandResult {
 	if ctx.Err() != nil {
 		return slices.Repeat([]commandResult{{err: errNotExecuted}}, len(commands))
 	}
 	queued := b.add(commands)
 	b.sendNext()
-	if deadline, ok := ctx.Deadline(); ok && len(queued) == 1 && time.Until(deadline) > 2*remindAfter {
-		c := &queued[0]
-		if b.slow.add(c.done); <-c.done {
-			return []commandResult{c.result}
-		}
-	}
 	results := make([]commandResult, len(commands))
 	for i := range queued {
 		c := &queued[i]
@@ -85,7 +75,7 @@ func (b *batcher) do(ctx context.Context, commands [][]byte) []commandResult {
 func (b *batcher) add(commands [][]byte) []queuedCommand {
 	queued := make([]queuedCommand, len(commands))
 	for i, command := range commands {
-		queued[i] = queuedCommand{command: command, result: commandResult{err: errNotExecuted}, done: make(chan bool, 2)}
+		queued[i] = queuedCommand{command: command, result: commandResult{err: errNotExecuted}, done: make(chan struct{})}
 	}
 	b.mu.Lock()
 	defer b.mu.Unlock()
@@ -190,7 +180,7 @@ func (b *batcher) sendBatch(batch []*queuedCommand, full bool) {
 	}
 	b.mu.Unlock()
 	for _, c := range batch {
-		c.done <- true
+		close(c.done)
 	}
 }
 

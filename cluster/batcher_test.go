@@ -150,35 +150,30 @@ func TestSlowCallersOfAFixedGroupShareABatch(t *testing.T) {
 	})
 }
 
-func TestACallerWithADeadlineStopsWaitingInTime(t *testing.T) {
+func TestBatcher_CallerStopsWaitingAtOnce(t *testing.T) {
 	for name, c := range map[string]struct {
 		deadline, cancel, closing, latest time.Duration
 	}{
-		"a near deadline":    {deadline: remindAfter / 2, latest: remindAfter / 2},
-		"a distant deadline": {deadline: time.Second, latest: time.Second},
-		"an early cancel":    {deadline: time.Minute, cancel: time.Millisecond, latest: 2 * remindAfter},
-		"a late cancel":      {deadline: time.Minute, cancel: time.Second, latest: time.Second},
-		"a closing node":     {deadline: time.Minute, closing: time.Millisecond, latest: 2 * remindAfter},
+		"a deadline":     {deadline: time.Second, latest: time.Second},
+		"a cancel":       {deadline: time.Minute, cancel: time.Millisecond, latest: time.Millisecond},
+		"a closing node": {deadline: time.Minute, closing: time.Millisecond, latest: time.Millisecond},
 	} {
 		synctest.Test(t, func(t *testing.T) {
 			b := runBatcher(t, entriesAtOnce, func(int) { <-t.Context().Done() })
 			closed, closeNode := context.WithCancel(t.Context())
 			defer closeNode()
 			b.closed = closed
-			for range 2 { // the second time, the reminder has been idle
-				ctx, cancel := context.WithTimeout(t.Context(), c.deadline)
-				defer cancel()
-				if c.cancel > 0 {
-					time.AfterFunc(c.cancel, cancel)
-				}
-				if c.closing > 0 {
-					time.AfterFunc(c.closing, closeNode)
-				}
-				began := time.Now()
-				if err := b.do(ctx, tiny(1))[0].err; err == nil || time.Since(began) > c.latest {
-					t.Errorf("%s: %v after %v", name, err, time.Since(began))
-				}
-				time.Sleep(time.Second)
+			ctx, cancel := context.WithTimeout(t.Context(), c.deadline)
+			defer cancel()
+			if c.cancel > 0 {
+				time.AfterFunc(c.cancel, cancel)
+			}
+			if c.closing > 0 {
+				time.AfterFunc(c.closing, closeNode)
+			}
+			began := time.Now()
+			if err := b.do(ctx, tiny(1))[0].err; err == nil || time.Since(began) > c.latest {
+				t.Errorf("%s: %v after %v", name, err, time.Since(began))
 			}
 		})
 	}
