@@ -11,7 +11,7 @@ import (
 
 // batcher groups the commands of concurrent callers into batches. It decides only when a batch is
 // sent and which commands it contains. It never retries, and knows nothing of leaders.
-// Callers need only its method "do".
+// Callers need only its method "do". docs/decisions/0065-writes-travel-in-batches.md explains the rules.
 type batcher struct {
 	// send sends one batch. It returns a result for each command, or an error for all of them.
 	send   func(commands [][]byte) ([]commandResult, error)
@@ -19,17 +19,18 @@ type batcher struct {
 	closed context.Context // ends when the node closes
 	tasks  *wire.Tasks
 
-	mu       sync.Mutex  // guards everything below, and the queued commands
-	timer    *time.Timer // calls sendNext when the next batch need not wait any more; nil before the first wait
-	queue    []*queuedCommand
-	bytes    int           // the size of the commands in the queue
-	lastSent time.Time     // when the last batch was sent
-	inFlight int           // the number of batches without an answer
-	commands int           // the number of commands in these batches
-	lastDone time.Time     // when the last batch was answered
-	atATime  int           // the number of commands that were in flight or queued just before that
-	lastTook time.Duration // how long the last batch was in flight
-	gather   gathering
+	mu        sync.Mutex  // guards everything below, and the queued commands
+	timer     *time.Timer // calls sendNext when the next batch need not wait any more; nil before the first wait
+	queue     []*queuedCommand
+	bytes     int           // the size of the commands in the queue
+	lastAdded time.Time     // when the last command was queued
+	lastSent  time.Time     // when the last batch was sent
+	inFlight  int           // the number of batches without an answer
+	commands  int           // the number of commands in these batches
+	lastDone  time.Time     // when the last batch was answered
+	atATime   int           // the number of commands that were in flight or queued just before that
+	lastTook  time.Duration // how long the last batch was in flight
+	gather    gathering
 }
 
 // commandResult is the result of one attempt to commit a command.
@@ -79,6 +80,7 @@ func (b *batcher) add(commands [][]byte) []queuedCommand {
 	}
 	b.mu.Lock()
 	defer b.mu.Unlock()
+	b.lastAdded = time.Now()
 	for i := range queued {
 		b.queue = append(b.queue, &queued[i])
 		b.bytes += len(queued[i].command)
@@ -192,25 +194,18 @@ func (b *batcher) sending() int {
 }
 
 const (
-	// Each log entry costs an fsync on every node, so fewer and larger entries are better. With two
-	// small entries in flight, 64 clients made a fifth fewer writes.
-	entriesAtOnce = 1
-	// A forwarded batch costs no fsync, because the leader puts its commands into a batch of its own.
+	// At most entriesAtOnce log entries or forwardsAtOnce forwarded batches are in flight, unless they're full or late.
+	entriesAtOnce  = 1
 	forwardsAtOnce = 16
-	// A full batch has no room for more commands, so waiting is pointless. It is sent immediately, unless
-	// fullAtOnce batches are already in flight.
+	// A full batch doesn't wait, unless fullAtOnce batches are in flight.
 	fullAtOnce = 3
-	// Callers that were answered together send their next commands together, a moment later. With
-	// gatherFrom or more commands at a time, the next batch therefore waits for these callers, but at
-	// most until gatherLimit after the previous batch, and only one small batch is in flight. Larger
-	// batches save processor time. With fewer commands, the wait would double their latency.
-	// On a busy machine, a batch may wait longer than gatherLimit; see gathering.go.
+	// With gatherFrom or more commands at a time, a batch waits up to gatherLimit for the callers of the previous one. On a
+	// busy machine, it may wait longer; see gathering.
 	gatherFrom  = 16
 	gatherLimit = 2 * time.Millisecond
-	// If the answers are slow because the nodes are far apart, a batch is still sent maxBatchWait after
-	// the previous one, unless lateAtOnce are in flight. maxBatchWait is longer than a usual fsync.
-	lateAtOnce   = 32
+	// No batch waits longer than maxBatchWait, unless lateAtOnce are in flight. It's longer than a usual fsync.
 	maxBatchWait = 25 * time.Millisecond
+	lateAtOnce   = 32
 )
 
 // untilDue returns how long the next batch should wait for more commands. If the result is zero or
@@ -224,7 +219,9 @@ func (b *batcher) untilDue() time.Duration {
 	full := b.full()
 	switch {
 	case busy && b.inFlight == 0 && len(b.queue) < b.atATime && !full:
-		return b.gather.limit(b.lastTook) - time.Since(b.lastDone)
+		// A long wait ends once it has stopped gathering commands.
+		idle := min(time.Since(b.lastDone), time.Since(b.lastAdded))
+		return min(b.gather.limit(b.lastTook)-time.Since(b.lastDone), gatherLimit-idle)
 	case b.inFlight < atOnce, full && b.inFlight < fullAtOnce:
 		return 0
 	case b.inFlight < lateAtOnce:

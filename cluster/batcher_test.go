@@ -150,6 +150,18 @@ func TestSlowCallersOfAFixedGroupShareABatch(t *testing.T) {
 	})
 }
 
+func TestBatcher_LoneWriteAfterBulkWaitsBriefly(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		const took = 10 * time.Millisecond
+		b := runBatcher(t, entriesAtOnce, func(int) { time.Sleep(took) })
+		b.do(t.Context(), tiny(100))
+		began := time.Now()
+		if waited := b.do(t.Context(), tiny(1))[0].sent.Sub(began); waited > gatherLimit {
+			t.Errorf("the write waited %v for others", waited)
+		}
+	})
+}
+
 func TestBatcher_CallerStopsWaitingAtOnce(t *testing.T) {
 	for name, c := range map[string]struct {
 		deadline, cancel, closing, latest time.Duration

@@ -2,17 +2,15 @@ package cluster
 
 import "time"
 
-const (
-	// On a busy machine, callers need longer than gatherLimit to send their next commands, and would split into groups that take
-	// turns. A long wait lasts up to twice as long as the previous batch took, but at most longGatherLimit.
-	longGatherLimit = 20 * time.Millisecond
-	// maxGatherPause is the most batches between two trials of a long wait.
-	maxGatherPause = 64
-)
+// maxGatherPause is the most batches between two trials of a long wait.
+const maxGatherPause = 64
 
 // gathering decides how long a batch waits for the callers of the previous one.
 //
-// A long wait pays if the callers are a fixed group, such as the connections of a pool: they then share one batch instead of
+// On a busy machine, callers need longer than gatherLimit to send their next commands, and would split into groups that take
+// turns. A long wait lasts up to twice as long as the previous batch took.
+//
+// It pays if the callers are a fixed group, such as the connections of a pool: they then share one batch instead of
 // several. If commands arrive at their own rate, it only doubles their latency. The difference shows while the batch is in flight,
 // because only in the second case do many more commands arrive. After such a batch, long waits pause, each time for twice as long.
 type gathering struct {
@@ -25,7 +23,7 @@ func (g *gathering) limit(took time.Duration) time.Duration {
 	if g.left > 0 {
 		return gatherLimit
 	}
-	return min(max(gatherLimit, 2*took), longGatherLimit)
+	return min(max(gatherLimit, 2*took), maxBatchWait)
 }
 
 // answered records a batch: the number of its commands, and of those that have missed it although it had room.
