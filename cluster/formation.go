@@ -13,7 +13,7 @@ import (
 
 	"github.com/hashicorp/raft"
 
-	"github.com/holdfastdb/holdfast/cluster/loglimit"
+	"github.com/holdfastdb/holdfast/cluster/hostwarn"
 	"github.com/holdfastdb/holdfast/cluster/raftstore"
 	"github.com/holdfastdb/holdfast/cluster/wire"
 )
@@ -33,7 +33,7 @@ type formation struct {
 	// its cluster again, and never forms a new one.
 	rejoins       bool
 	waits         atomic.Pointer[string] // why this node is in no cluster yet; nil before the first attempt
-	otherClusters loglimit.Hosts         // limits the log lines about nodes of other clusters
+	otherClusters hostwarn.Hosts         // limits the log lines about nodes of other clusters
 }
 
 // formInterval is how often a node without a cluster tries to form or join one.

@@ -12,7 +12,7 @@ import (
 	"github.com/hashicorp/raft"
 
 	"github.com/holdfastdb/holdfast/cluster/clusterstatus"
-	"github.com/holdfastdb/holdfast/cluster/loglimit"
+	"github.com/holdfastdb/holdfast/cluster/hostwarn"
 	"github.com/holdfastdb/holdfast/cluster/raftstore"
 	"github.com/holdfastdb/holdfast/storage/crashpoint"
 )
@@ -25,7 +25,7 @@ type membership struct {
 	followers      followers
 	damaged        damagedMembers
 	recentRemovals recentRemovals
-	refused        loglimit.Hosts // limits the log lines of warnRefused
+	refused        hostwarn.Hosts // limits the log lines of warnRefused
 
 	drainAsked sync.Once
 }

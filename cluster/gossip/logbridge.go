@@ -9,7 +9,7 @@ import (
 
 	"golang.org/x/time/rate"
 
-	"github.com/holdfastdb/holdfast/cluster/loglimit"
+	"github.com/holdfastdb/holdfast/cluster/hostwarn"
 )
 
 // warnBurst is how many warnings may follow each other. After that, there may be one more every
@@ -26,7 +26,7 @@ type bridge struct {
 	to         *slog.Logger
 	warnings   *rate.Limiter
 	suppressed int // how many warnings were not logged since the last one that was
-	otherKeys  loglimit.Hosts
+	otherKeys  hostwarn.Hosts
 }
 
 // isOtherKey reports whether a log line or an error of memberlist says that a message was

@@ -12,7 +12,7 @@ import (
 
 	"github.com/hashicorp/memberlist"
 
-	"github.com/holdfastdb/holdfast/cluster/loglimit"
+	"github.com/holdfastdb/holdfast/cluster/hostwarn"
 )
 
 // leaveTimeout limits how long Leave waits for its announcement to be sent.
@@ -24,7 +24,7 @@ type Pool struct {
 	roster    *roster
 	peers     *peerStore
 	transport *transport
-	otherKeys loglimit.Hosts
+	otherKeys hostwarn.Hosts
 	bind      netip.Addr // the address that the transport listens on
 	// Only Open and look change the following fields. While look runs, it does so under mu.
 	list      *memberlist.Memberlist

@@ -14,7 +14,7 @@ import (
 
 	"github.com/hashicorp/memberlist"
 
-	"github.com/holdfastdb/holdfast/cluster/loglimit"
+	"github.com/holdfastdb/holdfast/cluster/hostwarn"
 )
 
 // roster is the list of members. memberlist calls its Notify methods while it holds
@@ -23,7 +23,7 @@ type roster struct {
 	log       *slog.Logger
 	self      string         // this node's id
 	own       []byte         // the metadata that this node announces
-	conflicts loglimit.Hosts // limits the log lines about node ids that are announced from two addresses
+	conflicts hostwarn.Hosts // limits the log lines about node ids that are announced from two addresses
 
 	mu      sync.Mutex
 	members map[string]peer // the nodes that gossip considers alive

@@ -15,7 +15,7 @@ import (
 
 	"github.com/holdfastdb/holdfast/cluster/wire/socket"
 
-	"github.com/holdfastdb/holdfast/cluster/loglimit"
+	"github.com/holdfastdb/holdfast/cluster/hostwarn"
 )
 
 // Authority has this node's certificate and verifies those of other nodes. The type
@@ -72,8 +72,8 @@ type Mux struct {
 	handshaking   []net.Conn
 	accepted      int
 	open          map[*Conn]struct{}
-	refusals      loglimit.Hosts // limits log lines about failed handshakes
-	startRefusals loglimit.Hosts // limits log lines about handshakes that failed because a node starts, joins or stops
+	refusals      hostwarn.Hosts // limits log lines about failed handshakes
+	startRefusals hostwarn.Hosts // limits log lines about handshakes that failed because a node starts, joins or stops
 }
 
 // OpenMux starts to listen on the cluster port. Clients can use a protocol only after

@@ -1,4 +1,4 @@
-package loglimit
+package hostwarn
 
 import (
 	"fmt"

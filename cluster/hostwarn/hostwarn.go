@@ -1,7 +1,7 @@
-// Package loglimit limits log lines about remote hosts. Anybody who reaches a port can
+// Package hostwarn limits log lines about remote hosts. Anybody who reaches a port can
 // cause such lines, and must not be able to fill the log. An operator needs only the first
 // line about each host.
-package loglimit
+package hostwarn
 
 import (
 	"net"
