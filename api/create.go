@@ -58,7 +58,7 @@ func (s *Server) createFor(c *call, who *caller, request *session.Create, body [
 	if err != nil {
 		return created, err
 	}
-	if request.Actor, err = c.starter(who, len(request.Data) > 0 || len(request.Carry) > 0 && who.hasToken); err != nil {
+	if request.Actor, err = c.starter(who, len(request.Data.Bytes()) > 0 || len(request.Carry) > 0 && who.hasToken); err != nil {
 		return created, err
 	}
 	if request.Idempotency, err = c.idempotency(who, body); err != nil {
@@ -115,9 +115,9 @@ func (s *Server) createForService(c *call, request *session.Create, who *caller)
 }
 
 func parseCreate(body []byte) (session.Create, error) {
-	request := session.Create{Canonical: true}
+	var request session.Create
 	var remember *bool
-	err := session.EachMember(body, func(name string, value json.RawMessage) error {
+	err := session.EachCanonical(body, func(name string, value session.Canonical) error {
 		var into any // a map of members would cost more than parsing the body
 		switch name {
 		case "user_id":
@@ -125,7 +125,10 @@ func parseCreate(body []byte) (session.Create, error) {
 		case "tenant_id":
 			into = &request.TenantID
 		case "data":
-			into = (*json.RawMessage)(&request.Data)
+			if !isNull(value.Bytes()) {
+				request.Data = value
+			}
+			return nil
 		case "idle_timeout":
 			into = &request.IdleTimeout
 		case "absolute_timeout":
@@ -145,7 +148,7 @@ func parseCreate(body []byte) (session.Create, error) {
 		case "groups":
 			into = &request.Profile.Groups
 		}
-		return readMember(name, value, into)
+		return readMember(name, value.Bytes(), into)
 	})
 	switch {
 	case remember == nil:

@@ -176,7 +176,7 @@ func FuzzParseCreate(f *testing.F) {
 			}
 			return
 		}
-		if request.IdleTimeout < 0 || request.AbsoluteTimeout < 0 || request.Data != nil && !json.Valid(request.Data) {
+		if request.IdleTimeout < 0 || request.AbsoluteTimeout < 0 || request.Data.Bytes() != nil && !json.Valid(request.Data.Bytes()) {
 			t.Errorf("%q became %+v", body, request)
 		}
 		for _, text := range append(request.Carry, request.UserID, request.TenantID, request.Auth.Issuer, request.Auth.Subject, request.Auth.SID, request.Auth.Method) {

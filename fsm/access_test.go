@@ -200,7 +200,7 @@ func TestPatch_ReportsAnOverwrittenField(t *testing.T) {
 	var got []string
 	m := newTestLog(t, 1, func(c *Config) { c.OnOverwrite = func(key string) { got = append(got, key) } }).raisedTo(format.LevelAccess).members[0]
 	open := m.login("ada", `{"tier":"free","seats":1}`).Token
-	listed := m.created(session.Create{Actor: service(), Data: []byte(`{"theme":"dark"}`), Writable: []string{"theme"}}).Token
+	listed := m.created(session.Create{Actor: service(), Data: canonical(`{"theme":"dark"}`), Writable: []string{"theme"}}).Token
 	for _, p := range []session.Patch{
 		{Actor: holder(open), Patch: []byte(`{"new":1}`)},
 		{Actor: backendOf(open), Patch: []byte(`{"seats":2}`)},

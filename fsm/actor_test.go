@@ -33,7 +33,7 @@ func TestWhoMayDoWhat(t *testing.T) {
 		return err
 	}
 	create := func(a session.Actor, user, data string, carry ...string) error {
-		_, err := m.Create(ctx, session.Create{Actor: a, UserID: user, Data: []byte(data), Carry: carry})
+		_, err := m.Create(ctx, session.Create{Actor: a, UserID: user, Data: canonical(data), Carry: carry})
 		return err
 	}
 	revoke := func(a session.Actor, target session.ID) error {

@@ -29,7 +29,7 @@ func TestALoginEndsTheSessionThatWasThereAndAdoptsNothing(t *testing.T) {
 			n := len(m.events())
 			a := loginOf("alice", midnight)
 			a.Session = holder(shown).Session
-			create := session.Create{Actor: a, UserID: "alice", Data: []byte(c.brings)}
+			create := session.Create{Actor: a, UserID: "alice", Data: canonical(c.brings)}
 			if c.carry != "" {
 				create.Carry = []string{c.carry}
 			}

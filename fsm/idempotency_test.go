@@ -93,7 +93,7 @@ func TestACreateMayBeRepeatedForAMinute(t *testing.T) {
 		t.Run(name, func(t *testing.T) {
 			l := newTestLog(t, 1)
 			m := l.members[0]
-			create := session.Create{Actor: service(), UserID: "alice", Data: []byte(`{"a":1}`), Idempotency: idem(1, 1)}
+			create := session.Create{Actor: service(), UserID: "alice", Data: canonical(`{"a":1}`), Idempotency: idem(1, 1)}
 			first := m.created(create)
 			c.between(l, m, first)
 			create.Idempotency = idem(1, c.body)
@@ -150,7 +150,7 @@ func TestARepetitionShowsNoSessionToADeadToken(t *testing.T) {
 	})
 	t.Run("whose secret is wrong by now", func(t *testing.T) {
 		m := newTestMember(t)
-		create := session.Create{Actor: service(), UserID: "alice", Data: []byte(`{"secret":1}`), Idempotency: idem(1, 1)}
+		create := session.Create{Actor: service(), UserID: "alice", Data: canonical(`{"secret":1}`), Idempotency: idem(1, 1)}
 		wrong := m.created(create).Token
 		patch := session.Patch{Actor: holder(wrong), Label: &label, Idempotency: idem(2, 1)}
 		must.Get(m.Patch(t.Context(), patch))(t)

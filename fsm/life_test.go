@@ -274,7 +274,7 @@ func (l *life) run(verb string) (string, error) {
 }
 
 func (l *life) create(verb string) (string, error) {
-	c := session.Create{Actor: service(), UserID: l.named["user"], Data: []byte(l.named["data"]), Idempotency: l.idem()}
+	c := session.Create{Actor: service(), UserID: l.named["user"], Data: canonical(l.named["data"]), Idempotency: l.idem()}
 	if verb == "login" {
 		issued := l.log.now
 		if text, ok := l.named["iat"]; ok {

@@ -415,7 +415,7 @@ func idem(key, body byte) *session.Idempotency {
 // login creates a session for a user at the request of a service.
 func (m *member) login(user, data string) session.Created {
 	m.log.t.Helper()
-	return m.created(session.Create{Actor: service(), UserID: user, Data: []byte(data)})
+	return m.created(session.Create{Actor: service(), UserID: user, Data: canonical(data)})
 }
 
 func (m *member) created(c session.Create) session.Created {
@@ -524,4 +524,13 @@ func fixed[T ~[16]byte | ~[32]byte](first byte) (b T) {
 		b[i] = first + byte(i)
 	}
 	return b
+}
+
+// canonical parses the data of a new session.
+func canonical(text string) session.Canonical {
+	data, err := session.ParseCanonical([]byte(text))
+	if err != nil {
+		panic(err)
+	}
+	return data
 }

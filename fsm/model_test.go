@@ -140,14 +140,14 @@ func (r *trial) actions() map[string]func(*rapid.T) {
 	maps.Copy(all, map[string]func(*rapid.T){
 		"a service creates": func(t *rapid.T) {
 			user := r.user(t)
-			created, err := r.any(t).Create(ctx, session.Create{Actor: service(), UserID: user, Data: []byte(`{"n":0}`)})
+			created, err := r.any(t).Create(ctx, session.Create{Actor: service(), UserID: user, Data: canonical(`{"n":0}`)})
 			expect(t, err, true, "")
 			r.create(created.Token, user)
 		},
 		"a login creates": func(t *rapid.T) {
 			user := r.user(t)
 			issued := r.now.Add(-time.Duration(rapid.IntRange(0, 2).Draw(t, "age")) * time.Second)
-			created, err := r.any(t).Create(ctx, session.Create{Actor: loginOf(user, issued), UserID: user, Data: []byte(`{"n":0}`)})
+			created, err := r.any(t).Create(ctx, session.Create{Actor: loginOf(user, issued), UserID: user, Data: canonical(`{"n":0}`)})
 			if expect(t, err, r.accepts(user, issued), session.CodeLoginInvalid); err == nil {
 				r.create(created.Token, user)
 			}

@@ -136,7 +136,7 @@ func TestAWriteThatTakesTheRoomOfAPatchEndsItsReservation(t *testing.T) {
 			return err
 		}, format.CodeOK},
 		{"a large session", func() error {
-			created, err := m.Create(t.Context(), session.Create{Actor: service(), UserID: "ada", Data: []byte(large)})
+			created, err := m.Create(t.Context(), session.Create{Actor: service(), UserID: "ada", Data: canonical(large)})
 			if err == nil {
 				_, err = m.Revoke(t.Context(), session.Revoke{Actor: holder(created.Token)})
 			}

@@ -25,7 +25,7 @@ func (s *Sessions) Create(ctx context.Context, c session.Create) (session.Create
 	if err != nil {
 		return session.Created{}, err
 	}
-	data, err := s.cfg.Policy.CheckStart(access, c.Data, c.Canonical, c.Carry, c.Writable)
+	data, err := s.cfg.Policy.CheckStart(access, c.Data, c.Carry, c.Writable)
 	if err != nil {
 		return session.Created{}, err
 	}
@@ -172,8 +172,12 @@ func (s *Sessions) Impersonate(ctx context.Context, c session.Impersonate) (sess
 	if err == nil && c.Lenient {
 		c.Writable, err = s.writableIfSupported(ctx, c.Writable)
 	}
+	var data session.Canonical
 	if err == nil {
-		c.Data, err = s.cfg.Policy.CheckStart(access, c.Data, false, nil, c.Writable)
+		data, err = session.ParseCanonical(c.Data)
+	}
+	if err == nil {
+		c.Data, err = s.cfg.Policy.CheckStart(access, data, nil, c.Writable)
 	}
 	if err != nil {
 		return session.Created{}, err

@@ -13,7 +13,7 @@ func TestASessionIsReadAsItWasCreated(t *testing.T) {
 	m := newTestMember(t)
 	created := m.created(session.Create{
 		Actor:  session.Actor{Service: true, Client: session.Client{IP: "192.0.2.1", UserAgent: "agent"}},
-		UserID: "alice", TenantID: "acme", Data: []byte(`{ "b": 1, "a": 2 }`), IdleTimeout: 10 * time.Minute,
+		UserID: "alice", TenantID: "acme", Data: canonical(`{ "b": 1, "a": 2 }`), IdleTimeout: 10 * time.Minute,
 		Auth:  session.Auth{Issuer: "https://issuer", Subject: "sub", SID: "sid", Method: "pwd", Time: midnight - 1000},
 		Label: "phone",
 	})

@@ -6,6 +6,7 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/holdfastdb/holdfast/scripts/harness/must"
 	"github.com/holdfastdb/holdfast/session"
 )
 
@@ -23,7 +24,12 @@ func TestOnlyCanonicalDataCountTowardsTheLimit(t *testing.T) {
 	staff := m.login("staff", "").Token
 	for name, write := range map[string]func(data []byte) (session.Token, error){
 		"create": func(data []byte) (session.Token, error) {
-			made, err := m.Create(t.Context(), session.Create{Actor: service(), UserID: "alice", Data: data})
+			create := session.Create{Actor: service(), UserID: "alice"}
+			must.Do(t, session.EachCanonical(fmt.Appendf(nil, `{"data":%s}`, data), func(_ string, value session.Canonical) error { // as the API does
+				create.Data = value
+				return nil
+			}))
+			made, err := m.Create(t.Context(), create)
 			return made.Token, err
 		},
 		"impersonate": func(data []byte) (session.Token, error) {

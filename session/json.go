@@ -44,6 +44,26 @@ func ReceivedObject(raw []byte) ([]byte, error) {
 // refuses what CanonicalObject refuses, except that the object may be larger, and one level
 // deeper, so that it can contain data.
 func EachMember(raw []byte, each func(name string, value json.RawMessage) error) error {
+	return EachCanonical(raw, func(name string, value Canonical) error { return each(name, value.text) })
+}
+
+// Canonical is a JSON value in canonical form, or nothing. Only the parser makes one, because replicas store the data of a
+// new session without checking it.
+type Canonical struct{ text []byte }
+
+// ParseCanonical is like ReceivedObject, but turns an empty text into nothing.
+func ParseCanonical(raw []byte) (c Canonical, err error) {
+	if len(raw) > 0 {
+		c.text, err = ReceivedObject(raw)
+	}
+	return c, err
+}
+
+// Bytes returns the text, which the caller must not modify.
+func (c Canonical) Bytes() []byte { return c.text }
+
+// EachCanonical is like EachMember, but passes on the proof that each value is canonical.
+func EachCanonical(raw []byte, each func(name string, value Canonical) error) error {
 	if len(raw) == 0 {
 		return nil
 	}
@@ -56,7 +76,7 @@ func EachMember(raw []byte, each func(name string, value json.RawMessage) error)
 		return ErrInvalidRequest.With("the JSON must be an object")
 	}
 	for _, m := range p.closed {
-		if err := each(string(m.key), p.out[m.value:m.to:m.to]); err != nil {
+		if err := each(string(m.key), Canonical{p.out[m.value:m.to:m.to]}); err != nil {
 			return err
 		}
 	}
@@ -69,10 +89,12 @@ func canonicalObject(raw []byte) ([]byte, error) {
 		return nil, err
 	}
 	if text[0] != '{' {
-		return nil, ErrInvalidRequest.With("data must be a JSON object")
+		return nil, errNoObject
 	}
 	return text, nil
 }
+
+var errNoObject = ErrInvalidRequest.With("data must be a JSON object")
 
 // checkSize returns the data unchanged, or an error if it is longer than MaxDataBytes.
 func checkSize(data []byte) ([]byte, error) {

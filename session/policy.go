@@ -124,11 +124,12 @@ func (p Policy) CheckPatch(a Access, s *Session, patch []byte) error {
 	return a.MayWrite(topLevelKeys(patch), limits)
 }
 
-// CheckStart returns the canonical form of a new session's data, or nil if there is none. The caller
+// CheckStart returns a new session's data, or nil if there is none. The caller
 // must be allowed to write the data and the carried keys, both in the new session, which gets the list
 // "writable", and in its own. Not even a service key may carry one of ProtectedKeys, because the value
 // would come from an anonymous session.
-func (p Policy) CheckStart(a Access, data []byte, isCanonical bool, carry, writable []string) ([]byte, error) {
+func (p Policy) CheckStart(a Access, given Canonical, carry, writable []string) ([]byte, error) {
+	data := given.text
 	if at := slices.IndexFunc(carry, p.Protects); at >= 0 {
 		return nil, errProtected(carry[at])
 	}
@@ -138,12 +139,10 @@ func (p Policy) CheckStart(a Access, data []byte, isCanonical bool, carry, writa
 	if err := cmp.Or(a.MayWrite(carry, FieldLimits{Writable: writable}), a.MayWrite(carry, p.LimitsOf(a.Own))); err != nil || len(data) == 0 {
 		return nil, err
 	}
-	read := ReceivedObject
-	if isCanonical && data[0] == '{' {
-		read = checkSize
+	if data[0] != '{' {
+		return nil, errNoObject
 	}
-	data, err := read(data)
-	if err != nil {
+	if _, err := checkSize(data); err != nil {
 		return nil, err
 	}
 	return data, cmp.Or(p.CheckPatch(a, &Session{Writable: writable}, data), p.CheckPatch(a, a.Own, data))

@@ -88,7 +88,7 @@ func TestPolicy_FieldLimits(t *testing.T) {
 		return p.CheckPatch(a.Access(s), s, must.Get(ReceivedObject([]byte(text)))(t))
 	}
 	start := func(a Actor, own *Session, data string, carry, writable []string) error {
-		_, err := p.CheckStart(a.Access(own), []byte(data), false, carry, writable)
+		_, err := p.CheckStart(a.Access(own), Canonical{[]byte(data)}, carry, writable)
 		return err
 	}
 	for name, c := range map[string]struct{ err, want error }{

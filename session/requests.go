@@ -21,8 +21,7 @@ type Create struct {
 	Actor           Actor
 	UserID          string
 	TenantID        string
-	Data            []byte
-	Canonical       bool // Data is in canonical form, as EachMember returns it
+	Data            Canonical
 	IdleTimeout     time.Duration
 	AbsoluteTimeout time.Duration
 	Auth            Auth

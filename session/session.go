@@ -118,7 +118,7 @@ type Start struct {
 	Confined bool
 	Remember Remember
 	Profile  Profile
-	// Canonical says that Data is a result of CanonicalObject. The session then shares its memory.
+	// Canonical says that the proposing node has taken Data from a value of type Canonical. The session then shares its memory.
 	Canonical bool
 }
 

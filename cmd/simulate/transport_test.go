@@ -110,8 +110,12 @@ func (l *process) answer(ctx context.Context, r traffic.Request) traffic.Answer 
 		if r.Token != "" {
 			return l.impersonate(ctx, r)
 		}
+		parsed, err := session.ParseCanonical(data(r.N))
+		if err != nil {
+			return failed(err)
+		}
 		created, err := l.sessions.Create(ctx, session.Create{
-			Actor: service, UserID: r.User, Data: data(r.N), IdleTimeout: r.Idle,
+			Actor: service, UserID: r.User, Data: parsed, IdleTimeout: r.Idle,
 		})
 		if err != nil {
 			return failed(err)
