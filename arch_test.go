@@ -100,6 +100,7 @@ var allowedImports = map[string][]string{
 	},
 	internal + "migrate": {"session", "api/resp", internal + "output", internal + "lifecycle", internal + "settings"},
 	testkit:              {clusterStatus, "snapshot", "scripts"},
+	fsmtest:              {"fsm", "snapshot", machine, format, "session", "storage", "scripts"},
 	nodetest:             {clusterStatus, "api", internal + "config", internal + "node", internal + "devcluster", internal + "remote", testkit},
 }
 
@@ -122,7 +123,7 @@ var allowedInTests = map[string][]string{
 	internal + "node":       {internal + "archive"},
 }
 
-var testHelpers = []string{"scripts", testkit, nodetest, simnet}
+var testHelpers = []string{"scripts", fsmtest, testkit, nodetest, simnet}
 
 const (
 	encryption    = "snapshot/encryption"
@@ -145,6 +146,7 @@ const (
 	httpconn      = "api/httpconn"          // accepts connections; does not know what a request asks for
 	console       = "api/console"           // the web console: uses the API as its pages do
 	internal      = "cmd/internal/"
+	fsmtest       = "fsm/fsmtest"              // only tests import it
 	testkit       = internal + "testkit"       // only tests import it
 	nodetest      = internal + "node/nodetest" // only tests import it
 )

@@ -1,4 +1,4 @@
-package fsm
+package fsm_test
 
 import (
 	"context"
@@ -7,7 +7,10 @@ import (
 	"testing"
 	"time"
 
+	"github.com/holdfastdb/holdfast/fsm"
 	"github.com/holdfastdb/holdfast/fsm/format"
+	. "github.com/holdfastdb/holdfast/fsm/fsmtest"
+	"github.com/holdfastdb/holdfast/scripts/harness/must"
 	"github.com/holdfastdb/holdfast/session"
 )
 
@@ -29,10 +32,10 @@ func benchRequest(number uint64) *format.RequestID {
 	return &format.RequestID{Incarnation: 1, Sequence: number, Lowest: max(1, number-min(number, 256))}
 }
 
-func benchCreate(t tester, request uint64, i int, idle time.Duration) []byte {
+func benchCreate(t Tester, request uint64, i int, idle time.Duration) []byte {
 	return format.EncodeCommand(format.Envelope{
 		Type: format.CmdCreate, Actor: &session.Actor{Service: true, Client: session.Client{IP: "192.0.2.1", UserAgent: "Mozilla/5.0 (X11; Linux x86_64) Firefox/140.0"}},
-		Request: benchRequest(request), ProposedAt: midnight,
+		Request: benchRequest(request), ProposedAt: Midnight,
 	}, &format.CreateBody{
 		ID: benchID(i), Hash: session.SecretHash{byte(i)}, UserID: fmt.Sprintf("user-%d", i%50_000), TenantID: "acme",
 		Data: []byte(benchData), IdleMillis: idle.Milliseconds(), AbsMillis: (24 * time.Hour).Milliseconds(),
@@ -41,13 +44,13 @@ func benchCreate(t tester, request uint64, i int, idle time.Duration) []byte {
 
 // newBenchMember returns a member with benchSessions sessions on disk, and the number
 // of request ids that were used to create them.
-func newBenchMember(b *testing.B, idle time.Duration) (m *member, requests uint64) {
+func newBenchMember(b *testing.B, idle time.Duration) (m *Member, requests uint64) {
 	b.Helper()
-	l := newLog(b, b.TempDir(), 1).deferring(directSessions)
-	m = l.members[0]
+	l := OpenLog(b, b.TempDir(), 1).Deferring(DirectSessions)
+	m = l.Members[0]
 	b.Cleanup(func() {
 		_ = m.Close()
-		_ = m.table.Close()
+		_ = m.Table.Close()
 	})
 	for i := 0; i < benchSessions; {
 		var commands [][]byte
@@ -58,14 +61,14 @@ func newBenchMember(b *testing.B, idle time.Duration) (m *member, requests uint6
 		}
 		apply(b, m, commands)
 	}
-	m.flush()
+	m.Flush()
 	return m, requests
 }
 
 // apply applies the commands as one log entry and returns their replies.
-func apply(t tester, m *member, commands [][]byte) [][]byte {
-	at, _, _ := m.machine.Applied()
-	return m.machine.Apply(at+1, 1, int64(m.log.now), commands, true)
+func apply(t Tester, m *Member, commands [][]byte) [][]byte {
+	at, _, _ := m.Machine.Applied()
+	return m.Machine.Apply(at+1, 1, int64(m.Log.Now), commands, true)
 }
 
 // perCommand reports the average time of one command.
@@ -75,7 +78,7 @@ func perCommand(b *testing.B) {
 
 // benchmarkApply measures log entries with benchPiece commands each. The given function returns the n-th command, with this
 // request number. The argument "requests" is how many numbers were used before.
-func benchmarkApply(b *testing.B, m *member, requests uint64, next func(request uint64, n int) []byte) {
+func benchmarkApply(b *testing.B, m *Member, requests uint64, next func(request uint64, n int) []byte) {
 	b.Helper()
 	n := 0
 	b.ReportAllocs()
@@ -114,7 +117,7 @@ func BenchmarkApplyPatches(b *testing.B) {
 		i := n * 7919 % benchSessions
 		return format.EncodeCommand(format.Envelope{
 			Type: format.CmdPatch, Actor: &session.Actor{Session: &session.Proof{ID: benchID(i), Hash: session.SecretHash{byte(i)}}, Client: session.Client{IP: "192.0.2.1"}},
-			Request: benchRequest(request), ProposedAt: midnight,
+			Request: benchRequest(request), ProposedAt: Midnight,
 		}, &format.PatchBody{Patch: fmt.Appendf(nil, `{"needs_onboarding":false,"seen":%d}`, n)})
 	})
 }
@@ -135,9 +138,10 @@ func BenchmarkGet(b *testing.B) {
 	for _, where := range []string{"in memory", "on disk"} {
 		b.Run(where, func(b *testing.B) {
 			if where == "on disk" {
-				m.flush()
+				m.Flush()
 			}
-			s := &Sessions{cfg: m.cfg, log: freshLog{m}, machine: m.machine, touches: newTouches(), saved: &savedLogouts{}}
+			s := must.Get(fsm.Open(m.Config, freshLog{m}, m.Machine))(b)
+			defer s.Close()
 			b.ReportAllocs()
 			b.RunParallel(func(pb *testing.PB) {
 				for i := 0; pb.Next(); i++ {
@@ -152,6 +156,6 @@ func BenchmarkGet(b *testing.B) {
 }
 
 // freshLog is the log of a node that is always up to date.
-type freshLog struct{ *member }
+type freshLog struct{ *Member }
 
-func (l freshLog) Read(context.Context, uint64, bool) (int64, error) { return int64(midnight), nil }
+func (l freshLog) Read(context.Context, uint64, bool) (int64, error) { return int64(Midnight), nil }

@@ -1,4 +1,4 @@
-package fsm
+package fsm_test
 
 import (
 	"slices"
@@ -6,6 +6,7 @@ import (
 	"testing"
 	"time"
 
+	. "github.com/holdfastdb/holdfast/fsm/fsmtest"
 	"github.com/holdfastdb/holdfast/scripts/harness/must"
 	"github.com/holdfastdb/holdfast/session"
 )
@@ -24,22 +25,22 @@ func TestALoginEndsTheSessionThatWasThereAndAdoptsNothing(t *testing.T) {
 		"nothing is carried from a user's":       {"alice", `{"cart":[1]}`, "cart", ``, `{}`},
 	} {
 		t.Run(name, func(t *testing.T) {
-			m := newTestMember(t)
-			shown := m.login(c.user, c.data).Token
-			n := len(m.events())
-			a := loginOf("alice", midnight)
-			a.Session = holder(shown).Session
-			create := session.Create{Actor: a, UserID: "alice", Data: canonical(c.brings)}
+			m := NewMember(t)
+			shown := m.Login(c.user, c.data).Token
+			n := len(m.AllEvents())
+			a := LoginOf("alice", Midnight)
+			a.Session = Holder(shown).Session
+			create := session.Create{Actor: a, UserID: "alice", Data: Canonical(c.brings)}
 			if c.carry != "" {
 				create.Carry = []string{c.carry}
 			}
-			created := m.created(create)
+			created := m.Created(create)
 			if created.Token.ID == shown.ID || created.Token.Secret == shown.Secret || string(created.Session.Data) != c.want {
 				t.Errorf("the new session %v holds %s, want %s", created.Token, created.Session.Data, c.want)
 			}
-			m.mustDead(shown)
-			m.mustLive(created.Token)
-			if got := m.happened(n); !slices.Equal(got, []string{"revoked replaced", "created"}) {
+			m.MustDead(shown)
+			m.MustLive(created.Token)
+			if got := m.Happened(n); !slices.Equal(got, []string{"revoked replaced", "created"}) {
 				t.Errorf("events %v", got)
 			}
 		})
@@ -47,39 +48,39 @@ func TestALoginEndsTheSessionThatWasThereAndAdoptsNothing(t *testing.T) {
 }
 
 func TestATokenThatIsShownAtLoginAndDoesNotFitIsIgnored(t *testing.T) {
-	m := newTestMember(t)
-	victim := m.login("", `{"cart":[1]}`).Token
+	m := NewMember(t)
+	victim := m.Login("", `{"cart":[1]}`).Token
 	wrong := victim
 	wrong.Secret[0] ^= 1
-	a := loginOf("alice", midnight)
-	a.Session = holder(wrong).Session
-	created := m.created(session.Create{Actor: a, UserID: "alice", Carry: []string{"cart"}})
+	a := LoginOf("alice", Midnight)
+	a.Session = Holder(wrong).Session
+	created := m.Created(session.Create{Actor: a, UserID: "alice", Carry: []string{"cart"}})
 	if string(created.Session.Data) != "{}" {
 		t.Errorf("a wrong secret carried %s", created.Session.Data)
 	}
-	m.mustLive(victim)
+	m.MustLive(victim)
 }
 
 func TestAPatchOfAUserIsForAllOrNone(t *testing.T) {
-	m := newTestMember(t)
+	m := NewMember(t)
 	full := `{"big":"` + strings.Repeat("x", session.MaxDataBytes-30) + `"}`
-	small, big := m.login("alice", `{}`).Token, m.login("alice", full).Token
-	other := m.login("bob", `{}`).Token
+	small, big := m.Login("alice", `{}`).Token, m.Login("alice", full).Token
+	other := m.Login("bob", `{}`).Token
 	patch := func(data string) (session.Outcome, error) {
-		return m.PatchUser(t.Context(), session.PatchUser{Actor: service(), UserID: "alice", Patch: []byte(data)})
+		return m.PatchUser(t.Context(), session.PatchUser{Actor: Service(), UserID: "alice", Patch: []byte(data)})
 	}
 	_, err := patch(`{"subscription":"professional, for ever"}`)
-	wantCode(t, err, session.CodePayloadTooLarge)
-	if v := m.mustLive(small); v.Session.Version != 1 {
+	WantCode(t, err, session.CodePayloadTooLarge)
+	if v := m.MustLive(small); v.Session.Version != 1 {
 		t.Error("one of the sessions was changed though another could not be")
 	}
-	n := len(m.events())
+	n := len(m.AllEvents())
 	out := must.Get(patch(`{"x":1}`))(t)
-	if out.Count != 2 || m.mustLive(small).Session.Version != 2 || m.mustLive(big).Session.Version != 2 || m.mustLive(other).Session.Version != 1 {
+	if out.Count != 2 || m.MustLive(small).Session.Version != 2 || m.MustLive(big).Session.Version != 2 || m.MustLive(other).Session.Version != 1 {
 		t.Errorf("%d were patched", out.Count)
 	}
 	out = must.Get(patch(`{"x":1}`))(t)
-	if got := m.happened(n); out.Count != 2 || !slices.Equal(got, []string{"updated", "updated"}) {
+	if got := m.Happened(n); out.Count != 2 || !slices.Equal(got, []string{"updated", "updated"}) {
 		t.Errorf("the same patch again: count %d, events %v", out.Count, got)
 	}
 }
@@ -87,76 +88,77 @@ func TestAPatchOfAUserIsForAllOrNone(t *testing.T) {
 // The second node does not know the first patch yet. It sends only its own patch to the log, and the
 // machine merges both.
 func TestPatchesThroughDifferentNodesAreMerged(t *testing.T) {
-	l := newTestLog(t, 2)
-	leader, follower := l.members[0], l.members[1]
-	token := leader.login("alice", `{"a":1}`).Token
-	follower.behind = true
+	l := NewLog(t, 2)
+	leader, follower := l.Members[0], l.Members[1]
+	token := leader.Login("alice", `{"a":1}`).Token
+	follower.Behind = true
 	for _, write := range []struct {
-		through *member
+		through *Member
 		patch   string
 	}{{leader, `{"b":2}`}, {follower, `{"c":3}`}} {
-		must.Get(write.through.Patch(t.Context(), session.Patch{Actor: holder(token), Patch: []byte(write.patch)}))(t)
+		must.Get(write.through.Patch(t.Context(), session.Patch{Actor: Holder(token), Patch: []byte(write.patch)}))(t)
 	}
-	if v := leader.mustLive(token); string(v.Session.Data) != `{"a":1,"b":2,"c":3}` || v.Session.Version != 3 {
+	if v := leader.MustLive(token); string(v.Session.Data) != `{"a":1,"b":2,"c":3}` || v.Session.Version != 3 {
 		t.Errorf("version %d holds %s", v.Session.Version, v.Session.Data)
 	}
 }
 
 func TestTheLimitOfAUserIsKeptInTheSameCommand(t *testing.T) {
 	t.Run("a login is refused", func(t *testing.T) {
-		l := newTestLog(t, 1, func(c *Config) { c.Policy.MaxPerUser, c.Policy.RejectOverLimit = 1, true })
-		m := l.members[0]
-		first := m.login("alice", "").Token
-		a := service()
+		l := NewLog(t, 1, func(c *Config) { c.Policy.MaxPerUser, c.Policy.RejectOverLimit = 1, true })
+		m := l.Members[0]
+		first := m.Login("alice", "").Token
+		a := Service()
 		_, err := m.Create(t.Context(), session.Create{Actor: a, UserID: "alice"})
-		wantCode(t, err, session.CodeSessionLimit)
-		m.mustLive(first)
+		WantCode(t, err, session.CodeSessionLimit)
+		m.MustLive(first)
 		// A login with the token of a live session replaces that session, so the user
 		// stays within the limit.
-		a.Session = holder(first).Session
-		m.created(session.Create{Actor: a, UserID: "alice"})
-		m.mustDead(first)
+		a.Session = Holder(first).Session
+		m.Created(session.Create{Actor: a, UserID: "alice"})
+		m.MustDead(first)
 		// Expired sessions do not count towards the limit, even before a sweep removes
 		// them.
-		l.advance(2 * time.Hour)
-		m.login("alice", "")
+		l.Advance(2 * time.Hour)
+		m.Login("alice", "")
 	})
 	t.Run("a lower limit evicts several at once", func(t *testing.T) {
-		m := newTestMember(t)
+		m := NewMember(t)
 		for range 5 {
-			m.login("alice", "")
+			m.Login("alice", "")
 		}
-		m.cfg.Policy.MaxPerUser = 2
-		n := len(m.events())
-		m.login("alice", "")
-		if got := m.happened(n); len(got) != 5 {
+		m.Config.Policy.MaxPerUser = 2
+		m.Reopen()
+		n := len(m.AllEvents())
+		m.Login("alice", "")
+		if got := m.Happened(n); len(got) != 5 {
 			t.Errorf("events %v", got)
 		}
-		m.login("", "") // the limit does not apply to anonymous sessions
-		m.login("", "")
-		m.login("", "")
+		m.Login("", "") // the limit does not apply to anonymous sessions
+		m.Login("", "")
+		m.Login("", "")
 	})
 }
 
 func TestAKeyOfATenantEndsNoSessionOfAnother(t *testing.T) {
-	for _, budget := range []uint64{directSessions, 0} { // 0: the user has too many sessions for one entry
-		l := newTestLog(t, 1, func(c *Config) { c.Policy.MaxPerUser = 2 }).deferring(budget)
-		m := l.members[0]
+	for _, budget := range []uint64{DirectSessions, 0} { // 0: the user has too many sessions for one entry
+		l := NewLog(t, 1, func(c *Config) { c.Policy.MaxPerUser = 2 }).Deferring(budget)
+		m := l.Members[0]
 		login := func(tenant string) session.Token {
-			l.advance(time.Second)
-			actor := service()
+			l.Advance(time.Second)
+			actor := Service()
 			if tenant == "acme" {
 				actor.TenantID = tenant
 			}
-			return m.created(session.Create{Actor: actor, UserID: "alice", TenantID: tenant}).Token
+			return m.Created(session.Create{Actor: actor, UserID: "alice", TenantID: tenant}).Token
 		}
 		others := []session.Token{login("globex"), login("globex")}
 		first := login("acme")
 		login("acme")
 		login("acme")
 		for _, token := range others {
-			m.mustLive(token)
+			m.MustLive(token)
 		}
-		m.mustDead(first)
+		m.MustDead(first)
 	}
 }

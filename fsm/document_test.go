@@ -1,4 +1,4 @@
-package fsm
+package fsm_test
 
 import (
 	"bytes"
@@ -8,28 +8,20 @@ import (
 	"github.com/google/go-cmp/cmp"
 
 	"github.com/holdfastdb/holdfast/fsm/format"
+	. "github.com/holdfastdb/holdfast/fsm/fsmtest"
 	"github.com/holdfastdb/holdfast/scripts/harness/must"
 	"github.com/holdfastdb/holdfast/session"
 )
 
-func (m *member) mustPutDocument(name, value string, revision uint64) uint64 {
-	m.log.t.Helper()
-	next, err := m.PutDocument(m.log.t.(*testing.T).Context(), session.PutDocument{Name: name, Value: []byte(value), IfRevision: revision})
-	if err != nil || next <= revision {
-		m.log.t.Fatalf("put %s: revision %d after %d, %v", name, next, revision, err)
-	}
-	return next
-}
-
 func TestADocumentChangesOnlyFromTheRevisionThatWasRead(t *testing.T) {
-	l := newTestLog(t, 2).raisedTo(format.LevelDeferred)
-	n1, n2 := l.members[0], l.members[1]
-	first := n1.mustPutDocument("webhooks/1", "a", 0)
+	l := NewLog(t, 2).RaisedTo(format.LevelDeferred)
+	n1, n2 := l.Members[0], l.Members[1]
+	first := n1.MustPutDocument("webhooks/1", "a", 0)
 	for _, wrong := range []uint64{0, first - 1, first + 1} {
 		_, err := n2.PutDocument(t.Context(), session.PutDocument{Name: "webhooks/1", Value: []byte("b"), IfRevision: wrong})
-		wantCode(t, err, session.CodeVersionConflict)
+		WantCode(t, err, session.CodeVersionConflict)
 	}
-	second := n2.mustPutDocument("webhooks/1", "", first)
+	second := n2.MustPutDocument("webhooks/1", "", first)
 	d, err := n1.Document(t.Context(), "webhooks/1", session.Consistency{Strong: true})
 	if diff := cmp.Diff(session.Document{Name: "webhooks/1", Value: []byte{}, Revision: second}, d); diff != "" || err != nil {
 		t.Error(diff, err)
@@ -42,15 +34,15 @@ func TestADocumentChangesOnlyFromTheRevisionThatWasRead(t *testing.T) {
 	if diff := cmp.Diff(session.Document{Name: "webhooks/1"}, d); diff != "" || err != nil {
 		t.Error(diff, err)
 	}
-	if third := n1.mustPutDocument("webhooks/1", "c", 0); third <= second {
+	if third := n1.MustPutDocument("webhooks/1", "c", 0); third <= second {
 		t.Errorf("the new document has revision %d, an earlier one had %d", third, second)
 	}
 }
 
 func TestDocumentsAreListedByTheBeginningOfTheirNames(t *testing.T) {
-	m := newTestLog(t, 1).raisedTo(format.LevelDeferred).members[0]
+	m := NewLog(t, 1).RaisedTo(format.LevelDeferred).Members[0]
 	for _, name := range []string{"webhooks/2", "tokens/keys", "webhooks/1", "webhooksx"} {
-		m.mustPutDocument(name, name, 0)
+		m.MustPutDocument(name, name, 0)
 	}
 	for prefix, want := range map[string][]string{
 		"webhooks/": {"webhooks/1", "webhooks/2"}, "": {"tokens/keys", "webhooks/1", "webhooks/2", "webhooksx"}, "x": nil,
@@ -70,44 +62,44 @@ func TestDocumentsAreListedByTheBeginningOfTheirNames(t *testing.T) {
 }
 
 func TestDocumentsHaveLimits(t *testing.T) {
-	l := newTestLog(t, 1).raisedTo(format.LevelDeferred)
-	m := l.members[0]
+	l := NewLog(t, 1).RaisedTo(format.LevelDeferred)
+	m := l.Members[0]
 	put := func(name string, bytes int) error {
 		_, err := m.PutDocument(t.Context(), session.PutDocument{Name: name, Value: make([]byte, bytes)})
 		return err
 	}
-	wantCode(t, put("", 1), session.CodeInvalidRequest)
-	wantCode(t, put("line\nbreak", 1), session.CodeInvalidRequest)
-	wantCode(t, put(string(bytes.Repeat([]byte("a"), session.MaxDocumentNameBytes+1)), 1), session.CodeInvalidRequest)
-	wantCode(t, put("large", session.MaxDocumentBytes+1), session.CodePayloadTooLarge)
-	wantCode(t, put("largest", session.MaxDocumentBytes), "")
+	WantCode(t, put("", 1), session.CodeInvalidRequest)
+	WantCode(t, put("line\nbreak", 1), session.CodeInvalidRequest)
+	WantCode(t, put(string(bytes.Repeat([]byte("a"), session.MaxDocumentNameBytes+1)), 1), session.CodeInvalidRequest)
+	WantCode(t, put("large", session.MaxDocumentBytes+1), session.CodePayloadTooLarge)
+	WantCode(t, put("largest", session.MaxDocumentBytes), "")
 	var all [][]byte
 	for i := range session.MaxDocuments - 1 {
 		all = append(all, format.EncodeCommand(format.Envelope{Type: format.CmdPutDocument}, &format.PutDocumentBody{Name: fmt.Sprint(i)}))
 	}
-	l.entry(all...)
-	wantCode(t, put("one too many", 1), session.CodeInvalidRequest)
+	l.Entry(all...)
+	WantCode(t, put("one too many", 1), session.CodeInvalidRequest)
 	d := must.Get(m.Document(t.Context(), "0", session.Consistency{}))(t)
 	must.Get(m.PutDocument(t.Context(), session.PutDocument{Name: "0", IfRevision: d.Revision}))(t)
-	wantCode(t, put("another", 1), "")
+	WantCode(t, put("another", 1), "")
 }
 
 func TestARestoreAddsTheDocumentsThatTheClusterDoesNotHave(t *testing.T) {
-	source := newTestLog(t, 1).raisedTo(format.LevelDeferred)
-	source.members[0].login("alice", `{}`)
-	source.members[0].mustPutDocument("tokens/keys", "archived", 0)
-	source.members[0].mustPutDocument("webhooks/1", "archived", 0)
-	archive := source.members[0].saved()
-	if got := contentsOf(t, archive).Documents; got != 2 {
+	source := NewLog(t, 1).RaisedTo(format.LevelDeferred)
+	source.Members[0].Login("alice", `{}`)
+	source.Members[0].MustPutDocument("tokens/keys", "archived", 0)
+	source.Members[0].MustPutDocument("webhooks/1", "archived", 0)
+	archive := source.Members[0].Saved()
+	if got := ContentsOf(t, archive).Documents; got != 2 {
 		t.Fatalf("the archive has %d documents", got)
 	}
 
-	l := newTestLog(t, 2).raisedTo(format.LevelDeferred)
-	m := l.members[0]
-	own := m.mustPutDocument("tokens/keys", "own", 0)
+	l := NewLog(t, 2).RaisedTo(format.LevelDeferred)
+	m := l.Members[0]
+	own := m.MustPutDocument("tokens/keys", "own", 0)
 	index := m.Index().Index
-	m.mustRestore(archive, "none")
-	all, err := l.members[1].Documents(t.Context(), "", session.Consistency{Strong: true})
+	m.MustRestore(archive, "none")
+	all, err := l.Members[1].Documents(t.Context(), "", session.Consistency{Strong: true})
 	if err != nil || len(all) != 2 || all[1].Revision <= index {
 		t.Fatalf("%+v, %v", all, err)
 	}
@@ -118,5 +110,5 @@ func TestARestoreAddsTheDocumentsThatTheClusterDoesNotHave(t *testing.T) {
 	if diff := cmp.Diff(want, all); diff != "" {
 		t.Error(diff)
 	}
-	m.mustPutDocument("webhooks/1", "changed", all[1].Revision)
+	m.MustPutDocument("webhooks/1", "changed", all[1].Revision)
 }

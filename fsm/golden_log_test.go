@@ -1,4 +1,4 @@
-package fsm
+package fsm_test
 
 import (
 	"encoding/hex"
@@ -10,18 +10,19 @@ import (
 	"time"
 
 	"github.com/holdfastdb/holdfast/fsm/format"
+	. "github.com/holdfastdb/holdfast/fsm/fsmtest"
 	"github.com/holdfastdb/holdfast/scripts/harness/must"
 	"github.com/holdfastdb/holdfast/session"
 )
 
 // newLogs makes logs for new files. The flag -update writes them, and does not change existing files.
-var newLogs = map[string]func(entries int) []logEntry{
+var newLogs = map[string]func(entries int) []Entry{
 	"log-history.v1.hex":    chosen(14, 6000).loginHistory,
 	"log-storedkeys.v1.hex": chosen(15, 6000).storedKeys,
 	"log-logouts.v3.hex":    chosen(16, 6000).logouts,
-	"log-erase.v1.hex":      erasures,
-	"log-access.v1.hex":     func(n int) []logEntry { return chosen(17, 30_000).access(2 * n) },
-	"log-sweep.v3.hex":      func(n int) []logEntry { return chosen(18, 30_000).retention(2 * n) },
+	"log-erase.v1.hex":      Erasures,
+	"log-access.v1.hex":     func(n int) []Entry { return chosen(17, 30_000).access(2 * n) },
+	"log-sweep.v3.hex":      func(n int) []Entry { return chosen(18, 30_000).retention(2 * n) },
 }
 
 // Each file holds a log and the state hash after each of its entries. Every later
@@ -42,7 +43,7 @@ func TestALogOfVersionOneMakesTheStateThatItMade(t *testing.T) {
 			if len(entries) < 50 {
 				t.Fatalf("the log has %d entries", len(entries))
 			}
-			for i, hash := range replay(t, entries, func(*member, int) {}) {
+			for i, hash := range replay(t, entries, func(*Member, int) {}) {
 				if hash != want[i] {
 					t.Fatalf("entry %d makes the state %016x, and made %016x", i+1, hash, want[i])
 				}
@@ -52,69 +53,69 @@ func TestALogOfVersionOneMakesTheStateThatItMade(t *testing.T) {
 }
 
 // loginHistory returns a log that begins at the feature level of histories, and in which logins are refused.
-func (c *choices) loginHistory(n int) []logEntry {
+func (c *choices) loginHistory(n int) []Entry {
 	entries := c.operated().history(n)
 	raise := format.EncodeCommand(format.Envelope{Type: format.CmdLevel}, &format.LevelBody{Level: format.LevelJournal})
-	entries[1].commands = append([][]byte{raise}, entries[1].commands...)
+	entries[1].Commands = append([][]byte{raise}, entries[1].Commands...)
 	for i := 5; i < len(entries); i += 5 {
 		refusal := format.EncodeCommand(format.Envelope{Type: format.CmdRefusal, Actor: &session.Actor{Client: session.Client{IP: "192.0.2.1"}}}, &format.RefusalBody{UserID: "alice", Reason: "expired"})
-		entries[i].commands = append(entries[i].commands, refusal)
+		entries[i].Commands = append(entries[i].Commands, refusal)
 	}
 	return entries
 }
 
 // storedKeys returns a log in which keys are created, used and revoked.
-func (c *choices) storedKeys(n int) []logEntry {
+func (c *choices) storedKeys(n int) []Entry {
 	entries := c.loginHistory(n)
 	raise := format.EncodeCommand(format.Envelope{Type: format.CmdLevel}, &format.LevelBody{Level: format.LevelJoinIndex})
-	entries[2].commands = append([][]byte{raise}, entries[2].commands...)
+	entries[2].Commands = append([][]byte{raise}, entries[2].Commands...)
 	for i := 3; i < len(entries); i++ {
-		hash, next := keyHash(i/4), keyHash(i/4+1)
+		hash, next := KeyHash(i/4), KeyHash(i/4+1)
 		what := [...]format.CommandType{format.CmdCreateKey, format.CmdNoteKeys, format.CmdRevokeKey, format.CmdCreateKey}[i%4]
 		role := [...]string{"operator", "service", "redis"}[i%3]
 		body := map[format.CommandType]format.CommandBody{
 			format.CmdCreateKey: &format.CreateKeyBody{Hash: hash, Key: session.StoredKey{Name: fmt.Sprint("key", i/8), Role: role, Namespaces: []string{"carts"}}},
-			format.CmdNoteKeys:  &format.NoteKeysBody{Used: [][]byte{hash[:], next[:]}, At: entries[i].stamp, Inform: i%8 == 1, Informed: []string{"n1"}},
+			format.CmdNoteKeys:  &format.NoteKeysBody{Used: [][]byte{hash[:], next[:]}, At: entries[i].Stamp, Inform: i%8 == 1, Informed: []string{"n1"}},
 			format.CmdRevokeKey: &format.RevokeKeyBody{Hash: hash, Name: "file", Role: role, Operators: [][]byte{next[:]}},
 		}[what]
-		entries[i].commands = append(entries[i].commands, format.EncodeCommand(format.Envelope{Type: what}, body))
+		entries[i].Commands = append(entries[i].Commands, format.EncodeCommand(format.Envelope{Type: what}, body))
 	}
 	return entries
 }
 
 // logouts returns a log with logouts that are applied late.
-func (c *choices) logouts(n int) []logEntry {
+func (c *choices) logouts(n int) []Entry {
 	entries := c.loginHistory(n)
 	raise := format.EncodeCommand(format.Envelope{Type: format.CmdLevel}, &format.LevelBody{Level: format.LevelJoinIndex})
-	entries[2].commands = append([][]byte{raise}, entries[2].commands...)
+	entries[2].Commands = append([][]byte{raise}, entries[2].Commands...)
 	for i := 5; i < len(entries); i += 5 {
-		received := entries[i-i%3].stamp
+		received := entries[i-i%3].Stamp
 		logout := format.EncodeCommand(format.Envelope{Type: format.CmdLogout, Version: 3}, &format.LogoutBody{
 			Issuer: "iss", SID: oneOf(c, "", "sid"), Subject: "sub", UserID: "alice", KeepMillis: 3_600_000, Token: [32]byte{9, byte(i)},
 			IssuedAt: received.Add(-time.Second), ReceivedAt: received,
 		})
-		entries[i].commands = append(entries[i].commands, logout)
+		entries[i].Commands = append(entries[i].Commands, logout)
 	}
 	return entries
 }
 
 // access returns a log in which commands name their keys, tenants, and logins.
-func (c *choices) access(n int) []logEntry {
+func (c *choices) access(n int) []Entry {
 	c.limiting = true
 	entries := c.storedKeys(n)
 	raise := format.EncodeCommand(format.Envelope{Type: format.CmdLevel}, &format.LevelBody{Level: format.LevelAccess})
-	entries[3].commands = append([][]byte{raise}, entries[3].commands...)
+	entries[3].Commands = append([][]byte{raise}, entries[3].Commands...)
 	return entries
 }
 
 // retention returns a log at the level at which sweeps delete histories as early as other events, and tenants have pools.
-func (c *choices) retention(n int) []logEntry {
+func (c *choices) retention(n int) []Entry {
 	entries := c.access(n)
 	raise := format.EncodeCommand(format.Envelope{Type: format.CmdLevel}, &format.LevelBody{Level: format.LevelRetention})
-	entries[4].commands = append([][]byte{raise}, entries[4].commands...)
+	entries[4].Commands = append([][]byte{raise}, entries[4].Commands...)
 	for i := 8; i < len(entries); i += 4 {
 		body := &format.SweepBody{Limit: 2, EventMillis: 60_000, EventCount: 20, IdempotencyKeys: 5, Operation: uint64(i % 3 * i / 20)}
-		entries[i].commands = append(entries[i].commands, format.EncodeCommand(format.Envelope{Type: format.CmdSweep, Version: 3}, body))
+		entries[i].Commands = append(entries[i].Commands, format.EncodeCommand(format.Envelope{Type: format.CmdSweep, Version: 3}, body))
 	}
 	for i := 6; i < len(entries); i++ {
 		e := format.Envelope{Type: format.CmdCreate, Version: 4, Actor: &session.Actor{Service: true, TenantID: oneOf(c, "acme", "globex")}}
@@ -129,37 +130,37 @@ func (c *choices) retention(n int) []logEntry {
 			e = format.Envelope{Type: format.CmdRevokeAll, Version: 2}
 			body = &format.RevokeAllBody{Selection: session.Selection{TenantID: "acme"}, Empty: session.Namespaces{Redis: []string{"ns"}}, Final: true}
 		}
-		c.request(&e, entries[i].stamp)
-		entries[i].commands = append(entries[i].commands, format.EncodeCommand(e, body))
+		c.request(&e, entries[i].Stamp)
+		entries[i].Commands = append(entries[i].Commands, format.EncodeCommand(e, body))
 	}
 	return entries
 }
 
-func writtenLog(t *testing.T, entries []logEntry) string {
+func writtenLog(t *testing.T, entries []Entry) string {
 	t.Helper()
 	var b strings.Builder
-	hashes := replay(t, entries, func(*member, int) {})
+	hashes := replay(t, entries, func(*Member, int) {})
 	for i, e := range entries {
-		fmt.Fprintf(&b, "entry %d hash %016x\n", int64(e.stamp), hashes[i])
-		for _, command := range e.commands {
+		fmt.Fprintf(&b, "entry %d hash %016x\n", int64(e.Stamp), hashes[i])
+		for _, command := range e.Commands {
 			fmt.Fprintf(&b, "  %x\n", command)
 		}
 	}
 	return b.String()
 }
 
-func readLog(t *testing.T, text string) (entries []logEntry, hashes []uint64) {
+func readLog(t *testing.T, text string) (entries []Entry, hashes []uint64) {
 	t.Helper()
 	for line := range strings.Lines(text) {
 		if command, ok := strings.CutPrefix(line, "  "); ok {
 			raw := must.Get(hex.DecodeString(strings.TrimSpace(command)))(t)
 			last := &entries[len(entries)-1]
-			last.commands = append(last.commands, raw)
+			last.Commands = append(last.Commands, raw)
 			continue
 		}
-		var e logEntry
+		var e Entry
 		var hash uint64
-		must.Get(fmt.Sscanf(line, "entry %d hash %x", &e.stamp, &hash))(t)
+		must.Get(fmt.Sscanf(line, "entry %d hash %x", &e.Stamp, &hash))(t)
 		entries, hashes = append(entries, e), append(hashes, hash)
 	}
 	return entries, hashes

@@ -1,4 +1,4 @@
-package fsm
+package fsm_test
 
 import (
 	"bytes"
@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"github.com/holdfastdb/holdfast/fsm/format"
+	. "github.com/holdfastdb/holdfast/fsm/fsmtest"
 	"github.com/holdfastdb/holdfast/fsm/machine"
 	"github.com/holdfastdb/holdfast/scripts/harness/must"
 	"github.com/holdfastdb/holdfast/session"
@@ -58,8 +59,10 @@ func (c *choices) id() session.ID {
 	}
 	return session.ID{1, byte(c.n(8)), 15: 1}
 }
+
 func (c *choices) hash() session.SecretHash { return session.SecretHash{byte(c.n(2))} }
-func (c *choices) user() string             { return oneOf(c, "alice", "bob", "") }
+
+func (c *choices) user() string { return oneOf(c, "alice", "bob", "") }
 
 // counted returns a number of sessions that a node may have counted for a command, or nil
 // for a node that has not counted.
@@ -212,7 +215,7 @@ func (c *choices) command(now session.Time) []byte {
 func (c *choices) limit(e *format.Envelope, body format.CommandBody) {
 	if a := e.Actor; a != nil && a.Service {
 		a.TenantID, a.ForUser = oneOf(c, "", "", "", "acme"), c.n(4) == 3
-		e.Key = session.KeyRef{Hash: keyHash(c.n(64)), Name: "web"}
+		e.Key = session.KeyRef{Hash: KeyHash(c.n(64)), Name: "web"}
 	} else if a != nil && a.Login != nil {
 		a.Login.Issuer, a.Login.Subject, a.Login.SID = "iss", "sub", oneOf(c, "", "sid")
 	}
@@ -252,7 +255,7 @@ func (c *choices) body(what format.CommandType) format.CommandBody {
 		if c.n(2) == 1 {
 			b.Issuer, b.Subject, b.SID, b.Method = "iss", oneOf(c, "", "sub"), oneOf(c, "", "sid"), "pwd"
 			if c.operating && c.n(2) == 1 {
-				b.Method, b.AuthTime = session.MethodJWT, midnight+session.Time(c.n(256))*1000
+				b.Method, b.AuthTime = session.MethodJWT, Midnight+session.Time(c.n(256))*1000
 			}
 		}
 		if c.n(2) == 1 {
@@ -295,7 +298,7 @@ func (c *choices) body(what format.CommandType) format.CommandBody {
 	case format.CmdStepUp:
 		return &format.StepUpBody{
 			Hash: c.hash(), Sealed: []byte("sealed"), Issuer: "iss", Subject: oneOf(c, "", "sub"), SID: oneOf(c, "", "sid", "other"),
-			AuthTime: midnight + session.Time(c.n(256)), Level: oneOf(c, "aal2", "aal3"), Methods: "pwd otp",
+			AuthTime: Midnight + session.Time(c.n(256)), Level: oneOf(c, "aal2", "aal3"), Methods: "pwd otp",
 		}
 	case format.CmdLogout:
 		return &format.LogoutBody{
@@ -350,18 +353,18 @@ func (c *choices) changeValuesBody() *format.ChangeValuesBody {
 
 // history returns a log of n entries at irregular times. Each entry has one to four
 // commands.
-func (c *choices) history(n int) (entries []logEntry) {
-	now := midnight
-	entries = append(entries, logEntry{stamp: now})
+func (c *choices) history(n int) (entries []Entry) {
+	now := Midnight
+	entries = append(entries, Entry{Stamp: now})
 	for range n {
 		pause := oneOf(c, 0, time.Millisecond, 500*time.Millisecond, 20*time.Second, 7*time.Minute, 25*time.Hour)
 		if c.operating && c.n(8) > 0 {
 			pause = min(pause, time.Second)
 		}
 		now = now.Add(pause)
-		e := logEntry{stamp: now}
+		e := Entry{Stamp: now}
 		for range 1 + c.n(4) {
-			e.commands = append(e.commands, c.command(now))
+			e.Commands = append(e.Commands, c.command(now))
 		}
 		entries = append(entries, e)
 	}
@@ -370,79 +373,79 @@ func (c *choices) history(n int) (entries []logEntry) {
 
 // replay applies a log to a new machine, and calls the given function after each entry.
 // It returns one state hash for each entry.
-func replay(t *testing.T, entries []logEntry, between func(m *member, i int)) (hashes []uint64) {
+func replay(t *testing.T, entries []Entry, between func(m *Member, i int)) (hashes []uint64) {
 	t.Helper()
-	l := &memLog{t: t, dir: t.TempDir()}
-	l.limited(func(n *machine.Limits) { n.Rewrites = 0 }) // as when the logs in testdata were written
-	m := &member{log: l, path: filepath.Join(l.dir, "t.db")}
-	m.open()
-	defer func() { _ = m.table.Close() }()
+	l := &Log{T: t, Dir: t.TempDir()}
+	l.Limited(func(n *machine.Limits) { n.Rewrites = 0 }) // as when the logs in testdata were written
+	m := &Member{Log: l, Path: filepath.Join(l.Dir, "t.db")}
+	m.Open()
+	defer func() { _ = m.Table.Close() }()
 	for i, e := range entries {
-		l.entries = append(l.entries, e)
-		m.catchUp()
-		_, hash := m.machine.Hash()
+		l.Entries = append(l.Entries, e)
+		m.CatchUp()
+		_, hash := m.Machine.Hash()
 		hashes = append(hashes, hash)
 		between(m, i)
-		if index, again := m.machine.Hash(); again != hash || index != uint64(i+1) {
+		if index, again := m.Machine.Hash(); again != hash || index != uint64(i+1) {
 			t.Fatalf("entry %d left hash %x, and afterwards it was %x at %d", i+1, hash, again, index)
 		}
 		if i%50 == 0 || i == len(entries)-1 {
-			checkMachine(t, m.machine)
+			CheckMachine(t, m.Machine)
 		}
 	}
 	return hashes
 }
 
 func TestOneLogMakesOneStateHoweverItIsReplayed(t *testing.T) {
-	for seed, kind := range []func(*choices, int) []logEntry{(*choices).history, (*choices).loginHistory, (*choices).history, (*choices).access, (*choices).retention} {
+	for seed, kind := range []func(*choices, int) []Entry{(*choices).history, (*choices).loginHistory, (*choices).history, (*choices).access, (*choices).retention} {
 		entries := kind(chosen(uint64(seed), 40_000), 400)
-		want := replay(t, entries, func(*member, int) {})
-		for name, between := range map[string]func(m *member, i int){
-			"flushed now and then": func(m *member, i int) {
+		want := replay(t, entries, func(*Member, int) {})
+		for name, between := range map[string]func(m *Member, i int){
+			"flushed now and then": func(m *Member, i int) {
 				if i%7 == 0 {
-					m.flush()
+					m.Flush()
 				}
 			},
-			"flushed and crashed": func(m *member, i int) {
+			"flushed and crashed": func(m *Member, i int) {
 				if i%13 == 0 {
-					m.flush()
+					m.Flush()
 				}
 				if i%29 == 0 {
-					m.crash()
+					m.Crash()
 				}
 			},
-			"closed and opened at each of the first entries": func(m *member, i int) {
+			"closed and opened at each of the first entries": func(m *Member, i int) {
 				if i < 60 {
-					m.flush()
-					m.crash()
+					m.Flush()
+					m.Crash()
 				}
 			},
-			"handed out twice": func(m *member, i int) {
-				for k, e := range m.log.entries {
-					if replies := m.machine.Apply(uint64(k+1), 1, int64(e.stamp), e.commands, true); replies != nil {
+			"handed out twice": func(m *Member, i int) {
+				for k, e := range m.Log.Entries {
+					if replies := m.Machine.Apply(uint64(k+1), 1, int64(e.Stamp), e.Commands, true); replies != nil {
 						t.Fatal("an entry was applied twice")
 					}
 				}
 			},
-			"carried over by an archive": func(m *member, i int) {
+			"carried over by an archive": func(m *Member, i int) {
 				if i%37 != 0 {
 					return
 				}
-				archive := m.exported()
-				must.Do(t, m.table.Close())
-				must.Do(t, os.Remove(m.path))
-				entries := m.log.entries
-				m.log.entries = nil
-				m.open()
-				m.log.entries = entries
-				must.Do(t, m.machine.Import(bytes.NewReader(archive)))
+				archive := m.Exported()
+				must.Do(t, m.Table.Close())
+				must.Do(t, os.Remove(m.Path))
+				entries := m.Log.Entries
+				m.Log.Entries = nil
+				m.Open()
+				m.Log.Entries = entries
+				must.Do(t, m.Machine.Import(bytes.NewReader(archive)))
 			},
 		} {
 			t.Run(fmt.Sprintf("%s, log %d", name, seed), func(t *testing.T) {
 				got := replay(t, entries, between)
 				for i := range want {
 					if got[i] != want[i] {
-						t.Fatalf("entry %d of %v left hash %x, want %x", i+1, entries[i].stamp, got[i], want[i])
+						t.Fatalf("entry %d of %v left hash %x, want %x", i+1, entries[i].Stamp, got[i], want[i])
 					}
 				}
 			})
@@ -452,9 +455,9 @@ func TestOneLogMakesOneStateHoweverItIsReplayed(t *testing.T) {
 
 func TestRandomLogs_KeepTheInvariantsAtLevel7(t *testing.T) {
 	for seed := range uint64(6) {
-		replay(t, chosen(seed, 40_000).retention(150), func(m *member, _ int) {
-			m.machine.Limits.Rewrites = seed % 3 * 8
-			checkMachine(t, m.machine)
+		replay(t, chosen(seed, 40_000).retention(150), func(m *Member, _ int) {
+			m.Machine.Limits.Rewrites = seed % 3 * 8
+			CheckMachine(t, m.Machine)
 		})
 	}
 }
@@ -470,22 +473,22 @@ func FuzzApply(f *testing.F) {
 	}
 	// All runs share one table, which is never flushed, because opening a file takes longer
 	// than filling the table.
-	table := must.Get(storage.Open(filepath.Join(f.TempDir(), "t.db"), quiet()))(f)
+	table := must.Get(storage.Open(filepath.Join(f.TempDir(), "t.db"), Quiet()))(f)
 	f.Cleanup(func() { _ = table.Close() })
 	f.Fuzz(func(t *testing.T, raw []byte) {
 		m := emptied(t, table)
 		c := &choices{left: raw, operating: len(raw)%2 == 1, limiting: len(raw)%4 == 3}
 		m.Limits.Rewrites = uint64(len(raw) % 3)
 		for i, e := range c.history(min(len(raw)/4, 60)) {
-			if e.commands == nil {
-				m.Begin(uint64(i+1), 1, int64(e.stamp), testCluster)
+			if e.Commands == nil {
+				m.Begin(uint64(i+1), 1, int64(e.Stamp), Cluster)
 				continue
 			}
-			for _, reply := range m.Apply(uint64(i+1), 1, int64(e.stamp), e.commands, true) {
+			for _, reply := range m.Apply(uint64(i+1), 1, int64(e.Stamp), e.Commands, true) {
 				must.Get(format.DecodeReply(reply))(t)
 			}
 		}
-		checkMachine(t, m)
+		CheckMachine(t, m)
 	})
 }
 

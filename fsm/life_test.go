@@ -1,4 +1,4 @@
-package fsm
+package fsm_test
 
 import (
 	"cmp"
@@ -13,7 +13,9 @@ import (
 	"testing/synctest"
 	"time"
 
+	"github.com/holdfastdb/holdfast/fsm"
 	"github.com/holdfastdb/holdfast/fsm/format"
+	. "github.com/holdfastdb/holdfast/fsm/fsmtest"
 	"github.com/holdfastdb/holdfast/scripts/harness/must"
 	"github.com/holdfastdb/holdfast/session"
 )
@@ -34,11 +36,11 @@ import (
 //	lag on|off          the follower applies entries only when a read waits for them
 type life struct {
 	t      *testing.T
-	log    *memLog
+	log    *Log
 	names  map[string]session.Token
 	told   int // number of events that were printed
 	ctx    context.Context
-	member *member
+	member *Member
 	named  map[string]string // arguments of the current command that have the form key=value
 	plain  []string          // all other arguments of the command
 }
@@ -76,10 +78,10 @@ func lived(t *testing.T, script string, configure func(*Config)) string {
 	dir := t.TempDir()
 	var now strings.Builder
 	synctest.Test(t, func(t *testing.T) { // in fake time, because some commands wait until the use of sessions is recorded
-		l := life{t: t, log: newLog(t, dir, 2, configure), names: map[string]session.Token{}, ctx: t.Context()}
-		defer l.log.close()
+		l := life{t: t, log: OpenLog(t, dir, 2, configure), names: map[string]session.Token{}, ctx: t.Context()}
+		defer l.log.Close()
 		if strings.Contains(script, "# The cluster is at feature level 3.") {
-			l.log.raisedTo(format.LevelDeferred)
+			l.log.RaisedTo(format.LevelDeferred)
 		}
 		for paragraph := range strings.SplitSeq(strings.TrimSpace(script), "\n\n") {
 			now.WriteString(l.paragraph(paragraph) + "\n\n")
@@ -116,9 +118,9 @@ func (l *life) command(line string) (out []string) {
 			l.plain = append(l.plain, w)
 		}
 	}
-	l.member = l.log.members[0]
+	l.member = l.log.Members[0]
 	if l.named["on"] == "n2" {
-		l.member = l.log.members[1]
+		l.member = l.log.Members[1]
 	}
 	answer, err := l.run(words[0])
 	switch {
@@ -127,7 +129,7 @@ func (l *life) command(line string) (out []string) {
 	case answer != "":
 		out = append(out, strings.Split(answer, "\n")...)
 	}
-	events := l.log.members[0].events()
+	events := l.log.Members[0].AllEvents()
 	for _, e := range events[min(l.told, len(events)):] {
 		out = append(out, strings.TrimRight(fmt.Sprintf("  event %s %s %s %s", e.ID, e.Type, l.name(e.SessionID), e.Reason), " "))
 	}
@@ -171,7 +173,7 @@ func (l *life) idem() *session.Idempotency {
 	return i
 }
 
-func (l *life) since(at session.Time) time.Duration { return at.Sub(midnight) }
+func (l *life) since(at session.Time) time.Duration { return at.Sub(Midnight) }
 
 func (l *life) duration(text string) time.Duration {
 	d := must.Get(time.ParseDuration(text))(l.t)
@@ -205,11 +207,11 @@ func counted(out session.Outcome, err error) (string, error) {
 func (l *life) actor() session.Actor {
 	switch by := l.named["by"]; by {
 	case "":
-		return holder(l.token())
+		return Holder(l.token())
 	case "service":
-		return service()
+		return Service()
 	default:
-		return holder(l.names[by])
+		return Holder(l.names[by])
 	}
 }
 
@@ -243,30 +245,30 @@ func (l *life) run(verb string) (string, error) {
 		return l.impersonate()
 	case "seen":
 		_, err := l.member.Get(l.ctx, l.token(), session.Client{IP: l.named["ip"], UserAgent: l.named["ua"]}, true, session.Consistency{})
-		pass(2 * touchSendInterval)
+		Pass(2 * fsm.TouchSendInterval)
 		return "", err
 	case "provider":
 		r := session.RevokeLogin{Issuer: "iss", SID: l.named["sid"], Subject: l.named["sub"], UserID: l.named["user"]}
 		copy(r.TokenID[:], l.arg(0))
 		return counted(l.member.RevokeLogin(l.ctx, r))
 	case "touch":
-		at := l.log.now
+		at := l.log.Now
 		if text, ok := l.named["at"]; ok {
-			at = midnight.Add(l.duration(text))
+			at = Midnight.Add(l.duration(text))
 		}
-		p := l.log.entry(format.EncodeCommand(format.Envelope{Type: format.CmdTouch}, &format.TouchBody{Touches: []format.Touch{{ID: l.token().ID, Active: at}}}))[0]
+		p := l.log.Entry(format.EncodeCommand(format.Envelope{Type: format.CmdTouch}, &format.TouchBody{Touches: []format.Touch{{ID: l.token().ID, Active: at}}}))[0]
 		return fmt.Sprintf("sessions: %d", p.Count), nil
 	case "revoke":
 		return counted(l.member.Revoke(l.ctx, session.Revoke{Actor: l.actor(), Target: l.token().ID, Idempotency: l.idem()}))
 	case "everywhere":
-		r := session.RevokeUser{Actor: service(), UserID: l.arg(0)}
+		r := session.RevokeUser{Actor: Service(), UserID: l.arg(0)}
 		if token, ok := l.names[l.arg(0)]; ok {
-			r.Actor, r.UserID = holder(token), ""
+			r.Actor, r.UserID = Holder(token), ""
 		}
 		r.KeepCurrent = slices.Contains(l.plain, "keep")
 		return counted(l.member.RevokeUser(l.ctx, r))
 	case "patch-user":
-		return counted(l.member.PatchUser(l.ctx, session.PatchUser{Actor: service(), UserID: l.arg(0), Patch: []byte(l.arg(1))}))
+		return counted(l.member.PatchUser(l.ctx, session.PatchUser{Actor: Service(), UserID: l.arg(0), Patch: []byte(l.arg(1))}))
 	case "sweep":
 		return counted(l.member.Sweep(l.ctx))
 	}
@@ -274,20 +276,20 @@ func (l *life) run(verb string) (string, error) {
 }
 
 func (l *life) create(verb string) (string, error) {
-	c := session.Create{Actor: service(), UserID: l.named["user"], Data: canonical(l.named["data"]), Idempotency: l.idem()}
+	c := session.Create{Actor: Service(), UserID: l.named["user"], Data: Canonical(l.named["data"]), Idempotency: l.idem()}
 	if verb == "login" {
-		issued := l.log.now
+		issued := l.log.Now
 		if text, ok := l.named["iat"]; ok {
-			issued = midnight.Add(l.duration(text))
+			issued = Midnight.Add(l.duration(text))
 		}
-		c.Actor = loginOf(c.UserID, issued)
+		c.Actor = LoginOf(c.UserID, issued)
 	}
 	c.Actor.Client = session.Client{IP: l.named["ip"], UserAgent: l.named["ua"]}
 	if sub := l.named["sub"]; sub != "" {
 		c.Auth = session.Auth{Issuer: "iss", Subject: sub, SID: l.named["sid"]}
 	}
 	if shown, ok := l.names[l.named["show"]]; ok {
-		c.Actor.Session = holder(shown).Session
+		c.Actor.Session = Holder(shown).Session
 	}
 	created, err := l.member.Create(l.ctx, c)
 	if err == nil {
@@ -330,9 +332,9 @@ func (l *life) look(verb string) (string, error) {
 		s, err := l.member.Stats(l.ctx, session.Consistency{})
 		return fmt.Sprintf("sessions: %d of %d users; %d created, %d revoked, %d expired", s.Sessions, s.Users, s.Created, s.Revoked, s.Expired), err
 	case "wait":
-		l.log.advance(l.duration(l.arg(0)))
+		l.log.Advance(l.duration(l.arg(0)))
 	case "lag":
-		l.log.members[1].behind = l.arg(0) == "on"
+		l.log.Members[1].Behind = l.arg(0) == "on"
 	default:
 		l.t.Fatalf("unknown command %q", verb)
 	}
@@ -343,11 +345,11 @@ func (l *life) look(verb string) (string, error) {
 // argument login= names the user of the login if that is another one.
 func (l *life) stepUp() (string, error) {
 	old := l.token()
-	rec, _, err := l.member.machine.Session(old.ID)
+	rec, _, err := l.member.Machine.Session(old.ID)
 	if err != nil {
 		return "", err
 	}
-	r, err := l.member.StepUp(l.ctx, renewal(old, cmp.Or(l.named["login"], rec.UserID), l.named["acr"], l.log.now))
+	r, err := l.member.StepUp(l.ctx, renewal(old, cmp.Or(l.named["login"], rec.UserID), l.named["acr"], l.log.Now))
 	if err != nil {
 		return "", err
 	}
@@ -357,7 +359,7 @@ func (l *life) stepUp() (string, error) {
 
 // impersonate creates a session in which the user of the first one acts for another user.
 func (l *life) impersonate() (string, error) {
-	c := session.Impersonate{Actor: backendOf(l.token()), UserID: l.named["user"], Reason: "ticket 1"}
+	c := session.Impersonate{Actor: BackendOf(l.token()), UserID: l.named["user"], Reason: "ticket 1"}
 	made, err := l.member.Impersonate(l.ctx, c)
 	if err == nil {
 		l.names[l.named["as"]] = made.Token

@@ -1,10 +1,11 @@
-package fsm
+package fsm_test
 
 import (
 	"testing"
 	"time"
 
 	"github.com/holdfastdb/holdfast/fsm/format"
+	. "github.com/holdfastdb/holdfast/fsm/fsmtest"
 	"github.com/holdfastdb/holdfast/scripts/harness/must"
 	"github.com/holdfastdb/holdfast/session"
 )
@@ -14,32 +15,32 @@ import (
 func TestALoginAfterAProvidersLogoutMayUseItsSIDAgain(t *testing.T) {
 	for _, c := range []struct {
 		name      string
-		level     func(*memLog) *memLog
+		level     func(*Log) *Log
 		PrefixEnd session.Code
 	}{
-		{"below the level of operations", (*memLog).operated, session.CodeLoginInvalid},
-		{"from there on", func(l *memLog) *memLog { return l.deferring(directSessions) }, ""},
+		{"below the level of operations", (*Log).Operated, session.CodeLoginInvalid},
+		{"from there on", func(l *Log) *Log { return l.Deferring(DirectSessions) }, ""},
 	} {
 		t.Run(c.name, func(t *testing.T) {
-			l := c.level(newTestLog(t, 1))
-			m := l.members[0]
+			l := c.level(NewLog(t, 1))
+			m := l.Members[0]
 			login := func(issued session.Time) error {
 				_, err := m.Create(t.Context(), session.Create{
-					Actor: loginOf("ada", issued), UserID: "ada", Auth: session.Auth{Issuer: "iss", Subject: "ada", SID: "sid"},
+					Actor: LoginOf("ada", issued), UserID: "ada", Auth: session.Auth{Issuer: "iss", Subject: "ada", SID: "sid"},
 				})
 				return err
 			}
 			for n := range byte(2) { // the second logout of the same sid must work too
-				issued := l.now
+				issued := l.Now
 				if n == 0 {
-					wantCode(t, login(issued), "")
+					WantCode(t, login(issued), "")
 				}
-				l.advance(5 * time.Second)
+				l.Advance(5 * time.Second)
 				must.Get(m.RevokeLogin(t.Context(), session.RevokeLogin{Issuer: "iss", SID: "sid", TokenID: [32]byte{n + 1}}))(t)
-				wantCode(t, login(issued), session.CodeLoginInvalid)
-				wantCode(t, login(l.now), session.CodeLoginInvalid)
-				l.advance(time.Second)
-				wantCode(t, login(l.now), c.PrefixEnd)
+				WantCode(t, login(issued), session.CodeLoginInvalid)
+				WantCode(t, login(l.Now), session.CodeLoginInvalid)
+				l.Advance(time.Second)
+				WantCode(t, login(l.Now), c.PrefixEnd)
 			}
 		})
 	}
@@ -55,31 +56,31 @@ func TestALoginFromBeforeALogoutIsRefusedWhateverTheProvidersClock(t *testing.T)
 		"by sid, and an earlier one": {SID: "sid", TokenID: [32]byte{9}},
 	} {
 		t.Run(name, func(t *testing.T) {
-			l := newTestLog(t, 1).deferring(directSessions)
-			m := l.members[0]
+			l := NewLog(t, 1).Deferring(DirectSessions)
+			m := l.Members[0]
 			sid := "sid"
 			if logout.WithoutSID {
 				sid = ""
 			}
 			login := func(issued session.Time) error {
 				_, err := m.Create(t.Context(), session.Create{
-					Actor: loginOf("ada", issued), UserID: "ada", Auth: session.Auth{Issuer: "iss", Subject: "ada", SID: sid},
+					Actor: LoginOf("ada", issued), UserID: "ada", Auth: session.Auth{Issuer: "iss", Subject: "ada", SID: sid},
 				})
 				return err
 			}
 			const ahead = 20 * time.Second
-			issued := l.now.Add(ahead)
-			wantCode(t, login(issued), "")
-			l.advance(5 * time.Second)
-			logout.Issuer, logout.IssuedAt = "iss", l.now.Add(ahead)
+			issued := l.Now.Add(ahead)
+			WantCode(t, login(issued), "")
+			l.Advance(5 * time.Second)
+			logout.Issuer, logout.IssuedAt = "iss", l.Now.Add(ahead)
 			must.Get(m.RevokeLogin(t.Context(), logout))(t)
 			if logout.TokenID != ([32]byte{}) { // a delayed older logout must not make the login valid again
-				logout.TokenID, logout.IssuedAt = [32]byte{8}, l.now.Add(-time.Minute)
+				logout.TokenID, logout.IssuedAt = [32]byte{8}, l.Now.Add(-time.Minute)
 				must.Get(m.RevokeLogin(t.Context(), logout))(t)
 			}
-			wantCode(t, login(issued), session.CodeLoginInvalid)
-			l.advance(time.Second)
-			wantCode(t, login(l.now.Add(ahead)), "")
+			WantCode(t, login(issued), session.CodeLoginInvalid)
+			l.Advance(time.Second)
+			WantCode(t, login(l.Now.Add(ahead)), "")
 		})
 	}
 }
@@ -97,20 +98,20 @@ func TestALogoutIsRememberedForAsLongAsALoginMayLive(t *testing.T) {
 		"from all devices": {session.RevokeLogin{Subject: "ada", UserID: "ada"}, func(c *Config) { c.LogoutKept = week }},
 	} {
 		t.Run(name, func(t *testing.T) {
-			l := newTestLog(t, 1, c.configure).deferring(directSessions)
-			m, issued := l.members[0], l.now
+			l := NewLog(t, 1, c.configure).Deferring(DirectSessions)
+			m, issued := l.Members[0], l.Now
 			c.logout.Issuer = "iss"
 			must.Get(m.RevokeLogin(t.Context(), c.logout))(t)
 			for _, step := range []struct {
 				after time.Duration
 				want  session.Code
 			}{{format.IdempotencyKept, session.CodeLoginInvalid}, {week - format.IdempotencyKept - time.Second, session.CodeLoginInvalid}, {time.Second, ""}} {
-				l.advance(step.after)
+				l.Advance(step.after)
 				must.Get(m.Sweep(t.Context()))(t)
 				_, err := m.Create(t.Context(), session.Create{
-					Actor: loginOf("ada", issued), UserID: "ada", Auth: session.Auth{Issuer: "iss", Subject: "ada", SID: "sid"},
+					Actor: LoginOf("ada", issued), UserID: "ada", Auth: session.Auth{Issuer: "iss", Subject: "ada", SID: "sid"},
 				})
-				wantCode(t, err, step.want)
+				WantCode(t, err, step.want)
 			}
 		})
 	}
@@ -124,19 +125,19 @@ func TestALogoutBySIDMayEndSessionsWithoutOne(t *testing.T) {
 		at         uint64 // number of sessions that one entry may end
 		withoutSID bool
 	}{
-		"in one entry": {directSessions, true}, "by operations": {1, true}, "if the operator does not want that": {directSessions, false},
+		"in one entry": {DirectSessions, true}, "by operations": {1, true}, "if the operator does not want that": {DirectSessions, false},
 	} {
 		t.Run(name, func(t *testing.T) {
-			l := newTestLog(t, 2).deferring(c.at)
-			m := l.members[0]
+			l := NewLog(t, 2).Deferring(c.at)
+			m := l.Members[0]
 			create := func(subject, sid string, issued session.Time) (session.Created, error) {
 				return m.Create(t.Context(), session.Create{
-					Actor: loginOf(subject, issued), UserID: subject, Auth: session.Auth{Issuer: "iss", Subject: subject, SID: sid},
+					Actor: LoginOf(subject, issued), UserID: subject, Auth: session.Auth{Issuer: "iss", Subject: subject, SID: sid},
 				})
 			}
 			login := func(subject, sid string) session.Token {
 				t.Helper()
-				created := must.Get(create(subject, sid, l.now))(t)
+				created := must.Get(create(subject, sid, l.Now))(t)
 				return created.Token
 			}
 			over := []session.Token{login("ada", "sid"), login("ada", "sid")}
@@ -147,18 +148,18 @@ func TestALogoutBySIDMayEndSessionsWithoutOne(t *testing.T) {
 			} else {
 				live = append(live, bare...)
 			}
-			issued := l.now
+			issued := l.Now
 			logout := session.RevokeLogin{Issuer: "iss", SID: "sid", Subject: "ada", UserID: "ada", WithoutSID: c.withoutSID, TokenID: [32]byte{1}}
-			out, err := l.members[1].RevokeLogin(t.Context(), logout)
-			if err != nil || out.Count != len(over) || m.pending().Any() != (c.at == 1) {
+			out, err := l.Members[1].RevokeLogin(t.Context(), logout)
+			if err != nil || out.Count != len(over) || m.Pending().Any() != (c.at == 1) {
 				t.Fatalf("%d sessions ended, %v", out.Count, err)
 			}
 			for range 3 {
 				for _, token := range over {
-					m.mustDead(token)
+					m.MustDead(token)
 				}
 				for _, token := range live {
-					m.mustLive(token)
+					m.MustLive(token)
 				}
 				must.Get(m.Sweep(t.Context()))(t)
 			}
@@ -167,26 +168,26 @@ func TestALogoutBySIDMayEndSessionsWithoutOne(t *testing.T) {
 				want = session.CodeLoginInvalid
 			}
 			_, err = create("ada", "", issued)
-			wantCode(t, err, want) // this login is older than the logout
+			WantCode(t, err, want) // this login is older than the logout
 			must.Get(create("eve", "", issued))(t)
-			l.advance(time.Second)
+			l.Advance(time.Second)
 			login("ada", "")
 		})
 	}
 }
 
 func TestALogoutDuringAnUpgradeEndsWhatItCan(t *testing.T) {
-	inBubble(t, 1, func(t *testing.T, l *memLog) {
-		m := l.operated().members[0]
+	InBubble(t, 1, func(t *testing.T, l *Log) {
+		m := l.Operated().Members[0]
 		login := func(sid string) session.Token {
-			return m.created(session.Create{Actor: service(), UserID: "ada", Auth: session.Auth{Issuer: "iss", Subject: "ada", SID: sid}}).Token
+			return m.Created(session.Create{Actor: Service(), UserID: "ada", Auth: session.Auth{Issuer: "iss", Subject: "ada", SID: sid}}).Token
 		}
 		over, bare := login("sid"), login("")
 		logout := session.RevokeLogin{Issuer: "iss", SID: "sid", Subject: "ada", WithoutSID: true, TokenID: [32]byte{1}}
 		if out, err := m.RevokeLogin(t.Context(), logout); err != nil || out.Count != 1 {
 			t.Fatalf("%+v, %v", out, err)
 		}
-		m.mustDead(over)
-		m.mustLive(bare)
+		m.MustDead(over)
+		m.MustLive(bare)
 	})
 }

@@ -1,4 +1,4 @@
-package fsm
+package fsm_test
 
 import (
 	"context"
@@ -9,6 +9,7 @@ import (
 
 	"pgregory.net/rapid"
 
+	. "github.com/holdfastdb/holdfast/fsm/fsmtest"
 	"github.com/holdfastdb/holdfast/session"
 )
 
@@ -53,7 +54,7 @@ func (m *model) keys(owner string) []string {
 // with the item that has this key, or nil, and reports whether the item meets the
 // condition.
 func (r *trial) about(t *rapid.T) (about session.WriteItem, there *modelledItem, ok bool) {
-	about = aboutItem(rapid.SampledFrom([]string{"a", "b", "a/b"}).Draw(t, "key"))
+	about = AboutItem(rapid.SampledFrom([]string{"a", "b", "a/b"}).Draw(t, "key"))
 	there = r.item(about.Name.Key)
 	switch rapid.IntRange(0, 5).Draw(t, "condition") {
 	case 4:
@@ -75,7 +76,7 @@ func (r *trial) itemActions() map[string]func(*rapid.T) {
 	mustBe := func(t *rapid.T, err error, there *modelledItem, ok bool) {
 		t.Helper()
 		if ok && there == nil {
-			wantCode(t, err, session.CodeNotFound)
+			WantCode(t, err, session.CodeNotFound)
 			return
 		}
 		expect(t, err, ok, session.CodeVersionConflict)
@@ -121,7 +122,7 @@ func (r *trial) itemActions() map[string]func(*rapid.T) {
 			n, fault := strconv.Atoi(next.value)
 			v, err := r.any(t).IncrementItem(ctx, session.IncrementItem{WriteItem: about, By: 1, Owner: owner, TTL: ttl})
 			if ok && fault != nil {
-				wantCode(t, err, session.CodeInvalidRequest)
+				WantCode(t, err, session.CodeInvalidRequest)
 				return
 			}
 			if expect(t, err, ok, session.CodeVersionConflict); ok {
@@ -140,7 +141,7 @@ func (r *trial) itemActions() map[string]func(*rapid.T) {
 			}
 		},
 		"delete an owner's items": func(t *rapid.T) {
-			out, err := r.any(t).DeleteItems(ctx, session.DeleteItems{Actor: service(), Namespace: "sess", Owner: "alice"})
+			out, err := r.any(t).DeleteItems(ctx, session.DeleteItems{Actor: Service(), Namespace: "sess", Owner: "alice"})
 			expect(t, err, true, "")
 			gone := r.keys("alice")
 			if out.Count != len(gone) {
@@ -154,24 +155,24 @@ func (r *trial) itemActions() map[string]func(*rapid.T) {
 }
 
 // agreeOnItems compares all items on a member with the model.
-func (r *trial) agreeOnItems(t *rapid.T, m *member) {
+func (r *trial) agreeOnItems(t *rapid.T, m *Member) {
 	t.Helper()
 	for _, owner := range []string{"", "alice"} {
 		want := r.keys(owner)
 		if owner == "" {
 			want = r.keys("*")
 		}
-		if got := m.keys(session.ListItems{Namespace: "sess", Owner: owner, Limit: 2}); !slices.Equal(got, want) {
+		if got := m.Keys(session.ListItems{Namespace: "sess", Owner: owner, Limit: 2}); !slices.Equal(got, want) {
 			t.Fatalf("%q has the keys %q, want %q", owner, got, want)
 		}
 	}
 	for _, key := range []string{"a", "b", "a/b"} {
 		want := r.item(key)
 		if want == nil {
-			m.lacks(key)
+			m.Lacks(key)
 			continue
 		}
-		if v := m.holds(key, want.value); v.Item.ExpiresAt != want.until || v.Item.Owner != want.owner {
+		if v := m.Holds(key, want.value); v.Item.ExpiresAt != want.until || v.Item.Owner != want.owner {
 			t.Fatalf("%s is %+v, want %+v", key, v.Item, want)
 		}
 	}

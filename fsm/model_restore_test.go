@@ -1,4 +1,4 @@
-package fsm
+package fsm_test
 
 import (
 	"maps"
@@ -7,6 +7,7 @@ import (
 
 	"pgregory.net/rapid"
 
+	. "github.com/holdfastdb/holdfast/fsm/fsmtest"
 	"github.com/holdfastdb/holdfast/session"
 )
 
@@ -19,7 +20,7 @@ type kept struct {
 }
 
 func (r *trial) keep(t *rapid.T) *kept {
-	k := &kept{archive: r.any(t).saved(), n: map[session.ID]int{}, notBefore: maps.Clone(r.notBefore), items: map[string]modelledItem{}}
+	k := &kept{archive: r.any(t).Saved(), n: map[session.ID]int{}, notBefore: maps.Clone(r.notBefore), items: map[string]modelledItem{}}
 	for token, s := range r.sessions {
 		k.n[token.ID] = s.n
 	}
@@ -75,9 +76,9 @@ func TestARestoreIsTheModelsWhateverHappensBetween(t *testing.T) {
 	checkTrials(t, func(t *rapid.T, dir string) {
 		r := &trial{
 			model: newModel(),
-			log:   newLog(t, dir, 2).operated(),
+			log:   OpenLog(t, dir, 2).Operated(),
 		}
-		defer r.log.close()
+		defer r.log.Close()
 		var k *kept
 		actions := r.actions()
 		actions["save"] = func(t *rapid.T) { k = r.keep(t) }
@@ -85,10 +86,10 @@ func TestARestoreIsTheModelsWhateverHappensBetween(t *testing.T) {
 			if k == nil || len(r.sessions) == 0 {
 				t.Skip("nothing to restore, or into")
 			}
-			r.log.answersLost = 0
+			r.log.AnswersLost = 0
 			restores++
 			want := r.restored(k)
-			got, err := r.any(t).restore(k.archive, "")
+			got, err := r.any(t).RestoreFrom(k.archive, "")
 			expect(t, err, true, "")
 			// The archive may also hold sessions that had expired but were still in the
 			// table. The model does not count them.

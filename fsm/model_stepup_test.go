@@ -1,4 +1,4 @@
-package fsm
+package fsm_test
 
 import (
 	"context"
@@ -7,6 +7,7 @@ import (
 	"pgregory.net/rapid"
 
 	"github.com/holdfastdb/holdfast/fsm/format"
+	. "github.com/holdfastdb/holdfast/fsm/fsmtest"
 	"github.com/holdfastdb/holdfast/session"
 )
 
@@ -86,7 +87,7 @@ func (r *trial) endOrphans(t *rapid.T) {
 			continue
 		}
 		if !swept {
-			_, err := r.log.members[0].Sweep(context.Background())
+			_, err := r.log.Members[0].Sweep(context.Background())
 			expect(t, err, true, "")
 			swept = true
 		}
@@ -98,7 +99,7 @@ func (r *trial) endOrphans(t *rapid.T) {
 func (r *trial) stepUpActions() map[string]func(*rapid.T) {
 	ctx := context.Background()
 	known := func(t *rapid.T) {
-		if level, _ := r.log.members[0].machine.Level(); level < format.LevelDeferred {
+		if level, _ := r.log.Members[0].Machine.Level(); level < format.LevelDeferred {
 			t.Skip("the cluster does not know this command")
 		}
 	}
@@ -107,12 +108,12 @@ func (r *trial) stepUpActions() map[string]func(*rapid.T) {
 			known(t)
 			token := r.token(t)
 			refusal := r.stepUp(token)
-			ask := session.StepUp{Actor: backendOf(token), Token: token}
+			ask := session.StepUp{Actor: BackendOf(token), Token: token}
 			if s := r.sessions[token]; s != nil {
 				ask.Auth = session.Auth{Level: "aal2", Time: s.auth + 1}
 			}
 			done, err := r.any(t).StepUp(ctx, ask)
-			if wantCode(t, err, refusal); err != nil {
+			if WantCode(t, err, refusal); err != nil {
 				return
 			}
 			r.refresh(token)
@@ -123,8 +124,8 @@ func (r *trial) stepUpActions() map[string]func(*rapid.T) {
 			known(t)
 			token, user := r.token(t), r.user(t)
 			refusal := r.impersonate(token, user)
-			made, err := r.any(t).Impersonate(ctx, session.Impersonate{Actor: backendOf(token), UserID: user, Data: []byte(`{"n":0}`), Reason: "ticket"})
-			if wantCode(t, err, refusal); err == nil {
+			made, err := r.any(t).Impersonate(ctx, session.Impersonate{Actor: BackendOf(token), UserID: user, Data: []byte(`{"n":0}`), Reason: "ticket"})
+			if WantCode(t, err, refusal); err == nil {
 				r.create(made.Token, user)
 				s := r.sessions[made.Token]
 				s.absolute, s.staff = min(r.now.Add(session.MaxImpersonation), r.sessions[token].absolute), token.ID
@@ -139,7 +140,7 @@ func (r *trial) stepUpActions() map[string]func(*rapid.T) {
 				t.Skip("no token was replaced")
 			}
 			old := rapid.SampledFrom(all).Draw(t, "old")
-			got, err := r.any(t).Refresh(ctx, session.Refresh{Actor: holder(old.token), Rotate: true, Token: old.token})
+			got, err := r.any(t).Refresh(ctx, session.Refresh{Actor: Holder(old.token), Rotate: true, Token: old.token})
 			if expect(t, err, true, ""); got.Session.Auth.Time != old.auth {
 				t.Fatalf("an old token reads the login %d, want %d", got.Session.Auth.Time, old.auth)
 			}
@@ -151,7 +152,7 @@ func (r *trial) stepUpActions() map[string]func(*rapid.T) {
 }
 
 // agreeOnLogins compares the logins that all working tokens read with the model.
-func (r *trial) agreeOnLogins(t *rapid.T, m *member) {
+func (r *trial) agreeOnLogins(t *rapid.T, m *Member) {
 	for _, token := range r.live("*") {
 		s := r.sessions[token]
 		want := map[session.Token]session.Time{token: s.auth}
@@ -159,7 +160,7 @@ func (r *trial) agreeOnLogins(t *rapid.T, m *member) {
 			want[old.token] = old.auth
 		}
 		for token, auth := range want {
-			v, err := m.get(token)
+			v, err := m.Lookup(token)
 			if err != nil || v.Session.Auth.Time != auth || v.Session.Impersonator.SessionID != s.staff {
 				t.Fatalf("%v reads the login %d and %+v (%v), want %d", token, v.Session.Auth.Time, v.Session.Impersonator, err, auth)
 			}

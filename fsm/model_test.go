@@ -1,4 +1,4 @@
-package fsm
+package fsm_test
 
 import (
 	"bytes"
@@ -14,6 +14,7 @@ import (
 	"pgregory.net/rapid"
 
 	"github.com/holdfastdb/holdfast/fsm/format"
+	. "github.com/holdfastdb/holdfast/fsm/fsmtest"
 	"github.com/holdfastdb/holdfast/fsm/machine"
 	"github.com/holdfastdb/holdfast/scripts/harness/must"
 	"github.com/holdfastdb/holdfast/session"
@@ -30,7 +31,7 @@ type model struct {
 }
 
 func newModel() *model {
-	return &model{now: midnight, sessions: map[session.Token]*modelled{}, notBefore: map[string]session.Time{}, items: map[string]*modelledItem{}}
+	return &model{now: Midnight, sessions: map[session.Token]*modelled{}, notBefore: map[string]session.Time{}, items: map[string]*modelledItem{}}
 }
 
 type modelled struct {
@@ -103,11 +104,11 @@ func (m *model) accepts(user string, issued session.Time) bool {
 // log with two members.
 type trial struct {
 	*model
-	log  *memLog
+	log  *Log
 	dead []session.Token
 }
 
-func (r *trial) any(t *rapid.T) *member { return rapid.SampledFrom(r.log.members).Draw(t, "member") }
+func (r *trial) any(t *rapid.T) *Member { return rapid.SampledFrom(r.log.Members).Draw(t, "member") }
 
 func (r *trial) user(t *rapid.T) string {
 	return rapid.SampledFrom([]string{"alice", "bob", "carol"}).Draw(t, "user")
@@ -130,7 +131,7 @@ func expect(t *rapid.T, err error, ok bool, refusal session.Code) {
 	if ok {
 		refusal = ""
 	}
-	wantCode(t, err, refusal)
+	WantCode(t, err, refusal)
 }
 
 func (r *trial) actions() map[string]func(*rapid.T) {
@@ -140,26 +141,26 @@ func (r *trial) actions() map[string]func(*rapid.T) {
 	maps.Copy(all, map[string]func(*rapid.T){
 		"a service creates": func(t *rapid.T) {
 			user := r.user(t)
-			created, err := r.any(t).Create(ctx, session.Create{Actor: service(), UserID: user, Data: canonical(`{"n":0}`)})
+			created, err := r.any(t).Create(ctx, session.Create{Actor: Service(), UserID: user, Data: Canonical(`{"n":0}`)})
 			expect(t, err, true, "")
 			r.create(created.Token, user)
 		},
 		"a login creates": func(t *rapid.T) {
 			user := r.user(t)
 			issued := r.now.Add(-time.Duration(rapid.IntRange(0, 2).Draw(t, "age")) * time.Second)
-			created, err := r.any(t).Create(ctx, session.Create{Actor: loginOf(user, issued), UserID: user, Data: canonical(`{"n":0}`)})
+			created, err := r.any(t).Create(ctx, session.Create{Actor: LoginOf(user, issued), UserID: user, Data: Canonical(`{"n":0}`)})
 			if expect(t, err, r.accepts(user, issued), session.CodeLoginInvalid); err == nil {
 				r.create(created.Token, user)
 			}
 		},
 		"patch": func(t *rapid.T) {
 			token, n := r.token(t), rapid.IntRange(0, 3).Draw(t, "n")
-			_, err := r.any(t).Patch(ctx, session.Patch{Actor: holder(token), Patch: fmt.Appendf(nil, `{"n":%d}`, n)})
+			_, err := r.any(t).Patch(ctx, session.Patch{Actor: Holder(token), Patch: fmt.Appendf(nil, `{"n":%d}`, n)})
 			expect(t, err, r.patch(token, n), session.CodeSessionInvalid)
 		},
 		"patch a user": func(t *rapid.T) {
 			user, n := r.user(t), rapid.IntRange(0, 3).Draw(t, "n")
-			out, err := r.any(t).PatchUser(ctx, session.PatchUser{Actor: service(), UserID: user, Patch: fmt.Appendf(nil, `{"n":%d}`, n)})
+			out, err := r.any(t).PatchUser(ctx, session.PatchUser{Actor: Service(), UserID: user, Patch: fmt.Appendf(nil, `{"n":%d}`, n)})
 			expect(t, err, out.Count == len(r.live(user)), session.CodeInternal)
 			for _, token := range r.live(user) {
 				r.patch(token, n)
@@ -167,12 +168,12 @@ func (r *trial) actions() map[string]func(*rapid.T) {
 		},
 		"refresh": func(t *rapid.T) {
 			token := r.token(t)
-			_, err := r.any(t).Refresh(ctx, session.Refresh{Actor: holder(token)})
+			_, err := r.any(t).Refresh(ctx, session.Refresh{Actor: Holder(token)})
 			expect(t, err, r.refresh(token), session.CodeSessionInvalid)
 		},
 		"rotate": func(t *rapid.T) {
 			token := r.token(t)
-			refreshed, err := r.any(t).Refresh(ctx, session.Refresh{Actor: holder(token), Rotate: true, Token: token})
+			refreshed, err := r.any(t).Refresh(ctx, session.Refresh{Actor: Holder(token), Rotate: true, Token: token})
 			if expect(t, err, r.refresh(token), session.CodeSessionInvalid); refreshed.Token != nil {
 				r.replace(token, *refreshed.Token, true)
 			}
@@ -181,12 +182,12 @@ func (r *trial) actions() map[string]func(*rapid.T) {
 			token := r.token(t)
 			e := format.Envelope{Type: format.CmdTouch, Version: uint8(rapid.IntRange(format.FirstVersion, 2).Draw(t, "version"))}
 			ip := rapid.SampledFrom([]string{"", "192.0.2.1", "198.51.100.1", "203.0.113.1", "2001:db8::1", "2001:db8:1::1"}).Draw(t, "ip")
-			r.log.entry(format.EncodeCommand(e, &format.TouchBody{Touches: []format.Touch{{ID: token.ID, Active: r.now, IP: ip}}, Change: uint8(session.ClientChangeLog)}))
+			r.log.Entry(format.EncodeCommand(e, &format.TouchBody{Touches: []format.Touch{{ID: token.ID, Active: r.now, IP: ip}}, Change: uint8(session.ClientChangeLog)}))
 			r.refresh(token)
 		},
 		"revoke": func(t *rapid.T) {
 			token := r.token(t)
-			_, err := r.any(t).Revoke(ctx, session.Revoke{Actor: holder(token)})
+			_, err := r.any(t).Revoke(ctx, session.Revoke{Actor: Holder(token)})
 			expect(t, err, slices.Contains(r.live("*"), token), session.CodeSessionInvalid)
 			delete(r.sessions, token)
 			r.dead = append(r.dead, token)
@@ -194,7 +195,7 @@ func (r *trial) actions() map[string]func(*rapid.T) {
 		},
 		"log out everywhere": func(t *rapid.T) {
 			user := r.user(t)
-			out, err := r.any(t).RevokeUser(ctx, session.RevokeUser{Actor: service(), UserID: user})
+			out, err := r.any(t).RevokeUser(ctx, session.RevokeUser{Actor: Service(), UserID: user})
 			r.dead = append(r.dead, r.live(user)...)
 			if expect(t, err, true, ""); out.Count != r.revokeUser(user, session.Token{}) {
 				t.Fatalf("%d sessions ended", out.Count)
@@ -203,10 +204,10 @@ func (r *trial) actions() map[string]func(*rapid.T) {
 		},
 		"log out the other devices": func(t *rapid.T) {
 			token := r.token(t)
-			out, err := r.any(t).RevokeUser(ctx, session.RevokeUser{Actor: holder(token), KeepCurrent: true})
+			out, err := r.any(t).RevokeUser(ctx, session.RevokeUser{Actor: Holder(token), KeepCurrent: true})
 			s := r.sessions[token]
 			if s != nil && s.liveAt(r.now) && s.staff != (session.ID{}) {
-				wantCode(t, err, session.CodeImpersonated)
+				WantCode(t, err, session.CodeImpersonated)
 				return
 			}
 			if expect(t, err, s != nil && s.liveAt(r.now), session.CodeSessionInvalid); err != nil {
@@ -220,9 +221,9 @@ func (r *trial) actions() map[string]func(*rapid.T) {
 			r.endOrphans(t)
 		},
 		"sweep a little": func(t *rapid.T) {
-			body := r.log.members[0].sweepBody()
+			body := r.log.Members[0].SweepBody()
 			body.Limit = 1
-			r.log.entry(format.EncodeCommand(format.Envelope{Type: format.CmdSweep}, body))
+			r.log.Entry(format.EncodeCommand(format.Envelope{Type: format.CmdSweep}, body))
 		},
 		"sweep": func(t *rapid.T) {
 			_, err := r.any(t).Sweep(ctx)
@@ -233,18 +234,18 @@ func (r *trial) actions() map[string]func(*rapid.T) {
 				}
 			}
 		},
-		"lose the next answer": func(*rapid.T) { r.log.answersLost = 1 },
+		"lose the next answer": func(*rapid.T) { r.log.AnswersLost = 1 },
 		"time passes": func(t *rapid.T) {
 			d := rapid.SampledFrom([]time.Duration{1, 999, 20_000, 1_199_999, 3_600_000, 90_000_000}).Draw(t, "ms")
-			r.log.advance(d * time.Millisecond)
-			r.now = r.log.now
+			r.log.Advance(d * time.Millisecond)
+			r.now = r.log.Now
 			r.endOrphans(t)
 		},
-		"flush":   func(t *rapid.T) { r.any(t).flush() },
-		"restart": func(t *rapid.T) { r.any(t).restart() },
+		"flush":   func(t *rapid.T) { r.any(t).Flush() },
+		"restart": func(t *rapid.T) { r.any(t).Restart() },
 		"replace the follower by an archive": func(t *rapid.T) {
-			archive := r.log.members[0].exported()
-			must.Do(t, r.log.members[1].machine.Import(bytes.NewReader(archive)))
+			archive := r.log.Members[0].Exported()
+			must.Do(t, r.log.Members[1].Machine.Import(bytes.NewReader(archive)))
 		},
 		"save an archive":                  func(t *rapid.T) { r.savedIs(t) },
 		"a third machine takes an archive": func(t *rapid.T) { r.third(t) },
@@ -253,22 +254,13 @@ func (r *trial) actions() map[string]func(*rapid.T) {
 	return all
 }
 
-// restart restarts a member. Everything that was not flushed is lost.
-func (m *member) restart() {
-	m.log.t.Helper()
-	cfg := m.cfg
-	_ = m.Close()
-	m.crash()
-	m.Sessions = must.Get(Open(cfg, m, m.machine))(m.log.t)
-}
-
 // savedIs compares a saved archive with the model.
 func (r *trial) savedIs(t *rapid.T) {
 	m := r.any(t)
-	must.Get(m.log.members[0].Read(context.Background(), 0, true))(t)
+	must.Get(m.Log.Members[0].Read(context.Background(), 0, true))(t)
 	found := map[session.ID]string{}
 	items := 0
-	_, err := format.ReadArchive(context.Background(), bytes.NewReader(m.saved()), func(key, value []byte) error {
+	_, err := format.ReadArchive(context.Background(), bytes.NewReader(m.Saved()), func(key, value []byte) error {
 		switch key[0] {
 		case format.PrefixSession:
 			if rec, err := format.DecodeSession(format.TailID(key), value); err != nil || rec.LiveAt(r.now) {
@@ -291,26 +283,26 @@ func (r *trial) savedIs(t *rapid.T) {
 }
 
 func (r *trial) third(t *rapid.T) {
-	path := r.log.dir + "/third.db"
+	path := r.log.Dir + "/third.db"
 	defer os.Remove(path)
 	table := must.Get(storage.Open(path, storage.Options{InitialMmapSize: 1 << 20}))(t)
 	defer table.Close()
 	machine := must.Get(machine.Open(table))(t)
 	from := r.any(t)
-	must.Do(t, machine.Import(bytes.NewReader(from.exported())))
-	checkMachine(t, machine)
-	if i, h := machine.Hash(); func() bool { i1, h1 := from.machine.Hash(); return i != i1 || h != h1 }() {
+	must.Do(t, machine.Import(bytes.NewReader(from.Exported())))
+	CheckMachine(t, machine)
+	if i, h := machine.Hash(); func() bool { i1, h1 := from.Machine.Hash(); return i != i1 || h != h1 }() {
 		t.Fatalf("the third machine has hash %x at %d", h, i)
 	}
 }
 
 // agree compares all sessions on a member with the model.
 func (r *trial) agree(t *rapid.T) {
-	r.log.t = t
+	r.log.T = t
 	m := r.any(t)
 	live := r.live("*")
 	for _, token := range live {
-		v, err := m.get(token)
+		v, err := m.Lookup(token)
 		want := r.sessions[token]
 		if err != nil || string(v.Session.Data) != fmt.Sprintf(`{"n":%d}`, want.n) || v.Session.Version != want.version ||
 			v.Session.UserID != want.user || v.Session.ExpiresAt() != min(want.active.Add(time.Hour), want.absolute) {
@@ -324,8 +316,8 @@ func (r *trial) agree(t *rapid.T) {
 		}
 	}
 	for _, token := range r.dead[max(0, len(r.dead)-5):] {
-		_, err := m.get(token)
-		wantCode(t, err, session.CodeSessionInvalid)
+		_, err := m.Lookup(token)
+		WantCode(t, err, session.CodeSessionInvalid)
 	}
 	for _, user := range []string{"alice", "bob", "carol"} {
 		page, err := m.List(context.Background(), session.List{UserID: user, Limit: session.MaxListLimit})
@@ -335,7 +327,7 @@ func (r *trial) agree(t *rapid.T) {
 	}
 	r.agreeOnItems(t, m)
 	r.agreeOnLogins(t, m)
-	r.log.check()
+	r.log.Check()
 }
 
 // checkTrials is rapid.Check, with a directory for each run.
@@ -353,14 +345,14 @@ func checkTrials(t *testing.T, run func(t *rapid.T, dir string)) {
 
 func TestTheMachineIsTheModelThroughCrashesArchivesAndTime(t *testing.T) {
 	checkTrials(t, func(t *rapid.T, dir string) {
-		r := &trial{model: newModel(), log: newLog(t, dir, 2)}
-		defer r.log.close()
+		r := &trial{model: newModel(), log: OpenLog(t, dir, 2)}
+		defer r.log.Close()
 		// The budget is how many sessions one entry may rewrite. If it is small, most
 		// changes of all sessions of a user take several entries.
 		if budget := rapid.SampledFrom([]int{-1, 0, 1, 3}).Draw(t, "budget"); budget < 0 {
-			r.log.operated()
+			r.log.Operated()
 		} else {
-			r.log.deferring(uint64(budget))
+			r.log.Deferring(uint64(budget))
 		}
 		t.Repeat(r.actions())
 	})

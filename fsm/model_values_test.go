@@ -1,4 +1,4 @@
-package fsm
+package fsm_test
 
 import (
 	"context"
@@ -12,7 +12,7 @@ import (
 	"pgregory.net/rapid"
 
 	"github.com/holdfastdb/holdfast/fsm/format"
-	"github.com/holdfastdb/holdfast/scripts/harness/must"
+	. "github.com/holdfastdb/holdfast/fsm/fsmtest"
 	"github.com/holdfastdb/holdfast/session"
 )
 
@@ -124,13 +124,13 @@ func (r *valueTrial) valueActions() map[string]func(*rapid.T) {
 			expect(t, r.any(t).FlushValues(ctx, "app"), true, "")
 			maps.DeleteFunc(r.values, func(_ string, v modelledValue) bool { return v.Kind != session.FinallyDeleted })
 		},
-		"save the values": func(t *rapid.T) { r.saved, r.kept = r.any(t).saved(), maps.Clone(r.values) },
+		"save the values": func(t *rapid.T) { r.saved, r.kept = r.any(t).Saved(), maps.Clone(r.values) },
 		"restore the values": func(t *rapid.T) {
 			if r.saved == nil {
 				t.Skip("nothing to restore")
 			}
-			r.log.answersLost = 0
-			_, err := r.any(t).restore(r.saved, "")
+			r.log.AnswersLost = 0
+			_, err := r.any(t).RestoreFrom(r.saved, "")
 			expect(t, err, true, "")
 			for key, then := range r.kept {
 				if now := r.value(key); now.life != 0 && now.life == then.life {
@@ -144,7 +144,7 @@ func (r *valueTrial) valueActions() map[string]func(*rapid.T) {
 }
 
 func (r *valueTrial) agreeOnValues(t *rapid.T) {
-	r.log.t = t
+	r.log.T = t
 	m, ctx := r.any(t), context.Background()
 	read, err := m.ReadValues(ctx, session.ReadValues{Namespace: "app", Keys: modelKeys, Strong: rapid.Bool().Draw(t, "strong")})
 	expect(t, err, true, "")
@@ -161,35 +161,19 @@ func (r *valueTrial) agreeOnValues(t *rapid.T) {
 			t.Fatalf("%s: %s", key, diff)
 		}
 	}
-	if got := m.scanned(rapid.IntRange(1, 3).Draw(t, "page")); !slices.Equal(got, keys) {
+	if got := m.Scanned(rapid.IntRange(1, 3).Draw(t, "page")); !slices.Equal(got, keys) {
 		t.Fatalf("the keys are %q, want %q", got, keys)
 	}
-	r.log.check()
-}
-
-// scanned returns the keys of all values in the namespace "app", ordered by name.
-func (m *member) scanned(page int) (keys []string) {
-	m.log.t.Helper()
-	at := session.ScanValues{Namespace: "app", Limit: page, Strong: true}
-	for {
-		got := must.Get(m.ScanValues(context.Background(), at))(m.log.t)
-		for _, one := range got.Keys {
-			keys = append(keys, one.Key)
-		}
-		if at.Cursor = got.Next; at.Cursor == 0 {
-			slices.Sort(keys)
-			return keys
-		}
-	}
+	r.log.Check()
 }
 
 func TestValuesAreTheModelsThroughCrashesArchivesAndTime(t *testing.T) {
 	checkTrials(t, func(t *rapid.T, dir string) {
-		r := &valueTrial{trial: &trial{model: newModel(), log: newLog(t, dir, 2).deferring(1)}, values: map[string]modelledValue{}}
-		defer r.log.close()
+		r := &valueTrial{trial: &trial{model: newModel(), log: OpenLog(t, dir, 2).Deferring(1)}, values: map[string]modelledValue{}}
+		defer r.log.Close()
 		// A cluster that has never had an item refuses a restore without further parameters.
-		r.log.members[0].change(setOp("first", "", 0))
-		r.log.members[0].change(session.ValueOp{Kind: session.DeleteValue, Key: "first"})
+		r.log.Members[0].Change(SetOp("first", "", 0))
+		r.log.Members[0].Change(session.ValueOp{Kind: session.DeleteValue, Key: "first"})
 		actions := r.valueActions()
 		all := r.trial.actions()
 		for _, name := range []string{

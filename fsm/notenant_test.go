@@ -1,4 +1,4 @@
-package fsm
+package fsm_test
 
 import (
 	"fmt"
@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"github.com/holdfastdb/holdfast/fsm/format"
+	. "github.com/holdfastdb/holdfast/fsm/fsmtest"
 	"github.com/holdfastdb/holdfast/scripts/harness/must"
 	"github.com/holdfastdb/holdfast/session"
 )
@@ -17,58 +18,58 @@ func TestNoTenantKey_RequiresLevel7(t *testing.T) {
 	for _, level := range []uint16{format.LevelJoinIndex, format.LevelAccess, format.LevelRetention} {
 		t.Run(fmt.Sprint("level ", level), func(t *testing.T) {
 			t.Parallel()
-			m := newTestLog(t, 1).raisedTo(level).members[0]
-			want := codeIf(level < format.LevelRetention, session.CodeUpgradePending)
-			key := createKey(1, "office", "service")
+			m := NewLog(t, 1).RaisedTo(level).Members[0]
+			want := CodeIf(level < format.LevelRetention, session.CodeUpgradePending)
+			key := CreateKey(1, "office", "service")
 			key.Key.TenantID = session.NoTenant
 			_, err := m.CreateKey(t.Context(), key)
-			wantCode(t, err, want)
+			WantCode(t, err, want)
 			_, err = m.Create(t.Context(), session.Create{Actor: noTenantKey(), UserID: "ada"})
-			wantCode(t, err, want)
-			_, err = m.Revoke(t.Context(), session.Revoke{Actor: noTenantKey(), Target: m.login("bob", "{}").Token.ID})
-			wantCode(t, err, want)
+			WantCode(t, err, want)
+			_, err = m.Revoke(t.Context(), session.Revoke{Actor: noTenantKey(), Target: m.Login("bob", "{}").Token.ID})
+			WantCode(t, err, want)
 		})
 	}
 }
 
 func TestNoTenantKey_IsNeverASessionsTenant(t *testing.T) {
-	m := newTestLog(t, 1).raisedTo(format.LevelRetention).members[0]
+	m := NewLog(t, 1).RaisedTo(format.LevelRetention).Members[0]
 	_, err := m.Create(t.Context(), session.Create{Actor: noTenantKey(), UserID: "ada", TenantID: session.NoTenant})
-	wantCode(t, err, session.CodeInvalidRequest)
+	WantCode(t, err, session.CodeInvalidRequest)
 }
 
 func TestNoTenantKey_LogsOutOldAndNewSessionsButNoTenant(t *testing.T) {
 	for name, actor := range map[string]func(old, fresh session.Token) session.Actor{
 		"the key": func(_, _ session.Token) session.Actor { return noTenantKey() },
 		"the key with an old token": func(old, _ session.Token) session.Actor {
-			a := backendOf(old)
+			a := BackendOf(old)
 			a.TenantID = session.NoTenant
 			return a
 		},
-		"a new token":                  func(_, fresh session.Token) session.Actor { return holder(fresh) },
-		"a plain key with a new token": func(_, fresh session.Token) session.Actor { return backendOf(fresh) },
+		"a new token":                  func(_, fresh session.Token) session.Actor { return Holder(fresh) },
+		"a plain key with a new token": func(_, fresh session.Token) session.Actor { return BackendOf(fresh) },
 	} {
 		t.Run(name, func(t *testing.T) {
-			m := newTestLog(t, 1).raisedTo(format.LevelRetention).members[0]
+			m := NewLog(t, 1).RaisedTo(format.LevelRetention).Members[0]
 			create := func(by session.Actor, tenant string) session.Token {
-				return m.created(session.Create{Actor: by, UserID: "ada", TenantID: tenant}).Token
+				return m.Created(session.Create{Actor: by, UserID: "ada", TenantID: tenant}).Token
 			}
-			old, fresh := create(service(), ""), create(noTenantKey(), "")
-			confined, unconfined := create(tenantKey("acme"), "acme"), create(service(), "acme")
+			old, fresh := create(Service(), ""), create(noTenantKey(), "")
+			confined, unconfined := create(tenantKey("acme"), "acme"), create(Service(), "acme")
 			must.Get(m.RevokeUser(t.Context(), session.RevokeUser{Actor: actor(old, fresh), UserID: "ada"}))(t)
-			m.mustDead(old)
-			m.mustDead(fresh)
-			m.mustLive(confined)
-			m.mustLive(unconfined)
+			m.MustDead(old)
+			m.MustDead(fresh)
+			m.MustLive(confined)
+			m.MustLive(unconfined)
 		})
 	}
 }
 
 func TestNoTenantKey_ReadsOnlyWhatHasNoTenant(t *testing.T) {
-	m := newTestLog(t, 1).raisedTo(format.LevelRetention).members[0]
-	own := m.login("ada", "{}").Token.ID
+	m := NewLog(t, 1).RaisedTo(format.LevelRetention).Members[0]
+	own := m.Login("ada", "{}").Token.ID
 	for _, user := range []string{"ada", "bob"} {
-		m.created(session.Create{Actor: service(), UserID: user, TenantID: "acme"})
+		m.Created(session.Create{Actor: Service(), UserID: user, TenantID: "acme"})
 	}
 	ctx, none := t.Context(), session.NoTenant
 	if got := must.Get(m.List(ctx, session.List{UserID: "ada", TenantID: none}))(t); len(got.Sessions) != 1 || got.Sessions[0].ID != own || got.Total > 1 {
@@ -89,16 +90,16 @@ func TestNoTenantKey_ReadsOnlyWhatHasNoTenant(t *testing.T) {
 func TestNoTenantKey_SharesTheLimitOfOldSessions(t *testing.T) {
 	for _, budget := range []uint64{1, 100} {
 		t.Run(fmt.Sprint("budget ", budget), func(t *testing.T) {
-			m := newTestLog(t, 1, func(c *Config) { c.Policy.MaxPerUser = 2 }).deferring(budget).raisedTo(format.LevelRetention).members[0]
+			m := NewLog(t, 1, func(c *Config) { c.Policy.MaxPerUser = 2 }).Deferring(budget).RaisedTo(format.LevelRetention).Members[0]
 			create := func(by session.Actor, tenant string) session.Token {
-				m.log.advance(time.Minute)
-				return m.created(session.Create{Actor: by, UserID: "ada", TenantID: tenant}).Token
+				m.Log.Advance(time.Minute)
+				return m.Created(session.Create{Actor: by, UserID: "ada", TenantID: tenant}).Token
 			}
-			foreign, old := create(tenantKey("acme"), "acme"), create(service(), "")
+			foreign, old := create(tenantKey("acme"), "acme"), create(Service(), "")
 			second, third := create(noTenantKey(), ""), create(noTenantKey(), "")
-			m.mustDead(old)
+			m.MustDead(old)
 			for _, token := range []session.Token{foreign, second, third} {
-				m.mustLive(token)
+				m.MustLive(token)
 			}
 		})
 	}
@@ -107,13 +108,13 @@ func TestNoTenantKey_SharesTheLimitOfOldSessions(t *testing.T) {
 func TestNoTenantKey_EvictsNoUnconfinedSessionOfATenant(t *testing.T) {
 	for budget, want := range map[uint64]session.Code{1: session.CodeSessionLimit, 100: ""} {
 		t.Run(fmt.Sprint("budget ", budget), func(t *testing.T) {
-			m := newTestLog(t, 1, func(c *Config) { c.Policy.MaxPerUser = 2 }).deferring(budget).raisedTo(format.LevelRetention).members[0]
-			login := session.Create{Actor: service(), UserID: "ada", TenantID: "acme"}
-			first, second := m.created(login).Token, m.created(login).Token
+			m := NewLog(t, 1, func(c *Config) { c.Policy.MaxPerUser = 2 }).Deferring(budget).RaisedTo(format.LevelRetention).Members[0]
+			login := session.Create{Actor: Service(), UserID: "ada", TenantID: "acme"}
+			first, second := m.Created(login).Token, m.Created(login).Token
 			_, err := m.Create(t.Context(), session.Create{Actor: noTenantKey(), UserID: "ada"})
-			wantCode(t, err, want)
-			m.mustLive(first)
-			m.mustLive(second)
+			WantCode(t, err, want)
+			m.MustLive(first)
+			m.MustLive(second)
 		})
 	}
 }

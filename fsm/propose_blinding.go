@@ -11,18 +11,11 @@ import (
 	"github.com/holdfastdb/holdfast/session"
 )
 
-// blinding is the decrypted blinding key, with which the keys of values are hidden. A node
-// decrypts it once and then keeps it, because it never changes.
-type blinding struct {
-	key session.BlindingKey
-	*session.Blinder
-}
-
 var errNoSealKey = session.ErrStaleNode.With("this node does not have the cluster key with which Redis keys and provider tokens are encrypted: " +
 	"try another node, and compare the cluster key files; if the key was replaced on all nodes, finish the steps in docs/operations.md#if-you-lose-the-cluster-key")
 
-// blinder returns what hides the keys of values, or nil if this node knows of no value yet.
-func (s *Sessions) blinder() (*blinding, error) {
+// Blinder returns what hides the keys of values, or nil if this node knows of no value yet.
+func (s *Sessions) Blinder() (*session.Blinder, error) {
 	if b := s.knownBlinding.Load(); b != nil {
 		return b, nil
 	}
@@ -34,8 +27,8 @@ func (s *Sessions) blinder() (*blinding, error) {
 	if !ok {
 		return nil, errNoSealKey
 	}
-	b := &blinding{key: key}
-	if b.Blinder, err = session.NewBlinder(key); err != nil {
+	b, err := session.NewBlinder(key)
+	if err != nil {
 		return nil, err
 	}
 	s.knownBlinding.Store(b)
@@ -44,7 +37,7 @@ func (s *Sessions) blinder() (*blinding, error) {
 
 // CheckValues returns an error if this node can't decrypt the keys of values.
 func (s *Sessions) CheckValues() error {
-	_, err := s.blinder()
+	_, err := s.Blinder()
 	return err
 }
 
@@ -59,16 +52,16 @@ func openBlinding(sealKeys [][]byte, sealed []byte) (key session.BlindingKey, at
 	return key, 0, false
 }
 
-// ensureBlinder is like blinder, but stores a blinding key if the cluster has none: the given
+// EnsureBlinder is like Blinder, but stores a blinding key if the cluster has none: the given
 // one, or a random one if it is nil.
-func (s *Sessions) ensureBlinder(ctx context.Context, key *session.BlindingKey) (*blinding, error) {
+func (s *Sessions) EnsureBlinder(ctx context.Context, key *session.BlindingKey) (*session.Blinder, error) {
 	if b := s.knownBlinding.Load(); b != nil {
 		return b, nil
 	}
 	if _, err := s.waitReadable(ctx, session.Consistency{Strong: true}); err != nil {
 		return nil, err
 	}
-	if b, err := s.blinder(); b != nil || err != nil {
+	if b, err := s.Blinder(); b != nil || err != nil {
 		return b, err
 	}
 	if key == nil {
@@ -80,7 +73,7 @@ func (s *Sessions) ensureBlinder(ctx context.Context, key *session.BlindingKey) 
 	if err := s.storeBlinding(ctx, *key, s.sealKeys(), nil); err != nil {
 		return nil, err
 	}
-	return s.blinder()
+	return s.Blinder()
 }
 
 // storeBlinding encrypts the blinding key with the first of the cluster's keys, and stores it.
@@ -135,13 +128,13 @@ func (s *Sessions) sealBlindingFor(ctx context.Context, keys [][]byte) error {
 	if _, _, ok := openBlinding(keys, sealed); ok {
 		return nil
 	}
-	b, err := s.blinder()
+	b, err := s.Blinder()
 	if err != nil {
 		return err
 	}
 	ctx, cancel := context.WithTimeout(ctx, resealTimeout)
 	defer cancel()
-	if err := s.storeBlinding(ctx, b.key, keys, sealed); err != nil {
+	if err := s.storeBlinding(ctx, b.Key, keys, sealed); err != nil {
 		return err
 	}
 	if sealed, err = s.machine.Blinding(); err != nil {

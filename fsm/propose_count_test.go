@@ -1,4 +1,4 @@
-package fsm
+package fsm_test
 
 import (
 	"context"
@@ -6,47 +6,19 @@ import (
 	"time"
 
 	"github.com/holdfastdb/holdfast/fsm/format"
-	"github.com/holdfastdb/holdfast/fsm/machine"
+	. "github.com/holdfastdb/holdfast/fsm/fsmtest"
 	"github.com/holdfastdb/holdfast/scripts/harness/must"
 	"github.com/holdfastdb/holdfast/session"
 )
 
-// crowd creates n sessions of a user, 500 in each entry. If user is empty, the sessions
-// are anonymous.
-func (l *memLog) crowd(user string, n int, idle time.Duration, auth session.Auth) {
-	l.t.Helper()
-	for made := 0; made < n; {
-		var creates [][]byte
-		for ; made < n && len(creates) < 500; made++ {
-			token := must.Get(session.Mint(l.members[0].cfg.Rand, l.clock()))(l.t)
-			creates = append(creates, format.EncodeCommand(format.Envelope{Type: format.CmdCreate, Version: 2, Actor: new(service())}, &format.CreateBody{
-				ID: token.ID, Hash: token.Hash(), UserID: user, IdleMillis: idle.Milliseconds(), AbsMillis: (24 * time.Hour).Milliseconds(),
-				Issuer: auth.Issuer, Subject: auth.Subject, SID: auth.SID,
-			}))
-		}
-		for _, p := range l.entry(creates...) {
-			if p.Code != format.CodeOK {
-				l.t.Fatal(p.Err())
-			}
-		}
-	}
-}
-
-// fewUnswept replaces machine.maxUnswept in some tests, so that few expired sessions exceed it.
-const fewUnswept = 200
-
-func (l *memLog) readingFewUnswept() *memLog {
-	return l.limited(func(n *machine.Limits) { n.Unswept = fewUnswept })
-}
-
 // inNoTime runs f in fake time, so that counting never reaches countTimeout on a slow
 // machine. The log's time stands still, there are no sweeps, and one entry reads at most
 // fewUnswept expired sessions.
-func inNoTime(t *testing.T, f func(*testing.T, *memLog)) {
+func inNoTime(t *testing.T, f func(*testing.T, *Log)) {
 	t.Helper()
-	inBubble(t, 2, func(t *testing.T, l *memLog) {
-		l.set(func() { l.clock = func() session.Time { return l.now } })
-		f(t, l.deferring(directSessions).readingFewUnswept())
+	InBubble(t, 2, func(t *testing.T, l *Log) {
+		l.Set(func() { l.Clock = func() session.Time { return l.Now } })
+		f(t, l.Deferring(DirectSessions).ReadingFewUnswept())
 	}, func(c *Config) { c.SweepInterval = 1000 * time.Hour })
 }
 
@@ -55,34 +27,34 @@ func inNoTime(t *testing.T, f func(*testing.T, *memLog)) {
 // count.
 var unsweptCrowds = []struct {
 	name string
-	make func(*testing.T, *memLog)
+	make func(*testing.T, *Log)
 	live int
 }{
-	{"none has ended", func(_ *testing.T, l *memLog) {
-		l.crowd("ada", many, 2*time.Hour, session.Auth{})
+	{"none has ended", func(_ *testing.T, l *Log) {
+		l.Crowd("ada", many, 2*time.Hour, session.Auth{})
 	}, many},
-	{"many expired sessions of another user come first", func(_ *testing.T, l *memLog) {
-		l.crowd("bob", fewUnswept+100, 10*time.Minute, session.Auth{})
-		l.crowd("ada", 150, 20*time.Minute, session.Auth{})
-		l.crowd("ada", many, 2*time.Hour, session.Auth{})
-		l.advance(time.Hour)
+	{"many expired sessions of another user come first", func(_ *testing.T, l *Log) {
+		l.Crowd("bob", FewUnswept+100, 10*time.Minute, session.Auth{})
+		l.Crowd("ada", 150, 20*time.Minute, session.Auth{})
+		l.Crowd("ada", many, 2*time.Hour, session.Auth{})
+		l.Advance(time.Hour)
 	}, many},
-	{"many of the user's own have expired", func(_ *testing.T, l *memLog) {
-		l.crowd("ada", fewUnswept+100, 10*time.Minute, session.Auth{})
-		l.crowd("ada", many, 2*time.Hour, session.Auth{})
-		l.advance(time.Hour)
+	{"many of the user's own have expired", func(_ *testing.T, l *Log) {
+		l.Crowd("ada", FewUnswept+100, 10*time.Minute, session.Auth{})
+		l.Crowd("ada", many, 2*time.Hour, session.Auth{})
+		l.Advance(time.Hour)
 	}, many},
-	{"a provider has ended half of them", func(t *testing.T, l *memLog) {
-		l.crowd("ada", many, 2*time.Hour, session.Auth{Issuer: "iss", Subject: "ada", SID: "sid"})
-		l.crowd("ada", many, 2*time.Hour, session.Auth{Issuer: "iss", Subject: "ada", SID: "other"})
-		out, err := l.members[0].RevokeLogin(t.Context(), session.RevokeLogin{Issuer: "iss", SID: "sid"})
+	{"a provider has ended half of them", func(t *testing.T, l *Log) {
+		l.Crowd("ada", many, 2*time.Hour, session.Auth{Issuer: "iss", Subject: "ada", SID: "sid"})
+		l.Crowd("ada", many, 2*time.Hour, session.Auth{Issuer: "iss", Subject: "ada", SID: "other"})
+		out, err := l.Members[0].RevokeLogin(t.Context(), session.RevokeLogin{Issuer: "iss", SID: "sid"})
 		if err != nil || out.Count != many {
 			t.Fatalf("the provider has ended %d sessions (%v), want %d", out.Count, err, many)
 		}
 	}, many},
-	{"a provider has ended all", func(t *testing.T, l *memLog) {
-		l.crowd("ada", many, 2*time.Hour, session.Auth{Issuer: "iss", Subject: "ada", SID: "sid"})
-		must.Get(l.members[0].RevokeLogin(t.Context(), session.RevokeLogin{Issuer: "iss", SID: "sid"}))(t)
+	{"a provider has ended all", func(t *testing.T, l *Log) {
+		l.Crowd("ada", many, 2*time.Hour, session.Auth{Issuer: "iss", Subject: "ada", SID: "sid"})
+		must.Get(l.Members[0].RevokeLogin(t.Context(), session.RevokeLogin{Issuer: "iss", SID: "sid"}))(t)
 	}, 0},
 }
 
@@ -94,27 +66,27 @@ func TestLogOutEverywhereCountsOnlySessionsThatWereLive(t *testing.T) {
 			kept int
 		}{
 			{"by a service", func(session.Token) session.RevokeUser {
-				return session.RevokeUser{Actor: service(), UserID: "ada"}
+				return session.RevokeUser{Actor: Service(), UserID: "ada"}
 			}, 0},
 			{"by the user", func(own session.Token) session.RevokeUser {
-				return session.RevokeUser{Actor: holder(own)}
+				return session.RevokeUser{Actor: Holder(own)}
 			}, 0},
 			{"by the user, who stays", func(own session.Token) session.RevokeUser {
-				return session.RevokeUser{Actor: holder(own), KeepCurrent: true}
+				return session.RevokeUser{Actor: Holder(own), KeepCurrent: true}
 			}, 1},
 		} {
 			t.Run(c.name+", "+as.name, func(t *testing.T) {
-				inNoTime(t, func(t *testing.T, l *memLog) {
+				inNoTime(t, func(t *testing.T, l *Log) {
 					c.make(t, l)
-					revoke := as.ask(l.members[0].login("ada", `{}`).Token)
-					revoke.Idempotency = idem(1, 1)
+					revoke := as.ask(l.Members[0].Login("ada", `{}`).Token)
+					revoke.Idempotency = Idem(1, 1)
 					want := c.live + 1 - as.kept
-					for _, m := range []*member{l.members[1], l.members[0]} { // the second request is a repetition
+					for _, m := range []*Member{l.Members[1], l.Members[0]} { // the second request is a repetition
 						if out, err := m.RevokeUser(t.Context(), revoke); err != nil || out.Count != want {
 							t.Errorf("%d sessions have ended (%v), want %d", out.Count, err, want)
 						}
 					}
-					page, err := l.members[1].List(t.Context(), session.List{UserID: "ada"})
+					page, err := l.Members[1].List(t.Context(), session.List{UserID: "ada"})
 					if err != nil || len(page.Sessions) != as.kept {
 						t.Errorf("%d sessions are left (%v), want %d", len(page.Sessions), err, as.kept)
 					}
@@ -127,11 +99,11 @@ func TestLogOutEverywhereCountsOnlySessionsThatWereLive(t *testing.T) {
 func TestAPatchOfAllSessionsCountsOnlyThoseThatWereLive(t *testing.T) {
 	for _, c := range unsweptCrowds {
 		t.Run(c.name, func(t *testing.T) {
-			inNoTime(t, func(t *testing.T, l *memLog) {
+			inNoTime(t, func(t *testing.T, l *Log) {
 				c.make(t, l)
-				l.members[0].login("ada", `{}`)
-				patch := session.PatchUser{Actor: service(), UserID: "ada", Patch: []byte(`{"n":1}`), Idempotency: idem(1, 1)}
-				for _, m := range []*member{l.members[1], l.members[0]} {
+				l.Members[0].Login("ada", `{}`)
+				patch := session.PatchUser{Actor: Service(), UserID: "ada", Patch: []byte(`{"n":1}`), Idempotency: Idem(1, 1)}
+				for _, m := range []*Member{l.Members[1], l.Members[0]} {
 					if out, err := m.PatchUser(t.Context(), patch); err != nil || out.Count != c.live+1 {
 						t.Errorf("%d sessions were patched (%v), want %d", out.Count, err, c.live+1)
 					}
@@ -164,16 +136,16 @@ func TestANumberThatTheProposerHasCountedStaysWithinTheAccount(t *testing.T) {
 		{"the account is right", false, false, counted(3), live},
 	} {
 		t.Run(c.name, func(t *testing.T) {
-			l := newTestLog(t, 1).deferring(0)
-			l.crowd("ada", live-1, time.Hour, session.Auth{})
-			own := l.members[0].login("ada", `{}`)
+			l := NewLog(t, 1).Deferring(0)
+			l.Crowd("ada", live-1, time.Hour, session.Auth{})
+			own := l.Members[0].Login("ada", `{}`)
 			if c.pending {
-				l.crowd("ada", live, time.Hour, session.Auth{Issuer: "iss", Subject: "ada"})
+				l.Crowd("ada", live, time.Hour, session.Auth{Issuer: "iss", Subject: "ada"})
 				must.Do(t, endedByProvider(l))
 			}
-			e := format.Envelope{Type: format.CmdRevokeUser, Version: 2, Actor: new(holder(own.Token))}
+			e := format.Envelope{Type: format.CmdRevokeUser, Version: 2, Actor: new(Holder(own.Token))}
 			body := &format.RevokeUserBody{KeepCurrent: c.keep, KeepMillis: 1, Counted: c.counted}
-			if p := l.entry(format.EncodeCommand(e, body))[0]; p.Code != format.CodeOK || p.Count != c.want {
+			if p := l.Entry(format.EncodeCommand(e, body))[0]; p.Code != format.CodeOK || p.Count != c.want {
 				t.Errorf("code %d, %d sessions, want %d", p.Code, p.Count, c.want)
 			}
 		})
@@ -186,20 +158,20 @@ func TestSessionsAreCountedOnlyWhereTheAccountMayBeWrong(t *testing.T) {
 	inNoTime(t, countedOnlyWhereTheAccountMayBeWrong)
 }
 
-func countedOnlyWhereTheAccountMayBeWrong(t *testing.T, l *memLog) {
-	m := l.members[0]
+func countedOnlyWhereTheAccountMayBeWrong(t *testing.T, l *Log) {
+	m := l.Members[0]
 	count := func(user string) *uint64 {
-		return m.countEverywhere(t.Context(), user, session.ID{})
+		return m.CountEverywhere(t.Context(), user, session.ID{})
 	}
-	l.crowd("eve", int(m.machine.AlwaysDirect()), 2*time.Hour, session.Auth{})
-	l.crowd("ada", many, 2*time.Hour, session.Auth{})
-	l.crowd("", fewUnswept-1, time.Minute, session.Auth{})
-	l.advance(time.Hour)
+	l.Crowd("eve", int(m.Machine.AlwaysDirect()), 2*time.Hour, session.Auth{})
+	l.Crowd("ada", many, 2*time.Hour, session.Auth{})
+	l.Crowd("", FewUnswept-1, time.Minute, session.Auth{})
+	l.Advance(time.Hour)
 	if n := count("ada"); n != nil {
 		t.Errorf("%d sessions were counted, and the account is right", *n)
 	}
-	l.crowd("", 1, time.Minute, session.Auth{})
-	l.advance(time.Hour / 2)
+	l.Crowd("", 1, time.Minute, session.Auth{})
+	l.Advance(time.Hour / 2)
 	if n := count("ada"); n == nil {
 		t.Error("nothing was counted, and the account may be wrong")
 	} else if *n != many {
@@ -216,16 +188,16 @@ func countedOnlyWhereTheAccountMayBeWrong(t *testing.T, l *memLog) {
 
 // A logout must not fail because its sessions could not be counted.
 func TestSessionsThatCannotBeCountedEndAllTheSame(t *testing.T) {
-	l := newTestLog(t, 1).deferring(0)
-	m := l.members[0]
-	l.crowd("ada", 300, time.Hour, session.Auth{Issuer: "iss", Subject: "ada"})
+	l := NewLog(t, 1).Deferring(0)
+	m := l.Members[0]
+	l.Crowd("ada", 300, time.Hour, session.Auth{Issuer: "iss", Subject: "ada"})
 	must.Do(t, endedByProvider(l))
 	ctx, cancel := context.WithCancel(t.Context())
 	cancel()
-	if n := m.countEverywhere(ctx, "ada", session.ID{}); n != nil {
+	if n := m.CountEverywhere(ctx, "ada", session.ID{}); n != nil {
 		t.Errorf("%d sessions were counted in no time", *n)
 	}
-	l.crowd("ada", 300, time.Hour, session.Auth{Issuer: "iss", Subject: "ada"})
+	l.Crowd("ada", 300, time.Hour, session.Auth{Issuer: "iss", Subject: "ada"})
 	if _, err := m.RevokeLogin(ctx, session.RevokeLogin{Issuer: "iss", Subject: "ada", TokenID: [32]byte{1}}); err != nil {
 		t.Error(err)
 	}
@@ -240,31 +212,31 @@ func TestALoginEvictsNobodyWhereEnoughSessionsHaveEndedMeanwhile(t *testing.T) {
 	const limit = 8
 	for _, c := range []struct {
 		name string
-		end  func(*memLog) error
+		end  func(*Log) error
 	}{
 		{"by their provider", endedByProvider},
-		{"by time, behind many others", func(l *memLog) error {
-			l.advance(2 * time.Second)
+		{"by time, behind many others", func(l *Log) error {
+			l.Advance(2 * time.Second)
 			return nil
 		}},
 	} {
 		t.Run(c.name, func(t *testing.T) {
-			l := newTestLog(t, 2, func(cfg *Config) { cfg.Policy.MaxPerUser = limit }).deferring(0).readingFewUnswept()
-			m := l.members[0]
-			l.crowd("", fewUnswept, time.Minute, session.Auth{})
+			l := NewLog(t, 2, func(cfg *Config) { cfg.Policy.MaxPerUser = limit }).Deferring(0).ReadingFewUnswept()
+			m := l.Members[0]
+			l.Crowd("", FewUnswept, time.Minute, session.Auth{})
 			var all []session.Created
 			for range limit / 2 {
-				all = append(all, m.login("ada", `{}`))
+				all = append(all, m.Login("ada", `{}`))
 			}
-			l.advance(time.Second)
-			l.crowd("ada", limit/2, time.Minute, session.Auth{Issuer: "iss", Subject: "ada"})
-			l.advance(59 * time.Second)
-			all = append(all, m.login("ada", `{}`)) // evicts one of the first sessions
+			l.Advance(time.Second)
+			l.Crowd("ada", limit/2, time.Minute, session.Auth{Issuer: "iss", Subject: "ada"})
+			l.Advance(59 * time.Second)
+			all = append(all, m.Login("ada", `{}`)) // evicts one of the first sessions
 			must.Do(t, c.end(l))
-			all = append(all, m.login("ada", `{}`))
+			all = append(all, m.Login("ada", `{}`))
 			live := 0
 			for _, s := range all {
-				if _, err := m.get(s.Token); err == nil {
+				if _, err := m.Lookup(s.Token); err == nil {
 					live++
 				}
 			}
@@ -276,12 +248,12 @@ func TestALoginEvictsNobodyWhereEnoughSessionsHaveEndedMeanwhile(t *testing.T) {
 }
 
 func TestANodeThatIsBehindCountsWhatTheOthersHave(t *testing.T) {
-	l := newTestLog(t, 2).deferring(0)
-	l.crowd("ada", 300, time.Hour, session.Auth{Issuer: "iss", Subject: "ada"})
-	l.crowd("ada", 200, time.Hour, session.Auth{})
-	l.set(func() { l.members[1].behind = true })
+	l := NewLog(t, 2).Deferring(0)
+	l.Crowd("ada", 300, time.Hour, session.Auth{Issuer: "iss", Subject: "ada"})
+	l.Crowd("ada", 200, time.Hour, session.Auth{})
+	l.Set(func() { l.Members[1].Behind = true })
 	must.Do(t, endedByProvider(l))
-	out, err := l.members[1].RevokeUser(t.Context(), session.RevokeUser{Actor: service(), UserID: "ada"})
+	out, err := l.Members[1].RevokeUser(t.Context(), session.RevokeUser{Actor: Service(), UserID: "ada"})
 	if err != nil || out.Count != 200 {
 		t.Errorf("%d sessions ended, %v; want 200", out.Count, err)
 	}

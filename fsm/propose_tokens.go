@@ -63,12 +63,12 @@ func (s *Sessions) SetTokens(ctx context.Context, c session.SetTokens) (session.
 	if err != nil {
 		return session.Outcome{}, err
 	}
-	b, err := s.ensureBlinder(ctx, nil)
+	b, err := s.EnsureBlinder(ctx, nil)
 	if err != nil {
 		return session.Outcome{}, err
 	}
 	c.Tokens.SetLifetimes(session.Time(s.log.Now()), c.Lifetime)
-	sealed, err := s.sealTokens(b.key, access.Own.ID, c.Tokens)
+	sealed, err := s.sealTokens(b.Key, access.Own.ID, c.Tokens)
 	if err != nil {
 		return session.Outcome{}, err
 	}
@@ -144,7 +144,7 @@ func (s *Sessions) callProvider(ctx context.Context, id session.ID, old session.
 	}
 	var sealed []byte
 	if err == nil {
-		sealed, err = s.sealTokens(s.knownBlinding.Load().key, id, tokens) // the key has decrypted the old ones
+		sealed, err = s.sealTokens(s.knownBlinding.Load().Key, id, tokens) // the key has decrypted the old ones
 	}
 	if err == nil {
 		return format.RefreshDone, sealed, result

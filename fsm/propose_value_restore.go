@@ -14,17 +14,17 @@ var errArchiveKey = session.ErrInvalidRequest.With("nothing was changed: the bac
 
 // reblinder changes the values of an archive from the blinding key of the cluster that made
 // the archive to the blinding key of this cluster. A nil reblinder changes nothing.
-type reblinder struct{ from, to *blinding }
+type reblinder struct{ from, to *session.Blinder }
 
 // archiveBlinding decrypts the blinding key of an archive. It returns nil if the restore does
 // not need it.
-func (s *Sessions) archiveBlinding(held *format.Contents, mode format.RestoreMode) (*blinding, error) {
+func (s *Sessions) archiveBlinding(held *format.Contents, mode format.RestoreMode) (*session.Blinder, error) {
 	if held.Values == 0 || mode == format.RestoreNone {
 		return nil, nil
 	}
 	// A cluster keeps its blinding key through all rotations, so its own archives need no former cluster key.
-	if own, _ := s.blinder(); own != nil {
-		if _, _, err := own.plainKey(held.FirstValue[0], held.FirstValue[1]); err == nil {
+	if own, _ := s.Blinder(); own != nil {
+		if _, _, err := plainKey(own, held.FirstValue[0], held.FirstValue[1]); err == nil {
 			return own, nil
 		}
 	}
@@ -39,22 +39,21 @@ func (s *Sessions) archiveBlinding(held *format.Contents, mode format.RestoreMod
 	case !ok:
 		return nil, errArchiveKey
 	}
-	blinder, err := session.NewBlinder(key)
-	return &blinding{key: key, Blinder: blinder}, err
+	return session.NewBlinder(key)
 }
 
 // reblind returns what changes the values of an archive with the given blinding key, which may
 // be nil. A cluster without a blinding key takes over that of the archive.
-func (s *Sessions) reblind(ctx context.Context, from *blinding) (*reblinder, error) {
+func (s *Sessions) reblind(ctx context.Context, from *session.Blinder) (*reblinder, error) {
 	if from == nil {
 		return nil, nil
 	}
-	var to *blinding
+	var to *session.Blinder
 	err := retryUnavailable(ctx, func() (err error) {
-		to, err = s.ensureBlinder(ctx, &from.key)
+		to, err = s.EnsureBlinder(ctx, &from.Key)
 		return err
 	})
-	if err != nil || to.key == from.key {
+	if err != nil || to.Key == from.Key {
 		return nil, err
 	}
 	return &reblinder{from: from, to: to}, nil
@@ -67,7 +66,7 @@ func (r *reblinder) item(key, value []byte) ([]byte, []byte, error) {
 	if r == nil || !isValue {
 		return key, value, nil
 	}
-	plain, is, err := r.from.plainKey(key, value)
+	plain, is, err := plainKey(r.from, key, value)
 	if err != nil {
 		return nil, nil, err
 	}
@@ -87,7 +86,7 @@ func (r *reblinder) item(key, value []byte) ([]byte, []byte, error) {
 }
 
 // plainKey decodes a stored value, and decrypts its key. It fails if the value has another blinding key.
-func (b *blinding) plainKey(key, value []byte) (plain string, is format.ItemRecord, err error) {
+func plainKey(b *session.Blinder, key, value []byte) (plain string, is format.ItemRecord, err error) {
 	name, _ := format.ParseItemName(key)
 	if is, err = format.DecodeItem(value); err != nil {
 		return "", is, err

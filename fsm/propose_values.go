@@ -32,7 +32,7 @@ func (s *Sessions) ChangeValues(ctx context.Context, c session.ChangeValues) ([]
 			return nil, err
 		}
 	}
-	blinder, err := s.ensureBlinder(ctx, nil)
+	blinder, err := s.EnsureBlinder(ctx, nil)
 	if err != nil {
 		return nil, err
 	}
@@ -79,7 +79,7 @@ func valuesGrow(ops []session.ValueOp) bool {
 	return false
 }
 
-func newChangeValuesBody(c *session.ChangeValues, blinder *blinding) *format.ChangeValuesBody {
+func newChangeValuesBody(c *session.ChangeValues, blinder *session.Blinder) *format.ChangeValuesBody {
 	b := &format.ChangeValuesBody{Namespace: format.ValueNamespace(c.Namespace)}
 	if len(c.Guards) > 0 {
 		b.Guards = make([]format.ValueGuard, len(c.Guards))

@@ -1,106 +1,108 @@
-package fsm
+package fsm_test
 
 import (
 	"context"
 	"testing"
 	"time"
 
+	"github.com/holdfastdb/holdfast/fsm"
+	. "github.com/holdfastdb/holdfast/fsm/fsmtest"
 	"github.com/holdfastdb/holdfast/scripts/harness/must"
 	"github.com/holdfastdb/holdfast/session"
 )
 
 func TestALocalNoIsConfirmedByABarrier(t *testing.T) {
-	for name, read := range map[string]func(m *member, token session.Token) error{
-		"get": func(m *member, token session.Token) error {
-			_, err := m.get(token)
+	for name, read := range map[string]func(m *Member, token session.Token) error{
+		"get": func(m *Member, token session.Token) error {
+			_, err := m.Lookup(token)
 			return err
 		},
-		"by id": func(m *member, token session.Token) error {
+		"by id": func(m *Member, token session.Token) error {
 			_, err := m.ByID(context.Background(), token.ID, session.Consistency{})
 			return err
 		},
-		"a command": func(m *member, token session.Token) error {
-			_, err := m.Refresh(context.Background(), session.Refresh{Actor: holder(token)})
+		"a command": func(m *Member, token session.Token) error {
+			_, err := m.Refresh(context.Background(), session.Refresh{Actor: Holder(token)})
 			return err
 		},
 	} {
 		t.Run(name, func(t *testing.T) {
-			l := newTestLog(t, 2)
-			leader, follower := l.members[0], l.members[1]
-			follower.behind = true
-			token := leader.login("alice", "").Token
-			l.leaderless = true
-			wantCode(t, read(follower, token), session.CodeNoLeader) // never a 401
-			l.leaderless = false
-			wantCode(t, read(follower, token), "")
+			l := NewLog(t, 2)
+			leader, follower := l.Members[0], l.Members[1]
+			follower.Behind = true
+			token := leader.Login("alice", "").Token
+			l.Leaderless = true
+			WantCode(t, read(follower, token), session.CodeNoLeader) // never a 401
+			l.Leaderless = false
+			WantCode(t, read(follower, token), "")
 		})
 	}
 }
 
 func TestASecretThatAStaleNodeFindsWrongMayBeTheNewOne(t *testing.T) {
-	l := newTestLog(t, 2)
-	leader, follower := l.members[0], l.members[1]
-	create := session.Create{Actor: service(), UserID: "alice", Idempotency: idem(1, 1)}
-	leader.created(create)
-	follower.behind = true
-	again := leader.created(create).Token
-	follower.mustLive(again)
+	l := NewLog(t, 2)
+	leader, follower := l.Members[0], l.Members[1]
+	create := session.Create{Actor: Service(), UserID: "alice", Idempotency: Idem(1, 1)}
+	leader.Created(create)
+	follower.Behind = true
+	again := leader.Created(create).Token
+	follower.MustLive(again)
 }
 
 func TestAnExtendedSessionIsFoundByANodeThatThinksItExpired(t *testing.T) {
-	l := newTestLog(t, 2)
-	leader, follower := l.members[0], l.members[1]
-	token := leader.login("alice", "").Token
-	follower.behind = true
-	l.advance(50 * time.Minute)
-	must.Get(leader.Refresh(t.Context(), session.Refresh{Actor: holder(token)}))(t)
-	l.advance(50 * time.Minute)
-	n := l.counted()
-	follower.mustLive(token)
-	if l.counted() != n {
+	l := NewLog(t, 2)
+	leader, follower := l.Members[0], l.Members[1]
+	token := leader.Login("alice", "").Token
+	follower.Behind = true
+	l.Advance(50 * time.Minute)
+	must.Get(leader.Refresh(t.Context(), session.Refresh{Actor: Holder(token)}))(t)
+	l.Advance(50 * time.Minute)
+	n := l.Counted()
+	follower.MustLive(token)
+	if l.Counted() != n {
 		t.Error("a tick was committed for a session that lives")
 	}
 }
 
 func TestANodeThatIsNotFreshSaysNothing(t *testing.T) {
-	l := newTestLog(t, 2)
-	m := l.members[1]
-	token := m.login("alice", "").Token
-	m.stale, l.leaderless = true, true
+	l := NewLog(t, 2)
+	m := l.Members[1]
+	token := m.Login("alice", "").Token
+	m.Stale, l.Leaderless = true, true
 	for name, err := range map[string]error{
-		"get":   func() error { _, err := m.get(token); return err }(),
+		"get":   func() error { _, err := m.Lookup(token); return err }(),
 		"list":  func() error { _, err := m.List(t.Context(), session.List{UserID: "alice"}); return err }(),
 		"stats": func() error { _, err := m.Stats(t.Context(), session.Consistency{}); return err }(),
 		"login": m.CheckLogin(t.Context(), session.Login{UserID: "alice"}, session.Consistency{}),
 	} {
-		t.Run(name, func(t *testing.T) { wantCode(t, err, session.CodeStaleNode) })
+		t.Run(name, func(t *testing.T) { WantCode(t, err, session.CodeStaleNode) })
 	}
-	l.leaderless = false
-	m.mustLive(token)
+	l.Leaderless = false
+	m.MustLive(token)
 }
 
 func TestANodeThatHasNeverBeenFreshAsksForTheTime(t *testing.T) {
-	l := newTestLog(t, 2)
-	m := l.members[1]
-	m.newborn = true
-	created := m.login("alice", "")
-	if created.Session.CreatedAt != midnight {
+	l := NewLog(t, 2)
+	m := l.Members[1]
+	m.Newborn = true
+	created := m.Login("alice", "")
+	if created.Session.CreatedAt != Midnight {
 		t.Errorf("created at %v", created.Session.CreatedAt)
 	}
-	m.newborn, l.leaderless = true, true
-	_, err := m.Create(t.Context(), session.Create{Actor: service(), UserID: "alice"})
-	wantCode(t, err, session.CodeStaleNode)
-	l.leaderless = false
+	m.Newborn, l.Leaderless = true, true
+	_, err := m.Create(t.Context(), session.Create{Actor: Service(), UserID: "alice"})
+	WantCode(t, err, session.CodeStaleNode)
+	l.Leaderless = false
 }
 
 // The log of this test always waits. TestAReadWaitsUntilItsNodeHasAppliedTheRequestedIndex (package cluster)
 // checks that the real one does.
 func TestAReadAsksTheLogForTheIndexOfTheClient(t *testing.T) {
-	l := newTestLog(t, 2)
-	leader, follower := l.members[0], l.members[1]
-	token := leader.login("alice", `{"n":1}`).Token
-	follower.behind = true
-	written := must.Get(leader.Patch(t.Context(), session.Patch{Actor: holder(token), Patch: []byte(`{"n":2}`)}))(t)
+	l := NewLog(t, 2)
+	leader, follower := l.Members[0], l.Members[1]
+	token := leader.Login("alice", `{"n":1}`).Token
+	follower.Behind = true
+	written := must.Get(leader.Patch(t.Context(), session.Patch{Actor: Holder(token), Patch: []byte(`{"n":2}`)}))(t)
 	get := func(at session.Consistency) session.View {
 		t.Helper()
 		v := must.Get(follower.Get(t.Context(), token, session.Client{}, false, at))(t)
@@ -112,7 +114,7 @@ func TestAReadAsksTheLogForTheIndexOfTheClient(t *testing.T) {
 	if v := get(session.Consistency{AtLeast: written.Index}); string(v.Session.Data) != `{"n":2}` || v.Index != written.Index {
 		t.Errorf("a read at %v found %s at %v", written.Index, v.Session.Data, v.Index)
 	}
-	must.Get(leader.Patch(t.Context(), session.Patch{Actor: holder(token), Patch: []byte(`{"n":3}`)}))(t)
+	must.Get(leader.Patch(t.Context(), session.Patch{Actor: Holder(token), Patch: []byte(`{"n":3}`)}))(t)
 	if v := get(session.Consistency{Strong: true}); string(v.Session.Data) != `{"n":3}` {
 		t.Errorf("a strong read found %s", v.Session.Data)
 	}
@@ -122,31 +124,31 @@ func TestAReadAsksTheLogForTheIndexOfTheClient(t *testing.T) {
 // has caused the refusal. With the index in the error, the client's next read waits for
 // that entry.
 func TestARefusalCarriesTheIndexAtWhichItWasFound(t *testing.T) {
-	l := newTestLog(t, 2)
-	leader, follower := l.members[0], l.members[1]
-	token := leader.login("alice", `{"n":1}`).Token
-	follower.behind = true
-	must.Get(leader.Patch(t.Context(), session.Patch{Actor: holder(token), Patch: []byte(`{"n":2}`)}))(t)
-	_, conflict := follower.Patch(t.Context(), session.Patch{Actor: holder(token), Patch: []byte(`{"n":3}`), IfVersion: 1})
-	wantCode(t, conflict, session.CodeVersionConflict)
+	l := NewLog(t, 2)
+	leader, follower := l.Members[0], l.Members[1]
+	token := leader.Login("alice", `{"n":1}`).Token
+	follower.Behind = true
+	must.Get(leader.Patch(t.Context(), session.Patch{Actor: Holder(token), Patch: []byte(`{"n":2}`)}))(t)
+	_, conflict := follower.Patch(t.Context(), session.Patch{Actor: Holder(token), Patch: []byte(`{"n":3}`), IfVersion: 1})
+	WantCode(t, conflict, session.CodeVersionConflict)
 	if v, err := follower.Get(t.Context(), token, session.Client{}, false, session.Consistency{AtLeast: session.IndexOf(conflict)}); err != nil || v.Session.Version != 2 {
 		t.Errorf("version %d is read at the index of a conflict with version 2: %v", v.Session.Version, err)
 	}
 
-	must.Get(leader.Revoke(t.Context(), session.Revoke{Actor: holder(token)}))(t)
-	_, again := follower.Revoke(t.Context(), session.Revoke{Actor: holder(token)})
-	wantCode(t, again, session.CodeSessionInvalid)
+	must.Get(leader.Revoke(t.Context(), session.Revoke{Actor: Holder(token)}))(t)
+	_, again := follower.Revoke(t.Context(), session.Revoke{Actor: Holder(token)})
+	WantCode(t, again, session.CodeSessionInvalid)
 	_, err := follower.Get(t.Context(), token, session.Client{}, false, session.Consistency{AtLeast: session.IndexOf(again)})
-	wantCode(t, err, session.CodeSessionInvalid)
+	WantCode(t, err, session.CodeSessionInvalid)
 }
 
 func TestANoCarriesTheIndexOfTheStateThatSaysIt(t *testing.T) {
-	m := newTestMember(t)
-	token := m.login("alice", "").Token
-	out := must.Get(m.Revoke(t.Context(), session.Revoke{Actor: holder(token)}))(t)
+	m := NewMember(t)
+	token := m.Login("alice", "").Token
+	out := must.Get(m.Revoke(t.Context(), session.Revoke{Actor: Holder(token)}))(t)
 	_, byToken := m.Get(t.Context(), token, session.Client{}, false, session.Consistency{})
 	_, byID := m.ByID(t.Context(), token.ID, session.Consistency{})
-	_, write := m.Patch(t.Context(), session.Patch{Actor: holder(token), Patch: []byte(`{"n":1}`)})
+	_, write := m.Patch(t.Context(), session.Patch{Actor: Holder(token), Patch: []byte(`{"n":1}`)})
 	for what, err := range map[string]error{"by token": byToken, "by id": byID, "a write": write} {
 		if got := session.IndexOf(err); got != out.Index || session.CodeOf(err) == "" {
 			t.Errorf("%s: %v as of %v, and the session ended at %v", what, err, got, out.Index)
@@ -155,47 +157,47 @@ func TestANoCarriesTheIndexOfTheStateThatSaysIt(t *testing.T) {
 }
 
 func TestAnIndexOfAnotherClusterAsksForNothingOnceTheLeaderWasAsked(t *testing.T) {
-	l := newTestLog(t, 1)
-	m := l.members[0]
-	token := m.login("alice", "").Token
+	l := NewLog(t, 1)
+	m := l.Members[0]
+	token := m.Login("alice", "").Token
 	foreign := session.Consistency{AtLeast: session.Index{Cluster: 99, Index: 1 << 40}}
-	n := l.barriers
+	n := l.Barriers
 	must.Get(m.Get(t.Context(), token, session.Client{}, false, foreign))(t)
-	if l.barriers != n+1 {
-		t.Errorf("the leader was asked %d times", l.barriers-n)
+	if l.Barriers != n+1 {
+		t.Errorf("the leader was asked %d times", l.Barriers-n)
 	}
-	l.leaderless = true
+	l.Leaderless = true
 	_, err := m.Get(t.Context(), token, session.Client{}, false, foreign)
-	wantCode(t, err, session.CodeNoLeader)
-	l.leaderless = false
+	WantCode(t, err, session.CodeNoLeader)
+	l.Leaderless = false
 }
 
 func TestARestartChangesNoIndexForAReader(t *testing.T) {
-	l := newTestLog(t, 1)
-	m := l.members[0]
-	m.login("alice", "")
+	l := NewLog(t, 1)
+	m := l.Members[0]
+	m.Login("alice", "")
 	want := m.Index()
 	// Flush moves the position to entry 40, as if the entries before it had no commands.
 	// The restarted node continues after that position.
-	must.Do(t, m.machine.Flush(40, 2))
-	m.crash()
-	s := must.Get(Open(m.cfg, m, m.machine))(t)
+	must.Do(t, m.Machine.Flush(40, 2))
+	m.Crash()
+	s := must.Get(fsm.Open(m.Config, m, m.Machine))(t)
 	defer s.Close()
-	l.leaderless = true // the node must answer from its own table
-	defer func() { l.leaderless = false }()
+	l.Leaderless = true // the node must answer from its own table
+	defer func() { l.Leaderless = false }()
 	page := must.Get(s.List(t.Context(), session.List{UserID: "alice"}))(t)
 	if at := s.Index(); at != want || page.Index != at || len(page.Sessions) != 1 {
 		t.Errorf("the node tells %v and lists %d sessions as of %v, want %v", at, len(page.Sessions), page.Index, want)
 	}
-	l.entries = append(l.entries, make([]logEntry, 40-len(l.entries))...) // fills the log up to the flushed position
+	l.Entries = append(l.Entries, make([]Entry, 40-len(l.Entries))...) // fills the log up to the flushed position
 }
 
 // The number of invalid tokens from one client is limited, because the node must ask the
 // leader about each of them. Valid tokens do not count towards the limit.
 func TestABadTokenIsPaidForAndAGoodOneIsNot(t *testing.T) {
-	l := newTestLog(t, 2)
-	m := l.members[1]
-	good := l.members[0].login("alice", "").Token
+	l := NewLog(t, 2)
+	m := l.Members[1]
+	good := l.Members[0].Login("alice", "").Token
 	bad := good
 	bad.Secret[0] ^= 1
 	left, counted := 2, 0
@@ -217,14 +219,14 @@ func TestABadTokenIsPaidForAndAGoodOneIsNot(t *testing.T) {
 			t.Errorf("strong %v: %s", strong, code)
 		}
 	}
-	l.set(func() { l.barriers = 0 })
+	l.Set(func() { l.Barriers = 0 })
 	for _, strong := range []bool{false, true} {
 		if code := get(bad, strong); code != session.CodeRateLimited {
 			t.Errorf("one too many, strong %v: %s", strong, code)
 		}
 	}
-	if l.barriers != 0 {
-		t.Errorf("%d barriers for tokens that were not paid for", l.barriers)
+	if l.Barriers != 0 {
+		t.Errorf("%d barriers for tokens that were not paid for", l.Barriers)
 	}
 	for _, strong := range []bool{false, true} {
 		if code := get(good, strong); code != "" {
@@ -236,10 +238,10 @@ func TestABadTokenIsPaidForAndAGoodOneIsNot(t *testing.T) {
 	}
 	// A valid token that this node does not know yet does not count as invalid.
 	left, counted = 1, 0
-	l.set(func() { m.behind = true })
-	fresh := l.members[0].login("alice", "").Token
+	l.Set(func() { m.Behind = true })
+	fresh := l.Members[0].Login("alice", "").Token
 	if code := get(fresh, false); code != "" || counted != 0 {
 		t.Errorf("a fresh token: %q, counted %d", code, counted)
 	}
-	l.set(func() { m.behind = false })
+	l.Set(func() { m.Behind = false })
 }

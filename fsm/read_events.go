@@ -92,17 +92,12 @@ func readEventBatch(v *machine.View, q *session.ListEvents, page *session.EventP
 		if e, fault = format.DecodeEvent(page.Next, value); fault != nil {
 			return false
 		}
-		if wants(q, &e) {
+		if q.Matches(&e) {
 			page.Events = append(page.Events, e)
 		}
 		return true
 	})
 	return cmp.Or(err, fault)
-}
-
-func wants(q *session.ListEvents, e *session.Event) bool {
-	return (q.UserID == "" || q.UserID == e.UserID) && session.InTenant(q.TenantID, e.TenantID) && (q.Session.IsZero() || q.Session == e.SessionID) &&
-		(q.Type == 0 || q.Type == e.Type) && (q.Key == "" || q.Key == e.Key)
 }
 
 // following returns the next possible event id.

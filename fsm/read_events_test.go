@@ -1,4 +1,4 @@
-package fsm
+package fsm_test
 
 import (
 	"fmt"
@@ -10,13 +10,14 @@ import (
 	"github.com/google/go-cmp/cmp"
 
 	"github.com/holdfastdb/holdfast/fsm/format"
+	. "github.com/holdfastdb/holdfast/fsm/fsmtest"
 	"github.com/holdfastdb/holdfast/scripts/harness/must"
 	"github.com/holdfastdb/holdfast/session"
 )
 
 // manyEvents creates sessions of several users in many small entries, and ends some of them. It
 // returns the ids of the sessions.
-func manyEvents(t *testing.T, l *memLog, entries int) (ids []session.ID) {
+func manyEvents(t *testing.T, l *Log, entries int) (ids []session.ID) {
 	t.Helper()
 	for i := range entries {
 		var commands [][]byte
@@ -34,13 +35,13 @@ func manyEvents(t *testing.T, l *memLog, entries int) (ids []session.ID) {
 		if i%3 == 0 {
 			commands = append(commands, format.EncodeCommand(format.Envelope{Type: format.CmdRevoke, Actor: &session.Actor{Service: true}}, &format.RevokeBody{Target: ids[len(ids)-1]}))
 		}
-		l.entry(commands...)
+		l.Entry(commands...)
 	}
 	return ids
 }
 
 // paged returns the events on all pages of a list.
-func paged(t *testing.T, m *member, q session.ListEvents) (all []session.Event) {
+func paged(t *testing.T, m *Member, q session.ListEvents) (all []session.Event) {
 	t.Helper()
 	for {
 		page := must.Get(m.ListEvents(t.Context(), q))(t)
@@ -56,10 +57,10 @@ func paged(t *testing.T, m *member, q session.ListEvents) (all []session.Event) 
 }
 
 func TestEventsAreListedByUserSessionAndType(t *testing.T) {
-	l := newTestLog(t, 1)
-	m := l.members[0]
+	l := NewLog(t, 1)
+	m := l.Members[0]
 	ids := manyEvents(t, l, 1000)
-	all := m.events()
+	all := m.AllEvents()
 	random := rand.New(rand.NewPCG(1, 2))
 	for round := range 60 {
 		q := session.ListEvents{Limit: 1 + random.IntN(session.MaxEventLimit)}
@@ -76,7 +77,7 @@ func TestEventsAreListedByUserSessionAndType(t *testing.T) {
 		}
 		var want []session.Event
 		for i := range all {
-			if all[i].ID.Compare(q.After) > 0 && wants(&q, &all[i]) {
+			if all[i].ID.Compare(q.After) > 0 && q.Matches(&all[i]) {
 				want = append(want, all[i])
 			}
 		}
@@ -88,13 +89,13 @@ func TestEventsAreListedByUserSessionAndType(t *testing.T) {
 }
 
 func TestATrimmedLogOfEventsIsListedFromItsOldest(t *testing.T) {
-	l := newTestLog(t, 1)
-	m := l.members[0]
+	l := NewLog(t, 1)
+	m := l.Members[0]
 	manyEvents(t, l, 500)
 	for more := true; more; {
-		more = l.entry(format.EncodeCommand(format.Envelope{Type: format.CmdSweep}, &format.SweepBody{Limit: 4096, EventMillis: int64(time.Hour / time.Millisecond), EventCount: 500, IdempotencyKeys: 1}))[0].More
+		more = l.Entry(format.EncodeCommand(format.Envelope{Type: format.CmdSweep}, &format.SweepBody{Limit: 4096, EventMillis: int64(time.Hour / time.Millisecond), EventCount: 500, IdempotencyKeys: 1}))[0].More
 	}
-	all := m.events()
+	all := m.AllEvents()
 	if len(all) != 500 {
 		t.Fatalf("%d events are left", len(all))
 	}
@@ -114,12 +115,12 @@ func TestATrimmedLogOfEventsIsListedFromItsOldest(t *testing.T) {
 }
 
 func TestAPageOfEventsHasALimit(t *testing.T) {
-	m := newTestMember(t)
+	m := NewMember(t)
 	if _, err := m.ListEvents(t.Context(), session.ListEvents{Limit: -1}); session.CodeOf(err) != session.CodeInvalidRequest {
 		t.Error(err)
 	}
-	m.log.set(func() { m.stale, m.log.leaderless = true, true })
+	m.Log.Set(func() { m.Stale, m.Log.Leaderless = true, true })
 	_, err := m.ListEvents(t.Context(), session.ListEvents{})
-	wantCode(t, err, session.CodeStaleNode)
-	m.log.set(func() { m.stale, m.log.leaderless = false, false })
+	WantCode(t, err, session.CodeStaleNode)
+	m.Log.Set(func() { m.Stale, m.Log.Leaderless = false, false })
 }

@@ -275,7 +275,7 @@ func (d *feed) deliverPage(s *Sessions) (more bool, err error) {
 func (d *feed) enqueue(to map[*subscriber]struct{}, e *session.Event) {
 	for f := range to {
 		switch {
-		case !wants(&f.filter, e):
+		case !f.filter.Matches(e):
 		case e.ID.Compare(f.want.After) <= 0: // the client got this event from another node
 		case len(f.queue) >= maxQueued:
 			d.slow++

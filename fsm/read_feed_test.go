@@ -1,4 +1,4 @@
-package fsm
+package fsm_test
 
 import (
 	"bytes"
@@ -7,21 +7,15 @@ import (
 	"math"
 	"sync"
 	"testing"
+	"testing/synctest"
 
 	"github.com/google/go-cmp/cmp"
 
+	"github.com/holdfastdb/holdfast/fsm"
+	. "github.com/holdfastdb/holdfast/fsm/fsmtest"
 	"github.com/holdfastdb/holdfast/scripts/harness/must"
 	"github.com/holdfastdb/holdfast/session"
 )
-
-// follow begins a stream of new events. The stream is closed at the end of the test.
-func (m *member) follow(t *testing.T, want session.Follow) session.Stream {
-	t.Helper()
-	want.After = session.EventID{Index: m.Index().Index, Ordinal: math.MaxUint32}
-	stream := must.Get(m.Follow(t.Context(), want))(t)
-	t.Cleanup(stream.Close)
-	return stream
-}
 
 // next reads n events.
 func next(t *testing.T, from session.Stream, n int) (events []session.Event) {
@@ -39,14 +33,14 @@ func next(t *testing.T, from session.Stream, n int) (events []session.Event) {
 // A stream delivers each event once and in order. That must be true on every node, for
 // every start position, and while events are written.
 func TestAStreamHasNoGapAndNoDouble(t *testing.T) {
-	l := newTestLog(t, 2)
+	l := NewLog(t, 2)
 	const sessions = 300
-	first := l.members[0].login("alice", "")
+	first := l.Members[0].Login("alice", "")
 	stop, resumed := make(chan struct{}), session.EventID{}
 	var writer sync.WaitGroup
 	writer.Go(func() {
 		for range sessions {
-			l.members[0].login("alice", "")
+			l.Members[0].Login("alice", "")
 		}
 		close(stop)
 	})
@@ -54,14 +48,14 @@ func TestAStreamHasNoGapAndNoDouble(t *testing.T) {
 	// last one has stopped.
 	var got []session.Event
 	for len(got) < sessions+1 {
-		stream := must.Get(l.members[len(got)%2].Follow(t.Context(), session.Follow{UserID: "alice", After: resumed}))(t)
+		stream := must.Get(l.Members[len(got)%2].Follow(t.Context(), session.Follow{UserID: "alice", After: resumed}))(t)
 		got = append(got, next(t, stream, min(37, sessions+1-len(got)))...)
 		resumed = got[len(got)-1].ID
 		stream.Close()
 	}
 	<-stop
 	writer.Wait()
-	if diff := cmp.Diff(l.members[0].events(), got); diff != "" {
+	if diff := cmp.Diff(l.Members[0].AllEvents(), got); diff != "" {
 		t.Error(diff)
 	}
 	if got[0].SessionID != first.Token.ID {
@@ -70,19 +64,19 @@ func TestAStreamHasNoGapAndNoDouble(t *testing.T) {
 }
 
 func TestAStreamTellsOnlyWhatItWasAskedFor(t *testing.T) {
-	m := newTestMember(t)
-	alice, bob := m.login("alice", ""), m.login("bob", "")
+	m := NewMember(t)
+	alice, bob := m.Login("alice", ""), m.Login("bob", "")
 	of := map[string]session.Stream{
-		"session": m.follow(t, session.Follow{Session: alice.Token.ID}),
-		"user":    m.follow(t, session.Follow{UserID: "bob"}),
-		"type":    m.follow(t, session.Follow{Type: session.EventRevoked}),
-		"all":     m.follow(t, session.Follow{}),
+		"session": m.MustFollow(t, session.Follow{Session: alice.Token.ID}),
+		"user":    m.MustFollow(t, session.Follow{UserID: "bob"}),
+		"type":    m.MustFollow(t, session.Follow{Type: session.EventRevoked}),
+		"all":     m.MustFollow(t, session.Follow{}),
 	}
 	for _, token := range []session.Token{alice.Token, bob.Token} {
-		must.Get(m.Patch(t.Context(), session.Patch{Actor: holder(token), Patch: []byte(`{"n":1}`)}))(t)
-		must.Get(m.Revoke(t.Context(), session.Revoke{Actor: holder(token)}))(t)
+		must.Get(m.Patch(t.Context(), session.Patch{Actor: Holder(token), Patch: []byte(`{"n":1}`)}))(t)
+		must.Get(m.Revoke(t.Context(), session.Revoke{Actor: Holder(token)}))(t)
 	}
-	all := m.events()[2:]
+	all := m.AllEvents()[2:]
 	for name, want := range map[string][]session.Event{
 		"session": all[:2], "user": all[2:], "type": {all[1], all[3]}, "all": all,
 	} {
@@ -93,12 +87,12 @@ func TestAStreamTellsOnlyWhatItWasAskedFor(t *testing.T) {
 }
 
 func TestASlowReaderIsDroppedAndTheOthersAreNot(t *testing.T) {
-	l := newTestLog(t, 1)
-	m := l.members[0]
-	slow, other := m.follow(t, session.Follow{}), m.follow(t, session.Follow{UserID: "bob"})
-	ids := fill(t, l, maxQueued+1) // more events than the queue of a subscriber holds
+	l := NewLog(t, 1)
+	m := l.Members[0]
+	slow, other := m.MustFollow(t, session.Follow{}), m.MustFollow(t, session.Follow{UserID: "bob"})
+	ids := Fill(t, l, fsm.MaxQueued+1) // more events than the queue of a subscriber holds
 	_ = ids
-	m.login("bob", "")
+	m.Login("bob", "")
 	next(t, other, 1) // when this event arrives, all earlier ones were delivered
 	if _, err := slow.Next(t.Context()); session.CodeOf(err) != session.CodeOverloaded {
 		t.Errorf("%v, want that it was too slow", err)
@@ -106,82 +100,82 @@ func TestASlowReaderIsDroppedAndTheOthersAreNot(t *testing.T) {
 }
 
 func TestAStreamEndsWhenItsNodeIsNoLongerFresh(t *testing.T) {
-	l := newTestLog(t, 2)
-	m := l.members[1]
-	stream := m.follow(t, session.Follow{})
-	m.checkFeed(t.Context())
-	l.members[0].login("alice", "")
+	l := NewLog(t, 2)
+	m := l.Members[1]
+	stream := m.MustFollow(t, session.Follow{})
+	m.CheckFeed(t.Context())
+	l.Members[0].Login("alice", "")
 	next(t, stream, 1)
-	l.set(func() { m.stale, l.leaderless = true, true })
-	m.checkFeed(t.Context())
+	l.Set(func() { m.Stale, l.Leaderless = true, true })
+	m.CheckFeed(t.Context())
 	_, err := stream.Next(t.Context())
-	wantCode(t, err, session.CodeStaleNode)
+	WantCode(t, err, session.CodeStaleNode)
 	_, err = m.Follow(t.Context(), session.Follow{})
-	wantCode(t, err, session.CodeStaleNode)
-	l.set(func() { m.stale, l.leaderless = false, false })
+	WantCode(t, err, session.CodeStaleNode)
+	l.Set(func() { m.Stale, l.Leaderless = false, false })
 }
 
 func TestAStreamGoesOnAfterACatchUpFromAnArchive(t *testing.T) {
-	l := newTestLog(t, 2)
-	leader, far := l.members[0], l.members[1]
-	leader.login("alice", "")
-	stream := far.follow(t, session.Follow{})
-	l.set(func() { far.behind = true })
+	l := NewLog(t, 2)
+	leader, far := l.Members[0], l.Members[1]
+	leader.Login("alice", "")
+	stream := far.MustFollow(t, session.Follow{})
+	l.Set(func() { far.Behind = true })
 	for range 20 {
-		leader.login("alice", "")
+		leader.Login("alice", "")
 	}
-	leader.flush()
-	must.Do(t, far.machine.Import(bytes.NewReader(leader.exported())))
-	if diff := cmp.Diff(leader.events()[1:], next(t, stream, 20)); diff != "" {
+	leader.Flush()
+	must.Do(t, far.Machine.Import(bytes.NewReader(leader.Exported())))
+	if diff := cmp.Diff(leader.AllEvents()[1:], next(t, stream, 20)); diff != "" {
 		t.Error(diff)
 	}
-	l.set(func() { far.behind = false })
+	l.Set(func() { far.Behind = false })
 }
 
 func TestStreamsHaveALimitAndEndWithTheService(t *testing.T) {
-	m := newTestMember(t, func(c *Config) { c.MaxStreams = 2 })
-	first, second := m.follow(t, session.Follow{}), m.follow(t, session.Follow{UserID: "alice"})
+	m := NewMember(t, func(c *Config) { c.MaxStreams = 2 })
+	first, second := m.MustFollow(t, session.Follow{}), m.MustFollow(t, session.Follow{UserID: "alice"})
 	_, err := m.Follow(t.Context(), session.Follow{})
-	wantCode(t, err, session.CodeOverloaded)
+	WantCode(t, err, session.CodeOverloaded)
 	first.Close()
-	third := m.follow(t, session.Follow{})
+	third := m.MustFollow(t, session.Follow{})
 	if _, err := first.Next(t.Context()); !errors.Is(err, context.Canceled) {
 		t.Errorf("a closed stream says %v", err)
 	}
 	must.Do(t, m.Close())
 	for _, stream := range []session.Stream{second, third} {
 		_, err := stream.Next(t.Context())
-		wantCode(t, err, session.CodeDraining)
+		WantCode(t, err, session.CodeDraining)
 	}
 	_, err = m.Follow(t.Context(), session.Follow{})
-	wantCode(t, err, session.CodeDraining)
+	WantCode(t, err, session.CodeDraining)
 }
 
 // A client may resume its stream on a node that lags behind. It must not get an event
 // twice.
 func TestAStreamResumesOnANodeThatIsBehind(t *testing.T) {
-	l := newTestLog(t, 2)
-	leader, slow := l.members[0], l.members[1]
-	leader.login("alice", "")
-	l.set(func() { slow.behind = true })
+	l := NewLog(t, 2)
+	leader, slow := l.Members[0], l.Members[1]
+	leader.Login("alice", "")
+	l.Set(func() { slow.Behind = true })
 	for range 5 {
-		leader.login("alice", "")
+		leader.Login("alice", "")
 	}
-	all := leader.events()
+	all := leader.AllEvents()
 	stream := must.Get(slow.Follow(t.Context(), session.Follow{After: all[3].ID}))(t)
 	t.Cleanup(stream.Close)
-	l.set(func() { slow.behind = false })
-	leader.login("alice", "")
-	if diff := cmp.Diff(leader.events()[4:], next(t, stream, 3)); diff != "" {
+	l.Set(func() { slow.Behind = false })
+	leader.Login("alice", "")
+	if diff := cmp.Diff(leader.AllEvents()[4:], next(t, stream, 3)); diff != "" {
 		t.Error(diff)
 	}
 }
 
 func TestAnIDBeyondTheLogDoesNotMakeAStreamDeaf(t *testing.T) {
-	m := newTestMember(t)
+	m := NewMember(t)
 	stream := must.Get(m.Follow(t.Context(), session.Follow{After: session.EventID{Index: 1 << 60, Ordinal: 7}}))(t)
 	t.Cleanup(stream.Close)
-	m.login("alice", "")
+	m.Login("alice", "")
 	next(t, stream, 1)
 	page, err := m.ListEvents(t.Context(), session.ListEvents{After: session.EventID{Index: math.MaxUint64, Ordinal: math.MaxUint32}})
 	if err != nil || len(page.Events) != 0 || page.More {
@@ -190,23 +184,37 @@ func TestAnIDBeyondTheLogDoesNotMakeAStreamDeaf(t *testing.T) {
 }
 
 func TestAllThatAStreamAsksForMustHold(t *testing.T) {
-	m := newTestMember(t)
-	alice := m.login("alice", "")
-	none, one := m.follow(t, session.Follow{Session: alice.Token.ID, UserID: "bob"}), m.follow(t, session.Follow{Session: alice.Token.ID, UserID: "alice"})
-	must.Get(m.Revoke(t.Context(), session.Revoke{Actor: holder(alice.Token)}))(t)
+	m := NewMember(t)
+	alice := m.Login("alice", "")
+	none, one := m.MustFollow(t, session.Follow{Session: alice.Token.ID, UserID: "bob"}), m.MustFollow(t, session.Follow{Session: alice.Token.ID, UserID: "alice"})
+	must.Get(m.Revoke(t.Context(), session.Revoke{Actor: Holder(alice.Token)}))(t)
 	next(t, one, 1)
-	if e, ok, err := none.(*subscriber).queued(); ok || err != nil {
+	if e, ok, err := fsm.Queued(none); ok || err != nil {
 		t.Errorf("got %+v, %v", e, err)
 	}
 }
 
 func TestOneSessionCannotTakeAllStreams(t *testing.T) {
-	m := newTestMember(t)
-	alice := m.login("alice", "").Token.ID
-	for range maxStreamsOfOne {
-		m.follow(t, session.Follow{Session: alice})
+	m := NewMember(t)
+	alice := m.Login("alice", "").Token.ID
+	for range fsm.MaxStreamsOfOne {
+		m.MustFollow(t, session.Follow{Session: alice})
 	}
 	_, err := m.Follow(t.Context(), session.Follow{Session: alice})
-	wantCode(t, err, session.CodeOverloaded)
-	m.follow(t, session.Follow{Session: m.login("bob", "").Token.ID})
+	WantCode(t, err, session.CodeOverloaded)
+	m.MustFollow(t, session.Follow{Session: m.Login("bob", "").Token.ID})
+}
+
+func TestStream_EndsAtRevokeAllBeforeItsEvent(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		m := newDeferringMember(t)
+		token := m.CreateIn("", "ada")
+		stream := must.Get(m.Follow(t.Context(), session.Follow{Session: token.ID, After: session.EventID{Index: math.MaxUint32}}))(t)
+		defer stream.Close()
+		m.MustRevokeAll(t, session.Selection{})
+		ctx, cancel := context.WithTimeout(t.Context(), 2*fsm.FeedCheckInterval)
+		defer cancel()
+		_, err := stream.Next(ctx)
+		WantCode(t, err, session.CodeStaleNode)
+	})
 }

@@ -1,4 +1,4 @@
-package fsm
+package fsm_test
 
 import (
 	"context"
@@ -8,41 +8,20 @@ import (
 	"testing"
 	"time"
 
+	"github.com/holdfastdb/holdfast/fsm"
 	"github.com/holdfastdb/holdfast/fsm/format"
+	. "github.com/holdfastdb/holdfast/fsm/fsmtest"
 	"github.com/holdfastdb/holdfast/fsm/machine"
 	"github.com/holdfastdb/holdfast/scripts/harness/must"
 	"github.com/holdfastdb/holdfast/session"
 )
 
-// fill creates n sessions of the user alice in the tenant acme, up to 1,000 in each
-// entry. Every third session expires after a second.
-func fill(t *testing.T, l *memLog, n int) (ids []session.ID) {
-	t.Helper()
-	var creates [][]byte
-	for i := range n {
-		id := session.ID{0, byte(i >> 16), byte(i >> 8), byte(i), 0, 0, 0x70, 0, 0x80, 0, 0, 0, 0, 0, 0, 1}
-		ids = append(ids, id)
-		idle := int64(time.Hour / time.Millisecond)
-		if i%3 == 0 {
-			idle = 1000
-		}
-		creates = append(creates, format.EncodeCommand(format.Envelope{Type: format.CmdCreate, Actor: &session.Actor{Service: true}}, &format.CreateBody{
-			ID: id, UserID: "alice", TenantID: "acme", IdleMillis: idle, AbsMillis: 1 << 32,
-		}))
-		if len(creates) == 1000 || i == n-1 {
-			l.entry(creates...)
-			creates = nil
-		}
-	}
-	return ids
-}
-
 func TestAListGoesFromNewToOldAndSkipsWhatHasExpired(t *testing.T) {
-	l := newTestLog(t, 1)
-	m := l.members[0]
-	must.Get(m.Create(t.Context(), session.Create{Actor: service(), UserID: "bob", Label: "bob's"}))(t)
-	ids := fill(t, l, 3*listBatch)
-	l.advance(time.Second) // every third has expired
+	l := NewLog(t, 1)
+	m := l.Members[0]
+	must.Get(m.Create(t.Context(), session.Create{Actor: Service(), UserID: "bob", Label: "bob's"}))(t)
+	ids := Fill(t, l, 3*fsm.ListBatch)
+	l.Advance(time.Second) // every third has expired
 	slices.Reverse(ids)
 	var want []session.ID
 	for i, id := range ids {
@@ -84,12 +63,12 @@ func TestAListGoesFromNewToOldAndSkipsWhatHasExpired(t *testing.T) {
 }
 
 func TestAPageOfLargeSessionsEndsEarly(t *testing.T) {
-	l := newTestLog(t, 1)
-	m := l.members[0]
+	l := NewLog(t, 1)
+	m := l.Members[0]
 	large := `{"a":"` + strings.Repeat("x", session.MaxDataBytes-8) + `"}`
 	var want []session.ID
 	for range 150 {
-		want = append(want, m.login("alice", large).Session.ID)
+		want = append(want, m.Login("alice", large).Session.ID)
 	}
 	slices.SortFunc(want, func(a, b session.ID) int { return strings.Compare(b.String(), a.String()) })
 	var got []session.ID
@@ -114,10 +93,10 @@ func TestAPageOfLargeSessionsEndsEarly(t *testing.T) {
 }
 
 func TestAListThatFindsNothingGoesThroughAllPieces(t *testing.T) {
-	l := newTestLog(t, 1)
-	m := l.members[0]
-	fill(t, l, 2*listBatch+1)
-	l.advance(2 * time.Hour)
+	l := NewLog(t, 1)
+	m := l.Members[0]
+	Fill(t, l, 2*fsm.ListBatch+1)
+	l.Advance(2 * time.Hour)
 	page := must.Get(m.List(t.Context(), session.List{UserID: "alice"}))(t)
 	if len(page.Sessions) != 0 || page.Next != "" {
 		t.Errorf("%d sessions, next %q", len(page.Sessions), page.Next)
@@ -125,7 +104,7 @@ func TestAListThatFindsNothingGoesThroughAllPieces(t *testing.T) {
 	ctx, cancel := context.WithCancel(t.Context())
 	cancel()
 	_, err := m.List(ctx, session.List{UserID: "alice"})
-	wantCode(t, err, session.CodeOverloaded)
+	WantCode(t, err, session.CodeOverloaded)
 }
 
 // between is a context that calls a function between two batches of a list, when the list
@@ -141,17 +120,17 @@ func (b between) Err() error {
 }
 
 func TestAListIsAsOfItsFirstPiece(t *testing.T) {
-	l := newTestLog(t, 1)
-	m := l.members[0]
-	ids := fill(t, l, 2*listBatch)
+	l := NewLog(t, 1)
+	m := l.Members[0]
+	ids := Fill(t, l, 2*fsm.ListBatch)
 	before := m.Index()
 	first, pauses := ids[len(ids)-1], 0
 	ctx := between{t.Context(), func() {
 		pauses++
-		must.Get(m.Revoke(t.Context(), session.Revoke{Actor: service(), Target: first}))(t)
+		must.Get(m.Revoke(t.Context(), session.Revoke{Actor: Service(), Target: first}))(t)
 	}}
 	var seen []session.ID
-	at := must.Get(m.walk(ctx, format.UserPrefix("alice"), format.PrefixEnd(format.UserPrefix("alice")), func(_ *machine.View, key, _ []byte) (bool, error) {
+	at := must.Get(m.Walk(ctx, format.UserPrefix("alice"), format.PrefixEnd(format.UserPrefix("alice")), func(_ *machine.View, key, _ []byte) (bool, error) {
 		seen = append(seen, format.TailComplement(key))
 		return true, nil
 	}))(t)
@@ -166,10 +145,10 @@ func TestAListIsAsOfItsFirstPiece(t *testing.T) {
 }
 
 func TestASearchStopsAfterItsLimitAndGoesOn(t *testing.T) {
-	l := newTestLog(t, 1)
-	m := l.members[0]
-	ids := fill(t, l, maxSearched+3) // the oldest one expires first
-	must.Get(m.Patch(t.Context(), session.Patch{Actor: service(), Target: ids[1], Label: new("stolen")}))(t)
+	l := NewLog(t, 1)
+	m := l.Members[0]
+	ids := Fill(t, l, fsm.MaxSearched+3) // the oldest one expires first
+	must.Get(m.Patch(t.Context(), session.Patch{Actor: Service(), Target: ids[1], Label: new("stolen")}))(t)
 	ask := session.List{Match: func(d *session.Device) bool { return d.Label == "stolen" }}
 	page := must.Get(m.List(t.Context(), ask))(t)
 	if len(page.Sessions) != 0 || page.Next == "" || page.SearchedTo < ids[3].Time() {
@@ -190,12 +169,12 @@ type lateContext struct{ context.Context }
 func (lateContext) Deadline() (time.Time, bool) { return time.Now(), true }
 
 func TestList_PagesThroughExpiredSessions(t *testing.T) {
-	l := newTestLog(t, 1)
-	m := l.members[0]
-	fill(t, l, maxSearched+1)
-	l.advance(2 * time.Hour)
+	l := NewLog(t, 1)
+	m := l.Members[0]
+	Fill(t, l, fsm.MaxSearched+1)
+	l.Advance(2 * time.Hour)
 	for _, ask := range []session.List{{UserID: "alice"}, {TenantID: "acme"}} {
-		for ctx, want := range map[context.Context]int{t.Context(): 2, lateContext{t.Context()}: maxSearched/listBatch + 1} {
+		for ctx, want := range map[context.Context]int{t.Context(): 2, lateContext{t.Context()}: fsm.MaxSearched/fsm.ListBatch + 1} {
 			pages := 0
 			for ask.Cursor = ""; pages == 0 || ask.Cursor != ""; pages++ {
 				ask.Cursor = must.Get(m.List(ctx, ask))(t).Next
@@ -208,28 +187,28 @@ func TestList_PagesThroughExpiredSessions(t *testing.T) {
 }
 
 func TestListItems_PagesThroughExpiredItems(t *testing.T) {
-	l := newTestLog(t, 1).raisedTo(format.KnownLevel)
-	m := l.members[0]
-	for i := range listBatch + 1 {
+	l := NewLog(t, 1).RaisedTo(format.KnownLevel)
+	m := l.Members[0]
+	for i := range fsm.ListBatch + 1 {
 		ttl := time.Second
-		if i == listBatch {
+		if i == fsm.ListBatch {
 			ttl = time.Hour
 		}
-		must.Get(m.PutItem(t.Context(), putOf(fmt.Sprintf("%03d", i), "1", ttl)))(t)
+		must.Get(m.PutItem(t.Context(), PutOf(fmt.Sprintf("%03d", i), "1", ttl)))(t)
 	}
-	l.advance(time.Minute)
+	l.Advance(time.Minute)
 	ctx := lateContext{t.Context()}
-	first := must.Get(m.ListItems(ctx, session.ListItems{Namespace: named("").Namespace}))(t)
-	second := must.Get(m.ListItems(ctx, session.ListItems{Namespace: named("").Namespace, Cursor: first.Next}))(t)
+	first := must.Get(m.ListItems(ctx, session.ListItems{Namespace: Named("").Namespace}))(t)
+	second := must.Get(m.ListItems(ctx, session.ListItems{Namespace: Named("").Namespace, Cursor: first.Next}))(t)
 	if len(first.Keys) != 0 || !slices.Equal(second.Keys, []string{"256"}) || second.Next != "" {
 		t.Errorf("the pages are %+v and %+v", first, second)
 	}
 }
 
 func TestAListKnowsItsTotal(t *testing.T) {
-	m := newTestMember(t)
+	m := NewMember(t)
 	for _, user := range []string{"alice", "alice", "bob"} {
-		must.Get(m.Create(t.Context(), session.Create{Actor: service(), UserID: user, TenantID: "acme"}))(t)
+		must.Get(m.Create(t.Context(), session.Create{Actor: Service(), UserID: user, TenantID: "acme"}))(t)
 	}
 	for want, asks := range map[uint64][]session.List{
 		2: {{UserID: "alice"}, {UserID: "alice", Limit: 1}},
@@ -245,22 +224,22 @@ func TestAListKnowsItsTotal(t *testing.T) {
 }
 
 func TestAListRefusesWhatItCannotAnswer(t *testing.T) {
-	m := newTestMember(t)
+	m := NewMember(t)
 	for name, ask := range map[string]session.List{
 		"a foreign cursor": {UserID: "alice", Cursor: "page-2"},
 		"fewer than none":  {UserID: "alice", Limit: -1},
 	} {
 		t.Run(name, func(t *testing.T) {
 			_, err := m.List(t.Context(), ask)
-			wantCode(t, err, session.CodeInvalidRequest)
+			WantCode(t, err, session.CodeInvalidRequest)
 		})
 	}
 }
 
 func TestNamesOfUsersDoNotMeetInTheIndex(t *testing.T) {
-	m := newTestMember(t)
+	m := NewMember(t)
 	for _, user := range []string{"a", "ab", "a\u00ff", "b"} {
-		m.login(user, "")
+		m.Login(user, "")
 		page := must.Get(m.List(t.Context(), session.List{UserID: user}))(t)
 		if len(page.Sessions) != 1 || page.Sessions[0].UserID != user {
 			t.Errorf("%q has %d sessions", user, len(page.Sessions))
@@ -269,8 +248,8 @@ func TestNamesOfUsersDoNotMeetInTheIndex(t *testing.T) {
 }
 
 func TestReadsCanBeLimitedToATenant(t *testing.T) {
-	l := newTestLog(t, 1)
-	m := l.members[0]
+	l := NewLog(t, 1)
+	m := l.Members[0]
 	tokens := make(map[string]session.Token)
 	for _, tenant := range []string{"acme", "globex"} {
 		created := must.Get(m.Create(t.Context(), session.Create{Actor: session.Actor{Service: true}, UserID: "alice", TenantID: tenant}))(t)
@@ -294,7 +273,7 @@ func TestReadsCanBeLimitedToATenant(t *testing.T) {
 	stream := must.Get(m.Follow(t.Context(), session.Follow{TenantID: "acme"}))(t)
 	defer stream.Close()
 	for _, token := range []session.Token{globex, acme} {
-		must.Get(m.Revoke(t.Context(), session.Revoke{Actor: holder(token)}))(t)
+		must.Get(m.Revoke(t.Context(), session.Revoke{Actor: Holder(token)}))(t)
 	}
 	for _, want := range []session.EventType{session.EventCreated, session.EventRevoked} {
 		e, err := stream.Next(t.Context())

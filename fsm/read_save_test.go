@@ -1,4 +1,4 @@
-package fsm
+package fsm_test
 
 import (
 	"bytes"
@@ -10,6 +10,7 @@ import (
 	"github.com/google/go-cmp/cmp"
 
 	"github.com/holdfastdb/holdfast/fsm/format"
+	. "github.com/holdfastdb/holdfast/fsm/fsmtest"
 	"github.com/holdfastdb/holdfast/fsm/machine"
 	"github.com/holdfastdb/holdfast/scripts/harness/must"
 	"github.com/holdfastdb/holdfast/session"
@@ -17,43 +18,29 @@ import (
 	"github.com/holdfastdb/holdfast/storage"
 )
 
-// saved returns an archive of the current state.
-func (m *member) saved() []byte {
-	m.log.t.Helper()
-	var archive bytes.Buffer
-	must.Get(m.Save(context.Background(), &archive))(m.log.t)
-	return archive.Bytes()
-}
-
-func contentsOf(t tester, archive []byte) format.Contents {
-	t.Helper()
-	c := must.Get(format.ReadArchive(context.Background(), bytes.NewReader(archive), nil))(t)
-	return c
-}
-
 func TestASavedArchiveHoldsEveryWriteBeforeItAndNoSealedSecret(t *testing.T) {
-	l := newTestLog(t, 1)
-	m := l.members[0]
-	alice := m.login("alice", `{"n":1}`).Token
-	m.login("bob", `{}`)
-	must.Get(m.Create(t.Context(), session.Create{Actor: service()}))(t)
-	l.now += session.Time(time.Minute.Milliseconds())
-	rotated := must.Get(m.Refresh(t.Context(), session.Refresh{Actor: holder(alice), Token: alice, Rotate: true}))(t)
-	must.Get(m.RevokeUser(t.Context(), session.RevokeUser{Actor: service(), UserID: "carol"}))(t)
-	must.Get(m.RevokeLogin(t.Context(), session.RevokeLogin{Issuer: "https://i/", SID: "s", TokenID: fixed[[32]byte](1)}))(t)
-	raw, _, _, err := m.machine.Get(format.SessionKey(alice.ID))
-	wantCode(t, err, "")
+	l := NewLog(t, 1)
+	m := l.Members[0]
+	alice := m.Login("alice", `{"n":1}`).Token
+	m.Login("bob", `{}`)
+	must.Get(m.Create(t.Context(), session.Create{Actor: Service()}))(t)
+	l.Now += session.Time(time.Minute.Milliseconds())
+	rotated := must.Get(m.Refresh(t.Context(), session.Refresh{Actor: Holder(alice), Token: alice, Rotate: true}))(t)
+	must.Get(m.RevokeUser(t.Context(), session.RevokeUser{Actor: Service(), UserID: "carol"}))(t)
+	must.Get(m.RevokeLogin(t.Context(), session.RevokeLogin{Issuer: "https://i/", SID: "s", TokenID: Fixed[[32]byte](1)}))(t)
+	raw, _, _, err := m.Machine.Get(format.SessionKey(alice.ID))
+	WantCode(t, err, "")
 	stored := must.Get(format.DecodeSession(alice.ID, raw))(t)
 	sealed := stored.Rotation.Sealed
 	if len(sealed) == 0 {
 		t.Fatal("the rotation has sealed nothing: this test would show nothing")
 	}
 
-	archive := m.saved()
-	got := contentsOf(t, archive)
-	index, _, stamp := m.machine.Applied()
+	archive := m.Saved()
+	got := ContentsOf(t, archive)
+	index, _, stamp := m.Machine.Applied()
 	want := format.Contents{
-		Header:   snapshot.Header{Cluster: testCluster, Index: index, Term: 1, Stamp: stamp, Kind: snapshot.Saved, Hash: got.Header.Hash},
+		Header:   snapshot.Header{Cluster: Cluster, Index: index, Term: 1, Stamp: stamp, Kind: snapshot.Saved, Hash: got.Header.Hash},
 		Sessions: 3, Users: 2, Anonymous: 1, NotBefores: 1, EndedLogins: 2, Events: 4, Pairs: 1 + 3 + 4 + 2 + 3,
 		RawBytes: got.RawBytes, Checksum: got.Checksum, Level: format.LevelFirst,
 	}
@@ -80,30 +67,30 @@ func TestASavedArchiveHoldsEveryWriteBeforeItAndNoSealedSecret(t *testing.T) {
 }
 
 func TestASavedArchiveIsNoneThatAMemberTakes(t *testing.T) {
-	m := newTestMember(t)
-	m.login("alice", `{}`)
-	if err := newTestMachine(t).Import(bytes.NewReader(m.saved())); err == nil {
+	m := NewMember(t)
+	m.Login("alice", `{}`)
+	if err := NewTestMachine(t).Import(bytes.NewReader(m.Saved())); err == nil {
 		t.Error("a member took it")
 	}
-	if _, err := format.ReadArchive(t.Context(), bytes.NewReader(m.exported()), nil); !errors.Is(err, format.ErrArchiveKind) {
+	if _, err := format.ReadArchive(t.Context(), bytes.NewReader(m.Exported()), nil); !errors.Is(err, format.ErrArchiveKind) {
 		t.Errorf("what members exchange: %v", err)
 	}
 }
 
 func TestASavedArchiveOfAnEmptyNodeIsWhole(t *testing.T) {
 	var archive bytes.Buffer
-	must.Get(newTestMachine(t).Save(t.Context(), &archive))(t)
-	if c := contentsOf(t, archive.Bytes()); c.Pairs != 0 || c.Header.Index != 0 {
+	must.Get(NewTestMachine(t).Save(t.Context(), &archive))(t)
+	if c := ContentsOf(t, archive.Bytes()); c.Pairs != 0 || c.Header.Index != 0 {
 		t.Errorf("%+v", c)
 	}
 }
 
 func TestASaveEndsWithItsContext(t *testing.T) {
-	m := newTestMember(t)
-	m.login("", `{}`)
+	m := NewMember(t)
+	m.Login("", `{}`)
 	ctx, cancel := context.WithCancel(t.Context())
 	cancel()
-	if _, err := m.machine.Save(ctx, new(bytes.Buffer)); !errors.Is(err, context.Canceled) {
+	if _, err := m.Machine.Save(ctx, new(bytes.Buffer)); !errors.Is(err, context.Canceled) {
 		t.Error(err)
 	}
 }
@@ -114,9 +101,9 @@ func TestADamagedStateIsNotSaved(t *testing.T) {
 	table := must.Get(storage.Open(t.TempDir()+"/t.db", storage.Options{InitialMmapSize: 1 << 20}))(t)
 	defer table.Close()
 	m := must.Get(machine.Open(table))(t)
-	m.Begin(1, 1, int64(midnight), testCluster)
+	m.Begin(1, 1, int64(Midnight), Cluster)
 	var stray storage.Batch
-	stray.Put(format.UserKey("alice", fixed[session.ID](1)), format.IndexValue)
+	stray.Put(format.UserKey("alice", Fixed[session.ID](1)), format.IndexValue)
 	table.Write(&stray)
 	table.Advance(2, 1)
 	if _, err := m.Save(t.Context(), new(bytes.Buffer)); !errors.Is(err, machine.ErrStateHash) {
@@ -126,52 +113,52 @@ func TestADamagedStateIsNotSaved(t *testing.T) {
 
 // These archives have a correct checksum and state hash, but no node writes such content.
 func TestAForgedSavedArchiveIsRefused(t *testing.T) {
-	m := newTestMember(t)
-	m.login("alice", `{"n":1}`)
-	archive := m.saved()
-	var pairs []pair
+	m := NewMember(t)
+	m.Login("alice", `{"n":1}`)
+	archive := m.Saved()
+	var pairs []Pair
 	must.Get(format.ReadArchive(t.Context(), bytes.NewReader(archive), func(key, value []byte) error {
-		pairs = append(pairs, pair{bytes.Clone(key), bytes.Clone(value)})
+		pairs = append(pairs, Pair{bytes.Clone(key), bytes.Clone(value)})
 		return nil
 	}))(t)
-	header := contentsOf(t, archive).Header
+	header := ContentsOf(t, archive).Header
 	at := func(prefix byte) int {
 		for i := range pairs {
-			if pairs[i].key[0] == prefix {
+			if pairs[i].Key[0] == prefix {
 				return i
 			}
 		}
 		t.Fatalf("no pair of kind %x", prefix)
 		return -1
 	}
-	altered := func(change func(*format.SessionRecord)) func([]pair, *snapshot.Header) []pair {
-		return func(p []pair, _ *snapshot.Header) []pair {
+	altered := func(change func(*format.SessionRecord)) func([]Pair, *snapshot.Header) []Pair {
+		return func(p []Pair, _ *snapshot.Header) []Pair {
 			i := at(format.PrefixSession)
-			rec := must.Get(format.DecodeSession(format.TailID(p[i].key), p[i].value))(t)
+			rec := must.Get(format.DecodeSession(format.TailID(p[i].Key), p[i].Value))(t)
 			change(&rec)
-			p[i].value = format.EncodeSession(&rec)
+			p[i].Value = format.EncodeSession(&rec)
 			return p
 		}
 	}
-	for name, change := range map[string]func([]pair, *snapshot.Header) []pair{
-		"as it was": func(p []pair, _ *snapshot.Header) []pair { return p },
-		"a session less": func(p []pair, _ *snapshot.Header) []pair {
+	for name, change := range map[string]func([]Pair, *snapshot.Header) []Pair{
+		"as it was": func(p []Pair, _ *snapshot.Header) []Pair { return p },
+		"a session less": func(p []Pair, _ *snapshot.Header) []Pair {
 			i := at(format.PrefixSession)
 			return append(p[:i:i], p[i+1:]...)
 		},
-		"no meta": func(p []pair, _ *snapshot.Header) []pair { return p[1:] },
-		"an index": func(p []pair, _ *snapshot.Header) []pair {
+		"no meta": func(p []Pair, _ *snapshot.Header) []Pair { return p[1:] },
+		"an index": func(p []Pair, _ *snapshot.Header) []Pair {
 			i := at(format.PrefixAccount)
-			return append(p[:i:i], append([]pair{{format.UserKey("x", fixed[session.ID](1)), format.IndexValue}}, p[i:]...)...)
+			return append(p[:i:i], append([]Pair{{format.UserKey("x", Fixed[session.ID](1)), format.IndexValue}}, p[i:]...)...)
 		},
-		"a pair twice":       func(p []pair, _ *snapshot.Header) []pair { return append(p, p[len(p)-1]) },
-		"pairs out of order": func(p []pair, _ *snapshot.Header) []pair { p[0], p[1] = p[1], p[0]; return p },
-		"another time":       func(p []pair, h *snapshot.Header) []pair { h.Stamp++; return p },
-		"another cluster":    func(p []pair, h *snapshot.Header) []pair { h.Cluster++; return p },
-		"a later kind":       func(p []pair, h *snapshot.Header) []pair { h.Kind = 3; return p },
-		"a record cut short": func(p []pair, _ *snapshot.Header) []pair {
+		"a pair twice":       func(p []Pair, _ *snapshot.Header) []Pair { return append(p, p[len(p)-1]) },
+		"pairs out of order": func(p []Pair, _ *snapshot.Header) []Pair { p[0], p[1] = p[1], p[0]; return p },
+		"another time":       func(p []Pair, h *snapshot.Header) []Pair { h.Stamp++; return p },
+		"another cluster":    func(p []Pair, h *snapshot.Header) []Pair { h.Cluster++; return p },
+		"a later kind":       func(p []Pair, h *snapshot.Header) []Pair { h.Kind = 3; return p },
+		"a record cut short": func(p []Pair, _ *snapshot.Header) []Pair {
 			i := at(format.PrefixSession)
-			p[i].value = p[i].value[:9]
+			p[i].Value = p[i].Value[:9]
 			return p
 		},
 		"data that is no object":   altered(func(r *format.SessionRecord) { r.Data = []byte(`[]`) }),
@@ -180,23 +167,23 @@ func TestAForgedSavedArchiveIsRefused(t *testing.T) {
 		"no end":                   altered(func(r *format.SessionRecord) { r.AbsoluteExpiresAt = r.CreatedAt + 1<<50 }),
 		"queued behind its end":    altered(func(r *format.SessionRecord) { r.QueuedAt = r.ExpiresAt() + 1 }),
 		"a zero in a name":         altered(func(r *format.SessionRecord) { r.UserID = "a\x00b" }),
-		"a user without a session": func(p []pair, _ *snapshot.Header) []pair {
-			p[at(format.PrefixAccount)].key = format.AccountKey("alice2")
-			p[at(format.PrefixAccount)].value = format.EncodeAccount(format.Account{Live: 2})
+		"a user without a session": func(p []Pair, _ *snapshot.Header) []Pair {
+			p[at(format.PrefixAccount)].Key = format.AccountKey("alice2")
+			p[at(format.PrefixAccount)].Value = format.EncodeAccount(format.Account{Live: 2})
 			return p
 		},
-		"an Idempotency-Key's doing": func(p []pair, _ *snapshot.Header) []pair {
-			return append(p, pair{format.IdempotencyKey(fixed[[32]byte](1)), format.EncodeIdempotency(&format.IdempotencyRecord{Command: format.CmdCreate, At: 1})})
+		"an Idempotency-Key's doing": func(p []Pair, _ *snapshot.Header) []Pair {
+			return append(p, Pair{format.IdempotencyKey(Fixed[[32]byte](1)), format.EncodeIdempotency(&format.IdempotencyRecord{Command: format.CmdCreate, At: 1})})
 		},
 	} {
 		h := header
 		h.Hash = 0
-		changed := make([]pair, len(pairs))
+		changed := make([]Pair, len(pairs))
 		for i, p := range pairs {
-			changed[i] = pair{bytes.Clone(p.key), bytes.Clone(p.value)}
+			changed[i] = Pair{bytes.Clone(p.Key), bytes.Clone(p.Value)}
 		}
 		changed = change(changed, &h)
-		_, err := format.ReadArchive(t.Context(), bytes.NewReader(forge(t, h, changed...)), nil)
+		_, err := format.ReadArchive(t.Context(), bytes.NewReader(Forge(t, h, changed...)), nil)
 		switch {
 		case name == "as it was":
 			if err != nil {
@@ -207,7 +194,7 @@ func TestAForgedSavedArchiveIsRefused(t *testing.T) {
 		}
 	}
 	header.Hash = 1
-	if _, err := format.ReadArchive(t.Context(), bytes.NewReader(forge(t, header, pairs...)), nil); !errors.Is(err, snapshot.ErrDamaged) {
+	if _, err := format.ReadArchive(t.Context(), bytes.NewReader(Forge(t, header, pairs...)), nil); !errors.Is(err, snapshot.ErrDamaged) {
 		t.Errorf("another hash: %v", err)
 	}
 }

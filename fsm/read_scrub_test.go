@@ -1,4 +1,4 @@
-package fsm
+package fsm_test
 
 import (
 	"errors"
@@ -6,6 +6,7 @@ import (
 	"testing"
 
 	"github.com/holdfastdb/holdfast/fsm/format"
+	. "github.com/holdfastdb/holdfast/fsm/fsmtest"
 	"github.com/holdfastdb/holdfast/fsm/machine"
 	"github.com/holdfastdb/holdfast/scripts/harness/must"
 	"github.com/holdfastdb/holdfast/storage"
@@ -17,20 +18,20 @@ func TestAScrubFindsAPairThatIsGoneOrHasComeBack(t *testing.T) {
 		"come back": func(b *storage.Batch) { b.Put(format.AccountKey("bob"), format.EncodeAccount(format.Account{Live: 1})) },
 	} {
 		t.Run(name, func(t *testing.T) {
-			m := newTestMember(t)
-			m.login("alice", "")
-			m.flush()
-			must.Do(t, m.machine.Scrub(t.Context(), storage.Full))
+			m := NewMember(t)
+			m.Login("alice", "")
+			m.Flush()
+			must.Do(t, m.Machine.Scrub(t.Context(), storage.Full))
 			hurt := func(change func(*storage.Batch)) {
 				var b storage.Batch
 				change(&b)
-				m.table.Write(&b)
-				at, term, _ := m.machine.Applied()
-				m.table.Advance(at, term)
-				must.Do(t, m.machine.Flush(at+1, term))
+				m.Table.Write(&b)
+				at, term, _ := m.Machine.Applied()
+				m.Table.Advance(at, term)
+				must.Do(t, m.Machine.Flush(at+1, term))
 			}
 			hurt(change)
-			if err := m.machine.Scrub(t.Context(), storage.Full); !errors.Is(err, machine.ErrStateHash) || !strings.Contains(err.Error(), m.path) {
+			if err := m.Machine.Scrub(t.Context(), storage.Full); !errors.Is(err, machine.ErrStateHash) || !strings.Contains(err.Error(), m.Path) {
 				t.Errorf("got %v", err)
 			}
 			hurt(func(b *storage.Batch) { // repairs the table, which is checked at the end of the test

@@ -1,45 +1,46 @@
-package fsm
+package fsm_test
 
 import (
 	"fmt"
 	"testing"
 	"time"
 
+	. "github.com/holdfastdb/holdfast/fsm/fsmtest"
 	"github.com/holdfastdb/holdfast/scripts/harness/must"
 	"github.com/holdfastdb/holdfast/session"
 )
 
 func TestASessionIsReadAsItWasCreated(t *testing.T) {
-	m := newTestMember(t)
-	created := m.created(session.Create{
+	m := NewMember(t)
+	created := m.Created(session.Create{
 		Actor:  session.Actor{Service: true, Client: session.Client{IP: "192.0.2.1", UserAgent: "agent"}},
-		UserID: "alice", TenantID: "acme", Data: canonical(`{ "b": 1, "a": 2 }`), IdleTimeout: 10 * time.Minute,
-		Auth:  session.Auth{Issuer: "https://issuer", Subject: "sub", SID: "sid", Method: "pwd", Time: midnight - 1000},
+		UserID: "alice", TenantID: "acme", Data: Canonical(`{ "b": 1, "a": 2 }`), IdleTimeout: 10 * time.Minute,
+		Auth:  session.Auth{Issuer: "https://issuer", Subject: "sub", SID: "sid", Method: "pwd", Time: Midnight - 1000},
 		Label: "phone",
 	})
 	want := session.Session{
 		ID: created.Token.ID, UserID: "alice", TenantID: "acme", Data: []byte(`{"a":2,"b":1}`), Version: 1,
-		CreatedAt: midnight, UpdatedAt: midnight, LastActiveAt: midnight,
-		IdleTimeout: 10 * time.Minute, AbsoluteExpiresAt: midnight.Add(24 * time.Hour),
-		Auth:       session.Auth{Issuer: "https://issuer", Subject: "sub", SID: "sid", Method: "pwd", Time: midnight - 1000},
+		CreatedAt: Midnight, UpdatedAt: Midnight, LastActiveAt: Midnight,
+		IdleTimeout: 10 * time.Minute, AbsoluteExpiresAt: Midnight.Add(24 * time.Hour),
+		Auth:       session.Auth{Issuer: "https://issuer", Subject: "sub", SID: "sid", Method: "pwd", Time: Midnight - 1000},
 		Device:     session.Device{IP: "192.0.2.1", UserAgent: "agent", FirstIP: "192.0.2.1", FirstUserAgent: "agent", Label: "phone"},
-		SecretHash: created.Token.Hash(), SecretSetAt: midnight,
+		SecretHash: created.Token.Hash(), SecretSetAt: Midnight,
 	}
 	byID := must.Get(m.ByID(t.Context(), created.Token.ID, session.Consistency{Strong: true}))(t)
-	for where, v := range map[string]session.View{"created": created.View, "got": m.mustLive(created.Token), "by id": byID} {
+	for where, v := range map[string]session.View{"created": created.View, "got": m.MustLive(created.Token), "by id": byID} {
 		if got := fmt.Sprintf("%+v", v.Session); got != fmt.Sprintf("%+v", want) {
 			t.Errorf("%s:\n got %s\nwant %+v", where, got, want)
 		}
-		if v.Now != midnight || v.Index != (session.Index{Cluster: testCluster, Index: 2}) {
+		if v.Now != Midnight || v.Index != (session.Index{Cluster: Cluster, Index: 2}) {
 			t.Errorf("%s at %d, index %v", where, v.Now, v.Index)
 		}
 	}
 }
 
 func TestOnlyTheWholeTokenOpensASession(t *testing.T) {
-	m := newTestMember(t)
-	good := m.login("alice", "").Token
-	other := m.login("bob", "").Token
+	m := NewMember(t)
+	good := m.Login("alice", "").Token
+	other := m.Login("bob", "").Token
 	bit := good
 	bit.Secret[31] ^= 1
 	for name, token := range map[string]session.Token{
@@ -49,40 +50,40 @@ func TestOnlyTheWholeTokenOpensASession(t *testing.T) {
 		"an unknown id":    {ID: session.ID{1}, Secret: good.Secret},
 		"nothing":          {},
 	} {
-		t.Run(name, func(t *testing.T) { m.mustDead(token) })
+		t.Run(name, func(t *testing.T) { m.MustDead(token) })
 	}
-	m.mustLive(good)
+	m.MustLive(good)
 }
 
 func TestIntrospectionAnswersInOrderWithOneBarrier(t *testing.T) {
-	l := newTestLog(t, 2)
-	m := l.members[1]
-	live, dead := l.members[0].login("alice", `{"n":1}`).Token, l.members[0].login("bob", "").Token
-	must.Get(m.Revoke(t.Context(), session.Revoke{Actor: holder(dead)}))(t)
+	l := NewLog(t, 2)
+	m := l.Members[1]
+	live, dead := l.Members[0].Login("alice", `{"n":1}`).Token, l.Members[0].Login("bob", "").Token
+	must.Get(m.Revoke(t.Context(), session.Revoke{Actor: Holder(dead)}))(t)
 	wrong := live
 	wrong.Secret[0] ^= 1
 	q := session.Introspect{Tokens: []*session.Token{&dead, &live, nil, &wrong, &live}}
-	l.set(func() { l.barriers = 0 })
+	l.Set(func() { l.Barriers = 0 })
 	got := must.Get(m.Introspect(t.Context(), q))(t)
 	for i, active := range []bool{false, true, false, false, true} {
 		if one := got.Results[i]; one.Active != active || (active && string(one.Session.Data) != `{"n":1}`) {
 			t.Errorf("token %d: %+v", i, one)
 		}
 	}
-	if l.barriers != 1 {
-		t.Errorf("%d barriers for one call", l.barriers)
+	if l.Barriers != 1 {
+		t.Errorf("%d barriers for one call", l.Barriers)
 	}
 	q.Tokens = make([]*session.Token, session.MaxIntrospect+1)
 	_, err := m.Introspect(t.Context(), q)
-	wantCode(t, err, session.CodeInvalidRequest)
+	WantCode(t, err, session.CodeInvalidRequest)
 
 	// This node has not applied the end of the session yet. A strong read must still
 	// report the token as invalid.
-	l.set(func() { m.behind = true })
-	must.Get(l.members[0].Revoke(t.Context(), session.Revoke{Actor: holder(live)}))(t)
+	l.Set(func() { m.Behind = true })
+	must.Get(l.Members[0].Revoke(t.Context(), session.Revoke{Actor: Holder(live)}))(t)
 	got, err = m.Introspect(t.Context(), session.Introspect{Tokens: []*session.Token{&live}, Consistency: session.Consistency{Strong: true}})
 	if err != nil || got.Results[0].Active {
 		t.Errorf("strong: %+v, %v", got, err)
 	}
-	l.set(func() { m.behind = false })
+	l.Set(func() { m.Behind = false })
 }

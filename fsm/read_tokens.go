@@ -40,12 +40,12 @@ func (s *Sessions) storedTokens(id session.ID) (t storedTokens, err error) {
 	if t.TokensRecord, err = format.DecodeTokens(raw); err != nil {
 		return t, err
 	}
-	b, err := s.blinder()
+	b, err := s.Blinder()
 	if b == nil {
 		return t, cmp.Or[error](err, errNoSealKey)
 	}
 	t.digest = format.TokensDigest(raw)
-	t.ProviderTokens, err = b.key.OpenTokens(id, t.Sealed)
+	t.ProviderTokens, err = b.Key.OpenTokens(id, t.Sealed)
 	return t, err
 }
 

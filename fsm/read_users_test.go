@@ -1,18 +1,20 @@
-package fsm
+package fsm_test
 
 import (
 	"slices"
 	"testing"
 	"time"
 
+	"github.com/holdfastdb/holdfast/fsm"
 	"github.com/holdfastdb/holdfast/fsm/format"
+	. "github.com/holdfastdb/holdfast/fsm/fsmtest"
 	"github.com/holdfastdb/holdfast/scripts/harness/must"
 	"github.com/holdfastdb/holdfast/session"
 )
 
 func TestUsersAreFoundByTheBeginningOfTheirIDs(t *testing.T) {
-	l := newTestLog(t, 1).raisedTo(format.LevelJournal)
-	m := l.members[0]
+	l := NewLog(t, 1).RaisedTo(format.LevelJournal)
+	m := l.Members[0]
 	for _, one := range []struct{ user, tenant string }{
 		{"anna", "acme"},
 		{"anna", "globex"},
@@ -26,11 +28,11 @@ func TestUsersAreFoundByTheBeginningOfTheirIDs(t *testing.T) {
 		{"Jos\u00e9", "acme"},
 		{"", "acme"},
 	} {
-		l.advance(time.Second)
-		must.Get(m.Create(t.Context(), session.Create{Actor: service(), UserID: one.user, TenantID: one.tenant}))(t)
+		l.Advance(time.Second)
+		must.Get(m.Create(t.Context(), session.Create{Actor: Service(), UserID: one.user, TenantID: one.tenant}))(t)
 	}
-	m.login("Andy", "")
-	must.Get(m.RevokeUser(t.Context(), session.RevokeUser{Actor: service(), UserID: "Andy"}))(t)
+	m.Login("Andy", "")
+	must.Get(m.RevokeUser(t.Context(), session.RevokeUser{Actor: Service(), UserID: "Andy"}))(t)
 	for _, c := range []struct {
 		ask  session.ListUsers
 		want []string
@@ -80,7 +82,7 @@ func TestUsersAreFoundByTheBeginningOfTheirIDs(t *testing.T) {
 		}
 	}
 	for _, tenant := range []string{"Acme ", "ACMÉ", "acme2"} {
-		m.created(session.Create{Actor: service(), UserID: "eve", TenantID: tenant})
+		m.Created(session.Create{Actor: Service(), UserID: "eve", TenantID: tenant})
 	}
 	for id, want := range map[string][]string{"acme": {"acme", "ACMÉ", "Acme "}, "GLOBEX": {"globex"}, "acm": nil, "zeta": nil} {
 		if got, err := m.TenantsLike(t.Context(), id, session.Consistency{}); err != nil || !slices.Equal(got, want) {
@@ -95,9 +97,9 @@ func TestUsersAreFoundByTheBeginningOfTheirIDs(t *testing.T) {
 }
 
 func TestListUsers_PagesThroughSkippedUsers(t *testing.T) {
-	m := newTestMember(t)
-	for i := range 2 * listBatch {
-		m.login(string(rune('가'+i)), "") // the search can skip only one of these at a time
+	m := NewMember(t)
+	for i := range 2 * fsm.ListBatch {
+		m.Login(string(rune('가'+i)), "") // the search can skip only one of these at a time
 	}
 	if page := must.Get(m.ListUsers(lateContext{t.Context()}, session.ListUsers{Prefix: "x"}))(t); page.Next == "" {
 		t.Error("the search read all users, although its time was up")

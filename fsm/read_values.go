@@ -21,7 +21,7 @@ func (s *Sessions) ReadValues(ctx context.Context, r session.ReadValues) (sessio
 	read := session.ValuesRead{Values: make([]session.Value, len(r.Keys))}
 	namespace := format.ValueNamespace(r.Namespace)
 	var keys [][]byte
-	blind := func(blinder *blinding) {
+	blind := func(blinder *session.Blinder) {
 		keys = make([][]byte, len(r.Keys))
 		for i, key := range r.Keys {
 			keys[i] = format.ValueKey(namespace, blinder.Blind(r.Namespace, key))
@@ -30,7 +30,7 @@ func (s *Sessions) ReadValues(ctx context.Context, r session.ReadValues) (sessio
 	look := func(now session.Time) (lookupResult, error) {
 		read.Now = now
 		if keys == nil {
-			blinder, err := s.blinder()
+			blinder, err := s.Blinder()
 			if err != nil || blinder == nil {
 				return lookupResult{}, err
 			}
@@ -106,7 +106,7 @@ func (s *Sessions) ScanValues(ctx context.Context, r session.ScanValues) (sessio
 	if err != nil {
 		return session.ValuesScanned{}, err
 	}
-	blinder, err := s.blinder()
+	blinder, err := s.Blinder()
 	if err != nil || blinder == nil {
 		return session.ValuesScanned{}, err
 	}

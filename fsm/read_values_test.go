@@ -1,4 +1,4 @@
-package fsm
+package fsm_test
 
 import (
 	"encoding/binary"
@@ -8,37 +8,19 @@ import (
 	"testing"
 	"time"
 
+	. "github.com/holdfastdb/holdfast/fsm/fsmtest"
 	"github.com/holdfastdb/holdfast/scripts/harness/must"
 	"github.com/holdfastdb/holdfast/session"
 )
 
-// read reads values in the namespace "app", and returns their data. Values that do not exist
-// have the data "-".
-func (m *member) read(r session.ReadValues) string {
-	m.log.t.Helper()
-	r.Namespace = "app"
-	read, err := m.ReadValues(m.log.t.(*testing.T).Context(), r)
-	if err != nil {
-		m.log.t.Fatalf("read %v: %v", r, err)
-	}
-	var all []string
-	for _, v := range read.Values {
-		if v.Kind == session.NoValue {
-			v.Data = []byte("-")
-		}
-		all = append(all, string(v.Data))
-	}
-	return strings.Join(all, " ")
-}
-
 func TestReadValues_LimitsMemory(t *testing.T) {
-	leader := newValueLog(t).members[0]
+	leader := NewValueLog(t).Members[0]
 	fields := make([]session.ValueField, session.MaxValueFields)
 	for i := range fields {
 		fields[i].Name = fmt.Sprint(i)
 	}
-	leader.change(setOp("string", strings.Repeat("x", 500_000), time.Hour))
-	leader.change(session.ValueOp{Kind: session.SetFields, Key: "hash", Fields: fields})
+	leader.Change(SetOp("string", strings.Repeat("x", 500_000), time.Hour))
+	leader.Change(session.ValueOp{Kind: session.SetFields, Key: "hash", Fields: fields})
 	for _, key := range []string{"string", "hash"} {
 		_, err := leader.ReadValues(t.Context(), session.ReadValues{Namespace: "app", Keys: slices.Repeat([]string{key}, 300), Bounded: true})
 		if err != session.ErrReadTooLarge {
@@ -48,12 +30,12 @@ func TestReadValues_LimitsMemory(t *testing.T) {
 }
 
 func TestOnlyAMissingValueIsConfirmedByTheLeader(t *testing.T) {
-	l := newValueLog(t)
-	leader, follower := l.members[0], l.members[1]
-	leader.change(setOp("a", "1", time.Hour), setOp("b", "1", time.Hour))
-	follower.read(session.ReadValues{Keys: []string{"a"}})
-	follower.behind = true
-	leader.change(setOp("a", "2", time.Hour), setOp("c", "2", time.Hour), session.ValueOp{Kind: session.DeleteValue, Key: "b"})
+	l := NewValueLog(t)
+	leader, follower := l.Members[0], l.Members[1]
+	leader.Change(SetOp("a", "1", time.Hour), SetOp("b", "1", time.Hour))
+	follower.ReadAll(session.ReadValues{Keys: []string{"a"}})
+	follower.Behind = true
+	leader.Change(SetOp("a", "2", time.Hour), SetOp("c", "2", time.Hour), session.ValueOp{Kind: session.DeleteValue, Key: "b"})
 	for i, c := range []struct {
 		read     session.ReadValues
 		want     string
@@ -66,48 +48,48 @@ func TestOnlyAMissingValueIsConfirmedByTheLeader(t *testing.T) {
 		{session.ReadValues{Keys: []string{"b"}, Strong: true}, "-", 1},
 		{session.ReadValues{Keys: nil, Strong: true}, "", 1},
 	} {
-		before := l.barriers
-		if got := follower.read(c.read); got != c.want || l.barriers-before != c.barriers {
-			t.Errorf("read %d returns %q after %d barriers", i, got, l.barriers-before)
+		before := l.Barriers
+		if got := follower.ReadAll(c.read); got != c.want || l.Barriers-before != c.barriers {
+			t.Errorf("read %d returns %q after %d barriers", i, got, l.Barriers-before)
 		}
 	}
-	l.leaderless = true
+	l.Leaderless = true
 	_, err := follower.ReadValues(t.Context(), session.ReadValues{Namespace: "app", Keys: []string{"b"}})
-	wantCode(t, err, session.CodeNoLeader)
+	WantCode(t, err, session.CodeNoLeader)
 }
 
 func TestAnExpiredValueIsGoneOnEveryNode(t *testing.T) {
-	l := newValueLog(t)
-	l.members[0].change(setOp("a", "1", time.Minute))
-	l.advance(time.Minute - 1*time.Millisecond)
-	ahead, other := l.members[0], l.members[1]
-	ahead.ahead = 5 * time.Millisecond
-	before := l.counted()
-	if got := ahead.read(session.ReadValues{Keys: []string{"a"}, Hint: true}); got != "-" || l.counted() != before {
+	l := NewValueLog(t)
+	l.Members[0].Change(SetOp("a", "1", time.Minute))
+	l.Advance(time.Minute - 1*time.Millisecond)
+	ahead, other := l.Members[0], l.Members[1]
+	ahead.Ahead = 5 * time.Millisecond
+	before := l.Counted()
+	if got := ahead.ReadAll(session.ReadValues{Keys: []string{"a"}, Hint: true}); got != "-" || l.Counted() != before {
 		t.Errorf("the hint is %q", got)
 	}
-	l.advance(time.Millisecond) // without this, the entry would have an earlier time than the expiry
-	if got := ahead.read(session.ReadValues{Keys: []string{"a"}}); got != "-" || l.counted() != before+1 {
-		t.Errorf("%q is read after %d commands", got, l.counted()-before)
+	l.Advance(time.Millisecond) // without this, the entry would have an earlier time than the expiry
+	if got := ahead.ReadAll(session.ReadValues{Keys: []string{"a"}}); got != "-" || l.Counted() != before+1 {
+		t.Errorf("%q is read after %d commands", got, l.Counted()-before)
 	}
-	if got := other.read(session.ReadValues{Keys: []string{"a"}}); got != "-" || l.counted() != before+1 {
-		t.Errorf("another node reads %q after %d commands", got, l.counted()-before)
+	if got := other.ReadAll(session.ReadValues{Keys: []string{"a"}}); got != "-" || l.Counted() != before+1 {
+		t.Errorf("another node reads %q after %d commands", got, l.Counted()-before)
 	}
 }
 
 func TestACursorIsValidOnEveryNodeWhileValuesChange(t *testing.T) {
-	l := newValueLog(t)
+	l := NewValueLog(t)
 	var ops []session.ValueOp
 	var stay []string
 	for i := range 100 {
 		stay = append(stay, fmt.Sprintf("stays%02d", i))
-		ops = append(ops, setOp(stay[i], "", 0), setOp(fmt.Sprint("goes", i), "", time.Minute))
+		ops = append(ops, SetOp(stay[i], "", 0), SetOp(fmt.Sprint("goes", i), "", time.Minute))
 	}
-	l.members[0].change(ops...)
+	l.Members[0].Change(ops...)
 	at := session.ScanValues{Namespace: "app", Limit: 7}
 	var seen []string
 	for page := 0; page == 0 || at.Cursor != 0; page++ {
-		m := l.members[page%2]
+		m := l.Members[page%2]
 		got, err := m.ScanValues(t.Context(), at)
 		if err != nil || len(got.Keys) > 7 {
 			t.Fatalf("%d keys, %v", len(got.Keys), err)
@@ -120,8 +102,8 @@ func TestACursorIsValidOnEveryNodeWhileValuesChange(t *testing.T) {
 		if at.Cursor = got.Next; at.Cursor >= 1<<53 {
 			t.Errorf("JavaScript would round the cursor %d", at.Cursor)
 		}
-		m.change(setOp(fmt.Sprint("new", page), "", 0), session.ValueOp{Kind: session.DeleteValue, Key: fmt.Sprint("goes", page)})
-		l.advance(5 * time.Second)
+		m.Change(SetOp(fmt.Sprint("new", page), "", 0), session.ValueOp{Kind: session.DeleteValue, Key: fmt.Sprint("goes", page)})
+		l.Advance(5 * time.Second)
 	}
 	slices.Sort(seen)
 	if len(slices.Compact(slices.Clone(seen))) != len(seen) {
@@ -135,19 +117,19 @@ func TestACursorIsValidOnEveryNodeWhileValuesChange(t *testing.T) {
 }
 
 func TestAScanContinuesAtTheCursorOfAnOlderRelease(t *testing.T) {
-	l := newValueLog(t)
-	m := l.members[0]
+	l := NewValueLog(t)
+	m := l.Members[0]
 	for i := range 50 {
-		m.change(setOp(fmt.Sprint("key", i), "", 0))
+		m.Change(SetOp(fmt.Sprint("key", i), "", 0))
 	}
 	all := must.Get(m.ScanValues(t.Context(), session.ScanValues{Namespace: "app", Limit: 100}))(t)
-	blinder := must.Get(m.blinder())(t)
+	blinder := must.Get(m.Blinder())(t)
 	for i, next := range all.Keys {
 		blinded := blinder.Blind("app", next.Key)
 		older := binary.BigEndian.Uint64(blinded[:])
 		for client, cursor := range map[string]uint64{"exact": older, "JavaScript": uint64(float64(older))} {
 			rest, err := m.ScanValues(t.Context(), session.ScanValues{Namespace: "app", Limit: 100, Cursor: cursor})
-			if wantCode(t, err, ""); !slices.Equal(rest.Keys, all.Keys[i:]) {
+			if WantCode(t, err, ""); !slices.Equal(rest.Keys, all.Keys[i:]) {
 				t.Errorf("%s: the scan continues with %d keys instead of %d", client, len(rest.Keys), len(all.Keys)-i)
 			}
 		}
@@ -155,26 +137,26 @@ func TestAScanContinuesAtTheCursorOfAnOlderRelease(t *testing.T) {
 }
 
 func TestAReadThatIsNotStrongIncludesTheChangesOfItsNode(t *testing.T) {
-	l := newValueLog(t)
-	follower := l.members[1]
-	follower.change(setOp("a", "1", 0), setOp("b", "1", 0), setOp("c", "1", 0))
-	follower.read(session.ReadValues{Keys: []string{"a"}})
-	follower.behind = true
-	l.members[0].change(setOp("b", "2", 0))
-	if got := follower.read(session.ReadValues{Keys: []string{"b", "c"}}); got != "1 1" {
+	l := NewValueLog(t)
+	follower := l.Members[1]
+	follower.Change(SetOp("a", "1", 0), SetOp("b", "1", 0), SetOp("c", "1", 0))
+	follower.ReadAll(session.ReadValues{Keys: []string{"a"}})
+	follower.Behind = true
+	l.Members[0].Change(SetOp("b", "2", 0))
+	if got := follower.ReadAll(session.ReadValues{Keys: []string{"b", "c"}}); got != "1 1" {
 		t.Errorf("a read waits for the change through another node: %q", got)
 	}
-	follower.change(setOp("a", "2", 0))
-	if got := follower.read(session.ReadValues{Keys: []string{"a"}}); got != "2" {
+	follower.Change(SetOp("a", "2", 0))
+	if got := follower.ReadAll(session.ReadValues{Keys: []string{"a"}}); got != "2" {
 		t.Errorf("a is %q after the follower has changed it to 2", got)
 	}
-	follower.change(session.ValueOp{Kind: session.DeleteValue, Key: "a"})
+	follower.Change(session.ValueOp{Kind: session.DeleteValue, Key: "a"})
 	page, err := follower.ScanValues(t.Context(), session.ScanValues{Namespace: "app"})
-	if wantCode(t, err, ""); len(page.Keys) != 2 {
+	if WantCode(t, err, ""); len(page.Keys) != 2 {
 		t.Errorf("after the deletion of a, a scan returns %v", page.Keys)
 	}
-	wantCode(t, follower.FlushValues(t.Context(), "app"), "")
-	if got := follower.read(session.ReadValues{Keys: []string{"b"}}); got != "-" {
+	WantCode(t, follower.FlushValues(t.Context(), "app"), "")
+	if got := follower.ReadAll(session.ReadValues{Keys: []string{"b"}}); got != "-" {
 		t.Errorf("b is %q after the follower has deleted all values", got)
 	}
 }

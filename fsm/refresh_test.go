@@ -1,23 +1,24 @@
-package fsm
+package fsm_test
 
 import (
 	"sync"
 	"testing"
 
+	. "github.com/holdfastdb/holdfast/fsm/fsmtest"
 	"github.com/holdfastdb/holdfast/scripts/harness/must"
 	"github.com/holdfastdb/holdfast/session"
 )
 
 func TestAllWhoRotateOneTokenGetTheSameOne(t *testing.T) {
 	const racers = 50
-	l := newTestLog(t, 3)
-	old := l.members[0].login("alice", "").Token
-	l.advance(session.RotationGrace)
+	l := NewLog(t, 3)
+	old := l.Members[0].Login("alice", "").Token
+	l.Advance(session.RotationGrace)
 	got := make([]*session.Token, racers)
 	var all sync.WaitGroup
 	for i := range racers {
 		all.Go(func() {
-			r, err := l.members[i%3].Refresh(t.Context(), session.Refresh{Actor: holder(old), Rotate: true, Token: old})
+			r, err := l.Members[i%3].Refresh(t.Context(), session.Refresh{Actor: Holder(old), Rotate: true, Token: old})
 			if err != nil {
 				t.Error(err)
 			}
@@ -33,16 +34,16 @@ func TestAllWhoRotateOneTokenGetTheSameOne(t *testing.T) {
 	if *got[0] == old {
 		t.Fatal("nothing was rotated")
 	}
-	for _, m := range l.members {
-		m.mustLive(*got[0])
-		m.mustLive(old) // still valid, because its grace period is not over
+	for _, m := range l.Members {
+		m.MustLive(*got[0])
+		m.MustLive(old) // still valid, because its grace period is not over
 	}
-	if said := l.members[0].happened(1); len(said) != 1 {
+	if said := l.Members[0].Happened(1); len(said) != 1 {
 		t.Errorf("%d racers have made the events %v", racers, said)
 	}
-	l.advance(session.RotationGrace)
-	for _, m := range l.members {
-		m.mustLive(*got[0])
+	l.Advance(session.RotationGrace)
+	for _, m := range l.Members {
+		m.MustLive(*got[0])
 	}
 }
 
@@ -52,7 +53,7 @@ func TestASuccessorSealedUnderAnotherNodesKeyIsRead(t *testing.T) {
 	keys := [][]byte{make([]byte, session.SealKeyLen), make([]byte, session.SealKeyLen)}
 	keys[1][0] = 1
 	first := true
-	l := newTestLog(t, 2, func(c *Config) {
+	l := NewLog(t, 2, func(c *Config) {
 		mine := [][]byte{keys[0], keys[1]}
 		if !first {
 			mine[0], mine[1] = keys[1], keys[0]
@@ -60,11 +61,11 @@ func TestASuccessorSealedUnderAnotherNodesKeyIsRead(t *testing.T) {
 		first = false
 		c.SealKeys = func() [][]byte { return mine }
 	})
-	old := l.members[0].login("alice", "").Token
-	l.advance(session.RotationGrace)
+	old := l.Members[0].Login("alice", "").Token
+	l.Advance(session.RotationGrace)
 	var tokens []session.Token
-	for _, m := range l.members {
-		r := must.Get(m.Refresh(t.Context(), session.Refresh{Actor: holder(old), Rotate: true, Token: old}))(t)
+	for _, m := range l.Members {
+		r := must.Get(m.Refresh(t.Context(), session.Refresh{Actor: Holder(old), Rotate: true, Token: old}))(t)
 		tokens = append(tokens, *r.Token)
 	}
 	if tokens[0] != tokens[1] {
@@ -75,12 +76,12 @@ func TestASuccessorSealedUnderAnotherNodesKeyIsRead(t *testing.T) {
 // A client that got no answer can repeat the rotation, with or without the same
 // Idempotency-Key. It gets the token that the first attempt has created.
 func TestARotationWhoseAnswerWasLostIsRepeated(t *testing.T) {
-	l := newTestLog(t, 1)
-	m := l.members[0]
-	old := m.login("alice", "").Token
-	l.advance(session.RotationGrace)
-	ask := session.Refresh{Actor: holder(old), Rotate: true, Token: old, Idempotency: idem(1, 1)}
-	l.set(func() { l.answersLost = 1 })
+	l := NewLog(t, 1)
+	m := l.Members[0]
+	old := m.Login("alice", "").Token
+	l.Advance(session.RotationGrace)
+	ask := session.Refresh{Actor: Holder(old), Rotate: true, Token: old, Idempotency: Idem(1, 1)}
+	l.Set(func() { l.AnswersLost = 1 })
 	first, err := m.Refresh(t.Context(), ask)
 	if err != nil || first.Token == nil {
 		t.Fatal(first, err)
@@ -91,8 +92,8 @@ func TestARotationWhoseAnswerWasLostIsRepeated(t *testing.T) {
 			t.Errorf("%s: %v, %v", name, r.Token, err)
 		}
 	}
-	l.advance(session.RotationGrace)
+	l.Advance(session.RotationGrace)
 	_, err = m.Refresh(t.Context(), ask)
-	wantCode(t, err, session.CodeSessionInvalid)
-	m.mustDead(*first.Token) // the request above has presented the old token after its grace period, which ends the session
+	WantCode(t, err, session.CodeSessionInvalid)
+	m.MustDead(*first.Token) // the request above has presented the old token after its grace period, which ends the session
 }

@@ -1,4 +1,4 @@
-package fsm
+package fsm_test
 
 import (
 	"fmt"
@@ -8,34 +8,35 @@ import (
 	"time"
 
 	"github.com/holdfastdb/holdfast/fsm/format"
+	. "github.com/holdfastdb/holdfast/fsm/fsmtest"
 	"github.com/holdfastdb/holdfast/scripts/harness/must"
 	"github.com/holdfastdb/holdfast/session"
 )
 
 func TestALostAnswerDoesNothingTwice(t *testing.T) {
-	l := newTestLog(t, 2)
-	m := l.members[1]
-	lose := func() { l.answersLost = 1 }
+	l := NewLog(t, 2)
+	m := l.Members[1]
+	lose := func() { l.AnswersLost = 1 }
 
 	lose()
-	token := m.login("alice", `{"n":1}`).Token
-	m.mustLive(token)
+	token := m.Login("alice", `{"n":1}`).Token
+	m.MustLive(token)
 	lose()
-	v := must.Get(m.Patch(t.Context(), session.Patch{Actor: holder(token), Patch: []byte(`{"n":2}`), IfVersion: 1}))(t)
+	v := must.Get(m.Patch(t.Context(), session.Patch{Actor: Holder(token), Patch: []byte(`{"n":2}`), IfVersion: 1}))(t)
 	if v.Session.Version != 2 || string(v.Session.Data) != `{"n":2}` {
 		t.Errorf("version %d: %s", v.Session.Version, v.Session.Data)
 	}
 	lose()
-	_, err := m.Patch(t.Context(), session.Patch{Actor: holder(token), Patch: []byte(`{"n":2}`), IfVersion: 1})
-	wantCode(t, err, session.CodeVersionConflict)
+	_, err := m.Patch(t.Context(), session.Patch{Actor: Holder(token), Patch: []byte(`{"n":2}`), IfVersion: 1})
+	WantCode(t, err, session.CodeVersionConflict)
 	lose()
-	must.Get(m.Refresh(t.Context(), session.Refresh{Actor: holder(token)}))(t)
+	must.Get(m.Refresh(t.Context(), session.Refresh{Actor: Holder(token)}))(t)
 	lose()
-	out := must.Get(m.Revoke(t.Context(), session.Revoke{Actor: holder(token)}))(t)
+	out := must.Get(m.Revoke(t.Context(), session.Revoke{Actor: Holder(token)}))(t)
 	if out.Count != 1 {
 		t.Errorf("the revocation says that it ended %d", out.Count)
 	}
-	if got := strings.Join(m.happened(0), ", "); got != "created, updated, refreshed, revoked logout" {
+	if got := strings.Join(m.Happened(0), ", "); got != "created, updated, refreshed, revoked logout" {
 		t.Errorf("events %s", got)
 	}
 }
@@ -43,14 +44,14 @@ func TestALostAnswerDoesNothingTwice(t *testing.T) {
 // A command that took effect must not be reported as refused, even if the node can no
 // longer read the session for the answer.
 func TestWhatWasDoneIsNotCalledRefused(t *testing.T) {
-	l := newTestLog(t, 1)
-	m := l.members[0]
-	token := m.login("alice", `{"n":1}`).Token
-	l.answersLost = 1
-	l.onCommit = func() { m.stale, l.leaderless = true, true }
-	_, err := m.Patch(t.Context(), session.Patch{Actor: holder(token), Patch: []byte(`{"n":2}`)})
-	wantCode(t, err, session.CodeOutcomeUnknown)
-	l.onCommit, m.stale, l.leaderless = nil, false, false
+	l := NewLog(t, 1)
+	m := l.Members[0]
+	token := m.Login("alice", `{"n":1}`).Token
+	l.AnswersLost = 1
+	l.OnCommit = func() { m.Stale, l.Leaderless = true, true }
+	_, err := m.Patch(t.Context(), session.Patch{Actor: Holder(token), Patch: []byte(`{"n":2}`)})
+	WantCode(t, err, session.CodeOutcomeUnknown)
+	l.OnCommit, m.Stale, l.Leaderless = nil, false, false
 	if v, err := m.Get(t.Context(), token, session.Client{}, false, session.Consistency{}); err != nil || string(v.Session.Data) != `{"n":2}` {
 		t.Errorf("the session holds %s: %v", v.Session.Data, err)
 	}
@@ -58,10 +59,10 @@ func TestWhatWasDoneIsNotCalledRefused(t *testing.T) {
 
 // try commits a command that creates a session, with the given request id and time of
 // proposal.
-func try(t *testing.T, l *memLog, r format.RequestID, proposed session.Time) format.Reply {
+func try(t *testing.T, l *Log, r format.RequestID, proposed session.Time) format.Reply {
 	t.Helper()
 	id := session.ID{byte(r.Incarnation), byte(r.Sequence >> 8), byte(r.Sequence), 1}
-	return l.entry(format.EncodeCommand(format.Envelope{
+	return l.Entry(format.EncodeCommand(format.Envelope{
 		Type: format.CmdCreate, Request: &r, ProposedAt: proposed, Actor: &session.Actor{Service: true},
 	}, &format.CreateBody{ID: id, UserID: "alice", IdleMillis: 1000, AbsMillis: 1000}))[0]
 }
@@ -90,12 +91,12 @@ func TestRequestIDs(t *testing.T) {
 			{0, 3, 3, 0, format.CodeOK, 3},
 		},
 		"a command that was proposed long ago is refused": {
-			{0, 1, 1, commandLifetime, format.CodeOK, 2},
-			{0, 2, 1, commandLifetime + time.Millisecond, format.CodeOutcomeUnknown, 3},
-			{0, 1, 1, commandLifetime + time.Hour, format.CodeOK, 2},
+			{0, 1, 1, CommandLifetime, format.CodeOK, 2},
+			{0, 2, 1, CommandLifetime + time.Millisecond, format.CodeOutcomeUnknown, 3},
+			{0, 1, 1, CommandLifetime + time.Hour, format.CodeOK, 2},
 		},
 		"an incarnation is forgotten, and what it had proposed is too old by then": {
-			{0, 1, 1, 0, format.CodeOK, 2}, {incarnationKept + time.Millisecond, 1, 1, incarnationKept, format.CodeOutcomeUnknown, 5},
+			{0, 1, 1, 0, format.CodeOK, 2}, {IncarnationKept + time.Millisecond, 1, 1, IncarnationKept, format.CodeOutcomeUnknown, 5},
 		},
 		"a window has its width and no more": {
 			{0, 1, 1, 0, format.CodeOK, 2},
@@ -105,16 +106,16 @@ func TestRequestIDs(t *testing.T) {
 		},
 	} {
 		t.Run(name, func(t *testing.T) {
-			l := newTestLog(t, 2)
+			l := NewLog(t, 2)
 			for _, s := range steps {
-				if l.advance(s.PrefixEnd); s.PrefixEnd > incarnationKept {
-					l.entry(format.EncodeCommand(format.Envelope{Type: format.CmdSweep}, &format.SweepBody{Limit: 1, EventMillis: 1 << 40, EventCount: 1 << 20}))
-					l.tick()
-					if n := l.members[0].incarnations(); n != 0 {
+				if l.Advance(s.PrefixEnd); s.PrefixEnd > IncarnationKept {
+					l.Entry(format.EncodeCommand(format.Envelope{Type: format.CmdSweep}, &format.SweepBody{Limit: 1, EventMillis: 1 << 40, EventCount: 1 << 20}))
+					l.Tick()
+					if n := l.Members[0].Incarnations(); n != 0 {
 						t.Fatalf("%d incarnations are remembered", n)
 					}
 				}
-				p := try(t, l, format.RequestID{Incarnation: 7, Sequence: s.sequence, Lowest: s.lowest}, l.now.Add(-s.age))
+				p := try(t, l, format.RequestID{Incarnation: 7, Sequence: s.sequence, Lowest: s.lowest}, l.Now.Add(-s.age))
 				if p.Code != s.want || p.Index != s.index {
 					t.Errorf("%+v: code %d, index %d", s, p.Code, p.Index)
 				}
@@ -124,12 +125,12 @@ func TestRequestIDs(t *testing.T) {
 }
 
 func TestACommandWhoseIncarnationIsForgottenMakesNoSecondSession(t *testing.T) {
-	l := newTestLog(t, 1)
-	first := try(t, l, format.RequestID{Incarnation: 1, Sequence: 1, Lowest: 1}, l.now)
+	l := NewLog(t, 1)
+	first := try(t, l, format.RequestID{Incarnation: 1, Sequence: 1, Lowest: 1}, l.Now)
 	// This command has the same session id as the first one, but another request id. So
 	// the machine cannot know whether the command is a repetition.
-	e := format.Envelope{Type: format.CmdCreate, Request: &format.RequestID{Incarnation: 2, Sequence: 1, Lowest: 1}, ProposedAt: l.now, Actor: &session.Actor{Service: true}}
-	again := l.entry(format.EncodeCommand(e, &format.CreateBody{ID: first.ID, UserID: "mallory", IdleMillis: 1000, AbsMillis: 1000}))[0]
+	e := format.Envelope{Type: format.CmdCreate, Request: &format.RequestID{Incarnation: 2, Sequence: 1, Lowest: 1}, ProposedAt: l.Now, Actor: &session.Actor{Service: true}}
+	again := l.Entry(format.EncodeCommand(e, &format.CreateBody{ID: first.ID, UserID: "mallory", IdleMillis: 1000, AbsMillis: 1000}))[0]
 	if again.Code != format.CodeOutcomeUnknown {
 		t.Errorf("a create over a live session was answered with %d", again.Code)
 	}
@@ -141,62 +142,37 @@ func TestARequestBelowItsOwnLowestIsImpossible(t *testing.T) {
 		"zero":  {Incarnation: 1},
 	} {
 		t.Run(name, func(t *testing.T) {
-			l := newTestLog(t, 1)
+			l := NewLog(t, 1)
 			mustPanic(t, "below its own lowest", func() {
-				l.members[0].machine.Apply(2, 1, int64(midnight), [][]byte{format.EncodeCommand(format.Envelope{Type: format.CmdRefresh, Request: &r}, nil)}, true)
+				l.Members[0].Machine.Apply(2, 1, int64(Midnight), [][]byte{format.EncodeCommand(format.Envelope{Type: format.CmdRefresh, Request: &r}, nil)}, true)
 			})
 		})
 	}
 }
 
-func TestALongWaitMovesTheOthersToAnotherIncarnation(t *testing.T) {
-	n := requestNumbers{rand: testRand(1)}
-	slow := must.Get(n.begin())(t)
-	seen := map[uint64]uint64{}
-	for range 3 * maxPendingRequests {
-		id := must.Get(n.begin())(t)
-		if id.Sequence-id.Lowest >= format.MaxOutstanding {
-			t.Fatalf("request %+v is out of the machine's window", id)
-		}
-		if id.Incarnation == slow.Incarnation && id.Lowest > slow.Sequence {
-			t.Fatalf("request %+v says that nobody waits for request %d", id, slow.Sequence)
-		}
-		seen[id.Incarnation]++
-		n.end(id)
-	}
-	if len(seen) != 2 || seen[slow.Incarnation] != maxPendingRequests-1 {
-		t.Errorf("incarnations %v", seen)
-	}
-	next := n.next
-	n.end(slow)
-	if len(n.ended) != 0 || n.next != next {
-		t.Errorf("the end of the slow request has changed %+v to %+v, and %d ended ones are kept", next, n.next, len(n.ended))
-	}
-}
-
 func TestManyServicesAtOnceAgree(t *testing.T) {
-	l := newTestLog(t, 2)
+	l := NewLog(t, 2)
 	var wait sync.WaitGroup
-	token := l.members[0].login("alice", "").Token
+	token := l.Members[0].Login("alice", "").Token
 	for i := range 8 {
-		m := l.members[i%2]
+		m := l.Members[i%2]
 		wait.Go(func() {
 			for k := range 20 {
-				_, err := m.Patch(t.Context(), session.Patch{Actor: holder(token), Patch: fmt.Appendf(nil, `{"k%d-%d":1}`, i, k)})
+				_, err := m.Patch(t.Context(), session.Patch{Actor: Holder(token), Patch: fmt.Appendf(nil, `{"k%d-%d":1}`, i, k)})
 				if err != nil {
 					t.Error(err)
 				}
-				if _, err := m.get(token); err != nil {
+				if _, err := m.Lookup(token); err != nil {
 					t.Error(err)
 				}
 			}
 		})
 	}
 	wait.Wait()
-	if v := l.members[1].mustLive(token); v.Session.Version != 161 {
+	if v := l.Members[1].MustLive(token); v.Session.Version != 161 {
 		t.Errorf("160 patches have made version %d", v.Session.Version)
 	}
-	must.Do(t, l.members[0].table.Scan([]byte{format.PrefixIncarnation}, format.PrefixEnd([]byte{format.PrefixIncarnation}), func(key, value []byte) bool {
+	must.Do(t, l.Members[0].Table.Scan([]byte{format.PrefixIncarnation}, format.PrefixEnd([]byte{format.PrefixIncarnation}), func(key, value []byte) bool {
 		if _, inc, err := format.ParseIncarnation(key, value); err != nil || len(inc.Replies) > 8 {
 			t.Errorf("%d outcomes are kept of 4 callers: %v", len(inc.Replies), err)
 		}

@@ -1,10 +1,11 @@
-package fsm
+package fsm_test
 
 import (
 	"testing"
 	"time"
 
 	"github.com/holdfastdb/holdfast/fsm/format"
+	. "github.com/holdfastdb/holdfast/fsm/fsmtest"
 	"github.com/holdfastdb/holdfast/scripts/harness/must"
 	"github.com/holdfastdb/holdfast/session"
 )
@@ -26,25 +27,25 @@ func TestLogOutEverywhereKeepsWhatItIsToldTo(t *testing.T) {
 		"an anonymous session but itself": {as: "anonymous", keep: true, firstLives: true, secondLives: true},
 	} {
 		t.Run(name, func(t *testing.T) {
-			m := newTestMember(t)
-			first, second := m.login("alice", "").Token, m.login("alice", "").Token
-			anonymous, other := m.login("", "").Token, m.login("bob", "").Token
+			m := NewMember(t)
+			first, second := m.Login("alice", "").Token, m.Login("alice", "").Token
+			anonymous, other := m.Login("", "").Token, m.Login("bob", "").Token
 			request := session.RevokeUser{KeepCurrent: c.keep}
 			switch c.as {
 			case "session":
-				request.Actor = holder(first)
+				request.Actor = Holder(first)
 			case "service":
-				request.Actor, request.UserID = service(), "alice"
+				request.Actor, request.UserID = Service(), "alice"
 			case "backend":
-				request.Actor, request.UserID = backendOf(first), "alice"
+				request.Actor, request.UserID = BackendOf(first), "alice"
 			case "login":
-				request.Actor = loginOf("alice", midnight)
+				request.Actor = LoginOf("alice", Midnight)
 			case "anonymous":
-				request.Actor = holder(anonymous)
+				request.Actor = Holder(anonymous)
 			}
-			n := len(m.events())
+			n := len(m.AllEvents())
 			out := must.Get(m.RevokeUser(t.Context(), request))(t)
-			happened := m.happened(n)
+			happened := m.Happened(n)
 			if out.Count != c.count || len(happened) != c.count {
 				t.Errorf("%d ended with the events %v, want %d", out.Count, happened, c.count)
 			}
@@ -52,9 +53,9 @@ func TestLogOutEverywhereKeepsWhatItIsToldTo(t *testing.T) {
 				first: c.firstLives, second: c.secondLives, other: true, anonymous: c.as != "anonymous" || c.keep,
 			} {
 				if lives {
-					m.mustLive(token)
+					m.MustLive(token)
 				} else {
-					m.mustDead(token)
+					m.MustDead(token)
 				}
 			}
 		})
@@ -62,23 +63,23 @@ func TestLogOutEverywhereKeepsWhatItIsToldTo(t *testing.T) {
 }
 
 func TestASecondLogOutEverywhereMovesTheNotBefore(t *testing.T) {
-	l := newTestLog(t, 1)
-	m := l.members[0]
+	l := NewLog(t, 1)
+	m := l.Members[0]
 	revoke := func() {
 		t.Helper()
-		must.Get(m.RevokeUser(t.Context(), session.RevokeUser{Actor: service(), UserID: "alice"}))(t)
+		must.Get(m.RevokeUser(t.Context(), session.RevokeUser{Actor: Service(), UserID: "alice"}))(t)
 	}
 	revoke()
-	l.advance(50 * time.Minute)
-	between := loginOf("alice", l.now)
-	l.advance(5 * time.Minute)
+	l.Advance(50 * time.Minute)
+	between := LoginOf("alice", l.Now)
+	l.Advance(5 * time.Minute)
 	revoke()
-	l.advance(30 * time.Minute) // the time of the first "log out everywhere" is no longer stored, but that of the second is
+	l.Advance(30 * time.Minute) // the time of the first "log out everywhere" is no longer stored, but that of the second is
 	must.Get(m.Sweep(t.Context()))(t)
-	wantCode(t, m.CheckLogin(t.Context(), *between.Login, session.Consistency{}), session.CodeLoginInvalid)
-	l.advance(30 * time.Minute)
+	WantCode(t, m.CheckLogin(t.Context(), *between.Login, session.Consistency{}), session.CodeLoginInvalid)
+	l.Advance(30 * time.Minute)
 	must.Get(m.Sweep(t.Context()))(t)
-	if _, ok, _, _ := m.machine.Get(format.AccountKey("alice")); ok {
+	if _, ok, _, _ := m.Machine.Get(format.AccountKey("alice")); ok {
 		t.Error("a not-before that no login can need is kept")
 	}
 }

@@ -1,4 +1,4 @@
-package fsm
+package fsm_test
 
 import (
 	"errors"
@@ -11,7 +11,9 @@ import (
 	"testing"
 	"time"
 
+	"github.com/holdfastdb/holdfast/fsm"
 	"github.com/holdfastdb/holdfast/fsm/format"
+	. "github.com/holdfastdb/holdfast/fsm/fsmtest"
 	"github.com/holdfastdb/holdfast/scripts/harness/must"
 	"github.com/holdfastdb/holdfast/session"
 )
@@ -20,11 +22,11 @@ func TestALogoutWithoutAMajorityIsAppliedWhenThereIsOne(t *testing.T) {
 	file := filepath.Join(t.TempDir(), "logouts.json")
 	files := []string{file, filepath.Join(t.TempDir(), "missing", "logouts.json")} // the second member can't write its file
 	next := func(c *Config) { c.LogoutsFile, files = files[0], files[1:] }
-	inBubble(t, 2, func(t *testing.T, l *memLog) {
-		l.deferring(directSessions)
-		m, other := l.members[0], l.members[1]
-		login := func(on *member, sid string) session.Token {
-			return on.created(session.Create{Actor: service(), UserID: "ada", Auth: session.Auth{Issuer: "iss", Subject: "ada", SID: sid}}).Token
+	InBubble(t, 2, func(t *testing.T, l *Log) {
+		l.Deferring(DirectSessions)
+		m, other := l.Members[0], l.Members[1]
+		login := func(on *Member, sid string) session.Token {
+			return on.Created(session.Create{Actor: Service(), UserID: "ada", Auth: session.Auth{Issuer: "iss", Subject: "ada", SID: sid}}).Token
 		}
 		over, live := login(m, "phone"), login(m, "laptop")
 		follow := func(token session.Token) session.Stream {
@@ -34,26 +36,26 @@ func TestALogoutWithoutAMajorityIsAppliedWhenThereIsOne(t *testing.T) {
 		}
 		stream := follow(over)
 		follow(live)
-		l.set(func() { l.leaderless = true })
+		l.Set(func() { l.Leaderless = true })
 		logout := session.RevokeLogin{Issuer: "iss", SID: "phone", TokenID: [32]byte{1}, IssuedAt: session.Time(m.Now())}
 		_, err := other.RevokeLogin(t.Context(), logout)
-		wantCode(t, err, session.CodeNoLeader)
+		WantCode(t, err, session.CodeNoLeader)
 		for range 2 { // the provider may repeat it
 			_, err := m.RevokeLogin(t.Context(), logout)
-			wantCode(t, err, session.CodeOutcomeUnknown)
+			WantCode(t, err, session.CodeOutcomeUnknown)
 		}
 		_, err = stream.Next(t.Context())
-		wantCode(t, err, session.CodeStaleNode)
-		if n := m.feed.count(); n != 1 {
+		WantCode(t, err, session.CodeStaleNode)
+		if n := m.Streams(); n != 1 {
 			t.Errorf("%d event streams are left", n)
 		}
 
-		refused := func(on *member) {
+		refused := func(on *Member) {
 			t.Helper()
-			on.mustDead(over)
-			on.mustLive(live)
+			on.MustDead(over)
+			on.MustLive(live)
 			ended := session.Login{UserID: "ada", IssuedAt: logout.IssuedAt, Issuer: "iss", Subject: "ada", SID: "phone"}
-			wantCode(t, on.CheckLogin(t.Context(), ended, session.Consistency{}), session.CodeLoginInvalid)
+			WantCode(t, on.CheckLogin(t.Context(), ended, session.Consistency{}), session.CodeLoginInvalid)
 			page, err := on.List(t.Context(), session.List{UserID: "ada"})
 			if err != nil || len(page.Sessions) != 1 || page.Sessions[0].ID != live.ID {
 				t.Fatalf("%+v, %v", page, err)
@@ -64,35 +66,35 @@ func TestALogoutWithoutAMajorityIsAppliedWhenThereIsOne(t *testing.T) {
 			}
 		}
 		refused(m)
-		other.mustLive(over)
+		other.MustLive(over)
 		if info, err := os.Stat(file); err != nil || info.Mode().Perm() != 0o600 {
 			t.Fatal(info, err)
 		}
 
-		cfg := m.cfg
+		cfg := m.Config
 		must.Do(t, m.Close())
-		m.Sessions = must.Get(Open(cfg, m, m.machine))(t)
+		m.Sessions = must.Get(fsm.Open(cfg, m, m.Machine))(t)
 		refused(m)
-		m.stale = true // as after --max-staleness
-		m.mustDead(over)
-		_, err = m.get(live)
-		wantCode(t, err, session.CodeStaleNode)
-		m.stale = false
+		m.Stale = true // as after --max-staleness
+		m.MustDead(over)
+		_, err = m.Lookup(live)
+		WantCode(t, err, session.CodeStaleNode)
+		m.Stale = false
 
-		pass(time.Minute)
-		l.set(func() { l.leaderless = false })
+		Pass(time.Minute)
+		l.Set(func() { l.Leaderless = false })
 		later := login(other, "phone") // the provider uses the sid again
-		pass(savedLogoutPause)
-		other.mustDead(over)
-		m.mustDead(over)
-		m.mustLive(live)
-		m.mustLive(later)
+		Pass(fsm.SavedLogoutPause)
+		other.MustDead(over)
+		m.MustDead(over)
+		m.MustLive(live)
+		m.MustLive(later)
 		if _, err := os.Stat(file); !errors.Is(err, fs.ErrNotExist) {
 			t.Fatal("the file is still there", err)
 		}
-		before := l.counted()
-		pass(time.Minute)
-		if n := l.counted() - before; n > 5 {
+		before := l.Counted()
+		Pass(time.Minute)
+		if n := l.Counted() - before; n > 5 {
 			t.Errorf("%d commands after the logout was applied", n)
 		}
 	}, next)
@@ -101,9 +103,9 @@ func TestALogoutWithoutAMajorityIsAppliedWhenThereIsOne(t *testing.T) {
 // A node of an older release stops at a command with a field that it does not know.
 func TestALogoutDuringAnUpgradeHasOnlyKnownFields(t *testing.T) {
 	for level, want := range map[uint16]uint8{format.LevelItems: 1, format.LevelDeferred: 2, format.LevelJournal: 2, format.LevelJoinIndex: 3} {
-		l := newTestLog(t, 1).raisedTo(level)
-		must.Get(l.members[0].RevokeLogin(t.Context(), session.RevokeLogin{Issuer: "iss", SID: "sid", IssuedAt: l.now}))(t)
-		env := must.Get(format.DecodeEnvelope(l.entries[len(l.entries)-1].commands[0]))(t)
+		l := NewLog(t, 1).RaisedTo(level)
+		must.Get(l.Members[0].RevokeLogin(t.Context(), session.RevokeLogin{Issuer: "iss", SID: "sid", IssuedAt: l.Now}))(t)
+		env := must.Get(format.DecodeEnvelope(l.Entries[len(l.Entries)-1].Commands[0]))(t)
 		var body format.LogoutBody
 		must.Do(t, format.DecodeBody(&env, &body))
 		if env.Version != want || (body.IssuedAt != 0) != (want > 1) || (body.ReceivedAt != 0) != (want > 2) {
@@ -116,14 +118,14 @@ func TestADamagedFileOfLogoutsDoesNotKeepANodeFromStarting(t *testing.T) {
 	for _, text := range []string{"", "{", `["AAAA"]`} {
 		file := filepath.Join(t.TempDir(), "logouts.json")
 		must.Do(t, os.WriteFile(file, []byte(text), 0o600))
-		newTestMember(t, func(c *Config) { c.LogoutsFile = file }).login("ada", "")
+		NewMember(t, func(c *Config) { c.LogoutsFile = file }).Login("ada", "")
 	}
 }
 
 // The provider's clock is an hour behind, and the logout was at 12:00 by that clock.
 func TestALateLogoutEndsOnlyEarlierLogins(t *testing.T) {
 	const behind = time.Hour
-	noon := midnight.Add(12 * time.Hour)
+	noon := Midnight.Add(12 * time.Hour)
 	for name, c := range map[string]struct {
 		method string
 		login  session.Time // 0 if the session has no such time
@@ -140,16 +142,16 @@ func TestALateLogoutEndsOnlyEarlierLogins(t *testing.T) {
 		"without a time, before":                   {"", 0, -time.Second, true},
 		"without a time, after":                    {"", 0, time.Second, false},
 	} {
-		for _, atOnce := range []uint64{directSessions, 0} {
+		for _, atOnce := range []uint64{DirectSessions, 0} {
 			t.Run(name, func(t *testing.T) {
-				l := newTestLog(t, 1).deferring(atOnce)
-				m := l.members[0]
+				l := NewLog(t, 1).Deferring(atOnce)
+				m := l.Members[0]
 				received := noon.Add(behind)
-				l.now = received.Add(c.age)
+				l.Now = received.Add(c.age)
 				auth := session.Auth{Issuer: "iss", Subject: "ada", SID: "sid", Method: c.method, Time: c.login}
-				token := m.created(session.Create{Actor: service(), UserID: "ada", Auth: auth}).Token
-				l.now = received.Add(30 * time.Minute)
-				out, err := m.proposeLogout(t.Context(), format.LogoutBody{
+				token := m.Created(session.Create{Actor: Service(), UserID: "ada", Auth: auth}).Token
+				l.Now = received.Add(30 * time.Minute)
+				out, err := m.ProposeLogout(t.Context(), format.LogoutBody{
 					Issuer: "iss", SID: "sid", Subject: "ada", Token: [32]byte{1}, KeepMillis: 3_600_000, IssuedAt: noon, ReceivedAt: received,
 				})
 				if err != nil || (out.Count == 1) != c.ends {
@@ -157,9 +159,9 @@ func TestALateLogoutEndsOnlyEarlierLogins(t *testing.T) {
 				}
 				for range 2 {
 					if c.ends {
-						m.mustDead(token)
+						m.MustDead(token)
 					} else {
-						m.mustLive(token)
+						m.MustLive(token)
 					}
 					must.Get(m.Sweep(t.Context()))(t)
 				}
@@ -173,16 +175,16 @@ func TestALateLogoutRefusesOnlyEarlierLogins(t *testing.T) {
 		"by sid": {SID: "sid"}, "by subject": {Subject: "ada", UserID: "ada"},
 	} {
 		t.Run(name, func(t *testing.T) {
-			l := newTestLog(t, 1).deferring(directSessions)
-			m, at := l.members[0], l.now
-			l.advance(48 * time.Hour) // longer than the logout is stored
+			l := NewLog(t, 1).Deferring(DirectSessions)
+			m, at := l.Members[0], l.Now
+			l.Advance(48 * time.Hour) // longer than the logout is stored
 			body.Issuer, body.IssuedAt, body.ReceivedAt, body.KeepMillis = "iss", at, at, time.Hour.Milliseconds()
-			must.Get(m.proposeLogout(t.Context(), body))(t)
+			must.Get(m.ProposeLogout(t.Context(), body))(t)
 			for issued, want := range map[session.Time]session.Code{at: session.CodeLoginInvalid, at + 1000: ""} {
 				_, err := m.Create(t.Context(), session.Create{
-					Actor: loginOf("ada", issued), UserID: "ada", Auth: session.Auth{Issuer: "iss", Subject: "ada", SID: "sid"},
+					Actor: LoginOf("ada", issued), UserID: "ada", Auth: session.Auth{Issuer: "iss", Subject: "ada", SID: "sid"},
 				})
-				wantCode(t, err, want)
+				WantCode(t, err, want)
 			}
 		})
 	}
@@ -191,20 +193,20 @@ func TestALateLogoutRefusesOnlyEarlierLogins(t *testing.T) {
 // The provider's clock is a minute behind, so its logout seems to be from before the session.
 func TestARestoreBringsBackNoSessionThatAProviderHasLoggedOut(t *testing.T) {
 	const behind = time.Minute
-	source := newTestLog(t, 1).deferring(directSessions)
-	created := source.members[0].created(session.Create{Actor: service(), UserID: "ada", Auth: session.Auth{
-		Issuer: "iss", Subject: "ada", SID: "sid", Method: session.MethodJWT, Time: source.now.Add(-behind),
+	source := NewLog(t, 1).Deferring(DirectSessions)
+	created := source.Members[0].Created(session.Create{Actor: Service(), UserID: "ada", Auth: session.Auth{
+		Issuer: "iss", Subject: "ada", SID: "sid", Method: session.MethodJWT, Time: source.Now.Add(-behind),
 	}})
-	archive := source.members[0].saved()
+	archive := source.Members[0].Saved()
 	for name, logout := range map[string]session.RevokeLogin{"by sid": {SID: "sid"}, "by subject": {Subject: "ada", UserID: "ada"}} {
 		t.Run(name, func(t *testing.T) {
-			l := newTestLog(t, 1).deferring(directSessions)
-			m := l.members[0]
-			l.advance(time.Second)
-			logout.Issuer, logout.IssuedAt = "iss", l.now.Add(-behind)
+			l := NewLog(t, 1).Deferring(DirectSessions)
+			m := l.Members[0]
+			l.Advance(time.Second)
+			logout.Issuer, logout.IssuedAt = "iss", l.Now.Add(-behind)
 			must.Get(m.RevokeLogin(t.Context(), logout))(t)
-			m.mustRestore(archive, "all")
-			m.mustDead(created.Token)
+			m.MustRestore(archive, "all")
+			m.MustDead(created.Token)
 		})
 	}
 }
@@ -225,9 +227,9 @@ func TestLogoutsThatCanEndNothingAreReported(t *testing.T) {
 	} {
 		t.Run(name, func(t *testing.T) {
 			var log strings.Builder
-			m := newTestLog(t, 1, func(c *Config) { c.Logger = slog.New(slog.NewTextHandler(&log, nil)) }).deferring(directSessions).members[0]
+			m := NewLog(t, 1, func(c *Config) { c.Logger = slog.New(slog.NewTextHandler(&log, nil)) }).Deferring(DirectSessions).Members[0]
 			for _, sid := range c.sids {
-				m.created(session.Create{Actor: service(), UserID: "ada", Auth: session.Auth{Issuer: "iss", Subject: "ada", SID: sid}})
+				m.Created(session.Create{Actor: Service(), UserID: "ada", Auth: session.Auth{Issuer: "iss", Subject: "ada", SID: sid}})
 			}
 			for n := range byte(2) {
 				c.logout.Issuer, c.logout.TokenID = "iss", [32]byte{n + 1}
@@ -237,7 +239,7 @@ func TestLogoutsThatCanEndNothingAreReported(t *testing.T) {
 			if found := m.LogoutsInVain(); (len(found) == 1) != c.want || (warned == 1) != c.want || warned > 1 {
 				t.Fatalf("found %q, and warned %d times", found, warned)
 			}
-			m.created(session.Create{Actor: service(), UserID: "ada", Auth: session.Auth{Issuer: "iss", Subject: "ada", SID: "id-token"}})
+			m.Created(session.Create{Actor: Service(), UserID: "ada", Auth: session.Auth{Issuer: "iss", Subject: "ada", SID: "id-token"}})
 			if found := m.LogoutsInVain(); len(found) > 0 {
 				t.Errorf("after a login with a sid: %q", found)
 			}

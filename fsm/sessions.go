@@ -144,7 +144,7 @@ type Sessions struct {
 	refreshes *refreshes
 	searches  *rate.Limiter // of batches that searches read
 	// knownBlinding is nil until this node knows that the cluster has a blinding key.
-	knownBlinding atomic.Pointer[blinding]
+	knownBlinding atomic.Pointer[session.Blinder]
 
 	stop func() // ends the background goroutines
 	done sync.WaitGroup

@@ -1,4 +1,4 @@
-package fsm
+package fsm_test
 
 import (
 	"context"
@@ -6,12 +6,14 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/holdfastdb/holdfast/fsm"
+	. "github.com/holdfastdb/holdfast/fsm/fsmtest"
 	"github.com/holdfastdb/holdfast/scripts/harness/must"
 	"github.com/holdfastdb/holdfast/session"
 )
 
 func TestAConfigurationNamesAllItsFaults(t *testing.T) {
-	_, err := Open(Config{SweepInterval: -1}, nil, nil)
+	_, err := fsm.Open(Config{SweepInterval: -1}, nil, nil)
 	for _, part := range []string{"randomness", "negative", "touch-interval", "idle-timeout"} {
 		if err == nil || !strings.Contains(err.Error(), part) {
 			t.Errorf("%v does not name %s", err, part)
@@ -20,11 +22,11 @@ func TestAConfigurationNamesAllItsFaults(t *testing.T) {
 }
 
 func TestOnlyCanonicalDataCountTowardsTheLimit(t *testing.T) {
-	m := newTestLog(t, 1).deferring(directSessions).members[0]
-	staff := m.login("staff", "").Token
+	m := NewLog(t, 1).Deferring(DirectSessions).Members[0]
+	staff := m.Login("staff", "").Token
 	for name, write := range map[string]func(data []byte) (session.Token, error){
 		"create": func(data []byte) (session.Token, error) {
-			create := session.Create{Actor: service(), UserID: "alice"}
+			create := session.Create{Actor: Service(), UserID: "alice"}
 			must.Do(t, session.EachCanonical(fmt.Appendf(nil, `{"data":%s}`, data), func(_ string, value session.Canonical) error { // as the API does
 				create.Data = value
 				return nil
@@ -33,17 +35,17 @@ func TestOnlyCanonicalDataCountTowardsTheLimit(t *testing.T) {
 			return made.Token, err
 		},
 		"impersonate": func(data []byte) (session.Token, error) {
-			made, err := m.Impersonate(t.Context(), session.Impersonate{Actor: backendOf(staff), UserID: "bob", Reason: "ticket 1", Data: data})
+			made, err := m.Impersonate(t.Context(), session.Impersonate{Actor: BackendOf(staff), UserID: "bob", Reason: "ticket 1", Data: data})
 			return made.Token, err
 		},
 		"patch": func(data []byte) (session.Token, error) {
-			token := m.login("carol", "").Token
-			_, err := m.Patch(t.Context(), session.Patch{Actor: holder(token), Patch: data})
+			token := m.Login("carol", "").Token
+			_, err := m.Patch(t.Context(), session.Patch{Actor: Holder(token), Patch: data})
 			return token, err
 		},
 		"patch all sessions": func(data []byte) (session.Token, error) {
-			token := m.login("dave", "").Token
-			_, err := m.PatchUser(t.Context(), session.PatchUser{Actor: service(), UserID: "dave", Patch: data})
+			token := m.Login("dave", "").Token
+			_, err := m.PatchUser(t.Context(), session.PatchUser{Actor: Service(), UserID: "dave", Patch: data})
 			return token, err
 		},
 	} {
@@ -51,7 +53,7 @@ func TestOnlyCanonicalDataCountTowardsTheLimit(t *testing.T) {
 		token, err := write([]byte(` { "a" : "` + strings.Repeat(`\u0078`, letters) + `" } `))
 		if err != nil {
 			t.Errorf("%s: data at the limit, with escapes and white space: %v", name, err)
-		} else if got := string(m.mustLive(token).Session.Data); got != `{"a":"`+strings.Repeat("x", letters)+`"}` {
+		} else if got := string(m.MustLive(token).Session.Data); got != `{"a":"`+strings.Repeat("x", letters)+`"}` {
 			t.Errorf("%s: stored are %d bytes that begin with %.20s", name, len(got), got)
 		}
 		_, err = write([]byte(`{"a":"` + strings.Repeat("x", letters+1) + `"}`))
@@ -66,13 +68,13 @@ func TestErrorsOfTheLogBecomeTheDomains(t *testing.T) {
 		session.CodeNoLeader, session.CodeStaleNode, session.CodeOverloaded, session.CodeOutcomeUnknown,
 		session.CodeDraining, session.CodeDiskLow,
 	} {
-		wantCode(t, AsSession(fmt.Errorf("propose: %w", unavailable(code))), code)
+		WantCode(t, fsm.AsSession(fmt.Errorf("propose: %w", Unavailable(code))), code)
 	}
-	if got := AsSession(unavailable(session.CodeDiskLow)).Error(); !strings.Contains(got, "read-only") {
+	if got := fsm.AsSession(Unavailable(session.CodeDiskLow)).Error(); !strings.Contains(got, "read-only") {
 		t.Errorf("all writes are refused with %q", got)
 	}
-	for _, err := range []error{nil, context.Canceled, unavailable("of its own")} {
-		if got := AsSession(err); got != err {
+	for _, err := range []error{nil, context.Canceled, Unavailable("of its own")} {
+		if got := fsm.AsSession(err); got != err {
 			t.Errorf("%v became %v", err, got)
 		}
 	}

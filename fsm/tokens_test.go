@@ -1,4 +1,4 @@
-package fsm
+package fsm_test
 
 import (
 	"bytes"
@@ -7,7 +7,9 @@ import (
 	"testing"
 	"time"
 
+	"github.com/holdfastdb/holdfast/fsm"
 	"github.com/holdfastdb/holdfast/fsm/format"
+	. "github.com/holdfastdb/holdfast/fsm/fsmtest"
 	"github.com/holdfastdb/holdfast/scripts/harness/must"
 	"github.com/holdfastdb/holdfast/session"
 )
@@ -32,29 +34,24 @@ func (p *singleUse) Refresh(_ context.Context, token string) (session.ProviderTo
 }
 
 // withExpiredToken returns a member with a session whose access token has expired.
-func withExpiredToken(t *testing.T) (*member, *singleUse, session.Token) {
+func withExpiredToken(t *testing.T) (*Member, *singleUse, session.Token) {
 	p := &singleUse{valid: "secret-refresh-0"}
-	m := newTestMember(t, func(c *Config) { c.Provider = p })
-	m.log.entry(format.EncodeCommand(format.Envelope{Type: format.CmdLevel}, &format.LevelBody{Level: format.LevelAccess}))
-	token := m.login("ada", `{}`).Token
-	must.Get(m.SetTokens(t.Context(), session.SetTokens{Actor: backendOf(token), Lifetime: session.Lifetimes{Access: time.Minute, Refresh: time.Minute}, Tokens: session.ProviderTokens{
+	m := NewMember(t, func(c *Config) { c.Provider = p })
+	m.Log.Entry(format.EncodeCommand(format.Envelope{Type: format.CmdLevel}, &format.LevelBody{Level: format.LevelAccess}))
+	token := m.Login("ada", `{}`).Token
+	must.Get(m.SetTokens(t.Context(), session.SetTokens{Actor: BackendOf(token), Lifetime: session.Lifetimes{Access: time.Minute, Refresh: time.Minute}, Tokens: session.ProviderTokens{
 		Issuer: "iss", ClientID: "client", Access: "secret-access-0", Refresh: p.valid,
 	}}))(t)
-	m.log.advance(2 * time.Minute)
+	m.Log.Advance(2 * time.Minute)
 	return m, p, token
-}
-
-func (m *member) accessToken(token session.Token) (string, error) {
-	tokens, _, err := m.AccessToken(context.Background(), backendOf(token), session.Consistency{})
-	return tokens.Access, err
 }
 
 func TestRefresh_LogoutDuringItStaysALogout(t *testing.T) {
 	m, p, token := withExpiredToken(t)
-	p.during = func() { must.Get(m.Revoke(t.Context(), session.Revoke{Actor: holder(token)}))(t) }
-	_, err := m.accessToken(token)
-	wantCode(t, err, session.CodeSessionInvalid)
-	if m.mustDead(token); m.stored(format.TokensKey(token.ID)) != nil {
+	p.during = func() { must.Get(m.Revoke(t.Context(), session.Revoke{Actor: Holder(token)}))(t) }
+	_, err := m.TokenOf(token)
+	WantCode(t, err, session.CodeSessionInvalid)
+	if m.MustDead(token); m.Stored(format.TokensKey(token.ID)) != nil {
 		t.Error("the tokens have outlived their session")
 	}
 }
@@ -63,8 +60,8 @@ func TestRefresh_AfterTheClaimOfADeadNode(t *testing.T) {
 	for _, usedUp := range []bool{false, true} {
 		m, p, token := withExpiredToken(t)
 		claim := func(id uint64) format.Code {
-			return m.log.entry(format.EncodeCommand(format.Envelope{Type: format.CmdRefreshTokens}, &format.RefreshTokensBody{
-				ID: token.ID, Step: format.RefreshClaim, Claim: id, Seen: format.TokensDigest(m.stored(format.TokensKey(token.ID))), WaitMillis: claimLifetime.Milliseconds(),
+			return m.Log.Entry(format.EncodeCommand(format.Envelope{Type: format.CmdRefreshTokens}, &format.RefreshTokensBody{
+				ID: token.ID, Step: format.RefreshClaim, Claim: id, Seen: format.TokensDigest(m.Stored(format.TokensKey(token.ID))), WaitMillis: fsm.ClaimLifetime.Milliseconds(),
 			}))[0].Code
 		}
 		if first, again, other := claim(1), claim(1), claim(2); first != format.CodeOK || again != format.CodeOK || other != format.CodeVersionConflict {
@@ -73,14 +70,14 @@ func TestRefresh_AfterTheClaimOfADeadNode(t *testing.T) {
 		if usedUp {
 			p.valid = "lost with the node"
 		}
-		m.log.advance(claimLifetime)
-		access, err := m.accessToken(token)
+		m.Log.Advance(fsm.ClaimLifetime)
+		access, err := m.TokenOf(token)
 		if usedUp {
-			wantCode(t, err, session.CodeNoProviderTokens)
+			WantCode(t, err, session.CodeNoProviderTokens)
 		} else if access != "secret-access-1" {
 			t.Errorf("%q, %v", access, err)
 		}
-		if m.mustLive(token); p.calls != 1 {
+		if m.MustLive(token); p.calls != 1 {
 			t.Errorf("%d calls", p.calls)
 		}
 	}
@@ -95,10 +92,11 @@ func TestSetTokens_RefreshLifetimeRequiresLevel7(t *testing.T) {
 
 func TestRefresh_NotWithAnotherClient(t *testing.T) {
 	m, p, token := withExpiredToken(t)
-	m.cfg.Provider = otherClient{p}
-	_, err := m.accessToken(token)
-	wantCode(t, err, session.CodeNoProviderTokens)
-	m.mustLive(token)
+	m.Config.Provider = otherClient{p}
+	m.Reopen()
+	_, err := m.TokenOf(token)
+	WantCode(t, err, session.CodeNoProviderTokens)
+	m.MustLive(token)
 }
 
 type otherClient struct{ *singleUse }
@@ -107,11 +105,11 @@ func (otherClient) Client() (issuer, clientID string) { return "iss", "another c
 
 func TestProviderTokens_StayOutOfBackups(t *testing.T) {
 	m, _, token := withExpiredToken(t)
-	must.Get(m.accessToken(token))(t)
-	if stored := m.stored(format.TokensKey(token.ID)); len(stored) == 0 || bytes.Contains(stored, []byte("secret-")) {
+	must.Get(m.TokenOf(token))(t)
+	if stored := m.Stored(format.TokensKey(token.ID)); len(stored) == 0 || bytes.Contains(stored, []byte("secret-")) {
 		t.Errorf("the table holds %q", stored)
 	}
-	contents := must.Get(format.ReadArchive(t.Context(), bytes.NewReader(m.saved()), func(key, _ []byte) error {
+	contents := must.Get(format.ReadArchive(t.Context(), bytes.NewReader(m.Saved()), func(key, _ []byte) error {
 		if key[0] == format.PrefixTokens {
 			t.Error("the backup has the tokens")
 		}

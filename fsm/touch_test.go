@@ -1,4 +1,4 @@
-package fsm
+package fsm_test
 
 import (
 	"strings"
@@ -6,18 +6,19 @@ import (
 	"time"
 
 	"github.com/holdfastdb/holdfast/fsm/format"
+	. "github.com/holdfastdb/holdfast/fsm/fsmtest"
 	"github.com/holdfastdb/holdfast/scripts/harness/must"
 	"github.com/holdfastdb/holdfast/session"
 )
 
 // visits returns a log in which three sessions are used from many networks.
-func (c *choices) visits(n int) (entries []logEntry) {
-	now := midnight
-	entries = append(entries, logEntry{stamp: now})
+func (c *choices) visits(n int) (entries []Entry) {
+	now := Midnight
+	entries = append(entries, Entry{Stamp: now})
 	for i := range byte(3) {
 		e := format.Envelope{Type: format.CmdCreate, Actor: &session.Actor{Service: true, Client: session.Client{IP: oneOf(c, "192.0.2.1", "2001:db8::1", ""), UserAgent: "x"}}}
 		body := &format.CreateBody{ID: session.ID{1, i, 15: 1}, IdleMillis: 3_600_000, AbsMillis: 86_400_000, Data: []byte("{}")}
-		entries = append(entries, logEntry{stamp: now, commands: [][]byte{format.EncodeCommand(e, body)}})
+		entries = append(entries, Entry{Stamp: now, Commands: [][]byte{format.EncodeCommand(e, body)}})
 	}
 	for range n {
 		now = now.Add(oneOf(c, time.Second, time.Minute))
@@ -27,7 +28,7 @@ func (c *choices) visits(n int) (entries []logEntry) {
 			b.Touches = append(b.Touches, format.Touch{ID: id, Active: c.at(now), IP: c.ip(), UserAgent: oneOf(c, "x", "x", "", "y")})
 		}
 		e := format.Envelope{Type: format.CmdTouch, Version: uint8(oneOf(c, 2, 2, 2, format.FirstVersion))}
-		entries = append(entries, logEntry{stamp: now, commands: [][]byte{format.EncodeCommand(e, b)}})
+		entries = append(entries, Entry{Stamp: now, Commands: [][]byte{format.EncodeCommand(e, b)}})
 	}
 	return entries
 }
@@ -35,9 +36,9 @@ func (c *choices) visits(n int) (entries []logEntry) {
 func TestVisitsFromManyNetworksAreRememberedInBounds(t *testing.T) {
 	most := 0
 	for seed := range uint64(20) {
-		replay(t, chosen(seed, 4000).visits(200), func(m *member, i int) {
+		replay(t, chosen(seed, 4000).visits(200), func(m *Member, i int) {
 			for id := range byte(3) {
-				raw, ok, err := m.table.Get(format.SessionKey(session.ID{1, id, 15: 1}))
+				raw, ok, err := m.Table.Get(format.SessionKey(session.ID{1, id, 15: 1}))
 				if err != nil {
 					t.Fatal(err)
 				}
@@ -58,16 +59,16 @@ func TestVisitsFromManyNetworksAreRememberedInBounds(t *testing.T) {
 // be suspicious because its full user agent differs from the stored part.
 func TestAVeryLongUserAgentIsNotStrange(t *testing.T) {
 	for _, level := range []uint16{format.LevelFirst, format.LevelDeferred} {
-		l := newTestLog(t, 1, func(c *Config) { c.Policy.ClientChange = session.ClientChangeRevoke })
+		l := NewLog(t, 1, func(c *Config) { c.Policy.ClientChange = session.ClientChangeRevoke })
 		if level > format.LevelFirst {
-			l.raisedTo(level)
+			l.RaisedTo(level)
 		}
 		client := session.Client{IP: "192.0.2.1", UserAgent: "Browser " + strings.Repeat("x", session.MaxUserAgentBytes)}
-		actor := service()
+		actor := Service()
 		actor.Client = client
-		created := must.Get(l.members[0].Create(t.Context(), session.Create{Actor: actor, UserID: "alice"}))(t)
-		l.advance(time.Second)
-		if _, err := l.members[0].Get(t.Context(), created.Token, client, true, session.Consistency{}); err != nil {
+		created := must.Get(l.Members[0].Create(t.Context(), session.Create{Actor: actor, UserID: "alice"}))(t)
+		l.Advance(time.Second)
+		if _, err := l.Members[0].Get(t.Context(), created.Token, client, true, session.Consistency{}); err != nil {
 			t.Errorf("at level %d: %v", level, err)
 		}
 	}
@@ -77,21 +78,21 @@ func TestAVeryLongUserAgentIsNotStrange(t *testing.T) {
 // report a known client as suspicious. The machine checks the client again, and must not
 // end the session.
 func TestANodeThatIsBehindEndsNoSessionOfAKnownVisitor(t *testing.T) {
-	l := newTestLog(t, 2, func(c *Config) { c.Policy.ClientChange = session.ClientChangeRevoke }).raisedTo(format.LevelDeferred)
-	actor := service()
+	l := NewLog(t, 2, func(c *Config) { c.Policy.ClientChange = session.ClientChangeRevoke }).RaisedTo(format.LevelDeferred)
+	actor := Service()
 	actor.Client = session.Client{IP: "192.0.2.1", UserAgent: "x"}
-	created := must.Get(l.members[0].Create(t.Context(), session.Create{Actor: actor, UserID: "alice"}))(t)
-	l.set(func() { l.members[1].behind = true })
+	created := must.Get(l.Members[0].Create(t.Context(), session.Create{Actor: actor, UserID: "alice"}))(t)
+	l.Set(func() { l.Members[1].Behind = true })
 	change := &format.TouchBody{Change: uint8(session.ClientChangeOff), Touches: []format.Touch{
-		{ID: created.Token.ID, Active: l.now, IP: "198.51.100.1", UserAgent: "x"},
+		{ID: created.Token.ID, Active: l.Now, IP: "198.51.100.1", UserAgent: "x"},
 	}}
-	l.entry(format.EncodeCommand(format.Envelope{Type: format.CmdTouch, Version: 2}, change))
-	l.advance(time.Second)
+	l.Entry(format.EncodeCommand(format.Envelope{Type: format.CmdTouch, Version: 2}, change))
+	l.Advance(time.Second)
 	visitor := session.Client{IP: "198.51.100.2", UserAgent: "x"}
-	if _, err := l.members[1].Get(t.Context(), created.Token, visitor, true, session.Consistency{}); err != nil {
+	if _, err := l.Members[1].Get(t.Context(), created.Token, visitor, true, session.Consistency{}); err != nil {
 		t.Errorf("a node that is behind says %v", err)
 	}
-	if _, err := l.members[0].get(created.Token); err != nil {
+	if _, err := l.Members[0].Lookup(created.Token); err != nil {
 		t.Errorf("the session has ended: %v", err)
 	}
 }

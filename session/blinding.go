@@ -29,7 +29,8 @@ type BlindedKey [16]byte
 
 // Blinder hides and reveals the keys of values. Any goroutine may use it.
 type Blinder struct {
-	macs  sync.Pool // of *blindingMAC
+	Key   BlindingKey // from which the others are derived
+	macs  sync.Pool   // of *blindingMAC
 	block cipher.Block
 }
 
@@ -48,7 +49,7 @@ func NewBlinder(key BlindingKey) (*Blinder, error) {
 	if err != nil {
 		return nil, fmt.Errorf("derive the keys of a blinder: %w", err)
 	}
-	b := &Blinder{}
+	b := &Blinder{Key: key}
 	if b.block, err = aes.NewCipher(cipherKey); err != nil {
 		return nil, fmt.Errorf("derive the keys of a blinder: %w", err)
 	}

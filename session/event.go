@@ -104,3 +104,9 @@ type Event struct {
 
 // DefaultEventRetention is how long events and histories are kept, unless the operator chooses another time.
 const DefaultEventRetention = 30 * 24 * time.Hour
+
+// Matches reports whether an event passes the filters.
+func (q *ListEvents) Matches(e *Event) bool {
+	return (q.UserID == "" || q.UserID == e.UserID) && InTenant(q.TenantID, e.TenantID) && (q.Session.IsZero() || q.Session == e.SessionID) &&
+		(q.Type == 0 || q.Type == e.Type) && (q.Key == "" || q.Key == e.Key)
+}

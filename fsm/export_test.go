@@ -1,0 +1,106 @@
+package fsm
+
+import (
+	"bytes"
+	"context"
+
+	"github.com/holdfastdb/holdfast/fsm/format"
+	"github.com/holdfastdb/holdfast/fsm/machine"
+	"github.com/holdfastdb/holdfast/session"
+)
+
+// The tests are in another package, because fsmtest imports this one. These are the internals that they need.
+
+const (
+	ListBatch           = listBatch
+	MaxOrdinaryTouches  = maxOrdinaryTouches
+	MaxSearched         = maxSearched
+	SavedLogoutPause    = savedLogoutPause
+	SweepAnyway         = sweepAnyway
+	SweepBatch          = sweepBatch
+	SweepOwed           = sweepOwed
+	SweepPause          = sweepPause
+	TouchSendInterval   = touchSendInterval
+	ClaimLifetime       = claimLifetime       // provider
+	EraseBatch          = eraseBatch          // admin
+	RestoreChunkBytes   = restoreChunkBytes   // admin
+	RestoreRetryTimeout = restoreRetryTimeout // admin
+	FeedCheckInterval   = feedCheckInterval   // events
+	MaxQueued           = maxQueued           // events
+	MaxRefusals         = maxRefusals         // events
+	MaxStreamsOfOne     = maxStreamsOfOne     // events
+	RefusalPause        = refusalPause        // events
+)
+
+func (s *Sessions) AddTouch(t format.Touch, urgent bool) { s.touches.add(t, urgent) }
+func (s *Sessions) RaiseLevel(ctx context.Context) error { return s.raiseLevel(ctx) }
+func (s *Sessions) NewSweepPace() *sweepPace             { return s.newSweepPace() }
+func (p *sweepPace) Next(flying int) uint64              { return p.next(flying) }
+
+func (s *Sessions) ReachedLevel(ctx context.Context, level uint16) (uint16, error) {
+	return s.reachedLevel(ctx, level)
+}
+
+func (s *Sessions) SweepWith(ctx context.Context, background bool) (session.Outcome, error) {
+	return s.sweep(ctx, background)
+}
+
+func (s *Sessions) ProposeSweep(ctx context.Context, body *format.SweepBody) (format.Reply, error) {
+	return s.proposeSweep(ctx, body)
+}
+
+func (s *Sessions) ProposeLogout(ctx context.Context, body format.LogoutBody) (session.Outcome, error) {
+	return s.proposeLogout(ctx, body)
+}
+
+func (s *Sessions) CountEverywhere(ctx context.Context, user string, keep session.ID) *uint64 {
+	return s.countEverywhere(ctx, user, keep)
+}
+
+func (s *Sessions) ChangeEach(ids []session.ID, all *session.Outcome, change func(session.ID) (format.Reply, error)) error {
+	return s.changeEach(ids, all, change)
+}
+
+func (s *Sessions) Once(ctx context.Context, idem *session.Idempotency, write func() (session.Outcome, error)) (session.Outcome, error) {
+	return s.once(ctx, idem, write)
+}
+
+func (s *Sessions) Walk(ctx context.Context, from, to []byte, each func(*machine.View, []byte, []byte) (bool, error)) (session.Index, error) {
+	return s.walk(ctx, from, to, each)
+}
+
+// admin{
+var RetryUnavailable = retryUnavailable
+
+// Chunks splits an archive into the chunks that a restore proposes.
+func Chunks(archive []byte, size uint64) (chunks [][][]byte, err error) {
+	cut := chunker{
+		size: size, sessions: true, afterSessions: func() error { return nil },
+		send: func(pairs [][]byte) error { chunks = append(chunks, pairs); return nil },
+	}
+	if _, err = format.ReadArchive(context.Background(), bytes.NewReader(archive), cut.add); err == nil {
+		err = cut.flush()
+	}
+	return chunks, err
+}
+
+// }
+// events{
+func (s *Sessions) CheckFeed(ctx context.Context) { s.checkFeed(ctx) }
+func (s *Sessions) Streams() int                  { return s.feed.count() }
+
+func Queued(of session.Stream) (session.Event, bool, error) { return of.(*subscriber).queued() }
+
+// }
+// items{
+var NewChangeValuesBody = newChangeValuesBody
+
+// }
+// blinding{
+func (s *Sessions) KnowsKey() bool { return s.knownBlinding.Load() != nil }
+
+func (s *Sessions) StoreBlinding(ctx context.Context, key session.BlindingKey, sealKeys [][]byte, old []byte) error {
+	return s.storeBlinding(ctx, key, sealKeys, old)
+}
+
+//}

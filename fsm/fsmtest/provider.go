@@ -1,0 +1,12 @@
+package fsmtest
+
+import (
+	"context"
+
+	"github.com/holdfastdb/holdfast/session"
+)
+
+func (m *Member) TokenOf(token session.Token) (string, error) {
+	tokens, _, err := m.AccessToken(context.Background(), BackendOf(token), session.Consistency{})
+	return tokens.Access, err
+}

@@ -1,0 +1,74 @@
+package fsm
+
+import (
+	"math/rand/v2"
+	"slices"
+	"testing"
+
+	"github.com/holdfastdb/holdfast/scripts/harness/must"
+
+	"github.com/holdfastdb/holdfast/fsm/format"
+	"github.com/holdfastdb/holdfast/session"
+)
+
+func TestTouchesAreBounded(t *testing.T) {
+	ts := newTouches()
+	for i := range maxTouchesHeld + 10 {
+		ts.add(format.Touch{ID: session.ID{byte(i >> 16), byte(i >> 8), byte(i)}}, i%2 == 0)
+	}
+	total, first := 0, true
+	var last []format.Touch
+	for some := ts.take(); len(some) > 0; some = ts.take() {
+		if len(some) > maxTouches {
+			t.Fatalf("%d touches were taken at once", len(some))
+		}
+		if ordinary := slices.IndexFunc(some, func(one format.Touch) bool { return one.ID[2]%2 != 0 }); ordinary >= 0 && len(some) > maxOrdinaryTouches {
+			t.Fatalf("%d touches were taken at once, and number %d is not urgent", len(some), ordinary)
+		}
+		for _, one := range some {
+			if first && one.ID[2]%2 != 0 {
+				t.Fatal("one that can wait went before the urgent ones")
+			}
+		}
+		total, first, last = total+len(some), false, some
+	}
+	if total != maxTouchesHeld {
+		t.Errorf("%d touches are held", total)
+	}
+	// A touch is ignored if the last call of "take" has returned a touch of the same
+	// session.
+	ts.add(format.Touch{ID: session.ID{0xff}}, false)
+	ts.add(format.Touch{ID: ts.take()[0].ID}, false)
+	if got := len(ts.take()); got != 0 {
+		t.Errorf("%d touches were sent twice", got)
+	}
+	ts.add(last[0], false)
+	if got := len(ts.take()); got != 1 {
+		t.Errorf("%d touches were taken: what was lost must be marked again", got)
+	}
+}
+
+func TestALongWaitMovesTheOthersToAnotherIncarnation(t *testing.T) {
+	n := requestNumbers{rand: rand.NewChaCha8([32]byte{1})}
+	slow := must.Get(n.begin())(t)
+	seen := map[uint64]uint64{}
+	for range 3 * maxPendingRequests {
+		id := must.Get(n.begin())(t)
+		if id.Sequence-id.Lowest >= format.MaxOutstanding {
+			t.Fatalf("request %+v is out of the machine's window", id)
+		}
+		if id.Incarnation == slow.Incarnation && id.Lowest > slow.Sequence {
+			t.Fatalf("request %+v says that nobody waits for request %d", id, slow.Sequence)
+		}
+		seen[id.Incarnation]++
+		n.end(id)
+	}
+	if len(seen) != 2 || seen[slow.Incarnation] != maxPendingRequests-1 {
+		t.Errorf("incarnations %v", seen)
+	}
+	next := n.next
+	n.end(slow)
+	if len(n.ended) != 0 || n.next != next {
+		t.Errorf("the end of the slow request has changed %+v to %+v, and %d ended ones are kept", next, n.next, len(n.ended))
+	}
+}
