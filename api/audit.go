@@ -72,7 +72,7 @@ func (s *Server) handleAudited(c *call, entry session.AuditEntry) error {
 	}
 	refused := err != nil || c.route.needsOperator() && !c.operator
 	if !refused {
-		if err := s.sessions.Audit(c.ctx, entry); err != nil && session.CodeOf(err) != session.CodeUpgradePending {
+		if err := s.services.Admin.Audit(c.ctx, entry); err != nil && session.CodeOf(err) != session.CodeUpgradePending {
 			return notAudited(err)
 		}
 	}
@@ -106,7 +106,7 @@ func (s *Server) auditFailure(c *call, entry session.AuditEntry, reason error) {
 	entry.Failure = session.CodeOf(reason)
 	ctx, cancel := c.contextForRecord()
 	defer cancel()
-	if err := s.sessions.Audit(ctx, entry); err != nil && session.CodeOf(err) != session.CodeUpgradePending {
+	if err := s.services.Admin.Audit(ctx, entry); err != nil && session.CodeOf(err) != session.CodeUpgradePending {
 		s.log.Warn("a failed change could not be recorded in the audit trail", "action", entry.Action, "request_id", entry.RequestID,
 			"code", string(entry.Failure), "error", err)
 	}

@@ -63,7 +63,7 @@ func (s *Server) listAudit(c *call) error {
 	if q.Limit, err = c.limit(session.DefaultEventLimit, session.MaxEventLimit); err != nil {
 		return err
 	}
-	found, err := s.sessions.ListAudit(c.ctx, q)
+	found, err := s.services.Admin.ListAudit(c.ctx, q)
 	if err != nil {
 		return err
 	}

@@ -26,7 +26,7 @@ func BenchmarkCost(b *testing.B) {
 	key := must(auth.AddKey(keys, auth.Key{Name: "web", Role: auth.RoleService, Created: time.Now()}))
 	handler := must(New(Config{
 		NodeID: "n1", Keys: must(auth.OpenKeys(keys)), Policy: sessions.policy, AccessLog: AccessLogErrors, Metrics: prometheus.NewRegistry(),
-	}, sessions, &fixedCluster{})).Handler()
+	}, sessions.services(), &fixedCluster{})).Handler()
 	users := 0
 	login := func() *http.Request {
 		users++

@@ -53,7 +53,7 @@ func (waiting) Patch(ctx context.Context, _ session.Patch) (session.View, error)
 }
 
 func TestNoRequestWaitsPastItsDeadline(t *testing.T) {
-	server := must(New(Config{NodeID: "n1", RequestTimeout: 50 * time.Millisecond}, waiting{newMemory(t)}, &fixedCluster{}))
+	server := must(New(Config{NodeID: "n1", RequestTimeout: 50 * time.Millisecond}, Services{Sessions: waiting{newMemory(t)}}, &fixedCluster{}))
 	for method, want := range map[string]string{"GET": "overloaded", "PATCH": "outcome_unknown"} {
 		request := httptest.NewRequest(method, "/api/sessions/current/", strings.NewReader("{}"))
 		request.Header.Set("Content-Type", "application/json")

@@ -94,7 +94,7 @@ func (c *call) eventPage(request *session.ListEvents) (err error) {
 // answerEvents sends a page of events. If there may be more events, the member "next" has the value of ?after= for the
 // next page.
 func (s *Server) answerEvents(c *call, request session.ListEvents) error {
-	page, err := s.sessions.ListEvents(c.ctx, request)
+	page, err := s.services.Events.ListEvents(c.ctx, request)
 	if err != nil {
 		return err
 	}

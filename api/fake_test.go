@@ -117,6 +117,10 @@ func (*memoryLog) ApplyTime() time.Duration { return 0 }
 func (*memoryLog) Leading() bool            { return true }
 func (*memoryLog) MemberLevel() uint16      { return format.KnownLevel }
 
+func (m *memory) services() Services {
+	return Services{Sessions: m, Items: m, Events: m, ProviderTokens: m, Admin: m}
+}
+
 func (m *memory) Get(ctx context.Context, token session.Token, client session.Client, touch bool, at session.Consistency) (session.View, error) {
 	m.mu.Lock()
 	m.client, m.touched = client, touch

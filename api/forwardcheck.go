@@ -224,7 +224,7 @@ func (s *Server) checkedAccessToken(c *call, who *caller, r *checkRequest, of *s
 		return "", nil
 	}
 	proxy := caller{credential: credentialKey, key: *r.key, token: who.token, hasToken: true, validToken: true}
-	tokens, _, err := s.sessions.AccessToken(c.ctx, c.actor(&proxy), session.Consistency{})
+	tokens, _, err := s.services.ProviderTokens.AccessToken(c.ctx, c.actor(&proxy), session.Consistency{})
 	if errors.Is(err, session.ErrNoTokens) && !(s.isOwnLogin(of) && isNavigation(c.r.Header, r.method)) {
 		err = nil
 	}

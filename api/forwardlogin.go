@@ -205,7 +205,7 @@ func (s *Server) logIn(c *call, app App, who *caller, begun *sso.Attempt) error 
 		return err
 	}
 	proof := created.Token.Proof()
-	if _, err := s.sessions.SetTokens(ctx, session.SetTokens{Actor: session.Actor{Service: true, Session: &proof}, Tokens: person.Tokens, Lifetime: person.Lifetime}); err != nil {
+	if _, err := s.services.ProviderTokens.SetTokens(ctx, session.SetTokens{Actor: session.Actor{Service: true, Session: &proof}, Tokens: person.Tokens, Lifetime: person.Lifetime}); err != nil {
 		// Nobody gets this session's token, but it would count toward the user's limit. If this fails too, the session expires.
 		_, _ = s.sessions.Revoke(ctx, session.Revoke{Actor: session.Actor{Service: true, Client: c.client}, Target: created.Session.ID})
 		return err
@@ -298,7 +298,7 @@ func (s *Server) logOut(c *call) error {
 	atProvider := f.LogoutAtProvider && (hints != nil || who.hasToken && view == nil)
 	if f.LogoutAtProvider && view != nil && s.isOwnLogin(&view.Session) {
 		of := &view.Session
-		tokens, _ := s.sessions.StoredTokens(of.ID) // the provider may do without the ID token
+		tokens, _ := s.services.ProviderTokens.StoredTokens(of.ID) // the provider may do without the ID token
 		atProvider, hints = true, append(hints, sso.LogoutHint{UserID: of.UserID, SID: of.Auth.SID, AuthTime: int64(of.Auth.Time), IDToken: tokens.ID})
 	}
 	var idToken string

@@ -115,7 +115,7 @@ func newNode(t *testing.T, change func(*Config)) *node {
 	if change != nil {
 		change(&cfg)
 	}
-	n.server = must(New(cfg, n.sessions, n.cluster))
+	n.server = must(New(cfg, n.sessions.services(), n.cluster))
 	ln := must(net.Listen("tcp", "127.0.0.1:0"))
 	n.addr = ln.Addr().String()
 	served := make(chan error, 1)

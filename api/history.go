@@ -30,7 +30,7 @@ func (s *Server) history(c *call) error {
 		return session.ErrInvalidRequest.With("the parameter user_id is missing")
 	}
 	request.TenantID, request.Consistency, c.showsKeys = access.TenantID, at, access.AllUsers
-	page, err := s.sessions.History(c.ctx, request)
+	page, err := s.services.Events.History(c.ctx, request)
 	if err != nil {
 		return err
 	}
@@ -93,7 +93,7 @@ func (c *call) noteRefusedLogin(err error) {
 	}
 	ctx, cancel := c.contextForRecord()
 	defer cancel()
-	if err := c.s.sessions.RecordRefusal(ctx, refusal); err != nil {
+	if err := c.s.services.Events.RecordRefusal(ctx, refusal); err != nil {
 		c.s.log.Debug("a rejected login could not be recorded in the user's history", "request_id", c.requestID, "error", err)
 	}
 }

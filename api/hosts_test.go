@@ -74,7 +74,7 @@ func TestHostsAndOriginsThatNoRequestNamesAreUnused(t *testing.T) {
 				t.Errorf("%s %q is not named: %v", c.setting, entry, err)
 			}
 		}
-		if _, err := New(c.cfg, newMemory(t), &fixedCluster{}); err != nil {
+		if _, err := New(c.cfg, newMemory(t).services(), &fixedCluster{}); err != nil {
 			t.Errorf("%s: a server does not start with them: %v", c.setting, err)
 		}
 	}

@@ -128,7 +128,7 @@ func (s *Server) getItem(c *call) error {
 	if err != nil {
 		return err
 	}
-	view, err := s.sessions.GetItem(c.ctx, name, at)
+	view, err := s.services.Items.GetItem(c.ctx, name, at)
 	if err != nil {
 		return err
 	}
@@ -161,7 +161,7 @@ func (s *Server) putItem(c *call) error {
 		return err
 	}
 	view, err := tryItemVersions(write, func(w session.WriteItem) (session.ItemView, error) {
-		return s.sessions.PutItem(c.ctx, session.PutItem{WriteItem: w, Content: content})
+		return s.services.Items.PutItem(c.ctx, session.PutItem{WriteItem: w, Content: content})
 	})
 	if err != nil {
 		return err
@@ -185,7 +185,7 @@ func (s *Server) touchItem(c *call) error {
 		return err
 	}
 	view, err := tryItemVersions(write, func(w session.WriteItem) (session.ItemView, error) {
-		return s.sessions.TouchItem(c.ctx, session.TouchItem{WriteItem: w, TTL: ttl})
+		return s.services.Items.TouchItem(c.ctx, session.TouchItem{WriteItem: w, TTL: ttl})
 	})
 	if err != nil {
 		return err
@@ -201,7 +201,7 @@ func (s *Server) takeItem(c *call) error {
 	if err != nil {
 		return err
 	}
-	view, err := tryItemVersions(write, func(w session.WriteItem) (session.ItemView, error) { return s.sessions.TakeItem(c.ctx, w) })
+	view, err := tryItemVersions(write, func(w session.WriteItem) (session.ItemView, error) { return s.services.Items.TakeItem(c.ctx, w) })
 	if err != nil {
 		return err
 	}
@@ -227,7 +227,7 @@ func (s *Server) incrementItem(c *call) error {
 	}
 	view, err := tryItemVersions(write, func(w session.WriteItem) (session.ItemView, error) {
 		increment.WriteItem = w
-		return s.sessions.IncrementItem(c.ctx, increment)
+		return s.services.Items.IncrementItem(c.ctx, increment)
 	})
 	if err != nil {
 		return err
@@ -243,7 +243,7 @@ func (s *Server) deleteItem(c *call) error {
 	if err != nil {
 		return err
 	}
-	outcome, err := tryItemVersions(write, func(w session.WriteItem) (session.Outcome, error) { return s.sessions.DeleteItem(c.ctx, w) })
+	outcome, err := tryItemVersions(write, func(w session.WriteItem) (session.Outcome, error) { return s.services.Items.DeleteItem(c.ctx, w) })
 	if err != nil {
 		return err
 	}
@@ -265,7 +265,7 @@ func (s *Server) listItems(c *call) error {
 	if request.Limit, request.Cursor, err = c.page(); err != nil {
 		return err
 	}
-	page, err := s.sessions.ListItems(c.ctx, request)
+	page, err := s.services.Items.ListItems(c.ctx, request)
 	if err != nil {
 		return err
 	}
@@ -294,7 +294,7 @@ func (s *Server) deleteItems(c *call) error {
 	if request.Idempotency, err = c.idempotency(&who, nil); err != nil {
 		return err
 	}
-	outcome, err := s.sessions.DeleteItems(c.ctx, request)
+	outcome, err := s.services.Items.DeleteItems(c.ctx, request)
 	if err != nil {
 		return err
 	}

@@ -43,7 +43,7 @@ func (s *Server) putItems(c *call) error {
 	for i := range puts {
 		puts[i].Idempotency = itemIdempotency(id, i)
 	}
-	results, err := s.sessions.PutItems(c.ctx, puts)
+	results, err := s.services.Items.PutItems(c.ctx, puts)
 	if err != nil {
 		return err
 	}

@@ -111,16 +111,16 @@ func TestHowManyItemsOneCallPuts(t *testing.T) {
 	n.do("GET", fmt.Sprintf("/api/items/sess/k%d", MaxItems-1), "", bearer(n.service)).want(200)
 }
 
-// failingPuts is a Sessions that writes only the first items of a call. The field "left" says how many. The other items fail
+// failingPuts is an Items that writes only the first items of a call. The field "left" says how many. The other items fail
 // with ErrNoLeader.
 type failingPuts struct {
-	Sessions
+	Items
 	left int
 }
 
 func (s *failingPuts) PutItems(ctx context.Context, puts []session.PutItem) ([]session.PutResult, error) {
 	able := min(s.left, len(puts))
-	results, err := s.Sessions.PutItems(ctx, puts[:able])
+	results, err := s.Items.PutItems(ctx, puts[:able])
 	for range puts[able:] {
 		results = append(results, session.PutResult{Err: session.ErrNoLeader})
 	}
@@ -129,8 +129,8 @@ func (s *failingPuts) PutItems(ctx context.Context, puts []session.PutItem) ([]s
 
 func TestPutsThatFailWithoutALeaderMayHaveWrittenSome(t *testing.T) {
 	n := newNode(t, nil)
-	service := &failingPuts{Sessions: n.server.sessions}
-	n.server.sessions = service
+	service := &failingPuts{Items: n.server.services.Items}
+	n.server.services.Items = service
 	body := `{"items":[{"key":"a","ttl":60},{"key":"b","ttl":60},{"key":"c","ttl":60}]}`
 	n.putMany(body, "Idempotency-Key: k").wantCode(503, "no_leader")
 	service.left = 2
@@ -149,19 +149,19 @@ func TestManyItemsUnderAKeyThatWasUsedForOthersAreAConflict(t *testing.T) {
 	n.putMany(`{"items":[{"key":"a","ttl":60},{"key":"b","ttl":60}]}`, "Idempotency-Key: k").wantCode(409, "idempotency_conflict")
 }
 
-// broken is a Sessions that panics if the second item of a call has the key b.
-type broken struct{ Sessions }
+// broken is an Items that panics if the second item of a call has the key b.
+type broken struct{ Items }
 
 func (s broken) PutItems(ctx context.Context, puts []session.PutItem) ([]session.PutResult, error) {
 	if len(puts) > 1 && puts[1].Name.Key == "b" {
 		panic("never")
 	}
-	return s.Sessions.PutItems(ctx, puts)
+	return s.Items.PutItems(ctx, puts)
 }
 
 func TestAPanicAtOneOfManyItemsEndsTheCallAlone(t *testing.T) {
 	n := newNode(t, nil)
-	n.server.sessions = broken{n.server.sessions}
+	n.server.services.Items = broken{n.server.services.Items}
 	n.putMany(`{"items":[{"key":"a","ttl":60},{"key":"b","ttl":60}]}`).wantCode(500, "internal")
 	n.putMany(`{"items":[{"key":"a","ttl":60}]}`).want(200)
 }

@@ -26,7 +26,7 @@ func (s *Server) setProviderTokens(c *call) error {
 	if err := readTokenResponse(body, &request.Tokens, &request.Lifetime); err != nil {
 		return err
 	}
-	outcome, err := s.sessions.SetTokens(c.ctx, request)
+	outcome, err := s.services.ProviderTokens.SetTokens(c.ctx, request)
 	if err != nil {
 		return err
 	}
@@ -68,7 +68,7 @@ func (s *Server) accessToken(c *call) error {
 	if err != nil {
 		return err
 	}
-	tokens, view, err := s.sessions.AccessToken(c.ctx, c.actor(&who), at)
+	tokens, view, err := s.services.ProviderTokens.AccessToken(c.ctx, c.actor(&who), at)
 	if err != nil {
 		return err
 	}

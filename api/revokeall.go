@@ -53,7 +53,7 @@ func (s *Server) revokeAll(c *call) (err error) {
 	if err != nil {
 		return err
 	}
-	done, err := s.sessions.RevokeAll(c.ctx, request)
+	done, err := s.services.Admin.RevokeAll(c.ctx, request)
 	if err != nil {
 		return err
 	}
@@ -93,7 +93,7 @@ func (s *Server) eraseUser(c *call) (err error) {
 	if request.TenantID != "" && request.Namespaces == nil {
 		request.Namespaces = s.ownNamespaces(c, request.TenantID)
 	}
-	done, err := s.sessions.EraseUser(c.ctx, request)
+	done, err := s.services.Admin.EraseUser(c.ctx, request)
 	if err != nil {
 		return err
 	}

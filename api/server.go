@@ -27,7 +27,8 @@ const maxHTTP2HeadBytes = 64 << 10
 // Server is the public HTTP server of one node.
 type Server struct {
 	cfg      Config
-	sessions Sessions
+	services Services
+	sessions Sessions // that of services
 	cluster  Cluster
 	log      *slog.Logger
 
@@ -53,17 +54,17 @@ type Server struct {
 }
 
 // New returns a server that is not listening yet: call Serve.
-func New(cfg Config, sessions Sessions, cluster Cluster) (*Server, error) {
+func New(cfg Config, services Services, cluster Cluster) (*Server, error) {
 	if err := cfg.Validate(); err != nil {
 		return nil, err
 	}
-	if sessions == nil || cluster == nil {
+	if services.Sessions == nil || cluster == nil {
 		return nil, errors.New("api: sessions and cluster must not be nil")
 	}
 	cfg.setDefaults()
 	cfg.normalise()
 	s := &Server{
-		cfg: cfg, sessions: sessions, cluster: cluster, log: cfg.Logger,
+		cfg: cfg, services: services, sessions: services.Sessions, cluster: cluster, log: cfg.Logger,
 		cookies: newCookieJar(cfg.Cookie, cfg.InsecureCookies), origins: http.NewCrossOriginProtection(),
 		proxies: cfg.TrustedProxies, nodeHeader: []string{cfg.NodeID},
 		logAll: cfg.AccessLog == AccessLogAll, refusedLogins: rate.NewLimiter(refusedLoginRate, refusedLoginBurst),

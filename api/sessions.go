@@ -6,8 +6,17 @@ import (
 	"github.com/holdfastdb/holdfast/session"
 )
 
-// Sessions is the session service that the handlers call, implemented by *fsm.Sessions. Errors meant for clients are
+// Services are what the handlers call: package fsm, and one package below it for each feature. Errors meant for clients are
 // *session.Error values. Any other error is logged and answered as "internal". Every call returns by ctx's deadline.
+type Services struct {
+	Sessions       Sessions
+	Items          Items
+	Events         Events
+	ProviderTokens ProviderTokens
+	Admin          Admin
+}
+
+// Sessions creates, reads, changes, and ends sessions.
 //
 // Handlers describe the caller in the field Actor of a command. Package fsm checks the caller's rights when it applies
 // the command.
@@ -38,34 +47,17 @@ type Sessions interface {
 	StepUp(ctx context.Context, c session.StepUp) (session.Refreshed, error)
 	// Impersonate creates a session in which the user of the caller's session acts for another user.
 	Impersonate(ctx context.Context, c session.Impersonate) (session.Created, error)
-	// SetTokens stores an identity provider's tokens for the caller's session, and AccessToken returns them with an access token that
-	// is valid, after a refresh if necessary. StoredTokens neither refreshes them nor checks the caller's rights.
-	SetTokens(ctx context.Context, c session.SetTokens) (session.Outcome, error)
-	AccessToken(ctx context.Context, a session.Actor, at session.Consistency) (session.ProviderTokens, session.View, error)
-	StoredTokens(id session.ID) (session.ProviderTokens, error)
 	// Revoke ends the target session, or the caller's own if there is no target.
 	Revoke(ctx context.Context, r session.Revoke) (session.Outcome, error)
 	// RevokeUser ends all sessions of a user and invalidates the user's existing login JWTs. For a caller that is limited
 	// to a tenant, it ends only the sessions of that tenant.
 	RevokeUser(ctx context.Context, r session.RevokeUser) (session.Outcome, error)
-	// RevokeAll ends the selected sessions of all users, and EraseUser deletes what is stored about a person. Neither checks the
-	// caller's rights.
-	RevokeAll(ctx context.Context, r session.RevokeAll) (session.RevokedAll, error)
-	EraseUser(ctx context.Context, e session.EraseUser) (session.Erased, error)
 	// RevokeLogin ends the sessions of one login at an identity provider. Repeating a logout token changes nothing.
 	// Reusing its id for another logout returns session.ErrIdempotencyConflict. Without a majority, the node saves the
 	// logout, ends the sessions later, and returns session.ErrLogoutSaved.
 	RevokeLogin(ctx context.Context, r session.RevokeLogin) (session.Outcome, error)
 	// Introspect looks up several tokens.
 	Introspect(ctx context.Context, q session.Introspect) (session.Introspected, error)
-	// ListEvents returns stored events, oldest first.
-	ListEvents(ctx context.Context, q session.ListEvents) (session.EventPage, error)
-	// History returns the logins of a user and their ends, newest first.
-	History(ctx context.Context, q session.ListHistory) (session.HistoryPage, error)
-	// RecordRefusal adds a refused login to the history of the user, unless there are too many of them.
-	RecordRefusal(ctx context.Context, r session.Refusal) error
-	// Follow returns a stream of new events.
-	Follow(ctx context.Context, f session.Follow) (session.Stream, error)
 	// Sweep removes the sessions and items that have expired.
 	Sweep(ctx context.Context) (session.Outcome, error)
 	// Stats returns counts over all users.
@@ -79,6 +71,34 @@ type Sessions interface {
 	Recall(ctx context.Context, idem *session.Idempotency) ([]byte, error)
 	// Index returns the index that this node has applied.
 	Index() session.Index
-	Items
+}
+
+// Events lists and streams what has happened to sessions.
+type Events interface {
+	// ListEvents returns stored events, oldest first.
+	ListEvents(ctx context.Context, q session.ListEvents) (session.EventPage, error)
+	// History returns the logins of a user and their ends, newest first.
+	History(ctx context.Context, q session.ListHistory) (session.HistoryPage, error)
+	// RecordRefusal adds a refused login to the history of the user, unless there are too many of them.
+	RecordRefusal(ctx context.Context, r session.Refusal) error
+	// Follow returns a stream of new events.
+	Follow(ctx context.Context, f session.Follow) (session.Stream, error)
+}
+
+// ProviderTokens keeps the tokens that an identity provider has issued for a session.
+type ProviderTokens interface {
+	// SetTokens stores an identity provider's tokens for the caller's session, and AccessToken returns them with an access token that
+	// is valid, after a refresh if necessary. StoredTokens neither refreshes them nor checks the caller's rights.
+	SetTokens(ctx context.Context, c session.SetTokens) (session.Outcome, error)
+	AccessToken(ctx context.Context, a session.Actor, at session.Consistency) (session.ProviderTokens, session.View, error)
+	StoredTokens(id session.ID) (session.ProviderTokens, error)
+}
+
+// Admin makes and records the changes that need an operator.
+type Admin interface {
+	// RevokeAll ends the selected sessions of all users, and EraseUser deletes what is stored about a person. Neither checks the
+	// caller's rights.
+	RevokeAll(ctx context.Context, r session.RevokeAll) (session.RevokedAll, error)
+	EraseUser(ctx context.Context, e session.EraseUser) (session.Erased, error)
 	AuditTrail
 }

@@ -86,7 +86,7 @@ func nameForOwner(e *session.Event) (name string, last bool) {
 func (s *Server) stream(c *call, want session.Follow, name eventNamer) error {
 	ctx, cancel := c.contextUntilDrain()
 	defer cancel()
-	from, err := s.sessions.Follow(ctx, want)
+	from, err := s.services.Events.Follow(ctx, want)
 	if err != nil {
 		return err
 	}

@@ -269,7 +269,8 @@ func (s *Server) openAPI() error {
 	if err := s.registerMetrics(); err != nil {
 		return err
 	}
-	s.api, err = api.New(cfg, s.sessions, clusterView{node: s.node, disk: s.disk, checkFiles: s.checkFiles})
+	services := api.Services{Sessions: s.sessions, Items: s.sessions, Events: s.sessions, ProviderTokens: s.sessions, Admin: s.sessions}
+	s.api, err = api.New(cfg, services, clusterView{node: s.node, disk: s.disk, checkFiles: s.checkFiles})
 	s.ports = append(s.ports, port{flag: "http-addr", addr: s.cfg.HTTPAddr, server: s.api})
 	return err
 }
