@@ -23,36 +23,38 @@ const module = "github.com/holdfastdb/holdfast/"
 // allowedImports lists, for each part of the repository, the other parts that it may import. A part is a folder with
 // everything below it, except the folders that are listed themselves.
 var allowedImports = map[string][]string{
-	"session":     nil,
-	spelling:      nil,
-	durations:     nil,
-	"storage":     {durable, boltfile, crashpoint},
-	"snapshot":    {crashpoint},
-	encryption:    {"snapshot", textfile},
-	crashpoint:    nil,
-	durable:       nil,
-	boltfile:      {durable},
-	textfile:      nil, // reads all text files that people write
-	clusterStatus: nil,
-	simnet:        nil,
-	socket:        nil,
-	"cluster":     {socket, clusterStatus, durable, textfile, boltfile, crashpoint},
-	"fsm":         {machine, format, "session", spelling, "snapshot", durable},
-	machine:       {format, "session", "storage", "snapshot"},
-	format:        {"session", "snapshot"},
-	"api":         {"session", spelling, durations, documents, webhooks, device, httpconn, clusterStatus, durable, textfile},
-	"api/redis":   {"session", optionalTLS, socket, "api/resp"},
-	"api/resp":    nil, // the protocol of Redis; independent of its commands
-	httpconn:      {optionalTLS, socket},
-	optionalTLS:   nil,
-	device:        nil,
-	documents:     {"session"},
-	webhooks:      {"session", documents, device},
-	console:       {"session", documents, "api", durable, textfile},
-	"client":      nil, // a module of its own: see client/doc.go
-	devProvider:   nil,
-	"scripts":     {"cmd/child", "api/resp", clusterStatus, "storage", durable},
-	"deploy":      nil,
+	"session":      nil,
+	spelling:       nil,
+	durations:      nil,
+	"storage":      {durable, boltfile, crashpoint},
+	"snapshot":     {crashpoint},
+	encryption:     {"snapshot", textfile},
+	crashpoint:     nil,
+	durable:        nil,
+	boltfile:       {durable},
+	textfile:       nil, // reads all text files that people write
+	clusterStatus:  nil,
+	simnet:         nil,
+	socket:         nil,
+	"cluster":      {socket, clusterStatus, durable, textfile, boltfile, crashpoint},
+	"fsm":          {machine, format, "session", spelling, "snapshot", durable},
+	"fsm/provider": {"fsm", format, "session"},
+	"fsm/features": withFeatures("fsm"),
+	machine:        {format, "session", "storage", "snapshot"},
+	format:         {"session", "snapshot"},
+	"api":          {"session", spelling, durations, documents, webhooks, device, httpconn, clusterStatus, durable, textfile},
+	"api/redis":    {"session", optionalTLS, socket, "api/resp"},
+	"api/resp":     nil, // the protocol of Redis; independent of its commands
+	httpconn:       {optionalTLS, socket},
+	optionalTLS:    nil,
+	device:         nil,
+	documents:      {"session"},
+	webhooks:       {"session", documents, device},
+	console:        {"session", documents, "api", durable, textfile},
+	"client":       nil, // a module of its own: see client/doc.go
+	devProvider:    nil,
+	"scripts":      {"cmd/child", "api/resp", clusterStatus, "storage", durable},
+	"deploy":       nil,
 
 	"cmd/child":       nil, // as cmd/load
 	"cmd/load":        nil, // used by the program holdfast and by the scripts
@@ -82,7 +84,7 @@ var allowedImports = map[string][]string{
 		"session", "cluster", textfile, format, "api", documents, internal + "config", internal + "peers", internal + "health", internal + "lifecycle", internal + "output",
 	},
 	internal + "node": {
-		"session", "storage", boltfile, "cluster", clusterStatus, "fsm", machine, format, "api", webhooks, console, "api/redis",
+		"session", "storage", boltfile, "cluster", clusterStatus, "fsm", "fsm/features", "fsm/provider", machine, format, "api", webhooks, console, "api/redis",
 		internal + "config", internal + "problemlog", internal + "peers", internal + "tracing", internal + "backup", internal + "diskwatch", internal + "credentials",
 		internal + "datadir", internal + "lifecycle", internal + "output", internal + "settings", internal + "health",
 	},
@@ -100,13 +102,13 @@ var allowedImports = map[string][]string{
 	},
 	internal + "migrate": {"session", "api/resp", internal + "output", internal + "lifecycle", internal + "settings"},
 	testkit:              {clusterStatus, "snapshot", "scripts"},
-	fsmtest:              {"fsm", "snapshot", machine, format, "session", "storage", "scripts"},
+	fsmtest:              withFeatures("fsm/features", "fsm", "snapshot", machine, format, "session", "storage", "scripts"),
 	nodetest:             {clusterStatus, "api", internal + "config", internal + "node", internal + "devcluster", internal + "remote", testkit},
 }
 
 // allowedInTests lists what the tests of a part may import in addition. All tests may import testHelpers.
 var allowedInTests = map[string][]string{
-	"api":     {devProvider, "fsm", machine, format, "storage"},
+	"api":     withFeatures("fsm/features", devProvider, "fsm", machine, format, "storage"),
 	"fsm":     {"storage"},
 	"scripts": {"api"},
 	"deploy":  {"api", devProvider, "cmd/load"},
@@ -121,6 +123,11 @@ var allowedInTests = map[string][]string{
 	internal + "devcluster": {"cluster", internal + "config"},
 	internal + "migrate":    {"api/redis"},
 	internal + "node":       {internal + "archive"},
+}
+
+// withFeatures adds the packages that stand on fsm. None of them is in the list of fsm itself, so the core can't import them.
+func withFeatures(parts ...string) []string {
+	return append(parts, "fsm/provider")
 }
 
 var testHelpers = []string{"scripts", fsmtest, testkit, nodetest, simnet}

@@ -12,8 +12,10 @@ import (
 
 	"github.com/holdfastdb/holdfast/cluster/clusterstatus"
 	"github.com/holdfastdb/holdfast/fsm"
+	"github.com/holdfastdb/holdfast/fsm/features"
 	"github.com/holdfastdb/holdfast/fsm/format"
 	"github.com/holdfastdb/holdfast/fsm/machine"
+	"github.com/holdfastdb/holdfast/fsm/provider"
 	"github.com/holdfastdb/holdfast/session"
 	"github.com/holdfastdb/holdfast/storage"
 )
@@ -22,9 +24,10 @@ import (
 // audit entries that a test or a handler has added.
 type memory struct {
 	*fsm.Sessions
+	*provider.Tokens
 	*memoryLog
 	policy   session.Policy
-	provider struct{ fsm.Provider } // tests that store refresh tokens set it
+	provider struct{ provider.Provider } // tests that store refresh tokens set it
 
 	events   []session.Event
 	streams  []*memoryStream
@@ -65,11 +68,13 @@ func newMemory(t testing.TB) *memory {
 		IdleTimeout: time.Hour, AbsoluteTimeout: 24 * time.Hour, TouchInterval: time.Second, ProtectedKeys: []string{"plan"}, MaxPerUser: 5, RejectOverLimit: true,
 	}}
 	m.Sessions = must(fsm.Open(fsm.Config{
-		Policy: m.policy, LoginLifetime: time.Hour, SweepInterval: 1000 * time.Hour, Rand: rand.Reader, Provider: &m.provider,
+		Policy: m.policy, LoginLifetime: time.Hour, SweepInterval: 1000 * time.Hour, Rand: rand.Reader,
 		SealKeys: func() [][]byte { return [][]byte{make([]byte, session.SealKeyLen)} },
 	}, log, log.machine))
+	all := features.Open(features.Options{Provider: &m.provider}, m.Sessions)
+	m.Tokens = all.Tokens
 	t.Cleanup(func() {
-		if err := errors.Join(m.Close(), table.Close()); err != nil {
+		if err := errors.Join(all.Close(), m.Sessions.Close(), table.Close()); err != nil {
 			t.Error(err)
 		}
 	})

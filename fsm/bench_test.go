@@ -140,7 +140,7 @@ func BenchmarkGet(b *testing.B) {
 			if where == "on disk" {
 				m.Flush()
 			}
-			s := must.Get(fsm.Open(m.Config, freshLog{m}, m.Machine))(b)
+			s := must.Get(fsm.Open(m.Config.Config, freshLog{m}, m.Machine))(b)
 			defer s.Close()
 			b.ReportAllocs()
 			b.RunParallel(func(pb *testing.PB) {

@@ -21,7 +21,6 @@ const (
 	SweepOwed           = sweepOwed
 	SweepPause          = sweepPause
 	TouchSendInterval   = touchSendInterval
-	ClaimLifetime       = claimLifetime       // provider
 	EraseBatch          = eraseBatch          // admin
 	RestoreChunkBytes   = restoreChunkBytes   // admin
 	RestoreRetryTimeout = restoreRetryTimeout // admin

@@ -140,11 +140,7 @@ func (s *Sessions) writableIfSupported(ctx context.Context, keys []string) ([]st
 	if keys == nil {
 		return nil, nil
 	}
-	if err := s.awaitFirstRaise(ctx); err != nil {
-		return nil, err
-	}
-	reached, err := s.reachedLevel(ctx, format.LevelAccess)
-	if reached < format.LevelAccess {
+	if reached, err := s.reached(ctx, format.LevelAccess); !reached {
 		return nil, err
 	}
 	return keys, nil

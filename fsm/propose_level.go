@@ -87,6 +87,15 @@ func (s *Sessions) awaitFirstRaise(ctx context.Context) error {
 	return err
 }
 
+// reached reports whether the cluster has reached a feature level. It waits only while the cluster is new.
+func (s *Sessions) reached(ctx context.Context, level uint16) (bool, error) {
+	if err := s.awaitFirstRaise(ctx); err != nil {
+		return false, err
+	}
+	reached, err := s.reachedLevel(ctx, level)
+	return reached >= level, err
+}
+
 // reachedLevel returns the cluster's feature level. If this node has not reached the
 // given level, it first waits until the node is up to date.
 func (s *Sessions) reachedLevel(ctx context.Context, level uint16) (reached uint16, err error) {

@@ -181,7 +181,7 @@ func TestARestartChangesNoIndexForAReader(t *testing.T) {
 	// The restarted node continues after that position.
 	must.Do(t, m.Machine.Flush(40, 2))
 	m.Crash()
-	s := must.Get(fsm.Open(m.Config, m, m.Machine))(t)
+	s := must.Get(fsm.Open(m.Config.Config, m, m.Machine))(t)
 	defer s.Close()
 	l.Leaderless = true // the node must answer from its own table
 	defer func() { l.Leaderless = false }()

@@ -71,9 +71,7 @@ func TestALogoutWithoutAMajorityIsAppliedWhenThereIsOne(t *testing.T) {
 			t.Fatal(info, err)
 		}
 
-		cfg := m.Config
-		must.Do(t, m.Close())
-		m.Sessions = must.Get(fsm.Open(cfg, m, m.Machine))(t)
+		m.Reopen()
 		refused(m)
 		m.Stale = true // as after --max-staleness
 		m.MustDead(over)

@@ -73,11 +73,7 @@ type Config struct {
 	// OnOverwrite is called when a user changes an existing key of the data in a session that has no
 	// list of writable keys. It must be fast, and may be nil.
 	OnOverwrite func(key string)
-	// Provider refreshes the tokens of sessions. Without it, sessions can't store a refresh token.
-	Provider Provider
-	// OnRefresh is called with the result of each refresh: one of RefreshResults. It may be nil.
-	OnRefresh func(result string)
-	Logger    *slog.Logger // optional
+	Logger      *slog.Logger // optional
 }
 
 func (c Config) withDefaults() Config {
@@ -104,9 +100,6 @@ func (c Config) withDefaults() Config {
 	}
 	if c.WebhooksBehind == nil {
 		c.WebhooksBehind = func() bool { return false }
-	}
-	if c.OnRefresh == nil {
-		c.OnRefresh = func(string) {}
 	}
 	if c.Logger == nil {
 		c.Logger = slog.New(slog.DiscardHandler)
@@ -141,13 +134,15 @@ type Sessions struct {
 	written   writtenValues
 	saved     *savedLogouts
 	inVain    logoutsInVain
-	refreshes *refreshes
 	searches  *rate.Limiter // of batches that searches read
 	// knownBlinding is nil until this node knows that the cluster has a blinding key.
 	knownBlinding atomic.Pointer[session.Blinder]
 
-	stop func() // ends the background goroutines
-	done sync.WaitGroup
+	onLogoutSaved func(ended func(session.ID) bool) // see Background.OnLogoutSaved
+
+	running context.Context // of the background goroutines
+	stop    func()          // ends it
+	done    sync.WaitGroup
 }
 
 // Open returns a Sessions and starts its background goroutines: the sweeper, the event
@@ -167,7 +162,7 @@ func Open(cfg Config, log Log, machine *machine.Machine) (*Sessions, error) {
 	s := &Sessions{
 		cfg: cfg, log: log, machine: machine, saved: saved, numbers: requestNumbers{rand: cfg.Rand},
 		touches: newTouches(), feed: newFeed(cfg.MaxStreams), searches: rate.NewLimiter(searchRate, searchBurst), stop: cancel,
-		refreshes: newRefreshes(),
+		running: ctx, onLogoutSaved: func(func(session.ID) bool) {},
 	}
 	s.done.Go(func() { s.runSweeper(ctx) })
 	s.done.Go(func() { s.runUpkeep(ctx) })
@@ -181,7 +176,6 @@ func Open(cfg Config, log Log, machine *machine.Machine) (*Sessions, error) {
 // yet are lost. A touch records that a session was used, so these sessions may expire
 // earlier by up to one touch interval.
 func (s *Sessions) Close() error {
-	s.refreshes.close()
 	s.stop()
 	s.done.Wait()
 	return nil

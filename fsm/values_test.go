@@ -248,7 +248,7 @@ func TestAChangeThatFindsItsEntryFullIsProposedAgain(t *testing.T) {
 	busy := &busyLog{Member: m}
 	body := fsm.NewChangeValuesBody(&session.ChangeValues{Namespace: "app", Ops: []session.ValueOp{SetOp("large", strings.Repeat("y", 4900), 0)}}, blinder)
 	busy.first = [][]byte{format.EncodeCommand(format.Envelope{Type: format.CmdChangeValues}, body)}
-	s := must.Get(fsm.Open(m.Config, busy, m.Machine))(t)
+	s := must.Get(fsm.Open(m.Config.Config, busy, m.Machine))(t)
 	defer s.Close()
 	results, err := s.ChangeValues(t.Context(), session.ChangeValues{Namespace: "app", Ops: []session.ValueOp{
 		{Kind: session.AddToValue, Key: "n", By: 1}, {Kind: session.ExpireValue, Key: "large"},

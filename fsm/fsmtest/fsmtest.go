@@ -1,6 +1,7 @@
 package fsmtest
 
 import (
+	"errors"
 	"fmt"
 	"io"
 	"math/rand/v2"
@@ -12,15 +13,20 @@ import (
 	"time"
 
 	"github.com/holdfastdb/holdfast/fsm"
+	"github.com/holdfastdb/holdfast/fsm/features"
 	"github.com/holdfastdb/holdfast/fsm/format"
 	"github.com/holdfastdb/holdfast/fsm/machine"
+	"github.com/holdfastdb/holdfast/fsm/provider"
 	"github.com/holdfastdb/holdfast/scripts/harness/must"
 	"github.com/holdfastdb/holdfast/session"
 	"github.com/holdfastdb/holdfast/storage"
 )
 
 // Config configures the members of a log.
-type Config = fsm.Config
+type Config struct {
+	fsm.Config
+	features.Options
+}
 
 // Midnight is the time at which the log of every test begins.
 const Midnight = session.Time(1_767_225_600_000) // 2026-01-01T00:00:00Z
@@ -82,11 +88,13 @@ type Entry struct {
 // Member is one node: a table, its machine, and the log as this node sees it.
 type Member struct {
 	*fsm.Sessions
-	Config  Config // takes effect when the service is reopened
-	Log     *Log
-	Path    string
-	Table   *storage.Table
-	Machine *machine.Machine
+	*provider.Tokens
+	Config   Config // takes effect when the service is reopened
+	features *features.All
+	Log      *Log
+	Path     string
+	Table    *storage.Table
+	Machine  *machine.Machine
 
 	Behind  bool          // applies new entries only when a read waits for them
 	Stale   bool          // cannot tell whether it is up to date, so every read needs the leader
@@ -112,10 +120,10 @@ func OpenLog(t Tester, dir string, members int, configure ...func(*Config)) *Log
 		m := &Member{Log: l, Path: filepath.Join(dir, fmt.Sprintf("n%d.db", i+1))}
 		m.Open()
 		l.Members = append(l.Members, m)
-		cfg := Config{
+		cfg := Config{Config: fsm.Config{
 			Policy: session.DefaultPolicy(), LoginLifetime: time.Hour, LogoutKept: time.Hour, SweepInterval: 1000 * time.Hour, Rand: chance,
 			SealKeys: func() [][]byte { return [][]byte{make([]byte, session.SealKeyLen)} },
-		}
+		}}
 		cfg.Policy.ProtectedKeys = []string{"plan"}
 		for _, f := range configure {
 			f(&cfg)
@@ -269,11 +277,16 @@ func (m *Member) ReopenOn(log fsm.Log) {
 	if m.Sessions != nil {
 		must.Do(m.Log.T, m.Close())
 	}
-	m.Sessions = must.Get(fsm.Open(m.Config, log, m.Machine))(m.Log.T)
+	m.Sessions = must.Get(fsm.Open(m.Config.Config, log, m.Machine))(m.Log.T)
+	m.features = features.Open(m.Config.Options, m.Sessions)
+	m.Tokens = m.features.Tokens
 }
 
 // Reopen replaces the service, which forgets all that isn't in the table.
 func (m *Member) Reopen() { m.ReopenOn(m) }
+
+// Close closes the features and the service.
+func (m *Member) Close() error { return errors.Join(m.features.Close(), m.Sessions.Close()) }
 
 // Restart restarts a member. Everything that was not flushed is lost.
 func (m *Member) Restart() {

@@ -11,7 +11,7 @@ import (
 	"github.com/prometheus/client_golang/prometheus"
 
 	"github.com/holdfastdb/holdfast/cluster"
-	"github.com/holdfastdb/holdfast/fsm"
+	"github.com/holdfastdb/holdfast/fsm/provider"
 )
 
 // registerMetrics registers the statistics of packages that must not import Prometheus. Each scrape reads them once.
@@ -185,7 +185,7 @@ func countRefreshes(registry *prometheus.Registry) (func(result string), error) 
 	refreshes := prometheus.NewCounterVec(prometheus.CounterOpts{
 		Name: "holdfast_provider_refreshes_total", Help: "Refreshes of access tokens at the identity provider, by result: refreshed, failed, rejected (the session ended), or lost (it has no tokens now).",
 	}, []string{"result"})
-	for _, result := range fsm.RefreshResults {
+	for _, result := range provider.RefreshResults {
 		refreshes.WithLabelValues(result)
 	}
 	return func(result string) { refreshes.WithLabelValues(result).Inc() }, registry.Register(refreshes)

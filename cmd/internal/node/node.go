@@ -38,6 +38,7 @@ import (
 	"github.com/holdfastdb/holdfast/cmd/internal/problemlog"
 	"github.com/holdfastdb/holdfast/cmd/internal/tracing"
 	"github.com/holdfastdb/holdfast/fsm"
+	"github.com/holdfastdb/holdfast/fsm/features"
 	"github.com/holdfastdb/holdfast/fsm/machine"
 	"github.com/holdfastdb/holdfast/storage"
 )
@@ -63,6 +64,7 @@ type Server struct {
 	schedule    *backup.Schedule // nil without --snapshot-dir
 	node        *cluster.Node
 	sessions    *fsm.Sessions
+	features    *features.All
 	keys        *credentials.Member
 	tokens      *tokens.Signer
 	webhooks    atomic.Pointer[webhooks.Engine]

@@ -23,6 +23,7 @@ import (
 	"github.com/holdfastdb/holdfast/cmd/internal/peers"
 	"github.com/holdfastdb/holdfast/cmd/internal/tracing"
 	"github.com/holdfastdb/holdfast/fsm"
+	"github.com/holdfastdb/holdfast/fsm/features"
 	"github.com/holdfastdb/holdfast/fsm/format"
 	"github.com/holdfastdb/holdfast/fsm/machine"
 	"github.com/holdfastdb/holdfast/storage"
@@ -196,19 +197,22 @@ func (s *Server) openSessions() (err error) {
 			return hooks != nil && hooks.Behind()
 		},
 	}
+	var options features.Options
 	if patterns := s.cfg.RedisFinalDelete; len(patterns) > 0 {
 		cfg.FinalKey = func(key string) bool { return redis.MatchesAny(patterns, key) }
 	}
 	if s.provider != nil {
-		cfg.Provider = s.provider
+		options.Provider = s.provider
 	}
-	if cfg.OnRefresh, err = countRefreshes(s.registry); err != nil {
+	if options.OnRefresh, err = countRefreshes(s.registry); err != nil {
 		return err
 	}
 	if s.sessions, err = fsm.Open(cfg, s.node, s.machine); err != nil {
 		return err
 	}
 	s.opened("sessions", s.sessions.Close)
+	s.features = features.Open(options, s.sessions)
+	s.opened("features", s.features.Close)
 	s.keys = s.credentials.Join(s.sessions, s.machine, s.node)
 	return nil
 }
@@ -269,7 +273,7 @@ func (s *Server) openAPI() error {
 	if err := s.registerMetrics(); err != nil {
 		return err
 	}
-	services := api.Services{Sessions: s.sessions, Items: s.sessions, Events: s.sessions, ProviderTokens: s.sessions, Admin: s.sessions}
+	services := api.Services{Sessions: s.sessions, Items: s.sessions, Events: s.sessions, ProviderTokens: s.features.Tokens, Admin: s.sessions}
 	s.api, err = api.New(cfg, services, clusterView{node: s.node, disk: s.disk, checkFiles: s.checkFiles})
 	s.ports = append(s.ports, port{flag: "http-addr", addr: s.cfg.HTTPAddr, server: s.api})
 	return err

@@ -1,4 +1,4 @@
-package fsm_test
+package provider_test
 
 import (
 	"bytes"
@@ -7,9 +7,9 @@ import (
 	"testing"
 	"time"
 
-	"github.com/holdfastdb/holdfast/fsm"
 	"github.com/holdfastdb/holdfast/fsm/format"
 	. "github.com/holdfastdb/holdfast/fsm/fsmtest"
+	"github.com/holdfastdb/holdfast/fsm/provider"
 	"github.com/holdfastdb/holdfast/scripts/harness/must"
 	"github.com/holdfastdb/holdfast/session"
 )
@@ -61,7 +61,7 @@ func TestRefresh_AfterTheClaimOfADeadNode(t *testing.T) {
 		m, p, token := withExpiredToken(t)
 		claim := func(id uint64) format.Code {
 			return m.Log.Entry(format.EncodeCommand(format.Envelope{Type: format.CmdRefreshTokens}, &format.RefreshTokensBody{
-				ID: token.ID, Step: format.RefreshClaim, Claim: id, Seen: format.TokensDigest(m.Stored(format.TokensKey(token.ID))), WaitMillis: fsm.ClaimLifetime.Milliseconds(),
+				ID: token.ID, Step: format.RefreshClaim, Claim: id, Seen: format.TokensDigest(m.Stored(format.TokensKey(token.ID))), WaitMillis: provider.ClaimLifetime.Milliseconds(),
 			}))[0].Code
 		}
 		if first, again, other := claim(1), claim(1), claim(2); first != format.CodeOK || again != format.CodeOK || other != format.CodeVersionConflict {
@@ -70,7 +70,7 @@ func TestRefresh_AfterTheClaimOfADeadNode(t *testing.T) {
 		if usedUp {
 			p.valid = "lost with the node"
 		}
-		m.Log.Advance(fsm.ClaimLifetime)
+		m.Log.Advance(provider.ClaimLifetime)
 		access, err := m.TokenOf(token)
 		if usedUp {
 			WantCode(t, err, session.CodeNoProviderTokens)

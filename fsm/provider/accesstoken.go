@@ -1,4 +1,4 @@
-package fsm
+package provider
 
 import (
 	"cmp"
@@ -6,6 +6,7 @@ import (
 	"errors"
 	"time"
 
+	"github.com/holdfastdb/holdfast/fsm"
 	"github.com/holdfastdb/holdfast/fsm/format"
 	"github.com/holdfastdb/holdfast/session"
 )
@@ -23,38 +24,36 @@ type storedTokens struct {
 	session.ProviderTokens
 	format.TokensRecord
 	digest uint64
+	key    session.BlindingKey // that has decrypted them
 }
 
 // StoredTokens returns the provider's tokens of a session without refreshing them, or session.ErrNoTokens. It doesn't check the
 // caller's rights.
-func (s *Sessions) StoredTokens(id session.ID) (session.ProviderTokens, error) {
-	stored, err := s.storedTokens(id)
+func (s *Tokens) StoredTokens(id session.ID) (session.ProviderTokens, error) {
+	stored, err := s.storedTokens(s.core.Background().Table(), id)
 	return stored.ProviderTokens, err
 }
 
-func (s *Sessions) storedTokens(id session.ID) (t storedTokens, err error) {
-	raw, there, _, err := s.machine.Get(format.TokensKey(id))
+func (s *Tokens) storedTokens(table fsm.Table, id session.ID) (t storedTokens, err error) {
+	raw, there, _, err := table.Get(format.TokensKey(id))
 	if err != nil || !there {
 		return t, cmp.Or[error](err, session.ErrNoTokens)
 	}
 	if t.TokensRecord, err = format.DecodeTokens(raw); err != nil {
 		return t, err
 	}
-	b, err := s.Blinder()
+	b, err := s.keys.Blinder()
 	if b == nil {
-		return t, cmp.Or[error](err, errNoSealKey)
+		return t, cmp.Or[error](err, session.ErrStaleNode)
 	}
-	t.digest = format.TokensDigest(raw)
+	t.digest, t.key = format.TokensDigest(raw), b.Key
 	t.ProviderTokens, err = b.Key.OpenTokens(id, t.Sealed)
 	return t, err
 }
 
 // AccessToken returns the provider's tokens of the actor's session, with an access token that hasn't expired. It refreshes one that
 // expires soon. The errors session.ErrNoTokens and session.ErrProviderFailed leave the session alive.
-func (s *Sessions) AccessToken(ctx context.Context, a session.Actor, at session.Consistency) (session.ProviderTokens, session.View, error) {
-	if a.Session == nil {
-		return session.ProviderTokens{}, session.View{}, session.ErrSessionInvalid
-	}
+func (s *Tokens) AccessToken(ctx context.Context, a session.Actor, at session.Consistency) (session.ProviderTokens, session.View, error) {
 	for tried, confirmed := false, at.Strong; ; at.Strong = false {
 		v, t, err := s.tokensFor(ctx, &a, at)
 		usable := err == nil && t.UsableAt(v.Now)
@@ -65,7 +64,7 @@ func (s *Sessions) AccessToken(ctx context.Context, a session.Actor, at session.
 		switch blocked := v.Now < t.Until; {
 		case errors.Is(err, session.ErrNoTokens) && !confirmed: // another node may have just stored them
 			confirmed = true
-			_, err = s.waitReadable(ctx, session.Consistency{Strong: true})
+			_, err = s.core.Read(ctx, session.Consistency{Strong: true})
 		case err != nil:
 		case usable && (v.Now < t.RenewAt || !renewable || blocked || tried):
 			return t.ProviderTokens, v, nil
@@ -84,33 +83,30 @@ func (s *Sessions) AccessToken(ctx context.Context, a session.Actor, at session.
 }
 
 // tokensFor checks the actor, and reads its session and that session's tokens.
-func (s *Sessions) tokensFor(ctx context.Context, a *session.Actor, at session.Consistency) (session.View, storedTokens, error) {
-	v, found, err := s.find(ctx, a.Session.ID, &a.Session.Hash, a.Client, at)
-	if err == nil && !found {
-		err = session.AsOf(session.ErrSessionInvalid, v.Index)
-	}
+func (s *Tokens) tokensFor(ctx context.Context, a *session.Actor, at session.Consistency) (session.View, storedTokens, error) {
+	v, table, err := s.core.Session(ctx, a, at)
 	if err == nil {
-		err = cmp.Or(a.Check(&v.Session), a.Access(&v.Session).MayUseTokens())
+		err = a.Access(&v.Session).MayUseTokens()
 	}
 	if err != nil {
 		return v, storedTokens{}, err
 	}
-	t, err := s.storedTokens(v.Session.ID)
+	t, err := s.storedTokens(table, v.Session.ID)
 	return v, t, err
 }
 
 // canRefresh reports whether the tokens come from the configured provider and client. Another client would get invalid_grant.
-func (s *Sessions) canRefresh(t *session.ProviderTokens) bool {
-	if s.cfg.Provider == nil || t.Refresh == "" {
+func (s *Tokens) canRefresh(t *session.ProviderTokens) bool {
+	if s.provider == nil || t.Refresh == "" {
 		return false
 	}
-	issuer, clientID := s.cfg.Provider.Client()
+	issuer, clientID := s.provider.Client()
 	return t.Issuer == issuer && t.ClientID == clientID
 }
 
 // refreshAndWait starts or joins this node's refresh of a session's tokens, and waits for its end. It waits only briefly if the old
 // token is usable.
-func (s *Sessions) refreshAndWait(ctx context.Context, id session.ID, old *storedTokens, usable bool) error {
+func (s *Tokens) refreshAndWait(ctx context.Context, id session.ID, old *storedTokens, usable bool) error {
 	done, err := s.refreshes.start(id, func(ctx context.Context) { s.refresh(ctx, id, old) })
 	if !usable {
 		if err != nil {

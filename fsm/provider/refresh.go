@@ -1,7 +1,6 @@
-package fsm
+package provider
 
 import (
-	"cmp"
 	"context"
 	"encoding/binary"
 	"errors"
@@ -16,15 +15,6 @@ import (
 	"github.com/holdfastdb/holdfast/session"
 )
 
-// Provider is the identity provider that refreshes the tokens of sessions.
-type Provider interface {
-	// Client returns the provider's issuer, and the ID under which the provider knows this cluster.
-	Client() (issuer, clientID string)
-	// Refresh exchanges a refresh token. The result has no refresh token if the old one stays valid. The errors are
-	// session.ErrGrantInvalid, session.ErrTokenDead, session.ErrNotRefreshed, or any other if the outcome is unknown.
-	Refresh(ctx context.Context, token string) (session.ProviderTokens, session.Lifetimes, error)
-}
-
 const (
 	// refreshTimeout limits the time from proposing a claim to the provider's response. It must be shorter than claimLifetime, so
 	// that two nodes never call the provider at once.
@@ -35,12 +25,14 @@ const (
 	refreshBackoff = 2 * time.Second
 	// storeTimeout limits the attempts to store the result of a refresh. It outlasts any election.
 	storeTimeout = 2 * time.Minute
+	// stepPause is the time between two attempts to commit a step of a refresh.
+	stepPause = 50 * time.Millisecond
 	// closeTimeout is how long Close waits for running refreshes, whose single-use tokens would be lost.
 	closeTimeout = 5 * time.Second
 	maxRefreshes = 512 // running at once on one node
 )
 
-// The results of a refresh, for Config.OnRefresh.
+// The results of a refresh, for metrics.
 const (
 	resultRefreshed = "refreshed"
 	resultFailed    = "failed"   // the next request tries again
@@ -48,60 +40,16 @@ const (
 	resultLost      = "lost"     // the session stays, but has no tokens
 )
 
-// RefreshResults lists the values that Config.OnRefresh gets.
+// RefreshResults lists the results of a refresh.
 var RefreshResults = []string{resultRefreshed, resultFailed, resultRejected, resultLost}
-
-// SetTokens stores a provider's tokens for the actor's session.
-func (s *Sessions) SetTokens(ctx context.Context, c session.SetTokens) (session.Outcome, error) {
-	access, err := s.checkActor(ctx, &c.Actor, nil)
-	if err == nil {
-		err = cmp.Or(access.MayUseTokens(), c.Tokens.Valid(), s.checkProvider(&c.Tokens))
-	}
-	if err == nil {
-		err = s.requireCommand(ctx, format.CmdSetTokens)
-	}
-	if err != nil {
-		return session.Outcome{}, err
-	}
-	b, err := s.EnsureBlinder(ctx, nil)
-	if err != nil {
-		return session.Outcome{}, err
-	}
-	c.Tokens.SetLifetimes(session.Time(s.log.Now()), c.Lifetime)
-	sealed, err := s.sealTokens(b.Key, access.Own.ID, c.Tokens)
-	if err != nil {
-		return session.Outcome{}, err
-	}
-	return s.outcome(s.propose(ctx, format.Envelope{Type: format.CmdSetTokens, Actor: &c.Actor, Idem: c.Idempotency}, &format.SetTokensBody{Sealed: sealed}))
-}
-
-// sealTokens encrypts the fields of the tokens that the cluster's feature level allows.
-func (s *Sessions) sealTokens(key session.BlindingKey, id session.ID, tokens session.ProviderTokens) ([]byte, error) {
-	if level, _ := s.machine.Level(); level < format.LevelRetention {
-		tokens.StaleAt = 0
-	}
-	return key.SealTokens(s.cfg.Rand, id, &tokens)
-}
-
-// checkProvider returns an error if the tokens include a refresh token that no node could use.
-func (s *Sessions) checkProvider(t *session.ProviderTokens) error {
-	switch {
-	case t.Refresh == "" || s.canRefresh(t):
-		return nil
-	case s.cfg.Provider == nil:
-		return session.ErrInvalidRequest.With("this node can't use a refresh_token: start every node with --auth-oidc-issuer and --auth-oidc-client-id")
-	}
-	issuer, clientID := s.cfg.Provider.Client()
-	return session.ErrInvalidRequest.With("this node refreshes only tokens with the issuer %q and the client_id %q", issuer, clientID)
-}
 
 // refresh claims the refresh of a session's tokens, calls the provider, and stores the result. It returns once this node has
 // applied that result, or the claim of another node.
-func (s *Sessions) refresh(ctx context.Context, id session.ID, old *storedTokens) {
+func (s *Tokens) refresh(ctx context.Context, id session.ID, old *storedTokens) {
 	calling, cancel := context.WithTimeout(ctx, refreshTimeout)
 	defer cancel()
 	var random [8]byte
-	if _, err := io.ReadFull(s.cfg.Rand, random[:]); err != nil {
+	if _, err := io.ReadFull(s.core.Rand, random[:]); err != nil {
 		panic("draw the claim of a refresh: " + err.Error())
 	}
 	claim := binary.BigEndian.Uint64(random[:]) | 1
@@ -114,7 +62,7 @@ func (s *Sessions) refresh(ctx context.Context, id session.ID, old *storedTokens
 	end := format.RefreshTokensBody{ID: id, Step: format.RefreshFailed, Claim: claim}
 	result := resultFailed
 	if err == nil { // otherwise the claim may have been committed nevertheless, and is released
-		end.Step, end.Sealed, result = s.callProvider(calling, id, old.ProviderTokens)
+		end.Step, end.Sealed, result = s.callProvider(calling, id, old)
 		end.WaitMillis = refreshBackoff.Milliseconds()
 	}
 	storing, cancel := context.WithTimeout(ctx, storeTimeout)
@@ -126,31 +74,31 @@ func (s *Sessions) refresh(ctx context.Context, id session.ID, old *storedTokens
 	case result == resultRejected && p.Count == 0:
 		result = resultLost
 	}
-	s.cfg.OnRefresh(result)
+	s.onRefresh(result)
 }
 
 // callProvider returns the step that ends a refresh, the tokens that replace the old ones if there are any, and the result.
-func (s *Sessions) callProvider(ctx context.Context, id session.ID, old session.ProviderTokens) (format.RefreshStep, []byte, string) {
-	tokens, err := s.exchange(ctx, old)
+func (s *Tokens) callProvider(ctx context.Context, id session.ID, old *storedTokens) (format.RefreshStep, []byte, string) {
+	tokens, err := s.exchange(ctx, old.ProviderTokens)
 	if errors.Is(err, session.ErrGrantInvalid) {
 		return format.RefreshRejected, nil, resultRejected
 	}
 	result := resultRefreshed
 	if errors.Is(err, session.ErrTokenDead) {
 		s.refreshes.drops.Do(func() {
-			s.cfg.Logger.Info("a session has lost its provider tokens; its user gets new ones at the next login", "reason", err)
+			s.core.Logger.Info("a session has lost its provider tokens; its user gets new ones at the next login", "reason", err)
 		})
 		tokens, result, err = old.Dropped(), resultLost, nil
 	}
 	var sealed []byte
 	if err == nil {
-		sealed, err = s.sealTokens(s.knownBlinding.Load().Key, id, tokens) // the key has decrypted the old ones
+		sealed, err = s.sealTokens(old.key, id, tokens)
 	}
 	if err == nil {
 		return format.RefreshDone, sealed, result
 	}
 	s.refreshes.warnings.Do(func() {
-		s.cfg.Logger.Warn("the identity provider didn't refresh an access token; the session stays", "error", err,
+		s.core.Logger.Warn("the identity provider didn't refresh an access token; the session stays", "error", err,
 			"remedy", "check that the provider is up, and that the secret in --auth-oidc-secret-file hasn't expired")
 	})
 	if errors.Is(err, session.ErrNotRefreshed) {
@@ -160,9 +108,9 @@ func (s *Sessions) callProvider(ctx context.Context, id session.ID, old session.
 }
 
 // exchange asks the provider for the tokens that replace these. Its errors are those of Provider.Refresh.
-func (s *Sessions) exchange(ctx context.Context, tokens session.ProviderTokens) (session.ProviderTokens, error) {
-	asked := session.Time(s.log.Now())
-	issued, lifetimes, err := s.cfg.Provider.Refresh(ctx, tokens.Refresh)
+func (s *Tokens) exchange(ctx context.Context, tokens session.ProviderTokens) (session.ProviderTokens, error) {
+	asked := s.core.Background().Table().Now
+	issued, lifetimes, err := s.provider.Refresh(ctx, tokens.Refresh)
 	if errors.Is(err, session.ErrGrantInvalid) && tokens.StaleAt != 0 && asked >= tokens.StaleAt {
 		err = fmt.Errorf("%w: it has expired", session.ErrTokenDead)
 	}
@@ -182,18 +130,18 @@ func (s *Sessions) exchange(ctx context.Context, tokens session.ProviderTokens) 
 
 // commitStep proposes a step of a refresh until the machine has accepted or rejected it, or ctx ends. Then it waits until this node
 // has applied the entry.
-func (s *Sessions) commitStep(ctx context.Context, step *format.RefreshTokensBody) (format.Reply, error) {
+func (s *Tokens) commitStep(ctx context.Context, step *format.RefreshTokensBody) (format.Reply, error) {
 	for {
-		p, err := s.proposeRepeatable(ctx, format.Envelope{Type: format.CmdRefreshTokens}, step)
+		p, err := s.core.Background().Propose(ctx, format.CmdRefreshTokens, step)
 		if err == nil || isFinal(err) {
 			// The step stands even if this fails. Requests then wait for the entry themselves, or fail as stale.
-			_, _ = s.log.Read(ctx, p.Index, false)
+			_, _ = s.core.Read(ctx, session.Consistency{AtLeast: s.core.IndexAt(p.Index)})
 			return p, err
 		}
 		select {
 		case <-ctx.Done():
 			return p, err
-		case <-time.After(levelPollInterval):
+		case <-time.After(stepPause):
 		}
 	}
 }

@@ -1,0 +1,216 @@
+package fsm
+
+import (
+	"context"
+	"io"
+	"log/slog"
+
+	"github.com/holdfastdb/holdfast/fsm/format"
+	"github.com/holdfastdb/holdfast/fsm/machine"
+	"github.com/holdfastdb/holdfast/session"
+)
+
+// Core is the handle with which a feature proposes commands and reads the table. Its methods check the credential in their context,
+// and a command's actor. So a feature can't forget a check: it gets a Table only from a method that has made one, or from Background.
+type Core struct {
+	// These fields are those of Config, and none is nil.
+	Rand     io.Reader
+	Logger   *slog.Logger
+	DiskLow  func() bool
+	SealKeys func() [][]byte
+
+	s *Sessions
+}
+
+// Core returns the handle for features.
+func (s *Sessions) Core() Core {
+	return Core{Rand: s.cfg.Rand, Logger: s.cfg.Logger, DiskLow: s.cfg.DiskLow, SealKeys: s.sealKeys, s: s}
+}
+
+// Propose commits a command that takes effect only once, in the newest version that the cluster knows. It returns a
+// rejection as an error.
+func (c Core) Propose(ctx context.Context, e format.Envelope, body format.CommandBody) (format.Reply, error) {
+	if e.Actor != nil {
+		return c.s.proposeAs(ctx, e.Type, *e.Actor, e.Idem, body)
+	}
+	return c.s.propose(ctx, e, body)
+}
+
+// Command is an argument of ProposeAll. Its Reply and Err are the results.
+type Command struct {
+	Envelope format.Envelope
+	Body     format.CommandBody
+	Reply    format.Reply
+	Err      error
+}
+
+// ProposeAll is Propose for many commands, which the log packs into few entries. If it returns an error, it has proposed none.
+func (c Core) ProposeAll(ctx context.Context, commands []Command) error {
+	encoded := make([][]byte, len(commands))
+	for i := range commands {
+		e := commands[i].Envelope
+		if e.Actor != nil {
+			if _, err := c.s.checkActor(ctx, e.Actor, e.Idem); err != nil {
+				return err
+			}
+		}
+		command, request, err := c.s.numberCommand(ctx, e, commands[i].Body)
+		if err != nil {
+			return err
+		}
+		defer c.s.numbers.end(request)
+		encoded[i] = command
+	}
+	replies, indexes, errs := c.s.log.ProposeAll(ctx, encoded)
+	for i := range commands {
+		commands[i].Reply, commands[i].Err = c.s.decodeAnswer(replies[i], indexes[i], errs[i])
+	}
+	return nil
+}
+
+// Outcome converts the result of Propose, for a command that replies with a count.
+func (c Core) Outcome(p format.Reply, err error) (session.Outcome, error) { return c.s.outcome(p, err) }
+
+// IndexAt returns a log index in the form that clients get.
+func (c Core) IndexAt(index uint64) session.Index { return c.s.machine.IndexAt(index) }
+
+// Require waits briefly for a feature level, and then returns session.ErrUpgradePending.
+func (c Core) Require(ctx context.Context, level uint16) error { return c.s.requireLevel(ctx, level) }
+
+// RequireCommand is Require for the level that introduced a command.
+func (c Core) RequireCommand(ctx context.Context, what format.CommandType) error {
+	return c.s.requireCommand(ctx, what)
+}
+
+// Reached reports whether the cluster has reached a feature level. It waits only while the cluster is new.
+func (c Core) Reached(ctx context.Context, level uint16) (bool, error) {
+	return c.s.reached(ctx, level)
+}
+
+// Version returns the version in which Propose would send a command.
+func (c Core) Version(what format.CommandType) uint8 { return c.s.version(what) }
+
+// AwaitBulk waits until bulk work may send its next command.
+func (c Core) AwaitBulk(ctx context.Context) error { return c.s.awaitBulk(ctx) }
+
+// Continue has a sweep rewrite up to "limit" more sessions or items for a pending bulk change.
+func (c Core) Continue(ctx context.Context, operation, limit uint64) error {
+	body := c.s.sweepBody()
+	body.Limit, body.Hold, body.Operation = limit, true, operation
+	_, err := c.s.proposeSweep(ctx, body)
+	return err
+}
+
+// Read waits until this node may answer a read with the given consistency.
+func (c Core) Read(ctx context.Context, at session.Consistency) (Table, error) {
+	now, err := c.s.waitReadable(ctx, at)
+	if err != nil {
+		return Table{}, err
+	}
+	return c.s.table(now), nil
+}
+
+// Lookup reports whether something is live. The function "look" searches the table, and returns the expiry of what it has found if
+// that has passed. Before Lookup returns false, it makes sure that no other node still reports true; see lookupConfirmed.
+func (c Core) Lookup(ctx context.Context, at session.Consistency, look func(Table) (live bool, expired session.Time, err error)) (bool, error) {
+	return c.s.lookupConfirmed(ctx, at, func(now session.Time) (seen lookupResult, err error) {
+		seen.live, seen.expired, err = look(c.s.table(now))
+		return seen, err
+	})
+}
+
+// Access checks an actor, and returns what it may touch.
+func (c Core) Access(ctx context.Context, a *session.Actor) (session.Access, error) {
+	return c.s.checkActor(ctx, a, nil)
+}
+
+// Session checks the token of an actor, and returns its session. That doesn't count as a use of the session.
+func (c Core) Session(ctx context.Context, a *session.Actor, at session.Consistency) (session.View, Table, error) {
+	if a.Session == nil {
+		return session.View{}, Table{}, session.ErrSessionInvalid
+	}
+	v, found, err := c.s.find(ctx, a.Session.ID, &a.Session.Hash, a.Client, at)
+	switch {
+	case err != nil:
+		return v, Table{}, err
+	case !found:
+		return v, Table{}, session.AsOf(session.ErrSessionInvalid, v.Index)
+	}
+	return v, c.s.table(v.Now), a.Check(&v.Session)
+}
+
+// EachSession waits until this node is up to date, and calls fn for each live session of a user.
+func (c Core) EachSession(ctx context.Context, user string, fn func(*format.SessionRecord) error) error {
+	_, err := c.s.eachOf(ctx, format.UserPrefix(user), 0, fn)
+	return err
+}
+
+// Background returns the handle for work that no caller's credential covers, such as storing a refreshed token.
+func (c Core) Background() Background { return Background{c.s} }
+
+// Background proposes and reads without any check.
+type Background struct{ s *Sessions }
+
+// Propose commits a command that does no harm if it takes effect twice.
+func (b Background) Propose(ctx context.Context, what format.CommandType, body format.CommandBody) (format.Reply, error) {
+	return b.s.proposeRepeatable(ctx, format.Envelope{Type: what}, body)
+}
+
+// Table returns this node's table immediately, so it may be outdated. Its time is 0 until the node has heard from a leader.
+func (b Background) Table() Table { return b.s.table(session.Time(b.s.log.Now())) }
+
+// OnUpkeep adds a chore that each node runs once in every Config.SweepInterval.
+func (b Background) OnUpkeep(chore func(ctx context.Context, leading bool)) {
+	b.s.done.Go(func() { b.s.everyInterval(b.s.running, func() { chore(b.s.running, b.s.log.Leading()) }) })
+}
+
+// OnLogoutSaved sets the function that is called when this node starts to reject sessions although the log has no entry about their
+// end yet; see savedLogouts. Its argument reports whether a session is one of them. Call it before the first request.
+func (b Background) OnLogoutSaved(tell func(ended func(session.ID) bool)) { b.s.onLogoutSaved = tell }
+
+// Table reads this node's copy of the state.
+type Table struct {
+	reader
+	Now session.Time // an estimate of the log's time, which is never too low
+	s   *Sessions
+}
+
+// reader has the methods of machine.Machine that only read.
+type reader interface {
+	Get(key []byte) (value []byte, there bool, seen machine.Seen, err error)
+	GetAll(keys, values [][]byte, tooLarge func(size int) bool) (machine.Seen, error)
+	View(func(*machine.View) error) error
+	Save(context.Context, io.Writer) (session.Index, error)
+	Index() session.Index
+	Level() (reached, known uint16)
+	Session(session.ID) (rec format.SessionRecord, there bool, err error)
+	Account(user string) (format.Account, session.Index, error)
+	HistorySince() (session.Time, error)
+	LastLogout() uint64
+	EventsAdded() <-chan struct{}
+	Stats() (session.Stats, error)
+	Backlog(now session.Time) (machine.Backlog, error)
+	StoredKeys() *session.StoredKeys
+	Blinding() (sealed []byte, err error)
+}
+
+func (s *Sessions) table(now session.Time) Table { return Table{s.machine, now, s} }
+
+// Walk calls a function for the pairs with from ≤ key < to, until it returns false. Writes can happen while it runs. The
+// result is the index at which it began.
+func (t Table) Walk(ctx context.Context, from, to []byte, each func(v *machine.View, key, value []byte) (more bool, err error)) (session.Index, error) {
+	return t.s.walk(ctx, from, to, each)
+}
+
+// Search is like Walk, but ends early once it has used up the work or time for one page of a list. It reports whether it has.
+func (t Table) Search(ctx context.Context, from, to []byte, each func(v *machine.View, key, value []byte) (more bool, err error)) (at session.Index, cut bool, err error) {
+	effort := beginSearch(ctx)
+	at, err = t.Walk(ctx, from, to, func(v *machine.View, key, value []byte) (bool, error) {
+		if cut = effort.exhausted(); cut {
+			return false, nil
+		}
+		effort.read++
+		return each(v, key, value)
+	})
+	return at, cut, err
+}

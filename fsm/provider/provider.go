@@ -1,0 +1,94 @@
+// Package provider keeps the tokens that an identity provider has issued for a session, and refreshes them. At most one node
+// refreshes a session's tokens at a time; see docs/decisions/0064-one-refresh-at-a-time.md.
+//
+// It doesn't know the provider's protocol, which the interface Provider hides.
+package provider
+
+import (
+	"cmp"
+	"context"
+
+	"github.com/holdfastdb/holdfast/fsm"
+	"github.com/holdfastdb/holdfast/fsm/format"
+	"github.com/holdfastdb/holdfast/session"
+)
+
+// Provider is the identity provider that refreshes the tokens of sessions.
+type Provider interface {
+	// Client returns the provider's issuer, and the ID under which the provider knows this cluster.
+	Client() (issuer, clientID string)
+	// Refresh exchanges a refresh token. The result has no refresh token if the old one stays valid. The errors are
+	// session.ErrGrantInvalid, session.ErrTokenDead, session.ErrNotRefreshed, or any other if the outcome is unknown.
+	Refresh(ctx context.Context, token string) (session.ProviderTokens, session.Lifetimes, error)
+}
+
+// Keys has the key with which tokens are encrypted.
+type Keys interface {
+	Blinder() (*session.Blinder, error)
+	EnsureBlinder(context.Context, *session.BlindingKey) (*session.Blinder, error)
+}
+
+// Tokens stores and refreshes a provider's tokens. Any goroutine may call its methods.
+type Tokens struct {
+	core      fsm.Core
+	keys      Keys
+	provider  Provider
+	onRefresh func(result string)
+	refreshes *refreshes
+}
+
+// Open returns the service. Without a provider, sessions can't store a refresh token. onRefresh gets one of RefreshResults for
+// each refresh, and may be nil.
+func Open(core fsm.Core, keys Keys, provider Provider, onRefresh func(result string)) *Tokens {
+	if onRefresh == nil {
+		onRefresh = func(string) {}
+	}
+	return &Tokens{core: core, keys: keys, provider: provider, onRefresh: onRefresh, refreshes: newRefreshes()}
+}
+
+// Close waits briefly for running refreshes, and then cancels them.
+func (s *Tokens) Close() { s.refreshes.close() }
+
+// SetTokens stores a provider's tokens for the actor's session.
+func (s *Tokens) SetTokens(ctx context.Context, c session.SetTokens) (session.Outcome, error) {
+	access, err := s.core.Access(ctx, &c.Actor)
+	if err == nil {
+		err = cmp.Or(access.MayUseTokens(), c.Tokens.Valid(), s.checkProvider(&c.Tokens))
+	}
+	if err == nil {
+		err = s.core.RequireCommand(ctx, format.CmdSetTokens)
+	}
+	if err != nil {
+		return session.Outcome{}, err
+	}
+	b, err := s.keys.EnsureBlinder(ctx, nil)
+	if err != nil {
+		return session.Outcome{}, err
+	}
+	c.Tokens.SetLifetimes(s.core.Background().Table().Now, c.Lifetime)
+	sealed, err := s.sealTokens(b.Key, access.Own.ID, c.Tokens)
+	if err != nil {
+		return session.Outcome{}, err
+	}
+	return s.core.Outcome(s.core.Propose(ctx, format.Envelope{Type: format.CmdSetTokens, Actor: &c.Actor, Idem: c.Idempotency}, &format.SetTokensBody{Sealed: sealed}))
+}
+
+// sealTokens encrypts the fields of the tokens that the cluster's feature level allows.
+func (s *Tokens) sealTokens(key session.BlindingKey, id session.ID, tokens session.ProviderTokens) ([]byte, error) {
+	if level, _ := s.core.Background().Table().Level(); level < format.LevelRetention {
+		tokens.StaleAt = 0
+	}
+	return key.SealTokens(s.core.Rand, id, &tokens)
+}
+
+// checkProvider returns an error if the tokens include a refresh token that no node could use.
+func (s *Tokens) checkProvider(t *session.ProviderTokens) error {
+	switch {
+	case t.Refresh == "" || s.canRefresh(t):
+		return nil
+	case s.provider == nil:
+		return session.ErrInvalidRequest.With("this node can't use a refresh_token: start every node with --auth-oidc-issuer and --auth-oidc-client-id")
+	}
+	issuer, clientID := s.provider.Client()
+	return session.ErrInvalidRequest.With("this node refreshes only tokens with the issuer %q and the client_id %q", issuer, clientID)
+}
