@@ -37,9 +37,10 @@ var allowedImports = map[string][]string{
 	simnet:         nil,
 	socket:         nil,
 	"cluster":      {socket, clusterStatus, durable, textfile, boltfile, crashpoint},
-	"fsm":          {machine, format, "session", spelling, "snapshot", durable},
+	"fsm":          {machine, format, "session", spelling, durable},
 	"fsm/provider": {"fsm", format, "session"},
 	"fsm/features": withFeatures("fsm"),
+	"fsm/admin":    {"fsm", machine, format, "session", "snapshot"},
 	machine:        {format, "session", "storage", "snapshot"},
 	format:         {"session", "snapshot"},
 	"api":          {"session", spelling, durations, documents, webhooks, device, httpconn, clusterStatus, durable, textfile},
@@ -108,12 +109,13 @@ var allowedImports = map[string][]string{
 
 // allowedInTests lists what the tests of a part may import in addition. All tests may import testHelpers.
 var allowedInTests = map[string][]string{
-	"api":     withFeatures("fsm/features", devProvider, "fsm", machine, format, "storage"),
-	"fsm":     {"storage"},
-	"scripts": {"api"},
-	"deploy":  {"api", devProvider, "cmd/load"},
+	"api":       withFeatures("fsm/features", devProvider, "fsm", machine, format, "storage"),
+	"fsm":       {"storage", "snapshot"},
+	"fsm/admin": {"storage"},
+	"scripts":   {"api"},
+	"deploy":    {"api", devProvider, "cmd/load"},
 
-	"cmd/released":    {"session", "storage", "cluster", "fsm", machine},
+	"cmd/released":    {"session", "storage", "cluster", "fsm", machine, "fsm/features"},
 	"cmd/accessmodel": {"cluster", "api", "api/resp", internal + "config", internal + "node"},
 	"cmd/simulate":    {"session", "storage", "cluster", "fsm", machine, format},
 	"cmd/holdfast":    {"session", devProvider, "cmd/child"},
@@ -127,7 +129,7 @@ var allowedInTests = map[string][]string{
 
 // withFeatures adds the packages that stand on fsm. None of them is in the list of fsm itself, so the core can't import them.
 func withFeatures(parts ...string) []string {
-	return append(parts, "fsm/provider")
+	return append(parts, "fsm/provider", "fsm/admin")
 }
 
 var testHelpers = []string{"scripts", fsmtest, testkit, nodetest, simnet}

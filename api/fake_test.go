@@ -12,6 +12,7 @@ import (
 
 	"github.com/holdfastdb/holdfast/cluster/clusterstatus"
 	"github.com/holdfastdb/holdfast/fsm"
+	"github.com/holdfastdb/holdfast/fsm/admin"
 	"github.com/holdfastdb/holdfast/fsm/features"
 	"github.com/holdfastdb/holdfast/fsm/format"
 	"github.com/holdfastdb/holdfast/fsm/machine"
@@ -24,6 +25,7 @@ import (
 // audit entries that a test or a handler has added.
 type memory struct {
 	*fsm.Sessions
+	*admin.Admin
 	*provider.Tokens
 	*memoryLog
 	policy   session.Policy
@@ -72,6 +74,7 @@ func newMemory(t testing.TB) *memory {
 		SealKeys: func() [][]byte { return [][]byte{make([]byte, session.SealKeyLen)} },
 	}, log, log.machine))
 	all := features.Open(features.Options{Provider: &m.provider}, m.Sessions)
+	m.Admin = all.Admin
 	m.Tokens = all.Tokens
 	t.Cleanup(func() {
 		if err := errors.Join(all.Close(), m.Sessions.Close(), table.Close()); err != nil {

@@ -1,7 +1,6 @@
 package fsm
 
 import (
-	"bytes"
 	"context"
 
 	"github.com/holdfastdb/holdfast/fsm/format"
@@ -12,23 +11,20 @@ import (
 // The tests are in another package, because fsmtest imports this one. These are the internals that they need.
 
 const (
-	ListBatch           = listBatch
-	MaxOrdinaryTouches  = maxOrdinaryTouches
-	MaxSearched         = maxSearched
-	SavedLogoutPause    = savedLogoutPause
-	SweepAnyway         = sweepAnyway
-	SweepBatch          = sweepBatch
-	SweepOwed           = sweepOwed
-	SweepPause          = sweepPause
-	TouchSendInterval   = touchSendInterval
-	EraseBatch          = eraseBatch          // admin
-	RestoreChunkBytes   = restoreChunkBytes   // admin
-	RestoreRetryTimeout = restoreRetryTimeout // admin
-	FeedCheckInterval   = feedCheckInterval   // events
-	MaxQueued           = maxQueued           // events
-	MaxRefusals         = maxRefusals         // events
-	MaxStreamsOfOne     = maxStreamsOfOne     // events
-	RefusalPause        = refusalPause        // events
+	ListBatch          = listBatch
+	MaxOrdinaryTouches = maxOrdinaryTouches
+	MaxSearched        = maxSearched
+	SavedLogoutPause   = savedLogoutPause
+	SweepAnyway        = sweepAnyway
+	SweepBatch         = sweepBatch
+	SweepOwed          = sweepOwed
+	SweepPause         = sweepPause
+	TouchSendInterval  = touchSendInterval
+	FeedCheckInterval  = feedCheckInterval // events
+	MaxQueued          = maxQueued         // events
+	MaxRefusals        = maxRefusals       // events
+	MaxStreamsOfOne    = maxStreamsOfOne   // events
+	RefusalPause       = refusalPause      // events
 )
 
 func (s *Sessions) AddTouch(t format.Touch, urgent bool) { s.touches.add(t, urgent) }
@@ -68,22 +64,6 @@ func (s *Sessions) Walk(ctx context.Context, from, to []byte, each func(*machine
 	return s.walk(ctx, from, to, each)
 }
 
-// admin{
-var RetryUnavailable = retryUnavailable
-
-// Chunks splits an archive into the chunks that a restore proposes.
-func Chunks(archive []byte, size uint64) (chunks [][][]byte, err error) {
-	cut := chunker{
-		size: size, sessions: true, afterSessions: func() error { return nil },
-		send: func(pairs [][]byte) error { chunks = append(chunks, pairs); return nil },
-	}
-	if _, err = format.ReadArchive(context.Background(), bytes.NewReader(archive), cut.add); err == nil {
-		err = cut.flush()
-	}
-	return chunks, err
-}
-
-// }
 // events{
 func (s *Sessions) CheckFeed(ctx context.Context) { s.checkFeed(ctx) }
 func (s *Sessions) Streams() int                  { return s.feed.count() }

@@ -23,7 +23,7 @@ func (s *Sessions) Blinder() (*session.Blinder, error) {
 	if err != nil || sealed == nil {
 		return nil, err
 	}
-	key, _, ok := openBlinding(s.sealKeys(), sealed)
+	key, ok := session.FindBlindingKey(s.sealKeys(), sealed)
 	if !ok {
 		return nil, errNoSealKey
 	}
@@ -39,17 +39,6 @@ func (s *Sessions) Blinder() (*session.Blinder, error) {
 func (s *Sessions) CheckValues() error {
 	_, err := s.Blinder()
 	return err
-}
-
-// openBlinding decrypts the blinding key with one of the cluster's keys, and returns the
-// position of that key.
-func openBlinding(sealKeys [][]byte, sealed []byte) (key session.BlindingKey, at int, ok bool) {
-	for i, sealKey := range sealKeys {
-		if key, ok = session.OpenBlindingKey(sealKey, sealed); ok {
-			return key, i, true
-		}
-	}
-	return key, 0, false
 }
 
 // EnsureBlinder is like Blinder, but stores a blinding key if the cluster has none: the given
@@ -125,7 +114,7 @@ func (s *Sessions) sealBlindingFor(ctx context.Context, keys [][]byte) error {
 	if err != nil || sealed == nil {
 		return err
 	}
-	if _, _, ok := openBlinding(keys, sealed); ok {
+	if _, ok := session.FindBlindingKey(keys, sealed); ok {
 		return nil
 	}
 	b, err := s.Blinder()
@@ -140,7 +129,7 @@ func (s *Sessions) sealBlindingFor(ctx context.Context, keys [][]byte) error {
 	if sealed, err = s.machine.Blinding(); err != nil {
 		return err
 	}
-	if _, _, ok := openBlinding(keys, sealed); !ok {
+	if _, ok := session.FindBlindingKey(keys, sealed); !ok {
 		return errors.New("another node has encrypted them with another cluster key at the same time")
 	}
 	return nil

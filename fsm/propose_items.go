@@ -118,16 +118,16 @@ func (s *Sessions) DeleteItems(ctx context.Context, c session.DeleteItems) (sess
 	}
 	body := format.ItemBody{Namespace: c.Namespace, Owner: c.Owner}
 	if s.version(format.CmdDeleteItems) > 1 {
-		if body.Counted, err = s.countItems(ctx, c.Namespace, c.Owner); err != nil {
+		if body.Counted, err = s.CountItems(ctx, c.Namespace, c.Owner); err != nil {
 			return session.Outcome{}, err
 		}
 	}
 	return s.outcome(s.proposeAs(ctx, format.CmdDeleteItems, c.Actor, c.Idempotency, &body))
 }
 
-// countItems counts the live items of an owner in one namespace. It first waits until
+// CountItems counts the live items of an owner in one namespace. It first waits until
 // this node is up to date, so that the count includes every acknowledged write.
-func (s *Sessions) countItems(ctx context.Context, namespace, owner string) (n uint64, err error) {
+func (s *Sessions) CountItems(ctx context.Context, namespace, owner string) (n uint64, err error) {
 	now, err := s.waitReadable(ctx, session.Consistency{Strong: true})
 	if err != nil {
 		return 0, err

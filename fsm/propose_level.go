@@ -108,3 +108,12 @@ func (s *Sessions) reachedLevel(ctx context.Context, level uint16) (reached uint
 	reached, _ = s.machine.Level()
 	return reached, nil
 }
+
+// requireLevelOfLimit returns an error unless all members understand a key's limit to a tenant. Older releases
+// would take session.NoTenant for a tenant's ID, and their state would diverge.
+func (s *Sessions) requireLevelOfLimit(ctx context.Context, tenant string) error {
+	if tenant != session.NoTenant {
+		return nil
+	}
+	return s.requireLevel(ctx, format.LevelRetention)
+}

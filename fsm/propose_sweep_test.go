@@ -288,7 +288,7 @@ func TestMoreTouchesThanACommandHoldsMakeSeveral(t *testing.T) {
 
 func TestSweep_RevokeAllWaitsForWebhooksAndBlocksNothing(t *testing.T) {
 	behind := true
-	m := newDeferringMember(t, func(c *Config) { c.WebhooksBehind = func() bool { return behind } })
+	m := NewDeferringMember(t, func(c *Config) { c.WebhooksBehind = func() bool { return behind } })
 	for range 3 * fsm.SweepBatch {
 		m.Created(session.Create{Actor: Service()})
 	}

@@ -126,3 +126,9 @@ func (s *Sessions) FlushValues(ctx context.Context, namespace string) error {
 	}
 	return err
 }
+
+// DeletesFinally reports whether deletions of some keys are final.
+func (s *Sessions) DeletesFinally() bool { return s.cfg.FinalKey != nil }
+
+// NoteEmptied makes later reads on this node include the log entry that has emptied a namespace.
+func (s *Sessions) NoteEmptied(index uint64) { s.written.flush(index) }

@@ -207,7 +207,7 @@ func TestOneSessionCannotTakeAllStreams(t *testing.T) {
 
 func TestStream_EndsAtRevokeAllBeforeItsEvent(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		m := newDeferringMember(t)
+		m := NewDeferringMember(t)
 		token := m.CreateIn("", "ada")
 		stream := must.Get(m.Follow(t.Context(), session.Follow{Session: token.ID, After: session.EventID{Index: math.MaxUint32}}))(t)
 		defer stream.Close()

@@ -58,12 +58,8 @@ type Config struct {
 	// encrypts the new secret with the first key. For decryption, all keys are tried. Each
 	// has session.SealKeyLen bytes. Rotation fails if there is none.
 	SealKeys func() [][]byte
-	// ArchiveKeys is like SealKeys, but includes former keys, which may only open archives. The default is SealKeys.
-	ArchiveKeys func() ([][]byte, error)
 	// FinalKey reports whether deletions of a Redis key are final. It's nil if that is true of no key.
 	FinalKey func(key string) bool
-	// RestoreDocument returns the value with which an archived document is restored if the cluster lacks it. It may be nil.
-	RestoreDocument func(name string, value []byte) ([]byte, error)
 	// Rand is the source of random bytes, for example for tokens. It is
 	// crypto/rand.Reader, except in tests.
 	Rand io.Reader

@@ -146,3 +146,13 @@ func OpenBlindingKey(clusterKey, sealed []byte) (key BlindingKey, ok bool) {
 	}
 	return BlindingKey(plain), true
 }
+
+// FindBlindingKey is like OpenBlindingKey, but tries several of the cluster's keys.
+func FindBlindingKey(sealKeys [][]byte, sealed []byte) (key BlindingKey, ok bool) {
+	for _, sealKey := range sealKeys {
+		if key, ok = OpenBlindingKey(sealKey, sealed); ok {
+			break
+		}
+	}
+	return key, ok
+}

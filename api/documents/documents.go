@@ -13,7 +13,7 @@ import (
 	"github.com/holdfastdb/holdfast/session"
 )
 
-// Store has the documents of a cluster. *fsm.Sessions implements it.
+// Store has the documents of a cluster. *admin.Admin implements it.
 type Store interface {
 	// Document reads a document. If there is none, its revision is 0.
 	Document(ctx context.Context, name string, at session.Consistency) (session.Document, error)

@@ -15,6 +15,7 @@ import (
 	"github.com/holdfastdb/holdfast/cluster"
 	"github.com/holdfastdb/holdfast/cluster/wire/simnet"
 	"github.com/holdfastdb/holdfast/fsm"
+	"github.com/holdfastdb/holdfast/fsm/features"
 	"github.com/holdfastdb/holdfast/fsm/machine"
 	"github.com/holdfastdb/holdfast/scripts/harness/must"
 	"github.com/holdfastdb/holdfast/session"
@@ -24,9 +25,10 @@ import (
 // node runs on an existing data directory. It has all parts of a server except the HTTP API.
 type node struct {
 	*fsm.Sessions
-	machine *witness
-	node    *cluster.Node
-	table   *storage.Table
+	features *features.All
+	machine  *witness
+	node     *cluster.Node
+	table    *storage.Table
 }
 
 // witness wraps a state machine and records the state hash after each applied entry.
@@ -120,6 +122,9 @@ func (n *node) open(dir string, c cluster.Config) (err error) {
 		Policy: session.DefaultPolicy(), LoginLifetime: time.Hour, Rand: rand.Reader,
 		SealKeys: n.node.SealKeys,
 	}, n.node, machine)
+	if err == nil {
+		n.features = features.Open(features.Options{}, n.Sessions)
+	}
 	return err
 }
 
@@ -127,7 +132,7 @@ func (n *node) open(dir string, c cluster.Config) (err error) {
 func (n *node) close() error {
 	var faults []error
 	if n.Sessions != nil {
-		faults = append(faults, n.Sessions.Close())
+		faults = append(faults, n.features.Close(), n.Sessions.Close())
 	}
 	if n.node != nil {
 		faults = append(faults, n.node.Close())

@@ -3,11 +3,16 @@ package features
 
 import (
 	"github.com/holdfastdb/holdfast/fsm"
+	"github.com/holdfastdb/holdfast/fsm/admin"
 	"github.com/holdfastdb/holdfast/fsm/provider"
 )
 
 // Options configures the features. Every field is optional.
 type Options struct {
+	// ArchiveKeys is like fsm.Config.SealKeys, its default, but includes former keys, which may only open archives.
+	ArchiveKeys func() ([][]byte, error)
+	// RestoreDocument returns the value with which an archived document is restored if the cluster lacks it. It may be nil.
+	RestoreDocument func(name string, value []byte) ([]byte, error)
 	// Provider refreshes the tokens of sessions. Without it, sessions can't store a refresh token.
 	Provider provider.Provider
 	// OnRefresh is called with the result of each refresh: one of provider.RefreshResults. It may be nil.
@@ -16,6 +21,7 @@ type Options struct {
 
 // All holds the open features.
 type All struct {
+	Admin  *admin.Admin
 	Tokens *provider.Tokens
 }
 
@@ -23,6 +29,9 @@ type All struct {
 func Open(o Options, sessions *fsm.Sessions) *All {
 	core := sessions.Core()
 	a := &All{}
+	a.Admin = admin.New(core, admin.Config{
+		Sessions: sessions, Items: sessions, Events: sessions, Keys: sessions, ArchiveKeys: o.ArchiveKeys, RestoreDocument: o.RestoreDocument,
+	})
 	a.Tokens = provider.Open(core, sessions, o.Provider, o.OnRefresh)
 	return a
 }

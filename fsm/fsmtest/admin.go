@@ -160,3 +160,8 @@ func KeyHash(n int) (hash session.KeyHash) {
 func CreateKey(hash int, name, role string) session.CreateKey {
 	return session.CreateKey{Hash: KeyHash(hash), Key: session.StoredKey{Name: name, Role: role}}
 }
+
+// NewDeferringMember returns a member that leaves every bulk change to sweeps.
+func NewDeferringMember(t *testing.T, configure ...func(*Config)) *Member {
+	return NewLog(t, 2, configure...).Deferring(0).Members[0]
+}

@@ -13,6 +13,7 @@ import (
 	"time"
 
 	"github.com/holdfastdb/holdfast/fsm"
+	"github.com/holdfastdb/holdfast/fsm/admin"
 	"github.com/holdfastdb/holdfast/fsm/features"
 	"github.com/holdfastdb/holdfast/fsm/format"
 	"github.com/holdfastdb/holdfast/fsm/machine"
@@ -88,6 +89,7 @@ type Entry struct {
 // Member is one node: a table, its machine, and the log as this node sees it.
 type Member struct {
 	*fsm.Sessions
+	*admin.Admin
 	*provider.Tokens
 	Config   Config // takes effect when the service is reopened
 	features *features.All
@@ -279,6 +281,7 @@ func (m *Member) ReopenOn(log fsm.Log) {
 	}
 	m.Sessions = must.Get(fsm.Open(m.Config.Config, log, m.Machine))(m.Log.T)
 	m.features = features.Open(m.Config.Options, m.Sessions)
+	m.Admin = m.features.Admin
 	m.Tokens = m.features.Tokens
 }
 

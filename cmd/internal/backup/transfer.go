@@ -27,7 +27,7 @@ type Transfers struct {
 	restores chan struct{} // holds one value while a restore runs
 }
 
-// RestoreFunc restores an archive, as fsm.Sessions.Restore does.
+// RestoreFunc restores an archive, as admin.Admin.Restore does.
 type RestoreFunc func(ctx context.Context, archive io.ReadSeeker, sessions string) (session.RestoreOutcome, error)
 
 // NewTransfers returns the implementation of api.Archives. It estimates the size of an archive from the table's statistics.

@@ -13,7 +13,7 @@ import (
 	"github.com/holdfastdb/holdfast/session"
 )
 
-// Log writes to the cluster. *fsm.Sessions implements it.
+// Log writes to the cluster. *admin.Admin implements it.
 type Log interface {
 	documents.Store
 	Audit(context.Context, session.AuditEntry) error

@@ -56,7 +56,7 @@ const examineTimeout = 20 * time.Second
 
 // saveState writes an archive of all data to w. It reads the whole table, and stops the node if it finds damage.
 func (s *Server) saveState(ctx context.Context, w io.Writer) (session.Index, error) {
-	at, err := s.sessions.Save(ctx, w)
+	at, err := s.features.Admin.Save(ctx, w)
 	if errors.Is(err, machine.ErrStateHash) || errors.Is(err, storage.ErrCorrupt) {
 		s.fail(err)
 	}

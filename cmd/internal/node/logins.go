@@ -55,7 +55,7 @@ func (s *Server) openConsole() error {
 	}}
 	s.console, err = console.New(console.Config{
 		NodeID: s.cfg.NodeID, Version: s.cfg.Version, URL: s.cfg.ConsoleURL, TLS: s.credentials.TLS(),
-		API: s.api, Keys: s.credentials.Keys, OpenID: company, Documents: s.sessions, Audit: s.sessions,
+		API: s.api, Keys: s.credentials.Keys, OpenID: company, Documents: s.features.Admin, Audit: s.features.Admin,
 		SealKeys: s.node.SealKeys, Cluster: s.machine.Cluster, Now: s.clusterTime, ClientIP: s.api.ClientIP,
 		Logger: s.log.With("component", "console"), PendingFile: filepath.Join(s.cfg.DataDir, "console.json"),
 	})

@@ -55,7 +55,7 @@ func (s *Server) openObserver() {
 		}
 		return time.Now().Add(-min(s.node.FreshAge(), time.Since(opened))), true
 	}
-	s.timeline = timeline.New(s.sessions, leaderless, s.log.With("component", "timeline"))
+	s.timeline = timeline.New(s.features.Admin, leaderless, s.log.With("component", "timeline"))
 }
 
 // observe asks all members for their status every two seconds. On the leader, it records what has happened in the timeline.

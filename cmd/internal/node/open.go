@@ -191,13 +191,13 @@ func (s *Server) openSessions() (err error) {
 		Policy: s.cfg.Policy(), LoginLifetime: s.cfg.JWTMaxLifetime + loginMargin, SweepInterval: s.cfg.SweepInterval,
 		DiskLow: s.disk.Low, SealKeys: s.node.SealKeys, MaxStreams: s.cfg.MaxStreams, Rand: rand.Reader, Logger: s.log.With("component", "sessions"),
 		LogoutsFile: filepath.Join(s.cfg.DataDir, "logouts.json"), OnOverwrite: s.notices.overwrite.recorder(s.log),
-		EventsKept: s.cfg.EventRetention, MaxIdempotencyKeys: s.sim.MaxIdempotencyKeys, ArchiveKeys: s.node.ArchiveKeys, RestoreDocument: webhooks.Restored,
+		EventsKept: s.cfg.EventRetention, MaxIdempotencyKeys: s.sim.MaxIdempotencyKeys,
 		WebhooksBehind: func() bool {
 			hooks := s.webhooks.Load() // they need the sessions, so they're opened later
 			return hooks != nil && hooks.Behind()
 		},
 	}
-	var options features.Options
+	options := features.Options{ArchiveKeys: s.node.ArchiveKeys, RestoreDocument: webhooks.Restored}
 	if patterns := s.cfg.RedisFinalDelete; len(patterns) > 0 {
 		cfg.FinalKey = func(key string) bool { return redis.MatchesAny(patterns, key) }
 	}
@@ -213,7 +213,7 @@ func (s *Server) openSessions() (err error) {
 	s.opened("sessions", s.sessions.Close)
 	s.features = features.Open(options, s.sessions)
 	s.opened("features", s.features.Close)
-	s.keys = s.credentials.Join(s.sessions, s.machine, s.node)
+	s.keys = s.credentials.Join(s.features.Admin, s.machine, s.node)
 	return nil
 }
 
@@ -221,7 +221,7 @@ func (s *Server) openTokens() (err error) {
 	s.tokens, err = tokens.Open(tokens.Config{
 		Issuer: s.cfg.TokenIssuer, Secrets: s.node.TokenSecrets, Leading: s.node.Leading, Now: s.node.Now,
 		Rand: rand.Reader, Logger: s.log.With("component", "tokens"),
-	}, s.sessions)
+	}, s.features.Admin)
 	if err != nil {
 		return err
 	}
@@ -236,7 +236,7 @@ func (s *Server) openWebhooks() error {
 		return err
 	}
 	hooks := webhooks.Open(webhooks.Config{
-		Events: s.sessions, Documents: s.sessions, SealKeys: s.node.SealKeys, Leading: s.node.Leading, Cluster: s.machine.Cluster, Allow: allow,
+		Events: s.sessions, Documents: s.features.Admin, SealKeys: s.node.SealKeys, Leading: s.node.Leading, Cluster: s.machine.Cluster, Allow: allow,
 		Level:      func() uint16 { reached, _ := s.machine.Level(); return reached },
 		NamedAfter: s.machine.EventsNamedAfter, Logger: s.log.With("component", "webhooks"),
 	})
@@ -261,8 +261,8 @@ func (s *Server) openAPI() error {
 		cfg.Tracer = s.tracing
 	}
 	cfg.MetricsHandler = promhttp.HandlerFor(s.registry, promhttp.HandlerOpts{})
-	cfg.Archives, cfg.Tokens, cfg.Webhooks = backup.NewTransfers(s.backups(), s.sessions.Restore, s.table.Stats), s.tokens, s.webhooks.Load()
-	cfg.StoredKeys, cfg.RequestSecrets = s.sessions, s.node.RequestSecrets
+	cfg.Archives, cfg.Tokens, cfg.Webhooks = backup.NewTransfers(s.backups(), s.features.Admin.Restore, s.table.Stats), s.tokens, s.webhooks.Load()
+	cfg.StoredKeys, cfg.RequestSecrets = s.features.Admin, s.node.RequestSecrets
 	cfg.KeyFiles = func(ctx context.Context) []api.KeyFile { return credentials.KeyFiles(ctx, s.node) }
 	s.openObserver()
 	cfg.Requests, cfg.Figures, cfg.Timeline = s.requests, s.figures, s.timeline
@@ -273,7 +273,7 @@ func (s *Server) openAPI() error {
 	if err := s.registerMetrics(); err != nil {
 		return err
 	}
-	services := api.Services{Sessions: s.sessions, Items: s.sessions, Events: s.sessions, ProviderTokens: s.features.Tokens, Admin: s.sessions}
+	services := api.Services{Sessions: s.sessions, Items: s.sessions, Events: s.sessions, ProviderTokens: s.features.Tokens, Admin: s.features.Admin}
 	s.api, err = api.New(cfg, services, clusterView{node: s.node, disk: s.disk, checkFiles: s.checkFiles})
 	s.ports = append(s.ports, port{flag: "http-addr", addr: s.cfg.HTTPAddr, server: s.api})
 	return err

@@ -1,4 +1,4 @@
-package fsm_test
+package admin_test
 
 import (
 	"bytes"
@@ -15,7 +15,7 @@ import (
 	"github.com/holdfastdb/holdfast/session"
 )
 
-func TestARevokedKeyNeverBecomesValidAgain(t *testing.T) {
+func TestRevokeKey_IsFinal(t *testing.T) {
 	l := NewLog(t, 2).RaisedTo(format.LevelJoinIndex)
 	n1, n2 := l.Members[0], l.Members[1]
 	if n1.StoredKeys().Decisions() != 0 {
@@ -68,7 +68,7 @@ func TestARevokedKeyNeverBecomesValidAgain(t *testing.T) {
 	}
 }
 
-func TestTheLastOperatorKeyIsRevokedOnlyByForce(t *testing.T) {
+func TestRevokeKey_LastOperatorNeedsForce(t *testing.T) {
 	for name, c := range map[string]struct {
 		created []session.CreateKey
 		revoked []session.KeyHash
@@ -97,7 +97,7 @@ func TestTheLastOperatorKeyIsRevokedOnlyByForce(t *testing.T) {
 	}
 }
 
-func TestManyKeysCanBeCreatedAndAllOfThemRevoked(t *testing.T) {
+func TestKeys_AllCanBeRevokedAtTheLimit(t *testing.T) {
 	l := NewLog(t, 1, func(c *Config) { c.DiskLow = func() bool { return true } }).RaisedTo(format.LevelJoinIndex)
 	m := l.Members[0]
 	var creates, revokes [][]byte
@@ -117,7 +117,7 @@ func TestManyKeysCanBeCreatedAndAllOfThemRevoked(t *testing.T) {
 	must.Get(m.CreateKey(t.Context(), CreateKey(-1, "there is room", "service")))(t)
 }
 
-func TestTheLastUseOfAKeyIsKept(t *testing.T) {
+func TestNoteKeys_KeepsLastUse(t *testing.T) {
 	l := NewLog(t, 1).RaisedTo(format.LevelJoinIndex)
 	m := l.Members[0]
 	must.Get(m.CreateKey(t.Context(), CreateKey(1, "shop", "service")))(t)
@@ -151,7 +151,7 @@ func TestTheLastUseOfAKeyIsKept(t *testing.T) {
 	}
 }
 
-func TestTheUseOfAnyNumberOfKeysIsStored(t *testing.T) {
+func TestNoteKeys_AcceptsAnyNumber(t *testing.T) {
 	m := NewLog(t, 1).RaisedTo(format.LevelJoinIndex).Members[0]
 	var used []session.KeyHash
 	for i := range format.MaxElements + 2 {
@@ -168,7 +168,7 @@ func TestTheUseOfAnyNumberOfKeysIsStored(t *testing.T) {
 	}
 }
 
-func TestARestoreBringsNoKeys(t *testing.T) {
+func TestRestore_OmitsKeys(t *testing.T) {
 	source := NewLog(t, 1).RaisedTo(format.LevelJoinIndex)
 	source.Members[0].Login("alice", `{}`)
 	must.Get(source.Members[0].CreateKey(t.Context(), CreateKey(1, "their operator", "operator")))(t)
@@ -186,7 +186,7 @@ func TestARestoreBringsNoKeys(t *testing.T) {
 	}
 }
 
-func TestAMemberGetsTheKeysWithASnapshot(t *testing.T) {
+func TestKeys_ArriveWithSnapshot(t *testing.T) {
 	l := NewLog(t, 1).RaisedTo(format.LevelJoinIndex)
 	must.Get(l.Members[0].RevokeKey(t.Context(), session.RevokeKey{Hash: KeyHash(1)}))(t)
 	l.Members[0].Flush()
@@ -201,7 +201,7 @@ func TestAMemberGetsTheKeysWithASnapshot(t *testing.T) {
 	}
 }
 
-func TestKeysNeedAllMembersToKnowThem(t *testing.T) {
+func TestKeys_RequireLevel5(t *testing.T) {
 	m := NewLog(t, 1).RaisedTo(format.LevelJournal).Members[0]
 	_, err := m.RevokeKey(t.Context(), session.RevokeKey{Hash: KeyHash(1)})
 	WantCode(t, err, session.CodeUpgradePending)

@@ -1,4 +1,4 @@
-package fsm_test
+package admin_test
 
 import (
 	"bytes"
@@ -18,7 +18,7 @@ import (
 	"github.com/holdfastdb/holdfast/storage"
 )
 
-func TestASavedArchiveHoldsEveryWriteBeforeItAndNoSealedSecret(t *testing.T) {
+func TestSave_HasEveryWriteAndNoSecret(t *testing.T) {
 	l := NewLog(t, 1)
 	m := l.Members[0]
 	alice := m.Login("alice", `{"n":1}`).Token
@@ -66,7 +66,7 @@ func TestASavedArchiveHoldsEveryWriteBeforeItAndNoSealedSecret(t *testing.T) {
 	}
 }
 
-func TestASavedArchiveIsNoneThatAMemberTakes(t *testing.T) {
+func TestSave_IsNoSnapshot(t *testing.T) {
 	m := NewMember(t)
 	m.Login("alice", `{}`)
 	if err := NewTestMachine(t).Import(bytes.NewReader(m.Saved())); err == nil {
@@ -77,7 +77,7 @@ func TestASavedArchiveIsNoneThatAMemberTakes(t *testing.T) {
 	}
 }
 
-func TestASavedArchiveOfAnEmptyNodeIsWhole(t *testing.T) {
+func TestSave_EmptyNode(t *testing.T) {
 	var archive bytes.Buffer
 	must.Get(NewTestMachine(t).Save(t.Context(), &archive))(t)
 	if c := ContentsOf(t, archive.Bytes()); c.Pairs != 0 || c.Header.Index != 0 {
@@ -85,7 +85,7 @@ func TestASavedArchiveOfAnEmptyNodeIsWhole(t *testing.T) {
 	}
 }
 
-func TestASaveEndsWithItsContext(t *testing.T) {
+func TestSave_EndsWithContext(t *testing.T) {
 	m := NewMember(t)
 	m.Login("", `{}`)
 	ctx, cancel := context.WithCancel(t.Context())
@@ -97,7 +97,7 @@ func TestASaveEndsWithItsContext(t *testing.T) {
 
 // If the pairs in the table do not match its state hash, the table is damaged and must
 // not be saved.
-func TestADamagedStateIsNotSaved(t *testing.T) {
+func TestSave_RejectsDamagedTable(t *testing.T) {
 	table := must.Get(storage.Open(t.TempDir()+"/t.db", storage.Options{InitialMmapSize: 1 << 20}))(t)
 	defer table.Close()
 	m := must.Get(machine.Open(table))(t)
@@ -112,7 +112,7 @@ func TestADamagedStateIsNotSaved(t *testing.T) {
 }
 
 // These archives have a correct checksum and state hash, but no node writes such content.
-func TestAForgedSavedArchiveIsRefused(t *testing.T) {
+func TestReadArchive_RejectsForgery(t *testing.T) {
 	m := NewMember(t)
 	m.Login("alice", `{"n":1}`)
 	archive := m.Saved()

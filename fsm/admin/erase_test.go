@@ -1,4 +1,4 @@
-package fsm_test
+package admin_test
 
 import (
 	"fmt"
@@ -8,7 +8,7 @@ import (
 	"testing/synctest"
 	"time"
 
-	"github.com/holdfastdb/holdfast/fsm"
+	"github.com/holdfastdb/holdfast/fsm/admin"
 	"github.com/holdfastdb/holdfast/fsm/format"
 	. "github.com/holdfastdb/holdfast/fsm/fsmtest"
 	"github.com/holdfastdb/holdfast/fsm/machine"
@@ -59,7 +59,7 @@ func TestEraseUser_LeavesOnlyTheLogout(t *testing.T) {
 }
 
 func TestEraseUser_DoesNotWaitForBacklog(t *testing.T) {
-	m := newDeferringMember(t)
+	m := NewDeferringMember(t)
 	Fill(t, m.Log, 300) // 100 of alice's sessions expire
 	m.CreateIn("", "ada")
 	m.PutOwned(t, "carts", "1", "ada")
@@ -71,7 +71,7 @@ func TestEraseUser_DoesNotWaitForBacklog(t *testing.T) {
 }
 
 func TestEraseUser_TenantLeavesOtherHistoriesWhole(t *testing.T) {
-	for _, order := range []string{"ss", "so", "os", "sos", "oso", "-sso-", strings.Repeat("sos", fsm.EraseBatch/2)} {
+	for _, order := range []string{"ss", "so", "os", "sos", "oso", "-sso-", strings.Repeat("sos", admin.EraseBatch/2)} {
 		synctest.Test(t, func(t *testing.T) {
 			m := NewLog(t, 2, func(c *Config) { c.MaxEvents = 2 }).Deferring(DirectSessions).Members[0]
 			var kept []session.Token
@@ -106,7 +106,7 @@ func TestEraseUser_NamespacesLimitItemsAndTakenCopies(t *testing.T) {
 		{session.EraseUser{Namespaces: []string{"shop"}}, "2 [shop] [office]"},
 		{session.EraseUser{TenantID: "shop"}, "0 [] [office shop]"},
 	} {
-		m := newDeferringMember(t)
+		m := NewDeferringMember(t)
 		for _, namespace := range []string{"shop", "office"} {
 			m.PutOwned(t, namespace, "draft", "7")
 			m.TakeOwned(t, namespace, "7")
@@ -134,7 +134,7 @@ func TestEraseUser_NoSweepBringsTheAddressBack(t *testing.T) {
 			"revoke-all": func(t *testing.T, m *Member) { m.MustRevokeAll(t, session.Selection{}) },
 		} {
 			synctest.Test(t, func(t *testing.T) {
-				m := newDeferringMember(t)
+				m := NewDeferringMember(t)
 				staff := m.Created(session.Create{Actor: From(Service(), address, ""), UserID: "ada", TenantID: "shop", IdleTimeout: time.Hour}).Token
 				m.MustAudit(session.AuditEntry{Action: "session.impersonate", UserID: "ada", Target: "grace"})
 				must.Get(m.Impersonate(t.Context(), session.Impersonate{Actor: From(BackendOf(staff), address, ""), UserID: "grace", TenantID: "shop", Reason: "r"}))(t)

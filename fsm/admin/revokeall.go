@@ -1,4 +1,4 @@
-package fsm
+package admin
 
 import (
 	"context"
@@ -6,6 +6,7 @@ import (
 	"strings"
 	"time"
 
+	"github.com/holdfastdb/holdfast/fsm"
 	"github.com/holdfastdb/holdfast/fsm/format"
 	"github.com/holdfastdb/holdfast/fsm/machine"
 	"github.com/holdfastdb/holdfast/session"
@@ -19,39 +20,39 @@ const (
 
 // RevokeAll ends the selected sessions of all users with one command, however many there are. The caller must have checked that an
 // operator asks for it.
-func (s *Sessions) RevokeAll(ctx context.Context, c session.RevokeAll) (session.RevokedAll, error) {
+func (s *Admin) RevokeAll(ctx context.Context, c session.RevokeAll) (session.RevokedAll, error) {
 	if err := c.Validate(); err != nil {
 		return session.RevokedAll{}, err
 	}
-	if err := s.requireCommand(ctx, format.CmdRevokeAll); err != nil {
+	if err := s.core.RequireCommand(ctx, format.CmdRevokeAll); err != nil {
 		return session.RevokedAll{}, err
 	}
-	now, err := s.waitReadable(ctx, session.Consistency{Strong: true})
+	table, err := s.core.Read(ctx, session.Consistency{Strong: true})
 	if err != nil {
 		return session.RevokedAll{}, err
 	}
-	result, err := s.previewRevokeAll(ctx, &c, now)
+	result, err := previewRevokeAll(ctx, table, &c)
 	if err != nil || c.DryRun {
 		return result, err
 	}
-	body, counts := format.RevokeAllBody{Selection: c.Selection, Empty: c.Empty}, s.version(format.CmdRevokeAll) > 1
+	body, counts := format.RevokeAllBody{Selection: c.Selection, Empty: c.Empty}, s.core.Version(format.CmdRevokeAll) > 1
 	if counts {
-		body.Final, body.Counted = s.cfg.FinalKey != nil, uint64(result.Count)
+		body.Final, body.Counted = s.cfg.Items.DeletesFinally(), uint64(result.Count)
 	}
-	p, err := s.propose(ctx, format.Envelope{Type: format.CmdRevokeAll, Idem: c.Idempotency}, &body)
+	p, err := s.core.Propose(ctx, format.Envelope{Type: format.CmdRevokeAll, Idem: c.Idempotency}, &body)
 	if err != nil {
 		return session.RevokedAll{}, err
 	}
 	if counts {
 		result.Count = int(p.Count) // that of the first attempt, if this is a retry
 	}
-	s.written.flush(p.Index)
-	result.Index = s.machine.IndexAt(p.Index)
+	s.cfg.Items.NoteEmptied(p.Index)
+	result.Index = s.core.IndexAt(p.Index)
 	return result, nil
 }
 
-func (s *Sessions) previewRevokeAll(ctx context.Context, c *session.RevokeAll, now session.Time) (result session.RevokedAll, err error) {
-	names, err := s.namespaces([]byte{format.PrefixItem}, 2*session.MaxNamespaces)
+func previewRevokeAll(ctx context.Context, table fsm.Table, c *session.RevokeAll) (result session.RevokedAll, err error) {
+	names, err := namespaces(table, []byte{format.PrefixItem}, 2*session.MaxNamespaces)
 	if err != nil {
 		return result, err
 	}
@@ -73,8 +74,8 @@ func (s *Sessions) previewRevokeAll(ctx context.Context, c *session.RevokeAll, n
 	}
 	ctx, cancel := context.WithTimeout(ctx, limit)
 	defer cancel()
-	result.Index = s.machine.Index()
-	result.Count, err = s.countSelected(ctx, c.Selection, now)
+	result.Index = table.Index()
+	result.Count, err = countSelected(ctx, table, c.Selection)
 	if result.Exact = err == nil; ctx.Err() != nil {
 		return result, nil // a logout must not fail for lack of a number
 	}
@@ -82,15 +83,15 @@ func (s *Sessions) previewRevokeAll(ctx context.Context, c *session.RevokeAll, n
 }
 
 // countSelected counts the live sessions in a selection. With an error, it returns how many it has counted so far.
-func (s *Sessions) countSelected(ctx context.Context, of session.Selection, now session.Time) (n int, err error) {
-	if of == (session.Selection{}) && s.machine.LastLogout() == 0 {
-		stats, err := s.machine.Stats()
-		if backlog, _ := s.machine.Backlog(now); backlog.Due == 0 || stats.Sessions > manySessions {
+func countSelected(ctx context.Context, table fsm.Table, of session.Selection) (n int, err error) {
+	if of == (session.Selection{}) && table.LastLogout() == 0 {
+		stats, err := table.Stats()
+		if backlog, _ := table.Backlog(table.Now); backlog.Due == 0 || stats.Sessions > manySessions {
 			return int(stats.Sessions), err
 		}
 	}
 	prefix := (&format.Scope{Mass: true, Selection: of}).Index()
-	_, err = s.walk(ctx, prefix, format.PrefixEnd(prefix), func(v *machine.View, key, value []byte) (_ bool, err error) {
+	_, err = table.Walk(ctx, prefix, format.PrefixEnd(prefix), func(v *machine.View, key, value []byte) (_ bool, err error) {
 		var rec format.SessionRecord
 		var there bool
 		if of.TenantID == "" {
@@ -98,7 +99,7 @@ func (s *Sessions) countSelected(ctx context.Context, of session.Selection, now 
 		} else {
 			rec, there, err = v.Session(format.TailComplement(key))
 		}
-		if there && rec.LiveAt(now) && of.Covers(&rec.Session) {
+		if there && rec.LiveAt(table.Now) && of.Covers(&rec.Session) {
 			n++
 		}
 		return err == nil, err
@@ -110,10 +111,10 @@ func (s *Sessions) countSelected(ctx context.Context, of session.Selection, now 
 const manySessions = 10_000
 
 // namespaces returns the namespaces in the names of items that follow the prefix in keys, at most "limit" of them.
-func (s *Sessions) namespaces(prefix []byte, limit int) (names []string, err error) {
+func namespaces(table fsm.Table, prefix []byte, limit int) (names []string, err error) {
 	for from, found := prefix, true; found && len(names) < limit && err == nil; {
 		found = false
-		err = s.machine.View(func(v *machine.View) error {
+		err = table.View(func(v *machine.View) error {
 			return v.Scan(from, format.PrefixEnd(prefix), func(key, _ []byte) bool {
 				var name session.ItemName
 				if name, found = format.ParseItemName(key[len(prefix)-1:]); found {

@@ -1,4 +1,4 @@
-package fsm_test
+package admin_test
 
 import (
 	"bytes"
@@ -12,7 +12,7 @@ import (
 	"testing/synctest"
 	"time"
 
-	"github.com/holdfastdb/holdfast/fsm"
+	"github.com/holdfastdb/holdfast/fsm/admin"
 	"github.com/holdfastdb/holdfast/fsm/format"
 	. "github.com/holdfastdb/holdfast/fsm/fsmtest"
 	"github.com/holdfastdb/holdfast/scripts/harness/must"
@@ -20,7 +20,7 @@ import (
 	"github.com/holdfastdb/holdfast/snapshot"
 )
 
-func TestARestoreIntoARunningClusterChangesDataAndNothingElse(t *testing.T) {
+func TestRestore_RunningClusterChangesOnlyData(t *testing.T) {
 	l := NewLog(t, 2).Operated()
 	m := l.Members[0]
 	alice, bob, carol := m.Login("alice", `{"n":1}`).Token, m.Login("bob", `{"n":1}`).Token, m.Login("carol", `{"n":1}`).Token
@@ -80,7 +80,7 @@ func TestARestoreIntoARunningClusterChangesDataAndNothingElse(t *testing.T) {
 	}
 }
 
-func TestAnEmptyClusterTakesAnArchiveOnlyAsItsOperatorSays(t *testing.T) {
+func TestRestore_EmptyClusterNeedsChoice(t *testing.T) {
 	source := NewLog(t, 1)
 	m := source.Members[0]
 	alice, old := m.Login("alice", `{"n":1}`).Token, m.Login("old", `{}`).Token
@@ -178,7 +178,7 @@ func TestAnEmptyClusterTakesAnArchiveOnlyAsItsOperatorSays(t *testing.T) {
 	})
 }
 
-func TestACutAlteredOrForeignArchiveChangesNothing(t *testing.T) {
+func TestRestore_BadArchiveChangesNothing(t *testing.T) {
 	l := NewLog(t, 1).Operated()
 	m := l.Members[0]
 	m.Login("alice", `{"n":1}`)
@@ -208,7 +208,7 @@ func TestACutAlteredOrForeignArchiveChangesNothing(t *testing.T) {
 // A member of an older release would store the archive's records differently, and the
 // states of the members would diverge. So a cluster refuses a restore until it has
 // reached the feature level of the archive.
-func TestARestoreNeedsTheLevelOfItsArchive(t *testing.T) {
+func TestRestore_RequiresArchivesLevel(t *testing.T) {
 	newer := NewLog(t, 1).RaisedTo(format.LevelDeferred).Members[0]
 	newer.Login("alice", `{}`)
 	archive := newer.Saved()
@@ -258,7 +258,7 @@ func (i *interrupted) Propose(ctx context.Context, command []byte) ([]byte, uint
 
 // If a restore is interrupted, the same call continues it, even on another node or
 // after a restart.
-func TestARestoreThatWasBrokenOffGoesOn(t *testing.T) {
+func TestRestore_Resumes(t *testing.T) {
 	source := NewLog(t, 1)
 	crowd(t, source, 120)
 	must.Get(source.Members[0].RevokeUser(t.Context(), session.RevokeUser{Actor: Service(), UserID: "gone"}))(t)
@@ -294,7 +294,7 @@ func TestARestoreThatWasBrokenOffGoesOn(t *testing.T) {
 	}
 }
 
-func TestARestoreCountsSessionsAndItemsApart(t *testing.T) {
+func TestRestore_CountsSessionsAndItems(t *testing.T) {
 	m := NewLog(t, 1).Operated().Members[0]
 	m.Login("alice", `{}`)
 	m.Put("a", "1")
@@ -317,7 +317,7 @@ func TestARestoreCountsSessionsAndItemsApart(t *testing.T) {
 }
 
 // A restore retries by itself if an answer is lost.
-func TestARestoreOutlivesElectionsAndLostAnswers(t *testing.T) {
+func TestRestore_SurvivesElections(t *testing.T) {
 	source := NewLog(t, 1)
 	crowd(t, source, 60)
 	archive := source.Members[0].Saved()
@@ -330,15 +330,15 @@ func TestARestoreOutlivesElectionsAndLostAnswers(t *testing.T) {
 
 // Without a leader, a restore must fail before machine.restoreGivenUp is over, because after that
 // another restore may replace it.
-func TestARestoreWithoutALeaderEndsAfterAMinute(t *testing.T) {
+func TestRestore_GivesUpWithoutLeader(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		began := time.Now()
-		err := fsm.RetryUnavailable(t.Context(), func() error {
+		err := admin.RetryUnavailable(t.Context(), func() error {
 			time.Sleep(5 * time.Second) // fake time: each attempt waits this long for a leader
 			return session.ErrNoLeader
 		})
 		WantCode(t, err, session.CodeNoLeader)
-		if took := time.Since(began); took < fsm.RestoreRetryTimeout || took > RestoreGivenUp {
+		if took := time.Since(began); took < admin.RestoreRetryTimeout || took > RestoreGivenUp {
 			t.Errorf("it ended after %s", took)
 		}
 	})
@@ -347,12 +347,12 @@ func TestARestoreWithoutALeaderEndsAfterAMinute(t *testing.T) {
 // chunksOf splits an archive into the chunks that a restore proposes.
 func chunksOf(t Tester, archive []byte, size uint64) [][][]byte {
 	t.Helper()
-	return must.Get(fsm.Chunks(archive, size))(t)
+	return must.Get(admin.Chunks(archive, size))(t)
 }
 
 // Chunks may arrive in any order and more than once, in one entry or in several. Each of
 // them must be applied once.
-func TestChunksCountOnceInWhateverOrderTheyCome(t *testing.T) {
+func TestRestore_ChunksApplyOnceInAnyOrder(t *testing.T) {
 	source := NewLog(t, 1)
 	tokens := crowd(t, source, 40)
 	archive := source.Members[0].Saved()
@@ -408,7 +408,7 @@ func commandOfChunk(t Tester, id format.RestoreID, pairs [][]byte) []byte {
 }
 
 // If a pair of a chunk is malformed, every node refuses the whole chunk.
-func TestAChunkThatCannotBeReadChangesNothing(t *testing.T) {
+func TestRestore_BadChunkChangesNothing(t *testing.T) {
 	source := NewLog(t, 1)
 	crowd(t, source, 2)
 	archive := source.Members[0].Saved()
@@ -444,7 +444,7 @@ func TestAChunkThatCannotBeReadChangesNothing(t *testing.T) {
 // it has made no progress for machine.restoreGivenUp. Its remaining chunks are then refused.
 // After an unfinished restore with sessions=all has inserted sessions, the same archive
 // can be restored only with sessions=all, so that the missing sessions are inserted too.
-func TestTheRestoreThatBeganLastCounts(t *testing.T) {
+func TestRestore_LatestWins(t *testing.T) {
 	source := NewLog(t, 1)
 	crowd(t, source, 60)
 	archive := source.Members[0].Saved()
@@ -473,7 +473,7 @@ func TestTheRestoreThatBeganLastCounts(t *testing.T) {
 	if done := m.MustRestore(own, ""); done.Restored != 0 || done.Unchanged == 0 {
 		t.Errorf("%+v", done)
 	}
-	chunk := commandOfChunk(t, format.RestoreID(ContentsOf(t, archive).Checksum), chunksOf(t, archive, fsm.RestoreChunkBytes)[0])
+	chunk := commandOfChunk(t, format.RestoreID(ContentsOf(t, archive).Checksum), chunksOf(t, archive, admin.RestoreChunkBytes)[0])
 	if p := l.Entry(chunk)[0]; p.Code != format.CodeInvalidRequest {
 		t.Errorf("%+v", p)
 	}

@@ -1,4 +1,4 @@
-package fsm
+package admin
 
 import (
 	"bytes"
@@ -13,30 +13,26 @@ var errNoAuditYet = session.ErrUpgradePending.With("the audit trail begins once 
 
 // Audit adds an entry to the audit trail. When it returns nil, a majority of the nodes has stored
 // the entry. Below the feature level that entries need, it returns session.ErrUpgradePending.
-func (s *Sessions) Audit(ctx context.Context, a session.AuditEntry) error {
-	if err := s.awaitFirstRaise(ctx); err != nil {
-		return err
-	}
-	needed := format.CmdAudit.Level(format.FirstVersion)
-	reached, err := s.reachedLevel(ctx, needed)
+func (s *Admin) Audit(ctx context.Context, a session.AuditEntry) error {
+	reached, err := s.core.Reached(ctx, format.CmdAudit.Level(format.FirstVersion))
 	if err != nil {
 		return err
 	}
-	if reached < needed {
+	if !reached {
 		return errNoAuditYet // an upgrade may take long, and changes wait for this call
 	}
 	a = a.Trimmed()
-	p, err := s.propose(ctx, format.Envelope{Type: format.CmdAudit}, format.AuditBodyOf(&a))
+	p, err := s.core.Propose(ctx, format.Envelope{Type: format.CmdAudit}, format.AuditBodyOf(&a))
 	if err != nil || !session.CredentialOf(ctx).Revocable() {
 		return err
 	}
 	// The change that follows may not go through the log, so check its credential as of this entry.
-	_, err = s.waitReadable(ctx, session.Consistency{AtLeast: s.machine.IndexAt(p.Index)})
+	_, err = s.core.Read(ctx, session.Consistency{AtLeast: s.core.IndexAt(p.Index)})
 	return err
 }
 
 // ListAudit returns the entries of the audit trail that match q, the oldest first.
-func (s *Sessions) ListAudit(ctx context.Context, q session.ListAudit) (session.AuditPage, error) {
+func (s *Admin) ListAudit(ctx context.Context, q session.ListAudit) (session.AuditPage, error) {
 	if q.Limit < 0 {
 		return session.AuditPage{}, session.ErrInvalidRequest.With("the limit must not be negative, and it is %d", q.Limit)
 	}
@@ -44,15 +40,15 @@ func (s *Sessions) ListAudit(ctx context.Context, q session.ListAudit) (session.
 		q.Limit = session.DefaultEventLimit
 	}
 	q.Limit = min(q.Limit, session.MaxEventLimit)
-	now, err := s.waitReadable(ctx, q.Consistency)
+	table, err := s.core.Read(ctx, q.Consistency)
 	if err != nil {
 		return session.AuditPage{}, err
 	}
 	page := session.AuditPage{Next: q.After}
 	from := append(format.AuditKey(q.After), 0)
-	page.Index, err = s.walk(ctx, from, format.PrefixEnd([]byte{format.PrefixAudit}), func(_ *machine.View, key, value []byte) (bool, error) {
+	page.Index, err = table.Walk(ctx, from, format.PrefixEnd([]byte{format.PrefixAudit}), func(_ *machine.View, key, value []byte) (bool, error) {
 		a, err := format.DecodeAudit(key, value)
-		if err != nil || now >= a.Time.Add(session.AuditKept) || !q.Matches(&a) {
+		if err != nil || table.Now >= a.Time.Add(session.AuditKept) || !q.Matches(&a) {
 			return true, err
 		}
 		if len(page.Entries) == q.Limit {

@@ -1,4 +1,4 @@
-package fsm_test
+package admin_test
 
 import (
 	"bytes"
@@ -13,7 +13,7 @@ import (
 	"github.com/holdfastdb/holdfast/session"
 )
 
-func TestADocumentChangesOnlyFromTheRevisionThatWasRead(t *testing.T) {
+func TestPutDocument_ChecksRevision(t *testing.T) {
 	l := NewLog(t, 2).RaisedTo(format.LevelDeferred)
 	n1, n2 := l.Members[0], l.Members[1]
 	first := n1.MustPutDocument("webhooks/1", "a", 0)
@@ -39,7 +39,7 @@ func TestADocumentChangesOnlyFromTheRevisionThatWasRead(t *testing.T) {
 	}
 }
 
-func TestDocumentsAreListedByTheBeginningOfTheirNames(t *testing.T) {
+func TestDocuments_ListsByPrefix(t *testing.T) {
 	m := NewLog(t, 1).RaisedTo(format.LevelDeferred).Members[0]
 	for _, name := range []string{"webhooks/2", "tokens/keys", "webhooks/1", "webhooksx"} {
 		m.MustPutDocument(name, name, 0)
@@ -61,7 +61,7 @@ func TestDocumentsAreListedByTheBeginningOfTheirNames(t *testing.T) {
 	}
 }
 
-func TestDocumentsHaveLimits(t *testing.T) {
+func TestPutDocument_Limits(t *testing.T) {
 	l := NewLog(t, 1).RaisedTo(format.LevelDeferred)
 	m := l.Members[0]
 	put := func(name string, bytes int) error {
@@ -84,7 +84,7 @@ func TestDocumentsHaveLimits(t *testing.T) {
 	WantCode(t, put("another", 1), "")
 }
 
-func TestARestoreAddsTheDocumentsThatTheClusterDoesNotHave(t *testing.T) {
+func TestRestore_AddsMissingDocuments(t *testing.T) {
 	source := NewLog(t, 1).RaisedTo(format.LevelDeferred)
 	source.Members[0].Login("alice", `{}`)
 	source.Members[0].MustPutDocument("tokens/keys", "archived", 0)

@@ -1,4 +1,4 @@
-package fsm
+package admin
 
 import (
 	"bytes"
@@ -10,6 +10,7 @@ import (
 	"sync"
 	"time"
 
+	"github.com/holdfastdb/holdfast/fsm"
 	"github.com/holdfastdb/holdfast/fsm/format"
 	"github.com/holdfastdb/holdfast/fsm/machine"
 	"github.com/holdfastdb/holdfast/session"
@@ -41,12 +42,12 @@ var restoreModes = map[string]format.RestoreMode{"": format.RestoreData, "all": 
 // verified completely before any of it is applied. A damaged archive is reported as
 // session.ErrInvalidRequest. If ctx ends early, another call with the same archive
 // continues the restore.
-func (s *Sessions) Restore(ctx context.Context, archive io.ReadSeeker, keep string) (session.RestoreOutcome, error) {
+func (s *Admin) Restore(ctx context.Context, archive io.ReadSeeker, keep string) (session.RestoreOutcome, error) {
 	mode, ok := restoreModes[keep]
 	if !ok {
 		return session.RestoreOutcome{}, session.ErrInvalidRequest.With("the parameter sessions must be all or none")
 	}
-	if err := s.requireCommand(ctx, format.CmdRestore); err != nil {
+	if err := s.core.RequireCommand(ctx, format.CmdRestore); err != nil {
 		return session.RestoreOutcome{}, err
 	}
 	held, err := format.ReadArchive(ctx, archive, nil)
@@ -55,7 +56,7 @@ func (s *Sessions) Restore(ctx context.Context, archive io.ReadSeeker, keep stri
 	}
 	// Wait until all members know the feature level of the archive. A member of an older
 	// release would store its records differently.
-	if err := s.requireLevel(ctx, held.Level); err != nil {
+	if err := s.core.Require(ctx, held.Level); err != nil {
 		return session.RestoreOutcome{}, err
 	}
 	blinding, err := s.archiveBlinding(&held, mode)
@@ -91,7 +92,7 @@ func (s *Sessions) Restore(ctx context.Context, archive io.ReadSeeker, keep stri
 		r.apart = true
 	}
 	return session.RestoreOutcome{
-		RestoreCounts: at.Applied, Sessions: r.sessions, Apart: r.apart, Index: s.machine.IndexAt(at.Index),
+		RestoreCounts: at.Applied, Sessions: r.sessions, Apart: r.apart, Index: s.core.IndexAt(at.Index),
 	}, nil
 }
 
@@ -108,7 +109,7 @@ func archiveFault(err error) error {
 
 // restorer proposes the commands of one restore.
 type restorer struct {
-	s    *Sessions
+	s    *Admin
 	mode format.RestoreMode
 	id   format.RestoreID
 	// values changes archived values, so that they fit this cluster.
@@ -138,14 +139,15 @@ func (r *restorer) begin(ctx context.Context) (format.RestoreState, error) {
 
 // progress returns the state of the restore after all commands that were answered before.
 func (r *restorer) progress(ctx context.Context) (at format.RestoreState, err error) {
-	err = retryUnavailable(ctx, func() error {
-		_, err := r.s.log.Read(ctx, 0, true)
-		return AsSession(err)
+	var table fsm.Table
+	err = retryUnavailable(ctx, func() (err error) {
+		table, err = r.s.core.Read(session.WithCredential(ctx, nil), session.Consistency{Strong: true}) // as in revokeKeys
+		return err
 	})
 	if err != nil {
 		return at, err
 	}
-	raw, ok, _, err := r.s.machine.Get(format.MetaRestoreKey)
+	raw, ok, _, err := table.Get(format.MetaRestoreKey)
 	if err != nil {
 		return at, err
 	}
@@ -178,7 +180,7 @@ func (r *restorer) apply(ctx context.Context, archive io.Reader, size, from uint
 		case <-ctx.Done():
 			return context.Cause(ctx)
 		}
-		if err := r.s.awaitBulk(ctx); err != nil {
+		if err := r.s.core.AwaitBulk(ctx); err != nil {
 			return err
 		}
 		flying.Go(func() {
@@ -215,7 +217,7 @@ func (r *restorer) apply(ctx context.Context, archive io.Reader, size, from uint
 func (r *restorer) end(ctx context.Context) (format.RestoreState, error) {
 	var raw [8]byte
 	for binary.BigEndian.Uint64(raw[:]) == 0 {
-		if _, err := io.ReadFull(r.s.cfg.Rand, raw[:]); err != nil {
+		if _, err := io.ReadFull(r.s.core.Rand, raw[:]); err != nil {
 			return format.RestoreState{}, fmt.Errorf("draw a cluster ID: %w", err)
 		}
 	}
@@ -230,7 +232,7 @@ func (r *restorer) end(ctx context.Context) (format.RestoreState, error) {
 func (r *restorer) revokeKeys(ctx context.Context, keys []session.RevokeKey) error {
 	ctx = session.WithCredential(ctx, nil)
 	for _, k := range keys {
-		if r.s.machine.StoredKeys().Revoked(k.Hash) {
+		if r.s.StoredKeys().Revoked(k.Hash) {
 			continue
 		}
 		if _, err := r.propose(ctx, format.CmdRevokeKey, &format.RevokeKeyBody{Hash: k.Hash, Name: k.Name, Role: k.Role, Force: true}); err != nil {
@@ -244,7 +246,7 @@ func (r *restorer) revokeKeys(ctx context.Context, keys []session.RevokeKey) err
 // repeated command of a restore changes nothing.
 func (r *restorer) propose(ctx context.Context, what format.CommandType, body format.CommandBody) (p format.Reply, err error) {
 	err = retryUnavailable(ctx, func() error {
-		p, err = r.s.propose(ctx, format.Envelope{Type: what}, body)
+		p, err = r.s.core.Propose(ctx, format.Envelope{Type: what}, body)
 		return err
 	})
 	return p, err
@@ -352,14 +354,14 @@ func (c *chunker) flush() error {
 // write that was acknowledged before the call. Save returns the index of the archived
 // state. A large state takes long to save, so ctx should not have a request's deadline.
 // Errors of w are returned unchanged.
-func (s *Sessions) Save(ctx context.Context, w io.Writer) (session.Index, error) {
+func (s *Admin) Save(ctx context.Context, w io.Writer) (session.Index, error) {
 	now, cancel := context.WithTimeout(ctx, saveBarrier)
-	_, err := s.waitReadable(now, session.Consistency{Strong: true})
+	table, err := s.core.Read(now, session.Consistency{Strong: true})
 	cancel()
 	if err != nil {
 		return session.Index{}, err
 	}
-	return s.machine.Save(ctx, w)
+	return table.Save(ctx, w)
 }
 
 // saveBarrier limits how long a save waits until this node is up to date.

@@ -1,4 +1,4 @@
-package fsm
+package admin
 
 import (
 	"bytes"
@@ -24,7 +24,7 @@ const (
 
 // EraseUser logs a user out, and deletes the user's items, events, and login history. Only the time of the logout stays. The
 // caller must have checked that an operator asks for it. If ctx ends first, the result says so, and the same request continues.
-func (s *Sessions) EraseUser(ctx context.Context, c session.EraseUser) (session.Erased, error) {
+func (s *Admin) EraseUser(ctx context.Context, c session.EraseUser) (session.Erased, error) {
 	if err := validErasure(&c); err != nil {
 		return session.Erased{}, err
 	}
@@ -32,15 +32,15 @@ func (s *Sessions) EraseUser(ctx context.Context, c session.EraseUser) (session.
 	if c.Limited() {
 		needed = format.CmdErase
 	}
-	if err := s.requireCommand(ctx, needed); err != nil {
+	if err := s.core.RequireCommand(ctx, needed); err != nil {
 		return session.Erased{}, err
 	}
-	level, err := s.reachedLevel(ctx, format.LevelRetention)
+	thorough, err := s.core.Reached(ctx, format.LevelRetention)
 	if err != nil {
 		return session.Erased{}, err
 	}
 	c.Owners = session.SortedKeys(append([]string{c.UserID}, c.Owners...))
-	e := eraser{s: s, EraseUser: c, thorough: level >= format.LevelRetention, tenants: map[string]bool{}, namespaces: map[string]bool{}}
+	e := eraser{s: s, EraseUser: c, thorough: thorough, tenants: map[string]bool{}, namespaces: map[string]bool{}}
 	err = e.run(ctx)
 	e.result.Done, e.result.WithoutTenant = err == nil, e.tenants[""]
 	e.result.Tenants, e.result.Namespaces = sortedNames(e.tenants), sortedNames(e.namespaces)
@@ -78,7 +78,7 @@ func validErasure(c *session.EraseUser) error {
 // eraser does the work of one call of EraseUser. Its Owners include the user.
 type eraser struct {
 	session.EraseUser
-	s                   *Sessions
+	s                   *Admin
 	thorough            bool // the cluster knows format.CmdErase
 	result              session.Erased
 	tenants, namespaces map[string]bool
@@ -107,22 +107,22 @@ func (e *eraser) commit(ctx context.Context, what format.CommandType, keys [][]b
 		return len(keys), nil
 	}
 	for batch := range slices.Chunk(keys, eraseBatch) {
-		if err := e.s.awaitBulk(ctx); err != nil {
+		if err := e.s.core.AwaitBulk(ctx); err != nil {
 			return count, err
 		}
-		p, err := e.s.propose(ctx, format.Envelope{Type: what}, body(batch))
+		p, err := e.s.core.Propose(ctx, format.Envelope{Type: what}, body(batch))
 		if err != nil {
 			return count, err
 		}
 		count += int(p.Count)
-		e.result.Index = e.s.machine.IndexAt(p.Index)
+		e.result.Index = e.s.core.IndexAt(p.Index)
 	}
 	return count, nil
 }
 
 func (e *eraser) endSessions(ctx context.Context) error {
 	var ended session.Outcome
-	_, err := e.s.eachOf(ctx, format.UserPrefix(e.UserID), 0, func(rec *format.SessionRecord) error {
+	err := e.s.core.EachSession(ctx, e.UserID, func(rec *format.SessionRecord) error {
 		if e.coversTenant(rec.TenantID) {
 			e.tenants[rec.TenantID] = true
 			ended.Count++
@@ -132,17 +132,21 @@ func (e *eraser) endSessions(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
-	ended.Index = e.s.machine.Index()
+	ended.Index = e.s.core.Background().Table().Index()
 	if !e.DryRun {
-		ended, err = e.s.RevokeUser(ctx, session.RevokeUser{Actor: session.Actor{Service: true, TenantID: e.TenantID}, UserID: e.UserID})
+		ended, err = e.s.cfg.Sessions.RevokeUser(ctx, session.RevokeUser{Actor: session.Actor{Service: true, TenantID: e.TenantID}, UserID: e.UserID})
 	}
 	e.result.Sessions, e.result.Index = ended.Count, ended.Index
 	return err
 }
 
 func (e *eraser) deleteItems(ctx context.Context) error {
+	table, err := e.s.core.Read(ctx, session.Consistency{})
+	if err != nil {
+		return err
+	}
 	for _, owner := range e.Owners {
-		names, err := e.s.namespaces(format.OwnerKey(owner, ""), math.MaxInt)
+		names, err := namespaces(table, format.OwnerKey(owner, ""), math.MaxInt)
 		if err != nil {
 			return err
 		}
@@ -160,9 +164,9 @@ func (e *eraser) deleteItemsIn(ctx context.Context, namespace, owner string) err
 		e.result.Untouched = append(e.result.Untouched, namespace)
 		return nil
 	}
-	live, err := e.s.countItems(ctx, namespace, owner)
+	live, err := e.s.cfg.Items.CountItems(ctx, namespace, owner)
 	if err == nil && !e.DryRun {
-		_, err = e.s.DeleteItems(ctx, session.DeleteItems{Actor: session.Actor{Service: true}, Namespace: namespace, Owner: owner})
+		_, err = e.s.cfg.Items.DeleteItems(ctx, session.DeleteItems{Actor: session.Actor{Service: true}, Namespace: namespace, Owner: owner})
 	}
 	if err == nil && live > 0 {
 		e.result.Items += int(live)
@@ -176,8 +180,12 @@ func (e *eraser) deleteTaken(ctx context.Context) error {
 	if !e.thorough {
 		return nil
 	}
+	table, err := e.s.core.Read(ctx, session.Consistency{})
+	if err != nil {
+		return err
+	}
 	var keys [][]byte
-	_, err := e.s.walk(ctx, []byte{format.PrefixTaken}, []byte{format.PrefixTaken + 1}, func(_ *machine.View, key, value []byte) (bool, error) {
+	_, err = table.Walk(ctx, []byte{format.PrefixTaken}, []byte{format.PrefixTaken + 1}, func(_ *machine.View, key, value []byte) (bool, error) {
 		taken, err := format.DecodeItem(value)
 		if err == nil && slices.Contains(e.Owners, taken.Owner) && e.coversNamespace(taken.TakenFrom) {
 			keys = append(keys, bytes.Clone(key))
@@ -200,12 +208,13 @@ func (e *eraser) removeEnded(ctx context.Context) error {
 	if !e.thorough {
 		return nil
 	}
-	if _, err := e.s.waitReadable(ctx, session.Consistency{Strong: true}); err != nil {
+	table, err := e.s.core.Read(ctx, session.Consistency{Strong: true})
+	if err != nil {
 		return err
 	}
 	var keys [][]byte
 	prefix := format.UserPrefix(e.UserID)
-	_, err := e.s.walk(ctx, prefix, format.PrefixEnd(prefix), func(v *machine.View, key, _ []byte) (bool, error) {
+	_, err = table.Walk(ctx, prefix, format.PrefixEnd(prefix), func(v *machine.View, key, _ []byte) (bool, error) {
 		rec, _, err := v.CountedSession(format.TailComplement(key))
 		if err == nil && e.coversTenant(rec.TenantID) {
 			keys = append(keys, format.SessionKey(rec.ID))
@@ -232,12 +241,10 @@ func (e *eraser) awaitRemoval(ctx context.Context) error {
 		if number == 0 {
 			break
 		}
-		if err := e.s.awaitBulk(ctx); err != nil {
+		if err := e.s.core.AwaitBulk(ctx); err != nil {
 			return err
 		}
-		body := e.s.sweepBody()
-		body.Limit, body.Hold, body.Operation = eraseBatch, true, number
-		if _, err := e.s.proposeSweep(ctx, body); err != nil {
+		if err := e.s.core.Continue(ctx, number, eraseBatch); err != nil {
 			return err
 		}
 	}
@@ -254,10 +261,11 @@ func (e *eraser) awaitRemoval(ctx context.Context) error {
 
 // pendingOperation returns the number of a bulk change that names the user or an owner, or 0 if there is none.
 func (e *eraser) pendingOperation(ctx context.Context) (number uint64, err error) {
-	if _, err := e.s.waitReadable(ctx, session.Consistency{Strong: true}); err != nil {
+	table, err := e.s.core.Read(ctx, session.Consistency{Strong: true})
+	if err != nil {
 		return 0, err
 	}
-	err = e.s.machine.View(func(v *machine.View) error {
+	err = table.View(func(v *machine.View) error {
 		for _, o := range v.Ops.All() {
 			if o.Kind != format.OperationReserve && o.User == e.UserID || slices.Contains(e.Owners, o.Owner) {
 				number = o.Number
@@ -323,7 +331,7 @@ func (e *eraser) eraseEvents(ctx context.Context) error {
 
 // findEvents returns the user's events as the command needs them, the oldest first.
 func (e *eraser) findEvents(ctx context.Context) (keys [][]byte, err error) {
-	if _, err := e.s.waitReadable(ctx, session.Consistency{Strong: true}); err != nil {
+	if _, err := e.s.core.Read(ctx, session.Consistency{Strong: true}); err != nil {
 		return nil, err
 	}
 	following := make(map[session.EventID]session.EventID) // the next event in the history, by the event to delete
@@ -334,7 +342,7 @@ func (e *eraser) findEvents(ctx context.Context) (keys [][]byte, err error) {
 	}
 	// Events move from the list into the history meanwhile, so the history is read last.
 	for page := (session.EventPage{More: true}); page.More; {
-		if page, err = e.s.readEvents(ctx, &session.ListEvents{UserID: e.UserID, After: page.Next, Limit: session.MaxEventLimit}); err != nil {
+		if page, err = e.s.cfg.Events.ListEvents(ctx, session.ListEvents{UserID: e.UserID, After: page.Next, Limit: session.MaxEventLimit}); err != nil {
 			return nil, err
 		}
 		for i := range page.Events {
@@ -359,7 +367,7 @@ func (e *eraser) findEvents(ctx context.Context) (keys [][]byte, err error) {
 // eachInHistory passes the events in a user's history to a function, the newest first.
 func (e *eraser) eachInHistory(ctx context.Context, user string, use func(*session.Event)) error {
 	for q := (session.ListHistory{UserID: user, Limit: session.MaxEventLimit, Consistency: session.Consistency{Strong: true}}); ; {
-		page, err := e.s.History(ctx, q)
+		page, err := e.s.cfg.Events.History(ctx, q)
 		for i := range page.Events {
 			use(&page.Events[i])
 		}

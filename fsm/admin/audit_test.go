@@ -1,4 +1,4 @@
-package fsm_test
+package admin_test
 
 import (
 	"fmt"
@@ -14,7 +14,7 @@ import (
 	"github.com/holdfastdb/holdfast/session"
 )
 
-func TestTheAuditTrailIsListedInItsOrderAndFiltered(t *testing.T) {
+func TestListAudit_OrderAndFilters(t *testing.T) {
 	l := NewLog(t, 2).RaisedTo(format.LevelDeferred)
 	for i, a := range []session.AuditEntry{
 		{Key: "ops", Action: "node.remove"}, {Key: "ops", Action: "session.end"}, {Key: "web", UserID: "alice", Action: "session.impersonate"}, {Key: "ops", Action: "node.drain"},
@@ -41,7 +41,7 @@ func TestTheAuditTrailIsListedInItsOrderAndFiltered(t *testing.T) {
 	}
 }
 
-func TestOldAuditEntriesAreDeletedAndNoLongerShown(t *testing.T) {
+func TestAudit_OldEntriesExpire(t *testing.T) {
 	l := NewLog(t, 1).RaisedTo(format.LevelDeferred).Limited(func(n *machine.Limits) { n.Audits = 3 })
 	m := l.Members[0]
 	for i := range 5 {
@@ -60,7 +60,7 @@ func TestOldAuditEntriesAreDeletedAndNoLongerShown(t *testing.T) {
 	}
 }
 
-func TestNoChangeWaitsForTheAuditTrailDuringAnUpgrade(t *testing.T) {
+func TestAudit_DoesNotWaitDuringUpgrade(t *testing.T) {
 	m := NewLog(t, 1).Operated().Members[0]
 	began := time.Now()
 	WantCode(t, m.Audit(t.Context(), session.AuditEntry{Action: "node.drain"}), session.CodeUpgradePending)
@@ -69,7 +69,7 @@ func TestNoChangeWaitsForTheAuditTrailDuringAnUpgrade(t *testing.T) {
 	}
 }
 
-func TestTheFirstChangeOfANewClusterIsInTheAuditTrail(t *testing.T) {
+func TestAudit_RecordsFirstChange(t *testing.T) {
 	l := NewLog(t, 1)
 	raised := make(chan struct{})
 	go func() {
@@ -80,7 +80,7 @@ func TestTheFirstChangeOfANewClusterIsInTheAuditTrail(t *testing.T) {
 	<-raised
 }
 
-func TestLongTextsOfAuditEntriesAreCut(t *testing.T) {
+func TestAudit_TruncatesLongFields(t *testing.T) {
 	m := NewLog(t, 1).RaisedTo(format.LevelDeferred).Members[0]
 	m.MustAudit(session.AuditEntry{Target: "a\nb" + strings.Repeat("c", 1000), Details: make([]byte, session.MaxAuditDetailsBytes+1)})
 	page, err := m.ListAudit(t.Context(), session.ListAudit{})
@@ -89,7 +89,7 @@ func TestLongTextsOfAuditEntriesAreCut(t *testing.T) {
 	}
 }
 
-func TestARestoreAddsTheAuditEntriesThatTheClusterDoesNotHave(t *testing.T) {
+func TestRestore_AddsMissingAuditEntries(t *testing.T) {
 	source := NewLog(t, 1).RaisedTo(format.LevelDeferred)
 	source.Members[0].Login("alice", `{}`)
 	source.Members[0].MustAudit(session.AuditEntry{Target: "archived"})

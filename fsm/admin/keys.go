@@ -1,4 +1,4 @@
-package fsm
+package admin
 
 import (
 	"context"
@@ -10,36 +10,29 @@ import (
 
 // StoredKeys returns what this node knows about the cluster's keys, without waiting. The caller
 // must not change it.
-func (s *Sessions) StoredKeys() *session.StoredKeys { return s.machine.StoredKeys() }
+func (s *Admin) StoredKeys() *session.StoredKeys { return s.core.Background().Table().StoredKeys() }
 
 // CreateKey makes the cluster accept a key. The count of the outcome is 0 if it does already. A
 // key that was revoked is refused. A nearly full disk does not matter, as somebody may need a key
 // to free it.
-func (s *Sessions) CreateKey(ctx context.Context, c session.CreateKey) (session.Outcome, error) {
-	if err := s.requireLevelOfLimit(ctx, c.Key.TenantID); err != nil {
-		return session.Outcome{}, err
+func (s *Admin) CreateKey(ctx context.Context, c session.CreateKey) (session.Outcome, error) {
+	if c.Key.TenantID == session.NoTenant { // older releases would take it for a tenant's ID
+		if err := s.core.Require(ctx, format.LevelRetention); err != nil {
+			return session.Outcome{}, err
+		}
 	}
 	return s.changeKeys(ctx, format.CmdCreateKey, &format.CreateKeyBody{Hash: c.Hash, Key: c.Key})
 }
 
-// requireLevelOfLimit returns an error unless all members understand a key's limit to a tenant. Older releases
-// would take session.NoTenant for a tenant's ID, and their state would diverge.
-func (s *Sessions) requireLevelOfLimit(ctx context.Context, tenant string) error {
-	if tenant != session.NoTenant {
-		return nil
-	}
-	return s.requireLevel(ctx, format.LevelRetention)
-}
-
 // RevokeKey revokes a key forever. The count of the outcome is 0 if it was revoked before. Each node
 // refuses the key once it has applied the index of the outcome.
-func (s *Sessions) RevokeKey(ctx context.Context, r session.RevokeKey) (session.Outcome, error) {
+func (s *Admin) RevokeKey(ctx context.Context, r session.RevokeKey) (session.Outcome, error) {
 	return s.changeKeys(ctx, format.CmdRevokeKey,
 		&format.RevokeKeyBody{Hash: r.Hash, Name: r.Name, Role: r.Role, Force: r.Force, Operators: rawHashes(r.Operators)})
 }
 
 // NoteKeys records facts about keys that nodes have noticed.
-func (s *Sessions) NoteKeys(ctx context.Context, n session.NoteKeys) error {
+func (s *Admin) NoteKeys(ctx context.Context, n session.NoteKeys) error {
 	if n.Informed != nil {
 		if _, err := s.changeKeys(ctx, format.CmdNoteKeys, &format.NoteKeysBody{Inform: true, Informed: n.Informed}); err != nil {
 			return err
@@ -53,11 +46,11 @@ func (s *Sessions) NoteKeys(ctx context.Context, n session.NoteKeys) error {
 	return nil
 }
 
-func (s *Sessions) changeKeys(ctx context.Context, what format.CommandType, body format.CommandBody) (session.Outcome, error) {
-	if err := s.requireCommand(ctx, what); err != nil {
+func (s *Admin) changeKeys(ctx context.Context, what format.CommandType, body format.CommandBody) (session.Outcome, error) {
+	if err := s.core.RequireCommand(ctx, what); err != nil {
 		return session.Outcome{}, err
 	}
-	return s.outcome(s.propose(ctx, format.Envelope{Type: what}, body))
+	return s.core.Outcome(s.core.Propose(ctx, format.Envelope{Type: what}, body))
 }
 
 func rawHashes(all []session.KeyHash) [][]byte {

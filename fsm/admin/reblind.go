@@ -1,4 +1,4 @@
-package fsm
+package admin
 
 import (
 	"context"
@@ -18,21 +18,21 @@ type reblinder struct{ from, to *session.Blinder }
 
 // archiveBlinding decrypts the blinding key of an archive. It returns nil if the restore does
 // not need it.
-func (s *Sessions) archiveBlinding(held *format.Contents, mode format.RestoreMode) (*session.Blinder, error) {
+func (s *Admin) archiveBlinding(held *format.Contents, mode format.RestoreMode) (*session.Blinder, error) {
 	if held.Values == 0 || mode == format.RestoreNone {
 		return nil, nil
 	}
 	// A cluster keeps its blinding key through all rotations, so its own archives need no former cluster key.
-	if own, _ := s.Blinder(); own != nil {
+	if own, _ := s.cfg.Keys.Blinder(); own != nil {
 		if _, _, err := plainKey(own, held.FirstValue[0], held.FirstValue[1]); err == nil {
 			return own, nil
 		}
 	}
-	keys, err := s.sealKeys(), error(nil)
+	keys, err := s.core.SealKeys(), error(nil)
 	if s.cfg.ArchiveKeys != nil {
 		keys, err = s.cfg.ArchiveKeys()
 	}
-	key, _, ok := openBlinding(keys, held.BlindingKey)
+	key, ok := session.FindBlindingKey(keys, held.BlindingKey)
 	switch {
 	case !ok && err != nil:
 		return nil, session.ErrInvalidRequest.With("nothing was changed: the backup needs a former cluster key: %v", err)
@@ -44,13 +44,13 @@ func (s *Sessions) archiveBlinding(held *format.Contents, mode format.RestoreMod
 
 // reblind returns what changes the values of an archive with the given blinding key, which may
 // be nil. A cluster without a blinding key takes over that of the archive.
-func (s *Sessions) reblind(ctx context.Context, from *session.Blinder) (*reblinder, error) {
+func (s *Admin) reblind(ctx context.Context, from *session.Blinder) (*reblinder, error) {
 	if from == nil {
 		return nil, nil
 	}
 	var to *session.Blinder
 	err := retryUnavailable(ctx, func() (err error) {
-		to, err = s.EnsureBlinder(ctx, &from.Key)
+		to, err = s.cfg.Keys.EnsureBlinder(ctx, &from.Key)
 		return err
 	})
 	if err != nil || to.Key == from.Key {

@@ -1,4 +1,4 @@
-package fsm_test
+package admin_test
 
 import (
 	"bytes"
@@ -14,11 +14,6 @@ import (
 	"github.com/holdfastdb/holdfast/scripts/harness/must"
 	"github.com/holdfastdb/holdfast/session"
 )
-
-// newDeferringMember returns a member that leaves every bulk change to sweeps.
-func newDeferringMember(t *testing.T, configure ...func(*Config)) *Member {
-	return NewLog(t, 2, configure...).Deferring(0).Members[0]
-}
 
 func TestRevokeAll_EndsSelectedSessions(t *testing.T) {
 	const second = session.Time(1000)
@@ -73,7 +68,7 @@ func TestRevokeAll_RequiresLevel6(t *testing.T) {
 }
 
 func TestRevokeAll_RejectsEarlierLoginsEvenAfterRestore(t *testing.T) {
-	m := newDeferringMember(t)
+	m := NewDeferringMember(t)
 	issued := m.Log.Now
 	m.Log.Advance(time.Minute)
 	survivor := m.CreateIn("acme", "bob")
@@ -87,7 +82,7 @@ func TestRevokeAll_RejectsEarlierLoginsEvenAfterRestore(t *testing.T) {
 	}
 	check(m)
 	for _, keep := range []string{"all", "none"} {
-		fresh := newDeferringMember(t)
+		fresh := NewDeferringMember(t)
 		fresh.Log.Advance(2 * time.Minute)
 		fresh.MustRestore(archive, keep)
 		_, err := fresh.Lookup(survivor)
@@ -100,7 +95,7 @@ func TestRevokeAll_RejectsEarlierLoginsEvenAfterRestore(t *testing.T) {
 }
 
 func TestRevokeAll_NoRestoreRevivesSessions(t *testing.T) {
-	m := newDeferringMember(t)
+	m := NewDeferringMember(t)
 	token := m.CreateIn("", "ada")
 	before := m.Saved()
 	m.MustRevokeAll(t, session.Selection{})
@@ -108,11 +103,11 @@ func TestRevokeAll_NoRestoreRevivesSessions(t *testing.T) {
 	m.MustRestore(before, "")
 	m.MustDead(token)
 
-	fresh := newDeferringMember(t)
+	fresh := NewDeferringMember(t)
 	fresh.MustRestore(pending, "all")
 	fresh.MustDead(token)
 
-	fresh = newDeferringMember(t)
+	fresh = NewDeferringMember(t)
 	fresh.Log.Advance(time.Minute)
 	fresh.MustRevokeAll(t, session.Selection{})
 	fresh.MustRestore(before, "all")
@@ -120,7 +115,7 @@ func TestRevokeAll_NoRestoreRevivesSessions(t *testing.T) {
 }
 
 func TestRevokeAll_EndsImpersonationsInOtherTenants(t *testing.T) {
-	m := newDeferringMember(t)
+	m := NewDeferringMember(t)
 	staff := m.CreateIn("staff", "sam")
 	acting := must.Get(m.Impersonate(t.Context(), session.Impersonate{Actor: BackendOf(staff), UserID: "ada", TenantID: "acme", Reason: "ticket"}))(t).Token
 	m.MustRevokeAll(t, session.Selection{TenantID: "staff"})
@@ -133,7 +128,7 @@ func TestRevokeAll_EndsImpersonationsInOtherTenants(t *testing.T) {
 
 func TestRevokeAll_KeepsEarlierEvents(t *testing.T) {
 	const users = 10
-	m := newDeferringMember(t, func(c *Config) { c.MaxEvents = users })
+	m := NewDeferringMember(t, func(c *Config) { c.MaxEvents = users })
 	m.Log.Limited(func(l *machine.Limits) { l.OldHistory = 0 })
 	for i := range users {
 		m.CreateIn("", fmt.Sprint("user", i))
@@ -157,7 +152,7 @@ func TestRevokeAll_KeepsEarlierEvents(t *testing.T) {
 }
 
 func TestRevokeAll_NamesAndEmptiesNamespaces(t *testing.T) {
-	m := newDeferringMember(t)
+	m := NewDeferringMember(t)
 	owned, kept := m.PutOwned(t, "django", "a", "7"), m.PutOwned(t, "carts", "a", "")
 	m.PutOwned(t, "django", "b", "")
 	for _, namespace := range []string{"shop", "django"} {
@@ -182,7 +177,7 @@ func TestRevokeAll_NamesAndEmptiesNamespaces(t *testing.T) {
 
 func TestRestore_WaitsForLaggingMember(t *testing.T) {
 	var archive bytes.Buffer
-	source := newDeferringMember(t)
+	source := NewDeferringMember(t)
 	token := source.Login("ada", "").Token
 	must.Get(source.Save(t.Context(), &archive))(t)
 	InBubble(t, 1, func(t *testing.T, l *Log) {
@@ -202,12 +197,12 @@ func TestRestore_WaitsForLaggingMember(t *testing.T) {
 }
 
 func TestRestore_KeepsKeysRevoked(t *testing.T) {
-	m := newDeferringMember(t)
+	m := NewDeferringMember(t)
 	for n := range 2 {
 		must.Get(m.CreateKey(t.Context(), session.CreateKey{Hash: KeyHash(n), Key: session.StoredKey{Name: fmt.Sprint("key", n), Role: "service"}}))(t)
 	}
 	must.Get(m.RevokeKey(t.Context(), session.RevokeKey{Hash: KeyHash(0)}))(t)
-	fresh := newDeferringMember(t)
+	fresh := NewDeferringMember(t)
 	fresh.MustRestore(m.Saved(), "none")
 	if keys := fresh.Machine.StoredKeys(); !keys.Revoked(KeyHash(0)) || len(keys.ByHash) != 1 {
 		t.Errorf("%+v", keys.ByHash)

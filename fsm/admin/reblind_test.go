@@ -1,4 +1,4 @@
-package fsm_test
+package admin_test
 
 import (
 	"bytes"
@@ -13,7 +13,7 @@ import (
 	"github.com/holdfastdb/holdfast/session"
 )
 
-func TestValuesAreRestoredIntoARunningCluster(t *testing.T) {
+func TestRestore_ValuesIntoRunningCluster(t *testing.T) {
 	l := NewValueLog(t)
 	m := l.Members[1]
 	m.Change(SetOp("changed", "then", time.Hour), SetOp("same", "then", 0), SetOp("deleted", "then", 0), SetOp("again", "then", 0),
@@ -40,7 +40,7 @@ func TestValuesAreRestoredIntoARunningCluster(t *testing.T) {
 	}
 }
 
-func TestValuesAreRestoredIntoANewCluster(t *testing.T) {
+func TestRestore_ValuesIntoNewCluster(t *testing.T) {
 	var old, keys atomic.Pointer[[][]byte]
 	from := NewValueLog(t, ClusterKeys(&old, 1)).Members[0]
 	from.Change(SetOp("lives", "then", time.Hour), SetOp("expires", "then", time.Second), SetOp("ended", "then", 0), SetOp("stays", "then", 0))

@@ -1,0 +1,58 @@
+// Package admin has what operators do to the stored state: the audit trail, API keys, shared documents, logging everyone out,
+// erasing a person, and backups.
+//
+// It doesn't know who may do these things. Its callers check the role, and fsm.Core checks that the credential is still good.
+package admin
+
+import (
+	"context"
+
+	"github.com/holdfastdb/holdfast/fsm"
+	"github.com/holdfastdb/holdfast/session"
+)
+
+// Config connects Admin with the other features.
+type Config struct {
+	Sessions Sessions
+	Items    Items
+	Events   Events
+	Keys     Keys
+	// ArchiveKeys is like fsm.Config.SealKeys, its default, but includes former keys, which may only open archives.
+	ArchiveKeys func() ([][]byte, error)
+	// RestoreDocument returns the value with which an archived document is restored if the cluster lacks it. It may be nil.
+	RestoreDocument func(name string, value []byte) ([]byte, error)
+}
+
+// Sessions logs users out.
+type Sessions interface {
+	RevokeUser(context.Context, session.RevokeUser) (session.Outcome, error)
+}
+
+// Items has the items and Redis values.
+type Items interface {
+	CountItems(ctx context.Context, namespace, owner string) (uint64, error)
+	DeleteItems(context.Context, session.DeleteItems) (session.Outcome, error)
+	DeletesFinally() bool
+	NoteEmptied(index uint64)
+}
+
+// Events lists events and histories.
+type Events interface {
+	ListEvents(context.Context, session.ListEvents) (session.EventPage, error)
+	History(context.Context, session.ListHistory) (session.HistoryPage, error)
+}
+
+// Keys has the key that hides the keys of Redis values.
+type Keys interface {
+	Blinder() (*session.Blinder, error)
+	EnsureBlinder(context.Context, *session.BlindingKey) (*session.Blinder, error)
+}
+
+// Admin is the service. Any goroutine may call its methods.
+type Admin struct {
+	core fsm.Core
+	cfg  Config
+}
+
+// New returns the service.
+func New(core fsm.Core, cfg Config) *Admin { return &Admin{core: core, cfg: cfg} }
