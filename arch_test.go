@@ -41,6 +41,7 @@ var allowedImports = map[string][]string{
 	"fsm/provider": {"fsm", format, "session"},
 	"fsm/features": withFeatures("fsm"),
 	"fsm/admin":    {"fsm", machine, format, "session", "snapshot"},
+	"fsm/events":   {"fsm", machine, format, "session"},
 	machine:        {format, "session", "storage", "snapshot"},
 	format:         {"session", "snapshot"},
 	"api":          {"session", spelling, durations, documents, webhooks, device, httpconn, clusterStatus, durable, textfile},
@@ -117,7 +118,7 @@ var allowedInTests = map[string][]string{
 
 	"cmd/released":    {"session", "storage", "cluster", "fsm", machine, "fsm/features"},
 	"cmd/accessmodel": {"cluster", "api", "api/resp", internal + "config", internal + "node"},
-	"cmd/simulate":    {"session", "storage", "cluster", "fsm", machine, format},
+	"cmd/simulate":    {"session", "storage", "cluster", "fsm", machine, format, "fsm/features"},
 	"cmd/holdfast":    {"session", devProvider, "cmd/child"},
 
 	internal + "backup":     {"snapshot"},
@@ -129,7 +130,7 @@ var allowedInTests = map[string][]string{
 
 // withFeatures adds the packages that stand on fsm. None of them is in the list of fsm itself, so the core can't import them.
 func withFeatures(parts ...string) []string {
-	return append(parts, "fsm/provider", "fsm/admin")
+	return append(parts, "fsm/provider", "fsm/admin", "fsm/events")
 }
 
 var testHelpers = []string{"scripts", fsmtest, testkit, nodetest, simnet}

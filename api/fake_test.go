@@ -13,6 +13,7 @@ import (
 	"github.com/holdfastdb/holdfast/cluster/clusterstatus"
 	"github.com/holdfastdb/holdfast/fsm"
 	"github.com/holdfastdb/holdfast/fsm/admin"
+	"github.com/holdfastdb/holdfast/fsm/events"
 	"github.com/holdfastdb/holdfast/fsm/features"
 	"github.com/holdfastdb/holdfast/fsm/format"
 	"github.com/holdfastdb/holdfast/fsm/machine"
@@ -25,6 +26,7 @@ import (
 // audit entries that a test or a handler has added.
 type memory struct {
 	*fsm.Sessions
+	*events.Events
 	*admin.Admin
 	*provider.Tokens
 	*memoryLog
@@ -74,6 +76,7 @@ func newMemory(t testing.TB) *memory {
 		SealKeys: func() [][]byte { return [][]byte{make([]byte, session.SealKeyLen)} },
 	}, log, log.machine))
 	all := features.Open(features.Options{Provider: &m.provider}, m.Sessions)
+	m.Events = all.Events
 	m.Admin = all.Admin
 	m.Tokens = all.Tokens
 	t.Cleanup(func() {
@@ -128,6 +131,8 @@ func (*memoryLog) MemberLevel() uint16      { return format.KnownLevel }
 func (m *memory) services() Services {
 	return Services{Sessions: m, Items: m, Events: m, ProviderTokens: m, Admin: m}
 }
+
+func (m *memory) Index() session.Index { return m.Sessions.Index() }
 
 func (m *memory) Get(ctx context.Context, token session.Token, client session.Client, touch bool, at session.Consistency) (session.View, error) {
 	m.mu.Lock()

@@ -20,11 +20,6 @@ const (
 	SweepOwed          = sweepOwed
 	SweepPause         = sweepPause
 	TouchSendInterval  = touchSendInterval
-	FeedCheckInterval  = feedCheckInterval // events
-	MaxQueued          = maxQueued         // events
-	MaxRefusals        = maxRefusals       // events
-	MaxStreamsOfOne    = maxStreamsOfOne   // events
-	RefusalPause       = refusalPause      // events
 )
 
 func (s *Sessions) AddTouch(t format.Touch, urgent bool) { s.touches.add(t, urgent) }
@@ -64,13 +59,6 @@ func (s *Sessions) Walk(ctx context.Context, from, to []byte, each func(*machine
 	return s.walk(ctx, from, to, each)
 }
 
-// events{
-func (s *Sessions) CheckFeed(ctx context.Context) { s.checkFeed(ctx) }
-func (s *Sessions) Streams() int                  { return s.feed.count() }
-
-func Queued(of session.Stream) (session.Event, bool, error) { return of.(*subscriber).queued() }
-
-// }
 // items{
 var NewChangeValuesBody = newChangeValuesBody
 

@@ -6,7 +6,6 @@ import (
 	"testing"
 	"time"
 
-	"github.com/holdfastdb/holdfast/fsm"
 	"github.com/holdfastdb/holdfast/fsm/format"
 	. "github.com/holdfastdb/holdfast/fsm/fsmtest"
 	"github.com/holdfastdb/holdfast/fsm/machine"
@@ -112,25 +111,5 @@ func TestImpersonate_SlotsArePerTenant(t *testing.T) {
 			must.Do(t, impersonate(tenant))
 		}
 		WantCode(t, impersonate(tenant), session.CodeSessionLimit)
-	}
-}
-
-func TestFollow_LimitIsPerTenant(t *testing.T) {
-	m := NewMember(t)
-	for range fsm.MaxStreamsOfOne {
-		m.MustFollow(t, session.Follow{UserID: "1", TenantID: "acme"})
-	}
-	_, err := m.Follow(t.Context(), session.Follow{UserID: "1", TenantID: "acme"})
-	WantCode(t, err, session.CodeOverloaded)
-	m.MustFollow(t, session.Follow{UserID: "1", TenantID: "globex"})
-}
-
-func TestRecordRefusal_IsPerTenant(t *testing.T) {
-	m := NewLog(t, 1).Deferring(DirectSessions).Members[0]
-	for _, tenant := range []string{"acme", "globex", "", "acme", ""} {
-		must.Do(t, m.RecordRefusal(t.Context(), session.Refusal{UserID: "1", TenantID: tenant, Reason: "too many"}))
-	}
-	if n := len(m.AllEvents()); n != 3 {
-		t.Errorf("%d refusals were recorded, want one for each tenant and one without", n)
 	}
 }

@@ -182,7 +182,7 @@ func (s *Sessions) saveLogout(body format.LogoutBody, reason error) error {
 	if first {
 		s.cfg.Logger.Warn("the cluster can't commit back-channel logouts right now: this node applies them later and already rejects their sessions, but the other nodes accept them", "reason", reason)
 	}
-	s.feed.dropSessions(s.endedBySaved)
+	s.onLogoutSaved(s.endedBySaved)
 	return session.ErrLogoutSaved
 }
 

@@ -204,3 +204,10 @@ func (s *Sessions) sendTouches(ctx context.Context, some []format.Touch) {
 	}
 	s.figures.touches.Add(p.Count)
 }
+
+func notify(waiting chan<- struct{}) {
+	select {
+	case waiting <- struct{}{}:
+	default:
+	}
+}

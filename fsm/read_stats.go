@@ -14,17 +14,11 @@ type Backlog struct {
 	// Touches is the number of touches that were not sent yet. A touch records that a
 	// session was used.
 	Touches int
-	// QueuedEvents is the number of events that wait for the readers of event streams.
-	// LongestQueue is how many of them wait for the slowest reader. StreamsDropped counts
-	// the streams that were ended because their readers were too slow.
-	QueuedEvents, LongestQueue int
-	StreamsDropped             uint64
 }
 
 // Backlog returns the current queues of this node.
 func (s *Sessions) Backlog() (Backlog, error) {
 	b := Backlog{Touches: s.touches.held()}
-	s.feed.backlog(&b)
 	var err error
 	b.Backlog, err = s.machine.Backlog(session.Time(s.log.Now()))
 	return b, err
@@ -34,16 +28,6 @@ func (t *touches) held() int {
 	t.mu.Lock()
 	defer t.mu.Unlock()
 	return len(t.urgent) + len(t.waiting)
-}
-
-func (d *feed) backlog(b *Backlog) {
-	d.mu.Lock()
-	defer d.mu.Unlock()
-	for f := range d.subscribers {
-		b.QueuedEvents += len(f.queue)
-		b.LongestQueue = max(b.LongestQueue, len(f.queue))
-	}
-	b.StreamsDropped = d.slow
 }
 
 // figures holds the counters that Figures returns.

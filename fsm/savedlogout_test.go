@@ -46,7 +46,7 @@ func TestALogoutWithoutAMajorityIsAppliedWhenThereIsOne(t *testing.T) {
 		}
 		_, err = stream.Next(t.Context())
 		WantCode(t, err, session.CodeStaleNode)
-		if n := m.Streams(); n != 1 {
+		if n := m.Queues().Streams; n != 1 {
 			t.Errorf("%d event streams are left", n)
 		}
 

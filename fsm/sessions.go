@@ -21,7 +21,6 @@ const (
 	defaultSweepInterval   = time.Second
 	defaultMaxEvents       = 1_000_000
 	defaultMaxIdempotences = 100_000
-	defaultMaxStreams      = 5_000
 )
 
 // Config configures Sessions. If a duration or a count is zero, the default applies. Rand
@@ -46,8 +45,6 @@ type Config struct {
 	MaxEvents  uint64
 	// MaxIdempotencyKeys limits the stored idempotency keys. The default is 100,000.
 	MaxIdempotencyKeys uint64
-	// MaxStreams limits the event streams of this node. The default is 5,000.
-	MaxStreams int
 	// DiskLow reports whether this node's disk is nearly full. If so, writes that need
 	// more space are refused. If DiskLow is nil, they are never refused.
 	DiskLow func() bool
@@ -88,9 +85,6 @@ func (c Config) withDefaults() Config {
 	if c.MaxIdempotencyKeys == 0 {
 		c.MaxIdempotencyKeys = defaultMaxIdempotences
 	}
-	if c.MaxStreams == 0 {
-		c.MaxStreams = defaultMaxStreams
-	}
 	if c.DiskLow == nil {
 		c.DiskLow = func() bool { return false }
 	}
@@ -108,8 +102,8 @@ func (c Config) validate() error {
 	if c.Rand == nil {
 		faults = append(faults, errors.New("a source of randomness is required: set Rand"))
 	}
-	if c.SweepInterval < 0 || c.EventsKept < 0 || c.LoginLifetime < 0 || c.LogoutKept < 0 || c.MaxStreams < 0 {
-		faults = append(faults, errors.New("SweepInterval, EventsKept, LoginLifetime, LogoutKept and MaxStreams must not be negative"))
+	if c.SweepInterval < 0 || c.EventsKept < 0 || c.LoginLifetime < 0 || c.LogoutKept < 0 {
+		faults = append(faults, errors.New("SweepInterval, EventsKept, LoginLifetime, and LogoutKept must not be negative"))
 	}
 	return errors.Join(append(faults, c.Policy.Validate())...)
 }
@@ -126,7 +120,6 @@ type Sessions struct {
 	touches   touches
 	figures   figures
 	evictions evictionQueues
-	feed      *feed
 	written   writtenValues
 	saved     *savedLogouts
 	inVain    logoutsInVain
@@ -141,8 +134,8 @@ type Sessions struct {
 	done    sync.WaitGroup
 }
 
-// Open returns a Sessions and starts its background goroutines: the sweeper, the event
-// feed, and the sender of touches. A touch records that a session was used. Close stops
+// Open returns a Sessions and starts its background goroutines: the sweeper
+// and the sender of touches. A touch records that a session was used. Close stops
 // the goroutines.
 func Open(cfg Config, log Log, machine *machine.Machine) (*Sessions, error) {
 	if err := cfg.validate(); err != nil {
@@ -157,13 +150,12 @@ func Open(cfg Config, log Log, machine *machine.Machine) (*Sessions, error) {
 	ctx, cancel := context.WithCancel(context.Background())
 	s := &Sessions{
 		cfg: cfg, log: log, machine: machine, saved: saved, numbers: requestNumbers{rand: cfg.Rand},
-		touches: newTouches(), feed: newFeed(cfg.MaxStreams), searches: rate.NewLimiter(searchRate, searchBurst), stop: cancel,
+		touches: newTouches(), searches: rate.NewLimiter(searchRate, searchBurst), stop: cancel,
 		running: ctx, onLogoutSaved: func(func(session.ID) bool) {},
 	}
 	s.done.Go(func() { s.runSweeper(ctx) })
 	s.done.Go(func() { s.runUpkeep(ctx) })
 	s.done.Go(func() { s.runTouches(ctx) })
-	s.done.Go(func() { s.runFeed(ctx) })
 	s.done.Go(func() { s.runSavedLogouts(ctx) })
 	return s, nil
 }

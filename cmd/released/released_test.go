@@ -126,7 +126,7 @@ func (n *node) holds(t *testing.T, want *expected) {
 
 func (n *node) holdsEvents(t *testing.T, want []event) {
 	t.Helper()
-	page := must.Get(n.ListEvents(t.Context(), session.ListEvents{Limit: len(want), Consistency: strong}))(t)
+	page := must.Get(n.features.Events.ListEvents(t.Context(), session.ListEvents{Limit: len(want), Consistency: strong}))(t)
 	var got []event
 	for _, e := range page.Events {
 		one := event{ID: e.ID.String(), Type: e.Type.String(), UserID: e.UserID, Reason: e.Reason}

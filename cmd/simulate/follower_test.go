@@ -24,7 +24,7 @@ func (r *run) follow(ctx context.Context, number uint8) {
 
 // stream records the events that one process sends, and returns the id of the last one.
 func (r *run) stream(ctx context.Context, l *process, number uint8, last session.EventID) session.EventID {
-	s, err := l.sessions.Follow(ctx, session.Follow{After: last})
+	s, err := l.features.Events.Follow(ctx, session.Follow{After: last})
 	if err != nil {
 		time.Sleep(50 * time.Millisecond)
 		return last

@@ -11,6 +11,7 @@ import (
 
 	"github.com/holdfastdb/holdfast/cluster"
 	"github.com/holdfastdb/holdfast/fsm"
+	"github.com/holdfastdb/holdfast/fsm/features"
 	"github.com/holdfastdb/holdfast/fsm/format"
 	"github.com/holdfastdb/holdfast/fsm/machine"
 	"github.com/holdfastdb/holdfast/session"
@@ -47,6 +48,7 @@ type process struct {
 	machine  *machine.Machine
 	node     *cluster.Node
 	sessions *fsm.Sessions
+	features *features.All
 
 	gone  chan struct{} // closed when the process is killed or stopped; from then on, clients get no answer from it
 	ended chan struct{} // closed when all goroutines have ended
@@ -165,6 +167,9 @@ func (l *process) open(n *node, dir string, log *logDisk) (err error) {
 		Policy: w.policy, LoginLifetime: time.Hour, LogoutKept: time.Hour, Rand: rand.Reader, Logger: n.logTail.logger().With("component", "sessions"),
 		SealKeys: func() [][]byte { return [][]byte{make([]byte, session.SealKeyLen)} },
 	}, l.node, l.machine)
+	if err == nil {
+		l.features = features.Open(features.Options{}, l.sessions)
+	}
 	return err
 }
 
@@ -173,7 +178,7 @@ func (l *process) close() error {
 	defer close(l.ended)
 	var faults []error
 	if l.sessions != nil {
-		faults = append(faults, l.sessions.Close())
+		faults = append(faults, l.features.Close(), l.sessions.Close())
 	}
 	if l.node != nil {
 		faults = append(faults, l.node.Close())

@@ -4,11 +4,14 @@ package features
 import (
 	"github.com/holdfastdb/holdfast/fsm"
 	"github.com/holdfastdb/holdfast/fsm/admin"
+	"github.com/holdfastdb/holdfast/fsm/events"
 	"github.com/holdfastdb/holdfast/fsm/provider"
 )
 
 // Options configures the features. Every field is optional.
 type Options struct {
+	// MaxStreams limits the event streams of this node. The default is 5,000.
+	MaxStreams int
 	// ArchiveKeys is like fsm.Config.SealKeys, its default, but includes former keys, which may only open archives.
 	ArchiveKeys func() ([][]byte, error)
 	// RestoreDocument returns the value with which an archived document is restored if the cluster lacks it. It may be nil.
@@ -21,6 +24,7 @@ type Options struct {
 
 // All holds the open features.
 type All struct {
+	Events *events.Events
 	Admin  *admin.Admin
 	Tokens *provider.Tokens
 }
@@ -29,8 +33,9 @@ type All struct {
 func Open(o Options, sessions *fsm.Sessions) *All {
 	core := sessions.Core()
 	a := &All{}
+	a.Events = events.Open(core, o.MaxStreams)
 	a.Admin = admin.New(core, admin.Config{
-		Sessions: sessions, Items: sessions, Events: sessions, Keys: sessions, ArchiveKeys: o.ArchiveKeys, RestoreDocument: o.RestoreDocument,
+		Sessions: sessions, Items: sessions, Events: a.Events, Keys: sessions, ArchiveKeys: o.ArchiveKeys, RestoreDocument: o.RestoreDocument,
 	})
 	a.Tokens = provider.Open(core, sessions, o.Provider, o.OnRefresh)
 	return a
@@ -39,5 +44,6 @@ func Open(o Options, sessions *fsm.Sessions) *All {
 // Close stops the features' goroutines, and waits for them.
 func (a *All) Close() error {
 	a.Tokens.Close()
+	a.Events.Close()
 	return nil
 }

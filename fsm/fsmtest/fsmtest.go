@@ -14,6 +14,7 @@ import (
 
 	"github.com/holdfastdb/holdfast/fsm"
 	"github.com/holdfastdb/holdfast/fsm/admin"
+	"github.com/holdfastdb/holdfast/fsm/events"
 	"github.com/holdfastdb/holdfast/fsm/features"
 	"github.com/holdfastdb/holdfast/fsm/format"
 	"github.com/holdfastdb/holdfast/fsm/machine"
@@ -89,6 +90,7 @@ type Entry struct {
 // Member is one node: a table, its machine, and the log as this node sees it.
 type Member struct {
 	*fsm.Sessions
+	*events.Events
 	*admin.Admin
 	*provider.Tokens
 	Config   Config // takes effect when the service is reopened
@@ -281,6 +283,7 @@ func (m *Member) ReopenOn(log fsm.Log) {
 	}
 	m.Sessions = must.Get(fsm.Open(m.Config.Config, log, m.Machine))(m.Log.T)
 	m.features = features.Open(m.Config.Options, m.Sessions)
+	m.Events = m.features.Events
 	m.Admin = m.features.Admin
 	m.Tokens = m.features.Tokens
 }
@@ -290,6 +293,9 @@ func (m *Member) Reopen() { m.ReopenOn(m) }
 
 // Close closes the features and the service.
 func (m *Member) Close() error { return errors.Join(m.features.Close(), m.Sessions.Close()) }
+
+// Index returns the log index that the member has applied.
+func (m *Member) Index() session.Index { return m.Sessions.Index() }
 
 // Restart restarts a member. Everything that was not flushed is lost.
 func (m *Member) Restart() {

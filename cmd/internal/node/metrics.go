@@ -110,9 +110,10 @@ func (s *Server) exportBacklog(to scrape) {
 	to.gauge("sweeper_oldest_due_seconds", "Seconds the oldest expired session or item has waited for removal.", b.OldestDue.Seconds())
 	to.gauge("touches_waiting", "Touches waiting to be sent.", float64(b.Touches))
 	to.gauge("sessions_idempotency_keys", "Idempotency keys with a stored outcome.", float64(b.IdempotencyKeys))
-	to.gauge("events_queued", "Events queued for all streams.", float64(b.QueuedEvents))
-	to.gauge("events_longest_queue", "Events queued for the slowest stream, which is closed at 1024.", float64(b.LongestQueue))
-	to.counter("events_streams_dropped_total", "Streams closed because their clients were too slow.", b.StreamsDropped)
+	q := s.features.Events.Queues()
+	to.gauge("events_queued", "Events queued for all streams.", float64(q.Events))
+	to.gauge("events_longest_queue", "Events queued for the slowest stream, which is closed at 1024.", float64(q.Longest))
+	to.counter("events_streams_dropped_total", "Streams closed because their clients were too slow.", q.Dropped)
 }
 
 // exportDisk describes the disk that holds the data directory, and the size of the log's file.

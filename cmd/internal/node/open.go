@@ -189,7 +189,7 @@ const loginMargin = 10 * time.Minute
 func (s *Server) openSessions() (err error) {
 	cfg := fsm.Config{
 		Policy: s.cfg.Policy(), LoginLifetime: s.cfg.JWTMaxLifetime + loginMargin, SweepInterval: s.cfg.SweepInterval,
-		DiskLow: s.disk.Low, SealKeys: s.node.SealKeys, MaxStreams: s.cfg.MaxStreams, Rand: rand.Reader, Logger: s.log.With("component", "sessions"),
+		DiskLow: s.disk.Low, SealKeys: s.node.SealKeys, Rand: rand.Reader, Logger: s.log.With("component", "sessions"),
 		LogoutsFile: filepath.Join(s.cfg.DataDir, "logouts.json"), OnOverwrite: s.notices.overwrite.recorder(s.log),
 		EventsKept: s.cfg.EventRetention, MaxIdempotencyKeys: s.sim.MaxIdempotencyKeys,
 		WebhooksBehind: func() bool {
@@ -197,7 +197,7 @@ func (s *Server) openSessions() (err error) {
 			return hooks != nil && hooks.Behind()
 		},
 	}
-	options := features.Options{ArchiveKeys: s.node.ArchiveKeys, RestoreDocument: webhooks.Restored}
+	options := features.Options{MaxStreams: s.cfg.MaxStreams, ArchiveKeys: s.node.ArchiveKeys, RestoreDocument: webhooks.Restored}
 	if patterns := s.cfg.RedisFinalDelete; len(patterns) > 0 {
 		cfg.FinalKey = func(key string) bool { return redis.MatchesAny(patterns, key) }
 	}
@@ -236,7 +236,7 @@ func (s *Server) openWebhooks() error {
 		return err
 	}
 	hooks := webhooks.Open(webhooks.Config{
-		Events: s.sessions, Documents: s.features.Admin, SealKeys: s.node.SealKeys, Leading: s.node.Leading, Cluster: s.machine.Cluster, Allow: allow,
+		Events: s.features.Events, Documents: s.features.Admin, SealKeys: s.node.SealKeys, Leading: s.node.Leading, Cluster: s.machine.Cluster, Allow: allow,
 		Level:      func() uint16 { reached, _ := s.machine.Level(); return reached },
 		NamedAfter: s.machine.EventsNamedAfter, Logger: s.log.With("component", "webhooks"),
 	})
@@ -273,7 +273,7 @@ func (s *Server) openAPI() error {
 	if err := s.registerMetrics(); err != nil {
 		return err
 	}
-	services := api.Services{Sessions: s.sessions, Items: s.sessions, Events: s.sessions, ProviderTokens: s.features.Tokens, Admin: s.features.Admin}
+	services := api.Services{Sessions: s.sessions, Items: s.sessions, Events: s.features.Events, ProviderTokens: s.features.Tokens, Admin: s.features.Admin}
 	s.api, err = api.New(cfg, services, clusterView{node: s.node, disk: s.disk, checkFiles: s.checkFiles})
 	s.ports = append(s.ports, port{flag: "http-addr", addr: s.cfg.HTTPAddr, server: s.api})
 	return err

@@ -1,4 +1,4 @@
-package fsm
+package events
 
 import (
 	"context"
@@ -7,8 +7,8 @@ import (
 	"sync"
 	"time"
 
+	"github.com/holdfastdb/holdfast/fsm"
 	"github.com/holdfastdb/holdfast/fsm/format"
-	"github.com/holdfastdb/holdfast/fsm/machine"
 	"github.com/holdfastdb/holdfast/session"
 )
 
@@ -52,15 +52,16 @@ func newFeed(most int) *feed {
 }
 
 // Follow begins a stream. It starts with the stored events after want.After.
-func (s *Sessions) Follow(ctx context.Context, want session.Follow) (session.Stream, error) {
+func (s *Events) Follow(ctx context.Context, want session.Follow) (session.Stream, error) {
 	// The client's last event may come from a node that has applied more of the log than
 	// this one. So wait until this node has applied the log entry of that event. An index
 	// beyond the end of the log is ignored.
-	at := session.Consistency{AtLeast: s.machine.IndexAt(want.After.Index)}
-	if _, err := s.waitReadable(ctx, at); err != nil {
+	at := session.Consistency{AtLeast: s.core.IndexAt(want.After.Index)}
+	table, err := s.core.Read(ctx, at)
+	if err != nil {
 		return nil, err
 	}
-	if now := s.Index().Index; want.After.Index > now {
+	if now := table.Index().Index; want.After.Index > now {
 		want.After = session.EventID{Index: now, Ordinal: math.MaxUint32}
 	}
 	f := &subscriber{
@@ -68,8 +69,7 @@ func (s *Sessions) Follow(ctx context.Context, want session.Follow) (session.Str
 		filter: session.ListEvents{After: want.After, UserID: want.UserID, TenantID: want.TenantID, Session: want.Session, Type: want.Type, Key: want.Key, Limit: session.MaxEventLimit},
 	}
 	f.resume = f.filter
-	var err error
-	f.until, err = s.feed.add(f, s.machine)
+	f.until, err = s.feed.add(f, table)
 	return f, err
 }
 
@@ -85,7 +85,7 @@ func (d *feed) streamsOfUser(want *session.Follow) (n int) {
 
 // add registers a subscriber and returns an event id. All events after that one come
 // through the subscriber's queue.
-func (d *feed) add(f *subscriber, m *machine.Machine) (session.EventID, error) {
+func (d *feed) add(f *subscriber, table fsm.Table) (session.EventID, error) {
 	d.mu.Lock()
 	defer d.mu.Unlock()
 	switch {
@@ -96,7 +96,7 @@ func (d *feed) add(f *subscriber, m *machine.Machine) (session.EventID, error) {
 	case len(d.ofSession[f.want.Session]) >= maxStreamsOfOne || d.streamsOfUser(&f.want) >= maxStreamsOfOne:
 		return session.EventID{}, session.ErrOverloaded.With("this session or user has reached the limit of %d event streams on this node: close one first", maxStreamsOfOne)
 	case len(d.subscribers) == 0:
-		d.delivered = session.EventID{Index: m.Index().Index, Ordinal: math.MaxUint32}
+		d.delivered = session.EventID{Index: table.Index().Index, Ordinal: math.MaxUint32}
 		notify(d.begun)
 	}
 	d.subscribers[f] = struct{}{}
@@ -183,13 +183,14 @@ func notify(waiting chan<- struct{}) {
 }
 
 // runFeed delivers events until ctx ends.
-func (s *Sessions) runFeed(ctx context.Context) {
+func (s *Events) runFeed(ctx context.Context) {
 	defer s.feed.close()
 	look := time.NewTicker(feedCheckInterval)
 	defer look.Stop()
 	var checked uint64
+	table := s.core.Background().Table()
 	for {
-		added := s.machine.EventsAdded()
+		added := table.EventsAdded()
 		if s.feed.count() == 0 {
 			added = nil // do not wake up for each write
 		}
@@ -199,13 +200,13 @@ func (s *Sessions) runFeed(ctx context.Context) {
 		case <-s.feed.begun:
 		case <-added:
 			if err := s.deliver(); err != nil {
-				s.cfg.Logger.Warn("all event streams closed, because events could not be read", "error", err)
+				s.core.Logger.Warn("all event streams closed, because events could not be read", "error", err)
 				s.feed.dropAll(session.ErrStaleNode)
 			}
 		case <-look.C:
 			s.checkFeed(ctx)
 			// The event about a session that a bulk change has ended may come minutes later.
-			if last := s.machine.LastLogout(); last > checked {
+			if last := table.LastLogout(); last > checked {
 				checked = last
 				s.feed.dropSessions(s.awaitsRemoval)
 			}
@@ -214,8 +215,8 @@ func (s *Sessions) runFeed(ctx context.Context) {
 }
 
 // awaitsRemoval reports whether a session has ended but is still in the table.
-func (s *Sessions) awaitsRemoval(id session.ID) bool {
-	raw, stored, seen, err := s.machine.Get(format.SessionKey(id))
+func (s *Events) awaitsRemoval(id session.ID) bool {
+	raw, stored, seen, err := s.core.Background().Table().Get(format.SessionKey(id))
 	if err != nil || !stored {
 		return false
 	}
@@ -225,22 +226,22 @@ func (s *Sessions) awaitsRemoval(id session.ID) bool {
 
 // checkFeed ends all streams if this node can no longer tell that it is up to date.
 // Otherwise the clients would not notice that they miss events.
-func (s *Sessions) checkFeed(ctx context.Context) {
+func (s *Events) checkFeed(ctx context.Context) {
 	if s.feed.count() == 0 {
 		return
 	}
 	ctx, cancel := context.WithTimeout(ctx, feedCheckInterval)
 	defer cancel()
-	if _, err := s.log.Read(ctx, 0, false); err != nil {
+	if _, err := s.core.Read(ctx, session.Consistency{}); err != nil {
 		s.feed.dropAll(session.ErrStaleNode)
 	}
 }
 
 // deliver sends all new events to their subscribers.
-func (s *Sessions) deliver() error {
+func (s *Events) deliver() error {
 	for more := true; more; {
 		var err error
-		if more, err = s.feed.deliverPage(s); err != nil {
+		if more, err = s.feed.deliverPage(s.core.Background().Table()); err != nil {
 			return err
 		}
 		runtime.Gosched() // lets the subscribers empty their queues
@@ -248,7 +249,7 @@ func (s *Sessions) deliver() error {
 	return nil
 }
 
-func (d *feed) deliverPage(s *Sessions) (more bool, err error) {
+func (d *feed) deliverPage(table fsm.Table) (more bool, err error) {
 	d.mu.Lock()
 	defer d.mu.Unlock()
 	if len(d.subscribers) == 0 {
@@ -256,7 +257,7 @@ func (d *feed) deliverPage(s *Sessions) (more bool, err error) {
 	}
 	// The lock is held while events are read. New subscribers and the readers of the queues
 	// wait meanwhile.
-	page, err := s.readEvents(context.Background(), &session.ListEvents{After: d.delivered, Limit: feedBatch})
+	page, err := readEvents(context.Background(), table, &session.ListEvents{After: d.delivered, Limit: feedBatch})
 	if err != nil {
 		return false, err
 	}

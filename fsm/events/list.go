@@ -1,4 +1,4 @@
-package fsm
+package events
 
 import (
 	"bytes"
@@ -6,6 +6,7 @@ import (
 	"context"
 	"math"
 
+	"github.com/holdfastdb/holdfast/fsm"
 	"github.com/holdfastdb/holdfast/fsm/format"
 	"github.com/holdfastdb/holdfast/fsm/machine"
 	"github.com/holdfastdb/holdfast/session"
@@ -21,7 +22,7 @@ const (
 )
 
 // ListEvents returns the stored events that match q, the oldest first.
-func (s *Sessions) ListEvents(ctx context.Context, q session.ListEvents) (session.EventPage, error) {
+func (s *Events) ListEvents(ctx context.Context, q session.ListEvents) (session.EventPage, error) {
 	switch {
 	case q.Limit < 0:
 		return session.EventPage{}, session.ErrInvalidRequest.With("the limit must not be negative, and it is %d", q.Limit)
@@ -29,15 +30,16 @@ func (s *Sessions) ListEvents(ctx context.Context, q session.ListEvents) (sessio
 		q.Limit = session.DefaultEventLimit
 	}
 	q.Limit = min(q.Limit, session.MaxEventLimit)
-	if _, err := s.waitReadable(ctx, q.Consistency); err != nil {
+	table, err := s.core.Read(ctx, q.Consistency)
+	if err != nil {
 		return session.EventPage{}, err
 	}
-	return s.readEvents(ctx, &q)
+	return readEvents(ctx, table, &q)
 }
 
 // Event reads an event from the current state of this node. It returns nil if the event was deleted.
-func (s *Sessions) Event(id session.EventID) (*session.Event, error) {
-	raw, there, _, err := s.machine.Get(format.EventKey(id))
+func (s *Events) Event(id session.EventID) (*session.Event, error) {
+	raw, there, _, err := s.core.Background().Table().Get(format.EventKey(id))
 	if err != nil || !there {
 		return nil, err
 	}
@@ -46,10 +48,10 @@ func (s *Sessions) Event(id session.EventID) (*session.Event, error) {
 }
 
 // readEvents reads a page of events from the current state of this node.
-func (s *Sessions) readEvents(ctx context.Context, q *session.ListEvents) (session.EventPage, error) {
+func readEvents(ctx context.Context, table fsm.Table, q *session.ListEvents) (session.EventPage, error) {
 	page := session.EventPage{Next: q.After, More: true}
 	for read := 0; page.More && len(page.Events) < q.Limit && read < maxEventsRead; read += eventBatch {
-		err := s.machine.View(func(v *machine.View) error { return readEventBatch(v, q, &page) })
+		err := table.View(func(v *machine.View) error { return readEventBatch(v, q, &page) })
 		if err != nil {
 			return session.EventPage{}, err
 		}

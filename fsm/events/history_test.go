@@ -1,4 +1,4 @@
-package fsm_test
+package events_test
 
 import (
 	"bytes"
@@ -8,7 +8,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/holdfastdb/holdfast/fsm"
+	"github.com/holdfastdb/holdfast/fsm/events"
 	"github.com/holdfastdb/holdfast/fsm/format"
 	. "github.com/holdfastdb/holdfast/fsm/fsmtest"
 	"github.com/holdfastdb/holdfast/fsm/machine"
@@ -16,7 +16,7 @@ import (
 	"github.com/holdfastdb/holdfast/session"
 )
 
-func TestAHistorySaysFromWhereASessionWasUsed(t *testing.T) {
+func TestHistory_RecordsDevices(t *testing.T) {
 	l := NewLog(t, 2).Deferring(DirectSessions)
 	m, ctx := l.Members[0], t.Context()
 	phone := m.Created(session.Create{Actor: From(Service(), "192.0.2.1", "phone"), UserID: "ada", TenantID: "acme"}).Token
@@ -58,7 +58,7 @@ func TestAHistorySaysFromWhereASessionWasUsed(t *testing.T) {
 	}
 }
 
-func TestOtherEventsDoNotReplaceAHistory(t *testing.T) {
+func TestHistory_OutlastsOtherEvents(t *testing.T) {
 	l := NewLog(t, 2, func(c *Config) { c.MaxEvents = 3 }).Deferring(DirectSessions).Limited(func(n *machine.Limits) { n.OldHistory = 2 })
 	m := l.Members[0]
 	sweep := func() {
@@ -113,7 +113,7 @@ func TestOtherEventsDoNotReplaceAHistory(t *testing.T) {
 	}
 }
 
-func TestAHistoryBeginsWithItsFeatureLevel(t *testing.T) {
+func TestHistory_RequiresLevel4(t *testing.T) {
 	l := NewLog(t, 1)
 	m := l.Members[0]
 	m.Login("ada", "")
@@ -129,7 +129,7 @@ func TestAHistoryBeginsWithItsFeatureLevel(t *testing.T) {
 	}
 }
 
-func TestRefusedLoginsDoNotFillTheLog(t *testing.T) {
+func TestRecordRefusal_IsLimited(t *testing.T) {
 	l := NewLog(t, 1).Deferring(DirectSessions)
 	m := l.Members[0]
 	refuse := func(reason string) {
@@ -146,13 +146,23 @@ func TestRefusedLoginsDoNotFillTheLog(t *testing.T) {
 	for i := range 50 {
 		refuse(fmt.Sprint("reason ", i))
 	}
-	if n := l.Counted() - before; n != fsm.MaxRefusals-1 {
+	if n := l.Counted() - before; n != events.MaxRefusals-1 {
 		t.Errorf("%d commands", n)
 	}
-	l.Advance(fsm.RefusalPause)
+	l.Advance(events.RefusalPause)
 	refuse("too old")
-	if got, _ := m.HistoryOf(session.ListHistory{UserID: "ada"}); len(got) != fsm.MaxRefusals+1 || got[0] != "refused too old" {
+	if got, _ := m.HistoryOf(session.ListHistory{UserID: "ada"}); len(got) != events.MaxRefusals+1 || got[0] != "refused too old" {
 		t.Errorf("after the pause: %v", got)
 	}
 	WantCode(t, m.RecordRefusal(t.Context(), session.Refusal{UserID: strings.Repeat("a", 300)}), session.CodeInvalidRequest)
+}
+
+func TestRecordRefusal_IsPerTenant(t *testing.T) {
+	m := NewLog(t, 1).Deferring(DirectSessions).Members[0]
+	for _, tenant := range []string{"acme", "globex", "", "acme", ""} {
+		must.Do(t, m.RecordRefusal(t.Context(), session.Refusal{UserID: "1", TenantID: tenant, Reason: "too many"}))
+	}
+	if n := len(m.AllEvents()); n != 3 {
+		t.Errorf("%d refusals were recorded, want one for each tenant and one without", n)
+	}
 }

@@ -1,4 +1,4 @@
-package fsm_test
+package events_test
 
 import (
 	"fmt"
@@ -56,7 +56,7 @@ func paged(t *testing.T, m *Member, q session.ListEvents) (all []session.Event) 
 	}
 }
 
-func TestEventsAreListedByUserSessionAndType(t *testing.T) {
+func TestListEvents_Filters(t *testing.T) {
 	l := NewLog(t, 1)
 	m := l.Members[0]
 	ids := manyEvents(t, l, 1000)
@@ -88,7 +88,7 @@ func TestEventsAreListedByUserSessionAndType(t *testing.T) {
 	}
 }
 
-func TestATrimmedLogOfEventsIsListedFromItsOldest(t *testing.T) {
+func TestListEvents_StartsAtOldestKept(t *testing.T) {
 	l := NewLog(t, 1)
 	m := l.Members[0]
 	manyEvents(t, l, 500)
@@ -114,7 +114,7 @@ func TestATrimmedLogOfEventsIsListedFromItsOldest(t *testing.T) {
 	}
 }
 
-func TestAPageOfEventsHasALimit(t *testing.T) {
+func TestListEvents_LimitsPage(t *testing.T) {
 	m := NewMember(t)
 	if _, err := m.ListEvents(t.Context(), session.ListEvents{Limit: -1}); session.CodeOf(err) != session.CodeInvalidRequest {
 		t.Error(err)

@@ -1,4 +1,4 @@
-package fsm
+package events
 
 import (
 	"cmp"
@@ -9,7 +9,7 @@ import (
 
 // subscriber is one event stream.
 type subscriber struct {
-	s    *Sessions
+	s    *Events
 	want session.Follow
 	// filter has the filters of "want" in the form that lists of events use.
 	filter session.ListEvents
@@ -46,8 +46,9 @@ func (f *subscriber) Next(ctx context.Context) (session.Event, error) {
 // An open stream doesn't count as a use of the old token, but reconnecting would, and that ends the session. Clients
 // don't reconnect after a rotation, so a stream that began too late for that event gets one before it ends.
 func (f *subscriber) forHolder(e session.Event, err error) (session.Event, error) {
-	now := session.Time(f.s.log.Now())
-	rec, there, failed := f.s.machine.Session(f.want.Token.ID)
+	table := f.s.core.Background().Table()
+	now := table.Now
+	rec, there, failed := table.Session(f.want.Token.ID)
 	switch {
 	case failed != nil:
 		return session.Event{}, failed
@@ -84,7 +85,7 @@ func (f *subscriber) next(ctx context.Context) (session.Event, error) {
 // earlier returns the next event from before the stream began.
 func (f *subscriber) earlier(ctx context.Context) (session.Event, bool, error) {
 	for !f.resumed && len(f.backlog) == 0 {
-		page, err := f.s.readEvents(ctx, &f.resume)
+		page, err := readEvents(ctx, f.s.core.Background().Table(), &f.resume)
 		if err != nil {
 			return session.Event{}, false, err
 		}

@@ -1,4 +1,4 @@
-package fsm
+package events
 
 import (
 	"cmp"
@@ -7,6 +7,7 @@ import (
 	"slices"
 	"time"
 
+	"github.com/holdfastdb/holdfast/fsm"
 	"github.com/holdfastdb/holdfast/fsm/format"
 	"github.com/holdfastdb/holdfast/session"
 )
@@ -17,33 +18,33 @@ const maxHistoryRead = 10_000
 
 // History returns the logins of a user and their ends, the newest first. Below feature level 4
 // there are none.
-func (s *Sessions) History(ctx context.Context, q session.ListHistory) (session.HistoryPage, error) {
+func (s *Events) History(ctx context.Context, q session.ListHistory) (session.HistoryPage, error) {
 	if q.Limit < 0 {
 		return session.HistoryPage{}, session.ErrInvalidRequest.With("the limit must not be negative, and it is %d", q.Limit)
 	}
 	q.Limit = min(cmp.Or(q.Limit, session.DefaultEventLimit), session.MaxEventLimit)
-	now, err := s.waitReadable(ctx, q.Consistency)
+	table, err := s.core.Read(ctx, q.Consistency)
 	if err != nil {
 		return session.HistoryPage{}, err
 	}
-	a, index, err := s.machine.Account(q.UserID)
+	a, index, err := table.Account(q.UserID)
 	if err != nil {
 		return session.HistoryPage{}, err
 	}
 	page := session.HistoryPage{Index: index}
-	if err := s.readHistory(ctx, &q, cmp.Or(q.Cursor, a.LastEvent), &page); err != nil {
+	if err := readHistory(ctx, table, &q, cmp.Or(q.Cursor, a.LastEvent), &page); err != nil {
 		return session.HistoryPage{}, err
 	}
 	// The time is read last, because a sweep may delete events meanwhile.
-	since, err := s.machine.HistorySince()
-	page.CompleteSince = cmp.Or(since, now)
+	since, err := table.HistorySince()
+	page.CompleteSince = cmp.Or(since, table.Now)
 	return page, err
 }
 
 // readHistory adds the matching events to the page, beginning with the event "next".
-func (s *Sessions) readHistory(ctx context.Context, q *session.ListHistory, next session.EventID, page *session.HistoryPage) error {
+func readHistory(ctx context.Context, table fsm.Table, q *session.ListHistory, next session.EventID, page *session.HistoryPage) error {
 	for read := 0; next != (session.EventID{}); read++ {
-		raw, there, _, err := s.machine.Get(format.EventKey(next))
+		raw, there, _, err := table.Get(format.EventKey(next))
 		if err != nil || !there { // this event and all before it were deleted
 			return err
 		}
@@ -79,8 +80,9 @@ const (
 // RecordRefusal adds a refused login to the history of its user. Within refusalPause, it records
 // each reason only once, and at most maxRefusals for each tenant, so that repeated attempts do not fill
 // the log. Below feature level 4 it records nothing.
-func (s *Sessions) RecordRefusal(ctx context.Context, r session.Refusal) error {
-	if reached, _ := s.machine.Level(); reached < format.CmdRefusal.Level(format.FirstVersion) {
+func (s *Events) RecordRefusal(ctx context.Context, r session.Refusal) error {
+	table := s.core.Background().Table()
+	if reached, _ := table.Level(); reached < format.CmdRefusal.Level(format.FirstVersion) {
 		return nil
 	}
 	if err := errors.Join(session.ValidUserID(r.UserID), session.ValidTenantID(r.TenantID)); err != nil {
@@ -91,7 +93,7 @@ func (s *Sessions) RecordRefusal(ctx context.Context, r session.Refusal) error {
 	if err != nil {
 		return err
 	}
-	refused, now := 0, session.Time(s.log.Now())
+	refused, now := 0, table.Now
 	for _, e := range recent.Events {
 		if e.Type != session.EventRefused || e.TenantID != r.TenantID || now.Sub(e.Time) >= refusalPause {
 			continue
@@ -100,7 +102,7 @@ func (s *Sessions) RecordRefusal(ctx context.Context, r session.Refusal) error {
 			return nil
 		}
 	}
-	account, _, err := s.machine.Account(r.UserID)
+	account, _, err := table.Account(r.UserID)
 	if err != nil {
 		return err
 	}
@@ -109,7 +111,7 @@ func (s *Sessions) RecordRefusal(ctx context.Context, r session.Refusal) error {
 	if account.NotBefore != 0 && !slices.ContainsFunc(recent.Events, known) {
 		r.Client = session.Client{}
 	}
-	_, err = s.propose(ctx, format.Envelope{Type: format.CmdRefusal, Actor: &session.Actor{Client: r.Client}},
+	_, err = s.core.Propose(ctx, format.Envelope{Type: format.CmdRefusal, Actor: &session.Actor{Client: r.Client}},
 		&format.RefusalBody{UserID: r.UserID, TenantID: r.TenantID, Reason: r.Reason})
 	return err
 }

@@ -1,4 +1,4 @@
-package fsm_test
+package events_test
 
 import (
 	"bytes"
@@ -11,7 +11,7 @@ import (
 
 	"github.com/google/go-cmp/cmp"
 
-	"github.com/holdfastdb/holdfast/fsm"
+	"github.com/holdfastdb/holdfast/fsm/events"
 	. "github.com/holdfastdb/holdfast/fsm/fsmtest"
 	"github.com/holdfastdb/holdfast/scripts/harness/must"
 	"github.com/holdfastdb/holdfast/session"
@@ -32,7 +32,7 @@ func next(t *testing.T, from session.Stream, n int) (events []session.Event) {
 
 // A stream delivers each event once and in order. That must be true on every node, for
 // every start position, and while events are written.
-func TestAStreamHasNoGapAndNoDouble(t *testing.T) {
+func TestStream_NoGapsOrDuplicates(t *testing.T) {
 	l := NewLog(t, 2)
 	const sessions = 300
 	first := l.Members[0].Login("alice", "")
@@ -63,7 +63,7 @@ func TestAStreamHasNoGapAndNoDouble(t *testing.T) {
 	}
 }
 
-func TestAStreamTellsOnlyWhatItWasAskedFor(t *testing.T) {
+func TestStream_Filters(t *testing.T) {
 	m := NewMember(t)
 	alice, bob := m.Login("alice", ""), m.Login("bob", "")
 	of := map[string]session.Stream{
@@ -86,11 +86,11 @@ func TestAStreamTellsOnlyWhatItWasAskedFor(t *testing.T) {
 	}
 }
 
-func TestASlowReaderIsDroppedAndTheOthersAreNot(t *testing.T) {
+func TestStream_DropsOnlySlowReader(t *testing.T) {
 	l := NewLog(t, 1)
 	m := l.Members[0]
 	slow, other := m.MustFollow(t, session.Follow{}), m.MustFollow(t, session.Follow{UserID: "bob"})
-	ids := Fill(t, l, fsm.MaxQueued+1) // more events than the queue of a subscriber holds
+	ids := Fill(t, l, events.MaxQueued+1) // more events than the queue of a subscriber holds
 	_ = ids
 	m.Login("bob", "")
 	next(t, other, 1) // when this event arrives, all earlier ones were delivered
@@ -99,7 +99,7 @@ func TestASlowReaderIsDroppedAndTheOthersAreNot(t *testing.T) {
 	}
 }
 
-func TestAStreamEndsWhenItsNodeIsNoLongerFresh(t *testing.T) {
+func TestStream_EndsOnStaleNode(t *testing.T) {
 	l := NewLog(t, 2)
 	m := l.Members[1]
 	stream := m.MustFollow(t, session.Follow{})
@@ -115,7 +115,7 @@ func TestAStreamEndsWhenItsNodeIsNoLongerFresh(t *testing.T) {
 	l.Set(func() { m.Stale, l.Leaderless = false, false })
 }
 
-func TestAStreamGoesOnAfterACatchUpFromAnArchive(t *testing.T) {
+func TestStream_SurvivesSnapshot(t *testing.T) {
 	l := NewLog(t, 2)
 	leader, far := l.Members[0], l.Members[1]
 	leader.Login("alice", "")
@@ -132,7 +132,7 @@ func TestAStreamGoesOnAfterACatchUpFromAnArchive(t *testing.T) {
 	l.Set(func() { far.Behind = false })
 }
 
-func TestStreamsHaveALimitAndEndWithTheService(t *testing.T) {
+func TestStream_LimitAndClose(t *testing.T) {
 	m := NewMember(t, func(c *Config) { c.MaxStreams = 2 })
 	first, second := m.MustFollow(t, session.Follow{}), m.MustFollow(t, session.Follow{UserID: "alice"})
 	_, err := m.Follow(t.Context(), session.Follow{})
@@ -153,7 +153,7 @@ func TestStreamsHaveALimitAndEndWithTheService(t *testing.T) {
 
 // A client may resume its stream on a node that lags behind. It must not get an event
 // twice.
-func TestAStreamResumesOnANodeThatIsBehind(t *testing.T) {
+func TestStream_ResumesOnLaggingNode(t *testing.T) {
 	l := NewLog(t, 2)
 	leader, slow := l.Members[0], l.Members[1]
 	leader.Login("alice", "")
@@ -171,7 +171,7 @@ func TestAStreamResumesOnANodeThatIsBehind(t *testing.T) {
 	}
 }
 
-func TestAnIDBeyondTheLogDoesNotMakeAStreamDeaf(t *testing.T) {
+func TestStream_IgnoresFutureID(t *testing.T) {
 	m := NewMember(t)
 	stream := must.Get(m.Follow(t.Context(), session.Follow{After: session.EventID{Index: 1 << 60, Ordinal: 7}}))(t)
 	t.Cleanup(stream.Close)
@@ -183,21 +183,21 @@ func TestAnIDBeyondTheLogDoesNotMakeAStreamDeaf(t *testing.T) {
 	}
 }
 
-func TestAllThatAStreamAsksForMustHold(t *testing.T) {
+func TestStream_CombinesFilters(t *testing.T) {
 	m := NewMember(t)
 	alice := m.Login("alice", "")
 	none, one := m.MustFollow(t, session.Follow{Session: alice.Token.ID, UserID: "bob"}), m.MustFollow(t, session.Follow{Session: alice.Token.ID, UserID: "alice"})
 	must.Get(m.Revoke(t.Context(), session.Revoke{Actor: Holder(alice.Token)}))(t)
 	next(t, one, 1)
-	if e, ok, err := fsm.Queued(none); ok || err != nil {
+	if e, ok, err := events.Queued(none); ok || err != nil {
 		t.Errorf("got %+v, %v", e, err)
 	}
 }
 
-func TestOneSessionCannotTakeAllStreams(t *testing.T) {
+func TestStream_LimitPerSession(t *testing.T) {
 	m := NewMember(t)
 	alice := m.Login("alice", "").Token.ID
-	for range fsm.MaxStreamsOfOne {
+	for range events.MaxStreamsOfOne {
 		m.MustFollow(t, session.Follow{Session: alice})
 	}
 	_, err := m.Follow(t.Context(), session.Follow{Session: alice})
@@ -212,9 +212,19 @@ func TestStream_EndsAtRevokeAllBeforeItsEvent(t *testing.T) {
 		stream := must.Get(m.Follow(t.Context(), session.Follow{Session: token.ID, After: session.EventID{Index: math.MaxUint32}}))(t)
 		defer stream.Close()
 		m.MustRevokeAll(t, session.Selection{})
-		ctx, cancel := context.WithTimeout(t.Context(), 2*fsm.FeedCheckInterval)
+		ctx, cancel := context.WithTimeout(t.Context(), 2*events.FeedCheckInterval)
 		defer cancel()
 		_, err := stream.Next(ctx)
 		WantCode(t, err, session.CodeStaleNode)
 	})
+}
+
+func TestFollow_LimitIsPerTenant(t *testing.T) {
+	m := NewMember(t)
+	for range events.MaxStreamsOfOne {
+		m.MustFollow(t, session.Follow{UserID: "1", TenantID: "acme"})
+	}
+	_, err := m.Follow(t.Context(), session.Follow{UserID: "1", TenantID: "acme"})
+	WantCode(t, err, session.CodeOverloaded)
+	m.MustFollow(t, session.Follow{UserID: "1", TenantID: "globex"})
 }
