@@ -16,6 +16,7 @@ import (
 	"github.com/holdfastdb/holdfast/fsm/events"
 	"github.com/holdfastdb/holdfast/fsm/features"
 	"github.com/holdfastdb/holdfast/fsm/format"
+	"github.com/holdfastdb/holdfast/fsm/items"
 	"github.com/holdfastdb/holdfast/fsm/machine"
 	"github.com/holdfastdb/holdfast/fsm/provider"
 	"github.com/holdfastdb/holdfast/session"
@@ -26,6 +27,7 @@ import (
 // audit entries that a test or a handler has added.
 type memory struct {
 	*fsm.Sessions
+	*items.Items
 	*events.Events
 	*admin.Admin
 	*provider.Tokens
@@ -76,6 +78,7 @@ func newMemory(t testing.TB) *memory {
 		SealKeys: func() [][]byte { return [][]byte{make([]byte, session.SealKeyLen)} },
 	}, log, log.machine))
 	all := features.Open(features.Options{Provider: &m.provider}, m.Sessions)
+	m.Items = all.Items
 	m.Events = all.Events
 	m.Admin = all.Admin
 	m.Tokens = all.Tokens

@@ -59,10 +59,6 @@ func (s *Sessions) Walk(ctx context.Context, from, to []byte, each func(*machine
 	return s.walk(ctx, from, to, each)
 }
 
-// items{
-var NewChangeValuesBody = newChangeValuesBody
-
-// }
 // blinding{
 func (s *Sessions) KnowsKey() bool { return s.knownBlinding.Load() != nil }
 

@@ -65,7 +65,7 @@ const (
 // tenant, or of all users. The cursor is the id of the last session that was read for the
 // previous page.
 func (s *Sessions) List(ctx context.Context, l session.List) (session.Page, error) {
-	limit, err := listLimit(l.Limit)
+	limit, err := session.ListLimit(l.Limit)
 	if err != nil {
 		return session.Page{}, err
 	}
@@ -262,17 +262,6 @@ func (l *lister) add(v *machine.View, id session.ID) (fits bool, err error) {
 // hasAll reports whether all live sessions of the user were read.
 func (l *lister) hasAll(v *machine.View) bool {
 	return v.Ops != nil && l.want.UserID != "" && l.want.Cursor == "" && v.Index == l.page.Index && l.seen == l.live
-}
-
-// listLimit returns the length of a page. The default applies if none was asked for.
-func listLimit(asked int) (int, error) {
-	switch {
-	case asked < 0:
-		return 0, session.ErrInvalidRequest.With("the limit must not be negative, and it is %d", asked)
-	case asked == 0:
-		return session.DefaultListLimit, nil
-	}
-	return min(asked, session.MaxListLimit), nil
 }
 
 // walk calls the given function for the pairs with from ≤ key < to, until it returns

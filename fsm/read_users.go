@@ -15,7 +15,7 @@ import (
 // ListUsers finds users by the beginning of their ids. The cursor is the first id that the
 // next page may have.
 func (s *Sessions) ListUsers(ctx context.Context, q session.ListUsers) (session.UserPage, error) {
-	limit, err := listLimit(q.Limit)
+	limit, err := session.ListLimit(q.Limit)
 	if err = cmp.Or(err, session.ValidUserID(q.Prefix), session.ValidUserID(q.Cursor)); err != nil {
 		return session.UserPage{}, err
 	}

@@ -55,8 +55,6 @@ type Config struct {
 	// encrypts the new secret with the first key. For decryption, all keys are tried. Each
 	// has session.SealKeyLen bytes. Rotation fails if there is none.
 	SealKeys func() [][]byte
-	// FinalKey reports whether deletions of a Redis key are final. It's nil if that is true of no key.
-	FinalKey func(key string) bool
 	// Rand is the source of random bytes, for example for tokens. It is
 	// crypto/rand.Reader, except in tests.
 	Rand io.Reader
@@ -120,7 +118,6 @@ type Sessions struct {
 	touches   touches
 	figures   figures
 	evictions evictionQueues
-	written   writtenValues
 	saved     *savedLogouts
 	inVain    logoutsInVain
 	searches  *rate.Limiter // of batches that searches read

@@ -146,3 +146,14 @@ func trimmed(s string, limit int) string {
 	}
 	return s[:limit]
 }
+
+// ListLimit returns the length of a page. The default applies if none was asked for.
+func ListLimit(asked int) (int, error) {
+	switch {
+	case asked < 0:
+		return 0, ErrInvalidRequest.With("the limit must not be negative, and it is %d", asked)
+	case asked == 0:
+		return DefaultListLimit, nil
+	}
+	return min(asked, MaxListLimit), nil
+}

@@ -109,7 +109,7 @@ func (n *node) holds(t *testing.T, want *expected) {
 		}
 	}
 	for key, value := range want.Items {
-		v, err := n.GetItem(t.Context(), session.ItemName{Namespace: "base", Key: key}, strong)
+		v, err := n.features.Items.GetItem(t.Context(), session.ItemName{Namespace: "base", Key: key}, strong)
 		switch {
 		case value == nil && session.CodeOf(err) != session.CodeNotFound:
 			t.Errorf("the item %q was gone, and is answered with %v", key, err)

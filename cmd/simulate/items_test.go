@@ -21,19 +21,19 @@ func (l *process) answerItem(ctx context.Context, r traffic.Request, service ses
 	var err error
 	switch r.Kind {
 	case history.Get:
-		view, err = l.sessions.GetItem(ctx, write.Name, at)
+		view, err = l.features.Items.GetItem(ctx, write.Name, at)
 	case history.Put, history.Add, history.Replace:
 		write.If = session.Condition{Absent: r.Kind == history.Add, Present: r.Kind == history.Replace, Version: r.IfVersion}
 		content := session.Content{Value: strconv.AppendUint(nil, r.N, 10), TTL: r.TTL}
-		view, err = l.sessions.PutItem(ctx, session.PutItem{WriteItem: write, Content: content})
+		view, err = l.features.Items.PutItem(ctx, session.PutItem{WriteItem: write, Content: content})
 	case history.Increment:
-		view, err = l.sessions.IncrementItem(ctx, session.IncrementItem{WriteItem: write, By: 1, TTL: r.TTL})
+		view, err = l.features.Items.IncrementItem(ctx, session.IncrementItem{WriteItem: write, By: 1, TTL: r.TTL})
 	case history.Touch:
-		view, err = l.sessions.TouchItem(ctx, session.TouchItem{WriteItem: write, TTL: r.TTL})
+		view, err = l.features.Items.TouchItem(ctx, session.TouchItem{WriteItem: write, TTL: r.TTL})
 	case history.Take:
-		view, err = l.sessions.TakeItem(ctx, write)
+		view, err = l.features.Items.TakeItem(ctx, write)
 	case history.Delete:
-		return counted(l.sessions.DeleteItem(ctx, write))
+		return counted(l.features.Items.DeleteItem(ctx, write))
 	default:
 		panic("no such kind of request: " + r.Kind.String())
 	}

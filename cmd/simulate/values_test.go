@@ -33,7 +33,7 @@ func (l *process) answerValue(ctx context.Context, r traffic.Request) traffic.An
 	default:
 		panic("no such kind of request: " + r.Kind.String())
 	}
-	results, err := l.sessions.ChangeValues(ctx, session.ChangeValues{Namespace: valueNamespace, Ops: []session.ValueOp{op}})
+	results, err := l.features.Items.ChangeValues(ctx, session.ChangeValues{Namespace: valueNamespace, Ops: []session.ValueOp{op}})
 	switch {
 	case err != nil:
 		return failed(err)
@@ -48,7 +48,7 @@ func (l *process) answerValue(ctx context.Context, r traffic.Request) traffic.An
 }
 
 func (l *process) readValue(ctx context.Context, key string) (session.Value, error) {
-	read, err := l.sessions.ReadValues(ctx, session.ReadValues{Namespace: valueNamespace, Keys: []string{key}, Strong: true})
+	read, err := l.features.Items.ReadValues(ctx, session.ReadValues{Namespace: valueNamespace, Keys: []string{key}, Strong: true})
 	if err != nil {
 		return session.Value{}, err
 	}
@@ -81,7 +81,7 @@ func (l *process) deleteValueIf(ctx context.Context, r traffic.Request) traffic.
 		if a.Outcome != history.OK {
 			return a
 		}
-		_, err = l.sessions.ChangeValues(ctx, session.ChangeValues{
+		_, err = l.features.Items.ChangeValues(ctx, session.ChangeValues{
 			Namespace: valueNamespace, Guards: []session.ValueGuard{{Key: r.Item, Revision: v.Revision}},
 			Ops: []session.ValueOp{{Kind: session.DeleteValue, Key: r.Item}},
 		})

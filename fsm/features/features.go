@@ -5,11 +5,14 @@ import (
 	"github.com/holdfastdb/holdfast/fsm"
 	"github.com/holdfastdb/holdfast/fsm/admin"
 	"github.com/holdfastdb/holdfast/fsm/events"
+	"github.com/holdfastdb/holdfast/fsm/items"
 	"github.com/holdfastdb/holdfast/fsm/provider"
 )
 
 // Options configures the features. Every field is optional.
 type Options struct {
+	// FinalKey reports whether deletions of a Redis key are final. It's nil if that is true of no key.
+	FinalKey func(key string) bool
 	// MaxStreams limits the event streams of this node. The default is 5,000.
 	MaxStreams int
 	// ArchiveKeys is like fsm.Config.SealKeys, its default, but includes former keys, which may only open archives.
@@ -24,6 +27,7 @@ type Options struct {
 
 // All holds the open features.
 type All struct {
+	Items  *items.Items
 	Events *events.Events
 	Admin  *admin.Admin
 	Tokens *provider.Tokens
@@ -33,9 +37,10 @@ type All struct {
 func Open(o Options, sessions *fsm.Sessions) *All {
 	core := sessions.Core()
 	a := &All{}
+	a.Items = items.New(core, sessions, o.FinalKey)
 	a.Events = events.Open(core, o.MaxStreams)
 	a.Admin = admin.New(core, admin.Config{
-		Sessions: sessions, Items: sessions, Events: a.Events, Keys: sessions, ArchiveKeys: o.ArchiveKeys, RestoreDocument: o.RestoreDocument,
+		Sessions: sessions, Items: a.Items, Events: a.Events, Keys: sessions, ArchiveKeys: o.ArchiveKeys, RestoreDocument: o.RestoreDocument,
 	})
 	a.Tokens = provider.Open(core, sessions, o.Provider, o.OnRefresh)
 	return a

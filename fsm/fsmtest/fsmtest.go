@@ -17,6 +17,7 @@ import (
 	"github.com/holdfastdb/holdfast/fsm/events"
 	"github.com/holdfastdb/holdfast/fsm/features"
 	"github.com/holdfastdb/holdfast/fsm/format"
+	"github.com/holdfastdb/holdfast/fsm/items"
 	"github.com/holdfastdb/holdfast/fsm/machine"
 	"github.com/holdfastdb/holdfast/fsm/provider"
 	"github.com/holdfastdb/holdfast/scripts/harness/must"
@@ -90,6 +91,7 @@ type Entry struct {
 // Member is one node: a table, its machine, and the log as this node sees it.
 type Member struct {
 	*fsm.Sessions
+	*items.Items
 	*events.Events
 	*admin.Admin
 	*provider.Tokens
@@ -283,6 +285,7 @@ func (m *Member) ReopenOn(log fsm.Log) {
 	}
 	m.Sessions = must.Get(fsm.Open(m.Config.Config, log, m.Machine))(m.Log.T)
 	m.features = features.Open(m.Config.Options, m.Sessions)
+	m.Items = m.features.Items
 	m.Events = m.features.Events
 	m.Admin = m.features.Admin
 	m.Tokens = m.features.Tokens

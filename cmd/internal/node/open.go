@@ -199,7 +199,7 @@ func (s *Server) openSessions() (err error) {
 	}
 	options := features.Options{MaxStreams: s.cfg.MaxStreams, ArchiveKeys: s.node.ArchiveKeys, RestoreDocument: webhooks.Restored}
 	if patterns := s.cfg.RedisFinalDelete; len(patterns) > 0 {
-		cfg.FinalKey = func(key string) bool { return redis.MatchesAny(patterns, key) }
+		options.FinalKey = func(key string) bool { return redis.MatchesAny(patterns, key) }
 	}
 	if s.provider != nil {
 		options.Provider = s.provider
@@ -273,7 +273,7 @@ func (s *Server) openAPI() error {
 	if err := s.registerMetrics(); err != nil {
 		return err
 	}
-	services := api.Services{Sessions: s.sessions, Items: s.sessions, Events: s.features.Events, ProviderTokens: s.features.Tokens, Admin: s.features.Admin}
+	services := api.Services{Sessions: s.sessions, Items: s.features.Items, Events: s.features.Events, ProviderTokens: s.features.Tokens, Admin: s.features.Admin}
 	s.api, err = api.New(cfg, services, clusterView{node: s.node, disk: s.disk, checkFiles: s.checkFiles})
 	s.ports = append(s.ports, port{flag: "http-addr", addr: s.cfg.HTTPAddr, server: s.api})
 	return err

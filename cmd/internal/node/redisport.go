@@ -19,7 +19,7 @@ func (s *Server) openRedis() (err error) {
 		return nil
 	}
 	s.redis, err = redis.New(redis.Config{
-		Store: countedValues{s.sessions, s.requests}, Credentials: s.redisGrant, TLS: s.credentials.TLS(), TLSOptional: s.cfg.TLSOptional,
+		Store: countedValues{s.features.Items, s.requests}, Credentials: s.redisGrant, TLS: s.credentials.TLS(), TLSOptional: s.cfg.TLSOptional,
 		NodeAddr: s.cfg.RedisNodeAddr(), Ready: func() bool { return s.node.Ready() == nil }, LeaderAnswers: s.leaderAnswers, Replicas: s.replicas,
 		Stale: s.isCutOff(time.Now()), OnRefused: func(r redis.Refusal) { s.notices.refused.add(s.log, r, time.Now()) },
 		Local: s.cfg.RedisConsistency == config.RedisLocal, FinalDelete: s.cfg.RedisFinalDelete, ExpireSlack: s.cfg.RedisExpireSlack,

@@ -1,4 +1,4 @@
-package fsm
+package items
 
 import (
 	"cmp"
@@ -8,84 +8,89 @@ import (
 	"slices"
 	"sync/atomic"
 
+	"github.com/holdfastdb/holdfast/fsm"
 	"github.com/holdfastdb/holdfast/fsm/format"
 	"github.com/holdfastdb/holdfast/fsm/machine"
 	"github.com/holdfastdb/holdfast/session"
 )
 
 // ReadValues returns values of the Redis port, all from the same state.
-func (s *Sessions) ReadValues(ctx context.Context, r session.ReadValues) (session.ValuesRead, error) {
+func (s *Items) ReadValues(ctx context.Context, r session.ReadValues) (session.ValuesRead, error) {
 	if err := session.ValidValueKeys(r.Namespace, r.Keys); err != nil {
 		return session.ValuesRead{}, err
 	}
 	read := session.ValuesRead{Values: make([]session.Value, len(r.Keys))}
 	namespace := format.ValueNamespace(r.Namespace)
 	var keys [][]byte
-	blind := func(blinder *session.Blinder) {
+	var blinder *session.Blinder
+	blind := func() (err error) {
+		if blinder, err = s.keys.Blinder(); blinder == nil {
+			return err
+		}
 		keys = make([][]byte, len(r.Keys))
 		for i, key := range r.Keys {
 			keys[i] = format.ValueKey(namespace, blinder.Blind(r.Namespace, key))
 		}
+		return nil
 	}
-	look := func(now session.Time) (lookupResult, error) {
-		read.Now = now
-		if keys == nil {
-			blinder, err := s.Blinder()
-			if err != nil || blinder == nil {
-				return lookupResult{}, err
+	look := func(table fsm.Table) (live bool, expired session.Time, err error) {
+		read.Now = table.Now
+		if blinder == nil {
+			if err := blind(); blinder == nil {
+				return false, 0, err
 			}
-			blind(blinder)
 		}
-		found, err := lookupValues(s.machine, namespace, keys, now, read.Values, r.Exceeds)
+		live, expired, err = lookupValues(table, namespace, keys, read.Values, r.Exceeds)
 		for i := range read.Values {
 			if v := &read.Values[i]; err == nil && v.Kind == session.MembersValue {
-				v.Fields, err = s.knownBlinding.Load().OpenMembers(v.Fields)
+				v.Fields, err = blinder.OpenMembers(v.Fields)
 			}
 		}
-		return found, err
+		return live, expired, err
 	}
 	if r.Hint {
-		now, err := s.clock(ctx)
+		table, err := s.core.Background().Table(), error(nil)
+		if table.Now == 0 {
+			table, err = s.core.Read(ctx, session.Consistency{})
+		}
 		if err == nil {
-			_, err = look(now)
+			_, _, err = look(table)
 		}
 		return read, err
 	}
-	if known := s.knownBlinding.Load(); known != nil && !r.Strong { // it is known after the first change through this node
-		blind(known)
-	}
-	_, err := s.lookupConfirmed(ctx, s.including(s.written.index(keys), r.Strong), look)
+	_ = blind() // "look" tries again, once this node is up to date
+	_, err := s.core.Lookup(ctx, s.including(s.written.index(keys), r.Strong), look)
 	return read, err
 }
 
 // lookupValues reads the values with the given keys of the table. The result is "live" only if
 // all of them are.
-func lookupValues(m *machine.Machine, namespace string, keys [][]byte, now session.Time, values []session.Value, tooLarge func(size int) bool) (all lookupResult, err error) {
+func lookupValues(table fsm.Table, namespace string, keys [][]byte, values []session.Value, tooLarge func(size int) bool) (live bool, expired session.Time, err error) {
 	raw := make([][]byte, len(keys))
-	seen, err := m.GetAll(keys, raw, tooLarge)
+	seen, err := table.GetAll(keys, raw, tooLarge)
 	if err != nil {
-		return all, err
+		return false, 0, err
 	}
-	all.live = true
+	live = true
 	size := 0
 	for i := range keys {
 		if values[i], err = seen.Value(namespace, raw[i]); err != nil {
-			return all, err
+			return false, 0, err
 		}
 		v := &values[i]
 		if size += v.ReadSize(); tooLarge(size) {
-			return all, session.ErrReadTooLarge
+			return false, 0, session.ErrReadTooLarge
 		}
-		if v.LiveAt(now) {
+		if v.LiveAt(table.Now) {
 			continue
 		}
-		all.live = false
+		live = false
 		if v.Kind != session.NoValue {
-			all.expired = max(all.expired, v.ExpiresAt)
+			expired = max(expired, v.ExpiresAt)
 		}
 		*v = session.Value{}
 	}
-	return all, nil
+	return live, expired, nil
 }
 
 const (
@@ -98,15 +103,15 @@ const (
 // ScanValues returns a page of the keys of a namespace, in the order of the blinded keys. The
 // cursor is the first four bytes of the next blinded key, because JavaScript rounds integers
 // above 2^53. Older releases return the first eight bytes.
-func (s *Sessions) ScanValues(ctx context.Context, r session.ScanValues) (session.ValuesScanned, error) {
+func (s *Items) ScanValues(ctx context.Context, r session.ScanValues) (session.ValuesScanned, error) {
 	if err := session.ValidNamespace(r.Namespace); err != nil {
 		return session.ValuesScanned{}, err
 	}
-	now, err := s.waitReadable(ctx, s.including(s.written.last.Load(), r.Strong))
+	table, err := s.core.Read(ctx, s.including(s.written.last.Load(), r.Strong))
 	if err != nil {
 		return session.ValuesScanned{}, err
 	}
-	blinder, err := s.Blinder()
+	blinder, err := s.keys.Blinder()
 	if err != nil || blinder == nil {
 		return session.ValuesScanned{}, err
 	}
@@ -122,7 +127,7 @@ func (s *Sessions) ScanValues(ctx context.Context, r session.ScanValues) (sessio
 		r.Cursor >>= 32 // an older release has returned it
 	}
 	from := binary.BigEndian.AppendUint32(prefix[:len(prefix):len(prefix)], uint32(r.Cursor))
-	_, err = s.walk(ctx, from, format.PrefixEnd(prefix), func(v *machine.View, key, value []byte) (bool, error) {
+	_, err = table.Walk(ctx, from, format.PrefixEnd(prefix), func(v *machine.View, key, value []byte) (bool, error) {
 		own := session.BlindedKey(key[len(prefix):])
 		cursor := max(uint64(binary.BigEndian.Uint32(own[:])), 1) // 0 means the beginning and the end
 		if (count >= limit || deleted >= maxScanDeleted) && cursor != last {
@@ -135,7 +140,7 @@ func (s *Sessions) ScanValues(ctx context.Context, r session.ScanValues) (sessio
 			deleted++
 			return true, err
 		}
-		if count++; format.IsValue(is.Kind) && is.LiveAt(now) {
+		if count++; format.IsValue(is.Kind) && is.LiveAt(table.Now) {
 			page.Keys = append(page.Keys, session.ScannedValue{Kind: is.Kind})
 			blinded, sealed = append(blinded, own), append(sealed, slices.Clone(is.Sealed))
 		}
@@ -151,14 +156,15 @@ func (s *Sessions) ScanValues(ctx context.Context, r session.ScanValues) (sessio
 
 // CountValues returns the number of values in a namespace. It includes expired values that
 // were not removed yet.
-func (s *Sessions) CountValues(ctx context.Context, namespace string) (uint64, error) {
+func (s *Items) CountValues(ctx context.Context, namespace string) (uint64, error) {
 	if err := session.ValidNamespace(namespace); err != nil {
 		return 0, err
 	}
-	if _, err := s.waitReadable(ctx, session.Consistency{Strong: true}); err != nil {
+	table, err := s.core.Read(ctx, session.Consistency{Strong: true})
+	if err != nil {
 		return 0, err
 	}
-	raw, ok, _, err := s.machine.Get(format.ValueCountKey(format.ValueNamespace(namespace)))
+	raw, ok, _, err := table.Get(format.ValueCountKey(format.ValueNamespace(namespace)))
 	if err != nil || !ok {
 		return 0, err
 	}
@@ -210,10 +216,10 @@ func raise(to *atomic.Uint64, n uint64) {
 }
 
 // including returns what a read of values requires that must include an entry of the log.
-func (s *Sessions) including(index uint64, strong bool) session.Consistency {
+func (s *Items) including(index uint64, strong bool) session.Consistency {
 	at := session.Consistency{Strong: strong}
 	if !strong && index > 0 {
-		at.AtLeast = s.machine.IndexAt(index)
+		at.AtLeast = s.core.IndexAt(index)
 	}
 	return at
 }

@@ -1,4 +1,4 @@
-package fsm_test
+package items_test
 
 import (
 	"encoding/binary"
@@ -29,7 +29,7 @@ func TestReadValues_LimitsMemory(t *testing.T) {
 	}
 }
 
-func TestOnlyAMissingValueIsConfirmedByTheLeader(t *testing.T) {
+func TestReadValues_ConfirmsOnlyMissingValues(t *testing.T) {
 	l := NewValueLog(t)
 	leader, follower := l.Members[0], l.Members[1]
 	leader.Change(SetOp("a", "1", time.Hour), SetOp("b", "1", time.Hour))
@@ -58,7 +58,7 @@ func TestOnlyAMissingValueIsConfirmedByTheLeader(t *testing.T) {
 	WantCode(t, err, session.CodeNoLeader)
 }
 
-func TestAnExpiredValueIsGoneOnEveryNode(t *testing.T) {
+func TestReadValues_ExpiryHoldsOnEveryNode(t *testing.T) {
 	l := NewValueLog(t)
 	l.Members[0].Change(SetOp("a", "1", time.Minute))
 	l.Advance(time.Minute - 1*time.Millisecond)
@@ -77,7 +77,7 @@ func TestAnExpiredValueIsGoneOnEveryNode(t *testing.T) {
 	}
 }
 
-func TestACursorIsValidOnEveryNodeWhileValuesChange(t *testing.T) {
+func TestScanValues_CursorWorksOnEveryNode(t *testing.T) {
 	l := NewValueLog(t)
 	var ops []session.ValueOp
 	var stay []string
@@ -116,7 +116,7 @@ func TestACursorIsValidOnEveryNodeWhileValuesChange(t *testing.T) {
 	}
 }
 
-func TestAScanContinuesAtTheCursorOfAnOlderRelease(t *testing.T) {
+func TestScanValues_AcceptsOlderCursors(t *testing.T) {
 	l := NewValueLog(t)
 	m := l.Members[0]
 	for i := range 50 {
@@ -136,7 +136,7 @@ func TestAScanContinuesAtTheCursorOfAnOlderRelease(t *testing.T) {
 	}
 }
 
-func TestAReadThatIsNotStrongIncludesTheChangesOfItsNode(t *testing.T) {
+func TestReadValues_SeesOwnNodesWrites(t *testing.T) {
 	l := NewValueLog(t)
 	follower := l.Members[1]
 	follower.Change(SetOp("a", "1", 0), SetOp("b", "1", 0), SetOp("c", "1", 0))

@@ -1,4 +1,4 @@
-package fsm_test
+package items_test
 
 import (
 	"bytes"
@@ -15,7 +15,7 @@ import (
 )
 
 // Once a node has reported an item as expired, no other node may return it.
-func TestAnItemIsOverOnlyOnceAnEntrySaysSo(t *testing.T) {
+func TestGetItem_ExpiryNeedsLogEntry(t *testing.T) {
 	l := NewLog(t, 2).Operated()
 	m, other := l.Members[0], l.Members[1]
 	m.MustPut(PutOf("a", "1", time.Minute))
@@ -32,7 +32,7 @@ func TestAnItemIsOverOnlyOnceAnEntrySaysSo(t *testing.T) {
 	}
 }
 
-func TestAnItemThatIsNotHereMayBeElsewhere(t *testing.T) {
+func TestGetItem_ConfirmsMissingItem(t *testing.T) {
 	l := NewLog(t, 2).Operated()
 	m, behind := l.Members[0], l.Members[1]
 	behind.Behind = true
@@ -43,7 +43,7 @@ func TestAnItemThatIsNotHereMayBeElsewhere(t *testing.T) {
 	WantCode(t, err, session.CodeNoLeader)
 }
 
-func TestNoVersionComesBack(t *testing.T) {
+func TestItems_VersionsNeverRepeat(t *testing.T) {
 	l := NewLog(t, 1).Operated()
 	m := l.Members[0]
 	seen := map[uint64]bool{}
@@ -60,7 +60,7 @@ func TestNoVersionComesBack(t *testing.T) {
 	}
 }
 
-func TestALostAnswerIncrementsAndTakesNothingTwice(t *testing.T) {
+func TestItems_LostResponseAppliesOnce(t *testing.T) {
 	l := NewLog(t, 2).Operated()
 	m, other := l.Members[0], l.Members[1]
 	l.AnswersLost = 1
@@ -84,7 +84,7 @@ func TestALostAnswerIncrementsAndTakesNothingTwice(t *testing.T) {
 	WantCode(t, err, session.CodeNotFound)
 }
 
-func TestManyItemsArePutEachByItself(t *testing.T) {
+func TestPutItems_EachHasItsOwnResult(t *testing.T) {
 	l := NewLog(t, 2).Operated()
 	m, other := l.Members[0], l.Members[1]
 	m.Put("old", "1")
@@ -119,7 +119,7 @@ func TestManyItemsArePutEachByItself(t *testing.T) {
 	}
 }
 
-func TestARepetitionOfAnItemsWriteSaysWhatTheFirstSaid(t *testing.T) {
+func TestItems_RetryGetsFirstResult(t *testing.T) {
 	l := NewLog(t, 2).Operated()
 	m, other := l.Members[0], l.Members[1]
 	ctx := t.Context()
@@ -163,7 +163,7 @@ func TestARepetitionOfAnItemsWriteSaysWhatTheFirstSaid(t *testing.T) {
 	WantCode(t, err, session.CodeIdempotencyConflict)
 }
 
-func TestWhatIsRememberedOfTakesHasABound(t *testing.T) {
+func TestTakeItem_CopiesAreBounded(t *testing.T) {
 	const most, size = 1 << 20, 1 << 10 // a sweep deletes 50 copies, a small part of all
 	l := NewLog(t, 1).Operated().Limited(func(n *machine.Limits) { n.TakenBytes = most })
 	m := l.Members[0]
@@ -191,7 +191,7 @@ func TestWhatIsRememberedOfTakesHasABound(t *testing.T) {
 	WantCode(t, err, session.CodeIdempotencyConflict)
 }
 
-func TestAnOwnerWithTooMuchLosesNothing(t *testing.T) {
+func TestDeleteItems_TooLargeDeletesNothing(t *testing.T) {
 	const most = 8 * session.MaxItemBytes
 	l := NewLog(t, 1).Operated().Limited(func(n *machine.Limits) { n.OwnerBytes = most })
 	m := l.Members[0]
@@ -208,7 +208,7 @@ func TestAnOwnerWithTooMuchLosesNothing(t *testing.T) {
 	}
 }
 
-func TestOnlyAServiceTouchesItems(t *testing.T) {
+func TestItems_RequireServiceKey(t *testing.T) {
 	l := NewLog(t, 1).Operated()
 	m := l.Members[0]
 	alice := m.Login("alice", `{}`)
@@ -228,7 +228,7 @@ func TestOnlyAServiceTouchesItems(t *testing.T) {
 	m.Holds("a", "1")
 }
 
-func TestItemsWaitForTheFeatureLevel(t *testing.T) {
+func TestItems_RequireLevel2(t *testing.T) {
 	InBubble(t, 2, func(t *testing.T, l *Log) {
 		m := l.Members[1]
 		_, err := m.PutItem(t.Context(), PutOf("a", "1", time.Hour))
@@ -243,7 +243,7 @@ func TestItemsWaitForTheFeatureLevel(t *testing.T) {
 	})
 }
 
-func TestAnEmptyClusterTakesTheItemsOfAnArchive(t *testing.T) {
+func TestItems_RestoredIntoEmptyCluster(t *testing.T) {
 	l := NewLog(t, 1).Operated()
 	m := l.Members[0]
 	kept := m.Put("kept", "old")

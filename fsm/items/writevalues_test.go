@@ -1,4 +1,4 @@
-package fsm_test
+package items_test
 
 import (
 	"bytes"
@@ -11,9 +11,9 @@ import (
 	"testing"
 	"time"
 
-	"github.com/holdfastdb/holdfast/fsm"
 	"github.com/holdfastdb/holdfast/fsm/format"
 	. "github.com/holdfastdb/holdfast/fsm/fsmtest"
+	"github.com/holdfastdb/holdfast/fsm/items"
 	"github.com/holdfastdb/holdfast/fsm/machine"
 	"github.com/holdfastdb/holdfast/scripts/harness/must"
 	"github.com/holdfastdb/holdfast/session"
@@ -26,7 +26,7 @@ func numbers(of ...int64) (results []session.ValueResult) {
 	return results
 }
 
-func TestResultsOfChangesAreEncodedInFewBytes(t *testing.T) {
+func TestChangeValues_ResultsAreCompact(t *testing.T) {
 	fault := session.ValueResult{Fault: session.ValueTooLarge}
 	for name, c := range map[string]struct {
 		results []session.ValueResult
@@ -55,7 +55,7 @@ func TestResultsOfChangesAreEncodedInFewBytes(t *testing.T) {
 	}
 }
 
-func TestAChangeOfValuesIsNeverAppliedTwice(t *testing.T) {
+func TestChangeValues_AppliesOnce(t *testing.T) {
 	l := NewValueLog(t)
 	m := l.Members[1]
 	add := session.ValueOp{Kind: session.AddToValue, Key: "n", By: 1}
@@ -77,7 +77,7 @@ func TestAChangeOfValuesIsNeverAppliedTwice(t *testing.T) {
 	}
 }
 
-func TestAFlushDeletesMoreValuesThanAnEntryMay(t *testing.T) {
+func TestFlushValues_SpansSeveralEntries(t *testing.T) {
 	l := NewValueLog(t)
 	m, ctx := l.Members[1], t.Context()
 	count := func(want uint64) {
@@ -121,7 +121,7 @@ func TestAFlushDeletesMoreValuesThanAnEntryMay(t *testing.T) {
 }
 
 // The keys of values are credentials, so nothing that is written may contain them.
-func TestNothingThatIsStoredContainsTheKeyOfAValue(t *testing.T) {
+func TestValues_KeysAreNeverStored(t *testing.T) {
 	l := NewValueLog(t)
 	m, secret := l.Members[0], []byte("sess:x2J9dZ6YQnbL1Z")
 	key := string(secret)
@@ -158,7 +158,7 @@ func TestNothingThatIsStoredContainsTheKeyOfAValue(t *testing.T) {
 	}
 }
 
-func TestWhatExceedsALimitWritesNothing(t *testing.T) {
+func TestChangeValues_OverLimitWritesNothing(t *testing.T) {
 	low := false
 	l := NewValueLog(t, func(c *Config) { c.DiskLow = func() bool { return low } })
 	m, ctx := l.Members[1], t.Context()
@@ -195,7 +195,7 @@ func TestWhatExceedsALimitWritesNothing(t *testing.T) {
 	m.Change(session.ValueOp{Kind: session.DeleteValue, Key: "a"}) // a logout, which needs no room
 }
 
-func TestAnEntryDoesLittleWorkForValues(t *testing.T) {
+func TestChangeValues_WorkPerEntryIsBounded(t *testing.T) {
 	l := NewValueLog(t).Limited(func(of *machine.Limits) { of.ValueWork = 10_000 })
 	m := l.Members[0]
 	for i := range 4 {
@@ -207,7 +207,7 @@ func TestAnEntryDoesLittleWorkForValues(t *testing.T) {
 		for _, key := range keys {
 			ops = append(ops, session.ValueOp{Kind: session.ExpireValue, Key: key, Expiry: session.ValueExpiry{Mode: session.ExpiresAfter, TTL: time.Hour}})
 		}
-		body := fsm.NewChangeValuesBody(&session.ChangeValues{Namespace: "app", Ops: ops}, blinder)
+		body := items.NewChangeValuesBody(&session.ChangeValues{Namespace: "app", Ops: ops}, blinder)
 		return format.EncodeCommand(format.Envelope{Type: format.CmdChangeValues}, body)
 	}
 	replies := append(l.Entry(count("0"), count("1", "2"), count("3")), l.Entry(count("0", "1", "2", "3"))...)
@@ -240,17 +240,16 @@ func (l *busyLog) Propose(ctx context.Context, command []byte) (reply []byte, in
 	return replies[len(replies)-1], uint64(len(l.Log.Entries)), nil
 }
 
-func TestAChangeThatFindsItsEntryFullIsProposedAgain(t *testing.T) {
+func TestChangeValues_RetriesAfterFullEntry(t *testing.T) {
 	l := NewValueLog(t).Limited(func(of *machine.Limits) { of.ValueWork = 10_000 })
 	m := l.Members[0]
 	m.Change(SetOp("large", strings.Repeat("x", 5000), 0), SetOp("n", "1", 0))
 	blinder := must.Get(m.Blinder())(t)
 	busy := &busyLog{Member: m}
-	body := fsm.NewChangeValuesBody(&session.ChangeValues{Namespace: "app", Ops: []session.ValueOp{SetOp("large", strings.Repeat("y", 4900), 0)}}, blinder)
+	body := items.NewChangeValuesBody(&session.ChangeValues{Namespace: "app", Ops: []session.ValueOp{SetOp("large", strings.Repeat("y", 4900), 0)}}, blinder)
 	busy.first = [][]byte{format.EncodeCommand(format.Envelope{Type: format.CmdChangeValues}, body)}
-	s := must.Get(fsm.Open(m.Config.Config, busy, m.Machine))(t)
-	defer s.Close()
-	results, err := s.ChangeValues(t.Context(), session.ChangeValues{Namespace: "app", Ops: []session.ValueOp{
+	m.ReopenOn(busy)
+	results, err := m.ChangeValues(t.Context(), session.ChangeValues{Namespace: "app", Ops: []session.ValueOp{
 		{Kind: session.AddToValue, Key: "n", By: 1}, {Kind: session.ExpireValue, Key: "large"},
 	}})
 	if WantCode(t, err, ""); !slices.Equal(results, numbers(2, 1)) || busy.first != nil {

@@ -1,4 +1,4 @@
-package fsm
+package items
 
 import (
 	"context"
@@ -15,35 +15,35 @@ import (
 const entryFullPause = 5 * time.Millisecond
 
 // ChangeValues changes values of the Redis port with one command.
-func (s *Sessions) ChangeValues(ctx context.Context, c session.ChangeValues) ([]session.ValueResult, error) {
+func (s *Items) ChangeValues(ctx context.Context, c session.ChangeValues) ([]session.ValueResult, error) {
 	if err := c.Validate(); err != nil || len(c.Ops)+len(c.Guards) == 0 {
 		return nil, err
 	}
-	if s.cfg.DiskLow() && valuesGrow(c.Ops) {
+	if s.core.DiskLow() && valuesGrow(c.Ops) {
 		return nil, session.ErrDiskLow
 	}
-	if err := s.requireCommand(ctx, format.CmdChangeValues); err != nil {
+	if err := s.core.RequireCommand(ctx, format.CmdChangeValues); err != nil {
 		return nil, err
 	}
 	if slices.ContainsFunc(c.Ops, func(op session.ValueOp) bool { return op.Kind.OnMembers() }) {
-		if err := s.requireLevel(ctx, format.LevelAccess); errors.Is(err, session.ErrUpgradePending) {
+		if err := s.core.Require(ctx, format.LevelAccess); errors.Is(err, session.ErrUpgradePending) {
 			return nil, session.ErrInvalidRequest.With("sets need feature level 6: upgrade all nodes of Holdfast") // clients mustn't wait for that
 		} else if err != nil {
 			return nil, err
 		}
 	}
-	blinder, err := s.EnsureBlinder(ctx, nil)
+	blinder, err := s.keys.EnsureBlinder(ctx, nil)
 	if err != nil {
 		return nil, err
 	}
 	body := newChangeValuesBody(&c, blinder)
-	if s.cfg.FinalKey != nil && s.version(format.CmdChangeValues) > 2 {
+	if s.finalKey != nil && s.core.Version(format.CmdChangeValues) > 2 {
 		for i, op := range c.Ops {
-			body.Ops[i].Guarded = op.Kind.Creates() && s.cfg.FinalKey(op.Key)
+			body.Ops[i].Guarded = op.Kind.Creates() && s.finalKey(op.Key)
 		}
 	}
 	for {
-		p, err := s.propose(ctx, format.Envelope{Type: format.CmdChangeValues}, body)
+		p, err := s.core.Propose(ctx, format.Envelope{Type: format.CmdChangeValues}, body)
 		if p.Code != format.CodeEntryFull {
 			if err == nil {
 				s.written.changed(body.Ops, p.Index)
@@ -58,7 +58,7 @@ func (s *Sessions) ChangeValues(ctx context.Context, c session.ChangeValues) ([]
 	}
 }
 
-func (s *Sessions) valueResults(p *format.Reply, n int, err error) ([]session.ValueResult, error) {
+func (s *Items) valueResults(p *format.Reply, n int, err error) ([]session.ValueResult, error) {
 	if err != nil {
 		return nil, err
 	}
@@ -113,14 +113,14 @@ func newChangeValuesBody(c *session.ChangeValues, blinder *session.Blinder) *for
 }
 
 // FlushValues deletes all values of a namespace.
-func (s *Sessions) FlushValues(ctx context.Context, namespace string) error {
+func (s *Items) FlushValues(ctx context.Context, namespace string) error {
 	if err := session.ValidNamespace(namespace); err != nil {
 		return err
 	}
-	if err := s.requireCommand(ctx, format.CmdFlushValues); err != nil {
+	if err := s.core.RequireCommand(ctx, format.CmdFlushValues); err != nil {
 		return err
 	}
-	p, err := s.propose(ctx, format.Envelope{Type: format.CmdFlushValues}, &format.FlushValuesBody{Namespace: format.ValueNamespace(namespace)})
+	p, err := s.core.Propose(ctx, format.Envelope{Type: format.CmdFlushValues}, &format.FlushValuesBody{Namespace: format.ValueNamespace(namespace)})
 	if err == nil {
 		s.written.flush(p.Index)
 	}
@@ -128,7 +128,7 @@ func (s *Sessions) FlushValues(ctx context.Context, namespace string) error {
 }
 
 // DeletesFinally reports whether deletions of some keys are final.
-func (s *Sessions) DeletesFinally() bool { return s.cfg.FinalKey != nil }
+func (s *Items) DeletesFinally() bool { return s.finalKey != nil }
 
 // NoteEmptied makes later reads on this node include the log entry that has emptied a namespace.
-func (s *Sessions) NoteEmptied(index uint64) { s.written.flush(index) }
+func (s *Items) NoteEmptied(index uint64) { s.written.flush(index) }

@@ -1,34 +1,35 @@
-package fsm
+package items
 
 import (
 	"cmp"
 	"context"
 
+	"github.com/holdfastdb/holdfast/fsm"
 	"github.com/holdfastdb/holdfast/fsm/format"
 	"github.com/holdfastdb/holdfast/fsm/machine"
 	"github.com/holdfastdb/holdfast/session"
 )
 
 // GetItem returns a live item. If there is none, the error is session.ErrNotFound.
-func (s *Sessions) GetItem(ctx context.Context, name session.ItemName, at session.Consistency) (session.ItemView, error) {
+func (s *Items) GetItem(ctx context.Context, name session.ItemName, at session.Consistency) (session.ItemView, error) {
 	if err := session.ValidItemName(name); err != nil {
 		return session.ItemView{}, err
 	}
 	key := format.ItemKey(format.ItemName(name.Namespace, name.Key))
 	var v session.ItemView
-	ok, err := s.lookupConfirmed(ctx, at, func(now session.Time) (lookupResult, error) {
-		raw, there, seen, err := s.machine.Get(key)
-		if v = (session.ItemView{Now: now, Index: seen.Index}); err != nil || !there {
-			return lookupResult{}, err
+	ok, err := s.core.Lookup(ctx, at, func(table fsm.Table) (live bool, expired session.Time, err error) {
+		raw, there, seen, err := table.Get(key)
+		if v = (session.ItemView{Now: table.Now, Index: seen.Index}); err != nil || !there {
+			return false, 0, err
 		}
 		is, there, err := seen.Item(name.Namespace, raw)
-		if err == nil && !there {
-			return lookupResult{}, nil
+		if err != nil || !there {
+			return false, 0, err
 		}
-		if v.Item = is.Item; err != nil || !is.LiveAt(now) {
-			return lookupResult{expired: is.ExpiresAt}, err
+		if v.Item = is.Item; !is.LiveAt(table.Now) {
+			return false, is.ExpiresAt, nil
 		}
-		return lookupResult{live: true}, nil
+		return true, 0, nil
 	})
 	if err == nil && !ok {
 		err = session.AsOf(errNoItem, v.Index)
@@ -39,8 +40,8 @@ func (s *Sessions) GetItem(ctx context.Context, name session.ItemName, at sessio
 var errNoItem = session.ErrNotFound.With("the item does not exist")
 
 // ListItems returns the keys of live items in byte order.
-func (s *Sessions) ListItems(ctx context.Context, l session.ListItems) (session.ItemPage, error) {
-	limit, err := listLimit(l.Limit)
+func (s *Items) ListItems(ctx context.Context, l session.ListItems) (session.ItemPage, error) {
+	limit, err := session.ListLimit(l.Limit)
 	if err = cmp.Or(err, session.ValidNamespace(l.Namespace), session.ValidOwner(l.Owner)); err != nil {
 		return session.ItemPage{}, err
 	}
@@ -53,19 +54,18 @@ func (s *Sessions) ListItems(ctx context.Context, l session.ListItems) (session.
 	if l.Cursor != "" {
 		from = append(append(prefix[:len(prefix):len(prefix)], l.Cursor...), 0)
 	}
-	now, err := s.waitReadable(ctx, l.Consistency)
+	table, err := s.core.Read(ctx, l.Consistency)
 	if err != nil {
 		return session.ItemPage{}, err
 	}
 	var page session.ItemPage
 	var own string // the last key that was read
-	effort := beginSearch(ctx)
-	page.Index, err = s.walk(ctx, from, format.PrefixEnd(prefix), func(v *machine.View, key, value []byte) (bool, error) {
-		if len(page.Keys) == limit || effort.exhausted() {
+	var cut bool
+	page.Index, cut, err = table.Search(ctx, from, format.PrefixEnd(prefix), func(v *machine.View, key, value []byte) (bool, error) {
+		if len(page.Keys) == limit {
 			page.Next = own
 			return false, nil
 		}
-		effort.read++
 		own = string(key[len(prefix):])
 		var err error
 		if l.Owner != "" {
@@ -74,10 +74,13 @@ func (s *Sessions) ListItems(ctx context.Context, l session.ListItems) (session.
 			}
 		}
 		is, there, err := v.Seen.Item(l.Namespace, value)
-		if there && is.LiveAt(now) {
+		if there && is.LiveAt(table.Now) {
 			page.Keys = append(page.Keys, own)
 		}
 		return true, err
 	})
+	if cut {
+		page.Next = own
+	}
 	return page, err
 }

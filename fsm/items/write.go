@@ -1,17 +1,18 @@
-package fsm
+package items
 
 import (
 	"cmp"
 	"context"
 	"strconv"
 
+	"github.com/holdfastdb/holdfast/fsm"
 	"github.com/holdfastdb/holdfast/fsm/format"
 	"github.com/holdfastdb/holdfast/fsm/machine"
 	"github.com/holdfastdb/holdfast/session"
 )
 
 // PutItem creates or replaces an item.
-func (s *Sessions) PutItem(ctx context.Context, c session.PutItem) (session.ItemView, error) {
+func (s *Items) PutItem(ctx context.Context, c session.PutItem) (session.ItemView, error) {
 	if _, err := session.NewItem(c.Content, 0); err != nil {
 		return session.ItemView{}, err
 	}
@@ -22,14 +23,14 @@ func (s *Sessions) PutItem(ctx context.Context, c session.PutItem) (session.Item
 // PutItems creates or replaces many items. Each item has a command and a result of its
 // own, and the log packs the commands into few entries. If PutItems returns an error, it
 // has written no item.
-func (s *Sessions) PutItems(ctx context.Context, puts []session.PutItem) ([]session.PutResult, error) {
-	if err := s.requireCommand(ctx, format.CmdPutItem); err != nil {
+func (s *Items) PutItems(ctx context.Context, puts []session.PutItem) ([]session.PutResult, error) {
+	if err := s.core.RequireCommand(ctx, format.CmdPutItem); err != nil {
 		return nil, err
 	}
-	if err := s.awaitBulk(ctx); err != nil {
+	if err := s.core.AwaitBulk(ctx); err != nil {
 		return nil, err
 	}
-	commands := make([][]byte, len(puts))
+	commands := make([]fsm.Command, len(puts))
 	for i := range puts {
 		c := &puts[i]
 		_, err := session.NewItem(c.Content, 0)
@@ -38,18 +39,14 @@ func (s *Sessions) PutItems(ctx context.Context, puts []session.PutItem) ([]sess
 		}
 		body := putBody(c)
 		setItem(&body, &c.WriteItem)
-		command, request, err := s.numberCommand(ctx, format.Envelope{Type: format.CmdPutItem, Actor: &c.Actor, Idem: c.Idempotency}, &body)
-		if err != nil {
-			return nil, err
-		}
-		defer s.numbers.end(request)
-		commands[i] = command
+		commands[i] = fsm.Command{Envelope: format.Envelope{Type: format.CmdPutItem, Actor: &c.Actor, Idem: c.Idempotency}, Body: &body}
 	}
-	replies, indexes, errs := s.log.ProposeAll(ctx, commands)
+	if err := s.core.ProposeAll(ctx, commands); err != nil {
+		return nil, err
+	}
 	results := make([]session.PutResult, len(puts))
 	for i := range results {
-		p, err := s.decodeAnswer(replies[i], indexes[i], errs[i])
-		results[i].View, results[i].Err = s.putView(ctx, &p, puts[i].Name, err)
+		results[i].View, results[i].Err = s.putView(ctx, &commands[i].Reply, puts[i].Name, commands[i].Err)
 	}
 	return results, nil
 }
@@ -59,7 +56,7 @@ func putBody(c *session.PutItem) format.ItemBody {
 }
 
 // putView returns the item for the answer to a put.
-func (s *Sessions) putView(ctx context.Context, p *format.Reply, name session.ItemName, err error) (session.ItemView, error) {
+func (s *Items) putView(ctx context.Context, p *format.Reply, name session.ItemName, err error) (session.ItemView, error) {
 	if err != nil {
 		return session.ItemView{}, err
 	}
@@ -69,7 +66,7 @@ func (s *Sessions) putView(ctx context.Context, p *format.Reply, name session.It
 }
 
 // TouchItem restarts an item's time to live.
-func (s *Sessions) TouchItem(ctx context.Context, c session.TouchItem) (session.ItemView, error) {
+func (s *Items) TouchItem(ctx context.Context, c session.TouchItem) (session.ItemView, error) {
 	if err := session.ValidTTL(c.TTL); err != nil {
 		return session.ItemView{}, err
 	}
@@ -82,7 +79,7 @@ func (s *Sessions) TouchItem(ctx context.Context, c session.TouchItem) (session.
 
 // IncrementItem adds c.By to an item that holds an integer, or creates the item. The
 // returned item has the sum as its value.
-func (s *Sessions) IncrementItem(ctx context.Context, c session.IncrementItem) (session.ItemView, error) {
+func (s *Items) IncrementItem(ctx context.Context, c session.IncrementItem) (session.ItemView, error) {
 	first, err := session.NewCounter(c.Owner, c.TTL, 0)
 	if err == nil {
 		_, _, err = first.Incremented(c.By)
@@ -100,42 +97,42 @@ func (s *Sessions) IncrementItem(ctx context.Context, c session.IncrementItem) (
 }
 
 // DeleteItem deletes an item. The outcome has the count 0 if the item did not exist.
-func (s *Sessions) DeleteItem(ctx context.Context, c session.WriteItem) (session.Outcome, error) {
-	return s.outcome(s.changeItem(ctx, format.CmdDeleteItem, &c, format.ItemBody{}))
+func (s *Items) DeleteItem(ctx context.Context, c session.WriteItem) (session.Outcome, error) {
+	return s.core.Outcome(s.changeItem(ctx, format.CmdDeleteItem, &c, format.ItemBody{}))
 }
 
 // DeleteItems deletes all items of an owner in one namespace with one command.
-func (s *Sessions) DeleteItems(ctx context.Context, c session.DeleteItems) (session.Outcome, error) {
+func (s *Items) DeleteItems(ctx context.Context, c session.DeleteItems) (session.Outcome, error) {
 	err := cmp.Or(session.ValidNamespace(c.Namespace), session.ValidOwner(c.Owner))
 	if err == nil && c.Owner == "" {
 		err = session.ErrInvalidRequest.With("the parameter owner is missing")
 	}
 	if err == nil {
-		err = s.requireCommand(ctx, format.CmdDeleteItems)
+		err = s.core.RequireCommand(ctx, format.CmdDeleteItems)
 	}
 	if err != nil {
 		return session.Outcome{}, err
 	}
 	body := format.ItemBody{Namespace: c.Namespace, Owner: c.Owner}
-	if s.version(format.CmdDeleteItems) > 1 {
+	if s.core.Version(format.CmdDeleteItems) > 1 {
 		if body.Counted, err = s.CountItems(ctx, c.Namespace, c.Owner); err != nil {
 			return session.Outcome{}, err
 		}
 	}
-	return s.outcome(s.proposeAs(ctx, format.CmdDeleteItems, c.Actor, c.Idempotency, &body))
+	return s.core.Outcome(s.core.Propose(ctx, format.Envelope{Type: format.CmdDeleteItems, Actor: &c.Actor, Idem: c.Idempotency}, &body))
 }
 
 // CountItems counts the live items of an owner in one namespace. It first waits until
 // this node is up to date, so that the count includes every acknowledged write.
-func (s *Sessions) CountItems(ctx context.Context, namespace, owner string) (n uint64, err error) {
-	now, err := s.waitReadable(ctx, session.Consistency{Strong: true})
+func (s *Items) CountItems(ctx context.Context, namespace, owner string) (n uint64, err error) {
+	table, err := s.core.Read(ctx, session.Consistency{Strong: true})
 	if err != nil {
 		return 0, err
 	}
 	prefix := format.OwnerKey(owner, format.ItemName(namespace, ""))
-	_, err = s.walk(ctx, prefix, format.PrefixEnd(prefix), func(v *machine.View, key, _ []byte) (bool, error) {
+	_, err = table.Walk(ctx, prefix, format.PrefixEnd(prefix), func(v *machine.View, key, _ []byte) (bool, error) {
 		is, there, err := v.Item(namespace, string(key[len(prefix):]))
-		if there && is.LiveAt(now) {
+		if there && is.LiveAt(table.Now) {
 			n++
 		}
 		return err == nil, err
@@ -145,7 +142,7 @@ func (s *Sessions) CountItems(ctx context.Context, namespace, owner string) (n u
 
 // TakeItem reads and deletes an item in one command. If several clients take the same
 // item, only one gets it. A repeated request gets the same item again.
-func (s *Sessions) TakeItem(ctx context.Context, c session.WriteItem) (session.ItemView, error) {
+func (s *Items) TakeItem(ctx context.Context, c session.WriteItem) (session.ItemView, error) {
 	p, err := s.changeItem(ctx, format.CmdTakeItem, &c, format.ItemBody{})
 	if err != nil {
 		return session.ItemView{}, err
@@ -163,19 +160,19 @@ func (s *Sessions) TakeItem(ctx context.Context, c session.WriteItem) (session.I
 		return session.ItemView{}, session.ErrOutcomeUnknown
 	}
 	taken, err := format.DecodeItem(raw)
-	return session.ItemView{Item: taken.Item, Now: p.Now, Index: s.machine.IndexAt(p.Index)}, err
+	return session.ItemView{Item: taken.Item, Now: p.Now, Index: s.core.IndexAt(p.Index)}, err
 }
 
 // changeItem commits a command for one item.
-func (s *Sessions) changeItem(ctx context.Context, what format.CommandType, c *session.WriteItem, body format.ItemBody) (format.Reply, error) {
+func (s *Items) changeItem(ctx context.Context, what format.CommandType, c *session.WriteItem, body format.ItemBody) (format.Reply, error) {
 	if err := session.ValidItemName(c.Name); err != nil {
 		return format.Reply{}, err
 	}
-	if err := s.requireCommand(ctx, what); err != nil {
+	if err := s.core.RequireCommand(ctx, what); err != nil {
 		return format.Reply{}, err
 	}
 	setItem(&body, c)
-	p, err := s.proposeAs(ctx, what, c.Actor, c.Idempotency, &body)
+	p, err := s.core.Propose(ctx, format.Envelope{Type: what, Actor: &c.Actor, Idem: c.Idempotency}, &body)
 	if session.CodeOf(err) == session.CodeNotFound {
 		err = session.AsOf(errNoItem, session.IndexOf(err))
 	}
@@ -191,14 +188,14 @@ func setItem(b *format.ItemBody, c *session.WriteItem) {
 // itemView returns the item for the answer to a write, without its value. The reply to a
 // repeated command does not contain the expiry, so itemView reads the current one. The
 // expiry is zero if the item no longer exists.
-func (s *Sessions) itemView(ctx context.Context, p *format.Reply, name session.ItemName) (v session.ItemView, err error) {
+func (s *Items) itemView(ctx context.Context, p *format.Reply, name session.ItemName) (v session.ItemView, err error) {
 	raw, seen := p.Record, machine.Seen{}
 	if raw == nil {
 		if raw, seen, err = s.getAt(ctx, format.ItemKey(format.ItemName(name.Namespace, name.Key)), p.Index); err != nil {
 			return session.ItemView{}, err
 		}
 	}
-	v = session.ItemView{Now: p.Now, Index: s.machine.IndexAt(p.Index)}
+	v = session.ItemView{Now: p.Now, Index: s.core.IndexAt(p.Index)}
 	if raw != nil {
 		is, there, err := seen.Item(name.Namespace, raw)
 		if err != nil {
@@ -215,10 +212,11 @@ func (s *Sessions) itemView(ctx context.Context, p *format.Reply, name session.I
 // getAt waits until this node has applied the log entry with the given index, and then
 // reads a value. It returns nil if the key does not exist. The caller's command has already
 // taken effect, so getAt never returns an error that would tell the client the opposite.
-func (s *Sessions) getAt(ctx context.Context, key []byte, index uint64) ([]byte, machine.Seen, error) {
-	if _, err := s.waitReadable(ctx, session.Consistency{AtLeast: s.machine.IndexAt(index)}); err != nil {
+func (s *Items) getAt(ctx context.Context, key []byte, index uint64) ([]byte, machine.Seen, error) {
+	table, err := s.core.Read(ctx, session.Consistency{AtLeast: s.core.IndexAt(index)})
+	if err != nil {
 		return nil, machine.Seen{}, session.ErrOutcomeUnknown
 	}
-	raw, _, seen, err := s.machine.Get(key)
+	raw, _, seen, err := table.Get(key)
 	return raw, seen, err
 }

@@ -1,0 +1,3 @@
+package items
+
+var NewChangeValuesBody = newChangeValuesBody
