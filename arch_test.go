@@ -43,6 +43,7 @@ var allowedImports = map[string][]string{
 	"fsm/admin":    {"fsm", machine, format, "session", "snapshot"},
 	"fsm/events":   {"fsm", machine, format, "session"},
 	"fsm/items":    {"fsm", machine, format, "session"},
+	"fsm/blinding": {"fsm", format, "session"},
 	machine:        {format, "session", "storage", "snapshot"},
 	format:         {"session", "snapshot"},
 	"api":          {"session", spelling, durations, documents, webhooks, device, httpconn, clusterStatus, durable, textfile},
@@ -131,7 +132,7 @@ var allowedInTests = map[string][]string{
 
 // withFeatures adds the packages that stand on fsm. None of them is in the list of fsm itself, so the core can't import them.
 func withFeatures(parts ...string) []string {
-	return append(parts, "fsm/provider", "fsm/admin", "fsm/events", "fsm/items")
+	return append(parts, "fsm/provider", "fsm/admin", "fsm/events", "fsm/items", "fsm/blinding")
 }
 
 var testHelpers = []string{"scripts", fsmtest, testkit, nodetest, simnet}

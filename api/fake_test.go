@@ -13,6 +13,7 @@ import (
 	"github.com/holdfastdb/holdfast/cluster/clusterstatus"
 	"github.com/holdfastdb/holdfast/fsm"
 	"github.com/holdfastdb/holdfast/fsm/admin"
+	"github.com/holdfastdb/holdfast/fsm/blinding"
 	"github.com/holdfastdb/holdfast/fsm/events"
 	"github.com/holdfastdb/holdfast/fsm/features"
 	"github.com/holdfastdb/holdfast/fsm/format"
@@ -27,6 +28,7 @@ import (
 // audit entries that a test or a handler has added.
 type memory struct {
 	*fsm.Sessions
+	*blinding.Keeper
 	*items.Items
 	*events.Events
 	*admin.Admin
@@ -78,6 +80,7 @@ func newMemory(t testing.TB) *memory {
 		SealKeys: func() [][]byte { return [][]byte{make([]byte, session.SealKeyLen)} },
 	}, log, log.machine))
 	all := features.Open(features.Options{Provider: &m.provider}, m.Sessions)
+	m.Keeper = all.Blinding
 	m.Items = all.Items
 	m.Events = all.Events
 	m.Admin = all.Admin

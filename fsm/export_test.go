@@ -58,12 +58,3 @@ func (s *Sessions) Once(ctx context.Context, idem *session.Idempotency, write fu
 func (s *Sessions) Walk(ctx context.Context, from, to []byte, each func(*machine.View, []byte, []byte) (bool, error)) (session.Index, error) {
 	return s.walk(ctx, from, to, each)
 }
-
-// blinding{
-func (s *Sessions) KnowsKey() bool { return s.knownBlinding.Load() != nil }
-
-func (s *Sessions) StoreBlinding(ctx context.Context, key session.BlindingKey, sealKeys [][]byte, old []byte) error {
-	return s.storeBlinding(ctx, key, sealKeys, old)
-}
-
-//}

@@ -117,3 +117,13 @@ func (s *Sessions) requireLevelOfLimit(ctx context.Context, tenant string) error
 	}
 	return s.requireLevel(ctx, format.LevelRetention)
 }
+
+// upkeepLevel raises the feature level once all members know a higher one. The sweeper can't do that, because a sweep may never end.
+func (s *Sessions) upkeepLevel(ctx context.Context, leading bool) {
+	if !leading {
+		return
+	}
+	if err := s.raiseLevel(ctx); err != nil && ctx.Err() == nil {
+		s.cfg.Logger.Warn("the feature level could not be raised", "error", err)
+	}
+}

@@ -49,24 +49,6 @@ func (s *Sessions) everyInterval(ctx context.Context, chore func()) {
 	}
 }
 
-// runUpkeep maintains the feature level and the blinding key. It has its own goroutine, because a sweep may never end.
-func (s *Sessions) runUpkeep(ctx context.Context) {
-	s.everyInterval(ctx, func() {
-		// Decrypt the blinding key as soon as it exists, so that the node has it even if it
-		// misses a change of the cluster key.
-		_ = s.CheckValues() // the node reports an error as a finding
-		if !s.log.Leading() {
-			return
-		}
-		if err := s.raiseLevel(ctx); err != nil && ctx.Err() == nil {
-			s.cfg.Logger.Warn("the feature level could not be raised", "error", err)
-		}
-		if err := s.resealBlinding(ctx); err != nil && ctx.Err() == nil {
-			s.cfg.Logger.Warn("the blinding key could not be encrypted with the new cluster key", "error", err)
-		}
-	})
-}
-
 // runSweeper sweeps on the leader until ctx ends. After a change of the leader, the next one
 // continues what is pending. During an election, two nodes may sweep at the same time. That is
 // harmless, because a sweep changes only what is due by the time of its log entry.

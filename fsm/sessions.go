@@ -7,7 +7,6 @@ import (
 	"io"
 	"log/slog"
 	"sync"
-	"sync/atomic"
 	"time"
 
 	"golang.org/x/time/rate"
@@ -121,8 +120,6 @@ type Sessions struct {
 	saved     *savedLogouts
 	inVain    logoutsInVain
 	searches  *rate.Limiter // of batches that searches read
-	// knownBlinding is nil until this node knows that the cluster has a blinding key.
-	knownBlinding atomic.Pointer[session.Blinder]
 
 	onLogoutSaved func(ended func(session.ID) bool) // see Background.OnLogoutSaved
 
@@ -151,7 +148,7 @@ func Open(cfg Config, log Log, machine *machine.Machine) (*Sessions, error) {
 		running: ctx, onLogoutSaved: func(func(session.ID) bool) {},
 	}
 	s.done.Go(func() { s.runSweeper(ctx) })
-	s.done.Go(func() { s.runUpkeep(ctx) })
+	Background{s}.OnUpkeep(s.upkeepLevel)
 	s.done.Go(func() { s.runTouches(ctx) })
 	s.done.Go(func() { s.runSavedLogouts(ctx) })
 	return s, nil

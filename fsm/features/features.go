@@ -4,6 +4,7 @@ package features
 import (
 	"github.com/holdfastdb/holdfast/fsm"
 	"github.com/holdfastdb/holdfast/fsm/admin"
+	"github.com/holdfastdb/holdfast/fsm/blinding"
 	"github.com/holdfastdb/holdfast/fsm/events"
 	"github.com/holdfastdb/holdfast/fsm/items"
 	"github.com/holdfastdb/holdfast/fsm/provider"
@@ -27,22 +28,24 @@ type Options struct {
 
 // All holds the open features.
 type All struct {
-	Items  *items.Items
-	Events *events.Events
-	Admin  *admin.Admin
-	Tokens *provider.Tokens
+	Blinding *blinding.Keeper
+	Items    *items.Items
+	Events   *events.Events
+	Admin    *admin.Admin
+	Tokens   *provider.Tokens
 }
 
 // Open opens the features. Close them before the session service.
 func Open(o Options, sessions *fsm.Sessions) *All {
 	core := sessions.Core()
 	a := &All{}
-	a.Items = items.New(core, sessions, o.FinalKey)
+	a.Blinding = blinding.New(core)
+	a.Items = items.New(core, a.Blinding, o.FinalKey)
 	a.Events = events.Open(core, o.MaxStreams)
 	a.Admin = admin.New(core, admin.Config{
-		Sessions: sessions, Items: a.Items, Events: a.Events, Keys: sessions, ArchiveKeys: o.ArchiveKeys, RestoreDocument: o.RestoreDocument,
+		Sessions: sessions, Items: a.Items, Events: a.Events, Keys: a.Blinding, ArchiveKeys: o.ArchiveKeys, RestoreDocument: o.RestoreDocument,
 	})
-	a.Tokens = provider.Open(core, sessions, o.Provider, o.OnRefresh)
+	a.Tokens = provider.Open(core, a.Blinding, o.Provider, o.OnRefresh)
 	return a
 }
 

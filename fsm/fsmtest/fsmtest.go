@@ -14,6 +14,7 @@ import (
 
 	"github.com/holdfastdb/holdfast/fsm"
 	"github.com/holdfastdb/holdfast/fsm/admin"
+	"github.com/holdfastdb/holdfast/fsm/blinding"
 	"github.com/holdfastdb/holdfast/fsm/events"
 	"github.com/holdfastdb/holdfast/fsm/features"
 	"github.com/holdfastdb/holdfast/fsm/format"
@@ -91,6 +92,7 @@ type Entry struct {
 // Member is one node: a table, its machine, and the log as this node sees it.
 type Member struct {
 	*fsm.Sessions
+	*blinding.Keeper
 	*items.Items
 	*events.Events
 	*admin.Admin
@@ -285,6 +287,7 @@ func (m *Member) ReopenOn(log fsm.Log) {
 	}
 	m.Sessions = must.Get(fsm.Open(m.Config.Config, log, m.Machine))(m.Log.T)
 	m.features = features.Open(m.Config.Options, m.Sessions)
+	m.Keeper = m.features.Blinding
 	m.Items = m.features.Items
 	m.Events = m.features.Events
 	m.Admin = m.features.Admin

@@ -243,7 +243,7 @@ func (s *Server) openWebhooks() error {
 	s.webhooks.Store(hooks)
 	s.opened("webhooks", hooks.Close)
 	s.node.BeforeKeyRemoval(func(remaining [][]byte) error {
-		return errors.Join(s.sessions.PrepareKeyRemoval(remaining), hooks.PrepareKeyRemoval(remaining))
+		return errors.Join(s.features.Blinding.PrepareKeyRemoval(remaining), hooks.PrepareKeyRemoval(remaining))
 	})
 	return nil
 }

@@ -107,7 +107,7 @@ func (s *Server) checkRetention() []health.Finding {
 
 func (s *Server) findOwnProblems() []health.Finding {
 	found := slices.Concat(s.credentials.Outdated(), s.checkClusterKey())
-	if s.sessions.CheckValues() != nil {
+	if s.features.Blinding.CheckValues() != nil {
 		found = append(found, health.Failure("redis", "give this node the cluster key file of the others; if that key is lost, follow docs/operations.md#if-you-lose-the-cluster-key",
 			"it can't read Redis values or provider tokens, so its Redis port returns LOADING, and logins of forward authentication fail"))
 	}

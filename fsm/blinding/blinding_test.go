@@ -1,4 +1,4 @@
-package fsm_test
+package blinding_test
 
 import (
 	"sync/atomic"
@@ -10,7 +10,7 @@ import (
 	"github.com/holdfastdb/holdfast/session"
 )
 
-func TestTheLeaderEncryptsTheBlindingKeyWithTheNewClusterKey(t *testing.T) {
+func TestReseal_FollowsTheClusterKey(t *testing.T) {
 	var keys atomic.Pointer[[][]byte]
 	InBubble(t, 2, func(t *testing.T, l *Log) {
 		l.Deferring(DirectSessions)
@@ -35,7 +35,7 @@ func TestTheLeaderEncryptsTheBlindingKeyWithTheNewClusterKey(t *testing.T) {
 	}, ClusterKeys(&keys, 1))
 }
 
-func TestNoClusterKeyIsRemovedThatTheKeysOfValuesNeed(t *testing.T) {
+func TestPrepareKeyRemoval_KeepsValuesReadable(t *testing.T) {
 	var keys atomic.Pointer[[][]byte]
 	l := NewValueLog(t, ClusterKeys(&keys, 1))
 	m := l.Members[1]
@@ -65,7 +65,7 @@ func TestNoClusterKeyIsRemovedThatTheKeysOfValuesNeed(t *testing.T) {
 	WantCode(t, err, session.CodeStaleNode)
 }
 
-func TestOnlyOneBlindingKeyIsStored(t *testing.T) {
+func TestStore_FirstKeyWins(t *testing.T) {
 	l := NewValueLog(t)
 	one, other := l.Members[0], l.Members[1]
 	// The other node draws a key, too, because it does not know yet that there is one.
