@@ -5,11 +5,14 @@
 //	          ▲                                     │
 //	          └─────────────── reply ───────────────┘
 //
-// It consists of three packages:
+// Three packages make up the core:
 //
 //	fsm      checks requests, proposes commands and reads. Has settings, timeouts and goroutines.
 //	machine  executes committed commands. Runs on every node, with the same result.
 //	format   encodes and decodes commands, replies, keys and stored values.
+//
+// The other packages in this directory are optional features. They propose and read through Core (core.go), and this package
+// imports none of them.
 //
 // Begin with sessions.go, which has the settings, the log as the service sees it, and opens the
 // service. The first word of most other files' names is their role:
@@ -17,13 +20,14 @@
 //	propose_  checks a request and commits a command. Runs on the node that received the request.
 //	read_     answers from the table of this node.
 //
-// To follow a command, read these files in order:
+// To follow the life of a session, read these files in order:
 //
-//	create   propose_create   format/command_sessions  machine/create  machine/sessions
-//	sweep    propose_sweep    format/command_body      machine/sweep
-//	restore  archive          format/restore           machine/restore
-//	values   propose_values   format/command_values    machine/values
-//	step-up  propose_refresh  format/command_sessions  machine/stepup
+//	create   propose_create  machine/create
+//	read     read_session    propose_touch
+//	patch    propose_patch   machine/patch
+//	rotate   propose_rotate  machine/refresh
+//	revoke   propose_logout  machine/revoke
+//	expire   propose_sweep   machine/sweep
 //
 // All commands pass through propose_command, machine/machine and machine/command.
 //
