@@ -35,8 +35,7 @@ var allowedImports = map[string][]string{
 	textfile:       nil, // reads all text files that people write
 	clusterStatus:  nil,
 	simnet:         nil,
-	socket:         nil,
-	"cluster":      {socket, clusterStatus, durable, textfile, boltfile, crashpoint},
+	"cluster":      {clusterStatus, durable, textfile, boltfile, crashpoint},
 	"fsm":          {machine, format, "session", spelling, durable},
 	"fsm/provider": {"fsm", format, "session"},
 	"fsm/features": withFeatures("fsm"),
@@ -47,9 +46,9 @@ var allowedImports = map[string][]string{
 	machine:        {format, "session", "storage", "snapshot"},
 	format:         {"session", "snapshot"},
 	"api":          {"session", spelling, durations, documents, webhooks, device, httpconn, clusterStatus, durable, textfile},
-	"api/redis":    {"session", optionalTLS, socket, "api/resp"},
+	"api/redis":    {"session", optionalTLS, "api/resp"},
 	"api/resp":     nil, // the protocol of Redis; independent of its commands
-	httpconn:       {optionalTLS, socket},
+	httpconn:       {optionalTLS},
 	optionalTLS:    nil,
 	device:         nil,
 	documents:      {"session"},
@@ -151,7 +150,6 @@ const (
 	textfile      = "storage/textfile"      // reads files that people edit; does not use the rest of storage
 	clusterStatus = "cluster/clusterstatus" // the JSON of GET /cluster/status; independent of Raft
 	simnet        = "cluster/wire/simnet"   // the network of simulated clusters; only tests import it
-	socket        = "cluster/wire/socket"   // reads and writes TCP connections, for every port
 	documents     = "api/documents"         // changes JSON that all nodes share; does not know what it means
 	webhooks      = "api/webhooks"          // delivers events; does not know the API's routes
 	device        = "api/device"            // names devices; used by answers and by webhooks

@@ -8,8 +8,6 @@ import (
 	"sync/atomic"
 	"time"
 
-	"github.com/holdfastdb/holdfast/cluster/wire/socket"
-
 	"github.com/holdfastdb/holdfast/api/optionaltls"
 )
 
@@ -76,7 +74,7 @@ func (l *Listener) accept() (*countedConn, error) {
 		}
 		return nil, err
 	}
-	counted := &countedConn{Conn: socket.Direct(raw), ln: l, accepted: time.Now()}
+	counted := &countedConn{Conn: raw, ln: l, accepted: time.Now()}
 	l.mu.Lock()
 	l.conns[counted] = true
 	l.mu.Unlock()

@@ -4,8 +4,6 @@ import (
 	"net"
 	"sync"
 	"syscall"
-
-	"github.com/holdfastdb/holdfast/cluster/wire/socket"
 )
 
 // input holds the bytes that a client has sent and that were not parsed yet. It has a buffer only while there are any, so
@@ -41,7 +39,7 @@ func returnBuffer(b []byte) {
 
 func (in *input) init(conn net.Conn) {
 	in.conn = conn
-	if plain, ok := conn.(syscall.Conn); ok && socket.Supported {
+	if plain, ok := conn.(syscall.Conn); ok && canTryRead {
 		if raw, err := plain.SyscallConn(); err == nil {
 			in.socket, in.attempt = raw, in.readSocket
 			return
@@ -97,7 +95,7 @@ func (in *input) fillEmpty() error {
 // readSocket reads once. It reports false if no bytes have arrived yet.
 func (in *input) readSocket(fd uintptr) (ready bool) {
 	in.buffer = takeBuffer()
-	if in.to, ready, in.err = socket.TryRead(fd, in.buffer); in.to == 0 {
+	if in.to, ready, in.err = tryRead(fd, in.buffer); in.to == 0 {
 		in.release()
 	}
 	return ready

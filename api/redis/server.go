@@ -9,8 +9,6 @@ import (
 	"sync/atomic"
 	"time"
 
-	"github.com/holdfastdb/holdfast/cluster/wire/socket"
-
 	"github.com/prometheus/client_golang/prometheus"
 )
 
@@ -65,7 +63,7 @@ func (s *Server) Serve(ln net.Listener) error {
 		raw, err := ln.Accept()
 		switch {
 		case err == nil:
-			s.accept(socket.Direct(raw))
+			s.accept(raw)
 		case s.stopping.Load():
 		case errors.Is(err, net.ErrClosed):
 			return fmt.Errorf("serve %s: %w", ln.Addr(), err)

@@ -9,8 +9,6 @@ import (
 	"net"
 	"slices"
 	"time"
-
-	"github.com/holdfastdb/holdfast/cluster/wire/socket"
 )
 
 // acceptRetry is the pause after a failed accept, for example if there are no free
@@ -22,7 +20,7 @@ func (m *Mux) accept() {
 		raw, err := m.listener.Accept()
 		if err == nil {
 			retransmitQuickly(raw)
-			m.startHandshake(socket.Direct(raw))
+			m.startHandshake(raw)
 			continue
 		}
 		if errors.Is(err, net.ErrClosed) {

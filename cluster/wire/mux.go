@@ -13,8 +13,6 @@ import (
 	"syscall"
 	"time"
 
-	"github.com/holdfastdb/holdfast/cluster/wire/socket"
-
 	"github.com/holdfastdb/holdfast/cluster/hostwarn"
 )
 
@@ -151,7 +149,7 @@ func (m *Mux) dialAt(ctx context.Context, id, protocol string, addrs []string) (
 		return nil, "", fmt.Errorf("dial node %s: %w", id, err)
 	}
 	retransmitQuickly(raw)
-	conn := &Conn{Conn: tls.Client(socket.Direct(raw), m.c.Authority.ClientTLS(id, protocol)), raw: raw, mux: m, peer: id}
+	conn := &Conn{Conn: tls.Client(raw, m.c.Authority.ClientTLS(id, protocol)), raw: raw, mux: m, peer: id}
 	if err := conn.HandshakeContext(ctx); err != nil {
 		_ = raw.Close()
 		m.logDialFailure(id, raw.RemoteAddr(), err)
