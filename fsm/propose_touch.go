@@ -204,10 +204,3 @@ func (s *Sessions) sendTouches(ctx context.Context, some []format.Touch) {
 	}
 	s.figures.touches.Add(p.Count)
 }
-
-func notify(waiting chan<- struct{}) {
-	select {
-	case waiting <- struct{}{}:
-	default:
-	}
-}
