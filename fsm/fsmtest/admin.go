@@ -22,12 +22,14 @@ func (m *Member) Saved() []byte {
 	return archive.Bytes()
 }
 
+// ContentsOf checks an archive, and returns its summary.
 func ContentsOf(t Tester, archive []byte) format.Contents {
 	t.Helper()
 	c := must.Get(format.ReadArchive(context.Background(), bytes.NewReader(archive), nil))(t)
 	return c
 }
 
+// Erase erases a user, which must succeed.
 func (m *Member) Erase(t *testing.T, c session.EraseUser) session.Erased {
 	t.Helper()
 	got := must.Get(m.EraseUser(t.Context(), c))(t)
@@ -46,6 +48,7 @@ func (m *Member) Stores(t *testing.T, text string) (found bool) {
 	return found
 }
 
+// TakeOwned stores an item of an owner, and takes it.
 func (m *Member) TakeOwned(t *testing.T, namespace, owner string) {
 	must.Get(m.TakeItem(t.Context(), session.WriteItem{Actor: Service(), Name: m.PutOwned(t, namespace, "taken", owner)}))(t)
 }
@@ -78,11 +81,13 @@ func Erasures(n int) []Entry {
 	return entries
 }
 
+// MustRevokeAll ends the selected sessions, which must succeed.
 func (m *Member) MustRevokeAll(t *testing.T, of session.Selection) session.RevokedAll {
 	t.Helper()
 	return must.Get(m.RevokeAll(t.Context(), session.RevokeAll{Selection: of}))(t)
 }
 
+// CreateIn creates a session in a tenant.
 func (m *Member) CreateIn(tenant, user string) session.Token {
 	m.Log.Advance(time.Second)
 	return m.Created(session.Create{Actor: Service(), UserID: user, TenantID: tenant}).Token
@@ -101,12 +106,14 @@ func (m *Member) TenantLogin(t *testing.T, tenant string, issued session.Time) e
 	return err
 }
 
+// PutOwned stores an item of an owner.
 func (m *Member) PutOwned(t *testing.T, namespace, key, owner string) session.ItemName {
 	name := session.ItemName{Namespace: namespace, Key: key}
 	must.Get(m.PutItem(t.Context(), session.PutItem{WriteItem: session.WriteItem{Actor: Service(), Name: name}, Content: session.Content{Value: []byte("x"), Owner: owner, TTL: time.Hour}}))(t)
 	return name
 }
 
+// MustPutDocument stores a document, and returns its revision.
 func (m *Member) MustPutDocument(name, value string, revision uint64) uint64 {
 	m.Log.T.Helper()
 	next, err := m.PutDocument(m.Log.T.(*testing.T).Context(), session.PutDocument{Name: name, Value: []byte(value), IfRevision: revision})
@@ -116,6 +123,7 @@ func (m *Member) MustPutDocument(name, value string, revision uint64) uint64 {
 	return next
 }
 
+// MustAudit adds an entry to the audit trail.
 func (m *Member) MustAudit(a session.AuditEntry) {
 	m.Log.T.Helper()
 	must.Do(m.Log.T, m.Audit(context.Background(), a))
@@ -142,21 +150,25 @@ func (l *Log) Operated() *Log {
 	return l.RaisedTo(format.LevelItems)
 }
 
+// RestoreFrom restores an archive.
 func (m *Member) RestoreFrom(archive []byte, keep string) (session.RestoreOutcome, error) {
 	return m.Restore(context.Background(), bytes.NewReader(archive), keep)
 }
 
+// MustRestore restores an archive, which must succeed.
 func (m *Member) MustRestore(archive []byte, keep string) session.RestoreOutcome {
 	m.Log.T.Helper()
 	done := must.Get(m.RestoreFrom(archive, keep))(m.Log.T)
 	return done
 }
 
+// KeyHash returns the hash of the nth API key.
 func KeyHash(n int) (hash session.KeyHash) {
 	copy(hash[:], fmt.Sprintf("key %d", n))
 	return hash
 }
 
+// CreateKey returns the request to create an API key.
 func CreateKey(hash int, name, role string) session.CreateKey {
 	return session.CreateKey{Hash: KeyHash(hash), Key: session.StoredKey{Name: name, Role: role}}
 }

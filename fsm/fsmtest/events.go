@@ -35,6 +35,7 @@ func (m *Member) HistoryOf(q session.ListHistory) (lines []string, since session
 	}
 }
 
+// From returns the actor with a client's address and user agent.
 func From(a session.Actor, ip, agent string) session.Actor {
 	a.Client = session.Client{IP: ip, UserAgent: agent}
 	return a

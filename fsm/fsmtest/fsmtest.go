@@ -84,6 +84,7 @@ type Log struct {
 	OnCommit  func() // called after a command was committed, while mu is held
 }
 
+// Entry is an entry of the log.
 type Entry struct {
 	Stamp    session.Time
 	Commands [][]byte // nil for the entry with which a leader opens its term
@@ -119,6 +120,7 @@ func NewLog(t testing.TB, members int, configure ...func(*Config)) *Log {
 	return l
 }
 
+// OpenLog is like NewLog, but the caller must close the log.
 func OpenLog(t Tester, dir string, members int, configure ...func(*Config)) *Log {
 	t.Helper()
 	l := &Log{T: t, Dir: dir, Now: Midnight, Entries: []Entry{{Stamp: Midnight}}}
@@ -269,6 +271,7 @@ func Quiet() storage.Options {
 	}
 }
 
+// Open opens the member's table and machine, and applies the log.
 func (m *Member) Open() {
 	m.Log.T.Helper()
 	m.Table = must.Get(storage.Open(m.Path, Quiet()))(m.Log.T)
@@ -322,7 +325,7 @@ func (l *Log) RaisedTo(level uint16) *Log {
 }
 
 // Crash discards everything that was not flushed, and opens the table and the machine
-// again. m.Sessions still uses the old machine. Use restart to replace both.
+// again. m.Sessions still uses the old machine. Use Restart to replace both.
 func (m *Member) Crash() {
 	m.Log.T.Helper()
 	file := must.Get(os.ReadFile(m.Path))(m.Log.T)

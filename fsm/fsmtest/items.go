@@ -10,12 +10,15 @@ import (
 	"github.com/holdfastdb/holdfast/session"
 )
 
+// Named returns the name of an item in the namespace of the tests.
 func Named(key string) session.ItemName { return session.ItemName{Namespace: "sess", Key: key} }
 
+// AboutItem returns a request about such an item.
 func AboutItem(key string) session.WriteItem {
 	return session.WriteItem{Actor: Service(), Name: Named(key)}
 }
 
+// PutOf returns the request to store such an item.
 func PutOf(key, value string, ttl time.Duration) session.PutItem {
 	return session.PutItem{WriteItem: AboutItem(key), Content: session.Content{Value: []byte(value), TTL: ttl}}
 }
@@ -26,6 +29,7 @@ func (m *Member) Put(key, value string) session.ItemView {
 	return m.MustPut(PutOf(key, value, time.Hour))
 }
 
+// MustPut stores an item, which must succeed.
 func (m *Member) MustPut(c session.PutItem) session.ItemView {
 	m.Log.T.Helper()
 	v, err := m.PutItem(context.Background(), c)
@@ -35,6 +39,7 @@ func (m *Member) MustPut(c session.PutItem) session.ItemView {
 	return v
 }
 
+// Item reads an item.
 func (m *Member) Item(key string) (session.ItemView, error) {
 	return m.GetItem(context.Background(), Named(key), session.Consistency{})
 }
@@ -49,12 +54,14 @@ func (m *Member) Holds(key, value string) session.ItemView {
 	return v
 }
 
+// Lacks checks that an item doesn't exist.
 func (m *Member) Lacks(key string) {
 	m.Log.T.Helper()
 	_, err := m.Item(key)
 	WantCode(m.Log.T, err, session.CodeNotFound)
 }
 
+// Count increments an item.
 func (m *Member) Count(key string, by int64, ttl time.Duration) session.ItemView {
 	m.Log.T.Helper()
 	v := must.Get(m.IncrementItem(context.Background(), session.IncrementItem{WriteItem: AboutItem(key), By: by, TTL: ttl}))(m.Log.T)
@@ -79,6 +86,7 @@ func ClusterKeys(keys *atomic.Pointer[[][]byte], of ...byte) func(*Config) {
 	return func(c *Config) { c.SealKeys = func() [][]byte { return *keys.Load() } }
 }
 
+// SetKeys sets the cluster's keys, each of which repeats one byte.
 func SetKeys(keys *atomic.Pointer[[][]byte], of ...byte) {
 	all := make([][]byte, len(of))
 	for i := range of {

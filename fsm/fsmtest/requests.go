@@ -12,23 +12,28 @@ import (
 
 // Actors of commands.
 
+// Service returns a backend with a service key.
 func Service() session.Actor { return session.Actor{Service: true} }
 
+// Holder returns the holder of a session token.
 func Holder(token session.Token) session.Actor {
 	p := token.Proof()
 	return session.Actor{Session: &p}
 }
 
+// BackendOf returns a backend that acts for a session.
 func BackendOf(token session.Token) session.Actor {
 	a := Holder(token)
 	a.Service = true
 	return a
 }
 
+// LoginOf returns the holder of a login JWT.
 func LoginOf(user string, at session.Time) session.Actor {
 	return session.Actor{Login: &session.Login{UserID: user, IssuedAt: at / 1000 * 1000}}
 }
 
+// Idem returns the hashes of a request with an Idempotency-Key.
 func Idem(key, body byte) *session.Idempotency {
 	return &session.Idempotency{Scope: [32]byte{key}, Body: [32]byte{body}}
 }
@@ -39,6 +44,7 @@ func (m *Member) Login(user, data string) session.Created {
 	return m.Created(session.Create{Actor: Service(), UserID: user, Data: Canonical(data)})
 }
 
+// Created creates a session, which must succeed.
 func (m *Member) Created(c session.Create) session.Created {
 	m.Log.T.Helper()
 	created, err := m.Create(context.Background(), c)

@@ -44,6 +44,7 @@ func LoginIn(tenant string) session.Create {
 	return session.Create{Actor: session.Actor{Service: true, TenantID: tenant}, UserID: "1", TenantID: tenant}
 }
 
+// LoginsIn logs in user 1 with a tenant's key n times, a second apart.
 func (m *Member) LoginsIn(tenant string, n int) (tokens []session.Token) {
 	m.Log.T.Helper()
 	for range n {
@@ -53,6 +54,7 @@ func (m *Member) LoginsIn(tenant string, n int) (tokens []session.Token) {
 	return tokens
 }
 
+// MustLiveAll checks that all sessions are live.
 func (m *Member) MustLiveAll(tokens ...[]session.Token) {
 	m.Log.T.Helper()
 	for _, token := range slices.Concat(tokens...) {
@@ -60,6 +62,7 @@ func (m *Member) MustLiveAll(tokens ...[]session.Token) {
 	}
 }
 
+// Impersonated creates a session in which staff acts for a user.
 func (m *Member) Impersonated(staff session.Token, user string) session.Created {
 	m.Log.T.Helper()
 	made, err := m.Impersonate(m.Log.T.(*testing.T).Context(), session.Impersonate{Actor: BackendOf(staff), UserID: user, Reason: "ticket 1"})
@@ -77,6 +80,7 @@ func CodeIf(condition bool, code session.Code) session.Code {
 	return ""
 }
 
+// SteppedUp steps up a session, which must succeed.
 func (m *Member) SteppedUp(c session.StepUp) session.Refreshed {
 	m.Log.T.Helper()
 	r, err := m.StepUp(m.Log.T.(*testing.T).Context(), c)
@@ -110,6 +114,7 @@ func (l *Log) Crowd(user string, n int, idle time.Duration, auth session.Auth) {
 // FewUnswept replaces machine.maxUnswept in some tests, so that few expired sessions exceed it.
 const FewUnswept = 200
 
+// ReadingFewUnswept lowers the number of expired sessions that one entry reads.
 func (l *Log) ReadingFewUnswept() *Log {
 	return l.Limited(func(n *machine.Limits) { n.Unswept = FewUnswept })
 }
@@ -128,6 +133,7 @@ func NewTestMachine(t testing.TB) *machine.Machine {
 	return m
 }
 
+// Exported returns a snapshot of the member's state.
 func (m *Member) Exported() []byte {
 	m.Log.T.Helper()
 	m.Flush()
@@ -138,6 +144,7 @@ func (m *Member) Exported() []byte {
 	return archive.Bytes()
 }
 
+// Pair is a key and its value.
 type Pair = struct{ Key, Value []byte }
 
 // Forge writes an archive of any pairs, with a correct checksum and state hash.

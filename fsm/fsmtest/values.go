@@ -53,6 +53,7 @@ func (m *Member) Value(key string) session.Value {
 	return read.Values[0]
 }
 
+// SetOp returns the operation of a Redis SET.
 func SetOp(key, data string, ttl time.Duration) session.ValueOp {
 	op := session.ValueOp{Kind: session.SetValue, Key: key, Data: []byte(data), Expiry: session.ValueExpiry{Mode: session.NeverExpires}}
 	if ttl != 0 {
