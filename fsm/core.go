@@ -156,8 +156,11 @@ func (b Background) Propose(ctx context.Context, what format.CommandType, body f
 	return b.s.proposeRepeatable(ctx, format.Envelope{Type: what}, body)
 }
 
-// Table returns this node's table immediately, so it may be outdated. Its time is 0 until the node has heard from a leader.
-func (b Background) Table() Table { return b.s.table(session.Time(b.s.log.Now())) }
+// Table returns this node's table immediately, so it may be outdated.
+func (b Background) Table() Reader { return b.s.machine }
+
+// Now returns what Table.Now would be. It's 0 until the node has heard from a leader.
+func (b Background) Now() session.Time { return session.Time(b.s.log.Now()) }
 
 // OnUpkeep adds a chore that each node runs once in every Config.SweepInterval.
 func (b Background) OnUpkeep(chore func(ctx context.Context, leading bool)) {
@@ -170,13 +173,12 @@ func (b Background) OnLogoutSaved(tell func(ended func(session.ID) bool)) { b.s.
 
 // Table reads this node's copy of the state.
 type Table struct {
-	reader
+	Reader
 	Now session.Time // an estimate of the log's time, which is never too low
-	s   *Sessions
 }
 
-// reader has the methods of machine.Machine that only read.
-type reader interface {
+// Reader has the methods of machine.Machine that only read.
+type Reader interface {
 	Get(key []byte) (value []byte, there bool, seen machine.Seen, err error)
 	GetAll(keys, values [][]byte, tooLarge func(size int) bool) (machine.Seen, error)
 	View(func(*machine.View) error) error
@@ -194,12 +196,12 @@ type reader interface {
 	Blinding() (sealed []byte, err error)
 }
 
-func (s *Sessions) table(now session.Time) Table { return Table{s.machine, now, s} }
+func (s *Sessions) table(now session.Time) Table { return Table{s.machine, now} }
 
 // Walk calls a function for the pairs with from ≤ key < to, until it returns false. Writes can happen while it runs. The
 // result is the index at which it began.
 func (t Table) Walk(ctx context.Context, from, to []byte, each func(v *machine.View, key, value []byte) (more bool, err error)) (session.Index, error) {
-	return t.s.walk(ctx, from, to, each)
+	return walk(ctx, t, from, to, each)
 }
 
 // Search is like Walk, but ends early once it has used up the work or time for one page of a list. It reports whether it has.

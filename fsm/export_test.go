@@ -56,5 +56,5 @@ func (s *Sessions) Once(ctx context.Context, idem *session.Idempotency, write fu
 }
 
 func (s *Sessions) Walk(ctx context.Context, from, to []byte, each func(*machine.View, []byte, []byte) (bool, error)) (session.Index, error) {
-	return s.walk(ctx, from, to, each)
+	return walk(ctx, s.machine, from, to, each)
 }

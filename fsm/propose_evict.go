@@ -140,7 +140,7 @@ func (s *Sessions) leastActive(ctx context.Context, pool format.Pool, index uint
 	pool.Tenant = session.TenantOf(pool.Tenant)
 	var all []evictionCandidate
 	prefix := format.UserPrefix(pool.User)
-	_, err = s.walk(ctx, prefix, format.PrefixEnd(prefix), func(v *machine.View, key, _ []byte) (bool, error) {
+	_, err = walk(ctx, s.machine, prefix, format.PrefixEnd(prefix), func(v *machine.View, key, _ []byte) (bool, error) {
 		id := format.TailComplement(key)
 		rec, counted, err := v.CountedSession(id)
 		if err != nil || !counted || rec.Pool() != pool {

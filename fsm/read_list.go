@@ -19,7 +19,7 @@ func (s *Sessions) eachOf(ctx context.Context, prefix []byte, index uint64, fn f
 	if err != nil {
 		return 0, err
 	}
-	_, err = s.walk(ctx, prefix, format.PrefixEnd(prefix), func(v *machine.View, key, _ []byte) (bool, error) {
+	_, err = walk(ctx, s.machine, prefix, format.PrefixEnd(prefix), func(v *machine.View, key, _ []byte) (bool, error) {
 		id := format.TailID(key)
 		if prefix[0] == format.PrefixUser {
 			id = format.TailComplement(key)
@@ -267,9 +267,9 @@ func (l *lister) hasAll(v *machine.View) bool {
 // walk calls the given function for the pairs with from ≤ key < to, until it returns
 // false. It reads the pairs in batches, and writes can happen between two batches. The
 // returned index is that of the first batch.
-func (s *Sessions) walk(ctx context.Context, from, to []byte, each func(v *machine.View, key, value []byte) (more bool, err error)) (at session.Index, err error) {
+func walk(ctx context.Context, table Reader, from, to []byte, each func(v *machine.View, key, value []byte) (more bool, err error)) (at session.Index, err error) {
 	for more := true; more; {
-		err := s.machine.View(func(v *machine.View) error {
+		err := table.View(func(v *machine.View) error {
 			if at.IsZero() {
 				at = v.Index
 			}

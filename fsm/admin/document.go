@@ -68,7 +68,7 @@ func (s *Admin) LocalDocument(name string) (session.Document, error) {
 	return readDocument(s.core.Background().Table(), name)
 }
 
-func readDocument(table fsm.Table, name string) (session.Document, error) {
+func readDocument(table fsm.Reader, name string) (session.Document, error) {
 	raw, there, _, err := table.Get(format.DocumentKey(name))
 	if err != nil || !there {
 		return session.Document{Name: name}, err

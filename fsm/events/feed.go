@@ -85,7 +85,7 @@ func (d *feed) streamsOfUser(want *session.Follow) (n int) {
 
 // add registers a subscriber and returns an event id. All events after that one come
 // through the subscriber's queue.
-func (d *feed) add(f *subscriber, table fsm.Table) (session.EventID, error) {
+func (d *feed) add(f *subscriber, table fsm.Reader) (session.EventID, error) {
 	d.mu.Lock()
 	defer d.mu.Unlock()
 	switch {
@@ -249,7 +249,7 @@ func (s *Events) deliver() error {
 	return nil
 }
 
-func (d *feed) deliverPage(table fsm.Table) (more bool, err error) {
+func (d *feed) deliverPage(table fsm.Reader) (more bool, err error) {
 	d.mu.Lock()
 	defer d.mu.Unlock()
 	if len(d.subscribers) == 0 {

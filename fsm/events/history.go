@@ -42,7 +42,7 @@ func (s *Events) History(ctx context.Context, q session.ListHistory) (session.Hi
 }
 
 // readHistory adds the matching events to the page, beginning with the event "next".
-func readHistory(ctx context.Context, table fsm.Table, q *session.ListHistory, next session.EventID, page *session.HistoryPage) error {
+func readHistory(ctx context.Context, table fsm.Reader, q *session.ListHistory, next session.EventID, page *session.HistoryPage) error {
 	for read := 0; next != (session.EventID{}); read++ {
 		raw, there, _, err := table.Get(format.EventKey(next))
 		if err != nil || !there { // this event and all before it were deleted
@@ -93,7 +93,7 @@ func (s *Events) RecordRefusal(ctx context.Context, r session.Refusal) error {
 	if err != nil {
 		return err
 	}
-	refused, now := 0, table.Now
+	refused, now := 0, s.core.Background().Now()
 	for _, e := range recent.Events {
 		if e.Type != session.EventRefused || e.TenantID != r.TenantID || now.Sub(e.Time) >= refusalPause {
 			continue

@@ -48,7 +48,7 @@ func (s *Events) Event(id session.EventID) (*session.Event, error) {
 }
 
 // readEvents reads a page of events from the current state of this node.
-func readEvents(ctx context.Context, table fsm.Table, q *session.ListEvents) (session.EventPage, error) {
+func readEvents(ctx context.Context, table fsm.Reader, q *session.ListEvents) (session.EventPage, error) {
 	page := session.EventPage{Next: q.After, More: true}
 	for read := 0; page.More && len(page.Events) < q.Limit && read < maxEventsRead; read += eventBatch {
 		err := table.View(func(v *machine.View) error { return readEventBatch(v, q, &page) })

@@ -47,7 +47,7 @@ func (f *subscriber) Next(ctx context.Context) (session.Event, error) {
 // don't reconnect after a rotation, so a stream that began too late for that event gets one before it ends.
 func (f *subscriber) forHolder(e session.Event, err error) (session.Event, error) {
 	table := f.s.core.Background().Table()
-	now := table.Now
+	now := f.s.core.Background().Now()
 	rec, there, failed := table.Session(f.want.Token.ID)
 	switch {
 	case failed != nil:

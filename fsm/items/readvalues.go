@@ -49,7 +49,7 @@ func (s *Items) ReadValues(ctx context.Context, r session.ReadValues) (session.V
 		return live, expired, err
 	}
 	if r.Hint {
-		table, err := s.core.Background().Table(), error(nil)
+		table, err := fsm.Table{Reader: s.core.Background().Table(), Now: s.core.Background().Now()}, error(nil)
 		if table.Now == 0 {
 			table, err = s.core.Read(ctx, session.Consistency{})
 		}

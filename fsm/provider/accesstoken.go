@@ -34,7 +34,7 @@ func (s *Tokens) StoredTokens(id session.ID) (session.ProviderTokens, error) {
 	return stored.ProviderTokens, err
 }
 
-func (s *Tokens) storedTokens(table fsm.Table, id session.ID) (t storedTokens, err error) {
+func (s *Tokens) storedTokens(table fsm.Reader, id session.ID) (t storedTokens, err error) {
 	raw, there, _, err := table.Get(format.TokensKey(id))
 	if err != nil || !there {
 		return t, cmp.Or[error](err, session.ErrNoTokens)

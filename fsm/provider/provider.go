@@ -65,7 +65,7 @@ func (s *Tokens) SetTokens(ctx context.Context, c session.SetTokens) (session.Ou
 	if err != nil {
 		return session.Outcome{}, err
 	}
-	c.Tokens.SetLifetimes(s.core.Background().Table().Now, c.Lifetime)
+	c.Tokens.SetLifetimes(s.core.Background().Now(), c.Lifetime)
 	sealed, err := s.sealTokens(b.Key, access.Own.ID, c.Tokens)
 	if err != nil {
 		return session.Outcome{}, err

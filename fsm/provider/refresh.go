@@ -109,7 +109,7 @@ func (s *Tokens) callProvider(ctx context.Context, id session.ID, old *storedTok
 
 // exchange asks the provider for the tokens that replace these. Its errors are those of Provider.Refresh.
 func (s *Tokens) exchange(ctx context.Context, tokens session.ProviderTokens) (session.ProviderTokens, error) {
-	asked := s.core.Background().Table().Now
+	asked := s.core.Background().Now()
 	issued, lifetimes, err := s.provider.Refresh(ctx, tokens.Refresh)
 	if errors.Is(err, session.ErrGrantInvalid) && tokens.StaleAt != 0 && asked >= tokens.StaleAt {
 		err = fmt.Errorf("%w: it has expired", session.ErrTokenDead)
