@@ -203,7 +203,7 @@ func sourceConstant(t *testing.T, folder, name string) int64 {
 	declaration := regexp.MustCompile(`(?m)^(?:const|\t)\s*((?i:` + name + `))\b.* = `)
 	var found []*types.Const
 	must.Do(t, filepath.WalkDir("../../"+folder, func(path string, _ fs.DirEntry, err error) error {
-		if err != nil || filepath.Ext(path) != ".go" || strings.HasSuffix(path, "_test.go") {
+		if err != nil || filepath.Ext(path) != ".go" || strings.HasSuffix(path, "_test.go") || strings.Contains(path, "fsmtest") {
 			return err
 		}
 		source, err := os.ReadFile(path)
