@@ -315,11 +315,12 @@ func writeContract(t *testing.T, s subject) {
 		_, err := v.Update(ctx, object{"n": 2}, once)
 		wantError(t, err, holdfast.ErrIdempotencyConflict)
 	})
-	t.Run("that creates a session makes one, whose token is the last that was given", func(t *testing.T) {
+	t.Run("that creates a session makes one, and returns the same token", func(t *testing.T) {
 		login, once := holdfast.NewSession{UserID: somebody()}, holdfast.IdempotencyKey(rand.Text())
 		lost, kept := must.Get(s.hf.Create(ctx, login, once))(t), must.Get(s.hf.Create(ctx, login, once))(t)
-		_, err := s.hf.Session(lost.Token).Get(ctx)
-		wantError(t, err, holdfast.ErrSessionInvalid)
+		if kept.Token != lost.Token {
+			t.Error("the retry has returned another token")
+		}
 		if list := must.Get(s.hf.Session(kept.Token).List(ctx))(t); len(list.Sessions) != 1 {
 			t.Errorf("%d sessions", len(list.Sessions))
 		}

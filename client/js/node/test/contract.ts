@@ -243,12 +243,12 @@ export function contract(open: () => Promise<Subject>): void {
       await expect(session.update({ n: 2 }, { idempotencyKey })).rejects.toEqual(refusal("idempotency_conflict"));
     });
 
-    test("that creates a session makes one, whose token is the last that was given", async () => {
+    test("that creates a session makes one, and returns the same token", async () => {
       const user = somebody();
       const idempotencyKey = crypto.randomUUID();
       const lost = await holdfast.create({ user_id: user }, { idempotencyKey });
       const { token } = await holdfast.create({ user_id: user }, { idempotencyKey });
-      expect(await holdfast.session(lost.token).get()).toBeNull();
+      expect(token).toBe(lost.token);
       expect((await holdfast.session(token).list()).sessions).toHaveLength(1);
     });
 

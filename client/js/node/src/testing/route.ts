@@ -17,8 +17,6 @@ export interface Reply {
   status?: number;
   headers?: Record<string, string>;
   body?: Body | Promise<Body>;
-  /** Creates the response to a retry with the same Idempotency-Key. By default, the first response is repeated. */
-  again?: () => Reply;
 }
 
 /** A route. In its path, "*" is any segment, and `answer` receives these segments. A slash at the end is optional. */

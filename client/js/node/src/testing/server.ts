@@ -17,7 +17,7 @@ export class Server implements State {
   readonly items: KeptItems = new KeptItems(this.log);
   readonly #key: string;
   readonly #routes: Route[];
-  readonly #writes = new Map<string, { body: string; again: () => Reply }>();
+  readonly #writes = new Map<string, { body: string; reply: Reply }>();
 
   constructor(key: string, protectedKeys: readonly string[]) {
     this.#key = key;
@@ -87,10 +87,10 @@ export class Server implements State {
       );
     }
     if (before) {
-      return before.again();
+      return before.reply;
     }
     const reply = make();
-    this.#writes.set(scope, { body, again: reply.again ?? (() => reply) });
+    this.#writes.set(scope, { body, reply });
     return reply;
   }
 

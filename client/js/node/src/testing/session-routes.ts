@@ -90,11 +90,7 @@ export class SessionRoutes {
       throw forbidden("with Holdfast-Session, the new session must belong to the user of that session");
     }
     const kept = this.#sessions.create(body, call.client, shown);
-    const reply = (): Reply => ({
-      status: 201,
-      body: { token: kept.tokens.at(-1)!.text, session: this.#sessions.show(kept, kept) },
-    });
-    return { ...reply(), again: () => (this.#sessions.mint(kept), reply()) };
+    return { status: 201, body: { token: kept.tokens.at(-1)!.text, session: this.#sessions.show(kept, kept) } };
   }
 
   #read(call: Call): Reply {

@@ -159,14 +159,6 @@ export class Sessions {
     return token.text;
   }
 
-  /**
-   * Replaces the token of a new session, if the request that created the session is repeated. Only the response to the
-   * repeated request contains the new token.
-   */
-  mint(kept: Kept): void {
-    kept.tokens = [{ text: newToken(kept.id), since: this.#log.now }];
-  }
-
   /** Applies one patch to several sessions, in one write. */
   patch(all: Kept[], patch: object): void {
     this.#log.write();
