@@ -313,8 +313,8 @@ paths:
               properties:
                 access_token: {type: string, description: "Both tokens together are limited to 64 KiB."}
                 refresh_token: {type: [string, "null"], description: "The provider's refresh token."}
-                expires_in: {type: [number, string, "null"], minimum: 0, description: "Seconds until the access token expires. Without it, the token is refreshed every 5 minutes."}
-                refresh_expires_in: {type: [number, string, "null"], minimum: 0, description: "Seconds until the refresh token expires, or 0 if it doesn't. Also read as `refresh_token_expires_in`. Ignored below feature level 7."}
+                expires_in: {type: [integer, "null"], minimum: 0, description: "Seconds until the access token expires. Without it, the token is refreshed every 5 minutes. Some providers send a fraction or a string, which work too."}
+                refresh_expires_in: {type: [integer, "null"], minimum: 0, description: "Seconds until the refresh token expires, or 0 if it doesn't. Also read as `refresh_token_expires_in`. Ignored below feature level 7."}
                 issuer: {type: [string, "null"], description: "The provider that issued the tokens, in up to 512 bytes."}
                 client_id: {type: [string, "null"], description: "The client for which it issued them, in up to 512 bytes."}
       responses:
