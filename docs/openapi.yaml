@@ -90,7 +90,7 @@ info:
     Routes that don't list the header ignore it. Repeating them does no harm, except that a backup is made or restored again, and a
     webhook gets another test message.
 
-    Below feature level 7, a retried login gets a new token that replaces the earlier one, and writes of several steps always run again.
+    Below feature level 7, a retried login gets a new token that replaces the earlier one, and a retry always repeats a multi-step write.
 
     ## Errors
 

@@ -36,7 +36,7 @@ func (c Core) Propose(ctx context.Context, e format.Envelope, body format.Comman
 	return c.s.propose(ctx, e, body)
 }
 
-// Command is an argument of ProposeAll. Its Reply and Err are the results.
+// Command is one command for ProposeAll. The caller sets Envelope and Body, and ProposeAll fills in Reply and Err.
 type Command struct {
 	Envelope format.Envelope
 	Body     format.CommandBody
@@ -107,14 +107,14 @@ func (c Core) Read(ctx context.Context, at session.Consistency) (Table, error) {
 	if err != nil {
 		return Table{}, err
 	}
-	return c.s.table(now), nil
+	return Table{c.s.machine, now}, nil
 }
 
 // Lookup reports whether something is live. The function "look" searches the table, and returns the expiry of what it has found if
 // that has passed. Before Lookup returns false, it makes sure that no other node still reports true; see lookupConfirmed.
 func (c Core) Lookup(ctx context.Context, at session.Consistency, look func(Table) (live bool, expired session.Time, err error)) (bool, error) {
 	return c.s.lookupConfirmed(ctx, at, func(now session.Time) (seen lookupResult, err error) {
-		seen.live, seen.expired, err = look(c.s.table(now))
+		seen.live, seen.expired, err = look(Table{c.s.machine, now})
 		return seen, err
 	})
 }
@@ -136,7 +136,7 @@ func (c Core) Session(ctx context.Context, a *session.Actor, at session.Consiste
 	case !found:
 		return v, Table{}, session.AsOf(session.ErrSessionInvalid, v.Index)
 	}
-	return v, c.s.table(v.Now), a.Check(&v.Session)
+	return v, Table{c.s.machine, v.Now}, a.Check(&v.Session)
 }
 
 // EachSession waits until this node is up to date, and calls fn for each live session of a user.
@@ -195,8 +195,6 @@ type Reader interface {
 	StoredKeys() *session.StoredKeys
 	Blinding() (sealed []byte, err error)
 }
-
-func (s *Sessions) table(now session.Time) Table { return Table{s.machine, now} }
 
 // Walk calls a function for the pairs with from ≤ key < to, until it returns false. Writes can happen while it runs. The
 // result is the index at which it began.

@@ -13,8 +13,8 @@ type Value struct {
 	// Revision changes with each change of the value or its expiry, and is unique in the
 	// cluster. It is 0 if there is no value.
 	Revision uint64
-	// Emptied is set with FinallyDeleted if the value went with its whole namespace. Keys are blinded, so only a later
-	// operation can tell whether this deletion is final; see ValueOp.Guarded.
+	// Emptied marks a FinallyDeleted value that revoke-all deleted along with its whole namespace. The state machine
+	// can't match blinded keys against patterns, so it blocks a later write only if that write has ValueOp.Guarded set.
 	Emptied bool
 }
 

@@ -94,8 +94,8 @@ func (w *worker) readMore(ctx context.Context, q *queue) error {
 	return nil
 }
 
-// skipErased reads the first event of a queue again, because an erasure may have changed or deleted it while it waited. It
-// reports whether it has removed the event from the queue.
+// skipErased reloads the first event of a queue, which an erasure may have changed in the meantime. If the event was deleted,
+// skipErased drops it from the queue and returns true.
 func (w *worker) skipErased(ctx context.Context, q *queue) (bool, error) {
 	if q.missed != nil || q.events[0].UserID == "" {
 		return false, nil

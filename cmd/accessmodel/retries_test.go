@@ -18,7 +18,7 @@ var repeatable = filter(operations, func(op *operation) bool {
 // sendTwice sends a write with an Idempotency-Key, and repeats it before the nodes can forget the key. It reports whether the
 // first attempt succeeded.
 func (h *history) sendTwice(r *request) bool {
-	time.Sleep(time.Millisecond) // nodes forget the oldest keys first
+	time.Sleep(time.Millisecond) // fake time: makes this key the newest, and nodes forget the oldest first
 	first := &exchange{request: r, node: h.connectedNode(), idempotencyKey: r.value}
 	if h.run(first); first.outcome() != admitted {
 		return false

@@ -11,7 +11,7 @@ import (
 	"github.com/holdfastdb/holdfast/session"
 )
 
-// Config connects Admin with the other features.
+// Config holds the services that Admin calls, and its settings for restores.
 type Config struct {
 	Sessions Sessions
 	Items    Items

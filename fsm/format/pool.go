@@ -34,7 +34,8 @@ func (t Tally) Plus(other Tally, times int) Tally {
 // Logins returns the number of sessions that count toward the session limit.
 func (t Tally) Logins() uint64 { return t.Live - t.Impersonated }
 
-// TallyKey returns the key of a pool's tally. Without a tenant, it returns the prefix of all such keys of the user.
+// TallyKey returns the table key of a pool's session counts. If p.Tenant is empty, it returns the prefix that the keys of
+// all of the user's pools share.
 func TallyKey(p Pool) []byte { return append(appendText([]byte{PrefixTally}, p.User), p.Tenant...) }
 
 func (t *Tally) fields(f *form) {

@@ -204,7 +204,7 @@ func (l *Log) Set(change func()) {
 	change()
 }
 
-// Advance adds d to the time that the next log entries get.
+// Advance moves the log's clock forward by d.
 func (l *Log) Advance(d time.Duration) {
 	l.Mu.Lock()
 	defer l.Mu.Unlock()

@@ -95,16 +95,7 @@ func (c *census) count(key, value []byte) {
 	case format.PrefixEvent:
 		c.countEvent(format.ParseEventKey(key), value)
 	case format.PrefixIdempotency:
-		r, err := format.DecodeIdempotency(value)
-		if err != nil || !bytes.Equal(format.EncodeIdempotency(&r), value) {
-			c.Errorf("idempotency key %x: %v", key, err)
-		}
-		if spared := string(format.LogoutEndKey(r.Until(), [32]byte(key[1:]))); r.Command == format.CmdLogout && c.pairs[spared] != nil {
-			c.indexes[spared] = true
-			break
-		}
-		c.idempotencies++
-		c.indexes[string(format.ForgetKey(r.Until(), [32]byte(key[1:])))] = true
+		c.countIdempotency(key, value)
 	case format.PrefixIncarnation:
 		c.countIncarnation(uint64(format.KeyTime(key)), value)
 	case format.PrefixItem:
@@ -140,6 +131,20 @@ func (c *census) count(key, value []byte) {
 	default:
 		c.Errorf("key %x is of no kind", key)
 	}
+}
+
+func (c *census) countIdempotency(key, value []byte) {
+	c.Helper()
+	r, err := format.DecodeIdempotency(value)
+	if err != nil || !bytes.Equal(format.EncodeIdempotency(&r), value) {
+		c.Errorf("idempotency key %x: %v", key, err)
+	}
+	if spared := string(format.LogoutEndKey(r.Until(), [32]byte(key[1:]))); r.Command == format.CmdLogout && c.pairs[spared] != nil {
+		c.indexes[spared] = true
+		return
+	}
+	c.idempotencies++
+	c.indexes[string(format.ForgetKey(r.Until(), [32]byte(key[1:])))] = true
 }
 
 func (c *census) countKey(key, value []byte) {
@@ -267,8 +272,8 @@ func (c *census) countEvent(id session.EventID, value []byte) {
 	}
 }
 
-// countHistory checks that the event names the one before it in the history of its user, and that
-// no other events are left of those that the list of all events no longer has.
+// countHistory checks that an event links to the previous one in its user's history. It also checks that an event
+// that has left the list of all events is kept only as part of a history.
 func (c *census) countHistory(e *session.Event) {
 	c.Helper()
 	kept := e.UserID != "" && e.Type != session.EventUpdated && e.Type != session.EventRefreshed && (e.Type != session.EventRotated || e.Reason == "step_up")

@@ -27,7 +27,7 @@ func (m *Member) Scanned(page int) (keys []string) {
 	}
 }
 
-// NewValueLog returns a log with two members that may change values.
+// NewValueLog returns a log with two members, at a feature level that supports Redis values.
 func NewValueLog(t testing.TB, configure ...func(*Config)) *Log {
 	t.Helper()
 	return NewLog(t, 2, configure...).Deferring(DirectSessions)

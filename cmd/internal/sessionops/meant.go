@@ -75,7 +75,7 @@ func checkMeant(user string, like lookup) error {
 	return misread(user, like)
 }
 
-// explainInvalid adds the likely cause to the error about a line that can't be an ID, such as a long JSON array.
+// explainInvalid adds a hint to err if the line isn't a valid user ID, for example because it's a whole JSON array of IDs.
 func explainInvalid(err error, line string, like lookup) error {
 	if session.ValidUserID(line) == nil {
 		return err

@@ -86,8 +86,8 @@ func (f *Flags) LimitVar(p *string, name, usage string) {
 	f.RejectEmpty(name, "omit the flag if you want no limit")
 }
 
-// RejectEmpty makes an empty flag or variable an error. It's for settings without which a command does harm that a warning
-// can't undo.
+// RejectEmpty makes an empty flag or variable an error. Use it where a warning would come too late, for example after a
+// backup was written in plain text.
 func (f *Flags) RejectEmpty(name, remedy string) { f.needValue[name] = remedy }
 
 // WordVar declares a setting whose value is one of a few words. The word's case does not matter. The caller checks that
