@@ -13,8 +13,8 @@ import (
 // A sweep is a series of commands, and each may remove a limited number of rows. The limit has two parts:
 //
 //   - A share of what was written since the previous command. With it, removal outruns any rate of writes.
-//   - Spare work, which removes a backlog at a steady rate. A command covers the whole time since the previous one, so the
-//     latency between the nodes doesn't matter. Spare work yields to requests and to members that fall behind.
+//   - Spare work, which removes a backlog at a steady rate. A command covers a whole round trip, so the latency between
+//     the nodes doesn't matter. Spare work yields to requests and to members that fall behind.
 const (
 	// sweepBatch is the least spare work of a command. Removing that many sessions takes about 0.5 ms, in which a node
 	// applies no other command.
@@ -163,10 +163,11 @@ type sweepPace struct {
 	spare   uint64        // the last spare work
 	spareAt time.Time     // when it was sent
 	busy    time.Duration // Log.ApplyTime at that moment
+	trip    time.Duration // the shortest time between two commands with spare work
 }
 
 func (s *Sessions) newSweepPace() *sweepPace {
-	return &sweepPace{s: s, written: s.machine.Written(), spare: sweepBatch, spareAt: time.Now(), busy: s.log.ApplyTime()}
+	return &sweepPace{s: s, written: s.machine.Written(), spare: sweepBatch, spareAt: time.Now(), busy: s.log.ApplyTime(), trip: sweepTimeout}
 }
 
 // next returns the limit of the next command, or 0 if it's too early for one.
@@ -183,15 +184,17 @@ func (p *sweepPace) next(flying int) uint64 {
 	return limit
 }
 
-// spareWork returns the spare work for the time since the last one. The work halves while the machine is busy most of
-// the time, for example because the rows must be read from a slow disk.
+// spareWork returns the spare work for one round trip. Only the shortest trip counts: a longer one means that commands
+// queue up, and more work would delay writes further. The work halves while the machine is busy most of the time, for
+// example because the rows must be read from a slow disk.
 func (p *sweepPace) spareWork() uint64 {
 	elapsed, busy := time.Since(p.spareAt), p.s.log.ApplyTime()
 	most := min(2*p.spare, machine.MaxSweep/4)
 	if busy-p.busy > elapsed/2 {
 		most = p.spare / 2
 	}
-	p.spare = max(min(uint64(sweepBatch*elapsed/sweepPause), most), sweepBatch)
+	p.trip = min(p.trip, elapsed)
+	p.spare = max(min(uint64(sweepBatch*p.trip/sweepPause), most), sweepBatch)
 	p.spareAt, p.busy = time.Now(), busy
 	return p.spare
 }

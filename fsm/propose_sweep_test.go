@@ -142,6 +142,20 @@ func TestSweep_SpareWorkFollowsLatencyAndYieldsToBusyMachine(t *testing.T) {
 	})
 }
 
+func TestSweep_SpareWorkDoesNotGrowWhenWritesSlowDown(t *testing.T) {
+	InBubble(t, 1, func(t *testing.T, l *Log) {
+		pace := l.Members[0].NewSweepPace()
+		var limits []uint64
+		for _, trip := range []time.Duration{10, 10, 30, 30, 30} {
+			Pass(trip * time.Millisecond)
+			limits = append(limits, pace.Next(0))
+		}
+		if want := []uint64{100, 100, 100, 100, 100}; !slices.Equal(limits, want) {
+			t.Errorf("the limits are %v, want %v", limits, want)
+		}
+	})
+}
+
 // pieces returns how many sweep commands it takes to remove n sessions. The last
 // command removes fewer than sweepBatch.
 func pieces(n int) int { return n/fsm.SweepBatch + 1 }
