@@ -79,7 +79,7 @@ func (s *Server) createForLogin(request *session.Create, who *caller) error {
 	case request.Auth != (session.Auth{}):
 		return session.ErrForbidden.With("the field \"auth\" needs a service key, because a login JWT already contains its values")
 	case !request.Profile.IsZero():
-		return session.ErrForbidden.With("the fields \"app\", \"email\", and \"groups\" need a service key, because applications trust them")
+		return session.ErrForbidden.With("the fields \"app\", \"email\", \"name\", and \"groups\" need a service key, because applications trust them")
 	case request.Writable != nil:
 		return session.ErrForbidden.With("the field \"writable_keys\" needs a service key: for login JWTs, the operator sets --jwt-writable-keys")
 	case longer(request.IdleTimeout, s.cfg.Policy.IdleTimeout), longer(request.AbsoluteTimeout, s.cfg.Policy.AbsoluteTimeout):
@@ -145,6 +145,8 @@ func parseCreate(body []byte) (session.Create, error) {
 			into = &request.Profile.App
 		case "email":
 			into = &request.Profile.Email
+		case "name":
+			into = &request.Profile.Name
 		case "groups":
 			into = &request.Profile.Groups
 		}

@@ -1,19 +1,17 @@
 package api
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
 	"net/http"
-	"net/url"
+	"regexp"
 	"slices"
-	"strconv"
 	"strings"
-	"time"
 
 	"github.com/holdfastdb/holdfast/api/auth"
 	"github.com/holdfastdb/holdfast/api/sso"
 	"github.com/holdfastdb/holdfast/session"
-	"github.com/holdfastdb/holdfast/session/duration"
 )
 
 // ForwardAuth configures the routes under /auth/, with which a reverse proxy protects applications. They're off without Apps.
@@ -25,6 +23,11 @@ type ForwardAuth struct {
 	Allow []string
 	// Groups are passed on to applications, like those in Allow. A person may be in hundreds of others.
 	Groups []string
+	// NameClaim is the claim with the login name. Claims are those for the headers X-Auth-Request-Claim-1 to -4.
+	NameClaim string
+	Claims    []string
+	// Prefix replaces /auth in the paths that browsers open. It's empty, or a result of ParsePathPrefix.
+	Prefix string
 	// TrustedDomains are the domains whose email addresses count as verified, whatever the provider says.
 	TrustedDomains []string
 	// LogoutAtProvider makes a logout end the login at the provider, and that login's other sessions.
@@ -69,6 +72,49 @@ func parseApp(text string, insecure bool) (App, error) {
 	return App{name, origin}, err
 }
 
+// defaultPrefix begins the paths in routeTable.
+const defaultPrefix = "/auth"
+
+// The pages that browsers open, after the prefix.
+const (
+	loginPage    = "/login"
+	callbackPage = "/callback"
+	logoutPage   = "/logout"
+)
+
+var (
+	validPrefix = regexp.MustCompile(`^(/\.?[\w~-][\w.~-]*)+$`)
+	takenPrefix = regexp.MustCompile(`^/(api|auth/check|cluster|debug|errors|metrics)(/|$)`)
+)
+
+// ParsePathPrefix parses the value of --auth-path-prefix.
+func ParsePathPrefix(text string) (string, error) {
+	prefix := "/" + strings.Trim(text, "/")
+	switch {
+	case !validPrefix.MatchString(prefix):
+		return "", fmt.Errorf(`auth-path-prefix %q: must be a path of letters, digits, "-", "_", and ".", such as /holdfast`, text)
+	case takenPrefix.MatchString(prefix):
+		return "", fmt.Errorf("auth-path-prefix %q: Holdfast has other routes there: choose another path, such as /holdfast", text)
+	}
+	return prefix, nil
+}
+
+func (f *ForwardAuth) path(page string) string { return cmp.Or(f.Prefix, defaultPrefix) + page }
+
+// CallbackURL returns where the provider sends browsers back to an application.
+func (f *ForwardAuth) CallbackURL(app App) string { return app.Origin + f.path(callbackPage) }
+
+// routePath returns the path in routeTable for a request's path. The check doesn't move, because load balancers block its path.
+func (f *ForwardAuth) routePath(path string) string {
+	if page, ok := strings.CutPrefix(path, f.Prefix); ok && f.Prefix != "" {
+		switch strings.TrimSuffix(page, "/") {
+		case loginPage, callbackPage, logoutPage:
+			return defaultPrefix + page
+		}
+	}
+	return path
+}
+
 func (a App) host() string {
 	_, host, _ := strings.Cut(a.Origin, "://")
 	return host
@@ -106,8 +152,14 @@ func (f *ForwardAuth) app(name string) (App, bool) {
 // profileOf returns what an application learns about a person: only a verified address, and only the configured groups.
 func (f *ForwardAuth) profileOf(app App, who *auth.Identity) session.Profile {
 	p := session.Profile{App: app.Name}
-	if who.EmailVerified {
+	if who.EmailVerified || f.trusts(who.Email) {
 		p.Email = who.Email
+	}
+	p.Name = who.Text(f.NameClaim, session.MaxNameBytes)
+	for _, name := range f.Claims {
+		if value := who.Text(name, session.MaxClaimBytes); value != "" && p.Claim(name) == "" {
+			p.Claims = append(p.Claims, session.Claim{Name: name, Value: value})
+		}
 	}
 	for _, group := range who.Groups {
 		if slices.Contains(f.Groups, group) || slices.Contains(f.Allow, group) && !isAddress(group) {
@@ -129,118 +181,19 @@ func isAddress(entry string) bool { return entry == "*" || strings.HasPrefix(ent
 
 // allows reports whether a person is listed in Allow.
 func (f *ForwardAuth) allows(p *session.Profile) bool {
-	domain := p.Email[max(0, strings.LastIndexByte(p.Email, '@')):]
 	return slices.ContainsFunc(f.Allow, func(entry string) bool {
-		byEmail := strings.Contains(entry, "@") && (sameASCII(entry, p.Email) || sameASCII(entry, domain))
-		return entry == "*" || byEmail || !isAddress(entry) && slices.Contains(p.Groups, entry)
+		return entry == "*" || namesEmail(entry, p.Email) || !isAddress(entry) && slices.Contains(p.Groups, entry)
 	})
+}
+
+// namesEmail reports whether an entry is the email address, or "@" and its domain.
+func namesEmail(entry, email string) bool {
+	domain := email[max(0, strings.LastIndexByte(email, '@')):]
+	return strings.Contains(entry, "@") && (sameASCII(entry, email) || sameASCII(entry, domain))
 }
 
 // sameASCII reports whether two texts differ only in the case of ASCII letters. For strings.EqualFold, the Kelvin sign is a k.
 func sameASCII(a, b string) bool { return len(a) == len(b) && strings.EqualFold(a, b) }
-
-// requirements are what a check asks of a session. Each list is satisfied by any one of its entries.
-type requirements struct {
-	app             string
-	groups, tenants []string
-	levels          []string
-	maxAge          time.Duration
-	noRedirect      bool
-	preflight       bool // CORS preflights pass without a session
-}
-
-// parseRequirements reads the query of a check. It rejects whatever it doesn't know, because an ignored typing error would let
-// everyone in. It also requires "app", so that every working proxy configuration has a query: otherwise, Caddy sends the visitor's.
-func parseRequirements(query string) (need requirements, err error) {
-	var seen [7]bool
-	for pair := range strings.SplitSeq(query, "&") {
-		name, value, _ := strings.Cut(pair, "=")
-		i := slices.Index([]string{"app", "groups", "tenant", "acr", "max_age", "preflight", "redirect"}, name)
-		if query != "" && (i < 0 || seen[i] || value == "") {
-			return need, session.ErrInvalidRequest.With("the check's URL has the parameter %q, but takes only app, groups, tenant, acr, max_age, preflight, and redirect, each once and with a value", truncate(name))
-		}
-		seen[max(i, 0)] = true
-		switch name {
-		case "app":
-			need.app = value
-		case "groups":
-			need.groups, err = splitList(value)
-		case "tenant":
-			need.tenants, err = splitList(value)
-		case "acr":
-			need.levels, err = splitList(value)
-		case "max_age":
-			need.maxAge, err = parseMaxAge(value)
-		case "preflight":
-			need.preflight = value == "allow"
-			if !need.preflight {
-				err = errors.New("write preflight=allow, or leave it out")
-			}
-		case "redirect":
-			var redirect bool
-			redirect, err = strconv.ParseBool(value)
-			need.noRedirect = !redirect
-		}
-		if err != nil {
-			return need, session.ErrInvalidRequest.With("the parameter %s in the check's URL is invalid: %v", name, err)
-		}
-	}
-	if need.app == "" {
-		return need, session.ErrInvalidRequest.With("the check's URL must name the application, as in /auth/check?app=wiki")
-	}
-	return need, nil
-}
-
-// splitList splits a parameter at commas. A comma within an entry is written %2C.
-func splitList(value string) (list []string, err error) {
-	list = strings.Split(value, ",")
-	for i := range list {
-		if list[i], err = url.QueryUnescape(list[i]); err != nil || list[i] == "" {
-			return nil, errors.New("separate the entries with single commas, and percent-encode special characters")
-		}
-	}
-	return list, nil
-}
-
-// minMaxAge leaves a user time to get from the provider's login page to the application.
-const minMaxAge = 10 * time.Second
-
-// parseMaxAge accepts a duration, or seconds as in OpenID Connect.
-func parseMaxAge(value string) (time.Duration, error) {
-	if strings.Trim(value, "0123456789") == "" {
-		value += "s"
-	}
-	age, err := duration.Parse(value)
-	if err != nil || age < minMaxAge {
-		return 0, fmt.Errorf("must be a duration of at least %s, such as 15m", minMaxAge)
-	}
-	return age, nil
-}
-
-// hasLevel and isRecent report whether a login satisfies the requirements that a new login could satisfy.
-func (need *requirements) hasLevel(login *session.Auth) bool {
-	return need.levels == nil || slices.Contains(need.levels, login.Level)
-}
-
-func (need *requirements) isRecent(login *session.Auth, now session.Time) bool {
-	return need.maxAge == 0 || login.Time != 0 && now.Sub(login.Time) <= need.maxAge
-}
-
-// forbids returns an error if the session's user lacks a group or a tenant. A new login wouldn't help.
-func (need *requirements) forbids(s *session.Session) error {
-	inGroup := slices.ContainsFunc(need.groups, func(group string) bool { return slices.Contains(s.Profile.Groups, group) })
-	named := s.TenantID != "*" && slices.Contains(need.tenants, s.TenantID)
-	inTenant := named || s.TenantID != "" && slices.Contains(need.tenants, "*")
-	switch {
-	case need.groups != nil && !inGroup:
-		return session.ErrForbidden.With("You aren't in a group that may open this page. If you have just joined one, log out and in again.")
-	case need.tenants != nil && !inTenant:
-		return session.ErrForbidden.With("Your organization may not open this page.")
-	case s.Confined && s.TenantID != "" && !named: // that key can name any application, user, and group
-		return session.ErrForbidden.With("A key that is limited to a tenant created this session, so the check's URL must name that tenant.")
-	}
-	return nil
-}
 
 // forwardedHost returns the host that the browser has asked for.
 func (c *call) forwardedHost() string {

@@ -9,9 +9,7 @@ import (
 	"slices"
 	"strconv"
 	"strings"
-	"unicode"
 
-	"github.com/holdfastdb/holdfast/api/auth"
 	"github.com/holdfastdb/holdfast/session"
 )
 
@@ -23,10 +21,14 @@ const (
 	headerGroups      = identityPrefix + "Groups"
 	headerTenant      = identityPrefix + "Tenant"
 	headerAccessToken = identityPrefix + "Access-Token"
+	headerName        = identityPrefix + "Preferred-Username"
 
 	// headerProxyKey has the proxy's service key. Authorization can't, because it belongs to the visitor.
 	headerProxyKey = "Holdfast-Key"
 )
+
+// claimHeaders carry ForwardAuth.Claims.
+var claimHeaders = [session.MaxClaims]string{identityPrefix + "Claim-1", identityPrefix + "Claim-2", identityPrefix + "Claim-3", identityPrefix + "Claim-4"}
 
 var errNoForwardAuth = session.ErrNotFound.With("forward authentication is off: start the nodes with --auth-apps")
 
@@ -73,74 +75,6 @@ func (s *Server) check(c *call) error {
 		return s.demandLogin(c, &request)
 	}
 	return err
-}
-
-// checkRequest is the visitor's request, as the proxy describes it, and what the proxy requires.
-type checkRequest struct {
-	app               App
-	need              requirements
-	method, host, uri string
-	key               *auth.Key // the proxy's; nil unless it asks for the provider's access token
-}
-
-// readCheck reads what the proxy has added to the visitor's headers.
-func (s *Server) readCheck(c *call) (r checkRequest, err error) {
-	if !s.proxies.trustsPeer(c.r) {
-		return r, session.ErrForbidden.With("only proxies may call the check: add %s to --trusted-proxies", s.proxies.clientIP(c.r))
-	}
-	if r.need, err = parseRequirements(c.r.URL.RawQuery); err != nil {
-		return r, err
-	}
-	r.method, r.host, r.uri = c.r.Header.Get("X-Forwarded-Method"), c.forwardedHost(), c.r.Header.Get("X-Forwarded-Uri")
-	if len(c.r.Header["X-Forwarded-Method"]) != 1 || r.method == "" || r.uri == "" {
-		return r, session.ErrInvalidRequest.With("the proxy must set the headers X-Forwarded-Method and X-Forwarded-Uri")
-	}
-	var known bool
-	if r.app, known = s.cfg.ForwardAuth.appAt(r.host); !known {
-		r.app, _ = s.cfg.ForwardAuth.app(r.need.app)
-	}
-	if r.app.Name != r.need.app {
-		return r, session.ErrInvalidRequest.With("--auth-apps has no application %q at the host %s", truncate(r.need.app), truncate(r.host))
-	}
-	text, there, err := c.header(headerProxyKey)
-	if err != nil || !there {
-		return r, err
-	}
-	key, ok := c.findKey("Bearer", text)
-	switch {
-	case ok && !c.support:
-		r.key = &key
-	case s.cfg.Keys != nil && s.cfg.Keys.Outdated():
-		err = auth.ErrOutdated
-	default: // not 401, which proxies take for a missing login
-		err = session.ErrForbidden.With("the header %s has no valid service key", headerProxyKey)
-	}
-	return r, err
-}
-
-// rejectForgedIdentity rejects a visitor's header that an application could mistake for one of ours. Proxies replace the exact names,
-// but CGI, PHP, and WSGI read X_Auth_Request_User as the same header. An application that comes from oauth2-proxy may also trust
-// names that we don't send. That includes the names that the sample files reserve, because older copies don't replace them.
-func rejectForgedIdentity(h http.Header) error {
-	for name := range h {
-		switch name {
-		case headerUser, headerEmail, headerGroups, headerTenant, headerAccessToken:
-			continue
-		}
-		if len(name) <= len(identityPrefix) || name[0] != 'X' {
-			continue
-		}
-		dashed := strings.Map(func(r rune) rune {
-			if unicode.IsLetter(r) {
-				return r
-			}
-			return '-'
-		}, name[:len(identityPrefix)])
-		if strings.EqualFold(dashed, identityPrefix) {
-			return session.ErrForbidden.With("Only the proxy may set the header %s.", truncate(name))
-		}
-	}
-	return nil
 }
 
 // rejectDotSegments rejects a path with a segment "." or "..". The proxy has chosen the requirements by its own reading of the path,
@@ -246,7 +180,7 @@ func (s *Server) demandLogin(c *call, r *checkRequest) error {
 	if r.need.maxAge != 0 {
 		query.Set("max_age", strconv.FormatInt(wholeSeconds(r.need.maxAge), 10))
 	}
-	c.set(headerLocation, r.app.Origin+"/auth/login?"+query.Encode())
+	c.set(headerLocation, r.app.Origin+s.cfg.ForwardAuth.path(loginPage)+"?"+query.Encode())
 	if r.need.noRedirect {
 		return session.ErrSessionInvalid
 	}
@@ -275,10 +209,13 @@ func (s *Server) sendIdentity(c *call, of *session.Session, accessToken, authori
 	for i, group := range of.Profile.Groups {
 		groups[i] = strings.ReplaceAll(group, ",", "%2C")
 	}
-	values := []string{of.UserID, of.Profile.Email, strings.Join(groups, ","), of.TenantID, accessToken, authorization, s.otherCookies(c.r.Header[headerCookie])}
+	values := [...]string{of.UserID, of.Profile.Email, of.Profile.Name, strings.Join(groups, ","), of.TenantID, accessToken, authorization, s.otherCookies(c.r.Header[headerCookie])}
 	h := c.w.Header()
-	for i, name := range [...]string{headerUser, headerEmail, headerGroups, headerTenant, headerAccessToken, headerAuth, headerCookie} {
+	for i, name := range [...]string{headerUser, headerEmail, headerName, headerGroups, headerTenant, headerAccessToken, headerAuth, headerCookie} {
 		h[name] = values[i : i+1 : i+1]
+	}
+	for i, name := range s.cfg.ForwardAuth.Claims {
+		h[claimHeaders[i]] = []string{of.Profile.Claim(name)}
 	}
 	c.scripted = true
 	return c.send(http.StatusOK, nil)

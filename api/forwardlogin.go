@@ -20,9 +20,6 @@ const (
 	// maxReturnBytes limits the URL to which a login returns, and maxLevelsBytes the levels that it asks for. Both go into a cookie.
 	maxReturnBytes = 2 << 10
 	maxLevelsBytes = 256
-
-	callbackPath = "/auth/callback"
-	logoutPath   = "/auth/logout"
 )
 
 // browserAt returns the application on whose host a browser has opened one of the pages under /auth/, and identifies the browser.
@@ -62,7 +59,7 @@ func (s *Server) beginLogin(c *call) error {
 }
 
 func (s *Server) sendToProvider(c *call, app App, begun *sso.Attempt) error {
-	return s.showFailure(c, begun, s.cfg.ForwardAuth.Login.Begin(c, c.r, app.Origin+callbackPath, begun))
+	return s.showFailure(c, begun, s.cfg.ForwardAuth.Login.Begin(c, c.r, s.cfg.ForwardAuth.CallbackURL(app), begun))
 }
 
 // returnURL returns where the browser goes after the login. Anybody can put the parameter into a link, so it must be a path, or a
@@ -73,7 +70,7 @@ func (s *Server) returnURL(app App, wanted string) string {
 	}
 	for _, known := range s.cfg.ForwardAuth.Apps {
 		path, ok := strings.CutPrefix(wanted, known.Origin)
-		if ok && len(path) <= maxReturnBytes && (path == "" || path[0] == '/') && !strings.HasPrefix(path, logoutPath) && !strings.ContainsFunc(path, unicode.IsControl) {
+		if ok && len(path) <= maxReturnBytes && (path == "" || path[0] == '/') && !strings.HasPrefix(path, s.logoutPath()) && !strings.ContainsFunc(path, unicode.IsControl) {
 			return wanted
 		}
 	}
@@ -170,7 +167,7 @@ func unmet(begun *sso.Attempt, login *session.Auth, now session.Time) error {
 // logIn creates a session for the person whom the provider has sent back, and sets its cookie.
 func (s *Server) logIn(c *call, app App, who *caller, begun *sso.Attempt) error {
 	f := &s.cfg.ForwardAuth
-	person, err := f.Login.Finish(c.r, app.Origin+callbackPath, begun)
+	person, err := f.Login.Finish(c.r, f.CallbackURL(app), begun)
 	if err != nil {
 		return err
 	}
@@ -181,13 +178,12 @@ func (s *Server) logIn(c *call, app App, who *caller, begun *sso.Attempt) error 
 		who.login.AuthTime = time.Time{} // the token's own time says nothing, because the provider may have asked for no password
 	}
 	who.credential, c.login = credentialLogin, &who.login
-	person.EmailVerified = person.EmailVerified || f.trusts(person.Email)
 	request := session.Create{
 		Actor: c.actor(who), UserID: who.login.UserID, TenantID: who.login.TenantID, Auth: loginAuth(&who.login), Profile: f.profileOf(app, &person.Identity),
 	}
 	if f.LogoutAtProvider { // people who are rejected below are logged in at the provider all the same
 		hint := sso.LogoutHint{UserID: request.UserID, SID: request.Auth.SID, AuthTime: int64(request.Auth.Time), IDToken: person.Tokens.ID}
-		if err := f.Login.KeepHint(c, logoutPath, hint); err != nil {
+		if err := f.Login.KeepHint(c, s.logoutPath(), hint); err != nil {
 			return err
 		}
 	}
@@ -225,6 +221,7 @@ func (o *otherAccount) Unwrap() error { return &o.Failure }
 
 func (s *Server) notAllowed(c *call, begun *sso.Attempt, who *auth.Identity) error {
 	f := &s.cfg.ForwardAuth
+	who.EmailVerified = who.EmailVerified || f.trusts(who.Email)
 	c.noteRefusedLogin(session.ErrForbidden.With("the user isn't listed in --auth-allow"))
 	return &otherAccount{f.Login.ChooseAgain(begun, *who), sso.Failure{
 		Status: http.StatusForbidden, Problem: fmt.Sprintf("You are logged in at %s as %s, but you may not use this application.", f.Login.Host(), sso.Person(*who)),
@@ -253,7 +250,7 @@ func (s *Server) showFailure(c *call, begun *sso.Attempt, err error) error {
 	}
 	shown := page{
 		Title: failed.Problem, Text: failed.Remedy + " For help, ask the people who run this site.",
-		Link: "/auth/login?" + url.Values{"rd": {begun.Next}}.Encode(), Action: "Log in again",
+		Link: s.cfg.ForwardAuth.path(loginPage) + "?" + url.Values{"rd": {begun.Next}}.Encode(), Action: "Log in again",
 	}
 	if inFrame(c.r.Header) { // if the login fails in the tab too, the tab says why
 		return c.showPage(http.StatusUnauthorized, page{
@@ -263,7 +260,7 @@ func (s *Server) showFailure(c *call, begun *sso.Attempt, err error) error {
 	_, other := errors.AsType[*otherAccount](err)
 	switch {
 	case begun.Fresh && s.cfg.ForwardAuth.LogoutAtProvider && (other || failed == errLoginEnded): // the provider may insist on its login
-		shown.Link, shown.Form, shown.Action = "", logoutPath, "Log out"
+		shown.Link, shown.Form, shown.Action = "", s.logoutPath(), "Log out"
 	case other:
 		shown.Link, shown.Action = shown.Link+"&choose", "Use another account"
 	}
@@ -288,7 +285,7 @@ func (s *Server) logOut(c *call) error {
 	}
 	clicked := isNavigation(c.r.Header, c.r.Method) && c.r.Header.Get("Sec-Fetch-Site") == "same-origin"
 	if (who.hasToken || hints != nil) && c.r.Method != http.MethodPost && !clicked {
-		return c.showPage(http.StatusOK, page{Title: "Do you want to log out?", Form: logoutPath, Action: "Log out"})
+		return c.showPage(http.StatusOK, page{Title: "Do you want to log out?", Form: s.logoutPath(), Action: "Log out"})
 	}
 	view, err := s.cookieSession(c, &who, false)
 	if err != nil {
@@ -318,6 +315,8 @@ func (s *Server) logOut(c *call) error {
 	}
 	return c.showPage(http.StatusOK, loggedOutPage)
 }
+
+func (s *Server) logoutPath() string { return s.cfg.ForwardAuth.path(logoutPage) }
 
 // loggedOutPage ends a logout. The application itself would send the browser to the provider, which may log it in again at once.
 var loggedOutPage = page{Title: "You are logged out.", Link: "/", Action: "Log in again"}
@@ -350,13 +349,13 @@ func (s *Server) endOtherSessions(c *call, login sso.LogoutHint, own session.ID)
 // logOutAtProvider sends the browser to the provider's logout page, if there is one.
 func (s *Server) logOutAtProvider(c *call, app App, idToken string) error {
 	provider := s.cfg.ForwardAuth.Login
-	to, err := provider.LogoutURL(c.ctx, idToken, app.Origin+logoutPath)
+	to, err := provider.LogoutURL(c.ctx, idToken, app.Origin+s.logoutPath())
 	if err != nil { // the browser keeps its hint for the next try
 		return c.showPage(http.StatusBadGateway, page{
-			Title: fmt.Sprintf("You are logged out here, but you may still be logged in at %s, which doesn't respond.", provider.Host()), Form: logoutPath, Action: "Try again",
+			Title: fmt.Sprintf("You are logged out here, but you may still be logged in at %s, which doesn't respond.", provider.Host()), Form: s.logoutPath(), Action: "Try again",
 		})
 	}
-	provider.DropHint(c, logoutPath)
+	provider.DropHint(c, s.logoutPath())
 	if to == "" {
 		return c.showPage(http.StatusOK, loggedOutPage)
 	}

@@ -98,7 +98,7 @@ func TestForwardAuth_ProviderQuirks(t *testing.T) {
 		},
 		"Cognito needs logout_uri": func(t *testing.T, s *site) {
 			query := s.loggedIn("ada").logOut()
-			same(t, []string{"wiki", wikiURL + logoutPath, wikiURL + logoutPath}, []string{query.Get("client_id"), query.Get("logout_uri"), query.Get("post_logout_redirect_uri")})
+			same(t, []string{"wiki", wikiURL + "/auth/logout", wikiURL + "/auth/logout"}, []string{query.Get("client_id"), query.Get("logout_uri"), query.Get("post_logout_redirect_uri")})
 		},
 		"Okta needs id_token_hint after the session has expired": func(t *testing.T, s *site) {
 			b := s.loggedIn("ada")

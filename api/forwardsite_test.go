@@ -56,6 +56,7 @@ func newSite(t *testing.T, change func(*Config)) *site {
 		cfg.TrustedProxies, cfg.Logins = []netip.Prefix{netip.MustParsePrefix("127.0.0.1/32")}, verifier
 		cfg.ForwardAuth = ForwardAuth{
 			Apps: []App{{"wiki", wikiURL}, {"blog", "https://blog.example"}}, Login: client, Allow: []string{"staff", "@partner.example"}, Groups: []string{"admins", "a,b"},
+			NameClaim: "preferred_username",
 		}
 		if change != nil {
 			change(cfg)

@@ -73,7 +73,7 @@ func parseImpersonate(body []byte) (session.Impersonate, error) {
 	err := readObject(body, members{
 		"user_id": &request.UserID, "tenant_id": &request.TenantID, "reason": &request.Reason, "lifetime": &request.Lifetime,
 		"data": (*json.RawMessage)(&request.Data), "writable_keys": &request.Writable,
-		"app": &request.Profile.App, "email": &request.Profile.Email, "groups": &request.Profile.Groups,
+		"app": &request.Profile.App, "email": &request.Profile.Email, "name": &request.Profile.Name, "groups": &request.Profile.Groups,
 	})
 	return request, err
 }

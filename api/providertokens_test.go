@@ -182,7 +182,7 @@ func TestRefresh_DeadTokenKeepsTheLogoutHint(t *testing.T) {
 	s.wait(6 * time.Minute)
 	s.refreshWith(func(w http.ResponseWriter, _ *http.Request) { respondJSON(w, 400, `{"error":"invalid_request"}`) })
 	b.accessToken().want(409)
-	if to := b.send("POST", logoutPath).want(303).header.Get("Location"); !strings.Contains(to, "id_token_hint=") {
+	if to := b.send("POST", "/auth/logout").want(303).header.Get("Location"); !strings.Contains(to, "id_token_hint=") {
 		t.Errorf("the logout continues at %s", to)
 	}
 }

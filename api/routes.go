@@ -165,7 +165,7 @@ func newRoutes(table []*route) *routes {
 // find sets c.route to the request's row of routeTable, or returns an error if there is none. It matches the path as it was
 // sent: it neither removes `//` and `..` nor decodes escapes.
 func (r *routes) find(c *call) error {
-	path := c.r.URL.EscapedPath()
+	path := c.s.cfg.ForwardAuth.routePath(c.r.URL.EscapedPath())
 	if match, params, _ := r.router.Lookup(c.r.Method, path); match != nil {
 		match(c, nil, params)
 		return nil

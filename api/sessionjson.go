@@ -63,7 +63,11 @@ func (c *call) appendSession(dst []byte, x *session.Session, now session.Time, c
 	if p := &x.Profile; !p.IsZero() {
 		dst = appendOptional(append(dst, `,"app":`...), p.App)
 		dst = appendOptional(append(dst, `,"email":`...), p.Email)
+		if p.Name != "" {
+			dst = appendString(append(dst, `,"name":`...), p.Name)
+		}
 		dst = appendTexts(append(dst, `,"groups":`...), p.Groups)
+		dst = appendClaims(dst, p.Claims)
 	}
 	if x.Confined {
 		dst = append(dst, `,"confined":true`...)
@@ -73,6 +77,20 @@ func (c *call) appendSession(dst []byte, x *session.Session, now session.Time, c
 		return append(dst, "true}"...)
 	}
 	return append(dst, "false}"...)
+}
+
+// appendClaims appends the member "claims", if there are any.
+func appendClaims(dst []byte, claims []session.Claim) []byte {
+	if len(claims) == 0 {
+		return dst
+	}
+	dst = append(dst, `,"claims":{`...)
+	for _, claim := range claims {
+		dst = append(appendString(dst, claim.Name), ':')
+		dst = append(appendString(dst, claim.Value), ',')
+	}
+	dst[len(dst)-1] = '}'
+	return dst
 }
 
 // appendDevice appends the device of a session or an event as JSON.

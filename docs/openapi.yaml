@@ -522,6 +522,7 @@ paths:
                 writable_keys: {$ref: "#/components/schemas/Create/properties/writable_keys"}
                 app: {$ref: "#/components/schemas/Create/properties/app"}
                 email: {$ref: "#/components/schemas/Create/properties/email"}
+                name: {$ref: "#/components/schemas/Create/properties/name"}
                 groups: {$ref: "#/components/schemas/Create/properties/groups"}
                 lifetime: {type: [string, "null"], examples: ["15m"], description: "At most 1h, which is the default."}
       responses:
@@ -1615,10 +1616,10 @@ paths:
       summary: Check a visitor's request.
       description: |
         Tells a reverse proxy whether a visitor is logged in to an application, and who they are. Needs `--auth-apps`, and must come from an
-        address in `--trusted-proxies`. The proxy forwards the visitor's headers, and only the cookie identifies the user. The check counts
+        address in `--trusted-proxies`. The proxy forwards the visitor's headers, and the cookie identifies the user. The check counts
         as activity. A list is satisfied by any one of its entries, and an unknown parameter is an error.
 
-        Without a suitable session, a page navigation gets 302, and any other request gets 401. A missing group or tenant, a write from
+        Without a suitable session, a page navigation gets 302, and any other request gets 401. A missing group, address, or tenant, a write from
         another site, a path with a dot segment, and an `X-Auth-Request-` header that the proxy wouldn't replace get 403.
       x-after: finishLogin
       x-codeSamples:
@@ -1629,9 +1630,11 @@ paths:
       parameters:
         - {name: app, in: query, required: true, description: "The application's name in `--auth-apps`.", schema: {type: string}}
         - {name: groups, in: query, description: Comma-separated groups., schema: {type: string}}
+        - {name: emails, in: query, description: "Comma-separated email addresses, or `@` and a domain.", schema: {type: string}}
         - {name: tenant, in: query, description: "Comma-separated tenant IDs, or `*` for any. A `confined` session with a tenant passes only if that tenant is named.", schema: {type: string}}
         - {name: acr, in: query, description: Comma-separated levels of the login., schema: {type: string}}
         - {name: max_age, in: query, description: "How long ago the user may have authenticated, such as `15m`; at least `10s`.", schema: {type: string}}
+        - {name: bearer, in: query, description: "`allow` accepts a JWT of the provider in `Authorization` instead of the cookie. Needs `--auth-bearer-audiences`.", schema: {type: string}}
         - {name: preflight, in: query, description: "`allow` lets CORS preflights pass without a session, with empty identity headers.", schema: {type: string}}
         - {name: redirect, in: query, description: "`false` turns 302 into 401 with the same `Location`, for nginx.", schema: {type: boolean}}
         - {name: X-Forwarded-Method, in: header, required: true, description: The method of the visitor's request., schema: {type: string}}
@@ -1647,10 +1650,12 @@ paths:
             Holdfast-Request-ID: {$ref: "#/components/headers/RequestID"}
             X-Auth-Request-User: {description: The user ID., schema: {type: string}}
             X-Auth-Request-Email: {description: The session's email address., schema: {type: string}}
+            X-Auth-Request-Preferred-Username: {description: "The login name, which users can often change.", schema: {type: string}}
+            X-Auth-Request-Claim-1: {description: "The first claim in `--auth-claims`, if there is one. The headers up to `-4` have the others.", schema: {type: string}}
             X-Auth-Request-Groups: {description: "Comma-separated groups. A comma within a name is written `%2C`.", schema: {type: string}}
             X-Auth-Request-Tenant: {description: The tenant ID., schema: {type: string}}
             X-Auth-Request-Access-Token: {description: "The provider's access token, with `Holdfast-Key`.", schema: {type: string}}
-            Authorization: {description: "`Bearer` and a short-lived JWT with the claims `app`, `email`, and `groups`.", schema: {type: string}}
+            Authorization: {description: "`Bearer` and a short-lived JWT with the claims `app`, `email`, `preferred_username`, `groups`, and `claims`.", schema: {type: string}}
             Cookie: {description: The visitor's cookies without those of Holdfast., schema: {type: string}}
         "302": {$ref: "#/components/responses/Redirect"}
         default: {$ref: "#/components/responses/PageOrProblem"}
@@ -3431,8 +3436,9 @@ components:
           description: "The only top-level fields of `data` that the user may write; `[]` for none. Without it, the user may write all but `--protected-keys`. At most 8 KiB in total. Needs a service key and feature level 6."
           maxItems: 256
           items: {type: string}
-        app: {type: [string, "null"], pattern: "^[a-z0-9._-]{0,64}$", description: "The application that the session is valid for at `/auth/check`. Like `email` and `groups`, it needs a service key and feature level 6, and never changes."}
+        app: {type: [string, "null"], pattern: "^[a-z0-9._-]{0,64}$", description: "The application that the session is valid for at `/auth/check`. Like `email` and `groups`, it needs a service key and feature level 6. No request can change it."}
         email: {type: [string, "null"], maxLength: 256, description: The address that applications get. Set it only if it's verified.}
+        name: {type: [string, "null"], maxLength: 256, description: The login name that applications get. Needs a service key and feature level 7.}
         groups: {type: [array, "null"], maxItems: 128, items: {type: string, minLength: 1}, description: "The groups that applications get, with at most 4 KiB in total."}
         remember:
           type: [boolean, "null"]
@@ -3491,7 +3497,9 @@ components:
         remember: {type: boolean, description: "Whether the cookie outlives the browser. Absent if the login made no choice."}
         app: {type: [string, "null"], description: "The application that the session is valid for. `app`, `email`, and `groups` are absent if none of them is set."}
         email: {type: [string, "null"], description: The address that applications get.}
+        name: {type: string, description: The login name that applications get. Absent if there is none.}
         groups: {type: array, items: {type: string}, description: "The groups that applications get, sorted."}
+        claims: {type: object, additionalProperties: {type: string}, description: "The claims in `--auth-claims`. Absent if there are none."}
         confined: {const: true, description: "Present if a key with `tenant` or `no_tenant` created the session. Its token reaches only sessions with the same `tenant_id`, which may be null."}
         is_current: {type: boolean, description: "True if this is the session of the request's token, and in the response to a login."}
     Time:

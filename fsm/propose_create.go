@@ -54,6 +54,9 @@ func (s *Sessions) Create(ctx context.Context, c session.Create) (session.Create
 	if version > 2 { // before that, session.Policy.LimitsOf supplies the list of a session from a login JWT
 		body.Writable, body.Remember, body.Profile = c.Writable, c.Remember, c.Profile
 	}
+	if version < 4 { // begin has rejected a backend's names, but a person's login must work during an upgrade
+		body.Profile.Name, body.Profile.Claims = "", nil
+	}
 	if body.Sealed, err = s.sealForRetry(token.Secret[:], c.Idempotency); err != nil {
 		return session.Created{}, err
 	}
@@ -125,6 +128,9 @@ func (s *Sessions) begin(ctx context.Context, a *session.Actor, idem *session.Id
 	c.ID, c.Client = token.ID, a.Client
 	if _, err = session.New(c, now); err != nil {
 		return session.Token{}, err
+	}
+	if a.Login == nil && c.Profile.HasNames() {
+		return token, s.requireLevel(ctx, format.LevelRetention)
 	}
 	if a.Service && c.Writable != nil || !c.Profile.IsZero() {
 		return token, s.requireLevel(ctx, format.LevelAccess)

@@ -10,19 +10,50 @@ import (
 type Profile struct {
 	App    string // the only application that the session opens; empty if it opens none
 	Email  string
+	Name   string   // the login name, which users can often change
 	Groups []string // sorted; never modified in place
+	Claims []Claim  // never modified in place
 }
+
+// Claim is a further fact about a user, such as the department, by its name at the identity provider.
+type Claim struct{ Name, Value string }
 
 // Limits of a Profile. It travels in the headers of every request, twice.
 const (
 	MaxAppBytes    = 64
 	MaxEmailBytes  = 256
+	MaxNameBytes   = 256
+	MaxClaims      = 4
+	MaxClaimBytes  = 512 // of a name, and of a value
 	MaxGroups      = 128
 	MaxGroupsBytes = 4 << 10 // all groups of a session together
 )
 
 // IsZero reports whether no field is set.
-func (p *Profile) IsZero() bool { return p.App == "" && p.Email == "" && len(p.Groups) == 0 }
+func (p *Profile) IsZero() bool {
+	return p.App == "" && p.Email == "" && len(p.Groups) == 0 && !p.HasNames()
+}
+
+// HasNames reports whether Name or Claims is set.
+func (p *Profile) HasNames() bool { return p.Name != "" || len(p.Claims) > 0 }
+
+// Claim returns the value of a claim, or "".
+func (p *Profile) Claim(name string) string {
+	for _, claim := range p.Claims {
+		if claim.Name == name {
+			return claim.Value
+		}
+	}
+	return ""
+}
+
+// Sorted returns the profile as a session stores it.
+func (p Profile) Sorted() Profile {
+	if p.Groups = SortedKeys(p.Groups); len(p.Groups) == 0 {
+		p.Groups = nil
+	}
+	return p
+}
 
 // Valid returns ErrInvalidRequest if a field is beyond its limits.
 func (p *Profile) Valid() error {
@@ -40,7 +71,18 @@ func (p *Profile) Valid() error {
 		return ErrInvalidRequest.With("groups has %d entries with %d bytes; the limits are %d and %d: pass on only the groups that applications use",
 			len(p.Groups), size, MaxGroups, MaxGroupsBytes)
 	}
-	return cmp.Or(ValidApp(p.App), validName("email", p.Email, MaxEmailBytes))
+	if strings.TrimSpace(p.Name) != p.Name {
+		return ErrInvalidRequest.With("name begins or ends with a space")
+	}
+	if len(p.Claims) > MaxClaims {
+		return ErrInvalidRequest.With("claims has %d entries; the limit is %d", len(p.Claims), MaxClaims)
+	}
+	for _, claim := range p.Claims {
+		if err := cmp.Or(validName("claims", claim.Name, MaxClaimBytes), validName("claims", claim.Value, MaxClaimBytes)); err != nil {
+			return err
+		}
+	}
+	return cmp.Or(ValidApp(p.App), validName("email", p.Email, MaxEmailBytes), validName("name", p.Name, MaxNameBytes))
 }
 
 // ValidApp returns an error if s can't name an application. The name needs no escaping in a URL or a proxy's configuration.

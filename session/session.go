@@ -148,17 +148,13 @@ func New(c Start, at Time) (Session, error) {
 			return Session{}, err
 		}
 	}
-	var groups []string
-	if len(c.Profile.Groups) > 0 {
-		groups = SortedKeys(c.Profile.Groups)
-	}
 	client := c.Client.Trimmed()
 	return Session{
 		ID: c.ID, UserID: c.UserID, TenantID: c.TenantID, Data: data, Version: 1,
 		CreatedAt: at, UpdatedAt: at, LastActiveAt: at,
 		IdleTimeout: c.Idle.Truncate(time.Millisecond), AbsoluteExpiresAt: at.Add(c.Absolute),
 		Auth: c.Auth, Writable: SortedKeys(c.Writable), Confined: c.Confined, Remember: c.Remember,
-		Profile: Profile{App: c.Profile.App, Email: c.Profile.Email, Groups: groups},
+		Profile: c.Profile.Sorted(),
 		Device: Device{
 			IP: client.IP, UserAgent: client.UserAgent,
 			FirstIP: client.IP, FirstUserAgent: client.UserAgent, Label: c.Label,

@@ -146,13 +146,14 @@ func textClaim(claims jwt.MapClaims, name string, limit int) (string, error) {
 		return "", nil
 	}
 	text, ok := value.(string)
-	// Refuse U+FFFD: the JSON decoder inserts it for invalid UTF-8, so two different subjects could become equal.
-	bad := func(r rune) bool { return r < 0x20 || r >= 0x7f && r < 0xa0 || r == '\uFFFD' }
-	if !ok || len(text) > limit || strings.ContainsFunc(text, bad) {
+	if !ok || len(text) > limit || strings.ContainsFunc(text, isUnprintable) {
 		return "", invalid("the claim %s must be a string of at most %d bytes without control characters", name, limit)
 	}
 	return text, nil
 }
+
+// isUnprintable includes U+FFFD: the JSON decoder inserts it for invalid UTF-8, so two different subjects could become equal.
+func isUnprintable(r rune) bool { return r < 0x20 || r >= 0x7f && r < 0xa0 || r == '\uFFFD' }
 
 // hasType reports whether the header's typ is missing or one of the allowed types (RFC 8725, section 3.11). Tokens of
 // other types were issued for other purposes.

@@ -1,6 +1,7 @@
 package auth
 
 import (
+	"bytes"
 	"cmp"
 	"context"
 	"encoding/json"
@@ -125,11 +126,49 @@ type Identity struct {
 	// (learn.microsoft.com/entra/identity-platform/access-token-claims-reference, "Groups overage claim").
 	TooManyGroups bool
 
-	claims jwt.MapClaims // of the ID token
+	claims   jwt.MapClaims // of the ID token
+	userInfo jwt.MapClaims // nil unless Complete has added them
 }
 
-// IsWhole reports whether the provider has nothing to add at its UserInfo endpoint.
-func (i *Identity) IsWhole() bool { return i.EmailVerified && (i.HasGroups || i.TooManyGroups) }
+// Text returns a claim as the value of a header, with commas between the elements of a list. It returns "" if the claim is missing,
+// exceeds the limit, or would change in a header, where "ada " becomes "ada".
+func (i *Identity) Text(claim string, limit int) string {
+	value, _ := findClaim(i.claims, claim)
+	if value == nil {
+		value, _ = findClaim(i.userInfo, claim)
+	}
+	var parts []string
+	list, isList := value.([]any)
+	if !isList {
+		parts = []string{scalarText(value)}
+	}
+	for _, element := range list {
+		parts = append(parts, strings.ReplaceAll(scalarText(element), ",", "%2C"))
+	}
+	text := strings.Join(parts, ",")
+	if len(text) > limit || strings.TrimSpace(text) != text || strings.ContainsFunc(text, isUnprintable) {
+		return ""
+	}
+	return text
+}
+
+func scalarText(value any) string {
+	switch value.(type) {
+	case string, bool, json.Number:
+		return fmt.Sprint(value)
+	}
+	return ""
+}
+
+// IsWhole reports whether the identity has a verified address, the groups, and the wanted claims. Otherwise, the provider may have more at
+// its UserInfo endpoint.
+func (i *Identity) IsWhole(wanted []string) bool {
+	lacks := func(name string) bool {
+		_, there := findClaim(i.claims, name)
+		return !there
+	}
+	return i.EmailVerified && (i.HasGroups || i.TooManyGroups) && !slices.ContainsFunc(wanted, lacks)
+}
 
 // Complete adds what an ID token lacks, from the provider's UserInfo endpoint (OpenID Connect Core, section 5.3). Authelia,
 // Zitadel and Okta's custom authorization servers have the groups and the address only there.
@@ -139,7 +178,9 @@ func (p *Provider) Complete(ctx context.Context, who Identity, endpoint string, 
 		return who, err
 	}
 	var claims jwt.MapClaims
-	if err := json.Unmarshal(raw, &claims); err != nil {
+	decoder := json.NewDecoder(bytes.NewReader(raw))
+	decoder.UseNumber()
+	if err := decoder.Decode(&claims); err != nil {
 		return who, fmt.Errorf("%s is not JSON", endpoint)
 	}
 	more, err := p.identity(claims, groupsClaim)
@@ -156,7 +197,7 @@ func (p *Provider) Complete(ctx context.Context, who Identity, endpoint string, 
 	if !who.HasGroups {
 		who.Groups, who.HasGroups = more.Groups, more.HasGroups
 	}
-	who.Claims = append(who.Claims, more.Claims...)
+	who.Claims, who.userInfo = append(who.Claims, more.Claims...), claims
 	return who, nil
 }
 

@@ -47,7 +47,7 @@ func (c *Client) Finish(r *http.Request, callback string, begun *Attempt) (Resul
 	if len(idToken) <= maxLogoutURLBytes {
 		result.Tokens.ID = idToken
 	}
-	if result.IsWhole() || endpoints.UserInfo == "" {
+	if result.IsWhole(c.cfg.Claims) || endpoints.UserInfo == "" {
 		return result, nil
 	}
 	result.Identity, err = c.provider.Complete(ctx, result.Identity, endpoints.UserInfo, issued, c.cfg.GroupsClaim)

@@ -48,6 +48,8 @@ type OpenID struct {
 	Params map[string]string
 	// GroupsClaim is the name of the claim with the person's groups or roles.
 	GroupsClaim string
+	// Claims are further claims that the caller reads.
+	Claims []string
 	// NeedsGroups adds the scope "groups" to Scopes if the provider supports it. Dex and Okta send no groups without it.
 	NeedsGroups bool
 }

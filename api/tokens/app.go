@@ -38,7 +38,11 @@ func (s *Signer) ForApp(ctx context.Context, of *session.Session, now session.Ti
 		return cached.text, nil
 	}
 	claims := ClaimsOf(of, of.Profile.App, DefaultLifetime, now)
-	claims.App, claims.Email, claims.Groups = of.Profile.App, of.Profile.Email, of.Profile.Groups
+	claims.App, claims.Email, claims.Name, claims.Groups = of.Profile.App, of.Profile.Email, of.Profile.Name, of.Profile.Groups
+	claims.More = make(map[string]string)
+	for _, claim := range of.Profile.Claims {
+		claims.More[claim.Name] = claim.Value
+	}
 	text, err := s.sign(ctx, claims, maxAppBytes)
 	if err == nil {
 		s.cache.put(key, cachedJWT{text, now.Add(claims.ExpiresAt.Sub(now.Std()) / 2)})

@@ -37,7 +37,7 @@ type CreateBody struct {
 	// These fields are used by version 3. See session.Session.
 	Writable []string
 	Remember session.Remember
-	Profile  session.Profile
+	Profile  session.Profile // with Name and Claims from version 4
 	// Sealed is used by version 4, if the request has an Idempotency-Key. See IdempotencyRecord.
 	Sealed []byte
 }
@@ -167,6 +167,7 @@ func (b *CreateBody) fields(f *form) {
 		more.remember(2, &b.Remember)
 		more.profile(3, &b.Profile)
 		more.bytes(6, &b.Sealed)
+		more.names(7, &b.Profile)
 		f.close(&more)
 	}
 }

@@ -109,18 +109,35 @@ func (rec *SessionRecord) rare(f *form) {
 	f.remember(18, &rec.Remember)
 	f.profile(19, &rec.Profile)
 	f.bool(22, &rec.HasTokens)
-	if more, ok := f.open(23, rec.Apart || rec.FormerIssuer != ""); ok {
+	if more, ok := f.open(23, rec.Apart || rec.FormerIssuer != "" || rec.Profile.HasNames()); ok {
 		more.bool(1, &rec.Apart)
 		more.text(2, &rec.FormerIssuer)
+		more.names(3, &rec.Profile)
 		f.close(&more)
 	}
 }
 
-// profile uses three keys, beginning with the given one.
+// profile has the fields of a profile from LevelAccess. It uses three keys, beginning with the given one.
 func (f *form) profile(key uint64, p *session.Profile) {
 	f.text(key, &p.App)
 	f.text(key+1, &p.Email)
 	texts(f, key+2, &p.Groups)
+}
+
+// names has the fields of a profile from LevelRetention. It uses two keys, beginning with the given one.
+func (f *form) names(key uint64, p *session.Profile) {
+	f.text(key, &p.Name)
+	var flat []string
+	for _, claim := range p.Claims {
+		flat = append(flat, claim.Name, claim.Value)
+	}
+	if texts(f, key+1, &flat); !f.reads {
+		return
+	}
+	f.refuse(len(flat)%2 != 0)
+	for ; len(flat) > 1; flat = flat[2:] {
+		p.Claims = append(p.Claims, session.Claim{Name: flat[0], Value: flat[1]})
+	}
 }
 
 const (

@@ -57,7 +57,8 @@ type grant struct {
 // New returns a provider with the users ada, who is in the groups staff and admins, bob, who is only in staff, and eve, who is in none.
 func New(issuer string, key ed25519.PrivateKey) *Provider {
 	person := func(email string, groups ...string) jwt.MapClaims {
-		return jwt.MapClaims{"email": email, "email_verified": true, "groups": append([]string{}, groups...)}
+		name, _, _ := strings.Cut(email, "@")
+		return jwt.MapClaims{"preferred_username": name, "email": email, "email_verified": true, "groups": append([]string{}, groups...)}
 	}
 	p := &Provider{
 		Issuer: issuer, AccessLifetime: 5 * time.Minute, Now: time.Now, key: key, logins: make(map[string]login), grants: make(map[string]grant),

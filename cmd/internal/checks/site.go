@@ -42,7 +42,7 @@ func (d *Doctor) ExamineSite(ctx context.Context) []health.Finding {
 	case plain.status >= http.StatusInternalServerError:
 		return []health.Finding{health.Failure("site", "read the logs of the proxy and the nodes", "%s%s responds with %d", s.origin, s.path, plain.status)}
 	case plain.demandsLogin():
-		return []health.Finding{health.Well("site", "%s%s requires a login", s.origin, s.path), s.login(ctx), s.capitals(ctx), s.dotSegments(ctx)}
+		return []health.Finding{health.Well("site", "%s%s requires a login", s.origin, s.path), s.login(ctx, plain.loginPath()), s.capitals(ctx), s.dotSegments(ctx)}
 	}
 	public := health.Warning("site", "if the path isn't meant to be public, add the check to it",
 		"%s%s responds with %d, and doesn't send visitors to Holdfast's login", s.origin, s.path, plain.status)
@@ -59,8 +59,18 @@ type visit struct {
 	err      error
 }
 
-func (v visit) demandsLogin() bool {
-	return v.status/100 == 3 && strings.Contains(v.location, "/auth/login?")
+func (v visit) demandsLogin() bool { return v.loginPath() != "" }
+
+// loginPath returns the path of Holdfast's login if the response redirects there, and otherwise "".
+func (v visit) loginPath() string {
+	to, err := url.Parse(v.location)
+	if err != nil || v.status/100 != 3 || !strings.HasSuffix(to.Path, "/login") {
+		return ""
+	}
+	if to.Path != "/auth/login" && !to.Query().Has("rd") { // without --auth-path-prefix, it may be the application's own
+		return ""
+	}
+	return to.EscapedPath()
 }
 
 // visit requests a path as a browser would, with one more header unless its name is empty.
@@ -86,16 +96,17 @@ func (s site) visit(ctx context.Context, path, header, value string) visit {
 
 func (v visit) failure() health.Finding { return health.Failure("site", "try again", "%v", v.err) }
 
-// login checks that the proxy passes /auth/login to the nodes, and that they redirect to a provider.
-func (s site) login(ctx context.Context) health.Finding {
-	v := s.visit(ctx, "/auth/login", "", "")
+// login checks that the proxy passes the login's path to the nodes, and that they redirect to a provider.
+func (s site) login(ctx context.Context, path string) health.Finding {
+	prefix := strings.TrimSuffix(path, "/login")
+	v := s.visit(ctx, path, "", "")
 	to, _ := url.Parse(v.location)
 	switch {
 	case v.err != nil:
 		return v.failure()
 	case to == nil || !to.Query().Has("code_challenge"):
-		return health.Failure("login", "pass /auth/login, /auth/callback, and /auth/logout to the nodes without the check, and run doctor on a node",
-			"%s/auth/login responds with %d, and doesn't lead to a provider", s.origin, v.status)
+		return health.Failure("login", fmt.Sprintf("pass %s, %s/callback, and %[2]s/logout to the nodes without the check, and run doctor on a node", path, prefix),
+			"%s%s responds with %d, and doesn't lead to a provider", s.origin, path, v.status)
 	}
 	return health.Well("login", "visitors log in at %s", to.Host)
 }

@@ -28,7 +28,7 @@ func (c *localChecks) singleSignOn(ctx context.Context) []health.Finding {
 	}
 	apps := oidcClient{flags: "auth", target: "applications", issuer: c.cfg.AuthOIDCIssuer, id: c.cfg.AuthOIDCClientID, secretFile: c.cfg.AuthOIDCSecretFile, logsOut: c.cfg.AuthOIDCLogout}
 	if forward, _ := c.cfg.ForwardAuth(); len(forward.Apps) > 0 {
-		apps.callback = forward.Apps[0].Origin + "/auth/callback"
+		apps.callback = forward.CallbackURL(forward.Apps[0])
 	}
 	return slices.Concat(c.provider(ctx, console), c.provider(ctx, apps))
 }

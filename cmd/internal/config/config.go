@@ -99,7 +99,8 @@ type Config struct {
 	ConsoleOIDCScopes                       []string
 	ConsoleOperators, ConsoleSupport        []string
 	AuthApps, AuthAllow, AuthGroups         []string
-	AuthTrustEmailDomains                   []string
+	AuthTrustEmailDomains, AuthClaims []string
+	AuthNameClaim, AuthPathPrefix string
 	AuthGroupsClaim, AuthUserPrefix         string
 	AuthOIDCIssuer, AuthOIDCClientID        string
 	AuthOIDCSecretFile                      string

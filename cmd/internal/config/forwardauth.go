@@ -18,6 +18,9 @@ func (c *Config) forwardAuthFlags(f *settings.Flags) {
 	f.GroupsVar(&c.AuthAllow, "auth-allow", "who may log in to auth-apps: groups, verified email addresses, @ and a domain of such addresses, or * for all users of the provider")
 	f.GroupsVar(&c.AuthGroups, "auth-groups", "groups that checks can require and applications get, besides those in auth-allow; a person's other groups are dropped")
 	f.StringVar(&c.AuthGroupsClaim, "auth-groups-claim", defaultGroupsClaim, "ID token claim with a person's groups or roles; may be nested, as in realm_access.roles")
+	f.StringVar(&c.AuthNameClaim, "auth-name-claim", "preferred_username", "claim with the login name that applications get in X-Auth-Request-Preferred-Username, such as email; empty for none")
+	f.NamesVar(&c.AuthClaims, "auth-claims", nil, "up to four further claims, such as name, that applications get in X-Auth-Request-Claim-1 to -4")
+	f.StringVar(&c.AuthPathPrefix, "auth-path-prefix", "/auth", "path below which browsers open /login, /callback, and /logout on the hosts of auth-apps; the check stays at /auth/check")
 	f.NamesVar(&c.AuthTrustEmailDomains, "auth-trust-email-domains", nil, "domains, such as example.com, whose email addresses count as verified even if the provider doesn't say so; safe only if users can't choose or edit their address")
 	f.StringVar(&c.AuthUserPrefix, "auth-user-prefix", "", "prefix added to the sub claim to form user IDs, if jwt-issuer names only other providers")
 	f.StringVar(&c.AuthOIDCIssuer, "auth-oidc-issuer", "", "issuer URL of the OpenID provider that logs users in to auth-apps and refreshes sessions' access tokens, exactly as in its discovery document")
@@ -31,7 +34,11 @@ func (c *Config) forwardAuthFlags(f *settings.Flags) {
 // ForwardAuth returns the settings of forward authentication, except for the client that logs users in.
 func (c Config) ForwardAuth() (api.ForwardAuth, error) {
 	apps, err := api.ParseApps(c.AuthApps, c.InsecureCookies, api.Cookie{Domain: c.CookieDomain})
-	return api.ForwardAuth{Apps: apps, Allow: c.AuthAllow, Groups: c.AuthGroups, TrustedDomains: c.AuthTrustEmailDomains, LogoutAtProvider: c.AuthOIDCLogout}, err
+	prefix, badPrefix := api.ParsePathPrefix(c.AuthPathPrefix)
+	return api.ForwardAuth{
+		Apps: apps, Allow: c.AuthAllow, Groups: c.AuthGroups, NameClaim: c.AuthNameClaim, Claims: c.AuthClaims, Prefix: prefix,
+		TrustedDomains: c.AuthTrustEmailDomains, LogoutAtProvider: c.AuthOIDCLogout,
+	}, errors.Join(err, badPrefix)
 }
 
 // AuthOpenID returns the client at --auth-oidc-issuer, without its secret.
@@ -49,6 +56,7 @@ func (c Config) AuthOpenID() (sso.OpenID, error) {
 	}
 	return sso.OpenID{
 		Issuer: issuer, InternalURLs: logins.InternalURLs, ClientID: c.AuthOIDCClientID, Scopes: c.AuthOIDCScopes, Params: params, GroupsClaim: c.AuthGroupsClaim,
+		Claims: slices.DeleteFunc(append([]string{c.AuthNameClaim}, c.AuthClaims...), func(name string) bool { return name == "" }),
 		NeedsGroups: len(c.AuthGroups) > 0 || slices.ContainsFunc(c.AuthAllow, func(entry string) bool { return entry != "*" && !strings.Contains(entry, "@") }),
 	}, errors.Join(faults...)
 }
@@ -60,7 +68,7 @@ func (c Config) validateForwardAuth() error {
 		settings.Check(hasApps || len(c.AuthAllow)+len(c.AuthGroups) == 0, "auth-apps is required with auth-allow and auth-groups"),
 	)
 	if c.AuthOIDCIssuer == "" {
-		unused := len(c.AuthOIDCClientID+c.AuthOIDCSecretFile+c.AuthUserPrefix) + len(c.AuthAllow) + len(c.AuthGroups) + len(c.AuthOIDCScopes) + len(c.AuthOIDCParams) + len(c.AuthTrustEmailDomains)
+		unused := len(c.AuthOIDCClientID+c.AuthOIDCSecretFile+c.AuthUserPrefix) + len(c.AuthAllow) + len(c.AuthGroups) + len(c.AuthOIDCScopes) + len(c.AuthOIDCParams) + len(c.AuthTrustEmailDomains) + len(c.AuthClaims)
 		return errors.Join(faults, settings.Check(unused == 0 && !c.AuthOIDCLogout, "auth-oidc-issuer is required with the other flags for logins to auth-apps"))
 	}
 	client, err := c.AuthOpenID()
@@ -72,6 +80,7 @@ func (c Config) validateForwardAuth() error {
 		settings.Check(isOneIssuer(c.AuthOIDCIssuer), "auth-oidc-issuer %q: must be the https address of one issuer", c.AuthOIDCIssuer),
 		settings.Check(c.AuthOIDCClientID != "", "auth-oidc-client-id is required with auth-oidc-issuer"),
 		settings.Check(c.AuthGroupsClaim != "", "auth-groups-claim is required with auth-oidc-issuer"),
+		settings.Check(len(c.AuthClaims) <= session.MaxClaims, "auth-claims has %d entries, but there are headers for only %d", len(c.AuthClaims), session.MaxClaims),
 		settings.Check(c.AuthUserPrefix == "" || c.AuthUserPrefix == client.Issuer.UserPrefix, "auth-user-prefix has no effect, because jwt-issuer names the same provider: use jwt-user-prefix"),
 		settings.Check(!hasApps || len(c.AuthAllow) > 0, "auth-allow is required with auth-apps and auth-oidc-issuer: list who may enter, such as @example.com"),
 		settings.Check(len(c.AuthTrustEmailDomains) == 0 || !client.Issuer.IsGoogle() && !client.Issuer.IsEntra(),
