@@ -36,6 +36,7 @@ type memory struct {
 	*memoryLog
 	policy   session.Policy
 	provider struct{ provider.Provider } // tests that store refresh tokens set it
+	forward  ForwardAuth                 // tests that confirm sessions set it
 
 	events   []session.Event
 	streams  []*memoryStream
@@ -79,7 +80,7 @@ func newMemory(t testing.TB) *memory {
 		Policy: m.policy, LoginLifetime: time.Hour, SweepInterval: 1000 * time.Hour, Rand: rand.Reader,
 		SealKeys: func() [][]byte { return [][]byte{make([]byte, session.SealKeyLen)} },
 	}, log, log.machine))
-	all := features.Open(features.Options{Provider: &m.provider}, m.Sessions)
+	all := features.Open(features.Options{Provider: &m.provider, Confirmer: &m.forward}, m.Sessions)
 	m.Keeper = all.Blinding
 	m.Items = all.Items
 	m.Events = all.Events

@@ -8,6 +8,7 @@ import (
 	"regexp"
 	"slices"
 	"strings"
+	"time"
 
 	"github.com/holdfastdb/holdfast/api/auth"
 	"github.com/holdfastdb/holdfast/api/sso"
@@ -32,6 +33,10 @@ type ForwardAuth struct {
 	TrustedDomains []string
 	// LogoutAtProvider makes a logout end the login at the provider, and that login's other sessions.
 	LogoutAtProvider bool
+	// ConfirmInterval is how often the provider must confirm a session that is in use. Zero is never.
+	ConfirmInterval time.Duration
+	// Bearer says which of the provider's JWTs stand in for a cookie.
+	Bearer Bearer
 }
 
 // App is one address of an application. An application may have several.

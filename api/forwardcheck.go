@@ -54,27 +54,43 @@ func (s *Server) check(c *call) error {
 	if request.need.preflight && isPreflight(c.r.Header, request.method) {
 		return s.sendIdentity(c, new(session.Session), "", "")
 	}
-	view, err := s.cookieSession(c, &who, true)
+	err = s.checkSession(c, &who, &request)
+	if !errors.Is(err, session.ErrSessionInvalid) && !errors.Is(err, session.ErrNoTokens) {
+		return err
+	}
+	if token := bearerToken(c.r.Header); request.need.bearer && token != "" {
+		return s.checkBearer(c, &request, token)
+	}
+	return s.demandLogin(c, &request)
+}
+
+// checkSession lets the user of the caller's cookie pass. It returns session.ErrSessionInvalid or session.ErrNoTokens if a login would help.
+func (s *Server) checkSession(c *call, who *caller, r *checkRequest) error {
+	view, err := s.cookieSession(c, who, true)
+	if err != nil || view == nil {
+		return cmp.Or[error](err, session.ErrSessionInvalid)
+	}
+	f, of := &s.cfg.ForwardAuth, &view.Session
+	if of.Profile.App == r.app.Name && f.IntervalFor(of) > 0 {
+		trust := s.services.ProviderTokens.Confirm(c.ctx, of)
+		if trust == session.Lapsed || trust == session.Overdue && isNavigation(c.r.Header, r.method) {
+			return session.ErrSessionInvalid
+		}
+	}
+	if !f.opens(of, r.app.Name) {
+		return session.ErrSessionInvalid
+	}
+	if err := r.need.forbids(of); err != nil {
+		return err
+	}
+	if !r.need.hasLevel(&of.Auth) || !r.need.isRecent(&of.Auth, view.Now) {
+		return session.ErrSessionInvalid
+	}
+	access, err := s.checkedAccessToken(c, who, r, of)
 	if err != nil {
 		return err
 	}
-	if view == nil || !s.opens(&view.Session, request.app.Name) {
-		return s.demandLogin(c, &request)
-	}
-	if err := request.need.forbids(&view.Session); err != nil {
-		return err
-	}
-	if !request.need.hasLevel(&view.Session.Auth) || !request.need.isRecent(&view.Session.Auth, view.Now) {
-		return s.demandLogin(c, &request)
-	}
-	access, err := s.checkedAccessToken(c, &who, &request, &view.Session)
-	if err == nil {
-		err = s.admitUser(c, &who, view, access)
-	}
-	if errors.Is(err, session.ErrSessionInvalid) || errors.Is(err, session.ErrNoTokens) {
-		return s.demandLogin(c, &request)
-	}
-	return err
+	return s.admitUser(c, who, view, access)
 }
 
 // rejectDotSegments rejects a path with a segment "." or "..". The proxy has chosen the requirements by its own reading of the path,
@@ -131,26 +147,6 @@ func (s *Server) rejectCrossSite(c *call, r *checkRequest) error {
 	return nil
 }
 
-// opens reports whether a session is a login to the application. People whom the operator has removed from Allow lose theirs at once.
-func (s *Server) opens(of *session.Session, app string) bool {
-	return of.UserID != "" && of.Profile.App == app && (!s.wasOwnLogin(of) || s.cfg.ForwardAuth.allows(&of.Profile))
-}
-
-// wasOwnLogin is like isOwnLogin, but stays true after a step-up.
-func (s *Server) wasOwnLogin(of *session.Session) bool {
-	former := session.Session{Auth: session.Auth{Method: session.MethodJWT, Issuer: of.FormerIssuer}}
-	return s.isOwnLogin(of) || of.FormerIssuer != "" && s.isOwnLogin(&former)
-}
-
-// isOwnLogin reports whether a session with an application comes from /auth/callback, and not from a backend.
-func (s *Server) isOwnLogin(of *session.Session) bool {
-	if s.cfg.ForwardAuth.Login == nil || of.Auth.Method != session.MethodJWT {
-		return false
-	}
-	issuer, _ := s.cfg.ForwardAuth.Login.Client()
-	return of.Auth.Issuer == issuer
-}
-
 // checkedAccessToken returns the provider's access token if the proxy has sent a key. A session without one still passes, unless a
 // silent trip to the provider can get it new tokens.
 func (s *Server) checkedAccessToken(c *call, who *caller, r *checkRequest, of *session.Session) (string, error) {
@@ -159,7 +155,7 @@ func (s *Server) checkedAccessToken(c *call, who *caller, r *checkRequest, of *s
 	}
 	proxy := caller{credential: credentialKey, key: *r.key, token: who.token, hasToken: true, validToken: true}
 	tokens, _, err := s.services.ProviderTokens.AccessToken(c.ctx, c.actor(&proxy), session.Consistency{})
-	if errors.Is(err, session.ErrNoTokens) && !(s.isOwnLogin(of) && isNavigation(c.r.Header, r.method)) {
+	if errors.Is(err, session.ErrNoTokens) && !(s.cfg.ForwardAuth.isOwnLogin(of) && isNavigation(c.r.Header, r.method)) {
 		err = nil
 	}
 	return tokens.Access, err

@@ -87,7 +87,7 @@ func (s *Server) finishLogin(c *call) error {
 	if err != nil {
 		return err
 	}
-	loggedIn := present != nil && s.opens(&present.Session, app.Name)
+	loggedIn := present != nil && s.cfg.ForwardAuth.opens(&present.Session, app.Name)
 	begun := s.cfg.ForwardAuth.Login.Take(c, c.r)
 	switch {
 	case begun == nil && loggedIn: // a reload, or the back button
@@ -293,7 +293,7 @@ func (s *Server) logOut(c *call) error {
 	}
 	// After an idle timeout, the user is still logged in at the provider, and still wants that to end.
 	atProvider := f.LogoutAtProvider && (hints != nil || who.hasToken && view == nil)
-	if f.LogoutAtProvider && view != nil && s.isOwnLogin(&view.Session) {
+	if f.LogoutAtProvider && view != nil && f.isOwnLogin(&view.Session) {
 		of := &view.Session
 		tokens, _ := s.services.ProviderTokens.StoredTokens(of.ID) // the provider may do without the ID token
 		atProvider, hints = true, append(hints, sso.LogoutHint{UserID: of.UserID, SID: of.Auth.SID, AuthTime: int64(of.Auth.Time), IDToken: tokens.ID})
@@ -332,7 +332,7 @@ func (s *Server) endOtherSessions(c *call, login sso.LogoutHint, own session.ID)
 		}
 		for _, other := range found.Sessions {
 			same := other.Auth.SID == login.SID && (login.SID != "" || login.AuthTime != 0 && int64(other.Auth.Time) == login.AuthTime)
-			if !same || other.ID == own || !s.isOwnLogin(&other) {
+			if !same || other.ID == own || !s.cfg.ForwardAuth.isOwnLogin(&other) {
 				continue
 			}
 			_, err := s.sessions.Revoke(c.ctx, session.Revoke{Actor: session.Actor{Service: true, Client: c.client}, Target: other.ID})

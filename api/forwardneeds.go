@@ -21,11 +21,12 @@ type requirements struct {
 	levels          []string
 	maxAge          time.Duration
 	noRedirect      bool
+	bearer          bool // a JWT of the provider stands in for the cookie
 	preflight       bool // CORS preflights pass without a session
 }
 
 // checkParameters are the names in the query of a check.
-var checkParameters = [...]string{"app", "groups", "emails", "tenant", "acr", "max_age", "preflight", "redirect"}
+var checkParameters = [...]string{"app", "groups", "emails", "tenant", "acr", "max_age", "bearer", "preflight", "redirect"}
 
 // parseRequirements reads the query of a check. It rejects whatever it doesn't know, because an ignored typing error would let
 // everyone in. It also requires "app", so that every working proxy configuration has a query: otherwise, Caddy sends the visitor's.
@@ -52,10 +53,9 @@ func parseRequirements(query string) (need requirements, err error) {
 		case "max_age":
 			need.maxAge, err = parseMaxAge(value)
 		case "preflight":
-			need.preflight = value == "allow"
-			if !need.preflight {
-				err = errors.New("write preflight=allow, or leave it out")
-			}
+			need.preflight, err = parseAllow(name, value)
+		case "bearer":
+			need.bearer, err = parseAllow(name, value)
 		case "redirect":
 			var redirect bool
 			redirect, err = strconv.ParseBool(value)
@@ -69,6 +69,13 @@ func parseRequirements(query string) (need requirements, err error) {
 		return need, session.ErrInvalidRequest.With("the check's URL must name the application, as in /auth/check?app=wiki")
 	}
 	return need, nil
+}
+
+func parseAllow(name, value string) (bool, error) {
+	if value != "allow" {
+		return false, fmt.Errorf("write %s=allow, or leave it out", name)
+	}
+	return true, nil
 }
 
 // splitList splits a parameter at commas. A comma within an entry is written %2C.
@@ -132,4 +139,3 @@ func (need *requirements) forbids(s *session.Session) error {
 	}
 	return nil
 }
-

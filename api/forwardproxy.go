@@ -36,6 +36,9 @@ func (s *Server) readCheck(c *call) (r checkRequest, err error) {
 	if r.app.Name != r.need.app {
 		return r, session.ErrInvalidRequest.With("--auth-apps has no application %q at the host %s", truncate(r.need.app), truncate(r.host))
 	}
+	if r.need.bearer && len(s.cfg.ForwardAuth.Bearer.Audiences[r.app.Name]) == 0 {
+		return r, session.ErrInvalidRequest.With("the check's URL has bearer=allow, but --auth-bearer-audiences has no audience for %s", r.app.Name)
+	}
 	text, there, err := c.header(headerProxyKey)
 	if err != nil || !there {
 		return r, err

@@ -62,7 +62,7 @@ func newSite(t *testing.T, change func(*Config)) *site {
 			change(cfg)
 		}
 	})
-	s.sessions.provider.Provider = client
+	s.sessions.provider.Provider, s.sessions.forward = client, s.server.cfg.ForwardAuth
 	return s
 }
 

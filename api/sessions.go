@@ -92,6 +92,8 @@ type ProviderTokens interface {
 	SetTokens(ctx context.Context, c session.SetTokens) (session.Outcome, error)
 	AccessToken(ctx context.Context, a session.Actor, at session.Consistency) (session.ProviderTokens, session.View, error)
 	StoredTokens(id session.ID) (session.ProviderTokens, error)
+	// Confirm asks the provider about a session's user if that is due, and updates the session's profile.
+	Confirm(ctx context.Context, of *session.Session) session.Trust
 }
 
 // Admin makes and records the changes that need an operator.

@@ -21,6 +21,7 @@ var newLogs = map[string]func(entries int) []Entry{
 	"log-storedkeys.v1.hex": chosen(15, 6000).storedKeys,
 	"log-logouts.v3.hex":    chosen(16, 6000).logouts,
 	"log-erase.v1.hex":      Erasures,
+	"log-confirm.v1.hex":    confirmations,
 	"log-access.v1.hex":     func(n int) []Entry { return chosen(17, 30_000).access(2 * n) },
 	"log-sweep.v3.hex":      func(n int) []Entry { return chosen(18, 30_000).retention(2 * n) },
 }
@@ -177,4 +178,44 @@ func keptFile(t *testing.T, name, now string) string {
 	}
 	kept := must.Get(os.ReadFile(path))(t)
 	return string(kept)
+}
+
+// confirmations returns a log with timely and late confirmations and failures, and with lenders whose tokens are right, changed, and gone.
+func confirmations(n int) []Entry {
+	entries := []Entry{{Stamp: Midnight}}
+	add := func(what format.CommandType, version uint8, own *session.Token, body format.CommandBody) session.Time {
+		actor, now := Service(), Midnight.Add(time.Duration(len(entries))*time.Second)
+		if own != nil {
+			actor = BackendOf(*own)
+		}
+		entries = append(entries, Entry{Stamp: now, Commands: [][]byte{format.EncodeCommand(format.Envelope{Type: what, Version: version, Actor: &actor}, body)}})
+		return now
+	}
+	add(format.CmdLevel, 1, nil, &format.LevelBody{Level: format.LevelRetention})
+	for round := 0; len(entries) < n; round++ {
+		var pair [2]session.Token
+		var at session.Time
+		for i := range pair {
+			pair[i].ID = session.ID{1, byte(round), byte(i)}
+			at = add(format.CmdCreate, 4, nil, &format.CreateBody{
+				ID: pair[i].ID, Hash: pair[i].Hash(), UserID: "alice", Data: []byte("{}"), IdleMillis: 60_000, AbsMillis: 60_000, Profile: session.Profile{App: "wiki", Name: "a"},
+			})
+			add(format.CmdSetTokens, 1, &pair[i], &format.SetTokensBody{Sealed: []byte("first")})
+		}
+		failure := format.ConfirmBody{ID: pair[1].ID, At: at, Failed: true}
+		success := format.ConfirmBody{
+			ID: pair[1].ID, At: add(format.CmdConfirm, 1, nil, &failure), Profile: session.Profile{Groups: []string{"b", "a"}, Claims: []session.Claim{{Name: "n", Value: "v"}}},
+			Lender: pair[0].ID, Seen: format.TokensDigest(format.EncodeTokens(&format.TokensRecord{Sealed: []byte("first")})), Sealed: []byte("taken"), LenderSealed: []byte("left"),
+		}
+		switch round % 3 {
+		case 1:
+			success.Seen++
+		case 2:
+			add(format.CmdRevoke, 1, nil, &format.RevokeBody{Target: pair[0].ID})
+		}
+		for _, body := range []*format.ConfirmBody{&success, &success, &failure, {ID: session.ID{2}, At: at}} {
+			add(format.CmdConfirm, 1, nil, body)
+		}
+	}
+	return entries
 }

@@ -3,6 +3,7 @@ package session
 import (
 	"cmp"
 	"strings"
+	"time"
 )
 
 // Profile holds what forward authentication tells an application about the user. Only the built-in login or a service key can set
@@ -92,3 +93,31 @@ func ValidApp(s string) error {
 	}
 	return nil
 }
+
+// Confirmation records what the identity provider has said about a session's user since the login.
+type Confirmation struct {
+	At Time // when it last vouched for the user and the Profile; zero if only the login has
+	// FailedAt is when it last failed to do so although it was working. A later confirmation resets the time to zero.
+	FailedAt Time
+}
+
+// ConfirmedAt returns when the identity provider last vouched for the session's user.
+func (s *Session) ConfirmedAt() Time { return max(s.CreatedAt, s.Confirmation.At) }
+
+// Trust says which requests a session may send until the identity provider confirms it again.
+type Trust uint8
+
+// The degrees of trust in a session.
+const (
+	Lapsed  Trust = iota // every request needs a login
+	Overdue                 // only requests that can be redirected need one
+	Current
+)
+
+// Limits of confirmations.
+const (
+	MinConfirmInterval = time.Second
+	MaxConfirmInterval = time.Hour
+	// ConfirmGrace is how long an outage of the provider can delay a confirmation that is due.
+	ConfirmGrace = time.Hour
+)

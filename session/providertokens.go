@@ -24,6 +24,10 @@ type ProviderTokens struct {
 	RenewAt   Time
 	// StaleAt is when Refresh is about to expire. It's zero if the provider didn't say.
 	StaleAt Time
+	// FromLogin is set if Holdfast's own login has stored the tokens. A backend could store any user's.
+	FromLogin bool
+	// Replaced is set if Refresh is gone, and another session of the user may have the one that is valid now.
+	Replaced bool
 }
 
 // Lifetimes says how long a provider's tokens last. Zero is unknown.
@@ -91,7 +95,9 @@ func (t *ProviderTokens) SetLifetimes(issued Time, lifetimes Lifetimes) {
 }
 
 // Dropped returns what remains of tokens that can't be refreshed: the ID token, which a logout at the provider may need.
-func (t *ProviderTokens) Dropped() ProviderTokens { return ProviderTokens{ID: t.ID, ExpiresAt: 1} }
+func (t *ProviderTokens) Dropped() ProviderTokens {
+	return ProviderTokens{ID: t.ID, ExpiresAt: 1, FromLogin: t.FromLogin}
+}
 
 // UsableAt reports whether the access token hasn't expired at the given time.
 func (t *ProviderTokens) UsableAt(now Time) bool { return t.ExpiresAt == 0 || now < t.ExpiresAt }
@@ -109,6 +115,8 @@ type tokensJSON struct {
 	ExpiresAt int64  `json:"expires_at,omitempty"`
 	RenewAt   int64  `json:"renew_at"`
 	StaleAt   int64  `json:"stale_at,omitempty"`
+	FromLogin bool   `json:"from_login,omitempty"`
+	Replaced  bool   `json:"replaced,omitempty"`
 }
 
 // tokensPurpose must never change, because it determines the keys of stored tokens.
@@ -120,7 +128,7 @@ func (k BlindingKey) SealTokens(rand io.Reader, id ID, t *ProviderTokens) ([]byt
 	if err != nil {
 		return nil, err
 	}
-	plain, err := json.Marshal(tokensJSON{t.Issuer, t.ClientID, t.Access, t.Refresh, t.ID, int64(t.ExpiresAt), int64(t.RenewAt), int64(t.StaleAt)})
+	plain, err := json.Marshal(tokensJSON{t.Issuer, t.ClientID, t.Access, t.Refresh, t.ID, int64(t.ExpiresAt), int64(t.RenewAt), int64(t.StaleAt), t.FromLogin, t.Replaced})
 	if err != nil {
 		return nil, err
 	}
@@ -139,7 +147,7 @@ func (k BlindingKey) OpenTokens(id ID, sealed []byte) (t ProviderTokens, err err
 	}
 	var s tokensJSON
 	err = json.Unmarshal(plain, &s)
-	return ProviderTokens{s.Issuer, s.ClientID, s.Access, s.Refresh, s.ID, Time(s.ExpiresAt), Time(s.RenewAt), Time(s.StaleAt)}, err
+	return ProviderTokens{s.Issuer, s.ClientID, s.Access, s.Refresh, s.ID, Time(s.ExpiresAt), Time(s.RenewAt), Time(s.StaleAt), s.FromLogin, s.Replaced}, err
 }
 
 // SetTokens requests that the actor's session stores these tokens instead of its present ones.

@@ -40,6 +40,8 @@ type Session struct {
 	// HasTokens is set while the table holds ProviderTokens for the session.
 	HasTokens bool
 
+	Confirmation Confirmation
+
 	Profile Profile
 	Auth    Auth
 	Device  Device

@@ -252,27 +252,33 @@ func (i *tokenIssuer) login(claims jwt.MapClaims) (Login, error) {
 
 // checkLogin checks the audience, the kind, and the times of a login JWT.
 func (l *Logins) checkLogin(issuer *tokenIssuer, claims jwt.MapClaims) error {
-	if !isForClient(claims, issuer.Audiences) {
-		if err := checkAudience(claims, issuer.Audiences); err != nil {
-			return err
-		}
-	}
-	if _, there := claims["events"]; there {
-		return invalid("a token with the claim events is not a login")
-	}
-	if issuer.RefuseMachines && isMachine(claims) {
-		return invalid("the subject of the token is a client application, but only people may log in")
-	}
-	issued, expires, err := l.checkTimes(claims)
+	issued, expires, err := l.checkAccess(claims, issuer.Audiences)
 	switch {
 	case err != nil:
 		return err
-	case expires.IsZero():
-		return invalid("the claim exp is missing")
+	case issuer.RefuseMachines && isMachine(claims):
+		return invalid("the subject of the token is a client application, but only people may log in")
 	case expires.Sub(issued) > l.cfg.MaxLifetime:
 		return invalid("the time between iat and exp exceeds the limit of %s", l.cfg.MaxLifetime)
 	}
 	return nil
+}
+
+// checkAccess checks that a token grants access to one of the audiences now, and returns the times in iat and exp.
+func (l *Logins) checkAccess(claims jwt.MapClaims, audiences []string) (issued, expires time.Time, err error) {
+	if !isForClient(claims, audiences) {
+		if err := checkAudience(claims, audiences); err != nil {
+			return issued, expires, err
+		}
+	}
+	if _, there := claims["events"]; there {
+		return issued, expires, invalid("a token with the claim events is not a login")
+	}
+	issued, expires, err = l.checkTimes(claims)
+	if err == nil && expires.IsZero() {
+		err = invalid("the claim exp is missing")
+	}
+	return issued, expires, err
 }
 
 // describe sets the fields of a login that say when and how the user logged in.

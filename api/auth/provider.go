@@ -13,6 +13,8 @@ import (
 
 	"github.com/golang-jwt/jwt/v5"
 	"golang.org/x/oauth2"
+
+	"github.com/holdfastdb/holdfast/session"
 )
 
 const (
@@ -170,20 +172,25 @@ func (i *Identity) IsWhole(wanted []string) bool {
 	return i.EmailVerified && (i.HasGroups || i.TooManyGroups) && !slices.ContainsFunc(wanted, lacks)
 }
 
-// Complete adds what an ID token lacks, from the provider's UserInfo endpoint (OpenID Connect Core, section 5.3). Authelia,
-// Zitadel and Okta's custom authorization servers have the groups and the address only there.
-func (p *Provider) Complete(ctx context.Context, who Identity, endpoint string, token *oauth2.Token, groupsClaim string) (Identity, error) {
-	raw, err := p.logins.issuers[0].source.fetcher.get(ctx, endpoint, token, maxDiscoveryBytes)
+// UserInfo asks the provider's UserInfo endpoint about the person with an access token (OpenID Connect Core, section 5.3).
+func (p *Provider) UserInfo(ctx context.Context, endpoint, accessToken, groupsClaim string) (Identity, error) {
+	raw, err := p.logins.issuers[0].source.fetcher.get(ctx, endpoint, &oauth2.Token{AccessToken: accessToken}, maxDiscoveryBytes)
 	if err != nil {
-		return who, err
+		return Identity{}, err
 	}
 	var claims jwt.MapClaims
 	decoder := json.NewDecoder(bytes.NewReader(raw))
 	decoder.UseNumber()
 	if err := decoder.Decode(&claims); err != nil {
-		return who, fmt.Errorf("%s is not JSON", endpoint)
+		return Identity{}, fmt.Errorf("%s is not JSON", endpoint)
 	}
-	more, err := p.identity(claims, groupsClaim)
+	return p.identity(claims, groupsClaim)
+}
+
+// Complete adds what an ID token lacks, from the UserInfo endpoint. Authelia, Zitadel and Okta's custom authorization servers have the
+// groups and the address only there.
+func (p *Provider) Complete(ctx context.Context, who Identity, endpoint, accessToken, groupsClaim string) (Identity, error) {
+	more, err := p.UserInfo(ctx, endpoint, accessToken, groupsClaim)
 	if err != nil {
 		return who, err
 	}
@@ -197,13 +204,22 @@ func (p *Provider) Complete(ctx context.Context, who Identity, endpoint string, 
 	if !who.HasGroups {
 		who.Groups, who.HasGroups = more.Groups, more.HasGroups
 	}
-	who.Claims, who.userInfo = append(who.Claims, more.Claims...), claims
+	who.Claims, who.userInfo = append(who.Claims, more.Claims...), more.claims
 	return who, nil
 }
 
 // Verify checks an ID token as OpenID Connect Core, section 3.1.3.7, requires. The caller passes the nonce of its request,
 // and the name of the claim with the person's groups. The errors are those of Logins.Verify.
 func (p *Provider) Verify(ctx context.Context, idToken, nonce, groupsClaim string) (Identity, error) {
+	return p.verifyID(ctx, idToken, groupsClaim, func(sent any) bool { return nonce != "" && sent == nonce })
+}
+
+// VerifyRefreshed is Verify for an ID token from a refresh, which needs no nonce.
+func (p *Provider) VerifyRefreshed(ctx context.Context, idToken, groupsClaim string) (Identity, error) {
+	return p.verifyID(ctx, idToken, groupsClaim, func(any) bool { return true })
+}
+
+func (p *Provider) verifyID(ctx context.Context, idToken, groupsClaim string, isNonce func(any) bool) (Identity, error) {
 	_, claims, err := p.logins.verifyToken(ctx, idToken, "jwt")
 	if err != nil {
 		return Identity{}, err
@@ -214,7 +230,7 @@ func (p *Provider) Verify(ctx context.Context, idToken, nonce, groupsClaim strin
 	if party, there := claims["azp"]; there && party != p.clientID {
 		return Identity{}, invalid("the claim azp names another client")
 	}
-	if nonce == "" || claims["nonce"] != nonce {
+	if !isNonce(claims["nonce"]) {
 		return Identity{}, invalid("the claim nonce is not that of the request")
 	}
 	_, expires, err := p.logins.checkTimes(claims)
@@ -225,6 +241,16 @@ func (p *Provider) Verify(ctx context.Context, idToken, nonce, groupsClaim strin
 		return Identity{}, invalid("the claim exp is missing")
 	}
 	return p.identity(claims, groupsClaim)
+}
+
+// Names returns the user and the tenant of an identity, as Login does. It also accepts the result of UserInfo.
+func (p *Provider) Names(who Identity) (user, tenant string, err error) {
+	issuer := p.logins.issuers[0]
+	if user, err = (&tokenIssuer{trustedIssuer: issuer}).userID(who.Subject); err != nil || issuer.TenantClaim == "" {
+		return user, "", err
+	}
+	tenant, err = textClaim(who.claims, issuer.TenantClaim, session.MaxTenantIDBytes)
+	return user, tenant, err
 }
 
 func (p *Provider) identity(claims jwt.MapClaims, groupsClaim string) (who Identity, err error) {

@@ -39,6 +39,9 @@ func (i Issuer) IsEntra() bool {
 		"login.windows.net", "ciamlogin.com", "b2clogin.com")
 }
 
+// IsKeycloak reports whether the issuer's URL is that of a Keycloak realm.
+func (i Issuer) IsKeycloak() bool { return strings.Contains(i.Issuer, "/realms/") }
+
 func (i Issuer) inDomain(domains ...string) bool {
 	issuer, err := url.Parse(i.Issuer)
 	return err == nil && slices.ContainsFunc(domains, func(domain string) bool {
@@ -100,10 +103,8 @@ func isForClient(claims jwt.MapClaims, clients []string) bool {
 // isMachine reports whether the token's subject is a client application instead of a person.
 func isMachine(claims jwt.MapClaims) bool {
 	subject, _ := claims["sub"].(string)
-	for _, name := range []string{"client_id", "azp", "appid", "cid"} {
-		client, _ := claims[name].(string)
+	for _, client := range clientsIn(claims) {
 		switch {
-		case client == "":
 		case subject == client, // Okta, Cognito and Google (RFC 9068, section 2.2)
 			subject == client+"@clients",                              // Auth0
 			claims["preferred_username"] == "service-account-"+client: // Keycloak

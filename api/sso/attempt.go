@@ -55,9 +55,13 @@ func (c *Client) Begin(w http.ResponseWriter, r *http.Request, callback string, 
 	}
 	if len(begun.Scopes) == 0 {
 		begun.Scopes = endpoints.Asked(c.cfg.Scopes)
-		if c.cfg.NeedsGroups && slices.Contains(endpoints.Scopes, "groups") && !slices.Contains(begun.Scopes, "groups") {
-			begun.Scopes = append(begun.Scopes, "groups")
+		add := func(scope string, needed bool) {
+			if needed && slices.Contains(endpoints.Scopes, scope) && !slices.Contains(begun.Scopes, scope) {
+				begun.Scopes = append(begun.Scopes, scope)
+			}
 		}
+		add("groups", c.cfg.NeedsGroups)
+		add("offline_access", c.cfg.NeedsRefresh)
 	}
 	begun.State, begun.Nonce, begun.Verifier = rand.Text(), rand.Text(), oauth2.GenerateVerifier()
 	begun.Until = c.cfg.Now().Add(attemptLife).UnixMilli()

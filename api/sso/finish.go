@@ -47,14 +47,19 @@ func (c *Client) Finish(r *http.Request, callback string, begun *Attempt) (Resul
 	if len(idToken) <= maxLogoutURLBytes {
 		result.Tokens.ID = idToken
 	}
-	if result.IsWhole(c.cfg.Claims) || endpoints.UserInfo == "" {
-		return result, nil
-	}
-	result.Identity, err = c.provider.Complete(ctx, result.Identity, endpoints.UserInfo, issued, c.cfg.GroupsClaim)
-	if err != nil && !result.HasGroups {
+	result.Tokens.FromLogin = true
+	if err := c.complete(ctx, &result.Identity, &endpoints, result.Tokens.Access); err != nil && !result.HasGroups {
 		result.NoUserInfo = &Failure{http.StatusBadGateway, fmt.Sprintf("%s does not say which groups you are in: %v.", c.Host(), err), "Try again."}
 	}
 	return result, nil
+}
+
+// complete asks the provider's UserInfo endpoint for what the ID token lacks.
+func (c *Client) complete(ctx context.Context, who *auth.Identity, endpoints *auth.Endpoints, accessToken string) (err error) {
+	if !who.IsWhole(c.cfg.Claims) && endpoints.UserInfo != "" {
+		*who, err = c.provider.Complete(ctx, *who, endpoints.UserInfo, accessToken, c.cfg.GroupsClaim)
+	}
+	return err
 }
 
 // Login returns the login that a result proves, with the user's ID.
@@ -64,6 +69,11 @@ func (c *Client) Login(who auth.Identity) (auth.Login, error) {
 		return login, c.rejectedToken(err)
 	}
 	return login, nil
+}
+
+// VerifyBearer checks a JWT that an API client has sent. The errors are those of auth.Logins.Verify.
+func (c *Client) VerifyBearer(ctx context.Context, token string, rules auth.BearerRules) (auth.Bearer, error) {
+	return c.provider.VerifyBearer(ctx, token, rules, c.cfg.GroupsClaim)
 }
 
 // rejectedLogin explains why the provider sent the browser back without a code.

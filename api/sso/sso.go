@@ -12,11 +12,9 @@ package sso
 
 import (
 	"context"
-	"errors"
 	"fmt"
 	"log/slog"
 	"net/http"
-	"net/http/httptrace"
 	"net/url"
 	"sync/atomic"
 	"time"
@@ -52,6 +50,8 @@ type OpenID struct {
 	Claims []string
 	// NeedsGroups adds the scope "groups" to Scopes if the provider supports it. Dex and Okta send no groups without it.
 	NeedsGroups bool
+	// NeedsRefresh adds the scope "offline_access" in the same way. Most providers issue no refresh token without it.
+	NeedsRefresh bool
 }
 
 // Config configures a Client.
@@ -150,46 +150,6 @@ func (c *Client) oauth(endpoints *auth.Endpoints, callback string, scopes []stri
 		ClientID: c.cfg.ClientID, ClientSecret: c.cfg.Secret, RedirectURL: callback, Scopes: scopes,
 		Endpoint: oauth2.Endpoint{AuthURL: endpoints.Authorization, TokenURL: endpoints.Token, AuthStyle: style},
 	}
-}
-
-// Refresh implements fsm.Provider.
-func (c *Client) Refresh(ctx context.Context, token string) (session.ProviderTokens, session.Lifetimes, error) {
-	endpoints, err := c.endpoints(ctx)
-	if err != nil {
-		return session.ProviderTokens{}, session.Lifetimes{}, fmt.Errorf("%w: %w", session.ErrNotRefreshed, err)
-	}
-	var connected atomic.Bool
-	ctx = httptrace.WithClientTrace(ctx, &httptrace.ClientTrace{GotConn: func(httptrace.GotConnInfo) { connected.Store(true) }})
-	issued, err := c.oauth(&endpoints, "", nil).TokenSource(context.WithValue(ctx, oauth2.HTTPClient, c.http), &oauth2.Token{RefreshToken: token}).Token()
-	if err == nil {
-		return c.tokens(issued), lifetimesOf(issued), nil
-	}
-	rejected, responded := errors.AsType[*oauth2.RetrieveError](err)
-	if responded { // the library's message can quote the body, which may contain a token
-		err = fmt.Errorf("%s responded with %s%s", c.Host(), rejected.Response.Status, because(rejected.ErrorCode, ""))
-	}
-	switch certain := responded && rejected.Response.StatusCode < http.StatusInternalServerError; {
-	case certain && blamesToken(rejected) && rejected.ErrorCode == "invalid_grant":
-		err = session.ErrGrantInvalid
-	case certain && blamesToken(rejected):
-		err = fmt.Errorf("%w: %w", session.ErrTokenDead, err)
-	case certain, !connected.Load():
-		err = fmt.Errorf("%w: %w", session.ErrNotRefreshed, err)
-	}
-	return session.ProviderTokens{}, session.Lifetimes{}, err
-}
-
-// blamesToken reports whether a provider has rejected a refresh because of the token. Providers use many codes for that, so it
-// lists the others. Keycloak responds to a wrong client secret with unauthorized_client.
-func blamesToken(rejected *oauth2.RetrieveError) bool {
-	status := rejected.Response.StatusCode
-	switch rejected.ErrorCode {
-	case "invalid_client", "unauthorized_client", "temporarily_unavailable", "server_error", "slow_down":
-		return false
-	case "": // with another status, the response may come from a firewall
-		return status == http.StatusBadRequest
-	}
-	return status != http.StatusTooManyRequests && status != http.StatusRequestTimeout
 }
 
 func (c *Client) tokens(issued *oauth2.Token) session.ProviderTokens {

@@ -13,10 +13,10 @@ const maxCached = 16_000
 // maxAppBytes limits a JWT for an application. A session's profile fits even if every character is escaped.
 const maxAppBytes = 64 << 10
 
-// cacheKey identifies the claims of a JWT for an application. A step-up is the only change of them, and it renews the time.
+// cacheKey identifies the claims of a JWT for an application. Only a step-up and a confirmation change them.
 type cacheKey struct {
-	id       session.ID
-	authTime session.Time
+	id                    session.ID
+	authTime, confirmedAt session.Time
 }
 
 type cachedJWT struct {
@@ -33,7 +33,7 @@ type cache struct {
 // ForApp returns a JWT for the application of a live session, with the claims that only this method issues. It returns the same JWT
 // for the first half of its lifetime, because signing would take longer than the rest of a check.
 func (s *Signer) ForApp(ctx context.Context, of *session.Session, now session.Time) (string, error) {
-	key := cacheKey{of.ID, of.Auth.Time}
+	key := cacheKey{of.ID, of.Auth.Time, of.Confirmation.At}
 	if cached := s.cache.get(key); now < cached.renewAt {
 		return cached.text, nil
 	}

@@ -32,11 +32,11 @@ type Claims struct {
 	Methods   []string `json:"amr,omitempty"`
 	Actor     Actor    `json:"act,omitzero"`
 	// Only Signer.ForApp sets these claims, so App proves that the session has passed a check.
-	App    string   `json:"app,omitempty"`
-	Email  string   `json:"email,omitempty"`
-	Name string `json:"preferred_username,omitempty"`
-	Groups []string `json:"groups,omitempty"`
-	More map[string]string `json:"claims,omitempty"` // in an object, so that none can replace another claim
+	App    string            `json:"app,omitempty"`
+	Email  string            `json:"email,omitempty"`
+	Name   string            `json:"preferred_username,omitempty"`
+	Groups []string          `json:"groups,omitempty"`
+	More   map[string]string `json:"claims,omitempty"` // in an object, so that none can replace another claim
 	// Data has the requested protected keys that the session's data has. It is nil if none was requested.
 	Data map[string]json.RawMessage `json:"data,omitzero"`
 }

@@ -165,6 +165,7 @@ func limitTable(t *testing.T) string {
 		{"login issuer, subject, `sid`", bytes(limits, "MaxSubjectBytes") + " bytes each"},
 		{"login method (`auth.method`)", bytes(limits, "MaxMethodBytes") + " bytes"},
 		{"`writable_keys` of a session", bytes(limits, "MaxWritableKeys") + " fields, with " + bytes(limits, "MaxWritableBytes") + " in total"},
+		{"`name` and `claims` of a session", bytes(limits, "MaxNameBytes") + " bytes, and " + number(limits, "MaxClaims") + " claims of " + bytes(limits, "MaxClaimBytes") + " bytes each"},
 		{"`app`, `email`, `groups` of a session", bytes(limits, "MaxAppBytes") + " bytes, " + bytes(limits, "MaxEmailBytes") + " bytes, and " + number(limits, "MaxGroups") + " groups with " + bytes(limits, "MaxGroupsBytes") + " in total"},
 		{"provider tokens", bytes(limits, "MaxProviderTokensBytes") + " per session; " + number("fsm", "maxRefreshes") + " refreshes at once per node"},
 		{"session label", bytes(limits, "MaxLabelBytes") + " bytes"},

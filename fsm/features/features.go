@@ -22,6 +22,8 @@ type Options struct {
 	RestoreDocument func(name string, value []byte) ([]byte, error)
 	// Provider refreshes the tokens of sessions. Without it, sessions can't store a refresh token.
 	Provider provider.Provider
+	// Confirmer says which sessions the provider must confirm. It may be nil.
+	Confirmer provider.Confirmer
 	// OnRefresh is called with the result of each refresh: one of provider.RefreshResults. It may be nil.
 	OnRefresh func(result string)
 }
@@ -45,7 +47,7 @@ func Open(o Options, sessions *fsm.Sessions) *All {
 	a.Admin = admin.New(core, admin.Config{
 		Sessions: sessions, Items: a.Items, Events: a.Events, Keys: a.Blinding, ArchiveKeys: o.ArchiveKeys, RestoreDocument: o.RestoreDocument,
 	})
-	a.Tokens = provider.Open(core, a.Blinding, o.Provider, o.OnRefresh)
+	a.Tokens = provider.Open(core, a.Blinding, o.Provider, o.Confirmer, o.OnRefresh)
 	return a
 }
 

@@ -61,6 +61,7 @@ const (
 
 	CmdRemember CommandType = 38 // stores the outcome of a write that took several commands
 	CmdErase    CommandType = 39 // deletes what is left of a person
+	CmdConfirm  CommandType = 40 // stores what the provider has said about a session's user
 )
 
 // FirstVersion is the first version of every command. Releases may add versions, but

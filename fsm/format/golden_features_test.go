@@ -187,3 +187,19 @@ func goldenRedis() []golden {
 	add("new blinding key", CmdBlinding, &BlindingBody{Sealed: []byte("sealed"), Old: []byte("old")})
 	return all
 }
+
+// goldenConfirmations returns what level 7 adds for forward authentication.
+func goldenConfirmations() []golden {
+	rec := goldenRecord()
+	rec.Profile = session.Profile{App: "wiki", Name: "alice", Groups: []string{"staff"}, Claims: []session.Claim{{Name: "dept", Value: "R&D"}}}
+	rec.Confirmation = session.Confirmation{At: midnight, FailedAt: midnight + 1}
+	confirm := Envelope{Type: CmdConfirm, Version: 1}
+	return []golden{
+		{"confirmed record", SessionKey(rec.ID), rec, EncodeSession(&rec), func(b []byte) (any, error) { return DecodeSession(rec.ID, b) }},
+		goldenCommand("create", Envelope{Type: CmdCreate, Version: 4}, &CreateBody{ID: rec.ID, IdleMillis: 1000, AbsMillis: 1000, Profile: rec.Profile}),
+		goldenCommand("failure", confirm, &ConfirmBody{ID: rec.ID, At: midnight, Failed: true}),
+		goldenCommand("confirm", confirm, &ConfirmBody{
+			ID: rec.ID, At: midnight, Profile: rec.Profile, Lender: fixed[session.ID](0x20), Seen: 9, Sealed: []byte("taken"), LenderSealed: []byte("left"),
+		}),
+	}
+}

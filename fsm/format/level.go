@@ -37,6 +37,7 @@ const (
 	// when the refresh token expires. Each tenant has its own limits for a user, a retried login returns the same token, and
 	// a step-up keeps the issuer of the session's login JWT. Writes that take several commands can be retried, and final deletes outlast
 	// the emptying of a namespace. An erasure can be limited to a tenant, and deletes copies of taken items.
+	// A profile can have a name and claims, and the provider can confirm it again.
 	// No release knows this level yet, so other features may be added to it.
 	LevelRetention = 7
 
@@ -89,6 +90,7 @@ var commandLevels = [...][]uint16{
 	CmdRefreshTokens: {LevelAccess},
 	CmdRemember:      {LevelRetention},
 	CmdErase:         {LevelRetention},
+	CmdConfirm:       {LevelRetention},
 }
 
 // Versions returns how many versions of the command this release knows.

@@ -65,7 +65,12 @@ func (rec *SessionRecord) hasRare() bool {
 	return len(rec.Rotation.Used) > 0 || rec.SuspiciousAt != 0 || rec.AppliedOperation != 0 || len(rec.Networks) > 0 ||
 		rec.Auth.Level != "" || rec.Auth.Methods != "" || rec.Impersonated() || len(rec.Impersonations) > 0 ||
 		rec.Writable != nil || rec.Confined || rec.KeptLogin || rec.Remember != session.RememberUnset ||
-		!rec.Profile.IsZero() || rec.HasTokens || rec.FormerIssuer != ""
+		!rec.Profile.IsZero() || rec.HasTokens || rec.hasRarer()
+}
+
+// hasRarer reports whether a field in the last map of the function rare is set.
+func (rec *SessionRecord) hasRarer() bool {
+	return rec.Apart || rec.FormerIssuer != "" || rec.Profile.HasNames() || rec.Confirmation != session.Confirmation{}
 }
 
 // rare lists the fields that few sessions have.
@@ -109,10 +114,12 @@ func (rec *SessionRecord) rare(f *form) {
 	f.remember(18, &rec.Remember)
 	f.profile(19, &rec.Profile)
 	f.bool(22, &rec.HasTokens)
-	if more, ok := f.open(23, rec.Apart || rec.FormerIssuer != "" || rec.Profile.HasNames()); ok {
+	if more, ok := f.open(23, rec.hasRarer()); ok {
 		more.bool(1, &rec.Apart)
 		more.text(2, &rec.FormerIssuer)
 		more.names(3, &rec.Profile)
+		more.time(5, &rec.Confirmation.At)
+		more.time(6, &rec.Confirmation.FailedAt)
 		f.close(&more)
 	}
 }

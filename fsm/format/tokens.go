@@ -84,3 +84,32 @@ func (b *RefreshTokensBody) fields(f *form) {
 	f.int(5, &b.WaitMillis)
 	f.bytes(6, &b.Sealed)
 }
+
+// ConfirmBody is the body of the command that stores what the provider has said about a session's user. A repetition does no harm.
+type ConfirmBody struct {
+	ID session.ID
+	// At is when the provider vouched for the user, with this Profile. The session keeps its application.
+	At      session.Time
+	Profile session.Profile
+	// Failed says that the provider hasn't vouched for the user. At is then the session's last confirmation.
+	Failed bool
+	// With a Lender, the session takes over that session's refresh token, if the lender's TokensRecord still has the digest Seen.
+	// Sealed and LenderSealed are then the new tokens of the two sessions.
+	Lender               session.ID
+	Seen                 uint64
+	Sealed, LenderSealed []byte
+}
+
+func (b *ConfirmBody) fields(f *form) {
+	f.fixed(1, b.ID[:])
+	f.time(2, &b.At)
+	f.profile(3, &b.Profile)
+	f.names(6, &b.Profile)
+	f.bool(8, &b.Failed)
+	if f.reads || !b.Lender.IsZero() {
+		f.fixed(9, b.Lender[:])
+	}
+	f.uint(10, &b.Seen)
+	f.bytes(11, &b.Sealed)
+	f.bytes(12, &b.LenderSealed)
+}

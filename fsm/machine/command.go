@@ -76,6 +76,7 @@ var handlers = [...][]func(*entry, *format.Envelope) format.Reply{
 	format.CmdRefreshTokens: {(*entry).refreshTokens},
 	format.CmdRemember:      {(*entry).remember},
 	format.CmdErase:         {(*entry).erase},
+	format.CmdConfirm:       {(*entry).confirm},
 }
 
 // handlerOf returns the handler of a command, or nil if this release does not know the

@@ -70,6 +70,40 @@ func (e *entry) refreshTokens(env *format.Envelope) format.Reply {
 	return countReply(1)
 }
 
+// confirm stores what the provider has said about the user of a live session, unless the session has a later confirmation.
+func (e *entry) confirm(env *format.Envelope) format.Reply {
+	body := bodyOf[format.ConfirmBody](e, env)
+	h, ok := e.live(body.ID)
+	switch {
+	case !ok:
+		return refuse(format.CodeSessionInvalid)
+	case body.Failed && body.At == h.ConfirmedAt():
+		h.Confirmation.FailedAt = e.now
+	case !body.Failed && body.At > h.ConfirmedAt():
+		body.Profile.App = h.Profile.App
+		h.Profile, h.Confirmation = body.Profile.Sorted(), session.Confirmation{At: body.At}
+		e.passRefreshToken(&h, &body)
+	default:
+		return refuse(format.CodeVersionConflict)
+	}
+	e.save(&h)
+	return countReply(1)
+}
+
+// passRefreshToken replaces the tokens of a session and of its lender together, so that only one of them has the refresh token.
+func (e *entry) passRefreshToken(h *format.SessionRecord, body *format.ConfirmBody) {
+	if _, live := e.live(body.Lender); !live || !h.HasTokens {
+		return
+	}
+	key := format.TokensKey(body.Lender)
+	raw, ok := e.get(key)
+	if !ok || format.TokensDigest(raw) != body.Seen {
+		return
+	}
+	e.replace(key, raw, format.EncodeTokens(&format.TokensRecord{Sealed: body.LenderSealed}))
+	e.put(format.TokensKey(h.ID), format.EncodeTokens(&format.TokensRecord{Sealed: body.Sealed}))
+}
+
 // dropTokens deletes the tokens of a session. The caller saves or removes the session.
 func (e *entry) dropTokens(h *format.SessionRecord) {
 	if !h.HasTokens {

@@ -115,21 +115,39 @@ func (s *Tokens) refreshAndWait(ctx context.Context, id session.ID, old *storedT
 		return awaitRefresh(ctx, done)
 	}
 	if err == nil {
-		patient, cancel := context.WithTimeout(ctx, refreshPatience)
-		defer cancel()
-		_ = awaitRefresh(patient, done) // the caller falls back on the old token
+		awaitBriefly(ctx, done, refreshPatience) // the caller falls back on the old token
 	}
 	return nil
 }
 
-// awaitRefresh waits for a value. It gives up shortly before the deadline, so that the response blames the provider and not this
-// node, which a load balancer would take out of service.
-func awaitRefresh[T any](ctx context.Context, ready <-chan T) error {
-	if deadline, ok := ctx.Deadline(); ok {
-		var cancel context.CancelFunc
-		ctx, cancel = context.WithDeadline(ctx, deadline.Add(-5*refreshPoll))
-		defer cancel()
+// awaitBriefly is like awaitRefresh, but waits at most for the given time. It reports whether the channel was closed.
+func awaitBriefly(ctx context.Context, done <-chan struct{}, patience time.Duration) bool {
+	late := time.NewTimer(patience)
+	defer late.Stop()
+	ctx, cancel := beforeDeadline(ctx)
+	defer cancel()
+	select {
+	case <-done:
+		return true
+	case <-late.C:
+	case <-ctx.Done():
 	}
+	return false
+}
+
+// beforeDeadline returns a context that ends shortly before the deadline, so that the response blames the provider and not this
+// node, which a load balancer would take out of service.
+func beforeDeadline(ctx context.Context) (context.Context, context.CancelFunc) {
+	if deadline, ok := ctx.Deadline(); ok {
+		return context.WithDeadline(ctx, deadline.Add(-5*refreshPoll))
+	}
+	return ctx, func() {}
+}
+
+// awaitRefresh waits for a value, until shortly before the deadline.
+func awaitRefresh[T any](ctx context.Context, ready <-chan T) error {
+	ctx, cancel := beforeDeadline(ctx)
+	defer cancel()
 	select {
 	case <-ready:
 		return nil

@@ -1,5 +1,6 @@
 // Package provider keeps the tokens that an identity provider has issued for a session, and refreshes them. At most one node
-// refreshes a session's tokens at a time; see docs/decisions/0064-one-refresh-at-a-time.md.
+// refreshes a session's tokens at a time; see docs/decisions/0064-one-refresh-at-a-time.md. A refresh can also confirm that the
+// provider still knows the session's user.
 //
 // It doesn't know the provider's protocol, which the interface Provider hides.
 package provider
@@ -7,6 +8,10 @@ package provider
 import (
 	"cmp"
 	"context"
+	"sync/atomic"
+	"time"
+
+	"golang.org/x/time/rate"
 
 	"github.com/holdfastdb/holdfast/fsm"
 	"github.com/holdfastdb/holdfast/fsm/format"
@@ -17,8 +22,8 @@ import (
 type Provider interface {
 	// Client returns the provider's issuer, and the ID under which the provider knows this cluster.
 	Client() (issuer, clientID string)
-	// Refresh exchanges a refresh token. The result has no refresh token if the old one stays valid. The errors are
-	// session.ErrGrantInvalid, session.ErrTokenDead, session.ErrNotRefreshed, or any other if the outcome is unknown.
+	// Refresh exchanges a refresh token. The result has no refresh token if the old one stays valid, and its ID token isn't verified.
+	// The errors are session.ErrGrantInvalid, session.ErrTokenDead, session.ErrNotRefreshed, or any other if the outcome is unknown.
 	Refresh(ctx context.Context, token string) (session.ProviderTokens, session.Lifetimes, error)
 }
 
@@ -33,21 +38,38 @@ type Tokens struct {
 	core      fsm.Core
 	keys      Keys
 	provider  Provider
+	confirmer Confirmer
 	onRefresh func(result string)
-	refreshes *refreshes
+
+	refreshes, confirmations, probes *jobs
+	probed                           atomic.Pointer[probeResult]
+	logs                             struct{ failed, dropped, unconfirmed, outage, upgrade rate.Sometimes }
 }
 
-// Open returns the service. Without a provider, sessions can't store a refresh token. onRefresh gets one of RefreshResults for
-// each refresh, and may be nil.
-func Open(core fsm.Core, keys Keys, provider Provider, onRefresh func(result string)) *Tokens {
+// Open returns the service. Without a provider, sessions can't store a refresh token. Without a confirmer, no session is
+// confirmed. onRefresh gets one of RefreshResults for each refresh, and may be nil.
+func Open(core fsm.Core, keys Keys, provider Provider, confirmer Confirmer, onRefresh func(result string)) *Tokens {
 	if onRefresh == nil {
 		onRefresh = func(string) {}
 	}
-	return &Tokens{core: core, keys: keys, provider: provider, onRefresh: onRefresh, refreshes: newRefreshes()}
+	s := &Tokens{
+		core: core, keys: keys, provider: provider, confirmer: confirmer, onRefresh: onRefresh,
+		refreshes: newJobs(), confirmations: newJobs(), probes: newJobs(),
+	}
+	for _, log := range []*rate.Sometimes{&s.logs.failed, &s.logs.dropped, &s.logs.unconfirmed, &s.logs.outage, &s.logs.upgrade} {
+		log.Interval = time.Minute
+	}
+	return s
 }
 
+func (s *Tokens) now() session.Time { return s.core.Background().Now() }
+
 // Close waits briefly for running refreshes, and then cancels them.
-func (s *Tokens) Close() { s.refreshes.close() }
+func (s *Tokens) Close() {
+	s.confirmations.close(0)
+	s.probes.close(0)
+	s.refreshes.close(closeTimeout)
+}
 
 // SetTokens stores a provider's tokens for the actor's session.
 func (s *Tokens) SetTokens(ctx context.Context, c session.SetTokens) (session.Outcome, error) {
@@ -65,7 +87,7 @@ func (s *Tokens) SetTokens(ctx context.Context, c session.SetTokens) (session.Ou
 	if err != nil {
 		return session.Outcome{}, err
 	}
-	c.Tokens.SetLifetimes(s.core.Background().Now(), c.Lifetime)
+	c.Tokens.SetLifetimes(s.now(), c.Lifetime)
 	sealed, err := s.sealTokens(b.Key, access.Own.ID, c.Tokens)
 	if err != nil {
 		return session.Outcome{}, err

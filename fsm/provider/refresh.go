@@ -6,10 +6,7 @@ import (
 	"errors"
 	"fmt"
 	"io"
-	"sync"
 	"time"
-
-	"golang.org/x/time/rate"
 
 	"github.com/holdfastdb/holdfast/fsm/format"
 	"github.com/holdfastdb/holdfast/session"
@@ -29,7 +26,6 @@ const (
 	stepPause = 50 * time.Millisecond
 	// closeTimeout is how long Close waits for running refreshes, whose single-use tokens would be lost.
 	closeTimeout = 5 * time.Second
-	maxRefreshes = 512 // running at once on one node
 )
 
 // The results of a refresh, for metrics.
@@ -53,7 +49,7 @@ func (s *Tokens) refresh(ctx context.Context, id session.ID, old *storedTokens) 
 		panic("draw the claim of a refresh: " + err.Error())
 	}
 	claim := binary.BigEndian.Uint64(random[:]) | 1
-	_, err := s.commitStep(calling, &format.RefreshTokensBody{
+	_, err := s.commit(calling, format.CmdRefreshTokens, &format.RefreshTokensBody{
 		ID: id, Step: format.RefreshClaim, Claim: claim, Seen: old.digest, WaitMillis: claimLifetime.Milliseconds(),
 	})
 	if isFinal(err) {
@@ -61,13 +57,23 @@ func (s *Tokens) refresh(ctx context.Context, id session.ID, old *storedTokens) 
 	}
 	end := format.RefreshTokensBody{ID: id, Step: format.RefreshFailed, Claim: claim}
 	result := resultFailed
+	var confirmed *format.ConfirmBody
 	if err == nil { // otherwise the claim may have been committed nevertheless, and is released
-		end.Step, end.Sealed, result = s.callProvider(calling, id, old)
+		asked := s.now()
+		issued, lifetimes, err := s.provider.Refresh(calling, old.Refresh)
+		if err == nil {
+			confirmed = s.confirmationIn(calling, id, issued, asked)
+		}
+		tokens, err := renewed(old.ProviderTokens, issued, lifetimes, asked, err)
+		end.Step, end.Sealed, result = s.lastStep(id, old, tokens, err)
 		end.WaitMillis = refreshBackoff.Milliseconds()
 	}
 	storing, cancel := context.WithTimeout(ctx, storeTimeout)
 	defer cancel()
-	p, err := s.commitStep(storing, &end)
+	if confirmed != nil { // before the claim ends, or other nodes would refresh again
+		_, _ = s.commit(storing, format.CmdConfirm, confirmed) // after an error, the confirmation stays due
+	}
+	p, err := s.commit(storing, format.CmdRefreshTokens, &end)
 	switch {
 	case result == resultRejected && err != nil:
 		result = resultFailed
@@ -77,18 +83,19 @@ func (s *Tokens) refresh(ctx context.Context, id session.ID, old *storedTokens) 
 	s.onRefresh(result)
 }
 
-// callProvider returns the step that ends a refresh, the tokens that replace the old ones if there are any, and the result.
-func (s *Tokens) callProvider(ctx context.Context, id session.ID, old *storedTokens) (format.RefreshStep, []byte, string) {
-	tokens, err := s.exchange(ctx, old.ProviderTokens)
+// lastStep returns the step that ends a refresh, the tokens that replace the old ones if there are any, and the result.
+func (s *Tokens) lastStep(id session.ID, old *storedTokens, tokens session.ProviderTokens, err error) (format.RefreshStep, []byte, string) {
 	if errors.Is(err, session.ErrGrantInvalid) {
 		return format.RefreshRejected, nil, resultRejected
 	}
 	result := resultRefreshed
 	if errors.Is(err, session.ErrTokenDead) {
-		s.refreshes.drops.Do(func() {
+		s.logs.dropped.Do(func() {
 			s.core.Logger.Info("a session has lost its provider tokens; its user gets new ones at the next login", "reason", err)
 		})
-		tokens, result, err = old.Dropped(), resultLost, nil
+		tokens = old.Dropped()
+		tokens.Replaced = !errors.Is(err, errExpired)
+		result, err = resultLost, nil
 	}
 	var sealed []byte
 	if err == nil {
@@ -97,7 +104,7 @@ func (s *Tokens) callProvider(ctx context.Context, id session.ID, old *storedTok
 	if err == nil {
 		return format.RefreshDone, sealed, result
 	}
-	s.refreshes.warnings.Do(func() {
+	s.logs.failed.Do(func() {
 		s.core.Logger.Warn("the identity provider didn't refresh an access token; the session stays", "error", err,
 			"remedy", "check that the provider is up, and that the secret in --auth-oidc-secret-file hasn't expired")
 	})
@@ -107,12 +114,12 @@ func (s *Tokens) callProvider(ctx context.Context, id session.ID, old *storedTok
 	return format.RefreshUnknown, nil, resultFailed
 }
 
-// exchange asks the provider for the tokens that replace these. Its errors are those of Provider.Refresh.
-func (s *Tokens) exchange(ctx context.Context, tokens session.ProviderTokens) (session.ProviderTokens, error) {
-	asked := s.core.Background().Now()
-	issued, lifetimes, err := s.provider.Refresh(ctx, tokens.Refresh)
+var errExpired = fmt.Errorf("%w: it has expired", session.ErrTokenDead)
+
+// renewed returns the tokens that replace these after a call of Provider.Refresh with the given results. Its errors are those of that call.
+func renewed(tokens, issued session.ProviderTokens, lifetimes session.Lifetimes, asked session.Time, err error) (session.ProviderTokens, error) {
 	if errors.Is(err, session.ErrGrantInvalid) && tokens.StaleAt != 0 && asked >= tokens.StaleAt {
-		err = fmt.Errorf("%w: it has expired", session.ErrTokenDead)
+		err = errExpired
 	}
 	if err != nil {
 		return tokens, err
@@ -128,13 +135,13 @@ func (s *Tokens) exchange(ctx context.Context, tokens session.ProviderTokens) (s
 	return tokens, nil
 }
 
-// commitStep proposes a step of a refresh until the machine has accepted or rejected it, or ctx ends. Then it waits until this node
+// commit proposes a command until the machine has accepted or rejected it, or ctx ends. Then it waits until this node
 // has applied the entry.
-func (s *Tokens) commitStep(ctx context.Context, step *format.RefreshTokensBody) (format.Reply, error) {
+func (s *Tokens) commit(ctx context.Context, what format.CommandType, body format.CommandBody) (format.Reply, error) {
 	for {
-		p, err := s.core.Background().Propose(ctx, format.CmdRefreshTokens, step)
+		p, err := s.core.Background().Propose(ctx, what, body)
 		if err == nil || isFinal(err) {
-			// The step stands even if this fails. Requests then wait for the entry themselves, or fail as stale.
+			// The command stands even if this fails. Requests then wait for the entry themselves, or fail as stale.
 			_, _ = s.core.Read(ctx, session.Consistency{AtLeast: s.core.IndexAt(p.Index)})
 			return p, err
 		}
@@ -146,61 +153,7 @@ func (s *Tokens) commitStep(ctx context.Context, step *format.RefreshTokensBody)
 	}
 }
 
-// isFinal reports whether the machine has rejected a step, because the session has ended or the claim is another node's.
+// isFinal reports whether the machine has rejected a command, because the session has ended or another node was faster.
 func isFinal(err error) bool {
 	return errors.Is(err, session.ErrSessionInvalid) || errors.Is(err, session.ErrVersionConflict)
-}
-
-// refreshes runs this node's refreshes, at most one for each session. They outlive the requests that start them, because an
-// abandoned refresh would lose a single-use token.
-type refreshes struct {
-	ctx      context.Context
-	abort    context.CancelFunc
-	warnings rate.Sometimes
-	drops    rate.Sometimes
-	done     sync.WaitGroup
-
-	mu      sync.Mutex
-	running map[session.ID]chan struct{}
-	closed  bool
-}
-
-func newRefreshes() *refreshes {
-	r := &refreshes{running: make(map[session.ID]chan struct{}), warnings: rate.Sometimes{Interval: time.Minute}, drops: rate.Sometimes{Interval: time.Minute}}
-	r.ctx, r.abort = context.WithCancel(context.Background())
-	return r
-}
-
-// start runs a refresh unless one is running for the session. The channel is closed when that refresh has ended.
-func (r *refreshes) start(id session.ID, refresh func(context.Context)) (<-chan struct{}, error) {
-	r.mu.Lock()
-	defer r.mu.Unlock()
-	switch done := r.running[id]; {
-	case done != nil:
-		return done, nil
-	case r.closed:
-		return nil, session.ErrDraining
-	case len(r.running) >= maxRefreshes:
-		return nil, session.ErrProviderFailed.With("this node already waits for %d refreshes at the identity provider: try again", maxRefreshes)
-	}
-	done := make(chan struct{})
-	r.running[id] = done
-	r.done.Go(func() {
-		refresh(r.ctx)
-		r.mu.Lock()
-		delete(r.running, id)
-		r.mu.Unlock()
-		close(done)
-	})
-	return done, nil
-}
-
-func (r *refreshes) close() {
-	r.mu.Lock()
-	r.closed = true
-	r.mu.Unlock()
-	late := time.AfterFunc(closeTimeout, r.abort)
-	r.done.Wait()
-	late.Stop()
-	r.abort()
 }

@@ -136,7 +136,7 @@ func (p *Provider) issue(w http.ResponseWriter, r *http.Request) {
 	shown := cmp.Or(r.PostFormValue("code"), r.PostFormValue("refresh_token"))
 	g, ok := p.grants[shown]
 	delete(p.grants, shown)
-	if !ok || r.PostForm.Has("code") && oauth2.S256ChallengeFromVerifier(r.PostFormValue("code_verifier")) != g.challenge {
+	if !ok || p.Users[g.subject] == nil || r.PostForm.Has("code") && oauth2.S256ChallengeFromVerifier(r.PostFormValue("code_verifier")) != g.challenge {
 		respond(w, http.StatusBadRequest, map[string]any{"error": "invalid_grant"})
 		return
 	}

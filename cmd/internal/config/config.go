@@ -99,8 +99,11 @@ type Config struct {
 	ConsoleOIDCScopes                       []string
 	ConsoleOperators, ConsoleSupport        []string
 	AuthApps, AuthAllow, AuthGroups         []string
-	AuthTrustEmailDomains, AuthClaims []string
-	AuthNameClaim, AuthPathPrefix string
+	AuthTrustEmailDomains, AuthClaims       []string
+	AuthNameClaim, AuthPathPrefix           string
+	AuthBearerAudiences, AuthBearerMachines []string
+	AuthConfirmInterval                     time.Duration
+	AuthBearerMaxLifetime                   time.Duration
 	AuthGroupsClaim, AuthUserPrefix         string
 	AuthOIDCIssuer, AuthOIDCClientID        string
 	AuthOIDCSecretFile                      string

@@ -22,6 +22,10 @@ func (c *Config) forwardAuthFlags(f *settings.Flags) {
 	f.NamesVar(&c.AuthClaims, "auth-claims", nil, "up to four further claims, such as name, that applications get in X-Auth-Request-Claim-1 to -4")
 	f.StringVar(&c.AuthPathPrefix, "auth-path-prefix", "/auth", "path below which browsers open /login, /callback, and /logout on the hosts of auth-apps; the check stays at /auth/check")
 	f.NamesVar(&c.AuthTrustEmailDomains, "auth-trust-email-domains", nil, "domains, such as example.com, whose email addresses count as verified even if the provider doesn't say so; safe only if users can't choose or edit their address")
+	f.DurationVar(&c.AuthConfirmInterval, "auth-confirm-interval", 0, "how often the provider must confirm the user and groups of a session in use, such as 5m; off by default")
+	f.NamesVar(&c.AuthBearerAudiences, "auth-bearer-audiences", nil, "APP=AUDIENCE of the provider's JWTs that a check with bearer=allow accepts instead of a cookie, such as wiki=https://wiki.example.com/api")
+	f.NamesVar(&c.AuthBearerMachines, "auth-bearer-machines", nil, "APP=CLIENT-ID of each program whose own tokens (client credentials) the application accepts, even if auth-allow doesn't list it")
+	f.DurationVar(&c.AuthBearerMaxLifetime, "auth-bearer-max-lifetime", time.Hour, "reject bearer tokens with more time than this between iat and exp, because they outlast a removal at the provider")
 	f.StringVar(&c.AuthUserPrefix, "auth-user-prefix", "", "prefix added to the sub claim to form user IDs, if jwt-issuer names only other providers")
 	f.StringVar(&c.AuthOIDCIssuer, "auth-oidc-issuer", "", "issuer URL of the OpenID provider that logs users in to auth-apps and refreshes sessions' access tokens, exactly as in its discovery document")
 	f.StringVar(&c.AuthOIDCClientID, "auth-oidc-client-id", "", "OpenID client ID at auth-oidc-issuer")
@@ -35,10 +39,29 @@ func (c *Config) forwardAuthFlags(f *settings.Flags) {
 func (c Config) ForwardAuth() (api.ForwardAuth, error) {
 	apps, err := api.ParseApps(c.AuthApps, c.InsecureCookies, api.Cookie{Domain: c.CookieDomain})
 	prefix, badPrefix := api.ParsePathPrefix(c.AuthPathPrefix)
+	audiences, badAudience := byApp("auth-bearer-audiences", "AUDIENCE", c.AuthBearerAudiences, apps)
+	machines, badMachine := byApp("auth-bearer-machines", "CLIENT-ID", c.AuthBearerMachines, apps)
+	for app := range machines {
+		badMachine = errors.Join(badMachine, settings.Check(audiences[app] != nil, "auth-bearer-machines has no effect for %s: add an audience for it to auth-bearer-audiences", app))
+	}
 	return api.ForwardAuth{
 		Apps: apps, Allow: c.AuthAllow, Groups: c.AuthGroups, NameClaim: c.AuthNameClaim, Claims: c.AuthClaims, Prefix: prefix,
-		TrustedDomains: c.AuthTrustEmailDomains, LogoutAtProvider: c.AuthOIDCLogout,
-	}, errors.Join(err, badPrefix)
+		TrustedDomains: c.AuthTrustEmailDomains, LogoutAtProvider: c.AuthOIDCLogout, ConfirmInterval: c.AuthConfirmInterval,
+		Bearer: api.Bearer{Audiences: audiences, Machines: machines, MaxLifetime: c.AuthBearerMaxLifetime},
+	}, errors.Join(err, badPrefix, badAudience, badMachine)
+}
+
+// byApp parses entries of the form APP=VALUE.
+func byApp(flag, what string, entries []string, apps []api.App) (map[string][]string, error) {
+	values := make(map[string][]string)
+	var faults []error
+	for _, entry := range entries {
+		name, value, _ := strings.Cut(entry, "=")
+		known := slices.ContainsFunc(apps, func(app api.App) bool { return app.Name == name })
+		faults = append(faults, settings.Check(known && value != "", "%s %q: must be APP=%s, with the name of an application in auth-apps", flag, entry, what))
+		values[name] = append(values[name], value)
+	}
+	return values, errors.Join(faults...)
 }
 
 // AuthOpenID returns the client at --auth-oidc-issuer, without its secret.
@@ -57,7 +80,9 @@ func (c Config) AuthOpenID() (sso.OpenID, error) {
 	return sso.OpenID{
 		Issuer: issuer, InternalURLs: logins.InternalURLs, ClientID: c.AuthOIDCClientID, Scopes: c.AuthOIDCScopes, Params: params, GroupsClaim: c.AuthGroupsClaim,
 		Claims: slices.DeleteFunc(append([]string{c.AuthNameClaim}, c.AuthClaims...), func(name string) bool { return name == "" }),
-		NeedsGroups: len(c.AuthGroups) > 0 || slices.ContainsFunc(c.AuthAllow, func(entry string) bool { return entry != "*" && !strings.Contains(entry, "@") }),
+		// Keycloak issues refresh tokens anyway. Its offline tokens would outlast a logout there.
+		NeedsRefresh: c.AuthConfirmInterval > 0 && !issuer.IsKeycloak(),
+		NeedsGroups:  len(c.AuthGroups) > 0 || slices.ContainsFunc(c.AuthAllow, func(entry string) bool { return entry != "*" && !strings.Contains(entry, "@") }),
 	}, errors.Join(faults...)
 }
 
@@ -68,15 +93,22 @@ func (c Config) validateForwardAuth() error {
 		settings.Check(hasApps || len(c.AuthAllow)+len(c.AuthGroups) == 0, "auth-apps is required with auth-allow and auth-groups"),
 	)
 	if c.AuthOIDCIssuer == "" {
-		unused := len(c.AuthOIDCClientID+c.AuthOIDCSecretFile+c.AuthUserPrefix) + len(c.AuthAllow) + len(c.AuthGroups) + len(c.AuthOIDCScopes) + len(c.AuthOIDCParams) + len(c.AuthTrustEmailDomains) + len(c.AuthClaims)
-		return errors.Join(faults, settings.Check(unused == 0 && !c.AuthOIDCLogout, "auth-oidc-issuer is required with the other flags for logins to auth-apps"))
+		unused := len(c.AuthOIDCClientID+c.AuthOIDCSecretFile+c.AuthUserPrefix) + len(c.AuthAllow) + len(c.AuthGroups) + len(c.AuthOIDCScopes) + len(c.AuthOIDCParams) + len(c.AuthTrustEmailDomains) + len(c.AuthClaims) + len(c.AuthBearerAudiences)
+		return errors.Join(faults, settings.Check(unused == 0 && !c.AuthOIDCLogout && c.AuthConfirmInterval == 0, "auth-oidc-issuer is required with the other flags for logins to auth-apps"))
 	}
 	client, err := c.AuthOpenID()
 	anyone := strings.HasSuffix(c.AuthOIDCIssuer, "//accounts.google.com")
 	for _, domain := range c.AuthTrustEmailDomains {
 		faults = errors.Join(faults, settings.Check(domain != "" && domain[0] != '.' && !strings.ContainsAny(domain, "@*/: "), "auth-trust-email-domains %q: must be one domain, such as example.com", domain))
 	}
+	for _, entry := range c.AuthBearerAudiences {
+		_, audience, _ := strings.Cut(entry, "=")
+		faults = errors.Join(faults, settings.Check(audience != c.AuthOIDCClientID, "auth-bearer-audiences %q: applications get the tokens of auth-oidc-client-id, so use another audience and another client", entry))
+	}
+	interval := c.AuthConfirmInterval
 	return errors.Join(faults, err,
+		settings.Check(interval == 0 || interval >= session.MinConfirmInterval && interval <= session.MaxConfirmInterval, "auth-confirm-interval must be between 1s and 1h, such as 5m"),
+		settings.Check(c.AuthBearerMaxLifetime >= time.Minute && c.AuthBearerMaxLifetime <= 24*time.Hour, "auth-bearer-max-lifetime must be between 1m and 24h"),
 		settings.Check(isOneIssuer(c.AuthOIDCIssuer), "auth-oidc-issuer %q: must be the https address of one issuer", c.AuthOIDCIssuer),
 		settings.Check(c.AuthOIDCClientID != "", "auth-oidc-client-id is required with auth-oidc-issuer"),
 		settings.Check(c.AuthGroupsClaim != "", "auth-groups-claim is required with auth-oidc-issuer"),

@@ -202,7 +202,12 @@ func (s *Server) openSessions() (err error) {
 		options.FinalKey = func(key string) bool { return redis.MatchesAny(patterns, key) }
 	}
 	if s.provider != nil {
-		options.Provider = s.provider
+		forward, err := s.cfg.ForwardAuth()
+		if err != nil {
+			return err
+		}
+		forward.Login = s.provider
+		options.Provider, options.Confirmer = s.provider, &forward
 	}
 	if options.OnRefresh, err = countRefreshes(s.registry); err != nil {
 		return err

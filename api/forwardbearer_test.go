@@ -1,0 +1,94 @@
+package api
+
+import (
+	"maps"
+	"testing"
+	"time"
+
+	"github.com/golang-jwt/jwt/v5"
+)
+
+func newBearerSite(t *testing.T) *site {
+	return newSite(t, func(cfg *Config) {
+		cfg.ForwardAuth.Bearer = Bearer{
+			Audiences: map[string][]string{"wiki": {"wiki-api"}, "blog": {"blog-api"}}, Machines: map[string][]string{"wiki": {"backup"}, "blog": {"feed"}}, MaxLifetime: time.Hour,
+		}
+	})
+}
+
+// bearerOf returns the header with a token of bob's, after the changes. A nil value deletes a claim.
+func (s *site) bearerOf(changes jwt.MapClaims) string {
+	claims := jwt.MapClaims{"sub": "bob", "aud": "wiki-api", "azp": "cli"}
+	maps.Copy(claims, s.provider.Users["bob"])
+	maps.Copy(claims, changes)
+	maps.DeleteFunc(claims, func(_ string, value any) bool { return value == nil })
+	return "Authorization: Bearer " + s.provider.Sign(claims)
+}
+
+func TestBearer_WhoPasses(t *testing.T) {
+	s := newBearerSite(t)
+	type claims = jwt.MapClaims
+	for name, test := range map[string]struct {
+		claims claims
+		query  string
+		status int
+	}{
+		"a person":                      {nil, "", 200},
+		"Cognito":                       {claims{"aud": nil, "azp": nil, "token_use": "access", "client_id": "wiki-api"}, "", 200},
+		"another application's":         {claims{"aud": "blog-api"}, "", 401},
+		"also for the login's client":   {claims{"aud": []string{"wiki-api", "wiki"}}, "", 401},
+		"of the login's client":         {claims{"azp": "wiki"}, "", 401},
+		"the same, as RFC 9068 says":    {claims{"azp": nil, "client_id": "wiki"}, "", 401},
+		"a logout token":                {claims{"events": claims{}}, "", 401},
+		"valid for too long":            {claims{"iat": s.now().Add(-time.Minute).Unix()}, "", 401},
+		"not in the allow list":         {claims{"groups": []string{"admins"}}, "", 403},
+		"allowed by address":            {claims{"groups": nil, "email": "bob@partner.example"}, "", 200},
+		"the address isn't verified":    {claims{"groups": nil, "email": "bob@partner.example", "email_verified": nil}, "", 403},
+		"lacks a group":                 {nil, "&groups=admins", 403},
+		"lacks an address":              {nil, "&emails=ada@example.com", 403},
+		"lacks a level":                 {nil, "&acr=mfa", 401},
+		"no auth_time":                  {nil, "&max_age=1h", 401},
+		"a recent login":                {claims{"auth_time": s.now().Unix(), "acr": "mfa"}, "&max_age=1h&acr=mfa", 200},
+		"a machine":                     {claims{"sub": "cli"}, "", 401},
+		"Keycloak's machine":            {claims{"clientHost": "192.0.2.1"}, "", 401},
+		"a listed machine":              {claims{"sub": "backup@clients", "azp": "backup", "groups": nil}, "", 200},
+		"which lacks a group":           {claims{"sub": "backup", "azp": "backup"}, "&groups=admins", 403},
+		"another application's machine": {claims{"sub": "feed", "azp": "feed"}, "", 401},
+		"a person at a listed client":   {claims{"azp": "backup", "groups": nil}, "", 403},
+	} {
+		got := s.browser().check("app=wiki&bearer=allow"+test.query, append(navigation, s.bearerOf(test.claims))...)
+		if got.status != test.status || got.header["Location"] != nil {
+			t.Errorf("%s: %d %v %s", name, got.status, got.header["Location"], got.body)
+		}
+	}
+}
+
+func TestBearer_StandsInForTheCookie(t *testing.T) {
+	s := newBearerSite(t)
+	script, bob := s.browser(), s.bearerOf(nil)
+	script.check("app=wiki", bob).want(401)
+	script.check("app=wiki&bearer=allow", navigation...).want(302)
+	script.check("app=wiki&bearer=allow", "Authorization: Basic Ym9iOng=").want(401)
+	script.check("app=wiki&bearer=allow", bob[:len(bob)-4]+"AAAA").want(401)
+	s.loggedIn("ada").check("app=wiki&bearer=allow", "Authorization: Bearer the application's own").want(200).wantHeader(headerUser, "ada")
+	newSite(t, nil).browser().check("app=wiki&bearer=allow", bob).wantCode(400, "invalid_request").has("--auth-bearer-audiences")
+
+	got := script.check("app=wiki&bearer=allow", bob).want(200).wantHeader(headerUser, "bob").wantHeader(headerName, "bob").wantHeader(headerGroups, "staff")
+	same(t, "wiki bob", got.appClaims().App+" "+got.appClaims().Subject)
+	script.check("app=wiki&bearer=allow", "Authorization: "+got.header.Get("Authorization")).want(401)
+	s.wait(time.Hour + time.Minute)
+	script.check("app=wiki&bearer=allow", bob).want(401).has("expired")
+}
+
+func TestBearer_EndsWithLogouts(t *testing.T) {
+	s := newBearerSite(t)
+	login := s.now().Unix()
+	old := s.bearerOf(nil)
+	s.wait(time.Minute)
+	s.do("POST", "/api/sessions/invalidate-all/", `{"user_id":"bob"}`, bearer(s.service)).want(200)
+	s.wait(time.Minute)
+	script := s.browser()
+	script.check("app=wiki&bearer=allow", old).want(401)
+	script.check("app=wiki&bearer=allow", s.bearerOf(jwt.MapClaims{"auth_time": login})).want(401) // from a refresh token
+	script.check("app=wiki&bearer=allow", s.bearerOf(jwt.MapClaims{"auth_time": s.now().Unix()})).want(200)
+}

@@ -1,0 +1,56 @@
+package api
+
+import (
+	"context"
+	"reflect"
+	"time"
+
+	"github.com/holdfastdb/holdfast/session"
+)
+
+// opens reports whether a session is a login to the application. People who are no longer in Allow lose theirs at once.
+func (f *ForwardAuth) opens(of *session.Session, app string) bool {
+	return of.UserID != "" && of.Profile.App == app && (!f.wasOwnLogin(of) || f.allows(&of.Profile))
+}
+
+// wasOwnLogin is like isOwnLogin, but stays true after a step-up.
+func (f *ForwardAuth) wasOwnLogin(of *session.Session) bool {
+	return f.isOwnLogin(of) || f.isProvider(of.FormerIssuer)
+}
+
+// isOwnLogin reports whether a session with an application comes from /auth/callback, and not from a backend.
+func (f *ForwardAuth) isOwnLogin(of *session.Session) bool {
+	return of.Auth.Method == session.MethodJWT && f.isProvider(of.Auth.Issuer)
+}
+
+func (f *ForwardAuth) isProvider(issuer string) bool {
+	if f.Login == nil {
+		return false
+	}
+	own, _ := f.Login.Client()
+	return issuer == own
+}
+
+// IntervalFor implements provider.Confirmer.
+func (f *ForwardAuth) IntervalFor(of *session.Session) time.Duration {
+	if f.ConfirmInterval == 0 || of.Profile.App == "" || !f.wasOwnLogin(of) {
+		return 0
+	}
+	return f.ConfirmInterval
+}
+
+// Profile implements provider.Confirmer.
+func (f *ForwardAuth) Profile(ctx context.Context, of *session.Session, issued session.ProviderTokens) (session.Profile, error) {
+	person, err := f.Login.Describe(ctx, of, issued)
+	if err != nil {
+		return session.Profile{}, err
+	}
+	profile := f.profileOf(App{Name: of.Profile.App}, &person.Identity).Sorted()
+	if !reflect.DeepEqual(profile, of.Profile) {
+		err = person.NoUserInfo // a failed request mustn't look like a removal from all groups
+	}
+	return profile, err
+}
+
+// Probe implements provider.Confirmer.
+func (f *ForwardAuth) Probe(ctx context.Context) error { return f.Login.Probe(ctx) }
