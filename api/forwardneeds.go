@@ -23,10 +23,12 @@ type requirements struct {
 	noRedirect      bool
 	bearer          bool // a JWT of the provider stands in for the cookie
 	preflight       bool // CORS preflights pass without a session
+	proxy           string
+	ambiguousPath   bool // the proxy may have chosen the wrong requirements, so no session is enough
 }
 
 // checkParameters are the names in the query of a check.
-var checkParameters = [...]string{"app", "groups", "emails", "tenant", "acr", "max_age", "bearer", "preflight", "redirect"}
+var checkParameters = [...]string{"app", "groups", "emails", "tenant", "acr", "max_age", "bearer", "preflight", "redirect", "proxy"}
 
 // parseRequirements reads the query of a check. It rejects whatever it doesn't know, because an ignored typing error would let
 // everyone in. It also requires "app", so that every working proxy configuration has a query: otherwise, Caddy sends the visitor's.
@@ -60,6 +62,8 @@ func parseRequirements(query string) (need requirements, err error) {
 			var redirect bool
 			redirect, err = strconv.ParseBool(value)
 			need.noRedirect = !redirect
+		case "proxy":
+			need.proxy, err = parseProxy(value)
 		}
 		if err != nil {
 			return need, session.ErrInvalidRequest.With("the parameter %s in the check's URL is invalid: %v", name, err)
@@ -78,6 +82,13 @@ func parseAllow(name, value string) (bool, error) {
 	return true, nil
 }
 
+func parseProxy(value string) (string, error) {
+	if value != proxyIngressNginx && value != proxyEnvoy {
+		return "", fmt.Errorf("write proxy=%s, or for Envoy end path_prefix with %s", proxyIngressNginx, envoyMarker)
+	}
+	return value, nil
+}
+
 // splitList splits a parameter at commas. A comma within an entry is written %2C.
 func splitList(value string) (list []string, err error) {
 	list = strings.Split(value, ",")
@@ -89,9 +100,9 @@ func splitList(value string) (list []string, err error) {
 	return list, nil
 }
 
-// parseEmails is like splitList, but a plus sign stands for itself.
+// parseEmails is like splitList, but a plus sign stands for itself. A colon stands for "@", which ingress-nginx doesn't allow in auth-url.
 func parseEmails(value string) ([]string, error) {
-	list, err := splitList(strings.ReplaceAll(value, "+", "%2B"))
+	list, err := splitList(strings.ReplaceAll(strings.ReplaceAll(value, "+", "%2B"), ":", "@"))
 	if slices.ContainsFunc(list, func(entry string) bool { return !strings.Contains(strings.TrimRight(entry, "@"), "@") }) {
 		return nil, errors.New("each entry must be an address, or @ and a domain")
 	}
@@ -128,6 +139,8 @@ func (need *requirements) forbids(s *session.Session) error {
 	named := s.TenantID != "*" && slices.Contains(need.tenants, s.TenantID)
 	inTenant := named || s.TenantID != "" && slices.Contains(need.tenants, "*")
 	switch {
+	case need.ambiguousPath:
+		return session.ErrForbidden.With("The path of this address has an empty first segment, or a character that is encoded twice.")
 	case need.groups != nil && !inGroup:
 		return session.ErrForbidden.With("You aren't in a group that may open this page. If you have just joined one, log out and in again.")
 	case need.emails != nil && !slices.ContainsFunc(need.emails, func(entry string) bool { return namesEmail(entry, s.Profile.Email) }):

@@ -2,12 +2,24 @@ package api
 
 import (
 	"net/http"
+	"regexp"
 	"strings"
 	"unicode"
 
 	"github.com/holdfastdb/holdfast/api/auth"
 	"github.com/holdfastdb/holdfast/session"
 )
+
+// The values of the check's parameter "proxy", which says how the proxy describes the visitor's request. Without the parameter, the
+// proxy uses X-Forwarded headers. The check never guesses, because each proxy passes on a visitor's copies of the others' headers.
+const (
+	proxyIngressNginx = "ingress-nginx"
+	proxyEnvoy        = "envoy"
+)
+
+// envoyMarker ends the check's URL for Envoy, which appends the visitor's path and query. The marker is in the query, and not in the
+// path, because load balancers normalize a path before they block it: /auth/check/../x would get past them.
+const envoyMarker = "&proxy=" + proxyEnvoy + "&uri="
 
 // checkRequest is the visitor's request, as the proxy describes it, and what the proxy requires.
 type checkRequest struct {
@@ -22,12 +34,20 @@ func (s *Server) readCheck(c *call) (r checkRequest, err error) {
 	if !s.proxies.trustsPeer(c.r) {
 		return r, session.ErrForbidden.With("only proxies may call the check: add %s to --trusted-proxies", s.proxies.clientIP(c.r))
 	}
-	if r.need, err = parseRequirements(c.r.URL.RawQuery); err != nil {
+	query, appended := cutEnvoyURI(c.r.URL.RawQuery)
+	if r.need, err = parseRequirements(query); err != nil {
 		return r, err
 	}
-	r.method, r.host, r.uri = c.r.Header.Get("X-Forwarded-Method"), c.forwardedHost(), c.r.Header.Get("X-Forwarded-Uri")
-	if len(c.r.Header["X-Forwarded-Method"]) != 1 || r.method == "" || r.uri == "" {
-		return r, session.ErrInvalidRequest.With("the proxy must set the headers X-Forwarded-Method and X-Forwarded-Uri")
+	switch r.need.proxy {
+	case proxyIngressNginx:
+		err = r.readIngressNginx(c.r.Header)
+	case proxyEnvoy:
+		err = r.readEnvoy(c.r, appended)
+	default:
+		err = r.readForwarded(c)
+	}
+	if err != nil {
+		return r, err
 	}
 	var known bool
 	if r.app, known = s.cfg.ForwardAuth.appAt(r.host); !known {
@@ -53,6 +73,74 @@ func (s *Server) readCheck(c *call) (r checkRequest, err error) {
 		err = session.ErrForbidden.With("the header %s has no valid service key", headerProxyKey)
 	}
 	return r, err
+}
+
+func (r *checkRequest) readForwarded(c *call) error {
+	r.method, r.host, r.uri = c.r.Header.Get("X-Forwarded-Method"), c.forwardedHost(), c.r.Header.Get("X-Forwarded-Uri")
+	if len(c.r.Header["X-Forwarded-Method"]) != 1 || r.method == "" || r.uri == "" {
+		return session.ErrInvalidRequest.With("the proxy must set the headers X-Forwarded-Method and X-Forwarded-Uri")
+	}
+	return nil
+}
+
+// readIngressNginx reads the headers that ingress-nginx sets for auth-url. It doesn't use url.Parse, which would change the path, and
+// would let a Host with "?" or "#" hide it.
+func (r *checkRequest) readIngressNginx(h http.Header) error {
+	_, address, _ := strings.Cut(h.Get("X-Original-Url"), "://")
+	host, path, hasPath := strings.Cut(address, "/")
+	r.method, r.host, r.uri = h.Get("X-Original-Method"), host, "/"+path
+	if len(h["X-Original-Method"]) != 1 || len(h["X-Original-Url"]) != 1 || r.method == "" || !hasPath {
+		return session.ErrInvalidRequest.With("with proxy=ingress-nginx, the proxy must set the headers X-Original-Method and X-Original-URL")
+	}
+	if r.need.preflight {
+		return session.ErrInvalidRequest.With("ingress-nginx can't reject a preflight with a body: replace preflight=allow with the annotation enable-cors")
+	}
+	delete(h, identityPrefix+"Redirect") // ingress-nginx always sends it, and rejectForgedIdentity would take it for the visitor's
+	r.need.noRedirect = true             // nginx would turn 302 into 500
+	r.need.ambiguousPath = ambiguousPath.MatchString(r.uri)
+	return nil
+}
+
+// cutEnvoyURI splits the query of a check into the operator's part and what Envoy has appended, if anything. A visitor's path begins
+// with a slash, so a marker after a slash may be the visitor's, and doesn't count.
+func cutEnvoyURI(query string) (own, appended string) {
+	before, appended, found := strings.Cut(query, envoyMarker)
+	if !found || strings.Contains(before, "/") {
+		return query, ""
+	}
+	return before + "&proxy=" + proxyEnvoy, appended
+}
+
+// readEnvoy reads a request of Envoy's HTTP authorization, which has the visitor's method and Host.
+func (r *checkRequest) readEnvoy(sent *http.Request, appended string) error {
+	if appended == "" {
+		return session.ErrInvalidRequest.With("Envoy's path_prefix must end with %s, and a slash in its query must be written %%2F", envoyMarker)
+	}
+	r.method, r.host, r.uri = sent.Method, sent.Host, appended
+	r.need.ambiguousPath = ambiguousPath.MatchString(r.uri)
+	return nil
+}
+
+// routeMethod returns the method in routeTable for a request. Envoy calls the check with the visitor's method, whatever that is.
+func routeMethod(r *http.Request, path string) string {
+	if r.Method != http.MethodGet && strings.TrimSuffix(path, "/") == "/auth/check" && strings.Contains(r.URL.RawQuery, envoyMarker) {
+		return http.MethodGet
+	}
+	return r.Method
+}
+
+// ambiguousPath matches a path that an application may read differently than the proxy: with a letter or digit that is encoded twice,
+// with an empty first segment, or without a slash in front. The samples for the other proxies reject these themselves, which an
+// Ingress or a gateway's policy can't.
+var ambiguousPath = regexp.MustCompile(`(?i)^[^?]*%(25)+([235]?%)?(3\d|[46][1-9a-f]|[57][\da])|^/(;[^/?]*)?(/|\\|%(25)*(2f|5c))|^[^/]`)
+
+// signIn serves GET /auth/login. ingress-nginx redirects every 401 of the check there, so the login must make the distinction that
+// demandLogin makes for other proxies. Otherwise, each background request would begin a login, and leave a cookie.
+func (s *Server) signIn(c *call) error {
+	if c.r.URL.Query().Get("proxy") == proxyIngressNginx && !canLogIn(c.r.Header, c.r.Method) {
+		return session.ErrSessionInvalid
+	}
+	return s.beginLogin(c)
 }
 
 // rejectForgedIdentity rejects a visitor's header that an application could mistake for one of ours. Proxies replace the exact names,

@@ -72,7 +72,7 @@ func routeTable() []*route {
 		{method: "POST", path: "/api/items/:namespace/:key/increment/", handle: (*Server).incrementItem, tenant: tenantItems, writes: true},
 
 		{method: "GET", path: "/auth/check/", handle: (*Server).check, forPeople: true},
-		{method: "GET", path: "/auth/login/", handle: (*Server).beginLogin, forPeople: true},
+		{method: "GET", path: "/auth/login/", handle: (*Server).signIn, forPeople: true},
 		{method: "GET", path: "/auth/callback/", handle: (*Server).finishLogin, forPeople: true, endsSession: true},
 		{method: "GET", path: "/auth/logout/", handle: (*Server).logOut, forPeople: true},
 		{method: "POST", path: "/auth/logout/", handle: (*Server).logOut, forPeople: true},
@@ -166,7 +166,7 @@ func newRoutes(table []*route) *routes {
 // sent: it neither removes `//` and `..` nor decodes escapes.
 func (r *routes) find(c *call) error {
 	path := c.s.cfg.ForwardAuth.routePath(c.r.URL.EscapedPath())
-	if match, params, _ := r.router.Lookup(c.r.Method, path); match != nil {
+	if match, params, _ := r.router.Lookup(routeMethod(c.r, path), path); match != nil {
 		match(c, nil, params)
 		return nil
 	}

@@ -1621,6 +1621,16 @@ paths:
 
         Without a suitable session, a page navigation gets 302, and any other request gets 401. A missing group, address, or tenant, a write from
         another site, a path with a dot segment, and an `X-Auth-Request-` header that the proxy wouldn't replace get 403.
+
+        The parameter `proxy` says how the proxy describes the visitor's request. The check ignores the headers of the other forms.
+
+        - Without it, the proxy sets `X-Forwarded-Method`, `X-Forwarded-Uri`, and `X-Forwarded-Host`.
+        - With `proxy=ingress-nginx`, it sets `X-Original-Method` and `X-Original-URL`, and gets 401 instead of 302. Add the same parameter to
+          `/auth/login` in `auth-signin`, so that the login responds with 401 to anything but a page navigation.
+        - For Envoy, the URL ends with `&proxy=envoy&uri=`, and Envoy appends the visitor's path and query. The request has the visitor's
+          `Host` and method, which may be any method.
+
+        With either value, a path with an empty first segment, or with a letter or digit that is encoded twice, gets 403 instead of 200.
       x-after: finishLogin
       x-codeSamples:
         - lang: Shell
@@ -1630,15 +1640,19 @@ paths:
       parameters:
         - {name: app, in: query, required: true, description: "The application's name in `--auth-apps`.", schema: {type: string}}
         - {name: groups, in: query, description: Comma-separated groups., schema: {type: string}}
-        - {name: emails, in: query, description: "Comma-separated email addresses, or `@` and a domain.", schema: {type: string}}
+        - {name: emails, in: query, description: "Comma-separated email addresses, or `@` and a domain. A colon may stand for `@`.", schema: {type: string}}
         - {name: tenant, in: query, description: "Comma-separated tenant IDs, or `*` for any. A `confined` session with a tenant passes only if that tenant is named.", schema: {type: string}}
         - {name: acr, in: query, description: Comma-separated levels of the login., schema: {type: string}}
         - {name: max_age, in: query, description: "How long ago the user may have authenticated, such as `15m`; at least `10s`.", schema: {type: string}}
         - {name: bearer, in: query, description: "`allow` accepts a JWT of the provider in `Authorization` instead of the cookie. Needs `--auth-bearer-audiences`.", schema: {type: string}}
         - {name: preflight, in: query, description: "`allow` lets CORS preflights pass without a session, with empty identity headers.", schema: {type: string}}
         - {name: redirect, in: query, description: "`false` turns 302 into 401 with the same `Location`, for nginx.", schema: {type: boolean}}
-        - {name: X-Forwarded-Method, in: header, required: true, description: The method of the visitor's request., schema: {type: string}}
-        - {name: X-Forwarded-Uri, in: header, required: true, description: Its path and query., schema: {type: string}}
+        - {name: proxy, in: query, description: "`ingress-nginx` or `envoy`.", schema: {type: string}}
+        - {name: uri, in: query, description: "Only right after `proxy=envoy`. The rest of the URL is the visitor's path and query, and sets no parameters.", schema: {type: string}}
+        - {name: X-Original-Method, in: header, description: "The method of the visitor's request. Required with `proxy=ingress-nginx`.", schema: {type: string}}
+        - {name: X-Original-URL, in: header, description: "Its whole URL. Required with `proxy=ingress-nginx`.", schema: {type: string}}
+        - {name: X-Forwarded-Method, in: header, description: "The method of the visitor's request. Required without `proxy`.", schema: {type: string}}
+        - {name: X-Forwarded-Uri, in: header, description: "Its path and query. Required without `proxy`.", schema: {type: string}}
         - {name: X-Forwarded-Host, in: header, description: "Its host, if that differs from `Host`.", schema: {type: string}}
         - {name: Holdfast-Key, in: header, description: "A service key, if the application needs the provider's access token.", schema: {type: string}}
       responses:
