@@ -6,18 +6,17 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"maps"
 	"net"
 	"net/http"
 	"net/http/cookiejar"
 	"net/http/httptest"
 	"net/url"
-	"os"
-	"os/exec"
-	"path/filepath"
 	"regexp"
 	"slices"
 	"strconv"
 	"strings"
+	"sync"
 	"sync/atomic"
 	"testing"
 	"time"
@@ -25,11 +24,10 @@ import (
 	"github.com/holdfastdb/holdfast/api/sso/devprovider"
 	"github.com/holdfastdb/holdfast/scripts/harness"
 	"github.com/holdfastdb/holdfast/scripts/harness/must"
-	"github.com/holdfastdb/holdfast/scripts/harness/needed"
 )
 
-// These tests run the proxies with the files in forward-auth, in front of real nodes. They replace the addresses, exempt /public/
-// as the guide does, and allow preflights for /admin.
+// These tests run the proxies with the files in forward-auth, in front of real nodes. They replace the addresses, and exempt /public/
+// as the guide does.
 
 // protectedApp is an application behind a proxy. It responds with the headers that reach it.
 type protectedApp struct {
@@ -37,82 +35,30 @@ type protectedApp struct {
 	url      string
 	cluster  *harness.Cluster
 	provider *devprovider.Provider
+	users    sync.Mutex // guards provider.Users
 }
 
-// forEachProxy runs a test behind each proxy. Debian's nginx is older than conda-forge's, and reads repeated headers differently.
-func forEachProxy(t *testing.T, test func(t *testing.T, program string)) {
-	for _, name := range []string{"nginx", "caddy", "traefik"} {
-		t.Run(name, func(t *testing.T) { test(t, needed.Program(t, harness.FromCondaForge("proxies", name))) })
-	}
-	t.Run("debian-nginx", func(t *testing.T) { test(t, needed.Program(t, "nginx")) })
-}
-
-func startProtectedApp(t *testing.T, program string) *protectedApp {
+// startProtectedApp starts a provider, nodes with further flags, and a proxy with these replacements in its files.
+func startProtectedApp(t *testing.T, p proxy, nodes int, flags []string, edits ...string) *protectedApp {
 	dir, free := t.TempDir(), must.Get(harness.FreeAddrs(2))(t)
 	provider := httptest.NewUnstartedServer(nil)
 	a := &protectedApp{t: t, url: "http://" + free[0], provider: devprovider.New("http://"+provider.Listener.Addr().String(), ed25519.NewKeyFromSeed(make([]byte, ed25519.SeedSize)))}
-	provider.Config.Handler = a.provider
+	provider.Config.Handler = http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+		a.users.Lock()
+		defer a.users.Unlock()
+		a.provider.ServeHTTP(w, r)
+	})
 	provider.Start()
 	t.Cleanup(provider.Close)
 
 	var children harness.Children
 	t.Cleanup(children.KillAll)
-	a.cluster = must.Get(harness.StartCluster(t.Context(), &children, harness.ClusterConfig{Bin: must.Get(harness.Build(t.Context(), dir))(t), Dir: dir, Size: 3, Args: []string{
+	a.cluster = must.Get(harness.StartCluster(t.Context(), &children, harness.ClusterConfig{Bin: must.Get(harness.Build(t.Context(), dir))(t), Dir: dir, Size: nodes, Args: append([]string{
 		"--auth-apps", "wiki=" + a.url, "--auth-allow", "staff", "--auth-groups", "admins", "--auth-oidc-issuer", a.provider.Issuer, "--auth-oidc-client-id", "wiki",
 		"--auth-oidc-logout", "--trusted-proxies", "127.0.0.0/8", "--insecure-cookies",
-	}}))(t)
-	startProxy(t, program, free, a.cluster.Addrs())
+	}, flags...)}))(t)
+	p.start(t, free, slices.Repeat(a.cluster.Addrs(), 3), edits...)
 	return a
-}
-
-// showRequest is the application.
-func showRequest(w http.ResponseWriter, r *http.Request) {
-	if r.Header.Get("Upgrade") == "websocket" && strings.EqualFold(r.Header.Get("Connection"), "upgrade") {
-		w.Header().Set("Upgrade", "websocket")
-		w.Header().Set("Connection", "Upgrade")
-		w.WriteHeader(http.StatusSwitchingProtocols)
-		return
-	}
-	size, _ := io.Copy(io.Discard, r.Body)
-	fmt.Fprintf(w, "%s %s with %d bytes\r\n", r.Method, r.RequestURI, size)
-	_ = r.Header.Write(w)
-}
-
-// startProxy starts an application, and a proxy at free[0]. Traefik also needs free[1].
-func startProxy(t *testing.T, program string, free, nodes []string) {
-	proxy, dir, app := filepath.Base(program), t.TempDir(), httptest.NewServer(http.HandlerFunc(showRequest))
-	t.Cleanup(app.Close)
-	_, guide, _ := strings.Cut(read(t, "../docs/forward-auth.md"), "## Exempt a path")
-	exempt := regexp.MustCompile("(?s)```\\w+(\n.*?)```").FindAllStringSubmatch(guide, 3)
-	const preflights = "wiki-preflight: {entryPoints: [web], rule: 'Method(`OPTIONS`) && PathPrefix(`/admin`)', middlewares: [holdfast-no-body, wiki-admin], service: wiki}"
-	extend := strings.NewReplacer(
-		"groups=admins", "groups=admins&preflight=allow",
-		"include holdfast-routes.conf;", "include holdfast-routes.conf; access_log off; underscores_in_headers on;"+exempt[0][1],
-		"import holdfast_routes", "import holdfast_routes"+exempt[1][1],
-		"routers:", "routers:"+strings.ReplaceAll(exempt[2][1]+preflights, "\n", "\n    "),
-	)
-	replace := strings.NewReplacer(
-		"listen 8000", "listen "+free[0], `":8000"`, strconv.Quote(free[0]), "http://:8000 {", "http://"+free[0]+" {\nbind "+free[0][:strings.LastIndex(free[0], ":")], "127.0.0.1:8001", free[1],
-		"127.0.0.1:3000", app.Listener.Addr().String(), "127.0.0.1:8081", nodes[0], "127.0.0.1:8082", nodes[1], "127.0.0.1:8083", nodes[2],
-	)
-	for _, path := range must.Get(filepath.Glob("forward-auth/" + proxy + "/*"))(t) {
-		must.Do(t, os.WriteFile(filepath.Join(dir, filepath.Base(path)), []byte(replace.Replace(extend.Replace(read(t, path)))), 0o600))
-	}
-	cmd := exec.Command(program, map[string][]string{
-		"nginx": {"-p", dir, "-c", nginxMain(t, dir, "wiki.conf"), "-e", "stderr"}, "caddy": {"run", "--adapter", "caddyfile", "--config", "Caddyfile"}, "traefik": {"--configFile", "traefik.yml"},
-	}[proxy]...)
-	cmd.Dir, cmd.Env = dir, append(os.Environ(), "HOME="+dir, "XDG_DATA_HOME="+dir, "XDG_CONFIG_HOME="+dir)
-	cmd.Stderr = t.Output()
-	var children harness.Children
-	t.Cleanup(children.KillAll)
-	must.Get(children.Run(cmd))(t)
-	must.Do(t, harness.Poll(t.Context(), 30*time.Second, func() error {
-		response, err := send(t, free[0], "GET", "/", "")
-		if err == nil && response.Body.Close() == nil && response.StatusCode != http.StatusUnauthorized {
-			err = errors.New(response.Status)
-		}
-		return err
-	}))
 }
 
 type visitor struct {
@@ -143,6 +89,15 @@ func (v *visitor) expect(status int, text, method, target, body string, header .
 	return page, response.Request.URL.String()
 }
 
+// cookies returns the value of the header Cookie that the visitor would send to the login.
+func (v *visitor) cookies() string {
+	var pairs []string
+	for _, cookie := range v.client.Jar.Cookies(must.Get(url.Parse(v.url + "/auth/callback"))(v.t)) {
+		pairs = append(pairs, cookie.String())
+	}
+	return strings.Join(pairs, "; ")
+}
+
 // logIn opens a page, and chooses the user at the provider. It returns the application's page.
 func (v *visitor) logIn(user, path string) string {
 	v.t.Helper()
@@ -152,8 +107,12 @@ func (v *visitor) logIn(user, path string) string {
 }
 
 func TestForwardAuth_BehindEachProxy(t *testing.T) {
-	forEachProxy(t, func(t *testing.T, program string) {
-		a := startProtectedApp(t, program)
+	forEachProxy(t, func(t *testing.T, p proxy) {
+		var edits []string
+		if p.name != "ingress-nginx" {
+			edits = []string{"groups=admins", "groups=admins&preflight=allow"}
+		}
+		a := startProtectedApp(t, p, 3, nil, edits...)
 		ada, bob := a.visitor(), a.visitor()
 		page := ada.logIn("ada", "/admin/a%2Fb?x=1&y=%26")
 		for _, want := range []string{"User: ada\r", "Email: ada@example.com\r", "Groups: admins,staff\r", "X-Forwarded-Proto: http\r", "Authorization: Bearer ey"} {
@@ -162,11 +121,17 @@ func TestForwardAuth_BehindEachProxy(t *testing.T) {
 			}
 		}
 		bob.logIn("bob", "/")
-		cookie := bob.client.Jar.Cookies(must.Get(url.Parse(a.url))(t))[0].String()
-		for _, request := range proxyRequests(cookie) {
-			request.check(t, strings.TrimPrefix(a.url, "http://"))
+		a.checkAll(p, proxyRequests(bob.cookies()))
+		stranger := a.visitor()
+		stranger.expect(401, "", "GET", "/api/data", "", "Sec-Fetch-Mode", "cors")
+		if cookies := stranger.cookies(); cookies != "" {
+			t.Errorf("a background request has left the cookies %s", cookies)
 		}
-		for path, want := range map[string]string{"/admin": "4 ok, 0 warn, 0 FAIL", "/public/": " 0 FAIL"} {
+		findings := map[string]string{"/admin": "4 ok, 0 warn, 0 FAIL", "/public/": " 0 FAIL"}
+		if p.name == "ingress-nginx" {
+			findings["/public/"] = "FAIL  paths"
+		}
+		for path, want := range findings {
 			if _, out := holdfast(t, nil, "doctor", "--url", a.url+path); !strings.Contains(out, want) {
 				t.Errorf("doctor for %s:\n%s", path, out)
 			}
@@ -180,10 +145,65 @@ func TestForwardAuth_BehindEachProxy(t *testing.T) {
 		}
 		a.cluster.Kill()
 		ada.expect(200, "GET /public/ with", "GET", "/public/", "")
-		if filepath.Base(program) != "traefik" { // it has no pages of its own
+		if p.name != "traefik" && p.name != "ingress-nginx" { // these have no pages of their own
 			ada.expect(503, outagePage, "GET", "/", "", "Accept", "text/html")
 			ada.expect(503, outagePage, "GET", "/auth/login", "", "Accept", "text/html")
 		}
+	})
+}
+
+// Here, /admin requires an email address and accepts bearer tokens, and the login is under /sso.
+func TestForwardAuth_OptionsBehindEachProxy(t *testing.T) {
+	forEachProxy(t, func(t *testing.T, p proxy) {
+		edits := []string{"groups=admins", "emails=bob@example.com&bearer=allow", "/auth/log", "/sso/log", "/auth/callback", "/sso/callback", "/auth/(", "/sso/("}
+		if p.name == "ingress-nginx" { // as docs/ingress.md says
+			edits[0], edits[1] = "groups=admins\n    "+annotation+"auth-signin", "emails=bob:example.com&bearer=allow\n    unused"
+		}
+		a := startProtectedApp(t, p, 1, []string{
+			"--auth-path-prefix", "/sso", "--auth-claims", "sub,missing,email,groups", "--auth-bearer-audiences", "wiki=wiki-api", "--auth-confirm-interval", "1s",
+		}, edits...)
+		ada, bob := a.visitor(), a.visitor()
+		ada.logIn("ada", "/")
+		bob.logIn("bob", "/page?a=1&b=%26")
+		token := func(user, audience string) string {
+			claims := maps.Clone(a.provider.Users[user])
+			claims["sub"], claims["aud"] = user, audience
+			return "Authorization: Bearer " + a.provider.Sign(claims)
+		}
+		const isBob = `(?s)Claim-1: bob\r.*Claim-3: bob@example.com\r.*Claim-4: staff\r.*Preferred-Username: bob\r.*User: bob\r`
+		table := []proxyRequest{
+			{"GET /admin", "Cookie: " + bob.cookies(), "", "200", isBob},
+			{"GET /admin", "Cookie: " + ada.cookies(), "", "403", ""},
+			{"GET /admin?emails=ada@example.com", "Cookie: " + ada.cookies() + "|X-Auth-Request-Email: bob@example.com", "", "400 403", ""},
+			{"GET /auth/login", "Cookie: " + bob.cookies(), "", "200", "GET /auth/login with"}, // the application's page
+			{"POST /admin", token("bob", "wiki-api") + "|Content-Length: 1", "x", "200", isBob},
+			{"GET /admin", token("ada", "wiki-api"), "", "403", ""},
+			{"GET /admin", token("bob", "wiki") + "|Accept: text/html", "", "401", ""},
+			{"GET /admin", "Authorization: Bearer forged|Accept: text/html", "", "401", ""},
+		}
+		for name := range strings.FieldsSeq("Preferred-Username Claim-1 Claim-2 Claim-3 Claim-4") {
+			for _, credential := range []string{"Cookie: " + bob.cookies(), token("bob", "wiki-api")} {
+				table = append(table, proxyRequest{"GET /admin", credential + "|X-Auth-Request-" + name + ": forged", "", "200 400 403", isBob})
+			}
+		}
+		for _, request := range table {
+			request.check(t, strings.TrimPrefix(a.url, "http://"))
+		}
+		a.checkAll(p, []proxyRequest{{"GET /?bearer=allow", token("bob", "wiki-api"), "", "401", ""}})
+
+		a.users.Lock()
+		delete(a.provider.Users, "bob")
+		a.users.Unlock()
+		must.Do(t, harness.Poll(t.Context(), 10*time.Second, func() error {
+			response := must.Get(bob.client.Get(a.url))(t)
+			if response.Body.Close(); response.StatusCode != http.StatusUnauthorized {
+				return fmt.Errorf("bob is removed at the provider, and gets %s", response.Status)
+			}
+			return nil
+		}))
+		ada.expect(200, "User: ada", "GET", "/", "")
+		ada.expect(200, "You are logged out", "POST", "/sso/logout", "")
+		ada.expect(401, "", "GET", "/", "")
 	})
 }
 
@@ -191,7 +211,7 @@ const outagePage = "The login service is unavailable"
 
 // The node here is a stand-in, which shows what it receives and can lose its quorum at once.
 func TestForwardAuth_ProxyNamesVisitorAndShowsOutage(t *testing.T) {
-	forEachProxy(t, func(t *testing.T, program string) {
+	forEachProxy(t, func(t *testing.T, p proxy) {
 		var down atomic.Bool
 		var failedProbes atomic.Int32
 		node := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
@@ -212,14 +232,18 @@ func TestForwardAuth_ProxyNamesVisitorAndShowsOutage(t *testing.T) {
 		}))
 		t.Cleanup(node.Close)
 		free := must.Get(harness.FreeAddrs(2))(t)
-		startProxy(t, program, free, slices.Repeat([]string{node.Listener.Addr().String()}, 3))
+		p.start(t, free, slices.Repeat([]string{node.Listener.Addr().String()}, 3))
 		v := (&protectedApp{t: t, url: "http://" + free[0]}).visitor()
 		v.expect(200, "Claim-4: 127.0.0.1\r", "GET", "/", "", "Cookie", "a=b", "X-Forwarded-For", "192.0.2.1")
+		if p.name == "ingress-nginx" {
+			return // it shows every failure as 500
+		}
 		v.expect(424, "ask an operator", "GET", "/", "", "Cookie", "provider=failed")
 
 		down.Store(true)
+		wanted := map[string]int32{"caddy": 4, "traefik": 4, "haproxy": 4}[p.name] // nginx sends no probes
 		must.Do(t, harness.Poll(t.Context(), 30*time.Second, func() error {
-			if filepath.Base(program) != "nginx" && failedProbes.Load() <= 3 { // nginx sends none
+			if failedProbes.Load() < wanted {
 				return errors.New("the proxy hasn't noticed the outage")
 			}
 			return nil
@@ -241,7 +265,7 @@ func proxyRequests(cookie string) []proxyRequest {
 	const (
 		preflight = "Origin: https://other.example|Access-Control-Request-Method: PUT"
 		webSocket = "|Connection: Upgrade|Upgrade: websocket|Sec-WebSocket-Version: 13|Sec-WebSocket-Key: AAAAAAAAAAAAAAAAAAAAAA=="
-		isBob     = `(?s)Authorization: Bearer ey.*Groups: staff\r.*User: bob\r`
+		isBob     = `(?s)Authorization: Bearer ey.*Groups: staff\r.*Preferred-Username: bob\r.*User: bob\r`
 	)
 	bob, big := "Cookie: "+cookie, "theme="+strings.Repeat("x", 6000)
 	table := []proxyRequest{
@@ -256,6 +280,8 @@ func proxyRequests(cookie string) []proxyRequest {
 
 		{"POST /upload", bob + "|Content-Length: 3000000", strings.Repeat("x", 3e6), "200", "with 3000000 bytes"},
 		{"POST /upload", bob + "|Sec-Fetch-Site: same-site|X-Forwarded-Method: GET", "", "403", ""},
+		{"POST /upload", bob + "|Sec-Fetch-Site: same-site|X-Original-Method: GET|X-Original-URL: http://wiki.example/", "", "403", ""},
+		{"GET /admin?&proxy=envoy&uri=/", bob, "", "403", ""},
 		{"GET /socket", bob + webSocket, "", "101", ""},
 		{"GET /socket", bob + webSocket + "|Origin: https://other.example", "", "403", ""},
 		{"GET /", bob + "|Connection: Upgrade, HTTP2-Settings|Upgrade: h2c|HTTP2-Settings: AAMAAABk", "", "200", isBob},
@@ -293,6 +319,16 @@ func proxyRequests(cookie string) []proxyRequest {
 		table = append(table, proxyRequest{"GET " + path, bob, "", "200", "GET " + regexp.QuoteMeta(path) + " with"})
 	}
 	return table
+}
+
+// checkAll checks each request of a table, as far as the proxy can follow it.
+func (a *protectedApp) checkAll(p proxy, table []proxyRequest) {
+	for _, request := range table {
+		if p.name == "ingress-nginx" {
+			request = request.behindIngressNginx()
+		}
+		request.check(a.t, strings.TrimPrefix(a.url, "http://"))
+	}
 }
 
 // check sends the request without a client, which would correct it.
