@@ -118,7 +118,7 @@ var allowedInTests = map[string][]string{
 	"deploy":    {"api", devProvider, "cmd/load"},
 
 	"cmd/released":    {"session", "storage", "cluster", "fsm", machine, "fsm/features"},
-	"cmd/accessmodel": {"cluster", "api", "api/resp", internal + "config", internal + "node"},
+	"cmd/accessmodel": {"cluster", "api", "api/resp", devProvider, internal + "config", internal + "node"},
 	"cmd/simulate":    {"session", "storage", "cluster", "fsm", machine, format, "fsm/features"},
 	"cmd/holdfast":    {"session", devProvider, "cmd/child"},
 

@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"log/slog"
+	"net/http"
 	"slices"
 	"strings"
 	"time"
@@ -58,6 +59,8 @@ type LoginConfig struct {
 	Issuers []Issuer
 	// InternalURLs are the addresses at which this node calls providers, if browsers use other ones.
 	InternalURLs []InternalURL
+	// Transport replaces the network in simulations, and is nil otherwise.
+	Transport http.RoundTripper
 	// MaxLifetime is the longest accepted time between iat and exp (default 24h). After a user has logged out
 	// everywhere, JWTs issued before the logout are refused for this long. By the end of this time, all of them have
 	// expired.

@@ -68,6 +68,9 @@ func OpenLogins(cfg LoginConfig) (*Logins, error) {
 	cfg.setDefaults()
 	life, stop := context.WithCancel(context.Background())
 	l := &Logins{cfg: cfg, client: newKeysClient(cfg.InternalURLs), stop: stop, limit: MaxJWTBytes}
+	if cfg.Transport != nil {
+		l.client.Transport = cfg.Transport
+	}
 	l.parser = jwt.NewParser(
 		jwt.WithValidMethods([]string{"RS256", "PS256", "ES256", "EdDSA"}),
 		jwt.WithStrictDecoding(), jwt.WithJSONNumber(), jwt.WithoutClaimsValidation(),

@@ -69,6 +69,7 @@ type Config struct {
 	Now func() time.Time
 	// TokenClock is the clock by which ID tokens expire. The default is the wall clock, as for login JWTs.
 	TokenClock func() time.Time
+	Transport  http.RoundTripper // as in auth.LoginConfig
 	Logger     *slog.Logger
 }
 
@@ -96,7 +97,9 @@ func (f *Failure) Error() string { return f.Problem }
 
 // Open returns a Client. It sends no request yet. The caller must call Close.
 func Open(cfg Config) (*Client, error) {
-	provider, err := auth.OpenProvider(auth.LoginConfig{Issuers: []auth.Issuer{cfg.Issuer}, InternalURLs: cfg.InternalURLs, Now: cfg.TokenClock, Logger: cfg.Logger}, cfg.ClientID)
+	provider, err := auth.OpenProvider(auth.LoginConfig{
+		Issuers: []auth.Issuer{cfg.Issuer}, InternalURLs: cfg.InternalURLs, Transport: cfg.Transport, Now: cfg.TokenClock, Logger: cfg.Logger,
+	}, cfg.ClientID)
 	if err != nil {
 		return nil, err
 	}

@@ -14,8 +14,10 @@
 //   - A login stays within the user's limits, and other tenants' confined sessions don't count (limits_test.go).
 //   - A write that is repeated with its Idempotency-Key applies once, and every token of a repeated login works (retries_test.go).
 //
-// The nodes run in fake time (testing/synctest) on a simulated network, without TLS or gossip. Console logins use keys, because
-// a login at an OpenID provider would need a real socket.
+// A second kind of history (company_test.go) has an identity provider that removes users, changes their groups, and fails. It
+// checks confirmations and bearer tokens: a removal takes effect in time, and nobody else is sent to the login.
+//
+// The nodes run in fake time (testing/synctest) on a simulated network, without TLS or gossip. Console logins use keys.
 //
 // A failed history prints its seed and its last steps. To repeat it:
 //

@@ -46,7 +46,7 @@ type redisLogin struct {
 }
 
 // newHistory starts a cluster. The caller must close h.world.
-func newHistory(t *testing.T, seed uint64) *history {
+func newHistory(t *testing.T, seed uint64, changes ...func(*world)) *history {
 	h := &history{
 		t: t, chance: rand.New(rand.NewPCG(seed, 0)), model: new(model), began: time.Now(),
 		observer: newKey("observer", operator, ""), redisObserver: newKey("redis-observer", redisClient, ""),
@@ -60,6 +60,9 @@ func newHistory(t *testing.T, seed uint64) *history {
 		h.model.rejectsAtLimit, flags = true, append(flags, "--max-sessions-action", "reject")
 	}
 	h.world = newWorld(t, flags...)
+	for _, change := range changes {
+		change(h.world)
+	}
 	h.observer.inFile, h.redisObserver.inFile = true, true
 	for _, r := range keyRoles {
 		for _, tenant := range tenants[1:] {

@@ -9,6 +9,7 @@ import (
 	"errors"
 	"fmt"
 	"log/slog"
+	"net/http"
 	"os"
 	"path/filepath"
 	"strconv"
@@ -35,6 +36,7 @@ type world struct {
 	net      *simnet.Network
 	flags    []string
 	provider ed25519.PrivateKey
+	sso      http.RoundTripper // the provider of forward authentication, if there is one
 	nodes    map[string]*process
 }
 
@@ -77,7 +79,7 @@ func (w *world) start(id string) {
 		"--disk-reserve-bytes", "0", "--disk-low-bytes", "0", "--drain-wait", "0s",
 	}, w.flags...), nil)
 	must.Do(w.t, errors.Join(faults...))
-	sim := node.Simulation{Network: w.net.Node(id), Peers: simnet.Gossip(nodeIDs), MaxIdempotencyKeys: maxIdempotencyKeys}
+	sim := node.Simulation{Network: w.net.Node(id), Peers: simnet.Gossip(nodeIDs), Provider: w.sso, MaxIdempotencyKeys: maxIdempotencyKeys}
 	log := slog.New(slog.DiscardHandler)
 	if os.Getenv("HOLDFAST_TEST_LOG") != "" {
 		log = slog.New(slog.NewTextHandler(os.Stderr, nil)).With("node", id)

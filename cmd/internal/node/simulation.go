@@ -3,6 +3,7 @@ package node
 import (
 	"log/slog"
 	"net"
+	"net/http"
 
 	"github.com/prometheus/client_golang/prometheus"
 
@@ -16,6 +17,8 @@ type Simulation struct {
 	// Network also has the ports of clients. Their protocols are the names of their flags, such as http-addr.
 	Network wire.Network
 	Peers   cluster.Peers
+	// Provider responds instead of the identity provider of forward authentication.
+	Provider http.RoundTripper
 	// MaxIdempotencyKeys lowers the limit, so that a short test reaches it.
 	MaxIdempotencyKeys uint64
 }
