@@ -79,15 +79,31 @@ func (c *call) listRequest(who *caller) (request session.List, err error) {
 	return request, err
 }
 
-// searchRequest reads the parameters that only a key without Holdfast-Session may send. A service key must name a user or a
+// searchRequest reads the parameters that only a key without Holdfast-Session may send. A service key must name a person or a
 // tenant: a backend that does not know its user must not get the sessions of all users.
 func (c *call) searchRequest(who *caller, request *session.List) (err error) {
-	if who.key.Role == auth.RoleService && session.TenantOf(who.key.Tenant) == "" && request.UserID == "" && request.TenantID == "" {
-		return session.ErrInvalidRequest.With("a service key without Holdfast-Session needs ?user_id= or ?tenant_id=; " +
+	if request.Profile.Email, err = c.profileParameter("email"); err != nil {
+		return err
+	}
+	if request.Profile.Name, err = c.profileParameter("name"); err != nil {
+		return err
+	}
+	listsAll := request.UserID == "" && request.TenantID == "" && request.Profile.IsZero()
+	if who.key.Role == auth.RoleService && session.TenantOf(who.key.Tenant) == "" && listsAll {
+		return session.ErrInvalidRequest.With("a service key without Holdfast-Session needs ?user_id=, ?tenant_id=, ?email=, or ?name=; " +
 			"support and operator keys also list the sessions of all users")
 	}
 	request.Match, err = c.deviceFilter()
 	return err
+}
+
+// profileParameter reads ?email= or ?name=. It rejects an empty value, because a script with an unset variable would find everyone.
+func (c *call) profileParameter(name string) (string, error) {
+	value, there, err := c.query(name)
+	if err == nil && there && value == "" {
+		return "", session.ErrInvalidRequest.With("the parameter %s is empty: give it a value, or leave it out", name)
+	}
+	return value, err
 }
 
 // answerPage sends a list. The caller's session is as its token may read it: after a step-up, an old token still reads the

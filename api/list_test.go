@@ -55,6 +55,41 @@ func TestKeysFindSessionsByTheirDevices(t *testing.T) {
 	}
 }
 
+func TestList_FindsByEmailAndName(t *testing.T) {
+	n := newNode(t, nil)
+	n.login(`{"user_id":"u1","email":"Kim+a@example.com","name":"kim"}`)
+	n.login(`{"user_id":"u2","email":"kim+a@example.com","name":"Émile","tenant_id":"t1"}`, "Holdfast-Client-IP: 192.0.2.2")
+	n.login(`{"user_id":"u3","email":"\u212aim+a@example.com","name":"\u212aim"}`) // the Kelvin sign
+	n.login(`{"user_id":"kim"}`)
+	for query, want := range map[string][]string{
+		"email=KIM%2Ba@example.com":                   {"u1", "u2"},
+		"email=kim%2Ba@example.com&name=kim":          {"u1"},
+		"email=kim%2Ba@example.com&tenant_id=t1":      {"u2"},
+		"email=kim%2Ba@example.com&user_id=u1":        {"u1"},
+		"email=kim%2Ba@example.com&address=192.0.2.2": {"u2"},
+		"email=kim%2Ba@example":                       nil,
+		"email=@example.com":                          nil,
+		"email=kim":                                   nil,
+		"name=KIM":                                    {"u1"},
+		"name=%E2%84%AAIM":                            {"u3"},
+		"name=%C3%89MILE":                             {"u2"},
+		"name=%C3%A9mile":                             nil,
+	} {
+		for _, key := range []string{n.service, n.operator} {
+			var got []string
+			for _, s := range n.do("GET", "/api/sessions/?"+query, "", bearer(key)).want(200).get("sessions").([]any) {
+				got = append(got, s.(map[string]any)["user_id"].(string))
+			}
+			if slices.Sort(got); !slices.Equal(got, want) {
+				t.Errorf("%q finds %v, want %v", query, got, want)
+			}
+		}
+	}
+	for _, query := range []string{"email=", "name", "name=&user_id=u1", "name=a&name=b"} {
+		n.do("GET", "/api/sessions/?"+query, "", bearer(n.operator)).wantCode(400, "invalid_request")
+	}
+}
+
 func TestUsersAreCountedWithinTheTenantOfTheKey(t *testing.T) {
 	n := newTenantNode(t)
 	n.login(`{"user_id":"Ada","tenant_id":"acme"}`)

@@ -181,6 +181,20 @@ func TestAKeyOfATenantServesItsTenant(t *testing.T) {
 	n.do("GET", "/api/sessions/current/", "", bearer(n.service), beside(n.foreign.token)).want(200)
 }
 
+func TestList_FindsPeopleOnlyInTheKeysTenant(t *testing.T) {
+	n := newTenantNode(t)
+	_, own := n.login(`{"user_id":"u2","tenant_id":"acme","email":"ada@example.com","name":"ada"}`)
+	n.login(`{"user_id":"u2","tenant_id":"globex","email":"ada@example.com","name":"ada"}`)
+	n.login(`{"user_id":"u3","email":"ada@example.com","name":"ada"}`)
+	for _, query := range []string{"email=ada@example.com", "name=ada", "name=ada&user_id=u2"} {
+		a := n.do("GET", "/api/sessions/?"+query, "", bearer(n.key)).want(200)
+		if len(a.get("sessions").([]any)) != 1 || !strings.Contains(a.body, own) {
+			t.Errorf("%q finds %s", query, a.body)
+		}
+		n.do("GET", "/api/sessions/?tenant_id=globex&"+query, "", bearer(n.key)).wantCode(403, "forbidden")
+	}
+}
+
 func TestStaffOfATenantActsInThatTenantOnly(t *testing.T) {
 	n := newTenantNode(t)
 	act := func(body string) answer {

@@ -788,8 +788,12 @@ paths:
 
         - A session token or a login JWT lists its own user's sessions. Another `user_id`, or any `tenant_id`, gets 403. An anonymous
           session lists only itself.
-        - A service key without `Holdfast-Session` needs `user_id` or `tenant_id`.
-        - A support or operator key without either lists the sessions of all users, and can filter them by `address`, `device`, or `label`.
+        - A service key without `Holdfast-Session` needs `user_id`, `tenant_id`, `email`, or `name`.
+        - A support or operator key without any of these lists the sessions of all users.
+
+        The filters `email`, `name`, `address`, `device`, and `label` apply only to a key without `Holdfast-Session`. A session must match
+        all that you send. Several users can have the same `email` or `name`, and nodes of release 0.5.0 ignore these two filters, so check
+        each session before you act on it.
 
         `is_current` is true for the session of the request's token. A page can have fewer than `limit` sessions, because its `data` is
         limited to 4 MiB. Keep going as long as the response has `next`.
@@ -803,6 +807,8 @@ paths:
       parameters:
         - {name: user_id, in: query, schema: {type: string, maxLength: 256}, description: "Only this user's."}
         - {name: tenant_id, in: query, schema: {type: string, maxLength: 256}, description: "Only this tenant's."}
+        - {name: email, in: query, schema: {type: string, minLength: 1}, description: "The session's whole `email`, ignoring the case of ASCII letters. Send `+` as `%2B`."}
+        - {name: name, in: query, schema: {type: string, minLength: 1}, description: "The session's whole login `name`, ignoring the case of ASCII letters."}
         - {name: address, in: query, schema: {type: string}, description: "An IP address, a network such as `192.0.2.0/24`, or the beginning of an address: of the session's last client, or of its first."}
         - {name: device, in: query, schema: {type: string}, description: "A part of `device.name` or `device.user_agent`, ignoring case."}
         - {name: label, in: query, schema: {type: string}, description: "A part of `device.label`, ignoring case."}
@@ -835,12 +841,12 @@ paths:
                     type: integer
                     minimum: 1
                     description: |
-                      The number of sessions on all pages, if the node knows it: without `tenant_id`, `address`, `device`
-                      and `label`. It may include sessions that have just expired.
+                      The number of sessions on all pages, if the node knows it: without `tenant_id` or a
+                      filter. It may include sessions that have just expired.
                   searched_to:
                     type: string
                     format: date-time
-                    description: The login time of the oldest session that was read to find those with this `address`, `device` or `label`.
+                    description: The login time of the oldest session that was read to find those that match a filter.
         default: {$ref: "#/components/responses/Problem"}
     patch:
       operationId: patchUserSessions

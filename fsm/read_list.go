@@ -79,11 +79,11 @@ func (s *Sessions) List(ctx context.Context, l session.List) (session.Page, erro
 		return session.Page{}, err
 	}
 	list.searchEffort = beginSearch(ctx)
-	isSearch := l.Match != nil || l.UserID == "" && l.TenantID == ""
+	isSearch := l.Filters() || l.UserID == "" && l.TenantID == ""
 	if err = s.readPage(ctx, isSearch, list.readBatch); err != nil {
 		return session.Page{}, err
 	}
-	if l.Match != nil && !list.last.IsZero() {
+	if l.Filters() && !list.last.IsZero() {
 		list.page.SearchedTo = list.last.Time()
 	}
 	return list.page, nil
@@ -221,7 +221,7 @@ func (l *lister) count(v *machine.View) error {
 		l.live = a.Live
 	}
 	switch {
-	case l.want.Match != nil || l.want.TenantID != "":
+	case l.want.Filters() || l.want.TenantID != "":
 	case l.want.UserID != "":
 		l.page.Total = l.live
 	default:
@@ -249,7 +249,9 @@ func (l *lister) add(v *machine.View, id session.ID) (fits bool, err error) {
 	if err != nil || !there {
 		return true, err
 	}
-	if rec.LiveAt(l.page.Now) && !l.saved.covers(&rec) && session.InTenant(l.want.TenantID, rec.TenantID) {
+	if !l.want.Profile.Matches(&rec.Profile) {
+		l.read += len(rec.Data) / searchUnit
+	} else if rec.LiveAt(l.page.Now) && !l.saved.covers(&rec) && session.InTenant(l.want.TenantID, rec.TenantID) {
 		if l.size += len(rec.Data); l.size > maxPageBytes && len(l.page.Sessions) > 0 {
 			return false, nil
 		}

@@ -163,6 +163,23 @@ func TestASearchStopsAfterItsLimitAndGoesOn(t *testing.T) {
 	}
 }
 
+func TestList_SearchByProfileIsBounded(t *testing.T) {
+	l := NewLog(t, 1).RaisedTo(format.KnownLevel)
+	m := l.Members[0]
+	ada := must.Get(m.Create(t.Context(), session.Create{Actor: Service(), UserID: "u1", Profile: session.Profile{Email: "ada@example.com"}}))(t)
+	Fill(t, l, fsm.ListBatch+1)
+	ask := session.List{Profile: session.ProfileFilter{Email: "ADA@example.com"}}
+	page := must.Get(m.List(lateContext{t.Context()}, ask))(t)
+	if len(page.Sessions) != 0 || page.Next == "" || page.SearchedTo == 0 || page.Total != 0 {
+		t.Fatalf("the first page is %+v", page)
+	}
+	ask.Cursor = page.Next
+	page = must.Get(m.List(t.Context(), ask))(t)
+	if len(page.Sessions) != 1 || page.Sessions[0].ID != ada.Session.ID || page.Next != "" {
+		t.Errorf("the second page is %+v", page)
+	}
+}
+
 // lateContext is the context of a request that has no time to spare, although it hasn't ended yet.
 type lateContext struct{ context.Context }
 

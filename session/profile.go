@@ -86,6 +86,32 @@ func (p *Profile) Valid() error {
 	return cmp.Or(ValidApp(p.App), validName("email", p.Email, MaxEmailBytes), validName("name", p.Name, MaxNameBytes))
 }
 
+// ProfileFilter selects sessions by email address and login name. An empty field selects all.
+type ProfileFilter struct{ Email, Name string }
+
+// IsZero reports whether the filter selects all sessions.
+func (f ProfileFilter) IsZero() bool { return f == ProfileFilter{} }
+
+// Matches reports whether the filter selects a session with this profile.
+func (f ProfileFilter) Matches(p *Profile) bool {
+	return (f.Email == "" || EqualFoldASCII(f.Email, p.Email)) && (f.Name == "" || EqualFoldASCII(f.Name, p.Name))
+}
+
+// EqualFoldASCII reports whether two texts differ only in the case of ASCII letters. For strings.EqualFold, the Kelvin sign is a k,
+// so one person's address could pass for another's.
+func EqualFoldASCII(a, b string) bool {
+	if len(a) != len(b) {
+		return false
+	}
+	for i := range len(a) {
+		lower := a[i] | 0x20
+		if a[i] != b[i] && (lower != b[i]|0x20 || lower < 'a' || lower > 'z') {
+			return false
+		}
+	}
+	return true
+}
+
 // ValidApp returns an error if s can't name an application. The name needs no escaping in a URL or a proxy's configuration.
 func ValidApp(s string) error {
 	if len(s) > MaxAppBytes || strings.Trim(s, "abcdefghijklmnopqrstuvwxyz0123456789-_.") != "" {
@@ -110,7 +136,7 @@ type Trust uint8
 // The degrees of trust in a session.
 const (
 	Lapsed  Trust = iota // every request needs a login
-	Overdue                 // only requests that can be redirected need one
+	Overdue              // only requests that can be redirected need one
 	Current
 )
 

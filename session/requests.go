@@ -236,10 +236,14 @@ type List struct {
 	// Match selects sessions by their devices; nil selects all. It must be fast, because
 	// writers wait.
 	Match       func(*Device) bool
+	Profile     ProfileFilter
 	Limit       int
 	Cursor      string
 	Consistency Consistency
 }
+
+// Filters reports whether the list selects sessions by something that has no index.
+func (l *List) Filters() bool { return l.Match != nil || !l.Profile.IsZero() }
 
 // Page is the answer to List. To request the next page, set List.Cursor to the value of
 // Next. On the last page, Next is empty. A page can have fewer sessions than were requested,
@@ -250,7 +254,7 @@ type Page struct {
 	// Total is the number of sessions on all pages, or 0 if it is not known. It may include
 	// sessions that have just expired.
 	Total uint64
-	// SearchedTo is when the oldest session began that was read for a List with Match.
+	// SearchedTo is when the oldest session began that was read for a List that filters.
 	SearchedTo Time
 	Now        Time
 	Index      Index
