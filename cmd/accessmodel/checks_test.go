@@ -95,6 +95,9 @@ func (h *history) checkContent(x *exchange, text string) {
 		if !c.reaches(s) || x.replay && c.tokenGood(replicationLag) == no { // a repetition reads the session
 			h.fatalf("%s reveals %s", x, s)
 		}
+		if x.filtersOut(s) {
+			h.fatalf("%s finds %s, whose name is %q", x, s, s.name)
+		}
 		if x.op.id == "introspect" && !x.late && s.good(replicationLag) == no {
 			h.fatalf("%s takes %s for live", x, s)
 		}

@@ -196,6 +196,7 @@ func (h *history) requestBy(c caller, op *operation) *request {
 	if c.login == nil || h.oneIn(8) {
 		r.app = pick(h, []string{"", "wiki", "wiki", "blog"})
 	}
+	r.name = pick(h, []string{"kim", "kim", "lee"})
 	r.target = h.randomSession(h.oneIn(5), caller{key: c.key, login: c.login, token: c.token})
 	if own, limited := c.user(); limited && op.id != "impersonateUser" && !h.oneIn(4) {
 		r.user = own
@@ -229,8 +230,8 @@ func (x *exchange) String() string {
 		text += fmt.Sprintf(" token %d of %s", slices.Index(c.own().tokens, c.token), c.own())
 	}
 	if x.target != nil {
-		text += fmt.Sprintf(" [user %q, tenant %q, %s=%s, writable %q, flag %t, for user %t, replay %t, login %s %s, victim %s, target %s]",
-			x.user, x.tenant, x.field, x.value, x.writable, x.flag, c.forUser, x.replay, x.login.user, x.login.sid, x.victim.name, x.target)
+		text += fmt.Sprintf(" [user %q, tenant %q, name %q, %s=%s, writable %q, flag %t, for user %t, replay %t, login %s %s, victim %s, target %s]",
+			x.user, x.tenant, x.name, x.field, x.value, x.writable, x.flag, c.forUser, x.replay, x.login.user, x.login.sid, x.victim.name, x.target)
 	}
 	return text
 }

@@ -73,6 +73,7 @@ func (w *world) fill(template string, r *request) string {
 		"{someone}": r.someone, "{some tenant}": r.someTenant,
 		"{namespace}": func() string { return r.namespace },
 		"{app}":       r.someApp,
+		"{NAME}":      func() string { return strings.ToUpper(r.someName()) },
 		"{field}":     func() string { return r.field },
 		"{value}":     func() string { return r.value },
 		"{flag}":      func() string { return strconv.FormatBool(r.flag) },
@@ -118,6 +119,7 @@ func (w *world) sessionBody(r *request, body map[string]any) string {
 	}
 	if r.app != "" {
 		body["app"], body["groups"] = r.app, []string{r.field}
+		body["name"], body["email"] = r.someName(), r.someName()+"@example.com"
 	}
 	if r.caller.login == nil && r.writable != nil {
 		body["writable_keys"] = r.writable

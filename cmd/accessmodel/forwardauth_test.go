@@ -1,6 +1,8 @@
 package accessmodel
 
 import (
+	"cmp"
+	"strings"
 	"time"
 )
 
@@ -10,6 +12,12 @@ var forwardAuthOperations = []*operation{
 	{id: "checkRequest", line: "GET /auth/check/?app={app}", cookieOnly: true, rule: check("", false), weight: 3},
 	{id: "checkRequest", line: "GET /auth/check/?app={app}&groups=plan&tenant={some tenant}", cookieOnly: true, rule: check("plan", true), weight: 1},
 	{id: "checkRequest", line: "GET /auth/check/?app={app}", cookieOnly: true, sendsProxyKey: true, rule: checkWithKey, weight: 1},
+	{id: "checkRequest", line: "GET /auth/check/?app={app}&emails=nobody@example.com,{NAME}@example.com", cookieOnly: true, rule: checkEmail, weight: 1},
+	{id: "checkRequest", line: "GET /auth/check/?app={app}&emails=@example.com", cookieOnly: true, rule: check("", false)},
+	{id: "checkRequest", line: "GET /auth/check/?app={app}&emails=@ample.com", cookieOnly: true, rule: never},
+	{id: "listSessions", line: "GET /api/sessions/?email={NAME}@example.com", alone: loginJWT | backends | staff, withToken: holders, weight: 1},
+	{id: "listSessions", line: "GET /api/sessions/?name={NAME}", alone: loginJWT | backends | staff, withToken: holders, weight: 1},
+	{id: "listSessions", line: "GET /api/sessions/?name={NAME}&tenant_id={some tenant}", alone: backends | staff, rule: namesSomeTenant},
 	{id: "beginLogin", line: "GET /auth/login/", public: true, anyStatus: true},
 	{id: "finishLogin", line: "GET /auth/callback/?code=x&state=y", public: true, anyStatus: true},
 	{id: "showLogout", line: "GET /auth/logout/", public: true, anyStatus: true}, // not a click on the application's page, so nothing ends
@@ -20,8 +28,17 @@ var forwardAuthOperations = []*operation{
 
 func (s *session) setProfile(r *request) {
 	if r.app != "" {
-		s.app, s.group = r.app, r.field
+		s.app, s.group, s.name = r.app, r.field, r.someName()
 	}
+}
+
+// someName returns a login name, which is independent of the user ID.
+func (r *request) someName() string { return cmp.Or(r.name, "kim") }
+
+// filtersOut reports whether the request is a key's search for another name or address than the session has.
+func (r *request) filtersOut(s *session) bool {
+	_, isUser := r.caller.user()
+	return r.op.id == "listSessions" && strings.Contains(r.op.line, "{NAME}") && !isUser && s.name != r.someName()
 }
 
 // check returns the rule of a check that may require a group, and the request's tenant.
@@ -32,6 +49,13 @@ func check(group string, needsTenant bool) func(*model, *request, time.Duration)
 		return onlyIf(s.user != "" && s.app == r.someApp() && inTenant && (group == "" || s.group == group)), effect{}
 	}
 }
+
+func checkEmail(m *model, r *request, lag time.Duration) (verdict, effect) {
+	v, _ := check("", false)(m, r, lag)
+	return min(v, onlyIf(r.caller.own().name == r.someName())), effect{}
+}
+
+func never(*model, *request, time.Duration) (verdict, effect) { return no, effect{} }
 
 func checkWithKey(m *model, r *request, lag time.Duration) (verdict, effect) {
 	v, _ := check("", false)(m, r, lag)

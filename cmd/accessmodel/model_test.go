@@ -126,7 +126,7 @@ type session struct {
 	life
 	id, user, tenant string
 	confined         bool
-	app, group       string   // for forward authentication
+	app, group, name string   // for forward authentication; the email address is the name at example.com
 	accessTokens     []string // that requests have tried to store
 	hasTokens        bool
 	staff            *session // of the person who impersonates the user

@@ -11,14 +11,14 @@ type request struct {
 	op     *operation
 	caller caller
 
-	user, tenant, namespace, app string // empty if the request names none
-	field, value                 string // the value is unique
-	writable                     []string
-	target                       *session
-	login                        *login // to name in "auth" or in a logout token
-	victim, fresh                *key
-	flag                         bool
-	late                         bool // other requests may take effect at the same time
+	user, tenant, namespace, app, name string // empty if the request names none
+	field, value                       string // the value is unique
+	writable                           []string
+	target                             *session
+	login                              *login // to name in "auth" or in a logout token
+	victim, fresh                      *key
+	flag                               bool
+	late                               bool // other requests may take effect at the same time
 }
 
 // operation is one way to use a route or a command.
