@@ -23,7 +23,7 @@ func TestEraseUser_LeavesOnlyDocumentedCopies(t *testing.T) {
 		_, _ = io.Copy(w, r.Body) // as many error pages do
 	}))
 	defer receiver.Close()
-	c := startProtected(t, "--webhook-allow", "127.0.0.1/32")
+	c := startProtected(t, "--webhook-allow", "127.0.0.1/32", "--auth-claims", "email")
 	c.says(exitDone, "webhooks create "+receiver.URL)
 	send := func(request, body string, headers ...string) (token string) {
 		t.Helper()
@@ -44,10 +44,10 @@ func TestEraseUser_LeavesOnlyDocumentedCopies(t *testing.T) {
 	now := time.Now().Format(time.RFC3339)
 
 	bob := c.login(`{"user_id":"bob","data":{"k":"v"}}`)
-	c.logIn() // through forward authentication, with an email address and the provider's tokens
+	c.logIn() // through forward authentication, with an email address, also as a claim, and the provider's tokens
 	visitor := send("POST /api/sessions/create/", `{"data":{"cart":"<carried data>"}}`, "Holdfast-Client-IP", "198.51.100.1")
 	ada := send("POST /api/sessions/create/", `{"user_id":"ada","tenant_id":"<tenant>","data":{"<data key>":"<data>"},"carry":["cart"],"writable_keys":["<writable key>"],
-		"app":"wiki","email":"<email>","groups":["<group>"],
+		"app":"wiki","email":"<email>","name":"<login name>","groups":["<group>"],
 		"auth":{"issuer":"<issuer>","subject":"<subject>","sid":"<provider sid>","method":"<method>","acr":"<level>","amr":["<methods>"]}}`, as(visitor, "2")...)
 	send("PATCH /api/sessions/current/", `{"k":"<patched data>"}`, as(ada, "3")...)
 	c.nodes[0].ask("PATCH", "/api/sessions/by-id/"+ada[4:40]+"/", "Session "+ada, `{"label":"<label>"}`)
@@ -58,6 +58,9 @@ func TestEraseUser_LeavesOnlyDocumentedCopies(t *testing.T) {
 	send("DELETE /api/sessions/current/", "", as(send("POST /api/sessions/create/", `{"user_id":"ada", "auth":{"issuer":"i","subject":"<former subject>"}}`), "7")...)
 	c.nodes[0].ask("POST", "/api/sessions/create/", "Bearer "+c.Service, `{"user_id":"ada","data":{"<rejected data>":1},"idle_timeout":"1000d"}`, "Holdfast-Client-IP", "198.51.100.8")
 	c.nodes[0].ask("PATCH", "/api/sessions/?user_id=ada", "Bearer "+c.Operator, `{"<key that staff changed>":"<value from staff>"}`)
+
+	c.says(exitDone, "sessions list --email <email>", "<login name>")
+	c.says(exitFailed, "sessions revoke-user --email ada@example.com --name <searched>", "nobody is logged in")
 
 	owned := []string{"Holdfast-TTL", "600", "Holdfast-Owner", "<owner>"}
 	send("PUT /api/items/carts/%3Citem%20key%3E/", "<item value>", append(owned, "Content-Type", "<content type>")...)

@@ -34,7 +34,7 @@ func manPage(root *cobra.Command) []byte {
 	fmt.Fprint(&page, ".SH SYNOPSIS\n\\fBholdfast\\fR \\fIVERB\\fR [\\fIFLAGS\\fR]\n.SH VERBS\n")
 	manVerbs(&page, root)
 	for _, section := range []struct{ title, text string }{
-		{"ENVIRONMENT", "Every flag can also be set by an environment variable: --node-id by HOLDFAST_NODE_ID. A flag takes precedence over its variable, and a variable " +
+		{"ENVIRONMENT", "Unless its help says otherwise, every flag can also be set by an environment variable: --node-id by HOLDFAST_NODE_ID. A flag takes precedence over its variable, and a variable " +
 			"over the file of --config. Durations need a unit, as in 90s, 30m or 1h30m; sizes may have one, as in 64MiB."},
 		{"EXIT STATUS", "0 for success, 1 for failure, 2 for a usage error. 1 also means that nothing was found for an ID, but a similar one exists, " +
 			"which the message names. holdfast check has the exit codes of monitoring plugins: " +

@@ -15,6 +15,7 @@ import (
 	"github.com/holdfastdb/holdfast/cmd/internal/remote"
 	"github.com/holdfastdb/holdfast/cmd/internal/sessionops"
 	"github.com/holdfastdb/holdfast/cmd/internal/settings"
+	"github.com/holdfastdb/holdfast/session"
 )
 
 func (p *program) sessionsGroup() *cobra.Command {
@@ -30,14 +31,17 @@ func (p *program) sessionsGroup() *cobra.Command {
 func (p *program) sessionsListVerb() *cobra.Command {
 	r := &remote.Remote{}
 	var user, tenant, address, device, label string
+	var person session.ProfileFilter
 	var limit int
 	var all bool
 	return p.command(verb{
-		use: "list", short: "list live sessions by user, tenant, address, or device, newest first (service or support key)", more: true,
+		use: "list", short: "list live sessions by user, email, name, tenant, IP address, or device, newest first (service or support key)", more: true,
 		flags: func(f *settings.Flags) {
 			r.Flags(f)
 			f.ExactVar(&user, "user-id", "", "list the sessions of this user; the same as the argument USER")
 			f.ExactVar(&tenant, "tenant-id", "", "list the sessions of this tenant")
+			f.TargetVar(&person.Email, "email", "list the sessions with this email address")
+			f.TargetVar(&person.Name, "name", "list the sessions with this login name")
 			f.ExactVar(&address, "address", "", "list the sessions from this IP address, address prefix, or network such as 192.0.2.0/24")
 			f.ExactVar(&device, "device", "", "list the sessions whose device name or user agent contains this text")
 			f.ExactVar(&label, "label", "", "list the sessions whose label contains this text")
@@ -50,7 +54,7 @@ func (p *program) sessionsListVerb() *cobra.Command {
 				args = append(args, user)
 			}
 			filter := url.Values{}
-			for name, value := range map[string]string{"address": address, "device": device, "label": label} {
+			for name, value := range map[string]string{"address": address, "device": device, "label": label, "email": person.Email, "name": person.Name} {
 				if value != "" {
 					filter.Set(name, value)
 				}
@@ -62,7 +66,7 @@ func (p *program) sessionsListVerb() *cobra.Command {
 					return err
 				}
 			case len(args) > 0 || tenant == "" && len(filter) == 0:
-				return &usageError{faults: []error{errors.New(`one user or one tenant is required, or an address, device or label: "holdfast sessions list USER", "holdfast sessions list --tenant-id TENANT" or "holdfast sessions list --address 192.0.2.1"`)}}
+				return &usageError{faults: []error{errors.New(`one user or one tenant is required, or an email, name, address, device, or label: "holdfast sessions list USER", "holdfast sessions list --tenant-id TENANT", "holdfast sessions list --email ada@example.com", or "holdfast sessions list --address 192.0.2.1"`)}}
 			}
 			if all || limit == 0 {
 				limit = math.MaxInt
@@ -129,18 +133,28 @@ const listsOfUsers = "Pass - as USER to read user IDs from standard input, one p
 
 func (p *program) sessionsRevokeUserVerb() *cobra.Command {
 	r := &remote.Remote{}
+	var person session.ProfileFilter
 	var wait bool
 	return p.command(verb{
 		use: "revoke-user USER", short: "log a user out everywhere, and reject their earlier login JWTs (service or support key)", args: 1,
 		long: "Revokes all of a user's sessions. The ID must match exactly. If the user has no sessions, and another user's ID differs only in\n" +
 			"case, accents, or spaces, the command names that user and exits with code 1. Otherwise, it exits with code 0.\n" +
-			listsOfUsers,
+			listsOfUsers + "\n\n" +
+			"If you don't know the ID, pass --email or --name instead of USER, as in --email ada@example.com. The command searches\n" +
+			"the live sessions, prints whom it found, and logs that user out. If it finds nobody, several users, or a user ID with\n" +
+			"sessions in several tenants, it revokes nothing and exits with code 1.",
+		argsReplaced: func() bool { return !person.IsZero() },
 		flags: func(f *settings.Flags) {
 			r.Flags(f)
+			f.TargetVar(&person.Email, "email", "find the user by this email address")
+			f.TargetVar(&person.Name, "name", "find the user by this login name")
 			f.BoolVar(&wait, "wait", false, "wait until every node has applied the logout, list those nodes, and fail if one is missing")
 		},
 		check: r.Check,
 		run: func(ctx context.Context, args []string) error {
+			if !person.IsZero() {
+				return sessionops.RevokePerson(ctx, r, p.console(), person, wait)
+			}
 			users, err := sessionops.ReadUsers(args[0], os.Stdin)
 			if err != nil {
 				return err

@@ -24,6 +24,8 @@ type verb struct {
 	// args is the number of arguments that the verb requires.
 	args int
 	more bool // the verb also accepts further arguments
+	// argsReplaced reports whether flags have taken the place of the arguments. It may be nil.
+	argsReplaced func() bool
 	// review runs before the flags are checked. It receives the warnings about settings, and decides whether to print
 	// them. If review is nil, they are printed on stderr.
 	review func(*settings.Reading)
@@ -91,6 +93,9 @@ func (v verb) faults(cmd *cobra.Command, read *settings.Reading) []error {
 		complaints = v.check()
 	}
 	faults := read.Faults(complaints)
+	if v.argsReplaced != nil && v.argsReplaced() {
+		v.args = 0
+	}
 	if read.UnknownFlag != "" && (v.args > 0 || v.more) {
 		faults = append(faults, fmt.Errorf(`if %s is an ID, put "--" before it: %s -- %[1]s`, output.ShellQuote(read.UnknownFlag), cmd.CommandPath()))
 	}

@@ -24,7 +24,8 @@ and its output. Most commands need the nodes' addresses and an [API key](keys.md
 
 ` + "```sh\nexport HOLDFAST_ADDR=n1:8080,n2:8080,n3:8080 HOLDFAST_KEY=hfo_…\n```" + `
 
-Every flag has such a variable. Commands exit with 0 for success, 1 for failure, and 2 for a usage error. In the examples, ` + "`$ID`" + ` is a
+Every flag has such a variable, unless its description says otherwise.
+Commands exit with 0 for success, 1 for failure, and 2 for a usage error. In the examples, ` + "`$ID`" + ` is a
 session's ID, and ` + "`$WEBHOOK`" + ` is a webhook's.
 
 | Command | What it does |

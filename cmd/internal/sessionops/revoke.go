@@ -142,7 +142,7 @@ func RevokeUsers(ctx context.Context, r *remote.Remote, c output.Console, users 
 		if len(users) > 1 && r.Output != output.JSON {
 			fmt.Fprintf(c.Out, "%s: ", typed(user))
 		}
-		revoked, err := revokeUser(ctx, r, c, user, wait)
+		revoked, err := revokeUser(ctx, r, c, user, nil, wait)
 		if unsent, ok := errors.AsType[unsentError](err); ok && len(users) > 1 {
 			fmt.Fprintln(c.Err, "failed")
 			if refused, ok := errors.AsType[*remote.Refusal](unsent.error); !ok || refused.Status != http.StatusBadRequest {
@@ -153,6 +153,9 @@ func RevokeUsers(ctx context.Context, r *remote.Remote, c output.Console, users 
 			unmatched = append(unmatched, user)
 		}
 		faults = append(faults, err)
+	}
+	if len(unmatched) > 0 {
+		fmt.Fprintln(c.Err, "holdfast: USER is a user ID; to log someone out by email address or login name, use --email or --name")
 	}
 	sayUnmatched(c, "sessions", unmatched, users)
 	return errors.Join(faults...)
@@ -165,8 +168,8 @@ func (e unsentError) Unwrap() error { return e.error }
 
 // revokeUser ends all sessions of a user, and returns their number. It returns an error if the user has none and another user may
 // have been meant. If wait is set, it also lists the nodes that already refuse these sessions, and returns an error if a node may
-// still accept them.
-func revokeUser(ctx context.Context, r *remote.Remote, c output.Console, user string, wait bool) (uint64, error) {
+// still accept them. If a search has found the user, the JSON output includes that person.
+func revokeUser(ctx context.Context, r *remote.Remote, c output.Console, user string, found *person, wait bool) (uint64, error) {
 	like := func(id string) ([]string, error) { return usersLike(ctx, r, id) }
 	path := "/api/sessions/invalidate-all/"
 	if wait {
@@ -177,10 +180,12 @@ func revokeUser(ctx context.Context, r *remote.Remote, c output.Console, user st
 		Index     uint64   `json:"index"`
 		AppliedOn []string `json:"applied_on"`
 		Missing   []string `json:"missing"`
+		Found     *person  `json:"found,omitempty"`
 	}
 	if err := r.Send(ctx, http.MethodPost, path, map[string]string{"user_id": user}, &done); err != nil {
 		return 0, unsentError{explainInvalid(err, user, like)}
 	}
+	done.Found = found
 	if r.Output == output.JSON {
 		if err := output.WriteJSON(c.Out, done); err != nil {
 			return 0, err

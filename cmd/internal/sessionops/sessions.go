@@ -9,6 +9,7 @@ import (
 	"net/http"
 	"net/url"
 	"os"
+	"slices"
 	"strconv"
 	"time"
 
@@ -22,6 +23,9 @@ type sessionView struct {
 	ID           string    `json:"id"`
 	UserID       string    `json:"user_id"`
 	TenantID     string    `json:"tenant_id"`
+	App          string    `json:"app"`
+	Email        string    `json:"email"`
+	Name         string    `json:"name"`
 	Version      uint64    `json:"version"`
 	CreatedAt    time.Time `json:"created_at"`
 	LastActiveAt time.Time `json:"last_active_at"`
@@ -45,7 +49,7 @@ func (s *sessionView) user() string {
 }
 
 // List prints the sessions of a user, of a tenant or of everybody, up to the given limit. The query selects some of them
-// by their devices. List prints each page before it asks for the next one.
+// by their devices or profiles. List prints each page before it asks for the next one.
 func List(ctx context.Context, r *remote.Remote, c output.Console, user, tenant string, query url.Values, limit int) error {
 	if user = CleanName(user); user != "" {
 		query.Set("user_id", user)
@@ -53,8 +57,8 @@ func List(ctx context.Context, r *remote.Remote, c output.Console, user, tenant 
 	if tenant = CleanName(tenant); tenant != "" {
 		query.Set("tenant_id", tenant)
 	}
-	list, table := &output.ListWriter{W: c.Out}, newTable(c.Out)
-	write := func(page []json.RawMessage) error { return writeRows(table, page) }
+	list, table := &output.ListWriter{W: c.Out}, newTable(c.Out, !profileFilter(query).IsZero())
+	write := table.write
 	if r.Output == output.JSON {
 		write = list.Write
 	}
@@ -83,6 +87,10 @@ func List(ctx context.Context, r *remote.Remote, c output.Console, user, tenant 
 // number of sessions. It returns how many it has received, and says if there are more. A page may have fewer sessions than
 // were requested, or none.
 func eachPage(ctx context.Context, r *remote.Remote, c output.Console, query url.Values, limit int, use func([]json.RawMessage) error) (listed int, err error) {
+	filter := profileFilter(query)
+	if err := cmp.Or(noCredential("--email", filter.Email), noCredential("--name", filter.Name)); err != nil {
+		return 0, err
+	}
 	for {
 		query.Set("limit", strconv.Itoa(min(limit-listed, session.MaxListLimit)))
 		var page struct {
@@ -91,6 +99,9 @@ func eachPage(ctx context.Context, r *remote.Remote, c output.Console, query url
 			Total    int               `json:"total"` // 0 for a tenant or a search
 		}
 		if err := r.Ask(ctx, http.MethodGet, "/api/sessions/?"+query.Encode(), &page); err != nil {
+			return listed, explainOldNode(err, filter)
+		}
+		if err := checkFiltered(page.Sessions, filter); err != nil {
 			return listed, err
 		}
 		if err := use(page.Sessions); err != nil {
@@ -127,28 +138,52 @@ func Get(ctx context.Context, r *remote.Remote, stdout io.Writer, args []string)
 	if r.Output == output.JSON {
 		return output.WriteJSON(stdout, answer.Session)
 	}
-	return writeRows(newTable(stdout), []json.RawMessage{answer.Session})
+	return newTable(stdout, false).write([]json.RawMessage{answer.Session})
 }
 
 func pathOf(id session.ID) string { return "/api/sessions/by-id/" + id.String() + "/" }
 
-func newTable(stdout io.Writer) *output.TableWriter {
-	return &output.TableWriter{W: stdout, Header: []any{"id", "user", "tenant", "device", "ip", "version", "created", "last active", "expires in"}}
+// sessionTable prints sessions, optionally with their login names and email addresses.
+type sessionTable struct {
+	output.TableWriter
+	withProfiles bool
 }
 
-func writeRows(to *output.TableWriter, sessions []json.RawMessage) error {
+func newTable(stdout io.Writer, withProfiles bool) *sessionTable {
+	header := []any{"id", "user", "tenant", "device", "ip", "version", "created", "last active", "expires in"}
+	if withProfiles {
+		header = slices.Insert[[]any, any](header, 2, "name", "email", "app")
+	}
+	return &sessionTable{output.TableWriter{W: stdout, Header: header}, withProfiles}
+}
+
+func (t *sessionTable) write(page []json.RawMessage) error {
+	sessions, err := decodeSessions(page)
+	if err != nil {
+		return err
+	}
 	rows := make([][]any, 0, len(sessions))
-	for _, raw := range sessions {
-		var s sessionView
-		if err := json.Unmarshal(raw, &s); err != nil {
-			return fmt.Errorf("the response contains a session that cannot be decoded: %w", err)
-		}
-		rows = append(rows, []any{
+	for _, s := range sessions {
+		row := []any{
 			s.ID, s.user(), s.TenantID, cmp.Or(s.Device.Label, s.Device.Name), s.Device.IP, s.Version, s.CreatedAt.Format(output.TimeFormat), s.LastActiveAt.Format(output.TimeFormat),
 			(time.Duration(s.ExpiresIn) * time.Second).String(),
-		})
+		}
+		if t.withProfiles {
+			row = slices.Insert[[]any, any](row, 2, s.Name, s.Email, s.App)
+		}
+		rows = append(rows, row)
 	}
-	return to.Write(rows)
+	return t.Write(rows)
+}
+
+func decodeSessions(page []json.RawMessage) ([]sessionView, error) {
+	sessions := make([]sessionView, len(page))
+	for i, raw := range page {
+		if err := json.Unmarshal(raw, &sessions[i]); err != nil {
+			return nil, fmt.Errorf("the response contains a session that cannot be decoded: %w", err)
+		}
+	}
+	return sessions, nil
 }
 
 // statistics is the answer of GET /api/stats/.

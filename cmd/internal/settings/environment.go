@@ -50,6 +50,7 @@ func (f *Flags) readEnvironment(r *Reading, environ, known []string) {
 		setting := strings.ToLower(strings.NewReplacer("_", "-", ".", "-").Replace(meant[1]))
 		ours := strings.HasPrefix(name, EnvPrefix)
 		switch {
+		case f.flagOnly[setting]:
 		case clean(value) == "":
 			// An empty variable counts as not set. Docker Compose passes an empty variable if the compose file names it and
 			// nobody has set it.

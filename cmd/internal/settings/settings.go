@@ -34,11 +34,16 @@ type Flags struct {
 	former map[string][]string
 	// needValue contains the remedy for each setting that must not be empty.
 	needValue map[string]string
+	// flagOnly contains the settings that have no environment variable.
+	flagOnly map[string]bool
 }
 
 // Of returns a Flags that declares its settings in the given pflag.FlagSet.
 func Of(set *pflag.FlagSet) *Flags {
-	return &Flags{set: set, paths: make(map[string]func() []*string), former: make(map[string][]string), needValue: make(map[string]string)}
+	return &Flags{
+		set: set, paths: make(map[string]func() []*string), former: make(map[string][]string), needValue: make(map[string]string),
+		flagOnly: make(map[string]bool),
+	}
 }
 
 // value is a setting of one kind. It implements pflag.Value.
@@ -84,6 +89,14 @@ func (f *Flags) ExactVar(p *string, name, def, usage string) {
 func (f *Flags) LimitVar(p *string, name, usage string) {
 	f.ExactVar(p, name, "", usage)
 	f.RejectEmpty(name, "omit the flag if you want no limit")
+}
+
+// TargetVar declares a text that selects whom a command affects. It must not be empty, and has no variable: one that was set for
+// another command, such as HOLDFAST_NAME for a new key, would select somebody else.
+func (f *Flags) TargetVar(p *string, name, usage string) {
+	f.ExactVar(p, name, "", usage+"; has no environment variable")
+	f.RejectEmpty(name, "give it a value, or omit the flag")
+	f.flagOnly[name] = true
 }
 
 // RejectEmpty makes an empty flag or variable an error. Use it where a warning would come too late, for example after a

@@ -1,0 +1,109 @@
+package main
+
+import (
+	"fmt"
+	"net/http"
+	"regexp"
+	"strings"
+	"testing"
+)
+
+func TestRevokeUser_FindsExactlyOnePerson(t *testing.T) {
+	n := startLoneNode(t)
+	shop := regexp.MustCompile(`hfk_[\w-]{43}`).FindString(n.says(exitDone, strings.Fields("keys create --role service --name shop --tenant shop")))
+	tokens := map[string]string{}
+	for name, body := range map[string]string{
+		"ada's wiki": `{"user_id":"u1","app":"wiki","email":"ada@example.com","name":"ada"}`,
+		"ada's blog": `{"user_id":"u1","app":"blog"}`,
+		"ada's twin": `{"user_id":"u2","email":"eve@example.com","name":"Ada"}`,
+		"bob":        `{"user_id":"u3","email":"bob@example.com","name":"bob\u202e"}`,
+		"sam":        `{"user_id":"u4","email":"sam@example.com"}`,
+		"admin of a": `{"user_id":"1","tenant_id":"a","name":"admin"}`,
+		"admin of b": `{"user_id":"1","tenant_id":"b","name":"admin"}`,
+		"kim":        `{"user_id":"u5","name":"kim"}`,
+	} {
+		tokens[name] = n.logIn(n.Cluster.Service, body)
+	}
+	tokens["forged"] = n.logIn(shop, `{"user_id":"u3","email":"gone@example.com"}`)
+	tokens["sam as kim"] = n.Ask("POST", "/api/sessions/impersonate/", "Bearer "+n.Cluster.Service, `{"user_id":"u5","reason":"r","email":"sam@example.com"}`,
+		"Holdfast-Session", tokens["sam"]).Member(t, "token").(string)
+
+	for _, c := range []struct {
+		args string
+		code int
+		says string // a pattern
+		ends []string
+	}{
+		{"list --name ADA", exitDone, `u2 +Ada +eve@example.com`, nil},
+		{"list --email nobody@example.com", exitDone, "found no sessions", nil},
+		{"list u1 --email=", exitUsage, "must not be empty", nil},
+		{"revoke-user", exitUsage, "usage", nil},
+		{"revoke-user --email=", exitUsage, "must not be empty", nil},
+		{"revoke-user --email= --name kim", exitUsage, "must not be empty", nil},
+		{"revoke-user u1 --name kim", exitUsage, "u1", nil},
+		{"revoke-user --name " + tokens["kim"], exitFailed, "nothing was sent", nil},
+		{"revoke-user ada@example.com", exitDone, `(?s)revoked 0 session.*use --email or --name`, nil},
+		{"revoke-user --email nobody@example.com", exitFailed, "nobody is logged in with --email nobody@example.com", nil},
+		{"revoke-user --name ada", exitFailed, `(?s)u1 +ada .*u2 +Ada .*matches 2 people`, nil},
+		{"revoke-user --name admin", exitFailed, "matches 2 people", nil},
+		{"revoke-user --email gone@example.com", exitFailed, `(?s)\$'bob\\u202e' +bob@.*gone@example.com +shop.*another tenant`, nil},
+		{"revoke-user --email gone@example.com --key " + shop, exitDone, "revoked 1 session", []string{"forged"}},
+		{"revoke-user --email sam@example.com -o json", exitDone, `"found": {\s+"user_id": "u4"`, []string{"sam", "sam as kim"}},
+		{"revoke-user --name ada --email ADA@example.com", exitDone, `u1 +ada +ada@example.com +blog, wiki +2 *\nrevoked 2 session`, []string{"ada's wiki", "ada's blog"}},
+	} {
+		if said := n.says(c.code, strings.Fields("sessions "+c.args)); !regexp.MustCompile(c.says).MatchString(said) {
+			t.Errorf("%s: want %s in\n%s", c.args, c.says, said)
+		}
+		for _, name := range c.ends {
+			if n.accepts(tokens[name]) {
+				t.Errorf("%s left the session %q", c.args, name)
+			}
+			delete(tokens, name)
+		}
+		for name, token := range tokens {
+			if !n.accepts(token) {
+				t.Fatalf("%s revoked the session %q", c.args, name)
+			}
+		}
+	}
+
+	for _, variables := range [][]string{{"HOLDFAST_NAME=kim", "HOLDFAST_EMAIL=bob@example.com"}, {"HOLDFAST_NAME=", "HOLDFAST_EMAIL="}} {
+		environ := append(variables, "HOLDFAST_KEY="+n.Cluster.Service, "HOLDFAST_ADDR="+n.URL)
+		token := n.logIn(n.Cluster.Service, `{"user_id":"u9"}`)
+		_, listed, _ := holdfast(t, environ, "sessions", "list", "u9")
+		withID, _, errs := holdfast(t, environ, "sessions", "revoke-user", "u9")
+		without, _, _ := holdfast(t, environ, "sessions", "revoke-user")
+		if !strings.Contains(listed, "u9") || withID != exitDone || errs != "" || without != exitUsage || n.accepts(token) || !n.accepts(tokens["kim"]) {
+			t.Errorf("with %q: exit codes %d and %d: %s%s", variables, withID, without, listed, errs)
+		}
+	}
+}
+
+func TestRevokeUser_RevokesNothingAfterADoubtfulSearch(t *testing.T) {
+	const ada, bob = `{"user_id":"u1","email":"ada@example.com"}`, `{"user_id":"u2","email":"bob@example.com"}`
+	for name, c := range map[string]struct {
+		status         int // of the last page
+		lastPage, says string
+	}{
+		"a second person on the last page": {200, `{"sessions":[{"user_id":"u3","email":"ada@example.com"}]}`, "matches 2 people"},
+		"a page fails":                     {500, `{}`, "500"},
+		"0.5.0 ignores the filter":         {200, `{"sessions":[` + bob + `]}`, "upgrade it"},
+		"0.5.0 rejects a service key":      {400, `{"detail":"a service key without Holdfast-Session needs ?user_id= or ?tenant_id=; …"}`, "upgrade it"},
+	} {
+		node := func(w http.ResponseWriter, r *http.Request) {
+			switch cursor := r.URL.Query().Get("cursor"); {
+			case r.Method != http.MethodGet:
+				t.Errorf("%s: got %s %s", name, r.Method, r.URL)
+			case cursor == "":
+				fmt.Fprintf(w, `{"sessions":[%s],"next":"empty"}`, ada)
+			case cursor == "empty":
+				fmt.Fprint(w, `{"sessions":[],"next":"last"}`)
+			default:
+				answering(c.status, c.lastPage)(w, r)
+			}
+		}
+		if code, _, errs := verbAgainst(t, node, "sessions", "revoke-user", "--email", "ada@example.com"); code != exitFailed || !strings.Contains(errs, c.says) {
+			t.Errorf("%s: exit code %d: %s", name, code, errs)
+		}
+	}
+}
