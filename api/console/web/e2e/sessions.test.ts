@@ -1,7 +1,7 @@
 // What support staff do with sessions. The tests share three nodes.
 import { readFileSync } from 'node:fs'
 import { expect, test } from 'vitest'
-import { acceptedBy, arrive, arriveFromCompany, ask, firefox, first, inChromium, iPhone, logIn, useNodes } from './nodes'
+import { acceptedBy, arrive, arriveFromCompany, ask, cluster, firefox, first, inChromium, iPhone, logIn, useNodes } from './nodes'
 
 inChromium('sessions on three real nodes', () => {
   useNodes()
@@ -37,6 +37,28 @@ inChromium('sessions on three real nodes', () => {
     expect(answers.filter((text) => text.includes('"user_id":"sam"'))).not.toEqual([])
     expect(answers.filter((text) => text.includes(secret) || /"data":\{"/.test(text))).toEqual([])
     await staff.leave(/status of 40[34]/)
+  })
+
+  test('are found by email address and login name, and show whose they are', async () => {
+    for (const body of [{ user_id: '7f3a9c1e', name: 'kim' }, { user_id: '0b5d22aa', name: 'kim\u200b', tenant_id: 'globex' }]) {
+      await ask(first, '/api/sessions/create/', { key: cluster.service, body: { ...body, app: 'wiki', email: 'kim@example.com' } })
+    }
+    const staff = await arrive('/sessions?user=Kim@example.com')
+    const { page } = staff
+    await page.getByRole('link', { name: 'an email address' }).click()
+    await page.getByText('kim<U+200B> · kim@example.com · tenant globex').waitFor()
+    await page.getByRole('link', { name: '7f3a9c1e' }).waitFor()
+    await staff.inspect()
+
+    await page.getByRole('radio', { name: 'Name' }).check({ force: true })
+    await page.getByRole('searchbox').fill('KIM')
+    await page.keyboard.press('Enter')
+    const found = page.getByRole('table', { name: 'Sessions of KIM', exact: true }).getByRole('link', { name: /^[0-9a-f]{8}$/ })
+    await expect.poll(() => found.allInnerTexts()).toEqual(['7f3a9c1e'])
+    await found.click()
+    await page.getByRole('table', { name: 'Sessions of 7f3a9c1e' }).waitFor()
+    await page.getByText('kim · kim@example.com').waitFor()
+    await staff.leave()
   })
 
   test('are found by user, tenant, id and token, and the token stays in the page', async () => {

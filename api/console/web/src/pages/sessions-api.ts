@@ -32,6 +32,7 @@ export interface Session {
   /** What forward authentication tells an application. */
   app?: string | null
   email?: string | null
+  name?: string
   groups?: string[]
 }
 
@@ -44,7 +45,7 @@ export interface SessionPage extends ListPage {
   sessions: Session[]
   /** The number of sessions on all pages, if the node knows it. */
   total?: number
-  /** How far back a search by device has come. */
+  /** How far back a search with a filter has come. */
   searched_to?: string
 }
 
@@ -93,8 +94,12 @@ async function change<Answer>(sent: Promise<Answer>): Promise<Answer> {
   }
 }
 
-export const listSessions = ({ user, tenant, ...device }: Selection, options: PageOptions, signal?: AbortSignal) =>
-  call<SessionPage>('GET', '/api/sessions/', { query: { user_id: user, tenant_id: tenant, ...device, ...options, consistency: consistency() }, signal })
+export async function listSessions({ user, tenant, ...filter }: Selection, options: PageOptions, signal?: AbortSignal): Promise<SessionPage> {
+  const page = await call<SessionPage>('GET', '/api/sessions/', { query: { user_id: user, tenant_id: tenant, ...filter, ...options, consistency: consistency() }, signal })
+  // During an upgrade, a load balancer may pick a node of release 0.5.0, which ignores these filters and lists everybody.
+  const matches = (session: Session) => (['email', 'name'] as const).every((field) => !filter[field] || filter[field].toLowerCase() === session[field]?.toLowerCase())
+  return { ...page, sessions: page.sessions.filter(matches) }
+}
 
 /** Finds the users with live sessions whose ids begin with a text. Case, accents and blanks do not matter. */
 export const listUsers = (prefix: string, options: PageOptions, signal?: AbortSignal) => call<UserPage>('GET', '/api/users/', { query: { prefix, ...options }, signal })

@@ -14,8 +14,8 @@ import { askToEndAll, askToEndChosen } from './sessions-end'
 import { History } from './sessions-events'
 import { askToEndEveryone } from './sessions-everyone'
 import { deviceName, legible, userName } from './sessions-login'
-import { listAddress, searchAddress, type Selection } from './sessions-search'
-import { SessionTable } from './sessions-table'
+import { bareID, listAddress, searchAddress, type Selection } from './sessions-search'
+import { Profiles, SessionTable } from './sessions-table'
 
 const orders = {
   began: ['Newest first', () => 0],
@@ -32,7 +32,7 @@ const pageLimit = 100
 const shortList = 10
 
 export function SessionList({ of }: { of: Selection }) {
-  const pages = usePages(of.address || of.device || of.label ? undefined : 'sessions', (cursor, signal) => listSessions(of, { limit: pageLimit, cursor }, signal))
+  const pages = usePages(of.email || of.name || of.address || of.device || of.label ? undefined : 'sessions', (cursor, signal) => listSessions(of, { limit: pageLimit, cursor }, signal))
   const [order, setOrder] = useKept<Order>('order', 'began')
   const [chosen, setChosen] = useKept<ReadonlySet<string>>('chosen', new Set())
   const [changes, setChanges] = useState(0)
@@ -53,7 +53,7 @@ export function SessionList({ of }: { of: Selection }) {
   // A search through the sessions of all users takes too long to be repeated after each change.
   const changed = () => (user === undefined && pages.data?.at(-1)?.searched_to ? undefined : refresh())
   const choose = (id: string) => setChosen(new Set(chosen.has(id) ? [...chosen].filter((other) => other !== id) : [...chosen, id]))
-  const title = legible(user ?? tenant ?? 'Newest logins')
+  const title = legible(user ?? of.email ?? of.name ?? tenant ?? 'Newest logins')
   const isLong = user === undefined || Object.keys(of).length > 1 || sessions.length > shortList || pages.more !== undefined
   return (
     <>
@@ -70,6 +70,7 @@ export function SessionList({ of }: { of: Selection }) {
           </>
         }
       >
+        {user !== undefined && <Profiles of={sessions} />}
         {isLong && <Filter of={of} />}
         <Loaded from={pages}>
           {(data) => (
@@ -130,8 +131,8 @@ function Extent({ of: pages, shown }: { of: SessionPage[]; shown: number }) {
   return <>{plural(total, 'live session')}{last?.next && `, of which the newest ${formatCount(shown)} are shown`}</>
 }
 
-function Nothing({ of: { user, tenant, ...device } }: { of: Selection }) {
-  if (Object.keys(device).length > 0) return <Empty title="No session matches the filter." />
+function Nothing({ of: { user, tenant, ...filter } }: { of: Selection }) {
+  if (Object.keys(filter).length > 0) return <Empty title="No session matches the filter." />
   const id = user ?? tenant
   return (
     <Empty title={user === undefined ? 'Nobody is logged in.' : 'Not logged in anywhere.'}>
@@ -146,6 +147,7 @@ function Meant({ kind, id }: { kind: 'user' | 'tenant'; id: string }) {
   return (
     <>
       {alike.map((other) => <p key={other}>Did you mean <a href={searchAddress({ kind, id: other })}>{legible(other)}</a>?</p>)}
+      {kind === 'user' && <p>That was a search for a user ID. Try it as <a href={listAddress({ email: bareID(id) })}>an email address</a> or <a href={listAddress({ name: id })}>a login name</a>.</p>}
       {/^(\d+\.){3}\d+$|^[\da-f]*:[\da-f:]+$/i.test(id) && <p><a href={listAddress({ address: id })}>Show the sessions from the address {id}</a></p>}
     </>
   )

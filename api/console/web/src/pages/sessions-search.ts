@@ -2,11 +2,14 @@
 // they are never sent.
 
 /** Whose sessions are meant, and on which devices. Without members, all sessions are. */
-export type Selection = Partial<Record<'user' | 'tenant' | 'address' | 'device' | 'label', string>>
+export type Selection = Partial<Record<'user' | 'tenant' | 'email' | 'name' | 'address' | 'device' | 'label', string>>
+
+/** What the search field looks for. */
+export type Scope = 'users' | 'email' | 'name' | 'tenant'
 
 export type Search =
-  /** `users` is the beginning of a user id, the others are whole ids. */
-  | { kind: 'users' | 'user' | 'tenant' | 'session'; id: string }
+  /** `users` is the beginning of a user id, the others are whole values. */
+  | { kind: Scope | 'user' | 'session'; id: string }
   /** The text is a credential or a part of one, or it cannot be an id any more. */
   | { kind: 'credential'; advice: string }
 
@@ -25,14 +28,14 @@ const credentials: [pattern: RegExp, advice: string][] = [
 ]
 
 /** Returns what to search for, or undefined for an empty text. A session id is one in every scope. */
-export function parseSearch(text: string, scope: 'users' | 'tenant'): Search | undefined {
+export function parseSearch(text: string, scope: Scope): Search | undefined {
   const id = text.trim()
   if (!id) return undefined
   const found = idOfToken(id)
   if (found) return { kind: 'session', id: found }
   for (const [pattern, advice] of credentials) if (pattern.test(id)) return { kind: 'credential', advice }
   const bare = id.replace(/^["'`]|["'`]$/g, '')
-  return sessionID.test(bare) ? { kind: 'session', id: bare.toLowerCase() } : { kind: scope, id }
+  return sessionID.test(bare) ? { kind: 'session', id: bare.toLowerCase() } : { kind: scope, id: scope === 'email' ? bareID(id) || id : id }
 }
 
 /** Removes what people copy together with an id: quotation marks, `mailto:`, or the name before an e-mail address. */
@@ -60,7 +63,7 @@ export function searchAddress({ kind, id }: Exclude<Search, { kind: 'credential'
   return kind === 'session' ? `/sessions/${id}` : `/sessions?${new URLSearchParams({ [kind]: id })}`
 }
 
-const members = ['user', 'tenant', 'address', 'device', 'label'] as const
+const members = ['user', 'tenant', 'email', 'name', 'address', 'device', 'label'] as const
 
 /** Reads from an address which sessions its page lists. */
 export const selectionOf = (query: URLSearchParams): Selection =>

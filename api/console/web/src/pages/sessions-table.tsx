@@ -34,7 +34,12 @@ export function SessionTable({ caption, withUsers, sessions, chosen, choose, cha
   }
   const user: Column<Session> = {
     title: 'User',
-    cell: ({ user_id: name }) => (name === null ? <span class="dim">anonymous</span> : <a href={searchAddress({ kind: 'user', id: name })}>{legible(name)}</a>),
+    cell: (session) => (
+      <div>
+        {session.user_id === null ? <span class="dim">anonymous</span> : <a href={searchAddress({ kind: 'user', id: session.user_id })}>{legible(session.user_id)}</a>}
+        <Profiles of={[session]} />
+      </div>
+    ),
   }
   const rest: Column<Session>[] = [
     { title: 'Logged in from', cell: ({ device: { first_ip, ip } }) => first_ip ?? ip ?? <span class="dim">unknown</span> },
@@ -54,6 +59,13 @@ export function SessionTable({ caption, withUsers, sessions, chosen, choose, cha
       <Table caption={caption} rows={sessions} rowKey={(session) => session.id} columns={withUsers ? [device, user, ...rest] : [device, ...rest]} />
     </div>
   )
+}
+
+/** The login names and email addresses of sessions, each with its tenant, because a tenant's key can set any. */
+export function Profiles({ of: sessions }: { of: Session[] }) {
+  const lines = sessions.filter(({ name, email }) => name || email).map(({ name, email, tenant_id: tenant }) =>
+    [name, email, tenant && `tenant ${tenant}`].flatMap((text) => (text ? [legible(text)] : [])).join(' · '))
+  return <>{[...new Set(lines)].map((line) => <p key={line} class="dim profile">{line}</p>)}</>
 }
 
 /** When a session was used last, and from where, if that is another address than at the login. */

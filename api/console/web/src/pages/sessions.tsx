@@ -1,4 +1,4 @@
-// Finds sessions by user, tenant, session ID or token, and lists the newest ones.
+// Finds sessions by user, email address, login name, tenant, session ID or token, and lists the newest ones.
 import { useEffect, useRef, useState } from 'preact/hooks'
 import { go, place, type PageProps } from '../router'
 import { Choice } from '../ui/choice'
@@ -7,7 +7,7 @@ import { notify } from '../ui/notes'
 import { Page } from '../ui/page'
 import { SessionDetail } from './sessions-detail'
 import { SessionList } from './sessions-list'
-import { idOfToken, listAddress, parseSearch, searchAddress, selectionOf } from './sessions-search'
+import { idOfToken, listAddress, parseSearch, searchAddress, selectionOf, type Scope } from './sessions-search'
 import { Users } from './sessions-users'
 
 export function Sessions({ rest }: PageProps) {
@@ -18,9 +18,11 @@ function Search() {
   const { query } = place.value
   const selection = selectionOf(query)
   const prefix = query.get('users')
+  const scope = (['email', 'name', 'tenant'] as const).find((name) => selection[name]) ?? 'users'
+  const subject = prefix ?? selection.email ?? selection.name ?? selection.user ?? selection.tenant
   return (
-    <Page title="Sessions" subject={prefix ?? selection.user ?? selection.tenant} lead="Find out where someone is logged in, and log them out.">
-      <SearchForm scope={selection.tenant ? 'tenant' : 'users'} text={prefix ?? selection.user ?? selection.tenant ?? ''} />
+    <Page title="Sessions" subject={subject} lead="Find out where someone is logged in, and log them out.">
+      <SearchForm scope={scope} text={subject ?? ''} />
       {prefix ? <Users key={prefix} prefix={prefix} /> : <SessionList key={listAddress(selection)} of={selection} />}
     </Page>
   )
@@ -30,7 +32,7 @@ function Search() {
  * The search field. It has no name and no history, so that the browser neither sends nor stores a pasted token. As soon as
  * it holds a token, it is cleared, and only the session ID is used.
  */
-function SearchForm({ scope, text }: { scope: 'users' | 'tenant'; text: string }) {
+function SearchForm({ scope, text }: { scope: Scope; text: string }) {
   const field = useRef<HTMLInputElement>(null)
   const [chosen, setChosen] = useState(scope)
   const [advice, setAdvice] = useState('')
@@ -68,10 +70,10 @@ function SearchForm({ scope, text }: { scope: 'users' | 'tenant'; text: string }
     }
   }
 
-  const hint = chosen === 'users' ? 'User ID or prefix' : 'Tenant ID'
+  const hint = { users: 'User ID or prefix', email: 'Whole email address', name: 'Whole login name', tenant: 'Tenant ID' }[chosen]
   return (
     <form class="search" role="search" onSubmit={submit}>
-      <Choice label="Search for" value={chosen} onChange={setChosen} options={[['users', 'User'], ['tenant', 'Tenant']]} />
+      <Choice label="Search for" value={chosen} onChange={setChosen} options={[['users', 'User'], ['email', 'Email'], ['name', 'Name'], ['tenant', 'Tenant']]} />
       <input
         ref={field} type="search" class="search-field" onInput={input} aria-label={`${hint}, session ID or token`} placeholder={hint}
         aria-describedby="search-advice" autoComplete="off" autoCapitalize="none" spellcheck={false} enterKeyHint="search"
