@@ -11,8 +11,8 @@ import (
 
 func providerContract(t *testing.T, s subject) {
 	ctx := t.Context()
-	created := must.Get(s.hf.Create(ctx, holdfast.NewSession{UserID: somebody(), App: "wiki", Email: "ada@example.com", Groups: []string{"staff", "admins"}}))(t)
-	if got := created.Session; got.App != "wiki" || got.Email != "ada@example.com" || !slices.Equal(got.Groups, []string{"admins", "staff"}) {
+	created := must.Get(s.hf.Create(ctx, holdfast.NewSession{UserID: somebody(), App: "wiki", Email: "ada@example.com", Name: "ada", Groups: []string{"staff", "admins"}}))(t)
+	if got := created.Session; got.App != "wiki" || got.Email != "ada@example.com" || got.Name != "ada" || !slices.Equal(got.Groups, []string{"admins", "staff"}) {
 		t.Errorf("got %+v", got)
 	}
 	user := s.hf.Session(created.Token)

@@ -32,6 +32,7 @@ type Session struct {
 	// These fields are for forward authentication. See NewSession.
 	App    string   `json:"app,omitempty"`
 	Email  string   `json:"email,omitempty"`
+	Name   string   `json:"name,omitempty"`
 	Groups []string `json:"groups,omitempty"`
 }
 
@@ -77,6 +78,8 @@ type NewSession struct {
 	// need feature level 6.
 	App, Email string
 	Groups     []string
+	// Name is the login name that the application gets. It needs feature level 7.
+	Name string
 }
 
 // MarshalJSON returns the body of the create request.
@@ -93,8 +96,9 @@ func (n NewSession) MarshalJSON() ([]byte, error) {
 		Remember        *bool    `json:"remember,omitempty"`
 		App             string   `json:"app,omitempty"`
 		Email           string   `json:"email,omitempty"`
+		Name            string   `json:"name,omitempty"`
 		Groups          []string `json:"groups,omitempty"`
-	}{n.UserID, n.TenantID, n.Data, duration(n.IdleTimeout), duration(n.AbsoluteTimeout), n.Auth, n.Carry, n.WritableKeys, n.Remember, n.App, n.Email, n.Groups})
+	}{n.UserID, n.TenantID, n.Data, duration(n.IdleTimeout), duration(n.AbsoluteTimeout), n.Auth, n.Carry, n.WritableKeys, n.Remember, n.App, n.Email, n.Name, n.Groups})
 }
 
 func duration(d time.Duration) string {

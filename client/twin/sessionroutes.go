@@ -52,6 +52,7 @@ type newSession struct {
 	Remember        *bool          `json:"remember"`
 	App             string         `json:"app"`
 	Email           string         `json:"email"`
+	Name            string         `json:"name"`
 	Groups          []string       `json:"groups"`
 
 	idle, absolute time.Duration

@@ -85,6 +85,7 @@ class UserSession(Elsewhere):
     remember: Optional[bool] = None  # whether the cookie outlives the browser, if the login made a choice
     app: Optional[str] = None  # the application that the session opens behind forward authentication
     email: Optional[str] = None
+    name: Optional[str] = None  # the login name, which users can often change
     groups: Tuple[str, ...] = ()
     read_at: Optional[datetime] = None  # when a node has answered, by the cluster's clock
 
@@ -100,6 +101,7 @@ class UserSession(Elsewhere):
         session = super().from_json(answer)
         session.writable_keys, session.remember = answer.get("writable_keys"), answer.get("remember")
         session.app, session.email, session.groups = answer.get("app"), answer.get("email"), tuple(answer.get("groups", ()))
+        session.name = answer.get("name")
         if session.expires_at is not None:
             session.read_at = session.expires_at - timedelta(seconds=answer.get("expires_in", 0))
         return session

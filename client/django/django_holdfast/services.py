@@ -53,7 +53,7 @@ class SessionService:
         The browser's previous session ends. If it was anonymous, the data keys in ``carry`` (a name or several) are
         copied to the new session. ``more`` may contain ``tenant_id``, ``auth``, ``idle_timeout``,
         ``absolute_timeout``, ``writable_keys`` (the only fields that the user may write), ``remember`` (whether the
-        cookie outlives the browser), and ``app``, ``email``, and ``groups`` (for forward authentication).
+        cookie outlives the browser), and ``app``, ``email``, ``name``, and ``groups`` (for forward authentication).
         A timeout is a number of seconds or a timedelta. If ``user`` is an object, Django's
         signal ``user_logged_in`` is sent, which sets ``last_login``.
 

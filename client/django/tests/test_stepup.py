@@ -87,8 +87,8 @@ class ShortTokenTests(TestCase):
         wait_for_levels(self.ada)
 
     def test_a_session_has_a_profile_and_provider_tokens(self) -> None:
-        session = SessionService.create_session(self.ada, app="wiki", groups=["staff"])
-        self.assertEqual((session.app, session.email, session.groups), ("wiki", None, ("staff",)))
+        session = SessionService.create_session(self.ada, app="wiki", name="ada", groups=["staff"])
+        self.assertEqual((session.app, session.email, session.name, session.groups), ("wiki", None, "ada", ("staff",)))
         SessionService.set_provider_tokens(session, {"access_token": "access", "token_type": "Bearer"})
         self.assertEqual(SessionService.get_access_token(session), "access")
 

@@ -31,6 +31,7 @@ class UserSession:
     app: Optional[str] = None  # the application that the session opens behind forward authentication
     email: Optional[str] = None
     groups: Tuple[str, ...] = ()
+    name: Optional[str] = None  # the login name, which users can often change
     _token: ClassVar[str] = ""
 
     @property
@@ -66,6 +67,7 @@ class UserSession:
             app=answer.get("app"),
             email=answer.get("email"),
             groups=tuple(answer.get("groups", ())),
+            name=answer.get("name"),
         )
         object.__setattr__(session, "_token", token)  # the class is frozen
         return session

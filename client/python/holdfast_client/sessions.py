@@ -42,6 +42,7 @@ class Sessions:
         app: Optional[str] = None,
         email: Optional[str] = None,
         groups: Optional[Iterable[str]] = None,
+        name: Optional[str] = None,
     ) -> UserSession:
         """Creates a session, and returns it with its ``token``. If ``user_id`` is None, the session is anonymous.
 
@@ -53,8 +54,8 @@ class Sessions:
         of the data that the user may write, and need feature level 6. ``browser_writable`` is the default for them,
         which is left out below that level.
 
-        ``app`` is the application that the session opens behind forward authentication, which passes ``email`` and
-        ``groups`` on to it.
+        ``app`` is the application that the session opens behind forward authentication, which passes ``email``,
+        ``groups``, and the login ``name`` on to it. ``name`` needs feature level 7.
         """
         body: Dict[str, Any] = {
             "user_id": user_id,
@@ -68,6 +69,7 @@ class Sessions:
             "writable_keys": writable_keys,
             "app": app,
             "email": email,
+            "name": name,
             "groups": None if groups is None else creating.names(groups),
         }
         path = SESSIONS + "create/"

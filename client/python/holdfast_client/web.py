@@ -198,6 +198,7 @@ class Session:
         app: Optional[str] = None,
         email: Optional[str] = None,
         groups: Optional[Iterable[str]] = None,
+        name: Optional[str] = None,
     ) -> UserSession:
         """Begins a session for a user whose password you have checked. The browser's previous session ends.
 
@@ -206,7 +207,7 @@ class Session:
 
         ``remember`` is the user's choice whether the cookie outlives the browser. It doesn't change the timeouts.
         ``writable_keys`` replaces the site's ``browser_writable`` for this session, and needs feature level 6.
-        ``app``, ``email``, and ``groups`` are for forward authentication.
+        ``app``, ``email``, ``groups``, and the login ``name`` are for forward authentication.
         """
         self._expect_response()
         sessions, about, old = self._site.holdfast.sessions, self._about(), self._token
@@ -224,6 +225,8 @@ class Session:
         }
         if app or email or groups:  # otherwise, servers with an older release wouldn't recognize a repeated login
             login.update(app=app, email=email, groups=creating.names(groups or ()))
+        if name:  # separately, for the same reason
+            login["name"] = name
 
         def create() -> UserSession:
             return sessions.create(user_id, **login, replaces="" if is_late else old, headers=about)

@@ -66,8 +66,9 @@ class SessionsTests(unittest.IsolatedAsyncioTestCase):
 
     def test_provider_tokens_end_with_their_session(self) -> None:
         sessions = connect().sessions
-        session = sessions.create("grace", app="wiki", email="grace@example.com", groups="staff")
+        session = sessions.create("grace", app="wiki", email="grace@example.com", groups="staff", name="hopper")
         self.assertEqual((session.app, session.email, session.groups), ("wiki", "grace@example.com", ("staff",)))
+        self.assertEqual(session.name, "hopper")
         with self.assertRaisesRegex(HoldfastError, "no_provider_tokens"):
             sessions.access_token(session.token)
         response = {"access_token": "access", "expires_in": "3600", "refresh_expires_in": 1800, "scope": "openid"}

@@ -36,6 +36,8 @@ export interface Session<Data extends object = AnyData> {
   app?: string | null;
   email?: string | null;
   groups?: string[];
+  /** The login name. Absent if there is none. Users can often change it, so identify them by `user_id`. */
+  name?: string;
   /** Whether this session belongs to the token of the request. */
   is_current: boolean;
 }
@@ -123,6 +125,8 @@ export interface CreateSession<Data extends object = AnyData> {
   email?: string | undefined;
   /** The groups that the application gets. */
   groups?: readonly string[] | undefined;
+  /** The login name that the application gets. Needs feature level 7. */
+  name?: string | undefined;
 }
 
 /** The tokens that an identity provider has issued for a session's user. Other fields of a token response are ignored. */

@@ -101,8 +101,8 @@ export function stepUpContract(open: () => Promise<Subject>): void {
 
   describe("a session for forward authentication", () => {
     test("has a profile, and provider tokens that end with it", async () => {
-      const made = await holdfast.create({ user_id: somebody(), app: "wiki", groups: ["staff", "admins"] });
-      expect(made.session).toMatchObject({ app: "wiki", email: null, groups: ["admins", "staff"] });
+      const made = await holdfast.create({ user_id: somebody(), app: "wiki", name: "ada", groups: ["staff", "admins"] });
+      expect(made.session).toMatchObject({ app: "wiki", email: null, name: "ada", groups: ["admins", "staff"] });
       const session = holdfast.session(made.token);
       await expect(session.accessToken()).rejects.toMatchObject({ code: "no_provider_tokens" });
       const response = { access_token: "access", expires_in: 3600, refresh_expires_in: 1800, token_type: "Bearer" };

@@ -34,7 +34,7 @@ interface Token {
 /** A session of the in-memory cluster. */
 export interface Kept extends Pick<Session, "id" | "user_id" | "tenant_id" | "data" | "version"> {
   /** What the login has chosen. */
-  choices: Pick<Session, "writable_keys" | "remember" | "app" | "email" | "groups">;
+  choices: Pick<Session, "writable_keys" | "remember" | "app" | "email" | "name" | "groups">;
   /** The identity provider's tokens, and when they were issued. */
   provider?: ProviderTokens & { since: number };
   /** The tokens of the session, oldest first. */
@@ -127,9 +127,10 @@ export class Sessions {
       choices: {
         ...(body.writable_keys && { writable_keys: body.writable_keys.toSorted() }),
         ...(typeof body.remember === "boolean" && { remember: body.remember }),
-        ...((body.app || body.email || body.groups?.length) && {
+        ...((body.app || body.email || body.name || body.groups?.length) && {
           app: body.app ?? null,
           email: body.email ?? null,
+          ...(body.name && { name: body.name }),
           groups: [...new Set(body.groups)].sort(),
         }),
       },
