@@ -167,7 +167,10 @@ func TestList_SearchByProfileIsBounded(t *testing.T) {
 	l := NewLog(t, 1).RaisedTo(format.KnownLevel)
 	m := l.Members[0]
 	ada := must.Get(m.Create(t.Context(), session.Create{Actor: Service(), UserID: "u1", Profile: session.Profile{Email: "ada@example.com"}}))(t)
-	Fill(t, l, fsm.ListBatch+1)
+	l.Advance(time.Second)
+	for range fsm.ListBatch + 1 {
+		must.Get(m.Create(t.Context(), session.Create{Actor: Service()}))(t)
+	}
 	ask := session.List{Profile: session.ProfileFilter{Email: "ADA@example.com"}}
 	page := must.Get(m.List(lateContext{t.Context()}, ask))(t)
 	if len(page.Sessions) != 0 || page.Next == "" || page.SearchedTo == 0 || page.Total != 0 {

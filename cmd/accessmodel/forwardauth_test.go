@@ -12,9 +12,8 @@ var forwardAuthOperations = []*operation{
 	{id: "checkRequest", line: "GET /auth/check/?app={app}", cookieOnly: true, rule: check("", false), weight: 3},
 	{id: "checkRequest", line: "GET /auth/check/?app={app}&groups=plan&tenant={some tenant}", cookieOnly: true, rule: check("plan", true), weight: 1},
 	{id: "checkRequest", line: "GET /auth/check/?app={app}", cookieOnly: true, sendsProxyKey: true, rule: checkWithKey, weight: 1},
-	{id: "checkRequest", line: "GET /auth/check/?app={app}&emails=nobody@example.com,{NAME}@example.com", cookieOnly: true, rule: checkEmail, weight: 1},
+	{id: "checkRequest", line: "GET /auth/check/?app={app}&emails=@ample.com,{NAME}@example.com", cookieOnly: true, rule: checkEmail, weight: 1},
 	{id: "checkRequest", line: "GET /auth/check/?app={app}&emails=@example.com", cookieOnly: true, rule: check("", false)},
-	{id: "checkRequest", line: "GET /auth/check/?app={app}&emails=@ample.com", cookieOnly: true, rule: never},
 	{id: "listSessions", line: "GET /api/sessions/?email={NAME}@example.com", alone: loginJWT | backends | staff, withToken: holders, weight: 1},
 	{id: "listSessions", line: "GET /api/sessions/?name={NAME}", alone: loginJWT | backends | staff, withToken: holders, weight: 1},
 	{id: "listSessions", line: "GET /api/sessions/?name={NAME}&tenant_id={some tenant}", alone: backends | staff, rule: namesSomeTenant},
@@ -54,8 +53,6 @@ func checkEmail(m *model, r *request, lag time.Duration) (verdict, effect) {
 	v, _ := check("", false)(m, r, lag)
 	return min(v, onlyIf(r.caller.own().name == r.someName())), effect{}
 }
-
-func never(*model, *request, time.Duration) (verdict, effect) { return no, effect{} }
 
 func checkWithKey(m *model, r *request, lag time.Duration) (verdict, effect) {
 	v, _ := check("", false)(m, r, lag)

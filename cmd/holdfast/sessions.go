@@ -15,7 +15,6 @@ import (
 	"github.com/holdfastdb/holdfast/cmd/internal/remote"
 	"github.com/holdfastdb/holdfast/cmd/internal/sessionops"
 	"github.com/holdfastdb/holdfast/cmd/internal/settings"
-	"github.com/holdfastdb/holdfast/session"
 )
 
 func (p *program) sessionsGroup() *cobra.Command {
@@ -31,7 +30,7 @@ func (p *program) sessionsGroup() *cobra.Command {
 func (p *program) sessionsListVerb() *cobra.Command {
 	r := &remote.Remote{}
 	var user, tenant, address, device, label string
-	var person session.ProfileFilter
+	var person sessionops.ProfileFilter
 	var limit int
 	var all bool
 	return p.command(verb{
@@ -133,7 +132,7 @@ const listsOfUsers = "Pass - as USER to read user IDs from standard input, one p
 
 func (p *program) sessionsRevokeUserVerb() *cobra.Command {
 	r := &remote.Remote{}
-	var person session.ProfileFilter
+	var person sessionops.ProfileFilter
 	var wait bool
 	return p.command(verb{
 		use: "revoke-user USER", short: "log a user out everywhere, and reject their earlier login JWTs (service or support key)", args: 1,

@@ -19,6 +19,9 @@ import (
 	"github.com/holdfastdb/holdfast/session"
 )
 
+// ProfileFilter holds the values of --email and --name.
+type ProfileFilter = session.ProfileFilter
+
 // person is a user ID in one tenant, with what its sessions say. In another tenant, the same ID can be somebody else.
 type person struct {
 	UserID   string   `json:"user_id"`
@@ -31,7 +34,7 @@ type person struct {
 
 // RevokePerson finds the user with an email address or a login name, prints whom it found, and revokes all sessions of that user.
 // It revokes nothing unless it finds exactly one person.
-func RevokePerson(ctx context.Context, r *remote.Remote, c output.Console, filter session.ProfileFilter, wait bool) error {
+func RevokePerson(ctx context.Context, r *remote.Remote, c output.Console, filter ProfileFilter, wait bool) error {
 	found, err := findPerson(ctx, r, c, filter)
 	if err != nil {
 		return err

@@ -10,8 +10,8 @@ import (
 
 func TestTheTableShowsWhoActsForAUserAndTheZoneOfTimes(t *testing.T) {
 	var out strings.Builder
-	table := newTable(&out)
-	must.Do(t, writeRows(table, []json.RawMessage{
+	table := newTable(&out, false)
+	must.Do(t, table.write([]json.RawMessage{
 		[]byte(`{"id":"a","user_id":"alice","created_at":"2026-03-01T12:00:00.000Z"}`),
 		[]byte(`{"id":"b","user_id":"alice","act":{"sub":"agent","reason":"case 7"}}`),
 	}))
