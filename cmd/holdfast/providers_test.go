@@ -24,7 +24,8 @@ import (
 	"github.com/holdfastdb/holdfast/scripts/harness/needed"
 )
 
-// realProvider is an identity provider that others wrote. Its user ada is in the group staff, and its access tokens last six seconds.
+// realProvider is an identity provider that others wrote. Its access tokens last six seconds. Its user ada exists as long as the
+// file "groups" does, which lists her groups.
 type realProvider struct {
 	// command runs the provider in a directory with the files of testdata/providers. The variables ISSUER and APP hold the URLs.
 	command func(t *testing.T, dir, addr string) *exec.Cmd
@@ -51,7 +52,7 @@ func oidcProvider(t *testing.T, dir, _ string) *exec.Cmd {
 }
 
 // start runs the provider and a node that uses it. It returns the URL of a proxy whose pages are the responses of the check.
-func (p realProvider) start(t *testing.T) (c *processCluster, app string) {
+func (p realProvider) start(t *testing.T, flags ...string) (c *processCluster, app, dir string) {
 	proxy := httptest.NewUnstartedServer(nil)
 	t.Cleanup(proxy.Close)
 	dir, addr := t.TempDir(), must.Get(harness.FreeAddrs(1))(t)[0]
@@ -74,7 +75,7 @@ func (p realProvider) start(t *testing.T) (c *processCluster, app string) {
 		return response.Body.Close()
 	}))
 
-	c = startProcesses(t, 1, append(strings.Fields(p.flags),
+	c = startProcesses(t, 1, append(append(strings.Fields(p.flags), flags...),
 		"--auth-apps", "wiki="+app, "--auth-allow", "staff", "--auth-oidc-logout", "--trusted-proxies", "127.0.0.0/8",
 		"--auth-oidc-issuer", issuer, "--auth-oidc-client-id", "wiki", "--auth-oidc-secret-file", filepath.Join(dir, "secret"))...)
 	c.awaitNewestLevel()
@@ -89,7 +90,7 @@ func (p realProvider) start(t *testing.T) (c *processCluster, app string) {
 		}
 	}}
 	proxy.Start()
-	return c, app
+	return c, app, dir
 }
 
 // visitor is ada's browser. It submits every form that the provider shows.
@@ -162,7 +163,7 @@ func TestProviders_LoginToRevocation(t *testing.T) {
 	for name, provider := range realProviders {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
-			c, app := provider.start(t)
+			c, app, _ := provider.start(t)
 			laptop := visitor{t: t, app: app, client: http.Client{Jar: must.Get(cookiejar.New(nil))(t)}}
 			phone := visitor{t: t, app: app, client: http.Client{Jar: must.Get(cookiejar.New(nil))(t)}}
 			user := laptop.logIn("at first")
@@ -182,6 +183,42 @@ func TestProviders_LoginToRevocation(t *testing.T) {
 			revoked := time.Now().Unix()
 			testkit.Eventually(t, "the next second, because auth_time has no fractions", func() bool { return time.Now().Unix() > revoked })
 			laptop.logIn("after revoke-user")
+		})
+	}
+}
+
+func TestProviders_Confirmation(t *testing.T) {
+	needed.Time(t)
+	t.Parallel()
+	for name, provider := range realProviders {
+		t.Run(name, func(t *testing.T) {
+			t.Parallel()
+			// LemonLDAP looks the user up only with offline_access, which it doesn't announce.
+			provider.flags = "--auth-oidc-scopes profile,email,offline_access --auth-oidc-params prompt=consent"
+			_, app, dir := provider.start(t, "--auth-confirm-interval", "1s", "--auth-groups", "admins")
+			ada := visitor{t: t, app: app, client: http.Client{Jar: must.Get(cookiejar.New(nil))(t)}}
+			ada.logIn("at first")
+			ada.client.CheckRedirect = func(*http.Request, []*http.Request) error { return http.ErrUseLastResponse } // a confirmation needs no login
+
+			groups := filepath.Join(dir, "groups")
+			for _, want := range []string{"admins,staff", "staff"} {
+				must.Do(t, os.WriteFile(groups+".new", []byte(strings.ReplaceAll(want, ",", " ")), 0o600))
+				must.Do(t, os.Rename(groups+".new", groups))
+				testkit.Eventually(t, "the groups "+want, func() bool {
+					got := ada.open("GET", "/")
+					if got.Get("X-Auth-Request-Preferred-Username") != "ada" {
+						t.Fatalf("the application doesn't get the name: %v", got)
+					}
+					return got.Get("X-Auth-Request-Groups") == want
+				})
+			}
+
+			must.Do(t, os.Remove(groups))
+			testkit.Eventually(t, "401 for the removed user", func() bool {
+				response := must.Get(ada.client.Get(app))(t)
+				response.Body.Close()
+				return response.StatusCode == http.StatusUnauthorized
+			})
 		})
 	}
 }

@@ -1,4 +1,4 @@
-# Runs LemonLDAP::NG for TestProviders_LoginToRevocation. It keeps all files in the working directory.
+# Runs LemonLDAP::NG for providers_test.go. It keeps all files in the working directory.
 use strict;
 use Crypt::OpenSSL::RSA;
 use JSON;
@@ -9,8 +9,11 @@ use URI;
 $INC{'GD/SecurityImage.pm'} = __FILE__;    # the portal loads this optional library, but only captchas use it
 
 # The password of a demo account is its name.
-%Lemonldap::NG::Portal::UserDB::Demo::demoAccounts = (ada => {uid => 'ada', cn => 'Ada', mail => 'ada@example.com'});
-%Lemonldap::NG::Portal::UserDB::Demo::demoGroups   = (staff => ['ada']);
+sub load_accounts {
+    my $exists = open my $groups, '<', 'groups';
+    %Lemonldap::NG::Portal::UserDB::Demo::demoAccounts = $exists ? (ada => {uid => 'ada', cn => 'Ada', mail => 'ada@example.com'}) : ();
+    %Lemonldap::NG::Portal::UserDB::Demo::demoGroups   = $exists ? map { $_ => ['ada'] } split ' ', scalar <$groups> : ();
+}
 
 my $key   = Crypt::OpenSSL::RSA->generate_key(2048);
 my $files = {Directory => '.', LockDirectory => '.'};
@@ -24,7 +27,7 @@ print $config encode_json({
     oidcServicePrivateKeySig => $key->get_private_key_string, oidcServicePublicKeySig => $key->get_public_key_x509_string,
     oidcServiceKeyIdSig => 'key',
     oidcRPMetaDataMacros       => {wiki => {verified => '1'}},
-    oidcRPMetaDataExportedVars => {wiki => {email => 'mail', email_verified => 'verified;bool', groups => 'groups;string;always'}},
+    oidcRPMetaDataExportedVars => {wiki => {preferred_username => 'uid', email => 'mail', email_verified => 'verified;bool', groups => 'groups;string;always'}},
     oidcRPMetaDataOptions      => {wiki => {
         oidcRPMetaDataOptionsClientID               => 'wiki',
         oidcRPMetaDataOptionsClientSecret           => 'secret',
@@ -33,6 +36,7 @@ print $config encode_json({
         oidcRPMetaDataOptionsIDTokenSignAlg         => 'RS256',
         oidcRPMetaDataOptionsAccessTokenExpiration  => 6,
         oidcRPMetaDataOptionsRefreshToken           => 1,
+        oidcRPMetaDataOptionsAllowOffline           => 1,
         oidcRPMetaDataOptionsBypassConsent          => 1,
         oidcRPMetaDataOptionsLogoutBypassConfirm    => 1,
     }},
@@ -55,4 +59,5 @@ languages = en
 END
 close $ini;
 
-Lemonldap::NG::Portal::Main->run({});
+my $portal = Lemonldap::NG::Portal::Main->run({});
+sub { load_accounts(); $portal->(@_) };

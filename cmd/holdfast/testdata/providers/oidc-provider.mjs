@@ -1,4 +1,5 @@
-// Runs oidc-provider for TestProviders_LoginToRevocation, with its built-in pages, which accept any password.
+// Runs oidc-provider for providers_test.go, with its built-in pages, which accept any password.
+import { existsSync, readFileSync } from "node:fs";
 import { Provider } from "oidc-provider";
 
 const { ISSUER, APP } = process.env;
@@ -15,11 +16,12 @@ new Provider(ISSUER, {
       require_auth_time: true,
     },
   ],
-  claims: { email: ["email", "email_verified"], groups: ["groups"] },
-  findAccount: (_, sub) => ({
-    accountId: sub,
-    claims: () => ({ sub, email: sub, email_verified: true, groups: ["staff"] }),
-  }),
+  claims: { email: ["email", "email_verified"], groups: ["groups"], profile: ["preferred_username"] },
+  findAccount: (_, sub) => {
+    if (!existsSync("groups")) return undefined;
+    const groups = readFileSync("groups", "utf8").trim().split(" ");
+    return { accountId: sub, claims: () => ({ sub, email: sub, email_verified: true, preferred_username: "ada", groups }) };
+  },
   rotateRefreshToken: true,
   ttl: { AccessToken: 6 },
 }).listen(port, hostname);
