@@ -19,7 +19,8 @@ const (
 	// sweepBatch is the least spare work of a command. Removing that many sessions takes about 0.5 ms, in which a node
 	// applies no other command.
 	sweepBatch = 50
-	// sweepPause is the least time between two commands. The rate of spare work is sweepBatch for each sweepPause.
+	// sweepPause is the time that a sweep leaves to requests after a command. Spare work is sweepBatch for each sweepPause
+	// of a round trip.
 	sweepPause = 5 * time.Millisecond
 	// A sweep waits for its command before it sends the next one, unless sweepOwed records were written in the meantime.
 	// So commands stay small under any load. At most sweepsAtOnce are in flight.
@@ -86,7 +87,9 @@ func (s *Sessions) sweep(ctx context.Context, background bool) (session.Outcome,
 	for unheld := time.Now(); !commands.done; {
 		select {
 		case result := <-commands.ended:
-			commands.receive(result)
+			if commands.receive(result); commands.flying == 0 {
+				tick.Reset(sweepPause)
+			}
 			continue
 		case <-ctx.Done():
 			commands.stop(session.ErrOverloaded.With("the sweep did not finish in time: repeat it to remove the rest"))
@@ -163,7 +166,7 @@ type sweepPace struct {
 	spare   uint64        // the last spare work
 	spareAt time.Time     // when it was sent
 	busy    time.Duration // Log.ApplyTime at that moment
-	trip    time.Duration // the shortest time between two commands with spare work
+	trip    time.Duration // the shortest round trip of a command with spare work
 }
 
 func (s *Sessions) newSweepPace() *sweepPace {
@@ -193,7 +196,7 @@ func (p *sweepPace) spareWork() uint64 {
 	if busy-p.busy > elapsed/2 {
 		most = p.spare / 2
 	}
-	p.trip = min(p.trip, elapsed)
+	p.trip = min(p.trip, max(elapsed-sweepPause, 0))
 	p.spare = max(min(uint64(sweepBatch*p.trip/sweepPause), most), sweepBatch)
 	p.spareAt, p.busy = time.Now(), busy
 	return p.spare

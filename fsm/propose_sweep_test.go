@@ -131,8 +131,8 @@ func TestSweep_SpareWorkFollowsLatencyAndYieldsToBusyMachine(t *testing.T) {
 	InBubble(t, 1, func(t *testing.T, l *Log) {
 		pace := l.Members[0].NewSweepPace()
 		var limits []uint64
-		for _, busy := range []time.Duration{0, 0, 0, 0, 0, 41, 41, 41, 41, 41, 40} {
-			Pass(80 * time.Millisecond)
+		for _, busy := range []time.Duration{0, 0, 0, 0, 0, 43, 43, 43, 43, 43, 42} {
+			Pass(85 * time.Millisecond)
 			l.ApplyTime.Add(int64(busy * time.Millisecond))
 			limits = append(limits, pace.Next(0))
 		}
@@ -146,7 +146,7 @@ func TestSweep_SpareWorkDoesNotGrowWhenWritesSlowDown(t *testing.T) {
 	InBubble(t, 1, func(t *testing.T, l *Log) {
 		pace := l.Members[0].NewSweepPace()
 		var limits []uint64
-		for _, trip := range []time.Duration{10, 10, 30, 30, 30} {
+		for _, trip := range []time.Duration{15, 15, 30, 30, 30} {
 			Pass(trip * time.Millisecond)
 			limits = append(limits, pace.Next(0))
 		}
