@@ -177,7 +177,7 @@ func (f *ForwardAuth) profileOf(app App, who *auth.Identity) session.Profile {
 // trusts reports whether an email address is in one of TrustedDomains.
 func (f *ForwardAuth) trusts(email string) bool {
 	name, domain, _ := strings.Cut(email, "@")
-	return name != "" && slices.ContainsFunc(f.TrustedDomains, func(trusted string) bool { return sameASCII(trusted, domain) })
+	return name != "" && slices.ContainsFunc(f.TrustedDomains, func(trusted string) bool { return session.EqualFoldASCII(trusted, domain) })
 }
 
 // isAddress reports whether an entry of Allow is about email addresses only. Google's groups look like addresses, so an entry with
@@ -194,11 +194,8 @@ func (f *ForwardAuth) allows(p *session.Profile) bool {
 // namesEmail reports whether an entry is the email address, or "@" and its domain.
 func namesEmail(entry, email string) bool {
 	domain := email[max(0, strings.LastIndexByte(email, '@')):]
-	return strings.Contains(entry, "@") && (sameASCII(entry, email) || sameASCII(entry, domain))
+	return strings.Contains(entry, "@") && (session.EqualFoldASCII(entry, email) || session.EqualFoldASCII(entry, domain))
 }
-
-// sameASCII reports whether two texts differ only in the case of ASCII letters. For strings.EqualFold, the Kelvin sign is a k.
-func sameASCII(a, b string) bool { return len(a) == len(b) && strings.EqualFold(a, b) }
 
 // forwardedHost returns the host that the browser has asked for.
 func (c *call) forwardedHost() string {

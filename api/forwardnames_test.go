@@ -37,6 +37,8 @@ func TestCheck_RequiresAnAddress(t *testing.T) {
 			t.Errorf("%s: %d, want %d", list, got.status, status)
 		}
 	}
+	s.provider.Users["ada"]["email"] = "Émile@example.com"
+	s.loggedIn("ada").check("app=wiki&emails=%C3%A9mile@example.com").want(403) // only the provider knows whether that is the same person
 	bob.check("app=wiki&emails=bob@example.com,@example.com").want(403)
 }
 

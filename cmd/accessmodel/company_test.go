@@ -70,7 +70,7 @@ func newCompany(t *testing.T, seed uint64) *company {
 	c.history = newHistory(t, seed, func(w *world) {
 		c.provider.Provider, w.sso = devprovider.New("https://sso.example", w.provider), c.provider
 		w.flags = append(w.flags, "--auth-oidc-issuer", "https://sso.example", "--auth-oidc-client-id", "holdfast", "--auth-user-prefix", "sso|", "--jwt-user-prefix", "id|",
-			"--auth-allow", "staff", "--auth-groups", "admins", "--auth-confirm-interval", confirmInterval.String(),
+			"--auth-path-prefix", "/sso", "--auth-allow", "staff", "--auth-groups", "admins", "--auth-confirm-interval", confirmInterval.String(),
 			"--auth-bearer-audiences", "wiki=wiki-api,blog=blog-api", "--max-sessions-per-user", "0")
 	})
 	c.settle()
@@ -155,7 +155,7 @@ func (c *company) logIn(user, app string) {
 		cookies := filter(r.Cookies(), func(cookie *http.Cookie) bool { return cookie.Value != "" })
 		return cookies[0].Name + "=" + cookies[0].Value
 	}
-	begun := c.request(c.connectedNode(), "GET", "http://"+app+".example/auth/login", "")
+	begun := c.request(c.connectedNode(), "GET", "http://"+app+".example/sso/login", "")
 	attempt := first(begun)
 	back := must.Get(c.provider.RoundTrip(must.Get(http.NewRequest("GET", begun.Header.Get("Location")+"&user="+user, nil))(c.t)))(c.t)
 	session := visitor{user: user, app: app, groups: c.people[user].groups, since: time.Now()}
@@ -173,7 +173,17 @@ func (c *company) visit(v *visitor) {
 	}
 	headers := []string{"Cookie", v.cookie, "Authorization", "Bearer " + v.bearer, "Accept", map[bool]string{true: "text/html"}[page]}
 	want := min(onlyIf(app == v.app), c.judge(v, group, page))
-	got := c.request(node, "GET", "http://"+app+".example/auth/check?bearer=allow&app="+app+"&groups="+group, "", headers...)
+	// Each proxy passes on the visitor's copies of the others' headers. Here, they name the application that the session is for.
+	dialect := pick(c.history, []string{"", "&proxy=ingress-nginx", "&proxy=envoy&uri=/?app=" + v.app + "&groups=staff"})
+	forwarded, original := v.app, v.app
+	switch dialect {
+	case "":
+		forwarded = app
+	case "&proxy=ingress-nginx":
+		original = app
+	}
+	headers = append(headers, "X-Forwarded-Host", forwarded+".example", "X-Original-Url", "http://"+original+".example/", "X-Original-Method", "GET")
+	got := c.request(node, "GET", "http://"+app+".example/auth/check?bearer=allow&app="+app+"&groups="+group+dialect, "", headers...)
 	admitted := got.StatusCode == http.StatusOK
 	c.logf("%s from %.1fs (bearer %t) needs %s at %s on %s (page %t): %d, permitted: %s", v.user, v.since.Sub(c.began).Seconds(), v.bearer != "", group, app, node, page, got.StatusCode, want)
 	c.outcomes[fmt.Sprint(v.bearer != "", admitted)]++

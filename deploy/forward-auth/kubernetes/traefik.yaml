@@ -1,7 +1,5 @@
 # The Service "wiki", protected by the Service "holdfast" in the same namespace. Needs Traefik 3.7 or later, with the entry point
 # "holdfast" from docs/ingress.md.
-#
-# NOT RUN on Kubernetes: this file follows ../traefik/routes.yml, which the tests run.
 apiVersion: traefik.io/v1alpha1
 kind: IngressRoute
 metadata: {name: wiki}
