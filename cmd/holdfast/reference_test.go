@@ -167,7 +167,7 @@ func limitTable(t *testing.T) string {
 		{"`writable_keys` of a session", bytes(limits, "MaxWritableKeys") + " fields, with " + bytes(limits, "MaxWritableBytes") + " in total"},
 		{"`name` and `claims` of a session", bytes(limits, "MaxNameBytes") + " bytes, and " + number(limits, "MaxClaims") + " claims of " + bytes(limits, "MaxClaimBytes") + " bytes each"},
 		{"`app`, `email`, `groups` of a session", bytes(limits, "MaxAppBytes") + " bytes, " + bytes(limits, "MaxEmailBytes") + " bytes, and " + number(limits, "MaxGroups") + " groups with " + bytes(limits, "MaxGroupsBytes") + " in total"},
-		{"provider tokens", bytes(limits, "MaxProviderTokensBytes") + " per session; " + number("fsm", "maxRefreshes") + " refreshes at once per node"},
+		{"provider tokens", bytes(limits, "MaxProviderTokensBytes") + " per session; " + number("fsm", "maxJobs") + " refreshes at once per node"},
 		{"session label", bytes(limits, "MaxLabelBytes") + " bytes"},
 		{"user agent, IP address", bytes(limits, "MaxUserAgentBytes") + " and " + bytes(limits, "MaxIPBytes") + " bytes; longer values are truncated"},
 		{"request", "body " + bytes("api", "MaxBodyBytes") + " (more for several items), headers " + bytes("api/httpconn", "MaxHeadBytes")},
