@@ -39,6 +39,8 @@ func TestTheCommandsForOperatorsSucceed(t *testing.T) {
 	identity := must.Get(age.GenerateX25519Identity())(t)              // in operations.md, age-keygen writes these files
 	must.Do(t, os.WriteFile(filepath.Join(s.dir, "backup.key"), []byte(identity.String()), 0o600))
 	must.Do(t, os.WriteFile(filepath.Join(s.dir, "backup.pub"), []byte(identity.Recipient().String()), 0o600))
+	s.run(`curl --fail `+loopback(s.port+1)+`/api/sessions/create/ -H "Authorization: Bearer $HOLDFAST_KEY" -H 'Content-Type: application/json' `+
+		`-d '{"user_id":"7f3a9c1e","app":"wiki","email":"ada@example.com"}'`, succeeds) // logout.md finds it
 	hook := ""
 	for _, page := range []string{"install", "trouble", "runbooks/README", "keys", "logout", "tenants", "personal-data", "console", "webhooks", "operations"} {
 		text := string(must.Get(os.ReadFile("../../../docs/" + page + ".md"))(t))
