@@ -64,7 +64,8 @@ func (s *Server) check(c *call) error {
 	return s.demandLogin(c, &request)
 }
 
-// checkSession lets the user of the caller's cookie pass. It returns session.ErrSessionInvalid or session.ErrNoTokens if a login would help.
+// checkSession responds with 200 if the session in the caller's cookie meets the requirements. It returns session.ErrSessionInvalid or
+// session.ErrNoTokens if the user must log in.
 func (s *Server) checkSession(c *call, who *caller, r *checkRequest) error {
 	view, err := s.cookieSession(c, who, true)
 	if err != nil || view == nil {

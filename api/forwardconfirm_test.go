@@ -129,6 +129,18 @@ func TestConfirm_RemovedUserIsOut(t *testing.T) {
 	}
 }
 
+func TestConfirm_AppliesAfterAStepUp(t *testing.T) {
+	s := newConfirmingSite(t)
+	b := s.loggedIn("ada")
+	stepUp := `{"auth":{"method":"passkey","time":"` + s.now().Format(time.RFC3339Nano) + `"}}`
+	b.cookies["__Host-holdfast"] = s.do("POST", "/api/sessions/step-up/", stepUp, bearer(s.service), beside(b.token())).want(200).text("token")
+	s.wait(2 * confirmEvery)
+	b.passes(200, 200)
+	delete(s.provider.Users, "ada")
+	s.wait(confirmEvery)
+	b.passes(302, 401)
+}
+
 func TestConfirm_OutageEarnsAnHour(t *testing.T) {
 	for name, fault := range map[string]func(http.ResponseWriter, *http.Request){
 		"server error":   func(w http.ResponseWriter, _ *http.Request) { respondJSON(w, 500, `{"error":"invalid_request"}`) },

@@ -21,7 +21,7 @@ type Confirmer interface {
 const (
 	// confirmAttempts is how many refreshes must fail before a failure counts against the session. A single one may be a glitch.
 	confirmAttempts = 2
-	// confirmBackoff is the pause after that.
+	// confirmBackoff is how long nodes wait before they ask the provider again about a session with a failure.
 	confirmBackoff = 10 * time.Second
 )
 
@@ -78,7 +78,8 @@ func (s *Tokens) mayAsk(of *session.Session) bool {
 	return s.now() >= of.Confirmation.FailedAt.Add(confirmBackoff)
 }
 
-// confirmAndWait starts or joins this node's confirmation of a session. It waits for its end, unless the provider is down.
+// confirmAndWait starts a confirmation of the session, unless this node is already running one. It waits for the result, but stops
+// waiting if the provider is down.
 func (s *Tokens) confirmAndWait(ctx context.Context, id session.ID) {
 	done, err := s.confirmations.start(id, func(ctx context.Context) { s.confirm(ctx, id) })
 	if err == nil && !awaitBriefly(ctx, done, refreshPatience) && !s.isDown(ctx) {
@@ -133,8 +134,8 @@ type holder struct {
 	tokens storedTokens
 }
 
-// holderFor returns the session whose refresh token can confirm this one, or nil. That is the session itself, unless a later login has
-// replaced its token: Dex keeps only one for each user and client.
+// holderFor returns the session whose refresh token can confirm the given session, or nil. Usually, a session uses its own token. Dex
+// keeps only one refresh token for each user and client, so after a second login, the valid token is in another session of the user.
 func (s *Tokens) holderFor(ctx context.Context, of *session.Session) (found *holder, err error) {
 	if !of.HasTokens {
 		return nil, nil
@@ -162,8 +163,8 @@ func (s *Tokens) holderFor(ctx context.Context, of *session.Session) (found *hol
 	return found, err
 }
 
-// borrow gives a session the confirmation of another one, and its refresh token. If the token stayed with the lender, it would be lost
-// when the user stops using that session.
+// borrow copies the lender's confirmation to a session, and moves the lender's refresh token there. If the token stayed with the lender,
+// it would be lost when the lender expires.
 func (s *Tokens) borrow(ctx context.Context, id session.ID, lender *holder) {
 	body := format.ConfirmBody{ID: id, At: lender.ConfirmedAt(), Profile: lender.Profile}
 	own, err := s.storedTokens(s.core.Background().Table(), id)

@@ -8,7 +8,7 @@ import (
 	"github.com/holdfastdb/holdfast/session"
 )
 
-// maxJobs limits the jobs of one kind that run at once on a node.
+// maxJobs limits how many refreshes a node runs at once. Confirmations have a separate limit of the same size.
 const maxJobs = 512
 
 // jobs runs at most one job for each session. Jobs outlive the requests that start them, because an abandoned refresh would lose a

@@ -83,7 +83,8 @@ func (s *Tokens) refresh(ctx context.Context, id session.ID, old *storedTokens) 
 	s.onRefresh(result)
 }
 
-// lastStep returns the step that ends a refresh, the tokens that replace the old ones if there are any, and the result.
+// lastStep converts the outcome of a refresh into the step that releases the claim. It also returns the encrypted tokens to store (nil if
+// the old ones stay), and the result for metrics.
 func (s *Tokens) lastStep(id session.ID, old *storedTokens, tokens session.ProviderTokens, err error) (format.RefreshStep, []byte, string) {
 	if errors.Is(err, session.ErrGrantInvalid) {
 		return format.RefreshRejected, nil, resultRejected
@@ -116,7 +117,7 @@ func (s *Tokens) lastStep(id session.ID, old *storedTokens, tokens session.Provi
 
 var errExpired = fmt.Errorf("%w: it has expired", session.ErrTokenDead)
 
-// renewed returns the tokens that replace these after a call of Provider.Refresh with the given results. Its errors are those of that call.
+// renewed returns the tokens that replace these after a call of Provider.Refresh. It takes that call's results, and returns the same kinds of errors.
 func renewed(tokens, issued session.ProviderTokens, lifetimes session.Lifetimes, asked session.Time, err error) (session.ProviderTokens, error) {
 	if errors.Is(err, session.ErrGrantInvalid) && tokens.StaleAt != 0 && asked >= tokens.StaleAt {
 		err = errExpired
