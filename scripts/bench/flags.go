@@ -18,7 +18,7 @@ type config struct {
 	record, commit           string
 	runs                     int
 	rows, peers              []string
-	quick, small             bool
+	quick, small, removal    bool
 	sizes
 }
 
@@ -29,6 +29,9 @@ type sizes struct {
 	repeats                int           // how often nodes are killed
 	turns                  int           // into which the time of a cell is divided
 	pairs                  int           // number of requests with each kind of invalid token
+	lives                  float64       // logins per second of the row life
+	minute                 time.Duration // how long a user's minute lasts in that row
+	idle                   time.Duration // the idle timeout in that row
 	cell                   time.Duration // how long each throughput is measured
 	baseline               time.Duration // how long the load before an event is measured
 	slowest                time.Duration // duration of the row slowest-writes
@@ -38,11 +41,11 @@ type sizes struct {
 
 var (
 	fullSizes = sizes{
-		few: 10_000, some: 100_000, many: 1_000_000, large: 3_000_000, active: 2000, repeats: 10, turns: 5, pairs: 10_000,
+		few: 10_000, some: 100_000, many: 1_000_000, large: 3_000_000, active: 2000, repeats: 10, turns: 5, pairs: 10_000, lives: 100, minute: 4 * time.Second, idle: 12 * time.Second,
 		cell: 5 * time.Second, baseline: 10 * time.Second, slowest: 2 * time.Minute, profile: 20 * time.Second, election: time.Second,
 	}
 	smokeSizes = sizes{
-		few: 500, some: 2_000, many: 5_000, large: 5_000, active: 100, repeats: 1, turns: 1, pairs: 200,
+		few: 500, some: 2_000, many: 5_000, large: 5_000, active: 100, repeats: 1, turns: 1, pairs: 200, lives: 5, minute: 200 * time.Millisecond, idle: 4 * time.Second,
 		cell: 100 * time.Millisecond, baseline: time.Second, slowest: 2 * time.Second, profile: time.Second, election: 50 * time.Millisecond,
 	}
 )
@@ -61,6 +64,7 @@ func parseFlags(args []string) (config, error) {
 	flags.StringVar(&cfg.record, "record", "", "file for the results")
 	flags.StringVar(&cfg.commit, "commit", "", "commit of the binary, for -record")
 	flags.BoolVar(&cfg.small, "small", false, "measure without the large store")
+	flags.BoolVar(&cfg.removal, "removal", false, "also measure the row life with nodes that remove events after a short time")
 	flags.StringVar(&rows, "rows", "", "rows to measure, separated by commas; a prefix selects all rows that begin with it: "+strings.Join(rowNames(), " "))
 	flags.StringVar(&others, "peers", "", "other products to compare with, separated by commas: nats,etcd,redis; their servers must be in PATH")
 	flags.BoolVar(&cfg.quick, "quick", false, "make a smoke run with small stores in a temporary directory; its figures are meaningless")
@@ -110,7 +114,7 @@ func defaultDir(quick bool) string {
 
 // rowNames returns the names that the flag -rows accepts.
 func rowNames() []string {
-	var names []string
+	names := []string{lifeRow}
 	for _, c := range slices.Concat(cells(), redisCells, checkCells) {
 		names = append(names, c.name)
 	}

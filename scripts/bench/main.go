@@ -1,8 +1,9 @@
 // Command bench measures three nodes of Holdfast on loopback. `make bench` runs it, and docs/performance.md describes the
 // method and the results.
 //
-// There are three kinds of measurements, which the flag -rows selects by name:
+// The flag -rows selects measurements by name:
 //
+//   - A session's whole life (life.go) is a steady load of visits, from the login to the logout or the expiry.
 //   - A cell (cells.go) is a load of one kind, such as 64 clients that create sessions. It is measured with a normal and with
 //     a large store, with a plain HTTP server (floor.go), and with peers: other products, such as etcd (peers.go).
 //     A CPU profile (profile.go) shows where the time of logins goes.
@@ -65,7 +66,7 @@ func (b *bench) run(ctx context.Context) (err error) {
 		b.say("smoke run with small stores: its figures are meaningless")
 	}
 	// The cells come last, because the peers run until the end of the program.
-	for _, measure := range []func(context.Context) error{b.measureScenarios, b.measureRedisPort, b.measureCheck, b.measureCells} {
+	for _, measure := range []func(context.Context) error{b.measureLives, b.measureScenarios, b.measureRedisPort, b.measureCheck, b.measureCells} {
 		if err := measure(ctx); err != nil {
 			return err
 		}

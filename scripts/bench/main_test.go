@@ -45,7 +45,7 @@ func TestEveryRowIsMeasuredOnRealNodes(t *testing.T) {
 	}
 	var recorded results.Bench
 	must.Do(t, results.Read(cfg.record, &recorded))
-	if n := strings.Count(out.String(), "\n"); len(recorded.Cells)+len(recorded.Events) != n || recorded.Commit != "abc" || !strings.Contains(recorded.Versions["redis"], "v=") {
+	if n := strings.Count(out.String(), "\n"); len(recorded.Lives)+len(recorded.Cells)+len(recorded.Events) != n || recorded.Commit != "abc" || !strings.Contains(recorded.Versions["redis"], "v=") {
 		t.Errorf("%d results were printed, and the file has %+v", n, recorded)
 	}
 }

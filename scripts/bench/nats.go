@@ -27,6 +27,7 @@ type natsDriver struct {
 	conns   []*nats.Conn
 	streams []jetstream.JetStream
 	buckets []jetstream.KeyValue
+	ttl     time.Duration
 }
 
 func startNATS(ctx context.Context, n *peerNodes) (driver, error) {
@@ -40,7 +41,7 @@ func startNATS(ctx context.Context, n *peerNodes) (driver, error) {
 			return nil, err
 		}
 	}
-	d := &natsDriver{}
+	d := &natsDriver{ttl: peerTTL}
 	for _, addr := range clients {
 		if err := n.await(ctx, func(context.Context) error { return d.connect(addr) }); err != nil {
 			return d, err
@@ -50,7 +51,10 @@ func startNATS(ctx context.Context, n *peerNodes) (driver, error) {
 		_, err := d.streams[0].CreateOrUpdateKeyValue(ctx, jetstream.KeyValueConfig{
 			Bucket: natsBucket, Replicas: nodeCount, Storage: jetstream.FileStorage, History: 1, LimitMarkerTTL: time.Minute,
 		})
-		return err
+		if err != nil {
+			return err
+		}
+		return d.dropExpiryMarkers(ctx)
 	}); err != nil {
 		return d, err
 	}
@@ -79,31 +83,71 @@ func (d *natsDriver) connect(addr string) error {
 	return err
 }
 
+// dropExpiryMarkers saves NATS a replicated write for each expiry. The client library allows a TTL per key only with such markers.
+func (d *natsDriver) dropExpiryMarkers(ctx context.Context) error {
+	stream, err := d.streams[0].Stream(ctx, "KV_"+natsBucket)
+	if err != nil {
+		return err
+	}
+	config := stream.CachedInfo().Config
+	config.SubjectDeleteMarkerTTL = 0
+	_, err = d.streams[0].UpdateStream(ctx, config)
+	return err
+}
+
+func (d natsDriver) expiringAfter(ttl time.Duration) lifeDriver {
+	d.ttl = ttl
+	return &d
+}
+
 func (d *natsDriver) create(ctx context.Context, client int, key string, session []byte) error {
-	_, err := d.buckets[client%nodeCount].Create(ctx, key, session, jetstream.KeyTTL(peerTTL))
+	_, err := d.buckets[client%nodeCount].Create(ctx, key, session, jetstream.KeyTTL(d.ttl))
 	return err
 }
 
 func (d *natsDriver) get(ctx context.Context, client int, key string) error {
-	_, err := d.buckets[client%nodeCount].Get(ctx, key)
+	_, err := d.entry(ctx, client, key)
 	return err
 }
 
+func (d *natsDriver) entry(ctx context.Context, client int, key string) (jetstream.KeyValueEntry, error) {
+	entry, err := d.buckets[client%nodeCount].Get(ctx, key)
+	if errors.Is(err, jetstream.ErrKeyNotFound) {
+		err = errNotFound
+	}
+	return entry, err
+}
+
 func (d *natsDriver) patch(ctx context.Context, client int, key string, step uint64) error {
+	return d.rewrite(ctx, client, key, func(session []byte) ([]byte, error) { return patched(session, step) })
+}
+
+func (d *natsDriver) renew(ctx context.Context, client int, key string) error {
+	return d.rewrite(ctx, client, key, func(session []byte) ([]byte, error) { return session, nil })
+}
+
+// remove leaves a marker that expires like the session. KeyValue.Delete would leave one forever.
+func (d *natsDriver) remove(ctx context.Context, client int, key string) error {
+	marker := nats.NewMsg("$KV." + natsBucket + "." + key)
+	marker.Header.Set("KV-Operation", "DEL")
+	_, err := d.streams[client%nodeCount].PublishMsg(ctx, marker, jetstream.WithMsgTTL(d.ttl))
+	return err
+}
+
+// rewrite replaces a session unless another write came first, and restarts its TTL.
+func (d *natsDriver) rewrite(ctx context.Context, client int, key string, change func([]byte) ([]byte, error)) error {
 	for try := range maxConflicts {
-		entry, err := d.buckets[client%nodeCount].Get(ctx, key)
-		if err != nil {
-			return err
-		}
-		value, err := patched(entry.Value(), step)
+		entry, err := d.entry(ctx, client, key)
 		if err != nil {
 			return err
 		}
 		// KeyValue.Update would remove the TTL of the key. So publish the update like that method, but with a TTL.
 		update := nats.NewMsg("$KV." + natsBucket + "." + key)
-		update.Data = value
+		if update.Data, err = change(entry.Value()); err != nil {
+			return err
+		}
 		_, err = d.streams[client%nodeCount].PublishMsg(ctx, update,
-			jetstream.WithExpectLastSequencePerSubject(entry.Revision()), jetstream.WithMsgTTL(peerTTL))
+			jetstream.WithExpectLastSequencePerSubject(entry.Revision()), jetstream.WithMsgTTL(d.ttl))
 		if !natsConflict(err) {
 			return err
 		}

@@ -68,6 +68,12 @@ func (n *peerNodes) pids() []int {
 	return pids
 }
 
+func (n *peerNodes) kill() {
+	for _, child := range n.running {
+		child.Kill()
+	}
+}
+
 // await tries a step of the start until it succeeds. It gives up when a node has ended.
 func (n *peerNodes) await(ctx context.Context, step func(context.Context) error) error {
 	return harness.Poll(ctx, harness.StartTimeout, func() error {

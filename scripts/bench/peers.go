@@ -7,6 +7,7 @@ import (
 	"errors"
 	"fmt"
 	mathrand "math/rand/v2"
+	"os"
 	"strconv"
 	"sync/atomic"
 	"time"
@@ -20,10 +21,11 @@ import (
 var peers = map[string]struct {
 	program string // of its nodes
 	start   func(context.Context, *peerNodes) (driver, error)
+	lives   bool // its driver is a lifeDriver
 }{
-	"nats":  {"nats-server", startNATS},
-	"etcd":  {"etcd", startEtcd},
-	"redis": {"redis-server", func(ctx context.Context, n *peerNodes) (driver, error) { return startRedis(ctx, n) }},
+	"nats":  {"nats-server", startNATS, true},
+	"etcd":  {"etcd", startEtcd, false},
+	"redis": {"redis-server", func(ctx context.Context, n *peerNodes) (driver, error) { return startRedis(ctx, n) }, false},
 }
 
 func checkPeer(name string) error {
@@ -68,13 +70,29 @@ type peerSessions struct {
 
 // startPeer starts the nodes of a peer and creates sessions.
 func (b *bench) startPeer(ctx context.Context, name string) (store, error) {
-	b.say("%s: starting three nodes with %d sessions", name, b.some)
+	n, d, err := b.startPeerNodes(ctx, name)
+	if err != nil {
+		return store{}, err
+	}
+	return b.fillPeer(ctx, n, d)
+}
+
+func (b *bench) startPeerNodes(ctx context.Context, name string) (*peerNodes, driver, error) {
+	b.say("%s: starting three nodes", name)
 	b.noteVersion(ctx, name, peers[name].program, "--version")
-	n := &peerNodes{dir: b.work, name: name, children: &b.children}
+	dir, err := os.MkdirTemp(b.work, "peer-")
+	if err != nil {
+		return nil, nil, err
+	}
+	n := &peerNodes{dir: dir, name: name, children: &b.children}
 	d, err := peers[name].start(ctx, n)
 	if err != nil {
-		return store{}, n.withLogs(err)
+		return nil, nil, n.withLogs(err)
 	}
+	return n, d, nil
+}
+
+func (b *bench) fillPeer(ctx context.Context, n *peerNodes, d driver) (store, error) {
 	s := &peerSessions{driver: d, samples: load.NewSamples(mathrand.Uint64(), 0), keys: make([]string, b.some)}
 	r, err := load.Run(ctx, load.Options{Profile: load.Create, Clients: peerClients, Count: uint64(b.some), Send: s.send})
 	if err == nil && r.Errors > 0 {
@@ -84,7 +102,7 @@ func (b *bench) startPeer(ctx context.Context, name string) (store, error) {
 	for i := range b.active {
 		active.keys = append(active.keys, s.keys[i*b.some/b.active])
 	}
-	return store{name: name, options: load.Options{Send: s.send}, active: &load.Options{Send: active.send}, pids: n.pids(), dirs: n.dirs()}, err
+	return store{name: n.name, options: load.Options{Send: s.send}, active: &load.Options{Send: active.send}, pids: n.pids(), dirs: n.dirs()}, err
 }
 
 func (s *peerSessions) send(ctx context.Context, client int, kind string) error {
@@ -102,11 +120,7 @@ func (s *peerSessions) send(ctx context.Context, client int, kind string) error 
 
 func (s *peerSessions) create(ctx context.Context, client int) error {
 	number, key := s.created.Add(1)-1, rand.Text()+rand.Text()
-	sample := s.samples.At(number)
-	session := append(sample.AppendOwner([]byte{'{'}), `,"created_at":`...)
-	session = strconv.AppendInt(session, time.Now().UnixMilli(), 10)
-	session = append(append(append(session, `,"data":`...), sample.Data...), '}')
-	if err := s.driver.create(ctx, client, key, session); err != nil {
+	if err := s.driver.create(ctx, client, key, peerSession(s.samples.At(number), "")); err != nil {
 		return err
 	}
 	if number < uint64(len(s.keys)) {
@@ -115,12 +129,19 @@ func (s *peerSessions) create(ctx context.Context, client int) error {
 	return nil
 }
 
+// peerSession returns a new session as a peer stores it, with further JSON fields, each after a comma.
+func peerSession(sample load.Sample, fields string) []byte {
+	return fmt.Appendf(sample.AppendOwner([]byte{'{'}), `,"created_at":%d%s,"data":%s}`, time.Now().UnixMilli(), fields, sample.Data)
+}
+
 // patched returns a stored session after a patch. It is for peers that cannot change a part of a value.
 func patched(session []byte, step uint64) ([]byte, error) {
 	var stored struct {
 		UserID    string                     `json:"user_id"`
 		TenantID  string                     `json:"tenant_id"`
 		CreatedAt int64                      `json:"created_at"`
+		IP        string                     `json:"ip,omitempty"`
+		UserAgent string                     `json:"user_agent,omitempty"`
 		Data      map[string]json.RawMessage `json:"data"`
 	}
 	if err := json.Unmarshal(session, &stored); err != nil {

@@ -4,11 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"io/fs"
-	"path/filepath"
 	"slices"
-	"strings"
-	"syscall"
 	"time"
 
 	"github.com/holdfastdb/holdfast/cmd/load"
@@ -75,14 +71,9 @@ func (b *bench) measureHeap(ctx context.Context, c *cluster) error {
 	}
 	greatest := 0.
 	for _, addr := range c.adminAddrs {
-		metrics, err := download(ctx, addr, "/metrics")
+		heap, err := metric(ctx, addr, "go_memstats_heap_inuse_bytes")
 		if err != nil {
 			return err
-		}
-		var heap float64
-		_, value, _ := strings.Cut(string(metrics), "\ngo_memstats_heap_inuse_bytes ")
-		if _, err := fmt.Sscan(value, &heap); err != nil {
-			return fmt.Errorf("the metrics of %s have no size of the heap: %w", addr, err)
 		}
 		greatest = max(greatest, heap)
 	}
@@ -92,17 +83,11 @@ func (b *bench) measureHeap(ctx context.Context, c *cluster) error {
 
 // measureDisk reports the space that the first node's files take.
 func (b *bench) measureDisk(_ context.Context, c *cluster) error {
-	var blocks int64
-	err := filepath.Walk(c.Nodes[0].Dir, func(_ string, info fs.FileInfo, err error) error {
-		if err == nil {
-			blocks += info.Sys().(*syscall.Stat_t).Blocks
-		}
-		return err
-	})
+	space, err := diskSpace(c.Nodes[0].Dir)
 	if err != nil {
 		return err
 	}
-	b.report("disk", fmt.Sprintf("%.1f GB", float64(blocks)*512/1e9), fmt.Sprintf("data directory of a node with %d sessions", b.many))
+	b.report("disk", fmt.Sprintf("%.1f GB", float64(space)/1e9), fmt.Sprintf("data directory of a node with %d sessions", b.many))
 	return nil
 }
 

@@ -2,11 +2,14 @@ package main
 
 import (
 	"bytes"
+	"errors"
 	"fmt"
+	"io/fs"
 	"os"
 	"path/filepath"
 	"strconv"
 	"strings"
+	"syscall"
 	"time"
 
 	"github.com/holdfastdb/holdfast/scripts/results"
@@ -16,6 +19,7 @@ import (
 type usage struct {
 	cpu               time.Duration
 	syscalls, wakeUps int64 // only system calls that read or write are counted
+	written           int64 // bytes that were sent to the disk
 }
 
 func usageOf(pids []int) (u usage) {
@@ -30,6 +34,7 @@ func usageOf(pids []int) (u usage) {
 			u.cpu += time.Duration(user+system) * tick
 		}
 		u.syscalls += counter(dir+"io", "syscr") + counter(dir+"io", "syscw")
+		u.written += counter(dir+"io", "write_bytes")
 		threads, _ := filepath.Glob(dir + "task/*/status")
 		for _, thread := range threads {
 			u.wakeUps += counter(thread, "voluntary_ctxt_switches")
@@ -41,4 +46,19 @@ func usageOf(pids []int) (u usage) {
 func counter(path, name string) int64 {
 	n, _ := strconv.ParseInt(results.ProcValue(path, name), 10, 64)
 	return n
+}
+
+// diskSpace returns the bytes that the files in the directories take on disk.
+func diskSpace(dirs ...string) (bytes int64, err error) {
+	for _, dir := range dirs {
+		err = errors.Join(err, filepath.Walk(dir, func(_ string, info fs.FileInfo, err error) error {
+			if err == nil {
+				bytes += 512 * info.Sys().(*syscall.Stat_t).Blocks
+			} else if errors.Is(err, fs.ErrNotExist) { // a running node has removed it
+				return nil
+			}
+			return err
+		}))
+	}
+	return bytes, err
 }

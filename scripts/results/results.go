@@ -47,8 +47,22 @@ func ProcValue(path, name string) string {
 type Bench struct {
 	Origin
 	Versions map[string]string `json:"versions,omitempty"` // of the other programs that were measured
+	Lives    []Life            `json:"lives,omitempty"`
 	Cells    []Cell            `json:"cells,omitempty"`
 	Events   []Event           `json:"events,omitempty"`
+}
+
+// Life is one run of whole lives of sessions with one store.
+type Life struct {
+	Store     string  `json:"store"`
+	Run       int     `json:"run"`
+	PerSecond float64 `json:"per_second"`
+	P99       float64 `json:"p99_us"` // of all requests
+	// These are per life, summed over the store's processes.
+	CPU            float64 `json:"cpu_us"`
+	Written        float64 `json:"bytes_written"`
+	ActivityWrites float64 `json:"activity_writes"`
+	Disk           float64 `json:"disk_bytes"` // on one node after the run, per stored session
 }
 
 // Cell is one run of one load with one store.

@@ -1,0 +1,160 @@
+package main
+
+import (
+	"bytes"
+	"context"
+	"crypto/rand"
+	"fmt"
+	"io"
+	"net/http"
+	"sync/atomic"
+	"time"
+
+	"github.com/holdfastdb/holdfast/cmd/load"
+	"github.com/holdfastdb/holdfast/scripts/harness"
+)
+
+// visitedCluster sends the requests of Holdfast's client libraries: with the browser's details, and an Idempotency-Key for each write.
+type visitedCluster struct {
+	*cluster
+	client *http.Client
+	idle   time.Duration
+}
+
+func (b *bench) startVisitedCluster(ctx context.Context, name, bin string, args ...string) (lifeStore, error) {
+	c, err := b.startCluster(ctx, 0, harness.ClusterConfig{Bin: bin, Args: append(args, "--touch-interval", b.minute.String())})
+	if err != nil {
+		return lifeStore{}, err
+	}
+	client := &http.Client{Transport: &http.Transport{MaxIdleConnsPerHost: peerClients, DisableCompression: true}}
+	s := lifeStore{store: c.store(name), visited: visitedCluster{c, client, b.idle}, kill: c.Kill}
+	if s.empty, err = diskSpace(s.dirs...); err != nil {
+		return s, err
+	}
+	if _, _, err := load.Preload(ctx, c.options(), b.some); err != nil {
+		return s, err
+	}
+	return s, c.awaitIdle(ctx)
+}
+
+func (c visitedCluster) login(ctx context.Context, v *visit) error {
+	body := fmt.Appendf(v.sample.AppendOwner([]byte{'{'}), `,"data":%s,"idle_timeout":%q}`, v.sample.Data, c.idle)
+	response, err := c.send(ctx, v, http.MethodPost, "create", body)
+	_, rest, _ := bytes.Cut(response, []byte(`"token":"`))
+	token, _, _ := bytes.Cut(rest, []byte{'"'})
+	v.token = string(token)
+	return err
+}
+
+func (c visitedCluster) read(ctx context.Context, v *visit) error {
+	_, err := c.send(ctx, v, http.MethodGet, "current", nil)
+	return err
+}
+
+func (c visitedCluster) update(ctx context.Context, v *visit, step uint64) error {
+	patch := fmt.Appendf(nil, `{"needs_onboarding":false,"step":%d,"subscription_plan":"professional"}`, step)
+	_, err := c.send(ctx, v, http.MethodPatch, "current", patch)
+	return err
+}
+
+func (c visitedCluster) logout(ctx context.Context, v *visit) error {
+	_, err := c.send(ctx, v, http.MethodDelete, "current", nil)
+	return err
+}
+
+func (c visitedCluster) send(ctx context.Context, v *visit, method, route string, body []byte) ([]byte, error) {
+	url := "http://" + c.Nodes[v.number%nodeCount].HTTPAddr + "/api/sessions/" + route + "/"
+	request, err := http.NewRequestWithContext(ctx, method, url, bytes.NewReader(body))
+	if err != nil {
+		return nil, err
+	}
+	request.Header = http.Header{"Authorization": {"Bearer " + c.Service}, "Holdfast-Client-Ip": {browserIP}, "Holdfast-Client-User-Agent": {browser}}
+	if v.token != "" {
+		request.Header.Set("Holdfast-Session", v.token)
+	}
+	if method != http.MethodGet {
+		request.Header.Set("Idempotency-Key", rand.Text())
+		request.Header.Set("Content-Type", "application/json")
+	}
+	response, err := c.client.Do(request)
+	if err != nil {
+		return nil, err
+	}
+	defer response.Body.Close()
+	text, err := io.ReadAll(response.Body)
+	switch {
+	case response.StatusCode == http.StatusUnauthorized:
+		return nil, errNotFound
+	case response.StatusCode >= 300:
+		return nil, fmt.Errorf("%s %s: %s: %s", method, url, response.Status, text)
+	}
+	return text, err
+}
+
+func (c visitedCluster) activityWrites(ctx context.Context) (sum int, err error) {
+	for _, addr := range c.adminAddrs {
+		touches, err := metric(ctx, addr, "holdfast_touches_applied_total")
+		if err != nil {
+			return 0, err
+		}
+		sum += int(touches)
+	}
+	return sum, nil
+}
+
+// lifeDriver is a driver for a peer that can expire idle sessions.
+type lifeDriver interface {
+	driver
+	// expiringAfter returns a driver whose writes set this TTL.
+	expiringAfter(time.Duration) lifeDriver
+	// renew reads a session and restarts its TTL.
+	renew(ctx context.Context, client int, key string) error
+	remove(ctx context.Context, client int, key string) error
+}
+
+// visitedPeer does in the client what Holdfast's nodes do: it renews a session's TTL with the first read in each minute.
+type visitedPeer struct {
+	driver   lifeDriver
+	minute   time.Duration
+	renewals atomic.Int64
+}
+
+func (b *bench) startVisitedPeer(ctx context.Context, name string) (lifeStore, error) {
+	n, d, err := b.startPeerNodes(ctx, name)
+	if err != nil {
+		return lifeStore{}, err
+	}
+	s := lifeStore{visited: &visitedPeer{driver: d.(lifeDriver).expiringAfter(b.idle), minute: b.minute}, kill: n.kill}
+	if s.empty, err = diskSpace(n.dirs()...); err != nil {
+		return s, err
+	}
+	s.store, err = b.fillPeer(ctx, n, d)
+	return s, err
+}
+
+func (p *visitedPeer) login(ctx context.Context, v *visit) error {
+	v.token, v.renewed = rand.Text()+rand.Text(), time.Now()
+	return p.driver.create(ctx, int(v.number), v.token, peerSession(v.sample, fmt.Sprintf(`,"ip":%q,"user_agent":%q`, browserIP, browser)))
+}
+
+func (p *visitedPeer) read(ctx context.Context, v *visit) error {
+	if time.Since(v.renewed) < p.minute {
+		return p.driver.get(ctx, int(v.number), v.token)
+	}
+	v.renewed = time.Now()
+	p.renewals.Add(1)
+	return p.driver.renew(ctx, int(v.number), v.token)
+}
+
+func (p *visitedPeer) update(ctx context.Context, v *visit, step uint64) error {
+	v.renewed = time.Now()
+	return p.driver.patch(ctx, int(v.number), v.token, step)
+}
+
+func (p *visitedPeer) logout(ctx context.Context, v *visit) error {
+	return p.driver.remove(ctx, int(v.number), v.token)
+}
+
+func (p *visitedPeer) activityWrites(context.Context) (int, error) {
+	return int(p.renewals.Load()), nil
+}
