@@ -6,9 +6,11 @@ import (
 	"flag"
 	"fmt"
 	"io/fs"
+	"path/filepath"
 	"regexp"
 	"runtime"
 	"runtime/debug"
+	"slices"
 	"strconv"
 	"strings"
 	"sync"
@@ -21,7 +23,7 @@ import (
 var (
 	firstSeed     = flag.Uint64("seed", 1, "first seed; each run uses the next one")
 	leastFor      = flag.Duration("for", 0, "minimum duration of the test")
-	resultsFile   = flag.String("record", "", "file for the totals, rewritten every minute; a series with the same commit and faults is continued")
+	resultsFile   = flag.String("record", "", "file for the totals, rewritten when a run starts or ends; a series with the same commit and faults is continued")
 	commit        = flag.String("commit", "", "commit of the source, for -record")
 	leastFailover = flag.Int("failovers", 0, "minimum number of failovers")
 )
@@ -72,9 +74,10 @@ type series struct {
 	began   time.Time
 	earlier float64 // seconds that the series ran before it was resumed
 
-	mu   sync.Mutex
-	all  results.Simulation
-	told time.Time // when the totals were last printed
+	mu    sync.Mutex
+	all   results.Simulation
+	again []uint64  // unfinished seeds of an earlier process that haven't started again
+	told  time.Time // when the totals were last printed
 }
 
 // resume continues the series in the -record file, if it has the same commit, machine, and faults.
@@ -84,7 +87,7 @@ func (s *series) resume(t *testing.T) {
 		t.Fatal(err)
 	}
 	if recorded.Commit == s.all.Commit && recorded.Machine == s.all.Machine && recorded.Pattern == s.all.Pattern {
-		s.all, s.earlier = recorded, recorded.Seconds
+		s.all, s.earlier, s.again = recorded, recorded.Seconds, slices.Clone(recorded.Unfinished)
 	}
 }
 
@@ -93,12 +96,17 @@ func (s *series) print(t *testing.T) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	s.told = time.Now()
-	s.all.Seconds = s.earlier + time.Since(s.began).Seconds()
+	s.save(t)
 	line, err := json.Marshal(s.all)
 	if err != nil {
 		panic(err) // the struct contains only numbers and strings
 	}
 	fmt.Printf("%s\n", line)
+}
+
+// save writes the -record file. The caller holds the lock.
+func (s *series) save(t *testing.T) {
+	s.all.Seconds = s.earlier + time.Since(s.began).Seconds()
 	if *resultsFile != "" {
 		if err := results.Write(*resultsFile, s.all); err != nil {
 			t.Error(err)
@@ -118,6 +126,9 @@ func (s *series) due() bool {
 func (s *series) more() bool {
 	s.mu.Lock()
 	defer s.mu.Unlock()
+	if len(s.again) > 0 {
+		return true
+	}
 	if *leastFor == 0 && *leastFailover == 0 {
 		return s.all.NextSeed < s.all.FirstSeed+defaultRuns
 	}
@@ -130,11 +141,24 @@ const defaultRuns = 2
 // time then stands still.
 const runTimeout = 5 * time.Minute
 
-func (s *series) one(t *testing.T) {
+// start returns the seed of the next run, and records it as unfinished.
+func (s *series) start(t *testing.T) (seed uint64) {
 	s.mu.Lock()
-	seed := s.all.NextSeed
+	defer s.mu.Unlock()
+	defer s.save(t)
+	if len(s.again) > 0 {
+		seed, s.again = s.again[0], s.again[1:]
+		s.all.Repeated++
+		return seed
+	}
+	seed = s.all.NextSeed
 	s.all.NextSeed++
-	s.mu.Unlock()
+	s.all.Unfinished = append(s.all.Unfinished, seed)
+	return seed
+}
+
+func (s *series) one(t *testing.T) {
+	seed := s.start(t)
 	t.Run(fmt.Sprintf("seed=%d", seed), func(t *testing.T) {
 		alarm := time.AfterFunc(runTimeout, func() {
 			debug.SetTraceback("all")
@@ -143,7 +167,7 @@ func (s *series) one(t *testing.T) {
 		defer alarm.Stop()
 		r := simulate(t, seed)
 		wrong := r.judge()
-		s.add(r, len(wrong) > 0)
+		s.add(t, r, len(wrong) > 0)
 		if len(wrong) > 0 || testing.Verbose() {
 			// Print this immediately. The testing package prints logs only when the test ends, and a long test may be interrupted
 			// before that.
@@ -157,9 +181,11 @@ func (s *series) one(t *testing.T) {
 	})
 }
 
-func (s *series) add(r *run, broken bool) {
+func (s *series) add(t *testing.T, r *run, broken bool) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
+	defer s.save(t)
+	s.all.Unfinished = slices.DeleteFunc(s.all.Unfinished, func(seed uint64) bool { return seed == r.seed })
 	s.all.Seeds++
 	s.all.Failovers += r.failovers()
 	s.all.Operations += len(r.history.Ops)
@@ -169,5 +195,18 @@ func (s *series) add(r *run, broken bool) {
 	s.all.Simulated += r.lasted.Seconds()
 	if broken {
 		s.all.Broken = append(s.all.Broken, r.seed)
+	}
+}
+
+func TestSeries_RepeatsASeedThatNeverEnded(t *testing.T) {
+	defer func(file string) { *resultsFile = file }(*resultsFile)
+	*resultsFile = filepath.Join(t.TempDir(), "simulation.json")
+	crashed := &series{all: results.Simulation{Origin: results.Here("abc"), NextSeed: 7}}
+	crashed.start(t)
+
+	resumed := &series{all: results.Simulation{Origin: results.Here("abc"), NextSeed: 1}}
+	resumed.resume(t)
+	if first, second := resumed.start(t), resumed.start(t); first != 7 || second != 8 || resumed.all.Repeated != 1 {
+		t.Errorf("the series resumes with the seeds %d and %d, and has the totals %+v", first, second, resumed.all)
 	}
 }

@@ -126,30 +126,39 @@ func run(ctx context.Context, c config) error {
 	for _, row := range c.faults {
 		byBinary[row.Binary()] = append(byBinary[row.Binary()], row)
 	}
-	var faults []error
+	plans, err := c.unfinishedPlans()
+	if err != nil {
+		return err
+	}
 	for _, size := range c.sizes {
 		for _, binary := range slices.Sorted(maps.Keys(byBinary)) {
-			err := c.runAndReport(ctx, plan{rows: byBinary[binary], size: size, lasts: c.lasts})
-			if !errors.Is(err, errCannotHappen) || len(byBinary) == 1 {
-				faults = append(faults, err)
-			}
+			plans = append(plans, plan{rows: byBinary[binary], size: size, lasts: c.lasts, seed: c.seed})
+		}
+	}
+	var faults []error
+	for _, this := range plans {
+		if err := c.runAndReport(ctx, this); !errors.Is(err, errCannotHappen) || len(byBinary) == 1 {
+			faults = append(faults, err)
 		}
 	}
 	return errors.Join(faults...)
 }
 
-// runAndReport makes a run and prints its results, and records them on request.
+// runAndReport makes a run and prints its results, and records them on request. An interrupted run stays unfinished in the record.
 func (c config) runAndReport(ctx context.Context, this plan) error {
 	if err := ctx.Err(); err != nil {
 		return err
 	}
+	if err := c.recordStart(this); err != nil {
+		return err
+	}
 	r, err := c.run(ctx, this)
-	if r == nil {
+	if r != nil {
+		r.print(os.Stdout)
+		err = errors.Join(err, r.err())
+	}
+	if ctx.Err() != nil {
 		return err
 	}
-	r.print(os.Stdout)
-	if err = errors.Join(err, r.err()); c.record == "" || ctx.Err() != nil {
-		return err
-	}
-	return errors.Join(err, c.addToRecord(r, err))
+	return errors.Join(err, c.recordEnd(this, r, err))
 }

@@ -1,8 +1,15 @@
 package main
 
 import (
+	"errors"
+	"path/filepath"
+	"slices"
 	"testing"
 	"time"
+
+	"github.com/holdfastdb/holdfast/scripts/chaos/history"
+	"github.com/holdfastdb/holdfast/scripts/harness/must"
+	"github.com/holdfastdb/holdfast/scripts/results"
 )
 
 func TestFlagsNameWhatIsWrong(t *testing.T) {
@@ -12,5 +19,25 @@ func TestFlagsNameWhatIsWrong(t *testing.T) {
 	c, err := parseFlags([]string{"-short", "-for", "1h"})
 	if err != nil || len(c.sizes) != 2 || len(c.faults) != 6 || c.lasts > time.Minute {
 		t.Errorf("a short run is %+v, %v", c, err)
+	}
+}
+
+func TestRecord_RepeatsARunThatNeverEnded(t *testing.T) {
+	c := must.Get(parseFlags([]string{"-faults", "kill-leader,cut-leader", "-record", filepath.Join(t.TempDir(), "chaos.json")}))(t)
+	hung, failed := plan{rows: c.faults, size: 5, lasts: time.Minute, seed: 7}, plan{rows: c.faults, size: 3, lasts: time.Minute, seed: 8}
+	must.Do(t, c.recordStart(hung))
+	must.Do(t, c.recordStart(failed))
+	must.Do(t, c.recordEnd(failed, nil, errors.New("no cluster formed")))
+
+	again := must.Get(c.unfinishedPlans())(t)
+	if len(again) != 1 || again[0].recorded() != hung.recorded() {
+		t.Fatalf("the runs to repeat are %+v", again)
+	}
+	must.Do(t, c.recordStart(again[0]))
+	must.Do(t, c.recordEnd(again[0], &outcome{History: &history.History{}}, nil))
+	var all results.Chaos
+	must.Do(t, results.Read(c.record, &all))
+	if all.Runs != 1 || all.Repeated != 1 || len(all.Unfinished) != 0 || !slices.Equal(all.FailedRuns, []string{"seed 8, 3 nodes: no cluster formed"}) {
+		t.Errorf("the record is %+v", all)
 	}
 }

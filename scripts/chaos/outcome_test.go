@@ -29,15 +29,15 @@ func resultsOf(pauses ...time.Duration) *outcome {
 
 func TestTheRecordAddsUpTheRunsOfOneCommit(t *testing.T) {
 	c := config{record: filepath.Join(t.TempDir(), "chaos.json"), commit: "older", dir: "/var/tmp"}
-	must.Do(t, c.addToRecord(resultsOf(time.Hour), nil))
+	must.Do(t, c.recordEnd(plan{}, resultsOf(time.Hour), nil))
 	c.commit = "c0ffee"
-	must.Do(t, c.addToRecord(resultsOf(700*time.Millisecond, 50*time.Millisecond), nil))
-	must.Do(t, c.addToRecord(resultsOf(time.Minute), errors.New("I6 is broken\nand more")))
-	must.Do(t, c.addToRecord(resultsOf(80*time.Millisecond), nil))
+	must.Do(t, c.recordEnd(plan{}, resultsOf(700*time.Millisecond, 50*time.Millisecond), nil))
+	must.Do(t, c.recordEnd(plan{}, resultsOf(time.Minute), errors.New("I6 is broken\nand more")))
+	must.Do(t, c.recordEnd(plan{}, resultsOf(80*time.Millisecond), nil))
 	var got results.Chaos
 	must.Do(t, results.Read(c.record, &got))
 	want := results.Chaos{
-		Origin: got.Origin, Disk: "disk", Runs: 2, FailedRuns: []string{"I6 is broken"}, Seconds: 14, Responses: 2, ByFeature: map[string]int{"redis": 2},
+		Origin: got.Origin, Disk: "disk", Runs: 2, FailedRuns: []string{"seed 0, 0 nodes: I6 is broken"}, Seconds: 14, Responses: 2, ByFeature: map[string]int{"redis": 2},
 		Faults: 3, LeadersKilled: 3, LeaderChanges: 4, Rows: map[string]results.Fault{"kill-leader/3": {Requests: 30, Failed: 3, Pauses: []int{50, 80, 700}}},
 	}
 	if !reflect.DeepEqual(got, want) || got.Commit != "c0ffee" {

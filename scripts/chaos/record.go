@@ -7,12 +7,17 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/holdfastdb/holdfast/scripts/chaos/fault"
 	"github.com/holdfastdb/holdfast/scripts/chaos/history"
 	"github.com/holdfastdb/holdfast/scripts/results"
 )
 
-// addToRecord adds a run to the file of results. The file starts over if it describes another commit, machine, or kind of disk.
-func (c config) addToRecord(r *outcome, failure error) error {
+// changeRecord changes the file of results, if there is one. The file starts over if it describes another commit, machine, or kind
+// of disk.
+func (c config) changeRecord(change func(*results.Chaos)) error {
+	if c.record == "" {
+		return nil
+	}
 	origin, disk := results.Here(c.commit), "disk"
 	if strings.HasPrefix(c.dir, memoryDir) {
 		disk = "memory"
@@ -24,13 +29,56 @@ func (c config) addToRecord(r *outcome, failure error) error {
 	if all.Commit != origin.Commit || all.Machine != origin.Machine || all.Disk != disk || all.Rows == nil {
 		all = results.Chaos{Origin: origin, Disk: disk, FailedRuns: []string{}, ByFeature: map[string]int{}, Rows: map[string]results.Fault{}}
 	}
-	if failure != nil {
-		reason, _, _ := strings.Cut(failure.Error(), "\n")
-		all.FailedRuns = append(all.FailedRuns, reason)
-	} else {
-		r.addTo(&all)
-	}
+	change(&all)
 	return results.Write(c.record, all)
+}
+
+func (p plan) recorded() results.ChaosRun {
+	var names []string
+	for _, row := range p.rows {
+		names = append(names, row.Name)
+	}
+	return results.ChaosRun{Seed: p.seed, Nodes: p.size, Faults: strings.Join(names, ","), Lasts: p.lasts}
+}
+
+// unfinishedPlans returns the runs that have started but never ended.
+func (c config) unfinishedPlans() (plans []plan, err error) {
+	var unfinished []results.ChaosRun
+	if err := c.changeRecord(func(all *results.Chaos) { unfinished = all.Unfinished }); err != nil {
+		return nil, err
+	}
+	for _, run := range unfinished {
+		rows, err := fault.Named(run.Faults)
+		if err != nil {
+			return nil, err
+		}
+		plans = append(plans, plan{rows: rows, size: run.Nodes, lasts: run.Lasts, seed: run.Seed})
+	}
+	return plans, nil
+}
+
+func (c config) recordStart(p plan) error {
+	return c.changeRecord(func(all *results.Chaos) {
+		if slices.Contains(all.Unfinished, p.recorded()) {
+			all.Repeated++
+		} else {
+			all.Unfinished = append(all.Unfinished, p.recorded())
+		}
+	})
+}
+
+func (c config) recordEnd(p plan, r *outcome, failure error) error {
+	return c.changeRecord(func(all *results.Chaos) {
+		all.Unfinished = slices.DeleteFunc(all.Unfinished, func(run results.ChaosRun) bool { return run == p.recorded() })
+		switch {
+		case errors.Is(failure, errCannotHappen):
+		case failure != nil:
+			reason, _, _ := strings.Cut(failure.Error(), "\n")
+			all.FailedRuns = append(all.FailedRuns, fmt.Sprintf("seed %d, %d nodes: %s", p.seed, p.size, reason))
+		default:
+			r.addTo(all)
+		}
+	})
 }
 
 func (r *outcome) addTo(all *results.Chaos) {

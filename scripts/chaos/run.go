@@ -27,6 +27,7 @@ type plan struct {
 	rows  []fault.Row
 	size  int
 	lasts time.Duration
+	seed  uint64
 }
 
 // usesWebhook reports whether a webhook receives the events, and clients ask for JWTs. A short run must also succeed on a
@@ -108,7 +109,7 @@ func (c config) play(ctx context.Context, this plan, w *world.World, to *history
 		}
 		defer receiver.Close()
 	}
-	clients := traffic.New(w.Transport, to, c.seed)
+	clients := traffic.New(w.Transport, to, this.seed)
 	using, stop := context.WithCancel(ctx)
 	var running sync.WaitGroup
 	running.Go(func() { c.runClients(using, clients, this) })
@@ -154,7 +155,7 @@ func (c config) injectFaults(ctx context.Context, this plan, w *world.World, to 
 		return err
 	}
 	r.Control.Undone, r.Control.Healthy = to.Now(), to.Now()
-	conditions := fault.Conditions{Random: rand.New(rand.NewPCG(c.seed, uint64(this.size))), Longest: c.longest}
+	conditions := fault.Conditions{Random: rand.New(rand.NewPCG(this.seed, uint64(this.size))), Longest: c.longest}
 	rows := this.rows
 	until := time.Now().Add(this.lasts)
 	for turn := 0; turn < len(rows) || time.Now().Before(until); turn++ {

@@ -91,9 +91,12 @@ type Event struct {
 // Chaos holds the sums over runs of `make chaos`.
 type Chaos struct {
 	Origin
-	Disk          string           `json:"disk"` // "memory" or "disk"
-	Runs          int              `json:"runs"`
-	FailedRuns    []string         `json:"failed_runs"` // the reason for each; the other sums leave these runs out
+	Disk       string   `json:"disk"` // "memory" or "disk"
+	Runs       int      `json:"runs"`
+	FailedRuns []string `json:"failed_runs"` // the reason for each; the other sums leave these runs out
+	// A run is recorded when it starts, so that a hang or a crash leaves a trace. The next campaign repeats it first.
+	Unfinished    []ChaosRun       `json:"unfinished_runs,omitempty"`
+	Repeated      int              `json:"repeated_runs"`
 	Seconds       int              `json:"seconds"`
 	Responses     int              `json:"responses"` // that were checked: all except errors of availability
 	ByFeature     map[string]int   `json:"responses_by_feature"`
@@ -101,6 +104,14 @@ type Chaos struct {
 	LeadersKilled int              `json:"leaders_killed"` // by SIGKILL, a crash point, or a power cut
 	LeaderChanges int              `json:"leader_changes"`
 	Rows          map[string]Fault `json:"rows"` // the key consists of the fault and the cluster size: "kill-leader/3"
+}
+
+// ChaosRun is what it takes to repeat a run of `make chaos`.
+type ChaosRun struct {
+	Seed   uint64        `json:"seed"`
+	Nodes  int           `json:"nodes"`
+	Faults string        `json:"faults"`
+	Lasts  time.Duration `json:"lasts_ns"`
 }
 
 // Fault holds the effects of one fault on clusters of one size.
@@ -125,6 +136,9 @@ type Simulation struct {
 	Seconds    float64  `json:"seconds"`
 	Simulated  float64  `json:"simulated_seconds"`
 	Broken     []uint64 `json:"broken_seeds"`
+	// A seed is recorded when its run starts, so that a hang or a crash leaves a trace. A resumed series repeats it first.
+	Unfinished []uint64 `json:"unfinished_seeds,omitempty"`
+	Repeated   int      `json:"repeated_seeds"`
 }
 
 // Soak holds one run of `make soak`.
