@@ -132,6 +132,9 @@ func (b *bench) measureCells(ctx context.Context) error {
 		profiled[largeProfileRow] = large
 	}
 	for _, name := range b.peers {
+		if peers[name].start == nil {
+			continue
+		}
 		peer, err := b.startPeer(ctx, name)
 		if err != nil {
 			return fmt.Errorf("%s: %w", name, err)

@@ -149,7 +149,11 @@ func get(ctx context.Context, n *harness.Node, path, authorization string) (http
 
 // download returns the body of the response to a GET request that needs no key.
 func download(ctx context.Context, addr, path string) ([]byte, error) {
-	request, err := http.NewRequestWithContext(ctx, http.MethodGet, "http://"+addr+path, nil)
+	return exchange(ctx, http.MethodGet, addr, path)
+}
+
+func exchange(ctx context.Context, method, addr, path string) ([]byte, error) {
+	request, err := http.NewRequestWithContext(ctx, method, "http://"+addr+path, nil)
 	if err != nil {
 		return nil, err
 	}
@@ -159,7 +163,7 @@ func download(ctx context.Context, addr, path string) ([]byte, error) {
 	}
 	defer response.Body.Close()
 	if response.StatusCode != http.StatusOK {
-		return nil, fmt.Errorf("GET %s: %s", request.URL, response.Status)
+		return nil, fmt.Errorf("%s %s: %s", method, request.URL, response.Status)
 	}
 	return io.ReadAll(response.Body)
 }

@@ -15,7 +15,7 @@ import (
 // reads from its own copy (serializable reads).
 type etcdDriver struct{ clients []*clientv3.Client }
 
-func startEtcd(ctx context.Context, n *peerNodes) (driver, error) {
+func startEtcd(ctx context.Context, n *peerNodes) (*etcdDriver, error) {
 	addrs, err := harness.FreeAddrs(2 * nodeCount)
 	if err != nil {
 		return nil, err

@@ -27,6 +27,7 @@ type sizes struct {
 	few, some, many, large int           // numbers of sessions in the stores
 	active                 int           // sessions of a store that are read
 	repeats                int           // how often nodes are killed
+	peerKills              int           // how often the leader of a peer is killed
 	turns                  int           // into which the time of a cell is divided
 	pairs                  int           // number of requests with each kind of invalid token
 	lives                  float64       // logins per second of the row life
@@ -41,11 +42,11 @@ type sizes struct {
 
 var (
 	fullSizes = sizes{
-		few: 10_000, some: 100_000, many: 1_000_000, large: 3_000_000, active: 2000, repeats: 10, turns: 5, pairs: 10_000, lives: 100, minute: 4 * time.Second, idle: 12 * time.Second,
+		few: 10_000, some: 100_000, many: 1_000_000, large: 3_000_000, active: 2000, repeats: 10, peerKills: 5, turns: 5, pairs: 10_000, lives: 60, minute: 4 * time.Second, idle: 12 * time.Second,
 		cell: 5 * time.Second, baseline: 10 * time.Second, slowest: 2 * time.Minute, profile: 20 * time.Second, election: time.Second,
 	}
 	smokeSizes = sizes{
-		few: 500, some: 2_000, many: 5_000, large: 5_000, active: 100, repeats: 1, turns: 1, pairs: 200, lives: 5, minute: 200 * time.Millisecond, idle: 4 * time.Second,
+		few: 500, some: 2_000, many: 5_000, large: 5_000, active: 100, repeats: 1, peerKills: 1, turns: 1, pairs: 200, lives: 5, minute: 200 * time.Millisecond, idle: 4 * time.Second,
 		cell: 100 * time.Millisecond, baseline: time.Second, slowest: 2 * time.Second, profile: time.Second, election: 50 * time.Millisecond,
 	}
 )
@@ -66,7 +67,7 @@ func parseFlags(args []string) (config, error) {
 	flags.BoolVar(&cfg.small, "small", false, "measure without the large store")
 	flags.BoolVar(&cfg.removal, "removal", false, "also measure the row life with nodes that remove events after a short time")
 	flags.StringVar(&rows, "rows", "", "rows to measure, separated by commas; a prefix selects all rows that begin with it: "+strings.Join(rowNames(), " "))
-	flags.StringVar(&others, "peers", "", "other products to compare with, separated by commas: nats,etcd,redis; their servers must be in PATH")
+	flags.StringVar(&others, "peers", "", "other products to compare with, separated by commas: nats,etcd,redis,consul; their servers must be in PATH")
 	flags.BoolVar(&cfg.quick, "quick", false, "make a smoke run with small stores in a temporary directory; its figures are meaningless")
 	flags.StringVar(&cfg.floor, "floor", "", "run as the floor server at this address (used internally)")
 	if err := flags.Parse(args); err != nil {
@@ -114,7 +115,7 @@ func defaultDir(quick bool) string {
 
 // rowNames returns the names that the flag -rows accepts.
 func rowNames() []string {
-	names := []string{lifeRow}
+	names := []string{lifeRow, peerFailoverRow}
 	for _, c := range slices.Concat(cells(), redisCells, checkCells) {
 		names = append(names, c.name)
 	}

@@ -9,6 +9,7 @@ import (
 	"slices"
 	"strings"
 	"sync"
+	"syscall"
 	"time"
 
 	"github.com/holdfastdb/holdfast/cmd/load"
@@ -113,12 +114,13 @@ func (b *bench) startLifeStores(ctx context.Context) (stores []lifeStore, err er
 type lifeSample struct {
 	usage
 	at             time.Time
+	written        int64
 	activityWrites int
 }
 
 func (s lifeStore) sample(ctx context.Context) (lifeSample, error) {
 	writes, err := s.activityWrites(ctx)
-	return lifeSample{usageOf(s.pids), time.Now(), writes}, err
+	return lifeSample{usageOf(s.pids), time.Now(), bytesWritten(s.dirs[0]), writes}, err
 }
 
 // live makes one run. The measurement begins once the first sessions have expired and lost their events, and lasts for one visit.
@@ -126,6 +128,7 @@ func (b *bench) live(ctx context.Context, s lifeStore, run uint64) (life results
 	if err := readFiles(ctx, s.dirs...); err != nil {
 		return life, err
 	}
+	syscall.Sync() // what earlier runs have left in the page cache must not count for this one
 	users := crowd{store: s, minute: b.minute, samples: load.NewSamples(run<<32, 0)}
 	visiting, leave := context.WithCancelCause(ctx)
 	defer leave(nil)

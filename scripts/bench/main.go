@@ -8,7 +8,8 @@
 //     a large store, with a plain HTTP server (floor.go), and with peers: other products, such as etcd (peers.go).
 //     A CPU profile (profile.go) shows where the time of logins goes.
 //   - The Redis port (redisport.go) is compared with redis-server, and forward authentication (forwardauth.go) with oauth2-proxy.
-//   - A scenario (scenarios.go) is an event, such as a restart or the death of the leader.
+//   - A scenario (scenarios.go) is an event, such as a restart or the death of the leader. Peers lose their leaders in
+//     peerfailover.go.
 //
 // Package load sends all requests. The program is a module of its own, so that the server's go.mod does not name the client
 // libraries of the peers. It ends all processes that it started. On Linux the kernel ends them even if this program is
@@ -66,7 +67,7 @@ func (b *bench) run(ctx context.Context) (err error) {
 		b.say("smoke run with small stores: its figures are meaningless")
 	}
 	// The cells come last, because the peers run until the end of the program.
-	for _, measure := range []func(context.Context) error{b.measureLives, b.measureScenarios, b.measureRedisPort, b.measureCheck, b.measureCells} {
+	for _, measure := range []func(context.Context) error{b.measureLives, b.measureScenarios, b.measurePeerFailovers, b.measureRedisPort, b.measureCheck, b.measureCells} {
 		if err := measure(ctx); err != nil {
 			return err
 		}

@@ -30,7 +30,7 @@ type natsDriver struct {
 	ttl     time.Duration
 }
 
-func startNATS(ctx context.Context, n *peerNodes) (driver, error) {
+func startNATS(ctx context.Context, n *peerNodes) (*natsDriver, error) {
 	addrs, err := harness.FreeAddrs(2 * nodeCount)
 	if err != nil {
 		return nil, err

@@ -19,6 +19,7 @@ type peerNodes struct {
 	dir, name string
 	children  *harness.Children
 	running   []*child.Process
+	impatient bool // shortens the timeouts for a smoke run
 }
 
 // run starts the next node in a directory of its own, which contains the given text in the file "config".

@@ -19,19 +19,25 @@ import (
 // peers lists the other products that Holdfast can be compared with. Each has three nodes, which have every write on disk before
 // they acknowledge it.
 var peers = map[string]struct {
-	program string // of its nodes
-	start   func(context.Context, *peerNodes) (driver, error)
-	lives   bool // its driver is a lifeDriver
+	program  string // of its nodes
+	failover func(context.Context, *peerNodes) (failover, error)
+	start    func(context.Context, *peerNodes) (driver, error) // nil if only the failover is measured
+	lives    bool                                              // its driver is a lifeDriver
 }{
-	"nats":  {"nats-server", startNATS, true},
-	"etcd":  {"etcd", startEtcd, false},
-	"redis": {"redis-server", func(ctx context.Context, n *peerNodes) (driver, error) { return startRedis(ctx, n) }, false},
+	"nats":   {"nats-server", natsFailover, asDriver(startNATS), true},
+	"etcd":   {"etcd", etcdFailover, asDriver(startEtcd), false},
+	"redis":  {"redis-server", sentinelFailover, asDriver(startRedis), false},
+	"consul": {"consul", consulFailover, nil, false},
+}
+
+func asDriver[D driver](start func(context.Context, *peerNodes) (D, error)) func(context.Context, *peerNodes) (driver, error) {
+	return func(ctx context.Context, n *peerNodes) (driver, error) { return start(ctx, n) }
 }
 
 func checkPeer(name string) error {
 	p, known := peers[name]
 	if !known {
-		return fmt.Errorf("unknown peer %q; use nats, etcd or redis", name)
+		return fmt.Errorf("unknown peer %q; use nats, etcd, redis, or consul", name)
 	}
 	if _, err := harness.Program(p.program); err != nil {
 		return fmt.Errorf("%s is not installed, or is not in PATH", p.program)
@@ -77,14 +83,18 @@ func (b *bench) startPeer(ctx context.Context, name string) (store, error) {
 	return b.fillPeer(ctx, n, d)
 }
 
-func (b *bench) startPeerNodes(ctx context.Context, name string) (*peerNodes, driver, error) {
+func (b *bench) newPeerNodes(ctx context.Context, name string) (*peerNodes, error) {
 	b.say("%s: starting three nodes", name)
 	b.noteVersion(ctx, name, peers[name].program, "--version")
 	dir, err := os.MkdirTemp(b.work, "peer-")
+	return &peerNodes{dir: dir, name: name, children: &b.children}, err
+}
+
+func (b *bench) startPeerNodes(ctx context.Context, name string) (*peerNodes, driver, error) {
+	n, err := b.newPeerNodes(ctx, name)
 	if err != nil {
 		return nil, nil, err
 	}
-	n := &peerNodes{dir: dir, name: name, children: &b.children}
 	d, err := peers[name].start(ctx, n)
 	if err != nil {
 		return nil, nil, n.withLogs(err)

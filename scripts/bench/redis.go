@@ -16,6 +16,7 @@ import (
 // redisConfig makes the server sync every write before it acknowledges it. It makes no snapshots beside the append-only file.
 const redisConfig = `
 bind %s
+replica-announce-ip %[1]s
 port %s
 protected-mode no
 appendonly yes

@@ -12,6 +12,8 @@ import (
 	"syscall"
 	"time"
 
+	"golang.org/x/sys/unix"
+
 	"github.com/holdfastdb/holdfast/scripts/results"
 )
 
@@ -19,7 +21,6 @@ import (
 type usage struct {
 	cpu               time.Duration
 	syscalls, wakeUps int64 // only system calls that read or write are counted
-	written           int64 // bytes that were sent to the disk
 }
 
 func usageOf(pids []int) (u usage) {
@@ -34,7 +35,6 @@ func usageOf(pids []int) (u usage) {
 			u.cpu += time.Duration(user+system) * tick
 		}
 		u.syscalls += counter(dir+"io", "syscr") + counter(dir+"io", "syscw")
-		u.written += counter(dir+"io", "write_bytes")
 		threads, _ := filepath.Glob(dir + "task/*/status")
 		for _, thread := range threads {
 			u.wakeUps += counter(thread, "voluntary_ctxt_switches")
@@ -61,4 +61,22 @@ func diskSpace(dirs ...string) (bytes int64, err error) {
 		}))
 	}
 	return bytes, err
+}
+
+// bytesWritten returns how many bytes the disk with this directory has received so far, from all programs. It is zero if the system
+// doesn't say. A process's own count in /proc is useless, because it grows by a whole folio of the page cache for each small write.
+func bytesWritten(dir string) int64 {
+	const sectorsField, sectorBytes = 6, 512
+	var stat unix.Stat_t
+	if unix.Stat(dir, &stat) != nil {
+		return 0
+	}
+	device := uint64(stat.Dev)
+	raw, _ := os.ReadFile(fmt.Sprintf("/sys/dev/block/%d:%d/stat", unix.Major(device), unix.Minor(device)))
+	fields := strings.Fields(string(raw))
+	if len(fields) <= sectorsField {
+		return 0
+	}
+	sectors, _ := strconv.ParseInt(fields[sectorsField], 10, 64)
+	return sectors * sectorBytes
 }
