@@ -124,7 +124,7 @@ test-client: build bin/gotestsum ## test the Go client against real nodes
 .PHONY: test-bench
 test-bench: build ## check the pinned costs of requests, and test `make bench` on real nodes
 	@scripts/ci-packages redis-server
-	$(GO) test $(GO_TEST_FLAGS) -run '^$$' -bench '^BenchmarkCost$$' -benchtime 3x ./api
+	$(GO) test $(GO_TEST_FLAGS) -run '^$$' -bench '^BenchmarkCost$$' -benchtime 3x ./api ./fsm
 	cd scripts/bench && $(GO) test $(GO_TEST_FLAGS) -timeout 20m .
 
 .PHONY: test-redis
