@@ -11,18 +11,16 @@ import (
 // The tests are in another package, because fsmtest imports this one. These are the internals that they need.
 
 const (
-	ListBatch          = listBatch
-	MaxOrdinaryTouches = maxOrdinaryTouches
-	MaxSearched        = maxSearched
-	SavedLogoutPause   = savedLogoutPause
-	SweepAnyway        = sweepAnyway
-	SweepBatch         = sweepBatch
-	SweepOwed          = sweepOwed
-	SweepPause         = sweepPause
-	TouchSendInterval  = touchSendInterval
+	ListBatch         = listBatch
+	MaxSearched       = maxSearched
+	SavedLogoutPause  = savedLogoutPause
+	SweepAnyway       = sweepAnyway
+	SweepBatch        = sweepBatch
+	SweepOwed         = sweepOwed
+	SweepPause        = sweepPause
+	TouchSendInterval = touchSendInterval
 )
 
-func (s *Sessions) AddTouch(t format.Touch, urgent bool) { s.touches.add(t, urgent) }
 func (s *Sessions) RaiseLevel(ctx context.Context) error { return s.raiseLevel(ctx) }
 func (s *Sessions) NewSweepPace() *sweepPace             { return s.newSweepPace() }
 func (p *sweepPace) Next(flying int) uint64              { return p.next(flying) }

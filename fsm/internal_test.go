@@ -14,26 +14,14 @@ import (
 func TestTouchesAreBounded(t *testing.T) {
 	ts := newTouches()
 	for i := range maxTouchesHeld + 10 {
-		ts.add(format.Touch{ID: session.ID{byte(i >> 16), byte(i >> 8), byte(i)}}, i%2 == 0)
+		if room := ts.add(format.Touch{ID: session.ID{byte(i >> 16), byte(i >> 8), byte(i)}}, i%2 == 0); room != (i < maxTouchesHeld) {
+			t.Fatalf("room for touch %d: %v", i, room)
+		}
 	}
-	total, first := 0, true
-	var last []format.Touch
-	for some := ts.take(); len(some) > 0; some = ts.take() {
-		if len(some) > maxTouches {
-			t.Fatalf("%d touches were taken at once", len(some))
-		}
-		if ordinary := slices.IndexFunc(some, func(one format.Touch) bool { return one.ID[2]%2 != 0 }); ordinary >= 0 && len(some) > maxOrdinaryTouches {
-			t.Fatalf("%d touches were taken at once, and number %d is not urgent", len(some), ordinary)
-		}
-		for _, one := range some {
-			if first && one.ID[2]%2 != 0 {
-				t.Fatal("one that can wait went before the urgent ones")
-			}
-		}
-		total, first, last = total+len(some), false, some
-	}
-	if total != maxTouchesHeld {
-		t.Errorf("%d touches are held", total)
+	last := ts.take()
+	firstOrdinary := slices.IndexFunc(last, func(one format.Touch) bool { return one.ID[2]%2 != 0 })
+	if len(last) != maxTouchesHeld || firstOrdinary != maxTouchesHeld/2 {
+		t.Errorf("%d touches were held, and %d urgent ones came first", len(last), firstOrdinary)
 	}
 	// A touch is ignored if the last call of "take" has returned a touch of the same
 	// session.

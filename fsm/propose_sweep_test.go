@@ -286,18 +286,20 @@ func TestALostTouchCostsNothingButATouchInterval(t *testing.T) {
 	})
 }
 
-func TestMoreTouchesThanACommandHoldsMakeSeveral(t *testing.T) {
+func TestTouch_NoSessionExpiresEarlyWhenManyAreActive(t *testing.T) {
 	InBubble(t, 1, func(t *testing.T, l *Log) {
 		m := l.Members[0]
-		n := l.Counted()
-		for i := range fsm.MaxOrdinaryTouches + 1 {
-			m.AddTouch(format.Touch{ID: session.ID{1, byte(i >> 8), byte(i)}, Active: Midnight}, false)
+		tokens := make([]session.Token, 5000)
+		for i := range tokens {
+			tokens[i] = m.Created(session.Create{Actor: Service()}).Token
 		}
-		Pass(2 * fsm.TouchSendInterval)
-		if got := l.Counted() - n; got != 2 {
-			t.Errorf("%d commands", got)
+		Pass(89 * time.Second) // just before their touches become urgent
+		for _, token := range tokens {
+			must.Get(m.Get(t.Context(), token, session.Client{}, true, session.Consistency{}))(t)
 		}
-	})
+		Pass(time.Minute)
+		m.MustLiveAll(tokens)
+	}, func(c *Config) { c.Policy.IdleTimeout = 2 * time.Minute })
 }
 
 func TestSweep_RevokeAllWaitsForWebhooksAndBlocksNothing(t *testing.T) {

@@ -1,7 +1,9 @@
 package fsm
 
 import (
+	"bytes"
 	"context"
+	"slices"
 	"sync"
 	"time"
 
@@ -15,37 +17,31 @@ const (
 	touchSendInterval = 2 * time.Second
 	// touchTimeout limits one attempt to send the collected touches.
 	touchTimeout = 5 * time.Second
-	// maxTouches limits how many touches one command contains, and so how many a node
-	// sends in each interval. Otherwise a node that reads many different sessions could
-	// fill the log.
-	maxTouches = 1024
-	// maxOrdinaryTouches limits those of them that are not urgent. With a higher limit, reads of
-	// many different sessions would use much of the processor to record their own times. A
-	// touch that has to wait until it is urgent is not lost, because the next read of the
-	// session creates it again.
-	maxOrdinaryTouches = 256
-	// maxTouchesHeld limits how many touches (records that a session was used) wait to be
-	// sent. Further ones are dropped, because the next read of the session creates them
-	// again.
+	// maxTouches limits how many touches one command contains. A node applies no other command in that time.
+	maxTouches = 256
+	// maxTouchesHeld limits how many touches wait to be sent. Further ones are lost, until the next read of the session
+	// creates them again.
 	maxTouchesHeld = 1 << 17
 )
 
-// touches collects touches until they are sent to the log. A touch records that a session
-// was used. There is at most one for each session. If the node fails, its touches are
-// lost, and their sessions may expire earlier by up to one touch interval.
+// touches collects touches until they are sent to the log. There is at most one for each session. All of them are sent in the
+// next interval, however many there are: a session whose touch stayed behind could expire long before its idle timeout. If the node
+// fails, its touches are lost, and their sessions may expire earlier by up to one touch interval.
 type touches struct {
 	wake chan struct{} // receives a value when an urgent touch is added
 
 	mu      sync.Mutex
-	urgent  map[session.ID]format.Touch // are sent first
-	waiting map[session.ID]format.Touch
-	sent    map[session.ID]format.Touch // the last touches that were sent; this node may not have applied them yet
+	waiting map[session.ID]heldTouch
+	sent    map[session.ID]heldTouch // the last touches that were taken; this node may not have applied them yet
+}
+
+type heldTouch struct {
+	format.Touch
+	urgent bool
 }
 
 func newTouches() touches {
-	return touches{
-		wake: make(chan struct{}, 1), urgent: make(map[session.ID]format.Touch), waiting: make(map[session.ID]format.Touch),
-	}
+	return touches{wake: make(chan struct{}, 1), waiting: make(map[session.ID]heldTouch)}
 }
 
 // recordUse checks whether the client is suspicious. If so, and if the policy is to end
@@ -99,7 +95,9 @@ func (s *Sessions) touch(v *session.View, c session.Client, active, urgent bool)
 	if !active {
 		t.Active = v.Session.LastActiveAt
 	}
-	s.touches.add(t, urgent || idle > v.Session.IdleTimeout*3/4)
+	if !s.touches.add(t, urgent || idle > v.Session.IdleTimeout*3/4) {
+		s.figures.touchesLost.Add(1)
+	}
 }
 
 // touchOf returns the record that a session was used. It contains the client's address
@@ -118,58 +116,45 @@ func (s *Sessions) touchBody(some []format.Touch) *format.TouchBody {
 	}
 }
 
-func (t *touches) add(one format.Touch, urgent bool) {
+// add holds a touch, unless its session already has one. An urgent touch replaces an ordinary one. It reports whether there was room.
+func (t *touches) add(one format.Touch, urgent bool) bool {
 	t.mu.Lock()
 	defer t.mu.Unlock()
-	if len(t.urgent)+len(t.waiting) >= maxTouchesHeld {
-		return
+	_, sent := t.sent[one.ID]
+	held, waits := t.waiting[one.ID]
+	switch {
+	case sent, waits && (held.urgent || !urgent):
+		return true
+	case !waits && len(t.waiting) >= maxTouchesHeld:
+		return false
 	}
-	for _, known := range []map[session.ID]format.Touch{t.urgent, t.sent} {
-		if _, ok := known[one.ID]; ok {
-			return
+	t.waiting[one.ID] = heldTouch{one, urgent}
+	if urgent {
+		select {
+		case t.wake <- struct{}{}:
+		default:
 		}
 	}
-	_, waits := t.waiting[one.ID]
-	switch {
-	case urgent:
-		delete(t.waiting, one.ID)
-		t.urgent[one.ID] = one
-		t.notify()
-	case !waits:
-		t.waiting[one.ID] = one
-	}
+	return true
 }
 
-func (t *touches) notify() {
-	select {
-	case t.wake <- struct{}{}:
-	default:
-	}
-}
-
-// take removes up to maxTouches touches and returns them: first the urgent ones, and then
-// others up to a total of maxOrdinaryTouches. The rest waits for the next interval.
+// take removes all touches and returns them, the urgent ones first. Otherwise they're in the order of the table, in which
+// neighbors share a page.
 func (t *touches) take() []format.Touch {
 	t.mu.Lock()
-	defer t.mu.Unlock()
-	t.sent = make(map[session.ID]format.Touch)
-	var some []format.Touch
-	take := func(from map[session.ID]format.Touch, limit int) {
-		for id, one := range from {
-			if len(some) >= limit {
-				return
-			}
-			some = append(some, one)
-			t.sent[id] = one
-			delete(from, id)
+	taken := t.waiting
+	t.sent, t.waiting = taken, make(map[session.ID]heldTouch)
+	t.mu.Unlock()
+	var urgent, ordinary []format.Touch
+	for _, held := range taken {
+		if held.urgent {
+			urgent = append(urgent, held.Touch)
+		} else {
+			ordinary = append(ordinary, held.Touch)
 		}
 	}
-	take(t.urgent, maxTouches)
-	take(t.waiting, maxOrdinaryTouches)
-	if len(t.urgent) > 0 {
-		t.notify()
-	}
-	return some
+	slices.SortFunc(ordinary, func(a, b format.Touch) int { return bytes.Compare(a.ID[:], b.ID[:]) })
+	return append(urgent, ordinary...)
 }
 
 // runTouches sends the collected touches until ctx ends. A touch records that a session
@@ -186,21 +171,29 @@ func (s *Sessions) runTouches(ctx context.Context) {
 		case <-urgent:
 			urgent = nil // further urgent touches wait for the tick, because otherwise each one would need a log entry
 		}
-		if some := s.touches.take(); len(some) > 0 {
-			s.sendTouches(ctx, some)
-		}
+		s.sendTouches(ctx, s.touches.take())
 	}
 }
 
-// sendTouches sends touches (records that sessions were used) in one command. The command
-// needs no request number, because applying it twice does no harm.
-func (s *Sessions) sendTouches(ctx context.Context, some []format.Touch) {
+// sendTouches sends one command after the other, so that writes can pass between them. After a failure, the rest is lost.
+func (s *Sessions) sendTouches(ctx context.Context, all []format.Touch) {
+	left := len(all)
+	for some := range slices.Chunk(all, maxTouches) {
+		if s.proposeTouches(ctx, some) != nil {
+			s.figures.touchesLost.Add(uint64(left))
+			return
+		}
+		left -= len(some)
+	}
+}
+
+// proposeTouches commits one command. It needs no request number, because applying it twice does no harm.
+func (s *Sessions) proposeTouches(ctx context.Context, some []format.Touch) error {
 	ctx, cancel := context.WithTimeout(ctx, touchTimeout)
 	defer cancel()
 	p, err := s.proposeRepeatable(ctx, format.Envelope{Type: format.CmdTouch}, s.touchBody(some))
-	if err != nil {
-		s.figures.touchesLost.Add(uint64(len(some)))
-		return
+	if err == nil {
+		s.figures.touches.Add(p.Count)
 	}
-	s.figures.touches.Add(p.Count)
+	return err
 }

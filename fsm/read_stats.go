@@ -27,7 +27,7 @@ func (s *Sessions) Backlog() (Backlog, error) {
 func (t *touches) held() int {
 	t.mu.Lock()
 	defer t.mu.Unlock()
-	return len(t.urgent) + len(t.waiting)
+	return len(t.waiting)
 }
 
 // figures holds the counters that Figures returns.
@@ -41,7 +41,7 @@ type Figures struct {
 	Sweeps      uint64 // sweep commands
 	Swept       uint64 // sessions and items that sweeps have removed
 	Touches     uint64 // touches (records that a session was used) that took effect
-	TouchesLost uint64 // touches that were lost because no leader answered in time
+	TouchesLost uint64 // touches that were lost because no leader answered in time, or too many were waiting
 }
 
 // Figures returns the counters of this process.
