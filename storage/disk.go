@@ -3,6 +3,7 @@ package storage
 import (
 	"bytes"
 	"runtime/debug"
+	"slices"
 	"sync"
 	"sync/atomic"
 
@@ -25,7 +26,14 @@ type disk struct {
 	cursors   sync.Pool             // contains values of type *bbolt.Cursor, for single reads
 	missed    atomic.Pointer[gap]   // where the last search for an ordered key found nothing
 	users     atomic.Int64          // number of users; when it reaches 0, the transaction ends
+
+	// recent holds pairs that were read from this state, by the hash of their keys. The requests for one page read the same session
+	// within moments, and a search mostly waits for memory. The state never changes, so a pair never becomes outdated.
+	recent [4096]atomic.Pointer[change]
 }
+
+// maxRecentBytes is the size of the largest pair in disk.recent.
+const maxRecentBytes = 4 << 10
 
 // gap is a range of keys that the file doesn't have. New session IDs ascend, so the check that one is unused falls into the
 // same gap as the previous check, and needs no search.
@@ -67,6 +75,10 @@ func (d *disk) get(key []byte, hash uint64) (value []byte, ok bool, err error) {
 			return c.value, !c.deleted, nil
 		}
 	}
+	recent := &d.recent[hash%uint64(len(d.recent))]
+	if c := recent.Load(); c != nil && bytes.Equal(c.key, key) {
+		return c.value, true, nil
+	}
 	defer recoverDamage(&err, debug.SetPanicOnFault(true))
 	if !scattered && d.missed.Load().has(key) {
 		return nil, false, nil
@@ -83,7 +95,12 @@ func (d *disk) get(key []byte, hash uint64) (value []byte, ok bool, err error) {
 	if value, err = checkedValue(key, stored); err != nil {
 		return nil, false, err
 	}
-	return bytes.Clone(value), true, nil
+	pair := slices.Concat(key, value)
+	value = slices.Clip(pair[len(key):])
+	if len(pair) <= maxRecentBytes {
+		recent.Store(&change{key: pair[:len(key)], value: value})
+	}
+	return value, true, nil
 }
 
 // point returns the log position up to which the file is complete.
