@@ -294,7 +294,7 @@ mutants: ## introduce faults into the code one by one, and check that a test det
 
 .PHONY: bench
 bench: export GOFLAGS := $(filter-out -pgo=off,$(GOFLAGS))
-bench: build bin/bench ## measure three nodes; PEERS=nats,etcd,redis compares them with these stores; ARGS='-quick' makes a smoke run
+bench: build bin/bench ## measure three nodes; PEERS=nats,redis compares them with these stores; ARGS='-quick' makes a smoke run
 	bin/bench $(if $(PEERS),-peers $(PEERS)) $(RECORDING) $(ARGS)
 
 .PHONY: bin/bench

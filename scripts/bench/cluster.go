@@ -8,6 +8,7 @@ import (
 	"math/rand/v2"
 	"net/http"
 	"os"
+	"strings"
 	"syscall"
 	"time"
 
@@ -149,11 +150,11 @@ func get(ctx context.Context, n *harness.Node, path, authorization string) (http
 
 // download returns the body of the response to a GET request that needs no key.
 func download(ctx context.Context, addr, path string) ([]byte, error) {
-	return exchange(ctx, http.MethodGet, addr, path)
+	return exchange(ctx, http.MethodGet, addr, path, "")
 }
 
-func exchange(ctx context.Context, method, addr, path string) ([]byte, error) {
-	request, err := http.NewRequestWithContext(ctx, method, "http://"+addr+path, nil)
+func exchange(ctx context.Context, method, addr, path, body string) ([]byte, error) {
+	request, err := http.NewRequestWithContext(ctx, method, "http://"+addr+path, strings.NewReader(body))
 	if err != nil {
 		return nil, err
 	}

@@ -5,7 +5,7 @@
 //
 //   - A session's whole life (life.go) is a steady load of visits, from the login to the logout or the expiry.
 //   - A cell (cells.go) is a load of one kind, such as 64 clients that create sessions. It is measured with a normal and with
-//     a large store, with a plain HTTP server (floor.go), and with peers: other products, such as etcd (peers.go).
+//     a large store, with a plain HTTP server (floor.go), and with peers: other products, such as NATS (peers.go).
 //     A CPU profile (profile.go) shows where the time of logins goes.
 //   - The Redis port (redisport.go) is compared with redis-server, and forward authentication (forwardauth.go) with oauth2-proxy.
 //   - A scenario (scenarios.go) is an event, such as a restart or the death of the leader. Peers lose their leaders in

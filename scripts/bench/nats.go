@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"slices"
 	"time"
 
 	"github.com/nats-io/nats.go"
@@ -28,6 +29,7 @@ type natsDriver struct {
 	streams []jetstream.JetStream
 	buckets []jetstream.KeyValue
 	ttl     time.Duration
+	leader  int // which of the processes led at the start
 }
 
 func startNATS(ctx context.Context, n *peerNodes) (*natsDriver, error) {
@@ -69,7 +71,23 @@ func startNATS(ctx context.Context, n *peerNodes) (*natsDriver, error) {
 			return d, err
 		}
 	}
-	return d, nil
+	return d, d.putFollowerFirst(ctx)
+}
+
+// putFollowerFirst makes a load with one client use a follower, as it does with Holdfast.
+func (d *natsDriver) putFollowerFirst(ctx context.Context) error {
+	stream, err := d.streams[0].Stream(ctx, "KV_"+natsBucket)
+	if err != nil {
+		return err
+	}
+	if d.leader = slices.Index([]string{"n1", "n2", "n3"}, stream.CachedInfo().Cluster.Leader); d.leader < 0 {
+		return errors.New("the bucket has no leader")
+	}
+	if d.leader == 0 {
+		slices.Reverse(d.streams)
+		slices.Reverse(d.buckets)
+	}
+	return nil
 }
 
 func (d *natsDriver) connect(addr string) error {

@@ -84,37 +84,48 @@ func (b *bench) killPeerLeader(ctx context.Context, name string) (time.Duration,
 	}
 }
 
-// throughFollower returns a failover whose writes go through the node after the leader.
-func throughFollower(d driver, leader int) failover {
-	return failover{leader, func(ctx context.Context) error { return d.create(ctx, leader+1, rand.Text(), []byte("{}")) }}
-}
-
-func natsFailover(ctx context.Context, n *peerNodes) (f failover, err error) {
+func natsFailover(ctx context.Context, n *peerNodes) (failover, error) {
 	d, err := startNATS(ctx, n)
 	if err != nil {
-		return f, err
+		return failover{}, err
 	}
-	stream, err := d.streams[0].Stream(ctx, "KV_"+natsBucket)
-	if err != nil {
-		return f, err
-	}
-	var leader int
-	_, err = fmt.Sscanf(stream.CachedInfo().Cluster.Leader, "n%d", &leader)
-	return throughFollower(d, leader-1), err
+	return failover{d.leader, func(ctx context.Context) error { return d.create(ctx, 0, rand.Text(), []byte("{}")) }}, nil
 }
 
 func etcdFailover(ctx context.Context, n *peerNodes) (f failover, err error) {
-	d, err := startEtcd(ctx, n)
+	addrs, err := harness.FreeAddrs(2 * nodeCount)
 	if err != nil {
 		return f, err
 	}
-	for i, client := range d.clients {
-		status, err := client.Status(ctx, client.Endpoints()[0])
-		if err != nil || status.Leader == status.Header.MemberId {
-			return throughFollower(d, i), err
+	clients, members := addrs[:nodeCount], addrs[nodeCount:]
+	cluster := fmt.Sprintf("n1=http://%s,n2=http://%s,n3=http://%s", members[0], members[1], members[2])
+	for i := range nodeCount {
+		client, member := "http://"+clients[i], "http://"+members[i]
+		if err := n.run("", "etcd", "--name", fmt.Sprintf("n%d", i+1), "--data-dir", "data", "--initial-cluster", cluster,
+			"--listen-client-urls", client, "--advertise-client-urls", client,
+			"--listen-peer-urls", member, "--initial-advertise-peer-urls", member); err != nil {
+			return f, err
 		}
 	}
-	return f, errors.New("no leader")
+	err = n.await(ctx, func(ctx context.Context) error {
+		f.leader = slices.IndexFunc(clients, func(addr string) bool {
+			leads, _ := metric(ctx, addr, "etcd_server_is_leader")
+			return leads == 1
+		})
+		if f.leader < 0 {
+			return errors.New("no leader")
+		}
+		return nil
+	})
+	f.write = httpWrite(http.MethodPost, clients[(f.leader+1)%nodeCount], "/v3/kv/put", `{"key":"a2V5"}`)
+	return f, err
+}
+
+func httpWrite(method, addr, path, body string) func(context.Context) error {
+	return func(ctx context.Context) error {
+		_, err := exchange(ctx, method, addr, path, body)
+		return err
+	}
 }
 
 // sentinelFailover adds three Sentinels to a primary and two replicas. Each write asks a Sentinel for the primary.
@@ -197,10 +208,6 @@ func consulFailover(ctx context.Context, n *peerNodes) (f failover, err error) {
 		}
 		return err
 	})
-	follower := clients[(f.leader+1)%nodeCount]
-	f.write = func(ctx context.Context) error {
-		_, err := exchange(ctx, http.MethodPut, follower, "/v1/kv/key")
-		return err
-	}
+	f.write = httpWrite(http.MethodPut, clients[(f.leader+1)%nodeCount], "/v1/kv/key", "{}")
 	return f, err
 }

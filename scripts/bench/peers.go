@@ -25,7 +25,7 @@ var peers = map[string]struct {
 	lives    bool                                              // its driver is a lifeDriver
 }{
 	"nats":   {"nats-server", natsFailover, asDriver(startNATS), true},
-	"etcd":   {"etcd", etcdFailover, asDriver(startEtcd), false},
+	"etcd":   {"etcd", etcdFailover, nil, false},
 	"redis":  {"redis-server", sentinelFailover, asDriver(startRedis), false},
 	"consul": {"consul", consulFailover, nil, false},
 }
