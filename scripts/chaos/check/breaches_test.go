@@ -80,6 +80,7 @@ var breaches = []struct{ invariant, name, given, right, wrong string }{
 
 // tolerated has histories that look wrong, although a correct cluster may answer so.
 var tolerated = map[string]string{
+	"a repeated take asks for an index after its first attempt":  "put i1 n1 v1, take i1 once1 unknown, get i1 strong dead, take i1 once1 after n1 index3",
 	"a write without an answer is executed":                      "create s1 n1 v1, patch s1 n2 unknown, read s1 final n2 v2",
 	"a write without an answer is not executed":                  "create s1 n1 v1, patch s1 n2 unknown, read s1 final n1 v1",
 	"a write that was proposed twice shows a later one":          "create s1 n1 v1, patch s1 n2 v3 shown3 for2, patch s1 t2 n3 v3, read s1 t9 n3 v3",

@@ -36,9 +36,9 @@ func once(t *tally, asked []*history.Op) (done []*history.Op) {
 			done = append(done, &one)
 		case op.Outcome == history.Unknown:
 		case first.Outcome == history.Unknown:
-			call := first.Call
+			call, atLeast := first.Call, first.AtLeast // a later attempt may ask for an index after the request's own
 			*first = *op
-			first.Call = call
+			first.Call, first.AtLeast = call, atLeast
 		default:
 			first.Return = min(first.Return, op.Return) // attempts may overlap, so a later one may be answered first
 			t.judged++
