@@ -22,7 +22,9 @@ type visitedCluster struct {
 }
 
 func (b *bench) startVisitedCluster(ctx context.Context, name, bin string, args ...string) (lifeStore, error) {
-	c, err := b.startCluster(ctx, 0, harness.ClusterConfig{Bin: bin, Args: append(args, "--touch-interval", b.minute.String())})
+	// A node creates its reserve file some time after its start, so the file could count as the sessions' disk space.
+	args = append(args, "--touch-interval", b.minute.String(), "--disk-reserve-bytes", "0")
+	c, err := b.startCluster(ctx, 0, harness.ClusterConfig{Bin: bin, Args: args})
 	if err != nil {
 		return lifeStore{}, err
 	}
