@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"flag"
 	"fmt"
+	"math"
 	"os"
 	"regexp"
 	"slices"
@@ -25,7 +26,7 @@ func TestFigures(t *testing.T) {
 	for page, blocks := range map[string]map[string]func() string{
 		"README.md": {"headline": f.headline},
 		"docs/performance.md": {
-			"summary": f.summary, "throughput": f.throughput, "latency": f.latency, "previous-release": f.previousRelease,
+			"capacity": f.capacity, "life": f.life, "peer-failover": f.peerFailover, "throughput": f.throughput, "latency": f.latency, "previous-release": f.previousRelease,
 			"profile": f.profile, "ports": f.ports, "failover": f.failover, "large-stores": f.largeStores, "origins": f.origins,
 		},
 		"docs/proof.md": {"totals": f.totals, "stall": f.stall, "soak": f.soak},
@@ -74,7 +75,7 @@ func (f figures) runs(name, row, store string, quantity func(results.Cell) float
 		if c.Row != row || c.Store != store {
 			continue
 		}
-		if c.Errors > 0 {
+		if c.Errors > 0 && store != "nats" { // the block "throughput" states those of NATS
 			f.t.Errorf("%s.json: %d requests of %s failed with %s", name, c.Errors, row, store)
 		}
 		values = append(values, quantity(c))
@@ -88,8 +89,7 @@ func (f figures) runs(name, row, store string, quantity func(results.Cell) float
 // compared returns three columns: the medians of two stores, and the range of their ratio within each run.
 func (f figures) compared(name, row, store, other string, quantity func(results.Cell) float64, format func(float64) string) string {
 	ours, theirs := f.runs(name, row, store, quantity), f.runs(name, row, other, quantity)
-	ratios := ratios(ours, theirs)
-	return fmt.Sprintf("%s | %s | %.2f to %.2f", format(median(ours)), format(median(theirs)), slices.Min(ratios), slices.Max(ratios))
+	return format(median(ours)) + " | " + format(median(theirs)) + " | " + ratioRange(ours, theirs)
 }
 
 func (f figures) events(name, row string) []results.Event {
@@ -120,14 +120,85 @@ func (f figures) pauses(fault string) []float64 {
 	return seconds
 }
 
+// headline gives the range of all runs, because the machine's speed drifts.
 func (f figures) headline() string {
-	return fmt.Sprintf("%s\nWhen the leader's process is killed, writes pause for %.2f seconds. When its machine goes silent, they pause for %.1f seconds "+
-		"([medians](docs/performance.md#failover)).", f.summary(), median(f.pauses("kill-leader")), median(f.pauses("cut-leader")))
+	span := func(row string) string {
+		all := f.runs("bench", row, "Holdfast", perSecond)
+		return rounded(slices.Min(all)) + " to " + rounded(slices.Max(all))
+	}
+	return fmt.Sprintf("Three nodes that share two cores serve %s reads or %s logins per second, depending on the run.\n"+
+		"By our estimate, three machines with two cores each carry [%s active users](docs/performance.md#how-many-users-a-cluster-carries).\n"+
+		"When the leader's process is killed, writes pause for %.2f seconds. When its machine goes silent, they pause for %.1f seconds "+
+		"([medians](docs/performance.md#failover)).", span("get-64"), span("create-64"), grouped(f.activeUsers(6)),
+		median(f.pauses("kill-leader")), median(f.pauses("cut-leader")))
 }
 
-func (f figures) summary() string {
-	thousands := func(row string) float64 { return median(f.runs("bench", row, "Holdfast", perSecond)) / 1000 }
-	return fmt.Sprintf("Three nodes that share two cores serve about %.0f,000 reads or %.0f,000 logins per second.", thousands("get-64"), thousands("create-64"))
+func lifeCPU(l results.Life) float64 { return l.CPU / 1e3 }
+
+// lives returns one quantity for each run of whole lives with a store.
+func (f figures) lives(store string, quantity func(results.Life) float64) (values []float64) {
+	for _, l := range record[results.Bench](f.t, "life").Lives {
+		if l.Store == store {
+			values = append(values, quantity(l))
+		}
+	}
+	if len(values) == 0 {
+		f.t.Fatalf("life.json has no run of %s", store)
+	}
+	return values
+}
+
+const visitSeconds = 300
+
+// visitCPU returns the milliseconds of the costliest run that removes events, as a cluster does once it's old enough.
+func (f figures) visitCPU() float64 {
+	return math.Ceil(slices.Max(f.lives("removing events", lifeCPU)))
+}
+
+// activeUsers is the manual's formula, rounded down to thousands.
+func (f figures) activeUsers(cores int) int {
+	return int(float64(cores)/2*visitSeconds/f.visitCPU()) * 1000
+}
+
+func (f figures) capacity() string {
+	rows := []string{"Three machines with | Active users | Logins per second"}
+	for _, cores := range []int{1, 2, 4} {
+		users := f.activeUsers(3 * cores)
+		rows = append(rows, fmt.Sprintf("%d %s each | %s | %s", cores, []string{"core", "cores"}[min(cores-1, 1)], grouped(users), rounded(float64(users)/visitSeconds)))
+	}
+	return table(rows) + fmt.Sprintf("\n\n```text\nactive users = cores of all three machines ÷ 2 × %d s per visit ÷ %.3f s of CPU time per visit\n```", visitSeconds, f.visitCPU()/1e3)
+}
+
+func (f figures) life() string {
+	rows := []string{"Per session | Holdfast | With removal of events | " + f.version("life", "other build") + " | NATS " + f.version("life", "nats") + " | Holdfast ÷ NATS"}
+	for _, q := range []struct {
+		title, format string
+		of            func(results.Life) float64
+	}{
+		{"CPU time, all nodes", "%.1f ms", lifeCPU},
+		{"Written to disk, all nodes", "%.0f KB", func(l results.Life) float64 { return l.Written / 1e3 }},
+		{"Disk space on one node", "%.1f KB", func(l results.Life) float64 { return l.Disk / 1e3 }},
+		{"99th percentile of its requests", "%.0f ms", func(l results.Life) float64 { return l.P99 / 1e3 }},
+		{"Activity writes", "%.1f", func(l results.Life) float64 { return l.ActivityWrites }},
+	} {
+		row := q.title
+		for _, store := range []string{"Holdfast", "removing events", "other build", "nats"} {
+			row += " | " + fmt.Sprintf(q.format, median(f.lives(store, q.of)))
+		}
+		rows = append(rows, row+" | "+ratioRange(f.lives("Holdfast", q.of), f.lives("nats", q.of)))
+	}
+	return table(rows)
+}
+
+func (f figures) peerFailover() string {
+	rows := []string{"Another store's leader is killed | Median write pause | Longest"}
+	names := map[string]string{"etcd": "etcd", "nats": "NATS", "consul": "Consul", "redis": "Redis Sentinel"}
+	for _, e := range f.events("failover", "peer-failover") {
+		peer, _, _ := strings.Cut(e.Note, ":")
+		_, longest, _ := strings.Cut(e.Note, "the longest ")
+		rows = append(rows, names[peer]+" "+f.version("failover", peer)+" | "+e.Figure+" | "+longest)
+	}
+	return table(rows)
 }
 
 // line is a row of a table, and the benchmark that it shows.
@@ -145,7 +216,11 @@ func (f figures) throughput() string {
 	} {
 		rows = append(rows, l.title+" | "+f.compared("bench", l.row, "Holdfast", "nats", perSecond, rounded))
 	}
-	return table(rows)
+	failed := 0
+	for _, c := range record[results.Bench](f.t, "bench").Cells {
+		failed += int(c.Errors)
+	}
+	return table(rows) + fmt.Sprintf("\n\nRequests to NATS that failed: %d. None to Holdfast did.", failed)
 }
 
 func (f figures) latency() string {
@@ -160,21 +235,27 @@ func (f figures) latency() string {
 }
 
 func (f figures) previousRelease() string {
-	rows := []string{"CPU time per request, compared with " + f.version("bench", "other build") + " | Change in each run"}
+	rows := []string{"CPU time, compared with " + f.version("bench", "other build") + " | Change in each run"}
 	sign := strings.NewReplacer("+0%", "0%", "-0%", "0%", "-", "−")
+	add := func(title string, ours, theirs []float64) {
+		var changes []string
+		for _, ratio := range ratios(ours, theirs) {
+			changes = append(changes, sign.Replace(fmt.Sprintf("%+.0f%%", 100*(ratio-1))))
+		}
+		rows = append(rows, title+" | "+strings.Join(changes, ", "))
+	}
+	add("A session's whole life", f.lives("Holdfast", lifeCPU), f.lives("other build", lifeCPU))
 	for _, l := range []line{
 		{"Logins, 64 clients", "create-64"},
 		{"Logins, 256 clients", "create-256"},
+		{"Logins, 1 client", "create-1"},
 		{"Logins at 500 per second", "create-at-500"},
+		{"Logins at 2,000 per second", "create-at-2000"},
 		{"Updates, 64 clients", "patch-64"},
 		{"Reads, 64 clients", "get-64"},
 		{"Reads, 256 clients", "get-256"},
 	} {
-		var changes []string
-		for _, ratio := range ratios(f.runs("bench", l.row, "Holdfast", cpu), f.runs("bench", l.row, "other build", cpu)) {
-			changes = append(changes, sign.Replace(fmt.Sprintf("%+.0f%%", 100*(ratio-1))))
-		}
-		rows = append(rows, l.title+" | "+strings.Join(changes, ", "))
+		add(l.title, f.runs("bench", l.row, "Holdfast", cpu), f.runs("bench", l.row, "other build", cpu))
 	}
 	return table(rows)
 }
@@ -232,7 +313,7 @@ func (f figures) largeStores() string {
 
 func (f figures) origins() string {
 	rows := []string{"Record | Commit | Date | Machine"}
-	for _, name := range []string{"bench", "ports", "large", "expiry", "chaos"} {
+	for _, name := range []string{"life", "bench", "ports", "large", "expiry", "failover", "chaos"} {
 		o := record[results.Origin](f.t, name)
 		rows = append(rows, fmt.Sprintf("[%s.json](results/%[1]s.json) | %s | %s | %s", name, o.Commit, o.Date, o.Machine))
 	}
@@ -249,6 +330,7 @@ func (f figures) totals() string {
 		"Commit | " + chaos.Commit + " | " + simulated.Commit,
 		"Runs | " + grouped(chaos.Runs+len(chaos.FailedRuns)) + " | " + grouped(simulated.Seeds),
 		"Runs that failed | " + grouped(len(chaos.FailedRuns)) + " | " + grouped(len(simulated.Broken)),
+		"Runs that hung, crashed, or were interrupted | " + grouped(chaos.Repeated+len(chaos.Unfinished)) + " | " + grouped(unfinished(simulated)),
 		"Faults injected | " + grouped(chaos.Faults) + " | " + grouped(simulated.Faults),
 		"Leaders killed | " + grouped(chaos.LeadersKilled) + " | not counted",
 		"Leader changes | " + grouped(chaos.LeaderChanges) + " | " + grouped(simulated.Failovers),
@@ -259,8 +341,12 @@ func (f figures) totals() string {
 
 func (f figures) stall() string {
 	s := record[results.Simulation](f.t, "stall")
-	return fmt.Sprintf("We tried to reproduce it in [%s runs](results/stall.json) that injected %s faults of those kinds. Failed runs: %d.", grouped(s.Seeds), grouped(s.Faults), len(s.Broken))
+	return fmt.Sprintf("We tried to reproduce it in [%s runs](results/stall.json) that injected %s faults of those kinds. Failed runs: %d. Further runs that didn't finish: %d.",
+		grouped(s.Seeds), grouped(s.Faults), len(s.Broken), unfinished(s))
 }
+
+// unfinished counts the runs that started without ending, whether or not they were repeated.
+func unfinished(s results.Simulation) int { return int(s.NextSeed-s.FirstSeed) - s.Seeds + s.Repeated }
 
 // soak shows the long runs that have been recorded, and names those that haven't.
 func (f figures) soak() string {
@@ -290,6 +376,11 @@ func ratios(ours, theirs []float64) []float64 {
 		each[i] = ours[i] / theirs[i]
 	}
 	return each
+}
+
+func ratioRange(ours, theirs []float64) string {
+	each := ratios(ours, theirs)
+	return fmt.Sprintf("%.2f to %.2f", slices.Min(each), slices.Max(each))
 }
 
 func median(values []float64) float64 { return slices.Sorted(slices.Values(values))[len(values)/2] }
