@@ -109,8 +109,8 @@ func (f *ForwardAuth) path(page string) string { return cmp.Or(f.Prefix, default
 // CallbackURL returns where the provider sends browsers back to an application.
 func (f *ForwardAuth) CallbackURL(app App) string { return app.Origin + f.path(callbackPage) }
 
-// routePath replaces Prefix with /auth in a request's path, so that routeTable matches it. Prefix doesn't apply to the check: load
-// balancers block /auth/check by name, and would expose the check at any other path.
+// routePath replaces Prefix with /auth in a request's path, so that routeTable matches it. The check always stays at /auth/check.
+// Load balancers keep visitors away from that exact path, so a prefixed copy would be public.
 func (f *ForwardAuth) routePath(path string) string {
 	if page, ok := strings.CutPrefix(path, f.Prefix); ok && f.Prefix != "" {
 		switch strings.TrimSuffix(page, "/") {

@@ -116,7 +116,8 @@ func (s *Sessions) touchBody(some []format.Touch) *format.TouchBody {
 	}
 }
 
-// add holds a touch, unless its session already has one. An urgent touch replaces an ordinary one. It reports whether there was room.
+// add queues a touch, and returns false if the queue is full. It ignores the touch if its session already has one, except that an
+// urgent touch replaces a queued ordinary touch.
 func (t *touches) add(one format.Touch, urgent bool) bool {
 	t.mu.Lock()
 	defer t.mu.Unlock()

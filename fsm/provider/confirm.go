@@ -163,8 +163,8 @@ func (s *Tokens) holderFor(ctx context.Context, of *session.Session) (found *hol
 	return found, err
 }
 
-// borrow copies the lender's confirmation to a session, and moves the lender's refresh token there. If the token stayed with the lender,
-// it would be lost when the lender expires.
+// borrow copies the lender's confirmation to a session, and moves the lender's refresh token to that session. Otherwise the
+// token would be deleted when the lender's session expires.
 func (s *Tokens) borrow(ctx context.Context, id session.ID, lender *holder) {
 	body := format.ConfirmBody{ID: id, At: lender.ConfirmedAt(), Profile: lender.Profile}
 	own, err := s.storedTokens(s.core.Background().Table(), id)

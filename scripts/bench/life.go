@@ -227,7 +227,8 @@ func (c *crowd) visit(ctx context.Context, v *visit, began time.Time) error {
 	return nil
 }
 
-// send makes one request. The end of the run doesn't interrupt it, because that would close its connection.
+// send makes one request and records its latency. It ignores the cancellation of ctx, because a canceled request would close a
+// connection that the next run reuses.
 func (c *crowd) send(ctx context.Context, due time.Time, v *visit, send func(context.Context, *visit) error) error {
 	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), load.DefaultTimeout)
 	defer cancel()

@@ -104,7 +104,7 @@ func (c visitedCluster) activityWrites(ctx context.Context) (sum int, err error)
 	return sum, nil
 }
 
-// lifeDriver is a driver for a peer that can expire idle sessions.
+// lifeDriver adds the calls that the row life needs from a peer: idle timeouts and logouts.
 type lifeDriver interface {
 	driver
 	// expiringAfter returns a driver whose writes set this TTL.

@@ -52,7 +52,7 @@ type Bench struct {
 	Events   []Event           `json:"events,omitempty"`
 }
 
-// Life is one run of whole lives of sessions with one store.
+// Life holds what a session cost one store, from login to logout or expiry, averaged over one run.
 type Life struct {
 	Store     string  `json:"store"`
 	Run       int     `json:"run"`
@@ -94,7 +94,7 @@ type Chaos struct {
 	Disk       string   `json:"disk"` // "memory" or "disk"
 	Runs       int      `json:"runs"`
 	FailedRuns []string `json:"failed_runs"` // the reason for each; the other sums leave these runs out
-	// A run is recorded when it starts, so that a hang or a crash leaves a trace. The next campaign repeats it first.
+	// A run is recorded when it starts, so that a hang or a crash leaves a trace. The next `make chaos` repeats it first.
 	Unfinished    []ChaosRun       `json:"unfinished_runs,omitempty"`
 	Repeated      int              `json:"repeated_runs"`
 	Seconds       int              `json:"seconds"`
