@@ -123,7 +123,7 @@ func (f figures) pauses(fault string) []float64 {
 // headline gives the range of all runs, because the machine's speed drifts.
 func (f figures) headline() string {
 	span := func(row string) string {
-		all := f.runs("bench", row, "Holdfast", perSecond)
+		all := append(f.runs("bench", row, "Holdfast", perSecond), f.runs("large", row, "Holdfast", perSecond)...) // both have the row
 		return rounded(slices.Min(all)) + " to " + rounded(slices.Max(all))
 	}
 	return fmt.Sprintf("Three nodes that share two cores serve %s reads or %s logins per second, depending on the run.\n"+
@@ -257,6 +257,7 @@ func (f figures) previousRelease() string {
 	} {
 		add(l.title, f.runs("bench", l.row, "Holdfast", cpu), f.runs("bench", l.row, "other build", cpu))
 	}
+	add("Reads of all 100,000 sessions", f.runs("spread", "get-spread", "Holdfast", cpu), f.runs("spread", "get-spread", "other build", cpu))
 	return table(rows)
 }
 
@@ -313,7 +314,7 @@ func (f figures) largeStores() string {
 
 func (f figures) origins() string {
 	rows := []string{"Record | Commit | Date | Machine"}
-	for _, name := range []string{"life", "bench", "ports", "large", "expiry", "failover", "chaos"} {
+	for _, name := range []string{"life", "bench", "spread", "ports", "large", "expiry", "failover", "chaos"} {
 		o := record[results.Origin](f.t, name)
 		rows = append(rows, fmt.Sprintf("[%s.json](results/%[1]s.json) | %s | %s | %s", name, o.Commit, o.Date, o.Machine))
 	}
