@@ -45,6 +45,9 @@ func OpenFiles(dir string) (Files, error) {
 	if err := datadir.PrivateDir(dir); err != nil {
 		return d, err
 	}
+	if err := d.hideFromGit(); err != nil {
+		return d, err
+	}
 	if missing(d.ClusterKey()) {
 		if err := datadir.CreateClusterKey(d.ClusterKey()); err != nil {
 			return d, err
@@ -56,6 +59,16 @@ func OpenFiles(dir string) (Files, error) {
 		}
 	}
 	return d, d.ensureLogin()
+}
+
+// hideFromGit keeps the keys out of the repository of an application in which the user runs `holdfast dev`. It leaves a
+// --data-dir that isn't empty alone, because the files there may be the user's.
+func (d Files) hideFromGit() error {
+	ignore := filepath.Join(d.Dir, ".gitignore")
+	if there, _ := os.ReadDir(d.Dir); !missing(ignore) || len(there) > 0 && filepath.Base(d.Dir) != DefaultDir {
+		return nil
+	}
+	return os.WriteFile(ignore, []byte("*\n"), 0o600)
 }
 
 func missing(path string) bool {

@@ -19,3 +19,14 @@ func TestAHealedServerCounts(t *testing.T) {
 		t.Errorf("%d servers, want 3", got)
 	}
 }
+
+func TestOpenFiles_HidesKeysFromGit(t *testing.T) {
+	app := t.TempDir()
+	must.Do(t, os.WriteFile(filepath.Join(app, "index.js"), nil, 0o600))
+	for dir, hidden := range map[string]bool{filepath.Join(app, DefaultDir): true, filepath.Join(app, "nodes"): true, app: false} {
+		must.Get(OpenFiles(dir))(t)
+		if text, _ := os.ReadFile(filepath.Join(dir, ".gitignore")); (string(text) == "*\n") != hidden {
+			t.Errorf("%s: .gitignore has %q", dir, text)
+		}
+	}
+}

@@ -3,7 +3,6 @@ package devcluster
 import (
 	_ "embed"
 	"os"
-	"path/filepath"
 	"strings"
 	"text/template"
 
@@ -51,10 +50,11 @@ func (c *localCluster) guide(console string) (string, error) {
 	return strings.TrimRight(b.String(), "\n"), err
 }
 
-// programName returns the command with which the user started this program.
+// programName returns the command with which the user started this program. That's a path, a name in PATH, or a launcher's
+// command such as "npx @holdfast/server".
 func programName() string {
 	name := os.Args[0]
-	if !strings.Contains(name, string(filepath.Separator)) {
+	if missing(name) {
 		return name
 	}
 	return output.ShellQuote(name)
