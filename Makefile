@@ -156,13 +156,12 @@ build-js: install-js ## install the dependencies of the JavaScript clients and b
 
 # The guides install these files. A release contains the same, but takes some minutes.
 .PHONY: pack-js
-pack-js: build-js ## pack the JavaScript clients into dist/, for npm install
-	@rm -rf dist/js dist/holdfast-{node,react,next}-*.tgz && mkdir -p dist/js
-	@tar -c -C client/js --exclude node_modules node react next | tar -x -C dist/js
-	cd dist && for each in node react next; do \
-		(cd js/$$each && $(WITH_NODE) npm pkg delete scripts.prepare) && cp ../LICENSE js/$$each && \
-		$(WITH_NODE) npm pack --silent --ignore-scripts ./js/$$each || exit; done
-	@rm -r dist/js
+pack-js: HAS_GO := $(shell command -v $(GO))
+pack-js: build-js ## pack the JavaScript clients into dist/, for npm install; with Go, also the server for this machine
+	@$(if $(HAS_GO),$(MAKE) --no-print-directory build,echo 'make pack-js: leaving out @holdfast/server, which needs Go')
+	@rm -f dist/holdfast-{node,react,next,server}-*.tgz
+	@$(WITH_NODE) node client/js/pack.mjs --out dist --version "$$(scripts/version)" \
+		$(if $(HAS_GO),"$$($(GO) env GOOS)/$$($(GO) env GOARCH)=bin/holdfast")
 
 # Bun and Deno differ from Node.js in the errors of fetch and in node:http, so the tests with real nodes also run there.
 # The left-out tests use @auth0/nextjs-auth0, which does not work in Deno, or flags of Node.js.
@@ -238,7 +237,7 @@ release: ## build everything that people install into dist/, with the version fr
 
 REGISTRY ?= ghcr.io/holdfastdb
 .PHONY: publish
-publish: ## publish what `make release TAG=v1.2.3` has built; needs the same TAG, and the secrets in docs/contributing.md
+publish: ## publish what `make release TAG=v1.2.3` has built; the release workflow runs this
 	scripts/publish dist '$(TAG)' $(REGISTRY)
 
 .PHONY: test-release
@@ -263,8 +262,8 @@ lint: bin/staticcheck bin/gofumpt ## vet, staticcheck, gofumpt; check that the p
 
 .PHONY: test-workflows
 test-workflows: export PATH := $(HOME)/.cache/holdfast/actionlint/bin:$(PATH)
-test-workflows: ## lint the workflows in .github, and the script that publishes releases
-	@scripts/ci-packages actionlint || { test "$$HOLDFAST_TOOLS" != required; exit; }; actionlint && shellcheck scripts/publish
+test-workflows: ## lint the workflows in .github, and the scripts that publish releases
+	@scripts/ci-packages actionlint || { test "$$HOLDFAST_TOOLS" != required; exit; }; actionlint && shellcheck scripts/publish scripts/publish-packages scripts/version
 
 .PHONY: vuln
 vuln: ## look for known vulnerabilities in what the server and the Go client use; needs the network

@@ -245,7 +245,7 @@ func TestTheClientsHaveTheVersionOfTheLatestRelease(t *testing.T) {
 	declaration := regexp.MustCompile(`(?m)^(?:__version__ =|  "version":) "(.*)"`)
 	for _, file := range []string{
 		"client/django/django_holdfast/__init__.py", "client/python/holdfast_client/__init__.py",
-		"client/js/next/package.json", "client/js/node/package.json", "client/js/react/package.json",
+		"client/js/next/package.json", "client/js/node/package.json", "client/js/react/package.json", "client/js/server/package.json",
 	} {
 		if version := declaration.FindStringSubmatch(strings.Join(prose(t, file), "\n"))[1]; version != latest {
 			t.Errorf("%s has version %s, but the latest release is %s", file, version, latest)

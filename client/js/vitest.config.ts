@@ -24,4 +24,4 @@ const maxWorkers = Math.max(3, availableParallelism() - 1);
 /** Hides the advice of oidc-provider for production. */
 const onConsoleLog = (text: string): boolean => !text.startsWith("oidc-provider ");
 
-export default defineConfig({ test: { projects: ["node", "react", "next"].map(project), maxWorkers, onConsoleLog } });
+export default defineConfig({ test: { projects: ["node", "react", "next", "server"].map(project), maxWorkers, onConsoleLog } });

@@ -9,9 +9,13 @@ import (
 	"strings"
 )
 
-// packClients builds the packages for JavaScript and Python.
-func (s *source) packClients(ctx context.Context, dir string) error {
-	cmd := exec.CommandContext(ctx, filepath.Join(s.root, "scripts", "pack-clients"), dir, s.version)
+// packClients builds the packages for JavaScript and Python, including the npm packages with the binaries.
+func (s *source) packClients(ctx context.Context, dir string, builds []build) error {
+	args := []string{dir, s.version, "--licenses", s.path("made/licenses.txt")}
+	for _, b := range builds {
+		args = append(args, b.os+"/"+b.arch+"="+b.path)
+	}
+	cmd := exec.CommandContext(ctx, s.path("scripts/pack-clients"), args...)
 	cmd.Dir, cmd.Stdout, cmd.Stderr = s.root, os.Stderr, os.Stderr
 	return cmd.Run()
 }

@@ -75,7 +75,7 @@ func release(ctx context.Context, o options) error {
 		{"Debian packages", func() error { return src.writeDebianPackages(dir, builds) }},
 		{"container images", func() error { return src.writeImages(dir, builds) }},
 		{"Helm chart", func() error { return src.writeChart(dir, o.image) }},
-		{"packages for JavaScript and Python", func() error { return src.packClients(ctx, dir) }},
+		{"packages for JavaScript and Python", func() error { return src.packClients(ctx, dir, builds) }},
 		{"SBOM", func() error { return src.writeSBOM(dir, builds) }},
 		{"release notes", func() error { return src.writeNotes(dir) }},
 		{"checksums", func() error { return writeChecksums(dir) }},

@@ -13,6 +13,8 @@ import (
 	"strings"
 	"testing"
 	"time"
+
+	"golang.org/x/mod/module"
 )
 
 // fakeBuilds writes a few bytes in place of each binary, so that the packages can be tested without a long build.
@@ -170,12 +172,14 @@ func TestNotesAreTheSectionOfTheVersion(t *testing.T) {
 }
 
 func TestTheVersionComesFromTheChangeLog(t *testing.T) {
-	s := &source{root: t.TempDir(), time: time.Unix(1_700_000_000, 0)}
-	run(t, exec.Command("git", "init", "--quiet", s.root))
+	s := newRepository(t)
+	t.Setenv("GIT_COMMITTER_DATE", "2023-11-14T23:13:20+01:00")
 	for _, step := range []struct{ file, text, want string }{
 		{"CHANGELOG.md", "# Changelog\n\n## Unreleased\n\n## 0.3.0 - 2026-12-22\n\n## 0.2.0 - 2026-12-21\n", "v0.3.1-0.20231114221320-COMMIT"},
 		{"CHANGELOG.md", "# Changelog\n\n## 0.4.0 - 2027-01-04\n\n## 0.3.0 - 2026-12-22\n", "v0.4.0"},
 		{"main.go", "package main\n", "v0.4.1-0.20231114221320-COMMIT"},
+		{"CHANGELOG.md", "# Changelog\n\n## 0.5.0-rc.1 - 2027-02-01\n", "v0.5.0-rc.1"},
+		{"main.go", "package other\n", "v0.5.0-rc.1.0.20231114221320-COMMIT"},
 	} {
 		commit(t, s, step.file, step.text)
 		got, err := s.versionOfChangeLog(t.Context())
@@ -183,6 +187,22 @@ func TestTheVersionComesFromTheChangeLog(t *testing.T) {
 			t.Errorf("after a commit of %q: %q, %v; want %q", step.text, got, err, want)
 		}
 	}
+	if err := os.RemoveAll(s.path(".git")); err != nil {
+		t.Fatal(err)
+	}
+	if got, err := s.versionOfChangeLog(t.Context()); err != nil || !module.IsPseudoVersion(got) {
+		t.Errorf("without Git's files: %q, %v", got, err)
+	}
+}
+
+// newRepository returns a repository without commits that has the script for versions.
+func newRepository(t *testing.T) *source {
+	t.Helper()
+	s := &source{root: t.TempDir(), version: "0.5.0"}
+	git(t, s, "init")
+	run(t, exec.Command("mkdir", s.path("scripts")))
+	run(t, exec.Command("cp", "../version", s.path("scripts")))
+	return s
 }
 
 func git(t *testing.T, s *source, args ...string) string {
@@ -200,14 +220,13 @@ func commit(t *testing.T, s *source, file, text string) {
 }
 
 func TestCheckTag_MustAgreeWithChangeLog(t *testing.T) {
-	s := &source{root: t.TempDir(), version: "0.5.0"}
+	s := newRepository(t)
 	check := func(s *source, tag, want string) {
 		t.Helper()
 		if err := s.checkTag(t.Context(), tag); (err == nil) != (want == "") || err != nil && !strings.Contains(err.Error(), want) {
 			t.Errorf("%s: got %v, want %q", tag, err, want)
 		}
 	}
-	git(t, s, "init")
 	commit(t, s, "CHANGELOG.md", "## Unreleased\n\n## 0.4.0\n")
 	git(t, s, "tag", "v0.5.0")
 	check(s, "v0.5.0", "this commit is no release")

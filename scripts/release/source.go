@@ -3,7 +3,6 @@ package main
 import (
 	"bytes"
 	"context"
-	"errors"
 	"fmt"
 	"os"
 	"os/exec"
@@ -14,7 +13,6 @@ import (
 	"time"
 
 	"golang.org/x/mod/module"
-	"golang.org/x/mod/semver"
 )
 
 // source is the commit from which a release is built.
@@ -74,34 +72,10 @@ func openSource(ctx context.Context, version string, uncommitted bool) (*source,
 	return s, err
 }
 
-// releaseHeading matches the heading of a release in the change log, such as "## 1.2.3 - 2026-12-01".
-var releaseHeading = regexp.MustCompile(`(?m)^## (\d\S*)`)
-
-// versionOfChangeLog returns the newest version in the change log, if the commit is the one that releases it: the commit
-// changes the change log, and leaves no section "Unreleased". Any other commit gets a pseudo-version after that release.
+// versionOfChangeLog returns the version that the commit releases, or else a pseudo-version after the newest release.
 func (s *source) versionOfChangeLog(ctx context.Context) (string, error) {
-	text, err := os.ReadFile(s.path("CHANGELOG.md"))
-	if err != nil {
-		return "", err
-	}
-	heading := releaseHeading.FindSubmatch(text)
-	if heading == nil {
-		return "", errors.New(`CHANGELOG.md has no release: add a heading such as "## 1.2.3 - 2026-12-01"`)
-	}
-	newest := "v" + string(heading[1])
-	lastChange, err := output(ctx, s.root, "git", "log", "-1", "--format=%H", "--", "CHANGELOG.md")
-	if err != nil {
-		return "", err
-	}
-	if lastChange != s.commit || section(string(text), "Unreleased") != "" {
-		return module.PseudoVersion(semver.Major(newest), newest, s.time, s.commit[:12]), nil
-	}
-	// In a shallow clone, the oldest commit seems to change every file.
-	shallow, err := output(ctx, s.root, "git", "rev-parse", "--is-shallow-repository")
-	if shallow == "true" {
-		return "", errors.New("the version comes from the history, and this clone is shallow: run git fetch --unshallow")
-	}
-	return newest, err
+	version, err := output(ctx, s.root, s.path("scripts/version"))
+	return "v" + version, err
 }
 
 // checkTag returns an error unless the tag names this commit, and the change log says that this commit releases that version.

@@ -1,0 +1,25 @@
+const platforms = ["linux-x64", "linux-arm64", "darwin-x64", "darwin-arm64"];
+
+/** Returns the path of the `holdfast` program: `HOLDFAST_BIN`, or the one that npm has installed for this machine. */
+export function binaryPath(): string {
+  const own = process.env["HOLDFAST_BIN"];
+  if (own) {
+    return own;
+  }
+  if (process.platform === "win32") {
+    throw new Error("Holdfast doesn't run on Windows itself. Run this command in WSL: https://learn.microsoft.com/windows/wsl/install");
+  }
+  const platform = `${process.platform}-${process.arch}`;
+  if (!platforms.includes(platform)) {
+    throw new Error(`@holdfast/server has no binary for ${platform}. Build Holdfast with Go, and set HOLDFAST_BIN to its path.`);
+  }
+  try {
+    return require.resolve(`@holdfast/server-${platform}/holdfast`);
+  } catch (cause) {
+    throw new Error(
+      `The optional dependency @holdfast/server-${platform} isn't installed. Install @holdfast/server again on this machine, ` +
+        "without --omit=optional. Don't copy node_modules between platforms, such as into a container or WSL.",
+      { cause },
+    );
+  }
+}
