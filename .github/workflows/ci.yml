@@ -25,6 +25,7 @@ jobs:
       options: --privileged --init --shm-size 1g
     env:
       GOTOOLCHAIN: auto
+      HOLDFAST_REDIS_CASES: /tmp/redis-cases.json
     steps:
       - uses: actions/checkout@v6
         with:
@@ -34,6 +35,13 @@ jobs:
         with:
           init-shell: none
       - run: git config --system --add safe.directory '*' # the checkout belongs to the runner's user
+      - name: Fetch the Redis compatibility cases
+        env:
+          COMMIT: 79bd7e8739d90f23abccd382c2b344168866202e
+          SHA256: 757e7046f08f1eb78c38dfb9504e040f8a0821ac0caff023071269d9154acce1
+        run: |
+          curl -fsS --retry 3 -o "$HOLDFAST_REDIS_CASES" "https://raw.githubusercontent.com/tair-opensource/resp-compatibility/$COMMIT/cts.json"
+          echo "$SHA256  $HOLDFAST_REDIS_CASES" | sha256sum --check
       - run: .ci/run
 
   vulnerabilities:
@@ -45,5 +53,6 @@ jobs:
           persist-credentials: false
       - uses: actions/setup-go@v6
         with:
-          go-version-file: go.mod
+          go-version: "1.26" # go.mod names the oldest Go that works, which has known vulnerabilities
+          check-latest: true
       - run: make vuln

@@ -13,14 +13,10 @@ jobs:
   ci:
     uses: ./.github/workflows/ci.yml
 
-  publish:
-    needs: ci
+  # The build runs the scripts of dependencies, so it can't get a token that publishes.
+  build:
     runs-on: ubuntu-latest
     timeout-minutes: 60
-    environment: release
-    permissions:
-      contents: write
-      packages: write
     steps:
       - uses: actions/checkout@v6
         with:
@@ -28,19 +24,41 @@ jobs:
           persist-credentials: false
       - uses: actions/setup-go@v6
         with:
-          go-version-file: go.mod
+          go-version: "1.26" # go.mod names the oldest Go that works, which has known vulnerabilities
+          check-latest: true
           cache: false
       - uses: actions/setup-node@v6
         with:
           node-version: 24
           package-manager-cache: false
+      - run: make release TAG="$GITHUB_REF_NAME"
+      - uses: actions/upload-artifact@v6
+        with:
+          name: dist
+          path: dist
+          if-no-files-found: error
+
+  # npm and PyPI trust this file's name and this job's environment, so neither can be renamed without telling them.
+  publish:
+    needs: [ci, build]
+    runs-on: ubuntu-latest # npm's trusted publishing rejects self-hosted runners
+    timeout-minutes: 30
+    environment: release
+    permissions:
+      contents: write
+      packages: write
+      id-token: write
+    steps:
+      - uses: actions/checkout@v6
+        with:
+          persist-credentials: false
+      - uses: actions/download-artifact@v7
+        with:
+          name: dist
+          path: dist
       - uses: mamba-org/setup-micromamba@v2
         with:
           init-shell: none
-      # The build runs the scripts of dependencies, so it gets no secrets.
-      - run: make release TAG="$GITHUB_REF_NAME"
       - run: make publish TAG="$GITHUB_REF_NAME"
         env:
           GH_TOKEN: ${{ github.token }}
-          NPM_TOKEN: ${{ secrets.NPM_TOKEN }}
-          PYPI_TOKEN: ${{ secrets.PYPI_TOKEN }}
