@@ -50,6 +50,7 @@ var frameworks = []framework{
 		streamedLogin:   "Next.js doesn't tell when a response has begun",
 		errorPageCookie: "Next.js drops the cookies of a route handler that throws",
 	}},
+	{name: "Hono", command: tool("node", "hono.js")},
 	{name: "Django", command: gunicorn("shop_django:app", "--threads=4"), lacks: map[feature]string{
 		impersonation: noSecondCookie, reactRoutes: notInJavaScript,
 		streamedLogin: "Django streams a response after all middleware has returned",

@@ -3,6 +3,7 @@ package frameworks
 import (
 	"html"
 	"net/http"
+	"net/http/httptest"
 	"net/url"
 	"os"
 	"path/filepath"
@@ -14,12 +15,20 @@ import (
 	"github.com/holdfastdb/holdfast/client/internal/nodes"
 )
 
-// recipes has the arguments of Node.js that build and start each application of docs/frameworks.md.
-var recipes = map[string]struct{ build, start string }{
-	"SvelteKit":    {"../../node_modules/.bin/vite build", "build"},
-	"Nuxt":         {"../../node_modules/.bin/nuxt build", ".output/server/index.mjs"},
-	"React Router": {"../../node_modules/.bin/react-router build", "../../node_modules/.bin/react-router-serve build/server/index.js"},
-	"Hono":         {"", "src/index.ts"},
+// recipe is an application of docs/frameworks.md. Its commands are arguments of Node.js.
+type recipe struct {
+	build []string // also checks the types
+	start string
+	more  func(*testing.T, *shop) // tests the routes that the skeleton adds
+}
+
+const bin = "../../node_modules/.bin/"
+
+var recipes = map[string]recipe{
+	"SvelteKit":    {[]string{"vite build", "svelte-check --fail-on-warnings"}, "build", postToOwnEndpoint},
+	"Nuxt":         {[]string{"nuxt prepare", "vue-tsc --build --noEmit", "nuxt build"}, ".output/server/index.mjs", nil},
+	"React Router": {[]string{"react-router typegen", "tsc", "react-router build"}, bin + "react-router-serve build/server/index.js", nil},
+	"Hono":         {[]string{"tsc"}, "src/index.ts", returnFetchedResponse},
 }
 
 // cook writes the files of a recipe into a new application, builds it, and returns its directory.
@@ -34,10 +43,11 @@ func cook(t *testing.T, name string) string {
 	for _, file := range regexp.MustCompile("(?s)```\\w+\n((?://|<!--) (\\S+).*?)```").FindAllStringSubmatch(section, -1) {
 		path := filepath.Join(dir, file[2])
 		must.Do(t, os.MkdirAll(filepath.Dir(path), 0o700))
-		must.Do(t, os.WriteFile(path, []byte(file[1]), 0o600))
+		more, _ := os.ReadFile(path) // the skeleton can continue a file
+		must.Do(t, os.WriteFile(path, append([]byte(file[1]), more...), 0o600))
 	}
-	if args := recipes[name].build; args != "" {
-		must.Do(t, build(dir, tool("node", strings.Fields(args)...)(t)...))
+	for _, args := range recipes[name].build {
+		must.Do(t, build(dir, tool("node", strings.Fields(bin+args)...)(t)...))
 	}
 	return dir
 }
@@ -68,9 +78,9 @@ func (r *response) submit(text string, fields url.Values, headers ...string) *re
 
 func (r *response) wantText(text string, times int) *response {
 	r.browser.t.Helper()
-	page := regexp.MustCompile(`(?s)<!--.*?-->|<script.*?</script>`).ReplaceAllString(r.want(200).text, "")
-	if strings.Count(page, text) != times {
-		r.failf("want %q %d times in %s", text, times, page)
+	shown := regexp.MustCompile(`(?s)<!--.*?-->|<script.*?</script>`).ReplaceAllString(r.want(200).text, "")
+	if strings.Count(shown, text) != times {
+		r.failf("want %q %d times in %s", text, times, shown)
 	}
 	return r
 }
@@ -84,12 +94,17 @@ func TestRecipes(t *testing.T) {
 			command := tool("node", strings.Fields(recipe.start)...)(t)
 			s.url, s.Program = serve(t, cook(t, name), cluster, command, append(link.env, "PROTOCOL_HEADER=x-forwarded-proto"))
 			followTheGuide(t, s, link)
+			if recipe.more != nil {
+				recipe.more(t, s)
+			}
 		})
 	}
 }
 
+const page = "Accept: text/html"
+
 func followTheGuide(t *testing.T, s *shop, link *link) {
-	const page, firefox = "Accept: text/html", "User-Agent: Mozilla/5.0 (X11; Linux x86_64; rv:150.0) Gecko/20100101 Firefox/150.0"
+	const firefox = "User-Agent: Mozilla/5.0 (X11; Linux x86_64; rv:150.0) Gecko/20100101 Firefox/150.0"
 	laptop, phone, user := s.browser(t), s.browser(t), newUser()
 	form := laptop.get("/", page).wantText("Log in", 1)
 	form.submit("Log in", url.Values{"user": {user}, "password": {"wrong"}}).want(403).wantNoCookie()
@@ -105,7 +120,7 @@ func followTheGuide(t *testing.T, s *shop, link *link) {
 		r.failf("want a cookie that outlives the browser")
 	}
 
-	list := laptop.get("/", page).wantText("Hello "+user, 1).wantText("Log out", 2).wantText("(this device)", 1)
+	list := laptop.get("/", page).wantText("Hello "+user, 1).wantText("Log out", 3).wantText("(this device)", 1)
 	if !list.lists("Vary", "Cookie") && !list.lists("Cache-Control", "private") {
 		list.failf("want headers that keep the page from other users")
 	}
@@ -114,9 +129,42 @@ func followTheGuide(t *testing.T, s *shop, link *link) {
 
 	link.isDown.Store(true)
 	laptop.get("/", page).want(503).wantNoCookie()
+	laptop.get("/account", page).want(503).wantNoCookie()
 	link.isDown.Store(false)
 
-	laptop.get("/", page).wantText("Log out", 1).submit("(this device)", nil)
+	laptop.get("/", page).wantText("Log out", 2).submit("(this device)", nil)
 	laptop.get("/", page).wantText("Log in", 1)
 	list.submit("(this device)", nil).want(401)
+
+	for _, b := range []*browser{laptop, phone} {
+		b.get("/", page).submit("Log in", login)
+		b.get("/account", page).wantText("Account of "+user, 1)
+	}
+	laptop.get("/", page).submit("Log out everywhere", url.Values{"everywhere": {""}})
+	for _, b := range []*browser{laptop, phone} {
+		if r := b.get("/account", page); r.Header.Get("Location") != "/" || strings.Contains(r.text, user) {
+			r.failf("want a redirect to the login form")
+		}
+	}
+}
+
+// SvelteKit's event.fetch gives a request to the application's own endpoint an Origin, but no Host.
+func postToOwnEndpoint(t *testing.T, s *shop) {
+	b := s.browser(t)
+	b.get("/", page).submit("Log in", url.Values{"user": {newUser()}, "password": {"lighthouse"}})
+	b.post("/buy", nil, "Origin: "+s.url, "X-Forwarded-Proto: http").wantText(`{"cart":["book"]}`, 1)
+	b.post("/cart", nil, "Origin: https://evil.example", "X-Forwarded-Proto: http").want(403)
+}
+
+// The headers of a fetched response can't be changed, so finish returns a new response.
+func returnFetchedResponse(t *testing.T, s *shop) {
+	upstream := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) {
+		w.Header().Set("Vary", "Accept-Language")
+		w.Header().Set("Set-Cookie", "theme=dark")
+	}))
+	defer upstream.Close()
+	r := s.browser(t).get("/relay?from=" + upstream.URL).want(200)
+	if !r.lists("Vary", "Accept-Language", "Cookie") || r.cookie() == nil || len(r.Cookies()) != 3 {
+		r.failf("want the upstream's headers and the session's")
+	}
 }

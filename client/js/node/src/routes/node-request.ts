@@ -19,7 +19,9 @@ type NodeRequest = IncomingMessage & {
  */
 export function headersOf(request: Request | IncomingMessage): Headers {
   if (request.headers instanceof Headers) {
-    return request.headers;
+    // A request that never crossed the network, such as one of SvelteKit's `event.fetch`, has its host only in its URL.
+    const { headers, url } = request as Request;
+    return headers.has("host") ? headers : new Headers([...headers, ["host", new URL(url).host]]);
   }
   const { headers, socket, ip, app } = request as NodeRequest;
   // HTTP/2, which Vite uses over https, has pseudo-headers whose names begin with a colon. `:authority` replaces Host.
