@@ -25,8 +25,8 @@ func readFile(t *testing.T, path string) string {
 func TestTheDocumentShowsWhatIsTested(t *testing.T) {
 	block := regexp.MustCompile("(?s)\\]\\(\\.\\./client/redis/(\\S+?)\\)(?:[^\n]|\n[^\n])*?:\n\n```\\w+\n(.*?)\n```")
 	found := block.FindAllStringSubmatch(readFile(t, document), -1)
-	if len(found) != 4 {
-		t.Errorf("found %d blocks of code, want 4", len(found))
+	if len(found) != 7 {
+		t.Errorf("found %d blocks of code, want 7", len(found))
 	}
 	for _, match := range found {
 		file := readFile(t, filepath.FromSlash(match[1]))

@@ -8,6 +8,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/holdfastdb/holdfast/client/internal/must"
 	"github.com/holdfastdb/holdfast/client/internal/nodes"
 )
 
@@ -123,5 +124,29 @@ func (v *visitor) visit(over <-chan struct{}) {
 			return
 		}
 		least, most = p.Cart, p.Cart
+	}
+}
+
+// Without the manual's settings, these frameworks take a failed read for a missing session, and replace the visitor's cookie.
+func TestOutage_KeepsTheCookie(t *testing.T) {
+	if testing.Short() {
+		t.Skip("needs other programs")
+	}
+	for cookie, s := range map[string]shop{"_shop": rails, "PHPSESSID": strictPHP} {
+		t.Run(s.name, func(t *testing.T) {
+			need(t, s.program[0])
+			open := s.open(t, redisPort{balancer: nodes.FreeAddresses(t, 1)[0], password: "unused"})
+			request := must.Get(http.NewRequest(http.MethodGet, open.servers[0], nil))(t)
+			request.AddCookie(&http.Cookie{Name: cookie, Value: "0123456789abcdef0123456789abcdef"})
+			var response *http.Response
+			nodes.Await(t, s.name, func() (err error) {
+				response, err = newBrowser(t, open).client.Do(request)
+				return err
+			})
+			defer response.Body.Close()
+			if response.StatusCode != http.StatusInternalServerError || len(response.Cookies()) > 0 {
+				t.Errorf("got status %d and the cookies %v, want an error page without cookies", response.StatusCode, response.Cookies())
+			}
+		})
 	}
 }

@@ -30,6 +30,11 @@ type shop struct {
 	finalDelete bool // the nodes have --redis-final-delete for its sessions
 }
 
+var (
+	rails     = shop{name: "Rails on redis-rb", folder: "rails", program: []string{"ruby", "shop.rb"}}
+	strictPHP = shop{name: "PHP in strict mode", folder: "php", program: []string{"php", "-c", "php.ini", "-d", "session.use_strict_mode=1", "-S", "SHOP_ADDR", "shop.php"}}
+)
+
 var shops = []shop{
 	{name: "connect-redis on node-redis", folder: "express", program: []string{"node", "node-redis.js"}, lists: true, finalDelete: true},
 	{name: "connect-redis on ioredis", folder: "express", program: []string{"node", "ioredis.js"}, lists: true, repeats: true, finalDelete: true},
@@ -37,6 +42,7 @@ var shops = []shop{
 		cmp.Or(os.Getenv("PYTHON"), "/usr/bin/python3"), "-m", "django", "runserver", "--noreload", "--pythonpath=.", "--settings=shop", "SHOP_ADDR",
 	}, repeats: true},
 	{name: "PHP on phpredis", folder: "php", program: []string{"php", "-c", "php.ini", "-S", "SHOP_ADDR", "shop.php"}, processes: 3, locks: true},
+	rails,
 	{name: "scs on redigo", handler: scsOnRedigo, lists: true, finalDelete: true},
 	{name: "scs on go-redis", handler: scsOnGoRedis, lists: true, repeats: true, finalDelete: true},
 	{name: "gorilla/sessions on redigo", handler: gorillaOnRedigo},

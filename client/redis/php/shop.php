@@ -6,6 +6,11 @@ set_error_handler(function (int $level, string $message, string $file, int $line
     throw new ErrorException($message, 0, $level, $file, $line);
 });
 
+// In strict mode, PHP replaces the ID of a session that it couldn't read. The error page must not send that new cookie.
+header_register_callback(function () {
+    if (http_response_code() >= 500) header_remove('Set-Cookie');
+});
+
 $url = getenv('REDIS_URL');
 ini_set('session.save_path', preg_replace('~^redis://:(.+)@(.+)/(\d+)$~', 'tcp://$2?auth=$1&database=$3', $url));
 session_start();
