@@ -45,7 +45,7 @@ var allowedImports = map[string][]string{
 	"fsm/blinding": {"fsm", format, "session"},
 	machine:        {format, "session", "storage", "snapshot"},
 	format:         {"session", "snapshot"},
-	"api":          {"session", spelling, durations, documents, webhooks, device, httpconn, clusterStatus, durable, textfile},
+	"api":          {"session", spelling, documents, webhooks, device, httpconn, clusterStatus, durable, textfile},
 	"api/redis":    {"session", optionalTLS, "api/resp"},
 	"api/resp":     nil, // the protocol of Redis; independent of its commands
 	httpconn:       {optionalTLS},
@@ -71,7 +71,7 @@ var allowedImports = map[string][]string{
 	},
 	internal + "output":    nil,
 	internal + "lifecycle": nil,
-	internal + "settings":  {textfile, durations},
+	internal + "settings":  {textfile},
 	internal + "remote":    {"session", "api", "cluster", textfile, internal + "output", internal + "settings"},
 	internal + "datadir":   {"cluster", machine, "storage", boltfile, durable, textfile, internal + "output"},
 	internal + "health":    {clusterStatus, webhooks, textfile, internal + "output"},
@@ -140,7 +140,7 @@ const (
 	encryption    = "snapshot/encryption"
 	devProvider   = "api/sso/devprovider"
 	optionalTLS   = "api/optionaltls"
-	durations     = "session/duration"
+	durations     = "session/duration"      // every part may import it, for its messages
 	spelling      = "session/spelling"      // finds ids that look like another one; no stored value depends on it
 	machine       = "fsm/machine"           // applies the log; does not know the settings of a node
 	format        = "fsm/format"            // commands and stored values as bytes
@@ -251,7 +251,7 @@ func TestImports_FollowTheTables(t *testing.T) {
 			for _, i := range imports {
 				to := part(i)
 				seen[[2]string{from, to}] = true
-				if to != "" && to != from && !slices.Contains(allowed, to) {
+				if to != "" && to != from && to != durations && !slices.Contains(allowed, to) {
 					t.Errorf("%s imports %s: %s may not import %s", who, i, from, to)
 				}
 			}
@@ -331,11 +331,11 @@ func TestNoFolderDependsOnForbiddenLibraries(t *testing.T) {
 
 func TestTheDomainImportsOnlyTheStandardLibrary(t *testing.T) {
 	for _, p := range packages(t) {
-		if part(p.ImportPath) != "session" {
+		if part(p.ImportPath) != "session" && part(p.ImportPath) != durations {
 			continue
 		}
 		for _, i := range p.Imports {
-			if first, _, _ := strings.Cut(i, "/"); strings.Contains(first, ".") {
+			if first, _, _ := strings.Cut(i, "/"); strings.Contains(first, ".") && part(i) != durations {
 				t.Errorf("%s imports %s", p.ImportPath, i)
 			}
 		}

@@ -20,6 +20,7 @@ import (
 	"github.com/holdfastdb/holdfast/api/tokens"
 	"github.com/holdfastdb/holdfast/api/webhooks"
 	"github.com/holdfastdb/holdfast/session"
+	"github.com/holdfastdb/holdfast/session/duration"
 )
 
 // Values of Config.AccessLog.
@@ -142,10 +143,10 @@ func (c Config) Validate() error {
 		fault("node-id %q: must be 1 to 128 visible ASCII characters", c.NodeID)
 	}
 	if c.RequestTimeout < 0 {
-		fault("request-timeout: %s is negative", c.RequestTimeout)
+		fault("request-timeout: %s is negative", duration.Format(c.RequestTimeout))
 	}
 	if c.IdleTimeout < 0 {
-		fault("http-idle-timeout: %s is negative", c.IdleTimeout)
+		fault("http-idle-timeout: %s is negative", duration.Format(c.IdleTimeout))
 	}
 	if c.MaxConns < 0 {
 		fault("max-conns: %d is negative", c.MaxConns)

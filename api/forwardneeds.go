@@ -119,7 +119,7 @@ func parseMaxAge(value string) (time.Duration, error) {
 	}
 	age, err := duration.Parse(value)
 	if err != nil || age < minMaxAge {
-		return 0, fmt.Errorf("must be a duration of at least %s, such as 15m", minMaxAge)
+		return 0, fmt.Errorf("must be a duration of at least %s, such as 15m", duration.Format(minMaxAge))
 	}
 	return age, nil
 }

@@ -10,6 +10,7 @@ import (
 
 	"github.com/holdfastdb/holdfast/api/tokens"
 	"github.com/holdfastdb/holdfast/session"
+	"github.com/holdfastdb/holdfast/session/duration"
 )
 
 // publicKeysCached lets caches keep the public keys for 5 minutes. A new key is published for longer than that before it
@@ -71,7 +72,7 @@ func (s *Server) tokenRequest(c *call) (tokenRequest, error) {
 	case request.audience == "" || len(request.audience) > tokens.MaxAudienceBytes:
 		return request, session.ErrInvalidRequest.With("the field \"audience\" must name the service that the JWT is for, in 1 to %d bytes", tokens.MaxAudienceBytes)
 	case request.lifetime < tokens.MinLifetime || request.lifetime > tokens.MaxLifetime:
-		return request, session.ErrInvalidRequest.With("the field \"lifetime\" must be between %s and %s", tokens.MinLifetime, tokens.MaxLifetime)
+		return request, session.ErrInvalidRequest.With("the field \"lifetime\" must be between %s and %s", duration.Format(tokens.MinLifetime), duration.Format(tokens.MaxLifetime))
 	}
 	if _, isApp := s.cfg.ForwardAuth.app(request.audience); isApp { // not every application will look for the claim app
 		return request, session.ErrForbidden.With("the audience is an application in --auth-apps, and only /auth/check issues JWTs for it")

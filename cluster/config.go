@@ -16,6 +16,7 @@ import (
 	"github.com/holdfastdb/holdfast/cluster/clusterstatus"
 	"github.com/holdfastdb/holdfast/cluster/pki"
 	"github.com/holdfastdb/holdfast/cluster/wire"
+	"github.com/holdfastdb/holdfast/session/duration"
 )
 
 // The roles of a node. A reader serves reads and never becomes a voter.
@@ -205,7 +206,7 @@ func (c Config) Validate() error {
 		fault("cluster-size %d: must be between 1 and 15", c.ClusterSize)
 	}
 	if c.DeadServerAfter > 0 && c.DeadServerAfter < time.Minute {
-		fault("dead-server-after %s: must be at least 1m, or negative for never", c.DeadServerAfter)
+		fault("dead-server-after %s: must be at least 1m, or negative for never", duration.Format(c.DeadServerAfter))
 	}
 	if c.Role != RoleVoter && c.Role != RoleReader {
 		fault("role %q: must be %s or %s", c.Role, RoleVoter, RoleReader)
@@ -216,7 +217,7 @@ func (c Config) Validate() error {
 	}
 	// With a shorter MaxStaleness, nodes would refuse reads during every election.
 	if least := time.Second * time.Duration(c.RaftMultiplier); c.MaxStaleness < least {
-		fault("max-staleness %s: must be at least %s", c.MaxStaleness, least)
+		fault("max-staleness %s: must be at least %s", duration.Format(c.MaxStaleness), duration.Format(least))
 	}
 	for _, d := range []struct {
 		flag  string
@@ -227,7 +228,7 @@ func (c Config) Validate() error {
 		{"stable-time", c.StableTime},
 	} {
 		if d.value < 100*time.Millisecond {
-			fault("%s %s: must be at least 100ms", d.flag, d.value)
+			fault("%s %s: must be at least 100ms", d.flag, duration.Format(d.value))
 		}
 	}
 	if c.SnapshotBytes < 0 || c.TrailingBytes < 0 || c.LogCacheBytes < 0 || c.TrailingEntries < 0 {

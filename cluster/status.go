@@ -14,6 +14,7 @@ import (
 
 	"github.com/holdfastdb/holdfast/cluster/clusterstatus"
 	"github.com/holdfastdb/holdfast/cluster/wire"
+	"github.com/holdfastdb/holdfast/session/duration"
 )
 
 // report is what a node tells other nodes about itself. Never rename or remove a field,
@@ -252,7 +253,7 @@ func (r *report) member(server raft.Server, furthest report, leader string, maxS
 	case m.Lag > 0:
 		m.Detail = fmt.Sprintf("%d entries behind", m.Lag)
 	default:
-		m.Detail = fmt.Sprintf("last proof of freshness is %s old", age)
+		m.Detail = fmt.Sprintf("last proof of freshness is %s old", duration.Format(age))
 	}
 	return m
 }
@@ -318,7 +319,7 @@ func (n *Node) checks() []Check {
 	case n.freshness.lastProof.Load() == nil:
 		fresh.Err = errors.New("no proof of freshness yet")
 	case age > n.cfg.MaxStaleness:
-		fresh.Err = fmt.Errorf("last proof of freshness is %s old", age.Round(time.Millisecond))
+		fresh.Err = fmt.Errorf("last proof of freshness is %s old", duration.Format(age.Round(time.Millisecond)))
 	}
 	draining := Check{Name: "draining"}
 	if n.draining.Load() {

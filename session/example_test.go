@@ -44,5 +44,5 @@ func ExamplePolicy_Timeouts() {
 	fmt.Println(policy.Timeouts(session.Create{Actor: login, AbsoluteTimeout: 48 * time.Hour}))
 	// Output:
 	// 10m0s 24h0m0s <nil>
-	// 0s 0s invalid_request: absolute_timeout must be between 1s and 24h0m0s
+	// 0s 0s invalid_request: absolute_timeout must be between 1s and 24h
 }

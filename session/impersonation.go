@@ -3,6 +3,8 @@ package session
 import (
 	"strings"
 	"time"
+
+	"github.com/holdfastdb/holdfast/session/duration"
 )
 
 // Impersonate requests a session in which a member of the staff acts for a user. The
@@ -49,7 +51,7 @@ func (c *Impersonate) Valid() error {
 	case strings.TrimSpace(c.Reason) == "":
 		return ErrInvalidRequest.With("reason is required: say why you act for this user")
 	case c.Lifetime != 0 && (c.Lifetime < MinIdle || c.Lifetime > MaxImpersonation):
-		return ErrInvalidRequest.With("lifetime must be between %v and %v", MinIdle, MaxImpersonation)
+		return ErrInvalidRequest.With("lifetime must be between %v and %v", MinIdle, duration.Format(MaxImpersonation))
 	}
 	return validName("reason", c.Reason, MaxReasonBytes)
 }

@@ -7,6 +7,8 @@ import (
 	"slices"
 	"time"
 	"unicode/utf8"
+
+	"github.com/holdfastdb/holdfast/session/duration"
 )
 
 // Policy holds the operator's settings for sessions.
@@ -35,13 +37,13 @@ func (p Policy) Validate() error {
 		faults = append(faults, errors.New("touch-interval must be positive"))
 	}
 	if p.IdleTimeout < MinIdle || p.IdleTimeout > MaxIdle {
-		faults = append(faults, fmt.Errorf("idle-timeout must be between %v and %v", MinIdle, MaxIdle))
+		faults = append(faults, fmt.Errorf("idle-timeout must be between %v and %v", MinIdle, duration.Format(MaxIdle)))
 	}
 	if p.IdleTimeout < 2*p.TouchInterval {
-		faults = append(faults, fmt.Errorf("idle-timeout must be at least twice touch-interval (%v)", p.TouchInterval))
+		faults = append(faults, fmt.Errorf("idle-timeout must be at least twice touch-interval (%v)", duration.Format(p.TouchInterval)))
 	}
 	if p.AbsoluteTimeout < p.IdleTimeout || p.AbsoluteTimeout > MaxAbsolute {
-		faults = append(faults, fmt.Errorf("absolute-timeout must be between idle-timeout and %v", MaxAbsolute))
+		faults = append(faults, fmt.Errorf("absolute-timeout must be between idle-timeout and %v", duration.Format(MaxAbsolute)))
 	}
 	if p.MaxPerUser < 0 {
 		faults = append(faults, errors.New("max-sessions-per-user must not be negative"))
@@ -84,11 +86,11 @@ func (p Policy) Timeouts(c Create) (idle, absolute time.Duration, err error) {
 	idle, absolute = idle.Truncate(time.Millisecond), absolute.Truncate(time.Millisecond)
 	switch {
 	case absolute < MinIdle || absolute > maxAbsolute:
-		return 0, 0, ErrInvalidRequest.With("absolute_timeout must be between %v and %v", MinIdle, maxAbsolute)
+		return 0, 0, ErrInvalidRequest.With("absolute_timeout must be between %v and %v", MinIdle, duration.Format(maxAbsolute))
 	case idle > maxIdle:
-		return 0, 0, ErrInvalidRequest.With("idle_timeout must be at most %v", maxIdle)
+		return 0, 0, ErrInvalidRequest.With("idle_timeout must be at most %v", duration.Format(maxIdle))
 	case c.IdleTimeout != 0 && idle < 2*p.TouchInterval:
-		return 0, 0, ErrInvalidRequest.With("idle_timeout must be at least %v: activity is recorded every %v", 2*p.TouchInterval, p.TouchInterval)
+		return 0, 0, ErrInvalidRequest.With("idle_timeout must be at least %v: activity is recorded every %v", duration.Format(2*p.TouchInterval), duration.Format(p.TouchInterval))
 	case idle < MinIdle:
 		return 0, 0, ErrInvalidRequest.With("idle_timeout must be at least %v", MinIdle)
 	case idle > absolute:

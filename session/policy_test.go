@@ -42,7 +42,7 @@ func TestPolicyBoundsTimeouts(t *testing.T) {
 
 func TestARefusedTimeoutSaysWhatWouldBeAccepted(t *testing.T) {
 	_, _, err := DefaultPolicy().Timeouts(Create{IdleTimeout: time.Minute})
-	if !errors.Is(err, ErrInvalidRequest) || !strings.Contains(err.Error(), "at least 2m0s") {
+	if !errors.Is(err, ErrInvalidRequest) || !strings.Contains(err.Error(), "at least 2m") {
 		t.Error(err)
 	}
 	p := DefaultPolicy()

@@ -6,6 +6,8 @@ import (
 	"time"
 
 	"github.com/golang-jwt/jwt/v5"
+
+	"github.com/holdfastdb/holdfast/session/duration"
 )
 
 // BearerRules says which tokens of a provider an API client may send.
@@ -41,7 +43,7 @@ func (p *Provider) VerifyBearer(ctx context.Context, text string, rules BearerRu
 		return b, err
 	}
 	if lifetime := expires.Sub(issued); lifetime > rules.MaxLifetime+leeway {
-		return b, invalid("the token is valid for %s, but --auth-bearer-max-lifetime is %s", lifetime.Round(time.Second), rules.MaxLifetime)
+		return b, invalid("the token is valid for %s, but --auth-bearer-max-lifetime is %s", duration.Format(lifetime.Round(time.Second)), duration.Format(rules.MaxLifetime))
 	}
 	if b.Identity, err = p.identity(claims, groupsClaim); err != nil {
 		return b, err

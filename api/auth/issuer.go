@@ -11,6 +11,7 @@ import (
 	"time"
 
 	"github.com/holdfastdb/holdfast/session"
+	"github.com/holdfastdb/holdfast/session/duration"
 )
 
 const (
@@ -104,7 +105,7 @@ func (c *LoginConfig) setDefaults() {
 func (c LoginConfig) Validate() error {
 	var faults []error
 	if c.MaxLifetime < 0 {
-		faults = append(faults, fmt.Errorf("jwt-max-lifetime: %s is negative", c.MaxLifetime))
+		faults = append(faults, fmt.Errorf("jwt-max-lifetime: %s is negative", duration.Format(c.MaxLifetime)))
 	}
 	for i, issuer := range c.Issuers {
 		if err := issuer.validate(); err != nil {

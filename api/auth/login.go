@@ -13,6 +13,7 @@ import (
 	"github.com/golang-jwt/jwt/v5"
 
 	"github.com/holdfastdb/holdfast/session"
+	"github.com/holdfastdb/holdfast/session/duration"
 )
 
 // MaxJWTBytes limits the length of a login JWT. A JWT of Microsoft Entra can name 200 groups, which takes 11 KiB.
@@ -262,7 +263,7 @@ func (l *Logins) checkLogin(issuer *tokenIssuer, claims jwt.MapClaims) error {
 	case issuer.RefuseMachines && isMachine(claims):
 		return invalid("the subject of the token is a client application, but only people may log in")
 	case expires.Sub(issued) > l.cfg.MaxLifetime:
-		return invalid("the time between iat and exp exceeds the limit of %s", l.cfg.MaxLifetime)
+		return invalid("the time between iat and exp exceeds the limit of %s", duration.Format(l.cfg.MaxLifetime))
 	}
 	return nil
 }

@@ -10,6 +10,7 @@ import (
 	"github.com/golang-jwt/jwt/v5"
 
 	"github.com/holdfastdb/holdfast/session"
+	"github.com/holdfastdb/holdfast/session/duration"
 )
 
 const (
@@ -59,7 +60,7 @@ func (l *Logins) logout(issuer *tokenIssuer, claims jwt.MapClaims) (Logout, erro
 	case err != nil:
 		return Logout{}, err
 	case l.cfg.Now().After(issued.Add(maxLogoutAge + leeway)):
-		return Logout{}, invalid("the token is older than %s", maxLogoutAge)
+		return Logout{}, invalid("the token is older than %s", duration.Format(maxLogoutAge))
 	}
 	events, _ := claims["events"].(map[string]any)
 	if _, ok := events[logoutEvent].(map[string]any); !ok {

@@ -79,7 +79,7 @@ func TestLogoutTokensAreChecked(t *testing.T) {
 		"an iat within the leeway":     {at("iat", 30*time.Second), ""},
 		"an iat of the future":         {at("iat", 31*time.Second), "in the future"},
 		"the oldest iat":               {at("iat", -10*time.Minute-30*time.Second), ""},
-		"an old iat":                   {at("iat", -10*time.Minute-31*time.Second), "older than 10m0s"},
+		"an old iat":                   {at("iat", -10*time.Minute-31*time.Second), "older than 10m"},
 		"no exp":                       {gone("exp"), ""},
 		"an exp within the leeway":     {at("exp", -29*time.Second), ""},
 		"an exp that is over":          {at("exp", -30*time.Second), "has expired"},

@@ -9,6 +9,8 @@ import (
 	"time"
 
 	"github.com/prometheus/client_golang/prometheus"
+
+	"github.com/holdfastdb/holdfast/session/duration"
 )
 
 const (
@@ -65,13 +67,13 @@ func (c Config) Validate() error {
 		fault("redis: store and credentials must not be nil")
 	}
 	if c.ExpireSlack < 0 {
-		fault("redis-expire-slack: %s is negative", c.ExpireSlack)
+		fault("redis-expire-slack: %s is negative", duration.Format(c.ExpireSlack))
 	}
 	if c.MaxConnections < 0 {
 		fault("redis-max-conns: %d is negative", c.MaxConnections)
 	}
 	if c.Timeout < 0 {
-		fault("redis-timeout: %s is negative", c.Timeout)
+		fault("redis-timeout: %s is negative", duration.Format(c.Timeout))
 	}
 	return errors.Join(faults...)
 }

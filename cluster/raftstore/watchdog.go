@@ -5,6 +5,8 @@ import (
 	"fmt"
 	"sync"
 	"time"
+
+	"github.com/holdfastdb/holdfast/session/duration"
 )
 
 // Watchdog stops the node if a disk operation takes longer than a limit. Raft does not
@@ -100,7 +102,7 @@ func (w *Watchdog) findHung() (hangs string) {
 			op.checks = 0
 		}
 		if op.checks++; op.checks > op.factor*checksPerLimit && op.checks > most {
-			hangs = fmt.Sprintf("%s has not finished within %s", op.name, time.Duration(op.factor)*w.limit)
+			hangs = fmt.Sprintf("%s has not finished within %s", op.name, duration.Format(time.Duration(op.factor)*w.limit))
 			most = op.checks
 		}
 	}

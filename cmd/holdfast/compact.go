@@ -9,6 +9,7 @@ import (
 
 	"github.com/holdfastdb/holdfast/cmd/internal/datadir"
 	"github.com/holdfastdb/holdfast/cmd/internal/settings"
+	"github.com/holdfastdb/holdfast/session/duration"
 	"github.com/holdfastdb/holdfast/storage/boltfile"
 )
 
@@ -26,7 +27,7 @@ func (p *program) compactVerb() *cobra.Command {
 		check: func() error { return settings.Required("data-dir", dir) },
 		run: func(context.Context, []string) error {
 			return datadir.CompactFiles(dir, trimLog, func(name string, r boltfile.Result) {
-				fmt.Fprintf(p.stdout, "%s: %.1f MiB before, %.1f MiB now, in %s\n", name, mebibytes(r.Before), mebibytes(r.After), r.Took.Round(time.Millisecond))
+				fmt.Fprintf(p.stdout, "%s: %.1f MiB before, %.1f MiB now, in %s\n", name, mebibytes(r.Before), mebibytes(r.After), duration.Format(r.Took.Round(time.Millisecond)))
 			})
 		},
 	})

@@ -17,6 +17,7 @@ import (
 	"github.com/holdfastdb/holdfast/cmd/internal/output"
 	"github.com/holdfastdb/holdfast/cmd/internal/remote"
 	"github.com/holdfastdb/holdfast/cmd/internal/settings"
+	"github.com/holdfastdb/holdfast/session/duration"
 )
 
 const (
@@ -64,7 +65,7 @@ func (p *program) changeKeys(ctx context.Context, k *keysFlags, method, path str
 			return err
 		}
 		if reason == nil {
-			fmt.Fprintf(p.stderr, "Trying for %s, because %v\n", keysPatience, err)
+			fmt.Fprintf(p.stderr, "Trying for %s, because %v\n", duration.Format(keysPatience), err)
 		}
 		if ctx.Err() == nil {
 			reason = err

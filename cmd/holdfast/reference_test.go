@@ -26,6 +26,7 @@ import (
 	"github.com/holdfastdb/holdfast/api"
 	"github.com/holdfastdb/holdfast/scripts/harness/must"
 	"github.com/holdfastdb/holdfast/session"
+	"github.com/holdfastdb/holdfast/session/duration"
 )
 
 const reference = "../../docs/reference.md"
@@ -131,19 +132,12 @@ func grouped(n int64) string {
 	return fmt.Sprintf("%s,%03d", grouped(n/1000), n%1000)
 }
 
-// period writes a duration as flags accept it, without the units that are zero: 24h, not 24h0m0s.
+// period writes a duration for a sentence of the manual: 24h, or 30 days.
 func period(d time.Duration) string {
 	if day := 24 * time.Hour; d > day && d%day == 0 {
 		return fmt.Sprintf("%d days", d/day)
 	}
-	text := d.String()
-	if strings.HasSuffix(text, "m0s") {
-		text = strings.TrimSuffix(text, "0s")
-	}
-	if strings.HasSuffix(text, "h0m") {
-		text = strings.TrimSuffix(text, "0m")
-	}
-	return text
+	return duration.Format(d)
 }
 
 // limitTable returns the table of limits, with figures from the constants that the program uses.

@@ -14,6 +14,7 @@ import (
 	"github.com/holdfastdb/holdfast/cmd/internal/output"
 	"github.com/holdfastdb/holdfast/cmd/internal/remote"
 	"github.com/holdfastdb/holdfast/cmd/internal/settings"
+	"github.com/holdfastdb/holdfast/session/duration"
 	"github.com/holdfastdb/holdfast/snapshot/encryption"
 )
 
@@ -85,7 +86,7 @@ func (p *program) downloadingVerb(v verb) *cobra.Command {
 				return output.WriteJSON(said, info)
 			}
 			info.Print(said)
-			fmt.Fprintf(said, "\nsaved in %s\n", time.Since(began).Round(time.Millisecond))
+			fmt.Fprintf(said, "\nsaved in %s\n", duration.Format(time.Since(began).Round(time.Millisecond)))
 			return nil
 		},
 	})

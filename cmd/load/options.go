@@ -7,6 +7,8 @@ import (
 	"net"
 	"slices"
 	"time"
+
+	"github.com/holdfastdb/holdfast/session/duration"
 )
 
 // Profile selects the requests of a run.
@@ -124,8 +126,8 @@ func (o Options) Validate() error {
 	check(slices.Contains(Profiles(), o.Profile), "profile: %q is none of %v", o.Profile, Profiles())
 	check(o.Clients > 0 && o.Clients <= MaxClients, "clients: %d is not in 1 to %d", o.Clients, MaxClients)
 	check(o.Duration > 0 && o.WarmUp >= 0 && o.WarmUp+o.Duration <= MaxRun,
-		"duration: a run needs a duration or a count, and ends within %v", MaxRun)
-	check(o.Timeout >= time.Millisecond && o.Timeout <= time.Minute, "timeout: %v is not in 1ms to 1m", o.Timeout)
+		"duration: a run needs a duration or a count, and ends within %v", duration.Format(MaxRun))
+	check(o.Timeout >= time.Millisecond && o.Timeout <= time.Minute, "timeout: %v is not in 1ms to 1m", duration.Format(o.Timeout))
 	check(o.RatePerSecond >= 0, "rate: %v is negative", o.RatePerSecond)
 	check(o.DataBytes == 0 || o.DataBytes >= minDocumentBytes && o.DataBytes <= MaxDataBytes,
 		"data bytes: %d is not in %d to %d", o.DataBytes, minDocumentBytes, MaxDataBytes)

@@ -1,4 +1,4 @@
-// Package duration parses the durations that people write, in settings and in requests.
+// Package duration parses the durations that people write in settings and requests, and formats those in messages.
 package duration
 
 import (
@@ -69,4 +69,29 @@ func Parse(text string) (time.Duration, error) {
 		sum = -sum
 	}
 	return time.Duration(sum), nil
+}
+
+// Format returns a duration as people write it, without the units that are zero: 90ms, 1h30m, 24h, or 400d. It uses days
+// from 48 hours on. Parse accepts the result.
+func Format(d time.Duration) string {
+	if d.Abs() < time.Minute {
+		return d.String()
+	}
+	if d < 0 {
+		return "-" + Format(d.Abs())
+	}
+	text := ""
+	if d >= 2*day {
+		text, d = fmt.Sprintf("%dd", d/day), d%day
+	}
+	if d >= time.Hour {
+		text, d = fmt.Sprintf("%s%dh", text, d/time.Hour), d%time.Hour
+	}
+	if d >= time.Minute {
+		text, d = fmt.Sprintf("%s%dm", text, d/time.Minute), d%time.Minute
+	}
+	if d > 0 {
+		text += d.String()
+	}
+	return text
 }

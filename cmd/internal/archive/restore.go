@@ -16,6 +16,7 @@ import (
 	"github.com/holdfastdb/holdfast/cmd/internal/health"
 	"github.com/holdfastdb/holdfast/cmd/internal/output"
 	"github.com/holdfastdb/holdfast/cmd/internal/remote"
+	"github.com/holdfastdb/holdfast/session/duration"
 	"github.com/holdfastdb/holdfast/snapshot/encryption"
 	"github.com/holdfastdb/holdfast/storage/durable"
 )
@@ -70,7 +71,7 @@ func (r *Restore) Run(ctx context.Context, c output.Console, path string) error 
 	}
 	fmt.Fprintf(c.Out, "restored %s; unchanged: %s; not restored: %s\nthe cluster is %s from index %d on; took %s\n",
 		counted(done.Restored, done.Sessions.Restored, apart), counted(done.Unchanged, done.Sessions.Unchanged, apart), counted(done.Dead, done.Sessions.Dead, apart),
-		output.Printable(done.Cluster), done.Index, time.Duration(done.TookMS)*time.Millisecond)
+		output.Printable(done.Cluster), done.Index, duration.Format(time.Duration(done.TookMS)*time.Millisecond))
 	r.advise(ctx, c.Out, info)
 	return nil
 }

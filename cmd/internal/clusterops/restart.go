@@ -15,6 +15,7 @@ import (
 	"github.com/holdfastdb/holdfast/cmd/internal/remote"
 	"github.com/holdfastdb/holdfast/cmd/internal/sessionops"
 	"github.com/holdfastdb/holdfast/cmd/internal/settings"
+	"github.com/holdfastdb/holdfast/session/duration"
 )
 
 const (
@@ -39,7 +40,7 @@ type RestartOptions struct {
 func (f *RestartOptions) Check() error {
 	return errors.Join(
 		f.Remote.Check(),
-		settings.Check(f.Wait >= time.Second, "wait %s: must be at least 1s", f.Wait),
+		settings.Check(f.Wait >= time.Second, "wait %s: must be at least 1s", duration.Format(f.Wait)),
 		settings.Check(f.Pause >= 0, "pause must not be negative"),
 	)
 }
@@ -173,7 +174,7 @@ func (r *rollingRestart) next(ctx context.Context) (node string, err error) {
 	if err := r.await(waiting, before); err != nil {
 		return node, err
 	}
-	r.say("%s is ready again after %s", node, time.Since(began).Round(100*time.Millisecond))
+	r.say("%s is ready again after %s", node, duration.Format(time.Since(began).Round(100*time.Millisecond)))
 	return node, nil
 }
 
@@ -193,7 +194,7 @@ func (r *rollingRestart) await(ctx context.Context, before clusterstatus.Member)
 		}
 		if !lifecycle.Pause(ctx, restartLook) {
 			if errors.Is(ctx.Err(), context.DeadlineExceeded) {
-				return fmt.Errorf("not healthy within %s: %s", r.Wait, lacks)
+				return fmt.Errorf("not healthy within %s: %s", duration.Format(r.Wait), lacks)
 			}
 			return fmt.Errorf("interrupted: %s", lacks)
 		}

@@ -13,6 +13,7 @@ import (
 	"github.com/holdfastdb/holdfast/cluster/clusterstatus"
 	"github.com/holdfastdb/holdfast/cmd/internal/health"
 	"github.com/holdfastdb/holdfast/cmd/internal/output"
+	"github.com/holdfastdb/holdfast/session/duration"
 )
 
 // statusColumns is the default width of a terminal.
@@ -109,14 +110,14 @@ func contactText(m clusterstatus.Member) string {
 	if age >= time.Second {
 		age = age.Round(100 * time.Millisecond)
 	}
-	return age.String()
+	return duration.Format(age)
 }
 
 func lagText(m clusterstatus.Member) string {
 	if m.Lag == 0 {
 		return "0"
 	}
-	return fmt.Sprintf("%d (%s)", m.Lag, time.Duration(m.LagMS)*time.Millisecond)
+	return fmt.Sprintf("%d (%s)", m.Lag, duration.Format(time.Duration(m.LagMS)*time.Millisecond))
 }
 
 func diskText(m clusterstatus.Member) string {

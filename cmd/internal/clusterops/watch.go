@@ -15,6 +15,7 @@ import (
 	"github.com/holdfastdb/holdfast/cmd/internal/output"
 	"github.com/holdfastdb/holdfast/cmd/internal/remote"
 	"github.com/holdfastdb/holdfast/cmd/internal/settings"
+	"github.com/holdfastdb/holdfast/session/duration"
 )
 
 // Watch holds the flags of `holdfast cluster watch`.
@@ -25,7 +26,7 @@ type Watch struct {
 
 func (w *Watch) Check() error {
 	return errors.Join(w.Remote.Check(),
-		settings.Check(w.Interval >= 10*time.Millisecond && w.Interval <= time.Hour, "interval %s: must be between 10ms and 1h", w.Interval))
+		settings.Check(w.Interval >= 10*time.Millisecond && w.Interval <= time.Hour, "interval %s: must be between 10ms and 1h", duration.Format(w.Interval)))
 }
 
 // Run polls the state of the cluster and prints the changes until ctx ends. It returns an error if a node refuses the

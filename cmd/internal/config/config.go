@@ -15,6 +15,7 @@ import (
 
 	"github.com/holdfastdb/holdfast/cmd/internal/settings"
 	"github.com/holdfastdb/holdfast/session"
+	"github.com/holdfastdb/holdfast/session/duration"
 	"github.com/holdfastdb/holdfast/snapshot/encryption"
 )
 
@@ -169,20 +170,20 @@ func (c Config) validateOwn() error {
 		settings.Check((c.TLSCert == "") == (c.TLSKey == ""), "tls-cert and tls-key must be set together"),
 		settings.Check(c.DrainWait >= 0 && c.DrainTimeout > 0, "drain-wait must not be negative, and drain-timeout must be positive"),
 		settings.Check(c.HTTPIdleTimeout >= minHTTPIdleTimeout && c.HTTPIdleTimeout <= maxHTTPIdleTimeout,
-			"http-idle-timeout %s: must be between %s and 24h", c.HTTPIdleTimeout, minHTTPIdleTimeout),
+			"http-idle-timeout %s: must be between %s and 24h", duration.Format(c.HTTPIdleTimeout), duration.Format(minHTTPIdleTimeout)),
 		settings.Check(c.RemovedExitCode >= 0 && c.RemovedExitCode <= 125, "removed-exit-code %d: must be 0 to 125", c.RemovedExitCode),
 		settings.OneOf("when-removed", c.WhenRemoved, WhenRemovedStop, WhenRemovedRejoin),
 		settings.Check(c.MaxStreams > 0, "max-streams must be positive"),
-		settings.Check(c.SnapshotSchedule == 0 || c.SnapshotSchedule >= minSchedule, "snapshot-schedule %s: must be 0 or at least %s", c.SnapshotSchedule, minSchedule),
+		settings.Check(c.SnapshotSchedule == 0 || c.SnapshotSchedule >= minSchedule, "snapshot-schedule %s: must be 0 or at least %s", duration.Format(c.SnapshotSchedule), duration.Format(minSchedule)),
 		settings.Check(c.SnapshotSchedule < minSchedule || c.SnapshotDir != "", "snapshot-dir is required with snapshot-schedule"),
 		settings.Check(!c.TLSOptional || c.TLSCert != "", "tls-optional needs tls-cert"),
 		errorOf(c.SnapshotRecipients()),
 		settings.Check(c.SnapshotKeep >= 1, "snapshot-keep %d: must be at least 1", c.SnapshotKeep),
 		settings.Check(c.DiskLowBytes >= 0, "disk-low-bytes must not be negative"),
 		settings.Check(c.DiskReserveBytes >= 0, "disk-reserve-bytes must not be negative"),
-		settings.Check(c.ScrubInterval >= minScrubInterval, "scrub-interval %s: must be at least %s", c.ScrubInterval, minScrubInterval),
-		settings.Check(c.SweepInterval >= 100*time.Millisecond, "sweep-interval %s: must be at least 100ms", c.SweepInterval),
-		settings.Check(c.EventRetention >= time.Second && c.EventRetention <= session.MaxAbsolute, "event-retention %s: must be from 1s to 400d", c.EventRetention),
+		settings.Check(c.ScrubInterval >= minScrubInterval, "scrub-interval %s: must be at least %s", duration.Format(c.ScrubInterval), duration.Format(minScrubInterval)),
+		settings.Check(c.SweepInterval >= 100*time.Millisecond, "sweep-interval %s: must be at least 100ms", duration.Format(c.SweepInterval)),
+		settings.Check(c.EventRetention >= time.Second && c.EventRetention <= session.MaxAbsolute, "event-retention %s: must be from 1s to 400d", duration.Format(c.EventRetention)),
 		settings.Check(len(c.TokenIssuer) >= 1 && len(c.TokenIssuer) <= maxTokenIssuerBytes, "token-issuer: must have 1 to %d bytes", maxTokenIssuerBytes),
 		c.validateTracing(), logging,
 	)

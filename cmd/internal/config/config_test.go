@@ -99,7 +99,7 @@ func TestValidate_FaultNamesItsFlag(t *testing.T) {
 		"redis-advertise-addr \":6379\"":         func(c *Config) { c.RedisAdvertiseAddr = ":6379" },
 		"redis-advertise-addr \"0.0.0.0:6379\"":  func(c *Config) { c.RedisAdvertiseAddr = "0.0.0.0:6379" },
 		"redis-consistency":                      func(c *Config) { c.RedisConsistency = "eventual" },
-		"redis-expire-slack 11m0s":               func(c *Config) { c.RedisExpireSlack = 11 * time.Minute },
+		"redis-expire-slack 11m":                 func(c *Config) { c.RedisExpireSlack = 11 * time.Minute },
 		"redis-max-conns":                        func(c *Config) { c.RedisMaxConns = 0 },
 		"snapshot-schedule 59s":                  func(c *Config) { c.SnapshotSchedule, c.SnapshotDir = 59*time.Second, "x" },
 		"snapshot-dir is required":               func(c *Config) { c.SnapshotSchedule = time.Hour },

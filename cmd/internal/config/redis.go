@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"github.com/holdfastdb/holdfast/cmd/internal/settings"
+	"github.com/holdfastdb/holdfast/session/duration"
 )
 
 // Values of --redis-consistency: whether a read includes every write that was acknowledged before.
@@ -33,7 +34,7 @@ func (c Config) validateRedis() error {
 	return errors.Join(
 		settings.Check(c.RedisAddr == "" || isHostPort(c.RedisAddr), "redis-addr %q: must be HOST:PORT", c.RedisAddr),
 		settings.Check(c.RedisAdvertiseAddr == "" || IsReachable(c.RedisAdvertiseAddr), "redis-advertise-addr %q: must be HOST:PORT, with a host and a port at which clients can connect", c.RedisAdvertiseAddr),
-		settings.Check(c.RedisExpireSlack >= 0 && c.RedisExpireSlack <= maxRedisExpireSlack, "redis-expire-slack %s: must be between 0 and 10m", c.RedisExpireSlack),
+		settings.Check(c.RedisExpireSlack >= 0 && c.RedisExpireSlack <= maxRedisExpireSlack, "redis-expire-slack %s: must be between 0 and 10m", duration.Format(c.RedisExpireSlack)),
 		settings.Check(c.RedisMaxConns >= 1, "redis-max-conns %d: must be at least 1", c.RedisMaxConns),
 		settings.OneOf("redis-consistency", c.RedisConsistency, RedisStrong, RedisLocal),
 	)

@@ -28,7 +28,7 @@ func TestParse_AcceptsReleasedSettings(t *testing.T) {
 		"snapshot-bytes: 67_108_864":                "",
 		"trusted-proxies: '::ffff:192.0.2.1/120'":   "",
 		"rate-per-address: 1.000":                   `rate-per-address "1.000" is read as 1, and not as 1000`,
-		"absolute-timeout: 604.800m":                `absolute-timeout "604.800m" is read as 10h4m48s, and not as 10080h0m0s`,
+		"absolute-timeout: 604.800m":                `absolute-timeout "604.800m" is read as 10h4m48s, and not as 420d`,
 		"snapshot-keep: 10.000":                     `snapshot-keep "10.000" is read as 10, and not as 10000`,
 		"protected-keys: 'a # b'":                   `protected-keys "a # b" is one entry`,
 		`protected-keys: "'tis"`:                    `protected-keys "'tis" is a single entry`,

@@ -10,6 +10,7 @@ import (
 	"github.com/holdfastdb/holdfast/cmd/internal/lifecycle"
 	"github.com/holdfastdb/holdfast/cmd/internal/output"
 	"github.com/holdfastdb/holdfast/cmd/load"
+	"github.com/holdfastdb/holdfast/session/duration"
 )
 
 const (
@@ -38,7 +39,7 @@ func (c *localCluster) chaos(ctx context.Context) error {
 	ctx, cancel := context.WithCancel(ctx)
 	defer cancel()
 	t := &tally{began: time.Now()}
-	c.term.say("\nchaos: kill -9 of the leader every %s, under %d requests a second through the balancer", c.flags.ChaosEvery, c.flags.ChaosRate)
+	c.term.say("\nchaos: kill -9 of the leader every %s, under %d requests a second through the balancer", duration.Format(c.flags.ChaosEvery), c.flags.ChaosRate)
 	var running sync.WaitGroup
 	var loadErr error
 	running.Go(func() {
@@ -140,7 +141,7 @@ func (c *localCluster) awaitFailover(ctx context.Context, dead *server, resumed 
 	select {
 	case <-ctx.Done():
 	case <-limit.C:
-		c.term.say("killed %s, the leader: no write was acknowledged for %s", dead.id, failoverTimeout)
+		c.term.say("killed %s, the leader: no write was acknowledged for %s", dead.id, duration.Format(failoverTimeout))
 	case <-resumed:
 		c.term.say("killed %s, the leader: writes paused for %s", dead.id, seconds(t.lastPause()))
 	}

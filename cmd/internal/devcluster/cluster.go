@@ -16,6 +16,7 @@ import (
 	"github.com/holdfastdb/holdfast/cmd/internal/lifecycle"
 	"github.com/holdfastdb/holdfast/cmd/internal/output"
 	"github.com/holdfastdb/holdfast/cmd/internal/settings"
+	"github.com/holdfastdb/holdfast/session/duration"
 )
 
 const (
@@ -55,7 +56,7 @@ func (d *Options) Check() error {
 		settings.Check(d.Nodes >= 1 && d.Nodes <= maxDevNodes, "nodes %d: must be 1 to %d", d.Nodes, maxDevNodes),
 		settings.Check(!d.Chaos || d.Nodes >= 3, "chaos needs at least 3 nodes, because a smaller cluster can't lose one"),
 		settings.Check(d.ChaosFor == 0 || d.ChaosFor > 0 && d.Chaos, "chaos-for: must be positive, and needs --chaos"),
-		settings.Check(d.ChaosEvery >= time.Second, "chaos-every %s: must be at least 1s", d.ChaosEvery),
+		settings.Check(d.ChaosEvery >= time.Second, "chaos-every %s: must be at least 1s", duration.Format(d.ChaosEvery)),
 		settings.Check(d.ChaosRate >= 1 && d.ChaosRate <= maxChaosRate, "chaos-rate %d: must be 1 to %d", d.ChaosRate, maxChaosRate),
 		settings.Check(d.Port >= lowestPort && d.Port <= highestPort, "port %d: must be %d to %d", d.Port, lowestPort, highestPort),
 		settings.Check(!d.ForwardAuth || d.Port <= 65535+DefaultPort-devProviderPort, "port %d: is too high for --forward-auth", d.Port),
@@ -243,7 +244,7 @@ func (c *localCluster) awaitReady(ctx context.Context) error {
 				return fmt.Errorf("%w; free disk space, use a --data-dir on another disk, or add -- --disk-low-bytes 16MiB", err)
 			}
 			if !lifecycle.Pause(ctx, 100*time.Millisecond) {
-				return fmt.Errorf("%s did not become ready within %s; its log is %s", n.id, devReadyTime, n.logPath)
+				return fmt.Errorf("%s did not become ready within %s; its log is %s", n.id, duration.Format(devReadyTime), n.logPath)
 			}
 		}
 		n.wasReady.Store(true)

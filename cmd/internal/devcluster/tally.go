@@ -8,6 +8,7 @@ import (
 
 	"github.com/holdfastdb/holdfast/cmd/internal/output"
 	"github.com/holdfastdb/holdfast/cmd/load"
+	"github.com/holdfastdb/holdfast/session/duration"
 )
 
 // A tally keeps the messages of the first maxFailures failures, and the lengths of the last maxPauses write pauses.
@@ -54,7 +55,7 @@ func (t *tally) answered(a load.Answer) {
 	}
 	if len(t.failures) < maxFailures {
 		after := a.Received.Sub(t.began).Round(time.Millisecond)
-		t.failures = append(t.failures, fmt.Sprintf("after %s: %s: %s", after, a.Kind, output.Printable(a.Detail)))
+		t.failures = append(t.failures, fmt.Sprintf("after %s: %s: %s", duration.Format(after), a.Kind, output.Printable(a.Detail)))
 	}
 }
 
@@ -112,7 +113,7 @@ func (t *tally) spotless() bool {
 func (t *tally) line(now time.Time) string {
 	t.mu.Lock()
 	defer t.mu.Unlock()
-	line := fmt.Sprintf("%6s  %d requests  %d failed  %d stale  %d failovers", now.Sub(t.began).Round(time.Second), t.requests, t.failed, t.stale, t.failovers)
+	line := fmt.Sprintf("%6s  %d requests  %d failed  %d stale  %d failovers", duration.Format(now.Sub(t.began).Round(time.Second)), t.requests, t.failed, t.stale, t.failovers)
 	if len(t.pauses) > 0 {
 		median, longest := t.pauseFigures()
 		line += fmt.Sprintf("  write pause %s (median %s, longest %s)", seconds(t.pauses[len(t.pauses)-1]), seconds(median), seconds(longest))
@@ -130,7 +131,7 @@ func (t *tally) summary(now time.Time, repeated uint64) []string {
 	t.mu.Lock()
 	defer t.mu.Unlock()
 	lines := []string{fmt.Sprintf("%s of chaos: %d requests, %d failed, %d stale reads; the leader was killed %d times, writes resumed %d times",
-		now.Sub(t.began).Round(time.Second), t.requests, t.failed, t.stale, t.kills, t.failovers)}
+		duration.Format(now.Sub(t.began).Round(time.Second)), t.requests, t.failed, t.stale, t.kills, t.failovers)}
 	if len(t.pauses) > 0 {
 		median, longest := t.pauseFigures()
 		lines = append(lines, fmt.Sprintf("writes paused for %s (median), %s (longest); the balancer sent %d requests to another node when one died",

@@ -11,6 +11,7 @@ import (
 
 	"github.com/holdfastdb/holdfast/cluster"
 	"github.com/holdfastdb/holdfast/cmd/internal/lifecycle"
+	"github.com/holdfastdb/holdfast/session/duration"
 )
 
 // A flush of the table may take flushTimeouts times as long as --disk-timeout, because it writes many pages and lets
@@ -32,7 +33,7 @@ func Flushes(ctx context.Context, committing func() time.Duration, diskTimeout t
 			continue
 		}
 		if hung += between; hung > limit {
-			return fmt.Errorf("%w: a flush of the table has not finished within %s", cluster.ErrDisk, limit)
+			return fmt.Errorf("%w: a flush of the table has not finished within %s", cluster.ErrDisk, duration.Format(limit))
 		}
 	}
 	return nil

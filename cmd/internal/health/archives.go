@@ -5,6 +5,7 @@ import (
 
 	"github.com/holdfastdb/holdfast/cluster/clusterstatus"
 	"github.com/holdfastdb/holdfast/cmd/internal/output"
+	"github.com/holdfastdb/holdfast/session/duration"
 )
 
 // archivesFound checks the archives that the members write to their --snapshot-dir: whether there are any, how old the newest is,
@@ -42,5 +43,5 @@ func archivesFound(s clusterstatus.Status, now time.Time) []Finding {
 	case age > due:
 		return []Finding{Warning("archives", remedy, "the newest backup is %s old, on %s", output.Days(age), who)}
 	}
-	return []Finding{Well("archives", "the newest backup is %s old, on %s", age.Round(time.Second), who)}
+	return []Finding{Well("archives", "the newest backup is %s old, on %s", duration.Format(age.Round(time.Second)), who)}
 }

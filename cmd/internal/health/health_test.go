@@ -103,7 +103,7 @@ func TestWhatIsWrongWithAClusterIsFoundWithItsRemedy(t *testing.T) {
 		{"a disk that fills", func(_ *clusterstatus.Status, _, _, three *clusterstatus.Member) { three.DiskFreeBytes = 10 }, Warn, "disk", "the disk of n3 is 10 % free", "delete other programs' files"},
 		{"a full disk", func(_ *clusterstatus.Status, _, _, three *clusterstatus.Member) { three.DiskLow = true }, Bad, "disk", "the disk of n3 is nearly full", "delete other programs' files"},
 		{"no backup", func(_ *clusterstatus.Status, _, two, _ *clusterstatus.Member) { two.Archive = nil }, Warn, "archives", "no backup has been written yet", "--snapshot-schedule"},
-		{"a late archive", func(_ *clusterstatus.Status, _, two, _ *clusterstatus.Member) { two.Archive.At = ago(3 * time.Hour) }, Warn, "archives", "3h0m0s old, on n2", "read the logs"},
+		{"a late archive", func(_ *clusterstatus.Status, _, two, _ *clusterstatus.Member) { two.Archive.At = ago(3 * time.Hour) }, Warn, "archives", "3h old, on n2", "read the logs"},
 		{"a failed archive", func(_ *clusterstatus.Status, _, two, _ *clusterstatus.Member) { two.Archive.Failing = true }, Warn, "archives", "the last backup of n2 failed", "--snapshot-dir"},
 		{"what a member has found", func(_ *clusterstatus.Status, _, two, _ *clusterstatus.Member) {
 			two.Findings = []Finding{Warning("reload", "systemctl reload holdfast", "keys.json was changed")}

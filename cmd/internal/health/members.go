@@ -10,6 +10,7 @@ import (
 
 	"github.com/holdfastdb/holdfast/cluster/clusterstatus"
 	"github.com/holdfastdb/holdfast/cmd/internal/output"
+	"github.com/holdfastdb/holdfast/session/duration"
 )
 
 // FreeDisk is the remedy for a disk that is nearly full.
@@ -177,8 +178,8 @@ func clocksFound(s clusterstatus.Status) []Finding {
 	first, last := times[0], times[len(times)-1]
 	apart := last.Sub(first).Round(time.Millisecond)
 	if apart < clocksApart {
-		return []Finding{Well("clocks", "the members' clocks differ by at most %s", apart)}
+		return []Finding{Well("clocks", "the members' clocks differ by at most %s", duration.Format(apart))}
 	}
 	return []Finding{Warning("clocks", "run chronyd or systemd-timesyncd on both: with a wrong clock a node may reject login JWTs; sessions are not affected",
-		"the clock of %s is %s ahead of that of %s", clocks[last], apart, clocks[first])}
+		"the clock of %s is %s ahead of that of %s", clocks[last], duration.Format(apart), clocks[first])}
 }

@@ -9,6 +9,7 @@ import (
 	"github.com/coreos/go-systemd/v22/daemon"
 
 	"github.com/holdfastdb/holdfast/cmd/internal/lifecycle"
+	"github.com/holdfastdb/holdfast/session/duration"
 )
 
 // drain stops this node without losing a request:
@@ -65,7 +66,7 @@ func (s *Server) waitForBalancer() {
 // bounded runs one step of a drain with a context that ends after --drain-timeout.
 func (s *Server) bounded(step func(context.Context) error) error {
 	ctx, cancel := context.WithTimeoutCause(context.Background(), s.cfg.DrainTimeout,
-		fmt.Errorf("drain-timeout %s exceeded", s.cfg.DrainTimeout))
+		fmt.Errorf("drain-timeout %s exceeded", duration.Format(s.cfg.DrainTimeout)))
 	defer cancel()
 	return step(ctx)
 }

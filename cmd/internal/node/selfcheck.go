@@ -14,6 +14,7 @@ import (
 	"github.com/holdfastdb/holdfast/cmd/internal/datadir"
 	"github.com/holdfastdb/holdfast/cmd/internal/health"
 	"github.com/holdfastdb/holdfast/cmd/internal/lifecycle"
+	"github.com/holdfastdb/holdfast/session/duration"
 )
 
 const (
@@ -102,7 +103,7 @@ func (s *Server) checkRetention() []health.Finding {
 		return nil
 	}
 	return []health.Finding{health.Warning("event-retention", "if you use webhooks, set --event-retention to 24h or more",
-		"it keeps events for only %v, so webhooks may miss events while their receivers are down", s.cfg.EventRetention)}
+		"it keeps events for only %v, so webhooks may miss events while their receivers are down", duration.Format(s.cfg.EventRetention))}
 }
 
 func (s *Server) findOwnProblems() []health.Finding {

@@ -21,6 +21,7 @@ import (
 	"github.com/holdfastdb/holdfast/cmd/internal/lifecycle"
 	"github.com/holdfastdb/holdfast/cmd/internal/output"
 	"github.com/holdfastdb/holdfast/cmd/internal/settings"
+	"github.com/holdfastdb/holdfast/session/duration"
 )
 
 // Explain returns what keeps a node from starting or, if it has started, from becoming ready. It may take seconds.
@@ -143,7 +144,7 @@ var errStillOpen = errors.New("closing was aborted")
 func (s *Server) closeInTime() error {
 	var err error
 	if !lifecycle.Within(2*s.cfg.DiskTimeout, func() { err = s.Close() }) {
-		return fmt.Errorf("%w: it took longer than %s", errStillOpen, 2*s.cfg.DiskTimeout)
+		return fmt.Errorf("%w: it took longer than %s", errStillOpen, duration.Format(2*s.cfg.DiskTimeout))
 	}
 	return err
 }

@@ -6,6 +6,8 @@ import (
 	"strconv"
 	"strings"
 	"time"
+
+	"github.com/holdfastdb/holdfast/session/duration"
 )
 
 // TimeFormat is the format of times in tables. It shows the time zone.
@@ -49,7 +51,7 @@ func Days(d time.Duration) string {
 		return "the past"
 	}
 	if d < 48*time.Hour {
-		return d.Round(time.Minute).String()
+		return duration.Format(d.Round(time.Minute))
 	}
 	return fmt.Sprintf("%d days", int(d.Hours())/24)
 }

@@ -16,6 +16,7 @@ import (
 	"github.com/holdfastdb/holdfast/cmd/internal/output"
 	"github.com/holdfastdb/holdfast/cmd/internal/remote"
 	"github.com/holdfastdb/holdfast/session"
+	"github.com/holdfastdb/holdfast/session/duration"
 )
 
 // sessionView holds the fields of the API's session object that the table shows.
@@ -166,7 +167,7 @@ func (t *sessionTable) write(page []json.RawMessage) error {
 	for _, s := range sessions {
 		row := []any{
 			s.ID, s.user(), s.TenantID, cmp.Or(s.Device.Label, s.Device.Name), s.Device.IP, s.Version, s.CreatedAt.Format(output.TimeFormat), s.LastActiveAt.Format(output.TimeFormat),
-			(time.Duration(s.ExpiresIn) * time.Second).String(),
+			duration.Format(time.Duration(s.ExpiresIn) * time.Second),
 		}
 		if t.withProfiles {
 			row = slices.Insert[[]any, any](row, 2, s.Name, s.Email, s.App)

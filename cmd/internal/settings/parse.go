@@ -7,8 +7,11 @@ import (
 	"fmt"
 	"slices"
 	"strings"
+	"time"
 
 	"github.com/spf13/pflag"
+
+	"github.com/holdfastdb/holdfast/session/duration"
 )
 
 // configFlag is the setting that names the YAML file. A command without this setting reads no file.
@@ -147,13 +150,21 @@ func containsNumber(flag *pflag.Flag) bool {
 	return slices.Contains([]string{"int", "int64", "float64", "duration"}, flag.Value.Type())
 }
 
+// spoken returns a value of a setting as a message shows it.
+func spoken(flag *pflag.Flag, value string) string {
+	if d, err := time.ParseDuration(value); err == nil && flag.Value.Type() == "duration" {
+		return duration.Format(d)
+	}
+	return value
+}
+
 // warnOfOtherReading warns about a number that some people or releases read in another way: 1.000 as a thousand, or 010 as an
 // octal number. The setting keeps its value.
 func warnOfOtherReading(r *Reading, flag *pflag.Flag, text, former string) {
 	value := flag.Value.String()
 	for _, other := range []string{former, withoutPoints(text), octal.ReplaceAllString(text, "0o$1")} {
 		if flag.Value.Set(other) == nil && flag.Value.String() != value {
-			r.Warn(flag.Name, "write the number without a point and without leading zeros", "%q is read as %s, and not as %s", text, value, flag.Value)
+			r.Warn(flag.Name, "write the number without a point and without leading zeros", "%q is read as %s, and not as %s", text, spoken(flag, value), spoken(flag, flag.Value.String()))
 			break
 		}
 	}

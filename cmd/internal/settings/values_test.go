@@ -187,8 +187,8 @@ func TestAListThatAShellHasCutOffIsAWarning(t *testing.T) {
 
 func TestANumberThatCanBeReadInTwoWaysKeepsItsValueWithAWarning(t *testing.T) {
 	for file, want := range map[string]string{
-		"idle-timeout: 604.800 s\n": `idle-timeout "604.800 s" is read as 10m4.8s, and not as 168h0m0s`,
-		"idle-timeout: 604.800s\n":  `idle-timeout "604.800s" is read as 10m4.8s, and not as 168h0m0s`,
+		"idle-timeout: 604.800 s\n": `idle-timeout "604.800 s" is read as 10m4.8s, and not as 7d`,
+		"idle-timeout: 604.800s\n":  `idle-timeout "604.800s" is read as 10m4.8s, and not as 7d`,
 		"trace-ratio: 1.000\n":      `trace-ratio "1.000" is read as 1, and not as 1000`,
 		"log-bytes: 1.024 KiB\n":    `log-bytes "1.024 KiB" is read as 1048, and not as 1048576`,
 		"max-conns: 10.000\n":       `max-conns "10.000" is read as 10, and not as 10000`,
