@@ -142,13 +142,13 @@ describe("its login at an OpenID provider", () => {
     vi.useRealTimers();
   });
 
-  test("steps up the session with the callback from the README of @holdfast/next", async () => {
-    const readme = readFileSync(new URL("../README.md", import.meta.url), "utf8");
+  test("steps up the session with the callback from the reference", async () => {
+    const reference = readFileSync(new URL("../../../../docs/javascript.md", import.meta.url), "utf8");
     const shown = (file: string): string => reader.text.split(`// ${file}\n`)[1]!.split("```")[0]!;
     const imports = '{ auth, signIn, stepUp } from "@/lib/step-up"'; // lib/session.ts is already loaded
     const callback = shown("app/login/callback/route.ts").replace('{ signIn } from "@/lib/session"', imports);
     reader.write("lib/step-up.ts", `${shown("lib/session.ts")}export const { stepUp } = sessions;`);
-    reader.write("app/step-up/route.ts", callback.split("const accept")[0] + /async function accept[^`]*/.exec(readme)![0]);
+    reader.write("app/step-up/route.ts", callback.split("const accept")[0] + /async function accept[^`]*/.exec(reference)![0]);
     reader.compile();
     const { auth } = await reader.load("lib/session.ts");
 

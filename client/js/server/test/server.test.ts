@@ -1,7 +1,7 @@
 // These tests run the built package, as users do. They need `make build build-js`.
 import { spawn, spawnSync } from "node:child_process";
 import { once } from "node:events";
-import { mkdtempSync, readdirSync, rmSync } from "node:fs";
+import { mkdtempSync, readdirSync, readFileSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { fileURLToPath } from "node:url";
@@ -82,4 +82,14 @@ test.each([
   const program = `Object.defineProperties(process, { platform: { value: "${platform}" }, arch: { value: "${arch}" } }); require(process.argv[1])`;
   const { status, stderr } = spawnSync(process.execPath, ["-e", program, cli], { env: {}, encoding: "utf8" });
   expect([status, stderr]).toEqual([1, expect.stringContaining(advice)]);
+});
+
+test("the tests in docs/testing.md pass", () => {
+  const dir = mkdtempSync(file("testing.generated."));
+  onTestFinished(() => rmSync(dir, { recursive: true }));
+  for (const [, code, name] of readFileSync(file("../../../../docs/testing.md"), "utf8").matchAll(/```js\n(\/\/ (\S+).*?)```/gs)) {
+    writeFileSync(join(dir, name!), code!);
+  }
+  const { status, stdout } = spawnSync(process.execPath, ["--test", "--test-reporter=tap"], { cwd: dir, encoding: "utf8" });
+  expect([status, stdout]).toEqual([0, expect.stringContaining("# pass 2")]);
 });

@@ -150,7 +150,7 @@ test("the server of docs/frontend.md keeps the session of a React application", 
 
 test("the other set-ups in the documents run", async () => {
   const [short, , production] = examples("../../../../../docs/express.md", "## Your own application");
-  const [auth0, betterAuth] = examples("../../README.md", "## Stores for frameworks");
+  const [auth0, betterAuth] = examples("../../../../../docs/javascript.md", "## Stores for frameworks");
   await run(`import express from "express"; const app = express();\n${short}\n${production}`);
   expect(await run(auth0!)).toHaveProperty("auth0");
   expect(await run(betterAuth!)).toHaveProperty("auth");
@@ -162,9 +162,9 @@ test("the example of the project's README logs ada in and out", async () => {
   expect(await (holdfast as Holdfast).session(token as string).get()).toBeNull();
 });
 
-test("the routes of the package's README list and end devices", async () => {
+test("the routes of the reference list and end devices", async () => {
   const before = `import express from "express"; const app = express(); const checkPassword = () => "ada";`;
-  const { server } = await run(`${before}\n${examples("../../README.md", "## Routes for React")[0]}export const server = app.listen(0);`);
+  const { server } = await run(`${before}\n${examples("../../../../../docs/javascript.md", "## Sessions in any framework")[0]}export const server = app.listen(0);`);
   onTestFinished(() => void (server as Server).close());
   const browser = new Browser();
   const ask = (method: string, path: string): Promise<Response> =>
