@@ -88,7 +88,7 @@ nice-%:
 
 .PHONY: test-all bench-and-chaos race-packages
 test-all: build ## run the linters, and all tests, each once; installs the Debian packages that they need (scripts/ci-packages)
-	@$(call TOGETHER,-j2 bench-and-chaos nice-lint)
+	@$(call TOGETHER,-j2 bench-and-chaos nice-lint nice-test-site)
 	@$(call TOGETHER,-j4 test-console test-helm test-workflows e2e SHORT=1 nice-race-packages)
 	@$(call TOGETHER,-j2 test-release nice-simulate FOR=0s ARGS=-failovers=1000)
 	$(MAKE) test-server
@@ -195,6 +195,13 @@ test-console: console ## test the web console in Chromium on real nodes, and tha
 	cd api/console/web && $(WITH_NODE) npm run check && $(WITH_NODE) npm test
 	@git diff --exit-code --stat -- api/console/dist && test -z "$$(git ls-files --others -- api/console/dist)" || \
 		{ echo "make test-console: api/console/dist did not match its sources; it is rebuilt now: commit it"; exit 1; }
+
+.PHONY: site test-site
+site: ## build the manual as a site with search into scripts/site/dist; fails on a broken link
+	@cd scripts/site && $(NPM_CI)
+	cd scripts/site && $(WITH_NODE) npm run build
+test-site: site ## test the site and its search in Chromium
+	@scripts/ci-packages chromium-headless-shell || { test "$$HOLDFAST_TOOLS" != required; exit; }; cd scripts/site && $(WITH_NODE) npm test
 
 # npm does not reinstall a package if its version is still the same, even if its files have changed. So delete the
 # installed JavaScript clients first.

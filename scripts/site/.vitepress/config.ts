@@ -1,0 +1,55 @@
+// Builds the manual's site from the repository's Markdown files, which are written for GitHub. `make site` runs it.
+import { fileURLToPath } from "node:url";
+import { slug } from "github-slugger";
+import { defineConfig, type MarkdownRenderer } from "vitepress";
+import { checkLinks } from "./links";
+import { copyPages, github, resolveLink, sidebar } from "./pages";
+import { search } from "./search";
+
+/** The path below which the site is served. GitHub Pages uses the repository's name, unless the site has its own domain. */
+const base = `${process.env.SITE_PATH ?? "/holdfast"}/`;
+
+copyPages(fileURLToPath(new URL("../pages", import.meta.url)));
+
+function asOnGitHub(md: MarkdownRenderer): void {
+  md.core.ruler.push("links", ({ tokens, env }) => {
+    for (const token of tokens.flatMap((block) => block.children ?? [])) {
+      if (token.type === "link_open") {
+        token.attrSet("href", resolveLink(token.attrGet("href")!, env.relativePath));
+      } else if (token.type === "code_inline") {
+        token.attrSet("v-pre", ""); // Vue would evaluate {{ }}
+      }
+    }
+  });
+}
+
+export default defineConfig({
+  title: "Holdfast",
+  description: "A replicated session store for web applications",
+  base,
+  srcDir: "pages",
+  outDir: "dist",
+  head: [["link", { rel: "icon", href: "data:," }]],
+  ignoreDeadLinks: "localhostLinks",
+  markdown: {
+    anchor: { slugify: (title) => slug(title) }, // links to headings work both here and on GitHub
+    attrs: { disable: true },
+    languageAlias: { caddyfile: "nginx", haproxy: "nginx" },
+    config: asOnGitHub,
+  },
+  themeConfig: {
+    nav: [
+      { text: "Tour", link: "/docs/tour" },
+      { text: "All pages", link: "/docs/" },
+      { text: "Changelog", link: "/CHANGELOG" },
+    ],
+    sidebar: sidebar(),
+    outline: [2, 3],
+    search: { provider: "local", options: search },
+    socialLinks: [{ icon: "github", link: github }],
+    editLink: {
+      pattern: ({ filePath }) => `https://github.com/holdfastdb/holdfast/edit/main/${filePath.replace(/index\.md$/, "README.md")}`,
+    },
+  },
+  buildEnd: ({ outDir }) => checkLinks(outDir, base),
+});

@@ -1,0 +1,21 @@
+import { readdirSync, readFileSync } from "node:fs";
+import { join } from "node:path";
+
+/** Throws if a link in the built site leads to a page or a heading that doesn't exist. VitePress itself ignores headings. */
+export function checkLinks(dir: string, base: string): void {
+  const names = readdirSync(dir, { recursive: true, encoding: "utf8" }).filter((name) => name.endsWith(".html"));
+  const pages = new Map(names.map((name) => [base + name, readFileSync(join(dir, name), "utf8")]));
+  const broken = new Set<string>();
+  for (const [path, html] of pages) {
+    for (const [, link] of html.matchAll(/<a [^>]*?href="(?![a-z]+:)([^"]+)"/g)) {
+      const { pathname, hash } = new URL(link, `file://${path}`);
+      const target = pages.get(pathname.replace(/\/$/, "/index.html"));
+      if (!target || (hash && !target.includes(` id="${decodeURIComponent(hash.slice(1))}"`))) {
+        broken.add(`${path}: ${link}`);
+      }
+    }
+  }
+  if (broken.size > 0) {
+    throw new Error(`these links lead nowhere:\n${[...broken].join("\n")}`);
+  }
+}

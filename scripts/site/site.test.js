@@ -1,0 +1,91 @@
+// Uses the built site in Chromium. `make test-site` runs it.
+import assert from "node:assert/strict";
+import { execFileSync, spawnSync } from "node:child_process";
+import { readdirSync, readFileSync } from "node:fs";
+import { after, test } from "node:test";
+import { chromium } from "playwright-core";
+
+const executablePath = execFileSync("sh", ["-c", "command -v chromium-headless-shell"], { encoding: "utf8" }).trim();
+const browser = await chromium.launch({ executablePath });
+after(() => browser.close());
+const site = "http://localhost/holdfast/";
+
+/**
+ * Opens a page. The browser gets the files straight from dist, and any other request or an error in a script fails the test.
+ * @param {import("node:test").TestContext} t
+ * @param {string} path
+ * @param {import("playwright-core").BrowserContextOptions} [options]
+ */
+async function open(t, path, options) {
+  const page = await browser.newPage({ permissions: ["clipboard-read", "clipboard-write"], ...options });
+  /** @type {string[]} */
+  const faults = [];
+  page.on("pageerror", (error) => faults.push(error.message));
+  await page.route("**", (route) => {
+    const url = route.request().url();
+    return url.startsWith(site) ? route.fulfill({ path: `dist/${url.slice(site.length).replace(/(?<=^|\/)$/, "index.html")}` }) : (faults.push(url), route.abort());
+  });
+  t.after(async () => {
+    await page.unrouteAll({ behavior: "ignoreErrors" });
+    await page.close();
+    assert.deepEqual(faults, []);
+  });
+  await page.goto(site + path);
+  await page.waitForFunction(() => "__vue_app__" in /** @type {Element} */ (document.querySelector("#app")));
+  return page;
+}
+
+/** Questions that people type, and the page that must be among the first three results. */
+const questions = {
+  "how do I log a user out everywhere": "logout",
+  "add a node": "operations",
+  sveltekit: "frameworks",
+  "restore a backup": "operations",
+  "rails sessions in redis": "redis",
+  useSession: "javascript",
+  "address already in use": "trouble",
+  "test my app without a cluster": "testing",
+  "can I deploy on vercel": "serverless",
+  "put a login in front of an app with nginx": "forward-auth",
+};
+
+for (const [question, name] of Object.entries(questions)) {
+  test(`searching for "${question}" finds ${name}.md`, async (t) => {
+    const page = await open(t, "");
+    await page.getByRole("button", { name: "Search" }).click();
+    await page.locator("#localsearch-input").fill(question);
+    await page.locator("a.result").first().waitFor();
+    const found = await page.locator("a.result").evaluateAll((all) => all.slice(0, 3).map((each) => each.getAttribute("href")));
+    assert(found.some((link) => link?.startsWith(`/holdfast/docs/${name}.html`)), `got ${found.join(", ")}`);
+  });
+}
+
+test("the sidebar leads to a page, whose code can be copied in dark mode", async (t) => {
+  const page = await open(t, "", { colorScheme: "dark" });
+  await page.locator(".VPSidebar").getByRole("link", { name: "Tenants" }).click();
+  await page.getByRole("heading", { name: "Create a tenant key" }).waitFor();
+  await page.locator("button.copy").first().click();
+  await page.locator("button.copied").waitFor();
+  assert.match(await page.evaluate(() => navigator.clipboard.readText()), /^holdfast keys create .*holdfast\.sign-ins$/);
+  assert.equal(await page.locator("html.dark").count(), 1);
+});
+
+test("no page is wider than a phone", async (t) => {
+  const page = await open(t, "", { viewport: { width: 360, height: 740 } });
+  const paths = readdirSync("dist/docs").filter((name) => name.endsWith(".html"));
+  assert(paths.length > 40);
+  for (const path of paths) {
+    await page.goto(`${site}docs/${path}`);
+    assert.equal(await page.evaluate(() => document.documentElement.scrollWidth), 360, path);
+  }
+});
+
+test("the pages that messages and alerts name have the same headings here", () => {
+  const named = spawnSync("git", ["grep", "-ohE", "docs/[a-z/-]+(README)?\\.md#[a-z0-9-]+", "--", "*.go", "*.yaml", "*.ts", "*.py"], { cwd: "../..", encoding: "utf8" });
+  const links = new Set(named.stdout.trim().split("\n"));
+  assert(links.size > 10);
+  for (const link of links) {
+    const [path, heading] = link.replace("README", "index").split(".md#");
+    assert(readFileSync(`dist/${path}.html`, "utf8").includes(` id="${heading}"`), link);
+  }
+});
