@@ -60,13 +60,14 @@ for (const [question, name] of Object.entries(questions)) {
   });
 }
 
-test("the sidebar leads to a page, whose code can be copied in dark mode", async (t) => {
+test("the sidebar leads to a page in dark mode, whose commands are copied without prompts and output", async (t) => {
   const page = await open(t, "", { colorScheme: "dark" });
-  await page.locator(".VPSidebar").getByRole("link", { name: "Tenants" }).click();
-  await page.getByRole("heading", { name: "Create a tenant key" }).waitFor();
+  await page.locator(".VPSidebar").getByRole("link", { name: "The Redis port" }).click();
+  await page.getByRole("heading", { name: "Try it on your machine" }).waitFor();
   await page.locator("button.copy").first().click();
   await page.locator("button.copied").waitFor();
-  assert.match(await page.evaluate(() => navigator.clipboard.readText()), /^holdfast keys create .*holdfast\.sign-ins$/);
+  const copied = await page.evaluate(() => navigator.clipboard.readText());
+  assert.deepEqual(copied.match(/^\S+/gm), ["export", "redis-cli", "curl", "redis-cli"]);
   assert.equal(await page.locator("html.dark").count(), 1);
 });
 

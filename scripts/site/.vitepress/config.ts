@@ -12,7 +12,10 @@ const base = `${process.env.SITE_PATH ?? "/holdfast"}/`;
 copyPages(fileURLToPath(new URL("../pages", import.meta.url)));
 
 function asOnGitHub(md: MarkdownRenderer): void {
-  md.core.ruler.push("links", ({ tokens, env }) => {
+  md.core.ruler.push("as on GitHub", ({ tokens, env }) => {
+    for (const block of tokens.filter(({ info }) => info === "console")) {
+      block.info = "shellsession"; // with this name, the copy button removes the prompts
+    }
     for (const token of tokens.flatMap((block) => block.children ?? [])) {
       if (token.type === "link_open") {
         token.attrSet("href", resolveLink(token.attrGet("href")!, env.relativePath));
@@ -36,6 +39,16 @@ export default defineConfig({
     attrs: { disable: true },
     languageAlias: { caddyfile: "nginx", haproxy: "nginx" },
     config: asOnGitHub,
+    codeTransformers: [
+      {
+        line(node, number) { // keeps the output of commands out of the clipboard
+          const [before, line] = ["", ...this.source.split("\n")].slice(number - 1);
+          if (this.options.lang === "shellsession" && !line.startsWith("$ ") && !/[\\|]$/.test(before)) {
+            this.addClassToHast(node, "vp-copy-ignore");
+          }
+        },
+      },
+    ],
   },
   themeConfig: {
     nav: [

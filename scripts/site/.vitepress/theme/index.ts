@@ -1,3 +1,2 @@
-import "./style.css";
-
 export { default } from "vitepress/theme";
+import "./style.css"; // after the theme, whose rules it overrides
