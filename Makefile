@@ -88,9 +88,9 @@ nice-%:
 
 .PHONY: test-all bench-and-chaos race-packages
 test-all: build ## run the linters, and all tests, each once; installs the Debian packages that they need (scripts/ci-packages)
-	@$(call TOGETHER,-j2 bench-and-chaos nice-lint nice-test-site)
+	@$(call TOGETHER,-j2 bench-and-chaos nice-lint)
 	@$(call TOGETHER,-j4 test-console test-helm test-workflows e2e SHORT=1 nice-race-packages)
-	@$(call TOGETHER,-j2 test-release nice-simulate FOR=0s ARGS=-failovers=1000)
+	@$(call TOGETHER,-j2 test-release nice-simulate test-site FOR=0s ARGS=-failovers=1000)
 	$(MAKE) test-server
 bench-and-chaos:
 	@$(MAKE) -j1 test-bench chaos-short soak
