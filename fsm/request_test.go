@@ -172,9 +172,13 @@ func TestManyServicesAtOnceAgree(t *testing.T) {
 	if v := l.Members[1].MustLive(token); v.Session.Version != 161 {
 		t.Errorf("160 patches have made version %d", v.Session.Version)
 	}
+	// A slow caller keeps all outcomes after its own, so their number is known only after a command with no other in flight.
+	for _, m := range l.Members {
+		must.Get(m.Patch(t.Context(), session.Patch{Actor: Holder(token), Patch: []byte(`{"last":1}`)}))(t)
+	}
 	must.Do(t, l.Members[0].Table.Scan([]byte{format.PrefixIncarnation}, format.PrefixEnd([]byte{format.PrefixIncarnation}), func(key, value []byte) bool {
-		if _, inc, err := format.ParseIncarnation(key, value); err != nil || len(inc.Replies) > 8 {
-			t.Errorf("%d outcomes are kept of 4 callers: %v", len(inc.Replies), err)
+		if _, inc, err := format.ParseIncarnation(key, value); err != nil || len(inc.Replies) > 1 {
+			t.Errorf("%d outcomes are kept, want only the last one: %v", len(inc.Replies), err)
 		}
 		return true
 	}))
