@@ -170,7 +170,7 @@ func (c Start) valid() error {
 		return ErrInvalidRequest.With("a session needs an ID")
 	}
 	if c.Idle < MinIdle || c.Idle > min(c.Absolute, MaxIdle) || c.Absolute > MaxAbsolute {
-		// The state machine stores this message, so its durations keep their spelling.
+		// Don't use duration.Format here: the state machine stores this text, and a replayed log entry must store the same bytes.
 		return ErrInvalidRequest.With("an idle timeout of %v and an absolute one of %v are out of bounds", c.Idle, c.Absolute)
 	}
 	return cmp.Or(ValidUserID(c.UserID), ValidTenantID(c.TenantID), ValidLabel(c.Label), ValidAuth(c.Auth), ValidWritable(c.Writable), c.Profile.Valid())

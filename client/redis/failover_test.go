@@ -130,7 +130,7 @@ func (v *visitor) visit(over <-chan struct{}) {
 // Without the manual's settings, these frameworks take a failed read for a missing session, and replace the visitor's cookie.
 func TestOutage_KeepsTheCookie(t *testing.T) {
 	if testing.Short() {
-		t.Skip("needs other programs")
+		t.Skip("left out by -short: `make test-redis` runs it")
 	}
 	for cookie, s := range map[string]shop{"_shop": rails, "PHPSESSID": strictPHP} {
 		t.Run(s.name, func(t *testing.T) {

@@ -1,6 +1,6 @@
 import type { DefaultTheme } from "vitepress";
 
-// VitePress sends these functions to the browser as text, so they can't use anything outside themselves.
+// VitePress serializes these functions for the browser, so they can't refer to imports or outer variables.
 export const search: DefaultTheme.LocalSearchOptions = {
   detailedView: true,
   miniSearch: {
@@ -16,7 +16,7 @@ export const search: DefaultTheme.LocalSearchOptions = {
       fuzzy: (term) => (term.length > 5 ? 0.2 : false),
       prefix: (term, at, terms) => at === terms.length - 1 || term.length > 3,
       boost: { title: 3, titles: 2, text: 1 },
-      // The guides answer most questions better than the pages about the project's past and its internals.
+      // Rank the guides first, then the HTTP and command references, then the changelog and the pages about internals.
       boostDocument: (id) => (/CHANGELOG|\/(decisions\/|architecture|formats|proof|asvs)/.test(id) ? 0.4 : /\/(api\/|commands)/.test(id) ? 0.7 : 1),
     },
   },

@@ -60,7 +60,7 @@ function check(page: string): string {
   onTestFinished(() => rmSync(dir, { recursive: true }));
   const lines = [...listed(page)].flat().map((names, i) => `export type Check${i} = None<${names}>;`);
   writeFileSync(join(dir, "check.ts"), `${lines.join("\n")}\n${prelude}`);
-  // noUnusedLocals reports a type of the prelude whose list the page has lost.
+  // If a list is deleted from the page, its type in the prelude becomes unused, and noUnusedLocals reports that.
   const compilerOptions = { module: "nodenext", strict: true, skipLibCheck: true, noEmit: true, noUnusedLocals: true, types: ["node"] };
   writeFileSync(join(dir, "tsconfig.json"), JSON.stringify({ compilerOptions }));
   const { stdout } = spawnSync(file("../../node_modules/.bin/tsc"), ["--pretty", "false"], { cwd: dir, encoding: "utf8" });

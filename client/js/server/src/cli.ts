@@ -1,5 +1,5 @@
 #!/usr/bin/env node
-// Runs the `holdfast` program with this process's arguments, and ends the way it does.
+// Runs the `holdfast` program with this process's arguments, and exits with the program's exit code.
 import { spawn } from "node:child_process";
 import { constants } from "node:os";
 import { isatty } from "node:tty";

@@ -33,7 +33,7 @@ export interface Server {
 export async function startServer(options: ServerOptions = {}): Promise<Server> {
   for (let attempt = 1; ; attempt++) {
     try {
-      // The ports of two clusters never overlap if theirs differ by a multiple of 50. Outgoing connections use higher ones.
+      // Two clusters never share a port if their --port values differ by a multiple of 50. This range ends below the ephemeral ports.
       return await startOn(50 * randomInt(240, 640), options);
     } catch (error) {
       if (attempt === 10 || !/is taken|address already in use/.test((error as Error).message)) {
@@ -63,9 +63,9 @@ async function startOn(port: number, { nodes = 1, flags = [] }: ServerOptions): 
   const [writer, reader] = [openSync(join(dir, "dev.log"), "w"), openSync(join(dir, "dev.log"), "r")];
   // Tests store little, so they also run on a small or nearly full disk.
   const command = [binary, "dev", `--nodes=${nodes}`, `--port=${port}`, `--data-dir=${dir}`, "--", "--disk-low-bytes=16MiB", ...flags];
-  // The application's own HOLDFAST_ variables aren't meant for this cluster.
+  // Remove the application's HOLDFAST_ variables, which would change this cluster's settings.
   const env = Object.fromEntries(Object.entries(process.env).filter(([name]) => !name.startsWith("HOLDFAST_")));
-  // detached keeps Ctrl-C from ending the script before it has deleted the directory.
+  // The guard gets its own process group, so that Ctrl-C can't kill it before it deletes the data directory.
   const child = spawn("/bin/sh", ["-c", guard, "sh", dir, ...command], { stdio: ["pipe", writer, writer], env, detached: true });
   closeSync(writer);
   const ended = once(child, "exit");

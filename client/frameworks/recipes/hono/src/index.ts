@@ -1,5 +1,5 @@
 
-// The test puts the recipe before this line.
+// TestRecipes prepends the Hono recipe from docs/frameworks.md, which defines `app`.
 app.get("/relay", async (c) => {
   await c.var.visit.signIn({ user_id: "ada" });
   return fetch(c.req.query("from")!);
