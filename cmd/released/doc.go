@@ -9,8 +9,8 @@
 //
 //  1. Start nodes n1, n2, and n3. Create sessions, one of them with the data {"plan":"pro"}, and items in the namespace "base".
 //  2. Run `holdfast snapshot save saved.archive`, patch that one session, and kill the nodes.
-//  3. Describe the data in expected.json (see the type expected). Under "live", name the patched session "patched", and an
-//     impersonated session "impersonation".
+//  3. Describe the data in expected.json (see the type expected). Under "live", name the patched session "patched", and start
+//     the names of impersonated sessions with "impersonation".
 //  4. Pack both files and the data directories n1 and n2, each with a copy of cluster.key, as testdata/VERSION.tar.bz2.
 //
 // The tests run in fake time, at the date on which the data were created, so that the sessions in them have not expired.

@@ -8,6 +8,7 @@ import (
 	"path/filepath"
 	"regexp"
 	"slices"
+	"strings"
 	"testing"
 	"time"
 
@@ -69,9 +70,11 @@ func TestTheArchiveOfEachReleaseIsRestored(t *testing.T) {
 			if want.ArchivedSessions > 0 {
 				want.Stats.Sessions, want.Stats.Users = want.ArchivedSessions, want.ArchivedUsers
 			}
-			if _, there := want.Live["impersonation"]; there { // a restore leaves impersonations out
-				delete(want.Live, "impersonation")
-				want.Stats.Sessions--
+			for name := range want.Live {
+				if strings.HasPrefix(name, "impersonation") { // a restore leaves impersonations out
+					delete(want.Live, name)
+					want.Stats.Sessions--
+				}
 			}
 			if want.ArchivedItems > 0 {
 				want.Stats.Items = want.ArchivedItems
@@ -126,9 +129,14 @@ func (n *node) holds(t *testing.T, want *expected) {
 
 func (n *node) holdsEvents(t *testing.T, want []event) {
 	t.Helper()
-	page := must.Get(n.features.Events.ListEvents(t.Context(), session.ListEvents{Limit: len(want), Consistency: strong}))(t)
+	var stored []session.Event
+	var after session.EventID
+	for more := true; more && len(stored) < len(want); {
+		page := must.Get(n.features.Events.ListEvents(t.Context(), session.ListEvents{After: after, Limit: len(want) - len(stored), Consistency: strong}))(t)
+		stored, after, more = append(stored, page.Events...), page.Next, page.More
+	}
 	var got []event
-	for _, e := range page.Events {
+	for _, e := range stored {
 		one := event{ID: e.ID.String(), Type: e.Type.String(), UserID: e.UserID, Reason: e.Reason}
 		if e.SessionID != (session.ID{}) { // a refused login has no session
 			one.SessionID = e.SessionID.String()

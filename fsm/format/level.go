@@ -38,7 +38,6 @@ const (
 	// a step-up keeps the issuer of the session's login JWT. Writes that take several commands can be retried, and final deletes outlast
 	// the emptying of a namespace. An erasure can be limited to a tenant, and deletes copies of taken items.
 	// A profile can have a name and claims, and the provider can confirm it again.
-	// No release knows this level yet, so other features may be added to it.
 	LevelRetention = 7
 
 	// KnownLevel is the highest feature level that this release knows.
