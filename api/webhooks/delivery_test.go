@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"net/http"
 	"slices"
+	"strings"
 	"testing"
 	"testing/synctest"
 	"time"
@@ -389,4 +390,35 @@ func TestDelivery_RetriesSkipErasedEvents(t *testing.T) {
 			t.Error("the receiver doesn't learn that it has missed events")
 		}
 	})
+}
+
+func TestHealth_ReceiverThatAcceptsHalfIsNotDown(t *testing.T) {
+	for _, slow := range []string{"accepted", "rejected"} {
+		synctest.Test(t, func(t *testing.T) {
+			r := &receiver{answer: func(m received, _ http.Header) int {
+				if strings.HasPrefix(m.User, slow) {
+					time.Sleep(time.Second)
+				}
+				if strings.HasPrefix(m.User, "rejected") {
+					return 422
+				}
+				return 200
+			}}
+			c := newCluster(t, map[string]*receiver{"shop": r})
+			n := c.node(true)
+			c.hook(n, "shop")
+			for i := range 15 {
+				c.log.add(session.EventCreated, fmt.Sprint("rejected", i))
+				c.log.add(session.EventCreated, fmt.Sprint("accepted", i))
+			}
+			for range 40 {
+				sleep(100 * time.Millisecond)
+				if n.Figures().Down > 0 {
+					t.Errorf("the receiver counts as down if %s events are slow", slow)
+					break
+				}
+			}
+			sleep(10 * time.Second)
+		})
+	}
 }

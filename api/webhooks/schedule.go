@@ -2,6 +2,7 @@ package webhooks
 
 import (
 	"math/rand/v2"
+	"slices"
 	"time"
 )
 
@@ -32,35 +33,47 @@ func pauseAfter(failures int) time.Duration {
 type health struct {
 	downSince time.Time // zero while the receiver works
 	failures  int       // failed requests since then
-	inARow    int       // users in a row whose events failed at the first attempt
 	notBefore time.Time // nothing is sent before this time
+	rejected  []int     // the numbers of the first attempts that failed since the last success
 }
 
 func (h *health) down() bool { return !h.downSince.IsZero() }
 
-// failed records a failed request. The argument "first" says that it was the first attempt for this event, and "probe"
-// that it was sent while the receiver was failing.
-func (h *health) failed(now time.Time, o *outcome, first, probe bool) {
-	if first {
-		h.inARow++
+// failed records a failed request.
+func (h *health) failed(now time.Time, r *result) {
+	if r.number > 0 && !h.down() {
+		h.rejected = append(h.rejected, r.number)
 	}
 	switch {
-	case h.down() && !probe: // sent before the receiver began to fail
-	case h.down() || !o.connected || h.inARow >= failuresInARow:
+	case h.down() && !r.probe: // sent before the receiver began to fail
+	case h.down() || !r.connected || h.rejectsAll():
 		if !h.down() {
 			h.downSince = now
 		}
 		h.failures++
 		h.notBefore = now.Add(min(pauseAfter(h.failures), maxProbePause))
 	}
-	if at := now.Add(o.retryAfter); o.retryAfter > 0 && (o.status == 429 || o.status == 503) && at.After(h.notBefore) {
+	if at := now.Add(r.retryAfter); r.retryAfter > 0 && (r.status == 429 || r.status == 503) && at.After(h.notBefore) {
 		h.notBefore = at // the receiver is overloaded, whatever the event
 	}
 }
 
+// rejectsAll reports whether failuresInARow first attempts have failed that were sent one after the other. The order of the
+// responses says nothing, because a receiver may reject events faster or slower than it accepts them.
+func (h *health) rejectsAll() bool {
+	slices.Sort(h.rejected)
+	const span = failuresInARow - 1
+	for i := span; i < len(h.rejected); i++ {
+		if h.rejected[i]-h.rejected[i-span] == span {
+			return true
+		}
+	}
+	return false
+}
+
 // worked records a request that succeeded. It returns for how long the receiver had failed, or 0.
 func (h *health) worked(now time.Time) (failed time.Duration) {
-	h.inARow = 0
+	h.rejected = nil
 	if h.down() {
 		failed = now.Sub(h.downSince)
 		*h = health{}

@@ -60,6 +60,7 @@ type worker struct {
 	queues   map[string]*queue
 	ready    []*queue // the queues whose next event can be sent now, in this order
 	open     int      // open requests
+	firsts   int      // first attempts so far
 	results  chan result
 	health   health
 	reported bool // the log says that the receiver fails
@@ -76,9 +77,10 @@ type worker struct {
 
 type result struct {
 	outcome
-	queue *queue
-	id    string
-	probe bool
+	queue  *queue
+	id     string
+	probe  bool // it was sent while the receiver was failing
+	number int  // its position among all first attempts, or 0 for a retry
 }
 
 // run delivers events until ctx ends. It returns errGone if the receiver wants no more, and other errors if it must begin
@@ -250,8 +252,14 @@ func (w *worker) send(ctx context.Context, now time.Time) error {
 		w.open++
 		m, secrets := q.message(), w.secrets()
 		sent := m.named(w.hook.Cluster, w.namedAfter())
+		r := result{queue: q, id: m.id, probe: probe}
+		if q.attempts == 0 {
+			w.firsts++
+			r.number = w.firsts
+		}
 		go func() {
-			w.results <- result{outcome: w.sender.send(ctx, sent, secrets), queue: q, id: m.id, probe: probe}
+			r.outcome = w.sender.send(ctx, sent, secrets)
+			w.results <- r
 		}()
 	}
 	return nil
@@ -288,7 +296,7 @@ func (w *worker) finished(ctx context.Context, r *result) error {
 	if r.status == 410 {
 		return errGone
 	}
-	w.health.failed(now, &r.outcome, q.attempts == 0, r.probe)
+	w.health.failed(now, r)
 	if w.health.down() {
 		q.probes++ // as far as one can tell, the event is not at fault
 		w.ready = append(w.ready, q)
