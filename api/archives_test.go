@@ -9,6 +9,7 @@ import (
 	"strings"
 	"sync"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"github.com/google/go-cmp/cmp"
@@ -220,28 +221,30 @@ func TestAnArchiveOfAnySizeIsRestoredForAnOperatorAlone(t *testing.T) {
 
 // An upload that makes progress may take longer than the timeouts of other requests allow.
 func TestAnUploadOutlastsTheTimeoutsOfOtherRequests(t *testing.T) {
-	s := &memoryArchives{}
-	n := newNode(t, func(c *Config) {
-		c.Archives, c.readTimeout, c.writeTimeout, c.RequestTimeout = s, 50*time.Millisecond, 50*time.Millisecond, 50*time.Millisecond
-	})
-	r, w := io.Pipe()
-	go func() {
-		pace := time.NewTicker(60 * time.Millisecond)
-		defer pace.Stop()
-		for range 5 {
-			<-pace.C
-			_, _ = w.Write([]byte("piece "))
+	synctest.Test(t, func(t *testing.T) {
+		s := &memoryArchives{}
+		n := newNodeInMemory(t, func(c *Config) {
+			c.Archives, c.readTimeout, c.writeTimeout, c.RequestTimeout = s, 50*time.Millisecond, 50*time.Millisecond, 50*time.Millisecond
+		})
+		r, w := io.Pipe()
+		go func() {
+			pace := time.NewTicker(60 * time.Millisecond)
+			defer pace.Stop()
+			for range 5 {
+				<-pace.C
+				_, _ = w.Write([]byte("piece "))
+			}
+			_ = w.Close()
+		}()
+		got, err := n.doUnchecked(t.Context(), "PUT", "/cluster/snapshot/", r)
+		if err != nil {
+			t.Fatal(err)
 		}
-		_ = w.Close()
-	}()
-	got, err := n.doUnchecked(t.Context(), "PUT", "/cluster/snapshot/", r)
-	if err != nil {
-		t.Fatal(err)
-	}
-	defer got.Body.Close()
-	if got.StatusCode != 200 || string(s.restored) != strings.Repeat("piece ", 5) {
-		t.Errorf("%d, %q", got.StatusCode, s.restored)
-	}
+		defer got.Body.Close()
+		if got.StatusCode != 200 || string(s.restored) != strings.Repeat("piece ", 5) {
+			t.Errorf("%d, %q", got.StatusCode, s.restored)
+		}
+	})
 }
 
 func TestAnUploadThatBreaksOffRestoresNothing(t *testing.T) {

@@ -3,10 +3,10 @@ package api
 import (
 	"errors"
 	"io"
-	"net"
 	"os"
 	"strings"
 	"testing"
+	"testing/synctest"
 	"time"
 )
 
@@ -100,27 +100,29 @@ func TestALargeBodyIsRefusedBeforeItIsSent(t *testing.T) {
 }
 
 func TestABodyThatStallsOrEndsEarly(t *testing.T) {
-	n := newNode(t, func(c *Config) { c.readTimeout, c.headerTimeout = 200*time.Millisecond, 200*time.Millisecond })
-	head := "POST /api/sessions/create/ HTTP/1.1\r\nHost: x\r\nAuthorization: Bearer " + n.service + "\r\nContent-Type: application/json\r\nContent-Length: 20\r\n\r\n"
-	answers := n.raw(head + `{"user`)
-	if len(answers) != 1 {
-		t.Fatalf("%d answers", len(answers))
-	}
-	answers[0].wantCode(400, "invalid_request")
-	before := n.sessions.Index()
-	late := newNode(t, func(c *Config) { c.RequestTimeout = 50 * time.Millisecond })
-	answers = late.slowly(100*time.Millisecond, strings.Replace(head, n.service, late.service, 1)+`{"user`, `_id":"a"}     `)
-	if len(answers) != 1 || late.sessions.Index() != before {
-		t.Fatalf("a body that came after the deadline: %+v", answers)
-	}
-	answers[0].wantCode(400, "invalid_request")
+	synctest.Test(t, func(t *testing.T) {
+		n := newNodeInMemory(t, func(c *Config) { c.readTimeout, c.headerTimeout = 200*time.Millisecond, 200*time.Millisecond })
+		head := "POST /api/sessions/create/ HTTP/1.1\r\nHost: x\r\nAuthorization: Bearer " + n.service + "\r\nContent-Type: application/json\r\nContent-Length: 20\r\n\r\n"
+		answers := n.raw(head + `{"user`)
+		if len(answers) != 1 {
+			t.Fatalf("%d answers", len(answers))
+		}
+		answers[0].wantCode(400, "invalid_request")
+		before := n.sessions.Index()
+		late := newNodeInMemory(t, func(c *Config) { c.RequestTimeout = 50 * time.Millisecond })
+		answers = late.slowly(100*time.Millisecond, strings.Replace(head, n.service, late.service, 1)+`{"user`, `_id":"a"}     `)
+		if len(answers) != 1 || late.sessions.Index() != before {
+			t.Fatalf("a body that came after the deadline: %+v", answers)
+		}
+		answers[0].wantCode(400, "invalid_request")
+	})
 }
 
 // slowly sends the chunks with a pause before each except the first, and returns the answers. No answer may arrive
 // during a pause.
 func (n *node) slowly(pause time.Duration, chunks ...string) []answer {
 	n.t.Helper()
-	connection := must(net.Dial("tcp", n.addr))
+	connection := must(n.connect())
 	defer connection.Close()
 	for i, chunk := range chunks {
 		if i > 0 {

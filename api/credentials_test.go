@@ -8,6 +8,7 @@ import (
 	"strconv"
 	"strings"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"github.com/holdfastdb/holdfast/api/auth"
@@ -53,22 +54,24 @@ func (waiting) Patch(ctx context.Context, _ session.Patch) (session.View, error)
 }
 
 func TestNoRequestWaitsPastItsDeadline(t *testing.T) {
-	server := must(New(Config{NodeID: "n1", RequestTimeout: 50 * time.Millisecond}, Services{Sessions: waiting{newMemory(t)}}, &fixedCluster{}))
-	for method, want := range map[string]string{"GET": "overloaded", "PATCH": "outcome_unknown"} {
-		request := httptest.NewRequest(method, "/api/sessions/current/", strings.NewReader("{}"))
-		request.Header.Set("Content-Type", "application/json")
-		request.Header.Set("Authorization", "Session "+must(session.Mint(rand.Reader, 1)).Reveal())
-		request.Header.Set("Holdfast-Index", "1122334455667788.18446744073709551615")
-		began := time.Now()
-		w := httptest.NewRecorder()
-		server.Handler().ServeHTTP(w, request)
-		if w.Code != 503 || !strings.Contains(w.Body.String(), want) || w.Header().Get("Retry-After") == "" {
-			t.Errorf("%s: %d %s", method, w.Code, w.Body)
+	synctest.Test(t, func(t *testing.T) {
+		server := must(New(Config{NodeID: "n1", RequestTimeout: 50 * time.Millisecond}, Services{Sessions: waiting{newMemory(t)}}, &fixedCluster{}))
+		for method, want := range map[string]string{"GET": "overloaded", "PATCH": "outcome_unknown"} {
+			request := httptest.NewRequest(method, "/api/sessions/current/", strings.NewReader("{}"))
+			request.Header.Set("Content-Type", "application/json")
+			request.Header.Set("Authorization", "Session "+must(session.Mint(rand.Reader, 1)).Reveal())
+			request.Header.Set("Holdfast-Index", "1122334455667788.18446744073709551615")
+			began := time.Now()
+			w := httptest.NewRecorder()
+			server.Handler().ServeHTTP(w, request)
+			if w.Code != 503 || !strings.Contains(w.Body.String(), want) || w.Header().Get("Retry-After") == "" {
+				t.Errorf("%s: %d %s", method, w.Code, w.Body)
+			}
+			if took := time.Since(began); took > 2*time.Second {
+				t.Errorf("%s took %s", method, took)
+			}
 		}
-		if took := time.Since(began); took > 2*time.Second {
-			t.Errorf("%s took %s", method, took)
-		}
-	}
+	})
 }
 
 func TestALoginWithAnUnknownKeyIsToldWhenToTryAgain(t *testing.T) {

@@ -2,6 +2,7 @@ package api
 
 import (
 	"bytes"
+	"context"
 	"crypto/ecdsa"
 	"crypto/elliptic"
 	"crypto/rand"
@@ -29,6 +30,7 @@ import (
 
 	"github.com/holdfastdb/holdfast/api/auth"
 	"github.com/holdfastdb/holdfast/api/tokens"
+	"github.com/holdfastdb/holdfast/cluster/wire/simnet"
 )
 
 func TestMain(m *testing.M) {
@@ -49,6 +51,7 @@ type node struct {
 	sessions *memory
 	cluster  *fixedCluster
 	addr     string
+	connect  func() (net.Conn, error)
 	log      *lockedBuffer
 	registry *prometheus.Registry
 	client   *http.Client
@@ -78,6 +81,22 @@ func (b *lockedBuffer) String() string {
 }
 
 func newNode(t *testing.T, change func(*Config)) *node {
+	t.Helper()
+	return serveNode(t, change, must(net.Listen("tcp", "127.0.0.1:0")), new(net.Dialer).DialContext)
+}
+
+// newNodeInMemory returns a node without a socket, for tests in fake time.
+func newNodeInMemory(t *testing.T, change func(*Config)) *node {
+	t.Helper()
+	t.Cleanup(func() { time.Sleep(time.Second) }) // net/http waits before it closes a connection with an unread body
+	network := simnet.New()
+	client := network.Node("client")
+	return serveNode(t, change, must(network.Node("n1").Listen("http")), func(ctx context.Context, _, _ string) (net.Conn, error) {
+		return client.Dial(ctx, "n1", "http")
+	})
+}
+
+func serveNode(t *testing.T, change func(*Config), ln net.Listener, dial func(ctx context.Context, network, addr string) (net.Conn, error)) *node {
 	t.Helper()
 	n := &node{t: t, sessions: newMemory(t), cluster: &fixedCluster{leader: true, checks: []Check{{Name: "fresh", OK: true}}}, log: &lockedBuffer{}}
 	dir := t.TempDir()
@@ -116,11 +135,11 @@ func newNode(t *testing.T, change func(*Config)) *node {
 		change(&cfg)
 	}
 	n.server = must(New(cfg, n.sessions.services(), n.cluster))
-	ln := must(net.Listen("tcp", "127.0.0.1:0"))
 	n.addr = ln.Addr().String()
+	n.connect = func() (net.Conn, error) { return dial(t.Context(), "tcp", n.addr) }
 	served := make(chan error, 1)
 	go func() { served <- n.server.Serve(ln) }()
-	transport := &http.Transport{DisableCompression: true}
+	transport := &http.Transport{DisableCompression: true, DialContext: dial}
 	n.client = &http.Client{Transport: &contract{t: t, next: transport}, CheckRedirect: func(*http.Request, []*http.Request) error { return http.ErrUseLastResponse }}
 	n.secrets = []string{n.service, n.operator}
 	t.Cleanup(func() {

@@ -9,11 +9,11 @@ import (
 	"errors"
 	"io"
 	"math/big"
-	"net"
 	"net/http"
 	"os"
 	"strings"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"github.com/holdfastdb/holdfast/api/httpconn"
@@ -59,7 +59,7 @@ func TestTLSSpeaksBothProtocols(t *testing.T) {
 func TestPlainHTTPToATLSPortIsToldSo(t *testing.T) {
 	n := newNode(t, overTLS(t))
 	for _, method := range []string{"GET", "HEAD", "POST", "PUT", "OPTIONS", "PATCH", "DELETE"} {
-		connection := must(net.Dial("tcp", n.addr))
+		connection := must(n.connect())
 		must(io.WriteString(connection, method+" /livez HTTP/1.1\r\nHost: x\r\n\r\n"))
 		answers := readAnswers(t, connection)
 		connection.Close()
@@ -73,19 +73,21 @@ func TestPlainHTTPToATLSPortIsToldSo(t *testing.T) {
 }
 
 func TestAHandshakeThatStallsEnds(t *testing.T) {
-	n := newNode(t, func(c *Config) {
-		overTLS(t)(c)
-		c.headerTimeout, c.MaxConns = 100*time.Millisecond, 1
+	synctest.Test(t, func(t *testing.T) {
+		n := newNodeInMemory(t, func(c *Config) {
+			overTLS(t)(c)
+			c.headerTimeout, c.MaxConns = 100*time.Millisecond, 1
+		})
+		silent := must(n.connect())
+		defer silent.Close()
+		_ = silent.SetReadDeadline(time.Now().Add(5 * time.Second))
+		if _, err := silent.Read(make([]byte, 1)); err == nil || errors.Is(err, os.ErrDeadlineExceeded) {
+			t.Errorf("a silent connection was kept: %v", err)
+		}
+		if a := n.raw("GET /livez HTTP/1.1\r\nHost: x\r\n" + closing + "\r\n"); len(a) != 1 || a[0].status != 200 {
+			t.Errorf("its place was not given back: %+v", a)
+		}
 	})
-	silent := must(net.Dial("tcp", n.addr))
-	defer silent.Close()
-	_ = silent.SetReadDeadline(time.Now().Add(5 * time.Second))
-	if _, err := silent.Read(make([]byte, 1)); err == nil || errors.Is(err, os.ErrDeadlineExceeded) {
-		t.Errorf("a silent connection was kept: %v", err)
-	}
-	if a := n.raw("GET /livez HTTP/1.1\r\nHost: x\r\n" + closing + "\r\n"); len(a) != 1 || a[0].status != 200 {
-		t.Errorf("its place was not given back: %+v", a)
-	}
 }
 
 func selfSigned(t *testing.T) tls.Certificate {

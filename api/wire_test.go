@@ -12,6 +12,7 @@ import (
 	"net/netip"
 	"strings"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"github.com/holdfastdb/holdfast/api/httpconn"
@@ -20,9 +21,9 @@ import (
 // dial opens an HTTP/1 connection to the node, with TLS if the node requires it.
 func (n *node) dial() net.Conn {
 	if n.server.cfg.TLS == nil {
-		return must(net.Dial("tcp", n.addr))
+		return must(n.connect())
 	}
-	return must(tls.Dial("tcp", n.addr, &tls.Config{InsecureSkipVerify: true}))
+	return tls.Client(must(n.connect()), &tls.Config{InsecureSkipVerify: true})
 }
 
 // raw sends bytes and reads the answers until the connection ends or nothing more comes.
@@ -40,7 +41,7 @@ func (n *node) raw(chunks ...string) []answer {
 
 func readAnswers(t *testing.T, connection net.Conn) []answer {
 	t.Helper()
-	_ = connection.SetReadDeadline(time.Now().Add(2 * time.Second))
+	_ = connection.SetReadDeadline(time.Now().Add(time.Minute))
 	reader := bufio.NewReader(connection)
 	var answers []answer
 	for {
@@ -234,51 +235,55 @@ func TestAbsoluteTargetsOfOtherHostsAreMisdirected(t *testing.T) {
 }
 
 func TestConnectionsAreBounded(t *testing.T) {
-	n := newNode(t, func(c *Config) { c.MaxConns = 2 })
-	open := func() net.Conn {
-		connection := must(net.Dial("tcp", n.addr))
-		t.Cleanup(func() { connection.Close() })
-		must(io.WriteString(connection, "GET /livez HTTP/1.1\r\nHost: x\r\n\r\n"))
-		return connection
-	}
-	read := func(connection net.Conn, patience time.Duration) error {
-		_ = connection.SetReadDeadline(time.Now().Add(patience))
-		_, err := connection.Read(make([]byte, 1))
-		return err
-	}
-	first, second := open(), open()
-	if err := read(first, 2*time.Second); err != nil {
-		t.Fatal(err)
-	}
-	if err := read(second, 2*time.Second); err != nil {
-		t.Fatal(err)
-	}
-	third := open()
-	if err := read(third, 100*time.Millisecond); err == nil {
-		t.Fatal("a third connection was served")
-	}
-	first.Close()
-	if err := read(third, 2*time.Second); err != nil {
-		t.Fatalf("the third connection after the first went: %v", err)
-	}
+	synctest.Test(t, func(t *testing.T) {
+		n := newNodeInMemory(t, func(c *Config) { c.MaxConns = 2 })
+		open := func() net.Conn {
+			connection := must(n.connect())
+			t.Cleanup(func() { connection.Close() })
+			must(io.WriteString(connection, "GET /livez HTTP/1.1\r\nHost: x\r\n\r\n"))
+			return connection
+		}
+		read := func(connection net.Conn, patience time.Duration) error {
+			_ = connection.SetReadDeadline(time.Now().Add(patience))
+			_, err := connection.Read(make([]byte, 1))
+			return err
+		}
+		first, second := open(), open()
+		if err := read(first, 2*time.Second); err != nil {
+			t.Fatal(err)
+		}
+		if err := read(second, 2*time.Second); err != nil {
+			t.Fatal(err)
+		}
+		third := open()
+		if err := read(third, 100*time.Millisecond); err == nil {
+			t.Fatal("a third connection was served")
+		}
+		first.Close()
+		if err := read(third, 2*time.Second); err != nil {
+			t.Fatalf("the third connection after the first went: %v", err)
+		}
+	})
 }
 
 func TestAnIdleConnectionIsClosedAfterTheIdleTimeout(t *testing.T) {
-	n := newNode(t, func(c *Config) { c.IdleTimeout = 200 * time.Millisecond })
-	connection := must(net.Dial("tcp", n.addr))
-	defer connection.Close()
-	_ = connection.SetDeadline(time.Now().Add(10 * time.Second)) // shorter than the default idle timeout
-	must(io.WriteString(connection, "GET /livez HTTP/1.1\r\nHost: x\r\n\r\n"))
-	reader := bufio.NewReader(connection)
-	answer := must(http.ReadResponse(reader, nil))
-	must(io.Copy(io.Discard, answer.Body))
-	answered := time.Now()
-	if _, err := reader.ReadByte(); !errors.Is(err, io.EOF) || answer.Close {
-		t.Errorf("after an answer (Connection: close %t): %v, want EOF", answer.Close, err)
-	}
-	if idle := time.Since(answered); idle < 100*time.Millisecond {
-		t.Errorf("the connection was closed after %s", idle)
-	}
+	synctest.Test(t, func(t *testing.T) {
+		n := newNodeInMemory(t, func(c *Config) { c.IdleTimeout = 200 * time.Millisecond })
+		connection := must(n.connect())
+		defer connection.Close()
+		_ = connection.SetDeadline(time.Now().Add(10 * time.Second)) // shorter than the default idle timeout
+		must(io.WriteString(connection, "GET /livez HTTP/1.1\r\nHost: x\r\n\r\n"))
+		reader := bufio.NewReader(connection)
+		answer := must(http.ReadResponse(reader, nil))
+		must(io.Copy(io.Discard, answer.Body))
+		answered := time.Now()
+		if _, err := reader.ReadByte(); !errors.Is(err, io.EOF) || answer.Close {
+			t.Errorf("after an answer (Connection: close %t): %v, want EOF", answer.Close, err)
+		}
+		if idle := time.Since(answered); idle < 100*time.Millisecond {
+			t.Errorf("the connection was closed after %s", idle)
+		}
+	})
 }
 
 func TestDrainingEndsConnections(t *testing.T) {

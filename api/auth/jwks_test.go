@@ -48,7 +48,9 @@ func TestAKeySetThatCannotBeHadIsNotTheLoginsFault(t *testing.T) {
 			must.Get(running.Verify(t.Context(), good))(t)
 			for _, logins := range []opened{fresh, running} {
 				logins.serve(trouble)
-				logins.issuers[0].source.fetcher.timeout = 100 * time.Millisecond
+				if name == "slow" {
+					logins.issuers[0].source.fetcher.timeout = 100 * time.Millisecond
+				}
 			}
 			_, login := fresh.Verify(t.Context(), good)
 			_, logout := fresh.VerifyLogout(t.Context(), signLogout(t, "", goodLogout()))
@@ -58,11 +60,16 @@ func TestAKeySetThatCannotBeHadIsNotTheLoginsFault(t *testing.T) {
 
 			source := running.issuers[0].source
 			source.maxAge = 0
+			// Count in the client: a slow download may time out before the server sees it.
+			var fetches atomic.Int64
+			client := *source.fetcher.client
+			client.Transport = counting{client.Transport, &fetches}
+			source.fetcher.client = &client
 			for range 3 { // each login succeeds with the old keys, and starts a download, which fails
 				must.Get(running.Verify(t.Context(), good))(t)
 				source.running.Wait()
 			}
-			if n := running.fetches.Load(); n != 4 && name != "circular" { // each redirect to itself is a fetch
+			if n := fetches.Load(); n != 3 && name != "circular" { // each redirect to itself is a fetch
 				t.Errorf("%d fetches of the key set", n)
 			}
 		})
@@ -70,6 +77,16 @@ func TestAKeySetThatCannotBeHadIsNotTheLoginsFault(t *testing.T) {
 	if n := followed.Load(); n != 0 {
 		t.Errorf("%d connections to where the issuer redirects", n)
 	}
+}
+
+type counting struct {
+	next     http.RoundTripper
+	requests *atomic.Int64
+}
+
+func (c counting) RoundTrip(r *http.Request) (*http.Response, error) {
+	c.requests.Add(1)
+	return c.next.RoundTrip(r)
 }
 
 func TestAKeySetMayComeFromAFile(t *testing.T) {

@@ -9,6 +9,7 @@ import (
 	"sync"
 	"sync/atomic"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"github.com/holdfastdb/holdfast/scripts/harness/must"
@@ -183,8 +184,9 @@ func TestQuickAnswersNeedNoHandler(t *testing.T) {
 	})
 }
 
-func TestADeadlineTravelsAndACancelFollows(t *testing.T) {
-	inBoth(t, func(t *testing.T, w world) {
+func TestCall_DeadlineEndsTheHandler(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		w := memoryWorld(t)
 		a, b := w(t, "a"), w(t, "b")
 		g := newGate()
 		serve(t, b, g.handle)
@@ -202,11 +204,19 @@ func TestADeadlineTravelsAndACancelFollows(t *testing.T) {
 			t.Errorf("the handler's deadline is %v, %v", at, ok)
 		}
 		<-there.Done()
+	})
+}
 
+func TestCall_CancelEndsTheHandler(t *testing.T) {
+	inBoth(t, func(t *testing.T, w world) {
+		a, b := w(t, "a"), w(t, "b")
+		g := newGate()
+		serve(t, b, g.handle)
+		c := newClient(t, a)
 		endless, stop := context.WithCancel(context.Background())
 		given := make(chan error, 1)
 		go func() { _, err := c.Call(endless, "b", 1, nil); given <- err }()
-		there = <-g.entered
+		there := <-g.entered
 		if _, ok := there.Deadline(); ok {
 			t.Error("a deadline from nowhere")
 		}

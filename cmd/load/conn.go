@@ -13,11 +13,13 @@ import (
 // timeout by deadlineSlack, and keeps it until the remaining time is shorter than the timeout.
 const deadlineSlack = 250 * time.Millisecond
 
+type dialFunc func(ctx context.Context, network, addr string) (net.Conn, error)
+
 // connection is the keep-alive connection of one client. It carries one request at a time and can be opened again after
 // it was lost.
 type connection struct {
 	timeout  time.Duration
-	dialer   net.Dialer
+	dial     dialFunc
 	conn     net.Conn    // nil if not connected
 	release  func() bool // keeps the end of the context from closing conn
 	in       *bufio.Reader
@@ -29,7 +31,7 @@ type connection struct {
 func (l *connection) open(ctx context.Context, addr string) error {
 	dialing, cancel := context.WithTimeout(ctx, l.timeout)
 	defer cancel()
-	conn, err := l.dialer.DialContext(dialing, "tcp", addr)
+	conn, err := l.dial(dialing, "tcp", addr)
 	if err != nil {
 		return err
 	}

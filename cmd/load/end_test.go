@@ -6,21 +6,24 @@ import (
 	"net/http"
 	"sync"
 	"testing"
+	"testing/synctest"
 	"time"
 )
 
 func TestARunEndsAtItsHardDeadlineWhenNothingAnswers(t *testing.T) {
-	node := newFakeNode(t, func(_ http.ResponseWriter, r *http.Request, _ int) bool {
-		<-r.Context().Done()
-		return true
+	synctest.Test(t, func(t *testing.T) {
+		node, dial := newNodeInMemory(t, func(_ http.ResponseWriter, r *http.Request, _ int) bool {
+			<-r.Context().Done()
+			return true
+		})
+		result := mustRun(t, Options{
+			Addrs: []string{node.addr()}, dial: dial, Profile: Get, Clients: 4, Duration: 50 * time.Millisecond, Timeout: 100 * time.Millisecond,
+			Tokens: testTokens(t, 3),
+		})
+		if result.Operations != 0 || result.Errors+result.Abandoned != 4 || result.Seconds > 5 {
+			t.Errorf("result %+v", result)
+		}
 	})
-	result := mustRun(t, Options{
-		Addrs: []string{node.addr()}, Profile: Get, Clients: 4, Duration: 50 * time.Millisecond, Timeout: 100 * time.Millisecond,
-		Tokens: testTokens(t, 3),
-	})
-	if result.Operations != 0 || result.Errors+result.Abandoned != 4 || result.Seconds > 5 {
-		t.Errorf("result %+v", result)
-	}
 }
 
 func TestARunEndsWithItsContextAndAbandonsWhatIsOutstanding(t *testing.T) {

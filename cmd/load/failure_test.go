@@ -4,6 +4,7 @@ import (
 	"net/http"
 	"slices"
 	"testing"
+	"testing/synctest"
 	"time"
 )
 
@@ -73,20 +74,22 @@ func TestClientsOfADeadNodeGoOnWithTheNext(t *testing.T) {
 }
 
 func TestARequestWithoutAnswerTimesOut(t *testing.T) {
-	node := newFakeNode(t, func(_ http.ResponseWriter, r *http.Request, number int) bool {
-		if number > 0 {
-			return false
+	synctest.Test(t, func(t *testing.T) {
+		node, dial := newNodeInMemory(t, func(_ http.ResponseWriter, r *http.Request, number int) bool {
+			if number > 0 {
+				return false
+			}
+			<-r.Context().Done()
+			return true
+		})
+		result := mustRun(t, Options{
+			Addrs: []string{node.addr()}, dial: dial, Profile: Get, Clients: 1, Count: 10, Timeout: 50 * time.Millisecond, Tokens: testTokens(t, 3),
+		})
+		if result.Operations != 9 || result.Errors != 1 || result.ErrorKinds[0].Code != "timeout" || result.SlowestErrorMS < 50 {
+			t.Errorf("result %+v", result)
 		}
-		<-r.Context().Done()
-		return true
+		if result.Reads.LongestGapMS < 49 {
+			t.Errorf("the longest gap is %v ms", result.Reads.LongestGapMS)
+		}
 	})
-	result := mustRun(t, Options{
-		Addrs: []string{node.addr()}, Profile: Get, Clients: 1, Count: 10, Timeout: 50 * time.Millisecond, Tokens: testTokens(t, 3),
-	})
-	if result.Operations != 9 || result.Errors != 1 || result.ErrorKinds[0].Code != "timeout" || result.SlowestErrorMS < 50 {
-		t.Errorf("result %+v", result)
-	}
-	if result.Reads.LongestGapMS < 49 {
-		t.Errorf("the longest gap is %v ms", result.Reads.LongestGapMS)
-	}
 }

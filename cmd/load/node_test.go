@@ -1,16 +1,20 @@
 package load
 
 import (
+	"context"
 	"encoding/json"
 	"fmt"
+	"net"
 	"net/http"
 	"net/http/httptest"
 	"strings"
 	"sync"
 	"testing"
+	"time"
 
 	"go.uber.org/goleak"
 
+	"github.com/holdfastdb/holdfast/cluster/wire/simnet"
 	"github.com/holdfastdb/holdfast/scripts/harness/must"
 )
 
@@ -34,8 +38,25 @@ type fakeNode struct {
 
 func newFakeNode(t *testing.T, before func(w http.ResponseWriter, r *http.Request, number int) bool) *fakeNode {
 	t.Helper()
+	return serveFakeNode(t, before, must.Get(net.Listen("tcp", "127.0.0.1:0"))(t))
+}
+
+// newNodeInMemory returns a node for tests in fake time, and the function that connects to it. A request takes 2 ms.
+func newNodeInMemory(t *testing.T, before func(http.ResponseWriter, *http.Request, int) bool) (*fakeNode, dialFunc) {
+	t.Helper()
+	network := simnet.New()
+	client := network.Node("client")
+	n := serveFakeNode(t, before, must.Get(network.Node("node:80").Listen("tcp"))(t))
+	network.Delay("client", n.addr(), 2*time.Millisecond)
+	return n, func(ctx context.Context, protocol, addr string) (net.Conn, error) {
+		return client.Dial(ctx, addr, protocol)
+	}
+}
+
+func serveFakeNode(t *testing.T, before func(http.ResponseWriter, *http.Request, int) bool, ln net.Listener) *fakeNode {
 	n := &fakeNode{t: t, before: before, byMethod: map[string]int{}, tokens: map[string]bool{}, steps: map[string]any{}}
-	n.Server = httptest.NewServer(http.HandlerFunc(n.serve))
+	n.Server = &httptest.Server{Listener: ln, Config: &http.Server{Handler: http.HandlerFunc(n.serve)}}
+	n.Start()
 	t.Cleanup(n.Close)
 	return n
 }

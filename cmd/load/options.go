@@ -85,6 +85,8 @@ type Options struct {
 
 	Progress func(Progress) // if set, called about five times a second by one goroutine, and never after Run has returned
 	Answered func(Answer)   // if set, called after each request by several goroutines at once, but never after Run has returned
+
+	dial dialFunc // tests in fake time replace the network
 }
 
 // Progress describes how far a run has come.
@@ -97,6 +99,9 @@ type Progress struct {
 
 // withDefaults sets the zero fields that have a default.
 func (o Options) withDefaults() Options {
+	if o.dial == nil {
+		o.dial = new(net.Dialer).DialContext
+	}
 	if o.Clients == 0 {
 		o.Clients = DefaultClients
 	}

@@ -77,7 +77,7 @@ func (r *run) client(i int, tokens [][tokenBytes]byte, samples *Samples) *client
 		login = o.Logins[i%len(o.Logins)]
 	}
 	c := &client{
-		run: r, number: i, connection: connection{timeout: o.Timeout},
+		run: r, number: i, connection: connection{timeout: o.Timeout, dial: o.dial},
 		writer: writer{
 			options: o, login: login, tokens: tokens, samples: samples, rng: rand.New(rand.NewPCG(o.Seed, uint64(i))),
 			checked: checkedSession{keys: r.keys},

@@ -70,13 +70,15 @@ func TestEveryPatchAsksForAnotherValue(t *testing.T) {
 }
 
 func TestWarmUpIsNotCounted(t *testing.T) {
-	node := newFakeNode(t, nil)
-	result := mustRun(t, Options{
-		Addrs: []string{node.addr()}, Profile: Get, Clients: 2, Count: 300, WarmUp: 50 * time.Millisecond, Tokens: testTokens(t, 1),
+	synctest.Test(t, func(t *testing.T) {
+		node, dial := newNodeInMemory(t, nil)
+		result := mustRun(t, Options{
+			Addrs: []string{node.addr()}, dial: dial, Profile: Get, Clients: 2, Count: 300, WarmUp: 50 * time.Millisecond, Tokens: testTokens(t, 1),
+		})
+		if result.Operations != 300 || node.count() <= 300 {
+			t.Errorf("counted %d of %d requests", result.Operations, node.count())
+		}
 	})
-	if result.Operations != 300 || node.count() <= 300 {
-		t.Errorf("counted %d of %d requests", result.Operations, node.count())
-	}
 }
 
 // The times are simulated, so the latencies are exact.
@@ -173,13 +175,15 @@ func TestOptionsNameAllFaultsAtOnce(t *testing.T) {
 }
 
 func TestProgressIsReported(t *testing.T) {
-	node := newFakeNode(t, nil)
-	var last Progress
-	mustRun(t, Options{
-		Addrs: []string{node.addr()}, Profile: Get, Clients: 2, Duration: 500 * time.Millisecond, Tokens: testTokens(t, 3),
-		Progress: func(p Progress) { last = p },
+	synctest.Test(t, func(t *testing.T) {
+		node, dial := newNodeInMemory(t, nil)
+		var last Progress
+		mustRun(t, Options{
+			Addrs: []string{node.addr()}, dial: dial, Profile: Get, Clients: 2, Duration: 500 * time.Millisecond, Tokens: testTokens(t, 3),
+			Progress: func(p Progress) { last = p },
+		})
+		if last.Operations == 0 || last.Elapsed <= 0 || last.Total != 500*time.Millisecond {
+			t.Errorf("progress %+v", last)
+		}
 	})
-	if last.Operations == 0 || last.Elapsed <= 0 || last.Total != 500*time.Millisecond {
-		t.Errorf("progress %+v", last)
-	}
 }

@@ -106,7 +106,9 @@ class TroubleTests(unittest.IsolatedAsyncioTestCase):
 
     def test_a_silent_node_is_named_in_the_log_once(self) -> None:
         holdfast = Holdfast(self.address, "hfk_x", timeout=0.3)
-        with mock.patch.object(transport, "SILENCE", 0.05), self.assertLogs("holdfast_client", "WARNING") as log:
+        # The alarm goes off even if a pause of this process lets the call time out first.
+        ring = mock.patch.object(threading.Timer, "cancel", threading.Timer.join)
+        with ring, mock.patch.object(transport, "SILENCE", 0.05), self.assertLogs("holdfast_client", "WARNING") as log:
             for _ in range(2):
                 with self.assertRaises(UnavailableError):
                     holdfast.sessions.create("ada")

@@ -15,7 +15,7 @@ import (
 )
 
 func TestReadyIsLoggedOnceAndDrainingIsSeenFromOutside(t *testing.T) {
-	c := nodetest.NewCluster(t, 1, "--drain-wait", "700ms")
+	c := nodetest.NewCluster(t, 1, "--drain-wait", "3s")
 	n := c.Nodes[0]
 	if got := n.Ask("GET", "/readyz", "", ""); got.Status != http.StatusOK {
 		t.Fatal(got)
