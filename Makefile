@@ -74,12 +74,28 @@ test: build bin/gotestsum ## test the server, and the main job of each client on
 	@echo 'make test: the clients for Go, Redis, JavaScript and Python, each on three nodes'
 	@cd client && HOLDFAST_BIN=$(ROOT)/bin/holdfast $(call QUICK,client) ./...
 	@cd client/redis && HOLDFAST_BIN=$(ROOT)/bin/holdfast $(call QUICK,redis) ./...
-	@cd client/js && { $(NPM_CI) && $(WITH_NODE) npx vitest run node/test/nodes next/test/nodes; } $(call IF_INSTALLED,JavaScript)
-	@scripts/test-django tests.test_contract tests.test_sessions.SiteTests $(call IF_INSTALLED,Django)
-	@(command -v python3 >/dev/null || exit 3; cd client/python && python3 -m unittest tests.test_client) $(call IF_INSTALLED,Python)
+	@$(MAKE) --no-print-directory -j1 quick-js quick-django quick-python
 	@grep -oh 'NOT CHECKED: [^"\\]*' bin/test-*.json || true
 	@echo 'make test: passed, without the tests that take long or need other programs. `make test-all` runs all of them.'
 endif
+
+.PHONY: quick-js quick-django quick-python
+quick-js:
+	@cd client/js && { $(NPM_CI) && $(WITH_NODE) npx vitest run $(SHUFFLE) node/test/nodes next/test/nodes; } $(call IF_INSTALLED,JavaScript)
+quick-django:
+	@scripts/test-django tests.test_contract tests.test_sessions.SiteTests $(call IF_INSTALLED,Django)
+quick-python:
+	@(command -v python3 >/dev/null || exit 3; cd client/python && python3 -m unittest tests.test_client) $(call IF_INSTALLED,Python)
+
+ROUNDS ?= 3
+.PHONY: flaky flaky-fake-time
+flaky: build bin/gotestsum ## repeat the tests of `make test` ROUNDS times on a busy machine, and list the failures; ARGS='-count=50 ./api' selects some
+	@GO='$(GO)' scripts/flaky $(ROUNDS) $(ARGS)
+# testing/synctest fixes the time, but not the order of goroutines. These packages use it, and take under a second.
+FAKE_TIME := ./api/console ./api/tokens ./cluster/raftnet ./cluster/wire/simnet ./fsm/events \
+	$(addprefix ./cmd/internal/,backup credentials diskwatch lifecycle problemlog)
+flaky-fake-time:
+	@$(MAKE) --no-print-directory flaky ARGS='-count=70 $(FAKE_TIME)'
 
 # Tests on real nodes often wait. So each of their steps has a target beside it that only computes, at low priority.
 TOGETHER = set -o pipefail; $(MAKE) -kw $(SEPARATELY) $(1) 2>&1 | scripts/failures-last
@@ -270,7 +286,7 @@ lint: bin/staticcheck bin/gofumpt ## vet, staticcheck, gofumpt; check that the p
 .PHONY: test-workflows
 test-workflows: export PATH := $(HOME)/.cache/holdfast/actionlint/bin:$(PATH)
 test-workflows: ## lint the workflows in .github, and the scripts that publish releases
-	@scripts/ci-packages actionlint || { test "$$HOLDFAST_TOOLS" != required; exit; }; actionlint && shellcheck scripts/publish scripts/publish-packages scripts/version
+	@scripts/ci-packages actionlint || { test "$$HOLDFAST_TOOLS" != required; exit; }; actionlint && shellcheck scripts/flaky scripts/publish scripts/publish-packages scripts/version
 
 .PHONY: vuln
 vuln: ## look for known vulnerabilities in what the server and the Go client use; needs the network
