@@ -30,7 +30,7 @@ func TestTheSeriesOfAllLibrariesAreThere(t *testing.T) {
 		_, _ = metrics.NewGlobal(silent, &metrics.BlackholeSink{})
 	})
 	config := memberlist.DefaultLocalConfig()
-	config.BindPort, config.LogOutput = 0, io.Discard
+	config.BindAddr, config.BindPort, config.LogOutput = "127.0.0.1", 0, io.Discard
 	gossip := must.Get(memberlist.Create(config))(t)
 	must.Get(gossip.Join([]string{gossip.LocalNode().FullAddress().Addr}))(t)
 	defer gossip.Shutdown()
