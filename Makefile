@@ -337,11 +337,13 @@ CHAOS := $(GO) run ./scripts/chaos -bin bin/holdfast -hooks-bin bin/holdfast-cha
 FAULTS ?= all
 NODES ?= 3
 
-.PHONY: chaos-bins
-chaos-bins: build
+.PHONY: chaos-bins bin/relay
+bin/relay:
+	cd client && $(GO) build -o $(ROOT)/bin/relay ./internal/relay
+chaos-bins: build bin/relay
 	$(GO) build -tags chaos -o bin/holdfast-chaos ./cmd/holdfast
 	GO='$(GO)' scripts/build-released bin/holdfast-older
-	@scripts/ci-packages nftables strace
+	@scripts/ci-packages nftables strace haproxy nginx
 
 .PHONY: chaos
 chaos: chaos-bins ## inject FAULTS=kill-leader,cut-leader (or all) into real nodes for FOR=1m, each at least once, and check all answers; NODES=3,5
@@ -356,6 +358,6 @@ chaos-all: chaos-bins ## inject all faults on three and on five nodes, for FOR=2
 	$(CHAOS) -nodes 3,5 -for $(FOR) $(ARGS)
 
 .PHONY: chaos-short
-chaos-short: build ## a short run for every commit: a few faults on three and on five nodes, in 2 to 3 minutes
-	@scripts/ci-packages nftables
+chaos-short: build bin/relay ## a short run for every commit: a few faults on three and on five nodes, in 2 to 3 minutes
+	@scripts/ci-packages nftables haproxy nginx
 	$(GO) run ./scripts/chaos -bin bin/holdfast -short $(ARGS)

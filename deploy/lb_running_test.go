@@ -6,9 +6,6 @@ import (
 	"io"
 	"net/http"
 	"net/http/httptest"
-	"os"
-	"os/exec"
-	"path/filepath"
 	"slices"
 	"strings"
 	"sync"
@@ -29,42 +26,13 @@ import (
 // every node.
 func runBalancer(t *testing.T, name string, nodes []string) (addr string) {
 	t.Helper()
-	program, dir := needed.Program(t, name), t.TempDir()
-	free := must.Get(harness.FreeAddrs(2))(t)
-	addr = free[0]
-	bind := addr
-	var cmd *exec.Cmd
-	switch name {
-	case "haproxy":
-		cmd = exec.Command(program, "-db", "-f", "lb/haproxy.cfg")
-	case "caddy":
-		cmd = exec.Command(program, "run", "--adapter", "caddyfile", "--config", "lb/Caddyfile")
-		bind = "http://" + addr
-	case "nginx":
-		file := readdress(t, "lb/nginx.conf", dir, addr, nodes)
-		cmd = exec.Command(program, "-p", dir, "-c", nginxMain(t, dir, file), "-e", "stderr")
-	case "apache2":
-		file := readdress(t, "lb/apache.conf", dir, addr, nodes)
-		cmd = exec.Command(program, "-d", dir, "-f", apacheMain(t, dir, file), "-X") // one process
-	}
-	cmd.Env = append(os.Environ(), "HOLDFAST_BIND="+bind, "HOLDFAST_STATS="+free[1], "HOME="+dir, "XDG_DATA_HOME="+dir, "XDG_CONFIG_HOME="+dir,
-		"HOLDFAST_N1="+nodes[0], "HOLDFAST_N2="+nodes[1], "HOLDFAST_N3="+nodes[2])
+	needed.Program(t, name)
+	dir := t.TempDir()
 	var children harness.Children
 	t.Cleanup(children.KillAll)
-	must.Get(children.Run(cmd))(t)
+	addr = must.Get(harness.StartBalancer(&children, name, "lb", dir, nodes))(t)
 	awaitUse(t, addr, "n1", "n2", "n3")
 	return addr
-}
-
-// readdress copies a configuration that cannot read addresses from the environment, and replaces them. It returns the path
-// of the copy.
-func readdress(t *testing.T, config, dir, addr string, nodes []string) (path string) {
-	t.Helper()
-	path = filepath.Join(dir, "holdfast.conf")
-	replace := strings.NewReplacer("listen 8000", "listen "+addr, "Listen 8000", "Listen "+addr, "*:8000", addr,
-		"127.0.0.1:8081", nodes[0], "127.0.0.1:8082", nodes[1], "127.0.0.1:8083", nodes[2])
-	must.Do(t, os.WriteFile(path, []byte(replace.Replace(read(t, config))), 0o600))
-	return path
 }
 
 // awaitUse waits until the load balancer has sent a request to each of the given nodes.

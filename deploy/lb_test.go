@@ -8,6 +8,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/holdfastdb/holdfast/scripts/harness"
 	"github.com/holdfastdb/holdfast/scripts/harness/must"
 )
 
@@ -19,28 +20,11 @@ func TestHAProxyTakesItsFileWithoutAWarning(t *testing.T) {
 	tool(t, "haproxy", "-c", "-dW", "-f", "lb/haproxy.cfg", "-f", "lb/haproxy-redis.cfg")
 }
 
-// nginxMain writes a main configuration that includes the given file inside the http block, as Debian's nginx.conf does with
-// the files in conf.d. nginx then runs as a single process, without a master.
+// nginxMain writes a main configuration that includes the given file.
 func nginxMain(t *testing.T, dir, file string) (path string) {
 	t.Helper()
 	path = filepath.Join(dir, "nginx.conf")
-	text := strings.ReplaceAll("daemon off; master_process off; user daemon daemon; pid DIR/pid; error_log stderr; events { worker_connections 1024; }\n"+
-		"http { client_body_temp_path DIR/b; proxy_temp_path DIR/p;\n"+
-		"fastcgi_temp_path DIR/f; uwsgi_temp_path DIR/u; scgi_temp_path DIR/s; include "+file+"; }\n", "DIR", dir)
-	must.Do(t, os.WriteFile(path, []byte(text), 0o600))
-	return path
-}
-
-// apacheMain writes a main configuration that includes the given file. It loads the modules that the file needs, besides
-// those that Debian's apache2.conf always loads.
-func apacheMain(t *testing.T, dir, file string) (path string) {
-	t.Helper()
-	path = filepath.Join(dir, "apache2.conf")
-	text := "ServerName localhost\nPidFile " + dir + "/pid\nErrorLog /dev/stderr\n"
-	for _, module := range []string{"mpm_event", "authz_core", "alias", "headers", "slotmem_shm", "proxy", "proxy_http", "proxy_balancer", "lbmethod_byrequests"} {
-		text += "LoadModule " + module + "_module /usr/lib/apache2/modules/mod_" + module + ".so\n"
-	}
-	must.Do(t, os.WriteFile(path, []byte(text+"Include "+file+"\n"), 0o600))
+	must.Do(t, os.WriteFile(path, []byte(harness.NginxMain(dir, file)), 0o600))
 	return path
 }
 

@@ -89,9 +89,12 @@ func (r *run) awaitSuccessor(one *injectedFault) {
 	one.seen = fmt.Sprintf("%s led term %d, %s leads term %d", one.led.node.id, one.led.term, now.node.id, now.term)
 }
 
+// orderly lists the faults in which no node crashes, freezes, or is cut off.
+var orderly = []string{"stop the leader", "transfer the leadership", "slow links", "a slow disk", "a wall clock is an hour off", "demote a member and promote it again"}
+
 // over records a fault that has ended.
 func (r *run) over(one *injectedFault) history.Fault {
-	f := history.Fault{Name: one.name, From: one.began, To: r.record.Now(), Proof: one.seen}
+	f := history.Fault{Name: one.name, From: one.began, To: r.record.Now(), Proof: one.seen, Orderly: slices.Contains(orderly, one.name)}
 	for _, n := range one.nodes {
 		f.Nodes = append(f.Nodes, n.number)
 	}

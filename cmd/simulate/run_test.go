@@ -83,6 +83,11 @@ func (r *run) play() {
 	for _, l := range r.loads() {
 		loads.Go(func() { r.clients.Run(ctx, l) })
 	}
+	anyNode := traffic.Way{Name: "a direct call", Do: func(ctx context.Context, request traffic.Request) (traffic.Answer, int) {
+		node := r.newRandom().IntN(r.size)
+		return transport{r.world}.Do(ctx, node, request), node
+	}}
+	loads.Go(func() { r.clients.Visit(ctx, anyNode, 60, r.policy.TouchInterval) })
 	if r.await(20*time.Second, func() bool { return r.ledger.serving().term > 0 }) {
 		for len(r.injected) < minFaults && r.injectFault() {
 		}

@@ -33,6 +33,7 @@ func main() { os.Exit(harness.Main("chaos", parseFlags, run)) }
 // config holds the values of the flags.
 type config struct {
 	bin, hooksBin, olderBin string
+	relayBin, samples       string
 	commit                  string
 	faults                  []fault.Row
 	sizes                   []int
@@ -46,7 +47,7 @@ type config struct {
 
 // The settings of the flag -short: one fault of each kind, on three and on five nodes.
 const (
-	shortFaults  = "kill-leader,pause-leader,cut-leader,power-cut-all,full-disk,remove-leader"
+	shortFaults  = "kill-leader,pause-leader,cut-leader,power-cut-all,full-disk,remove-leader,rolling-restart,slow-follower"
 	shortSizes   = "3,5"
 	shortLasts   = 45 * time.Second
 	shortLongest = 2 * time.Second
@@ -59,6 +60,8 @@ func parseFlags(args []string) (config, error) {
 	f.StringVar(&c.bin, "bin", "bin/holdfast", "holdfast binary for the nodes")
 	f.StringVar(&c.hooksBin, "hooks-bin", "", "holdfast binary built with the tag chaos, for the fault crash")
 	f.StringVar(&c.olderBin, "older-bin", "", "holdfast binary of the previous release, for clusters with both releases")
+	f.StringVar(&c.relayBin, "relay-bin", "bin/relay", "binary of client/internal/relay, through which visitors use the Go client")
+	f.StringVar(&c.samples, "samples", "deploy/lb", "directory with the load balancers' files")
 	f.StringVar(&c.commit, "commit", "", "commit of the binary, for -record")
 	names := f.String("faults", "all", "names of faults, separated by commas")
 	sizes := f.String("nodes", "3", "cluster sizes, separated by commas; each size has a run of its own")

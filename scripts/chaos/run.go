@@ -37,17 +37,19 @@ func (c config) usesWebhook() bool { return !c.short }
 var errCannotHappen = errors.New("no fault of this run is possible on this machine")
 
 const (
-	prefix       = "holdfast-chaos-"
-	maxStaleness = 5 * time.Second
-	control      = 3 * time.Second // duration of the traffic before the first fault
-	settling     = 2 * time.Minute // maximum duration of the reads after all clients have stopped
-	diskBytes    = 256 << 20
+	prefix        = "holdfast-chaos-"
+	maxStaleness  = 5 * time.Second
+	control       = 3 * time.Second // duration of the traffic before the first fault
+	settling      = 2 * time.Minute // maximum duration of the reads after all clients have stopped
+	touchInterval = time.Second
+	visitors      = 200 // for each way to the cluster
+	diskBytes     = 256 << 20
 )
 
 // flags are the flags of all nodes. With them, nodes compact the log often and accept short idle timeouts, so that even a
 // short run tests snapshots and expiry.
 var flags = []string{
-	"--snapshot-bytes", "262144", "--trailing-bytes", "65536", "--touch-interval", "1s", "--sweep-interval", "250ms",
+	"--snapshot-bytes", "262144", "--trailing-bytes", "65536", "--touch-interval", touchInterval.String(), "--sweep-interval", "250ms",
 	"--bad-token-rate", "0", "--drain-wait", "200ms", "--disk-timeout", "5s",
 	"--log-level", "debug", "--disk-low-bytes", fmt.Sprint(32 << 20), "--disk-reserve-bytes", fmt.Sprint(4 << 20),
 }
@@ -109,10 +111,20 @@ func (c config) play(ctx context.Context, this plan, w *world.World, to *history
 		}
 		defer receiver.Close()
 	}
+	var ways []traffic.Way
+	if this.rows[0].Binary() != world.Release { // the previous release may promise visitors less
+		var err error
+		if ways, err = w.OpenWays(ctx, c.relayBin, c.samples); err != nil {
+			return err
+		}
+	}
 	clients := traffic.New(w.Transport, to, this.seed)
 	using, stop := context.WithCancel(ctx)
 	var running sync.WaitGroup
 	running.Go(func() { c.runClients(using, clients, this) })
+	for _, way := range ways {
+		running.Go(func() { clients.Visit(using, way, visitors, touchInterval) })
+	}
 	if w.HasNewestFeatures() {
 		running.Go(func() { w.ReplaceKeys(using) })
 	}
@@ -234,6 +246,9 @@ func (c config) keep(dir string, h *history.History) error {
 	var requests bytes.Buffer
 	for i := range h.Ops {
 		fmt.Fprintln(&requests, &h.Ops[i])
+	}
+	for i := range h.Visits {
+		fmt.Fprintln(&requests, &h.Visits[i])
 	}
 	if err := os.WriteFile(filepath.Join(kept, "requests.txt"), requests.Bytes(), 0o644); err != nil {
 		return err

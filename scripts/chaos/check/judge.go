@@ -27,6 +27,8 @@ var promises = [...]string{
 	"no session in which staff acts outlives the user's log out everywhere or the staff member's session",
 	"no JWT is issued after a logout, and every node publishes the keys that verify it",
 	"every created and revoked event arrives at a webhook, and those of one user in order",
+	"an honest visitor gets 401 only after a timeout, counted from her last successful use",
+	"one sick node fails no visitor's call, and causes no lasting delay in a client library",
 }
 
 // exercised lists the invariants that every run must test. The others need a logout everywhere, expiries, events, state
@@ -45,6 +47,9 @@ func exercised(h *history.History) []string {
 	}
 	if h.Webhook {
 		all = append(all, "I18")
+	}
+	if len(h.Visits) > 0 {
+		all = append(all, "I19")
 	}
 	return all
 }
@@ -68,6 +73,7 @@ func Judge(h *history.History, d Demands) Judgement {
 	t[5], t[8], t[15], t[16] = r.usesAfterEnd()
 	r.verified(&t[16])
 	t[17] = r.webhook()
+	t[18], t[19] = r.stayedLoggedIn(), r.unhurt()
 	t[14] = r.levels()
 	r.judgeItems(&t)
 	r.lateSessions(&t[8])

@@ -2,7 +2,6 @@ package fault
 
 import (
 	"context"
-	"fmt"
 	"path/filepath"
 	"time"
 
@@ -77,21 +76,17 @@ func breakSyncs(file, effect string) func(context.Context, *Injection) (func() e
 // nearlyFull is how many bytes the faults leave free on a disk. That is less than the nodes' --disk-low-bytes.
 const nearlyFull = 12 << 20
 
-// fill fills a node's disk until the node reports that it is not ready.
+// fill fills a node's disk until the node notices it.
 func (s *Injection) fill(ctx context.Context, node int) error {
 	s.addHit(node)
 	makeRoom, err := s.Fill(node, nearlyFull)
 	if err != nil {
 		return err
 	}
+	s.onUndo(func() error { return s.awaitLog(ctx, node, "the disk has enough free space again") })
 	s.onUndo(makeRoom)
-	s.addProof("%s was not ready with %d MiB of free space", s.id(node), nearlyFull>>20)
-	return harness.Poll(ctx, 20*time.Second, func() error {
-		if s.Nodes[node].Answers(ctx, "/readyz") == nil {
-			return fmt.Errorf("%s is still ready with a nearly full disk", s.id(node))
-		}
-		return nil
-	})
+	s.addProof("%s had %d MiB of free space, and logged it", s.id(node), nearlyFull>>20)
+	return s.awaitLog(ctx, node, "the disk is nearly full")
 }
 
 // fillLeader fills the leader's disk. The leader must transfer its leadership.
@@ -99,7 +94,10 @@ func fillLeader(ctx context.Context, s *Injection) error {
 	if err := s.fill(ctx, s.leader); err != nil {
 		return err
 	}
-	return s.AwaitSuccessor(ctx, s.leader)
+	if err := s.AwaitSuccessor(ctx, s.leader); err != nil {
+		return err
+	}
+	return harness.Pause(ctx, 2*time.Second)
 }
 
 // fillAll fills all disks. The cluster must keep a leader and must still accept logouts.

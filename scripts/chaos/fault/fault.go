@@ -21,6 +21,8 @@ type Row struct {
 	Does      string // description for people
 	Needs     world.Means
 	Contained bool // requests through nodes that the fault did not hit must not fail
+	OneSick   bool // see history.Fault
+	Orderly   bool // see history.Fault
 	inject    func(context.Context, *Injection) error
 }
 
@@ -33,15 +35,18 @@ const (
 // Rows returns all faults.
 func Rows() []Row {
 	return []Row{
-		{Name: "kill-leader", Does: "kill -9 of the leader", Contained: true, inject: killLeader},
-		{Name: "pause-leader", Does: "the leader is paused for 0.1 to 30 s", Contained: true, inject: pauseLeader},
+		{Name: "kill-leader", Does: "kill -9 of the leader", Contained: true, OneSick: true, inject: killLeader},
+		{Name: "pause-leader", Does: "the leader is paused for 0.1 to 30 s", Contained: true, OneSick: true, inject: pauseLeader},
+		{Name: "freeze-follower", Does: "a follower is paused for longer than a rotation's grace period", Contained: true, OneSick: true, inject: freezeFollower},
+		{Name: "slow-follower", Does: "a follower runs for only a tenth of the time", Contained: true, OneSick: true, inject: slowFollower},
 		{Name: "nod", Does: "each leader is paused repeatedly for about an election timeout", inject: pauseRepeatedly},
 		{Name: "crash", Does: "nodes crash at each crash point of their code, one after the other", Needs: world.Hooks, inject: crashEverywhere},
 		{Name: "remove-leader", Does: "the leader is removed and replaced", Contained: true, inject: removeLeader},
-		{Name: "rolling-restart", Does: "restart of one node after the other with SIGTERM", inject: rollingRestart},
+		{Name: "rolling-restart", Does: "restart of one node after the other with SIGTERM", OneSick: true, Orderly: true, inject: rollingRestart},
 		{Name: "releases", Does: "nodes switch between this release and the previous one", Needs: world.Release, inject: changeRelease},
 
-		{Name: "cut-leader", Does: "the leader is isolated", Needs: world.Hosts, Contained: true, inject: cutLeader},
+		{Name: "cut-leader", Does: "the leader is isolated", Needs: world.Hosts, Contained: true, OneSick: true, inject: cutLeader},
+		{Name: "cut-follower", Does: "a follower is isolated", Needs: world.Hosts, Contained: true, OneSick: true, inject: cutFollower},
 		{Name: "cut-region", Does: "the region with a minority of the nodes is cut off", Needs: world.Regions, Contained: true, inject: cutRegion},
 		{Name: "move-region", Does: "the votes and the leadership move to the other region and back", Needs: world.Regions, Contained: true, inject: moveRegion},
 		{Name: "cut-gossip", Does: "all gossip between nodes is lost", Needs: world.Hosts, Contained: true, inject: cutGossip},
@@ -49,15 +54,15 @@ func Rows() []Row {
 		{Name: "loss", Does: "30 % of all packets between nodes are lost", Needs: world.Hosts, inject: lose},
 		{Name: "delay", Does: "packets between nodes take 100 ms ± 50 ms", Needs: world.Hosts, inject: delay},
 
-		{Name: "power-cut-leader", Does: "the leader's power is cut", Needs: world.Hosts, Contained: true, inject: powerCutLeader},
+		{Name: "power-cut-leader", Does: "the leader's power is cut", Needs: world.Hosts, Contained: true, OneSick: true, inject: powerCutLeader},
 		{Name: "power-cut-all", Does: "the power of all nodes is cut at once", Needs: world.Hosts, inject: powerCutAll},
 		{Name: "hang-disk", Does: "all writes to the leader's disk hang", Needs: world.Hosts, inject: breakDisk(hangs, freezeDisk)},
 		{Name: "hang-log", Does: "syncs of the leader's log hang", Needs: world.Tracer, inject: breakDisk(hangs, breakSyncs(logFile, "delay_enter=60000000"))},
 		{Name: "hang-table", Does: "syncs of the leader's table hang", Needs: world.Tracer, inject: breakDisk(hangs, breakSyncs(tableFile, "delay_enter=60000000"))},
 		{Name: "eio-log", Does: "one sync of the leader's log fails with EIO", Needs: world.Tracer, inject: breakDisk(fails, breakSyncs(logFile, "error=EIO:when=1"))},
 		{Name: "eio-table", Does: "one sync of the leader's table fails with EIO", Needs: world.Tracer, inject: breakDisk(fails, breakSyncs(tableFile, "error=EIO:when=1"))},
-		{Name: "full-disk", Does: "the leader's disk is nearly full", Needs: world.Hosts, inject: fillLeader},
-		{Name: "full-disks", Does: "all disks are nearly full", Needs: world.Hosts, inject: fillAll},
+		{Name: "full-disk", Does: "the leader's disk is nearly full", Needs: world.Hosts, OneSick: true, Orderly: true, inject: fillLeader},
+		{Name: "full-disks", Does: "all disks are nearly full", Needs: world.Hosts, Orderly: true, inject: fillAll},
 
 		{Name: "overload", Does: "clients send several times more requests than the nodes can process", inject: overload},
 		{Name: "few-files", Does: "a node reaches its limit of open files", Needs: world.Hosts, Contained: true, inject: exhaustFiles},

@@ -78,7 +78,7 @@ func (r Row) Inject(ctx context.Context, w *world.World, c Conditions, to *histo
 	slices.Sort(s.hit)
 	o.Healthy, o.Nodes, o.Isolated, o.Proof = to.Now(), slices.Compact(s.hit), s.isolated, strings.Join(s.proofs, "; ")
 	o.LeaderKilled = slices.Contains(s.killed, s.leader)
-	note := history.Fault{Name: r.Name, From: o.From, To: o.Healthy, Proof: o.Proof, Contained: r.Contained}
+	note := history.Fault{Name: r.Name, From: o.From, To: o.Healthy, Proof: o.Proof, Contained: r.Contained, OneSick: r.OneSick, Orderly: r.Orderly}
 	for _, n := range o.Nodes {
 		note.Nodes = append(note.Nodes, uint8(n))
 	}

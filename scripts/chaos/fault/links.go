@@ -51,6 +51,15 @@ func cutLeader(ctx context.Context, s *Injection) error {
 	return s.pauseRandomly(ctx, 100*time.Millisecond, longestCut)
 }
 
+func cutFollower(ctx context.Context, s *Injection) error {
+	node := s.followers()[0]
+	if err := s.affect(s.Drop(world.Between(node)...)); err != nil {
+		return err
+	}
+	s.isolate(node)
+	return s.pauseRandomly(ctx, 2*time.Second, longestCut)
+}
+
 // cutGossip drops all gossip. The cluster must not remove any node because of that: Inject fails if a node is no longer a
 // member afterwards.
 func cutGossip(ctx context.Context, s *Injection) error {

@@ -1,6 +1,7 @@
 package fault
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"net/http"
@@ -89,6 +90,25 @@ func pauseLeader(ctx context.Context, s *Injection) error {
 		return err
 	}
 	return s.pauseRandomly(ctx, 100*time.Millisecond, 30*time.Second)
+}
+
+func freezeFollower(ctx context.Context, s *Injection) error {
+	if err := s.pause(s.followers()[0]); err != nil {
+		return err
+	}
+	return s.pauseRandomly(ctx, 35*time.Second, 40*time.Second)
+}
+
+// slowFollower throttles a follower, as a container's CPU limit does. The node still responds within a second.
+func slowFollower(ctx context.Context, s *Injection) error {
+	node := s.followers()[0]
+	for range 15 {
+		if err := cmp.Or(s.pause(node), harness.Pause(ctx, 720*time.Millisecond), s.undoAll(), harness.Pause(ctx, 80*time.Millisecond)); err != nil {
+			return err
+		}
+	}
+	s.proofs = []string{fmt.Sprintf("%s was paused %d times", s.id(node), len(s.proofs))}
+	return nil
 }
 
 // pauseRepeatedly pauses the current leader for about an election timeout, several times. Some requests are then paused

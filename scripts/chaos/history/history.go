@@ -18,6 +18,7 @@ type History struct {
 	MaxStaleness time.Duration
 	Nodes        []string // node ids; Op.Node is an index into this slice
 	Ops          []Op     // sorted by Call
+	Visits       []Visit  // sorted by Return
 	Leaderships  []Leadership
 	States       []State
 	Faults       []Fault
@@ -52,6 +53,10 @@ type Fault struct {
 	Proof    string
 	// Contained is set if requests through other nodes must not fail because of the fault.
 	Contained bool
+	// OneSick is set if only one node is sick at a time, so that no visitor's call may fail.
+	OneSick bool
+	// Orderly is set if no node crashes, freezes, or is cut off, so that no activity may be lost.
+	Orderly bool
 }
 
 // Event is an event that a client received from the cluster's event stream. Several clients read the stream; Follower is the

@@ -1,0 +1,30 @@
+package history
+
+import (
+	"fmt"
+	"time"
+)
+
+// Visit is one call of an honest visitor, including the retries of her client library or load balancer. Nobody logs her out.
+type Visit struct {
+	Way          string // how she reaches the cluster
+	Session      string // the session's public id; empty after a failed login
+	Kind         Kind   // Create, Read, Patch, or Rotate
+	Outcome      Outcome
+	Detail       string // of an error
+	Node         uint8  // the node that served a successful call
+	Call, Return time.Duration
+	// Lasts is how long the session must live after this call: its idle timeout, less one touch interval.
+	Lasts time.Duration
+}
+
+// Library is the Visit.Way of visitors whose application uses a client library.
+const Library = "the Go client"
+
+func (v *Visit) String() string {
+	return fmt.Sprintf("%.3f to %.3f: %v of %s through %s and n%d: %v %s",
+		v.Call.Seconds(), v.Return.Seconds(), v.Kind, v.Session, v.Way, v.Node+1, v.Outcome, v.Detail)
+}
+
+// Visit records a visitor's call that has ended.
+func (r *Recorder) Visit(one Visit) { r.note(func(h *History) { h.Visits = append(h.Visits, one) }) }
