@@ -305,7 +305,8 @@ func (c *call) actor(who *caller) session.Actor {
 	actor := session.Actor{Service: who.credential == credentialKey, TenantID: who.key.Tenant, Client: c.client, InvalidTokens: c.invalidTokens(who)}
 	if who.validToken {
 		proof := who.token.Proof()
-		actor.Session = &proof
+		touch, invalid := c.touch() // writes have always accepted any value
+		actor.Session, actor.Active = &proof, c.route.writes && (touch || invalid != nil)
 	}
 	if who.credential == credentialLogin {
 		login := sessionLogin(who)

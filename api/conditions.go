@@ -243,7 +243,7 @@ func (c *call) cookieIndex(at *session.Consistency, hasHeader bool) error {
 	return nil
 }
 
-// touch reads Holdfast-Touch and reports whether this read counts as activity.
+// touch reads Holdfast-Touch and reports whether this request counts as activity.
 func (c *call) touch() (bool, error) {
 	text, there, err := c.header(headerTouch)
 	switch {

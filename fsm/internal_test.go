@@ -2,8 +2,8 @@ package fsm
 
 import (
 	"math/rand/v2"
-	"slices"
 	"testing"
+	"time"
 
 	"github.com/holdfastdb/holdfast/scripts/harness/must"
 
@@ -11,28 +11,29 @@ import (
 	"github.com/holdfastdb/holdfast/session"
 )
 
-func TestTouchesAreBounded(t *testing.T) {
-	ts := newTouches()
+func TestTouchQueue_IsBounded(t *testing.T) {
+	q := newTouchQueue()
 	for i := range maxTouchesHeld + 10 {
-		if room := ts.add(format.Touch{ID: session.ID{byte(i >> 16), byte(i >> 8), byte(i)}}, i%2 == 0); room != (i < maxTouchesHeld) {
+		if room := q.add(heldTouch{Touch: format.Touch{ID: session.ID{byte(i >> 16), byte(i >> 8), byte(i)}}}, time.Second); room != (i < maxTouchesHeld) {
 			t.Fatalf("room for touch %d: %v", i, room)
 		}
 	}
-	last := ts.take()
-	firstOrdinary := slices.IndexFunc(last, func(one format.Touch) bool { return one.ID[2]%2 != 0 })
-	if len(last) != maxTouchesHeld || firstOrdinary != maxTouchesHeld/2 {
-		t.Errorf("%d touches were held, and %d urgent ones came first", len(last), firstOrdinary)
+}
+
+func TestTouchQueue_KeepsOneTouchPerInterval(t *testing.T) {
+	q := newTouchQueue()
+	add := func(at session.Time) { q.add(heldTouch{Touch: format.Touch{Active: at}}, time.Second) }
+	add(1000)
+	inFlight := q.pending()
+	add(2000)
+	add(2999)
+	q.committed(inFlight)
+	if left := q.pending(); len(left) != 1 || left[0].Active != 2000 {
+		t.Errorf("after the first touch was committed: %+v", left)
 	}
-	// A touch is ignored if the last call of "take" has returned a touch of the same
-	// session.
-	ts.add(format.Touch{ID: session.ID{0xff}}, false)
-	ts.add(format.Touch{ID: ts.take()[0].ID}, false)
-	if got := len(ts.take()); got != 0 {
-		t.Errorf("%d touches were sent twice", got)
-	}
-	ts.add(last[0], false)
-	if got := len(ts.take()); got != 1 {
-		t.Errorf("%d touches were taken: what was lost must be marked again", got)
+	q.committed(q.pending())
+	if add(2999); q.len() != 0 {
+		t.Error("a touch within the interval of a committed one was queued")
 	}
 }
 

@@ -176,7 +176,7 @@ func (s *Sessions) actorSession(ctx context.Context, a *session.Actor) (*session
 		err = session.AsOf(session.ErrSessionInvalid, v.Index)
 	}
 	if err == nil {
-		err = s.recordUse(ctx, &v, a.Client, false)
+		err = s.recordUse(ctx, &v, a.Client, a.Active)
 	}
 	if err != nil {
 		return nil, err

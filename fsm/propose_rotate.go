@@ -87,6 +87,7 @@ func (s *Sessions) Refresh(ctx context.Context, c session.Refresh) (session.Refr
 	if c.Rotate {
 		return s.rotate(ctx, c)
 	}
+	c.Actor.Active = false // the command itself records the activity
 	p, err := s.proposeAs(ctx, format.CmdRefresh, c.Actor, c.Idempotency, nil)
 	if err != nil {
 		return session.Refreshed{}, err

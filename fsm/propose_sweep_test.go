@@ -262,30 +262,6 @@ func TestATouchInTheLastQuarterGoesAtOnce(t *testing.T) {
 	})
 }
 
-func TestALostTouchCostsNothingButATouchInterval(t *testing.T) {
-	InBubble(t, 1, func(t *testing.T, l *Log) {
-		m := l.Members[0]
-		token := m.Login("alice", "").Token
-		get := func() {
-			t.Helper()
-			must.Get(m.Get(t.Context(), token, session.Client{}, true, session.Consistency{}))(t)
-		}
-		Pass(2 * time.Minute)
-		get()
-		l.Set(func() { l.Leaderless = true })
-		Pass(2 * fsm.TouchSendInterval)
-		if f := m.Figures(); f.TouchesLost != 1 || f.Touches != 0 {
-			t.Errorf("%+v", f)
-		}
-		get()
-		l.Set(func() { l.Leaderless = false })
-		Pass(2 * fsm.TouchSendInterval)
-		if f := m.Figures(); f.TouchesLost != 1 || f.Touches != 1 {
-			t.Errorf("%+v", f)
-		}
-	})
-}
-
 func TestTouch_NoSessionExpiresEarlyWhenManyAreActive(t *testing.T) {
 	InBubble(t, 1, func(t *testing.T, l *Log) {
 		m := l.Members[0]

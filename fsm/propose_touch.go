@@ -1,10 +1,9 @@
 package fsm
 
 import (
-	"bytes"
 	"context"
+	"errors"
 	"slices"
-	"sync"
 	"time"
 
 	"github.com/holdfastdb/holdfast/fsm/format"
@@ -19,35 +18,28 @@ const (
 	touchTimeout = 5 * time.Second
 	// maxTouches limits how many touches one command contains. A node applies no other command in that time.
 	maxTouches = 256
-	// maxTouchesHeld limits how many touches wait to be sent. Further ones are lost, until the next read of the session
-	// creates them again.
-	maxTouchesHeld = 1 << 17
+	// touchPause is the least time between two attempts to send a queue. Without it, each urgent touch would need a log entry.
+	touchPause = 100 * time.Millisecond
+	// lastMoment is the time before an idle expiry in which a request waits for its touch. It covers a failed attempt and an
+	// election, so an earlier touch arrives in time unless this node loses the majority.
+	lastMoment = 2 * touchTimeout
 )
 
-// touches collects touches until they are sent to the log. There is at most one for each session. All of them are sent in the
-// next interval, however many there are: a session whose touch stayed behind could expire long before its idle timeout. If the node
-// fails, its touches are lost, and their sessions may expire earlier by up to one touch interval.
+// touches holds the activity that this node hasn't committed yet. Each queue has its own sender, so that urgent touches
+// never wait behind a backlog.
 type touches struct {
-	wake chan struct{} // receives a value when an urgent touch is added
-
-	mu      sync.Mutex
-	waiting map[session.ID]heldTouch
-	sent    map[session.ID]heldTouch // the last touches that were taken; this node may not have applied them yet
-}
-
-type heldTouch struct {
-	format.Touch
-	urgent bool
+	ordinary, urgent *touchQueue
+	wake             chan struct{} // receives a value when an urgent touch is added
 }
 
 func newTouches() touches {
-	return touches{wake: make(chan struct{}, 1), waiting: make(map[session.ID]heldTouch)}
+	return touches{ordinary: newTouchQueue(), urgent: newTouchQueue(), wake: make(chan struct{}, 1)}
 }
 
 // recordUse checks whether the client is suspicious. If so, and if the policy is to end
 // sessions with suspicious clients, it ends the session and returns
 // session.ErrSessionInvalid. Otherwise, if "touch" is true, it records that the session
-// was used.
+// was used. Just before the session's expiry, it waits for that record and updates v.
 func (s *Sessions) recordUse(ctx context.Context, v *session.View, c session.Client, touch bool) error {
 	if d := &v.Session.Device; c.IP != d.IP || c.UserAgent != d.UserAgent {
 		c = c.Trimmed()
@@ -64,8 +56,18 @@ func (s *Sessions) recordUse(ctx context.Context, v *session.View, c session.Cli
 	// A session gets at most one event about suspicious clients in each
 	// Policy.TouchInterval.
 	told := v.Session.SuspiciousAt != 0 && v.Now.Sub(v.Session.SuspiciousAt) < s.cfg.Policy.TouchInterval
-	s.touch(v, c, touch, first || suspicious && !told)
-	return nil
+	if s.queueTouch(v, c, touch, first || suspicious && !told) {
+		return nil
+	}
+	at, err := s.awaitTouches(ctx, []format.Touch{touchOf(v, c)})
+	if err != nil {
+		return err
+	}
+	live, err := s.readActivity(ctx, v, at)
+	if err == nil && !live {
+		err = session.AsOf(session.ErrSessionInvalid, v.Index)
+	}
+	return err
 }
 
 // compare reports whether the client is suspicious, and whether it is the session's
@@ -81,23 +83,52 @@ func (s *Sessions) compare(v *session.View, c session.Client) (suspicious, first
 	return v.Session.Suspicious(c) != "", v.Session.NewAddressFamily(c)
 }
 
-// touch records that a session was used, at most once in each touch interval. The record
-// is sent at once if it is urgent, or if less than a quarter of the session's idle
-// timeout is left. Records of suspicious clients are urgent. So is the record of the
-// first client over the session's second address family (IPv4 or IPv6), because later
-// clients are compared with that client.
-func (s *Sessions) touch(v *session.View, c session.Client, active, urgent bool) {
-	idle := v.Now.Sub(v.Session.LastActiveAt)
-	if (!active || idle < s.cfg.Policy.TouchInterval) && !urgent {
-		return
+// queueTouch queues the record that a session was used, at most once in each touch interval. It returns false if the caller
+// must call awaitTouches instead, because the session is about to expire or the queue is full.
+//
+// The record is urgent if little of the idle timeout is left, or if the client is new: it's suspicious, or later clients of
+// its address family (IPv4 or IPv6) are compared with it.
+func (s *Sessions) queueTouch(v *session.View, c session.Client, active, newClient bool) bool {
+	idle, timeout := v.Now.Sub(v.Session.LastActiveAt), v.Session.IdleTimeout
+	if (!active || idle < s.cfg.Policy.TouchInterval) && !newClient {
+		return true
 	}
-	t := touchOf(v, c)
-	if !active {
+	t := heldTouch{touchOf(v, c), v.Session.ExpiresAt()}
+	left := timeout - idle
+	switch {
+	case !active:
 		t.Active = v.Session.LastActiveAt
+	case left < min(lastMoment, timeout/2) && t.expires < v.Session.AbsoluteExpiresAt:
+		return false
+	case !newClient && left >= max(timeout/4, lastMoment+touchSendInterval):
+		return s.touches.ordinary.add(t, s.cfg.Policy.TouchInterval)
 	}
-	if !s.touches.add(t, urgent || idle > v.Session.IdleTimeout*3/4) {
-		s.figures.touchesLost.Add(1)
+	queued := s.touches.urgent.add(t, s.cfg.Policy.TouchInterval)
+	select {
+	case s.touches.wake <- struct{}{}:
+	default:
 	}
+	return queued || !active
+}
+
+var errUnrecorded = session.ErrNoLeader.With("the session's activity could not be recorded in time: try again, or try another node")
+
+// awaitTouches commits touches for a request, and returns the consistency with which a read sees them.
+func (s *Sessions) awaitTouches(ctx context.Context, some []format.Touch) (session.Consistency, error) {
+	p, err := s.proposeTouches(ctx, some)
+	if err != nil && !errors.Is(err, session.ErrOverloaded) {
+		err = errUnrecorded // the other errors would speak of a write that the client hasn't sent
+	}
+	return session.Consistency{AtLeast: s.machine.IndexAt(p.Index)}, err
+}
+
+// readActivity updates v after awaitTouches, and reports whether the touch has arrived before the session's end.
+func (s *Sessions) readActivity(ctx context.Context, v *session.View, at session.Consistency) (live bool, err error) {
+	// Keep the login: the caller's token may be from before a step-up.
+	auth := v.Session.Auth
+	*v, live, err = s.find(ctx, v.Session.ID, nil, session.Client{}, at)
+	v.Session.Auth = auth
+	return live, err
 }
 
 // touchOf returns the record that a session was used. It contains the client's address
@@ -116,85 +147,63 @@ func (s *Sessions) touchBody(some []format.Touch) *format.TouchBody {
 	}
 }
 
-// add queues a touch, and returns false if the queue is full. It ignores the touch if its session already has one, except that an
-// urgent touch replaces a queued ordinary touch.
-func (t *touches) add(one format.Touch, urgent bool) bool {
-	t.mu.Lock()
-	defer t.mu.Unlock()
-	_, sent := t.sent[one.ID]
-	held, waits := t.waiting[one.ID]
-	switch {
-	case sent, waits && (held.urgent || !urgent):
-		return true
-	case !waits && len(t.waiting) >= maxTouchesHeld:
-		return false
-	}
-	t.waiting[one.ID] = heldTouch{one, urgent}
-	if urgent {
-		select {
-		case t.wake <- struct{}{}:
-		default:
-		}
-	}
-	return true
-}
-
-// take removes all touches and returns them, the urgent ones first. Otherwise they're in the order of the table, in which
-// neighbors share a page.
-func (t *touches) take() []format.Touch {
-	t.mu.Lock()
-	taken := t.waiting
-	t.sent, t.waiting = taken, make(map[session.ID]heldTouch)
-	t.mu.Unlock()
-	var urgent, ordinary []format.Touch
-	for _, held := range taken {
-		if held.urgent {
-			urgent = append(urgent, held.Touch)
-		} else {
-			ordinary = append(ordinary, held.Touch)
-		}
-	}
-	slices.SortFunc(ordinary, func(a, b format.Touch) int { return bytes.Compare(a.ID[:], b.ID[:]) })
-	return append(urgent, ordinary...)
-}
-
-// runTouches sends the collected touches until ctx ends. A touch records that a session
-// was used.
-func (s *Sessions) runTouches(ctx context.Context) {
+// runTouches sends the touches of a queue in each interval, and whenever "wake" receives a value, until ctx ends.
+func (s *Sessions) runTouches(ctx context.Context, q *touchQueue, wake <-chan struct{}) {
 	tick := time.NewTicker(touchSendInterval)
 	defer tick.Stop()
-	for urgent := s.touches.wake; ; {
+	for {
 		select {
 		case <-ctx.Done():
 			return
 		case <-tick.C:
-			urgent = s.touches.wake
-		case <-urgent:
-			urgent = nil // further urgent touches wait for the tick, because otherwise each one would need a log entry
+			q.forgetSent()
+		case <-wake:
 		}
-		s.sendTouches(ctx, s.touches.take())
+		for again := q.len() > 0; again; {
+			again = s.sendTouches(ctx, q) != nil
+			select {
+			case <-ctx.Done():
+				return
+			case <-time.After(touchPause):
+			}
+		}
 	}
 }
 
-// sendTouches sends one command after the other, so that writes can pass between them. After a failure, the rest is lost.
-func (s *Sessions) sendTouches(ctx context.Context, all []format.Touch) {
-	left := len(all)
-	for some := range slices.Chunk(all, maxTouches) {
-		if s.proposeTouches(ctx, some) != nil {
-			s.figures.touchesLost.Add(uint64(left))
-			return
-		}
-		left -= len(some)
+// FlushTouches commits all activity that this node has collected. Call it after the last request and before Close.
+func (s *Sessions) FlushTouches(ctx context.Context) error {
+	if err := s.sendTouches(ctx, s.touches.urgent); err != nil {
+		return err
 	}
+	return s.sendTouches(ctx, s.touches.ordinary)
+}
+
+// sendTouches sends one command after the other, so that writes can pass between them. After a failure, the rest stays queued.
+func (s *Sessions) sendTouches(ctx context.Context, q *touchQueue) error {
+	for held := range slices.Chunk(q.pending(), maxTouches) {
+		some := make([]format.Touch, len(held))
+		for i := range held {
+			some[i] = held[i].Touch
+		}
+		p, err := s.proposeTouches(ctx, some)
+		if err != nil {
+			return err
+		}
+		q.committed(held)
+		for i := range held {
+			if held[i].expires <= p.Now {
+				s.figures.touchesLost.Add(1)
+			}
+		}
+	}
+	return nil
 }
 
 // proposeTouches commits one command. It needs no request number, because applying it twice does no harm.
-func (s *Sessions) proposeTouches(ctx context.Context, some []format.Touch) error {
+func (s *Sessions) proposeTouches(ctx context.Context, some []format.Touch) (format.Reply, error) {
 	ctx, cancel := context.WithTimeout(ctx, touchTimeout)
 	defer cancel()
 	p, err := s.proposeRepeatable(ctx, format.Envelope{Type: format.CmdTouch}, s.touchBody(some))
-	if err == nil {
-		s.figures.touches.Add(p.Count)
-	}
-	return err
+	s.figures.touches.Add(p.Count)
+	return p, err
 }

@@ -69,6 +69,8 @@ func (s *Sessions) lookupConfirmed(ctx context.Context, at session.Consistency, 
 	}
 	now, err := s.waitReadable(ctx, at)
 	for confirmed := at.Strong; err == nil; confirmed = true {
+		// Read the time first. An entry that arrives after the lookup may follow a touch that the lookup has missed.
+		_, _, applied := s.machine.Applied()
 		seen, err := look(now)
 		switch {
 		case err != nil:
@@ -79,7 +81,7 @@ func (s *Sessions) lookupConfirmed(ctx context.Context, at session.Consistency, 
 			err = at.InvalidTokens.Check()
 		case seen.reuse != nil:
 			_, err = s.proposeRepeatable(ctx, format.Envelope{Type: format.CmdReuse, Actor: &session.Actor{Client: seen.client}}, seen.reuse)
-		case s.machine.HasReached(seen.expired):
+		case session.Time(applied) >= seen.expired:
 			at.InvalidTokens.Count()
 			return false, nil
 		default:

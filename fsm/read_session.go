@@ -91,7 +91,7 @@ func (s *Sessions) loggedOut(id session.ID, hash session.SecretHash) bool {
 }
 
 // Get returns the live session of a token, or session.ErrSessionInvalid. If "touch" is
-// true, the read counts as a use of the session. Get does not wait until that is stored.
+// true, the read counts as a use of the session. Get waits for that record only just before the expiry.
 func (s *Sessions) Get(ctx context.Context, token session.Token, client session.Client, touch bool, at session.Consistency) (session.View, error) {
 	hash := token.Hash()
 	v, ok, err := s.find(ctx, token.ID, &hash, client, at)
@@ -101,7 +101,8 @@ func (s *Sessions) Get(ctx context.Context, token session.Token, client session.
 	case !ok:
 		return session.View{}, session.AsOf(session.ErrSessionInvalid, v.Index)
 	}
-	return v, s.recordUse(ctx, &v, client, touch)
+	err = s.recordUse(ctx, &v, client, touch)
+	return v, err
 }
 
 // ByID returns a live session by its id, or session.ErrNotFound.
@@ -166,6 +167,7 @@ func (s *Sessions) Introspect(ctx context.Context, q session.Introspect) (sessio
 	}
 	all := session.Introspected{Results: make([]session.Introspection, len(q.Tokens)), Now: now, Index: s.machine.Index()}
 	confirmed := q.Consistency.Strong
+	var awaited []format.Touch
 	for i, token := range q.Tokens {
 		if token == nil {
 			continue
@@ -198,10 +200,17 @@ func (s *Sessions) Introspect(ctx context.Context, q session.Introspect) (sessio
 		if !seen.live || !session.KeyAccess(q.TenantID).Reaches(&v.Session) {
 			continue
 		}
-		if q.Touch {
-			s.touch(&v, session.Client{}, true, false)
+		if q.Touch && !s.queueTouch(&v, session.Client{}, true, false) {
+			awaited = append(awaited, touchOf(&v, session.Client{}))
 		}
 		all.Results[i] = session.Introspection{Active: true, Session: v.Session}
 	}
-	return all, nil
+	if len(awaited) == 0 {
+		return all, nil
+	}
+	q.Touch = false
+	if q.Consistency, err = s.awaitTouches(ctx, awaited); err != nil {
+		return session.Introspected{}, err
+	}
+	return s.Introspect(ctx, q)
 }

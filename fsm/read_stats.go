@@ -18,16 +18,10 @@ type Backlog struct {
 
 // Backlog returns the current queues of this node.
 func (s *Sessions) Backlog() (Backlog, error) {
-	b := Backlog{Touches: s.touches.held()}
+	b := Backlog{Touches: s.touches.ordinary.len() + s.touches.urgent.len()}
 	var err error
 	b.Backlog, err = s.machine.Backlog(session.Time(s.log.Now()))
 	return b, err
-}
-
-func (t *touches) held() int {
-	t.mu.Lock()
-	defer t.mu.Unlock()
-	return len(t.waiting)
 }
 
 // figures holds the counters that Figures returns.
@@ -41,7 +35,7 @@ type Figures struct {
 	Sweeps      uint64 // sweep commands
 	Swept       uint64 // sessions and items that sweeps have removed
 	Touches     uint64 // touches (records that a session was used) that took effect
-	TouchesLost uint64 // touches that were lost because no leader answered in time, or too many were waiting
+	TouchesLost uint64 // touches that were committed only after the expiry that they were to extend
 }
 
 // Figures returns the counters of this process.

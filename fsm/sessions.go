@@ -149,14 +149,13 @@ func Open(cfg Config, log Log, machine *machine.Machine) (*Sessions, error) {
 	}
 	s.done.Go(func() { s.runSweeper(ctx) })
 	Background{s}.OnUpkeep(s.upkeepLevel)
-	s.done.Go(func() { s.runTouches(ctx) })
+	s.done.Go(func() { s.runTouches(ctx, s.touches.ordinary, nil) })
+	s.done.Go(func() { s.runTouches(ctx, s.touches.urgent, s.touches.wake) })
 	s.done.Go(func() { s.runSavedLogouts(ctx) })
 	return s, nil
 }
 
-// Close stops the background goroutines and waits for them. Touches that were not sent
-// yet are lost. A touch records that a session was used, so these sessions may expire
-// earlier by up to one touch interval.
+// Close stops the background goroutines and waits for them. Without FlushTouches, the latest activity is lost.
 func (s *Sessions) Close() error {
 	s.stop()
 	s.done.Wait()

@@ -16,6 +16,8 @@ type Actor struct {
 	Session *Proof // the caller sent the token of this session, possibly together with an API key
 	Login   *Login // the caller sent this login JWT
 	Client  Client
+	// Active is set if the request counts as activity of the token's session. It isn't part of a command.
+	Active bool
 	// InvalidTokens limits commands with invalid tokens; nil means no limit.
 	InvalidTokens InvalidTokenLimiter
 }

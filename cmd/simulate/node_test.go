@@ -1,6 +1,7 @@
 package simulate
 
 import (
+	"context"
 	"crypto/rand"
 	"errors"
 	"os"
@@ -49,6 +50,8 @@ type process struct {
 	node     *cluster.Node
 	sessions *fsm.Sessions
 	features *features.All
+
+	requests atomic.Int64 // in progress
 
 	gone  chan struct{} // closed when the process is killed or stopped; from then on, clients get no answer from it
 	ended chan struct{} // closed when all goroutines have ended
@@ -232,6 +235,10 @@ func (n *node) stop(limit time.Duration) {
 	}
 	n.process = nil
 	n.mu.Unlock()
+	n.world.await(limit, func() bool { return l.requests.Load() == 0 })
+	if err := l.sessions.FlushTouches(context.Background()); err != nil {
+		n.logTail.add("flushed: " + err.Error())
+	}
 	if err := l.close(); err != nil {
 		n.world.fail("%s: close: %v", n.id, err)
 	}

@@ -38,7 +38,9 @@ func (d transport) Do(ctx context.Context, i int, r traffic.Request) traffic.Ans
 		return refusedConnection
 	}
 	began := time.Now()
+	l.requests.Add(1)
 	a := l.answer(ctx, r)
+	l.requests.Add(-1)
 	d.checkClock(&a, began)
 	if !awaitResume(ctx, n) {
 		return traffic.Answer{Detail: "timeout"}
@@ -168,7 +170,7 @@ func (l *process) revokeUser(ctx context.Context, c session.RevokeUser) traffic.
 // answerFor executes requests that are authenticated with a session's token.
 func (l *process) answerFor(ctx context.Context, r traffic.Request, token session.Token, at session.Consistency) traffic.Answer {
 	proof := token.Proof()
-	actor := session.Actor{Session: &proof, Client: client}
+	actor := session.Actor{Session: &proof, Client: client, Active: true}
 	var view session.View
 	var err error
 	next := ""

@@ -204,9 +204,6 @@ func (m *Machine) Durable() (index, term uint64, configuration []byte, configura
 	return p.Index, p.Term, p.Configuration, p.ConfigurationIndex
 }
 
-// HasReached reports whether this node has applied an entry whose time is t or later.
-func (m *Machine) HasReached(t session.Time) bool { return m.position.Load().stamp >= t }
-
 // GetAll reads the values of several keys from one state, and stores them in the argument
 // "values". A value is nil if its key does not exist. It fails with session.ErrReadTooLarge
 // as soon as tooLarge accepts the size of what it has read.

@@ -18,7 +18,8 @@ import (
 //  2. The node hands leadership over and leaves gossip.
 //  3. Open requests to the API and to the console, and open commands of the Redis port, are finished. Their connections are
 //     closed.
-//  4. Close, which the caller calls, closes the log and flushes the table.
+//  4. The node commits the activity of its last requests.
+//  5. Close, which the caller calls, closes the log and flushes the table.
 //
 // Leadership is handed over while this node still has open requests. So if the change of leaders interrupts a write,
 // the node can forward the write to the new leader. Each step has a time limit, and a step that fails does not prevent
@@ -28,6 +29,10 @@ func (s *Server) drain() {
 	lifecycle.Within(time.Second, func() { s.notify(daemon.SdNotifyStopping) }) // blocks while systemd's socket is full
 	s.node.BeginDrain()
 	s.api.Drain()
+	// If all nodes stop at once, the majority may be gone by the end of the drain.
+	var early sync.WaitGroup
+	defer early.Wait()
+	early.Go(func() { _ = s.bounded(s.sessions.FlushTouches) })
 	s.waitForBalancer()
 
 	if err := s.bounded(s.node.Drain); err != nil {
@@ -39,6 +44,9 @@ func (s *Server) drain() {
 		s.closePorts(ctx, s.ports[:1])
 		return nil
 	})
+	if err := s.bounded(s.sessions.FlushTouches); err != nil {
+		s.log.Warn("could not record the latest activity: some sessions may expire early", "error", err)
+	}
 }
 
 func (s *Server) closePorts(ctx context.Context, ports []port) {

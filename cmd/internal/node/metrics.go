@@ -100,7 +100,7 @@ func (s *Server) exportSessions(to scrape) {
 	to.counter("sweeper_sweeps_total", "Sweeps this node has proposed.", own.Sweeps)
 	to.counter("sweeper_expired_total", "Expired sessions and items that this node's sweeps removed.", own.Swept)
 	to.counter("touches_applied_total", "Touches that took effect.", own.Touches)
-	to.counter("touches_lost_total", "Touches that failed to commit or found the queue full.", own.TouchesLost)
+	to.counter("touches_lost_total", "Touches that were committed only after the expiry that they were to extend.", own.TouchesLost)
 }
 
 // exportBacklog exports the lengths of this node's queues.
