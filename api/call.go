@@ -96,6 +96,7 @@ type call struct {
 	staleCookies bool
 	// unfinished is set if a retry must run the handler again, although it has succeeded; see handleOnce.
 	unfinished bool
+	idem       *session.Idempotency // set by handleOnce
 
 	index    session.Index // Holdfast-Index of the answer; zero stands for the index that this node has applied
 	code     session.Code  // code of the problem document; empty if the answer is no problem document

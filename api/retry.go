@@ -30,7 +30,7 @@ func (s *Server) handleOnce(c *call, who *caller) error {
 
 	// The response is held back until it's stored, because its receiver may repeat the request at once.
 	held := &heldResponse{ResponseWriter: c.w}
-	c.w = held
+	c.w, c.idem = held, idem
 	err = c.route.handle(s, c)
 	c.w = held.ResponseWriter
 	if err != nil {

@@ -32,7 +32,7 @@ func createWebhook(e *webhooks.Engine, c *call) error {
 	if err != nil {
 		return err
 	}
-	created, err := e.Create(c.ctx, settings)
+	created, err := e.Create(c.ctx, settings, c.idem)
 	if err != nil {
 		return err
 	}
@@ -63,7 +63,7 @@ func deleteWebhook(e *webhooks.Engine, c *call) error {
 
 // rotateWebhookSecret answers POST /cluster/webhooks/:id/rotate-secret/.
 func rotateWebhookSecret(e *webhooks.Engine, c *call) error {
-	return c.answerResult(e.RotateSecret(c.ctx, c.params.ByName("id")))
+	return c.answerResult(e.RotateSecret(c.ctx, c.params.ByName("id"), c.idem))
 }
 
 // testWebhook answers POST /cluster/webhooks/:id/test/.

@@ -271,7 +271,7 @@ func (c *cluster) nodeThatLooks(leading bool, every time.Duration) *node {
 func (c *cluster) hook(n *node, host string) Webhook {
 	c.t.Helper()
 	url := "http://" + host + "/hook"
-	w := must.Get(n.Create(c.t.Context(), Settings{URL: &url}))(c.t)
+	w := must.Get(n.Create(c.t.Context(), Settings{URL: &url}, nil))(c.t)
 	return w
 }
 

@@ -5,6 +5,7 @@ import (
 	"context"
 	"crypto/rand"
 	"encoding/hex"
+	"errors"
 	"math"
 	"net/netip"
 	"net/url"
@@ -172,8 +173,8 @@ func (e *Engine) view(ctx context.Context, d session.Document) (Webhook, error) 
 	return w, nil
 }
 
-// Create adds a webhook. It gets the events from now on.
-func (e *Engine) Create(ctx context.Context, s Settings) (Webhook, error) {
+// Create adds a webhook. It gets the events from now on. idem is nil if the request has no Idempotency-Key.
+func (e *Engine) Create(ctx context.Context, s Settings, idem *session.Idempotency) (Webhook, error) {
 	if s.URL == nil {
 		return Webhook{}, session.ErrInvalidRequest.With("the field url is missing")
 	}
@@ -189,16 +190,25 @@ func (e *Engine) Create(ctx context.Context, s Settings) (Webhook, error) {
 	if err != nil {
 		return Webhook{}, err
 	}
+	for _, d := range existing {
+		if first, err := e.createdBy(d, idem); first.ID != "" || err != nil {
+			return first, err
+		}
+	}
 	if len(existing) >= MaxWebhooks {
 		return Webhook{}, session.ErrChangeRefused.With("there are %d webhooks already, which is the limit: delete one first", len(existing))
 	}
 	e.startNow(&hook)
-	id := idPrefix + randomID()
-	plain, err := e.giveSecret(&hook, id)
+	id := newID(idem, existing)
+	plain, err := e.giveSecret(&hook, id, idem)
 	if err != nil {
 		return Webhook{}, err
 	}
-	if _, err := e.cfg.Documents.PutDocument(ctx, session.PutDocument{Name: configPrefix + id, Value: encode(hook)}); err != nil {
+	_, err = e.cfg.Documents.PutDocument(ctx, session.PutDocument{Name: configPrefix + id, Value: encode(hook)})
+	if errors.Is(err, session.ErrVersionConflict) {
+		return e.Create(ctx, s, idem) // an overlapping retry was faster
+	}
+	if err != nil {
 		return Webhook{}, err
 	}
 	w := describe(id, &hook)
@@ -212,11 +222,12 @@ func (e *Engine) startNow(hook *record) {
 	hook.Start = session.EventID{Index: e.cfg.Events.Index().Index, Ordinal: math.MaxUint32}.String()
 }
 
-func (e *Engine) giveSecret(hook *record, id string) (secret, error) {
+func (e *Engine) giveSecret(hook *record, id string, idem *session.Idempotency) (secret, error) {
 	keys := e.cfg.SealKeys()
 	if len(keys) == 0 {
 		return nil, errSealed
 	}
+	hook.noteRequest(idem)
 	plain := newSecret()
 	var err error
 	hook.Secret, err = plain.seal(keys[0], id)
@@ -242,14 +253,17 @@ func (e *Engine) Update(ctx context.Context, id string, s Settings) (Webhook, er
 
 // RotateSecret gives the webhook a new secret. For a day, requests are signed with the old one too. Of the secrets before it,
 // those that exceed FormerSecrets end now.
-func (e *Engine) RotateSecret(ctx context.Context, id string) (Webhook, error) {
+func (e *Engine) RotateSecret(ctx context.Context, id string, idem *session.Idempotency) (Webhook, error) {
 	var plain secret
 	hook, err := e.change(ctx, id, func(hook *record) (err error) {
+		if plain, err = e.secretFor(hook, id, idem); plain != nil || err != nil {
+			return err
+		}
 		now := time.Now()
 		older := hook.formerSecrets(now)
 		hook.Older = older[:min(len(older), FormerSecrets(e.cfg.Level())-1)]
 		hook.Former, hook.FormerUntil = hook.Secret, stamp(now.Add(secretOverlap))
-		plain, err = e.giveSecret(hook, id)
+		plain, err = e.giveSecret(hook, id, idem)
 		return err
 	})
 	if err != nil {

@@ -1,6 +1,7 @@
 package webhooks
 
 import (
+	"context"
 	"errors"
 	"strings"
 	"sync/atomic"
@@ -24,7 +25,7 @@ func TestSettingsAreChecked(t *testing.T) {
 			"https://shop.example:0/":                                  "port", "https://shop.example:65536/": "port", "HTTP://8.8.8.8/": "--webhook-allow", "HTTPS://shop.example:65535/": "",
 			"https://127.1/": "complete", "https://2130706433/": "complete", "https://0x7f.0X1./": "complete", "https://10.example/": "", "https://1.0xg/": "",
 		} {
-			w, err := n.Create(t.Context(), Settings{URL: &url})
+			w, err := n.Create(t.Context(), Settings{URL: &url}, nil)
 			switch {
 			case refusal == "" && (err != nil || !w.Enabled || len(w.Events) != 4):
 				t.Errorf("%.60s: %+v, %v", url, w, err)
@@ -37,7 +38,7 @@ func TestSettingsAreChecked(t *testing.T) {
 			"no url": {}, "no events": {URL: &url, Events: &[]string{}}, "unknown event": {URL: &url, Events: &[]string{"session.updated"}},
 			"long description": {URL: &url, Description: &long}, "lines": {URL: &url, Description: &lines}, "tenant": {URL: &url, TenantID: &lines},
 		} {
-			if _, err := n.Create(t.Context(), s); !errors.Is(err, session.ErrInvalidRequest) {
+			if _, err := n.Create(t.Context(), s, nil); !errors.Is(err, session.ErrInvalidRequest) {
 				t.Errorf("%s: %v", name, err)
 			}
 		}
@@ -53,10 +54,10 @@ func TestTheNumberOfWebhooksIsLimited(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		n, url := newCluster(t, nil).node(false), "https://shop.example/"
 		for range MaxWebhooks {
-			must.Get(n.Create(t.Context(), Settings{URL: &url}))(t)
+			must.Get(n.Create(t.Context(), Settings{URL: &url}, nil))(t)
 			time.Sleep(time.Millisecond)
 		}
-		if _, err := n.Create(t.Context(), Settings{URL: &url}); !errors.Is(err, session.ErrChangeRefused) {
+		if _, err := n.Create(t.Context(), Settings{URL: &url}, nil); !errors.Is(err, session.ErrChangeRefused) {
 			t.Error(err)
 		}
 		all, err := n.List(t.Context())
@@ -72,7 +73,7 @@ func TestAWebhookGetsWhatItAsksFor(t *testing.T) {
 		c := newCluster(t, map[string]*receiver{"shop": r})
 		n, url := c.node(true), "http://shop/"
 		c.log.add(session.EventRevoked, "before")
-		w := must.Get(n.Create(t.Context(), Settings{URL: &url, Events: &[]string{SessionRevoked}}))(t)
+		w := must.Get(n.Create(t.Context(), Settings{URL: &url, Events: &[]string{SessionRevoked}}, nil))(t)
 		c.log.add(session.EventCreated, "ann")
 		revoked := c.log.add(session.EventRevoked, "ann")
 		sleep(2 * time.Second)
@@ -156,5 +157,54 @@ func TestAWebhookFromAnotherClusterIsOff(t *testing.T) {
 		id := c.log.add(session.EventCreated, "bob")
 		sleep(2 * time.Second)
 		equal(t, "bob", r.ids("bob"), []string{id})
+	})
+}
+
+type store = Documents
+
+// overtaken lets another request finish just before its first write.
+type overtaken struct {
+	store
+	by func()
+}
+
+func (o *overtaken) PutDocument(ctx context.Context, put session.PutDocument) (uint64, error) {
+	o.by()
+	o.by = func() {}
+	return o.store.PutDocument(ctx, put)
+}
+
+func TestRetry_OverlappingAttemptsChangeOnce(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		c := newCluster(t, nil)
+		fast := c.node(false)
+		url, id := c.hook(fast, "shop").URL, ""
+		for i, attempt := range []func(*Engine, *session.Idempotency) (Webhook, error){
+			func(e *Engine, idem *session.Idempotency) (Webhook, error) {
+				return e.Create(t.Context(), Settings{URL: &url}, idem)
+			},
+			func(e *Engine, idem *session.Idempotency) (Webhook, error) {
+				return e.RotateSecret(t.Context(), id, idem)
+			},
+		} {
+			idem := &session.Idempotency{Scope: [32]byte{byte(i)}}
+			var first Webhook
+			slow := &Engine{cfg: fast.cfg}
+			slow.cfg.Documents = &overtaken{fast.cfg.Documents, func() {
+				first = must.Get(attempt(fast.Engine, idem))(t)
+				must.Get(fast.RotateSecret(t.Context(), first.ID, nil))(t)
+			}}
+			if second := must.Get(attempt(slow, idem))(t); second.ID != first.ID || second.Secret != first.Secret {
+				t.Errorf("attempts of request %d returned %+v and %+v", i, first, second)
+			}
+			if _, err := attempt(slow, &session.Idempotency{Scope: idem.Scope, Body: [32]byte{1}}); !errors.Is(err, session.ErrIdempotencyConflict) {
+				t.Errorf("request %d with another body: %v", i, err)
+			}
+			sleep(overlapLimit)
+			if later := must.Get(attempt(slow, idem))(t); later.Secret == first.Secret {
+				t.Errorf("a later request with the key of request %d got its secret", i)
+			}
+			id = first.ID
+		}
 	})
 }

@@ -41,6 +41,8 @@ type record struct {
 	FormerUntil time.Time `json:"former_until,omitzero"`
 	// Older are the secrets before Former, the newest first. Releases that know only feature level 3 would drop them.
 	Older []formerSecret `json:"older,omitempty"`
+	// Requests are those that created Secret, Former, and Older, in this order. Older releases drop them, which does no harm.
+	Requests []keyedRequest `json:"requests,omitempty"`
 }
 
 // formerSecret is a replaced secret, with which requests are signed until the given time.

@@ -39,7 +39,7 @@ func TestARequestIsThatOfTheStandard(t *testing.T) {
 		id := c.log.add(session.EventEvicted, "ann")
 		at := session.FromStd(time.Now()).String()
 		sleep(time.Minute)
-		renewed, err := n.RotateSecret(t.Context(), w.ID)
+		renewed, err := n.RotateSecret(t.Context(), w.ID, nil)
 		if err != nil || renewed.Secret == w.Secret {
 			t.Fatal(renewed, err)
 		}
@@ -88,7 +88,7 @@ func TestFormerSecretsStayValidForTheirDay(t *testing.T) {
 				secrets := []string{w.Secret}
 				for range c.rotations {
 					sleep(time.Hour)
-					renewed := must.Get(n.RotateSecret(t.Context(), w.ID))(t)
+					renewed := must.Get(n.RotateSecret(t.Context(), w.ID, nil))(t)
 					secrets = append([]string{renewed.Secret}, secrets...)
 				}
 				newKey := bytes.Repeat([]byte{1}, session.SealKeyLen)
