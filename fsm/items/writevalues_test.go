@@ -300,6 +300,21 @@ func TestEmptyRedis_DeletesFinally(t *testing.T) {
 	}
 }
 
+func TestEmptyRedis_BackupKeepsPendingFinalDeletes(t *testing.T) {
+	final := func(c *Config) { c.FinalKey = func(string) bool { return true } }
+	m, restored := NewValueLog(t, final).Members[0], NewValueLog(t, final).Members[0]
+	m.Change(SetOp("sess:active", "a", time.Minute))
+	must.Get(m.RevokeAll(t.Context(), session.RevokeAll{Empty: session.Namespaces{Redis: []string{"app"}}}))(t)
+	if !m.Pending().Any() {
+		t.Fatal("the delete isn't pending")
+	}
+	restored.MustRestore(m.Saved(), "all")
+	restored.Change(SetOp("sess:active", "late", time.Minute), SetOp("sess:new", "new", time.Minute))
+	if old, fresh := restored.Value("sess:active").Data, restored.Value("sess:new").Data; len(old) > 0 || len(fresh) == 0 {
+		t.Errorf("after the restore, the deleted value is %q, and a new one %q", old, fresh)
+	}
+}
+
 func TestEmptyRedis_LeavesNothingWithoutFinalDeletes(t *testing.T) {
 	m := NewValueLog(t).Members[0]
 	m.Change(SetOp("sess:active", "a", 0))

@@ -105,6 +105,7 @@ func eachPair(ctx context.Context, state *storage.Export, prefix []byte, fn func
 type archiveFilter struct {
 	ops   *format.Operations
 	level uint16
+	now   session.Time
 
 	// The counts in the table may still include sessions, users and items that pending
 	// bulk changes have ended or deleted. These fields say how many.
@@ -116,7 +117,7 @@ type archiveFilter struct {
 func newArchiveFilter(ctx context.Context, state *storage.Export) (k archiveFilter, err error) {
 	err = eachPair(ctx, state, format.MetaStateKey, func(_, value []byte) error {
 		m, err := format.DecodeMeta(value)
-		k.level = m.Level()
+		k.level, k.now = m.Level(), m.Stamp
 		return err
 	})
 	if err != nil {
@@ -160,8 +161,8 @@ func (k *archiveFilter) count(ctx context.Context, state *storage.Export) error 
 		return err
 	}
 	return eachPair(ctx, state, []byte{format.PrefixItem}, func(key, value []byte) error {
-		is, err := format.DecodeItem(value)
-		if name, _ := format.ParseItemName(key); err == nil && k.ops.Deleted(&is, name.Namespace, 0) {
+		kept, err := k.item(key, value)
+		if kept == nil {
 			k.items++
 		}
 		return err
@@ -186,13 +187,7 @@ func (k *archiveFilter) apply(key, value []byte) ([]byte, error) {
 	case format.PrefixAccount:
 		return k.account(string(key[1:]), value)
 	case format.PrefixItem:
-		if k.ops != nil {
-			is, err := format.DecodeItem(value)
-			if name, _ := format.ParseItemName(key); err != nil || k.ops.Deleted(&is, name.Namespace, 0) {
-				return nil, err
-			}
-		}
-		return value, nil
+		return k.item(key, value)
 	case format.PrefixSession:
 		return k.session(key, value)
 	case format.PrefixIdempotency:
@@ -202,6 +197,28 @@ func (k *archiveFilter) apply(key, value []byte) ([]byte, error) {
 		}
 	}
 	return nil, nil
+}
+
+// item applies pending deletes. It keeps their marks, or a late save could revive a session after a restore.
+func (k *archiveFilter) item(key, value []byte) ([]byte, error) {
+	if k.ops == nil {
+		return value, nil
+	}
+	is, err := format.DecodeItem(value)
+	if err != nil {
+		return nil, err
+	}
+	name, _ := format.ParseItemName(key)
+	o := k.ops.Deleting(&is, name.Namespace, 0)
+	if o == nil {
+		return value, nil
+	}
+	mark, marked := finalMark(&is, o, k.now)
+	if !marked {
+		return nil, nil
+	}
+	mark.QueuedAt = mark.ExpiresAt
+	return format.EncodeItem(&mark), nil
 }
 
 // revokedKey leaves out valid keys, because a restore must not admit the operators of another cluster.

@@ -212,17 +212,26 @@ func (e *entry) emptyNamespace(namespace string, final bool) (values uint64) {
 // removeEmptied removes an item that a bulk change has deleted, and returns what is left of it.
 func (e *entry) removeEmptied(h *storedItem, o *format.Operation) *storedItem {
 	h.Kind = session.NoValue // the number of values excludes it already
-	mark := (&session.Value{ExpiresAt: h.ExpiresAt}).AfterFinalDelete(o.At)
-	if !o.MakesFinal || !h.LiveAt(o.At) || !mark.LiveAt(e.now) {
+	mark, marked := finalMark(&h.ItemRecord, o, e.now)
+	if !marked {
 		e.removeItem(h)
 		return &storedItem{name: h.name}
 	}
-	mark.Emptied = true
-	next := format.ItemRecord{Born: h.Born, Sealed: h.Sealed}
-	next.SetValue(&mark)
-	next.Version = h.Version
-	e.saveItem(h, next)
+	e.saveItem(h, mark)
 	return e.item(h.name)
+}
+
+// finalMark returns the mark of a final deletion that a bulk change leaves of an item, if it leaves one.
+func finalMark(is *format.ItemRecord, o *format.Operation, now session.Time) (next format.ItemRecord, marked bool) {
+	mark := (&session.Value{ExpiresAt: is.ExpiresAt}).AfterFinalDelete(o.At)
+	if !o.MakesFinal || !is.LiveAt(o.At) || !mark.LiveAt(now) {
+		return next, false
+	}
+	mark.Emptied = true
+	next = format.ItemRecord{Born: is.Born, Sealed: is.Sealed}
+	next.SetValue(&mark)
+	next.Version = is.Version
+	return next, true
 }
 
 // valueCount is the number of values in one namespace. It includes expired values that no
