@@ -53,7 +53,7 @@ func (p *program) downloadingVerb(v verb) *cobra.Command {
 		flags: func(f *settings.Flags) {
 			r.Flags(f)
 			f.BoolVar(&overwrite, "overwrite", false, "replace FILE if it exists")
-			f.NamesVar(&publicKeys, "encrypt-to", nil, "encrypt the backup to these age public keys (age1…), or to those in these files")
+			f.NamesOrFilesVar(&publicKeys, "encrypt-to", "encrypt the backup to these age public keys (age1…), or to those in these files")
 			f.RejectEmpty("encrypt-to", "omit it if you want a backup in plain text")
 		},
 		check: func() (err error) {

@@ -56,7 +56,7 @@ func (c *Config) nodeFlags(f *settings.Flags) {
 	f.SizeVar(&c.DiskLowBytes, "disk-low-bytes", 256<<20, "reject writes that need disk space while data-dir has less than this free; 0 disables the check; default capped at 1/4 of the disk")
 	f.DurationVar(&c.SnapshotSchedule, "snapshot-schedule", 0, "how often to write a backup to snapshot-dir; at least 1m; 0: never")
 	f.PathVar(&c.SnapshotDir, "snapshot-dir", "", "directory for scheduled and on-demand backups; use a different disk from data-dir")
-	f.NamesVar(&c.SnapshotEncryptTo, "snapshot-encrypt-to", nil, "encrypt the backups in snapshot-dir to these age public keys (age1…), or to those in these files")
+	f.NamesOrFilesVar(&c.SnapshotEncryptTo, "snapshot-encrypt-to", "encrypt the backups in snapshot-dir to these age public keys (age1…), or to those in these files")
 	f.IntVar(&c.SnapshotKeep, "snapshot-keep", 7, "number of backups to keep in snapshot-dir; on-demand backups are counted separately")
 	f.SizeVar(&c.DiskReserveBytes, "disk-reserve-bytes", 64<<20, "size of a file that is deleted to free space when the disk is almost full; 0: none; default capped at 1/16 of the disk")
 	f.DurationVar(&c.ScrubInterval, "scrub-interval", 6*time.Hour, "how often to check all stored data for corruption; at least 1m")

@@ -3,6 +3,7 @@
 package node
 
 import (
+	"errors"
 	"os"
 	"syscall"
 )
@@ -13,6 +14,9 @@ func countFiles() (open, limit uint64) {
 	if syscall.Getrlimit(syscall.RLIMIT_NOFILE, &limits) != nil {
 		return 0, 0
 	}
-	files, _ := os.ReadDir("/dev/fd")
+	files, err := os.ReadDir("/dev/fd")
+	if errors.Is(err, syscall.EMFILE) { // counting needs a descriptor, too
+		return uint64(limits.Cur), uint64(limits.Cur)
+	}
 	return uint64(len(files)), uint64(limits.Cur)
 }

@@ -14,6 +14,7 @@
 package settings
 
 import (
+	"os"
 	"strconv"
 	"strings"
 	"time"
@@ -174,6 +175,12 @@ func (f *Flags) GroupsVar(p *[]string, name, usage string) {
 	f.set.Var(&list{target: p, groups: true}, name, usage)
 }
 
+// NamesOrFilesVar is like NamesVar, but never splits the path of an existing file.
+func (f *Flags) NamesOrFilesVar(p *[]string, name, usage string) {
+	*p = nil
+	f.set.Var(&list{target: p, names: true, files: true}, name, usage)
+}
+
 // NamesVar declares a list of entries without white space, such as addresses. White space separates them, as commas do.
 func (f *Flags) NamesVar(p *[]string, name string, def []string, usage string) {
 	*p = def
@@ -228,6 +235,7 @@ type list struct {
 	target *[]string
 	places bool     // keep empty entries, because the positions of the entries matter
 	names  bool     // white space separates entries, as commas do
+	files  bool     // the path of an existing file is one entry, whatever it contains
 	groups bool     // quotes around the whole text make it one entry
 	words  bool     // the entries are words, whose case does not matter
 	typed  []string // all entries so far, including the empty ones
@@ -246,6 +254,10 @@ func (l *list) Set(text string) error {
 	if !l.groups {
 		text = clean(text) // some programs keep the quotes around a value in a .env file
 	}
+	if l.isFile(text) {
+		l.add([]string{text})
+		return nil
+	}
 	if l.names {
 		text = comment.ReplaceAllString(text, "") // no name contains a blank
 	}
@@ -254,10 +266,29 @@ func (l *list) Set(text string) error {
 		return err
 	}
 	if l.names {
-		entries = strings.FieldsFunc(strings.Join(entries, " "), func(r rune) bool { return r == ',' || unicode.IsSpace(r) })
+		entries = l.splitNames(entries)
 	}
 	l.add(entries)
 	return nil
+}
+
+func (l *list) splitNames(entries []string) (names []string) {
+	for _, entry := range entries {
+		if l.isFile(entry) {
+			names = append(names, entry)
+			continue
+		}
+		names = append(names, strings.FieldsFunc(entry, func(r rune) bool { return r == ',' || unicode.IsSpace(r) })...)
+	}
+	return names
+}
+
+func (l *list) isFile(entry string) bool {
+	if !l.files {
+		return false
+	}
+	_, err := os.Stat(entry)
+	return err == nil
 }
 
 func (l *list) add(entries []string) {
