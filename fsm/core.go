@@ -164,7 +164,7 @@ func (b Background) Now() session.Time { return session.Time(b.s.log.Now()) }
 
 // OnUpkeep adds a chore that each node runs once in every Config.SweepInterval.
 func (b Background) OnUpkeep(chore func(ctx context.Context, leading bool)) {
-	b.s.done.Go(func() { b.s.everyInterval(b.s.running, func() { chore(b.s.running, b.s.log.Leading()) }) })
+	b.s.done.Go(func() { every(b.s.running, b.s.cfg.SweepInterval, func() { chore(b.s.running, b.s.log.Leading()) }) })
 }
 
 // OnLogoutSaved sets the function that is called when this node starts to reject sessions although the log has no entry about their

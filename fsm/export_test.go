@@ -56,3 +56,10 @@ func (s *Sessions) Once(ctx context.Context, idem *session.Idempotency, write fu
 func (s *Sessions) Walk(ctx context.Context, from, to []byte, each func(*machine.View, []byte, []byte) (bool, error)) (session.Index, error) {
 	return walk(ctx, s.machine, from, to, each)
 }
+
+// Stall pretends that the process has just been frozen.
+func (s *Sessions) Stall() {
+	s.stalls.mu.Lock()
+	defer s.stalls.mu.Unlock()
+	s.stalls.beat = s.stalls.beat.Add(-minStall)
+}

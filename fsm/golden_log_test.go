@@ -20,6 +20,7 @@ var newLogs = map[string]func(entries int) []Entry{
 	"log-history.v1.hex":    chosen(14, 6000).loginHistory,
 	"log-storedkeys.v1.hex": chosen(15, 6000).storedKeys,
 	"log-logouts.v3.hex":    chosen(16, 6000).logouts,
+	"log-visitors.v1.hex":   visitors,
 	"log-erase.v1.hex":      Erasures,
 	"log-confirm.v1.hex":    confirmations,
 	"log-access.v1.hex":     func(n int) []Entry { return chosen(17, 30_000).access(2 * n) },
@@ -216,6 +217,55 @@ func confirmations(n int) []Entry {
 		for _, body := range []*format.ConfirmBody{&success, &success, &failure, {ID: session.ID{2}, At: at}} {
 			add(format.CmdConfirm, 1, nil, body)
 		}
+	}
+	return entries
+}
+
+// burstOfLogins returns one entry in which 40 users log in with a limit of 10 sessions. Without a tenant, the key is a confined one.
+func burstOfLogins(round byte, tenant string) (commands [][]byte) {
+	for user := range byte(40) {
+		commands = append(commands, format.EncodeCommand(format.Envelope{Type: format.CmdCreate, Version: 4, Actor: new(Service())}, &format.CreateBody{
+			ID: session.ID{1, round, user}, UserID: fmt.Sprint(user), TenantID: tenant, WithinTenant: tenant == "", Data: []byte("{}"),
+			IdleMillis: 60_000, AbsMillis: 60_000, MaxPerUser: 10,
+		}))
+	}
+	return commands
+}
+
+func TestLimit_BurstOfLoginsSparesAnotherApp(t *testing.T) {
+	for level, want := range map[uint16]uint64{format.LevelRetention: 425, format.LevelVisitors: 440} {
+		l := NewLog(t, 1).RaisedTo(level)
+		for round := range byte(10) {
+			l.Entry(burstOfLogins(round, "")...)
+		}
+		l.Entry(burstOfLogins(10, "acme")...)
+		if got := l.Members[0].Meta().Sessions; got != want {
+			t.Errorf("level %d: %d sessions, want %d", level, got, want)
+		}
+	}
+}
+
+// visitors returns a log with rotations, outages of growing length, and more idempotency keys than sweeps allow.
+func visitors(n int) []Entry {
+	entries := []Entry{{Stamp: Midnight}}
+	add := func(after time.Duration, commands ...[]byte) {
+		entries = append(entries, Entry{Stamp: entries[len(entries)-1].Stamp.Add(after), Commands: commands})
+	}
+	keyed := func(what format.CommandType, actor session.Actor, body format.CommandBody) []byte {
+		number := uint64(len(entries))
+		return format.EncodeCommand(format.Envelope{
+			Type: what, Actor: &actor, Idem: Idem(byte(number), 1), ProposedAt: entries[number-1].Stamp,
+			Request: &format.RequestID{Incarnation: 1, Sequence: number, Lowest: number},
+		}, body)
+	}
+	add(0, format.EncodeCommand(format.Envelope{Type: format.CmdLevel}, &format.LevelBody{Level: format.LevelVisitors}))
+	for round := 0; len(entries) < n; round++ {
+		token := session.Token{ID: session.ID{1, byte(round)}}
+		add(0, keyed(format.CmdCreate, Service(), &format.CreateBody{ID: token.ID, Hash: token.Hash(), Data: []byte("{}"), IdleMillis: 900_000, AbsMillis: 900_000}))
+		add(session.RotationGrace, keyed(format.CmdRotate, Holder(token), &format.RotateBody{Hash: session.SecretHash{1}, Sealed: make([]byte, session.SealedLen)}))
+		add(time.Second << round)
+		add(0, format.EncodeCommand(format.Envelope{Type: format.CmdSweep, Version: 3}, &format.SweepBody{Limit: 50, IdempotencyKeys: 1}))
+		add(0, format.EncodeCommand(format.Envelope{Type: format.CmdReuse}, &format.ReuseBody{ID: token.ID, Hash: token.Hash()}))
 	}
 	return entries
 }

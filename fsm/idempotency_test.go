@@ -186,3 +186,24 @@ func TestIdempotencyKeysAreBounded(t *testing.T) {
 		t.Errorf("the oldest key was not forgotten: %v", got)
 	}
 }
+
+func TestIdempotency_KeysLastAMinuteUnderAnyLoad(t *testing.T) {
+	m := NewDeferringMember(t, func(c *Config) { c.MaxIdempotencyKeys = 2 })
+	login := func(key byte) session.Token {
+		return m.Created(session.Create{Actor: Service(), Idempotency: Idem(key, 1)}).Token
+	}
+	first := login(0)
+	for key := range byte(5) {
+		login(key + 1)
+	}
+	m.Log.Advance(time.Minute)
+	must.Get(m.Sweep(t.Context()))(t)
+	if login(0) != first {
+		t.Error("the retry created another session")
+	}
+	m.Log.Advance(time.Millisecond)
+	must.Get(m.Sweep(t.Context()))(t)
+	if n := m.Meta().Idempotencies; n != 2 {
+		t.Errorf("%d keys are left after their minute", n)
+	}
+}

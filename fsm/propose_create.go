@@ -102,6 +102,11 @@ func (s *Sessions) createdBy(ctx context.Context, p *format.Reply, proposed sess
 // that the new one replaces matters only if the actor forwards data from that session's browser. An
 // invalid token doesn't prevent a login.
 func (s *Sessions) creatorAccess(ctx context.Context, a *session.Actor) (session.Access, error) {
+	if a.Session != nil && s.stalls.recent() { // the machine would take a used-up token for stolen
+		if _, _, err := s.find(ctx, a.Session.ID, &a.Session.Hash, a.Client, session.Consistency{Strong: true}); err != nil {
+			return session.Access{}, err
+		}
+	}
 	if !a.ForUser {
 		return a.Access(nil), nil
 	}

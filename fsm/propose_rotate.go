@@ -5,6 +5,7 @@ import (
 	"errors"
 
 	"github.com/holdfastdb/holdfast/fsm/format"
+	"github.com/holdfastdb/holdfast/fsm/machine"
 	"github.com/holdfastdb/holdfast/session"
 )
 
@@ -27,6 +28,18 @@ func (s *Sessions) rotate(ctx context.Context, c session.Refresh) (session.Refre
 	}
 	token, err := s.successor(&view.Session, c.Token)
 	return session.Refreshed{Token: token, View: view}, err
+}
+
+// runGraceTicks keeps the log from falling silent while a grace period runs, until ctx ends. The machine takes a silence before
+// an election for an outage.
+func (s *Sessions) runGraceTicks(ctx context.Context) {
+	every(ctx, machine.GraceTick, func() {
+		if !s.log.Leading() || !s.machine.GraceTickDue(session.Time(s.log.Now())) {
+			return
+		}
+		// If the tick fails, there really is an outage.
+		_, _ = s.proposeRepeatable(ctx, format.Envelope{Type: format.CmdTick}, nil)
+	})
 }
 
 // nextSecret draws a secret that replaces the one of the given token. It also encrypts

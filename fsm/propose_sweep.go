@@ -36,9 +36,9 @@ const (
 	sweepAnyway = 60
 )
 
-// everyInterval calls chore once in each SweepInterval, until ctx ends.
-func (s *Sessions) everyInterval(ctx context.Context, chore func()) {
-	tick := time.NewTicker(s.cfg.SweepInterval)
+// every calls chore once in each interval, until ctx ends.
+func every(ctx context.Context, interval time.Duration, chore func()) {
+	tick := time.NewTicker(interval)
 	defer tick.Stop()
 	for {
 		select {
@@ -55,7 +55,7 @@ func (s *Sessions) everyInterval(ctx context.Context, chore func()) {
 // harmless, because a sweep changes only what is due by the time of its log entry.
 func (s *Sessions) runSweeper(ctx context.Context) {
 	idle := 0
-	s.everyInterval(ctx, func() {
+	every(ctx, s.cfg.SweepInterval, func() {
 		if !s.log.Leading() {
 			return
 		}

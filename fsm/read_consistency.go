@@ -56,7 +56,7 @@ type lookupResult struct {
 // still report the session as live.
 //
 // If the client has presented a secret that was replaced and is no longer valid,
-// lookupConfirmed ends the session.
+// lookupConfirmed ends the session, unless this process has just stalled.
 func (s *Sessions) lookupConfirmed(ctx context.Context, at session.Consistency, look func(now session.Time) (lookupResult, error)) (bool, error) {
 	if at.Strong && at.InvalidTokens != nil {
 		// Look before asking the leader, so that a client over its limit of invalid
@@ -79,6 +79,8 @@ func (s *Sessions) lookupConfirmed(ctx context.Context, at session.Consistency, 
 			return true, nil
 		case !confirmed:
 			err = at.InvalidTokens.Check()
+		case seen.reuse != nil && s.stalls.recent():
+			err = errStalled
 		case seen.reuse != nil:
 			_, err = s.proposeRepeatable(ctx, format.Envelope{Type: format.CmdReuse, Actor: &session.Actor{Client: seen.client}}, seen.reuse)
 		case session.Time(applied) >= seen.expired:

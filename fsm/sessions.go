@@ -42,7 +42,7 @@ type Config struct {
 	// more than MaxEvents (by default 1,000,000).
 	EventsKept time.Duration
 	MaxEvents  uint64
-	// MaxIdempotencyKeys limits the stored idempotency keys. The default is 100,000.
+	// MaxIdempotencyKeys limits the stored idempotency keys, except those of the last minute. The default is 100,000.
 	MaxIdempotencyKeys uint64
 	// DiskLow reports whether this node's disk is nearly full. If so, writes that need
 	// more space are refused. If DiskLow is nil, they are never refused.
@@ -115,6 +115,7 @@ type Sessions struct {
 	ids       session.Sequence
 	numbers   requestNumbers
 	touches   touches
+	stalls    stallWatch
 	figures   figures
 	evictions evictionQueues
 	saved     *savedLogouts
@@ -145,12 +146,14 @@ func Open(cfg Config, log Log, machine *machine.Machine) (*Sessions, error) {
 	s := &Sessions{
 		cfg: cfg, log: log, machine: machine, saved: saved, numbers: requestNumbers{rand: cfg.Rand},
 		touches: newTouches(), searches: rate.NewLimiter(searchRate, searchBurst), stop: cancel,
-		running: ctx, onLogoutSaved: func(func(session.ID) bool) {},
+		stalls: stallWatch{beat: time.Now()}, running: ctx, onLogoutSaved: func(func(session.ID) bool) {},
 	}
 	s.done.Go(func() { s.runSweeper(ctx) })
 	Background{s}.OnUpkeep(s.upkeepLevel)
 	s.done.Go(func() { s.runTouches(ctx, s.touches.ordinary, nil) })
 	s.done.Go(func() { s.runTouches(ctx, s.touches.urgent, s.touches.wake) })
+	s.done.Go(func() { s.stalls.run(ctx) })
+	s.done.Go(func() { s.runGraceTicks(ctx) })
 	s.done.Go(func() { s.runSavedLogouts(ctx) })
 	return s, nil
 }

@@ -13,6 +13,9 @@ import (
 // that are on their way with the old token, and concurrent rotations, still succeed.
 const RotationGrace = 30 * time.Second
 
+// MaxGracePause limits how much outages extend one grace period, in total.
+const MaxGracePause = 5 * time.Minute
+
 // MaxUsed is how many replaced secrets a session remembers.
 const MaxUsed = 8
 
@@ -74,8 +77,22 @@ func (s *Session) SecretStatus(h SecretHash, now Time) SecretStatus {
 }
 
 // Rotates reports whether a rotation at the given time sets a new secret. A secret that
-// is younger than RotationGrace is kept, and the rotation only extends the session.
-func (s *Session) Rotates(now Time) bool { return now >= s.SecretSetAt.Add(RotationGrace) }
+// is younger than RotationGrace is kept, and so is one whose predecessor still works. The rotation then only
+// extends the session.
+func (s *Session) Rotates(now Time) bool {
+	return now >= max(s.SecretSetAt.Add(RotationGrace), s.Rotation.GraceUntil)
+}
+
+// GracePaused returns the session with the grace period of its last replaced secret extended by an outage.
+func (s Session) GracePaused(outage time.Duration) Session {
+	r := &s.Rotation
+	r.GraceUntil = min(r.GraceUntil.Add(outage), s.SecretSetAt.Add(RotationGrace+MaxGracePause))
+	if len(r.Former) > 0 {
+		r.Former = slices.Clone(r.Former)
+		r.Former[len(r.Former)-1].Until = r.GraceUntil
+	}
+	return s
+}
 
 // Rotated returns the session with a new secret. It needs only the hash of that secret,
 // and the result of SealSecret for it.

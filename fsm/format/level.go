@@ -39,9 +39,13 @@ const (
 	// the emptying of a namespace. An erasure can be limited to a tenant, and deletes copies of taken items.
 	// A profile can have a name and claims, and the provider can confirm it again.
 	LevelRetention = 7
+	// LevelVisitors pauses the grace periods of rotations while the cluster has no majority. Idempotency keys are kept for at
+	// least a minute, and the sessions that a login evicts don't depend on the other commands of its entry.
+	// No release knows this level yet, so other features may be added to it.
+	LevelVisitors = 8
 
 	// KnownLevel is the highest feature level that this release knows.
-	KnownLevel = LevelRetention
+	KnownLevel = LevelVisitors
 )
 
 // ErrNewerLevel means that a later release has written the state.

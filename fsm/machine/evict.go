@@ -80,8 +80,8 @@ func (e *entry) selectEvictionsV2(b *format.CreateBody, shown *format.SessionRec
 	switch {
 	case a.Live < limit:
 		return nil, format.Reply{}
-	case (b.WithinTenant && e.reached(format.LevelRetention) || a.Apart > 0) && a.Live+a.Ended <= e.m.Limits.Rewrites:
-		// A tenant's sessions share the limit even if only some are confined, and no tally counts them together. So this
+	case (e.reached(format.LevelVisitors) || b.WithinTenant && e.reached(format.LevelRetention) || a.Apart > 0) && a.Live+a.Ended <= e.m.Limits.Rewrites:
+		// No tally says which sessions share the limit, because that depends on their tenants and on which are confined. So this
 		// search must not depend on how much work the entry has already done.
 		return e.searchEvictions(b, shown)
 	case e.otherSessions(pool, shown) < limit:

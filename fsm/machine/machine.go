@@ -192,10 +192,12 @@ func (m *Machine) Begin(index, term uint64, stamp int64, cluster uint64) {
 	if index <= m.position.Load().Applied {
 		return
 	}
+	previous := m.meta.Stamp
 	e := m.begin(index, stamp)
 	if m.meta.Cluster == 0 {
 		m.meta.Cluster = cluster
 	}
+	e.pauseGracePeriods(previous)
 	m.finish(e, term)
 }
 

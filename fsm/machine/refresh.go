@@ -1,6 +1,9 @@
 package machine
 
 import (
+	"math"
+	"time"
+
 	"github.com/holdfastdb/holdfast/fsm/format"
 	"github.com/holdfastdb/holdfast/session"
 )
@@ -57,6 +60,46 @@ func (e *entry) endReused(id session.ID, shown session.SecretHash, client sessio
 	e.event(session.EventSuspicious, &used, session.SuspiciousReuse)
 	e.end(&h, session.EventRevoked, reasonReused)
 	return true
+}
+
+const (
+	// GraceTick is how often the leader writes an entry while a grace period runs.
+	GraceTick = time.Second
+	// minOutage is the shortest silence before an election that counts as an outage. An ordinary failover is shorter, and
+	// shouldn't wait for sessions to be rewritten.
+	minOutage = 2 * time.Second
+)
+
+// GraceTickDue reports whether a grace period is running, and the log has had no recent entry.
+func (m *Machine) GraceTickDue(now session.Time) (due bool) {
+	if at := m.position.Load(); at.level < format.LevelVisitors || now.Sub(at.stamp) < GraceTick/2 {
+		return false
+	}
+	_ = m.View(func(v *View) (err error) { // the sweeper reports a table that can't be read
+		due, err = v.holds(format.DueEnd(format.PrefixGrace, now), []byte{format.PrefixGrace + 1})
+		return err
+	})
+	return due
+}
+
+// pauseGracePeriods extends the grace periods that were running at the last entry before an election by the time since that
+// entry. Without a majority, a user can't fetch the token that her rotation has created.
+func (e *entry) pauseGracePeriods(since session.Time) {
+	outage := e.now.Sub(since)
+	if outage < minOutage || !e.reached(format.LevelVisitors) {
+		return
+	}
+	for _, p := range e.scanKeys(format.DueEnd(format.PrefixGrace, since), []byte{format.PrefixGrace + 1}, math.MaxInt) {
+		h, ok := e.indexed(p.key, format.TailID(p.key))
+		if !ok {
+			continue
+		}
+		next := h
+		next.Session = h.GracePaused(outage)
+		e.moveGraceKey(h.ID, h.Rotation.GraceUntil, next.Rotation.GraceUntil)
+		e.save(&next)
+	}
+	e.endImpersonations() // reading a session may have completed its logout
 }
 
 // endGracePeriods removes data from sessions whose grace period after a rotation is

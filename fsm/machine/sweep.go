@@ -238,7 +238,7 @@ func (e *entry) dropIdempotencies(limit int, keep uint64) (more bool) {
 	pairs := e.dueSince(format.PrefixForget, &e.m.swept.forget, limit)
 	if e.meta.Idempotencies > keep+uint64(len(pairs)) {
 		excess := e.meta.Idempotencies - keep
-		pairs = e.scan([]byte{format.PrefixForget}, format.PrefixEnd([]byte{format.PrefixForget}), int(min(excess, uint64(limit))))
+		pairs = e.scan([]byte{format.PrefixForget}, forgettableEnd(e.meta, e.now), int(min(excess, uint64(limit))))
 	}
 	for _, p := range pairs {
 		scope, raw, m := e.indexedIdempotency(p.key)
@@ -251,6 +251,15 @@ func (e *entry) dropIdempotencies(limit int, keep uint64) (more bool) {
 		e.forget(scope, raw, m)
 	}
 	return len(pairs) == limit
+}
+
+// forgettableEnd returns the end of the index keys whose idempotency keys may give way to newer ones. From
+// format.LevelVisitors on, a key stays for as long as a login may be retried.
+func forgettableEnd(meta *format.Meta, now session.Time) []byte {
+	if meta.Level() < format.LevelVisitors {
+		return format.PrefixEnd([]byte{format.PrefixForget})
+	}
+	return format.DueEnd(format.PrefixForget, now.Add(format.IdempotencyKept-recreateWindow)-1)
 }
 
 // dropLogouts deletes the logouts that dropIdempotencies has spared, once they have expired.
@@ -319,7 +328,12 @@ func (m *Machine) SweepDue(now session.Time, b *format.SweepBody) (yes bool, err
 		if yes, err = v.historyDue(now, m.Limits.OldHistory, historyKept); yes || err != nil {
 			return err
 		}
-		if yes = v.Meta.Events-v.Meta.MassEvents > b.EventCount || v.Meta.Idempotencies > b.IdempotencyKeys; yes || v.Meta.Events == 0 {
+		if v.Meta.Idempotencies > b.IdempotencyKeys {
+			if yes, err = v.holds([]byte{format.PrefixForget}, forgettableEnd(&v.Meta, now)); yes || err != nil {
+				return err
+			}
+		}
+		if yes = v.Meta.Events-v.Meta.MassEvents > b.EventCount; yes || v.Meta.Events == 0 {
 			return nil
 		}
 		return v.Scan(format.EventKey(v.Meta.EventFloor), format.PrefixEnd([]byte{format.PrefixEvent}), func(key, value []byte) bool {
