@@ -87,6 +87,11 @@ func (s *Server) checks(ctx context.Context) []Check {
 	return checks
 }
 
+// othersHaveRoom reports whether this node is unready because of its disk, which it is only while a majority has room.
+func (s *Server) othersHaveRoom(ctx context.Context) bool {
+	return slices.ContainsFunc(s.cluster.Ready(ctx), func(c Check) bool { return c.Name == CheckDisk && !c.OK })
+}
+
 func (c *call) drainCode() (int, error) {
 	text, there, err := c.query("draincode")
 	if err != nil || !there {

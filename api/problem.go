@@ -47,6 +47,10 @@ func (c *call) fail(err error) {
 		c.s.log.Error("request failed", "error", err, "request_id", c.requestID, "route", c.routeName())
 		detail = "The request could not be served."
 	}
+	if known == session.ErrDiskLow && c.s.othersHaveRoom(c.ctx) {
+		kind.status = http.StatusServiceUnavailable // clients and load balancers then try another node
+		c.set(headerRetryAfter, "1")
+	}
 	c.problem(code, kind.status, detail, nil)
 }
 

@@ -115,7 +115,7 @@ var problemTypes = map[session.Code]problemType{
 	},
 	session.CodeDiskLow: {
 		status: http.StatusInsufficientStorage, title: "The disk is nearly full", retryAfter: "30",
-		help: "The disk is nearly full, so writes that need space are rejected. Reads and logouts still work.",
+		help: "The disk is nearly full, so writes that need space are rejected. Reads and logouts still work. While most nodes have room, the status is 503: try another node.",
 	},
 	session.CodeQuorumAtRisk: {
 		status: http.StatusConflict, title: "The quorum would be lost",

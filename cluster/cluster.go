@@ -145,6 +145,10 @@ func (n *Node) TransferLeadership(ctx context.Context) error {
 // it returns an error and this node keeps leading.
 func (n *Node) GiveWay(ctx context.Context, room int64) error { return n.membership.giveWay(ctx, room) }
 
+// MostDisksLow reports whether so many voters are low on disk space that the others are no majority. A voter that doesn't
+// respond counts as having room.
+func (n *Node) MostDisksLow(ctx context.Context) bool { return n.mostDisksLow(ctx) }
+
 // The members.
 
 // Status asks every node in the configuration, and every other node that gossip has found,

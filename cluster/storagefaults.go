@@ -3,6 +3,7 @@ package cluster
 import (
 	"context"
 	"errors"
+	"slices"
 	"strings"
 	"sync"
 	"sync/atomic"
@@ -118,6 +119,14 @@ func (n *Node) majorityWrites() bool {
 	}
 	all.Wait()
 	return int(able.Load()) > len(voters)/2
+}
+
+// mostDisksLow implements Node.MostDisksLow.
+func (n *Node) mostDisksLow(ctx context.Context) bool {
+	voters := n.voters()
+	reports, _ := n.reports(ctx, voters)
+	low := len(slices.DeleteFunc(reports, func(r report) bool { return !r.Details.DiskLow }))
+	return low > 0 && len(voters)-low <= len(voters)/2
 }
 
 // testWrite writes to the disk, so that the next report says whether it is read-only.

@@ -239,11 +239,12 @@ func (c *localCluster) awaitReady(ctx context.Context) error {
 	ctx, cancel := context.WithTimeout(ctx, devReadyTime)
 	defer cancel()
 	for _, n := range c.nodes {
-		for !n.ready(ctx) {
+		for ready := false; !ready; {
+			ready = n.ready(ctx) // nodes are ready if all their disks are nearly full
 			if err := n.checkDisk(ctx); err != nil {
 				return fmt.Errorf("%w; free disk space, use a --data-dir on another disk, or add -- --disk-low-bytes 16MiB", err)
 			}
-			if !lifecycle.Pause(ctx, 100*time.Millisecond) {
+			if !ready && !lifecycle.Pause(ctx, 100*time.Millisecond) {
 				return fmt.Errorf("%s did not become ready within %s; its log is %s", n.id, duration.Format(devReadyTime), n.logPath)
 			}
 		}

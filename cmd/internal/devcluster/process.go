@@ -4,6 +4,7 @@ import (
 	"bytes"
 	"cmp"
 	"context"
+	"encoding/json"
 	"errors"
 	"fmt"
 	"net/http"
@@ -184,18 +185,25 @@ func (n *server) leads(ctx context.Context) bool { return AnswersOK(ctx, n.httpA
 
 // checkDisk returns an error if the server refuses logins because its disk is nearly full.
 func (n *server) checkDisk(ctx context.Context) error {
-	request, err := http.NewRequestWithContext(ctx, http.MethodGet, "http://"+n.httpAddr+"/readyz", nil)
+	request, err := http.NewRequestWithContext(ctx, http.MethodGet, "http://"+n.httpAddr+"/readyz?verbose", nil)
 	if err != nil {
 		return err
 	}
-	response, err := remote.Do(remote.AskClient, n.httpAddr, request)
-	if err == nil {
-		return response.Body.Close()
+	response, err := remote.AskClient.Do(request)
+	if err != nil {
+		return nil // it isn't listening yet
 	}
-	if refused, ok := errors.AsType[*remote.Refusal](err); ok && refused.Code == "disk_low" {
-		return err
+	defer response.Body.Close()
+	var page struct {
+		Checks []struct{ Name, Detail string }
 	}
-	return nil // it is not ready for another reason, or has just become ready
+	_ = json.NewDecoder(response.Body).Decode(&page) // without checks, nothing is known about the disk
+	for _, check := range page.Checks {
+		if check.Name == "disk" && check.Detail != "" {
+			return errors.New(check.Detail)
+		}
+	}
+	return nil
 }
 
 // AnswersOK reports whether the health page at the given path answers 200 within a second.

@@ -25,7 +25,8 @@ const (
 
 // Space watches the free space of the data directory. On a full disk, writes fail at random and the leadership changes every
 // few seconds. This node therefore acts earlier: while less space is free than --disk-low-bytes says, it refuses writes that
-// need space, hands leadership over and is not ready. It still accepts logouts and deletes.
+// need space, and hands leadership over. It still accepts logouts and deletes. It isn't ready, unless most nodes are low on
+// space: load balancers would then have no node left for reads and logouts.
 type Space struct {
 	mark int64 // --disk-low-bytes; 0 disables the check
 	log  *slog.Logger
@@ -33,7 +34,8 @@ type Space struct {
 	// Reserve is the file that is deleted if the disk fills up further. It may be nil.
 	Reserve *datadir.Reserve
 
-	low atomic.Bool
+	low     atomic.Bool
+	mostLow atomic.Bool // no majority of the voters has room; known only while "low" is set
 }
 
 // OpenSpace checks the free space before this node writes anything. If too little space is free for the node to run, it
@@ -78,13 +80,14 @@ func (d *Space) look() (free int64, ok bool) {
 
 // Watch checks the free space until ctx ends. While too little is free, it calls giveWay at each check, because this node
 // may be elected again at any time. giveWay hands leadership over and reports whether this node still leads. While it
-// still leads, Watch waits for giveWayPause between two calls.
-func (d *Space) Watch(ctx context.Context, giveWay func(context.Context) (stillLeads bool)) {
+// still leads, Watch waits for giveWayPause between two calls. mostLow reports whether no majority of the voters has room.
+func (d *Space) Watch(ctx context.Context, giveWay func(context.Context) (stillLeads bool), mostLow func(context.Context) bool) {
 	var last time.Time
 	for lifecycle.Pause(ctx, diskCheckPause) {
 		if free, ok := d.look(); ok && d.Reserve != nil {
 			d.Reserve.Look(free)
 		}
+		d.mostLow.Store(d.low.Load() && mostLow(ctx))
 		switch {
 		case !d.low.Load():
 			last = time.Time{}
@@ -109,8 +112,8 @@ func (d *Space) StoppedBy(err error) {
 
 // Check returns the line about the disk in /readyz.
 func (d *Space) Check() api.Check {
-	c := api.Check{Name: api.CheckDisk, OK: !d.low.Load()}
-	if !c.OK {
+	c := api.Check{Name: api.CheckDisk, OK: !d.low.Load() || d.mostLow.Load()}
+	if d.low.Load() {
 		c.Detail = fmt.Sprintf("the disk is nearly full: less than %d MiB are free (--disk-low-bytes)", d.mark>>20)
 	}
 	return c

@@ -68,7 +68,7 @@ func TestSpace_FullLeaderGivesWay(t *testing.T) {
 				gaveWay = append(gaveWay, time.Since(began))
 			}
 			return leads.Load()
-		})
+		}, func(context.Context) bool { return false })
 		time.Sleep(5 * diskCheckPause / 2) // the disk is full, and this node is a follower
 		leads.Store(true)
 		for _, room := range []int64{0, 5000, 0} { // full, enough space for a moment, and then full for longer

@@ -14,7 +14,7 @@ import (
 // this node.
 func (s *Server) diskWatchers() []func(context.Context) error {
 	return []func(context.Context) error{
-		func(ctx context.Context) error { s.disk.Watch(ctx, s.giveWay); return nil },
+		func(ctx context.Context) error { s.disk.Watch(ctx, s.giveWay, s.node.MostDisksLow); return nil },
 		func(ctx context.Context) error { return s.storage.Watch(ctx, s.checkStorage, s.leave) },
 		func(ctx context.Context) error { return diskwatch.Flushes(ctx, s.table.Committing, s.cfg.DiskTimeout) },
 		func(ctx context.Context) error { return s.scrubber.Run(ctx, s.cfg.ScrubInterval, s.scrub) },

@@ -80,3 +80,21 @@ func TestSystemdIsToldThatANodeLivesAlsoWithoutAQuorum(t *testing.T) {
 	n.Interrupt()
 	await("STOPPING=1")
 }
+
+func TestDrain_KeepsTheActivityOfSaves(t *testing.T) {
+	n := nodetest.NewCluster(t, 1, "--touch-interval", "1s").Nodes[0]
+	sessions := map[string]string{"yes": n.Login(), "no": n.Login()}
+	<-time.After(1100 * time.Millisecond) // at least one touch interval
+	for touch, session := range sessions {
+		n.Ask("PATCH", "/api/sessions/current/", session, `{"a":1}`, "Holdfast-Touch", touch)
+	}
+	n.Stop()
+	n.Start()
+	n.AwaitReady()
+	for touch, session := range sessions {
+		got := n.Ask("GET", "/api/sessions/current/", session, "")
+		if active := got.Member(t, "session", "last_active_at") != got.Member(t, "session", "created_at"); active != (touch == "yes") {
+			t.Errorf("after a save with Holdfast-Touch: %s: %s", touch, got.Body)
+		}
+	}
+}
