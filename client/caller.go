@@ -134,6 +134,9 @@ func (c *caller) known(subject string, t terms) string {
 // call sends a request and returns the answer. For a status of 300 or more it returns both the answer and an error.
 func (c *caller) call(ctx context.Context, r *request, t terms) (*answer, error) {
 	c.identify(r.header, t)
+	if t.noTouch {
+		r.header.Set("Holdfast-Touch", "no")
+	}
 	for name, values := range r.header {
 		if strings.ContainsFunc(values[0], func(r rune) bool { return r < ' ' || r == 0x7f }) {
 			return nil, &Error{Code: CodeInvalidRequest, Detail: name + " contains a control character"}

@@ -129,15 +129,6 @@ func TestNodesComeAndGoAndNothingIsLeftOfThem(t *testing.T) {
 		}
 	})
 	for range 2 {
-		home.Freeze(t)
-		if first, second := timed(), timed(); first < time.Second || second > time.Second {
-			t.Errorf("a silent node was asked for %s, and then the next one for %s", first, second)
-		}
-		home.Thaw(t)
-		eventually(t, "the node to be taken back", func() bool {
-			timed()
-			return hf.Home() == home.URL
-		})
 		home.Kill()
 		timed()
 		home.Start(t)
@@ -147,6 +138,11 @@ func TestNodesComeAndGoAndNothingIsLeftOfThem(t *testing.T) {
 			return hf.Home() == home.URL
 		})
 	}
+	home.Freeze(t)
+	if took := timed(); took < time.Second || hf.Home() == home.URL {
+		t.Errorf("a silent node was asked for %s, and the next call goes to %s", took, hf.Home())
+	}
+	home.Thaw(t)
 	// The client may have four connections: one for the calls, one for the stream, and an idle one to each of the two
 	// other nodes.
 	eventually(t, "connections to be few", func() bool { return running("(*persistConn).readLoop") <= 4 })

@@ -1,6 +1,7 @@
 package holdfast
 
 import (
+	"cmp"
 	"errors"
 	"log/slog"
 	"math/rand/v2"
@@ -16,12 +17,16 @@ const defaultAddress = "http://127.0.0.1:8080"
 const (
 	// retryNodeAfter is the time from a node's failure until the client checks whether the node is ready again.
 	retryNodeAfter = time.Second
+	// A process leaves a node whose answers take slowAnswer twice within slowMemory. One slow answer may be an election.
+	slowAnswer = 250 * time.Millisecond
+	slowMemory = 5 * time.Minute
 	// warningInterval is the minimum time between two warnings that no node answers.
 	warningInterval = time.Minute
 )
 
 // nodes chooses the node for each call. Each process prefers one node, chosen at random, so that the processes use
-// different nodes. A failed node is skipped until it reports that it is ready.
+// different nodes. A failed node is skipped until it reports that it is ready. A slow node may well be ready, so it becomes
+// the last choice for slowMemory instead.
 type nodes struct {
 	mu     sync.Mutex
 	all    []*node // the preferred node first
@@ -35,6 +40,8 @@ type nodes struct {
 type node struct {
 	url    string
 	failed time.Time // zero if the node is not known to have failed
+	slow   time.Time // when its last slow attempt ended
+	left   time.Time // when the process left it for being slow; zero after slowMemory
 	asked  bool      // a readiness check is running
 }
 
@@ -71,12 +78,40 @@ func parseAddress(text string) (string, error) {
 	return (&url.URL{Scheme: address.Scheme, Host: address.Host}).String(), nil
 }
 
-// next returns the first node that has not failed. If all have failed, it returns the one whose last failure is the
-// oldest.
+// next returns the first node that has neither failed nor been slow. If there is none, it returns the one whose trouble is the
+// oldest, and prefers slow nodes to failed ones.
 func (n *nodes) next() *node {
 	n.mu.Lock()
 	defer n.mu.Unlock()
-	return slices.MinFunc(n.all, func(a, b *node) int { return a.failed.Compare(b.failed) })
+	for _, node := range n.all {
+		if !node.left.IsZero() && time.Since(node.left) >= slowMemory {
+			node.left = time.Time{}
+		}
+	}
+	return slices.MinFunc(n.all, func(a, b *node) int { return cmp.Or(a.failed.Compare(b.failed), a.left.Compare(b.left)) })
+}
+
+// haveSpare reports whether at least two nodes are not known to have failed.
+func (n *nodes) haveSpare() bool {
+	n.mu.Lock()
+	defer n.mu.Unlock()
+	working := 0
+	for _, node := range n.all {
+		if node.failed.IsZero() {
+			working++
+		}
+	}
+	return working > 1
+}
+
+// wasSlow records a slow attempt that has just ended. Attempts that overlap count as one.
+func (n *nodes) wasSlow(node *node, began time.Time) {
+	n.mu.Lock()
+	defer n.mu.Unlock()
+	if gap := began.Sub(node.slow); gap >= 0 && gap < slowMemory || time.Since(began) >= slowAttemptTime {
+		node.left = time.Now()
+	}
+	node.slow = time.Now()
 }
 
 func (n *nodes) answered(node *node) {

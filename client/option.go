@@ -81,7 +81,7 @@ func SessionAuthority() Option {
 	return func(t *terms) { t.authority = "session" }
 }
 
-// NoTouch makes a read not count as activity, so that it does not extend the session.
+// NoTouch makes a read or a write not count as activity, so that it does not extend the session.
 func NoTouch() Option {
 	return func(t *terms) { t.noTouch = true }
 }

@@ -10,6 +10,7 @@ import (
 	"net/http"
 	"net/http/httptrace"
 	"net/url"
+	"regexp"
 	"strings"
 	"time"
 )
@@ -22,9 +23,16 @@ const (
 	// call. The next calls then use another node.
 	slowAttemptTime = time.Second
 
+	// The first hastyAttempts of a call end after slowAttemptTime if another node seems to work. Later ones get the whole
+	// timeout, because all nodes may be slow.
+	hastyAttempts = 2
+
 	// silentTime is the time without an answer from any node after which the client logs a warning.
 	silentTime = time.Second
 )
+
+// slowRoutes matches the paths for which a healthy node may need seconds.
+var slowRoutes = regexp.MustCompile(`^/(cluster/|api/(sessions/(invalidate-all|current/access-token)|backchannel-logout|items/[^/]+)/(\?|$))`)
 
 // request is a request that any node may answer. It must be safe to send repeatedly.
 type request struct {
@@ -67,10 +75,18 @@ func (t *transport) call(caller context.Context, r *request) (*answer, error) {
 	}
 	silence := time.AfterFunc(silentTime, t.nodes.reportSilence)
 	defer silence.Stop()
+	quick := !slowRoutes.MatchString(r.path)
 	for attempt := 1; ; attempt++ {
 		t.nodes.checkFailed(t.ready)
 		node, began := t.nodes.next(), time.Now()
-		a, err := t.attempt(ctx, node, r, timeout)
+		limit := timeout
+		if quick && attempt <= hastyAttempts && t.nodes.haveSpare() {
+			limit = min(limit, slowAttemptTime)
+		}
+		a, err := t.attempt(ctx, node, r, limit)
+		if quick && time.Since(began) >= slowAnswer {
+			t.nodes.wasSlow(node, began)
+		}
 		if err == nil && !passing(a.status) {
 			t.nodes.answered(node)
 			return a, nil

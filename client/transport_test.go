@@ -1,6 +1,7 @@
 package holdfast_test
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -192,7 +193,8 @@ func TestImpatientCallersLeaveASilentNodeToo(t *testing.T) {
 				hf.KeepTo("http://a")
 				for _, works := range []bool{false, true, true} {
 					ctx, cancel := impatient(t.Context())
-					if _, err := hf.Stats(ctx); (err == nil) != works {
+					// The client itself leaves other calls after a second.
+					if _, err := hf.User("ada").RevokeAll(ctx); (err == nil) != works {
 						t.Errorf("got %v", err)
 					}
 					cancel()
@@ -364,5 +366,62 @@ func TestAStreamDoesNotShowATokenAgainThatWasRotatedAway(t *testing.T) {
 	}
 	if !slices.Equal(told, []holdfast.EventType{holdfast.EventRefreshed}) || len(sent.sent) != 1 {
 		t.Errorf("told %v, asked %d times", told, len(sent.sent))
+	}
+}
+
+// sickHome delays the calls to the first node that gets one. That node stays ready.
+type sickHome struct {
+	delay time.Duration
+	home  string
+}
+
+func (s *sickHome) RoundTrip(r *http.Request) (*http.Response, error) {
+	if r.URL.Path == "/readyz" {
+		return fine()
+	}
+	if s.home = cmp.Or(s.home, r.URL.Host); r.URL.Host == s.home {
+		select {
+		case <-time.After(s.delay):
+		case <-r.Context().Done():
+			return nil, r.Context().Err()
+		}
+	}
+	return fine()
+}
+
+func TestTransport_LeavesASickNode(t *testing.T) {
+	three := []string{"a.invalid", "b.invalid", "c.invalid"}
+	update := func(hf *holdfast.Client) (any, error) {
+		return hf.Session(someToken).Update(context.Background(), map[string]any{})
+	}
+	logOut := func(hf *holdfast.Client) (any, error) { return hf.User("ada").RevokeAll(context.Background()) }
+	for name, c := range map[string]struct {
+		addresses     []string
+		call          func(*holdfast.Client) (any, error)
+		delay, waited time.Duration // of one call, and of ten
+	}{
+		"frozen":                       {three, update, time.Hour, time.Second},
+		"slow":                         {three, update, 400 * time.Millisecond, 800 * time.Millisecond},
+		"the only address":             {three[:1], update, 4 * time.Second, 40 * time.Second},
+		"a call that waits on purpose": {three, logOut, 5 * time.Second, 50 * time.Second},
+	} {
+		synctest.Test(t, func(t *testing.T) {
+			hf := must.Get(holdfast.New(holdfast.Config{Addresses: c.addresses, Key: someKey, Transport: &sickHome{delay: c.delay}}))(t)
+			defer hf.Close()
+			home := hf.Home()
+			var waited time.Duration
+			for range 10 {
+				began := time.Now()
+				must.Get(c.call(hf))(t)
+				waited += time.Since(began)
+				time.Sleep(2 * time.Second)
+			}
+			if waited != c.waited {
+				t.Errorf("%s: the calls waited %v, want %v", name, waited, c.waited)
+			}
+			if time.Sleep(5 * time.Minute); hf.Home() != home {
+				t.Errorf("%s: the client never returns to its node", name)
+			}
+		})
 	}
 }

@@ -57,9 +57,6 @@ func (s *UserSession) Get(ctx context.Context, options ...Option) (*Session, err
 // get reads the session from a node. It also returns the index in the node's answer.
 func (s *UserSession) get(ctx context.Context, t terms) (session *Session, index string, err error) {
 	header := s.caller.consistencyHeader(s.subject(), t)
-	if t.noTouch {
-		header.Set("Holdfast-Touch", "no")
-	}
 	a, err := s.caller.call(ctx, &request{method: http.MethodGet, path: currentPath, header: header}, t)
 	if session, err = oneSession(a, err); err != nil {
 		return nil, "", err

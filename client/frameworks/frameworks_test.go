@@ -175,6 +175,7 @@ var scenarios = []scenario{
 
 	needs("OtherProcessSeesTheWrite", otherProcessSeesTheWrite),
 	needs("Outage", outage, outageStatus),
+	needs("LeavesASickNode", leavesASickNode),
 	needs("WrongKey", wrongKey),
 	needs("ShutdownWithAnOpenStream", shutdownWithAnOpenStream, ownSessions, reactRoutes),
 	needs("Remember", remember, ownSessions), // last, because it waits until its tokens are old enough to be rotated
@@ -198,20 +199,5 @@ func TestFrameworks(t *testing.T) {
 				})
 			}
 		})
-	}
-}
-
-func TestFrameworks_LeaderDies(t *testing.T) {
-	t.Parallel()
-	cluster := nodes.Start(t)
-	var browsers []*browser
-	for _, f := range frameworks {
-		browsers = append(browsers, openShop(t, f, cluster).loggedIn(t, newUser()))
-	}
-	cluster.Leader(t).Kill()
-	for i, b := range browsers {
-		t.Log(frameworks[i].name)
-		b.patch("theme", "dark").want(200)
-		b.get("/account").want(200).wantData(`{"theme":"dark"}`)
 	}
 }

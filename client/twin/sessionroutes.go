@@ -143,6 +143,9 @@ func (c *call) patchCurrent() (reply, error) {
 	if err != nil {
 		return reply{}, err
 	}
+	if c.Header.Get("Holdfast-Touch") != "no" {
+		defer c.twin.sessions.touch(found, c.client)
+	}
 	return c.patch(found, found)
 }
 

@@ -145,6 +145,20 @@ type Node struct {
 	ended   chan struct{} // closed when the process has ended
 }
 
+// FillDisk restarts the node as if its disk were nearly full, and waits until it serves requests.
+func (n *Node) FillDisk(t testing.TB) (makeRoom func()) {
+	t.Helper()
+	usual := n.command
+	restart := func(flags ...string) {
+		n.Kill()
+		n.command = slices.Concat(usual, flags)
+		n.Start(t)
+		Await(t, "the node", func() error { return n.answers("/livez") })
+	}
+	restart("--disk-low-bytes", "900000000000000")
+	return func() { restart() }
+}
+
 // Start starts the node. After Kill or Terminate, the node continues with its data.
 func (n *Node) Start(t testing.TB) {
 	t.Helper()

@@ -104,14 +104,18 @@ class Sessions:
         if_version: Optional[int] = None,
         from_browser: bool = False,
         headers: Optional[Mapping[str, str]] = None,
+        touch: bool = True,
     ) -> UserSession:
         """Applies a merge patch to the data of a session: None removes a key, dicts are merged, and keys that the patch
         omits do not change.
 
         With ``if_version``, a VersionConflictError is raised if the session has another version. Set ``from_browser``
-        if a browser has sent the patch: it then can't change fields that are closed to users.
+        if a browser has sent the patch: it then can't change fields that are closed to users. With ``touch=False``, the
+        write doesn't reset the idle timeout.
         """
         more = {} if if_version is None else {"If-Match": f'"{if_version}"'}
+        if not touch:
+            more["Holdfast-Touch"] = "no"
         if from_browser:
             more["Holdfast-Authority"] = "session"
         return found(self._client.write("PATCH", CURRENT, dict(patch), {**of(token, headers), **more}), token)

@@ -33,6 +33,8 @@ class Node:
     def __init__(self, address, tls=None) -> None:
         self.address = address
         self.failed = 0.0  # the time of the last failure, on the monotonic clock; 0 if the node works
+        self.slow = float("-inf")  # when its last slow attempt ended
+        self.left = float("-inf")  # when the process left it for being slow
         self.asked = False  # whether a readiness check is in progress; there is at most one
         self._tls = tls  # an SSLContext, a function that returns one, or None
         # Pairs of a connection and the time of its last use, the latest on the right.

@@ -4,6 +4,7 @@ import http.client
 import logging
 import os
 import random
+import re
 import socket
 import threading
 import time
@@ -15,6 +16,19 @@ REST_TIME = 1.0  # seconds between a node's failure and the next readiness check
 READY_TIME = 1.0  # timeout of a readiness check in seconds
 LONGEST_PAUSE = 1.0  # maximum pause between attempts in seconds
 SILENCE = 1.0  # seconds without a response after which a call logs that it waits
+
+# The first attempts of a call end after HASTY_TIME if another node seems to work. Later ones get the whole timeout,
+# because all nodes may be slow.
+HASTY_ATTEMPTS = 2
+HASTY_TIME = 1.0
+# A process leaves a node whose responses take SLOW_ANSWER twice within SLOW_MEMORY. One slow response may be an
+# election.
+SLOW_ANSWER = 0.25
+SLOW_MEMORY = 300.0
+# The paths for which a healthy node may need seconds.
+SLOW_ROUTES = re.compile(
+    r"/api/(sessions/(invalidate-all|current/access-token)|backchannel-logout|items/[^/]+)/(\?|$)"
+)
 
 logger = logging.getLogger(__name__.partition(".")[0])  # named after the package that is installed
 
@@ -36,7 +50,7 @@ class Transport:
 
     A process keeps using one node, drawn at random, because that node already has the process's own writes. A node that
     failed is skipped until a check finds that it is ready. Checks run in short-lived threads, and only calls start
-    them: an idle process sends nothing.
+    them: an idle process sends nothing. A slow node may well be ready, so it becomes the last choice for a while.
     """
 
     def __init__(self, addresses, timeout, attempt_timeout, tls) -> None:
@@ -80,12 +94,16 @@ class Transport:
             # A local read never waits for an election, unlike a write. So the client can stop waiting for a silent node
             # earlier.
             timeout /= 3
+        quick = not SLOW_ROUTES.match(request.path)
         attempt = 0
         while True:
             attempt += 1
-            node = self.next()
+            node, began = self.next(), time.monotonic()
+            patience = min(timeout, deadline - began)
+            if quick and attempt <= HASTY_ATTEMPTS and sum(not each.failed for each in self.nodes) > 1:
+                patience = min(patience, HASTY_TIME)
             try:
-                answer = node.exchange(request, max(min(timeout, deadline - time.monotonic()), 0.01))
+                answer = node.exchange(request, max(patience, 0.01))
                 if answer.status not in PASSING:
                     node.failed = 0.0
                     self._answered, self._is_silent = time.monotonic(), False
@@ -93,11 +111,21 @@ class Transport:
                 failure = refusal(answer)
             except (OSError, http.client.HTTPException) as error:
                 failure = explain(node, error)
+            finally:
+                if quick and time.monotonic() - began >= SLOW_ANSWER:
+                    self._was_slow(node, began)
             self.fail(node)
             pause = self.pause(attempt)
             if time.monotonic() + pause >= deadline:
                 raise failure
             time.sleep(pause)
+
+    def _was_slow(self, node: Node, began: float) -> None:
+        """Records a slow attempt that has just ended. Attempts that overlap count as one."""
+        now = time.monotonic()
+        if 0 <= began - node.slow < SLOW_MEMORY or now - began >= HASTY_TIME:
+            node.left = now
+        node.slow = now
 
     def next(self) -> Node:
         """Returns the first working node, or if all have failed, the one whose last failure is the longest ago."""
@@ -113,7 +141,8 @@ class Transport:
                 if node.failed and not node.asked and time.monotonic() - node.failed >= REST_TIME:
                     node.asked = True
                     threading.Thread(target=self._recheck, args=(node,), name="holdfast-ready", daemon=True).start()
-        return min(self.nodes, key=lambda node: node.failed)
+        forgotten = time.monotonic() - SLOW_MEMORY
+        return min(self.nodes, key=lambda node: (node.failed, max(node.left, forgotten)))
 
     def fail(self, node) -> None:
         """Marks a node as failed. It is skipped until it is ready."""

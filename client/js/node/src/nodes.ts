@@ -34,13 +34,22 @@ function parseAddress(text: string): string {
 /** Milliseconds between a node's failure and the next check whether it is ready. */
 const restTime = 1000;
 
+/** A process leaves a node whose responses take `slowAnswer` twice within `slowMemory`. One slow response may be an election. */
+const slowAnswer = 250;
+const slowMemory = 300_000;
+
 /**
  * Chooses the node for each request. A process keeps using one node, drawn at random, because that node already has the
- * process's own writes. A node that failed is skipped until it reports that it is ready. Times come from the monotonic
- * clock, because Next.js refuses to prerender a page that reads the time of day.
+ * process's own writes. A node that failed is skipped until it reports that it is ready. A slow node may well be ready,
+ * so it becomes the last choice for `slowMemory` instead. Times come from the monotonic clock,
+ * because Next.js refuses to prerender a page that reads the time of day.
  */
 export class Nodes {
   readonly #order: readonly string[];
+  /** When the process left a node for being slow. */
+  readonly #left = new Map<string, number>();
+  /** When the last slow attempt on each node ended. */
+  readonly #slow = new Map<string, number>();
   /** The nodes that failed, oldest failure first, with the time of the failure. */
   readonly #failed = new Map<string, number>();
   readonly #ready: (node: string) => Promise<boolean>;
@@ -58,9 +67,30 @@ export class Nodes {
     return this.#order.length;
   }
 
+  /** Whether at least two nodes are not known to have failed. */
+  get haveSpare(): boolean {
+    return this.count - this.#failed.size > 1;
+  }
+
+  /** Records the duration of an attempt that has just ended. Slow attempts that overlap count as one. */
+  timed(node: string, began: number, timedOut: boolean): void {
+    const now = performance.now();
+    if (now - began < slowAnswer) {
+      return;
+    }
+    const gap = began - (this.#slow.get(node) ?? -Infinity);
+    if (timedOut || (gap >= 0 && gap < slowMemory)) {
+      this.#left.set(node, now);
+    }
+    this.#slow.set(node, now);
+  }
+
   next(): string {
     this.#checkFailed();
-    return this.#order.find((node) => !this.#failed.has(node)) ?? this.#failed.keys().next().value!;
+    const forgotten = performance.now() - slowMemory;
+    const left = (node: string): number => Math.max(this.#left.get(node) ?? forgotten, forgotten);
+    const working = this.#order.filter((node) => !this.#failed.has(node)).sort((a, b) => left(a) - left(b));
+    return working[0] ?? this.#failed.keys().next().value!;
   }
 
   failed(node: string): void {

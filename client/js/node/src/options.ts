@@ -77,6 +77,8 @@ export interface UpdateOptions extends WriteOptions {
    * The version that the patch is based on. If the session has another version, the call throws a VersionConflictError.
    */
   ifMatch?: number | undefined;
+  /** Whether a write with the session's token resets its idle timeout. Default: true. */
+  touch?: boolean | undefined;
 }
 
 export interface GetOptions extends CallOptions {

@@ -88,9 +88,12 @@ function sessionAt<Data extends object>(
       const answer = await orNull(scope.read(path, options, headers), missing);
       return answer && sessionIn(answer);
     },
-    async update(patch, { ifMatch, ...options } = {}) {
-      const condition = { "If-Match": ifMatch === undefined ? undefined : `"${ifMatch}"` };
-      return sessionIn(await scope.write("PATCH", path, options, patch, condition));
+    async update(patch, { ifMatch, touch, ...options } = {}) {
+      const headers = {
+        "If-Match": ifMatch === undefined ? undefined : `"${ifMatch}"`,
+        "Holdfast-Touch": touch === false ? "no" : undefined,
+      };
+      return sessionIn(await scope.write("PATCH", path, options, patch, headers));
     },
     async revoke(options = {}) {
       await scope.write("DELETE", path, options);

@@ -20,6 +20,16 @@ export interface Request {
 const longestPause = 1000;
 
 /**
+ * The first attempts of a call end after `hastyTime` if another node seems to work. Later ones get the whole timeout,
+ * because all nodes may be slow.
+ */
+const hastyAttempts = 2;
+const hastyTime = 1000;
+
+/** Matches the paths for which a healthy node may need seconds. */
+const slowRoutes = /^\/api\/(sessions\/(invalidate-all|current\/access-token)|backchannel-logout|items\/[^/]+)\/(\?|$)/;
+
+/**
  * Sends requests to the cluster. If a node cannot answer, the others are tried, and after a pause all nodes again,
  * until the timeout of the call.
  */
@@ -62,9 +72,15 @@ export class Transport {
     const deadline = performance.now() + this.#timeout;
     // Unlike a write, a read never waits for an election. So the client can stop waiting for a silent node earlier.
     const attemptTimeout = request.method === "GET" ? this.#attemptTimeout / 3 : this.#attemptTimeout;
+    const quick = !slowRoutes.test(request.path);
     for (let attempt = 1; ; attempt++) {
       const node = this.nodes.next();
-      const result = await this.#attempt(node, request, Math.min(attemptTimeout, deadline - performance.now()));
+      const began = performance.now();
+      const hasty = quick && attempt <= hastyAttempts && this.nodes.haveSpare;
+      const result = await this.#attempt(node, request, Math.min(hasty ? hastyTime : Infinity, attemptTimeout, deadline - began));
+      if (quick) {
+        this.nodes.timed(node, began, !(result instanceof Answer) && result.code === "timeout");
+      }
       if (result instanceof Answer && !result.passing) {
         this.nodes.answered(node);
         return result;

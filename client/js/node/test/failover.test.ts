@@ -104,7 +104,7 @@ test("an event stream goes on through another node, without a gap or a double", 
   await cluster.nodes[0]!.ready();
 }, 30_000);
 
-test("a node that is there but says nothing is left for another, and taken back when it is well", async () => {
+test("a node that is there but says nothing is left for another, and taken back five minutes later", async () => {
   let asked = "";
   const holdfast = clientOf(0, {
     attemptTimeout: 3000,
@@ -125,6 +125,8 @@ test("a node that is there but says nothing is left for another, and taken back 
   expect(await timed()).toBeGreaterThan(900);
   expect(await timed()).toBeLessThan(900);
   await silent!.thaw();
+  const now = performance.now.bind(performance);
+  const later = vi.spyOn(performance, "now").mockImplementation(() => now() + 300_000);
   await vi.waitFor(
     async () => {
       await holdfast.stats();
@@ -132,6 +134,7 @@ test("a node that is there but says nothing is left for another, and taken back 
     },
     { timeout: 10_000 },
   );
+  later.mockRestore();
 }, 30_000);
 
 // The program uses the built package: run `npm run build` first.

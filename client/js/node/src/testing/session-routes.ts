@@ -112,6 +112,9 @@ export class SessionRoutes {
       throw versionConflict();
     }
     this.#sessions.patch([kept], body);
+    if (call.token !== undefined && call.header("holdfast-touch") !== "no") {
+      this.#sessions.touch(kept, call.client);
+    }
     return this.#show(kept, call.token === undefined ? undefined : kept);
   }
 
