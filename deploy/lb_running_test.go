@@ -66,6 +66,7 @@ func send(t *testing.T, addr, method, path, body string, header ...string) (*htt
 
 // fakeNodes are three nodes that record the requests that they receive. The path selects the answer: the first request to
 // /fail/ loses its connection, the first one to /busy/ gets 503, and a request to /events/ gets an event and no end.
+// The first request with ?frozen gets no response, and each one with ?late waits for three seconds.
 type fakeNodes struct {
 	balancer string // its address
 	mu       sync.Mutex
@@ -101,6 +102,10 @@ func (f *fakeNodes) serve(w http.ResponseWriter, r *http.Request) {
 		panic(http.ErrAbortHandler)
 	case first && r.URL.Path == "/busy/":
 		w.WriteHeader(http.StatusServiceUnavailable)
+	case first && r.URL.Query().Has("frozen"):
+		<-r.Context().Done()
+	case r.URL.Query().Has("late"):
+		<-time.After(3 * time.Second)
 	case r.URL.Path == "/events/":
 		_, _ = io.WriteString(w, "data: 1\n")
 		_ = http.NewResponseController(w).Flush()
@@ -130,9 +135,13 @@ var balancers = []string{"haproxy", "nginx", "caddy", "apache2"}
 func TestABalancerPassesOnWhatItShouldAndNothingElse(t *testing.T) {
 	for _, name := range balancers {
 		t.Run(name, func(t *testing.T) {
+			t.Parallel()
 			f := startFakeNodes(t, name)
 			f.checkRequest(t)
 			f.checkRepetitions(t, name)
+			if name == "haproxy" || name == "nginx" {
+				f.checkTimeouts(t)
+			}
 		})
 	}
 }
@@ -192,6 +201,30 @@ func (f *fakeNodes) checkRepetitions(t *testing.T, name string) {
 		want := strings.Contains(test.repeatedBy, name)
 		if want != (len(seen) == 2) || want != (status == http.StatusOK) || len(seen) == 0 {
 			t.Errorf("%s %s %v: status %d after %d attempts; repeated: want %t", test.method, test.path, test.header, status, len(seen), want)
+		}
+	}
+}
+
+// checkTimeouts checks that the load balancer leaves a silent node early, but only with requests that it can send again and
+// that don't wait on purpose.
+func (f *fakeNodes) checkTimeouts(t *testing.T) {
+	t.Helper()
+	key := []string{"Idempotency-Key", "k"}
+	for _, test := range []struct {
+		method, path, body string
+		header             []string
+		attempts           int
+	}{
+		{"GET", "/api/sessions/current/events/?late", "", nil, 1},
+		{"POST", "/api/sessions/invalidate-all/?late", "{}", key, 1},
+		{"PATCH", "/api/sessions/current/?late", "{}", nil, 1},
+		{"GET", "/api/sessions/current/?frozen", "", nil, 2},
+		{"PUT", "/api/items/carts/a%2Fb/?frozen", strings.Repeat("x", 64<<10), key, 2},
+	} {
+		began := time.Now()
+		status, seen := f.exchange(t, test.method, test.path, test.body, test.header...)
+		if took := time.Since(began); status != http.StatusOK || len(seen) != test.attempts || took >= 20*time.Second { // the long timeout
+			t.Errorf("%s %s: status %d after %d attempts and %v", test.method, test.path, status, len(seen), took)
 		}
 	}
 }
