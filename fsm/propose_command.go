@@ -38,6 +38,11 @@ func (s *Sessions) propose(ctx context.Context, e format.Envelope, body format.C
 		return format.Reply{}, err
 	}
 	defer s.numbers.end(request)
+	weight, err := s.admit(ctx, e.Type, len(command))
+	if err != nil {
+		return format.Reply{}, err
+	}
+	defer s.admitted.Release(weight)
 	return s.decodeAnswer(s.log.Propose(ctx, command))
 }
 

@@ -9,6 +9,7 @@ import (
 	"sync"
 	"time"
 
+	"golang.org/x/sync/semaphore"
 	"golang.org/x/time/rate"
 
 	"github.com/holdfastdb/holdfast/fsm/machine"
@@ -116,6 +117,7 @@ type Sessions struct {
 	numbers   requestNumbers
 	touches   touches
 	stalls    stallWatch
+	admitted  *semaphore.Weighted // see admit
 	figures   figures
 	evictions evictionQueues
 	saved     *savedLogouts
@@ -145,7 +147,8 @@ func Open(cfg Config, log Log, machine *machine.Machine) (*Sessions, error) {
 	ctx, cancel := context.WithCancel(context.Background())
 	s := &Sessions{
 		cfg: cfg, log: log, machine: machine, saved: saved, numbers: requestNumbers{rand: cfg.Rand},
-		touches: newTouches(), searches: rate.NewLimiter(searchRate, searchBurst), stop: cancel,
+		admitted: semaphore.NewWeighted(admittedBytes),
+		touches:  newTouches(), searches: rate.NewLimiter(searchRate, searchBurst), stop: cancel,
 		stalls: stallWatch{beat: time.Now()}, running: ctx, onLogoutSaved: func(func(session.ID) bool) {},
 	}
 	s.done.Go(func() { s.runSweeper(ctx) })
