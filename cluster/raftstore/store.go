@@ -10,6 +10,7 @@ import (
 	"path/filepath"
 	"sync"
 	"sync/atomic"
+	"syscall"
 
 	"github.com/hashicorp/raft"
 	raftboltdb "github.com/hashicorp/raft-boltdb/v2"
@@ -286,7 +287,11 @@ func (s *Store) prepare(logs []*raft.Log) (journaled bool, err error) {
 		if s.file.Check() != nil { // raft.db is still open, but the data directory was deleted or replaced
 			return false, nil
 		}
-		if err := s.openJournal(); err != nil {
+		err := s.openJournal()
+		if errors.Is(err, syscall.EMFILE) || errors.Is(err, syscall.ENFILE) {
+			return false, nil // clients have taken all descriptors, but raft.db is open
+		}
+		if err != nil {
 			return false, err
 		}
 	}
