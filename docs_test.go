@@ -196,7 +196,7 @@ func TestEachProofOfAPromiseDetectsAFault(t *testing.T) {
 	if places := "in " + strconv.Itoa(len(patches)) + " places"; !strings.Contains(strings.Join(prose(t, "docs/proof.md"), "\n"), places) {
 		t.Errorf("docs/proof.md does not say that the source is broken %s", places)
 	}
-	_, promises, _ := strings.Cut(strings.Join(prose(t, "docs/architecture.md"), "\n"), "\n## The six promises\n")
+	_, promises, _ := strings.Cut(strings.Join(prose(t, "docs/architecture.md"), "\n"), "\n## The promises\n")
 	promises, _, _ = strings.Cut(promises, "\n## ")
 	for promise := range strings.SplitSeq(promises, "\n") {
 		if !rowOfPromise.MatchString(promise) {

@@ -216,8 +216,9 @@ paths:
       tags: [sessions]
       summary: Get the current session.
       description: |
-        Returns the session whose token the request carries. The read counts as activity unless `Holdfast-Touch` is `no`, but it never
-        waits for that write. A service key without `Holdfast-Session` gets 401 `session_invalid`, like any request without a token.
+        Returns the session whose token the request carries. The read counts as activity unless `Holdfast-Touch` is `no`. It waits
+        for that write only in the last 10 seconds before the idle expiry.
+        A service key without `Holdfast-Session` gets 401 `session_invalid`, like any request without a token.
       x-codeSamples:
         - lang: Shell
           source: |
@@ -251,6 +252,7 @@ paths:
             curl -X PATCH $HOLDFAST/api/sessions/current/ -H "Authorization: Session $TOKEN" --json '{"theme":"dark"}'
       parameters:
         - {$ref: "#/components/parameters/IfMatch"}
+        - {$ref: "#/components/parameters/Touch"}
         - {$ref: "#/components/parameters/IdempotencyKey"}
         - {$ref: "#/components/parameters/Consistency"}
         - {$ref: "#/components/parameters/ConsistencyQuery"}
@@ -2907,6 +2909,7 @@ paths:
       summary: Check that the node is ready.
       description: |
         Use this for a load balancer's health checks. A node that isn't ready responds with 503 `draining`, `stale_node`, or `disk_low`.
+        If most nodes are low on disk space, they stay ready for reads and logouts.
       x-codeSamples:
         - lang: Shell
           source: |
@@ -3123,7 +3126,7 @@ components:
     Consistency: {name: Holdfast-Consistency, in: header, description: "`strong` includes all acknowledged writes, at the cost of a round trip to the leader.", schema: {type: string, enum: [local, strong]}}
     ConsistencyQuery: {name: consistency, in: query, description: "The same as `Holdfast-Consistency`.", schema: {type: string, enum: [local, strong]}}
     Index: {name: Holdfast-Index, in: header, description: "From the response to an earlier write. The node waits until it has applied that write.", schema: {type: string, pattern: "^[0-9a-f]{16}\\.[0-9]+$"}}
-    Touch: {name: Holdfast-Touch, in: header, description: "`no` reads without counting as activity.", schema: {type: string, enum: ["yes", "no"]}}
+    Touch: {name: Holdfast-Touch, in: header, description: "With `no`, the request doesn't count as activity of its session.", schema: {type: string, enum: ["yes", "no"]}}
     After: {name: after, in: query, description: "The ID of an event: return only later events.", schema: {type: string, pattern: "^[0-9]+-[0-9]+$"}}
     EventLimit: {name: limit, in: query, description: "The page size.", schema: {type: integer, minimum: 1, maximum: 1000, default: 100}}
     LastEventID: {name: Last-Event-ID, in: header, description: "The ID of the last event received.", schema: {type: string}}
@@ -3235,7 +3238,7 @@ components:
         `idempotency_conflict`, `quorum_at_risk`, `change_refused`, `no_provider_tokens` · 412 `version_conflict` · 413 `payload_too_large` · 415 `unsupported_media_type` · 421
         `misdirected_request` · 424 `provider_failed` · 429 `rate_limited`, on /leaderz
         `not_leader` · 431 `headers_too_large` · 500 `internal` · 503 `no_leader`,
-        `stale_node`, `draining`, `overloaded`, `outcome_unknown`, `upgrade_pending` · 507 `disk_low`. 429, 503 and 507 carry `Retry-After`. A
+        `stale_node`, `draining`, `overloaded`, `outcome_unknown`, `upgrade_pending` · 507 `disk_low`, or 503 while most nodes have room. 429, 503 and 507 carry `Retry-After`. A
         login JWT whose issuer's keys are not available gets 503 `stale_node`, because it may be valid.
       headers:
         Holdfast-Index: {$ref: "#/components/headers/Index"}

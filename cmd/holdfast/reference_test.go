@@ -176,7 +176,7 @@ func limitTable(t *testing.T) string {
 		{"login JWT", bytes("api/auth", "MaxJWTBytes")},
 		{"issuer's key set (JWKS)", bytes("api/auth", "maxJWKSBytes") + ", " + number("api/auth", "maxJWKSKeys") + " keys, " + number("api/auth", "maxSameKid") + " per `kid`"},
 		{"issuer's discovery document", bytes("api/auth", "maxDiscoveryBytes")},
-		{"`Idempotency-Key`", number("api", "maxIdempotencyKeyBytes") + " printable ASCII characters; the newest " + number("fsm", "DefaultMaxIdempotences") + " are kept for " + kept("fsm", "idempotencyKept")},
+		{"`Idempotency-Key`", number("api", "maxIdempotencyKeyBytes") + " printable ASCII characters; the newest " + number("fsm", "DefaultMaxIdempotences") + " are kept for " + kept("fsm", "idempotencyKept") + ", and all for at least a minute"},
 		{"events", "kept for `--event-retention`, at most " + number("fsm", "DefaultMaxEvents")},
 		{"login histories", "kept for `--event-retention`, at most " + number("fsm", "maxOldHistory") + " events across all users, on top of the event limit"},
 		{"event streams", "`--max-streams` per node, " + number("fsm", "maxStreamsOfOne") + " per session or user; a client must reconnect and resume if " + number("fsm", "maxQueued") + " events are waiting or sending one takes over " + kept("api", "streamWriteTimeout")},
