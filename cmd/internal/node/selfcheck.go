@@ -107,7 +107,12 @@ func (s *Server) checkRetention() []health.Finding {
 }
 
 func (s *Server) findOwnProblems() []health.Finding {
-	found := slices.Concat(s.credentials.Outdated(), s.checkClusterKey())
+	v := vitals{Vitals: s.node.Vitals(), httpCertificate: s.credentials.CertificateExpiry()}
+	v.openFiles, v.maxFiles = countFiles()
+	var found []health.Finding
+	if v.maxFiles == 0 || v.openFiles < v.maxFiles { // without a descriptor, every file would seem unreadable
+		found = slices.Concat(s.credentials.Outdated(), s.checkClusterKey())
+	}
 	if s.features.Blinding.CheckValues() != nil {
 		found = append(found, health.Failure("redis", "give this node the cluster key file of the others; if that key is lost, follow docs/operations.md#if-you-lose-the-cluster-key",
 			"it can't read Redis values or provider tokens, so its Redis port returns LOADING, and logins of forward authentication fail"))
@@ -139,8 +144,6 @@ func (s *Server) findOwnProblems() []health.Finding {
 				"%d of %d MiB of %s are unused", file.free>>20, file.size>>20, file.name))
 		}
 	}
-	v := vitals{Vitals: s.node.Vitals(), httpCertificate: s.credentials.CertificateExpiry()}
-	v.openFiles, v.maxFiles = countFiles()
 	return append(found, v.judge(time.Now())...)
 }
 
