@@ -277,7 +277,7 @@ test-packages:
 
 .PHONY: lint
 lint: bin/staticcheck bin/gofumpt ## vet, staticcheck, gofumpt; check that the patches of `make mutants` apply
-	@for module in . client client/frameworks client/redis deploy/helm scripts/release scripts/bench; do \
+	@for module in . client client/frameworks client/redis deploy/helm scripts/release scripts/bench scripts/bench/pages; do \
 		(cd $$module && echo "vet and staticcheck: $$module" && $(GO) vet ./... && GOGC=400 $(ROOT)/bin/staticcheck ./...) || exit; \
 	done
 	@out=$$(bin/gofumpt -l .); test -z "$$out" || { echo "gofumpt would change:"; echo "$$out"; exit 1; }
@@ -286,7 +286,7 @@ lint: bin/staticcheck bin/gofumpt ## vet, staticcheck, gofumpt; check that the p
 .PHONY: test-workflows
 test-workflows: export PATH := $(HOME)/.cache/holdfast/actionlint/bin:$(PATH)
 test-workflows: ## lint the workflows in .github, and the scripts that publish releases
-	@scripts/ci-packages actionlint || { test "$$HOLDFAST_TOOLS" != required; exit; }; actionlint && shellcheck scripts/flaky scripts/publish scripts/publish-packages scripts/version
+	@scripts/ci-packages actionlint || { test "$$HOLDFAST_TOOLS" != required; exit; }; actionlint && shellcheck scripts/bench/pages/prepare scripts/flaky scripts/publish scripts/publish-packages scripts/version
 
 .PHONY: vuln
 vuln: ## look for known vulnerabilities in what the server and the Go client use; needs the network

@@ -15,6 +15,7 @@ import (
 // config holds the values of the flags.
 type config struct {
 	bin, against, dir, floor string
+	root, clients            string
 	record, commit           string
 	runs                     int
 	rows, peers              []string
@@ -26,6 +27,7 @@ type config struct {
 type sizes struct {
 	few, some, many, large int           // numbers of sessions in the stores
 	active                 int           // sessions of a store that are read
+	users                  int           // of a web application
 	repeats                int           // how often nodes are killed
 	peerKills              int           // how often the leader of a peer is killed
 	turns                  int           // into which the time of a cell is divided
@@ -42,11 +44,11 @@ type sizes struct {
 
 var (
 	fullSizes = sizes{
-		few: 10_000, some: 100_000, many: 1_000_000, large: 3_000_000, active: 2000, repeats: 10, peerKills: 5, turns: 5, pairs: 10_000, lives: 60, minute: 4 * time.Second, idle: 12 * time.Second,
+		few: 10_000, some: 100_000, many: 1_000_000, large: 3_000_000, active: 2000, users: 3000, repeats: 10, peerKills: 5, turns: 5, pairs: 10_000, lives: 60, minute: 4 * time.Second, idle: 12 * time.Second,
 		cell: 5 * time.Second, baseline: 10 * time.Second, slowest: 2 * time.Minute, profile: 20 * time.Second, election: time.Second,
 	}
 	smokeSizes = sizes{
-		few: 500, some: 2_000, many: 5_000, large: 5_000, active: 100, repeats: 1, peerKills: 1, turns: 1, pairs: 200, lives: 5, minute: 200 * time.Millisecond, idle: 4 * time.Second,
+		few: 500, some: 2_000, many: 5_000, large: 5_000, active: 100, users: 40, repeats: 1, peerKills: 1, turns: 1, pairs: 200, lives: 5, minute: 200 * time.Millisecond, idle: 4 * time.Second,
 		cell: 100 * time.Millisecond, baseline: time.Second, slowest: 2 * time.Second, profile: time.Second, election: 50 * time.Millisecond,
 	}
 )
@@ -60,6 +62,8 @@ func parseFlags(args []string) (config, error) {
 	flags.StringVar(&cfg.dir, "dir", "", "directory for the nodes' data, on the disk to measure; by default holdfast-bench in your cache directory."+
 		" The large store stays there, 5 GB for each million sessions")
 	flags.StringVar(&cfg.against, "against", "", "another holdfast binary to compare with, such as the previous release")
+	flags.StringVar(&cfg.root, "root", ".", "this checkout")
+	flags.StringVar(&cfg.clients, "clients", "", "another checkout whose client libraries the page rows use, such as the previous release")
 	flags.IntVar(&cfg.runs, "runs", 1, "how often each load is measured")
 	flags.IntVar(&cfg.large, "large", 0, "number of sessions in the large store; by default 3 million")
 	flags.StringVar(&cfg.record, "record", "", "file for the results")
@@ -118,6 +122,9 @@ func rowNames() []string {
 	names := []string{lifeRow, peerFailoverRow}
 	for _, c := range slices.Concat(cells(), redisCells, checkCells) {
 		names = append(names, c.name)
+	}
+	for _, a := range applications {
+		names = append(names, a.row)
 	}
 	for _, s := range scenarios {
 		names = append(names, s.name)

@@ -3,6 +3,7 @@
 //
 // The flag -rows selects measurements by name:
 //
+//   - A page (pages.go) is a request to a web application, with its sessions in Holdfast, Redis, or PostgreSQL.
 //   - A session's whole life (life.go) is a steady load of visits, from the login to the logout or the expiry.
 //   - A cell (cells.go) is a load of one kind, such as 64 clients that create sessions. It is measured with a normal and with
 //     a large store, with a plain HTTP server (floor.go), and with peers: other products, such as NATS (peers.go).
@@ -67,7 +68,7 @@ func (b *bench) run(ctx context.Context) (err error) {
 		b.say("smoke run with small stores: its figures are meaningless")
 	}
 	// The cells come last, because the peers run until the end of the program.
-	for _, measure := range []func(context.Context) error{b.measureLives, b.measureScenarios, b.measurePeerFailovers, b.measureRedisPort, b.measureCheck, b.measureCells} {
+	for _, measure := range []func(context.Context) error{b.measurePages, b.measureLives, b.measureScenarios, b.measurePeerFailovers, b.measureRedisPort, b.measureCheck, b.measureCells} {
 		if err := measure(ctx); err != nil {
 			return err
 		}

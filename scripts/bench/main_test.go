@@ -23,7 +23,7 @@ func TestMain(m *testing.M) {
 
 func TestEveryRowIsMeasuredOnRealNodes(t *testing.T) {
 	needed.Program(t, "redis-server")
-	cfg := must.Get(parseFlags([]string{"-quick", "-bin", "../../bin/holdfast", "-dir", t.TempDir(), "-peers", "redis", "-against", "../../bin/holdfast"}))(t)
+	cfg := must.Get(parseFlags([]string{"-quick", "-root", "../..", "-bin", "../../bin/holdfast", "-dir", t.TempDir(), "-peers", "redis", "-against", "../../bin/holdfast"}))(t)
 	cfg.record, cfg.commit = filepath.Join(t.TempDir(), "results.json"), "abc"
 	var out strings.Builder
 	must.Do(t, (&bench{config: cfg, out: &out}).run(t.Context()))
@@ -45,7 +45,7 @@ func TestEveryRowIsMeasuredOnRealNodes(t *testing.T) {
 	}
 	var recorded results.Bench
 	must.Do(t, results.Read(cfg.record, &recorded))
-	if n := strings.Count(out.String(), "\n"); len(recorded.Lives)+len(recorded.Cells)+len(recorded.Events) != n || recorded.Commit != "abc" || !strings.Contains(recorded.Versions["redis"], "v=") {
+	if n := strings.Count(out.String(), "\n"); len(recorded.Pages)+len(recorded.Lives)+len(recorded.Cells)+len(recorded.Events) != n || recorded.Commit != "abc" || !strings.Contains(recorded.Versions["redis"], "v=") {
 		t.Errorf("%d results were printed, and the file has %+v", n, recorded)
 	}
 }

@@ -7,6 +7,7 @@ import (
 	"io/fs"
 	"os"
 	"path/filepath"
+	"slices"
 	"strconv"
 	"strings"
 	"syscall"
@@ -24,16 +25,10 @@ type usage struct {
 }
 
 func usageOf(pids []int) (u usage) {
-	const tick = time.Second / 100 // the unit in /proc is the same on all systems that Go supports
 	for _, pid := range pids {
 		dir := fmt.Sprintf("/proc/%d/", pid)
-		raw, _ := os.ReadFile(dir + "stat")
-		// These are the fields after the program's name, which is in parentheses. The 12th is the user time, the 13th the system time.
-		if fields := strings.Fields(string(raw[bytes.LastIndexByte(raw, ')')+1:])); len(fields) >= 13 {
-			user, _ := strconv.Atoi(fields[11])
-			system, _ := strconv.Atoi(fields[12])
-			u.cpu += time.Duration(user+system) * tick
-		}
+		_, own, _ := readStat(dir)
+		u.cpu += own
 		u.syscalls += counter(dir+"io", "syscr") + counter(dir+"io", "syscw")
 		threads, _ := filepath.Glob(dir + "task/*/status")
 		for _, thread := range threads {
@@ -41,6 +36,30 @@ func usageOf(pids []int) (u usage) {
 		}
 	}
 	return u
+}
+
+// readStat returns the parent of the process with this directory in /proc, its CPU time, and that of its children that have ended.
+func readStat(dir string) (parent int, own, ended time.Duration) {
+	const tick = time.Second / 100 // the unit in /proc is the same on all systems that Go supports
+	raw, _ := os.ReadFile(filepath.Join(dir, "stat"))
+	var n [15]int // the fields after the program's name, which is in parentheses
+	fields := strings.Fields(string(raw[bytes.LastIndexByte(raw, ')')+1:]))
+	for i := range min(len(n), len(fields)) {
+		n[i], _ = strconv.Atoi(fields[i])
+	}
+	return n[1], time.Duration(n[11]+n[12]) * tick, time.Duration(n[13]+n[14]) * tick
+}
+
+// familyCPU returns the CPU time of processes and their children.
+func familyCPU(pids ...int) (cpu time.Duration) {
+	dirs, _ := filepath.Glob("/proc/[0-9]*")
+	for _, dir := range dirs {
+		pid, _ := strconv.Atoi(filepath.Base(dir))
+		if parent, own, ended := readStat(dir); slices.Contains(pids, pid) || slices.Contains(pids, parent) {
+			cpu += own + ended
+		}
+	}
+	return cpu
 }
 
 func counter(path, name string) int64 {

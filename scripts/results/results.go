@@ -43,10 +43,23 @@ func ProcValue(path, name string) string {
 	return ""
 }
 
+// Page is the cost of one kind of page of a web application with one store. Times are in microseconds.
+type Page struct {
+	Row         string  `json:"row"`
+	Page        string  `json:"page"`
+	Connections int     `json:"connections"`
+	Store       string  `json:"store"`
+	PerSecond   float64 `json:"per_second"`
+	P99         float64 `json:"p99_us"`
+	AppCPU      float64 `json:"app_cpu_us"`
+	StoreCPU    float64 `json:"store_cpu_us"`
+}
+
 // Bench holds the results of `make bench`.
 type Bench struct {
 	Origin
 	Versions map[string]string `json:"versions,omitempty"` // of the other programs that were measured
+	Pages    []Page            `json:"pages,omitempty"`
 	Lives    []Life            `json:"lives,omitempty"`
 	Cells    []Cell            `json:"cells,omitempty"`
 	Events   []Event           `json:"events,omitempty"`
