@@ -67,7 +67,7 @@ func newMetrics(registerer prometheus.Registerer, table []*route, connections fu
 	}, func() float64 { return float64(m.streams.Load()) })
 	for _, rt := range table {
 		rt.metrics = &routeMetrics{}
-		rt.inFigures = strings.HasPrefix(rt.path, "/api/") // not what operators and load balancers ask
+		rt.inFigures = strings.HasPrefix(rt.path, "/api/") && rt.path != batchPath // not what operators and load balancers ask, and no call twice
 		for i, method := range rt.labels() {
 			rt.metrics.durations[i] = durations.WithLabelValues(rt.path, method)
 		}

@@ -22,6 +22,7 @@ type route struct {
 	withLogin    bool         // the call accepts the token of a session together with a login JWT
 	tenant       tenantAccess // what the call opens to keys that are limited to a tenant
 	staff        staffAccess  // what the call opens to people who use the console, and to support keys
+	batched      bool         // a batch may contain the call
 	whileStale   bool         // an operator key that this node last knew as valid is enough
 	forPeople    bool         // browsers show the response, so errors are pages
 	probe        bool         // a health check; a 503 is expected and is not logged
@@ -35,8 +36,8 @@ type route struct {
 func routeTable() []*route {
 	return []*route{
 		{method: "POST", path: "/api/sessions/create/", handle: (*Server).create, tenant: tenantSessions, writes: true, endsSession: true, audit: auditSession("session.create", "user_id")},
-		{method: "GET", path: "/api/sessions/current/", handle: (*Server).current, tenant: tenantSessions},
-		{method: "PATCH", path: "/api/sessions/current/", handle: (*Server).patchCurrent, tenant: tenantSessions, writes: true, audit: auditPatch("session.update", "")},
+		{method: "GET", path: "/api/sessions/current/", handle: (*Server).current, batched: true, tenant: tenantSessions},
+		{method: "PATCH", path: "/api/sessions/current/", handle: (*Server).patchCurrent, batched: true, tenant: tenantSessions, writes: true, audit: auditPatch("session.update", "")},
 		{method: "DELETE", path: "/api/sessions/current/", handle: (*Server).deleteCurrent, tenant: tenantSessions, writes: true, audit: auditSession("session.end", "")},
 		{method: "PUT", path: "/api/sessions/current/provider-tokens/", handle: (*Server).setProviderTokens, tenant: tenantSessions, writes: true, audit: auditSession("session.set_tokens", "")},
 		{method: "POST", path: "/api/sessions/current/access-token/", handle: (*Server).accessToken, tenant: tenantSessions, audit: auditSession("session.access_token", "")},
@@ -59,15 +60,16 @@ func routeTable() []*route {
 		{method: "POST", path: "/api/backchannel-logout/", handle: (*Server).backchannelLogout},
 		{method: "GET", path: "/api/stats/", handle: (*Server).stats, staff: staffOperators},
 		{method: "GET", path: "/api/audit/", handle: (*Server).listAudit, staff: staffOperators},
+		{method: "POST", path: batchPath, handle: (*Server).batch, tenant: tenantSessions},
 		{method: "POST", path: "/api/tokens/", handle: (*Server).createToken, tenant: tenantSessions},
 
 		{method: "GET", path: "/api/items/:namespace/", handle: (*Server).listItems, tenant: tenantItems},
 		{method: "POST", path: "/api/items/:namespace/", handle: (*Server).putItems, tenant: tenantItems, writes: true, maxBody: MaxItemsBytes},
 		{method: "DELETE", path: "/api/items/:namespace/", handle: (*Server).deleteItems, tenant: tenantItems, writes: true},
-		{method: "GET", path: "/api/items/:namespace/:key/", handle: (*Server).getItem, tenant: tenantItems},
-		{method: "PUT", path: "/api/items/:namespace/:key/", handle: (*Server).putItem, tenant: tenantItems, writes: true},
-		{method: "DELETE", path: "/api/items/:namespace/:key/", handle: (*Server).deleteItem, tenant: tenantItems, writes: true},
-		{method: "POST", path: "/api/items/:namespace/:key/touch/", handle: (*Server).touchItem, tenant: tenantItems, writes: true},
+		{method: "GET", path: "/api/items/:namespace/:key/", handle: (*Server).getItem, batched: true, tenant: tenantItems},
+		{method: "PUT", path: "/api/items/:namespace/:key/", handle: (*Server).putItem, batched: true, tenant: tenantItems, writes: true},
+		{method: "DELETE", path: "/api/items/:namespace/:key/", handle: (*Server).deleteItem, batched: true, tenant: tenantItems, writes: true},
+		{method: "POST", path: "/api/items/:namespace/:key/touch/", handle: (*Server).touchItem, batched: true, tenant: tenantItems, writes: true},
 		{method: "POST", path: "/api/items/:namespace/:key/take/", handle: (*Server).takeItem, tenant: tenantItems, writes: true},
 		{method: "POST", path: "/api/items/:namespace/:key/increment/", handle: (*Server).incrementItem, tenant: tenantItems, writes: true},
 
@@ -160,6 +162,17 @@ func newRoutes(table []*route) *routes {
 	}
 	slices.Sort(r.methods)
 	return r
+}
+
+// batches reports whether a batch may contain a call.
+func (r *routes) batches(method, path string) bool {
+	match, _, _ := r.router.Lookup(method, path)
+	if match == nil {
+		return false
+	}
+	var found call
+	match(&found, nil, nil)
+	return found.route.batched && found.route.method == method
 }
 
 // find sets c.route to the request's row of routeTable, or returns an error if there is none. It matches the path as it was

@@ -69,6 +69,7 @@ var tenantCases = map[string]struct {
 	"listEvents":            {path: "/api/events/?user_id=u1", status: 200},
 	"getHistory":            {path: "/api/history/?user_id=u1", status: 200},
 	"introspect":            {path: "/api/introspect/", body: `{"tokens":["SESSION"],"touch":true}`, status: 200},
+	"batch":                 {path: "/api/batch/", body: `{"calls":[{"method":"GET","path":"/api/sessions/current/","headers":{"Holdfast-Session":"SESSION"}}]}`, status: 200},
 	"backchannelLogout":     {path: "/api/backchannel-logout/", headers: "Content-Type: application/x-www-form-urlencoded", body: "logout_token=a.b.c", status: 400},
 	"listSessions":          {path: "/api/sessions/?user_id=u1", status: 200},
 	"patchUserSessions":     {path: "/api/sessions/?user_id=u1", body: `{"a":1}`, status: 200},

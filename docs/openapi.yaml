@@ -104,7 +104,7 @@ tags:
   - name: sessions
     x-displayName: Sessions
     description: "Create a session, and read, update, and end the session whose token the request carries."
-    x-order: [createSession, getCurrentSession, patchCurrentSession, refreshSession, stepUpSession, impersonateUser, deleteCurrentSession]
+    x-order: [createSession, getCurrentSession, patchCurrentSession, refreshSession, stepUpSession, impersonateUser, deleteCurrentSession, batch]
   - name: users
     x-displayName: Users and devices
     description: "List, update, and revoke the sessions of a user, a tenant, or everyone."
@@ -732,6 +732,78 @@ paths:
                       properties:
                         active: {type: boolean, description: "Whether the token belongs to a live session."}
                         session: {$ref: "#/components/schemas/Session", description: "The session."}
+        default: {$ref: "#/components/responses/Problem"}
+  /api/batch/:
+    post:
+      operationId: batch
+      tags: [sessions]
+      summary: Send up to 64 calls in one request.
+      description: |
+        Needs a service key without `Holdfast-Session`. A call can read or patch the current session, or read, put, touch, or delete one
+        item. A batch holds either reads or writes. If it holds anything else, the response is 400, and no call runs.
+
+        The calls run concurrently, and aren't a transaction. Each uses the batch's key, and is authorized, limited, and counted as if it had
+        come alone. Give each write its own `Idempotency-Key`, so that you can retry it alone or in another batch.
+
+        If your proxy blocks one of these calls by its path, block this route, too. `@holdfast/node` then sends single requests.
+      x-codeSamples:
+        - lang: Shell
+          source: |
+            curl $HOLDFAST/api/batch/ -H "Authorization: Bearer $KEY" --json '{"calls":[
+              {"method":"GET","path":"/api/items/carts/ada/"},
+              {"method":"GET","path":"/api/items/carts/bob/"}]}'
+      security: [{bearer: []}]
+      requestBody:
+        required: true
+        content:
+          application/json:
+            schema:
+              type: object
+              required: [calls]
+              additionalProperties: false
+              properties:
+                calls:
+                  type: array
+                  description: "The calls."
+                  minItems: 1
+                  maxItems: 64
+                  items:
+                    type: object
+                    required: [method, path]
+                    additionalProperties: false
+                    properties:
+                      method: {type: string, description: "The HTTP method."}
+                      path: {type: string, description: "The path, with its final slash and its query."}
+                      headers:
+                        type: object
+                        additionalProperties: {type: string}
+                        description: "Any of `Content-Type`, `Idempotency-Key`, `If-Match`, `If-None-Match`, `Holdfast-Authority`, `Holdfast-Client-IP`, `Holdfast-Client-User-Agent`, `Holdfast-Consistency`, `Holdfast-Index`, `Holdfast-Owner`, `Holdfast-Session`, `Holdfast-Touch`, and `Holdfast-TTL`."
+                      body: {type: string, description: "The body as text."}
+                      body_base64: {type: string, description: "The body in Base64, instead of `body`."}
+      responses:
+        "200":
+          description: One result for each call, in the same order.
+          headers:
+            Holdfast-Node: {$ref: "#/components/headers/Node"}
+            Holdfast-Request-ID: {$ref: "#/components/headers/RequestID"}
+          content:
+            application/json:
+              schema:
+                type: object
+                required: [results]
+                additionalProperties: false
+                properties:
+                  results:
+                    type: array
+                    items:
+                      type: object
+                      required: [status, headers]
+                      additionalProperties: false
+                      properties:
+                        status: {type: integer, description: "The call's HTTP status."}
+                        headers: {type: object, additionalProperties: {type: string}, description: "Its response headers, with lowercase names."}
+                        body: {type: string, description: "Its body, if that's UTF-8."}
+                        body_base64: {type: string, description: "Any other body, in Base64."}
         default: {$ref: "#/components/responses/Problem"}
   /api/backchannel-logout/:
     post:

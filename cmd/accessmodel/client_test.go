@@ -9,6 +9,7 @@ import (
 	"io"
 	"net"
 	"net/http"
+	"slices"
 	"strconv"
 	"strings"
 	"time"
@@ -52,7 +53,7 @@ func (op *operation) isForwardAuth() bool { return strings.Contains(op.line, " /
 func (op *operation) isConsole() bool { return strings.HasPrefix(op.id, "console") }
 
 func (op *operation) reads() bool {
-	return strings.HasPrefix(op.line, "GET ") || op.id == "introspect" || op.id == "createToken" || op.id == "getAccessToken" || op.id == "consoleLogin" || op.id == "redisScan"
+	return strings.HasPrefix(op.line, "GET ") || op.id == "introspect" || op.id == "batch" || op.id == "createToken" || op.id == "getAccessToken" || op.id == "consoleLogin" || op.id == "redisScan"
 }
 
 // signJWT returns a token from the login provider.
@@ -146,6 +147,9 @@ func (w *world) begin(x *exchange) {
 	if !x.op.isRedis() {
 		r := w.httpRequest(x, line, body)
 		send = func() { w.sendHTTP(x, r) }
+		if x.goesInABatch() {
+			send = func() { w.sendInBatch(x, r, body) }
+		}
 	}
 	go func() {
 		defer close(x.done)
@@ -241,6 +245,35 @@ func (w *world) sendHTTP(x *exchange, r *http.Request) {
 	for _, c := range response.Cookies() {
 		x.cookie = cmp.Or(x.cookie, c.Name+"="+c.Value)
 	}
+}
+
+// goesInABatch is true for half of the calls that a backend could send in a batch. The model doesn't know which, so it
+// expects the same of them. A replay takes the other way than its original.
+func (x *exchange) goesInABatch() bool {
+	batchable := []string{"getCurrentSession", "patchCurrentSession", "getItem", "putItem", "touchItem", "deleteItem"}
+	return x.flag != x.replay && x.caller.bearer() != "" && x.caller.cookie == nil && x.caller.role()&backends != 0 && slices.Contains(batchable, x.op.id)
+}
+
+func (w *world) sendInBatch(x *exchange, r *http.Request, body string) {
+	headers := make(map[string]string)
+	for name := range r.Header {
+		headers[name] = r.Header.Get(name)
+	}
+	delete(headers, "Authorization")
+	call := must.Get(json.Marshal(map[string]any{"method": r.Method, "path": r.URL.RequestURI(), "headers": headers, "body": body}))(w.t)
+	batch := must.Get(http.NewRequest(http.MethodPost, "http://"+x.node+"/api/batch/", strings.NewReader(`{"calls":[`+string(call)+`]}`)))(w.t)
+	batch.Header = http.Header{"Authorization": r.Header["Authorization"], "Content-Type": {"application/json"}}
+	if w.sendHTTP(x, batch); x.status != http.StatusOK {
+		return
+	}
+	var got struct {
+		Results [1]struct {
+			Status int
+			Body   string
+		}
+	}
+	must.Do(w.t, json.Unmarshal([]byte(x.body), &got))
+	x.status, x.body = got.Results[0].Status, got.Results[0].Body
 }
 
 // sendRedis sends a command on the exchange's connection, or on a new one.

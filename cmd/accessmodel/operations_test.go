@@ -67,6 +67,7 @@ var sessionOperations = []*operation{
 	{id: "listEvents", line: "GET /api/events/?user_id={someone}&limit=1000", alone: backends | staff},
 	{id: "listEvents", line: "GET /api/events/", alone: backends | staff, stream: true, weight: 2},
 	{id: "getHistory", line: "GET /api/history/?user_id={someone}", alone: backends | staff, withToken: holders, rule: namesSomeone, weight: 2},
+	{id: "batch", line: "POST /api/batch/", body: `{"calls":[{"method":"GET","path":"/api/items/{namespace}/k/"}]}`, alone: backends},
 	{id: "introspect", line: "POST /api/introspect/", body: `{"tokens":["{token}"]}`, alone: backends, weight: 2},
 	{id: "backchannelLogout", line: "POST /api/backchannel-logout/", body: "logout_token={logout sid}", public: true, rule: providerEndsLogin, weight: 1},
 	{id: "backchannelLogout", line: "POST /api/backchannel-logout/", body: "logout_token={logout sub}", public: true, rule: providerEndsSubject},

@@ -171,6 +171,7 @@ func limitTable(t *testing.T) string {
 		{"impersonations", number(limits, "MaxImpersonations") + " at a time per user, and as many per staff session"},
 		{"page size", number(limits, "DefaultListLimit") + " by default, at most " + number(limits, "MaxListLimit")},
 		{"page size for events", number(limits, "DefaultEventLimit") + " by default, at most " + number(limits, "MaxEventLimit")},
+		{"calls per batch", number("api", "maxBatchCalls")},
 		{"tokens per introspection request", number(limits, "MaxIntrospect")},
 		{"updates to all of a user's sessions", number("fsm", "maxPatches") + " unfinished at a time; with over " + number("fsm", "directSessions") + " sessions, they finish in the background"},
 		{"login JWT", bytes("api/auth", "MaxJWTBytes")},

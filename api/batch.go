@@ -1,0 +1,163 @@
+package api
+
+import (
+	"bytes"
+	"encoding/base64"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"io"
+	"net/http"
+	"net/url"
+	"slices"
+	"strings"
+	"sync"
+	"unicode"
+	"unicode/utf8"
+
+	"github.com/holdfastdb/holdfast/session"
+)
+
+const batchPath = "/api/batch/"
+
+// maxBatchCalls limits the calls of one batch.
+const maxBatchCalls = 64
+
+// batchHeaders are the headers that a call in a batch may have. Its key and its address are those of the batch.
+var batchHeaders = []string{
+	headerSession, headerAuthority, headerClientIP, headerClientUA, headerConsistency, headerIndex, headerTouch,
+	headerContentType, headerIdempotency, headerIfMatch, headerIfNoneMatch, headerOwner, headerTTL,
+}
+
+// resultHeaders are the headers that the result of a call keeps, with their names in the result.
+var resultHeaders = func() (all [][2]string) {
+	for _, name := range []string{headerContentType, headerETag, headerExpiresIn, headerIndex, headerRequestID, headerRetryAfter, headerTTL} {
+		all = append(all, [2]string{name, strings.ToLower(name)})
+	}
+	return all
+}()
+
+// batchCall is one request in a batch. It has at most one of the two bodies.
+type batchCall struct {
+	Method  string            `json:"method"`
+	Path    string            `json:"path"`
+	Headers map[string]string `json:"headers"`
+	Text    string            `json:"body"`
+	Bytes   []byte            `json:"body_base64"`
+}
+
+// batch answers POST /api/batch/. Each call passes through serve like a request of its own, so it's authorized, limited, and
+// counted in the same way. If one call doesn't belong in a batch, none runs.
+func (s *Server) batch(c *call) error {
+	if _, _, err := c.identifyForAll("each call of a batch names its own session"); err != nil {
+		return err
+	}
+	requests, err := c.batchRequests()
+	if err != nil {
+		return err
+	}
+	results := make([]batchResult, len(requests))
+	var all sync.WaitGroup
+	for i, r := range requests {
+		all.Go(func() { results[i].record(s, r) })
+	}
+	all.Wait()
+	body := append(make([]byte, 0, 1024*len(results)), `{"results":[`...)
+	for i := range results {
+		body = append(results[i].appendTo(body), ',')
+	}
+	return c.answer(http.StatusOK, append(body[:len(body)-1], "]}\n"...))
+}
+
+// batchRequests reads the calls of a batch.
+func (c *call) batchRequests() ([]*http.Request, error) {
+	body, err := c.readBody(true)
+	if err != nil {
+		return nil, err
+	}
+	var batch struct {
+		Calls []batchCall `json:"calls"`
+	}
+	decoder := json.NewDecoder(bytes.NewReader(body))
+	decoder.DisallowUnknownFields()
+	if !utf8.Valid(body) || decoder.Decode(&batch) != nil || decoder.More() {
+		return nil, session.ErrInvalidRequest.With(`the body must be {"calls":[…]}, and each call may have only method, path, headers, and body or body_base64`)
+	}
+	if len(batch.Calls) == 0 || len(batch.Calls) > maxBatchCalls {
+		return nil, session.ErrInvalidRequest.With("a batch needs 1 to %d calls, got %d", maxBatchCalls, len(batch.Calls))
+	}
+	requests := make([]*http.Request, len(batch.Calls))
+	for i, one := range batch.Calls {
+		if (one.Method == http.MethodGet) != (batch.Calls[0].Method == http.MethodGet) {
+			return nil, session.ErrInvalidRequest.With("send reads and writes in separate batches, so that no read waits for a write")
+		}
+		if requests[i], err = c.batchRequest(&one); err != nil {
+			return nil, session.ErrInvalidRequest.With("calls[%d]: %v", i, err)
+		}
+	}
+	return requests, nil
+}
+
+// batchRequest returns the request that one call stands for.
+func (c *call) batchRequest(one *batchCall) (*http.Request, error) {
+	target, err := url.ParseRequestURI(one.Path)
+	if err != nil || !strings.HasPrefix(one.Path, "/api/") || !c.s.routes.batches(one.Method, target.EscapedPath()) {
+		return nil, errors.New("a batch can only read or patch the current session, and read, put, touch, or delete single items")
+	}
+	if one.Text != "" && one.Bytes != nil {
+		return nil, errors.New("send either body or body_base64")
+	}
+	body := append(one.Bytes, one.Text...)
+	r := *c.r
+	r.Method, r.URL, r.RequestURI, r.Header = one.Method, target, one.Path, make(http.Header, len(one.Headers)+2)
+	r.Body, r.ContentLength = io.NopCloser(bytes.NewReader(body)), int64(len(body))
+	for _, name := range [...]string{headerAuth, headerTraceparent, "X-Forwarded-For", "Forwarded"} {
+		if values := c.r.Header[name]; values != nil {
+			r.Header[name] = values
+		}
+	}
+	for name, value := range one.Headers {
+		name = http.CanonicalHeaderKey(name)
+		if !slices.Contains(batchHeaders, name) || strings.ContainsFunc(value, unicode.IsControl) {
+			return nil, fmt.Errorf("a call may have only these headers, without control characters: %s", strings.Join(batchHeaders, ", "))
+		}
+		r.Header[name] = append(r.Header[name], strings.Trim(value, " "))
+	}
+	return &r, checkHeadSize(&r)
+}
+
+// batchResult is the http.ResponseWriter of one call.
+type batchResult struct {
+	status int
+	header http.Header
+	bytes.Buffer
+}
+
+func (b *batchResult) Header() http.Header    { return b.header }
+func (b *batchResult) WriteHeader(status int) { b.status = status }
+
+// record serves one call. After a panic, which serve has logged, only that call fails.
+func (b *batchResult) record(s *Server, r *http.Request) {
+	defer func() {
+		if recover() != nil {
+			*b = batchResult{status: http.StatusInternalServerError}
+		}
+	}()
+	b.header = make(http.Header)
+	s.serve(b, r, nil)
+}
+
+func (b *batchResult) appendTo(dst []byte) []byte {
+	dst = append(appendInt(append(dst, `{"status":`...), int64(b.status)), `,"headers":{`...)
+	for _, name := range resultHeaders {
+		if values := b.header[name[0]]; values != nil {
+			dst = append(appendString(dst, name[1]), ':')
+			dst = append(appendString(dst, values[0]), ',')
+		}
+	}
+	dst = bytes.TrimSuffix(dst, []byte(","))
+	if utf8.Valid(b.Bytes()) {
+		return append(appendString(append(dst, `},"body":`...), b.String()), '}')
+	}
+	return append(base64.StdEncoding.AppendEncode(append(dst, `},"body_base64":"`...), b.Bytes()), `"}`...)
+}
