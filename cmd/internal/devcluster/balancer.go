@@ -29,6 +29,7 @@ const (
 // sessions and may send any request to any node.
 type balancer struct {
 	targets []*target
+	checked []*target // those whose /readyz this balancer asks
 	next    atomic.Uint64
 	server  *http.Server
 	wire    *http.Transport
@@ -39,15 +40,21 @@ type balancer struct {
 }
 
 type target struct {
-	addr       string
-	healthAddr string // serves /readyz
-	ready      atomic.Bool
+	addr  string
+	ready *atomic.Bool
 }
 
-func NewBalancer(addrs []string) *balancer { return newBalancer(addrs, addrs) }
+// forPorts returns a balancer for other ports of the same nodes. It relies on the health checks of b.
+func (b *balancer) forPorts(addrs []string) *balancer {
+	other := NewBalancer(addrs)
+	other.checked = nil
+	for i, t := range other.targets {
+		t.ready = b.targets[i].ready
+	}
+	return other
+}
 
-// newBalancer returns a balancer for nodes that serve /readyz on other addresses.
-func newBalancer(addrs, healthAddrs []string) *balancer {
+func NewBalancer(addrs []string) *balancer {
 	b := &balancer{wire: &http.Transport{
 		Proxy:               nil,
 		DialContext:         (&net.Dialer{Timeout: time.Second}).DialContext,
@@ -55,9 +62,10 @@ func newBalancer(addrs, healthAddrs []string) *balancer {
 		IdleConnTimeout:     10 * time.Second,
 		DisableCompression:  true,
 	}}
-	for i, addr := range addrs {
-		b.targets = append(b.targets, &target{addr: addr, healthAddr: healthAddrs[i]})
+	for _, addr := range addrs {
+		b.targets = append(b.targets, &target{addr: addr, ready: new(atomic.Bool)})
 	}
+	b.checked = b.targets
 	silent := log.New(io.Discard, "", 0)
 	proxy := &httputil.ReverseProxy{
 		Rewrite: func(r *httputil.ProxyRequest) {
@@ -83,10 +91,11 @@ func newBalancer(addrs, healthAddrs []string) *balancer {
 func (b *balancer) Start(listener net.Listener) <-chan error {
 	ctx, stop := context.WithCancel(context.Background())
 	b.stop = stop
-	for _, t := range b.targets {
+	client := &http.Client{Transport: b.wire} // keeps its connections
+	for _, t := range b.checked {
 		b.checks.Go(func() {
 			for {
-				t.ready.Store(AnswersOK(ctx, t.healthAddr, "/readyz"))
+				t.ready.Store(answersOK(ctx, client, t.addr, "/readyz"))
 				if !lifecycle.Pause(ctx, balancerCheckEvery) {
 					return
 				}

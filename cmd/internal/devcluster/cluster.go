@@ -136,7 +136,7 @@ func Run(ctx context.Context, flags *Options, stdout io.Writer) (err error) {
 		stop()
 		err = errors.Join(err, <-servingRedis)
 	}()
-	consoleBalancer := newBalancer(c.addrs(devConsolePort), c.addrs(DefaultPort))
+	consoleBalancer := c.balancer.forPorts(c.addrs(devConsolePort))
 	consoleBalancer.server.Handler = c.withExperiment(consoleBalancer.server.Handler)
 	servingConsole := consoleBalancer.Start(console)
 	defer func() { err = errors.Join(err, consoleBalancer.Close(), <-servingConsole) }()

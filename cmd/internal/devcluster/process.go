@@ -7,6 +7,7 @@ import (
 	"encoding/json"
 	"errors"
 	"fmt"
+	"io"
 	"net/http"
 	"os"
 	"os/exec"
@@ -208,16 +209,21 @@ func (n *server) checkDisk(ctx context.Context) error {
 
 // AnswersOK reports whether the health page at the given path answers 200 within a second.
 func AnswersOK(ctx context.Context, addr, path string) bool {
+	return answersOK(ctx, remote.AskClient, addr, path)
+}
+
+func answersOK(ctx context.Context, client *http.Client, addr, path string) bool {
 	ctx, cancel := context.WithTimeout(ctx, time.Second)
 	defer cancel()
 	request, err := http.NewRequestWithContext(ctx, http.MethodGet, "http://"+addr+path, nil)
 	if err != nil {
 		return false
 	}
-	response, err := remote.AskClient.Do(request)
+	response, err := client.Do(request)
 	if err != nil {
 		return false
 	}
+	_, _ = io.Copy(io.Discard, response.Body) // so that the connection can be used again
 	response.Body.Close()
 	return response.StatusCode == http.StatusOK
 }
