@@ -73,6 +73,7 @@ class SessionMiddleware(middleware.SessionMiddleware):
     def process_request(self, request):
         super().process_request(request)
         request._holdfast_middleware = True
+        request.session.may_fail_to_save = True
 
     def process_view(self, request: HttpRequest, view: Callable[..., Any], *_: Any) -> None:
         # An asynchronous view cannot wait for the cluster when it reads request.user_session, so read the session now.

@@ -101,12 +101,17 @@ class SessionStore(SessionBase):
     _sets_cookie = False  # whether Django's middleware has decided to set the cookie after the next save
     _is_new = False  # whether this object has created the key, so that no other request knows it
 
+    # Set by Holdfast's middleware, which handles a save that fails because the key was replaced. Django's own would
+    # respond with 400, so ``modified`` must otherwise read the session again.
+    may_fail_to_save = False
+
     @property
     def modified(self) -> bool:
         """Whether Django's middleware must save the session and set its cookie. It must not once the key is replaced,
         which may have happened since the session was read.
         """
-        if self._modified and self.session_key and not self.renewed and self._etag is not None and not self._is_new:
+        was_read = self.session_key and self._etag is not None and not self._is_new
+        if self._modified and was_read and not self.renewed and not self.may_fail_to_save:
             try:
                 self._notice(get_items().get(hashed(self.session_key)))
             except UnavailableError:

@@ -1,14 +1,19 @@
-"""The client for asyncio. Its calls run in threads, so the event loop never waits for a node."""
+"""The client for asyncio. Most calls run in threads, so the event loop never waits for a node."""
 
 import asyncio
+import time
 from concurrent.futures import ThreadPoolExecutor
 from functools import partial, wraps
-from typing import TYPE_CHECKING, Any, Awaitable, Callable, Generic, Optional, TypeVar, cast
+from typing import TYPE_CHECKING, Any, Awaitable, Callable, Generic, Mapping, Optional, TypeVar, cast
 
-from .client import Items
+from . import direct
+from .client import Items, SessionInvalidError
+from .client.holdfast import successful
 from .client.process import PerProcess
+from .client.transport import Transport
 from .holdfast import Holdfast
-from .sessions import Sessions
+from .models import UserSession
+from .sessions import CURRENT, Sessions, found, of
 
 if TYPE_CHECKING:
     from typing_extensions import Concatenate, ParamSpec
@@ -28,6 +33,25 @@ _threads = PerProcess(lambda: ThreadPoolExecutor(MOST_CALLS, "holdfast"))
 async def in_thread(call: Callable[[], T]) -> T:
     """Makes a call in a thread, and returns its result."""
     return await asyncio.get_running_loop().run_in_executor(_threads(), call)
+
+
+_GET = Sessions.get
+
+
+async def read_session(holdfast: Holdfast, token: str, headers: Mapping[str, str]) -> Optional[UserSession]:
+    """Like :meth:`.sessions.Sessions.get`, but usually without a thread, because every page calls it."""
+    get = holdfast.sessions.get
+    if getattr(get, "__func__", None) is not _GET or type(holdfast.transport) is not Transport:
+        return await in_thread(partial(get, token, headers=headers))  # an application's tests have replaced them
+    transport, request = holdfast.transport, holdfast.read_request(CURRENT, of(token, headers))
+    deadline = time.monotonic() + transport.timeout
+    answer = await direct.attempt(transport, request)
+    if answer is None:
+        answer = await in_thread(partial(transport.call_within, request, deadline - time.monotonic()))
+    try:
+        return found(successful(answer), token)
+    except SessionInvalidError:
+        return None
 
 
 class Threaded(Generic[Sync]):

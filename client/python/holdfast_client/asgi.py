@@ -12,7 +12,7 @@ For FastAPI, use ``fastapi``. ``web`` describes the settings in :class:`Site`.
 import sys
 from typing import Any, Awaitable, Callable, Dict, Iterable, List, MutableMapping, Optional, Protocol, Sequence, Tuple
 
-from .aio import Threaded, in_thread, threaded
+from .aio import Threaded, threaded
 from .client import HoldfastError
 from .client.errors import also
 from .models import UserSession
@@ -99,7 +99,7 @@ async def session_of(connection: Connection) -> AsyncSession:
     visit.scope = connection.scope
     session = visit.session()
     if not session.is_read:
-        await in_thread(lambda: session.current)
+        await session.read_async()
     return AsyncSession(session)
 
 

@@ -9,6 +9,7 @@ from hashlib import sha256
 from typing import Any, Callable, Dict, Iterable, List, Mapping, Optional, Sequence, Tuple, TypeVar, cast
 from urllib.parse import urlsplit
 
+from .aio import read_session
 from .client import HoldfastError, Items, NotFoundError, SessionInvalidError, cookies, creating, repeated
 from .client.addresses import client_address, parse_networks
 from .client.cookies import CookieSettings
@@ -150,6 +151,14 @@ class Session:
             self._current = self._site.holdfast.sessions.get(self._token, headers=self._about())
             self.is_read = True
         return self._current
+
+    async def read_async(self) -> None:
+        """Reads ``current`` without blocking the event loop."""
+        try:
+            self._current = await read_session(self._site.holdfast, self._token, self._about())
+        except (HoldfastError, RequestRefused) as error:
+            raise self._convert(error) from error.__cause__
+        self.is_read = True
 
     @property
     def has_new_token(self) -> bool:

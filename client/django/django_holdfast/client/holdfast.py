@@ -76,6 +76,10 @@ class Holdfast:
         """Sends a read and returns the response. Raises a HoldfastError if the cluster rejects it."""
         return self._call("GET", with_query(path, query), {**(headers or {}), **self._consistency(headers)}, None)
 
+    def read_request(self, path: str, headers: Mapping[str, str]) -> Request:
+        """Returns the request that :meth:`read` would send."""
+        return Request("GET", path, {"Authorization": self.authorization, **headers, **self._consistency(headers)})
+
     def ask(
         self, path: str, question: Dict[str, Any], headers: Dict[str, str], limit: Optional[float] = None
     ) -> Answer:
@@ -129,10 +133,15 @@ class Holdfast:
         # Remember the index of a rejected write too: a read after a conflict must include the change that caused it.
         if method != "GET":
             self._written = later(self._written, answer.headers.get("Holdfast-Index"))
-        # A response without an index comes from a load balancer: no node has executed the request.
-        if answer.status >= 300 or "Holdfast-Index" not in answer.headers:
-            raise refusal(answer)
-        return answer
+        return successful(answer)
+
+
+def successful(answer: Answer) -> Answer:
+    """Returns the response, or raises its error."""
+    # A response without an index comes from a load balancer: no node has executed the request.
+    if answer.status >= 300 or "Holdfast-Index" not in answer.headers:
+        raise refusal(answer)
+    return answer
 
 
 def with_query(path, query) -> str:

@@ -42,7 +42,7 @@ class Node:
 
     def exchange(self, request, patience) -> Answer:
         """Sends a request and returns the response. ``patience`` limits each read and write, in seconds."""
-        kept = self._take()
+        kept = self.take()
         if kept is not None:
             try:
                 return self._exchange(kept, request, patience)
@@ -80,13 +80,21 @@ class Node:
         except BaseException:
             connection.close()
             raise
-        if response.will_close or len(self._idle) >= MOST_IDLE:
+        if response.will_close:
+            connection.close()
+        else:
+            self.keep(connection)
+        return answer
+
+    def keep(self, connection: http.client.HTTPConnection) -> None:
+        """Puts a connection back after its whole response was read."""
+        if len(self._idle) >= MOST_IDLE:
             connection.close()
         else:
             self._idle.append((connection, time.monotonic()))
-        return answer
 
-    def _take(self) -> Optional[http.client.HTTPConnection]:
+    def take(self) -> Optional[http.client.HTTPConnection]:
+        """Removes an idle connection and returns it, if there is one."""
         try:
             return self._idle.pop()[0]
         except IndexError:

@@ -105,24 +105,30 @@ class Transport:
             try:
                 answer = node.exchange(request, max(patience, 0.01))
                 if answer.status not in PASSING:
-                    node.failed = 0.0
-                    self._answered, self._is_silent = time.monotonic(), False
+                    self.answered(node)
                     return answer
                 failure = refusal(answer)
             except (OSError, http.client.HTTPException) as error:
                 failure = explain(node, error)
             finally:
-                if quick and time.monotonic() - began >= SLOW_ANSWER:
-                    self._was_slow(node, began)
+                if quick:
+                    self.timed(node, began)
             self.fail(node)
             pause = self.pause(attempt)
             if time.monotonic() + pause >= deadline:
                 raise failure
             time.sleep(pause)
 
-    def _was_slow(self, node: Node, began: float) -> None:
-        """Records a slow attempt that has just ended. Attempts that overlap count as one."""
+    def answered(self, node: Node) -> None:
+        """Marks a node as working."""
+        node.failed = 0.0
+        self._answered, self._is_silent = time.monotonic(), False
+
+    def timed(self, node: Node, began: float) -> None:
+        """Records the duration of an attempt that has just ended. Slow attempts that overlap count as one."""
         now = time.monotonic()
+        if now - began < SLOW_ANSWER:
+            return
         if 0 <= began - node.slow < SLOW_MEMORY or now - began >= HASTY_TIME:
             node.left = now
         node.slow = now
