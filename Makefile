@@ -154,7 +154,7 @@ test-frameworks: export PATH := $(HOME)/.cache/holdfast/frameworks/bin:$(PATH)
 test-frameworks: build build-js bin/gotestsum ## run the same scenarios against every web framework on real nodes; ARGS='-run /Flask' selects some
 	@scripts/ci-packages frameworks
 	@cd client/frameworks && $(NPM_CI) && for each in node react next; do \
-		rm -rf node_modules/@holdfast/$$each/{dist,cjs} && cp -R ../js/$$each/{dist,cjs} node_modules/@holdfast/$$each || exit; done
+		rm -rf node_modules/@holdfast/$$each/{dist,cjs} && cp -R ../js/$$each/{package.json,dist,cjs} node_modules/@holdfast/$$each || exit; done
 	@cd client/frameworks && HOLDFAST_BIN=$(ROOT)/bin/holdfast $(GOTESTSUM) -- $(LONG) -count=1 . $(ARGS)
 
 # npm ci reinstalls every package, so run it only if the lock file has changed since the last installation.

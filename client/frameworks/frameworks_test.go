@@ -174,6 +174,7 @@ var scenarios = []scenario{
 	needs("AddressBehindAProxy", addressBehindAProxy, ownSessions),
 
 	needs("OtherProcessSeesTheWrite", otherProcessSeesTheWrite),
+	needs("CallsPerPage", callsPerPage),
 	needs("Outage", outage, outageStatus),
 	needs("LeavesASickNode", leavesASickNode),
 	needs("WrongKey", wrongKey),

@@ -1,19 +1,12 @@
 package frameworks
 
 import (
-	"bytes"
 	"fmt"
-	"io"
 	"net/http"
-	"net/http/httptest"
-	"net/http/httputil"
-	"net/url"
-	"strings"
 	"sync/atomic"
 	"testing"
 	"time"
 
-	"github.com/holdfastdb/holdfast/client/internal/must"
 	"github.com/holdfastdb/holdfast/client/internal/nodes"
 )
 
@@ -48,28 +41,17 @@ func TestFrameworks_OneSickNode(t *testing.T) {
 func leavesASickNode(t *testing.T, s *shop) {
 	var sick atomic.Pointer[nodes.Node]
 	var delay, delayed atomic.Int64
-	var addresses []string
-	for _, n := range s.cluster.Nodes {
-		proxy := httputil.NewSingleHostReverseProxy(must.Get(url.Parse(n.URL))(t))
-		server := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
-			sent, _ := io.ReadAll(r.Body) // until then, net/http doesn't notice that the shop has given up
-			r.Body = io.NopCloser(bytes.NewReader(sent))
-			if r.URL.Path != "/readyz" && (sick.CompareAndSwap(nil, n) || sick.Load() == n) {
-				delayed.Add(1)
-				select {
-				case <-time.After(time.Duration(delay.Load())):
-				case <-r.Context().Done():
-					return
-				}
-			}
-			proxy.ServeHTTP(w, r)
-		}))
-		t.Cleanup(server.Close)
-		addresses = append(addresses, server.URL)
-	}
 	settings := usualSettings()
 	settings.Timeout = 5 // too short for a whole attempt on the sick node
-	b := s.another(t, settings, "HOLDFAST_ADDR="+strings.Join(addresses, ",")).loggedIn(t, newUser())
+	b := s.behindProxies(t, settings, func(n *nodes.Node, r *http.Request) {
+		if sick.CompareAndSwap(nil, n) || sick.Load() == n {
+			delayed.Add(1)
+			select {
+			case <-time.After(time.Duration(delay.Load())):
+			case <-r.Context().Done():
+			}
+		}
+	}).loggedIn(t, newUser())
 	for _, by := range []time.Duration{400 * time.Millisecond, time.Minute} {
 		sick.Store(nil)
 		delayed.Store(0)

@@ -6,6 +6,7 @@ import { Application } from "@holdfast/node/adapter";
 import { HoldfastStore as Auth0Store } from "@holdfast/node/auth0";
 import { holdfastStorage } from "@holdfast/node/better-auth";
 import { HoldfastStore as ExpressStore } from "@holdfast/node/express-session";
+import { httpTransport } from "@holdfast/node/http";
 import { createHoldfast, toNodeHandler } from "@holdfast/node/routes";
 import { createTwin } from "@holdfast/node/testing";
 import { SessionProvider as ReactProvider } from "@holdfast/react";
@@ -24,6 +25,7 @@ void next.unknown;
 
 const made = [
   plan,
+  httpTransport(),
   SessionProvider,
   ReactProvider,
   new Application({ client }),

@@ -1,11 +1,13 @@
 // The shop in Express, with the store for express-session.
 import { Holdfast } from "@holdfast/node";
 import { HoldfastStore } from "@holdfast/node/express-session";
+import { httpTransport } from "@holdfast/node/http";
 import session from "express-session";
 import { promisify } from "node:util";
 import { expressApp, gate, listen, options, pageOf } from "./shop.js";
 
-const store = new HoldfastStore({ holdfast: new Holdfast(options), user: ({ user_id }) => user_id });
+const holdfast = new Holdfast({ ...options, transport: httpTransport() });
+const store = new HoldfastStore({ holdfast, user: ({ user_id }) => user_id });
 const app = expressApp();
 const cookie = { maxAge: 86_400_000 };
 app.use(session({ store, secret: "secret", name: "sessionid", cookie, resave: false, saveUninitialized: false }));

@@ -1,15 +1,27 @@
 import { HoldfastError, SessionInvalidError, UnavailableError, VersionConflictError } from "./errors.js";
 
+const [encoder, decoder] = [new TextEncoder(), new TextDecoder()];
+
 /** The response of a node, with its whole body. */
 export class Answer {
   readonly status: number;
-  readonly headers: Headers;
-  readonly body: Uint8Array;
+  /** The names are in lower case. */
+  readonly headers: Pick<Headers, "get">;
+  readonly #body: Uint8Array | string;
 
-  constructor(response: Response, body: ArrayBuffer) {
+  constructor(response: { status: number; headers: Pick<Headers, "get"> }, body: Uint8Array | string) {
     this.status = response.status;
     this.headers = response.headers;
-    this.body = new Uint8Array(body);
+    this.#body = body;
+  }
+
+  /** Converts a response that doesn't come from `fetch`. */
+  static of({ status, headers, body }: { status: number; headers: Record<string, unknown>; body: Uint8Array | string }): Answer {
+    return new Answer({ status, headers: { get: (name) => (headers[name] as string | undefined) ?? null } }, body);
+  }
+
+  get body(): Uint8Array {
+    return typeof this.#body === "string" ? encoder.encode(this.#body) : this.#body;
   }
 
   get index(): string | undefined {
@@ -17,7 +29,7 @@ export class Answer {
   }
 
   text(): string {
-    return new TextDecoder().decode(this.body);
+    return typeof this.#body === "string" ? this.#body.replace(/^\ufeff/, "") : decoder.decode(this.#body); // both drop a BOM
   }
 
   json<T>(): T {

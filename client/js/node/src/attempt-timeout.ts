@@ -5,9 +5,10 @@ const slowTime = 1000;
 
 /** Aborts an attempt after a timeout, or when the caller's signal aborts. Call `end` after the attempt. */
 export class AttemptTimeout {
-  readonly #controller = new AbortController();
+  #controller: AbortController | undefined;
+  #stop: ((reason?: unknown) => void) | undefined;
   readonly #caller: AbortSignal | undefined;
-  readonly #abort = (): void => this.#controller.abort(this.#caller!.reason);
+  readonly #abort = (): void => this.#stop?.(this.#caller!.reason);
   #timer: ReturnType<typeof setTimeout> | undefined;
   readonly #began = performance.now();
   #expired = false;
@@ -20,14 +21,19 @@ export class AttemptTimeout {
   }
 
   get signal(): AbortSignal {
-    return this.#controller.signal;
+    const controller = (this.#controller ??= new AbortController());
+    this.#stop = (reason) => controller.abort(reason);
+    return controller.signal;
   }
+
+  /** An alternative to `signal`, which is costly to create. */
+  readonly onAbort = (stop: () => void): void => void (this.#stop = stop);
 
   renew(ms: number): void {
     clearTimeout(this.#timer);
     this.#timer = setTimeout(() => {
       this.#expired = true;
-      this.#controller.abort();
+      this.#stop?.();
     }, ms);
     this.#timer.unref?.(); // the timer need not keep the process alive, because the connection does
   }

@@ -83,4 +83,4 @@ function owned(owner: string = ""): { header: string | undefined; query: { owner
 }
 
 /** Encodes a header's value as UTF-8. fetch sends each character of a header as one byte. */
-const utf8 = (text: string): string => String.fromCharCode(...new TextEncoder().encode(text));
+const utf8 = (text: string): string => (/^[ -~]*$/.test(text) ? text : String.fromCharCode(...new TextEncoder().encode(text)));

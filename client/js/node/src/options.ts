@@ -15,6 +15,8 @@ export interface HoldfastOptions {
   attemptTimeout?: number | undefined;
   /** Replaces the global `fetch`, for tests or for a custom HTTP agent. */
   fetch?: typeof globalThis.fetch | undefined;
+  /** `httpTransport()` from `@holdfast/node/http`, which is faster than `fetch`. It's ignored if the option `fetch` is set. */
+  transport?: Exchange | undefined;
   /**
    * Logs the client's warnings: that HOLDFAST_KEY is not set, that no node answers, and that a safeguard for logins
    * can't work. Default: `console.warn`.
@@ -115,3 +117,10 @@ export interface EventFilter {
   sessionId?: string | undefined;
   type?: EventType | undefined;
 }
+
+/** Sends one request to a node, and returns the whole response. It passes `onAbort` a function that makes it give up. */
+export type Exchange = (
+  node: string,
+  request: { method: string; path: string; headers: Record<string, string>; body?: string | Uint8Array | undefined },
+  onAbort: (abort: () => void) => void,
+) => Promise<{ status: number; headers: Record<string, unknown>; body: Uint8Array }>;

@@ -94,7 +94,8 @@ export class Scope {
     { signal = this.#context.signal }: { signal?: AbortSignal | undefined },
     note?: (answer: Answer) => void,
   ): Promise<Answer> {
-    const answer = await this.transport.call({ ...request, headers: this.headers(request.headers), signal });
+    const { method, path, headers, body } = request;
+    const answer = await this.transport.call({ method, path, headers: this.headers(headers), body, signal });
     if (this.#credential) {
       this.#index = later(this.#index, answer.index);
       this.seen = this.#index && `${this.#index.split(".")[1]}-4294967295`;
@@ -124,22 +125,23 @@ export class Scope {
     const { ip, userAgent, authority } = this.#context;
     const who = this.#credential;
     const token = this.token;
-    const all: Headers = {
-      Authorization:
-        who && "jwt" in who ? `Bearer ${sendable(who.jwt)}` : key ? `Bearer ${key}` : token && `Session ${token}`,
-      ...(key && !(who && "jwt" in who)
-        ? {
-            "Holdfast-Session": token,
-            "Holdfast-Authority": authority,
-            "Holdfast-Client-IP": address(ip),
-            "Holdfast-Client-User-Agent": agent(userAgent),
-          }
-        : { "X-Forwarded-For": address(ip), "User-Agent": agent(userAgent) }), // the headers that a proxy would send
-      ...more,
-    };
-    return Object.fromEntries(
-      Object.entries(all).filter((header): header is [string, string] => header[1] !== undefined),
-    );
+    const all: Record<string, string> = {};
+    const set = (name: string, value: string | undefined): unknown => value !== undefined && (all[name] = value);
+    set("Authorization", who && "jwt" in who ? `Bearer ${sendable(who.jwt)}` : key ? `Bearer ${key}` : token && `Session ${token}`);
+    if (key && !(who && "jwt" in who)) {
+      set("Holdfast-Session", token);
+      set("Holdfast-Authority", authority);
+      set("Holdfast-Client-IP", address(ip));
+      set("Holdfast-Client-User-Agent", agent(userAgent));
+    } else {
+      // These are the headers that a proxy would send.
+      set("X-Forwarded-For", address(ip));
+      set("User-Agent", agent(userAgent));
+    }
+    for (const name in more) {
+      set(name, more[name]);
+    }
+    return all;
   }
 }
 

@@ -1,7 +1,8 @@
 import { Answer } from "./answer.js";
+import { Batches, canShareRequests } from "./batches.js";
 import { HoldfastError, UnavailableError } from "./errors.js";
 import { Nodes, parseAddresses } from "./nodes.js";
-import type { HoldfastOptions } from "./options.js";
+import type { Exchange, HoldfastOptions } from "./options.js";
 import { AttemptTimeout, pause } from "./attempt-timeout.js";
 import { pastedKey } from "./pasted.js";
 import { Wait, Warnings } from "./warnings.js";
@@ -39,6 +40,10 @@ export class Transport {
   readonly #timeout: number;
   readonly #attemptTimeout: number;
   readonly #fetch: typeof globalThis.fetch;
+  readonly #exchange: Exchange | undefined;
+  readonly #batches: Batches | undefined;
+  /** The number of calls in progress. */
+  #calls = 0;
   readonly written: Written = new Written();
   readonly warnings: Warnings;
 
@@ -55,15 +60,21 @@ export class Transport {
     this.#attemptTimeout = options.attemptTimeout ?? 6_000;
     // Read the global `fetch` for each call, because frameworks and tests replace it.
     this.#fetch = options.fetch ?? ((...call) => globalThis.fetch(...call));
+    if (!options.fetch) {
+      this.#exchange = options.transport;
+      this.#batches = this.key && canShareRequests() ? new Batches((...attempt) => this.#attempt(...attempt), this.key) : undefined;
+    }
   }
 
   /** Returns the response of a node, which may be a refusal. Throws if no node can answer in time. */
   async call(request: Request): Promise<Answer> {
     const wait = this.waiting();
     wait.begin();
+    this.#calls++;
     try {
       return await this.#callNodes(request);
     } finally {
+      this.#calls--;
       wait.end();
     }
   }
@@ -77,7 +88,10 @@ export class Transport {
       const node = this.nodes.next();
       const began = performance.now();
       const hasty = quick && attempt <= hastyAttempts && this.nodes.haveSpare;
-      const result = await this.#attempt(node, request, Math.min(hasty ? hastyTime : Infinity, attemptTimeout, deadline - began));
+      const ms = Math.min(hasty ? hastyTime : Infinity, attemptTimeout, Math.max(1, deadline - began));
+      // A lone call doesn't wait for others. A retry goes alone, in case its batch was the problem.
+      const batches = attempt === 1 && this.#calls > 1 ? this.#batches : undefined;
+      const result = await (batches?.attempt(node, request, ms) ?? this.#attempt(node, request, ms));
       if (quick) {
         this.nodes.timed(node, began, !(result instanceof Answer) && result.code === "timeout");
       }
@@ -117,8 +131,11 @@ export class Transport {
   async #attempt(node: string, request: Request, ms: number): Promise<Answer | UnavailableError> {
     const timeout = new AttemptTimeout(ms, request.signal);
     try {
+      if (this.#exchange) {
+        return Answer.of(await this.#exchange(node, request, timeout.onAbort));
+      }
       const response = await this.send(node, request, timeout);
-      return new Answer(response, await response.arrayBuffer());
+      return new Answer(response, new Uint8Array(await response.arrayBuffer()));
     } catch (error) {
       if (timeout.callerTimedOut) {
         this.nodes.failed(node);
@@ -139,16 +156,8 @@ export class Transport {
   }
 
   async #ready(node: string): Promise<boolean> {
-    const timeout = new AttemptTimeout(1000);
-    try {
-      const response = await this.send(node, { method: "GET", path: "/readyz", headers: {} }, timeout);
-      await response.arrayBuffer();
-      return response.status < 500;
-    } catch {
-      return false;
-    } finally {
-      timeout.end();
-    }
+    const answer = await this.#attempt(node, { method: "GET", path: "/readyz", headers: {} }, 1000).catch(() => {});
+    return answer instanceof Answer && answer.status < 500;
   }
 }
 

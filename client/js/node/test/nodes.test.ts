@@ -1,4 +1,5 @@
 import { Holdfast } from "@holdfast/node";
+import { httpTransport } from "@holdfast/node/http";
 import { createVerifier } from "@holdfast/node/tokens";
 import { afterAll, beforeAll, describe } from "vitest";
 import { type Cluster, startCluster } from "../../testing/cluster.js";
@@ -6,12 +7,15 @@ import { contract } from "./contract.js";
 import { itemContract } from "./items.js";
 import { stepUpContract } from "./step-up.js";
 
-describe("with real nodes", () => {
+describe.each([
+  ["fetch", undefined],
+  ["httpTransport", httpTransport()],
+])("with real nodes and %s", (_, transport) => {
   let cluster: Cluster;
   let holdfast: Holdfast;
   beforeAll(async () => {
     cluster = await startCluster({ args: () => ["--protected-keys", "subscription_plan"] });
-    holdfast = new Holdfast({ addresses: cluster.addresses, key: cluster.service });
+    holdfast = new Holdfast({ addresses: cluster.addresses, key: cluster.service, transport });
   }, 60_000);
   afterAll(() => cluster.stop());
 

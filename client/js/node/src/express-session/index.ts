@@ -4,7 +4,7 @@ import { HoldfastError, UnavailableError } from "../errors.js";
 import { idText } from "../id-text.js";
 import { Recent } from "../recent.js";
 import type { StoreOptions } from "../stores/options.js";
-import { Sessions } from "../stores/sessions.js";
+import { type Fields, Sessions } from "../stores/sessions.js";
 import { type Name, nameOf, Texts } from "../stores/texts.js";
 import { type Request, Responses } from "./response.js";
 import { SealedIds } from "./sealed-ids.js";
@@ -146,8 +146,9 @@ export class HoldfastStore extends Store {
       if (this.#options.disableTouch) {
         return;
       }
-      if (this.#sessions.changed(this.#stored.ofOwner(sid, session, this.#owner(session)), session) === false) {
-        return this.#save("update", sid, session);
+      const fields = this.#stored.fieldsWithId(sid, session, this.#owner(session));
+      if (this.#sessions.changed(fields, session) === false) {
+        return this.#save("update", sid, session, fields);
       }
       const { cookie } = session;
       const stored = await this.#read(await nameOf(sid));
@@ -300,7 +301,7 @@ export class HoldfastStore extends Store {
     return id === undefined ? session : Object.assign(session, { id });
   }
 
-  async #save(how: "save" | "update", sid: string, session: SessionData): Promise<void> {
+  async #save(how: "save" | "update", sid: string, session: SessionData, fields?: Fields): Promise<void> {
     const expires = this.#expiry(session);
     const ttl = (expires - Date.now()) / 1000;
     if (ttl <= 0) {
@@ -309,7 +310,7 @@ export class HoldfastStore extends Store {
     const owner = this.#owner(session);
     const login = this.#options.login?.(session) ?? undefined;
     const options = { ttl, most: ttl, owner, login, expires };
-    if (!(await this.#sessions[how](sid, this.#stored.ofOwner(sid, session, owner), options, session))) {
+    if (!(await this.#sessions[how](sid, fields ?? this.#stored.fieldsWithId(sid, session, owner), options, session))) {
       this.#responses.drop(session); // it has ended, perhaps by a login
     }
   }
@@ -346,7 +347,7 @@ export class HoldfastStore extends Store {
    * after a change of the secret: even if that cannot be saved, the visitor must get the page.
    */
   #unsaved(session: Request["session"]): boolean {
-    const stored = this.#stored.of(session.id, session);
+    const stored = this.#stored.fields(session);
     return this.#sessions.changed(stored, session, "id") ?? Object.keys(session).some((field) => field !== "cookie");
   }
 }

@@ -1,4 +1,5 @@
-import { createCipheriv, createDecipheriv, createHash, hkdfSync } from "node:crypto";
+import { createCipheriv, createDecipheriv, createHash, createHmac, createSecretKey, type KeyObject } from "node:crypto";
+import { nodeHash } from "../builtins.js";
 
 const tagBytes = 16;
 
@@ -11,11 +12,12 @@ const nonce = Buffer.alloc(12);
  * session is saved again.
  */
 export class SealedIds {
-  readonly #secrets: readonly string[];
+  /** The secrets after the first step of HKDF, which is the same for all ids. */
+  readonly #secrets: readonly KeyObject[];
 
   /** The first secret encrypts new ids, and the others can still decrypt old ones. */
   constructor(secrets: readonly string[]) {
-    this.#secrets = secrets;
+    this.#secrets = secrets.map((secret) => createSecretKey(createHmac("sha256", Buffer.alloc(32)).update(secret).digest()));
   }
 
   /** Returns the encrypted id, or undefined if there is no secret. */
@@ -24,7 +26,7 @@ export class SealedIds {
     if (secret === undefined) {
       return undefined;
     }
-    const name = createHash("sha256").update(id).digest("hex");
+    const name = nodeHash?.("sha256", id) ?? createHash("sha256").update(id).digest("hex");
     const cipher = createCipheriv("aes-256-gcm", keyOf(secret, name), nonce);
     return Buffer.concat([cipher.update(id, "utf8"), cipher.final(), cipher.getAuthTag()]).toString("base64url");
   }
@@ -45,5 +47,5 @@ export class SealedIds {
   }
 }
 
-const keyOf = (secret: string, name: string): Uint8Array =>
-  new Uint8Array(hkdfSync("sha256", secret, "", `holdfast session id ${name}`, 32));
+/** The second step of HKDF-SHA256 (RFC 5869), for a key of one block. `hkdfSync` takes several times as long. */
+const keyOf = (secret: KeyObject, name: string): Uint8Array => createHmac("sha256", secret).update(`holdfast session id ${name}\x01`).digest();

@@ -1,4 +1,5 @@
 import type { Cookie, SessionData } from "express-session";
+import { type Fields, fieldsOf } from "../stores/sessions.js";
 import type { SealedIds } from "./sealed-ids.js";
 
 /** Converts sessions to text and back, for values that JSON cannot encode. */
@@ -27,25 +28,35 @@ const owned = " ";
 export class StoredSessions {
   readonly #ids: SealedIds;
   readonly #serializer: Serializer | undefined;
+  /** The encrypted id of each request's session, so that a request encrypts it once. */
+  readonly #sealed = new WeakMap<object, { sid: string; id: string | undefined }>();
 
   constructor(ids: SealedIds, serializer: Serializer | undefined) {
     this.#ids = ids;
     this.#serializer = serializer;
   }
 
-  of(sid: string, session: SessionData): Stored {
-    return this.ofOwner(sid, session, undefined);
+  /** Returns the fields to store, without the encrypted id. */
+  fields(session: SessionData): Map<string, string> {
+    const { id: _listed, ...plain } = session as Stored;
+    plain.cookie = withoutExpiry(session.cookie) as Cookie;
+    return fieldsOf(this.#serializer ? { serialized: this.#serializer.stringify(plain as SessionData) } : plain);
   }
 
-  ofOwner(sid: string, session: SessionData, owner: string | undefined): Stored {
-    const { id: _listed, ...fields } = session as Stored;
-    const plain = { ...fields, cookie: withoutExpiry(session.cookie) } as SessionData;
-    const stored = this.#serializer ? { serialized: this.#serializer.stringify(plain) } : plain;
-    if (Buffer.byteLength(JSON.stringify(stored)) > roomForId) {
-      return stored;
+  /** Returns all fields to store. */
+  fieldsWithId(sid: string, session: SessionData, owner: string | undefined): Fields {
+    const fields = this.fields(session);
+    let bytes = 1;
+    fields.forEach((json, field) => (bytes += Buffer.byteLength(field) + Buffer.byteLength(json) + '"":,'.length));
+    const id = bytes > roomForId ? undefined : this.#sealedId(sid, session);
+    return id === undefined ? fields : fields.set("id", JSON.stringify(owner === undefined ? id : id + owned));
+  }
+
+  #sealedId(sid: string, session: SessionData): string | undefined {
+    if (this.#sealed.get(session)?.sid !== sid) {
+      this.#sealed.set(session, { sid, id: this.#ids.close(sid) });
     }
-    const id = this.#ids.close(sid);
-    return { ...stored, id: id && owner !== undefined ? id + owned : id };
+    return this.#sealed.get(session)!.id;
   }
 
   async read(stored: Stored): Promise<SessionData> {
@@ -77,7 +88,15 @@ function withoutExpiry(cookie: Cookie | undefined): object | undefined {
   if (!cookie) {
     return undefined;
   }
-  const { expires, originalMaxAge, ...settings } = JSON.parse(JSON.stringify(cookie)) as Cookie;
+  const data = (cookie as { toJSON?(): Cookie }).toJSON?.() ?? cookie;
+  const settings: Record<string, unknown> = {};
+  for (const [name, value] of Object.entries(data)) {
+    if (value !== undefined && name !== "expires" && name !== "originalMaxAge") {
+      settings[name] = value;
+    }
+  }
+  const { expires, originalMaxAge } = data;
   const maxAge = originalMaxAge === undefined && expires ? new Date(expires).getTime() - Date.now() : originalMaxAge;
-  return { ...settings, originalMaxAge: maxAge && Math.ceil(maxAge / 1000) * 1000 };
+  settings["originalMaxAge"] = maxAge && Math.ceil(maxAge / 1000) * 1000;
+  return settings;
 }

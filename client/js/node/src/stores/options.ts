@@ -1,9 +1,12 @@
 import type { Holdfast } from "../holdfast.js";
+import type { Exchange } from "../options.js";
 
 /** Options of all session stores. */
 export interface StoreOptions {
   /** The client. Default: a new one, configured by HOLDFAST_ADDR and HOLDFAST_KEY. */
   holdfast?: Holdfast | undefined;
+  /** The default client's transport. `httpTransport()` from `@holdfast/node/http` is faster than `fetch`. */
+  transport?: Exchange | undefined;
   /** Separates the data of several applications in one cluster. Default: the name of the framework. */
   namespace?: string | undefined;
   /**

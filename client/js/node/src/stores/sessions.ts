@@ -2,7 +2,7 @@ import { VersionConflictError } from "../errors.js";
 import { longestLife, type Name, nameOf, type Texts } from "./texts.js";
 
 /** The JSON of each field of a session. A Map, because a field may be called "constructor". */
-type Fields = ReadonlyMap<string, string>;
+export type Fields = ReadonlyMap<string, string>;
 
 /** A session as this process has last read it from the cluster or written it there. */
 interface Kept {
@@ -106,14 +106,14 @@ export class Sessions<Session extends object> {
    * Reports whether a session differs from what the caller last read or saved, ignoring the field `except`. `from` is
    * the object that is registered for the session. Returns undefined if it is not registered.
    */
-  changed(session: object, from: object, except?: string): boolean | undefined {
+  changed(fields: Fields, from: object, except?: string): boolean | undefined {
     const known = this.#known.get(from);
-    return known && !same(without(known.seen, except), without(fieldsOf(session), except));
+    return known && !same(known.seen, fields, except);
   }
 
   /**
    * Saves a session. If `from` is registered with this id, the changes are merged into the stored session. Otherwise a
-   * new session is created. Returns false if the session has ended.
+   * new session is created. Returns false if the session has ended. `session` may be the result of `fieldsOf`.
    */
   save(id: string, session: object, options: SaveOptions, from: object = session): Promise<boolean> {
     return this.#inTurn(from, session, async (fields) => {
@@ -132,7 +132,8 @@ export class Sessions<Session extends object> {
   }
 
   #inTurn(from: object, session: object, write: (fields: Fields) => Promise<boolean>): Promise<boolean> {
-    const fields = fieldsOf(session); // copy them now, because the request may continue to change the session
+    // Copy the fields now, because the request may continue to change the session.
+    const fields = session instanceof Map ? session : fieldsOf(session);
     const before = this.#writes.get(from)?.catch(() => {}); // the caller of the previous write has received its error
     const turn = Promise.resolve(before).then(() => write(fields));
     this.#writes.set(from, turn);
@@ -218,19 +219,33 @@ const itemTtl = ({ ttl, most = longestLife }: SaveOptions): number => Math.min(t
 const minimumGain = (options: SaveOptions): number =>
   Math.max(itemTtl(options) - options.ttl, rounding, Math.min(60, options.ttl / 100));
 
-function fieldsOf(session: object): Fields {
-  const fields = Object.entries(session).map(([field, value]) => [field, JSON.stringify(value) as string | undefined]);
-  return new Map(fields.filter((field): field is [string, string] => field[1] !== undefined));
+export function fieldsOf(session: object): Map<string, string> {
+  const fields = new Map<string, string>();
+  for (const field of Object.keys(session)) {
+    const json = JSON.stringify(session[field as keyof object]) as string | undefined;
+    json !== undefined && fields.set(field, json);
+  }
+  return fields;
 }
 
 const fieldNames = (...all: Fields[]): string[] => all.flatMap((fields) => [...fields.keys()]);
 
-const same = (a: Fields, b: Fields): boolean => fieldNames(a, b).every((field) => a.get(field) === b.get(field));
+const same = (a: Fields, b: Fields, except?: string): boolean => includes(a, b, except) && includes(b, a, except);
 
-const without = (fields: Fields, except?: string): Fields => new Map([...fields].filter(([field]) => field !== except));
+function includes(all: Fields, some: Fields, except?: string): boolean {
+  for (const [field, json] of some) {
+    if (field !== except && all.get(field) !== json) {
+      return false;
+    }
+  }
+  return true;
+}
 
 /** Returns the stored fields (`kept`) with the changes that a request has made to the fields it read (`seen`). */
 function merged(seen: Fields, now: Fields, kept: Fields): Fields {
+  if (seen === kept) {
+    return now; // nobody else has written
+  }
   const all = new Map(kept);
   for (const field of fieldNames(seen, now).filter((field) => seen.get(field) !== now.get(field))) {
     const json = now.get(field);

@@ -1,3 +1,4 @@
+import { nodeHash } from "../builtins.js";
 import { HoldfastError } from "../errors.js";
 import { Holdfast, serviceKeyOf } from "../holdfast.js";
 import type { Items, SetOptions, Value } from "../surface.js";
@@ -8,6 +9,9 @@ import { Seal, utf8 } from "./seal.js";
 export type Name = string & { readonly is: "SHA-256" };
 
 export async function nameOf(key: string): Promise<Name> {
+  if (nodeHash) {
+    return nodeHash("sha256", key) as Name; // WebCrypto would go through a thread
+  }
   const hash = new Uint8Array(await crypto.subtle.digest("SHA-256", utf8(key)));
   return Array.from(hash, (byte) => byte.toString(16).padStart(2, "0")).join("") as Name;
 }
@@ -47,7 +51,7 @@ export class Texts {
 
   /** If `source` is given, the values contain tokens, and cannot be stored without a secret. */
   constructor(framework: string, options: StoreOptions, source?: SecretSource) {
-    this.#holdfast = options.holdfast ?? new Holdfast();
+    this.#holdfast = options.holdfast ?? new Holdfast({ transport: options.transport });
     this.#items = this.#holdfast.items(options.namespace ?? framework);
     this.#options = options;
     this.#source = source;

@@ -4,6 +4,7 @@ import { readFileSync, rmSync, writeFileSync } from "node:fs";
 import { Server } from "node:http";
 import type { AddressInfo } from "node:net";
 import { afterEach, beforeEach, expect, onTestFinished, test, vi } from "vitest";
+import { startCluster } from "../../../testing/cluster.js";
 import { Browser } from "./browser.js";
 import { balance, Provider } from "./provider.js";
 
@@ -43,7 +44,17 @@ beforeEach(() => {
 });
 afterEach(() => rmSync(program, { force: true }));
 
-test("the shop of docs/express.md lets ada in, and out everywhere", async () => {
+/** Replaces the twin, which `httpTransport` can't reach. */
+async function useRealNodes(): Promise<void> {
+  vi.stubGlobal("fetch", network);
+  const nodes = await startCluster();
+  onTestFinished(() => nodes.stop());
+  vi.stubEnv("HOLDFAST_ADDR", nodes.addresses.join());
+  vi.stubEnv("HOLDFAST_KEY", nodes.service);
+}
+
+test("the shop of docs/express.md lets ada in, and out everywhere", { timeout: 60_000 }, async () => {
+  await useRealNodes();
   const listen = vi.spyOn(Server.prototype, "listen");
   const guide = "../../../../../docs/express.md";
   await run(examples(guide)[0]! + examples(guide, "## Show a user's devices")[0]!);
@@ -69,7 +80,8 @@ test("the shop of docs/express.md lets ada in, and out everywhere", async () => 
   server.close();
 });
 
-test("examples/express-shop logs in with an OpenID provider, and out when the provider says so", async () => {
+test("examples/express-shop logs in with an OpenID provider, and out when the provider says so", { timeout: 60_000 }, async () => {
+  await useRealNodes();
   const home = "https://shop.example";
   const provider = new Provider({
     redirect_uris: [`${home}/login/callback`],

@@ -1,0 +1,126 @@
+import { Answer } from "./answer.js";
+import { afterThisTurn } from "./builtins.js";
+import type { UnavailableError } from "./errors.js";
+import type { Request } from "./transport.js";
+
+/** Makes one attempt on one node, within `ms` milliseconds. */
+type Attempt = (node: string, request: Request, ms: number) => Promise<Answer | UnavailableError>;
+
+interface Call {
+  request: Request;
+  json: string;
+  resolve(result: Answer | UnavailableError | ReturnType<Attempt>): void;
+}
+
+interface Batch {
+  node: string;
+  ms: number;
+  calls: Call[];
+  length: number;
+}
+
+interface Result {
+  status: number;
+  headers: Record<string, string>;
+  body?: string;
+  body_base64?: string;
+}
+
+/** The limits of a batch. A character takes up to three bytes, and a load balancer retries only what fits into its buffer. */
+const mostCalls = 64;
+const mostCharacters = 60_000;
+
+/** Milliseconds in which a node gets only single calls after it has rejected a batch. It may be upgraded by then. */
+const restTime = 60_000;
+
+const batchable = /^(?:(?:GET|PATCH) \/api\/sessions\/current\/$|\w+ \/api\/items\/[^/]+\/[^/?]+\/(?:touch\/)?(?:\?|$))/;
+
+/**
+ * Reports whether one request of an application may send the calls of another. Cloudflare Workers forbid that, and Next.js
+ * tracks the calls of each page through its own `fetch`.
+ */
+export const canShareRequests = (): boolean =>
+  !!afterThisTurn && Reflect.get(globalThis, "navigator")?.userAgent !== "Cloudflare-Workers" && !globalThis.process.env["NEXT_RUNTIME"];
+
+/**
+ * Sends the calls of one turn of the event loop in one request. A call only joins a batch that hasn't been sent, so its
+ * result is never older than the call.
+ */
+export class Batches {
+  readonly #attempt: Attempt;
+  readonly #authorization: string;
+  /** The batches of this turn. Writes, strong reads, and local reads take different times, so they never share one. */
+  readonly #open = new Map<string, Batch>();
+  readonly #rejectedAt = new Map<string, number>();
+
+  constructor(attempt: Attempt, key: string) {
+    this.#attempt = attempt;
+    this.#authorization = `Bearer ${key}`;
+  }
+
+  /** Makes an attempt, in a batch if possible. */
+  attempt(node: string, request: Request, ms: number): ReturnType<Attempt> {
+    const resting = performance.now() - (this.#rejectedAt.get(node) ?? -Infinity) < restTime;
+    const json = resting ? undefined : this.#encode(request);
+    if (json === undefined) {
+      return this.#attempt(node, request, ms);
+    }
+    const kind = `${node} ${request.method === "GET" ? request.headers["Holdfast-Consistency"] : "write"}`;
+    const open = this.#open.get(kind);
+    const batch = open && open.calls.length < mostCalls && open.length + json.length <= mostCharacters ? open : this.#begin(kind, node, ms);
+    batch.length += json.length;
+    return new Promise((resolve) => batch.calls.push({ request, json, resolve }));
+  }
+
+  /** Returns a call as JSON, or undefined if it needs a request of its own. A batch can't be canceled for one caller. */
+  #encode({ method, path, headers, body, signal }: Request): string | undefined {
+    if (signal || headers["Authorization"] !== this.#authorization || !batchable.test(`${method} ${path}`)) {
+      return undefined;
+    }
+    const own: Record<string, string> = {};
+    for (const name in headers) {
+      if (/[^ -~]/.test(headers[name]!)) {
+        return undefined; // these characters stand for bytes, which JSON would encode again
+      }
+      if (name !== "Authorization") {
+        own[name] = headers[name]!;
+      }
+    }
+    return JSON.stringify(
+      typeof body === "object" ? { method, path, headers: own, body_base64: Buffer.from(body).toString("base64") } : { method, path, headers: own, body },
+    );
+  }
+
+  #begin(kind: string, node: string, ms: number): Batch {
+    const batch: Batch = { node, ms, calls: [], length: 0 };
+    this.#open.set(kind, batch);
+    afterThisTurn!(() => {
+      this.#open.delete(kind);
+      void this.#send(batch);
+    });
+    return batch;
+  }
+
+  async #send({ node, ms, calls }: Batch): Promise<void> {
+    const results = calls.length > 1 ? await this.#together(node, calls, ms).catch(() => void this.#rejectedAt.set(node, performance.now())) : undefined;
+    calls.forEach(({ request, resolve }, i) => resolve(results?.[i] ?? this.#attempt(node, request, ms)));
+  }
+
+  /** Returns a result for each call. Throws if an older node or a proxy doesn't know batches. */
+  async #together(node: string, calls: Call[], ms: number): Promise<(Answer | UnavailableError)[]> {
+    // Each write has its own Idempotency-Key. This one only tells load balancers that they may send the batch again.
+    const headers = { Authorization: this.#authorization, "Content-Type": "application/json", "Idempotency-Key": crypto.randomUUID() };
+    const body = `{"calls":[${calls.map(({ json }) => json).join()}]}`;
+    const answer = await this.#attempt(node, { method: "POST", path: "/api/batch/", headers, body }, ms);
+    if (!(answer instanceof Answer) || answer.passing) {
+      return calls.map(() => answer);
+    }
+    const { results } = answer.json<{ results?: Result[] }>();
+    if (answer.status !== 200 || results?.length !== calls.length) {
+      throw answer.error();
+    }
+    return results.map(({ status, headers, body, body_base64 = "" }) =>
+      Answer.of({ status, headers, body: body ?? new Uint8Array(Buffer.from(body_base64, "base64")) }),
+    );
+  }
+}

@@ -1,0 +1,7 @@
+/** The modules of Node.js that make this package faster, if the runtime has them. An import would break bundlers and edge runtimes. */
+const builtin = globalThis.process?.getBuiltinModule;
+
+export const nodeHash: ((algorithm: string, text: string) => string) | undefined = builtin?.("node:crypto")?.hash;
+
+/** It's read at the start, so that the fake timers of an application's tests don't hold calls back. */
+export const afterThisTurn: ((run: () => void) => unknown) | undefined = builtin?.("node:timers")?.setImmediate;
