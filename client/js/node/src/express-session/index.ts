@@ -1,11 +1,12 @@
 /** A session store for express-session. docs/express.md has an example. */
 import { type SessionData, Store } from "express-session";
-import { HoldfastError, UnavailableError } from "../errors.js";
+import { HoldfastError, UnavailableError, VersionConflictError } from "../errors.js";
 import { idText } from "../id-text.js";
 import { Recent } from "../recent.js";
 import type { StoreOptions } from "../stores/options.js";
-import { type Fields, Sessions } from "../stores/sessions.js";
+import { type Fields, type SaveOptions, Sessions } from "../stores/sessions.js";
 import { type Name, nameOf, Texts } from "../stores/texts.js";
+import { addGeneration, generationOf, isFastify } from "./fastify.js";
 import { type Request, Responses } from "./response.js";
 import { SealedIds } from "./sealed-ids.js";
 import { type Serializer, type Stored, StoredSessions } from "./stored.js";
@@ -13,8 +14,8 @@ import { type Serializer, type Stored, StoredSessions } from "./stored.js";
 export type { Serializer, StoreOptions };
 
 export interface HoldfastStoreOptions extends StoreOptions {
-  /** Returns the id of a session's user, for `revokeAll`, or null or undefined if nobody has logged in. */
-  user?: ((session: SessionData) => string | number | null | undefined) | undefined;
+  /** Returns the id of a session's user, or an object with that `id`. Returns null or undefined if nobody has logged in. */
+  user?: ((session: SessionData) => string | number | { id: string | number } | null | undefined) | undefined;
   /**
    * Returns the id of a session's login at an OpenID provider, for `deleteByLogoutToken`: the claim `sid` of the ID
    * token.
@@ -128,7 +129,10 @@ export class HoldfastStore extends Store {
       return replace();
     }
     // A login must not fail because the key lacks the namespace. An outage also makes `replace` fail.
-    const marked = nameOf(request.sessionID).then((name) => this.#replaced.set(name, "", { ttl: replacedSeconds }));
+    const old = nameOf(request.sessionID);
+    const marked = old.then((name) => this.#replaced.set(name, "", { ttl: replacedSeconds }));
+    // A browser that gets no new cookie goes on sending the old id, and must be able to get a session.
+    this.#responses.ifNoCookie(request, async () => this.#replaced.delete(await old));
     marked.catch(() => {}).then(() => process.nextTick(replace));
   }
 
@@ -137,7 +141,47 @@ export class HoldfastStore extends Store {
    * destroyed in the meantime, nothing is written, and the call succeeds.
    */
   override set(sid: string, session: SessionData, callback?: Callback): Promise<void> {
-    return this.#tell(callback, () => this.#save("save", sid, session));
+    return this.#tell(callback, async () => {
+      if (isFastify(session) && !session.sessionStoreId) {
+        if (generationOf(session) === sid) {
+          return void (await this.#replace(sid, sid, session));
+        }
+        addGeneration(session);
+      }
+      return this.#save("save", sid, session);
+    });
+  }
+
+  /** Saves a session of @fastify/session. Fails with the code ENOENT if the session has ended or has another generation. */
+  compareAndSet(sid: string, generation: string | undefined, session: SessionData, callback?: Callback): Promise<void> {
+    return tell(callback, async () => {
+      if (!(await this.#replace(sid, generation, session))) {
+        throw Object.assign(new Error("the session has ended or was regenerated"), { code: "ENOENT" });
+      }
+    });
+  }
+
+  async #replace(sid: string, generation: string | undefined, session: SessionData): Promise<boolean> {
+    // Fastify also saves unchanged sessions. That must not undo the change of another request.
+    const unchanged = isFastify(session) && !session.isModified() && session.sessionId === generation;
+    for (;;) {
+      const stored = await this.#read(await nameOf(sid));
+      if (!stored || (generationOf(stored) ?? sid) !== generation) {
+        return false;
+      }
+      const next = unchanged ? { ...stored, cookie: session.cookie } : session;
+      const options = this.#saveOptions(next);
+      if (options.ttl <= 0) {
+        return this.destroy(sid).then(() => true);
+      }
+      try {
+        return await this.#sessions.overwrite(stored, this.#stored.fieldsWithId(sid, next, options.owner), options);
+      } catch (error) {
+        if (!(error instanceof VersionConflictError)) {
+          throw error;
+        }
+      }
+    }
   }
 
   /** Extends the session, unless `disableTouch` is set. Only the cookie's data is written. */
@@ -210,7 +254,7 @@ export class HoldfastStore extends Store {
       if (!this.#options.user) {
         throw new TypeError("revokeAll needs the option `user`: new HoldfastStore({ user: (session) => … })");
       }
-      const owner = idText(user);
+      const owner = userId(user);
       if (owner === undefined) {
         throw new TypeError("revokeAll needs the id of a user, such as `session.user.id`");
       }
@@ -221,7 +265,8 @@ export class HoldfastStore extends Store {
   /** Returns the sessions of the request's user. Throws an error with status 401 if nobody is logged in. */
   devices(request: Request): Promise<Device[]> {
     return tell(undefined, async () => {
-      const current = await nameOf(request.sessionID);
+      const own = request.session;
+      const current = await nameOf(own && isFastify(own) ? (own.sessionStoreId ?? own.sessionId) : request.sessionID);
       const devices: Device[] = [];
       for (const id of await this.#namesOfUser(request)) {
         const session = await this.#read(id);
@@ -296,23 +341,29 @@ export class HoldfastStore extends Store {
     this.#sessions.passOn(found.session, session);
     const id = listed ? this.#stored.idOf(name, found.session) : undefined;
     if (session.cookie) {
-      session.cookie.expires = session.cookie.originalMaxAge === null ? null : new Date(found.expires);
+      const expires = session.cookie.originalMaxAge === null ? session.cookie.expires : found.expires;
+      session.cookie.expires = expires ? new Date(expires) : null;
     }
     return id === undefined ? session : Object.assign(session, { id });
   }
 
   async #save(how: "save" | "update", sid: string, session: SessionData, fields?: Fields): Promise<void> {
-    const expires = this.#expiry(session);
-    const ttl = (expires - Date.now()) / 1000;
-    if (ttl <= 0) {
+    const options = this.#saveOptions(session);
+    if (options.ttl <= 0) {
       return this.destroy(sid);
     }
-    const owner = this.#owner(session);
-    const login = this.#options.login?.(session) ?? undefined;
-    const options = { ttl, most: ttl, owner, login, expires };
-    if (!(await this.#sessions[how](sid, fields ?? this.#stored.fieldsWithId(sid, session, owner), options, session))) {
+    if (!(await this.#sessions[how](sid, fields ?? this.#stored.fieldsWithId(sid, session, options.owner), options, session))) {
       this.#responses.drop(session); // it has ended, perhaps by a login
     }
+  }
+
+  #saveOptions(session: SessionData): SaveOptions {
+    if (Object.hasOwn(session, "id") && isFastify(session)) {
+      throw new TypeError("HoldfastStore reserves the session's field `id`: use another name, such as `userId`");
+    }
+    const expires = this.#expiry(session);
+    const ttl = (expires - Date.now()) / 1000;
+    return { ttl, most: ttl, owner: this.#owner(session), login: this.#options.login?.(session) ?? undefined, expires };
   }
 
   /** Returns the id of the session's user, or undefined if nobody has logged in. */
@@ -321,7 +372,7 @@ export class HoldfastStore extends Store {
     if (nobody.includes(user)) {
       return undefined;
     }
-    const owner = idText(user);
+    const owner = userId(user);
     if (owner === undefined) {
       throw new TypeError("`user` must return an id, such as `session.user.id`");
     }
@@ -354,6 +405,9 @@ export class HoldfastStore extends Store {
 
 /** The results of the option `user` for a session without a login. `false` comes from `session.loggedIn && …`. */
 const nobody: readonly unknown[] = [undefined, null, false, ""];
+
+/** Passport stores whatever `serializeUser` returns: an id, or an object with one. */
+const userId = (user: unknown): string | undefined => idText(user) ?? idText(Object(user).id);
 
 /** Returns a time, or throws an error with the given message if it is not a number. */
 function valid(time: number, message: string): number {

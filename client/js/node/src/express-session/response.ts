@@ -31,6 +31,7 @@ export class Responses {
   readonly #held = new WeakSet<Response>();
   readonly #unreplaced = new WeakSet<object>();
   readonly #dropped = new WeakSet<object>();
+  readonly #noCookie = new WeakMap<Request, () => Promise<unknown>>();
   #ending = false;
 
   /** `unsaved` reports whether a session has changes that are not stored yet. */
@@ -54,6 +55,12 @@ export class Responses {
   /** Keeps the response from saving a session and from setting its cookie, which could overwrite that of a login. */
   drop(session: object): void {
     this.#dropped.add(session);
+  }
+
+  /** Calls `undo` if the response ends without a session, and so sets no cookie. Its errors are ignored. */
+  ifNoCookie(request: Request, undo: () => Promise<unknown>): void {
+    // After a second `regenerate`, the browser still has the first id.
+    this.#noCookie.has(request) || this.#noCookie.set(request, () => undo().catch(() => {}));
   }
 
   /**
@@ -93,8 +100,16 @@ export class Responses {
       const callback = given.find((argument) => typeof argument === "function");
       callback && response.once("finish", callback as () => void);
       const { session } = request;
+      const undo = this.#noCookie.get(request);
       if (state === "failed" || this.#dropped.has(session)) {
+        void undo?.(); // an error page doesn't wait for the cluster again
         return finish(content, false);
+      }
+      if (undo && !session) {
+        state = "saving";
+        const release = freeze(response);
+        void undo().then(() => process.nextTick(() => (release(), finish(content, true))));
+        return response;
       }
       let unsaved: boolean;
       try {

@@ -91,12 +91,15 @@ function withoutExpiry(cookie: Cookie | undefined): object | undefined {
   const data = (cookie as { toJSON?(): Cookie }).toJSON?.() ?? cookie;
   const settings: Record<string, unknown> = {};
   for (const [name, value] of Object.entries(data)) {
-    if (value !== undefined && name !== "expires" && name !== "originalMaxAge") {
+    if (value !== undefined && name !== "expires" && name !== "originalExpires" && name !== "originalMaxAge") {
       settings[name] = value;
     }
   }
   const { expires, originalMaxAge } = data;
   const maxAge = originalMaxAge === undefined && expires ? new Date(expires).getTime() - Date.now() : originalMaxAge;
   settings["originalMaxAge"] = maxAge && Math.ceil(maxAge / 1000) * 1000;
+  if (maxAge === null && expires) {
+    settings["expires"] = expires; // a fixed end, which only Fastify has
+  }
   return settings;
 }

@@ -131,6 +131,12 @@ export class Sessions<Session extends object> {
     return this.#inTurn(from, session, async (fields) => this.#merge(await nameOf(id), fields, options, from));
   }
 
+  /** Replaces a session from `get`. Returns false or throws a VersionConflictError if it has ended or changed since. */
+  async overwrite(read: object, fields: Fields, options: SaveOptions): Promise<boolean> {
+    const { name, kept } = this.#known.get(read)!;
+    return (await this.#replace(name, kept, fields, options)) !== null;
+  }
+
   #inTurn(from: object, session: object, write: (fields: Fields) => Promise<boolean>): Promise<boolean> {
     // Copy the fields now, because the request may continue to change the session.
     const fields = session instanceof Map ? session : fieldsOf(session);

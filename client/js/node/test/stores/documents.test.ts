@@ -29,7 +29,7 @@ beforeEach(() => {
   vi.stubGlobal("fetch", cluster);
   const settings = {
     HOLDFAST_KEY: twin.key,
-    SESSION_SECRET: "a",
+    SESSION_SECRET: "a".repeat(32),
     AUTH0_SECRET: "b",
     BETTER_AUTH_SECRET: "c".repeat(32),
   };
@@ -161,9 +161,10 @@ test("the server of docs/frontend.md keeps the session of a React application", 
 });
 
 test("the other set-ups in the documents run", async () => {
-  const [short, , production] = examples("../../../../../docs/express.md", "## Your own application");
+  const [short, , fastify, production] = examples("../../../../../docs/express.md", "## Your own application");
   const [auth0, betterAuth] = examples("../../../../../docs/javascript.md", "## Stores for frameworks");
   await run(`import express from "express"; const app = express();\n${short}\n${production}`);
+  await run(`import fastify from "fastify"; const app = fastify();\n${fastify}\nawait app.ready();`);
   expect(await run(auth0!)).toHaveProperty("auth0");
   expect(await run(betterAuth!)).toHaveProperty("auth");
 });

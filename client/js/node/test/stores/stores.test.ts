@@ -139,7 +139,8 @@ describe("express-session", () => {
     [0, "0"],
     [7n, "7"],
     [objectId, "6578616d706c65"],
-    [{ id: 7, name: "Ada" }],
+    [{ id: 7, name: "Ada" }, "7"],
+    [{ name: "Ada" }],
     [Object.create(null)],
     [["ada", "bob"]],
     [{ toString: () => "{ _id: 7 }" }], // like a document of Mongoose

@@ -1,0 +1,22 @@
+/**
+ * @fastify/session copies each session that it reads, so the store can't recognize sessions by their identity. Instead, a
+ * stored session has a generation, which changes at each `regenerate`.
+ */
+import type { SessionData } from "express-session";
+
+const metadata = "__fastifySessionMetadata";
+
+export interface FastifySession extends SessionData {
+  sessionId: string;
+  /** Since 11.2, the id in the store stays the same while `sessionId` changes. */
+  sessionStoreId?: string;
+  isModified(): boolean;
+}
+
+export const isFastify = (session: object): session is FastifySession =>
+  "encryptedSessionId" in session && typeof Reflect.get(session, "isModified") === "function";
+
+export const generationOf = (session: object): string | undefined => Reflect.get(session, metadata)?.generation;
+
+/** Adds the field that 11.2 adds by itself. Earlier versions copy it, which shows that a session was stored before. */
+export const addGeneration = (session: FastifySession): unknown => Object.assign(session, { [metadata]: { generation: session.sessionId } });
