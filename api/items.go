@@ -277,7 +277,7 @@ func (s *Server) listItems(c *call) error {
 	return c.answer(http.StatusOK, append(body, "}\n"...))
 }
 
-// deleteItems answers DELETE /api/items/:namespace/?owner=.
+// deleteItems answers DELETE /api/items/:namespace/?owner=. It waits for all nodes, because session stores log users out with it.
 func (s *Server) deleteItems(c *call) error {
 	who, _, namespace, err := c.itemsRequest()
 	if err != nil {
@@ -298,7 +298,7 @@ func (s *Server) deleteItems(c *call) error {
 	if err != nil {
 		return err
 	}
-	return c.answerCount("deleted", outcome, nil)
+	return c.answerCount("deleted", outcome, s.awaitNodes(c, outcome.Index, false))
 }
 
 // Items is the part of Sessions that stores items: values with a time to live, which the session stores of web

@@ -37,13 +37,17 @@ func (s *Server) list(c *call) error {
 		return err
 	}
 	if !access.AllUsers && request.UserID == "" { // an anonymous session belongs to no user, so it lists only itself
-		return s.answerPage(c, session.Page{Sessions: []session.Session{view.Session}, Now: view.Now, Index: view.Index}, access)
+		return s.answerPage(c, session.Page{Sessions: []session.Session{view.Session}, Now: view.Now, Index: view.Index}, access, nil)
 	}
 	page, err := s.sessions.List(c.ctx, request)
 	if err != nil {
 		return err
 	}
-	return s.answerPage(c, page, access)
+	owned, err := s.ownedItems(c, &who, request.UserID, page.Index)
+	if err != nil {
+		return err
+	}
+	return s.answerPage(c, page, access, owned)
 }
 
 // listAccess checks the credentials of a list, which is the only read that accepts a login JWT. The view is that of the caller's
@@ -108,7 +112,7 @@ func (c *call) profileParameter(name string) (string, error) {
 
 // answerPage sends a list. The caller's session is as its token may read it: after a step-up, an old token still reads the
 // old login.
-func (s *Server) answerPage(c *call, page session.Page, access session.Access) error {
+func (s *Server) answerPage(c *call, page session.Page, access session.Access, moreFields []byte) error {
 	c.index = page.Index
 	body := []byte(`{"sessions":[`)
 	for i := range page.Sessions {
@@ -122,7 +126,7 @@ func (s *Server) answerPage(c *call, page session.Page, access session.Access) e
 		}
 		body = c.appendSession(body, x, page.Now, current)
 	}
-	body = append(body, ']')
+	body = append(append(body, ']'), moreFields...)
 	if page.Next != "" {
 		body = appendString(append(body, `,"next":`...), page.Next)
 	}

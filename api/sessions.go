@@ -102,5 +102,6 @@ type Admin interface {
 	// caller's rights.
 	RevokeAll(ctx context.Context, r session.RevokeAll) (session.RevokedAll, error)
 	EraseUser(ctx context.Context, e session.EraseUser) (session.Erased, error)
+	OwnedNamespaces(ctx context.Context, owner string, at session.Consistency) ([]string, error)
 	AuditTrail
 }

@@ -3,6 +3,7 @@ package api
 import (
 	"context"
 	"errors"
+	"slices"
 	"time"
 
 	"github.com/holdfastdb/holdfast/session"
@@ -49,15 +50,39 @@ func (s *Server) invalidateAll(c *call) error {
 		}
 		c.clearToken()
 	}
-	on, missing, err := s.appliedEverywhere(c, outcome.Index)
-	var proof []byte
-	if wait {
-		proof = appendTexts([]byte(`,"applied_on":`), on)
+	owned, err := s.ownedItems(c, &who, request.UserID, outcome.Index)
+	if err != nil { // an error would suggest that the sessions have not ended
+		s.log.Warn("could not look for the items of a user who was logged out", "error", err, "request_id", c.requestID)
 	}
-	if wait || err != nil {
-		proof = appendTexts(append(proof, `,"missing":`...), missing)
+	return c.answerCount("revoked", outcome, append(owned, s.awaitNodes(c, outcome.Index, wait)...))
+}
+
+// ownedItems returns the JSON field that tells a key where a user owns items, because a framework may keep logins in them. A
+// limited key learns only about its own namespaces.
+func (s *Server) ownedItems(c *call, who *caller, user string, since session.Index) ([]byte, error) {
+	if who.credential != credentialKey || who.hasToken || user == "" {
+		return nil, nil
 	}
-	return c.answerCount("revoked", outcome, proof)
+	names, err := s.services.Admin.OwnedNamespaces(c.ctx, storedOwner(user), session.Consistency{AtLeast: since})
+	if who.key.Tenant != "" {
+		names = slices.DeleteFunc(names, func(name string) bool { return !slices.Contains(who.key.Namespaces, name) })
+	}
+	if len(names) == 0 {
+		return nil, err
+	}
+	return appendTexts([]byte(`,"item_namespaces":`), names), nil
+}
+
+// awaitNodes calls appliedEverywhere, and returns the JSON fields that name the nodes.
+func (s *Server) awaitNodes(c *call, index session.Index, listAll bool) (fields []byte) {
+	on, missing, err := s.appliedEverywhere(c, index)
+	if listAll {
+		fields = appendTexts([]byte(`,"applied_on":`), on)
+	}
+	if listAll || err != nil {
+		fields = appendTexts(append(fields, `,"missing":`...), missing)
+	}
+	return fields
 }
 
 // parseInvalidateAll parses the body. The result keepID is nil without the member "keep_id".

@@ -1,6 +1,7 @@
 package api
 
 import (
+	"context"
 	"errors"
 	"fmt"
 	"strings"
@@ -116,4 +117,25 @@ func TestLogOutEverywhereNamesWhoHasAppliedIt(t *testing.T) {
 	if fmt.Sprint(a.get("applied_on"), a.get("missing")) != "[] []" {
 		t.Errorf("the answer is %s", a.body)
 	}
+}
+
+func TestOwnedItems_WhoSeesTheNamespaces(t *testing.T) {
+	n := newTenantNode(t)
+	for _, namespace := range []string{"acme", "globex"} {
+		n.do("PUT", "/api/items/"+namespace+"/login/", "v", bearer(n.service), "Holdfast-TTL: 60", "Holdfast-Owner: u1")
+	}
+	const list = "/api/sessions/?user_id=u1"
+	same(t, []any{"acme", "globex"}, n.do("GET", list, "", bearer(n.service)).get("item_namespaces"))
+	same(t, []any{"acme"}, n.do("GET", list, "", bearer(n.key)).get("item_namespaces"))
+	same(t, nil, n.do("GET", list, "", token(n.own.token)).want(200).get("item_namespaces"))
+	same(t, nil, n.do("GET", list, "", bearer(n.service), beside(n.own.token)).want(200).get("item_namespaces"))
+	same(t, []any{"acme"}, n.do("POST", "/api/sessions/invalidate-all/", `{"user_id":"u1"}`, bearer(n.key)).get("item_namespaces"))
+}
+
+func TestDeleteItems_WaitsForAllNodes(t *testing.T) {
+	n := newNode(t, nil)
+	n.cluster.missing, n.cluster.err = []string{"n3"}, context.DeadlineExceeded
+	a := n.do("DELETE", "/api/items/shop/?owner=ada", "", bearer(n.service)).want(200)
+	same(t, float64(n.cluster.asked), a.get("index"))
+	same(t, []any{"n3"}, a.get("missing"))
 }

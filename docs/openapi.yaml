@@ -917,6 +917,7 @@ paths:
                     description: |
                       The number of sessions on all pages, if the node knows it: without `tenant_id` or a
                       filter. It may include sessions that have just expired.
+                  item_namespaces: {type: array, items: {type: string}, description: "For a key that names a user: up to 1,000 namespaces in which that user owns items, which may be a framework's logins. They aren't listed. A limited key sees only its own namespaces."}
                   searched_to:
                     type: string
                     format: date-time
@@ -1113,6 +1114,7 @@ paths:
                 properties:
                   revoked: {type: integer, minimum: 0, description: "The number of revoked sessions."}
                   index: {type: integer, minimum: 0, description: "The log index of the change."}
+                  item_namespaces: {type: array, items: {type: string}, description: "For a key that names a user: up to 1,000 namespaces in which that user owns items, which may be a framework's logins. They aren't deleted. A limited key sees only its own namespaces."}
                   applied_on: {type: array, items: {type: string}, description: "With ?wait=all: IDs of the members that have applied the write."}
                   missing: {type: array, items: {type: string}, description: "With ?wait=all: members that are down or reject reads. Without it, this is only present if the call took 14 seconds: these nodes may still accept the sessions, for at most `max_staleness`."}
         default: {$ref: "#/components/responses/Problem"}
@@ -1369,6 +1371,7 @@ paths:
       summary: Delete an owner's items.
       description: |
         Deletes all of an owner's items in the namespace. They all disappear at the same moment, however many there are.
+        Like "log out everywhere", the call returns once no node serves them. If a node has just failed, that takes up to `--max-staleness`.
       x-after: putItem
       x-codeSamples:
         - lang: Shell
@@ -1398,6 +1401,7 @@ paths:
                 additionalProperties: false
                 properties:
                   deleted: {type: integer, minimum: 0, description: "The number of deleted items."}
+                  missing: {type: array, items: {type: string}, description: "Only if the call took 14 seconds: the nodes that may still serve the items."}
                   index: {type: integer, minimum: 0, description: "The log index of the change."}
         default: {$ref: "#/components/responses/Problem"}
   /api/items/{namespace}/{key}/:

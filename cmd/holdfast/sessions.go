@@ -133,7 +133,7 @@ const listsOfUsers = "Pass - as USER to read user IDs from standard input, one p
 func (p *program) sessionsRevokeUserVerb() *cobra.Command {
 	r := &remote.Remote{}
 	var person sessionops.ProfileFilter
-	var wait bool
+	var logout sessionops.Logout
 	return p.command(verb{
 		use: "revoke-user USER", short: "log a user out everywhere, and reject their earlier login JWTs (service or support key)", args: 1,
 		long: "Revokes all of a user's sessions. The ID must match exactly. If the user has no sessions, and another user's ID differs only in\n" +
@@ -147,18 +147,19 @@ func (p *program) sessionsRevokeUserVerb() *cobra.Command {
 			r.Flags(f)
 			f.TargetVar(&person.Email, "email", "find the user by this email address")
 			f.TargetVar(&person.Name, "name", "find the user by this login name")
-			f.BoolVar(&wait, "wait", false, "wait until every node has applied the logout, list those nodes, and fail if one is missing")
+			f.NamesVar(&logout.Namespaces, "namespaces", nil, "also delete the user's items in these namespaces, such as express-session (not with a support key)")
+			f.BoolVar(&logout.Wait, "wait", false, "wait until every node has applied the logout, list those nodes, and fail if one is missing")
 		},
 		check: r.Check,
 		run: func(ctx context.Context, args []string) error {
 			if !person.IsZero() {
-				return sessionops.RevokePerson(ctx, r, p.console(), person, wait)
+				return sessionops.RevokePerson(ctx, r, p.console(), person, logout)
 			}
 			users, err := sessionops.ReadUsers(args[0], os.Stdin)
 			if err != nil {
 				return err
 			}
-			return sessionops.RevokeUsers(ctx, r, p.console(), users, wait)
+			return sessionops.RevokeUsers(ctx, r, p.console(), users, logout)
 		},
 	})
 }

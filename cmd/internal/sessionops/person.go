@@ -34,7 +34,7 @@ type person struct {
 
 // RevokePerson finds the user with an email address or a login name, prints whom it found, and revokes all sessions of that user.
 // It revokes nothing unless it finds exactly one person.
-func RevokePerson(ctx context.Context, r *remote.Remote, c output.Console, filter ProfileFilter, wait bool) error {
+func RevokePerson(ctx context.Context, r *remote.Remote, c output.Console, filter ProfileFilter, o Logout) error {
 	found, err := findPerson(ctx, r, c, filter)
 	if err != nil {
 		return err
@@ -42,7 +42,7 @@ func RevokePerson(ctx context.Context, r *remote.Remote, c output.Console, filte
 	if r.Output != output.JSON {
 		writePeople(c.Out, []*person{found})
 	}
-	_, err = revokeUser(ctx, r, c, found.UserID, found, wait)
+	_, err = revokeUser(ctx, r, c, found.UserID, found, o)
 	return err
 }
 
@@ -58,7 +58,7 @@ func findPerson(ctx context.Context, r *remote.Remote, c output.Console, filter 
 		}
 	}
 	wanted := strings.Join(flags, " ")
-	sessions, err := readSessions(ctx, r, c, query)
+	sessions, err := readSessions(ctx, r, query)
 	if err != nil {
 		return nil, err
 	}
@@ -73,7 +73,7 @@ func findPerson(ctx context.Context, r *remote.Remote, c output.Console, filter 
 	}
 
 	// A logout covers the user ID in all tenants, and a tenant's key can create a session with anybody's ID and any address.
-	sessions, err = readSessions(ctx, r, c, url.Values{"user_id": {people[0].UserID}})
+	sessions, err = readSessions(ctx, r, url.Values{"user_id": {people[0].UserID}})
 	if err != nil {
 		return nil, err
 	}
@@ -90,9 +90,9 @@ func findPerson(ctx context.Context, r *remote.Remote, c output.Console, filter 
 }
 
 // readSessions returns all sessions that match a query, including those that were created a moment ago.
-func readSessions(ctx context.Context, r *remote.Remote, c output.Console, query url.Values) (all []sessionView, err error) {
+func readSessions(ctx context.Context, r *remote.Remote, query url.Values) (all []sessionView, err error) {
 	query.Set("consistency", "strong")
-	_, err = eachPage(ctx, r, c, query, math.MaxInt, func(page []json.RawMessage) error {
+	_, err = eachPage(ctx, r, output.Console{Err: io.Discard}, query, math.MaxInt, func(page []json.RawMessage) error {
 		sessions, err := decodeSessions(page)
 		all = append(all, sessions...)
 		return err

@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"net"
 	"net/http"
+	"slices"
 	"strings"
 	"sync"
 	"sync/atomic"
@@ -134,22 +135,28 @@ func revokeOne(ctx context.Context, r *remote.Remote, id session.ID, first *atom
 	return fmt.Errorf("%w: %w", errNoNode, output.OneLine(faults))
 }
 
+// Logout holds the options of `sessions revoke-user`.
+type Logout struct {
+	Wait       bool
+	Namespaces []string // in which the user's items are deleted, too
+}
+
 // RevokeUsers ends all sessions of one user after the other. It stops when no node can end sessions.
-func RevokeUsers(ctx context.Context, r *remote.Remote, c output.Console, users []string, wait bool) error {
+func RevokeUsers(ctx context.Context, r *remote.Remote, c output.Console, users []string, o Logout) error {
 	var faults []error
 	var unmatched []string
 	for i, user := range users {
 		if len(users) > 1 && r.Output != output.JSON {
 			fmt.Fprintf(c.Out, "%s: ", typed(user))
 		}
-		revoked, err := revokeUser(ctx, r, c, user, nil, wait)
+		known, err := revokeUser(ctx, r, c, user, nil, o)
 		if unsent, ok := errors.AsType[unsentError](err); ok && len(users) > 1 {
 			fmt.Fprintln(c.Err, "failed")
 			if refused, ok := errors.AsType[*remote.Refusal](unsent.error); !ok || refused.Status != http.StatusBadRequest {
 				return errors.Join(append(faults, fmt.Errorf("stopped at %s, with %s left: %w", typed(user), output.Count(len(users)-i, "user"), err))...)
 			}
 		}
-		if err == nil && revoked == 0 {
+		if err == nil && !known {
 			unmatched = append(unmatched, user)
 		}
 		faults = append(faults, err)
@@ -166,13 +173,13 @@ type unsentError struct{ error }
 
 func (e unsentError) Unwrap() error { return e.error }
 
-// revokeUser ends all sessions of a user, and returns their number. It returns an error if the user has none and another user may
-// have been meant. If wait is set, it also lists the nodes that already refuse these sessions, and returns an error if a node may
+// revokeUser ends all sessions of a user, and reports whether the user had sessions or items. It returns an error if the user has none and another user may
+// have been meant. With o.Wait, it also lists the nodes that already refuse these sessions, and returns an error if a node may
 // still accept them. If a search has found the user, the JSON output includes that person.
-func revokeUser(ctx context.Context, r *remote.Remote, c output.Console, user string, found *person, wait bool) (uint64, error) {
+func revokeUser(ctx context.Context, r *remote.Remote, c output.Console, user string, found *person, o Logout) (known bool, err error) {
 	like := func(id string) ([]string, error) { return usersLike(ctx, r, id) }
 	path := "/api/sessions/invalidate-all/"
-	if wait {
+	if o.Wait {
 		path += "?wait=all"
 	}
 	var done struct {
@@ -181,28 +188,43 @@ func revokeUser(ctx context.Context, r *remote.Remote, c output.Console, user st
 		AppliedOn []string `json:"applied_on"`
 		Missing   []string `json:"missing"`
 		Found     *person  `json:"found,omitempty"`
+		Deleted   uint64   `json:"deleted_items,omitempty"`
+		Owned     []string `json:"item_namespaces,omitempty"`
 	}
 	if err := r.Send(ctx, http.MethodPost, path, map[string]string{"user_id": user}, &done); err != nil {
-		return 0, unsentError{explainInvalid(err, user, like)}
+		return false, unsentError{explainInvalid(err, user, like)}
 	}
-	done.Found = found
+	deleted, missing, err := deleteOwned(ctx, r, user, o.Namespaces)
+	if err != nil {
+		return false, unsentError{err}
+	}
+	if len(missing) > 0 {
+		done.Missing = session.SortedKeys(append(done.Missing, missing...))
+	}
+	done.Found, done.Deleted = found, deleted
+	done.Owned = slices.DeleteFunc(done.Owned, func(name string) bool { return slices.Contains(o.Namespaces, name) })
 	if r.Output == output.JSON {
 		if err := output.WriteJSON(c.Out, done); err != nil {
-			return 0, err
+			return false, err
 		}
 	} else {
 		fmt.Fprintf(c.Out, "revoked %d session(s)\n", done.Revoked)
-		if wait {
+		if len(o.Namespaces) > 0 {
+			fmt.Fprintf(c.Out, "deleted %s in %s\n", output.Count(int(deleted), "item"), output.Listed(o.Namespaces))
+		}
+		if o.Wait {
 			fmt.Fprintf(c.Out, "applied on: %s\n", output.Listed(done.AppliedOn))
 		}
 	}
-	if done.Revoked == 0 {
+	sayOwned(c, user, done.Owned)
+	if done.Revoked+deleted == 0 {
 		if err := checkMeant(user, like); err != nil {
-			return 0, err
+			return false, err
 		}
 	}
-	if wait && len(done.AppliedOn)+len(done.Missing) == 0 {
-		return done.Revoked, errors.New("the sessions were revoked, but no node confirmed that it has applied the change")
+	known = done.Revoked+deleted > 0 || len(done.Owned) > 0
+	if o.Wait && len(done.AppliedOn)+len(done.Missing) == 0 {
+		return known, errors.New("the sessions were revoked, but no node confirmed that it has applied the change")
 	}
-	return done.Revoked, stillAccepting(done.Missing)
+	return known, stillAccepting(done.Missing)
 }

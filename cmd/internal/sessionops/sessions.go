@@ -98,6 +98,7 @@ func eachPage(ctx context.Context, r *remote.Remote, c output.Console, query url
 			Sessions []json.RawMessage `json:"sessions"`
 			Next     string            `json:"next"`
 			Total    int               `json:"total"` // 0 for a tenant or a search
+			Owned    []string          `json:"item_namespaces"`
 		}
 		if err := r.Ask(ctx, http.MethodGet, "/api/sessions/?"+query.Encode(), &page); err != nil {
 			return listed, explainOldNode(err, filter)
@@ -109,6 +110,9 @@ func eachPage(ctx context.Context, r *remote.Remote, c output.Console, query url
 			return listed, err
 		}
 		listed += len(page.Sessions)
+		if page.Next == "" || listed >= limit {
+			sayOwned(c, query.Get("user_id"), page.Owned)
+		}
 		switch {
 		case page.Next == "":
 			return listed, nil

@@ -39,6 +39,15 @@ inChromium('sessions on three real nodes', () => {
     await staff.leave(/status of 40[34]/)
   })
 
+  test('a user who owns items isn’t called logged out', async () => {
+    await ask(first, '/api/items/express-session/', { key: cluster.service, body: { items: [{ key: 'k', ttl: 600, owner: 'noor' }] } })
+    const staff = await arriveFromCompany('alice@example.com')
+    await staff.open('/sessions?user=noor')
+    await staff.page.getByText('They own items in express-session.').waitFor()
+    expect(await staff.page.getByText('Not logged in anywhere.').count()).toBe(0)
+    await staff.leave()
+  })
+
   test('are found by email address and login name, and show whose they are', async () => {
     for (const body of [{ user_id: '7f3a9c1e', name: 'kim' }, { user_id: '0b5d22aa', name: 'kim\u200b', tenant_id: 'globex' }]) {
       await ask(first, '/api/sessions/create/', { key: cluster.service, body: { ...body, app: 'wiki', email: 'kim@example.com' } })

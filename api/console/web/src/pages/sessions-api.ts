@@ -47,6 +47,8 @@ export interface SessionPage extends ListPage {
   total?: number
   /** How far back a search with a filter has come. */
   searched_to?: string
+  /** Where the user owns items, which may be the logins of a framework. */
+  item_namespaces?: string[]
 }
 
 export interface UserPage extends ListPage {

@@ -80,7 +80,7 @@ export function SessionList({ of }: { of: Selection }) {
                 {sessions.length > 0 && <Tools of={of} sessions={sessions} selected={selected} choose={setChosen} order={isLong ? order : undefined} setOrder={setOrder} changed={changed} />}
               </div>
               {sessions.length > 0 && <SessionTable caption={`Sessions of ${title}`} withUsers={user === undefined} sessions={sessions} chosen={chosen} choose={choose} changed={changed} />}
-              {sessions.length === 0 && !pages.more && <Nothing of={of} />}
+              {data[0]?.item_namespaces ? <OwnedItems namespaces={data[0].item_namespaces} /> : sessions.length === 0 && !pages.more && <Nothing of={of} />}
               {pages.more && (data.at(-1)?.searched_to
                 ? <Button onClick={() => setWanted(searching ? 0 : sessions.length + pageLimit)}>{searching ? 'Stop the search' : 'Search further back'}</Button>
                 : <MoreButton onClick={pages.more}>Show older sessions</MoreButton>)}
@@ -129,6 +129,16 @@ function Extent({ of: pages, shown }: { of: SessionPage[]; shown: number }) {
   const total = pages[0]?.total ?? (last?.next ? undefined : shown)
   if (total === undefined) return <>The newest {plural(shown, 'session')}</>
   return <>{plural(total, 'live session')}{last?.next && `, of which the newest ${formatCount(shown)} are shown`}</>
+}
+
+/** Frameworks such as express-session keep logins in items, which this page can neither list nor end. */
+function OwnedItems({ namespaces }: { namespaces: string[] }) {
+  return (
+    <Empty title="This user may have logins that aren’t listed here.">
+      <p>They own items in {namespaces.join(', ')}. If an app keeps its logins there, “Log out everywhere” doesn’t end them.</p>
+      <p>An operator can run <code>holdfast sessions revoke-user USER --namespaces NAMESPACE</code>.</p>
+    </Empty>
+  )
 }
 
 function Nothing({ of: { user, tenant, ...filter } }: { of: Selection }) {
