@@ -1,27 +1,25 @@
 import { HoldfastError, SessionInvalidError, UnavailableError, VersionConflictError } from "./errors.js";
 
-const [encoder, decoder] = [new TextEncoder(), new TextDecoder()];
+const decoder = new TextDecoder();
 
 /** The response of a node, with its whole body. */
 export class Answer {
   readonly status: number;
-  /** The names are in lower case. */
-  readonly headers: Pick<Headers, "get">;
-  readonly #body: Uint8Array | string;
+  readonly headers: Headers;
+  readonly body: Uint8Array;
 
-  constructor(response: { status: number; headers: Pick<Headers, "get"> }, body: Uint8Array | string) {
+  constructor(response: Response, body: ArrayBuffer) {
     this.status = response.status;
     this.headers = response.headers;
-    this.#body = body;
+    this.body = new Uint8Array(body);
   }
 
-  /** Converts a response that doesn't come from `fetch`. */
-  static of({ status, headers, body }: { status: number; headers: Record<string, unknown>; body: Uint8Array | string }): Answer {
-    return new Answer({ status, headers: { get: (name) => (headers[name] as string | undefined) ?? null } }, body);
-  }
-
-  get body(): Uint8Array {
-    return typeof this.#body === "string" ? encoder.encode(this.#body) : this.#body;
+  /**
+   * Converts a response that doesn't come from `fetch`. Real Headers are slow to build, so its headers have only `get`,
+   * with lowercase names. The body is copied, because a Buffer shares its memory with other users' responses.
+   */
+  static of({ status, headers, body }: { status: number; headers: Record<string, unknown>; body: Uint8Array }): Answer {
+    return new Answer({ status, headers: { get: (name: string) => headers[name] ?? null } } as Response, new Uint8Array(body).buffer);
   }
 
   get index(): string | undefined {
@@ -29,7 +27,7 @@ export class Answer {
   }
 
   text(): string {
-    return typeof this.#body === "string" ? this.#body.replace(/^\ufeff/, "") : decoder.decode(this.#body); // both drop a BOM
+    return decoder.decode(this.body);
   }
 
   json<T>(): T {

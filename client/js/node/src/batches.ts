@@ -120,7 +120,7 @@ export class Batches {
       throw answer.error();
     }
     return results.map(({ status, headers, body, body_base64 = "" }) =>
-      Answer.of({ status, headers, body: body ?? new Uint8Array(Buffer.from(body_base64, "base64")) }),
+      Answer.of({ status, headers, body: body === undefined ? Buffer.from(body_base64, "base64") : Buffer.from(body) }),
     );
   }
 }

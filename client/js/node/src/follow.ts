@@ -89,7 +89,7 @@ async function* open(
     });
     const response = await scope.transport.send(node, { method: "GET", path, headers }, timeout);
     if (response.status !== 200) {
-      throw scope.refusal(new Answer(response, new Uint8Array(await response.arrayBuffer())));
+      throw scope.refusal(new Answer(response, await response.arrayBuffer()));
     }
     scope.transport.nodes.answered(node);
     wait.end();

@@ -135,7 +135,7 @@ export class Transport {
         return Answer.of(await this.#exchange(node, request, timeout.onAbort));
       }
       const response = await this.send(node, request, timeout);
-      return new Answer(response, new Uint8Array(await response.arrayBuffer()));
+      return new Answer(response, await response.arrayBuffer());
     } catch (error) {
       if (timeout.callerTimedOut) {
         this.nodes.failed(node);

@@ -4,7 +4,7 @@ import { HoldfastError, UnavailableError, VersionConflictError } from "../errors
 import { idText } from "../id-text.js";
 import { Recent } from "../recent.js";
 import type { StoreOptions } from "../stores/options.js";
-import { type Fields, type SaveOptions, Sessions } from "../stores/sessions.js";
+import { type Fields, fieldsOf, type SaveOptions, Sessions } from "../stores/sessions.js";
 import { type Name, nameOf, Texts } from "../stores/texts.js";
 import { addGeneration, generationOf, isFastify } from "./fastify.js";
 import { type Request, Responses } from "./response.js";
@@ -14,8 +14,8 @@ import { type Serializer, type Stored, StoredSessions } from "./stored.js";
 export type { Serializer, StoreOptions };
 
 export interface HoldfastStoreOptions extends StoreOptions {
-  /** Returns the id of a session's user, or an object with that `id`. Returns null or undefined if nobody has logged in. */
-  user?: ((session: SessionData) => string | number | { id: string | number } | null | undefined) | undefined;
+  /** Returns the id of a session's user, for `revokeAll`, or null or undefined if nobody has logged in. */
+  user?: ((session: SessionData) => string | number | null | undefined) | undefined;
   /**
    * Returns the id of a session's login at an OpenID provider, for `deleteByLogoutToken`: the claim `sid` of the ID
    * token.
@@ -175,7 +175,7 @@ export class HoldfastStore extends Store {
         return this.destroy(sid).then(() => true);
       }
       try {
-        return await this.#sessions.overwrite(stored, this.#stored.fieldsWithId(sid, next, options.owner), options);
+        return await this.#sessions.overwrite(stored, this.#stored.fields(sid, next, options.owner), options);
       } catch (error) {
         if (!(error instanceof VersionConflictError)) {
           throw error;
@@ -190,7 +190,7 @@ export class HoldfastStore extends Store {
       if (this.#options.disableTouch) {
         return;
       }
-      const fields = this.#stored.fieldsWithId(sid, session, this.#owner(session));
+      const fields = this.#stored.fields(sid, session, this.#owner(session));
       if (this.#sessions.changed(fields, session) === false) {
         return this.#save("update", sid, session, fields);
       }
@@ -352,7 +352,7 @@ export class HoldfastStore extends Store {
     if (options.ttl <= 0) {
       return this.destroy(sid);
     }
-    if (!(await this.#sessions[how](sid, fields ?? this.#stored.fieldsWithId(sid, session, options.owner), options, session))) {
+    if (!(await this.#sessions[how](sid, fields ?? this.#stored.fields(sid, session, options.owner), options, session))) {
       this.#responses.drop(session); // it has ended, perhaps by a login
     }
   }
@@ -398,7 +398,7 @@ export class HoldfastStore extends Store {
    * after a change of the secret: even if that cannot be saved, the visitor must get the page.
    */
   #unsaved(session: Request["session"]): boolean {
-    const stored = this.#stored.fields(session);
+    const stored = fieldsOf(this.#stored.of(session.id, session));
     return this.#sessions.changed(stored, session, "id") ?? Object.keys(session).some((field) => field !== "cookie");
   }
 }

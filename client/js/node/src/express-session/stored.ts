@@ -36,20 +36,26 @@ export class StoredSessions {
     this.#serializer = serializer;
   }
 
-  /** Returns the fields to store, without the encrypted id. */
-  fields(session: SessionData): Map<string, string> {
-    const { id: _listed, ...plain } = session as Stored;
-    plain.cookie = withoutExpiry(session.cookie) as Cookie;
-    return fieldsOf(this.#serializer ? { serialized: this.#serializer.stringify(plain as SessionData) } : plain);
+  of(sid: string, session: SessionData): Stored {
+    return this.ofOwner(sid, session, undefined);
   }
 
-  /** Returns all fields to store. */
-  fieldsWithId(sid: string, session: SessionData, owner: string | undefined): Fields {
-    const fields = this.fields(session);
+  ofOwner(sid: string, session: SessionData, owner: string | undefined): Stored {
+    const { id: _listed, ...plain } = session as Stored;
+    plain.cookie = withoutExpiry(session.cookie) as Cookie;
+    const stored: Stored = this.#serializer ? { serialized: this.#serializer.stringify(plain as SessionData) } : plain;
+    const id = this.#sealedId(sid, session);
+    stored.id = id && owner !== undefined ? id + owned : id;
+    return stored;
+  }
+
+  /** Returns the fields to store. They lack the encrypted id if it might not fit. */
+  fields(sid: string, session: SessionData, owner: string | undefined): Fields {
+    const fields = fieldsOf(this.ofOwner(sid, session, owner));
     let bytes = 1;
-    fields.forEach((json, field) => (bytes += Buffer.byteLength(field) + Buffer.byteLength(json) + '"":,'.length));
-    const id = bytes > roomForId ? undefined : this.#sealedId(sid, session);
-    return id === undefined ? fields : fields.set("id", JSON.stringify(owner === undefined ? id : id + owned));
+    fields.forEach((json, field) => (bytes += field === "id" ? 0 : Buffer.byteLength(field) + Buffer.byteLength(json) + '"":,'.length));
+    bytes > roomForId && fields.delete("id");
+    return fields;
   }
 
   #sealedId(sid: string, session: SessionData): string | undefined {

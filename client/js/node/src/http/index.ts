@@ -30,8 +30,7 @@ export function httpTransport(options: https.AgentOptions = {}): Exchange {
         const chunks: Buffer[] = [];
         response.on("data", (chunk: Buffer) => chunks.push(chunk));
         response.on("error", reject); // also for a body that ends early
-        // Copy the body: a Buffer shares its memory with other users' responses.
-        response.on("end", () => resolve({ status: response.statusCode!, headers: response.headers, body: new Uint8Array(Buffer.concat(chunks)) }));
+        response.on("end", () => resolve({ status: response.statusCode!, headers: response.headers, body: Buffer.concat(chunks) }));
       });
       sent.on("error", (error: NodeJS.ErrnoException) => {
         const wasClosedWhileIdle = !answered && sent.reusedSocket && error.code === "ECONNRESET";
