@@ -26,6 +26,7 @@ func TestFigures(t *testing.T) {
 	for page, blocks := range map[string]map[string]func() string{
 		"README.md": {"headline": f.headline},
 		"docs/performance.md": {
+			"pages": f.pages, "page-details": f.pageDetails,
 			"capacity": f.capacity, "life": f.life, "peer-failover": f.peerFailover, "throughput": f.throughput, "latency": f.latency, "previous-release": f.previousRelease,
 			"profile": f.profile, "ports": f.ports, "failover": f.failover, "large-stores": f.largeStores, "origins": f.origins,
 		},
@@ -314,7 +315,7 @@ func (f figures) largeStores() string {
 
 func (f figures) origins() string {
 	rows := []string{"Record | Commit | Date | Machine"}
-	for _, name := range []string{"life", "bench", "spread", "ports", "large", "expiry", "failover", "chaos"} {
+	for _, name := range []string{"pages", "pages-0.6.0", "life", "bench", "spread", "ports", "large", "expiry", "failover", "chaos"} {
 		o := record[results.Origin](f.t, name)
 		rows = append(rows, fmt.Sprintf("[%s.json](results/%[1]s.json) | %s | %s | %s", name, o.Commit, o.Date, o.Machine))
 	}
