@@ -1,5 +1,8 @@
-/** The modules of Node.js that make this package faster, if the runtime has them. An import would break bundlers and edge runtimes. */
-const builtin = globalThis.process?.getBuiltinModule;
+/**
+ * The modules of Node.js that make this package faster, if the runtime has them. An import would break bundlers. In the
+ * edge runtime of Next.js, the function exists, but throws.
+ */
+const builtin = "EdgeRuntime" in globalThis ? undefined : globalThis.process?.getBuiltinModule;
 
 export const nodeHash: ((algorithm: string, text: string) => string) | undefined = builtin?.("node:crypto")?.hash;
 
