@@ -261,6 +261,16 @@ func (s *memoryStream) Close() {
 	s.m.streams = slices.DeleteFunc(s.m.streams, func(o *memoryStream) bool { return o == s })
 }
 
+// OwnedNamespaces follows a list at that list's index. It keeps the list's consistency for last.
+func (m *memory) OwnedNamespaces(ctx context.Context, owner string, at session.Consistency) ([]string, error) {
+	_, _, ofList := m.last()
+	names, err := m.Admin.OwnedNamespaces(ctx, owner, at)
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	m.at = ofList
+	return names, err
+}
+
 // last returns what the handlers passed in their latest calls: the client, whether the read counts as activity, and the
 // consistency.
 func (m *memory) last() (session.Client, bool, session.Consistency) {
