@@ -13,7 +13,7 @@ import (
 // sayOwned tells an operator that a user may still be logged in through a framework's session store.
 func sayOwned(c output.Console, user string, namespaces []string) {
 	if len(namespaces) > 0 {
-		fmt.Fprintf(c.Err, "NOT covered: the items of %s in %s. If a framework keeps logins there, end them with "+
+		fmt.Fprintf(c.Err, "NOT covered: the items of %s in %s. If a framework keeps logins there, an operator can end them with "+
 			"\"holdfast sessions revoke-user USER --namespaces NAMESPACE\"\n", typed(user), output.Listed(namespaces))
 	}
 }

@@ -62,7 +62,7 @@ func (v *visitor) use(ctx context.Context, kind history.Kind) {
 	}
 }
 
-// call makes and records one call, and reports whether it got a verdict.
+// call makes and records one call, and reports whether the response says if the session is valid.
 func (v *visitor) call(ctx context.Context, r Request) bool {
 	limited, cancel := context.WithTimeout(context.WithoutCancel(ctx), 15*time.Second)
 	defer cancel()

@@ -43,8 +43,8 @@ export const canShareRequests = (): boolean =>
   !!afterThisTurn && Reflect.get(globalThis, "navigator")?.userAgent !== "Cloudflare-Workers" && !globalThis.process.env["NEXT_RUNTIME"];
 
 /**
- * Sends the calls of one turn of the event loop in one request. A call only joins a batch that hasn't been sent, so its
- * result is never older than the call.
+ * Sends the calls of one turn of the event loop in one request. A call only joins a batch that hasn't been sent, so a
+ * read never gets a result that was requested before the read began.
  */
 export class Batches {
   readonly #attempt: Attempt;
