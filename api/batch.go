@@ -26,12 +26,12 @@ const maxBatchCalls = 64
 // batchHeaders are the headers that a call in a batch may have. Its key and its address are those of the batch.
 var batchHeaders = []string{
 	headerSession, headerAuthority, headerClientIP, headerClientUA, headerConsistency, headerIndex, headerTouch,
-	headerContentType, headerIdempotency, headerIfMatch, headerIfNoneMatch, headerOwner, headerTTL,
+	headerContentType, headerIdempotency, headerIfMatch, headerIfNoneMatch, headerLogin, headerOwner, headerTTL,
 }
 
 // resultHeaders are the headers that the result of a call keeps, with their names in the result.
 var resultHeaders = func() (all [][2]string) {
-	for _, name := range []string{headerContentType, headerETag, headerExpiresIn, headerIndex, headerRequestID, headerRetryAfter, headerTTL} {
+	for _, name := range []string{headerContentType, headerETag, headerExpiresIn, headerIndex, headerRequestID, headerRetryAfter, headerSessionID, headerTTL} {
 		all = append(all, [2]string{name, strings.ToLower(name)})
 	}
 	return all

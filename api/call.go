@@ -44,10 +44,12 @@ const (
 	headerHint        = "Holdfast-Hint"
 	headerIdempotency = "Idempotency-Key"
 	headerIndex       = "Holdfast-Index"
+	headerLogin       = "Holdfast-Login"
 	headerNode        = "Holdfast-Node"
 	headerOwner       = "Holdfast-Owner"
 	headerRequestID   = "Holdfast-Request-Id"
 	headerSession     = "Holdfast-Session"
+	headerSessionID   = "Holdfast-Session-Id"
 	headerTouch       = "Holdfast-Touch"
 	headerTTL         = "Holdfast-Ttl"
 )

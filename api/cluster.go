@@ -248,5 +248,16 @@ func (s *Server) stats(c *call) error {
 		return err
 	}
 	c.index = stats.Index
-	return c.answerJSON(http.StatusOK, statsAnswer(stats))
+	answer := struct {
+		statsAnswer
+		Stores []session.Store `json:"stores,omitempty"`
+	}{statsAnswer: statsAnswer(stats)}
+	withStores, err := c.flag("stores")
+	if err == nil && withStores {
+		answer.Stores, err = s.services.Admin.Stores(c.ctx, at)
+	}
+	if err != nil {
+		return err
+	}
+	return c.answerJSON(http.StatusOK, answer)
 }

@@ -132,6 +132,9 @@ func (c *call) appendEvent(dst []byte, e *session.Event) []byte {
 	dst = appendOptional(append(dst, `,"tenant_id":`...), e.TenantID)
 	dst = strconv.AppendUint(append(dst, `,"version":`...), e.Version, 10)
 	dst = appendOptional(append(dst, `,"reason":`...), e.Reason)
+	if e.Store != "" {
+		dst = appendString(append(dst, `,"store":`...), e.Store)
+	}
 	if e.Impersonator != "" {
 		dst = append(appendString(append(dst, `,"act":{"sub":`...), e.Impersonator), '}')
 	}

@@ -101,7 +101,7 @@ func (c *call) noteRefusedLogin(err error) {
 // refusesLogin reports whether an error with this code means that a user cannot log in. Errors that soon pass do not
 // count.
 func (c *call) refusesLogin(code session.Code) bool {
-	if code == session.CodeLoginInvalid {
+	if code == session.CodeLoginInvalid || code == session.CodeSessionLimit && c.login != nil {
 		return true
 	}
 	status := problemTypes[code].status

@@ -11,6 +11,7 @@ import (
 	"unicode"
 	"unicode/utf8"
 
+	"github.com/holdfastdb/holdfast/api/auth"
 	"github.com/holdfastdb/holdfast/session"
 )
 
@@ -104,11 +105,14 @@ func (c *call) ttl() (time.Duration, error) {
 	return time.Duration(seconds) * time.Second, nil
 }
 
-// itemHeaders sets the headers ETag and Holdfast-TTL of an item.
+// itemHeaders sets the headers that describe an item.
 func (c *call) itemHeaders(v *session.ItemView) {
 	c.index = v.Index
 	c.set(headerETag, `"`+strconv.FormatUint(v.Item.Version, 10)+`"`)
 	c.set(headerTTL, strconv.FormatInt(wholeSeconds(v.Item.ExpiresAt.Sub(v.Now)), 10))
+	if !v.Item.Session.IsZero() {
+		c.set(headerSessionID, v.Item.Session.String())
+	}
 }
 
 // answerValue sends an item's value with its stored Content-Type.
@@ -160,9 +164,16 @@ func (s *Server) putItem(c *call) error {
 	if content.Owner, err = c.owner(); err != nil {
 		return err
 	}
+	login, err := c.itemLogin()
+	if err != nil {
+		return err
+	}
 	view, err := tryItemVersions(write, func(w session.WriteItem) (session.ItemView, error) {
-		return s.services.Items.PutItem(c.ctx, session.PutItem{WriteItem: w, Content: content})
+		return s.services.Items.PutItem(c.ctx, session.PutItem{WriteItem: w, Content: content, Login: login})
 	})
+	if session.CodeOf(err) == session.CodeSessionLimit && login != nil { // so that noteRefusedLogin knows the user
+		c.login = &auth.Login{UserID: login.UserID, TenantID: session.TenantOf(write.Actor.TenantID)}
+	}
 	if err != nil {
 		return err
 	}
@@ -313,6 +324,8 @@ type Items interface {
 	// PutItems writes all items concurrently, each as PutItem does. If it returns an error instead of results, no item
 	// was written.
 	PutItems(ctx context.Context, puts []session.PutItem) ([]session.PutResult, error)
+	// LinkItem creates the session for a login that an item already contains.
+	LinkItem(ctx context.Context, c session.WriteItem, l session.ItemLogin) (session.ItemView, error)
 	// TouchItem sets a new time to live.
 	TouchItem(ctx context.Context, c session.TouchItem) (session.ItemView, error)
 	// TakeItem returns an item and deletes it. Of several concurrent callers only one gets it.

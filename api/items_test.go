@@ -235,3 +235,20 @@ func TestWhatIsNoOwner(t *testing.T) {
 		n.do("POST", "/api/items/sess/a/increment/"+query, "", bearer(n.service), ttl(60)).wantCode(400, "invalid_request")
 	}
 }
+
+func TestLinkItem_ShowsTheSessionButNotTheItem(t *testing.T) {
+	n := newNode(t, nil)
+	key := bearer(n.service)
+	for _, wrong := range []string{"ada", "user=", "user=a&user=b", "user=%zz", "user=" + strings.Repeat("a", 257), "user=a&sid=%00", "user=" + n.service} {
+		n.do("PUT", "/api/items/shop/secret/", "v", key, ttl(600), "Holdfast-Login: "+wrong).wantCode(400, "invalid_request")
+	}
+	n.do("POST", "/api/items/shop/secret/link/", "", key).wantCode(404, "not_found")
+	n.do("PUT", "/api/items/shop/secret/", "secret", key, ttl(600), "Holdfast-Owner: 7").want(201).wantHeader("Holdfast-Session-Id", "")
+	id := n.do("POST", "/api/items/shop/secret/link/", "", key, "Holdfast-Login: user=ada").want(200).header.Get("Holdfast-Session-Id")
+	n.do("GET", "/api/items/shop/secret/", "", key).want(200).wantHeader("Holdfast-Session-Id", id)
+	for _, path := range []string{"/api/sessions/by-id/" + id, "/api/events/?user_id=ada", "/api/stats/?stores=true"} {
+		if got := n.do("GET", path, "", key).want(200).body; !strings.Contains(got, `"shop"`) || strings.Contains(got, "secret") {
+			t.Errorf("%s returns %s", path, got)
+		}
+	}
+}

@@ -65,11 +65,12 @@ func routeTable() []*route {
 
 		{method: "GET", path: "/api/items/:namespace/", handle: (*Server).listItems, tenant: tenantItems},
 		{method: "POST", path: "/api/items/:namespace/", handle: (*Server).putItems, tenant: tenantItems, writes: true, maxBody: MaxItemsBytes},
-		{method: "DELETE", path: "/api/items/:namespace/", handle: (*Server).deleteItems, tenant: tenantItems, writes: true},
+		{method: "DELETE", path: "/api/items/:namespace/", handle: (*Server).deleteItems, tenant: tenantItems, writes: true, audit: &auditRule{action: "user.delete_items", target: "?owner", details: []string{":namespace"}, staffOnly: true}},
 		{method: "GET", path: "/api/items/:namespace/:key/", handle: (*Server).getItem, batched: true, tenant: tenantItems},
 		{method: "PUT", path: "/api/items/:namespace/:key/", handle: (*Server).putItem, batched: true, tenant: tenantItems, writes: true},
 		{method: "DELETE", path: "/api/items/:namespace/:key/", handle: (*Server).deleteItem, batched: true, tenant: tenantItems, writes: true},
 		{method: "POST", path: "/api/items/:namespace/:key/touch/", handle: (*Server).touchItem, batched: true, tenant: tenantItems, writes: true},
+		{method: "POST", path: "/api/items/:namespace/:key/link/", handle: (*Server).linkItem, tenant: tenantItems, writes: true},
 		{method: "POST", path: "/api/items/:namespace/:key/take/", handle: (*Server).takeItem, tenant: tenantItems, writes: true},
 		{method: "POST", path: "/api/items/:namespace/:key/increment/", handle: (*Server).incrementItem, tenant: tenantItems, writes: true},
 

@@ -69,6 +69,9 @@ func (c *call) appendSession(dst []byte, x *session.Session, now session.Time, c
 		dst = appendTexts(append(dst, `,"groups":`...), p.Groups)
 		dst = appendClaims(dst, p.Claims)
 	}
+	if x.Linked() {
+		dst = appendString(append(dst, `,"store":`...), x.Item.Namespace)
+	}
 	if x.Confined {
 		dst = append(dst, `,"confined":true`...)
 	}

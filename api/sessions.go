@@ -103,5 +103,7 @@ type Admin interface {
 	RevokeAll(ctx context.Context, r session.RevokeAll) (session.RevokedAll, error)
 	EraseUser(ctx context.Context, e session.EraseUser) (session.Erased, error)
 	OwnedNamespaces(ctx context.Context, owner string, at session.Consistency) ([]string, error)
+	// Stores returns the namespaces whose items are linked to sessions.
+	Stores(ctx context.Context, at session.Consistency) ([]session.Store, error)
 	AuditTrail
 }

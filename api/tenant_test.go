@@ -86,6 +86,7 @@ var tenantCases = map[string]struct {
 	"getItem":               {path: "/api/items/globex/k/", status: 403},
 	"putItem":               {path: "/api/items/globex/k/", body: "8", headers: "Holdfast-TTL: 60", status: 403},
 	"deleteItem":            {path: "/api/items/globex/k/", status: 403},
+	"linkItem":              {path: "/api/items/globex/k/link/", status: 403},
 	"touchItem":             {path: "/api/items/globex/k/touch/", headers: "Holdfast-TTL: 60", status: 403},
 	"takeItem":              {path: "/api/items/globex/k/take/", status: 403},
 	"incrementItem":         {path: "/api/items/globex/k/increment/", headers: "Holdfast-TTL: 60", status: 403},

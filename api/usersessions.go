@@ -57,20 +57,21 @@ func (s *Server) invalidateAll(c *call) error {
 	return c.answerCount("revoked", outcome, append(owned, s.awaitNodes(c, outcome.Index, wait)...))
 }
 
-// ownedItems returns the JSON field that tells a key where a user owns items, because a framework may keep logins in them. A
-// limited key learns only about its own namespaces.
-func (s *Server) ownedItems(c *call, who *caller, user string, since session.Index) ([]byte, error) {
+// ownedItems returns the JSON fields that tell a key where a user owns unlinked items, because a framework may keep logins in them.
+// Items have no tenant, so a limited key learns only about its own namespaces, and always that others are hidden.
+func (s *Server) ownedItems(c *call, who *caller, user string, since session.Index) (fields []byte, err error) {
 	if who.credential != credentialKey || who.hasToken || user == "" {
 		return nil, nil
 	}
 	names, err := s.services.Admin.OwnedNamespaces(c.ctx, storedOwner(user), session.Consistency{AtLeast: since})
 	if who.key.Tenant != "" {
+		fields = []byte(`,"items_hidden":true`)
 		names = slices.DeleteFunc(names, func(name string) bool { return !slices.Contains(who.key.Namespaces, name) })
 	}
 	if len(names) == 0 {
-		return nil, err
+		return fields, err
 	}
-	return appendTexts([]byte(`,"item_namespaces":`), names), nil
+	return appendTexts(append(fields, `,"item_namespaces":`...), names), nil
 }
 
 // awaitNodes calls appliedEverywhere, and returns the JSON fields that name the nodes.

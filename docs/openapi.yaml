@@ -120,7 +120,7 @@ tags:
   - name: items
     x-displayName: Items
     description: "Store expiring values that only your backend can read. Every call needs a service key without `Holdfast-Session`."
-    x-order: [putItem, getItem, touchItem, takeItem, incrementItem, deleteItem, listItems, putItems, deleteItemsOfOwner]
+    x-order: [putItem, getItem, touchItem, takeItem, incrementItem, linkItem, deleteItem, listItems, putItems, deleteItemsOfOwner]
   - name: forward-auth
     x-displayName: Forward authentication
     description: "Let a reverse proxy log visitors in and check their requests."
@@ -777,7 +777,7 @@ paths:
                       headers:
                         type: object
                         additionalProperties: {type: string}
-                        description: "Any of `Content-Type`, `Idempotency-Key`, `If-Match`, `If-None-Match`, `Holdfast-Authority`, `Holdfast-Client-IP`, `Holdfast-Client-User-Agent`, `Holdfast-Consistency`, `Holdfast-Index`, `Holdfast-Owner`, `Holdfast-Session`, `Holdfast-Touch`, and `Holdfast-TTL`."
+                        description: "Any of `Content-Type`, `Idempotency-Key`, `If-Match`, `If-None-Match`, `Holdfast-Authority`, `Holdfast-Client-IP`, `Holdfast-Client-User-Agent`, `Holdfast-Consistency`, `Holdfast-Index`, `Holdfast-Login`, `Holdfast-Owner`, `Holdfast-Session`, `Holdfast-Touch`, and `Holdfast-TTL`."
                       body: {type: string, description: "The body as text."}
                       body_base64: {type: string, description: "The body in Base64, instead of `body`."}
       responses:
@@ -917,7 +917,8 @@ paths:
                     description: |
                       The number of sessions on all pages, if the node knows it: without `tenant_id` or a
                       filter. It may include sessions that have just expired.
-                  item_namespaces: {type: array, items: {type: string}, description: "For a key that names a user: up to 1,000 namespaces in which that user owns items, which may be a framework's logins. They aren't listed. A limited key sees only its own namespaces."}
+                  item_namespaces: {type: array, items: {type: string}, description: "For a key that names a user: up to 1,000 namespaces in which that user owns unlinked items, which may be a framework's logins. They aren't listed. A limited key sees only its own namespaces."}
+                  items_hidden: {const: true, description: "Present whenever a limited key names a user, because that user may own items in other namespaces."}
                   searched_to:
                     type: string
                     format: date-time
@@ -1114,7 +1115,8 @@ paths:
                 properties:
                   revoked: {type: integer, minimum: 0, description: "The number of revoked sessions."}
                   index: {type: integer, minimum: 0, description: "The log index of the change."}
-                  item_namespaces: {type: array, items: {type: string}, description: "For a key that names a user: up to 1,000 namespaces in which that user owns items, which may be a framework's logins. They aren't deleted. A limited key sees only its own namespaces."}
+                  item_namespaces: {type: array, items: {type: string}, description: "For a key that names a user: up to 1,000 namespaces in which that user owns unlinked items, which may be a framework's logins. They aren't deleted. A limited key sees only its own namespaces."}
+                  items_hidden: {const: true, description: "Present whenever a limited key names a user, because that user may own items in other namespaces."}
                   applied_on: {type: array, items: {type: string}, description: "With ?wait=all: IDs of the members that have applied the write."}
                   missing: {type: array, items: {type: string}, description: "With ?wait=all: members that are down or reject reads. Without it, this is only present if the call took 14 seconds: these nodes may still accept the sessions, for at most `max_staleness`."}
         default: {$ref: "#/components/responses/Problem"}
@@ -1428,6 +1430,7 @@ paths:
           headers:
             ETag: {$ref: "#/components/headers/ItemETag"}
             Holdfast-TTL: {$ref: "#/components/headers/TTL"}
+            Holdfast-Session-Id: {$ref: "#/components/headers/LinkedSession"}
             Holdfast-Index: {$ref: "#/components/headers/Index"}
             Holdfast-Node: {$ref: "#/components/headers/Node"}
             Holdfast-Request-ID: {$ref: "#/components/headers/RequestID"}
@@ -1437,6 +1440,7 @@ paths:
           headers:
             ETag: {$ref: "#/components/headers/ItemETag"}
             Holdfast-TTL: {$ref: "#/components/headers/TTL"}
+            Holdfast-Session-Id: {$ref: "#/components/headers/LinkedSession"}
             Holdfast-Index: {$ref: "#/components/headers/Index"}
             Holdfast-Node: {$ref: "#/components/headers/Node"}
             Holdfast-Request-ID: {$ref: "#/components/headers/RequestID"}
@@ -1448,6 +1452,10 @@ paths:
       description: |
         The body is the value: any bytes, up to 64 KiB. `If-None-Match: *` only creates the item, and `If-Match` only replaces it. If the
         condition fails, the response is 412 `version_conflict`. Writes get 503 `upgrade_pending` until all members support items.
+
+        With `Holdfast-Login`, the item is linked to a session of that user in the key's tenant, and whatever ends one ends the other. A new login
+        counts toward the user's limit, so the response may be `session_limit`. Later puts keep the link, with or without the header, until the
+        owner or the user changes. Below feature level 8, the header is ignored, and the response lacks `Holdfast-Session-Id`.
       x-codeSamples:
         - lang: Shell
           source: |
@@ -1460,6 +1468,9 @@ paths:
         - {$ref: "#/components/parameters/TTL"}
         - {$ref: "#/components/parameters/Owner"}
         - {$ref: "#/components/parameters/OwnerQuery"}
+        - {$ref: "#/components/parameters/Login"}
+        - {$ref: "#/components/parameters/ClientIP"}
+        - {$ref: "#/components/parameters/ClientUserAgent"}
         - {$ref: "#/components/parameters/IfItemMatch"}
         - {$ref: "#/components/parameters/IfAbsent"}
         - {$ref: "#/components/parameters/IdempotencyKey"}
@@ -1526,6 +1537,51 @@ paths:
       responses:
         "204": {$ref: "#/components/responses/ItemWritten"}
         default: {$ref: "#/components/responses/Problem"}
+  /api/items/{namespace}/{key}/link/:
+    post:
+      operationId: linkItem
+      tags: [items]
+      summary: Link an existing login to a session.
+      description: |
+        Creates the session regardless of the user's limit, and leaves the item's value and ETag unchanged. The user defaults to the item's owner.
+        An item is skipped if it's already linked, has no user, is empty, or expires within a minute. Needs feature level 8.
+      x-after: putItem
+      x-codeSamples:
+        - lang: Shell
+          source: |
+            curl -X POST $HOLDFAST/api/items/carts/cart-7/link/ -H "Authorization: Bearer $KEY"
+      security: [{bearer: []}]
+      parameters:
+        - {$ref: "#/components/parameters/Namespace"}
+        - {$ref: "#/components/parameters/ItemKey"}
+        - {$ref: "#/components/parameters/Login"}
+        - {$ref: "#/components/parameters/IfItemMatch"}
+        - {$ref: "#/components/parameters/IdempotencyKey"}
+        - {$ref: "#/components/parameters/Consistency"}
+        - {$ref: "#/components/parameters/ConsistencyQuery"}
+        - {$ref: "#/components/parameters/Index"}
+      responses:
+        "200":
+          description: The item exists.
+          headers:
+            ETag: {$ref: "#/components/headers/ItemETag"}
+            Holdfast-TTL: {$ref: "#/components/headers/TTL"}
+            Holdfast-Session-Id: {$ref: "#/components/headers/LinkedSession"}
+            Holdfast-Index: {$ref: "#/components/headers/Index"}
+            Holdfast-Node: {$ref: "#/components/headers/Node"}
+            Holdfast-Request-ID: {$ref: "#/components/headers/RequestID"}
+            Set-Cookie: {$ref: "#/components/headers/SetCookie"}
+          content:
+            application/json:
+              schema:
+                type: object
+                required: [adopted, index]
+                additionalProperties: false
+                properties:
+                  adopted: {type: integer, minimum: 0, maximum: 1, description: "1 if the call has created a session."}
+                  index: {type: integer, minimum: 1, description: "The log index of the change."}
+        default: {$ref: "#/components/responses/Problem"}
+
   /api/items/{namespace}/{key}/take/:
     post:
       operationId: takeItem
@@ -1598,6 +1654,7 @@ paths:
           headers:
             ETag: {$ref: "#/components/headers/ItemETag"}
             Holdfast-TTL: {$ref: "#/components/headers/TTL"}
+            Holdfast-Session-Id: {$ref: "#/components/headers/LinkedSession"}
             Holdfast-Index: {$ref: "#/components/headers/Index"}
             Holdfast-Node: {$ref: "#/components/headers/Node"}
             Holdfast-Request-ID: {$ref: "#/components/headers/RequestID"}
@@ -1625,6 +1682,7 @@ paths:
             curl $HOLDFAST/api/stats/ -H "Authorization: Bearer $KEY"
       security: [{bearer: []}]
       parameters:
+        - {name: stores, in: query, description: "Also list the session stores.", schema: {type: boolean}}
         - {$ref: "#/components/parameters/Consistency"}
         - {$ref: "#/components/parameters/ConsistencyQuery"}
         - {$ref: "#/components/parameters/Index"}
@@ -1650,6 +1708,15 @@ paths:
                   expired: {type: integer, minimum: 0, description: "The number of expired sessions."}
                   events: {type: integer, minimum: 0}
                   database_bytes: {type: integer, minimum: 0, description: Size of this node's database file.}
+                  stores:
+                    type: array
+                    description: "With `?stores=true`: the namespaces that have a linked item among their first 10,000."
+                    items:
+                      type: object
+                      required: [namespace]
+                      properties:
+                        namespace: {type: string, description: "The store's namespace."}
+                        tenant_id: {type: string, description: "The tenant of that item's session."}
         default: {$ref: "#/components/responses/Problem"}
   /api/audit/:
     get:
@@ -3215,11 +3282,13 @@ components:
     ItemKey: {name: key, in: path, required: true, description: "1 to 512 bytes of UTF-8 without control characters, percent-encoded; a slash in the key is `%2F`. `.` and `..` are rejected. Do not use a credential as a key, because proxies log paths: use its SHA-256.", schema: {type: string}}
     TTL: {name: Holdfast-TTL, in: header, required: true, description: "The item's time to live in seconds, at most 400 days.", schema: {type: integer, minimum: 1, maximum: 34560000}}
     Owner: {name: Holdfast-Owner, in: header, description: "The item's owner, by which items can be listed and deleted; at most 256 bytes of UTF-8. HTTP removes spaces around a header's value.", schema: {type: string, maxLength: 256}}
+    Login: {name: Holdfast-Login, in: header, description: "Whose login the item contains, encoded like a query string: `user=ada`. Add the provider's `iss`, `sub`, and `sid` for back-channel logout. In a put that creates an item, `replaces=KEY` takes over the session of that key, whose item then expires within a minute. If that item is gone, the response is 404.", schema: {type: string}}
     OwnerQuery: {name: owner, in: query, description: "The item's owner, for names with surrounding spaces or control characters. Takes precedence over `Holdfast-Owner`.", schema: {type: string, maxLength: 256}}
   headers:
     ETag: {description: "The quoted version of the session's data. Another session may have the same version.", required: true, schema: {type: string, pattern: "^\"[1-9][0-9]*\"$"}}
     ItemETag: {description: "The quoted version of the value. A version is never used for another value.", required: true, schema: {type: string, pattern: "^\"[1-9][0-9]*\"$"}}
     TTL: {description: "Seconds until the item expires, rounded down.", required: true, schema: {type: integer, minimum: 0}}
+    LinkedSession: {description: "The ID of the session that the item is linked to, if any.", schema: {type: string, format: uuid}}
     ExpiresIn: {description: "Seconds until the session expires, rounded down.", required: true, schema: {type: integer, minimum: 0}}
     Index: {description: "Cluster ID and log index. Send it with the next request, so that the response includes this write.", required: true, schema: {type: string, pattern: "^[0-9a-f]{16}\\.[0-9]+$"}}
     Node: {description: The node that responded., required: true, schema: {type: string}}
@@ -3282,6 +3351,7 @@ components:
       headers:
         ETag: {$ref: "#/components/headers/ItemETag"}
         Holdfast-TTL: {$ref: "#/components/headers/TTL"}
+        Holdfast-Session-Id: {$ref: "#/components/headers/LinkedSession"}
         Holdfast-Index: {$ref: "#/components/headers/Index"}
         Holdfast-Node: {$ref: "#/components/headers/Node"}
         Holdfast-Request-ID: {$ref: "#/components/headers/RequestID"}
@@ -3370,6 +3440,7 @@ components:
           required: [sub]
           properties:
             sub: {type: string, description: User ID of the staff member.}
+        store: {type: string, description: "For a linked session: the namespace of the framework's session store."}
         key: {type: string, description: "Name of the API key whose request caused the event. Only callers with a key and without `Holdfast-Session` see it."}
         device:
           $ref: "#/components/schemas/Session/properties/device"
@@ -3599,6 +3670,7 @@ components:
         name: {type: string, description: The login name that applications get. Absent if there is none.}
         groups: {type: array, items: {type: string}, description: "The groups that applications get, sorted."}
         claims: {type: object, additionalProperties: {type: string}, description: "The claims in `--auth-claims`. Absent if there are none."}
+        store: {type: string, description: "Present in a linked session: the namespace of the framework's session store. Such a session has no token, and all its expiry times are that of its item."}
         confined: {const: true, description: "Present if a key with `tenant` or `no_tenant` created the session. Its token reaches only sessions with the same `tenant_id`, which may be null."}
         is_current: {type: boolean, description: "True if this is the session of the request's token, and in the response to a login."}
     Time:

@@ -1,6 +1,7 @@
 package fsm
 
 import (
+	"cmp"
 	"context"
 	"io"
 	"log/slog"
@@ -34,6 +35,41 @@ func (c Core) Propose(ctx context.Context, e format.Envelope, body format.Comman
 		return c.s.proposeAs(ctx, e.Type, *e.Actor, e.Idem, body)
 	}
 	return c.s.propose(ctx, e, body)
+}
+
+// LinkedLogin describes the session for an item's login. It returns nil while the cluster can't link items, because logins must
+// work during an upgrade.
+func (c Core) LinkedLogin(ctx context.Context, a *session.Actor, l *session.ItemLogin) (*format.CreateBody, error) {
+	login := &format.CreateBody{
+		UserID: l.UserID, TenantID: session.TenantOf(a.TenantID), WithinTenant: a.TenantID != "", Issuer: l.Issuer, Subject: l.Subject, SID: l.SID,
+		MaxPerUser: uint64(c.s.cfg.Policy.MaxPerUser), Reject: c.s.cfg.Policy.RejectOverLimit,
+	}
+	if err := cmp.Or(l.Valid(), noCredentials(login)); err != nil {
+		return nil, err
+	}
+	if reached, err := c.s.reached(ctx, format.LevelVisitors); !reached {
+		return nil, err
+	}
+	now, err := c.s.clock(ctx)
+	if err != nil {
+		return nil, err
+	}
+	token, err := session.Mint(c.Rand, now)
+	login.ID = c.s.ids.Order(token.ID)
+	return login, err
+}
+
+// ProposeLogin is Propose for an actor's command whose body contains the result of LinkedLogin, which may be nil.
+func (c Core) ProposeLogin(ctx context.Context, e format.Envelope, body format.CommandBody, login *format.CreateBody) (format.Reply, error) {
+	if _, err := c.s.checkActor(ctx, e.Actor, e.Idem); err != nil {
+		return format.Reply{}, err
+	}
+	return c.s.proposeEvicting(ctx, e, body, login)
+}
+
+// EndedBySavedLogout reports whether a back-channel logout that waits for a majority ends a session.
+func (c Core) EndedBySavedLogout(id session.ID) bool {
+	return len(c.s.saved.list()) > 0 && c.s.endedBySaved(id)
 }
 
 // Command is one command for ProposeAll. The caller sets Envelope and Body, and ProposeAll fills in Reply and Err.

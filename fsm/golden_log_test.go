@@ -21,6 +21,7 @@ var newLogs = map[string]func(entries int) []Entry{
 	"log-storedkeys.v1.hex": chosen(15, 6000).storedKeys,
 	"log-logouts.v3.hex":    chosen(16, 6000).logouts,
 	"log-visitors.v1.hex":   visitors,
+	"log-links.v1.hex":      links,
 	"log-erase.v1.hex":      Erasures,
 	"log-confirm.v1.hex":    confirmations,
 	"log-access.v1.hex":     func(n int) []Entry { return chosen(17, 30_000).access(2 * n) },

@@ -28,7 +28,7 @@ func (s *Sessions) clock(ctx context.Context) (session.Time, error) {
 // grows reports whether a command can increase the amount of stored data.
 func grows(t format.CommandType) bool {
 	return t == format.CmdCreate || t == format.CmdPatch || t == format.CmdPatchUser || t == format.CmdRestore || t == format.CmdRestoring ||
-		t == format.CmdPutItem || t == format.CmdIncrementItem || t == format.CmdSetTokens
+		t == format.CmdPutItem || t == format.CmdLinkItem || t == format.CmdIncrementItem || t == format.CmdSetTokens
 }
 
 // propose commits a command that must take effect only once.

@@ -60,19 +60,7 @@ func (s *Sessions) Create(ctx context.Context, c session.Create) (session.Create
 	if body.Sealed, err = s.sealForRetry(token.Secret[:], c.Idempotency); err != nil {
 		return session.Created{}, err
 	}
-	e := format.Envelope{Type: format.CmdCreate, Actor: &c.Actor, Idem: c.Idempotency}
-	p, err := s.propose(ctx, e, &body)
-	for p.Code == format.CodeChooseEvictions && ctx.Err() == nil {
-		if body.Evict, err = s.chooseEvictions(ctx, format.Pool{User: c.UserID, Tenant: c.Actor.TenantID}, c.Actor.Session, int(p.Count), p.Index); err != nil {
-			return session.Created{}, err
-		}
-		// The shared pool can be full of sessions that a key for sessions without a tenant must not evict.
-		tooFew := c.Actor.TenantID == session.NoTenant && !body.Reject && len(body.Evict) < int(p.Count)*len(session.ID{})
-		if tooFew || len(body.Evict) == 0 && body.Reject {
-			return session.Created{}, session.AsOf(session.ErrSessionLimit, s.machine.IndexAt(p.Index))
-		}
-		p, err = s.propose(ctx, e, &body)
-	}
+	p, err := s.proposeEvicting(ctx, format.Envelope{Type: format.CmdCreate, Actor: &c.Actor, Idem: c.Idempotency}, &body, &body)
 	if err != nil {
 		return session.Created{}, err
 	}

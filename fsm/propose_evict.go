@@ -80,6 +80,24 @@ func (v *evictionQueues) of(pool format.Pool) *evictionQueue {
 	return q
 }
 
+// proposeEvicting commits a command that may create a session. "login" is the part of the body that describes that session.
+func (s *Sessions) proposeEvicting(ctx context.Context, e format.Envelope, body format.CommandBody, login *format.CreateBody) (format.Reply, error) {
+	p, err := s.propose(ctx, e, body)
+	for p.Code == format.CodeChooseEvictions && ctx.Err() == nil {
+		pool := format.Pool{User: login.UserID, Tenant: e.Actor.TenantID}
+		if login.Evict, err = s.chooseEvictions(ctx, pool, e.Actor.Session, int(p.Count), p.Index); err != nil {
+			return p, err
+		}
+		// The shared pool can be full of sessions that a key for sessions without a tenant must not evict.
+		tooFew := pool.Tenant == session.NoTenant && !login.Reject && len(login.Evict) < int(p.Count)*len(session.ID{})
+		if tooFew || len(login.Evict) == 0 && login.Reject {
+			return p, session.AsOf(session.ErrSessionLimit, s.machine.IndexAt(p.Index))
+		}
+		p, err = s.propose(ctx, e, body)
+	}
+	return p, err
+}
+
 // chooseEvictions returns the ids of up to n sessions to evict so that the user can log
 // in. It is called after the machine has refused the login with format.CodeChooseEvictions, in
 // the log entry with the given index. If the policy is to refuse logins at the limit,

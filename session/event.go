@@ -95,6 +95,8 @@ type Event struct {
 	Impersonator string
 	// Key is the name of the API key whose request caused the event, or empty.
 	Key string
+	// Store is the namespace of a linked session's item, or empty.
+	Store string
 	// Device is set for the events of histories. It is that of the session, or the client of a
 	// refused login. FirstUserAgent is always empty.
 	Device Device

@@ -18,6 +18,7 @@ type Item struct {
 	// item is deleted and created again, it never has one of its old versions.
 	Version   uint64
 	ExpiresAt Time
+	Session   ID // the session that is linked to the item, or zero
 }
 
 // ItemName identifies an item: a key within a namespace.

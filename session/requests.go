@@ -326,6 +326,7 @@ type WriteItem struct {
 type PutItem struct {
 	WriteItem
 	Content
+	Login *ItemLogin // nil unless the item is to be linked to a session
 }
 
 // PutResult is the result for one item of a request that puts several.
@@ -353,7 +354,7 @@ type IncrementItem struct {
 // which log index it had this state. The answer to a write may omit the value.
 type ItemView struct {
 	Item  Item
-	New   bool // the put has created the item
+	New   bool // the put has created the item, or the adoption its session
 	Now   Time
 	Index Index
 }

@@ -26,7 +26,9 @@ func (s Session) Reinstated(at Time) Session {
 	life := min(s.AbsoluteExpiresAt.Sub(s.CreatedAt), MaxAbsolute)
 	s.CreatedAt, s.UpdatedAt = min(s.CreatedAt, at), min(s.UpdatedAt, at)
 	s.LastActiveAt, s.SecretSetAt, s.SuspiciousAt = min(s.LastActiveAt, at), min(s.SecretSetAt, at), min(s.SuspiciousAt, at)
-	s.AbsoluteExpiresAt = min(s.AbsoluteExpiresAt, s.CreatedAt.Add(life))
+	if !s.Linked() {
+		s.AbsoluteExpiresAt = min(s.AbsoluteExpiresAt, s.CreatedAt.Add(life))
+	}
 	s.Impersonations = nil
 	return s.WithoutGrace()
 }

@@ -42,6 +42,9 @@ type Session struct {
 
 	Confirmation Confirmation
 
+	// Item is the item in which a framework keeps this login. It's zero unless the session is Linked.
+	Item ItemName
+
 	Profile Profile
 	Auth    Auth
 	Device  Device
@@ -97,6 +100,9 @@ type Client struct {
 // ExpiresAt returns when the session ends if it is not used again: at the idle or the
 // absolute expiry, whichever is earlier.
 func (s *Session) ExpiresAt() Time {
+	if s.Linked() {
+		return s.AbsoluteExpiresAt
+	}
 	return min(s.LastActiveAt.Add(s.IdleTimeout), s.AbsoluteExpiresAt)
 }
 

@@ -76,6 +76,7 @@ type eventData struct {
 	Reason    string  `json:"reason,omitempty"`
 	Act       *actor  `json:"act,omitempty"`
 	Key       string  `json:"key,omitempty"`
+	Store     string  `json:"store,omitempty"`
 	Device    *client `json:"device,omitempty"`
 }
 
@@ -112,7 +113,7 @@ func newMessage(id, kind string, at session.Time, data any) message {
 }
 
 func eventMessage(e *session.Event) message {
-	data := eventData{SessionID: e.SessionID.String(), UserID: e.UserID, TenantID: e.TenantID, Reason: e.Reason, Key: e.Key}
+	data := eventData{SessionID: e.SessionID.String(), UserID: e.UserID, TenantID: e.TenantID, Reason: e.Reason, Key: e.Key, Store: e.Store}
 	if e.Impersonator != "" {
 		data.Act = &actor{Sub: e.Impersonator}
 	}

@@ -224,6 +224,7 @@ func (h *history) checkSessions(unsure ...effect) {
 			}
 		}
 		s.mayEnd = false
+		h.checkItemOf(s, there)
 	}
 	for _, l := range listed {
 		if !slices.ContainsFunc(unsure, func(e effect) bool {
@@ -244,6 +245,19 @@ func (h *history) checkSessions(unsure ...effect) {
 	}
 }
 
+// checkItemOf checks that the item of a linked session can be read exactly as long as the session is listed.
+func (h *history) checkItemOf(s *session, listed bool) {
+	if s.item == "" || s.good(0) == maybe {
+		return
+	}
+	if status := h.observe("GET " + s.item + "?consistency=strong").status; (status == http.StatusOK) != listed {
+		h.fatalf("the item of %s has the status %d", s, status)
+	}
+	if !listed {
+		s.item = ""
+	}
+}
+
 // checkLimit checks that a login has left its user within the session limit. It must follow checkSessions.
 func (h *history) checkLimit(x *exchange) {
 	s := x.effect.creates
@@ -258,7 +272,7 @@ func (h *history) checkLimit(x *exchange) {
 // checkNotStored checks that a forbidden request has left no item or Redis value.
 func (h *history) checkNotStored(x *exchange) {
 	switch {
-	case x.verdict != no:
+	case x.verdict != no, x.replay: // the first attempt of a replay was checked by itself
 	case x.op.id == "redisSet" && h.observe("EXISTS "+x.value).body != "0",
 		slices.Contains(itemOperations, x.op) && h.observe("GET /api/items/"+x.namespace+"/"+x.value+"/?consistency=strong").status != http.StatusNotFound:
 		h.fatalf("%s was stored", x)

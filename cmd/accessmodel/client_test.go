@@ -9,6 +9,7 @@ import (
 	"io"
 	"net"
 	"net/http"
+	"net/url"
 	"slices"
 	"strconv"
 	"strings"
@@ -166,6 +167,9 @@ func (w *world) httpRequest(x *exchange, line, body string) *http.Request {
 		h.Set("Content-Type", "application/x-www-form-urlencoded")
 	}
 	h.Set("Holdfast-TTL", "3600")
+	if x.op.links {
+		h.Set("Holdfast-Login", url.Values{"user": {x.login.user}, "iss": {issuer}, "sub": {x.login.user}, "sid": {x.login.sid}}.Encode())
+	}
 	if x.op.stream {
 		h.Set("Accept", "text/event-stream")
 	}
@@ -241,6 +245,7 @@ func (w *world) sendHTTP(x *exchange, r *http.Request) {
 	body, err := io.ReadAll(response.Body)
 	if err == nil {
 		x.status, x.body = response.StatusCode, string(body)+response.Header.Get("X-Auth-Request-Access-Token")
+		x.noteLinked(response.Header.Get("Holdfast-Session-Id"))
 	}
 	for _, c := range response.Cookies() {
 		x.cookie = cmp.Or(x.cookie, c.Name+"="+c.Value)
@@ -268,12 +273,21 @@ func (w *world) sendInBatch(x *exchange, r *http.Request, body string) {
 	}
 	var got struct {
 		Results [1]struct {
-			Status int
-			Body   string
+			Status  int
+			Body    string
+			Headers map[string]string
 		}
 	}
 	must.Do(w.t, json.Unmarshal([]byte(x.body), &got))
 	x.status, x.body = got.Results[0].Status, got.Results[0].Body
+	x.noteLinked(got.Results[0].Headers["holdfast-session-id"])
+}
+
+// noteLinked gives the response to a linked login the body of any other login.
+func (x *exchange) noteLinked(id string) {
+	if x.op.links && id != "" {
+		x.body = `{"session":{"id":"` + id + `"}}`
+	}
 }
 
 // sendRedis sends a command on the exchange's connection, or on a new one.

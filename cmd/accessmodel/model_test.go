@@ -3,6 +3,7 @@ package accessmodel
 import (
 	"cmp"
 	"slices"
+	"strings"
 	"time"
 )
 
@@ -126,6 +127,7 @@ type session struct {
 	life
 	id, user, tenant string
 	confined         bool
+	item             string   // the path of a linked session's item, until that was seen to be gone
 	app, group, name string   // for forward authentication; the email address is the name at example.com
 	accessTokens     []string // that requests have tried to store
 	hasTokens        bool
@@ -380,6 +382,10 @@ func (m *model) apply(r *request, e effect, got reply) {
 	if s := e.creates; s != nil {
 		s.id = got.Session.ID
 		s.tokens = []*token{{text: got.Token, session: s}}
+		if s.item != "" { // it has no token, so a made-up one must never work
+			s.tokens[0].text = "hfs_" + s.id + "." + strings.Repeat("A", 43)
+			s.tokens[0].end(true)
+		}
 		m.sessions = append(m.sessions, s)
 	}
 	if s := e.renews; s != nil && got.Token != "" && !slices.ContainsFunc(s.tokens, func(t *token) bool { return t.text == got.Token }) {

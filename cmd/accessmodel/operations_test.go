@@ -37,7 +37,8 @@ type operation struct {
 	takesLastKnownKey bool // such a node accepts an operator key that may have been revoked since
 	anyStatus         bool // its arguments may be useless, so every status but 401, 403, and 503 means that the caller got in
 	stream            bool
-	weight            int // how much more often than others it is chosen
+	links             bool // it sends Holdfast-Login
+	weight            int  // how much more often than others it is chosen
 
 	// rule checks the arguments, once the caller has passed.
 	rule func(m *model, r *request, lag time.Duration) (verdict, effect)
@@ -54,6 +55,7 @@ var operations = slices.Concat(sessionOperations, forwardAuthOperations, itemOpe
 
 var sessionOperations = []*operation{
 	{id: "createSession", line: "POST /api/sessions/create/", body: "{create}", alone: loginJWT | backends, withToken: loginJWT | backends, toleratesToken: true, rule: create, weight: 14},
+	{id: "putItem", line: "PUT /api/items/{namespace}/{value}/", body: `"{value}"`, links: true, alone: backends, ignoresToken: true, rule: logInToStore, weight: 4},
 	{id: "getCurrentSession", line: "GET /api/sessions/current/", withToken: holders, weight: 4},
 	{id: "patchCurrentSession", line: "PATCH /api/sessions/current/", body: `{"{field}":"{value}"}`, withToken: holders, rule: patchCurrent, weight: 6},
 	{id: "deleteCurrentSession", line: "DELETE /api/sessions/current/", withToken: holders, toleratesToken: true, rule: logOut},
@@ -96,6 +98,7 @@ var itemOperations = func() (all []*operation) {
 		{"getItem", "GET /api/items/{namespace}/k/"},
 		{"putItem", "PUT /api/items/{namespace}/{value}/", "v"},
 		{"deleteItem", "DELETE /api/items/{namespace}/k/"},
+		{"linkItem", "POST /api/items/{namespace}/k/link/"},
 		{"touchItem", "POST /api/items/{namespace}/k/touch/"},
 		{"takeItem", "POST /api/items/{namespace}/k/take/"},
 		{"incrementItem", "POST /api/items/{namespace}/{value}/increment/"},
@@ -214,6 +217,22 @@ func create(m *model, r *request, lag time.Duration) (verdict, effect) {
 	} else if replaced == maybe {
 		e.mayEnd = []*session{c.own()}
 	}
+	return limitLogin(m, r, v, e, replaced)
+}
+
+// logInToStore creates a linked session. Its item's value is not among the session's values, so no response may show it.
+func logInToStore(m *model, r *request, lag time.Duration) (verdict, effect) {
+	v, _ := useNamespace(m, r, lag)
+	s := &session{
+		user: r.login.user, subject: r.login.user, sid: r.login.sid, tenant: r.caller.tenantOfNew(""), confined: r.caller.keyTenant() != "",
+		item: "/api/items/" + r.namespace + "/" + r.value + "/", life: life{expires: time.Now().Add(time.Hour)},
+	}
+	return limitLogin(m, r, v, effect{creates: s}, no)
+}
+
+// limitLogin adds the session limit to the verdict on a login, and to its effect.
+func limitLogin(m *model, r *request, v verdict, e effect, replaced verdict) (verdict, effect) {
+	s := e.creates
 	rivals := filter(m.rivals(s), func(other *session) bool { return !slices.Contains(e.ends, other) })
 	room := hasRoom(r, rivals, sessionsPerUser)
 	if m.rejectsAtLimit {

@@ -68,6 +68,7 @@ func TestEraseUser_LeavesOnlyDocumentedCopies(t *testing.T) {
 	send("POST /api/items/codes/%3Ctaken%20key%3E/take/", "")
 	send("POST /api/items/limits/%3Ccounter%3E/increment/", "", owned...)
 	send("POST /api/items/drafts/", `{"items":[{"key":"<bulk key>","value":"","ttl":600,"owner":"ada"}]}`)
+	send("PUT /api/items/shop/%3Clinked%20key%3E/", "<linked value>", "Holdfast-TTL", "600", "Holdfast-Login", "user=ada&iss=i&sid=<linked sid>", "Holdfast-Client-IP", "198.51.100.9")
 	send("PUT /api/items/carts/k/", "<item without owner>", "Holdfast-TTL", "600")
 
 	c.converge()
@@ -80,7 +81,7 @@ func TestEraseUser_LeavesOnlyDocumentedCopies(t *testing.T) {
 		n.awaitReady()
 	}
 	c.says(exitFailed, "sessions erase-user --yes ADA", "did you mean ada?")
-	c.says(exitDone, "sessions erase-user --yes ada --owner <owner>", "erased 2 sessions, 4 items", "Audit trail", "compact --trim-log", "Backups")
+	c.says(exitDone, "sessions erase-user --yes ada --owner <owner>", "erased 3 sessions, 5 items", "Audit trail", "compact --trim-log", "Backups")
 	c.says(exitDone, "sessions erase-user --yes ada", "found no sessions, items, or events of ada")
 	c.converge()
 	for _, n := range c.nodes {

@@ -47,6 +47,7 @@ var examples = map[string]string{
 	"sessions list":               "--user-id ada",
 	"sessions revoke":             "$ID",
 	"sessions revoke-all":         "--tenant-id acme --yes",
+	"sessions adopt":              "express-session",
 	"sessions revoke-user":        "ada",
 	"sessions stats":              "",
 	"snapshot download":           "newest latest.archive",

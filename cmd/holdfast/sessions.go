@@ -20,7 +20,7 @@ import (
 func (p *program) sessionsGroup() *cobra.Command {
 	cmd := p.group("sessions", "list, show, count, and revoke sessions")
 	cmd.AddCommand(p.sessionsListVerb(), p.sessionsGetVerb(), p.sessionsHistoryVerb(), p.sessionsRevokeVerb(), p.sessionsRevokeUserVerb(),
-		p.sessionsRevokeAllVerb(), p.sessionsEraseUserVerb(), p.sessionsStatsVerb())
+		p.sessionsRevokeAllVerb(), p.sessionsEraseUserVerb(), p.sessionsAdoptVerb(), p.sessionsStatsVerb())
 	cmd.SetFlagErrorFunc(func(_ *cobra.Command, err error) error {
 		return &usageError{faults: []error{fmt.Errorf(`%w: flags follow the command, as in "holdfast sessions list --user-id ada"`, err)}}
 	})
@@ -171,7 +171,7 @@ func (p *program) sessionsRevokeAllVerb() *cobra.Command {
 		long: "Shows how many sessions it would revoke, asks for confirmation, and revokes them all at once. It returns when no node accepts\n" +
 			"them. Whatever the time window, earlier login JWTs (the tenant's, with --tenant-id) can't create sessions afterward.\n" +
 			"Short-lived JWTs last until they expire.\n\n" +
-			"Sessions that frameworks keep in items or Redis values aren't covered. The command names those namespaces, and empties\n" +
+			"Unlinked sessions that frameworks keep in items or Redis values aren't covered. The command names those namespaces, and empties\n" +
 			"the ones in --empty-items and --empty-redis.",
 		flags: a.Flags, check: a.Check, interruptible: true,
 		run: func(ctx context.Context, _ []string) error { return a.Run(ctx, p.console()) },
@@ -193,6 +193,18 @@ func (p *program) sessionsEraseUserVerb() *cobra.Command {
 			}
 			return e.Run(ctx, p.console(), users)
 		},
+	})
+}
+
+func (p *program) sessionsAdoptVerb() *cobra.Command {
+	r := &remote.Remote{}
+	return p.command(verb{
+		use: "adopt NAMESPACE", short: "link the existing logins of a framework's session store to sessions (the app's service key)", args: 1,
+		long: "Creates a session for each item in the namespace that has an owner. Run it once, after all processes of the app have turned on\n" +
+			"linked sessions, and use the app's key, which determines the tenant. Nobody is logged out, and you can run it again.\n" +
+			"Name only a session store's namespace, because a logout deletes linked items.",
+		flags: r.Flags, check: r.Check, interruptible: true,
+		run: func(ctx context.Context, args []string) error { return sessionops.Adopt(ctx, r, p.console(), args[0]) },
 	})
 }
 

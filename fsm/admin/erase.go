@@ -124,8 +124,11 @@ func (e *eraser) endSessions(ctx context.Context) error {
 	var ended session.Outcome
 	err := e.s.core.EachSession(ctx, e.UserID, func(rec *format.SessionRecord) error {
 		if e.coversTenant(rec.TenantID) {
-			e.tenants[rec.TenantID] = true
+			e.tenants[rec.TenantID], e.namespaces[rec.Item.Namespace] = true, true
 			ended.Count++
+			if rec.Linked() && !e.DryRun { // deleteItems won't find its item anymore
+				e.result.Items++
+			}
 		}
 		return nil
 	})

@@ -11,7 +11,7 @@ import (
 // maxOwnedNamespaces limits the work of OwnedNamespaces.
 const maxOwnedNamespaces = 1000
 
-// OwnedNamespaces returns the sorted namespaces in which an owner has live items.
+// OwnedNamespaces returns the sorted namespaces in which an owner has live items that no logout of sessions would end.
 func (s *Admin) OwnedNamespaces(ctx context.Context, owner string, at session.Consistency) (owned []string, err error) {
 	table, err := s.core.Read(ctx, at)
 	if err != nil {
@@ -25,7 +25,7 @@ func (s *Admin) OwnedNamespaces(ctx context.Context, owner string, at session.Co
 		prefix := format.OwnerKey(owner, format.ItemName(namespace, ""))
 		_, err := table.Walk(ctx, prefix, format.PrefixEnd(prefix), func(v *machine.View, key, _ []byte) (bool, error) {
 			item, there, err := v.Item(namespace, string(key[len(prefix):]))
-			live := there && item.LiveAt(table.Now)
+			live := there && item.LiveAt(table.Now) && item.Session.IsZero()
 			if live {
 				owned = append(owned, namespace)
 			}
@@ -36,4 +36,35 @@ func (s *Admin) OwnedNamespaces(ctx context.Context, owner string, at session.Co
 		}
 	}
 	return owned, nil
+}
+
+// maxSampledItems is how many items of each namespace Stores reads at most.
+const maxSampledItems = 10_000
+
+// Stores returns the namespaces with linked items, each with the tenant of its first linked session.
+func (s *Admin) Stores(ctx context.Context, at session.Consistency) (stores []session.Store, err error) {
+	table, err := s.core.Read(ctx, at)
+	if err != nil {
+		return nil, err
+	}
+	names, err := namespaces(table, []byte{format.PrefixItem}, maxOwnedNamespaces)
+	if err != nil {
+		return nil, err
+	}
+	for _, namespace := range names {
+		prefix, read := format.ItemKey(format.ItemName(namespace, "")), 0
+		_, err := table.Walk(ctx, prefix, format.PrefixEnd(prefix), func(v *machine.View, _, value []byte) (bool, error) {
+			item, there, err := v.DecodeItem(namespace, value)
+			if read++; !there || item.Session.IsZero() {
+				return read < maxSampledItems && item.Kind == session.NoValue, err
+			}
+			rec, _, err := v.Session(item.Session)
+			stores = append(stores, session.Store{Namespace: namespace, TenantID: rec.TenantID})
+			return false, err
+		})
+		if err != nil {
+			return nil, err
+		}
+	}
+	return stores, nil
 }

@@ -188,13 +188,21 @@ func decodeArchivedSession(key, value []byte) (SessionRecord, error) {
 	case err != nil:
 		return SessionRecord{}, err
 	case rec.ID.IsZero(), !bytes.Equal(data, rec.Data), rec.Version == 0, rec.Rotation.GraceUntil != 0, len(rec.Rotation.Former) > 0, rec.HasTokens,
-		rec.CreatedAt <= 0, rec.LastActiveAt < rec.CreatedAt, rec.IdleTimeout < session.MinIdle, rec.IdleTimeout > session.MaxIdle,
-		rec.AbsoluteExpiresAt <= rec.CreatedAt, rec.AbsoluteExpiresAt.Sub(rec.CreatedAt) > session.MaxAbsolute,
+		rec.CreatedAt <= 0, rec.LastActiveAt < rec.CreatedAt, rec.AbsoluteExpiresAt <= rec.CreatedAt, !rec.validLifetime(),
 		rec.QueuedAt > rec.ExpiresAt(), !trimmed(rec.Device.IP, rec.Device.UserAgent), !trimmed(rec.Device.FirstIP, rec.Device.FirstUserAgent):
 		return SessionRecord{}, errMalformed
 	}
 	return rec, errors.Join(session.ValidUserID(rec.UserID), session.ValidTenantID(rec.TenantID),
 		session.ValidLabel(rec.Device.Label), session.ValidAuth(rec.Auth), session.ValidWritable(rec.Writable), rec.Profile.Valid())
+}
+
+// validLifetime reports whether the timeouts are within their bounds. A linked session lives for as long as its item is
+// extended, so it must have no token.
+func (rec *SessionRecord) validLifetime() bool {
+	if rec.Linked() {
+		return rec.SecretHash == session.SecretHash{} && rec.UserID != "" && session.ValidItemName(rec.Item) == nil
+	}
+	return rec.IdleTimeout >= session.MinIdle && rec.IdleTimeout <= session.MaxIdle && rec.AbsoluteExpiresAt.Sub(rec.CreatedAt) <= session.MaxAbsolute
 }
 
 // DecodeArchivedItem decodes an item and checks it as strictly as a new one, so that a restore

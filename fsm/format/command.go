@@ -62,6 +62,8 @@ const (
 	CmdRemember CommandType = 38 // stores the outcome of a write that took several commands
 	CmdErase    CommandType = 39 // deletes what is left of a person
 	CmdConfirm  CommandType = 40 // stores what the provider has said about a session's user
+
+	CmdLinkItem CommandType = 41 // creates the session for a login that an item already contains
 )
 
 // FirstVersion is the first version of every command. Releases may add versions, but

@@ -203,3 +203,17 @@ func goldenConfirmations() []golden {
 		}),
 	}
 }
+
+// goldenLinks returns what level 8 adds for linked sessions.
+func goldenLinks() []golden {
+	rec := goldenRecord()
+	rec.Item = session.ItemName{Namespace: "shop", Key: "k"}
+	item := ItemRecord{Item: session.Item{Version: 1, ExpiresAt: midnight, Session: rec.ID}}
+	login := &CreateBody{ID: rec.ID, UserID: "alice", MaxPerUser: 2}
+	return []golden{
+		{"linked session", SessionKey(rec.ID), rec, EncodeSession(&rec), func(b []byte) (any, error) { return DecodeSession(rec.ID, b) }},
+		{"linked item", ItemKey(ItemName("shop", "k")), item, EncodeItem(&item), func(b []byte) (any, error) { return DecodeItem(b) }},
+		goldenCommand("put", Envelope{Type: CmdPutItem, Version: 2}, &ItemBody{Namespace: "shop", Key: "k", Login: login, Replaces: "old"}),
+		goldenCommand("link", Envelope{Type: CmdLinkItem, Version: 1}, &ItemBody{Namespace: "shop", Key: "k", Login: login}),
+	}
+}

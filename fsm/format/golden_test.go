@@ -360,6 +360,7 @@ func goldenFiles() map[string][]golden {
 		"sweep.v3.hex":   {goldenCommand("sweep of one bulk change", Envelope{Type: CmdSweep, Version: 3}, &SweepBody{Limit: 256, Operation: 7})},
 		"tenants.v1.hex": goldenTenants(),
 		"erase.v1.hex":   goldenErasure(),
+		"links.v1.hex":   goldenLinks(),
 		"confirm.v1.hex": goldenConfirmations(),
 	}
 }

@@ -39,11 +39,12 @@ func (i *ItemRecord) fields(f *form) {
 	f.bytes(9, &i.Sealed)
 	f.bool(10, &i.Emptied)
 	f.text(11, &i.TakenFrom)
+	f.id(12, &i.Session)
 }
 
 // EncodeItem encodes an item. The name is only in the key.
 func EncodeItem(i *ItemRecord) []byte {
-	f := writeForm(make([]byte, 0, 64+len(i.Owner)+len(i.ContentType)+len(i.Value)+len(i.Sealed)))
+	f := writeForm(make([]byte, 0, 80+len(i.Owner)+len(i.ContentType)+len(i.Value)+len(i.Sealed)))
 	i.fields(&f)
 	return f.encoded()
 }
@@ -74,6 +75,10 @@ type ItemBody struct {
 	// node has counted. If the items are too many for one entry, the reply contains this
 	// number.
 	Counted uint64
+	// These fields are used by CmdLinkItem, and by version 2 of CmdPutItem. Login describes the session to create if the item has
+	// none for that user. Replaces is the key whose session moves to this item.
+	Login    *CreateBody
+	Replaces string
 }
 
 func (b *ItemBody) fields(f *form) {
@@ -88,6 +93,14 @@ func (b *ItemBody) fields(f *form) {
 	f.bool(9, &b.IfPresent)
 	f.uint(10, &b.IfVersion)
 	f.uint(11, &b.Counted)
+	if login, ok := f.open(12, b.Login != nil); ok {
+		if f.reads {
+			b.Login = &CreateBody{}
+		}
+		b.Login.fields(&login)
+		f.close(&login)
+	}
+	f.text(13, &b.Replaces)
 }
 
 // TTL returns the item's time to live.

@@ -40,7 +40,8 @@ const (
 	// A profile can have a name and claims, and the provider can confirm it again.
 	LevelRetention = 7
 	// LevelVisitors pauses the grace periods of rotations while the cluster has no majority. Idempotency keys are kept for at
-	// least a minute, and the sessions that a login evicts don't depend on the other commands of its entry.
+	// least a minute, and the sessions that a login evicts don't depend on the other commands of its entry. An item can be
+	// linked to a session.
 	// No release knows this level yet, so other features may be added to it.
 	LevelVisitors = 8
 
@@ -70,7 +71,7 @@ var commandLevels = [...][]uint16{
 	CmdRestore:       {LevelItems},
 	CmdRestoring:     {LevelItems},
 	CmdRestored:      {LevelItems},
-	CmdPutItem:       {LevelItems},
+	CmdPutItem:       {LevelItems, LevelVisitors},
 	CmdTouchItem:     {LevelItems},
 	CmdTakeItem:      {LevelItems, LevelRetention},
 	CmdIncrementItem: {LevelItems},
@@ -94,6 +95,7 @@ var commandLevels = [...][]uint16{
 	CmdRemember:      {LevelRetention},
 	CmdErase:         {LevelRetention},
 	CmdConfirm:       {LevelRetention},
+	CmdLinkItem:      {LevelVisitors},
 }
 
 // Versions returns how many versions of the command this release knows.

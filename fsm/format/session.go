@@ -70,7 +70,7 @@ func (rec *SessionRecord) hasRare() bool {
 
 // hasRarer reports whether a field in the last map of the function rare is set.
 func (rec *SessionRecord) hasRarer() bool {
-	return rec.Apart || rec.FormerIssuer != "" || rec.Profile.HasNames() || rec.Confirmation != session.Confirmation{}
+	return rec.Apart || rec.Linked() || rec.FormerIssuer != "" || rec.Profile.HasNames() || rec.Confirmation != session.Confirmation{}
 }
 
 // rare lists the fields that few sessions have.
@@ -120,6 +120,8 @@ func (rec *SessionRecord) rare(f *form) {
 		more.names(3, &rec.Profile)
 		more.time(5, &rec.Confirmation.At)
 		more.time(6, &rec.Confirmation.FailedAt)
+		more.text(7, &rec.Item.Namespace)
+		more.text(8, &rec.Item.Key)
 		f.close(&more)
 	}
 }
@@ -305,13 +307,14 @@ func (f *form) event(e *session.Event) {
 	f.uint(9, &e.Previous.Index)
 	small(f, 10, &e.Previous.Ordinal)
 	f.text(11, &e.Key)
+	f.text(12, &e.Store)
 	deviceFields(f, &e.Device)
 }
 
 // EncodeEvent encodes an event. The id is only in the key.
 func EncodeEvent(e *session.Event) []byte {
 	d := &e.Device
-	f := writeForm(make([]byte, 0, 56+len(e.UserID)+len(e.TenantID)+len(e.Reason)+len(e.Key)+len(d.IP)+len(d.UserAgent)+len(d.FirstIP)+len(d.Label)))
+	f := writeForm(make([]byte, 0, 56+len(e.UserID)+len(e.TenantID)+len(e.Reason)+len(e.Key)+len(e.Store)+len(d.IP)+len(d.UserAgent)+len(d.FirstIP)+len(d.Label)))
 	f.event(e)
 	return f.encoded()
 }

@@ -189,6 +189,12 @@ func (c *census) countSession(id session.ID, value []byte) {
 			c.checkImpersonation(&rec)
 		}
 	}
+	if rec.Linked() && c.pairs[string(format.MetaRestoreKey)] == nil {
+		is, err := format.DecodeItem(c.pairs[string(format.ItemKey(format.ItemName(rec.Item.Namespace, rec.Item.Key)))])
+		if err != nil || is.Session != id {
+			c.Errorf("session %s is linked to %+v, which names %s: %v", id, rec.Item, is.Session, err)
+		}
+	}
 	if rec.HasTokens {
 		c.indexes[string(format.TokensKey(id))] = true
 	}
@@ -230,6 +236,12 @@ func (c *census) countItem(key, value []byte) {
 	name, _ := format.ParseItemName(key)
 	if format.IsValue(is.Kind) && !c.ops.Deleted(&is, name.Namespace, 0) {
 		c.values[name.Namespace]++
+	}
+	if !is.Session.IsZero() {
+		rec, err := format.DecodeSession(is.Session, c.pairs[string(format.SessionKey(is.Session))])
+		if err != nil || rec.Item != name || rec.ExpiresAt() != is.ExpiresAt {
+			c.Errorf("item %q, which expires at %d, is linked to %+v: %v", key, is.ExpiresAt, rec.Session, err)
+		}
 	}
 	c.countVersion(is.Version)
 	for key := range is.IndexKeys(string(key[1:])) {

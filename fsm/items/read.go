@@ -23,7 +23,10 @@ func (s *Items) GetItem(ctx context.Context, name session.ItemName, at session.C
 			return false, 0, err
 		}
 		is, there, err := seen.Item(name.Namespace, raw)
-		if err != nil || !there {
+		if there && seen.MayHaveEnded(&is) {
+			is, there, v.Index, err = viewItem(table, name)
+		}
+		if err != nil || !there || s.core.EndedBySavedLogout(is.Session) {
 			return false, 0, err
 		}
 		if v.Item = is.Item; !is.LiveAt(table.Now) {
@@ -35,6 +38,16 @@ func (s *Items) GetItem(ctx context.Context, name session.ItemName, at session.C
 		err = session.AsOf(errNoItem, v.Index)
 	}
 	return v, err
+}
+
+// viewItem reads an item and its session from one state.
+func viewItem(table fsm.Table, name session.ItemName) (is format.ItemRecord, there bool, at session.Index, err error) {
+	err = table.View(func(v *machine.View) (err error) {
+		at = v.Index
+		is, there, err = v.Item(name.Namespace, name.Key)
+		return err
+	})
+	return is, there, at, err
 }
 
 var errNoItem = session.ErrNotFound.With("the item does not exist")
@@ -73,7 +86,7 @@ func (s *Items) ListItems(ctx context.Context, l session.ListItems) (session.Ite
 				return false, err
 			}
 		}
-		is, there, err := v.Seen.Item(l.Namespace, value)
+		is, there, err := v.DecodeItem(l.Namespace, value)
 		if there && is.LiveAt(table.Now) {
 			page.Keys = append(page.Keys, own)
 		}

@@ -16,7 +16,31 @@ func (s *Items) PutItem(ctx context.Context, c session.PutItem) (session.ItemVie
 	if _, err := session.NewItem(c.Content, 0); err != nil {
 		return session.ItemView{}, err
 	}
-	p, err := s.changeItem(ctx, format.CmdPutItem, &c.WriteItem, putBody(&c))
+	body := putBody(&c)
+	if c.Login != nil {
+		var err error
+		if body.Login, err = s.core.LinkedLogin(ctx, &c.Actor, c.Login); err != nil {
+			return session.ItemView{}, err
+		}
+	}
+	if body.Login != nil {
+		body.Replaces = c.Login.Replaces
+	}
+	p, err := s.changeItem(ctx, format.CmdPutItem, &c.WriteItem, body)
+	return s.putView(ctx, &p, c.Name, err)
+}
+
+// LinkItem creates the session for a login that an item already contains. It skips items that are linked, have no user, are empty,
+// or expire within session.ReplacedItemTTL.
+func (s *Items) LinkItem(ctx context.Context, c session.WriteItem, l session.ItemLogin) (session.ItemView, error) {
+	if err := s.core.RequireCommand(ctx, format.CmdLinkItem); err != nil {
+		return session.ItemView{}, err
+	}
+	login, err := s.core.LinkedLogin(ctx, &c.Actor, &l)
+	if err != nil {
+		return session.ItemView{}, err
+	}
+	p, err := s.changeItem(ctx, format.CmdLinkItem, &c, format.ItemBody{Login: login})
 	return s.putView(ctx, &p, c.Name, err)
 }
 
@@ -172,7 +196,7 @@ func (s *Items) changeItem(ctx context.Context, what format.CommandType, c *sess
 		return format.Reply{}, err
 	}
 	setItem(&body, c)
-	p, err := s.core.Propose(ctx, format.Envelope{Type: what, Actor: &c.Actor, Idem: c.Idempotency}, &body)
+	p, err := s.core.ProposeLogin(ctx, format.Envelope{Type: what, Actor: &c.Actor, Idem: c.Idempotency}, &body, body.Login)
 	if session.CodeOf(err) == session.CodeNotFound {
 		err = session.AsOf(errNoItem, session.IndexOf(err))
 	}
@@ -202,7 +226,7 @@ func (s *Items) itemView(ctx context.Context, p *format.Reply, name session.Item
 			return session.ItemView{}, err
 		}
 		if there {
-			v.Item.ExpiresAt = is.ExpiresAt
+			v.Item.ExpiresAt, v.Item.Session = is.ExpiresAt, is.Session
 		}
 	}
 	v.Item.Version = p.Version

@@ -53,7 +53,7 @@ var handlers = [...][]func(*entry, *format.Envelope) format.Reply{
 	format.CmdRestore:       {(*entry).restoreBegin},
 	format.CmdRestoring:     {(*entry).restoreChunk},
 	format.CmdRestored:      {(*entry).restoreEnd},
-	format.CmdPutItem:       {(*entry).putItem},
+	format.CmdPutItem:       {(*entry).putItem, (*entry).putItem},
 	format.CmdTouchItem:     {(*entry).touchItem},
 	format.CmdTakeItem:      {(*entry).takeItem, (*entry).takeItem},
 	format.CmdIncrementItem: {(*entry).incrementItem},
@@ -77,6 +77,7 @@ var handlers = [...][]func(*entry, *format.Envelope) format.Reply{
 	format.CmdRemember:      {(*entry).remember},
 	format.CmdErase:         {(*entry).erase},
 	format.CmdConfirm:       {(*entry).confirm},
+	format.CmdLinkItem:      {(*entry).linkItem},
 }
 
 // handlerOf returns the handler of a command, or nil if this release does not know the

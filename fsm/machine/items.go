@@ -22,8 +22,23 @@ type storedItem struct {
 	raw  []byte
 }
 
-// item reads an item. The item may have expired.
+// item reads an item, and applies pending bulk changes to it. The item may have expired, unless it's linked to a session.
 func (e *entry) item(name string) *storedItem {
+	h := e.rawItem(name)
+	if h.raw != nil && e.m.ops.Any() {
+		of, _ := format.ParseItemName(format.ItemKey(name))
+		if o := e.m.ops.Deleting(&h.ItemRecord, of.Namespace, e.index); o != nil {
+			return e.removeEmptied(h, o)
+		}
+	}
+	if !h.Session.IsZero() && e.removeIfEnded(h) {
+		return &storedItem{name: name}
+	}
+	return h
+}
+
+// rawItem reads an item as it is in the table.
+func (e *entry) rawItem(name string) *storedItem {
 	h := &storedItem{name: name}
 	raw, ok := e.get(format.ItemKey(name))
 	if !ok {
@@ -34,12 +49,6 @@ func (e *entry) item(name string) *storedItem {
 		panic(fmt.Sprintf("fsm: %x: %v", name, err))
 	}
 	h.raw = raw
-	if e.m.ops.Any() {
-		of, _ := format.ParseItemName(format.ItemKey(name))
-		if o := e.m.ops.Deleting(&h.ItemRecord, of.Namespace, e.index); o != nil {
-			return e.removeEmptied(h, o)
-		}
-	}
 	return h
 }
 
@@ -77,7 +86,7 @@ func (e *entry) saveItem(h *storedItem, next format.ItemRecord) {
 	}
 }
 
-// removeItem deletes an item and its index keys.
+// removeItem deletes an item and its index keys. If the item may be linked, call endItem instead.
 func (e *entry) removeItem(h *storedItem) {
 	e.recount(h.name, h.Kind, session.NoValue)
 	e.remove(format.ItemKey(h.name), h.raw)
@@ -141,6 +150,9 @@ func (e *entry) putItem(env *format.Envelope) format.Reply {
 	if err != nil {
 		return refuseError(err)
 	}
+	if refusal := e.linkForPut(h, &next, &b, env.Actor.Client); refusal.Code != format.CodeOK {
+		return refusal
+	}
 	next.Version = e.nextItemVersion()
 	e.saveItem(h, next)
 	return itemReply(next, made)
@@ -155,6 +167,9 @@ func (e *entry) touchItem(env *format.Envelope) format.Reply {
 	next := h.ItemRecord
 	if next.Item, err = h.Extended(b.TTL(), e.now); err != nil {
 		return refuseError(err)
+	}
+	if linked := e.sessionOf(h); linked != nil {
+		e.followItem(linked, &next, nil, env.Actor.Client)
 	}
 	e.saveItem(h, next)
 	return itemReply(next, 1)
@@ -192,7 +207,7 @@ func (e *entry) deleteItem(env *format.Envelope) format.Reply {
 	case !h.LiveAt(e.now):
 		return format.Reply{}
 	}
-	e.removeItem(h)
+	e.endItem(h, reasonLogout)
 	return countReply(1)
 }
 
@@ -257,7 +272,7 @@ func (e *entry) dropAll(items []*storedItem) (p format.Reply) {
 		if h.LiveAt(e.now) {
 			p.Count++
 		}
-		e.removeItem(h)
+		e.endItem(h, reasonEverywhere)
 	}
 	return p
 }
@@ -278,7 +293,7 @@ func (e *entry) takeItem(env *format.Envelope) format.Reply {
 	if err != nil {
 		return refuseError(err)
 	}
-	e.removeItem(h)
+	e.endItem(h, reasonLogout)
 	version, copied := e.nextItemVersion(), h.raw
 	if env.Version > 1 {
 		h.TakenFrom = b.Namespace

@@ -243,8 +243,20 @@ func (v *View) Item(namespace, key string) (is format.ItemRecord, there bool, er
 	if err != nil || !there {
 		return is, false, err
 	}
-	return v.Seen.Item(namespace, raw)
+	return v.DecodeItem(namespace, raw)
 }
+
+// DecodeItem is Seen.Item, but also notices that a pending bulk change has ended the item's session.
+func (v *View) DecodeItem(namespace string, raw []byte) (is format.ItemRecord, there bool, err error) {
+	is, there, err = v.Seen.Item(namespace, raw)
+	if there && v.MayHaveEnded(&is) {
+		_, there, err = v.Session(is.Session)
+	}
+	return is, there, err
+}
+
+// MayHaveEnded reports whether only a View can tell if an item exists.
+func (s *Seen) MayHaveEnded(is *format.ItemRecord) bool { return !is.Session.IsZero() && s.Ops.Any() }
 
 // Item decodes an item and reports whether it exists in this state. An item no longer
 // exists if it was deleted together with many others, although it is still in the table.

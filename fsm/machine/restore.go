@@ -288,6 +288,9 @@ func (e *entry) restoreItem(from *storedItem, mode format.RestoreMode, n *sessio
 	value, differs := h.Restored(&from.Item)
 	next.Item = value
 	switch {
+	case e.lacksSession(from):
+		n.Dead++
+		return
 	case alive && (mode == format.RestoreAll || h.Born == from.Born && !differs):
 		n.Unchanged++
 		return

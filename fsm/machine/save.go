@@ -112,6 +112,8 @@ type archiveFilter struct {
 	sessions map[string]uint64 // by user
 	users    uint64            // users whose sessions have all ended
 	items    uint64
+
+	endedLinks map[session.ID]bool // the linked sessions that are left out together with their items
 }
 
 func newArchiveFilter(ctx context.Context, state *storage.Export) (k archiveFilter, err error) {
@@ -136,13 +138,27 @@ func newArchiveFilter(ctx context.Context, state *storage.Export) (k archiveFilt
 }
 
 func (k *archiveFilter) count(ctx context.Context, state *storage.Export) error {
-	k.sessions = make(map[string]uint64)
-	err := eachPair(ctx, state, []byte{format.PrefixSession}, func(key, value []byte) error {
+	k.sessions, k.endedLinks = make(map[string]uint64), make(map[session.ID]bool)
+	err := eachPair(ctx, state, []byte{format.PrefixItem}, func(key, value []byte) error {
+		is, err := format.DecodeItem(value)
+		if name, _ := format.ParseItemName(key); !is.Session.IsZero() && k.ops.Deleted(&is, name.Namespace, 0) {
+			k.endedLinks[is.Session] = true
+		}
+		return err
+	})
+	if err != nil {
+		return err
+	}
+	err = eachPair(ctx, state, []byte{format.PrefixSession}, func(key, value []byte) error {
 		rec, err := format.DecodeSession(format.TailID(key), value)
 		if err != nil {
 			return err
 		}
-		if k.ops.Ends(&rec, 0) && !k.ops.EndsUser(&rec, 0) {
+		ended := k.ops.Ends(&rec, 0) || k.endedLinks[rec.ID]
+		if ended && rec.Linked() {
+			k.endedLinks[rec.ID] = true
+		}
+		if ended && !k.ops.EndsUser(&rec, 0) {
 			k.sessions[rec.UserID]++
 		}
 		return nil
@@ -205,7 +221,7 @@ func (k *archiveFilter) item(key, value []byte) ([]byte, error) {
 		return value, nil
 	}
 	is, err := format.DecodeItem(value)
-	if err != nil {
+	if err != nil || k.endedLinks[is.Session] {
 		return nil, err
 	}
 	name, _ := format.ParseItemName(key)
@@ -271,7 +287,7 @@ func (k *archiveFilter) session(key, value []byte) ([]byte, error) {
 		return value, err
 	}
 	there, err := k.ops.Apply(&rec, 0)
-	if err != nil || !there {
+	if err != nil || !there || k.endedLinks[rec.ID] {
 		return nil, err
 	}
 	rec.Session, rec.AppliedOperation = rec.WithoutGrace(), 0

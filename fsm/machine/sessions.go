@@ -126,6 +126,7 @@ func (e *entry) removeSession(h *format.SessionRecord, why session.EventType, re
 	e.remove(format.SessionKey(h.ID), h.Stored)
 	e.removeAll(format.IndexKeys(h))
 	e.dropTokens(h)
+	e.dropLinkedItem(h)
 	e.cachedOverdue.removed(h.ID)
 	if why == session.EventExpired {
 		e.meta.Expired++
@@ -230,7 +231,7 @@ func (e *entry) event(what session.EventType, rec *format.SessionRecord, reason 
 	e.meta.Events++
 	added := session.Event{
 		ID: id, Time: e.now, Type: what, SessionID: rec.ID, UserID: rec.UserID, TenantID: rec.TenantID,
-		Version: rec.Version, Reason: reason, Impersonator: rec.Impersonator.UserID,
+		Version: rec.Version, Reason: reason, Impersonator: rec.Impersonator.UserID, Store: rec.Item.Namespace,
 	}
 	if what != session.EventExpired { // a command only notices an expiry
 		added.Key = e.actingKey

@@ -214,7 +214,7 @@ func (e *entry) removeEmptied(h *storedItem, o *format.Operation) *storedItem {
 	h.Kind = session.NoValue // the number of values excludes it already
 	mark, marked := finalMark(&h.ItemRecord, o, e.now)
 	if !marked {
-		e.removeItem(h)
+		e.endItemFor(h, o)
 		return &storedItem{name: h.name}
 	}
 	e.saveItem(h, mark)

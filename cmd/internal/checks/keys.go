@@ -3,11 +3,14 @@ package checks
 import (
 	"cmp"
 	"context"
+	"maps"
 	"net/http"
+	"slices"
 
 	"github.com/holdfastdb/holdfast/api"
 	"github.com/holdfastdb/holdfast/cmd/internal/health"
 	"github.com/holdfastdb/holdfast/cmd/internal/output"
+	"github.com/holdfastdb/holdfast/session"
 )
 
 // NoTenantManual explains how an app switches to a key for sessions without a tenant.
@@ -42,4 +45,30 @@ func PlainKeys(keys []api.ListedKey) []health.Finding {
 		"unless the app serves all tenants, replace its key with one from holdfast keys create --role service --no-tenant, which logs nobody out: "+NoTenantManual,
 		"an app with the %s %s accepts the logins of every tenant, so user 1 of the tenant %s is also its user 1",
 		output.Plural(len(plain), "key"), output.Listed(plain), tenant)}
+}
+
+// examineStores warns if several session stores link their logins into one tenant. That's no failure, because apps may share their users.
+func (d *Doctor) examineStores(ctx context.Context) (found []health.Finding) {
+	ctx, cancel := context.WithTimeout(ctx, doctorTimeout)
+	defer cancel()
+	var stats struct {
+		Stores []session.Store `json:"stores"`
+	}
+	_ = d.Ask(ctx, http.MethodGet, "/api/stats/?stores=true", &stats) // other checks report nodes that do not answer
+	byTenant := make(map[string][]string)
+	for _, store := range stats.Stores {
+		where := "without a tenant"
+		if store.TenantID != "" {
+			where = "in the tenant " + store.TenantID
+		}
+		byTenant[where] = append(byTenant[where], store.Namespace)
+	}
+	for _, where := range slices.Sorted(maps.Keys(byTenant)) {
+		if names := byTenant[where]; len(names) > 1 {
+			found = append(found, health.Warning("stores",
+				"unless the apps have the same users, give each its own tenant key, and run holdfast sessions adopt NAMESPACE with that key",
+				"the namespaces %s link sessions %s, so their user 1 shares logouts, limits, and a list of devices", output.Listed(names), where))
+		}
+	}
+	return found
 }

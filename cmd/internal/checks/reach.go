@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"net/http"
+	"slices"
 	"strings"
 	"time"
 
@@ -35,7 +36,7 @@ func (d *Doctor) ExamineCluster(ctx context.Context) []health.Finding {
 		return found
 	}
 	found = append(found, health.Report(*status, d.webhooks(ctx), time.Now())...)
-	return append(found, d.ExamineKeys(ctx)...)
+	return slices.Concat(found, d.ExamineKeys(ctx), d.examineStores(ctx))
 }
 
 // webhooks asks the cluster for its webhooks. It returns nothing if the nodes run a release without them.

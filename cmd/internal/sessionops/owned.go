@@ -10,11 +10,20 @@ import (
 	"github.com/holdfastdb/holdfast/cmd/internal/remote"
 )
 
-// sayOwned tells an operator that a user may still be logged in through a framework's session store.
-func sayOwned(c output.Console, user string, namespaces []string) {
-	if len(namespaces) > 0 {
-		fmt.Fprintf(c.Err, "NOT covered: the items of %s in %s. If a framework keeps logins there, an operator can end them with "+
-			"\"holdfast sessions revoke-user USER --namespaces NAMESPACE\"\n", typed(user), output.Listed(namespaces))
+// ownedItems holds the fields of a response that say where a user owns unlinked items.
+type ownedItems struct {
+	Owned  []string `json:"item_namespaces,omitempty"`
+	Hidden bool     `json:"items_hidden,omitempty"`
+}
+
+// say tells an operator that a user may still be logged in through a framework's session store.
+func (o ownedItems) say(c output.Console, user string) {
+	const remedy = `If a framework keeps logins there, an operator can end them with "holdfast sessions revoke-user USER --namespaces NAMESPACE"`
+	if len(o.Owned) > 0 {
+		fmt.Fprintf(c.Err, "NOT covered: the items of %s in %s. %s\n", typed(user), output.Listed(o.Owned), remedy)
+	}
+	if o.Hidden {
+		fmt.Fprintf(c.Err, "Not checked: unlinked items in namespaces that this key can't access. %s\n", remedy)
 	}
 }
 

@@ -189,7 +189,7 @@ func revokeUser(ctx context.Context, r *remote.Remote, c output.Console, user st
 		Missing   []string `json:"missing"`
 		Found     *person  `json:"found,omitempty"`
 		Deleted   uint64   `json:"deleted_items,omitempty"`
-		Owned     []string `json:"item_namespaces,omitempty"`
+		ownedItems
 	}
 	if err := r.Send(ctx, http.MethodPost, path, map[string]string{"user_id": user}, &done); err != nil {
 		return false, unsentError{explainInvalid(err, user, like)}
@@ -216,7 +216,7 @@ func revokeUser(ctx context.Context, r *remote.Remote, c output.Console, user st
 			fmt.Fprintf(c.Out, "applied on: %s\n", output.Listed(done.AppliedOn))
 		}
 	}
-	sayOwned(c, user, done.Owned)
+	done.say(c, user)
 	if done.Revoked+deleted == 0 {
 		if err := checkMeant(user, like); err != nil {
 			return false, err

@@ -117,7 +117,7 @@ func (a *RevokeAll) describe(w io.Writer, result *api.RevokedAll, revoked, empti
 			fmt.Fprintf(w, "found no %s in: %s\n", kind.name, output.Listed(none))
 		}
 		if len(kind.other) > 0 {
-			fmt.Fprintf(w, "NOT covered: the %s in %s. If a framework keeps its sessions there, add %s NAMESPACE\n", kind.name, output.Listed(kind.other), kind.flag)
+			fmt.Fprintf(w, "NOT covered: the %s in %s. If a framework keeps unlinked sessions there, add %s NAMESPACE\n", kind.name, output.Listed(kind.other), kind.flag)
 		}
 	}
 }

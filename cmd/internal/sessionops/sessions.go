@@ -98,7 +98,7 @@ func eachPage(ctx context.Context, r *remote.Remote, c output.Console, query url
 			Sessions []json.RawMessage `json:"sessions"`
 			Next     string            `json:"next"`
 			Total    int               `json:"total"` // 0 for a tenant or a search
-			Owned    []string          `json:"item_namespaces"`
+			ownedItems
 		}
 		if err := r.Ask(ctx, http.MethodGet, "/api/sessions/?"+query.Encode(), &page); err != nil {
 			return listed, explainOldNode(err, filter)
@@ -111,7 +111,7 @@ func eachPage(ctx context.Context, r *remote.Remote, c output.Console, query url
 		}
 		listed += len(page.Sessions)
 		if page.Next == "" || listed >= limit {
-			sayOwned(c, query.Get("user_id"), page.Owned)
+			page.say(c, query.Get("user_id"))
 		}
 		switch {
 		case page.Next == "":

@@ -98,6 +98,8 @@ func (d *Transport) countFeature(r *traffic.Request, a *traffic.Answer) {
 	case a.Outcome == history.Unknown || a.Outcome == history.Refused:
 	case r.Redis:
 		d.count("redis")
+	case linked(r):
+		d.count("linked")
 	case r.Kind == history.Issue && r.Proxied:
 		d.count("forward_auth")
 	case r.Kind == history.RevokeAll && r.Tenant:

@@ -99,8 +99,12 @@ func (d *Transport) Unexpected() []string {
 // imported reports whether the write is sent to the bulk import endpoint. The choice depends only on the written number, so
 // that a repeated request uses the same endpoint.
 func imported(r *traffic.Request) bool {
-	return (r.Kind == history.Put || r.Kind == history.Add) && r.N%5 == 0
+	return (r.Kind == history.Put || r.Kind == history.Add) && r.N%5 == 0 && !linked(r)
 }
+
+// linked reports whether the request is about an item that is linked to a session, whose user has the item's name. Such an item
+// must behave like any other, with "log out everywhere" in place of a delete.
+func linked(r *traffic.Request) bool { return r.Item != "" && r.Item[len(r.Item)-1]%3 == 0 }
 
 // newRequest returns the HTTP request that a client sends.
 func (d *Transport) newRequest(ctx context.Context, node int, r *traffic.Request) (*http.Request, error) {
@@ -152,6 +156,9 @@ func (d *Transport) newRequest(ctx context.Context, node int, r *traffic.Request
 		method, path, authorization = "GET", item, service
 	case history.Delete:
 		method, path, authorization = "DELETE", item, service
+		if linked(r) && d.operator != "" {
+			method, path, body = "POST", "/api/sessions/invalidate-all/", fmt.Sprintf(`{"user_id":%q}`, r.Item)
+		}
 	case history.Increment:
 		method, path, authorization, body = "POST", item+"increment/", service, `{"by":1}`
 	case history.Touch, history.Take:
@@ -184,6 +191,7 @@ func setHeaders(request *http.Request, r *traffic.Request, authorization string,
 		// of the second attempt would not reveal whether the first one was executed.
 		request.Header["idempotency-key"] = []string{r.Once}
 	}
+	set("Holdfast-Login", "user="+r.Item, linked(r) && request.Method == http.MethodPut)
 	set("If-None-Match", "*", r.Kind == history.Add)
 	set("If-Match", fmt.Sprintf(`"%d"`, r.IfVersion), r.Kind == history.Swap || r.Kind == history.Replace)
 }

@@ -81,6 +81,7 @@ const actions: Record<string, string> = {
   'session.impersonate': 'Impersonated a user',
   'user.update': 'Changed the data of a user',
   'user.erase': 'Erased a user',
+  'user.delete_items': 'Deleted the items of a user',
   'user.logout': 'Logged a user out everywhere',
   'login.refused': 'A login was rejected',
   'console.login': 'Logged in to the console',

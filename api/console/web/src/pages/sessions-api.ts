@@ -30,6 +30,7 @@ export interface Session {
   /** The member of the staff who acts for the user in this session. */
   act?: { sub: string; sid: string; reason: string }
   /** What forward authentication tells an application. */
+  store?: string
   app?: string | null
   email?: string | null
   name?: string

@@ -109,6 +109,7 @@ function Details({ of: session }: { of: Session }) {
     ['Ends', <Ending of={session} />],
     ['Login', <Login of={session} />],
     ['Application', session.app],
+    ['Session store', session.store],
     ['Login name', session.name && legible(session.name)],
     ['Email', session.email && legible(session.email)],
     ['Groups', session.groups?.join(', ')],

@@ -49,7 +49,7 @@ function lastQuestion(chosen: Everyone, found: EndedForEveryone, changed: () => 
         <p>Earlier login JWTs can't create sessions afterward, whatever the times. Short-lived JWTs last until they expire.</p>
         {namespaces.length > 0 && (
           <p>
-            <strong>Not covered:</strong> sessions that frameworks keep in {namespaces.join(', ')}. To empty these namespaces, run{' '}
+            <strong>Not covered:</strong> unlinked sessions that frameworks keep in {namespaces.join(', ')}. To empty these namespaces, run{' '}
             <code>holdfast sessions revoke-all</code>.
           </p>
         )}

@@ -47,6 +47,7 @@ export function describe({ type, reason, act, user_id: user }: SessionEvent): Pi
   switch (type) {
     case 'created':
       if (reason === 'restored') return { level: 'info', text: 'Restored from a backup' }
+      if (reason === 'adopted') return { level: 'info', text: 'An earlier login was linked to this session' }
       if (act) return { level: 'warn', text: `${act.sub} started impersonating ${user}` }
       return { level: 'info', text: 'Logged in' }
     case 'rotated':
