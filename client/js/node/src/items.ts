@@ -1,7 +1,7 @@
 import type { Answer } from "./answer.js";
 import { HoldfastError } from "./errors.js";
-import { orNull, type Scope, withQuery } from "./scope.js";
-import type { Items, Value } from "./surface.js";
+import { address, agent, orNull, type Scope, withQuery } from "./scope.js";
+import type { ItemLogin, Items, Value } from "./surface.js";
 import { wellFormed } from "./well-formed.js";
 
 /** Returns the items of one namespace. */
@@ -24,9 +24,13 @@ export function itemsOf(scope: Scope, namespace: string): Items {
         "Holdfast-Owner": header,
         "If-None-Match": options.ifAbsent ? "*" : undefined,
         "If-Match": options.ifMatch,
+        ...(options.login && loginHeaders(options.login)),
       };
       const body = text ? new TextEncoder().encode(value) : value;
       const answer = await scope.write("PUT", withQuery(at(key), query), options, body, headers);
+      if (options.login && !answer.headers.get("holdfast-session-id")) {
+        scope.transport.warnings.unlinked();
+      }
       return { etag: answer.headers.get("etag")!, created: answer.status === 201 };
     },
     async delete(key, { ifMatch, ...options } = {}) {
@@ -54,6 +58,14 @@ export function itemsOf(scope: Scope, namespace: string): Items {
       return { deleted: answer.json<{ deleted: number }>().deleted, index: answer.index! };
     },
   };
+}
+
+function loginHeaders({ user, iss, sub, sid, ip, userAgent }: ItemLogin): Record<string, string | undefined> {
+  let login = `user=${encodeURIComponent(wellFormed(user))}`;
+  if (iss) {
+    login += `&${new URLSearchParams({ iss, sub: sub ?? "", sid: sid ?? "" })}`;
+  }
+  return { "Holdfast-Login": login, "Holdfast-Client-IP": address(ip), "Holdfast-Client-User-Agent": agent(userAgent) };
 }
 
 /** Encodes one segment of a path. Throws for "", "." and "..", which URL parsers remove even if they are escaped. */

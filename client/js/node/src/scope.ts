@@ -158,7 +158,7 @@ export const sendable = (text: string): string =>
  * Removes the port that some proxies append to an address. Returns undefined for text that is no IP address, because a
  * node rejects a request with such text.
  */
-function address(text: string | undefined): string | undefined {
+export function address(text: string | undefined): string | undefined {
   const ip = text?.replace(/^(?:\[(.+)\]|([\d.]+))(?::\d+)?$/, "$1$2").replace(/^::ffff:(?=[\d.]+$)/i, "");
   return ip && (isIPv4(ip) || isIPv6(ip)) ? ip : undefined;
 }
@@ -169,7 +169,7 @@ const isIPv4 = (text: string): boolean =>
 const isIPv6 = (text: string): boolean => /^[\da-fA-F:.]+$/.test(text) && URL.canParse(`http://[${text}]`);
 
 /** Limits a user agent to 512 printable ASCII characters. Nodes store no more. */
-const agent = (text: string | undefined): string | undefined =>
+export const agent = (text: string | undefined): string | undefined =>
   text?.slice(0, 512).replace(/[^\x20-\x7e]/g, "?").trim() || undefined;
 
 /** Returns null if the call fails with `code`, and throws all other errors. */

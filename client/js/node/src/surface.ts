@@ -171,6 +171,20 @@ export interface SetOptions extends WriteOptions {
    * VersionConflictError.
    */
   ifMatch?: string | undefined;
+  /** Links the item to a session of this user. Whatever ends one then ends the other. */
+  login?: ItemLogin | undefined;
+}
+
+/** The login that an item contains. */
+export interface ItemLogin {
+  user: string;
+  /** With `sub` and `sid`, the identity provider's claims, by which a back-channel logout finds the session. */
+  iss?: string | undefined;
+  sub?: string | undefined;
+  sid?: string | undefined;
+  /** With `userAgent`, the device. */
+  ip?: string | undefined;
+  userAgent?: string | undefined;
 }
 
 /** A stored value. */

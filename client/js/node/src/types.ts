@@ -32,6 +32,8 @@ export interface Session<Data extends object = AnyData> {
   remember?: boolean;
   /** Present if a tenant key created the session. Its token then reaches only sessions of that tenant. */
   confined?: true;
+  /** In a linked session, the namespace of the framework's session store. */
+  store?: string;
   /** For forward authentication; see `CreateSession`. All three are absent if none is set. */
   app?: string | null;
   email?: string | null;
@@ -193,6 +195,8 @@ export interface SessionEvent<Type extends EventType = EventType> {
   reason: string | null;
   /** Absent in "updated" and "refreshed" events, and if it is unknown. */
   device?: SessionDevice;
+  /** For a linked session, the namespace of the framework's session store. */
+  store?: string;
   /** The staff member who acts for the user. Absent if the user acts. */
   act?: Impersonator | null;
   /** The name of the API key that caused the event. Absent if there was none. */

@@ -32,6 +32,7 @@ export class HoldfastStore implements SessionDataStore {
   readonly #texts: Texts;
   readonly #sessions: Sessions<SessionData>;
   readonly #lifetimes: Required<NonNullable<HoldfastStoreOptions["session"]>>;
+  readonly #links: boolean;
 
   constructor({ session = {}, ...options }: HoldfastStoreOptions = {}) {
     const namespace = options.namespace ?? "auth0";
@@ -39,6 +40,7 @@ export class HoldfastStore implements SessionDataStore {
     const logins = { ...options, namespace: `${namespace}.sid` };
     this.#sessions = new Sessions(this.#texts, new Texts(namespace, logins, environment));
     const { rolling = true, inactivityDuration = 86_400, absoluteDuration = 3 * 86_400 } = session;
+    this.#links = !!options.linkSessions;
     this.#lifetimes = { rolling, inactivityDuration, absoluteDuration };
   }
 
@@ -93,10 +95,12 @@ export class HoldfastStore implements SessionDataStore {
     return (await this.#sessions.get(name))?.session ?? null;
   }
 
-  #saving({ internal, user }: SessionData): SaveOptions {
+  #saving(session: SessionData): SaveOptions {
+    const { internal, user } = session;
+    const link = this.#links ? { user: user.sub, iss: issuerOf(session), sub: user.sub, sid: internal.sid } : undefined;
     const { rolling, inactivityDuration } = this.#lifetimes;
     const most = this.#remaining(internal.createdAt);
-    return { ttl: rolling ? Math.min(inactivityDuration, most) : most, most, owner: user.sub };
+    return { ttl: rolling ? Math.min(inactivityDuration, most) : most, most, owner: user.sub, link };
   }
 
   /** Returns the seconds until the absolute expiry of a session. */

@@ -4,6 +4,7 @@ import { VersionConflictError } from "../errors.js";
 import type { StoreOptions } from "../stores/options.js";
 import { longestLife, type Name, nameOf, type SecretSource, type Text, Texts } from "../stores/texts.js";
 import { Recent } from "../recent.js";
+import { adoptAll, loginIn } from "./logins.js";
 import { environment, secretsOf, type VersionedSecret } from "./secrets.js";
 import { SessionLists } from "./session-lists.js";
 
@@ -40,17 +41,38 @@ export function withHoldfast<Options extends BetterAuthOptions>(
   if (options.secondaryStorage) {
     throw new TypeError("withHoldfast sets `secondaryStorage`: remove that option of betterAuth");
   }
+  const { storeSessionInDatabase } = options.session ?? {};
+  if (storage.linkSessions && storeSessionInDatabase) {
+    throw new TypeError("linkSessions can't end sessions that the database has, too: remove `storeSessionInDatabase`");
+  }
   const source: SecretSource = {
     hint: "set BETTER_AUTH_SECRET, or the option `secret` of betterAuth",
     read: (env) => [...given(storage), ...secretsOf(options, env)],
   };
-  return { ...options, secondaryStorage: storageOf(new Texts("better-auth", { ...storage, secret: undefined }, source)) };
+  const texts = new Texts("better-auth", { ...storage, secret: undefined }, source);
+  const secondaryStorage = storageOf(texts, storage.linkSessions);
+  storage.linkSessions && linking.set(secondaryStorage, texts);
+  return { ...options, secondaryStorage };
+}
+
+const linking = new WeakMap<object, Texts>();
+
+/** Links the logins from before `linkSessions` was set, and returns the number of all logins: `adoptSessions(auth.options)`. */
+export async function adoptSessions({ secondaryStorage }: Pick<BetterAuthOptions, "secondaryStorage">): Promise<number> {
+  const texts = secondaryStorage && linking.get(secondaryStorage);
+  if (!texts) {
+    throw new TypeError("adoptSessions needs options from `withHoldfast(…, { linkSessions: true })`");
+  }
+  return adoptAll(texts);
 }
 
 /**
  * Returns a storage that reads its secret from the environment: `betterAuth({ secondaryStorage: holdfastStorage() })`.
  */
 export function holdfastStorage(options: HoldfastStorageOptions = {}): HoldfastStorage {
+  if (options.linkSessions) {
+    throw new TypeError("linkSessions must check the options of betterAuth: use `withHoldfast` instead of `holdfastStorage`");
+  }
   const secret = given(options);
   return storageOf(new Texts("better-auth", { ...options, secret: secret.length > 0 ? secret : undefined }, environment));
 }
@@ -60,7 +82,7 @@ const given = ({ secret, secrets = [] }: HoldfastStorageOptions): string[] => [
   ...[secret ?? []].flat(),
 ];
 
-function storageOf(texts: Texts): HoldfastStorage {
+function storageOf(texts: Texts, links: boolean = false): HoldfastStorage {
   const sessions = new SeenSessions();
   const lists = new SessionLists(texts);
   // A plain object, because better-auth calls the functions without `this`.
@@ -90,7 +112,8 @@ function storageOf(texts: Texts): HoldfastStorage {
       }
       const text = ttl === undefined ? value + withoutEnd : value;
       try {
-        await texts.set(name, text, { ttl: ttl ?? longestLife, ifMatch: sessions.has(name) ? "*" : undefined });
+        const login = links ? await loginIn(name, value) : undefined;
+        await texts.set(name, text, { ttl: ttl ?? longestLife, login, ifMatch: sessions.has(name) ? "*" : undefined });
         sessions.note(name, key, value);
       } catch (error) {
         // A conflict means that the user has logged out during this request. The session must stay ended.

@@ -4,9 +4,11 @@ import { HoldfastError, UnavailableError, VersionConflictError } from "../errors
 import { idText } from "../id-text.js";
 import { Recent } from "../recent.js";
 import type { StoreOptions } from "../stores/options.js";
-import { type Fields, fieldsOf, type SaveOptions, Sessions } from "../stores/sessions.js";
+import { type Fields, fieldsOf, type SaveOptions, Sessions, type Whose } from "../stores/sessions.js";
 import { type Name, nameOf, Texts } from "../stores/texts.js";
 import { addGeneration, generationOf, isFastify } from "./fastify.js";
+import { RequestLogin } from "./login.js";
+import { type RedisClient, redisSessions } from "./redis.js";
 import { type Request, Responses } from "./response.js";
 import { SealedIds } from "./sealed-ids.js";
 import { type Serializer, type Stored, StoredSessions } from "./stored.js";
@@ -21,6 +23,8 @@ export interface HoldfastStoreOptions extends StoreOptions {
    * token.
    */
   login?: ((session: SessionData) => string | null | undefined) | undefined;
+  /** With `linkSessions`, returns the claims of the ID token, so that the nodes can handle back-channel logouts. */
+  claims?: ((session: SessionData) => { iss: string; sub?: string; sid?: string } | null | undefined) | undefined;
   /** Lifetime in seconds of a session whose cookie has no maxAge. Default: 1 day. */
   ttl?: number | undefined;
   /** Default: JSON. With another serializer, concurrent changes of one session are not merged: the last write wins. */
@@ -74,6 +78,9 @@ export class HoldfastStore extends Store {
   constructor(options: HoldfastStoreOptions | LifetimeOptions);
   constructor(options: HoldfastStoreOptions | LifetimeOptions = {}) {
     super();
+    if (options.linkSessions && !options.user) {
+      throw new TypeError("linkSessions needs the option `user`: new HoldfastStore({ user: (session) => … })");
+    }
     this.#options = options;
     this.#texts = new Texts(framework, options);
     const { namespace = framework, login } = options;
@@ -170,7 +177,7 @@ export class HoldfastStore extends Store {
         return false;
       }
       const next = unchanged ? { ...stored, cookie: session.cookie } : session;
-      const options = this.#saveOptions(next);
+      const options = this.#saveOptions(next, session);
       if (options.ttl <= 0) {
         return this.destroy(sid).then(() => true);
       }
@@ -323,6 +330,36 @@ export class HoldfastStore extends Store {
   }
 
   /**
+   * Copies the sessions of connect-redis into this store, with the lifetimes that they have in Redis. Call it once, while
+   * no process of the application runs. `failed` has the reason for each session that couldn't be copied.
+   */
+  async importFromRedis(client: RedisClient, prefix: string = "sess:"): Promise<{ imported: number; failed: string[] }> {
+    if ((await this.length()) > 0) {
+      throw new Error("the store has sessions, and an import could undo logouts: if no user has used it yet, call `clear` first");
+    }
+    const result = { imported: 0, failed: [] as string[] };
+    const skip = (error: unknown): void => {
+      if (error instanceof HoldfastError && error.code !== "payload_too_large") {
+        throw error;
+      }
+      result.failed.push(error instanceof SyntaxError ? "the value isn't JSON" : String(error));
+    };
+    for await (const page of redisSessions(client, prefix)) {
+      await Promise.all(page.map(({ sid, text, ttl }) => this.#import(sid, text, ttl).then(() => result.imported++, skip)));
+    }
+    return result;
+  }
+
+  async #import(sid: string, text: string, ttl: number | undefined): Promise<void> {
+    const session = (await (this.#options.serializer ?? JSON).parse(text)) as SessionData;
+    // connect-redis extends a session without rewriting it, so the stored expiry may be long past.
+    const options = { ...this.#saveOptions(session), ...(ttl && { ttl, most: ttl, expires: Date.now() + ttl * 1000 }) };
+    const fields = this.#stored.fields(sid, session, options.owner);
+    await this.#sessions.save(sid, fields, { ...options, link: undefined }, {});
+    options.link && (await this.#sessions.save(sid, fields, options, {})); // linking an existing item evicts no session
+  }
+
+  /**
    * Calls the callback with the result. While express-session ends a response, errors are ignored. All changes are
    * already saved by then: only an extension or the first save of an empty session can fail, and the visitor must still
    * get the page.
@@ -357,13 +394,23 @@ export class HoldfastStore extends Store {
     }
   }
 
-  #saveOptions(session: SessionData): SaveOptions {
+  #saveOptions(session: SessionData, ofRequest: SessionData = session): SaveOptions {
     if (Object.hasOwn(session, "id") && isFastify(session)) {
       throw new TypeError("HoldfastStore reserves the session's field `id`: use another name, such as `userId`");
     }
     const expires = this.#expiry(session);
     const ttl = (expires - Date.now()) / 1000;
-    return { ttl, most: ttl, owner: this.#owner(session), login: this.#options.login?.(session) ?? undefined, expires };
+    const whose = async (merged: Stored): Promise<Whose> => this.#whose(await this.#stored.read(merged), ofRequest);
+    return { ttl, most: ttl, expires, whose, ...this.#whose(session, ofRequest) };
+  }
+
+  #whose(session: SessionData, ofRequest: SessionData): Whose {
+    const owner = this.#owner(session);
+    const login = this.#options.login?.(session) ?? undefined;
+    if (owner === undefined || !this.#options.linkSessions) {
+      return { owner, login, link: undefined };
+    }
+    return { owner, login, link: new RequestLogin(owner, this.#options.claims?.(session), ofRequest) };
   }
 
   /** Returns the id of the session's user, or undefined if nobody has logged in. */
@@ -441,6 +488,6 @@ function failure(error: unknown): unknown {
   if (!(error instanceof HoldfastError)) {
     return error;
   }
-  const status = error instanceof UnavailableError ? 503 : 500;
+  const status = error instanceof UnavailableError ? 503 : error.code === "session_limit" ? 409 : 500;
   return Object.assign(new Error(`the session store failed: ${error.message}`, { cause: error }), { status, statusCode: status });
 }

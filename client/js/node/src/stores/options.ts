@@ -9,6 +9,8 @@ export interface StoreOptions {
   transport?: Exchange | undefined;
   /** Separates the data of several applications in one cluster. Default: the name of the framework. */
   namespace?: string | undefined;
+  /** Makes each login a Holdfast session, which operators can see and end. Default: false. */
+  linkSessions?: boolean | undefined;
   /**
    * Encrypts values before they are sent. If there are several secrets, the first one encrypts new values, and the
    * others can still decrypt old ones. To change the secret, put the new one first.

@@ -1,4 +1,5 @@
 import { VersionConflictError } from "../errors.js";
+import type { ItemLogin } from "../surface.js";
 import { longestLife, type Name, nameOf, type Texts } from "./texts.js";
 
 /** The JSON of each field of a session. A Map, because a field may be called "constructor". */
@@ -31,9 +32,15 @@ export interface SaveOptions {
   owner?: string | undefined;
   /** The id of the login at the identity provider (`sid`), by which `ofLogin` finds the session. */
   login?: string | undefined;
+  /** Links the session to a Holdfast session. */
+  link?: ItemLogin | undefined;
+  /** Says whose session the result of a merge is, because the other request may have logged a user in or out. */
+  whose?: ((merged: object) => Promise<Whose>) | undefined;
   /** The exact expiry for `get`, in milliseconds since 1970. */
   expires?: number | undefined;
 }
+
+export type Whose = Pick<SaveOptions, "owner" | "login" | "link">;
 
 /** The field of a stored session with its exact expiry. */
 const expiryField = "holdfast.expires";
@@ -150,12 +157,9 @@ export class Sessions<Session extends object> {
     const known = this.#known.get(from);
     for (let kept = known?.kept ?? (await this.#reread(name)); kept; kept = await this.#reread(name)) {
       try {
-        const saved = await this.#replace(
-          name,
-          kept,
-          merged(known?.seen ?? kept.fields, fields, kept.fields),
-          options,
-        );
+        const all = merged(known?.seen ?? kept.fields, fields, kept.fields);
+        const whose = all !== fields && (await options.whose?.(JSON.parse(textOf([...all])) as object));
+        const saved = await this.#replace(name, kept, all, whose ? { ...options, ...whose } : options);
         this.#known.set(from, { name, seen: fields, kept: saved ?? kept });
         return saved !== null;
       } catch (error) {
@@ -183,10 +187,9 @@ export class Sessions<Session extends object> {
 
   async #write(name: Name, fields: Fields, options: SaveOptions, ifMatch?: string): Promise<Kept> {
     const stored = options.expires ? [...fields, [expiryField, JSON.stringify(options.expires)]] : [...fields];
-    const text = `{${stored.map(([field, json]) => `${JSON.stringify(field)}:${json}`)}}`;
     const ttl = itemTtl(options);
     const [etag] = await Promise.all([
-      this.#texts.set(name, text, { ttl, owner: options.owner, ifMatch }),
+      this.#texts.set(name, textOf(stored), { ttl, owner: options.owner, login: options.link, ifMatch }),
       this.#saveLogin(name, options),
     ]);
     return { fields, etag, ends: endOf(ttl) };
@@ -203,6 +206,8 @@ export class Sessions<Session extends object> {
     return found ? this.#known.get(found.session)!.kept : undefined;
   }
 }
+
+const textOf = (fields: string[][]): string => `{${fields.map(([field, json]) => `${JSON.stringify(field)}:${json}`)}}`;
 
 const endOf = (ttl: number): number => Date.now() + ttl * 1000;
 

@@ -70,11 +70,9 @@ export class Texts {
   }
 
   /** Stores a text, and returns its new etag. */
-  async set(
-    name: Name,
-    text: string,
-    { ttl, ...options }: Pick<SetOptions, "ttl" | "owner" | "ifMatch" | "ifAbsent">,
-  ): Promise<string> {
+  set(name: Name, text: string, { ttl, ...options }: Pick<SetOptions, "ttl" | "owner" | "ifMatch" | "ifAbsent">): Promise<string>;
+  set(name: Name, text: string, options: Omit<SetOptions, "contentType">): Promise<string>;
+  async set(name: Name, text: string, { ttl, ...options }: Omit<SetOptions, "contentType">): Promise<string> {
     const seal = this.#seal();
     const value = seal ? await seal.close(name, text) : text;
     const { etag } = await this.#items.set(name, value, {

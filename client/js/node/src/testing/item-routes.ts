@@ -8,6 +8,7 @@ export function itemRoutes(items: KeptItems): Route[] {
   const headers = (item: KeptItem): Record<string, string> => ({
     ETag: etag(item),
     "Holdfast-TTL": String(items.ttl(item)),
+    ...(item.session && { "Holdfast-Session-Id": item.session.id }),
   });
   const condition = (call: Call): { match: string | null; noneMatch: string | null } => ({
     match: call.header("if-match"),
@@ -32,6 +33,7 @@ export function itemRoutes(items: KeptItems): Route[] {
       const before = items.check(name, condition(call));
       const type = call.header("content-type") ?? "application/octet-stream";
       const item = items.set(name, { value: call.body, type, owner: owner(call) }, ttl(call));
+      items.links?.put(call, name, before, item);
       return { status: before ? 200 : 201, headers: headers(item) };
     }),
     route("DELETE", "*/*", (call, name) => {
@@ -42,6 +44,7 @@ export function itemRoutes(items: KeptItems): Route[] {
     route("POST", "*/*/touch", (call, name) => {
       const item = found(items.check(name, condition(call)));
       items.touch(item, ttl(call));
+      items.links?.follow(call, item);
       return { status: 204, headers: headers(item) };
     }),
     route("POST", "*/*/take", (call, name) => {
@@ -60,7 +63,9 @@ export function itemRoutes(items: KeptItems): Route[] {
     }),
     route("DELETE", "*", (call, namespace) => {
       const keys = items.keys(namespace, call.query("owner") ?? "");
-      items.delete(...keys.map((key) => `${namespace}/${key}`));
+      const names = keys.map((key) => `${namespace}/${key}`);
+      names.forEach((name) => items.links?.end(items.get(name), "everywhere"));
+      items.delete(...names);
       return { body: { deleted: keys.length, index: 0 } };
     }),
   ];

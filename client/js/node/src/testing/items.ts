@@ -1,5 +1,7 @@
+import type { Links } from "./links.js";
 import type { Log } from "./log.js";
 import { invalid, versionConflict } from "./refusal.js";
+import type { Kept } from "./sessions.js";
 
 export interface KeptItem {
   value: Uint8Array;
@@ -7,6 +9,7 @@ export interface KeptItem {
   owner: string | null;
   version: number;
   ends: number;
+  session?: Kept | undefined;
 }
 
 /** The preconditions of a write: the headers If-Match and If-None-Match. */
@@ -19,6 +22,7 @@ export interface Condition {
 export class KeptItems {
   readonly #log: Log;
   readonly #kept = new Map<string, KeptItem>();
+  links: Links | undefined;
 
   constructor(log: Log) {
     this.#log = log;
@@ -26,7 +30,7 @@ export class KeptItems {
 
   get(name: string): KeptItem | undefined {
     const item = this.#kept.get(name);
-    return item && item.ends > this.#log.now ? item : undefined;
+    return item && item.ends > this.#log.now && !this.links?.hasEnded(item) ? item : undefined;
   }
 
   get size(): number {
@@ -55,7 +59,10 @@ export class KeptItems {
 
   delete(...names: string[]): void {
     this.#log.write();
-    names.forEach((name) => this.#kept.delete(name));
+    for (const name of names) {
+      this.links?.end(this.get(name), "logout");
+      this.#kept.delete(name);
+    }
   }
 
   increment(name: string, by: number, ttl: number, owner: string | null): KeptItem {

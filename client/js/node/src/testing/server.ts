@@ -2,6 +2,7 @@ import { Call } from "./call.js";
 import { eventRoutes } from "./event-routes.js";
 import { itemRoutes } from "./item-routes.js";
 import { KeptItems } from "./items.js";
+import { Links } from "./links.js";
 import { Log } from "./log.js";
 import { notFound, Refusal } from "./refusal.js";
 import type { Body, Reply, Route, State } from "./route.js";
@@ -14,7 +15,7 @@ import { tokenRoutes } from "./token-routes.js";
 export class Server implements State {
   readonly log: Log = new Log();
   readonly sessions: Sessions = new Sessions(this.log);
-  readonly items: KeptItems = new KeptItems(this.log);
+  readonly items: KeptItems = Object.assign(new KeptItems(this.log), { links: new Links(this.sessions) });
   readonly #key: string;
   readonly #routes: Route[];
   readonly #writes = new Map<string, { body: string; reply: Reply }>();

@@ -48,6 +48,8 @@ export interface Kept extends Pick<Session, "id" | "user_id" | "tenant_id" | "da
   /** The staff member who acts for the user. */
   act?: Required<Impersonator>;
   device: SessionDevice;
+  /** In a linked session, the namespace of its item. */
+  store?: string;
 }
 
 /** The client that sent a request. */
@@ -103,6 +105,16 @@ export class Sessions {
     replaced: Kept | undefined,
     act?: Required<Impersonator>,
   ): Kept {
+    return this.#create(body, client, replaced, act ? { act } : {}, act ? "impersonator" : null);
+  }
+
+  /** Creates the session of an item from the fields of Holdfast-Login. The caller sets `ends`. */
+  link(store: string, login: URLSearchParams, client: Client, adopted: boolean): Kept {
+    const auth = { issuer: login.get("iss"), subject: login.get("sub") || null, sid: login.get("sid") || null };
+    return this.#create({ user_id: login.get("user")! }, client, undefined, { store, tokens: [], auth: { ...noAuth, ...auth } }, adopted ? "adopted" : null);
+  }
+
+  #create(body: CreateSession & { auth?: Partial<KeptAuth> }, client: Client, replaced: Kept | undefined, more: Partial<Kept>, reason: string | null): Kept {
     const now = this.#log.now;
     const absolute = duration(body.absolute_timeout) ?? 24 * 60 * minute;
     const carried =
@@ -123,7 +135,7 @@ export class Sessions {
       idle: duration(body.idle_timeout) ?? Math.min(60 * minute, absolute),
       ends: now + absolute,
       auth: { ...noAuth, ...body.auth },
-      ...(act && { act }),
+      ...more,
       choices: {
         ...(body.writable_keys && { writable_keys: body.writable_keys.toSorted() }),
         ...(typeof body.remember === "boolean" && { remember: body.remember }),
@@ -142,7 +154,7 @@ export class Sessions {
     }
     this.#kept.set(id, kept);
     this.counts.created++;
-    this.#log.record("created", about(kept), act ? "impersonator" : null);
+    this.#log.record("created", about(kept), reason);
     return kept;
   }
 
@@ -248,6 +260,7 @@ export class Sessions {
       auth,
       device,
       ...(act && { act }),
+      ...(kept.store && { store: kept.store }),
       ...kept.choices,
       is_current: kept === current,
     };
@@ -271,12 +284,13 @@ export class Sessions {
 const noAuth: KeptAuth = { issuer: null, subject: null, method: null, time: null, sid: null };
 
 /** Returns the fields of an event about a session. */
-const about = ({ id, user_id, tenant_id, version, act }: Kept): Parameters<Log["record"]>[1] => ({
+const about = ({ id, user_id, tenant_id, version, act, store }: Kept): Parameters<Log["record"]>[1] => ({
   session_id: id,
   user_id,
   tenant_id,
   version,
   ...(act && { act: { sub: act.sub } }),
+  ...(store && { store }),
 });
 
 /** Returns a token in the format that a real cluster uses, so that tools that search logs for tokens detect it. */

@@ -16,9 +16,9 @@ export class Site {
   readonly client: Auth0Client;
   readonly #provider: Provider;
 
-  constructor(holdfast: Holdfast, provider: Provider) {
+  constructor(holdfast: Holdfast, provider: Provider, linkSessions = false) {
     this.#provider = provider;
-    this.store = new HoldfastStore({ holdfast, secret, namespace: "members" });
+    this.store = new HoldfastStore({ holdfast, secret, namespace: "members", linkSessions });
     this.client = new Auth0Client({
       domain: new URL(provider.issuer).host,
       clientId: provider.clientId,
@@ -74,12 +74,12 @@ export async function visit(sites: Site[], user: string): Promise<void> {
   expect(await two.see(before)).toBeNull();
 }
 
-export const openSites = (open: Open): Site[] => {
+export const openSites = (open: Open, linkSessions = false): Site[] => {
   const provider = new Provider({
     redirect_uris: [`${home}/auth/callback`],
     backchannel_logout_uri: `${home}/auth/backchannel-logout`,
   });
-  return [0, 1, 2].map((node) => new Site(open(node), provider));
+  return [0, 1, 2].map((node) => new Site(open(node), provider, linkSessions));
 };
 
 /** The tests of the store for Auth0. They run with real nodes and with the in-memory cluster. */

@@ -161,7 +161,9 @@ test("the server of docs/frontend.md keeps the session of a React application", 
 });
 
 test("the other set-ups in the documents run", async () => {
-  const [short, , fastify, production] = examples("../../../../../docs/express.md", "## Your own application");
+  const [short, fastify, production] = ["# Your own application", "# Fastify", "# In production"].map(
+    (heading) => examples("../../../../../docs/express.md", heading)[0],
+  );
   const [auth0, betterAuth] = examples("../../../../../docs/javascript.md", "## Stores for frameworks");
   await run(`import express from "express"; const app = express();\n${short}\n${production}`);
   await run(`import fastify from "fastify"; const app = fastify();\n${fastify}\nawait app.ready();`);

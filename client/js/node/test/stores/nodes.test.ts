@@ -5,6 +5,7 @@ import { type Cluster, startCluster } from "../../../testing/cluster.js";
 import * as auth0 from "./auth0.js";
 import * as betterAuth from "./better-auth.js";
 import * as express from "./express-session.js";
+import { linkContract } from "./links.js";
 
 let cluster: Cluster;
 beforeAll(async () => {
@@ -21,6 +22,7 @@ describe("with real nodes", () => {
   express.expressContract(open);
   auth0.auth0Contract(open);
   betterAuth.betterAuthContract(open);
+  linkContract(open);
 });
 
 /** Two visitors call `visit` repeatedly while `goOn` returns true, and then once more. Returns the number of visits. */

@@ -14,6 +14,7 @@ import * as auth0 from "./auth0.js";
 import * as betterAuth from "./better-auth.js";
 import { Browser } from "./browser.js";
 import { expressContract, Shop } from "./express-session.js";
+import { linkContract } from "./links.js";
 
 const minute = 60_000;
 
@@ -45,6 +46,7 @@ describe("with the twin", () => {
   expressContract(open);
   auth0.auth0Contract(open);
   betterAuth.betterAuthContract(open);
+  linkContract(open);
 });
 
 describe("what leaves the process", () => {
