@@ -1,7 +1,7 @@
 """Determines the IP address of a client behind proxies."""
 
 import re
-from typing import Optional, Tuple
+from typing import Any, Dict, Optional, Tuple
 
 from django.core.exceptions import ImproperlyConfigured
 from django.http import HttpRequest
@@ -35,3 +35,10 @@ def trusted_proxies() -> Tuple[Network, ...]:
         raise ImproperlyConfigured(
             f'HOLDFAST: TRUSTED_PROXIES must be a list of networks, such as ["192.0.2.0/24"]: {error}'
         ) from error
+
+
+def client_headers(address: Optional[str], user_agent: Optional[str]) -> Dict[str, Any]:
+    """Returns the headers that describe a user's device to a node."""
+    agent = "".join(c if c.isprintable() else "?" for c in (user_agent or "")[:512]).strip()
+    headers = {"Holdfast-Client-IP": address, "Holdfast-Client-User-Agent": agent.encode(errors="replace")}
+    return {name: value for name, value in headers.items() if value}

@@ -6,7 +6,7 @@ from typing import Any
 from django.http import HttpRequest
 
 from . import cookies
-from .addresses import address_of
+from .addresses import address_of, client_headers
 from .conf import setting
 
 
@@ -75,14 +75,7 @@ def described(request):
     These are its address and user agent. Nodes show them in the list of devices, and use them to detect that another
     client uses the session.
     """
-    headers = {}
-    address = client_address(request)
-    if address:
-        headers["Holdfast-Client-IP"] = address
-    agent = "".join(c if c.isprintable() else "?" for c in request.META.get("HTTP_USER_AGENT", "")[:512]).strip()
-    if agent:
-        headers["Holdfast-Client-User-Agent"] = agent.encode(errors="replace")
-    return headers
+    return client_headers(client_address(request), request.META.get("HTTP_USER_AGENT"))
 
 
 def client_address(request):

@@ -23,7 +23,7 @@ def list_devices(request: HttpRequest) -> List[UserSession]:
     devices: List[UserSession] = SessionService.get_active_sessions(own.user_id if own else _user(request), current=own)
     key = getattr(request, "session", None) and request.session.session_key
     for device in devices:
-        device.is_current = bool(device.is_current or key and device.id == sessions.hashed(key))
+        device.is_current = bool(device.is_current or key and device.item_key == sessions.hashed(key))
     return devices
 
 
@@ -31,7 +31,7 @@ def log_out_device(request: HttpRequest, session_id: str) -> bool:
     """Ends one of the sessions that :func:`list_devices` returns, and reports whether the user had a session with this
     id. It never ends another user's session, so the id may come from the browser.
     """
-    device = next((each for each in list_devices(request) if each.id == session_id), None)
+    device = next((each for each in list_devices(request) if session_id and session_id in (each.id, each.item_key)), None)
     own = browser.session_of(request)
     if device is None:
         return False

@@ -103,6 +103,10 @@ class SessionMiddleware(middleware.SessionMiddleware):
             if request.session.modified:
                 return unavailable(error)
             logger.warning("a session was not extended: %s", error)
+        except HoldfastError as error:
+            if error.code != "session_limit":
+                raise
+            return self.process_exception(request, error)
         except SessionInterrupted:
             if not getattr(request.session, "renewed", False):
                 raise

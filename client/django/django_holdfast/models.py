@@ -60,7 +60,7 @@ class Elsewhere(models.Model):
 class UserSession(Elsewhere):
     """A session of a user or of an anonymous visitor.
 
-    For a session of ``SESSION_ENGINE``, only ``id``, ``user_id``, ``expires_at``, and the ``created_at`` and ``device``
+    For an unlinked session of ``SESSION_ENGINE``, only ``id``, ``user_id``, ``expires_at``, and the ``created_at`` and ``device``
     of its login are set.
     """
 
@@ -87,6 +87,8 @@ class UserSession(Elsewhere):
     email: Optional[str] = None
     name: Optional[str] = None  # the login name, which users can often change
     groups: Tuple[str, ...] = ()
+    store: Optional[str] = None  # in a linked session, the namespace of the framework's session store
+    item_key: Optional[str] = None  # in a listed session of SESSION_ENGINE, the hash of its key
     read_at: Optional[datetime] = None  # when a node has answered, by the cluster's clock
 
     class Meta(Elsewhere.Meta):
@@ -101,7 +103,7 @@ class UserSession(Elsewhere):
         session = super().from_json(answer)
         session.writable_keys, session.remember = answer.get("writable_keys"), answer.get("remember")
         session.app, session.email, session.groups = answer.get("app"), answer.get("email"), tuple(answer.get("groups", ()))
-        session.name = answer.get("name")
+        session.name, session.store = answer.get("name"), answer.get("store")
         if session.expires_at is not None:
             session.read_at = session.expires_at - timedelta(seconds=answer.get("expires_in", 0))
         return session

@@ -15,7 +15,7 @@ import json
 import logging
 import re
 from datetime import timedelta
-from typing import Any, Dict, Iterable, Optional, Union
+from typing import Any, Dict, Iterable, List, Optional, Union
 
 from django.contrib.auth.signals import user_logged_in
 from django.contrib.sessions.backends.base import SessionBase
@@ -215,14 +215,14 @@ class SessionService:
         # create a new session after the user's other sessions have ended.
         if setting("IMPORTED_COOKIE"):
             get_holdfast().items(imported.namespace()).delete_owned(body["user_id"])
-        ended = json.loads(get_holdfast().write("POST", SESSIONS + "invalidate-all/", body, headers).body)["revoked"]
+        ended = revoke_user(body, headers, keep.session_key if isinstance(keep, SessionBase) else None)
         if own is not None and own.user_id == body["user_id"] and not isinstance(keep, UserSession):
             browser.take_away(request)
         return ended + sessions.end_sessions(user, keep=keep if isinstance(keep, SessionBase) else None)
 
     @staticmethod
     def get_active_sessions(user, *, current=None):
-        """Returns all live sessions of a user, newest first, followed by those of ``SESSION_ENGINE``.
+        """Returns all live sessions of a user, newest first, followed by the unlinked ones of ``SESSION_ENGINE``.
 
         ``current`` is the session of the caller. It is marked with ``is_current``.
         """
@@ -233,7 +233,7 @@ class SessionService:
             active += map(UserSession.from_json, page["sessions"])
             query["cursor"] = page.get("next")
             if not query["cursor"]:
-                return active + djangos_own(user)
+                return active + djangos_own(user, active)
 
     @staticmethod
     def get_session_events(user=None, *, session_id=None, type=None, after=None, limit=100):
@@ -371,16 +371,32 @@ def end_others(request: HttpRequest) -> None:
             pass  # it has already ended
 
 
-def djangos_own(user):
-    """Returns the sessions that a user has through SESSION_ENGINE."""
-    active = []
+def revoke_user(body: Dict[str, Any], headers: Dict[str, Any], kept_key: Optional[str]) -> int:
+    """Logs a user out everywhere, except in the session of SESSION_ENGINE with the key ``kept_key``. That may be linked
+    whatever this process's settings are.
+    """
+    kept = kept_key and sessions.get_items().get(sessions.hashed(kept_key), strong=True)
+    if kept and kept.session_id:
+        try:
+            return revoke_user({**body, "keep_id": kept.session_id}, headers, None)
+        except NotFoundError:
+            pass  # it isn't among the sessions that this call ends
+    return int(json.loads(get_holdfast().write("POST", SESSIONS + "invalidate-all/", body, headers).body)["revoked"])
+
+
+def djangos_own(user: Any, listed: Iterable[UserSession] = ()) -> List[UserSession]:
+    """Returns the sessions that a user has through SESSION_ENGINE. Those in ``listed`` only get their ``item_key``."""
+    active, linked = [], {session.id: session for session in listed}
     for key in sessions.get_items().keys(users.primary_key_of(user) or "nobody"):
         item = sessions.find(key)
-        if item is not None:
+        if item is not None and item.session_id in linked:
+            linked[item.session_id].item_key = key
+        elif item is not None:
             login = sessions.SessionStore().decode(item.value.decode(errors="replace")).get(sessions.LOGIN, {})
             expires_at = timezone.now() + timedelta(seconds=item.ttl)
             known = {"created_at": parse_datetime(login.get("time", "")), "device": login.get("device")}
             active.append(UserSession(id=key, user_id=users.id_of(user), expires_at=expires_at, **known))
+            active[-1].item_key = key
     return active
 
 

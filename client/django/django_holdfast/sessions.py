@@ -4,7 +4,8 @@
 
 Each session is an item. Its key is the SHA-256 of the session key, so that the cluster never receives the key itself.
 Its value is the text that the table ``django_session`` would contain, signed with the ``SECRET_KEY``. Its owner is the
-logged-in user, so that :func:`end_sessions` can end all sessions of a user atomically.
+logged-in user, so that :func:`end_sessions` can end all sessions of a user atomically. With ``LINK_SESSIONS``, the cluster
+links the item of each login to a session of its own.
 
 A session that ends during a request stays ended, even if the request saves it.
 
@@ -19,6 +20,7 @@ name, because that session must stay ended.
 
 from hashlib import sha256
 from typing import Any, Dict, Optional
+from urllib.parse import urlencode
 
 from asgiref.sync import sync_to_async
 from django.conf import settings
@@ -30,8 +32,8 @@ from django.utils import timezone
 from django.utils.crypto import get_random_string
 
 from . import users
-from .addresses import address_of
-from .client import Item, UnavailableError, VersionConflictError
+from .addresses import address_of, client_headers
+from .client import Item, NotFoundError, UnavailableError, VersionConflictError
 from .conf import get_holdfast, setting
 
 # When the key of a session changes, this value is stored under the old key. It cannot be confused with a session,
@@ -84,6 +86,21 @@ def note_login(request: Optional[HttpRequest], **_: Any) -> None:
         session[LOGIN] = {"time": timezone.now().isoformat(), "device": device}
 
 
+def links_sessions() -> bool:
+    """Reports whether logins are linked. They aren't while a second engine has them, which no logout would reach."""
+    return bool(setting("LINK_SESSIONS")) and settings.SESSION_ENGINE != "django_holdfast.shadow"
+
+
+def login_headers(data: Dict[str, Any], replaces: str = "") -> Optional[Dict[str, Any]]:
+    """Returns the headers that link a session with this data, or None if it isn't to be linked."""
+    user = links_sessions() and users.id_of_primary_key(data.get(USER_ID))
+    if not user:
+        return None
+    device = data.get(LOGIN, {}).get("device", {})
+    login = urlencode({"user": user, "replaces": replaces}, errors="replace")
+    return {"Holdfast-Login": login, **client_headers(device.get("ip"), device.get("user_agent"))}
+
+
 class SessionStore(SessionBase):
     """Django's session store. Django's asynchronous methods call these methods in a thread."""
 
@@ -100,6 +117,8 @@ class SessionStore(SessionBase):
     _modified = False
     _sets_cookie = False  # whether Django's middleware has decided to set the cookie after the next save
     _is_new = False  # whether this object has created the key, so that no other request knows it
+    _linked_owner: Optional[str] = None  # the owner of the stored item if it's linked; saves then needn't look up the user
+    _replaces = ""  # during cycle_key, the item whose session moves to the new key
 
     # Set by Holdfast's middleware, which handles a save that fails because the key was replaced. Django's own would
     # respond with 400, so ``modified`` must otherwise read the session again.
@@ -143,7 +162,9 @@ class SessionStore(SessionBase):
             self._abandoned, self._session_key = self.session_key, None
             return {}
         self._etag = item.etag
-        return self.decode(item.value.decode(errors="replace"))
+        data: Dict[str, Any] = self.decode(item.value.decode(errors="replace"))
+        self._linked_owner = item.session_id and str(data.get(USER_ID, ""))
+        return data
 
     def exists(self, session_key):
         return bool(session_key) and find(hashed(session_key)) is not None
@@ -169,12 +190,14 @@ class SessionStore(SessionBase):
             return
         value, owner = self.encode(data).encode(), str(data.get(USER_ID, ""))
         if must_create:
-            self._etag = get_items().store(hashed(self.session_key), value, seconds, owner=owner, if_absent=True)
+            key, login = hashed(self.session_key), login_headers(data, self._replaces)
+            self._etag = get_items().store(key, value, seconds, owner=owner, if_absent=True, login=login)
             self.renewed, self._is_new = False, True
             if self._etag is None:
                 raise CreateError
         else:
             self._replace(value, seconds, owner)
+        self._linked_owner = owner
         if owner and self._abandoned:
             get_items().put(hashed(self._abandoned) + REPLACED, RENEWED, RENEWED_TTL)
             self._abandoned = None
@@ -192,14 +215,15 @@ class SessionStore(SessionBase):
                     raise UpdateError
                 return
             if self._etag is not None:
-                self._etag = get_items().store(key, value, seconds, owner=owner, if_match=self._etag)
+                login = None if owner == self._linked_owner else login_headers(self._session)
+                self._etag = get_items().store(key, value, seconds, owner=owner, if_match=self._etag, login=login)
                 if self._etag is not None:
                     return
             item = get_items().get(key)
             self._notice(item)
             if item is None and not self.renewed:
                 raise UpdateError
-            self._etag = item and item.etag
+            self._etag, self._linked_owner = item and item.etag, None
         raise VersionConflictError("version_conflict", f"other requests changed the session {MOST_ATTEMPTS} times")
 
     def delete(self, session_key=None):
@@ -219,7 +243,13 @@ class SessionStore(SessionBase):
         request fails.
         """
         data, old, marked = self._session, self.session_key, self.renewed
-        self.create()
+        self._replaces = hashed(old) if old and not marked else ""
+        try:
+            self.create()
+        except NotFoundError:
+            pass  # the login has ended, so storing the marker fails, too
+        finally:
+            self._replaces = ""
         self._session_cache = data
         if not old or marked:
             return

@@ -1,10 +1,12 @@
 """Values under keys that the application chooses, for example for session stores."""
 
 import json
+import logging
 import math
 import re
 from base64 import b64encode
-from typing import Dict, Iterator, List, Optional, Tuple
+from functools import lru_cache
+from typing import Any, Dict, Iterator, List, Optional, Tuple
 from urllib.parse import quote
 
 from .errors import HoldfastError, NotFoundError, VersionConflictError
@@ -14,14 +16,17 @@ LARGEST = 64 * 1024  # maximum size of a value in bytes
 
 
 class Item:
-    """A stored value. ``ttl`` is the remaining time to live in seconds. Each write gives the item a new ``etag``."""
+    """A stored value. ``ttl`` is the remaining time to live in seconds. Each write gives the item a new ``etag``.
+    ``session_id`` is the id of the session that the item is linked to, or None.
+    """
 
-    __slots__ = ("value", "ttl", "etag")
+    __slots__ = ("value", "ttl", "etag", "session_id")
 
     def __init__(self, answer) -> None:
         self.value = answer.body
         self.ttl = int(answer.headers["Holdfast-TTL"])
         self.etag = answer.headers["ETag"]
+        self.session_id: Optional[str] = answer.headers.get("Holdfast-Session-Id")
 
 
 def owned(owner: Optional[str]) -> Tuple[Dict[str, bytes], Dict[str, str]]:
@@ -41,6 +46,13 @@ def owned(owner: Optional[str]) -> Tuple[Dict[str, bytes], Dict[str, str]]:
 def whole(text: Optional[str]) -> str:
     """Replaces unpaired surrogates, which cannot be encoded, by U+FFFD. Returns "" for None."""
     return (text or "").encode("utf-16-le", "surrogatepass").decode("utf-16-le", "replace")
+
+
+@lru_cache(maxsize=None)
+def _warn_unlinked() -> None:
+    logging.getLogger("django_holdfast").warning(
+        "logins work, but Holdfast can't link them to sessions yet: upgrade all nodes, and then adopt the logins"
+    )
 
 
 class Items:
@@ -76,8 +88,12 @@ class Items:
         owner: str = "",
         if_match: Optional[str] = None,
         if_absent: bool = False,
+        login: Optional[Dict[str, Any]] = None,
     ) -> Optional[str]:
-        """Creates or replaces an item. Returns its new ETag, or None if a precondition did not hold."""
+        """Creates or replaces an item. Returns its new ETag, or None if a precondition did not hold.
+
+        ``login`` has the headers that link the item to a session, such as Holdfast-Login.
+        """
         # Check the size before sending. If a request is far too large, the node closes the connection early, and the
         # client would treat the node as failed.
         if len(value) > LARGEST:
@@ -89,10 +105,20 @@ class Items:
             headers["If-None-Match"] = "*"
         header, query = owned(owner)
         try:
-            answer = self._holdfast.write("PUT", self._at(key), value, {**headers, **header}, query=query)
+            answer = self._holdfast.write("PUT", self._at(key), value, {**headers, **header, **(login or {})}, query=query)
         except VersionConflictError:
             return None
+        if login and not answer.headers.get("Holdfast-Session-Id"):
+            _warn_unlinked()
         return answer.headers["ETag"]
+
+    def link(self, key: str, login: Dict[str, Any], *, if_match: str) -> bool:
+        """Links an item to a session, unless its ETag has changed. Returns whether a session was created."""
+        try:
+            answer = self._holdfast.write("POST", self._at(key) + "link/", None, {**login, "If-Match": if_match})
+        except VersionConflictError:
+            return False
+        return bool(json.loads(answer.body)["adopted"])
 
     def create_many(self, rows) -> List[bool]:
         """Creates up to 512 items in one call of up to 1 MiB. Each row has a key, a value, a time to live in seconds
