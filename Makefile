@@ -152,7 +152,7 @@ test-redis: build bin/gotestsum ## test applications that were written for Redis
 .PHONY: test-frameworks
 test-frameworks: export PATH := $(HOME)/.cache/holdfast/frameworks/bin:$(PATH)
 test-frameworks: build build-js bin/gotestsum ## run the same scenarios against every web framework on real nodes; ARGS='-run /Flask' selects some
-	@scripts/ci-packages frameworks
+	@scripts/ci-packages frameworks && scripts/ci-packages redis-server
 	@cd client/frameworks && $(NPM_CI) && for each in node react next; do \
 		rm -rf node_modules/@holdfast/$$each/{dist,cjs} && cp -R ../js/$$each/{package.json,dist,cjs} node_modules/@holdfast/$$each || exit; done
 	@cd client/frameworks && HOLDFAST_BIN=$(ROOT)/bin/holdfast $(GOTESTSUM) -- $(LONG) -count=1 . $(ARGS)

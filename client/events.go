@@ -42,6 +42,7 @@ type Event struct {
 	Reason    string    `json:"reason"`  // why the session was revoked or evicted or looks suspicious, or why the login was refused
 
 	Impersonator *Impersonator `json:"act,omitempty"`    // the staff member who acts for the user, or nil
+	Store        string        `json:"store,omitempty"`  // for a linked session, the namespace of its item
 	Device       *Device       `json:"device,omitempty"` // nil for updates and refreshes, and if it is unknown
 	Key          string        `json:"key,omitempty"`    // the name of the API key that caused the event, or ""
 }

@@ -31,6 +31,7 @@ import (
 	"time"
 
 	"github.com/alexedwards/scs/v2"
+	gorilla "github.com/gorilla/sessions"
 
 	holdfast "github.com/holdfastdb/holdfast/client"
 	"github.com/holdfastdb/holdfast/client/gorillastore"
@@ -41,7 +42,7 @@ import (
 	"github.com/holdfastdb/holdfast/client/webhooks"
 )
 
-var _ = []any{template.New, tokens.New, webhooks.New, errors.Is, fmt.Fprintln, log.Print, time.Now, scs.New, gorillastore.New, scsstore.New, twin.New, web.New}
+var _ = []any{template.New, tokens.New, webhooks.New, errors.Is, fmt.Fprintln, log.Print, time.Now, scs.New, gorilla.NewSession, gorillastore.New, scsstore.New, twin.New, web.New}
 `
 
 const snippet = `

@@ -36,6 +36,20 @@ func itemContract(t *testing.T, hf *holdfast.Client) {
 		_, err := items.Get(ctx, "nothing")
 		wantError(t, err, holdfast.ErrNotFound)
 	})
+	t.Run("ends with its linked session", func(t *testing.T) {
+		items, user := open(), rand.Text()+" &é"
+		for _, key := range []string{"a", "a", "b"} {
+			must.Get(items.Set(ctx, key, nil, time.Hour, holdfast.Owner(user), holdfast.LinkSession(), holdfast.ForClient("192.0.2.7", "")))(t)
+		}
+		must.Do(t, items.Delete(ctx, "b"))
+		all := must.Get(hf.User(user).List(ctx, holdfast.Strong()))(t).Sessions
+		if len(all) != 1 || all[0].Store == "" || all[0].Device.IP != "192.0.2.7" || all[0].ExpiresIn < 3000 {
+			t.Errorf("the sessions are %+v", all)
+		}
+		must.Get(hf.User(user).RevokeAll(ctx))(t)
+		_, err := items.Get(ctx, "a")
+		wantError(t, err, holdfast.ErrNotFound)
+	})
 	t.Run("has 64 KiB at most", func(t *testing.T) {
 		items, full, tooLarge := open(), make([]byte, 64<<10), &holdfast.Error{Code: holdfast.CodePayloadTooLarge}
 		must.Get(items.Set(ctx, "a", full, time.Minute))(t)

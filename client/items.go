@@ -8,6 +8,7 @@ import (
 	"net/url"
 	"strconv"
 	"strings"
+	"sync"
 	"time"
 	"unicode"
 	"unicode/utf8"
@@ -85,12 +86,23 @@ func (i *Items) Set(ctx context.Context, key string, value []byte, ttl time.Dura
 	if t.absent {
 		header.Set("If-None-Match", "*")
 	}
+	links := t.linked && t.owner != ""
+	if links {
+		header.Set("Holdfast-Login", "user="+url.QueryEscape(t.owner))
+	}
 	a, err := i.write(ctx, http.MethodPut, key, owned, header, &content{t.contentType, value}, t)
 	if err != nil {
 		return "", err
 	}
+	if links && a.header.Get("Holdfast-Session-Id") == "" {
+		warnUnlinked()
+	}
 	return a.etag(), nil
 }
+
+var warnUnlinked = sync.OnceFunc(func() {
+	slog.Warn("logins work, but Holdfast can't link them to sessions yet: upgrade all nodes, and then adopt the logins")
+})
 
 // NewItem is an item for SetMany.
 type NewItem struct {

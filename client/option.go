@@ -25,6 +25,7 @@ type terms struct {
 	absent      bool
 	contentType string
 	owner       string
+	linked      bool
 	limit       int
 	after       string
 	keepCurrent bool
@@ -129,6 +130,12 @@ func ContentType(media string) Option {
 // this owner.
 func Owner(owner string) Option {
 	return func(t *terms) { t.owner = validText(owner) }
+}
+
+// LinkSession makes Set link an item with an Owner to a session of that user. Whatever ends one then ends the other.
+// ForClient describes the device.
+func LinkSession() Option {
+	return func(t *terms) { t.linked = true }
 }
 
 // Limit sets the maximum number of entries in a page.

@@ -28,6 +28,7 @@ type Session struct {
 	WritableKeys []string `json:"writable_keys,omitzero"` // the only fields of Data that the user may write; nil if there is no list
 	Remember     *bool    `json:"remember,omitempty"`     // whether the cookie outlives the browser; nil if the login made no choice
 	Confined     bool     `json:"confined,omitempty"`     // whether a tenant key created the session
+	Store        string   `json:"store,omitempty"`        // in a linked session, the namespace of its item
 
 	// These fields are for forward authentication. See NewSession.
 	App    string   `json:"app,omitempty"`

@@ -59,5 +59,8 @@ func callsPerPage(t *testing.T, s *shop) {
 	if s.name == "Django engine" {
 		toChange += 2 // the view saves, and then Django's own middleware checks the key and saves again
 	}
+	if s.name == "Fastify" {
+		toChange++ // a save reads the session's generation first
+	}
 	pin("a page that changes it", toChange, func(i int) { b.patch("n", i).want(200) })
 }

@@ -26,6 +26,7 @@ const (
 	originCheck     feature = "a check of the origin"
 	cacheHeaders    feature = "headers for caches"
 	stepUp          feature = "step-up and rotation"
+	lateResponses   feature = "late responses that leave the cookie alone"
 	outageStatus    feature = "status 503 during an outage"
 )
 
@@ -68,6 +69,15 @@ var frameworks = []framework{
 	{name: "express-session", cookie: "sessionid", command: tool("node", "express-session.js"), lacks: map[feature]string{
 		ownSessions: ownCookie, stepUp: ownCookie, cacheHeaders: ownCookie,
 		originCheck: "express-session leaves this to other middleware",
+	}},
+	{name: "Passport", cookie: "sessionid", command: tool("node", "express-session.js", "passport"), lacks: map[feature]string{
+		ownSessions: ownCookie, stepUp: ownCookie, cacheHeaders: ownCookie,
+		originCheck: "express-session leaves this to other middleware",
+	}},
+	{name: "Fastify", cookie: "sessionid", command: tool("node", "fastify.js"), lacks: map[feature]string{
+		ownSessions: ownCookie, stepUp: ownCookie, cacheHeaders: ownCookie,
+		originCheck:   "@fastify/session leaves this to other plugins",
+		lateResponses: "@fastify/session clears every cookie whose session it doesn't find, and a store never sees the response",
 	}},
 	{name: "Django engine", cookie: "sessionid", command: gunicorn("shop_django_engine:app", "--threads=4"), lacks: map[feature]string{
 		ownSessions: ownCookie, stepUp: ownCookie, cacheHeaders: ownCookie,
@@ -145,13 +155,14 @@ var scenarios = []scenario{
 	needs("LoginReplacesTheSession", loginReplacesTheSession),
 	needs("DoubleClick", doubleClick, ownSessions),
 	needs("FailedLoginCanBeRepeated", failedLoginCanBeRepeated, ownSessions),
-	needs("LateRequest", lateRequest),
-	needs("RequestInFlight", requestInFlight),
-	needs("LateRequestOfThePreviousUser", lateRequestOfThePreviousUser),
+	needs("LateRequest", lateRequest, lateResponses),
+	needs("RequestInFlight", requestInFlight, lateResponses),
+	needs("LateRequestOfThePreviousUser", lateRequestOfThePreviousUser, lateResponses),
 	needs("EndedSessionBecomesAGuest", endedSessionBecomesAGuest),
 	needs("LogOutEverywhere", logOutEverywhere),
 	needs("LogOutOthers", logOutOthers, ownSessions),
 	needs("Devices", devices),
+	needs("OperatorEndsLogins", operatorEndsLogins),
 	needs("DevicesOfAGuest", devicesOfAGuest),
 
 	needs("WritableFields", writableFields, ownSessions),

@@ -7,6 +7,7 @@ import (
 	"slices"
 	"testing"
 
+	holdfast "github.com/holdfastdb/holdfast/client"
 	"github.com/holdfastdb/holdfast/client/internal/must"
 )
 
@@ -216,4 +217,16 @@ func devicesOfAGuest(t *testing.T, s *shop) {
 		b.post("/devices/logout", body{"id": id}).want(401)
 	}
 	victim.get("/account").want(200)
+}
+
+func operatorEndsLogins(t *testing.T, s *shop) {
+	user := newUser()
+	phone, laptop := s.loggedIn(t, user, "User-Agent: phone"), s.loggedIn(t, user)
+	all := must.Get(s.hf.User(user).List(t.Context(), holdfast.Strong()))(t).Sessions
+	if len(all) != 2 || all[0].Device.UserAgent != "phone" && all[1].Device.UserAgent != "phone" {
+		t.Fatalf("want the laptop and the phone, got %+v", all)
+	}
+	laptop.copy().duringRequest(func() { must.Get(s.hf.User(user).RevokeAll(t.Context()))(t) })
+	laptop.get("/account").want(401)
+	phone.get("/account").want(401)
 }

@@ -168,3 +168,10 @@ func returnFetchedResponse(t *testing.T, s *shop) {
 		r.failf("want the upstream's headers and the session's")
 	}
 }
+
+func TestExpressGuide(t *testing.T) {
+	t.Parallel()
+	cluster := nodes.Start(t)
+	must.Do(t, build("apps", "env", "HOLDFAST_ADDR="+strings.Join(cluster.Addresses(), ","), "HOLDFAST_KEY="+cluster.Key, "SHOP_DIR="+t.TempDir(),
+		toolPath(t, "node"), "--test", "--test-timeout=120000", "--test-force-exit", "express-guide.test.js"))
+}

@@ -13,11 +13,13 @@ package gorillastore
 
 import (
 	"bytes"
+	"cmp"
 	"crypto/sha256"
 	"encoding/gob"
 	"encoding/hex"
 	"errors"
 	"fmt"
+	"net"
 	"net/http"
 	"slices"
 	"time"
@@ -42,6 +44,9 @@ type Store struct {
 	// Owner returns the id of the user to whom a session belongs. Items.DeleteOwned can then end all sessions of a user in
 	// one step. Default: sessions have no owner.
 	Owner func(*sessions.Session) string
+	// LinkSessions makes each session with an Owner a Holdfast session, which operators can see and end. The device's
+	// address is the request's RemoteAddr.
+	LinkSessions bool
 
 	items *holdfast.Items
 }
@@ -97,7 +102,7 @@ func (s *Store) New(r *http.Request, name string) (*sessions.Session, error) {
 // Save saves a session of at most 64 KiB and sets its cookie. Call it before writing the response body.
 func (s *Store) Save(r *http.Request, w http.ResponseWriter, session *sessions.Session) error {
 	if session.Options.MaxAge < 0 {
-		if err := s.delete(r, session); err != nil {
+		if err := s.delete(r, session, false); err != nil {
 			return err
 		}
 		http.SetCookie(w, sessions.NewCookie(session.Name(), "", session.Options))
@@ -114,15 +119,21 @@ func (s *Store) Save(r *http.Request, w http.ResponseWriter, session *sessions.S
 	if id == "" {
 		id, only = newID(), holdfast.IfAbsent()
 	}
-	owner := ""
+	options := []holdfast.Option{only}
 	if s.Owner != nil {
-		owner = s.Owner(session)
+		options = append(options, holdfast.Owner(s.Owner(session)))
+	} else if s.LinkSessions {
+		return errors.New("gorillastore: LinkSessions needs Owner")
+	}
+	if s.LinkSessions {
+		ip, _, _ := net.SplitHostPort(r.RemoteAddr)
+		options = append(options, holdfast.LinkSession(), holdfast.ForClient(cmp.Or(ip, r.RemoteAddr), r.UserAgent()))
 	}
 	ttl := time.Duration(min(session.Options.MaxAge, longest)) * time.Second
 	if ttl == 0 {
 		ttl = min(s.BrowserSession, longest*time.Second)
 	}
-	_, err := s.items.Set(r.Context(), key(id), value.Bytes(), ttl, only, holdfast.Owner(owner))
+	_, err := s.items.Set(r.Context(), key(id), value.Bytes(), ttl, options...)
 	if errors.Is(err, holdfast.ErrVersionConflict) {
 		return nil // the session has ended
 	}
@@ -136,24 +147,33 @@ func (s *Store) Save(r *http.Request, w http.ResponseWriter, session *sessions.S
 
 // Renew deletes the stored session. The next Save stores it under a new id. Call Renew before a change of privileges,
 // such as a login, so that a stolen or planted id becomes useless. If the session has ended during the request, the
-// next Save creates a new session with the same values.
+// next Save creates a new session with the same values. With LinkSessions, a login stays ended instead, and Renew
+// returns holdfast.ErrSessionInvalid.
 func (s *Store) Renew(r *http.Request, session *sessions.Session) error {
-	if err := s.delete(r, session); err != nil {
-		return err
+	err := s.delete(r, session, s.LinkSessions && s.Owner != nil && s.Owner(session) != "")
+	if errors.Is(err, holdfast.ErrVersionConflict) {
+		return holdfast.ErrSessionInvalid
 	}
-	session.ID = ""
-	return nil
+	if err == nil {
+		session.ID = ""
+	}
+	return err
 }
 
 // delete deletes a session, and the sessions in other cookies of the request with the same name. Otherwise the browser
 // would continue with one of these.
-func (s *Store) delete(r *http.Request, session *sessions.Session) error {
+func (s *Store) delete(r *http.Request, session *sessions.Session, mustExist bool) error {
 	ids, _ := read(r, session.Name())
-	if session.ID != "" && !slices.Contains(ids, session.ID) {
+	if session.ID != "" {
 		ids = append(ids, session.ID)
 	}
-	for _, id := range ids {
-		if err := s.items.Delete(r.Context(), key(id)); err != nil {
+	slices.Sort(ids)
+	for _, id := range slices.Compact(ids) {
+		var options []holdfast.Option
+		if mustExist && id == session.ID {
+			options = append(options, holdfast.IfMatch("*"))
+		}
+		if err := s.items.Delete(r.Context(), key(id), options...); err != nil {
 			return err
 		}
 	}

@@ -263,3 +263,22 @@ func TestTheClusterKnowsNoID(t *testing.T) {
 	}
 	a.want(page.Keys[0], nil)
 }
+
+func TestLinkSessions_RenewDoesNotUndoALogout(t *testing.T) {
+	cluster := twin.New(twin.Config{})
+	a, hf := newApp(t, cluster), cluster.Client()
+	defer hf.Close()
+	a.LinkSessions, a.Owner = true, func(*sessions.Session) string { return "ada" }
+	login := a.load(a.begin())
+	must.Do(t, a.Renew(login.request, login.Session))
+	cookie := login.save()
+
+	slow := a.load(cookie)
+	must.Get(hf.User("ada").RevokeAll(t.Context()))(t)
+	if err := a.Renew(slow.request, slow.Session); !errors.Is(err, holdfast.ErrSessionInvalid) {
+		t.Errorf("Renew returns %v", err)
+	}
+	if slow.save() != "" || !a.load(cookie).IsNew {
+		t.Error("the login is back")
+	}
+}

@@ -6,7 +6,7 @@
 //
 // If a session is destroyed, renewed or expires during a request, that request cannot restore it: its commit is dropped
 // without an error. Many other stores would save the session again and undo the logout. There is one exception: if the
-// request calls RenewToken, the session is saved again under a new token.
+// request calls RenewToken, the session is saved again under a new token, unless Store.LinkSessions is set.
 //
 // The cluster only gets the SHA-256 hash of a token. Do not set scs's own option HashTokenInStore: Iterate could then not
 // end sessions. The encoded data of a session may have up to 64 KiB.
@@ -36,9 +36,14 @@ type Store struct {
 	// session manager's Codec. Items.DeleteOwned can then end all sessions of a user in one step. Default: sessions have
 	// no owner. Set it before the first request.
 	Owner func(data []byte) string
+	// LinkSessions makes each session with an Owner a Holdfast session, which operators can see and end. If such a login
+	// ends during a request, that request's RenewToken and Destroy return holdfast.ErrSessionInvalid, so that no new
+	// token undoes the logout. Set it before the first request.
+	LinkSessions bool
 
 	items   *holdfast.Items
 	found   recent
+	logins  recent // the keys that had a linked session when they were found
 	deleted deletions
 }
 
@@ -75,6 +80,9 @@ func (s *Store) FindCtx(ctx context.Context, token string) (b []byte, found bool
 		return nil, false, err
 	}
 	s.found.add(key(token))
+	if s.LinkSessions && s.Owner != nil && s.Owner(item.Value) != "" {
+		s.logins.add(key(token))
+	}
 	return item.Value, true, nil
 }
 
@@ -94,13 +102,18 @@ func (s *Store) CommitCtx(ctx context.Context, token string, b []byte, expiry ti
 func (s *Store) set(ctx context.Context, token string, b []byte, expiry time.Time, options ...holdfast.Option) error {
 	ttl := min(time.Until(expiry), longest)
 	if ttl <= 0 {
-		return s.DeleteCtx(ctx, token)
+		return s.delete(ctx, token)
 	}
 	if strings.HasPrefix(token, stored) {
 		options = append(options, holdfast.IfMatch("*"))
 	}
 	if s.Owner != nil {
 		options = append(options, holdfast.Owner(s.Owner(b)))
+	} else if s.LinkSessions {
+		return errors.New("scsstore: LinkSessions needs Owner")
+	}
+	if s.LinkSessions {
+		options = append(options, holdfast.LinkSession())
 	}
 	_, err := s.items.Set(ctx, key(token), b, ttl, options...)
 	if errors.Is(err, holdfast.ErrVersionConflict) {
@@ -112,12 +125,23 @@ func (s *Store) set(ctx context.Context, token string, b []byte, expiry time.Tim
 	return err
 }
 
-// DeleteCtx deletes a session. It returns no error if the session does not exist.
+// DeleteCtx deletes a session. It returns no error if the session does not exist, except as LinkSessions describes.
 func (s *Store) DeleteCtx(ctx context.Context, token string) error {
+	if strings.HasPrefix(token, stored) || !s.logins.has(key(token)) {
+		return s.delete(ctx, token)
+	}
+	err := s.delete(ctx, token, holdfast.IfMatch("*"))
+	if errors.Is(err, holdfast.ErrVersionConflict) {
+		return holdfast.ErrSessionInvalid
+	}
+	return err
+}
+
+func (s *Store) delete(ctx context.Context, token string, options ...holdfast.Option) error {
 	if token == "" {
 		return nil // the session was never committed
 	}
-	err := s.items.Delete(ctx, key(token))
+	err := s.items.Delete(ctx, key(token), options...)
 	if err == nil {
 		s.deleted.note(ctx, key(token))
 	}
@@ -159,8 +183,8 @@ func (s *Store) Commit(token string, b []byte, expiry time.Time) error {
 	return s.set(context.Background(), token, b, expiry)
 }
 
-// Delete is DeleteCtx without a context.
-func (s *Store) Delete(token string) error { return s.DeleteCtx(context.Background(), token) }
+// Delete deletes a session, if it exists. Session managers call DeleteCtx instead.
+func (s *Store) Delete(token string) error { return s.delete(context.Background(), token) }
 
 // All is AllCtx without a context.
 func (s *Store) All() (map[string][]byte, error) { return s.AllCtx(context.Background()) }

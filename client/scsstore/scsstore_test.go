@@ -2,6 +2,7 @@ package scsstore_test
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"net/http"
 	"strings"
@@ -253,4 +254,23 @@ type sniffer struct {
 func (s *sniffer) RoundTrip(r *http.Request) (*http.Response, error) {
 	s.seen = append(s.seen, fmt.Sprint(r.URL, r.Header))
 	return s.way.RoundTrip(r)
+}
+
+func TestLinkSessions_RenewTokenDoesNotUndoALogout(t *testing.T) {
+	cluster := twin.New(twin.Config{})
+	a, hf := newApp(t, cluster), cluster.Client()
+	defer hf.Close()
+	store := a.Store.(*scsstore.Store)
+	store.LinkSessions, store.Owner = true, func([]byte) string { return "ada" }
+	login := a.load(a.begin())
+	must.Do(t, a.RenewToken(login))
+	token := a.commit(login)
+	a.want(token, 1)
+
+	slow := a.load(token)
+	must.Get(hf.User("ada").RevokeAll(t.Context()))(t)
+	if err := a.RenewToken(slow); !errors.Is(err, holdfast.ErrSessionInvalid) {
+		t.Errorf("RenewToken returns %v", err)
+	}
+	a.want(a.commit(slow), 0)
 }

@@ -18,13 +18,15 @@ type item struct {
 	owner   string
 	version uint64
 	expires time.Time
+	session *session // nil unless the item is linked
 }
 
 func etag(version uint64) string { return `"` + strconv.FormatUint(version, 10) + `"` }
 
 // item returns the live item with this name, or nil.
 func (t *Twin) item(name itemName) *item {
-	if found := t.items[name]; found != nil && t.log.now().Before(found.expires) {
+	found := t.items[name]
+	if found != nil && t.log.now().Before(found.expires) && (found.session == nil || slices.Contains(t.sessions.all, found.session)) {
 		return found
 	}
 	return nil
@@ -95,7 +97,11 @@ func (c *call) owner() string {
 
 func (c *call) itemHeader(i *item) map[string]string {
 	left := i.expires.Sub(c.twin.log.now()) / time.Second
-	return map[string]string{"ETag": etag(i.version), "Holdfast-TTL": strconv.Itoa(int(left))}
+	header := map[string]string{"ETag": etag(i.version), "Holdfast-TTL": strconv.Itoa(int(left))}
+	if i.session != nil {
+		header["Holdfast-Session-Id"] = i.session.ID
+	}
+	return header
 }
 
 func (c *call) getItem(_ itemName, found *item) (reply, error) {
@@ -134,6 +140,7 @@ func (c *call) keep(name itemName, before, made *item, ttl time.Duration) int {
 	c.twin.log.write()
 	made.version, made.expires = c.twin.log.index, c.twin.log.now().Add(ttl)
 	c.twin.items[name] = made
+	c.link(name, before, made)
 	if before == nil {
 		return http.StatusCreated
 	}
@@ -180,7 +187,7 @@ func (c *call) putItems() (reply, error) {
 
 func (c *call) deleteItem(name itemName, _ *item) (reply, error) {
 	c.twin.log.write()
-	delete(c.twin.items, name)
+	c.removeItem(name, "logout")
 	return reply{status: http.StatusNoContent}, nil
 }
 
@@ -194,6 +201,7 @@ func (c *call) touchItem(_ itemName, found *item) (reply, error) {
 	}
 	c.twin.log.write()
 	found.expires = c.twin.log.now().Add(ttl)
+	c.followItem(found)
 	return reply{status: http.StatusNoContent, header: c.itemHeader(found)}, nil
 }
 
@@ -202,7 +210,7 @@ func (c *call) takeItem(name itemName, found *item) (reply, error) {
 		return reply{}, notFound()
 	}
 	c.twin.log.write()
-	delete(c.twin.items, name)
+	c.removeItem(name, "logout")
 	return reply{header: map[string]string{"Content-Type": found.media}, body: found.value}, nil
 }
 
@@ -269,7 +277,7 @@ func (c *call) deleteOwned() (reply, error) {
 	c.twin.log.write()
 	keys := c.keys(owner)
 	for _, key := range keys {
-		delete(c.twin.items, itemName{c.PathValue("namespace"), key})
+		c.removeItem(itemName{c.PathValue("namespace"), key}, "everywhere")
 	}
 	return reply{body: map[string]any{"deleted": len(keys), "index": c.twin.log.index}}, nil
 }

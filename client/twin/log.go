@@ -69,7 +69,7 @@ func (l *eventLog) record(what holdfast.EventType, about *session, reason string
 	}
 	l.events = append(l.events, event{place: at, Event: holdfast.Event{
 		ID: at.String(), Type: what, Time: l.now(), SessionID: about.ID, UserID: about.UserID, TenantID: about.TenantID,
-		Version: about.Version, Reason: reason, Impersonator: impersonator, Device: device,
+		Version: about.Version, Reason: reason, Impersonator: impersonator, Device: device, Store: about.Store,
 	}})
 	close(l.news)
 	l.news = make(chan struct{})

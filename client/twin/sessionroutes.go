@@ -57,6 +57,7 @@ type newSession struct {
 
 	idle, absolute time.Duration
 	impersonator   *holdfast.Impersonator
+	store          string
 }
 
 func (n *newSession) timeouts() error {

@@ -128,7 +128,7 @@ func (s *sessions) create(want *newSession, from client, replaced *session) *ses
 		UserID: want.UserID, TenantID: want.TenantID, Version: 1, Auth: want.Auth,
 		CreatedAt: now, UpdatedAt: now, LastActiveAt: now, AbsoluteExpiresAt: now.Add(want.absolute),
 		Device:       holdfast.Device{IP: from.ip, UserAgent: from.agent, Name: from.agent, FirstIP: from.ip},
-		Impersonator: want.impersonator, WritableKeys: want.WritableKeys, Remember: want.Remember,
+		Impersonator: want.impersonator, WritableKeys: want.WritableKeys, Remember: want.Remember, Store: want.store,
 		App: want.App, Email: want.Email, Name: want.Name, Groups: slices.Compact(slices.Sorted(slices.Values(want.Groups))),
 	}
 	created.addToken(now)

@@ -32,6 +32,7 @@ def start(urls: str, session_middleware: str, **more: Any) -> Any:
         SESSION_COOKIE_SECURE=True,
         HOLDFAST={
             "NAMESPACE": urls,
+            "LINK_SESSIONS": True,
             "USER_ID_FIELD": "username",
             "TIMEOUT": SETTINGS.get("timeout", 10),
             "BROWSER_WRITABLE": SETTINGS["browser_writable"],
