@@ -15,6 +15,7 @@ const attemptCookie = { ...cookie, signed: true, path: "/login" }; // one cookie
 const app = express();
 app.set("trust proxy", 1); // one load balancer terminates TLS
 const store = new HoldfastStore({
+  linkSessions: true,
   user: (session) => session.user?.id,
   login: (session) => session.user?.sid,
   secret, // encrypts the ID tokens in the sessions

@@ -7,6 +7,7 @@ from secrets import token_hex
 # The environment variables HOLDFAST_ADDR and HOLDFAST_KEY select the cluster.
 SESSION_ENGINE = "django_holdfast.sessions"
 HOLDFAST = {
+    "LINK_SESSIONS": True,
     "BROWSER_WRITABLE": ["needs_onboarding", "theme"],  # the only fields of a session's data that users may change
     "TOKEN_AUDIENCE": "orders",  # the name of the service in orders.py
     "WEBHOOK_SECRET": os.environ.get("WEBHOOK_SECRET"),

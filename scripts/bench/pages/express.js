@@ -10,10 +10,10 @@ const user = (session) => session.user;
 const stores = {
   redis: async () => new RedisStore({ client: await createClient({ url: REDIS_URL }).connect() }),
   postgres: () => new (connectPg(session))({ createTableIfMissing: true }),
-  holdfast: () => new HoldfastStore({ user }),
+  holdfast: () => new HoldfastStore({ user, linkSessions: true }),
   async "holdfast-http"() {
     const { httpTransport } = await import("@holdfast/node/http");
-    return new HoldfastStore({ user, transport: httpTransport() });
+    return new HoldfastStore({ user, linkSessions: true, transport: httpTransport() });
   },
 };
 
