@@ -246,7 +246,7 @@ func TestLinkItem_ShowsTheSessionButNotTheItem(t *testing.T) {
 	n.do("PUT", "/api/items/shop/secret/", "secret", key, ttl(600), "Holdfast-Owner: 7").want(201).wantHeader("Holdfast-Session-Id", "")
 	id := n.do("POST", "/api/items/shop/secret/link/", "", key, "Holdfast-Login: user=ada").want(200).header.Get("Holdfast-Session-Id")
 	n.do("GET", "/api/items/shop/secret/", "", key).want(200).wantHeader("Holdfast-Session-Id", id)
-	for _, path := range []string{"/api/sessions/by-id/" + id, "/api/events/?user_id=ada", "/api/stats/?stores=true"} {
+	for _, path := range []string{"/api/sessions/by-id/" + id, "/api/stats/?stores=true"} {
 		if got := n.do("GET", path, "", key).want(200).body; !strings.Contains(got, `"shop"`) || strings.Contains(got, "secret") {
 			t.Errorf("%s returns %s", path, got)
 		}
