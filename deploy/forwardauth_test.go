@@ -186,6 +186,11 @@ func TestForwardAuth_OptionsBehindEachProxy(t *testing.T) {
 				table = append(table, proxyRequest{"GET /admin", credential + "|X-Auth-Request-" + name + ": forged", "", "200 400 403", isBob})
 			}
 		}
+		if p.name != "ingress-nginx" { // its limit is a setting of the controller
+			a.provider.Users["bob"]["padding"] = strings.Repeat("x", 11000)
+			table = append(table, proxyRequest{"GET /admin", token("bob", "wiki-api"), "", "200", isBob})
+			delete(a.provider.Users["bob"], "padding")
+		}
 		for _, request := range table {
 			request.check(t, strings.TrimPrefix(a.url, "http://"))
 		}
@@ -226,6 +231,8 @@ func TestForwardAuth_ProxyNamesVisitorAndShowsOutage(t *testing.T) {
 				w.WriteHeader(http.StatusUnauthorized)
 			case r.Header.Get("Cookie") == "provider=failed":
 				http.Error(w, "ask an operator", http.StatusFailedDependency)
+			case r.Header.Get("Cookie") == "provider=slow":
+				http.Error(w, outagePage, http.StatusGatewayTimeout)
 			default:
 				w.Header().Set("X-Auth-Request-Claim-4", r.Header.Get("X-Forwarded-For"))
 			}
@@ -239,6 +246,10 @@ func TestForwardAuth_ProxyNamesVisitorAndShowsOutage(t *testing.T) {
 			return // it shows every failure as 500
 		}
 		v.expect(424, "ask an operator", "GET", "/", "", "Cookie", "provider=failed")
+		for range 20 { // one user's unfinished confirmation takes no node out of service
+			proxyRequest{"POST /", "Cookie: provider=slow|Content-Length: 0", "", "503 504", ""}.check(t, free[0])
+		}
+		v.expect(200, "GET / with", "GET", "/", "", "Cookie", "a=b")
 
 		down.Store(true)
 		wanted := map[string]int32{"caddy": 4, "traefik": 4, "haproxy": 4}[p.name] // nginx sends no probes
@@ -270,6 +281,7 @@ func proxyRequests(cookie string) []proxyRequest {
 	bob, big := "Cookie: "+cookie, "theme="+strings.Repeat("x", 6000)
 	table := []proxyRequest{
 		{"GET /api/data", "Accept: application/json", "", "401", ""},
+		{"GET /health-records", "Accept: application/json", "", "401", ""},
 		{"POST /form", "Accept: text/html|Content-Length: 3", "a=b", "401", ""},
 		{"GET /", bob + "|Authorization: Bearer forged", "", "200", isBob},
 		{"GET /", bob + "; " + big, "", "200", "Cookie: " + big + "\r"},
@@ -296,8 +308,12 @@ func proxyRequests(cookie string) []proxyRequest {
 		{"OPTIONS /admin", "Origin: https://other.example", "", "401", ""},
 		{"GET /admin", preflight + "|X-Forwarded-Method: OPTIONS", "", "401", ""},
 	}
+	names := strings.Fields(`X-Forwarded-User X-Forwarded-Email X-Forwarded-Groups X-Forwarded-Preferred-Username X-Forwarded-Access-Token
+		Remote-User Remote-Email Remote-Groups Remote-Name X-Remote-User X-WebAuth-User X-WebAuth-Email X-Authentik-Username X-Authentik-Email X-Authentik-Groups`)
 	for name := range strings.FieldsSeq("User Email Groups Tenant Access-Token Preferred-Username Claim-1 Claim-2 Claim-3 Claim-4") {
-		name = "X-Auth-Request-" + name
+		names = append(names, "X-Auth-Request-"+name)
+	}
+	for _, name := range names {
 		for _, header := range []string{name, strings.ToLower(name), strings.ReplaceAll(name, "-", "_"), strings.Replace(name, "-", "_", 2), strings.ReplaceAll(name, "-", "."), name + ":|" + name} {
 			table = append(table,
 				proxyRequest{"GET /public/", header + ": forged", "", "200 400", ""},

@@ -103,7 +103,7 @@ func (p proxy) start(t *testing.T, free, nodes []string, edits ...string) {
 const annotation = "nginx.ingress.kubernetes.io/"
 
 // renderIngresses stands in for the controller of ingress-nginx 1.15. It returns a configuration for plain nginx that handles the
-// Ingresses as the controller's does, and exempts /public/. Plain nginx can't escape a URI, so a map knows those of the tests' logins.
+// Ingresses as the controller's does, and exempts what the guide does. Plain nginx can't escape a URI, so a map knows those of the tests' logins.
 func renderIngresses(t *testing.T, manifests string) string {
 	var locations []string
 	var everywhere string
@@ -125,7 +125,9 @@ func renderIngresses(t *testing.T, manifests string) string {
 			locations = slices.Insert(locations, 0, renderLocation(t, len(locations), rule.HTTP.Paths[0].Path, object.Metadata.Annotations))
 		}
 	}
-	locations = slices.Insert(locations, 0, renderLocation(t, len(locations), "/public/", nil))
+	for _, exempt := range regexp.MustCompile(`- path: (\S+)`).FindAllStringSubmatch(read(t, "../docs/ingress.md"), -1) {
+		locations = slices.Insert(locations, 0, renderLocation(t, len(locations), exempt[1], nil))
+	}
 	return `
 		proxy_headers_hash_bucket_size 128;
 		upstream holdfast { server 127.0.0.1:8081; server 127.0.0.1:8082; server 127.0.0.1:8083; }

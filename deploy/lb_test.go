@@ -52,3 +52,18 @@ func TestANodeKeepsIdleConnectionsLongerThanEveryBalancer(t *testing.T) {
 		t.Errorf("the default is %s (%v), the table says 2m", standard, err)
 	}
 }
+
+// Since version 3.3, HAProxy doesn't start if a frontend and a backend share a name.
+func TestHAProxy_SectionNamesAreUnique(t *testing.T) {
+	for _, files := range [][]string{{"lb/haproxy.cfg", "lb/haproxy-redis.cfg", "../examples/next-shop/shop.cfg"}, {"forward-auth/haproxy/haproxy.cfg"}} {
+		seen := make(map[string]bool)
+		for _, file := range files {
+			for _, section := range regexp.MustCompile(`(?m)^(?:frontend|backend|listen) (\S+)`).FindAllStringSubmatch(read(t, file), -1) {
+				if seen[section[1]] {
+					t.Errorf("%s repeats a name in %q", file, section[0])
+				}
+				seen[section[1]] = true
+			}
+		}
+	}
+}

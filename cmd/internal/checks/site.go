@@ -46,7 +46,7 @@ func (d *Doctor) ExamineSite(ctx context.Context) []health.Finding {
 	}
 	public := health.Warning("site", "if the path isn't meant to be public, add the check to it",
 		"%s%s responds with %d, and doesn't send visitors to Holdfast's login", s.origin, s.path, plain.status)
-	return []health.Finding{public, s.forgedHeaders(ctx), s.dotSegments(ctx)}
+	return []health.Finding{public, s.forgedHeaders(ctx, plain), s.dotSegments(ctx)}
 }
 
 // site is a page that doctor visits.
@@ -57,6 +57,11 @@ type visit struct {
 	location string
 	content  string // the headers and the body
 	err      error
+}
+
+// shows reports whether the response has the text, even if it's spelled like a variable of CGI.
+func (v visit) shows(text string) bool {
+	return strings.Contains(strings.ToLower(strings.ReplaceAll(v.content, "_", "-")), strings.ToLower(text))
 }
 
 func (v visit) demandsLogin() bool { return v.loginPath() != "" }
@@ -139,17 +144,22 @@ func (s site) dotSegments(ctx context.Context) health.Finding {
 }
 
 // forgedHeaders checks that a visitor's identity headers don't reach the application on a path without the check.
-func (s site) forgedHeaders(ctx context.Context) health.Finding {
-	value, rejected := "doctor-"+rand.Text(), true
-	for _, header := range []string{"X-Auth-Request-Tenant", "X_Auth_Request_Tenant"} {
-		v := s.visit(ctx, s.path, header, value)
+func (s site) forgedHeaders(ctx context.Context, plain visit) health.Finding {
+	rejected := true
+	for header := range strings.FieldsSeq(`X-Auth-Request-Tenant X_Auth_Request_Tenant X-Forwarded-Groups Remote-Groups
+		X-Forwarded-User X-Forwarded-Email Remote-User Remote-Email X-WebAuth-User`) {
+		value := "doctor-" + rand.Text()
+		if strings.HasSuffix(header, "-User") || strings.HasSuffix(header, "-Email") {
+			value = "" // names nobody, but a page that shows the request's headers lists it
+		}
+		v, trace := s.visit(ctx, s.path, header, value), cmp.Or(value, header)
 		switch {
 		case v.err != nil:
 			return v.failure()
-		case strings.Contains(v.content, value):
-			return health.Failure("headers", replaceSample, "a visitor's header %s reaches the application, so anyone can claim to be any user", header)
+		case v.shows(trace) && !plain.shows(trace) && (value != "" || v.status == plain.status):
+			return health.Failure("headers", replaceSample, "a visitor's header %s reaches the application; if the application trusts it, anyone can claim to be any user", header)
 		}
-		rejected = rejected && (v.status == http.StatusBadRequest || v.status == http.StatusForbidden)
+		rejected = rejected && (value == "" || v.status == http.StatusBadRequest || v.status == http.StatusForbidden)
 	}
 	if rejected {
 		return health.Well("headers", "a visitor's identity headers are rejected")

@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"net/http"
 	"net/http/httptest"
+	"regexp"
 	"slices"
 	"strings"
 	"testing"
@@ -19,6 +20,9 @@ func faultyProxy(fault string) http.HandlerFunc {
 			path = strings.ToLower(path)
 		}
 		forged := r.Header.Get("X-Auth-Request-Tenant") != "" || fault != "underscores" && r.Header.Get("X_Auth_Request_Tenant") != ""
+		for name := range r.Header {
+			forged = forged || name != fault && regexp.MustCompile("-(User|Email|Groups)$").MatchString(name)
+		}
 		dots := strings.Contains(path, "..")
 		if fault == "encoded dots" {
 			dots = strings.Contains(r.RequestURI, "/../")
@@ -53,6 +57,8 @@ func TestDoctorURL_FindsUnsafeProxies(t *testing.T) {
 		{"case", "/admin", []string{"fail paths"}},
 		{"encoded dots", "/admin", []string{"fail paths"}},
 		{"underscores", "/public", []string{"warn site", "fail headers"}},
+		{"X-Forwarded-User", "/public", []string{"warn site", "fail headers"}},
+		{"Remote-Groups", "/public", []string{"warn site", "fail headers"}},
 		{"removes headers", "/public", []string{"warn site", "warn headers"}},
 	} {
 		proxy := httptest.NewServer(faultyProxy(c.fault))

@@ -56,7 +56,7 @@ static_resources:
                       "@type": type.googleapis.com/envoy.extensions.filters.http.header_mutation.v3.HeaderMutation
                       mutations:
                         request_mutations:
-                          - remove_on_match: {key_matcher: {safe_regex: {regex: "x[^a-z]auth[^a-z]request[^a-z].*"}}}
+                          - remove_on_match: {key_matcher: {safe_regex: {regex: "(x[^a-z](auth[^a-z]request|webauth|authentik)[^a-z]|(x[^a-z]forwarded|(x[^a-z])?remote)[^a-z](user|email|groups|name|preferred[^a-z]username|access[^a-z]token)$).*"}}}
                   - name: wiki
                     typed_config:
                       "@type": type.googleapis.com/envoy.extensions.filters.http.ext_authz.v3.ExtAuthz

@@ -13,6 +13,9 @@ metadata:
     nginx.ingress.kubernetes.io/auth-response-headers: >-
       X-Auth-Request-User, X-Auth-Request-Email, X-Auth-Request-Groups, X-Auth-Request-Tenant, X-Auth-Request-Access-Token,
       X-Auth-Request-Preferred-Username, X-Auth-Request-Claim-1, X-Auth-Request-Claim-2, X-Auth-Request-Claim-3, X-Auth-Request-Claim-4,
+      X-Forwarded-User, X-Forwarded-Email, X-Forwarded-Groups, X-Forwarded-Preferred-Username, X-Forwarded-Access-Token,
+      Remote-User, Remote-Email, Remote-Groups, Remote-Name, X-Remote-User, X-WebAuth-User, X-WebAuth-Email,
+      X-Authentik-Username, X-Authentik-Email, X-Authentik-Groups,
       X-Auth-Request-Redirect, HTTP2-Settings, Authorization, Cookie
     # The check's response repeats the visitor's cookies, and can include an access token.
     nginx.ingress.kubernetes.io/proxy-buffer-size: 128k
@@ -33,12 +36,17 @@ kind: Ingress
 metadata:
   name: wiki-admin
   annotations:
-    nginx.ingress.kubernetes.io/use-regex: "true" # makes the host's paths ignore case, as many applications do
+    # This makes every path of the host a pattern that ignores case, as many applications do, and that is open at its end, whatever its
+    # pathType. So end each exempt path with "$" or "/": otherwise, /health also exempts /health-records.
+    nginx.ingress.kubernetes.io/use-regex: "true"
     nginx.ingress.kubernetes.io/auth-url: http://holdfast.default.svc.cluster.local:8080/auth/check?proxy=ingress-nginx&app=wiki&groups=admins
     nginx.ingress.kubernetes.io/auth-signin: https://wiki.example.com/auth/login?proxy=ingress-nginx&rd=$escaped_request_uri
     nginx.ingress.kubernetes.io/auth-response-headers: >-
       X-Auth-Request-User, X-Auth-Request-Email, X-Auth-Request-Groups, X-Auth-Request-Tenant, X-Auth-Request-Access-Token,
       X-Auth-Request-Preferred-Username, X-Auth-Request-Claim-1, X-Auth-Request-Claim-2, X-Auth-Request-Claim-3, X-Auth-Request-Claim-4,
+      X-Forwarded-User, X-Forwarded-Email, X-Forwarded-Groups, X-Forwarded-Preferred-Username, X-Forwarded-Access-Token,
+      Remote-User, Remote-Email, Remote-Groups, Remote-Name, X-Remote-User, X-WebAuth-User, X-WebAuth-Email,
+      X-Authentik-Username, X-Authentik-Email, X-Authentik-Groups,
       X-Auth-Request-Redirect, HTTP2-Settings, Authorization, Cookie
     nginx.ingress.kubernetes.io/proxy-buffer-size: 128k
     nginx.ingress.kubernetes.io/proxy-busy-buffers-size: 128k
@@ -89,4 +97,19 @@ data:
   X-Auth-Request-Claim-2: ""
   X-Auth-Request-Claim-3: ""
   X-Auth-Request-Claim-4: ""
+  X-Forwarded-User: ""
+  X-Forwarded-Email: ""
+  X-Forwarded-Groups: ""
+  X-Forwarded-Preferred-Username: ""
+  X-Forwarded-Access-Token: ""
+  Remote-User: ""
+  Remote-Email: ""
+  Remote-Groups: ""
+  Remote-Name: ""
+  X-Remote-User: ""
+  X-WebAuth-User: ""
+  X-WebAuth-Email: ""
+  X-Authentik-Username: ""
+  X-Authentik-Email: ""
+  X-Authentik-Groups: ""
   HTTP2-Settings: ""

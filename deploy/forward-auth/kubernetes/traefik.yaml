@@ -53,7 +53,7 @@ spec:
     address: http://127.0.0.1:8001/ok
     trustForwardHeader: false
     authRequestHeaders: [Accept]
-    authResponseHeadersRegex: (?i)^x[^a-z]auth[^a-z]request[^a-z]
+    authResponseHeadersRegex: (?i)^(x[^a-z](auth[^a-z]request|webauth|authentik)[^a-z]|(x[^a-z]forwarded|(x[^a-z])?remote)[^a-z](user|email|groups|name|preferred[^a-z]username|access[^a-z]token)$)
 ---
 # This rejects a request with a body. It's for a route that admits CORS preflights.
 apiVersion: traefik.io/v1alpha1

@@ -74,7 +74,7 @@ http:
         address: http://127.0.0.1:8001/ok
         trustForwardHeader: false
         authRequestHeaders: [Accept]
-        authResponseHeadersRegex: (?i)^x[^a-z]auth[^a-z]request[^a-z]
+        authResponseHeadersRegex: (?i)^(x[^a-z](auth[^a-z]request|webauth|authentik)[^a-z]|(x[^a-z]forwarded|(x[^a-z])?remote)[^a-z](user|email|groups|name|preferred[^a-z]username|access[^a-z]token)$)
     # This rejects a request with a body, even one of unknown length. It's for a router that admits CORS preflights.
     holdfast-no-body:
       forwardAuth: {address: "http://127.0.0.1:8001/ok", trustForwardHeader: false, forwardBody: true, maxBodySize: 0}
