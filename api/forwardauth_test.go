@@ -211,13 +211,14 @@ func TestLogin_WhoMayEnter(t *testing.T) {
 		claims jwt.MapClaims
 		status int
 	}{
-		"listed domain":        {jwt.MapClaims{"email": "x@Partner.example", "email_verified": true}, 303},
-		"verified by Entra":    {jwt.MapClaims{"email": "x@partner.example", "xms_edov": true}, 303},
-		"unverified":           {jwt.MapClaims{"email": "x@partner.example"}, 403},
-		"subdomain":            {jwt.MapClaims{"email": "x@evil.partner.example", "email_verified": true}, 403},
-		"domain as local part": {jwt.MapClaims{"email": "x@partner.example@evil.example", "email_verified": true}, 403},
-		"domain as group":      {jwt.MapClaims{"groups": []string{"@partner.example", "*"}}, 403},
-		"group only passed on": {jwt.MapClaims{"groups": []string{"admins", "<script>"}}, 403},
+		"listed domain":         {jwt.MapClaims{"email": "x@Partner.example", "email_verified": true}, 303},
+		"the same, as a string": {jwt.MapClaims{"email": "x@partner.example", "xms_edov": "1"}, 303},
+		"verified by Entra":     {jwt.MapClaims{"email": "x@partner.example", "xms_edov": true}, 303},
+		"unverified":            {jwt.MapClaims{"email": "x@partner.example"}, 403},
+		"subdomain":             {jwt.MapClaims{"email": "x@evil.partner.example", "email_verified": true}, 403},
+		"domain as local part":  {jwt.MapClaims{"email": "x@partner.example@evil.example", "email_verified": true}, 403},
+		"domain as group":       {jwt.MapClaims{"groups": []string{"@partner.example", "*"}}, 403},
+		"group only passed on":  {jwt.MapClaims{"groups": []string{"admins", "<script>"}}, 403},
 	} {
 		user := strings.ReplaceAll(name, " ", "-")
 		s.provider.Users[user] = test.claims

@@ -50,7 +50,12 @@ func (s *Server) admitBearer(c *call, r *checkRequest, token string) error {
 	if !who.login.HasAuthTime {
 		who.login.AuthTime = time.Time{} // as in logIn
 	}
-	if err := s.sessions.CheckLogin(c.ctx, *c.actor(&who).Login, session.Consistency{}); err != nil {
+	err = s.sessions.CheckLogin(c.ctx, *c.actor(&who).Login, session.Consistency{})
+	if err == nil && bearer.Alias != nil {
+		alias := caller{credential: credentialLogin, login: *bearer.Alias}
+		err = s.sessions.CheckLogin(c.ctx, *c.actor(&alias).Login, session.Consistency{})
+	}
+	if err != nil {
 		return err
 	}
 	now := session.FromStd(f.Login.Now())

@@ -11,7 +11,7 @@ import (
 func newBearerSite(t *testing.T) *site {
 	return newSite(t, func(cfg *Config) {
 		cfg.ForwardAuth.Bearer = Bearer{
-			Audiences: map[string][]string{"wiki": {"wiki-api"}, "blog": {"blog-api"}}, Machines: map[string][]string{"wiki": {"backup"}, "blog": {"feed"}}, MaxLifetime: time.Hour,
+			Audiences: map[string][]string{"wiki": {"wiki-api"}, "blog": {"blog-api"}}, Machines: map[string][]string{"wiki": {"backup", "job@shop.iam.gserviceaccount.com"}, "blog": {"feed"}}, MaxLifetime: time.Hour,
 		}
 	})
 }
@@ -54,6 +54,16 @@ func TestBearer_WhoPasses(t *testing.T) {
 		"a listed machine":              {claims{"sub": "backup@clients", "azp": "backup", "groups": nil}, "", 200},
 		"which lacks a group":           {claims{"sub": "backup", "azp": "backup"}, "&groups=admins", 403},
 		"another application's machine": {claims{"sub": "feed", "azp": "feed"}, "", 401},
+		"named like a listed machine":   {claims{"azp": "backup", "preferred_username": "service-account-backup", "groups": nil}, "", 403},
+		"named like another machine":    {claims{"preferred_username": "service-account-cli"}, "", 401},
+		"the same in Okta's subject":    {claims{"sub": "backup", "azp": nil, "cid": "backup", "uid": "00u1", "groups": nil}, "", 403},
+		"Keycloak's listed machine":     {claims{"azp": "backup", "clientHost": "192.0.2.1", "groups": nil}, "", 200},
+		"Google's listed machine":       {claims{"azp": "job@shop.iam.gserviceaccount.com", "groups": nil}, "", 200},
+		"with its address":              {claims{"email": "job@shop.iam.gserviceaccount.com", "groups": nil}, "", 403},
+		"Pocket ID's machine":           {claims{"sub": "client-cli"}, "", 401},
+		"Pocket ID's listed machine":    {claims{"sub": "client-backup", "azp": nil, "aud": []string{"wiki-api", "backup"}, "groups": nil}, "", 200},
+		"a person with that subject":    {claims{"sub": "client-backup", "azp": "backup", "amr": []string{"pwd"}, "groups": nil}, "", 403},
+		"bound to a key":                {claims{"cnf": claims{"jkt": "x"}}, "", 401},
 		"a person at a listed client":   {claims{"azp": "backup", "groups": nil}, "", 403},
 	} {
 		got := s.browser().check("app=wiki&bearer=allow"+test.query, append(navigation, s.bearerOf(test.claims))...)
@@ -91,4 +101,15 @@ func TestBearer_EndsWithLogouts(t *testing.T) {
 	script.check("app=wiki&bearer=allow", old).want(401)
 	script.check("app=wiki&bearer=allow", s.bearerOf(jwt.MapClaims{"auth_time": login})).want(401) // from a refresh token
 	script.check("app=wiki&bearer=allow", s.bearerOf(jwt.MapClaims{"auth_time": s.now().Unix()})).want(200)
+}
+
+func TestBearer_OktaEndsUnderBothIDs(t *testing.T) {
+	for _, user := range []string{"bob", "00u1"} {
+		s := newBearerSite(t)
+		token := s.bearerOf(jwt.MapClaims{"azp": nil, "cid": "cli", "uid": "00u1"})
+		s.browser().check("app=wiki&bearer=allow", token).want(200).wantHeader(headerUser, "bob")
+		s.wait(time.Minute)
+		s.do("POST", "/api/sessions/invalidate-all/", `{"user_id":"`+user+`"}`, bearer(s.service)).want(200)
+		s.browser().check("app=wiki&bearer=allow", token).want(401)
+	}
 }

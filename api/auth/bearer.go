@@ -2,6 +2,7 @@ package auth
 
 import (
 	"context"
+	"maps"
 	"slices"
 	"time"
 
@@ -20,7 +21,9 @@ type BearerRules struct {
 // Bearer is the content of an API client's token.
 type Bearer struct {
 	Identity
-	Login   Login
+	Login Login
+	// Alias is Login with the user ID of the person's sessions, if the token names that ID besides its subject. Otherwise, it's nil.
+	Alias   *Login
 	Until   time.Time // when the token stops being accepted
 	Machine bool      // the subject is one of BearerRules.Machines
 }
@@ -35,8 +38,14 @@ func (p *Provider) VerifyBearer(ctx context.Context, text string, rules BearerRu
 		return b, err
 	}
 	// Applications get the tokens of Holdfast's client, so one application could open another with them.
-	if checkAudience(claims, []string{p.clientID}) == nil || slices.Contains(clientsIn(claims), p.clientID) {
+	if slices.Contains(clientsIn(claims), p.clientID) {
 		return b, invalid("the token was issued to the client of Holdfast's login: get one with another client")
+	}
+	if checkAudience(claims, []string{p.clientID}) == nil {
+		return b, invalid("the claim aud names the client of Holdfast's login: use another client, and make the provider leave that audience out of its tokens")
+	}
+	if claims["cnf"] != nil {
+		return b, invalid("the token is bound to a key (claim cnf), which Holdfast can't verify: get one without DPoP or a client certificate")
 	}
 	issued, expires, err := p.logins.checkAccess(claims, rules.Audiences)
 	if err != nil {
@@ -48,12 +57,20 @@ func (p *Provider) VerifyBearer(ctx context.Context, text string, rules BearerRu
 	if b.Identity, err = p.identity(claims, groupsClaim); err != nil {
 		return b, err
 	}
-	b.Until, b.Machine = expires.Add(leeway), isMachine(claims) || claims["clientHost"] != nil // Keycloak without the scope profile
-	listed := func(name string) bool { return slices.Contains(rules.Machines, name) }
-	if b.Machine && !listed(b.Subject) && !slices.ContainsFunc(clientsIn(claims), listed) {
+	b.Until = expires.Add(leeway)
+	clients, machine := provenMachine(claims)
+	listed := slices.ContainsFunc(append(clients, b.Subject), func(name string) bool { return slices.Contains(rules.Machines, name) })
+	if !listed && (machine || isMachine(claims)) {
 		return b, invalid("the subject of the token is a program that --auth-bearer-machines doesn't list for this application")
 	}
-	b.Login, err = p.Login(b.Identity)
+	b.Machine = machine
+	if b.Login, err = p.Login(b.Identity); err != nil || oktaUser(claims) == "" {
+		return b, err
+	}
+	claims = maps.Clone(claims)
+	claims["sub"] = oktaUser(claims)
+	alias, err := p.Login(Identity{claims: claims})
+	b.Alias = &alias
 	return b, err
 }
 

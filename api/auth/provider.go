@@ -266,6 +266,9 @@ func (p *Provider) identity(claims jwt.MapClaims, groupsClaim string) (who Ident
 	verified, said := claims["email_verified"]
 	if !said {
 		verified = claims["xms_edov"] // Microsoft Entra's optional claim: the owner of the domain has verified the address
+		if verified == "1" {
+			verified = true
+		}
 	}
 	who.EmailVerified = who.Email != "" && (verified == true || verified == "true") // Cognito sends a string
 	if isGoogle(p.logins.issuers[0].Issuer.Issuer, googleIssuer) {

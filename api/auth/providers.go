@@ -100,14 +100,46 @@ func isForClient(claims jwt.MapClaims, clients []string) bool {
 	return client != "" && slices.Contains(clients, client)
 }
 
-// isMachine reports whether the token's subject is a client application instead of a person.
+// oktaUser returns the person's ID in an access token of Okta, whose subject is the login name. For other tokens, it returns "".
+func oktaUser(claims jwt.MapClaims) string {
+	if user, _ := claims["uid"].(string); claims["cid"] != nil {
+		return user
+	}
+	return ""
+}
+
+// isMachine reports whether the token's subject seems to be a client application instead of a person. That's enough to reject the
+// token, but not to grant it anything, because people can choose Keycloak's name for a machine.
 func isMachine(claims jwt.MapClaims) bool {
+	return hasMachineSubject(claims) || slices.ContainsFunc(clientsIn(claims), func(client string) bool {
+		return claims["preferred_username"] == "service-account-"+client
+	})
+}
+
+// provenMachine returns the IDs of the token's client, and reports whether claims that no user can edit show that the client acts as itself.
+func provenMachine(claims jwt.MapClaims) (clients []string, proven bool) {
+	clients = clientsIn(claims)
+	subject, _ := claims["sub"].(string)
+	party, _ := claims["azp"].(string)
+	switch client, prefixed := strings.CutPrefix(subject, "client-"); {
+	case oktaUser(claims) != "":
+		return clients, false
+	case hasMachineSubject(claims), claims["clientHost"] != nil, strings.HasSuffix(party, ".gserviceaccount.com"): // Keycloak, and Google
+		return clients, true
+	case !prefixed, claims["auth_time"] != nil, claims["amr"] != nil:
+		return clients, false
+	default: // Pocket ID, which may name the client only in aud
+		if len(clients) == 0 && checkAudience(claims, []string{client}) == nil {
+			clients = []string{client}
+		}
+		return clients, slices.Contains(clients, client)
+	}
+}
+
+func hasMachineSubject(claims jwt.MapClaims) bool {
 	subject, _ := claims["sub"].(string)
 	for _, client := range clientsIn(claims) {
-		switch {
-		case subject == client, // Okta, Cognito and Google (RFC 9068, section 2.2)
-			subject == client+"@clients",                              // Auth0
-			claims["preferred_username"] == "service-account-"+client: // Keycloak
+		if subject == client || subject == client+"@clients" { // RFC 9068, section 2.2, and Auth0
 			return true
 		}
 	}

@@ -60,7 +60,7 @@ func TestEraseUser_LeavesOnlyDocumentedCopies(t *testing.T) {
 	c.nodes[0].ask("PATCH", "/api/sessions/?user_id=ada", "Bearer "+c.Operator, `{"<key that staff changed>":"<value from staff>"}`)
 
 	c.says(exitDone, "sessions list --email <email>", "<login name>")
-	c.says(exitFailed, "sessions revoke-user --email ada@example.com --name <searched>", "nobody is logged in")
+	c.says(exitFailed, "sessions revoke-user --email ada@example.com --name <searched>", "no session has")
 
 	owned := []string{"Holdfast-TTL", "600", "Holdfast-Owner", "<owner>"}
 	send("PUT /api/items/carts/%3Citem%20key%3E/", "<item value>", append(owned, "Content-Type", "<content type>")...)

@@ -43,7 +43,7 @@ func TestRevokeUser_FindsExactlyOnePerson(t *testing.T) {
 		{"revoke-user u1 --name kim", exitUsage, "u1", nil},
 		{"revoke-user --name " + tokens["kim"], exitFailed, "nothing was sent", nil},
 		{"revoke-user ada@example.com", exitDone, `(?s)revoked 0 session.*use --email or --name`, nil},
-		{"revoke-user --email nobody@example.com", exitFailed, "nobody is logged in with --email nobody@example.com", nil},
+		{"revoke-user --email nobody@example.com", exitFailed, "only if the identity provider has verified it", nil},
 		{"revoke-user --name ada", exitFailed, `(?s)u1 +ada .*u2 +Ada .*matches 2 people`, nil},
 		{"revoke-user --name admin", exitFailed, "matches 2 people", nil},
 		{"revoke-user --email gone@example.com", exitFailed, `(?s)\$'bob\\u202e' +bob@.*gone@example.com +shop.*another tenant`, nil},
