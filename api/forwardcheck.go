@@ -73,9 +73,11 @@ func (s *Server) checkSession(c *call, who *caller, r *checkRequest) error {
 	}
 	f, of := &s.cfg.ForwardAuth, &view.Session
 	if of.Profile.App == r.app.Name && f.IntervalFor(of) > 0 {
-		trust := s.services.ProviderTokens.Confirm(c.ctx, of)
-		if trust == session.Lapsed || trust == session.Overdue && isNavigation(c.r.Header, r.method) {
+		switch trust := s.services.ProviderTokens.Confirm(c.ctx, of); {
+		case trust == session.Lapsed, trust == session.Overdue && isNavigation(c.r.Header, r.method):
 			return session.ErrSessionInvalid
+		case trust == session.Undecided:
+			return session.ErrUnconfirmed
 		}
 	}
 	if !f.opens(of, r.app.Name) {

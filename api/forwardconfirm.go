@@ -40,17 +40,17 @@ func (f *ForwardAuth) IntervalFor(of *session.Session) time.Duration {
 }
 
 // Profile implements provider.Confirmer.
-func (f *ForwardAuth) Profile(ctx context.Context, of *session.Session, issued session.ProviderTokens) (session.Profile, error) {
+func (f *ForwardAuth) Profile(ctx context.Context, of *session.Session, issued session.ProviderTokens) (profile session.Profile, complete bool, err error) {
 	person, err := f.Login.Describe(ctx, of, issued)
 	if err != nil {
-		return session.Profile{}, err
+		return profile, false, err
 	}
-	profile := f.profileOf(App{Name: of.Profile.App}, &person.Identity).Sorted()
+	profile = f.profileOf(App{Name: of.Profile.App}, &person.Identity).Sorted()
 	if !reflect.DeepEqual(profile, of.Profile) {
 		err = person.NoUserInfo // a failed request mustn't look like a removal from all groups
 	}
-	return profile, err
+	return profile, person.NoUserInfo == nil, err
 }
 
-// Probe implements provider.Confirmer.
-func (f *ForwardAuth) Probe(ctx context.Context) error { return f.Login.Probe(ctx) }
+// Ping implements provider.Confirmer.
+func (f *ForwardAuth) Ping(ctx context.Context) error { return f.Login.Ping(ctx) }

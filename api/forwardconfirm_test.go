@@ -35,16 +35,8 @@ func (a answer) appClaims() (claims tokens.Claims) {
 	return claims
 }
 
-// failRefreshes makes the provider fail for real refresh tokens only. A probe lets the pause after a failed refresh pass.
 func (s *site) failRefreshes(status int) {
-	s.refreshWith(func(w http.ResponseWriter, r *http.Request) {
-		if strings.HasPrefix(r.PostFormValue("refresh_token"), "refresh-") {
-			respondJSON(w, status, `{"error":"invalid_request"}`)
-			return
-		}
-		s.wait(2 * time.Second)
-		s.provider.ServeHTTP(w, r)
-	})
+	s.refreshWith(func(w http.ResponseWriter, _ *http.Request) { respondJSON(w, status, `{"error":"invalid_request"}`) })
 }
 
 // keepOneToken makes the provider accept only the given session's refresh token, and its successors, as Dex does after a second login.
@@ -104,7 +96,6 @@ func TestConfirm_RemovedUserIsOut(t *testing.T) {
 		background int // in the interval after the failure
 	}{
 		"invalid_grant":    {func(s *site) { delete(s.provider.Users, "ada") }, 401},
-		"Dex":              {func(s *site) { s.failRefreshes(500) }, 200},
 		"another code":     {func(s *site) { s.failRefreshes(400) }, 200},
 		"another subject":  {func(s *site) { s.provider.Users["ada"]["sub"] = "bob" }, 200},
 		"another tenant":   {func(s *site) { s.provider.Users["ada"]["org"] = "acme" }, 200},
@@ -112,7 +103,7 @@ func TestConfirm_RemovedUserIsOut(t *testing.T) {
 	} {
 		t.Run(name, func(t *testing.T) {
 			s := newConfirmingSite(t)
-			b := s.loggedIn("ada")
+			b, bob := s.loggedIn("ada"), s.loggedIn("bob")
 			test.remove(s)
 			s.wait(confirmEvery)
 			b.passes(302, test.background)
@@ -124,6 +115,7 @@ func TestConfirm_RemovedUserIsOut(t *testing.T) {
 
 			s.refreshWith(func(w http.ResponseWriter, _ *http.Request) { w.WriteHeader(503) })
 			s.wait(time.Minute)
+			bob.passes(200, 200)
 			b.passes(302, 401) // an outage doesn't bring her back
 		})
 	}
@@ -143,7 +135,7 @@ func TestConfirm_AppliesAfterAStepUp(t *testing.T) {
 
 func TestConfirm_OutageEarnsAnHour(t *testing.T) {
 	for name, fault := range map[string]func(http.ResponseWriter, *http.Request){
-		"server error":   func(w http.ResponseWriter, _ *http.Request) { respondJSON(w, 500, `{"error":"invalid_request"}`) },
+		"bad gateway":    func(w http.ResponseWriter, _ *http.Request) { respondJSON(w, 502, `{"error":"invalid_request"}`) },
 		"expired secret": func(w http.ResponseWriter, _ *http.Request) { respondJSON(w, 401, `{"error":"invalid_client"}`) },
 		"no response":    func(http.ResponseWriter, *http.Request) { panic(http.ErrAbortHandler) },
 	} {
@@ -202,4 +194,20 @@ func TestConfirm_SharesOnlyBetweenEqualLogins(t *testing.T) {
 	weak.passes(302, 401)
 	forged.passes(302, 401)
 	strong.passes(200, 200)
+}
+
+func TestCallback_BadCodesAreBounded(t *testing.T) {
+	s := newConfirmingSite(t)
+	leaver := s.loggedIn("ada")
+	for i := range 10 {
+		b := s.browser()
+		callback, _ := b.atProvider(b.send("GET", "/auth/login", navigation...), "bob")
+		want := map[bool]int{true: 502, false: 429}[i < 8]
+		b.send("GET", strings.Replace(callback, "code=", "code=x", 1), "X-Forwarded-For: 192.0.2.1").want(want)
+	}
+	s.loggedIn("bob") // from another address
+
+	s.failRefreshes(429)
+	s.wait(2 * confirmEvery)
+	leaver.check("app=wiki").wantCode(504, "unconfirmed") // a rate limit that may be her doing earns no grace
 }

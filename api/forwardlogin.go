@@ -167,7 +167,7 @@ func unmet(begun *sso.Attempt, login *session.Auth, now session.Time) error {
 // logIn creates a session for the person whom the provider has sent back, and sets its cookie.
 func (s *Server) logIn(c *call, app App, who *caller, begun *sso.Attempt) error {
 	f := &s.cfg.ForwardAuth
-	person, err := f.Login.Finish(c.r, f.CallbackURL(app), begun)
+	person, err := f.Login.Finish(c.r, c.client.IP, f.CallbackURL(app), begun)
 	if err != nil {
 		return err
 	}

@@ -141,6 +141,10 @@ var problemTypes = map[session.Code]problemType{
 		status: http.StatusFailedDependency, title: "The identity provider has failed", retryAfter: "2",
 		help: "The access token has expired, and the identity provider didn't refresh it. The session stays valid. Try again; the node's log has the reason.",
 	},
+	session.CodeUnconfirmed: { // not 503, which nginx counts against the node
+		status: http.StatusGatewayTimeout, title: "The session is not confirmed yet", retryAfter: "2",
+		help: "Only from the check of forward authentication: the identity provider's confirmation is overdue, and didn't finish in time. The session stays valid. Try again.",
+	},
 	session.CodeInternal: {
 		status: http.StatusInternalServerError, title: "Internal error",
 		help: "The node's log has the details under the request ID.",

@@ -100,6 +100,7 @@ func TestRefresh_Outcomes(t *testing.T) {
 		"rate limit":                {respond(429, "slow_down"), 424, 200},
 		"rate limit with any code":  {respond(429, "invalid_grant"), 424, 200},
 		"Keycloak, wrong secret":    {respond(401, "unauthorized_client"), 424, 200},
+		"Auth0, wrong secret":       {respond(401, "access_denied"), 424, 200},
 		"maintenance":               {respond(400, "temporarily_unavailable"), 424, 200},
 		"firewall":                  {respond(403, ""), 424, 200},
 		"server error":              {respond(503, "invalid_grant"), 424, 200},

@@ -44,6 +44,7 @@ const (
 	CodeChangeRefused        Code = "change_refused"
 	CodeNoProviderTokens     Code = "no_provider_tokens"
 	CodeProviderFailed       Code = "provider_failed"
+	CodeUnconfirmed          Code = "unconfirmed"
 )
 
 // Codes of errors from this client.

@@ -3384,7 +3384,7 @@ components:
         `idempotency_conflict`, `quorum_at_risk`, `change_refused`, `no_provider_tokens` · 412 `version_conflict` · 413 `payload_too_large` · 415 `unsupported_media_type` · 421
         `misdirected_request` · 424 `provider_failed` · 429 `rate_limited`, on /leaderz
         `not_leader` · 431 `headers_too_large` · 500 `internal` · 503 `no_leader`,
-        `stale_node`, `draining`, `overloaded`, `outcome_unknown`, `upgrade_pending` · 507 `disk_low`, or 503 while most nodes have room. 429, 503 and 507 carry `Retry-After`. A
+        `stale_node`, `draining`, `overloaded`, `outcome_unknown`, `upgrade_pending` · 504 `unconfirmed` · 507 `disk_low`, or 503 while most nodes have room. 429, 503 and 507 carry `Retry-After`. A
         login JWT whose issuer's keys are not available gets 503 `stale_node`, because it may be valid.
       headers:
         Holdfast-Index: {$ref: "#/components/headers/Index"}

@@ -42,6 +42,7 @@ const (
 	CodeImpersonated         Code = "impersonated"
 	CodeNoProviderTokens     Code = "no_provider_tokens"
 	CodeProviderFailed       Code = "provider_failed"
+	CodeUnconfirmed          Code = "unconfirmed"
 )
 
 // Error is an error for a client: a stable code, and a sentence that says what to

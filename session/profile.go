@@ -123,7 +123,7 @@ func ValidApp(s string) error {
 // Confirmation records what the identity provider has said about a session's user since the login.
 type Confirmation struct {
 	At Time // when it last vouched for the user and the Profile; zero if only the login has
-	// FailedAt is when it last failed to do so although it was working. A later confirmation resets the time to zero.
+	// FailedAt is when it last failed to do so without evidence of an outage. A later confirmation resets the time to zero.
 	FailedAt Time
 }
 
@@ -135,8 +135,9 @@ type Trust uint8
 
 // The degrees of trust in a session.
 const (
-	Lapsed  Trust = iota // every request needs a login
-	Overdue              // only requests that can be redirected need one
+	Lapsed    Trust = iota // every request needs a login
+	Undecided              // no request passes, but none needs a login
+	Overdue                // only requests that can be redirected need one
 	Current
 )
 

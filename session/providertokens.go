@@ -61,12 +61,26 @@ var (
 	ErrProviderFailed = &Error{Code: CodeProviderFailed, Detail: "the access token has expired, and the identity provider hasn't refreshed it: try again, and ask an operator if it keeps failing"}
 )
 
+// ErrUnconfirmed means that the provider has neither confirmed nor rejected a session in time.
+var ErrUnconfirmed = &Error{Code: CodeUnconfirmed, Detail: "the identity provider hasn't confirmed the session yet: try again"}
+
 // Errors of calling the provider. Any other error means that the provider may have used up the refresh token.
 var (
 	ErrGrantInvalid = errors.New("the provider has rejected the refresh token")
 	ErrTokenDead    = errors.New("the provider can't use the refresh token") // unlike ErrGrantInvalid, it says nothing about the user
 	ErrNotRefreshed = errors.New("the provider hasn't accepted the request")
 )
+
+// Outage wraps an error of calling the provider that says nothing about the user, such as a timeout.
+type Outage struct {
+	Err        error
+	RetryAfter time.Duration
+	// Unproven is set if the provider may be working, or if visitors may have caused the error. That earns no grace period.
+	Unproven bool
+}
+
+func (o *Outage) Error() string { return o.Err.Error() }
+func (o *Outage) Unwrap() error { return o.Err }
 
 // Valid returns ErrInvalidRequest unless the tokens can be stored, and can travel in a header.
 func (t *ProviderTokens) Valid() error {

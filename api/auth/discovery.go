@@ -66,10 +66,10 @@ func (f fetcher) get(ctx context.Context, address string, token *oauth2.Token, l
 	}
 	response, err := f.client.Do(request)
 	if _, unknown := errors.AsType[x509.UnknownAuthorityError](err); unknown {
-		return nil, fmt.Errorf("%w: if you use a private CA, set SSL_CERT_DIR to a directory with its certificate", err)
+		err = fmt.Errorf("%w: if you use a private CA, set SSL_CERT_DIR to a directory with its certificate", err)
 	}
 	if err != nil {
-		return nil, err
+		return nil, AsOutage(err, response)
 	}
 	defer response.Body.Close()
 	if response.StatusCode != http.StatusOK {
@@ -77,11 +77,11 @@ func (f fetcher) get(ctx context.Context, address string, token *oauth2.Token, l
 		if response.StatusCode == http.StatusNotFound || response.StatusCode == http.StatusGone {
 			err = fmt.Errorf("%w: %w", errNoDocument, err)
 		}
-		return nil, err
+		return nil, AsOutage(err, response)
 	}
 	raw, err := io.ReadAll(io.LimitReader(response.Body, limit+1))
 	if err != nil {
-		return nil, fmt.Errorf("read %s: %w", address, err)
+		return nil, AsOutage(fmt.Errorf("read %s: %w", address, err), nil)
 	}
 	if int64(len(raw)) > limit {
 		return nil, fmt.Errorf("%s is larger than %d bytes", address, limit)

@@ -166,7 +166,7 @@ func (o *otherAccount) Unwrap() error { return &o.failedLogin }
 
 // companyLogin returns the login of the person whom the provider has sent back.
 func (s *Server) companyLogin(r *http.Request, begun *sso.Attempt) (*login, error) {
-	who, err := s.company.Finish(r, s.cfg.URL+callbackPath, begun)
+	who, err := s.company.Finish(r, s.cfg.ClientIP(r), s.cfg.URL+callbackPath, begun)
 	if err != nil {
 		return nil, err
 	}

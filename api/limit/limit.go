@@ -38,7 +38,7 @@ func NewAddresses(perSecond float64, burst int) *Addresses {
 // Allow counts one request from an address. The caller passes the current time. If the limit is reached, it returns
 // false and the time until the next request is allowed. All invalid addresses share one bucket.
 func (a *Addresses) Allow(address string, now time.Time) (wait time.Duration, ok bool) {
-	key := network(address)
+	key := Network(address)
 	bucket, there := a.buckets.Get(key)
 	if !there {
 		fresh := rate.NewLimiter(a.perSecond, a.burst)
@@ -59,7 +59,7 @@ func (a *Addresses) Allow(address string, now time.Time) (wait time.Duration, ok
 // Left reports whether Allow would succeed, without counting a request. If not, it also returns the time until the next
 // request is allowed.
 func (a *Addresses) Left(address string, now time.Time) (wait time.Duration, ok bool) {
-	bucket, there := a.buckets.Get(network(address))
+	bucket, there := a.buckets.Get(Network(address))
 	if !there {
 		return 0, true
 	}
@@ -69,9 +69,9 @@ func (a *Addresses) Left(address string, now time.Time) (wait time.Duration, ok 
 	return 0, true
 }
 
-// network returns the key of an address's bucket. For IPv6 this is the /64 network, because a single host usually
+// Network returns the key of an address's bucket. For IPv6 this is the /64 network, because a single host usually
 // controls all of it.
-func network(address string) netip.Addr {
+func Network(address string) netip.Addr {
 	parsed, err := netip.ParseAddr(address)
 	if err != nil {
 		return netip.Addr{}

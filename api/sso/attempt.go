@@ -54,14 +54,7 @@ func (c *Client) Begin(w http.ResponseWriter, r *http.Request, callback string, 
 		return err
 	}
 	if len(begun.Scopes) == 0 {
-		begun.Scopes = endpoints.Asked(c.cfg.Scopes)
-		add := func(scope string, needed bool) {
-			if needed && slices.Contains(endpoints.Scopes, scope) && !slices.Contains(begun.Scopes, scope) {
-				begun.Scopes = append(begun.Scopes, scope)
-			}
-		}
-		add("groups", c.cfg.NeedsGroups)
-		add("offline_access", c.cfg.NeedsRefresh)
+		begun.Scopes = c.scopes(&endpoints)
 	}
 	begun.State, begun.Nonce, begun.Verifier = rand.Text(), rand.Text(), oauth2.GenerateVerifier()
 	begun.Until = c.cfg.Now().Add(attemptLife).UnixMilli()
@@ -235,4 +228,17 @@ func (c *Client) Take(w http.ResponseWriter, r *http.Request) (found *Attempt) {
 		}
 	}
 	return found
+}
+
+// scopes returns the scopes that a login asks for.
+func (c *Client) scopes(endpoints *auth.Endpoints) []string {
+	scopes := endpoints.Asked(c.cfg.Scopes)
+	add := func(scope string, needed bool) {
+		if needed && slices.Contains(endpoints.Scopes, scope) && !slices.Contains(scopes, scope) {
+			scopes = append(scopes, scope)
+		}
+	}
+	add("groups", c.cfg.NeedsGroups)
+	add("offline_access", c.cfg.NeedsRefresh)
+	return scopes
 }

@@ -10,6 +10,7 @@ import (
 	"golang.org/x/oauth2"
 
 	"github.com/holdfastdb/holdfast/api/auth"
+	"github.com/holdfastdb/holdfast/api/limit"
 	"github.com/holdfastdb/holdfast/session"
 )
 
@@ -24,7 +25,7 @@ type Result struct {
 
 // Finish exchanges the code in a request to the callback for an ID token, verifies it, and returns who has logged in. If the token
 // lacks the person's groups or verified address, Finish also asks the provider's UserInfo endpoint.
-func (c *Client) Finish(r *http.Request, callback string, begun *Attempt) (Result, error) {
+func (c *Client) Finish(r *http.Request, clientIP, callback string, begun *Attempt) (Result, error) {
 	query := r.URL.Query()
 	if code := query.Get("error"); code != "" {
 		return Result{}, c.rejectedLogin(code, query.Get("error_description"))
@@ -35,9 +36,11 @@ func (c *Client) Finish(r *http.Request, callback string, begun *Attempt) (Resul
 	if err != nil {
 		return Result{}, err
 	}
-	issued, err := c.oauth(&endpoints, callback, begun.Scopes).Exchange(context.WithValue(ctx, oauth2.HTTPClient, c.http), query.Get("code"), oauth2.VerifierOption(begun.Verifier))
+	issued, rejected, err := c.requestTokens(ctx, visitor{network: limit.Network(clientIP)}, func(ctx context.Context) (*oauth2.Token, error) {
+		return c.oauth(&endpoints, callback, begun.Scopes).Exchange(ctx, query.Get("code"), oauth2.VerifierOption(begun.Verifier))
+	})
 	if err != nil {
-		return Result{}, c.rejectedCode(err)
+		return Result{}, c.rejectedCode(rejected, err)
 	}
 	result := Result{Tokens: c.tokens(issued), Lifetime: lifetimesOf(issued)}
 	idToken, _ := issued.Extra("id_token").(string)
@@ -68,6 +71,7 @@ func (c *Client) Login(who auth.Identity) (auth.Login, error) {
 	if err != nil {
 		return login, c.rejectedToken(err)
 	}
+	c.rejections.forgive(login.UserID)
 	return login, nil
 }
 
@@ -89,12 +93,13 @@ func (c *Client) rejectedLogin(code, description string) error {
 }
 
 // rejectedCode explains why the provider issued no token.
-func (c *Client) rejectedCode(err error) error {
-	rejected, ok := errors.AsType[*oauth2.RetrieveError](err)
+func (c *Client) rejectedCode(rejected *oauth2.RetrieveError, err error) error {
 	switch {
-	case !ok:
+	case errors.Is(err, errTooManyRejections):
+		return &Failure{http.StatusTooManyRequests, fmt.Sprintf("%s has rejected too many logins from your address.", c.Host()), "Try again in a minute."}
+	case rejected == nil:
 		return &Failure{http.StatusBadGateway, fmt.Sprintf("%s doesn't respond: %v.", c.Host(), err), "Try again."}
-	case rejected.ErrorCode == "invalid_client" || rejected.ErrorCode == "unauthorized_client":
+	case blamesClient(rejected):
 		return &Failure{
 			http.StatusBadGateway, fmt.Sprintf("%s doesn't accept Holdfast's client ID and secret.", c.Host()),
 			fmt.Sprintf("An operator must check --%[1]s-oidc-client-id and --%[1]s-oidc-secret-file.", c.cfg.Flags),

@@ -1,40 +1,49 @@
 package sso
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
 	"net/http"
 	"net/http/httptrace"
+	"net/url"
 	"sync/atomic"
 
 	"golang.org/x/oauth2"
+	"golang.org/x/oauth2/clientcredentials"
 
+	"github.com/holdfastdb/holdfast/api/auth"
 	"github.com/holdfastdb/holdfast/session"
 )
 
 // Refresh implements provider.Provider.
-func (c *Client) Refresh(ctx context.Context, token string) (session.ProviderTokens, session.Lifetimes, error) {
-	endpoints, err := c.endpoints(ctx)
+func (c *Client) Refresh(ctx context.Context, of *session.Session, old session.ProviderTokens) (session.ProviderTokens, session.Lifetimes, error) {
+	endpoints, err := c.Discover(ctx)
 	if err != nil {
 		return session.ProviderTokens{}, session.Lifetimes{}, fmt.Errorf("%w: %w", session.ErrNotRefreshed, err)
 	}
+	request := clientcredentials.Config{ // oauth2.Config can't send scopes with a refresh
+		ClientID: c.cfg.ClientID, ClientSecret: c.cfg.Secret, TokenURL: endpoints.Token, AuthStyle: c.oauth(&endpoints, "", nil).Endpoint.AuthStyle,
+		EndpointParams: url.Values{"grant_type": {"refresh_token"}, "refresh_token": {old.Refresh}},
+	}
+	if c.cfg.Issuer.IsEntra() && old.FromLogin { // otherwise, a login with the scope of the client's own API fails with AADSTS90009
+		request.Scopes = c.scopes(&endpoints)
+	}
 	var connected atomic.Bool
 	ctx = httptrace.WithClientTrace(ctx, &httptrace.ClientTrace{GotConn: func(httptrace.GotConnInfo) { connected.Store(true) }})
-	issued, err := c.oauth(&endpoints, "", nil).TokenSource(context.WithValue(ctx, oauth2.HTTPClient, c.http), &oauth2.Token{RefreshToken: token}).Token()
+	user := cmp.Or(of.UserID, of.ID.String())
+	issued, rejected, err := c.requestTokens(ctx, visitor{user: user}, request.Token)
 	if err == nil {
+		c.rejections.forgive(user)
 		tokens := c.tokens(issued)
 		tokens.ID, _ = issued.Extra("id_token").(string)
 		return tokens, lifetimesOf(issued), nil
 	}
-	rejected, responded := errors.AsType[*oauth2.RetrieveError](err)
-	if responded { // the library's message can quote the body, which may contain a token
-		err = fmt.Errorf("%s responded with %s%s", c.Host(), rejected.Response.Status, because(rejected.ErrorCode, ""))
-	}
-	switch certain := responded && rejected.Response.StatusCode < http.StatusInternalServerError; {
-	case certain && blamesToken(rejected) && rejected.ErrorCode == "invalid_grant":
+	switch certain := rejected != nil && rejected.Response.StatusCode < http.StatusInternalServerError; {
+	case certain && !isOutage(err) && rejected.ErrorCode == "invalid_grant":
 		err = session.ErrGrantInvalid
-	case certain && blamesToken(rejected):
+	case certain && !isOutage(err) && !isAmbiguous(rejected):
 		err = fmt.Errorf("%w: %w", session.ErrTokenDead, err)
 	case certain, !connected.Load():
 		err = fmt.Errorf("%w: %w", session.ErrNotRefreshed, err)
@@ -42,33 +51,61 @@ func (c *Client) Refresh(ctx context.Context, token string) (session.ProviderTok
 	return session.ProviderTokens{}, session.Lifetimes{}, err
 }
 
-// blamesToken reports whether a provider has rejected a refresh because of the token. Providers use many codes for that, so it
-// lists the others. Keycloak responds to a wrong client secret with unauthorized_client.
-func blamesToken(rejected *oauth2.RetrieveError) bool {
-	status := rejected.Response.StatusCode
-	switch rejected.ErrorCode {
-	case "invalid_client", "unauthorized_client", "temporarily_unavailable", "server_error", "slow_down":
-		return false
-	case "": // with another status, the response may come from a firewall
-		return status == http.StatusBadRequest
-	}
-	return status != http.StatusTooManyRequests && status != http.StatusRequestTimeout
+// requestTokens sends a request to the token endpoint on behalf of a visitor. The error may be a session.Outage, and comes with the
+// provider's response if there is one.
+func (c *Client) requestTokens(ctx context.Context, who visitor, send func(context.Context) (*oauth2.Token, error)) (issued *oauth2.Token, rejected *oauth2.RetrieveError, err error) {
+	unsent := c.rejections.limit(ctx, who, func() bool {
+		issued, err = send(context.WithValue(ctx, oauth2.HTTPClient, c.http))
+		if errors.As(err, &rejected) {
+			err = c.errorIn(rejected)
+		} else if _, silent := errors.AsType[*url.Error](err); silent || err != nil && ctx.Err() != nil {
+			err = &session.Outage{Err: err}
+		}
+		return err != nil && !isOutage(err)
+	})
+	return issued, rejected, cmp.Or(unsent, err)
 }
 
-// Probe returns an error if the provider is unreachable or fails for everyone. It sends a refresh token that doesn't exist, which a working
-// provider rejects for that reason.
-func (c *Client) Probe(ctx context.Context) error {
-	_, _, err := c.Refresh(ctx, "holdfast-probe")
-	if errors.Is(err, session.ErrGrantInvalid) || errors.Is(err, session.ErrTokenDead) {
-		return nil
+// errorIn returns the error for a response of the token endpoint. The library's own can quote the body, which may contain a token.
+func (c *Client) errorIn(rejected *oauth2.RetrieveError) error {
+	response := rejected.Response
+	err := auth.AsOutage(fmt.Errorf("%s responded with %s%s", c.Host(), response.Status, because(rejected.ErrorCode, "")), response)
+	switch outage, ok := errors.AsType[*session.Outage](err); {
+	case ok:
+		outage.Unproven = response.StatusCode == http.StatusTooManyRequests && c.rejections.wereProvoked()
+	case response.StatusCode >= http.StatusInternalServerError:
+	case blamesClient(rejected), rejected.ErrorCode == "temporarily_unavailable":
+		err = &session.Outage{Err: err}
 	}
+	return err
+}
+
+func isOutage(err error) bool {
+	_, ok := errors.AsType[*session.Outage](err)
+	return ok
+}
+
+// isAmbiguous reports whether a rejected refresh may be the fault of the client or the provider, and not of the token.
+func isAmbiguous(rejected *oauth2.RetrieveError) bool {
+	switch rejected.ErrorCode {
+	case "unauthorized_client", "server_error", "slow_down":
+		return true
+	case "": // with another status, the response may come from a firewall
+		return rejected.Response.StatusCode != http.StatusBadRequest
+	}
+	return rejected.Response.StatusCode == http.StatusUnauthorized
+}
+
+// Ping requests the provider's discovery document.
+func (c *Client) Ping(ctx context.Context) error {
+	_, err := c.provider.Endpoints(ctx)
 	return err
 }
 
 // Describe returns what the tokens from a refresh say about the user of a session. Any failure of the UserInfo endpoint is in NoUserInfo.
 func (c *Client) Describe(ctx context.Context, of *session.Session, issued session.ProviderTokens) (Result, error) {
 	result := Result{Tokens: issued}
-	endpoints, err := c.endpoints(ctx)
+	endpoints, err := c.Discover(ctx)
 	switch {
 	case err != nil:
 	case issued.ID != "":
@@ -80,8 +117,15 @@ func (c *Client) Describe(ctx context.Context, of *session.Session, issued sessi
 	default:
 		err = errors.New("it has no ID token, and the provider has no UserInfo endpoint")
 	}
+	if errors.Is(err, session.ErrStaleNode) { // the node can't download the provider's keys
+		err = &session.Outage{Err: err, Unproven: true}
+	}
 	if err != nil {
 		return result, err
+	}
+	if !result.HasGroups && result.NoUserInfo == nil && len(of.Profile.Groups) > 0 {
+		c.cfg.Logger.Warn("a session loses its groups, because the identity provider's confirmation lacks the claim", "session", of.ID, "claim", c.cfg.GroupsClaim,
+			"remedy", "if the user still has groups, make the provider send the claim in refreshed ID tokens or in UserInfo")
 	}
 	user, tenant, err := c.provider.Names(result.Identity)
 	if err == nil && (user != of.UserID || tenant != of.TenantID) {

@@ -79,6 +79,7 @@ type Client struct {
 	provider   *auth.Provider
 	http       *http.Client
 	discovered atomic.Pointer[discovery]
+	rejections *rejections
 }
 
 type discovery struct {
@@ -103,7 +104,7 @@ func Open(cfg Config) (*Client, error) {
 	if err != nil {
 		return nil, err
 	}
-	return &Client{cfg: cfg, provider: provider, http: &http.Client{
+	return &Client{cfg: cfg, provider: provider, rejections: newRejections(cfg.Now), http: &http.Client{
 		Transport: provider.Transport(), Timeout: timeout,
 		CheckRedirect: func(*http.Request, []*http.Request) error { return http.ErrUseLastResponse },
 	}}, nil
@@ -127,19 +128,27 @@ func (c *Client) Host() string {
 	return issuer.Host
 }
 
-// endpoints returns what the provider's discovery document says.
-func (c *Client) endpoints(ctx context.Context) (auth.Endpoints, error) {
+// Discover returns what the provider's discovery document says.
+func (c *Client) Discover(ctx context.Context) (auth.Endpoints, error) {
 	if known := c.discovered.Load(); known != nil && time.Since(known.at) < discoveryKept {
 		return known.Endpoints, nil
 	}
 	endpoints, err := c.provider.Endpoints(ctx)
+	if err == nil {
+		c.discovered.Store(&discovery{endpoints, time.Now()})
+	}
+	return endpoints, err
+}
+
+// endpoints is Discover with an error for the person at the browser.
+func (c *Client) endpoints(ctx context.Context) (auth.Endpoints, error) {
+	endpoints, err := c.Discover(ctx)
 	if err != nil {
 		return endpoints, &Failure{
 			http.StatusBadGateway, fmt.Sprintf("%s doesn't respond as an OpenID provider: %v.", c.Host(), err),
 			fmt.Sprintf("Try again. If it keeps failing, check --%s-oidc-issuer, or set --provider-internal-url if nodes need another address than browsers.", c.cfg.Flags),
 		}
 	}
-	c.discovered.Store(&discovery{endpoints, time.Now()})
 	return endpoints, nil
 }
 

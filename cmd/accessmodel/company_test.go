@@ -188,7 +188,7 @@ func (c *company) visit(v *visitor) {
 	c.logf("%s from %.1fs (bearer %t) needs %s at %s on %s (page %t): %d, permitted: %s", v.user, v.since.Sub(c.began).Seconds(), v.bearer != "", group, app, node, page, got.StatusCode, want)
 	c.outcomes[fmt.Sprint(v.bearer != "", admitted)]++
 	switch {
-	case admitted && want == no, !admitted && want == yes, got.StatusCode > http.StatusForbidden:
+	case admitted && want == no, !admitted && want == yes, got.StatusCode > http.StatusForbidden && (got.StatusCode != http.StatusGatewayTimeout || c.steady()):
 		c.fatalf("the model disagrees")
 	case admitted && got.Header.Get("X-Auth-Request-Preferred-Username") != v.user:
 		c.fatalf("the application gets %v", got.Header)

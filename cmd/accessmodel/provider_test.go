@@ -13,15 +13,16 @@ import (
 )
 
 // outages are the ways in which the provider can fail for everyone.
-var outages = []string{"refuses", "hangs", "responds with 500"}
+var outages = []string{"refuses", "hangs", "responds with 503"}
 
 // provider is the identity provider of forward authentication.
 type provider struct {
 	*devprovider.Provider
 	likeDex bool // it keeps one refresh token for each user, and responds to a removed user's with 500
 
-	mu     sync.Mutex // also protects Users
-	outage string     // one of outages, or ""
+	mu     sync.Mutex                                                // also protects Users
+	outage string                                                    // one of outages, or ""
+	hook   func(http.ResponseWriter, *http.Request) (responded bool) // runs first, unless it's nil
 	owners map[string]string
 	newest map[string]string
 }
@@ -34,7 +35,8 @@ func (p *provider) change(f func()) {
 
 func (p *provider) RoundTrip(r *http.Request) (*http.Response, error) {
 	var outage string
-	p.change(func() { outage = p.outage })
+	var hook func(http.ResponseWriter, *http.Request) bool
+	p.change(func() { outage, hook = p.outage, p.hook })
 	w := httptest.NewRecorder()
 	switch outage {
 	case "refuses":
@@ -42,10 +44,12 @@ func (p *provider) RoundTrip(r *http.Request) (*http.Response, error) {
 	case "hangs":
 		<-r.Context().Done()
 		return nil, r.Context().Err()
-	case "responds with 500":
-		w.WriteHeader(http.StatusInternalServerError)
+	case "responds with 503":
+		w.WriteHeader(http.StatusServiceUnavailable)
 	default:
-		p.change(func() { p.respond(w, r.Clone(r.Context())) })
+		if hook == nil || !hook(w, r) {
+			p.change(func() { p.respond(w, r.Clone(r.Context())) })
+		}
 	}
 	response := w.Result()
 	response.Request = r

@@ -58,10 +58,15 @@ func (p realProvider) start(t *testing.T, flags ...string) (c *processCluster, a
 	dir, addr := t.TempDir(), must.Get(harness.FreeAddrs(1))(t)[0]
 	issuer, app := "http://"+addr, "http://"+proxy.Listener.Addr().String()
 	must.Do(t, os.CopyFS(dir, os.DirFS("testdata/providers")))
-	must.Do(t, os.WriteFile(filepath.Join(dir, "secret"), []byte("secret"), 0o600))
 
 	cmd := p.command(t, dir, addr)
 	cmd.Dir, cmd.Env, cmd.Stderr = dir, append(cmd.Environ(), "ISSUER="+issuer, "APP="+app), t.Output()
+	runProvider(t, cmd, issuer)
+	return protect(t, proxy, issuer, "wiki", "secret", append(strings.Fields(p.flags), flags...)...), app, dir
+}
+
+// runProvider starts a provider, and waits until it responds.
+func runProvider(t *testing.T, cmd *exec.Cmd, issuer string) (kill func()) {
 	process := must.Get(child.Start(cmd))(t)
 	t.Cleanup(process.Kill)
 	must.Do(t, harness.Poll(t.Context(), time.Minute, func() error {
@@ -74,10 +79,16 @@ func (p realProvider) start(t *testing.T, flags ...string) (c *processCluster, a
 		}
 		return response.Body.Close()
 	}))
+	return process.Kill
+}
 
-	c = startProcesses(t, 1, append(append(strings.Fields(p.flags), flags...),
+// protect starts a node that uses a provider, and the proxy.
+func protect(t *testing.T, proxy *httptest.Server, issuer, client, secret string, flags ...string) *processCluster {
+	app, dir := "http://"+proxy.Listener.Addr().String(), t.TempDir()
+	must.Do(t, os.WriteFile(filepath.Join(dir, "secret"), []byte(secret), 0o600))
+	c := startProcesses(t, 1, append(flags,
 		"--auth-apps", "wiki="+app, "--auth-allow", "staff", "--auth-oidc-logout", "--trusted-proxies", "127.0.0.0/8",
-		"--auth-oidc-issuer", issuer, "--auth-oidc-client-id", "wiki", "--auth-oidc-secret-file", filepath.Join(dir, "secret"))...)
+		"--auth-oidc-issuer", issuer, "--auth-oidc-client-id", client, "--auth-oidc-secret-file", filepath.Join(dir, "secret"))...)
 	c.awaitNewestLevel()
 	proxy.Config.Handler = &httputil.ReverseProxy{Rewrite: func(r *httputil.ProxyRequest) {
 		r.SetURL(&url.URL{Scheme: "http", Host: c.nodes[0].HTTPAddr})
@@ -90,13 +101,14 @@ func (p realProvider) start(t *testing.T, flags ...string) (c *processCluster, a
 		}
 	}}
 	proxy.Start()
-	return c, app, dir
+	return c
 }
 
 // visitor is ada's browser. It submits every form that the provider shows.
 type visitor struct {
 	t         *testing.T
 	app       string
+	name      string // at Gitea, which has more users than ada
 	client    http.Client
 	passwords int // how often ada has entered hers
 }
@@ -126,7 +138,7 @@ func (v *visitor) open(method, path string) http.Header {
 			v.passwords++
 		}
 		method, target = http.MethodPost, must.Get(at.Parse(html.UnescapeString(string(action[1]))))(v.t).String()
-		form = url.Values{"login": {"ada@example.com"}, "user": {"ada"}, "password": {"ada"}, "logout": {"yes"}}
+		form = url.Values{"login": {"ada@example.com"}, "user": {"ada"}, "password": {"ada"}, "logout": {"yes"}, "user_name": {v.name}, "granted": {"true"}}
 		if !bytes.Contains(page, []byte(`name="logout"`)) {
 			form.Del("logout")
 		}

@@ -61,7 +61,7 @@ func (s *Tokens) AccessToken(ctx context.Context, a session.Actor, at session.Co
 		if err == nil && !usable && !renewable {
 			err = session.ErrNoTokens
 		}
-		switch blocked := v.Now < t.Until; {
+		switch blocked := v.Now < t.Until || s.outage.mustStayAway(s.now()); {
 		case errors.Is(err, session.ErrNoTokens) && !confirmed: // another node may have just stored them
 			confirmed = true
 			_, err = s.core.Read(ctx, session.Consistency{Strong: true})
@@ -74,7 +74,7 @@ func (s *Tokens) AccessToken(ctx context.Context, a session.Actor, at session.Co
 			err = awaitRefresh(ctx, time.After(refreshPoll))
 		default:
 			tried = true
-			err = s.refreshAndWait(ctx, v.Session.ID, &t, usable)
+			err = s.refreshAndWait(ctx, &holder{v.Session, t}, usable)
 		}
 		if err != nil {
 			return session.ProviderTokens{}, session.View{}, err
@@ -106,8 +106,8 @@ func (s *Tokens) canRefresh(t *session.ProviderTokens) bool {
 
 // refreshAndWait starts or joins this node's refresh of a session's tokens, and waits for its end. It waits only briefly if the old
 // token is usable.
-func (s *Tokens) refreshAndWait(ctx context.Context, id session.ID, old *storedTokens, usable bool) error {
-	done, err := s.refreshes.start(id, func(ctx context.Context) { s.refresh(ctx, id, old) })
+func (s *Tokens) refreshAndWait(ctx context.Context, of *holder, usable bool) error {
+	done, err := s.refreshes.start(of.ID, func(ctx context.Context) { _ = s.refresh(ctx, of) }) // the caller reads the stored result
 	if !usable {
 		if err != nil {
 			return err

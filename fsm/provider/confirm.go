@@ -2,6 +2,7 @@ package provider
 
 import (
 	"context"
+	"errors"
 	"time"
 
 	"github.com/holdfastdb/holdfast/fsm/format"
@@ -12,17 +13,20 @@ import (
 type Confirmer interface {
 	// IntervalFor returns how often the provider must confirm a session, or 0 if it never must.
 	IntervalFor(*session.Session) time.Duration
-	// Profile returns what the tokens from a refresh say about the session's user. It fails if they're about someone else.
-	Profile(ctx context.Context, of *session.Session, issued session.ProviderTokens) (session.Profile, error)
-	// Probe returns an error if the provider is unreachable or fails for everyone.
-	Probe(context.Context) error
+	// Profile returns what the tokens from a refresh say about the session's user, and whether every request for that has succeeded.
+	// It fails if they're about someone else.
+	Profile(ctx context.Context, of *session.Session, issued session.ProviderTokens) (profile session.Profile, complete bool, err error)
+	// Ping requests a public document of the provider. The error may be a session.Outage.
+	Ping(context.Context) error
 }
 
 const (
 	// confirmAttempts is how many refreshes must fail before a failure counts against the session. A single one may be a glitch.
 	confirmAttempts = 2
-	// confirmBackoff is how long nodes wait before they ask the provider again about a session with a failure.
+	// confirmBackoff is the shortest time before nodes ask the provider again about a session with a failure.
 	confirmBackoff = 10 * time.Second
+	// pingTimeout is the time after which a provider that doesn't respond to a ping counts as down.
+	pingTimeout = 2 * time.Second
 )
 
 // Confirm asks the provider about a session whose confirmation is due, and updates the argument. It returns which requests the
@@ -31,11 +35,14 @@ func (s *Tokens) Confirm(ctx context.Context, of *session.Session) session.Trust
 	if !s.isDue(of) {
 		return session.Current
 	}
-	if s.mayAsk(of) && !(s.wasDown() && s.isDown(ctx)) {
+	if s.mayAsk(of) {
 		s.confirmAndWait(ctx, of.ID)
 	}
 	rec, there, err := s.core.Background().Table().Session(of.ID)
-	if err != nil || !there {
+	if err != nil {
+		return session.Undecided
+	}
+	if !there {
 		return session.Lapsed
 	}
 	of.Profile, of.Confirmation = rec.Profile, rec.Confirmation
@@ -48,10 +55,17 @@ func (s *Tokens) Confirm(ctx context.Context, of *session.Session) session.Trust
 		return session.Overdue
 	case failed: // an outage doesn't bring back someone whom the provider has stopped confirming
 		return session.Lapsed
-	case late < interval, late < session.ConfirmGrace && s.isDown(ctx):
+	case late < interval:
 		return session.Current
+	case !s.outage.isProven(s.now()):
+		return session.Undecided
+	case late >= session.ConfirmGrace:
+		return session.Lapsed
 	}
-	return session.Lapsed
+	if from, _ := s.holderFor(ctx, of); from == nil { // its failure isn't stored yet
+		return session.Undecided
+	}
+	return session.Current
 }
 
 // intervalFor is Confirmer.IntervalFor, but returns 0 while the cluster can't store confirmations.
@@ -74,56 +88,88 @@ func (s *Tokens) isDue(of *session.Session) bool {
 	return interval > 0 && s.now().Sub(of.ConfirmedAt()) >= interval
 }
 
+// mayAsk reports whether a session's last failure is long enough ago. Each pause is four times as long as the one before, so a
+// forgotten tab causes about ten requests on its first day.
 func (s *Tokens) mayAsk(of *session.Session) bool {
-	return s.now() >= of.Confirmation.FailedAt.Add(confirmBackoff)
+	failed, due := of.Confirmation.FailedAt, of.ConfirmedAt().Add(s.confirmer.IntervalFor(of))
+	return failed == 0 || s.now().Sub(failed) >= max(confirmBackoff, 3*failed.Sub(due))
 }
 
-// confirmAndWait starts a confirmation of the session, unless this node is already running one. It waits for the result, but stops
-// waiting if the provider is down.
+// confirmAndWait starts a confirmation of the session, unless this node is already running one, and waits for it. During an outage,
+// only the request that starts it waits, and only briefly.
 func (s *Tokens) confirmAndWait(ctx context.Context, id session.ID) {
-	done, err := s.confirmations.start(id, func(ctx context.Context) { s.confirm(ctx, id) })
-	if err == nil && !awaitBriefly(ctx, done, refreshPatience) && !s.isDown(ctx) {
-		_ = awaitRefresh(ctx, done) // the session's record has the result
+	down := func() bool { return s.outage.isProven(s.now()) }
+	if down() && s.confirmations.isRunning(id) {
+		return
 	}
+	done, err := s.confirmations.start(id, func(ctx context.Context) { s.confirm(ctx, id) })
+	if err != nil || awaitBriefly(ctx, done, refreshPatience) || down() {
+		return
+	}
+	// A request ends before its refresh times out, so it needs another way to tell a slow provider from a silent one.
+	pinged, _ := s.pings.start(session.ID{}, s.ping) // fails only while the node stops
+	waiting, cancel := beforeDeadline(ctx)
+	defer cancel()
+	for !down() {
+		select {
+		case <-pinged:
+			pinged = nil
+		case <-done:
+			return
+		case <-waiting.Done():
+			return
+		}
+	}
+}
+
+func (s *Tokens) ping(ctx context.Context) {
+	ctx, cancel := context.WithTimeout(ctx, pingTimeout)
+	defer cancel()
+	s.pinged.Do(func() { s.noteOutage(s.confirmer.Ping(ctx)) })
 }
 
 // confirm refreshes tokens until the session has a confirmation or a failure, or until the provider turns out to be down.
 func (s *Tokens) confirm(ctx context.Context, id session.ID) {
 	ctx, cancel := context.WithTimeout(ctx, claimLifetime+confirmAttempts*refreshTimeout)
 	defer cancel()
-	attempts := make(map[session.ID]int)
+	began, failures := s.now(), make(map[session.ID]int)
 	for ctx.Err() == nil {
 		rec, there, err := s.core.Background().Table().Session(id)
 		of := &rec.Session
-		if err != nil || !there || !of.LiveAt(s.now()) || !s.isDue(of) || !s.mayAsk(of) {
+		if err != nil || !there || !of.LiveAt(s.now()) || !s.isDue(of) || of.ConfirmedAt() >= began || !s.mayAsk(of) {
 			return
 		}
 		from, err := s.holderFor(ctx, of)
 		if err != nil {
 			return
 		}
-		blocked := from != nil && s.now() < from.tokens.Until
+		hasFailed, down := of.Confirmation.FailedAt != 0, s.outage.isProven(s.now())
 		switch {
-		case from == nil:
+		// During an outage, the grace period would cover the wait for a second attempt.
+		case from == nil, failures[from.ID] >= confirmAttempts, failures[from.ID] > 0 && (hasFailed || down):
 			s.noteFailure(ctx, of)
 			return
-		case blocked && from.tokens.Claim != 0: // another refresh is under way
-			_ = awaitRefresh(ctx, time.After(refreshPoll))
-		case from.ID != id && !s.isDue(&from.Session):
+		case from.ID != id && !s.isDue(&from.Session) && (from.tokens.Claim == 0 || s.now() >= from.tokens.Until):
 			s.borrow(ctx, id, from)
 			return
-		case attempts[from.ID] >= confirmAttempts || attempts[from.ID] > 0 && of.Confirmation.FailedAt != 0:
-			s.noteFailure(ctx, of)
+		case s.now() < from.tokens.Until && down:
 			return
-		case blocked && s.isDown(ctx):
+		case s.now() < from.tokens.Until: // another refresh is under way, or has just failed
+			_ = awaitRefresh(ctx, time.After(refreshPoll))
+			continue
+		case !s.outage.takeTurn(s.now()):
 			return
-		case blocked: // the last attempt has just failed
-			_ = awaitRefresh(ctx, time.After(stepPause))
-		default:
-			attempts[from.ID]++
-			if s.refreshAndWait(ctx, from.ID, &from.tokens, false) != nil {
-				return
-			}
+		}
+		var unconfirmed error
+		done, err := s.refreshes.start(from.ID, func(ctx context.Context) { unconfirmed = s.refresh(ctx, from) })
+		if err != nil || awaitRefresh(ctx, done) != nil {
+			return
+		}
+		if _, outage := errors.AsType[*session.Outage](unconfirmed); outage && !hasFailed {
+			return
+		}
+		if unconfirmed != nil {
+			failures[from.ID]++
 		}
 	}
 }
@@ -181,11 +227,8 @@ func (s *Tokens) borrow(ctx context.Context, id session.ID, lender *holder) {
 	}
 }
 
-// noteFailure stores that the provider doesn't confirm a session, unless the provider is down.
+// noteFailure stores that the provider doesn't confirm a session.
 func (s *Tokens) noteFailure(ctx context.Context, of *session.Session) {
-	if s.isDown(ctx) {
-		return
-	}
 	s.logs.unconfirmed.Do(func() {
 		s.core.Logger.Info("the identity provider didn't confirm a session, so its user must log in again", "session", of.ID,
 			"remedy", "if that happens to everyone, make the provider issue refresh tokens, as docs/providers.md describes")
@@ -194,20 +237,22 @@ func (s *Tokens) noteFailure(ctx context.Context, of *session.Session) {
 }
 
 // confirmationIn returns the command that stores what a refresh says about the session's user, or nil if there is nothing to store.
-func (s *Tokens) confirmationIn(ctx context.Context, id session.ID, issued session.ProviderTokens, asked session.Time) *format.ConfirmBody {
-	rec, there, err := s.core.Background().Table().Session(id)
-	if err != nil || !there || s.intervalFor(&rec.Session) == 0 {
-		return nil
+func (s *Tokens) confirmationIn(ctx context.Context, of *session.Session, issued session.ProviderTokens, asked session.Time) (*format.ConfirmBody, error) {
+	if s.intervalFor(of) == 0 {
+		return nil, nil
 	}
-	profile, err := s.confirmer.Profile(ctx, &rec.Session, issued)
+	profile, complete, err := s.confirmer.Profile(ctx, of, issued)
 	if err == nil {
 		err = profile.Valid()
 	}
 	if err != nil {
 		s.logs.failed.Do(func() {
-			s.core.Logger.Warn("the identity provider's response doesn't confirm a session", "session", id, "error", err)
+			s.core.Logger.Warn("the identity provider's response doesn't confirm a session", "session", of.ID, "error", err)
 		})
-		return nil
+		return nil, err
 	}
-	return &format.ConfirmBody{ID: id, At: asked, Profile: profile}
+	if complete {
+		s.outage.end(s.now())
+	}
+	return &format.ConfirmBody{ID: of.ID, At: asked, Profile: profile}, nil
 }

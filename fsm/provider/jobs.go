@@ -53,6 +53,12 @@ func (r *jobs) start(id session.ID, job func(context.Context)) (<-chan struct{},
 	return done, nil
 }
 
+func (r *jobs) isRunning(id session.ID) bool {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	return r.running[id] != nil
+}
+
 // close cancels the jobs that are still running after the given time, and waits for them.
 func (r *jobs) close(patience time.Duration) {
 	r.mu.Lock()

@@ -1,64 +1,82 @@
 package provider
 
 import (
-	"context"
+	"errors"
+	"sync"
 	"time"
 
 	"github.com/holdfastdb/holdfast/session"
 )
 
 const (
-	// probeKept is how long the result of a probe is used.
-	probeKept = 2 * time.Second
-	// probePatience is the time after which a provider that hasn't responded to a probe counts as down.
-	probePatience = 2 * time.Second
-	// For outageKept after a probe has failed, requests wait only outagePatience for the next one.
-	outageKept     = time.Minute
-	outagePatience = 100 * time.Millisecond
+	// outagePause is the time between two confirmations that a node tries during an outage.
+	outagePause = time.Second
+	// outageKept is how long evidence of an outage counts, from the time when the node may ask again.
+	outageKept = time.Minute
+	// maxRetryAfter limits how long a provider can tell a node to stay away.
+	maxRetryAfter = time.Minute
 )
 
-type probeResult struct {
-	down bool
-	at   session.Time
+// outage is this node's evidence that the provider is down.
+type outage struct {
+	mu          sync.Mutex
+	until       session.Time
+	provenUntil session.Time
+	retryAt     session.Time // from Retry-After
+	nextTurn    session.Time
 }
 
-// wasDown reports whether a recent probe has failed.
-func (s *Tokens) wasDown() bool {
-	last := s.probed.Load()
-	return last != nil && last.down && s.now().Sub(last.at) < outageKept
-}
-
-// isDown reports whether the provider is unreachable or fails for everyone. The response to one user's refresh can't tell, because Dex
-// responds to a deleted user's with 500.
-func (s *Tokens) isDown(ctx context.Context) bool {
-	last := s.probed.Load()
-	if last != nil && s.now().Sub(last.at) < probeKept {
-		return last.down
+// noteOutage remembers an error of the provider if it's evidence of an outage.
+func (s *Tokens) noteOutage(err error) {
+	evidence, ok := errors.AsType[*session.Outage](err)
+	if !ok {
+		return
 	}
-	patience := probePatience
-	if s.wasDown() {
-		patience = outagePatience
+	o, now := &s.outage, s.now()
+	o.mu.Lock()
+	o.retryAt = max(o.retryAt, now.Add(min(evidence.RetryAfter, maxRetryAfter)))
+	o.until, o.nextTurn = o.retryAt.Add(outageKept), max(o.retryAt, now.Add(outagePause))
+	if !evidence.Unproven {
+		o.provenUntil = o.until
 	}
-	done, err := s.probes.start(session.ID{}, s.probe)
-	if err != nil {
-		return s.wasDown()
-	}
-	began := time.Now()
-	if !awaitBriefly(ctx, done, patience) && time.Since(began) >= patience { // otherwise, the request has run out of time
-		s.probed.CompareAndSwap(last, &probeResult{true, s.now()})
-	}
-	return s.wasDown()
-}
-
-func (s *Tokens) probe(ctx context.Context) {
-	ctx, cancel := context.WithTimeout(ctx, refreshTimeout)
-	defer cancel()
-	err := s.confirmer.Probe(ctx)
-	s.probed.Store(&probeResult{err != nil, s.now()})
-	if err != nil {
+	o.mu.Unlock()
+	if s.confirmer != nil && !evidence.Unproven {
 		s.logs.outage.Do(func() {
 			s.core.Logger.Warn("the identity provider is down, so sessions stay valid without a confirmation for up to an hour", "error", err,
 				"remedy", "check that the provider is up, and that the secret in --auth-oidc-secret-file hasn't expired")
 		})
 	}
+}
+
+// end forgets the evidence, unless the provider has told the node to stay away.
+func (o *outage) end(now session.Time) {
+	o.mu.Lock()
+	defer o.mu.Unlock()
+	if now >= o.retryAt {
+		o.until, o.provenUntil = 0, 0
+	}
+}
+
+func (o *outage) isProven(now session.Time) bool {
+	o.mu.Lock()
+	defer o.mu.Unlock()
+	return now < o.provenUntil
+}
+
+// mustStayAway reports whether the provider's Retry-After still applies.
+func (o *outage) mustStayAway(now session.Time) bool {
+	o.mu.Lock()
+	defer o.mu.Unlock()
+	return now < o.retryAt
+}
+
+// takeTurn reports whether a confirmation may call the provider now.
+func (o *outage) takeTurn(now session.Time) bool {
+	o.mu.Lock()
+	defer o.mu.Unlock()
+	if now < o.until && now < o.nextTurn {
+		return false
+	}
+	o.nextTurn = now.Add(outagePause)
+	return true
 }

@@ -8,7 +8,6 @@ package provider
 import (
 	"cmp"
 	"context"
-	"sync/atomic"
 	"time"
 
 	"golang.org/x/time/rate"
@@ -22,9 +21,10 @@ import (
 type Provider interface {
 	// Client returns the provider's issuer, and the ID under which the provider knows this cluster.
 	Client() (issuer, clientID string)
-	// Refresh exchanges a refresh token. The result has no refresh token if the old one stays valid, and its ID token isn't verified.
-	// The errors are session.ErrGrantInvalid, session.ErrTokenDead, session.ErrNotRefreshed, or any other if the outcome is unknown.
-	Refresh(ctx context.Context, token string) (session.ProviderTokens, session.Lifetimes, error)
+	// Refresh exchanges a session's refresh token. The result has no refresh token if the old one stays valid, and its ID token isn't
+	// verified. The errors are session.ErrGrantInvalid, session.ErrTokenDead, session.ErrNotRefreshed, or any other if the outcome is
+	// unknown. The last two kinds may also be a session.Outage.
+	Refresh(ctx context.Context, of *session.Session, old session.ProviderTokens) (session.ProviderTokens, session.Lifetimes, error)
 }
 
 // Keys has the key with which tokens are encrypted.
@@ -41,9 +41,10 @@ type Tokens struct {
 	confirmer Confirmer
 	onRefresh func(result string)
 
-	refreshes, confirmations, probes *jobs
-	probed                           atomic.Pointer[probeResult]
-	logs                             struct{ failed, dropped, unconfirmed, outage, upgrade rate.Sometimes }
+	refreshes, confirmations, pings *jobs
+	pinged                          rate.Sometimes
+	outage                          outage
+	logs                            struct{ failed, dropped, unconfirmed, outage, upgrade rate.Sometimes }
 }
 
 // Open returns the service. Without a provider, sessions can't store a refresh token. Without a confirmer, no session is
@@ -54,7 +55,7 @@ func Open(core fsm.Core, keys Keys, provider Provider, confirmer Confirmer, onRe
 	}
 	s := &Tokens{
 		core: core, keys: keys, provider: provider, confirmer: confirmer, onRefresh: onRefresh,
-		refreshes: newJobs(), confirmations: newJobs(), probes: newJobs(),
+		refreshes: newJobs(), confirmations: newJobs(), pings: newJobs(), pinged: rate.Sometimes{Interval: outagePause},
 	}
 	for _, log := range []*rate.Sometimes{&s.logs.failed, &s.logs.dropped, &s.logs.unconfirmed, &s.logs.outage, &s.logs.upgrade} {
 		log.Interval = time.Minute
@@ -67,7 +68,7 @@ func (s *Tokens) now() session.Time { return s.core.Background().Now() }
 // Close waits briefly for running refreshes, and then cancels them.
 func (s *Tokens) Close() {
 	s.confirmations.close(0)
-	s.probes.close(0)
+	s.pings.close(0)
 	s.refreshes.close(closeTimeout)
 }
 

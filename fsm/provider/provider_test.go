@@ -23,8 +23,8 @@ type singleUse struct {
 
 func (*singleUse) Client() (issuer, clientID string) { return "iss", "client" }
 
-func (p *singleUse) Refresh(_ context.Context, token string) (session.ProviderTokens, session.Lifetimes, error) {
-	if p.calls++; token != p.valid {
+func (p *singleUse) Refresh(_ context.Context, _ *session.Session, old session.ProviderTokens) (session.ProviderTokens, session.Lifetimes, error) {
+	if p.calls++; old.Refresh != p.valid {
 		return session.ProviderTokens{}, session.Lifetimes{}, session.ErrGrantInvalid
 	}
 	if p.valid = fmt.Sprint("secret-refresh-", p.calls); p.during != nil {

@@ -40,8 +40,10 @@ const (
 var RefreshResults = []string{resultRefreshed, resultFailed, resultRejected, resultLost}
 
 // refresh claims the refresh of a session's tokens, calls the provider, and stores the result. It returns once this node has
-// applied that result, or the claim of another node.
-func (s *Tokens) refresh(ctx context.Context, id session.ID, old *storedTokens) {
+// applied that result, or the claim of another node. The error says why the provider hasn't confirmed the session, and is nil
+// if the provider wasn't asked.
+func (s *Tokens) refresh(ctx context.Context, of *holder) (unconfirmed error) {
+	id, old := of.ID, &of.tokens
 	calling, cancel := context.WithTimeout(ctx, refreshTimeout)
 	defer cancel()
 	var random [8]byte
@@ -53,17 +55,19 @@ func (s *Tokens) refresh(ctx context.Context, id session.ID, old *storedTokens) 
 		ID: id, Step: format.RefreshClaim, Claim: claim, Seen: old.digest, WaitMillis: claimLifetime.Milliseconds(),
 	})
 	if isFinal(err) {
-		return
+		return nil
 	}
 	end := format.RefreshTokensBody{ID: id, Step: format.RefreshFailed, Claim: claim}
 	result := resultFailed
 	var confirmed *format.ConfirmBody
 	if err == nil { // otherwise the claim may have been committed nevertheless, and is released
 		asked := s.now()
-		issued, lifetimes, err := s.provider.Refresh(calling, old.Refresh)
+		issued, lifetimes, err := s.provider.Refresh(calling, &of.Session, old.ProviderTokens)
+		unconfirmed = err
 		if err == nil {
-			confirmed = s.confirmationIn(calling, id, issued, asked)
+			confirmed, unconfirmed = s.confirmationIn(calling, &of.Session, issued, asked)
 		}
+		s.noteOutage(unconfirmed)
 		tokens, err := renewed(old.ProviderTokens, issued, lifetimes, asked, err)
 		end.Step, end.Sealed, result = s.lastStep(id, old, tokens, err)
 		end.WaitMillis = refreshBackoff.Milliseconds()
@@ -81,6 +85,7 @@ func (s *Tokens) refresh(ctx context.Context, id session.ID, old *storedTokens) 
 		result = resultLost
 	}
 	s.onRefresh(result)
+	return unconfirmed
 }
 
 // lastStep converts the outcome of a refresh into the step that releases the claim. It also returns the encrypted tokens to store (nil if

@@ -59,9 +59,12 @@ func (c *localChecks) provider(ctx context.Context, client oidcClient) []health.
 			"nobody can log in to %s at %s: %v", client.target, client.issuer, err)}
 	}
 	found := []health.Finding{health.Well(flags, "people log in to %s at %s", client.target, endpoints.Authorization)}
-	if provider.RejectsClient(ctx, client.callback) {
-		found[0] = health.Failure(flags, "compare --"+flags+"-oidc-client-id and --"+flags+"-oidc-secret-file with the client at the provider",
-			"nobody can log in to %s: %s rejects the client's ID or secret", client.target, client.issuer)
+	compare := "compare --" + flags + "-oidc-client-id and --" + flags + "-oidc-secret-file with the client at the provider"
+	switch surely, maybe := provider.RejectsClient(ctx, client.callback); {
+	case surely:
+		found[0] = health.Failure(flags, compare, "nobody can log in to %s: %s rejects the client's ID or secret", client.target, client.issuer)
+	case maybe:
+		found[0] = health.Warning(flags, "if logins fail, "+compare, "%s responds with 401, which may mean a wrong client ID or secret", client.issuer)
 	}
 	if doubt := config.DoubtSecret(client.secretFile, secret); doubt != "" {
 		found = append(found, health.Warning(flags, config.SecretRemedy, "%s", doubt))
