@@ -105,13 +105,16 @@ var allowedImports = map[string][]string{
 	},
 	internal + "migrate": {"session", "api/resp", internal + "output", internal + "lifecycle", internal + "settings"},
 	testkit:              {clusterStatus, "snapshot", "scripts"},
-	fsmtest:              withFeatures("fsm/features", "fsm", "snapshot", machine, format, "session", "storage", "scripts"),
-	nodetest:             {clusterStatus, "api", internal + "config", internal + "node", internal + "devcluster", internal + "remote", testkit},
+	apitest: {
+		"api", "session", "storage", clusterStatus, simnet, "fsm", "fsm/features", "fsm/provider", "fsm/admin", "fsm/events", "fsm/blinding", machine, format,
+	},
+	fsmtest:  withFeatures("fsm/features", "fsm", "snapshot", machine, format, "session", "storage", "scripts"),
+	nodetest: {clusterStatus, "api", internal + "config", internal + "node", internal + "devcluster", internal + "remote", testkit},
 }
 
 // allowedInTests lists what the tests of a part may import in addition. All tests may import testHelpers.
 var allowedInTests = map[string][]string{
-	"api":       withFeatures("fsm/features", devProvider, "fsm", machine, format, "storage"),
+	"api":       {devProvider},
 	"fsm":       {"storage", "snapshot"},
 	"fsm/admin": {"storage"},
 	"scripts":   {"api"},
@@ -134,7 +137,7 @@ func withFeatures(parts ...string) []string {
 	return append(parts, "fsm/provider", "fsm/admin", "fsm/events", "fsm/items", "fsm/blinding")
 }
 
-var testHelpers = []string{"scripts", fsmtest, testkit, nodetest, simnet}
+var testHelpers = []string{"scripts", apitest, fsmtest, testkit, nodetest, simnet}
 
 const (
 	encryption    = "snapshot/encryption"
@@ -156,6 +159,7 @@ const (
 	httpconn      = "api/httpconn"          // accepts connections; does not know what a request asks for
 	console       = "api/console"           // the web console: uses the API as its pages do
 	internal      = "cmd/internal/"
+	apitest       = "api/internal/apitest"     // only tests import it
 	fsmtest       = "fsm/fsmtest"              // only tests import it
 	testkit       = internal + "testkit"       // only tests import it
 	nodetest      = internal + "node/nodetest" // only tests import it
@@ -279,7 +283,7 @@ func TestTheBinaryContainsNoScriptsAndNoTestHelpers(t *testing.T) {
 			continue
 		}
 		for _, d := range p.Deps {
-			if to := part(d); to == "scripts" || to == testkit || to == nodetest || to == simnet {
+			if to := part(d); slices.Contains(testHelpers, to) {
 				t.Errorf("%s depends on %s", p.ImportPath, d)
 			}
 		}

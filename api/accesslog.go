@@ -35,7 +35,7 @@ func (s *Server) writeAccessLog(c *call) {
 
 // polls reports whether this is a successful read of the cluster's state by the console.
 func (c *call) polls() bool {
-	return c.staff != nil && c.status < 400 && c.route.needsOperator() && !c.route.writes && c.route.audit == nil
+	return c.staff != nil && c.status < 400 && c.route.needsOperator() && !c.route.Writes && c.route.Audit == nil
 }
 
 // logAttributes returns the attributes of the access log and of the audit log.
@@ -59,7 +59,7 @@ func (s *Server) logAttributes(c *call) []slog.Attr {
 	if c.staff != nil && c.staff.Person != "" {
 		attributes = append(attributes, slog.String("person", loggable(c.staff.Person)))
 	}
-	if c.status < 400 && c.route != nil && c.route.writes && c.route.needsOperator() {
+	if c.status < 400 && c.route != nil && c.route.Writes && c.route.needsOperator() {
 		if names := c.ignoredParameters(); names != "" {
 			attributes = append(attributes, slog.String("ignored_parameters", loggable(names)))
 		}

@@ -1,21 +1,23 @@
-package api
+package api_test
 
 import (
 	"strings"
 	"testing"
 	"unicode"
+
+	. "github.com/holdfastdb/holdfast/api/internal/apitest"
 )
 
 // TestLogsStayOneJSONLine sends heads that no HTTP library would send. At its end, the node of the test
 // checks that each line of the log is a JSON object, and that no secret is in it.
 func TestLogsStayOneJSONLine(t *testing.T) {
-	n := newNode(t, nil)
-	tok, _ := n.login(`{"user_id":"u1"}`)
-	jwt := n.jwt("u1", nil)
+	n := NewNode(t, nil)
+	tok, _ := n.Login(`{"user_id":"u1"}`)
+	jwt := n.JWT("u1", nil)
 	for _, secret := range []string{
-		tok, n.service, n.operator, jwt, "x" + jwt[5:], "hfr_" + strings.Repeat("S", 43), "HFS_0191." + strings.Repeat("s", 43), strings.Repeat("t", 43),
+		tok, n.Service, n.Operator, jwt, "x" + jwt[5:], "hfr_" + strings.Repeat("S", 43), "HFS_0191." + strings.Repeat("s", 43), strings.Repeat("t", 43),
 	} {
-		n.secret(secret)
+		n.Secret(secret)
 		for _, head := range []string{
 			"GET /SECRET HTTP/1.1\r\nHost: x",
 			"GET /SECRET/x HTTP/1.1\r\nHost: x",
@@ -37,12 +39,12 @@ func TestLogsStayOneJSONLine(t *testing.T) {
 			strings.Repeat("M", 15_000) + " /livez HTTP/1.1\r\nHost: x",
 		} {
 			head = strings.NewReplacer("SECRET", secret, "STRANGE", "\x1b[31m\u2028\u202e\xff\xfe").Replace(head)
-			if a := n.raw(head + "\r\n" + closing + "\r\n"); len(a) != 1 || a[0].status >= 500 {
+			if a := n.Raw(head + "\r\n" + Closing + "\r\n"); len(a) != 1 || a[0].Status >= 500 {
 				t.Errorf("%.100q got %+v", head, a)
 			}
 		}
 	}
-	for line := range strings.Lines(n.log.String()) {
+	for line := range strings.Lines(n.Log.String()) {
 		if strings.ContainsFunc(strings.TrimSuffix(line, "\n"), func(r rune) bool { return !unicode.IsPrint(r) }) || strings.Contains(line, `\u001b`) {
 			t.Errorf("a line of the log contains characters that a terminal executes: %q", line)
 		}

@@ -1,11 +1,10 @@
-package api
+package api_test
 
 import (
 	"bytes"
 	"context"
 	"errors"
 	"io"
-	"net/http"
 	"strings"
 	"sync"
 	"testing"
@@ -14,6 +13,8 @@ import (
 
 	"github.com/google/go-cmp/cmp"
 
+	"github.com/holdfastdb/holdfast/api"
+	. "github.com/holdfastdb/holdfast/api/internal/apitest"
 	"github.com/holdfastdb/holdfast/session"
 )
 
@@ -46,14 +47,14 @@ func (s *memoryArchives) Restore(ctx context.Context, archive io.Reader, session
 	return session.RestoreOutcome{RestoreCounts: session.RestoreCounts{Restored: 3, Dead: 2, Unchanged: 1}, Index: session.Index{Cluster: 0x99, Index: 50}}, s.fail
 }
 
-func (s *memoryArchives) Save(ctx context.Context) (Archive, error) {
+func (s *memoryArchives) Save(ctx context.Context) (api.Archive, error) {
 	if s.begun != nil {
 		s.begun <- struct{}{}
 		<-ctx.Done()
-		return Archive{}, ctx.Err()
+		return api.Archive{}, ctx.Err()
 	}
 	if s.fail != nil {
-		return Archive{}, s.fail
+		return api.Archive{}, s.fail
 	}
 	var r io.Reader = bytes.NewReader(s.archive)
 	if s.broken != nil {
@@ -63,9 +64,9 @@ func (s *memoryArchives) Save(ctx context.Context) (Archive, error) {
 	if s.broken != nil {
 		size++
 	}
-	return Archive{
+	return api.Archive{
 		ReadCloser: shelved{r, s}, Size: size, Name: "holdfast-1122334455667788-42.archive",
-		Index: session.Index{Cluster: testCluster, Index: 42},
+		Index: session.Index{Cluster: TestCluster, Index: 42},
 	}, nil
 }
 
@@ -93,69 +94,48 @@ func (s *memoryArchives) closes() int {
 
 func TestAnOperatorDownloadsAnArchiveInTheConsole(t *testing.T) {
 	s := &memoryArchives{archive: []byte("archive")}
-	n := newNode(t, func(c *Config) { c.Archives = s })
-	n.console(supportAlice).do("GET", "/cluster/snapshot/", "").wantCode(403, "forbidden")
-	n.entries()
-	ada := n.console(operatorAda)
-	ada.do("HEAD", "/cluster/snapshot/", "").want(200)
-	if got := ada.do("GET", "/cluster/snapshot/", "").want(200); got.body != "archive" {
-		t.Errorf("the archive is %q", got.body)
+	n := NewNode(t, func(c *api.Config) { c.Archives = s })
+	n.Console(SupportAlice).Do("GET", "/cluster/snapshot/", "").WantCode(403, "forbidden")
+	n.Entries()
+	ada := n.Console(OperatorAda)
+	ada.Do("HEAD", "/cluster/snapshot/", "").Want(200)
+	if got := ada.Do("GET", "/cluster/snapshot/", "").Want(200); got.Body != "archive" {
+		t.Errorf("the archive is %q", got.Body)
 	}
-	if diff := cmp.Diff([]string{"(ada@example.com) snapshot.save"}, n.entries()); diff != "" {
+	if diff := cmp.Diff([]string{"(ada@example.com) snapshot.save"}, n.Entries()); diff != "" {
 		t.Errorf("the audit trail: %s", diff)
 	}
-	if log := n.log.String(); !strings.Contains(log, `"path":"/cluster/snapshot/","route":"/cluster/snapshot/","status":200`) {
+	if log := n.Log.String(); !strings.Contains(log, `"path":"/cluster/snapshot/","route":"/cluster/snapshot/","status":200`) {
 		t.Errorf("the log does not have the download: %s", log)
 	}
 }
 
 func TestAnArchiveIsSentWholeToAnOperatorAlone(t *testing.T) {
 	s := &memoryArchives{archive: bytes.Repeat([]byte("archive "), 1<<17)}
-	n := newNode(t, func(c *Config) { c.Archives = s })
-	got := n.do("GET", "/cluster/snapshot", "", bearer(n.operator)).want(200)
-	if got.body != string(s.archive) || got.header.Get("Content-Length") != "1048576" || got.header.Get("Holdfast-Index") != "1122334455667788.42" {
-		t.Errorf("%d bytes, %v", len(got.body), got.header)
+	n := NewNode(t, func(c *api.Config) { c.Archives = s })
+	got := n.Do("GET", "/cluster/snapshot", "", Bearer(n.Operator)).Want(200)
+	if got.Body != string(s.archive) || got.Header.Get("Content-Length") != "1048576" || got.Header.Get("Holdfast-Index") != "1122334455667788.42" {
+		t.Errorf("%d bytes, %v", len(got.Body), got.Header)
 	}
-	if got := got.header.Get("Content-Disposition"); got != `attachment; filename="holdfast-1122334455667788-42.archive"` {
+	if got := got.Header.Get("Content-Disposition"); got != `attachment; filename="holdfast-1122334455667788-42.archive"` {
 		t.Error(got)
 	}
-	if head := n.do("HEAD", "/cluster/snapshot/", "", bearer(n.operator)).want(200); head.body != "" || s.closes() != 1 {
-		t.Errorf("HEAD: %q, %d closed", head.body, s.closes())
+	if head := n.Do("HEAD", "/cluster/snapshot/", "", Bearer(n.Operator)).Want(200); head.Body != "" || s.closes() != 1 {
+		t.Errorf("HEAD: %q, %d closed", head.Body, s.closes())
 	}
 	s.fail = session.ErrOverloaded
-	n.do("GET", "/cluster/snapshot/", "", bearer(n.operator)).wantCode(503, "overloaded")
+	n.Do("GET", "/cluster/snapshot/", "", Bearer(n.Operator)).WantCode(503, "overloaded")
 	if s.closes() != 1 {
 		t.Errorf("%d archives closed", s.closes())
 	}
-	none := newNode(t, nil)
-	none.do("GET", "/cluster/snapshot/", "", bearer(none.operator)).wantCode(404, "not_found")
-}
-
-// doUnchecked sends a request without checking the answer against docs/openapi.yaml, because that check reads the whole
-// answer first.
-func (n *node) doUnchecked(ctx context.Context, method, path string, body io.Reader) (*http.Response, error) {
-	request := must(http.NewRequestWithContext(ctx, method, "http://"+n.addr+path, body))
-	request.Header.Set("Authorization", "Bearer "+n.operator)
-	return n.client.Transport.(*contract).next.RoundTrip(request)
-}
-
-// begin sends such a request, and returns a channel for its error.
-func (n *node) begin(ctx context.Context, method, path string) <-chan error {
-	finished := make(chan error, 1)
-	go func() {
-		got, err := n.doUnchecked(ctx, method, path, nil)
-		if err == nil {
-			err = got.Body.Close()
-		}
-		finished <- err
-	}()
-	return finished
+	none := NewNode(t, nil)
+	none.Do("GET", "/cluster/snapshot/", "", Bearer(none.Operator)).WantCode(404, "not_found")
 }
 
 func TestAnArchiveThatBreaksOffDoesNotLookWhole(t *testing.T) {
 	s := &memoryArchives{archive: make([]byte, 1<<20), broken: errors.New("the disk is gone")}
-	n := newNode(t, func(c *Config) { c.Archives = s })
-	got, err := n.doUnchecked(t.Context(), "GET", "/cluster/snapshot/", nil)
+	n := NewNode(t, func(c *api.Config) { c.Archives = s })
+	got, err := n.DoUnchecked(t.Context(), "GET", "/cluster/snapshot/", nil)
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -163,7 +143,7 @@ func TestAnArchiveThatBreaksOffDoesNotLookWhole(t *testing.T) {
 	if _, err := io.ReadAll(got.Body); !errors.Is(err, io.ErrUnexpectedEOF) {
 		t.Errorf("read with %v", err)
 	}
-	if s.closes() != 1 || !strings.Contains(n.log.String(), "the disk is gone") {
+	if s.closes() != 1 || !strings.Contains(n.Log.String(), "the disk is gone") {
 		t.Error("the archive was not closed, or nobody was told")
 	}
 }
@@ -171,14 +151,14 @@ func TestAnArchiveThatBreaksOffDoesNotLookWhole(t *testing.T) {
 func TestASaveEndsWhenItsClientGoesOrTheNodeDrains(t *testing.T) {
 	for _, end := range []string{"client", "drain"} {
 		s := &memoryArchives{begun: make(chan struct{})}
-		n := newNode(t, func(c *Config) { c.Archives = s })
+		n := NewNode(t, func(c *api.Config) { c.Archives = s })
 		ctx, cancel := context.WithCancel(t.Context())
-		done := n.begin(ctx, "GET", "/cluster/snapshot/")
+		done := n.Begin(ctx, "GET", "/cluster/snapshot/")
 		<-s.begun
 		if end == "client" {
 			cancel()
 		} else {
-			n.server.Drain()
+			n.Server.Drain()
 		}
 		if err := <-done; (err != nil) != (end == "client") {
 			t.Errorf("%s: %v", end, err)
@@ -189,42 +169,42 @@ func TestASaveEndsWhenItsClientGoesOrTheNodeDrains(t *testing.T) {
 
 func TestAnArchiveOfAnySizeIsRestoredForAnOperatorAlone(t *testing.T) {
 	s := &memoryArchives{}
-	n := newNode(t, func(c *Config) { c.Archives = s })
+	n := NewNode(t, func(c *api.Config) { c.Archives = s })
 	archive := strings.Repeat("archive ", 1<<17) // larger than the limit for any other request body
 	as := "Content-Type: application/octet-stream"
-	got := n.do("PUT", "/cluster/snapshot?sessions=none", archive, as, bearer(n.operator)).want(200)
-	if !strings.HasPrefix(got.body, `{"restored":3,"skipped_dead":2,"unchanged":1,"index":50,"cluster":"0000000000000099","took_ms":`) {
-		t.Error(got.body)
+	got := n.Do("PUT", "/cluster/snapshot?sessions=none", archive, as, Bearer(n.Operator)).Want(200)
+	if !strings.HasPrefix(got.Body, `{"restored":3,"skipped_dead":2,"unchanged":1,"index":50,"cluster":"0000000000000099","took_ms":`) {
+		t.Error(got.Body)
 	}
-	if string(s.restored) != archive || s.sessions != "none" || got.header.Get("Holdfast-Index") != "0000000000000099.50" {
-		t.Errorf("%d bytes, %q, %v", len(s.restored), s.sessions, got.header)
+	if string(s.restored) != archive || s.sessions != "none" || got.Header.Get("Holdfast-Index") != "0000000000000099.50" {
+		t.Errorf("%d bytes, %q, %v", len(s.restored), s.sessions, got.Header)
 	}
-	n.do("PUT", "/cluster/snapshot/", "short", as, bearer(n.operator)).want(200)
+	n.Do("PUT", "/cluster/snapshot/", "short", as, Bearer(n.Operator)).Want(200)
 	if string(s.restored) != "short" || s.sessions != "" {
 		t.Errorf("%q %q", s.restored, s.sessions)
 	}
 	s.restored = nil
-	n.do("PUT", "/cluster/snapshot/", "x", as, bearer(n.service)).wantCode(403, "forbidden")
-	n.do("PUT", "/cluster/snapshot/", "x", as).wantCode(401, "key_invalid")
+	n.Do("PUT", "/cluster/snapshot/", "x", as, Bearer(n.Service)).WantCode(403, "forbidden")
+	n.Do("PUT", "/cluster/snapshot/", "x", as).WantCode(401, "key_invalid")
 	for _, query := range []string{"sessions=some", "sessions=", "sessions=all&sessions=none"} {
-		n.do("PUT", "/cluster/snapshot/?"+query, "x", as, bearer(n.operator)).wantCode(400, "invalid_request")
+		n.Do("PUT", "/cluster/snapshot/?"+query, "x", as, Bearer(n.Operator)).WantCode(400, "invalid_request")
 	}
-	n.do("PUT", "/cluster/snapshot/", "x", as, "Content-Encoding: gzip", bearer(n.operator)).wantCode(415, "unsupported_media_type")
+	n.Do("PUT", "/cluster/snapshot/", "x", as, "Content-Encoding: gzip", Bearer(n.Operator)).WantCode(415, "unsupported_media_type")
 	if s.restored != nil {
 		t.Error("something was restored")
 	}
 	s.fail = session.ErrInvalidRequest.With("the backup is damaged")
-	n.do("PUT", "/cluster/snapshot/", "x", as, bearer(n.operator)).wantCode(400, "invalid_request")
-	none := newNode(t, nil)
-	none.do("PUT", "/cluster/snapshot/", "x", as, bearer(none.operator)).wantCode(404, "not_found")
+	n.Do("PUT", "/cluster/snapshot/", "x", as, Bearer(n.Operator)).WantCode(400, "invalid_request")
+	none := NewNode(t, nil)
+	none.Do("PUT", "/cluster/snapshot/", "x", as, Bearer(none.Operator)).WantCode(404, "not_found")
 }
 
 // An upload that makes progress may take longer than the timeouts of other requests allow.
 func TestAnUploadOutlastsTheTimeoutsOfOtherRequests(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		s := &memoryArchives{}
-		n := newNodeInMemory(t, func(c *Config) {
-			c.Archives, c.readTimeout, c.writeTimeout, c.RequestTimeout = s, 50*time.Millisecond, 50*time.Millisecond, 50*time.Millisecond
+		n := NewNodeInMemory(t, func(c *api.Config) {
+			c.Archives, c.ReadTimeout, c.WriteTimeout, c.RequestTimeout = s, 50*time.Millisecond, 50*time.Millisecond, 50*time.Millisecond
 		})
 		r, w := io.Pipe()
 		go func() {
@@ -236,7 +216,7 @@ func TestAnUploadOutlastsTheTimeoutsOfOtherRequests(t *testing.T) {
 			}
 			_ = w.Close()
 		}()
-		got, err := n.doUnchecked(t.Context(), "PUT", "/cluster/snapshot/", r)
+		got, err := n.DoUnchecked(t.Context(), "PUT", "/cluster/snapshot/", r)
 		if err != nil {
 			t.Fatal(err)
 		}
@@ -249,17 +229,17 @@ func TestAnUploadOutlastsTheTimeoutsOfOtherRequests(t *testing.T) {
 
 func TestAnUploadThatBreaksOffRestoresNothing(t *testing.T) {
 	s := &memoryArchives{}
-	n := newNode(t, func(c *Config) { c.Archives = s })
+	n := NewNode(t, func(c *api.Config) { c.Archives = s })
 	r, w := io.Pipe()
 	go func() {
 		_, _ = w.Write(make([]byte, 1<<20))
 		_ = w.CloseWithError(errors.New("the operator's machine is gone"))
 	}()
-	if got, err := n.doUnchecked(t.Context(), "PUT", "/cluster/snapshot/", r); err == nil {
+	if got, err := n.DoUnchecked(t.Context(), "PUT", "/cluster/snapshot/", r); err == nil {
 		got.Body.Close()
 		t.Error(got.Status)
 	}
-	n.do("GET", "/livez", "").want(200)
+	n.Do("GET", "/livez", "").Want(200)
 	if s.restored != nil {
 		t.Error("it was restored")
 	}
@@ -267,16 +247,16 @@ func TestAnUploadThatBreaksOffRestoresNothing(t *testing.T) {
 
 func TestARestoreGoesOnWithoutItsClientAndEndsWhenTheNodeDrains(t *testing.T) {
 	s := &memoryArchives{begun: make(chan struct{})}
-	n := newNode(t, func(c *Config) { c.Archives = s })
+	n := NewNode(t, func(c *api.Config) { c.Archives = s })
 	ctx, cancel := context.WithCancel(t.Context())
-	done := n.begin(ctx, "PUT", "/cluster/snapshot/")
+	done := n.Begin(ctx, "PUT", "/cluster/snapshot/")
 	<-s.begun
 	cancel()
 	if <-done == nil {
 		t.Error("an answer")
 	}
-	if n.server.metrics.inFlight.Load() != 1 {
+	if n.Gauge("holdfast_http_requests_in_flight") != 1 {
 		t.Error("the restore did not go on")
 	}
-	n.server.Drain() // end the request, because the clean-up waits for it
+	n.Server.Drain() // end the request, because the clean-up waits for it
 }

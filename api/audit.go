@@ -67,7 +67,7 @@ func auditMember(action, target string) *auditRule {
 // goes unrecorded, and another one if the handler fails.
 func (s *Server) handleAudited(c *call, entry session.AuditEntry) error {
 	err := c.checkStaff()
-	if check := c.route.audit.check; err == nil && check != nil {
+	if check := c.route.Audit.check; err == nil && check != nil {
 		err = check(s, c)
 	}
 	refused := err != nil || c.route.needsOperator() && !c.operator
@@ -115,7 +115,7 @@ func (s *Server) auditFailure(c *call, entry session.AuditEntry, reason error) {
 // auditEntry returns the entry for a call, or nil if the call is not recorded. Calls without a valid key are not recorded. They
 // change nothing, and anybody could fill the audit trail with them.
 func (s *Server) auditEntry(c *call) (*session.AuditEntry, error) {
-	rule := c.route.audit
+	rule := c.route.Audit
 	if rule == nil || c.r.Method == http.MethodHead { // HEAD downloads nothing
 		return nil, nil
 	}

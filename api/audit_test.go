@@ -1,25 +1,26 @@
-package api
+package api_test
 
 import (
 	"fmt"
 	"strings"
 	"testing"
-	"time"
 
 	"github.com/google/go-cmp/cmp"
 
+	"github.com/holdfastdb/holdfast/api"
+	. "github.com/holdfastdb/holdfast/api/internal/apitest"
 	"github.com/holdfastdb/holdfast/session"
 )
 
 func TestEveryUseOfAnOperatorKeyIsInTheAuditLog(t *testing.T) {
-	n := newNode(t, func(c *Config) { c.AccessLog = AccessLogErrors })
-	n.do("GET", "/cluster/status/", "", bearer(n.operator)).want(200)
-	n.do("GET", "/api/stats/", "", bearer(n.operator)).want(200)
-	n.do("GET", "/api/sessions/by-id/nothing/", "", bearer(n.operator)).want(404)
-	n.do("GET", "/api/stats/", "", bearer(n.service)).want(200)
-	n.do("GET", "/cluster/status/", "", bearer(n.service)).want(403)
+	n := NewNode(t, func(c *api.Config) { c.AccessLog = api.AccessLogErrors })
+	n.Do("GET", "/cluster/status/", "", Bearer(n.Operator)).Want(200)
+	n.Do("GET", "/api/stats/", "", Bearer(n.Operator)).Want(200)
+	n.Do("GET", "/api/sessions/by-id/nothing/", "", Bearer(n.Operator)).Want(404)
+	n.Do("GET", "/api/stats/", "", Bearer(n.Service)).Want(200)
+	n.Do("GET", "/cluster/status/", "", Bearer(n.Service)).Want(403)
 	var audited []string
-	for line := range strings.Lines(n.log.String()) {
+	for line := range strings.Lines(n.Log.String()) {
 		if strings.Contains(line, `"msg":"audit"`) {
 			audited = append(audited, line)
 		}
@@ -32,8 +33,8 @@ func TestEveryUseOfAnOperatorKeyIsInTheAuditLog(t *testing.T) {
 }
 
 func TestTheReasonOfAnImpersonationIsRecordedHoweverItIsWritten(t *testing.T) {
-	n := newNode(t, nil)
-	staff, _ := n.login(`{"user_id":"agent"}`)
+	n := NewNode(t, nil)
+	staff, _ := n.Login(`{"user_id":"agent"}`)
 	long, quotes := strings.Repeat("a", session.MaxReasonBytes), strings.Repeat(`\"`, session.MaxReasonBytes)
 	for _, c := range []struct{ body, want string }{
 		{`"reason":"` + strings.Repeat(`\u0061`, session.MaxReasonBytes) + `"`, `{"reason":"` + long + `"}`},
@@ -42,72 +43,51 @@ func TestTheReasonOfAnImpersonationIsRecordedHoweverItIsWritten(t *testing.T) {
 		{`"reason":"\u0068fk_SECRET"`, `{"reason":"***"}`},
 		{`"reason":"the key \u0068\u0066k\u005fSECRET"`, `{"reason":"the key ***"}`},
 	} {
-		n.do("POST", "/api/sessions/impersonate/", `{"user_id":"u1",`+c.body+`}`, bearer(n.service), beside(staff)).want(201)
-		same(t, []string{"web(agent) session.impersonate u1 " + c.want}, n.entries())
+		n.Do("POST", "/api/sessions/impersonate/", `{"user_id":"u1",`+c.body+`}`, Bearer(n.Service), Beside(staff)).Want(201)
+		Same(t, []string{"web(agent) session.impersonate u1 " + c.want}, n.Entries())
 	}
 }
 
 func TestManyChangedKeysAreRecordedInPart(t *testing.T) {
-	n := newNode(t, nil)
-	_, id := n.login(`{"user_id":"alice"}`)
+	n := NewNode(t, nil)
+	_, id := n.Login(`{"user_id":"alice"}`)
 	var members []string
 	for i := range 200 {
 		members = append(members, fmt.Sprintf(`"key%03d":1`, i))
 	}
-	n.do("PATCH", "/api/sessions/by-id/"+id+"/", "{"+strings.Join(members, ",")+"}", bearer(n.operator)).want(200)
-	if got := n.entries(); len(got) != 1 || !strings.Contains(got[0], `{"changed":["key000","key001",`) || !strings.HasSuffix(got[0], `"key112","… and 87 more"]}`) {
+	n.Do("PATCH", "/api/sessions/by-id/"+id+"/", "{"+strings.Join(members, ",")+"}", Bearer(n.Operator)).Want(200)
+	if got := n.Entries(); len(got) != 1 || !strings.Contains(got[0], `{"changed":["key000","key001",`) || !strings.HasSuffix(got[0], `"key112","… and 87 more"]}`) {
 		t.Error(got)
 	}
 }
 
-func TestASecretIsMaskedBeforeATextIsCut(t *testing.T) {
-	text := strings.Repeat("a", maxAuditedBytes-len("hfk")) + "hfk_SECRET"
-	if got := clipAudited(text); strings.Contains(got, "hfk") {
-		t.Errorf("the cut text ends in %q", got[maxAuditedBytes-10:])
-	}
-}
-
 func TestRefusedImpersonationsDoNotFillTheAuditTrail(t *testing.T) {
-	n := newNode(t, nil)
-	staff, _ := n.login(`{"user_id":"agent"}`)
-	ended, _ := n.login(`{"user_id":"agent"}`)
-	n.do("DELETE", "/api/sessions/current/", "", token(ended)).want(204)
+	n := NewNode(t, nil)
+	staff, _ := n.Login(`{"user_id":"agent"}`)
+	ended, _ := n.Login(`{"user_id":"agent"}`)
+	n.Do("DELETE", "/api/sessions/current/", "", Token(ended)).Want(204)
 	for range 3 {
-		n.do("POST", "/api/sessions/impersonate/", `{"user_id":"u1","reason":"r"}`, bearer(n.service), beside(ended)).wantCode(401, "session_invalid")
-		n.do("POST", "/api/sessions/impersonate/", `{"user_id":"u1"}`, bearer(n.service), beside(staff)).wantCode(400, "invalid_request")
+		n.Do("POST", "/api/sessions/impersonate/", `{"user_id":"u1","reason":"r"}`, Bearer(n.Service), Beside(ended)).WantCode(401, "session_invalid")
+		n.Do("POST", "/api/sessions/impersonate/", `{"user_id":"u1"}`, Bearer(n.Service), Beside(staff)).WantCode(400, "invalid_request")
 	}
-	same(t, []string{`web() session.impersonate u1 {"reason":"r"} session_invalid`}, n.entries())
+	Same(t, []string{`web() session.impersonate u1 {"reason":"r"} session_invalid`}, n.Entries())
 }
 
 func TestNothingIsChangedWhileThePersonIsUnknown(t *testing.T) {
-	n := newNode(t, nil)
-	admin, _ := n.login(`{"user_id":"admin"}`)
-	n.sessions.fail = session.ErrNoLeader
-	n.do("DELETE", "/cluster/nodes/n4/", "", bearer(n.operator), beside(admin)).wantCode(503, "no_leader")
-	n.do("POST", "/api/sessions/impersonate/", `{"user_id":"u1","reason":"r"}`, bearer(n.service), beside(admin)).wantCode(503, "no_leader")
-	if got := n.entries(); got != nil || n.cluster.change != (MembershipChange{}) {
-		t.Errorf("recorded %q and changed %+v", got, n.cluster.change)
+	n := NewNode(t, nil)
+	admin, _ := n.Login(`{"user_id":"admin"}`)
+	n.Sessions.Fail = session.ErrNoLeader
+	n.Do("DELETE", "/cluster/nodes/n4/", "", Bearer(n.Operator), Beside(admin)).WantCode(503, "no_leader")
+	n.Do("POST", "/api/sessions/impersonate/", `{"user_id":"u1","reason":"r"}`, Bearer(n.Service), Beside(admin)).WantCode(503, "no_leader")
+	if got := n.Entries(); got != nil || n.Cluster.LastChange != (api.MembershipChange{}) {
+		t.Errorf("recorded %q and changed %+v", got, n.Cluster.LastChange)
 	}
-}
-
-// entries returns the entries of the audit trail since the last call, without their times, addresses and request ids.
-func (n *node) entries() (all []string) {
-	n.sessions.mu.Lock()
-	defer n.sessions.mu.Unlock()
-	for _, a := range n.sessions.audits {
-		all = append(all, strings.TrimSpace(fmt.Sprintf("%s(%s) %s %s %s %s", a.Key, a.UserID, a.Action, a.Target, a.Details, a.Failure)))
-		if a.IP != "127.0.0.1" || a.Node != "n1" || len(a.RequestID) != 24 || a.Role == "" {
-			n.t.Errorf("incomplete entry %+v", a)
-		}
-	}
-	n.sessions.audits = nil
-	return all
 }
 
 func TestEveryAdministrativeChangeIsInTheAuditTrail(t *testing.T) {
-	n := newNode(t, nil)
-	alice, id := n.login(`{"user_id":"alice"}`)
-	_, phone := n.login(`{"user_id":"alice"}`)
+	n := NewNode(t, nil)
+	alice, id := n.Login(`{"user_id":"alice"}`)
+	_, phone := n.Login(`{"user_id":"alice"}`)
 	for _, c := range []struct {
 		method, path, body string
 		status             int
@@ -130,105 +110,82 @@ func TestEveryAdministrativeChangeIsInTheAuditTrail(t *testing.T) {
 		{"POST", "/api/sessions/create/", `{"user_id":"bob"}`, 201, []string{"ops() session.create bob"}},
 		{"POST", "/api/sessions/create/", `{"user_id":`, 400, []string{"ops() session.create", "ops() session.create   invalid_request"}},
 	} {
-		n.do(c.method, c.path, c.body, bearer(n.operator)).want(c.status)
-		if diff := cmp.Diff(c.want, n.entries()); diff != "" {
+		n.Do(c.method, c.path, c.body, Bearer(n.Operator)).Want(c.status)
+		if diff := cmp.Diff(c.want, n.Entries()); diff != "" {
 			t.Errorf("%s %s: %s", c.method, c.path, diff)
 		}
 	}
 }
 
 func TestAnAuditEntryNamesThePersonWhoseSessionWasSent(t *testing.T) {
-	n := newNode(t, nil)
-	admin, id := n.login(`{"user_id":"admin"}`)
-	n.do("POST", "/cluster/nodes/n4/drain/", "", bearer(n.operator), beside(admin)).want(200)
-	n.do("DELETE", "/api/sessions/current/", "", bearer(n.operator), beside(admin)).want(204)
-	same(t, []string{"ops(admin) node.drain n4", "ops(admin) session.end " + id}, n.entries())
+	n := NewNode(t, nil)
+	admin, id := n.Login(`{"user_id":"admin"}`)
+	n.Do("POST", "/cluster/nodes/n4/drain/", "", Bearer(n.Operator), Beside(admin)).Want(200)
+	n.Do("DELETE", "/api/sessions/current/", "", Bearer(n.Operator), Beside(admin)).Want(204)
+	Same(t, []string{"ops(admin) node.drain n4", "ops(admin) session.end " + id}, n.Entries())
 }
 
 func TestServiceKeysAppearInTheAuditTrailOnlyWhenTheyAreRefused(t *testing.T) {
-	n := newNode(t, nil)
-	_, id := n.login(`{"user_id":"alice"}`)
-	n.do("DELETE", "/api/sessions/by-id/"+id+"/", "", bearer(n.service)).want(204)
-	if got := n.entries(); got != nil {
+	n := NewNode(t, nil)
+	_, id := n.Login(`{"user_id":"alice"}`)
+	n.Do("DELETE", "/api/sessions/by-id/"+id+"/", "", Bearer(n.Service)).Want(204)
+	if got := n.Entries(); got != nil {
 		t.Errorf("normal work is recorded: %q", got)
 	}
 	for range 3 {
-		n.do("DELETE", "/cluster/nodes/n4/", "", bearer(n.service)).wantCode(403, "forbidden")
+		n.Do("DELETE", "/cluster/nodes/n4/", "", Bearer(n.Service)).WantCode(403, "forbidden")
 	}
-	n.do("POST", "/cluster/sweep/", "", bearer(n.service)).wantCode(403, "forbidden")
-	same(t, []string{"web() node.remove n4  forbidden", "web() cluster.sweep   forbidden"}, n.entries())
-	n.do("DELETE", "/cluster/nodes/n4/", "").wantCode(401, "key_invalid")
-	n.do("DELETE", "/cluster/nodes/n4/", "", bearer("hfo_"+strings.Repeat("A", 43))).wantCode(401, "key_invalid")
-	if got := n.entries(); got != nil {
+	n.Do("POST", "/cluster/sweep/", "", Bearer(n.Service)).WantCode(403, "forbidden")
+	Same(t, []string{"web() node.remove n4  forbidden", "web() cluster.sweep   forbidden"}, n.Entries())
+	n.Do("DELETE", "/cluster/nodes/n4/", "").WantCode(401, "key_invalid")
+	n.Do("DELETE", "/cluster/nodes/n4/", "", Bearer("hfo_"+strings.Repeat("A", 43))).WantCode(401, "key_invalid")
+	if got := n.Entries(); got != nil {
 		t.Errorf("calls without a valid key are recorded: %q", got)
 	}
 }
 
-func TestRefusalsAreRecordedOnceAMinute(t *testing.T) {
-	var notes noteLimiter
-	now := time.Unix(0, 0)
-	for _, c := range []struct {
-		later time.Duration
-		want  bool
-	}{{0, true}, {time.Second, false}, {noteInterval - 2*time.Second, false}, {time.Second, true}, {time.Second, false}} {
-		if now = now.Add(c.later); notes.allow("web node.remove", now) != c.want {
-			t.Errorf("at %s: recorded %t", now.UTC().Format(time.TimeOnly), !c.want)
-		}
-	}
-}
-
 func TestNothingIsChangedThatCannotBeRecorded(t *testing.T) {
-	n := newNode(t, nil)
+	n := NewNode(t, nil)
 	for _, c := range []struct {
 		fault  *session.Error
 		status int
 		code   string
 	}{{session.ErrNoLeader, 503, "no_leader"}, {session.ErrOutcomeUnknown, 503, "no_leader"}, {session.ErrOverloaded, 503, "overloaded"}} {
-		n.sessions.failAudit = c.fault
-		n.do("DELETE", "/cluster/nodes/n4/", "", bearer(n.operator)).wantCode(c.status, c.code)
-		if n.cluster.change != (MembershipChange{}) {
-			t.Fatalf("after %v: %+v", c.fault, n.cluster.change)
+		n.Sessions.FailAudit = c.fault
+		n.Do("DELETE", "/cluster/nodes/n4/", "", Bearer(n.Operator)).WantCode(c.status, c.code)
+		if n.Cluster.LastChange != (api.MembershipChange{}) {
+			t.Fatalf("after %v: %+v", c.fault, n.Cluster.LastChange)
 		}
 	}
-	n.sessions.failAudit = session.ErrUpgradePending
-	n.do("DELETE", "/cluster/nodes/n4/", "", bearer(n.operator)).want(200)
+	n.Sessions.FailAudit = session.ErrUpgradePending
+	n.Do("DELETE", "/cluster/nodes/n4/", "", Bearer(n.Operator)).Want(200)
 }
 
 func TestOperatorsReadTheAuditTrail(t *testing.T) {
-	n := newNode(t, nil)
-	admin, id := n.login(`{"user_id":"admin"}`)
-	n.do("DELETE", "/cluster/nodes/n4/?force", "", bearer(n.operator), beside(admin)).want(200)
-	n.cluster.refuse = session.ErrQuorumAtRisk
-	n.do("DELETE", "/cluster/nodes/n5/", "", bearer(n.operator)).want(409)
+	n := NewNode(t, nil)
+	admin, id := n.Login(`{"user_id":"admin"}`)
+	n.Do("DELETE", "/cluster/nodes/n4/?force", "", Bearer(n.Operator), Beside(admin)).Want(200)
+	n.Cluster.Refuse = session.ErrQuorumAtRisk
+	n.Do("DELETE", "/cluster/nodes/n5/", "", Bearer(n.Operator)).Want(409)
 
-	first := n.do("GET", "/api/audit/?limit=1", "", bearer(n.operator)).want(200)
-	entry := first.get("entries").([]any)[0].(map[string]any)
+	first := n.Do("GET", "/api/audit/?limit=1", "", Bearer(n.Operator)).Want(200)
+	entry := first.Get("entries").([]any)[0].(map[string]any)
 	want := map[string]any{
 		"action": "node.remove", "target": "n4", "details": map[string]any{"force": true}, "failure": nil, "ip": "127.0.0.1", "node": "n1",
 		"actor": map[string]any{"key": "ops", "role": "operator", "tenant_id": nil, "user_id": "admin", "session_id": id},
 		"id":    entry["id"], "time": entry["time"], "request_id": entry["request_id"],
 	}
-	same(t, want, entry)
-	rest := n.do("GET", "/api/audit/?after="+first.text("next"), "", bearer(n.operator)).want(200)
-	if all := rest.get("entries").([]any); len(all) != 2 || all[1].(map[string]any)["failure"] != "quorum_at_risk" || rest.get("next") != nil {
-		t.Error(rest.body)
+	Same(t, want, entry)
+	rest := n.Do("GET", "/api/audit/?after="+first.Text("next"), "", Bearer(n.Operator)).Want(200)
+	if all := rest.Get("entries").([]any); len(all) != 2 || all[1].(map[string]any)["failure"] != "quorum_at_risk" || rest.Get("next") != nil {
+		t.Error(rest.Body)
 	}
 	for query, found := range map[string]int{"action=node.": 3, "action=node.drain": 0, "key=ops": 3, "user_id=admin": 1, "target=n5": 2} {
-		if all := n.do("GET", "/api/audit/?"+query, "", bearer(n.operator)).want(200).get("entries").([]any); len(all) != found {
+		if all := n.Do("GET", "/api/audit/?"+query, "", Bearer(n.Operator)).Want(200).Get("entries").([]any); len(all) != found {
 			t.Errorf("%s finds %d entries, want %d", query, len(all), found)
 		}
 	}
-	n.do("GET", "/api/audit/?after=x", "", bearer(n.operator)).wantCode(400, "invalid_request")
-	n.do("GET", "/api/audit/?user_id=", "", bearer(n.operator)).wantCode(400, "invalid_request")
-	n.do("GET", "/api/audit/?limit=0", "", bearer(n.operator)).wantCode(400, "invalid_request")
-}
-
-// A new route that changes something must say how it appears in the audit trail, or stand here.
-func TestEveryWriteHasAnAuditRule(t *testing.T) {
-	for _, rt := range routeTable() {
-		exempt := strings.HasPrefix(rt.path, "/api/items/")
-		if rt.writes && !exempt && rt.audit == nil {
-			t.Errorf("%s %s has no rule for the audit trail", rt.method, rt.path)
-		}
-	}
+	n.Do("GET", "/api/audit/?after=x", "", Bearer(n.Operator)).WantCode(400, "invalid_request")
+	n.Do("GET", "/api/audit/?user_id=", "", Bearer(n.Operator)).WantCode(400, "invalid_request")
+	n.Do("GET", "/api/audit/?limit=0", "", Bearer(n.Operator)).WantCode(400, "invalid_request")
 }

@@ -1,9 +1,11 @@
-package api
+package api_test
 
 import (
 	"encoding/json"
 	"strings"
 	"testing"
+
+	. "github.com/holdfastdb/holdfast/api/internal/apitest"
 )
 
 type callResult struct {
@@ -15,11 +17,11 @@ type callResult struct {
 
 func batchOf(calls ...string) string { return `{"calls":[` + strings.Join(calls, ",") + `]}` }
 
-func (n *node) batch(key string, calls ...string) []callResult {
-	n.t.Helper()
+func batch(n *Node, key string, calls ...string) []callResult {
+	n.T.Helper()
 	var got struct{ Results []callResult }
-	if err := json.Unmarshal([]byte(n.do("POST", batchPath, batchOf(calls...), bearer(key)).want(200).body), &got); err != nil {
-		n.t.Fatal(err)
+	if err := json.Unmarshal([]byte(n.Do("POST", "/api/batch/", batchOf(calls...), Bearer(key)).Want(200).Body), &got); err != nil {
+		n.T.Fatal(err)
 	}
 	return got.Results
 }
@@ -31,38 +33,38 @@ func readOf(token string) string {
 const putBytes = `{"method":"PUT","path":"/api/items/carts/a%2Fb/","headers":{"Holdfast-TTL":"60"},"body_base64":"/wA="}`
 
 func TestBatch_EachCallGetsItsOwnResult(t *testing.T) {
-	n := newNode(t, nil)
-	ada, adaID := n.login(`{"user_id":"ada"}`)
-	bob, bobID := n.login(`{"user_id":"bob"}`)
-	n.batch(n.service, putBytes)
+	n := NewNode(t, nil)
+	ada, adaID := n.Login(`{"user_id":"ada"}`)
+	bob, bobID := n.Login(`{"user_id":"bob"}`)
+	batch(n, n.Service, putBytes)
 
-	got := n.batch(n.service, readOf(ada), readOf("garbage"), readOf(bob), `{"method":"GET","path":"/api/items/carts/a%2Fb/"}`)
+	got := batch(n, n.Service, readOf(ada), readOf("garbage"), readOf(bob), `{"method":"GET","path":"/api/items/carts/a%2Fb/"}`)
 	for i, want := range []callResult{{Status: 200, Body: adaID}, {Status: 401, Body: "session_invalid"}, {Status: 200, Body: bobID}} {
 		if got[i].Status != want.Status || !strings.Contains(got[i].Body, want.Body) {
 			t.Errorf("call %d got %+v, want %+v", i, got[i], want)
 		}
 	}
-	same(t, []byte{0xff, 0}, got[3].Bytes)
-	same(t, n.do("GET", "/api/items/carts/a%2Fb/", "", bearer(n.service)).want(200).header.Get("ETag"), got[3].Headers["etag"])
+	Same(t, []byte{0xff, 0}, got[3].Bytes)
+	Same(t, n.Do("GET", "/api/items/carts/a%2Fb/", "", Bearer(n.Service)).Want(200).Header.Get("ETag"), got[3].Headers["etag"])
 }
 
 func TestBatch_NeedsAServiceKey(t *testing.T) {
-	n := newNode(t, nil)
-	ada, _ := n.login(`{"user_id":"ada"}`)
+	n := NewNode(t, nil)
+	ada, _ := n.Login(`{"user_id":"ada"}`)
 	body := batchOf(readOf(ada))
-	n.do("POST", batchPath, body).wantCode(401, "key_invalid")
-	n.do("POST", batchPath, body, token(ada)).wantCode(403, "forbidden")
-	n.do("POST", batchPath, body, bearer(n.service), beside(ada)).wantCode(403, "forbidden")
+	n.Do("POST", "/api/batch/", body).WantCode(401, "key_invalid")
+	n.Do("POST", "/api/batch/", body, Token(ada)).WantCode(403, "forbidden")
+	n.Do("POST", "/api/batch/", body, Bearer(n.Service), Beside(ada)).WantCode(403, "forbidden")
 }
 
 func TestBatch_KeepsTheLimitsOfATenantKey(t *testing.T) {
 	n := newTenantNode(t)
-	got := n.batch(n.key, readOf(n.own.token), readOf(n.foreign.token), `{"method":"GET","path":"/api/items/globex/k/"}`)
-	same(t, []int{200, 401, 403}, []int{got[0].Status, got[1].Status, got[2].Status})
+	got := batch(n.Node, n.key, readOf(n.own.token), readOf(n.foreign.token), `{"method":"GET","path":"/api/items/globex/k/"}`)
+	Same(t, []int{200, 401, 403}, []int{got[0].Status, got[1].Status, got[2].Status})
 }
 
 func TestBatch_IsNoTunnel(t *testing.T) {
-	n := newNode(t, nil)
+	n := NewNode(t, nil)
 	for name, call := range map[string]string{
 		"an operator's route": `{"method":"POST","path":"/cluster/sweep/"}`,
 		"a login":             `{"method":"POST","path":"/api/sessions/create/"}`,
@@ -77,12 +79,12 @@ func TestBatch_IsNoTunnel(t *testing.T) {
 		"two bodies":          `{"method":"PUT","path":"/api/items/a/b/","body":"a","body_base64":"/wA="}`,
 		"a read":              `{"method":"GET","path":"/api/items/a/b/"}`,
 		"no call":             `null`,
-		"too many":            strings.Repeat(putBytes+",", maxBatchCalls-1) + putBytes,
+		"too many":            strings.Repeat(putBytes+",", 63) + putBytes,
 	} {
-		if a := n.do("POST", batchPath, batchOf(putBytes, call), bearer(n.service)); a.status != 400 {
-			t.Errorf("%s: got %d %s", name, a.status, a.body)
+		if a := n.Do("POST", "/api/batch/", batchOf(putBytes, call), Bearer(n.Service)); a.Status != 400 {
+			t.Errorf("%s: got %d %s", name, a.Status, a.Body)
 		}
 	}
-	n.do("POST", batchPath, batchOf(), bearer(n.service)).wantCode(400, "invalid_request")
-	n.do("GET", "/api/items/carts/a%2Fb/", "", bearer(n.service)).want(404)
+	n.Do("POST", "/api/batch/", batchOf(), Bearer(n.Service)).WantCode(400, "invalid_request")
+	n.Do("GET", "/api/items/carts/a%2Fb/", "", Bearer(n.Service)).Want(404)
 }

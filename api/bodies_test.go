@@ -1,4 +1,4 @@
-package api
+package api_test
 
 import (
 	"errors"
@@ -8,11 +8,14 @@ import (
 	"testing"
 	"testing/synctest"
 	"time"
+
+	"github.com/holdfastdb/holdfast/api"
+	. "github.com/holdfastdb/holdfast/api/internal/apitest"
 )
 
 func TestBodiesAreReadStrictly(t *testing.T) {
-	n := newNode(t, nil)
-	tok, _ := n.login(`{"user_id":"u1"}`)
+	n := NewNode(t, nil)
+	tok, _ := n.Login(`{"user_id":"u1"}`)
 	for _, c := range []struct {
 		name, body, contentType string
 		status                  int
@@ -51,12 +54,12 @@ func TestBodiesAreReadStrictly(t *testing.T) {
 		{"a large number", `{"a":123456789012345678901234567890.5e10}`, "application/json", 200, ""},
 	} {
 		t.Run(c.name, func(t *testing.T) {
-			a := n.do("PATCH", "/api/sessions/current/", c.body, token(tok), "Content-Type: "+c.contentType)
-			a.t = t
+			a := n.Do("PATCH", "/api/sessions/current/", c.body, Token(tok), "Content-Type: "+c.contentType)
+			a.T = t
 			if c.code == "" {
-				a.want(c.status)
+				a.Want(c.status)
 			} else {
-				a.wantCode(c.status, c.code)
+				a.WantCode(c.status, c.code)
 			}
 		})
 	}
@@ -67,71 +70,71 @@ func TestBodiesAreReadStrictly(t *testing.T) {
 		`{"user_id":"\ud800"}`, `{"user_id":"\udc00\ud800"}`, "{\"user_id\":\"\xff\"}", `{"user_id":"a\u0000"}`, `{"user_id":"` + strings.Repeat("u", 257) + `"}`,
 		`{"user_id":"a"} {}`, `{"user_id":"a"`, `[]`, `"x"`, `{"token":"` + tok + `"}`, strings.Repeat("[", 20000), `{"user_id":"a",}`,
 	} {
-		a := n.do("POST", "/api/sessions/create/", body, bearer(n.service))
-		a.wantCode(400, "invalid_request")
-		if len(a.text("detail")) < 10 {
-			t.Errorf("%s: the detail does not help: %s", body, a.body)
+		a := n.Do("POST", "/api/sessions/create/", body, Bearer(n.Service))
+		a.WantCode(400, "invalid_request")
+		if len(a.Text("detail")) < 10 {
+			t.Errorf("%s: the detail does not help: %s", body, a.Body)
 		}
 	}
-	if a := n.do("POST", "/api/sessions/create/", `{"`+strings.Repeat("x", 100<<10)+`":1}`, bearer(n.service)).wantCode(400, "invalid_request"); len(a.body) > 1000 {
-		t.Errorf("the answer grew to %d bytes", len(a.body))
+	if a := n.Do("POST", "/api/sessions/create/", `{"`+strings.Repeat("x", 100<<10)+`":1}`, Bearer(n.Service)).WantCode(400, "invalid_request"); len(a.Body) > 1000 {
+		t.Errorf("the answer grew to %d bytes", len(a.Body))
 	}
-	n.do("PATCH", "/api/sessions/current/", `{"a":1}`, token(tok), "Content-Encoding: gzip").wantCode(415, "unsupported_media_type")
-	n.do("GET", "/api/sessions/current/?token="+tok, "").wantCode(401, "session_invalid")
-	n.do("GET", "/api/sessions/"+tok+"/", "").wantCode(404, "not_found")
+	n.Do("PATCH", "/api/sessions/current/", `{"a":1}`, Token(tok), "Content-Encoding: gzip").WantCode(415, "unsupported_media_type")
+	n.Do("GET", "/api/sessions/current/?token="+tok, "").WantCode(401, "session_invalid")
+	n.Do("GET", "/api/sessions/"+tok+"/", "").WantCode(404, "not_found")
 }
 
 func TestALargeBodyIsRefusedBeforeItIsSent(t *testing.T) {
-	n := newNode(t, nil)
-	head := "POST /api/sessions/create/ HTTP/1.1\r\nHost: x\r\n" + bearer(n.service) + "\r\nContent-Type: application/json\r\n"
+	n := NewNode(t, nil)
+	head := "POST /api/sessions/create/ HTTP/1.1\r\nHost: x\r\n" + Bearer(n.Service) + "\r\nContent-Type: application/json\r\n"
 	for name, request := range map[string]string{
 		"by its length": head + "Expect: 100-continue\r\nContent-Length: 2000000\r\n\r\n",
 		"by its chunks": head + "Transfer-Encoding: chunked\r\n\r\n" + strings.Repeat("10000\r\n"+strings.Repeat(" ", 0x10000)+"\r\n", 9) + "0\r\n\r\n",
 	} {
-		a := n.raw(request)
-		if len(a) != 1 || !a[0].closes {
+		a := n.Raw(request)
+		if len(a) != 1 || !a[0].Closes {
 			t.Fatalf("%s: got %+v", name, a)
 		}
-		a[0].wantCode(413, "payload_too_large")
+		a[0].WantCode(413, "payload_too_large")
 	}
 	// A body of exactly MaxBodyBytes is read, and then refused because it is not a JSON object.
-	n.do("POST", "/api/sessions/create/", strings.Repeat(" ", MaxBodyBytes), bearer(n.service)).wantCode(400, "invalid_request")
-	n.do("POST", "/api/sessions/create/", strings.Repeat(" ", MaxBodyBytes+1), bearer(n.service)).wantCode(413, "payload_too_large")
+	n.Do("POST", "/api/sessions/create/", strings.Repeat(" ", api.MaxBodyBytes), Bearer(n.Service)).WantCode(400, "invalid_request")
+	n.Do("POST", "/api/sessions/create/", strings.Repeat(" ", api.MaxBodyBytes+1), Bearer(n.Service)).WantCode(413, "payload_too_large")
 }
 
 func TestABodyThatStallsOrEndsEarly(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		n := newNodeInMemory(t, func(c *Config) { c.readTimeout, c.headerTimeout = 200*time.Millisecond, 200*time.Millisecond })
-		head := "POST /api/sessions/create/ HTTP/1.1\r\nHost: x\r\nAuthorization: Bearer " + n.service + "\r\nContent-Type: application/json\r\nContent-Length: 20\r\n\r\n"
-		answers := n.raw(head + `{"user`)
+		n := NewNodeInMemory(t, func(c *api.Config) { c.ReadTimeout, c.HeaderTimeout = 200*time.Millisecond, 200*time.Millisecond })
+		head := "POST /api/sessions/create/ HTTP/1.1\r\nHost: x\r\nAuthorization: Bearer " + n.Service + "\r\nContent-Type: application/json\r\nContent-Length: 20\r\n\r\n"
+		answers := n.Raw(head + `{"user`)
 		if len(answers) != 1 {
 			t.Fatalf("%d answers", len(answers))
 		}
-		answers[0].wantCode(400, "invalid_request")
-		before := n.sessions.Index()
-		late := newNodeInMemory(t, func(c *Config) { c.RequestTimeout = 50 * time.Millisecond })
-		answers = late.slowly(100*time.Millisecond, strings.Replace(head, n.service, late.service, 1)+`{"user`, `_id":"a"}     `)
-		if len(answers) != 1 || late.sessions.Index() != before {
+		answers[0].WantCode(400, "invalid_request")
+		before := n.Sessions.Index()
+		late := NewNodeInMemory(t, func(c *api.Config) { c.RequestTimeout = 50 * time.Millisecond })
+		answers = slowly(late, 100*time.Millisecond, strings.Replace(head, n.Service, late.Service, 1)+`{"user`, `_id":"a"}     `)
+		if len(answers) != 1 || late.Sessions.Index() != before {
 			t.Fatalf("a body that came after the deadline: %+v", answers)
 		}
-		answers[0].wantCode(400, "invalid_request")
+		answers[0].WantCode(400, "invalid_request")
 	})
 }
 
 // slowly sends the chunks with a pause before each except the first, and returns the answers. No answer may arrive
 // during a pause.
-func (n *node) slowly(pause time.Duration, chunks ...string) []answer {
-	n.t.Helper()
-	connection := must(n.connect())
+func slowly(n *Node, pause time.Duration, chunks ...string) []Response {
+	n.T.Helper()
+	connection := Must(n.Connect())
 	defer connection.Close()
 	for i, chunk := range chunks {
 		if i > 0 {
 			_ = connection.SetReadDeadline(time.Now().Add(pause))
 			if _, err := connection.Read(make([]byte, 1)); !errors.Is(err, os.ErrDeadlineExceeded) {
-				n.t.Errorf("after %d chunks: %v", i, err)
+				n.T.Errorf("after %d chunks: %v", i, err)
 			}
 		}
-		must(io.WriteString(connection, chunk))
+		Must(io.WriteString(connection, chunk))
 	}
-	return readAnswers(n.t, connection)
+	return ReadAnswers(n.T, connection)
 }

@@ -119,7 +119,7 @@ func (c *call) findKey(scheme, text string) (key auth.Key, ok bool) {
 			key, ok = auth.ClusterCredential(), true
 		}
 	case strings.EqualFold(scheme, "Bearer") && c.s.cfg.Keys != nil && auth.IsKeyText(text):
-		if key, ok = c.s.cfg.Keys.Find(text); !ok && c.route.whileStale {
+		if key, ok = c.s.cfg.Keys.Find(text); !ok && c.route.WhileStale {
 			key, ok = c.s.cfg.Keys.FindLastKnown(text)
 		}
 		if ok && c.key == nil {
@@ -217,7 +217,7 @@ func (c *call) sessionWithLogin(who *caller, cookie string, hasCookie bool) erro
 
 // useCookie takes the session token from a cookie. It refuses a write that a browser sent from another origin.
 func (c *call) useCookie(who *caller, text string) error {
-	if c.route.writes {
+	if c.route.Writes {
 		if err := c.s.origins.Check(c.r); err != nil {
 			return session.ErrCrossOrigin.With("A browser sent this write with a cookie from another origin.")
 		}
@@ -306,7 +306,7 @@ func (c *call) actor(who *caller) session.Actor {
 	if who.validToken {
 		proof := who.token.Proof()
 		touch, invalid := c.touch() // writes have always accepted any value
-		actor.Session, actor.Active = &proof, c.route.writes && (touch || invalid != nil)
+		actor.Session, actor.Active = &proof, c.route.Writes && (touch || invalid != nil)
 	}
 	if who.credential == credentialLogin {
 		login := sessionLogin(who)

@@ -1,4 +1,4 @@
-package api
+package api_test
 
 import (
 	"crypto/rand"
@@ -10,13 +10,15 @@ import (
 
 	"github.com/getkin/kin-openapi/openapi3"
 
+	"github.com/holdfastdb/holdfast/api"
+	. "github.com/holdfastdb/holdfast/api/internal/apitest"
 	"github.com/holdfastdb/holdfast/session"
 )
 
 // eachOperation calls do with a valid request for every operation in docs/openapi.yaml. Where an operation concerns one
 // session, the request names the one with the given id.
 func eachOperation(id string, do func(method, path, body string)) {
-	document := must(openapi3.NewLoader().LoadFromFile("../docs/openapi.yaml"))
+	document := Must(openapi3.NewLoader().LoadFromFile("../docs/openapi.yaml"))
 	for path, item := range document.Paths.Map() {
 		for method, operation := range item.Operations() {
 			c, ok := tenantCases[operation.OperationID]
@@ -30,30 +32,30 @@ func eachOperation(id string, do func(method, path, body string)) {
 
 // A client that guesses must not learn from the answer whether a token was ever valid.
 func TestNoCallTellsWhyATokenIsInvalid(t *testing.T) {
-	n := newNode(t, nil)
-	live, id := n.login(`{"user_id":"u1"}`)
-	revoked, _ := n.login(`{"user_id":"u1"}`)
-	n.do("DELETE", "/api/sessions/current/", "", token(revoked)).want(204)
-	expired, _ := n.login(`{"user_id":"u1","idle_timeout":"2s"}`)
-	n.sessions.pass(5 * time.Second)
+	n := NewNode(t, nil)
+	live, id := n.Login(`{"user_id":"u1"}`)
+	revoked, _ := n.Login(`{"user_id":"u1"}`)
+	n.Do("DELETE", "/api/sessions/current/", "", Token(revoked)).Want(204)
+	expired, _ := n.Login(`{"user_id":"u1","idle_timeout":"2s"}`)
+	n.Sessions.Pass(5 * time.Second)
 	// These two reads write once: that the session has expired, and the first keys.
-	n.do("GET", "/api/sessions/current/", "", token(expired)).wantCode(401, "session_invalid")
-	n.do("GET", "/.well-known/jwks.json", "").want(200)
-	before, refused := n.sessions.Index(), 0
+	n.Do("GET", "/api/sessions/current/", "", Token(expired)).WantCode(401, "session_invalid")
+	n.Do("GET", "/.well-known/jwks.json", "").Want(200)
+	before, refused := n.Sessions.Index(), 0
 	eachOperation(id, func(method, path, body string) {
-		for _, carrier := range []func(string) string{token, asCookie} {
+		for _, carrier := range []func(string) string{Token, AsCookie} {
 			want := ""
 			for why, text := range map[string]string{
-				"unknown": must(session.Mint(rand.Reader, n.sessions.now)).Reveal(), "wrong": live[:len(live)-43] + revoked[len(revoked)-43:],
+				"unknown": Must(session.Mint(rand.Reader, n.Sessions.Clock)).Reveal(), "wrong": live[:len(live)-43] + revoked[len(revoked)-43:],
 				"expired": expired, "revoked": revoked,
 			} {
-				a := n.do(method, path, body, carrier(text))
-				got := fmt.Sprint(a.status, a.header["Www-Authenticate"], a.header["Set-Cookie"])
-				if a.status == 401 {
-					got += a.body
+				a := n.Do(method, path, body, carrier(text))
+				got := fmt.Sprint(a.Status, a.Header["Www-Authenticate"], a.Header["Set-Cookie"])
+				if a.Status == 401 {
+					got += a.Body
 					refused++
-					if a.header["Set-Cookie"] != nil { // it would replace the cookie of a login that has just succeeded
-						t.Errorf("%s %s with an invalid token sets %s", method, path, a.header["Set-Cookie"])
+					if a.Header["Set-Cookie"] != nil { // it would replace the cookie of a login that has just succeeded
+						t.Errorf("%s %s with an invalid token sets %s", method, path, a.Header["Set-Cookie"])
 					}
 				}
 				if want == "" {
@@ -65,67 +67,67 @@ func TestNoCallTellsWhyATokenIsInvalid(t *testing.T) {
 			}
 		}
 	})
-	missing := n.do("GET", "/api/sessions/current/", "").wantCode(401, "session_invalid").wantHeader("WWW-Authenticate", "Session").body
+	missing := n.Do("GET", "/api/sessions/current/", "").WantCode(401, "session_invalid").WantHeader("WWW-Authenticate", "Session").Body
 	for _, text := range []string{revoked, "", live[:40], `"` + live + `"`, strings.ToUpper(live), live + strings.Repeat("a", 4000)} {
-		for _, headers := range [][]string{{token(text)}, {asCookie(text)}, {bearer(n.service), beside(text)}} {
-			if a := n.do("GET", "/api/sessions/current/", "", headers...); a.body != missing {
-				t.Errorf("%.50q is answered with %s", headers, a.body)
+		for _, headers := range [][]string{{Token(text)}, {AsCookie(text)}, {Bearer(n.Service), Beside(text)}} {
+			if a := n.Do("GET", "/api/sessions/current/", "", headers...); a.Body != missing {
+				t.Errorf("%.50q is answered with %s", headers, a.Body)
 			}
 		}
 	}
-	if n.sessions.Index() != before || refused < 80 {
-		t.Errorf("%d requests were refused, and the index went from %s to %s", refused, before, n.sessions.Index())
+	if n.Sessions.Index() != before || refused < 80 {
+		t.Errorf("%d requests were refused, and the index went from %s to %s", refused, before, n.Sessions.Index())
 	}
-	n.do("GET", "/api/sessions/current/", "", token(live)).want(200)
+	n.Do("GET", "/api/sessions/current/", "", Token(live)).Want(200)
 }
 
 func TestNoCallWritesForAPageOfAnotherSite(t *testing.T) {
-	n := newNode(t, nil)
-	tok, id := n.login(`{"user_id":"u1"}`)
-	n.do("GET", "/.well-known/jwks.json", "").want(200) // writes the first keys
-	before := n.sessions.Index()
+	n := NewNode(t, nil)
+	tok, id := n.Login(`{"user_id":"u1"}`)
+	n.Do("GET", "/.well-known/jwks.json", "").Want(200) // writes the first keys
+	before := n.Sessions.Index()
 	eachOperation(id, func(method, path, body string) {
 		if method == "GET" {
 			return
 		}
-		for _, from := range []string{"Sec-Fetch-Site: cross-site", "Sec-Fetch-Site: same-site", "Origin: null", "Origin: http://" + n.addr + ".evil.example"} {
-			if n.do(method, path, body, asCookie(tok), from); n.sessions.Index() != before {
+		for _, from := range []string{"Sec-Fetch-Site: cross-site", "Sec-Fetch-Site: same-site", "Origin: null", "Origin: http://" + n.Addr + ".evil.example"} {
+			if n.Do(method, path, body, AsCookie(tok), from); n.Sessions.Index() != before {
 				t.Fatalf("%s %s wrote for a request with %s", method, path, from)
 			}
 		}
 	})
-	n.do("POST", "/api/sessions/create/", "{}", asCookie(tok), bearer(n.jwt("u1", nil)), "Origin: https://evil.example").wantCode(403, "cross_origin")
-	n.do("PATCH", "/api/sessions/current/", `{"a":1}`, asCookie(tok), "Sec-Fetch-Site: same-origin").want(200)
-	n.do("PATCH", "/api/sessions/current/", `{"a":1}`, asCookie(tok), "Origin: http://"+n.addr).want(200)
-	n.do("PATCH", "/api/sessions/current/", `{"a":1}`, token(tok), "Origin: https://evil.example").want(200)
+	n.Do("POST", "/api/sessions/create/", "{}", AsCookie(tok), Bearer(n.JWT("u1", nil)), "Origin: https://evil.example").WantCode(403, "cross_origin")
+	n.Do("PATCH", "/api/sessions/current/", `{"a":1}`, AsCookie(tok), "Sec-Fetch-Site: same-origin").Want(200)
+	n.Do("PATCH", "/api/sessions/current/", `{"a":1}`, AsCookie(tok), "Origin: http://"+n.Addr).Want(200)
+	n.Do("PATCH", "/api/sessions/current/", `{"a":1}`, Token(tok), "Origin: https://evil.example").Want(200)
 }
 
 func TestTheClusterIsForOperatorsAndItemsAreForBackends(t *testing.T) {
-	n := newNode(t, nil)
-	tok, id := n.login(`{"user_id":"u1"}`)
-	login := bearer(n.jwt("u1", nil))
+	n := NewNode(t, nil)
+	tok, id := n.Login(`{"user_id":"u1"}`)
+	login := Bearer(n.JWT("u1", nil))
 	eachOperation(id, func(method, path, body string) {
-		withTokenToo := []string{bearer(n.service), beside(tok)}
+		withTokenToo := []string{Bearer(n.Service), Beside(tok)}
 		switch {
 		case strings.HasPrefix(path, "/cluster/") || path == "/api/audit/":
-			n.do(method, path, body, bearer(n.service)).wantCode(403, "forbidden")
+			n.Do(method, path, body, Bearer(n.Service)).WantCode(403, "forbidden")
 		case strings.HasPrefix(path, "/api/items/"):
-			n.do(method, path, body, withTokenToo...).wantCode(403, "forbidden")
+			n.Do(method, path, body, withTokenToo...).WantCode(403, "forbidden")
 		default:
 			return
 		}
-		n.do(method, path, body).wantCode(401, "key_invalid")
-		for _, header := range []string{token(tok), asCookie(tok), login} {
-			n.do(method, path, body, header).wantCode(403, "forbidden")
+		n.Do(method, path, body).WantCode(401, "key_invalid")
+		for _, header := range []string{Token(tok), AsCookie(tok), login} {
+			n.Do(method, path, body, header).WantCode(403, "forbidden")
 		}
 	})
-	n.do("PUT", "/api/items/sess/a", "x", ttl(60), bearer(n.operator)).want(201)
+	n.Do("PUT", "/api/items/sess/a", "x", TTL(60), Bearer(n.Operator)).Want(201)
 }
 
 func TestCredentialsCountOnlyInTheirPlace(t *testing.T) {
-	n := newNode(t, nil)
-	tok, id := n.login(`{"user_id":"u1"}`)
-	login := n.jwt("u1", nil)
+	n := NewNode(t, nil)
+	tok, id := n.Login(`{"user_id":"u1"}`)
+	login := n.JWT("u1", nil)
 	basic := base64.StdEncoding.EncodeToString([]byte(tok + ":"))
 	for name, c := range map[string]struct {
 		call, body, header string
@@ -137,18 +139,18 @@ func TestCredentialsCountOnlyInTheirPlace(t *testing.T) {
 		"a token in the body of a refresh": {"POST /api/sessions/refresh/", `{"token":"` + tok + `"}`, "", session.CodeSessionInvalid},
 		"a token in the body of a patch":   {"PATCH /api/sessions/current/", `{"token":"` + tok + `"}`, "", session.CodeSessionInvalid},
 		"a token in a form":                {"POST /api/sessions/refresh/", "token=" + tok, "Content-Type: application/x-www-form-urlencoded", session.CodeSessionInvalid},
-		"a token as Bearer":                {"GET /api/sessions/current/", "", bearer(tok), session.CodeLoginInvalid},
+		"a token as Bearer":                {"GET /api/sessions/current/", "", Bearer(tok), session.CodeLoginInvalid},
 		"a token as Basic":                 {"GET /api/sessions/current/", "", "Authorization: Basic " + basic, session.CodeSessionInvalid},
 		"a token without a scheme":         {"GET /api/sessions/current/", "", "Authorization: " + tok, session.CodeSessionInvalid},
 		"a token in a header of its own":   {"GET /api/sessions/current/", "", "X-Session-Token: " + tok, session.CodeSessionInvalid},
 		"a login JWT in the URL":           {"POST /api/sessions/create/?access_token=" + login, "{}", "", session.CodeLoginInvalid},
 		"a login JWT of another scheme":    {"POST /api/sessions/create/", "{}", "Authorization: JWT " + login, session.CodeLoginInvalid},
-		"a login JWT as a token":           {"GET /api/sessions/current/", "", token(login), session.CodeSessionInvalid},
-		"a login JWT in a cookie":          {"GET /api/sessions/", "", asCookie(login), session.CodeSessionInvalid},
-		"a service key in the URL":         {"GET /api/stats/?key=" + n.service, "", "", session.CodeKeyInvalid},
-		"a service key as a token":         {"GET /api/sessions/by-id/" + id + "/", "", token(n.service), session.CodeSessionInvalid},
-		"a service key in a cookie":        {"GET /api/stats/", "", asCookie(n.service), session.CodeForbidden},
-		"a service key as an operator's":   {"GET /cluster/status/", "", bearer("hfo_" + n.service[4:]), session.CodeKeyInvalid},
+		"a login JWT as a token":           {"GET /api/sessions/current/", "", Token(login), session.CodeSessionInvalid},
+		"a login JWT in a cookie":          {"GET /api/sessions/", "", AsCookie(login), session.CodeSessionInvalid},
+		"a service key in the URL":         {"GET /api/stats/?key=" + n.Service, "", "", session.CodeKeyInvalid},
+		"a service key as a token":         {"GET /api/sessions/by-id/" + id + "/", "", Token(n.Service), session.CodeSessionInvalid},
+		"a service key in a cookie":        {"GET /api/stats/", "", AsCookie(n.Service), session.CodeForbidden},
+		"a service key as an operator's":   {"GET /cluster/status/", "", Bearer("hfo_" + n.Service[4:]), session.CodeKeyInvalid},
 	} {
 		t.Run(name, func(t *testing.T) {
 			method, path, _ := strings.Cut(c.call, " ")
@@ -156,31 +158,31 @@ func TestCredentialsCountOnlyInTheirPlace(t *testing.T) {
 			if c.header != "" {
 				headers = append(headers, c.header)
 			}
-			a := n.do(method, path, c.body, headers...)
-			a.t = t
-			a.wantCode(problemTypes[c.want].status, string(c.want))
+			a := n.Do(method, path, c.body, headers...)
+			a.T = t
+			a.WantCode(api.ProblemTypes[c.want].Status, string(c.want))
 		})
 	}
-	n.do("GET", "/api/sessions/current/", "", token(tok), token(tok)).wantCode(400, "invalid_request")
-	n.do("GET", "/api/sessions/current/", "", token(tok)).want(200)
+	n.Do("GET", "/api/sessions/current/", "", Token(tok), Token(tok)).WantCode(400, "invalid_request")
+	n.Do("GET", "/api/sessions/current/", "", Token(tok)).Want(200)
 }
 
 func TestASessionReachesNoOtherUser(t *testing.T) {
-	n := newNode(t, nil)
-	tok, id := n.login(`{"user_id":"u1"}`)
-	_, otherID := n.login(`{"user_id":"u2"}`)
-	n.sessions.say(n.event(100, session.EventUpdated, id, "u1"))
-	n.sessions.say(n.event(101, session.EventUpdated, otherID, "u2"))
-	for name, caller := range map[string][]string{"token": {token(tok)}, "cookie": {asCookie(tok)}, "key": {bearer(n.service), beside(tok)}} {
-		n.do("GET", "/api/sessions/?user_id=u2", "", caller...).wantCode(403, "forbidden")
-		n.do("GET", "/api/sessions/?tenant_id=t", "", caller...).wantCode(403, "forbidden")
-		n.do("POST", "/api/sessions/invalidate-all/", `{"user_id":"u2"}`, caller...).wantCode(403, "forbidden")
-		n.do("POST", "/api/sessions/create/", `{"user_id":"u2"}`, caller...).wantCode(403, "forbidden")
+	n := NewNode(t, nil)
+	tok, id := n.Login(`{"user_id":"u1"}`)
+	_, otherID := n.Login(`{"user_id":"u2"}`)
+	n.Sessions.Say(n.Event(100, session.EventUpdated, id, "u1"))
+	n.Sessions.Say(n.Event(101, session.EventUpdated, otherID, "u2"))
+	for name, caller := range map[string][]string{"token": {Token(tok)}, "cookie": {AsCookie(tok)}, "key": {Bearer(n.Service), Beside(tok)}} {
+		n.Do("GET", "/api/sessions/?user_id=u2", "", caller...).WantCode(403, "forbidden")
+		n.Do("GET", "/api/sessions/?tenant_id=t", "", caller...).WantCode(403, "forbidden")
+		n.Do("POST", "/api/sessions/invalidate-all/", `{"user_id":"u2"}`, caller...).WantCode(403, "forbidden")
+		n.Do("POST", "/api/sessions/create/", `{"user_id":"u2"}`, caller...).WantCode(403, "forbidden")
 		for _, path := range []string{"/api/sessions/", "/api/sessions/events/?user_id=u2"} {
-			if a := n.do("GET", path, "", caller...).want(200); !strings.Contains(a.body, id) || strings.Contains(a.body, otherID) {
-				t.Errorf("%s by %s: %s", path, name, a.body)
+			if a := n.Do("GET", path, "", caller...).Want(200); !strings.Contains(a.Body, id) || strings.Contains(a.Body, otherID) {
+				t.Errorf("%s by %s: %s", path, name, a.Body)
 			}
 		}
 	}
-	n.do("GET", "/api/sessions/by-id/"+otherID+"/", "", bearer(n.service)).want(200)
+	n.Do("GET", "/api/sessions/by-id/"+otherID+"/", "", Bearer(n.Service)).Want(200)
 }

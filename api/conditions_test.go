@@ -1,14 +1,16 @@
-package api
+package api_test
 
 import (
 	"fmt"
 	"strings"
 	"testing"
+
+	. "github.com/holdfastdb/holdfast/api/internal/apitest"
 )
 
 func TestAReadIsNotAnsweredTwiceForTheVersionThatTheCallerHas(t *testing.T) {
-	n := newNode(t, nil)
-	tok, id := n.login(`{"user_id":"u1"}`)
+	n := NewNode(t, nil)
+	tok, id := n.Login(`{"user_id":"u1"}`)
 	own := func(tag string) string { return strings.ReplaceAll(tag, "ID", id) }
 	for _, c := range []struct {
 		match         string
@@ -42,34 +44,34 @@ func TestAReadIsNotAnsweredTwiceForTheVersionThatTheCallerHas(t *testing.T) {
 	} {
 		for path, want := range map[string]int{"/api/sessions/current/": c.current, "/api/sessions/by-id/" + id: c.byID} {
 			for _, method := range []string{"GET", "HEAD"} {
-				a := n.do(method, path, "", token(tok), "If-None-Match: "+own(c.match))
-				if a.status != want {
-					t.Errorf("%s %s with If-None-Match: %s got %d, want %d", method, path, c.match, a.status, want)
+				a := n.Do(method, path, "", Token(tok), "If-None-Match: "+own(c.match))
+				if a.Status != want {
+					t.Errorf("%s %s with If-None-Match: %s got %d, want %d", method, path, c.match, a.Status, want)
 				}
-				if want == 304 && (a.header.Get("ETag") != `"1"` || a.header.Get("Holdfast-Expires-In") == "" || a.body != "") {
-					t.Errorf("the 304 is %v %q", a.header, a.body)
+				if want == 304 && (a.Header.Get("ETag") != `"1"` || a.Header.Get("Holdfast-Expires-In") == "" || a.Body != "") {
+					t.Errorf("the 304 is %v %q", a.Header, a.Body)
 				}
 			}
 		}
 	}
-	n.do("GET", "/api/sessions/current/", "", token(tok), `If-None-Match: "x"`, own(`If-None-Match: "ID.1"`)).want(304)
+	n.Do("GET", "/api/sessions/current/", "", Token(tok), `If-None-Match: "x"`, own(`If-None-Match: "ID.1"`)).Want(304)
 }
 
 func TestWhoeverLogsInNextIsNotAnsweredWithTheDataOfTheUserBefore(t *testing.T) {
-	n := newNode(t, nil)
-	ada, adaID := n.login(`{"user_id":"ada","data":{"cart":"hers"}}`)
-	bob, bobID := n.login(`{"user_id":"bob","data":{"cart":"his"}}`)
-	kept := n.do("GET", "/api/sessions/current/", "", asCookie(ada)).want(200).header.Get("ETag")
+	n := NewNode(t, nil)
+	ada, adaID := n.Login(`{"user_id":"ada","data":{"cart":"hers"}}`)
+	bob, bobID := n.Login(`{"user_id":"bob","data":{"cart":"his"}}`)
+	kept := n.Do("GET", "/api/sessions/current/", "", AsCookie(ada)).Want(200).Header.Get("ETag")
 	for _, match := range []string{kept, `"` + adaID + `.1"`} {
-		n.do("GET", "/api/sessions/current/", "", asCookie(bob), "If-None-Match: "+match).want(200).wantMember("session.data.cart", "his")
-		n.do("GET", "/api/sessions/current/", "", bearer(n.service), beside(bob), "If-None-Match: "+match).want(200).wantMember("session.data.cart", "his")
+		n.Do("GET", "/api/sessions/current/", "", AsCookie(bob), "If-None-Match: "+match).Want(200).WantMember("session.data.cart", "his")
+		n.Do("GET", "/api/sessions/current/", "", Bearer(n.Service), Beside(bob), "If-None-Match: "+match).Want(200).WantMember("session.data.cart", "his")
 	}
-	n.do("PATCH", "/api/sessions/current/", `{"cart":"hers"}`, token(bob), `If-Match: "`+adaID+`.1"`).wantCode(412, "version_conflict")
-	n.do("PATCH", "/api/sessions/current/", `{"cart":"new"}`, token(bob), `If-Match: "`+bobID+`.1"`).want(200)
+	n.Do("PATCH", "/api/sessions/current/", `{"cart":"hers"}`, Token(bob), `If-Match: "`+adaID+`.1"`).WantCode(412, "version_conflict")
+	n.Do("PATCH", "/api/sessions/current/", `{"cart":"new"}`, Token(bob), `If-Match: "`+bobID+`.1"`).Want(200)
 }
 
 func TestAWriteIsMadeOnlyIfTheVersionIsOneThatTheCallerNames(t *testing.T) {
-	n := newNode(t, nil)
+	n := NewNode(t, nil)
 	upTo := func(most int) string {
 		list := `"1"`
 		for version := 2; version <= most; version++ {
@@ -83,22 +85,22 @@ func TestAWriteIsMadeOnlyIfTheVersionIsOneThatTheCallerNames(t *testing.T) {
 		`W/"1"`: 412, `W/"ID.1"`: 412, `"9"`: 412, `"0"`: 412, `"99999999999999999999"`: 412, `"18446744073709551615"`: 412, `"x"`: 412, `"2", "3"`: 412,
 		`"ID.2"`: 412, `"OTHER.1"`: 412, `1`: 400, `"1`: 400, `"1" "2"`: 400, ``: 400, upTo(17): 400,
 	} {
-		_, other := n.login(`{}`)
+		_, other := n.Login(`{}`)
 		for _, path := range []string{"/api/sessions/current/", "/api/sessions/by-id/ID/"} {
-			tok, id := n.login(`{}`)
+			tok, id := n.Login(`{}`)
 			named := strings.NewReplacer("ID", id, "OTHER", other)
-			headers := []string{bearer(n.service), named.Replace("If-Match: " + match)}
+			headers := []string{Bearer(n.Service), named.Replace("If-Match: " + match)}
 			if !strings.Contains(path, "ID") {
-				headers = append(headers, beside(tok))
+				headers = append(headers, Beside(tok))
 			}
-			a := n.do("PATCH", named.Replace(path), `{"a":1}`, headers...)
-			if a.status != want {
-				t.Errorf("%s with If-Match: %s got %d %s, want %d", path, match, a.status, a.body, want)
+			a := n.Do("PATCH", named.Replace(path), `{"a":1}`, headers...)
+			if a.Status != want {
+				t.Errorf("%s with If-Match: %s got %d %s, want %d", path, match, a.Status, a.Body, want)
 			}
 			if want == 412 {
-				a.wantCode(412, "version_conflict")
-				if weak := strings.HasPrefix(match, "W/"); weak != strings.Contains(a.body, "compress") {
-					t.Errorf("%s with If-Match: %s got %s", path, match, a.body)
+				a.WantCode(412, "version_conflict")
+				if weak := strings.HasPrefix(match, "W/"); weak != strings.Contains(a.Body, "compress") {
+					t.Errorf("%s with If-Match: %s got %s", path, match, a.Body)
 				}
 			}
 		}
@@ -106,27 +108,27 @@ func TestAWriteIsMadeOnlyIfTheVersionIsOneThatTheCallerNames(t *testing.T) {
 }
 
 func TestALabelIsChangedOnlyIfTheVersionIsTheOneThatTheCallerNames(t *testing.T) {
-	n := newNode(t, nil)
-	tok, id := n.login(`{"user_id":"u1"}`)
+	n := NewNode(t, nil)
+	tok, id := n.Login(`{"user_id":"u1"}`)
 	for match, want := range map[string]int{`"1"`: 200, `"` + id + `.1"`: 200, `"9", "1"`: 200, `"9"`: 412, `9`: 400} {
-		if a := n.do("PATCH", "/api/sessions/by-id/"+id, `{"label":"x"}`, token(tok), "If-Match: "+match); a.status != want {
-			t.Errorf("If-Match: %s got %d %s, want %d", match, a.status, a.body, want)
+		if a := n.Do("PATCH", "/api/sessions/by-id/"+id, `{"label":"x"}`, Token(tok), "If-Match: "+match); a.Status != want {
+			t.Errorf("If-Match: %s got %d %s, want %d", match, a.Status, a.Body, want)
 		}
 	}
 }
 
 func TestAConditionIsReadAfterTheCaller(t *testing.T) {
-	n := newNode(t, nil)
-	n.login(`{"user_id":"u1"}`)
-	n.do("PATCH", "/api/sessions/current/", `{"a":1}`, token("hfs_x"), `If-Match: "7"`).wantCode(401, "session_invalid")
-	n.do("PATCH", "/api/sessions/by-id/none", `{"a":1}`, bearer(n.service), `If-Match: "1"`).wantCode(404, "not_found")
-	n.do("PATCH", "/api/sessions/?user_id=u1", `{"a":1}`, bearer(n.service), `If-Match: "1"`).wantCode(400, "invalid_request")
+	n := NewNode(t, nil)
+	n.Login(`{"user_id":"u1"}`)
+	n.Do("PATCH", "/api/sessions/current/", `{"a":1}`, Token("hfs_x"), `If-Match: "7"`).WantCode(401, "session_invalid")
+	n.Do("PATCH", "/api/sessions/by-id/none", `{"a":1}`, Bearer(n.Service), `If-Match: "1"`).WantCode(404, "not_found")
+	n.Do("PATCH", "/api/sessions/?user_id=u1", `{"a":1}`, Bearer(n.Service), `If-Match: "1"`).WantCode(400, "invalid_request")
 }
 
 func TestAWriteThatNamesSeveralVersionsIsMadeOnce(t *testing.T) {
-	n := newNode(t, nil)
-	tok, _ := n.login(`{}`)
+	n := NewNode(t, nil)
+	tok, _ := n.Login(`{}`)
 	for range 2 {
-		n.do("PATCH", "/api/sessions/current/", `{"a":1}`, token(tok), `If-Match: "2", "1"`, "Idempotency-Key: k").want(200).wantMember("session.version", 2.0)
+		n.Do("PATCH", "/api/sessions/current/", `{"a":1}`, Token(tok), `If-Match: "2", "1"`, "Idempotency-Key: k").Want(200).WantMember("session.version", 2.0)
 	}
 }

@@ -107,9 +107,9 @@ type Config struct {
 	RequestTimeout time.Duration
 	// IdleTimeout limits the wait for the next request (default 2m).
 	IdleTimeout time.Duration
-	// headerTimeout limits the time to receive a request's head (5s), readTimeout the time to receive the whole request
-	// (10s), and writeTimeout the time from the end of the head to the end of the answer (15s). Tests use shorter ones.
-	headerTimeout, readTimeout, writeTimeout time.Duration
+	// HeaderTimeout limits the time to receive a request's head (5s), ReadTimeout the time to receive the whole request
+	// (10s), and WriteTimeout the time from the end of the head to the end of the answer (15s). Tests use shorter ones.
+	HeaderTimeout, ReadTimeout, WriteTimeout time.Duration
 	// MaxConns limits the open connections of one listener (default 8192). Further connections wait in the kernel's
 	// queue.
 	MaxConns int
@@ -188,9 +188,9 @@ func (c *Config) normalise() {
 
 func (c *Config) setDefaults() {
 	c.RequestTimeout = cmp.Or(c.RequestTimeout, defaultRequestTimeout)
-	c.headerTimeout = cmp.Or(c.headerTimeout, 5*time.Second)
-	c.readTimeout = cmp.Or(c.readTimeout, 10*time.Second)
-	c.writeTimeout = cmp.Or(c.writeTimeout, 15*time.Second)
+	c.HeaderTimeout = cmp.Or(c.HeaderTimeout, 5*time.Second)
+	c.ReadTimeout = cmp.Or(c.ReadTimeout, 10*time.Second)
+	c.WriteTimeout = cmp.Or(c.WriteTimeout, 15*time.Second)
 	c.IdleTimeout = cmp.Or(c.IdleTimeout, defaultIdleTimeout)
 	c.MaxConns = cmp.Or(c.MaxConns, defaultMaxConns)
 	c.AccessLog = cmp.Or(c.AccessLog, AccessLogErrors)

@@ -1,4 +1,4 @@
-package api
+package api_test
 
 import (
 	"fmt"
@@ -13,7 +13,9 @@ import (
 
 	"github.com/prometheus/client_golang/prometheus"
 
+	"github.com/holdfastdb/holdfast/api"
 	"github.com/holdfastdb/holdfast/api/auth"
+	. "github.com/holdfastdb/holdfast/api/internal/apitest"
 )
 
 // cost is the work for one request, in counts that don't depend on the machine's speed.
@@ -22,11 +24,11 @@ type cost struct{ allocations, bytes, rows float64 }
 // BenchmarkCost fails if a request takes more work than it did. It covers the handler and one replica, each login in a log entry
 // of its own, but neither net/http nor Raft. `make test-bench` runs it. Lower a limit when you remove work.
 func BenchmarkCost(b *testing.B) {
-	sessions, keys := newMemory(b), filepath.Join(b.TempDir(), "keys.json")
-	key := must(auth.AddKey(keys, auth.Key{Name: "web", Role: auth.RoleService, Created: time.Now()}))
-	handler := must(New(Config{
-		NodeID: "n1", Keys: must(auth.OpenKeys(keys)), Policy: sessions.policy, AccessLog: AccessLogErrors, Metrics: prometheus.NewRegistry(),
-	}, sessions.services(), &fixedCluster{})).Handler()
+	sessions, keys := NewMemory(b), filepath.Join(b.TempDir(), "keys.json")
+	key := Must(auth.AddKey(keys, auth.Key{Name: "web", Role: auth.RoleService, Created: time.Now()}))
+	handler := Must(api.New(api.Config{
+		NodeID: "n1", Keys: Must(auth.OpenKeys(keys)), Policy: sessions.Policy, AccessLog: api.AccessLogErrors, Metrics: prometheus.NewRegistry(),
+	}, sessions.Services(), &FixedCluster{})).Handler()
 	users := 0
 	login := func() *http.Request {
 		users++
@@ -37,7 +39,7 @@ func BenchmarkCost(b *testing.B) {
 	}
 	first := httptest.NewRecorder()
 	handler.ServeHTTP(first, login())
-	token := string(tokenInAnswer.FindSubmatch(first.Body.Bytes())[1])
+	token := string(TokenInAnswer.FindSubmatch(first.Body.Bytes())[1])
 	read := func() *http.Request {
 		r := httptest.NewRequest("GET", "/api/sessions/current/", nil)
 		r.Header.Set("Authorization", "Session "+token)
@@ -60,7 +62,7 @@ func BenchmarkCost(b *testing.B) {
 					requests[i] = c.request()
 				}
 				var before, after runtime.MemStats
-				rows := sessions.table.Taken()
+				rows := sessions.Table.Taken()
 				runtime.ReadMemStats(&before)
 				b.StartTimer()
 				for _, r := range requests {
@@ -70,7 +72,7 @@ func BenchmarkCost(b *testing.B) {
 					}
 				}
 				runtime.ReadMemStats(&after)
-				got = cost{float64(after.Mallocs-before.Mallocs) / batch, float64(after.TotalAlloc-before.TotalAlloc) / batch, float64(sessions.table.Taken()-rows) / batch}
+				got = cost{float64(after.Mallocs-before.Mallocs) / batch, float64(after.TotalAlloc-before.TotalAlloc) / batch, float64(sessions.Table.Taken()-rows) / batch}
 			}
 			b.ReportMetric(got.allocations, "allocs/request")
 			b.ReportMetric(got.bytes, "B/request")

@@ -1,4 +1,4 @@
-package api
+package api_test
 
 import (
 	"bytes"
@@ -13,16 +13,18 @@ import (
 
 	"github.com/golang-jwt/jwt/v5"
 
+	"github.com/holdfastdb/holdfast/api"
 	"github.com/holdfastdb/holdfast/api/auth"
+	. "github.com/holdfastdb/holdfast/api/internal/apitest"
 	"github.com/holdfastdb/holdfast/api/tokens"
 	"github.com/holdfastdb/holdfast/session"
 )
 
 func TestForwardAuth_OffUntilConfigured(t *testing.T) {
-	n := newNode(t, nil)
+	n := NewNode(t, nil)
 	for _, line := range []string{"GET /auth/check?app=wiki", "GET /auth/login", "GET /auth/callback", "GET /auth/logout", "POST /auth/logout"} {
 		method, path, _ := strings.Cut(line, " ")
-		n.do(method, path, "").wantCode(404, "not_found").has("--auth-apps")
+		n.Do(method, path, "").WantCode(404, "not_found").Has("--auth-apps")
 	}
 }
 
@@ -34,85 +36,85 @@ func TestCheck_DescribesTheUser(t *testing.T) {
 	}
 	s.provider.Users["ada"]["groups"], s.provider.Users["ada"]["org"] = groups, "acme"
 	b := s.browser()
-	login := b.check("app=wiki", navigation...).want(302).header.Get("Location")
-	b.logIn("ada", login).want(303).wantHeader("Location", wikiURL+"/page?a=1")
+	login := b.check("app=wiki", navigation...).Want(302).Header.Get("Location")
+	b.logIn("ada", login).Want(303).WantHeader("Location", wikiURL+"/page?a=1")
 
-	got := b.check("app=wiki&groups=x,a%2Cb&tenant=acme", "Authorization: Bearer the application's own", "Holdfast-Touch: no").want(200)
-	got.wantHeader("X-Auth-Request-User", "ada").wantHeader("X-Auth-Request-Email", "ada@example.com").wantHeader("X-Auth-Request-Tenant", "acme")
-	got.wantHeader("X-Auth-Request-Groups", "a%2Cb,admins,staff").wantHeader("Cookie", "theme=dark")
-	same(t, []string{""}, got.header["X-Auth-Request-Access-Token"])
-	if got.header["Set-Cookie"] != nil || !s.sessions.touched || len(b.cookies) != 1 {
-		t.Errorf("the check has set %q, or was no activity; the browser has %v", got.header["Set-Cookie"], b.cookies)
+	got := b.check("app=wiki&groups=x,a%2Cb&tenant=acme", "Authorization: Bearer the application's own", "Holdfast-Touch: no").Want(200)
+	got.WantHeader("X-Auth-Request-User", "ada").WantHeader("X-Auth-Request-Email", "ada@example.com").WantHeader("X-Auth-Request-Tenant", "acme")
+	got.WantHeader("X-Auth-Request-Groups", "a%2Cb,admins,staff").WantHeader("Cookie", "theme=dark")
+	Same(t, []string{""}, got.Header["X-Auth-Request-Access-Token"])
+	if got.Header["Set-Cookie"] != nil || !s.Sessions.Touched || len(b.cookies) != 1 {
+		t.Errorf("the check has set %q, or was no activity; the browser has %v", got.Header["Set-Cookie"], b.cookies)
 	}
 	var claims tokens.Claims
-	if _, _, err := jwt.NewParser().ParseUnverified(strings.TrimPrefix(got.header.Get("Authorization"), "Bearer "), &claims); err != nil {
+	if _, _, err := jwt.NewParser().ParseUnverified(strings.TrimPrefix(got.Header.Get("Authorization"), "Bearer "), &claims); err != nil {
 		t.Fatal(err)
 	}
-	same(t, "wiki wiki ada ada@example.com [a,b admins staff]", fmt.Sprintf("%s %s %s %s %v", claims.App, claims.Audience, claims.Subject, claims.Email, claims.Groups))
-	b.check("app=wiki").wantHeader("Authorization", got.header.Get("Authorization"))
+	Same(t, "wiki wiki ada ada@example.com [a,b admins staff]", fmt.Sprintf("%s %s %s %s %v", claims.App, claims.Audience, claims.Subject, claims.Email, claims.Groups))
+	b.check("app=wiki").WantHeader("Authorization", got.Header.Get("Authorization"))
 	s.wait(3 * time.Minute)
-	if b.check("app=wiki").header.Get("Authorization") == got.header.Get("Authorization") {
+	if b.check("app=wiki").Header.Get("Authorization") == got.Header.Get("Authorization") {
 		t.Error("a JWT that expires soon was handed out again")
 	}
-	s.do("GET", "/api/sessions/current/", "", token(b.token())).wantMember("session.app", "wiki").wantMember("session.auth.subject", "ada")
-	s.do("POST", "/api/tokens/", `{"audience":"wiki"}`, token(b.token())).wantCode(403, "forbidden")
-	other := s.do("POST", "/api/tokens/", `{"audience":"shop"}`, token(b.token())).text("token")
-	if payload := must(base64.RawURLEncoding.DecodeString(strings.Split(other, ".")[1])); bytes.Contains(payload, []byte(`"app"`)) {
+	s.Do("GET", "/api/sessions/current/", "", Token(b.token())).WantMember("session.app", "wiki").WantMember("session.auth.subject", "ada")
+	s.Do("POST", "/api/tokens/", `{"audience":"wiki"}`, Token(b.token())).WantCode(403, "forbidden")
+	other := s.Do("POST", "/api/tokens/", `{"audience":"shop"}`, Token(b.token())).Text("token")
+	if payload := Must(base64.RawURLEncoding.DecodeString(strings.Split(other, ".")[1])); bytes.Contains(payload, []byte(`"app"`)) {
 		t.Errorf("any session can get %s", payload)
 	}
 }
 
 func TestCheck_WhoPasses(t *testing.T) {
 	s := newSite(t, nil)
-	tenantKey := must(auth.AddKey(s.keysFile, auth.Key{Name: "acme", Role: auth.RoleService, Tenant: "acme", Created: time.Now()}))
-	if err := s.server.cfg.Keys.Reload(); err != nil {
+	tenantKey := Must(auth.AddKey(s.KeysFile, auth.Key{Name: "acme", Role: auth.RoleService, Tenant: "acme", Created: time.Now()}))
+	if err := s.Config.Keys.Reload(); err != nil {
 		t.Fatal(err)
 	}
-	recent := `"auth":{"acr":"mfa","time":"` + s.now().Add(-time.Minute).Format(time.RFC3339) + `"}`
+	recent := `"auth":{"acr":"mfa","time":"` + s.Now().Add(-time.Minute).Format(time.RFC3339) + `"}`
 	for i, test := range []struct {
 		key, session, query string
 		status              int
 	}{
-		{s.service, `"app":"wiki"`, "", 200},
-		{s.service, `"app":"blog"`, "", 401},
-		{s.service, `"data":{"app":"wiki"}`, "", 401},
-		{s.service, `"app":"wiki","user_id":null`, "", 401},
-		{s.service, `"app":"wiki","user_id":"admin "`, "", 403},
-		{s.service, `"app":"wiki","groups":["admins"]`, "&groups=admins,owners", 200},
-		{s.service, `"app":"wiki","groups":["admins2"],"data":{"groups":["admins"]}`, "&groups=admins", 403},
-		{s.service, `"app":"wiki","tenant_id":"acme"`, "&tenant=globex", 403},
-		{s.service, `"app":"wiki"`, "&tenant=*", 403},
+		{s.Service, `"app":"wiki"`, "", 200},
+		{s.Service, `"app":"blog"`, "", 401},
+		{s.Service, `"data":{"app":"wiki"}`, "", 401},
+		{s.Service, `"app":"wiki","user_id":null`, "", 401},
+		{s.Service, `"app":"wiki","user_id":"admin "`, "", 403},
+		{s.Service, `"app":"wiki","groups":["admins"]`, "&groups=admins,owners", 200},
+		{s.Service, `"app":"wiki","groups":["admins2"],"data":{"groups":["admins"]}`, "&groups=admins", 403},
+		{s.Service, `"app":"wiki","tenant_id":"acme"`, "&tenant=globex", 403},
+		{s.Service, `"app":"wiki"`, "&tenant=*", 403},
 		{tenantKey, `"app":"wiki"`, "", 403},
 		{tenantKey, `"app":"wiki"`, "&tenant=globex", 403},
 		{tenantKey, `"app":"wiki"`, "&tenant=acme", 200},
 		{tenantKey, `"app":"wiki"`, "&tenant=*", 403},
 		{tenantKey, `"app":"wiki"`, "&tenant=*,acme", 200},
-		{s.service, `"app":"wiki","tenant_id":"acme"`, "&tenant=*", 200},
-		{s.service, `"app":"wiki",` + recent, "&acr=hwk,mfa&max_age=2m", 200},
-		{s.service, `"app":"wiki",` + recent, "&max_age=30", 401},
-		{s.service, `"app":"wiki",` + recent, "&acr=hwk", 401},
-		{s.service, `"app":"wiki"`, "&max_age=30d", 401},
+		{s.Service, `"app":"wiki","tenant_id":"acme"`, "&tenant=*", 200},
+		{s.Service, `"app":"wiki",` + recent, "&acr=hwk,mfa&max_age=2m", 200},
+		{s.Service, `"app":"wiki",` + recent, "&max_age=30", 401},
+		{s.Service, `"app":"wiki",` + recent, "&acr=hwk", 401},
+		{s.Service, `"app":"wiki"`, "&max_age=30d", 401},
 	} {
 		if !strings.Contains(test.session, "user_id") {
 			test.session += fmt.Sprintf(`,"user_id":"u%d"`, i)
 		}
-		if got := s.backendSession(test.key, "{"+test.session+"}").check("app=wiki" + test.query); got.status != test.status {
-			t.Errorf("%s with %q: %d %s", test.session, test.query, got.status, got.body)
+		if got := s.backendSession(test.key, "{"+test.session+"}").check("app=wiki" + test.query); got.Status != test.status {
+			t.Errorf("%s with %q: %d %s", test.session, test.query, got.Status, got.Body)
 		}
 	}
-	b := s.backendSession(s.service, `{"user_id":"ada","app":"wiki"}`)
-	s.browser().check("app=wiki", token(b.token())).want(401) // only the cookie counts
+	b := s.backendSession(s.Service, `{"user_id":"ada","app":"wiki"}`)
+	s.browser().check("app=wiki", Token(b.token())).Want(401) // only the cookie counts
 }
 
 func TestCheck_SeesTheBrowsersLastWrite(t *testing.T) {
 	s := newSite(t, nil)
 	b := s.loggedIn("ada")
-	b.check("app=wiki").want(200) // the first check also reads the signing key
-	for text, want := range map[string]uint64{s.sessions.Index().String(): s.sessions.Index().Index, "damaged": 0} {
+	b.check("app=wiki").Want(200) // the first check also reads the signing key
+	for text, want := range map[string]uint64{s.Sessions.Index().String(): s.Sessions.Index().Index, "damaged": 0} {
 		b.cookies["__Host-holdfast-index"] = text
-		b.check("app=wiki").want(200).wantHeader("Set-Cookie", "")
-		_, _, at := s.sessions.last()
-		same(t, want, at.AtLeast.Index)
+		b.check("app=wiki").Want(200).WantHeader("Set-Cookie", "")
+		_, _, at := s.Sessions.Last()
+		Same(t, want, at.AtLeast.Index)
 	}
 }
 
@@ -120,12 +122,12 @@ func TestCheck_RejectsAMistakenProxy(t *testing.T) {
 	s := newSite(t, nil)
 	b := s.loggedIn("ada")
 	for _, query := range []string{"", "groups=staff", "app=wiki&group=admins", "app=wiki&groups=", "app=wiki&groups=a&groups=b", "app=wiki&max_age=0", "app=wiki&preflight=no", "app=blog", "app=shop"} {
-		b.check(query).wantCode(400, "invalid_request")
+		b.check(query).WantCode(400, "invalid_request")
 	}
-	b.send("GET", "/auth/check?app=wiki").wantCode(400, "invalid_request").has("X-Forwarded-Method")
-	b.check("app=wiki", "Holdfast-Key: hfk_unknown").wantCode(403, "forbidden")
-	same(t, 1, strings.Count(s.log.String(), "correct the proxy's configuration"))
-	newSite(t, func(cfg *Config) { cfg.TrustedProxies = nil }).browser().check("app=wiki").wantCode(403, "forbidden").has("--trusted-proxies")
+	b.send("GET", "/auth/check?app=wiki").WantCode(400, "invalid_request").Has("X-Forwarded-Method")
+	b.check("app=wiki", "Holdfast-Key: hfk_unknown").WantCode(403, "forbidden")
+	Same(t, 1, strings.Count(s.Log.String(), "correct the proxy's configuration"))
+	newSite(t, func(cfg *api.Config) { cfg.TrustedProxies = nil }).browser().check("app=wiki").WantCode(403, "forbidden").Has("--trusted-proxies")
 }
 
 func TestCheck_JudgesTheVisitorsRequest(t *testing.T) {
@@ -153,19 +155,19 @@ func TestCheck_JudgesTheVisitorsRequest(t *testing.T) {
 		{"GET", "X-Auth-Request-Claim-1: root", 403, 403},
 	} {
 		headers := append(strings.Split(test.headers, "|"), "X-Forwarded-Uri: /", "X-Forwarded-Method: "+test.method)
-		if a, b := in.send("GET", "/auth/check?app=wiki", headers...), out.send("GET", "/auth/check?app=wiki", headers...); a.status != test.in || b.status != test.out {
-			t.Errorf("%s with %s: %d and %d, want %d and %d", test.method, test.headers, a.status, b.status, test.in, test.out)
+		if a, b := in.send("GET", "/auth/check?app=wiki", headers...), out.send("GET", "/auth/check?app=wiki", headers...); a.Status != test.in || b.Status != test.out {
+			t.Errorf("%s with %s: %d and %d, want %d and %d", test.method, test.headers, a.Status, b.Status, test.in, test.out)
 		}
 	}
-	out.check("app=wiki&redirect=false", navigation...).want(401).wantHeader("Location", wikiURL+"/auth/login?rd=%2Fpage%3Fa%3D1")
+	out.check("app=wiki&redirect=false", navigation...).Want(401).WantHeader("Location", wikiURL+"/auth/login?rd=%2Fpage%3Fa%3D1")
 
-	s.sessions.mu.Lock()
-	s.sessions.fail = session.ErrStaleNode
-	s.sessions.mu.Unlock()
-	if got := in.check("app=wiki", navigation...).want(503).has("haven&#39;t been logged out"); got.header["Location"] != nil {
+	s.Sessions.Mu.Lock()
+	s.Sessions.Fail = session.ErrStaleNode
+	s.Sessions.Mu.Unlock()
+	if got := in.check("app=wiki", navigation...).Want(503).Has("haven&#39;t been logged out"); got.Header["Location"] != nil {
 		t.Error("an outage leads to the login")
 	}
-	in.send("POST", "/auth/logout").want(503)
+	in.send("POST", "/auth/logout").Want(503)
 	if in.token() == "" {
 		t.Error("a logout that failed has deleted the cookie")
 	}
@@ -178,8 +180,8 @@ func TestCheck_RejectsDotSegments(t *testing.T) {
 		200: `/ /tree/feature%2Fx /.well-known/a /a..b/... /compare/a...b /100%25 /a;b=.. /?next=/../a /%`,
 	} {
 		for uri := range strings.FieldsSeq(uris) {
-			if got := b.send("GET", "/auth/check?app=wiki", "X-Forwarded-Method: GET", "X-Forwarded-Uri: "+uri); got.status != status {
-				t.Errorf("%s: %d, want %d", uri, got.status, status)
+			if got := b.send("GET", "/auth/check?app=wiki", "X-Forwarded-Method: GET", "X-Forwarded-Uri: "+uri); got.Status != status {
+				t.Errorf("%s: %d, want %d", uri, got.Status, status)
 			}
 		}
 	}
@@ -188,20 +190,20 @@ func TestCheck_RejectsDotSegments(t *testing.T) {
 func TestCheck_PreflightPassesAsNobody(t *testing.T) {
 	s := newSite(t, nil)
 	const origin, asks = "|Origin: https://blog.example", "|Access-Control-Request-Method: PUT"
-	check := func(b *browser, query, request string) answer {
+	check := func(b *browser, query, request string) Response {
 		return b.send("GET", "/auth/check?app=wiki"+query, strings.Split("X-Forwarded-Uri: /|X-Forwarded-Method: "+request, "|")...)
 	}
 	for _, b := range []*browser{s.browser(), s.loggedIn("ada")} {
-		got := check(b, "&groups=nobody&preflight=allow", "OPTIONS"+origin+asks).want(200).wantHeader("Cookie", "theme=dark")
-		for _, name := range []string{headerUser, headerEmail, headerGroups, headerTenant, headerAccessToken, headerAuth} {
-			same(t, []string{""}, got.header[name])
+		got := check(b, "&groups=nobody&preflight=allow", "OPTIONS"+origin+asks).Want(200).WantHeader("Cookie", "theme=dark")
+		for _, name := range []string{"X-Auth-Request-User", "X-Auth-Request-Email", "X-Auth-Request-Groups", "X-Auth-Request-Tenant", "X-Auth-Request-Access-Token", "Authorization"} {
+			Same(t, []string{""}, got.Header[name])
 		}
 	}
-	check(s.browser(), "", "OPTIONS"+origin+asks).want(401)
+	check(s.browser(), "", "OPTIONS"+origin+asks).Want(401)
 	for _, request := range []string{
 		"GET" + origin + asks, "OPTIONS" + origin, "OPTIONS" + asks, "OPTIONS" + origin + asks + "|Content-Type: text/plain", "OPTIONS" + origin + asks + "|X-HTTP-Method-Override: GET",
 	} {
-		check(s.browser(), "&preflight=allow", request).want(401)
+		check(s.browser(), "&preflight=allow", request).Want(401)
 	}
 }
 
@@ -223,26 +225,26 @@ func TestLogin_WhoMayEnter(t *testing.T) {
 		user := strings.ReplaceAll(name, " ", "-")
 		s.provider.Users[user] = test.claims
 		b := s.browser()
-		if got := b.logIn(user, "/auth/login"); got.status != test.status || (b.token() != "") != (test.status == 303) || strings.Contains(got.body, "<script>") {
-			t.Errorf("%s: %d %s", name, got.status, got.body)
+		if got := b.logIn(user, "/auth/login"); got.Status != test.status || (b.token() != "") != (test.status == 303) || strings.Contains(got.Body, "<script>") {
+			t.Errorf("%s: %d %s", name, got.Status, got.Body)
 		}
 	}
-	s.browser().logIn("eve", "/auth/login").has("--auth-allow").has("Use another account")
+	s.browser().logIn("eve", "/auth/login").Has("--auth-allow").Has("Use another account")
 
 	b, steppedUp := s.loggedIn("bob"), s.loggedIn("bob")
-	stepUp := `{"auth":{"method":"otp","time":"` + s.now().Add(10*time.Second).Format(time.RFC3339) + `"}}`
-	s.do("POST", "/api/sessions/step-up/", stepUp, bearer(s.service), beside(steppedUp.token())).want(200)
-	steppedUp.check("app=wiki").want(200)
-	s.server.cfg.ForwardAuth.Allow = []string{"ada@example.com"} // as after a restart with other flags
-	b.check("app=wiki").want(401)
-	steppedUp.check("app=wiki").want(401)
+	stepUp := `{"auth":{"method":"otp","time":"` + s.Now().Add(10*time.Second).Format(time.RFC3339) + `"}}`
+	s.Do("POST", "/api/sessions/step-up/", stepUp, Bearer(s.Service), Beside(steppedUp.token())).Want(200)
+	steppedUp.check("app=wiki").Want(200)
+	copy(s.Config.ForwardAuth.Allow, []string{"ada@example.com", "ada@example.com"}) // as after a restart with other flags
+	b.check("app=wiki").Want(401)
+	steppedUp.check("app=wiki").Want(401)
 
 	idToken := s.provider.Sign(jwt.MapClaims{"sub": "eve", "aud": "wiki"})
-	s.do("POST", "/api/sessions/create/", "", bearer(idToken)).wantCode(401, "login_invalid")
-	n := newNode(t, nil)
-	n.do("POST", "/api/sessions/create/", `{"app":"wiki"}`, bearer(n.jwt("eve", nil))).wantCode(403, "forbidden")
+	s.Do("POST", "/api/sessions/create/", "", Bearer(idToken)).WantCode(401, "login_invalid")
+	n := NewNode(t, nil)
+	n.Do("POST", "/api/sessions/create/", `{"app":"wiki"}`, Bearer(n.JWT("eve", nil))).WantCode(403, "forbidden")
 	for _, body := range []string{`{"app":"My Wiki"}`, `{"groups":[" admins"]}`, `{"email":"a\nb"}`, `{"groups":["` + strings.Repeat("x", 4097) + `"]}`} {
-		n.do("POST", "/api/sessions/create/", body, bearer(n.service)).wantCode(400, "invalid_request")
+		n.Do("POST", "/api/sessions/create/", body, Bearer(n.Service)).WantCode(400, "invalid_request")
 	}
 }
 
@@ -255,14 +257,14 @@ func TestLogin_ReturnsOnlyToConfiguredHosts(t *testing.T) {
 	} {
 		delete(b.cookies, "__Host-holdfast")
 		begun := b.send("GET", "/auth/login?rd="+url.QueryEscape(wanted))
-		if cookie := begun.header.Get("Set-Cookie"); len(cookie) > 4096 {
+		if cookie := begun.Header.Get("Set-Cookie"); len(cookie) > 4096 {
 			t.Errorf("browsers ignore a cookie of %d bytes", len(cookie))
 		}
 		callback, _ := b.atProvider(begun, "ada")
-		b.send("GET", callback).wantHeader("Location", to)
+		b.send("GET", callback).WantHeader("Location", to)
 		b.send("POST", "/auth/logout")
 	}
-	b.do("GET", "/auth/login", "", "X-Forwarded-Host: evil.example").wantCode(421, "misdirected_request")
+	b.Do("GET", "/auth/login", "", "X-Forwarded-Host: evil.example").WantCode(421, "misdirected_request")
 }
 
 func TestLogin_SeveralTabsShareOneSession(t *testing.T) {
@@ -273,25 +275,25 @@ func TestLogin_SeveralTabsShareOneSession(t *testing.T) {
 		callback, _ := b.atProvider(b.send("GET", fmt.Sprint("/auth/login?rd=/tab", i)), "ada")
 		callbacks = append(callbacks, callback)
 	}
-	s.browser().send("GET", callbacks[0]).want(400).has("another browser")
+	s.browser().send("GET", callbacks[0]).Want(400).Has("another browser")
 	s.wait(time.Second)
 	for i, callback := range slices.Backward(callbacks) {
-		b.send("GET", callback).wantHeader("Location", fmt.Sprint(wikiURL, "/tab", i))
+		b.send("GET", callback).WantHeader("Location", fmt.Sprint(wikiURL, "/tab", i))
 	}
-	b.send("GET", callbacks[0]).wantHeader("Location", wikiURL+"/") // the back button
-	if created := s.do("GET", "/api/stats/", "", bearer(s.service)).body; len(b.cookies) != 1 || !strings.Contains(created, `"created":1,`) {
+	b.send("GET", callbacks[0]).WantHeader("Location", wikiURL+"/") // the back button
+	if created := s.Do("GET", "/api/stats/", "", Bearer(s.Service)).Body; len(b.cookies) != 1 || !strings.Contains(created, `"created":1,`) {
 		t.Errorf("cookies %v, stats %s", b.cookies, created)
 	}
 }
 
 func TestLogin_StaysEndedAfterALogout(t *testing.T) {
 	for name, logOut := range map[string]func(*browser){
-		"everywhere": func(b *browser) { b.do("POST", "/api/sessions/invalidate-all/", "", token(b.token())).want(200) },
-		"revoke-all": func(b *browser) { b.do("POST", "/cluster/sessions/revoke-all/", "", bearer(b.operator)).want(200) },
+		"everywhere": func(b *browser) { b.Do("POST", "/api/sessions/invalidate-all/", "", Token(b.token())).Want(200) },
+		"revoke-all": func(b *browser) { b.Do("POST", "/cluster/sessions/revoke-all/", "", Bearer(b.Operator)).Want(200) },
 		"back channel": func(b *browser) {
 			events := map[string]any{"http://schemas.openid.net/event/backchannel-logout": map[string]any{}}
 			form := "logout_token=" + b.site.provider.Sign(jwt.MapClaims{"sub": "ada", "aud": "wiki", "jti": "1", "events": events})
-			b.do("POST", "/api/backchannel-logout/", form, "Content-Type: application/x-www-form-urlencoded").want(200)
+			b.Do("POST", "/api/backchannel-logout/", form, "Content-Type: application/x-www-form-urlencoded").Want(200)
 		},
 	} {
 		s := newSite(t, nil)
@@ -299,13 +301,13 @@ func TestLogin_StaysEndedAfterALogout(t *testing.T) {
 		s.wait(2 * time.Second)
 		logOut(b)
 		s.wait(2 * time.Second)
-		b.check("app=wiki").want(401)
+		b.check("app=wiki").Want(401)
 		callback, askedFirst := b.atProvider(b.send("GET", "/auth/login"), "ada")
 		again := b.send("GET", callback)
-		b.check("app=wiki").want(401)
+		b.check("app=wiki").Want(401)
 		callback, asked := b.atProvider(again, "ada")
-		b.send("GET", callback).want(303)
-		if b.check("app=wiki").want(200); askedFirst || !asked || !strings.Contains(again.header.Get("Location"), "max_age=0") {
+		b.send("GET", callback).Want(303)
+		if b.check("app=wiki").Want(200); askedFirst || !asked || !strings.Contains(again.Header.Get("Location"), "max_age=0") {
 			t.Errorf("%s: the provider has asked for a password: %t, then %t", name, askedFirst, asked)
 		}
 	}
@@ -316,22 +318,22 @@ func TestLogin_MeetsRequirementsOrStops(t *testing.T) {
 	b := s.loggedIn("ada")
 	s.wait(10 * time.Minute)
 	for _, query := range []string{"app=wiki&max_age=5m", "app=wiki&acr=mfa"} {
-		b.logIn("ada", b.check(query, navigation...).want(302).header.Get("Location")).want(303)
-		b.check(query).want(200)
+		b.logIn("ada", b.check(query, navigation...).Want(302).Header.Get("Location")).Want(303)
+		b.check(query).Want(200)
 		s.wait(time.Second)
 	}
-	b.logIn("ada", b.check("app=wiki&acr=hwk", navigation...).header.Get("Location")).want(403).has("stronger login")
-	b.check("app=wiki").want(200)
+	b.logIn("ada", b.check("app=wiki&acr=hwk", navigation...).Header.Get("Location")).Want(403).Has("stronger login")
+	b.check("app=wiki").Want(200)
 
 	s.provider.Users["bob"]["auth_time"] = nil // as Google
 	b = s.browser()
 	callback, _ := b.atProvider(b.logIn("bob", "/auth/login?max_age=300"), "bob")
-	b.send("GET", callback).want(403).has("auth_time")
+	b.send("GET", callback).Want(403).Has("auth_time")
 }
 
 func TestLogin_StrictCookieNeedsAPageInBetween(t *testing.T) {
-	s := newSite(t, func(cfg *Config) { cfg.Cookie.SameSite = "strict" })
-	s.browser().logIn("ada", "/auth/login?rd=/a").want(200).wantHeader("Refresh", "0; url="+wikiURL+"/a")
+	s := newSite(t, func(cfg *api.Config) { cfg.Cookie.SameSite = "strict" })
+	s.browser().logIn("ada", "/auth/login?rd=/a").Want(200).WantHeader("Refresh", "0; url="+wikiURL+"/a")
 }
 
 func TestLogout_NeedsTheUsersIntent(t *testing.T) {
@@ -339,14 +341,14 @@ func TestLogout_NeedsTheUsersIntent(t *testing.T) {
 	b := s.loggedIn("ada")
 	copied := s.browser()
 	maps.Copy(copied.cookies, b.cookies)
-	b.send("GET", "/auth/logout", append(navigation, "Sec-Fetch-Site: cross-site")...).want(200).has("<button>")
-	b.send("GET", "/auth/logout", "Sec-Fetch-Mode: no-cors", "Sec-Fetch-Site: same-origin").want(200).has("<button>")
-	b.send("POST", "/auth/logout", "Sec-Fetch-Site: cross-site").want(403)
-	b.check("app=wiki").want(200)
-	b.send("GET", "/auth/logout", append(navigation, "Sec-Fetch-Site: same-origin")...).want(200).has("You are logged out")
-	copied.check("app=wiki").want(401)
-	b.send("POST", "/auth/logout").want(200)
-	same(t, "", b.token())
+	b.send("GET", "/auth/logout", append(navigation, "Sec-Fetch-Site: cross-site")...).Want(200).Has("<button>")
+	b.send("GET", "/auth/logout", "Sec-Fetch-Mode: no-cors", "Sec-Fetch-Site: same-origin").Want(200).Has("<button>")
+	b.send("POST", "/auth/logout", "Sec-Fetch-Site: cross-site").Want(403)
+	b.check("app=wiki").Want(200)
+	b.send("GET", "/auth/logout", append(navigation, "Sec-Fetch-Site: same-origin")...).Want(200).Has("You are logged out")
+	copied.check("app=wiki").Want(401)
+	b.send("POST", "/auth/logout").Want(200)
+	Same(t, "", b.token())
 }
 
 func TestLogout_EndsTheLoginsOtherSessions(t *testing.T) {
@@ -363,7 +365,7 @@ func TestLogout_EndsTheLoginsOtherSessions(t *testing.T) {
 		"without the provider's": {nil, false, 0, 200},
 	} {
 		t.Run(name, func(t *testing.T) {
-			s := newSite(t, func(cfg *Config) { cfg.ForwardAuth.LogoutAtProvider = test.atProvider })
+			s := newSite(t, func(cfg *api.Config) { cfg.ForwardAuth.LogoutAtProvider = test.atProvider })
 			for _, claim := range test.without {
 				s.provider.Users["ada"][claim] = nil
 			}
@@ -372,61 +374,61 @@ func TestLogout_EndsTheLoginsOtherSessions(t *testing.T) {
 			other, phone := b.anotherSession("ada"), s.loggedIn("ada")
 			s.wait(test.idle)
 			b.send("POST", "/auth/logout")
-			b.check("app=wiki").want(401)
-			other.check("app=wiki").want(test.other)
-			phone.check("app=wiki").want(200)
+			b.check("app=wiki").Want(401)
+			other.check("app=wiki").Want(test.other)
+			phone.check("app=wiki").Want(200)
 		})
 	}
 }
 
 func TestLogout_HintIsSealedSmallAndHidden(t *testing.T) {
-	s := newSite(t, func(cfg *Config) { cfg.ForwardAuth.LogoutAtProvider = true })
+	s := newSite(t, func(cfg *api.Config) { cfg.ForwardAuth.LogoutAtProvider = true })
 	for _, padding := range []int{0, 1000, 2000, 5000} {
 		s.provider.Users["ada"]["padding"] = strings.Repeat("x", padding)
 		b := s.browser()
-		lines := b.logIn("ada", "/auth/login").header["Set-Cookie"]
+		lines := b.logIn("ada", "/auth/login").Header["Set-Cookie"]
 		hint := lines[slices.IndexFunc(lines, func(line string) bool { return strings.HasPrefix(line, "__Secure-hint-") })]
 		if len(hint) > 3300 || strings.Contains(hint, "eyJhbGci") || !strings.Contains(hint, "; Path=/auth/logout;") || !strings.Contains(hint, "HttpOnly") {
 			t.Errorf("the cookie is %s", hint)
 		}
-		b.check("app=wiki").want(200).wantHeader("Cookie", "theme=dark")
+		b.check("app=wiki").Want(200).WantHeader("Cookie", "theme=dark")
 		delete(b.cookies, "__Host-holdfast")
-		b.send("GET", "/auth/logout", append(navigation, "Sec-Fetch-Site: cross-site")...).want(200).has("<button>")
-		b.send("POST", "/auth/logout").want(303)
-		b.send("GET", "/auth/logout", navigation...).want(200).has("You are logged out") // back from the provider
+		b.send("GET", "/auth/logout", append(navigation, "Sec-Fetch-Site: cross-site")...).Want(200).Has("<button>")
+		b.send("POST", "/auth/logout").Want(303)
+		b.send("GET", "/auth/logout", navigation...).Want(200).Has("You are logged out") // back from the provider
 	}
 }
 
 func TestLogin_InAFrame(t *testing.T) {
 	frame := []string{"Accept: text/html", "Sec-Fetch-Mode: navigate", "Sec-Fetch-Dest: iframe", "Sec-Fetch-Site: same-site"}
-	open := func(b *browser) answer {
-		callback, asked := b.atProvider(b.send("GET", b.check("app=wiki", frame...).want(302).header.Get("Location"), frame...), "ada")
-		same(t, false, asked)
+	open := func(b *browser) Response {
+		callback, asked := b.atProvider(b.send("GET", b.check("app=wiki", frame...).Want(302).Header.Get("Location"), frame...), "ada")
+		Same(t, false, asked)
 		return b.send("GET", callback, frame...)
 	}
-	wantLink := func(got answer) {
-		got.want(401).has(`href="/auth/login?rd=https%3A%2F%2Fwiki.example%2Fpage%3Fa%3D1" target="_blank"`)
-		same(t, false, strings.Contains(got.header.Get("Content-Security-Policy"), "frame-ancestors"))
+	wantLink := func(got Response) {
+		got.Want(401).Has(`href="/auth/login?rd=https%3A%2F%2Fwiki.example%2Fpage%3Fa%3D1" target="_blank"`)
+		Same(t, false, strings.Contains(got.Header.Get("Content-Security-Policy"), "frame-ancestors"))
 	}
 	s := newSite(t, nil)
 	wantLink(open(s.browser()))
 
 	b := s.loggedIn("ada")
 	clear(b.cookies)
-	open(b).wantHeader("Location", wikiURL+"/page?a=1")
-	b.check("app=wiki", frame...).want(200)
+	open(b).WantHeader("Location", wikiURL+"/page?a=1")
+	b.check("app=wiki", frame...).Want(200)
 
-	b.do("POST", "/api/sessions/invalidate-all/", "", token(b.token())).want(200)
+	b.Do("POST", "/api/sessions/invalidate-all/", "", Token(b.token())).Want(200)
 	wantLink(open(b))
 }
 
 func TestParseApps_RejectsWhatCannotWork(t *testing.T) {
-	same(t, []App{{"wiki", "https://wiki.example"}, {"wiki", "https://wiki.example:8443"}}, must(ParseApps([]string{"wiki=https://Wiki.example:443/", "wiki=https://wiki.example:8443"}, false, Cookie{})))
+	Same(t, []api.App{{"wiki", "https://wiki.example"}, {"wiki", "https://wiki.example:8443"}}, Must(api.ParseApps([]string{"wiki=https://Wiki.example:443/", "wiki=https://wiki.example:8443"}, false, api.Cookie{})))
 	for apps, says := range map[string]string{
 		"https://wiki.example": "NAME=URL", "wiki=wiki.example": "NAME=URL", "wiki=https://wiki.example/docs": "without a user, a path", "wiki=http://wiki.example": "use https",
 		"a=https://x.example b=https://x.example:8443": "share its cookie",
 	} {
-		if _, err := ParseApps(strings.Fields(apps), false, Cookie{}); err == nil || !strings.Contains(err.Error(), says) {
+		if _, err := api.ParseApps(strings.Fields(apps), false, api.Cookie{}); err == nil || !strings.Contains(err.Error(), says) {
 			t.Errorf("%s: %v", apps, err)
 		}
 	}

@@ -1,4 +1,4 @@
-package api
+package api_test
 
 import (
 	"maps"
@@ -6,11 +6,14 @@ import (
 	"time"
 
 	"github.com/golang-jwt/jwt/v5"
+
+	"github.com/holdfastdb/holdfast/api"
+	. "github.com/holdfastdb/holdfast/api/internal/apitest"
 )
 
 func newBearerSite(t *testing.T) *site {
-	return newSite(t, func(cfg *Config) {
-		cfg.ForwardAuth.Bearer = Bearer{
+	return newSite(t, func(cfg *api.Config) {
+		cfg.ForwardAuth.Bearer = api.Bearer{
 			Audiences: map[string][]string{"wiki": {"wiki-api"}, "blog": {"blog-api"}}, Machines: map[string][]string{"wiki": {"backup", "job@shop.iam.gserviceaccount.com"}, "blog": {"feed"}}, MaxLifetime: time.Hour,
 		}
 	})
@@ -40,7 +43,7 @@ func TestBearer_WhoPasses(t *testing.T) {
 		"of the login's client":         {claims{"azp": "wiki"}, "", 401},
 		"the same, as RFC 9068 says":    {claims{"azp": nil, "client_id": "wiki"}, "", 401},
 		"a logout token":                {claims{"events": claims{}}, "", 401},
-		"valid for too long":            {claims{"iat": s.now().Add(-time.Minute).Unix()}, "", 401},
+		"valid for too long":            {claims{"iat": s.Now().Add(-time.Minute).Unix()}, "", 401},
 		"not in the allow list":         {claims{"groups": []string{"admins"}}, "", 403},
 		"allowed by address":            {claims{"groups": nil, "email": "bob@partner.example"}, "", 200},
 		"the address isn't verified":    {claims{"groups": nil, "email": "bob@partner.example", "email_verified": nil}, "", 403},
@@ -48,7 +51,7 @@ func TestBearer_WhoPasses(t *testing.T) {
 		"lacks an address":              {nil, "&emails=ada@example.com", 403},
 		"lacks a level":                 {nil, "&acr=mfa", 401},
 		"no auth_time":                  {nil, "&max_age=1h", 401},
-		"a recent login":                {claims{"auth_time": s.now().Unix(), "acr": "mfa"}, "&max_age=1h&acr=mfa", 200},
+		"a recent login":                {claims{"auth_time": s.Now().Unix(), "acr": "mfa"}, "&max_age=1h&acr=mfa", 200},
 		"a machine":                     {claims{"sub": "cli"}, "", 401},
 		"Keycloak's machine":            {claims{"clientHost": "192.0.2.1"}, "", 401},
 		"a listed machine":              {claims{"sub": "backup@clients", "azp": "backup", "groups": nil}, "", 200},
@@ -67,8 +70,8 @@ func TestBearer_WhoPasses(t *testing.T) {
 		"a person at a listed client":   {claims{"azp": "backup", "groups": nil}, "", 403},
 	} {
 		got := s.browser().check("app=wiki&bearer=allow"+test.query, append(navigation, s.bearerOf(test.claims))...)
-		if got.status != test.status || got.header["Location"] != nil {
-			t.Errorf("%s: %d %v %s", name, got.status, got.header["Location"], got.body)
+		if got.Status != test.status || got.Header["Location"] != nil {
+			t.Errorf("%s: %d %v %s", name, got.Status, got.Header["Location"], got.Body)
 		}
 	}
 }
@@ -76,40 +79,40 @@ func TestBearer_WhoPasses(t *testing.T) {
 func TestBearer_StandsInForTheCookie(t *testing.T) {
 	s := newBearerSite(t)
 	script, bob := s.browser(), s.bearerOf(nil)
-	script.check("app=wiki", bob).want(401)
-	script.check("app=wiki&bearer=allow", navigation...).want(302)
-	script.check("app=wiki&bearer=allow", "Authorization: Basic Ym9iOng=").want(401)
-	script.check("app=wiki&bearer=allow", bob[:len(bob)-4]+"AAAA").want(401)
-	s.loggedIn("ada").check("app=wiki&bearer=allow", "Authorization: Bearer the application's own").want(200).wantHeader(headerUser, "ada")
-	newSite(t, nil).browser().check("app=wiki&bearer=allow", bob).wantCode(400, "invalid_request").has("--auth-bearer-audiences")
+	script.check("app=wiki", bob).Want(401)
+	script.check("app=wiki&bearer=allow", navigation...).Want(302)
+	script.check("app=wiki&bearer=allow", "Authorization: Basic Ym9iOng=").Want(401)
+	script.check("app=wiki&bearer=allow", bob[:len(bob)-4]+"AAAA").Want(401)
+	s.loggedIn("ada").check("app=wiki&bearer=allow", "Authorization: Bearer the application's own").Want(200).WantHeader("X-Auth-Request-User", "ada")
+	newSite(t, nil).browser().check("app=wiki&bearer=allow", bob).WantCode(400, "invalid_request").Has("--auth-bearer-audiences")
 
-	got := script.check("app=wiki&bearer=allow", bob).want(200).wantHeader(headerUser, "bob").wantHeader(headerName, "bob").wantHeader(headerGroups, "staff")
-	same(t, "wiki bob", got.appClaims().App+" "+got.appClaims().Subject)
-	script.check("app=wiki&bearer=allow", "Authorization: "+got.header.Get("Authorization")).want(401)
+	got := script.check("app=wiki&bearer=allow", bob).Want(200).WantHeader("X-Auth-Request-User", "bob").WantHeader("X-Auth-Request-Preferred-Username", "bob").WantHeader("X-Auth-Request-Groups", "staff")
+	Same(t, "wiki bob", appClaims(got).App+" "+appClaims(got).Subject)
+	script.check("app=wiki&bearer=allow", "Authorization: "+got.Header.Get("Authorization")).Want(401)
 	s.wait(time.Hour + time.Minute)
-	script.check("app=wiki&bearer=allow", bob).want(401).has("expired")
+	script.check("app=wiki&bearer=allow", bob).Want(401).Has("expired")
 }
 
 func TestBearer_EndsWithLogouts(t *testing.T) {
 	s := newBearerSite(t)
-	login := s.now().Unix()
+	login := s.Now().Unix()
 	old := s.bearerOf(nil)
 	s.wait(time.Minute)
-	s.do("POST", "/api/sessions/invalidate-all/", `{"user_id":"bob"}`, bearer(s.service)).want(200)
+	s.Do("POST", "/api/sessions/invalidate-all/", `{"user_id":"bob"}`, Bearer(s.Service)).Want(200)
 	s.wait(time.Minute)
 	script := s.browser()
-	script.check("app=wiki&bearer=allow", old).want(401)
-	script.check("app=wiki&bearer=allow", s.bearerOf(jwt.MapClaims{"auth_time": login})).want(401) // from a refresh token
-	script.check("app=wiki&bearer=allow", s.bearerOf(jwt.MapClaims{"auth_time": s.now().Unix()})).want(200)
+	script.check("app=wiki&bearer=allow", old).Want(401)
+	script.check("app=wiki&bearer=allow", s.bearerOf(jwt.MapClaims{"auth_time": login})).Want(401) // from a refresh token
+	script.check("app=wiki&bearer=allow", s.bearerOf(jwt.MapClaims{"auth_time": s.Now().Unix()})).Want(200)
 }
 
 func TestBearer_OktaEndsUnderBothIDs(t *testing.T) {
 	for _, user := range []string{"bob", "00u1"} {
 		s := newBearerSite(t)
 		token := s.bearerOf(jwt.MapClaims{"azp": nil, "cid": "cli", "uid": "00u1"})
-		s.browser().check("app=wiki&bearer=allow", token).want(200).wantHeader(headerUser, "bob")
+		s.browser().check("app=wiki&bearer=allow", token).Want(200).WantHeader("X-Auth-Request-User", "bob")
 		s.wait(time.Minute)
-		s.do("POST", "/api/sessions/invalidate-all/", `{"user_id":"`+user+`"}`, bearer(s.service)).want(200)
-		s.browser().check("app=wiki&bearer=allow", token).want(401)
+		s.Do("POST", "/api/sessions/invalidate-all/", `{"user_id":"`+user+`"}`, Bearer(s.Service)).Want(200)
+		s.browser().check("app=wiki&bearer=allow", token).Want(401)
 	}
 }

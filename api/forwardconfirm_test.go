@@ -1,4 +1,4 @@
-package api
+package api_test
 
 import (
 	"net/http"
@@ -10,6 +10,8 @@ import (
 
 	"github.com/golang-jwt/jwt/v5"
 
+	"github.com/holdfastdb/holdfast/api"
+	. "github.com/holdfastdb/holdfast/api/internal/apitest"
 	"github.com/holdfastdb/holdfast/api/tokens"
 	"github.com/holdfastdb/holdfast/session"
 )
@@ -17,19 +19,19 @@ import (
 const confirmEvery = 5 * time.Minute
 
 func newConfirmingSite(t *testing.T) *site {
-	return newSite(t, func(cfg *Config) { cfg.ForwardAuth.ConfirmInterval = confirmEvery })
+	return newSite(t, func(cfg *api.Config) { cfg.ForwardAuth.ConfirmInterval = confirmEvery })
 }
 
 // passes checks the statuses of a navigation and of a background request.
 func (b *browser) passes(page, background int) {
-	b.t.Helper()
-	b.check("app=wiki", navigation...).want(page)
-	b.check("app=wiki").want(background)
-	b.do("POST", "/api/sessions/refresh/", "", token(b.token())) // the fake log never commits a check's activity
+	b.T.Helper()
+	b.check("app=wiki", navigation...).Want(page)
+	b.check("app=wiki").Want(background)
+	b.Do("POST", "/api/sessions/refresh/", "", Token(b.token())) // the fake log never commits a check's activity
 }
 
-func (a answer) appClaims() (claims tokens.Claims) {
-	if _, _, err := jwt.NewParser().ParseUnverified(strings.TrimPrefix(a.header.Get("Authorization"), "Bearer "), &claims); err != nil {
+func appClaims(a Response) (claims tokens.Claims) {
+	if _, _, err := jwt.NewParser().ParseUnverified(strings.TrimPrefix(a.Header.Get("Authorization"), "Bearer "), &claims); err != nil {
 		panic(err)
 	}
 	return claims
@@ -41,7 +43,7 @@ func (s *site) failRefreshes(status int) {
 
 // keepOneToken makes the provider accept only the given session's refresh token, and its successors, as Dex does after a second login.
 func (s *site) keepOneToken(of *browser) {
-	valid := must(s.sessions.StoredTokens(must(session.ParseToken(of.token())).ID)).Refresh
+	valid := Must(s.Sessions.StoredTokens(Must(session.ParseToken(of.token())).ID)).Refresh
 	s.refreshWith(func(w http.ResponseWriter, r *http.Request) {
 		if r.PostFormValue("refresh_token") != valid {
 			respondJSON(w, 400, `{"error":"invalid_request"}`)
@@ -57,18 +59,18 @@ func (s *site) keepOneToken(of *browser) {
 
 func TestConfirm_OneRefreshForEachInterval(t *testing.T) {
 	s := newConfirmingSite(t)
-	b, backend := s.loggedIn("ada"), s.backendSession(s.service, `{"user_id":"eve","app":"wiki"}`)
+	b, backend := s.loggedIn("ada"), s.backendSession(s.Service, `{"user_id":"eve","app":"wiki"}`)
 	for round := range int32(3) {
 		s.wait(confirmEvery - time.Second)
 		b.passes(200, 200)
-		same(t, round, s.refreshes.Load())
+		Same(t, round, s.refreshes.Load())
 		s.wait(time.Second)
 		var requests sync.WaitGroup
 		for range 8 {
-			requests.Go(func() { b.check("app=wiki").want(200) })
+			requests.Go(func() { b.check("app=wiki").Want(200) })
 		}
 		requests.Wait()
-		same(t, round+1, s.refreshes.Load())
+		Same(t, round+1, s.refreshes.Load())
 	}
 	backend.passes(200, 200)
 }
@@ -77,13 +79,13 @@ func TestConfirm_ProfileFollowsTheProvider(t *testing.T) {
 	s := newConfirmingSite(t)
 	b, ada := s.loggedIn("ada"), s.provider.Users["ada"]
 	s.wait(confirmEvery - time.Second)
-	b.check("app=wiki&groups=admins").want(200) // its JWT is still cached below
+	b.check("app=wiki&groups=admins").Want(200) // its JWT is still cached below
 
 	ada["groups"], ada["preferred_username"] = []string{"staff"}, "lovelace"
 	s.wait(time.Second)
-	b.check("app=wiki&groups=admins").want(403)
-	got := b.check("app=wiki").want(200).wantHeader(headerGroups, "staff").wantHeader(headerName, "lovelace").appClaims()
-	same(t, []string{"staff", "lovelace"}, append(got.Groups, got.Name))
+	b.check("app=wiki&groups=admins").Want(403)
+	got := appClaims(b.check("app=wiki").Want(200).WantHeader("X-Auth-Request-Groups", "staff").WantHeader("X-Auth-Request-Preferred-Username", "lovelace"))
+	Same(t, []string{"staff", "lovelace"}, append(got.Groups, got.Name))
 
 	delete(ada, "groups") // Dex and Keycloak leave out an empty list
 	s.wait(confirmEvery)
@@ -109,7 +111,7 @@ func TestConfirm_RemovedUserIsOut(t *testing.T) {
 			b.passes(302, test.background)
 			asked := s.refreshes.Load()
 			b.passes(302, test.background)
-			same(t, asked, s.refreshes.Load())
+			Same(t, asked, s.refreshes.Load())
 			s.wait(confirmEvery)
 			b.passes(302, 401)
 
@@ -124,8 +126,8 @@ func TestConfirm_RemovedUserIsOut(t *testing.T) {
 func TestConfirm_AppliesAfterAStepUp(t *testing.T) {
 	s := newConfirmingSite(t)
 	b := s.loggedIn("ada")
-	stepUp := `{"auth":{"method":"passkey","time":"` + s.now().Format(time.RFC3339Nano) + `"}}`
-	b.cookies["__Host-holdfast"] = s.do("POST", "/api/sessions/step-up/", stepUp, bearer(s.service), beside(b.token())).want(200).text("token")
+	stepUp := `{"auth":{"method":"passkey","time":"` + s.Now().Format(time.RFC3339Nano) + `"}}`
+	b.cookies["__Host-holdfast"] = s.Do("POST", "/api/sessions/step-up/", stepUp, Bearer(s.Service), Beside(b.token())).Want(200).Text("token")
 	s.wait(2 * confirmEvery)
 	b.passes(200, 200)
 	delete(s.provider.Users, "ada")
@@ -172,9 +174,9 @@ func TestConfirm_SessionsShareTheOnlyRefreshToken(t *testing.T) {
 	s.provider.Users["ada"]["groups"] = []string{"staff"}
 	s.wait(confirmEvery)
 	asked := s.refreshes.Load()
-	phone.check("app=wiki").wantHeader(headerGroups, "staff")
-	laptop.check("app=wiki").wantHeader(headerGroups, "staff")
-	same(t, asked+1, s.refreshes.Load())
+	phone.check("app=wiki").WantHeader("X-Auth-Request-Groups", "staff")
+	laptop.check("app=wiki").WantHeader("X-Auth-Request-Groups", "staff")
+	Same(t, asked+1, s.refreshes.Load())
 
 	for range 15 { // the phone's session expires
 		s.wait(confirmEvery)
@@ -186,9 +188,9 @@ func TestConfirm_SessionsShareTheOnlyRefreshToken(t *testing.T) {
 func TestConfirm_SharesOnlyBetweenEqualLogins(t *testing.T) {
 	s := newConfirmingSite(t)
 	weak, strong := s.loggedIn("ada"), s.browser()
-	strong.logIn("ada", "/auth/login?acr=mfa").want(303)
-	forged := s.backendSession(s.service, `{"user_id":"ada","app":"wiki","groups":["staff"],"auth":{"method":"jwt","acr":"mfa","issuer":"`+s.provider.Issuer+`"}}`)
-	s.do("PUT", providerTokensPath, `{"access_token":"a","refresh_token":"r","issuer":"`+s.provider.Issuer+`","client_id":"wiki"}`, bearer(s.service), beside(forged.token())).want(204)
+	strong.logIn("ada", "/auth/login?acr=mfa").Want(303)
+	forged := s.backendSession(s.Service, `{"user_id":"ada","app":"wiki","groups":["staff"],"auth":{"method":"jwt","acr":"mfa","issuer":"`+s.provider.Issuer+`"}}`)
+	s.Do("PUT", providerTokensPath, `{"access_token":"a","refresh_token":"r","issuer":"`+s.provider.Issuer+`","client_id":"wiki"}`, Bearer(s.Service), Beside(forged.token())).Want(204)
 	s.keepOneToken(strong)
 	s.wait(2 * confirmEvery)
 	weak.passes(302, 401)
@@ -203,11 +205,11 @@ func TestCallback_BadCodesAreBounded(t *testing.T) {
 		b := s.browser()
 		callback, _ := b.atProvider(b.send("GET", "/auth/login", navigation...), "bob")
 		want := map[bool]int{true: 502, false: 429}[i < 8]
-		b.send("GET", strings.Replace(callback, "code=", "code=x", 1), "X-Forwarded-For: 192.0.2.1").want(want)
+		b.send("GET", strings.Replace(callback, "code=", "code=x", 1), "X-Forwarded-For: 192.0.2.1").Want(want)
 	}
 	s.loggedIn("bob") // from another address
 
 	s.failRefreshes(429)
 	s.wait(2 * confirmEvery)
-	leaver.check("app=wiki").wantCode(504, "unconfirmed") // a rate limit that may be her doing earns no grace
+	leaver.check("app=wiki").WantCode(504, "unconfirmed") // a rate limit that may be her doing earns no grace
 }

@@ -124,14 +124,14 @@ func (s *Server) finishLogin(c *call) error {
 // explainRejection returns a failure for a login from which no session can be created. It returns other errors unchanged.
 func (c *call) explainRejection(err error) error {
 	rejected, ok := errors.AsType[*session.Error](err)
-	if !ok || problemTypes[rejected.Code].status >= http.StatusInternalServerError {
+	if !ok || ProblemTypes[rejected.Code].Status >= http.StatusInternalServerError {
 		return err
 	}
 	c.noteRefusedLogin(err)
 	if rejected.Code == session.CodeLoginInvalid {
 		return errLoginEnded
 	}
-	return &sso.Failure{Status: problemTypes[rejected.Code].status, Problem: "Your login can't be accepted.", Remedy: "The reason: " + strings.TrimSuffix(rejected.Detail, ".") + "."}
+	return &sso.Failure{Status: ProblemTypes[rejected.Code].Status, Problem: "Your login can't be accepted.", Remedy: "The reason: " + strings.TrimSuffix(rejected.Detail, ".") + "."}
 }
 
 var (

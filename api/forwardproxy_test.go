@@ -1,4 +1,4 @@
-package api
+package api_test
 
 import (
 	"bufio"
@@ -7,14 +7,16 @@ import (
 	"net/http"
 	"strings"
 	"testing"
+
+	. "github.com/holdfastdb/holdfast/api/internal/apitest"
 )
 
 // rawCheck sends a request with the browser's cookie, but without a client, which would correct it. "|" separates the headers.
 func (b *browser) rawCheck(method, query, headers string) *http.Response {
-	conn := must(new(net.Dialer).DialContext(b.t.Context(), "tcp", b.addr))
+	conn := Must(new(net.Dialer).DialContext(b.T.Context(), "tcp", b.Addr))
 	defer conn.Close()
-	must(fmt.Fprintf(conn, "%s /auth/check?%s HTTP/1.1\r\nCookie: __Host-holdfast=%s\r\n%s\r\n\r\n", method, query, b.token(), strings.ReplaceAll(headers, "|", "\r\n")))
-	response := must(http.ReadResponse(bufio.NewReader(conn), &http.Request{Method: method}))
+	Must(fmt.Fprintf(conn, "%s /auth/check?%s HTTP/1.1\r\nCookie: __Host-holdfast=%s\r\n%s\r\n\r\n", method, query, b.token(), strings.ReplaceAll(headers, "|", "\r\n")))
+	response := Must(http.ReadResponse(bufio.NewReader(conn), &http.Request{Method: method}))
 	response.Body.Close()
 	return response
 }
@@ -87,16 +89,16 @@ func TestCheck_EnvoyRedirectsOnlyNavigations(t *testing.T) {
 	b := newSite(t, nil).browser()
 	const query, page = "app=wiki&proxy=envoy&uri=/page?a=1&b=%26", "Host: wiki.example|Accept: text/html"
 	got := b.rawCheck("GET", query, page)
-	same(t, 302, got.StatusCode)
-	same(t, wikiURL+"/auth/login?rd=%2Fpage%3Fa%3D1%26b%3D%2526", got.Header.Get("Location"))
-	same(t, 401, b.rawCheck("POST", query, page).StatusCode)
+	Same(t, 302, got.StatusCode)
+	Same(t, wikiURL+"/auth/login?rd=%2Fpage%3Fa%3D1%26b%3D%2526", got.Header.Get("Location"))
+	Same(t, 401, b.rawCheck("POST", query, page).StatusCode)
 }
 
 func TestLogin_IngressNginxLeavesNoCookieInTheBackground(t *testing.T) {
 	b := newSite(t, nil).browser()
-	b.check("app=wiki&proxy=ingress-nginx", "Accept: text/html", "X-Original-Method: GET", "X-Original-URL: "+wikiURL+"/").want(401)
+	b.check("app=wiki&proxy=ingress-nginx", "Accept: text/html", "X-Original-Method: GET", "X-Original-URL: "+wikiURL+"/").Want(401)
 	const signIn = "/auth/login?proxy=ingress-nginx&rd=%2Fpage%3Fa%3D1"
-	b.send("GET", signIn, "Sec-Fetch-Mode: cors").want(401)
-	same(t, 0, len(b.cookies))
-	b.logIn("ada", signIn).wantHeader("Location", wikiURL+"/page?a=1")
+	b.send("GET", signIn, "Sec-Fetch-Mode: cors").Want(401)
+	Same(t, 0, len(b.cookies))
+	b.logIn("ada", signIn).WantHeader("Location", wikiURL+"/page?a=1")
 }

@@ -1,4 +1,4 @@
-package api
+package api_test
 
 import (
 	"net/http"
@@ -6,29 +6,32 @@ import (
 	"strings"
 	"testing"
 	"time"
+
+	"github.com/holdfastdb/holdfast/api"
+	. "github.com/holdfastdb/holdfast/api/internal/apitest"
 )
 
 // revokedLogin returns a browser whose user has logged out everywhere, but is still logged in at the provider.
 func (s *site) revokedLogin() *browser {
-	s.t.Helper()
+	s.T.Helper()
 	b := s.loggedIn("ada")
 	s.wait(2 * time.Second)
-	b.do("POST", "/api/sessions/invalidate-all/", "", token(b.token())).want(200)
+	b.Do("POST", "/api/sessions/invalidate-all/", "", Token(b.token())).Want(200)
 	s.wait(2 * time.Second)
 	return b
 }
 
 // logInTwice opens a login URL, whose callback must send the browser to the provider again. It returns the second callback's response.
-func (b *browser) logInTwice(user, target string) answer {
-	b.t.Helper()
+func (b *browser) logInTwice(user, target string) Response {
+	b.T.Helper()
 	callback, _ := b.atProvider(b.logIn(user, target), user)
 	return b.send("GET", callback, navigation...)
 }
 
 // logOut returns the parameters that the provider's logout page gets.
 func (b *browser) logOut() url.Values {
-	b.t.Helper()
-	return must(url.Parse(b.send("POST", "/auth/logout").want(303).header.Get("Location"))).Query()
+	b.T.Helper()
+	return Must(url.Parse(b.send("POST", "/auth/logout").Want(303).Header.Get("Location"))).Query()
 }
 
 // deadRefreshToken returns the case of a provider that rejects a refresh. The session stays, and a page gets new tokens from a login.
@@ -37,10 +40,10 @@ func deadRefreshToken(status int, code string) func(*testing.T, *site) {
 		b := s.loggedIn("ada")
 		s.wait(6 * time.Minute)
 		s.refreshWith(func(w http.ResponseWriter, _ *http.Request) { respondJSON(w, status, `{"error":"`+code+`"}`) })
-		b.accessToken().want(409)
-		b.check("app=wiki").want(200)
-		b.logIn("ada", b.check("app=wiki", append(navigation, "Holdfast-Key: "+s.service)...).want(302).header.Get("Location"))
-		b.accessToken().want(200)
+		b.accessToken().Want(409)
+		b.check("app=wiki").Want(200)
+		b.logIn("ada", b.check("app=wiki", append(navigation, "Holdfast-Key: "+s.Service)...).Want(302).Header.Get("Location"))
+		b.accessToken().Want(200)
 	}
 }
 
@@ -55,82 +58,84 @@ func TestForwardAuth_ProviderQuirks(t *testing.T) {
 			s.refreshWith(func(w http.ResponseWriter, _ *http.Request) {
 				respondJSON(w, 200, `{"access_token":"b","expires_in":300,"refresh_token":"r2","refresh_expires_in":1800}`)
 			})
-			b.accessToken().want(200)
+			b.accessToken().Want(200)
 			s.onRefresh.Store(nil) // the provider would now respond with invalid_grant
 			s.wait(30 * time.Minute)
-			b.accessToken().want(409)
-			b.check("app=wiki").want(200)
+			b.accessToken().Want(409)
+			b.check("app=wiki").Want(200)
 		},
 		"LemonLDAP, Cognito, and authentik ignore max_age=0": func(_ *testing.T, s *site) {
 			s.ignored = []string{"max_age=0"}
 			b := s.revokedLogin()
-			b.logInTwice("ada", "/auth/login").want(303)
-			b.check("app=wiki").want(200)
+			b.logInTwice("ada", "/auth/login").Want(303)
+			b.check("app=wiki").Want(200)
 		},
 		"a provider never asks for the password again": func(_ *testing.T, s *site) {
 			s.ignored = []string{"max_age=0", "prompt=login"}
 			b := s.revokedLogin()
-			b.logInTwice("ada", "/auth/login").want(401).has("ask the people who run this site").has("<button>Log out")
-			b.check("app=wiki").want(401)
+			b.logInTwice("ada", "/auth/login").Want(401).Has("ask the people who run this site").Has("<button>Log out")
+			b.check("app=wiki").Want(401)
 		},
 		"Keycloak and LemonLDAP ignore select_account": func(t *testing.T, s *site) {
 			s.ignored = []string{"prompt=select_account"}
 			b := s.browser()
-			b.logIn("eve", "/auth/login").want(403).has("&amp;choose")
-			b.logInTwice("eve", "/auth/login?choose").want(403).has("<button>Log out")
-			same(t, true, b.logOut().Has("id_token_hint"))
-			b.logInTwice("ada", "/auth/login?choose").want(303)
-			b.check("app=wiki").want(200)
+			b.logIn("eve", "/auth/login").Want(403).Has("&amp;choose")
+			b.logInTwice("eve", "/auth/login?choose").Want(403).Has("<button>Log out")
+			Same(t, true, b.logOut().Has("id_token_hint"))
+			b.logInTwice("ada", "/auth/login?choose").Want(303)
+			b.check("app=wiki").Want(200)
 		},
 		"Entra dates iat five minutes back": func(_ *testing.T, s *site) {
 			s.ignored = []string{"max_age=0", "prompt=login"}
-			s.provider.Users["ada"]["iat"] = s.now().Add(-5 * time.Minute).Unix()
+			s.provider.Users["ada"]["iat"] = s.Now().Add(-5 * time.Minute).Unix()
 			b := s.revokedLogin()
-			s.provider.Users["ada"]["iat"] = s.now().Add(-5 * time.Minute).Unix()
-			b.logInTwice("ada", "/auth/login").want(401)
+			s.provider.Users["ada"]["iat"] = s.Now().Add(-5 * time.Minute).Unix()
+			b.logInTwice("ada", "/auth/login").Want(401)
 			s.ignored = nil
-			b.logInTwice("ada", "/auth/login?max_age=2m").want(303)
-			b.check("app=wiki&max_age=2m").want(200)
+			b.logInTwice("ada", "/auth/login?max_age=2m").Want(303)
+			b.check("app=wiki&max_age=2m").Want(200)
 		},
 		"Entra rejects a large logout hint": func(t *testing.T, s *site) {
 			s.provider.Users["ada"]["padding"] = strings.Repeat("x", 2600)
-			same(t, false, s.loggedIn("ada").logOut().Has("id_token_hint"))
+			Same(t, false, s.loggedIn("ada").logOut().Has("id_token_hint"))
 		},
 		"Cognito needs logout_uri": func(t *testing.T, s *site) {
 			query := s.loggedIn("ada").logOut()
-			same(t, []string{"wiki", wikiURL + "/auth/logout", wikiURL + "/auth/logout"}, []string{query.Get("client_id"), query.Get("logout_uri"), query.Get("post_logout_redirect_uri")})
+			Same(t, []string{"wiki", wikiURL + "/auth/logout", wikiURL + "/auth/logout"}, []string{query.Get("client_id"), query.Get("logout_uri"), query.Get("post_logout_redirect_uri")})
 		},
 		"Okta needs id_token_hint after the session has expired": func(t *testing.T, s *site) {
 			b := s.loggedIn("ada")
 			s.wait(48 * time.Hour)
-			same(t, true, b.logOut().Has("id_token_hint"))
+			Same(t, true, b.logOut().Has("id_token_hint"))
 		},
 		"Okta needs an id_token_hint that is too large for the cookie": func(t *testing.T, s *site) {
 			s.provider.Users["ada"]["padding"] = strings.Repeat("x", 2000)
-			same(t, true, s.loggedIn("ada").logOut().Has("id_token_hint"))
+			Same(t, true, s.loggedIn("ada").logOut().Has("id_token_hint"))
 		},
 		"authentik, Pocket ID, and LemonLDAP don't verify addresses": func(_ *testing.T, s *site) {
 			s.provider.Users["eve"] = map[string]any{"email": "eve@Partner.example", "email_verified": false}
-			s.browser().logIn("eve", "/auth/login").want(403)
-			s.server.cfg.ForwardAuth.TrustedDomains = []string{"partner.example"}
-			s.loggedIn("eve").check("app=wiki").wantHeader("X-Auth-Request-Email", "eve@Partner.example")
+			s.browser().logIn("eve", "/auth/login").Want(403)
+			eve := s.provider.Users["eve"]
+			s = newSite(s.T, func(cfg *api.Config) { cfg.ForwardAuth.TrustedDomains = []string{"partner.example"} })
+			s.provider.Users["eve"] = eve
+			s.loggedIn("eve").check("app=wiki").WantHeader("X-Auth-Request-Email", "eve@Partner.example")
 			for _, email := range []string{"bob@example.com", "bob@sub.partner.example", "bob@partner.example@example.com"} {
 				s.provider.Users["bob"] = map[string]any{"email": email, "groups": "staff"}
-				s.loggedIn("bob").check("app=wiki").want(200).wantHeader("X-Auth-Request-Email", "")
+				s.loggedIn("bob").check("app=wiki").Want(200).WantHeader("X-Auth-Request-Email", "")
 			}
 		},
 		"Dex needs the scope groups": func(t *testing.T, s *site) {
-			to := must(url.Parse(s.browser().send("GET", "/auth/login").header.Get("Location")))
-			same(t, "openid email groups", to.Query().Get("scope"))
+			to := Must(url.Parse(s.browser().send("GET", "/auth/login").Header.Get("Location")))
+			Same(t, "openid email groups", to.Query().Get("scope"))
 		},
-		"a provider sends what no session can store": func(_ *testing.T, s *site) {
-			s.server.cfg.ForwardAuth.Groups = []string{" admins"}
+		"a provider sends what no session can store": func(t *testing.T, _ *site) {
+			s := newSite(t, func(cfg *api.Config) { cfg.ForwardAuth.Groups = []string{" admins"} })
 			s.provider.Users["ada"]["groups"] = []string{"staff", " admins"}
-			s.browser().logIn("ada", "/auth/login").want(400).has("ask the people who run this site").has("Log in again")
+			s.browser().logIn("ada", "/auth/login").Want(400).Has("ask the people who run this site").Has("Log in again")
 		},
 	} {
 		t.Run(name, func(t *testing.T) {
-			run(t, newSite(t, func(cfg *Config) { cfg.ForwardAuth.LogoutAtProvider = true }))
+			run(t, newSite(t, func(cfg *api.Config) { cfg.ForwardAuth.LogoutAtProvider = true }))
 		})
 	}
 }

@@ -78,7 +78,7 @@ func (c *call) noteRefusedLogin(err error) {
 	if !ok || !c.refusesLogin(refused.Code) {
 		return
 	}
-	refusal := session.Refusal{Client: c.client, Reason: cmp.Or(refused.Detail, problemTypes[refused.Code].title)}
+	refusal := session.Refusal{Client: c.client, Reason: cmp.Or(refused.Detail, ProblemTypes[refused.Code].Title)}
 	kind := "login"
 	if c.login != nil && c.login.UserID != "" {
 		refusal.UserID, refusal.TenantID = c.login.UserID, c.login.TenantID
@@ -104,6 +104,6 @@ func (c *call) refusesLogin(code session.Code) bool {
 	if code == session.CodeLoginInvalid || code == session.CodeSessionLimit && c.login != nil {
 		return true
 	}
-	status := problemTypes[code].status
+	status := ProblemTypes[code].Status
 	return (c.route.endsSession || c.route.withLogin) && status >= 400 && status < 500 && status != http.StatusTooManyRequests
 }

@@ -1,4 +1,4 @@
-package api
+package api_test
 
 import (
 	"crypto/rand"
@@ -6,28 +6,10 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/holdfastdb/holdfast/api"
+	. "github.com/holdfastdb/holdfast/api/internal/apitest"
 	"github.com/holdfastdb/holdfast/session"
 )
-
-func TestOriginsAreComparedAsBrowsersSendThem(t *testing.T) {
-	for text, want := range map[string]string{
-		"https://app.example.com":      "https://app.example.com",
-		"HTTPS://App.Example.COM:443/": "https://app.example.com",
-		"http://localhost:80":          "http://localhost",
-		"http://localhost:443":         "http://localhost:443",
-		"https://app.example.com:8443": "https://app.example.com:8443",
-		"https://müller.example":       "https://xn--mller-kva.example",
-		"http://my_app:3000":           "http://my_app:3000",
-		"http://[2001:DB8::0:1]:3000":  "http://[2001:db8::1]:3000",
-		"capacitor://localhost":        "capacitor://localhost",
-		"chrome-extension://abcdefgh/": "chrome-extension://abcdefgh",
-		"app://.":                      "app://.",
-	} {
-		if got, err := parseOrigin(text); got != want || err != nil {
-			t.Errorf("%s is read as %q, %v", text, got, err)
-		}
-	}
-}
 
 func TestTextsThatAreNoOriginsAreRefused(t *testing.T) {
 	for text, want := range map[string]string{
@@ -38,7 +20,7 @@ func TestTextsThatAreNoOriginsAreRefused(t *testing.T) {
 		"null":                         "must be scheme://host[:port]",
 		"":                             "must be scheme://host[:port]",
 	} {
-		for setting, cfg := range map[string]Config{
+		for setting, cfg := range map[string]api.Config{
 			"trusted-origins": {NodeID: "n1", TrustedOrigins: []string{text}}, "cors-origins": {NodeID: "n1", CORSOrigins: []string{text}},
 		} {
 			if err := cfg.Validate(); err == nil || !strings.HasPrefix(err.Error(), setting+` "`+text+`": `) || !strings.Contains(err.Error(), want) {
@@ -48,25 +30,14 @@ func TestTextsThatAreNoOriginsAreRefused(t *testing.T) {
 	}
 }
 
-func TestHostsAreComparedAsClientsSendThem(t *testing.T) {
-	for text, want := range map[string]string{
-		"Sessions.example.com": "sessions.example.com", "other.example.com:8443": "other.example.com:8443", "[::1]": "::1", "::1": "::1",
-		"[::1]:8080": "[::1]:8080", "my_app": "my_app", "müller.example": "xn--mller-kva.example",
-	} {
-		if got, err := parseHost(text); err != nil || got != want {
-			t.Errorf("%q is read as %q, %v", text, got, err)
-		}
-	}
-}
-
 func TestHostsAndOriginsThatNoRequestNamesAreUnused(t *testing.T) {
 	for _, c := range []struct {
 		setting string
-		cfg     Config
+		cfg     api.Config
 	}{
-		{"hosts", Config{Hosts: []string{"https://a.example", "a.example/", "*.example.com", "a b", "a:http", "ü_b.example"}}},
-		{"trusted-origins", Config{TrustedOrigins: []string{"https://*.example.com", "https://u@a.example", "https://a.example:0", "https://:80", "https://ü_b.example"}}},
-		{"cors-origins", Config{CORSOrigins: []string{"https://a.example:99999", "https://ü_b.example"}}},
+		{"hosts", api.Config{Hosts: []string{"https://a.example", "a.example/", "*.example.com", "a b", "a:http", "ü_b.example"}}},
+		{"trusted-origins", api.Config{TrustedOrigins: []string{"https://*.example.com", "https://u@a.example", "https://a.example:0", "https://:80", "https://ü_b.example"}}},
+		{"cors-origins", api.Config{CORSOrigins: []string{"https://a.example:99999", "https://ü_b.example"}}},
 	} {
 		c.cfg.NodeID = "n1"
 		for _, entry := range slices.Concat(c.cfg.Hosts, c.cfg.TrustedOrigins, c.cfg.CORSOrigins) {
@@ -74,77 +45,77 @@ func TestHostsAndOriginsThatNoRequestNamesAreUnused(t *testing.T) {
 				t.Errorf("%s %q is not named: %v", c.setting, entry, err)
 			}
 		}
-		if _, err := New(c.cfg, newMemory(t).services(), &fixedCluster{}); err != nil {
+		if _, err := api.New(c.cfg, NewMemory(t).Services(), &FixedCluster{}); err != nil {
 			t.Errorf("%s: a server does not start with them: %v", c.setting, err)
 		}
 	}
-	if err := (Config{Hosts: []string{"a.example"}, TrustedOrigins: []string{"capacitor://localhost"}}).Unused(); err != nil {
+	if err := (api.Config{Hosts: []string{"a.example"}, TrustedOrigins: []string{"capacitor://localhost"}}).Unused(); err != nil {
 		t.Error(err)
 	}
 }
 
 func TestPagesOfAllowedOriginsMayCall(t *testing.T) {
-	n := newNode(t, func(c *Config) {
+	n := NewNode(t, func(c *api.Config) {
 		c.CORSOrigins, c.TrustedOrigins = []string{"https://App.Example.com:443/"}, []string{"https://Trusted.Example.com:443"}
 	})
-	tok, _ := n.login(`{"user_id":"u1"}`)
+	tok, _ := n.Login(`{"user_id":"u1"}`)
 	const app = "Origin: https://app.example.com"
 
-	a := n.plain("OPTIONS", "/api/sessions/current/", app, "Access-Control-Request-Method: PATCH", "Access-Control-Request-Headers: content-type,if-match")
-	if a.status != 204 || a.header.Get("Access-Control-Allow-Origin") != "https://app.example.com" ||
-		a.header.Get("Access-Control-Allow-Credentials") != "true" || a.header.Get("Access-Control-Allow-Methods") != "PATCH" {
-		t.Errorf("a preflight is answered %d %v", a.status, a.header)
+	a := n.Plain("OPTIONS", "/api/sessions/current/", app, "Access-Control-Request-Method: PATCH", "Access-Control-Request-Headers: content-type,if-match")
+	if a.Status != 204 || a.Header.Get("Access-Control-Allow-Origin") != "https://app.example.com" ||
+		a.Header.Get("Access-Control-Allow-Credentials") != "true" || a.Header.Get("Access-Control-Allow-Methods") != "PATCH" {
+		t.Errorf("a preflight is answered %d %v", a.Status, a.Header)
 	}
-	a = n.do("PATCH", "/api/sessions/current/", `{"a":1}`, asCookie(tok), app, "Sec-Fetch-Site: same-site").want(200)
-	if got := a.header.Get("Access-Control-Expose-Headers"); !strings.Contains(got, "Etag") && !strings.Contains(got, "ETag") || !strings.Contains(a.header.Get("Vary"), "Origin") {
-		t.Errorf("exposed %q, Vary %q", got, a.header.Get("Vary"))
+	a = n.Do("PATCH", "/api/sessions/current/", `{"a":1}`, AsCookie(tok), app, "Sec-Fetch-Site: same-site").Want(200)
+	if got := a.Header.Get("Access-Control-Expose-Headers"); !strings.Contains(got, "Etag") && !strings.Contains(got, "ETag") || !strings.Contains(a.Header.Get("Vary"), "Origin") {
+		t.Errorf("exposed %q, Vary %q", got, a.Header.Get("Vary"))
 	}
 
 	evil := "Origin: https://evil.example"
-	if a := n.plain("OPTIONS", "/api/sessions/current/", evil, "Access-Control-Request-Method: PATCH"); a.header.Get("Access-Control-Allow-Origin") != "" {
-		t.Errorf("another origin's preflight is answered %d %v", a.status, a.header)
+	if a := n.Plain("OPTIONS", "/api/sessions/current/", evil, "Access-Control-Request-Method: PATCH"); a.Header.Get("Access-Control-Allow-Origin") != "" {
+		t.Errorf("another origin's preflight is answered %d %v", a.Status, a.Header)
 	}
-	a = n.do("GET", "/api/sessions/current/", "", asCookie(tok), evil).want(200)
-	if a.header.Get("Access-Control-Allow-Origin") != "" || !strings.Contains(a.header.Get("Vary"), "Origin") {
-		t.Errorf("another origin may read: %v", a.header)
+	a = n.Do("GET", "/api/sessions/current/", "", AsCookie(tok), evil).Want(200)
+	if a.Header.Get("Access-Control-Allow-Origin") != "" || !strings.Contains(a.Header.Get("Vary"), "Origin") {
+		t.Errorf("another origin may read: %v", a.Header)
 	}
-	n.do("PATCH", "/api/sessions/current/", `{"a":1}`, asCookie(tok), evil, "Sec-Fetch-Site: cross-site").wantCode(403, "cross_origin")
-	n.do("PATCH", "/api/sessions/current/", `{"a":1}`, asCookie(tok), "Origin: https://trusted.example.com", "Sec-Fetch-Site: cross-site").want(200)
-	n.do("PATCH", "/api/sessions/current/", `{"a":1}`, asCookie(tok), "Origin: https://trusted.example.com:8443", "Sec-Fetch-Site: cross-site").wantCode(403, "cross_origin")
+	n.Do("PATCH", "/api/sessions/current/", `{"a":1}`, AsCookie(tok), evil, "Sec-Fetch-Site: cross-site").WantCode(403, "cross_origin")
+	n.Do("PATCH", "/api/sessions/current/", `{"a":1}`, AsCookie(tok), "Origin: https://trusted.example.com", "Sec-Fetch-Site: cross-site").Want(200)
+	n.Do("PATCH", "/api/sessions/current/", `{"a":1}`, AsCookie(tok), "Origin: https://trusted.example.com:8443", "Sec-Fetch-Site: cross-site").WantCode(403, "cross_origin")
 }
 
 func TestNoOriginIsAllowedByDefault(t *testing.T) {
-	n := newNode(t, nil)
-	n.do("OPTIONS", "/api/sessions/current/", "", "Origin: https://app.example.com", "Access-Control-Request-Method: GET").wantCode(405, "method_not_allowed")
-	tok, _ := n.login(`{"user_id":"u1"}`)
-	if a := n.do("GET", "/api/sessions/current/", "", token(tok), "Origin: https://app.example.com").want(200); a.header.Get("Access-Control-Allow-Origin") != "" {
-		t.Errorf("allowed: %v", a.header)
+	n := NewNode(t, nil)
+	n.Do("OPTIONS", "/api/sessions/current/", "", "Origin: https://app.example.com", "Access-Control-Request-Method: GET").WantCode(405, "method_not_allowed")
+	tok, _ := n.Login(`{"user_id":"u1"}`)
+	if a := n.Do("GET", "/api/sessions/current/", "", Token(tok), "Origin: https://app.example.com").Want(200); a.Header.Get("Access-Control-Allow-Origin") != "" {
+		t.Errorf("allowed: %v", a.Header)
 	}
 }
 
 func TestBadTokensAndLoginsAreLimitedByAddressAndGoodOnesAreNot(t *testing.T) {
-	n := newNode(t, func(c *Config) { c.BadTokenRate, c.CreateRate = 0.1, 0.1 })
-	good, _ := n.login(`{"user_id":"u1"}`)
-	jwt := n.jwt("u2", nil)
-	n.do("POST", "/api/sessions/create/", "", bearer(jwt)).want(201)
-	a := n.do("POST", "/api/sessions/create/", "", bearer(jwt)).wantCode(429, "rate_limited")
-	if a.header.Get("Retry-After") == "" {
+	n := NewNode(t, func(c *api.Config) { c.BadTokenRate, c.CreateRate = 0.1, 0.1 })
+	good, _ := n.Login(`{"user_id":"u1"}`)
+	jwt := n.JWT("u2", nil)
+	n.Do("POST", "/api/sessions/create/", "", Bearer(jwt)).Want(201)
+	a := n.Do("POST", "/api/sessions/create/", "", Bearer(jwt)).WantCode(429, "rate_limited")
+	if a.Header.Get("Retry-After") == "" {
 		t.Error("there is no Retry-After")
 	}
-	n.do("GET", "/api/sessions/current/", "", token("hfs_rubbish")).wantCode(401, "session_invalid")
-	n.do("GET", "/api/sessions/current/", "", token("hfs_rubbish")).wantCode(429, "rate_limited")
-	n.do("DELETE", "/api/sessions/current/", "", token("hfs_rubbish")).wantCode(429, "rate_limited")
-	n.do("POST", "/api/sessions/create/", "", bearer("a.b.c")).wantCode(429, "rate_limited")
-	n.do("GET", "/api/stats/", "", bearer("hfk_guess")).wantCode(429, "rate_limited")
-	n.tellLogout("a.b.c").wantCode(429, "rate_limited")
+	n.Do("GET", "/api/sessions/current/", "", Token("hfs_rubbish")).WantCode(401, "session_invalid")
+	n.Do("GET", "/api/sessions/current/", "", Token("hfs_rubbish")).WantCode(429, "rate_limited")
+	n.Do("DELETE", "/api/sessions/current/", "", Token("hfs_rubbish")).WantCode(429, "rate_limited")
+	n.Do("POST", "/api/sessions/create/", "", Bearer("a.b.c")).WantCode(429, "rate_limited")
+	n.Do("GET", "/api/stats/", "", Bearer("hfk_guess")).WantCode(429, "rate_limited")
+	tellLogout(n, "a.b.c").WantCode(429, "rate_limited")
 	for range 20 {
-		n.do("GET", "/api/sessions/current/", "", token(good)).want(200)
-		n.login(`{}`)
+		n.Do("GET", "/api/sessions/current/", "", Token(good)).Want(200)
+		n.Login(`{}`)
 	}
-	n.do("GET", "/api/sessions/current/", "", bearer(n.service), beside("hfs_rubbish")).wantCode(401, "session_invalid")
+	n.Do("GET", "/api/sessions/current/", "", Bearer(n.Service), Beside("hfs_rubbish")).WantCode(401, "session_invalid")
 
 	// Only the lookup of its session shows whether a well-formed token is valid.
-	wellFormed := must(session.Mint(rand.Reader, 1)).Reveal()
-	n.do("GET", "/api/sessions/current/", "", token(wellFormed)).wantCode(429, "rate_limited")
-	n.do("GET", "/api/sessions/current/", "", bearer(n.service), beside(wellFormed)).wantCode(401, "session_invalid")
+	wellFormed := Must(session.Mint(rand.Reader, 1)).Reveal()
+	n.Do("GET", "/api/sessions/current/", "", Token(wellFormed)).WantCode(429, "rate_limited")
+	n.Do("GET", "/api/sessions/current/", "", Bearer(n.Service), Beside(wellFormed)).WantCode(401, "session_invalid")
 }

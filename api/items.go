@@ -272,7 +272,7 @@ func (s *Server) listItems(c *call) error {
 	if err != nil {
 		return err
 	}
-	request := session.ListItems{Consistency: at, Namespace: namespace, Owner: storedOwner(owner)}
+	request := session.ListItems{Consistency: at, Namespace: namespace, Owner: StoredOwner(owner)}
 	if request.Limit, request.Cursor, err = c.page(); err != nil {
 		return err
 	}
@@ -298,7 +298,7 @@ func (s *Server) deleteItems(c *call) error {
 	if err != nil {
 		return err
 	}
-	request := session.DeleteItems{Actor: c.actor(&who), Namespace: namespace, Owner: storedOwner(owner)}
+	request := session.DeleteItems{Actor: c.actor(&who), Namespace: namespace, Owner: StoredOwner(owner)}
 	if err := c.noIfMatch(); err != nil {
 		return err
 	}
@@ -345,18 +345,18 @@ func (c *call) owner() (string, error) {
 	if err == nil && !there {
 		owner, _, err = c.header(headerOwner)
 	}
-	return storedOwner(owner), err
+	return StoredOwner(owner), err
 }
 
 // hashedOwner is the prefix of owners that are stored as a hash. It is a Unicode noncharacter, which ordinary owners do
 // not contain.
 const hashedOwner = "\ufdd0"
 
-// storedOwner returns the text under which an owner's items are stored. An owner with control characters is stored as a
+// StoredOwner returns the text under which an owner's items are stored. An owner with control characters is stored as a
 // hash, because commands cannot contain such characters. An owner that begins with hashedOwner is hashed too, so that it
 // cannot equal the hash of another owner. Any other owner is returned unchanged, even if it is too long or not valid UTF-8:
 // validation refuses it later.
-func storedOwner(owner string) string {
+func StoredOwner(owner string) string {
 	if len(owner) > session.MaxOwnerBytes || !utf8.ValidString(owner) {
 		return owner
 	}

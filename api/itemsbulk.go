@@ -151,7 +151,7 @@ func parseItem(raw json.RawMessage, put *session.PutItem) error {
 		"key": &put.Name.Key, "value": &put.Value, "ttl": &seconds, "owner": &put.Owner, "content_type": &put.ContentType,
 	})
 	put.TTL = time.Duration(max(0, min(seconds, math.MaxInt32))) * time.Second
-	put.Owner = storedOwner(put.Owner)
+	put.Owner = StoredOwner(put.Owner)
 	if err == nil {
 		err = session.ValidItemName(put.Name)
 	}

@@ -1,4 +1,4 @@
-package api
+package api_test
 
 import (
 	"context"
@@ -8,58 +8,60 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/holdfastdb/holdfast/api"
+	. "github.com/holdfastdb/holdfast/api/internal/apitest"
 	"github.com/holdfastdb/holdfast/session"
 )
 
-func (n *node) putMany(body string, headers ...string) answer {
-	return n.do("POST", "/api/items/sess/", body, append(headers, bearer(n.service))...)
+func putMany(n *Node, body string, headers ...string) Response {
+	return n.Do("POST", "/api/items/sess/", body, append(headers, Bearer(n.Service))...)
 }
 
 func TestManyItemsArePutAtOnce(t *testing.T) {
-	n := newNode(t, nil)
-	n.do("PUT", "/api/items/sess/old", "1", ttl(60), bearer(n.service)).want(201)
+	n := NewNode(t, nil)
+	n.Do("PUT", "/api/items/sess/old", "1", TTL(60), Bearer(n.Service)).Want(201)
 	body := `{"items":[
 		{"key":"a/ä","value":"AP8=","ttl":60,"owner":"ada","content_type":"image/png"},
 		{"key":"old","value":"Mg==","ttl":7},
 		{"ttl":1,"key":"empty","value":null}]}`
 	for range 2 { // the second call repeats the first
-		a := n.putMany(body, "Idempotency-Key: k").want(200)
-		if got := a.statuses(); got != "[201 200 201]" {
+		a := putMany(n, body, "Idempotency-Key: k").Want(200)
+		if got := statuses(a); got != "[201 200 201]" {
 			t.Errorf("got %s", got)
 		}
 	}
-	got := n.do("GET", "/api/items/sess/a%2F%C3%A4/", "", bearer(n.service)).want(200).wantHeader("Content-Type", "image/png")
-	if seconds := must(strconv.Atoi(got.header.Get("Holdfast-TTL"))); got.body != "\x00\xff" || seconds < 50 || seconds > 60 {
-		t.Errorf("got %q for %d seconds", got.body, seconds)
+	got := n.Do("GET", "/api/items/sess/a%2F%C3%A4/", "", Bearer(n.Service)).Want(200).WantHeader("Content-Type", "image/png")
+	if seconds := Must(strconv.Atoi(got.Header.Get("Holdfast-TTL"))); got.Body != "\x00\xff" || seconds < 50 || seconds > 60 {
+		t.Errorf("got %q for %d seconds", got.Body, seconds)
 	}
-	if got := n.do("GET", "/api/items/sess/?owner=ada", "", bearer(n.service)).want(200); fmt.Sprint(got.get("keys")) != "[a/ä]" {
-		t.Errorf("got %s", got.body)
+	if got := n.Do("GET", "/api/items/sess/?owner=ada", "", Bearer(n.Service)).Want(200); fmt.Sprint(got.Get("keys")) != "[a/ä]" {
+		t.Errorf("got %s", got.Body)
 	}
-	if got := n.do("GET", "/api/items/sess/empty", "", bearer(n.service)).want(200); got.body != "" {
-		t.Errorf("got %q", got.body)
+	if got := n.Do("GET", "/api/items/sess/empty", "", Bearer(n.Service)).Want(200); got.Body != "" {
+		t.Errorf("got %q", got.Body)
 	}
 
-	a := n.putMany(`{"items":[{"key":"old","value":"Mw==","ttl":7},{"key":"new","value":"Mw==","ttl":7}]}`, "If-None-Match: *")
-	if got := a.want(200).statuses(); got != "[412 201]" {
+	a := putMany(n, `{"items":[{"key":"old","value":"Mw==","ttl":7},{"key":"new","value":"Mw==","ttl":7}]}`, "If-None-Match: *")
+	if got := statuses(a.Want(200)); got != "[412 201]" {
 		t.Errorf("got %s", got)
 	}
-	n.do("GET", "/api/items/sess/new", "", bearer(n.service)).want(200).wantHeader("ETag", a.get("results").([]any)[1].(map[string]any)["etag"].(string))
-	a = n.putMany(`{"items":[{"key":"old","value":"Mw==","ttl":7},{"key":"newer","value":"Mw==","ttl":7}]}`, "If-Match: *")
-	if got := a.want(200).statuses(); got != "[200 412]" {
+	n.Do("GET", "/api/items/sess/new", "", Bearer(n.Service)).Want(200).WantHeader("ETag", a.Get("results").([]any)[1].(map[string]any)["etag"].(string))
+	a = putMany(n, `{"items":[{"key":"old","value":"Mw==","ttl":7},{"key":"newer","value":"Mw==","ttl":7}]}`, "If-Match: *")
+	if got := statuses(a.Want(200)); got != "[200 412]" {
 		t.Errorf("got %s", got)
 	}
 }
 
-func (a answer) statuses() string {
+func statuses(a Response) string {
 	var all []any
-	for _, result := range a.get("results").([]any) {
+	for _, result := range a.Get("results").([]any) {
 		all = append(all, result.(map[string]any)["status"])
 	}
 	return fmt.Sprint(all)
 }
 
 func TestOfManyItemsOneThatIsWrongHasNoneWritten(t *testing.T) {
-	n := newNode(t, nil)
+	n := NewNode(t, nil)
 	good := `{"key":"good","value":"MQ==","ttl":60}`
 	for _, c := range []struct{ second, says string }{
 		{`1`, "item 2 of the call: it must be an object"},
@@ -78,24 +80,24 @@ func TestOfManyItemsOneThatIsWrongHasNoneWritten(t *testing.T) {
 		{`{"key":"k","key":"l","ttl":60}`, "appears twice"},
 		{`{"key":"k",}`, "at byte 60"},
 	} {
-		a := n.putMany(`{"items":[`+good+`,`+c.second+`]}`).wantCode(400, "invalid_request")
-		if !strings.Contains(a.body, c.says) {
-			t.Errorf("%s: got %s", c.second, a.body)
+		a := putMany(n, `{"items":[`+good+`,`+c.second+`]}`).WantCode(400, "invalid_request")
+		if !strings.Contains(a.Body, c.says) {
+			t.Errorf("%s: got %s", c.second, a.Body)
 		}
 	}
 	large := base64.StdEncoding.EncodeToString(make([]byte, session.MaxItemBytes+1))
-	n.putMany(`{"items":[`+good+`,{"key":"k","ttl":60,"value":"`+large+`"}]}`).wantCode(413, "payload_too_large")
+	putMany(n, `{"items":[`+good+`,{"key":"k","ttl":60,"value":"`+large+`"}]}`).WantCode(413, "payload_too_large")
 	for _, wrong := range []string{"", "[]", "{}", `{"items":null}`, `{"items":{}}`, `{"items":[]}`, `{"items":[` + good + `]`, `{"things":[]}`} {
-		n.putMany(wrong).wantCode(400, "invalid_request")
+		putMany(n, wrong).WantCode(400, "invalid_request")
 	}
-	n.putMany(`{"items":[`+good+`]}`, `If-Match: "1"`).wantCode(400, "invalid_request")
-	n.putMany(`{"items":[`+good+`]}`, `If-None-Match: "1"`).wantCode(400, "invalid_request")
-	n.do("POST", "/api/items/sess/", `{"items":[`+good+`]}`, bearer(n.jwt("u1", nil))).wantCode(403, "forbidden")
-	n.do("GET", "/api/items/sess/good", "", bearer(n.service)).wantCode(404, "not_found")
+	putMany(n, `{"items":[`+good+`]}`, `If-Match: "1"`).WantCode(400, "invalid_request")
+	putMany(n, `{"items":[`+good+`]}`, `If-None-Match: "1"`).WantCode(400, "invalid_request")
+	n.Do("POST", "/api/items/sess/", `{"items":[`+good+`]}`, Bearer(n.JWT("u1", nil))).WantCode(403, "forbidden")
+	n.Do("GET", "/api/items/sess/good", "", Bearer(n.Service)).WantCode(404, "not_found")
 }
 
 func TestHowManyItemsOneCallPuts(t *testing.T) {
-	n := newNode(t, nil)
+	n := NewNode(t, nil)
 	body := func(items, size int) string {
 		value := base64.StdEncoding.EncodeToString(make([]byte, size))
 		var all []string
@@ -104,17 +106,17 @@ func TestHowManyItemsOneCallPuts(t *testing.T) {
 		}
 		return `{"items":[` + strings.Join(all, ",") + `]}`
 	}
-	n.putMany(body(MaxItems+1, 0)).wantCode(413, "payload_too_large")
-	n.putMany(body(17, 48<<10)).wantCode(413, "payload_too_large")
-	n.do("GET", "/api/items/sess/k0", "", bearer(n.service)).wantCode(404, "not_found")
-	n.putMany(body(MaxItems, 1<<10)).want(200)
-	n.do("GET", fmt.Sprintf("/api/items/sess/k%d", MaxItems-1), "", bearer(n.service)).want(200)
+	putMany(n, body(api.MaxItems+1, 0)).WantCode(413, "payload_too_large")
+	putMany(n, body(17, 48<<10)).WantCode(413, "payload_too_large")
+	n.Do("GET", "/api/items/sess/k0", "", Bearer(n.Service)).WantCode(404, "not_found")
+	putMany(n, body(api.MaxItems, 1<<10)).Want(200)
+	n.Do("GET", fmt.Sprintf("/api/items/sess/k%d", api.MaxItems-1), "", Bearer(n.Service)).Want(200)
 }
 
 // failingPuts is an Items that writes only the first items of a call. The field "left" says how many. The other items fail
 // with ErrNoLeader.
 type failingPuts struct {
-	Items
+	api.Items
 	left int
 }
 
@@ -128,15 +130,15 @@ func (s *failingPuts) PutItems(ctx context.Context, puts []session.PutItem) ([]s
 }
 
 func TestPutsThatFailWithoutALeaderMayHaveWrittenSome(t *testing.T) {
-	n := newNode(t, nil)
-	service := &failingPuts{Items: n.server.services.Items}
-	n.server.services.Items = service
+	n := NewNode(t, nil)
+	service := &failingPuts{Items: n.Sessions.ItemService.Items}
+	n.Sessions.ItemService.Items = service
 	body := `{"items":[{"key":"a","ttl":60},{"key":"b","ttl":60},{"key":"c","ttl":60}]}`
-	n.putMany(body, "Idempotency-Key: k").wantCode(503, "no_leader")
+	putMany(n, body, "Idempotency-Key: k").WantCode(503, "no_leader")
 	service.left = 2
-	n.putMany(body, "Idempotency-Key: k").wantCode(503, "outcome_unknown")
+	putMany(n, body, "Idempotency-Key: k").WantCode(503, "outcome_unknown")
 	service.left = 3
-	if got := n.putMany(body, "Idempotency-Key: k").want(200).statuses(); got != "[201 201 201]" {
+	if got := statuses(putMany(n, body, "Idempotency-Key: k").Want(200)); got != "[201 201 201]" {
 		t.Errorf("got %s", got)
 	}
 }
@@ -144,13 +146,13 @@ func TestPutsThatFailWithoutALeaderMayHaveWrittenSome(t *testing.T) {
 // If the Idempotency-Key was used for other items before, the answer is a conflict. It must not be outcome_unknown,
 // because clients would then repeat a call that always fails.
 func TestManyItemsUnderAKeyThatWasUsedForOthersAreAConflict(t *testing.T) {
-	n := newNode(t, nil)
-	n.putMany(`{"items":[{"key":"a","ttl":60}]}`, "Idempotency-Key: k").want(200)
-	n.putMany(`{"items":[{"key":"a","ttl":60},{"key":"b","ttl":60}]}`, "Idempotency-Key: k").wantCode(409, "idempotency_conflict")
+	n := NewNode(t, nil)
+	putMany(n, `{"items":[{"key":"a","ttl":60}]}`, "Idempotency-Key: k").Want(200)
+	putMany(n, `{"items":[{"key":"a","ttl":60},{"key":"b","ttl":60}]}`, "Idempotency-Key: k").WantCode(409, "idempotency_conflict")
 }
 
 // broken is an Items that panics if the second item of a call has the key b.
-type broken struct{ Items }
+type broken struct{ api.Items }
 
 func (s broken) PutItems(ctx context.Context, puts []session.PutItem) ([]session.PutResult, error) {
 	if len(puts) > 1 && puts[1].Name.Key == "b" {
@@ -160,8 +162,8 @@ func (s broken) PutItems(ctx context.Context, puts []session.PutItem) ([]session
 }
 
 func TestAPanicAtOneOfManyItemsEndsTheCallAlone(t *testing.T) {
-	n := newNode(t, nil)
-	n.server.services.Items = broken{n.server.services.Items}
-	n.putMany(`{"items":[{"key":"a","ttl":60},{"key":"b","ttl":60}]}`).wantCode(500, "internal")
-	n.putMany(`{"items":[{"key":"a","ttl":60}]}`).want(200)
+	n := NewNode(t, nil)
+	n.Sessions.ItemService.Items = broken{n.Sessions.ItemService.Items}
+	putMany(n, `{"items":[{"key":"a","ttl":60},{"key":"b","ttl":60}]}`).WantCode(500, "internal")
+	putMany(n, `{"items":[{"key":"a","ttl":60}]}`).Want(200)
 }

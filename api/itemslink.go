@@ -18,7 +18,7 @@ func (c *call) itemLogin() (*session.ItemLogin, error) {
 		return nil, session.ErrInvalidRequest.With("the header Holdfast-Login must name one user, encoded like a query string: user=ada")
 	}
 	return &session.ItemLogin{
-		UserID: storedOwner(fields.Get("user")), Replaces: fields.Get("replaces"),
+		UserID: StoredOwner(fields.Get("user")), Replaces: fields.Get("replaces"),
 		Issuer: fields.Get("iss"), Subject: fields.Get("sub"), SID: fields.Get("sid"),
 	}, nil
 }

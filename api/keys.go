@@ -241,7 +241,7 @@ func (s *Server) revokeKey(c *call) error {
 // keysEverywhere records which members know that.
 func (s *Server) keysEverywhere(c *call, index session.Index) (on, missing []string, err error) {
 	// The caller may have revoked its own key, which must not end the wait.
-	ctx, cancel := context.WithDeadline(context.Background(), c.started.Add(s.cfg.writeTimeout-answerMargin))
+	ctx, cancel := context.WithDeadline(context.Background(), c.started.Add(s.cfg.WriteTimeout-answerMargin))
 	defer cancel()
 	on, missing, err = s.cluster.Applied(ctx, index.Index)
 	before := s.cfg.StoredKeys.StoredKeys().Informed

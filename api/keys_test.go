@@ -1,4 +1,4 @@
-package api
+package api_test
 
 import (
 	"context"
@@ -9,7 +9,9 @@ import (
 	"testing"
 	"time"
 
+	"github.com/holdfastdb/holdfast/api"
 	"github.com/holdfastdb/holdfast/api/auth"
+	. "github.com/holdfastdb/holdfast/api/internal/apitest"
 	"github.com/holdfastdb/holdfast/session"
 )
 
@@ -60,32 +62,32 @@ func (s *keyStore) NoteKeys(_ context.Context, n session.NoteKeys) error {
 
 // keysNode is a node whose cluster stores keys.
 type keysNode struct {
-	*node
+	*Node
 	store  *keyStore
 	cutOff bool
-	files  []KeyFile
+	files  []api.KeyFile
 }
 
 var clusterSecret = []byte("a secret of the cluster key")
 
 func newKeysNode(t *testing.T) *keysNode {
 	n := &keysNode{store: &keyStore{keys: new(session.StoredKeys).Clone()}}
-	n.node = newNode(t, func(c *Config) {
+	n.Node = NewNode(t, func(c *api.Config) {
 		c.Keys.Join(auth.Cluster{Stored: n.store.StoredKeys, Standing: func() session.Standing {
 			if n.cutOff {
 				return session.Stale
 			}
 			return session.Fresh
 		}})
-		c.StoredKeys, c.KeyFiles = n.store, func(context.Context) []KeyFile { return n.files }
+		c.StoredKeys, c.KeyFiles = n.store, func(context.Context) []api.KeyFile { return n.files }
 		c.RequestSecrets = func() [][]byte { return [][]byte{clusterSecret} }
-		own := KeyFile{Node: "n1"}
+		own := api.KeyFile{Node: "n1"}
 		for _, k := range c.Keys.File() {
-			own.Keys = append(own.Keys, ListKey(k))
+			own.Keys = append(own.Keys, api.ListKey(k))
 		}
-		n.files = []KeyFile{own, {Node: "n2", Keys: own.Keys[:1]}, {Node: "n3", Silent: true}}
+		n.files = []api.KeyFile{own, {Node: "n2", Keys: own.Keys[:1]}, {Node: "n3", Silent: true}}
 	})
-	n.cluster.on = []string{"n1", "n2", "n3"}
+	n.Cluster.On = []string{"n1", "n2", "n3"}
 	return n
 }
 
@@ -100,25 +102,25 @@ func hashOf(text string) string {
 
 func TestKeysAreCreatedListedAndRevoked(t *testing.T) {
 	n := newKeysNode(t)
-	operator, text := bearer(n.operator), n.secret("hfk_"+strings.Repeat("A", 43))
+	operator, text := Bearer(n.Operator), n.Secret("hfk_"+strings.Repeat("A", 43))
 	body := `{"name":"shop","role":"service","sha256":"` + hashOf(text) + `","tenant":"acme","namespaces":["carts"]}`
-	n.do("GET", "/api/events/", "", bearer(text)).wantCode(401, "key_invalid")
-	n.do("POST", "/cluster/keys/", body, bearer(n.service)).wantCode(403, "forbidden")
-	n.do("POST", "/cluster/keys/", body).wantCode(401, "key_invalid")
+	n.Do("GET", "/api/events/", "", Bearer(text)).WantCode(401, "key_invalid")
+	n.Do("POST", "/cluster/keys/", body, Bearer(n.Service)).WantCode(403, "forbidden")
+	n.Do("POST", "/cluster/keys/", body).WantCode(401, "key_invalid")
 	for _, want := range []int{201, 200} {
-		if a := n.do("POST", "/cluster/keys/", body, operator).want(want); a.text("sha256") != hashOf(text) || a.text("created") != "2027-01-15T08:00:00Z" {
-			t.Error(a.body)
+		if a := n.Do("POST", "/cluster/keys/", body, operator).Want(want); a.Text("sha256") != hashOf(text) || a.Text("created") != "2027-01-15T08:00:00Z" {
+			t.Error(a.Body)
 		}
 	}
-	n.do("GET", "/api/events/", "", bearer(text)).want(200)
-	same(t, []string{"n1", "n2", "n3"}, n.store.keys.Informed)
+	n.Do("GET", "/api/events/", "", Bearer(text)).Want(200)
+	Same(t, []string{"n1", "n2", "n3"}, n.store.keys.Informed)
 	type row struct{ Name, Source, Nodes string }
 	list := func() (rows []row) {
-		a := n.do("GET", "/cluster/keys/", "", operator).want(200)
-		if missing := a.get("missing_nodes").([]any); len(missing) != 1 || missing[0] != "n3" {
+		a := n.Do("GET", "/cluster/keys/", "", operator).Want(200)
+		if missing := a.Get("missing_nodes").([]any); len(missing) != 1 || missing[0] != "n3" {
 			t.Errorf("missing: %v", missing)
 		}
-		for _, k := range a.get("keys").([]any) {
+		for _, k := range a.Get("keys").([]any) {
 			k := k.(map[string]any)
 			nodes := []string{}
 			if in, there := k["nodes"].([]any); there {
@@ -130,36 +132,36 @@ func TestKeysAreCreatedListedAndRevoked(t *testing.T) {
 		}
 		return rows
 	}
-	same(t, []row{{"ops", "file", "n1"}, {"shop", "cluster", ""}, {"web", "file", "n1 n2"}}, list())
+	Same(t, []row{{"ops", "file", "n1"}, {"shop", "cluster", ""}, {"web", "file", "n1 n2"}}, list())
 
-	a := n.do("DELETE", "/cluster/keys/"+hashOf(text)+"/", "", operator).want(200)
-	if a.text("name") != "shop" || n.cluster.asked != 7 {
-		t.Errorf("%s, after waiting for %d", a.body, n.cluster.asked)
+	a := n.Do("DELETE", "/cluster/keys/"+hashOf(text)+"/", "", operator).Want(200)
+	if a.Text("name") != "shop" || n.Cluster.Asked != 7 {
+		t.Errorf("%s, after waiting for %d", a.Body, n.Cluster.Asked)
 	}
-	n.do("GET", "/api/events/", "", bearer(text)).wantCode(401, "key_invalid")
-	n.do("DELETE", "/cluster/keys/"+hashOf(n.service)+"?force=true", "", operator).want(200)
-	n.do("GET", "/api/events/", "", bearer(n.service)).wantCode(401, "key_invalid") // although the file has it
-	want := session.RevokeKey{Name: "web", Role: "service", Force: true, Operators: []session.KeyHash{sha256.Sum256([]byte(n.operator))}}
-	want.Hash = sha256.Sum256([]byte(n.service))
-	same(t, want, n.store.revoked)
-	same(t, []row{{"ops", "file", "n1"}}, list())
+	n.Do("GET", "/api/events/", "", Bearer(text)).WantCode(401, "key_invalid")
+	n.Do("DELETE", "/cluster/keys/"+hashOf(n.Service)+"?force=true", "", operator).Want(200)
+	n.Do("GET", "/api/events/", "", Bearer(n.Service)).WantCode(401, "key_invalid") // although the file has it
+	want := session.RevokeKey{Name: "web", Role: "service", Force: true, Operators: []session.KeyHash{sha256.Sum256([]byte(n.Operator))}}
+	want.Hash = sha256.Sum256([]byte(n.Service))
+	Same(t, want, n.store.revoked)
+	Same(t, []row{{"ops", "file", "n1"}}, list())
 	var trail []string
-	for _, e := range n.sessions.audits {
+	for _, e := range n.Sessions.Audits {
 		trail = append(trail, e.Action+" "+e.Target+" "+e.Key)
 	}
-	same(t, []string{"key.create shop web", "key.create shop ops", "key.create shop ops", "key.revoke shop ops", "key.revoke web ops"}, trail[len(trail)-5:])
+	Same(t, []string{"key.create shop web", "key.create shop ops", "key.create shop ops", "key.revoke shop ops", "key.revoke web ops"}, trail[len(trail)-5:])
 }
 
 func TestTheAuditTrailNamesARevokedKeyThatOnlyAnotherNodeHas(t *testing.T) {
 	n := newKeysNode(t)
-	n.files[1].Keys = []ListedKey{{Name: "old-shop", Role: auth.RoleService, SHA256: hashOf("a key")}}
-	n.do("DELETE", "/cluster/keys/"+hashOf("a key")+"/", "", bearer(n.operator)).want(200)
-	same(t, "old-shop", n.sessions.audits[len(n.sessions.audits)-1].Target)
+	n.files[1].Keys = []api.ListedKey{{Name: "old-shop", Role: auth.RoleService, SHA256: hashOf("a key")}}
+	n.Do("DELETE", "/cluster/keys/"+hashOf("a key")+"/", "", Bearer(n.Operator)).Want(200)
+	Same(t, "old-shop", n.Sessions.Audits[len(n.Sessions.Audits)-1].Target)
 }
 
 func TestARequestAboutKeysThatCannotSucceedSaysWhy(t *testing.T) {
 	n := newKeysNode(t)
-	operator, hash := bearer(n.operator), strings.Repeat("0a", 32)
+	operator, hash := Bearer(n.Operator), strings.Repeat("0a", 32)
 	for body, want := range map[string]string{
 		`{"role":"service","sha256":"` + hash + `"}`:                             "name",
 		`{"name":"a b","role":"service","sha256":"` + hash + `"}`:                "letters",
@@ -170,52 +172,52 @@ func TestARequestAboutKeysThatCannotSucceedSaysWhy(t *testing.T) {
 		`{"name":"a","role":"operator","sha256":"` + hash + `","tenant":"acme"}`: "tenant",
 		`{"name":"a","role":"service","sha256":"` + hash + `","no_flush":true}`:  "no-flush",
 	} {
-		n.do("POST", "/cluster/keys/", body, operator).wantCode(400, "invalid_request").has(want)
+		n.Do("POST", "/cluster/keys/", body, operator).WantCode(400, "invalid_request").Has(want)
 	}
-	n.do("DELETE", "/cluster/keys/shop/", "", operator).wantCode(400, "invalid_request")
-	n.do("DELETE", "/cluster/keys/"+hash, "", operator).want(200) // the file of n3 may have it
+	n.Do("DELETE", "/cluster/keys/shop/", "", operator).WantCode(400, "invalid_request")
+	n.Do("DELETE", "/cluster/keys/"+hash, "", operator).Want(200) // the file of n3 may have it
 	n.files = n.files[:2]
-	n.do("DELETE", "/cluster/keys/"+strings.Repeat("0b", 32), "", operator).wantCode(404, "not_found")
+	n.Do("DELETE", "/cluster/keys/"+strings.Repeat("0b", 32), "", operator).WantCode(404, "not_found")
 
 	// n3 is cut off. It refuses all keys only if it knows that the cluster decides about them.
-	n.cluster.on, n.cluster.missing = []string{"n1", "n2"}, []string{"n3"}
-	n.do("DELETE", "/cluster/keys/"+hashOf(n.service), "", operator).want(200)
+	n.Cluster.On, n.Cluster.Missing = []string{"n1", "n2"}, []string{"n3"}
+	n.Do("DELETE", "/cluster/keys/"+hashOf(n.Service), "", operator).Want(200)
 	n.store.keys.Informed = []string{"n1", "n2"}
-	n.do("DELETE", "/cluster/keys/"+hashOf(n.service), "", operator).wantCode(503, "outcome_unknown").has("But n3 cannot be reached")
-	n.cluster.err = context.DeadlineExceeded
-	n.do("DELETE", "/cluster/keys/"+hashOf(n.service), "", operator).wantCode(503, "outcome_unknown")
+	n.Do("DELETE", "/cluster/keys/"+hashOf(n.Service), "", operator).WantCode(503, "outcome_unknown").Has("But n3 cannot be reached")
+	n.Cluster.Err = context.DeadlineExceeded
+	n.Do("DELETE", "/cluster/keys/"+hashOf(n.Service), "", operator).WantCode(503, "outcome_unknown")
 }
 
 func TestANodeThatIsCutOffAcceptsKeysOnlyWhileFilesAloneDecide(t *testing.T) {
 	n := newKeysNode(t)
 	n.cutOff = true
-	n.do("GET", "/cluster/status/", "", bearer(n.operator)).want(200)
+	n.Do("GET", "/cluster/status/", "", Bearer(n.Operator)).Want(200)
 	n.store.change(func(keys *session.StoredKeys) int {
 		keys.Put(session.KeyHash{1}, session.StoredKey{Revoked: 1})
 		return 0
 	})
-	n.do("GET", "/cluster/status/", "", bearer(n.operator)).want(200)
-	n.do("GET", "/cluster/status/", "", bearer(n.service)).wantCode(503, "stale_node")
-	n.do("GET", "/api/stats/", "", bearer(n.operator)).wantCode(503, "stale_node").has("use the cluster key")
-	n.do("GET", "/api/stats/", "", signed("GET", "/api/stats/", "")).want(200)
+	n.Do("GET", "/cluster/status/", "", Bearer(n.Operator)).Want(200)
+	n.Do("GET", "/cluster/status/", "", Bearer(n.Service)).WantCode(503, "stale_node")
+	n.Do("GET", "/api/stats/", "", Bearer(n.Operator)).WantCode(503, "stale_node").Has("use the cluster key")
+	n.Do("GET", "/api/stats/", "", signed("GET", "/api/stats/", "")).Want(200)
 	n.cutOff = false
-	n.do("GET", "/api/stats/", "", bearer(n.operator)).want(200)
+	n.Do("GET", "/api/stats/", "", Bearer(n.Operator)).Want(200)
 }
 
 func TestASignedRequestIsThatOfAnOperator(t *testing.T) {
 	n := newKeysNode(t)
 	path, body := "/cluster/keys/?x=%20y", `{"name":"first","role":"operator","sha256":"`+strings.Repeat("0a", 32)+`"}`
-	n.do("POST", path, body, signed("POST", path, body)).want(201)
-	if last := n.sessions.audits[len(n.sessions.audits)-1]; last.Key != auth.ClusterKeyName || last.Role != "operator" || last.Target != "first" {
+	n.Do("POST", path, body, signed("POST", path, body)).Want(201)
+	if last := n.Sessions.Audits[len(n.Sessions.Audits)-1]; last.Key != auth.ClusterKeyName || last.Role != "operator" || last.Target != "first" {
 		t.Errorf("%+v", last)
 	}
-	_, id := n.login(`{"user_id":"u1"}`)
-	l := n.listen("/api/events/", signed("GET", "/api/events/", ""), "Accept: text/event-stream")
-	n.sessions.say(n.event(100, session.EventUpdated, id, "u1"))
-	l.wants("100-1", "updated")
+	_, id := n.Login(`{"user_id":"u1"}`)
+	l := n.Listen("/api/events/", signed("GET", "/api/events/", ""), "Accept: text/event-stream")
+	n.Sessions.Say(n.Event(100, session.EventUpdated, id, "u1"))
+	l.Wants("100-1", "updated")
 	for _, header := range []string{
 		signed("POST", path, `{}`), signed("POST", "/cluster/keys/", body), signed("PUT", path, body), "Authorization: Holdfast-Cluster x", "Authorization: Holdfast-Cluster",
 	} {
-		n.do("POST", path, body, header).wantCode(401, "key_invalid")
+		n.Do("POST", path, body, header).WantCode(401, "key_invalid")
 	}
 }

@@ -1,4 +1,4 @@
-package api
+package api_test
 
 import (
 	"fmt"
@@ -6,19 +6,20 @@ import (
 	"strings"
 	"testing"
 
+	. "github.com/holdfastdb/holdfast/api/internal/apitest"
 	"github.com/holdfastdb/holdfast/session"
 )
 
 func TestKeysFindSessionsByTheirDevices(t *testing.T) {
-	n := newNode(t, nil)
+	n := NewNode(t, nil)
 	for _, one := range []struct{ body, ip, agent string }{
 		{`{"user_id":"ada","tenant_id":"t1"}`, "192.0.2.1", "Mozilla/5.0 (iPhone; CPU iPhone OS 17_0 like Mac OS X) Version/17.0 Mobile Safari/604.1"},
 		{`{"user_id":"bob","tenant_id":"t1"}`, "192.0.2.10", "curl/8.5.0"},
 		{`{"user_id":"eve"}`, "2001:db8::1", "Mozilla/5.0 (X11; Linux x86_64; rv:120.0) Gecko/20100101 Firefox/120.0"},
 	} {
-		tok, id := n.login(one.body, "Holdfast-Client-IP: "+one.ip, "Holdfast-Client-User-Agent: "+one.agent)
+		tok, id := n.Login(one.body, "Holdfast-Client-IP: "+one.ip, "Holdfast-Client-User-Agent: "+one.agent)
 		if strings.Contains(one.agent, "iPhone") {
-			n.do("PATCH", "/api/sessions/by-id/"+id+"/", `{"label":"Ada's Phone"}`, token(tok)).want(200)
+			n.Do("PATCH", "/api/sessions/by-id/"+id+"/", `{"label":"Ada's Phone"}`, Token(tok)).Want(200)
 		}
 	}
 	for query, want := range map[string][]string{
@@ -37,9 +38,9 @@ func TestKeysFindSessionsByTheirDevices(t *testing.T) {
 		"?tenant_id=t1&device=mozilla":   {"ada"},
 		"?tenant_id=t1&user_id=bob":      {"bob"},
 	} {
-		a := n.do("GET", "/api/sessions/"+query, "", bearer(n.operator)).want(200)
+		a := n.Do("GET", "/api/sessions/"+query, "", Bearer(n.Operator)).Want(200)
 		var got []string
-		for _, s := range a.get("sessions").([]any) {
+		for _, s := range a.Get("sessions").([]any) {
 			got = append(got, s.(map[string]any)["user_id"].(string))
 		}
 		if slices.Sort(got); !slices.Equal(got, want) {
@@ -47,20 +48,20 @@ func TestKeysFindSessionsByTheirDevices(t *testing.T) {
 		}
 	}
 	for _, query := range []string{"?address=localhost", "?address=192.0.2.0/33"} {
-		n.do("GET", "/api/sessions/"+query, "", bearer(n.operator)).wantCode(400, "invalid_request")
+		n.Do("GET", "/api/sessions/"+query, "", Bearer(n.Operator)).WantCode(400, "invalid_request")
 	}
 	// A backend that does not know its user must not get the sessions of all users.
 	for _, query := range []string{"", "?user_id=", "?tenant_id=", "?device=firefox"} {
-		n.do("GET", "/api/sessions/"+query, "", bearer(n.service)).wantCode(400, "invalid_request")
+		n.Do("GET", "/api/sessions/"+query, "", Bearer(n.Service)).WantCode(400, "invalid_request")
 	}
 }
 
 func TestList_FindsByEmailAndName(t *testing.T) {
-	n := newNode(t, nil)
-	n.login(`{"user_id":"u1","email":"Kim+a@example.com","name":"kim"}`)
-	n.login(`{"user_id":"u2","email":"kim+a@example.com","name":"Émile","tenant_id":"t1"}`, "Holdfast-Client-IP: 192.0.2.2")
-	n.login(`{"user_id":"u3","email":"\u212aim+a@example.com","name":"\u212aim"}`) // the Kelvin sign
-	n.login(`{"user_id":"kim"}`)
+	n := NewNode(t, nil)
+	n.Login(`{"user_id":"u1","email":"Kim+a@example.com","name":"kim"}`)
+	n.Login(`{"user_id":"u2","email":"kim+a@example.com","name":"Émile","tenant_id":"t1"}`, "Holdfast-Client-IP: 192.0.2.2")
+	n.Login(`{"user_id":"u3","email":"\u212aim+a@example.com","name":"\u212aim"}`) // the Kelvin sign
+	n.Login(`{"user_id":"kim"}`)
 	for query, want := range map[string][]string{
 		"email=KIM%2Ba@example.com":                   {"u1", "u2"},
 		"email=kim%2Ba@example.com&name=kim":          {"u1"},
@@ -75,9 +76,9 @@ func TestList_FindsByEmailAndName(t *testing.T) {
 		"name=%C3%89MILE":                             {"u2"},
 		"name=%C3%A9mile":                             nil,
 	} {
-		for _, key := range []string{n.service, n.operator} {
+		for _, key := range []string{n.Service, n.Operator} {
 			var got []string
-			for _, s := range n.do("GET", "/api/sessions/?"+query, "", bearer(key)).want(200).get("sessions").([]any) {
+			for _, s := range n.Do("GET", "/api/sessions/?"+query, "", Bearer(key)).Want(200).Get("sessions").([]any) {
 				got = append(got, s.(map[string]any)["user_id"].(string))
 			}
 			if slices.Sort(got); !slices.Equal(got, want) {
@@ -86,18 +87,18 @@ func TestList_FindsByEmailAndName(t *testing.T) {
 		}
 	}
 	for _, query := range []string{"email=", "name", "name=&user_id=u1", "name=a&name=b"} {
-		n.do("GET", "/api/sessions/?"+query, "", bearer(n.operator)).wantCode(400, "invalid_request")
+		n.Do("GET", "/api/sessions/?"+query, "", Bearer(n.Operator)).WantCode(400, "invalid_request")
 	}
 }
 
 func TestUsersAreCountedWithinTheTenantOfTheKey(t *testing.T) {
 	n := newTenantNode(t)
-	n.login(`{"user_id":"Ada","tenant_id":"acme"}`)
-	n.login(`{"user_id":"ADA","tenant_id":"globex"}`)
-	for key, count := range map[string]int{n.service: 2, n.key: 1} {
-		n.do("GET", "/api/users/?prefix=u", "", bearer(key)).want(200).has(fmt.Sprintf(`{"user_id":"u1","sessions":%d,"last_login":"`, count))
-		if a := n.do("GET", "/api/users/?prefix=ada&whole=true", "", bearer(key)).want(200).has(`"Ada"`); strings.Count(a.body, "user_id") != count {
-			t.Errorf("got %s, want %d users", a.body, count)
+	n.Login(`{"user_id":"Ada","tenant_id":"acme"}`)
+	n.Login(`{"user_id":"ADA","tenant_id":"globex"}`)
+	for key, count := range map[string]int{n.Service: 2, n.key: 1} {
+		n.Do("GET", "/api/users/?prefix=u", "", Bearer(key)).Want(200).Has(fmt.Sprintf(`{"user_id":"u1","sessions":%d,"last_login":"`, count))
+		if a := n.Do("GET", "/api/users/?prefix=ada&whole=true", "", Bearer(key)).Want(200).Has(`"Ada"`); strings.Count(a.Body, "user_id") != count {
+			t.Errorf("got %s, want %d users", a.Body, count)
 		}
 	}
 }
@@ -105,14 +106,14 @@ func TestUsersAreCountedWithinTheTenantOfTheKey(t *testing.T) {
 // A token from before a step-up still works for a while, but reads its own session with the
 // login from before in every answer.
 func TestAListShowsAnOldTokenTheLoginFromBeforeTheStepUp(t *testing.T) {
-	n := newNode(t, nil)
-	text, _ := n.login(`{"user_id":"u1","auth":{"method":"pwd"}}`)
+	n := NewNode(t, nil)
+	text, _ := n.Login(`{"user_id":"u1","auth":{"method":"pwd"}}`)
 	old, err := session.ParseToken(text)
 	if err != nil {
 		t.Fatal(err)
 	}
 	proof := old.Proof()
-	stepped, err := n.sessions.StepUp(t.Context(), session.StepUp{
+	stepped, err := n.Sessions.StepUp(t.Context(), session.StepUp{
 		Actor: session.Actor{Service: true, Session: &proof}, Token: old, Auth: session.Auth{Method: "otp", Time: 1},
 	})
 	if err != nil {
@@ -120,9 +121,9 @@ func TestAListShowsAnOldTokenTheLoginFromBeforeTheStepUp(t *testing.T) {
 	}
 	for text, want := range map[string]string{text: "pwd", stepped.Token.Reveal(): "otp"} {
 		for _, path := range []string{"/api/sessions/", "/api/sessions/by-id/" + old.ID.String() + "/"} {
-			a := n.do("GET", path, "", token(text)).want(200)
-			s, _ := a.get("session").(map[string]any)
-			if all, ok := a.get("sessions").([]any); ok {
+			a := n.Do("GET", path, "", Token(text)).Want(200)
+			s, _ := a.Get("session").(map[string]any)
+			if all, ok := a.Get("sessions").([]any); ok {
 				s, _ = all[0].(map[string]any)
 			}
 			if auth, _ := s["auth"].(map[string]any); auth["method"] != want {

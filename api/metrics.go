@@ -49,7 +49,7 @@ func newMetrics(registerer prometheus.Registerer, table []*route, connections fu
 	problems := prometheus.NewCounterVec(prometheus.CounterOpts{
 		Name: "holdfast_http_problems_total", Help: "Error responses by error code.",
 	}, []string{"problem"})
-	for code := range problemTypes {
+	for code := range ProblemTypes {
 		m.problems[code] = problems.WithLabelValues(string(code))
 	}
 	durations := prometheus.NewHistogramVec(prometheus.HistogramOpts{
@@ -67,9 +67,9 @@ func newMetrics(registerer prometheus.Registerer, table []*route, connections fu
 	}, func() float64 { return float64(m.streams.Load()) })
 	for _, rt := range table {
 		rt.metrics = &routeMetrics{}
-		rt.inFigures = strings.HasPrefix(rt.path, "/api/") && rt.path != batchPath // not what operators and load balancers ask, and no call twice
+		rt.inFigures = strings.HasPrefix(rt.Path, "/api/") && rt.Path != batchPath // not what operators and load balancers ask, and no call twice
 		for i, method := range rt.labels() {
-			rt.metrics.durations[i] = durations.WithLabelValues(rt.path, method)
+			rt.metrics.durations[i] = durations.WithLabelValues(rt.Path, method)
 		}
 	}
 	var faults []error
@@ -82,10 +82,10 @@ func newMetrics(registerer prometheus.Registerer, table []*route, connections fu
 // labels returns the method labels of a route. Methods sent by clients never become labels, because clients could
 // create any number of time series.
 func (r *route) labels() []string {
-	if r.method == "GET" {
+	if r.Method == "GET" {
 		return []string{"GET", "HEAD"}
 	}
-	return []string{r.method}
+	return []string{r.Method}
 }
 
 func (m *metrics) observe(c *call) {
@@ -96,14 +96,14 @@ func (m *metrics) observe(c *call) {
 		counter.Inc()
 	}
 	which := 0
-	if c.route.method == "GET" && c.r.Method == "HEAD" {
+	if c.route.Method == "GET" && c.r.Method == "HEAD" {
 		which = 1
 	}
 	if !c.streamed { // the duration of a stream is not a response time
 		took := time.Since(c.started)
 		c.route.metrics.durations[which].Observe(took.Seconds())
 		if c.route.inFigures {
-			m.figures.Observe(c.route.writes, took, c.status >= http.StatusInternalServerError)
+			m.figures.Observe(c.route.Writes, took, c.status >= http.StatusInternalServerError)
 		}
 	}
 	m.count(c.route, which, c.status)
@@ -115,7 +115,7 @@ func (m *metrics) count(rt *route, which, status int) {
 	slot := &rt.metrics.counters[which][status-100]
 	counter := slot.Load()
 	if counter == nil {
-		made := m.requests.WithLabelValues(rt.path, rt.labels()[which], strconv.Itoa(status))
+		made := m.requests.WithLabelValues(rt.Path, rt.labels()[which], strconv.Itoa(status))
 		counter = &made
 		slot.Store(counter)
 	}

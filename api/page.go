@@ -53,12 +53,12 @@ func (c *call) showPage(status int, p page) error {
 
 // problemPage is the page for an error on a route that people open.
 func problemPage(code session.Code, detail string) page {
-	switch kind := problemTypes[code]; {
+	switch kind := ProblemTypes[code]; {
 	case code == session.CodeSessionInvalid:
 		return page{Title: "You aren't logged in.", Link: "/", Action: "Go to the start page"}
-	case kind.status >= http.StatusInternalServerError:
+	case kind.Status >= http.StatusInternalServerError:
 		return page{Title: "The login service is unavailable.", Text: "You haven't been logged out. Reload this page in a moment. The reason: " + detail}
 	default:
-		return page{Title: kind.title, Text: detail}
+		return page{Title: kind.Title, Text: detail}
 	}
 }

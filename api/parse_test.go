@@ -11,8 +11,10 @@ import (
 	"os"
 	"strings"
 	"testing"
+	"time"
 	"unicode/utf8"
 
+	"github.com/holdfastdb/holdfast/api/auth"
 	"github.com/holdfastdb/holdfast/session"
 )
 
@@ -213,4 +215,87 @@ func FuzzLoggable(f *testing.F) {
 			t.Errorf("%q is logged as %q", text, line)
 		}
 	})
+}
+
+func TestASecretIsMaskedBeforeATextIsCut(t *testing.T) {
+	text := strings.Repeat("a", maxAuditedBytes-len("hfk")) + "hfk_SECRET"
+	if got := clipAudited(text); strings.Contains(got, "hfk") {
+		t.Errorf("the cut text ends in %q", got[maxAuditedBytes-10:])
+	}
+}
+
+func TestRefusalsAreRecordedOnceAMinute(t *testing.T) {
+	var notes noteLimiter
+	now := time.Unix(0, 0)
+	for _, c := range []struct {
+		later time.Duration
+		want  bool
+	}{{0, true}, {time.Second, false}, {noteInterval - 2*time.Second, false}, {time.Second, true}, {time.Second, false}} {
+		if now = now.Add(c.later); notes.allow("web node.remove", now) != c.want {
+			t.Errorf("at %s: recorded %t", now.UTC().Format(time.TimeOnly), !c.want)
+		}
+	}
+}
+
+func TestALoginWithoutATimeHasNone(t *testing.T) {
+	if got := loginAuth(&auth.Login{}); got != (session.Auth{Method: "jwt"}) {
+		t.Errorf("%+v", got)
+	}
+}
+
+func TestAParameterIsReadInEverySpelling(t *testing.T) {
+	for _, c := range []struct {
+		query, name, want string
+		there, refused    bool
+	}{
+		{query: "user_id=ada", name: "user_id", want: "ada", there: true},
+		{query: "userid=ada", name: "user_id", want: "ada", there: true},
+		{query: "userId=ada", name: "user_id", want: "ada", there: true},
+		{query: "USER-ID=ada", name: "user_id", want: "ada", there: true},
+		{query: "dry-run", name: "dry_run", there: true},
+		{query: "after=x", name: "cursor", want: "x", there: true},
+		{query: "cursor=x", name: "after", want: "x", there: true},
+		{query: "userid=bob&user_id=ada&UserID=eve", name: "user_id", want: "ada", there: true},
+		{query: "after=x&cursor=y", name: "cursor", want: "y", there: true},
+		{query: "userid=bob&UserID=eve", name: "user_id", there: true, refused: true},
+		{query: "user=ada&user_id2=ada&id=ada&_=1&=2", name: "user_id"},
+		{query: "before=x", name: "after"},
+	} {
+		request := &call{r: &http.Request{URL: &url.URL{RawQuery: c.query}}}
+		value, there, err := request.query(c.name)
+		if value != c.want || there != c.there || (err != nil) != c.refused {
+			t.Errorf("%s in ?%s is %q, %t, %v", c.name, c.query, value, there, err)
+		}
+	}
+}
+
+func TestOriginsAreComparedAsBrowsersSendThem(t *testing.T) {
+	for text, want := range map[string]string{
+		"https://app.example.com":      "https://app.example.com",
+		"HTTPS://App.Example.COM:443/": "https://app.example.com",
+		"http://localhost:80":          "http://localhost",
+		"http://localhost:443":         "http://localhost:443",
+		"https://app.example.com:8443": "https://app.example.com:8443",
+		"https://müller.example":       "https://xn--mller-kva.example",
+		"http://my_app:3000":           "http://my_app:3000",
+		"http://[2001:DB8::0:1]:3000":  "http://[2001:db8::1]:3000",
+		"capacitor://localhost":        "capacitor://localhost",
+		"chrome-extension://abcdefgh/": "chrome-extension://abcdefgh",
+		"app://.":                      "app://.",
+	} {
+		if got, err := parseOrigin(text); got != want || err != nil {
+			t.Errorf("%s is read as %q, %v", text, got, err)
+		}
+	}
+}
+
+func TestHostsAreComparedAsClientsSendThem(t *testing.T) {
+	for text, want := range map[string]string{
+		"Sessions.example.com": "sessions.example.com", "other.example.com:8443": "other.example.com:8443", "[::1]": "::1", "::1": "::1",
+		"[::1]:8080": "[::1]:8080", "my_app": "my_app", "müller.example": "xn--mller-kva.example",
+	} {
+		if got, err := parseHost(text); err != nil || got != want {
+			t.Errorf("%q is read as %q, %v", text, got, err)
+		}
+	}
 }

@@ -33,13 +33,13 @@ func (c *call) fail(err error) {
 	case errors.Is(err, context.DeadlineExceeded), errors.Is(err, context.Canceled):
 		code, detail = c.timedOut()
 	}
-	kind, ok := problemTypes[code]
+	kind, ok := ProblemTypes[code]
 	if !ok {
-		code, kind, detail = session.CodeInternal, problemTypes[session.CodeInternal], "The request could not be served."
+		code, kind, detail = session.CodeInternal, ProblemTypes[session.CodeInternal], "The request could not be served."
 	}
 	if at := session.IndexOf(err); !at.IsZero() {
 		c.index = at
-		if kind.status != http.StatusUnauthorized { // all session_invalid answers (401) must be equal, byte for byte
+		if kind.Status != http.StatusUnauthorized { // all session_invalid answers (401) must be equal, byte for byte
 			c.reportWrite(at)
 		}
 	}
@@ -48,10 +48,10 @@ func (c *call) fail(err error) {
 		detail = "The request could not be served."
 	}
 	if known == session.ErrDiskLow && c.s.othersHaveRoom(c.ctx) {
-		kind.status = http.StatusServiceUnavailable // clients and load balancers then try another node
+		kind.Status = http.StatusServiceUnavailable // clients and load balancers then try another node
 		c.set(headerRetryAfter, "1")
 	}
-	c.problem(code, kind.status, detail, nil)
+	c.problem(code, kind.Status, detail, nil)
 }
 
 // inSeconds returns a duration in seconds, rounded up.
@@ -69,7 +69,7 @@ func (c *call) timedOut() (session.Code, string) {
 // problem writes a problem document. The argument "extra" may contain further JSON members, each preceded by a comma:
 // ,"name":value.
 func (c *call) problem(code session.Code, status int, detail string, extra []byte) {
-	kind := problemTypes[code]
+	kind := ProblemTypes[code]
 	c.code = code
 	requestID := c.requestID
 	if code == session.CodeSessionInvalid {
@@ -79,7 +79,7 @@ func (c *call) problem(code session.Code, status int, detail string, extra []byt
 		requestID = "" // all session_invalid answers (401) must be equal, byte for byte
 	}
 	if detail == "" {
-		detail = kind.title
+		detail = kind.Title
 	}
 	h := c.w.Header()
 	h[headerContentType] = problemContent
@@ -87,14 +87,14 @@ func (c *call) problem(code session.Code, status int, detail string, extra []byt
 	if kind.retryAfter != "" && h[headerRetryAfter] == nil {
 		c.set(headerRetryAfter, kind.retryAfter)
 	}
-	if kind.challenge != "" {
-		c.set(headerChallenge, kind.challenge)
+	if kind.Challenge != "" {
+		c.set(headerChallenge, kind.Challenge)
 	}
 	if c.route != nil && c.route.forPeople && acceptsHTML(c.r.Header) {
 		_ = c.showPage(status, problemPage(code, detail)) // the template can't fail
 		return
 	}
-	_ = c.send(status, appendProblem(nil, code, kind.title, status, detail, requestID, extra))
+	_ = c.send(status, appendProblem(nil, code, kind.Title, status, detail, requestID, extra))
 }
 
 func appendProblem(dst []byte, code session.Code, title string, status int, detail, requestID string, extra []byte) []byte {
@@ -120,7 +120,7 @@ func appendProblem(dst []byte, code session.Code, title string, status int, deta
 // address.
 func (s *Server) errorPage(c *call) error {
 	code := session.Code(c.params.ByName("code"))
-	kind, ok := problemTypes[code]
+	kind, ok := ProblemTypes[code]
 	if !ok {
 		return session.ErrNotFound.With("there is no error with this code")
 	}
@@ -129,7 +129,7 @@ func (s *Server) errorPage(c *call) error {
 	return c.send(200, fmt.Appendf(nil, `<!DOCTYPE html>
 <html lang="en"><head><meta charset="utf-8"><title>%[1]s</title></head>
 <body><h1>%[1]s</h1><p><code>%[2]s</code>, status %[3]d</p><p>%[4]s</p></body></html>
-`, html.EscapeString(kind.title), html.EscapeString(string(code)), kind.status, html.EscapeString(kind.help)))
+`, html.EscapeString(kind.Title), html.EscapeString(string(code)), kind.Status, html.EscapeString(kind.Help)))
 }
 
 // refusalErrors are the errors for requests that are refused before they reach a handler.
@@ -146,11 +146,11 @@ var refusalErrors = map[httpconn.Refusal]*session.Error{
 // refusalAnswer returns the complete HTTP answer to a request that was refused before it reached a handler.
 func (s *Server) refusalAnswer(why httpconn.Refusal) []byte {
 	refused := refusalErrors[why]
-	kind := problemTypes[refused.Code]
-	s.metrics.count(s.routes.unknown, 0, kind.status)
+	kind := ProblemTypes[refused.Code]
+	s.metrics.count(s.routes.unknown, 0, kind.Status)
 	requestID := newRequestID()
-	body := appendProblem(nil, refused.Code, kind.title, kind.status, refused.Detail, requestID, nil)
-	head := "HTTP/1.1 " + strconv.Itoa(kind.status) + " " + http.StatusText(kind.status) +
+	body := appendProblem(nil, refused.Code, kind.Title, kind.Status, refused.Detail, requestID, nil)
+	head := "HTTP/1.1 " + strconv.Itoa(kind.Status) + " " + http.StatusText(kind.Status) +
 		"\r\nContent-Type: application/problem+json" +
 		"\r\nCache-Control: no-store" +
 		"\r\nConnection: close" +

@@ -1,4 +1,4 @@
-package api
+package api_test
 
 import (
 	"fmt"
@@ -7,6 +7,9 @@ import (
 	"strings"
 	"testing"
 	"time"
+
+	"github.com/holdfastdb/holdfast/api"
+	. "github.com/holdfastdb/holdfast/api/internal/apitest"
 )
 
 const (
@@ -14,9 +17,9 @@ const (
 	providerTokensPath = "/api/sessions/current/provider-tokens/"
 )
 
-func (b *browser) accessToken() answer {
-	b.t.Helper()
-	return b.do("POST", accessTokenPath, "", bearer(b.service), beside(b.token()))
+func (b *browser) accessToken() Response {
+	b.T.Helper()
+	return b.Do("POST", accessTokenPath, "", Bearer(b.Service), Beside(b.token()))
 }
 
 func (s *site) refreshWith(handle func(w http.ResponseWriter, r *http.Request)) {
@@ -32,44 +35,44 @@ func respondJSON(w http.ResponseWriter, status int, body string) {
 func TestAccessToken_OnlyForBackends(t *testing.T) {
 	s := newSite(t, nil)
 	b := s.loggedIn("ada")
-	access := s.secret(b.accessToken().want(200).text("access_token"))
-	b.check("app=wiki", "Holdfast-Key: "+s.service).wantHeader("X-Auth-Request-Access-Token", access)
-	s.do("POST", accessTokenPath, "", token(b.token())).wantCode(403, "forbidden")
-	s.do("POST", accessTokenPath, "", bearer(s.service)).wantCode(401, "session_invalid")
-	s.do("PUT", providerTokensPath, `{"access_token":"x"}`, token(b.token())).wantCode(403, "forbidden")
+	access := s.Secret(b.accessToken().Want(200).Text("access_token"))
+	b.check("app=wiki", "Holdfast-Key: "+s.Service).WantHeader("X-Auth-Request-Access-Token", access)
+	s.Do("POST", accessTokenPath, "", Token(b.token())).WantCode(403, "forbidden")
+	s.Do("POST", accessTokenPath, "", Bearer(s.Service)).WantCode(401, "session_invalid")
+	s.Do("PUT", providerTokensPath, `{"access_token":"x"}`, Token(b.token())).WantCode(403, "forbidden")
 
 	staff := s.browser()
-	staff.cookies["__Host-holdfast"] = s.do("POST", "/api/sessions/impersonate/", `{"user_id":"bob","reason":"support","app":"wiki"}`, bearer(s.service), beside(b.token())).text("token")
-	staff.accessToken().wantCode(403, "impersonated")
-	staff.check("app=wiki", "Holdfast-Key: "+s.service).want(200).wantHeader("X-Auth-Request-Access-Token", "")
+	staff.cookies["__Host-holdfast"] = s.Do("POST", "/api/sessions/impersonate/", `{"user_id":"bob","reason":"support","app":"wiki"}`, Bearer(s.Service), Beside(b.token())).Text("token")
+	staff.accessToken().WantCode(403, "impersonated")
+	staff.check("app=wiki", "Holdfast-Key: "+s.Service).Want(200).WantHeader("X-Auth-Request-Access-Token", "")
 }
 
 func TestProviderTokens_FromABackend(t *testing.T) {
 	s := newSite(t, nil)
-	b := s.backendSession(s.service, `{"user_id":"ada"}`)
-	put := func(body string) answer {
-		return s.do("PUT", providerTokensPath, body, bearer(s.service), beside(b.token()))
+	b := s.backendSession(s.Service, `{"user_id":"ada"}`)
+	put := func(body string) Response {
+		return s.Do("PUT", providerTokensPath, body, Bearer(s.Service), Beside(b.token()))
 	}
-	b.accessToken().wantCode(409, "no_provider_tokens")
-	put(`{"access_token":"a","refresh_token":"r","issuer":"http://elsewhere.invalid","client_id":"wiki"}`).wantCode(400, "invalid_request").has("refreshes only")
-	put(`{"access_token":"a","refresh_token":"r","issuer":"`+s.provider.Issuer+`","client_id":"shop"}`).wantCode(400, "invalid_request")
-	put(`{"refresh_token":"r"}`).wantCode(400, "invalid_request").has("access_token is missing")
-	put(`{"access_token":"`+strings.Repeat("a", 65<<10)+`"}`).wantCode(400, "invalid_request")
+	b.accessToken().WantCode(409, "no_provider_tokens")
+	put(`{"access_token":"a","refresh_token":"r","issuer":"http://elsewhere.invalid","client_id":"wiki"}`).WantCode(400, "invalid_request").Has("refreshes only")
+	put(`{"access_token":"a","refresh_token":"r","issuer":"`+s.provider.Issuer+`","client_id":"shop"}`).WantCode(400, "invalid_request")
+	put(`{"refresh_token":"r"}`).WantCode(400, "invalid_request").Has("access_token is missing")
+	put(`{"access_token":"`+strings.Repeat("a", 65<<10)+`"}`).WantCode(400, "invalid_request")
 	for _, field := range []string{
 		`"issuer":"` + strings.Repeat("i", 513) + `"`, `"client_id":"` + strings.Repeat("c", 513) + `"`,
 		`"expires_in":-1`, `"expires_in":"soon"`, `"expires_in":"NaN"`, `"refresh_expires_in":{}`,
 	} {
-		put(`{"access_token":"a",`+field+`}`).wantCode(400, "invalid_request")
+		put(`{"access_token":"a",`+field+`}`).WantCode(400, "invalid_request")
 	}
 	for _, fields := range []string{
 		`"expires_in":60`, `"expires_in":"60"`, `"expires_in":59.5,"refresh_token":null,"refresh_expires_in":null`,
 		`"expires_in":60,"token_type":"Bearer","scope":["openid"],"id_token":"x","not-before-policy":0,"refresh_expires_in":1e30`,
 	} {
-		put(`{"access_token":"a",` + fields + `}`).want(204)
+		put(`{"access_token":"a",` + fields + `}`).Want(204)
 		s.wait(59 * time.Second)
-		b.accessToken().wantMember("access_token", "a")
+		b.accessToken().WantMember("access_token", "a")
 		s.wait(time.Second)
-		b.accessToken().wantCode(409, "no_provider_tokens")
+		b.accessToken().WantCode(409, "no_provider_tokens")
 	}
 
 	var shown []string
@@ -77,12 +80,12 @@ func TestProviderTokens_FromABackend(t *testing.T) {
 		shown = append(shown, r.PostFormValue("refresh_token"))
 		respondJSON(w, 200, fmt.Sprintf(`{"access_token":"new%d"}`, len(shown)))
 	})
-	put(`{"access_token":"a","refresh_token":"r","expires_in":60,"issuer":"` + s.provider.Issuer + `","client_id":"wiki"}`).want(204)
+	put(`{"access_token":"a","refresh_token":"r","expires_in":60,"issuer":"` + s.provider.Issuer + `","client_id":"wiki"}`).Want(204)
 	for _, want := range []string{"new1", "new2"} {
 		s.wait(6 * time.Minute)
-		b.accessToken().wantMember("access_token", want).wantMember("expires_at", nil)
+		b.accessToken().WantMember("access_token", want).WantMember("expires_at", nil)
 	}
-	same(t, []string{"r", "r"}, shown)
+	Same(t, []string{"r", "r"}, shown)
 }
 
 func TestRefresh_Outcomes(t *testing.T) {
@@ -119,22 +122,22 @@ func TestRefresh_Outcomes(t *testing.T) {
 			s := newSite(t, nil)
 			b := s.loggedIn("ada")
 			s.wait(6 * time.Minute)
-			b.check("app=wiki").want(200)
-			same(t, int32(0), s.refreshes.Load()) // only on use
+			b.check("app=wiki").Want(200)
+			Same(t, int32(0), s.refreshes.Load()) // only on use
 			s.refreshWith(func(w http.ResponseWriter, r *http.Request) { test.fault(s, w, r) })
-			b.accessToken().want(test.during)
-			b.accessToken().want(test.during)
-			same(t, int32(1), s.refreshes.Load())
+			b.accessToken().Want(test.during)
+			b.accessToken().Want(test.during)
+			Same(t, int32(1), s.refreshes.Load())
 			s.onRefresh.Store(nil)
 			s.wait(3 * time.Second)
-			b.accessToken().want(test.after)
-			if alive := b.check("app=wiki", "Holdfast-Key: "+s.service).status == 200; alive != (test.after != 401) {
+			b.accessToken().Want(test.after)
+			if alive := b.check("app=wiki", "Holdfast-Key: "+s.Service).Status == 200; alive != (test.after != 401) {
 				t.Errorf("the session is alive: %t", alive)
 			}
 			if test.after == 409 {
-				page := append(navigation, "Holdfast-Key: "+s.service)
-				b.logIn("ada", b.check("app=wiki", page...).want(302).header.Get("Location"))
-				b.check("app=wiki", page...).want(200).wantHeader("X-Auth-Request-Access-Token", b.accessToken().want(200).text("access_token"))
+				page := append(navigation, "Holdfast-Key: "+s.Service)
+				b.logIn("ada", b.check("app=wiki", page...).Want(302).Header.Get("Location"))
+				b.check("app=wiki", page...).Want(200).WantHeader("X-Auth-Request-Access-Token", b.accessToken().Want(200).Text("access_token"))
 			}
 		})
 	}
@@ -158,32 +161,32 @@ func TestRefresh_ExpiredTokenKeepsTheSession(t *testing.T) {
 	} {
 		t.Run(name, func(t *testing.T) {
 			s := newSite(t, nil)
-			b := s.backendSession(s.service, `{"user_id":"ada"}`)
+			b := s.backendSession(s.Service, `{"user_id":"ada"}`)
 			body := fmt.Sprintf(`{"access_token":"a","refresh_token":"r","expires_in":60,"issuer":%q,"client_id":"wiki",%s}`, s.provider.Issuer, test.stored)
-			s.do("PUT", providerTokensPath, body, bearer(s.service), beside(b.token())).want(204)
+			s.Do("PUT", providerTokensPath, body, Bearer(s.Service), Beside(b.token())).Want(204)
 			s.wait(time.Minute)
 			if test.refreshed != "" {
 				s.refreshWith(func(w http.ResponseWriter, _ *http.Request) {
 					respondJSON(w, 200, `{"access_token":"b","expires_in":60,`+test.refreshed+`}`)
 				})
-				b.accessToken().wantMember("access_token", "b")
+				b.accessToken().WantMember("access_token", "b")
 				s.onRefresh.Store(nil)
 			}
 			s.wait(29 * time.Minute)
-			b.accessToken().want(test.want)
-			b.accessToken().want(test.want)
+			b.accessToken().Want(test.want)
+			b.accessToken().Want(test.want)
 		})
 	}
 }
 
 func TestRefresh_DeadTokenKeepsTheLogoutHint(t *testing.T) {
-	s := newSite(t, func(cfg *Config) { cfg.ForwardAuth.LogoutAtProvider = true })
+	s := newSite(t, func(cfg *api.Config) { cfg.ForwardAuth.LogoutAtProvider = true })
 	b := s.loggedIn("ada")
 	b.cookies = map[string]string{"__Host-holdfast": b.token()} // a large ID token fits in no cookie
 	s.wait(6 * time.Minute)
 	s.refreshWith(func(w http.ResponseWriter, _ *http.Request) { respondJSON(w, 400, `{"error":"invalid_request"}`) })
-	b.accessToken().want(409)
-	if to := b.send("POST", "/auth/logout").want(303).header.Get("Location"); !strings.Contains(to, "id_token_hint=") {
+	b.accessToken().Want(409)
+	if to := b.send("POST", "/auth/logout").Want(303).Header.Get("Location"); !strings.Contains(to, "id_token_hint=") {
 		t.Errorf("the logout continues at %s", to)
 	}
 }
@@ -191,13 +194,13 @@ func TestRefresh_DeadTokenKeepsTheLogoutHint(t *testing.T) {
 func TestRefresh_OthersUseTheOldToken(t *testing.T) {
 	s := newSite(t, nil)
 	b := s.loggedIn("ada")
-	old := b.accessToken().text("access_token")
+	old := b.accessToken().Text("access_token")
 	s.wait(270 * time.Second)
 	s.refreshWith(func(w http.ResponseWriter, r *http.Request) {
-		b.accessToken().wantMember("access_token", old)
+		b.accessToken().WantMember("access_token", old)
 		s.provider.ServeHTTP(w, r)
 	})
-	for b.accessToken().want(200).text("access_token") == old { // on a slow machine, the first request doesn't wait for the result
+	for b.accessToken().Want(200).Text("access_token") == old { // on a slow machine, the first request doesn't wait for the result
 	}
-	same(t, int32(1), s.refreshes.Load())
+	Same(t, int32(1), s.refreshes.Load())
 }

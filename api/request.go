@@ -209,7 +209,7 @@ func (c *call) readMembers(known members) error {
 
 // readAll reads the whole body and ignores its Content-Type.
 func (c *call) readAll() ([]byte, error) {
-	limit := max(c.route.maxBody, MaxBodyBytes)
+	limit := max(c.route.MaxBody, MaxBodyBytes)
 	if c.r.ContentLength > limit {
 		return nil, tooLarge(limit)
 	}

@@ -106,8 +106,8 @@ func (c *call) limitSessions(who *caller) error {
 type staffAccess uint8
 
 const (
-	// staffNothing refuses the staff. It is the zero value, so that a new route is closed until somebody has decided.
-	staffNothing staffAccess = iota
+	// StaffNothing refuses the staff. It is the zero value, so that a new route is closed until somebody has decided.
+	StaffNothing staffAccess = iota
 	// staffOperators opens the route to operators who use the console.
 	staffOperators
 	// staffSupport opens the route to support staff, too. They never get the data of sessions: call.appendSession leaves it
@@ -132,13 +132,13 @@ func (c *call) setRole(name string, role auth.Role) {
 func (c *call) checkStaff() error {
 	switch {
 	case c.support:
-		if c.route.staff != staffSupport {
+		if c.route.Staff != staffSupport {
 			return session.ErrForbidden.With("support staff can only list, find, and revoke sessions, and list events")
 		}
 	case c.staff == nil:
 	case !c.operator:
 		return session.ErrForbidden.With("only operators and support staff can use the console")
-	case c.route.staff == staffNothing:
+	case c.route.Staff == StaffNothing:
 		return session.ErrForbidden.With("the console does not offer this call: send it to the node's HTTP address with an operator key")
 	}
 	return nil

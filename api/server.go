@@ -96,9 +96,9 @@ func New(cfg Config, services Services, cluster Cluster) (*Server, error) {
 	s.http = http.Server{
 		Handler:                      s.Handler(),
 		DisableGeneralOptionsHandler: true, // answer OPTIONS * like any other request
-		ReadHeaderTimeout:            cfg.headerTimeout,
-		ReadTimeout:                  cfg.readTimeout,
-		WriteTimeout:                 cfg.writeTimeout,
+		ReadHeaderTimeout:            cfg.HeaderTimeout,
+		ReadTimeout:                  cfg.ReadTimeout,
+		WriteTimeout:                 cfg.WriteTimeout,
 		IdleTimeout:                  cfg.IdleTimeout,
 		ConnState:                    httpconn.ConnState,
 		MaxHeaderBytes:               maxHTTP2HeadBytes,
@@ -125,7 +125,7 @@ func (s *Server) Serve(ln net.Listener) error {
 	s.mu.Unlock()
 	serving := net.Listener(limited)
 	if s.cfg.TLS != nil {
-		serving = limited.TLS(s.http.TLSConfig, s.cfg.TLSOptional, s.cfg.headerTimeout, s.log)
+		serving = limited.TLS(s.http.TLSConfig, s.cfg.TLSOptional, s.cfg.HeaderTimeout, s.log)
 	}
 	err := s.http.Serve(serving)
 	limited.EndAccept()
@@ -232,7 +232,7 @@ func (s *Server) admit(c *call) error {
 // handle checks that the caller may use the route, and runs the route's handler. If the call belongs in the audit trail,
 // handleAudited records it first. Calls that have only a session token are never audited.
 func (s *Server) handle(c *call) error {
-	if c.staff != nil && c.staff.LastKnown && !c.route.whileStale {
+	if c.staff != nil && c.staff.LastKnown && !c.route.WhileStale {
 		return auth.ErrOutdated
 	}
 	entry, err := s.auditEntry(c)
@@ -269,5 +269,5 @@ func (c *call) routeName() string {
 	if c.route == nil {
 		return "unknown"
 	}
-	return c.route.path
+	return c.route.Path
 }

@@ -1,4 +1,4 @@
-package api
+package api_test
 
 import (
 	"bufio"
@@ -9,6 +9,8 @@ import (
 	"sync"
 	"testing"
 	"time"
+
+	. "github.com/holdfastdb/holdfast/api/internal/apitest"
 )
 
 // gatedListener accepts nothing until its gate opens.
@@ -35,21 +37,21 @@ func (l *gatedListener) Close() error {
 // A shutdown waits until the server has accepted all established connections, even if that takes much longer than the
 // handshakes.
 func TestAShutdownWaitsForConnectionsThatAreNotAcceptedYet(t *testing.T) {
-	n := newNode(t, nil)
+	n := NewNode(t, nil)
 	var plain net.ListenConfig
 	plain.SetMultipathTCP(false)
 	ln := &gatedListener{
-		TCPListener: must(plain.Listen(t.Context(), "tcp", "127.0.0.1:0")).(*net.TCPListener),
+		TCPListener: Must(plain.Listen(t.Context(), "tcp", "127.0.0.1:0")).(*net.TCPListener),
 		accepting:   make(chan struct{}), gate: make(chan struct{}), closed: make(chan struct{}),
 	}
 	served, stopped := make(chan error, 1), make(chan error, 1)
-	go func() { served <- n.server.Serve(ln) }()
+	go func() { served <- n.Server.Serve(ln) }()
 	var conns []net.Conn
 	for range 5 {
-		conns = append(conns, must(net.Dial("tcp", ln.Addr().String())))
+		conns = append(conns, Must(net.Dial("tcp", ln.Addr().String())))
 	}
 	<-ln.accepting // the server knows the listener
-	go func() { stopped <- n.server.Shutdown(t.Context()) }()
+	go func() { stopped <- n.Server.Shutdown(t.Context()) }()
 	select {
 	case <-ln.closed:
 		t.Error("the listener was closed while connections waited")

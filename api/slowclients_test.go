@@ -1,4 +1,4 @@
-package api
+package api_test
 
 import (
 	"errors"
@@ -8,6 +8,9 @@ import (
 	"testing"
 	"testing/synctest"
 	"time"
+
+	"github.com/holdfastdb/holdfast/api"
+	. "github.com/holdfastdb/holdfast/api/internal/apitest"
 )
 
 // TestSlowClientsLoseTheirConnections sends the beginning of a request, and then one more byte at a time. The timeouts must
@@ -15,8 +18,8 @@ import (
 func TestSlowClientsLoseTheirConnections(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		const timeout, pause = 300 * time.Millisecond, 50 * time.Millisecond
-		n := newNodeInMemory(t, func(c *Config) { c.headerTimeout, c.readTimeout = timeout, timeout })
-		create := "POST /api/sessions/create/ HTTP/1.1\r\nHost: x\r\n" + bearer(n.service) + "\r\nContent-Type: application/json\r\n"
+		n := NewNodeInMemory(t, func(c *api.Config) { c.HeaderTimeout, c.ReadTimeout = timeout, timeout })
+		create := "POST /api/sessions/create/ HTTP/1.1\r\nHost: x\r\n" + Bearer(n.Service) + "\r\nContent-Type: application/json\r\n"
 		for name, c := range map[string]struct{ begin, rest string }{
 			"nothing":                    {"", ""},
 			"half a first line":          {"GET /li", ""},
@@ -27,10 +30,10 @@ func TestSlowClientsLoseTheirConnections(t *testing.T) {
 			"a body, byte for byte":      {create + "Content-Length: 101\r\n\r\n{", strings.Repeat(" ", 100)},
 			"a TLS hello to a HTTP port": {"\x16\x03\x01\x02\x00\x01\x00\x01\xfc\x03\x03", ""},
 		} {
-			connection := must(n.connect())
+			connection := Must(n.Connect())
 			defer connection.Close()
 			began := time.Now()
-			must(io.WriteString(connection, c.begin))
+			Must(io.WriteString(connection, c.begin))
 			for range c.rest {
 				_ = connection.SetReadDeadline(time.Now().Add(pause))
 				if _, err := connection.Read(make([]byte, 1)); !errors.Is(err, os.ErrDeadlineExceeded) {

@@ -1,4 +1,4 @@
-package api
+package api_test
 
 import (
 	"context"
@@ -10,44 +10,11 @@ import (
 
 	"github.com/google/go-cmp/cmp"
 
+	"github.com/holdfastdb/holdfast/api"
 	"github.com/holdfastdb/holdfast/api/auth"
+	. "github.com/holdfastdb/holdfast/api/internal/apitest"
 	"github.com/holdfastdb/holdfast/session"
 )
-
-var (
-	operatorAda  = auth.Staff{Role: auth.RoleOperator, Person: "ada@example.com"}
-	supportAlice = auth.Staff{Role: auth.RoleSupport, Person: "alice@example.com"}
-)
-
-// staffNode is a node with a support key. The user u1 has two sessions, u2 has one.
-type staffNode struct {
-	*node
-	key                  string
-	phone, laptop, other struct{ token, id string }
-}
-
-func newStaffNode(t *testing.T) *staffNode {
-	t.Helper()
-	n := &staffNode{}
-	var keys *auth.Keys
-	n.node = newNode(t, func(cfg *Config) { keys, cfg.ConsoleLinks = cfg.Keys, linkForTests })
-	n.key = n.secret(must(auth.AddKey(n.keysFile, auth.Key{Name: "desk", Role: auth.RoleSupport, Created: n.now()})))
-	if err := keys.Reload(); err != nil {
-		t.Fatal(err)
-	}
-	n.phone.token, n.phone.id = n.login(`{"user_id":"u1","data":{"cart":"private"}}`)
-	n.laptop.token, n.laptop.id = n.login(`{"user_id":"u1","data":{"cart":"private"}}`)
-	n.other.token, n.other.id = n.login(`{"user_id":"u2"}`)
-	n.sessions.say(n.event(100, session.EventCreated, n.phone.id, "u1"))
-	return n
-}
-
-// console returns the node at an address where every request comes from this member of the staff.
-func (n *node) console(staff auth.Staff) *node {
-	server := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) { n.server.ServeStaff(w, r, staff) }))
-	n.t.Cleanup(server.Close)
-	return &node{t: n.t, addr: server.Listener.Addr().String(), client: n.client}
-}
 
 // supportCases has a request for every route that is open to support staff. An answer must not contain the data of a
 // session, nor a token.
@@ -68,36 +35,36 @@ var supportCases = map[string]struct {
 
 func TestSupportStaffUsesOnlyTheRoutesThatAreOpenToIt(t *testing.T) {
 	left := maps.Clone(supportCases)
-	closed := newStaffNode(t)
-	console := closed.console(supportAlice)
-	for _, rt := range routeTable() {
-		name := rt.method + " " + rt.path
+	closed := NewStaffNode(t)
+	console := closed.Console(SupportAlice)
+	for _, rt := range api.RouteTable() {
+		name := rt.Method + " " + rt.Path
 		if _, open := supportCases[name]; !open {
-			path := strings.ReplaceAll(rt.path, ":", "")
-			if a := console.plain(rt.method, path); a.status != 403 {
-				t.Errorf("%s: the console answers support staff with %d %s: decide what the route opens to it (route.staff), and add it to supportCases", name, a.status, a.body)
+			path := strings.ReplaceAll(rt.Path, ":", "")
+			if a := console.Plain(rt.Method, path); a.Status != 403 {
+				t.Errorf("%s: the console answers support staff with %d %s: decide what the route opens to it (route.staff), and add it to supportCases", name, a.Status, a.Body)
 			}
 			// Routes that anybody may use answer this key, too.
-			if a, anybody := closed.plain(rt.method, path, bearer(closed.key)), closed.plain(rt.method, path); a.status != 403 && a.status != anybody.status {
-				t.Errorf("%s: a support key gets %d %s", name, a.status, a.body)
+			if a, anybody := closed.Plain(rt.Method, path, Bearer(closed.Key)), closed.Plain(rt.Method, path); a.Status != 403 && a.Status != anybody.Status {
+				t.Errorf("%s: a support key gets %d %s", name, a.Status, a.Body)
 			}
 			continue
 		}
 		delete(left, name)
-		for by, ask := range map[string]func(n *staffNode, method, path, body string) answer{
-			"console": func(n *staffNode, method, path, body string) answer {
-				return n.console(supportAlice).do(method, path, body)
+		for by, ask := range map[string]func(n *StaffNode, method, path, body string) Response{
+			"console": func(n *StaffNode, method, path, body string) Response {
+				return n.Console(SupportAlice).Do(method, path, body)
 			},
-			"key": func(n *staffNode, method, path, body string) answer { return n.do(method, path, body, bearer(n.key)) },
+			"key": func(n *StaffNode, method, path, body string) Response { return n.Do(method, path, body, Bearer(n.Key)) },
 		} {
 			t.Run(name+" by "+by, func(t *testing.T) {
-				c, n := supportCases[name], newStaffNode(t)
-				a := ask(n, rt.method, strings.ReplaceAll(c.path, "ID", n.phone.id), c.body).want(c.status)
-				if strings.Contains(strings.ReplaceAll(a.body, `"data":{},"data_hidden":true`, ""), `"data`) || strings.Contains(a.body, "private") || strings.Contains(a.body, "hfs_") {
-					t.Errorf("the answer reveals too much: %s", a.body)
+				c, n := supportCases[name], NewStaffNode(t)
+				a := ask(n, rt.Method, strings.ReplaceAll(c.path, "ID", n.Phone.ID), c.body).Want(c.status)
+				if strings.Contains(strings.ReplaceAll(a.Body, `"data":{},"data_hidden":true`, ""), `"data`) || strings.Contains(a.Body, "private") || strings.Contains(a.Body, "hfs_") {
+					t.Errorf("the answer reveals too much: %s", a.Body)
 				}
-				if rt.method == "GET" && !strings.Contains(a.body, n.phone.id) && rt.path != "/api/users/" && rt.path != "/api/tenants/" {
-					t.Errorf("the answer is %s", a.body)
+				if rt.Method == "GET" && !strings.Contains(a.Body, n.Phone.ID) && rt.Path != "/api/users/" && rt.Path != "/api/tenants/" {
+					t.Errorf("the answer is %s", a.Body)
 				}
 			})
 		}
@@ -108,78 +75,78 @@ func TestSupportStaffUsesOnlyTheRoutesThatAreOpenToIt(t *testing.T) {
 }
 
 func TestTheConsoleOffersOperatorsWhatTheRoutesOpen(t *testing.T) {
-	n := newStaffNode(t)
-	operator, nobody := n.console(operatorAda), n.console(auth.Staff{Role: auth.RoleService, Key: "web"})
-	lastKnown := n.console(auth.Staff{Role: auth.RoleOperator, Key: "ops", LastKnown: true})
-	operator.do("GET", "/api/sessions/by-id/"+n.phone.id+"/", "").want(200).wantMember("session.data.cart", "private")
-	for _, rt := range routeTable() {
-		path := strings.ReplaceAll(rt.path, ":", "")
-		if a := lastKnown.plain(rt.method, path); (a.status == 503) == rt.whileStale {
-			t.Errorf("%s %s: an operator on a stale node gets %d %s", rt.method, rt.path, a.status, a.body)
+	n := NewStaffNode(t)
+	operator, nobody := n.Console(OperatorAda), n.Console(auth.Staff{Role: auth.RoleService, Key: "web"})
+	lastKnown := n.Console(auth.Staff{Role: auth.RoleOperator, Key: "ops", LastKnown: true})
+	operator.Do("GET", "/api/sessions/by-id/"+n.Phone.ID+"/", "").Want(200).WantMember("session.data.cart", "private")
+	for _, rt := range api.RouteTable() {
+		path := strings.ReplaceAll(rt.Path, ":", "")
+		if a := lastKnown.Plain(rt.Method, path); (a.Status == 503) == rt.WhileStale {
+			t.Errorf("%s %s: an operator on a stale node gets %d %s", rt.Method, rt.Path, a.Status, a.Body)
 		}
-		if a := operator.plain(rt.method, path); (a.status == 403) != (rt.staff == staffNothing) {
-			t.Errorf("%s %s: an operator gets %d %s", rt.method, rt.path, a.status, a.body)
+		if a := operator.Plain(rt.Method, path); (a.Status == 403) != (rt.Staff == api.StaffNothing) {
+			t.Errorf("%s %s: an operator gets %d %s", rt.Method, rt.Path, a.Status, a.Body)
 		}
-		if a := nobody.plain(rt.method, path); a.status != 403 {
-			t.Errorf("%s %s: a person without a role for the console gets %d %s", rt.method, rt.path, a.status, a.body)
+		if a := nobody.Plain(rt.Method, path); a.Status != 403 {
+			t.Errorf("%s %s: a person without a role for the console gets %d %s", rt.Method, rt.Path, a.Status, a.Body)
 		}
 	}
-	operator.plain("POST", "/cluster/keys/").want(403) // a new key would outlive the login
+	operator.Plain("POST", "/cluster/keys/").Want(403) // a new key would outlive the login
 }
 
 func TestAnEventStreamOfTheConsoleEndsWithTheLogin(t *testing.T) {
-	n := newStaffNode(t)
+	n := NewStaffNode(t)
 	login, end := context.WithCancel(t.Context())
 	server := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
-		n.server.ServeStaff(w, r.WithContext(login), supportAlice)
+		n.Server.ServeStaff(w, r.WithContext(login), SupportAlice)
 	}))
 	t.Cleanup(server.Close)
-	l := (&node{t: t, addr: server.Listener.Addr().String()}).listen("/api/events/?after=100-1", "Accept: text/event-stream")
+	l := (&Node{T: t, Addr: server.Listener.Addr().String()}).Listen("/api/events/?after=100-1", "Accept: text/event-stream")
 	for i := range uint64(2) { // after an event, the stream checks whether its caller still has the rights
-		n.sessions.say(n.event(200+i, session.EventRevoked, n.phone.id, "u1"))
-		l.wants(session.EventID{Index: 200 + i, Ordinal: 1}.String(), "revoked")
+		n.Sessions.Say(n.Event(200+i, session.EventRevoked, n.Phone.ID, "u1"))
+		l.Wants(session.EventID{Index: 200 + i, Ordinal: 1}.String(), "revoked")
 	}
 	end()
-	if frame := l.frame(); frame != "" {
+	if frame := l.Frame(); frame != "" {
 		t.Errorf("after the end of the login came %q", frame)
 	}
 }
 
 // The only exception is the new secret of a webhook, which an operator copies into the receiver.
 func TestTheConsoleOffersNoRouteThatAnswersSecrets(t *testing.T) {
-	for _, rt := range routeTable() {
+	for _, rt := range api.RouteTable() {
 		for _, secret := range []string{"create/", "refresh/", "step-up/", "impersonate/", "introspect/", "tokens/", "/current/", "/items/", "/cluster/key/"} {
-			if strings.Contains(rt.path, secret) && rt.staff != staffNothing {
-				t.Errorf("%s %s is open to the staff, but answers tokens or other secrets", rt.method, rt.path)
+			if strings.Contains(rt.Path, secret) && rt.Staff != api.StaffNothing {
+				t.Errorf("%s %s is open to the staff, but answers tokens or other secrets", rt.Method, rt.Path)
 			}
 		}
 	}
 }
 
 func TestTheConsoleIgnoresCredentialsInHeaders(t *testing.T) {
-	n := newStaffNode(t)
-	console := n.console(supportAlice)
-	for _, headers := range [][]string{{bearer(n.operator)}, {bearer(n.operator), beside(n.other.token)}, {token(n.other.token)}, {asCookie(n.other.token)}} {
-		console.do("GET", "/cluster/status/", "", headers...).wantCode(403, "forbidden")
-		console.do("GET", "/api/sessions/by-id/"+n.phone.id+"/", "", headers...).want(200).wantMember("session.data_hidden", true)
+	n := NewStaffNode(t)
+	console := n.Console(SupportAlice)
+	for _, headers := range [][]string{{Bearer(n.Operator)}, {Bearer(n.Operator), Beside(n.Other.Token)}, {Token(n.Other.Token)}, {AsCookie(n.Other.Token)}} {
+		console.Do("GET", "/cluster/status/", "", headers...).WantCode(403, "forbidden")
+		console.Do("GET", "/api/sessions/by-id/"+n.Phone.ID+"/", "", headers...).Want(200).WantMember("session.data_hidden", true)
 	}
 }
 
 func TestASupportKeyActsForNoUser(t *testing.T) {
-	n := newStaffNode(t)
-	n.do("GET", "/api/sessions/", "", bearer(n.key), beside(n.phone.token)).wantCode(403, "forbidden")
-	n.do("DELETE", "/api/sessions/by-id/"+n.phone.id+"/", "", bearer(n.key), beside(n.phone.token)).wantCode(403, "forbidden")
-	n.do("GET", "/api/sessions/current/", "", token(n.phone.token)).want(200)
+	n := NewStaffNode(t)
+	n.Do("GET", "/api/sessions/", "", Bearer(n.Key), Beside(n.Phone.Token)).WantCode(403, "forbidden")
+	n.Do("DELETE", "/api/sessions/by-id/"+n.Phone.ID+"/", "", Bearer(n.Key), Beside(n.Phone.Token)).WantCode(403, "forbidden")
+	n.Do("GET", "/api/sessions/current/", "", Token(n.Phone.Token)).Want(200)
 	for _, header := range []string{"Holdfast-Client-IP: 192.0.2.7", "Holdfast-Client-User-Agent: x"} {
-		n.do("GET", "/api/sessions/?user_id=u1", "", bearer(n.key), header).wantCode(400, "invalid_request")
+		n.Do("GET", "/api/sessions/?user_id=u1", "", Bearer(n.Key), header).WantCode(400, "invalid_request")
 	}
 }
 
 func TestTheAuditTrailNamesTheStaff(t *testing.T) {
-	n := newStaffNode(t)
-	ada, alice, desk := n.console(operatorAda), n.console(supportAlice), n.console(auth.Staff{Role: auth.RoleSupport, Key: "desk"})
+	n := NewStaffNode(t)
+	ada, alice, desk := n.Console(OperatorAda), n.Console(SupportAlice), n.Console(auth.Staff{Role: auth.RoleSupport, Key: "desk"})
 	for _, c := range []struct {
-		by           *node
+		by           *Node
 		method, path string
 		headers      []string
 		status       int
@@ -187,15 +154,15 @@ func TestTheAuditTrailNamesTheStaff(t *testing.T) {
 	}{
 		{ada, "POST", "/cluster/nodes/n4/drain/", nil, 200, []string{"(ada@example.com) node.drain n4"}},
 		{ada, "GET", "/cluster/status/", nil, 200, nil},
-		{alice, "DELETE", "/api/sessions/by-id/" + n.phone.id + "/", nil, 204, []string{"(alice@example.com) session.end " + n.phone.id}},
-		{desk, "DELETE", "/api/sessions/by-id/" + n.laptop.id + "/", nil, 204, []string{"desk() session.end " + n.laptop.id}},
-		{n.node, "DELETE", "/api/sessions/by-id/" + n.other.id + "/", []string{bearer(n.key)}, 204, []string{"desk() session.end " + n.other.id}},
+		{alice, "DELETE", "/api/sessions/by-id/" + n.Phone.ID + "/", nil, 204, []string{"(alice@example.com) session.end " + n.Phone.ID}},
+		{desk, "DELETE", "/api/sessions/by-id/" + n.Laptop.ID + "/", nil, 204, []string{"desk() session.end " + n.Laptop.ID}},
+		{n.Node, "DELETE", "/api/sessions/by-id/" + n.Other.ID + "/", []string{Bearer(n.Key)}, 204, []string{"desk() session.end " + n.Other.ID}},
 		{alice, "POST", "/cluster/nodes/n4/drain/", nil, 403, []string{"(alice@example.com) node.drain n4  forbidden"}},
 		{alice, "POST", "/cluster/nodes/n4/drain/", nil, 403, nil}, // once a minute
-		{n.node, "POST", "/cluster/sweep/", []string{bearer(n.key)}, 403, []string{"desk() cluster.sweep   forbidden"}},
+		{n.Node, "POST", "/cluster/sweep/", []string{Bearer(n.Key)}, 403, []string{"desk() cluster.sweep   forbidden"}},
 	} {
-		c.by.do(c.method, c.path, "", c.headers...).want(c.status)
-		if diff := cmp.Diff(c.want, n.entries()); diff != "" {
+		c.by.Do(c.method, c.path, "", c.headers...).Want(c.status)
+		if diff := cmp.Diff(c.want, n.Entries()); diff != "" {
 			t.Errorf("%s %s: %s", c.method, c.path, diff)
 		}
 	}
@@ -211,10 +178,10 @@ func TestTheLogNamesTheStaffExceptForRefreshedPages(t *testing.T) {
 		{"GET", "/cluster/status/", false},
 		{"GET", "/cluster/snapshot/", true},
 	} {
-		n := newNode(t, nil)
-		n.server.ServeStaff(httptest.NewRecorder(), httptest.NewRequest(c.method, c.path, nil), operatorAda)
+		n := NewNode(t, nil)
+		n.Server.ServeStaff(httptest.NewRecorder(), httptest.NewRequest(c.method, c.path, nil), OperatorAda)
 		logged := false
-		for line := range strings.Lines(n.log.String()) {
+		for line := range strings.Lines(n.Log.String()) {
 			logged = logged || strings.Contains(line, `"msg":"audit"`) && strings.Contains(line, `"person":"ada@example.com"`)
 		}
 		if logged != c.logged {
@@ -224,40 +191,40 @@ func TestTheLogNamesTheStaffExceptForRefreshedPages(t *testing.T) {
 }
 
 func TestAKeyEndsAllOtherSessionsOfAUser(t *testing.T) {
-	n := newStaffNode(t)
+	n := NewStaffNode(t)
 	for name, c := range map[string]struct {
 		body    string
 		headers []string
 		status  int
 		code    string
 	}{
-		"an empty id":               {`{"user_id":"u1","keep_id":""}`, []string{bearer(n.key)}, 400, "invalid_request"},
-		"no user":                   {`{"keep_id":"` + n.phone.id + `"}`, []string{bearer(n.key)}, 400, "invalid_request"},
-		"a session of another user": {`{"user_id":"u1","keep_id":"` + n.other.id + `"}`, []string{bearer(n.key)}, 404, "not_found"},
-		"a session token":           {`{"keep_id":"` + n.phone.id + `"}`, []string{token(n.phone.token)}, 400, "invalid_request"},
-		"a session beside a key":    {`{"keep_id":"` + n.phone.id + `"}`, []string{bearer(n.service), beside(n.phone.token)}, 400, "invalid_request"},
-		"a login":                   {`{"keep_id":"` + n.phone.id + `"}`, []string{bearer(n.jwt("u1", nil))}, 400, "invalid_request"},
+		"an empty id":               {`{"user_id":"u1","keep_id":""}`, []string{Bearer(n.Key)}, 400, "invalid_request"},
+		"no user":                   {`{"keep_id":"` + n.Phone.ID + `"}`, []string{Bearer(n.Key)}, 400, "invalid_request"},
+		"a session of another user": {`{"user_id":"u1","keep_id":"` + n.Other.ID + `"}`, []string{Bearer(n.Key)}, 404, "not_found"},
+		"a session token":           {`{"keep_id":"` + n.Phone.ID + `"}`, []string{Token(n.Phone.Token)}, 400, "invalid_request"},
+		"a session beside a key":    {`{"keep_id":"` + n.Phone.ID + `"}`, []string{Bearer(n.Service), Beside(n.Phone.Token)}, 400, "invalid_request"},
+		"a login":                   {`{"keep_id":"` + n.Phone.ID + `"}`, []string{Bearer(n.JWT("u1", nil))}, 400, "invalid_request"},
 	} {
 		t.Run(name, func(t *testing.T) {
-			n.do("POST", "/api/sessions/invalidate-all/", c.body, c.headers...).wantCode(c.status, c.code)
+			n.Do("POST", "/api/sessions/invalidate-all/", c.body, c.headers...).WantCode(c.status, c.code)
 		})
 	}
-	body := `{"user_id":"u1","keep_id":"` + n.phone.id + `"}`
-	n.entries()
-	n.do("POST", "/api/sessions/invalidate-all/", body, bearer(n.key)).want(200).wantMember("revoked", 1.0)
-	same(t, []string{`desk() user.logout u1 {"keep_id":"` + n.phone.id + `"}`}, n.entries())
-	n.do("GET", "/api/sessions/current/", "", token(n.laptop.token)).wantCode(401, "session_invalid")
-	for _, kept := range []string{n.phone.token, n.other.token} {
-		n.do("GET", "/api/sessions/current/", "", token(kept)).want(200)
+	body := `{"user_id":"u1","keep_id":"` + n.Phone.ID + `"}`
+	n.Entries()
+	n.Do("POST", "/api/sessions/invalidate-all/", body, Bearer(n.Key)).Want(200).WantMember("revoked", 1.0)
+	Same(t, []string{`desk() user.logout u1 {"keep_id":"` + n.Phone.ID + `"}`}, n.Entries())
+	n.Do("GET", "/api/sessions/current/", "", Token(n.Laptop.Token)).WantCode(401, "session_invalid")
+	for _, kept := range []string{n.Phone.Token, n.Other.Token} {
+		n.Do("GET", "/api/sessions/current/", "", Token(kept)).Want(200)
 	}
-	n.do("GET", "/api/sessions/", "", bearer(n.jwt("u1", map[string]any{"iat": n.now().Unix() - 60}))).wantCode(401, "login_invalid")
+	n.Do("GET", "/api/sessions/", "", Bearer(n.JWT("u1", map[string]any{"iat": n.Now().Unix() - 60}))).WantCode(401, "login_invalid")
 }
 
 func TestStaffDoesNotShareIdempotencyKeys(t *testing.T) {
-	n := newStaffNode(t)
+	n := NewStaffNode(t)
 	once := "Idempotency-Key: k"
 	body := `{"user_id":"u1"}`
-	n.console(supportAlice).do("POST", "/api/sessions/invalidate-all/", body, once).want(200).wantMember("revoked", 2.0)
-	n.console(supportAlice).do("POST", "/api/sessions/invalidate-all/", body, once).want(200).wantMember("revoked", 2.0)
-	n.console(operatorAda).do("POST", "/api/sessions/invalidate-all/", body, once).want(200).wantMember("revoked", 0.0)
+	n.Console(SupportAlice).Do("POST", "/api/sessions/invalidate-all/", body, once).Want(200).WantMember("revoked", 2.0)
+	n.Console(SupportAlice).Do("POST", "/api/sessions/invalidate-all/", body, once).Want(200).WantMember("revoked", 2.0)
+	n.Console(OperatorAda).Do("POST", "/api/sessions/invalidate-all/", body, once).Want(200).WantMember("revoked", 0.0)
 }

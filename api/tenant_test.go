@@ -1,4 +1,4 @@
-package api
+package api_test
 
 import (
 	"maps"
@@ -7,14 +7,16 @@ import (
 
 	"github.com/getkin/kin-openapi/openapi3"
 
+	"github.com/holdfastdb/holdfast/api"
 	"github.com/holdfastdb/holdfast/api/auth"
+	. "github.com/holdfastdb/holdfast/api/internal/apitest"
 	"github.com/holdfastdb/holdfast/session"
 )
 
 // tenantNode is a node with a key that is limited to the tenant acme. The user u1 has a session in acme and one in globex.
 // Both tenants have an item and an event too.
 type tenantNode struct {
-	*node
+	*Node
 	key          string
 	own, foreign struct{ token, id string }
 }
@@ -23,26 +25,26 @@ func newTenantNode(t *testing.T) *tenantNode {
 	t.Helper()
 	n := &tenantNode{}
 	var keys *auth.Keys
-	n.node = newNode(t, func(cfg *Config) { keys = cfg.Keys })
-	n.key = n.secret(must(auth.AddKey(n.keysFile, auth.Key{
+	n.Node = NewNode(t, func(cfg *api.Config) { keys = cfg.Keys })
+	n.key = n.Secret(Must(auth.AddKey(n.KeysFile, auth.Key{
 		Name: "acme", Role: auth.RoleService, Tenant: "acme", Namespaces: []string{"acme"},
 	})))
 	if err := keys.Reload(); err != nil {
 		t.Fatal(err)
 	}
-	n.own.token, n.own.id = n.login(`{"user_id":"u1","tenant_id":"acme","data":{"of":"acme"}}`)
-	n.foreign.token, n.foreign.id = n.login(`{"user_id":"u1","tenant_id":"globex","data":{"of":"globex"}}`)
+	n.own.token, n.own.id = n.Login(`{"user_id":"u1","tenant_id":"acme","data":{"of":"acme"}}`)
+	n.foreign.token, n.foreign.id = n.Login(`{"user_id":"u1","tenant_id":"globex","data":{"of":"globex"}}`)
 	for i, tenant := range []string{"acme", "globex"} {
-		n.do("PUT", "/api/items/"+tenant+"/k/", "7", bearer(n.service), "Holdfast-TTL: 60", "Content-Type: text/"+tenant).want(201)
-		n.sessions.say(session.Event{ID: session.EventID{Index: uint64(i + 1)}, Type: session.EventCreated, Time: n.sessions.now, UserID: "u1", TenantID: tenant, Version: 1})
+		n.Do("PUT", "/api/items/"+tenant+"/k/", "7", Bearer(n.Service), "Holdfast-TTL: 60", "Content-Type: text/"+tenant).Want(201)
+		n.Sessions.Say(session.Event{ID: session.EventID{Index: uint64(i + 1)}, Type: session.EventCreated, Time: n.Sessions.Clock, UserID: "u1", TenantID: tenant, Version: 1})
 	}
 	return n
 }
 
 // ofGlobex returns everything that belongs to the other tenant.
 func (n *tenantNode) ofGlobex() (session.Session, session.Item) {
-	view := must(n.sessions.ByID(n.t.Context(), must(session.ParseID(n.foreign.id)), session.Consistency{}))
-	item := must(n.sessions.GetItem(n.t.Context(), session.ItemName{Namespace: "globex", Key: "k"}, session.Consistency{}))
+	view := Must(n.Sessions.ByID(n.T.Context(), Must(session.ParseID(n.foreign.id)), session.Consistency{}))
+	item := Must(n.Sessions.ItemService.GetItem(n.T.Context(), session.ItemName{Namespace: "globex", Key: "k"}, session.Consistency{}))
 	return view.Session, item.Item
 }
 
@@ -62,8 +64,8 @@ var tenantCases = map[string]struct {
 	"refreshSession":        {path: "/api/sessions/refresh/", headers: "Holdfast-Session: SESSION", body: `{"rotate":true}`, status: 401},
 	"stepUpSession":         {path: "/api/sessions/step-up/", headers: "Holdfast-Session: SESSION", body: `{"auth":{"time":"2026-03-01T12:00:00Z"}}`, status: 401},
 	"impersonateUser":       {path: "/api/sessions/impersonate/", headers: "Holdfast-Session: SESSION", body: `{"user_id":"u2","reason":"r"}`, status: 401},
-	"setProviderTokens":     {path: providerTokensPath, headers: "Holdfast-Session: SESSION", body: `{"access_token":"a"}`, status: 401},
-	"getAccessToken":        {path: accessTokenPath, headers: "Holdfast-Session: SESSION", status: 401},
+	"setProviderTokens":     {path: "/api/sessions/current/provider-tokens/", headers: "Holdfast-Session: SESSION", body: `{"access_token":"a"}`, status: 401},
+	"getAccessToken":        {path: "/api/sessions/current/access-token/", headers: "Holdfast-Session: SESSION", status: 401},
 	"listOwnEvents":         {path: "/api/sessions/events/", headers: "Holdfast-Session: SESSION", status: 401},
 	"followCurrentSession":  {path: "/api/sessions/current/events/", headers: "Holdfast-Session: SESSION", status: 401},
 	"listEvents":            {path: "/api/events/?user_id=u1", status: 200},
@@ -103,7 +105,7 @@ var tenantCases = map[string]struct {
 }
 
 func TestAKeyOfATenantReachesNothingOfAnotherOnAnyRoute(t *testing.T) {
-	document := must(openapi3.NewLoader().LoadFromFile("../docs/openapi.yaml"))
+	document := Must(openapi3.NewLoader().LoadFromFile("../docs/openapi.yaml"))
 	left := maps.Clone(tenantCases)
 	for path, item := range document.Paths.Map() {
 		for method, operation := range item.Operations() {
@@ -121,17 +123,17 @@ func TestAKeyOfATenantReachesNothingOfAnotherOnAnyRoute(t *testing.T) {
 				}
 				n := newTenantNode(t)
 				named := strings.NewReplacer("SESSION", n.foreign.token, "ID", n.foreign.id)
-				headers := []string{bearer(n.key)}
+				headers := []string{Bearer(n.key)}
 				if c.headers != "" {
 					headers = append(headers, strings.Split(named.Replace(c.headers), "\n")...)
 				}
 				session, value := n.ofGlobex()
-				a := n.do(method, named.Replace(c.path), named.Replace(c.body), headers...)
-				if a.status != c.status {
-					t.Errorf("got %d %s, want %d", a.status, a.body, c.status)
+				a := n.Do(method, named.Replace(c.path), named.Replace(c.body), headers...)
+				if a.Status != c.status {
+					t.Errorf("got %d %s, want %d", a.Status, a.Body, c.status)
 				}
-				if c.path != "/openapi.json/" && strings.Contains(a.body, "globex") {
-					t.Errorf("the answer reveals something of the other tenant: %s", a.body)
+				if c.path != "/openapi.json/" && strings.Contains(a.Body, "globex") {
+					t.Errorf("the answer reveals something of the other tenant: %s", a.Body)
 				}
 				sessionNow, valueNow := n.ofGlobex()
 				if sessionNow.Version != session.Version || sessionNow.SecretHash != session.SecretHash || sessionNow.LastActiveAt != session.LastActiveAt {
@@ -150,64 +152,64 @@ func TestAKeyOfATenantReachesNothingOfAnotherOnAnyRoute(t *testing.T) {
 
 func TestAKeyOfATenantServesItsTenant(t *testing.T) {
 	n := newTenantNode(t)
-	key, own := bearer(n.key), beside(n.own.token)
+	key, own := Bearer(n.key), Beside(n.own.token)
 
-	n.do("POST", "/api/sessions/create/", `{"user_id":"u1"}`, key).want(201).wantMember("session.tenant_id", "acme")
-	n.do("GET", "/api/sessions/current/", "", key, own).want(200).wantMember("session.id", n.own.id)
-	n.do("GET", "/api/sessions/by-id/"+n.own.id+"/", "", key).want(200)
-	n.do("PATCH", "/api/sessions/by-id/"+n.own.id+"/", `{"plan":"pro"}`, key).want(200).wantMember("session.data.plan", "pro")
+	n.Do("POST", "/api/sessions/create/", `{"user_id":"u1"}`, key).Want(201).WantMember("session.tenant_id", "acme")
+	n.Do("GET", "/api/sessions/current/", "", key, own).Want(200).WantMember("session.id", n.own.id)
+	n.Do("GET", "/api/sessions/by-id/"+n.own.id+"/", "", key).Want(200)
+	n.Do("PATCH", "/api/sessions/by-id/"+n.own.id+"/", `{"plan":"pro"}`, key).Want(200).WantMember("session.data.plan", "pro")
 	for query, want := range map[string]int{"": 2, "?user_id=u1": 2, "?tenant_id=acme": 2, "?user_id=u2": 0} {
-		a := n.do("GET", "/api/sessions/"+query, "", key).want(200)
-		if got := a.get("sessions").([]any); len(got) != want {
+		a := n.Do("GET", "/api/sessions/"+query, "", key).Want(200)
+		if got := a.Get("sessions").([]any); len(got) != want {
 			t.Errorf("%q lists %d sessions, want %d", query, len(got), want)
 		}
 	}
-	if a := n.do("GET", "/api/sessions/", "", key, own).want(200); len(a.get("sessions").([]any)) != 2 {
-		t.Errorf("the user's list has %s", a.body)
+	if a := n.Do("GET", "/api/sessions/", "", key, own).Want(200); len(a.Get("sessions").([]any)) != 2 {
+		t.Errorf("the user's list has %s", a.Body)
 	}
-	n.do("GET", "/api/sessions/?tenant_id=globex", "", key).wantCode(403, "forbidden")
-	if a := n.do("GET", "/api/events/", "", key).want(200); len(a.get("events").([]any)) != 1 {
-		t.Errorf("the events are %s", a.body)
+	n.Do("GET", "/api/sessions/?tenant_id=globex", "", key).WantCode(403, "forbidden")
+	if a := n.Do("GET", "/api/events/", "", key).Want(200); len(a.Get("events").([]any)) != 1 {
+		t.Errorf("the events are %s", a.Body)
 	}
-	if a := n.do("POST", "/api/introspect/", `{"tokens":["`+n.own.token+`","`+n.foreign.token+`"]}`, key).want(200); strings.Count(a.body, `"active":true`) != 1 {
-		t.Errorf("introspection answers %s", a.body)
+	if a := n.Do("POST", "/api/introspect/", `{"tokens":["`+n.own.token+`","`+n.foreign.token+`"]}`, key).Want(200); strings.Count(a.Body, `"active":true`) != 1 {
+		t.Errorf("introspection answers %s", a.Body)
 	}
-	n.do("GET", "/api/items/acme/k/", "", key).want(200)
+	n.Do("GET", "/api/items/acme/k/", "", key).Want(200)
 
-	n.do("PATCH", "/api/sessions/?user_id=u1", `{"plan":"free"}`, key).want(200).wantMember("updated", 2.0)
-	n.do("GET", "/api/sessions/current/", "", key, own).want(200).wantMember("session.data.plan", "free")
-	n.do("POST", "/api/sessions/invalidate-all/", `{"keep_current":true}`, key, own).want(200).wantMember("revoked", 1.0)
-	n.do("GET", "/api/sessions/current/", "", key, own).want(200)
-	n.do("POST", "/api/sessions/invalidate-all/", "", key, own).want(200).wantMember("revoked", 1.0)
-	n.do("GET", "/api/sessions/current/", "", key, own).wantCode(401, "session_invalid")
-	n.do("GET", "/api/sessions/current/", "", bearer(n.service), beside(n.foreign.token)).want(200)
+	n.Do("PATCH", "/api/sessions/?user_id=u1", `{"plan":"free"}`, key).Want(200).WantMember("updated", 2.0)
+	n.Do("GET", "/api/sessions/current/", "", key, own).Want(200).WantMember("session.data.plan", "free")
+	n.Do("POST", "/api/sessions/invalidate-all/", `{"keep_current":true}`, key, own).Want(200).WantMember("revoked", 1.0)
+	n.Do("GET", "/api/sessions/current/", "", key, own).Want(200)
+	n.Do("POST", "/api/sessions/invalidate-all/", "", key, own).Want(200).WantMember("revoked", 1.0)
+	n.Do("GET", "/api/sessions/current/", "", key, own).WantCode(401, "session_invalid")
+	n.Do("GET", "/api/sessions/current/", "", Bearer(n.Service), Beside(n.foreign.token)).Want(200)
 }
 
 func TestList_FindsPeopleOnlyInTheKeysTenant(t *testing.T) {
 	n := newTenantNode(t)
-	_, own := n.login(`{"user_id":"u2","tenant_id":"acme","email":"ada@example.com","name":"ada"}`)
-	n.login(`{"user_id":"u2","tenant_id":"globex","email":"ada@example.com","name":"ada"}`)
-	n.login(`{"user_id":"u3","email":"ada@example.com","name":"ada"}`)
+	_, own := n.Login(`{"user_id":"u2","tenant_id":"acme","email":"ada@example.com","name":"ada"}`)
+	n.Login(`{"user_id":"u2","tenant_id":"globex","email":"ada@example.com","name":"ada"}`)
+	n.Login(`{"user_id":"u3","email":"ada@example.com","name":"ada"}`)
 	for _, query := range []string{"email=ada@example.com", "name=ada", "name=ada&user_id=u2"} {
-		a := n.do("GET", "/api/sessions/?"+query, "", bearer(n.key)).want(200)
-		if len(a.get("sessions").([]any)) != 1 || !strings.Contains(a.body, own) {
-			t.Errorf("%q finds %s", query, a.body)
+		a := n.Do("GET", "/api/sessions/?"+query, "", Bearer(n.key)).Want(200)
+		if len(a.Get("sessions").([]any)) != 1 || !strings.Contains(a.Body, own) {
+			t.Errorf("%q finds %s", query, a.Body)
 		}
-		n.do("GET", "/api/sessions/?tenant_id=globex&"+query, "", bearer(n.key)).wantCode(403, "forbidden")
+		n.Do("GET", "/api/sessions/?tenant_id=globex&"+query, "", Bearer(n.key)).WantCode(403, "forbidden")
 	}
 }
 
 func TestStaffOfATenantActsInThatTenantOnly(t *testing.T) {
 	n := newTenantNode(t)
-	act := func(body string) answer {
-		return n.do("POST", "/api/sessions/impersonate/", body, bearer(n.key), beside(n.own.token))
+	act := func(body string) Response {
+		return n.Do("POST", "/api/sessions/impersonate/", body, Bearer(n.key), Beside(n.own.token))
 	}
-	act(`{"user_id":"u2","reason":"r"}`).want(201).wantMember("session.tenant_id", "acme")
-	act(`{"user_id":"u2","reason":"r","tenant_id":"globex"}`).wantCode(403, "forbidden")
+	act(`{"user_id":"u2","reason":"r"}`).Want(201).WantMember("session.tenant_id", "acme")
+	act(`{"user_id":"u2","reason":"r","tenant_id":"globex"}`).WantCode(403, "forbidden")
 }
 
 func TestALoginBesideATokenOfAnotherTenantEndsNothing(t *testing.T) {
 	n := newTenantNode(t)
-	n.do("POST", "/api/sessions/create/", `{"user_id":"u2"}`, bearer(n.key), beside(n.foreign.token)).want(201)
-	n.do("GET", "/api/sessions/current/", "", bearer(n.service), beside(n.foreign.token)).want(200)
+	n.Do("POST", "/api/sessions/create/", `{"user_id":"u2"}`, Bearer(n.key), Beside(n.foreign.token)).Want(201)
+	n.Do("GET", "/api/sessions/current/", "", Bearer(n.Service), Beside(n.foreign.token)).Want(200)
 }

@@ -1,4 +1,4 @@
-package api
+package api_test
 
 import (
 	"encoding/base64"
@@ -10,10 +10,12 @@ import (
 	"github.com/golang-jwt/jwt/v5"
 	"github.com/google/go-cmp/cmp"
 
+	"github.com/holdfastdb/holdfast/api"
+	. "github.com/holdfastdb/holdfast/api/internal/apitest"
 	"github.com/holdfastdb/holdfast/session"
 )
 
-func protectRole(c *Config) { c.Policy.ProtectedKeys = []string{"role", "plan"} }
+func protectRole(c *api.Config) { c.Policy.ProtectedKeys = []string{"role", "plan"} }
 
 // claimsOf returns the claims of a JWT without verifying it: the tests of package tokens do that.
 func claimsOf(t *testing.T, text any) map[string]any {
@@ -27,56 +29,56 @@ func claimsOf(t *testing.T, text any) map[string]any {
 }
 
 func TestASessionGetsAShortLivedJWTForAnAudience(t *testing.T) {
-	n := newNode(t, protectRole)
+	n := NewNode(t, protectRole)
 	at := time.Date(2026, 3, 1, 12, 0, 0, 0, time.UTC)
-	n.sessions.now = session.FromStd(at.Add(700 * time.Millisecond))
-	tok, id := n.login(`{"user_id":"u1","tenant_id":"acme","auth":{"method":"password","time":"2026-03-01T11:59:59Z","acr":"aal2","amr":["pwd","otp"]},"data":{"role":"<editor>","theme":"dark"}}`)
+	n.Sessions.Clock = session.FromStd(at.Add(700 * time.Millisecond))
+	tok, id := n.Login(`{"user_id":"u1","tenant_id":"acme","auth":{"method":"password","time":"2026-03-01T11:59:59Z","acr":"aal2","amr":["pwd","otp"]},"data":{"role":"<editor>","theme":"dark"}}`)
 	want := map[string]any{
 		"iss": "holdfast", "sub": "u1", "aud": "orders", "sid": id, "tenant_id": "acme", "iat": float64(at.Unix()), "exp": float64(at.Unix() + 300),
 		"auth_time": float64(at.Unix() - 1), "acr": "aal2", "amr": []any{"pwd", "otp"},
 	}
-	check := func(a answer, want map[string]any) {
+	check := func(a Response, want map[string]any) {
 		t.Helper()
-		got := claimsOf(t, a.get("token"))
+		got := claimsOf(t, a.Get("token"))
 		if jti, _ := got["jti"].(string); len(jti) != 22 {
 			t.Errorf("jti is %v", got["jti"])
 		}
 		delete(got, "jti")
-		same(t, want, got)
+		Same(t, want, got)
 	}
-	for _, credential := range [][]string{{token(tok)}, {asCookie(tok)}, {bearer(n.service), "Holdfast-Session: " + tok}} {
-		a := n.do("POST", "/api/tokens/", `{"audience":"orders"}`, credential...).want(200)
-		a.wantMember("expires_in", 300.0).wantMember("expires_at", "2026-03-01T12:05:00.000Z")
+	for _, credential := range [][]string{{Token(tok)}, {AsCookie(tok)}, {Bearer(n.Service), "Holdfast-Session: " + tok}} {
+		a := n.Do("POST", "/api/tokens/", `{"audience":"orders"}`, credential...).Want(200)
+		a.WantMember("expires_in", 300.0).WantMember("expires_at", "2026-03-01T12:05:00.000Z")
 		check(a, want)
 	}
 
-	a := n.do("POST", "/api/tokens/", `{"audience":"orders","lifetime":"10s","claims":["role","plan"]}`, token(tok)).want(200).wantMember("expires_in", 10.0)
+	a := n.Do("POST", "/api/tokens/", `{"audience":"orders","lifetime":"10s","claims":["role","plan"]}`, Token(tok)).Want(200).WantMember("expires_in", 10.0)
 	want["exp"], want["data"] = float64(at.Unix()+10), map[string]any{"role": "<editor>"}
 	check(a, want)
 
-	anonymous, id := n.login(`{"absolute_timeout":"2m","idle_timeout":"2m"}`)
-	a = n.do("POST", "/api/tokens/", `{"audience":"orders"}`, token(anonymous)).want(200).wantMember("expires_in", 120.0)
+	anonymous, id := n.Login(`{"absolute_timeout":"2m","idle_timeout":"2m"}`)
+	a = n.Do("POST", "/api/tokens/", `{"audience":"orders"}`, Token(anonymous)).Want(200).WantMember("expires_in", 120.0)
 	check(a, map[string]any{"iss": "holdfast", "aud": "orders", "sid": id, "iat": float64(at.Unix()), "exp": float64(at.Unix() + 120)})
 }
 
 func TestAJWTNamesTheStaffMemberWhoActsForTheUser(t *testing.T) {
-	n := newNode(t, nil)
-	staff, _ := n.login(`{"user_id":"agent"}`)
-	started := n.do("POST", "/api/sessions/impersonate/", `{"user_id":"u1","reason":"ticket 7"}`, bearer(n.service), "Holdfast-Session: "+staff).want(201)
-	a := n.do("POST", "/api/tokens/", `{"audience":"orders"}`, token(started.text("token"))).want(200)
-	claims := claimsOf(t, a.get("token"))
+	n := NewNode(t, nil)
+	staff, _ := n.Login(`{"user_id":"agent"}`)
+	started := n.Do("POST", "/api/sessions/impersonate/", `{"user_id":"u1","reason":"ticket 7"}`, Bearer(n.Service), "Holdfast-Session: "+staff).Want(201)
+	a := n.Do("POST", "/api/tokens/", `{"audience":"orders"}`, Token(started.Text("token"))).Want(200)
+	claims := claimsOf(t, a.Get("token"))
 	if diff := cmp.Diff(map[string]any{"sub": "agent"}, claims["act"]); diff != "" || claims["sub"] != "u1" {
 		t.Errorf("sub is %v, act differs: %s", claims["sub"], diff)
 	}
 }
 
 func TestWhoGetsNoJWT(t *testing.T) {
-	n := newNode(t, protectRole)
-	tok, _ := n.login(`{"user_id":"u1"}`)
+	n := NewNode(t, protectRole)
+	tok, _ := n.Login(`{"user_id":"u1"}`)
 	const body = `{"audience":"orders"}`
-	n.do("POST", "/api/tokens/", body).wantCode(401, "session_invalid")
-	n.do("POST", "/api/tokens/", body, bearer(n.service)).wantCode(401, "session_invalid")
-	n.do("POST", "/api/tokens/", body, bearer(n.jwt("u1", nil))).wantCode(403, "forbidden")
+	n.Do("POST", "/api/tokens/", body).WantCode(401, "session_invalid")
+	n.Do("POST", "/api/tokens/", body, Bearer(n.Service)).WantCode(401, "session_invalid")
+	n.Do("POST", "/api/tokens/", body, Bearer(n.JWT("u1", nil))).WantCode(403, "forbidden")
 	for body, detail := range map[string]string{
 		``: "audience", `{}`: "audience", `{"audience":""}`: "audience", `{"audience":7}`: "audience",
 		`{"audience":"` + strings.Repeat("a", 257) + `"}`: "256 bytes",
@@ -87,45 +89,45 @@ func TestWhoGetsNoJWT(t *testing.T) {
 		`{"audience":"a","claims":["role","theme"]}`:      "--protected-keys",
 		`{"audience":"a","scope":"x"}`:                    "unknown member",
 	} {
-		a := n.do("POST", "/api/tokens/", body, token(tok)).wantCode(400, "invalid_request")
-		if got, _ := a.get("detail").(string); !strings.Contains(got, detail) {
+		a := n.Do("POST", "/api/tokens/", body, Token(tok)).WantCode(400, "invalid_request")
+		if got, _ := a.Get("detail").(string); !strings.Contains(got, detail) {
 			t.Errorf("%s: the detail is %q", body, got)
 		}
 	}
-	a := n.do("POST", "/api/tokens/", body, token(tok)).want(200)
-	noIssuer := newNode(t, func(c *Config) { c.Logins = nil })
-	for _, each := range []*node{n, noIssuer} {
-		refused := each.do("POST", "/api/sessions/create/", "", bearer(a.text("token"))).wantCode(401, "login_invalid")
-		if !strings.Contains(refused.text("detail"), "Authorization: Session hfs_") {
-			t.Errorf("a short-lived JWT as a login: %s", refused.body)
+	a := n.Do("POST", "/api/tokens/", body, Token(tok)).Want(200)
+	noIssuer := NewNode(t, func(c *api.Config) { c.Logins = nil })
+	for _, each := range []*Node{n, noIssuer} {
+		refused := each.Do("POST", "/api/sessions/create/", "", Bearer(a.Text("token"))).WantCode(401, "login_invalid")
+		if !strings.Contains(refused.Text("detail"), "Authorization: Session hfs_") {
+			t.Errorf("a short-lived JWT as a login: %s", refused.Body)
 		}
 	}
-	n.sessions.failWith(session.ErrStaleNode)
-	n.do("POST", "/api/tokens/", body, token(tok)).wantCode(503, "stale_node")
-	if a := n.do("GET", "/.well-known/jwks.json", "").wantCode(503, "stale_node"); a.header.Get("Cache-Control") != "no-store" {
-		t.Errorf("the error may be cached: %v", a.header)
+	n.Sessions.FailWith(session.ErrStaleNode)
+	n.Do("POST", "/api/tokens/", body, Token(tok)).WantCode(503, "stale_node")
+	if a := n.Do("GET", "/.well-known/jwks.json", "").WantCode(503, "stale_node"); a.Header.Get("Cache-Control") != "no-store" {
+		t.Errorf("the error may be cached: %v", a.Header)
 	}
 
-	without := newNode(t, func(c *Config) { c.Tokens = nil })
-	without.do("POST", "/api/tokens/", body).wantCode(404, "not_found")
-	without.do("GET", "/.well-known/jwks.json", "").wantCode(404, "not_found")
+	without := NewNode(t, func(c *api.Config) { c.Tokens = nil })
+	without.Do("POST", "/api/tokens/", body).WantCode(404, "not_found")
+	without.Do("GET", "/.well-known/jwks.json", "").WantCode(404, "not_found")
 }
 
 func TestEverybodyMayReadThePublicKeys(t *testing.T) {
 	const page = "Origin: https://app.example.com"
-	n := newNode(t, func(c *Config) { c.CORSOrigins = []string{"https://app.example.com"} })
-	tok, _ := n.login(`{"user_id":"u1"}`)
-	text := n.do("POST", "/api/tokens/", `{"audience":"orders"}`, token(tok)).want(200).get("token").(string)
+	n := NewNode(t, func(c *api.Config) { c.CORSOrigins = []string{"https://app.example.com"} })
+	tok, _ := n.Login(`{"user_id":"u1"}`)
+	text := n.Do("POST", "/api/tokens/", `{"audience":"orders"}`, Token(tok)).Want(200).Get("token").(string)
 	unverified, _, err := jwt.NewParser().ParseUnverified(text, jwt.MapClaims{})
 	if err != nil {
 		t.Fatal(err)
 	}
 	for origin, allowed := range map[string]string{page: "https://app.example.com", "Origin: https://other.example": "*"} {
-		a := n.do("GET", "/.well-known/jwks.json", "", origin).want(200)
-		if a.header.Get("Cache-Control") != "public, max-age=300" || a.header.Get("Access-Control-Allow-Origin") != allowed {
-			t.Errorf("%s: %v", origin, a.header)
+		a := n.Do("GET", "/.well-known/jwks.json", "", origin).Want(200)
+		if a.Header.Get("Cache-Control") != "public, max-age=300" || a.Header.Get("Access-Control-Allow-Origin") != allowed {
+			t.Errorf("%s: %v", origin, a.Header)
 		}
-		keys, _ := a.get("keys").([]any)
+		keys, _ := a.Get("keys").([]any)
 		if len(keys) != 1 || keys[0].(map[string]any)["kid"] != unverified.Header["kid"] {
 			t.Errorf("the JWT has the kid %v, the keys are %v", unverified.Header["kid"], keys)
 		}

@@ -63,7 +63,7 @@ func (s *Server) ownedItems(c *call, who *caller, user string, since session.Ind
 	if who.credential != credentialKey || who.hasToken || user == "" {
 		return nil, nil
 	}
-	names, err := s.services.Admin.OwnedNamespaces(c.ctx, storedOwner(user), session.Consistency{AtLeast: since})
+	names, err := s.services.Admin.OwnedNamespaces(c.ctx, StoredOwner(user), session.Consistency{AtLeast: since})
 	if who.key.Tenant != "" {
 		fields = []byte(`,"items_hidden":true`)
 		names = slices.DeleteFunc(names, func(name string) bool { return !slices.Contains(who.key.Namespaces, name) })
@@ -95,14 +95,14 @@ func parseInvalidateAll(body []byte) (request session.RevokeUser, keepID *string
 	return request, keepID, err
 }
 
-// answerMargin is the part of Config.writeTimeout that is reserved for sending the answer after a long wait.
+// answerMargin is the part of Config.WriteTimeout that is reserved for sending the answer after a long wait.
 const answerMargin = time.Second
 
 // appliedEverywhere waits until no node accepts the sessions that ended at this log index. It may wait longer than
 // RequestTimeout, because a timeout error would suggest that the sessions have not ended. If it returns an error, the
 // nodes in "missing" may still accept the sessions for a while.
 func (s *Server) appliedEverywhere(c *call, index session.Index) (on, missing []string, err error) {
-	ctx, cancel := context.WithDeadline(c.r.Context(), c.started.Add(s.cfg.writeTimeout-answerMargin))
+	ctx, cancel := context.WithDeadline(c.r.Context(), c.started.Add(s.cfg.WriteTimeout-answerMargin))
 	defer cancel()
 	on, missing, err = s.cluster.Applied(ctx, index.Index)
 	if err != nil {

@@ -1,4 +1,4 @@
-package api
+package api_test
 
 import (
 	"context"
@@ -8,134 +8,135 @@ import (
 	"testing"
 	"time"
 
+	. "github.com/holdfastdb/holdfast/api/internal/apitest"
 	"github.com/holdfastdb/holdfast/session"
 )
 
 // A refresh token outlives "log out everywhere". It gives its holder new JWTs, but no new auth_time.
 func TestARefreshTokenDoesNotUndoALogout(t *testing.T) {
 	const day = 24 * time.Hour
-	n := newNode(t, nil)
-	password := map[string]any{"auth_time": n.now().Unix()}
-	this := n.do("POST", "/api/sessions/create/", `{}`, bearer(n.jwt("u1", password))).want(201)
-	kept := this.text("token")
-	other, _ := n.login(`{"user_id":"u1"}`)
-	n.sessions.pass(time.Minute)
-	n.do("POST", "/api/sessions/invalidate-all/", `{"keep_current":true}`, token(kept)).want(200).wantMember("revoked", 1.0)
-	n.do("GET", "/api/sessions/current/", "", token(other)).wantCode(401, "session_invalid")
-	n.do("GET", "/api/sessions/current/", "", token(kept)).want(200)
+	n := NewNode(t, nil)
+	password := map[string]any{"auth_time": n.Now().Unix()}
+	this := n.Do("POST", "/api/sessions/create/", `{}`, Bearer(n.JWT("u1", password))).Want(201)
+	kept := this.Text("token")
+	other, _ := n.Login(`{"user_id":"u1"}`)
+	n.Sessions.Pass(time.Minute)
+	n.Do("POST", "/api/sessions/invalidate-all/", `{"keep_current":true}`, Token(kept)).Want(200).WantMember("revoked", 1.0)
+	n.Do("GET", "/api/sessions/current/", "", Token(other)).WantCode(401, "session_invalid")
+	n.Do("GET", "/api/sessions/current/", "", Token(kept)).Want(200)
 
 	calls := []string{"POST /api/sessions/create/", "GET /api/sessions/", "POST /api/sessions/invalidate-all/", "POST /api/sessions/step-up/"}
 	for _, later := range []time.Duration{time.Second, 2 * day, session.MaxAbsolute - 3*day} {
-		n.sessions.pass(later)
-		must(n.sessions.Sweep(t.Context()))
-		live, _ := n.login(`{"user_id":"u1"}`) // for the step-up
+		n.Sessions.Pass(later)
+		Must(n.Sessions.Sweep(t.Context()))
+		live, _ := n.Login(`{"user_id":"u1"}`) // for the step-up
 		for _, call := range calls {
 			method, path, _ := strings.Cut(call, " ")
-			refused := n.do(method, path, "", bearer(n.jwt("u1", password)), asCookie(live)).wantCode(401, "login_invalid")
-			if !strings.Contains(refused.text("detail"), "max_age=0") {
-				t.Errorf("%s does not say what to do: %s", call, refused.text("detail"))
+			refused := n.Do(method, path, "", Bearer(n.JWT("u1", password)), AsCookie(live)).WantCode(401, "login_invalid")
+			if !strings.Contains(refused.Text("detail"), "max_age=0") {
+				t.Errorf("%s does not say what to do: %s", call, refused.Text("detail"))
 			}
 		}
-		n.do("POST", "/api/sessions/create/", `{}`, bearer(n.jwt("u1", map[string]any{"auth_time": n.now().Unix()}))).want(201)
-		n.do("POST", "/api/sessions/create/", `{}`, bearer(n.jwt("u1", nil))).want(201) // of a provider that does not say the time
+		n.Do("POST", "/api/sessions/create/", `{}`, Bearer(n.JWT("u1", map[string]any{"auth_time": n.Now().Unix()}))).Want(201)
+		n.Do("POST", "/api/sessions/create/", `{}`, Bearer(n.JWT("u1", nil))).Want(201) // of a provider that does not say the time
 	}
-	n.sessions.pass(3 * day)
-	must(n.sessions.Sweep(t.Context()))
-	n.do("POST", "/api/sessions/create/", `{}`, bearer(n.jwt("u1", password))).want(201) // the logout is forgotten
+	n.Sessions.Pass(3 * day)
+	Must(n.Sessions.Sweep(t.Context()))
+	n.Do("POST", "/api/sessions/create/", `{}`, Bearer(n.JWT("u1", password))).Want(201) // the logout is forgotten
 }
 
 func TestListsArePagedAndMarkTheCurrent(t *testing.T) {
-	n := newNode(t, nil)
+	n := NewNode(t, nil)
 	var tok, id string
 	for range 3 {
-		tok, id = n.login(`{"user_id":"u1","tenant_id":"t1"}`)
-		n.sessions.pass(time.Millisecond)
+		tok, id = n.Login(`{"user_id":"u1","tenant_id":"t1"}`)
+		n.Sessions.Pass(time.Millisecond)
 	}
-	first := n.do("GET", "/api/sessions/?limit=2", "", token(tok)).want(200)
-	if strings.Count(first.body, `"is_current":true`) != 1 || !strings.Contains(first.body, id) || strings.Count(first.body, `"id":`) != 2 {
-		t.Errorf("the first page is %s", first.body)
+	first := n.Do("GET", "/api/sessions/?limit=2", "", Token(tok)).Want(200)
+	if strings.Count(first.Body, `"is_current":true`) != 1 || !strings.Contains(first.Body, id) || strings.Count(first.Body, `"id":`) != 2 {
+		t.Errorf("the first page is %s", first.Body)
 	}
-	second := n.do("GET", "/api/sessions/?limit=2&cursor="+first.text("next"), "", token(tok)).want(200)
-	if strings.Count(second.body, `"id":`) != 1 || second.get("next") != nil {
-		t.Errorf("the second page is %s", second.body)
+	second := n.Do("GET", "/api/sessions/?limit=2&cursor="+first.Text("next"), "", Token(tok)).Want(200)
+	if strings.Count(second.Body, `"id":`) != 1 || second.Get("next") != nil {
+		t.Errorf("the second page is %s", second.Body)
 	}
-	if a := n.do("GET", "/api/sessions?tenant_id=t1", "", bearer(n.service)).want(200); strings.Count(a.body, `"id":`) != 3 || strings.Contains(a.body, `"is_current":true`) {
-		t.Errorf("the tenant's list is %s", a.body)
+	if a := n.Do("GET", "/api/sessions?tenant_id=t1", "", Bearer(n.Service)).Want(200); strings.Count(a.Body, `"id":`) != 3 || strings.Contains(a.Body, `"is_current":true`) {
+		t.Errorf("the tenant's list is %s", a.Body)
 	}
 	for _, limit := range []string{"0", "-1", "201", "x", "", "1&limit=2"} {
-		n.do("GET", "/api/sessions/?limit="+limit, "", token(tok)).wantCode(400, "invalid_request")
+		n.Do("GET", "/api/sessions/?limit="+limit, "", Token(tok)).WantCode(400, "invalid_request")
 	}
-	anonymous, anonymousID := n.login(`{}`)
-	if a := n.do("GET", "/api/sessions/", "", token(anonymous)).want(200); strings.Count(a.body, `"id":`) != 1 || !strings.Contains(a.body, anonymousID) {
-		t.Errorf("an anonymous list is %s", a.body)
+	anonymous, anonymousID := n.Login(`{}`)
+	if a := n.Do("GET", "/api/sessions/", "", Token(anonymous)).Want(200); strings.Count(a.Body, `"id":`) != 1 || !strings.Contains(a.Body, anonymousID) {
+		t.Errorf("an anonymous list is %s", a.Body)
 	}
-	if a := n.do("GET", "/api/sessions/?user_id=nobody", "", bearer(n.service)).want(200); a.body != `{"sessions":[]}`+"\n" {
-		t.Errorf("an empty list is %s", a.body)
+	if a := n.Do("GET", "/api/sessions/?user_id=nobody", "", Bearer(n.Service)).Want(200); a.Body != `{"sessions":[]}`+"\n" {
+		t.Errorf("an empty list is %s", a.Body)
 	}
 }
 
 func TestLogOutEverywhere(t *testing.T) {
-	n := newNode(t, nil)
-	one, _ := n.login(`{"user_id":"u1"}`)
-	two, _ := n.login(`{"user_id":"u1"}`)
-	n.do("POST", "/api/sessions/invalidate-all/?wait=some", "", token(one)).wantCode(400, "invalid_request")
-	n.do("POST", "/api/sessions/invalidate-all/", `{"keep_current":true,"user_id":"u1"}`, token(one)).want(200).wantMember("revoked", 1.0)
-	n.do("GET", "/api/sessions/current/", "", token(two)).wantCode(401, "session_invalid")
-	a := n.do("POST", "/api/sessions/invalidate-all/", "", asCookie(one)).want(200).wantMember("revoked", 1.0)
-	if got := a.header["Set-Cookie"]; len(got) != 2 || !strings.HasPrefix(got[0], "__Host-holdfast=; Max-Age=0;") {
+	n := NewNode(t, nil)
+	one, _ := n.Login(`{"user_id":"u1"}`)
+	two, _ := n.Login(`{"user_id":"u1"}`)
+	n.Do("POST", "/api/sessions/invalidate-all/?wait=some", "", Token(one)).WantCode(400, "invalid_request")
+	n.Do("POST", "/api/sessions/invalidate-all/", `{"keep_current":true,"user_id":"u1"}`, Token(one)).Want(200).WantMember("revoked", 1.0)
+	n.Do("GET", "/api/sessions/current/", "", Token(two)).WantCode(401, "session_invalid")
+	a := n.Do("POST", "/api/sessions/invalidate-all/", "", AsCookie(one)).Want(200).WantMember("revoked", 1.0)
+	if got := a.Header["Set-Cookie"]; len(got) != 2 || !strings.HasPrefix(got[0], "__Host-holdfast=; Max-Age=0;") {
 		t.Errorf("the cookies are %q", got)
 	}
-	if a.get("index") != float64(n.sessions.Index().Index) || a.header.Get("Holdfast-Index") != n.sessions.Index().String() {
-		t.Errorf("the index is %s, %s", a.body, a.header.Get("Holdfast-Index"))
+	if a.Get("index") != float64(n.Sessions.Index().Index) || a.Header.Get("Holdfast-Index") != n.Sessions.Index().String() {
+		t.Errorf("the index is %s, %s", a.Body, a.Header.Get("Holdfast-Index"))
 	}
-	n.login(`{"user_id":"u1"}`)
-	n.do("POST", "/api/sessions/invalidate-all/", `{"user_id":"u1"}`, bearer(n.service)).want(200).wantMember("revoked", 1.0)
+	n.Login(`{"user_id":"u1"}`)
+	n.Do("POST", "/api/sessions/invalidate-all/", `{"user_id":"u1"}`, Bearer(n.Service)).Want(200).WantMember("revoked", 1.0)
 }
 
 func TestLogOutEverywhereNamesWhoHasAppliedIt(t *testing.T) {
-	n := newNode(t, nil)
-	n.login(`{"user_id":"u1"}`)
-	n.cluster.on, n.cluster.missing = []string{"n1", "n2"}, []string{"n3"}
-	a := n.do("POST", "/api/sessions/invalidate-all/?wait=all", `{"user_id":"u1"}`, bearer(n.service)).want(200).wantMember("revoked", 1.0)
-	if fmt.Sprint(a.get("applied_on"), a.get("missing")) != "[n1 n2] [n3]" || n.cluster.asked != n.sessions.index {
-		t.Errorf("the answer is %s, asked for %d", a.body, n.cluster.asked)
+	n := NewNode(t, nil)
+	n.Login(`{"user_id":"u1"}`)
+	n.Cluster.On, n.Cluster.Missing = []string{"n1", "n2"}, []string{"n3"}
+	a := n.Do("POST", "/api/sessions/invalidate-all/?wait=all", `{"user_id":"u1"}`, Bearer(n.Service)).Want(200).WantMember("revoked", 1.0)
+	if fmt.Sprint(a.Get("applied_on"), a.Get("missing")) != "[n1 n2] [n3]" || n.Cluster.Asked != n.Sessions.Position {
+		t.Errorf("the answer is %s, asked for %d", a.Body, n.Cluster.Asked)
 	}
 	// Without ?wait=all the call waits too, but the answer does not list the members.
-	a = n.do("POST", "/api/sessions/invalidate-all/", `{"user_id":"u1"}`, bearer(n.service)).want(200)
-	if strings.Contains(a.body, "missing") || strings.Contains(a.body, "applied_on") || n.cluster.asked != n.sessions.index {
-		t.Errorf("the answer is %s, waited for %d of %d", a.body, n.cluster.asked, n.sessions.index)
+	a = n.Do("POST", "/api/sessions/invalidate-all/", `{"user_id":"u1"}`, Bearer(n.Service)).Want(200)
+	if strings.Contains(a.Body, "missing") || strings.Contains(a.Body, "applied_on") || n.Cluster.Asked != n.Sessions.Position {
+		t.Errorf("the answer is %s, waited for %d of %d", a.Body, n.Cluster.Asked, n.Sessions.Position)
 	}
 	// If the wait fails, the sessions have still ended, so the call succeeds. The answer then lists the nodes that may
 	// still accept them.
-	n.cluster.err = errors.New("the time is up")
-	a = n.do("POST", "/api/sessions/invalidate-all/", `{"user_id":"u1"}`, bearer(n.service)).want(200)
-	if fmt.Sprint(a.get("missing")) != "[n3]" || strings.Contains(a.body, "applied_on") {
-		t.Errorf("the answer is %s", a.body)
+	n.Cluster.Err = errors.New("the time is up")
+	a = n.Do("POST", "/api/sessions/invalidate-all/", `{"user_id":"u1"}`, Bearer(n.Service)).Want(200)
+	if fmt.Sprint(a.Get("missing")) != "[n3]" || strings.Contains(a.Body, "applied_on") {
+		t.Errorf("the answer is %s", a.Body)
 	}
-	n.cluster.on, n.cluster.missing, n.cluster.err = nil, nil, errors.New("no network")
-	a = n.do("POST", "/api/sessions/invalidate-all/?wait=all", `{"user_id":"u1"}`, bearer(n.service)).want(200)
-	if fmt.Sprint(a.get("applied_on"), a.get("missing")) != "[] []" {
-		t.Errorf("the answer is %s", a.body)
+	n.Cluster.On, n.Cluster.Missing, n.Cluster.Err = nil, nil, errors.New("no network")
+	a = n.Do("POST", "/api/sessions/invalidate-all/?wait=all", `{"user_id":"u1"}`, Bearer(n.Service)).Want(200)
+	if fmt.Sprint(a.Get("applied_on"), a.Get("missing")) != "[] []" {
+		t.Errorf("the answer is %s", a.Body)
 	}
 }
 
 func TestOwnedItems_WhoSeesTheNamespaces(t *testing.T) {
 	n := newTenantNode(t)
 	for _, namespace := range []string{"acme", "globex"} {
-		n.do("PUT", "/api/items/"+namespace+"/login/", "v", bearer(n.service), "Holdfast-TTL: 60", "Holdfast-Owner: u1")
+		n.Do("PUT", "/api/items/"+namespace+"/login/", "v", Bearer(n.Service), "Holdfast-TTL: 60", "Holdfast-Owner: u1")
 	}
 	const list = "/api/sessions/?user_id=u1"
-	same(t, []any{"acme", "globex"}, n.do("GET", list, "", bearer(n.service)).get("item_namespaces"))
-	same(t, []any{"acme"}, n.do("GET", list, "", bearer(n.key)).get("item_namespaces"))
-	same(t, nil, n.do("GET", list, "", token(n.own.token)).want(200).get("item_namespaces"))
-	same(t, nil, n.do("GET", list, "", bearer(n.service), beside(n.own.token)).want(200).get("item_namespaces"))
-	same(t, []any{"acme"}, n.do("POST", "/api/sessions/invalidate-all/", `{"user_id":"u1"}`, bearer(n.key)).get("item_namespaces"))
+	Same(t, []any{"acme", "globex"}, n.Do("GET", list, "", Bearer(n.Service)).Get("item_namespaces"))
+	Same(t, []any{"acme"}, n.Do("GET", list, "", Bearer(n.key)).Get("item_namespaces"))
+	Same(t, nil, n.Do("GET", list, "", Token(n.own.token)).Want(200).Get("item_namespaces"))
+	Same(t, nil, n.Do("GET", list, "", Bearer(n.Service), Beside(n.own.token)).Want(200).Get("item_namespaces"))
+	Same(t, []any{"acme"}, n.Do("POST", "/api/sessions/invalidate-all/", `{"user_id":"u1"}`, Bearer(n.key)).Get("item_namespaces"))
 }
 
 func TestDeleteItems_WaitsForAllNodes(t *testing.T) {
-	n := newNode(t, nil)
-	n.cluster.missing, n.cluster.err = []string{"n3"}, context.DeadlineExceeded
-	a := n.do("DELETE", "/api/items/shop/?owner=ada", "", bearer(n.service)).want(200)
-	same(t, float64(n.cluster.asked), a.get("index"))
-	same(t, []any{"n3"}, a.get("missing"))
+	n := NewNode(t, nil)
+	n.Cluster.Missing, n.Cluster.Err = []string{"n3"}, context.DeadlineExceeded
+	a := n.Do("DELETE", "/api/items/shop/?owner=ada", "", Bearer(n.Service)).Want(200)
+	Same(t, float64(n.Cluster.Asked), a.Get("index"))
+	Same(t, []any{"n3"}, a.Get("missing"))
 }

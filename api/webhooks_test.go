@@ -1,4 +1,4 @@
-package api
+package api_test
 
 import (
 	"net/http"
@@ -8,6 +8,8 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/holdfastdb/holdfast/api"
+	. "github.com/holdfastdb/holdfast/api/internal/apitest"
 	"github.com/holdfastdb/holdfast/api/webhooks"
 	"github.com/holdfastdb/holdfast/session"
 )
@@ -18,8 +20,8 @@ func TestOperatorsManageWebhooks(t *testing.T) {
 		received = append(received, r.Header.Get("Webhook-Id"))
 	}))
 	defer receiver.Close()
-	store := newMemory(t)
-	n := newNode(t, func(c *Config) {
+	store := NewMemory(t)
+	n := NewNode(t, func(c *api.Config) {
 		engine := webhooks.Open(webhooks.Config{
 			Events: store, Documents: store, Leading: func() bool { return false }, Cluster: func() uint64 { return 1 },
 			SealKeys: func() [][]byte { return [][]byte{make([]byte, session.SealKeyLen)} },
@@ -29,39 +31,39 @@ func TestOperatorsManageWebhooks(t *testing.T) {
 		t.Cleanup(func() { _ = engine.Close() })
 		c.Webhooks = engine
 	})
-	operator := bearer(n.operator)
+	operator := Bearer(n.Operator)
 	for body, says := range map[string]string{
 		`{}`: "url", `{"url":7}`: "string", `{"url":"https://10.0.0.1/"}`: "private", `{"url":"` + receiver.URL + `","events":"session.created"}`: "array",
 		`{"url":"` + receiver.URL + `","events":[1]}`: "array", `{"url":"` + receiver.URL + `","secret":"a"}`: "unknown", `{"url":"` + receiver.URL + `","enabled":"yes"}`: "true or false",
 	} {
-		n.do("POST", "/cluster/webhooks/", body, operator).wantCode(400, "invalid_request").has(says)
+		n.Do("POST", "/cluster/webhooks/", body, operator).WantCode(400, "invalid_request").Has(says)
 	}
-	created := n.do("POST", "/cluster/webhooks/", `{"url":"`+receiver.URL+`","tenant_id":"acme","description":"gateway"}`, operator).want(201)
-	id, secret := created.text("id"), created.text("secret")
-	if entries := n.entries(); !slices.Contains(entries, "ops() webhook.create "+receiver.URL+` {"tenant_id":"acme"}`) {
+	created := n.Do("POST", "/cluster/webhooks/", `{"url":"`+receiver.URL+`","tenant_id":"acme","description":"gateway"}`, operator).Want(201)
+	id, secret := created.Text("id"), created.Text("secret")
+	if entries := n.Entries(); !slices.Contains(entries, "ops() webhook.create "+receiver.URL+` {"tenant_id":"acme"}`) {
 		t.Errorf("audit trail: %v", entries)
 	}
 	path := "/cluster/webhooks/" + id + "/"
-	for _, a := range []answer{n.do("GET", path, "", operator).want(200), n.do("GET", "/cluster/webhooks/", "", operator).want(200)} {
-		if strings.Contains(string(a.body), "whsec_") || !strings.Contains(string(a.body), id) {
-			t.Errorf("got %s", a.body)
+	for _, a := range []Response{n.Do("GET", path, "", operator).Want(200), n.Do("GET", "/cluster/webhooks/", "", operator).Want(200)} {
+		if strings.Contains(string(a.Body), "whsec_") || !strings.Contains(string(a.Body), id) {
+			t.Errorf("got %s", a.Body)
 		}
 	}
-	n.do("PATCH", path, `{"tenant_id":null,"enabled":false,"events":["session.revoked"]}`, operator).want(200).
-		wantMember("tenant_id", nil).wantMember("enabled", false).wantMember("description", "gateway")
-	n.do("POST", path+"test/", "", operator).want(200).wantMember("ok", true).wantMember("status", 200.0)
+	n.Do("PATCH", path, `{"tenant_id":null,"enabled":false,"events":["session.revoked"]}`, operator).Want(200).
+		WantMember("tenant_id", nil).WantMember("enabled", false).WantMember("description", "gateway")
+	n.Do("POST", path+"test/", "", operator).Want(200).WantMember("ok", true).WantMember("status", 200.0)
 	if len(received) != 1 {
 		t.Errorf("received: %v", received)
 	}
-	if renewed := n.do("POST", path+"rotate-secret/", "", operator).want(200).text("secret"); renewed == secret || !strings.HasPrefix(renewed, "whsec_") {
+	if renewed := n.Do("POST", path+"rotate-secret/", "", operator).Want(200).Text("secret"); renewed == secret || !strings.HasPrefix(renewed, "whsec_") {
 		t.Errorf("the new secret: %.12s", renewed)
 	}
-	n.do("GET", path+"failed/", "", operator).want(200)
-	n.do("POST", path+"redeliver/", "", operator).want(200).wantMember("redelivered", 0.0)
-	n.do("POST", path+"redeliver/", `{"event_ids":["7-0"]}`, operator).wantCode(404, "not_found")
+	n.Do("GET", path+"failed/", "", operator).Want(200)
+	n.Do("POST", path+"redeliver/", "", operator).Want(200).WantMember("redelivered", 0.0)
+	n.Do("POST", path+"redeliver/", `{"event_ids":["7-0"]}`, operator).WantCode(404, "not_found")
 	for _, bad := range []string{`[]`, `[null]`, `["7-0",null]`} {
-		n.do("POST", path+"redeliver/", `{"event_ids":`+bad+`}`, operator).wantCode(400, "invalid_request")
+		n.Do("POST", path+"redeliver/", `{"event_ids":`+bad+`}`, operator).WantCode(400, "invalid_request")
 	}
-	n.do("DELETE", path, "", operator).want(204)
-	n.do("GET", path, "", operator).wantCode(404, "not_found")
+	n.Do("DELETE", path, "", operator).Want(204)
+	n.Do("GET", path, "", operator).WantCode(404, "not_found")
 }

@@ -1,9 +1,8 @@
-package api
+package api_test
 
 import (
 	"bufio"
 	"context"
-	"crypto/tls"
 	"errors"
 	"fmt"
 	"io"
@@ -15,70 +14,17 @@ import (
 	"testing/synctest"
 	"time"
 
+	"github.com/holdfastdb/holdfast/api"
 	"github.com/holdfastdb/holdfast/api/httpconn"
+	. "github.com/holdfastdb/holdfast/api/internal/apitest"
 )
 
-// dial opens an HTTP/1 connection to the node, with TLS if the node requires it.
-func (n *node) dial() net.Conn {
-	if n.server.cfg.TLS == nil {
-		return must(n.connect())
-	}
-	return tls.Client(must(n.connect()), &tls.Config{InsecureSkipVerify: true})
-}
-
-// raw sends bytes and reads the answers until the connection ends or nothing more comes.
-func (n *node) raw(chunks ...string) []answer {
-	n.t.Helper()
-	connection := n.dial()
-	defer connection.Close()
-	for _, chunk := range chunks {
-		if _, err := io.WriteString(connection, chunk); err != nil {
-			break // the server may already have closed the connection
-		}
-	}
-	return readAnswers(n.t, connection)
-}
-
-func readAnswers(t *testing.T, connection net.Conn) []answer {
-	t.Helper()
-	_ = connection.SetReadDeadline(time.Now().Add(time.Minute))
-	reader := bufio.NewReader(connection)
-	var answers []answer
-	for {
-		response, err := http.ReadResponse(reader, nil)
-		if err != nil {
-			return answers
-		}
-		body, err := io.ReadAll(response.Body)
-		response.Body.Close()
-		if err != nil {
-			t.Fatalf("the body of an answer: %v", err)
-		}
-		// docs/openapi.yaml describes error answers in the same way for every path, so check this one as an answer of
-		// /livez.
-		if response.StatusCode >= 400 {
-			if fault := checkAnswer(must(http.NewRequest("GET", "http://any/livez", nil)), response, body); fault != nil {
-				t.Errorf("an answer is against the contract: %v\n%s", fault, body)
-			}
-		}
-		answers = append(answers, answer{t, response.StatusCode, response.Header, string(body), response.Close})
-		if response.Close {
-			if _, err := reader.ReadByte(); err == nil {
-				t.Error("bytes follow the last answer")
-			}
-			return answers
-		}
-	}
-}
-
-const closing = "Connection: close\r\n"
-
 func TestHeadsThatTwoParsersMayReadDifferentlyAreRefused(t *testing.T) {
-	t.Run("plain", func(t *testing.T) { refuseAmbiguousHeads(t, newNode(t, nil)) })
-	t.Run("TLS", func(t *testing.T) { refuseAmbiguousHeads(t, newNode(t, overTLS(t))) })
+	t.Run("plain", func(t *testing.T) { refuseAmbiguousHeads(t, NewNode(t, nil)) })
+	t.Run("TLS", func(t *testing.T) { refuseAmbiguousHeads(t, NewNode(t, overTLS(t))) })
 }
 
-func refuseAmbiguousHeads(t *testing.T, n *node) {
+func refuseAmbiguousHeads(t *testing.T, n *Node) {
 	smuggled := "GET /livez HTTP/1.1\r\nHost: x\r\nX: smuggled\r\n\r\n"
 	for name, request := range map[string]string{
 		"both lengths":                    "POST /api/sessions/create/ HTTP/1.1\r\nHost: x\r\nContent-Length: 4\r\nTransfer-Encoding: chunked\r\n\r\n0\r\n\r\n" + smuggled,
@@ -114,19 +60,19 @@ func refuseAmbiguousHeads(t *testing.T, n *node) {
 		"a first line without end":        "GET /" + strings.Repeat("a", 20) + " \r\n\r\n",
 	} {
 		t.Run(name, func(t *testing.T) {
-			answers := n.raw(request)
+			answers := n.Raw(request)
 			if len(answers) != 1 {
 				t.Fatalf("%d answers", len(answers))
 			}
 			a := answers[0]
-			a.t = t
-			a.wantCode(400, "invalid_request")
-			if a.header.Get("Holdfast-Request-Id") != a.text("request_id") || a.header.Get("Holdfast-Node") != "n1" || !a.closes {
-				t.Errorf("the headers are %v", a.header)
+			a.T = t
+			a.WantCode(400, "invalid_request")
+			if a.Header.Get("Holdfast-Request-Id") != a.Text("request_id") || a.Header.Get("Holdfast-Node") != "n1" || !a.Closes {
+				t.Errorf("the headers are %v", a.Header)
 			}
 			// The request must also be refused if its bytes arrive one by one.
-			one := n.raw(strings.Split(request[:min(len(request), 120)], "")...)
-			if len(request) <= 120 && (len(one) != 1 || one[0].status != 400) {
+			one := n.Raw(strings.Split(request[:min(len(request), 120)], "")...)
+			if len(request) <= 120 && (len(one) != 1 || one[0].Status != 400) {
 				t.Errorf("byte by byte: %+v", one)
 			}
 		})
@@ -134,7 +80,7 @@ func refuseAmbiguousHeads(t *testing.T, n *node) {
 }
 
 func TestARefusalWaitsForTheAnswersBeforeIt(t *testing.T) {
-	n := newNode(t, nil)
+	n := NewNode(t, nil)
 	good := "GET /livez HTTP/1.1\r\nHost: x\r\n\r\n"
 	body := "POST /livez HTTP/1.1\r\nHost: x\r\nContent-Length: 12\r\n\r\n\n a:b\nX\n 12 "
 	for _, chunks := range [][]string{
@@ -143,8 +89,8 @@ func TestARefusalWaitsForTheAnswersBeforeIt(t *testing.T) {
 		{good + body[:50], body[50:] + good[:3], good[3:] + "GET /live", "z HTTP/1.1\n"},
 	} {
 		var got []int
-		for _, a := range n.raw(chunks...) {
-			got = append(got, a.status)
+		for _, a := range n.Raw(chunks...) {
+			got = append(got, a.Status)
 		}
 		if fmt.Sprint(got) != "[200 405 200 400]" {
 			t.Errorf("%q: got %v", chunks, got)
@@ -153,37 +99,37 @@ func TestARefusalWaitsForTheAnswersBeforeIt(t *testing.T) {
 }
 
 func TestAChunkedRequestIsServedAndItsConnectionEnds(t *testing.T) {
-	n := newNode(t, nil)
+	n := NewNode(t, nil)
 	body := `{"user_id":"u1"}`
-	answers := n.raw("POST /api/sessions/create/ HTTP/1.1\r\nHost: x\r\nAuthorization: Bearer " + n.service +
+	answers := n.Raw("POST /api/sessions/create/ HTTP/1.1\r\nHost: x\r\nAuthorization: Bearer " + n.Service +
 		"\r\nContent-Type: application/json\r\nTransfer-Encoding: chunked\r\n\r\n" + fmt.Sprintf("%x\r\n%s\r\n0\r\n\r\n", len(body), body) +
 		"GET /livez HTTP/1.1\r\nHost: x\r\n\r\n")
-	if len(answers) != 1 || answers[0].status != 201 || !answers[0].closes {
+	if len(answers) != 1 || answers[0].Status != 201 || !answers[0].Closes {
 		t.Fatalf("got %+v", answers)
 	}
-	n.secret(answers[0].text("token"))
+	n.Secret(answers[0].Text("token"))
 }
 
 func TestABodyIsNeverTakenForARefusalOfNetHTTPs(t *testing.T) {
-	n := newNode(t, nil)
+	n := NewNode(t, nil)
 	// The session's data contains many copies of the text with which an error answer of net/http begins. net/http sends a
 	// long answer in several writes. In some rounds of this loop one of these writes begins with that text, and must still
 	// be sent unchanged.
 	const refusal = "HTTP/1.1 417 Expectation Failed "
 	for shift := range len(refusal) {
 		text := strings.Repeat("x", shift) + strings.Repeat(refusal, 1000)
-		tok, _ := n.login(`{"data":{"a":"` + text + `"}}`)
-		if a := n.do("GET", "/api/sessions/current/", "", token(tok)).want(200); a.text("session.data.a") != text {
+		tok, _ := n.Login(`{"data":{"a":"` + text + `"}}`)
+		if a := n.Do("GET", "/api/sessions/current/", "", Token(tok)).Want(200); a.Text("session.data.a") != text {
 			t.Fatalf("with %d bytes before it the answer was cut", shift)
 		}
 	}
 }
 
 func TestHeadsHaveALimit(t *testing.T) {
-	n := newNode(t, nil)
-	fits := "GET /livez HTTP/1.1\r\nHost: x\r\n" + closing + "X: "
+	n := NewNode(t, nil)
+	fits := "GET /livez HTTP/1.1\r\nHost: x\r\n" + Closing + "X: "
 	fits += strings.Repeat("a", httpconn.MaxHeadBytes-len(fits)-4) + "\r\n\r\n"
-	if a := n.raw(fits); len(a) != 1 || a[0].status != 200 {
+	if a := n.Raw(fits); len(a) != 1 || a[0].Status != 200 {
 		t.Fatalf("a head of %d bytes: %+v", len(fits), a)
 	}
 	for name, request := range map[string]string{
@@ -193,42 +139,42 @@ func TestHeadsHaveALimit(t *testing.T) {
 		"a long target": "GET /" + strings.Repeat("a", 2*httpconn.MaxHeadBytes) + " HTTP/1.1\r\nHost: x\r\n\r\n",
 		"a long cookie": "GET /livez HTTP/1.1\r\nHost: x\r\nCookie: " + strings.Repeat("a=b; ", 200<<10) + "\r\n\r\n",
 	} {
-		a := n.raw(request)
+		a := n.Raw(request)
 		if len(a) != 1 {
 			t.Fatalf("%s: %d answers", name, len(a))
 		}
-		a[0].wantCode(431, "headers_too_large")
+		a[0].WantCode(431, "headers_too_large")
 	}
 }
 
 func TestAbsoluteTargetsOfOtherHostsAreMisdirected(t *testing.T) {
-	n := newNode(t, func(c *Config) { c.Hosts = []string{"Sessions.example.com", "other.example.com:8443"} })
-	_, port, _ := net.SplitHostPort(n.addr)
+	n := NewNode(t, func(c *api.Config) { c.Hosts = []string{"Sessions.example.com", "other.example.com:8443"} })
+	_, port, _ := net.SplitHostPort(n.Addr)
 	for target, want := range map[string]int{
 		"/livez":                                   200,
-		"http://" + n.addr + "/livez":              200,
+		"http://" + n.Addr + "/livez":              200,
 		"http://localhost:" + port + "/livez":      200,
 		"http://sessions.EXAMPLE.com/livez":        200,
 		"http://sessions.example.com:123/livez":    200,
 		"http://other.example.com:8443/livez":      200,
 		"http://other.example.com/livez":           421,
 		"http://evil.example/livez":                421,
-		"http://evil.example@" + n.addr + "/livez": 200, // evil.example is a user name here, not the host
-		"http://" + n.addr + "@evil.example/livez": 421,
+		"http://evil.example@" + n.Addr + "/livez": 200, // evil.example is a user name here, not the host
+		"http://" + n.Addr + "@evil.example/livez": 421,
 		"http://127.0.0.1:1/livez":                 421,
 		"http://localhost/livez":                   421,
 		"https://evil.example/":                    421,
 	} {
-		a := n.raw("GET " + target + " HTTP/1.1\r\nHost: " + n.addr + "\r\n" + closing + "\r\n")
-		if len(a) != 1 || a[0].status != want {
+		a := n.Raw("GET " + target + " HTTP/1.1\r\nHost: " + n.Addr + "\r\n" + Closing + "\r\n")
+		if len(a) != 1 || a[0].Status != want {
 			t.Errorf("%s: got %+v", target, a)
 		}
 		if want == 421 {
-			a[0].wantCode(421, "misdirected_request")
+			a[0].WantCode(421, "misdirected_request")
 		}
 	}
 	for request, want := range map[string]int{"OPTIONS * HTTP/1.1": 404, "CONNECT evil.example:80 HTTP/1.1": 421, "PRI * HTTP/2.0": 404} {
-		if a := n.raw(request + "\r\nHost: x\r\n" + closing + "\r\n"); len(a) != 1 || a[0].status != want {
+		if a := n.Raw(request + "\r\nHost: x\r\n" + Closing + "\r\n"); len(a) != 1 || a[0].Status != want {
 			t.Errorf("%s: got %+v", request, a)
 		}
 	}
@@ -236,11 +182,11 @@ func TestAbsoluteTargetsOfOtherHostsAreMisdirected(t *testing.T) {
 
 func TestConnectionsAreBounded(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		n := newNodeInMemory(t, func(c *Config) { c.MaxConns = 2 })
+		n := NewNodeInMemory(t, func(c *api.Config) { c.MaxConns = 2 })
 		open := func() net.Conn {
-			connection := must(n.connect())
+			connection := Must(n.Connect())
 			t.Cleanup(func() { connection.Close() })
-			must(io.WriteString(connection, "GET /livez HTTP/1.1\r\nHost: x\r\n\r\n"))
+			Must(io.WriteString(connection, "GET /livez HTTP/1.1\r\nHost: x\r\n\r\n"))
 			return connection
 		}
 		read := func(connection net.Conn, patience time.Duration) error {
@@ -268,14 +214,14 @@ func TestConnectionsAreBounded(t *testing.T) {
 
 func TestAnIdleConnectionIsClosedAfterTheIdleTimeout(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		n := newNodeInMemory(t, func(c *Config) { c.IdleTimeout = 200 * time.Millisecond })
-		connection := must(n.connect())
+		n := NewNodeInMemory(t, func(c *api.Config) { c.IdleTimeout = 200 * time.Millisecond })
+		connection := Must(n.Connect())
 		defer connection.Close()
 		_ = connection.SetDeadline(time.Now().Add(10 * time.Second)) // shorter than the default idle timeout
-		must(io.WriteString(connection, "GET /livez HTTP/1.1\r\nHost: x\r\n\r\n"))
+		Must(io.WriteString(connection, "GET /livez HTTP/1.1\r\nHost: x\r\n\r\n"))
 		reader := bufio.NewReader(connection)
-		answer := must(http.ReadResponse(reader, nil))
-		must(io.Copy(io.Discard, answer.Body))
+		answer := Must(http.ReadResponse(reader, nil))
+		Must(io.Copy(io.Discard, answer.Body))
 		answered := time.Now()
 		if _, err := reader.ReadByte(); !errors.Is(err, io.EOF) || answer.Close {
 			t.Errorf("after an answer (Connection: close %t): %v, want EOF", answer.Close, err)
@@ -287,10 +233,10 @@ func TestAnIdleConnectionIsClosedAfterTheIdleTimeout(t *testing.T) {
 }
 
 func TestDrainingEndsConnections(t *testing.T) {
-	n := newNode(t, nil)
-	n.server.Drain()
-	a := n.raw("GET /livez HTTP/1.1\r\nHost: x\r\n\r\nGET /livez HTTP/1.1\r\nHost: x\r\n\r\n")
-	if len(a) != 1 || !a[0].closes {
+	n := NewNode(t, nil)
+	n.Server.Drain()
+	a := n.Raw("GET /livez HTTP/1.1\r\nHost: x\r\n\r\nGET /livez HTTP/1.1\r\nHost: x\r\n\r\n")
+	if len(a) != 1 || !a[0].Closes {
 		t.Errorf("got %+v", a)
 	}
 }
@@ -303,28 +249,28 @@ func TestForwardingHeadersAreBelievedOnlyFromTrustedProxies(t *testing.T) {
 		headers []string
 		want    string
 	}{{nil, headers, "127.0.0.1"}, {loopback, headers, "198.51.100.9"}, {loopback, headers[2:], "127.0.0.1"}} {
-		n := newNode(t, func(config *Config) { config.TrustedProxies = c.trusted })
-		tok, _ := n.login(`{"user_id":"u1"}`)
-		n.do("GET", "/api/sessions/current/", "", append([]string{token(tok)}, c.headers...)...).want(200)
-		if client, _, _ := n.sessions.last(); client.IP != c.want {
+		n := NewNode(t, func(config *api.Config) { config.TrustedProxies = c.trusted })
+		tok, _ := n.Login(`{"user_id":"u1"}`)
+		n.Do("GET", "/api/sessions/current/", "", append([]string{Token(tok)}, c.headers...)...).Want(200)
+		if client, _, _ := n.Sessions.Last(); client.IP != c.want {
 			t.Errorf("%q from a client of %v: the client is %s, want %s", c.headers, c.trusted, client.IP, c.want)
 		}
 	}
 }
 
 func TestOnlyFailuresAreLoggedByDefault(t *testing.T) {
-	n := newNode(t, func(c *Config) { c.AccessLog = "" })
-	n.do("GET", "/livez", "")
-	n.do("GET", "/nothing", "")
-	n.server.Drain()
-	n.do("GET", "/readyz", "").want(503)
-	if text := n.log.String(); strings.Contains(text, `"msg":"request"`) {
+	n := NewNode(t, func(c *api.Config) { c.AccessLog = "" })
+	n.Do("GET", "/livez", "")
+	n.Do("GET", "/nothing", "")
+	n.Server.Drain()
+	n.Do("GET", "/readyz", "").Want(503)
+	if text := n.Log.String(); strings.Contains(text, `"msg":"request"`) {
 		t.Errorf("logged %s", text)
 	}
-	n.sessions.failWith(context.DeadlineExceeded)
-	n.do("GET", "/api/sessions/current/", "", token("hfs_01234567-89ab-7def-8123-456789abcdef."+strings.Repeat("A", 43))).wantCode(503, "overloaded")
-	n.do("DELETE", "/api/sessions/current/", "", token("hfs_01234567-89ab-7def-8123-456789abcdef."+strings.Repeat("A", 43))).wantCode(503, "outcome_unknown")
-	if text := n.log.String(); !strings.Contains(text, `"msg":"request"`) || !strings.Contains(text, `"status":503`) {
+	n.Sessions.FailWith(context.DeadlineExceeded)
+	n.Do("GET", "/api/sessions/current/", "", Token("hfs_01234567-89ab-7def-8123-456789abcdef."+strings.Repeat("A", 43))).WantCode(503, "overloaded")
+	n.Do("DELETE", "/api/sessions/current/", "", Token("hfs_01234567-89ab-7def-8123-456789abcdef."+strings.Repeat("A", 43))).WantCode(503, "outcome_unknown")
+	if text := n.Log.String(); !strings.Contains(text, `"msg":"request"`) || !strings.Contains(text, `"status":503`) {
 		t.Errorf("logged %s", text)
 	}
 }
