@@ -93,7 +93,7 @@ var allowedImports = map[string][]string{
 	},
 
 	internal + "checks": {
-		"cluster", clusterStatus, "api", webhooks, durable, textfile, internal + "health", internal + "config", internal + "datadir", internal + "remote", internal + "output",
+		"session", "cluster", clusterStatus, "api", webhooks, durable, textfile, internal + "health", internal + "config", internal + "datadir", internal + "remote", internal + "output",
 		internal + "settings",
 	},
 	internal + "devcluster": {"api", devProvider, "cmd/child", "cmd/load", internal + "datadir", internal + "remote", internal + "output", internal + "lifecycle", internal + "settings"},
