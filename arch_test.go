@@ -45,7 +45,8 @@ var allowedImports = map[string][]string{
 	"fsm/blinding": {"fsm", format, "session"},
 	machine:        {format, "session", "storage", "snapshot"},
 	format:         {"session", "snapshot"},
-	"api":          {"session", spelling, documents, webhooks, device, httpconn, clusterStatus, durable, textfile},
+	"api":          {request, "session", spelling, documents, webhooks, device, httpconn, clusterStatus, durable, textfile},
+	request:        {"session", "api", httpconn},
 	"api/redis":    {"session", optionalTLS, "api/resp"},
 	"api/resp":     nil, // the protocol of Redis; independent of its commands
 	httpconn:       {optionalTLS},
@@ -115,6 +116,7 @@ var allowedImports = map[string][]string{
 // allowedInTests lists what the tests of a part may import in addition. All tests may import testHelpers.
 var allowedInTests = map[string][]string{
 	"api":       {devProvider},
+	request:     {webhooks},
 	"fsm":       {"storage", "snapshot"},
 	"fsm/admin": {"storage"},
 	"scripts":   {"api"},
@@ -140,6 +142,7 @@ func withFeatures(parts ...string) []string {
 var testHelpers = []string{"scripts", apitest, fsmtest, testkit, nodetest, simnet}
 
 const (
+	request       = "api/internal/request" // "api" stands for its helpers, such as api/auth; importing the server would be a cycle
 	encryption    = "snapshot/encryption"
 	devProvider   = "api/sso/devprovider"
 	optionalTLS   = "api/optionaltls"

@@ -1,11 +1,14 @@
 package api
 
 import (
+	"cmp"
 	"context"
 	"log/slog"
 	"regexp"
 	"strings"
 	"time"
+
+	"github.com/holdfastdb/holdfast/api/internal/request"
 )
 
 // secretText matches tokens, keys and JWTs, whole or truncated, that a caller has put into a path by mistake. It looks
@@ -19,59 +22,52 @@ const maxLoggedPath = 512
 // with a status below 500. Every request of operators and support staff is also logged as "audit", except for successful
 // reads of the cluster's state by the console, which repeats them every few seconds. The values of parameters and headers are
 // never logged, because both may contain secrets.
-func (s *Server) writeAccessLog(c *call) {
-	if (c.operator || c.support) && !c.polls() {
+func (s *Server) writeAccessLog(c *request.Call) {
+	if (c.IsOperator() || c.IsSupport()) && !polls(c) {
 		s.log.LogAttrs(context.Background(), slog.LevelInfo, "audit", s.logAttributes(c)...)
 	}
-	if !s.logAll && (c.status < 500 || c.route != nil && c.route.probe) {
+	if s.cfg.AccessLog != AccessLogAll && (c.Status < 500 || c.Route.Probe) {
 		return
 	}
 	level := slog.LevelInfo
-	if c.status >= 500 {
+	if c.Status >= 500 {
 		level = slog.LevelError
 	}
 	s.log.LogAttrs(context.Background(), level, "request", s.logAttributes(c)...)
 }
 
 // polls reports whether this is a successful read of the cluster's state by the console.
-func (c *call) polls() bool {
-	return c.staff != nil && c.status < 400 && c.route.needsOperator() && !c.route.Writes && c.route.Audit == nil
+func polls(c *request.Call) bool {
+	return c.Staff != nil && c.Status < 400 && c.Route.NeedsOperator() && !c.Route.Writes && c.Route.Audit == nil
 }
 
 // logAttributes returns the attributes of the access log and of the audit log.
-func (s *Server) logAttributes(c *call) []slog.Attr {
+func (s *Server) logAttributes(c *request.Call) []slog.Attr {
 	attributes := []slog.Attr{
-		slog.String("method", loggable(c.r.Method)),
-		slog.String("path", loggable(c.r.URL.Path)),
-		slog.String("route", c.routeName()),
-		slog.Int("status", c.status),
-		slog.Int("bytes", c.size),
-		slog.Float64("duration_ms", float64(time.Since(c.started).Microseconds())/1000),
-		slog.String("client", loggable(c.clientIP())),
-		slog.String("request_id", c.requestID),
+		slog.String("method", loggable(c.Request.Method)),
+		slog.String("path", loggable(c.Request.URL.Path)),
+		slog.String("route", c.Route.Path),
+		slog.Int("status", c.Status),
+		slog.Int("bytes", c.Size),
+		slog.Float64("duration_ms", float64(time.Since(c.Started).Microseconds())/1000),
+		slog.String("client", loggable(cmp.Or(c.Client.IP, c.Address()))),
+		slog.String("request_id", c.ID),
 	}
-	if c.code != "" {
-		attributes = append(attributes, slog.String("code", string(c.code)))
+	if c.Code != "" {
+		attributes = append(attributes, slog.String("code", string(c.Code)))
 	}
-	if c.keyName != "" {
-		attributes = append(attributes, slog.String("key", c.keyName))
+	if c.SentKey.Name != "" {
+		attributes = append(attributes, slog.String("key", c.SentKey.Name))
 	}
-	if c.staff != nil && c.staff.Person != "" {
-		attributes = append(attributes, slog.String("person", loggable(c.staff.Person)))
+	if c.Staff != nil && c.Staff.Person != "" {
+		attributes = append(attributes, slog.String("person", loggable(c.Staff.Person)))
 	}
-	if c.status < 400 && c.route != nil && c.route.Writes && c.route.needsOperator() {
-		if names := c.ignoredParameters(); names != "" {
+	if c.Status < 400 && c.Route.Writes && c.Route.NeedsOperator() {
+		if names := c.IgnoredParameters(); names != "" {
 			attributes = append(attributes, slog.String("ignored_parameters", loggable(names)))
 		}
 	}
 	return attributes
-}
-
-func (c *call) clientIP() string {
-	if c.client.IP != "" {
-		return c.client.IP
-	}
-	return c.s.proxies.clientIP(c.r)
 }
 
 // loggable makes text from a caller safe for every log format: it replaces control characters, line separators and

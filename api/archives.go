@@ -9,6 +9,7 @@ import (
 	"strconv"
 	"time"
 
+	"github.com/holdfastdb/holdfast/api/internal/request"
 	"github.com/holdfastdb/holdfast/session"
 )
 
@@ -49,27 +50,25 @@ const transferChunk = 256 << 10
 
 var errNoArchives = session.ErrNotFound.With("this server is not configured for backups")
 
-var octets = []string{"application/octet-stream"}
-
 // saveSnapshot answers GET /cluster/snapshot.
-func (s *Server) saveSnapshot(c *call) error {
+func (s *Server) saveSnapshot(c *request.Call) error {
 	if s.cfg.Archives == nil {
 		return errNoArchives
 	}
-	return c.sendArchive(s.cfg.Archives.Save)
+	return sendArchive(c, s.cfg.Archives.Save)
 }
 
 // sendArchive sends the archive that a function opens.
-func (c *call) sendArchive(open func(context.Context) (Archive, error)) error {
-	c.streamed = true
-	if c.r.Method == http.MethodHead { // do not make an archive only to report its size
-		c.w.Header()[headerContentType] = octets
-		c.head(http.StatusOK)
+func sendArchive(c *request.Call, open func(context.Context) (Archive, error)) error {
+	c.Streamed = true
+	if c.Request.Method == http.MethodHead { // do not make an archive only to report its size
+		c.SetHeader(request.HeaderContentType, "application/octet-stream")
+		c.WriteHeader(http.StatusOK)
 		return nil
 	}
-	ctx, cancel := c.contextUntilDrain()
+	ctx, cancel := c.ContextUntilDrain()
 	defer cancel()
-	control := http.NewResponseController(c.w)
+	control := http.NewResponseController(c)
 	if err := control.SetWriteDeadline(time.Time{}); err != nil {
 		return err
 	}
@@ -78,12 +77,11 @@ func (c *call) sendArchive(open func(context.Context) (Archive, error)) error {
 		return err
 	}
 	defer archive.Close()
-	c.index = archive.Index
-	h := c.w.Header()
-	h[headerContentType] = octets
-	c.set("Content-Disposition", `attachment; filename="`+archive.Name+`"`)
-	c.set(headerContentLen, strconv.Itoa(int(archive.Size)))
-	c.head(http.StatusOK)
+	c.Index = archive.Index
+	c.SetHeader(request.HeaderContentType, "application/octet-stream")
+	c.SetHeader("Content-Disposition", `attachment; filename="`+archive.Name+`"`)
+	c.SetHeader(request.HeaderContentLen, strconv.Itoa(int(archive.Size)))
+	c.WriteHeader(http.StatusOK)
 	piece := make([]byte, transferChunk)
 	for ctx.Err() == nil {
 		n, err := archive.Read(piece)
@@ -91,8 +89,7 @@ func (c *call) sendArchive(open func(context.Context) (Archive, error)) error {
 			if control.SetWriteDeadline(time.Now().Add(transferIdle)) != nil {
 				break
 			}
-			wrote, err := c.w.Write(piece[:n])
-			if c.size += wrote; err != nil {
+			if _, err := c.Write(piece[:n]); err != nil {
 				break
 			}
 		}
@@ -100,7 +97,7 @@ func (c *call) sendArchive(open func(context.Context) (Archive, error)) error {
 			return nil
 		}
 		if err != nil {
-			c.s.log.Error("reading a backup failed during its download", "error", err, "request_id", c.requestID)
+			c.Log().Error("reading a backup failed during its download", "error", err, "request_id", c.ID)
 			break
 		}
 	}
@@ -111,42 +108,42 @@ func (c *call) sendArchive(open func(context.Context) (Archive, error)) error {
 
 // restoreSnapshot answers PUT /cluster/snapshot. Once the archive is uploaded, the restore continues even if the client
 // disconnects, because a partial restore is useless. It stops if the caller's key is revoked.
-func (s *Server) restoreSnapshot(c *call) error {
+func (s *Server) restoreSnapshot(c *request.Call) error {
 	if s.cfg.Archives == nil {
 		return errNoArchives
 	}
-	sessions, there, err := c.query("sessions")
+	sessions, there, err := c.Query("sessions")
 	switch {
 	case err != nil:
 		return err
 	case there && sessions != "all" && sessions != "none":
 		return session.ErrInvalidRequest.With("the parameter sessions must be all or none")
-	case c.r.Header[headerContentCode] != nil:
+	case c.Request.Header[request.HeaderContentCode] != nil:
 		return session.ErrUnsupportedMediaType.With("the backup must not have a Content-Encoding")
 	}
-	c.streamed = true
-	control := http.NewResponseController(c.w)
+	c.Streamed = true
+	control := http.NewResponseController(c)
 	if err := control.SetWriteDeadline(time.Time{}); err != nil {
 		return err
 	}
-	ctx, cancel := c.contextUntilRevoked(s.streams)
+	ctx, cancel := c.DetachedContext()
 	defer cancel()
-	done, err := s.cfg.Archives.Restore(ctx, &upload{body: c.r.Body, control: control}, sessions)
+	done, err := s.cfg.Archives.Restore(ctx, &upload{body: c.Request.Body, control: control}, sessions)
 	if deadline := control.SetWriteDeadline(time.Now().Add(transferIdle)); err == nil {
 		err = deadline
 	}
 	if err != nil {
 		return err
 	}
-	c.index = done.Index
+	c.Index = done.Index
 	answer := RestoreAnswer{
 		RestoreCounts: done.RestoreCounts, Index: done.Index.Index,
-		Cluster: fmt.Sprintf("%016x", done.Index.Cluster), TookMS: time.Since(c.started).Milliseconds(),
+		Cluster: fmt.Sprintf("%016x", done.Index.Cluster), TookMS: time.Since(c.Started).Milliseconds(),
 	}
 	if done.Apart {
 		answer.Sessions = &done.Sessions
 	}
-	return c.answerJSON(http.StatusOK, answer)
+	return c.RespondJSON(http.StatusOK, answer)
 }
 
 // upload is a request body of unlimited size. Reading fails if the body makes no progress for transferIdle.
@@ -171,23 +168,4 @@ func (u *upload) Read(p []byte) (int, error) {
 		err = session.ErrInvalidRequest.With("the upload ended early or stalled for 30 s; nothing was changed")
 	}
 	return n, err
-}
-
-// contextUntilDrain returns a context for work that may exceed the request's deadline. The context ends when the client
-// disconnects, when this node drains, or when the caller's key is revoked.
-func (c *call) contextUntilDrain() (context.Context, context.CancelFunc) {
-	ctx, cancel := c.contextUntilRevoked(c.r.Context())
-	stop := context.AfterFunc(c.s.streams, cancel)
-	return ctx, func() { stop(); cancel() }
-}
-
-// contextUntilRevoked returns a context that has the request's credential, and ends when the caller's key is revoked. The
-// console ends the requests of its logins itself.
-func (c *call) contextUntilRevoked(parent context.Context) (context.Context, context.CancelFunc) {
-	ctx, cancel := context.WithCancel(session.WithCredential(parent, session.CredentialOf(c.ctx)))
-	if c.key == nil {
-		return ctx, cancel
-	}
-	stop := c.s.cfg.Keys.WhenEnded(*c.key, cancel)
-	return ctx, func() { stop(); cancel() }
 }

@@ -5,20 +5,13 @@ import (
 	"encoding/json"
 	"fmt"
 	"maps"
-	"regexp"
 	"slices"
-	"strings"
+
+	"github.com/holdfastdb/holdfast/api/internal/request"
 )
 
-const (
-	// maxAuditedBytes limits each text in the details of an entry. Every valid value is shorter.
-	maxAuditedBytes = 256
-	// maxChangedBytes limits the names of changed keys in the details of an entry.
-	maxChangedBytes = 1 << 10
-)
-
-// secretInAudit matches keys, tokens and JWTs that a caller has put in the wrong place.
-var secretInAudit = regexp.MustCompile(`(?i:hf[skorp]_)[\w.-]*|eyJ[\w-]+\.[\w-]+\.[\w-]*|[\da-f-]{36}\.[\w-]{43}`)
+// maxChangedBytes limits the names of changed keys in the details of an entry.
+const maxChangedBytes = 1 << 10
 
 // auditedDetails encodes the details of an entry, and masks secrets in them. It decodes the values from the body first: in
 // the body, escapes such as \u0068 can hide a secret and make a text six times as long.
@@ -34,7 +27,7 @@ func auditedDetails(details map[string]any) ([]byte, error) {
 			continue
 		}
 		if text, ok := decoded.(string); ok {
-			decoded = clipAudited(text)
+			decoded = request.Clip(text)
 		}
 		details[name] = decoded
 	}
@@ -44,30 +37,20 @@ func auditedDetails(details map[string]any) ([]byte, error) {
 	if err := encoder.Encode(details); err != nil {
 		return nil, err
 	}
-	return secretInAudit.ReplaceAll(bytes.TrimSuffix(text.Bytes(), []byte("\n")), []byte("***")), nil
+	return request.Secrets.ReplaceAll(bytes.TrimSuffix(text.Bytes(), []byte("\n")), []byte("***")), nil
 }
 
-// changedKeys returns the names of the members that a patch changes. If they are too long for an entry, the last text says
+// ChangedKeys returns the names of the members that a patch changes. If they are too long for an entry, the last text says
 // how many are missing.
 func changedKeys(members map[string]json.RawMessage) []string {
 	names := slices.Sorted(maps.Keys(members))
 	room := maxChangedBytes
 	for i, name := range names {
-		names[i] = clipAudited(name)
+		names[i] = request.Clip(name)
 		text, err := json.Marshal(names[i])
 		if room -= len(text) + len(","); err != nil || room < 0 {
 			return append(names[:i], fmt.Sprintf("… and %d more", len(names)-i))
 		}
 	}
 	return names
-}
-
-// clipAudited masks the secrets in a text, and then cuts the text. In the other order, it could leave a part of a secret
-// that is no longer recognized.
-func clipAudited(text string) string {
-	text = secretInAudit.ReplaceAllString(text, "***")
-	if len(text) <= maxAuditedBytes {
-		return text
-	}
-	return strings.ToValidUTF8(text[:maxAuditedBytes], "") + "…"
 }

@@ -4,6 +4,7 @@ import (
 	"encoding/json"
 	"net/http"
 
+	"github.com/holdfastdb/holdfast/api/internal/request"
 	"github.com/holdfastdb/holdfast/session"
 )
 
@@ -35,17 +36,13 @@ type auditActor struct {
 }
 
 // listAudit answers GET /api/audit/.
-func (s *Server) listAudit(c *call) error {
-	who, err := c.identify()
-	if err != nil {
-		return err
-	}
+func (s *Server) listAudit(c *request.Call) (err error) {
 	var q session.ListAudit
-	if q.Consistency, err = c.consistency(&who); err != nil {
+	if q.Consistency, err = c.Consistency(); err != nil {
 		return err
 	}
 	for name, value := range map[string]*string{"action": &q.Action, "key": &q.Key, "user_id": &q.UserID, "target": &q.Target} {
-		text, there, err := c.query(name)
+		text, there, err := c.Query(name)
 		if err != nil {
 			return err
 		}
@@ -54,20 +51,20 @@ func (s *Server) listAudit(c *call) error {
 		}
 		*value = text
 	}
-	if err := who.needOperator(); err != nil {
+	if err := c.Caller.NeedOperator(); err != nil {
 		return err
 	}
-	if q.After, err = parseQuery(c, "after", session.ParseAuditID); err != nil {
+	if q.After, err = request.ParseQuery(c, "after", session.ParseAuditID); err != nil {
 		return err
 	}
-	if q.Limit, err = c.limit(session.DefaultEventLimit, session.MaxEventLimit); err != nil {
+	if q.Limit, err = c.Limit(session.DefaultEventLimit, session.MaxEventLimit); err != nil {
 		return err
 	}
-	found, err := s.services.Admin.ListAudit(c.ctx, q)
+	found, err := s.services.Admin.ListAudit(c.Ctx, q)
 	if err != nil {
 		return err
 	}
-	c.index = found.Index
+	c.Index = found.Index
 	answer := auditPage{Entries: make([]auditView, len(found.Entries))}
 	for i := range found.Entries {
 		answer.Entries[i] = viewAudit(&found.Entries[i])
@@ -75,7 +72,7 @@ func (s *Server) listAudit(c *call) error {
 	if found.More {
 		answer.Next = found.Next.String()
 	}
-	return c.answerJSON(http.StatusOK, answer)
+	return c.RespondJSON(http.StatusOK, answer)
 }
 
 func viewAudit(a *session.AuditEntry) auditView {

@@ -7,6 +7,7 @@ import (
 	"net/url"
 
 	"github.com/holdfastdb/holdfast/api/auth"
+	"github.com/holdfastdb/holdfast/api/internal/request"
 	"github.com/holdfastdb/holdfast/session"
 )
 
@@ -14,14 +15,14 @@ import (
 // identity provider sends this request when a user has logged out. The signed logout token is its only credential.
 //
 // No limit for requests applies to a valid token: a provider may log out thousands of users at once, and send each logout only once.
-func (s *Server) backchannelLogout(c *call) error {
-	c.client.IP = s.ClientIP(c.r)
-	logout, err := c.verifyLogout()
+func (s *Server) backchannelLogout(c *request.Call) error {
+	c.Client.IP = s.ClientIP(c.Request)
+	logout, err := s.verifyLogout(c)
 	if err != nil {
-		c.noteRefusedLogout(logout.Issuer, err)
+		noteRefusedLogout(c, logout.Issuer, err)
 		return err
 	}
-	outcome, err := s.sessions.RevokeLogin(c.ctx, session.RevokeLogin{
+	outcome, err := s.sessions.RevokeLogin(c.Ctx, session.RevokeLogin{
 		Issuer: logout.Issuer, SID: logout.SID, Subject: logout.Subject, UserID: logout.UserID, TokenID: logout.ID,
 		IssuedAt: session.FromStd(logout.IssuedAt), WithoutSID: s.cfg.LogoutWithoutSID,
 	})
@@ -29,33 +30,33 @@ func (s *Server) backchannelLogout(c *call) error {
 		err = session.ErrInvalidRequest.With("the jti of the logout token was already used for another logout")
 	}
 	if err != nil && err != error(session.ErrLogoutSaved) { // errors.Is would compare only the code
-		c.noteRefusedLogout(logout.Issuer, err)
+		noteRefusedLogout(c, logout.Issuer, err)
 	}
 	if err != nil {
 		return err
 	}
-	return c.answerCount("revoked", outcome, nil)
+	return c.RespondCount("revoked", outcome, nil)
 }
 
 // verifyLogout reads and checks the logout token. After an error, the result has the issuer if it has signed the token.
-func (c *call) verifyLogout() (auth.Logout, error) {
-	if c.s.cfg.Logins == nil {
+func (s *Server) verifyLogout(c *request.Call) (auth.Logout, error) {
+	if s.cfg.Logins == nil {
 		return auth.Logout{}, session.ErrNotFound.With("this node has no JWT issuer configured, so it accepts no logout tokens")
 	}
-	text, err := c.logoutToken()
+	text, err := logoutToken(c)
 	var logout auth.Logout
 	if err == nil {
-		logout, err = c.s.cfg.Logins.VerifyLogout(c.ctx, text)
+		logout, err = s.cfg.Logins.VerifyLogout(c.Ctx, text)
 	}
 	if err != nil {
-		return logout, cmp.Or(c.countInvalid(&caller{}), refusedLogout(err))
+		return logout, cmp.Or(c.CountInvalid(), refusedLogout(err))
 	}
 	return logout, nil
 }
 
 // noteRefusedLogout says in the node's log why a logout had no effect, at most once a minute for each issuer and reason. Providers
 // rarely show the answer to their operators. Anybody can send a token without a valid signature, so these have one line a minute.
-func (c *call) noteRefusedLogout(issuer string, err error) {
+func noteRefusedLogout(c *request.Call, issuer string, err error) {
 	reason := err.Error()
 	if refused, ok := errors.AsType[*session.Error](err); ok {
 		reason = cmp.Or(refused.Detail, reason)
@@ -64,8 +65,8 @@ func (c *call) noteRefusedLogout(issuer string, err error) {
 	if issuer != "" {
 		kind += " " + issuer + " " + reason
 	}
-	if c.s.notes.allow(kind, c.started) {
-		c.s.log.Warn("a back-channel logout was refused, so its sessions stay alive", "issuer", issuer, "reason", reason, "request_id", c.requestID)
+	if c.MayNote(kind) {
+		c.Log().Warn("a back-channel logout was refused, so its sessions stay alive", "issuer", issuer, "reason", reason, "request_id", c.ID)
 	}
 }
 
@@ -84,15 +85,15 @@ func refusedLogout(err error) error {
 }
 
 // logoutToken reads the logout token from the form in the body.
-func (c *call) logoutToken() (string, error) {
-	text, _, err := c.header(headerContentType)
+func logoutToken(c *request.Call) (string, error) {
+	text, _, err := c.HeaderValue(request.HeaderContentType)
 	if err != nil {
 		return "", err
 	}
-	if media, _, err := mime.ParseMediaType(text); err != nil || media != "application/x-www-form-urlencoded" || c.r.Header[headerContentCode] != nil {
+	if media, _, err := mime.ParseMediaType(text); err != nil || media != "application/x-www-form-urlencoded" || c.Request.Header[request.HeaderContentCode] != nil {
 		return "", session.ErrUnsupportedMediaType.With("the Content-Type must be application/x-www-form-urlencoded")
 	}
-	body, err := c.readAll()
+	body, err := c.ReadAll()
 	if err != nil {
 		return "", err
 	}

@@ -11,6 +11,7 @@ import (
 
 	"github.com/holdfastdb/holdfast/api"
 	. "github.com/holdfastdb/holdfast/api/internal/apitest"
+	"github.com/holdfastdb/holdfast/api/internal/request"
 )
 
 // logoutToken returns a signed logout token. The given claims replace the default ones.
@@ -80,7 +81,7 @@ func TestLogoutTokensThatAreNoneAreRefused(t *testing.T) {
 		"JSON":       n.Do("POST", "/api/backchannel-logout/", `{"logout_token":"x"}`),
 		"compressed": n.Do("POST", "/api/backchannel-logout/", good, form, "Content-Encoding: gzip"),
 		"no type":    n.Do("POST", "/api/backchannel-logout/", good, "Content-Type: "),
-		"too large":  n.Do("POST", "/api/backchannel-logout/", "logout_token="+strings.Repeat("x", api.MaxBodyBytes), form),
+		"too large":  n.Do("POST", "/api/backchannel-logout/", "logout_token="+strings.Repeat("x", request.MaxBodyBytes), form),
 	} {
 		if a.WantCode(400, "invalid_request"); a.Header.Get("Cache-Control") != "no-store" {
 			t.Errorf("%s: Cache-Control is %q", name, a.Header.Get("Cache-Control"))

@@ -15,6 +15,7 @@ import (
 	"unicode"
 	"unicode/utf8"
 
+	"github.com/holdfastdb/holdfast/api/internal/request"
 	"github.com/holdfastdb/holdfast/session"
 )
 
@@ -25,13 +26,13 @@ const maxBatchCalls = 64
 
 // batchHeaders are the headers that a call in a batch may have. Its key and its address are those of the batch.
 var batchHeaders = []string{
-	headerSession, headerAuthority, headerClientIP, headerClientUA, headerConsistency, headerIndex, headerTouch,
-	headerContentType, headerIdempotency, headerIfMatch, headerIfNoneMatch, headerLogin, headerOwner, headerTTL,
+	request.HeaderSession, request.HeaderAuthority, request.HeaderClientIP, request.HeaderClientUA, request.HeaderConsistency, request.HeaderIndex, request.HeaderTouch,
+	request.HeaderContentType, request.HeaderIdempotency, request.HeaderIfMatch, request.HeaderIfNoneMatch, request.HeaderLogin, request.HeaderOwner, request.HeaderTTL,
 }
 
 // resultHeaders are the headers that the result of a call keeps, with their names in the result.
 var resultHeaders = func() (all [][2]string) {
-	for _, name := range []string{headerContentType, headerETag, headerExpiresIn, headerIndex, headerRequestID, headerRetryAfter, headerSessionID, headerTTL} {
+	for _, name := range []string{request.HeaderContentType, request.HeaderETag, request.HeaderExpiresIn, request.HeaderIndex, request.HeaderRequestID, request.HeaderRetryAfter, request.HeaderSessionID, request.HeaderTTL} {
 		all = append(all, [2]string{name, strings.ToLower(name)})
 	}
 	return all
@@ -48,11 +49,11 @@ type batchCall struct {
 
 // batch answers POST /api/batch/. Each call passes through serve like a request of its own, so it's authorized, limited, and
 // counted in the same way. If one call doesn't belong in a batch, none runs.
-func (s *Server) batch(c *call) error {
-	if _, _, err := c.identifyForAll("each call of a batch names its own session"); err != nil {
+func (s *Server) batch(c *request.Call) error {
+	if _, err := c.ForAllUsers("each call of a batch names its own session"); err != nil {
 		return err
 	}
-	requests, err := c.batchRequests()
+	requests, err := s.batchRequests(c)
 	if err != nil {
 		return err
 	}
@@ -66,12 +67,12 @@ func (s *Server) batch(c *call) error {
 	for i := range results {
 		body = append(results[i].appendTo(body), ',')
 	}
-	return c.answer(http.StatusOK, append(body[:len(body)-1], "]}\n"...))
+	return c.Respond(http.StatusOK, append(body[:len(body)-1], "]}\n"...))
 }
 
 // batchRequests reads the calls of a batch.
-func (c *call) batchRequests() ([]*http.Request, error) {
-	body, err := c.readBody(true)
+func (s *Server) batchRequests(c *request.Call) ([]*http.Request, error) {
+	body, err := c.ReadBody(true)
 	if err != nil {
 		return nil, err
 	}
@@ -91,7 +92,7 @@ func (c *call) batchRequests() ([]*http.Request, error) {
 		if (one.Method == http.MethodGet) != (batch.Calls[0].Method == http.MethodGet) {
 			return nil, session.ErrInvalidRequest.With("send reads and writes in separate batches, so that no read waits for a write")
 		}
-		if requests[i], err = c.batchRequest(&one); err != nil {
+		if requests[i], err = s.batchRequest(c, &one); err != nil {
 			return nil, session.ErrInvalidRequest.With("calls[%d]: %v", i, err)
 		}
 	}
@@ -99,20 +100,20 @@ func (c *call) batchRequests() ([]*http.Request, error) {
 }
 
 // batchRequest returns the request that one call stands for.
-func (c *call) batchRequest(one *batchCall) (*http.Request, error) {
+func (s *Server) batchRequest(c *request.Call, one *batchCall) (*http.Request, error) {
 	target, err := url.ParseRequestURI(one.Path)
-	if err != nil || !strings.HasPrefix(one.Path, "/api/") || !c.s.routes.batches(one.Method, target.EscapedPath()) {
+	if err != nil || !strings.HasPrefix(one.Path, "/api/") || !s.routes.batches(one.Method, target.EscapedPath()) {
 		return nil, errors.New("a batch can only read or patch the current session, and read, put, touch, or delete single items")
 	}
 	if one.Text != "" && one.Bytes != nil {
 		return nil, errors.New("send either body or body_base64")
 	}
 	body := append(one.Bytes, one.Text...)
-	r := *c.r
+	r := *c.Request
 	r.Method, r.URL, r.RequestURI, r.Header = one.Method, target, one.Path, make(http.Header, len(one.Headers)+2)
 	r.Body, r.ContentLength = io.NopCloser(bytes.NewReader(body)), int64(len(body))
-	for _, name := range [...]string{headerAuth, headerTraceparent, "X-Forwarded-For", "Forwarded"} {
-		if values := c.r.Header[name]; values != nil {
+	for _, name := range [...]string{request.HeaderAuth, headerTraceparent, "X-Forwarded-For", "Forwarded"} {
+		if values := c.Request.Header[name]; values != nil {
 			r.Header[name] = values
 		}
 	}
@@ -148,16 +149,16 @@ func (b *batchResult) record(s *Server, r *http.Request) {
 }
 
 func (b *batchResult) appendTo(dst []byte) []byte {
-	dst = append(appendInt(append(dst, `{"status":`...), int64(b.status)), `,"headers":{`...)
+	dst = append(request.AppendInt(append(dst, `{"status":`...), int64(b.status)), `,"headers":{`...)
 	for _, name := range resultHeaders {
 		if values := b.header[name[0]]; values != nil {
-			dst = append(appendString(dst, name[1]), ':')
-			dst = append(appendString(dst, values[0]), ',')
+			dst = append(request.AppendString(dst, name[1]), ':')
+			dst = append(request.AppendString(dst, values[0]), ',')
 		}
 	}
 	dst = bytes.TrimSuffix(dst, []byte(","))
 	if utf8.Valid(b.Bytes()) {
-		return append(appendString(append(dst, `},"body":`...), b.String()), '}')
+		return append(request.AppendString(append(dst, `},"body":`...), b.String()), '}')
 	}
 	return append(base64.StdEncoding.AppendEncode(append(dst, `},"body_base64":"`...), b.Bytes()), `"}`...)
 }

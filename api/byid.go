@@ -5,63 +5,42 @@ import (
 	"encoding/json"
 	"errors"
 
+	"github.com/holdfastdb/holdfast/api/internal/request"
 	"github.com/holdfastdb/holdfast/session"
 )
 
-// sessionIDParam reads the session id from the path. An invalid id gets the same answer as an unknown one.
-func (c *call) sessionIDParam() (session.ID, error) {
-	text, err := c.param("id")
-	if err != nil {
-		return session.ID{}, noSuchSession()
+// needKeyOrSession reports whether the caller may access the sessions of every user. This needs a key without the header
+// Holdfast-Session. A session token reaches only the sessions of its user. Any other credential is an error.
+func needKeyOrSession(c *request.Call) (allUsers bool, err error) {
+	if !c.Caller.KeyAlone() {
+		_, err = c.Caller.NeedSession()
 	}
-	id, err := session.FindID(text)
-	if err != nil {
-		return session.ID{}, noSuchSession()
-	}
-	return id, nil
-}
-
-func noSuchSession() error {
-	return session.ErrNotFound.With("the session does not exist, or it belongs to another user")
-}
-
-// identifyForID returns the caller of a request for a session by its id, and whether the caller may access the sessions of every
-// user. This needs a service key without the header Holdfast-Session. With a session token the caller may access only the sessions
-// of the token's user. Any other credential is an error.
-func (c *call) identifyForID() (who caller, allUsers bool, err error) {
-	if who, err = c.identify(); err != nil {
-		return who, false, err
-	}
-	if who.credential == credentialKey && !who.hasToken {
-		return who, true, nil
-	}
-	_, err = who.needSession()
-	return who, false, err
+	return c.Caller.KeyAlone(), err
 }
 
 // byID answers GET /api/sessions/by-id/:id/.
-func (s *Server) byID(c *call) error {
-	who, allUsers, err := c.identifyForID()
+func (s *Server) byID(c *request.Call) error {
+	allUsers, err := needKeyOrSession(c)
 	if err != nil {
 		return err
 	}
-	view, own, err := s.readByID(c, &who, allUsers)
+	view, own, err := s.readByID(c, allUsers)
 	if err != nil {
 		return err
 	}
-	return s.answerRead(c, &view, etagForms{bare: true, of: view.Session.ID}, own)
+	return s.answerRead(c, &view, request.ETagForms{Bare: true, Of: view.Session.ID}, own)
 }
 
-func (s *Server) readByID(c *call, who *caller, allUsers bool) (view session.View, own bool, err error) {
-	at, err := c.consistency(who)
+func (s *Server) readByID(c *request.Call, allUsers bool) (view session.View, own bool, err error) {
+	at, err := c.Consistency()
 	if err != nil {
 		return view, false, err
 	}
-	access := who.keyAccess()
-	id, unknown := c.sessionIDParam()
+	access := c.Caller.KeyAccess()
+	id, unknown := c.SessionIDParam()
 	if !allUsers {
 		var mine *session.View
-		if access, mine, err = s.sessionAccess(c, who); err != nil {
+		if access, mine, err = s.sessionAccess(c); err != nil {
 			return view, false, err
 		}
 		if id == mine.Session.ID {
@@ -72,86 +51,86 @@ func (s *Server) readByID(c *call, who *caller, allUsers bool) (view session.Vie
 	if unknown != nil {
 		return view, false, unknown
 	}
-	view, err = s.sessions.ByID(c.ctx, id, at)
+	view, err = s.sessions.ByID(c.Ctx, id, at)
 	if err == nil && !access.Reaches(&view.Session) || !allUsers && errors.Is(err, session.ErrNotFound) {
-		err = session.AsOf(noSuchSession(), view.Index)
+		err = session.AsOf(request.NoSuchSession(), view.Index)
 	}
 	return view, false, err
 }
 
 // patchByID answers PATCH /api/sessions/by-id/:id/. A session token may change the label of its user's sessions. A service
 // key without the header Holdfast-Session may change the data of any session.
-func (s *Server) patchByID(c *call) error {
-	who, allUsers, err := c.identifyForID()
+func (s *Server) patchByID(c *request.Call) error {
+	allUsers, err := needKeyOrSession(c)
 	if err != nil {
 		return err
 	}
-	id, unknown := c.sessionIDParam() // this error is returned below, after the rest of the request is validated
-	var request session.Patch
+	id, unknown := c.SessionIDParam() // this error is returned below, after the rest of the request is validated
+	var req session.Patch
 	var versions []uint64
 	if allUsers {
-		request, versions, err = c.dataPatch(&who, id)
+		req, versions, err = dataPatch(c, id)
 	} else {
-		request, versions, err = c.labelPatch(&who, id)
+		req, versions, err = labelPatch(c, id)
 	}
 	if err = cmp.Or(err, unknown); err != nil {
 		return err
 	}
-	request.Target = id
-	return s.patch(c, request, versions, who.validToken && id == who.token.ID)
+	req.Target = id
+	return s.patch(c, req, versions, c.Caller.ValidToken && id == c.Caller.Token.ID)
 }
 
-func (c *call) labelPatch(who *caller, of session.ID) (request session.Patch, versions []uint64, err error) {
-	if err := c.checkConsistencyHeaders(who); err != nil {
-		return request, nil, err
+func labelPatch(c *request.Call, of session.ID) (req session.Patch, versions []uint64, err error) {
+	if _, err := c.Consistency(); err != nil {
+		return req, nil, err
 	}
-	if versions, err = c.ifMatch(etagForms{bare: true, of: of}); err != nil {
-		return request, nil, err
+	if versions, err = c.IfMatch(request.ETagForms{Bare: true, Of: of}); err != nil {
+		return req, nil, err
 	}
-	body, err := c.readBody(true)
+	body, err := c.ReadBody(true)
 	if err != nil {
-		return request, nil, err
+		return req, nil, err
 	}
-	request = session.Patch{Actor: c.actor(who)}
+	req = session.Patch{Actor: c.Actor()}
 	err = session.EachMember(body, func(name string, value json.RawMessage) error {
 		if name != "label" {
-			return session.ErrInvalidRequest.With("unknown field %q: with a session token only the label can be changed", truncate(name))
+			return session.ErrInvalidRequest.With("unknown field %q: with a session token only the label can be changed", request.Truncate(name))
 		}
-		return clearable(&request.Label)(name, value) // null removes the label
+		return request.Clearable(&req.Label)(name, value) // null removes the label
 	})
 	if err != nil {
-		return request, nil, err
+		return req, nil, err
 	}
-	if request.Label == nil {
-		return request, nil, session.ErrInvalidRequest.With("the field \"label\" is missing")
+	if req.Label == nil {
+		return req, nil, session.ErrInvalidRequest.With("the field \"label\" is missing")
 	}
-	request.Idempotency, err = c.idempotency(who, body)
-	return request, versions, err
+	req.Idempotency, err = c.Idempotency(body)
+	return req, versions, err
 }
 
 // deleteByID answers DELETE /api/sessions/by-id/:id/.
-func (s *Server) deleteByID(c *call) error {
-	who, _, err := c.identifyForID()
+func (s *Server) deleteByID(c *request.Call) error {
+	_, err := needKeyOrSession(c)
 	if err != nil {
 		return err
 	}
-	if err := c.checkConsistencyHeaders(&who); err != nil {
+	if _, err := c.Consistency(); err != nil {
 		return err
 	}
-	request := session.Revoke{Actor: c.actor(&who)}
-	if request.Target, err = c.sessionIDParam(); err != nil {
+	req := session.Revoke{Actor: c.Actor()}
+	if req.Target, err = c.SessionIDParam(); err != nil {
 		return err
 	}
-	if request.Idempotency, err = c.idempotency(&who, nil); err != nil {
+	if req.Idempotency, err = c.Idempotency(nil); err != nil {
 		return err
 	}
-	outcome, err := s.sessions.Revoke(c.ctx, request)
+	outcome, err := s.sessions.Revoke(c.Ctx, req)
 	if err != nil {
 		return err
 	}
-	c.reportWrite(outcome.Index)
-	if who.credential == credentialSession && request.Target == who.token.ID {
-		c.clearToken()
+	c.ReportWrite(outcome.Index)
+	if c.Caller.Credential == request.CredentialSession && req.Target == c.Caller.Token.ID {
+		c.ClearToken()
 	}
-	return c.noContent()
+	return c.NoContent()
 }

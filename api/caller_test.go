@@ -10,8 +10,8 @@ import (
 
 	"github.com/getkin/kin-openapi/openapi3"
 
-	"github.com/holdfastdb/holdfast/api"
 	. "github.com/holdfastdb/holdfast/api/internal/apitest"
+	"github.com/holdfastdb/holdfast/api/internal/request"
 	"github.com/holdfastdb/holdfast/session"
 )
 
@@ -160,7 +160,7 @@ func TestCredentialsCountOnlyInTheirPlace(t *testing.T) {
 			}
 			a := n.Do(method, path, c.body, headers...)
 			a.T = t
-			a.WantCode(api.ProblemTypes[c.want].Status, string(c.want))
+			a.WantCode(request.ProblemTypes[c.want].Status, string(c.want))
 		})
 	}
 	n.Do("GET", "/api/sessions/current/", "", Token(tok), Token(tok)).WantCode(400, "invalid_request")

@@ -8,20 +8,21 @@ import (
 	"time"
 
 	"github.com/holdfastdb/holdfast/api/figures"
+	"github.com/holdfastdb/holdfast/api/internal/request"
 	"github.com/holdfastdb/holdfast/cluster/clusterstatus"
 	"github.com/holdfastdb/holdfast/session"
 )
 
 // clusterStatus answers GET /cluster/status.
-func (s *Server) clusterStatus(c *call) error {
-	status, err := s.cluster.Status(c.ctx)
+func (s *Server) clusterStatus(c *request.Call) error {
+	status, err := s.cluster.Status(c.Ctx)
 	if err != nil {
 		return err
 	}
 	if status.Members == nil {
 		status.Members = []clusterstatus.Member{}
 	}
-	return c.answerJSON(http.StatusOK, status)
+	return c.RespondJSON(http.StatusOK, status)
 }
 
 // Cluster is what the handlers need from the cluster.
@@ -86,29 +87,29 @@ type MembershipEffect struct {
 }
 
 // changeMember answers POST /cluster/nodes/:id/… and DELETE /cluster/nodes/:id/.
-func changeMember(action Action) func(*Server, *call) error {
-	return func(s *Server, c *call) error {
-		return s.changeMembership(c, MembershipChange{Action: action, Node: c.params.ByName("id")})
+func (s *Server) changeMember(action Action) func(*request.Call) error {
+	return func(c *request.Call) error {
+		return s.changeMembership(c, MembershipChange{Action: action, Node: c.Params.ByName("id")})
 	}
 }
 
 // transferLeadership answers POST /cluster/transfer-leadership/.
-func (s *Server) transferLeadership(c *call) error {
+func (s *Server) transferLeadership(c *request.Call) error {
 	change := MembershipChange{Action: ActionTransfer}
-	if err := c.readMembers(members{"to": &change.Node}); err != nil {
+	if err := c.ReadMembers(request.Members{"to": &change.Node}); err != nil {
 		return err
 	}
 	return s.changeMembership(c, change)
 }
 
-func (s *Server) changeMembership(c *call, change MembershipChange) (err error) {
-	if change.Force, err = c.flag("force"); err != nil {
+func (s *Server) changeMembership(c *request.Call, change MembershipChange) (err error) {
+	if change.Force, err = c.Flag("force"); err != nil {
 		return err
 	}
-	if change.DryRun, err = c.flag("dry_run"); err != nil {
+	if change.DryRun, err = c.Flag("dry_run"); err != nil {
 		return err
 	}
-	return c.answerResult(s.cluster.Change(c.ctx, change))
+	return c.RespondResult(s.cluster.Change(c.Ctx, change))
 }
 
 // KeyStep is the result of one step of a cluster key rotation. Keys appear by name only, which reveals nothing about
@@ -127,29 +128,29 @@ type KeyMissing struct {
 }
 
 // rotateKey answers POST /cluster/key/:step/.
-func (s *Server) rotateKey(c *call) error {
-	step := c.params.ByName("step")
+func (s *Server) rotateKey(c *request.Call) error {
+	step := c.Params.ByName("step")
 	if step != "install" && step != "use" && step != "remove" {
 		return session.ErrNotFound.With("the step must be install, use or remove")
 	}
-	key, known := "", members{}
+	key, known := "", request.Members{}
 	if step == "install" {
 		known["key"] = &key
 	}
-	if err := c.readMembers(known); err != nil {
+	if err := c.ReadMembers(known); err != nil {
 		return err
 	}
-	return c.answerResult(s.cluster.RotateKey(c.ctx, step, key))
+	return c.RespondResult(s.cluster.RotateKey(c.Ctx, step, key))
 }
 
 // sweep answers POST /cluster/sweep.
-func (s *Server) sweep(c *call) error {
-	outcome, err := s.sessions.Sweep(c.ctx)
+func (s *Server) sweep(c *request.Call) error {
+	outcome, err := s.sessions.Sweep(c.Ctx)
 	if err != nil {
 		return err
 	}
-	c.index = outcome.Index
-	return c.answer(http.StatusOK, append(appendInt([]byte(`{"expired":`), int64(outcome.Count)), "}\n"...))
+	c.Index = outcome.Index
+	return c.Respond(http.StatusOK, append(request.AppendInt([]byte(`{"expired":`), int64(outcome.Count)), "}\n"...))
 }
 
 // Findings are the result of a check of the whole cluster, as one node sees it.
@@ -160,11 +161,11 @@ type Findings struct {
 }
 
 // clusterFindings answers GET /cluster/findings/.
-func (s *Server) clusterFindings(c *call) error {
+func (s *Server) clusterFindings(c *request.Call) error {
 	if s.cfg.Findings == nil {
 		return session.ErrNotFound.With("this server does not check its cluster")
 	}
-	return c.answerResult(s.cfg.Findings(c.ctx))
+	return c.RespondResult(s.cfg.Findings(c.Ctx))
 }
 
 // FindingsFunc checks the cluster. It needs neither a leader nor a majority.
@@ -174,19 +175,19 @@ type FindingsFunc func(ctx context.Context) (Findings, error)
 const defaultTimeline = 24 * time.Hour
 
 // listTimeline answers GET /cluster/timeline/.
-func (s *Server) listTimeline(c *call) error {
+func (s *Server) listTimeline(c *request.Call) error {
 	if s.cfg.Timeline == nil {
 		return session.ErrNotFound.With("this server records no timeline")
 	}
-	since := c.started.Add(-defaultTimeline)
-	if text, there, err := c.query("since"); err != nil {
+	since := c.Started.Add(-defaultTimeline)
+	if text, there, err := c.Query("since"); err != nil {
 		return err
 	} else if there {
 		if since, err = time.Parse(time.RFC3339, text); err != nil {
 			return session.ErrInvalidRequest.With("the parameter since must be a time such as 2026-01-31T09:08:07Z; write + as %%2B")
 		}
 	}
-	limit, err := c.limit(session.DefaultEventLimit, session.MaxEventLimit)
+	limit, err := c.Limit(session.DefaultEventLimit, session.MaxEventLimit)
 	if err != nil {
 		return err
 	}
@@ -194,8 +195,8 @@ func (s *Server) listTimeline(c *call) error {
 	if err != nil {
 		return err
 	}
-	page.CompleteSince = cmp.Or(page.CompleteSince, session.FromStd(c.started))
-	return c.answerJSON(http.StatusOK, page)
+	page.CompleteSince = cmp.Or(page.CompleteSince, session.FromStd(c.Started))
+	return c.RespondJSON(http.StatusOK, page)
 }
 
 // figuresAnswer is the body of GET /cluster/figures/.
@@ -206,19 +207,19 @@ type figuresAnswer struct {
 }
 
 // listFigures answers GET /cluster/figures/.
-func (s *Server) listFigures(c *call) error {
+func (s *Server) listFigures(c *request.Call) error {
 	if s.cfg.Figures == nil {
 		return session.ErrNotFound.With("this node keeps no chart data, because it has no console: set --console-addr, or ask a node that has one")
 	}
 	since := int64(0)
-	if text, there, err := c.query("since"); err != nil {
+	if text, there, err := c.Query("since"); err != nil {
 		return err
 	} else if there {
 		if since, err = strconv.ParseInt(text, 10, 64); err != nil || since < 0 {
 			return session.ErrInvalidRequest.With("the parameter since must be a time in milliseconds since 1970, such as the field at of the last point")
 		}
 	}
-	return c.answerJSON(http.StatusOK, figuresAnswer{
+	return c.RespondJSON(http.StatusOK, figuresAnswer{
 		StepMS: figures.Step.Milliseconds(), Now: time.Now().UnixMilli(), Points: s.cfg.Figures.Since(since),
 	})
 }
@@ -238,26 +239,26 @@ type statsAnswer struct {
 }
 
 // stats answers GET /api/stats/.
-func (s *Server) stats(c *call) error {
-	_, at, err := c.identifyForAll("this call returns statistics over all users")
+func (s *Server) stats(c *request.Call) error {
+	at, err := c.ForAllUsers("this call returns statistics over all users")
 	if err != nil {
 		return err
 	}
-	stats, err := s.sessions.Stats(c.ctx, at)
+	stats, err := s.sessions.Stats(c.Ctx, at)
 	if err != nil {
 		return err
 	}
-	c.index = stats.Index
+	c.Index = stats.Index
 	answer := struct {
 		statsAnswer
 		Stores []session.Store `json:"stores,omitempty"`
 	}{statsAnswer: statsAnswer(stats)}
-	withStores, err := c.flag("stores")
+	withStores, err := c.Flag("stores")
 	if err == nil && withStores {
-		answer.Stores, err = s.services.Admin.Stores(c.ctx, at)
+		answer.Stores, err = s.services.Admin.Stores(c.Ctx, at)
 	}
 	if err != nil {
 		return err
 	}
-	return c.answerJSON(http.StatusOK, answer)
+	return c.RespondJSON(http.StatusOK, answer)
 }

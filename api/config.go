@@ -8,14 +8,13 @@ import (
 	"fmt"
 	"log/slog"
 	"net/http"
-	"net/netip"
 	"strings"
 	"time"
 
 	"github.com/prometheus/client_golang/prometheus"
 
-	"github.com/holdfastdb/holdfast/api/auth"
 	"github.com/holdfastdb/holdfast/api/figures"
+	"github.com/holdfastdb/holdfast/api/internal/request"
 	"github.com/holdfastdb/holdfast/api/timeline"
 	"github.com/holdfastdb/holdfast/api/tokens"
 	"github.com/holdfastdb/holdfast/api/webhooks"
@@ -34,28 +33,24 @@ const (
 	defaultIdleTimeout    = 2 * time.Minute
 	defaultMaxConns       = 8192
 
-	// MaxBodyBytes limits the body of a request. A larger one is answered with 413. Session data of session.MaxDataBytes
-	// fits even if every character is escaped.
-	MaxBodyBytes = 512 << 10
 	// MaxItemsBytes and MaxItems limit the body and the number of items of a call that puts several items.
 	MaxItemsBytes = 1 << 20
 	MaxItems      = 512
 )
 
+// Parts of Config from an internal package.
+type (
+	CallConfig = request.Config
+	Cookie     = request.Cookie
+)
+
 // Config configures a Server. Durations and counts of zero select the defaults.
 type Config struct {
-	// NodeID is this node's name, sent in the header Holdfast-Node.
-	NodeID string
-	// Keys are the service and operator keys; nil accepts none.
-	Keys *auth.Keys
+	CallConfig
 	// StoredKeys are the keys that the cluster stores, and KeyFiles returns those in the files of all members. Without both,
 	// /cluster/keys/ answers 404.
 	StoredKeys StoredKeys
 	KeyFiles   func(ctx context.Context) []KeyFile
-	// RequestSecrets returns the secrets of requests that are signed with a cluster key; nil accepts none.
-	RequestSecrets func() [][]byte
-	// Logins verifies login JWTs; nil accepts none.
-	Logins *auth.Logins
 	// Tokens signs short-lived JWTs for sessions; nil signs none.
 	Tokens *tokens.Signer
 	// ForwardAuth configures the routes under /auth/. They need Tokens.
@@ -65,18 +60,6 @@ type Config struct {
 	LogoutWithoutSID bool
 	// Policy holds the operator's session timeouts. A login may shorten them but not extend them.
 	Policy session.Policy
-	// InsecureCookies removes the prefix __Host- and the attribute Secure from cookies, for development over http.
-	InsecureCookies bool
-	// Cookie configures the cookies of browsers.
-	Cookie Cookie
-	// TrustedProxies are the proxies whose X-Forwarded-For and Forwarded headers are believed.
-	TrustedProxies []netip.Prefix
-	// OnUntrustedProxy is called with the address of any other peer that sends these headers. It must be fast, and may be nil.
-	OnUntrustedProxy func(address string)
-	// TrustedOrigins are other origins whose pages may send writes with cookies. Their form is "scheme://host[:port]".
-	TrustedOrigins []string
-	// CORSOrigins are other origins whose pages may send any request with cookies and read the answer. Default: none.
-	CORSOrigins []string
 	// Hosts ("name" or "name:port") are accepted in absolute-form request targets, in addition to the address of the
 	// connection and localhost.
 	Hosts []string
@@ -103,28 +86,14 @@ type Config struct {
 	TLS *tls.Config
 	// TLSOptional also accepts plain HTTP on the same port.
 	TLSOptional bool
-	// RequestTimeout limits the work on one request (default 5s).
-	RequestTimeout time.Duration
 	// IdleTimeout limits the wait for the next request (default 2m).
 	IdleTimeout time.Duration
-	// HeaderTimeout limits the time to receive a request's head (5s), ReadTimeout the time to receive the whole request
-	// (10s), and WriteTimeout the time from the end of the head to the end of the answer (15s). Tests use shorter ones.
-	HeaderTimeout, ReadTimeout, WriteTimeout time.Duration
 	// MaxConns limits the open connections of one listener (default 8192). Further connections wait in the kernel's
 	// queue.
 	MaxConns int
-	// RatePerAddress limits requests without a service key, per second and client address; 0 is no limit. An IPv6 /64
-	// network counts as one address. RateBurst requests may arrive at once; 0 means twice the rate.
-	RatePerAddress float64
-	RateBurst      int
-	// CreateRate limits the sessions that one address creates with login JWTs, per second. BadTokenRate limits the
-	// invalid credentials (session tokens, login JWTs and keys) that one address sends, per second. 0 is no limit. The
-	// burst is ten times the rate.
-	CreateRate, BadTokenRate float64
 
 	// AccessLog is AccessLogErrors (default) or AccessLogAll.
 	AccessLog string
-	Logger    *slog.Logger // nil discards the log
 	// Metrics registers the HTTP metrics; nil does not publish them.
 	Metrics prometheus.Registerer
 	// Tracer creates a span for each request; nil disables tracing.
@@ -176,7 +145,7 @@ func (c Config) Validate() error {
 	_, hosts := parseEach("hosts", c.Hosts, parseHost)
 	_, trusted := parseEach("trusted-origins", c.TrustedOrigins, parseOrigin)
 	_, cors := parseEach("cors-origins", c.CORSOrigins, parseOrigin)
-	return errors.Join(append(faults, hosts, trusted, cors, c.Cookie.validate(c.InsecureCookies))...)
+	return errors.Join(append(faults, hosts, trusted, cors, c.Cookie.Validate(c.InsecureCookies))...)
 }
 
 // normalise converts hosts and origins to the form that clients send. Validate must have succeeded.
@@ -201,16 +170,8 @@ func (c *Config) setDefaults() {
 }
 
 // visibleASCII reports whether a text is not empty and consists of visible ASCII characters without spaces.
-func visibleASCII(text string) bool { return printableASCII(text) && !strings.Contains(text, " ") }
-
-// printableASCII reports whether a text is not empty and consists of visible ASCII characters and spaces.
-func printableASCII(text string) bool {
-	for i := range len(text) {
-		if text[i] < ' ' || text[i] > '~' {
-			return false
-		}
-	}
-	return text != ""
+func visibleASCII(text string) bool {
+	return request.PrintableASCII(text) && !strings.Contains(text, " ")
 }
 
 // parseEach parses every entry of a list. It returns all errors, each with the setting's name and the entry.

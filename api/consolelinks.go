@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"github.com/holdfastdb/holdfast/api/auth"
+	"github.com/holdfastdb/holdfast/api/internal/request"
 	"github.com/holdfastdb/holdfast/session"
 )
 
@@ -14,22 +15,15 @@ import (
 type ConsoleLinks func(ctx context.Context, key auth.Key, host string) (url string, expiresAt time.Time, err error)
 
 // createConsoleLink answers POST /login/links/. The web console serves the same call on its own address.
-func (s *Server) createConsoleLink(c *call) error {
-	who, err := c.identify()
-	if err != nil {
-		return err
-	}
-	if err := who.needService(); err != nil {
-		return err
-	}
+func (s *Server) createConsoleLink(c *request.Call) error {
 	if s.cfg.ConsoleLinks == nil {
 		return session.ErrNotFound.With("this node has no web console: start it with --console-addr")
 	}
-	url, expiresAt, err := s.cfg.ConsoleLinks(c.ctx, who.key, c.r.Host)
+	url, expiresAt, err := s.cfg.ConsoleLinks(c.Ctx, *c.Caller.Key, c.Request.Host)
 	if err != nil {
 		return err
 	}
-	return c.answerJSON(http.StatusCreated, struct {
+	return c.RespondJSON(http.StatusCreated, struct {
 		URL       string    `json:"url"`
 		ExpiresAt time.Time `json:"expires_at"`
 	}{url, expiresAt})

@@ -17,6 +17,7 @@ import (
 
 	"github.com/holdfastdb/holdfast/api"
 	. "github.com/holdfastdb/holdfast/api/internal/apitest"
+	"github.com/holdfastdb/holdfast/api/internal/request"
 )
 
 var update = flag.Bool("update", false, "write api/openapi.json from docs/openapi.yaml")
@@ -128,7 +129,7 @@ func TestEveryRouteIsInTheContractAndNoOther(t *testing.T) {
 
 func TestEveryCodeOfTheContractHasItsFailure(t *testing.T) {
 	text := string(Must(os.ReadFile("../docs/openapi.yaml")))
-	for code, look := range api.ProblemTypes {
+	for code, look := range request.ProblemTypes {
 		if look.Title == "" || look.Help == "" || http.StatusText(look.Status) == "" {
 			t.Errorf("%s: %+v", code, look)
 		}
@@ -151,7 +152,7 @@ func TestNginxLetsTheLargestBodyOfEveryRoutePass(t *testing.T) {
 	for _, r := range api.RouteTable() {
 		// nginx must accept larger bodies than the node does. Otherwise nginx would refuse a large body, and the client
 		// would not get the node's problem document.
-		if most := max(r.MaxBody, api.MaxBodyBytes); most >= limit {
+		if most := max(r.MaxBody, request.MaxBodyBytes); most >= limit {
 			t.Errorf("%s %s accepts %d bytes, nginx lets %d pass", r.Method, r.Path, most, limit)
 		}
 	}

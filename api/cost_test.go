@@ -27,7 +27,7 @@ func BenchmarkCost(b *testing.B) {
 	sessions, keys := NewMemory(b), filepath.Join(b.TempDir(), "keys.json")
 	key := Must(auth.AddKey(keys, auth.Key{Name: "web", Role: auth.RoleService, Created: time.Now()}))
 	handler := Must(api.New(api.Config{
-		NodeID: "n1", Keys: Must(auth.OpenKeys(keys)), Policy: sessions.Policy, AccessLog: api.AccessLogErrors, Metrics: prometheus.NewRegistry(),
+		CallConfig: api.CallConfig{NodeID: "n1", Keys: Must(auth.OpenKeys(keys))}, Policy: sessions.Policy, AccessLog: api.AccessLogErrors, Metrics: prometheus.NewRegistry(),
 	}, sessions.Services(), &FixedCluster{})).Handler()
 	users := 0
 	login := func() *http.Request {

@@ -4,89 +4,91 @@ import (
 	"cmp"
 	"encoding/json"
 	"net/http"
+	"net/netip"
+	"net/url"
 	"strings"
 	"time"
 
 	"github.com/holdfastdb/holdfast/api/auth"
+	"github.com/holdfastdb/holdfast/api/internal/request"
 	"github.com/holdfastdb/holdfast/session"
 )
 
 // create answers POST /api/sessions/create/.
-func (s *Server) create(c *call) error {
-	who, err := c.identifyWriter()
+func (s *Server) create(c *request.Call) error {
+	_, err := c.Consistency()
 	if err != nil {
 		return err
 	}
-	switch who.credential {
-	case credentialNone:
+	switch c.Caller.Credential {
+	case request.CredentialNone:
 		return session.ErrLoginInvalid.With("Creating a session needs a login JWT (`Authorization: Bearer <jwt>`) or a service key.")
-	case credentialSession:
+	case request.CredentialSession:
 		return session.ErrForbidden.With("A session token cannot create a session: that needs a login JWT or a service key.")
 	}
-	body, err := c.readBody(false)
+	body, err := c.ReadBody(false)
 	if err != nil {
 		return err
 	}
-	request, err := parseCreate(body)
+	req, err := parseCreate(body)
 	if err != nil {
 		return err
 	}
-	request.Lenient = c.prefersLenient()
-	created, err := s.createFor(c, &who, &request, body)
+	req.Lenient = prefersLenient(c)
+	created, err := s.createFor(c, &req, body)
 	if err != nil {
-		if who.credential == credentialKey { // so that noteRefusedLogin knows the user
-			c.login = &auth.Login{UserID: request.UserID, TenantID: session.TenantOf(cmp.Or(who.key.Tenant, request.TenantID))}
+		if c.Caller.Credential == request.CredentialKey { // so that NoteRefusedLogin knows the user
+			c.Applicant = &auth.Login{UserID: req.UserID, TenantID: session.TenantOf(cmp.Or(c.Caller.Key.Tenant, req.TenantID))}
 		}
 		return err
 	}
-	c.warnOfRejectedCookie()
+	s.warnOfRejectedCookie(c)
 	text := created.Token.Reveal()
-	c.setToken(text, created.Session.AbsoluteExpiresAt.Sub(created.Session.CreatedAt), request.Remember)
-	c.reportWrite(created.Index)
+	c.SetToken(text, created.Session.AbsoluteExpiresAt.Sub(created.Session.CreatedAt), req.Remember)
+	c.ReportWrite(created.Index)
 	return s.answerSession(c, http.StatusCreated, &created.View, text, true)
 }
 
 // createFor creates the session after the checks for the caller's credential.
-func (s *Server) createFor(c *call, who *caller, request *session.Create, body []byte) (created session.Created, err error) {
-	if who.credential == credentialLogin {
-		if err = takeFromLimit(c, s.limits.creates, limitLogins); err == nil {
-			err = s.createForLogin(request, who)
+func (s *Server) createFor(c *request.Call, req *session.Create, body []byte) (created session.Created, err error) {
+	if c.Caller.Credential == request.CredentialLogin {
+		if err = c.CountLogin(); err == nil {
+			err = s.createForLogin(req, c.Caller.Login)
 		}
 	} else {
-		err = s.createForService(c, request, who)
+		err = s.createForService(c, req)
 	}
 	if err != nil {
 		return created, err
 	}
-	if request.Actor, err = c.starter(who, len(request.Data.Bytes()) > 0 || len(request.Carry) > 0 && who.hasToken); err != nil {
+	if req.Actor, err = starter(c, len(req.Data.Bytes()) > 0 || len(req.Carry) > 0 && c.Caller.HasToken); err != nil {
 		return created, err
 	}
-	if request.Idempotency, err = c.idempotency(who, body); err != nil {
+	if req.Idempotency, err = c.Idempotency(body); err != nil {
 		return created, err
 	}
-	return s.sessions.Create(c.ctx, *request)
+	return s.sessions.Create(c.Ctx, *req)
 }
 
 // createForLogin fills in the user, the tenant and the authentication from the login JWT. The body must not contradict
 // them. The body may shorten the operator's timeouts but not extend them.
-func (s *Server) createForLogin(request *session.Create, who *caller) error {
-	login := &who.login
+func (s *Server) createForLogin(req *session.Create, login *auth.Login) error {
 	switch {
-	case request.UserID != "" && request.UserID != login.UserID:
+	case req.UserID != "" && req.UserID != login.UserID:
 		return session.ErrForbidden.With("the field \"user_id\" differs from the user of the login JWT")
-	case request.TenantID != "" && request.TenantID != login.TenantID:
+	case req.TenantID != "" && req.TenantID != login.TenantID:
 		return session.ErrForbidden.With("the field \"tenant_id\" differs from the tenant of the login JWT")
-	case request.Auth != (session.Auth{}):
+	case req.Auth != (session.Auth{}):
 		return session.ErrForbidden.With("the field \"auth\" needs a service key, because a login JWT already contains its values")
-	case !request.Profile.IsZero():
+	case !req.Profile.IsZero():
 		return session.ErrForbidden.With("the fields \"app\", \"email\", \"name\", and \"groups\" need a service key, because applications trust them")
-	case request.Writable != nil:
+	case req.Writable != nil:
 		return session.ErrForbidden.With("the field \"writable_keys\" needs a service key: for login JWTs, the operator sets --jwt-writable-keys")
-	case longer(request.IdleTimeout, s.cfg.Policy.IdleTimeout), longer(request.AbsoluteTimeout, s.cfg.Policy.AbsoluteTimeout):
+	case longer(req.IdleTimeout, s.cfg.Policy.IdleTimeout), longer(req.AbsoluteTimeout, s.cfg.Policy.AbsoluteTimeout):
 		return session.ErrForbidden.With("timeouts longer than the operator's defaults need a service key")
 	}
-	request.UserID, request.TenantID = login.UserID, login.TenantID
-	request.Auth = loginAuth(login)
+	req.UserID, req.TenantID = login.UserID, login.TenantID
+	req.Auth = login.Auth()
 	return nil
 }
 
@@ -95,77 +97,77 @@ func longer(asked, allowed time.Duration) bool { return allowed > 0 && asked > a
 // createForService checks a create by a backend. If Holdfast-Session names a user's session, the new session must
 // belong to the same user. If it names an anonymous session, or one that has ended, the new session may belong to
 // anybody.
-func (s *Server) createForService(c *call, request *session.Create, who *caller) (err error) {
-	if request.TenantID, err = who.keyAccess().TenantOfNew(request.TenantID); err != nil {
+func (s *Server) createForService(c *request.Call, req *session.Create) (err error) {
+	if req.TenantID, err = c.Caller.KeyAccess().TenantOfNew(req.TenantID); err != nil {
 		return err
 	}
-	if !who.validToken {
+	if !c.Caller.ValidToken {
 		return nil
 	}
-	view, err := s.sessions.Get(c.ctx, who.token, c.client, false, session.Consistency{})
+	view, err := s.sessions.Get(c.Ctx, c.Caller.Token, c.Client, false, session.Consistency{})
 	switch {
 	case session.CodeOf(err) == session.CodeSessionInvalid:
 		return nil
 	case err != nil:
 		return err
-	case view.Session.UserID != "" && request.UserID != view.Session.UserID:
+	case view.Session.UserID != "" && req.UserID != view.Session.UserID:
 		return session.ErrForbidden.With("with Holdfast-Session, the new session must belong to the user of that session")
 	}
 	return nil
 }
 
 func parseCreate(body []byte) (session.Create, error) {
-	var request session.Create
+	var req session.Create
 	var remember *bool
 	err := session.EachCanonical(body, func(name string, value session.Canonical) error {
 		var into any // a map of members would cost more than parsing the body
 		switch name {
 		case "user_id":
-			into = &request.UserID
+			into = &req.UserID
 		case "tenant_id":
-			into = &request.TenantID
+			into = &req.TenantID
 		case "data":
-			if !isNull(value.Bytes()) {
-				request.Data = value
+			if !request.IsNull(value.Bytes()) {
+				req.Data = value
 			}
 			return nil
 		case "idle_timeout":
-			into = &request.IdleTimeout
+			into = &req.IdleTimeout
 		case "absolute_timeout":
-			into = &request.AbsoluteTimeout
+			into = &req.AbsoluteTimeout
 		case "auth":
-			into = authReader(&request.Auth)
+			into = authReader(&req.Auth)
 		case "carry":
-			into = &request.Carry
+			into = &req.Carry
 		case "writable_keys":
-			into = &request.Writable
+			into = &req.Writable
 		case "remember":
 			into = &remember
 		case "app":
-			into = &request.Profile.App
+			into = &req.Profile.App
 		case "email":
-			into = &request.Profile.Email
+			into = &req.Profile.Email
 		case "name":
-			into = &request.Profile.Name
+			into = &req.Profile.Name
 		case "groups":
-			into = &request.Profile.Groups
+			into = &req.Profile.Groups
 		}
-		return readMember(name, value.Bytes(), into)
+		return request.ReadMember(name, value.Bytes(), into)
 	})
 	switch {
 	case remember == nil:
 	case *remember:
-		request.Remember = session.RememberYes
+		req.Remember = session.RememberYes
 	default:
-		request.Remember = session.RememberNo
+		req.Remember = session.RememberNo
 	}
-	return request, err
+	return req, err
 }
 
 // prefersLenient reports whether the request has "Prefer: handling=lenient" (RFC 7240). The caller then prefers a session
 // without writable_keys to an error while the cluster is being upgraded.
-func (c *call) prefersLenient() bool {
-	for _, line := range c.r.Header["Prefer"] {
+func prefersLenient(c *request.Call) bool {
+	for _, line := range c.Request.Header["Prefer"] {
 		for preference := range strings.SplitSeq(line, ",") {
 			if strings.EqualFold(strings.TrimSpace(preference), "handling=lenient") {
 				return true
@@ -178,7 +180,7 @@ func (c *call) prefersLenient() bool {
 // authReader returns a function that reads the member "auth".
 func authReader(auth *session.Auth) func(string, json.RawMessage) error {
 	return func(_ string, value json.RawMessage) error {
-		if isNull(value) {
+		if request.IsNull(value) {
 			return nil
 		}
 		if value[0] != '{' {
@@ -186,11 +188,11 @@ func authReader(auth *session.Auth) func(string, json.RawMessage) error {
 		}
 		var methods []string
 		var at time.Time
-		known := members{
+		known := request.Members{
 			"auth.issuer": &auth.Issuer, "auth.subject": &auth.Subject, "auth.sid": &auth.SID, "auth.method": &auth.Method,
 			"auth.acr": &auth.Level, "auth.amr": &methods, "auth.time": &at,
 		}
-		err := session.EachMember(value, func(name string, value json.RawMessage) error { return known.read("auth."+name, value) })
+		err := session.EachMember(value, func(name string, value json.RawMessage) error { return known.Read("auth."+name, value) })
 		if err != nil {
 			return err
 		}
@@ -200,4 +202,29 @@ func authReader(auth *session.Auth) func(string, json.RawMessage) error {
 		auth.Methods, err = session.JoinMethods(methods)
 		return err
 	}
+}
+
+// warnOfRejectedCookie logs, at most once a minute, why a login over plain http does not last.
+func (s *Server) warnOfRejectedCookie(c *request.Call) {
+	if !s.cfg.InsecureCookies && rejectsSecureCookies(c.Request) && c.MayNote("cookie over http") {
+		c.Log().Warn("a login over http is lost, because browsers reject its cookie: open the site over https, or for a test set --insecure-cookies",
+			"origin", c.Request.Header.Get("Origin"))
+	}
+}
+
+// rejectsSecureCookies reports whether a page that was opened over plain http has sent the request, so that its browser
+// certainly rejects cookies with Secure. Browsers send Sec-Fetch-Site only over https or to their own machine. Behind a
+// proxy that ends https, Origin has the scheme that the browser uses.
+func rejectsSecureCookies(r *http.Request) bool {
+	page, err := url.Parse(r.Header.Get("Origin"))
+	if err != nil || page.Scheme != "http" || r.TLS != nil || r.Header.Get("Sec-Fetch-Site") != "" || strings.HasPrefix(r.Header.Get("X-Forwarded-Proto"), "https") {
+		return false
+	}
+	host, _, _ := strings.Cut(r.Header.Get("X-Forwarded-Host"), ",")
+	if host == "" {
+		host = r.Host
+	}
+	address, err := netip.ParseAddr(page.Hostname())
+	isLocal := page.Hostname() == "localhost" || strings.HasSuffix(page.Hostname(), ".localhost") || err == nil && address.IsLoopback()
+	return page.Host == strings.TrimSuffix(strings.TrimSpace(host), ":80") && !isLocal
 }

@@ -57,7 +57,7 @@ func (waiting) Patch(ctx context.Context, _ session.Patch) (session.View, error)
 
 func TestNoRequestWaitsPastItsDeadline(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		server := Must(api.New(api.Config{NodeID: "n1", RequestTimeout: 50 * time.Millisecond}, api.Services{Sessions: waiting{NewMemory(t)}}, &FixedCluster{}))
+		server := Must(api.New(api.Config{CallConfig: api.CallConfig{NodeID: "n1", RequestTimeout: 50 * time.Millisecond}}, api.Services{Sessions: waiting{NewMemory(t)}}, &FixedCluster{}))
 		for method, want := range map[string]string{"GET": "overloaded", "PATCH": "outcome_unknown"} {
 			request := httptest.NewRequest(method, "/api/sessions/current/", strings.NewReader("{}"))
 			request.Header.Set("Content-Type", "application/json")

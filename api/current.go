@@ -1,88 +1,80 @@
 package api
 
 import (
-	"cmp"
 	"net/http"
 
+	"github.com/holdfastdb/holdfast/api/internal/request"
 	"github.com/holdfastdb/holdfast/session"
 )
 
 // current answers GET and HEAD /api/sessions/current/. Frontends call it on every page, so it is the most frequent
 // call.
-func (s *Server) current(c *call) error {
-	who, err := c.identify()
-	if err != nil {
-		return err
-	}
-	view, err := s.ownSession(c, &who)
+func (s *Server) current(c *request.Call) error {
+	view, err := s.ownSession(c)
 	if err != nil {
 		return err
 	}
 	// Accept only ETags with the session's id. A version alone is not unique: after another user has logged in, the new
 	// session may have the version of the old one.
-	return s.answerRead(c, &view, etagForms{of: view.Session.ID}, true)
+	return s.answerRead(c, &view, request.ETagForms{Of: view.Session.ID}, true)
 }
 
 // answerRead answers a read of one session: with 304 if If-None-Match lists its version, else with the session.
-func (s *Server) answerRead(c *call, view *session.View, form etagForms, current bool) error {
-	same, err := c.ifNoneMatch(form, view.Session.Version)
+func (s *Server) answerRead(c *request.Call, view *session.View, form request.ETagForms, current bool) error {
+	same, err := c.IfNoneMatch(form, view.Session.Version)
 	if err != nil {
 		return err
 	}
 	if same {
-		c.index = view.Index
-		c.setSessionHeaders(view)
-		c.head(http.StatusNotModified)
+		c.Index = view.Index
+		setSessionHeaders(c, view)
+		c.WriteHeader(http.StatusNotModified)
 		return nil
 	}
 	return s.answerSession(c, http.StatusOK, view, "", current)
 }
 
 // ownSession returns the session that the request acts for.
-func (s *Server) ownSession(c *call, who *caller) (session.View, error) {
-	at, err := c.consistency(who)
+func (s *Server) ownSession(c *request.Call) (session.View, error) {
+	at, err := c.Consistency()
 	if err != nil {
 		return session.View{}, err
 	}
-	touch, err := c.touch()
+	touch, err := c.Touch()
 	if err != nil {
 		return session.View{}, err
 	}
-	token, err := who.needSession()
+	token, err := c.Caller.NeedSession()
 	if err != nil {
 		return session.View{}, err
 	}
-	return s.sessions.Get(c.ctx, token, c.client, touch, at)
+	return s.sessions.Get(c.Ctx, token, c.Client, touch, at)
 }
 
 // patchCurrent answers PATCH /api/sessions/current/.
-func (s *Server) patchCurrent(c *call) error {
-	who, err := c.identify()
+func (s *Server) patchCurrent(c *request.Call) error {
+	if _, err := c.Caller.NeedSession(); err != nil {
+		return err
+	}
+	req, versions, err := dataPatch(c, c.Caller.Token.ID)
 	if err != nil {
 		return err
 	}
-	if _, err := who.needSession(); err != nil {
-		return err
-	}
-	request, versions, err := c.dataPatch(&who, who.token.ID)
-	if err != nil {
-		return err
-	}
-	return s.patch(c, request, versions, true)
+	return s.patch(c, req, versions, true)
 }
 
 // dataActor is call.actor for a request that writes a session's data. It reads the header "Holdfast-Authority: session", which a
 // backend sends when it forwards data that a browser has written. The request then can't write fields that need a service key,
 // although it has one.
-func (c *call) dataActor(who *caller) (session.Actor, error) {
-	actor := c.actor(who)
-	text, there, err := c.header(headerAuthority)
+func dataActor(c *request.Call) (session.Actor, error) {
+	actor := c.Actor()
+	text, there, err := c.HeaderValue(request.HeaderAuthority)
 	switch {
 	case err != nil || !there:
 		return actor, err
 	case text != "session":
 		return actor, session.ErrInvalidRequest.With("the header Holdfast-Authority must have the value session")
-	case actor.Service && !who.hasToken:
+	case actor.Service && !c.Caller.HasToken:
 		return actor, session.ErrInvalidRequest.With("the header Holdfast-Authority limits a write to the rights of a session, but the request has none: " +
 			"send its token in Holdfast-Session")
 	}
@@ -91,36 +83,36 @@ func (c *call) dataActor(who *caller) (session.Actor, error) {
 }
 
 // starter is call.actor for a request that creates a session, with or without data of its own or carried data.
-func (c *call) starter(who *caller, hasData bool) (session.Actor, error) {
+func starter(c *request.Call, hasData bool) (session.Actor, error) {
 	if hasData {
-		return c.dataActor(who)
+		return dataActor(c)
 	}
-	return c.actor(who), nil
+	return c.Actor(), nil
 }
 
 // dataPatch reads a merge patch for one session's data. It also returns the versions that If-Match accepts.
-func (c *call) dataPatch(who *caller, of session.ID) (request session.Patch, versions []uint64, err error) {
-	if err := c.checkConsistencyHeaders(who); err != nil {
-		return request, nil, err
+func dataPatch(c *request.Call, of session.ID) (req session.Patch, versions []uint64, err error) {
+	if _, err := c.Consistency(); err != nil {
+		return req, nil, err
 	}
-	if versions, err = c.ifMatch(etagForms{bare: true, of: of}); err != nil {
-		return request, nil, err
+	if versions, err = c.IfMatch(request.ETagForms{Bare: true, Of: of}); err != nil {
+		return req, nil, err
 	}
-	body, err := c.patchBody()
+	body, err := patchBody(c)
 	if err != nil {
-		return request, nil, err
+		return req, nil, err
 	}
-	request = session.Patch{Patch: body}
-	if request.Actor, err = c.dataActor(who); err != nil {
-		return request, nil, err
+	req = session.Patch{Patch: body}
+	if req.Actor, err = dataActor(c); err != nil {
+		return req, nil, err
 	}
-	request.Idempotency, err = c.idempotency(who, body)
-	return request, versions, err
+	req.Idempotency, err = c.Idempotency(body)
+	return req, versions, err
 }
 
 // patchBody reads a merge patch. Package session validates its contents.
-func (c *call) patchBody() ([]byte, error) {
-	body, err := c.readBody(true)
+func patchBody(c *request.Call) ([]byte, error) {
+	body, err := c.ReadBody(true)
 	if err != nil {
 		return nil, err
 	}
@@ -130,40 +122,40 @@ func (c *call) patchBody() ([]byte, error) {
 	return body, nil
 }
 
-func (s *Server) patch(c *call, request session.Patch, versions []uint64, current bool) error {
-	view, err := tryVersions(versions, func(version uint64) (session.View, error) {
-		request.IfVersion = version
-		return s.sessions.Patch(c.ctx, request)
+func (s *Server) patch(c *request.Call, req session.Patch, versions []uint64, current bool) error {
+	view, err := request.TryVersions(versions, func(version uint64) (session.View, error) {
+		req.IfVersion = version
+		return s.sessions.Patch(c.Ctx, req)
 	})
 	if err != nil {
 		return err
 	}
-	c.reportWrite(view.Index)
+	c.ReportWrite(view.Index)
 	return s.answerSession(c, http.StatusOK, &view, "", current)
 }
 
 // refresh answers POST /api/sessions/refresh/.
-func (s *Server) refresh(c *call) error {
-	who, err := c.identifyWriter()
+func (s *Server) refresh(c *request.Call) error {
+	_, err := c.Consistency()
 	if err != nil {
 		return err
 	}
-	token, err := who.needSession()
+	token, err := c.Caller.NeedSession()
 	if err != nil {
 		return err
 	}
-	body, err := c.readBody(false)
+	body, err := c.ReadBody(false)
 	if err != nil {
 		return err
 	}
-	request := session.Refresh{Actor: c.actor(&who), Token: token}
-	if err := readObject(body, members{"rotate": &request.Rotate}); err != nil {
+	req := session.Refresh{Actor: c.Actor(), Token: token}
+	if err := request.ReadObject(body, request.Members{"rotate": &req.Rotate}); err != nil {
 		return err
 	}
-	if request.Idempotency, err = c.idempotency(&who, body); err != nil {
+	if req.Idempotency, err = c.Idempotency(body); err != nil {
 		return err
 	}
-	refreshed, err := s.sessions.Refresh(c.ctx, request)
+	refreshed, err := s.sessions.Refresh(c.Ctx, req)
 	if err != nil {
 		return err
 	}
@@ -171,70 +163,35 @@ func (s *Server) refresh(c *call) error {
 }
 
 // answerRefreshed sends the session, and its new token if there is one.
-func (s *Server) answerRefreshed(c *call, refreshed *session.Refreshed) error {
+func (s *Server) answerRefreshed(c *request.Call, refreshed *session.Refreshed) error {
 	text := ""
 	if refreshed.Token != nil {
 		text = refreshed.Token.Reveal()
 		// The cookie lasts for the rest of the session's absolute lifetime.
-		c.setToken(text, refreshed.Session.AbsoluteExpiresAt.Sub(refreshed.Now), refreshed.Session.Remember)
+		c.SetToken(text, refreshed.Session.AbsoluteExpiresAt.Sub(refreshed.Now), refreshed.Session.Remember)
 	}
-	c.reportWrite(refreshed.Index)
+	c.ReportWrite(refreshed.Index)
 	return s.answerSession(c, http.StatusOK, &refreshed.View, text, true)
 }
 
 // deleteCurrent answers DELETE /api/sessions/current/, the logout. An invalid token, or a token of an ended session,
 // gets 204 too, because the result is what the caller wants.
-func (s *Server) deleteCurrent(c *call) error {
-	who, err := c.identifyWriter()
+func (s *Server) deleteCurrent(c *request.Call) error {
+	_, err := c.Consistency()
 	if err != nil {
 		return err
 	}
-	if _, err := who.needSession(); err != nil && !who.hasToken {
+	if _, err := c.Caller.NeedSession(); err != nil && !c.Caller.HasToken {
 		return err
 	}
 	var idem *session.Idempotency
-	if who.validToken {
-		if idem, err = c.idempotency(&who, nil); err != nil {
+	if c.Caller.ValidToken {
+		if idem, err = c.Idempotency(nil); err != nil {
 			return err
 		}
 	}
-	if err := s.endOwnSession(c, &who, idem); err != nil {
+	if err := c.EndOwnSession(idem); err != nil {
 		return err
 	}
-	return c.noContent()
-}
-
-// endOwnSession ends the caller's session if it's still live, and deletes the browser's cookies.
-func (s *Server) endOwnSession(c *call, who *caller, idem *session.Idempotency) error {
-	if who.validToken {
-		outcome, err := s.sessions.Revoke(c.ctx, session.Revoke{Actor: c.actor(who), Idempotency: idem})
-		if err != nil && session.CodeOf(err) != session.CodeSessionInvalid {
-			return err
-		}
-		// If the session had already ended, there is no outcome, and the index for the answer is in the error.
-		c.index = cmp.Or(outcome.Index, session.IndexOf(err))
-	}
-	if err := s.revokeOtherTokens(c, who); err != nil {
-		return err
-	}
-	c.clearToken()
-	c.clearIndexCookie()
-	return nil
-}
-
-// revokeOtherTokens ends the sessions of the browser's other token cookies. The answer cannot delete cookies that were
-// set for another domain or path. With such a cookie, the browser would otherwise stay logged in.
-func (s *Server) revokeOtherTokens(c *call, who *caller) error {
-	if !who.fromCookie || !c.staleCookies {
-		return nil
-	}
-	for _, token := range c.otherTokens(who.token.ID) {
-		other := caller{credential: credentialSession, token: token, hasToken: true, validToken: true}
-		outcome, err := s.sessions.Revoke(c.ctx, session.Revoke{Actor: c.actor(&other)})
-		if err != nil && session.CodeOf(err) != session.CodeSessionInvalid {
-			return err
-		}
-		c.index = cmp.Or(outcome.Index, session.IndexOf(err), c.index)
-	}
-	return nil
+	return c.NoContent()
 }

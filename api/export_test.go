@@ -1,3 +1,3 @@
 package api
 
-var RouteTable = routeTable
+var RouteTable = new(Server).routeTable

@@ -11,6 +11,7 @@ import (
 	"time"
 
 	"github.com/holdfastdb/holdfast/api/auth"
+	"github.com/holdfastdb/holdfast/api/internal/request"
 	"github.com/holdfastdb/holdfast/api/sso"
 	"github.com/holdfastdb/holdfast/session"
 )
@@ -46,7 +47,7 @@ type App struct {
 }
 
 // ParseApps parses the values of --auth-apps. It returns all faults at once.
-func ParseApps(texts []string, insecure bool, cookie Cookie) (apps []App, err error) {
+func ParseApps(texts []string, insecure bool, cookie request.Cookie) (apps []App, err error) {
 	var faults []error
 	for _, text := range texts {
 		app, err := parseApp(text, insecure)
@@ -70,7 +71,7 @@ func parseApp(text string, insecure bool) (App, error) {
 	if name == "" || session.ValidApp(name) != nil || !strings.HasPrefix(strings.ToLower(address), "http") {
 		return App{}, errors.New("must be NAME=URL with a name in lowercase, such as wiki=https://wiki.example.com")
 	}
-	origin, err := normaliseOrigin(address)
+	origin, err := request.NormalizeOrigin(address)
 	if err == nil && !insecure && !strings.HasPrefix(origin, "https:") {
 		err = errors.New("browsers reject the cookie over http: use https, or for a test set --insecure-cookies")
 	}
@@ -127,14 +128,14 @@ func (a App) host() string {
 }
 
 func (a App) hostname() string {
-	name, _ := splitHost(a.host())
+	name, _ := request.SplitHost(a.host())
 	return name
 }
 
 // appAt returns the application at a request's host. Proxies often leave out the port, which decides only between the addresses of
 // one application.
 func (f *ForwardAuth) appAt(host string) (found App, ok bool) {
-	name, _ := splitHost(host)
+	name, _ := request.SplitHost(host)
 	for _, app := range f.Apps {
 		if strings.EqualFold(app.host(), host) {
 			return app, true
@@ -199,39 +200,20 @@ func namesEmail(entry, email string) bool {
 }
 
 // forwardedHost returns the host that the browser has asked for.
-func (c *call) forwardedHost() string {
-	if hosts := c.r.Header["X-Forwarded-Host"]; len(hosts) > 0 && c.s.proxies.trustsPeer(c.r) {
+func forwardedHost(c *request.Call) string {
+	if hosts := c.Request.Header["X-Forwarded-Host"]; len(hosts) > 0 && c.FromProxy() {
 		first, _, _ := strings.Cut(hosts[0], ",")
 		return strings.TrimSpace(first)
 	}
-	return c.r.Host
-}
-
-// cookieCaller identifies a browser by its cookie alone. The request's other headers are meant for the application.
-func (c *call) cookieCaller() (caller, error) {
-	c.client = session.Client{IP: c.s.ClientIP(c.r), UserAgent: userAgent(c.r.Header)}
-	if err := c.s.limits.checkRequests(c); err != nil {
-		return caller{}, err
-	}
-	text, there, err := c.tokenCookie()
-	if err != nil || !there {
-		return caller{}, err
-	}
-	who := caller{credential: credentialSession, fromCookie: true}
-	who.parseToken(text)
-	return who, nil
+	return c.Request.Host
 }
 
 // cookieSession returns the live session in the caller's cookie, or nil if there is none.
-func (s *Server) cookieSession(c *call, who *caller, touch bool) (*session.View, error) {
-	if !who.validToken {
+func (s *Server) cookieSession(c *request.Call, touch bool) (*session.View, error) {
+	if !c.Caller.ValidToken {
 		return nil, nil
 	}
-	at := session.Consistency{InvalidTokens: c.invalidTokens(who)}
-	if text, _ := cookie(c.r.Header[headerCookie], s.cookies.index); text != "" {
-		at.AtLeast, _ = session.ParseIndex(text) // an invalid one is ignored, because a check can't delete it
-	}
-	view, err := s.sessions.Get(c.ctx, who.token, c.client, touch, at)
+	view, err := s.sessions.Get(c.Ctx, c.Caller.Token, c.Client, touch, c.CookieConsistency())
 	if errors.Is(err, session.ErrSessionInvalid) {
 		return nil, nil
 	}
@@ -244,7 +226,7 @@ func isNavigation(h http.Header, method string) bool {
 		return false
 	}
 	if h["Sec-Fetch-Mode"] == nil {
-		return acceptsHTML(h) && h["X-Requested-With"] == nil
+		return request.AcceptsHTML(h) && h["X-Requested-With"] == nil
 	}
 	dest := h.Get("Sec-Fetch-Dest")
 	return h.Get("Sec-Fetch-Mode") == "navigate" && (dest == "document" || dest == "empty") // "empty" if a service worker passes it on
@@ -260,5 +242,3 @@ func canLogIn(h http.Header, method string) bool {
 	site := h.Get("Sec-Fetch-Site")
 	return isNavigation(h, method) || method == http.MethodGet && inFrame(h) && (site == "same-site" || site == "same-origin")
 }
-
-func acceptsHTML(h http.Header) bool { return strings.Contains(h.Get("Accept"), "text/html") }

@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"github.com/holdfastdb/holdfast/api/auth"
+	"github.com/holdfastdb/holdfast/api/internal/request"
 	"github.com/holdfastdb/holdfast/session"
 )
 
@@ -20,7 +21,7 @@ type Bearer struct {
 
 // bearerToken returns the credential of the scheme Bearer, or "".
 func bearerToken(h http.Header) string {
-	scheme, token, _ := strings.Cut(h.Get(headerAuth), " ")
+	scheme, token, _ := strings.Cut(h.Get(request.HeaderAuth), " ")
 	if !strings.EqualFold(scheme, "Bearer") {
 		return ""
 	}
@@ -28,32 +29,31 @@ func bearerToken(h http.Header) string {
 }
 
 // checkBearer lets the subject of a JWT pass, as if the token were a session that ends when the token expires.
-func (s *Server) checkBearer(c *call, r *checkRequest, token string) error {
+func (s *Server) checkBearer(c *request.Call, r *checkRequest, token string) error {
 	err := s.admitBearer(c, r, token)
-	if rejected, ok := errors.AsType[*session.Error](err); ok && s.notes.allow("bearer", c.started) { // nginx shows nobody the response
-		s.log.Info("a check has rejected a bearer token", "app", r.app.Name, "reason", rejected.Detail, "request_id", c.requestID)
+	if rejected, ok := errors.AsType[*session.Error](err); ok && c.MayNote("bearer") { // nginx shows nobody the response
+		c.Log().Info("a check has rejected a bearer token", "app", r.app.Name, "reason", rejected.Detail, "request_id", c.ID)
 	}
 	return err
 }
 
-func (s *Server) admitBearer(c *call, r *checkRequest, token string) error {
+func (s *Server) admitBearer(c *request.Call, r *checkRequest, token string) error {
 	f, app := &s.cfg.ForwardAuth, r.app.Name
 	rules := auth.BearerRules{Audiences: f.Bearer.Audiences[app], Machines: f.Bearer.Machines[app], MaxLifetime: f.Bearer.MaxLifetime}
-	bearer, err := f.Login.VerifyBearer(c.ctx, token, rules)
+	bearer, err := f.Login.VerifyBearer(c.Ctx, token, rules)
 	if errors.Is(err, session.ErrStaleNode) { // not 503, because anyone can name an unknown key, and proxies would take the node out of service
 		err = session.ErrLoginInvalid.With("This node doesn't have the token's key. If the provider has just added it, try again in a few seconds.")
 	}
-	who := caller{credential: credentialLogin, login: bearer.Login}
+	c.Caller.Credential, c.Caller.Login, c.Caller.ValidToken = request.CredentialLogin, &bearer.Login, false // the cookie has no session
 	if err != nil {
-		return cmp.Or(c.countInvalid(&who), err)
+		return cmp.Or(c.CountInvalid(), err)
 	}
-	if !who.login.HasAuthTime {
-		who.login.AuthTime = time.Time{} // as in logIn
+	if !bearer.Login.HasAuthTime {
+		bearer.Login.AuthTime = time.Time{} // as in logIn
 	}
-	err = s.sessions.CheckLogin(c.ctx, *c.actor(&who).Login, session.Consistency{})
+	err = s.sessions.CheckLogin(c.Ctx, bearer.Login.Proof(), session.Consistency{})
 	if err == nil && bearer.Alias != nil {
-		alias := caller{credential: credentialLogin, login: *bearer.Alias}
-		err = s.sessions.CheckLogin(c.ctx, *c.actor(&alias).Login, session.Consistency{})
+		err = s.sessions.CheckLogin(c.Ctx, bearer.Alias.Proof(), session.Consistency{})
 	}
 	if err != nil {
 		return err
@@ -61,7 +61,7 @@ func (s *Server) admitBearer(c *call, r *checkRequest, token string) error {
 	now := session.FromStd(f.Login.Now())
 	digest := sha256.Sum256([]byte(app + " " + token))
 	view := session.View{Now: now, Session: session.Session{
-		ID: session.ID(digest[:]), UserID: who.login.UserID, TenantID: who.login.TenantID, Auth: loginAuth(&who.login),
+		ID: session.ID(digest[:]), UserID: bearer.Login.UserID, TenantID: bearer.Login.TenantID, Auth: bearer.Login.Auth(),
 		LastActiveAt: now, IdleTimeout: session.MaxIdle, AbsoluteExpiresAt: session.FromStd(bearer.Until),
 		Profile: f.profileOf(r.app, &bearer.Identity).Sorted(),
 	}}
@@ -78,5 +78,5 @@ func (s *Server) admitBearer(c *call, r *checkRequest, token string) error {
 	if !r.need.hasLevel(&of.Auth) || !r.need.isRecent(&of.Auth, now) {
 		return session.ErrLoginInvalid.With("This path needs a token from a stronger or more recent login.")
 	}
-	return s.admitUser(c, &who, &view, "")
+	return s.admitUser(c, &view, "")
 }

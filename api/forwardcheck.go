@@ -10,6 +10,7 @@ import (
 	"strconv"
 	"strings"
 
+	"github.com/holdfastdb/holdfast/api/internal/request"
 	"github.com/holdfastdb/holdfast/session"
 )
 
@@ -33,48 +34,47 @@ var claimHeaders = [session.MaxClaims]string{identityPrefix + "Claim-1", identit
 var errNoForwardAuth = session.ErrNotFound.With("forward authentication is off: start the nodes with --auth-apps")
 
 // check serves GET /auth/check, with which a proxy asks whether to pass a request on. It never sets a cookie, which proxies would drop.
-func (s *Server) check(c *call) error {
+func (s *Server) check(c *request.Call) error {
 	if len(s.cfg.ForwardAuth.Apps) == 0 {
 		return errNoForwardAuth
 	}
-	request, err := s.readCheck(c)
+	req, err := s.readCheck(c)
 	if err != nil {
-		if s.notes.allow("check", c.started) { // nginx shows nobody the response
-			s.log.Warn("a forward authentication check failed: correct the proxy's configuration", "reason", err, "request_id", c.requestID)
+		if c.MayNote("check") { // nginx shows nobody the response
+			c.Log().Warn("a forward authentication check failed: correct the proxy's configuration", "reason", err, "request_id", c.ID)
 		}
 		return err
 	}
-	if err := cmp.Or(rejectForgedIdentity(c.r.Header), rejectDotSegments(request.uri), s.rejectCrossSite(c, &request)); err != nil {
+	if err := cmp.Or(rejectForgedIdentity(c.Request.Header), rejectDotSegments(req.uri), s.rejectCrossSite(c, &req)); err != nil {
 		return err
 	}
-	who, err := c.cookieCaller()
-	if err != nil {
+	if err := c.IdentifyBrowser(); err != nil {
 		return err
 	}
-	if request.need.preflight && isPreflight(c.r.Header, request.method) {
+	if req.need.preflight && isPreflight(c.Request.Header, req.method) {
 		return s.sendIdentity(c, new(session.Session), "", "")
 	}
-	err = s.checkSession(c, &who, &request)
+	err = s.checkSession(c, &req)
 	if !errors.Is(err, session.ErrSessionInvalid) && !errors.Is(err, session.ErrNoTokens) {
 		return err
 	}
-	if token := bearerToken(c.r.Header); request.need.bearer && token != "" {
-		return s.checkBearer(c, &request, token)
+	if token := bearerToken(c.Request.Header); req.need.bearer && token != "" {
+		return s.checkBearer(c, &req, token)
 	}
-	return s.demandLogin(c, &request)
+	return s.demandLogin(c, &req)
 }
 
 // checkSession responds with 200 if the session in the caller's cookie meets the requirements. It returns session.ErrSessionInvalid or
 // session.ErrNoTokens if the user must log in.
-func (s *Server) checkSession(c *call, who *caller, r *checkRequest) error {
-	view, err := s.cookieSession(c, who, true)
+func (s *Server) checkSession(c *request.Call, r *checkRequest) error {
+	view, err := s.cookieSession(c, true)
 	if err != nil || view == nil {
 		return cmp.Or[error](err, session.ErrSessionInvalid)
 	}
 	f, of := &s.cfg.ForwardAuth, &view.Session
 	if of.Profile.App == r.app.Name && f.IntervalFor(of) > 0 {
-		switch trust := s.services.ProviderTokens.Confirm(c.ctx, of); {
-		case trust == session.Lapsed, trust == session.Overdue && isNavigation(c.r.Header, r.method):
+		switch trust := s.services.ProviderTokens.Confirm(c.Ctx, of); {
+		case trust == session.Lapsed, trust == session.Overdue && isNavigation(c.Request.Header, r.method):
 			return session.ErrSessionInvalid
 		case trust == session.Undecided:
 			return session.ErrUnconfirmed
@@ -89,11 +89,11 @@ func (s *Server) checkSession(c *call, who *caller, r *checkRequest) error {
 	if !r.need.hasLevel(&of.Auth) || !r.need.isRecent(&of.Auth, view.Now) {
 		return session.ErrSessionInvalid
 	}
-	access, err := s.checkedAccessToken(c, who, r, of)
+	access, err := s.checkedAccessToken(c, r, of)
 	if err != nil {
 		return err
 	}
-	return s.admitUser(c, who, view, access)
+	return s.admitUser(c, view, access)
 }
 
 // rejectDotSegments rejects a path with a segment "." or "..". The proxy has chosen the requirements by its own reading of the path,
@@ -139,12 +139,12 @@ func isPreflight(h http.Header, method string) bool {
 
 // rejectCrossSite rejects a write that a page of another origin has sent. A WebSocket counts as one, because any page can open it
 // with the user's cookies.
-func (s *Server) rejectCrossSite(c *call, r *checkRequest) error {
-	visitor := http.Request{Method: strings.ToUpper(r.method), Host: r.host, Header: c.r.Header, URL: c.r.URL}
-	if c.r.Header["Sec-Websocket-Key"] != nil || c.r.Header["Sec-Websocket-Version"] != nil {
+func (s *Server) rejectCrossSite(c *request.Call, r *checkRequest) error {
+	visitor := http.Request{Method: strings.ToUpper(r.method), Host: r.host, Header: c.Request.Header, URL: c.Request.URL}
+	if c.Request.Header["Sec-Websocket-Key"] != nil || c.Request.Header["Sec-Websocket-Version"] != nil {
 		visitor.Method = http.MethodPost
 	}
-	if c.r.Header.Get("Origin") != r.app.Origin && s.origins.Check(&visitor) != nil {
+	if c.Request.Header.Get("Origin") != r.app.Origin && c.IsCrossOrigin(&visitor) {
 		return session.ErrCrossOrigin.With("A page of another site sent this request. To allow that, an operator can add the site to --trusted-origins.")
 	}
 	return nil
@@ -152,21 +152,21 @@ func (s *Server) rejectCrossSite(c *call, r *checkRequest) error {
 
 // checkedAccessToken returns the provider's access token if the proxy has sent a key. A session without one still passes, unless a
 // silent trip to the provider can get it new tokens.
-func (s *Server) checkedAccessToken(c *call, who *caller, r *checkRequest, of *session.Session) (string, error) {
+func (s *Server) checkedAccessToken(c *request.Call, r *checkRequest, of *session.Session) (string, error) {
 	if r.key == nil || of.Impersonated() || !session.KeyAccess(r.key.Tenant).Reaches(of) {
 		return "", nil
 	}
-	proxy := caller{credential: credentialKey, key: *r.key, token: who.token, hasToken: true, validToken: true}
-	tokens, _, err := s.services.ProviderTokens.AccessToken(c.ctx, c.actor(&proxy), session.Consistency{})
-	if errors.Is(err, session.ErrNoTokens) && !(s.cfg.ForwardAuth.isOwnLogin(of) && isNavigation(c.r.Header, r.method)) {
+	proxy := session.Actor{Service: true, TenantID: r.key.Tenant, Client: c.Client, Session: new(c.Caller.Token.Proof())}
+	tokens, _, err := s.services.ProviderTokens.AccessToken(c.Ctx, proxy, session.Consistency{})
+	if errors.Is(err, session.ErrNoTokens) && !(s.cfg.ForwardAuth.isOwnLogin(of) && isNavigation(c.Request.Header, r.method)) {
 		err = nil
 	}
 	return tokens.Access, err
 }
 
 // demandLogin sends a navigation to the login, and responds to anything else with 401. Each redirect would leave a cookie.
-func (s *Server) demandLogin(c *call, r *checkRequest) error {
-	if s.cfg.ForwardAuth.Login == nil || !canLogIn(c.r.Header, r.method) {
+func (s *Server) demandLogin(c *request.Call, r *checkRequest) error {
+	if s.cfg.ForwardAuth.Login == nil || !canLogIn(c.Request.Header, r.method) {
 		return session.ErrSessionInvalid
 	}
 	query := url.Values{}
@@ -177,58 +177,57 @@ func (s *Server) demandLogin(c *call, r *checkRequest) error {
 		query.Set("acr", strings.Join(r.need.levels, " "))
 	}
 	if r.need.maxAge != 0 {
-		query.Set("max_age", strconv.FormatInt(wholeSeconds(r.need.maxAge), 10))
+		query.Set("max_age", strconv.FormatInt(request.WholeSeconds(r.need.maxAge), 10))
 	}
-	c.set(headerLocation, r.app.Origin+s.cfg.ForwardAuth.path(loginPage)+"?"+query.Encode())
+	c.SetHeader(request.HeaderLocation, r.app.Origin+s.cfg.ForwardAuth.path(loginPage)+"?"+query.Encode())
 	if r.need.noRedirect {
 		return session.ErrSessionInvalid
 	}
-	return c.send(http.StatusFound, nil)
+	return c.Send(http.StatusFound, nil)
 }
 
 // admitUser lets a session's user pass, with a JWT for the application.
-func (s *Server) admitUser(c *call, who *caller, view *session.View, accessToken string) error {
+func (s *Server) admitUser(c *request.Call, view *session.View, accessToken string) error {
 	of := &view.Session
 	for _, value := range [...]string{of.UserID, of.TenantID, of.Profile.Email} {
 		if strings.TrimSpace(value) != value { // in a header, the user "ada " would become "ada"
 			return session.ErrForbidden.With("Your user ID, tenant, or email address begins or ends with a space, so it can't be passed on.")
 		}
 	}
-	jwt, err := s.cfg.Tokens.ForApp(c.ctx, of, view.Now)
-	if err = cmp.Or(s.sessions.Recheck(new(c.actor(who))), err); err != nil { // ForApp may have waited for a key
+	jwt, err := s.cfg.Tokens.ForApp(c.Ctx, of, view.Now)
+	if err = cmp.Or(s.sessions.Recheck(new(c.Actor())), err); err != nil { // ForApp may have waited for a key
 		return err
 	}
-	c.index = view.Index
+	c.Index = view.Index
 	return s.sendIdentity(c, of, accessToken, "Bearer "+jwt)
 }
 
 // sendIdentity responds with the headers for the application. It sends each even if it's empty, so that it replaces the visitor's copy.
-func (s *Server) sendIdentity(c *call, of *session.Session, accessToken, authorization string) error {
+func (s *Server) sendIdentity(c *request.Call, of *session.Session, accessToken, authorization string) error {
 	groups := make([]string, len(of.Profile.Groups))
 	for i, group := range of.Profile.Groups {
 		groups[i] = strings.ReplaceAll(group, ",", "%2C")
 	}
-	values := [...]string{of.UserID, of.Profile.Email, of.Profile.Name, strings.Join(groups, ","), of.TenantID, accessToken, authorization, s.otherCookies(c.r.Header[headerCookie])}
-	h := c.w.Header()
-	for i, name := range [...]string{headerUser, headerEmail, headerName, headerGroups, headerTenant, headerAccessToken, headerAuth, headerCookie} {
+	values := [...]string{of.UserID, of.Profile.Email, of.Profile.Name, strings.Join(groups, ","), of.TenantID, accessToken, authorization, s.otherCookies(c)}
+	h := c.Header()
+	for i, name := range [...]string{headerUser, headerEmail, headerName, headerGroups, headerTenant, headerAccessToken, request.HeaderAuth, request.HeaderCookie} {
 		h[name] = values[i : i+1 : i+1]
 	}
 	for i, name := range s.cfg.ForwardAuth.Claims {
 		h[claimHeaders[i]] = []string{of.Profile.Claim(name)}
 	}
-	c.scripted = true
-	return c.send(http.StatusOK, nil)
+	c.Scripted = true
+	return c.Send(http.StatusOK, nil)
 }
 
 // otherCookies returns the header Cookie without Holdfast's own cookies. With the token, an application could act as the user.
-func (s *Server) otherCookies(lines []string) string {
+func (s *Server) otherCookies(c *request.Call) string {
 	var kept []string
-	for _, line := range lines {
+	for _, line := range c.Request.Header[request.HeaderCookie] {
 		for pair := range strings.SplitSeq(line, ";") {
 			pair = strings.Trim(pair, " \t")
 			name, _, _ := strings.Cut(pair, "=")
-			ours := name == s.cookies.token || name == s.cookies.index || name == s.cookies.formerToken && name != "" ||
-				s.cfg.ForwardAuth.Login != nil && s.cfg.ForwardAuth.Login.IsCookie(name)
+			ours := c.IsOwnCookie(name) || s.cfg.ForwardAuth.Login != nil && s.cfg.ForwardAuth.Login.IsCookie(name)
 			if !ours && pair != "" {
 				kept = append(kept, pair)
 			}

@@ -12,6 +12,7 @@ import (
 	"unicode"
 
 	"github.com/holdfastdb/holdfast/api/auth"
+	"github.com/holdfastdb/holdfast/api/internal/request"
 	"github.com/holdfastdb/holdfast/api/sso"
 	"github.com/holdfastdb/holdfast/session"
 )
@@ -23,30 +24,29 @@ const (
 )
 
 // browserAt returns the application on whose host a browser has opened one of the pages under /auth/, and identifies the browser.
-func (s *Server) browserAt(c *call, needsLogin bool) (App, caller, error) {
+func (s *Server) browserAt(c *request.Call, needsLogin bool) (App, error) {
 	f := &s.cfg.ForwardAuth
-	app, ok := f.appAt(c.forwardedHost())
+	app, ok := f.appAt(forwardedHost(c))
 	switch {
 	case len(f.Apps) == 0:
-		return app, caller{}, errNoForwardAuth
+		return app, errNoForwardAuth
 	case needsLogin && f.Login == nil:
-		return app, caller{}, session.ErrNotFound.With("The login is off: an operator must start the nodes with --auth-oidc-issuer.")
+		return app, session.ErrNotFound.With("The login is off: an operator must start the nodes with --auth-oidc-issuer.")
 	case !ok:
-		return app, caller{}, session.ErrMisdirectedRequest.With("--auth-apps has no application at %s. If that isn't the host in your address bar, the proxy must pass the header Host on.", truncate(c.forwardedHost()))
+		return app, session.ErrMisdirectedRequest.With("--auth-apps has no application at %s. If that isn't the host in your address bar, the proxy must pass the header Host on.", request.Truncate(forwardedHost(c)))
 	}
-	who, err := c.cookieCaller()
-	return app, who, err
+	return app, c.IdentifyBrowser()
 }
 
 // beginLogin serves GET /auth/login: it sends the browser to the provider.
-func (s *Server) beginLogin(c *call) error {
-	app, _, err := s.browserAt(c, true)
+func (s *Server) beginLogin(c *request.Call) error {
+	app, err := s.browserAt(c, true)
 	if err != nil {
 		return err
 	}
-	query := c.r.URL.Query()
+	query := c.Request.URL.Query()
 	begun := &sso.Attempt{Next: s.returnURL(app, query.Get("rd")), Choose: query.Has("choose"), Levels: strings.Fields(query.Get("acr"))}
-	begun.Silent = inFrame(c.r.Header) // providers don't let their pages appear in frames
+	begun.Silent = inFrame(c.Request.Header) // providers don't let their pages appear in frames
 	if len(query.Get("acr")) > maxLevelsBytes {
 		return session.ErrInvalidRequest.With("the parameter acr is longer than %d bytes", maxLevelsBytes)
 	}
@@ -58,8 +58,8 @@ func (s *Server) beginLogin(c *call) error {
 	return s.sendToProvider(c, app, begun)
 }
 
-func (s *Server) sendToProvider(c *call, app App, begun *sso.Attempt) error {
-	return s.showFailure(c, begun, s.cfg.ForwardAuth.Login.Begin(c, c.r, s.cfg.ForwardAuth.CallbackURL(app), begun))
+func (s *Server) sendToProvider(c *request.Call, app App, begun *sso.Attempt) error {
+	return s.showFailure(c, begun, s.cfg.ForwardAuth.Login.Begin(c, c.Request, s.cfg.ForwardAuth.CallbackURL(app), begun))
 }
 
 // returnURL returns where the browser goes after the login. Anybody can put the parameter into a link, so it must be a path, or a
@@ -78,17 +78,17 @@ func (s *Server) returnURL(app App, wanted string) string {
 }
 
 // finishLogin serves GET /auth/callback, to which the provider sends the browser back.
-func (s *Server) finishLogin(c *call) error {
-	app, who, err := s.browserAt(c, true)
+func (s *Server) finishLogin(c *request.Call) error {
+	app, err := s.browserAt(c, true)
 	if err != nil {
 		return err
 	}
-	present, err := s.cookieSession(c, &who, false)
+	present, err := s.cookieSession(c, false)
 	if err != nil {
 		return err
 	}
 	loggedIn := present != nil && s.cfg.ForwardAuth.opens(&present.Session, app.Name)
-	begun := s.cfg.ForwardAuth.Login.Take(c, c.r)
+	begun := s.cfg.ForwardAuth.Login.Take(c, c.Request)
 	switch {
 	case begun == nil && loggedIn: // a reload, or the back button
 		return s.enter(c, app.Origin+"/")
@@ -100,13 +100,13 @@ func (s *Server) finishLogin(c *call) error {
 	case loggedIn && !begun.Choose && present.Session.CreatedAt.Std().After(begun.Began()) && unmet(begun, &present.Session.Auth, present.Now) == nil:
 		return s.enter(c, begun.Next) // another tab was faster, and a new session would end that tab's
 	}
-	if next := begun.Retry(c.r.URL.Query()); next != nil {
+	if next := begun.Retry(c.Request.URL.Query()); next != nil {
 		return s.sendToProvider(c, app, next)
 	}
-	if err := takeFromLimit(c, s.limits.creates, limitLogins); err != nil {
+	if err := c.CountLogin(); err != nil {
 		return err
 	}
-	err = s.logIn(c, app, &who, begun)
+	err = s.logIn(c, app, begun)
 	other, _ := errors.AsType[*otherAccount](err)
 	switch {
 	case err == nil:
@@ -118,20 +118,20 @@ func (s *Server) finishLogin(c *call) error {
 		begun.Fresh = true
 		return s.sendToProvider(c, app, begun)
 	}
-	return s.showFailure(c, begun, c.explainRejection(err))
+	return s.showFailure(c, begun, explainRejection(c, err))
 }
 
 // explainRejection returns a failure for a login from which no session can be created. It returns other errors unchanged.
-func (c *call) explainRejection(err error) error {
+func explainRejection(c *request.Call, err error) error {
 	rejected, ok := errors.AsType[*session.Error](err)
-	if !ok || ProblemTypes[rejected.Code].Status >= http.StatusInternalServerError {
+	if !ok || request.ProblemTypes[rejected.Code].Status >= http.StatusInternalServerError {
 		return err
 	}
-	c.noteRefusedLogin(err)
+	c.NoteRefusedLogin(err)
 	if rejected.Code == session.CodeLoginInvalid {
 		return errLoginEnded
 	}
-	return &sso.Failure{Status: ProblemTypes[rejected.Code].Status, Problem: "Your login can't be accepted.", Remedy: "The reason: " + strings.TrimSuffix(rejected.Detail, ".") + "."}
+	return &sso.Failure{Status: request.ProblemTypes[rejected.Code].Status, Problem: "Your login can't be accepted.", Remedy: "The reason: " + strings.TrimSuffix(rejected.Detail, ".") + "."}
 }
 
 var (
@@ -165,49 +165,50 @@ func unmet(begun *sso.Attempt, login *session.Auth, now session.Time) error {
 }
 
 // logIn creates a session for the person whom the provider has sent back, and sets its cookie.
-func (s *Server) logIn(c *call, app App, who *caller, begun *sso.Attempt) error {
+func (s *Server) logIn(c *request.Call, app App, begun *sso.Attempt) error {
 	f := &s.cfg.ForwardAuth
-	person, err := f.Login.Finish(c.r, c.client.IP, f.CallbackURL(app), begun)
+	person, err := f.Login.Finish(c.Request, c.Client.IP, f.CallbackURL(app), begun)
 	if err != nil {
 		return err
 	}
-	if who.login, err = f.Login.Login(person.Identity); err != nil {
+	login, err := f.Login.Login(person.Identity)
+	if err != nil {
 		return err
 	}
-	if !who.login.HasAuthTime {
-		who.login.AuthTime = time.Time{} // the token's own time says nothing, because the provider may have asked for no password
+	if !login.HasAuthTime {
+		login.AuthTime = time.Time{} // the token's own time says nothing, because the provider may have asked for no password
 	}
-	who.credential, c.login = credentialLogin, &who.login
-	request := session.Create{
-		Actor: c.actor(who), UserID: who.login.UserID, TenantID: who.login.TenantID, Auth: loginAuth(&who.login), Profile: f.profileOf(app, &person.Identity),
+	c.Caller.Credential, c.Caller.Login, c.Applicant = request.CredentialLogin, &login, &login
+	req := session.Create{
+		Actor: c.Actor(), UserID: login.UserID, TenantID: login.TenantID, Auth: login.Auth(), Profile: f.profileOf(app, &person.Identity),
 	}
 	if f.LogoutAtProvider { // people who are rejected below are logged in at the provider all the same
-		hint := sso.LogoutHint{UserID: request.UserID, SID: request.Auth.SID, AuthTime: int64(request.Auth.Time), IDToken: person.Tokens.ID}
+		hint := sso.LogoutHint{UserID: req.UserID, SID: req.Auth.SID, AuthTime: int64(req.Auth.Time), IDToken: person.Tokens.ID}
 		if err := f.Login.KeepHint(c, s.logoutPath(), hint); err != nil {
 			return err
 		}
 	}
-	if !f.allows(&request.Profile) {
+	if !f.allows(&req.Profile) {
 		return cmp.Or(person.NoUserInfo, s.notAllowed(c, begun, &person.Identity))
 	}
-	if err := cmp.Or(unmet(begun, &request.Auth, session.FromStd(f.Login.Now())), person.Tokens.Valid()); err != nil {
+	if err := cmp.Or(unmet(begun, &req.Auth, session.FromStd(f.Login.Now())), person.Tokens.Valid()); err != nil {
 		return err
 	}
 
-	ctx, cancel := context.WithTimeout(c.r.Context(), s.cfg.RequestTimeout) // the provider may have used up the call's time
+	ctx, cancel := context.WithTimeout(c.Request.Context(), s.cfg.RequestTimeout) // the provider may have used up the call's time
 	defer cancel()
-	created, err := s.sessions.Create(ctx, request)
+	created, err := s.sessions.Create(ctx, req)
 	if err != nil {
 		return err
 	}
 	proof := created.Token.Proof()
 	if _, err := s.services.ProviderTokens.SetTokens(ctx, session.SetTokens{Actor: session.Actor{Service: true, Session: &proof}, Tokens: person.Tokens, Lifetime: person.Lifetime}); err != nil {
 		// Nobody gets this session's token, but it would count toward the user's limit. If this fails too, the session expires.
-		_, _ = s.sessions.Revoke(ctx, session.Revoke{Actor: session.Actor{Service: true, Client: c.client}, Target: created.Session.ID})
+		_, _ = s.sessions.Revoke(ctx, session.Revoke{Actor: session.Actor{Service: true, Client: c.Client}, Target: created.Session.ID})
 		return err
 	}
-	c.index = created.Index
-	c.setToken(created.Token.Reveal(), created.Session.AbsoluteExpiresAt.Sub(created.Session.CreatedAt), session.RememberUnset)
+	c.Index = created.Index
+	c.SetToken(created.Token.Reveal(), created.Session.AbsoluteExpiresAt.Sub(created.Session.CreatedAt), session.RememberUnset)
 	return nil
 }
 
@@ -219,10 +220,10 @@ type otherAccount struct {
 
 func (o *otherAccount) Unwrap() error { return &o.Failure }
 
-func (s *Server) notAllowed(c *call, begun *sso.Attempt, who *auth.Identity) error {
+func (s *Server) notAllowed(c *request.Call, begun *sso.Attempt, who *auth.Identity) error {
 	f := &s.cfg.ForwardAuth
 	who.EmailVerified = who.EmailVerified || f.trusts(who.Email)
-	c.noteRefusedLogin(session.ErrForbidden.With("the user isn't listed in --auth-allow"))
+	c.NoteRefusedLogin(session.ErrForbidden.With("the user isn't listed in --auth-allow"))
 	return &otherAccount{f.Login.ChooseAgain(begun, *who), sso.Failure{
 		Status: http.StatusForbidden, Problem: fmt.Sprintf("You are logged in at %s as %s, but you may not use this application.", f.Login.Host(), sso.Person(*who)),
 		Remedy: f.Login.Explain(*who, f.Allow) + " An operator can add a group or a verified address to --auth-allow.",
@@ -230,30 +231,30 @@ func (s *Server) notAllowed(c *call, begun *sso.Attempt, who *auth.Identity) err
 }
 
 // enter sends a browser that has its cookie to the application.
-func (s *Server) enter(c *call, to string) error {
+func (s *Server) enter(c *request.Call, to string) error {
 	if s.cfg.Cookie.SameSite == "strict" { // a redirect would still count as coming from the provider's site
-		c.set("Refresh", "0; url="+to)
-		return c.showPage(http.StatusOK, page{Title: "You are logged in.", Link: to, Action: "Continue", InFrame: inFrame(c.r.Header)})
+		c.SetHeader("Refresh", "0; url="+to)
+		return c.ShowPage(http.StatusOK, request.Page{Title: "You are logged in.", Link: to, Action: "Continue", InFrame: inFrame(c.Request.Header)})
 	}
-	c.set(headerLocation, to)
-	return c.send(http.StatusSeeOther, nil)
+	c.SetHeader(request.HeaderLocation, to)
+	return c.Send(http.StatusSeeOther, nil)
 }
 
 // showFailure shows why a login has failed, with a link that begins it again. It returns other errors, and nil, unchanged.
-func (s *Server) showFailure(c *call, begun *sso.Attempt, err error) error {
+func (s *Server) showFailure(c *request.Call, begun *sso.Attempt, err error) error {
 	failed, ok := errors.AsType[*sso.Failure](err)
 	if !ok {
 		return err
 	}
-	if failed.Status >= http.StatusInternalServerError && s.notes.allow("forward login", c.started) {
-		s.log.Warn("a forward authentication login failed", "error", failed.Problem, "remedy", failed.Remedy)
+	if failed.Status >= http.StatusInternalServerError && c.MayNote("forward login") {
+		c.Log().Warn("a forward authentication login failed", "error", failed.Problem, "remedy", failed.Remedy)
 	}
-	shown := page{
+	shown := request.Page{
 		Title: failed.Problem, Text: failed.Remedy + " For help, ask the people who run this site.",
 		Link: s.cfg.ForwardAuth.path(loginPage) + "?" + url.Values{"rd": {begun.Next}}.Encode(), Action: "Log in again",
 	}
-	if inFrame(c.r.Header) { // if the login fails in the tab too, the tab says why
-		return c.showPage(http.StatusUnauthorized, page{
+	if inFrame(c.Request.Header) { // if the login fails in the tab too, the tab says why
+		return c.ShowPage(http.StatusUnauthorized, request.Page{
 			Title: "You aren't logged in.", Text: "Log in, and then reload this page.", Link: shown.Link, Action: "Log in in a new tab", InFrame: true,
 		})
 	}
@@ -264,35 +265,35 @@ func (s *Server) showFailure(c *call, begun *sso.Attempt, err error) error {
 	case other:
 		shown.Link, shown.Action = shown.Link+"&choose", "Use another account"
 	}
-	return c.showPage(failed.Status, shown)
+	return c.ShowPage(failed.Status, shown)
 }
 
 // logOut serves GET and POST /auth/logout. Most applications can only link to a logout, so a click on the application's own pages is
 // enough. Any other GET shows a button.
-func (s *Server) logOut(c *call) error {
-	app, who, err := s.browserAt(c, false)
+func (s *Server) logOut(c *request.Call) error {
+	app, err := s.browserAt(c, false)
 	if err != nil {
 		return err
 	}
-	visitor := checkRequest{app: app, method: c.r.Method, host: c.forwardedHost()}
+	visitor := checkRequest{app: app, method: c.Request.Method, host: forwardedHost(c)}
 	if err := s.rejectCrossSite(c, &visitor); err != nil {
 		return err
 	}
 	f := &s.cfg.ForwardAuth
 	var hints []sso.LogoutHint
 	if f.LogoutAtProvider {
-		hints = f.Login.Hints(c.r)
+		hints = f.Login.Hints(c.Request)
 	}
-	clicked := isNavigation(c.r.Header, c.r.Method) && c.r.Header.Get("Sec-Fetch-Site") == "same-origin"
-	if (who.hasToken || hints != nil) && c.r.Method != http.MethodPost && !clicked {
-		return c.showPage(http.StatusOK, page{Title: "Do you want to log out?", Form: s.logoutPath(), Action: "Log out"})
+	clicked := isNavigation(c.Request.Header, c.Request.Method) && c.Request.Header.Get("Sec-Fetch-Site") == "same-origin"
+	if (c.Caller.HasToken || hints != nil) && c.Request.Method != http.MethodPost && !clicked {
+		return c.ShowPage(http.StatusOK, request.Page{Title: "Do you want to log out?", Form: s.logoutPath(), Action: "Log out"})
 	}
-	view, err := s.cookieSession(c, &who, false)
+	view, err := s.cookieSession(c, false)
 	if err != nil {
 		return err
 	}
 	// After an idle timeout, the user is still logged in at the provider, and still wants that to end.
-	atProvider := f.LogoutAtProvider && (hints != nil || who.hasToken && view == nil)
+	atProvider := f.LogoutAtProvider && (hints != nil || c.Caller.HasToken && view == nil)
 	if f.LogoutAtProvider && view != nil && f.isOwnLogin(&view.Session) {
 		of := &view.Session
 		tokens, _ := s.services.ProviderTokens.StoredTokens(of.ID) // the provider may do without the ID token
@@ -300,33 +301,33 @@ func (s *Server) logOut(c *call) error {
 	}
 	var idToken string
 	for _, hint := range hints { // before the browser loses its cookie, so that it can try again after an error
-		if err := s.endOtherSessions(c, hint, who.token.ID); err != nil {
+		if err := s.endOtherSessions(c, hint, c.Caller.Token.ID); err != nil {
 			return err
 		}
 		idToken = cmp.Or(hint.IDToken, idToken)
 	}
-	if who.hasToken {
-		if err := s.endOwnSession(c, &who, nil); err != nil {
+	if c.Caller.HasToken {
+		if err := c.EndOwnSession(nil); err != nil {
 			return err
 		}
 	}
 	if atProvider {
 		return s.logOutAtProvider(c, app, idToken)
 	}
-	return c.showPage(http.StatusOK, loggedOutPage)
+	return c.ShowPage(http.StatusOK, loggedOutPage)
 }
 
 func (s *Server) logoutPath() string { return s.cfg.ForwardAuth.path(logoutPage) }
 
 // loggedOutPage ends a logout. The application itself would send the browser to the provider, which may log it in again at once.
-var loggedOutPage = page{Title: "You are logged out.", Link: "/", Action: "Log in again"}
+var loggedOutPage = request.Page{Title: "You are logged out.", Link: "/", Action: "Log in again"}
 
 // endOtherSessions revokes the sessions of a login at the provider, except for the caller's own. Without a sid or an auth_time, it
 // can't tell them from the sessions on the user's other devices, and revokes none.
-func (s *Server) endOtherSessions(c *call, login sso.LogoutHint, own session.ID) error {
+func (s *Server) endOtherSessions(c *request.Call, login sso.LogoutHint, own session.ID) error {
 	list := session.List{UserID: login.UserID, Consistency: session.Consistency{Strong: true}}
 	for {
-		found, err := s.sessions.List(c.ctx, list)
+		found, err := s.sessions.List(c.Ctx, list)
 		if err != nil {
 			return err
 		}
@@ -335,7 +336,7 @@ func (s *Server) endOtherSessions(c *call, login sso.LogoutHint, own session.ID)
 			if !same || other.ID == own || !s.cfg.ForwardAuth.isOwnLogin(&other) {
 				continue
 			}
-			_, err := s.sessions.Revoke(c.ctx, session.Revoke{Actor: session.Actor{Service: true, Client: c.client}, Target: other.ID})
+			_, err := s.sessions.Revoke(c.Ctx, session.Revoke{Actor: session.Actor{Service: true, Client: c.Client}, Target: other.ID})
 			if err != nil && !errors.Is(err, session.ErrNotFound) {
 				return err
 			}
@@ -347,18 +348,18 @@ func (s *Server) endOtherSessions(c *call, login sso.LogoutHint, own session.ID)
 }
 
 // logOutAtProvider sends the browser to the provider's logout page, if there is one.
-func (s *Server) logOutAtProvider(c *call, app App, idToken string) error {
+func (s *Server) logOutAtProvider(c *request.Call, app App, idToken string) error {
 	provider := s.cfg.ForwardAuth.Login
-	to, err := provider.LogoutURL(c.ctx, idToken, app.Origin+s.logoutPath())
+	to, err := provider.LogoutURL(c.Ctx, idToken, app.Origin+s.logoutPath())
 	if err != nil { // the browser keeps its hint for the next try
-		return c.showPage(http.StatusBadGateway, page{
+		return c.ShowPage(http.StatusBadGateway, request.Page{
 			Title: fmt.Sprintf("You are logged out here, but you may still be logged in at %s, which doesn't respond.", provider.Host()), Form: s.logoutPath(), Action: "Try again",
 		})
 	}
 	provider.DropHint(c, s.logoutPath())
 	if to == "" {
-		return c.showPage(http.StatusOK, loggedOutPage)
+		return c.ShowPage(http.StatusOK, loggedOutPage)
 	}
-	c.set(headerLocation, to)
-	return c.send(http.StatusSeeOther, nil)
+	c.SetHeader(request.HeaderLocation, to)
+	return c.Send(http.StatusSeeOther, nil)
 }

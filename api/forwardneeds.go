@@ -9,6 +9,7 @@ import (
 	"strings"
 	"time"
 
+	"github.com/holdfastdb/holdfast/api/internal/request"
 	"github.com/holdfastdb/holdfast/session"
 	"github.com/holdfastdb/holdfast/session/duration"
 )
@@ -38,7 +39,7 @@ func parseRequirements(query string) (need requirements, err error) {
 		name, value, _ := strings.Cut(pair, "=")
 		i := slices.Index(checkParameters[:], name)
 		if query != "" && (i < 0 || seen[i] || value == "") {
-			return need, session.ErrInvalidRequest.With("the check's URL has the parameter %q, but takes only these, each once and with a value: %s", truncate(name), strings.Join(checkParameters[:], ", "))
+			return need, session.ErrInvalidRequest.With("the check's URL has the parameter %q, but takes only these, each once and with a value: %s", request.Truncate(name), strings.Join(checkParameters[:], ", "))
 		}
 		seen[max(i, 0)] = true
 		switch name {

@@ -7,6 +7,7 @@ import (
 	"unicode"
 
 	"github.com/holdfastdb/holdfast/api/auth"
+	"github.com/holdfastdb/holdfast/api/internal/request"
 	"github.com/holdfastdb/holdfast/session"
 )
 
@@ -30,19 +31,19 @@ type checkRequest struct {
 }
 
 // readCheck reads what the proxy has added to the visitor's headers.
-func (s *Server) readCheck(c *call) (r checkRequest, err error) {
-	if !s.proxies.trustsPeer(c.r) {
-		return r, session.ErrForbidden.With("only proxies may call the check: add %s to --trusted-proxies", s.proxies.clientIP(c.r))
+func (s *Server) readCheck(c *request.Call) (r checkRequest, err error) {
+	if !c.FromProxy() {
+		return r, session.ErrForbidden.With("only proxies may call the check: add %s to --trusted-proxies", c.Address())
 	}
-	query, appended := cutEnvoyURI(c.r.URL.RawQuery)
+	query, appended := cutEnvoyURI(c.Request.URL.RawQuery)
 	if r.need, err = parseRequirements(query); err != nil {
 		return r, err
 	}
 	switch r.need.proxy {
 	case proxyIngressNginx:
-		err = r.readIngressNginx(c.r.Header)
+		err = r.readIngressNginx(c.Request.Header)
 	case proxyEnvoy:
-		err = r.readEnvoy(c.r, appended)
+		err = r.readEnvoy(c.Request, appended)
 	default:
 		err = r.readForwarded(c)
 	}
@@ -54,19 +55,18 @@ func (s *Server) readCheck(c *call) (r checkRequest, err error) {
 		r.app, _ = s.cfg.ForwardAuth.app(r.need.app)
 	}
 	if r.app.Name != r.need.app {
-		return r, session.ErrInvalidRequest.With("--auth-apps has no application %q at the host %s", truncate(r.need.app), truncate(r.host))
+		return r, session.ErrInvalidRequest.With("--auth-apps has no application %q at the host %s", request.Truncate(r.need.app), request.Truncate(r.host))
 	}
 	if r.need.bearer && len(s.cfg.ForwardAuth.Bearer.Audiences[r.app.Name]) == 0 {
 		return r, session.ErrInvalidRequest.With("the check's URL has bearer=allow, but --auth-bearer-audiences has no audience for %s", r.app.Name)
 	}
-	text, there, err := c.header(headerProxyKey)
+	text, there, err := c.HeaderValue(headerProxyKey)
 	if err != nil || !there {
 		return r, err
 	}
-	key, ok := c.findKey("Bearer", text)
-	switch {
-	case ok && !c.support:
-		r.key = &key
+	switch key := c.FindKey("Bearer", text); {
+	case key != nil && !c.IsSupport():
+		r.key = key
 	case s.cfg.Keys != nil && s.cfg.Keys.Outdated():
 		err = auth.ErrOutdated
 	default: // not 401, which proxies take for a missing login
@@ -75,9 +75,9 @@ func (s *Server) readCheck(c *call) (r checkRequest, err error) {
 	return r, err
 }
 
-func (r *checkRequest) readForwarded(c *call) error {
-	r.method, r.host, r.uri = c.r.Header.Get("X-Forwarded-Method"), c.forwardedHost(), c.r.Header.Get("X-Forwarded-Uri")
-	if len(c.r.Header["X-Forwarded-Method"]) != 1 || r.method == "" || r.uri == "" {
+func (r *checkRequest) readForwarded(c *request.Call) error {
+	r.method, r.host, r.uri = c.Request.Header.Get("X-Forwarded-Method"), forwardedHost(c), c.Request.Header.Get("X-Forwarded-Uri")
+	if len(c.Request.Header["X-Forwarded-Method"]) != 1 || r.method == "" || r.uri == "" {
 		return session.ErrInvalidRequest.With("the proxy must set the headers X-Forwarded-Method and X-Forwarded-Uri")
 	}
 	return nil
@@ -136,8 +136,8 @@ var ambiguousPath = regexp.MustCompile(`(?i)^[^?]*%(25)+([235]?%)?(3\d|[46][1-9a
 
 // signIn serves GET /auth/login. ingress-nginx redirects every 401 of the check there, so the login must make the distinction that
 // demandLogin makes for other proxies. Otherwise, each background request would begin a login, and leave a cookie.
-func (s *Server) signIn(c *call) error {
-	if c.r.URL.Query().Get("proxy") == proxyIngressNginx && !canLogIn(c.r.Header, c.r.Method) {
+func (s *Server) signIn(c *request.Call) error {
+	if c.Request.URL.Query().Get("proxy") == proxyIngressNginx && !canLogIn(c.Request.Header, c.Request.Method) {
 		return session.ErrSessionInvalid
 	}
 	return s.beginLogin(c)
@@ -162,7 +162,7 @@ func rejectForgedIdentity(h http.Header) error {
 			return '-'
 		}, name[:len(identityPrefix)])
 		if strings.EqualFold(dashed, identityPrefix) {
-			return session.ErrForbidden.With("Only the proxy may set the header %s.", truncate(name))
+			return session.ErrForbidden.With("Only the proxy may set the header %s.", request.Truncate(name))
 		}
 	}
 	return nil

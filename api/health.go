@@ -10,12 +10,13 @@ import (
 
 	"github.com/prometheus/client_golang/prometheus"
 
+	"github.com/holdfastdb/holdfast/api/internal/request"
 	"github.com/holdfastdb/holdfast/session"
 )
 
 // livez answers GET /livez/ with 200 while the process runs.
-func (s *Server) livez(c *call) error {
-	return c.answer(http.StatusOK, []byte(`{"status":"ok"}`+"\n"))
+func (s *Server) livez(c *request.Call) error {
+	return c.Respond(http.StatusOK, []byte(`{"status":"ok"}`+"\n"))
 }
 
 // readyAnswer is the body of GET /readyz.
@@ -26,23 +27,23 @@ type readyAnswer struct {
 
 // readyz answers GET /readyz/: whether this node may serve requests. A draining node answers 503 before it stops
 // listening. HAProxy needs ?draincode=404, because it takes status 404 to mean "alive, but send no new clients".
-func (s *Server) readyz(c *call) error {
-	drainCode, err := c.drainCode()
+func (s *Server) readyz(c *request.Call) error {
+	drainCode, err := readDrainCode(c)
 	if err != nil {
 		return err
 	}
-	_, verbose, err := c.query("verbose")
+	_, verbose, err := c.Query("verbose")
 	if err != nil {
 		return err
 	}
-	checks := s.checks(c.ctx)
+	checks := s.checks(c.Ctx)
 	failed := slices.IndexFunc(checks, func(check Check) bool { return !check.OK })
 	if failed < 0 {
 		answer := readyAnswer{Status: "ok"}
 		if verbose {
 			answer.Checks = checks
 		}
-		return c.answerJSON(http.StatusOK, answer)
+		return c.RespondJSON(http.StatusOK, answer)
 	}
 	code, status := session.CodeStaleNode, http.StatusServiceUnavailable
 	switch checks[failed].Name {
@@ -63,7 +64,7 @@ func (s *Server) readyz(c *call) error {
 		}
 		extra = append([]byte(`,"checks":`), list...)
 	}
-	c.problem(code, status, detail, extra)
+	c.Problem(code, status, detail, extra)
 	return nil
 }
 
@@ -76,7 +77,7 @@ const (
 // checks returns the node's checks, with "draining" first. That check fails if either this server or the whole node is
 // draining.
 func (s *Server) checks(ctx context.Context) []Check {
-	checks := []Check{{Name: checkDraining, OK: !s.draining.Load()}}
+	checks := []Check{{Name: checkDraining, OK: !s.calls.Draining()}}
 	for _, check := range s.cluster.Ready(ctx) {
 		if check.Name != checks[0].Name {
 			checks = append(checks, check)
@@ -92,8 +93,8 @@ func (s *Server) othersHaveRoom(ctx context.Context) bool {
 	return slices.ContainsFunc(s.cluster.Ready(ctx), func(c Check) bool { return c.Name == CheckDisk && !c.OK })
 }
 
-func (c *call) drainCode() (int, error) {
-	text, there, err := c.query("draincode")
+func readDrainCode(c *request.Call) (int, error) {
+	text, there, err := c.Query("draincode")
 	if err != nil || !there {
 		return http.StatusServiceUnavailable, err
 	}
@@ -105,11 +106,11 @@ func (c *call) drainCode() (int, error) {
 }
 
 // leaderz answers GET /leaderz/ with 200 on the leader and with 429 on all other nodes.
-func (s *Server) leaderz(c *call) error {
+func (s *Server) leaderz(c *request.Call) error {
 	if s.cluster.IsLeader() {
-		return c.answer(http.StatusOK, []byte(`{"leader":true}`+"\n"))
+		return c.Respond(http.StatusOK, []byte(`{"leader":true}`+"\n"))
 	}
-	c.problem(codeNotLeader, http.StatusTooManyRequests, "Another node is the leader, or there is none.", []byte(`,"leader":false`))
+	c.Problem(request.CodeNotLeader, http.StatusTooManyRequests, "Another node is the leader, or there is none.", []byte(`,"leader":false`))
 	return nil
 }
 

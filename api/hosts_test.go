@@ -21,7 +21,7 @@ func TestTextsThatAreNoOriginsAreRefused(t *testing.T) {
 		"":                             "must be scheme://host[:port]",
 	} {
 		for setting, cfg := range map[string]api.Config{
-			"trusted-origins": {NodeID: "n1", TrustedOrigins: []string{text}}, "cors-origins": {NodeID: "n1", CORSOrigins: []string{text}},
+			"trusted-origins": {CallConfig: api.CallConfig{NodeID: "n1", TrustedOrigins: []string{text}}}, "cors-origins": {CallConfig: api.CallConfig{NodeID: "n1", CORSOrigins: []string{text}}},
 		} {
 			if err := cfg.Validate(); err == nil || !strings.HasPrefix(err.Error(), setting+` "`+text+`": `) || !strings.Contains(err.Error(), want) {
 				t.Errorf("%s %q: %v, want %q", setting, text, err, want)
@@ -36,8 +36,8 @@ func TestHostsAndOriginsThatNoRequestNamesAreUnused(t *testing.T) {
 		cfg     api.Config
 	}{
 		{"hosts", api.Config{Hosts: []string{"https://a.example", "a.example/", "*.example.com", "a b", "a:http", "ü_b.example"}}},
-		{"trusted-origins", api.Config{TrustedOrigins: []string{"https://*.example.com", "https://u@a.example", "https://a.example:0", "https://:80", "https://ü_b.example"}}},
-		{"cors-origins", api.Config{CORSOrigins: []string{"https://a.example:99999", "https://ü_b.example"}}},
+		{"trusted-origins", api.Config{CallConfig: api.CallConfig{TrustedOrigins: []string{"https://*.example.com", "https://u@a.example", "https://a.example:0", "https://:80", "https://ü_b.example"}}}},
+		{"cors-origins", api.Config{CallConfig: api.CallConfig{CORSOrigins: []string{"https://a.example:99999", "https://ü_b.example"}}}},
 	} {
 		c.cfg.NodeID = "n1"
 		for _, entry := range slices.Concat(c.cfg.Hosts, c.cfg.TrustedOrigins, c.cfg.CORSOrigins) {
@@ -49,7 +49,7 @@ func TestHostsAndOriginsThatNoRequestNamesAreUnused(t *testing.T) {
 			t.Errorf("%s: a server does not start with them: %v", c.setting, err)
 		}
 	}
-	if err := (api.Config{Hosts: []string{"a.example"}, TrustedOrigins: []string{"capacitor://localhost"}}).Unused(); err != nil {
+	if err := (api.Config{Hosts: []string{"a.example"}, CallConfig: api.CallConfig{TrustedOrigins: []string{"capacitor://localhost"}}}).Unused(); err != nil {
 		t.Error(err)
 	}
 }

@@ -4,17 +4,18 @@ import (
 	"encoding/json"
 	"net/http"
 
+	"github.com/holdfastdb/holdfast/api/internal/request"
 	"github.com/holdfastdb/holdfast/session"
 )
 
 // impersonate answers POST /api/sessions/impersonate/: a member of the staff gets a session as another user. The token is
 // in the body only, because a cookie would replace the staff member's own session.
-func (s *Server) impersonate(c *call) error {
-	request, _, err := c.impersonation()
+func (s *Server) impersonate(c *request.Call) error {
+	req, _, err := impersonation(c)
 	if err != nil {
 		return err
 	}
-	created, err := s.sessions.Impersonate(c.ctx, request)
+	created, err := s.sessions.Impersonate(c.Ctx, req)
 	if err != nil {
 		return err
 	}
@@ -22,58 +23,60 @@ func (s *Server) impersonate(c *call) error {
 }
 
 // checkImpersonation refuses a request that impersonate would refuse. The body can be read again.
-func (s *Server) checkImpersonation(c *call) error {
-	request, staff, err := c.impersonation()
+func (s *Server) checkImpersonation(c *request.Call) error {
+	if err := c.Authorize(); err != nil {
+		return err
+	}
+	req, staff, err := impersonation(c)
 	if err != nil {
 		return err
 	}
-	if err := request.Valid(); err != nil {
+	if err := req.Valid(); err != nil {
 		return err
 	}
-	view, err := s.sessions.Get(c.ctx, staff, session.Client{}, false, session.Consistency{})
+	view, err := s.sessions.Get(c.Ctx, staff, session.Client{}, false, session.Consistency{})
 	if err != nil {
 		return err
 	}
-	return request.Actor.Access(&view.Session).MayImpersonate()
+	return req.Actor.Access(&view.Session).MayImpersonate()
 }
 
 // impersonation reads the request, and returns it with the token of the staff member. The body can be read again.
-func (c *call) impersonation() (request session.Impersonate, staff session.Token, err error) {
-	who, _, err := c.identifyService()
+func impersonation(c *request.Call) (req session.Impersonate, staff session.Token, err error) {
+	if _, err := c.Consistency(); err != nil {
+		return req, staff, err
+	}
+	if !c.Caller.HasToken {
+		return req, staff, session.ErrInvalidRequest.With("the header Holdfast-Session is missing: it names the session of the staff member")
+	}
+	if !c.Caller.ValidToken {
+		return req, staff, session.ErrSessionInvalid
+	}
+	body, err := c.ReadBody(false)
 	if err != nil {
-		return request, staff, err
+		return req, staff, err
 	}
-	if !who.hasToken {
-		return request, staff, session.ErrInvalidRequest.With("the header Holdfast-Session is missing: it names the session of the staff member")
+	c.Unread(body)
+	if req, err = parseImpersonate(body); err != nil {
+		return req, staff, err
 	}
-	if !who.validToken {
-		return request, staff, session.ErrSessionInvalid
+	req.Lenient = prefersLenient(c)
+	if req.TenantID, err = c.Caller.KeyAccess().TenantOfNew(req.TenantID); err != nil {
+		return req, staff, err
 	}
-	body, err := c.readBody(false)
-	if err != nil {
-		return request, staff, err
+	if req.Actor, err = starter(c, len(req.Data) > 0); err != nil {
+		return req, staff, err
 	}
-	c.unread(body)
-	if request, err = parseImpersonate(body); err != nil {
-		return request, staff, err
-	}
-	request.Lenient = c.prefersLenient()
-	if request.TenantID, err = who.keyAccess().TenantOfNew(request.TenantID); err != nil {
-		return request, staff, err
-	}
-	if request.Actor, err = c.starter(&who, len(request.Data) > 0); err != nil {
-		return request, staff, err
-	}
-	request.Idempotency, err = c.idempotency(&who, body)
-	return request, who.token, err
+	req.Idempotency, err = c.Idempotency(body)
+	return req, c.Caller.Token, err
 }
 
 func parseImpersonate(body []byte) (session.Impersonate, error) {
-	var request session.Impersonate
-	err := readObject(body, members{
-		"user_id": &request.UserID, "tenant_id": &request.TenantID, "reason": &request.Reason, "lifetime": &request.Lifetime,
-		"data": (*json.RawMessage)(&request.Data), "writable_keys": &request.Writable,
-		"app": &request.Profile.App, "email": &request.Profile.Email, "name": &request.Profile.Name, "groups": &request.Profile.Groups,
+	var req session.Impersonate
+	err := request.ReadObject(body, request.Members{
+		"user_id": &req.UserID, "tenant_id": &req.TenantID, "reason": &req.Reason, "lifetime": &req.Lifetime,
+		"data": (*json.RawMessage)(&req.Data), "writable_keys": &req.Writable,
+		"app": &req.Profile.App, "email": &req.Profile.Email, "name": &req.Profile.Name, "groups": &req.Profile.Groups,
 	})
-	return request, err
+	return req, err
 }

@@ -3,28 +3,29 @@ package api
 import (
 	"net/http"
 
+	"github.com/holdfastdb/holdfast/api/internal/request"
 	"github.com/holdfastdb/holdfast/session"
 )
 
 // introspect answers POST /api/introspect/: for each token, whether its session is live, and the session.
-func (s *Server) introspect(c *call) error {
-	who, at, err := c.identifyForAll("introspection accepts the tokens of all users")
+func (s *Server) introspect(c *request.Call) error {
+	at, err := c.ForAllUsers("introspection accepts the tokens of all users")
 	if err != nil {
 		return err
 	}
-	request := session.Introspect{TenantID: who.key.Tenant, Consistency: at}
+	req := session.Introspect{TenantID: c.Caller.Key.Tenant, Consistency: at}
 	var texts []*string
-	if err := c.readMembers(members{"tokens": &texts, "touch": &request.Touch}); err != nil {
+	if err := c.ReadMembers(request.Members{"tokens": &texts, "touch": &req.Touch}); err != nil {
 		return err
 	}
-	if request.Tokens, err = parseTokens(texts); err != nil {
+	if req.Tokens, err = parseTokens(texts); err != nil {
 		return err
 	}
-	answered, err := s.sessions.Introspect(c.ctx, request)
+	answered, err := s.sessions.Introspect(c.Ctx, req)
 	if err != nil {
 		return err
 	}
-	c.index = answered.Index
+	c.Index = answered.Index
 	out := []byte(`{"results":[`)
 	for i := range answered.Results {
 		if i > 0 {
@@ -35,10 +36,10 @@ func (s *Server) introspect(c *call) error {
 			out = append(out, `{"active":false}`...)
 			continue
 		}
-		out = c.appendSession(append(out, `{"active":true,"session":`...), &one.Session, answered.Now, false)
+		out = appendSession(c, append(out, `{"active":true,"session":`...), &one.Session, answered.Now, false)
 		out = append(out, '}')
 	}
-	return c.answer(http.StatusOK, append(out, "]}\n"...))
+	return c.Respond(http.StatusOK, append(out, "]}\n"...))
 }
 
 // parseTokens parses the member "tokens". A malformed token, or null, becomes nil and is answered as not active.

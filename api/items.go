@@ -1,6 +1,7 @@
 package api
 
 import (
+	"cmp"
 	"context"
 	"crypto/sha256"
 	"encoding/base64"
@@ -12,24 +13,24 @@ import (
 	"unicode/utf8"
 
 	"github.com/holdfastdb/holdfast/api/auth"
+	"github.com/holdfastdb/holdfast/api/internal/request"
 	"github.com/holdfastdb/holdfast/session"
 )
 
-// itemsRequest reads the parts that all calls about items share: the caller, the consistency and the namespace. The caller
-// must have a service key.
-func (c *call) itemsRequest() (who caller, at session.Consistency, namespace string, err error) {
-	if who, at, err = c.identifyForAll("items belong to no session"); err == nil {
-		namespace, err = c.param("namespace")
+// itemsRequest reads the parts that all calls about items share: the consistency and the namespace.
+func itemsRequest(c *request.Call) (at session.Consistency, namespace string, err error) {
+	if at, err = c.ForAllUsers("items belong to no session"); err == nil {
+		namespace, err = c.Param("namespace")
 	}
-	return who, at, namespace, err
+	return at, namespace, err
 }
 
 // itemRequest is itemsRequest for a call about one item. It returns the item's name.
-func (c *call) itemRequest() (who caller, at session.Consistency, name session.ItemName, err error) {
-	if who, at, name.Namespace, err = c.itemsRequest(); err == nil {
-		name.Key, err = c.param("key")
+func itemRequest(c *request.Call) (at session.Consistency, name session.ItemName, err error) {
+	if at, name.Namespace, err = itemsRequest(c); err == nil {
+		name.Key, err = c.Param("key")
 	}
-	return who, at, name, err
+	return at, name, err
 }
 
 // itemWrite holds the parameters that all writes to one item share.
@@ -38,27 +39,27 @@ type itemWrite struct {
 	versions []uint64 // the versions that If-Match accepts
 }
 
-// itemWrite returns the parameters of a write to one item, and the request's body. The caller passes the function that reads
+// readWrite returns the parameters of a write to one item, and the request's body. The caller passes the function that reads
 // the body, such as itemBytes or noBody.
-func (c *call) itemWrite(body func() ([]byte, error)) (write itemWrite, content []byte, err error) {
-	who, _, name, err := c.itemRequest()
+func readWrite(c *request.Call, body func(*request.Call) ([]byte, error)) (write itemWrite, content []byte, err error) {
+	_, name, err := itemRequest(c)
 	if err != nil {
 		return write, nil, err
 	}
-	write.WriteItem = session.WriteItem{Actor: c.actor(&who), Name: name}
-	if write.If, write.versions, err = c.itemCondition(); err != nil {
+	write.WriteItem = session.WriteItem{Actor: c.Actor(), Name: name}
+	if write.If, write.versions, err = itemCondition(c); err != nil {
 		return write, nil, err
 	}
-	if content, err = body(); err != nil {
+	if content, err = body(c); err != nil {
 		return write, nil, err
 	}
-	write.Idempotency, err = c.idempotency(&who, content)
+	write.Idempotency, err = c.Idempotency(content)
 	return write, content, err
 }
 
 // tryItemVersions tries a write with each version in If-Match until one matches.
 func tryItemVersions[T any](w itemWrite, write func(session.WriteItem) (T, error)) (T, error) {
-	return tryVersions(w.versions, func(version uint64) (T, error) {
+	return request.TryVersions(w.versions, func(version uint64) (T, error) {
 		w.If.Version = version
 		return write(w.WriteItem)
 	})
@@ -66,14 +67,14 @@ func tryItemVersions[T any](w itemWrite, write func(session.WriteItem) (T, error
 
 // itemCondition returns the condition in If-Match and If-None-Match of a write, and the versions that If-Match accepts.
 // It leaves Condition.Version unset, because tryItemVersions tries these versions one after the other.
-func (c *call) itemCondition() (cond session.Condition, versions []uint64, err error) {
-	if versions, err = c.ifMatch(etagForms{bare: true}); err != nil {
+func itemCondition(c *request.Call) (cond session.Condition, versions []uint64, err error) {
+	if versions, err = c.IfMatch(request.ETagForms{Bare: true}); err != nil {
 		return cond, nil, err
 	}
-	cond.Present = c.r.Header[headerIfMatch] != nil
-	text, there, err := c.header(headerIfNoneMatch)
+	cond.Present = c.Request.Header[request.HeaderIfMatch] != nil
+	text, there, err := c.HeaderValue(request.HeaderIfNoneMatch)
 	if err == nil && there {
-		_, cond.Absent, _ = parseTags(text)
+		_, cond.Absent, _ = request.ParseTags(text)
 		if !cond.Absent {
 			err = session.ErrInvalidRequest.With("the header If-None-Match of a write must be *")
 		}
@@ -81,20 +82,20 @@ func (c *call) itemCondition() (cond session.Condition, versions []uint64, err e
 	return cond, versions, err
 }
 
-// noBody is the argument of itemWrite for calls without a body. A body that is sent anyway is ignored.
-func noBody() ([]byte, error) { return nil, nil }
+// noBody is the argument of readWrite for calls without a body. A body that is sent anyway is ignored.
+func noBody(*request.Call) ([]byte, error) { return nil, nil }
 
 // itemBytes reads the value of an item: any bytes, stored unchanged.
-func (c *call) itemBytes() ([]byte, error) {
-	if c.r.Header[headerContentCode] != nil {
+func itemBytes(c *request.Call) ([]byte, error) {
+	if c.Request.Header[request.HeaderContentCode] != nil {
 		return nil, session.ErrUnsupportedMediaType.With("the value must not have a Content-Encoding")
 	}
-	return c.readAll()
+	return c.ReadAll()
 }
 
-// ttl reads Holdfast-TTL, which is required.
-func (c *call) ttl() (time.Duration, error) {
-	text, _, err := c.header(headerTTL)
+// readTTL reads Holdfast-TTL, which is required.
+func readTTL(c *request.Call) (time.Duration, error) {
+	text, _, err := c.HeaderValue(request.HeaderTTL)
 	if err != nil {
 		return 0, err
 	}
@@ -106,210 +107,206 @@ func (c *call) ttl() (time.Duration, error) {
 }
 
 // itemHeaders sets the headers that describe an item.
-func (c *call) itemHeaders(v *session.ItemView) {
-	c.index = v.Index
-	c.set(headerETag, `"`+strconv.FormatUint(v.Item.Version, 10)+`"`)
-	c.set(headerTTL, strconv.FormatInt(wholeSeconds(v.Item.ExpiresAt.Sub(v.Now)), 10))
+func itemHeaders(c *request.Call, v *session.ItemView) {
+	c.Index = v.Index
+	c.SetHeader(request.HeaderETag, `"`+strconv.FormatUint(v.Item.Version, 10)+`"`)
+	c.SetHeader(request.HeaderTTL, strconv.FormatInt(request.WholeSeconds(v.Item.ExpiresAt.Sub(v.Now)), 10))
 	if !v.Item.Session.IsZero() {
-		c.set(headerSessionID, v.Item.Session.String())
+		c.SetHeader(request.HeaderSessionID, v.Item.Session.String())
 	}
 }
 
 // answerValue sends an item's value with its stored Content-Type.
-func (c *call) answerValue(v *session.ItemView) error {
-	c.index = v.Index
-	if v.Item.ContentType == "" {
-		c.w.Header()[headerContentType] = octets
-	} else {
-		c.set(headerContentType, v.Item.ContentType)
-	}
-	return c.send(http.StatusOK, v.Item.Value)
+func answerValue(c *request.Call, v *session.ItemView) error {
+	c.Index = v.Index
+	c.SetHeader(request.HeaderContentType, cmp.Or(v.Item.ContentType, "application/octet-stream"))
+	return c.Send(http.StatusOK, v.Item.Value)
 }
 
 // getItem answers GET and HEAD /api/items/:namespace/:key/.
-func (s *Server) getItem(c *call) error {
-	_, at, name, err := c.itemRequest()
+func (s *Server) getItem(c *request.Call) error {
+	at, name, err := itemRequest(c)
 	if err != nil {
 		return err
 	}
-	view, err := s.services.Items.GetItem(c.ctx, name, at)
+	view, err := s.services.Items.GetItem(c.Ctx, name, at)
 	if err != nil {
 		return err
 	}
-	same, err := c.ifNoneMatch(etagForms{bare: true}, view.Item.Version)
+	same, err := c.IfNoneMatch(request.ETagForms{Bare: true}, view.Item.Version)
 	if err != nil {
 		return err
 	}
-	c.itemHeaders(&view)
+	itemHeaders(c, &view)
 	if same {
-		c.head(http.StatusNotModified)
+		c.WriteHeader(http.StatusNotModified)
 		return nil
 	}
-	return c.answerValue(&view)
+	return answerValue(c, &view)
 }
 
 // putItem answers PUT /api/items/:namespace/:key/.
-func (s *Server) putItem(c *call) error {
-	write, value, err := c.itemWrite(c.itemBytes)
+func (s *Server) putItem(c *request.Call) error {
+	write, value, err := readWrite(c, itemBytes)
 	if err != nil {
 		return err
 	}
 	content := session.Content{Value: value}
-	if content.TTL, err = c.ttl(); err != nil {
+	if content.TTL, err = readTTL(c); err != nil {
 		return err
 	}
-	if content.ContentType, _, err = c.header(headerContentType); err != nil {
+	if content.ContentType, _, err = c.HeaderValue(request.HeaderContentType); err != nil {
 		return err
 	}
-	if content.Owner, err = c.owner(); err != nil {
+	if content.Owner, err = readOwner(c); err != nil {
 		return err
 	}
-	login, err := c.itemLogin()
+	login, err := itemLogin(c)
 	if err != nil {
 		return err
 	}
 	view, err := tryItemVersions(write, func(w session.WriteItem) (session.ItemView, error) {
-		return s.services.Items.PutItem(c.ctx, session.PutItem{WriteItem: w, Content: content, Login: login})
+		return s.services.Items.PutItem(c.Ctx, session.PutItem{WriteItem: w, Content: content, Login: login})
 	})
-	if session.CodeOf(err) == session.CodeSessionLimit && login != nil { // so that noteRefusedLogin knows the user
-		c.login = &auth.Login{UserID: login.UserID, TenantID: session.TenantOf(write.Actor.TenantID)}
+	if session.CodeOf(err) == session.CodeSessionLimit && login != nil { // so that NoteRefusedLogin knows the user
+		c.Applicant = &auth.Login{UserID: login.UserID, TenantID: session.TenantOf(write.Actor.TenantID)}
 	}
 	if err != nil {
 		return err
 	}
-	c.itemHeaders(&view)
-	c.reportWrite(view.Index)
+	itemHeaders(c, &view)
+	c.ReportWrite(view.Index)
 	if view.New {
-		return c.send(http.StatusCreated, nil)
+		return c.Send(http.StatusCreated, nil)
 	}
-	return c.send(http.StatusOK, nil)
+	return c.Send(http.StatusOK, nil)
 }
 
 // touchItem answers POST /api/items/:namespace/:key/touch/.
-func (s *Server) touchItem(c *call) error {
-	write, _, err := c.itemWrite(noBody)
+func (s *Server) touchItem(c *request.Call) error {
+	write, _, err := readWrite(c, noBody)
 	if err != nil {
 		return err
 	}
-	ttl, err := c.ttl()
+	ttl, err := readTTL(c)
 	if err != nil {
 		return err
 	}
 	view, err := tryItemVersions(write, func(w session.WriteItem) (session.ItemView, error) {
-		return s.services.Items.TouchItem(c.ctx, session.TouchItem{WriteItem: w, TTL: ttl})
+		return s.services.Items.TouchItem(c.Ctx, session.TouchItem{WriteItem: w, TTL: ttl})
 	})
 	if err != nil {
 		return err
 	}
-	c.itemHeaders(&view)
-	c.reportWrite(view.Index)
-	return c.noContent()
+	itemHeaders(c, &view)
+	c.ReportWrite(view.Index)
+	return c.NoContent()
 }
 
 // takeItem answers POST /api/items/:namespace/:key/take/.
-func (s *Server) takeItem(c *call) error {
-	write, _, err := c.itemWrite(noBody)
+func (s *Server) takeItem(c *request.Call) error {
+	write, _, err := readWrite(c, noBody)
 	if err != nil {
 		return err
 	}
-	view, err := tryItemVersions(write, func(w session.WriteItem) (session.ItemView, error) { return s.services.Items.TakeItem(c.ctx, w) })
+	view, err := tryItemVersions(write, func(w session.WriteItem) (session.ItemView, error) { return s.services.Items.TakeItem(c.Ctx, w) })
 	if err != nil {
 		return err
 	}
-	c.reportWrite(view.Index)
-	return c.answerValue(&view)
+	c.ReportWrite(view.Index)
+	return answerValue(c, &view)
 }
 
 // incrementItem answers POST /api/items/:namespace/:key/increment/.
-func (s *Server) incrementItem(c *call) error {
-	write, body, err := c.itemWrite(func() ([]byte, error) { return c.readBody(false) })
+func (s *Server) incrementItem(c *request.Call) error {
+	write, body, err := readWrite(c, func(*request.Call) ([]byte, error) { return c.ReadBody(false) })
 	if err != nil {
 		return err
 	}
 	increment := session.IncrementItem{By: 1}
-	if err := readObject(body, members{"by": &increment.By}); err != nil {
+	if err := request.ReadObject(body, request.Members{"by": &increment.By}); err != nil {
 		return err
 	}
-	if increment.TTL, err = c.ttl(); err != nil {
+	if increment.TTL, err = readTTL(c); err != nil {
 		return err
 	}
-	if increment.Owner, err = c.owner(); err != nil {
+	if increment.Owner, err = readOwner(c); err != nil {
 		return err
 	}
 	view, err := tryItemVersions(write, func(w session.WriteItem) (session.ItemView, error) {
 		increment.WriteItem = w
-		return s.services.Items.IncrementItem(c.ctx, increment)
+		return s.services.Items.IncrementItem(c.Ctx, increment)
 	})
 	if err != nil {
 		return err
 	}
-	c.itemHeaders(&view)
-	c.reportWrite(view.Index)
-	return c.answer(http.StatusOK, append(append([]byte(`{"value":`), view.Item.Value...), "}\n"...))
+	itemHeaders(c, &view)
+	c.ReportWrite(view.Index)
+	return c.Respond(http.StatusOK, append(append([]byte(`{"value":`), view.Item.Value...), "}\n"...))
 }
 
 // deleteItem answers DELETE /api/items/:namespace/:key/. Deleting an item that does not exist is answered with 204 too.
-func (s *Server) deleteItem(c *call) error {
-	write, _, err := c.itemWrite(noBody)
+func (s *Server) deleteItem(c *request.Call) error {
+	write, _, err := readWrite(c, noBody)
 	if err != nil {
 		return err
 	}
-	outcome, err := tryItemVersions(write, func(w session.WriteItem) (session.Outcome, error) { return s.services.Items.DeleteItem(c.ctx, w) })
+	outcome, err := tryItemVersions(write, func(w session.WriteItem) (session.Outcome, error) { return s.services.Items.DeleteItem(c.Ctx, w) })
 	if err != nil {
 		return err
 	}
-	c.reportWrite(outcome.Index)
-	return c.noContent()
+	c.ReportWrite(outcome.Index)
+	return c.NoContent()
 }
 
 // listItems answers GET /api/items/:namespace/.
-func (s *Server) listItems(c *call) error {
-	_, at, namespace, err := c.itemsRequest()
+func (s *Server) listItems(c *request.Call) error {
+	at, namespace, err := itemsRequest(c)
 	if err != nil {
 		return err
 	}
-	owner, _, err := c.query("owner")
+	owner, _, err := c.Query("owner")
 	if err != nil {
 		return err
 	}
-	request := session.ListItems{Consistency: at, Namespace: namespace, Owner: StoredOwner(owner)}
-	if request.Limit, request.Cursor, err = c.page(); err != nil {
+	req := session.ListItems{Consistency: at, Namespace: namespace, Owner: StoredOwner(owner)}
+	if req.Limit, req.Cursor, err = c.Paging(); err != nil {
 		return err
 	}
-	page, err := s.services.Items.ListItems(c.ctx, request)
+	page, err := s.services.Items.ListItems(c.Ctx, req)
 	if err != nil {
 		return err
 	}
-	c.index = page.Index
-	body := appendTexts([]byte(`{"keys":`), page.Keys)
+	c.Index = page.Index
+	body := request.AppendTexts([]byte(`{"keys":`), page.Keys)
 	if page.Next != "" {
-		body = appendString(append(body, `,"next":`...), page.Next)
+		body = request.AppendString(append(body, `,"next":`...), page.Next)
 	}
-	return c.answer(http.StatusOK, append(body, "}\n"...))
+	return c.Respond(http.StatusOK, append(body, "}\n"...))
 }
 
 // deleteItems answers DELETE /api/items/:namespace/?owner=. It waits for all nodes, because session stores log users out with it.
-func (s *Server) deleteItems(c *call) error {
-	who, _, namespace, err := c.itemsRequest()
+func (s *Server) deleteItems(c *request.Call) error {
+	_, namespace, err := itemsRequest(c)
 	if err != nil {
 		return err
 	}
-	owner, _, err := c.query("owner")
+	owner, _, err := c.Query("owner")
 	if err != nil {
 		return err
 	}
-	request := session.DeleteItems{Actor: c.actor(&who), Namespace: namespace, Owner: StoredOwner(owner)}
-	if err := c.noIfMatch(); err != nil {
+	req := session.DeleteItems{Actor: c.Actor(), Namespace: namespace, Owner: StoredOwner(owner)}
+	if err := c.NoIfMatch(); err != nil {
 		return err
 	}
-	if request.Idempotency, err = c.idempotency(&who, nil); err != nil {
+	if req.Idempotency, err = c.Idempotency(nil); err != nil {
 		return err
 	}
-	outcome, err := s.services.Items.DeleteItems(c.ctx, request)
+	outcome, err := s.services.Items.DeleteItems(c.Ctx, req)
 	if err != nil {
 		return err
 	}
-	return c.answerCount("deleted", outcome, s.awaitNodes(c, outcome.Index, false))
+	return c.RespondCount("deleted", outcome, c.AwaitNodes(outcome.Index, false))
 }
 
 // Items is the part of Sessions that stores items: values with a time to live, which the session stores of web
@@ -338,12 +335,12 @@ type Items interface {
 	DeleteItems(ctx context.Context, c session.DeleteItems) (session.Outcome, error)
 }
 
-// owner reads the owner of an item. The query parameter takes precedence over the header, because HTTP removes spaces
+// readOwner reads the owner of an item. The query parameter takes precedence over the header, because HTTP removes spaces
 // around a header's value and does not allow every character in it.
-func (c *call) owner() (string, error) {
-	owner, there, err := c.query("owner")
+func readOwner(c *request.Call) (string, error) {
+	owner, there, err := c.Query("owner")
 	if err == nil && !there {
-		owner, _, err = c.header(headerOwner)
+		owner, _, err = c.HeaderValue(request.HeaderOwner)
 	}
 	return StoredOwner(owner), err
 }

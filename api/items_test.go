@@ -11,6 +11,7 @@ import (
 
 	"github.com/holdfastdb/holdfast/api"
 	. "github.com/holdfastdb/holdfast/api/internal/apitest"
+	"github.com/holdfastdb/holdfast/api/internal/request"
 	"github.com/holdfastdb/holdfast/session"
 )
 
@@ -179,7 +180,7 @@ func TestWhatAPutMustBring(t *testing.T) {
 	put("x", TTL(60), "Content-Type: "+strings.Repeat("t", 257)).WantCode(400, "invalid_request")
 	put("x", TTL(60), "Content-Encoding: gzip").WantCode(415, "unsupported_media_type")
 	put(strings.Repeat("x", session.MaxItemBytes+1), TTL(60)).WantCode(413, "payload_too_large")
-	put(strings.Repeat("x", api.MaxBodyBytes+1), TTL(60)).WantCode(413, "payload_too_large")
+	put(strings.Repeat("x", request.MaxBodyBytes+1), TTL(60)).WantCode(413, "payload_too_large")
 	put(strings.Repeat("x", session.MaxItemBytes), TTL(34560000)).Want(200)
 	n.Sessions.FailWith(session.ErrUpgradePending)
 	put("x", TTL(60)).WantCode(503, "upgrade_pending").WantHeader("Retry-After", "5")

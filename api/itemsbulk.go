@@ -10,25 +10,26 @@ import (
 	"strconv"
 	"time"
 
+	"github.com/holdfastdb/holdfast/api/internal/request"
 	"github.com/holdfastdb/holdfast/session"
 )
 
 // putItems answers POST /api/items/:namespace/: several items in one call, for imports. This avoids one HTTP request
 // for each item. Each item is still a separate write, but the leader can append many writes to the log together.
-func (s *Server) putItems(c *call) error {
-	who, _, namespace, err := c.itemsRequest()
+func (s *Server) putItems(c *request.Call) error {
+	_, namespace, err := itemsRequest(c)
 	if err != nil {
 		return err
 	}
-	shared := session.WriteItem{Actor: c.actor(&who), Name: session.ItemName{Namespace: namespace}}
+	shared := session.WriteItem{Actor: c.Actor(), Name: session.ItemName{Namespace: namespace}}
 	var versions []uint64
-	if shared.If, versions, err = c.itemCondition(); err != nil {
+	if shared.If, versions, err = itemCondition(c); err != nil {
 		return err
 	}
 	if versions[0] != 0 {
 		return session.ErrInvalidRequest.With("the header If-Match must be * in a call for several items, because each has its own version")
 	}
-	body, err := c.readBody(false)
+	body, err := c.ReadBody(false)
 	if err != nil {
 		return err
 	}
@@ -36,18 +37,18 @@ func (s *Server) putItems(c *call) error {
 	if err != nil {
 		return err
 	}
-	id, err := c.idempotency(&who, body)
+	id, err := c.Idempotency(body)
 	if err != nil {
 		return err
 	}
 	for i := range puts {
 		puts[i].Idempotency = itemIdempotency(id, i)
 	}
-	results, err := s.services.Items.PutItems(c.ctx, puts)
+	results, err := s.services.Items.PutItems(c.Ctx, puts)
 	if err != nil {
 		return err
 	}
-	return c.answerPuts(results)
+	return answerPuts(c, results)
 }
 
 // itemIdempotency returns the hashes by which a repetition of the i-th item of a call is recognised. Each item needs
@@ -58,14 +59,14 @@ func itemIdempotency(id *session.Idempotency, i int) *session.Idempotency {
 	}
 	own := *id
 	scope := sha256.New()
-	hashParts(scope, string(id.Scope[:]), strconv.Itoa(i))
+	request.HashParts(scope, string(id.Scope[:]), strconv.Itoa(i))
 	scope.Sum(own.Scope[:0])
 	return &own
 }
 
 // answerPuts answers with a result for each item: it was written, or its condition did not hold. Any other error fails the
 // whole call, which the client may repeat.
-func (c *call) answerPuts(results []session.PutResult) error {
+func answerPuts(c *request.Call, results []session.PutResult) error {
 	var failed error
 	written := false
 	body := []byte(`{"results":[`)
@@ -88,15 +89,15 @@ func (c *call) answerPuts(results []session.PutResult) error {
 		if i > 0 {
 			body = append(body, ',')
 		}
-		body = appendInt(append(body, `{"status":`...), int64(status))
+		body = request.AppendInt(append(body, `{"status":`...), int64(status))
 		at := session.IndexOf(r.Err)
 		if r.Err == nil {
 			written, at = true, r.View.Index
 			body = append(strconv.AppendUint(append(body, `,"etag":"\"`...), r.View.Item.Version, 10), `\""`...)
 		}
 		body = append(body, '}')
-		if at.Index > c.index.Index {
-			c.index = at
+		if at.Index > c.Index.Index {
+			c.Index = at
 		}
 	}
 	if failed != nil && written {
@@ -105,14 +106,14 @@ func (c *call) answerPuts(results []session.PutResult) error {
 	if failed != nil {
 		return failed
 	}
-	c.reportWrite(c.index)
-	return c.answer(http.StatusOK, append(body, "]}\n"...))
+	c.ReportWrite(c.Index)
+	return c.Respond(http.StatusOK, append(body, "]}\n"...))
 }
 
 // parseItems parses {"items":[…]}. If one item is invalid, none is written.
 func parseItems(body []byte, shared session.WriteItem) ([]session.PutItem, error) {
 	var items []json.RawMessage
-	err := readObject(body, members{"items": &items})
+	err := request.ReadObject(body, request.Members{"items": &items})
 	switch {
 	case err != nil:
 		return nil, err
@@ -147,7 +148,7 @@ func parseItem(raw json.RawMessage, put *session.PutItem) error {
 		return session.ErrInvalidRequest.With("it must be an object")
 	}
 	var seconds int64
-	err := readObject(raw, members{
+	err := request.ReadObject(raw, request.Members{
 		"key": &put.Name.Key, "value": &put.Value, "ttl": &seconds, "owner": &put.Owner, "content_type": &put.ContentType,
 	})
 	put.TTL = time.Duration(max(0, min(seconds, math.MaxInt32))) * time.Second

@@ -4,12 +4,13 @@ import (
 	"cmp"
 	"net/url"
 
+	"github.com/holdfastdb/holdfast/api/internal/request"
 	"github.com/holdfastdb/holdfast/session"
 )
 
 // itemLogin reads Holdfast-Login. It returns nil without that header, and ignores the fields of later releases.
-func (c *call) itemLogin() (*session.ItemLogin, error) {
-	text, there, err := c.header(headerLogin)
+func itemLogin(c *request.Call) (*session.ItemLogin, error) {
+	text, there, err := c.HeaderValue(request.HeaderLogin)
 	if err != nil || !there {
 		return nil, err
 	}
@@ -24,25 +25,25 @@ func (c *call) itemLogin() (*session.ItemLogin, error) {
 }
 
 // linkItem answers POST /api/items/:namespace/:key/link/.
-func (s *Server) linkItem(c *call) error {
-	write, _, err := c.itemWrite(noBody)
+func (s *Server) linkItem(c *request.Call) error {
+	write, _, err := readWrite(c, noBody)
 	if err != nil {
 		return err
 	}
-	login, err := c.itemLogin()
+	login, err := itemLogin(c)
 	if err != nil {
 		return err
 	}
 	view, err := tryItemVersions(write, func(w session.WriteItem) (session.ItemView, error) {
-		return s.services.Items.LinkItem(c.ctx, w, *cmp.Or(login, &session.ItemLogin{}))
+		return s.services.Items.LinkItem(c.Ctx, w, *cmp.Or(login, &session.ItemLogin{}))
 	})
 	if err != nil {
 		return err
 	}
-	c.itemHeaders(&view)
+	itemHeaders(c, &view)
 	adopted := session.Outcome{Index: view.Index}
 	if view.New {
 		adopted.Count = 1
 	}
-	return c.answerCount("adopted", adopted, nil)
+	return c.RespondCount("adopted", adopted, nil)
 }

@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"github.com/holdfastdb/holdfast/api/auth"
+	"github.com/holdfastdb/holdfast/api/internal/request"
 	"github.com/holdfastdb/holdfast/session"
 )
 
@@ -73,24 +74,24 @@ func (k *ListedKey) hash() session.KeyHash {
 }
 
 // forKeys turns a function about the cluster's keys into a handler.
-func forKeys(handle func(*Server, *call) error) func(*Server, *call) error {
-	return func(s *Server, c *call) error {
+func (s *Server) forKeys(handle func(*request.Call) error) func(*request.Call) error {
+	return func(c *request.Call) error {
 		if s.cfg.StoredKeys == nil || s.cfg.KeyFiles == nil {
 			return session.ErrNotFound.With("this node stores no keys")
 		}
-		return handle(s, c)
+		return handle(c)
 	}
 }
 
 // keyFiles asks all members for the keys in their files. A member that is cut off costs a part of the request's time only.
-func (s *Server) keyFiles(c *call) []KeyFile {
-	ctx, cancel := context.WithTimeout(c.ctx, s.cfg.RequestTimeout/4)
+func (s *Server) keyFiles(c *request.Call) []KeyFile {
+	ctx, cancel := context.WithTimeout(c.Ctx, s.cfg.RequestTimeout/4)
 	defer cancel()
 	return s.cfg.KeyFiles(ctx)
 }
 
 // listKeys answers GET /cluster/keys/.
-func (s *Server) listKeys(c *call) error {
+func (s *Server) listKeys(c *request.Call) error {
 	files := s.keyFiles(c)
 	answer := struct {
 		Keys    []ListedKey `json:"keys"`
@@ -101,7 +102,7 @@ func (s *Server) listKeys(c *call) error {
 			answer.Missing = append(answer.Missing, f.Node)
 		}
 	}
-	return c.answerJSON(http.StatusOK, answer)
+	return c.RespondJSON(http.StatusOK, answer)
 }
 
 // mergeKeys makes one list of all valid keys, sorted by their names.
@@ -149,11 +150,11 @@ func mergeKeys(stored *session.StoredKeys, files []KeyFile) []ListedKey {
 }
 
 // createKey answers POST /cluster/keys/. The client has made the key and sends only its hash, so that it can repeat the request.
-func (s *Server) createKey(c *call) error {
+func (s *Server) createKey(c *request.Call) error {
 	var role, hash, tenant string
 	var noTenant bool
 	var k auth.Key
-	err := c.readMembers(members{
+	err := c.ReadMembers(request.Members{
 		"name": &k.Name, "role": &role, "sha256": &hash, "tenant": &tenant, "no_tenant": &noTenant, "namespaces": &k.Namespaces, "no_flush": &k.NoFlush,
 	})
 	if err != nil {
@@ -166,36 +167,36 @@ func (s *Server) createKey(c *call) error {
 	if err != nil {
 		return session.ErrInvalidRequest.With("%v", err)
 	}
-	outcome, err := s.cfg.StoredKeys.CreateKey(c.ctx, session.CreateKey{Hash: k.Hash(), Key: session.StoredKey{
+	outcome, err := s.cfg.StoredKeys.CreateKey(c.Ctx, session.CreateKey{Hash: k.Hash(), Key: session.StoredKey{
 		Name: k.Name, Role: string(k.Role), TenantID: k.Tenant, Namespaces: k.Namespaces, NoFlush: k.NoFlush,
 	}})
 	if err != nil {
 		return err
 	}
-	c.index = outcome.Index
+	c.Index = outcome.Index
 	if _, _, err := s.keysEverywhere(c, outcome.Index); err != nil {
-		s.log.Warn("some nodes may not accept a new key yet", "key", k.Name, "error", err, "request_id", c.requestID)
+		c.Log().Warn("some nodes may not accept a new key yet", "key", k.Name, "error", err, "request_id", c.ID)
 	}
 	stored := s.cfg.StoredKeys.StoredKeys().ByHash[k.Hash()]
 	created := ListKey(auth.StoredKey(k.Hash(), &stored))
 	created.Source = sourceCluster
 	if outcome.Count == 0 {
-		return c.answerJSON(http.StatusOK, created)
+		return c.RespondJSON(http.StatusOK, created)
 	}
-	return c.answerJSON(http.StatusCreated, created)
+	return c.RespondJSON(http.StatusCreated, created)
 }
 
 // maxOperatorsNamed limits how many other operator keys a revocation names. One that is valid suffices.
 const maxOperatorsNamed = 16
 
 // revokeKey answers DELETE /cluster/keys/:sha256/, once no node accepts the key.
-func (s *Server) revokeKey(c *call) error {
-	hash, err := auth.ParseHash(c.params.ByName("sha256"))
+func (s *Server) revokeKey(c *request.Call) error {
+	hash, err := auth.ParseHash(c.Params.ByName("sha256"))
 	if err != nil {
 		return session.ErrInvalidRequest.With("%v", err)
 	}
-	request := session.RevokeKey{Hash: hash}
-	if request.Force, err = c.flag("force"); err != nil {
+	req := session.RevokeKey{Hash: hash}
+	if req.Force, err = c.Flag("force"); err != nil {
 		return err
 	}
 	stored := s.cfg.StoredKeys.StoredKeys()
@@ -205,20 +206,20 @@ func (s *Server) revokeKey(c *call) error {
 		for _, k := range f.Keys {
 			switch other := k.hash(); {
 			case other == hash:
-				known, request.Name, request.Role = true, k.Name, string(k.Role)
-			case k.Role == auth.RoleOperator && stored.ByHash[other].Revoked == 0 && len(request.Operators) < maxOperatorsNamed && !slices.Contains(request.Operators, other):
-				request.Operators = append(request.Operators, other)
+				known, req.Name, req.Role = true, k.Name, string(k.Role)
+			case k.Role == auth.RoleOperator && stored.ByHash[other].Revoked == 0 && len(req.Operators) < maxOperatorsNamed && !slices.Contains(req.Operators, other):
+				req.Operators = append(req.Operators, other)
 			}
 		}
 	}
 	if !known {
 		return session.ErrNotFound.With("neither the cluster nor a keys file has a key with this hash")
 	}
-	outcome, err := s.cfg.StoredKeys.RevokeKey(c.ctx, request)
+	outcome, err := s.cfg.StoredKeys.RevokeKey(c.Ctx, req)
 	if err != nil {
 		return err
 	}
-	c.index = outcome.Index
+	c.Index = outcome.Index
 	on, missing, err := s.keysEverywhere(c, outcome.Index)
 	if err != nil {
 		return session.ErrOutcomeUnknown.With("The key is revoked, but these nodes may accept it for a while: %s. Repeat the command until it succeeds.", strings.Join(missing, ", "))
@@ -228,7 +229,7 @@ func (s *Server) revokeKey(c *call) error {
 			"calls that need no majority, such as /cluster/status. Stop it until it can reach the other nodes, and repeat the command then.", strings.Join(unaware, ", "))
 	}
 	revoked := s.cfg.StoredKeys.StoredKeys().ByHash[hash]
-	return c.answerJSON(http.StatusOK, struct {
+	return c.RespondJSON(http.StatusOK, struct {
 		Name    string   `json:"name"`
 		SHA256  string   `json:"sha256"`
 		On      []string `json:"applied_on"`
@@ -239,9 +240,9 @@ func (s *Server) revokeKey(c *call) error {
 // keysEverywhere waits until every member has applied a change of the keys, or refuses all keys because it is cut off. It may
 // wait longer than RequestTimeout. A member refuses them only if it knows that the cluster decides about keys, so
 // keysEverywhere records which members know that.
-func (s *Server) keysEverywhere(c *call, index session.Index) (on, missing []string, err error) {
+func (s *Server) keysEverywhere(c *request.Call, index session.Index) (on, missing []string, err error) {
 	// The caller may have revoked its own key, which must not end the wait.
-	ctx, cancel := context.WithDeadline(context.Background(), c.started.Add(s.cfg.WriteTimeout-answerMargin))
+	ctx, cancel := context.WithDeadline(context.Background(), c.LastMoment())
 	defer cancel()
 	on, missing, err = s.cluster.Applied(ctx, index.Index)
 	before := s.cfg.StoredKeys.StoredKeys().Informed
@@ -249,7 +250,7 @@ func (s *Server) keysEverywhere(c *call, index session.Index) (on, missing []str
 		informed := append(slices.Clone(on), without(before, without(before, missing))...)
 		slices.Sort(informed)
 		if err := s.cfg.StoredKeys.NoteKeys(ctx, session.NoteKeys{Informed: informed}); err != nil {
-			s.log.Warn("a later revocation may need all nodes", "error", err, "request_id", c.requestID)
+			c.Log().Warn("a later revocation may need all nodes", "error", err, "request_id", c.ID)
 		}
 	}
 	return on, missing, err
@@ -262,13 +263,13 @@ func without(all, others []string) []string {
 
 // nameOfKey returns the name of the key in the path for the audit trail. If this node does not know the key, it looks into the keys
 // files of the others, but only for an operator: nobody else may cause requests to all members.
-func nameOfKey(s *Server, c *call) string {
-	hash, err := auth.ParseHash(c.params.ByName("sha256"))
+func (s *Server) nameOfKey(c *request.Call) string {
+	hash, err := auth.ParseHash(c.Params.ByName("sha256"))
 	if err != nil || s.cfg.Keys == nil {
 		return ""
 	}
 	name := s.cfg.Keys.NameOf(hash)
-	if name != "" || !c.operator || s.cfg.KeyFiles == nil {
+	if name != "" || !c.IsOperator() || s.cfg.KeyFiles == nil {
 		return name
 	}
 	for _, f := range s.keyFiles(c) {

@@ -9,41 +9,38 @@ import (
 
 	"github.com/holdfastdb/holdfast/api/auth"
 	"github.com/holdfastdb/holdfast/api/device"
+	"github.com/holdfastdb/holdfast/api/internal/request"
 	"github.com/holdfastdb/holdfast/session"
 	"github.com/holdfastdb/holdfast/session/spelling"
 )
 
 // list answers GET /api/sessions/.
-func (s *Server) list(c *call) error {
-	who, err := c.identify()
+func (s *Server) list(c *request.Call) error {
+	req, err := listRequest(c)
 	if err != nil {
 		return err
 	}
-	request, err := c.listRequest(&who)
+	access, view, err := s.listAccess(c, &req)
 	if err != nil {
 		return err
 	}
-	access, view, err := s.listAccess(c, &who, &request)
-	if err != nil {
-		return err
-	}
-	if !access.AllUsers && request.TenantID != "" {
+	if !access.AllUsers && req.TenantID != "" {
 		return session.ErrForbidden.With("the sessions of a tenant need a service key without Holdfast-Session")
 	}
-	if request.UserID, err = access.User(request.UserID); err != nil {
+	if req.UserID, err = access.User(req.UserID); err != nil {
 		return err
 	}
-	if request.TenantID, err = access.Tenant(request.TenantID); err != nil {
+	if req.TenantID, err = access.Tenant(req.TenantID); err != nil {
 		return err
 	}
-	if !access.AllUsers && request.UserID == "" { // an anonymous session belongs to no user, so it lists only itself
+	if !access.AllUsers && req.UserID == "" { // an anonymous session belongs to no user, so it lists only itself
 		return s.answerPage(c, session.Page{Sessions: []session.Session{view.Session}, Now: view.Now, Index: view.Index}, access, nil)
 	}
-	page, err := s.sessions.List(c.ctx, request)
+	page, err := s.sessions.List(c.Ctx, req)
 	if err != nil {
 		return err
 	}
-	owned, err := s.ownedItems(c, &who, request.UserID, page.Index)
+	owned, err := s.ownedItems(c, req.UserID, page.Index)
 	if err != nil {
 		return err
 	}
@@ -52,58 +49,58 @@ func (s *Server) list(c *call) error {
 
 // listAccess checks the credentials of a list, which is the only read that accepts a login JWT. The view is that of the caller's
 // session, if it has one.
-func (s *Server) listAccess(c *call, who *caller, request *session.List) (session.Access, *session.View, error) {
+func (s *Server) listAccess(c *request.Call, req *session.List) (session.Access, *session.View, error) {
 	switch {
-	case who.credential == credentialLogin:
-		err := s.sessions.CheckLogin(c.ctx, sessionLogin(who), request.Consistency)
-		return c.rechecked(who).Access(nil), nil, err
-	case who.credential == credentialKey && !who.hasToken:
-		return who.keyAccess(), nil, c.searchRequest(who, request)
+	case c.Caller.Credential == request.CredentialLogin:
+		err := s.sessions.CheckLogin(c.Ctx, c.Caller.Login.Proof(), req.Consistency)
+		return s.rechecked(c).Access(nil), nil, err
+	case c.Caller.KeyAlone():
+		return c.Caller.KeyAccess(), nil, searchRequest(c, req)
 	}
-	access, view, err := s.sessionAccess(c, who)
-	request.Consistency = session.Consistency{AtLeast: view.Index} // the session was read with the requested consistency
+	access, view, err := s.sessionAccess(c)
+	req.Consistency = session.Consistency{AtLeast: view.Index} // the session was read with the requested consistency
 	return access, view, err
 }
 
 // listRequest reads the query parameters of a list.
-func (c *call) listRequest(who *caller) (request session.List, err error) {
-	if request.Consistency, err = c.consistency(who); err != nil {
-		return request, err
+func listRequest(c *request.Call) (req session.List, err error) {
+	if req.Consistency, err = c.Consistency(); err != nil {
+		return req, err
 	}
-	if request.UserID, _, err = c.query("user_id"); err != nil {
-		return request, err
+	if req.UserID, _, err = c.Query("user_id"); err != nil {
+		return req, err
 	}
-	if request.TenantID, _, err = c.query("tenant_id"); err != nil {
-		return request, err
+	if req.TenantID, _, err = c.Query("tenant_id"); err != nil {
+		return req, err
 	}
-	if err = errors.Join(session.ValidUserID(request.UserID), session.ValidTenantID(request.TenantID)); err != nil {
-		return request, err
+	if err = errors.Join(session.ValidUserID(req.UserID), session.ValidTenantID(req.TenantID)); err != nil {
+		return req, err
 	}
-	request.Limit, request.Cursor, err = c.page()
-	return request, err
+	req.Limit, req.Cursor, err = c.Paging()
+	return req, err
 }
 
 // searchRequest reads the parameters that only a key without Holdfast-Session may send. A service key must name a person or a
 // tenant: a backend that does not know its user must not get the sessions of all users.
-func (c *call) searchRequest(who *caller, request *session.List) (err error) {
-	if request.Profile.Email, err = c.profileParameter("email"); err != nil {
+func searchRequest(c *request.Call, req *session.List) (err error) {
+	if req.Profile.Email, err = profileParameter(c, "email"); err != nil {
 		return err
 	}
-	if request.Profile.Name, err = c.profileParameter("name"); err != nil {
+	if req.Profile.Name, err = profileParameter(c, "name"); err != nil {
 		return err
 	}
-	listsAll := request.UserID == "" && request.TenantID == "" && request.Profile.IsZero()
-	if who.key.Role == auth.RoleService && session.TenantOf(who.key.Tenant) == "" && listsAll {
+	listsAll := req.UserID == "" && req.TenantID == "" && req.Profile.IsZero()
+	if c.Caller.Key.Role == auth.RoleService && session.TenantOf(c.Caller.Key.Tenant) == "" && listsAll {
 		return session.ErrInvalidRequest.With("a service key without Holdfast-Session needs ?user_id=, ?tenant_id=, ?email=, or ?name=; " +
 			"support and operator keys also list the sessions of all users")
 	}
-	request.Match, err = c.deviceFilter()
+	req.Match, err = deviceFilter(c)
 	return err
 }
 
 // profileParameter reads ?email= or ?name=. It rejects an empty value, because a script with an unset variable would find everyone.
-func (c *call) profileParameter(name string) (string, error) {
-	value, there, err := c.query(name)
+func profileParameter(c *request.Call, name string) (string, error) {
+	value, there, err := c.Query(name)
 	if err == nil && there && value == "" {
 		return "", session.ErrInvalidRequest.With("the parameter %s is empty: give it a value, or leave it out", name)
 	}
@@ -112,8 +109,8 @@ func (c *call) profileParameter(name string) (string, error) {
 
 // answerPage sends a list. The caller's session is as its token may read it: after a step-up, an old token still reads the
 // old login.
-func (s *Server) answerPage(c *call, page session.Page, access session.Access, moreFields []byte) error {
-	c.index = page.Index
+func (s *Server) answerPage(c *request.Call, page session.Page, access session.Access, moreFields []byte) error {
+	c.Index = page.Index
 	body := []byte(`{"sessions":[`)
 	for i := range page.Sessions {
 		if i > 0 {
@@ -124,11 +121,11 @@ func (s *Server) answerPage(c *call, page session.Page, access session.Access, m
 		if current {
 			x.Auth = access.Own.Auth
 		}
-		body = c.appendSession(body, x, page.Now, current)
+		body = appendSession(c, body, x, page.Now, current)
 	}
 	body = append(append(body, ']'), moreFields...)
 	if page.Next != "" {
-		body = appendString(append(body, `,"next":`...), page.Next)
+		body = request.AppendString(append(body, `,"next":`...), page.Next)
 	}
 	if page.Total > 0 {
 		body = strconv.AppendUint(append(body, `,"total":`...), page.Total, 10)
@@ -136,20 +133,20 @@ func (s *Server) answerPage(c *call, page session.Page, access session.Access, m
 	if page.SearchedTo != 0 {
 		body = appendTime(append(body, `,"searched_to":`...), page.SearchedTo)
 	}
-	return c.answer(http.StatusOK, append(body, "}\n"...))
+	return c.Respond(http.StatusOK, append(body, "}\n"...))
 }
 
 // deviceFilter reads ?address=, ?device= and ?label= of a list of sessions. It returns nil if none of them was sent.
-func (c *call) deviceFilter() (func(*session.Device) bool, error) {
-	address, _, err := c.query("address")
+func deviceFilter(c *request.Call) (func(*session.Device) bool, error) {
+	address, _, err := c.Query("address")
 	if err != nil {
 		return nil, err
 	}
-	program, _, err := c.query("device")
+	program, _, err := c.Query("device")
 	if err != nil {
 		return nil, err
 	}
-	label, _, err := c.query("label")
+	label, _, err := c.Query("label")
 	if err != nil || address+program+label == "" {
 		return nil, err
 	}

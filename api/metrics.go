@@ -12,6 +12,7 @@ import (
 	"github.com/prometheus/client_golang/prometheus"
 
 	"github.com/holdfastdb/holdfast/api/figures"
+	"github.com/holdfastdb/holdfast/api/internal/request"
 	"github.com/holdfastdb/holdfast/session"
 )
 
@@ -20,7 +21,7 @@ type metrics struct {
 	inFlight atomic.Int64
 	streams  atomic.Int64
 	requests *prometheus.CounterVec
-	limited  *prometheus.CounterVec
+	routes   map[*request.Route]*routeMetrics
 	problems map[session.Code]prometheus.Counter
 	figures  *figures.Requests
 }
@@ -30,26 +31,22 @@ type metrics struct {
 type routeMetrics struct {
 	durations [2]prometheus.Observer                     // for the route's own method and for HEAD
 	counters  [2][500]atomic.Pointer[prometheus.Counter] // the second index is the status minus 100
+	inFigures bool                                       // the console's charts include the route
 }
 
-func newMetrics(registerer prometheus.Registerer, table []*route, connections func() int, counts *figures.Requests) (*metrics, error) {
+func newMetrics(registerer prometheus.Registerer, table []*request.Route, connections func() int, counts *figures.Requests) (*metrics, error) {
 	m := &metrics{
 		figures: cmp.Or(counts, new(figures.Requests)),
 		requests: prometheus.NewCounterVec(prometheus.CounterOpts{
 			Name: "holdfast_http_requests_total", Help: "Completed requests; code is the HTTP status.",
 		}, []string{"route", "method", "code"}),
-		limited: prometheus.NewCounterVec(prometheus.CounterOpts{
-			Name: "holdfast_http_rate_limited_total", Help: "Requests rejected with 429, by rate limit: requests, logins, or bad_tokens.",
-		}, []string{"limit"}),
+		routes:   make(map[*request.Route]*routeMetrics),
 		problems: make(map[session.Code]prometheus.Counter),
-	}
-	for by := range limitDetails {
-		m.limited.WithLabelValues(string(by))
 	}
 	problems := prometheus.NewCounterVec(prometheus.CounterOpts{
 		Name: "holdfast_http_problems_total", Help: "Error responses by error code.",
 	}, []string{"problem"})
-	for code := range ProblemTypes {
+	for code := range request.ProblemTypes {
 		m.problems[code] = problems.WithLabelValues(string(code))
 	}
 	durations := prometheus.NewHistogramVec(prometheus.HistogramOpts{
@@ -66,56 +63,55 @@ func newMetrics(registerer prometheus.Registerer, table []*route, connections fu
 		Name: "holdfast_http_event_streams", Help: "Open event streams.",
 	}, func() float64 { return float64(m.streams.Load()) })
 	for _, rt := range table {
-		rt.metrics = &routeMetrics{}
-		rt.inFigures = strings.HasPrefix(rt.Path, "/api/") && rt.Path != batchPath // not what operators and load balancers ask, and no call twice
-		for i, method := range rt.labels() {
-			rt.metrics.durations[i] = durations.WithLabelValues(rt.Path, method)
+		m.routes[rt] = &routeMetrics{inFigures: strings.HasPrefix(rt.Path, "/api/") && rt.Path != batchPath} // not what operators and load balancers ask, and no call twice
+		for i, method := range methodLabels(rt) {
+			m.routes[rt].durations[i] = durations.WithLabelValues(rt.Path, method)
 		}
 	}
 	var faults []error
-	for _, collector := range []prometheus.Collector{m.requests, m.limited, problems, durations, inFlight, open, streams} {
+	for _, collector := range []prometheus.Collector{m.requests, problems, durations, inFlight, open, streams} {
 		faults = append(faults, registerer.Register(collector))
 	}
 	return m, errors.Join(faults...)
 }
 
-// labels returns the method labels of a route. Methods sent by clients never become labels, because clients could
+// methodLabels returns the method labels of a route. Methods sent by clients never become labels, because clients could
 // create any number of time series.
-func (r *route) labels() []string {
+func methodLabels(r *request.Route) []string {
 	if r.Method == "GET" {
 		return []string{"GET", "HEAD"}
 	}
 	return []string{r.Method}
 }
 
-func (m *metrics) observe(c *call) {
-	if c.route == nil || c.route.metrics == nil || c.status < 100 || c.status > 599 {
+func (m *metrics) observe(c *request.Call) {
+	if c.Status < 100 || c.Status > 599 {
 		return
 	}
-	if counter := m.problems[c.code]; counter != nil {
+	if counter := m.problems[c.Code]; counter != nil {
 		counter.Inc()
 	}
 	which := 0
-	if c.route.Method == "GET" && c.r.Method == "HEAD" {
+	if c.Route.Method == "GET" && c.Request.Method == "HEAD" {
 		which = 1
 	}
-	if !c.streamed { // the duration of a stream is not a response time
-		took := time.Since(c.started)
-		c.route.metrics.durations[which].Observe(took.Seconds())
-		if c.route.inFigures {
-			m.figures.Observe(c.route.Writes, took, c.status >= http.StatusInternalServerError)
+	if !c.Streamed { // the duration of a stream is not a response time
+		of, took := m.routes[c.Route], time.Since(c.Started)
+		of.durations[which].Observe(took.Seconds())
+		if of.inFigures {
+			m.figures.Observe(c.Route.Writes, took, c.Status >= http.StatusInternalServerError)
 		}
 	}
-	m.count(c.route, which, c.status)
+	m.count(c.Route, which, c.Status)
 }
 
 // count counts one answer by route, method and status. It is also called for requests that are refused before they
 // reach a handler.
-func (m *metrics) count(rt *route, which, status int) {
-	slot := &rt.metrics.counters[which][status-100]
+func (m *metrics) count(rt *request.Route, which, status int) {
+	slot := &m.routes[rt].counters[which][status-100]
 	counter := slot.Load()
 	if counter == nil {
-		made := m.requests.WithLabelValues(rt.Path, rt.labels()[which], strconv.Itoa(status))
+		made := m.requests.WithLabelValues(rt.Path, methodLabels(rt)[which], strconv.Itoa(status))
 		counter = &made
 		slot.Store(counter)
 	}
@@ -123,10 +119,10 @@ func (m *metrics) count(rt *route, which, status int) {
 }
 
 // metricsPage answers GET /metrics, unless MetricsOnAdmin is set.
-func (s *Server) metricsPage(c *call) error {
+func (s *Server) metricsPage(c *request.Call) error {
 	if s.cfg.MetricsHandler == nil || s.cfg.MetricsOnAdmin {
 		return session.ErrNotFound.With("no resource has this path")
 	}
-	s.cfg.MetricsHandler.ServeHTTP(c, c.r)
+	s.cfg.MetricsHandler.ServeHTTP(c, c.Request)
 	return nil
 }

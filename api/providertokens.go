@@ -6,37 +6,38 @@ import (
 	"strings"
 	"time"
 
+	"github.com/holdfastdb/holdfast/api/internal/request"
 	"github.com/holdfastdb/holdfast/session"
 )
 
 // setProviderTokens serves PUT /api/sessions/current/provider-tokens/.
-func (s *Server) setProviderTokens(c *call) error {
-	who, _, err := c.identifyBackend()
+func (s *Server) setProviderTokens(c *request.Call) error {
+	_, err := needBackend(c)
 	if err != nil {
 		return err
 	}
-	body, err := c.readBody(false)
+	body, err := c.ReadBody(false)
 	if err != nil {
 		return err
 	}
-	request := session.SetTokens{Actor: c.actor(&who)}
-	if request.Idempotency, err = c.idempotency(&who, body); err != nil {
+	req := session.SetTokens{Actor: c.Actor()}
+	if req.Idempotency, err = c.Idempotency(body); err != nil {
 		return err
 	}
-	if err := readTokenResponse(body, &request.Tokens, &request.Lifetime); err != nil {
+	if err := readTokenResponse(body, &req.Tokens, &req.Lifetime); err != nil {
 		return err
 	}
-	outcome, err := s.services.ProviderTokens.SetTokens(c.ctx, request)
+	outcome, err := s.services.ProviderTokens.SetTokens(c.Ctx, req)
 	if err != nil {
 		return err
 	}
-	c.index = outcome.Index
-	return c.noContent()
+	c.Index = outcome.Index
+	return c.NoContent()
 }
 
 // readTokenResponse reads an OAuth token response. It ignores unknown fields, as RFC 6749, section 5.1, requires.
 func readTokenResponse(body []byte, tokens *session.ProviderTokens, lifetimes *session.Lifetimes) error {
-	known := members{
+	known := request.Members{
 		"issuer": &tokens.Issuer, "client_id": &tokens.ClientID, "access_token": &tokens.Access, "refresh_token": &tokens.Refresh,
 		"expires_in": secondsInto(&lifetimes.Access),
 	}
@@ -44,10 +45,10 @@ func readTokenResponse(body []byte, tokens *session.ProviderTokens, lifetimes *s
 		known[name] = secondsInto(&lifetimes.Refresh)
 	}
 	return session.EachMember(body, func(name string, value json.RawMessage) error {
-		if known[name] == nil || isNull(value) {
+		if known[name] == nil || request.IsNull(value) {
 			return nil
 		}
-		return known.read(name, value)
+		return known.Read(name, value)
 	})
 }
 
@@ -63,26 +64,26 @@ func secondsInto(lifetime *time.Duration) func(string, json.RawMessage) error {
 }
 
 // accessToken serves POST /api/sessions/current/access-token/.
-func (s *Server) accessToken(c *call) error {
-	who, at, err := c.identifyBackend()
+func (s *Server) accessToken(c *request.Call) error {
+	at, err := needBackend(c)
 	if err != nil {
 		return err
 	}
-	tokens, view, err := s.services.ProviderTokens.AccessToken(c.ctx, c.actor(&who), at)
+	tokens, view, err := s.services.ProviderTokens.AccessToken(c.Ctx, c.Actor(), at)
 	if err != nil {
 		return err
 	}
-	body := appendString([]byte(`{"access_token":`), tokens.Access)
+	body := request.AppendString([]byte(`{"access_token":`), tokens.Access)
 	body = appendTime(append(body, `,"expires_at":`...), tokens.ExpiresAt)
-	c.index = view.Index
-	return c.answer(http.StatusOK, append(body, "}\n"...))
+	c.Index = view.Index
+	return c.Respond(http.StatusOK, append(body, "}\n"...))
 }
 
-// identifyBackend returns the caller of a route that needs both a service key and the token of a session.
-func (c *call) identifyBackend() (caller, session.Consistency, error) {
-	who, at, err := c.identifyService()
+// needBackend returns the consistency of a call that needs the token of a session besides the service key.
+func needBackend(c *request.Call) (session.Consistency, error) {
+	at, err := c.Consistency()
 	if err == nil {
-		_, err = who.needSession()
+		_, err = c.Caller.NeedSession()
 	}
-	return who, at, err
+	return at, err
 }

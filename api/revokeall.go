@@ -6,6 +6,7 @@ import (
 	"slices"
 
 	"github.com/holdfastdb/holdfast/api/auth"
+	"github.com/holdfastdb/holdfast/api/internal/request"
 	"github.com/holdfastdb/holdfast/session"
 )
 
@@ -30,38 +31,34 @@ func namespacesOf(n session.Namespaces) Namespaces {
 }
 
 // revokeAll answers POST /cluster/sessions/revoke-all/.
-func (s *Server) revokeAll(c *call) (err error) {
-	var request session.RevokeAll
-	if request.DryRun, err = c.onlyDryRun(); err != nil {
+func (s *Server) revokeAll(c *request.Call) (err error) {
+	var req session.RevokeAll
+	if req.DryRun, err = onlyDryRun(c); err != nil {
 		return err
 	}
-	who, err := c.identify()
+	body, err := c.ReadBody(false)
 	if err != nil {
 		return err
 	}
-	body, err := c.readBody(false)
-	if err != nil {
+	if req.Idempotency, err = c.Idempotency(body); err != nil {
 		return err
 	}
-	if request.Idempotency, err = c.idempotency(&who, body); err != nil {
-		return err
-	}
-	err = readObject(body, members{
-		"tenant_id": limiting(&request.TenantID), "created_after": limitingTime(&request.CreatedAfter), "created_before": limitingTime(&request.CreatedBefore),
-		"empty_items": &request.Empty.Items, "empty_redis": &request.Empty.Redis,
+	err = request.ReadObject(body, request.Members{
+		"tenant_id": limiting(&req.TenantID), "created_after": limitingTime(&req.CreatedAfter), "created_before": limitingTime(&req.CreatedBefore),
+		"empty_items": &req.Empty.Items, "empty_redis": &req.Empty.Redis,
 	})
 	if err != nil {
 		return err
 	}
-	done, err := s.services.Admin.RevokeAll(c.ctx, request)
+	done, err := s.services.Admin.RevokeAll(c.Ctx, req)
 	if err != nil {
 		return err
 	}
 	response := RevokedAll{Revoked: done.Count, Exact: done.Exact, Index: done.Index.Index, Emptied: namespacesOf(done.Emptied), Untouched: namespacesOf(done.Untouched)}
-	if !request.DryRun {
+	if !req.DryRun {
 		response.Missing = s.unconfirmed(c, done.Index)
 	}
-	return c.answerJSON(http.StatusOK, response)
+	return c.RespondJSON(http.StatusOK, response)
 }
 
 // Erased is the response of POST /cluster/users/erase/. See session.Erased.
@@ -79,21 +76,21 @@ type Erased struct {
 }
 
 // eraseUser answers POST /cluster/users/erase/.
-func (s *Server) eraseUser(c *call) (err error) {
-	var request session.EraseUser
-	if request.DryRun, err = c.onlyDryRun(); err != nil {
+func (s *Server) eraseUser(c *request.Call) (err error) {
+	var req session.EraseUser
+	if req.DryRun, err = onlyDryRun(c); err != nil {
 		return err
 	}
-	err = c.readMembers(members{
-		"user_id": &request.UserID, "owners": &request.Owners, "tenant_id": limiting(&request.TenantID), "namespaces": limiting(&request.Namespaces),
+	err = c.ReadMembers(request.Members{
+		"user_id": &req.UserID, "owners": &req.Owners, "tenant_id": limiting(&req.TenantID), "namespaces": limiting(&req.Namespaces),
 	})
 	if err != nil {
 		return err
 	}
-	if request.TenantID != "" && request.Namespaces == nil {
-		request.Namespaces = s.ownNamespaces(c, request.TenantID)
+	if req.TenantID != "" && req.Namespaces == nil {
+		req.Namespaces = s.ownNamespaces(c, req.TenantID)
 	}
-	done, err := s.services.Admin.EraseUser(c.ctx, request)
+	done, err := s.services.Admin.EraseUser(c.Ctx, req)
 	if err != nil {
 		return err
 	}
@@ -101,15 +98,15 @@ func (s *Server) eraseUser(c *call) (err error) {
 		Sessions: done.Sessions, Items: done.Items, Events: done.Events, Impersonations: done.Impersonations, Done: done.Done,
 		Tenants: append([]string{}, done.Tenants...), WithoutTenant: done.WithoutTenant, Namespaces: done.Namespaces, Untouched: done.Untouched,
 	}
-	if !request.DryRun {
+	if !req.DryRun {
 		response.Missing = s.unconfirmed(c, done.Index)
 	}
-	c.unfinished = request.DryRun || !done.Done || len(response.Missing) > 0
-	return c.answerJSON(http.StatusOK, response)
+	c.Unfinished = req.DryRun || !done.Done || len(response.Missing) > 0
+	return c.RespondJSON(http.StatusOK, response)
 }
 
 // ownNamespaces returns the namespaces of a tenant's API keys, except those that another tenant's key has too.
-func (s *Server) ownNamespaces(c *call, tenant string) []string {
+func (s *Server) ownNamespaces(c *request.Call, tenant string) []string {
 	if s.cfg.StoredKeys == nil || s.cfg.KeyFiles == nil {
 		return nil
 	}
@@ -125,9 +122,9 @@ func (s *Server) ownNamespaces(c *call, tenant string) []string {
 }
 
 // unconfirmed waits until no node accepts the sessions that a write has ended. If time runs out, it returns the nodes that may.
-func (s *Server) unconfirmed(c *call, index session.Index) []string {
-	c.reportWrite(index)
-	if _, missing, err := s.appliedEverywhere(c, index); err != nil {
+func (s *Server) unconfirmed(c *request.Call, index session.Index) []string {
+	c.ReportWrite(index)
+	if _, missing, err := c.AppliedEverywhere(index); err != nil {
 		return missing
 	}
 	return nil
@@ -135,10 +132,10 @@ func (s *Server) unconfirmed(c *call, index session.Index) []string {
 
 // onlyDryRun reads ?dry_run, and rejects all other parameters. If ?tenant_id=acme or ?dry=1 were ignored, the request would do far
 // more than the caller wants.
-func (c *call) onlyDryRun() (bool, error) {
-	dry, err := c.flag("dry_run")
-	if ignored := c.ignoredParameters(); err == nil && ignored != "" {
-		err = session.ErrInvalidRequest.With("unknown parameter %q: the only one is dry_run, and everything else belongs in the JSON body", truncate(ignored))
+func onlyDryRun(c *request.Call) (bool, error) {
+	dry, err := c.Flag("dry_run")
+	if ignored := c.IgnoredParameters(); err == nil && ignored != "" {
+		err = session.ErrInvalidRequest.With("unknown parameter %q: the only one is dry_run, and everything else belongs in the JSON body", request.Truncate(ignored))
 	}
 	return dry, err
 }
@@ -146,7 +143,7 @@ func (c *call) onlyDryRun() (bool, error) {
 // limiting reads a member that narrows a request. It rejects null, "", and [], which an unset variable in a script would send.
 func limiting[T string | []string](into *T) func(string, json.RawMessage) error {
 	return func(name string, value json.RawMessage) error {
-		err := members{name: into}.read(name, value)
+		err := request.Members{name: into}.Read(name, value)
 		if err == nil && len(*into) == 0 {
 			err = session.ErrInvalidRequest.With("the field %q is empty: omit it if you want no limit", name)
 		}

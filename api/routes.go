@@ -8,141 +8,119 @@ import (
 
 	"github.com/julienschmidt/httprouter"
 
+	"github.com/holdfastdb/holdfast/api/internal/request"
 	"github.com/holdfastdb/holdfast/session"
 )
 
-// route is one method of one path.
-type route struct {
-	Method, Path string // the path ends in a slash; without the slash it is served too
-	handle       func(*Server, *call) error
-	Writes       bool         // the call changes something: refuse it if it has a cookie and comes from another origin
-	remembered   bool         // the call is for operators, and a retry with its Idempotency-Key gets the stored response
-	MaxBody      int64        // limit of the body in bytes, if it is larger than MaxBodyBytes
-	endsSession  bool         // the call creates a session, and ends the one whose token is sent with it
-	withLogin    bool         // the call accepts the token of a session together with a login JWT
-	tenant       tenantAccess // what the call opens to keys that are limited to a tenant
-	Staff        staffAccess  // what the call opens to people who use the console, and to support keys
-	batched      bool         // a batch may contain the call
-	WhileStale   bool         // an operator key that this node last knew as valid is enough
-	forPeople    bool         // browsers show the response, so errors are pages
-	probe        bool         // a health check; a 503 is expected and is not logged
-	Audit        *auditRule   // how calls appear in the audit trail; nil if they do not
-	metrics      *routeMetrics
-	inFigures    bool // the console's charts include the route
-}
-
 // routeTable returns all routes of the public interface. The router cannot match both /api/sessions/:id and
 // /api/sessions/current/, hence the prefix by-id.
-func routeTable() []*route {
-	return []*route{
-		{Method: "POST", Path: "/api/sessions/create/", handle: (*Server).create, tenant: tenantSessions, Writes: true, endsSession: true, Audit: auditSession("session.create", "user_id")},
-		{Method: "GET", Path: "/api/sessions/current/", handle: (*Server).current, batched: true, tenant: tenantSessions},
-		{Method: "PATCH", Path: "/api/sessions/current/", handle: (*Server).patchCurrent, batched: true, tenant: tenantSessions, Writes: true, Audit: auditPatch("session.update", "")},
-		{Method: "DELETE", Path: "/api/sessions/current/", handle: (*Server).deleteCurrent, tenant: tenantSessions, Writes: true, Audit: auditSession("session.end", "")},
-		{Method: "PUT", Path: "/api/sessions/current/provider-tokens/", handle: (*Server).setProviderTokens, tenant: tenantSessions, Writes: true, Audit: auditSession("session.set_tokens", "")},
-		{Method: "POST", Path: "/api/sessions/current/access-token/", handle: (*Server).accessToken, tenant: tenantSessions, Audit: auditSession("session.access_token", "")},
-		{Method: "POST", Path: "/api/sessions/refresh/", handle: (*Server).refresh, tenant: tenantSessions, Writes: true, Audit: auditSession("session.refresh", "")},
-		{Method: "POST", Path: "/api/sessions/step-up/", handle: (*Server).stepUp, tenant: tenantSessions, Writes: true, withLogin: true, Audit: auditSession("session.step_up", "")},
-		{Method: "POST", Path: "/api/sessions/impersonate/", handle: (*Server).impersonate, tenant: tenantSessions, Writes: true, Audit: &auditRule{action: "session.impersonate", target: "user_id", details: []string{"reason", "tenant_id"}, check: (*Server).checkImpersonation}},
-		{Method: "GET", Path: "/api/sessions/", handle: (*Server).list, tenant: tenantSessions, Staff: staffSupport},
-		{Method: "PATCH", Path: "/api/sessions/", handle: (*Server).patchUser, tenant: tenantSessions, Writes: true, Audit: auditPatch("user.update", "?user_id")},
-		{Method: "POST", Path: "/api/sessions/invalidate-all/", handle: (*Server).invalidateAll, tenant: tenantSessions, Staff: staffSupport, Writes: true, Audit: &auditRule{action: "user.logout", target: "user_id", details: []string{"keep_id"}, staffOnly: true}},
-		{Method: "GET", Path: "/api/sessions/by-id/:id/", handle: (*Server).byID, tenant: tenantSessions, Staff: staffSupport},
-		{Method: "PATCH", Path: "/api/sessions/by-id/:id/", handle: (*Server).patchByID, tenant: tenantSessions, Writes: true, Audit: auditPatch("session.update", ":id")},
-		{Method: "DELETE", Path: "/api/sessions/by-id/:id/", handle: (*Server).deleteByID, tenant: tenantSessions, Staff: staffSupport, Writes: true, Audit: auditSession("session.end", ":id")},
-		{Method: "GET", Path: "/api/users/", handle: (*Server).listUsers, tenant: tenantSessions, Staff: staffSupport},
-		{Method: "GET", Path: "/api/tenants/", handle: (*Server).listTenants, Staff: staffSupport},
-		{Method: "GET", Path: "/api/sessions/events/", handle: (*Server).ownEvents, tenant: tenantSessions},
-		{Method: "GET", Path: "/api/sessions/current/events/", handle: (*Server).followCurrent, tenant: tenantSessions},
-		{Method: "GET", Path: "/api/events/", handle: (*Server).allEvents, tenant: tenantSessions, Staff: staffSupport},
-		{Method: "GET", Path: "/api/history/", handle: (*Server).history, tenant: tenantSessions, Staff: staffSupport},
-		{Method: "POST", Path: "/api/introspect/", handle: (*Server).introspect, tenant: tenantSessions},
-		{Method: "POST", Path: "/api/backchannel-logout/", handle: (*Server).backchannelLogout},
-		{Method: "GET", Path: "/api/stats/", handle: (*Server).stats, Staff: staffOperators},
-		{Method: "GET", Path: "/api/audit/", handle: (*Server).listAudit, Staff: staffOperators},
-		{Method: "POST", Path: batchPath, handle: (*Server).batch, tenant: tenantSessions},
-		{Method: "POST", Path: "/api/tokens/", handle: (*Server).createToken, tenant: tenantSessions},
+func (s *Server) routeTable() []*request.Route {
+	return []*request.Route{
+		{Method: "POST", Path: "/api/sessions/create/", Handle: s.create, Tenant: request.TenantSessions, Writes: true, EndsSession: true, Audit: auditSession("session.create", "user_id")},
+		{Method: "GET", Path: "/api/sessions/current/", Handle: s.current, Batched: true, Tenant: request.TenantSessions},
+		{Method: "PATCH", Path: "/api/sessions/current/", Handle: s.patchCurrent, Batched: true, Tenant: request.TenantSessions, Writes: true, Audit: auditPatch("session.update", "")},
+		{Method: "DELETE", Path: "/api/sessions/current/", Handle: s.deleteCurrent, Tenant: request.TenantSessions, Writes: true, Audit: auditSession("session.end", "")},
+		{Method: "PUT", Path: "/api/sessions/current/provider-tokens/", Handle: s.setProviderTokens, Needs: request.NeedsKey, Tenant: request.TenantSessions, Writes: true, Audit: auditSession("session.set_tokens", "")},
+		{Method: "POST", Path: "/api/sessions/current/access-token/", Handle: s.accessToken, Needs: request.NeedsKey, Tenant: request.TenantSessions, Audit: auditSession("session.access_token", "")},
+		{Method: "POST", Path: "/api/sessions/refresh/", Handle: s.refresh, Tenant: request.TenantSessions, Writes: true, Audit: auditSession("session.refresh", "")},
+		{Method: "POST", Path: "/api/sessions/step-up/", Handle: s.stepUp, Tenant: request.TenantSessions, Writes: true, WithLogin: true, Audit: auditSession("session.step_up", "")},
+		{Method: "POST", Path: "/api/sessions/impersonate/", Handle: s.impersonate, Needs: request.NeedsKey, Tenant: request.TenantSessions, Writes: true, Audit: &request.AuditRule{Action: "session.impersonate", Target: "user_id", Details: []string{"reason", "tenant_id"}, Check: s.checkImpersonation}},
+		{Method: "GET", Path: "/api/sessions/", Handle: s.list, Tenant: request.TenantSessions, Staff: request.StaffSupport},
+		{Method: "PATCH", Path: "/api/sessions/", Handle: s.patchUser, Needs: request.NeedsKey, Tenant: request.TenantSessions, Writes: true, Audit: auditPatch("user.update", "?user_id")},
+		{Method: "POST", Path: "/api/sessions/invalidate-all/", Handle: s.invalidateAll, Tenant: request.TenantSessions, Staff: request.StaffSupport, Writes: true, Audit: &request.AuditRule{Action: "user.logout", Target: "user_id", Details: []string{"keep_id"}, StaffOnly: true}},
+		{Method: "GET", Path: "/api/sessions/by-id/:id/", Handle: s.byID, Tenant: request.TenantSessions, Staff: request.StaffSupport},
+		{Method: "PATCH", Path: "/api/sessions/by-id/:id/", Handle: s.patchByID, Tenant: request.TenantSessions, Writes: true, Audit: auditPatch("session.update", ":id")},
+		{Method: "DELETE", Path: "/api/sessions/by-id/:id/", Handle: s.deleteByID, Tenant: request.TenantSessions, Staff: request.StaffSupport, Writes: true, Audit: auditSession("session.end", ":id")},
+		{Method: "GET", Path: "/api/users/", Handle: s.listUsers, Needs: request.NeedsKey, Tenant: request.TenantSessions, Staff: request.StaffSupport},
+		{Method: "GET", Path: "/api/tenants/", Handle: s.listTenants, Needs: request.NeedsKey, Staff: request.StaffSupport},
+		{Method: "GET", Path: "/api/sessions/events/", Handle: s.ownEvents, Tenant: request.TenantSessions},
+		{Method: "GET", Path: "/api/sessions/current/events/", Handle: s.followCurrent, Tenant: request.TenantSessions},
+		{Method: "GET", Path: "/api/events/", Handle: s.allEvents, Needs: request.NeedsKey, Tenant: request.TenantSessions, Staff: request.StaffSupport},
+		{Method: "GET", Path: "/api/history/", Handle: s.history, Tenant: request.TenantSessions, Staff: request.StaffSupport},
+		{Method: "POST", Path: "/api/introspect/", Handle: s.introspect, Needs: request.NeedsKey, Tenant: request.TenantSessions},
+		{Method: "POST", Path: "/api/backchannel-logout/", Handle: s.backchannelLogout, Needs: request.NeedsNothing},
+		{Method: "GET", Path: "/api/stats/", Handle: s.stats, Needs: request.NeedsKey, Staff: request.StaffOperators},
+		{Method: "GET", Path: "/api/audit/", Handle: s.listAudit, Staff: request.StaffOperators},
+		{Method: "POST", Path: batchPath, Handle: s.batch, Needs: request.NeedsKey, Tenant: request.TenantSessions},
+		{Method: "POST", Path: "/api/tokens/", Handle: s.createToken, Tenant: request.TenantSessions},
 
-		{Method: "GET", Path: "/api/items/:namespace/", handle: (*Server).listItems, tenant: tenantItems},
-		{Method: "POST", Path: "/api/items/:namespace/", handle: (*Server).putItems, tenant: tenantItems, Writes: true, MaxBody: MaxItemsBytes},
-		{Method: "DELETE", Path: "/api/items/:namespace/", handle: (*Server).deleteItems, tenant: tenantItems, Writes: true, Audit: &auditRule{action: "user.delete_items", target: "?owner", details: []string{":namespace"}, staffOnly: true}},
-		{Method: "GET", Path: "/api/items/:namespace/:key/", handle: (*Server).getItem, batched: true, tenant: tenantItems},
-		{Method: "PUT", Path: "/api/items/:namespace/:key/", handle: (*Server).putItem, batched: true, tenant: tenantItems, Writes: true},
-		{Method: "DELETE", Path: "/api/items/:namespace/:key/", handle: (*Server).deleteItem, batched: true, tenant: tenantItems, Writes: true},
-		{Method: "POST", Path: "/api/items/:namespace/:key/touch/", handle: (*Server).touchItem, batched: true, tenant: tenantItems, Writes: true},
-		{Method: "POST", Path: "/api/items/:namespace/:key/link/", handle: (*Server).linkItem, tenant: tenantItems, Writes: true},
-		{Method: "POST", Path: "/api/items/:namespace/:key/take/", handle: (*Server).takeItem, tenant: tenantItems, Writes: true},
-		{Method: "POST", Path: "/api/items/:namespace/:key/increment/", handle: (*Server).incrementItem, tenant: tenantItems, Writes: true},
+		{Method: "GET", Path: "/api/items/:namespace/", Handle: s.listItems, Needs: request.NeedsKey, Tenant: request.TenantItems},
+		{Method: "POST", Path: "/api/items/:namespace/", Handle: s.putItems, Needs: request.NeedsKey, Tenant: request.TenantItems, Writes: true, MaxBody: MaxItemsBytes},
+		{Method: "DELETE", Path: "/api/items/:namespace/", Handle: s.deleteItems, Needs: request.NeedsKey, Tenant: request.TenantItems, Writes: true, Audit: &request.AuditRule{Action: "user.delete_items", Target: "?owner", Details: []string{":namespace"}, StaffOnly: true}},
+		{Method: "GET", Path: "/api/items/:namespace/:key/", Handle: s.getItem, Needs: request.NeedsKey, Batched: true, Tenant: request.TenantItems},
+		{Method: "PUT", Path: "/api/items/:namespace/:key/", Handle: s.putItem, Needs: request.NeedsKey, Batched: true, Tenant: request.TenantItems, Writes: true},
+		{Method: "DELETE", Path: "/api/items/:namespace/:key/", Handle: s.deleteItem, Needs: request.NeedsKey, Batched: true, Tenant: request.TenantItems, Writes: true},
+		{Method: "POST", Path: "/api/items/:namespace/:key/touch/", Handle: s.touchItem, Needs: request.NeedsKey, Batched: true, Tenant: request.TenantItems, Writes: true},
+		{Method: "POST", Path: "/api/items/:namespace/:key/link/", Handle: s.linkItem, Needs: request.NeedsKey, Tenant: request.TenantItems, Writes: true},
+		{Method: "POST", Path: "/api/items/:namespace/:key/take/", Handle: s.takeItem, Needs: request.NeedsKey, Tenant: request.TenantItems, Writes: true},
+		{Method: "POST", Path: "/api/items/:namespace/:key/increment/", Handle: s.incrementItem, Needs: request.NeedsKey, Tenant: request.TenantItems, Writes: true},
 
-		{Method: "GET", Path: "/auth/check/", handle: (*Server).check, forPeople: true},
-		{Method: "GET", Path: "/auth/login/", handle: (*Server).signIn, forPeople: true},
-		{Method: "GET", Path: "/auth/callback/", handle: (*Server).finishLogin, forPeople: true, endsSession: true},
-		{Method: "GET", Path: "/auth/logout/", handle: (*Server).logOut, forPeople: true},
-		{Method: "POST", Path: "/auth/logout/", handle: (*Server).logOut, forPeople: true},
+		{Method: "GET", Path: "/auth/check/", Handle: s.check, Needs: request.NeedsNothing, ForPeople: true},
+		{Method: "GET", Path: "/auth/login/", Handle: s.signIn, Needs: request.NeedsNothing, ForPeople: true},
+		{Method: "GET", Path: "/auth/callback/", Handle: s.finishLogin, Needs: request.NeedsNothing, ForPeople: true, EndsSession: true},
+		{Method: "GET", Path: "/auth/logout/", Handle: s.logOut, Needs: request.NeedsNothing, ForPeople: true},
+		{Method: "POST", Path: "/auth/logout/", Handle: s.logOut, Needs: request.NeedsNothing, ForPeople: true},
 
-		{Method: "GET", Path: "/cluster/status/", handle: (*Server).clusterStatus, Staff: staffOperators, WhileStale: true},
-		{Method: "GET", Path: "/cluster/timeline/", handle: (*Server).listTimeline, Staff: staffOperators},
-		{Method: "GET", Path: "/cluster/figures/", handle: (*Server).listFigures, Staff: staffOperators},
-		{Method: "GET", Path: "/cluster/findings/", handle: (*Server).clusterFindings, Staff: staffOperators, WhileStale: true},
-		{Method: "POST", Path: "/cluster/nodes/:id/promote/", handle: changeMember(ActionPromote), Staff: staffOperators, Writes: true, Audit: auditMember("node.promote", ":id")},
-		{Method: "POST", Path: "/cluster/nodes/:id/demote/", handle: changeMember(ActionDemote), Staff: staffOperators, Writes: true, Audit: auditMember("node.demote", ":id")},
-		{Method: "POST", Path: "/cluster/nodes/:id/drain/", handle: changeMember(ActionDrain), Staff: staffOperators, Writes: true, Audit: auditMember("node.drain", ":id")},
-		{Method: "DELETE", Path: "/cluster/nodes/:id/", handle: changeMember(ActionRemove), Staff: staffOperators, Writes: true, Audit: auditMember("node.remove", ":id")},
-		{Method: "POST", Path: "/cluster/transfer-leadership/", handle: (*Server).transferLeadership, Staff: staffOperators, Writes: true, Audit: auditMember("leadership.transfer", "to")},
-		{Method: "POST", Path: "/cluster/key/:step/", handle: (*Server).rotateKey, Writes: true, Audit: &auditRule{action: "cluster_key.rotate", target: ":step"}},
-		{Method: "GET", Path: "/cluster/keys/", handle: forKeys((*Server).listKeys), Staff: staffOperators},
+		{Method: "GET", Path: "/cluster/status/", Handle: s.clusterStatus, Staff: request.StaffOperators, WhileStale: true},
+		{Method: "GET", Path: "/cluster/timeline/", Handle: s.listTimeline, Staff: request.StaffOperators},
+		{Method: "GET", Path: "/cluster/figures/", Handle: s.listFigures, Staff: request.StaffOperators},
+		{Method: "GET", Path: "/cluster/findings/", Handle: s.clusterFindings, Staff: request.StaffOperators, WhileStale: true},
+		{Method: "POST", Path: "/cluster/nodes/:id/promote/", Handle: s.changeMember(ActionPromote), Staff: request.StaffOperators, Writes: true, Audit: auditMember("node.promote", ":id")},
+		{Method: "POST", Path: "/cluster/nodes/:id/demote/", Handle: s.changeMember(ActionDemote), Staff: request.StaffOperators, Writes: true, Audit: auditMember("node.demote", ":id")},
+		{Method: "POST", Path: "/cluster/nodes/:id/drain/", Handle: s.changeMember(ActionDrain), Staff: request.StaffOperators, Writes: true, Audit: auditMember("node.drain", ":id")},
+		{Method: "DELETE", Path: "/cluster/nodes/:id/", Handle: s.changeMember(ActionRemove), Staff: request.StaffOperators, Writes: true, Audit: auditMember("node.remove", ":id")},
+		{Method: "POST", Path: "/cluster/transfer-leadership/", Handle: s.transferLeadership, Staff: request.StaffOperators, Writes: true, Audit: auditMember("leadership.transfer", "to")},
+		{Method: "POST", Path: "/cluster/key/:step/", Handle: s.rotateKey, Writes: true, Audit: &request.AuditRule{Action: "cluster_key.rotate", Target: ":step"}},
+		{Method: "GET", Path: "/cluster/keys/", Handle: s.forKeys(s.listKeys), Staff: request.StaffOperators},
 		// The console must not create keys, because a key would outlive the console login.
-		{Method: "POST", Path: "/cluster/keys/", handle: forKeys((*Server).createKey), Writes: true, Audit: &auditRule{action: "key.create", target: "name", details: []string{"role", "sha256", "tenant", "no_tenant", "namespaces", "no_flush"}}},
-		{Method: "DELETE", Path: "/cluster/keys/:sha256/", handle: forKeys((*Server).revokeKey), Staff: staffOperators, Writes: true, Audit: &auditRule{action: "key.revoke", named: nameOfKey, details: []string{":sha256", "?force"}}},
-		{Method: "POST", Path: "/cluster/sessions/revoke-all/", handle: (*Server).revokeAll, Staff: staffOperators, Writes: true, Audit: &auditRule{action: "cluster.revoke_all", target: "tenant_id", details: []string{"created_after", "created_before", "empty_items", "empty_redis"}, dryRun: true}},
-		{Method: "POST", Path: "/cluster/users/erase/", handle: (*Server).eraseUser, Staff: staffOperators, Writes: true, remembered: true, Audit: &auditRule{action: "user.erase", target: "user_id", details: []string{"tenant_id", "namespaces"}, dryRun: true}},
-		{Method: "POST", Path: "/cluster/sweep/", handle: (*Server).sweep, Writes: true, Audit: &auditRule{action: "cluster.sweep"}},
-		{Method: "GET", Path: "/cluster/snapshot/", handle: (*Server).saveSnapshot, Staff: staffOperators, Audit: &auditRule{action: "snapshot.save"}},
-		{Method: "PUT", Path: "/cluster/snapshot/", handle: (*Server).restoreSnapshot, Writes: true, Audit: &auditRule{action: "snapshot.restore", details: []string{"?sessions"}}},
-		{Method: "GET", Path: "/cluster/archives/", handle: forStoredArchives(listArchives), Staff: staffOperators},
-		{Method: "POST", Path: "/cluster/archives/", handle: forStoredArchives(beginArchive), Staff: staffOperators, Writes: true, Audit: &auditRule{action: "archive.create", target: "node"}},
-		{Method: "GET", Path: "/cluster/archives/:node/:name/", handle: forStoredArchives(archiveContents), Staff: staffOperators},
+		{Method: "POST", Path: "/cluster/keys/", Handle: s.forKeys(s.createKey), Writes: true, Audit: &request.AuditRule{Action: "key.create", Target: "name", Details: []string{"role", "sha256", "tenant", "no_tenant", "namespaces", "no_flush"}}},
+		{Method: "DELETE", Path: "/cluster/keys/:sha256/", Handle: s.forKeys(s.revokeKey), Staff: request.StaffOperators, Writes: true, Audit: &request.AuditRule{Action: "key.revoke", Named: s.nameOfKey, Details: []string{":sha256", "?force"}}},
+		{Method: "POST", Path: "/cluster/sessions/revoke-all/", Handle: s.revokeAll, Staff: request.StaffOperators, Writes: true, Audit: &request.AuditRule{Action: "cluster.revoke_all", Target: "tenant_id", Details: []string{"created_after", "created_before", "empty_items", "empty_redis"}, DryRun: true}},
+		{Method: "POST", Path: "/cluster/users/erase/", Handle: s.eraseUser, Staff: request.StaffOperators, Writes: true, Remembered: true, Audit: &request.AuditRule{Action: "user.erase", Target: "user_id", Details: []string{"tenant_id", "namespaces"}, DryRun: true}},
+		{Method: "POST", Path: "/cluster/sweep/", Handle: s.sweep, Writes: true, Audit: &request.AuditRule{Action: "cluster.sweep"}},
+		{Method: "GET", Path: "/cluster/snapshot/", Handle: s.saveSnapshot, Staff: request.StaffOperators, Audit: &request.AuditRule{Action: "snapshot.save"}},
+		{Method: "PUT", Path: "/cluster/snapshot/", Handle: s.restoreSnapshot, Writes: true, Audit: &request.AuditRule{Action: "snapshot.restore", Details: []string{"?sessions"}}},
+		{Method: "GET", Path: "/cluster/archives/", Handle: s.forStoredArchives(listArchives), Staff: request.StaffOperators},
+		{Method: "POST", Path: "/cluster/archives/", Handle: s.forStoredArchives(beginArchive), Staff: request.StaffOperators, Writes: true, Audit: &request.AuditRule{Action: "archive.create", Target: "node"}},
+		{Method: "GET", Path: "/cluster/archives/:node/:name/", Handle: s.forStoredArchives(archiveContents), Staff: request.StaffOperators},
 
-		{Method: "GET", Path: "/cluster/archives/:node/:name/file/", handle: forStoredArchives(downloadArchive), Staff: staffOperators, Audit: &auditRule{action: "archive.download", target: ":name", details: []string{":node"}}},
-		{Method: "GET", Path: "/cluster/webhooks/", handle: forWebhooks(listWebhooks), Staff: staffOperators},
-		{Method: "POST", Path: "/cluster/webhooks/", handle: forWebhooks(createWebhook), Writes: true, remembered: true, Audit: &auditRule{action: "webhook.create", target: "url", details: []string{"events", "tenant_id"}}},
-		{Method: "GET", Path: "/cluster/webhooks/:id/", handle: forWebhooks(getWebhook), Staff: staffOperators},
-		{Method: "PATCH", Path: "/cluster/webhooks/:id/", handle: forWebhooks(patchWebhook), Staff: staffOperators, Writes: true, remembered: true, Audit: &auditRule{action: "webhook.update", target: ":id", details: []string{"url", "events", "tenant_id", "enabled"}, changedKeys: true}},
-		{Method: "DELETE", Path: "/cluster/webhooks/:id/", handle: forWebhooks(deleteWebhook), Writes: true, remembered: true, Audit: &auditRule{action: "webhook.delete", target: ":id"}},
-		{Method: "POST", Path: "/cluster/webhooks/:id/test/", handle: forWebhooks(testWebhook), Staff: staffOperators, Writes: true, Audit: &auditRule{action: "webhook.test", target: ":id"}},
-		{Method: "POST", Path: "/cluster/webhooks/:id/rotate-secret/", handle: forWebhooks(rotateWebhookSecret), Staff: staffOperators, Writes: true, remembered: true, Audit: &auditRule{action: "webhook.rotate_secret", target: ":id"}},
-		{Method: "GET", Path: "/cluster/webhooks/:id/failed/", handle: forWebhooks(failedEvents), Staff: staffOperators},
-		{Method: "POST", Path: "/cluster/webhooks/:id/redeliver/", handle: forWebhooks(redeliverEvents), Staff: staffOperators, Writes: true, remembered: true, Audit: &auditRule{action: "webhook.redeliver", target: ":id"}},
+		{Method: "GET", Path: "/cluster/archives/:node/:name/file/", Handle: s.forStoredArchives(downloadArchive), Staff: request.StaffOperators, Audit: &request.AuditRule{Action: "archive.download", Target: ":name", Details: []string{":node"}}},
+		{Method: "GET", Path: "/cluster/webhooks/", Handle: s.forWebhooks(listWebhooks), Staff: request.StaffOperators},
+		{Method: "POST", Path: "/cluster/webhooks/", Handle: s.forWebhooks(createWebhook), Writes: true, Remembered: true, Audit: &request.AuditRule{Action: "webhook.create", Target: "url", Details: []string{"events", "tenant_id"}}},
+		{Method: "GET", Path: "/cluster/webhooks/:id/", Handle: s.forWebhooks(getWebhook), Staff: request.StaffOperators},
+		{Method: "PATCH", Path: "/cluster/webhooks/:id/", Handle: s.forWebhooks(patchWebhook), Staff: request.StaffOperators, Writes: true, Remembered: true, Audit: &request.AuditRule{Action: "webhook.update", Target: ":id", Details: []string{"url", "events", "tenant_id", "enabled"}, ChangedKeys: true}},
+		{Method: "DELETE", Path: "/cluster/webhooks/:id/", Handle: s.forWebhooks(deleteWebhook), Writes: true, Remembered: true, Audit: &request.AuditRule{Action: "webhook.delete", Target: ":id"}},
+		{Method: "POST", Path: "/cluster/webhooks/:id/test/", Handle: s.forWebhooks(testWebhook), Staff: request.StaffOperators, Writes: true, Audit: &request.AuditRule{Action: "webhook.test", Target: ":id"}},
+		{Method: "POST", Path: "/cluster/webhooks/:id/rotate-secret/", Handle: s.forWebhooks(rotateWebhookSecret), Staff: request.StaffOperators, Writes: true, Remembered: true, Audit: &request.AuditRule{Action: "webhook.rotate_secret", Target: ":id"}},
+		{Method: "GET", Path: "/cluster/webhooks/:id/failed/", Handle: s.forWebhooks(failedEvents), Staff: request.StaffOperators},
+		{Method: "POST", Path: "/cluster/webhooks/:id/redeliver/", Handle: s.forWebhooks(redeliverEvents), Staff: request.StaffOperators, Writes: true, Remembered: true, Audit: &request.AuditRule{Action: "webhook.redeliver", Target: ":id"}},
 
-		{Method: "POST", Path: "/login/links/", handle: (*Server).createConsoleLink, Staff: staffSupport},
+		{Method: "POST", Path: "/login/links/", Handle: s.createConsoleLink, Needs: request.NeedsKey, Staff: request.StaffSupport},
 
-		{Method: "GET", Path: "/livez/", handle: (*Server).livez, probe: true},
-		{Method: "GET", Path: "/readyz/", handle: (*Server).readyz, probe: true},
-		{Method: "GET", Path: "/leaderz/", handle: (*Server).leaderz, probe: true},
-		{Method: "GET", Path: "/metrics/", handle: (*Server).metricsPage},
-		{Method: "GET", Path: "/.well-known/jwks.json/", handle: (*Server).publicKeys},
-		{Method: "GET", Path: "/openapi.json/", handle: (*Server).openAPI},
-		{Method: "GET", Path: "/errors/:code/", handle: (*Server).errorPage},
+		{Method: "GET", Path: "/livez/", Handle: s.livez, Needs: request.NeedsNothing, Probe: true},
+		{Method: "GET", Path: "/readyz/", Handle: s.readyz, Needs: request.NeedsNothing, Probe: true},
+		{Method: "GET", Path: "/leaderz/", Handle: s.leaderz, Needs: request.NeedsNothing, Probe: true},
+		{Method: "GET", Path: "/metrics/", Handle: s.metricsPage, Needs: request.NeedsNothing},
+		{Method: "GET", Path: "/.well-known/jwks.json/", Handle: s.publicKeys, Needs: request.NeedsNothing},
+		{Method: "GET", Path: "/openapi.json/", Handle: s.openAPI, Needs: request.NeedsNothing},
+		{Method: "GET", Path: "/errors/:code/", Handle: request.ErrorPage, Needs: request.NeedsNothing},
 	}
 }
-
-// needsOperator reports whether only operators may call the route.
-func (rt *route) needsOperator() bool { return strings.HasPrefix(rt.Path, "/cluster/") }
 
 // routes finds the route for a request.
 type routes struct {
 	router  *httprouter.Router
 	methods []string
-	unknown *route // for requests that match no route
+	unknown *request.Route // for requests that match no route
 }
 
 // newRoutes registers every route with and without the trailing slash, and HEAD for every GET. The router's redirects
 // and its own error answers are disabled, because they would bypass our checks and are not problem documents.
-func newRoutes(table []*route) *routes {
+func newRoutes(table []*request.Route) *routes {
 	router := httprouter.New()
 	router.RedirectTrailingSlash, router.RedirectFixedPath = false, false
 	router.HandleMethodNotAllowed, router.HandleOPTIONS = false, false
-	r := &routes{router: router, unknown: &route{Method: "other", Path: "unknown"}}
+	r := &routes{router: router, unknown: &request.Route{Method: "other", Path: "unknown"}}
 	for _, rt := range table {
 		methods := []string{rt.Method}
 		if rt.Method == http.MethodGet {
@@ -150,8 +128,8 @@ func newRoutes(table []*route) *routes {
 		}
 		// The router can store only functions. So it stores one that sets the call's route.
 		match := func(w http.ResponseWriter, _ *http.Request, params httprouter.Params) {
-			c := w.(*call)
-			c.route, c.params = rt, params
+			c := w.(*request.Call)
+			c.Route, c.Params = rt, params
 		}
 		for _, method := range methods {
 			router.Handle(method, rt.Path, match)
@@ -171,22 +149,21 @@ func (r *routes) batches(method, path string) bool {
 	if match == nil {
 		return false
 	}
-	var found call
+	var found request.Call
 	match(&found, nil, nil)
-	return found.route.batched && found.route.Method == method
+	return found.Route.Batched && found.Route.Method == method
 }
 
 // find sets c.route to the request's row of routeTable, or returns an error if there is none. It matches the path as it was
 // sent: it neither removes `//` and `..` nor decodes escapes.
-func (r *routes) find(c *call) error {
-	path := c.s.cfg.ForwardAuth.routePath(c.r.URL.EscapedPath())
-	if match, params, _ := r.router.Lookup(routeMethod(c.r, path), path); match != nil {
+func (r *routes) find(c *request.Call, path string) error {
+	if match, params, _ := r.router.Lookup(routeMethod(c.Request, path), path); match != nil {
 		match(c, nil, params)
 		return nil
 	}
 	if allowed := r.allowed(path); allowed != "" {
-		c.set(headerAllow, allowed)
-		return session.ErrMethodNotAllowed.With("the method %s is not allowed here; allowed are %s", c.r.Method, allowed)
+		c.SetHeader(request.HeaderAllow, allowed)
+		return session.ErrMethodNotAllowed.With("the method %s is not allowed here; allowed are %s", c.Request.Method, allowed)
 	}
 	if strings.HasPrefix(path, "/api/items/") {
 		return session.ErrNotFound.With("no resource has this path: a slash in an item's key must arrive as %%2F, but some proxies decode it")
@@ -215,4 +192,19 @@ func (r *routes) allowed(path string) string {
 var openAPIDocument []byte
 
 // openAPI answers GET /openapi.json.
-func (s *Server) openAPI(c *call) error { return c.answer(http.StatusOK, openAPIDocument) }
+func (s *Server) openAPI(c *request.Call) error { return c.Respond(http.StatusOK, openAPIDocument) }
+
+// auditSession returns the rule for a call about sessions that service keys make in normal work.
+func auditSession(action, target string) *request.AuditRule {
+	return &request.AuditRule{Action: action, Target: target, StaffOnly: true}
+}
+
+// auditPatch is like auditSession, and also records which keys of the data change.
+func auditPatch(action, target string) *request.AuditRule {
+	return &request.AuditRule{Action: action, Target: target, StaffOnly: true, ChangedKeys: true}
+}
+
+// auditMember returns the rule for a change of the cluster's membership.
+func auditMember(action, target string) *request.AuditRule {
+	return &request.AuditRule{Action: action, Target: target, Details: []string{"?force"}, DryRun: true}
+}

@@ -8,16 +8,12 @@ import (
 	"net"
 	"net/http"
 	"runtime/debug"
-	"slices"
 	"sync"
-	"sync/atomic"
-	"time"
-
-	"golang.org/x/time/rate"
 
 	"github.com/holdfastdb/holdfast/api/auth"
 	"github.com/holdfastdb/holdfast/api/httpconn"
-	"github.com/holdfastdb/holdfast/api/limit"
+	"github.com/holdfastdb/holdfast/api/internal/request"
+	"github.com/holdfastdb/holdfast/session"
 )
 
 // maxHTTP2HeadBytes is the limit that net/http applies to HTTP/2 heads. Its answer to a larger head is not a problem
@@ -34,20 +30,8 @@ type Server struct {
 
 	routes  *routes
 	metrics *metrics
-	cookies cookieJar
-	origins *http.CrossOriginProtection
-	proxies proxies
-	limits  rateLimits
-	notes   noteLimiter
-
-	refusedLogins *rate.Limiter // limits noteRefusedLogin
-	nodeHeader    []string
-	logAll        bool
-
-	http       http.Server
-	draining   atomic.Bool
-	streams    context.Context // ends with Drain, because open event streams would delay the shutdown
-	endStreams context.CancelFunc
+	calls   *request.Node
+	http    http.Server
 
 	mu        sync.Mutex
 	listeners []*httpconn.Listener
@@ -63,34 +47,17 @@ func New(cfg Config, services Services, cluster Cluster) (*Server, error) {
 	}
 	cfg.setDefaults()
 	cfg.normalise()
-	s := &Server{
-		cfg: cfg, services: services, sessions: services.Sessions, cluster: cluster, log: cfg.Logger,
-		cookies: newCookieJar(cfg.Cookie, cfg.InsecureCookies), origins: http.NewCrossOriginProtection(),
-		proxies: cfg.TrustedProxies, nodeHeader: []string{cfg.NodeID},
-		logAll: cfg.AccessLog == AccessLogAll, refusedLogins: rate.NewLimiter(refusedLoginRate, refusedLoginBurst),
-	}
-	s.streams, s.endStreams = context.WithCancel(context.Background())
-	for _, origin := range slices.Concat(cfg.TrustedOrigins, cfg.CORSOrigins) {
-		if err := s.origins.AddTrustedOrigin(origin); err != nil {
-			return nil, err // unreachable after Validate
-		}
-	}
-	if cfg.RatePerAddress > 0 {
-		s.limits.addresses = limit.NewAddresses(cfg.RatePerAddress, cfg.RateBurst)
-	}
-	if cfg.CreateRate > 0 {
-		s.limits.creates = limit.NewAddresses(cfg.CreateRate, rateBurst(cfg.CreateRate))
-	}
-	if cfg.BadTokenRate > 0 {
-		s.limits.badTokens = limit.NewAddresses(cfg.BadTokenRate, rateBurst(cfg.BadTokenRate))
-	}
-	table := routeTable()
+	s := &Server{cfg: cfg, services: services, sessions: services.Sessions, cluster: cluster, log: cfg.Logger}
+	s.calls = request.NewNode(cfg.CallConfig, request.Services{
+		Sessions: services.Sessions, Events: services.Events, Applied: cluster.Applied, OthersHaveRoom: s.othersHaveRoom,
+	})
+	table := s.routeTable()
 	s.routes = newRoutes(table)
 	var err error
 	if s.metrics, err = newMetrics(cfg.Metrics, append(table, s.routes.unknown), s.connections, cfg.Requests); err != nil {
 		return nil, fmt.Errorf("api: register metrics: %w", err)
 	}
-	if err := cfg.Metrics.Register(newReadyCollector(s)); err != nil {
+	if err := errors.Join(cfg.Metrics.Register(newReadyCollector(s)), cfg.Metrics.Register(s.calls.Limited)); err != nil {
 		return nil, fmt.Errorf("api: register metrics: %w", err)
 	}
 	s.http = http.Server{
@@ -119,7 +86,11 @@ func (s *Server) Handler() http.Handler {
 
 // Serve accepts connections on ln, with TLS if configured, until Shutdown is called. Then it closes ln and returns nil.
 func (s *Server) Serve(ln net.Listener) error {
-	limited := httpconn.Limit(ln, s.cfg.MaxConns, s.refusalAnswer)
+	limited := httpconn.Limit(ln, s.cfg.MaxConns, func(why httpconn.Refusal) []byte {
+		status, response := s.calls.RejectHead(why)
+		s.metrics.count(s.routes.unknown, 0, status)
+		return response
+	})
 	s.mu.Lock()
 	s.listeners = append(s.listeners, limited)
 	s.mu.Unlock()
@@ -148,10 +119,10 @@ func (s *Server) connections() int {
 
 // Drain prepares a shutdown: /readyz answers 503, event streams end, and each connection closes after its next answer.
 // Requests are still served.
-func (s *Server) Drain() {
-	s.draining.Store(true)
-	s.endStreams()
-}
+func (s *Server) Drain() { s.calls.Drain() }
+
+// ClientIP returns the IP address of the client that sent a request, also if a trusted proxy has forwarded it.
+func (s *Server) ClientIP(r *http.Request) string { return s.calls.ClientIP(r) }
 
 // Shutdown stops listening and waits for open requests until ctx ends. Then it closes the remaining connections. On
 // Linux no established connection is dropped without an answer.
@@ -171,68 +142,60 @@ func (s *Server) Shutdown(ctx context.Context) error {
 // serve handles one request: it creates the call, finds the route and runs the handler. If one of these steps fails,
 // serve answers with a problem document. The argument "staff" is nil unless the request comes from the console.
 func (s *Server) serve(w http.ResponseWriter, r *http.Request, staff *auth.Staff) {
-	began := time.Now()
-	c := &call{s: s, w: w, r: r, started: began, requestID: newRequestID(), staff: staff}
-	c.deadline.parent, c.deadline.at = r.Context(), began.Add(s.cfg.RequestTimeout)
-	c.ctx = &c.deadline
-	defer c.deadline.stop()
-	if staff != nil {
-		c.setRole(staff.Key, staff.Role)
-	}
+	c := s.calls.Begin(w, r, staff)
+	defer c.End()
 	s.metrics.inFlight.Add(1)
-	defer s.finishCall(c)
+	var endSpan func(Traced)
+	defer func() { s.finishCall(c, endSpan, recover()) }()
 	err := s.admit(c)
-	if s.cfg.Tracer != nil {
-		s.trace(c)
-	}
+	endSpan = s.trace(c)
 	if err == nil {
 		err = s.handle(c)
 	}
 	if err != nil {
-		c.noteRefusedLogin(err)
-		c.fail(err)
+		c.NoteRefusedLogin(err)
+		c.Fail(err)
 	}
 }
 
 // finishCall completes a call: it answers a panic with 500, and writes the metrics and the logs.
-func (s *Server) finishCall(c *call) {
+func (s *Server) finishCall(c *request.Call, endSpan func(Traced), broken any) {
 	defer s.metrics.inFlight.Add(-1)
-	broken := recover()
 	if broken != nil && broken != http.ErrAbortHandler {
-		c.fail(fmt.Errorf("panic: %v\n%s", broken, debug.Stack()))
+		c.Fail(fmt.Errorf("panic: %v\n%s", broken, debug.Stack()))
 	}
 	s.metrics.observe(c)
 	s.writeAccessLog(c)
-	if c.endSpan != nil {
-		c.endSpan(c.traced())
+	if endSpan != nil {
+		endSpan(spanOf(c))
 	}
-	if broken != nil && (broken == http.ErrAbortHandler || c.size == 0) {
+	if broken != nil && (broken == http.ErrAbortHandler || c.Size == 0) {
 		// Abort the connection, so that the client does not take a partial answer for a complete one.
 		panic(http.ErrAbortHandler)
 	}
 }
 
 // admit finds the route and makes the checks that precede every handler.
-func (s *Server) admit(c *call) error {
-	c.route = s.routes.unknown
-	if c.r.URL.Host != "" {
-		if err := s.checkHost(c.r); err != nil {
+func (s *Server) admit(c *request.Call) error {
+	c.Route = s.routes.unknown
+	if c.Request.URL.Host != "" {
+		if err := s.checkHost(c.Request); err != nil {
 			return err
 		}
 	}
-	if err := s.routes.find(c); err != nil {
+	if err := s.routes.find(c, s.cfg.ForwardAuth.routePath(c.Request.URL.EscapedPath())); err != nil {
 		return err
 	}
-	if c.r.TLS != nil {
-		return checkHeadSize(c.r)
+	if c.Request.TLS != nil {
+		return checkHeadSize(c.Request)
 	}
 	return nil
 }
 
 // handle checks that the caller may use the route, and runs the route's handler. If the call belongs in the audit trail,
 // handleAudited records it first. Calls that have only a session token are never audited.
-func (s *Server) handle(c *call) error {
-	if c.staff != nil && c.staff.LastKnown && !c.route.WhileStale {
+func (s *Server) handle(c *request.Call) error {
+	if c.Staff != nil && c.Staff.LastKnown && !c.Route.WhileStale {
 		return auth.ErrOutdated
 	}
 	entry, err := s.auditEntry(c)
@@ -242,32 +205,28 @@ func (s *Server) handle(c *call) error {
 	if entry != nil {
 		return s.handleAudited(c, *entry)
 	}
-	if err := c.checkStaff(); err != nil {
-		return err
-	}
-	return s.runHandler(c)
+	return c.Run()
 }
 
-// runHandler runs the handler of the call's route, if the caller has the key that the route needs.
-func (s *Server) runHandler(c *call) error {
-	if c.route.needsOperator() {
-		who, err := c.identify()
-		if err == nil {
-			err = who.needOperator()
-		}
-		if err != nil {
-			return err
-		}
-		if c.route.remembered {
-			return s.handleOnce(c, &who)
-		}
-	}
-	return c.route.handle(s, c)
+// ServeStaff answers a request of the API for a member of the staff, with the rights that the routes open to the role. It
+// ignores credentials in the request's headers. The caller has authenticated the person, and has checked that a write does
+// not come from another origin. It cancels the request's context when the person's login ends, because an event stream would
+// go on.
+func (s *Server) ServeStaff(w http.ResponseWriter, r *http.Request, staff auth.Staff) {
+	s.serve(w, r, &staff)
 }
 
-func (c *call) routeName() string {
-	if c.route == nil {
-		return "unknown"
+// checkHeadSize applies httpconn.MaxHeadBytes to a request that net/http has parsed. HTTP/2 needs this check, because package
+// httpconn checks only heads of HTTP/1.
+func checkHeadSize(r *http.Request) error {
+	size := len(r.Method) + len(r.RequestURI) + len(r.Host) + 24
+	for name, values := range r.Header {
+		for _, value := range values {
+			size += len(name) + len(value) + 4
+		}
 	}
-	return c.route.Path
+	if size > httpconn.MaxHeadBytes {
+		return session.ErrHeadersTooLarge.With("the request's headers exceed the limit of %d bytes", httpconn.MaxHeadBytes)
+	}
+	return nil
 }

@@ -11,6 +11,7 @@ import (
 
 	"github.com/holdfastdb/holdfast/api"
 	. "github.com/holdfastdb/holdfast/api/internal/apitest"
+	"github.com/holdfastdb/holdfast/api/internal/request"
 	"github.com/holdfastdb/holdfast/session"
 )
 
@@ -158,7 +159,7 @@ func TestHealthPages(t *testing.T) {
 
 func TestErrorPagesAndDocument(t *testing.T) {
 	n := NewNode(t, nil)
-	for code, look := range api.ProblemTypes {
+	for code, look := range request.ProblemTypes {
 		a := n.Do("GET", "/errors/"+string(code), "").Want(200)
 		if !strings.Contains(a.Body, look.Title) || !strings.HasPrefix(a.Header.Get("Content-Type"), "text/html") {
 			t.Errorf("%s: %s", code, a.Body)

@@ -4,16 +4,16 @@ import (
 	"strconv"
 	"strings"
 	"sync"
-	"time"
 
 	"github.com/holdfastdb/holdfast/api/device"
+	"github.com/holdfastdb/holdfast/api/internal/request"
 	"github.com/holdfastdb/holdfast/session"
 )
 
 // appendSession appends a session as JSON. A node answers tens of thousands of reads a second, and encoding/json would take
 // longer than everything else that a read does. The session's data are stored as canonical JSON, so they are copied as they
 // are. Support staff get an empty object instead.
-func (c *call) appendSession(dst []byte, x *session.Session, now session.Time, current bool) []byte {
+func appendSession(c *request.Call, dst []byte, x *session.Session, now session.Time, current bool) []byte {
 	expires := x.ExpiresAt()
 	dst = append(dst, `{"id":"`...)
 	dst = appendID(dst, x.ID)
@@ -21,7 +21,7 @@ func (c *call) appendSession(dst []byte, x *session.Session, now session.Time, c
 	dst = appendOptional(dst, x.UserID)
 	dst = append(dst, `,"tenant_id":`...)
 	dst = appendOptional(dst, x.TenantID)
-	if c.support {
+	if c.IsSupport() {
 		dst = append(dst, `,"data":{},"data_hidden":true`...)
 	} else {
 		dst = append(dst, `,"data":`...)
@@ -42,20 +42,20 @@ func (c *call) appendSession(dst []byte, x *session.Session, now session.Time, c
 	dst = append(dst, `,"expires_at":`...)
 	dst = appendTime(dst, expires)
 	dst = append(dst, `,"expires_in":`...)
-	dst = appendInt(dst, wholeSeconds(expires.Sub(now)))
+	dst = request.AppendInt(dst, request.WholeSeconds(expires.Sub(now)))
 	dst = appendAuth(append(dst, `,"auth":`...), &x.Auth)
 	dst = appendDevice(append(dst, `,"device":`...), &x.Device)
 	if x.Impersonated() {
 		dst = append(dst, `,"act":{"sub":`...)
-		dst = appendString(dst, x.Impersonator.UserID)
+		dst = request.AppendString(dst, x.Impersonator.UserID)
 		dst = append(dst, `,"sid":"`...)
 		dst = appendID(dst, x.Impersonator.SessionID)
 		dst = append(dst, `","reason":`...)
-		dst = appendString(dst, x.Impersonator.Reason)
+		dst = request.AppendString(dst, x.Impersonator.Reason)
 		dst = append(dst, '}')
 	}
 	if x.Writable != nil {
-		dst = appendTexts(append(dst, `,"writable_keys":`...), x.Writable)
+		dst = request.AppendTexts(append(dst, `,"writable_keys":`...), x.Writable)
 	}
 	if x.Remember != session.RememberUnset {
 		dst = strconv.AppendBool(append(dst, `,"remember":`...), x.Remember == session.RememberYes)
@@ -64,13 +64,13 @@ func (c *call) appendSession(dst []byte, x *session.Session, now session.Time, c
 		dst = appendOptional(append(dst, `,"app":`...), p.App)
 		dst = appendOptional(append(dst, `,"email":`...), p.Email)
 		if p.Name != "" {
-			dst = appendString(append(dst, `,"name":`...), p.Name)
+			dst = request.AppendString(append(dst, `,"name":`...), p.Name)
 		}
-		dst = appendTexts(append(dst, `,"groups":`...), p.Groups)
+		dst = request.AppendTexts(append(dst, `,"groups":`...), p.Groups)
 		dst = appendClaims(dst, p.Claims)
 	}
 	if x.Linked() {
-		dst = appendString(append(dst, `,"store":`...), x.Item.Namespace)
+		dst = request.AppendString(append(dst, `,"store":`...), x.Item.Namespace)
 	}
 	if x.Confined {
 		dst = append(dst, `,"confined":true`...)
@@ -89,8 +89,8 @@ func appendClaims(dst []byte, claims []session.Claim) []byte {
 	}
 	dst = append(dst, `,"claims":{`...)
 	for _, claim := range claims {
-		dst = append(appendString(dst, claim.Name), ':')
-		dst = append(appendString(dst, claim.Value), ',')
+		dst = append(request.AppendString(dst, claim.Name), ':')
+		dst = append(request.AppendString(dst, claim.Value), ',')
 	}
 	dst[len(dst)-1] = '}'
 	return dst
@@ -122,11 +122,11 @@ func appendAuth(dst []byte, a *session.Auth) []byte {
 	dst = appendTime(dst, a.Time)
 	if a.Level != "" {
 		dst = append(dst, `,"acr":`...)
-		dst = appendString(dst, a.Level)
+		dst = request.AppendString(dst, a.Level)
 	}
 	if a.Methods != "" {
 		dst = append(dst, `,"amr":`...)
-		dst = appendTexts(dst, strings.Split(a.Methods, " "))
+		dst = request.AppendTexts(dst, strings.Split(a.Methods, " "))
 	}
 	return append(dst, '}')
 }
@@ -136,7 +136,7 @@ func appendOptional(dst []byte, text string) []byte {
 	if text == "" {
 		return append(dst, "null"...)
 	}
-	return appendString(dst, text)
+	return request.AppendString(dst, text)
 }
 
 // appendID appends the text form of a session id.
@@ -149,37 +149,30 @@ func appendID(dst []byte, id session.ID) []byte {
 var bodies = sync.Pool{New: func() any { return new([]byte) }}
 
 // answerSession sends {"session":…} and the session's headers. The token is included too, unless it is empty.
-func (s *Server) answerSession(c *call, status int, view *session.View, token string, current bool) error {
-	c.index = view.Index
-	c.setSessionHeaders(view)
+func (s *Server) answerSession(c *request.Call, status int, view *session.View, token string, current bool) error {
+	c.Index = view.Index
+	setSessionHeaders(c, view)
 	pooled := bodies.Get().(*[]byte)
 	body := (*pooled)[:0]
 	if token != "" {
 		body = append(body, `{"token":`...)
-		body = appendString(body, token)
+		body = request.AppendString(body, token)
 		body = append(body, `,"session":`...)
 	} else {
 		body = append(body, `{"session":`...)
 	}
-	body = c.appendSession(body, &view.Session, view.Now, current)
+	body = appendSession(c, body, &view.Session, view.Now, current)
 	body = append(body, "}\n"...)
-	err := c.answer(status, body)
+	err := c.Respond(status, body)
 	*pooled = body
 	bodies.Put(pooled)
 	return err
 }
 
 // setSessionHeaders sets the headers that describe a session.
-func (c *call) setSessionHeaders(view *session.View) {
-	c.set(headerETag, `"`+strconv.FormatUint(view.Session.Version, 10)+`"`)
-	c.set(headerExpiresIn, strconv.FormatInt(wholeSeconds(view.Session.ExpiresAt().Sub(view.Now)), 10))
-}
-
-func appendInt(dst []byte, n int64) []byte { return strconv.AppendInt(dst, n, 10) }
-
-// appendString appends a JSON string. It replaces invalid UTF-8 by U+FFFD.
-func appendString(dst []byte, text string) []byte {
-	return session.AppendString(dst, strings.ToValidUTF8(text, "\ufffd"))
+func setSessionHeaders(c *request.Call, view *session.View) {
+	c.SetHeader(request.HeaderETag, `"`+strconv.FormatUint(view.Session.Version, 10)+`"`)
+	c.SetHeader(request.HeaderExpiresIn, strconv.FormatInt(request.WholeSeconds(view.Session.ExpiresAt().Sub(view.Now)), 10))
 }
 
 // appendTime appends a time in RFC 3339 format, in UTC with milliseconds. The zero time, which means "never", becomes
@@ -189,20 +182,4 @@ func appendTime(dst []byte, at session.Time) []byte {
 		return append(dst, "null"...)
 	}
 	return append(at.AppendRFC3339(append(dst, '"')), '"')
-}
-
-// wholeSeconds returns a duration in seconds, for the member expires_in. It rounds down, so that no client relies on an
-// expired session. A negative duration becomes 0.
-func wholeSeconds(d time.Duration) int64 { return max(0, int64(d/time.Second)) }
-
-// appendTexts appends a JSON array of strings.
-func appendTexts(dst []byte, texts []string) []byte {
-	dst = append(dst, '[')
-	for i, text := range texts {
-		if i > 0 {
-			dst = append(dst, ',')
-		}
-		dst = appendString(dst, text)
-	}
-	return append(dst, ']')
 }

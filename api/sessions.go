@@ -3,6 +3,7 @@ package api
 import (
 	"context"
 
+	"github.com/holdfastdb/holdfast/api/internal/request"
 	"github.com/holdfastdb/holdfast/session"
 )
 
@@ -21,13 +22,9 @@ type Services struct {
 // Handlers describe the caller in the field Actor of a command. Package fsm checks the caller's rights when it applies
 // the command.
 type Sessions interface {
+	request.Sessions
 	// Create creates a session. If the caller has sent the token of a session (Actor.Session), that session ends.
 	Create(ctx context.Context, c session.Create) (session.Created, error)
-	// Get returns the session for a token, or session.ErrSessionInvalid. If the argument "touch" is true, the read also
-	// counts as activity of the client. Recording the activity does not delay the answer.
-	Get(ctx context.Context, token session.Token, client session.Client, touch bool, at session.Consistency) (session.View, error)
-	// ByID returns a live session by its public id, or session.ErrNotFound.
-	ByID(ctx context.Context, id session.ID, at session.Consistency) (session.View, error)
 	// List returns live sessions, newest first.
 	List(ctx context.Context, l session.List) (session.Page, error)
 	// ListUsers finds users by the beginning of their ids.
@@ -47,8 +44,6 @@ type Sessions interface {
 	StepUp(ctx context.Context, c session.StepUp) (session.Refreshed, error)
 	// Impersonate creates a session in which the user of the caller's session acts for another user.
 	Impersonate(ctx context.Context, c session.Impersonate) (session.Created, error)
-	// Revoke ends the target session, or the caller's own if there is no target.
-	Revoke(ctx context.Context, r session.Revoke) (session.Outcome, error)
 	// RevokeUser ends all sessions of a user and invalidates the user's existing login JWTs. For a caller that is limited
 	// to a tenant, it ends only the sessions of that tenant.
 	RevokeUser(ctx context.Context, r session.RevokeUser) (session.Outcome, error)
@@ -66,11 +61,6 @@ type Sessions interface {
 	CheckLogin(ctx context.Context, l session.Login, at session.Consistency) error
 	// Recheck returns an error if this node knows that the actor's token or login JWT is no longer good. It doesn't wait.
 	Recheck(a *session.Actor) error
-	// Remember stores the response to a completed write. Recall returns it to a retry, and nil to any other request.
-	Remember(ctx context.Context, idem *session.Idempotency, response []byte) error
-	Recall(ctx context.Context, idem *session.Idempotency) ([]byte, error)
-	// Index returns the index that this node has applied.
-	Index() session.Index
 }
 
 // Events lists and streams what has happened to sessions.

@@ -13,6 +13,7 @@ import (
 	"github.com/holdfastdb/holdfast/api"
 	"github.com/holdfastdb/holdfast/api/auth"
 	. "github.com/holdfastdb/holdfast/api/internal/apitest"
+	"github.com/holdfastdb/holdfast/api/internal/request"
 	"github.com/holdfastdb/holdfast/session"
 )
 
@@ -84,7 +85,7 @@ func TestTheConsoleOffersOperatorsWhatTheRoutesOpen(t *testing.T) {
 		if a := lastKnown.Plain(rt.Method, path); (a.Status == 503) == rt.WhileStale {
 			t.Errorf("%s %s: an operator on a stale node gets %d %s", rt.Method, rt.Path, a.Status, a.Body)
 		}
-		if a := operator.Plain(rt.Method, path); (a.Status == 403) != (rt.Staff == api.StaffNothing) {
+		if a := operator.Plain(rt.Method, path); (a.Status == 403) != (rt.Staff == request.StaffNothing) {
 			t.Errorf("%s %s: an operator gets %d %s", rt.Method, rt.Path, a.Status, a.Body)
 		}
 		if a := nobody.Plain(rt.Method, path); a.Status != 403 {
@@ -116,7 +117,7 @@ func TestAnEventStreamOfTheConsoleEndsWithTheLogin(t *testing.T) {
 func TestTheConsoleOffersNoRouteThatAnswersSecrets(t *testing.T) {
 	for _, rt := range api.RouteTable() {
 		for _, secret := range []string{"create/", "refresh/", "step-up/", "impersonate/", "introspect/", "tokens/", "/current/", "/items/", "/cluster/key/"} {
-			if strings.Contains(rt.Path, secret) && rt.Staff != api.StaffNothing {
+			if strings.Contains(rt.Path, secret) && rt.Staff != request.StaffNothing {
 				t.Errorf("%s %s is open to the staff, but answers tokens or other secrets", rt.Method, rt.Path)
 			}
 		}

@@ -4,6 +4,8 @@ import (
 	"context"
 	"net/http"
 	"time"
+
+	"github.com/holdfastdb/holdfast/api/internal/request"
 )
 
 // StoredArchives are the archives that the members write into their own directories. Errors meant for clients are
@@ -74,8 +76,8 @@ type ArchiveContents struct {
 }
 
 // forStoredArchives turns a function about stored archives into a handler.
-func forStoredArchives(handle func(a StoredArchives, c *call) error) func(*Server, *call) error {
-	return func(s *Server, c *call) error {
+func (s *Server) forStoredArchives(handle func(a StoredArchives, c *request.Call) error) func(*request.Call) error {
+	return func(c *request.Call) error {
 		if s.cfg.StoredArchives == nil {
 			return errNoArchives
 		}
@@ -84,38 +86,38 @@ func forStoredArchives(handle func(a StoredArchives, c *call) error) func(*Serve
 }
 
 // listArchives answers GET /cluster/archives/.
-func listArchives(a StoredArchives, c *call) error {
-	return c.answerResult(a.List(c.ctx))
+func listArchives(a StoredArchives, c *request.Call) error {
+	return c.RespondResult(a.List(c.Ctx))
 }
 
 // beginArchive answers POST /cluster/archives/.
-func beginArchive(a StoredArchives, c *call) error {
+func beginArchive(a StoredArchives, c *request.Call) error {
 	node := ""
-	if err := c.readMembers(members{"node": &node}); err != nil {
+	if err := c.ReadMembers(request.Members{"node": &node}); err != nil {
 		return err
 	}
-	node, err := a.Begin(c.ctx, node)
+	node, err := a.Begin(c.Ctx, node)
 	if err != nil {
 		return err
 	}
-	return c.answerJSON(http.StatusAccepted, map[string]string{"node": node})
+	return c.RespondJSON(http.StatusAccepted, map[string]string{"node": node})
 }
 
 // archiveContents answers GET /cluster/archives/:node/:name/. Reading a large archive takes longer than other requests may,
 // and ends if the client disconnects.
-func archiveContents(a StoredArchives, c *call) error {
-	node, err := c.param("node")
+func archiveContents(a StoredArchives, c *request.Call) error {
+	node, err := c.Param("node")
 	if err != nil {
 		return err
 	}
-	name, err := c.param("name")
+	name, err := c.Param("name")
 	if err != nil {
 		return err
 	}
-	c.streamed = true
-	ctx, cancel := c.contextUntilDrain()
+	c.Streamed = true
+	ctx, cancel := c.ContextUntilDrain()
 	defer cancel()
-	control := http.NewResponseController(c.w)
+	control := http.NewResponseController(c)
 	if err := control.SetWriteDeadline(time.Time{}); err != nil {
 		return err
 	}
@@ -126,18 +128,18 @@ func archiveContents(a StoredArchives, c *call) error {
 	if err != nil {
 		return err
 	}
-	return c.answerJSON(http.StatusOK, contents)
+	return c.RespondJSON(http.StatusOK, contents)
 }
 
 // downloadArchive answers GET /cluster/archives/:node/:name/file/.
-func downloadArchive(a StoredArchives, c *call) error {
-	node, err := c.param("node")
+func downloadArchive(a StoredArchives, c *request.Call) error {
+	node, err := c.Param("node")
 	if err != nil {
 		return err
 	}
-	name, err := c.param("name")
+	name, err := c.Param("name")
 	if err != nil {
 		return err
 	}
-	return c.sendArchive(func(ctx context.Context) (Archive, error) { return a.Open(ctx, node, name) })
+	return sendArchive(c, func(ctx context.Context) (Archive, error) { return a.Open(ctx, node, name) })
 }

@@ -7,6 +7,7 @@ import (
 	"net/http"
 	"time"
 
+	"github.com/holdfastdb/holdfast/api/internal/request"
 	"github.com/holdfastdb/holdfast/session"
 )
 
@@ -24,30 +25,26 @@ var eventStream = []string{"text/event-stream"}
 
 // followCurrent answers GET /api/sessions/current/events/: a stream of the events of the caller's session, until the
 // session ends.
-func (s *Server) followCurrent(c *call) error {
-	who, err := c.identify()
+func (s *Server) followCurrent(c *request.Call) error {
+	view, err := s.ownSession(c)
 	if err != nil {
 		return err
 	}
-	view, err := s.ownSession(c, &who)
+	after, err := streamStart(c, view.Index) // by default, the stream has only events after this read of the session
 	if err != nil {
 		return err
 	}
-	after, err := c.streamStart(view.Index) // by default, the stream has only events after this read of the session
-	if err != nil {
-		return err
-	}
-	c.index = view.Index
-	token := who.token.Proof()
+	c.Index = view.Index
+	token := c.Caller.Token.Proof()
 	return s.stream(c, session.Follow{Session: view.Session.ID, After: after, Token: &token}, nameForOwner)
 }
 
 // streamStart returns the event id after which a stream begins. A reconnecting client sends this id in Last-Event-ID, or in
 // ?after= if it cannot set headers. If the client sends neither, the stream begins after the given index.
-func (c *call) streamStart(now session.Index) (after session.EventID, err error) {
-	text, there, err := c.header(headerLastEventID)
+func streamStart(c *request.Call, now session.Index) (after session.EventID, err error) {
+	text, there, err := c.HeaderValue(request.HeaderLastEventID)
 	if err == nil && !there {
-		text, there, err = c.query("after")
+		text, there, err = c.Query("after")
 	}
 	if err != nil {
 		return after, err
@@ -83,17 +80,17 @@ func nameForOwner(e *session.Event) (name string, last bool) {
 
 // stream sends events as Server-Sent Events (HTML Standard, section 9.2). It ends when the client disconnects or reads
 // too slowly, when this node drains or can no longer prove that it is up to date, or when the caller's credentials are no longer good.
-func (s *Server) stream(c *call, want session.Follow, name eventNamer) error {
-	ctx, cancel := c.contextUntilDrain()
+func (s *Server) stream(c *request.Call, want session.Follow, name eventNamer) error {
+	ctx, cancel := c.ContextUntilDrain()
 	defer cancel()
 	from, err := s.services.Events.Follow(ctx, want)
 	if err != nil {
 		return err
 	}
 	defer from.Close()
-	c.streamed = true
-	c.w.Header()[headerContentType] = eventStream
-	c.set("X-Accel-Buffering", "no") // disables buffering in nginx
+	c.Streamed = true
+	c.Header()[request.HeaderContentType] = eventStream
+	c.SetHeader("X-Accel-Buffering", "no") // disables buffering in nginx
 	out := newEventWriter(c)
 	if err := out.begin(want.After); err != nil {
 		return nil // writing failed because the client has disconnected
@@ -101,9 +98,7 @@ func (s *Server) stream(c *call, want session.Follow, name eventNamer) error {
 	s.metrics.streams.Add(1)
 	defer s.metrics.streams.Add(-1)
 	for {
-		if c.key != nil {
-			s.cfg.Keys.NoteUse(*c.key)
-		}
+		c.NoteKeyUse()
 		e, err := out.next(ctx, from)
 		switch {
 		case err == nil:
@@ -123,13 +118,13 @@ func (s *Server) stream(c *call, want session.Follow, name eventNamer) error {
 
 // eventWriter writes one event stream.
 type eventWriter struct {
-	c       *call
+	c       *request.Call
 	control *http.ResponseController
 	buf     []byte
 }
 
-func newEventWriter(c *call) *eventWriter {
-	return &eventWriter{c: c, control: http.NewResponseController(c.w)}
+func newEventWriter(c *request.Call) *eventWriter {
+	return &eventWriter{c: c, control: http.NewResponseController(c)}
 }
 
 // begin sends the head and the event id from which the client resumes if the stream breaks before its first event. It
@@ -138,16 +133,16 @@ func (o *eventWriter) begin(at session.EventID) error {
 	if err := o.control.SetReadDeadline(time.Time{}); err != nil {
 		return err
 	}
-	if o.c.r.Method == http.MethodHead {
-		o.c.head(http.StatusOK)
+	if o.c.Request.Method == http.MethodHead {
+		o.c.WriteHeader(http.StatusOK)
 		return errors.New("a HEAD request gets no events")
 	}
 	if err := o.control.SetWriteDeadline(time.Now().Add(streamWriteTimeout)); err != nil {
 		return err
 	}
-	o.c.head(http.StatusOK)
+	o.c.WriteHeader(http.StatusOK)
 	o.buf = append(append(o.buf[:0], "id: "...), at.String()...)
-	o.buf = appendInt(append(o.buf, "\nretry: "...), streamRetry.Milliseconds())
+	o.buf = request.AppendInt(append(o.buf, "\nretry: "...), streamRetry.Milliseconds())
 	o.buf = append(o.buf, "\n\n"...)
 	return o.flush()
 }
@@ -155,7 +150,7 @@ func (o *eventWriter) begin(at session.EventID) error {
 func (o *eventWriter) event(name string, e *session.Event) error {
 	o.buf = append(append(o.buf[:0], "id: "...), e.ID.String()...)
 	o.buf = append(append(o.buf, "\nevent: "...), name...)
-	o.buf = o.c.appendEvent(append(o.buf, "\ndata: "...), e)
+	o.buf = appendEvent(o.c, append(o.buf, "\ndata: "...), e)
 	o.buf = append(o.buf, "\n\n"...)
 	return o.flush()
 }
@@ -169,9 +164,7 @@ func (o *eventWriter) flush() error {
 	if err := o.control.SetWriteDeadline(time.Now().Add(streamWriteTimeout)); err != nil {
 		return err
 	}
-	n, err := o.c.w.Write(o.buf)
-	o.c.size += n
-	if err != nil {
+	if _, err := o.c.Write(o.buf); err != nil {
 		return err
 	}
 	return o.control.Flush()

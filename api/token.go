@@ -8,6 +8,7 @@ import (
 	"slices"
 	"time"
 
+	"github.com/holdfastdb/holdfast/api/internal/request"
 	"github.com/holdfastdb/holdfast/api/tokens"
 	"github.com/holdfastdb/holdfast/session"
 	"github.com/holdfastdb/holdfast/session/duration"
@@ -27,34 +28,30 @@ type tokenRequest struct {
 }
 
 // createToken answers POST /api/tokens/ with a short-lived JWT for the session of the request.
-func (s *Server) createToken(c *call) error {
+func (s *Server) createToken(c *request.Call) error {
 	if s.cfg.Tokens == nil {
 		return errNoTokens
 	}
-	who, err := c.identify()
+	req, err := s.tokenRequest(c)
 	if err != nil {
 		return err
 	}
-	request, err := s.tokenRequest(c)
+	_, view, err := s.sessionAccess(c)
 	if err != nil {
 		return err
 	}
-	_, view, err := s.sessionAccess(c, &who)
-	if err != nil {
-		return err
-	}
-	claims := tokens.ClaimsOf(&view.Session, request.audience, request.lifetime, view.Now)
-	if request.claims != nil {
-		if claims.Data, err = pick(view.Session.Data, request.claims); err != nil {
+	claims := tokens.ClaimsOf(&view.Session, req.audience, req.lifetime, view.Now)
+	if req.claims != nil {
+		if claims.Data, err = pick(view.Session.Data, req.claims); err != nil {
 			return err
 		}
 	}
-	text, err := s.cfg.Tokens.Sign(c.ctx, claims)
-	if err = cmp.Or(session.CredentialOf(c.ctx).Recheck(), err); err != nil { // Sign may have waited for a key
+	text, err := s.cfg.Tokens.Sign(c.Ctx, claims)
+	if err = cmp.Or(session.CredentialOf(c.Ctx).Recheck(), err); err != nil { // Sign may have waited for a key
 		return err
 	}
-	c.index = view.Index
-	return c.answerJSON(http.StatusOK, struct {
+	c.Index = view.Index
+	return c.RespondJSON(http.StatusOK, struct {
 		Token     string       `json:"token"`
 		ExpiresAt session.Time `json:"expires_at"`
 		ExpiresIn int64        `json:"expires_in"`
@@ -63,26 +60,26 @@ func (s *Server) createToken(c *call) error {
 
 // tokenRequest reads the body. The claims are names of data keys that the JWT should contain. Only protected keys are allowed,
 // because users can change the others themselves, and services believe what a JWT says.
-func (s *Server) tokenRequest(c *call) (tokenRequest, error) {
-	request := tokenRequest{lifetime: tokens.DefaultLifetime}
-	err := c.readMembers(members{"audience": &request.audience, "lifetime": &request.lifetime, "claims": &request.claims})
+func (s *Server) tokenRequest(c *request.Call) (tokenRequest, error) {
+	req := tokenRequest{lifetime: tokens.DefaultLifetime}
+	err := c.ReadMembers(request.Members{"audience": &req.audience, "lifetime": &req.lifetime, "claims": &req.claims})
 	switch {
 	case err != nil:
-		return request, err
-	case request.audience == "" || len(request.audience) > tokens.MaxAudienceBytes:
-		return request, session.ErrInvalidRequest.With("the field \"audience\" must name the service that the JWT is for, in 1 to %d bytes", tokens.MaxAudienceBytes)
-	case request.lifetime < tokens.MinLifetime || request.lifetime > tokens.MaxLifetime:
-		return request, session.ErrInvalidRequest.With("the field \"lifetime\" must be between %s and %s", duration.Format(tokens.MinLifetime), duration.Format(tokens.MaxLifetime))
+		return req, err
+	case req.audience == "" || len(req.audience) > tokens.MaxAudienceBytes:
+		return req, session.ErrInvalidRequest.With("the field \"audience\" must name the service that the JWT is for, in 1 to %d bytes", tokens.MaxAudienceBytes)
+	case req.lifetime < tokens.MinLifetime || req.lifetime > tokens.MaxLifetime:
+		return req, session.ErrInvalidRequest.With("the field \"lifetime\" must be between %s and %s", duration.Format(tokens.MinLifetime), duration.Format(tokens.MaxLifetime))
 	}
-	if _, isApp := s.cfg.ForwardAuth.app(request.audience); isApp { // not every application will look for the claim app
-		return request, session.ErrForbidden.With("the audience is an application in --auth-apps, and only /auth/check issues JWTs for it")
+	if _, isApp := s.cfg.ForwardAuth.app(req.audience); isApp { // not every application will look for the claim app
+		return req, session.ErrForbidden.With("the audience is an application in --auth-apps, and only /auth/check issues JWTs for it")
 	}
-	for _, name := range request.claims {
+	for _, name := range req.claims {
 		if !s.cfg.Policy.Protects(name) {
-			return request, session.ErrInvalidRequest.With("the claim %q is not a protected key: users could change it, so the operator must first add it to --protected-keys", truncate(name))
+			return req, session.ErrInvalidRequest.With("the claim %q is not a protected key: users could change it, so the operator must first add it to --protected-keys", request.Truncate(name))
 		}
 	}
-	return request, nil
+	return req, nil
 }
 
 // pick returns the members of a session's data that have one of these names.
@@ -94,18 +91,18 @@ func pick(data []byte, names []string) (members map[string]json.RawMessage, err 
 
 // publicKeys answers GET /.well-known/jwks.json with the keys that verify the JWTs. Everybody may read them, also pages of
 // other origins.
-func (s *Server) publicKeys(c *call) error {
+func (s *Server) publicKeys(c *request.Call) error {
 	if s.cfg.Tokens == nil {
 		return errNoTokens
 	}
-	h := c.w.Header()
+	h := c.Header()
 	if _, there := h["Access-Control-Allow-Origin"]; !there { // withCORS sets it for --cors-origins
 		h["Access-Control-Allow-Origin"] = []string{"*"}
 	}
-	keys, err := s.cfg.Tokens.PublicKeys(c.ctx)
+	keys, err := s.cfg.Tokens.PublicKeys(c.Ctx)
 	if err != nil {
 		return err
 	}
-	h[headerCacheControl] = publicKeysCached
-	return c.answerJSON(http.StatusOK, map[string][]tokens.PublicKey{"keys": keys})
+	h[request.HeaderCacheControl] = publicKeysCached
+	return c.RespondJSON(http.StatusOK, map[string][]tokens.PublicKey{"keys": keys})
 }

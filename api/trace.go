@@ -4,6 +4,7 @@ import (
 	"context"
 	"time"
 
+	"github.com/holdfastdb/holdfast/api/internal/request"
 	"github.com/holdfastdb/holdfast/session"
 )
 
@@ -30,24 +31,25 @@ const headerTraceparent = "Traceparent"
 
 // trace starts the span of a request after its route is known. Health checks are frequent and get no span. The client's
 // tracestate is ignored, because it may contain anything and would be passed on.
-func (s *Server) trace(c *call) {
-	if c.route.probe {
-		return
+func (s *Server) trace(c *request.Call) (end func(Traced)) {
+	if s.cfg.Tracer == nil || c.Route.Probe {
+		return nil
 	}
 	traceparent := ""
-	if sent := c.r.Header[headerTraceparent]; len(sent) == 1 {
+	if sent := c.Request.Header[headerTraceparent]; len(sent) == 1 {
 		traceparent = sent[0]
 	}
-	c.ctx, c.endSpan = s.cfg.Tracer.Begin(c.ctx, c.started, traceparent)
+	c.Ctx, end = s.cfg.Tracer.Begin(c.Ctx, c.Started, traceparent)
+	return end
 }
 
-func (c *call) traced() Traced {
-	labels := c.route.labels()
+func spanOf(c *request.Call) Traced {
+	labels := methodLabels(c.Route)
 	method := labels[0]
-	if len(labels) > 1 && c.r.Method == labels[1] {
+	if len(labels) > 1 && c.Request.Method == labels[1] {
 		method = labels[1]
 	}
 	return Traced{
-		Method: method, Route: c.routeName(), Status: c.status, Problem: c.code, RequestID: c.requestID, Streamed: c.streamed,
+		Method: method, Route: c.Route.Path, Status: c.Status, Problem: c.Code, RequestID: c.ID, Streamed: c.Streamed,
 	}
 }

@@ -1,123 +1,93 @@
 package api
 
 import (
-	"context"
 	"errors"
 	"slices"
-	"time"
 
+	"github.com/holdfastdb/holdfast/api/internal/request"
 	"github.com/holdfastdb/holdfast/session"
 )
 
 // invalidateAll answers POST /api/sessions/invalidate-all/.
-func (s *Server) invalidateAll(c *call) error {
-	who, err := c.identifyWriter()
+func (s *Server) invalidateAll(c *request.Call) error {
+	_, err := c.Consistency()
 	if err != nil {
 		return err
 	}
-	if who.credential == credentialNone || who.hasToken && !who.validToken {
+	if c.Caller.Credential == request.CredentialNone || c.Caller.HasToken && !c.Caller.ValidToken {
 		return session.ErrSessionInvalid
 	}
-	wait, err := c.waitParam()
+	wait, err := waitParam(c)
 	if err != nil {
 		return err
 	}
-	body, err := c.readBody(false)
+	body, err := c.ReadBody(false)
 	if err != nil {
 		return err
 	}
-	request, keepID, err := parseInvalidateAll(body)
+	req, keepID, err := parseInvalidateAll(body)
 	if err != nil {
 		return err
 	}
-	if !who.validToken && request.KeepCurrent {
+	if !c.Caller.ValidToken && req.KeepCurrent {
 		return session.ErrInvalidRequest.With("the field \"keep_current\" needs a session token, which identifies the current session")
 	}
-	if request.Keep, err = keptSession(&who, keepID); err != nil {
+	if req.Keep, err = keptSession(c, keepID); err != nil {
 		return err
 	}
-	request.Actor = c.actor(&who)
-	if request.Idempotency, err = c.idempotency(&who, body); err != nil {
+	req.Actor = c.Actor()
+	if req.Idempotency, err = c.Idempotency(body); err != nil {
 		return err
 	}
-	outcome, err := s.sessions.RevokeUser(c.ctx, request)
+	outcome, err := s.sessions.RevokeUser(c.Ctx, req)
 	if err != nil {
 		return err
 	}
-	if who.credential == credentialSession && !request.KeepCurrent {
-		if err := s.revokeOtherTokens(c, &who); err != nil {
+	if c.Caller.Credential == request.CredentialSession && !req.KeepCurrent {
+		if err := c.RevokeOtherTokens(); err != nil {
 			return err
 		}
-		c.clearToken()
+		c.ClearToken()
 	}
-	owned, err := s.ownedItems(c, &who, request.UserID, outcome.Index)
+	owned, err := s.ownedItems(c, req.UserID, outcome.Index)
 	if err != nil { // an error would suggest that the sessions have not ended
-		s.log.Warn("could not look for the items of a user who was logged out", "error", err, "request_id", c.requestID)
+		c.Log().Warn("could not look for the items of a user who was logged out", "error", err, "request_id", c.ID)
 	}
-	return c.answerCount("revoked", outcome, append(owned, s.awaitNodes(c, outcome.Index, wait)...))
+	return c.RespondCount("revoked", outcome, append(owned, c.AwaitNodes(outcome.Index, wait)...))
 }
 
 // ownedItems returns the JSON fields that tell a key where a user owns unlinked items, because a framework may keep logins in them.
 // Items have no tenant, so a limited key learns only about its own namespaces, and always that others are hidden.
-func (s *Server) ownedItems(c *call, who *caller, user string, since session.Index) (fields []byte, err error) {
-	if who.credential != credentialKey || who.hasToken || user == "" {
+func (s *Server) ownedItems(c *request.Call, user string, since session.Index) (fields []byte, err error) {
+	if !c.Caller.KeyAlone() || user == "" {
 		return nil, nil
 	}
-	names, err := s.services.Admin.OwnedNamespaces(c.ctx, StoredOwner(user), session.Consistency{AtLeast: since})
-	if who.key.Tenant != "" {
+	names, err := s.services.Admin.OwnedNamespaces(c.Ctx, StoredOwner(user), session.Consistency{AtLeast: since})
+	if c.Caller.Key.Tenant != "" {
 		fields = []byte(`,"items_hidden":true`)
-		names = slices.DeleteFunc(names, func(name string) bool { return !slices.Contains(who.key.Namespaces, name) })
+		names = slices.DeleteFunc(names, func(name string) bool { return !slices.Contains(c.Caller.Key.Namespaces, name) })
 	}
 	if len(names) == 0 {
 		return fields, err
 	}
-	return appendTexts(append(fields, `,"item_namespaces":`...), names), nil
-}
-
-// awaitNodes calls appliedEverywhere, and returns the JSON fields that name the nodes.
-func (s *Server) awaitNodes(c *call, index session.Index, listAll bool) (fields []byte) {
-	on, missing, err := s.appliedEverywhere(c, index)
-	if listAll {
-		fields = appendTexts([]byte(`,"applied_on":`), on)
-	}
-	if listAll || err != nil {
-		fields = appendTexts(append(fields, `,"missing":`...), missing)
-	}
-	return fields
+	return request.AppendTexts(append(fields, `,"item_namespaces":`...), names), nil
 }
 
 // parseInvalidateAll parses the body. The result keepID is nil without the member "keep_id".
-func parseInvalidateAll(body []byte) (request session.RevokeUser, keepID *string, err error) {
-	err = readObject(body, members{"keep_current": &request.KeepCurrent, "keep_id": &keepID, "user_id": &request.UserID})
+func parseInvalidateAll(body []byte) (req session.RevokeUser, keepID *string, err error) {
+	err = request.ReadObject(body, request.Members{"keep_current": &req.KeepCurrent, "keep_id": &keepID, "user_id": &req.UserID})
 	if err == nil {
-		err = session.ValidUserID(request.UserID)
+		err = session.ValidUserID(req.UserID)
 	}
-	return request, keepID, err
-}
-
-// answerMargin is the part of Config.WriteTimeout that is reserved for sending the answer after a long wait.
-const answerMargin = time.Second
-
-// appliedEverywhere waits until no node accepts the sessions that ended at this log index. It may wait longer than
-// RequestTimeout, because a timeout error would suggest that the sessions have not ended. If it returns an error, the
-// nodes in "missing" may still accept the sessions for a while.
-func (s *Server) appliedEverywhere(c *call, index session.Index) (on, missing []string, err error) {
-	ctx, cancel := context.WithDeadline(c.r.Context(), c.started.Add(s.cfg.WriteTimeout-answerMargin))
-	defer cancel()
-	on, missing, err = s.cluster.Applied(ctx, index.Index)
-	if err != nil {
-		s.log.Warn("some nodes may still accept the sessions ended by a log out everywhere",
-			"missing", missing, "error", err, "request_id", c.requestID)
-	}
-	return on, missing, err
+	return req, keepID, err
 }
 
 // keptSession returns the id in the member "keep_id", or zero without one.
-func keptSession(who *caller, text *string) (session.ID, error) {
+func keptSession(c *request.Call, text *string) (session.ID, error) {
 	switch {
 	case text == nil:
 		return session.ID{}, nil
-	case who.credential != credentialKey || who.hasToken:
+	case !c.Caller.KeyAlone():
 		return session.ID{}, session.ErrInvalidRequest.With("the field \"keep_id\" needs a key without Holdfast-Session: with a session token, use \"keep_current\"")
 	}
 	id, err := session.FindID(*text)
@@ -128,8 +98,8 @@ func keptSession(who *caller, text *string) (session.ID, error) {
 }
 
 // waitParam reads ?wait=all. With it, the answer lists the members that have applied the write.
-func (c *call) waitParam() (bool, error) {
-	text, there, err := c.query("wait")
+func waitParam(c *request.Call) (bool, error) {
+	text, there, err := c.Query("wait")
 	if err != nil || !there {
 		return false, err
 	}
@@ -140,38 +110,38 @@ func (c *call) waitParam() (bool, error) {
 }
 
 // patchUser answers PATCH /api/sessions/?user_id=. It applies one merge patch to all live sessions of a user.
-func (s *Server) patchUser(c *call) error {
-	who, _, err := c.identifyService()
+func (s *Server) patchUser(c *request.Call) error {
+	_, err := c.Consistency()
 	if err != nil {
 		return err
 	}
-	user, _, err := c.query("user_id")
+	user, _, err := c.Query("user_id")
 	if err != nil {
 		return err
 	}
 	if user == "" {
 		return session.ErrInvalidRequest.With("the parameter user_id is missing")
 	}
-	if err := errors.Join(session.ValidUserID(user), c.noIfMatch()); err != nil {
+	if err := errors.Join(session.ValidUserID(user), c.NoIfMatch()); err != nil {
 		return err
 	}
-	if who.hasToken && !who.validToken {
+	if c.Caller.HasToken && !c.Caller.ValidToken {
 		return session.ErrSessionInvalid
 	}
-	body, err := c.patchBody()
+	body, err := patchBody(c)
 	if err != nil {
 		return err
 	}
-	request := session.PatchUser{UserID: user, Patch: body}
-	if request.Actor, err = c.dataActor(&who); err != nil {
+	req := session.PatchUser{UserID: user, Patch: body}
+	if req.Actor, err = dataActor(c); err != nil {
 		return err
 	}
-	if request.Idempotency, err = c.idempotency(&who, body); err != nil {
+	if req.Idempotency, err = c.Idempotency(body); err != nil {
 		return err
 	}
-	outcome, err := s.sessions.PatchUser(c.ctx, request)
+	outcome, err := s.sessions.PatchUser(c.Ctx, req)
 	if err != nil {
 		return err
 	}
-	return c.answerCount("updated", outcome, nil)
+	return c.RespondCount("updated", outcome, nil)
 }

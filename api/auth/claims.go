@@ -165,3 +165,17 @@ func hasType(header map[string]any, allowed []string) bool {
 	name, _ := typ.(string)
 	return slices.Contains(allowed, strings.TrimPrefix(strings.ToLower(name), "application/"))
 }
+
+// Auth returns what a session stores about the login.
+func (l *Login) Auth() session.Auth {
+	stored := session.Auth{Issuer: l.Issuer, Subject: l.Subject, SID: l.SID, Method: session.MethodJWT, Level: l.Level, Methods: l.Methods}
+	if !l.AuthTime.IsZero() {
+		stored.Time = session.FromStd(l.AuthTime)
+	}
+	return stored
+}
+
+// Proof returns what the session service compares with the user's logouts.
+func (l *Login) Proof() session.Login {
+	return session.Login{UserID: l.UserID, IssuedAt: session.FromStd(l.Since), Issuer: l.Issuer, Subject: l.Subject, SID: l.SID, TenantID: l.TenantID}
+}

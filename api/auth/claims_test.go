@@ -9,6 +9,7 @@ import (
 	"github.com/golang-jwt/jwt/v5"
 
 	"github.com/holdfastdb/holdfast/scripts/harness/must"
+	"github.com/holdfastdb/holdfast/session"
 )
 
 // A refresh token gives new JWTs to an old login. A logout must recognize the login by the time that all of them have.
@@ -52,5 +53,11 @@ func TestIssueTime_TrustsOnlyAPlausibleAuthTime(t *testing.T) {
 		if err != nil || got.Unix() != test.want {
 			t.Errorf("%+v: %d, %v", test, got.Unix(), err)
 		}
+	}
+}
+
+func TestLoginAuth_KeepsAnUnknownTime(t *testing.T) {
+	if got := new(Login).Auth(); got != (session.Auth{Method: "jwt"}) {
+		t.Errorf("%+v", got)
 	}
 }

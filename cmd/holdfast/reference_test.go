@@ -255,7 +255,7 @@ func (noSessions) Index() session.Index { return session.Index{} }
 // errorTable returns the codes that docs/openapi.yaml names, with the explanations that a node gives under /errors/.
 func errorTable(t *testing.T) string {
 	t.Helper()
-	server := must.Get(api.New(api.Config{NodeID: "n1"}, api.Services{Sessions: noSessions{}}, struct{ api.Cluster }{}))(t)
+	server := must.Get(api.New(api.Config{CallConfig: api.CallConfig{NodeID: "n1"}}, api.Services{Sessions: noSessions{}}, struct{ api.Cluster }{}))(t)
 	var out strings.Builder
 	out.WriteString(row("Status", "Code", "Meaning") + "|---|---|---|\n")
 	written := make(map[string]bool)

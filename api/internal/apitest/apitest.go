@@ -118,8 +118,8 @@ func serveNode(t *testing.T, change func(*api.Config), ln net.Listener, dial fun
 	registry := prometheus.NewRegistry()
 	n.Registry = registry
 	cfg := api.Config{
-		NodeID: "n1", Keys: Must(auth.OpenKeys(keysPath)), Logins: logins, Policy: n.Sessions.Policy, AccessLog: api.AccessLogAll,
-		Logger:  slog.New(slog.NewJSONHandler(n.Log, nil)),
+		CallConfig: api.CallConfig{NodeID: "n1", Keys: Must(auth.OpenKeys(keysPath)), Logins: logins, Logger: slog.New(slog.NewJSONHandler(n.Log, nil))},
+		Policy:     n.Sessions.Policy, AccessLog: api.AccessLogAll,
 		Metrics: registry, MetricsHandler: promhttp.HandlerFor(registry, promhttp.HandlerOpts{}),
 	}
 	signer := Must(tokens.Open(tokens.Config{

@@ -83,16 +83,17 @@ func (c Config) API() (api.Config, error) {
 	proxies, err := parsePrefixes(c.TrustedProxies, "trusted-proxies %q: must be an IP address or a CIDR range")
 	forwardAuth, apps := c.ForwardAuth()
 	return api.Config{
-		ForwardAuth: forwardAuth,
-		NodeID:      c.NodeID, Policy: c.Policy(), InsecureCookies: c.InsecureCookies, LogoutWithoutSID: c.JWTLogoutWithoutSID,
-		Cookie: api.Cookie{
-			Name: c.CookieName, Domain: c.CookieDomain, Path: c.CookiePath, SameSite: c.CookieSameSite,
-			Partitioned: c.CookiePartitioned, MaxAge: c.CookieMaxAge, FormerName: c.CookieFormerName,
+		CallConfig: api.CallConfig{
+			NodeID: c.NodeID, RequestTimeout: c.RequestTimeout, InsecureCookies: c.InsecureCookies,
+			Cookie: api.Cookie{
+				Name: c.CookieName, Domain: c.CookieDomain, Path: c.CookiePath, SameSite: c.CookieSameSite,
+				Partitioned: c.CookiePartitioned, MaxAge: c.CookieMaxAge, FormerName: c.CookieFormerName,
+			},
+			TrustedProxies: proxies, TrustedOrigins: c.TrustedOrigins, CORSOrigins: c.CORSOrigins,
+			RatePerAddress: c.RatePerAddress, RateBurst: c.RateBurst, CreateRate: c.CreateRate, BadTokenRate: c.BadTokenRate,
 		},
-		TrustedOrigins: c.TrustedOrigins, CORSOrigins: c.CORSOrigins, Hosts: c.Hosts,
-		RequestTimeout: c.RequestTimeout, IdleTimeout: c.HTTPIdleTimeout, MaxConns: c.MaxConns,
-		RatePerAddress: c.RatePerAddress, RateBurst: c.RateBurst, CreateRate: c.CreateRate, BadTokenRate: c.BadTokenRate,
-		TrustedProxies: proxies, AccessLog: c.AccessLog, MetricsOnAdmin: c.AdminAddr != "",
+		ForwardAuth: forwardAuth, Policy: c.Policy(), LogoutWithoutSID: c.JWTLogoutWithoutSID, Hosts: c.Hosts,
+		IdleTimeout: c.HTTPIdleTimeout, MaxConns: c.MaxConns, AccessLog: c.AccessLog, MetricsOnAdmin: c.AdminAddr != "",
 	}, errors.Join(err, apps)
 }
 

@@ -1,4 +1,4 @@
-package api
+package request
 
 import (
 	"math"
@@ -9,7 +9,7 @@ import (
 	"github.com/holdfastdb/holdfast/session"
 )
 
-// These versions are the result of ifMatch if none of the ETags can match. No session or item ever has them, so the write
+// These versions are the result of IfMatch if none of the ETags can match. No session or item ever has them, so the write
 // fails with a version conflict.
 const (
 	impossibleVersion = math.MaxUint64     // no ETag is valid for the resource
@@ -20,29 +20,29 @@ const (
 var errWeak = session.ErrVersionConflict.With("a weak ETag (W/) in If-Match never matches: a proxy has weakened it, usually because it compressed the response; " +
 	"turn off compression there, or read with Accept-Encoding: identity")
 
-// anyVersion is the result of ifMatch for a write without a condition. Commands accept any version if the required one
+// anyVersion is the result of IfMatch for a write without a condition. Commands accept any version if the required one
 // is 0.
 var anyVersion = []uint64{0}
 
 // maxMatches limits the versions in If-Match. The node tries a write with each of them in turn until one succeeds.
 const maxMatches = 16
 
-// etagForms are the forms of ETag that are valid for a resource.
-type etagForms struct {
-	bare bool       // `"7"` is valid
-	of   session.ID // `"<id>.7"` is valid for this session; zero for none
+// ETagForms are the forms of ETag that are valid for a resource.
+type ETagForms struct {
+	Bare bool       // `"7"` is valid
+	Of   session.ID // `"<id>.7"` is valid for this session; zero for none
 }
 
 // version returns the version in a strong ETag, or 0 if the ETag is not valid for the resource. Proxies that compress an
 // answer append the encoding to its ETag: `"7-gzip"`. It still stands for version 7.
-func (e etagForms) version(tag string) uint64 {
+func (e ETagForms) version(tag string) uint64 {
 	text := tag[1 : len(tag)-1]
 	if id, rest, found := strings.Cut(text, "."); found {
-		if e.of.IsZero() || id != e.of.String() {
+		if e.Of.IsZero() || id != e.Of.String() {
 			return 0
 		}
 		text = rest
-	} else if !e.bare {
+	} else if !e.Bare {
 		return 0
 	}
 	if end := strings.IndexAny(text, "-;"); end >= 0 {
@@ -55,14 +55,14 @@ func (e etagForms) version(tag string) uint64 {
 	return version
 }
 
-// ifMatch reads If-Match (RFC 9110, section 13.1.1) of a write. It returns the accepted versions in ascending order, or
+// IfMatch reads If-Match (RFC 9110, section 13.1.1) of a write. It returns the accepted versions in ascending order, or
 // anyVersion if the request has no If-Match.
-func (c *call) ifMatch(form etagForms) (versions []uint64, err error) {
-	lines := c.r.Header[headerIfMatch]
+func (c *Call) IfMatch(form ETagForms) (versions []uint64, err error) {
+	lines := c.Request.Header[HeaderIfMatch]
 	if lines == nil {
 		return anyVersion, nil
 	}
-	tags, any, ok := parseTags(strings.Join(lines, ","))
+	tags, any, ok := ParseTags(strings.Join(lines, ","))
 	if !ok {
 		return nil, session.ErrInvalidRequest.With("the header If-Match must be * or a list of quoted ETags, such as \"3\"")
 	}
@@ -91,10 +91,10 @@ func (c *call) ifMatch(form etagForms) (versions []uint64, err error) {
 	return versions, nil
 }
 
-// tryVersions tries a write with each version in If-Match until one matches, because a command can require only one
+// TryVersions tries a write with each version in If-Match until one matches, because a command can require only one
 // version. The versions must be in ascending order: the resource's version only increases, so it never becomes one that
 // was already tried.
-func tryVersions[T any](versions []uint64, write func(version uint64) (T, error)) (result T, err error) {
+func TryVersions[T any](versions []uint64, write func(version uint64) (T, error)) (result T, err error) {
 	for _, version := range versions {
 		if result, err = write(version); session.CodeOf(err) != session.CodeVersionConflict {
 			break
@@ -106,23 +106,23 @@ func tryVersions[T any](versions []uint64, write func(version uint64) (T, error)
 	return result, err
 }
 
-// noIfMatch refuses If-Match on a write to several sessions. Each has its own version, and ignoring the header could
+// NoIfMatch refuses If-Match on a write to several sessions. Each has its own version, and ignoring the header could
 // overwrite data that the caller wants to protect.
-func (c *call) noIfMatch() error {
-	if c.r.Header[headerIfMatch] == nil {
+func (c *Call) NoIfMatch() error {
+	if c.Request.Header[HeaderIfMatch] == nil {
 		return nil
 	}
 	return session.ErrInvalidRequest.With("the header If-Match is not allowed on a write to several resources")
 }
 
-// ifNoneMatch reports whether If-None-Match of a read lists this version. It uses the weak comparison, as RFC 9110
+// IfNoneMatch reports whether If-None-Match of a read lists this version. It uses the weak comparison, as RFC 9110
 // requires.
-func (c *call) ifNoneMatch(form etagForms, version uint64) (bool, error) {
-	lines := c.r.Header[headerIfNoneMatch]
+func (c *Call) IfNoneMatch(form ETagForms, version uint64) (bool, error) {
+	lines := c.Request.Header[HeaderIfNoneMatch]
 	if lines == nil {
 		return false, nil
 	}
-	tags, any, ok := parseTags(strings.Join(lines, ","))
+	tags, any, ok := ParseTags(strings.Join(lines, ","))
 	if !ok {
 		return false, session.ErrInvalidRequest.With("the header If-None-Match must be * or a list of quoted ETags, such as \"3\"")
 	}
@@ -131,9 +131,9 @@ func (c *call) ifNoneMatch(form etagForms, version uint64) (bool, error) {
 	}), nil
 }
 
-// parseTags returns the entity tags in a list, with their quotes and the prefix W/. For "*", which matches every
+// ParseTags returns the entity tags in a list, with their quotes and the prefix W/. For "*", which matches every
 // version, it returns no tags, and any = true. It returns ok = false if the list is empty or malformed.
-func parseTags(text string) (tags []string, any, ok bool) {
+func ParseTags(text string) (tags []string, any, ok bool) {
 	text = strings.Trim(text, " \t")
 	if text == "*" {
 		return nil, true, true
@@ -163,11 +163,11 @@ func parseTags(text string) (tags []string, any, ok bool) {
 	}
 }
 
-// consistency returns how fresh the answer must be. It reads Holdfast-Index from the header or the cookie, and the
-// consistency level from Holdfast-Consistency or ?consistency=.
-func (c *call) consistency(who *caller) (session.Consistency, error) {
-	at := session.Consistency{InvalidTokens: c.invalidTokens(who)}
-	text, there, err := c.header(headerIndex)
+// Consistency returns how fresh the answer must be. It reads Holdfast-Index from the header or the cookie, and the
+// consistency level from Holdfast-Consistency or ?consistency=. Writes call it too, only to reject malformed values.
+func (c *Call) Consistency() (session.Consistency, error) {
+	at := session.Consistency{InvalidTokens: c.invalidTokens()}
+	text, there, err := c.HeaderValue(HeaderIndex)
 	if err != nil {
 		return at, err
 	}
@@ -177,16 +177,16 @@ func (c *call) consistency(who *caller) (session.Consistency, error) {
 		}
 	}
 	// Ignore the cookies of a request with a service key: a backend's cookie jar may hold cookies of several users.
-	if who.credential != credentialKey && len(c.r.Header[headerCookie]) > 0 {
+	if c.Caller.Credential != CredentialKey && len(c.Request.Header[HeaderCookie]) > 0 {
 		if err := c.cookieIndex(&at, there); err != nil {
 			return at, err
 		}
 	}
-	level, there, err := c.header(headerConsistency)
+	level, there, err := c.HeaderValue(HeaderConsistency)
 	if err != nil {
 		return at, err
 	}
-	inQuery, asked, err := c.query("consistency")
+	inQuery, asked, err := c.Query("consistency")
 	if err != nil {
 		return at, err
 	}
@@ -206,25 +206,10 @@ func (c *call) consistency(who *caller) (session.Consistency, error) {
 	return at, nil
 }
 
-// checkConsistencyHeaders refuses malformed consistency headers. A write does not use them, but they are checked in every request.
-func (c *call) checkConsistencyHeaders(who *caller) error {
-	_, err := c.consistency(who)
-	return err
-}
-
-// identifyWriter returns the caller of a write, and checks the consistency headers.
-func (c *call) identifyWriter() (caller, error) {
-	who, err := c.identify()
-	if err == nil {
-		err = c.checkConsistencyHeaders(&who)
-	}
-	return who, err
-}
-
 // cookieIndex adds the index from the browser's cookie to the required consistency. If the request also has the header
 // Holdfast-Index, the later index is used. An invalid cookie is refused and also deleted, because otherwise the browser
 // would send it with every request.
-func (c *call) cookieIndex(at *session.Consistency, hasHeader bool) error {
+func (c *Call) cookieIndex(at *session.Consistency, hasHeader bool) error {
 	text, there, err := c.indexCookie()
 	if err == nil && !there {
 		return nil
@@ -243,9 +228,9 @@ func (c *call) cookieIndex(at *session.Consistency, hasHeader bool) error {
 	return nil
 }
 
-// touch reads Holdfast-Touch and reports whether this request counts as activity.
-func (c *call) touch() (bool, error) {
-	text, there, err := c.header(headerTouch)
+// Touch reads Holdfast-Touch and reports whether this request counts as activity.
+func (c *Call) Touch() (bool, error) {
+	text, there, err := c.HeaderValue(HeaderTouch)
 	switch {
 	case err != nil:
 		return false, err

@@ -1,4 +1,4 @@
-package api_test
+package request_test
 
 import (
 	"errors"
@@ -11,9 +11,10 @@ import (
 
 	"github.com/holdfastdb/holdfast/api"
 	. "github.com/holdfastdb/holdfast/api/internal/apitest"
+	"github.com/holdfastdb/holdfast/api/internal/request"
 )
 
-func TestBodiesAreReadStrictly(t *testing.T) {
+func TestBody_ReadStrictly(t *testing.T) {
 	n := NewNode(t, nil)
 	tok, _ := n.Login(`{"user_id":"u1"}`)
 	for _, c := range []struct {
@@ -84,7 +85,7 @@ func TestBodiesAreReadStrictly(t *testing.T) {
 	n.Do("GET", "/api/sessions/"+tok+"/", "").WantCode(404, "not_found")
 }
 
-func TestALargeBodyIsRefusedBeforeItIsSent(t *testing.T) {
+func TestBody_LargeOneIsRejectedEarly(t *testing.T) {
 	n := NewNode(t, nil)
 	head := "POST /api/sessions/create/ HTTP/1.1\r\nHost: x\r\n" + Bearer(n.Service) + "\r\nContent-Type: application/json\r\n"
 	for name, request := range map[string]string{
@@ -98,11 +99,11 @@ func TestALargeBodyIsRefusedBeforeItIsSent(t *testing.T) {
 		a[0].WantCode(413, "payload_too_large")
 	}
 	// A body of exactly MaxBodyBytes is read, and then refused because it is not a JSON object.
-	n.Do("POST", "/api/sessions/create/", strings.Repeat(" ", api.MaxBodyBytes), Bearer(n.Service)).WantCode(400, "invalid_request")
-	n.Do("POST", "/api/sessions/create/", strings.Repeat(" ", api.MaxBodyBytes+1), Bearer(n.Service)).WantCode(413, "payload_too_large")
+	n.Do("POST", "/api/sessions/create/", strings.Repeat(" ", request.MaxBodyBytes), Bearer(n.Service)).WantCode(400, "invalid_request")
+	n.Do("POST", "/api/sessions/create/", strings.Repeat(" ", request.MaxBodyBytes+1), Bearer(n.Service)).WantCode(413, "payload_too_large")
 }
 
-func TestABodyThatStallsOrEndsEarly(t *testing.T) {
+func TestBody_StallsOrEndsEarly(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		n := NewNodeInMemory(t, func(c *api.Config) { c.ReadTimeout, c.HeaderTimeout = 200*time.Millisecond, 200*time.Millisecond })
 		head := "POST /api/sessions/create/ HTTP/1.1\r\nHost: x\r\nAuthorization: Bearer " + n.Service + "\r\nContent-Type: application/json\r\nContent-Length: 20\r\n\r\n"

@@ -1,11 +1,8 @@
-package api
+package request
 
 import (
 	"bytes"
 	"iter"
-	"net/http"
-	"net/netip"
-	"net/url"
 	"strconv"
 	"strings"
 	"time"
@@ -90,51 +87,51 @@ func cookieLine(name, value string, maxAge int64, attributes string) string {
 }
 
 // addCookie adds a Set-Cookie line to the answer.
-func (c *call) addCookie(line string) {
+func (c *Call) addCookie(line string) {
 	h := c.w.Header()
 	h[headerSetCookie] = append(h[headerSetCookie], line)
 }
 
-// setToken sets the token cookie. The browser keeps it for the given lifetime, which Cookie.MaxAge can shorten.
+// SetToken sets the token cookie. The browser keeps it for the given lifetime, which Cookie.MaxAge can shorten.
 // The user's choice decides whether the cookie outlives the browser.
-func (c *call) setToken(token string, lifetime time.Duration, remember session.Remember) {
-	jar := &c.s.cookies
-	seconds := wholeSeconds(lifetime)
+func (c *Call) SetToken(token string, lifetime time.Duration, remember session.Remember) {
+	jar := &c.node.cookies
+	seconds := WholeSeconds(lifetime)
 	switch {
 	case remember == session.RememberNo, remember == session.RememberUnset && jar.maxAge < 0:
 		seconds = -1
 	case jar.maxAge > 0:
-		seconds = min(seconds, wholeSeconds(jar.maxAge))
+		seconds = min(seconds, WholeSeconds(jar.maxAge))
 	}
 	c.clearStaleCookies()
 	c.addCookie(jar.line(jar.token, token, seconds))
 }
 
-// reportWrite puts the index of a write into the header Holdfast-Index and into the index cookie. With either, the
+// ReportWrite puts the index of a write into the header Holdfast-Index and into the index cookie. With either, the
 // client's next read sees the write on every node.
-func (c *call) reportWrite(at session.Index) {
-	c.index = at
+func (c *Call) ReportWrite(at session.Index) {
+	c.Index = at
 	if !at.IsZero() {
-		c.addCookie(c.s.cookies.line(c.s.cookies.index, at.String(), indexCookieSeconds))
+		c.addCookie(c.node.cookies.line(c.node.cookies.index, at.String(), indexCookieSeconds))
 	}
 }
 
-func (c *call) clearToken() {
+func (c *Call) ClearToken() {
 	c.clearStaleCookies()
-	c.addCookie(c.s.cookies.line(c.s.cookies.token, "", 0))
+	c.addCookie(c.node.cookies.line(c.node.cookies.token, "", 0))
 }
 
 // clearStaleCookies deletes the browser's other token cookies. Call it before adding the new token cookie. Some clients
 // confuse these cookies and obey only the last Set-Cookie line, which must therefore set the new token.
-func (c *call) clearStaleCookies() {
+func (c *Call) clearStaleCookies() {
 	if c.staleCookies {
-		for _, line := range c.s.cookies.deletions {
+		for _, line := range c.node.cookies.deletions {
 			c.addCookie(line)
 		}
 	}
 }
 
-func (c *call) clearIndexCookie() { c.addCookie(c.s.cookies.line(c.s.cookies.index, "", 0)) }
+func (c *Call) clearIndexCookie() { c.addCookie(c.node.cookies.line(c.node.cookies.index, "", 0)) }
 
 // cookies returns the values of all cookies with this name. It does not parse the other cookies, because that would take longer
 // than reading the session.
@@ -163,8 +160,8 @@ func cookie(lines []string, name string) (value string, count int) {
 // tokenCookie returns the session token from the browser's cookies. Without the prefix __Host- there may be several,
 // for example one for the host and one for its domain, or one with the name Cookie.FormerName. Then the newest session
 // is used, because it belongs to the user's last login.
-func (c *call) tokenCookie() (value string, there bool, err error) {
-	lines, jar := c.r.Header[headerCookie], &c.s.cookies
+func (c *Call) tokenCookie() (value string, there bool, err error) {
+	lines, jar := c.Request.Header[HeaderCookie], &c.node.cookies
 	if len(lines) == 0 {
 		return "", false, nil
 	}
@@ -211,9 +208,9 @@ func newestToken(lines []string, names ...string) (text string) {
 const maxOtherTokens = 8
 
 // otherTokens returns the browser's session tokens, except those of the session with this id.
-func (c *call) otherTokens(id session.ID) (others []session.Token) {
-	for _, name := range [...]string{c.s.cookies.token, c.s.cookies.formerToken} {
-		for value := range cookies(c.r.Header[headerCookie], name) {
+func (c *Call) otherTokens(id session.ID) (others []session.Token) {
+	for _, name := range [...]string{c.node.cookies.token, c.node.cookies.formerToken} {
+		for value := range cookies(c.Request.Header[HeaderCookie], name) {
 			if token, err := session.ParseToken(value); err == nil && token.ID != id && len(others) < maxOtherTokens {
 				others = append(others, token)
 			}
@@ -223,8 +220,8 @@ func (c *call) otherTokens(id session.ID) (others []session.Token) {
 }
 
 // indexCookie returns the index from the browser's cookie, or the latest if there are several.
-func (c *call) indexCookie() (value string, there bool, err error) {
-	lines, jar := c.r.Header[headerCookie], &c.s.cookies
+func (c *Call) indexCookie() (value string, there bool, err error) {
+	lines, jar := c.Request.Header[HeaderCookie], &c.node.cookies
 	value, count := cookie(lines, jar.index)
 	switch {
 	case count <= 1:
@@ -244,32 +241,22 @@ func (c *call) indexCookie() (value string, there bool, err error) {
 
 // sentTwice refuses a cookie that browsers send only once, unless partitions were configured earlier. So it also deletes
 // the partitioned cookie, and the browser's next request is accepted.
-func (c *call) sentTwice(name string, count int) error {
+func (c *Call) sentTwice(name string, count int) error {
 	c.addCookie(cookieLine(name, "", 0, "; Path=/; HttpOnly; Secure; SameSite=None"+partitioned))
 	return session.ErrInvalidRequest.With("the cookie %s was sent %d times instead of once", name, count)
 }
 
-// warnOfRejectedCookie logs, at most once a minute, why a login over plain http does not last.
-func (c *call) warnOfRejectedCookie() {
-	if !c.s.cfg.InsecureCookies && rejectsSecureCookies(c.r) && c.s.notes.allow("cookie over http", c.started) {
-		c.s.log.Warn("a login over http is lost, because browsers reject its cookie: open the site over https, or for a test set --insecure-cookies",
-			"origin", c.r.Header.Get("Origin"))
-	}
+// IsOwnCookie reports whether a cookie has a session's token or index.
+func (c *Call) IsOwnCookie(name string) bool {
+	jar := &c.node.cookies
+	return name == jar.token || name == jar.index || name == jar.formerToken && name != ""
 }
 
-// rejectsSecureCookies reports whether a page that was opened over plain http has sent the request, so that its browser
-// certainly rejects cookies with Secure. Browsers send Sec-Fetch-Site only over https or to their own machine. Behind a
-// proxy that ends https, Origin has the scheme that the browser uses.
-func rejectsSecureCookies(r *http.Request) bool {
-	page, err := url.Parse(r.Header.Get("Origin"))
-	if err != nil || page.Scheme != "http" || r.TLS != nil || r.Header.Get("Sec-Fetch-Site") != "" || strings.HasPrefix(r.Header.Get("X-Forwarded-Proto"), "https") {
-		return false
+// CookieConsistency is like Consistency, but reads only the cookie. It ignores an invalid one, because a proxy's check can't delete it.
+func (c *Call) CookieConsistency() session.Consistency {
+	at := session.Consistency{InvalidTokens: c.invalidTokens()}
+	if text, _ := cookie(c.Request.Header[HeaderCookie], c.node.cookies.index); text != "" {
+		at.AtLeast, _ = session.ParseIndex(text)
 	}
-	host, _, _ := strings.Cut(r.Header.Get("X-Forwarded-Host"), ",")
-	if host == "" {
-		host = r.Host
-	}
-	address, err := netip.ParseAddr(page.Hostname())
-	isLocal := page.Hostname() == "localhost" || strings.HasSuffix(page.Hostname(), ".localhost") || err == nil && address.IsLoopback()
-	return page.Host == strings.TrimSuffix(strings.TrimSpace(host), ":80") && !isLocal
+	return at
 }

@@ -1,4 +1,4 @@
-package api
+package request
 
 import (
 	"context"
@@ -15,11 +15,11 @@ import (
 
 var problemContent = []string{"application/problem+json"}
 
-// fail answers an error with a problem document (RFC 9457). An error that is not a session.Error is logged in full and
+// Fail answers an error with a problem document (RFC 9457). An error that is not a session.Error is logged in full and
 // answered without details.
-func (c *call) fail(err error) {
-	if c.status != 0 {
-		c.s.log.Error("request failed after the response had started", "error", err, "request_id", c.requestID)
+func (c *Call) Fail(err error) {
+	if c.Status != 0 {
+		c.Log().Error("request failed after the response had started", "error", err, "request_id", c.ID)
 		return
 	}
 	code, detail := session.CodeInternal, "The request could not be served."
@@ -28,7 +28,7 @@ func (c *call) fail(err error) {
 	case ok:
 		code, detail = known.Code, known.Detail
 		if known.RetryAfter > 0 {
-			c.set(headerRetryAfter, strconv.FormatInt(inSeconds(known.RetryAfter), 10))
+			c.SetHeader(HeaderRetryAfter, strconv.FormatInt(inSeconds(known.RetryAfter), 10))
 		}
 	case errors.Is(err, context.DeadlineExceeded), errors.Is(err, context.Canceled):
 		code, detail = c.timedOut()
@@ -38,20 +38,20 @@ func (c *call) fail(err error) {
 		code, kind, detail = session.CodeInternal, ProblemTypes[session.CodeInternal], "The request could not be served."
 	}
 	if at := session.IndexOf(err); !at.IsZero() {
-		c.index = at
+		c.Index = at
 		if kind.Status != http.StatusUnauthorized { // all session_invalid answers (401) must be equal, byte for byte
-			c.reportWrite(at)
+			c.ReportWrite(at)
 		}
 	}
 	if code == session.CodeInternal {
-		c.s.log.Error("request failed", "error", err, "request_id", c.requestID, "route", c.routeName())
+		c.Log().Error("request failed", "error", err, "request_id", c.ID, "route", c.Route.Path)
 		detail = "The request could not be served."
 	}
-	if known == session.ErrDiskLow && c.s.othersHaveRoom(c.ctx) {
+	if known == session.ErrDiskLow && c.node.services.OthersHaveRoom(c.Ctx) {
 		kind.Status = http.StatusServiceUnavailable // clients and load balancers then try another node
-		c.set(headerRetryAfter, "1")
+		c.SetHeader(HeaderRetryAfter, "1")
 	}
-	c.problem(code, kind.Status, detail, nil)
+	c.Problem(code, kind.Status, detail, nil)
 }
 
 // inSeconds returns a duration in seconds, rounded up.
@@ -59,19 +59,19 @@ func inSeconds(d time.Duration) int64 { return int64((d + time.Second - 1) / tim
 
 // timedOut returns the error code and the detail for a request that exceeded its deadline. For a write, they say that
 // the outcome is unknown.
-func (c *call) timedOut() (session.Code, string) {
-	if c.r.Method == http.MethodGet || c.r.Method == http.MethodHead {
+func (c *Call) timedOut() (session.Code, string) {
+	if c.Request.Method == http.MethodGet || c.Request.Method == http.MethodHead {
 		return session.CodeOverloaded, "The request was not finished in time."
 	}
 	return session.CodeOutcomeUnknown, "The request was not finished in time. The write may or may not have been executed."
 }
 
-// problem writes a problem document. The argument "extra" may contain further JSON members, each preceded by a comma:
+// Problem writes a problem document. The argument "extra" may contain further JSON members, each preceded by a comma:
 // ,"name":value.
-func (c *call) problem(code session.Code, status int, detail string, extra []byte) {
+func (c *Call) Problem(code session.Code, status int, detail string, extra []byte) {
 	kind := ProblemTypes[code]
-	c.code = code
-	requestID := c.requestID
+	c.Code = code
+	requestID := c.ID
 	if code == session.CodeSessionInvalid {
 		detail = sessionInvalidDetail
 	}
@@ -82,51 +82,51 @@ func (c *call) problem(code session.Code, status int, detail string, extra []byt
 		detail = kind.Title
 	}
 	h := c.w.Header()
-	h[headerContentType] = problemContent
-	delete(h, headerETag)
-	if kind.retryAfter != "" && h[headerRetryAfter] == nil {
-		c.set(headerRetryAfter, kind.retryAfter)
+	h[HeaderContentType] = problemContent
+	delete(h, HeaderETag)
+	if kind.retryAfter != "" && h[HeaderRetryAfter] == nil {
+		c.SetHeader(HeaderRetryAfter, kind.retryAfter)
 	}
 	if kind.Challenge != "" {
-		c.set(headerChallenge, kind.Challenge)
+		c.SetHeader(headerChallenge, kind.Challenge)
 	}
-	if c.route != nil && c.route.forPeople && acceptsHTML(c.r.Header) {
-		_ = c.showPage(status, problemPage(code, detail)) // the template can't fail
+	if c.Route.ForPeople && AcceptsHTML(c.Request.Header) {
+		_ = c.ShowPage(status, problemPage(code, detail)) // the template can't fail
 		return
 	}
-	_ = c.send(status, appendProblem(nil, code, kind.Title, status, detail, requestID, extra))
+	_ = c.Send(status, appendProblem(nil, code, kind.Title, status, detail, requestID, extra))
 }
 
 func appendProblem(dst []byte, code session.Code, title string, status int, detail, requestID string, extra []byte) []byte {
 	dst = append(dst, `{"type":"/errors/`...)
 	dst = append(dst, code...)
 	dst = append(dst, `","title":`...)
-	dst = appendString(dst, title)
+	dst = AppendString(dst, title)
 	dst = append(dst, `,"status":`...)
-	dst = appendInt(dst, int64(status))
+	dst = AppendInt(dst, int64(status))
 	dst = append(dst, `,"code":"`...)
 	dst = append(dst, code...)
 	dst = append(dst, `","detail":`...)
-	dst = appendString(dst, detail)
+	dst = AppendString(dst, detail)
 	if requestID != "" {
 		dst = append(dst, `,"request_id":`...)
-		dst = appendString(dst, requestID)
+		dst = AppendString(dst, requestID)
 	}
 	dst = append(dst, extra...)
 	return append(dst, "}\n"...)
 }
 
-// errorPage answers GET /errors/:code/ with an explanation for people. The member "type" of a problem document contains this
+// ErrorPage answers GET /errors/:code/ with an explanation for people. The member "type" of a problem document contains this
 // address.
-func (s *Server) errorPage(c *call) error {
-	code := session.Code(c.params.ByName("code"))
+func ErrorPage(c *Call) error {
+	code := session.Code(c.Params.ByName("code"))
 	kind, ok := ProblemTypes[code]
 	if !ok {
 		return session.ErrNotFound.With("there is no error with this code")
 	}
 	h := c.w.Header()
-	h[headerContentType] = []string{"text/html; charset=utf-8"}
-	return c.send(200, fmt.Appendf(nil, `<!DOCTYPE html>
+	h[HeaderContentType] = []string{"text/html; charset=utf-8"}
+	return c.Send(200, fmt.Appendf(nil, `<!DOCTYPE html>
 <html lang="en"><head><meta charset="utf-8"><title>%[1]s</title></head>
 <body><h1>%[1]s</h1><p><code>%[2]s</code>, status %[3]d</p><p>%[4]s</p></body></html>
 `, html.EscapeString(kind.Title), html.EscapeString(string(code)), kind.Status, html.EscapeString(kind.Help)))
@@ -143,11 +143,10 @@ var refusalErrors = map[httpconn.Refusal]*session.Error{
 	httpconn.HeadTooLarge:   session.ErrHeadersTooLarge.With("the request's headers exceed the limit of %d bytes", httpconn.MaxHeadBytes),
 }
 
-// refusalAnswer returns the complete HTTP answer to a request that was refused before it reached a handler.
-func (s *Server) refusalAnswer(why httpconn.Refusal) []byte {
+// RejectHead returns the complete HTTP answer to a request that was refused before it reached a handler.
+func (n *Node) RejectHead(why httpconn.Refusal) (status int, response []byte) {
 	refused := refusalErrors[why]
 	kind := ProblemTypes[refused.Code]
-	s.metrics.count(s.routes.unknown, 0, kind.Status)
 	requestID := newRequestID()
 	body := appendProblem(nil, refused.Code, kind.Title, kind.Status, refused.Detail, requestID, nil)
 	head := "HTTP/1.1 " + strconv.Itoa(kind.Status) + " " + http.StatusText(kind.Status) +
@@ -156,23 +155,8 @@ func (s *Server) refusalAnswer(why httpconn.Refusal) []byte {
 		"\r\nConnection: close" +
 		"\r\nContent-Length: " + strconv.Itoa(len(body)) +
 		"\r\nDate: " + time.Now().UTC().Format(http.TimeFormat) +
-		"\r\nHoldfast-Index: " + s.sessions.Index().String() +
-		"\r\nHoldfast-Node: " + s.cfg.NodeID +
+		"\r\nHoldfast-Index: " + n.services.Sessions.Index().String() +
+		"\r\nHoldfast-Node: " + n.cfg.NodeID +
 		"\r\nHoldfast-Request-ID: " + requestID + "\r\n\r\n"
-	return append([]byte(head), body...)
-}
-
-// checkHeadSize applies httpconn.MaxHeadBytes to a request that net/http has parsed. HTTP/2 needs this check, because package
-// httpconn checks only heads of HTTP/1.
-func checkHeadSize(r *http.Request) error {
-	size := len(r.Method) + len(r.RequestURI) + len(r.Host) + 24
-	for name, values := range r.Header {
-		for _, value := range values {
-			size += len(name) + len(value) + 4
-		}
-	}
-	if size > httpconn.MaxHeadBytes {
-		return session.ErrHeadersTooLarge.With("the request's headers exceed the limit of %d bytes", httpconn.MaxHeadBytes)
-	}
-	return nil
+	return kind.Status, append([]byte(head), body...)
 }

@@ -1,4 +1,4 @@
-package api
+package request
 
 import (
 	"bytes"
@@ -11,8 +11,8 @@ import (
 	"github.com/holdfastdb/holdfast/session"
 )
 
-// page is a message for a person at a browser, with at most one thing to do next.
-type page struct {
+// Page is a message for a person at a browser, with at most one thing to do next.
+type Page struct {
 	Title, Text string
 	Link, Form  string // where Action leads: by GET, or by POST
 	Action      string
@@ -35,30 +35,32 @@ var (
 	pagePolicy = noFrames[0] + "; img-src data:; style-src 'sha256-" + base64.StdEncoding.EncodeToString(styleHash[:]) + "'"
 )
 
-func (c *call) showPage(status int, p page) error {
+func (c *Call) ShowPage(status int, p Page) error {
 	var body bytes.Buffer
 	if err := pageTemplate.Execute(&body, p); err != nil {
 		return err
 	}
-	c.set(headerContentType, "text/html; charset=utf-8")
+	c.SetHeader(HeaderContentType, "text/html; charset=utf-8")
 	policy := pagePolicy
 	if p.InFrame {
 		policy = strings.Replace(policy, "; frame-ancestors 'none'", "", 1)
 	}
-	c.set("Content-Security-Policy", policy)
-	c.set("Referrer-Policy", "same-origin") // the callback's URL has the login's code
-	c.scripted = true                       // the policy is set
-	return c.send(status, body.Bytes())
+	c.SetHeader("Content-Security-Policy", policy)
+	c.SetHeader("Referrer-Policy", "same-origin") // the callback's URL has the login's code
+	c.Scripted = true                             // the policy is set
+	return c.Send(status, body.Bytes())
 }
 
 // problemPage is the page for an error on a route that people open.
-func problemPage(code session.Code, detail string) page {
+func problemPage(code session.Code, detail string) Page {
 	switch kind := ProblemTypes[code]; {
 	case code == session.CodeSessionInvalid:
-		return page{Title: "You aren't logged in.", Link: "/", Action: "Go to the start page"}
+		return Page{Title: "You aren't logged in.", Link: "/", Action: "Go to the start page"}
 	case kind.Status >= http.StatusInternalServerError:
-		return page{Title: "The login service is unavailable.", Text: "You haven't been logged out. Reload this page in a moment. The reason: " + detail}
+		return Page{Title: "The login service is unavailable.", Text: "You haven't been logged out. Reload this page in a moment. The reason: " + detail}
 	default:
-		return page{Title: kind.Title, Text: detail}
+		return Page{Title: kind.Title, Text: detail}
 	}
 }
+
+func AcceptsHTML(h http.Header) bool { return strings.Contains(h.Get("Accept"), "text/html") }

@@ -1,4 +1,4 @@
-package api
+package request
 
 import (
 	"context"
@@ -7,7 +7,7 @@ import (
 	"time"
 )
 
-func TestARequestsContextEndsLikeOneWithATimer(t *testing.T) {
+func TestDeadline_EndsLikeATimer(t *testing.T) {
 	type key struct{}
 	for name, c := range map[string]struct {
 		end  func(cancelParent func())

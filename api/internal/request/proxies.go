@@ -1,4 +1,4 @@
-package api
+package request
 
 import (
 	"net/http"
@@ -19,17 +19,20 @@ func (p proxies) trusts(address netip.Addr) bool {
 	return slices.ContainsFunc(p, func(prefix netip.Prefix) bool { return prefix.Contains(address) })
 }
 
-// trustsPeer reports whether a request comes directly from a trusted proxy.
-func (p proxies) trustsPeer(r *http.Request) bool {
-	peer, err := netip.ParseAddrPort(r.RemoteAddr)
-	return err == nil && p.trusts(peer.Addr().Unmap().WithZone(""))
+// FromProxy reports whether the request comes directly from a trusted proxy.
+func (c *Call) FromProxy() bool {
+	peer, err := netip.ParseAddrPort(c.Request.RemoteAddr)
+	return err == nil && c.node.proxies.trusts(peer.Addr().Unmap().WithZone(""))
 }
 
+// Address returns the sender's IP address. For a backend, the field Client has its user's instead.
+func (c *Call) Address() string { return c.node.proxies.clientIP(c.Request) }
+
 // ClientIP returns the IP address of the client that sent a request, also if a trusted proxy has forwarded it.
-func (s *Server) ClientIP(r *http.Request) string {
-	ip := s.proxies.clientIP(r)
-	if s.cfg.OnUntrustedProxy != nil && s.proxies.ignoresHeaders(r) {
-		s.cfg.OnUntrustedProxy(ip)
+func (n *Node) ClientIP(r *http.Request) string {
+	ip := n.proxies.clientIP(r)
+	if n.cfg.OnUntrustedProxy != nil && n.proxies.ignoresHeaders(r) {
+		n.cfg.OnUntrustedProxy(ip)
 	}
 	return ip
 }
@@ -54,7 +57,7 @@ func (p proxies) clientIP(r *http.Request) string {
 		peer, _ = netip.ParseAddrPort(r.RemoteAddr)
 	}
 	if !peer.IsValid() {
-		host, _ := splitHost(r.RemoteAddr)
+		host, _ := SplitHost(r.RemoteAddr)
 		return host
 	}
 	address := peer.Addr().Unmap().WithZone("")

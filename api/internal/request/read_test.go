@@ -1,4 +1,4 @@
-package api_test
+package request_test
 
 import (
 	"strings"
@@ -7,7 +7,7 @@ import (
 	. "github.com/holdfastdb/holdfast/api/internal/apitest"
 )
 
-func TestAHintNamesThePlusSignThatWasNotEscaped(t *testing.T) {
+func TestQuery_HintNamesUnescapedPlus(t *testing.T) {
 	n := NewNode(t, nil)
 	n.Login(`{"user_id":"ada+shop@example.com"}`)
 	n.Login(`{"user_id":"ada lovelace"}`)
@@ -27,12 +27,12 @@ func TestAHintNamesThePlusSignThatWasNotEscaped(t *testing.T) {
 	}
 }
 
-func TestAKeyWhoseSlashAProxyHasDecodedIsSaidToBeOne(t *testing.T) {
+func TestPath_DecodedSlashIsExplained(t *testing.T) {
 	n := NewNode(t, nil)
 	n.Do("GET", "/api/items/shop/a/b/", "", Bearer(n.Service)).WantCode(404, "not_found").Has("%2F")
 }
 
-func TestTheLogNamesIgnoredParametersOfChangesToTheCluster(t *testing.T) {
+func TestQuery_LogNamesIgnoredParameters(t *testing.T) {
 	n := NewNode(t, nil)
 	for _, c := range []struct{ path, ignored string }{
 		{"/cluster/nodes/n4/demote/?dry-run=true&Force", ""},

@@ -1,4 +1,4 @@
-package api
+package request
 
 import (
 	"errors"
@@ -55,8 +55,8 @@ func (k Cookie) withDefaults(insecure bool) Cookie {
 	return k
 }
 
-// validate returns an error for every setting with which browsers would silently refuse the cookies.
-func (k Cookie) validate(insecure bool) error {
+// Validate returns an error for every setting with which browsers would silently refuse the cookies.
+func (k Cookie) Validate(insecure bool) error {
 	var faults []error
 	fault := func(format string, args ...any) { faults = append(faults, fmt.Errorf(format, args...)) }
 	domain := k.Domain
@@ -75,7 +75,7 @@ func (k Cookie) validate(insecure bool) error {
 	if domain != "" && !isCookieDomain(k.Domain) {
 		fault("cookie-domain %q: must be the common domain of the hosts, such as example.com", domain)
 	}
-	if k.Path[0] != '/' || !printableASCII(k.Path) || strings.Contains(k.Path, ";") {
+	if k.Path[0] != '/' || !PrintableASCII(k.Path) || strings.Contains(k.Path, ";") {
 		fault("cookie-path %q: must begin with / and consist of printable ASCII characters except the semicolon", k.Path)
 	}
 	if hasPrefixFold(k.Name, hostPrefix) && (k.Domain != "" || k.Path != "/") {

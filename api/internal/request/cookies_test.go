@@ -1,4 +1,4 @@
-package api_test
+package request_test
 
 import (
 	"encoding/json"
@@ -13,7 +13,7 @@ import (
 	. "github.com/holdfastdb/holdfast/api/internal/apitest"
 )
 
-func TestWhatBrowsersWouldRefuseIsRefusedAtTheStart(t *testing.T) {
+func TestCookie_RejectsWhatBrowsersWould(t *testing.T) {
 	for _, c := range []struct {
 		cookie   api.Cookie
 		insecure bool
@@ -37,18 +37,18 @@ func TestWhatBrowsersWouldRefuseIsRefusedAtTheStart(t *testing.T) {
 		{api.Cookie{SameSite: "none"}, true, "cookie-same-site"},
 		{api.Cookie{Partitioned: true}, false, "cookie-partitioned"},
 	} {
-		config := api.Config{NodeID: "n1", Cookie: c.cookie, InsecureCookies: c.insecure}
+		config := api.Config{CallConfig: api.CallConfig{NodeID: "n1", Cookie: c.cookie, InsecureCookies: c.insecure}}
 		if err := config.Validate(); err == nil || !strings.Contains(err.Error(), c.want) || strings.Contains(err.Error(), "\n") {
 			t.Errorf("%+v: got %v, want one fault with %q", c.cookie, err, c.want)
 		}
 	}
-	if err := (api.Config{NodeID: "n1", Cookie: api.Cookie{Domain: "example.com", Path: "/app"}, InsecureCookies: true}).Validate(); err != nil {
+	if err := (api.Config{CallConfig: api.CallConfig{NodeID: "n1", Cookie: api.Cookie{Domain: "example.com", Path: "/app"}, InsecureCookies: true}}).Validate(); err != nil {
 		t.Errorf("a name without __Host- may have both: %v", err)
 	}
 }
 
 // Users stay logged in when the operator changes the name and the domain of the cookie.
-func TestLoginsOutliveAChangeOfTheirCookie(t *testing.T) {
+func TestCookie_LoginsOutliveNewSettings(t *testing.T) {
 	n := NewNode(t, func(c *api.Config) {
 		c.Cookie = api.Cookie{Name: "login", Domain: "example.com", FormerName: "__Host-holdfast"}
 	})
@@ -74,7 +74,7 @@ func TestLoginsOutliveAChangeOfTheirCookie(t *testing.T) {
 	}
 }
 
-func TestAFormerNameCannotReplaceACookieThatNobodyCanPlant(t *testing.T) {
+func TestCookie_FormerNameCannotBePlanted(t *testing.T) {
 	n := NewNode(t, func(c *api.Config) { c.Cookie.FormerName = "holdfast" })
 	own, _ := n.Login(`{"user_id":"u1"}`)
 	planted, _ := n.Login(`{"user_id":"u2"}`)
@@ -87,7 +87,7 @@ func TestAFormerNameCannotReplaceACookieThatNobodyCanPlant(t *testing.T) {
 
 // After the operator has changed the cookie's domain or path, an answer with a new token must also delete the old
 // cookie. Otherwise the browser would still send the old token, which counts as stolen and ends the session.
-func TestANewTokenTakesAwayTheCookieOfBeforeAChangeOfDomainOrPath(t *testing.T) {
+func TestCookie_NewTokenDeletesStaleOne(t *testing.T) {
 	for _, cookie := range []api.Cookie{{Name: "login"}, {Name: "login", Path: "/app"}, {Name: "login", Domain: "example.com"}} {
 		n := NewNode(t, func(c *api.Config) { c.Cookie = cookie })
 		old, _ := n.Login(`{"user_id":"u1"}`)
@@ -101,7 +101,7 @@ func TestANewTokenTakesAwayTheCookieOfBeforeAChangeOfDomainOrPath(t *testing.T) 
 
 // A log out ends the sessions of all token cookies that the browser sent. The server cannot delete cookies that were
 // set for another domain or path, so the browser would otherwise stay logged in.
-func TestALogOutEndsTheSessionsOfAllCookies(t *testing.T) {
+func TestLogout_EndsSessionsOfAllCookies(t *testing.T) {
 	for path, method := range map[string]string{"/api/sessions/current/": "DELETE", "/api/sessions/invalidate-all/": "POST"} {
 		n := NewNode(t, func(c *api.Config) { c.Cookie = api.Cookie{Name: "login", FormerName: "holdfast"} })
 		former, _ := n.Login(`{"user_id":"u1"}`)
@@ -125,7 +125,7 @@ func TestALogOutEndsTheSessionsOfAllCookies(t *testing.T) {
 	}
 }
 
-func TestOfSeveralCookiesTheNewestLoginCounts(t *testing.T) {
+func TestCookie_NewestLoginWins(t *testing.T) {
 	n := NewNode(t, func(c *api.Config) { c.Cookie.Name = "login" })
 	older, _ := n.Login(`{"user_id":"u1"}`)
 	newer, _ := n.Login(`{"user_id":"u2"}`)
@@ -146,7 +146,7 @@ func TestOfSeveralCookiesTheNewestLoginCounts(t *testing.T) {
 }
 
 // For a browser, a partitioned cookie and another one of the same name are two cookies, and it sends both.
-func TestLoginsOutliveAChangeOfPartitions(t *testing.T) {
+func TestCookie_LoginsOutlivePartitions(t *testing.T) {
 	n := NewNode(t, func(c *api.Config) { c.Cookie = api.Cookie{SameSite: "none", Partitioned: true} })
 	before, _ := n.Login(`{"user_id":"u1"}`)
 	after, _ := n.Login(`{"user_id":"u2"}`)
@@ -160,7 +160,7 @@ func TestLoginsOutliveAChangeOfPartitions(t *testing.T) {
 	}
 }
 
-func TestALoginOverHTTPThatBrowsersWillForgetIsLoggedOnce(t *testing.T) {
+func TestCookie_LoginOverHTTPIsLoggedOnce(t *testing.T) {
 	var table struct {
 		Cases []struct {
 			About   string
@@ -169,7 +169,7 @@ func TestALoginOverHTTPThatBrowsersWillForgetIsLoggedOnce(t *testing.T) {
 		}
 	}
 	// The tests of the clients use the same table.
-	if err := json.Unmarshal(Must(os.ReadFile("../client/testdata/plainhttp.json")), &table); err != nil || len(table.Cases) == 0 {
+	if err := json.Unmarshal(Must(os.ReadFile("../../../client/testdata/plainhttp.json")), &table); err != nil || len(table.Cases) == 0 {
 		t.Fatalf("%d cases, %v", len(table.Cases), err)
 	}
 	for _, c := range table.Cases {
@@ -196,7 +196,7 @@ func TestALoginOverHTTPThatBrowsersWillForgetIsLoggedOnce(t *testing.T) {
 	}
 }
 
-func TestCookiesHaveTheirAttributes(t *testing.T) {
+func TestCookie_Attributes(t *testing.T) {
 	for _, c := range []struct {
 		cookie   api.Cookie
 		insecure bool
@@ -242,7 +242,7 @@ func TestCookiesHaveTheirAttributes(t *testing.T) {
 	}
 }
 
-func TestCookiesAreReadStrictly(t *testing.T) {
+func TestCookie_ReadStrictly(t *testing.T) {
 	n := NewNode(t, nil)
 	tok, _ := n.Login(`{"user_id":"u1"}`)
 	n.Do("GET", "/api/sessions/current/", "", "Cookie: __Host-holdfast="+tok+"; __Host-holdfast="+tok).WantCode(400, "invalid_request")

@@ -1,4 +1,4 @@
-package api
+package request
 
 import (
 	"time"
@@ -31,26 +31,22 @@ var limitDetails = map[limitName]string{
 	limitBadTokens: "too many invalid tokens from this address",
 }
 
-func (r rateLimits) checkRequests(c *call) error {
-	return takeFromLimit(c, r.addresses, limitRequests)
-}
-
 // invalidTokens returns the limiter for invalid session tokens from the client's address, or nil for a caller with a
 // service key.
 //
 // A token that this node knows to be valid is never limited. So if many users share an address, guesses by one of them
 // do not lock out the others. Right after a login on another node, this node may not know the token yet. If the client
 // sends Holdfast-Index, the node first waits until it has applied the login, so this token is not limited either.
-func (c *call) invalidTokens(who *caller) session.InvalidTokenLimiter {
-	if who.credential == credentialKey || c.s.limits.badTokens == nil {
+func (c *Call) invalidTokens() session.InvalidTokenLimiter {
+	if c.Caller.Credential == CredentialKey || c.node.limits.badTokens == nil {
 		return nil
 	}
 	return func(invalid bool) error {
 		if invalid {
-			_, _ = c.s.limits.badTokens.Allow(c.client.IP, c.started)
+			_, _ = c.node.limits.badTokens.Allow(c.Client.IP, c.Started)
 			return nil
 		}
-		wait, ok := c.s.limits.badTokens.Left(c.client.IP, c.started)
+		wait, ok := c.node.limits.badTokens.Left(c.Client.IP, c.Started)
 		if ok {
 			return nil
 		}
@@ -58,10 +54,10 @@ func (c *call) invalidTokens(who *caller) session.InvalidTokenLimiter {
 	}
 }
 
-// countInvalid counts an invalid credential against the client's address, and returns an error (429) if the address has
+// CountInvalid counts an invalid credential against the client's address, and returns an error (429) if the address has
 // reached its limit.
-func (c *call) countInvalid(who *caller) error {
-	limiter := c.invalidTokens(who)
+func (c *Call) CountInvalid() error {
+	limiter := c.invalidTokens()
 	if err := limiter.Check(); err != nil {
 		return err
 	}
@@ -69,21 +65,24 @@ func (c *call) countInvalid(who *caller) error {
 	return nil
 }
 
+// CountLogin counts a login without a service key against the client's address. It returns an error if the limit is reached.
+func (c *Call) CountLogin() error { return c.takeFromLimit(c.node.limits.creates, limitLogins) }
+
 // takeFromLimit counts one request against a limit of the client's address. It returns an error if the limit is
 // reached.
-func takeFromLimit(c *call, from *limit.Addresses, by limitName) error {
+func (c *Call) takeFromLimit(from *limit.Addresses, by limitName) error {
 	if from == nil {
 		return nil
 	}
-	wait, ok := from.Allow(c.client.IP, c.started)
+	wait, ok := from.Allow(c.Client.IP, c.Started)
 	if ok {
 		return nil
 	}
 	return c.limited(wait, by)
 }
 
-func (c *call) limited(wait time.Duration, by limitName) error {
-	c.s.metrics.limited.WithLabelValues(string(by)).Inc()
+func (c *Call) limited(wait time.Duration, by limitName) error {
+	c.node.Limited.WithLabelValues(string(by)).Inc()
 	wait = max(wait, time.Second)
 	err := session.ErrRateLimited.With("%s: try again in %d s", limitDetails[by], inSeconds(wait))
 	err.RetryAfter = wait
@@ -92,3 +91,10 @@ func (c *call) limited(wait time.Duration, by limitName) error {
 
 // rateBurst returns how many requests may arrive at once. It is generous because many users may share an address.
 func rateBurst(perSecond float64) int { return max(1, int(10*perSecond)) }
+
+func newLimit(perSecond float64, burst int) *limit.Addresses {
+	if perSecond == 0 {
+		return nil
+	}
+	return limit.NewAddresses(perSecond, burst)
+}

@@ -1,4 +1,4 @@
-package api
+package request
 
 import (
 	"net/http"
@@ -15,9 +15,9 @@ type problemType struct {
 	Challenge  string // WWW-Authenticate, which RFC 9110 requires with every 401
 }
 
-// codeNotLeader is the answer of /leaderz on a node that is not the leader. Package session has no such code, because
+// CodeNotLeader is the answer of /leaderz on a node that is not the leader. Package session has no such code, because
 // every other request works on all nodes: they forward writes to the leader.
-const codeNotLeader session.Code = "not_leader"
+const CodeNotLeader session.Code = "not_leader"
 
 // ProblemTypes maps each error code to its HTTP answer. Codes are never removed, because clients depend on them.
 var ProblemTypes = map[session.Code]problemType{
@@ -85,7 +85,7 @@ var ProblemTypes = map[session.Code]problemType{
 		Status: http.StatusTooManyRequests, Title: "Too many requests", retryAfter: "1",
 		Help: "Wait as long as Retry-After says. Backends should use a service key, which is not limited by address.",
 	},
-	codeNotLeader: {
+	CodeNotLeader: {
 		Status: http.StatusTooManyRequests, Title: "Not the leader", retryAfter: "1",
 		Help: "Only /leaderz returns this error. All other requests work on every node.",
 	},

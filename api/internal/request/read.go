@@ -1,11 +1,8 @@
-package api
+package request
 
 import (
 	"bytes"
-	"crypto/sha256"
-	"encoding/binary"
 	"errors"
-	"hash"
 	"io"
 	"mime"
 	"net/http"
@@ -18,10 +15,10 @@ import (
 	"github.com/holdfastdb/holdfast/session"
 )
 
-// header returns the value of a request header. It refuses a repeated header, because a proxy and this node might each
+// HeaderValue returns the value of a request header. It refuses a repeated header, because a proxy and this node might each
 // use a different value.
-func (c *call) header(key string) (value string, there bool, err error) {
-	values := c.r.Header[key]
+func (c *Call) HeaderValue(key string) (value string, there bool, err error) {
+	values := c.Request.Header[key]
 	switch len(values) {
 	case 0:
 		return "", false, nil
@@ -40,15 +37,15 @@ type parameter struct {
 
 // parameters returns the parameters of the query. They are not in url.Values, because handlers look for several parameters
 // that were not sent, and searching a map for other spellings is slow.
-func (c *call) parameters() ([]parameter, error) {
-	if c.r.URL.RawQuery == "" {
+func (c *Call) parameters() ([]parameter, error) {
+	if c.Request.URL.RawQuery == "" {
 		return nil, nil
 	}
 	if c.sent != nil {
 		return c.sent, nil
 	}
-	sent := make([]parameter, 0, strings.Count(c.r.URL.RawQuery, "&")+1)
-	for pair := range strings.SplitSeq(c.r.URL.RawQuery, "&") {
+	sent := make([]parameter, 0, strings.Count(c.Request.URL.RawQuery, "&")+1)
+	for pair := range strings.SplitSeq(c.Request.URL.RawQuery, "&") {
 		name, value, _ := strings.Cut(pair, "=")
 		plus := strings.Contains(value, "+")
 		name, badName := url.QueryUnescape(name)
@@ -62,12 +59,12 @@ func (c *call) parameters() ([]parameter, error) {
 	return sent, nil
 }
 
-// query returns the value of a query parameter. It also finds other spellings of the name, unless the exact one was sent.
+// Query returns the value of a query parameter. It also finds other spellings of the name, unless the exact one was sent.
 // It refuses a repeated or malformed parameter. Unknown parameters are ignored.
 //
 // A caller who forgets to escape the "+" in ada+shop@example.com gets an empty list, because user ids may contain spaces.
 // The header Holdfast-Hint names the cause.
-func (c *call) query(name string) (value string, there bool, err error) {
+func (c *Call) Query(name string) (value string, there bool, err error) {
 	sent, err := c.parameters()
 	if err != nil {
 		return "", false, err
@@ -80,7 +77,7 @@ func (c *call) query(name string) (value string, there bool, err error) {
 			value, p.read = p.value, true
 			count++
 			if p.plus {
-				c.set(headerHint, "the + in "+name+" means a space: send %2B for a plus sign")
+				c.SetHeader(headerHint, "the + in "+name+" means a space: send %2B for a plus sign")
 			}
 		}
 	}
@@ -93,17 +90,17 @@ func (c *call) query(name string) (value string, there bool, err error) {
 	return value, count == 1, nil
 }
 
-// parseQuery parses a query parameter. It returns the zero value if the parameter was not sent.
-func parseQuery[T any](c *call, name string, parse func(string) (T, error)) (value T, err error) {
-	text, there, err := c.query(name)
+// ParseQuery parses a query parameter. It returns the zero value if the parameter was not sent.
+func ParseQuery[T any](c *Call, name string, parse func(string) (T, error)) (value T, err error) {
+	text, there, err := c.Query(name)
 	if err == nil && there {
 		value, err = parse(text)
 	}
 	return value, err
 }
 
-// ignoredParameters returns the names of the parameters that nothing has read.
-func (c *call) ignoredParameters() string {
+// IgnoredParameters returns the names of the parameters that nothing has read.
+func (c *Call) IgnoredParameters() string {
 	var names []string
 	sent, _ := c.parameters()
 	for _, p := range sent {
@@ -137,9 +134,9 @@ func sameLetters(a, b string) bool {
 	return strings.Trim(a+b, "-_") == "" // one of them is empty
 }
 
-// flag reads a query parameter that is true or false. Without a value it is true.
-func (c *call) flag(name string) (bool, error) {
-	value, there, err := c.query(name)
+// Flag reads a query parameter that is true or false. Without a value it is true.
+func (c *Call) Flag(name string) (bool, error) {
+	value, there, err := c.Query(name)
 	if err != nil || !there || value == "" {
 		return there, err
 	}
@@ -150,28 +147,28 @@ func (c *call) flag(name string) (bool, error) {
 	return yes, nil
 }
 
-// param returns a decoded part of the path. The router has matched the encoded path, so `%2F` belongs to the part and
+// Param returns a decoded part of the path. The router has matched the encoded path, so `%2F` belongs to the part and
 // `/` separates parts.
-func (c *call) param(name string) (string, error) {
-	text, err := url.PathUnescape(c.params.ByName(name))
+func (c *Call) Param(name string) (string, error) {
+	text, err := url.PathUnescape(c.Params.ByName(name))
 	if err != nil {
 		return "", session.ErrInvalidRequest.With("the path cannot be decoded")
 	}
 	return text, nil
 }
 
-// page reads ?limit= and ?cursor=.
-func (c *call) page() (limit int, cursor string, err error) {
-	if cursor, _, err = c.query("cursor"); err != nil {
+// Paging reads ?limit= and ?cursor=.
+func (c *Call) Paging() (limit int, cursor string, err error) {
+	if cursor, _, err = c.Query("cursor"); err != nil {
 		return 0, "", err
 	}
-	limit, err = c.limit(session.DefaultListLimit, session.MaxListLimit)
+	limit, err = c.Limit(session.DefaultListLimit, session.MaxListLimit)
 	return limit, cursor, err
 }
 
-// limit reads ?limit=, which is "usual" if it was not sent.
-func (c *call) limit(usual, most int) (int, error) {
-	text, there, err := c.query("limit")
+// Limit reads ?limit=, which is "usual" if it was not sent.
+func (c *Call) Limit(usual, most int) (int, error) {
+	text, there, err := c.Query("limit")
 	if err != nil || !there {
 		return usual, err
 	}
@@ -182,41 +179,45 @@ func (c *call) limit(usual, most int) (int, error) {
 	return limit, nil
 }
 
-// byteOrderMark is what some programs write before a text in UTF-8. A JSON body may begin with it.
-var byteOrderMark = []byte("\ufeff")
+// MaxBodyBytes limits the body of a request. A larger one is answered with 413. Session data of session.MaxDataBytes
+// fits even if every character is escaped.
+const MaxBodyBytes = 512 << 10
 
-// readBody reads the whole body without its byte-order mark, or returns nil if there is none. The Content-Type must be
+// ByteOrderMark is what some programs write before a text in UTF-8. A JSON body may begin with it.
+var ByteOrderMark = []byte("\ufeff")
+
+// ReadBody reads the whole body without its byte-order mark, or returns nil if there is none. The Content-Type must be
 // application/json. For a merge patch (merge = true), it may also be application/merge-patch+json.
-func (c *call) readBody(merge bool) ([]byte, error) {
-	if c.r.ContentLength == 0 {
+func (c *Call) ReadBody(merge bool) ([]byte, error) {
+	if c.Request.ContentLength == 0 {
 		return nil, nil
 	}
 	if err := c.checkMediaType(merge); err != nil {
 		return nil, err
 	}
-	body, err := c.readAll()
-	return bytes.TrimPrefix(body, byteOrderMark), err
+	body, err := c.ReadAll()
+	return bytes.TrimPrefix(body, ByteOrderMark), err
 }
 
-// readMembers reads a body that is a JSON object, or missing.
-func (c *call) readMembers(known members) error {
-	body, err := c.readBody(false)
+// ReadMembers reads a body that is a JSON object, or missing.
+func (c *Call) ReadMembers(known Members) error {
+	body, err := c.ReadBody(false)
 	if err != nil {
 		return err
 	}
-	return readObject(body, known)
+	return ReadObject(body, known)
 }
 
-// readAll reads the whole body and ignores its Content-Type.
-func (c *call) readAll() ([]byte, error) {
-	limit := max(c.route.MaxBody, MaxBodyBytes)
-	if c.r.ContentLength > limit {
+// ReadAll reads the whole body and ignores its Content-Type.
+func (c *Call) ReadAll() ([]byte, error) {
+	limit := max(c.Route.MaxBody, MaxBodyBytes)
+	if c.Request.ContentLength > limit {
 		return nil, tooLarge(limit)
 	}
 	// Do not pool the buffers for bodies: the command that a write proposes refers to parts of the body, and may
 	// outlive the request. Only a body of unknown length needs MaxBytesReader, because net/http enforces
 	// Content-Length. The extra byte lets the last Read return io.EOF without growing the buffer.
-	reader, size := c.r.Body, c.r.ContentLength
+	reader, size := c.Request.Body, c.Request.ContentLength
 	if size < 0 {
 		reader, size = http.MaxBytesReader(c.w, reader, limit), 512
 	}
@@ -224,7 +225,7 @@ func (c *call) readAll() ([]byte, error) {
 	for {
 		n, err := reader.Read(body[len(body):cap(body)])
 		body = body[:len(body)+n]
-		if err == io.EOF && c.ctx.Err() == nil {
+		if err == io.EOF && c.Ctx.Err() == nil {
 			return body, nil
 		}
 		if err != nil {
@@ -243,11 +244,11 @@ func tooLarge(limit int64) error {
 	return session.ErrPayloadTooLarge.With("the body exceeds the limit of %d bytes", limit)
 }
 
-func (c *call) checkMediaType(merge bool) error {
-	if c.r.Header[headerContentCode] != nil {
+func (c *Call) checkMediaType(merge bool) error {
+	if c.Request.Header[HeaderContentCode] != nil {
 		return session.ErrUnsupportedMediaType.With("the body must not have a Content-Encoding")
 	}
-	text, _, err := c.header(headerContentType)
+	text, _, err := c.HeaderValue(HeaderContentType)
 	if err != nil {
 		return err
 	}
@@ -273,54 +274,32 @@ func mediaTypeRefused(merge bool) error {
 	return session.ErrUnsupportedMediaType.With("the Content-Type must be application/json")
 }
 
-// maxIdempotencyKeyBytes limits the header Idempotency-Key.
-const maxIdempotencyKeyBytes = 255
+// Unread makes the body of the request readable again.
+func (c *Call) Unread(body []byte) { c.Request.Body = io.NopCloser(bytes.NewReader(body)) }
 
-// idempotency returns the hashes by which a repetition of this write is recognised, or nil if the request has no
-// Idempotency-Key. The field Scope is a hash of the Idempotency-Key, the caller, the session, the method, the path and
-// the query. Package fsm refuses a write if an earlier one had the same scope and another body.
-func (c *call) idempotency(who *caller, body []byte) (*session.Idempotency, error) {
-	key, there, err := c.header(headerIdempotency)
-	if err != nil || !there {
-		return nil, err
+// SessionIDParam reads the session id from the path. An invalid id gets the same answer as an unknown one.
+func (c *Call) SessionIDParam() (session.ID, error) {
+	text, err := c.Param("id")
+	if err != nil {
+		return session.ID{}, NoSuchSession()
 	}
-	if len(key) > maxIdempotencyKeyBytes || !printableASCII(key) {
-		return nil, session.ErrInvalidRequest.With("the header Idempotency-Key must be 1 to %d printable ASCII characters", maxIdempotencyKeyBytes)
+	id, err := session.FindID(text)
+	if err != nil {
+		return session.ID{}, NoSuchSession()
 	}
-	scope := sha256.New()
-	hashParts(scope, key)
-	switch who.credential {
-	case credentialKey:
-		digest := who.key.Hash()
-		hashParts(scope, "key", string(digest[:]))
-	case credentialLogin:
-		hashParts(scope, "login", who.login.UserID)
-	default:
-		hashParts(scope, "session", "")
-	}
-	if who.validToken && !c.route.endsSession {
-		// Leave out the session that a create replaces. When the client repeats the create, this session has ended, and
-		// the client may no longer send its token. The repetition must still have the same scope.
-		proof := who.token.Proof()
-		hashParts(scope, string(proof.ID[:]), string(proof.Hash[:]))
-	} else {
-		hashParts(scope, "", "")
-	}
-	// Use the escaped path, because `a%2F` and `a/` are different paths.
-	hashParts(scope, c.r.Method, strings.TrimSuffix(c.r.URL.EscapedPath(), "/"), c.r.URL.RawQuery)
-	id := &session.Idempotency{Body: sha256.Sum256(body)}
-	scope.Sum(id.Scope[:0])
-	hashParts(scope, "secret", key) // the key again, so that the result can't be computed from Scope
-	scope.Sum(id.Secret[:0])
 	return id, nil
 }
 
-// hashParts hashes texts with their lengths, so that different lists have different hashes.
-func hashParts(h hash.Hash, texts ...string) {
-	for _, text := range texts {
-		var length [8]byte
-		binary.BigEndian.PutUint64(length[:], uint64(len(text)))
-		h.Write(length[:])
-		h.Write([]byte(text))
+func NoSuchSession() error {
+	return session.ErrNotFound.With("the session does not exist, or it belongs to another user")
+}
+
+// PrintableASCII reports whether a text is not empty and consists of visible ASCII characters and spaces.
+func PrintableASCII(text string) bool {
+	for i := range len(text) {
+		if text[i] < ' ' || text[i] > '~' {
+			return false
+		}
 	}
+	return text != ""
 }

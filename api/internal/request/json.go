@@ -1,10 +1,11 @@
-package api
+package request
 
 import (
 	"bytes"
 	"encoding/base64"
 	"encoding/json"
 	"slices"
+	"strconv"
 	"strings"
 	"time"
 
@@ -12,31 +13,31 @@ import (
 	"github.com/holdfastdb/holdfast/session/duration"
 )
 
-func isNull(value json.RawMessage) bool { return string(value) == "null" }
+func IsNull(value json.RawMessage) bool { return string(value) == "null" }
 
-// members maps the names of the members that a JSON object may have to the variables for their values. Each entry is a pointer
+// Members maps the names of the members that a JSON object may have to the variables for their values. Each entry is a pointer
 // to the variable, or a function that reads the value. The value null leaves a variable as it is, like a missing member.
-type members map[string]any
+type Members map[string]any
 
-// readObject reads a JSON object. Any member that is not among the known ones is an error.
-func readObject(body []byte, known members) error { return session.EachMember(body, known.read) }
+// ReadObject reads a JSON object. Any member that is not among the known ones is an error.
+func ReadObject(body []byte, known Members) error { return session.EachMember(body, known.Read) }
 
-// read stores the value of one member.
-func (m members) read(name string, value json.RawMessage) error {
-	return readMember(name, value, m[name])
+// Read stores the value of one member.
+func (m Members) Read(name string, value json.RawMessage) error {
+	return ReadMember(name, value, m[name])
 }
 
-// readMember stores the value of a member. The target is like an entry of "members", or nil if the member is unknown.
-func readMember(name string, value json.RawMessage, target any) error {
+// ReadMember stores the value of a member. The target is like an entry of "members", or nil if the member is unknown.
+func ReadMember(name string, value json.RawMessage, target any) error {
 	wanted := ""
 	switch into := target.(type) {
 	case nil:
 		// Clients match this text to detect a node that doesn't know a new field.
-		return session.ErrInvalidRequest.With("unknown member %q", truncate(name))
+		return session.ErrInvalidRequest.With("unknown member %q", Truncate(name))
 	case func(name string, value json.RawMessage) error:
 		return into(name, value)
 	case *json.RawMessage:
-		if !isNull(value) {
+		if !IsNull(value) {
 			*into = value
 		}
 		return nil
@@ -75,17 +76,17 @@ func readMember(name string, value json.RawMessage, target any) error {
 	return nil
 }
 
-// clearable returns a function that reads a string into a new variable. The value null becomes the empty string.
-func clearable(into **string) func(string, json.RawMessage) error {
+// Clearable returns a function that reads a string into a new variable. The value null becomes the empty string.
+func Clearable(into **string) func(string, json.RawMessage) error {
 	return func(name string, value json.RawMessage) error {
 		*into = new(string)
-		return readMember(name, value, *into)
+		return ReadMember(name, value, *into)
 	}
 }
 
 // readDuration reads a duration, such as "24h" or "30m".
 func readDuration(name string, value json.RawMessage, into *time.Duration) error {
-	if isNull(value) {
+	if IsNull(value) {
 		return nil
 	}
 	written := ""
@@ -113,9 +114,32 @@ func readBytes(name string, value json.RawMessage, into *[]byte) error {
 // maxQuotedBytes limits how much of an invalid request an error quotes.
 const maxQuotedBytes = 64
 
-func truncate(text string) string {
+func Truncate(text string) string {
 	if len(text) <= maxQuotedBytes {
 		return text
 	}
 	return strings.ToValidUTF8(text[:maxQuotedBytes], "") + "…"
 }
+
+func AppendInt(dst []byte, n int64) []byte { return strconv.AppendInt(dst, n, 10) }
+
+// AppendString appends a JSON string. It replaces invalid UTF-8 by U+FFFD.
+func AppendString(dst []byte, text string) []byte {
+	return session.AppendString(dst, strings.ToValidUTF8(text, "\ufffd"))
+}
+
+// AppendTexts appends a JSON array of strings.
+func AppendTexts(dst []byte, texts []string) []byte {
+	dst = append(dst, '[')
+	for i, text := range texts {
+		if i > 0 {
+			dst = append(dst, ',')
+		}
+		dst = AppendString(dst, text)
+	}
+	return append(dst, ']')
+}
+
+// WholeSeconds returns a duration in seconds, for the member expires_in. It rounds down, so that no client relies on an
+// expired session. A negative duration becomes 0.
+func WholeSeconds(d time.Duration) int64 { return max(0, int64(d/time.Second)) }

@@ -1,0 +1,127 @@
+package request
+
+import (
+	"cmp"
+	_ "embed"
+	"strings"
+
+	"github.com/holdfastdb/holdfast/api/auth"
+	"github.com/holdfastdb/holdfast/session"
+)
+
+// Route is one method of one path.
+type Route struct {
+	Method, Path string // the path ends in a slash; without the slash it is served too
+	Handle       func(*Call) error
+	Needs        needs        // the least that a caller must have; routes under /cluster/ need an operator key
+	Writes       bool         // the call changes something: refuse it if it has a cookie and comes from another origin
+	Remembered   bool         // the call is for operators, and a retry with its Idempotency-Key gets the stored response
+	MaxBody      int64        // limit of the body in bytes, if it is larger than MaxBodyBytes
+	EndsSession  bool         // the call creates a session, and ends the one whose token is sent with it
+	WithLogin    bool         // the call accepts the token of a session together with a login JWT
+	Tenant       tenantAccess // what the call opens to keys that are limited to a tenant
+	Staff        staffAccess  // what the call opens to people who use the console, and to support keys
+	Batched      bool         // a batch may contain the call
+	WhileStale   bool         // an operator key that this node last knew as valid is enough
+	ForPeople    bool         // browsers show the response, so errors are pages
+	Probe        bool         // a health check; a 503 is expected and is not logged
+	Audit        *AuditRule   // how calls appear in the audit trail; nil if they do not
+}
+
+// Needs says which credential Authorize requires.
+type needs uint8
+
+const (
+	// NeedsCaller identifies the caller, who may have no credential. The handler and the session service decide what is enough.
+	NeedsCaller needs = iota
+	// NeedsKey requires a service key or an operator key. A support key needs StaffSupport, too.
+	NeedsKey
+	// NeedsNothing identifies nobody. The route is public, or its handler checks another kind of credential.
+	NeedsNothing
+)
+
+// Run authorizes the call, and runs its route's handler.
+func (c *Call) Run() error {
+	if err := c.Authorize(); err != nil {
+		return err
+	}
+	if c.Route.Remembered {
+		return c.handleOnce()
+	}
+	return c.Route.Handle(c)
+}
+
+// Authorize identifies the caller, and applies the rules and limits that all routes share, in the order in which their errors win.
+// The session service checks session tokens, and checks every credential again after a wait.
+func (c *Call) Authorize() error {
+	if err := c.CheckStaff(); err != nil || c.Route.Needs == NeedsNothing {
+		return err
+	}
+	if c.Staff != nil { // the console has identified the person
+		return c.checkNeeds()
+	}
+	c.Client = session.Client{IP: c.node.ClientIP(c.Request), UserAgent: userAgent(c.Request.Header)}
+	scheme, text, malformed := c.Authorization()
+	c.Scripted = strings.EqualFold(scheme, "Bearer") || strings.EqualFold(scheme, "Session") || strings.EqualFold(scheme, auth.ClusterScheme)
+
+	// A valid key has no rate limit, but is confined to its role and its tenant.
+	if key := c.FindKey(scheme, text); key != nil {
+		c.Caller = caller{Credential: CredentialKey, Key: key}
+		return cmp.Or(c.confineKey(), c.checkNeeds())
+	}
+
+	// Every other request counts against its address, so the limits also apply to guessed keys and forged JWTs.
+	if err := cmp.Or(c.takeFromLimit(c.node.limits.addresses, limitRequests), malformed); err != nil {
+		return err
+	}
+	err := c.identifyUser(scheme, text)
+	if c.Caller.isGuess(err) {
+		err = cmp.Or(c.CountInvalid(), err)
+	}
+	return cmp.Or(err, c.refuseUserHeaders(), c.checkNeeds())
+}
+
+func (c *Call) confineKey() error {
+	if c.IsSupport() {
+		return c.limitSupport()
+	}
+	if err := c.readUserHeaders(); err != nil {
+		return err
+	}
+	return c.limitToTenant()
+}
+
+func (c *Call) checkNeeds() error {
+	switch {
+	case c.Route.NeedsOperator():
+		return c.Caller.NeedOperator()
+	case c.Route.Needs == NeedsKey:
+		return c.Caller.needService()
+	}
+	return nil
+}
+
+// NeedsOperator reports whether only operators may call the route.
+func (rt *Route) NeedsOperator() bool { return strings.HasPrefix(rt.Path, "/cluster/") }
+
+// AuditRule says how the calls of a route appear in the audit trail.
+//
+// Names in a rule say where a value comes from: ":id" is a part of the path, "?force" a parameter, and "reason" a member of
+// the body, which is then a small JSON object. No value may be a secret.
+type AuditRule struct {
+	Action string // such as "node.remove"
+	Target string // name of the value that says what is changed
+	// Named returns the target if no value has the name that people know. It may return "".
+	Named   func(*Call) string
+	Details []string
+	// ChangedKeys records the names of the body's members, without their values.
+	ChangedKeys bool
+	// StaffOnly is set if service keys make the same call in normal work: then only calls of operators and support staff are
+	// recorded. If there is no target, it is the session of the request.
+	StaffOnly bool
+	// Check refuses a call that would change nothing, before it is recorded. It is needed for calls that service keys make:
+	// otherwise a backend that repeats a refused call would replace the whole audit trail.
+	Check func(*Call) error
+	// DryRun is set if ?dry_run makes the call change nothing. Such a call is not recorded.
+	DryRun bool
+}
