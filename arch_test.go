@@ -45,8 +45,9 @@ var allowedImports = map[string][]string{
 	"fsm/blinding": {"fsm", format, "session"},
 	machine:        {format, "session", "storage", "snapshot"},
 	format:         {"session", "snapshot"},
-	"api":          {request, "session", spelling, documents, webhooks, device, httpconn, clusterStatus, durable, textfile},
+	"api":          {request, itemRoutes, "session", spelling, documents, webhooks, device, httpconn, clusterStatus, durable, textfile},
 	request:        {"session", "api", httpconn},
+	itemRoutes:     {request, "session", "api"}, // no package of routes imports another
 	"api/redis":    {"session", optionalTLS, "api/resp"},
 	"api/resp":     nil, // the protocol of Redis; independent of its commands
 	httpconn:       {optionalTLS},
@@ -107,7 +108,7 @@ var allowedImports = map[string][]string{
 	internal + "migrate": {"session", "api/resp", internal + "output", internal + "lifecycle", internal + "settings"},
 	testkit:              {clusterStatus, "snapshot", "scripts"},
 	apitest: {
-		"api", "session", "storage", clusterStatus, simnet, "fsm", "fsm/features", "fsm/provider", "fsm/admin", "fsm/events", "fsm/blinding", machine, format,
+		"api", itemRoutes, "session", "storage", clusterStatus, simnet, "fsm", "fsm/features", "fsm/provider", "fsm/admin", "fsm/events", "fsm/blinding", machine, format,
 	},
 	fsmtest:  withFeatures("fsm/features", "fsm", "snapshot", machine, format, "session", "storage", "scripts"),
 	nodetest: {clusterStatus, "api", internal + "config", internal + "node", internal + "devcluster", internal + "remote", testkit},
@@ -120,7 +121,7 @@ var allowedInTests = map[string][]string{
 	"fsm":       {"storage", "snapshot"},
 	"fsm/admin": {"storage"},
 	"scripts":   {"api"},
-	"deploy":    {"api", devProvider, "cmd/load"},
+	"deploy":    {"api", devProvider, "cmd/load", itemRoutes},
 
 	"cmd/released":    {"session", "storage", "cluster", "fsm", machine, "fsm/features"},
 	"cmd/accessmodel": {"cluster", "api", "api/resp", devProvider, internal + "config", internal + "node"},
@@ -143,6 +144,7 @@ var testHelpers = []string{"scripts", apitest, fsmtest, testkit, nodetest, simne
 
 const (
 	request       = "api/internal/request" // "api" stands for its helpers, such as api/auth; importing the server would be a cycle
+	itemRoutes    = "api/items"
 	encryption    = "snapshot/encryption"
 	devProvider   = "api/sso/devprovider"
 	optionalTLS   = "api/optionaltls"

@@ -32,10 +32,6 @@ const (
 	defaultRequestTimeout = 5 * time.Second
 	defaultIdleTimeout    = 2 * time.Minute
 	defaultMaxConns       = 8192
-
-	// MaxItemsBytes and MaxItems limit the body and the number of items of a call that puts several items.
-	MaxItemsBytes = 1 << 20
-	MaxItems      = 512
 )
 
 // Parts of Config from an internal package.

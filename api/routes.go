@@ -9,6 +9,7 @@ import (
 	"github.com/julienschmidt/httprouter"
 
 	"github.com/holdfastdb/holdfast/api/internal/request"
+	"github.com/holdfastdb/holdfast/api/items"
 	"github.com/holdfastdb/holdfast/session"
 )
 
@@ -44,16 +45,16 @@ func (s *Server) routeTable() []*request.Route {
 		{Method: "POST", Path: batchPath, Handle: s.batch, Needs: request.NeedsKey, Tenant: request.TenantSessions},
 		{Method: "POST", Path: "/api/tokens/", Handle: s.createToken, Tenant: request.TenantSessions},
 
-		{Method: "GET", Path: "/api/items/:namespace/", Handle: s.listItems, Needs: request.NeedsKey, Tenant: request.TenantItems},
-		{Method: "POST", Path: "/api/items/:namespace/", Handle: s.putItems, Needs: request.NeedsKey, Tenant: request.TenantItems, Writes: true, MaxBody: MaxItemsBytes},
-		{Method: "DELETE", Path: "/api/items/:namespace/", Handle: s.deleteItems, Needs: request.NeedsKey, Tenant: request.TenantItems, Writes: true, Audit: &request.AuditRule{Action: "user.delete_items", Target: "?owner", Details: []string{":namespace"}, StaffOnly: true}},
-		{Method: "GET", Path: "/api/items/:namespace/:key/", Handle: s.getItem, Needs: request.NeedsKey, Batched: true, Tenant: request.TenantItems},
-		{Method: "PUT", Path: "/api/items/:namespace/:key/", Handle: s.putItem, Needs: request.NeedsKey, Batched: true, Tenant: request.TenantItems, Writes: true},
-		{Method: "DELETE", Path: "/api/items/:namespace/:key/", Handle: s.deleteItem, Needs: request.NeedsKey, Batched: true, Tenant: request.TenantItems, Writes: true},
-		{Method: "POST", Path: "/api/items/:namespace/:key/touch/", Handle: s.touchItem, Needs: request.NeedsKey, Batched: true, Tenant: request.TenantItems, Writes: true},
-		{Method: "POST", Path: "/api/items/:namespace/:key/link/", Handle: s.linkItem, Needs: request.NeedsKey, Tenant: request.TenantItems, Writes: true},
-		{Method: "POST", Path: "/api/items/:namespace/:key/take/", Handle: s.takeItem, Needs: request.NeedsKey, Tenant: request.TenantItems, Writes: true},
-		{Method: "POST", Path: "/api/items/:namespace/:key/increment/", Handle: s.incrementItem, Needs: request.NeedsKey, Tenant: request.TenantItems, Writes: true},
+		{Method: "GET", Path: "/api/items/:namespace/", Handle: s.items.List, Needs: request.NeedsKey, Tenant: request.TenantItems},
+		{Method: "POST", Path: "/api/items/:namespace/", Handle: s.items.PutMany, Needs: request.NeedsKey, Tenant: request.TenantItems, Writes: true, MaxBody: items.MaxBodyBytes},
+		{Method: "DELETE", Path: "/api/items/:namespace/", Handle: s.items.DeleteOwned, Needs: request.NeedsKey, Tenant: request.TenantItems, Writes: true, Audit: &request.AuditRule{Action: "user.delete_items", Target: "?owner", Details: []string{":namespace"}, StaffOnly: true}},
+		{Method: "GET", Path: "/api/items/:namespace/:key/", Handle: s.items.Get, Needs: request.NeedsKey, Batched: true, Tenant: request.TenantItems},
+		{Method: "PUT", Path: "/api/items/:namespace/:key/", Handle: s.items.Put, Needs: request.NeedsKey, Batched: true, Tenant: request.TenantItems, Writes: true},
+		{Method: "DELETE", Path: "/api/items/:namespace/:key/", Handle: s.items.Delete, Needs: request.NeedsKey, Batched: true, Tenant: request.TenantItems, Writes: true},
+		{Method: "POST", Path: "/api/items/:namespace/:key/touch/", Handle: s.items.Touch, Needs: request.NeedsKey, Batched: true, Tenant: request.TenantItems, Writes: true},
+		{Method: "POST", Path: "/api/items/:namespace/:key/link/", Handle: s.items.Link, Needs: request.NeedsKey, Tenant: request.TenantItems, Writes: true},
+		{Method: "POST", Path: "/api/items/:namespace/:key/take/", Handle: s.items.Take, Needs: request.NeedsKey, Tenant: request.TenantItems, Writes: true},
+		{Method: "POST", Path: "/api/items/:namespace/:key/increment/", Handle: s.items.Increment, Needs: request.NeedsKey, Tenant: request.TenantItems, Writes: true},
 
 		{Method: "GET", Path: "/auth/check/", Handle: s.check, Needs: request.NeedsNothing, ForPeople: true},
 		{Method: "GET", Path: "/auth/login/", Handle: s.signIn, Needs: request.NeedsNothing, ForPeople: true},

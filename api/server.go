@@ -13,6 +13,7 @@ import (
 	"github.com/holdfastdb/holdfast/api/auth"
 	"github.com/holdfastdb/holdfast/api/httpconn"
 	"github.com/holdfastdb/holdfast/api/internal/request"
+	"github.com/holdfastdb/holdfast/api/items"
 	"github.com/holdfastdb/holdfast/session"
 )
 
@@ -28,6 +29,7 @@ type Server struct {
 	cluster  Cluster
 	log      *slog.Logger
 
+	items   items.Server
 	routes  *routes
 	metrics *metrics
 	calls   *request.Node
@@ -51,6 +53,7 @@ func New(cfg Config, services Services, cluster Cluster) (*Server, error) {
 	s.calls = request.NewNode(cfg.CallConfig, request.Services{
 		Sessions: services.Sessions, Events: services.Events, Applied: cluster.Applied, OthersHaveRoom: s.othersHaveRoom,
 	})
+	s.items = items.Server{Store: services.Items}
 	table := s.routeTable()
 	s.routes = newRoutes(table)
 	var err error

@@ -4,6 +4,7 @@ import (
 	"context"
 
 	"github.com/holdfastdb/holdfast/api/internal/request"
+	"github.com/holdfastdb/holdfast/api/items"
 	"github.com/holdfastdb/holdfast/session"
 )
 
@@ -11,7 +12,7 @@ import (
 // *session.Error values. Any other error is logged and answered as "internal". Every call returns by ctx's deadline.
 type Services struct {
 	Sessions       Sessions
-	Items          Items
+	Items          items.Store
 	Events         Events
 	ProviderTokens ProviderTokens
 	Admin          Admin

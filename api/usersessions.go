@@ -5,6 +5,7 @@ import (
 	"slices"
 
 	"github.com/holdfastdb/holdfast/api/internal/request"
+	"github.com/holdfastdb/holdfast/api/items"
 	"github.com/holdfastdb/holdfast/session"
 )
 
@@ -62,7 +63,7 @@ func (s *Server) ownedItems(c *request.Call, user string, since session.Index) (
 	if !c.Caller.KeyAlone() || user == "" {
 		return nil, nil
 	}
-	names, err := s.services.Admin.OwnedNamespaces(c.Ctx, StoredOwner(user), session.Consistency{AtLeast: since})
+	names, err := s.services.Admin.OwnedNamespaces(c.Ctx, items.StoredOwner(user), session.Consistency{AtLeast: since})
 	if c.Caller.Key.Tenant != "" {
 		fields = []byte(`,"items_hidden":true`)
 		names = slices.DeleteFunc(names, func(name string) bool { return !slices.Contains(c.Caller.Key.Namespaces, name) })

@@ -12,8 +12,8 @@ import (
 	"testing"
 	"time"
 
-	"github.com/holdfastdb/holdfast/api"
 	"github.com/holdfastdb/holdfast/api/auth"
+	"github.com/holdfastdb/holdfast/api/items"
 	"github.com/holdfastdb/holdfast/cmd/load"
 	"github.com/holdfastdb/holdfast/scripts/harness"
 	"github.com/holdfastdb/holdfast/scripts/harness/must"
@@ -149,7 +149,7 @@ func TestABalancerPassesOnWhatItShouldAndNothingElse(t *testing.T) {
 func (f *fakeNodes) checkRequest(t *testing.T) {
 	t.Helper()
 	longest := "Bearer " + strings.Repeat("x", auth.MaxJWTBytes) // a login JWT with many groups
-	const tooBig = api.MaxItemsBytes + 1                         // the node must reject it, not the load balancer
+	const tooBig = items.MaxBodyBytes + 1                        // the node must reject it, not the load balancer
 	status, seen := f.exchange(t, "POST", "/api/x%2Fy?a=%2F&b", strings.Repeat("x", tooBig),
 		"X-Forwarded-For", "192.0.2.1", "Forwarded", "for=192.0.2.1", "Cookie", "c=1", "Authorization", longest)
 	if status != http.StatusOK || len(seen) != 1 {

@@ -78,9 +78,12 @@ func Main(m *testing.M, name string) {
 	goleak.VerifyTestMain(everyAnswer{m, name}, goleak.IgnoreAnyFunction("net/http.(*conn).closeWriteAndWait"))
 }
 
-// testedIn returns the package whose tests must receive a response.
-func testedIn(path string) string {
+// testedIn returns the package whose tests must receive a response. The tests of api provoke an error on every route.
+func testedIn(path, status string) string {
 	switch {
+	case status == "default":
+	case strings.HasPrefix(path, "/api/items/"):
+		return "items"
 	}
 	return "api"
 }
@@ -107,7 +110,7 @@ func (m everyAnswer) Run() int {
 	for path, item := range document.Paths.Map() {
 		for _, operation := range item.Operations() {
 			for status := range operation.Responses.Map() {
-				if _, ok := answered.Load(operation.OperationID + " " + status); !ok && testedIn(path) == m.name {
+				if _, ok := answered.Load(operation.OperationID + " " + status); !ok && testedIn(path, status) == m.name {
 					fmt.Fprintf(os.Stderr, "no test has seen the response %q of %s\n", status, operation.OperationID)
 					code = 1
 				}

@@ -11,6 +11,7 @@ import (
 	"time"
 
 	"github.com/holdfastdb/holdfast/api"
+	"github.com/holdfastdb/holdfast/api/items"
 	"github.com/holdfastdb/holdfast/cluster/clusterstatus"
 	"github.com/holdfastdb/holdfast/fsm"
 	"github.com/holdfastdb/holdfast/fsm/admin"
@@ -34,7 +35,7 @@ type Memory struct {
 	*provider.Tokens
 	*memoryLog
 	Policy      session.Policy
-	ItemService struct{ api.Items }         // tests may wrap it
+	ItemService struct{ items.Store }       // tests may wrap it
 	Provider    struct{ provider.Provider } // tests that store refresh tokens set it
 	Forward     api.ForwardAuth             // tests that confirm sessions set it
 
@@ -82,7 +83,7 @@ func NewMemory(t testing.TB) *Memory {
 	}, log, log.machine))
 	all := features.Open(features.Options{Provider: &m.Provider, Confirmer: &m.Forward}, m.Sessions)
 	m.Keeper = all.Blinding
-	m.ItemService.Items = all.Items
+	m.ItemService.Store = all.Items
 	m.Events = all.Events
 	m.Admin = all.Admin
 	m.Tokens = all.Tokens

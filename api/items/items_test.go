@@ -1,4 +1,4 @@
-package api_test
+package items_test
 
 import (
 	"encoding/json"
@@ -9,13 +9,13 @@ import (
 	"testing"
 	"time"
 
-	"github.com/holdfastdb/holdfast/api"
 	. "github.com/holdfastdb/holdfast/api/internal/apitest"
 	"github.com/holdfastdb/holdfast/api/internal/request"
+	"github.com/holdfastdb/holdfast/api/items"
 	"github.com/holdfastdb/holdfast/session"
 )
 
-func TestAnItemIsKeptAsItWasGiven(t *testing.T) {
+func TestPut_KeepsTheValue(t *testing.T) {
 	n := NewNode(t, nil)
 	key := Bearer(n.Service)
 	bytes := "\x00\xff not JSON"
@@ -39,7 +39,7 @@ func TestAnItemIsKeptAsItWasGiven(t *testing.T) {
 	n.Do("GET", "/api/items/sess/a", "", key).WantCode(404, "not_found")
 }
 
-func TestWhatAnItemsConditionsMean(t *testing.T) {
+func TestPut_Conditions(t *testing.T) {
 	n := NewNode(t, nil)
 	put := func(headers ...string) Response {
 		return n.Do("PUT", "/api/items/sess/a/", "x", append(headers, Bearer(n.Service), TTL(60))...)
@@ -77,7 +77,7 @@ func TestWhatAnItemsConditionsMean(t *testing.T) {
 
 // The router matches the escaped path. A key may therefore contain an escaped slash, and may be equal to the name of an
 // action, such as "take".
-func TestAKeyIsOneSegmentWhateverIsInIt(t *testing.T) {
+func TestKey_IsOneSegment(t *testing.T) {
 	n := NewNode(t, nil)
 	key := Bearer(n.Service)
 	keys := map[string]string{
@@ -112,7 +112,7 @@ func TestAKeyIsOneSegmentWhateverIsInIt(t *testing.T) {
 	}
 }
 
-func TestCountersCount(t *testing.T) {
+func TestIncrement_Counts(t *testing.T) {
 	n := NewNode(t, nil)
 	add := func(body string, headers ...string) Response {
 		return n.Do("POST", "/api/items/rate/ip/increment/", body, append(headers, Bearer(n.Service), TTL(60))...)
@@ -131,7 +131,7 @@ func TestCountersCount(t *testing.T) {
 	add("").WantCode(400, "invalid_request")
 }
 
-func TestATakeGivesAnItemAway(t *testing.T) {
+func TestTake_DeletesTheItem(t *testing.T) {
 	n := NewNode(t, nil)
 	n.Do("PUT", "/api/items/state/s/", "secret", Bearer(n.Service), TTL(60), "Content-Type: text/plain").Want(201)
 	take := func(headers ...string) Response {
@@ -145,7 +145,7 @@ func TestATakeGivesAnItemAway(t *testing.T) {
 	take().WantCode(404, "not_found")
 }
 
-func TestTheItemsOfAnOwner(t *testing.T) {
+func TestOwner_ListAndDelete(t *testing.T) {
 	n := NewNode(t, nil)
 	for i := range 5 {
 		n.Do("PUT", fmt.Sprintf("/api/items/sess/k%d", i), "x", Bearer(n.Service), TTL(60), "Holdfast-Owner: "+[]string{"alice", "böb"}[i%2]).Want(201)
@@ -164,7 +164,7 @@ func TestTheItemsOfAnOwner(t *testing.T) {
 	n.Do("GET", "/api/items/other/", "", Bearer(n.Service)).Want(200)
 }
 
-func TestWhatAPutMustBring(t *testing.T) {
+func TestPut_RejectsBadInput(t *testing.T) {
 	n := NewNode(t, nil)
 	put := func(body string, headers ...string) Response {
 		return n.Do("PUT", "/api/items/sess/a", body, append(headers, Bearer(n.Service))...)
@@ -191,10 +191,10 @@ func TestWhatAPutMustBring(t *testing.T) {
 // owners are different owners, although some look alike. Each must be stored as a different text.
 var owners = []string{
 	"ada", "ada ", " ada", " ada ", "  ", "ada\n", "ada\r\n", "ada\t", "ada\x00", "a\nda", "ada\u0085", "ada\u00a0", "\ufeffada", "ADA", "a%20b&c+d=e#", "žofie ",
-	"\ufdd0", api.StoredOwner("ada\n"), strings.Repeat("o", 256), strings.Repeat("o", 255) + "\n", strings.Repeat("o", 254) + " ",
+	"\ufdd0", items.StoredOwner("ada\n"), strings.Repeat("o", 256), strings.Repeat("o", 255) + "\n", strings.Repeat("o", 254) + " ",
 }
 
-func TestAnOwnerIsWhoTheCallerNames(t *testing.T) {
+func TestOwner_AnyName(t *testing.T) {
 	n := NewNode(t, nil)
 	for i, name := range owners {
 		query := "?owner=" + url.QueryEscape(name)
@@ -212,7 +212,7 @@ func TestAnOwnerIsWhoTheCallerNames(t *testing.T) {
 	}
 }
 
-func TestAnOwnerMayStandInTheHeaderAlone(t *testing.T) {
+func TestOwner_InTheHeader(t *testing.T) {
 	n := NewNode(t, nil)
 	n.Do("PUT", "/api/items/sess/a/", "x", Bearer(n.Service), TTL(60), "Holdfast-Owner: žofie ").Want(201)
 	// The empty ?owner= takes precedence over the header, so the item has no owner.
@@ -220,7 +220,7 @@ func TestAnOwnerMayStandInTheHeaderAlone(t *testing.T) {
 	n.Do("DELETE", "/api/items/sess/?owner=%C5%BEofie", "", Bearer(n.Service)).Want(200).WantMember("deleted", 1.0)
 }
 
-func TestWhatIsNoOwner(t *testing.T) {
+func TestOwner_RejectsBadInput(t *testing.T) {
 	n := NewNode(t, nil)
 	long := strings.Repeat("o", 257)
 	for _, query := range []string{"?owner=" + long, "?owner=" + long + "%0A", "?owner=%ff", "?owner=a&owner=b"} {

@@ -1,4 +1,4 @@
-package api
+package items
 
 import (
 	"cmp"
@@ -14,9 +14,15 @@ import (
 	"github.com/holdfastdb/holdfast/session"
 )
 
-// putItems answers POST /api/items/:namespace/: several items in one call, for imports. This avoids one HTTP request
+// MaxBodyBytes and MaxItems limit the body and the number of items of a call that puts several items.
+const (
+	MaxBodyBytes = 1 << 20
+	MaxItems     = 512
+)
+
+// PutMany answers POST /api/items/:namespace/: several items in one call, for imports. This avoids one HTTP request
 // for each item. Each item is still a separate write, but the leader can append many writes to the log together.
-func (s *Server) putItems(c *request.Call) error {
+func (s *Server) PutMany(c *request.Call) error {
 	_, namespace, err := itemsRequest(c)
 	if err != nil {
 		return err
@@ -44,7 +50,7 @@ func (s *Server) putItems(c *request.Call) error {
 	for i := range puts {
 		puts[i].Idempotency = itemIdempotency(id, i)
 	}
-	results, err := s.services.Items.PutItems(c.Ctx, puts)
+	results, err := s.Store.PutItems(c.Ctx, puts)
 	if err != nil {
 		return err
 	}

@@ -1,4 +1,4 @@
-package api_test
+package items_test
 
 import (
 	"context"
@@ -8,8 +8,8 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/holdfastdb/holdfast/api"
 	. "github.com/holdfastdb/holdfast/api/internal/apitest"
+	"github.com/holdfastdb/holdfast/api/items"
 	"github.com/holdfastdb/holdfast/session"
 )
 
@@ -17,7 +17,7 @@ func putMany(n *Node, body string, headers ...string) Response {
 	return n.Do("POST", "/api/items/sess/", body, append(headers, Bearer(n.Service))...)
 }
 
-func TestManyItemsArePutAtOnce(t *testing.T) {
+func TestPutMany_WritesAll(t *testing.T) {
 	n := NewNode(t, nil)
 	n.Do("PUT", "/api/items/sess/old", "1", TTL(60), Bearer(n.Service)).Want(201)
 	body := `{"items":[
@@ -60,7 +60,7 @@ func statuses(a Response) string {
 	return fmt.Sprint(all)
 }
 
-func TestOfManyItemsOneThatIsWrongHasNoneWritten(t *testing.T) {
+func TestPutMany_OneBadItemWritesNone(t *testing.T) {
 	n := NewNode(t, nil)
 	good := `{"key":"good","value":"MQ==","ttl":60}`
 	for _, c := range []struct{ second, says string }{
@@ -96,7 +96,7 @@ func TestOfManyItemsOneThatIsWrongHasNoneWritten(t *testing.T) {
 	n.Do("GET", "/api/items/sess/good", "", Bearer(n.Service)).WantCode(404, "not_found")
 }
 
-func TestHowManyItemsOneCallPuts(t *testing.T) {
+func TestPutMany_Limits(t *testing.T) {
 	n := NewNode(t, nil)
 	body := func(items, size int) string {
 		value := base64.StdEncoding.EncodeToString(make([]byte, size))
@@ -106,33 +106,33 @@ func TestHowManyItemsOneCallPuts(t *testing.T) {
 		}
 		return `{"items":[` + strings.Join(all, ",") + `]}`
 	}
-	putMany(n, body(api.MaxItems+1, 0)).WantCode(413, "payload_too_large")
+	putMany(n, body(items.MaxItems+1, 0)).WantCode(413, "payload_too_large")
 	putMany(n, body(17, 48<<10)).WantCode(413, "payload_too_large")
 	n.Do("GET", "/api/items/sess/k0", "", Bearer(n.Service)).WantCode(404, "not_found")
-	putMany(n, body(api.MaxItems, 1<<10)).Want(200)
-	n.Do("GET", fmt.Sprintf("/api/items/sess/k%d", api.MaxItems-1), "", Bearer(n.Service)).Want(200)
+	putMany(n, body(items.MaxItems, 1<<10)).Want(200)
+	n.Do("GET", fmt.Sprintf("/api/items/sess/k%d", items.MaxItems-1), "", Bearer(n.Service)).Want(200)
 }
 
 // failingPuts is an Items that writes only the first items of a call. The field "left" says how many. The other items fail
 // with ErrNoLeader.
 type failingPuts struct {
-	api.Items
+	items.Store
 	left int
 }
 
 func (s *failingPuts) PutItems(ctx context.Context, puts []session.PutItem) ([]session.PutResult, error) {
 	able := min(s.left, len(puts))
-	results, err := s.Items.PutItems(ctx, puts[:able])
+	results, err := s.Store.PutItems(ctx, puts[:able])
 	for range puts[able:] {
 		results = append(results, session.PutResult{Err: session.ErrNoLeader})
 	}
 	return results, err
 }
 
-func TestPutsThatFailWithoutALeaderMayHaveWrittenSome(t *testing.T) {
+func TestPutMany_PartialFailureIsUnknown(t *testing.T) {
 	n := NewNode(t, nil)
-	service := &failingPuts{Items: n.Sessions.ItemService.Items}
-	n.Sessions.ItemService.Items = service
+	service := &failingPuts{Store: n.Sessions.ItemService.Store}
+	n.Sessions.ItemService.Store = service
 	body := `{"items":[{"key":"a","ttl":60},{"key":"b","ttl":60},{"key":"c","ttl":60}]}`
 	putMany(n, body, "Idempotency-Key: k").WantCode(503, "no_leader")
 	service.left = 2
@@ -145,25 +145,25 @@ func TestPutsThatFailWithoutALeaderMayHaveWrittenSome(t *testing.T) {
 
 // If the Idempotency-Key was used for other items before, the answer is a conflict. It must not be outcome_unknown,
 // because clients would then repeat a call that always fails.
-func TestManyItemsUnderAKeyThatWasUsedForOthersAreAConflict(t *testing.T) {
+func TestPutMany_ReusedKeyConflicts(t *testing.T) {
 	n := NewNode(t, nil)
 	putMany(n, `{"items":[{"key":"a","ttl":60}]}`, "Idempotency-Key: k").Want(200)
 	putMany(n, `{"items":[{"key":"a","ttl":60},{"key":"b","ttl":60}]}`, "Idempotency-Key: k").WantCode(409, "idempotency_conflict")
 }
 
 // broken is an Items that panics if the second item of a call has the key b.
-type broken struct{ api.Items }
+type broken struct{ items.Store }
 
 func (s broken) PutItems(ctx context.Context, puts []session.PutItem) ([]session.PutResult, error) {
 	if len(puts) > 1 && puts[1].Name.Key == "b" {
 		panic("never")
 	}
-	return s.Items.PutItems(ctx, puts)
+	return s.Store.PutItems(ctx, puts)
 }
 
-func TestAPanicAtOneOfManyItemsEndsTheCallAlone(t *testing.T) {
+func TestPutMany_PanicEndsOnlyTheCall(t *testing.T) {
 	n := NewNode(t, nil)
-	n.Sessions.ItemService.Items = broken{n.Sessions.ItemService.Items}
+	n.Sessions.ItemService.Store = broken{n.Sessions.ItemService.Store}
 	putMany(n, `{"items":[{"key":"a","ttl":60},{"key":"b","ttl":60}]}`).WantCode(500, "internal")
 	putMany(n, `{"items":[{"key":"a","ttl":60}]}`).Want(200)
 }

@@ -1,4 +1,7 @@
-package api
+// Package items serves /api/items/: values with a time to live, in which web frameworks keep their sessions.
+//
+// It reaches only the store of items. The table of routes in package api says who may call it.
+package items
 
 import (
 	"cmp"
@@ -16,6 +19,34 @@ import (
 	"github.com/holdfastdb/holdfast/api/internal/request"
 	"github.com/holdfastdb/holdfast/session"
 )
+
+// Server has the handlers.
+type Server struct{ Store Store }
+
+// Store keeps items. The methods return session.ErrNotFound for a missing item, and session.ErrVersionConflict for a
+// condition that does not hold. Every write takes effect at most once, even if this node has to send it to the leader
+// again.
+type Store interface {
+	GetItem(ctx context.Context, name session.ItemName, at session.Consistency) (session.ItemView, error)
+	// ListItems returns keys in byte order.
+	ListItems(ctx context.Context, l session.ListItems) (session.ItemPage, error)
+	PutItem(ctx context.Context, c session.PutItem) (session.ItemView, error)
+	// PutItems writes all items concurrently, each as PutItem does. If it returns an error instead of results, no item
+	// was written.
+	PutItems(ctx context.Context, puts []session.PutItem) ([]session.PutResult, error)
+	// LinkItem creates the session for a login that an item already contains.
+	LinkItem(ctx context.Context, c session.WriteItem, l session.ItemLogin) (session.ItemView, error)
+	// TouchItem sets a new time to live.
+	TouchItem(ctx context.Context, c session.TouchItem) (session.ItemView, error)
+	// TakeItem returns an item and deletes it. Of several concurrent callers only one gets it.
+	TakeItem(ctx context.Context, c session.WriteItem) (session.ItemView, error)
+	// IncrementItem adds a number to an item that contains an integer. It returns the item with the sum as its value.
+	IncrementItem(ctx context.Context, c session.IncrementItem) (session.ItemView, error)
+	// DeleteItem deletes an item. It is no error if the item does not exist.
+	DeleteItem(ctx context.Context, c session.WriteItem) (session.Outcome, error)
+	// DeleteItems deletes all items of an owner in one command.
+	DeleteItems(ctx context.Context, c session.DeleteItems) (session.Outcome, error)
+}
 
 // itemsRequest reads the parts that all calls about items share: the consistency and the namespace.
 func itemsRequest(c *request.Call) (at session.Consistency, namespace string, err error) {
@@ -123,13 +154,13 @@ func answerValue(c *request.Call, v *session.ItemView) error {
 	return c.Send(http.StatusOK, v.Item.Value)
 }
 
-// getItem answers GET and HEAD /api/items/:namespace/:key/.
-func (s *Server) getItem(c *request.Call) error {
+// Get answers GET and HEAD /api/items/:namespace/:key/.
+func (s *Server) Get(c *request.Call) error {
 	at, name, err := itemRequest(c)
 	if err != nil {
 		return err
 	}
-	view, err := s.services.Items.GetItem(c.Ctx, name, at)
+	view, err := s.Store.GetItem(c.Ctx, name, at)
 	if err != nil {
 		return err
 	}
@@ -145,8 +176,8 @@ func (s *Server) getItem(c *request.Call) error {
 	return answerValue(c, &view)
 }
 
-// putItem answers PUT /api/items/:namespace/:key/.
-func (s *Server) putItem(c *request.Call) error {
+// Put answers PUT /api/items/:namespace/:key/.
+func (s *Server) Put(c *request.Call) error {
 	write, value, err := readWrite(c, itemBytes)
 	if err != nil {
 		return err
@@ -166,7 +197,7 @@ func (s *Server) putItem(c *request.Call) error {
 		return err
 	}
 	view, err := tryItemVersions(write, func(w session.WriteItem) (session.ItemView, error) {
-		return s.services.Items.PutItem(c.Ctx, session.PutItem{WriteItem: w, Content: content, Login: login})
+		return s.Store.PutItem(c.Ctx, session.PutItem{WriteItem: w, Content: content, Login: login})
 	})
 	if session.CodeOf(err) == session.CodeSessionLimit && login != nil { // so that NoteRefusedLogin knows the user
 		c.Applicant = &auth.Login{UserID: login.UserID, TenantID: session.TenantOf(write.Actor.TenantID)}
@@ -182,8 +213,8 @@ func (s *Server) putItem(c *request.Call) error {
 	return c.Send(http.StatusOK, nil)
 }
 
-// touchItem answers POST /api/items/:namespace/:key/touch/.
-func (s *Server) touchItem(c *request.Call) error {
+// Touch answers POST /api/items/:namespace/:key/touch/.
+func (s *Server) Touch(c *request.Call) error {
 	write, _, err := readWrite(c, noBody)
 	if err != nil {
 		return err
@@ -193,7 +224,7 @@ func (s *Server) touchItem(c *request.Call) error {
 		return err
 	}
 	view, err := tryItemVersions(write, func(w session.WriteItem) (session.ItemView, error) {
-		return s.services.Items.TouchItem(c.Ctx, session.TouchItem{WriteItem: w, TTL: ttl})
+		return s.Store.TouchItem(c.Ctx, session.TouchItem{WriteItem: w, TTL: ttl})
 	})
 	if err != nil {
 		return err
@@ -203,13 +234,13 @@ func (s *Server) touchItem(c *request.Call) error {
 	return c.NoContent()
 }
 
-// takeItem answers POST /api/items/:namespace/:key/take/.
-func (s *Server) takeItem(c *request.Call) error {
+// Take answers POST /api/items/:namespace/:key/take/.
+func (s *Server) Take(c *request.Call) error {
 	write, _, err := readWrite(c, noBody)
 	if err != nil {
 		return err
 	}
-	view, err := tryItemVersions(write, func(w session.WriteItem) (session.ItemView, error) { return s.services.Items.TakeItem(c.Ctx, w) })
+	view, err := tryItemVersions(write, func(w session.WriteItem) (session.ItemView, error) { return s.Store.TakeItem(c.Ctx, w) })
 	if err != nil {
 		return err
 	}
@@ -217,8 +248,8 @@ func (s *Server) takeItem(c *request.Call) error {
 	return answerValue(c, &view)
 }
 
-// incrementItem answers POST /api/items/:namespace/:key/increment/.
-func (s *Server) incrementItem(c *request.Call) error {
+// Increment answers POST /api/items/:namespace/:key/increment/.
+func (s *Server) Increment(c *request.Call) error {
 	write, body, err := readWrite(c, func(*request.Call) ([]byte, error) { return c.ReadBody(false) })
 	if err != nil {
 		return err
@@ -235,7 +266,7 @@ func (s *Server) incrementItem(c *request.Call) error {
 	}
 	view, err := tryItemVersions(write, func(w session.WriteItem) (session.ItemView, error) {
 		increment.WriteItem = w
-		return s.services.Items.IncrementItem(c.Ctx, increment)
+		return s.Store.IncrementItem(c.Ctx, increment)
 	})
 	if err != nil {
 		return err
@@ -245,13 +276,13 @@ func (s *Server) incrementItem(c *request.Call) error {
 	return c.Respond(http.StatusOK, append(append([]byte(`{"value":`), view.Item.Value...), "}\n"...))
 }
 
-// deleteItem answers DELETE /api/items/:namespace/:key/. Deleting an item that does not exist is answered with 204 too.
-func (s *Server) deleteItem(c *request.Call) error {
+// Delete answers DELETE /api/items/:namespace/:key/. Deleting an item that does not exist is answered with 204 too.
+func (s *Server) Delete(c *request.Call) error {
 	write, _, err := readWrite(c, noBody)
 	if err != nil {
 		return err
 	}
-	outcome, err := tryItemVersions(write, func(w session.WriteItem) (session.Outcome, error) { return s.services.Items.DeleteItem(c.Ctx, w) })
+	outcome, err := tryItemVersions(write, func(w session.WriteItem) (session.Outcome, error) { return s.Store.DeleteItem(c.Ctx, w) })
 	if err != nil {
 		return err
 	}
@@ -259,8 +290,8 @@ func (s *Server) deleteItem(c *request.Call) error {
 	return c.NoContent()
 }
 
-// listItems answers GET /api/items/:namespace/.
-func (s *Server) listItems(c *request.Call) error {
+// List answers GET /api/items/:namespace/.
+func (s *Server) List(c *request.Call) error {
 	at, namespace, err := itemsRequest(c)
 	if err != nil {
 		return err
@@ -273,7 +304,7 @@ func (s *Server) listItems(c *request.Call) error {
 	if req.Limit, req.Cursor, err = c.Paging(); err != nil {
 		return err
 	}
-	page, err := s.services.Items.ListItems(c.Ctx, req)
+	page, err := s.Store.ListItems(c.Ctx, req)
 	if err != nil {
 		return err
 	}
@@ -285,8 +316,8 @@ func (s *Server) listItems(c *request.Call) error {
 	return c.Respond(http.StatusOK, append(body, "}\n"...))
 }
 
-// deleteItems answers DELETE /api/items/:namespace/?owner=. It waits for all nodes, because session stores log users out with it.
-func (s *Server) deleteItems(c *request.Call) error {
+// DeleteOwned answers DELETE /api/items/:namespace/?owner=. It waits for all nodes, because session stores log users out with it.
+func (s *Server) DeleteOwned(c *request.Call) error {
 	_, namespace, err := itemsRequest(c)
 	if err != nil {
 		return err
@@ -302,37 +333,11 @@ func (s *Server) deleteItems(c *request.Call) error {
 	if req.Idempotency, err = c.Idempotency(nil); err != nil {
 		return err
 	}
-	outcome, err := s.services.Items.DeleteItems(c.Ctx, req)
+	outcome, err := s.Store.DeleteItems(c.Ctx, req)
 	if err != nil {
 		return err
 	}
 	return c.RespondCount("deleted", outcome, c.AwaitNodes(outcome.Index, false))
-}
-
-// Items is the part of Sessions that stores items: values with a time to live, which the session stores of web
-// frameworks use. The methods return session.ErrNotFound for a missing item, and session.ErrVersionConflict for a
-// condition that does not hold. Every write takes effect at most once, even if this node has to send it to the leader
-// again.
-type Items interface {
-	GetItem(ctx context.Context, name session.ItemName, at session.Consistency) (session.ItemView, error)
-	// ListItems returns keys in byte order.
-	ListItems(ctx context.Context, l session.ListItems) (session.ItemPage, error)
-	PutItem(ctx context.Context, c session.PutItem) (session.ItemView, error)
-	// PutItems writes all items concurrently, each as PutItem does. If it returns an error instead of results, no item
-	// was written.
-	PutItems(ctx context.Context, puts []session.PutItem) ([]session.PutResult, error)
-	// LinkItem creates the session for a login that an item already contains.
-	LinkItem(ctx context.Context, c session.WriteItem, l session.ItemLogin) (session.ItemView, error)
-	// TouchItem sets a new time to live.
-	TouchItem(ctx context.Context, c session.TouchItem) (session.ItemView, error)
-	// TakeItem returns an item and deletes it. Of several concurrent callers only one gets it.
-	TakeItem(ctx context.Context, c session.WriteItem) (session.ItemView, error)
-	// IncrementItem adds a number to an item that contains an integer. It returns the item with the sum as its value.
-	IncrementItem(ctx context.Context, c session.IncrementItem) (session.ItemView, error)
-	// DeleteItem deletes an item. It is no error if the item does not exist.
-	DeleteItem(ctx context.Context, c session.WriteItem) (session.Outcome, error)
-	// DeleteItems deletes all items of an owner in one command.
-	DeleteItems(ctx context.Context, c session.DeleteItems) (session.Outcome, error)
 }
 
 // readOwner reads the owner of an item. The query parameter takes precedence over the header, because HTTP removes spaces

@@ -1,4 +1,4 @@
-package api
+package items
 
 import (
 	"cmp"
@@ -24,8 +24,8 @@ func itemLogin(c *request.Call) (*session.ItemLogin, error) {
 	}, nil
 }
 
-// linkItem answers POST /api/items/:namespace/:key/link/.
-func (s *Server) linkItem(c *request.Call) error {
+// Link answers POST /api/items/:namespace/:key/link/.
+func (s *Server) Link(c *request.Call) error {
 	write, _, err := readWrite(c, noBody)
 	if err != nil {
 		return err
@@ -35,7 +35,7 @@ func (s *Server) linkItem(c *request.Call) error {
 		return err
 	}
 	view, err := tryItemVersions(write, func(w session.WriteItem) (session.ItemView, error) {
-		return s.services.Items.LinkItem(c.Ctx, w, *cmp.Or(login, &session.ItemLogin{}))
+		return s.Store.LinkItem(c.Ctx, w, *cmp.Or(login, &session.ItemLogin{}))
 	})
 	if err != nil {
 		return err
