@@ -45,9 +45,10 @@ var allowedImports = map[string][]string{
 	"fsm/blinding": {"fsm", format, "session"},
 	machine:        {format, "session", "storage", "snapshot"},
 	format:         {"session", "snapshot"},
-	"api":          {request, itemRoutes, "session", spelling, documents, webhooks, device, httpconn, clusterStatus, durable, textfile},
+	"api":          {request, itemRoutes, "session", spelling, documents, webhooks, device, httpconn, clusterStatus, durable, textfile, forwardRoutes},
 	request:        {"session", "api", httpconn},
 	itemRoutes:     {request, "session", "api"}, // no package of routes imports another
+	forwardRoutes:  {request, "session", "api"},
 	"api/redis":    {"session", optionalTLS, "api/resp"},
 	"api/resp":     nil, // the protocol of Redis; independent of its commands
 	httpconn:       {optionalTLS},
@@ -79,7 +80,7 @@ var allowedImports = map[string][]string{
 	internal + "health":    {clusterStatus, webhooks, textfile, internal + "output"},
 
 	// The parts of a node. None of them imports it.
-	internal + "config":     {"session", encryption, textfile, "api", "cluster", internal + "datadir", internal + "settings"},
+	internal + "config":     {"session", encryption, textfile, "api", "cluster", internal + "datadir", internal + "settings", forwardRoutes},
 	internal + "problemlog": {internal + "health"},
 	internal + "peers":      {"session", "cluster"},
 	internal + "tracing":    {"api", "cluster", internal + "lifecycle"},
@@ -108,7 +109,7 @@ var allowedImports = map[string][]string{
 	internal + "migrate": {"session", "api/resp", internal + "output", internal + "lifecycle", internal + "settings"},
 	testkit:              {clusterStatus, "snapshot", "scripts"},
 	apitest: {
-		"api", itemRoutes, "session", "storage", clusterStatus, simnet, "fsm", "fsm/features", "fsm/provider", "fsm/admin", "fsm/events", "fsm/blinding", machine, format,
+		"api", itemRoutes, "session", "storage", clusterStatus, simnet, "fsm", "fsm/features", "fsm/provider", "fsm/admin", "fsm/events", "fsm/blinding", machine, format, forwardRoutes,
 	},
 	fsmtest:  withFeatures("fsm/features", "fsm", "snapshot", machine, format, "session", "storage", "scripts"),
 	nodetest: {clusterStatus, "api", internal + "config", internal + "node", internal + "devcluster", internal + "remote", testkit},
@@ -116,12 +117,12 @@ var allowedImports = map[string][]string{
 
 // allowedInTests lists what the tests of a part may import in addition. All tests may import testHelpers.
 var allowedInTests = map[string][]string{
-	"api":       {devProvider},
-	request:     {webhooks},
-	"fsm":       {"storage", "snapshot"},
-	"fsm/admin": {"storage"},
-	"scripts":   {"api"},
-	"deploy":    {"api", devProvider, "cmd/load", itemRoutes},
+	forwardRoutes: {devProvider},
+	request:       {webhooks},
+	"fsm":         {"storage", "snapshot"},
+	"fsm/admin":   {"storage"},
+	"scripts":     {"api"},
+	"deploy":      {"api", devProvider, "cmd/load", itemRoutes},
 
 	"cmd/released":    {"session", "storage", "cluster", "fsm", machine, "fsm/features"},
 	"cmd/accessmodel": {"cluster", "api", "api/resp", devProvider, internal + "config", internal + "node"},
@@ -145,6 +146,7 @@ var testHelpers = []string{"scripts", apitest, fsmtest, testkit, nodetest, simne
 const (
 	request       = "api/internal/request" // "api" stands for its helpers, such as api/auth; importing the server would be a cycle
 	itemRoutes    = "api/items"
+	forwardRoutes = "api/forward"
 	encryption    = "snapshot/encryption"
 	devProvider   = "api/sso/devprovider"
 	optionalTLS   = "api/optionaltls"

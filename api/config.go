@@ -14,6 +14,7 @@ import (
 	"github.com/prometheus/client_golang/prometheus"
 
 	"github.com/holdfastdb/holdfast/api/figures"
+	"github.com/holdfastdb/holdfast/api/forward"
 	"github.com/holdfastdb/holdfast/api/internal/request"
 	"github.com/holdfastdb/holdfast/api/timeline"
 	"github.com/holdfastdb/holdfast/api/tokens"
@@ -50,7 +51,7 @@ type Config struct {
 	// Tokens signs short-lived JWTs for sessions; nil signs none.
 	Tokens *tokens.Signer
 	// ForwardAuth configures the routes under /auth/. They need Tokens.
-	ForwardAuth ForwardAuth
+	ForwardAuth forward.Config
 	// LogoutWithoutSID extends a back-channel logout that names both sid and sub: it also ends the subject's sessions
 	// that have no sid.
 	LogoutWithoutSID bool

@@ -8,6 +8,7 @@ import (
 
 	"github.com/julienschmidt/httprouter"
 
+	"github.com/holdfastdb/holdfast/api/forward"
 	"github.com/holdfastdb/holdfast/api/internal/request"
 	"github.com/holdfastdb/holdfast/api/items"
 	"github.com/holdfastdb/holdfast/session"
@@ -56,11 +57,11 @@ func (s *Server) routeTable() []*request.Route {
 		{Method: "POST", Path: "/api/items/:namespace/:key/take/", Handle: s.items.Take, Needs: request.NeedsKey, Tenant: request.TenantItems, Writes: true},
 		{Method: "POST", Path: "/api/items/:namespace/:key/increment/", Handle: s.items.Increment, Needs: request.NeedsKey, Tenant: request.TenantItems, Writes: true},
 
-		{Method: "GET", Path: "/auth/check/", Handle: s.check, Needs: request.NeedsNothing, ForPeople: true},
-		{Method: "GET", Path: "/auth/login/", Handle: s.signIn, Needs: request.NeedsNothing, ForPeople: true},
-		{Method: "GET", Path: "/auth/callback/", Handle: s.finishLogin, Needs: request.NeedsNothing, ForPeople: true, EndsSession: true},
-		{Method: "GET", Path: "/auth/logout/", Handle: s.logOut, Needs: request.NeedsNothing, ForPeople: true},
-		{Method: "POST", Path: "/auth/logout/", Handle: s.logOut, Needs: request.NeedsNothing, ForPeople: true},
+		{Method: "GET", Path: "/auth/check/", Handle: s.forward.Check, Needs: request.NeedsNothing, ForPeople: true},
+		{Method: "GET", Path: "/auth/login/", Handle: s.forward.SignIn, Needs: request.NeedsNothing, ForPeople: true},
+		{Method: "GET", Path: "/auth/callback/", Handle: s.forward.FinishLogin, Needs: request.NeedsNothing, ForPeople: true, EndsSession: true},
+		{Method: "GET", Path: "/auth/logout/", Handle: s.forward.LogOut, Needs: request.NeedsNothing, ForPeople: true},
+		{Method: "POST", Path: "/auth/logout/", Handle: s.forward.LogOut, Needs: request.NeedsNothing, ForPeople: true},
 
 		{Method: "GET", Path: "/cluster/status/", Handle: s.clusterStatus, Staff: request.StaffOperators, WhileStale: true},
 		{Method: "GET", Path: "/cluster/timeline/", Handle: s.listTimeline, Staff: request.StaffOperators},
@@ -158,7 +159,7 @@ func (r *routes) batches(method, path string) bool {
 // find sets c.route to the request's row of routeTable, or returns an error if there is none. It matches the path as it was
 // sent: it neither removes `//` and `..` nor decodes escapes.
 func (r *routes) find(c *request.Call, path string) error {
-	if match, params, _ := r.router.Lookup(routeMethod(c.Request, path), path); match != nil {
+	if match, params, _ := r.router.Lookup(forward.RouteMethod(c.Request, path), path); match != nil {
 		match(c, nil, params)
 		return nil
 	}

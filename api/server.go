@@ -11,6 +11,7 @@ import (
 	"sync"
 
 	"github.com/holdfastdb/holdfast/api/auth"
+	"github.com/holdfastdb/holdfast/api/forward"
 	"github.com/holdfastdb/holdfast/api/httpconn"
 	"github.com/holdfastdb/holdfast/api/internal/request"
 	"github.com/holdfastdb/holdfast/api/items"
@@ -30,6 +31,7 @@ type Server struct {
 	log      *slog.Logger
 
 	items   items.Server
+	forward forward.Server
 	routes  *routes
 	metrics *metrics
 	calls   *request.Node
@@ -54,6 +56,10 @@ func New(cfg Config, services Services, cluster Cluster) (*Server, error) {
 		Sessions: services.Sessions, Events: services.Events, Applied: cluster.Applied, OthersHaveRoom: s.othersHaveRoom,
 	})
 	s.items = items.Server{Store: services.Items}
+	s.forward = forward.Server{
+		Config: cfg.ForwardAuth, Sessions: services.Sessions, ProviderTokens: services.ProviderTokens, Signer: cfg.Tokens,
+		RequestTimeout: cfg.RequestTimeout, StrictCookie: cfg.Cookie.SameSite == "strict",
+	}
 	table := s.routeTable()
 	s.routes = newRoutes(table)
 	var err error
@@ -186,7 +192,7 @@ func (s *Server) admit(c *request.Call) error {
 			return err
 		}
 	}
-	if err := s.routes.find(c, s.cfg.ForwardAuth.routePath(c.Request.URL.EscapedPath())); err != nil {
+	if err := s.routes.find(c, s.cfg.ForwardAuth.RoutePath(c.Request.URL.EscapedPath())); err != nil {
 		return err
 	}
 	if c.Request.TLS != nil {

@@ -3,6 +3,7 @@ package api
 import (
 	"context"
 
+	"github.com/holdfastdb/holdfast/api/forward"
 	"github.com/holdfastdb/holdfast/api/internal/request"
 	"github.com/holdfastdb/holdfast/api/items"
 	"github.com/holdfastdb/holdfast/session"
@@ -14,7 +15,7 @@ type Services struct {
 	Sessions       Sessions
 	Items          items.Store
 	Events         Events
-	ProviderTokens ProviderTokens
+	ProviderTokens forward.ProviderTokens
 	Admin          Admin
 }
 
@@ -24,10 +25,7 @@ type Services struct {
 // the command.
 type Sessions interface {
 	request.Sessions
-	// Create creates a session. If the caller has sent the token of a session (Actor.Session), that session ends.
-	Create(ctx context.Context, c session.Create) (session.Created, error)
-	// List returns live sessions, newest first.
-	List(ctx context.Context, l session.List) (session.Page, error)
+	forward.Sessions
 	// ListUsers finds users by the beginning of their ids.
 	ListUsers(ctx context.Context, q session.ListUsers) (session.UserPage, error)
 	// TenantsLike returns the tenants with sessions whose ids look like the given one.
@@ -58,10 +56,6 @@ type Sessions interface {
 	Sweep(ctx context.Context) (session.Outcome, error)
 	// Stats returns counts over all users.
 	Stats(ctx context.Context, at session.Consistency) (session.Stats, error)
-	// CheckLogin returns session.ErrLoginInvalid if a logout has ended the login.
-	CheckLogin(ctx context.Context, l session.Login, at session.Consistency) error
-	// Recheck returns an error if this node knows that the actor's token or login JWT is no longer good. It doesn't wait.
-	Recheck(a *session.Actor) error
 }
 
 // Events lists and streams what has happened to sessions.
@@ -74,17 +68,6 @@ type Events interface {
 	RecordRefusal(ctx context.Context, r session.Refusal) error
 	// Follow returns a stream of new events.
 	Follow(ctx context.Context, f session.Follow) (session.Stream, error)
-}
-
-// ProviderTokens keeps the tokens that an identity provider has issued for a session.
-type ProviderTokens interface {
-	// SetTokens stores an identity provider's tokens for the caller's session, and AccessToken returns them with an access token that
-	// is valid, after a refresh if necessary. StoredTokens neither refreshes them nor checks the caller's rights.
-	SetTokens(ctx context.Context, c session.SetTokens) (session.Outcome, error)
-	AccessToken(ctx context.Context, a session.Actor, at session.Consistency) (session.ProviderTokens, session.View, error)
-	StoredTokens(id session.ID) (session.ProviderTokens, error)
-	// Confirm asks the provider about a session's user if that is due, and updates the session's profile.
-	Confirm(ctx context.Context, of *session.Session) session.Trust
 }
 
 // Admin makes and records the changes that need an operator.

@@ -71,7 +71,7 @@ func (s *Server) tokenRequest(c *request.Call) (tokenRequest, error) {
 	case req.lifetime < tokens.MinLifetime || req.lifetime > tokens.MaxLifetime:
 		return req, session.ErrInvalidRequest.With("the field \"lifetime\" must be between %s and %s", duration.Format(tokens.MinLifetime), duration.Format(tokens.MaxLifetime))
 	}
-	if _, isApp := s.cfg.ForwardAuth.app(req.audience); isApp { // not every application will look for the claim app
+	if _, isApp := s.cfg.ForwardAuth.App(req.audience); isApp { // not every application will look for the claim app
 		return req, session.ErrForbidden.With("the audience is an application in --auth-apps, and only /auth/check issues JWTs for it")
 	}
 	for _, name := range req.claims {

@@ -11,6 +11,7 @@ import (
 	"time"
 
 	"github.com/holdfastdb/holdfast/api"
+	"github.com/holdfastdb/holdfast/api/forward"
 	"github.com/holdfastdb/holdfast/api/items"
 	"github.com/holdfastdb/holdfast/cluster/clusterstatus"
 	"github.com/holdfastdb/holdfast/fsm"
@@ -37,7 +38,7 @@ type Memory struct {
 	Policy      session.Policy
 	ItemService struct{ items.Store }       // tests may wrap it
 	Provider    struct{ provider.Provider } // tests that store refresh tokens set it
-	Forward     api.ForwardAuth             // tests that confirm sessions set it
+	Forward     forward.Config              // tests that confirm sessions set it
 
 	Stored   []session.Event
 	Streams  []*memoryStream

@@ -270,7 +270,7 @@ func (w *caller) NeedOperator() error {
 // bearer verifies a bearer credential that is not a known key.
 func (c *Call) bearer(text string) error {
 	switch {
-	case auth.IsKeyText(text) && c.node.cfg.Keys != nil && c.node.cfg.Keys.Outdated():
+	case auth.IsKeyText(text) && c.KeysOutdated():
 		return auth.ErrOutdated
 	case auth.IsKeyText(text):
 		return session.ErrKeyInvalid.With("This key was revoked or never created. holdfast keys list shows the valid keys.")
@@ -320,3 +320,6 @@ func (c *Call) NoteKeyUse() {
 		c.node.cfg.Keys.NoteUse(*c.SentKey)
 	}
 }
+
+// KeysOutdated reports whether this node can't tell which keys are valid.
+func (c *Call) KeysOutdated() bool { return c.node.cfg.Keys != nil && c.node.cfg.Keys.Outdated() }

@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/holdfastdb/holdfast/api"
+	"github.com/holdfastdb/holdfast/api/forward"
 	"github.com/holdfastdb/holdfast/api/sso"
 	"github.com/holdfastdb/holdfast/cmd/internal/settings"
 	"github.com/holdfastdb/holdfast/session"
@@ -36,28 +37,28 @@ func (c *Config) forwardAuthFlags(f *settings.Flags) {
 }
 
 // ForwardAuth returns the settings of forward authentication, except for the client that logs users in.
-func (c Config) ForwardAuth() (api.ForwardAuth, error) {
-	apps, err := api.ParseApps(c.AuthApps, c.InsecureCookies, api.Cookie{Domain: c.CookieDomain})
-	prefix, badPrefix := api.ParsePathPrefix(c.AuthPathPrefix)
+func (c Config) ForwardAuth() (forward.Config, error) {
+	apps, err := forward.ParseApps(c.AuthApps, c.InsecureCookies, api.Cookie{Domain: c.CookieDomain})
+	prefix, badPrefix := forward.ParsePathPrefix(c.AuthPathPrefix)
 	audiences, badAudience := byApp("auth-bearer-audiences", "AUDIENCE", c.AuthBearerAudiences, apps)
 	machines, badMachine := byApp("auth-bearer-machines", "CLIENT-ID", c.AuthBearerMachines, apps)
 	for app := range machines {
 		badMachine = errors.Join(badMachine, settings.Check(audiences[app] != nil, "auth-bearer-machines has no effect for %s: add an audience for it to auth-bearer-audiences", app))
 	}
-	return api.ForwardAuth{
+	return forward.Config{
 		Apps: apps, Allow: c.AuthAllow, Groups: c.AuthGroups, NameClaim: c.AuthNameClaim, Claims: c.AuthClaims, Prefix: prefix,
 		TrustedDomains: c.AuthTrustEmailDomains, LogoutAtProvider: c.AuthOIDCLogout, ConfirmInterval: c.AuthConfirmInterval,
-		Bearer: api.Bearer{Audiences: audiences, Machines: machines, MaxLifetime: c.AuthBearerMaxLifetime},
+		Bearer: forward.Bearer{Audiences: audiences, Machines: machines, MaxLifetime: c.AuthBearerMaxLifetime},
 	}, errors.Join(err, badPrefix, badAudience, badMachine)
 }
 
 // byApp parses entries of the form APP=VALUE.
-func byApp(flag, what string, entries []string, apps []api.App) (map[string][]string, error) {
+func byApp(flag, what string, entries []string, apps []forward.App) (map[string][]string, error) {
 	values := make(map[string][]string)
 	var faults []error
 	for _, entry := range entries {
 		name, value, _ := strings.Cut(entry, "=")
-		known := slices.ContainsFunc(apps, func(app api.App) bool { return app.Name == name })
+		known := slices.ContainsFunc(apps, func(app forward.App) bool { return app.Name == name })
 		faults = append(faults, settings.Check(known && value != "", "%s %q: must be APP=%s, with the name of an application in auth-apps", flag, entry, what))
 		values[name] = append(values[name], value)
 	}

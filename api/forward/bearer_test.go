@@ -1,4 +1,4 @@
-package api_test
+package forward_test
 
 import (
 	"maps"
@@ -8,12 +8,13 @@ import (
 	"github.com/golang-jwt/jwt/v5"
 
 	"github.com/holdfastdb/holdfast/api"
+	"github.com/holdfastdb/holdfast/api/forward"
 	. "github.com/holdfastdb/holdfast/api/internal/apitest"
 )
 
 func newBearerSite(t *testing.T) *site {
 	return newSite(t, func(cfg *api.Config) {
-		cfg.ForwardAuth.Bearer = api.Bearer{
+		cfg.ForwardAuth.Bearer = forward.Bearer{
 			Audiences: map[string][]string{"wiki": {"wiki-api"}, "blog": {"blog-api"}}, Machines: map[string][]string{"wiki": {"backup", "job@shop.iam.gserviceaccount.com"}, "blog": {"feed"}}, MaxLifetime: time.Hour,
 		}
 	})

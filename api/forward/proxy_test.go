@@ -1,4 +1,4 @@
-package api_test
+package forward_test
 
 import (
 	"bufio"

@@ -1,4 +1,4 @@
-package api
+package forward
 
 import (
 	"context"
@@ -9,21 +9,21 @@ import (
 )
 
 // opens reports whether a session is a login to the application. People who are no longer in Allow lose theirs at once.
-func (f *ForwardAuth) opens(of *session.Session, app string) bool {
+func (f *Config) opens(of *session.Session, app string) bool {
 	return of.UserID != "" && of.Profile.App == app && (!f.wasOwnLogin(of) || f.allows(&of.Profile))
 }
 
 // wasOwnLogin is like isOwnLogin, but stays true after a step-up.
-func (f *ForwardAuth) wasOwnLogin(of *session.Session) bool {
+func (f *Config) wasOwnLogin(of *session.Session) bool {
 	return f.isOwnLogin(of) || f.isProvider(of.FormerIssuer)
 }
 
 // isOwnLogin reports whether a session with an application comes from /auth/callback, and not from a backend.
-func (f *ForwardAuth) isOwnLogin(of *session.Session) bool {
+func (f *Config) isOwnLogin(of *session.Session) bool {
 	return of.Auth.Method == session.MethodJWT && f.isProvider(of.Auth.Issuer)
 }
 
-func (f *ForwardAuth) isProvider(issuer string) bool {
+func (f *Config) isProvider(issuer string) bool {
 	if f.Login == nil {
 		return false
 	}
@@ -32,7 +32,7 @@ func (f *ForwardAuth) isProvider(issuer string) bool {
 }
 
 // IntervalFor implements provider.Confirmer.
-func (f *ForwardAuth) IntervalFor(of *session.Session) time.Duration {
+func (f *Config) IntervalFor(of *session.Session) time.Duration {
 	if f.ConfirmInterval == 0 || of.Profile.App == "" || !f.wasOwnLogin(of) {
 		return 0
 	}
@@ -40,7 +40,7 @@ func (f *ForwardAuth) IntervalFor(of *session.Session) time.Duration {
 }
 
 // Profile implements provider.Confirmer.
-func (f *ForwardAuth) Profile(ctx context.Context, of *session.Session, issued session.ProviderTokens) (profile session.Profile, complete bool, err error) {
+func (f *Config) Profile(ctx context.Context, of *session.Session, issued session.ProviderTokens) (profile session.Profile, complete bool, err error) {
 	person, err := f.Login.Describe(ctx, of, issued)
 	if err != nil {
 		return profile, false, err
@@ -53,4 +53,4 @@ func (f *ForwardAuth) Profile(ctx context.Context, of *session.Session, issued s
 }
 
 // Ping implements provider.Confirmer.
-func (f *ForwardAuth) Ping(ctx context.Context) error { return f.Login.Ping(ctx) }
+func (f *Config) Ping(ctx context.Context) error { return f.Login.Ping(ctx) }

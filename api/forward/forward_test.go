@@ -1,4 +1,4 @@
-package api_test
+package forward_test
 
 import (
 	"bytes"
@@ -15,6 +15,7 @@ import (
 
 	"github.com/holdfastdb/holdfast/api"
 	"github.com/holdfastdb/holdfast/api/auth"
+	"github.com/holdfastdb/holdfast/api/forward"
 	. "github.com/holdfastdb/holdfast/api/internal/apitest"
 	"github.com/holdfastdb/holdfast/api/tokens"
 	"github.com/holdfastdb/holdfast/session"
@@ -423,12 +424,12 @@ func TestLogin_InAFrame(t *testing.T) {
 }
 
 func TestParseApps_RejectsWhatCannotWork(t *testing.T) {
-	Same(t, []api.App{{"wiki", "https://wiki.example"}, {"wiki", "https://wiki.example:8443"}}, Must(api.ParseApps([]string{"wiki=https://Wiki.example:443/", "wiki=https://wiki.example:8443"}, false, api.Cookie{})))
+	Same(t, []forward.App{{"wiki", "https://wiki.example"}, {"wiki", "https://wiki.example:8443"}}, Must(forward.ParseApps([]string{"wiki=https://Wiki.example:443/", "wiki=https://wiki.example:8443"}, false, api.Cookie{})))
 	for apps, says := range map[string]string{
 		"https://wiki.example": "NAME=URL", "wiki=wiki.example": "NAME=URL", "wiki=https://wiki.example/docs": "without a user, a path", "wiki=http://wiki.example": "use https",
 		"a=https://x.example b=https://x.example:8443": "share its cookie",
 	} {
-		if _, err := api.ParseApps(strings.Fields(apps), false, api.Cookie{}); err == nil || !strings.Contains(err.Error(), says) {
+		if _, err := forward.ParseApps(strings.Fields(apps), false, api.Cookie{}); err == nil || !strings.Contains(err.Error(), says) {
 			t.Errorf("%s: %v", apps, err)
 		}
 	}

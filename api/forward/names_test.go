@@ -1,4 +1,4 @@
-package api_test
+package forward_test
 
 import (
 	"maps"
@@ -6,6 +6,7 @@ import (
 	"testing"
 
 	"github.com/holdfastdb/holdfast/api"
+	"github.com/holdfastdb/holdfast/api/forward"
 	. "github.com/holdfastdb/holdfast/api/internal/apitest"
 )
 
@@ -46,7 +47,7 @@ func TestCheck_RequiresAnAddress(t *testing.T) {
 }
 
 func TestPathPrefix_MovesThePages(t *testing.T) {
-	s := newSite(t, func(cfg *api.Config) { cfg.ForwardAuth.Prefix = Must(api.ParsePathPrefix("sso/v1/")) })
+	s := newSite(t, func(cfg *api.Config) { cfg.ForwardAuth.Prefix = Must(forward.ParsePathPrefix("sso/v1/")) })
 	s.Client.Transport = s.Client.Transport.(*Contract).Next // the contract has only the default paths
 	b := s.browser()
 	login := b.check("app=wiki", navigation...).WantHeader("Location", wikiURL+"/sso/v1/login?rd=%2Fpage%3Fa%3D1").Header.Get("Location")
@@ -61,7 +62,7 @@ func TestPathPrefix_MovesThePages(t *testing.T) {
 	b.send("POST", "/sso/v1/logout").Want(200)
 	b.check("app=wiki").Want(401)
 	for _, text := range []string{"", "/", "/a//b", "/a/..", "/a b", "/a?b", "https://wiki.example/sso", "/api/sessions", "/auth/check"} {
-		if prefix, err := api.ParsePathPrefix(text); err == nil {
+		if prefix, err := forward.ParsePathPrefix(text); err == nil {
 			t.Errorf("%q is accepted as %q", text, prefix)
 		}
 	}

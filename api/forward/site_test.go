@@ -1,4 +1,4 @@
-package api_test
+package forward_test
 
 import (
 	"cmp"
@@ -15,6 +15,7 @@ import (
 
 	"github.com/holdfastdb/holdfast/api"
 	"github.com/holdfastdb/holdfast/api/auth"
+	"github.com/holdfastdb/holdfast/api/forward"
 	. "github.com/holdfastdb/holdfast/api/internal/apitest"
 	"github.com/holdfastdb/holdfast/api/sso"
 	"github.com/holdfastdb/holdfast/api/sso/devprovider"
@@ -56,8 +57,8 @@ func newSite(t *testing.T, change func(*api.Config)) *site {
 	t.Cleanup(func() { _, _ = client.Close(), verifier.Close() })
 	s.Node = NewNode(t, func(cfg *api.Config) {
 		cfg.TrustedProxies, cfg.Logins = []netip.Prefix{netip.MustParsePrefix("127.0.0.1/32")}, verifier
-		cfg.ForwardAuth = api.ForwardAuth{
-			Apps: []api.App{{"wiki", wikiURL}, {"blog", "https://blog.example"}}, Login: client, Allow: []string{"staff", "@partner.example"}, Groups: []string{"admins", "a,b"},
+		cfg.ForwardAuth = forward.Config{
+			Apps: []forward.App{{"wiki", wikiURL}, {"blog", "https://blog.example"}}, Login: client, Allow: []string{"staff", "@partner.example"}, Groups: []string{"admins", "a,b"},
 			NameClaim: "preferred_username",
 		}
 		if change != nil {

@@ -1,4 +1,4 @@
-package api
+package forward
 
 import (
 	"cmp"
@@ -38,7 +38,7 @@ func (s *Server) checkBearer(c *request.Call, r *checkRequest, token string) err
 }
 
 func (s *Server) admitBearer(c *request.Call, r *checkRequest, token string) error {
-	f, app := &s.cfg.ForwardAuth, r.app.Name
+	f, app := &s.Config, r.app.Name
 	rules := auth.BearerRules{Audiences: f.Bearer.Audiences[app], Machines: f.Bearer.Machines[app], MaxLifetime: f.Bearer.MaxLifetime}
 	bearer, err := f.Login.VerifyBearer(c.Ctx, token, rules)
 	if errors.Is(err, session.ErrStaleNode) { // not 503, because anyone can name an unknown key, and proxies would take the node out of service
@@ -51,9 +51,9 @@ func (s *Server) admitBearer(c *request.Call, r *checkRequest, token string) err
 	if !bearer.Login.HasAuthTime {
 		bearer.Login.AuthTime = time.Time{} // as in logIn
 	}
-	err = s.sessions.CheckLogin(c.Ctx, bearer.Login.Proof(), session.Consistency{})
+	err = s.Sessions.CheckLogin(c.Ctx, bearer.Login.Proof(), session.Consistency{})
 	if err == nil && bearer.Alias != nil {
-		err = s.sessions.CheckLogin(c.Ctx, bearer.Alias.Proof(), session.Consistency{})
+		err = s.Sessions.CheckLogin(c.Ctx, bearer.Alias.Proof(), session.Consistency{})
 	}
 	if err != nil {
 		return err

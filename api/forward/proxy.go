@@ -1,4 +1,4 @@
-package api
+package forward
 
 import (
 	"net/http"
@@ -51,13 +51,13 @@ func (s *Server) readCheck(c *request.Call) (r checkRequest, err error) {
 		return r, err
 	}
 	var known bool
-	if r.app, known = s.cfg.ForwardAuth.appAt(r.host); !known {
-		r.app, _ = s.cfg.ForwardAuth.app(r.need.app)
+	if r.app, known = s.Config.appAt(r.host); !known {
+		r.app, _ = s.Config.App(r.need.app)
 	}
 	if r.app.Name != r.need.app {
 		return r, session.ErrInvalidRequest.With("--auth-apps has no application %q at the host %s", request.Truncate(r.need.app), request.Truncate(r.host))
 	}
-	if r.need.bearer && len(s.cfg.ForwardAuth.Bearer.Audiences[r.app.Name]) == 0 {
+	if r.need.bearer && len(s.Config.Bearer.Audiences[r.app.Name]) == 0 {
 		return r, session.ErrInvalidRequest.With("the check's URL has bearer=allow, but --auth-bearer-audiences has no audience for %s", r.app.Name)
 	}
 	text, there, err := c.HeaderValue(headerProxyKey)
@@ -67,7 +67,7 @@ func (s *Server) readCheck(c *request.Call) (r checkRequest, err error) {
 	switch key := c.FindKey("Bearer", text); {
 	case key != nil && !c.IsSupport():
 		r.key = key
-	case s.cfg.Keys != nil && s.cfg.Keys.Outdated():
+	case c.KeysOutdated():
 		err = auth.ErrOutdated
 	default: // not 401, which proxies take for a missing login
 		err = session.ErrForbidden.With("the header %s has no valid service key", headerProxyKey)
@@ -121,8 +121,8 @@ func (r *checkRequest) readEnvoy(sent *http.Request, appended string) error {
 	return nil
 }
 
-// routeMethod returns the method in routeTable for a request. Envoy calls the check with the visitor's method, whatever that is.
-func routeMethod(r *http.Request, path string) string {
+// RouteMethod returns the method in routeTable for a request. Envoy calls the check with the visitor's method, whatever that is.
+func RouteMethod(r *http.Request, path string) string {
 	if r.Method != http.MethodGet && strings.TrimSuffix(path, "/") == "/auth/check" && strings.Contains(r.URL.RawQuery, envoyMarker) {
 		return http.MethodGet
 	}
@@ -134,9 +134,9 @@ func routeMethod(r *http.Request, path string) string {
 // Ingress or a gateway's policy can't.
 var ambiguousPath = regexp.MustCompile(`(?i)^[^?]*%(25)+([235]?%)?(3\d|[46][1-9a-f]|[57][\da])|^/(;[^/?]*)?(/|\\|%(25)*(2f|5c))|^[^/]`)
 
-// signIn serves GET /auth/login. ingress-nginx redirects every 401 of the check there, so the login must make the distinction that
+// SignIn serves GET /auth/login. ingress-nginx redirects every 401 of the check there, so the login must make the distinction that
 // demandLogin makes for other proxies. Otherwise, each background request would begin a login, and leave a cookie.
-func (s *Server) signIn(c *request.Call) error {
+func (s *Server) SignIn(c *request.Call) error {
 	if c.Request.URL.Query().Get("proxy") == proxyIngressNginx && !canLogIn(c.Request.Header, c.Request.Method) {
 		return session.ErrSessionInvalid
 	}

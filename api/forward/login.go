@@ -1,4 +1,4 @@
-package api
+package forward
 
 import (
 	"cmp"
@@ -25,7 +25,7 @@ const (
 
 // browserAt returns the application on whose host a browser has opened one of the pages under /auth/, and identifies the browser.
 func (s *Server) browserAt(c *request.Call, needsLogin bool) (App, error) {
-	f := &s.cfg.ForwardAuth
+	f := &s.Config
 	app, ok := f.appAt(forwardedHost(c))
 	switch {
 	case len(f.Apps) == 0:
@@ -59,7 +59,7 @@ func (s *Server) beginLogin(c *request.Call) error {
 }
 
 func (s *Server) sendToProvider(c *request.Call, app App, begun *sso.Attempt) error {
-	return s.showFailure(c, begun, s.cfg.ForwardAuth.Login.Begin(c, c.Request, s.cfg.ForwardAuth.CallbackURL(app), begun))
+	return s.showFailure(c, begun, s.Config.Login.Begin(c, c.Request, s.Config.CallbackURL(app), begun))
 }
 
 // returnURL returns where the browser goes after the login. Anybody can put the parameter into a link, so it must be a path, or a
@@ -68,7 +68,7 @@ func (s *Server) returnURL(app App, wanted string) string {
 	if strings.HasPrefix(wanted, "/") {
 		wanted = app.Origin + wanted
 	}
-	for _, known := range s.cfg.ForwardAuth.Apps {
+	for _, known := range s.Config.Apps {
 		path, ok := strings.CutPrefix(wanted, known.Origin)
 		if ok && len(path) <= maxReturnBytes && (path == "" || path[0] == '/') && !strings.HasPrefix(path, s.logoutPath()) && !strings.ContainsFunc(path, unicode.IsControl) {
 			return wanted
@@ -77,8 +77,8 @@ func (s *Server) returnURL(app App, wanted string) string {
 	return app.Origin + "/"
 }
 
-// finishLogin serves GET /auth/callback, to which the provider sends the browser back.
-func (s *Server) finishLogin(c *request.Call) error {
+// FinishLogin serves GET /auth/callback, to which the provider sends the browser back.
+func (s *Server) FinishLogin(c *request.Call) error {
 	app, err := s.browserAt(c, true)
 	if err != nil {
 		return err
@@ -87,8 +87,8 @@ func (s *Server) finishLogin(c *request.Call) error {
 	if err != nil {
 		return err
 	}
-	loggedIn := present != nil && s.cfg.ForwardAuth.opens(&present.Session, app.Name)
-	begun := s.cfg.ForwardAuth.Login.Take(c, c.Request)
+	loggedIn := present != nil && s.Config.opens(&present.Session, app.Name)
+	begun := s.Config.Login.Take(c, c.Request)
 	switch {
 	case begun == nil && loggedIn: // a reload, or the back button
 		return s.enter(c, app.Origin+"/")
@@ -166,7 +166,7 @@ func unmet(begun *sso.Attempt, login *session.Auth, now session.Time) error {
 
 // logIn creates a session for the person whom the provider has sent back, and sets its cookie.
 func (s *Server) logIn(c *request.Call, app App, begun *sso.Attempt) error {
-	f := &s.cfg.ForwardAuth
+	f := &s.Config
 	person, err := f.Login.Finish(c.Request, c.Client.IP, f.CallbackURL(app), begun)
 	if err != nil {
 		return err
@@ -195,16 +195,16 @@ func (s *Server) logIn(c *request.Call, app App, begun *sso.Attempt) error {
 		return err
 	}
 
-	ctx, cancel := context.WithTimeout(c.Request.Context(), s.cfg.RequestTimeout) // the provider may have used up the call's time
+	ctx, cancel := context.WithTimeout(c.Request.Context(), s.RequestTimeout) // the provider may have used up the call's time
 	defer cancel()
-	created, err := s.sessions.Create(ctx, req)
+	created, err := s.Sessions.Create(ctx, req)
 	if err != nil {
 		return err
 	}
 	proof := created.Token.Proof()
-	if _, err := s.services.ProviderTokens.SetTokens(ctx, session.SetTokens{Actor: session.Actor{Service: true, Session: &proof}, Tokens: person.Tokens, Lifetime: person.Lifetime}); err != nil {
+	if _, err := s.ProviderTokens.SetTokens(ctx, session.SetTokens{Actor: session.Actor{Service: true, Session: &proof}, Tokens: person.Tokens, Lifetime: person.Lifetime}); err != nil {
 		// Nobody gets this session's token, but it would count toward the user's limit. If this fails too, the session expires.
-		_, _ = s.sessions.Revoke(ctx, session.Revoke{Actor: session.Actor{Service: true, Client: c.Client}, Target: created.Session.ID})
+		_, _ = s.Sessions.Revoke(ctx, session.Revoke{Actor: session.Actor{Service: true, Client: c.Client}, Target: created.Session.ID})
 		return err
 	}
 	c.Index = created.Index
@@ -221,7 +221,7 @@ type otherAccount struct {
 func (o *otherAccount) Unwrap() error { return &o.Failure }
 
 func (s *Server) notAllowed(c *request.Call, begun *sso.Attempt, who *auth.Identity) error {
-	f := &s.cfg.ForwardAuth
+	f := &s.Config
 	who.EmailVerified = who.EmailVerified || f.trusts(who.Email)
 	c.NoteRefusedLogin(session.ErrForbidden.With("the user isn't listed in --auth-allow"))
 	return &otherAccount{f.Login.ChooseAgain(begun, *who), sso.Failure{
@@ -232,7 +232,7 @@ func (s *Server) notAllowed(c *request.Call, begun *sso.Attempt, who *auth.Ident
 
 // enter sends a browser that has its cookie to the application.
 func (s *Server) enter(c *request.Call, to string) error {
-	if s.cfg.Cookie.SameSite == "strict" { // a redirect would still count as coming from the provider's site
+	if s.StrictCookie { // a redirect would still count as coming from the provider's site
 		c.SetHeader("Refresh", "0; url="+to)
 		return c.ShowPage(http.StatusOK, request.Page{Title: "You are logged in.", Link: to, Action: "Continue", InFrame: inFrame(c.Request.Header)})
 	}
@@ -251,7 +251,7 @@ func (s *Server) showFailure(c *request.Call, begun *sso.Attempt, err error) err
 	}
 	shown := request.Page{
 		Title: failed.Problem, Text: failed.Remedy + " For help, ask the people who run this site.",
-		Link: s.cfg.ForwardAuth.path(loginPage) + "?" + url.Values{"rd": {begun.Next}}.Encode(), Action: "Log in again",
+		Link: s.Config.path(loginPage) + "?" + url.Values{"rd": {begun.Next}}.Encode(), Action: "Log in again",
 	}
 	if inFrame(c.Request.Header) { // if the login fails in the tab too, the tab says why
 		return c.ShowPage(http.StatusUnauthorized, request.Page{
@@ -260,7 +260,7 @@ func (s *Server) showFailure(c *request.Call, begun *sso.Attempt, err error) err
 	}
 	_, other := errors.AsType[*otherAccount](err)
 	switch {
-	case begun.Fresh && s.cfg.ForwardAuth.LogoutAtProvider && (other || failed == errLoginEnded): // the provider may insist on its login
+	case begun.Fresh && s.Config.LogoutAtProvider && (other || failed == errLoginEnded): // the provider may insist on its login
 		shown.Link, shown.Form, shown.Action = "", s.logoutPath(), "Log out"
 	case other:
 		shown.Link, shown.Action = shown.Link+"&choose", "Use another account"
@@ -268,9 +268,9 @@ func (s *Server) showFailure(c *request.Call, begun *sso.Attempt, err error) err
 	return c.ShowPage(failed.Status, shown)
 }
 
-// logOut serves GET and POST /auth/logout. Most applications can only link to a logout, so a click on the application's own pages is
+// LogOut serves GET and POST /auth/logout. Most applications can only link to a logout, so a click on the application's own pages is
 // enough. Any other GET shows a button.
-func (s *Server) logOut(c *request.Call) error {
+func (s *Server) LogOut(c *request.Call) error {
 	app, err := s.browserAt(c, false)
 	if err != nil {
 		return err
@@ -279,7 +279,7 @@ func (s *Server) logOut(c *request.Call) error {
 	if err := s.rejectCrossSite(c, &visitor); err != nil {
 		return err
 	}
-	f := &s.cfg.ForwardAuth
+	f := &s.Config
 	var hints []sso.LogoutHint
 	if f.LogoutAtProvider {
 		hints = f.Login.Hints(c.Request)
@@ -296,7 +296,7 @@ func (s *Server) logOut(c *request.Call) error {
 	atProvider := f.LogoutAtProvider && (hints != nil || c.Caller.HasToken && view == nil)
 	if f.LogoutAtProvider && view != nil && f.isOwnLogin(&view.Session) {
 		of := &view.Session
-		tokens, _ := s.services.ProviderTokens.StoredTokens(of.ID) // the provider may do without the ID token
+		tokens, _ := s.ProviderTokens.StoredTokens(of.ID) // the provider may do without the ID token
 		atProvider, hints = true, append(hints, sso.LogoutHint{UserID: of.UserID, SID: of.Auth.SID, AuthTime: int64(of.Auth.Time), IDToken: tokens.ID})
 	}
 	var idToken string
@@ -317,7 +317,7 @@ func (s *Server) logOut(c *request.Call) error {
 	return c.ShowPage(http.StatusOK, loggedOutPage)
 }
 
-func (s *Server) logoutPath() string { return s.cfg.ForwardAuth.path(logoutPage) }
+func (s *Server) logoutPath() string { return s.Config.path(logoutPage) }
 
 // loggedOutPage ends a logout. The application itself would send the browser to the provider, which may log it in again at once.
 var loggedOutPage = request.Page{Title: "You are logged out.", Link: "/", Action: "Log in again"}
@@ -327,16 +327,16 @@ var loggedOutPage = request.Page{Title: "You are logged out.", Link: "/", Action
 func (s *Server) endOtherSessions(c *request.Call, login sso.LogoutHint, own session.ID) error {
 	list := session.List{UserID: login.UserID, Consistency: session.Consistency{Strong: true}}
 	for {
-		found, err := s.sessions.List(c.Ctx, list)
+		found, err := s.Sessions.List(c.Ctx, list)
 		if err != nil {
 			return err
 		}
 		for _, other := range found.Sessions {
 			same := other.Auth.SID == login.SID && (login.SID != "" || login.AuthTime != 0 && int64(other.Auth.Time) == login.AuthTime)
-			if !same || other.ID == own || !s.cfg.ForwardAuth.isOwnLogin(&other) {
+			if !same || other.ID == own || !s.Config.isOwnLogin(&other) {
 				continue
 			}
-			_, err := s.sessions.Revoke(c.Ctx, session.Revoke{Actor: session.Actor{Service: true, Client: c.Client}, Target: other.ID})
+			_, err := s.Sessions.Revoke(c.Ctx, session.Revoke{Actor: session.Actor{Service: true, Client: c.Client}, Target: other.ID})
 			if err != nil && !errors.Is(err, session.ErrNotFound) {
 				return err
 			}
@@ -349,7 +349,7 @@ func (s *Server) endOtherSessions(c *request.Call, login sso.LogoutHint, own ses
 
 // logOutAtProvider sends the browser to the provider's logout page, if there is one.
 func (s *Server) logOutAtProvider(c *request.Call, app App, idToken string) error {
-	provider := s.cfg.ForwardAuth.Login
+	provider := s.Config.Login
 	to, err := provider.LogoutURL(c.Ctx, idToken, app.Origin+s.logoutPath())
 	if err != nil { // the browser keeps its hint for the next try
 		return c.ShowPage(http.StatusBadGateway, request.Page{

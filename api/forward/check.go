@@ -1,4 +1,4 @@
-package api
+package forward
 
 import (
 	"cmp"
@@ -28,14 +28,14 @@ const (
 	headerProxyKey = "Holdfast-Key"
 )
 
-// claimHeaders carry ForwardAuth.Claims.
+// claimHeaders carry Config.Claims.
 var claimHeaders = [session.MaxClaims]string{identityPrefix + "Claim-1", identityPrefix + "Claim-2", identityPrefix + "Claim-3", identityPrefix + "Claim-4"}
 
 var errNoForwardAuth = session.ErrNotFound.With("forward authentication is off: start the nodes with --auth-apps")
 
-// check serves GET /auth/check, with which a proxy asks whether to pass a request on. It never sets a cookie, which proxies would drop.
-func (s *Server) check(c *request.Call) error {
-	if len(s.cfg.ForwardAuth.Apps) == 0 {
+// Check serves GET /auth/check, with which a proxy asks whether to pass a request on. It never sets a cookie, which proxies would drop.
+func (s *Server) Check(c *request.Call) error {
+	if len(s.Config.Apps) == 0 {
 		return errNoForwardAuth
 	}
 	req, err := s.readCheck(c)
@@ -71,9 +71,9 @@ func (s *Server) checkSession(c *request.Call, r *checkRequest) error {
 	if err != nil || view == nil {
 		return cmp.Or[error](err, session.ErrSessionInvalid)
 	}
-	f, of := &s.cfg.ForwardAuth, &view.Session
+	f, of := &s.Config, &view.Session
 	if of.Profile.App == r.app.Name && f.IntervalFor(of) > 0 {
-		switch trust := s.services.ProviderTokens.Confirm(c.Ctx, of); {
+		switch trust := s.ProviderTokens.Confirm(c.Ctx, of); {
 		case trust == session.Lapsed, trust == session.Overdue && isNavigation(c.Request.Header, r.method):
 			return session.ErrSessionInvalid
 		case trust == session.Undecided:
@@ -157,8 +157,8 @@ func (s *Server) checkedAccessToken(c *request.Call, r *checkRequest, of *sessio
 		return "", nil
 	}
 	proxy := session.Actor{Service: true, TenantID: r.key.Tenant, Client: c.Client, Session: new(c.Caller.Token.Proof())}
-	tokens, _, err := s.services.ProviderTokens.AccessToken(c.Ctx, proxy, session.Consistency{})
-	if errors.Is(err, session.ErrNoTokens) && !(s.cfg.ForwardAuth.isOwnLogin(of) && isNavigation(c.Request.Header, r.method)) {
+	tokens, _, err := s.ProviderTokens.AccessToken(c.Ctx, proxy, session.Consistency{})
+	if errors.Is(err, session.ErrNoTokens) && !(s.Config.isOwnLogin(of) && isNavigation(c.Request.Header, r.method)) {
 		err = nil
 	}
 	return tokens.Access, err
@@ -166,7 +166,7 @@ func (s *Server) checkedAccessToken(c *request.Call, r *checkRequest, of *sessio
 
 // demandLogin sends a navigation to the login, and responds to anything else with 401. Each redirect would leave a cookie.
 func (s *Server) demandLogin(c *request.Call, r *checkRequest) error {
-	if s.cfg.ForwardAuth.Login == nil || !canLogIn(c.Request.Header, r.method) {
+	if s.Config.Login == nil || !canLogIn(c.Request.Header, r.method) {
 		return session.ErrSessionInvalid
 	}
 	query := url.Values{}
@@ -179,7 +179,7 @@ func (s *Server) demandLogin(c *request.Call, r *checkRequest) error {
 	if r.need.maxAge != 0 {
 		query.Set("max_age", strconv.FormatInt(request.WholeSeconds(r.need.maxAge), 10))
 	}
-	c.SetHeader(request.HeaderLocation, r.app.Origin+s.cfg.ForwardAuth.path(loginPage)+"?"+query.Encode())
+	c.SetHeader(request.HeaderLocation, r.app.Origin+s.Config.path(loginPage)+"?"+query.Encode())
 	if r.need.noRedirect {
 		return session.ErrSessionInvalid
 	}
@@ -194,8 +194,8 @@ func (s *Server) admitUser(c *request.Call, view *session.View, accessToken stri
 			return session.ErrForbidden.With("Your user ID, tenant, or email address begins or ends with a space, so it can't be passed on.")
 		}
 	}
-	jwt, err := s.cfg.Tokens.ForApp(c.Ctx, of, view.Now)
-	if err = cmp.Or(s.sessions.Recheck(new(c.Actor())), err); err != nil { // ForApp may have waited for a key
+	jwt, err := s.Signer.ForApp(c.Ctx, of, view.Now)
+	if err = cmp.Or(s.Sessions.Recheck(new(c.Actor())), err); err != nil { // ForApp may have waited for a key
 		return err
 	}
 	c.Index = view.Index
@@ -213,7 +213,7 @@ func (s *Server) sendIdentity(c *request.Call, of *session.Session, accessToken,
 	for i, name := range [...]string{headerUser, headerEmail, headerName, headerGroups, headerTenant, headerAccessToken, request.HeaderAuth, request.HeaderCookie} {
 		h[name] = values[i : i+1 : i+1]
 	}
-	for i, name := range s.cfg.ForwardAuth.Claims {
+	for i, name := range s.Config.Claims {
 		h[claimHeaders[i]] = []string{of.Profile.Claim(name)}
 	}
 	c.Scripted = true
@@ -227,7 +227,7 @@ func (s *Server) otherCookies(c *request.Call) string {
 		for pair := range strings.SplitSeq(line, ";") {
 			pair = strings.Trim(pair, " \t")
 			name, _, _ := strings.Cut(pair, "=")
-			ours := c.IsOwnCookie(name) || s.cfg.ForwardAuth.Login != nil && s.cfg.ForwardAuth.Login.IsCookie(name)
+			ours := c.IsOwnCookie(name) || s.Config.Login != nil && s.Config.Login.IsCookie(name)
 			if !ours && pair != "" {
 				kept = append(kept, pair)
 			}

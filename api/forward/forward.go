@@ -1,7 +1,12 @@
-package api
+// Package forward serves /auth/: the check with which a reverse proxy protects an application, and the login and logout for it.
+// Start with Server.Check in check.go.
+//
+// It leaves the provider's protocol to package sso. The check never sets a cookie, and trusts only what a trusted proxy sends.
+package forward
 
 import (
 	"cmp"
+	"context"
 	"errors"
 	"fmt"
 	"net/http"
@@ -13,11 +18,47 @@ import (
 	"github.com/holdfastdb/holdfast/api/auth"
 	"github.com/holdfastdb/holdfast/api/internal/request"
 	"github.com/holdfastdb/holdfast/api/sso"
+	"github.com/holdfastdb/holdfast/api/tokens"
 	"github.com/holdfastdb/holdfast/session"
 )
 
-// ForwardAuth configures the routes under /auth/, with which a reverse proxy protects applications. They're off without Apps.
-type ForwardAuth struct {
+// Server has the handlers.
+type Server struct {
+	Config         Config
+	Sessions       Sessions
+	ProviderTokens ProviderTokens
+	Signer         *tokens.Signer
+	RequestTimeout time.Duration
+	StrictCookie   bool // the session's cookie has SameSite=Strict
+}
+
+// Sessions is the part of the session service that logins, checks, and logouts use.
+type Sessions interface {
+	// Create creates a session. If the caller has sent the token of a session (Actor.Session), that session ends.
+	Create(ctx context.Context, c session.Create) (session.Created, error)
+	// List returns live sessions, newest first.
+	List(ctx context.Context, l session.List) (session.Page, error)
+	// CheckLogin returns session.ErrLoginInvalid if a logout has ended the login.
+	CheckLogin(ctx context.Context, l session.Login, at session.Consistency) error
+	// Recheck returns an error if this node knows that the actor's token or login JWT is no longer good. It doesn't wait.
+	Recheck(a *session.Actor) error
+	Get(ctx context.Context, token session.Token, client session.Client, touch bool, at session.Consistency) (session.View, error)
+	Revoke(ctx context.Context, r session.Revoke) (session.Outcome, error)
+}
+
+// ProviderTokens keeps the tokens that an identity provider has issued for a session.
+type ProviderTokens interface {
+	// SetTokens stores an identity provider's tokens for the caller's session, and AccessToken returns them with an access token that
+	// is valid, after a refresh if necessary. StoredTokens neither refreshes them nor checks the caller's rights.
+	SetTokens(ctx context.Context, c session.SetTokens) (session.Outcome, error)
+	AccessToken(ctx context.Context, a session.Actor, at session.Consistency) (session.ProviderTokens, session.View, error)
+	StoredTokens(id session.ID) (session.ProviderTokens, error)
+	// Confirm asks the provider about a session's user if that is due, and updates the session's profile.
+	Confirm(ctx context.Context, of *session.Session) session.Trust
+}
+
+// Config configures the routes under /auth/, with which a reverse proxy protects applications. They're off without Apps.
+type Config struct {
 	Apps []App
 	// Login logs users in. Without it, only sessions that a backend creates pass the check.
 	Login *sso.Client
@@ -105,14 +146,14 @@ func ParsePathPrefix(text string) (string, error) {
 	return prefix, nil
 }
 
-func (f *ForwardAuth) path(page string) string { return cmp.Or(f.Prefix, defaultPrefix) + page }
+func (f *Config) path(page string) string { return cmp.Or(f.Prefix, defaultPrefix) + page }
 
 // CallbackURL returns where the provider sends browsers back to an application.
-func (f *ForwardAuth) CallbackURL(app App) string { return app.Origin + f.path(callbackPage) }
+func (f *Config) CallbackURL(app App) string { return app.Origin + f.path(callbackPage) }
 
-// routePath replaces Prefix with /auth in a request's path, so that routeTable matches it. The check always stays at /auth/check.
+// RoutePath replaces Prefix with /auth in a request's path, so that routeTable matches it. The check always stays at /auth/check.
 // Load balancers keep visitors away from that exact path, so a prefixed copy would be public.
-func (f *ForwardAuth) routePath(path string) string {
+func (f *Config) RoutePath(path string) string {
 	if page, ok := strings.CutPrefix(path, f.Prefix); ok && f.Prefix != "" {
 		switch strings.TrimSuffix(page, "/") {
 		case loginPage, callbackPage, logoutPage:
@@ -134,7 +175,7 @@ func (a App) hostname() string {
 
 // appAt returns the application at a request's host. Proxies often leave out the port, which decides only between the addresses of
 // one application.
-func (f *ForwardAuth) appAt(host string) (found App, ok bool) {
+func (f *Config) appAt(host string) (found App, ok bool) {
 	name, _ := request.SplitHost(host)
 	for _, app := range f.Apps {
 		if strings.EqualFold(app.host(), host) {
@@ -147,8 +188,8 @@ func (f *ForwardAuth) appAt(host string) (found App, ok bool) {
 	return found, ok
 }
 
-// app returns the first address of the application with this name.
-func (f *ForwardAuth) app(name string) (App, bool) {
+// App returns the first address of the application with this name.
+func (f *Config) App(name string) (App, bool) {
 	i := slices.IndexFunc(f.Apps, func(app App) bool { return app.Name == name })
 	if i < 0 {
 		return App{}, false
@@ -157,7 +198,7 @@ func (f *ForwardAuth) app(name string) (App, bool) {
 }
 
 // profileOf returns what an application learns about a person: only a verified address, and only the configured groups.
-func (f *ForwardAuth) profileOf(app App, who *auth.Identity) session.Profile {
+func (f *Config) profileOf(app App, who *auth.Identity) session.Profile {
 	p := session.Profile{App: app.Name}
 	if who.EmailVerified || f.trusts(who.Email) {
 		p.Email = who.Email
@@ -177,7 +218,7 @@ func (f *ForwardAuth) profileOf(app App, who *auth.Identity) session.Profile {
 }
 
 // trusts reports whether an email address is in one of TrustedDomains.
-func (f *ForwardAuth) trusts(email string) bool {
+func (f *Config) trusts(email string) bool {
 	name, domain, _ := strings.Cut(email, "@")
 	return name != "" && slices.ContainsFunc(f.TrustedDomains, func(trusted string) bool { return session.EqualFoldASCII(trusted, domain) })
 }
@@ -187,7 +228,7 @@ func (f *ForwardAuth) trusts(email string) bool {
 func isAddress(entry string) bool { return entry == "*" || strings.HasPrefix(entry, "@") }
 
 // allows reports whether a person is listed in Allow.
-func (f *ForwardAuth) allows(p *session.Profile) bool {
+func (f *Config) allows(p *session.Profile) bool {
 	return slices.ContainsFunc(f.Allow, func(entry string) bool {
 		return entry == "*" || namesEmail(entry, p.Email) || !isAddress(entry) && slices.Contains(p.Groups, entry)
 	})
@@ -213,7 +254,7 @@ func (s *Server) cookieSession(c *request.Call, touch bool) (*session.View, erro
 	if !c.Caller.ValidToken {
 		return nil, nil
 	}
-	view, err := s.sessions.Get(c.Ctx, c.Caller.Token, c.Client, touch, c.CookieConsistency())
+	view, err := s.Sessions.Get(c.Ctx, c.Caller.Token, c.Client, touch, c.CookieConsistency())
 	if errors.Is(err, session.ErrSessionInvalid) {
 		return nil, nil
 	}
