@@ -45,10 +45,11 @@ var allowedImports = map[string][]string{
 	"fsm/blinding": {"fsm", format, "session"},
 	machine:        {format, "session", "storage", "snapshot"},
 	format:         {"session", "snapshot"},
-	"api":          {request, itemRoutes, "session", spelling, documents, webhooks, device, httpconn, clusterStatus, durable, textfile, forwardRoutes},
+	"api":          {request, itemRoutes, "session", spelling, documents, device, httpconn, clusterStatus, durable, textfile, forwardRoutes, operatorRoutes},
 	request:        {"session", "api", httpconn},
 	itemRoutes:     {request, "session", "api"}, // no package of routes imports another
 	forwardRoutes:  {request, "session", "api"},
+	operatorRoutes: {request, "session", "api", webhooks, clusterStatus},
 	"api/redis":    {"session", optionalTLS, "api/resp"},
 	"api/resp":     nil, // the protocol of Redis; independent of its commands
 	httpconn:       {optionalTLS},
@@ -70,7 +71,7 @@ var allowedImports = map[string][]string{
 	"cmd/holdfast": {
 		boltfile, encryption, "cluster", clusterStatus, format, "api", "cmd/load",
 		internal + "config", internal + "node", internal + "datadir", internal + "checks", internal + "health", internal + "devcluster", internal + "remote",
-		internal + "output", internal + "lifecycle", internal + "settings", internal + "archive", internal + "clusterops", internal + "sessionops", internal + "migrate",
+		internal + "output", internal + "lifecycle", internal + "settings", internal + "archive", internal + "clusterops", internal + "sessionops", internal + "migrate", operatorRoutes,
 	},
 	internal + "output":    nil,
 	internal + "lifecycle": nil,
@@ -84,32 +85,32 @@ var allowedImports = map[string][]string{
 	internal + "problemlog": {internal + "health"},
 	internal + "peers":      {"session", "cluster"},
 	internal + "tracing":    {"api", "cluster", internal + "lifecycle"},
-	internal + "backup":     {"session", encryption, "storage", durable, clusterStatus, format, "api", internal + "datadir", internal + "peers"},
+	internal + "backup":     {"session", encryption, "storage", durable, clusterStatus, format, internal + "datadir", internal + "peers", operatorRoutes},
 	internal + "diskwatch":  {"cluster", clusterStatus, "api", internal + "datadir", internal + "health", internal + "lifecycle", internal + "output"},
 	internal + "credentials": {
-		"session", "cluster", textfile, format, "api", documents, internal + "config", internal + "peers", internal + "health", internal + "lifecycle", internal + "output",
+		"session", "cluster", textfile, format, "api", documents, internal + "config", internal + "peers", internal + "health", internal + "lifecycle", internal + "output", operatorRoutes,
 	},
 	internal + "node": {
 		"session", "storage", boltfile, "cluster", clusterStatus, "fsm", "fsm/features", "fsm/provider", machine, format, "api", webhooks, console, "api/redis",
 		internal + "config", internal + "problemlog", internal + "peers", internal + "tracing", internal + "backup", internal + "diskwatch", internal + "credentials",
-		internal + "datadir", internal + "lifecycle", internal + "output", internal + "settings", internal + "health",
+		internal + "datadir", internal + "lifecycle", internal + "output", internal + "settings", internal + "health", operatorRoutes,
 	},
 
 	internal + "checks": {
 		"session", "cluster", clusterStatus, "api", webhooks, durable, textfile, internal + "health", internal + "config", internal + "datadir", internal + "remote", internal + "output",
-		internal + "settings",
+		internal + "settings", operatorRoutes,
 	},
 	internal + "devcluster": {"api", devProvider, "cmd/child", "cmd/load", internal + "datadir", internal + "remote", internal + "output", internal + "lifecycle", internal + "settings"},
-	internal + "archive":    {"api", webhooks, internal + "health", format, "snapshot", encryption, durable, internal + "backup", internal + "datadir", internal + "remote", internal + "output"},
-	internal + "sessionops": {"session", "api", spelling, textfile, internal + "remote", internal + "output", internal + "lifecycle", internal + "settings"},
+	internal + "archive":    {webhooks, internal + "health", format, "snapshot", encryption, durable, internal + "backup", internal + "datadir", internal + "remote", internal + "output", operatorRoutes},
+	internal + "sessionops": {"session", spelling, textfile, internal + "remote", internal + "output", internal + "lifecycle", internal + "settings", operatorRoutes},
 	internal + "clusterops": {
-		"api", webhooks, "cluster", clusterStatus, internal + "health", internal + "sessionops", internal + "remote", internal + "output", internal + "lifecycle",
-		internal + "settings",
+		webhooks, "cluster", clusterStatus, internal + "health", internal + "sessionops", internal + "remote", internal + "output", internal + "lifecycle",
+		internal + "settings", operatorRoutes,
 	},
 	internal + "migrate": {"session", "api/resp", internal + "output", internal + "lifecycle", internal + "settings"},
 	testkit:              {clusterStatus, "snapshot", "scripts"},
 	apitest: {
-		"api", itemRoutes, "session", "storage", clusterStatus, simnet, "fsm", "fsm/features", "fsm/provider", "fsm/admin", "fsm/events", "fsm/blinding", machine, format, forwardRoutes,
+		"api", itemRoutes, "session", "storage", clusterStatus, simnet, "fsm", "fsm/features", "fsm/provider", "fsm/admin", "fsm/events", "fsm/blinding", machine, format, forwardRoutes, operatorRoutes,
 	},
 	fsmtest:  withFeatures("fsm/features", "fsm", "snapshot", machine, format, "session", "storage", "scripts"),
 	nodetest: {clusterStatus, "api", internal + "config", internal + "node", internal + "devcluster", internal + "remote", testkit},
@@ -144,32 +145,33 @@ func withFeatures(parts ...string) []string {
 var testHelpers = []string{"scripts", apitest, fsmtest, testkit, nodetest, simnet}
 
 const (
-	request       = "api/internal/request" // "api" stands for its helpers, such as api/auth; importing the server would be a cycle
-	itemRoutes    = "api/items"
-	forwardRoutes = "api/forward"
-	encryption    = "snapshot/encryption"
-	devProvider   = "api/sso/devprovider"
-	optionalTLS   = "api/optionaltls"
-	durations     = "session/duration"      // every part may import it, for its messages
-	spelling      = "session/spelling"      // finds ids that look like another one; no stored value depends on it
-	machine       = "fsm/machine"           // applies the log; does not know the settings of a node
-	format        = "fsm/format"            // commands and stored values as bytes
-	durable       = "storage/durable"       // replaces files safely; does not use the rest of storage
-	boltfile      = "storage/boltfile"      // checks and compacts bbolt files; does not use the rest of storage
-	crashpoint    = "storage/crashpoint"    // lets tests end the process at a certain place
-	textfile      = "storage/textfile"      // reads files that people edit; does not use the rest of storage
-	clusterStatus = "cluster/clusterstatus" // the JSON of GET /cluster/status; independent of Raft
-	simnet        = "cluster/wire/simnet"   // the network of simulated clusters; only tests import it
-	documents     = "api/documents"         // changes JSON that all nodes share; does not know what it means
-	webhooks      = "api/webhooks"          // delivers events; does not know the API's routes
-	device        = "api/device"            // names devices; used by answers and by webhooks
-	httpconn      = "api/httpconn"          // accepts connections; does not know what a request asks for
-	console       = "api/console"           // the web console: uses the API as its pages do
-	internal      = "cmd/internal/"
-	apitest       = "api/internal/apitest"     // only tests import it
-	fsmtest       = "fsm/fsmtest"              // only tests import it
-	testkit       = internal + "testkit"       // only tests import it
-	nodetest      = internal + "node/nodetest" // only tests import it
+	request        = "api/internal/request" // "api" stands for its helpers, such as api/auth; importing the server would be a cycle
+	itemRoutes     = "api/items"
+	forwardRoutes  = "api/forward"
+	operatorRoutes = "api/operator"
+	encryption     = "snapshot/encryption"
+	devProvider    = "api/sso/devprovider"
+	optionalTLS    = "api/optionaltls"
+	durations      = "session/duration"      // every part may import it, for its messages
+	spelling       = "session/spelling"      // finds ids that look like another one; no stored value depends on it
+	machine        = "fsm/machine"           // applies the log; does not know the settings of a node
+	format         = "fsm/format"            // commands and stored values as bytes
+	durable        = "storage/durable"       // replaces files safely; does not use the rest of storage
+	boltfile       = "storage/boltfile"      // checks and compacts bbolt files; does not use the rest of storage
+	crashpoint     = "storage/crashpoint"    // lets tests end the process at a certain place
+	textfile       = "storage/textfile"      // reads files that people edit; does not use the rest of storage
+	clusterStatus  = "cluster/clusterstatus" // the JSON of GET /cluster/status; independent of Raft
+	simnet         = "cluster/wire/simnet"   // the network of simulated clusters; only tests import it
+	documents      = "api/documents"         // changes JSON that all nodes share; does not know what it means
+	webhooks       = "api/webhooks"          // delivers events; does not know the API's routes
+	device         = "api/device"            // names devices; used by answers and by webhooks
+	httpconn       = "api/httpconn"          // accepts connections; does not know what a request asks for
+	console        = "api/console"           // the web console: uses the API as its pages do
+	internal       = "cmd/internal/"
+	apitest        = "api/internal/apitest"     // only tests import it
+	fsmtest        = "fsm/fsmtest"              // only tests import it
+	testkit        = internal + "testkit"       // only tests import it
+	nodetest       = internal + "node/nodetest" // only tests import it
 )
 
 // replicationLibraries lists the libraries that only the package cluster and the scripts may import.

@@ -2,7 +2,6 @@ package api
 
 import (
 	"cmp"
-	"context"
 	"crypto/tls"
 	"errors"
 	"fmt"
@@ -16,9 +15,8 @@ import (
 	"github.com/holdfastdb/holdfast/api/figures"
 	"github.com/holdfastdb/holdfast/api/forward"
 	"github.com/holdfastdb/holdfast/api/internal/request"
-	"github.com/holdfastdb/holdfast/api/timeline"
+	"github.com/holdfastdb/holdfast/api/operator"
 	"github.com/holdfastdb/holdfast/api/tokens"
-	"github.com/holdfastdb/holdfast/api/webhooks"
 	"github.com/holdfastdb/holdfast/session"
 	"github.com/holdfastdb/holdfast/session/duration"
 )
@@ -44,10 +42,7 @@ type (
 // Config configures a Server. Durations and counts of zero select the defaults.
 type Config struct {
 	CallConfig
-	// StoredKeys are the keys that the cluster stores, and KeyFiles returns those in the files of all members. Without both,
-	// /cluster/keys/ answers 404.
-	StoredKeys StoredKeys
-	KeyFiles   func(ctx context.Context) []KeyFile
+	operator.Parts
 	// Tokens signs short-lived JWTs for sessions; nil signs none.
 	Tokens *tokens.Signer
 	// ForwardAuth configures the routes under /auth/. They need Tokens.
@@ -61,18 +56,6 @@ type Config struct {
 	// connection and localhost.
 	Hosts []string
 
-	// Archives saves and restores all data of the cluster. If it is nil, /cluster/snapshot answers 404.
-	Archives Archives
-	// StoredArchives are the archives in the directories of the members. If it is nil, /cluster/archives/ answers 404.
-	StoredArchives StoredArchives
-	// Findings checks the cluster. If it is nil, /cluster/findings/ answers 404.
-	Findings FindingsFunc
-	// Webhooks delivers events to the operator's endpoints. If it is nil, /cluster/webhooks/ answers 404.
-	Webhooks *webhooks.Engine
-	// Timeline records what happens to the cluster. If it is nil, /cluster/timeline/ answers 404.
-	Timeline *timeline.Recorder
-	// Figures has the latest figures of the cluster. If it is nil, /cluster/figures/ answers 404.
-	Figures *figures.History
 	// Requests counts the requests to /api/ for the figures; nil counts none.
 	Requests *figures.Requests
 

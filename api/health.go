@@ -11,8 +11,25 @@ import (
 	"github.com/prometheus/client_golang/prometheus"
 
 	"github.com/holdfastdb/holdfast/api/internal/request"
+	"github.com/holdfastdb/holdfast/api/operator"
 	"github.com/holdfastdb/holdfast/session"
 )
+
+// Cluster is what the handlers need from the cluster.
+type Cluster interface {
+	operator.Cluster
+	// Ready returns the checks that decide whether this node may serve requests. It must not wait for the network.
+	Ready(ctx context.Context) []Check
+	// IsLeader reports whether this node is the leader now.
+	IsLeader() bool
+}
+
+// Check is one condition for /readyz.
+type Check struct {
+	Name   string `json:"name"`
+	OK     bool   `json:"ok"`
+	Detail string `json:"detail,omitempty"`
+}
 
 // livez answers GET /livez/ with 200 while the process runs.
 func (s *Server) livez(c *request.Call) error {

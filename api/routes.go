@@ -11,12 +11,14 @@ import (
 	"github.com/holdfastdb/holdfast/api/forward"
 	"github.com/holdfastdb/holdfast/api/internal/request"
 	"github.com/holdfastdb/holdfast/api/items"
+	"github.com/holdfastdb/holdfast/api/operator"
 	"github.com/holdfastdb/holdfast/session"
 )
 
 // routeTable returns all routes of the public interface. The router cannot match both /api/sessions/:id and
 // /api/sessions/current/, hence the prefix by-id.
 func (s *Server) routeTable() []*request.Route {
+	ops := &s.operator
 	return []*request.Route{
 		{Method: "POST", Path: "/api/sessions/create/", Handle: s.create, Tenant: request.TenantSessions, Writes: true, EndsSession: true, Audit: auditSession("session.create", "user_id")},
 		{Method: "GET", Path: "/api/sessions/current/", Handle: s.current, Batched: true, Tenant: request.TenantSessions},
@@ -42,7 +44,7 @@ func (s *Server) routeTable() []*request.Route {
 		{Method: "POST", Path: "/api/introspect/", Handle: s.introspect, Needs: request.NeedsKey, Tenant: request.TenantSessions},
 		{Method: "POST", Path: "/api/backchannel-logout/", Handle: s.backchannelLogout, Needs: request.NeedsNothing},
 		{Method: "GET", Path: "/api/stats/", Handle: s.stats, Needs: request.NeedsKey, Staff: request.StaffOperators},
-		{Method: "GET", Path: "/api/audit/", Handle: s.listAudit, Staff: request.StaffOperators},
+		{Method: "GET", Path: "/api/audit/", Handle: ops.ListAudit, Staff: request.StaffOperators},
 		{Method: "POST", Path: batchPath, Handle: s.batch, Needs: request.NeedsKey, Tenant: request.TenantSessions},
 		{Method: "POST", Path: "/api/tokens/", Handle: s.createToken, Tenant: request.TenantSessions},
 
@@ -63,39 +65,39 @@ func (s *Server) routeTable() []*request.Route {
 		{Method: "GET", Path: "/auth/logout/", Handle: s.forward.LogOut, Needs: request.NeedsNothing, ForPeople: true},
 		{Method: "POST", Path: "/auth/logout/", Handle: s.forward.LogOut, Needs: request.NeedsNothing, ForPeople: true},
 
-		{Method: "GET", Path: "/cluster/status/", Handle: s.clusterStatus, Staff: request.StaffOperators, WhileStale: true},
-		{Method: "GET", Path: "/cluster/timeline/", Handle: s.listTimeline, Staff: request.StaffOperators},
-		{Method: "GET", Path: "/cluster/figures/", Handle: s.listFigures, Staff: request.StaffOperators},
-		{Method: "GET", Path: "/cluster/findings/", Handle: s.clusterFindings, Staff: request.StaffOperators, WhileStale: true},
-		{Method: "POST", Path: "/cluster/nodes/:id/promote/", Handle: s.changeMember(ActionPromote), Staff: request.StaffOperators, Writes: true, Audit: auditMember("node.promote", ":id")},
-		{Method: "POST", Path: "/cluster/nodes/:id/demote/", Handle: s.changeMember(ActionDemote), Staff: request.StaffOperators, Writes: true, Audit: auditMember("node.demote", ":id")},
-		{Method: "POST", Path: "/cluster/nodes/:id/drain/", Handle: s.changeMember(ActionDrain), Staff: request.StaffOperators, Writes: true, Audit: auditMember("node.drain", ":id")},
-		{Method: "DELETE", Path: "/cluster/nodes/:id/", Handle: s.changeMember(ActionRemove), Staff: request.StaffOperators, Writes: true, Audit: auditMember("node.remove", ":id")},
-		{Method: "POST", Path: "/cluster/transfer-leadership/", Handle: s.transferLeadership, Staff: request.StaffOperators, Writes: true, Audit: auditMember("leadership.transfer", "to")},
-		{Method: "POST", Path: "/cluster/key/:step/", Handle: s.rotateKey, Writes: true, Audit: &request.AuditRule{Action: "cluster_key.rotate", Target: ":step"}},
-		{Method: "GET", Path: "/cluster/keys/", Handle: s.forKeys(s.listKeys), Staff: request.StaffOperators},
+		{Method: "GET", Path: "/cluster/status/", Handle: ops.ClusterStatus, Staff: request.StaffOperators, WhileStale: true},
+		{Method: "GET", Path: "/cluster/timeline/", Handle: ops.ListTimeline, Staff: request.StaffOperators},
+		{Method: "GET", Path: "/cluster/figures/", Handle: ops.ListFigures, Staff: request.StaffOperators},
+		{Method: "GET", Path: "/cluster/findings/", Handle: ops.ClusterFindings, Staff: request.StaffOperators, WhileStale: true},
+		{Method: "POST", Path: "/cluster/nodes/:id/promote/", Handle: ops.ChangeMember(operator.ActionPromote), Staff: request.StaffOperators, Writes: true, Audit: auditMember("node.promote", ":id")},
+		{Method: "POST", Path: "/cluster/nodes/:id/demote/", Handle: ops.ChangeMember(operator.ActionDemote), Staff: request.StaffOperators, Writes: true, Audit: auditMember("node.demote", ":id")},
+		{Method: "POST", Path: "/cluster/nodes/:id/drain/", Handle: ops.ChangeMember(operator.ActionDrain), Staff: request.StaffOperators, Writes: true, Audit: auditMember("node.drain", ":id")},
+		{Method: "DELETE", Path: "/cluster/nodes/:id/", Handle: ops.ChangeMember(operator.ActionRemove), Staff: request.StaffOperators, Writes: true, Audit: auditMember("node.remove", ":id")},
+		{Method: "POST", Path: "/cluster/transfer-leadership/", Handle: ops.TransferLeadership, Staff: request.StaffOperators, Writes: true, Audit: auditMember("leadership.transfer", "to")},
+		{Method: "POST", Path: "/cluster/key/:step/", Handle: ops.RotateKey, Writes: true, Audit: &request.AuditRule{Action: "cluster_key.rotate", Target: ":step"}},
+		{Method: "GET", Path: "/cluster/keys/", Handle: ops.ForKeys(ops.ListKeys), Staff: request.StaffOperators},
 		// The console must not create keys, because a key would outlive the console login.
-		{Method: "POST", Path: "/cluster/keys/", Handle: s.forKeys(s.createKey), Writes: true, Audit: &request.AuditRule{Action: "key.create", Target: "name", Details: []string{"role", "sha256", "tenant", "no_tenant", "namespaces", "no_flush"}}},
-		{Method: "DELETE", Path: "/cluster/keys/:sha256/", Handle: s.forKeys(s.revokeKey), Staff: request.StaffOperators, Writes: true, Audit: &request.AuditRule{Action: "key.revoke", Named: s.nameOfKey, Details: []string{":sha256", "?force"}}},
-		{Method: "POST", Path: "/cluster/sessions/revoke-all/", Handle: s.revokeAll, Staff: request.StaffOperators, Writes: true, Audit: &request.AuditRule{Action: "cluster.revoke_all", Target: "tenant_id", Details: []string{"created_after", "created_before", "empty_items", "empty_redis"}, DryRun: true}},
-		{Method: "POST", Path: "/cluster/users/erase/", Handle: s.eraseUser, Staff: request.StaffOperators, Writes: true, Remembered: true, Audit: &request.AuditRule{Action: "user.erase", Target: "user_id", Details: []string{"tenant_id", "namespaces"}, DryRun: true}},
-		{Method: "POST", Path: "/cluster/sweep/", Handle: s.sweep, Writes: true, Audit: &request.AuditRule{Action: "cluster.sweep"}},
-		{Method: "GET", Path: "/cluster/snapshot/", Handle: s.saveSnapshot, Staff: request.StaffOperators, Audit: &request.AuditRule{Action: "snapshot.save"}},
-		{Method: "PUT", Path: "/cluster/snapshot/", Handle: s.restoreSnapshot, Writes: true, Audit: &request.AuditRule{Action: "snapshot.restore", Details: []string{"?sessions"}}},
-		{Method: "GET", Path: "/cluster/archives/", Handle: s.forStoredArchives(listArchives), Staff: request.StaffOperators},
-		{Method: "POST", Path: "/cluster/archives/", Handle: s.forStoredArchives(beginArchive), Staff: request.StaffOperators, Writes: true, Audit: &request.AuditRule{Action: "archive.create", Target: "node"}},
-		{Method: "GET", Path: "/cluster/archives/:node/:name/", Handle: s.forStoredArchives(archiveContents), Staff: request.StaffOperators},
+		{Method: "POST", Path: "/cluster/keys/", Handle: ops.ForKeys(ops.CreateKey), Writes: true, Audit: &request.AuditRule{Action: "key.create", Target: "name", Details: []string{"role", "sha256", "tenant", "no_tenant", "namespaces", "no_flush"}}},
+		{Method: "DELETE", Path: "/cluster/keys/:sha256/", Handle: ops.ForKeys(ops.RevokeKey), Staff: request.StaffOperators, Writes: true, Audit: &request.AuditRule{Action: "key.revoke", Named: ops.NameOfKey, Details: []string{":sha256", "?force"}}},
+		{Method: "POST", Path: "/cluster/sessions/revoke-all/", Handle: ops.RevokeAll, Staff: request.StaffOperators, Writes: true, Audit: &request.AuditRule{Action: "cluster.revoke_all", Target: "tenant_id", Details: []string{"created_after", "created_before", "empty_items", "empty_redis"}, DryRun: true}},
+		{Method: "POST", Path: "/cluster/users/erase/", Handle: ops.EraseUser, Staff: request.StaffOperators, Writes: true, Remembered: true, Audit: &request.AuditRule{Action: "user.erase", Target: "user_id", Details: []string{"tenant_id", "namespaces"}, DryRun: true}},
+		{Method: "POST", Path: "/cluster/sweep/", Handle: ops.Sweep, Writes: true, Audit: &request.AuditRule{Action: "cluster.sweep"}},
+		{Method: "GET", Path: "/cluster/snapshot/", Handle: ops.SaveSnapshot, Staff: request.StaffOperators, Audit: &request.AuditRule{Action: "snapshot.save"}},
+		{Method: "PUT", Path: "/cluster/snapshot/", Handle: ops.RestoreSnapshot, Writes: true, Audit: &request.AuditRule{Action: "snapshot.restore", Details: []string{"?sessions"}}},
+		{Method: "GET", Path: "/cluster/archives/", Handle: ops.ForStoredArchives(operator.ListArchives), Staff: request.StaffOperators},
+		{Method: "POST", Path: "/cluster/archives/", Handle: ops.ForStoredArchives(operator.BeginArchive), Staff: request.StaffOperators, Writes: true, Audit: &request.AuditRule{Action: "archive.create", Target: "node"}},
+		{Method: "GET", Path: "/cluster/archives/:node/:name/", Handle: ops.ForStoredArchives(operator.InspectArchive), Staff: request.StaffOperators},
 
-		{Method: "GET", Path: "/cluster/archives/:node/:name/file/", Handle: s.forStoredArchives(downloadArchive), Staff: request.StaffOperators, Audit: &request.AuditRule{Action: "archive.download", Target: ":name", Details: []string{":node"}}},
-		{Method: "GET", Path: "/cluster/webhooks/", Handle: s.forWebhooks(listWebhooks), Staff: request.StaffOperators},
-		{Method: "POST", Path: "/cluster/webhooks/", Handle: s.forWebhooks(createWebhook), Writes: true, Remembered: true, Audit: &request.AuditRule{Action: "webhook.create", Target: "url", Details: []string{"events", "tenant_id"}}},
-		{Method: "GET", Path: "/cluster/webhooks/:id/", Handle: s.forWebhooks(getWebhook), Staff: request.StaffOperators},
-		{Method: "PATCH", Path: "/cluster/webhooks/:id/", Handle: s.forWebhooks(patchWebhook), Staff: request.StaffOperators, Writes: true, Remembered: true, Audit: &request.AuditRule{Action: "webhook.update", Target: ":id", Details: []string{"url", "events", "tenant_id", "enabled"}, ChangedKeys: true}},
-		{Method: "DELETE", Path: "/cluster/webhooks/:id/", Handle: s.forWebhooks(deleteWebhook), Writes: true, Remembered: true, Audit: &request.AuditRule{Action: "webhook.delete", Target: ":id"}},
-		{Method: "POST", Path: "/cluster/webhooks/:id/test/", Handle: s.forWebhooks(testWebhook), Staff: request.StaffOperators, Writes: true, Audit: &request.AuditRule{Action: "webhook.test", Target: ":id"}},
-		{Method: "POST", Path: "/cluster/webhooks/:id/rotate-secret/", Handle: s.forWebhooks(rotateWebhookSecret), Staff: request.StaffOperators, Writes: true, Remembered: true, Audit: &request.AuditRule{Action: "webhook.rotate_secret", Target: ":id"}},
-		{Method: "GET", Path: "/cluster/webhooks/:id/failed/", Handle: s.forWebhooks(failedEvents), Staff: request.StaffOperators},
-		{Method: "POST", Path: "/cluster/webhooks/:id/redeliver/", Handle: s.forWebhooks(redeliverEvents), Staff: request.StaffOperators, Writes: true, Remembered: true, Audit: &request.AuditRule{Action: "webhook.redeliver", Target: ":id"}},
+		{Method: "GET", Path: "/cluster/archives/:node/:name/file/", Handle: ops.ForStoredArchives(operator.DownloadArchive), Staff: request.StaffOperators, Audit: &request.AuditRule{Action: "archive.download", Target: ":name", Details: []string{":node"}}},
+		{Method: "GET", Path: "/cluster/webhooks/", Handle: ops.ForWebhooks(operator.ListWebhooks), Staff: request.StaffOperators},
+		{Method: "POST", Path: "/cluster/webhooks/", Handle: ops.ForWebhooks(operator.CreateWebhook), Writes: true, Remembered: true, Audit: &request.AuditRule{Action: "webhook.create", Target: "url", Details: []string{"events", "tenant_id"}}},
+		{Method: "GET", Path: "/cluster/webhooks/:id/", Handle: ops.ForWebhooks(operator.GetWebhook), Staff: request.StaffOperators},
+		{Method: "PATCH", Path: "/cluster/webhooks/:id/", Handle: ops.ForWebhooks(operator.PatchWebhook), Staff: request.StaffOperators, Writes: true, Remembered: true, Audit: &request.AuditRule{Action: "webhook.update", Target: ":id", Details: []string{"url", "events", "tenant_id", "enabled"}, ChangedKeys: true}},
+		{Method: "DELETE", Path: "/cluster/webhooks/:id/", Handle: ops.ForWebhooks(operator.DeleteWebhook), Writes: true, Remembered: true, Audit: &request.AuditRule{Action: "webhook.delete", Target: ":id"}},
+		{Method: "POST", Path: "/cluster/webhooks/:id/test/", Handle: ops.ForWebhooks(operator.TestWebhook), Staff: request.StaffOperators, Writes: true, Audit: &request.AuditRule{Action: "webhook.test", Target: ":id"}},
+		{Method: "POST", Path: "/cluster/webhooks/:id/rotate-secret/", Handle: ops.ForWebhooks(operator.RotateWebhookSecret), Staff: request.StaffOperators, Writes: true, Remembered: true, Audit: &request.AuditRule{Action: "webhook.rotate_secret", Target: ":id"}},
+		{Method: "GET", Path: "/cluster/webhooks/:id/failed/", Handle: ops.ForWebhooks(operator.FailedEvents), Staff: request.StaffOperators},
+		{Method: "POST", Path: "/cluster/webhooks/:id/redeliver/", Handle: ops.ForWebhooks(operator.RedeliverEvents), Staff: request.StaffOperators, Writes: true, Remembered: true, Audit: &request.AuditRule{Action: "webhook.redeliver", Target: ":id"}},
 
 		{Method: "POST", Path: "/login/links/", Handle: s.createConsoleLink, Needs: request.NeedsKey, Staff: request.StaffSupport},
 

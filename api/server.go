@@ -15,6 +15,7 @@ import (
 	"github.com/holdfastdb/holdfast/api/httpconn"
 	"github.com/holdfastdb/holdfast/api/internal/request"
 	"github.com/holdfastdb/holdfast/api/items"
+	"github.com/holdfastdb/holdfast/api/operator"
 	"github.com/holdfastdb/holdfast/session"
 )
 
@@ -30,12 +31,13 @@ type Server struct {
 	cluster  Cluster
 	log      *slog.Logger
 
-	items   items.Server
-	forward forward.Server
-	routes  *routes
-	metrics *metrics
-	calls   *request.Node
-	http    http.Server
+	items    items.Server
+	forward  forward.Server
+	operator operator.Server
+	routes   *routes
+	metrics  *metrics
+	calls    *request.Node
+	http     http.Server
 
 	mu        sync.Mutex
 	listeners []*httpconn.Listener
@@ -59,6 +61,9 @@ func New(cfg Config, services Services, cluster Cluster) (*Server, error) {
 	s.forward = forward.Server{
 		Config: cfg.ForwardAuth, Sessions: services.Sessions, ProviderTokens: services.ProviderTokens, Signer: cfg.Tokens,
 		RequestTimeout: cfg.RequestTimeout, StrictCookie: cfg.Cookie.SameSite == "strict",
+	}
+	s.operator = operator.Server{
+		Parts: cfg.Parts, Cluster: cluster, Sessions: services.Sessions, Admin: services.Admin, Keys: cfg.Keys, NodeID: cfg.NodeID, RequestTimeout: cfg.RequestTimeout,
 	}
 	table := s.routeTable()
 	s.routes = newRoutes(table)
@@ -202,17 +207,17 @@ func (s *Server) admit(c *request.Call) error {
 }
 
 // handle checks that the caller may use the route, and runs the route's handler. If the call belongs in the audit trail,
-// handleAudited records it first. Calls that have only a session token are never audited.
+// HandleAudited records it first. Calls that have only a session token are never audited.
 func (s *Server) handle(c *request.Call) error {
 	if c.Staff != nil && c.Staff.LastKnown && !c.Route.WhileStale {
 		return auth.ErrOutdated
 	}
-	entry, err := s.auditEntry(c)
+	entry, err := s.operator.AuditEntry(c)
 	if err != nil {
 		return err
 	}
 	if entry != nil {
-		return s.handleAudited(c, *entry)
+		return s.operator.HandleAudited(c, *entry)
 	}
 	return c.Run()
 }

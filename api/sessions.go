@@ -6,6 +6,7 @@ import (
 	"github.com/holdfastdb/holdfast/api/forward"
 	"github.com/holdfastdb/holdfast/api/internal/request"
 	"github.com/holdfastdb/holdfast/api/items"
+	"github.com/holdfastdb/holdfast/api/operator"
 	"github.com/holdfastdb/holdfast/session"
 )
 
@@ -26,6 +27,7 @@ type Services struct {
 type Sessions interface {
 	request.Sessions
 	forward.Sessions
+	operator.Sessions
 	// ListUsers finds users by the beginning of their ids.
 	ListUsers(ctx context.Context, q session.ListUsers) (session.UserPage, error)
 	// TenantsLike returns the tenants with sessions whose ids look like the given one.
@@ -52,8 +54,6 @@ type Sessions interface {
 	RevokeLogin(ctx context.Context, r session.RevokeLogin) (session.Outcome, error)
 	// Introspect looks up several tokens.
 	Introspect(ctx context.Context, q session.Introspect) (session.Introspected, error)
-	// Sweep removes the sessions and items that have expired.
-	Sweep(ctx context.Context) (session.Outcome, error)
 	// Stats returns counts over all users.
 	Stats(ctx context.Context, at session.Consistency) (session.Stats, error)
 }
@@ -70,14 +70,10 @@ type Events interface {
 	Follow(ctx context.Context, f session.Follow) (session.Stream, error)
 }
 
-// Admin makes and records the changes that need an operator.
+// Admin adds the questions about all items to what operators need.
 type Admin interface {
-	// RevokeAll ends the selected sessions of all users, and EraseUser deletes what is stored about a person. Neither checks the
-	// caller's rights.
-	RevokeAll(ctx context.Context, r session.RevokeAll) (session.RevokedAll, error)
-	EraseUser(ctx context.Context, e session.EraseUser) (session.Erased, error)
 	OwnedNamespaces(ctx context.Context, owner string, at session.Consistency) ([]string, error)
 	// Stores returns the namespaces whose items are linked to sessions.
 	Stores(ctx context.Context, at session.Consistency) ([]session.Store, error)
-	AuditTrail
+	operator.Admin
 }

@@ -73,3 +73,42 @@ func (s *Server) listTenants(c *request.Call) error {
 	}
 	return c.Respond(http.StatusOK, append(request.AppendTexts([]byte(`{"tenants":`), found), "}\n"...))
 }
+
+// statsAnswer is the body of GET /api/stats/.
+type statsAnswer struct {
+	Sessions      uint64 `json:"sessions"`
+	Items         uint64 `json:"items"`
+	Users         uint64 `json:"users"`
+	Created       uint64 `json:"created"`
+	Revoked       uint64 `json:"revoked"`
+	Expired       uint64 `json:"expired"`
+	Events        uint64 `json:"events"`
+	DatabaseBytes int64  `json:"database_bytes"`
+
+	Index session.Index `json:"-"`
+}
+
+// stats answers GET /api/stats/.
+func (s *Server) stats(c *request.Call) error {
+	at, err := c.ForAllUsers("this call returns statistics over all users")
+	if err != nil {
+		return err
+	}
+	stats, err := s.sessions.Stats(c.Ctx, at)
+	if err != nil {
+		return err
+	}
+	c.Index = stats.Index
+	answer := struct {
+		statsAnswer
+		Stores []session.Store `json:"stores,omitempty"`
+	}{statsAnswer: statsAnswer(stats)}
+	withStores, err := c.Flag("stores")
+	if err == nil && withStores {
+		answer.Stores, err = s.services.Admin.Stores(c.Ctx, at)
+	}
+	if err != nil {
+		return err
+	}
+	return c.RespondJSON(http.StatusOK, answer)
+}

@@ -5,7 +5,7 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"github.com/holdfastdb/holdfast/api"
+	"github.com/holdfastdb/holdfast/api/operator"
 	"github.com/holdfastdb/holdfast/cmd/internal/clusterops"
 	"github.com/holdfastdb/holdfast/cmd/internal/remote"
 	"github.com/holdfastdb/holdfast/cmd/internal/sessionops"
@@ -14,7 +14,7 @@ import (
 
 // memberVerb describes a command such as `holdfast cluster promote`, which changes one member of the cluster.
 type memberVerb struct {
-	action    api.Action
+	action    operator.Action
 	short     string
 	will, did string // messages for before and after the change; %s stands for the node's id
 	endsNode  bool   // ask for confirmation, if there is a terminal
@@ -22,10 +22,10 @@ type memberVerb struct {
 
 func memberVerbs() []memberVerb {
 	return []memberVerb{
-		{api.ActionPromote, "make a member a voter (operator key)", "makes %s a voter", "%s is a voter", false},
-		{api.ActionDemote, "make a voter a non-voter, which still serves reads (operator key)", "makes %s a non-voter", "%s is a non-voter", false},
-		{api.ActionDrain, "drain a member and stop its process, as SIGTERM does; it stays a member (operator key)", "drains %s and stops its process", "%s is draining", true},
-		{api.ActionRemove, "remove a member from the cluster permanently and stop its process (operator key)", "removes %s from the cluster", "%s was removed", true},
+		{operator.ActionPromote, "make a member a voter (operator key)", "makes %s a voter", "%s is a voter", false},
+		{operator.ActionDemote, "make a voter a non-voter, which still serves reads (operator key)", "makes %s a non-voter", "%s is a non-voter", false},
+		{operator.ActionDrain, "drain a member and stop its process, as SIGTERM does; it stays a member (operator key)", "drains %s and stops its process", "%s is draining", true},
+		{operator.ActionRemove, "remove a member from the cluster permanently and stop its process (operator key)", "removes %s from the cluster", "%s was removed", true},
 	}
 }
 
@@ -59,7 +59,7 @@ func (p *program) transferVerb() *cobra.Command {
 	var to string
 	var dryRun bool
 	return p.command(verb{
-		use: string(api.ActionTransfer), short: "transfer leadership to the most up-to-date healthy voter, or to a named one (operator key)",
+		use: string(operator.ActionTransfer), short: "transfer leadership to the most up-to-date healthy voter, or to a named one (operator key)",
 		flags: func(f *settings.Flags) {
 			r.Flags(f)
 			f.StringVar(&to, "to", "", "ID of the node that should become the leader")

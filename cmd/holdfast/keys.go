@@ -13,8 +13,8 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"github.com/holdfastdb/holdfast/api"
 	"github.com/holdfastdb/holdfast/api/auth"
+	"github.com/holdfastdb/holdfast/api/operator"
 	"github.com/holdfastdb/holdfast/cluster/clusterstatus"
 	"github.com/holdfastdb/holdfast/cmd/internal/checks"
 	"github.com/holdfastdb/holdfast/cmd/internal/health"
@@ -138,10 +138,10 @@ func (p *program) keysCreateVerb() *cobra.Command {
 				return err
 			}
 			fmt.Fprintf(p.stderr, "This key is shown only once. Servers read %s at startup and on SIGHUP.\n", k.file)
-			p.warnOfSharedLogins(api.ListKey(key), func() (listed []api.ListedKey) {
+			p.warnOfSharedLogins(operator.ListKey(key), func() (listed []operator.ListedKey) {
 				keys, _ := auth.ListKeys(k.file)
 				for _, key := range keys {
-					listed = append(listed, api.ListKey(key))
+					listed = append(listed, operator.ListKey(key))
 				}
 				return listed
 			})
@@ -158,7 +158,7 @@ func (p *program) keysCreateVerb() *cobra.Command {
 
 // warnOfSharedLogins warns if a new service key means that one application accepts another one's logins. list returns no keys if it
 // fails, because the new key must be printed in any case.
-func (p *program) warnOfSharedLogins(created api.ListedKey, list func() []api.ListedKey) {
+func (p *program) warnOfSharedLogins(created operator.ListedKey, list func() []operator.ListedKey) {
 	if created.Role != auth.RoleService || created.NoTenant {
 		return
 	}
@@ -284,7 +284,7 @@ func nameInFile(path, text string) string {
 		return text
 	}
 	for _, key := range keys {
-		if api.ListKey(key).SHA256 == hashIn(text) {
+		if operator.ListKey(key).SHA256 == hashIn(text) {
 			return key.Name
 		}
 	}

@@ -12,8 +12,8 @@ import (
 	"strings"
 	"time"
 
-	"github.com/holdfastdb/holdfast/api"
 	"github.com/holdfastdb/holdfast/api/auth"
+	"github.com/holdfastdb/holdfast/api/operator"
 	"github.com/holdfastdb/holdfast/cmd/internal/output"
 	"github.com/holdfastdb/holdfast/cmd/internal/remote"
 	"github.com/holdfastdb/holdfast/cmd/internal/settings"
@@ -31,8 +31,8 @@ const (
 
 // keyList is the answer to GET /cluster/keys/.
 type keyList struct {
-	Keys         []api.ListedKey `json:"keys"`
-	MissingNodes []string        `json:"missing_nodes"` // did not say what their keys files contain
+	Keys         []operator.ListedKey `json:"keys"`
+	MissingNodes []string             `json:"missing_nodes"` // did not say what their keys files contain
 }
 
 func (k *keysFlags) keysOfCluster(ctx context.Context) (list keyList, err error) {
@@ -99,7 +99,7 @@ func (p *program) createInCluster(ctx context.Context, k *keysFlags, key auth.Ke
 		return fmt.Errorf("%w; if holdfast keys list shows a key %s that was created just now, revoke it, because nobody has seen it", err, k.name)
 	}
 	fmt.Fprintln(p.stderr, "This key is shown only once. All nodes accept it.")
-	p.warnOfSharedLogins(api.ListKey(key), func() []api.ListedKey {
+	p.warnOfSharedLogins(operator.ListKey(key), func() []operator.ListedKey {
 		list, _ := k.keysOfCluster(ctx)
 		return list.Keys
 	})
@@ -139,10 +139,10 @@ func (p *program) revokeInCluster(ctx context.Context, k *keysFlags) error {
 		return err
 	}
 	missing := strings.Join(list.MissingNodes, " and ")
-	named := slices.DeleteFunc(slices.Clone(list.Keys), func(key api.ListedKey) bool { return key.Name != k.name })
+	named := slices.DeleteFunc(slices.Clone(list.Keys), func(key operator.ListedKey) bool { return key.Name != k.name })
 	if hash := hashIn(k.name); len(named) == 0 && hash != "" {
-		named = []api.ListedKey{{Name: hash, SHA256: hash}} // a key whose revocation was interrupted is no longer in the list
-		if at := slices.IndexFunc(list.Keys, func(key api.ListedKey) bool { return key.SHA256 == hash }); at >= 0 {
+		named = []operator.ListedKey{{Name: hash, SHA256: hash}} // a key whose revocation was interrupted is no longer in the list
+		if at := slices.IndexFunc(list.Keys, func(key operator.ListedKey) bool { return key.SHA256 == hash }); at >= 0 {
 			named[0] = list.Keys[at]
 		}
 		k.name = named[0].Name
@@ -151,7 +151,7 @@ func (p *program) revokeInCluster(ctx context.Context, k *keysFlags) error {
 		return noKeyNamed(k.name, list.Keys, missing)
 	}
 	// The command's own key comes last, because the nodes refuse all further requests with it.
-	if own := slices.IndexFunc(named, func(key api.ListedKey) bool { return key.SHA256 == hashIn(k.Key) }); own >= 0 {
+	if own := slices.IndexFunc(named, func(key operator.ListedKey) bool { return key.SHA256 == hashIn(k.Key) }); own >= 0 {
 		named[own], named[len(named)-1] = named[len(named)-1], named[own]
 	}
 	var faults []error
@@ -196,7 +196,7 @@ func hashIn(text string) string {
 }
 
 // describe says which key is meant, because several can have the same name.
-func describe(k *api.ListedKey) string {
+func describe(k *operator.ListedKey) string {
 	switch {
 	case len(k.Nodes) > 0:
 		return fmt.Sprintf("%s (%s, in the keys file of %s)", k.Name, k.Role, strings.Join(k.Nodes, ", "))
@@ -206,7 +206,7 @@ func describe(k *api.ListedKey) string {
 	return k.Name
 }
 
-func noKeyNamed(name string, keys []api.ListedKey, missing string) error {
+func noKeyNamed(name string, keys []operator.ListedKey, missing string) error {
 	names := make([]string, 0, len(keys))
 	for _, key := range keys {
 		names = append(names, key.Name)

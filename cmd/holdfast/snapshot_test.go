@@ -16,7 +16,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/holdfastdb/holdfast/api"
+	"github.com/holdfastdb/holdfast/api/operator"
 	"github.com/holdfastdb/holdfast/cmd/internal/archive"
 	"github.com/holdfastdb/holdfast/cmd/internal/datadir"
 	"github.com/holdfastdb/holdfast/cmd/internal/lifecycle"
@@ -183,10 +183,10 @@ func operated(c *nodetest.Cluster) *nodetest.Cluster {
 	return c
 }
 
-func mustRestore(c *nodetest.Cluster, n *nodetest.Node, path string, more ...string) api.RestoreAnswer {
+func mustRestore(c *nodetest.Cluster, n *nodetest.Node, path string, more ...string) operator.RestoreAnswer {
 	c.T.Helper()
 	code, out, errs := snapshotVerb(c, append([]string{"restore", path, "--yes", "--addr", n.URL, "-o", "json"}, more...)...)
-	var done api.RestoreAnswer
+	var done operator.RestoreAnswer
 	if err := json.Unmarshal([]byte(out), &done); code != exitDone || err != nil {
 		c.T.Fatal(code, out, errs)
 	}

@@ -84,6 +84,8 @@ func testedIn(path, status string) string {
 	case status == "default":
 	case strings.HasPrefix(path, "/api/items/"):
 		return "items"
+	case strings.HasPrefix(path, "/cluster/"), path == "/api/audit/":
+		return "operator"
 	case strings.HasPrefix(path, "/auth/"), strings.HasSuffix(path, "/provider-tokens/"), strings.HasSuffix(path, "/access-token/"):
 		return "forward"
 	}

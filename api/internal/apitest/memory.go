@@ -13,6 +13,7 @@ import (
 	"github.com/holdfastdb/holdfast/api"
 	"github.com/holdfastdb/holdfast/api/forward"
 	"github.com/holdfastdb/holdfast/api/items"
+	"github.com/holdfastdb/holdfast/api/operator"
 	"github.com/holdfastdb/holdfast/cluster/clusterstatus"
 	"github.com/holdfastdb/holdfast/fsm"
 	"github.com/holdfastdb/holdfast/fsm/admin"
@@ -302,19 +303,19 @@ type FixedCluster struct {
 	On, Missing []string // results of Applied
 	Asked       uint64   // index in the last call of Applied
 
-	LastChange api.MembershipChange // argument of the last Change
-	Refuse     error                // error of Change and RotateKey
-	Key        string               // argument of the last RotateKey
+	LastChange operator.MembershipChange // argument of the last Change
+	Refuse     error                     // error of Change and RotateKey
+	Key        string                    // argument of the last RotateKey
 }
 
-func (f *FixedCluster) RotateKey(_ context.Context, step, key string) (api.KeyStep, error) {
+func (f *FixedCluster) RotateKey(_ context.Context, step, key string) (operator.KeyStep, error) {
 	f.Key = key
-	return api.KeyStep{Step: step, Key: "7f52ebefae1bd2b8", Done: []string{"n1"}, Missing: []api.KeyMissing{}}, f.Refuse
+	return operator.KeyStep{Step: step, Key: "7f52ebefae1bd2b8", Done: []string{"n1"}, Missing: []operator.KeyMissing{}}, f.Refuse
 }
 
-func (f *FixedCluster) Change(_ context.Context, c api.MembershipChange) (api.MembershipEffect, error) {
+func (f *FixedCluster) Change(_ context.Context, c operator.MembershipChange) (operator.MembershipEffect, error) {
 	f.LastChange = c
-	return api.MembershipEffect{
+	return operator.MembershipEffect{
 		Action: c.Action, Node: c.Node, Changed: !c.DryRun, Leader: "n1",
 		VotersBefore: 3, Voters: 2, FailureToleranceBefore: 1,
 	}, f.Refuse

@@ -79,7 +79,7 @@ type Services struct {
 	Events   interface {
 		RecordRefusal(ctx context.Context, r session.Refusal) error
 	}
-	Applied        func(ctx context.Context, index uint64) (on, missing []string, err error) // see api.Cluster
+	Applied        func(ctx context.Context, index uint64) (on, missing []string, err error) // see operator.Cluster
 	OthersHaveRoom func(context.Context) bool                                                // whether a majority has disk space, but this node doesn't
 }
 

@@ -8,7 +8,7 @@ import (
 	"os"
 	"time"
 
-	"github.com/holdfastdb/holdfast/api"
+	"github.com/holdfastdb/holdfast/api/operator"
 	"github.com/holdfastdb/holdfast/cmd/internal/backup"
 	"github.com/holdfastdb/holdfast/cmd/internal/output"
 	"github.com/holdfastdb/holdfast/fsm/format"
@@ -19,7 +19,7 @@ import (
 // Info describes an archive file. It is the JSON output of `holdfast snapshot inspect`.
 type Info struct {
 	File string `json:"file"`
-	api.ArchiveContents
+	operator.ArchiveContents
 	Kind          string    `json:"kind"`
 	FormatVersion int       `json:"format_version"`
 	Term          uint64    `json:"term"`

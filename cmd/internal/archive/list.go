@@ -9,7 +9,7 @@ import (
 	"path"
 	"slices"
 
-	"github.com/holdfastdb/holdfast/api"
+	"github.com/holdfastdb/holdfast/api/operator"
 	"github.com/holdfastdb/holdfast/cmd/internal/output"
 	"github.com/holdfastdb/holdfast/cmd/internal/remote"
 	"github.com/holdfastdb/holdfast/snapshot/encryption"
@@ -17,7 +17,7 @@ import (
 
 // List prints the archives that the nodes have written to their --snapshot-dir, and what keeps a node from writing them.
 func List(ctx context.Context, r *remote.Remote, c output.Console) error {
-	var list api.ArchiveList
+	var list operator.ArchiveList
 	if err := r.Ask(ctx, http.MethodGet, "/cluster/archives/", &list); err != nil {
 		return err
 	}
@@ -39,7 +39,7 @@ func List(ctx context.Context, r *remote.Remote, c output.Console) error {
 }
 
 // Source says which archive to download. The zero value is a new one, of the present state.
-type Source struct{ stored api.StoredArchive }
+type Source struct{ stored operator.StoredArchive }
 
 func (s Source) path() string {
 	if s.stored.Name == "" {
@@ -53,11 +53,11 @@ const Newest = "newest"
 
 // FindStored returns the stored archive with this name. If it's already encrypted, it can't have other recipients.
 func FindStored(ctx context.Context, r *remote.Remote, name string, to encryption.Recipients) (Source, error) {
-	var list api.ArchiveList
+	var list operator.ArchiveList
 	if err := r.Ask(ctx, http.MethodGet, "/cluster/archives/", &list); err != nil {
 		return Source{}, err
 	}
-	at := slices.IndexFunc(list.Archives, func(a api.StoredArchive) bool { return a.Name == path.Base(name) || name == Newest && !a.Former })
+	at := slices.IndexFunc(list.Archives, func(a operator.StoredArchive) bool { return a.Name == path.Base(name) || name == Newest && !a.Former })
 	switch {
 	case at < 0 && name == Newest:
 		return Source{}, errors.New("no running node has a backup since the cluster's last restore: holdfast snapshot list shows older ones, and what fails")

@@ -11,7 +11,7 @@ import (
 	"strings"
 	"time"
 
-	"github.com/holdfastdb/holdfast/api"
+	"github.com/holdfastdb/holdfast/api/operator"
 	"github.com/holdfastdb/holdfast/api/webhooks"
 	"github.com/holdfastdb/holdfast/cmd/internal/health"
 	"github.com/holdfastdb/holdfast/cmd/internal/output"
@@ -52,7 +52,7 @@ func (r *Restore) Run(ctx context.Context, c output.Console, path string) error 
 			return err
 		}
 	}
-	var done api.RestoreAnswer
+	var done operator.RestoreAnswer
 	err = r.Transfer(ctx, func(addr string) error { return r.upload(ctx, c.Err, addr, file, info.Bytes, &done) })
 	switch {
 	case err != nil && ctx.Err() != nil:
@@ -77,7 +77,7 @@ func (r *Restore) Run(ctx context.Context, c output.Console, path string) error 
 }
 
 // warnIfFruitless says so if the cluster has none of the backup's sessions and items after the restore.
-func (r *Restore) warnIfFruitless(w io.Writer, done api.RestoreAnswer) {
+func (r *Restore) warnIfFruitless(w io.Writer, done operator.RestoreAnswer) {
 	if done.Restored+done.Unchanged > 0 || r.Sessions == "none" {
 		return
 	}
@@ -153,7 +153,7 @@ func inFlags(err error) error {
 }
 
 // upload sends the archive to one node.
-func (r *Restore) upload(ctx context.Context, stderr io.Writer, addr string, file *os.File, size int64, out *api.RestoreAnswer) error {
+func (r *Restore) upload(ctx context.Context, stderr io.Writer, addr string, file *os.File, size int64, out *operator.RestoreAnswer) error {
 	archive, _, err := r.Keys.Decrypt(io.NewSectionReader(file, 0, math.MaxInt64))
 	if err != nil {
 		return err

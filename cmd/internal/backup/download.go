@@ -6,7 +6,7 @@ import (
 	"io"
 	"os"
 
-	"github.com/holdfastdb/holdfast/api"
+	"github.com/holdfastdb/holdfast/api/operator"
 	"github.com/holdfastdb/holdfast/cmd/internal/peers"
 	"github.com/holdfastdb/holdfast/session"
 )
@@ -48,8 +48,8 @@ func (s *Schedule) readPart(ctx context.Context, r partRequest) (filePart, error
 	return part, nil
 }
 
-// Open implements api.StoredArchives.
-func (a Stored) Open(ctx context.Context, member, name string) (api.Archive, error) {
+// Open implements operator.StoredArchives.
+func (a Stored) Open(ctx context.Context, member, name string) (operator.Archive, error) {
 	file := &remoteFile{ask: func(offset int64) (filePart, error) {
 		ctx, cancel := context.WithTimeout(ctx, folderPatience+listTimeout)
 		defer cancel()
@@ -58,9 +58,9 @@ func (a Stored) Open(ctx context.Context, member, name string) (api.Archive, err
 	}}
 	var err error
 	if file.part, err = file.ask(0); err != nil {
-		return api.Archive{}, err
+		return operator.Archive{}, err
 	}
-	return api.Archive{ReadCloser: io.NopCloser(file), Size: file.part.Size, Name: name}, nil
+	return operator.Archive{ReadCloser: io.NopCloser(file), Size: file.part.Size, Name: name}, nil
 }
 
 // remoteFile reads a member's file part by part.

@@ -12,7 +12,7 @@ import (
 	"strconv"
 	"time"
 
-	"github.com/holdfastdb/holdfast/api"
+	"github.com/holdfastdb/holdfast/api/operator"
 	"github.com/holdfastdb/holdfast/fsm/format"
 	"github.com/holdfastdb/holdfast/session"
 	"github.com/holdfastdb/holdfast/snapshot/encryption"
@@ -67,14 +67,14 @@ func encrypting(save SaveFunc, to encryption.Recipients, digest *string) SaveFun
 }
 
 // DescribeEncrypted says what anyone without the key knows about an encrypted archive: what its name says, and whether the file is unchanged.
-func DescribeEncrypted(name string, file io.Reader, size int64) (_ api.ArchiveContents, digest string) {
+func DescribeEncrypted(name string, file io.Reader, size int64) (_ operator.ArchiveContents, digest string) {
 	parts := scheduledPattern.FindStringSubmatch(name)
 	if parts == nil {
-		return api.ArchiveContents{Encrypted: true, Fault: "the name isn't that of a stored backup"}, ""
+		return operator.ArchiveContents{Encrypted: true, Fault: "the name isn't that of a stored backup"}, ""
 	}
 	index, _ := strconv.ParseUint(parts[2], 10, 64)
 	at, _ := time.Parse(scheduleTime, parts[3])
-	contents := api.ArchiveContents{Whole: true, Encrypted: true, Cluster: parts[1], Index: index, At: at.Format(time.RFC3339), Bytes: size}
+	contents := operator.ArchiveContents{Whole: true, Encrypted: true, Cluster: parts[1], Index: index, At: at.Format(time.RFC3339), Bytes: size}
 	if err := CheckDigest(file, parts[4]); err != nil {
 		contents.Whole, contents.Fault = false, err.Error()
 	}

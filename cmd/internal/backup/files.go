@@ -12,7 +12,7 @@ import (
 	"strings"
 	"time"
 
-	"github.com/holdfastdb/holdfast/api"
+	"github.com/holdfastdb/holdfast/api/operator"
 	"github.com/holdfastdb/holdfast/cluster/clusterstatus"
 	"github.com/holdfastdb/holdfast/fsm/format"
 	"github.com/holdfastdb/holdfast/session"
@@ -86,8 +86,8 @@ func archivesIn(dir string) ([]keptArchive, error) {
 // nodeArchives is what a member answers to the question for its archives. Never rename or remove a field, because the other
 // nodes may run another release.
 type nodeArchives struct {
-	api.ArchivingNode
-	Archives []api.StoredArchive `json:"archives"`
+	operator.ArchivingNode
+	Archives []operator.StoredArchive `json:"archives"`
 }
 
 // report lists the archives in the directory and says how this node writes them.
@@ -96,7 +96,7 @@ func (s *Schedule) report(ctx context.Context) nodeArchives {
 		return nodeArchives{}
 	}
 	failed := s.failures()
-	r := nodeArchives{ArchivingNode: api.ArchivingNode{
+	r := nodeArchives{ArchivingNode: operator.ArchivingNode{
 		Dir: s.folder.path, ScheduleSeconds: int64(s.cfg.Every / time.Second), Keep: s.cfg.Keep, Running: s.running.Load(), Failures: failed.attempts, Error: failed.reason,
 	}}
 	all, err := s.allArchives(ctx)
@@ -105,7 +105,7 @@ func (s *Schedule) report(ctx context.Context) nodeArchives {
 	}
 	own := s.cfg.Cluster()
 	for _, a := range all[:min(len(all), maxListedArchives)] {
-		r.Archives = append(r.Archives, api.StoredArchive{
+		r.Archives = append(r.Archives, operator.StoredArchive{
 			Name: a.name, At: a.at.Format(time.RFC3339), Bytes: a.bytes, Index: a.state.String(), Former: a.state.Cluster != own,
 			Encrypted: strings.HasSuffix(a.name, encryption.Suffix),
 		})
@@ -129,22 +129,22 @@ func (s *Schedule) Status() *clusterstatus.Archive {
 
 // contents reads an archive of the directory to its end. The name comes from a request: it must be that of an archive, and
 // os.Root keeps symbolic links from leading out of the directory.
-func (s *Schedule) contents(ctx context.Context, name string) (api.ArchiveContents, error) {
+func (s *Schedule) contents(ctx context.Context, name string) (operator.ArchiveContents, error) {
 	if s == nil || !scheduledPattern.MatchString(name) {
-		return api.ArchiveContents{}, errNoArchive
+		return operator.ArchiveContents{}, errNoArchive
 	}
 	select {
 	case s.reads <- struct{}{}:
 		defer func() { <-s.reads }()
 	default:
-		return api.ArchiveContents{}, session.ErrOverloaded.With("%s is already reading %d backups: try again later", s.cfg.NodeID, maxArchiveReads)
+		return operator.ArchiveContents{}, session.ErrOverloaded.With("%s is already reading %d backups: try again later", s.cfg.NodeID, maxArchiveReads)
 	}
 	file, err := try(ctx, s.folder, folderPatience, func() (*archiveOnDisk, error) { return openRegular(s.folder.path, name) })
 	switch {
 	case os.IsNotExist(err):
-		return api.ArchiveContents{}, errNoArchive
+		return operator.ArchiveContents{}, errNoArchive
 	case err != nil:
-		return api.ArchiveContents{}, session.ErrNotFound.With("%s cannot read the backup: %v", s.cfg.NodeID, err)
+		return operator.ArchiveContents{}, session.ErrNotFound.With("%s cannot read the backup: %v", s.cfg.NodeID, err)
 	}
 	defer s.folder.do(ctx, folderPatience, file.Close) //nolint:errcheck // nothing was written
 	in := bufio.NewReaderSize(folderFile{ctx: ctx, folder: s.folder, from: file}, 1<<20)
@@ -154,14 +154,14 @@ func (s *Schedule) contents(ctx context.Context, name string) (api.ArchiveConten
 	}
 	held, err := format.ReadArchive(ctx, in, nil)
 	if ctx.Err() != nil {
-		return api.ArchiveContents{}, ctx.Err()
+		return operator.ArchiveContents{}, ctx.Err()
 	}
 	return Describe(&held, file.size, err), nil
 }
 
 // Describe describes an archive from the results of format.ReadArchive and the size of its file.
-func Describe(held *format.Contents, size int64, fault error) api.ArchiveContents {
-	contents := api.ArchiveContents{
+func Describe(held *format.Contents, size int64, fault error) operator.ArchiveContents {
+	contents := operator.ArchiveContents{
 		Whole: fault == nil, Cluster: fmt.Sprintf("%016x", held.Header.Cluster), Index: held.Header.Index, At: held.Time().UTC().Format(time.RFC3339Nano),
 		Sessions: held.Sessions, Users: held.Users, Anonymous: held.Anonymous, Items: held.Items, Events: held.Events,
 		Audits: held.Audits, Documents: held.Documents, Bytes: size, RawBytes: held.RawBytes, SHA256: hex.EncodeToString(held.Checksum),

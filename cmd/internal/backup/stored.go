@@ -8,7 +8,7 @@ import (
 	"strings"
 	"time"
 
-	"github.com/holdfastdb/holdfast/api"
+	"github.com/holdfastdb/holdfast/api/operator"
 	"github.com/holdfastdb/holdfast/cmd/internal/peers"
 	"github.com/holdfastdb/holdfast/session"
 )
@@ -16,7 +16,7 @@ import (
 // listTimeout is how long a member may take to list its archives.
 const listTimeout = 2 * time.Second
 
-// Stored implements api.StoredArchives: it asks the members, also this node, for what each of them has.
+// Stored implements operator.StoredArchives: it asks the members, also this node, for what each of them has.
 type Stored struct {
 	Cluster peers.Cluster
 	NodeID  string // of this node
@@ -35,8 +35,8 @@ func Handle(mux *peers.Mux, nodeID string, s *Schedule) {
 	})
 }
 
-// List implements api.StoredArchives.
-func (a Stored) List(ctx context.Context) (api.ArchiveList, error) {
+// List implements operator.StoredArchives.
+func (a Stored) List(ctx context.Context) (operator.ArchiveList, error) {
 	ctx, cancel := context.WithTimeout(ctx, listTimeout)
 	defer cancel()
 	var reports []nodeArchives
@@ -60,8 +60,8 @@ func reasonOf(err error) string {
 }
 
 // mergeArchives makes one list of the archives of several members, the newest first.
-func mergeArchives(reports []nodeArchives) api.ArchiveList {
-	list := api.ArchiveList{Archives: []api.StoredArchive{}, Nodes: []api.ArchivingNode{}}
+func mergeArchives(reports []nodeArchives) operator.ArchiveList {
+	list := operator.ArchiveList{Archives: []operator.StoredArchive{}, Nodes: []operator.ArchivingNode{}}
 	for _, r := range reports {
 		list.Nodes = append(list.Nodes, r.ArchivingNode)
 		for _, archive := range r.Archives {
@@ -72,13 +72,13 @@ func mergeArchives(reports []nodeArchives) api.ArchiveList {
 			}
 		}
 	}
-	slices.SortStableFunc(list.Archives, func(a, b api.StoredArchive) int {
+	slices.SortStableFunc(list.Archives, func(a, b operator.StoredArchive) int {
 		return cmp.Or(strings.Compare(b.At, a.At), strings.Compare(a.Node, b.Node))
 	})
 	return list
 }
 
-// Begin implements api.StoredArchives.
+// Begin implements operator.StoredArchives.
 func (a Stored) Begin(ctx context.Context, member string) (string, error) {
 	if member == "" {
 		list, err := a.List(ctx)
@@ -96,12 +96,12 @@ func (a Stored) Begin(ctx context.Context, member string) (string, error) {
 
 // chooseArchiver returns the member that writes an archive if the caller does not name one: this node if it has a directory,
 // otherwise another one. It prefers members that are not writing one already.
-func chooseArchiver(members []api.ArchivingNode, own string) string {
-	able := slices.DeleteFunc(slices.Clone(members), func(n api.ArchivingNode) bool { return n.Dir == "" })
+func chooseArchiver(members []operator.ArchivingNode, own string) string {
+	able := slices.DeleteFunc(slices.Clone(members), func(n operator.ArchivingNode) bool { return n.Dir == "" })
 	if len(able) == 0 {
 		return ""
 	}
-	rank := func(n api.ArchivingNode) int {
+	rank := func(n operator.ArchivingNode) int {
 		switch {
 		case n.Running:
 			return 2
@@ -110,11 +110,11 @@ func chooseArchiver(members []api.ArchivingNode, own string) string {
 		}
 		return 0
 	}
-	return slices.MinFunc(able, func(a, b api.ArchivingNode) int { return cmp.Compare(rank(a), rank(b)) }).Node
+	return slices.MinFunc(able, func(a, b operator.ArchivingNode) int { return cmp.Compare(rank(a), rank(b)) }).Node
 }
 
-// Contents implements api.StoredArchives.
-func (a Stored) Contents(ctx context.Context, member, name string) (api.ArchiveContents, error) {
-	contents, err := peers.Ask[api.ArchiveContents](ctx, a.Cluster, member, peers.Archive, name)
+// Contents implements operator.StoredArchives.
+func (a Stored) Contents(ctx context.Context, member, name string) (operator.ArchiveContents, error) {
+	contents, err := peers.Ask[operator.ArchiveContents](ctx, a.Cluster, member, peers.Archive, name)
 	return contents, peers.ForClient(member, err, session.ErrNotFound.With("%s does not respond: start it to read its backups", member))
 }

@@ -7,7 +7,7 @@ import (
 	"os"
 	"path/filepath"
 
-	"github.com/holdfastdb/holdfast/api"
+	"github.com/holdfastdb/holdfast/api/operator"
 	"github.com/holdfastdb/holdfast/session"
 	"github.com/holdfastdb/holdfast/storage"
 	"github.com/holdfastdb/holdfast/storage/durable"
@@ -30,35 +30,35 @@ type Transfers struct {
 // RestoreFunc restores an archive, as admin.Admin.Restore does.
 type RestoreFunc func(ctx context.Context, archive io.ReadSeeker, sessions string) (session.RestoreOutcome, error)
 
-// NewTransfers returns the implementation of api.Archives. It estimates the size of an archive from the table's statistics.
+// NewTransfers returns the implementation of operator.Archives. It estimates the size of an archive from the table's statistics.
 func NewTransfers(cfg Config, restore RestoreFunc, table func() storage.Stats) *Transfers {
 	return &Transfers{cfg: cfg, restore: restore, table: table, slots: make(chan struct{}, maxArchives), restores: make(chan struct{}, 1)}
 }
 
-// Save implements api.Archives.
-func (a *Transfers) Save(ctx context.Context) (api.Archive, error) {
+// Save implements operator.Archives.
+func (a *Transfers) Save(ctx context.Context) (operator.Archive, error) {
 	select {
 	case a.slots <- struct{}{}:
 	default:
-		return api.Archive{}, session.ErrOverloaded.With("this node is already writing or sending %d backups: try again later, or use another node", maxArchives)
+		return operator.Archive{}, session.ErrOverloaded.With("this node is already writing or sending %d backups: try again later, or use another node", maxArchives)
 	}
 	file, err := durable.TempFile(a.spool())
 	if err != nil {
 		<-a.slots
-		return api.Archive{}, err
+		return operator.Archive{}, err
 	}
 	kept := archiveFile{file, a.slots}
 	if err := a.room(filepath.Dir(file.Name())); err != nil {
-		return api.Archive{}, errors.Join(err, kept.Close())
+		return operator.Archive{}, errors.Join(err, kept.Close())
 	}
 	at, size, err := writeArchive(ctx, file, &spaceLimitedWriter{to: file, dir: filepath.Dir(file.Name()), keepFree: a.cfg.KeepFree}, a.cfg.Save)
 	if err != nil {
-		return api.Archive{}, errors.Join(err, kept.Close())
+		return operator.Archive{}, errors.Join(err, kept.Close())
 	}
-	return api.Archive{ReadCloser: kept, Size: size, Name: archiveName(at), Index: at}, nil
+	return operator.Archive{ReadCloser: kept, Size: size, Name: archiveName(at), Index: at}, nil
 }
 
-// Restore implements api.Archives.
+// Restore implements operator.Archives.
 func (a *Transfers) Restore(ctx context.Context, archive io.Reader, sessions string) (session.RestoreOutcome, error) {
 	select {
 	case a.restores <- struct{}{}:

@@ -7,7 +7,7 @@ import (
 	"net/http"
 	"slices"
 
-	"github.com/holdfastdb/holdfast/api"
+	"github.com/holdfastdb/holdfast/api/operator"
 	"github.com/holdfastdb/holdfast/cmd/internal/health"
 	"github.com/holdfastdb/holdfast/cmd/internal/output"
 	"github.com/holdfastdb/holdfast/session"
@@ -21,7 +21,7 @@ func (d *Doctor) ExamineKeys(ctx context.Context) []health.Finding {
 	ctx, cancel := context.WithTimeout(ctx, doctorTimeout)
 	defer cancel()
 	var list struct {
-		Keys []api.ListedKey `json:"keys"`
+		Keys []operator.ListedKey `json:"keys"`
 	}
 	_ = d.Ask(ctx, http.MethodGet, "/cluster/keys/", &list) // other checks report nodes that do not answer
 	return PlainKeys(list.Keys)
@@ -29,7 +29,7 @@ func (d *Doctor) ExamineKeys(ctx context.Context) []health.Finding {
 
 // PlainKeys warns if there are both tenant keys and service keys that reach all sessions. That's no failure, because a backend
 // may be meant to serve all tenants.
-func PlainKeys(keys []api.ListedKey) []health.Finding {
+func PlainKeys(keys []operator.ListedKey) []health.Finding {
 	var plain []string
 	tenant := ""
 	for _, key := range keys {

@@ -8,7 +8,7 @@ import (
 	"net/url"
 	"strings"
 
-	"github.com/holdfastdb/holdfast/api"
+	"github.com/holdfastdb/holdfast/api/operator"
 	"github.com/holdfastdb/holdfast/cluster/clusterstatus"
 	"github.com/holdfastdb/holdfast/cmd/internal/output"
 	"github.com/holdfastdb/holdfast/cmd/internal/remote"
@@ -26,12 +26,12 @@ type Change struct {
 }
 
 // MemberChange returns a change of one member. The last two arguments are messages, in which %s stands for the member's id.
-func MemberChange(action api.Action, node, will, did string) Change {
+func MemberChange(action operator.Action, node, will, did string) Change {
 	c := Change{
 		Node: node, Method: http.MethodPost, Path: "/cluster/nodes/" + url.PathEscape(node) + "/" + string(action),
 		Will: fmt.Sprintf(will, node), Did: fmt.Sprintf(did, node),
 	}
-	if action == api.ActionRemove {
+	if action == operator.ActionRemove {
 		c.Method, c.Path = http.MethodDelete, "/cluster/nodes/"+url.PathEscape(node)
 	}
 	return c
@@ -57,7 +57,7 @@ func (c Change) Run(ctx context.Context, r *remote.Remote, console output.Consol
 	if c.Force {
 		query.Set("force", "true")
 	}
-	var effect api.MembershipEffect
+	var effect operator.MembershipEffect
 	if c.DryRun || c.Confirm != nil || r.Output == output.Table {
 		query.Set("dry_run", "true")
 		if err := c.send(ctx, r, query, &effect); err != nil {
@@ -94,7 +94,7 @@ func (c Change) Run(ctx context.Context, r *remote.Remote, console output.Consol
 }
 
 // send sends the request. If there is no such member, its error names the members.
-func (c Change) send(ctx context.Context, r *remote.Remote, query url.Values, effect *api.MembershipEffect) error {
+func (c Change) send(ctx context.Context, r *remote.Remote, query url.Values, effect *operator.MembershipEffect) error {
 	err := r.Send(ctx, c.Method, c.Path+"?"+query.Encode(), c.Body, effect)
 	if refused, answered := errors.AsType[*remote.Refusal](err); answered && refused.Status == http.StatusNotFound {
 		if status, unknown := Status(ctx, r); unknown == nil {
@@ -114,7 +114,7 @@ func errNoMember(name string, status clusterstatus.Status) error {
 }
 
 // tolerance describes how a change affects the number of voters and the number of nodes that the cluster can lose.
-func tolerance(e api.MembershipEffect) string {
+func tolerance(e operator.MembershipEffect) string {
 	return fmt.Sprintf("%s before, %s after; %s", voters(e.VotersBefore), voters(e.Voters), survives(e.FailureToleranceBefore, e.FailureTolerance))
 }
 

@@ -10,7 +10,7 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/holdfastdb/holdfast/api"
+	"github.com/holdfastdb/holdfast/api/operator"
 	"github.com/holdfastdb/holdfast/cmd/internal/output"
 	"github.com/holdfastdb/holdfast/cmd/internal/remote"
 )
@@ -47,7 +47,7 @@ func TestAMemberIsRemovedAfterThePlanWasConfirmed(t *testing.T) {
 		var fake fakeCluster
 		node := httptest.NewServer(&fake)
 		var said strings.Builder
-		change := MemberChange(api.ActionRemove, c.node, "removes %s", "%s was removed")
+		change := MemberChange(operator.ActionRemove, c.node, "removes %s", "%s was removed")
 		change.Confirm = func(context.Context) error {
 			if !strings.Contains(said.String(), c.says) {
 				t.Errorf("%s %s: asked after %q", c.node, c.format, &said)

@@ -10,7 +10,7 @@ import (
 	"strings"
 	"time"
 
-	"github.com/holdfastdb/holdfast/api"
+	"github.com/holdfastdb/holdfast/api/operator"
 	"github.com/holdfastdb/holdfast/cluster"
 	"github.com/holdfastdb/holdfast/cluster/clusterstatus"
 	"github.com/holdfastdb/holdfast/cmd/internal/lifecycle"
@@ -110,10 +110,10 @@ func planMove(s clusterstatus.Status, zone string) ([]Change, error) {
 		zones[m.Zone] = true
 		switch {
 		case m.Zone != zone && m.Voter:
-			demote = append(demote, MemberChange(api.ActionDemote, m.ID, "demotes %s", "%s is a non-voter"))
+			demote = append(demote, MemberChange(operator.ActionDemote, m.ID, "demotes %s", "%s is a non-voter"))
 		case m.Zone != zone || m.Role == cluster.RoleReader:
 		case !m.Voter:
-			promote = append(promote, MemberChange(api.ActionPromote, m.ID, "promotes %s", "%s is a voter"))
+			promote = append(promote, MemberChange(operator.ActionPromote, m.ID, "promotes %s", "%s is a voter"))
 			fallthrough
 		default:
 			if successor == "" || m.ID == s.Leader {

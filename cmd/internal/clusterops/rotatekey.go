@@ -11,7 +11,7 @@ import (
 	"strings"
 	"time"
 
-	"github.com/holdfastdb/holdfast/api"
+	"github.com/holdfastdb/holdfast/api/operator"
 	"github.com/holdfastdb/holdfast/cluster/clusterstatus"
 	"github.com/holdfastdb/holdfast/cmd/internal/health"
 	"github.com/holdfastdb/holdfast/cmd/internal/lifecycle"
@@ -52,10 +52,10 @@ type keyRotation struct {
 
 // rotated is the JSON output of a rotation.
 type rotated struct {
-	Key      string        `json:"key"`
-	Finished bool          `json:"finished"`
-	Steps    []api.KeyStep `json:"steps"`          // the last answer to each step
-	Left     string        `json:"left,omitempty"` // why the rotation is not finished
+	Key      string             `json:"key"`
+	Finished bool               `json:"finished"`
+	Steps    []operator.KeyStep `json:"steps"`          // the last answer to each step
+	Left     string             `json:"left,omitempty"` // why the rotation is not finished
 }
 
 // keySteps lists the steps of a rotation in order. The field "result" says what every node does after the step, for the
@@ -100,7 +100,7 @@ func (k *keyRotation) begun(ctx context.Context) (bool, error) {
 	if health.Differ(status, "cluster-key") {
 		return true, nil
 	}
-	k.done.Finished, k.done.Steps = true, []api.KeyStep{}
+	k.done.Finished, k.done.Steps = true, []operator.KeyStep{}
 	for _, m := range status.Members {
 		if len(m.ClusterKeys) > 0 {
 			k.done.Key = m.ClusterKeys[0]
@@ -117,7 +117,7 @@ func (k *keyRotation) begun(ctx context.Context) (bool, error) {
 func (k *keyRotation) make(ctx context.Context, step, result string) error {
 	at := len(k.done.Steps)
 	for {
-		var made api.KeyStep
+		var made operator.KeyStep
 		err := k.remote.Send(ctx, http.MethodPost, "/cluster/key/"+step, nil, &made)
 		if err == nil {
 			k.done.Key, k.done.Steps = made.Key, append(k.done.Steps[:at], made)
@@ -151,7 +151,7 @@ func (k *keyRotation) say(format string, args ...any) {
 	}
 }
 
-func missingNodes(missing []api.KeyMissing) error {
+func missingNodes(missing []operator.KeyMissing) error {
 	var texts []string
 	for _, m := range missing {
 		texts = append(texts, output.Printable(m.ID+" "+m.Reason))

@@ -4,9 +4,9 @@ import (
 	"context"
 	"time"
 
-	"github.com/holdfastdb/holdfast/api"
 	"github.com/holdfastdb/holdfast/api/auth"
 	"github.com/holdfastdb/holdfast/api/documents"
+	"github.com/holdfastdb/holdfast/api/operator"
 	"github.com/holdfastdb/holdfast/cmd/internal/lifecycle"
 	"github.com/holdfastdb/holdfast/cmd/internal/peers"
 	"github.com/holdfastdb/holdfast/fsm/format"
@@ -131,19 +131,19 @@ func (m *Member) storeKeyUseOnce(ctx context.Context) error {
 
 // Handle lets members ask this node for the keys in its keys file.
 func (c *Credentials) Handle(mux *peers.Mux) {
-	peers.Handle(mux, peers.Keys, func(context.Context, peers.Nothing) ([]api.ListedKey, error) {
-		keys := []api.ListedKey{}
+	peers.Handle(mux, peers.Keys, func(context.Context, peers.Nothing) ([]operator.ListedKey, error) {
+		keys := []operator.ListedKey{}
 		for _, k := range c.Keys.File() {
-			keys = append(keys, api.ListKey(k))
+			keys = append(keys, operator.ListKey(k))
 		}
 		return keys, nil
 	})
 }
 
 // KeyFiles asks all members for the keys in their files.
-func KeyFiles(ctx context.Context, cluster peers.Cluster) (files []api.KeyFile) {
-	for _, a := range peers.AskAll[[]api.ListedKey](ctx, cluster, peers.Keys) {
-		files = append(files, api.KeyFile{Node: a.Member, Keys: a.Value, Silent: a.Err != nil})
+func KeyFiles(ctx context.Context, cluster peers.Cluster) (files []operator.KeyFile) {
+	for _, a := range peers.AskAll[[]operator.ListedKey](ctx, cluster, peers.Keys) {
+		files = append(files, operator.KeyFile{Node: a.Member, Keys: a.Value, Silent: a.Err != nil})
 	}
 	return files
 }

@@ -5,6 +5,7 @@ import (
 	"errors"
 
 	"github.com/holdfastdb/holdfast/api"
+	"github.com/holdfastdb/holdfast/api/operator"
 	"github.com/holdfastdb/holdfast/cluster"
 	"github.com/holdfastdb/holdfast/cluster/clusterstatus"
 	"github.com/holdfastdb/holdfast/cluster/pki"
@@ -45,13 +46,13 @@ func (v clusterView) Status(ctx context.Context) (clusterstatus.Status, error) {
 	return status, fsm.AsSession(err)
 }
 
-func (v clusterView) Change(ctx context.Context, c api.MembershipChange) (api.MembershipEffect, error) {
+func (v clusterView) Change(ctx context.Context, c operator.MembershipChange) (operator.MembershipEffect, error) {
 	verb := cluster.Verb(c.Action)
-	if c.Action == api.ActionTransfer {
+	if c.Action == operator.ActionTransfer {
 		verb = cluster.VerbTransfer
 	}
 	e, err := v.node.Change(ctx, cluster.Change{Verb: verb, ID: c.Node, Force: c.Force, DryRun: c.DryRun})
-	return api.MembershipEffect{
+	return operator.MembershipEffect{
 		Action: c.Action, Node: e.ID, Changed: e.Changed, Leader: e.Leader, VotersBefore: e.VotersBefore, Voters: e.Voters,
 		FailureToleranceBefore: e.ToleranceBefore, FailureTolerance: e.Tolerance,
 	}, refusedChange(err)
@@ -70,25 +71,25 @@ func refusedChange(err error) error {
 }
 
 // RotateKey implements api.Cluster: it performs one step of a cluster key rotation.
-func (v clusterView) RotateKey(ctx context.Context, step, key string) (api.KeyStep, error) {
+func (v clusterView) RotateKey(ctx context.Context, step, key string) (operator.KeyStep, error) {
 	var given *pki.Key
 	if key != "" {
 		keys, err := pki.ParseKeys(key)
 		if err != nil || len(keys) != 1 {
-			return api.KeyStep{}, session.ErrInvalidRequest.With("key must be one cluster key of %d hex digits", 2*pki.KeyBytes)
+			return operator.KeyStep{}, session.ErrInvalidRequest.With("key must be one cluster key of %d hex digits", 2*pki.KeyBytes)
 		}
 		given = &keys[0]
 	}
 	made, err := v.node.RotateKey(ctx, step, given)
 	if errors.Is(err, cluster.ErrImpossible) {
-		return api.KeyStep{}, session.ErrChangeRefused.With("%v", err)
+		return operator.KeyStep{}, session.ErrChangeRefused.With("%v", err)
 	}
 	if err != nil {
-		return api.KeyStep{}, fsm.AsSession(err)
+		return operator.KeyStep{}, fsm.AsSession(err)
 	}
-	answer := api.KeyStep{Step: made.Step, Key: made.Key, Done: made.Done, Missing: make([]api.KeyMissing, 0, len(made.Missing))}
+	answer := operator.KeyStep{Step: made.Step, Key: made.Key, Done: made.Done, Missing: make([]operator.KeyMissing, 0, len(made.Missing))}
 	for _, m := range made.Missing {
-		answer.Missing = append(answer.Missing, api.KeyMissing{ID: m.ID, Reason: m.Reason})
+		answer.Missing = append(answer.Missing, operator.KeyMissing{ID: m.ID, Reason: m.Reason})
 	}
 	return answer, nil
 }

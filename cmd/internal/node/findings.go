@@ -6,7 +6,7 @@ import (
 	"slices"
 	"time"
 
-	"github.com/holdfastdb/holdfast/api"
+	"github.com/holdfastdb/holdfast/api/operator"
 	"github.com/holdfastdb/holdfast/api/webhooks"
 	"github.com/holdfastdb/holdfast/cluster/clusterstatus"
 	"github.com/holdfastdb/holdfast/cmd/internal/health"
@@ -16,12 +16,12 @@ import (
 // webhooksTimeout is how long the list of webhooks may take. It needs the leader.
 const webhooksTimeout = time.Second
 
-// findings implements api.FindingsFunc: it checks the cluster as this node sees it. Without a leader, the findings have nothing
+// findings implements operator.FindingsFunc: it checks the cluster as this node sees it. Without a leader, the findings have nothing
 // about webhooks.
-func (s *Server) findings(ctx context.Context) (api.Findings, error) {
+func (s *Server) findings(ctx context.Context) (operator.Findings, error) {
 	status, err := s.node.Status(ctx)
 	if err != nil {
-		return api.Findings{}, fsm.AsSession(err)
+		return operator.Findings{}, fsm.AsSession(err)
 	}
 	if answer, ok := leaving(status, s.cfg.NodeID); ok {
 		return answer, nil
@@ -33,16 +33,16 @@ func (s *Server) findings(ctx context.Context) (api.Findings, error) {
 		hooks, _ = s.webhooks.Load().List(ctx) // an error means that the leader does not answer, which other findings report
 	}
 	found := health.Report(status, hooks, time.Now())
-	return api.Findings{Level: health.Worst(found), Summary: health.Summary(status, found), Findings: found}, nil
+	return operator.Findings{Level: health.Worst(found), Summary: health.Summary(status, found), Findings: found}, nil
 }
 
 // leaving returns the findings of a node that is draining and has left the others. It knows no leader, which says nothing about
 // the cluster.
-func leaving(status clusterstatus.Status, id string) (answer api.Findings, ok bool) {
+func leaving(status clusterstatus.Status, id string) (answer operator.Findings, ok bool) {
 	ok = status.Leader == "" && slices.ContainsFunc(status.Members, func(m clusterstatus.Member) bool {
 		return m.ID == id && m.State == clusterstatus.StateDraining
 	})
-	return api.Findings{
+	return operator.Findings{
 		Level: health.Warn, Findings: []health.Finding{},
 		Summary: fmt.Sprintf("%s is draining and stops soon. Open the console of another node.", id),
 	}, ok

@@ -12,6 +12,7 @@ import (
 
 	"github.com/holdfastdb/holdfast/api"
 	"github.com/holdfastdb/holdfast/api/figures"
+	"github.com/holdfastdb/holdfast/api/operator"
 	"github.com/holdfastdb/holdfast/api/redis"
 	"github.com/holdfastdb/holdfast/api/tokens"
 	"github.com/holdfastdb/holdfast/api/webhooks"
@@ -268,7 +269,7 @@ func (s *Server) openAPI() error {
 	cfg.MetricsHandler = promhttp.HandlerFor(s.registry, promhttp.HandlerOpts{})
 	cfg.Archives, cfg.Tokens, cfg.Webhooks = backup.NewTransfers(s.backups(), s.features.Admin.Restore, s.table.Stats), s.tokens, s.webhooks.Load()
 	cfg.StoredKeys, cfg.RequestSecrets = s.features.Admin, s.node.RequestSecrets
-	cfg.KeyFiles = func(ctx context.Context) []api.KeyFile { return credentials.KeyFiles(ctx, s.node) }
+	cfg.KeyFiles = func(ctx context.Context) []operator.KeyFile { return credentials.KeyFiles(ctx, s.node) }
 	s.openObserver()
 	cfg.Requests, cfg.Figures, cfg.Timeline = s.requests, s.figures, s.timeline
 	cfg.StoredArchives, cfg.Findings = backup.Stored{Cluster: s.node, NodeID: s.cfg.NodeID}, s.findings

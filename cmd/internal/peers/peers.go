@@ -20,11 +20,11 @@ type Topic string
 
 // All topics, with their questions and answers.
 const (
-	Archives    Topic = "archives"     // nothing; answers api.ArchivingNode with its archives
-	Archive     Topic = "archive"      // the name of an archive; answers api.ArchiveContents
+	Archives    Topic = "archives"     // nothing; answers operator.ArchivingNode with its archives
+	Archive     Topic = "archive"      // the name of an archive; answers operator.ArchiveContents
 	ArchivePart Topic = "archive-part" // the name of an archive and an offset; answers the size of the file and some of its bytes
 	ArchiveNow  Topic = "archive-now"  // nothing; answers nothing, once an archive has begun
-	Keys        Topic = "keys"         // nothing; answers []api.ListedKey, the keys in the keys file
+	Keys        Topic = "keys"         // nothing; answers []operator.ListedKey, the keys in the keys file
 	RedisPort   Topic = "redis-port"   // the Redis port of the node that asks; answers that of the member
 	Figures     Topic = "figures"      // nothing; answers []figures.Point, the oldest first, or nothing without a console
 )

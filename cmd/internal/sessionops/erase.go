@@ -8,7 +8,7 @@ import (
 	"io"
 	"net/http"
 
-	"github.com/holdfastdb/holdfast/api"
+	"github.com/holdfastdb/holdfast/api/operator"
 	"github.com/holdfastdb/holdfast/cmd/internal/output"
 	"github.com/holdfastdb/holdfast/cmd/internal/remote"
 	"github.com/holdfastdb/holdfast/cmd/internal/settings"
@@ -83,7 +83,7 @@ Redis values and items without an owner aren't linked to a user, so delete them 
 `
 
 // send asks a node to erase a user. It leaves out the limits that aren't set, because earlier releases reject them.
-func (e *EraseUser) send(ctx context.Context, query, user string) (erased api.Erased, err error) {
+func (e *EraseUser) send(ctx context.Context, query, user string) (erased operator.Erased, err error) {
 	err = e.Send(ctx, http.MethodPost, "/cluster/users/erase/"+query, struct {
 		User       string   `json:"user_id"`
 		Owners     []string `json:"owners"`
@@ -93,10 +93,12 @@ func (e *EraseUser) send(ctx context.Context, query, user string) (erased api.Er
 	return erased, err
 }
 
-func isEmpty(e *api.Erased) bool { return e.Done && e.Sessions+e.Items+e.Events+e.Impersonations == 0 }
+func isEmpty(e *operator.Erased) bool {
+	return e.Done && e.Sessions+e.Items+e.Events+e.Impersonations == 0
+}
 
 // preview returns what would be erased. If that's nothing and another user or tenant may have been meant, it returns an error.
-func (e *EraseUser) preview(ctx context.Context, user string) (api.Erased, error) {
+func (e *EraseUser) preview(ctx context.Context, user string) (operator.Erased, error) {
 	like := func(id string) ([]string, error) {
 		if id != user { // the search for users misses those who only own items
 			if found, err := e.send(ctx, "?dry_run", id); err != nil || !isEmpty(&found) {
@@ -130,7 +132,7 @@ func (e *EraseUser) eraseOne(ctx context.Context, c output.Console, user string)
 			return false, err
 		}
 	}
-	var total api.Erased
+	var total operator.Erased
 	for !total.Done {
 		part, err := e.send(ctx, "", user)
 		if err != nil {
@@ -145,18 +147,18 @@ func (e *EraseUser) eraseOne(ctx context.Context, c output.Console, user string)
 	return !isEmpty(&found), errors.Join(e.report(c, "erased", user, &found), stillAccepting(found.Missing))
 }
 
-func (e *EraseUser) report(c output.Console, verb, user string, counts *api.Erased) error {
+func (e *EraseUser) report(c output.Console, verb, user string, counts *operator.Erased) error {
 	if e.Output == output.JSON {
 		return output.WriteJSON(c.Out, struct {
 			UserID string `json:"user_id"`
-			*api.Erased
+			*operator.Erased
 		}{user, counts})
 	}
 	describeErased(c.Out, verb, user, counts)
 	return nil
 }
 
-func describeErased(w io.Writer, verb, user string, counts *api.Erased) {
+func describeErased(w io.Writer, verb, user string, counts *operator.Erased) {
 	if len(counts.Untouched) > 0 {
 		fmt.Fprintf(w, "NOT covered: the items in %s. If they are this person's, name them in --namespaces\n", output.Listed(counts.Untouched))
 	}

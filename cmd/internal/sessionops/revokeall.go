@@ -8,7 +8,7 @@ import (
 	"net/http"
 	"slices"
 
-	"github.com/holdfastdb/holdfast/api"
+	"github.com/holdfastdb/holdfast/api/operator"
 	"github.com/holdfastdb/holdfast/cmd/internal/output"
 	"github.com/holdfastdb/holdfast/cmd/internal/remote"
 	"github.com/holdfastdb/holdfast/cmd/internal/settings"
@@ -53,7 +53,7 @@ const revokeAllPath = "/cluster/sessions/revoke-all/"
 
 // Run shows what would end and asks, unless --yes is set. Then it ends the sessions.
 func (a *RevokeAll) Run(ctx context.Context, c output.Console) error {
-	var result api.RevokedAll
+	var result operator.RevokedAll
 	if a.dryRun || !a.yes {
 		if err := a.Send(ctx, http.MethodPost, revokeAllPath+"?dry_run", a.request, &result); err != nil {
 			return err
@@ -69,14 +69,14 @@ func (a *RevokeAll) Run(ctx context.Context, c output.Console) error {
 			return err
 		}
 	}
-	result = api.RevokedAll{}
+	result = operator.RevokedAll{}
 	if err := a.Send(ctx, http.MethodPost, revokeAllPath, a.request, &result); err != nil {
 		return err
 	}
 	return errors.Join(a.report(ctx, c, &result, "revoked", "emptied"), stillAccepting(result.Missing))
 }
 
-func (a *RevokeAll) report(ctx context.Context, c output.Console, result *api.RevokedAll, revoked, emptied string) error {
+func (a *RevokeAll) report(ctx context.Context, c output.Console, result *operator.RevokedAll, revoked, emptied string) error {
 	if a.Output != output.JSON {
 		a.describe(c.Out, result, revoked, emptied)
 	} else if err := output.WriteJSON(c.Out, result); err != nil {
@@ -86,7 +86,7 @@ func (a *RevokeAll) report(ctx context.Context, c output.Console, result *api.Re
 }
 
 // checkTenant says so if nothing has matched. It returns an error if the tenant has no sessions, and that of a similar name has.
-func (a *RevokeAll) checkTenant(ctx context.Context, c output.Console, result *api.RevokedAll) error {
+func (a *RevokeAll) checkTenant(ctx context.Context, c output.Console, result *operator.RevokedAll) error {
 	switch {
 	case result.Revoked > 0 || !result.Exact:
 	case a.request.Tenant != "":
@@ -98,7 +98,7 @@ func (a *RevokeAll) checkTenant(ctx context.Context, c output.Console, result *a
 }
 
 // describe prints a result. The verbs say whether it has happened.
-func (a *RevokeAll) describe(w io.Writer, result *api.RevokedAll, revoked, emptied string) {
+func (a *RevokeAll) describe(w io.Writer, result *operator.RevokedAll, revoked, emptied string) {
 	if !result.Exact {
 		revoked += " at least"
 	}

@@ -1,4 +1,4 @@
-package api
+package operator
 
 import (
 	"context"
@@ -75,23 +75,23 @@ type ArchiveContents struct {
 	SHA256    string `json:"sha256"`
 }
 
-// forStoredArchives turns a function about stored archives into a handler.
-func (s *Server) forStoredArchives(handle func(a StoredArchives, c *request.Call) error) func(*request.Call) error {
+// ForStoredArchives turns a function about stored archives into a handler.
+func (s *Server) ForStoredArchives(handle func(a StoredArchives, c *request.Call) error) func(*request.Call) error {
 	return func(c *request.Call) error {
-		if s.cfg.StoredArchives == nil {
+		if s.StoredArchives == nil {
 			return errNoArchives
 		}
-		return handle(s.cfg.StoredArchives, c)
+		return handle(s.StoredArchives, c)
 	}
 }
 
-// listArchives answers GET /cluster/archives/.
-func listArchives(a StoredArchives, c *request.Call) error {
+// ListArchives answers GET /cluster/archives/.
+func ListArchives(a StoredArchives, c *request.Call) error {
 	return c.RespondResult(a.List(c.Ctx))
 }
 
-// beginArchive answers POST /cluster/archives/.
-func beginArchive(a StoredArchives, c *request.Call) error {
+// BeginArchive answers POST /cluster/archives/.
+func BeginArchive(a StoredArchives, c *request.Call) error {
 	node := ""
 	if err := c.ReadMembers(request.Members{"node": &node}); err != nil {
 		return err
@@ -103,9 +103,9 @@ func beginArchive(a StoredArchives, c *request.Call) error {
 	return c.RespondJSON(http.StatusAccepted, map[string]string{"node": node})
 }
 
-// archiveContents answers GET /cluster/archives/:node/:name/. Reading a large archive takes longer than other requests may,
+// InspectArchive answers GET /cluster/archives/:node/:name/. Reading a large archive takes longer than other requests may,
 // and ends if the client disconnects.
-func archiveContents(a StoredArchives, c *request.Call) error {
+func InspectArchive(a StoredArchives, c *request.Call) error {
 	node, err := c.Param("node")
 	if err != nil {
 		return err
@@ -131,8 +131,8 @@ func archiveContents(a StoredArchives, c *request.Call) error {
 	return c.RespondJSON(http.StatusOK, contents)
 }
 
-// downloadArchive answers GET /cluster/archives/:node/:name/file/.
-func downloadArchive(a StoredArchives, c *request.Call) error {
+// DownloadArchive answers GET /cluster/archives/:node/:name/file/.
+func DownloadArchive(a StoredArchives, c *request.Call) error {
 	node, err := c.Param("node")
 	if err != nil {
 		return err

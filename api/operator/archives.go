@@ -1,4 +1,4 @@
-package api
+package operator
 
 import (
 	"context"
@@ -50,12 +50,12 @@ const transferChunk = 256 << 10
 
 var errNoArchives = session.ErrNotFound.With("this server is not configured for backups")
 
-// saveSnapshot answers GET /cluster/snapshot.
-func (s *Server) saveSnapshot(c *request.Call) error {
-	if s.cfg.Archives == nil {
+// SaveSnapshot answers GET /cluster/snapshot.
+func (s *Server) SaveSnapshot(c *request.Call) error {
+	if s.Archives == nil {
 		return errNoArchives
 	}
-	return sendArchive(c, s.cfg.Archives.Save)
+	return sendArchive(c, s.Archives.Save)
 }
 
 // sendArchive sends the archive that a function opens.
@@ -106,10 +106,10 @@ func sendArchive(c *request.Call, open func(context.Context) (Archive, error)) e
 	panic(http.ErrAbortHandler)
 }
 
-// restoreSnapshot answers PUT /cluster/snapshot. Once the archive is uploaded, the restore continues even if the client
+// RestoreSnapshot answers PUT /cluster/snapshot. Once the archive is uploaded, the restore continues even if the client
 // disconnects, because a partial restore is useless. It stops if the caller's key is revoked.
-func (s *Server) restoreSnapshot(c *request.Call) error {
-	if s.cfg.Archives == nil {
+func (s *Server) RestoreSnapshot(c *request.Call) error {
+	if s.Archives == nil {
 		return errNoArchives
 	}
 	sessions, there, err := c.Query("sessions")
@@ -128,7 +128,7 @@ func (s *Server) restoreSnapshot(c *request.Call) error {
 	}
 	ctx, cancel := c.DetachedContext()
 	defer cancel()
-	done, err := s.cfg.Archives.Restore(ctx, &upload{body: c.Request.Body, control: control}, sessions)
+	done, err := s.Archives.Restore(ctx, &upload{body: c.Request.Body, control: control}, sessions)
 	if deadline := control.SetWriteDeadline(time.Now().Add(transferIdle)); err == nil {
 		err = deadline
 	}

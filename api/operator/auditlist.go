@@ -1,4 +1,4 @@
-package api
+package operator
 
 import (
 	"encoding/json"
@@ -35,8 +35,8 @@ type auditActor struct {
 	SessionID *string `json:"session_id"`
 }
 
-// listAudit answers GET /api/audit/.
-func (s *Server) listAudit(c *request.Call) (err error) {
+// ListAudit answers GET /api/audit/.
+func (s *Server) ListAudit(c *request.Call) (err error) {
 	var q session.ListAudit
 	if q.Consistency, err = c.Consistency(); err != nil {
 		return err
@@ -60,7 +60,7 @@ func (s *Server) listAudit(c *request.Call) (err error) {
 	if q.Limit, err = c.Limit(session.DefaultEventLimit, session.MaxEventLimit); err != nil {
 		return err
 	}
-	found, err := s.services.Admin.ListAudit(c.Ctx, q)
+	found, err := s.Admin.ListAudit(c.Ctx, q)
 	if err != nil {
 		return err
 	}

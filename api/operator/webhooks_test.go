@@ -1,4 +1,4 @@
-package api_test
+package operator_test
 
 import (
 	"net/http"
@@ -14,7 +14,7 @@ import (
 	"github.com/holdfastdb/holdfast/session"
 )
 
-func TestOperatorsManageWebhooks(t *testing.T) {
+func TestWebhooks_Lifecycle(t *testing.T) {
 	var received []string
 	receiver := httptest.NewServer(http.HandlerFunc(func(_ http.ResponseWriter, r *http.Request) {
 		received = append(received, r.Header.Get("Webhook-Id"))

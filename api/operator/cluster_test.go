@@ -1,4 +1,4 @@
-package api_test
+package operator_test
 
 import (
 	"context"
@@ -10,28 +10,29 @@ import (
 	"github.com/holdfastdb/holdfast/api"
 	"github.com/holdfastdb/holdfast/api/figures"
 	. "github.com/holdfastdb/holdfast/api/internal/apitest"
+	"github.com/holdfastdb/holdfast/api/operator"
 	"github.com/holdfastdb/holdfast/api/timeline"
 	"github.com/holdfastdb/holdfast/cluster/clusterstatus"
 	"github.com/holdfastdb/holdfast/session"
 )
 
-func TestOperatorsChangeTheMembership(t *testing.T) {
+func TestMembership_Changes(t *testing.T) {
 	n := NewNode(t, nil)
-	operator := Bearer(n.Operator)
+	asOperator := Bearer(n.Operator)
 	for _, c := range []struct {
 		method, path string
 		body         string
-		want         api.MembershipChange
+		want         operator.MembershipChange
 	}{
-		{"POST", "/cluster/nodes/n4/promote", "", api.MembershipChange{Action: api.ActionPromote, Node: "n4"}},
-		{"POST", "/cluster/nodes/n4/demote/?dry_run=true", "", api.MembershipChange{Action: api.ActionDemote, Node: "n4", DryRun: true}},
-		{"POST", "/cluster/nodes/n4/demote/?dry-run=true", "", api.MembershipChange{Action: api.ActionDemote, Node: "n4", DryRun: true}},
-		{"POST", "/cluster/nodes/n4/drain/?force", "", api.MembershipChange{Action: api.ActionDrain, Node: "n4", Force: true}},
-		{"DELETE", "/cluster/nodes/n4?force=true", "", api.MembershipChange{Action: api.ActionRemove, Node: "n4", Force: true}},
-		{"POST", "/cluster/transfer-leadership", "", api.MembershipChange{Action: api.ActionTransfer}},
-		{"POST", "/cluster/transfer-leadership/", `{"to":"n2"}`, api.MembershipChange{Action: api.ActionTransfer, Node: "n2"}},
+		{"POST", "/cluster/nodes/n4/promote", "", operator.MembershipChange{Action: operator.ActionPromote, Node: "n4"}},
+		{"POST", "/cluster/nodes/n4/demote/?dry_run=true", "", operator.MembershipChange{Action: operator.ActionDemote, Node: "n4", DryRun: true}},
+		{"POST", "/cluster/nodes/n4/demote/?dry-run=true", "", operator.MembershipChange{Action: operator.ActionDemote, Node: "n4", DryRun: true}},
+		{"POST", "/cluster/nodes/n4/drain/?force", "", operator.MembershipChange{Action: operator.ActionDrain, Node: "n4", Force: true}},
+		{"DELETE", "/cluster/nodes/n4?force=true", "", operator.MembershipChange{Action: operator.ActionRemove, Node: "n4", Force: true}},
+		{"POST", "/cluster/transfer-leadership", "", operator.MembershipChange{Action: operator.ActionTransfer}},
+		{"POST", "/cluster/transfer-leadership/", `{"to":"n2"}`, operator.MembershipChange{Action: operator.ActionTransfer, Node: "n2"}},
 	} {
-		a := n.Do(c.method, c.path, c.body, operator).Want(200)
+		a := n.Do(c.method, c.path, c.body, asOperator).Want(200)
 		if n.Cluster.LastChange != c.want {
 			t.Errorf("%s %s asked for %+v, want %+v", c.method, c.path, n.Cluster.LastChange, c.want)
 		}
@@ -39,20 +40,20 @@ func TestOperatorsChangeTheMembership(t *testing.T) {
 			t.Errorf("%s %s answers %s", c.method, c.path, a.Text("action"))
 		}
 	}
-	n.Do("POST", "/cluster/nodes/n4/promote?force=perhaps", "", operator).WantCode(400, "invalid_request")
-	n.Do("POST", "/cluster/transfer-leadership", `{"from":"n2"}`, operator).WantCode(400, "invalid_request")
-	n.Do("POST", "/cluster/transfer-leadership", `{"to":7}`, operator).WantCode(400, "invalid_request")
+	n.Do("POST", "/cluster/nodes/n4/promote?force=perhaps", "", asOperator).WantCode(400, "invalid_request")
+	n.Do("POST", "/cluster/transfer-leadership", `{"from":"n2"}`, asOperator).WantCode(400, "invalid_request")
+	n.Do("POST", "/cluster/transfer-leadership", `{"to":7}`, asOperator).WantCode(400, "invalid_request")
 	for code, refusal := range map[string]*session.Error{
 		"quorum_at_risk": session.ErrQuorumAtRisk, "change_refused": session.ErrChangeRefused,
 	} {
 		n.Cluster.Refuse = refusal
-		n.Do("DELETE", "/cluster/nodes/n4", "", operator).WantCode(409, code)
+		n.Do("DELETE", "/cluster/nodes/n4", "", asOperator).WantCode(409, code)
 	}
 	n.Cluster.Refuse = session.ErrNotFound
-	n.Do("DELETE", "/cluster/nodes/n9", "", operator).WantCode(404, "not_found")
+	n.Do("DELETE", "/cluster/nodes/n9", "", asOperator).WantCode(404, "not_found")
 }
 
-func TestOperatorsTakeTheStepsOfAKeyRotation(t *testing.T) {
+func TestRotateKey_Steps(t *testing.T) {
 	n := NewNode(t, nil)
 	key := strings.Repeat("5e", 32)
 	for _, step := range []string{"install", "use", "remove"} {
@@ -83,11 +84,11 @@ func TestOperatorsTakeTheStepsOfAKeyRotation(t *testing.T) {
 	}
 }
 
-func TestOperatorsSeeWhatIsWrongWithTheCluster(t *testing.T) {
+func TestFindings_ForOperators(t *testing.T) {
 	var fail error
 	n := NewNode(t, func(c *api.Config) {
-		c.Findings = func(context.Context) (api.Findings, error) {
-			return api.Findings{Level: clusterstatus.Warn, Summary: "n2 is down.", Findings: []clusterstatus.Finding{
+		c.Findings = func(context.Context) (operator.Findings, error) {
+			return operator.Findings{Level: clusterstatus.Warn, Summary: "n2 is down.", Findings: []clusterstatus.Finding{
 				{Level: clusterstatus.Warn, Subject: "member", Text: "n2 is down", Remedy: "start it", Steps: []string{"systemctl start holdfast"}},
 				{Level: clusterstatus.OK, Subject: "disk", Text: "all have space"},
 			}}, fail
@@ -108,7 +109,7 @@ func operatorGets(n *Node, t *testing.T, path string, status int) Response {
 	return n.Do("GET", path, "", Bearer(n.Operator)).Want(status)
 }
 
-func TestTheTimelineIsListedForOperators(t *testing.T) {
+func TestTimeline_ForOperators(t *testing.T) {
 	// Later releases must read this document.
 	const stored = `{"since":1772366400000,"state":{"cluster":"c1","term":3,"members":{"n1":{"voter":true}}},"events":[` +
 		`{"at":1772366400000,"kind":"start","node":"n1","cause":"formed"},` +
@@ -145,7 +146,7 @@ func TestTheTimelineIsListedForOperators(t *testing.T) {
 	NewNode(t, nil).Do("GET", "/cluster/timeline/", "").Want(401)
 }
 
-func TestTheFiguresCountRequestsOfApplications(t *testing.T) {
+func TestFigures_CountOnlyApplications(t *testing.T) {
 	history, requests := new(figures.History), new(figures.Requests)
 	n := NewNode(t, func(c *api.Config) { c.Figures, c.Requests = history, requests })
 	at := time.UnixMilli(1_772_366_400_000)

@@ -1,4 +1,4 @@
-package api_test
+package operator_test
 
 import (
 	"fmt"
@@ -9,10 +9,11 @@ import (
 
 	"github.com/holdfastdb/holdfast/api"
 	. "github.com/holdfastdb/holdfast/api/internal/apitest"
+	"github.com/holdfastdb/holdfast/api/operator"
 	"github.com/holdfastdb/holdfast/session"
 )
 
-func TestEveryUseOfAnOperatorKeyIsInTheAuditLog(t *testing.T) {
+func TestAuditLog_HasEveryOperatorRequest(t *testing.T) {
 	n := NewNode(t, func(c *api.Config) { c.AccessLog = api.AccessLogErrors })
 	n.Do("GET", "/cluster/status/", "", Bearer(n.Operator)).Want(200)
 	n.Do("GET", "/api/stats/", "", Bearer(n.Operator)).Want(200)
@@ -32,7 +33,7 @@ func TestEveryUseOfAnOperatorKeyIsInTheAuditLog(t *testing.T) {
 	}
 }
 
-func TestTheReasonOfAnImpersonationIsRecordedHoweverItIsWritten(t *testing.T) {
+func TestAudit_ReasonInAnySpelling(t *testing.T) {
 	n := NewNode(t, nil)
 	staff, _ := n.Login(`{"user_id":"agent"}`)
 	long, quotes := strings.Repeat("a", session.MaxReasonBytes), strings.Repeat(`\"`, session.MaxReasonBytes)
@@ -48,7 +49,7 @@ func TestTheReasonOfAnImpersonationIsRecordedHoweverItIsWritten(t *testing.T) {
 	}
 }
 
-func TestManyChangedKeysAreRecordedInPart(t *testing.T) {
+func TestAudit_ManyChangedKeysAreCut(t *testing.T) {
 	n := NewNode(t, nil)
 	_, id := n.Login(`{"user_id":"alice"}`)
 	var members []string
@@ -61,7 +62,7 @@ func TestManyChangedKeysAreRecordedInPart(t *testing.T) {
 	}
 }
 
-func TestRefusedImpersonationsDoNotFillTheAuditTrail(t *testing.T) {
+func TestAudit_RejectedImpersonationsAreLimited(t *testing.T) {
 	n := NewNode(t, nil)
 	staff, _ := n.Login(`{"user_id":"agent"}`)
 	ended, _ := n.Login(`{"user_id":"agent"}`)
@@ -73,18 +74,18 @@ func TestRefusedImpersonationsDoNotFillTheAuditTrail(t *testing.T) {
 	Same(t, []string{`web() session.impersonate u1 {"reason":"r"} session_invalid`}, n.Entries())
 }
 
-func TestNothingIsChangedWhileThePersonIsUnknown(t *testing.T) {
+func TestAudit_UnknownPersonBlocksChange(t *testing.T) {
 	n := NewNode(t, nil)
 	admin, _ := n.Login(`{"user_id":"admin"}`)
 	n.Sessions.Fail = session.ErrNoLeader
 	n.Do("DELETE", "/cluster/nodes/n4/", "", Bearer(n.Operator), Beside(admin)).WantCode(503, "no_leader")
 	n.Do("POST", "/api/sessions/impersonate/", `{"user_id":"u1","reason":"r"}`, Bearer(n.Service), Beside(admin)).WantCode(503, "no_leader")
-	if got := n.Entries(); got != nil || n.Cluster.LastChange != (api.MembershipChange{}) {
+	if got := n.Entries(); got != nil || n.Cluster.LastChange != (operator.MembershipChange{}) {
 		t.Errorf("recorded %q and changed %+v", got, n.Cluster.LastChange)
 	}
 }
 
-func TestEveryAdministrativeChangeIsInTheAuditTrail(t *testing.T) {
+func TestAudit_HasEveryChange(t *testing.T) {
 	n := NewNode(t, nil)
 	alice, id := n.Login(`{"user_id":"alice"}`)
 	_, phone := n.Login(`{"user_id":"alice"}`)
@@ -117,7 +118,7 @@ func TestEveryAdministrativeChangeIsInTheAuditTrail(t *testing.T) {
 	}
 }
 
-func TestAnAuditEntryNamesThePersonWhoseSessionWasSent(t *testing.T) {
+func TestAudit_NamesThePerson(t *testing.T) {
 	n := NewNode(t, nil)
 	admin, id := n.Login(`{"user_id":"admin"}`)
 	n.Do("POST", "/cluster/nodes/n4/drain/", "", Bearer(n.Operator), Beside(admin)).Want(200)
@@ -125,7 +126,7 @@ func TestAnAuditEntryNamesThePersonWhoseSessionWasSent(t *testing.T) {
 	Same(t, []string{"ops(admin) node.drain n4", "ops(admin) session.end " + id}, n.Entries())
 }
 
-func TestServiceKeysAppearInTheAuditTrailOnlyWhenTheyAreRefused(t *testing.T) {
+func TestAudit_ServiceKeysOnlyIfRejected(t *testing.T) {
 	n := NewNode(t, nil)
 	_, id := n.Login(`{"user_id":"alice"}`)
 	n.Do("DELETE", "/api/sessions/by-id/"+id+"/", "", Bearer(n.Service)).Want(204)
@@ -144,7 +145,7 @@ func TestServiceKeysAppearInTheAuditTrailOnlyWhenTheyAreRefused(t *testing.T) {
 	}
 }
 
-func TestNothingIsChangedThatCannotBeRecorded(t *testing.T) {
+func TestAudit_FailureBlocksChange(t *testing.T) {
 	n := NewNode(t, nil)
 	for _, c := range []struct {
 		fault  *session.Error
@@ -153,7 +154,7 @@ func TestNothingIsChangedThatCannotBeRecorded(t *testing.T) {
 	}{{session.ErrNoLeader, 503, "no_leader"}, {session.ErrOutcomeUnknown, 503, "no_leader"}, {session.ErrOverloaded, 503, "overloaded"}} {
 		n.Sessions.FailAudit = c.fault
 		n.Do("DELETE", "/cluster/nodes/n4/", "", Bearer(n.Operator)).WantCode(c.status, c.code)
-		if n.Cluster.LastChange != (api.MembershipChange{}) {
+		if n.Cluster.LastChange != (operator.MembershipChange{}) {
 			t.Fatalf("after %v: %+v", c.fault, n.Cluster.LastChange)
 		}
 	}
@@ -161,7 +162,7 @@ func TestNothingIsChangedThatCannotBeRecorded(t *testing.T) {
 	n.Do("DELETE", "/cluster/nodes/n4/", "", Bearer(n.Operator)).Want(200)
 }
 
-func TestOperatorsReadTheAuditTrail(t *testing.T) {
+func TestAudit_List(t *testing.T) {
 	n := NewNode(t, nil)
 	admin, id := n.Login(`{"user_id":"admin"}`)
 	n.Do("DELETE", "/cluster/nodes/n4/?force", "", Bearer(n.Operator), Beside(admin)).Want(200)

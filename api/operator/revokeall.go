@@ -1,4 +1,4 @@
-package api
+package operator
 
 import (
 	"encoding/json"
@@ -30,8 +30,8 @@ func namespacesOf(n session.Namespaces) Namespaces {
 	return Namespaces{Items: append([]string{}, n.Items...), Redis: append([]string{}, n.Redis...)}
 }
 
-// revokeAll answers POST /cluster/sessions/revoke-all/.
-func (s *Server) revokeAll(c *request.Call) (err error) {
+// RevokeAll answers POST /cluster/sessions/revoke-all/.
+func (s *Server) RevokeAll(c *request.Call) (err error) {
 	var req session.RevokeAll
 	if req.DryRun, err = onlyDryRun(c); err != nil {
 		return err
@@ -50,7 +50,7 @@ func (s *Server) revokeAll(c *request.Call) (err error) {
 	if err != nil {
 		return err
 	}
-	done, err := s.services.Admin.RevokeAll(c.Ctx, req)
+	done, err := s.Admin.RevokeAll(c.Ctx, req)
 	if err != nil {
 		return err
 	}
@@ -75,8 +75,8 @@ type Erased struct {
 	Missing        []string `json:"missing,omitempty"` // nodes that may still accept the sessions
 }
 
-// eraseUser answers POST /cluster/users/erase/.
-func (s *Server) eraseUser(c *request.Call) (err error) {
+// EraseUser answers POST /cluster/users/erase/.
+func (s *Server) EraseUser(c *request.Call) (err error) {
 	var req session.EraseUser
 	if req.DryRun, err = onlyDryRun(c); err != nil {
 		return err
@@ -90,7 +90,7 @@ func (s *Server) eraseUser(c *request.Call) (err error) {
 	if req.TenantID != "" && req.Namespaces == nil {
 		req.Namespaces = s.ownNamespaces(c, req.TenantID)
 	}
-	done, err := s.services.Admin.EraseUser(c.Ctx, req)
+	done, err := s.Admin.EraseUser(c.Ctx, req)
 	if err != nil {
 		return err
 	}
@@ -107,11 +107,11 @@ func (s *Server) eraseUser(c *request.Call) (err error) {
 
 // ownNamespaces returns the namespaces of a tenant's API keys, except those that another tenant's key has too.
 func (s *Server) ownNamespaces(c *request.Call, tenant string) []string {
-	if s.cfg.StoredKeys == nil || s.cfg.KeyFiles == nil {
+	if s.StoredKeys == nil || s.KeyFiles == nil {
 		return nil
 	}
 	var own, others []string
-	for _, key := range mergeKeys(s.cfg.StoredKeys.StoredKeys(), s.keyFiles(c)) {
+	for _, key := range mergeKeys(s.StoredKeys.StoredKeys(), s.keyFiles(c)) {
 		if key.Tenant == tenant {
 			own = append(own, key.Namespaces...)
 		} else if key.Role != auth.RoleRedis {

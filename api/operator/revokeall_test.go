@@ -1,4 +1,4 @@
-package api_test
+package operator_test
 
 import (
 	"testing"

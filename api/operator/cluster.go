@@ -1,4 +1,4 @@
-package api
+package operator
 
 import (
 	"cmp"
@@ -13,9 +13,9 @@ import (
 	"github.com/holdfastdb/holdfast/session"
 )
 
-// clusterStatus answers GET /cluster/status.
-func (s *Server) clusterStatus(c *request.Call) error {
-	status, err := s.cluster.Status(c.Ctx)
+// ClusterStatus answers GET /cluster/status.
+func (s *Server) ClusterStatus(c *request.Call) error {
+	status, err := s.Cluster.Status(c.Ctx)
 	if err != nil {
 		return err
 	}
@@ -23,34 +23,6 @@ func (s *Server) clusterStatus(c *request.Call) error {
 		status.Members = []clusterstatus.Member{}
 	}
 	return c.RespondJSON(http.StatusOK, status)
-}
-
-// Cluster is what the handlers need from the cluster.
-type Cluster interface {
-	// Status asks every member for its status.
-	Status(ctx context.Context) (clusterstatus.Status, error)
-	// Ready returns the checks that decide whether this node may serve requests. It must not wait for the network.
-	Ready(ctx context.Context) []Check
-	// Applied waits until no member answers reads from a state older than the given index. The first result lists the
-	// members that have applied this index, and the second result lists the others. If err is nil, the members in the
-	// second list are down or refuse reads. If err is not nil, they may still answer reads from an older state.
-	Applied(ctx context.Context, index uint64) (on, missing []string, err error)
-	// Change changes the membership through the leader. If it returns session.ErrNotFound, session.ErrQuorumAtRisk or
-	// session.ErrChangeRefused, nothing was changed.
-	Change(ctx context.Context, c MembershipChange) (MembershipEffect, error)
-	// RotateKey performs a step of a cluster key rotation on every member, through the leader. Only the step "install" uses the
-	// argument "key": 64 hex digits, or "" to generate a key. If RotateKey returns session.ErrChangeRefused or
-	// session.ErrInvalidRequest, nothing was changed. Repeating a completed step succeeds.
-	RotateKey(ctx context.Context, step, key string) (KeyStep, error)
-	// IsLeader reports whether this node is the leader now.
-	IsLeader() bool
-}
-
-// Check is one condition for /readyz.
-type Check struct {
-	Name   string `json:"name"`
-	OK     bool   `json:"ok"`
-	Detail string `json:"detail,omitempty"`
 }
 
 // Action is a change that an operator can make to the cluster's membership.
@@ -86,15 +58,15 @@ type MembershipEffect struct {
 	FailureTolerance       int    `json:"failure_tolerance"`
 }
 
-// changeMember answers POST /cluster/nodes/:id/… and DELETE /cluster/nodes/:id/.
-func (s *Server) changeMember(action Action) func(*request.Call) error {
+// ChangeMember answers POST /cluster/nodes/:id/… and DELETE /cluster/nodes/:id/.
+func (s *Server) ChangeMember(action Action) func(*request.Call) error {
 	return func(c *request.Call) error {
 		return s.changeMembership(c, MembershipChange{Action: action, Node: c.Params.ByName("id")})
 	}
 }
 
-// transferLeadership answers POST /cluster/transfer-leadership/.
-func (s *Server) transferLeadership(c *request.Call) error {
+// TransferLeadership answers POST /cluster/transfer-leadership/.
+func (s *Server) TransferLeadership(c *request.Call) error {
 	change := MembershipChange{Action: ActionTransfer}
 	if err := c.ReadMembers(request.Members{"to": &change.Node}); err != nil {
 		return err
@@ -109,7 +81,7 @@ func (s *Server) changeMembership(c *request.Call, change MembershipChange) (err
 	if change.DryRun, err = c.Flag("dry_run"); err != nil {
 		return err
 	}
-	return c.RespondResult(s.cluster.Change(c.Ctx, change))
+	return c.RespondResult(s.Cluster.Change(c.Ctx, change))
 }
 
 // KeyStep is the result of one step of a cluster key rotation. Keys appear by name only, which reveals nothing about
@@ -127,8 +99,8 @@ type KeyMissing struct {
 	Reason string `json:"reason"`
 }
 
-// rotateKey answers POST /cluster/key/:step/.
-func (s *Server) rotateKey(c *request.Call) error {
+// RotateKey answers POST /cluster/key/:step/.
+func (s *Server) RotateKey(c *request.Call) error {
 	step := c.Params.ByName("step")
 	if step != "install" && step != "use" && step != "remove" {
 		return session.ErrNotFound.With("the step must be install, use or remove")
@@ -140,12 +112,12 @@ func (s *Server) rotateKey(c *request.Call) error {
 	if err := c.ReadMembers(known); err != nil {
 		return err
 	}
-	return c.RespondResult(s.cluster.RotateKey(c.Ctx, step, key))
+	return c.RespondResult(s.Cluster.RotateKey(c.Ctx, step, key))
 }
 
-// sweep answers POST /cluster/sweep.
-func (s *Server) sweep(c *request.Call) error {
-	outcome, err := s.sessions.Sweep(c.Ctx)
+// Sweep answers POST /cluster/sweep.
+func (s *Server) Sweep(c *request.Call) error {
+	outcome, err := s.Sessions.Sweep(c.Ctx)
 	if err != nil {
 		return err
 	}
@@ -160,12 +132,12 @@ type Findings struct {
 	Findings []clusterstatus.Finding `json:"findings"`
 }
 
-// clusterFindings answers GET /cluster/findings/.
-func (s *Server) clusterFindings(c *request.Call) error {
-	if s.cfg.Findings == nil {
+// ClusterFindings answers GET /cluster/findings/.
+func (s *Server) ClusterFindings(c *request.Call) error {
+	if s.Findings == nil {
 		return session.ErrNotFound.With("this server does not check its cluster")
 	}
-	return c.RespondResult(s.cfg.Findings(c.Ctx))
+	return c.RespondResult(s.Findings(c.Ctx))
 }
 
 // FindingsFunc checks the cluster. It needs neither a leader nor a majority.
@@ -174,9 +146,9 @@ type FindingsFunc func(ctx context.Context) (Findings, error)
 // defaultTimeline is the time for which GET /cluster/timeline/ lists events without ?since=.
 const defaultTimeline = 24 * time.Hour
 
-// listTimeline answers GET /cluster/timeline/.
-func (s *Server) listTimeline(c *request.Call) error {
-	if s.cfg.Timeline == nil {
+// ListTimeline answers GET /cluster/timeline/.
+func (s *Server) ListTimeline(c *request.Call) error {
+	if s.Timeline == nil {
 		return session.ErrNotFound.With("this server records no timeline")
 	}
 	since := c.Started.Add(-defaultTimeline)
@@ -191,7 +163,7 @@ func (s *Server) listTimeline(c *request.Call) error {
 	if err != nil {
 		return err
 	}
-	page, err := s.cfg.Timeline.List(since, limit)
+	page, err := s.Timeline.List(since, limit)
 	if err != nil {
 		return err
 	}
@@ -206,9 +178,9 @@ type figuresAnswer struct {
 	Points []figures.Point `json:"points"`
 }
 
-// listFigures answers GET /cluster/figures/.
-func (s *Server) listFigures(c *request.Call) error {
-	if s.cfg.Figures == nil {
+// ListFigures answers GET /cluster/figures/.
+func (s *Server) ListFigures(c *request.Call) error {
+	if s.Figures == nil {
 		return session.ErrNotFound.With("this node keeps no chart data, because it has no console: set --console-addr, or ask a node that has one")
 	}
 	since := int64(0)
@@ -220,45 +192,6 @@ func (s *Server) listFigures(c *request.Call) error {
 		}
 	}
 	return c.RespondJSON(http.StatusOK, figuresAnswer{
-		StepMS: figures.Step.Milliseconds(), Now: time.Now().UnixMilli(), Points: s.cfg.Figures.Since(since),
+		StepMS: figures.Step.Milliseconds(), Now: time.Now().UnixMilli(), Points: s.Figures.Since(since),
 	})
-}
-
-// statsAnswer is the body of GET /api/stats/.
-type statsAnswer struct {
-	Sessions      uint64 `json:"sessions"`
-	Items         uint64 `json:"items"`
-	Users         uint64 `json:"users"`
-	Created       uint64 `json:"created"`
-	Revoked       uint64 `json:"revoked"`
-	Expired       uint64 `json:"expired"`
-	Events        uint64 `json:"events"`
-	DatabaseBytes int64  `json:"database_bytes"`
-
-	Index session.Index `json:"-"`
-}
-
-// stats answers GET /api/stats/.
-func (s *Server) stats(c *request.Call) error {
-	at, err := c.ForAllUsers("this call returns statistics over all users")
-	if err != nil {
-		return err
-	}
-	stats, err := s.sessions.Stats(c.Ctx, at)
-	if err != nil {
-		return err
-	}
-	c.Index = stats.Index
-	answer := struct {
-		statsAnswer
-		Stores []session.Store `json:"stores,omitempty"`
-	}{statsAnswer: statsAnswer(stats)}
-	withStores, err := c.Flag("stores")
-	if err == nil && withStores {
-		answer.Stores, err = s.services.Admin.Stores(c.Ctx, at)
-	}
-	if err != nil {
-		return err
-	}
-	return c.RespondJSON(http.StatusOK, answer)
 }

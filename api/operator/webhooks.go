@@ -1,4 +1,4 @@
-package api
+package operator
 
 import (
 	"net/http"
@@ -8,18 +8,18 @@ import (
 	"github.com/holdfastdb/holdfast/session"
 )
 
-// forWebhooks turns a function about webhooks into a handler.
-func (s *Server) forWebhooks(handle func(e *webhooks.Engine, c *request.Call) error) func(*request.Call) error {
+// ForWebhooks turns a function about webhooks into a handler.
+func (s *Server) ForWebhooks(handle func(e *webhooks.Engine, c *request.Call) error) func(*request.Call) error {
 	return func(c *request.Call) error {
-		if s.cfg.Webhooks == nil {
+		if s.Webhooks == nil {
 			return session.ErrNotFound.With("this node delivers no webhooks")
 		}
-		return handle(s.cfg.Webhooks, c)
+		return handle(s.Webhooks, c)
 	}
 }
 
-// listWebhooks answers GET /cluster/webhooks/.
-func listWebhooks(e *webhooks.Engine, c *request.Call) error {
+// ListWebhooks answers GET /cluster/webhooks/.
+func ListWebhooks(e *webhooks.Engine, c *request.Call) error {
 	all, err := e.List(c.Ctx)
 	if err != nil {
 		return err
@@ -27,8 +27,8 @@ func listWebhooks(e *webhooks.Engine, c *request.Call) error {
 	return c.RespondJSON(http.StatusOK, map[string]any{"webhooks": all})
 }
 
-// createWebhook answers POST /cluster/webhooks/. Only this answer and that of a new secret contain the secret.
-func createWebhook(e *webhooks.Engine, c *request.Call) error {
+// CreateWebhook answers POST /cluster/webhooks/. Only this answer and that of a new secret contain the secret.
+func CreateWebhook(e *webhooks.Engine, c *request.Call) error {
 	settings, err := webhookSettings(c)
 	if err != nil {
 		return err
@@ -40,13 +40,13 @@ func createWebhook(e *webhooks.Engine, c *request.Call) error {
 	return c.RespondJSON(http.StatusCreated, created)
 }
 
-// getWebhook answers GET /cluster/webhooks/:id/.
-func getWebhook(e *webhooks.Engine, c *request.Call) error {
+// GetWebhook answers GET /cluster/webhooks/:id/.
+func GetWebhook(e *webhooks.Engine, c *request.Call) error {
 	return c.RespondResult(e.Get(c.Ctx, c.Params.ByName("id")))
 }
 
-// patchWebhook answers PATCH /cluster/webhooks/:id/.
-func patchWebhook(e *webhooks.Engine, c *request.Call) error {
+// PatchWebhook answers PATCH /cluster/webhooks/:id/.
+func PatchWebhook(e *webhooks.Engine, c *request.Call) error {
 	settings, err := webhookSettings(c)
 	if err != nil {
 		return err
@@ -54,26 +54,26 @@ func patchWebhook(e *webhooks.Engine, c *request.Call) error {
 	return c.RespondResult(e.Update(c.Ctx, c.Params.ByName("id"), settings))
 }
 
-// deleteWebhook answers DELETE /cluster/webhooks/:id/.
-func deleteWebhook(e *webhooks.Engine, c *request.Call) error {
+// DeleteWebhook answers DELETE /cluster/webhooks/:id/.
+func DeleteWebhook(e *webhooks.Engine, c *request.Call) error {
 	if err := e.Delete(c.Ctx, c.Params.ByName("id")); err != nil {
 		return err
 	}
 	return c.NoContent()
 }
 
-// rotateWebhookSecret answers POST /cluster/webhooks/:id/rotate-secret/.
-func rotateWebhookSecret(e *webhooks.Engine, c *request.Call) error {
+// RotateWebhookSecret answers POST /cluster/webhooks/:id/rotate-secret/.
+func RotateWebhookSecret(e *webhooks.Engine, c *request.Call) error {
 	return c.RespondResult(e.RotateSecret(c.Ctx, c.Params.ByName("id"), c.RetryID))
 }
 
-// testWebhook answers POST /cluster/webhooks/:id/test/.
-func testWebhook(e *webhooks.Engine, c *request.Call) error {
+// TestWebhook answers POST /cluster/webhooks/:id/test/.
+func TestWebhook(e *webhooks.Engine, c *request.Call) error {
 	return c.RespondResult(e.Test(c.Ctx, c.Params.ByName("id")))
 }
 
-// failedEvents answers GET /cluster/webhooks/:id/failed/.
-func failedEvents(e *webhooks.Engine, c *request.Call) error {
+// FailedEvents answers GET /cluster/webhooks/:id/failed/.
+func FailedEvents(e *webhooks.Engine, c *request.Call) error {
 	failed, err := e.Failed(c.Ctx, c.Params.ByName("id"))
 	if err != nil {
 		return err
@@ -81,8 +81,8 @@ func failedEvents(e *webhooks.Engine, c *request.Call) error {
 	return c.RespondJSON(http.StatusOK, map[string]any{"events": failed})
 }
 
-// redeliverEvents answers POST /cluster/webhooks/:id/redeliver/.
-func redeliverEvents(e *webhooks.Engine, c *request.Call) error {
+// RedeliverEvents answers POST /cluster/webhooks/:id/redeliver/.
+func RedeliverEvents(e *webhooks.Engine, c *request.Call) error {
 	var ids []string
 	if err := c.ReadMembers(request.Members{"event_ids": &ids}); err != nil {
 		return err

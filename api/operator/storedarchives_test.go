@@ -1,4 +1,4 @@
-package api_test
+package operator_test
 
 import (
 	"context"
@@ -9,6 +9,7 @@ import (
 
 	"github.com/holdfastdb/holdfast/api"
 	. "github.com/holdfastdb/holdfast/api/internal/apitest"
+	"github.com/holdfastdb/holdfast/api/operator"
 	"github.com/holdfastdb/holdfast/session"
 )
 
@@ -21,10 +22,10 @@ type fixedArchives struct {
 
 const fixedName = "holdfast-1122334455667788-42-20260301T120000Z.archive"
 
-func (f *fixedArchives) List(context.Context) (api.ArchiveList, error) {
-	return api.ArchiveList{
-		Newest: "2026-03-01T12:00:00Z", Archives: []api.StoredArchive{{Node: "n1", Name: fixedName, At: "2026-03-01T12:00:00Z", Bytes: 9, Index: "1122334455667788.42"}},
-		Nodes: []api.ArchivingNode{{Node: "n1", Dir: "/backups", Keep: 7}, {Node: "n2", Error: "does not respond"}},
+func (f *fixedArchives) List(context.Context) (operator.ArchiveList, error) {
+	return operator.ArchiveList{
+		Newest: "2026-03-01T12:00:00Z", Archives: []operator.StoredArchive{{Node: "n1", Name: fixedName, At: "2026-03-01T12:00:00Z", Bytes: 9, Index: "1122334455667788.42"}},
+		Nodes: []operator.ArchivingNode{{Node: "n1", Dir: "/backups", Keep: 7}, {Node: "n2", Error: "does not respond"}},
 	}, nil
 }
 
@@ -36,25 +37,25 @@ func (f *fixedArchives) Begin(_ context.Context, node string) (string, error) {
 	return "n1", nil
 }
 
-func (f *fixedArchives) Contents(ctx context.Context, node, name string) (api.ArchiveContents, error) {
+func (f *fixedArchives) Contents(ctx context.Context, node, name string) (operator.ArchiveContents, error) {
 	if node != "n1" || name != fixedName {
-		return api.ArchiveContents{}, session.ErrNotFound
+		return operator.ArchiveContents{}, session.ErrNotFound
 	}
 	if f.begun != nil {
 		_, limited := ctx.Deadline()
 		f.begun <- limited
 		<-ctx.Done()
 		f.ended <- ctx.Err()
-		return api.ArchiveContents{}, ctx.Err()
+		return operator.ArchiveContents{}, ctx.Err()
 	}
-	return api.ArchiveContents{Whole: true, Cluster: "1122334455667788", Index: 42, At: "2026-03-01T11:59:59Z", Sessions: 3}, nil
+	return operator.ArchiveContents{Whole: true, Cluster: "1122334455667788", Index: 42, At: "2026-03-01T11:59:59Z", Sessions: 3}, nil
 }
 
-func (f *fixedArchives) Open(_ context.Context, node, name string) (api.Archive, error) {
+func (f *fixedArchives) Open(_ context.Context, node, name string) (operator.Archive, error) {
 	if node != "n1" || name != fixedName {
-		return api.Archive{}, session.ErrNotFound
+		return operator.Archive{}, session.ErrNotFound
 	}
-	return api.Archive{ReadCloser: io.NopCloser(strings.NewReader("the bytes")), Size: 9, Name: name}, nil
+	return operator.Archive{ReadCloser: io.NopCloser(strings.NewReader("the bytes")), Size: 9, Name: name}, nil
 }
 
 func TestDownloadArchive_IsAuditedAndOnlyForOperators(t *testing.T) {
@@ -65,7 +66,7 @@ func TestDownloadArchive_IsAuditedAndOnlyForOperators(t *testing.T) {
 	n.Do("GET", "/api/audit/?action=archive.download", "", Bearer(n.Operator)).Want(200).Has(fixedName)
 }
 
-func TestOperatorsListMakeAndReadTheArchivesOfTheMembers(t *testing.T) {
+func TestArchives_ListCreateInspect(t *testing.T) {
 	f := &fixedArchives{}
 	n := NewNode(t, func(c *api.Config) { c.StoredArchives = f })
 	operatorGets(n, t, "/cluster/archives/", 200).WantMember("newest", "2026-03-01T12:00:00Z")
@@ -85,7 +86,7 @@ func TestOperatorsListMakeAndReadTheArchivesOfTheMembers(t *testing.T) {
 	without.Do("POST", "/cluster/archives/", "", Bearer(without.Operator)).WantCode(404, "not_found")
 }
 
-func TestReadingAnArchiveMayTakeLongAndEndsWithTheClient(t *testing.T) {
+func TestArchives_InspectionEndsWithClient(t *testing.T) {
 	f := &fixedArchives{begun: make(chan bool), ended: make(chan error, 1)}
 	n := NewNode(t, func(c *api.Config) { c.StoredArchives = f })
 	ctx, leave := context.WithCancel(t.Context())

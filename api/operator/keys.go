@@ -1,4 +1,4 @@
-package api
+package operator
 
 import (
 	"cmp"
@@ -73,10 +73,10 @@ func (k *ListedKey) hash() session.KeyHash {
 	return hash
 }
 
-// forKeys turns a function about the cluster's keys into a handler.
-func (s *Server) forKeys(handle func(*request.Call) error) func(*request.Call) error {
+// ForKeys turns a function about the cluster's keys into a handler.
+func (s *Server) ForKeys(handle func(*request.Call) error) func(*request.Call) error {
 	return func(c *request.Call) error {
-		if s.cfg.StoredKeys == nil || s.cfg.KeyFiles == nil {
+		if s.StoredKeys == nil || s.KeyFiles == nil {
 			return session.ErrNotFound.With("this node stores no keys")
 		}
 		return handle(c)
@@ -85,18 +85,18 @@ func (s *Server) forKeys(handle func(*request.Call) error) func(*request.Call) e
 
 // keyFiles asks all members for the keys in their files. A member that is cut off costs a part of the request's time only.
 func (s *Server) keyFiles(c *request.Call) []KeyFile {
-	ctx, cancel := context.WithTimeout(c.Ctx, s.cfg.RequestTimeout/4)
+	ctx, cancel := context.WithTimeout(c.Ctx, s.RequestTimeout/4)
 	defer cancel()
-	return s.cfg.KeyFiles(ctx)
+	return s.KeyFiles(ctx)
 }
 
-// listKeys answers GET /cluster/keys/.
-func (s *Server) listKeys(c *request.Call) error {
+// ListKeys answers GET /cluster/keys/.
+func (s *Server) ListKeys(c *request.Call) error {
 	files := s.keyFiles(c)
 	answer := struct {
 		Keys    []ListedKey `json:"keys"`
 		Missing []string    `json:"missing_nodes,omitempty"`
-	}{Keys: mergeKeys(s.cfg.StoredKeys.StoredKeys(), files)}
+	}{Keys: mergeKeys(s.StoredKeys.StoredKeys(), files)}
 	for _, f := range files {
 		if f.Silent {
 			answer.Missing = append(answer.Missing, f.Node)
@@ -149,8 +149,8 @@ func mergeKeys(stored *session.StoredKeys, files []KeyFile) []ListedKey {
 	return keys
 }
 
-// createKey answers POST /cluster/keys/. The client has made the key and sends only its hash, so that it can repeat the request.
-func (s *Server) createKey(c *request.Call) error {
+// CreateKey answers POST /cluster/keys/. The client has made the key and sends only its hash, so that it can repeat the request.
+func (s *Server) CreateKey(c *request.Call) error {
 	var role, hash, tenant string
 	var noTenant bool
 	var k auth.Key
@@ -167,7 +167,7 @@ func (s *Server) createKey(c *request.Call) error {
 	if err != nil {
 		return session.ErrInvalidRequest.With("%v", err)
 	}
-	outcome, err := s.cfg.StoredKeys.CreateKey(c.Ctx, session.CreateKey{Hash: k.Hash(), Key: session.StoredKey{
+	outcome, err := s.StoredKeys.CreateKey(c.Ctx, session.CreateKey{Hash: k.Hash(), Key: session.StoredKey{
 		Name: k.Name, Role: string(k.Role), TenantID: k.Tenant, Namespaces: k.Namespaces, NoFlush: k.NoFlush,
 	}})
 	if err != nil {
@@ -177,7 +177,7 @@ func (s *Server) createKey(c *request.Call) error {
 	if _, _, err := s.keysEverywhere(c, outcome.Index); err != nil {
 		c.Log().Warn("some nodes may not accept a new key yet", "key", k.Name, "error", err, "request_id", c.ID)
 	}
-	stored := s.cfg.StoredKeys.StoredKeys().ByHash[k.Hash()]
+	stored := s.StoredKeys.StoredKeys().ByHash[k.Hash()]
 	created := ListKey(auth.StoredKey(k.Hash(), &stored))
 	created.Source = sourceCluster
 	if outcome.Count == 0 {
@@ -189,8 +189,8 @@ func (s *Server) createKey(c *request.Call) error {
 // maxOperatorsNamed limits how many other operator keys a revocation names. One that is valid suffices.
 const maxOperatorsNamed = 16
 
-// revokeKey answers DELETE /cluster/keys/:sha256/, once no node accepts the key.
-func (s *Server) revokeKey(c *request.Call) error {
+// RevokeKey answers DELETE /cluster/keys/:sha256/, once no node accepts the key.
+func (s *Server) RevokeKey(c *request.Call) error {
 	hash, err := auth.ParseHash(c.Params.ByName("sha256"))
 	if err != nil {
 		return session.ErrInvalidRequest.With("%v", err)
@@ -199,7 +199,7 @@ func (s *Server) revokeKey(c *request.Call) error {
 	if req.Force, err = c.Flag("force"); err != nil {
 		return err
 	}
-	stored := s.cfg.StoredKeys.StoredKeys()
+	stored := s.StoredKeys.StoredKeys()
 	known := stored.ByHash[hash].Valid() || stored.ByHash[hash].Revoked != 0
 	for _, f := range s.keyFiles(c) {
 		known = known || f.Silent // the member's file may have the key
@@ -215,7 +215,7 @@ func (s *Server) revokeKey(c *request.Call) error {
 	if !known {
 		return session.ErrNotFound.With("neither the cluster nor a keys file has a key with this hash")
 	}
-	outcome, err := s.cfg.StoredKeys.RevokeKey(c.Ctx, req)
+	outcome, err := s.StoredKeys.RevokeKey(c.Ctx, req)
 	if err != nil {
 		return err
 	}
@@ -228,7 +228,7 @@ func (s *Server) revokeKey(c *request.Call) error {
 		return session.ErrOutcomeUnknown.With("The key is revoked. But %s cannot be reached, and does not know yet that keys can be revoked: if it is running, it accepts the key for "+
 			"calls that need no majority, such as /cluster/status. Stop it until it can reach the other nodes, and repeat the command then.", strings.Join(unaware, ", "))
 	}
-	revoked := s.cfg.StoredKeys.StoredKeys().ByHash[hash]
+	revoked := s.StoredKeys.StoredKeys().ByHash[hash]
 	return c.RespondJSON(http.StatusOK, struct {
 		Name    string   `json:"name"`
 		SHA256  string   `json:"sha256"`
@@ -244,12 +244,12 @@ func (s *Server) keysEverywhere(c *request.Call, index session.Index) (on, missi
 	// The caller may have revoked its own key, which must not end the wait.
 	ctx, cancel := context.WithDeadline(context.Background(), c.LastMoment())
 	defer cancel()
-	on, missing, err = s.cluster.Applied(ctx, index.Index)
-	before := s.cfg.StoredKeys.StoredKeys().Informed
+	on, missing, err = s.Cluster.Applied(ctx, index.Index)
+	before := s.StoredKeys.StoredKeys().Informed
 	if len(without(on, before)) > 0 {
 		informed := append(slices.Clone(on), without(before, without(before, missing))...)
 		slices.Sort(informed)
-		if err := s.cfg.StoredKeys.NoteKeys(ctx, session.NoteKeys{Informed: informed}); err != nil {
+		if err := s.StoredKeys.NoteKeys(ctx, session.NoteKeys{Informed: informed}); err != nil {
 			c.Log().Warn("a later revocation may need all nodes", "error", err, "request_id", c.ID)
 		}
 	}
@@ -261,15 +261,15 @@ func without(all, others []string) []string {
 	return slices.DeleteFunc(slices.Clone(all), func(text string) bool { return slices.Contains(others, text) })
 }
 
-// nameOfKey returns the name of the key in the path for the audit trail. If this node does not know the key, it looks into the keys
+// NameOfKey returns the name of the key in the path for the audit trail. If this node does not know the key, it looks into the keys
 // files of the others, but only for an operator: nobody else may cause requests to all members.
-func (s *Server) nameOfKey(c *request.Call) string {
+func (s *Server) NameOfKey(c *request.Call) string {
 	hash, err := auth.ParseHash(c.Params.ByName("sha256"))
-	if err != nil || s.cfg.Keys == nil {
+	if err != nil || s.Keys == nil {
 		return ""
 	}
-	name := s.cfg.Keys.NameOf(hash)
-	if name != "" || !c.IsOperator() || s.cfg.KeyFiles == nil {
+	name := s.Keys.NameOf(hash)
+	if name != "" || !c.IsOperator() || s.KeyFiles == nil {
 		return name
 	}
 	for _, f := range s.keyFiles(c) {

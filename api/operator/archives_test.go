@@ -1,4 +1,4 @@
-package api_test
+package operator_test
 
 import (
 	"bytes"
@@ -15,6 +15,7 @@ import (
 
 	"github.com/holdfastdb/holdfast/api"
 	. "github.com/holdfastdb/holdfast/api/internal/apitest"
+	"github.com/holdfastdb/holdfast/api/operator"
 	"github.com/holdfastdb/holdfast/session"
 )
 
@@ -47,14 +48,14 @@ func (s *memoryArchives) Restore(ctx context.Context, archive io.Reader, session
 	return session.RestoreOutcome{RestoreCounts: session.RestoreCounts{Restored: 3, Dead: 2, Unchanged: 1}, Index: session.Index{Cluster: 0x99, Index: 50}}, s.fail
 }
 
-func (s *memoryArchives) Save(ctx context.Context) (api.Archive, error) {
+func (s *memoryArchives) Save(ctx context.Context) (operator.Archive, error) {
 	if s.begun != nil {
 		s.begun <- struct{}{}
 		<-ctx.Done()
-		return api.Archive{}, ctx.Err()
+		return operator.Archive{}, ctx.Err()
 	}
 	if s.fail != nil {
-		return api.Archive{}, s.fail
+		return operator.Archive{}, s.fail
 	}
 	var r io.Reader = bytes.NewReader(s.archive)
 	if s.broken != nil {
@@ -64,7 +65,7 @@ func (s *memoryArchives) Save(ctx context.Context) (api.Archive, error) {
 	if s.broken != nil {
 		size++
 	}
-	return api.Archive{
+	return operator.Archive{
 		ReadCloser: shelved{r, s}, Size: size, Name: "holdfast-1122334455667788-42.archive",
 		Index: session.Index{Cluster: TestCluster, Index: 42},
 	}, nil
@@ -92,7 +93,7 @@ func (s *memoryArchives) closes() int {
 	return s.closed
 }
 
-func TestAnOperatorDownloadsAnArchiveInTheConsole(t *testing.T) {
+func TestSnapshot_DownloadInTheConsole(t *testing.T) {
 	s := &memoryArchives{archive: []byte("archive")}
 	n := NewNode(t, func(c *api.Config) { c.Archives = s })
 	n.Console(SupportAlice).Do("GET", "/cluster/snapshot/", "").WantCode(403, "forbidden")
@@ -110,7 +111,7 @@ func TestAnOperatorDownloadsAnArchiveInTheConsole(t *testing.T) {
 	}
 }
 
-func TestAnArchiveIsSentWholeToAnOperatorAlone(t *testing.T) {
+func TestSnapshot_OnlyForOperators(t *testing.T) {
 	s := &memoryArchives{archive: bytes.Repeat([]byte("archive "), 1<<17)}
 	n := NewNode(t, func(c *api.Config) { c.Archives = s })
 	got := n.Do("GET", "/cluster/snapshot", "", Bearer(n.Operator)).Want(200)
@@ -132,7 +133,7 @@ func TestAnArchiveIsSentWholeToAnOperatorAlone(t *testing.T) {
 	none.Do("GET", "/cluster/snapshot/", "", Bearer(none.Operator)).WantCode(404, "not_found")
 }
 
-func TestAnArchiveThatBreaksOffDoesNotLookWhole(t *testing.T) {
+func TestSnapshot_BrokenDownloadFails(t *testing.T) {
 	s := &memoryArchives{archive: make([]byte, 1<<20), broken: errors.New("the disk is gone")}
 	n := NewNode(t, func(c *api.Config) { c.Archives = s })
 	got, err := n.DoUnchecked(t.Context(), "GET", "/cluster/snapshot/", nil)
@@ -148,7 +149,7 @@ func TestAnArchiveThatBreaksOffDoesNotLookWhole(t *testing.T) {
 	}
 }
 
-func TestASaveEndsWhenItsClientGoesOrTheNodeDrains(t *testing.T) {
+func TestSnapshot_EndsWithClientOrDrain(t *testing.T) {
 	for _, end := range []string{"client", "drain"} {
 		s := &memoryArchives{begun: make(chan struct{})}
 		n := NewNode(t, func(c *api.Config) { c.Archives = s })
@@ -167,7 +168,7 @@ func TestASaveEndsWhenItsClientGoesOrTheNodeDrains(t *testing.T) {
 	}
 }
 
-func TestAnArchiveOfAnySizeIsRestoredForAnOperatorAlone(t *testing.T) {
+func TestRestore_AnySizeOnlyForOperators(t *testing.T) {
 	s := &memoryArchives{}
 	n := NewNode(t, func(c *api.Config) { c.Archives = s })
 	archive := strings.Repeat("archive ", 1<<17) // larger than the limit for any other request body
@@ -200,7 +201,7 @@ func TestAnArchiveOfAnySizeIsRestoredForAnOperatorAlone(t *testing.T) {
 }
 
 // An upload that makes progress may take longer than the timeouts of other requests allow.
-func TestAnUploadOutlastsTheTimeoutsOfOtherRequests(t *testing.T) {
+func TestRestore_OutlastsRequestTimeouts(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		s := &memoryArchives{}
 		n := NewNodeInMemory(t, func(c *api.Config) {
@@ -227,7 +228,7 @@ func TestAnUploadOutlastsTheTimeoutsOfOtherRequests(t *testing.T) {
 	})
 }
 
-func TestAnUploadThatBreaksOffRestoresNothing(t *testing.T) {
+func TestRestore_BrokenUploadChangesNothing(t *testing.T) {
 	s := &memoryArchives{}
 	n := NewNode(t, func(c *api.Config) { c.Archives = s })
 	r, w := io.Pipe()
@@ -245,7 +246,7 @@ func TestAnUploadThatBreaksOffRestoresNothing(t *testing.T) {
 	}
 }
 
-func TestARestoreGoesOnWithoutItsClientAndEndsWhenTheNodeDrains(t *testing.T) {
+func TestRestore_OutlastsClientButNotDrain(t *testing.T) {
 	s := &memoryArchives{begun: make(chan struct{})}
 	n := NewNode(t, func(c *api.Config) { c.Archives = s })
 	ctx, cancel := context.WithCancel(t.Context())

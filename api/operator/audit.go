@@ -1,9 +1,8 @@
-package api
+package operator
 
 import (
 	"bytes"
 	"cmp"
-	"context"
 	"encoding/json"
 	"net/http"
 	"slices"
@@ -15,24 +14,16 @@ import (
 	"github.com/holdfastdb/holdfast/session"
 )
 
-// AuditTrail is the replicated record of administrative changes.
-type AuditTrail interface {
-	// Audit adds an entry. It returns session.ErrUpgradePending while a member runs a release without the audit trail.
-	Audit(ctx context.Context, a session.AuditEntry) error
-	// ListAudit returns entries, the oldest first.
-	ListAudit(ctx context.Context, q session.ListAudit) (session.AuditPage, error)
-}
-
-// handleAudited runs the handler of a call that has an entry in the audit trail. It writes the entry before, so that no change
+// HandleAudited runs the handler of a call that has an entry in the audit trail. It writes the entry before, so that no change
 // goes unrecorded, and another one if the handler fails.
-func (s *Server) handleAudited(c *request.Call, entry session.AuditEntry) error {
+func (s *Server) HandleAudited(c *request.Call, entry session.AuditEntry) error {
 	err := c.CheckStaff()
 	if check := c.Route.Audit.Check; err == nil && check != nil {
 		err = check(c)
 	}
 	refused := err != nil || c.Route.NeedsOperator() && !c.IsOperator()
 	if !refused {
-		if err := s.services.Admin.Audit(c.Ctx, entry); err != nil && session.CodeOf(err) != session.CodeUpgradePending {
+		if err := s.Admin.Audit(c.Ctx, entry); err != nil && session.CodeOf(err) != session.CodeUpgradePending {
 			return notAudited(err)
 		}
 	}
@@ -57,15 +48,15 @@ func (s *Server) auditFailure(c *request.Call, entry session.AuditEntry, reason 
 	entry.Failure = session.CodeOf(reason)
 	ctx, cancel := c.ContextForRecord()
 	defer cancel()
-	if err := s.services.Admin.Audit(ctx, entry); err != nil && session.CodeOf(err) != session.CodeUpgradePending {
+	if err := s.Admin.Audit(ctx, entry); err != nil && session.CodeOf(err) != session.CodeUpgradePending {
 		c.Log().Warn("a failed change could not be recorded in the audit trail", "action", entry.Action, "request_id", entry.RequestID,
 			"code", string(entry.Failure), "error", err)
 	}
 }
 
-// auditEntry returns the entry for a call, or nil if the call is not recorded. Calls without a valid key are not recorded. They
+// AuditEntry returns the entry for a call, or nil if the call is not recorded. Calls without a valid key are not recorded. They
 // change nothing, and anybody could fill the audit trail with them.
-func (s *Server) auditEntry(c *request.Call) (*session.AuditEntry, error) {
+func (s *Server) AuditEntry(c *request.Call) (*session.AuditEntry, error) {
 	rule := c.Route.Audit
 	if rule == nil || c.Request.Method == http.MethodHead { // HEAD downloads nothing
 		return nil, nil
@@ -80,7 +71,7 @@ func (s *Server) auditEntry(c *request.Call) (*session.AuditEntry, error) {
 		}
 	}
 	entry := &session.AuditEntry{
-		Key: key.Name, Role: string(key.Role), TenantID: session.TenantOf(key.Tenant), Action: rule.Action, IP: c.Address(), Node: s.cfg.NodeID, RequestID: c.ID,
+		Key: key.Name, Role: string(key.Role), TenantID: session.TenantOf(key.Tenant), Action: rule.Action, IP: c.Address(), Node: s.NodeID, RequestID: c.ID,
 	}
 	members, err := auditedMembers(c, rule)
 	if err != nil {
@@ -140,7 +131,7 @@ func (s *Server) addPerson(c *request.Call, entry *session.AuditEntry) error {
 	if err != nil {
 		return nil // the handler refuses the token
 	}
-	view, err := s.sessions.Get(c.Ctx, token, session.Client{}, false, session.Consistency{})
+	view, err := s.Sessions.Get(c.Ctx, token, session.Client{}, false, session.Consistency{})
 	switch {
 	case err == nil:
 		entry.UserID, entry.SessionID = cmp.Or(view.Session.Impersonator.UserID, view.Session.UserID), view.Session.ID

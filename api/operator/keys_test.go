@@ -1,4 +1,4 @@
-package api_test
+package operator_test
 
 import (
 	"context"
@@ -12,6 +12,7 @@ import (
 	"github.com/holdfastdb/holdfast/api"
 	"github.com/holdfastdb/holdfast/api/auth"
 	. "github.com/holdfastdb/holdfast/api/internal/apitest"
+	"github.com/holdfastdb/holdfast/api/operator"
 	"github.com/holdfastdb/holdfast/session"
 )
 
@@ -65,7 +66,7 @@ type keysNode struct {
 	*Node
 	store  *keyStore
 	cutOff bool
-	files  []api.KeyFile
+	files  []operator.KeyFile
 }
 
 var clusterSecret = []byte("a secret of the cluster key")
@@ -79,13 +80,13 @@ func newKeysNode(t *testing.T) *keysNode {
 			}
 			return session.Fresh
 		}})
-		c.StoredKeys, c.KeyFiles = n.store, func(context.Context) []api.KeyFile { return n.files }
+		c.StoredKeys, c.KeyFiles = n.store, func(context.Context) []operator.KeyFile { return n.files }
 		c.RequestSecrets = func() [][]byte { return [][]byte{clusterSecret} }
-		own := api.KeyFile{Node: "n1"}
+		own := operator.KeyFile{Node: "n1"}
 		for _, k := range c.Keys.File() {
-			own.Keys = append(own.Keys, api.ListKey(k))
+			own.Keys = append(own.Keys, operator.ListKey(k))
 		}
-		n.files = []api.KeyFile{own, {Node: "n2", Keys: own.Keys[:1]}, {Node: "n3", Silent: true}}
+		n.files = []operator.KeyFile{own, {Node: "n2", Keys: own.Keys[:1]}, {Node: "n3", Silent: true}}
 	})
 	n.Cluster.On = []string{"n1", "n2", "n3"}
 	return n
@@ -100,7 +101,7 @@ func hashOf(text string) string {
 	return hex.EncodeToString(sum[:])
 }
 
-func TestKeysAreCreatedListedAndRevoked(t *testing.T) {
+func TestKeys_CreateListRevoke(t *testing.T) {
 	n := newKeysNode(t)
 	operator, text := Bearer(n.Operator), n.Secret("hfk_"+strings.Repeat("A", 43))
 	body := `{"name":"shop","role":"service","sha256":"` + hashOf(text) + `","tenant":"acme","namespaces":["carts"]}`
@@ -152,14 +153,14 @@ func TestKeysAreCreatedListedAndRevoked(t *testing.T) {
 	Same(t, []string{"key.create shop web", "key.create shop ops", "key.create shop ops", "key.revoke shop ops", "key.revoke web ops"}, trail[len(trail)-5:])
 }
 
-func TestTheAuditTrailNamesARevokedKeyThatOnlyAnotherNodeHas(t *testing.T) {
+func TestRevokeKey_AuditNamesAnotherNodesKey(t *testing.T) {
 	n := newKeysNode(t)
-	n.files[1].Keys = []api.ListedKey{{Name: "old-shop", Role: auth.RoleService, SHA256: hashOf("a key")}}
+	n.files[1].Keys = []operator.ListedKey{{Name: "old-shop", Role: auth.RoleService, SHA256: hashOf("a key")}}
 	n.Do("DELETE", "/cluster/keys/"+hashOf("a key")+"/", "", Bearer(n.Operator)).Want(200)
 	Same(t, "old-shop", n.Sessions.Audits[len(n.Sessions.Audits)-1].Target)
 }
 
-func TestARequestAboutKeysThatCannotSucceedSaysWhy(t *testing.T) {
+func TestKeys_ErrorsSayWhy(t *testing.T) {
 	n := newKeysNode(t)
 	operator, hash := Bearer(n.Operator), strings.Repeat("0a", 32)
 	for body, want := range map[string]string{
@@ -188,7 +189,7 @@ func TestARequestAboutKeysThatCannotSucceedSaysWhy(t *testing.T) {
 	n.Do("DELETE", "/cluster/keys/"+hashOf(n.Service), "", operator).WantCode(503, "outcome_unknown")
 }
 
-func TestANodeThatIsCutOffAcceptsKeysOnlyWhileFilesAloneDecide(t *testing.T) {
+func TestKeys_OnACutOffNode(t *testing.T) {
 	n := newKeysNode(t)
 	n.cutOff = true
 	n.Do("GET", "/cluster/status/", "", Bearer(n.Operator)).Want(200)
@@ -204,7 +205,7 @@ func TestANodeThatIsCutOffAcceptsKeysOnlyWhileFilesAloneDecide(t *testing.T) {
 	n.Do("GET", "/api/stats/", "", Bearer(n.Operator)).Want(200)
 }
 
-func TestASignedRequestIsThatOfAnOperator(t *testing.T) {
+func TestSignedRequest_IsAnOperators(t *testing.T) {
 	n := newKeysNode(t)
 	path, body := "/cluster/keys/?x=%20y", `{"name":"first","role":"operator","sha256":"`+strings.Repeat("0a", 32)+`"}`
 	n.Do("POST", path, body, signed("POST", path, body)).Want(201)

@@ -1,0 +1,83 @@
+// Package operator serves /cluster/: members, keys, backups, webhooks, and logouts of everyone. It also keeps the audit trail.
+//
+// Its handlers under /cluster/ check no rights, because request.Call.Authorize admits only operators there.
+package operator
+
+import (
+	"context"
+	"time"
+
+	"github.com/holdfastdb/holdfast/api/auth"
+	"github.com/holdfastdb/holdfast/api/figures"
+	"github.com/holdfastdb/holdfast/api/timeline"
+	"github.com/holdfastdb/holdfast/api/webhooks"
+	"github.com/holdfastdb/holdfast/cluster/clusterstatus"
+	"github.com/holdfastdb/holdfast/session"
+)
+
+// Server has the handlers.
+type Server struct {
+	Parts
+	Cluster        Cluster
+	Sessions       Sessions
+	Admin          Admin
+	Keys           *auth.Keys
+	NodeID         string
+	RequestTimeout time.Duration
+}
+
+// Parts are the services that a node may lack.
+type Parts struct {
+	// StoredKeys are the keys that the cluster stores, and KeyFiles returns those in the files of all members. Without both,
+	// /cluster/keys/ answers 404.
+	StoredKeys StoredKeys
+	KeyFiles   func(ctx context.Context) []KeyFile
+	// Archives saves and restores all data of the cluster. If it is nil, /cluster/snapshot answers 404.
+	Archives Archives
+	// StoredArchives are the archives in the directories of the members. If it is nil, /cluster/archives/ answers 404.
+	StoredArchives StoredArchives
+	// Findings checks the cluster. If it is nil, /cluster/findings/ answers 404.
+	Findings FindingsFunc
+	// Webhooks delivers events to the operator's endpoints. If it is nil, /cluster/webhooks/ answers 404.
+	Webhooks *webhooks.Engine
+	// Timeline records what happens to the cluster. If it is nil, /cluster/timeline/ answers 404.
+	Timeline *timeline.Recorder
+	// Figures has the latest figures of the cluster. If it is nil, /cluster/figures/ answers 404.
+	Figures *figures.History
+}
+
+// Cluster describes and changes the cluster.
+type Cluster interface {
+	// Status asks every member for its status.
+	Status(ctx context.Context) (clusterstatus.Status, error)
+	// Applied waits until no member answers reads from a state older than the given index. The first result lists the
+	// members that have applied this index, and the second result lists the others. If err is nil, the members in the
+	// second list are down or refuse reads. If err is not nil, they may still answer reads from an older state.
+	Applied(ctx context.Context, index uint64) (on, missing []string, err error)
+	// Change changes the membership through the leader. If it returns session.ErrNotFound, session.ErrQuorumAtRisk or
+	// session.ErrChangeRefused, nothing was changed.
+	Change(ctx context.Context, c MembershipChange) (MembershipEffect, error)
+	// RotateKey performs a step of a cluster key rotation on every member, through the leader. Only the step "install" uses the
+	// argument "key": 64 hex digits, or "" to generate a key. If RotateKey returns session.ErrChangeRefused or
+	// session.ErrInvalidRequest, nothing was changed. Repeating a completed step succeeds.
+	RotateKey(ctx context.Context, step, key string) (KeyStep, error)
+}
+
+// Sessions is the part of the session service that operators and the audit trail use.
+type Sessions interface {
+	// Sweep removes the sessions and items that have expired.
+	Sweep(ctx context.Context) (session.Outcome, error)
+	Get(ctx context.Context, token session.Token, client session.Client, touch bool, at session.Consistency) (session.View, error)
+}
+
+// Admin makes and records the changes that need an operator.
+type Admin interface {
+	// RevokeAll ends the selected sessions of all users, and EraseUser deletes what is stored about a person. Neither checks the
+	// caller's rights.
+	RevokeAll(ctx context.Context, r session.RevokeAll) (session.RevokedAll, error)
+	EraseUser(ctx context.Context, e session.EraseUser) (session.Erased, error)
+	// Audit adds an entry. It returns session.ErrUpgradePending while a member runs a release without the audit trail.
+	Audit(ctx context.Context, a session.AuditEntry) error
+	// ListAudit returns entries, the oldest first.
+	ListAudit(ctx context.Context, q session.ListAudit) (session.AuditPage, error)
+}
