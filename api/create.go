@@ -16,8 +16,7 @@ import (
 
 // create answers POST /api/sessions/create/.
 func (s *Server) create(c *request.Call) error {
-	_, err := c.Consistency()
-	if err != nil {
+	if _, err := c.Consistency(); err != nil {
 		return err
 	}
 	switch c.Caller.Credential {

@@ -63,7 +63,7 @@ func (s *Server) patchCurrent(c *request.Call) error {
 	return s.patch(c, req, versions, true)
 }
 
-// dataActor is call.actor for a request that writes a session's data. It reads the header "Holdfast-Authority: session", which a
+// dataActor is Call.Actor for a request that writes a session's data. It reads the header "Holdfast-Authority: session", which a
 // backend sends when it forwards data that a browser has written. The request then can't write fields that need a service key,
 // although it has one.
 func dataActor(c *request.Call) (session.Actor, error) {
@@ -82,7 +82,7 @@ func dataActor(c *request.Call) (session.Actor, error) {
 	return actor, nil
 }
 
-// starter is call.actor for a request that creates a session, with or without data of its own or carried data.
+// starter is Call.Actor for a request that creates a session, with or without data of its own or carried data.
 func starter(c *request.Call, hasData bool) (session.Actor, error) {
 	if hasData {
 		return dataActor(c)
@@ -136,8 +136,7 @@ func (s *Server) patch(c *request.Call, req session.Patch, versions []uint64, cu
 
 // refresh answers POST /api/sessions/refresh/.
 func (s *Server) refresh(c *request.Call) error {
-	_, err := c.Consistency()
-	if err != nil {
+	if _, err := c.Consistency(); err != nil {
 		return err
 	}
 	token, err := c.Caller.NeedSession()
@@ -176,9 +175,8 @@ func (s *Server) answerRefreshed(c *request.Call, refreshed *session.Refreshed) 
 
 // deleteCurrent answers DELETE /api/sessions/current/, the logout. An invalid token, or a token of an ended session,
 // gets 204 too, because the result is what the caller wants.
-func (s *Server) deleteCurrent(c *request.Call) error {
-	_, err := c.Consistency()
-	if err != nil {
+func (s *Server) deleteCurrent(c *request.Call) (err error) {
+	if _, err := c.Consistency(); err != nil {
 		return err
 	}
 	if _, err := c.Caller.NeedSession(); err != nil && !c.Caller.HasToken {
@@ -194,4 +192,32 @@ func (s *Server) deleteCurrent(c *request.Call) error {
 		return err
 	}
 	return c.NoContent()
+}
+
+// access checks the credentials of a read that needs a key or a session token. It returns what the caller may see, and the
+// consistency with which to read that.
+func (s *Server) access(c *request.Call) (session.Access, session.Consistency, error) {
+	if c.Caller.KeyAlone() {
+		at, err := c.Consistency()
+		return c.Caller.KeyAccess(), at, err
+	}
+	access, view, err := s.sessionAccess(c)
+	return access, session.Consistency{AtLeast: view.Index}, err // the session was read with the requested consistency
+}
+
+// sessionAccess returns the session that the request acts for, and what its holder may see in further reads.
+func (s *Server) sessionAccess(c *request.Call) (session.Access, *session.View, error) {
+	view, err := s.ownSession(c)
+	if err != nil {
+		return session.Access{}, &view, err
+	}
+	return s.rechecked(c).Access(&view.Session), &view, nil
+}
+
+// rechecked returns the actor of a request whose token or login JWT was just accepted. Further reads may wait, so from now on they
+// check those again, as they do the key.
+func (s *Server) rechecked(c *request.Call) *session.Actor {
+	actor := c.Actor()
+	c.Ctx = session.WithCredential(c.Ctx, session.CredentialOf(c.Ctx).And(func() error { return s.sessions.Recheck(&actor) }))
+	return &actor
 }

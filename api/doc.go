@@ -1,17 +1,13 @@
 // Package api is the public HTTP interface of a node: it authenticates the caller, reads the request, calls the session
 // service and writes the answer. docs/openapi.yaml is its contract.
 //
-//	httpconn  →  Server.serve  →  routes  →  handler  →  Sessions
-//	             (one call)                     │
-//	                 fail: session codes to problem documents
+//	httpconn  →  Server.serve  →  routeTable  →  request.Call.Authorize  →  handler  →  Services
 //
-// To follow a request, begin with serve in server.go. It creates the call (call.go), finds the route (routes.go) and runs its
-// handler, which is in the file of its subject: current.go, byid.go, items.go, cluster.go. A handler finds out who calls
-// (caller.go), reads the request (request.go, conditions.go), calls Sessions (sessions.go) and answers (sessionjson.go).
+// To follow a request, begin with serve in server.go. routes.go has every route with its access rules. The handlers for sessions are
+// here, and the others are in the packages forward, items, and operator.
 //
-// The package knows HTTP, credentials (through api/auth) and the JSON format of sessions. It does not know which node
-// is the leader or how a session is stored. Package session decides what a caller may touch: handlers ask it for reads
-// (rights.go), and package fsm asks it when it applies a command.
+// The package doesn't know which node is the leader or how a session is stored. Package session decides what a caller may touch:
+// handlers ask it for reads, and package fsm asks it when it applies a command.
 //
 // # Invariants
 //

@@ -53,26 +53,18 @@ func (s *Server) allEvents(c *request.Call) error {
 }
 
 // eventFilter reads ?user_id=, ?session_id=, ?key= and ?type=.
-func eventFilter(c *request.Call, req *session.ListEvents) error {
-	user, there, err := c.Query("user_id")
-	if err != nil {
+func eventFilter(c *request.Call, req *session.ListEvents) (err error) {
+	if req.UserID, err = c.Filter("user_id", "remove it to get the events of all users"); err != nil {
 		return err
 	}
-	if err := session.ValidUserID(user); err != nil {
+	if err := session.ValidUserID(req.UserID); err != nil {
 		return err
 	}
-	if there && user == "" {
-		return session.ErrInvalidRequest.With("the parameter user_id is empty: remove it to get the events of all users")
-	}
-	req.UserID = user
 	if req.Session, err = request.ParseQuery(c, "session_id", session.FindID); err != nil {
 		return err
 	}
-	if req.Key, there, err = c.Query("key"); err != nil {
+	if req.Key, err = c.Filter("key", "remove it to get the events of all callers"); err != nil {
 		return err
-	}
-	if there && req.Key == "" {
-		return session.ErrInvalidRequest.With("the parameter key is empty: remove it to get the events of all callers")
 	}
 	req.Type, err = request.ParseQuery(c, "type", session.ParseEventType)
 	return err

@@ -83,10 +83,10 @@ func listRequest(c *request.Call) (req session.List, err error) {
 // searchRequest reads the parameters that only a key without Holdfast-Session may send. A service key must name a person or a
 // tenant: a backend that does not know its user must not get the sessions of all users.
 func searchRequest(c *request.Call, req *session.List) (err error) {
-	if req.Profile.Email, err = profileParameter(c, "email"); err != nil {
+	if req.Profile.Email, err = c.Filter("email", "give it a value, or leave it out"); err != nil {
 		return err
 	}
-	if req.Profile.Name, err = profileParameter(c, "name"); err != nil {
+	if req.Profile.Name, err = c.Filter("name", "give it a value, or leave it out"); err != nil {
 		return err
 	}
 	listsAll := req.UserID == "" && req.TenantID == "" && req.Profile.IsZero()
@@ -96,15 +96,6 @@ func searchRequest(c *request.Call, req *session.List) (err error) {
 	}
 	req.Match, err = deviceFilter(c)
 	return err
-}
-
-// profileParameter reads ?email= or ?name=. It rejects an empty value, because a script with an unset variable would find everyone.
-func profileParameter(c *request.Call, name string) (string, error) {
-	value, there, err := c.Query(name)
-	if err == nil && there && value == "" {
-		return "", session.ErrInvalidRequest.With("the parameter %s is empty: give it a value, or leave it out", name)
-	}
-	return value, err
 }
 
 // answerPage sends a list. The caller's session is as its token may read it: after a step-up, an old token still reads the

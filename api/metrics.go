@@ -64,7 +64,7 @@ func newMetrics(registerer prometheus.Registerer, table []*request.Route, connec
 	}, func() float64 { return float64(m.streams.Load()) })
 	for _, rt := range table {
 		m.routes[rt] = &routeMetrics{inFigures: strings.HasPrefix(rt.Path, "/api/") && rt.Path != batchPath} // not what operators and load balancers ask, and no call twice
-		for i, method := range methodLabels(rt) {
+		for i, method := range methodsOf(rt) {
 			m.routes[rt].durations[i] = durations.WithLabelValues(rt.Path, method)
 		}
 	}
@@ -75,9 +75,9 @@ func newMetrics(registerer prometheus.Registerer, table []*request.Route, connec
 	return m, errors.Join(faults...)
 }
 
-// methodLabels returns the method labels of a route. Methods sent by clients never become labels, because clients could
+// methodsOf returns the methods that a route serves, which are also its labels. Methods sent by clients never become labels, because clients could
 // create any number of time series.
-func methodLabels(r *request.Route) []string {
+func methodsOf(r *request.Route) []string {
 	if r.Method == "GET" {
 		return []string{"GET", "HEAD"}
 	}
@@ -111,7 +111,7 @@ func (m *metrics) count(rt *request.Route, which, status int) {
 	slot := &m.routes[rt].counters[which][status-100]
 	counter := slot.Load()
 	if counter == nil {
-		made := m.requests.WithLabelValues(rt.Path, methodLabels(rt)[which], strconv.Itoa(status))
+		made := m.requests.WithLabelValues(rt.Path, methodsOf(rt)[which], strconv.Itoa(status))
 		counter = &made
 		slot.Store(counter)
 	}

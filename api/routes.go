@@ -126,16 +126,12 @@ func newRoutes(table []*request.Route) *routes {
 	router.HandleMethodNotAllowed, router.HandleOPTIONS = false, false
 	r := &routes{router: router, unknown: &request.Route{Method: "other", Path: "unknown"}}
 	for _, rt := range table {
-		methods := []string{rt.Method}
-		if rt.Method == http.MethodGet {
-			methods = append(methods, http.MethodHead)
-		}
 		// The router can store only functions. So it stores one that sets the call's route.
 		match := func(w http.ResponseWriter, _ *http.Request, params httprouter.Params) {
 			c := w.(*request.Call)
 			c.Route, c.Params = rt, params
 		}
-		for _, method := range methods {
+		for _, method := range methodsOf(rt) {
 			router.Handle(method, rt.Path, match)
 			router.Handle(method, rt.Path[:len(rt.Path)-1], match)
 			if !slices.Contains(r.methods, method) {
@@ -176,16 +172,10 @@ func (r *routes) find(c *request.Call, path string) error {
 }
 
 func (r *routes) allowed(path string) string {
-	allowed := ""
-	for _, method := range r.methods {
-		if match, _, _ := r.router.Lookup(method, path); match != nil {
-			if allowed != "" {
-				allowed += ", "
-			}
-			allowed += method
-		}
-	}
-	return allowed
+	return strings.Join(slices.DeleteFunc(slices.Clone(r.methods), func(method string) bool {
+		match, _, _ := r.router.Lookup(method, path)
+		return match == nil
+	}), ", ")
 }
 
 //go:generate go test . -run OpenAPIDocument -update

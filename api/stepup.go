@@ -9,8 +9,7 @@ import (
 // stepUp answers POST /api/sessions/step-up/: the caller's session gets a new login of its user, and a new token. The
 // login is proved by a login JWT, or stated by a backend with a service key.
 func (s *Server) stepUp(c *request.Call) error {
-	_, err := c.Consistency()
-	if err != nil {
+	if _, err := c.Consistency(); err != nil {
 		return err
 	}
 	switch c.Caller.Credential {

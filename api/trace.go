@@ -2,6 +2,7 @@ package api
 
 import (
 	"context"
+	"slices"
 	"time"
 
 	"github.com/holdfastdb/holdfast/api/internal/request"
@@ -44,10 +45,9 @@ func (s *Server) trace(c *request.Call) (end func(Traced)) {
 }
 
 func spanOf(c *request.Call) Traced {
-	labels := methodLabels(c.Route)
-	method := labels[0]
-	if len(labels) > 1 && c.Request.Method == labels[1] {
-		method = labels[1]
+	method := c.Route.Method
+	if slices.Contains(methodsOf(c.Route), c.Request.Method) {
+		method = c.Request.Method
 	}
 	return Traced{
 		Method: method, Route: c.Route.Path, Status: c.Status, Problem: c.Code, RequestID: c.ID, Streamed: c.Streamed,

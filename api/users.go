@@ -107,8 +107,5 @@ func (s *Server) stats(c *request.Call) error {
 	if err == nil && withStores {
 		answer.Stores, err = s.services.Admin.Stores(c.Ctx, at)
 	}
-	if err != nil {
-		return err
-	}
-	return c.RespondJSON(http.StatusOK, answer)
+	return c.RespondResult(answer, err)
 }

@@ -11,8 +11,7 @@ import (
 
 // invalidateAll answers POST /api/sessions/invalidate-all/.
 func (s *Server) invalidateAll(c *request.Call) error {
-	_, err := c.Consistency()
-	if err != nil {
+	if _, err := c.Consistency(); err != nil {
 		return err
 	}
 	if c.Caller.Credential == request.CredentialNone || c.Caller.HasToken && !c.Caller.ValidToken {
@@ -112,8 +111,7 @@ func waitParam(c *request.Call) (bool, error) {
 
 // patchUser answers PATCH /api/sessions/?user_id=. It applies one merge patch to all live sessions of a user.
 func (s *Server) patchUser(c *request.Call) error {
-	_, err := c.Consistency()
-	if err != nil {
+	if _, err := c.Consistency(); err != nil {
 		return err
 	}
 	user, _, err := c.Query("user_id")

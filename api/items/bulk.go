@@ -23,11 +23,11 @@ const (
 // PutMany answers POST /api/items/:namespace/: several items in one call, for imports. This avoids one HTTP request
 // for each item. Each item is still a separate write, but the leader can append many writes to the log together.
 func (s *Server) PutMany(c *request.Call) error {
-	_, namespace, err := itemsRequest(c)
+	_, name, err := itemRequest(c)
 	if err != nil {
 		return err
 	}
-	shared := session.WriteItem{Actor: c.Actor(), Name: session.ItemName{Namespace: namespace}}
+	shared := session.WriteItem{Actor: c.Actor(), Name: name}
 	var versions []uint64
 	if shared.If, versions, err = itemCondition(c); err != nil {
 		return err

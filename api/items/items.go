@@ -48,20 +48,10 @@ type Store interface {
 	DeleteItems(ctx context.Context, c session.DeleteItems) (session.Outcome, error)
 }
 
-// itemsRequest reads the parts that all calls about items share: the consistency and the namespace.
-func itemsRequest(c *request.Call) (at session.Consistency, namespace string, err error) {
-	if at, err = c.ForAllUsers("items belong to no session"); err == nil {
-		namespace, err = c.Param("namespace")
-	}
-	return at, namespace, err
-}
-
-// itemRequest is itemsRequest for a call about one item. It returns the item's name.
-func itemRequest(c *request.Call) (at session.Consistency, name session.ItemName, err error) {
-	if at, name.Namespace, err = itemsRequest(c); err == nil {
-		name.Key, err = c.Param("key")
-	}
-	return at, name, err
+// itemRequest returns the consistency of a call, and the name in its path. A call about a whole namespace has no key.
+func itemRequest(c *request.Call) (session.Consistency, session.ItemName, error) {
+	at, err := c.ForAllUsers("items belong to no session")
+	return at, session.ItemName{Namespace: c.Param("namespace"), Key: c.Param("key")}, err
 }
 
 // itemWrite holds the parameters that all writes to one item share.
@@ -292,7 +282,7 @@ func (s *Server) Delete(c *request.Call) error {
 
 // List answers GET /api/items/:namespace/.
 func (s *Server) List(c *request.Call) error {
-	at, namespace, err := itemsRequest(c)
+	at, name, err := itemRequest(c)
 	if err != nil {
 		return err
 	}
@@ -300,7 +290,7 @@ func (s *Server) List(c *request.Call) error {
 	if err != nil {
 		return err
 	}
-	req := session.ListItems{Consistency: at, Namespace: namespace, Owner: StoredOwner(owner)}
+	req := session.ListItems{Consistency: at, Namespace: name.Namespace, Owner: StoredOwner(owner)}
 	if req.Limit, req.Cursor, err = c.Paging(); err != nil {
 		return err
 	}
@@ -318,7 +308,7 @@ func (s *Server) List(c *request.Call) error {
 
 // DeleteOwned answers DELETE /api/items/:namespace/?owner=. It waits for all nodes, because session stores log users out with it.
 func (s *Server) DeleteOwned(c *request.Call) error {
-	_, namespace, err := itemsRequest(c)
+	_, name, err := itemRequest(c)
 	if err != nil {
 		return err
 	}
@@ -326,7 +316,7 @@ func (s *Server) DeleteOwned(c *request.Call) error {
 	if err != nil {
 		return err
 	}
-	req := session.DeleteItems{Actor: c.Actor(), Namespace: namespace, Owner: StoredOwner(owner)}
+	req := session.DeleteItems{Actor: c.Actor(), Namespace: name.Namespace, Owner: StoredOwner(owner)}
 	if err := c.NoIfMatch(); err != nil {
 		return err
 	}

@@ -42,14 +42,9 @@ func (s *Server) ListAudit(c *request.Call) (err error) {
 		return err
 	}
 	for name, value := range map[string]*string{"action": &q.Action, "key": &q.Key, "user_id": &q.UserID, "target": &q.Target} {
-		text, there, err := c.Query(name)
-		if err != nil {
+		if *value, err = c.Filter(name, "remove it to get all entries"); err != nil {
 			return err
 		}
-		if there && text == "" {
-			return session.ErrInvalidRequest.With("the parameter %s is empty: remove it to get all entries", name)
-		}
-		*value = text
 	}
 	if err := c.Caller.NeedOperator(); err != nil {
 		return err

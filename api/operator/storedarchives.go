@@ -106,14 +106,6 @@ func BeginArchive(a StoredArchives, c *request.Call) error {
 // InspectArchive answers GET /cluster/archives/:node/:name/. Reading a large archive takes longer than other requests may,
 // and ends if the client disconnects.
 func InspectArchive(a StoredArchives, c *request.Call) error {
-	node, err := c.Param("node")
-	if err != nil {
-		return err
-	}
-	name, err := c.Param("name")
-	if err != nil {
-		return err
-	}
 	c.Streamed = true
 	ctx, cancel := c.ContextUntilDrain()
 	defer cancel()
@@ -121,25 +113,14 @@ func InspectArchive(a StoredArchives, c *request.Call) error {
 	if err := control.SetWriteDeadline(time.Time{}); err != nil {
 		return err
 	}
-	contents, err := a.Contents(ctx, node, name)
+	contents, err := a.Contents(ctx, c.Param("node"), c.Param("name"))
 	if deadline := control.SetWriteDeadline(time.Now().Add(transferIdle)); err == nil {
 		err = deadline
 	}
-	if err != nil {
-		return err
-	}
-	return c.RespondJSON(http.StatusOK, contents)
+	return c.RespondResult(contents, err)
 }
 
 // DownloadArchive answers GET /cluster/archives/:node/:name/file/.
 func DownloadArchive(a StoredArchives, c *request.Call) error {
-	node, err := c.Param("node")
-	if err != nil {
-		return err
-	}
-	name, err := c.Param("name")
-	if err != nil {
-		return err
-	}
-	return sendArchive(c, func(ctx context.Context) (Archive, error) { return a.Open(ctx, node, name) })
+	return sendArchive(c, func(ctx context.Context) (Archive, error) { return a.Open(ctx, c.Param("node"), c.Param("name")) })
 }

@@ -21,10 +21,7 @@ func (s *Server) ForWebhooks(handle func(e *webhooks.Engine, c *request.Call) er
 // ListWebhooks answers GET /cluster/webhooks/.
 func ListWebhooks(e *webhooks.Engine, c *request.Call) error {
 	all, err := e.List(c.Ctx)
-	if err != nil {
-		return err
-	}
-	return c.RespondJSON(http.StatusOK, map[string]any{"webhooks": all})
+	return c.RespondResult(map[string]any{"webhooks": all}, err)
 }
 
 // CreateWebhook answers POST /cluster/webhooks/. Only this answer and that of a new secret contain the secret.
@@ -75,10 +72,7 @@ func TestWebhook(e *webhooks.Engine, c *request.Call) error {
 // FailedEvents answers GET /cluster/webhooks/:id/failed/.
 func FailedEvents(e *webhooks.Engine, c *request.Call) error {
 	failed, err := e.Failed(c.Ctx, c.Params.ByName("id"))
-	if err != nil {
-		return err
-	}
-	return c.RespondJSON(http.StatusOK, map[string]any{"events": failed})
+	return c.RespondResult(map[string]any{"events": failed}, err)
 }
 
 // RedeliverEvents answers POST /cluster/webhooks/:id/redeliver/.
@@ -91,10 +85,7 @@ func RedeliverEvents(e *webhooks.Engine, c *request.Call) error {
 		return session.ErrInvalidRequest.With("event_ids is empty: leave it out to deliver all failed events again")
 	}
 	count, err := e.Redeliver(c.Ctx, c.Params.ByName("id"), ids)
-	if err != nil {
-		return err
-	}
-	return c.RespondJSON(http.StatusOK, map[string]int{"redelivered": count})
+	return c.RespondResult(map[string]int{"redelivered": count}, err)
 }
 
 // webhookSettings reads the body of a request that creates or changes a webhook.

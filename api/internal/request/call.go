@@ -168,7 +168,10 @@ func (c *Call) head(status int) {
 	}
 	h[HeaderNode] = c.node.nodeHeader
 	if _, there := h[HeaderIndex]; !there {
-		c.SetHeader(HeaderIndex, c.answerIndex().String())
+		if c.Index.IsZero() {
+			c.Index = c.node.services.Sessions.Index()
+		}
+		c.SetHeader(HeaderIndex, c.Index.String())
 	}
 	if _, there := h[HeaderRequestID]; !there {
 		c.SetHeader(HeaderRequestID, c.ID)
@@ -181,13 +184,6 @@ func (c *Call) head(status int) {
 	}
 	c.Status = status
 	c.w.WriteHeader(status)
-}
-
-func (c *Call) answerIndex() session.Index {
-	if c.Index.IsZero() {
-		return c.node.services.Sessions.Index()
-	}
-	return c.Index
 }
 
 // Respond sends a JSON body. The caller may reuse body afterwards.

@@ -90,6 +90,15 @@ func (c *Call) Query(name string) (value string, there bool, err error) {
 	return value, count == 1, nil
 }
 
+// Filter reads a query parameter that narrows a list. It rejects an empty one, because a script with an unset variable would find everything.
+func (c *Call) Filter(name, remedy string) (string, error) {
+	value, there, err := c.Query(name)
+	if err == nil && there && value == "" {
+		err = session.ErrInvalidRequest.With("the parameter %s is empty: %s", name, remedy)
+	}
+	return value, err
+}
+
 // ParseQuery parses a query parameter. It returns the zero value if the parameter was not sent.
 func ParseQuery[T any](c *Call, name string, parse func(string) (T, error)) (value T, err error) {
 	text, there, err := c.Query(name)
@@ -149,12 +158,9 @@ func (c *Call) Flag(name string) (bool, error) {
 
 // Param returns a decoded part of the path. The router has matched the encoded path, so `%2F` belongs to the part and
 // `/` separates parts.
-func (c *Call) Param(name string) (string, error) {
-	text, err := url.PathUnescape(c.Params.ByName(name))
-	if err != nil {
-		return "", session.ErrInvalidRequest.With("the path cannot be decoded")
-	}
-	return text, nil
+func (c *Call) Param(name string) string {
+	text, _ := url.PathUnescape(c.Params.ByName(name)) // URL.EscapedPath never has an invalid escape
+	return text
 }
 
 // Paging reads ?limit= and ?cursor=.
@@ -279,11 +285,7 @@ func (c *Call) Unread(body []byte) { c.Request.Body = io.NopCloser(bytes.NewRead
 
 // SessionIDParam reads the session id from the path. An invalid id gets the same answer as an unknown one.
 func (c *Call) SessionIDParam() (session.ID, error) {
-	text, err := c.Param("id")
-	if err != nil {
-		return session.ID{}, NoSuchSession()
-	}
-	id, err := session.FindID(text)
+	id, err := session.FindID(c.Param("id"))
 	if err != nil {
 		return session.ID{}, NoSuchSession()
 	}
