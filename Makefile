@@ -301,14 +301,14 @@ fuzz: ## run each fuzz test for FOR (default 10s; 1000x means 1000 inputs)
 	scripts/fuzz $(FOR)
 
 # go test prints the output of a running test only if the test's package is the current directory. So run the simulation
-# in cmd/simulate.
+# in cmd/testsuites/simulate.
 .PHONY: simulate
 simulate: ## inject faults into simulated clusters for FOR (default 10s), beginning with seed SEED, and check all invariants
-	@cd cmd/simulate && $(GO) test $(GO_TEST_FLAGS) -count=1 -timeout=0 -run=TestSimulation -for=$(FOR) -seed=$(SEED) $(RECORDING) $(ARGS)
+	@cd cmd/testsuites/simulate && $(GO) test $(GO_TEST_FLAGS) -count=1 -timeout=0 -run=TestSimulation -for=$(FOR) -seed=$(SEED) $(RECORDING) $(ARGS)
 
 .PHONY: access
 access: ## check random requests on every route and port against a model of the access rules for FOR, beginning with seed SEED
-	@cd cmd/accessmodel && $(GO) test $(GO_TEST_FLAGS) -count=1 -timeout=0 -run=RandomHistories -for=$(FOR) -seed=$(SEED) $(ARGS)
+	@cd cmd/testsuites/accessmodel && $(GO) test $(GO_TEST_FLAGS) -count=1 -timeout=0 -run=RandomHistories -for=$(FOR) -seed=$(SEED) $(ARGS)
 
 .PHONY: mutants
 mutants: ## introduce faults into the code one by one, and check that a test detects each; ARGS=journal selects some

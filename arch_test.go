@@ -63,11 +63,11 @@ var allowedImports = map[string][]string{
 	"scripts":      {"cmd/child", "api/resp", clusterStatus, "storage", durable},
 	"deploy":       nil,
 
-	"cmd/child":       nil, // as cmd/load
-	"cmd/load":        nil, // used by the program holdfast and by the scripts
-	"cmd/released":    nil,
-	"cmd/accessmodel": nil,
-	"cmd/simulate":    nil,
+	"cmd/child":                  nil, // as cmd/load
+	"cmd/load":                   nil, // used by the program holdfast and by the scripts
+	"cmd/testsuites/released":    nil,
+	"cmd/testsuites/accessmodel": nil,
+	"cmd/testsuites/simulate":    nil,
 	"cmd/holdfast": {
 		boltfile, encryption, "cluster", clusterStatus, format, "api", "cmd/load",
 		internal + "config", internal + "node", internal + "datadir", internal + "checks", internal + "health", internal + "devcluster", internal + "remote",
@@ -125,10 +125,10 @@ var allowedInTests = map[string][]string{
 	"scripts":     {"api"},
 	"deploy":      {"api", devProvider, "cmd/load", itemRoutes},
 
-	"cmd/released":    {"session", "storage", "cluster", "fsm", machine, "fsm/features"},
-	"cmd/accessmodel": {"cluster", "api", "api/resp", devProvider, internal + "config", internal + "node"},
-	"cmd/simulate":    {"session", "storage", "cluster", "fsm", machine, format, "fsm/features"},
-	"cmd/holdfast":    {"session", devProvider, "cmd/child"},
+	"cmd/testsuites/released":    {"session", "storage", "cluster", "fsm", machine, "fsm/features"},
+	"cmd/testsuites/accessmodel": {"cluster", "api", "api/resp", devProvider, internal + "config", internal + "node"},
+	"cmd/testsuites/simulate":    {"session", "storage", "cluster", "fsm", machine, format, "fsm/features"},
+	"cmd/holdfast":               {"session", devProvider, "cmd/child"},
 
 	internal + "backup":     {"snapshot"},
 	internal + "checks":     {internal + "devcluster"},
@@ -314,7 +314,7 @@ func TestOnlyClusterImportsTheReplicationLibraries(t *testing.T) {
 	for _, p := range packages(t) {
 		// The scripts may import these libraries too: scripts/bench compares Holdfast with raft-boltdb. The simulation replaces
 		// the disk under Raft.
-		if from := part(p.ImportPath); from == "cluster" || from == "scripts" || from == "cmd/simulate" || from == "" {
+		if from := part(p.ImportPath); from == "cluster" || from == "scripts" || from == "cmd/testsuites/simulate" || from == "" {
 			continue
 		}
 		for _, i := range slices.Concat(p.Imports, p.TestImports, p.XTestImports) {

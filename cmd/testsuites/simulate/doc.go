@@ -33,7 +33,7 @@
 // A failed run prints its seed, every fault with its time and observed effect, all leaders, and the end of each node's log.
 // For each violated invariant it prints a short example. To repeat a run:
 //
-//	go test ./cmd/simulate -run 'TestSimulation/seed=7' -count=5
+//	go test ./cmd/testsuites/simulate -run 'TestSimulation/seed=7' -count=5
 //
 // The faults and requests are then the same, but their results can differ, because neither the scheduler nor the random
 // numbers of hashicorp/raft have a seed. With -v, successful runs print the same information. With HOLDFAST_TEST_LOG=1, the

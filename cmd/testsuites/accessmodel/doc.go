@@ -21,7 +21,7 @@
 //
 // A failed history prints its seed and its last steps. To repeat it:
 //
-//	go test ./cmd/accessmodel -run TestAccess_RandomHistories -seed 7 -histories 1
+//	go test ./cmd/testsuites/accessmodel -run TestAccess_RandomHistories -seed 7 -histories 1
 //
 // The scheduler and Raft's timeouts have no seed, so the steps can differ after the first fault.
 package accessmodel

@@ -22,7 +22,7 @@ import (
 // releases returns the versions in the change log, except for release candidates. Each must have a file in testdata.
 func releases(t *testing.T) []string {
 	t.Helper()
-	changes := must.Get(os.ReadFile("../../CHANGELOG.md"))(t)
+	changes := must.Get(os.ReadFile("../../../CHANGELOG.md"))(t)
 	var versions []string
 	for _, heading := range regexp.MustCompile(`(?m)^## ([\d.]+) `).FindAllSubmatch(changes, -1) {
 		versions = append(versions, string(heading[1]))

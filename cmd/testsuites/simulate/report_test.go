@@ -29,7 +29,7 @@ func (r *run) failovers() int {
 
 // write prints everything that is needed to analyse the run.
 func (r *run) write(w io.Writer, wrong []string) {
-	fmt.Fprintf(w, "\nseed %d: %d nodes; again with: go test ./cmd/simulate -run 'TestSimulation/seed=%d' -count=5 -faults '%s'\n\n",
+	fmt.Fprintf(w, "\nseed %d: %d nodes; again with: go test ./cmd/testsuites/simulate -run 'TestSimulation/seed=%d' -count=5 -faults '%s'\n\n",
 		r.seed, r.size, r.seed, *faultPattern)
 	for _, one := range wrong {
 		fmt.Fprintln(w, one)
