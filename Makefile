@@ -26,20 +26,24 @@ export GOFLAGS := $(BUILD_FLAGS) $(filter-out $(BUILD_FLAGS),$(or $(GOFLAGS),$(s
 # Ignore a go.work file in a parent directory, which wouldn't list these modules.
 export GOWORK := off
 
+# A target's comment begins with its group.
 .PHONY: help
-help: ## list the targets
-	@awk -F ':.*## ' '/^[a-z0-9-]+:.*## /{printf "  %-11s %s\n", $$1, $$2}' $(MAKEFILE_LIST)
+help:
+	@for group in Everyday 'Test one part' 'Find faults' Measure 'Build and publish'; do \
+		echo "$$group:"; \
+		awk -F ":.*## $$group: " '/^[a-z0-9-]+:/ && NF == 2 {printf "  %-16s %s\n", $$1, $$2}' Makefile; echo; \
+	done
 
 .PHONY: build
-build: ## build bin/holdfast
+build: ## Everyday: build bin/holdfast
 	@GO='$(GO)' scripts/build '$(LDFLAGS)'
 
 .PHONY: run
-run: build ## build and start a three-node cluster on loopback; ARGS='--port 9080' changes the ports
+run: build ## Everyday: build and start a three-node cluster on loopback; ARGS='--port 9080' changes the ports
 	bin/holdfast dev $(ARGS)
 
 .PHONY: keys
-keys: build ## create the keys for the nodes in the Procfile
+keys: build ## Everyday: create the keys for the nodes in the Procfile
 	@mkdir -p -m 0700 $(KEYS)
 	@test -e $(KEYS)/cluster.key || bin/holdfast cluster-key create --out $(KEYS)/cluster.key
 	@test -e $(KEYS)/keys.json || bin/holdfast keys create --keys-file $(KEYS)/keys.json --role operator --name procfile
@@ -67,7 +71,7 @@ IF_INSTALLED = || { test $$? = 3 && echo 'NOT CHECKED: the $(1) clients: see abo
 ifdef ALL
 test: test-all
 else
-test: build bin/gotestsum ## test the server, and the main job of each client on real nodes, in a few minutes; ALL=1 runs all tests
+test: build bin/gotestsum ## Everyday: test the server, and the main job of each client on real nodes, in a few minutes; ALL=1 runs all tests
 	@rm -f bin/test-*.json
 	@echo 'make test: the server. The first time, it takes some minutes to compile the tests.'
 	@$(call QUICK,server) $$($(GO) list ./... | grep -v /scripts/)
@@ -89,7 +93,7 @@ quick-python:
 
 ROUNDS ?= 3
 .PHONY: flaky flaky-fake-time
-flaky: build bin/gotestsum ## repeat the tests of `make test` ROUNDS times on a busy machine, and list the failures; ARGS='-count=50 ./api' selects some
+flaky: build bin/gotestsum ## Find faults: repeat the tests of `make test` ROUNDS times on a busy machine, and list the failures; ARGS='-count=50 ./api' selects some
 	@GO='$(GO)' scripts/flaky $(ROUNDS) $(ARGS)
 # testing/synctest fixes the time, but not the order of goroutines. These packages use it, and take under a second.
 FAKE_TIME := ./api/console ./api/tokens ./cluster/raftnet ./cluster/wire/simnet ./fsm/events \
@@ -103,7 +107,7 @@ nice-%:
 	@nice -n 19 $(MAKE) $*
 
 .PHONY: test-all bench-and-chaos race-packages
-test-all: build ## run the linters, and all tests, each once; installs the Debian packages that they need (scripts/ci-packages)
+test-all: build ## Everyday: run the linters, and all tests, each once; installs the Debian packages that they need (scripts/ci-packages)
 	@$(call TOGETHER,-j2 bench-and-chaos nice-lint)
 	@$(call TOGETHER,-j4 test-console test-helm test-workflows e2e SHORT=1 nice-race-packages)
 	@$(call TOGETHER,-j2 test-release nice-simulate test-site FOR=0s ARGS=-failovers=1000)
@@ -120,38 +124,29 @@ LONG := $(GO_TEST_FLAGS) -parallel 4 -timeout 25m
 SEPARATELY := $(if $(filter output-sync,$(.FEATURES)),--output-sync=target)
 CLIENT_TESTS := test-js test-frameworks test-client test-django test-python test-redis
 
-# The clients are tested while the Go tests run.
 .PHONY: test-server
-test-server: build bin/gotestsum ## test the server, with the race detector where goroutines share memory, and the clients
-	@if scripts/ci-packages; then export HOLDFAST_TOOLS=required; fi; \
-	output=$$(mktemp -d) && trap 'kill "$$!" 2>/dev/null; rm -rf "$$output"' EXIT; \
-	$(MAKE) -k -j2 $(SEPARATELY) $(CLIENT_TESTS) >"$$output/clients" 2>&1 & \
-	$(RACE) --raw-command -- scripts/test-server $(LONG) | tee "$$output/server"; server=$${PIPESTATUS[0]}; \
-	wait $$!; clients=$$?; scripts/failures-last <"$$output/clients"; \
-	test -n "$$HOLDFAST_TOOLS" || echo "make test-server: some tests were skipped, see NOT INSTALLED above" >&2; \
-	test $$clients = 0 || echo "make test-server: tests of the clients failed, see === FAILED above" >&2; \
-	awk '/^(=== (Errors|Failed)$$|DONE )/, 0' "$$output/server"; \
-	exit $$((server | clients))
+test-server: build bin/gotestsum ## Test one part: test the server, with the race detector where goroutines share memory, and the clients
+	@scripts/test-side-by-side '$(MAKE) -k -j2 $(SEPARATELY) $(CLIENT_TESTS)' env $(RACE) --raw-command -- scripts/test-server $(LONG)
 
 .PHONY: test-client
-test-client: build bin/gotestsum ## test the Go client against real nodes
+test-client: build bin/gotestsum ## Test one part: test the Go client against real nodes
 	@cd client && HOLDFAST_BIN=$(ROOT)/bin/holdfast CGO_ENABLED=1 $(RACE) -- -race $(LONG) ./...
 
 .PHONY: test-bench
-test-bench: build ## check the pinned costs of requests, and test `make bench` on real nodes
+test-bench: build ## Test one part: check the pinned costs of requests, and test `make bench` on real nodes
 	@scripts/ci-packages redis-server
 	$(GO) test $(GO_TEST_FLAGS) -run '^$$' -bench '^BenchmarkCost$$' -benchtime 3x ./api ./fsm
 	cd scripts/bench && $(GO) test $(GO_TEST_FLAGS) -timeout 20m .
 
 .PHONY: test-redis
-test-redis: build bin/gotestsum ## test applications that were written for Redis against real nodes; FAILOVER_TIME=60 kills leaders for a minute
+test-redis: build bin/gotestsum ## Test one part: test applications that were written for Redis against real nodes; FAILOVER_TIME=60 kills leaders for a minute
 	@cd client/redis/express && $(NPM_CI)
 	@cd client/redis && HOLDFAST_BIN=$(ROOT)/bin/holdfast $(WITH_NODE) $(GOTESTSUM) -- $(LONG) ./...
 
 # npm copies the JavaScript clients, and doesn't notice when their files change. So copy them again.
 .PHONY: test-frameworks
 test-frameworks: export PATH := $(HOME)/.cache/holdfast/frameworks/bin:$(PATH)
-test-frameworks: build build-js bin/gotestsum ## run the same scenarios against every web framework on real nodes; ARGS='-run /Flask' selects some
+test-frameworks: build build-js bin/gotestsum ## Test one part: run the same scenarios against every web framework on real nodes; ARGS='-run /Flask' selects some
 	@scripts/ci-packages frameworks && scripts/ci-packages redis-server
 	@cd client/frameworks && $(NPM_CI) && for each in node react next; do \
 		rm -rf node_modules/@holdfast/$$each/{dist,cjs} && cp -R ../js/$$each/{package.json,dist,cjs} node_modules/@holdfast/$$each || exit; done
@@ -167,13 +162,13 @@ install-js:
 	@cd client/js && $(NPM_CI)
 
 .PHONY: build-js
-build-js: install-js ## install the dependencies of the JavaScript clients and build them
+build-js: install-js ## Build and publish: install the dependencies of the JavaScript clients and build them
 	cd client/js && $(WITH_NODE) npm run build
 
 # The guides install these files. A release contains the same, but takes some minutes.
 .PHONY: pack-js
 pack-js: HAS_GO := $(shell command -v $(GO))
-pack-js: build-js ## pack the JavaScript clients into dist/, for npm install; with Go, also the server for this machine
+pack-js: build-js ## Build and publish: pack the JavaScript clients into dist/, for npm install; with Go, also the server for this machine
 	@$(if $(HAS_GO),$(MAKE) --no-print-directory build,echo 'make pack-js: leaving out @holdfast/server, which needs Go')
 	@rm -f dist/holdfast-{node,react,next,server}-*.tgz
 	@$(WITH_NODE) node client/js/pack.mjs --out dist --version "$$(scripts/version)" \
@@ -185,7 +180,7 @@ RUNTIMES := 'bun@1.5.0 --bun' 'deno@2.9.6 run --allow-all'
 RUNTIME_TESTS := --project node test/nodes test/failover test/stores/nodes -t '^(?!.*(@auth0|in any of them|ends by itself))'
 
 .PHONY: test-js test-js-runtimes
-test-js: build build-js ## check and test the JavaScript clients
+test-js: build build-js ## Test one part: check and test the JavaScript clients
 	cd client/js && $(WITH_NODE) npm run check && $(WITH_NODE) npm test
 	@$(MAKE) test-js-runtimes
 test-js-runtimes:
@@ -199,13 +194,13 @@ test-js-runtimes:
 	done
 
 .PHONY: console
-console: ## build the pages of the web console into api/console/dist
+console: ## Build and publish: build the pages of the web console into api/console/dist
 	@cd api/console/web && $(NPM_CI)
 	cd api/console/web && $(WITH_NODE) npm run build
 
 # go install needs no Node.js, because Git has the built files. So they must be those of the committed sources.
 .PHONY: test-console
-test-console: console ## test the web console in Chromium on real nodes, and that its built files match their sources
+test-console: console ## Test one part: test the web console in Chromium on real nodes, and that its built files match their sources
 	@$(MAKE) build # with the files that `make console` has built
 	@if scripts/ci-packages chromium-headless-shell; then export HOLDFAST_TOOLS=required; fi; \
 	cd api/console/web && $(WITH_NODE) npm run check && $(WITH_NODE) npm test
@@ -213,10 +208,10 @@ test-console: console ## test the web console in Chromium on real nodes, and tha
 		{ echo "make test-console: api/console/dist did not match its sources; it is rebuilt now: commit it"; exit 1; }
 
 .PHONY: site test-site
-site: ## build the manual as a site with search into scripts/site/dist; fails on a broken link
+site: ## Build and publish: build the manual as a site with search into scripts/site/dist; fails on a broken link
 	@cd scripts/site && $(NPM_CI)
 	cd scripts/site && $(WITH_NODE) npm run build
-test-site: site ## test the site and its search in Chromium
+test-site: site ## Test one part: test the site and its search in Chromium
 	@scripts/ci-packages chromium-headless-shell || { test "$$HOLDFAST_TOOLS" != required; exit; }; cd scripts/site && $(WITH_NODE) npm test
 
 # npm does not reinstall a package if its version is still the same, even if its files have changed. So delete the
@@ -226,47 +221,47 @@ next-shop: build build-js
 	cd examples/next-shop && rm -rf node_modules/@holdfast && $(WITH_NODE) npm install --include=dev --no-audit --no-fund && NEXT_TELEMETRY_DISABLED=1 $(WITH_NODE) npm run build
 
 .PHONY: example
-example: next-shop ## start the example shop (Next.js) with three nodes; PORT=4000 changes its port
+example: next-shop ## Everyday: start the example shop (Next.js) with three nodes; PORT=4000 changes its port
 	@cd examples/next-shop && exec $(WITH_NODE) node start.mjs
 
 .PHONY: e2e
-e2e: next-shop ## test the example shop in Chromium while nodes are killed; SHORT=1 takes a minute
+e2e: next-shop ## Test one part: test the example shop in Chromium while nodes are killed; SHORT=1 takes a minute
 	@scripts/ci-packages chromium-headless-shell haproxy
 	cd examples/next-shop && $(WITH_NODE) npm test
 
 .PHONY: test-django
-test-django: build ## test the Django package against real nodes; ARGS=tests.test_sessions selects tests
+test-django: build ## Test one part: test the Django package against real nodes; ARGS=tests.test_sessions selects tests
 	scripts/test-django $(ARGS)
 
 .PHONY: test-python
-test-python: build ## test the package for FastAPI and Flask against real nodes; ARGS=tests.test_shops selects tests
+test-python: build ## Test one part: test the package for FastAPI and Flask against real nodes; ARGS=tests.test_shops selects tests
 	scripts/test-python $(ARGS)
 
 .PHONY: test-helm manifests
 test-helm manifests: export PATH := $(PATH):$(HOME)/.cache/holdfast/helm/bin
-test-helm: ## test the Helm chart in deploy/helm
+test-helm: ## Test one part: test the Helm chart in deploy/helm
 	@if scripts/ci-packages helm; then export HOLDFAST_TOOLS=required; fi; cd deploy/helm && $(GO) test $(GO_TEST_FLAGS) -count=1 .
 .PHONY: test-kubernetes
-test-kubernetes: build ## run the manual's procedures on the Kubernetes cluster in HOLDFAST_TEST_CONTEXT; it drains a machine
+test-kubernetes: build ## Test one part: run the manual's procedures on the Kubernetes cluster in HOLDFAST_TEST_CONTEXT; it drains a machine
 	@test -n "$$HOLDFAST_TEST_CONTEXT" || { echo "set HOLDFAST_TEST_CONTEXT to the kubectl context of a test cluster: see docs/contributing.md" >&2; exit 2; }
 	cd deploy/helm && $(GO) test $(GO_TEST_FLAGS) -count=1 -timeout 60m -v ./live
-manifests: ## write the manifests in deploy/kubernetes from the Helm chart
+manifests: ## Build and publish: write the manifests in deploy/kubernetes from the Helm chart
 	@scripts/ci-packages helm && cd deploy/helm && $(GO) test $(GO_TEST_FLAGS) -count=1 -run TestThePlainManifests . -update
 
 .PHONY: release
-release: ## build everything that people install into dist/, with the version from CHANGELOG.md
+release: ## Build and publish: build everything that people install into dist/, with the version from CHANGELOG.md
 	cd scripts/release && $(GO) run . -out $(ROOT)/dist -platforms '$(PLATFORMS)' $(if $(filter command environment,$(origin VERSION)),-version $(VERSION)) $(UNCOMMITTED) \
 		$(if $(TAG),-tag '$(TAG)' -image $(REGISTRY)/holdfast)
 
 REGISTRY ?= ghcr.io/holdfastdb
 .PHONY: publish
-publish: ## publish what `make release TAG=v1.2.3` has built; the release workflow runs this
+publish: ## Build and publish: publish what `make release TAG=v1.2.3` has built; the release workflow runs this
 	scripts/publish dist '$(TAG)' $(REGISTRY)
 
 .PHONY: test-release
 test-release: PLATFORMS ?= $(shell $(GO) env GOOS)/$(shell $(GO) env GOARCH)
 test-release: UNCOMMITTED := -uncommitted
-test-release: build release ## build the release for this platform, and install each of its files as a user would
+test-release: build release ## Test one part: build the release for this platform, and install each of its files as a user would
 	@$(call TOGETHER,-j2 test-installs test-packages)
 
 .PHONY: test-installs test-packages
@@ -276,7 +271,7 @@ test-packages:
 	@scripts/test-packages dist
 
 .PHONY: lint
-lint: bin/staticcheck bin/gofumpt ## vet, staticcheck, gofumpt; check that the patches of `make mutants` apply
+lint: bin/staticcheck bin/gofumpt ## Everyday: vet, staticcheck, gofumpt; check that the patches of `make mutants` apply
 	@for module in . client client/frameworks client/redis deploy/helm scripts/release scripts/bench scripts/bench/pages; do \
 		(cd $$module && echo "vet and staticcheck: $$module" && $(GO) vet ./... && GOGC=400 $(ROOT)/bin/staticcheck ./...) || exit; \
 	done
@@ -285,38 +280,38 @@ lint: bin/staticcheck bin/gofumpt ## vet, staticcheck, gofumpt; check that the p
 
 .PHONY: test-workflows
 test-workflows: export PATH := $(HOME)/.cache/holdfast/actionlint/bin:$(PATH)
-test-workflows: ## lint the workflows in .github, and the scripts that publish releases
-	@scripts/ci-packages actionlint || { test "$$HOLDFAST_TOOLS" != required; exit; }; actionlint && shellcheck scripts/bench/pages/prepare scripts/flaky scripts/publish scripts/publish-packages scripts/version
+test-workflows: ## Test one part: lint the workflows in .github, and the scripts that publish releases
+	@scripts/ci-packages actionlint || { test "$$HOLDFAST_TOOLS" != required; exit; }; actionlint && shellcheck scripts/bench/pages/prepare scripts/flaky scripts/publish scripts/publish-packages scripts/test-side-by-side scripts/version
 
 .PHONY: vuln
-vuln: ## look for known vulnerabilities in what the server and the Go client use; needs the network
+vuln: ## Find faults: look for known vulnerabilities in what the server and the Go client use; needs the network
 	for module in . client; do (cd $$module && $(GO) run golang.org/x/vuln/cmd/govulncheck@v1.11.0 $(ARGS) ./...) || exit; done
 
 .PHONY: fmt
-fmt: bin/gofumpt ## format the tree
+fmt: bin/gofumpt ## Everyday: format the tree
 	bin/gofumpt -w .
 
 .PHONY: fuzz
-fuzz: ## run each fuzz test for FOR (default 10s; 1000x means 1000 inputs)
+fuzz: ## Find faults: run each fuzz test for FOR (default 10s; 1000x means 1000 inputs)
 	scripts/fuzz $(FOR)
 
 # go test prints the output of a running test only if the test's package is the current directory. So run the simulation
 # in cmd/testsuites/simulate.
 .PHONY: simulate
-simulate: ## inject faults into simulated clusters for FOR (default 10s), beginning with seed SEED, and check all invariants
+simulate: ## Find faults: inject faults into simulated clusters for FOR (default 10s), beginning with seed SEED, and check all invariants
 	@cd cmd/testsuites/simulate && $(GO) test $(GO_TEST_FLAGS) -count=1 -timeout=0 -run=TestSimulation -for=$(FOR) -seed=$(SEED) $(RECORDING) $(ARGS)
 
 .PHONY: access
-access: ## check random requests on every route and port against a model of the access rules for FOR, beginning with seed SEED
+access: ## Find faults: check random requests on every route and port against a model of the access rules for FOR, beginning with seed SEED
 	@cd cmd/testsuites/accessmodel && $(GO) test $(GO_TEST_FLAGS) -count=1 -timeout=0 -run=RandomHistories -for=$(FOR) -seed=$(SEED) $(ARGS)
 
 .PHONY: mutants
-mutants: ## introduce faults into the code one by one, and check that a test detects each; ARGS=journal selects some
+mutants: ## Find faults: introduce faults into the code one by one, and check that a test detects each; ARGS=journal selects some
 	scripts/mutants/run $(ARGS)
 
 .PHONY: bench
 bench: export GOFLAGS := $(filter-out -pgo=off,$(GOFLAGS))
-bench: build bin/bench ## measure three nodes; PEERS=nats,redis compares them with these stores; ARGS='-quick' makes a smoke run
+bench: build bin/bench ## Measure: measure three nodes; PEERS=nats,redis compares them with these stores; ARGS='-quick' makes a smoke run
 	bin/bench $(if $(PEERS),-peers $(PEERS)) $(RECORDING) $(ARGS)
 
 .PHONY: bin/bench
@@ -324,11 +319,11 @@ bin/bench:
 	cd scripts/bench && $(GO) build -o $(ROOT)/bin/bench .
 
 .PHONY: archive
-archive: build bin/bench ## measure a save and a restore of 1 million sessions; ARGS='-quick' makes a smoke run
+archive: build bin/bench ## Measure: measure a save and a restore of 1 million sessions; ARGS='-quick' makes a smoke run
 	bin/bench -rows archive $(ARGS)
 
 .PHONY: soak
-soak: build ## keep three nodes under a steady load for FOR (default 1m), and fail if anything keeps growing; RATE=0 is full load
+soak: build ## Measure: keep three nodes under a steady load for FOR (default 1m), and fail if anything keeps growing; RATE=0 is full load
 	$(GO) run ./scripts/soak $(if $(filter file,$(origin FOR)),,-for $(FOR)) $(if $(RATE),-rate $(RATE)) $(RECORDING) $(ARGS)
 
 # The targets below inject faults into real nodes. If they run as root, each node has its own network and disk; see
@@ -346,18 +341,18 @@ chaos-bins: build bin/relay
 	@scripts/ci-packages nftables strace haproxy nginx
 
 .PHONY: chaos
-chaos: chaos-bins ## inject FAULTS=kill-leader,cut-leader (or all) into real nodes for FOR=1m, each at least once, and check all answers; NODES=3,5
+chaos: chaos-bins ## Find faults: inject FAULTS=kill-leader,cut-leader (or all) into real nodes for FOR=1m, each at least once, and check all answers; NODES=3,5
 	$(CHAOS) -faults $(FAULTS) -nodes $(NODES) -for $(FOR) $(ARGS)
 
 .PHONY: crashpoints
-crashpoints: ## crash real nodes at each crash point of their code, and check all answers
+crashpoints: ## Find faults: crash real nodes at each crash point of their code, and check all answers
 	$(MAKE) chaos FAULTS=crash FOR=1s
 
 .PHONY: chaos-all
-chaos-all: chaos-bins ## inject all faults on three and on five nodes, for FOR=2m each
+chaos-all: chaos-bins ## Find faults: inject all faults on three and on five nodes, for FOR=2m each
 	$(CHAOS) -nodes 3,5 -for $(FOR) $(ARGS)
 
 .PHONY: chaos-short
-chaos-short: build bin/relay ## a short run for every commit: a few faults on three and on five nodes, in 2 to 3 minutes
+chaos-short: build bin/relay ## Find faults: a short run for every commit: a few faults on three and on five nodes, in 2 to 3 minutes
 	@scripts/ci-packages nftables haproxy nginx
 	$(GO) run ./scripts/chaos -bin bin/holdfast -short $(ARGS)
