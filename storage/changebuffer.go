@@ -16,7 +16,7 @@ package storage
 type changeBuffer struct {
 	generation uint64       // the generation of the changes in runs
 	runs       []*sortedRun // the oldest first; a newer run overrides the older ones
-	bytes      int          // the size of the encoded changes in runs
+	bytes      int          // the size of this generation's changes in the file, which also has those that runs has dropped as overridden
 	nextRun    uint32       // the number under which the next run of this generation is stored
 
 	// draining contains the changes of the previous generation, which are older than all in
@@ -45,10 +45,7 @@ func (b *changeBuffer) with(run *sortedRun) *changeBuffer {
 		merged := mergeRuns(next.runs[older:])
 		next.runs = append(next.runs[:older:older], merged)
 	}
-	next.bytes = 0
-	for _, r := range next.runs {
-		next.bytes += len(r.data)
-	}
+	next.bytes += len(run.data)
 	next.nextRun++
 	return &next
 }

@@ -208,3 +208,25 @@ func TestACheckFindsDamageInBufferedChanges(t *testing.T) {
 		t.Errorf("%v", err)
 	}
 }
+
+// In memory, a key's changes merge into one, but the file has them all.
+func TestChangeBuffer_RewrittenKeysDoNotPileUp(t *testing.T) {
+	const limit = 20_000
+	path := filepath.Join(t.TempDir(), "state.db")
+	for restart := range uint64(10) {
+		table := must.Get(openBuffering(path, limit))(t)
+		for i := range uint64(10) {
+			flushPairs(t, table, 1+10*restart+i, map[string]string{"s": strings.Repeat("v", 1000)})
+		}
+		must.Do(t, table.Close())
+	}
+	db := must.Get(bbolt.Open(path, 0o600, &bbolt.Options{ReadOnly: true}))(t)
+	defer db.Close()
+	stored := 0
+	must.Do(t, db.View(func(tx *bbolt.Tx) error {
+		return tx.ForEach(func(_ []byte, b *bbolt.Bucket) error { stored += b.Stats().LeafInuse; return nil })
+	}))
+	if stored > 2*limit {
+		t.Errorf("the file stores %d bytes for one key, with a buffer of %d", stored, limit)
+	}
+}

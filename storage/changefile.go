@@ -124,7 +124,7 @@ func loadGeneration(stored []pair) (_ *changeBuffer, moved []byte, err error) {
 		return nil, nil, fmt.Errorf("a generation without changes: %w", ErrCorrupt)
 	}
 	buffer := (&changeBuffer{}).with(merged)
-	buffer.nextRun = number + 1
+	buffer.nextRun, buffer.bytes = number+1, size
 	return buffer, moved, nil
 }
 
