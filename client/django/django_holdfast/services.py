@@ -233,7 +233,7 @@ class SessionService:
             active += map(UserSession.from_json, page["sessions"])
             query["cursor"] = page.get("next")
             if not query["cursor"]:
-                return active + djangos_own(user, active)
+                return active + _unlisted(user, active)
 
     @staticmethod
     def get_session_events(user=None, *, session_id=None, type=None, after=None, limit=100):
@@ -384,8 +384,13 @@ def revoke_user(body: Dict[str, Any], headers: Dict[str, Any], kept_key: Optiona
     return int(json.loads(get_holdfast().write("POST", SESSIONS + "invalidate-all/", body, headers).body)["revoked"])
 
 
-def djangos_own(user: Any, listed: Iterable[UserSession] = ()) -> List[UserSession]:
-    """Returns the sessions that a user has through SESSION_ENGINE. Those in ``listed`` only get their ``item_key``."""
+def djangos_own(user: Any) -> List[UserSession]:
+    """Returns the sessions that a user has through SESSION_ENGINE."""
+    return _unlisted(user, ())
+
+
+def _unlisted(user: Any, listed: Iterable[UserSession]) -> List[UserSession]:
+    """Like ``djangos_own``, but the sessions in ``listed`` only get their ``item_key``."""
     active, linked = [], {session.id: session for session in listed}
     for key in sessions.get_items().keys(users.primary_key_of(user) or "nobody"):
         item = sessions.find(key)
