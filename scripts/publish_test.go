@@ -11,13 +11,16 @@ import (
 	"github.com/holdfastdb/holdfast/scripts/harness/must"
 )
 
-// publishTool stands in for every program that scripts/publish runs. It records uploads, and fails the one in FAIL.
+// publishTool stands in for every program that scripts/publish runs. It records uploads, and fails the one in FAIL. npm shows an
+// upload only after the next sleep.
 const publishTool = `#!/bin/sh
 case "${0##*/} $*" in
 "gh release view"*) grep -q 'gh release create' "$LOG" || exit 1; grep -q 'gh release edit' "$LOG" && echo false || echo true; exit ;;
 "gh release"*) step="gh $1 $2" ;;
-"npm view"*) name=${2#*/}; grep -qx "npm ${name%@*}" "$LOG" && echo 1.2.3; exit ;;
-"npm publish"*) name=${6#./holdfast-}; step="npm ${name%-1.2.3.tgz}" ;;
+"npm view"*) name=${2#*/}; grep -qx "npm ${name%@*}" "$LOG.scanned" && echo 1.2.3; exit ;;
+"npm publish"*) name=${6#./holdfast-}; step="npm ${name%-1.2.3.tgz}"
+	if grep -qx "$step" "$LOG"; then mkdir "$NPM_CONFIG_LOGS_DIR"; echo You cannot publish over it >"$NPM_CONFIG_LOGS_DIR/log"; exit 1; fi ;;
+"sleep "*) test "$FAIL" != sleep && cp "$LOG" "$LOG.scanned"; exit ;;
 "crane index"* | "crane tag"* | "helm push"* | "twine upload"*) step="${0##*/} $1" ;;
 *) exit 0 ;;
 esac
@@ -29,7 +32,7 @@ func TestPublish_UploadsInOrderAndResumes(t *testing.T) {
 	for _, name := range []string{"publish", "publish-packages"} {
 		write(t, filepath.Join(dir, name), string(must.Get(os.ReadFile(name))(t)))
 	}
-	for _, name := range []string{"ci-packages", "gh", "npm", "crane", "helm", "twine", "shasum"} {
+	for _, name := range []string{"ci-packages", "gh", "npm", "crane", "helm", "twine", "shasum", "sleep"} {
 		write(t, filepath.Join(dir, name), publishTool)
 	}
 	const files = "touch log holdfast-1.2.3-{image,linux,darwin}-{amd64,arm64}.tar holdfast-{chart,node,react,next,server,server-{linux,darwin}-{x64,arm64}}-1.2.3.tgz"
@@ -43,7 +46,8 @@ func TestPublish_UploadsInOrderAndResumes(t *testing.T) {
 		want []string
 	}{
 		{"helm push", []string{"gh release create", "gh release upload", "crane index"}},
-		{"twine upload", slices.Concat(deletable, binaries)},
+		{"sleep", slices.Concat(deletable, binaries)},
+		{"twine upload", deletable},
 		{"npm next", slices.Concat(deletable, []string{"twine upload", "npm node", "npm react"})},
 		{"", slices.Concat(deletable, []string{"twine upload", "npm next", "npm server", "crane tag", "gh release edit"})},
 		{"", nil},

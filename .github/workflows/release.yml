@@ -42,7 +42,7 @@ jobs:
   publish:
     needs: [ci, build]
     runs-on: ubuntu-latest # npm's trusted publishing rejects self-hosted runners
-    timeout-minutes: 30
+    timeout-minutes: 180 # npm can take 90 minutes to scan the binaries
     environment: release
     permissions:
       contents: write

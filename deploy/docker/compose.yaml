@@ -4,9 +4,7 @@ name: holdfast
 
 x-node: &node
   image: holdfast
-  build:
-    context: ../..
-    dockerfile: deploy/docker/Dockerfile
+  pull_policy: never
   restart: on-failure
   # A node needs up to 33 s to stop: drain-wait (3s), twice drain-timeout (10s), and 10 s to close its files.
   stop_grace_period: 45s
@@ -25,6 +23,8 @@ x-environment: &environment
 services:
   n1:
     <<: *node
+    # Only one service builds the image, because parallel builds of one tag can fail.
+    build: {context: ../.., dockerfile: deploy/docker/Dockerfile}
     environment:
       <<: *environment
       HOLDFAST_NODE_ID: n1
