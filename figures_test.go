@@ -27,7 +27,7 @@ func TestFigures(t *testing.T) {
 		"README.md": {"headline": f.headline},
 		"docs/performance.md": {
 			"pages": f.pages, "page-details": f.pageDetails,
-			"capacity": f.capacity, "life": f.life, "peer-failover": f.peerFailover, "throughput": f.throughput, "latency": f.latency, "previous-release": f.previousRelease,
+			"capacity": f.capacity, "life": f.life, "peer-failover": f.peerFailover, "throughput": f.throughput, "latency": f.latency,
 			"profile": f.profile, "ports": f.ports, "failover": f.failover, "large-stores": f.largeStores, "origins": f.origins,
 		},
 		"docs/proof.md": {"totals": f.totals, "stall": f.stall, "soak": f.soak},
@@ -127,7 +127,7 @@ func (f figures) headline() string {
 		all := append(f.runs("bench", row, "Holdfast", perSecond), f.runs("large", row, "Holdfast", perSecond)...) // both have the row
 		return rounded(slices.Min(all)) + " to " + rounded(slices.Max(all))
 	}
-	return fmt.Sprintf("Three nodes that share two cores serve %s reads or %s logins per second, depending on the run.\n"+
+	return f.pageHeadline() + fmt.Sprintf("Three nodes that share two cores serve %s reads or %s logins per second, depending on the run.\n"+
 		"By our estimate, three machines with two cores each carry [%s active users](docs/performance.md#how-many-users-a-cluster-carries).\n"+
 		"When the leader's process is killed, writes pause for %.2f seconds. When its machine goes silent, they pause for %.1f seconds "+
 		"([medians](docs/performance.md#failover)).", span("get-64"), span("create-64"), grouped(f.activeUsers(6)),
@@ -171,7 +171,7 @@ func (f figures) capacity() string {
 }
 
 func (f figures) life() string {
-	rows := []string{"Per session | Holdfast | With removal of events | " + f.version("life", "other build") + " | NATS " + f.version("life", "nats") + " | Holdfast ÷ NATS"}
+	rows := []string{"Per session | Holdfast | With removal of events | NATS " + f.version("life", "nats") + " | Holdfast ÷ NATS"}
 	for _, q := range []struct {
 		title, format string
 		of            func(results.Life) float64
@@ -183,7 +183,7 @@ func (f figures) life() string {
 		{"Activity writes", "%.1f", func(l results.Life) float64 { return l.ActivityWrites }},
 	} {
 		row := q.title
-		for _, store := range []string{"Holdfast", "removing events", "other build", "nats"} {
+		for _, store := range []string{"Holdfast", "removing events", "nats"} {
 			row += " | " + fmt.Sprintf(q.format, median(f.lives(store, q.of)))
 		}
 		rows = append(rows, row+" | "+ratioRange(f.lives("Holdfast", q.of), f.lives("nats", q.of)))
@@ -232,33 +232,6 @@ func (f figures) latency() string {
 			"99th percentile at "+l.title+" per second | "+f.compared("bench", l.row, "Holdfast", "nats", p99, milliseconds),
 			"CPU time at "+l.title+" per second | "+f.compared("bench", l.row, "Holdfast", "nats", cpu, milliseconds))
 	}
-	return table(rows)
-}
-
-func (f figures) previousRelease() string {
-	rows := []string{"CPU time, compared with " + f.version("bench", "other build") + " | Change in each run"}
-	sign := strings.NewReplacer("+0%", "0%", "-0%", "0%", "-", "−")
-	add := func(title string, ours, theirs []float64) {
-		var changes []string
-		for _, ratio := range ratios(ours, theirs) {
-			changes = append(changes, sign.Replace(fmt.Sprintf("%+.0f%%", 100*(ratio-1))))
-		}
-		rows = append(rows, title+" | "+strings.Join(changes, ", "))
-	}
-	add("A session's whole life", f.lives("Holdfast", lifeCPU), f.lives("other build", lifeCPU))
-	for _, l := range []line{
-		{"Logins, 64 clients", "create-64"},
-		{"Logins, 256 clients", "create-256"},
-		{"Logins, 1 client", "create-1"},
-		{"Logins at 500 per second", "create-at-500"},
-		{"Logins at 2,000 per second", "create-at-2000"},
-		{"Updates, 64 clients", "patch-64"},
-		{"Reads, 64 clients", "get-64"},
-		{"Reads, 256 clients", "get-256"},
-	} {
-		add(l.title, f.runs("bench", l.row, "Holdfast", cpu), f.runs("bench", l.row, "other build", cpu))
-	}
-	add("Reads of all 100,000 sessions", f.runs("spread", "get-spread", "Holdfast", cpu), f.runs("spread", "get-spread", "other build", cpu))
 	return table(rows)
 }
 
@@ -315,7 +288,7 @@ func (f figures) largeStores() string {
 
 func (f figures) origins() string {
 	rows := []string{"Record | Commit | Date | Machine"}
-	for _, name := range []string{"pages", "pages-0.6.0", "life", "bench", "spread", "ports", "large", "expiry", "failover", "chaos"} {
+	for _, name := range []string{"pages", "life", "bench", "ports", "large", "expiry", "failover", "chaos"} {
 		o := record[results.Origin](f.t, name)
 		rows = append(rows, fmt.Sprintf("[%s.json](results/%[1]s.json) | %s | %s | %s", name, o.Commit, o.Date, o.Machine))
 	}
@@ -343,33 +316,30 @@ func (f figures) totals() string {
 
 func (f figures) stall() string {
 	s := record[results.Simulation](f.t, "stall")
-	return fmt.Sprintf("We tried to reproduce it in [%s runs](results/stall.json) that injected %s faults of those kinds. Failed runs: %d. Further runs that didn't finish: %d.",
-		grouped(s.Seeds), grouped(s.Faults), len(s.Broken), unfinished(s))
+	return fmt.Sprintf("[%s runs](results/stall.json) of commit %s inject %s faults of those kinds. Failed runs: %d. Further runs that didn't finish: %d.",
+		grouped(s.Seeds), s.Commit, grouped(s.Faults), len(s.Broken), unfinished(s))
 }
 
 // unfinished counts the runs that started without ending, whether or not they were repeated.
 func unfinished(s results.Simulation) int { return int(s.NextSeed-s.FirstSeed) - s.Seeds + s.Repeated }
 
-// soak shows the long runs that have been recorded, and names those that haven't.
 func (f figures) soak() string {
-	rows := []string{"Record | Commit | Minutes | Logins per second | Leaders killed | Failed requests | Measures that stayed level | Measures that grew"}
-	for _, name := range []string{"soak", "soak-full"} {
-		if _, err := os.Stat("docs/results/" + name + ".json"); err != nil {
-			rows = append(rows, name+".json | not recorded"+strings.Repeat(" | ", 6))
-			continue
+	s, level, grew, files := record[results.Soak](f.t, "soak-full"), 0, []string{}, []string{}
+	for _, series := range s.Series {
+		if series.Failed() {
+			grew = append(grew, series.Name)
+		} else if series.Verdict == results.Level {
+			level++
 		}
-		s, level, grew := record[results.Soak](f.t, name), 0, []string{}
-		for _, series := range s.Series {
-			if series.Failed() {
-				grew = append(grew, series.Name)
-			} else if series.Verdict == results.Level {
-				level++
-			}
+		if strings.Contains(series.Name, "table.db") {
+			files = append(files, fmt.Sprintf("%s, last three quarters | %d, %d, %d", series.Name, series.Lows[0], series.Lows[1], series.Lows[2]))
 		}
-		rows = append(rows, fmt.Sprintf("[%s.json](results/%[1]s.json) | %s | %d | %s | %d | %s | %d | %s",
-			name, s.Commit, s.Seconds/60, rounded(float64(s.Logins/s.Seconds)), s.LeadersKilled, grouped(s.Failed), level, cmp.Or(strings.Join(grew, ", "), "None")))
 	}
-	return table(rows)
+	return table(append([]string{
+		fmt.Sprintf("[%d minutes at full load](results/soak-full.json) | Commit %s", s.Seconds/60, s.Commit),
+		"Logins | " + grouped(s.Logins), "Leaders killed | " + grouped(s.LeadersKilled), "Failed requests | " + grouped(s.Failed),
+		"Measures that stayed level | " + grouped(level), "Measures that grew | " + cmp.Or(strings.Join(grew, ", "), "None"),
+	}, files...))
 }
 
 func ratios(ours, theirs []float64) []float64 {

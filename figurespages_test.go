@@ -41,3 +41,20 @@ func (f figures) pageDetails() string {
 	}
 	return table(rows)
 }
+
+// pageHeadline gives the range over all frameworks, each set up as in its guide.
+func (f figures) pageHeadline() string {
+	redis, costs := make(map[string]float64), make(map[string][]float64)
+	for _, p := range record[results.Bench](f.t, "pages").Pages {
+		switch {
+		case p.Connections == 1:
+		case p.Store == "redis":
+			redis[p.Row+p.Page] = p.AppCPU
+		case p.Store == "holdfast-http", p.Store == "holdfast" && p.Row != "page-express":
+			costs[p.Page] = append(costs[p.Page], p.AppCPU/redis[p.Row+p.Page])
+		}
+	}
+	return fmt.Sprintf("Compared with Redis, a page that only reads its session costs your app [%.1f to %.1f times the CPU time](docs/performance.md#what-a-page-costs),\n"+
+		"and one that writes it %.1f to %.1f times, depending on the framework.\n",
+		slices.Min(costs["read"]), slices.Max(costs["read"]), slices.Min(costs["write"]), slices.Max(costs["write"]))
+}

@@ -866,8 +866,7 @@ paths:
         - A support or operator key without any of these lists the sessions of all users.
 
         The filters `email`, `name`, `address`, `device`, and `label` apply only to a key without `Holdfast-Session`. A session must match
-        all that you send. Several users can have the same `email` or `name`, and nodes of release 0.5.0 ignore these two filters, so check
-        each session before you act on it.
+        all that you send. Several users can have the same `email` or `name`, so check each session before you act on it.
 
         `is_current` is true for the session of the request's token. A page can have fewer than `limit` sessions, because its `data` is
         limited to 4 MiB. Keep going as long as the response has `next`.
@@ -987,7 +986,7 @@ paths:
       security: [{bearer: []}]
       parameters:
         - {name: prefix, in: query, schema: {type: string, maxLength: 256}}
-        - {name: whole, in: query, schema: {type: boolean, default: false}, description: "Omit IDs that are longer than `prefix`. Without `tenant_id` or a tenant's key, this also finds users who have only a history. Earlier releases ignore it."}
+        - {name: whole, in: query, schema: {type: boolean, default: false}, description: "Omit IDs that are longer than `prefix`. Without `tenant_id` or a tenant's key, this also finds users who have only a history."}
         - {name: tenant_id, in: query, schema: {type: string, maxLength: 256}, description: "Only users with sessions in this tenant. Only these are counted, among the newest 256 sessions of each user."}
         - {name: limit, in: query, schema: {type: integer, minimum: 1, maximum: 200, default: 50}, description: "The page size."}
         - {name: cursor, in: query, schema: {type: string}, description: "The `next` field of the previous page."}

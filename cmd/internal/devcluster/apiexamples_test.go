@@ -30,7 +30,7 @@ func TestHTTPReference(t *testing.T) {
 			op := spec.operations[id]
 			s.logIn()
 			contents += tableRow("["+strings.TrimSuffix(op.Summary, ".")+"](#"+anchor(op.Summary)+")", "`"+op.method+" "+op.path+"`")
-			sections += spec.section(t, op, s.shown(condensed(t, s.runExample(spec, op))))
+			sections += spec.section(t, sections, op, s.shown(condensed(t, s.runExample(spec, op))))
 			delete(missing, id)
 		}
 		pages[tag.Name] = generatedAPI + "# " + tag.Title + "\n\n" + tag.Description + " The [overview](README.md) explains credentials, errors, and the " +

@@ -148,8 +148,9 @@ func (spec *apiSpec) objectsPage(t *testing.T) string {
 
 func objectName(schema string) string { return strings.TrimPrefix(schema, "Any") }
 
-// section describes an operation, with the response that its example got.
-func (spec *apiSpec) section(t *testing.T, op *operation, response string) string {
+// section describes an operation, with the response that its example got. It only names the parameters that the page has
+// already described.
+func (spec *apiSpec) section(t *testing.T, page string, op *operation, response string) string {
 	var text strings.Builder
 	fmt.Fprintf(&text, "\n## %s\n\n`%s %s`\n\n", strings.TrimSuffix(op.Summary, "."), op.method, op.path)
 	if op.Description != "" {
@@ -160,15 +161,25 @@ func (spec *apiSpec) section(t *testing.T, op *operation, response string) strin
 	}
 	fmt.Fprintf(&text, "```sh\n%s```\n\n```http\n%s\n```\n", op.Samples[0].Source, response)
 	var own []parameter
+	var above []string
 	for _, p := range op.Parameters {
-		if p.Ref == "" {
+		name := path.Base(p.Ref)
+		p = cmp.Or(spec.Components.Parameters[name], p)
+		before, _, described := strings.Cut(page, strings.SplitAfterN(spec.parameterTable([]parameter{p}), "\n", 3)[2])
+		switch {
+		case slices.Contains(commonParameters, name):
+		case described:
+			title, _, _ := strings.Cut(before[strings.LastIndex(before, "\n## ")+4:], "\n")
+			above = append(above, "[`"+p.Name+"`](#"+anchor(title)+")")
+		default:
 			own = append(own, p)
-		} else if name := path.Base(p.Ref); !slices.Contains(commonParameters, name) {
-			own = append(own, spec.Components.Parameters[name])
 		}
 	}
 	if len(own) > 0 {
 		text.WriteString("\n" + spec.parameterTable(own))
+	}
+	if len(above) > 0 {
+		text.WriteString("\nParameters as above: " + strings.Join(above, ", ") + ".\n")
 	}
 	if table := spec.fieldTable(t, resolve(op.Body, spec.Components.RequestBodies).fields(), "request"); table != "" {
 		text.WriteString("\n" + table)
