@@ -272,3 +272,13 @@ func TestCommandsHaveNoComments(t *testing.T) {
 		}
 	}
 }
+
+func TestGuides_HaveTheSameSections(t *testing.T) {
+	want := []string{"## The first login", "## Show a user's devices", "## In production", "## Recipes"}
+	for name := range strings.FieldsSeq("frontend express frameworks django python go") {
+		got := slices.DeleteFunc(prose(t, "docs/"+name+".md"), func(line string) bool { return !strings.HasPrefix(line, "## ") })
+		if !slices.Equal(got, want) {
+			t.Errorf("docs/%s.md has the sections %q", name, got)
+		}
+	}
+}

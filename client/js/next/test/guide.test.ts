@@ -76,7 +76,7 @@ describe("its login at an OpenID provider", () => {
       (String(url).startsWith(issuer) ? provider.fetch : cluster)(url, init),
     );
     reader.follow("## The first login", "## Log in with Auth0");
-    reader.follow("## Log in with Auth0", "## In production");
+    reader.follow("## Log in with Auth0", "## React without");
     const login = example("next-shop/lib/login.ts");
     const offline = login.replace('scope: "openid email"', 'scope: "openid email offline_access", prompt: "consent"');
     reader.write("lib/login.ts", offline);
