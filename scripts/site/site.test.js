@@ -38,6 +38,12 @@ async function open(t, path, options) {
 /** Questions that people type, and the page that must be among the first three results. */
 const questions = {
   "how do I log a user out everywhere": "logout",
+  "log a user out of all devices": "logout",
+  "remember me": "logout",
+  "cookie is not set on localhost": "cookies",
+  CSRF: "cookies",
+  "upgrade the cluster": "operations",
+  "rotate api key": "keys",
   "add a node": "operations",
   sveltekit: "frameworks",
   "restore a backup": "operations",
@@ -60,8 +66,9 @@ for (const [question, name] of Object.entries(questions)) {
   });
 }
 
-test("the sidebar leads to a page in dark mode, whose commands are copied without prompts and output", async (t) => {
+test("the front page and the sidebar lead to a page in dark mode, whose commands are copied without prompts and output", async (t) => {
   const page = await open(t, "", { colorScheme: "dark" });
+  await page.locator("#choose-your-framework + ul").getByRole("link", { name: "Django" }).click();
   await page.locator(".VPSidebar").getByRole("link", { name: "The Redis port" }).click();
   await page.getByRole("heading", { name: "Try it on your machine" }).waitFor();
   await page.locator("button.copy").first().click();
@@ -71,14 +78,21 @@ test("the sidebar leads to a page in dark mode, whose commands are copied withou
   assert.equal(await page.locator("html.dark").count(), 1);
 });
 
-test("no page is wider than a phone", async (t) => {
-  const page = await open(t, "", { viewport: { width: 360, height: 740 } });
-  const paths = readdirSync("dist/docs").filter((name) => name.endsWith(".html"));
-  assert(paths.length > 40);
+test("no page or table scrolls sideways, nor does code on a desktop", async (t) => {
+  const page = await open(t, "");
+  const paths = readdirSync("dist", { recursive: true, encoding: "utf8" }).filter((name) => /^(?!.*decisions).*\.html$/.test(name));
+  assert(paths.length > 60);
+  await page.route("**/*.js", (route) => route.abort()); // the layout needs no scripts
+  const wide = [];
   for (const path of paths) {
-    await page.goto(`${site}docs/${path}`);
-    assert.equal(await page.evaluate(() => document.documentElement.scrollWidth), 360, path);
+    await page.goto(site + path);
+    for (const [selector, width] of Object.entries({ "html, table": 360, "html, table, pre": 1280 })) {
+      await page.setViewportSize({ width, height: 740 });
+      const found = await page.locator(selector).evaluateAll((all) => all.filter((each) => each.scrollWidth > each.clientWidth + 1).map((each) => each.tagName));
+      wide.push(...found.map((tag) => `${path} at ${width}: ${tag}`));
+    }
   }
+  assert.deepEqual(wide, []);
 });
 
 test("the pages that messages and alerts name have the same headings here", () => {

@@ -19,11 +19,29 @@ function asOnGitHub(md: MarkdownRenderer): void {
     for (const token of tokens.flatMap((block) => block.children ?? [])) {
       if (token.type === "link_open") {
         token.attrSet("href", resolveLink(token.attrGet("href")!, env.relativePath));
-      } else if (token.type === "code_inline") {
-        token.attrSet("v-pre", ""); // Vue would evaluate {{ }}
       }
     }
   });
+}
+
+/** Adds what theme/style.css needs to fit tables on a screen. */
+function forSmallScreens(md: MarkdownRenderer): void {
+  md.core.ruler.push("label cells", ({ tokens }) => {
+    const labels: string[] = [];
+    let column = 0;
+    for (const [at, token] of tokens.entries()) {
+      if (token.type === "tr_open") column = 0;
+      if (token.type === "th_open") labels[column++] = tokens[at + 1].children!.map(({ content }) => content).join("");
+      if (token.type === "td_open") token.attrSet("data-label", labels[column++]);
+    }
+  });
+  // Browsers would break --auth-allow at a hyphen, and a long path nowhere. This keeps short names whole, and breaks long ones between words.
+  md.renderer.rules.code_inline = (tokens, at) => {
+    const words = tokens[at].content.replace(/\S+/g, (word) =>
+      word.length > 32 ? md.utils.escapeHtml(word).replace(/[/_.:,=(]/g, "$&<wbr>") : `<span>${md.utils.escapeHtml(word)}</span>`,
+    );
+    return `<code v-pre>${words}</code>`; // without v-pre, Vue would evaluate {{ }}
+  };
 }
 
 export default defineConfig({
@@ -32,13 +50,13 @@ export default defineConfig({
   base,
   srcDir: "pages",
   outDir: "dist",
-  head: [["link", { rel: "icon", href: "data:," }]],
+  head: [["link", { rel: "icon", href: `${base}icon.svg` }]],
   ignoreDeadLinks: "localhostLinks",
   markdown: {
     anchor: { slugify: (title) => slug(title) }, // links to headings work both here and on GitHub
     attrs: { disable: true },
     languageAlias: { caddyfile: "nginx", haproxy: "nginx" },
-    config: asOnGitHub,
+    config: (md) => void md.use(asOnGitHub).use(forSmallScreens),
     codeTransformers: [
       {
         line(node, number) { // keeps the output of commands out of the clipboard
@@ -51,6 +69,7 @@ export default defineConfig({
     ],
   },
   themeConfig: {
+    logo: "/icon.svg",
     nav: [
       { text: "Tour", link: "/docs/tour" },
       { text: "All pages", link: "/docs/" },

@@ -18,14 +18,32 @@ const sources = execFileSync("git", ["ls-files", "--cached", "--others", "--excl
 const read = (source: string): string => readFileSync(repository + source, "utf8");
 const pageOf = (source: string): string => source.replace(/README\.md$/, "index.md");
 
+/** Returns the README, with its title and slogan next to a picture of the console. */
+function frontPage(): string {
+  const [title, slogan, ...rest] = read("README.md").split("\n\n");
+  const hero = {
+    name: title.slice(2),
+    text: slogan.replaceAll("*", ""),
+    tagline: "A replicated session store in one binary",
+    image: { src: "/console.png", alt: "The web console shows three healthy nodes" },
+    actions: [
+      { text: "Choose your framework", link: "#choose-your-framework" },
+      { text: "Take the tour", link: "/docs/tour", theme: "alt" },
+    ],
+  };
+  return `---\n${JSON.stringify({ layout: "home", hero })}\n---\n\n${rest.join("\n\n")}`;
+}
+
 /** Copies the pages and their images into a directory. The pages keep their paths, except that a README becomes an index. */
 export function copyPages(to: string): void {
   rmSync(to, { recursive: true, force: true });
   for (const source of sources) {
     mkdirSync(posix.join(to, posix.dirname(source)), { recursive: true });
-    writeFileSync(posix.join(to, pageOf(source)), read(source).replace(/<img src="(?=\w+\/)/g, "$&./"));
+    writeFileSync(posix.join(to, pageOf(source)), (source === "README.md" ? frontPage() : read(source)).replace(/<img src="(?=\w+\/)/g, "$&./"));
   }
   cpSync(`${repository}docs/images`, posix.join(to, "docs/images"), { recursive: true });
+  cpSync(`${repository}docs/images/console.png`, posix.join(to, "public/console.png"));
+  cpSync(`${repository}api/console/web/src/icon.svg`, posix.join(to, "public/icon.svg"));
 }
 
 /** Returns the address for a link in a page: another page if there is one, or else the file on GitHub. Throws if neither exists. */
@@ -55,8 +73,8 @@ function listed(text: string, source: string): DefaultTheme.SidebarItem[] {
   }));
 }
 
-/** Returns the sidebar, which has the same sections as docs/README.md. */
+/** Returns the sidebar, which has the same sections as docs/README.md. Only the current page's is open. */
 export function sidebar(): DefaultTheme.SidebarItem[] {
   const [, ...sections] = read("docs/README.md").split("\n## ");
-  return sections.map((section) => ({ text: section.split("\n")[0], collapsed: false, items: listed(section, "docs/README.md") }));
+  return sections.map((section) => ({ text: section.split("\n")[0], collapsed: true, items: listed(section, "docs/README.md") }));
 }

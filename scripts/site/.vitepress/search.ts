@@ -5,19 +5,28 @@ export const search: DefaultTheme.LocalSearchOptions = {
   detailedView: true,
   miniSearch: {
     options: {
-      // People type whole questions. Drop their filler words, and treat "backups" as "backup".
+      // People type whole questions in their own words. Drop the filler, reduce each word to its stem, and merge synonyms.
       processTerm(term) {
         const word = term.toLowerCase();
-        const filler = /^(a|an|and|are|can|do|does|for|how|i|in|is|it|me|my|of|on|or|should|the|to|what|when|where|why|with|you|your)$/;
-        return filler.test(word) ? null : word.replace(/(?<=\w{2}[^s])s$/, "");
+        const filler = /^(a|an|and|are|be|by|can|do|does|for|from|get|how|i|if|in|is|it|me|much|my|need|needed|of|on|or|s|should|t|that|the|to|what|when|where|why|with|won|you|your)$/;
+        if (filler.test(word)) return null;
+        const stem = word.replace(/ies$/, "y").replace(/(?<=\w{2}[^s])s$/, "").replace(/(?<=\w{4})(ing|ed|e)$|(?<=\w{3}t)ion$/, "");
+        const synonyms = [
+          "log sign logg", "login signin", "logout signout", "revok destroy invalidat terminat revocat", "expir expiry expirat", "timeout ttl lifetim",
+          "memory ram", "kubernet k8s", "backup snapshot", "fram ifram", "openid oidc oauth", "tls ssl", "exempt skip bypass whitelist", "sett config configur configurat",
+          "upstream applicat app", "concurrent parallel simultaneou", "user person peopl",
+        ];
+        return synonyms.find((words) => words.split(" ").includes(stem))?.split(" ")[0] ?? stem;
       },
     },
     searchOptions: {
-      fuzzy: (term) => (term.length > 5 ? 0.2 : false),
+      fuzzy: (term) => (term.length > 6 ? 0.15 : false),
       prefix: (term, at, terms) => at === terms.length - 1 || term.length > 3,
-      boost: { title: 3, titles: 2, text: 1 },
-      // Rank the guides first, then the HTTP and command references, then the changelog and the pages about internals.
-      boostDocument: (id) => (/CHANGELOG|\/(decisions\/|architecture|formats|proof|asvs)/.test(id) ? 0.4 : /\/(api\/|commands)/.test(id) ? 0.7 : 1),
+      boost: { title: 3, titles: 1.5, text: 1 },
+      // Most questions contain this word, so it says little about the right page.
+      boostTerm: (term) => (term === "session" ? 0.25 : 1),
+      // Rank the guides first, then the references, then the changelog and the pages about internals.
+      boostDocument: (id) => (/CHANGELOG|\/(decisions\/|architecture|formats|proof|asvs|contributing)|docs\/#/.test(id) ? 0.3 : /\/(api\/|client\/|examples\/|commands|reference)/.test(id) ? 0.5 : 1),
     },
   },
 };
