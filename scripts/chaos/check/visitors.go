@@ -16,9 +16,8 @@ const (
 	sending    = 500 * time.Millisecond
 	// clockSlack is how much the log's clock may lag behind the clock of the history.
 	clockSlack = 100 * time.Millisecond
-	// A client library must have left a sick node after leaving. From then on, few calls may take longer than delayed.
+	// A client library must have left a sick node after leaving. From then on, few calls may be delayed.
 	leaving = 3 * time.Second
-	delayed = 300 * time.Millisecond
 )
 
 // stayedLoggedIn checks I19: a visitor gets 401 only if the idle timeout has passed since her last successful use.
@@ -59,6 +58,8 @@ func (r *run) mayBeUnsent(v *history.Visit) bool {
 
 // unhurt checks I20: one sick node causes no failed call, and no lasting delay in a client library.
 func (r *run) unhurt() (t tally) {
+	// A saturated machine delays calls without any fault, so the limit rises with their usual duration.
+	delayed := max(300*time.Millisecond, 3*r.usualCall())
 	for _, f := range r.Faults {
 		if !f.OneSick {
 			continue
@@ -85,6 +86,21 @@ func (r *run) unhurt() (t tally) {
 		}
 	}
 	return t
+}
+
+// usualCall returns the median duration of a client library's calls in the two seconds before the first fault.
+func (r *run) usualCall() time.Duration {
+	var took []time.Duration
+	for _, v := range r.Visits {
+		if v.Way == history.Library && len(r.Faults) > 0 && v.Call >= r.Faults[0].From-2*time.Second && v.Return < r.Faults[0].From {
+			took = append(took, v.Return-v.Call)
+		}
+	}
+	if len(took) == 0 {
+		return 0
+	}
+	slices.Sort(took)
+	return took[len(took)/2]
 }
 
 func during(v *history.Visit, f history.Fault) bool { return v.Call <= f.To && f.From <= v.Return }

@@ -31,6 +31,8 @@ func TestVisitors_Verdicts(t *testing.T) {
 		"a failure in an outage":       {visits: failed, fault: history.Fault{From: 5 * s, To: 30 * s}},
 		"a first delay":                {visits: slices.Repeat([]history.Visit{visit(6*s, s, history.OK)}, 20), fault: sick},
 		"a lasting delay":              {visits: slices.Repeat([]history.Visit{visit(9*s, s, history.OK)}, 20), fault: sick, i20: 1},
+		"a busy machine":               {visits: slices.Repeat([]history.Visit{visit(4*s, s/4, history.OK), visit(9*s, s/2, history.OK)}, 20), fault: sick},
+		"a delay on a busy machine":    {visits: slices.Repeat([]history.Visit{visit(4*s, s/4, history.OK), visit(9*s, s, history.OK)}, 20), fault: sick, i20: 1},
 	} {
 		write := history.Op{Kind: history.Create, Outcome: history.OK, Call: 13 * s, Return: 13 * s}
 		r := &run{History: &history.History{Visits: c.visits, Faults: []history.Fault{c.fault}, Ops: []history.Op{write}}}
