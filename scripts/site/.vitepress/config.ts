@@ -38,7 +38,7 @@ function forSmallScreens(md: MarkdownRenderer): void {
   // Browsers would break --auth-allow at a hyphen, and a long path nowhere. This keeps short names whole, and breaks long ones between words.
   md.renderer.rules.code_inline = (tokens, at) => {
     const words = tokens[at].content.replace(/\S+/g, (word) =>
-      word.length > 32 ? md.utils.escapeHtml(word).replace(/[/_.:,=(]/g, "$&<wbr>") : `<span>${md.utils.escapeHtml(word)}</span>`,
+      word.length > 32 ? md.utils.escapeHtml(word).replace(/[/_.:,=(]|[a-z](?=[A-Z])/g, "$&<wbr>") : `<span>${md.utils.escapeHtml(word)}</span>`,
     );
     return `<code v-pre>${words}</code>`; // without v-pre, Vue would evaluate {{ }}
   };
