@@ -384,7 +384,7 @@ def revoke_user(body: Dict[str, Any], headers: Dict[str, Any], kept_key: Optiona
     return int(json.loads(get_holdfast().write("POST", SESSIONS + "invalidate-all/", body, headers).body)["revoked"])
 
 
-def djangos_own(user: Any) -> List[UserSession]:
+def djangos_own(user):
     """Returns the sessions that a user has through SESSION_ENGINE."""
     return _unlisted(user, ())
 
