@@ -143,8 +143,8 @@ func (s *Server) addPerson(c *request.Call, entry *session.AuditEntry) error {
 	return nil
 }
 
-// auditedMembers returns the members of the body, if the rule needs them. The handler can read the body again, and refuses
-// a malformed one.
+// auditedMembers returns the fields of the JSON body, if the audit rule needs them. The body stays readable for the handler,
+// which rejects it if it's malformed.
 func auditedMembers(c *request.Call, rule *request.AuditRule) (map[string]json.RawMessage, error) {
 	inBody := func(name string) bool { return name != "" && name[0] != ':' && name[0] != '?' }
 	if c.Request.ContentLength == 0 || !rule.ChangedKeys && !inBody(rule.Target) && !slices.ContainsFunc(rule.Details, inBody) {

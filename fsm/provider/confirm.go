@@ -13,8 +13,8 @@ import (
 type Confirmer interface {
 	// IntervalFor returns how often the provider must confirm a session, or 0 if it never must.
 	IntervalFor(*session.Session) time.Duration
-	// Profile returns what the tokens from a refresh say about the session's user, and whether every request for that has succeeded.
-	// It fails if they're about someone else.
+	// Profile returns the user's profile for newly refreshed tokens, and whether all of its requests to the provider succeeded.
+	// It fails if the tokens belong to another user.
 	Profile(ctx context.Context, of *session.Session, issued session.ProviderTokens) (profile session.Profile, complete bool, err error)
 	// Ping requests a public document of the provider. The error may be a session.Outage.
 	Ping(context.Context) error

@@ -283,7 +283,7 @@ func mediaTypeRefused(merge bool) error {
 // Unread makes the body of the request readable again.
 func (c *Call) Unread(body []byte) { c.Request.Body = io.NopCloser(bytes.NewReader(body)) }
 
-// SessionIDParam reads the session id from the path. An invalid id gets the same answer as an unknown one.
+// SessionIDParam reads the session ID from the path. An invalid ID gets the same response as an unknown one.
 func (c *Call) SessionIDParam() (session.ID, error) {
 	id, err := session.FindID(c.Param("id"))
 	if err != nil {
