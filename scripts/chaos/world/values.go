@@ -32,20 +32,20 @@ func (d *Transport) useRedis(password string, addrs []string) {
 type redisPool struct {
 	addr string
 
-	mu        sync.Mutex
-	processes int // how many processes of the node have ended; connections of earlier ones are dead
-	idle      []*redisConnection
+	mu         sync.Mutex
+	generation int // rises when the node closes its connections, so those of earlier generations are dead
+	idle       []*redisConnection
 }
 
 type redisConnection struct {
 	*harness.Redis
-	processes int
+	generation int
 }
 
 // take returns an idle connection or opens a new one. The caller must return it with "put", or close it.
 func (p *redisPool) take(ctx context.Context, password string) (*redisConnection, error) {
 	p.mu.Lock()
-	processes := p.processes
+	generation := p.generation
 	if n := len(p.idle); n > 0 {
 		defer p.mu.Unlock()
 		c := p.idle[n-1]
@@ -54,24 +54,24 @@ func (p *redisPool) take(ctx context.Context, password string) (*redisConnection
 	}
 	p.mu.Unlock()
 	conn, err := harness.DialRedis(ctx, p.addr, password)
-	return &redisConnection{conn, processes}, err
+	return &redisConnection{conn, generation}, err
 }
 
 func (p *redisPool) put(c *redisConnection) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
-	if c.processes != p.processes {
+	if c.generation != p.generation {
 		c.Close()
 		return
 	}
 	p.idle = append(p.idle, c)
 }
 
-// closeIdle closes the idle connections.
+// closeIdle closes the idle connections, and the others when they're returned.
 func (p *redisPool) closeIdle() {
 	p.mu.Lock()
 	defer p.mu.Unlock()
-	p.processes++
+	p.generation++
 	for _, c := range p.idle {
 		c.Close()
 	}
@@ -87,7 +87,11 @@ func (d *Transport) doValue(ctx context.Context, node int, r *traffic.Request) t
 	}
 	stop := context.AfterFunc(ctx, func() { c.Close() })
 	replies, err := c.Pipeline(valueCommands(r)...)
-	if !stop() || err != nil {
+	timedOut := !stop()
+	if !timedOut && (err != nil || strings.HasPrefix(replies[len(replies)-1].Text, "LOADING ")) {
+		port.closeIdle() // a stale node closes all connections, and their errors would be blamed on the next fault
+	}
+	if timedOut || err != nil {
 		c.Close()
 		return traffic.Answer{Outcome: history.Unknown, Detail: "no answer"}
 	}

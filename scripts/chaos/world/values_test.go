@@ -58,3 +58,35 @@ func TestErrorsOfTheRedisPortSayWhetherAWriteMayHaveHappened(t *testing.T) {
 		}
 	}
 }
+
+func TestRedisPool_DropsTheConnectionsOfAStaleNode(t *testing.T) {
+	for name, notice := range map[string]string{"after LOADING": "-LOADING wait\r\n", "after a lost connection": ""} {
+		t.Run(name, func(t *testing.T) {
+			port := must.Get(server.NewServer("127.0.0.1:0"))(t)
+			defer port.Close()
+			port.SetPreHook(func(c *server.Peer, _ string, args ...string) bool {
+				if c.Ctx == "old" {
+					c.WriteRaw(notice)
+					c.Close()
+					return true
+				}
+				c.Ctx = args[0]
+				c.WriteInt(1)
+				return true
+			})
+			d := newTransport("", []string{"127.0.0.1:1"})
+			d.useRedis("", []string{port.Addr().String()})
+			defer d.closeIdle(0)
+			pool := &d.redis[0]
+			for _, c := range []*redisConnection{must.Get(pool.take(t.Context(), ""))(t), must.Get(pool.take(t.Context(), ""))(t)} {
+				must.Get(c.Do("DEL", "old"))(t)
+				pool.put(c)
+			}
+			request := traffic.Request{Kind: history.Delete, Redis: true, Item: "k"}
+			first, second := d.Do(t.Context(), 0, request), d.Do(t.Context(), 0, request)
+			if first.Outcome == history.OK || second.Outcome != history.OK {
+				t.Errorf("got %+v and %+v, want only the first request to fail", first, second)
+			}
+		})
+	}
+}
