@@ -48,6 +48,8 @@ const questions = {
   sveltekit: "frameworks",
   "restore a backup": "operations",
   "rails sessions in redis": "redis",
+  "sudo mode": "step-up",
+  "only one session per user": "logout",
   useSession: "javascript",
   "address already in use": "trouble",
   "test my app without a cluster": "testing",
