@@ -221,6 +221,9 @@ func (f figures) throughput() string {
 	for _, c := range record[results.Bench](f.t, "bench").Cells {
 		failed += int(c.Errors)
 	}
+	if failed == 0 {
+		return table(rows) + "\n\nNo request failed."
+	}
 	return table(rows) + fmt.Sprintf("\n\nRequests to NATS that failed: %d. None to Holdfast did.", failed)
 }
 
