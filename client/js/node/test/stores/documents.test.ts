@@ -58,7 +58,7 @@ test("the shop of docs/express.md lets ada in, and out everywhere", { timeout: 6
   const listen = vi.spyOn(Server.prototype, "listen");
   const guide = "../../../../../docs/express.md";
   await run(examples(guide)[0]! + examples(guide, "## Show a user's devices")[0]!);
-  const server = listen.mock.contexts[0] as Server;
+  const server = listen.mock.contexts.at(-1) as Server;
   const ask = async (path: string, form?: Record<string, string>): Promise<string> => {
     const url = `http://127.0.0.1:${(server.address() as AddressInfo).port}${path}`;
     return (await browser.ask(network, url, form && new URLSearchParams(form))).text();
