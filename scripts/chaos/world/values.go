@@ -67,7 +67,7 @@ func (p *redisPool) put(c *redisConnection) {
 	p.idle = append(p.idle, c)
 }
 
-// closeIdle closes the idle connections, and the others when they're returned.
+// closeIdle closes the idle connections. Connections in use are closed when they return to the pool.
 func (p *redisPool) closeIdle() {
 	p.mu.Lock()
 	defer p.mu.Unlock()

@@ -1,6 +1,6 @@
 /**
- * What people call the topic of a section, where the manual uses other words. The search treats these like a heading. The keys are
- * relative to docs, and the build fails if one names no section.
+ * Extra search terms for sections: words that people type, but that the heading lacks. Each key is "page#heading", relative to docs.
+ * The build fails if that heading doesn't exist.
  */
 export const keywords: Record<string, string> = {
   "api-clients#let-scripts-call-a-protected-application": "curl CLI programmatic access, bearer JWT without a browser",

@@ -8,7 +8,7 @@ export const search: DefaultTheme.LocalSearchOptions = {
     options: {
       // @ts-expect-error VitePress passes this option on, but its type omits it.
       fields: ["title", "titles", "text", "keywords"],
-      // Runs only in the build.
+      // extractField runs only while the index is built, so it may use an import.
       extractField: (section, field) => (field === "keywords" ? keywords[section.id.replace(/^.*\/docs\/|\.html/g, "")] : section[field]),
       // People type whole questions in their own words. Drop the filler, reduce each word to its stem, and merge synonyms.
       processTerm(term) {
