@@ -2,7 +2,6 @@ package deploy
 
 import (
 	"bufio"
-	"fmt"
 	"io"
 	"net/http"
 	"net/http/httptest"
@@ -31,26 +30,8 @@ func runBalancer(t *testing.T, name string, nodes []string) (addr string) {
 	var children harness.Children
 	t.Cleanup(children.KillAll)
 	addr = must.Get(harness.StartBalancer(&children, name, "lb", dir, nodes))(t)
-	awaitUse(t, addr, "n1", "n2", "n3")
+	must.Do(t, harness.AwaitUse(t.Context(), addr, "n1", "n2", "n3"))
 	return addr
-}
-
-// awaitUse waits until the load balancer has sent a request to each of the given nodes.
-func awaitUse(t *testing.T, addr string, nodes ...string) {
-	t.Helper()
-	for _, id := range nodes {
-		must.Do(t, harness.Poll(t.Context(), 30*time.Second, func() error {
-			response, err := send(t, addr, "GET", "/livez", "")
-			if err != nil {
-				return err
-			}
-			response.Body.Close()
-			if response.Header.Get("Holdfast-Node") != id {
-				return fmt.Errorf("no request reaches %s", id)
-			}
-			return nil
-		}))
-	}
 }
 
 // send sends one request on a connection of its own, because Go repeats some requests if a reused connection breaks.
@@ -117,7 +98,7 @@ func (f *fakeNodes) serve(w http.ResponseWriter, r *http.Request) {
 // requests that the nodes received.
 func (f *fakeNodes) exchange(t *testing.T, method, path, body string, header ...string) (status int, seen []*http.Request) {
 	t.Helper()
-	awaitUse(t, f.balancer, "n1", "n2", "n3") // a load balancer avoids a node for a while after a failed request
+	must.Do(t, harness.AwaitUse(t.Context(), f.balancer, "n1", "n2", "n3")) // a load balancer avoids a node for a while after a failed request
 	f.mu.Lock()
 	f.seen = nil
 	f.mu.Unlock()
@@ -270,7 +251,7 @@ func TestNoRequestFailsWhenEveryNodeIsRestarted(t *testing.T) {
 		must.Do(t, n.Start())
 		must.Do(t, n.AwaitReady(t.Context()))
 		for _, addr := range addrs {
-			awaitUse(t, addr, n.ID)
+			must.Do(t, harness.AwaitUse(t.Context(), addr, n.ID))
 		}
 	}
 }

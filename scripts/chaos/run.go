@@ -236,7 +236,7 @@ func judge(r *outcome) {
 	r.Judgement = check.Judge(r.History, demands)
 }
 
-// keep saves the requests and the nodes' logs for the analysis of a failed run.
+// keep saves the requests and the logs for the analysis of a failed run.
 func (c config) keep(dir string, h *history.History) error {
 	kept := filepath.Join(c.failed, time.Now().UTC().Format("2006-01-02T15-04-05"))
 	if err := os.MkdirAll(kept, 0o755); err != nil {

@@ -1,15 +1,20 @@
 package harness
 
 import (
+	"context"
 	"errors"
+	"fmt"
+	"net/http"
 	"os"
 	"os/exec"
 	"path/filepath"
+	"slices"
 	"strings"
+	"time"
 )
 
 // StartBalancer runs haproxy, nginx, caddy, or apache2 in front of three nodes, and returns its address without waiting for it.
-// It uses the file in the directory "samples", and replaces only the addresses. The program's own files go into dir.
+// It uses the file in the directory "samples", and replaces only the addresses. The program's files and its log go into dir.
 func StartBalancer(children *Children, name, samples, dir string, nodes []string) (addr string, err error) {
 	program, err := Program(name)
 	if err != nil {
@@ -45,8 +50,36 @@ func StartBalancer(children *Children, name, samples, dir string, nodes []string
 	cmd := exec.Command(program, args...)
 	cmd.Env = append(os.Environ(), "HOLDFAST_BIND="+bind, "HOLDFAST_STATS="+free[1], "HOME="+dir, "XDG_DATA_HOME="+dir, "XDG_CONFIG_HOME="+dir,
 		"HOLDFAST_N1="+nodes[0], "HOLDFAST_N2="+nodes[1], "HOLDFAST_N3="+nodes[2])
+	log, err := os.Create(filepath.Join(dir, name+".log"))
+	if err != nil {
+		return "", err
+	}
+	defer log.Close()
+	cmd.Stdout, cmd.Stderr = log, log
 	_, err = children.Run(cmd)
 	return addr, err
+}
+
+// AwaitUse waits until the load balancer at addr has sent a request to each of the nodes with the given ids.
+func AwaitUse(ctx context.Context, addr string, ids ...string) error {
+	request, err := http.NewRequestWithContext(ctx, http.MethodGet, "http://"+addr+"/livez", nil)
+	if err != nil {
+		return err
+	}
+	request.Close = true
+	unused := slices.Clone(ids)
+	return Poll(ctx, 30*time.Second, func() error {
+		response, err := http.DefaultClient.Do(request)
+		if err != nil {
+			return err
+		}
+		defer response.Body.Close()
+		unused = slices.DeleteFunc(unused, func(id string) bool { return id == response.Header.Get("Holdfast-Node") })
+		if len(unused) > 0 {
+			return fmt.Errorf("the load balancer sends no request to %s", strings.Join(unused, ", "))
+		}
+		return nil
+	})
 }
 
 // NginxMain returns a main configuration that includes the given file inside the http block, as Debian's nginx.conf does with

@@ -72,13 +72,18 @@ func (r Row) Inject(ctx context.Context, w *world.World, c Conditions, to *histo
 	if err == nil {
 		err = w.AwaitHealth(ctx)
 	}
+	o.Healthy = to.Now()
+	if err == nil && !r.OneSick {
+		// For visitors, an outage lasts until the load balancer notices its end. That time must not count toward the next fault.
+		err = w.AwaitBalancer(ctx)
+	}
 	if err != nil {
 		return o, fmt.Errorf("%s: %w", r.Name, err)
 	}
 	slices.Sort(s.hit)
-	o.Healthy, o.Nodes, o.Isolated, o.Proof = to.Now(), slices.Compact(s.hit), s.isolated, strings.Join(s.proofs, "; ")
+	o.Nodes, o.Isolated, o.Proof = slices.Compact(s.hit), s.isolated, strings.Join(s.proofs, "; ")
 	o.LeaderKilled = slices.Contains(s.killed, s.leader)
-	note := history.Fault{Name: r.Name, From: o.From, To: o.Healthy, Proof: o.Proof, Contained: r.Contained, OneSick: r.OneSick, Orderly: r.Orderly}
+	note := history.Fault{Name: r.Name, From: o.From, To: to.Now(), Proof: o.Proof, Contained: r.Contained, OneSick: r.OneSick, Orderly: r.Orderly}
 	for _, n := range o.Nodes {
 		note.Nodes = append(note.Nodes, uint8(n))
 	}

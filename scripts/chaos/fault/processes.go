@@ -33,7 +33,8 @@ func (s *Injection) stop(ctx context.Context, node int) error {
 	return err
 }
 
-// rollingRestart restarts the nodes one by one, the leader last. After each restart it waits until the cluster is healthy.
+// rollingRestart restarts the nodes one by one, the leader last. After each restart it waits for the cluster and for the
+// load balancer, as the manual tells operators to.
 func rollingRestart(ctx context.Context, s *Injection) error {
 	for _, n := range append(s.followers(), s.leader) {
 		if err := s.stop(ctx, n); err != nil {
@@ -43,6 +44,9 @@ func rollingRestart(ctx context.Context, s *Injection) error {
 			return err
 		}
 		if err := s.AwaitHealth(ctx); err != nil {
+			return err
+		}
+		if err := s.AwaitBalancer(ctx); err != nil {
 			return err
 		}
 	}

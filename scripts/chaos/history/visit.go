@@ -22,8 +22,11 @@ type Visit struct {
 const Library = "the Go client"
 
 func (v *Visit) String() string {
-	return fmt.Sprintf("%.3f to %.3f: %v of %s through %s and n%d: %v %s",
-		v.Call.Seconds(), v.Return.Seconds(), v.Kind, v.Session, v.Way, v.Node+1, v.Outcome, v.Detail)
+	way := v.Way
+	if v.Outcome == OK || v.Outcome == Dead {
+		way += fmt.Sprintf(" and n%d", v.Node+1)
+	}
+	return fmt.Sprintf("%.3f to %.3f: %v of %s through %s: %v %s", v.Call.Seconds(), v.Return.Seconds(), v.Kind, v.Session, way, v.Outcome, v.Detail)
 }
 
 // Visit records a visitor's call that has ended.

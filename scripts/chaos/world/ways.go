@@ -39,6 +39,9 @@ func (w *World) OpenWays(ctx context.Context, relay, samples string) ([]traffic.
 			return nil, err
 		}
 		ways = append(ways, w.way(name, addr))
+		if name == "haproxy" {
+			w.haproxy = addr
+		}
 	}
 	return ways, harness.Poll(ctx, harness.StartTimeout, func() error {
 		for _, way := range ways {
@@ -48,6 +51,15 @@ func (w *World) OpenWays(ctx context.Context, relay, samples string) ([]traffic.
 		}
 		return nil
 	})
+}
+
+// AwaitBalancer waits until HAProxy uses all three of its nodes. It notices that a node is back only at its next health
+// check. nginx needs no such wait, because it tries failed nodes when no others are left.
+func (w *World) AwaitBalancer(ctx context.Context) error {
+	if w.haproxy == "" {
+		return nil
+	}
+	return harness.AwaitUse(ctx, w.haproxy, w.Nodes[0].ID, w.Nodes[1].ID, w.Nodes[2].ID)
 }
 
 func (w *World) way(name, addr string) traffic.Way {

@@ -67,6 +67,7 @@ type World struct {
 	disks     []*disk   // none on loopback
 	bridges   []delayed // the bridges that Delay has inserted, the oldest first
 	closeTrip func() (int, error)
+	haproxy   string // its address, if it runs
 
 	children    harness.Children
 	to          *history.Recorder
