@@ -274,7 +274,7 @@ func moveAll(db *bbolt.DB, buffer *changeBuffer) error {
 		if buffer.draining == nil {
 			buffer = buffer.drain()
 		}
-		err := db.Update(func(tx *bbolt.Tx) (err error) {
+		err := update(db, func(tx *bbolt.Tx) (err error) {
 			buffer, err = buffer.move(tx, moveAtOnce, new(valueArena))
 			return err
 		})

@@ -84,11 +84,12 @@ func TestDamageUnderAnOpenTableIsAnError(t *testing.T) {
 		},
 	} {
 		t.Run(name, func(t *testing.T) {
-			path, data := closedTable(t)
+			path, _ := closedTable(t)
 			table := must.Get(Open(path, quiet()))(t)
+			flushPairs(t, table, 2, map[string]string{"a": "1"}) // drops the stored list of free pages
 			f := must.Get(os.OpenFile(path, os.O_RDWR, 0))(t)
 			defer f.Close()
-			harm(t, f, data)
+			harm(t, f, must.Get(os.ReadFile(path))(t))
 			if _, _, err := table.Get(ascending('k', 7)); !errors.Is(err, ErrCorrupt) {
 				t.Errorf("Get: %v", err)
 			}
@@ -102,6 +103,11 @@ func TestDamageUnderAnOpenTableIsAnError(t *testing.T) {
 				_ = e.Close()
 			} else if !errors.Is(err, ErrCorrupt) {
 				t.Errorf("Export: %v", err)
+			}
+			put(table, map[string]string{"a": "2"})
+			table.Advance(3, 1)
+			if err := table.Close(); !errors.Is(err, ErrCorrupt) {
+				t.Errorf("the last flush: %v", err)
 			}
 		})
 	}

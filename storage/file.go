@@ -60,8 +60,10 @@ func openBolt(path string, initialMmapSize, transaction int) (db *bbolt.DB, p Po
 	db, err = bbolt.Open(path, 0o600, &bbolt.Options{
 		Timeout:         time.Second,
 		FreelistType:    bbolt.FreelistMapType,
-		NoFreelistSync:  true,
 		InitialMmapSize: initialMmapSize,
+		// A stored list of free pages needs adjacent pages. In a fragmented file, each commit would append the list, and thereby
+		// make the next one longer. Open rebuilds the list from its check of the file.
+		NoFreelistSync: true,
 	})
 	switch {
 	case errors.Is(err, berrors.ErrTimeout):
@@ -95,6 +97,20 @@ func openBolt(path string, initialMmapSize, transaction int) (db *bbolt.DB, p Po
 		return nil, Point{}, errors.Join(err, db.Close())
 	}
 	return db, p, nil
+}
+
+// update is like db.Update, but lets the caller recover from a damaged page. After a panic, db.Update searches the file for free
+// pages in another goroutine, where the same damage would crash the process.
+func update(db *bbolt.DB, write func(*bbolt.Tx) error) error {
+	tx, err := db.Begin(true)
+	if err != nil {
+		return err
+	}
+	defer func() { _ = tx.Rollback() }() // does nothing after Commit
+	if err := write(tx); err != nil {
+		return err
+	}
+	return tx.Commit()
 }
 
 // prepare creates the buckets of a new file.

@@ -20,10 +20,6 @@ const (
 	orderedFill = 0.95 // for an import, which inserts all pairs in ascending order
 )
 
-// maxStoredFree is the length up to which the list of free pages is stored, which takes 8
-// bytes for each.
-const maxStoredFree = 1 << 16
-
 // signal requests a flush, and wakes the flusher. The caller holds the lock t.mu.
 func (t *Table) signal() {
 	t.wanted = true
@@ -246,12 +242,8 @@ func (t *Table) commit() (next *disk, err error) {
 	if err := t.o.Step("frozen"); err != nil {
 		return nil, err
 	}
-	// A long list of free pages would make each flush slower. If the file lacks the list, Open
-	// adds it. The list includes the pages that are free once an export has ended.
-	stats := t.db.Stats()
-	t.db.NoFreelistSync = stats.FreePageN+stats.PendingPageN > maxStoredFree
 	var changes *changeBuffer
-	if err := t.db.Update(func(tx *bbolt.Tx) (err error) {
+	if err := update(t.db, func(tx *bbolt.Tx) (err error) {
 		changes, err = t.writeFrozen(tx)
 		return err
 	}); err != nil {
