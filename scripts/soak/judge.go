@@ -14,6 +14,9 @@ import (
 	"github.com/holdfastdb/holdfast/scripts/results"
 )
 
+// The table also stores a buffer of index changes, which takes many logins to reach its full size.
+const bufferMiB, bufferLogins = 33, 200_000
+
 // lows returns the lowest value in each quarter of a series, except the first quarter, which is the warm-up. The lowest value
 // ignores spikes and the teeth of a sawtooth.
 func lows(series []float64) (low [3]float64) {
@@ -61,6 +64,9 @@ func (s *soak) judge() error {
 		}
 		if m.name == "goroutines" && s.rate == 0 { // any of a node's connections may have a request in progress
 			noise += fullLoad / 3
+		}
+		if strings.HasPrefix(m.name, "table.db") && s.result.Logins/4 < bufferLogins { // the warm-up didn't fill the buffer
+			noise += bufferMiB
 		}
 		switch {
 		case s.outlivesRun(m):

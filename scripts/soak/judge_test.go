@@ -66,3 +66,17 @@ func TestJudge_ExemptsOnlyRowsThatOutliveTheRun(t *testing.T) {
 		}
 	}
 }
+
+func TestJudge_AllowsForTheTablesBufferOnlyInShortRuns(t *testing.T) {
+	for logins, fails := range map[int]bool{100_000: false, 1_000_000: true} {
+		m := measure{"n1", "table.db in MiB", largeFiles["table.db"]}
+		s := soak{
+			samples: maxSamples,
+			series:  map[measure][]float64{m: seriesOf(func(i int) int { return 80 + 3*i })},
+			result:  results.Soak{Logins: logins},
+		}
+		if err := s.judge(); (err != nil) != fails {
+			t.Errorf("%d logins: got %v", logins, err)
+		}
+	}
+}

@@ -33,9 +33,8 @@ var metrics = map[string]measure{
 	"process_open_fds":          {name: "descriptors", noise: 5},
 }
 
-// largeFiles holds the noise of each large file in MiB. bbolt grows by 16 MiB at a time. The table also stores its buffer of index
-// changes, which needs a few hundred thousand logins to reach its full size.
-var largeFiles = map[string]float64{"table.db": 50, "raft.db": 17, "raft.journal": 8}
+// largeFiles holds the noise of each large file in MiB. bbolt grows by 16 MiB at a time.
+var largeFiles = map[string]float64{"table.db": 17, "raft.db": 17, "raft.journal": 8}
 
 // sample adds a value to each series.
 func (s *soak) sample(ctx context.Context) error {
