@@ -169,7 +169,7 @@ export function betterAuthContract(open: Open): void {
       const body = { email: "nobody@example.com", password: "a guess" };
       const answers = [];
       for (const each of [...sites, ...sites]) {
-        answers.push((await each.ask(new Browser(), "/sign-in/email", body)).status);
+        answers.push((await each.ask(new Browser(), "/sign-in/email", body, "203.0.113.200")).status);
       }
       expect(answers).toContain(429);
     });
