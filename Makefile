@@ -281,7 +281,7 @@ lint: bin/staticcheck bin/gofumpt ## Everyday: vet, staticcheck, gofumpt; check 
 .PHONY: test-workflows
 test-workflows: export PATH := $(HOME)/.cache/holdfast/actionlint/bin:$(PATH)
 test-workflows: ## Test one part: lint the workflows in .github, and the scripts that publish releases
-	@scripts/ci-packages actionlint || { test "$$HOLDFAST_TOOLS" != required; exit; }; actionlint && shellcheck scripts/bench/pages/prepare scripts/flaky scripts/publish scripts/publish-packages scripts/test-side-by-side scripts/version
+	@scripts/ci-packages actionlint || { test "$$HOLDFAST_TOOLS" != required; exit; }; actionlint && shellcheck scripts/bench/pages/prepare scripts/failures-last scripts/flaky scripts/publish scripts/publish-packages scripts/test-side-by-side scripts/version
 
 .PHONY: vuln
 vuln: ## Find faults: look for known vulnerabilities in what the server and the Go client use; needs the network

@@ -1,9 +1,12 @@
 package scripts
 
 import (
+	"bufio"
+	"io"
 	"os"
 	"os/exec"
 	"path/filepath"
+	"runtime"
 	"strings"
 	"testing"
 
@@ -11,7 +14,7 @@ import (
 )
 
 func TestCI_FailsIfAnInstallationFails(t *testing.T) {
-	for _, failing := range []string{"nothing", "", "helm", "actionlint", "python", "frameworks"} {
+	for _, failing := range []string{"nothing", "", "go", "helm", "actionlint", "python", "frameworks"} {
 		dir := t.TempDir()
 		write(t, filepath.Join(dir, ".ci/run"), string(must.Get(os.ReadFile("../.ci/run"))(t)))
 		write(t, filepath.Join(dir, "scripts/ci-packages"), "#!/bin/sh\ntest \"$1\" != '"+failing+"'")
@@ -22,6 +25,53 @@ func TestCI_FailsIfAnInstallationFails(t *testing.T) {
 		if passes := failing == "nothing"; passes != (err == nil) || passes != (string(out) == "tools are required\n") {
 			t.Errorf("installing %q fails: %v, %s", failing, err, out)
 		}
+	}
+}
+
+func TestCIPackages_RetriesStalledGoDownloads(t *testing.T) {
+	for stalls, passes := range map[string]bool{"3": true, "4": false} {
+		dir := t.TempDir()
+		write(t, filepath.Join(dir, "timeout"), "#!/bin/sh\necho >>\"$0.log\"; test $(wc -l <\"$0.log\") -gt "+stalls+" || exit 124")
+		run := exec.CommandContext(t.Context(), "./ci-packages", "go")
+		run.Env = append(os.Environ(), "PATH="+dir+":"+os.Getenv("PATH"))
+		out, err := run.CombinedOutput()
+		if passes != (err == nil) || passes == strings.Contains(string(out), "NOT INSTALLED: the modules in go.mod") {
+			t.Errorf("%s attempts stall: %v, %s", stalls, err, out)
+		}
+	}
+}
+
+func TestFailuresLast_RepeatsFailedTargets(t *testing.T) {
+	const enter, leave = "make[1]: Entering directory '/a'\n", "make[1]: Leaving directory '/a'\n"
+	end := strings.Repeat("  a\\b *\n", 79) + "make[1]: *** [Makefile:1: lint] Error 1\n"
+	input := enter + "early\n" + end + leave + enter + "passed\n" + leave + "no line break"
+	run := exec.CommandContext(t.Context(), "./failures-last")
+	run.Stdin = strings.NewReader(input)
+	if got, want := string(must.Get(run.Output())(t)), input+"\n\n=== FAILED: the end of its output ===\n"+end; got != want {
+		t.Errorf("got %s, want %s", got, want)
+	}
+}
+
+func TestFailuresLast_ReportsSilence(t *testing.T) {
+	if runtime.GOOS != "linux" {
+		t.Skip("the script lists processes only on Linux")
+	}
+	input, target, err := os.Pipe()
+	must.Do(t, err)
+	defer input.Close()
+	defer target.Close()
+	must.Get(target.WriteString("half a "))(t)
+	run := exec.CommandContext(t.Context(), "./failures-last", "1")
+	run.Stdin = input
+	output := bufio.NewReader(must.Get(run.StdoutPipe())(t))
+	must.Do(t, run.Start())
+	first := must.Get(output.ReadString('\n'))(t)
+	must.Get(target.WriteString("line\n"))(t)
+	must.Do(t, target.Close())
+	rest := string(must.Get(io.ReadAll(output))(t))
+	must.Do(t, run.Wait())
+	if !strings.HasPrefix(first, "=== No output for 1 s.") || !strings.Contains(rest, "half a line\n") {
+		t.Errorf("got %s%s", first, rest)
 	}
 }
 
