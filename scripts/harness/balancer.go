@@ -67,9 +67,10 @@ func AwaitUse(ctx context.Context, addr string, ids ...string) error {
 		return err
 	}
 	request.Close = true
+	client := http.Client{Timeout: 10 * time.Second}
 	unused := slices.Clone(ids)
 	return Poll(ctx, 30*time.Second, func() error {
-		response, err := http.DefaultClient.Do(request)
+		response, err := client.Do(request)
 		if err != nil {
 			return err
 		}
