@@ -13,6 +13,8 @@ import (
 func (r *run) failovers() int {
 	reigns := r.ledger.all()
 	slices.SortFunc(reigns, func(a, b leadership) int { return cmp.Compare(a.term, b.term) })
+	r.ledger.mu.Lock()
+	defer r.ledger.mu.Unlock()
 	count := 0
 	var before *node
 	for _, one := range reigns {

@@ -39,6 +39,13 @@ type stall struct {
 // failure is harder to analyse.
 const minFaults = 40
 
+// A run continues until the leader has changed minLeaderChanges times, because the random faults may spare it. It gives up
+// after maxFaults.
+const (
+	minLeaderChanges = minFaults / 3
+	maxFaults        = 3 * minFaults
+)
+
 // simulate makes one run. Errors of the cluster during the run are added to world.wrong.
 func simulate(t *testing.T, seed uint64) (r *run) {
 	dir := diskDir(t)
@@ -89,7 +96,7 @@ func (r *run) play() {
 	}}
 	loads.Go(func() { r.clients.Visit(ctx, anyNode, 60, r.policy.TouchInterval) })
 	if r.await(20*time.Second, func() bool { return r.ledger.serving().term > 0 }) {
-		for len(r.injected) < minFaults && r.injectFault() {
+		for needsFaults(len(r.injected), r.failovers()) && r.injectFault() {
 		}
 	} else {
 		r.fail("no cluster was formed within 20 s")
@@ -99,6 +106,18 @@ func (r *run) play() {
 	r.settle()
 	hangUp()
 	followers.Wait()
+}
+
+func needsFaults(injected, leaderChanges int) bool {
+	return injected < minFaults || leaderChanges < minLeaderChanges && injected < maxFaults
+}
+
+func TestNeedsFaults_UntilTheLeaderHasChangedOftenEnough(t *testing.T) {
+	for counts, want := range map[[2]int]bool{{39, 20}: true, {40, 12}: true, {40, 13}: false, {120, 12}: false} {
+		if got := needsFaults(counts[0], counts[1]); got != want {
+			t.Errorf("after %d faults and %d leader changes: got %v, want %v", counts[0], counts[1], got, want)
+		}
+	}
 }
 
 // loads describes the clients: a few for each profile of package traffic. A client that uses items or the Redis port
@@ -120,7 +139,7 @@ func (r *run) loads() []traffic.Load {
 
 // judge returns the errors of the run. It is also an error if there were too few answers, changes of the leader or faults.
 func (r *run) judge() []string {
-	r.verdict = check.Judge(r.history, check.Demands{Answers: 500, LeaderChanges: minFaults / 3, Faults: minFaults})
+	r.verdict = check.Judge(r.history, check.Demands{Answers: 500, LeaderChanges: minLeaderChanges, Faults: minFaults})
 	wrong := slices.Clone(r.wrong)
 	if err := r.verdict.Err(); err != nil {
 		wrong = append(wrong, err.Error())
