@@ -42,7 +42,6 @@ const (
 	// LevelVisitors pauses the grace periods of rotations while the cluster has no majority. Idempotency keys are kept for at
 	// least a minute, and the sessions that a login evicts don't depend on the other commands of its entry. An item can be
 	// linked to a session.
-	// No release knows this level yet, so other features may be added to it.
 	LevelVisitors = 8
 
 	// KnownLevel is the highest feature level that this release knows.
