@@ -43,9 +43,12 @@ const (
 	// least a minute, and the sessions that a login evicts don't depend on the other commands of its entry. An item can be
 	// linked to a session.
 	LevelVisitors = 8
+	// LevelOutages pauses the grace periods of rotations after every gap in the log that shows an outage.
+	// No release knows this level yet, so other features may be added to it.
+	LevelOutages = 9
 
 	// KnownLevel is the highest feature level that this release knows.
-	KnownLevel = LevelVisitors
+	KnownLevel = LevelOutages
 )
 
 // ErrNewerLevel means that a later release has written the state.
