@@ -27,7 +27,7 @@ type Config struct {
 	Timeout time.Duration
 	// AttemptTimeout limits one attempt on one node. Default: 6s, because nodes answer within 5s. Reads without the
 	// option Strong get a third of this time, because they never wait for the election of a leader. While another
-	// node seems to work, the first two attempts of most calls get at most a second.
+	// node seems to work, most calls leave a sick node after about a second.
 	AttemptTimeout time.Duration
 	// TLS configures https, for example with a private certificate authority or a client certificate.
 	TLS *tls.Config

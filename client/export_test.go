@@ -1,6 +1,10 @@
 package holdfast
 
-import "slices"
+import (
+	"context"
+	"net"
+	"slices"
+)
 
 // KeepTo makes the node with this address the client's preferred one.
 func (c *Client) KeepTo(address string) {
@@ -11,6 +15,11 @@ func (c *Client) KeepTo(address string) {
 
 // Home returns the URL of the node that gets the next request.
 func (c *Client) Home() string { return c.transport.nodes.next().url }
+
+// DialWith replaces the network below the client's own HTTP transport.
+func (c *Client) DialWith(dial func(ctx context.Context, network, address string) (net.Conn, error)) {
+	c.own.DialContext = dial
+}
 
 // Proxy returns the proxy for a request.
 var Proxy = proxy

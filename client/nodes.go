@@ -20,6 +20,12 @@ const (
 	// A process leaves a node whose answers take slowAnswer twice within slowMemory. One slow answer may be an election.
 	slowAnswer = 250 * time.Millisecond
 	slowMemory = 5 * time.Minute
+	// An attempt is overdue after overdueTime. If the caller cancels it then, the node counts as failed.
+	overdueTime = time.Second
+	// A node that has sent nothing for probeTime gets a probe. It's silent if it then sends nothing for as long again.
+	probeTime = 500 * time.Millisecond
+	// While all nodes are busy, a process retries one save per turnTime.
+	turnTime = 500 * time.Millisecond
 	// warningInterval is the minimum time between two warnings that no node answers.
 	warningInterval = time.Minute
 )
@@ -33,8 +39,17 @@ type nodes struct {
 	closed bool
 	fault  error     // of the latest failure; nil after an answer
 	warned time.Time // when reportSilence last logged a warning
+	saved  time.Time // when a save last succeeded without being overdue
+	turn   time.Time // when a retry last took a turn
+	paces  [kinds]pace
 
 	checks sync.WaitGroup
+}
+
+// pace is what the process knows about the speed of one kind of request.
+type pace struct {
+	quick time.Time // when the last quick success ended
+	scout *request  // the first call that has been overdue since then
 }
 
 type node struct {
@@ -42,6 +57,8 @@ type node struct {
 	failed time.Time // zero if the node is not known to have failed
 	slow   time.Time // when its last slow attempt ended
 	left   time.Time // when the process left it for being slow; zero after slowMemory
+	heard  time.Time // when it last responded to anything
+	probed time.Time // when it got a probe; zero if it has responded since
 	asked  bool      // a readiness check is running
 }
 
@@ -104,14 +121,64 @@ func (n *nodes) haveSpare() bool {
 	return working > 1
 }
 
-// wasSlow records a slow attempt that has just ended. Attempts that overlap count as one.
-func (n *nodes) wasSlow(node *node, began time.Time) {
+// timed records the duration of an attempt that has just ended. Slow attempts that overlap count as one.
+func (n *nodes) timed(node *node, k kind, began time.Time, succeeded bool) {
 	n.mu.Lock()
 	defer n.mu.Unlock()
-	if gap := began.Sub(node.slow); gap >= 0 && gap < slowMemory || time.Since(began) >= slowAttemptTime {
-		node.left = time.Now()
+	now, pace := time.Now(), &n.paces[k]
+	if succeeded && k == kindSave && now.Sub(began) < overdueTime {
+		n.saved = now
 	}
-	node.slow = time.Now()
+	if now.Sub(began) < slowAnswer {
+		if succeeded {
+			pace.quick, pace.scout = now, nil
+		}
+		return
+	}
+	if gap := began.Sub(node.slow); gap >= 0 && gap < slowMemory || now.Sub(began) >= overdueTime {
+		node.left = now
+	}
+	node.slow = now
+}
+
+// shouldLeave reports whether a waiting attempt should be abandoned for another node. An abandoned write may still be
+// executed, so abandoning every overdue attempt would multiply the load of a busy cluster. An overdue attempt leaves only if
+// its node is silent, or if a later request of its kind was quick. Without such evidence, only one call leaves, as a scout.
+func (n *nodes) shouldLeave(node *node, r *request, began time.Time, ready func(*node) bool) bool {
+	n.mu.Lock()
+	defer n.mu.Unlock()
+	if node.probed.IsZero() && time.Since(node.heard) >= probeTime {
+		node.probed = time.Now()
+		n.startCheck(node, ready)
+	}
+	if time.Since(began) < overdueTime {
+		return false
+	}
+	node.left = time.Now() // new calls try another node, and so provide evidence
+	pace := &n.paces[r.kind()]
+	silent := !node.probed.IsZero() && time.Since(node.probed) >= probeTime
+	overtaken := pace.quick.Sub(began) >= 2*slowAnswer
+	pace.scout = cmp.Or(pace.scout, r)
+	return silent || overtaken || pace.scout == r
+}
+
+// takeTurn reports whether a save may be retried now, after its node seemed busy. All may while other saves succeed in time.
+// Otherwise they take turns, so that retries don't prolong an overload. After an election, the first turn frees the rest.
+func (n *nodes) takeTurn() bool {
+	n.mu.Lock()
+	defer n.mu.Unlock()
+	if time.Since(n.saved) >= overdueTime && time.Since(n.turn) < turnTime {
+		return false
+	}
+	n.turn = time.Now()
+	return true
+}
+
+// heard records that a node has sent a response, whatever its status.
+func (n *nodes) heard(node *node) {
+	n.mu.Lock()
+	defer n.mu.Unlock()
+	node.heard, node.probed = time.Now(), time.Time{}
 }
 
 func (n *nodes) answered(node *node) {
@@ -154,14 +221,18 @@ func (n *nodes) reportSilence() {
 func (n *nodes) checkFailed(ready func(*node) bool) {
 	n.mu.Lock()
 	defer n.mu.Unlock()
-	if n.closed || len(n.all) == 1 {
-		return
-	}
 	for _, node := range n.all {
-		if !node.asked && !node.failed.IsZero() && time.Since(node.failed) >= retryNodeAfter {
-			node.asked = true
-			n.checks.Go(func() { n.finishCheck(node, ready(node)) })
+		if len(n.all) > 1 && !node.failed.IsZero() && time.Since(node.failed) >= retryNodeAfter {
+			n.startCheck(node, ready)
 		}
+	}
+}
+
+// startCheck starts a readiness check, unless one is running. The caller holds n.mu.
+func (n *nodes) startCheck(node *node, ready func(*node) bool) {
+	if !n.closed && !node.asked {
+		node.asked = true
+		n.checks.Go(func() { n.finishCheck(node, ready(node)) })
 	}
 }
 

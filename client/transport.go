@@ -19,13 +19,15 @@ const (
 	readyTimeout = time.Second // limits a readiness check
 	longestPause = time.Second // limits the pause after all nodes have failed
 
-	// slowAttemptTime is the time after which a node without an answer counts as failed, even if the caller cancelled the
-	// call. The next calls then use another node.
-	slowAttemptTime = time.Second
-
-	// The first hastyAttempts of a call end after slowAttemptTime if another node seems to work. Later ones get the whole
-	// timeout, because all nodes may be slow.
+	// The first hastyAttempts of a call may end early if another node seems to work. They check that after probeTime, and
+	// then every lookInterval. Later attempts get the whole timeout.
 	hastyAttempts = 2
+	lookInterval  = 250 * time.Millisecond
+
+	// A node seems busy if it rejects a save as overloaded, or fails it after busyTime for a reason other than an election.
+	// The retry then waits for its turn, which it checks every turnInterval.
+	busyTime     = 2 * time.Second
+	turnInterval = 100 * time.Millisecond
 
 	// silentTime is the time without an answer from any node after which the client logs a warning.
 	silentTime = time.Second
@@ -40,6 +42,29 @@ type request struct {
 	path   string // including the query
 	header http.Header
 	body   []byte
+}
+
+// kind groups the requests that take about equally long.
+type kind int
+
+const (
+	kindRead kind = iota
+	kindSave      // a write that waits its turn on a busy node, unlike logouts and rotations
+	kindOther
+	kinds
+)
+
+func (r *request) kind() kind {
+	path, _, _ := strings.Cut(r.path, "?")
+	switch {
+	case r.method == http.MethodGet:
+		return kindRead
+	case r.method == http.MethodPatch && strings.HasPrefix(path, "/api/"),
+		r.method == http.MethodPut && strings.HasPrefix(path, "/api/items/"),
+		r.method == http.MethodPost && (strings.HasSuffix(path, "/create/") || strings.HasSuffix(path, "/increment/")):
+		return kindSave
+	}
+	return kindOther
 }
 
 // answer is a node's answer with its complete body.
@@ -75,17 +100,17 @@ func (t *transport) call(caller context.Context, r *request) (*answer, error) {
 	}
 	silence := time.AfterFunc(silentTime, t.nodes.reportSilence)
 	defer silence.Stop()
-	quick := !slowRoutes.MatchString(r.path)
+	kind, quick := r.kind(), !slowRoutes.MatchString(r.path)
 	for attempt := 1; ; attempt++ {
 		t.nodes.checkFailed(t.ready)
 		node, began := t.nodes.next(), time.Now()
-		limit := timeout
+		var shouldLeave func() bool
 		if quick && attempt <= hastyAttempts && t.nodes.haveSpare() {
-			limit = min(limit, slowAttemptTime)
+			shouldLeave = func() bool { return t.nodes.shouldLeave(node, r, began, t.ready) }
 		}
-		a, err := t.attempt(ctx, node, r, limit)
-		if quick && time.Since(began) >= slowAnswer {
-			t.nodes.wasSlow(node, began)
+		a, err := t.attempt(ctx, node, r, timeout, shouldLeave)
+		if quick {
+			t.nodes.timed(node, kind, began, err == nil && a.status < http.StatusBadRequest)
 		}
 		if err == nil && !passing(a.status) {
 			t.nodes.answered(node)
@@ -95,18 +120,23 @@ func (t *transport) call(caller context.Context, r *request) (*answer, error) {
 			err = answerError(a)
 		}
 		stopped := caller.Err()
-		if stopped == nil || errors.Is(stopped, context.DeadlineExceeded) || time.Since(began) >= slowAttemptTime {
+		if stopped == nil || errors.Is(stopped, context.DeadlineExceeded) || time.Since(began) >= overdueTime {
 			t.nodes.fail(node, err)
 		}
 		if stopped != nil {
 			return nil, interrupted(caller, err)
 		}
-		wait := t.backoff(attempt)
-		if deadline, _ := ctx.Deadline(); time.Until(deadline) <= wait {
-			return nil, err
-		}
-		if !pause(ctx, wait) {
-			return nil, interrupted(caller, err)
+		busy := errors.Is(err, &Error{Code: CodeOverloaded}) || !errors.Is(err, &Error{Code: CodeNoLeader}) && time.Since(began) >= busyTime
+		for wait := t.backoff(attempt); ; wait = turnInterval {
+			if deadline, _ := ctx.Deadline(); time.Until(deadline) <= wait {
+				return nil, err
+			}
+			if !pause(caller, wait) {
+				return nil, interrupted(caller, err)
+			}
+			if !busy || kind != kindSave || t.nodes.takeTurn() {
+				break
+			}
 		}
 	}
 }
@@ -124,16 +154,25 @@ func interrupted(caller context.Context, lastErr error) error {
 	return err
 }
 
-// attempt sends a request to one node. Its errors are always of type *Error.
-func (t *transport) attempt(ctx context.Context, node *node, r *request, timeout time.Duration) (*answer, error) {
+// attempt sends a request to one node. It gives up after the timeout, or as soon as shouldLeave, which may be nil, returns
+// true. Its errors are always of type *Error.
+func (t *transport) attempt(ctx context.Context, node *node, r *request, timeout time.Duration, shouldLeave func() bool) (*answer, error) {
 	ctx, cancel := context.WithTimeout(ctx, timeout)
 	defer cancel()
+	if shouldLeave != nil {
+		watch := time.AfterFunc(probeTime, func() {
+			for !shouldLeave() && pause(ctx, lookInterval) {
+			}
+			cancel()
+		})
+		defer watch.Stop()
+	}
 	reused, began := false, time.Now()
 	traced := httptrace.WithClientTrace(ctx, &httptrace.ClientTrace{GotConn: func(c httptrace.GotConnInfo) { reused = c.Reused }})
 	response, err := t.send(traced, node, r, bytes.NewReader(r.body))
 	if err != nil {
-		if reused && time.Since(began) >= slowAttemptTime {
-			t.http.CloseIdleConnections() // behind a load balancer, they may all lead to the same dead machine
+		if reused && (errors.Is(ctx.Err(), context.DeadlineExceeded) || time.Since(began) >= overdueTime) {
+			t.http.CloseIdleConnections() // a NAT may have forgotten them all, or they may all lead to the same dead machine
 		}
 		return nil, explain(ctx, node, err)
 	}
@@ -142,6 +181,7 @@ func (t *transport) attempt(ctx context.Context, node *node, r *request, timeout
 	if err != nil {
 		return nil, explain(ctx, node, err)
 	}
+	t.nodes.heard(node)
 	return a, nil
 }
 
@@ -186,7 +226,7 @@ func (t *transport) backoff(attempt int) time.Duration {
 
 // ready reports whether a node may serve requests.
 func (t *transport) ready(node *node) bool {
-	a, err := t.attempt(t.open, node, &request{method: http.MethodGet, path: "/readyz"}, readyTimeout)
+	a, err := t.attempt(t.open, node, &request{method: http.MethodGet, path: "/readyz"}, readyTimeout, nil)
 	return err == nil && a.status < http.StatusInternalServerError
 }
 

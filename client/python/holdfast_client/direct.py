@@ -14,8 +14,8 @@ from typing import Optional
 from weakref import WeakSet
 
 from .client.errors import PASSING
-from .client.node import Answer, Node
-from .client.transport import SILENCE, Request, Transport
+from .client.node import Answer, Node, Patience
+from .client.transport import Request, Transport
 
 # The nodes for which the shortcut doesn't work, for example because a proxy sends their responses in chunks.
 _unusual: "WeakSet[Node]" = WeakSet()
@@ -27,6 +27,7 @@ async def attempt(transport: Transport, request: Request) -> Optional[Answer]:
     """Makes the first attempt of a GET request. Returns None if the transport must send the request."""
     node, began = transport.next(), time.monotonic()
     lines = [f"GET {request.path} HTTP/1.1", f"Host: {node.address.partition('//')[2]}"]
+    lines.append("Accept-Encoding: identity")  # without it, a proxy may compress the response
     lines += [f"{name}: {value}" for name, value in request.headers.items()]
     text = "".join(lines)
     connection = node.take() if node not in _unusual and text.isascii() and text.isprintable() else None
@@ -36,11 +37,12 @@ async def attempt(transport: Transport, request: Request) -> Optional[Answer]:
     try:
         connection.sock.setblocking(False)
         connection.sock.sendall("\r\n".join([*lines, "", ""]).encode())
-        answer = await _receive(connection.sock, began + min(SILENCE, transport.attempt_timeout, transport.timeout))
+        answer = await _receive(connection.sock, transport.begin(node, request, transport.timeout))
+        node.heard = time.monotonic()
     except (ValueError, NotImplementedError):  # the default event loop on Windows can't watch sockets
         _unusual.add(node)
     except socket.timeout:
-        transport.fail(node)
+        transport.fail(node, timed_out=True)
     except OSError:
         pass  # the node has probably closed the idle connection
     finally:
@@ -49,21 +51,15 @@ async def attempt(transport: Transport, request: Request) -> Optional[Answer]:
             connection.close()
         else:
             node.keep(connection)
-        transport.timed(node, began)
-    if answer is None:
-        return None
-    if answer.status in PASSING:
-        transport.fail(node)
-        return None
-    transport.answered(node)
-    return answer
+        transport.record(node, request, began, answer)
+    return None if answer is None or answer.status in PASSING else answer
 
 
-async def _receive(sock: socket.socket, deadline: float) -> Answer:
+async def _receive(sock: socket.socket, patience: Patience) -> Answer:
     """Reads one response. Raises a ValueError unless its Content-Length says exactly where it ends."""
     data = b""
     while b"\r\n\r\n" not in data:
-        data += await _more(sock, deadline)
+        data += await _more(sock, patience)
     head, _, body = data.partition(b"\r\n\r\n")
     first, *lines = head.decode("latin-1").split("\r\n")
     headers = HTTPMessage()
@@ -74,13 +70,13 @@ async def _receive(sock: socket.socket, deadline: float) -> Answer:
     if not status or "Transfer-Encoding" in headers:
         raise ValueError("the response needs a full HTTP client")
     while len(body) < length:
-        body += await _more(sock, deadline)
+        body += await _more(sock, patience)
     if len(body) != length:
         raise ValueError("more bytes follow the response")
     return Answer(int(status[1]), headers, body)
 
 
-async def _more(sock: socket.socket, deadline: float) -> bytes:
+async def _more(sock: socket.socket, patience: Patience) -> bytes:
     """Returns the next bytes that arrive."""
     loop = asyncio.get_running_loop()
     while True:
@@ -92,11 +88,9 @@ async def _more(sock: socket.socket, deadline: float) -> bytes:
             if not data:
                 raise ConnectionResetError
             return data
-        if time.monotonic() >= deadline:
-            raise socket.timeout
         woken = asyncio.Event()
+        timer = loop.call_later(patience.step(), woken.set)
         loop.add_reader(sock.fileno(), woken.set)
-        timer = loop.call_later(deadline - time.monotonic(), woken.set)
         try:
             await woken.wait()
         finally:

@@ -3,21 +3,18 @@
 import asyncio
 import unittest
 from typing import List, Optional
-from unittest import mock
 
 from holdfast_client import Holdfast, aio, direct
 
 
 class DirectTests(unittest.IsolatedAsyncioTestCase):
     async def asyncSetUp(self) -> None:
-        patience = mock.patch.object(direct, "SILENCE", 60)  # for a busy machine
-        patience.start()
-        self.addCleanup(patience.stop)
         self.arrived, self.release = asyncio.Event(), asyncio.Event()
         self.connections: List[asyncio.Event] = []
         server = await asyncio.start_server(self.serve, "127.0.0.1", 0)
         self.addCleanup(server.close)
-        self.holdfast = Holdfast("127.0.0.1:{1}".format(*server.sockets[0].getsockname()), "hfk_x")
+        address = "127.0.0.1:{1}".format(*server.sockets[0].getsockname())
+        self.holdfast = Holdfast(address, "hfk_x", timeout=60, attempt_timeout=180)  # for a busy machine
         await self.in_thread("/connect")
 
     async def asyncTearDown(self) -> None:

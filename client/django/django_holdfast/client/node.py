@@ -1,15 +1,21 @@
 """A node and this process's connections to it."""
 
 import http.client
+import io
 import re
+import socket
 import time
 from collections import deque
-from typing import Deque, Optional, Tuple
+from typing import Any, Callable, Deque, Optional, Tuple
 from urllib.parse import urlsplit
 
 CONNECT_TIMEOUT = 2  # maximum seconds to open a connection; a running machine accepts it within milliseconds
 IDLE_TIMEOUT = 60  # seconds after which unused connections are closed; nodes close them after two minutes
 MOST_IDLE = 64
+
+OVERDUE_TIME = 1.0  # seconds after which an attempt is overdue
+FIRST_LOOK = 0.5  # seconds until an attempt first asks whether it should leave its node
+LOOK_INTERVAL = 0.25  # seconds between further questions
 
 
 class Answer:
@@ -21,6 +27,55 @@ class Answer:
         self.status = status
         self.headers = headers
         self.body = body
+
+
+class Patience:
+    """Says when to give up on an attempt: after ``seconds``, or as soon as ``should_leave`` returns True."""
+
+    def __init__(self, seconds: float, should_leave: Optional[Callable[[], bool]] = None) -> None:
+        now = time.monotonic()
+        self._deadline, self._look, self._should_leave = now + seconds, now + FIRST_LOOK, should_leave
+        # The limit for connecting and sending. A request that wasn't sent completely costs the cluster nothing.
+        self.to_send = min(seconds, OVERDUE_TIME) if should_leave else seconds
+
+    def step(self) -> float:
+        """Returns the seconds to wait for the response before asking again. Raises socket.timeout to give up."""
+        now = time.monotonic()
+        if now >= self._deadline:
+            raise socket.timeout
+        if self._should_leave is None:
+            return self._deadline - now
+        if now >= self._look:
+            if self._should_leave():
+                raise socket.timeout
+            self._look = now + LOOK_INTERVAL
+        return min(self._deadline, self._look) - now
+
+
+class _Reader(io.RawIOBase):
+    """Reads one response in the steps of a Patience. A socket's own file is unusable after its first timeout."""
+
+    def __init__(self, sock: socket.socket, patience: Patience) -> None:
+        self._sock, self._patience = sock, patience
+        self._file = sock.makefile("rb", 0)  # keeps the socket open, which http.client may close before the body is read
+
+    def makefile(self, mode: str) -> io.BufferedIOBase:
+        return io.BufferedReader(self)
+
+    def readable(self) -> bool:
+        return True
+
+    def readinto(self, buffer: Any) -> int:
+        while True:
+            self._sock.settimeout(self._patience.step())
+            try:
+                return self._sock.recv_into(buffer)
+            except socket.timeout:
+                pass
+
+    def close(self) -> None:
+        self._file.close()
+        super().close()
 
 
 class Node:
@@ -35,20 +90,22 @@ class Node:
         self.failed = 0.0  # the time of the last failure, on the monotonic clock; 0 if the node works
         self.slow = float("-inf")  # when its last slow attempt ended
         self.left = float("-inf")  # when the process left it for being slow
+        self.heard = float("-inf")  # when it last responded to anything
+        self.probed = float("-inf")  # when it last got a probe
         self.asked = False  # whether a readiness check is in progress; there is at most one
         self._tls = tls  # an SSLContext, a function that returns one, or None
         # Pairs of a connection and the time of its last use, the latest on the right.
         self._idle: Deque[Tuple[http.client.HTTPConnection, float]] = deque()
 
-    def exchange(self, request, patience) -> Answer:
-        """Sends a request and returns the response. ``patience`` limits each read and write, in seconds."""
+    def exchange(self, request, patience: Patience) -> Answer:
+        """Sends a request and returns the response."""
         kept = self.take()
         if kept is not None:
             try:
                 return self._exchange(kept, request, patience)
             except ConnectionError:
                 pass  # the node has probably closed the idle connection; the request can be sent again
-        return self._exchange(self.connect(patience), request, patience)
+        return self._exchange(self.connect(patience.to_send), request, patience)
 
     def connect(self, patience) -> http.client.HTTPConnection:
         """Opens a connection. The caller must close it."""
@@ -66,9 +123,11 @@ class Node:
             raise
         return connection
 
-    def _exchange(self, connection, request, timeout) -> Answer:
+    def _exchange(self, connection, request, patience: Patience) -> Answer:
+        reader: Any = _Reader(connection.sock, patience)
+        connection.response_class = lambda _, method: http.client.HTTPResponse(reader, method=method)
         try:
-            connection.sock.settimeout(timeout)
+            connection.sock.settimeout(patience.to_send)
             try:
                 connection.request(request.method, request.path, request.body, request.headers)
             except BrokenPipeError:
@@ -80,6 +139,9 @@ class Node:
         except BaseException:
             connection.close()
             raise
+        finally:
+            reader.close()
+        self.heard = time.monotonic()
         if response.will_close:
             connection.close()
         else:
@@ -119,6 +181,7 @@ class Node:
         """Drops the connections after a fork, because they belong to the parent process."""
         self._idle = deque()
         self.asked = False
+        self.probed = float("-inf")
 
 
 def parse_address(text) -> str:

@@ -2,25 +2,34 @@
 
 import http.client
 import logging
+import math
 import os
 import random
 import re
 import socket
 import threading
 import time
+from functools import partial
+from itertools import chain, repeat
+from typing import Dict, Optional
 
 from .errors import PASSING, UnavailableError, refusal
-from .node import Answer, Node, parse_address
+from .node import OVERDUE_TIME, Answer, Node, Patience, parse_address
 
 REST_TIME = 1.0  # seconds between a node's failure and the next readiness check
 READY_TIME = 1.0  # timeout of a readiness check in seconds
 LONGEST_PAUSE = 1.0  # maximum pause between attempts in seconds
 SILENCE = 1.0  # seconds without a response after which a call logs that it waits
 
-# The first attempts of a call end after HASTY_TIME if another node seems to work. Later ones get the whole timeout,
-# because all nodes may be slow.
+# The first attempts of a call may end early if another node seems to work. Later ones get the whole timeout.
 HASTY_ATTEMPTS = 2
-HASTY_TIME = 1.0
+# A node that has sent nothing for this long gets a probe. It's silent if it then sends nothing for as long again.
+PROBE_TIME = 0.5
+# A node seems busy if it rejects a save as overloaded, or fails it after BUSY_TIME for a reason other than an election.
+# The retry then waits for its turn, which it checks every TURN_INTERVAL.
+BUSY_TIME = 2.0
+TURN_INTERVAL = 0.1
+TURN_TIME = 0.5  # while all nodes are busy, a process retries one save in this many seconds
 # A process leaves a node whose responses take SLOW_ANSWER twice within SLOW_MEMORY. One slow response may be an
 # election.
 SLOW_ANSWER = 0.25
@@ -29,6 +38,8 @@ SLOW_MEMORY = 300.0
 SLOW_ROUTES = re.compile(
     r"/api/(sessions/(invalidate-all|current/access-token)|backchannel-logout|items/[^/]+)/(\?|$)"
 )
+# The requests that wait their turn on a busy node. Logouts and rotations don't.
+SAVES = re.compile(r"PATCH /api/|PUT /api/items/|POST /api/.*/(create|increment)/(\?|$)")
 
 logger = logging.getLogger(__name__.partition(".")[0])  # named after the package that is installed
 
@@ -36,13 +47,17 @@ logger = logging.getLogger(__name__.partition(".")[0])  # named after the packag
 class Request:
     """A request. It may be sent several times, to different nodes."""
 
-    __slots__ = ("method", "path", "headers", "body")
+    __slots__ = ("method", "path", "headers", "body", "kind", "is_quick", "attempts")
 
     def __init__(self, method, path, headers, body=None) -> None:
         self.method = method
         self.path = path
         self.headers = headers
         self.body = body
+        # Requests of one kind take about equally long.
+        self.kind = "read" if method == "GET" else "save" if SAVES.match(f"{method} {path}") else "other"
+        self.is_quick = not SLOW_ROUTES.match(path)
+        self.attempts = 0
 
 
 class Transport:
@@ -62,6 +77,10 @@ class Transport:
         self._process = os.getpid()
         self._answered = 0.0  # the time of the last response, on the monotonic clock
         self._is_silent = False  # whether the log says so
+        self._saved = -math.inf  # when a save last succeeded without being overdue
+        self._turn = -math.inf  # when a retry last took a turn
+        self._quick: Dict[str, float] = {}  # when the last quick success of each kind ended
+        self._scouts: Dict[str, Request] = {}  # the first call of each kind that has been overdue since then
 
     def call(self, request) -> Answer:
         """Returns the response of a node, which may be a rejection. Raises an UnavailableError if no node can answer in
@@ -89,49 +108,89 @@ class Transport:
 
     def _call(self, request: Request, limit: float) -> Answer:
         deadline = time.monotonic() + min(limit, self.timeout)
-        timeout = self.attempt_timeout
-        if request.method == "GET" and "Holdfast-Consistency" not in request.headers:
-            # A local read never waits for an election, unlike a write. So the client can stop waiting for a silent node
-            # earlier.
-            timeout /= 3
-        quick = not SLOW_ROUTES.match(request.path)
-        attempt = 0
         while True:
-            attempt += 1
             node, began = self.next(), time.monotonic()
-            patience = min(timeout, deadline - began)
-            if quick and attempt <= HASTY_ATTEMPTS and sum(not each.failed for each in self.nodes) > 1:
-                patience = min(patience, HASTY_TIME)
+            answer = None
             try:
-                answer = node.exchange(request, max(patience, 0.01))
+                answer = node.exchange(request, self.begin(node, request, deadline - began))
                 if answer.status not in PASSING:
-                    self.answered(node)
                     return answer
                 failure = refusal(answer)
             except (OSError, http.client.HTTPException) as error:
                 failure = explain(node, error)
+                self.fail(node, timed_out=failure.code == "timeout")
             finally:
-                if quick:
-                    self.timed(node, began)
-            self.fail(node)
-            pause = self.pause(attempt)
-            if time.monotonic() + pause >= deadline:
-                raise failure
-            time.sleep(pause)
+                self.record(node, request, began, answer)
+            busy = failure.code == "overloaded" or failure.code != "no_leader" and time.monotonic() - began >= BUSY_TIME
+            for pause in chain([self.pause(request.attempts)], repeat(TURN_INTERVAL)):
+                if time.monotonic() + pause >= deadline:
+                    raise failure
+                time.sleep(pause)
+                if not busy or request.kind != "save" or self._take_turn():
+                    break
 
-    def answered(self, node: Node) -> None:
-        """Marks a node as working."""
-        node.failed = 0.0
-        self._answered, self._is_silent = time.monotonic(), False
+    def _take_turn(self) -> bool:
+        """Reports whether a save may be retried now, after its node seemed busy.
 
-    def timed(self, node: Node, began: float) -> None:
-        """Records the duration of an attempt that has just ended. Slow attempts that overlap count as one."""
+        All may while other saves succeed in time. Otherwise they take turns, so that retries don't prolong an overload.
+        After an election, the first turn frees the rest.
+        """
         now = time.monotonic()
-        if now - began < SLOW_ANSWER:
+        if now - self._saved >= OVERDUE_TIME and now - self._turn < TURN_TIME:
+            return False
+        self._turn = now
+        return True
+
+    def begin(self, node: Node, request: Request, remaining: float) -> Patience:
+        """Counts an attempt that begins now, and returns its limits."""
+        request.attempts += 1
+        # A local read never waits for an election, unlike a write. So the client can stop waiting for a silent node
+        # earlier.
+        local = request.kind == "read" and request.headers.get("Holdfast-Consistency") != "strong"
+        seconds = max(0.01, min(self.attempt_timeout / 3 if local else self.attempt_timeout, remaining))
+        if request.is_quick and request.attempts <= HASTY_ATTEMPTS and sum(not each.failed for each in self.nodes) > 1:
+            return Patience(seconds, partial(self._should_leave, node, request, time.monotonic()))
+        return Patience(seconds)
+
+    def _should_leave(self, node: Node, request: Request, began: float) -> bool:
+        """Reports whether a waiting attempt should be abandoned for another node.
+
+        An abandoned write may still be executed, so abandoning every overdue attempt would multiply the load of a busy
+        cluster. An overdue attempt leaves only if its node is silent, or if a later request of its kind was quick.
+        Without such evidence, only one call leaves, as a scout.
+        """
+        now = time.monotonic()
+        if node.probed <= node.heard <= now - PROBE_TIME:
+            node.probed = now
+            self._start_check(node)
+        if now - began < OVERDUE_TIME:
+            return False
+        node.left = now  # new calls try another node, and so provide evidence
+        silent = node.heard < node.probed <= now - PROBE_TIME
+        overtaken = self._quick.get(request.kind, -math.inf) - began >= 2 * SLOW_ANSWER
+        scout = self._scouts.setdefault(request.kind, request)
+        return silent or overtaken or scout is request
+
+    def record(self, node: Node, request: Request, began: float, answer: Optional[Answer]) -> None:
+        """Records the response, if any, and the duration of an attempt. Slow attempts that overlap count as one."""
+        now = time.monotonic()
+        if answer is not None and answer.status in PASSING:
+            node.failed = now
+        elif answer is not None:
+            node.failed = 0.0
+            self._answered, self._is_silent = now, False
+        succeeded = answer is not None and answer.status < 400
+        if not request.is_quick:
             return
-        if 0 <= began - node.slow < SLOW_MEMORY or now - began >= HASTY_TIME:
-            node.left = now
-        node.slow = now
+        if succeeded and request.kind == "save" and now - began < OVERDUE_TIME:
+            self._saved = now
+        if now - began >= SLOW_ANSWER:
+            if 0 <= began - node.slow < SLOW_MEMORY or now - began >= OVERDUE_TIME:
+                node.left = now
+            node.slow = now
+        elif succeeded:
+            self._quick[request.kind] = now
+            self._scouts.pop(request.kind, None)
 
     def next(self) -> Node:
         """Returns the first working node, or if all have failed, the one whose last failure is the longest ago."""
@@ -144,20 +203,26 @@ class Transport:
             node.tidy()
         if len(self.nodes) > 1:
             for node in self.nodes:
-                if node.failed and not node.asked and time.monotonic() - node.failed >= REST_TIME:
-                    node.asked = True
-                    threading.Thread(target=self._recheck, args=(node,), name="holdfast-ready", daemon=True).start()
+                if node.failed and time.monotonic() - node.failed >= REST_TIME:
+                    self._start_check(node)
         forgotten = time.monotonic() - SLOW_MEMORY
         return min(self.nodes, key=lambda node: (node.failed, max(node.left, forgotten)))
 
-    def fail(self, node) -> None:
+    def fail(self, node, timed_out: bool = False) -> None:
         """Marks a node as failed. It is skipped until it is ready."""
         node.failed = time.monotonic()
         node.close()
+        if timed_out:
+            self.close()  # a NAT may have forgotten the idle connections to the other nodes, too
+
+    def _start_check(self, node: Node) -> None:
+        if not node.asked:
+            node.asked = True
+            threading.Thread(target=self._recheck, args=(node,), name="holdfast-ready", daemon=True).start()
 
     def _recheck(self, node) -> None:
         try:
-            ready = node.exchange(Request("GET", "/readyz", {}), READY_TIME).status < 500
+            ready = node.exchange(Request("GET", "/readyz", {}), Patience(READY_TIME)).status < 500
         except (OSError, http.client.HTTPException):
             ready = False
         node.failed = 0.0 if ready else time.monotonic()

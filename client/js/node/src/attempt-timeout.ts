@@ -3,38 +3,55 @@ import { UnavailableError } from "./errors.js";
 /** If the caller aborts a call after this many milliseconds without a response, the node counts as failed. */
 const slowTime = 1000;
 
+/** Milliseconds until an attempt first asks `shouldLeave`, and between further questions. */
+const firstLook = 500;
+const lookInterval = 250;
+
+/** Says when to give up on an attempt: after `ms` milliseconds, or as soon as `shouldLeave` returns true. */
+export interface Patience {
+  ms: number;
+  /** Gets the milliseconds that the attempt has waited. */
+  shouldLeave?: ((waited: number) => boolean) | undefined;
+}
+
 /** Aborts an attempt after a timeout, or when the caller's signal aborts. Call `end` after the attempt. */
 export class AttemptTimeout {
   #controller: AbortController | undefined;
-  #stop: ((reason?: unknown) => void) | undefined;
+  #stop: ((timedOut: boolean) => void) | undefined;
   readonly #caller: AbortSignal | undefined;
-  readonly #abort = (): void => this.#stop?.(this.#caller!.reason);
+  readonly #abort = (): void => this.#stop?.(this.callerTimedOut);
   #timer: ReturnType<typeof setTimeout> | undefined;
   readonly #began = performance.now();
   #expired = false;
 
-  constructor(ms: number, caller?: AbortSignal) {
+  constructor(ms: number, caller?: AbortSignal, shouldLeave?: Patience["shouldLeave"]) {
     this.#caller = caller;
     caller?.throwIfAborted();
     caller?.addEventListener("abort", this.#abort, { once: true });
-    this.renew(ms);
+    this.#wait(0, shouldLeave ? firstLook : ms, ms, shouldLeave);
   }
 
   get signal(): AbortSignal {
     const controller = (this.#controller ??= new AbortController());
-    this.#stop = (reason) => controller.abort(reason);
+    this.#stop = () => controller.abort(this.#caller?.reason);
     return controller.signal;
   }
 
   /** An alternative to `signal`, which is costly to create. */
-  readonly onAbort = (stop: () => void): void => void (this.#stop = stop);
+  readonly onAbort = (stop: (timedOut: boolean) => void): void => void (this.#stop = stop);
 
   renew(ms: number): void {
     clearTimeout(this.#timer);
-    this.#timer = setTimeout(() => {
-      this.#expired = true;
-      this.#stop?.();
-    }, ms);
+    this.#wait(0, ms, ms);
+  }
+
+  /** Waits until the attempt is `until` milliseconds old, and then either aborts it or waits again. */
+  #wait(waited: number, until: number, ms: number, shouldLeave?: Patience["shouldLeave"]): void {
+    const look = (): void => {
+      this.#expired = until >= ms || shouldLeave!(until);
+      this.#expired ? this.#stop?.(true) : this.#wait(until, until + lookInterval, ms, shouldLeave);
+    };
+    this.#timer = setTimeout(look, Math.min(until, ms) - waited);
     this.#timer.unref?.(); // the timer need not keep the process alive, because the connection does
   }
 

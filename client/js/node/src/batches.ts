@@ -1,10 +1,12 @@
 import { Answer } from "./answer.js";
+import type { Patience } from "./attempt-timeout.js";
 import { afterThisTurn } from "./builtins.js";
 import type { UnavailableError } from "./errors.js";
+import type { Kind } from "./nodes.js";
 import type { Request } from "./transport.js";
 
-/** Makes one attempt on one node, within `ms` milliseconds. */
-type Attempt = (node: string, request: Request, ms: number) => Promise<Answer | UnavailableError>;
+/** Makes one attempt on one node. */
+type Attempt = (node: string, request: Request, patience: Patience) => Promise<Answer | UnavailableError>;
 
 interface Call {
   request: Request;
@@ -14,7 +16,7 @@ interface Call {
 
 interface Batch {
   node: string;
-  ms: number;
+  patience: Patience;
   calls: Call[];
   length: number;
 }
@@ -49,7 +51,7 @@ export const canShareRequests = (): boolean =>
 export class Batches {
   readonly #attempt: Attempt;
   readonly #authorization: string;
-  /** The batches of this turn. Writes, strong reads, and local reads take different times, so they never share one. */
+  /** The batches of this turn. Saves, other writes, strong reads, and local reads take different times, so they never share one. */
   readonly #open = new Map<string, Batch>();
   readonly #rejectedAt = new Map<string, number>();
 
@@ -59,15 +61,15 @@ export class Batches {
   }
 
   /** Makes an attempt, in a batch if possible. */
-  attempt(node: string, request: Request, ms: number): ReturnType<Attempt> {
+  attempt(node: string, request: Request, patience: Patience, kind: Kind): ReturnType<Attempt> {
     const resting = performance.now() - (this.#rejectedAt.get(node) ?? -Infinity) < restTime;
     const json = resting ? undefined : this.#encode(request);
     if (json === undefined) {
-      return this.#attempt(node, request, ms);
+      return this.#attempt(node, request, patience);
     }
-    const kind = `${node} ${request.method === "GET" ? request.headers["Holdfast-Consistency"] : "write"}`;
-    const open = this.#open.get(kind);
-    const batch = open && open.calls.length < mostCalls && open.length + json.length <= mostCharacters ? open : this.#begin(kind, node, ms);
+    const group = `${node} ${kind} ${request.headers["Holdfast-Consistency"]}`;
+    const open = this.#open.get(group);
+    const batch = open && open.calls.length < mostCalls && open.length + json.length <= mostCharacters ? open : this.#begin(group, node, patience);
     batch.length += json.length;
     return new Promise((resolve) => batch.calls.push({ request, json, resolve }));
   }
@@ -91,27 +93,27 @@ export class Batches {
     );
   }
 
-  #begin(kind: string, node: string, ms: number): Batch {
-    const batch: Batch = { node, ms, calls: [], length: 0 };
-    this.#open.set(kind, batch);
+  #begin(group: string, node: string, patience: Patience): Batch {
+    const batch: Batch = { node, patience, calls: [], length: 0 };
+    this.#open.set(group, batch);
     afterThisTurn!(() => {
-      this.#open.delete(kind);
+      this.#open.delete(group);
       void this.#send(batch);
     });
     return batch;
   }
 
-  async #send({ node, ms, calls }: Batch): Promise<void> {
-    const results = calls.length > 1 ? await this.#together(node, calls, ms).catch(() => void this.#rejectedAt.set(node, performance.now())) : undefined;
-    calls.forEach(({ request, resolve }, i) => resolve(results?.[i] ?? this.#attempt(node, request, ms)));
+  async #send({ node, patience, calls }: Batch): Promise<void> {
+    const results = calls.length > 1 ? await this.#together(node, calls, patience).catch(() => void this.#rejectedAt.set(node, performance.now())) : undefined;
+    calls.forEach(({ request, resolve }, i) => resolve(results?.[i] ?? this.#attempt(node, request, patience)));
   }
 
   /** Returns a result for each call. Throws if an older node or a proxy doesn't know batches. */
-  async #together(node: string, calls: Call[], ms: number): Promise<(Answer | UnavailableError)[]> {
+  async #together(node: string, calls: Call[], patience: Patience): Promise<(Answer | UnavailableError)[]> {
     // Each write has its own Idempotency-Key. This one only tells load balancers that they may send the batch again.
     const headers = { Authorization: this.#authorization, "Content-Type": "application/json", "Idempotency-Key": crypto.randomUUID() };
     const body = `{"calls":[${calls.map(({ json }) => json).join()}]}`;
-    const answer = await this.#attempt(node, { method: "POST", path: "/api/batch/", headers, body }, ms);
+    const answer = await this.#attempt(node, { method: "POST", path: "/api/batch/", headers, body }, patience);
     if (!(answer instanceof Answer) || answer.passing) {
       return calls.map(() => answer);
     }

@@ -38,6 +38,17 @@ const restTime = 1000;
 const slowAnswer = 250;
 const slowMemory = 300_000;
 
+/** An attempt is overdue after this many milliseconds. */
+const overdueTime = 1000;
+/** A node that has sent nothing for this long gets a probe. It's silent if it then sends nothing for as long again. */
+const probeTime = 500;
+
+/** While all nodes are busy, a process retries one save in this many milliseconds. */
+const turnTime = 500;
+
+/** Requests of one kind take about equally long. Saves are the writes that wait their turn on a busy node. */
+export type Kind = "read" | "save" | "other";
+
 /**
  * Chooses the node for each request. A process keeps using one node, drawn at random, because that node already has the
  * process's own writes. A node that failed is skipped until it reports that it is ready. A slow node may well be ready,
@@ -52,6 +63,18 @@ export class Nodes {
   readonly #slow = new Map<string, number>();
   /** The nodes that failed, oldest failure first, with the time of the failure. */
   readonly #failed = new Map<string, number>();
+  /** When each node last responded to anything. */
+  readonly #heard = new Map<string, number>();
+  /** When each node got a probe, unless it has responded since. */
+  readonly #probed = new Map<string, number>();
+  /** When the last quick success of each kind ended. */
+  readonly #quick = { read: -Infinity, save: -Infinity, other: -Infinity };
+  /** The first call of each kind that has been overdue since then. */
+  readonly #scouts = new Map<Kind, object>();
+  /** When a save last succeeded without being overdue. */
+  #saved = -Infinity;
+  /** When a retry last took a turn. */
+  #turn = -Infinity;
   readonly #ready: (node: string) => Promise<boolean>;
   /** Why the last attempt failed, for the log. Undefined after an answer. */
   fault: HoldfastError | undefined;
@@ -73,16 +96,64 @@ export class Nodes {
   }
 
   /** Records the duration of an attempt that has just ended. Slow attempts that overlap count as one. */
-  timed(node: string, began: number, timedOut: boolean): void {
+  timed(node: string, kind: Kind, began: number, succeeded: boolean): void {
     const now = performance.now();
+    if (succeeded && kind === "save" && now - began < overdueTime) {
+      this.#saved = now;
+    }
     if (now - began < slowAnswer) {
+      if (succeeded) {
+        this.#quick[kind] = now;
+        this.#scouts.delete(kind);
+      }
       return;
     }
     const gap = began - (this.#slow.get(node) ?? -Infinity);
-    if (timedOut || (gap >= 0 && gap < slowMemory)) {
+    if (now - began >= overdueTime || (gap >= 0 && gap < slowMemory)) {
       this.#left.set(node, now);
     }
     this.#slow.set(node, now);
+  }
+
+  /**
+   * Reports whether a waiting attempt should be abandoned for another node. An abandoned write may still be executed, so
+   * abandoning every overdue attempt would multiply the load of a busy cluster. An overdue attempt leaves only if its
+   * node is silent, or if a later request of its kind was quick. Without such evidence, only one call leaves, as a scout.
+   */
+  shouldLeave(node: string, kind: Kind, waited: number, call: object): boolean {
+    const now = performance.now();
+    if (!this.#probed.has(node) && now - (this.#heard.get(node) ?? -Infinity) >= probeTime) {
+      this.#probed.set(node, now);
+      this.#check(node);
+    }
+    if (waited < overdueTime) {
+      return false;
+    }
+    this.#left.set(node, now); // new calls try another node, and so provide evidence
+    const silent = now - (this.#probed.get(node) ?? now) >= probeTime;
+    const overtaken = this.#quick[kind] - (now - waited) >= 2 * slowAnswer;
+    const scout = this.#scouts.get(kind) ?? call;
+    this.#scouts.set(kind, scout);
+    return silent || overtaken || scout === call;
+  }
+
+  /**
+   * Reports whether a save may be retried now, after its node seemed busy. All may while other saves succeed in time.
+   * Otherwise they take turns, so that retries don't prolong an overload. After an election, the first turn frees the rest.
+   */
+  takeTurn(): boolean {
+    const now = performance.now();
+    if (now - this.#saved >= overdueTime && now - this.#turn < turnTime) {
+      return false;
+    }
+    this.#turn = now;
+    return true;
+  }
+
+  /** Records that a node has sent a response, whatever its status. */
+  heard(node: string): void {
+    this.#heard.set(node, performance.now());
+    this.#probed.delete(node);
   }
 
   next(): string {
@@ -108,8 +179,12 @@ export class Nodes {
     for (const [node, since] of this.#failed) {
       if (this.count > 1 && performance.now() - since >= restTime) {
         this.#failed.set(node, Infinity); // prevents a second check while this one runs
-        void this.#ready(node).then((ready) => (ready ? this.answered(node) : this.#failed.set(node, performance.now())));
+        this.#check(node);
       }
     }
+  }
+
+  #check(node: string): void {
+    void this.#ready(node).then((ready) => (ready ? this.answered(node) : this.failed(node)));
   }
 }

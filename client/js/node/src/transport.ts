@@ -1,9 +1,9 @@
 import { Answer } from "./answer.js";
 import { Batches, canShareRequests } from "./batches.js";
 import { HoldfastError, UnavailableError } from "./errors.js";
-import { Nodes, parseAddresses } from "./nodes.js";
+import { type Kind, Nodes, parseAddresses } from "./nodes.js";
 import type { Exchange, HoldfastOptions } from "./options.js";
-import { AttemptTimeout, pause } from "./attempt-timeout.js";
+import { AttemptTimeout, type Patience, pause } from "./attempt-timeout.js";
 import { pastedKey } from "./pasted.js";
 import { Wait, Warnings } from "./warnings.js";
 import { Written } from "./written.js";
@@ -20,12 +20,18 @@ export interface Request {
 /** The longest pause between attempts, in milliseconds. */
 const longestPause = 1000;
 
-/**
- * The first attempts of a call end after `hastyTime` if another node seems to work. Later ones get the whole timeout,
- * because all nodes may be slow.
- */
+/** The first attempts of a call may end early if another node seems to work. Later ones get the whole timeout. */
 const hastyAttempts = 2;
-const hastyTime = 1000;
+
+/**
+ * A node seems busy if it rejects a save as overloaded, or fails it after `busyTime` for a reason other than an election.
+ * The retry then waits for its turn, which it checks every `turnInterval`.
+ */
+const busyTime = 2000;
+const turnInterval = 100;
+
+/** Matches the requests that wait their turn on a busy node. Logouts and rotations don't. */
+const saves = /^(PATCH \/api\/|PUT \/api\/items\/|POST \/api\/.*\/(create|increment)\/(\?|$))/;
 
 /** Matches the paths for which a healthy node may need seconds. */
 const slowRoutes = /^\/api\/(sessions\/(invalidate-all|current\/access-token)|backchannel-logout|items\/[^/]+)\/(\?|$)/;
@@ -81,19 +87,22 @@ export class Transport {
 
   async #callNodes(request: Request): Promise<Answer> {
     const deadline = performance.now() + this.#timeout;
-    // Unlike a write, a read never waits for an election. So the client can stop waiting for a silent node earlier.
-    const attemptTimeout = request.method === "GET" ? this.#attemptTimeout / 3 : this.#attemptTimeout;
+    const kind: Kind = request.method === "GET" ? "read" : saves.test(`${request.method} ${request.path}`) ? "save" : "other";
+    // A local read never waits for an election, unlike a write. So the client can stop waiting for a silent node earlier.
+    const local = kind === "read" && request.headers["Holdfast-Consistency"] !== "strong";
+    const attemptTimeout = local ? this.#attemptTimeout / 3 : this.#attemptTimeout;
     const quick = !slowRoutes.test(request.path);
     for (let attempt = 1; ; attempt++) {
       const node = this.nodes.next();
       const began = performance.now();
       const hasty = quick && attempt <= hastyAttempts && this.nodes.haveSpare;
-      const ms = Math.min(hasty ? hastyTime : Infinity, attemptTimeout, Math.max(1, deadline - began));
+      const ms = Math.min(attemptTimeout, Math.max(1, deadline - began));
+      const patience = { ms, shouldLeave: hasty ? (waited: number) => this.nodes.shouldLeave(node, kind, waited, request) : undefined };
       // A lone call doesn't wait for others. A retry goes alone, in case its batch was the problem.
       const batches = attempt === 1 && this.#calls > 1 ? this.#batches : undefined;
-      const result = await (batches?.attempt(node, request, ms) ?? this.#attempt(node, request, ms));
+      const result = await (batches?.attempt(node, request, patience, kind) ?? this.#attempt(node, request, patience));
       if (quick) {
-        this.nodes.timed(node, began, !(result instanceof Answer) && result.code === "timeout");
+        this.nodes.timed(node, kind, began, result instanceof Answer && result.status < 400);
       }
       if (result instanceof Answer && !result.passing) {
         this.nodes.answered(node);
@@ -102,11 +111,15 @@ export class Transport {
       const fault = result instanceof Answer ? result.error() : result;
       this.nodes.failed(node);
       this.nodes.fault = fault;
-      const wait = this.backoff(attempt);
-      if (performance.now() + wait >= deadline) {
-        throw fault;
-      }
-      await pause(wait, request.signal);
+      const busy = fault.code === "overloaded" || (fault.code !== "no_leader" && performance.now() - began >= busyTime);
+      let wait = this.backoff(attempt);
+      do {
+        if (performance.now() + wait >= deadline) {
+          throw fault;
+        }
+        await pause(wait, request.signal);
+        wait = turnInterval;
+      } while (busy && kind === "save" && !this.nodes.takeTurn());
     }
   }
 
@@ -128,14 +141,14 @@ export class Transport {
     return this.#fetch(node + request.path, init as RequestInit);
   }
 
-  async #attempt(node: string, request: Request, ms: number): Promise<Answer | UnavailableError> {
-    const timeout = new AttemptTimeout(ms, request.signal);
+  async #attempt(node: string, request: Request, { ms, shouldLeave }: Patience): Promise<Answer | UnavailableError> {
+    const timeout = new AttemptTimeout(ms, request.signal, shouldLeave);
     try {
-      if (this.#exchange) {
-        return Answer.of(await this.#exchange(node, request, timeout.onAbort));
-      }
-      const response = await this.send(node, request, timeout);
-      return new Answer(response, await response.arrayBuffer());
+      const answer = this.#exchange
+        ? Answer.of(await this.#exchange(node, request, timeout.onAbort))
+        : await this.send(node, request, timeout).then(async (response) => new Answer(response, await response.arrayBuffer()));
+      this.nodes.heard(node);
+      return answer;
     } catch (error) {
       if (timeout.callerTimedOut) {
         this.nodes.failed(node);
@@ -156,7 +169,7 @@ export class Transport {
   }
 
   async #ready(node: string): Promise<boolean> {
-    const answer = await this.#attempt(node, { method: "GET", path: "/readyz", headers: {} }, 1000).catch(() => {});
+    const answer = await this.#attempt(node, { method: "GET", path: "/readyz", headers: {} }, { ms: 1000 }).catch(() => {});
     return answer instanceof Answer && answer.status < 500;
   }
 }

@@ -19,11 +19,16 @@ export function httpTransport(options: https.AgentOptions = {}): Exchange {
     targets.set(node, target);
     return target;
   };
+  const closeIdle = (): void => {
+    const pools = Object.values(agents).flatMap((agent) => Object.values(agent.freeSockets));
+    pools.flat().forEach((socket) => socket?.destroy());
+  };
 
   const exchange: Exchange = (node, request, onAbort) =>
     new Promise((resolve, reject) => {
       const { host, port, agent } = targets.get(node) ?? targetOf(node);
-      const { method, path, headers, body } = request;
+      const { method, path, body } = request;
+      const headers = { "Accept-Encoding": "identity", ...request.headers }; // without it, a proxy may compress the response
       let answered = false;
       const sent = (agent === agents.secure ? https : http).request({ host, port, agent, method, path, headers }, (response) => {
         answered = true;
@@ -36,8 +41,14 @@ export function httpTransport(options: https.AgentOptions = {}): Exchange {
         const wasClosedWhileIdle = !answered && sent.reusedSocket && error.code === "ECONNRESET";
         wasClosedWhileIdle ? resolve(exchange(node, request, onAbort)) : reject(error);
       });
-      // This closes the connection, so no later call can read the response.
-      onAbort(() => sent.destroy(new Error("the attempt was aborted")));
+      onAbort((timedOut) => {
+        const error = new Error("the attempt was aborted");
+        sent.destroy(error); // closes the connection, so no later call can read the response
+        reject(error); // a request that waits for a free socket reports no error until it gets one
+        if (timedOut && sent.reusedSocket) {
+          closeIdle(); // a NAT may have forgotten them all, or they may all lead to the same dead machine
+        }
+      });
       // With a string as the body, Node.js would encode the headers as UTF-8, too.
       sent.end(typeof body === "string" ? Buffer.from(body) : body);
     });

@@ -1,0 +1,148 @@
+"""Tests the retry policy with the cases that all clients share. The file of the cases explains their fields."""
+
+import asyncio
+import json
+import logging
+import math
+import time
+import unittest
+from concurrent.futures import ThreadPoolExecutor
+from functools import partial
+from pathlib import Path
+from typing import Any, Awaitable, Callable, Dict, List, Optional, Set
+from unittest import mock
+
+from holdfast_client import Holdfast, UnavailableError, aio
+
+Case = Dict[str, Any]
+CASES: List[Case] = json.loads((Path(__file__).parents[2] / "testdata/retries.json").read_text())["cases"]
+TIMED_MODULES = "aio", "direct", "client.node", "client.transport"
+
+
+class Clock:
+    """Replaces the module ``time``. It advances only while this process runs, so a busy machine changes no result."""
+
+    now = 1000.0
+    sleep = staticmethod(time.sleep)
+
+    def monotonic(self) -> float:
+        return self.now
+
+    async def run(self) -> None:
+        while True:
+            await asyncio.sleep(0.01)
+            self.now += 0.01
+
+    async def wait(self, seconds: float) -> None:
+        end = self.now + seconds
+        while self.now < end:
+            await asyncio.sleep(end - self.now)
+
+
+clock = Clock()
+
+
+class FakeNodes:
+    """The nodes of one case."""
+
+    def __init__(self, case: Case) -> None:
+        self.case = case
+        self.requests = self.at_home = 0
+        self.since: Optional[float] = None  # when the nodes changed
+        self.home = None
+        self.tasks: Set["asyncio.Task[None]"] = set()
+        self.encodings: Set[str] = set()
+
+    def accept(self, reader: asyncio.StreamReader, writer: asyncio.StreamWriter) -> None:
+        self.tasks.add(asyncio.ensure_future(self.serve(reader, writer)))
+
+    def describe(self, address: Any) -> Case:
+        if self.since is None:
+            self.home = address
+            return {"delay": 50}  # so that each call needs a connection of its own
+        node = address == self.home and self.case.get("home") or self.case.get("all", {})
+        return self.case.get("after", {}) if clock.now - self.since >= node.get("lasts", math.inf) / 1000 else node
+
+    async def serve(self, reader: asyncio.StreamReader, writer: asyncio.StreamWriter) -> None:
+        address, is_old = writer.get_extra_info("sockname"), self.since is None
+        try:
+            while True:
+                head = (await reader.readuntil(b"\r\n\r\n")).decode()  # no request has a body
+                self.encodings.add(head.partition("Accept-Encoding: ")[2].partition("\r")[0])
+                node, is_call = self.describe(address), "/readyz" not in head
+                if node.get("forgotten") and is_old:
+                    continue
+                if self.since is not None and is_call:
+                    self.requests += 1
+                    self.at_home += address == self.home
+                if node.get("frozen"):
+                    continue
+                await clock.wait(node.get("delay", 0) / 1000 if is_call else 0)
+                code = is_call and node.get("rejects")
+                body = json.dumps({"code": code, "detail": ""})
+                lines = [f"HTTP/1.1 {503 if code else 200} -", "Holdfast-Index: aaaaaaaaaaaaaaaa.7", 'ETag: "7"']
+                lines += ["Content-Type: application/problem+json", f"Content-Length: {len(body)}", "", body]
+                writer.write("\r\n".join(lines).encode())
+        except (asyncio.IncompleteReadError, ConnectionError):
+            pass
+        finally:
+            writer.close()
+
+
+class RetryTests(unittest.IsolatedAsyncioTestCase):
+    async def asyncSetUp(self) -> None:
+        asyncio.get_running_loop().set_debug(False)  # it would slow the nodes down
+        logging.disable(logging.WARNING)
+        self.addCleanup(logging.disable, logging.NOTSET)
+        threads = ThreadPoolExecutor(16 * len(CASES))  # all cases run at once, because they only wait
+        self.addCleanup(threads.shutdown)
+        self.addCleanup(asyncio.ensure_future(clock.run()).cancel)
+        patches = [mock.patch(f"holdfast_client.{module}.time", clock) for module in TIMED_MODULES]
+        for patch in [*patches, mock.patch.multiple(aio, _threads=lambda: threads, found=lambda answer, token: None)]:
+            patch.start()
+            self.addCleanup(patch.stop)
+
+    async def test_in_threads(self) -> None:
+        def call(holdfast: Holdfast, kind: str) -> Awaitable[Any]:
+            items = aio.AsyncHoldfast(holdfast).items("shop")
+            if kind == "read":
+                return aio.in_thread(partial(holdfast.read, "/api/sessions/current/"))
+            return items.put("k", b"", 60) if kind == "save" else items.delete("k")
+
+        await self.run_all(CASES, call)
+
+    async def test_on_the_event_loop(self) -> None:
+        reads = [case for case in CASES if case["call"] == "read"]  # nothing else has this shortcut
+        await self.run_all(reads, lambda holdfast, _: aio.read_session(holdfast, "hfs_x", {}))
+
+    async def run_all(self, cases: List[Case], call: Callable[[Holdfast, str], Awaitable[Any]]) -> None:
+        errors = await asyncio.gather(*(self.run_one(case, call) for case in cases), return_exceptions=True)
+        self.assertEqual({case["name"]: error for case, error in zip(cases, errors) if error}, {})
+
+    async def run_one(self, case: Case, call: Callable[[Holdfast, str], Awaitable[Any]]) -> None:
+        nodes = FakeNodes(case)
+        servers = [await asyncio.start_server(nodes.accept, "127.0.0.1", 0) for _ in range(case["nodes"])]
+        addresses = ["{}:{}".format(*server.sockets[0].getsockname()) for server in servers]
+        holdfast = Holdfast(addresses, "hfk_x", timeout=case.get("timeout", 10_000) / 1000)
+
+        async def caller() -> None:
+            for _ in range(case["calls"]):
+                if case.get("fails"):
+                    with self.assertRaises(UnavailableError):
+                        await call(holdfast, case["call"])
+                else:
+                    await call(holdfast, case["call"])
+
+        try:
+            await asyncio.gather(*(call(holdfast, case["call"]) for _ in range(8)))
+            nodes.since = clock.now
+            await asyncio.gather(*(caller() for _ in range(case["callers"])))
+        finally:
+            holdfast.close()
+            for server in servers:
+                server.close()
+            for task in nodes.tasks:
+                task.cancel()
+        self.assertLessEqual(nodes.requests, case["requests"])
+        self.assertLessEqual(nodes.at_home, case.get("atHome", math.inf))
+        self.assertEqual(nodes.encodings, {"identity"})

@@ -1,0 +1,151 @@
+package holdfast_test
+
+import (
+	"context"
+	"encoding/json"
+	"io"
+	"net"
+	"net/http"
+	"os"
+	"sync"
+	"sync/atomic"
+	"testing"
+	"testing/synctest"
+	"time"
+
+	holdfast "github.com/holdfastdb/holdfast/client"
+	"github.com/holdfastdb/holdfast/client/internal/must"
+)
+
+// retryCase is a case of testdata/retries.json, which explains the fields.
+type retryCase struct {
+	Name, Call                              string
+	Nodes, Callers, Calls, Requests, AtHome int
+	Timeout                                 time.Duration
+	Home                                    *sickness
+	All, After                              sickness
+	Fails                                   bool
+}
+
+type sickness struct {
+	Frozen, Forgotten bool
+	Delay, Lasts      time.Duration
+	Rejects           string
+}
+
+// fakeNodes serves all addresses of a case through connections in memory.
+type fakeNodes struct {
+	retryCase
+	home             string
+	accepted         chan net.Conn
+	closed           chan struct{}
+	since            atomic.Pointer[time.Time] // when the nodes changed
+	requests, atHome atomic.Int64
+}
+
+type isOldKey struct{}
+
+func (f *fakeNodes) Addr() net.Addr { return &net.TCPAddr{} }
+func (f *fakeNodes) Close() error   { close(f.closed); return nil }
+
+func (f *fakeNodes) Accept() (net.Conn, error) {
+	select {
+	case conn := <-f.accepted:
+		return conn, nil
+	case <-f.closed:
+		return nil, net.ErrClosed
+	}
+}
+
+func (f *fakeNodes) dial(context.Context, string, string) (net.Conn, error) {
+	client, server := net.Pipe()
+	select {
+	case f.accepted <- server:
+		return client, nil
+	case <-f.closed:
+		return nil, net.ErrClosed
+	}
+}
+
+func (f *fakeNodes) ServeHTTP(w http.ResponseWriter, r *http.Request) {
+	_, _ = io.Copy(io.Discard, r.Body)
+	since, isCall, atHome := f.since.Load(), r.URL.Path != "/readyz", "http://"+r.Host == f.home
+	node := f.All
+	if since == nil {
+		node = sickness{Delay: 50} // so that each call needs a connection of its own
+	} else if atHome && f.Home != nil {
+		node = *f.Home
+	}
+	if node.Lasts > 0 && time.Since(*since) >= node.Lasts*time.Millisecond {
+		node = f.After
+	}
+	forgotten := node.Forgotten && r.Context().Value(isOldKey{}) == true
+	if since != nil && isCall && !forgotten {
+		f.requests.Add(1)
+		if atHome {
+			f.atHome.Add(1)
+		}
+	}
+	if node.Frozen || forgotten {
+		<-r.Context().Done()
+	} else if isCall {
+		select {
+		case <-r.Context().Done():
+		case <-time.After(node.Delay * time.Millisecond):
+		}
+	}
+	w.Header().Set("Holdfast-Index", "aaaaaaaaaaaaaaaa.7")
+	if isCall && node.Rejects != "" {
+		w.Header().Set("Content-Type", "application/problem+json")
+		w.WriteHeader(http.StatusServiceUnavailable)
+		_, _ = io.WriteString(w, `{"code":"`+node.Rejects+`"}`)
+	}
+}
+
+func TestTransport_SharedCases(t *testing.T) {
+	var table struct{ Cases []retryCase }
+	must.Do(t, json.Unmarshal(must.Get(os.ReadFile("testdata/retries.json"))(t), &table))
+	for _, c := range table.Cases {
+		t.Run(c.Name, func(t *testing.T) { synctest.Test(t, c.run) })
+	}
+}
+
+func (c retryCase) run(t *testing.T) {
+	hf := must.Get(holdfast.New(holdfast.Config{Addresses: []string{"a", "b", "c"}[:c.Nodes], Key: someKey, Timeout: c.Timeout * time.Millisecond}))(t)
+	nodes := &fakeNodes{retryCase: c, home: hf.Home(), accepted: make(chan net.Conn), closed: make(chan struct{})}
+	hf.DialWith(nodes.dial)
+	server := &http.Server{Handler: nodes, ConnContext: func(ctx context.Context, _ net.Conn) context.Context {
+		return context.WithValue(ctx, isOldKey{}, nodes.since.Load() == nil)
+	}}
+	go func() { _ = server.Serve(nodes) }()
+	defer server.Close()
+	defer hf.Close()
+
+	ctx, items := t.Context(), hf.Items("shop")
+	call := map[string]func() error{
+		"save":   func() error { _, err := items.Set(ctx, "k", nil, time.Minute); return err },
+		"read":   func() error { _, err := items.Get(ctx, "k"); return err },
+		"logout": func() error { return items.Delete(ctx, "k") },
+	}[c.Call]
+	callAll := func(callers, calls int, fails bool) {
+		var all sync.WaitGroup
+		for range callers {
+			all.Go(func() {
+				for range calls {
+					if err := call(); (err != nil) != fails {
+						t.Errorf("got the error %v", err)
+					}
+				}
+			})
+		}
+		all.Wait()
+	}
+	callAll(8, 1, false)
+
+	now := time.Now()
+	nodes.since.Store(&now)
+	callAll(c.Callers, c.Calls, c.Fails)
+	if requests, atHome := int(nodes.requests.Load()), int(nodes.atHome.Load()); requests > c.Requests || c.AtHome > 0 && atHome > c.AtHome {
+		t.Errorf("the nodes got %d requests, %d of them at home; want at most %d and %d", requests, atHome, c.Requests, c.AtHome)
+	}
+}
