@@ -2,6 +2,7 @@ package api
 
 import (
 	"bytes"
+	"context"
 	"encoding/base64"
 	"encoding/json"
 	"errors"
@@ -23,6 +24,15 @@ const batchPath = "/api/batch/"
 
 // maxBatchCalls limits the calls of one batch.
 const maxBatchCalls = 64
+
+// headerWait, with the value "no", asks for status 425 instead of the result of each read that would delay its batch.
+const headerWait = "Holdfast-Wait"
+
+// inheritedHeaders are the headers of a batch that also apply to its calls.
+var inheritedHeaders = []string{
+	request.HeaderAuth, headerTraceparent, "X-Forwarded-For", "Forwarded",
+	request.HeaderAuthority, request.HeaderClientIP, request.HeaderClientUA, request.HeaderIndex, request.HeaderTouch,
+}
 
 // batchHeaders are the headers that a call in a batch may have. Its key and its address are those of the batch.
 var batchHeaders = []string{
@@ -72,6 +82,10 @@ func (s *Server) batch(c *request.Call) error {
 
 // batchRequests reads the calls of a batch.
 func (s *Server) batchRequests(c *request.Call) ([]*http.Request, error) {
+	at, err := c.Consistency()
+	if err != nil {
+		return nil, err
+	}
 	body, err := c.ReadBody(true)
 	if err != nil {
 		return nil, err
@@ -92,15 +106,15 @@ func (s *Server) batchRequests(c *request.Call) ([]*http.Request, error) {
 		if (one.Method == http.MethodGet) != (batch.Calls[0].Method == http.MethodGet) {
 			return nil, session.ErrInvalidRequest.With("send reads and writes in separate batches, so that no read waits for a write")
 		}
-		if requests[i], err = s.batchRequest(c, &one); err != nil {
+		if requests[i], err = s.batchRequest(c, &one, at); err != nil {
 			return nil, session.ErrInvalidRequest.With("calls[%d]: %v", i, err)
 		}
 	}
 	return requests, nil
 }
 
-// batchRequest returns the request that one call stands for.
-func (s *Server) batchRequest(c *request.Call, one *batchCall) (*http.Request, error) {
+// batchRequest returns the request that one call stands for. It's at least as consistent as the batch, and has no more authority.
+func (s *Server) batchRequest(c *request.Call, one *batchCall, at session.Consistency) (*http.Request, error) {
 	target, err := url.ParseRequestURI(one.Path)
 	if err != nil || !strings.HasPrefix(one.Path, "/api/") || !s.routes.batches(one.Method, target.EscapedPath()) {
 		return nil, errors.New("a batch can only read or patch the current session, and read, put, touch, or delete single items")
@@ -112,11 +126,6 @@ func (s *Server) batchRequest(c *request.Call, one *batchCall) (*http.Request, e
 	r := *c.Request
 	r.Method, r.URL, r.RequestURI, r.Header = one.Method, target, one.Path, make(http.Header, len(one.Headers)+2)
 	r.Body, r.ContentLength = io.NopCloser(bytes.NewReader(body)), int64(len(body))
-	for _, name := range [...]string{request.HeaderAuth, headerTraceparent, "X-Forwarded-For", "Forwarded"} {
-		if values := c.Request.Header[name]; values != nil {
-			r.Header[name] = values
-		}
-	}
 	for name, value := range one.Headers {
 		name = http.CanonicalHeaderKey(name)
 		if !slices.Contains(batchHeaders, name) || strings.ContainsFunc(value, unicode.IsControl) {
@@ -124,7 +133,34 @@ func (s *Server) batchRequest(c *request.Call, one *batchCall) (*http.Request, e
 		}
 		r.Header[name] = append(r.Header[name], strings.Trim(value, " "))
 	}
+	if at.Strong || !at.AtLeast.IsZero() && r.Header[request.HeaderIndex] != nil { // a strong read includes both indexes
+		r.Header[request.HeaderConsistency] = []string{"strong"}
+	}
+	for _, name := range inheritedHeaders {
+		if values := c.Request.Header[name]; values != nil && (r.Header[name] == nil || name == request.HeaderAuthority) {
+			r.Header[name] = values
+		}
+	}
+	if r.Method == http.MethodGet && c.Request.Header.Get(headerWait) == "no" {
+		ctx, cancel := context.WithCancelCause(context.WithoutCancel(r.Context()))
+		r = *r.WithContext(neverWait{ctx, cancel})
+	}
 	return &r, checkHeadSize(&r)
+}
+
+// errWouldWait is the cause of a neverWait that has ended.
+var errWouldWait = errors.New("the read would delay its batch")
+
+// neverWait is a context that ends as soon as anything waits on it. A read that a node can serve from its own table never
+// does. So this finds every other read, whether it needs the leader, an index, or a commit.
+type neverWait struct {
+	context.Context
+	cancel context.CancelCauseFunc
+}
+
+func (n neverWait) Done() <-chan struct{} {
+	n.cancel(errWouldWait)
+	return n.Context.Done()
 }
 
 // batchResult is the http.ResponseWriter of one call.

@@ -19,8 +19,13 @@ func batchOf(calls ...string) string { return `{"calls":[` + strings.Join(calls,
 
 func batch(n *Node, key string, calls ...string) []callResult {
 	n.T.Helper()
+	return batchWith(n, []string{Bearer(key)}, calls...)
+}
+
+func batchWith(n *Node, headers []string, calls ...string) []callResult {
+	n.T.Helper()
 	var got struct{ Results []callResult }
-	if err := json.Unmarshal([]byte(n.Do("POST", "/api/batch/", batchOf(calls...), Bearer(key)).Want(200).Body), &got); err != nil {
+	if err := json.Unmarshal([]byte(n.Do("POST", "/api/batch/", batchOf(calls...), headers...).Want(200).Body), &got); err != nil {
 		n.T.Fatal(err)
 	}
 	return got.Results
@@ -46,6 +51,70 @@ func TestBatch_EachCallGetsItsOwnResult(t *testing.T) {
 	}
 	Same(t, []byte{0xff, 0}, got[3].Bytes)
 	Same(t, n.Do("GET", "/api/items/carts/a%2Fb/", "", Bearer(n.Service)).Want(200).Header.Get("ETag"), got[3].Headers["etag"])
+}
+
+// cutOff makes every read wait that needs the leader.
+func cutOff(n *Node) {
+	n.Sessions.Mu.Lock()
+	defer n.Sessions.Mu.Unlock()
+	n.Sessions.Distant = true
+}
+
+func statuses(results []callResult) (all []int) {
+	for _, result := range results {
+		all = append(all, result.Status)
+	}
+	return all
+}
+
+func TestBatch_ReadsThatWouldWaitAreRetriedAlone(t *testing.T) {
+	n := NewNode(t, nil)
+	noWait := []string{Bearer(n.Service), "Holdfast-Wait: no"}
+	ada, _ := n.Login(`{"user_id":"ada"}`)
+	gone, _ := n.Login(`{"user_id":"cy"}`)
+	n.Do("DELETE", "/api/sessions/current/", "", Token(gone))
+	Same(t, []int{201}, statuses(batchWith(n, noWait, putBytes)))
+
+	cutOff(n)
+	got := batchWith(n, noWait, readOf(ada), readOf(gone), readOf("garbage"),
+		`{"method":"GET","path":"/api/items/carts/a%2Fb/"}`, `{"method":"GET","path":"/api/items/carts/missing/"}`)
+	Same(t, []int{200, 425, 401, 200, 425}, statuses(got))
+}
+
+func TestBatch_ItsConsistencyAppliesToItsCalls(t *testing.T) {
+	n := NewNode(t, nil)
+	index := batch(n, n.Service, putBytes)[0].Headers["holdfast-index"]
+	foreign := "ffffffffffffffff.1" // only the leader can tell that it's from another cluster
+	cutOff(n)
+	for name, c := range map[string]struct {
+		outer, inner string
+		want         int // 425 if the read asks the leader
+	}{
+		"local":                   {"Holdfast-Consistency: local", ``, 200},
+		"strong":                  {"Holdfast-Consistency: strong", ``, 425},
+		"a weaker call":           {"Holdfast-Consistency: strong", `"Holdfast-Consistency":"local"`, 425},
+		"a stronger call":         {"Holdfast-Consistency: local", `"Holdfast-Consistency":"strong"`, 425},
+		"a known index":           {"Holdfast-Index: " + index, ``, 200},
+		"an unknown index":        {"Holdfast-Index: " + foreign, ``, 425},
+		"a call with another one": {"Holdfast-Index: " + foreign, `"Holdfast-Index":"` + index + `"`, 425},
+	} {
+		call := `{"method":"GET","path":"/api/items/carts/a%2Fb/","headers":{` + c.inner + `}}`
+		if got := batchWith(n, []string{Bearer(n.Service), "Holdfast-Wait: no", c.outer}, call)[0]; got.Status != c.want {
+			t.Errorf("%s: got %+v, want %d", name, got, c.want)
+		}
+	}
+}
+
+func TestBatch_NoCallWidensItsAuthority(t *testing.T) {
+	n := NewNode(t, nil)
+	ada, _ := n.Login(`{"user_id":"ada"}`)
+	patch := func(more string) string {
+		return `{"method":"PATCH","path":"/api/sessions/current/","body":"{\"plan\":\"pro\"}",` +
+			`"headers":{"Content-Type":"application/json","Holdfast-Session":"` + ada + `"` + more + `}}`
+	}
+	limited := []string{Bearer(n.Service), "Holdfast-Authority: session"}
+	Same(t, []int{403, 403, 403}, statuses(batchWith(n, limited, patch(``), patch(`,"Holdfast-Authority":""`), patch(`,"Holdfast-Authority":"service"`))))
+	Same(t, []int{200, 403}, statuses(batch(n, n.Service, patch(``), patch(`,"Holdfast-Authority":"session"`))))
 }
 
 func TestBatch_NeedsAServiceKey(t *testing.T) {

@@ -166,6 +166,9 @@ func (s *Server) serve(w http.ResponseWriter, r *http.Request, staff *auth.Staff
 	if err == nil {
 		err = s.handle(c)
 	}
+	if err != nil && context.Cause(r.Context()) == errWouldWait {
+		err = c.Send(http.StatusTooEarly, nil)
+	}
 	if err != nil {
 		c.NoteRefusedLogin(err)
 		c.Fail(err)

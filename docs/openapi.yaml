@@ -745,6 +745,11 @@ paths:
         The calls run concurrently, and aren't a transaction. Each uses the batch's key, and is authorized, limited, and counted as if it had
         come alone. Give each write its own `Idempotency-Key`, so that you can retry it alone or in another batch.
 
+        The batch's own `Holdfast-Authority`, `Holdfast-Consistency`, and `Holdfast-Index` apply to every call. A call can be stricter, but not
+        less strict. The batch's `Holdfast-Touch`, `Holdfast-Client-IP`, and `Holdfast-Client-User-Agent` apply to calls that lack their own.
+
+        The response waits for the slowest call, and a read that finds nothing must ask the leader. To avoid that delay, send `Holdfast-Wait: no`.
+
         If your proxy blocks one of these calls by its path, block this route, too. `@holdfast/node` then sends single requests.
       x-codeSamples:
         - lang: Shell
@@ -753,6 +758,15 @@ paths:
               {"method":"GET","path":"/api/items/carts/ada/"},
               {"method":"GET","path":"/api/items/carts/bob/"}]}'
       security: [{bearer: []}]
+      parameters:
+        - {name: Holdfast-Wait, in: header, description: "With `no`, a read that the node can't serve immediately gets a result with status 425. Send that read again, alone. Writes ignore this header.", schema: {type: string, const: "no"}}
+        - {$ref: "#/components/parameters/Consistency"}
+        - {$ref: "#/components/parameters/ConsistencyQuery"}
+        - {$ref: "#/components/parameters/Index"}
+        - {$ref: "#/components/parameters/Authority"}
+        - {$ref: "#/components/parameters/Touch"}
+        - {$ref: "#/components/parameters/ClientIP"}
+        - {$ref: "#/components/parameters/ClientUserAgent"}
       requestBody:
         required: true
         content:

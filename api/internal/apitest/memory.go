@@ -62,6 +62,7 @@ type memoryLog struct {
 	Clock    session.Time
 	Position uint64
 	Fail     error               // if set, every call returns this error
+	Distant  bool                // if set, strong reads wait until their context ends
 	at       session.Consistency // of the last read
 }
 
@@ -117,8 +118,13 @@ func (l *memoryLog) ProposeAll(ctx context.Context, commands [][]byte) (replies 
 	return replies, indexes, errs
 }
 
-func (l *memoryLog) Read(_ context.Context, atLeast uint64, strong bool) (int64, error) {
+func (l *memoryLog) Read(ctx context.Context, atLeast uint64, strong bool) (int64, error) {
 	l.Mu.Lock()
+	if strong && l.Distant {
+		l.Mu.Unlock()
+		<-ctx.Done()
+		return 0, ctx.Err()
+	}
 	defer l.Mu.Unlock()
 	l.at = session.Consistency{Strong: strong}
 	if atLeast != 0 {

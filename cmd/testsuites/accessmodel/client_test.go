@@ -265,9 +265,10 @@ func (w *world) sendInBatch(x *exchange, r *http.Request, body string) {
 		headers[name] = r.Header.Get(name)
 	}
 	delete(headers, "Authorization")
+	delete(headers, "Holdfast-Authority")
 	call := must.Get(json.Marshal(map[string]any{"method": r.Method, "path": r.URL.RequestURI(), "headers": headers, "body": body}))(w.t)
 	batch := must.Get(http.NewRequest(http.MethodPost, "http://"+x.node+"/api/batch/", strings.NewReader(`{"calls":[`+string(call)+`]}`)))(w.t)
-	batch.Header = http.Header{"Authorization": r.Header["Authorization"], "Content-Type": {"application/json"}}
+	batch.Header = http.Header{"Authorization": r.Header["Authorization"], "Holdfast-Authority": r.Header["Holdfast-Authority"], "Content-Type": {"application/json"}}
 	if w.sendHTTP(x, batch); x.status != http.StatusOK {
 		return
 	}

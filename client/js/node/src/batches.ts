@@ -35,6 +35,9 @@ const mostCharacters = 60_000;
 /** Milliseconds in which a node gets only single calls after it has rejected a batch. It may be upgraded by then. */
 const restTime = 60_000;
 
+/** The status of a local read that would have delayed its batch, for example because a miss must ask the leader. */
+const retryAlone = 425;
+
 const batchable = /^(?:(?:GET|PATCH) \/api\/sessions\/current\/$|\w+ \/api\/items\/[^/]+\/[^/?]+\/(?:touch\/)?(?:\?|$))/;
 
 /**
@@ -108,10 +111,14 @@ export class Batches {
     calls.forEach(({ request, resolve }, i) => resolve(results?.[i] ?? this.#attempt(node, request, patience)));
   }
 
-  /** Returns a result for each call. Throws if an older node or a proxy doesn't know batches. */
-  async #together(node: string, calls: Call[], patience: Patience): Promise<(Answer | UnavailableError)[]> {
+  /** Returns a result for each call, or undefined if it must go alone. Throws if an older node or a proxy doesn't know batches. */
+  async #together(node: string, calls: Call[], patience: Patience): Promise<(Answer | UnavailableError | undefined)[]> {
     // Each write has its own Idempotency-Key. This one only tells load balancers that they may send the batch again.
-    const headers = { Authorization: this.#authorization, "Content-Type": "application/json", "Idempotency-Key": crypto.randomUUID() };
+    const headers: Request["headers"] = { Authorization: this.#authorization, "Content-Type": "application/json", "Idempotency-Key": crypto.randomUUID() };
+    const { method, headers: own } = calls[0]!.request;
+    if (method === "GET" && own["Holdfast-Consistency"] !== "strong") {
+      headers["Holdfast-Wait"] = "no";
+    }
     const body = `{"calls":[${calls.map(({ json }) => json).join()}]}`;
     const answer = await this.#attempt(node, { method: "POST", path: "/api/batch/", headers, body }, patience);
     if (!(answer instanceof Answer) || answer.passing) {
@@ -122,7 +129,7 @@ export class Batches {
       throw answer.error();
     }
     return results.map(({ status, headers, body, body_base64 = "" }) =>
-      Answer.of({ status, headers, body: body === undefined ? Buffer.from(body_base64, "base64") : Buffer.from(body) }),
+      status === retryAlone ? undefined : Answer.of({ status, headers, body: body === undefined ? Buffer.from(body_base64, "base64") : Buffer.from(body) }),
     );
   }
 }

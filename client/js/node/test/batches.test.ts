@@ -55,10 +55,22 @@ describe.each([
     expect(batches.map(({ length }) => length).sort()).toEqual([35, 35, 64, 64]);
   });
 
-  test("reads and writes never share a batch", async () => {
+  test("reads, saves, and logouts never share a batch", async () => {
     const { items, batches } = await open();
-    await Promise.all(users.flatMap((user) => [items.get(user), items.set(user, "", { ttl })]));
-    expect(batches.map((methods) => [...new Set(methods)]).sort()).toEqual([["GET"], ["PUT"]]);
+    await Promise.all(users.flatMap((user) => [items.get(user), items.set(user, "", { ttl }), items.delete(user)]));
+    expect(batches.map((methods) => [...new Set(methods)]).sort()).toEqual([["DELETE"], ["GET"], ["PUT"]]);
+  });
+
+  test("only a read that must ask the leader is retried alone", async () => {
+    const paths: string[] = [];
+    const { items } = await open(async (path, _response, ask) => (paths.push(path.split("/").at(-2)!), (await ask())()));
+    await setAll(items);
+    for (const consistency of ["strong", "local"] as const) {
+      paths.length = 0;
+      const got = await Promise.all(["ada", "bob", "nobody", "cy"].map((key) => items.get(key, { consistency })));
+      expect(got.map((item) => item?.text())).toEqual(["é ada", "é bob", undefined, "é cy"]);
+      expect(paths.sort()).toEqual(consistency === "local" ? ["ada", "batch", "nobody"] : ["ada", "batch"]);
+    }
   });
 
   test.each([200, 403, 404, 413])("after a proxy's own page with status %i, calls go alone", async (status) => {
