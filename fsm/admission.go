@@ -2,7 +2,7 @@ package fsm
 
 import (
 	"context"
-	"time"
+	"slices"
 
 	"github.com/holdfastdb/holdfast/fsm/format"
 	"github.com/holdfastdb/holdfast/session"
@@ -13,27 +13,77 @@ const (
 	// only lengthen the leader's queue, where they delay logouts and the other nodes' writes.
 	admittedBytes = 2 << 20
 	minWeight     = 1 << 10
-	// admissionWait is how long a further write waits for its turn. Rejecting it at once would be worse: clients come right
-	// back, and the rejections take the CPU time that the writes need.
-	admissionWait = 2 * time.Second
+	// maxWaitingBytes limits the writes that wait for their turn.
+	maxWaitingBytes = 32 << 20
 )
-
-var errQueueTooLong = session.ErrOverloaded.With("more writes are waiting than this node can commit in time: try again later")
 
 // admit waits until this node may propose a command. The caller releases the returned weight afterward. Only logins and
 // changes of data wait here, because logouts, rotations, and upkeep must get through an overload.
-func (s *Sessions) admit(ctx context.Context, t format.CommandType, size int) (weight int64, err error) {
-	if t != format.CmdCreate && t != format.CmdPatch && t != format.CmdPutItem && t != format.CmdIncrementItem {
+func (s *Sessions) admit(ctx context.Context, e *format.Envelope, body format.CommandBody, size int) (weight int64, err error) {
+	if !takesTurns(e.Type, body) {
 		return 0, nil
 	}
-	weight = int64(max(size, minWeight))
+	weight = int64(min(max(size, minWeight), admittedBytes))
 	if s.admitted.TryAcquire(weight) {
 		return weight, nil
 	}
-	ctx, cancel := context.WithTimeout(ctx, admissionWait)
+	if s.isLogout(ctx, e, body) {
+		return 0, nil
+	}
+	defer s.waiting.Add(-weight)
+	if s.waiting.Add(weight) > maxWaitingBytes {
+		return 0, session.ErrQueueTooLong
+	}
+	waited, _ := session.QueueTime(ctx)
+	ctx, cancel := context.WithTimeout(ctx, session.MaxQueueTime-waited)
 	defer cancel()
 	if s.admitted.Acquire(ctx, weight) != nil {
-		return 0, errQueueTooLong
+		return 0, session.ErrQueueTooLong
 	}
 	return weight, nil
+}
+
+// takesTurns reports whether a command is an ordinary write.
+func takesTurns(t format.CommandType, body format.CommandBody) bool {
+	if values, ok := body.(*format.ChangeValuesBody); ok {
+		return slices.ContainsFunc(values.Ops, func(op format.ValueOp) bool { return session.ValueOpKind(op.Kind).Creates() })
+	}
+	return t == format.CmdCreate || t == format.CmdPatch || t == format.CmdPutItem || t == format.CmdIncrementItem
+}
+
+// grows reports whether a command can increase the amount of stored data.
+func grows(t format.CommandType, body format.CommandBody) bool {
+	return takesTurns(t, body) ||
+		t == format.CmdPatchUser || t == format.CmdRestore || t == format.CmdRestoring || t == format.CmdLinkItem || t == format.CmdSetTokens
+}
+
+// isLogout reports whether a command is a conditional put that removes an item's owner and doesn't grow the item. That's how
+// Passport logs out. It also accepts the retry of such a put, which changes nothing.
+func (s *Sessions) isLogout(ctx context.Context, e *format.Envelope, body format.CommandBody) bool {
+	put, ok := body.(*format.ItemBody)
+	if !ok || e.Type != format.CmdPutItem || put.Owner != "" || put.Login != nil || !put.IfPresent && put.IfVersion == 0 {
+		return false
+	}
+	stored := s.storedItem(put)
+	if stored.Version < max(put.IfVersion, 1) { // the client may have read the item on a node that is ahead
+		if _, err := s.log.Read(ctx, 0, true); err != nil {
+			return false
+		}
+		stored = s.storedItem(put)
+	}
+	if stored.Owner != "" {
+		return len(put.Value)+len(put.ContentType) <= len(stored.Value)+len(stored.ContentType)
+	}
+	if e.Idem == nil {
+		return false
+	}
+	_, retried, _, _ := s.machine.Get(format.IdempotencyKey(e.Idem.Scope))
+	return retried
+}
+
+// storedItem returns this node's copy of the item that a command names. The result is zero if there is none, or it can't be read.
+func (s *Sessions) storedItem(b *format.ItemBody) format.ItemRecord {
+	raw, _, _, _ := s.machine.Get(format.ItemKey(format.ItemName(b.Namespace, b.Key)))
+	item, _ := format.DecodeItem(raw)
+	return item
 }

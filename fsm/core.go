@@ -80,9 +80,9 @@ type Command struct {
 	Err      error
 }
 
-// ProposeAll is Propose for many commands, which the log packs into few entries. If it returns an error, it has proposed none.
+// ProposeAll is Propose for many puts, which take one turn, and which the log packs into few entries. If it returns an error, it has proposed none.
 func (c Core) ProposeAll(ctx context.Context, commands []Command) error {
-	encoded := make([][]byte, len(commands))
+	encoded, size := make([][]byte, len(commands)), 0
 	for i := range commands {
 		e := commands[i].Envelope
 		if e.Actor != nil {
@@ -95,8 +95,13 @@ func (c Core) ProposeAll(ctx context.Context, commands []Command) error {
 			return err
 		}
 		defer c.s.numbers.end(request)
-		encoded[i] = command
+		encoded[i], size = command, size+max(len(command), minWeight)
 	}
+	weight, err := c.s.admit(ctx, &format.Envelope{Type: format.CmdPutItem}, nil, size)
+	if err != nil {
+		return err
+	}
+	defer c.s.admitted.Release(weight)
 	replies, indexes, errs := c.s.log.ProposeAll(ctx, encoded)
 	for i := range commands {
 		commands[i].Reply, commands[i].Err = c.s.decodeAnswer(replies[i], indexes[i], errs[i])

@@ -25,12 +25,6 @@ func (s *Sessions) clock(ctx context.Context) (session.Time, error) {
 	return session.Time(now), AsSession(err)
 }
 
-// grows reports whether a command can increase the amount of stored data.
-func grows(t format.CommandType) bool {
-	return t == format.CmdCreate || t == format.CmdPatch || t == format.CmdPatchUser || t == format.CmdRestore || t == format.CmdRestoring ||
-		t == format.CmdPutItem || t == format.CmdLinkItem || t == format.CmdIncrementItem || t == format.CmdSetTokens
-}
-
 // propose commits a command that must take effect only once.
 func (s *Sessions) propose(ctx context.Context, e format.Envelope, body format.CommandBody) (format.Reply, error) {
 	command, request, err := s.numberCommand(ctx, e, body)
@@ -38,7 +32,7 @@ func (s *Sessions) propose(ctx context.Context, e format.Envelope, body format.C
 		return format.Reply{}, err
 	}
 	defer s.numbers.end(request)
-	weight, err := s.admit(ctx, e.Type, len(command))
+	weight, err := s.admit(ctx, &e, body, len(command))
 	if err != nil {
 		return format.Reply{}, err
 	}
@@ -50,7 +44,7 @@ func (s *Sessions) propose(ctx context.Context, e format.Envelope, body format.C
 // command if it is proposed again. The caller must pass the id to s.numbers.end when it no
 // longer waits for the command.
 func (s *Sessions) numberCommand(ctx context.Context, e format.Envelope, body format.CommandBody) (command []byte, request format.RequestID, err error) {
-	if grows(e.Type) && s.cfg.DiskLow() {
+	if grows(e.Type, body) && s.cfg.DiskLow() && !s.isLogout(ctx, &e, body) {
 		return nil, request, session.ErrDiskLow
 	}
 	if err := noCredentials(body); err != nil {

@@ -70,6 +70,11 @@ func (h heldLog) Propose(ctx context.Context, command []byte) ([]byte, uint64, e
 	return h.Log.Propose(ctx, command)
 }
 
+func (h heldLog) ProposeAll(ctx context.Context, commands [][]byte) ([][]byte, []uint64, []error) {
+	h.before()
+	return h.Log.ProposeAll(ctx, commands)
+}
+
 func TestTouch_LastMomentWaitsForItsRecord(t *testing.T) {
 	introspect := func(m *Member, token session.Token) error {
 		got, err := m.Introspect(context.Background(), session.Introspect{Tokens: []*session.Token{&token}, Touch: true})

@@ -7,6 +7,7 @@ import (
 	"io"
 	"log/slog"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"golang.org/x/sync/semaphore"
@@ -118,6 +119,7 @@ type Sessions struct {
 	touches   touches
 	stalls    stallWatch
 	admitted  *semaphore.Weighted // see admit
+	waiting   atomic.Int64        // the weight of the writes that wait in admit
 	figures   figures
 	evictions evictionQueues
 	saved     *savedLogouts

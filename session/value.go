@@ -1,6 +1,9 @@
 package session
 
-import "time"
+import (
+	"slices"
+	"time"
+)
 
 // A Value is what a client of the Redis port stores under a key: a string, a hash, or a set. The
 // cluster stores it as an item, in a namespace that the HTTP interface cannot name.
@@ -132,6 +135,11 @@ func (k ValueOpKind) container() ValueKind {
 // Creates reports whether an operation of this kind can create a value.
 func (k ValueOpKind) Creates() bool {
 	return k == SetValue || k == SetFields || k == AddToValue || k == AddMembers || k.Puts()
+}
+
+// ValuesGrow reports whether one of the operations can increase the amount of stored data.
+func ValuesGrow(ops []ValueOp) bool {
+	return slices.ContainsFunc(ops, func(op ValueOp) bool { return op.Kind.Creates() })
 }
 
 // ValueOp changes one value. If its condition does not hold, the result is 0 and nothing

@@ -38,6 +38,7 @@ type conn struct {
 	queue   *queue // after MULTI
 	watched []session.ValueGuard
 	waits   waits
+	turn    int64 // the bytes that this connection has taken from Server.turns
 
 	subscriptions  []subscription
 	toldMaster     string // the master that the client knows from SENTINEL or from a message
@@ -200,12 +201,11 @@ func (c *conn) end() {
 	c.srv.forget(c)
 }
 
-// context returns the context of a request to the store. It ends when the command has waited for Config.Timeout, or up to an
+// context returns the context of a request to the store. It ends Config.Timeout after the given time, or up to an
 // eighth later: because a new context costs as much as a read, several requests share one.
-func (c *conn) context() context.Context {
-	now := time.Now()
-	c.busy.Store(now.UnixNano())
-	return c.waits.context(now, c.srv.cfg.Timeout)
+func (c *conn) context(began time.Time) context.Context {
+	c.busy.Store(began.UnixNano())
+	return c.waits.context(began, c.srv.cfg.Timeout)
 }
 
 type waits struct {

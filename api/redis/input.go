@@ -11,7 +11,8 @@ import (
 type input struct {
 	conn     net.Conn
 	buffer   []byte
-	from, to int // the position of the bytes in the buffer
+	from, to int  // the position of the bytes in the buffer
+	ahead    bool // readAhead has received bytes since the last fill
 
 	// socket is set if conn is a plain TCP connection. Then no buffer is needed to wait for the first bytes: readSocket
 	// takes one when they have arrived.
@@ -56,6 +57,9 @@ func (in *input) discard(n int) { in.from += n }
 // fill waits for more bytes. It moves those that are left to the beginning of the buffer, so they must not be in use.
 func (in *input) fill() error {
 	switch {
+	case in.ahead:
+		in.ahead = false
+		return nil
 	case in.from == in.to:
 		in.release()
 		return in.fillEmpty()
@@ -73,6 +77,13 @@ func (in *input) fill() error {
 	if in.to += n; n > 0 {
 		return nil
 	}
+	return err
+}
+
+// readAhead receives bytes for the next fill. It moves none, so it may be called while a command is executed.
+func (in *input) readAhead() error {
+	n, err := in.conn.Read(in.buffer[in.to:])
+	in.to, in.ahead = in.to+n, in.ahead || n > 0
 	return err
 }
 

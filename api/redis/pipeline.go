@@ -15,7 +15,8 @@ type pipeline struct {
 	steps  []step
 	access access // of all steps that have any
 	size   changeSize
-	reads  int // keys to read
+	reads  int  // keys to read
+	grows  bool // a step can grow a value
 }
 
 // pipelines holds pipelines for connections that execute commands. Idle connections have none.
@@ -63,12 +64,14 @@ func (c *conn) add(st *step) {
 	if kind == reading {
 		keys = st.countKeys()
 	}
-	if len(p.steps) >= maxPipelined || kind != noAccess && p.access != noAccess && (kind != p.access || !size.fits() || p.reads+keys > session.MaxValueReads) {
+	// During an overload, a deletion must share neither the wait of a growing change nor its rejection.
+	apart := kind == writing && len(p.steps) > 0 && c.srv.turns.congested() && session.ValuesGrow(st.ops) != p.grows
+	if len(p.steps) >= maxPipelined || kind != noAccess && p.access != noAccess && (kind != p.access || apart || !size.fits() || p.reads+keys > session.MaxValueReads) {
 		c.flush()
 		size = changeSize{}.plus(st.ops)
 	}
 	p.access = max(p.access, kind)
-	p.size, p.reads = size, p.reads+keys
+	p.size, p.reads, p.grows = size, p.reads+keys, p.grows || session.ValuesGrow(st.ops)
 	p.steps = append(p.steps, *st)
 }
 
@@ -79,7 +82,7 @@ func (c *conn) flush() {
 		return
 	}
 	c.executePipelined(p.steps, p.access)
-	p.steps, p.access, p.size, p.reads = p.steps[:0], noAccess, changeSize{}, 0
+	p.steps, p.access, p.size, p.reads, p.grows = p.steps[:0], noAccess, changeSize{}, 0, false
 }
 
 // executePipelined executes steps and writes their replies. It splits reads whose values are too large together.

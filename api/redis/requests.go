@@ -34,7 +34,12 @@ func pause(ctx context.Context, attempt int) bool {
 // await makes a request to the store, and repeats it while the cluster has no leader. It does not repeat a change that may
 // have taken effect.
 func await[T any](c *conn, request func(context.Context) (T, error)) (T, error) {
-	ctx := c.context()
+	return awaitSince(c, time.Now(), request)
+}
+
+// awaitSince is await with a timeout that started at the given time.
+func awaitSince[T any](c *conn, began time.Time, request func(context.Context) (T, error)) (T, error) {
+	ctx := c.context(began)
 	answer, err := request(ctx)
 	for attempt := 0; err != nil && temporary(err) && pause(ctx, attempt); attempt++ {
 		answer, err = request(ctx)
@@ -79,13 +84,9 @@ func (c *conn) read(r session.ReadValues) (session.ValuesRead, error) {
 
 func (c *conn) readOnce(r session.ReadValues) (session.ValuesRead, error) {
 	if r.Hint { // not worth waiting for
-		return c.srv.cfg.Store.ReadValues(c.context(), r)
+		return c.srv.cfg.Store.ReadValues(c.context(time.Now()), r)
 	}
 	return await(c, func(ctx context.Context) (session.ValuesRead, error) { return c.srv.cfg.Store.ReadValues(ctx, r) })
-}
-
-func (c *conn) changeOnce(r session.ChangeValues) ([]session.ValueResult, error) {
-	return await(c, func(ctx context.Context) ([]session.ValueResult, error) { return c.srv.cfg.Store.ChangeValues(ctx, r) })
 }
 
 // changeSome executes operations that fit into one change. It does not write to the log if they change nothing.
@@ -99,6 +100,7 @@ func (c *conn) changeSome(ops []session.ValueOp) ([]session.ValueResult, error) 
 			return results, nil
 		}
 	}
+	defer c.endTurn()
 	return c.changeOnce(session.ChangeValues{Namespace: c.client.namespace, Ops: ops})
 }
 
@@ -168,6 +170,7 @@ func (c *conn) transact(steps []step, watched []session.ValueGuard, begin func()
 		return false, session.ErrPayloadTooLarge
 	}
 	script := len(steps) == 1 && strings.HasPrefix(steps[0].cmd.name, "eval")
+	defer c.endTurn() // further attempts keep the turn, because the values would change again during another wait
 	for began, attempt := time.Now(), 0; ; attempt++ {
 		found, err := c.read(session.ReadValues{Keys: keys, Strong: true, Bounded: script})
 		if err != nil {
@@ -192,6 +195,7 @@ func (c *conn) transact(steps []step, watched []session.ValueGuard, begin func()
 			_, err = c.changeOnce(session.ChangeValues{Namespace: c.client.namespace, Guards: v.guards(), Ops: v.ops})
 		}
 		if err == nil {
+			c.endTurn()
 			begin()
 			v = newView(c.srv.slack, keys, found)
 			for i := range steps {
@@ -203,6 +207,9 @@ func (c *conn) transact(steps []step, watched []session.ValueGuard, begin func()
 		}
 		if !errors.Is(err, session.ErrVersionConflict) {
 			return false, err
+		}
+		if attempt == 0 {
+			began = time.Now() // the wait for the turn doesn't count
 		}
 		if time.Since(began) > c.srv.cfg.Timeout || attempt > 0 && !pause(c.srv.ctx, attempt) {
 			return false, session.ErrOverloaded.With("the values change too often")

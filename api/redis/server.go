@@ -9,6 +9,8 @@ import (
 	"sync/atomic"
 	"time"
 
+	"golang.org/x/sync/semaphore"
+
 	"github.com/prometheus/client_golang/prometheus"
 )
 
@@ -23,6 +25,7 @@ type Server struct {
 	started  time.Time
 	nodes    atomic.Pointer[nodes]
 	names    masterNames
+	turns    turns
 
 	ctx      context.Context // ends when the connections must be closed at once
 	cancel   context.CancelFunc
@@ -44,7 +47,7 @@ func New(cfg Config) (*Server, error) {
 	cfg.setDefaults()
 	s := &Server{
 		cfg: cfg, slack: expirySlack(cfg.ExpireSlack), commands: commandTable(), unknown: &command{name: "unknown"}, scripts: newScripts(),
-		started: time.Now(), conns: make(map[*conn]time.Time),
+		started: time.Now(), conns: make(map[*conn]time.Time), turns: turns{taken: semaphore.NewWeighted(turnBytes)},
 	}
 	s.nodes.Store(new(nodes))
 	s.ctx, s.cancel = context.WithCancel(context.Background())

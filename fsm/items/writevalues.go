@@ -19,7 +19,7 @@ func (s *Items) ChangeValues(ctx context.Context, c session.ChangeValues) ([]ses
 	if err := c.Validate(); err != nil || len(c.Ops)+len(c.Guards) == 0 {
 		return nil, err
 	}
-	if s.core.DiskLow() && valuesGrow(c.Ops) {
+	if s.core.DiskLow() && session.ValuesGrow(c.Ops) {
 		return nil, session.ErrDiskLow
 	}
 	if err := s.core.RequireCommand(ctx, format.CmdChangeValues); err != nil {
@@ -67,16 +67,6 @@ func (s *Items) valueResults(p *format.Reply, n int, err error) ([]session.Value
 		return nil, session.ErrOutcomeUnknown
 	}
 	return results, nil
-}
-
-// valuesGrow reports whether one of the operations can increase the amount of stored data.
-func valuesGrow(ops []session.ValueOp) bool {
-	for i := range ops {
-		if ops[i].Kind.Creates() {
-			return true
-		}
-	}
-	return false
 }
 
 func newChangeValuesBody(c *session.ChangeValues, blinder *session.Blinder) *format.ChangeValuesBody {

@@ -81,6 +81,7 @@ type Call struct {
 	Route    *Route
 	Params   httprouter.Params
 	sent     []parameter // the parsed query; nil until a parameter is read
+	held     int64       // what the body adds to Node.bodies
 
 	Client session.Client
 	Caller caller      // set by Authorize

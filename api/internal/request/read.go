@@ -220,6 +220,10 @@ func (c *Call) ReadAll() ([]byte, error) {
 	if c.Request.ContentLength > limit {
 		return nil, tooLarge(limit)
 	}
+	counts, err := c.awaitRoom()
+	if err != nil {
+		return nil, err
+	}
 	// Do not pool the buffers for bodies: the command that a write proposes refers to parts of the body, and may
 	// outlive the request. Only a body of unknown length needs MaxBytesReader, because net/http enforces
 	// Content-Length. The extra byte lets the last Read return io.EOF without growing the buffer.
@@ -232,6 +236,10 @@ func (c *Call) ReadAll() ([]byte, error) {
 		n, err := reader.Read(body[len(body):cap(body)])
 		body = body[:len(body)+n]
 		if err == io.EOF && c.Ctx.Err() == nil {
+			if counts {
+				c.held = int64(len(body))
+				c.node.bodies.bytes.Add(c.held)
+			}
 			return body, nil
 		}
 		if err != nil {

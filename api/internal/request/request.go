@@ -96,6 +96,7 @@ type Node struct {
 	proxies       proxies
 	limits        rateLimits
 	notes         noteLimiter
+	bodies        heldBodies
 	refusedLogins *rate.Limiter // limits NoteRefusedLogin
 
 	streams    context.Context // ends with Drain, because open event streams would delay the shutdown
@@ -107,6 +108,7 @@ func NewNode(cfg Config, services Services) *Node {
 	n := &Node{
 		cfg: cfg, services: services, nodeHeader: []string{cfg.NodeID}, proxies: cfg.TrustedProxies,
 		cookies: newCookieJar(cfg.Cookie, cfg.InsecureCookies), origins: http.NewCrossOriginProtection(),
+		bodies:        heldBodies{freed: make(chan struct{})},
 		refusedLogins: rate.NewLimiter(refusedLoginRate, refusedLoginBurst),
 		limits: rateLimits{
 			addresses: newLimit(cfg.RatePerAddress, cfg.RateBurst),
@@ -145,5 +147,8 @@ func (n *Node) Begin(w http.ResponseWriter, r *http.Request, staff *auth.Staff) 
 	return c
 }
 
-// End releases the call's timer.
-func (c *Call) End() { c.deadline.stop() }
+// End releases the call's timer and its body.
+func (c *Call) End() {
+	c.deadline.stop()
+	c.node.bodies.release(c.held)
+}
