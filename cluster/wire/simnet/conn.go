@@ -136,9 +136,10 @@ func (c *Conn) Write(b []byte) (int, error) {
 			return total, nil
 		}
 		if n := min(windowBytes-out.size, len(b)-total); n > 0 {
-			out.put(b[total : total+n])
-			if out.delay > 0 {
-				time.AfterFunc(out.delay, p.broadcast)
+			delay := out.delay + out.narrow.pass(n)
+			out.put(b[total:total+n], delay)
+			if delay > 0 {
+				time.AfterFunc(delay, p.broadcast)
 			}
 			total += n
 			p.changed.Broadcast()
@@ -210,10 +211,10 @@ func (c *Conn) set(t time.Time, read, write bool) error {
 }
 
 // put appends a copy of the data to the queue of this stream.
-func (s *stream) put(b []byte) {
+func (s *stream) put(b []byte, delay time.Duration) {
 	var due time.Time
-	if s.delay > 0 {
-		due = time.Now().Add(s.delay)
+	if delay > 0 {
+		due = time.Now().Add(delay)
 	}
 	s.queue = append(s.queue, chunk{due: due, data: append([]byte(nil), b...)})
 	s.size += len(b)

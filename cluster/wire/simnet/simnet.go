@@ -41,6 +41,28 @@ type condition struct {
 	cut     bool
 	rejects bool // new connections are refused
 	delay   time.Duration
+	narrow  *link // nil if the rate has no limit
+}
+
+// link is a path with a limited rate, which all its connections share.
+type link struct {
+	rate int // bytes per second
+
+	mu   sync.Mutex
+	free time.Time // when everything that was written has passed
+}
+
+// pass returns how long it takes until n more bytes have passed. Small writes don't queue, as on a router that is fair to
+// each connection.
+func (l *link) pass(n int) time.Duration {
+	if l == nil || n < 1000 {
+		return 0
+	}
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	wait := max(0, time.Until(l.free)) + time.Duration(n)*time.Second/time.Duration(l.rate)
+	l.free = time.Now().Add(wait)
+	return wait
 }
 
 // New returns a network without nodes.
@@ -118,7 +140,7 @@ func (nw *Network) Stall(a, b string) {
 	}
 }
 
-// HealAll ends all cuts, delays and stalls.
+// HealAll ends all cuts, delays, limits and stalls.
 func (nw *Network) HealAll() {
 	nw.mu.Lock()
 	defer nw.mu.Unlock()
@@ -161,6 +183,11 @@ func (nw *Network) Partition(groups ...[]string) {
 // With 0 it ends the delay.
 func (nw *Network) Delay(from, to string, d time.Duration) {
 	nw.set(func(c *condition) { c.delay = d }, path{from, to})
+}
+
+// Limit limits what the first node sends to the second one to the given number of bytes per second.
+func (nw *Network) Limit(from, to string, rate int) {
+	nw.set(func(c *condition) { c.narrow = &link{rate: rate} }, path{from, to})
 }
 
 // Kill ends a node like kill -9: its connections and listeners are closed immediately.
