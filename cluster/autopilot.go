@@ -36,7 +36,7 @@ func (ms *membership) runAutopilot(ctx context.Context) {
 	}
 }
 
-// runLeaderZone hands the leadership over to a voter in LeaderZone, unless this node is there.
+// runLeaderZone hands the leadership over to a voter in LeaderZone that is fresh, keeps up, and isn't slow, unless this node is there.
 func (ms *membership) runLeaderZone(ctx context.Context) {
 	if ms.cfg.LeaderZone == "" || ms.cfg.LeaderZone == ms.cfg.Zone {
 		return
@@ -45,7 +45,9 @@ func (ms *membership) runLeaderZone(ctx context.Context) {
 		if ms.membershipLock.lock(ctx) != nil {
 			return
 		}
-		err := ms.handOver(ctx, func(r *report) bool { return r.Zone == ms.cfg.LeaderZone })
+		err := ms.handOver(ctx, func(r *report) bool {
+			return r.Zone == ms.cfg.LeaderZone && r.Ready && ms.keepsUp(ms.followers.get(r.ID)) && ms.isFit(r)
+		})
 		ms.membershipLock.unlock()
 		if err != nil && ctx.Err() == nil {
 			ms.log.Warn("the leader stays outside of leader-zone", "zone", ms.cfg.LeaderZone, "reason", err)

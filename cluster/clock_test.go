@@ -128,6 +128,33 @@ func TestANodeThatComesBackLaterPutsTheClockRight(t *testing.T) {
 	})
 }
 
+func TestStatus_ReportsALogClockThatIsAhead(t *testing.T) {
+	bubble(t, 3, nil, func(s *sim) {
+		restart := func(downtime time.Duration, offsets ...time.Duration) (ahead time.Duration) {
+			for i, id := range s.ids {
+				s.kill(id)
+				s.nodes[id].offset = offsets[i]
+			}
+			time.Sleep(downtime)
+			s.startAll()
+			s.mustSet(s.leader(), "k", "v")
+			time.Sleep(2 * time.Second)
+			status := must.Get(s.leader().node.Status(s.t.Context()))(s.t)
+			return (time.Duration(status.LogClockAheadMS) * time.Millisecond).Round(time.Minute)
+		}
+		if ahead := restart(0, -time.Hour, 0, 0); ahead != 0 {
+			s.t.Errorf("with one wrong clock, it's %s ahead", ahead)
+		}
+		restart(0, 2*time.Hour, 2*time.Hour, 0)
+		if ahead := restart(0, 0, 0, 0); ahead != 2*time.Hour {
+			s.t.Errorf("after two clocks were corrected, it's %s ahead", ahead)
+		}
+		if ahead := restart(2*time.Hour, 0, 0, 0); ahead != 0 {
+			s.t.Errorf("after all nodes were stopped for as long, it's %s ahead", ahead)
+		}
+	})
+}
+
 func TestAReadsClockIsAnUpperBound(t *testing.T) {
 	const most = 50
 	simulate(t, 3, nil, func(s *sim) {

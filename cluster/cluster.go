@@ -24,6 +24,7 @@ type Node struct {
 	membership *membership  // the members: joins, changes, drains, promotion and removal (autopilot)
 	keys       *keyRotation // the cluster keys and their rotation
 	freshness  *freshness   // decides whether this node is up to date and may answer reads
+	checkups   *checkups    // finds slow members, and hands over if this leader is one
 
 	pending  pendingCommands
 	forwards *batcher // sends batches with Node.forward
@@ -31,8 +32,7 @@ type Node struct {
 	bulk     bulkPace
 	applying atomic.Int64 // see ApplyTime
 
-	opened  time.Time // when Open was called, by the clock in Config.Wall
-	network wire.Network
+	opened  time.Time        // when Open was called, by the clock in Config.Wall
 	server  *wire.Server     // answers the calls of other nodes
 	logFile *raftstore.Store // nil if Config.Logs is set
 	// journalFrom is the index of an entry from which on the state has the feature level of

@@ -67,6 +67,10 @@ type Config struct {
 	KeysDigest func() string
 	// Disk returns the free bytes and the size of the data directory's disk. It may be nil.
 	Disk func() (free, size int64)
+	// SyncDisk writes a small file to the data directory's disk and syncs it. CPUShare keeps a core busy for a moment, but no
+	// longer than the limit, and returns how many cores the process got. The leader compares the members with both. They may be nil.
+	SyncDisk func()
+	CPUShare func(limit time.Duration) float64
 	// Details returns what this node reports about itself besides the state of its log. It is
 	// called for each status, at any time, and must not block. It may be nil.
 	Details func() clusterstatus.Details
@@ -172,6 +176,12 @@ func (c Config) withDefaults() Config {
 	}
 	if c.Disk == nil {
 		c.Disk = func() (int64, int64) { return 0, 0 }
+	}
+	if c.SyncDisk == nil {
+		c.SyncDisk = func() {}
+	}
+	if c.CPUShare == nil {
+		c.CPUShare = func(time.Duration) float64 { return 1 }
 	}
 	if c.Details == nil {
 		c.Details = func() clusterstatus.Details { return clusterstatus.Details{} }

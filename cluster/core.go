@@ -31,10 +31,16 @@ type core struct {
 	clock   logClock
 	history history
 
-	peers  Peers
-	client *wire.Client
-	self   func() report // returns what this node reports to others about itself
-	pauses writePauses
+	peers   Peers
+	network wire.Network
+	client  *wire.Client
+	self    func() report // returns what this node reports to others about itself
+	pauses  writePauses
+
+	appendTimes    stopwatch                           // of the appends to this node's log
+	commitTimes    stopwatch                           // of this leader's entries
+	committedBytes atomic.Int64                        // of this leader's entries
+	slow           atomic.Pointer[map[string]slowness] // see slowMembers
 
 	logs      *raftstore.LogStore
 	stable    *raftstore.VoteStore
@@ -51,6 +57,9 @@ type core struct {
 	refusesWrites  atomic.Bool              // the same, and the other nodes cannot continue without this one
 	committing     atomic.Int32             // how many entries this node has proposed as the leader and is still waiting for
 	operatorCalls  atomic.Int64             // the number of calls of onLeader in progress
+	pausedTerm     atomic.Uint64            // the term whose writes a handover has paused, or 0
+	endedTerm      atomic.Uint64            // the last term that this node has handed over, even if Raft hasn't noticed yet
+	handoverLock   contextLock              // held during a handover
 	membershipLock contextLock              // held during a change of the membership or a step of a key rotation
 
 	leaderMu         sync.Mutex
@@ -75,7 +84,7 @@ func newCore(cfg Config, machine Machine) *core {
 	c := &core{
 		cfg: cfg, log: cfg.Logger.With("component", "cluster"), machine: machine, process: rand.Uint64() | 1,
 		history: history{start: logPoint{index, term, stamp}},
-		mark:    newWatermark(index), membershipLock: newContextLock(), done: make(chan struct{}),
+		mark:    newWatermark(index), handoverLock: newContextLock(), membershipLock: newContextLock(), done: make(chan struct{}),
 	}
 	c.ctx, c.cancel = context.WithCancel(context.Background())
 	c.announceLeader()
@@ -115,6 +124,17 @@ func (c *core) awaitFuture(f raft.Future) error {
 	return f.Error()
 }
 
+// appendEntry appends an entry to the log, and waits until this leader has applied it.
+func (c *core) appendEntry(data []byte) (raft.ApplyFuture, error) {
+	defer c.commitTimes.stop(c.commitTimes.start())
+	future := c.raft.Load().Apply(data, enqueueTimeout)
+	err := c.awaitFuture(future)
+	if err == nil {
+		c.committedBytes.Add(int64(len(data)))
+	}
+	return future, err
+}
+
 // configuration returns the latest configuration that Raft knows. It is empty before Raft
 // runs.
 func (c *core) configuration() raft.Configuration {
@@ -131,6 +151,11 @@ func (c *core) configuration() raft.Configuration {
 
 // voters returns the ids of the voters in the latest configuration.
 func (c *core) voters() []string { return raftnet.Voters(c.configuration()) }
+
+// otherVoters returns the ids of all voters but this node.
+func (c *core) otherVoters() []string {
+	return slices.DeleteFunc(c.voters(), func(id string) bool { return id == c.cfg.NodeID })
+}
 
 // turn implements Node.Turn.
 func (c *core) turn() float64 {

@@ -27,9 +27,10 @@ type follower struct {
 	applied   uint64
 	wantsVote bool
 	level     uint16
-	heard     time.Time // when the node's last request arrived; zero if none has in this term
-	process   uint64    // the id of the process that sent that request
-	stopped   bool      // that process has said that it answers no more reads
+	heard     time.Time     // when the node's last request arrived; zero if none has in this term
+	proofAge  time.Duration // how old its last proof was then
+	process   uint64        // the id of the process that sent that request
+	stopped   bool          // that process has said that it answers no more reads
 	// demoted is set if an operator demoted the node in this term. The node may have asked for
 	// promotion just before. If that request arrives late, it must not cause a promotion.
 	demoted bool
@@ -116,7 +117,7 @@ func (f *followers) update(id string, q askBody, leaderApplied uint64, hashes *h
 	if q.applied+maxLag < leaderApplied || now.Sub(node.heard) > silence {
 		node.keepsUpSince = now
 	}
-	node.applied, node.wantsVote, node.level, node.heard = q.applied, q.wantsVote, q.level, now
+	node.applied, node.wantsVote, node.level, node.heard, node.proofAge = q.applied, q.wantsVote, q.level, now, q.proofAge
 	node.process, node.stopped = q.process, node.stopped && node.process == q.process
 	differed := node.differs != 0
 	if ours, ok := hashes.at(q.hashIndex); ok {

@@ -55,7 +55,7 @@ func (fo *formation) askReportedLeader(leaderless time.Duration) {
 	if newest.Leader == "" {
 		return
 	}
-	if _, err := fo.callAsk(ctx, newest.Leader); err != nil {
+	if _, err := fo.callAsk(ctx, newest.Leader, 0); err != nil {
 		fo.log.Debug("the leader that other nodes report does not respond", "leader", newest.Leader, "error", err)
 	}
 }

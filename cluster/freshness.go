@@ -153,7 +153,7 @@ func (fr *freshness) askLeader(ctx context.Context) (proof, error) {
 		fr.keys.learnRemoved(r.RemovedKeys)
 		fr.introduced.Store(true)
 	}
-	return fr.callAsk(ctx, leader)
+	return fr.callAsk(ctx, leader, fr.freshAge())
 }
 
 // noteFresh stores a proof, and the time since which this node has been up to date.

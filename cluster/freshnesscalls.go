@@ -14,18 +14,19 @@ type askBody struct {
 	hashIndex uint64
 	hash      uint64
 	wantsVote bool
-	level     uint16 // the highest version of the commands that the node's release supports
-	store     uint64 // the random id of the node's data directory, or 0 if it has none
-	term      uint64 // the term in which the node followed the leader when it sent the request, or 0
-	process   uint64 // the random id of the node's process, or 0 from an older release
+	level     uint16        // the highest version of the commands that the node's release supports
+	store     uint64        // the random id of the node's data directory, or 0 if it has none
+	term      uint64        // the term in which the node followed the leader when it sent the request, or 0
+	process   uint64        // the random id of the node's process, or 0 from an older release
+	proofAge  time.Duration // the age of the node's last proof, or 0 from an older release
 }
 
 // askSize is the size of the request in the first release. Later releases append the fields
-// "level", "store", "term" and "process".
+// "level", "store", "term", "process" and "proofAge".
 const askSize = 3*8 + 1
 
 func (q askBody) encode() []byte {
-	b := make([]byte, 0, askSize+2+3*8)
+	b := make([]byte, 0, askSize+2+4*8)
 	for _, v := range []uint64{q.applied, q.hashIndex, q.hash} {
 		b = binary.BigEndian.AppendUint64(b, v)
 	}
@@ -34,7 +35,10 @@ func (q askBody) encode() []byte {
 		vote = 1
 	}
 	b = appendKnown(append(b, vote), q.level, q.store)
-	return binary.BigEndian.AppendUint64(binary.BigEndian.AppendUint64(b, q.term), q.process)
+	for _, v := range []uint64{q.term, q.process, uint64(q.proofAge)} {
+		b = binary.BigEndian.AppendUint64(b, v)
+	}
+	return b
 }
 
 // decodeAsk decodes a request for a proof that a node is up to date. It also accepts longer
@@ -55,6 +59,9 @@ func decodeAsk(b []byte) (askBody, error) {
 	}
 	if len(b) >= 16 {
 		q.process = binary.BigEndian.Uint64(b[8:])
+	}
+	if len(b) >= 24 {
+		q.proofAge = time.Duration(binary.BigEndian.Uint64(b[16:]))
 	}
 	return q, nil
 }
@@ -93,12 +100,12 @@ func decodeAnswer(b []byte) (askAnswer, error) {
 
 // callAsk asks the leader for a proof that this node is up to date. It stops the node if
 // the answer says that the node was removed or that its state has diverged.
-func (c *core) callAsk(ctx context.Context, leader string) (proof, error) {
+func (c *core) callAsk(ctx context.Context, leader string, proofAge time.Duration) (proof, error) {
 	index, hash := c.machine.Hash()
 	_, level := c.machine.Level()
 	q := askBody{
 		applied: c.mark.applied(), hashIndex: index, hash: hash, wantsVote: c.wantsVote(), level: level, store: c.store,
-		term: c.followedTerm(leader), process: c.process,
+		term: c.followedTerm(leader), process: c.process, proofAge: proofAge,
 	}
 	b, err := c.call(ctx, leader, methodAsk, q.encode())
 	if err != nil {

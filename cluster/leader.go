@@ -31,11 +31,16 @@ func (c *core) leading() bool { return c.leadingTerm() != 0 }
 // returns 0 while a new leader has not yet applied the first entry of its term.
 func (c *core) leadingTerm() uint64 {
 	term := c.leads.Load()
-	r := c.raft.Load()
-	if term == 0 || r == nil || r.State() != raft.Leader || r.CurrentTerm() != term {
+	if term == 0 || term == c.endedTerm.Load() || !c.holdsTerm(term) {
 		return 0
 	}
 	return term
+}
+
+// holdsTerm reports whether Raft regards this node as the leader of a term, even if its opening entry isn't committed.
+func (c *core) holdsTerm(term uint64) bool {
+	r := c.raft.Load()
+	return r.State() == raft.Leader && r.CurrentTerm() == term
 }
 
 // knownLeader is the leader as this node knows it.
@@ -179,9 +184,11 @@ func (n *Node) watchLeader(r *raft.Raft) {
 // lead runs from this node's election until ctx ends. It commits the first entry of the
 // term and then runs the leader's tasks.
 func (n *Node) lead(ctx context.Context) {
-	r := n.raft.Load()
-	term := r.CurrentTerm()
-	if err := n.commitOpening(ctx, r, term); err != nil {
+	term := n.raft.Load().CurrentTerm()
+	var duties sync.WaitGroup
+	defer duties.Wait()
+	duties.Go(func() { n.checkups.run(ctx, term) })
+	if err := n.commitOpening(ctx, term); err != nil {
 		if ctx.Err() == nil {
 			n.log.Warn("could not commit the opening entry", "term", term, "error", err)
 		}
@@ -194,13 +201,11 @@ func (n *Node) lead(ctx context.Context) {
 	n.leads.Store(term)
 	n.announceLeader()
 	n.log.Info("leading", "term", term, "index", n.mark.applied())
-	var duties sync.WaitGroup
 	duties.Go(func() { n.freshness.runRounds(ctx, term) })
 	duties.Go(func() { n.freshness.runClock(ctx) })
 	duties.Go(func() { n.keys.runAgreement(ctx) })
 	duties.Go(func() { n.membership.runAutopilot(ctx) })
 	duties.Go(func() { n.membership.runLeaderZone(ctx) })
-	duties.Wait()
 }
 
 // commitOpening commits the opening entry, which is the first one of the leader's term. Before
@@ -211,9 +216,9 @@ func (n *Node) lead(ctx context.Context) {
 // A new leader knows which earlier entries are committed only once an entry of its own is (Raft
 // paper, 5.4.2). The Raft library's own first entry does not suffice: the state machine never
 // receives it, so it does not show that the machine has applied the earlier ones.
-func (n *Node) commitOpening(ctx context.Context, r *raft.Raft, term uint64) error {
+func (n *Node) commitOpening(ctx context.Context, term uint64) error {
 	for {
-		if r.State() != raft.Leader || r.CurrentTerm() != term {
+		if !n.holdsTerm(term) {
 			return raft.ErrLeadershipLost
 		}
 		n.freshness.moveClock(ctx, n.cfg.scaled(clockWait))
@@ -227,16 +232,8 @@ func (n *Node) commitOpening(ctx context.Context, r *raft.Raft, term uint64) err
 		}
 		// Every opening entry contains a cluster id, but only the one in the log's first opening
 		// entry is used.
-		err := n.awaitFuture(r.Apply(raftstore.EncodeOpening(n.clock.now(), randomID()), enqueueTimeout))
-		switch {
-		case errors.Is(err, raft.ErrEnqueueTimeout):
-		case errors.Is(err, raft.ErrLeadershipTransferInProgress):
-			// The library may still be ending the transfer with which this node gave up the
-			// leadership before.
-			if err := pause(ctx, ctx, retryPause); err != nil {
-				return err
-			}
-		default:
+		_, err := n.appendEntry(raftstore.EncodeOpening(n.clock.now(), randomID()))
+		if !errors.Is(err, raft.ErrEnqueueTimeout) {
 			return err
 		}
 	}

@@ -1,6 +1,7 @@
 package cluster
 
 import (
+	"cmp"
 	"context"
 	"encoding/json"
 	"errors"
@@ -30,18 +31,41 @@ type membership struct {
 	drainAsked sync.Once
 }
 
-// changeMember implements Node.Change.
+// changeMember implements Node.Change. If the response to a transfer is lost, as it often is on a sick leader's links, it
+// asks again. A new leader then only confirms that it leads.
 func (ms *membership) changeMember(ctx context.Context, c Change) (Effect, error) {
-	return onLeader(ctx, ms.core,
-		func(ctx context.Context) (Effect, error) { return ms.changeMemberAsLeader(ctx, c) },
-		func(ctx context.Context, leader string) (Effect, error) { return ms.callChange(ctx, leader, c) })
+	var unsure string // the leader whose response was lost
+	changeAt := func(leader string) Change {
+		if unsure != "" && leader != unsure && c.ID == "" {
+			return Change{Verb: VerbTransfer, ID: leader}
+		}
+		return c
+	}
+	e, err := onLeader(ctx, ms.core,
+		func(ctx context.Context) (Effect, error) {
+			return ms.changeMemberAsLeader(ctx, changeAt(ms.cfg.NodeID))
+		},
+		func(ctx context.Context, leader string) (Effect, error) {
+			e, err := ms.callChange(ctx, leader, changeAt(leader))
+			if c.Verb == VerbTransfer && !c.DryRun && errors.Is(err, ErrOutcomeUnknown) {
+				unsure, err = cmp.Or(unsure, leader), errNotExecuted
+			}
+			return e, err
+		})
+	switch {
+	case unsure != "" && err == nil:
+		e.ID, e.Changed = c.ID, c.ID != unsure
+	case unsure != "" && errors.Is(err, ErrNoLeader):
+		err = ErrOutcomeUnknown
+	}
+	return e, err
 }
 
 // changeMemberAsLeader runs on the leader. It makes one change at a time, because each one is checked
 // against the state that the previous one left. A dry run changes nothing and does not
-// wait for membershipLock.
+// wait for membershipLock. Neither does a transfer, because the lock's holder may be waiting for a sick leader.
 func (ms *membership) changeMemberAsLeader(ctx context.Context, c Change) (Effect, error) {
-	if !c.DryRun {
+	if !c.DryRun && c.Verb != VerbTransfer {
 		if err := ms.membershipLock.lock(ctx); err != nil {
 			return Effect{}, impossible("timed out while another change of the membership was in progress; try again")
 		}
@@ -154,6 +178,9 @@ func (ms *membership) carryOut(ctx context.Context, c Change) error {
 		}
 		return err
 	default:
+		if ms.transport.Load().SendsSnapshot(c.ID) {
+			return impossible("%s is receiving a snapshot: try again once it has caught up", c.ID)
+		}
 		if err := ms.transferLeadership(ctx, c.ID); err != nil {
 			return impossible("%v", err)
 		}

@@ -185,8 +185,9 @@ func planTransfer(m clusterstatus.Member, to string) error {
 		return nil
 	case !m.Voter:
 		return impossible("%s is a non-voter", m.ID)
-	case !m.Healthy:
-		return impossible("%s is not healthy: it is unreachable, lagging, draining, or not fresh", m.ID)
+	case m.State == clusterstatus.StateDown, m.State == clusterstatus.StateDraining, m.StorageLost != "", m.Lag > maxLag:
+		// A stale voter may take over, because a sick leader makes all its followers stale.
+		return impossible("%s is not healthy: %s", m.ID, m.Detail)
 	}
 	return nil
 }

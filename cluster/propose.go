@@ -169,14 +169,14 @@ func (n *Node) serveForwarded(ctx context.Context, body []byte) ([]byte, error) 
 
 // commit appends a batch to the log as one entry, and returns the replies of Machine.Apply.
 func (n *Node) commit(commands [][]byte) ([]commandResult, error) {
-	if !n.leading() {
+	n.committing.Add(1) // first, so that a handover either sees this entry or stops it
+	defer n.committing.Add(-1)
+	if term := n.leadingTerm(); term == 0 || term == n.pausedTerm.Load() {
 		return nil, errNotExecuted
 	}
 	n.metrics.batchCommands.Observe(float64(len(commands)))
-	n.committing.Add(1)
-	defer n.committing.Add(-1)
-	future := n.raft.Load().ApplyLog(raft.Log{Data: raftstore.EncodeBatch(n.clock.now(), commands)}, enqueueTimeout)
-	if err := n.awaitFuture(future); err != nil {
+	future, err := n.appendEntry(raftstore.EncodeBatch(n.clock.now(), commands))
+	if err != nil {
 		return nil, attemptError(err)
 	}
 	crashpoint.Pass("cluster/before answer")
@@ -195,10 +195,8 @@ func (n *Node) commit(commands [][]byte) ([]commandResult, error) {
 // attemptError returns errNotExecuted for errors after which the entry is certainly in no
 // log, and errAttemptUnknown for all others.
 func attemptError(err error) error {
-	for _, never := range []error{raft.ErrNotLeader, raft.ErrEnqueueTimeout, raft.ErrLeadershipTransferInProgress} {
-		if errors.Is(err, never) {
-			return errNotExecuted
-		}
+	if errors.Is(err, raft.ErrNotLeader) || errors.Is(err, raft.ErrEnqueueTimeout) {
+		return errNotExecuted
 	}
 	return errAttemptUnknown
 }

@@ -29,6 +29,8 @@ const (
 	methodDamaged uint8 = 14 // reports that the sender stops because its data is damaged
 	methodQuery   uint8 = 15 // asks the program that runs the node a question (Config.OnQuery)
 	methodStopped uint8 = 16 // tells the leader that the sender's process answers no more reads
+	methodVitals  uint8 = 17 // asks a member to measure its disk and CPU, or its links
+	methodEcho    uint8 = 18 // returns the request, to measure a link
 )
 
 // The first byte of every answer.
@@ -132,6 +134,10 @@ func (n *Node) dispatch(ctx context.Context, from string, method uint8, body []b
 		return nil, n.membership.serveDamaged(from)
 	case methodStopped:
 		return nil, n.serveStopped(from, body)
+	case methodEcho:
+		return body, nil
+	case methodVitals:
+		return n.checkups.serveVitals(ctx, from, body)
 	case methodQuery:
 		topic, question, err := decodeQuery(body)
 		if err != nil {

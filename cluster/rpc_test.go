@@ -23,7 +23,7 @@ func TestMessagesComeBackAsTheyWere(t *testing.T) {
 	if diff := cmp.Diff(results, got, compareResults); diff != "" {
 		t.Error(diff)
 	}
-	q := askBody{applied: 1, hashIndex: 2, hash: 3, wantsVote: true, level: 7, store: 9, term: 11}
+	q := askBody{applied: 1, hashIndex: 2, hash: 3, wantsVote: true, level: 7, store: 9, term: 11, proofAge: 12}
 	if back, err := decodeAsk(q.encode()); err != nil || back != q {
 		t.Errorf("%+v, %v", back, err)
 	}
@@ -56,7 +56,7 @@ func TestPeerMessagesNeverChange(t *testing.T) {
 	}{
 		{"commands", raftstore.AppendCommands(nil, [][]byte{[]byte("ab"), {}}), "0202616200"},
 		{"answers", encodeResults([]commandResult{{reply: []byte("yes"), index: 300}, {err: errNotExecuted}, {err: errAttemptUnknown}}), "0300ac02037965730103"},
-		{"a question", askBody{applied: 1, hashIndex: 2, hash: 3, wantsVote: true, level: 4, store: 5, term: 6, process: 7}.encode(), "00000000000000010000000000000002000000000000000301000400000000000000050000000000000006" + "0000000000000007"},
+		{"a question", askBody{applied: 1, hashIndex: 2, hash: 3, wantsVote: true, level: 4, store: 5, term: 6, process: 7, proofAge: 8}.encode(), "00000000000000010000000000000002000000000000000301000400000000000000050000000000000006" + "0000000000000007" + "0000000000000008"},
 		{"a proof", askAnswer{proof: proof{term: 1, index: 2, clock: 3, last: 4, cluster: 5}, verdict: verdictDiverged}.encode(), "0000000000000001000000000000000200000000000000030000000000000004000000000000000502"},
 		{"what a join says", encodeJoin(4, 5, []string{"k1", "k2"}), "000400000000000000056b31206b32"},
 		{"a question to a program", encodeQuery("ab", []byte{1, 2}), "0261620102"},

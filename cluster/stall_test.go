@@ -34,6 +34,18 @@ func (h *hangingLog) StoreLogs(logs []*raft.Log) error {
 	return h.LogStore.StoreLogs(logs)
 }
 
+func (h *hangingLog) setDelay(d time.Duration) {
+	h.mu.Lock()
+	defer h.mu.Unlock()
+	h.slow = d
+}
+
+func (h *hangingLog) delay() time.Duration {
+	h.mu.Lock()
+	defer h.mu.Unlock()
+	return h.slow
+}
+
 // hang blocks appends until the returned function is called.
 func (h *hangingLog) hang() (goOn func()) {
 	hold := make(chan struct{})

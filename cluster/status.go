@@ -61,6 +61,8 @@ type report struct {
 	WallMS      int64 `json:"wall_ms"`
 	WellSinceMS int64 `json:"well_since_ms"`
 	StampMS     int64 `json:"stamp_ms"`
+	// LogClockMS is the node's copy of the log's clock, or 0.
+	LogClockMS int64 `json:"log_clock_ms,omitempty"`
 	// StartedMS is the wall-clock time at which this process opened the node. It changes
 	// with each restart.
 	StartedMS int64 `json:"started_ms,omitempty"`
@@ -85,6 +87,10 @@ type report struct {
 	Openings []logPoint `json:"openings,omitempty"`
 	// RemovedKeys are the names of cluster keys that rotations have removed.
 	RemovedKeys []string `json:"removed_keys,omitempty"`
+	// Slow contains the members that the leader has found slow. Unfit is set for a while after the node has handed over
+	// because it was slow.
+	Slow  map[string]slowness `json:"slow,omitempty"`
+	Unfit bool                `json:"unfit,omitempty"`
 	// Details comes from Config.Details.
 	Details clusterstatus.Details `json:"details,omitzero"`
 }
@@ -110,13 +116,14 @@ func (n *Node) report() report {
 	if n.readOnly.Load() && r.Details.StorageLost == "" {
 		r.Details.StorageLost = clusterstatus.StorageReadOnly
 	}
+	n.checkups.describe(&r)
 	r.HashIndex, r.Hash = n.machine.Hash()
 	r.Openings, r.RemovedKeys = n.history.reported(), n.keys.keyring.Load().removed
 	r.ClusterKeys, r.PendingKey = n.keys.keyNames(), n.keys.pendingKey()
 	_, _, r.StampMS = n.machine.Applied()
 	r.Reached, r.Level = n.machine.Level()
 	r.DiskFree, r.DiskSize = n.cfg.Disk()
-	r.WallMS = n.cfg.Wall().UnixMilli()
+	r.WallMS, r.LogClockMS = n.cfg.Wall().UnixMilli(), n.clock.now()
 	if since := n.freshness.freshSince.Load(); since != nil && n.freshness.freshAge() <= n.cfg.MaxStaleness {
 		r.WellSinceMS = r.WallMS - time.Since(*since).Milliseconds()
 	}
@@ -189,13 +196,21 @@ func (ms *membership) status(ctx context.Context) (clusterstatus.Status, error) 
 		return foreign
 	})
 	var furthest report
+	var slow map[string]slowness
 	for _, r := range reports {
+		if r.ID == own.Leader {
+			slow = r.Slow
+		}
 		if r.Applied >= furthest.Applied {
 			furthest = r
 		}
 	}
 	for _, r := range reports {
-		s.Members = append(s.Members, r.member(configured[r.ID], furthest, own.Leader, ms.cfg.MaxStaleness))
+		m := r.member(configured[r.ID], furthest, own.Leader, ms.cfg.MaxStaleness)
+		if found, ok := slow[r.ID]; ok {
+			m.Healthy, m.HealthySince, m.Slow, m.Detail = false, "", found.Part, fmt.Sprintf("has a slow %s: %s", found.Part, found.Evidence)
+		}
+		s.Members = append(s.Members, m)
 	}
 	for id, err := range failed {
 		if server := configured[id]; server.ID != "" { // gossip may also list former members
@@ -207,6 +222,7 @@ func (ms *membership) status(ctx context.Context) (clusterstatus.Status, error) 
 	s.Healthy = s.Leader != "" && !slices.ContainsFunc(s.Members, func(m clusterstatus.Member) bool {
 		return !m.Healthy && configured[m.ID].ID != ""
 	})
+	s.LogClockAheadMS = logClockAhead(reports, ms.voters())
 	s.FailureTolerance = max(0, countVoters(s.Members).tolerance())
 	return s, nil
 }

@@ -92,7 +92,7 @@ func TestReadsGoOnWhileTheFileSystemsOfAMajorityAreReadOnly(t *testing.T) {
 						t.Errorf("%s reports %q", one.id, lost)
 					}
 				}
-				if err := leader.node.Drain(t.Context()); !errors.Is(err, errReadOnly) {
+				if err := leader.node.Drain(s.t.Context()); !errors.Is(err, errReadOnly) {
 					t.Errorf("the leader drains: %v", err)
 				}
 			})

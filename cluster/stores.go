@@ -86,8 +86,7 @@ func (n *Node) openStores() error {
 		logs, stable = file, file
 	}
 	store := raftstore.NewLogStore(logs, n.cfg.LogCacheBytes, n.watch, n.appendFailed)
-	store.BeforeAppend, store.EndGoroutine = n.sendAhead, n.endRaft
-	store.AfterAppend = func(took time.Duration) { n.metrics.appends.Observe(took.Seconds()) }
+	store.OnAppend, store.EndGoroutine = n.beginAppend, n.endRaft
 	n.logs = store
 	n.stable = raftstore.NewVoteStore(stable, n.watch, func(err error) {
 		n.writeFailed(err)
@@ -109,9 +108,15 @@ func (n *Node) openStores() error {
 	return errors.Join(n.readJoinIndex(), n.checkStores())
 }
 
-func (n *Node) sendAhead(logs []*raft.Log) {
+// beginAppend sends new entries ahead to the followers, and times their append until the returned function is called.
+func (n *Node) beginAppend(logs []*raft.Log) (end func()) {
 	if g := n.transport.Load(); g != nil {
 		g.SendEarly(logs)
+	}
+	began := n.appendTimes.start()
+	return func() {
+		n.appendTimes.stop(began)
+		n.metrics.appends.Observe(time.Since(began).Seconds())
 	}
 }
 

@@ -2162,7 +2162,8 @@ paths:
       tags: [cluster]
       summary: Transfer leadership.
       description: |
-        Needs an operator key. Without `to`, the healthy voter with the most recent log becomes the leader.
+        Needs an operator key. Without `to`, the voter with the most recent log becomes the leader. It works while the leader is slow: if
+        the audit entry can't be committed within half a second, the leader checks the key, and the entry is written afterward.
       x-codeSamples:
         - lang: Shell
           source: |
@@ -3733,6 +3734,7 @@ components:
         term: {type: integer, minimum: 0, description: "The Raft term."}
         healthy: {type: boolean, description: "Whether it has no known problem."}
         failure_tolerance: {type: integer, minimum: 0, description: "How many more voters can fail before writes stop."}
+        log_clock_ahead_ms: {type: integer, minimum: 0, description: "How far the log's clock is ahead of most voters' clocks. Absent if it isn't."}
         feature_level: {type: integer, minimum: 0, description: "Feature level of the log. It rises once every member supports the next level."}
         members:
           type: array
@@ -3761,6 +3763,7 @@ components:
               disk_free_bytes: {type: integer, minimum: 0, description: 0 if unknown.}
               disk_size_bytes: {type: integer, minimum: 0, description: "The size of the data directory's disk."}
               disk_low: {type: boolean, description: "The member rejects writes that need disk space, because its disk is nearly full."}
+              slow: {type: string, description: "The part in which the member is much slower than another: `disk`, `CPU`, or `network`. Absent otherwise."}
               storage_lost: {type: string, description: "Which files have left the data directory, or that it is read-only. The member keeps working, but loses its data when it restarts."}
               archive:
                 type: object

@@ -23,13 +23,15 @@ const (
 
 // Status is the cluster as one node sees it.
 type Status struct {
-	Cluster          string   `json:"cluster"` // cluster id, 16 hex digits
-	Leader           string   `json:"leader"`  // node id; empty if there is no leader
-	Term             uint64   `json:"term"`
-	Healthy          bool     `json:"healthy"`           // there is a leader, and every member is healthy
-	FailureTolerance int      `json:"failure_tolerance"` // number of healthy voters that may fail without stopping writes
-	FeatureLevel     uint16   `json:"feature_level"`     // highest version of replicated commands that the log may contain
-	Members          []Member `json:"members"`
+	Cluster          string `json:"cluster"` // cluster id, 16 hex digits
+	Leader           string `json:"leader"`  // node id; empty if there is no leader
+	Term             uint64 `json:"term"`
+	Healthy          bool   `json:"healthy"`           // there is a leader, and every member is healthy
+	FailureTolerance int    `json:"failure_tolerance"` // number of healthy voters that may fail without stopping writes
+	FeatureLevel     uint16 `json:"feature_level"`     // highest version of replicated commands that the log may contain
+	// LogClockAheadMS is how far the log's clock is ahead of the wall clocks of most voters.
+	LogClockAheadMS int64    `json:"log_clock_ahead_ms,omitempty"`
+	Members         []Member `json:"members"`
 }
 
 // Member is one node of the cluster. If the node does not answer, the fields that only the node itself knows are zero.
@@ -69,7 +71,7 @@ type Member struct {
 	PolicyDigest string `json:"policy_digest,omitempty"`
 	// ClusterKeys are the names of the cluster keys that the member accepts. The first one signs its certificate.
 	ClusterKeys []string `json:"cluster_keys,omitempty"`
-	// Healthy is set if the member is up to date, has applied almost all entries, and is not shutting down.
+	// Healthy is set if the member is up to date, has applied almost all entries, and is neither slow nor shutting down.
 	Healthy bool `json:"healthy"`
 	// The next three fields are times in RFC 3339 format, by the member's own clock. HealthySince is when the member last
 	// became up to date, Clock is when it reported its status, and Started is when its process started.
@@ -77,6 +79,8 @@ type Member struct {
 	Clock        string `json:"clock,omitempty"`
 	Started      string `json:"started,omitempty"`
 	Detail       string `json:"detail,omitempty"` // why the member is not healthy
+	// Slow names the part in which the leader has found the member much slower than another one: one of the constants below.
+	Slow string `json:"slow,omitempty"`
 	// StorageLost says which files have left the member's data directory while it runs, or that the directory has become
 	// read-only. The member works on, but a restart would lose its data, unless the text is StorageReadOnly.
 	StorageLost string `json:"storage_lost,omitempty"`
@@ -90,6 +94,24 @@ type Member struct {
 	// The remaining fields are for this program only.
 	Configured bool      `json:"-"` // the member is in the cluster's configuration, and not only known by gossip
 	Counters   *Counters `json:"-"` // nil if the member does not answer, or runs a release without them
+}
+
+// Values of Member.Slow.
+const (
+	SlowDisk    = "disk"
+	SlowCPU     = "CPU"
+	SlowNetwork = "network"
+)
+
+// SlowRemedy says what to do about a member's slow part.
+func SlowRemedy(part string) string {
+	switch part {
+	case SlowDisk:
+		return "check its disk for errors, for used-up I/O credits, and for other programs that write to it"
+	case SlowCPU:
+		return "raise its CPU limit, or move other programs off its machine"
+	}
+	return "check its network for packet loss, for a bandwidth limit, and for other programs that fill the link"
 }
 
 // Values of Member.Runtime.

@@ -17,6 +17,8 @@ type distances struct {
 type sample struct {
 	before, now time.Duration // the shortest time in the previous window, and in the current one
 	answers     int
+	fastest     time.Duration // of all answers
+	last        time.Time     // when the last answer arrived
 }
 
 // windowAnswers is the number of answers that are grouped into one window; see sample.
@@ -28,13 +30,25 @@ func (d *distances) add(id string, took time.Duration) {
 	defer d.mu.Unlock()
 	s := d.samples[id]
 	if s == nil {
-		s = &sample{before: took, now: took}
+		s = &sample{before: took, now: took, fastest: took}
 		d.samples[id] = s
 	}
-	s.now = min(s.now, took)
+	s.now, s.fastest, s.last = min(s.now, took), min(s.fastest, took), time.Now()
 	if s.answers++; s.answers == windowAnswers {
-		*s = sample{before: s.now, now: took}
+		s.before, s.now, s.answers = s.now, took, 0
 	}
+}
+
+// Distance returns the shortest time in which a node has ever responded to this node's heartbeats, which queues on a full link
+// don't raise. It also reports whether the node has responded within the timeout of a call.
+func (g *Transport) Distance(id string) (fastest time.Duration, responds bool) {
+	g.distances.mu.Lock()
+	defer g.distances.mu.Unlock()
+	s := g.distances.samples[id]
+	if s == nil {
+		return 0, false
+	}
+	return s.fastest, time.Since(s.last) < g.timeout
 }
 
 // to returns the time of the node's fastest recent answer, or 0 before the first one.

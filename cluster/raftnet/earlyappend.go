@@ -2,6 +2,7 @@ package raftnet
 
 import (
 	"sync"
+	"time"
 
 	"github.com/hashicorp/raft"
 )
@@ -41,6 +42,8 @@ type progress struct {
 	committed uint64
 	// owed is true if the follower must be told the commit index as soon as it has answered.
 	owed bool
+	// limit is the size at which a message ends, unless it has only one entry.
+	limit int
 	// busy is true while the Raft library appends entries to the follower.
 	busy bool
 	// early are the appends that were sent before the Raft library has requested them.
@@ -164,7 +167,7 @@ func (a *earlyAppender) begin(id raft.ServerID, target raft.ServerAddress, args 
 	defer a.mu.Unlock()
 	p := a.known[id]
 	if p == nil {
-		p = new(progress)
+		p = &progress{limit: maxAppendBytes}
 		a.known[id] = p
 	}
 	p.busy, p.address = true, target
@@ -177,7 +180,7 @@ func (a *earlyAppender) begin(id raft.ServerID, target raft.ServerAddress, args 
 	}
 	if calls == 0 {
 		p.early = nil
-		args.Entries = args.Entries[:fitting(args.Entries)]
+		args.Entries = args.Entries[:fitting(args.Entries, p.limit)]
 		p.committed = args.LeaderCommitIndex
 		p.sent(args)
 		if a.streams(id, p) {
@@ -209,10 +212,10 @@ func (e *earlyCall) continues(args *raft.AppendEntriesRequest, after int) bool {
 }
 
 // fitting returns how many of the first entries fit into one message.
-func fitting(entries []*raft.Log) int {
+func fitting(entries []*raft.Log, limit int) int {
 	size := 0
 	for i, l := range entries {
-		if size += len(l.Data); i > 0 && size > maxAppendBytes {
+		if size += len(l.Data); i > 0 && size > limit {
 			return i
 		}
 	}
@@ -231,12 +234,21 @@ func (a *earlyAppender) restart(id raft.ServerID, args *raft.AppendEntriesReques
 }
 
 // end is called when the Raft library's append to a follower has finished, and records
-// whether the follower now has the entries.
-func (a *earlyAppender) end(id raft.ServerID, term uint64, success bool) {
+// whether the follower now has the entries. It also adapts the size of messages to the link. Otherwise a backlog on a narrow
+// link would time out again and again, and nothing would be committed.
+func (a *earlyAppender) end(id raft.ServerID, term uint64, success bool, took time.Duration) {
 	a.mu.Lock()
 	defer a.mu.Unlock()
 	p := a.known[id]
 	p.busy = false
+	switch {
+	case took >= a.transport.timeout:
+		p.limit = max(p.limit/8, minAppendBytes)
+	case success && took < a.transport.timeout/4:
+		p.limit = min(2*p.limit, maxAppendBytes)
+	case success: // perhaps the follower's disk is slow, and not the link
+		p.limit = min(p.limit+p.limit/8, maxAppendBytes)
+	}
 	if !success {
 		p.closeStream()
 		p.next, p.early, p.committed = raft.AppendEntriesRequest{}, nil, 0
@@ -253,8 +265,8 @@ func (a *earlyAppender) end(id raft.ServerID, term uint64, success bool) {
 func (a *earlyAppender) append(id raft.ServerID, target raft.ServerAddress,
 	args *raft.AppendEntriesRequest, resp *raft.AppendEntriesResponse,
 ) (err error) {
-	calls := a.begin(id, target, args)
-	defer func() { a.end(id, args.Term, err == nil && resp.Success) }()
+	calls, began := a.begin(id, target, args), time.Now()
+	defer func() { a.end(id, args.Term, err == nil && resp.Success, time.Since(began)) }()
 	for _, call := range calls {
 		select {
 		case <-call.done:

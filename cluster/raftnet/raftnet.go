@@ -16,6 +16,7 @@
 package raftnet
 
 import (
+	"errors"
 	"math"
 	"sync"
 	"sync/atomic"
@@ -28,11 +29,12 @@ import (
 )
 
 // CallTimeout limits the time from sending a Raft message to receiving its answer. It must be
-// long enough for a message with 2 MiB of log entries.
+// long enough for a message with one log entry.
 const CallTimeout = 2500 * time.Millisecond
 
-// maxAppendBytes is the size at which the leader ends a message, unless it has only one entry.
-const maxAppendBytes = 2 << 20
+// maxAppendBytes is the size at which the leader ends a message, unless it has only one entry. On a narrow link, that size falls
+// to minAppendBytes.
+const minAppendBytes, maxAppendBytes = 16 << 10, 2 << 20
 
 // commitPause is how long followers may wait to learn that the last entry is committed. Usually the
 // next entry tells them sooner. A message for each commit would cost a tenth of the processor time.
@@ -61,6 +63,7 @@ type Transport struct {
 	early     *earlyAppender
 	tasks     *wire.Tasks
 	distances distances
+	snapshots sync.Map    // the ids of the nodes to which this node is sending a snapshot
 	quiet     *time.Timer // calls SendCommit once commitPause has passed without a commit
 
 	raft         atomic.Pointer[raft.Raft]
@@ -156,6 +159,10 @@ func (g *Transport) forward() {
 			case *raft.InstallSnapshotRequest:
 				rpc.Reader = &incomingSnapshot{data: rpc.Reader, leader: string(args.ID), transport: g}
 			case *raft.TimeoutNowRequest:
+				if !g.follows(string(args.ID)) { // the request may have been on its way for long
+					rpc.Respond(nil, errCannotTakeOver)
+					continue
+				}
 				if g.handedOver != nil {
 					g.handedOver()
 				}
@@ -288,6 +295,14 @@ func changesNothing(command any, state raft.RaftState, term uint64) bool {
 // SetRaft sets the Raft node that uses this transport. Until it is called, all heartbeats go
 // through Raft's main loop.
 func (g *Transport) SetRaft(r *raft.Raft) { g.raft.Store(r) }
+
+var errCannotTakeOver = errors.New("it is not a voter that follows this leader and has caught up")
+
+// HandOver tells a follower to start an election now.
+func (g *Transport) HandOver(id raft.ServerID, target raft.ServerAddress) error {
+	header := raft.RPCHeader{ProtocolVersion: raft.ProtocolVersionMax, ID: []byte(g.stream.id), Addr: []byte(g.stream.id)}
+	return callAgainIfStale(g.TimeoutNow, id, target, &raft.TimeoutNowRequest{RPCHeader: header}, new(raft.TimeoutNowResponse))
+}
 
 // SendEarly sends new entries to the followers, before this node appends them to its own
 // log.

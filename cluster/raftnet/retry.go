@@ -90,10 +90,18 @@ func callAgainIfStale[Q, A any](call func(raft.ServerID, raft.ServerAddress, *Q,
 func (g *Transport) InstallSnapshot(id raft.ServerID, target raft.ServerAddress,
 	args *raft.InstallSnapshotRequest, resp *raft.InstallSnapshotResponse, data io.Reader,
 ) error {
+	g.snapshots.Store(string(id), nil)
+	defer g.snapshots.Delete(string(id))
 	limit := time.Now().Add(snapshotWait)
 	for !g.reachable(id) && g.shouldRetry(id, target, args.Term) && time.Now().Before(limit) && g.sleep(retryInterval) {
 	}
 	return g.NetworkTransport.InstallSnapshot(id, target, args, resp, data)
+}
+
+// SendsSnapshot reports whether this node is sending a snapshot to another one.
+func (g *Transport) SendsSnapshot(id string) bool {
+	_, sending := g.snapshots.Load(id)
+	return sending
 }
 
 // isHeartbeat recognises heartbeats in the same way as the Raft library.

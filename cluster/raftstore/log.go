@@ -26,11 +26,8 @@ type LogStore struct {
 	watch *Watchdog
 	fail  func(error)
 	cache *logCache
-	// BeforeAppend is called with new entries before they are written. It may be nil.
-	BeforeAppend func([]*raft.Log)
-	// AfterAppend is called with the duration of each append, including its fsync. It may be
-	// nil.
-	AfterAppend func(took time.Duration)
+	// OnAppend is called with new entries before they are written, and its result after their fsync. It may be nil.
+	OnAppend func([]*raft.Log) (end func())
 	// EndGoroutine is called after a fault, on the goroutine that called the store. If that
 	// goroutine belongs to the Raft library, EndGoroutine should end it, because the library
 	// may panic when it gets the error. If EndGoroutine is nil or returns, the store returns
@@ -111,18 +108,14 @@ func (s *LogStore) StoreLog(log *raft.Log) error { return s.StoreLogs([]*raft.Lo
 
 func (s *LogStore) StoreLogs(logs []*raft.Log) error {
 	defer s.watch.begin("append to the log")()
-	if s.BeforeAppend != nil {
-		s.BeforeAppend(logs)
+	if s.OnAppend != nil {
+		defer s.OnAppend(logs)()
 	}
 	crashpoint.Pass("cluster/before append")
-	began := time.Now()
 	if err := s.write("append to the log", func() error { return s.LogStore.StoreLogs(addChecksums(logs)) }); err != nil {
 		return err
 	}
 	crashpoint.Pass("cluster/after append")
-	if s.AfterAppend != nil {
-		s.AfterAppend(time.Since(began))
-	}
 	s.cache.add(logs)
 	return nil
 }

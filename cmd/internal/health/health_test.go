@@ -99,6 +99,9 @@ func TestWhatIsWrongWithAClusterIsFoundWithItsRemedy(t *testing.T) {
 			one.ClusterKeys, two.ClusterKeys, three.ClusterKeys = []string{"aa", "bb"}, []string{"aa", "bb"}, []string{"aa", "bb"}
 		}, Warn, "cluster-key", "n1, n2, n3: aa and bb", "finish the rotation"},
 		{"clocks apart", func(_ *clusterstatus.Status, _, two, _ *clusterstatus.Member) { two.Clock = ago(3 * time.Second) }, Warn, "clocks", "is 3s ahead of that of n2", "chronyd"},
+		{"the log's clock", func(s *clusterstatus.Status, _, _, _ *clusterstatus.Member) { s.LogClockAheadMS = 7_200_100 }, Warn, "clocks", "the log's clock is 2h ahead", "stop all nodes for 2h"},
+		{"a slow leader", func(_ *clusterstatus.Status, one, _, _ *clusterstatus.Member) { slowDisk(one) }, Bad, "member", "the leader n1 has a slow disk", "transfer-leadership"},
+		{"a slow follower", func(_ *clusterstatus.Status, _, two, _ *clusterstatus.Member) { slowDisk(two) }, Warn, "member", "n2 has a slow disk", "I/O credits"},
 		{"two voters in one zone", func(_ *clusterstatus.Status, _, _, three *clusterstatus.Member) { three.Zone = "a" }, Warn, "zones", `2 of 3 voters are in zone "a"`, "spread the voters"},
 		{"a disk that fills", func(_ *clusterstatus.Status, _, _, three *clusterstatus.Member) { three.DiskFreeBytes = 10 }, Warn, "disk", "the disk of n3 is 10 % free", "delete other programs' files"},
 		{"a full disk", func(_ *clusterstatus.Status, _, _, three *clusterstatus.Member) { three.DiskLow = true }, Bad, "disk", "the disk of n3 is nearly full", "delete other programs' files"},
@@ -124,9 +127,28 @@ func TestWhatIsWrongWithAClusterIsFoundWithItsRemedy(t *testing.T) {
 	}
 }
 
+func slowDisk(m *clusterstatus.Member) {
+	m.Healthy, m.Slow, m.Detail = false, clusterstatus.SlowDisk, "has a slow disk: a write takes at least 4s, and 2ms on n3"
+}
+
+func TestReport_BlamesNoFollowerOfASlowLeader(t *testing.T) {
+	s := healthy()
+	slowDisk(&s.Members[0])
+	s.Members[1].Healthy, s.Members[1].Detail = false, "12 entries behind"
+	for _, f := range Report(s, nil, now) {
+		if f.Level != OK && strings.HasPrefix(f.Text, "n2") {
+			t.Errorf("%+v", f)
+		}
+	}
+	if got, want := Verdict(s), "NOT healthy: the leader n1 has a slow disk; run holdfast doctor"; got != want {
+		t.Errorf("the verdict is %q, want %q", got, want)
+	}
+}
+
 func TestNothingIsReportedWithoutACause(t *testing.T) {
 	for name, change := range map[string]func(s *clusterstatus.Status, m *clusterstatus.Member){
 		"nothing":                     func(*clusterstatus.Status, *clusterstatus.Member) {},
+		"a log clock that drifts":     func(s *clusterstatus.Status, _ *clusterstatus.Member) { s.LogClockAheadMS = 900 },
 		"hashes of different entries": func(_ *clusterstatus.Status, m *clusterstatus.Member) { m.StateHash = "8:bb" },
 		"the first archive": func(s *clusterstatus.Status, _ *clusterstatus.Member) {
 			s.Members[1].Archive = &clusterstatus.Archive{Running: true}

@@ -23,6 +23,7 @@ const diskSmall = 15
 // expire. Without a leader all members are unhealthy, which says nothing about them.
 func membersFound(s clusterstatus.Status) (found []Finding) {
 	enough := true
+	slowLeader := slices.ContainsFunc(s.Members, func(m clusterstatus.Member) bool { return m.ID == s.Leader && m.Slow != "" })
 	for _, m := range s.Members {
 		for _, f := range m.Findings {
 			f.Text = m.ID + " reports that " + f.Text
@@ -35,6 +36,11 @@ func membersFound(s clusterstatus.Status) (found []Finding) {
 			found = append(found, Failure("member", "start it with its data; if it is running, open TCP port "+port+" to it in the firewalls; if it stops again, its log says why: "+
 				CommandsFor(RuntimeOf(s), m.ID).Log+"; if its disk is lost, start an empty node with the same ID",
 				"%s is down. %s", m.ID, describeUnreachable(m)))
+		case m.Slow != "" && m.ID == s.Leader:
+			found = append(found, Failure("member", "run holdfast cluster transfer-leadership; then "+clusterstatus.SlowRemedy(m.Slow), "the leader %s %s", m.ID, m.Detail))
+		case m.Slow != "":
+			found = append(found, Warning("member", clusterstatus.SlowRemedy(m.Slow), "%s %s", m.ID, m.Detail))
+		case slowLeader: // it makes its followers stale
 		default:
 			found = append(found, Warning("member", "if this persists, read its log: "+CommandsFor(m.Runtime, m.ID).Log, "%s is not healthy: %s", m.ID, cmp.Or(m.Detail, "reason unknown")))
 		}
@@ -164,7 +170,23 @@ func Differ(s clusterstatus.Status, subject string) bool {
 // clocksApart is the difference between two clocks that is reported. Nodes whose clocks differ by a minute refuse valid login JWTs.
 const clocksApart = time.Second
 
+// logClockAhead is the lead of the log's clock that is reported.
+const logClockAhead = 5 * time.Second
+
 func clocksFound(s clusterstatus.Status) []Finding {
+	found := wallClocksFound(s)
+	ahead := time.Duration(s.LogClockAheadMS) * time.Millisecond
+	if ahead < logClockAhead {
+		return found
+	}
+	gap := duration.Format(ahead.Round(time.Second))
+	return append(slices.DeleteFunc(found, func(f Finding) bool { return f.Level == OK }), Warning("clocks",
+		"if the nodes' clocks are right now, restore a backup into a new cluster, or stop all nodes for "+gap+": the log's clock never goes back",
+		"the log's clock is %s ahead of most nodes' clocks: the times of sessions and events are that much too late, "+
+			`and after "log out everywhere", the user's new login JWTs are rejected for that long`, gap))
+}
+
+func wallClocksFound(s clusterstatus.Status) []Finding {
 	clocks := make(map[time.Time]string)
 	for _, m := range s.Members {
 		if at, err := time.Parse(time.RFC3339Nano, m.Clock); err == nil && m.State != clusterstatus.StateDown {

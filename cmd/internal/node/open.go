@@ -153,6 +153,9 @@ func (s *Server) openNode() (err error) {
 		disk, _ := s.readDisk() // zeros if the system does not report them
 		return disk.Free, disk.Size
 	}
+	if s.sim.Network == nil { // these measure real time
+		cfg.SyncDisk, cfg.CPUShare = s.syncDisk, cpuShare
+	}
 	cfg.Details, cfg.OnQuery = s.details, s.topics().Seal()
 	cfg.PolicyDigest = s.cfg.PolicyDigest()
 	cfg.Logger, cfg.Metrics = s.log, s.registry

@@ -39,6 +39,7 @@ export interface Member {
   disk_free_bytes: number
   disk_size_bytes: number
   disk_low?: boolean
+  slow?: string
   storage_lost?: string
   healthy: boolean
   started?: string

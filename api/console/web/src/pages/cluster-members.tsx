@@ -55,6 +55,7 @@ function Name({ member, leads }: { member: Member; leads: boolean }) {
     <>
       <span class="member-name">{member.id}</span> {leads && <Badge tone="accent">Leader</Badge>}
       {state && <Badge tone={member.state === 'down' ? 'fail' : 'warn'}>{state}</Badge>}
+      {member.slow && <Badge tone="warn">Slow {member.slow}</Badge>}
       {member.zone && <small class="member-zone">{member.zone}</small>}
     </>
   )
@@ -75,7 +76,7 @@ export function describeLag({ lag, lag_ms }: Pick<Member, 'lag' | 'lag_ms'>): st
 
 function Behind({ member }: { member: Member }) {
   const text = describeLag(member)
-  return member.healthy ? <>{text}</> : <strong class="warn">{text}</strong>
+  return member.healthy || (member.slow && member.lag === 0) ? <>{text}</> : <strong class="warn">{text}</strong>
 }
 
 /** Says when a member last proved that it is up to date. */

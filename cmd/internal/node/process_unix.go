@@ -6,7 +6,15 @@ import (
 	"errors"
 	"os"
 	"syscall"
+	"time"
 )
+
+// cpuTime returns the CPU time that this process has used. It reports false if the system doesn't say.
+func cpuTime() (time.Duration, bool) {
+	var usage syscall.Rusage
+	err := syscall.Getrusage(syscall.RUSAGE_SELF, &usage)
+	return time.Duration(usage.Utime.Nano() + usage.Stime.Nano()), err == nil
+}
 
 // countFiles returns how many files this process has open, and how many it may open. Both are 0 if the system doesn't say.
 func countFiles() (open, limit uint64) {

@@ -1,0 +1,212 @@
+package cluster
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+	"time"
+
+	"github.com/hashicorp/raft"
+)
+
+// A leader hands over by telling a voter to start an election. That's safe at any moment, like every election. The steps
+// before it only make sure that the voter wins, and that few writes have to be sent again.
+//
+// The Raft library's own transfer isn't used. It waits for Raft's main loop, which a slow disk blocks, and it needs the whole
+// log to cross the leader's links. It can also reject all writes long after its timeout (hashicorp/raft#696).
+
+const (
+	// catchUpTime is how long a leader waits for its successor to get the whole log.
+	catchUpTime = 400 * time.Millisecond
+	// maxHandoverPause is how long a handover may pause writes.
+	maxHandoverPause = time.Second
+	// handoverPoll is how often the leader asks the voters for their progress during a handover.
+	handoverPoll = 5 * time.Millisecond
+	// termTries is how often the leader asks again if all successors are still in an earlier term. They
+	// learn the new one from the first heartbeat after an election.
+	termTries = 10
+)
+
+// errNoSuccessor: no other voter can take over the leadership.
+var errNoSuccessor = errors.New("no healthy voter can take over the leadership")
+
+// giveWay implements Node.GiveWay.
+func (ms *membership) giveWay(ctx context.Context, room int64) error {
+	return ms.handOver(ctx, func(r *report) bool {
+		return r.Details.StorageLost == "" && (r.DiskFree >= room || r.DiskSize == 0)
+	})
+}
+
+// transferLeadership hands the leadership to the node with the given id. If the id is
+// empty, it prefers the voter with the longest log.
+func (ms *membership) transferLeadership(ctx context.Context, to string) error {
+	return ms.handOver(ctx, func(r *report) bool { return to == "" || to == r.ID })
+}
+
+// handOver hands the leadership to a suitable voter. It returns once this node no longer leads, or the successor does.
+func (ms *membership) handOver(ctx context.Context, suitable func(*report) bool) error {
+	if err := ms.handoverLock.lock(ctx); err != nil {
+		return err
+	}
+	defer ms.handoverLock.unlock()
+	r := ms.raft.Load()
+	if r == nil {
+		return nil
+	}
+	term := r.CurrentTerm()
+	if !ms.holdsTerm(term) || ms.endedTerm.Load() == term {
+		return nil
+	}
+	if ms.readOnly.Load() {
+		return errReadOnly // Raft's main loop waits in writeFailed
+	}
+	voters, err := ms.findSuccessors(ctx, term, suitable)
+	if err != nil {
+		return err
+	}
+	defer ms.pauseWrites(term)()
+	id, err := ms.awaitSuccessor(ctx, term, voters, suitable)
+	if err != nil {
+		return err
+	}
+	if err := ms.startElectionOn(ctx, term, id); err != nil {
+		return fmt.Errorf("transfer leadership to %s: %w", id, err)
+	}
+	ms.endedTerm.Store(term)
+	ms.log.Info("leadership transferred", "to", id)
+	return nil
+}
+
+// findSuccessors returns the other voters that respond. It fails if none of them can be the successor, so that writes don't
+// pause in vain.
+func (ms *membership) findSuccessors(ctx context.Context, term uint64, suitable func(*report) bool) (voters []string, err error) {
+	for range termTries {
+		reports, _ := ms.reports(ctx, ms.otherVoters())
+		if len(ms.successors(reports, term, suitable)) > 0 {
+			for _, r := range reports {
+				voters = append(voters, r.ID)
+			}
+			return voters, nil
+		}
+		late := slices.ContainsFunc(reports, func(r report) bool { return r.Term < term && suitable(&r) })
+		if !late || pause(ctx, ctx, retryPause) != nil {
+			break
+		}
+	}
+	return nil, errNoSuccessor
+}
+
+// successors returns the reports of the voters that may take over, the best one first. They needn't be fresh, because a sick
+// leader makes all its followers stale.
+func (ms *membership) successors(reports []report, term uint64, suitable func(*report) bool) []report {
+	reports = slices.DeleteFunc(slices.Clone(reports), func(r report) bool {
+		return r.Term != term || r.State != "follower" || r.Draining || ms.transport.Load().SendsSnapshot(r.ID) || !suitable(&r)
+	})
+	slices.SortStableFunc(reports, func(a, b report) int { return cmp.Or(compareLogs(b, a), cmp.Compare(b.Applied, a.Applied)) })
+	fit := slices.DeleteFunc(slices.Clone(reports), func(r report) bool { return !ms.isFit(&r) })
+	return append(fit, slices.DeleteFunc(reports, func(r report) bool { return ms.isFit(&r) })...)
+}
+
+// isFit reports whether a member isn't slow, and hasn't been a slow leader lately.
+func (ms *membership) isFit(r *report) bool { return !r.Unfit && ms.slowMembers()[r.ID].Part == "" }
+
+// compareLogs compares two nodes' logs as an election does.
+func compareLogs(a, b report) int {
+	return cmp.Or(cmp.Compare(a.LastTerm, b.LastTerm), cmp.Compare(a.LastIndex, b.LastIndex))
+}
+
+// pauseWrites makes this leader reject new entries until the returned function is called, or for maxHandoverPause. Their
+// senders retry.
+func (ms *membership) pauseWrites(term uint64) (resume func()) {
+	ms.pausedTerm.Store(term)
+	limit := time.AfterFunc(ms.cfg.scaled(maxHandoverPause), func() { ms.pausedTerm.Store(0) })
+	return func() {
+		limit.Stop()
+		ms.pausedTerm.Store(0)
+	}
+}
+
+// awaitSuccessor returns a successor that has the whole log. If there's none after catchUpTime, it settles for one that
+// a majority would elect. Such a voter has all committed entries, and the senders of the other entries retry.
+func (ms *membership) awaitSuccessor(ctx context.Context, term uint64, voters []string, suitable func(*report) bool) (string, error) {
+	limit := time.Now().Add(ms.cfg.scaled(catchUpTime))
+	for {
+		idle := ms.committing.Load() == 0
+		reports, _ := ms.reports(ctx, voters)
+		successors := ms.successors(reports, term, suitable)
+		if len(successors) == 0 {
+			return "", errNoSuccessor
+		}
+		if best := successors[0]; idle && ms.hasWholeLog(best, term) && ms.wouldWin(best, reports, term) {
+			return best.ID, nil
+		}
+		if time.Now().After(limit) {
+			i := slices.IndexFunc(successors, func(r report) bool { return ms.wouldWin(r, reports, term) })
+			if i < 0 {
+				return "", fmt.Errorf("%s is too far behind to win an election: try again once it has caught up", successors[0].ID)
+			}
+			return successors[i].ID, nil
+		}
+		if err := pause(ctx, ctx, handoverPoll); err != nil {
+			return "", err
+		}
+	}
+}
+
+func (ms *membership) hasWholeLog(r report, term uint64) bool {
+	return r.LastTerm == term && r.LastIndex >= ms.raft.Load().LastIndex()
+}
+
+// wouldWin reports whether a majority would vote for a candidate. The reports are those of the other voters.
+func (ms *membership) wouldWin(candidate report, reports []report, term uint64) bool {
+	votes := len(slices.DeleteFunc(slices.Clone(reports), func(r report) bool { return compareLogs(r, candidate) > 0 }))
+	if ms.hasWholeLog(candidate, term) {
+		votes++ // this leader's
+	}
+	return votes > len(ms.voters())/2
+}
+
+// startElectionOn tells a voter to start an election, and waits until this node's term has ended.
+func (ms *membership) startElectionOn(ctx context.Context, term uint64, id string) error {
+	ctx, cancel := context.WithTimeout(ctx, 2*ms.cfg.scaled(maxHandoverPause))
+	defer cancel()
+	failed := make(chan error, 1)
+	ms.tasks.Go(func() {
+		if err := ms.transport.Load().HandOver(raft.ServerID(id), ms.address(raft.ServerID(id))); err != nil {
+			failed <- err
+		}
+	})
+	for sameLeader := ms.untilLeaderChanges(); ms.holdsTerm(term); sameLeader = ms.untilLeaderChanges() {
+		select {
+		case err := <-failed:
+			return err
+		default:
+		}
+		if pause(ctx, sameLeader, retryPause) != nil {
+			return errors.New("it didn't take over in time")
+		}
+		// While this node's disk blocks Raft's main loop, only the successor knows the result.
+		if ms.holdsTerm(term) {
+			if r, err := ms.reportOf(ctx, id); err == nil && r.State == "leader" {
+				break
+			}
+		}
+	}
+	return nil
+}
+
+// beginDrain implements Node.BeginDrain.
+func (ms *membership) beginDrain() { ms.draining.Store(true) }
+
+// drain implements Node.Drain.
+func (ms *membership) drain(ctx context.Context) error {
+	ms.beginDrain()
+	err := ms.transferLeadership(ctx, "")
+	if errors.Is(err, errNoSuccessor) && len(ms.voters()) == 1 {
+		err = nil
+	}
+	ms.peers.Leave(ctx)
+	return err
+}
