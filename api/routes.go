@@ -73,7 +73,7 @@ func (s *Server) routeTable() []*request.Route {
 		{Method: "POST", Path: "/cluster/nodes/:id/demote/", Handle: ops.ChangeMember(operator.ActionDemote), Staff: request.StaffOperators, Writes: true, Audit: auditMember("node.demote", ":id")},
 		{Method: "POST", Path: "/cluster/nodes/:id/drain/", Handle: ops.ChangeMember(operator.ActionDrain), Staff: request.StaffOperators, Writes: true, Audit: auditMember("node.drain", ":id")},
 		{Method: "DELETE", Path: "/cluster/nodes/:id/", Handle: ops.ChangeMember(operator.ActionRemove), Staff: request.StaffOperators, Writes: true, Audit: auditMember("node.remove", ":id")},
-		{Method: "POST", Path: "/cluster/transfer-leadership/", Handle: ops.TransferLeadership, Staff: request.StaffOperators, Writes: true, Audit: auditMember("leadership.transfer", "to")},
+		{Method: "POST", Path: "/cluster/transfer-leadership/", Handle: ops.TransferLeadership, Staff: request.StaffOperators, Writes: true, WhileStale: true, Audit: auditTransfer},
 		{Method: "POST", Path: "/cluster/key/:step/", Handle: ops.RotateKey, Writes: true, Audit: &request.AuditRule{Action: "cluster_key.rotate", Target: ":step"}},
 		{Method: "GET", Path: "/cluster/keys/", Handle: ops.ForKeys(ops.ListKeys), Staff: request.StaffOperators},
 		// The console must not create keys, because a key would outlive the console login.
@@ -202,3 +202,5 @@ func auditPatch(action, target string) *request.AuditRule {
 func auditMember(action, target string) *request.AuditRule {
 	return &request.AuditRule{Action: action, Target: target, Details: []string{"?force"}, DryRun: true}
 }
+
+var auditTransfer = &request.AuditRule{Action: "leadership.transfer", Target: "to", Details: []string{"?force"}, DryRun: true, Remedy: true}

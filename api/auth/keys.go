@@ -132,7 +132,7 @@ func (k *Keys) Find(text string) (Key, bool) {
 }
 
 // FindLastKnown returns the operator key with this text on a member that is Outdated, if the key was valid when the member last heard
-// from the others. Such a key may only log in to the console, and read the status and the findings.
+// from the others. Such a key may only log in to the console, read the status and the findings, and ask the leader to hand over.
 func (k *Keys) FindLastKnown(text string) (Key, bool) {
 	key, ok := k.find(text)
 	if !ok || !k.isLastKnown(key) {
@@ -193,6 +193,14 @@ func StoredKey(hash session.KeyHash, k *session.StoredKey) Key {
 func (k *Keys) NameOf(hash session.KeyHash) string {
 	key, _ := k.byHash(hash)
 	return key.Name
+}
+
+// RoleOf returns the role of the valid key with this hash, or "" if there is none.
+func (k *Keys) RoleOf(hash session.KeyHash) Role {
+	if key, ok := k.byHash(hash); ok {
+		return key.Role
+	}
+	return ""
 }
 
 // WithState returns the valid key that has this name and this KeyState.Sum.

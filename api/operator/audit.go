@@ -3,6 +3,7 @@ package operator
 import (
 	"bytes"
 	"cmp"
+	"context"
 	"encoding/json"
 	"fmt"
 	"maps"
@@ -10,6 +11,7 @@ import (
 	"slices"
 	"strconv"
 	"strings"
+	"time"
 
 	"github.com/holdfastdb/holdfast/api/auth"
 	"github.com/holdfastdb/holdfast/api/internal/request"
@@ -25,7 +27,7 @@ func (s *Server) HandleAudited(c *request.Call, entry session.AuditEntry) error 
 	}
 	refused := err != nil || c.Route.NeedsOperator() && !c.IsOperator()
 	if !refused {
-		if err := s.Admin.Audit(c.Ctx, entry); err != nil && session.CodeOf(err) != session.CodeUpgradePending {
+		if err := s.auditFirst(c, entry); err != nil {
 			return notAudited(err)
 		}
 	}
@@ -37,6 +39,39 @@ func (s *Server) HandleAudited(c *request.Call, entry session.AuditEntry) error 
 	}
 	return err
 }
+
+// remedyAuditTimeout is how long a remedy for a sick leader waits for its audit entry.
+const remedyAuditTimeout = 500 * time.Millisecond
+
+// auditFirst writes the entry of a call before its change. If a remedy's entry isn't committed in time, the leader's approval is
+// enough. The first attempt may still be committed, so the trail can have the request twice.
+func (s *Server) auditFirst(c *request.Call, entry session.AuditEntry) error {
+	ctx, remedy := c.Ctx, c.Route.Audit.Remedy && s.LateAudit != nil
+	if remedy {
+		var cancel context.CancelFunc
+		ctx, cancel = context.WithTimeout(ctx, remedyAuditTimeout)
+		defer cancel()
+	}
+	err := s.Admin.Audit(ctx, entry)
+	switch code := session.CodeOf(err); {
+	case err == nil, code == session.CodeUpgradePending:
+		return nil
+	case !remedy, !slices.Contains(leaderTrouble, code):
+		return err
+	}
+	if c.Staff != nil { // only this node can check a login to the console, and a strong read does
+		if _, err := s.Admin.ListAudit(c.Ctx, session.ListAudit{Limit: 1, Consistency: session.Consistency{Strong: true}}); err != nil {
+			return err
+		}
+	}
+	if err := s.LateAudit.Approve(c.Ctx, entry); err != nil {
+		return err
+	}
+	return s.LateAudit.Add(entry)
+}
+
+// leaderTrouble are the errors that a sick leader causes.
+var leaderTrouble = []session.Code{session.CodeOutcomeUnknown, session.CodeNoLeader, session.CodeStaleNode, session.CodeOverloaded}
 
 // notAudited returns the error of a change that was not tried, because its entry could not be written.
 func notAudited(err error) error {
@@ -50,7 +85,11 @@ func (s *Server) auditFailure(c *request.Call, entry session.AuditEntry, reason 
 	entry.Failure = session.CodeOf(reason)
 	ctx, cancel := c.ContextForRecord()
 	defer cancel()
-	if err := s.Admin.Audit(ctx, entry); err != nil && session.CodeOf(err) != session.CodeUpgradePending {
+	err := s.Admin.Audit(ctx, entry)
+	if err != nil && c.Route.Audit.Remedy && s.LateAudit != nil && c.IsOperator() {
+		err = s.LateAudit.Add(entry)
+	}
+	if err != nil && session.CodeOf(err) != session.CodeUpgradePending {
 		c.Log().Warn("a failed change could not be recorded in the audit trail", "action", entry.Action, "request_id", entry.RequestID,
 			"code", string(entry.Failure), "error", err)
 	}

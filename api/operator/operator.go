@@ -44,6 +44,16 @@ type Parts struct {
 	Timeline *timeline.Recorder
 	// Figures has the latest figures of the cluster. If it is nil, /cluster/figures/ answers 404.
 	Figures *figures.History
+	// LateAudit lets an operator replace a leader that is too sick to commit an audit entry. It may be nil.
+	LateAudit LateAudit
+}
+
+// LateAudit stands in for an audit entry that can't be committed before its change.
+type LateAudit interface {
+	// Approve has the leader check the API key in the context, and log the request. This node may have missed a revocation.
+	Approve(ctx context.Context, a session.AuditEntry) error
+	// Add has the entry written in the background.
+	Add(a session.AuditEntry) error
 }
 
 // Cluster describes and changes the cluster.

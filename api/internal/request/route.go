@@ -125,6 +125,8 @@ type AuditRule struct {
 	Check func(*Call) error
 	// DryRun is set if ?dry_run makes the call change nothing. Such a call is not recorded.
 	DryRun bool
+	// Remedy is set if the call replaces a sick leader. Its entry may then be written afterward.
+	Remedy bool
 }
 
 // KeyAccess returns what the caller's key may touch by itself.

@@ -69,6 +69,7 @@ type Server struct {
 	tokens      *tokens.Signer
 	webhooks    atomic.Pointer[webhooks.Engine]
 	timeline    *timeline.Recorder
+	lateAudit   lateAudit
 	api         *api.Server
 	redis       *redis.Server   // nil without --redis-addr
 	console     *console.Server // nil without --console-addr

@@ -27,6 +27,7 @@ import (
 	"github.com/holdfastdb/holdfast/fsm/features"
 	"github.com/holdfastdb/holdfast/fsm/format"
 	"github.com/holdfastdb/holdfast/fsm/machine"
+	"github.com/holdfastdb/holdfast/session"
 	"github.com/holdfastdb/holdfast/storage"
 	"github.com/holdfastdb/holdfast/storage/boltfile"
 )
@@ -176,6 +177,7 @@ func (s *Server) topics() *peers.Mux {
 	mux := new(peers.Mux)
 	backup.Handle(mux, s.cfg.NodeID, s.schedule)
 	s.credentials.Handle(mux)
+	peers.Handle(mux, peers.Approve, s.approve)
 	peers.Handle(mux, peers.RedisPort, s.redisPorts.exchange)
 	peers.Handle(mux, peers.Figures, func(context.Context, peers.Nothing) ([]figures.Point, error) {
 		if s.figures == nil {
@@ -273,6 +275,8 @@ func (s *Server) openAPI() error {
 	cfg.Archives, cfg.Tokens, cfg.Webhooks = backup.NewTransfers(s.backups(), s.features.Admin.Restore, s.table.Stats), s.tokens, s.webhooks.Load()
 	cfg.StoredKeys, cfg.RequestSecrets = s.features.Admin, s.node.RequestSecrets
 	cfg.KeyFiles = func(ctx context.Context) []operator.KeyFile { return credentials.KeyFiles(ctx, s.node) }
+	s.lateAudit = lateAudit{s, make(chan session.AuditEntry, maxLateEntries)}
+	cfg.LateAudit = s.lateAudit
 	s.openObserver()
 	cfg.Requests, cfg.Figures, cfg.Timeline = s.requests, s.figures, s.timeline
 	cfg.StoredArchives, cfg.Findings = backup.Stored{Cluster: s.node, NodeID: s.cfg.NodeID}, s.findings

@@ -69,7 +69,7 @@ func (s *Server) run(ctx context.Context) error {
 	}
 	for _, task := range []func(context.Context){
 		s.logReadiness, s.notifyWatchdog, s.credentials.FollowCertificate, s.whenReady(s.keys.AuditKeys), s.keys.StoreKeyUse,
-		s.observe, s.checkSelf, s.watchFiles, s.followLeader,
+		s.observe, s.checkSelf, s.watchFiles, s.followLeader, s.lateAudit.write,
 	} {
 		running.Go(func() { task(life) })
 	}

@@ -27,6 +27,7 @@ const (
 	Keys        Topic = "keys"         // nothing; answers []operator.ListedKey, the keys in the keys file
 	RedisPort   Topic = "redis-port"   // the Redis port of the node that asks; answers that of the member
 	Figures     Topic = "figures"      // nothing; answers []figures.Point, the oldest first, or nothing without a console
+	Approve     Topic = "approve"      // an operator's request that has no audit entry yet; answers nothing if its key is good
 )
 
 // Nothing is a question or an answer without content. Its only value is nil.
