@@ -234,7 +234,7 @@ func TestARefreshRotatesWhenItIsAskedTo(t *testing.T) {
 		t.Errorf("the cookie is %q, want %q", a.Header["Set-Cookie"][0], want)
 	}
 	n.Do("GET", "/api/sessions/current/", "", Token(rotated)).Want(200)
-	n.Sessions.Pass(session.RotationGrace)
+	n.Sessions.Pass(session.RotationGrace + session.MaxGracePause) // without ticks, this is an outage
 	beside := n.Do("POST", "/api/sessions/refresh/", `{"rotate":true}`, Bearer(n.Service), Beside(rotated)).Want(200)
 	n.Do("POST", "/api/sessions/refresh/", `{"rotate":false}`, Token(beside.Text("token"))).Want(200)
 	n.Do("POST", "/api/sessions/refresh/", `{"rotate":1}`, Token(beside.Text("token"))).WantCode(400, "invalid_request")

@@ -21,6 +21,7 @@ var newLogs = map[string]func(entries int) []Entry{
 	"log-storedkeys.v1.hex": chosen(15, 6000).storedKeys,
 	"log-logouts.v3.hex":    chosen(16, 6000).logouts,
 	"log-visitors.v1.hex":   visitors,
+	"log-outages.v1.hex":    outages,
 	"log-links.v1.hex":      links,
 	"log-erase.v1.hex":      Erasures,
 	"log-confirm.v1.hex":    confirmations,
@@ -244,6 +245,18 @@ func TestLimit_BurstOfLoginsSparesAnotherApp(t *testing.T) {
 			t.Errorf("level %d: %d sessions, want %d", level, got, want)
 		}
 	}
+}
+
+// outages is like visitors, but most of its outages end without an election.
+func outages(n int) []Entry {
+	entries := visitors(n)
+	entries[1].Commands = [][]byte{format.EncodeCommand(format.Envelope{Type: format.CmdLevel}, &format.LevelBody{Level: format.LevelOutages})}
+	for i := 2; i < len(entries); i++ {
+		if entries[i].Commands == nil && i%4 != 0 {
+			entries[i].Commands = [][]byte{format.EncodeCommand(format.Envelope{Type: format.CmdTick}, nil)}
+		}
+	}
+	return entries
 }
 
 // visitors returns a log with rotations, outages of growing length, and more idempotency keys than sweeps allow.

@@ -89,6 +89,41 @@ func TestGrace_QuietClusterIsNoOutage(t *testing.T) {
 	}, func(c *Config) { c.SweepInterval = time.Hour })
 }
 
+func TestGrace_PausesWithoutAnElection(t *testing.T) {
+	for level, survives := range map[uint16]bool{format.LevelVisitors: false, format.LevelOutages: true} {
+		l := NewLog(t, 2).RaisedTo(level)
+		m := l.Members[1]
+		old := m.Login("ada", "").Token
+		l.Advance(time.Minute)
+		next := *must.Get(m.Refresh(t.Context(), keyedRotation(old, 1)))(t).Token
+		l.Advance(33 * time.Second) // the leader is frozen, and the retry is the first thing that it commits
+		again, err := m.Refresh(t.Context(), keyedRotation(old, 1))
+		if (err == nil && *again.Token == next) != survives {
+			t.Errorf("level %d: the retry returned %v", level, err)
+		}
+	}
+}
+
+func TestGrace_HealthyClusterDetectsTheft(t *testing.T) {
+	for _, later := range []time.Duration{session.RotationGrace, 33 * time.Second, 4 * time.Minute} {
+		for _, phase := range []time.Duration{0, 400 * time.Millisecond, 600 * time.Millisecond} { // of the rotation, between two ticks
+			InBubble(t, 1, func(t *testing.T, l *Log) {
+				m := l.RaisedTo(format.LevelOutages).Members[0]
+				old := m.Login("ada", "").Token
+				Pass(time.Minute + phase)
+				next := *must.Get(m.Refresh(t.Context(), keyedRotation(old, 1)))(t).Token
+				before := l.Counted()
+				Pass(later)
+				if ticks := l.Counted() - before; ticks > 31 {
+					t.Errorf("%d ticks in %v", ticks, later)
+				}
+				m.MustDead(old)
+				m.MustDead(next)
+			}, func(c *Config) { c.SweepInterval = time.Hour })
+		}
+	}
+}
+
 func TestStall_UsedUpTokenRevokesNothing(t *testing.T) {
 	InBubble(t, 1, func(t *testing.T, l *Log) {
 		m := l.Members[0]

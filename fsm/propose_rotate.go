@@ -30,8 +30,8 @@ func (s *Sessions) rotate(ctx context.Context, c session.Refresh) (session.Refre
 	return session.Refreshed{Token: token, View: view}, err
 }
 
-// runGraceTicks keeps the log from falling silent while a grace period runs, until ctx ends. The machine takes a silence before
-// an election for an outage.
+// runGraceTicks keeps the log from falling silent while a grace period runs, until ctx ends. The machine takes a silence for an
+// outage.
 func (s *Sessions) runGraceTicks(ctx context.Context) {
 	every(ctx, machine.GraceTick, func() {
 		if !s.log.Leading() || !s.machine.GraceTickDue(session.Time(s.log.Now())) {

@@ -54,7 +54,10 @@ func TestAnOldTokenNeverReadsTheLevelOfAStepUp(t *testing.T) {
 			}
 		}
 	}
-	l.Advance(session.RotationGrace)
+	for range session.RotationGrace / time.Second {
+		l.Advance(time.Second)
+		l.Tick()
+	}
 	must.Get(m.Sweep(t.Context()))(t)
 	m.MustLive(*next.Token)
 	m.MustDead(old.Token)

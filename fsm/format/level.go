@@ -43,7 +43,8 @@ const (
 	// least a minute, and the sessions that a login evicts don't depend on the other commands of its entry. An item can be
 	// linked to a session.
 	LevelVisitors = 8
-	// LevelOutages pauses the grace periods of rotations after every gap in the log that shows an outage.
+	// LevelOutages pauses the grace periods of rotations after every gap in the log that shows an outage, even if no
+	// election follows it.
 	// No release knows this level yet, so other features may be added to it.
 	LevelOutages = 9
 

@@ -171,7 +171,11 @@ func (m *Machine) Apply(index, term uint64, stamp int64, commands [][]byte, awai
 	if index <= m.position.Load().Applied {
 		return nil
 	}
+	previous := m.meta.Stamp
 	e := m.begin(index, stamp)
+	if e.reached(format.LevelOutages) { // a frozen leader may wake up and commit without an election
+		e.pauseGracePeriods(previous)
+	}
 	if awaited {
 		replies = make([][]byte, len(commands))
 	}

@@ -65,25 +65,27 @@ func (e *entry) endReused(id session.ID, shown session.SecretHash, client sessio
 const (
 	// GraceTick is how often the leader writes an entry while a grace period runs.
 	GraceTick = time.Second
-	// minOutage is the shortest silence before an election that counts as an outage. An ordinary failover is shorter, and
+	// minOutage is the shortest gap in the log that counts as an outage. An ordinary failover is shorter, and
 	// shouldn't wait for sessions to be rewritten.
 	minOutage = 2 * time.Second
 )
 
-// GraceTickDue reports whether a grace period is running, and the log has had no recent entry.
+// GraceTickDue reports whether the log has had no recent entry, and a grace period was running at its last one. So the ticks
+// continue past the period's end, and no later silence can revive it.
 func (m *Machine) GraceTickDue(now session.Time) (due bool) {
-	if at := m.position.Load(); at.level < format.LevelVisitors || now.Sub(at.stamp) < GraceTick/2 {
+	at := m.position.Load()
+	if at.level < format.LevelVisitors || now.Sub(at.stamp) < GraceTick/2 {
 		return false
 	}
 	_ = m.View(func(v *View) (err error) { // the sweeper reports a table that can't be read
-		due, err = v.holds(format.DueEnd(format.PrefixGrace, now), []byte{format.PrefixGrace + 1})
+		due, err = v.holds(format.DueEnd(format.PrefixGrace, at.stamp), []byte{format.PrefixGrace + 1})
 		return err
 	})
 	return due
 }
 
-// pauseGracePeriods extends the grace periods that were running at the last entry before an election by the time since that
-// entry. Without a majority, a user can't fetch the token that her rotation has created.
+// pauseGracePeriods extends the grace periods that were running at the previous entry by the time since that entry, if it
+// shows an outage. Without a majority, a user can't fetch the token that her rotation has created.
 func (e *entry) pauseGracePeriods(since session.Time) {
 	outage := e.now.Sub(since)
 	if outage < minOutage || !e.reached(format.LevelVisitors) {
