@@ -14,6 +14,7 @@ import (
 // longer than everything else that a read does. The session's data are stored as canonical JSON, so they are copied as they
 // are. Support staff get an empty object instead.
 func appendSession(c *request.Call, dst []byte, x *session.Session, now session.Time, current bool) []byte {
+	x, now = c.InTrueTime(x, now)
 	expires := x.ExpiresAt()
 	dst = append(dst, `{"id":"`...)
 	dst = appendID(dst, x.ID)

@@ -40,7 +40,8 @@ func (s *Server) createToken(c *request.Call) error {
 	if err != nil {
 		return err
 	}
-	claims := tokens.ClaimsOf(&view.Session, req.audience, req.lifetime, view.Now)
+	of, now := c.InTrueTime(&view.Session, view.Now)
+	claims := tokens.ClaimsOf(of, req.audience, req.lifetime, now)
 	if req.claims != nil {
 		if claims.Data, err = pick(view.Session.Data, req.claims); err != nil {
 			return err

@@ -61,6 +61,25 @@ func TestASessionGetsAShortLivedJWTForAnAudience(t *testing.T) {
 	check(a, map[string]any{"iss": "holdfast", "aud": "orders", "sid": id, "iat": float64(at.Unix()), "exp": float64(at.Unix() + 120)})
 }
 
+func TestClockGap_ResponsesShowTrueTime(t *testing.T) {
+	n := NewNode(t, func(c *api.Config) { c.ClockGap = func() time.Duration { return 2 * time.Hour } })
+	now := n.Now().Add(-2 * time.Hour)
+	token, _ := n.Login(`{"user_id":"ada","auth":{"time":"2026-03-01T09:59:00Z"}}`)
+	n.Do("GET", "/api/sessions/current/", "", Token(token)).Want(200).WantMember("session.auth.time", "2026-03-01T09:59:00.000Z").
+		WantMember("session.created_at", "2026-03-01T10:00:00.000Z").WantMember("session.last_active_at", "2026-03-01T10:00:00.000Z").
+		WantMember("session.absolute_expires_at", "2026-03-02T10:00:00.000Z").
+		WantMember("session.expires_at", "2026-03-01T11:00:00.000Z").WantMember("session.expires_in", 3599.0)
+
+	claims := claimsOf(t, n.Do("POST", "/api/tokens/", `{"audience":"orders"}`, Token(token)).Want(200).Get("token"))
+	Same(t, []any{float64(now.Unix() - 60), float64(now.Unix()), float64(now.Unix() + 300)}, []any{claims["auth_time"], claims["iat"], claims["exp"]})
+
+	// If the wall clocks have gone back instead, a login from before that keeps its age.
+	token, _ = n.Login(`{"user_id":"bob","auth":{"time":"2026-03-01T12:00:00Z"}}`)
+	n.Do("GET", "/api/sessions/current/", "", Token(token)).Want(200).Has(`"time":"2026-03-01T10:01:00.`)
+
+	n.Do("POST", "/cluster/sessions/revoke-all/?dry_run", `{"created_before":"2026-03-01T10:01:00Z"}`, Bearer(n.Operator)).Want(200).WantMember("revoked", 2.0)
+}
+
 func TestAJWTNamesTheStaffMemberWhoActsForTheUser(t *testing.T) {
 	n := NewNode(t, nil)
 	staff, _ := n.Login(`{"user_id":"agent"}`)

@@ -85,8 +85,8 @@ func logClockAhead(reports []report, voters []string) int64 {
 // wallMedian asks every voter for its wall clock and returns the lower median. Once a
 // majority has answered, it waits for the others no longer than the given timeout. It also
 // reports whether every voter has answered. The median is 0 if no majority answered before
-// ctx ended.
-func (fr *freshness) wallMedian(ctx context.Context, timeout time.Duration) (ms int64, all bool) {
+// ctx ended. "latest" is a time that the clocks of a majority of the voters hadn't passed.
+func (fr *freshness) wallMedian(ctx context.Context, timeout time.Duration) (ms, latest int64, all bool) {
 	ctx, cancel := context.WithCancel(ctx)
 	defer cancel()
 	voters := fr.voters()
@@ -126,9 +126,10 @@ func (fr *freshness) wallMedian(ctx context.Context, timeout time.Duration) (ms 
 		break
 	}
 	if len(walls) <= len(voters)/2 {
-		return 0, false
+		return 0, 0, false
 	}
-	return lowerMedian(walls), len(walls) == len(voters)
+	slices.Sort(walls)
+	return lowerMedian(walls), walls[len(voters)/2], len(walls) == len(voters)
 }
 
 // moveClock advances the log's clock to the lower median of the voters' wall clocks, and
@@ -138,7 +139,10 @@ func (fr *freshness) moveClock(ctx context.Context, timeout time.Duration) (all 
 	ctx, cancel := context.WithTimeout(ctx, fr.cfg.scaled(clockTimeout))
 	defer cancel()
 	before := fr.clock.now()
-	median, all := fr.wallMedian(ctx, timeout)
+	median, latest, all := fr.wallMedian(ctx, timeout)
+	if latest != 0 {
+		fr.clockGap.Store(max(0, before-latest))
+	}
 	if fr.clock.advance(median) && before != 0 && median-before > 1000 {
 		fr.log.Info("the log's clock moved forward", "by_ms", median-before)
 	}

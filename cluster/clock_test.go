@@ -1,6 +1,7 @@
 package cluster
 
 import (
+	"sync/atomic"
 	"testing"
 	"testing/synctest"
 	"time"
@@ -170,4 +171,43 @@ func TestAReadsClockIsAnUpperBound(t *testing.T) {
 			}
 		}
 	})
+}
+
+func TestClockGap_NeedsAMajority(t *testing.T) {
+	const h = time.Hour
+	for name, c := range map[string]struct {
+		during, after [3]time.Duration // the offsets of the wall clocks
+		killed        string
+		want          time.Duration
+	}{
+		"two were ahead":                    {during: [3]time.Duration{2 * h, 2 * h}, want: 2 * h},
+		"two were ahead, and one is behind": {during: [3]time.Duration{2 * h, 2 * h}, after: [3]time.Duration{-h}, want: 2 * h},
+		"two were ahead, and one still is":  {during: [3]time.Duration{2 * h, 2 * h}, after: [3]time.Duration{2 * h}, want: 2 * h},
+		"one is behind":                     {after: [3]time.Duration{-h}},
+		"one is behind, and one is down":    {after: [3]time.Duration{-h}, killed: "n3"},
+	} {
+		t.Run(name, func(t *testing.T) {
+			var offsets atomic.Pointer[[3]time.Duration]
+			offsets.Store(&c.during)
+			skewed := func(cfg *Config) {
+				i := cfg.NodeID[1] - '1'
+				cfg.Wall = func() time.Time { return time.Now().Add(offsets.Load()[i]) }
+			}
+			bubble(t, 3, skewed, func(s *sim) {
+				s.startAll()
+				s.leader()
+				time.Sleep(2 * time.Second)
+				if c.killed != "" {
+					s.kill(c.killed)
+				}
+				offsets.Store(&c.after)
+				time.Sleep(clockInterval + time.Second)
+				for _, id := range s.ids {
+					if id != c.killed && s.nodes[id].node.ClockGap() != c.want {
+						t.Errorf("%s: the gap is %v", id, s.nodes[id].node.ClockGap())
+					}
+				}
+			})
+		})
+	}
 }

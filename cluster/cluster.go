@@ -94,6 +94,16 @@ func (n *Node) Read(ctx context.Context, atLeast uint64, strong bool) (now int64
 // gives a higher bound than the next fast one.
 func (n *Node) Now() int64 { return n.freshness.now() }
 
+// ClockGap returns how far the log's clock is ahead of the wall clocks of a majority of the voters, in whole seconds. The leader
+// measures that once a minute. A gap remains after most clocks were ahead, because the log's clock never goes back.
+func (n *Node) ClockGap() time.Duration {
+	f := n.freshness.lastProof.Load()
+	if f == nil || f.gap < 2000 { // ordinary clock skew
+		return 0
+	}
+	return (time.Duration(f.gap) * time.Millisecond).Round(time.Second)
+}
+
 // FreshAge returns the age of the last proof that this node is up to date, by the node's
 // monotonic clock. If there is no proof yet, it returns the longest possible duration.
 func (n *Node) FreshAge() time.Duration { return n.freshness.freshAge() }

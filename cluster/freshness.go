@@ -66,6 +66,8 @@ type freshness struct {
 	trip atomic.Int64
 	// asking is the number of questions to a distant leader that have no answer yet.
 	asking atomic.Int32
+	// clockGap is this leader's last measurement of Node.ClockGap, in milliseconds.
+	clockGap atomic.Int64
 	// freshSince is the time since which this node has been up to date.
 	freshSince atomic.Pointer[time.Time]
 }

@@ -77,14 +77,15 @@ type askAnswer struct {
 	verdict byte
 }
 
+// answerSize is the size of the response in the first release. Later releases append the field "gap".
 const answerSize = 5*8 + 1
 
 func (a askAnswer) encode() []byte {
-	b := make([]byte, 0, answerSize)
+	b := make([]byte, 0, answerSize+8)
 	for _, v := range []uint64{a.term, a.index, uint64(a.clock), a.last, a.cluster} {
 		b = binary.BigEndian.AppendUint64(b, v)
 	}
-	return append(b, a.verdict)
+	return binary.BigEndian.AppendUint64(append(b, a.verdict), uint64(a.gap))
 }
 
 func decodeAnswer(b []byte) (askAnswer, error) {
@@ -92,10 +93,11 @@ func decodeAnswer(b []byte) (askAnswer, error) {
 		return askAnswer{}, errMalformed
 	}
 	u := func(i int) uint64 { return binary.BigEndian.Uint64(b[8*i:]) }
-	return askAnswer{
-		proof:   proof{term: u(0), index: u(1), clock: int64(u(2)), last: u(3), cluster: u(4)},
-		verdict: b[40],
-	}, nil
+	a := askAnswer{proof: proof{term: u(0), index: u(1), clock: int64(u(2)), last: u(3), cluster: u(4)}, verdict: b[40]}
+	if len(b) >= answerSize+8 {
+		a.gap = int64(binary.BigEndian.Uint64(b[answerSize:]))
+	}
+	return a, nil
 }
 
 // callAsk asks the leader for a proof that this node is up to date. It stops the node if

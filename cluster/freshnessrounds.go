@@ -16,6 +16,7 @@ type proof struct {
 	clock   int64  // the time of the log's clock when a majority had confirmed that the leader still leads
 	last    uint64 // the leader's last log index when a majority had confirmed that it still leads
 	cluster uint64
+	gap     int64 // see freshness.clockGap; 0 from an older release
 }
 
 var errNotConfirmed = errors.New("a majority did not confirm the leader")
@@ -68,7 +69,7 @@ func (fr *freshness) readIndex() uint64 { return fr.raft.Load().CommitIndex() }
 
 // complete sets what a proof says beside the term and the index.
 func (fr *freshness) complete(p *proof) {
-	p.clock = fr.clock.now()
+	p.clock, p.gap = fr.clock.now(), fr.clockGap.Load()
 	p.last = fr.raft.Load().LastIndex()
 	p.cluster = fr.machine.Cluster()
 }

@@ -89,14 +89,15 @@ func (s *Server) checkSession(c *request.Call, r *checkRequest) error {
 	if err := r.need.forbids(of); err != nil {
 		return err
 	}
-	if !r.need.hasLevel(&of.Auth) || !r.need.isRecent(&of.Auth, view.Now) {
+	shown, now := c.InTrueTime(of, view.Now)
+	if !r.need.hasLevel(&of.Auth) || !r.need.isRecent(&of.Auth, now) {
 		return session.ErrSessionInvalid
 	}
 	access, err := s.checkedAccessToken(c, r, of)
 	if err != nil {
 		return err
 	}
-	return s.admitUser(c, view, access)
+	return s.admitUser(c, &session.View{Session: *shown, Now: now, Index: view.Index}, access)
 }
 
 // rejectDotSegments rejects a path with a segment "." or "..". The proxy has chosen the requirements by its own reading of the path,
@@ -189,7 +190,7 @@ func (s *Server) demandLogin(c *request.Call, r *checkRequest) error {
 	return c.Send(http.StatusFound, nil)
 }
 
-// admitUser lets a session's user pass, with a JWT for the application.
+// admitUser lets a session's user pass, with a JWT for the application. The view must be in true time.
 func (s *Server) admitUser(c *request.Call, view *session.View, accessToken string) error {
 	of := &view.Session
 	for _, value := range [...]string{of.UserID, of.TenantID, of.Profile.Email} {

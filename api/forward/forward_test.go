@@ -332,6 +332,20 @@ func TestLogin_MeetsRequirementsOrStops(t *testing.T) {
 	b.send("GET", callback).Want(403).Has("auth_time")
 }
 
+func TestCheck_LogClockAhead(t *testing.T) {
+	s := newSite(t, nil)
+	early := s.loggedIn("bob")
+	early.check("app=wiki").Want(200) // caches a JWT by the wrong clock
+	s.clockGap.Store(int64(2 * time.Hour))
+	b := s.loggedIn("ada")
+	for _, got := range []Response{early.check("app=wiki").Want(200), b.check("app=wiki&max_age=5m").Want(200)} {
+		Same(t, 5*time.Minute, appClaims(got).ExpiresAt.Sub(s.provider.Now().Truncate(time.Second)))
+	}
+	s.wait(6 * time.Minute)
+	b.logIn("ada", b.check("app=wiki&max_age=5m", navigation...).Want(302).Header.Get("Location")).Want(303)
+	b.check("app=wiki&max_age=5m").Want(200)
+}
+
 func TestLogin_StrictCookieNeedsAPageInBetween(t *testing.T) {
 	s := newSite(t, func(cfg *api.Config) { cfg.Cookie.SameSite = "strict" })
 	s.browser().logIn("ada", "/auth/login?rd=/a").Want(200).WantHeader("Refresh", "0; url="+wikiURL+"/a")

@@ -97,7 +97,7 @@ func (s *Server) FinishLogin(c *request.Call) error {
 			Status: http.StatusBadRequest, Problem: "This login can't be completed.",
 			Remedy: "It was completed before, is more than an hour old, or began in another browser. If logging in again fails too, allow cookies for this site.",
 		})
-	case loggedIn && !begun.Choose && present.Session.CreatedAt.Std().After(begun.Began()) && unmet(begun, &present.Session.Auth, present.Now) == nil:
+	case loggedIn && !begun.Choose && fulfills(c, present, begun):
 		return s.enter(c, begun.Next) // another tab was faster, and a new session would end that tab's
 	}
 	if next := begun.Retry(c.Request.URL.Query()); next != nil {
@@ -148,6 +148,12 @@ var (
 		Remedy: "Set one up at your identity provider, and try again.",
 	}
 )
+
+// fulfills reports whether a session was created after an attempt began, and meets its requirements.
+func fulfills(c *request.Call, view *session.View, begun *sso.Attempt) bool {
+	of, now := c.InTrueTime(&view.Session, view.Now)
+	return of.CreatedAt.Std().After(begun.Began()) && unmet(begun, &of.Auth, now) == nil
+}
 
 // unmet returns an error if the check would send the browser back to the login.
 func unmet(begun *sso.Attempt, login *session.Auth, now session.Time) error {

@@ -25,6 +25,7 @@ const wikiURL = "https://wiki.example"
 
 // site is a node that protects the applications wiki and blog, with its identity provider.
 type site struct {
+	clockGap atomic.Int64 // how far the log's clock is ahead
 	*Node
 	provider *devprovider.Provider
 	// onRefresh may handle a refresh instead of the provider, or around it.
@@ -44,7 +45,7 @@ func newSite(t *testing.T, change func(*api.Config)) *site {
 		handle(w, r)
 	}))
 	s.provider = devprovider.New("http://"+server.Listener.Addr().String(), ed25519.NewKeyFromSeed(make([]byte, ed25519.SeedSize)))
-	s.provider.Now = func() time.Time { return s.Now() }
+	s.provider.Now = func() time.Time { return s.Now().Add(-time.Duration(s.clockGap.Load())) }
 	server.Start()
 	t.Cleanup(server.Close)
 	logins, issuer := auth.LoginConfig{Now: s.provider.Now}.WithClient(auth.Issuer{Issuer: s.provider.Issuer, TenantClaim: "org"}, "wiki")
@@ -57,6 +58,7 @@ func newSite(t *testing.T, change func(*api.Config)) *site {
 	t.Cleanup(func() { _, _ = client.Close(), verifier.Close() })
 	s.Node = NewNode(t, func(cfg *api.Config) {
 		cfg.TrustedProxies, cfg.Logins = []netip.Prefix{netip.MustParsePrefix("127.0.0.1/32")}, verifier
+		cfg.ClockGap = func() time.Duration { return time.Duration(s.clockGap.Load()) }
 		cfg.ForwardAuth = forward.Config{
 			Apps: []forward.App{{"wiki", wikiURL}, {"blog", "https://blog.example"}}, Login: client, Allow: []string{"staff", "@partner.example"}, Groups: []string{"admins", "a,b"},
 			NameClaim: "preferred_username",

@@ -50,6 +50,9 @@ func (s *Server) RevokeAll(c *request.Call) (err error) {
 	if err != nil {
 		return err
 	}
+	if req.CreatedBefore > req.CreatedAfter { // sessions from before and after the log's clock jumped must both match
+		req.CreatedBefore = req.CreatedBefore.Add(c.ClockGap())
+	}
 	done, err := s.Admin.RevokeAll(c.Ctx, req)
 	if err != nil {
 		return err

@@ -34,7 +34,7 @@ type cache struct {
 // for the first half of its lifetime, because signing would take longer than the rest of a check.
 func (s *Signer) ForApp(ctx context.Context, of *session.Session, now session.Time) (string, error) {
 	key := cacheKey{of.ID, of.Auth.Time, of.Confirmation.At}
-	if cached := s.cache.get(key); now < cached.renewAt {
+	if cached := s.cache.get(key); now < cached.renewAt && cached.renewAt.Sub(now) < DefaultLifetime { // the clock may have been corrected
 		return cached.text, nil
 	}
 	claims := ClaimsOf(of, of.Profile.App, DefaultLifetime, now)

@@ -121,6 +121,31 @@ func newRequestID() string {
 	return string(text[:])
 }
 
+// ClockGap returns how far the log's clock is ahead of the true time. That is usually zero.
+func (c *Call) ClockGap() time.Duration {
+	if c.node.cfg.ClockGap == nil {
+		return 0
+	}
+	return c.node.cfg.ClockGap()
+}
+
+// InTrueTime converts a session's times and the present from the log's clock to the true time, which Auth.Time and other people's
+// clocks show. It converts them together, because clients subtract one from another.
+func (c *Call) InTrueTime(of *session.Session, now session.Time) (*session.Session, session.Time) {
+	gap := c.ClockGap()
+	if gap == 0 {
+		return of, now
+	}
+	s := *of
+	for _, at := range []*session.Time{&s.CreatedAt, &s.UpdatedAt, &s.LastActiveAt, &s.AbsoluteExpiresAt} {
+		*at = at.Add(-gap)
+	}
+	if s.Auth.Time != 0 { // no login is newer than the session's token, even if the gap comes from clocks that have gone back
+		s.Auth.Time = min(s.Auth.Time, s.SecretSetAt.Add(session.MaxAuthAhead-gap))
+	}
+	return &s, now.Add(-gap)
+}
+
 // SetHeader sets a header of the answer to one value. The key must be in canonical form.
 func (c *Call) SetHeader(key, value string) {
 	if int(c.usedValues) == len(c.values) {

@@ -41,6 +41,8 @@ type Config struct {
 	TrustedOrigins []string
 	// CORSOrigins are other origins whose pages may send any request with cookies and read the answer. Default: none.
 	CORSOrigins []string
+	// ClockGap returns how far the log's clock is ahead of the true time. It must be fast, and may be nil.
+	ClockGap func() time.Duration
 	// RequestTimeout limits the work on one request (default 5s).
 	RequestTimeout time.Duration
 	// HeaderTimeout limits the time to receive a request's head (5s), ReadTimeout the time to receive the whole request

@@ -28,7 +28,8 @@ func (s *Server) openProvider() error {
 	}
 	s.provider, err = sso.Open(sso.Config{
 		OpenID: client, Flags: "auth", Cookie: "holdfast-login", Purpose: "forward login v1", Secure: !s.cfg.InsecureCookies,
-		Seals: func() [][]byte { return s.node.SealKeys() }, Now: s.clusterTime, Transport: s.sim.Provider, Logger: s.log.With("component", "logins"),
+		Seals: func() [][]byte { return s.node.SealKeys() }, Transport: s.sim.Provider, Logger: s.log.With("component", "logins"),
+		Now: func() time.Time { return s.clusterTime().Add(-s.node.ClockGap()) }, // it's compared with the provider's times
 	})
 	if err != nil {
 		return err
