@@ -2,12 +2,16 @@ package deploy
 
 import (
 	"bufio"
+	"errors"
+	"fmt"
 	"io"
+	"net"
 	"net/http"
 	"net/http/httptest"
 	"slices"
 	"strings"
 	"sync"
+	"sync/atomic"
 	"testing"
 	"time"
 
@@ -49,19 +53,27 @@ func send(t *testing.T, addr, method, path, body string, header ...string) (*htt
 // /fail/ loses its connection, the first one to /busy/ gets 503, and a request to /events/ gets an event and no end.
 // The first request with ?frozen gets no response, and each one with ?late waits for three seconds.
 type fakeNodes struct {
-	balancer string // its address
-	mu       sync.Mutex
-	seen     []*http.Request // ContentLength is the length of the body that arrived
+	balancer  string // its address
+	mu        sync.Mutex
+	seen      []*http.Request // ContentLength is the length of the body that arrived
+	frozen    chan string     // receives the id of a node when a request freezes there, and again when the balancer has left it
+	checkTime atomic.Int64    // how long each health check takes
+	checks    atomic.Int64    // the number of health checks that have ended
 }
 
 func startFakeNodes(t *testing.T, balancer string) *fakeNodes {
 	t.Helper()
-	f := new(fakeNodes)
+	f := &fakeNodes{frozen: make(chan string, 16)}
 	var addrs []string
 	for _, id := range []string{"n1", "n2", "n3"} {
 		server := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 			w.Header().Set("Holdfast-Node", id)
-			if r.URL.Path != "/readyz" && r.URL.Path != "/livez" {
+			switch r.URL.Path {
+			case "/livez":
+			case "/readyz":
+				_ = harness.Pause(r.Context(), time.Duration(f.checkTime.Load()))
+				f.checks.Add(1)
+			default:
 				f.serve(w, r)
 			}
 		}))
@@ -84,7 +96,9 @@ func (f *fakeNodes) serve(w http.ResponseWriter, r *http.Request) {
 	case first && r.URL.Path == "/busy/":
 		w.WriteHeader(http.StatusServiceUnavailable)
 	case first && r.URL.Query().Has("frozen"):
+		f.frozen <- w.Header().Get("Holdfast-Node")
 		<-r.Context().Done()
+		f.frozen <- w.Header().Get("Holdfast-Node")
 	case r.URL.Query().Has("late"):
 		<-time.After(3 * time.Second)
 	case r.URL.Path == "/events/":
@@ -207,6 +221,52 @@ func (f *fakeNodes) checkTimeouts(t *testing.T) {
 		if took := time.Since(began); status != http.StatusOK || len(seen) != test.attempts || took >= 20*time.Second { // the long timeout
 			t.Errorf("%s %s: status %d after %d attempts and %v", test.method, test.path, status, len(seen), took)
 		}
+	}
+}
+
+func TestHAProxy_UsesNodesWithSlowHealthChecks(t *testing.T) {
+	t.Parallel()
+	f := startFakeNodes(t, "haproxy")
+	f.checkTime.Store(int64(400 * time.Millisecond)) // two round trips to a node that is 200 ms away
+	before := f.checks.Load()
+	must.Do(t, harness.Poll(t.Context(), time.Minute, func() error {
+		if f.checks.Load() < before+12 {
+			return errors.New("too few health checks")
+		}
+		return nil
+	}))
+	if status, _ := f.exchange(t, "GET", "/api/sessions/current/", ""); status != http.StatusOK {
+		t.Errorf("status %d", status)
+	}
+}
+
+// abandon sends a request that freezes, and closes its connection. It returns the node, once the balancer has left it.
+func (f *fakeNodes) abandon(t *testing.T, method, path string) (node string) {
+	t.Helper()
+	conn := must.Get(net.Dial("tcp", f.balancer))(t)
+	must.Get(fmt.Fprintf(conn, "%s %s?frozen HTTP/1.1\r\nHost: test\r\nIdempotency-Key: k\r\n\r\n", method, path))(t)
+	<-f.frozen
+	must.Do(t, conn.Close())
+	return <-f.frozen
+}
+
+func TestNginx_CountsOnlyAbandonedReadsAsFailures(t *testing.T) {
+	for method, wantUsed := range map[string]bool{"GET": false, "PATCH": true} {
+		t.Run(method, func(t *testing.T) {
+			t.Parallel()
+			f := startFakeNodes(t, "nginx")
+			frozen, used := f.abandon(t, method, "/api/sessions/current/"), false
+			for range 6 {
+				response := must.Get(send(t, f.balancer, "GET", "/livez", ""))(t)
+				response.Body.Close()
+				used = used || response.Header.Get("Holdfast-Node") == frozen
+			}
+			f.mu.Lock()
+			defer f.mu.Unlock()
+			if used != wantUsed || method != "GET" && len(f.seen) != 1 {
+				t.Errorf("the frozen node is still used: %t; the request was sent %d times", used, len(f.seen))
+			}
+		})
 	}
 }
 

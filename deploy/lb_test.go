@@ -53,6 +53,15 @@ func TestANodeKeepsIdleConnectionsLongerThanEveryBalancer(t *testing.T) {
 	}
 }
 
+// nginx doesn't start if a zone has fewer than eight memory pages, and some ARM machines have pages of 64 KiB.
+func TestNginx_ZonesFitLargePages(t *testing.T) {
+	for _, file := range []string{"lb/nginx.conf", "forward-auth/nginx/wiki.conf"} {
+		if !regexp.MustCompile(`(?m)^ +zone \S+ [1-9]\d*m;`).MatchString(read(t, file)) {
+			t.Errorf("%s has no zone of at least 1 MiB", file)
+		}
+	}
+}
+
 // Since version 3.3, HAProxy doesn't start if a frontend and a backend share a name.
 func TestHAProxy_SectionNamesAreUnique(t *testing.T) {
 	for _, files := range [][]string{{"lb/haproxy.cfg", "lb/haproxy-redis.cfg", "../examples/next-shop/shop.cfg"}, {"forward-auth/haproxy/haproxy.cfg"}} {
