@@ -24,8 +24,9 @@ const (
 	overdueTime = time.Second
 	// A node that has sent nothing for probeTime gets a probe. It's silent if it then sends nothing for as long again.
 	probeTime = 500 * time.Millisecond
-	// While all nodes are busy, a process retries one save per turnTime.
-	turnTime = 500 * time.Millisecond
+	// While all nodes are busy, a process retries one save per turnTime. Each quick save earns quickTurns more retries.
+	turnTime   = 500 * time.Millisecond
+	quickTurns = 4
 	// warningInterval is the minimum time between two warnings that no node answers.
 	warningInterval = time.Minute
 )
@@ -39,7 +40,7 @@ type nodes struct {
 	closed bool
 	fault  error     // of the latest failure; nil after an answer
 	warned time.Time // when reportSilence last logged a warning
-	saved  time.Time // when a save last succeeded without being overdue
+	earned int64     // the retries that successful saves have earned since a save was last overdue
 	turn   time.Time // when a retry last took a turn
 	paces  [kinds]pace
 
@@ -126,8 +127,14 @@ func (n *nodes) timed(node *node, k kind, began time.Time, succeeded bool) {
 	n.mu.Lock()
 	defer n.mu.Unlock()
 	now, pace := time.Now(), &n.paces[k]
-	if succeeded && k == kindSave && now.Sub(began) < overdueTime {
-		n.saved = now
+	switch {
+	case k != kindSave:
+	case now.Sub(began) >= overdueTime:
+		n.earned = 0
+	case succeeded && now.Sub(began) >= slowAnswer:
+		n.earned++
+	case succeeded:
+		n.earned += quickTurns
 	}
 	if now.Sub(began) < slowAnswer {
 		if succeeded {
@@ -162,15 +169,15 @@ func (n *nodes) shouldLeave(node *node, r *request, began time.Time, ready func(
 	return silent || overtaken || pace.scout == r
 }
 
-// takeTurn reports whether a save may be retried now, after its node seemed busy. All may while other saves succeed in time.
-// Otherwise they take turns, so that retries don't prolong an overload. After an election, the first turn frees the rest.
+// takeTurn reports whether a save may be retried now, after its node seemed busy. Retries take turns, so that they neither
+// prolong an overload nor start the next one. After an election, each success earns more turns, which soon frees them all.
 func (n *nodes) takeTurn() bool {
 	n.mu.Lock()
 	defer n.mu.Unlock()
-	if time.Since(n.saved) >= overdueTime && time.Since(n.turn) < turnTime {
+	if n.earned == 0 && time.Since(n.turn) < turnTime {
 		return false
 	}
-	n.turn = time.Now()
+	n.earned, n.turn = max(0, n.earned-1), time.Now()
 	return true
 }
 

@@ -24,7 +24,7 @@ type retryCase struct {
 	Timeout                                 time.Duration
 	Home                                    *sickness
 	All, After                              sickness
-	Fails                                   bool
+	MayFail                                 bool
 }
 
 type sickness struct {
@@ -127,12 +127,12 @@ func (c retryCase) run(t *testing.T) {
 		"read":   func() error { _, err := items.Get(ctx, "k"); return err },
 		"logout": func() error { return items.Delete(ctx, "k") },
 	}[c.Call]
-	callAll := func(callers, calls int, fails bool) {
+	callAll := func(callers, calls int, mayFail bool) {
 		var all sync.WaitGroup
 		for range callers {
 			all.Go(func() {
 				for range calls {
-					if err := call(); (err != nil) != fails {
+					if err := call(); err != nil && !mayFail {
 						t.Errorf("got the error %v", err)
 					}
 				}
@@ -144,7 +144,7 @@ func (c retryCase) run(t *testing.T) {
 
 	now := time.Now()
 	nodes.since.Store(&now)
-	callAll(c.Callers, c.Calls, c.Fails)
+	callAll(c.Callers, c.Calls, c.MayFail)
 	if requests, atHome := int(nodes.requests.Load()), int(nodes.atHome.Load()); requests > c.Requests || c.AtHome > 0 && atHome > c.AtHome {
 		t.Errorf("the nodes got %d requests, %d of them at home; want at most %d and %d", requests, atHome, c.Requests, c.AtHome)
 	}

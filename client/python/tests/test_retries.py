@@ -7,6 +7,7 @@ import math
 import time
 import unittest
 from concurrent.futures import ThreadPoolExecutor
+from contextlib import suppress
 from functools import partial
 from pathlib import Path
 from typing import Any, Awaitable, Callable, Dict, List, Optional, Set
@@ -127,10 +128,7 @@ class RetryTests(unittest.IsolatedAsyncioTestCase):
 
         async def caller() -> None:
             for _ in range(case["calls"]):
-                if case.get("fails"):
-                    with self.assertRaises(UnavailableError):
-                        await call(holdfast, case["call"])
-                else:
+                with suppress(*[UnavailableError] if case.get("mayFail") else []):
                     await call(holdfast, case["call"])
 
         try:

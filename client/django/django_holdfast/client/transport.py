@@ -30,6 +30,7 @@ PROBE_TIME = 0.5
 BUSY_TIME = 2.0
 TURN_INTERVAL = 0.1
 TURN_TIME = 0.5  # while all nodes are busy, a process retries one save in this many seconds
+QUICK_TURNS = 4  # each quick save earns this many more retries
 # A process leaves a node whose responses take SLOW_ANSWER twice within SLOW_MEMORY. One slow response may be an
 # election.
 SLOW_ANSWER = 0.25
@@ -77,7 +78,7 @@ class Transport:
         self._process = os.getpid()
         self._answered = 0.0  # the time of the last response, on the monotonic clock
         self._is_silent = False  # whether the log says so
-        self._saved = -math.inf  # when a save last succeeded without being overdue
+        self._earned = 0  # the retries that successful saves have earned since a save was last overdue
         self._turn = -math.inf  # when a retry last took a turn
         self._quick: Dict[str, float] = {}  # when the last quick success of each kind ended
         self._scouts: Dict[str, Request] = {}  # the first call of each kind that has been overdue since then
@@ -132,13 +133,13 @@ class Transport:
     def _take_turn(self) -> bool:
         """Reports whether a save may be retried now, after its node seemed busy.
 
-        All may while other saves succeed in time. Otherwise they take turns, so that retries don't prolong an overload.
-        After an election, the first turn frees the rest.
+        Retries take turns, so that they neither prolong an overload nor start the next one. After an election, each
+        success earns more turns, which soon frees them all.
         """
         now = time.monotonic()
-        if now - self._saved >= OVERDUE_TIME and now - self._turn < TURN_TIME:
+        if not self._earned and now - self._turn < TURN_TIME:
             return False
-        self._turn = now
+        self._earned, self._turn = max(0, self._earned - 1), now
         return True
 
     def begin(self, node: Node, request: Request, remaining: float) -> Patience:
@@ -182,8 +183,10 @@ class Transport:
         succeeded = answer is not None and answer.status < 400
         if not request.is_quick:
             return
-        if succeeded and request.kind == "save" and now - began < OVERDUE_TIME:
-            self._saved = now
+        if request.kind == "save" and now - began >= OVERDUE_TIME:
+            self._earned = 0
+        elif request.kind == "save" and succeeded:
+            self._earned += QUICK_TURNS if now - began < SLOW_ANSWER else 1
         if now - began >= SLOW_ANSWER:
             if 0 <= began - node.slow < SLOW_MEMORY or now - began >= OVERDUE_TIME:
                 node.left = now

@@ -43,8 +43,9 @@ const overdueTime = 1000;
 /** A node that has sent nothing for this long gets a probe. It's silent if it then sends nothing for as long again. */
 const probeTime = 500;
 
-/** While all nodes are busy, a process retries one save in this many milliseconds. */
+/** While all nodes are busy, a process retries one save per `turnTime`. Each quick save earns `quickTurns` more retries. */
 const turnTime = 500;
+const quickTurns = 4;
 
 /** Requests of one kind take about equally long. Saves are the writes that wait their turn on a busy node. */
 export type Kind = "read" | "save" | "other";
@@ -71,8 +72,8 @@ export class Nodes {
   readonly #quick = { read: -Infinity, save: -Infinity, other: -Infinity };
   /** The first call of each kind that has been overdue since then. */
   readonly #scouts = new Map<Kind, object>();
-  /** When a save last succeeded without being overdue. */
-  #saved = -Infinity;
+  /** The retries that successful saves have earned since a save was last overdue. */
+  #earned = 0;
   /** When a retry last took a turn. */
   #turn = -Infinity;
   readonly #ready: (node: string) => Promise<boolean>;
@@ -98,8 +99,10 @@ export class Nodes {
   /** Records the duration of an attempt that has just ended. Slow attempts that overlap count as one. */
   timed(node: string, kind: Kind, began: number, succeeded: boolean): void {
     const now = performance.now();
-    if (succeeded && kind === "save" && now - began < overdueTime) {
-      this.#saved = now;
+    if (kind === "save" && now - began >= overdueTime) {
+      this.#earned = 0;
+    } else if (kind === "save" && succeeded) {
+      this.#earned += now - began < slowAnswer ? quickTurns : 1;
     }
     if (now - began < slowAnswer) {
       if (succeeded) {
@@ -138,14 +141,15 @@ export class Nodes {
   }
 
   /**
-   * Reports whether a save may be retried now, after its node seemed busy. All may while other saves succeed in time.
-   * Otherwise they take turns, so that retries don't prolong an overload. After an election, the first turn frees the rest.
+   * Reports whether a save may be retried now, after its node seemed busy. Retries take turns, so that they neither
+   * prolong an overload nor start the next one. After an election, each success earns more turns, which soon frees them all.
    */
   takeTurn(): boolean {
     const now = performance.now();
-    if (now - this.#saved >= overdueTime && now - this.#turn < turnTime) {
+    if (this.#earned === 0 && now - this.#turn < turnTime) {
       return false;
     }
+    this.#earned = Math.max(0, this.#earned - 1);
     this.#turn = now;
     return true;
   }

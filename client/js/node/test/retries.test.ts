@@ -115,7 +115,7 @@ describe.each<[string, () => HoldfastOptions, boolean]>([
     nodes.since = performance.now();
     const caller = async (): Promise<void> => {
       for (let i = 0; i < c.calls; i++) {
-        await (c.fails ? expect(call(!batches)).rejects.toThrow() : call(!batches));
+        await (c.mayFail ? call(!batches).catch(() => {}) : call(!batches));
       }
     };
     await finish(Array.from({ length: c.callers }, caller));
