@@ -1,4 +1,4 @@
-package request_test
+package api_test
 
 import (
 	"cmp"
