@@ -60,6 +60,19 @@ func TestBackpressure_BurstWaitsInSockets(t *testing.T) {
 	})
 }
 
+func TestBackpressure_DelayedUploadMayBeRetried(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		n := NewNodeInMemory(t, nil)
+		burst(t, n, 500*time.Millisecond, 0)
+		connection := Must(n.Connect())
+		defer connection.Close()
+		Must(fmt.Fprintf(connection, "PUT /api/items/ns/k/ HTTP/1.1\r\nHost: x\r\n%s\r\nContent-Length: 5000\r\n\r\n", Bearer(n.Service)))
+		time.Sleep(5500 * time.Millisecond)
+		Must(connection.Write(make([]byte, 5000)))
+		ReadAnswers(t, connection)[0].WantCode(503, "overloaded")
+	})
+}
+
 func TestBackpressure_WhoWaits(t *testing.T) {
 	large := strings.Repeat("x", 60_000)
 	batch := func(calls int, call string) string {

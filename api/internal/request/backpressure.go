@@ -65,7 +65,7 @@ func (c *Call) awaitRoom() (counts bool, err error) {
 		_, _ = io.Copy(io.Discard, c.Request.Body) // otherwise the client might get a reset instead of the response
 		return false, session.ErrQueueTooLong
 	}
-	waited := time.Since(began)
+	waited := time.Since(began).Truncate(time.Millisecond)
 	c.Ctx = session.WithQueueTime(c.Ctx, waited)
 	c.Request = c.Request.WithContext(session.WithQueueTime(c.Request.Context(), waited))
 	return true, nil

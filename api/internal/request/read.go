@@ -246,6 +246,9 @@ func (c *Call) ReadAll() ([]byte, error) {
 			if _, large := errors.AsType[*http.MaxBytesError](err); large {
 				return nil, tooLarge(limit)
 			}
+			if waited, _ := session.QueueTime(c.Ctx); waited > 0 && c.Ctx.Err() != nil { // this node has used up the client's time
+				return nil, session.ErrQueueTooLong
+			}
 			return nil, session.ErrInvalidRequest.With("the body ended early or did not arrive in time")
 		}
 		if len(body) == cap(body) {
