@@ -219,7 +219,7 @@ func TestCheckup_LeaderStaysIfAllAreSlow(t *testing.T) {
 		{"far apart", farAway, 30, 4000},
 		{"links of 30 KB/s", narrowLinks(30_000), 30, 4000},
 		{"an overload of 300 KB/s", narrowLinks(300_000), 100, 16_000},
-		{"an overload of 2 MB/s", narrowLinks(2_000_000), 150, 30_000},
+		{"an overload of 2 MB/s", narrowLinks(2_000_000), 100, 30_000},
 	} {
 		t.Run(c.name, func(t *testing.T) {
 			inWard(t, 3, nil, func(w *ward) {
@@ -239,6 +239,35 @@ func TestCheckup_LeaderStaysIfAllAreSlow(t *testing.T) {
 			})
 		})
 	}
+}
+
+func TestCheckup_FullLinkIsNotNarrow(t *testing.T) {
+	inWard(t, 3, nil, func(w *ward) {
+		leader := w.leader()
+		w.browse(leader, 1, 1, time.Second)
+		for _, id := range w.ids {
+			narrowLinks(10_000_000)(w, id)
+		}
+		for committed, want := range map[float64]int{0: 2, 1_400_000: 0, 10_000_000: 0} {
+			if _, faster := leader.node.checkups.compareUplink(w.t.Context(), probeTime, committed); len(faster) != want {
+				w.t.Errorf("beside %.0f bytes per second, these are faster: %v", committed, faster)
+			}
+			time.Sleep(10 * time.Second) // until the probes have left the links
+		}
+	})
+}
+
+// A message with the whole backlog would time out again and again.
+func TestReplication_BacklogCrossesANarrowLink(t *testing.T) {
+	inWard(t, 3, nil, func(w *ward) {
+		leader := w.leader()
+		for _, id := range w.ids {
+			narrowLinks(300_000)(w, id)
+		}
+		w.browse(leader, 30, 100_000, time.Second)
+		time.Sleep(20 * time.Second)
+		w.mustSet(leader, "k", "v")
+	})
 }
 
 func TestCheckup_OneStallIsNoReason(t *testing.T) {
