@@ -66,22 +66,6 @@ func lowerMedian(ms []int64) int64 {
 	return sorted[(len(sorted)-1)/2]
 }
 
-// logClockAhead returns how many milliseconds the log's clock is ahead of the wall clocks of a majority of the voters.
-func logClockAhead(reports []report, voters []string) int64 {
-	var gaps []int64
-	for _, r := range reports {
-		if r.LogClockMS != 0 && slices.Contains(voters, r.ID) {
-			gaps = append(gaps, r.LogClockMS-r.WallMS)
-		}
-	}
-	majority := len(voters)/2 + 1
-	if len(gaps) < majority {
-		return 0
-	}
-	slices.Sort(gaps)
-	return max(0, gaps[len(gaps)-majority])
-}
-
 // wallMedian asks every voter for its wall clock and returns the lower median. Once a
 // majority has answered, it waits for the others no longer than the given timeout. It also
 // reports whether every voter has answered. The median is 0 if no majority answered before

@@ -61,8 +61,8 @@ type report struct {
 	WallMS      int64 `json:"wall_ms"`
 	WellSinceMS int64 `json:"well_since_ms"`
 	StampMS     int64 `json:"stamp_ms"`
-	// LogClockMS is the node's copy of the log's clock, or 0.
-	LogClockMS int64 `json:"log_clock_ms,omitempty"`
+	// ClockGapMS is the result of Node.ClockGap.
+	ClockGapMS int64 `json:"clock_gap_ms,omitempty"`
 	// StartedMS is the wall-clock time at which this process opened the node. It changes
 	// with each restart.
 	StartedMS int64 `json:"started_ms,omitempty"`
@@ -123,7 +123,7 @@ func (n *Node) report() report {
 	_, _, r.StampMS = n.machine.Applied()
 	r.Reached, r.Level = n.machine.Level()
 	r.DiskFree, r.DiskSize = n.cfg.Disk()
-	r.WallMS, r.LogClockMS = n.cfg.Wall().UnixMilli(), n.clock.now()
+	r.WallMS, r.ClockGapMS = n.cfg.Wall().UnixMilli(), n.ClockGap().Milliseconds()
 	if since := n.freshness.freshSince.Load(); since != nil && n.freshness.freshAge() <= n.cfg.MaxStaleness {
 		r.WellSinceMS = r.WallMS - time.Since(*since).Milliseconds()
 	}
@@ -184,7 +184,7 @@ func (ms *membership) status(ctx context.Context) (clusterstatus.Status, error) 
 
 	own := ms.self()
 	s := clusterstatus.Status{
-		Cluster: fmt.Sprintf("%016x", ms.machine.Public()), Leader: own.Leader, Term: own.Term, FeatureLevel: own.Reached,
+		Cluster: fmt.Sprintf("%016x", ms.machine.Public()), Leader: own.Leader, Term: own.Term, FeatureLevel: own.Reached, LogClockAheadMS: own.ClockGapMS,
 		Members: make([]clusterstatus.Member, 0, len(reports)+len(failed)),
 	}
 	// Gossip may have found nodes of other clusters. If one of them answers in place of a member, that member is down.
@@ -222,7 +222,6 @@ func (ms *membership) status(ctx context.Context) (clusterstatus.Status, error) 
 	s.Healthy = s.Leader != "" && !slices.ContainsFunc(s.Members, func(m clusterstatus.Member) bool {
 		return !m.Healthy && configured[m.ID].ID != ""
 	})
-	s.LogClockAheadMS = logClockAhead(reports, ms.voters())
 	s.FailureTolerance = max(0, countVoters(s.Members).tolerance())
 	return s, nil
 }

@@ -182,7 +182,7 @@ func clocksFound(s clusterstatus.Status) []Finding {
 	gap := duration.Format(ahead.Round(time.Second))
 	return append(slices.DeleteFunc(found, func(f Finding) bool { return f.Level == OK }), Warning("clocks",
 		"if the nodes' clocks are right now, restore a backup into a new cluster, or stop all nodes for "+gap+": the log's clock never goes back",
-		"the log's clock is %s ahead of most nodes' clocks: the times of sessions and events are that much too late, "+
+		"the log's clock is %s ahead of most nodes' clocks: the times of events are that much too late, "+
 			`and after "log out everywhere", the user's new login JWTs are rejected for that long`, gap))
 }
 
