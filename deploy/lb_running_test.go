@@ -240,6 +240,33 @@ func TestHAProxy_UsesNodesWithSlowHealthChecks(t *testing.T) {
 	}
 }
 
+func TestBalancer_DoesNotMultiplyAnOverload(t *testing.T) {
+	const writes = 300
+	for name, most := range map[string]int{"haproxy": writes + 5*100, "nginx": writes + 20} {
+		t.Run(name, func(t *testing.T) {
+			t.Parallel()
+			f := startFakeNodes(t, name)
+			var all sync.WaitGroup
+			var succeeded atomic.Int64
+			for range writes {
+				all.Go(func() {
+					if response, err := send(t, f.balancer, "PATCH", "/api/sessions/current/?late", "{}", "Idempotency-Key", "k"); err == nil {
+						if response.Body.Close(); response.StatusCode == http.StatusOK {
+							succeeded.Add(1)
+						}
+					}
+				})
+			}
+			all.Wait()
+			f.mu.Lock()
+			defer f.mu.Unlock()
+			if succeeded.Load() < writes-100 || len(f.seen) > most {
+				t.Errorf("%d of %d slow writes succeeded, and the nodes received %d requests", succeeded.Load(), writes, len(f.seen))
+			}
+		})
+	}
+}
+
 // abandon sends a request that freezes, and closes its connection. It returns the node, once the balancer has left it.
 func (f *fakeNodes) abandon(t *testing.T, method, path string) (node string) {
 	t.Helper()
