@@ -7,7 +7,7 @@ from unittest import mock
 from django.test import SimpleTestCase, override_settings
 
 from django_holdfast.client import UnavailableError
-from django_holdfast.client.node import Answer, Node
+from django_holdfast.client.node import Answer, Node, Patience
 from django_holdfast.tokensource import TokenSource
 
 TOKEN = "hfs_019b7964-ae40-7000-8000-000000000001.secret"
@@ -20,12 +20,12 @@ class SilentNodes:
         self.now = 1000.0
         self.waits: List[float] = []
 
-    def exchange(self, _: Any, patience: float) -> Answer:
+    def exchange(self, _: Any, patience: Patience) -> Answer:
         if not self.waits:
             self.waits.append(0)
             return Answer(200, {"Holdfast-Index": "a.1"}, json.dumps({"token": "first", "expires_in": 300}).encode())
-        self.waits.append(patience)
-        self.now += patience
+        self.waits.append(patience.step())
+        self.now += patience.step()
         raise TimeoutError
 
 
