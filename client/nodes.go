@@ -49,8 +49,8 @@ type nodes struct {
 
 // pace is what the process knows about the speed of one kind of request.
 type pace struct {
-	quick time.Time // when the last quick success ended
-	scout *request  // the first call that has been overdue since then
+	quick   time.Time // when the last quick success ended
+	scouted bool      // an attempt has been overdue since then
 }
 
 type node struct {
@@ -138,7 +138,7 @@ func (n *nodes) timed(node *node, k kind, began time.Time, succeeded bool) {
 	}
 	if now.Sub(began) < slowAnswer {
 		if succeeded {
-			pace.quick, pace.scout = now, nil
+			pace.quick, pace.scouted = now, false
 		}
 		return
 	}
@@ -150,8 +150,8 @@ func (n *nodes) timed(node *node, k kind, began time.Time, succeeded bool) {
 
 // shouldLeave reports whether a waiting attempt should be abandoned for another node. An abandoned write may still be
 // executed, so abandoning every overdue attempt would multiply the load of a busy cluster. An overdue attempt leaves only if
-// its node is silent, or if a later request of its kind was quick. Without such evidence, only one call leaves, as a scout.
-func (n *nodes) shouldLeave(node *node, r *request, began time.Time, ready func(*node) bool) bool {
+// its node is silent, or if a later request of its kind was quick. Without such evidence, only the first leaves, as a scout.
+func (n *nodes) shouldLeave(node *node, k kind, began time.Time, ready func(*node) bool) bool {
 	n.mu.Lock()
 	defer n.mu.Unlock()
 	if node.probed.IsZero() && time.Since(node.heard) >= probeTime {
@@ -162,11 +162,12 @@ func (n *nodes) shouldLeave(node *node, r *request, began time.Time, ready func(
 		return false
 	}
 	node.left = time.Now() // new calls try another node, and so provide evidence
-	pace := &n.paces[r.kind()]
+	pace := &n.paces[k]
 	silent := !node.probed.IsZero() && time.Since(node.probed) >= probeTime
 	overtaken := pace.quick.Sub(began) >= 2*slowAnswer
-	pace.scout = cmp.Or(pace.scout, r)
-	return silent || overtaken || pace.scout == r
+	scout := !pace.scouted
+	pace.scouted = true
+	return silent || overtaken || scout
 }
 
 // takeTurn reports whether a save may be retried now, after its node seemed busy. Retries take turns, so that they neither

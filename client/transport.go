@@ -106,7 +106,7 @@ func (t *transport) call(caller context.Context, r *request) (*answer, error) {
 		node, began := t.nodes.next(), time.Now()
 		var shouldLeave func() bool
 		if quick && attempt <= hastyAttempts && t.nodes.haveSpare() {
-			shouldLeave = func() bool { return t.nodes.shouldLeave(node, r, began, t.ready) }
+			shouldLeave = func() bool { return t.nodes.shouldLeave(node, kind, began, t.ready) }
 		}
 		a, err := t.attempt(ctx, node, r, timeout, shouldLeave)
 		if quick {

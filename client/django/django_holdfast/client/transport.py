@@ -11,7 +11,7 @@ import threading
 import time
 from functools import partial
 from itertools import chain, repeat
-from typing import Dict, Optional
+from typing import Dict, Optional, Set
 
 from .errors import PASSING, UnavailableError, refusal
 from .node import OVERDUE_TIME, Answer, Node, Patience, parse_address
@@ -81,7 +81,7 @@ class Transport:
         self._earned = 0  # the retries that successful saves have earned since a save was last overdue
         self._turn = -math.inf  # when a retry last took a turn
         self._quick: Dict[str, float] = {}  # when the last quick success of each kind ended
-        self._scouts: Dict[str, Request] = {}  # the first call of each kind that has been overdue since then
+        self._scouted: Set[str] = set()  # the kinds of which an attempt has been overdue since then
 
     def call(self, request) -> Answer:
         """Returns the response of a node, which may be a rejection. Raises an UnavailableError if no node can answer in
@@ -158,7 +158,7 @@ class Transport:
 
         An abandoned write may still be executed, so abandoning every overdue attempt would multiply the load of a busy
         cluster. An overdue attempt leaves only if its node is silent, or if a later request of its kind was quick.
-        Without such evidence, only one call leaves, as a scout.
+        Without such evidence, only the first leaves, as a scout.
         """
         now = time.monotonic()
         if node.probed <= node.heard <= now - PROBE_TIME:
@@ -169,8 +169,9 @@ class Transport:
         node.left = now  # new calls try another node, and so provide evidence
         silent = node.heard < node.probed <= now - PROBE_TIME
         overtaken = self._quick.get(request.kind, -math.inf) - began >= 2 * SLOW_ANSWER
-        scout = self._scouts.setdefault(request.kind, request)
-        return silent or overtaken or scout is request
+        scout = request.kind not in self._scouted
+        self._scouted.add(request.kind)
+        return silent or overtaken or scout
 
     def record(self, node: Node, request: Request, began: float, answer: Optional[Answer]) -> None:
         """Records the response, if any, and the duration of an attempt. Slow attempts that overlap count as one."""
@@ -193,7 +194,7 @@ class Transport:
             node.slow = now
         elif succeeded:
             self._quick[request.kind] = now
-            self._scouts.pop(request.kind, None)
+            self._scouted.discard(request.kind)
 
     def next(self) -> Node:
         """Returns the first working node, or if all have failed, the one whose last failure is the longest ago."""

@@ -70,8 +70,8 @@ export class Nodes {
   readonly #probed = new Map<string, number>();
   /** When the last quick success of each kind ended. */
   readonly #quick = { read: -Infinity, save: -Infinity, other: -Infinity };
-  /** The first call of each kind that has been overdue since then. */
-  readonly #scouts = new Map<Kind, object>();
+  /** Whether an attempt of each kind has been overdue since then. */
+  readonly #scouted = { read: false, save: false, other: false };
   /** The retries that successful saves have earned since a save was last overdue. */
   #earned = 0;
   /** When a retry last took a turn. */
@@ -107,7 +107,7 @@ export class Nodes {
     if (now - began < slowAnswer) {
       if (succeeded) {
         this.#quick[kind] = now;
-        this.#scouts.delete(kind);
+        this.#scouted[kind] = false;
       }
       return;
     }
@@ -121,9 +121,9 @@ export class Nodes {
   /**
    * Reports whether a waiting attempt should be abandoned for another node. An abandoned write may still be executed, so
    * abandoning every overdue attempt would multiply the load of a busy cluster. An overdue attempt leaves only if its
-   * node is silent, or if a later request of its kind was quick. Without such evidence, only one call leaves, as a scout.
+   * node is silent, or if a later request of its kind was quick. Without such evidence, only the first leaves, as a scout.
    */
-  shouldLeave(node: string, kind: Kind, waited: number, call: object): boolean {
+  shouldLeave(node: string, kind: Kind, waited: number): boolean {
     const now = performance.now();
     if (!this.#probed.has(node) && now - (this.#heard.get(node) ?? -Infinity) >= probeTime) {
       this.#probed.set(node, now);
@@ -135,9 +135,9 @@ export class Nodes {
     this.#left.set(node, now); // new calls try another node, and so provide evidence
     const silent = now - (this.#probed.get(node) ?? now) >= probeTime;
     const overtaken = this.#quick[kind] - (now - waited) >= 2 * slowAnswer;
-    const scout = this.#scouts.get(kind) ?? call;
-    this.#scouts.set(kind, scout);
-    return silent || overtaken || scout === call;
+    const scout = !this.#scouted[kind];
+    this.#scouted[kind] = true;
+    return silent || overtaken || scout;
   }
 
   /**

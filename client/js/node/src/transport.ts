@@ -97,7 +97,7 @@ export class Transport {
       const began = performance.now();
       const hasty = quick && attempt <= hastyAttempts && this.nodes.haveSpare;
       const ms = Math.min(attemptTimeout, Math.max(1, deadline - began));
-      const patience = { ms, shouldLeave: hasty ? (waited: number) => this.nodes.shouldLeave(node, kind, waited, request) : undefined };
+      const patience = { ms, shouldLeave: hasty ? (waited: number) => this.nodes.shouldLeave(node, kind, waited) : undefined };
       // A lone call doesn't wait for others. A retry goes alone, in case its batch was the problem.
       const batches = attempt === 1 && this.#calls > 1 ? this.#batches : undefined;
       const result = await (batches?.attempt(node, request, patience, kind) ?? this.#attempt(node, request, patience));
