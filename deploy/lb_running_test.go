@@ -51,7 +51,8 @@ func send(t *testing.T, addr, method, path, body string, header ...string) (*htt
 
 // fakeNodes are three nodes that record the requests that they receive. The path selects the answer: the first request to
 // /fail/ loses its connection, the first one to /busy/ gets 503, and a request to /events/ gets an event and no end.
-// The first request with ?frozen gets no response, and each one with ?late waits for three seconds.
+// The first request with ?frozen gets no response, and each one with ?late waits for three seconds. Each one with ?broken loses
+// its connection.
 type fakeNodes struct {
 	balancer  string // its address
 	mu        sync.Mutex
@@ -91,7 +92,7 @@ func (f *fakeNodes) serve(w http.ResponseWriter, r *http.Request) {
 	first := len(f.seen) == 1
 	f.mu.Unlock()
 	switch {
-	case first && r.URL.Path == "/fail/":
+	case first && r.URL.Path == "/fail/", r.URL.Query().Has("broken"):
 		panic(http.ErrAbortHandler)
 	case first && r.URL.Path == "/busy/":
 		w.WriteHeader(http.StatusServiceUnavailable)
@@ -264,6 +265,27 @@ func TestBalancer_DoesNotMultiplyAnOverload(t *testing.T) {
 				t.Errorf("%d of %d slow writes succeeded, and the nodes received %d requests", succeeded.Load(), writes, len(f.seen))
 			}
 		})
+	}
+}
+
+// A third attempt after two timeouts of 20 s could carry a token whose grace period is over.
+func TestHAProxy_RetriesSlowRequestsOnlyOnce(t *testing.T) {
+	t.Parallel()
+	f := startFakeNodes(t, "haproxy")
+	for _, test := range []struct {
+		method, path string
+		header       []string
+		attempts     int
+	}{
+		{"POST", "/api/sessions/invalidate-all/?broken", []string{"Idempotency-Key", "k"}, 2},
+		{"GET", "/api/sessions/current/events/?broken", nil, 2},
+		{"DELETE", "/api/sessions/current/?broken", nil, 2},
+		{"GET", "/api/sessions/current/?broken", nil, 6},
+		{"POST", "/api/sessions/invalidate-all/?broken", nil, 1},
+	} {
+		if _, seen := f.exchange(t, test.method, test.path, "", test.header...); len(seen) != test.attempts {
+			t.Errorf("%s %s: %d attempts, want %d", test.method, test.path, len(seen), test.attempts)
+		}
 	}
 }
 
