@@ -328,20 +328,20 @@ soak: build ## Measure: keep three nodes under a steady load for FOR (default 1m
 
 # The targets below inject faults into real nodes. If they run as root, each node has its own network and disk; see
 # docs/proof.md.
-CHAOS := $(GO) run ./scripts/chaos -bin bin/holdfast -hooks-bin bin/holdfast-chaos -older-bin bin/holdfast-older $(RECORDING)
+CHAOS := $(WITH_NODE) $(GO) run ./scripts/chaos -bin bin/holdfast -hooks-bin bin/holdfast-chaos -older-bin bin/holdfast-older $(RECORDING)
 FAULTS ?= all
 NODES ?= 3
 
 .PHONY: chaos-bins bin/relay
 bin/relay:
 	cd client && $(GO) build -o $(ROOT)/bin/relay ./internal/relay
-chaos-bins: build bin/relay
+chaos-bins: build build-js bin/relay
 	$(GO) build -tags chaos -o bin/holdfast-chaos ./cmd/holdfast
 	GO='$(GO)' scripts/build-released bin/holdfast-older
 	@scripts/ci-packages nftables strace haproxy nginx
 
 .PHONY: chaos
-chaos: chaos-bins ## Find faults: inject FAULTS=kill-leader,cut-leader (or all) into real nodes for FOR=1m, each at least once, and check all answers; NODES=3,5
+chaos: chaos-bins ## Find faults: inject FAULTS=kill-leader,cut-leader (or degrees, or all) into real nodes for FOR=1m, each at least once, and check all answers; NODES=3,5
 	$(CHAOS) -faults $(FAULTS) -nodes $(NODES) -for $(FOR) $(ARGS)
 
 .PHONY: crashpoints
@@ -353,6 +353,6 @@ chaos-all: chaos-bins ## Find faults: inject all faults on three and on five nod
 	$(CHAOS) -nodes 3,5 -for $(FOR) $(ARGS)
 
 .PHONY: chaos-short
-chaos-short: build bin/relay ## Find faults: a short run for every commit: a few faults on three and on five nodes, in 2 to 3 minutes
-	@scripts/ci-packages nftables haproxy nginx
-	$(GO) run ./scripts/chaos -bin bin/holdfast -short $(ARGS)
+chaos-short: build build-js bin/relay ## Find faults: a short run for every commit: a few faults on three and on five nodes, in 2 to 3 minutes
+	@scripts/ci-packages nftables strace haproxy nginx
+	$(WITH_NODE) $(GO) run ./scripts/chaos -bin bin/holdfast -short $(ARGS)

@@ -4,6 +4,7 @@
 //	world/    the nodes, with networks and disks of their own
 //	fault/    the faults
 //	traffic/  the clients
+//	relays/   programs through which they use the JavaScript and Python libraries
 //	history/  the recorded requests and answers
 //	check/    decides whether the cluster kept its promises
 //
@@ -32,17 +33,17 @@ func main() { os.Exit(harness.Main("chaos", parseFlags, run)) }
 
 // config holds the values of the flags.
 type config struct {
-	bin, hooksBin, olderBin string
-	relayBin, samples       string
-	commit                  string
-	faults                  []fault.Row
-	sizes                   []int
-	lasts, longest, trip    time.Duration
-	rate                    float64
-	seed                    uint64
-	dir, record, failed     string
-	short                   bool
-	loopback                bool // the nodes have no networks and disks of their own
+	bin, hooksBin, olderBin    string
+	relayBin, samples, clients string
+	commit                     string
+	faults                     []fault.Row
+	sizes                      []int
+	lasts, longest, trip       time.Duration
+	rate                       float64
+	seed                       uint64
+	dir, record, failed        string
+	short                      bool
+	loopback                   bool // the nodes have no networks and disks of their own
 }
 
 // The settings of the flag -short: one fault of each kind, on three and on five nodes.
@@ -62,8 +63,9 @@ func parseFlags(args []string) (config, error) {
 	f.StringVar(&c.olderBin, "older-bin", "", "holdfast binary of the previous release, for clusters with both releases")
 	f.StringVar(&c.relayBin, "relay-bin", "bin/relay", "binary of client/internal/relay, through which visitors use the Go client")
 	f.StringVar(&c.samples, "samples", "deploy/lb", "directory with the load balancers' files")
+	f.StringVar(&c.clients, "clients", "client", "directory with the client libraries for JavaScript (built) and Python")
 	f.StringVar(&c.commit, "commit", "", "commit of the binary, for -record")
-	names := f.String("faults", "all", "names of faults, separated by commas")
+	names := f.String("faults", "all", `names of faults, separated by commas, or "degrees" for slow nodes and bursts`)
 	sizes := f.String("nodes", "3", "cluster sizes, separated by commas; each size has a run of its own")
 	f.DurationVar(&c.lasts, "for", time.Minute, "how long each run injects faults; each fault happens at least once")
 	f.Float64Var(&c.rate, "rate", 6000, "requests a second from all clients together")
@@ -124,27 +126,41 @@ func run(ctx context.Context, c config) error {
 		fmt.Fprintln(os.Stderr, "chaos: remove files of an earlier run:", err)
 	}
 	fmt.Printf("the random choices have -seed %d\n", c.seed)
-	// Make one run for each cluster size and each binary that the chosen faults need.
-	byBinary := make(map[world.Means][]fault.Row)
-	for _, row := range c.faults {
-		byBinary[row.Binary()] = append(byBinary[row.Binary()], row)
-	}
 	plans, err := c.unfinishedPlans()
 	if err != nil {
 		return err
+	}
+	plans = append(plans, c.plans()...)
+	var faults []error
+	for _, this := range plans {
+		if err := c.runAndReport(ctx, this); !errors.Is(err, errCannotHappen) || len(plans) <= len(c.sizes) {
+			faults = append(faults, err)
+		}
+	}
+	return errors.Join(faults...)
+}
+
+// plans returns one run for each cluster size and each binary that the chosen faults need. The faults between healthy and dead get a run of
+// their own, with three nodes: promise 7 is about those.
+func (c config) plans() (plans []plan) {
+	var degrees []fault.Row
+	byBinary := make(map[world.Means][]fault.Row)
+	for _, row := range c.faults {
+		if row.Degree != 0 {
+			degrees = append(degrees, row)
+		} else {
+			byBinary[row.Binary()] = append(byBinary[row.Binary()], row)
+		}
 	}
 	for _, size := range c.sizes {
 		for _, binary := range slices.Sorted(maps.Keys(byBinary)) {
 			plans = append(plans, plan{rows: byBinary[binary], size: size, lasts: c.lasts, seed: c.seed})
 		}
 	}
-	var faults []error
-	for _, this := range plans {
-		if err := c.runAndReport(ctx, this); !errors.Is(err, errCannotHappen) || len(byBinary) == 1 {
-			faults = append(faults, err)
-		}
+	if len(degrees) > 0 {
+		plans = append(plans, plan{rows: degrees, size: 3, lasts: c.lasts, seed: c.seed})
 	}
-	return errors.Join(faults...)
+	return plans
 }
 
 // runAndReport makes a run and prints its results, and records them on request. An interrupted run stays unfinished in the record.

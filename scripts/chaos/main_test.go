@@ -2,6 +2,7 @@ package main
 
 import (
 	"errors"
+	"fmt"
 	"path/filepath"
 	"slices"
 	"testing"
@@ -19,6 +20,17 @@ func TestFlagsNameWhatIsWrong(t *testing.T) {
 	c, err := parseFlags([]string{"-short", "-for", "1h"})
 	if err != nil || len(c.sizes) != 2 || len(c.faults) != 8 || c.lasts > time.Minute {
 		t.Errorf("a short run is %+v, %v", c, err)
+	}
+}
+
+func TestPlans_DegreesRunOnceOnThreeNodes(t *testing.T) {
+	plans := must.Get(parseFlags([]string{"-faults", "kill-leader,cpu-2-leader", "-nodes", "3,5"}))(t).plans()
+	var runs []string
+	for _, p := range plans {
+		runs = append(runs, fmt.Sprint(p.recorded().Faults, "/", p.size))
+	}
+	if want := []string{"kill-leader/3", "kill-leader/5", "cpu-2-leader/3"}; !slices.Equal(runs, want) {
+		t.Errorf("the runs are %v, want %v", runs, want)
 	}
 }
 

@@ -47,19 +47,20 @@ func (r *outcome) print(out io.Writer) {
 		faults[o.Row] = append(faults[o.Row], o)
 	}
 	table := tabwriter.NewWriter(out, 0, 0, 2, ' ', 0)
-	fmt.Fprintln(table, "FAULT\tTIMES\tWRITES PAUSED\tLONGEST\tWRITES TOOK (99 %)\tHEALTHY AFTER\tREQUESTS\tFAILED ELSEWHERE\tFOR EXAMPLE")
+	fmt.Fprintln(table, "FAULT\tTIMES\tWRITES PAUSED\tLONGEST\tWRITES TOOK (99 %)\tSLOWEST VISIT\tHEALTHY AFTER\tREQUESTS\tFAILED ELSEWHERE\tFOR EXAMPLE")
 	for _, name := range slices.Sorted(maps.Keys(faults)) {
-		var pauses, took, healed []time.Duration
+		var pauses, took, slowest, healed []time.Duration
 		var sum fault.Measured
 		for _, o := range faults[name] {
 			pauses, took, healed = append(pauses, o.WritePause), append(took, o.Latency), append(healed, o.Healthy-o.Undone)
+			slowest = append(slowest, o.Slowest)
 			sum.Requests += o.Requests
 			if o.Failed > 0 {
 				sum.Failed, sum.Example = sum.Failed+o.Failed, o.Example
 			}
 		}
-		fmt.Fprintf(table, "%s\t%d\t%s\t%s\t%s\t%s\t%d\t%d\t%s\n", name, len(pauses), seconds(pauses, 50), seconds(pauses, 100),
-			seconds(took, 100), seconds(healed, 100), sum.Requests, sum.Failed, sum.Example)
+		fmt.Fprintf(table, "%s\t%d\t%s\t%s\t%s\t%s\t%s\t%d\t%d\t%s\n", name, len(pauses), seconds(pauses, 50), seconds(pauses, 100),
+			seconds(took, 100), seconds(slowest, 100), seconds(healed, 100), sum.Requests, sum.Failed, sum.Example)
 	}
 	table.Flush()
 	fmt.Fprintln(out)

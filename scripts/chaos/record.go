@@ -104,6 +104,14 @@ func (r *outcome) addTo(all *results.Chaos) {
 		row := all.Rows[key]
 		row.Requests, row.Failed, row.Pauses = row.Requests+o.Requests, row.Failed+o.Failed, append(row.Pauses, int(o.WritePause.Milliseconds()))
 		slices.Sort(row.Pauses)
+		row.NewLeaders += o.NewLeaders
+		row.Slowest = max(row.Slowest, int(o.Slowest.Milliseconds()))
+		for _, b := range o.Bursts {
+			if row.Writes == nil {
+				row.Writes = make(map[string][]int)
+			}
+			row.Writes[b.Way] = append(row.Writes[b.Way], int(b.PerSecond))
+		}
 		all.Rows[key] = row
 	}
 }

@@ -42,14 +42,20 @@ const (
 	control       = 3 * time.Second // duration of the traffic before the first fault
 	settling      = 2 * time.Minute // maximum duration of the reads after all clients have stopped
 	touchInterval = time.Second
-	visitors      = 200 // for each way to the cluster
+	visitors      = 600 // on all ways to the cluster together
 	diskBytes     = 256 << 20
 )
 
-// flags are the flags of all nodes. With them, nodes compact the log often and accept short idle timeouts, so that even a
-// short run tests snapshots and expiry.
+// degreesRate limits the requests a second in a run with slow nodes and bursts. That run measures speed, so the machine needs spare CPU
+// time, and narrow links need room for the bursts.
+const degreesRate = 150
+
+// smallLog makes nodes compact the log often, so that even a short run tests snapshots. A single burst would exceed it.
+var smallLog = []string{"--snapshot-bytes", "262144", "--trailing-bytes", "65536"}
+
+// flags are the flags of all nodes. With them, nodes accept short idle timeouts, so that even a short run tests expiry.
 var flags = []string{
-	"--snapshot-bytes", "262144", "--trailing-bytes", "65536", "--touch-interval", touchInterval.String(), "--sweep-interval", "250ms",
+	"--touch-interval", touchInterval.String(), "--sweep-interval", "250ms",
 	"--bad-token-rate", "0", "--drain-wait", "200ms", "--disk-timeout", "5s",
 	"--log-level", "debug", "--disk-low-bytes", fmt.Sprint(32 << 20), "--disk-reserve-bytes", fmt.Sprint(4 << 20),
 }
@@ -59,6 +65,7 @@ var flags = []string{
 func (c config) run(ctx context.Context, this plan) (r *outcome, err error) {
 	home := world.Config{
 		Bin: c.bin, HooksBin: c.hooksBin, OlderBin: c.olderBin, Size: this.size, Namespaces: !c.loopback, DiskBytes: diskBytes, Args: flags, Trip: c.trip,
+		RelayBin: c.relayBin, Clients: c.clients, Relays: "scripts/chaos/relays", Samples: c.samples,
 	}
 	this.rows = slices.DeleteFunc(slices.Clone(this.rows), func(row fault.Row) bool {
 		lacks := row.Needs &^ home.Means()
@@ -71,8 +78,13 @@ func (c config) run(ctx context.Context, this plan) (r *outcome, err error) {
 		return nil, errCannotHappen
 	}
 	home.Start = this.rows[0].Binary()
+	if this.rows[0].Degree != 0 {
+		c.rate = min(c.rate, degreesRate)
+	} else {
+		home.Args = slices.Concat(home.Args, smallLog)
+	}
 	if c.usesWebhook() {
-		home.Args = append(slices.Clone(flags), "--webhook-allow", world.WebhookAllow)
+		home.Args = append(slices.Clone(home.Args), "--webhook-allow", world.WebhookAllow)
 	}
 	if home.Dir, err = os.MkdirTemp(c.dir, fmt.Sprintf("%s%d-", prefix, os.Getpid())); err != nil {
 		return nil, err
@@ -113,8 +125,12 @@ func (c config) play(ctx context.Context, this plan, w *world.World, to *history
 	}
 	var ways []traffic.Way
 	if this.rows[0].Binary() != world.Release { // the previous release may promise visitors less
+		libraries := w.Libraries()
+		if c.short && this.rows[0].Degree == 0 {
+			libraries = libraries[:1] // that run leaves no CPU time for the others on a busy machine
+		}
 		var err error
-		if ways, err = w.OpenWays(ctx, c.relayBin, c.samples); err != nil {
+		if ways, err = w.OpenWays(ctx, libraries); err != nil {
 			return err
 		}
 	}
@@ -123,7 +139,7 @@ func (c config) play(ctx context.Context, this plan, w *world.World, to *history
 	var running sync.WaitGroup
 	running.Go(func() { c.runClients(using, clients, this) })
 	for _, way := range ways {
-		running.Go(func() { clients.Visit(using, way, visitors, touchInterval) })
+		running.Go(func() { clients.Visit(using, way, visitors/len(ways), touchInterval) })
 	}
 	if w.HasNewestFeatures() {
 		running.Go(func() { w.ReplaceKeys(using) })
@@ -179,7 +195,7 @@ func (c config) injectFaults(ctx context.Context, this plan, w *world.World, to 
 			return err
 		}
 		r.Faults = append(r.Faults, o)
-		fmt.Printf("%7.1fs  %-16s for %5.2fs, healthy after %5.2fs  %s\n",
+		fmt.Printf("%7.1fs  %-18s for %5.2fs, healthy after %5.2fs  %s\n",
 			o.From.Seconds(), o.Row, (o.Undone - o.From).Seconds(), (o.Healthy - o.Undone).Seconds(), o.Proof)
 	}
 	return harness.Pause(ctx, time.Second)

@@ -86,7 +86,7 @@ func AwaitUse(ctx context.Context, addr string, ids ...string) error {
 // NginxMain returns a main configuration that includes the given file inside the http block, as Debian's nginx.conf does with
 // the files in conf.d. nginx then runs as a single process, without a master.
 func NginxMain(dir, file string) string {
-	return strings.ReplaceAll("daemon off; master_process off; user daemon daemon; pid DIR/pid; error_log stderr; events { worker_connections 1024; }\n"+
+	return strings.ReplaceAll("daemon off; master_process off; user daemon daemon; pid DIR/pid; error_log stderr; events { worker_connections 4096; }\n"+
 		"http { client_body_temp_path DIR/b; proxy_temp_path DIR/p;\n"+
 		"fastcgi_temp_path DIR/f; uwsgi_temp_path DIR/u; scgi_temp_path DIR/s; include "+file+"; }\n", "DIR", dir)
 }

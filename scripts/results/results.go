@@ -129,9 +129,13 @@ type ChaosRun struct {
 
 // Fault holds the effects of one fault on clusters of one size.
 type Fault struct {
-	Requests int   `json:"requests"`
-	Failed   int   `json:"failed_elsewhere"` // requests through nodes that the fault did not hit
-	Pauses   []int `json:"pauses_ms"`        // the longest time without acknowledged writes in each occurrence, sorted
+	Requests   int   `json:"requests"`
+	Failed     int   `json:"failed_elsewhere"` // requests through nodes that the fault did not hit
+	Pauses     []int `json:"pauses_ms"`        // the longest time without acknowledged writes in each occurrence, sorted
+	NewLeaders int   `json:"new_leaders,omitempty"`
+	Slowest    int   `json:"slowest_call_ms,omitempty"` // of a client library
+	// Writes holds the successful writes per second after each burst, by client.
+	Writes map[string][]int `json:"writes_after_bursts,omitempty"`
 }
 
 // Simulation holds the sums over the runs of `make simulate`.

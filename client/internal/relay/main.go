@@ -1,5 +1,5 @@
-// Command relay lets the chaos tests, which can't import this module, use the Go client. It serves the four routes that their
-// visitors need, and makes one call of the client for each request.
+// Command relay lets the chaos tests, which can't import this module, use the Go client. It serves the routes that their
+// clients need, and makes one call of the client for each request.
 //
 //	HOLDFAST_ADDR=… HOLDFAST_KEY=… relay ADDRESS
 package main
@@ -8,11 +8,13 @@ import (
 	"context"
 	"encoding/json"
 	"errors"
+	"io"
 	"log"
 	"math/rand/v2"
 	"net/http"
 	"net/http/httptrace"
 	"os"
+	"path"
 	"strings"
 	"time"
 
@@ -43,8 +45,17 @@ func main() {
 
 func call(ctx context.Context, hf *holdfast.Client, r *http.Request) (any, error) {
 	session := hf.Session(strings.TrimPrefix(r.Header.Get("Authorization"), "Session "))
-	if r.Method == http.MethodGet {
+	switch r.Method {
+	case http.MethodGet:
 		return session.Get(ctx)
+	case http.MethodDelete:
+		return nil, session.Revoke(ctx)
+	case http.MethodPut:
+		value, err := io.ReadAll(r.Body)
+		if err == nil {
+			_, err = hf.Items("load").Set(ctx, path.Base(r.URL.Path), value, time.Minute)
+		}
+		return nil, err
 	}
 	var body map[string]any
 	if err := json.NewDecoder(r.Body).Decode(&body); err != nil {

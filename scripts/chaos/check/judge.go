@@ -29,6 +29,10 @@ var promises = [...]string{
 	"every created and revoked event arrives at a webhook, and those of one user in order",
 	"an honest visitor gets 401 only after a timeout, counted from her last successful use",
 	"one sick node fails no visitor's call, and causes no lasting delay in a client library",
+	"a slow node fails no call of a client library, and a very slow one delays none after ten seconds",
+	"an overload ends with its cause through every client library, and logouts get through",
+	"the leader stays if all nodes are equally slow, overloaded, or far apart",
+	"a frozen follower delays a client library's call by only about a second",
 }
 
 // exercised lists the invariants that every run must test. The others need a logout everywhere, expiries, events, state
@@ -74,6 +78,7 @@ func Judge(h *history.History, d Demands) Judgement {
 	r.verified(&t[16])
 	t[17] = r.webhook()
 	t[18], t[19] = r.stayedLoggedIn(), r.unhurt()
+	t[20], t[21], t[22], t[23] = r.recovered(), r.overloadsEnded(), r.leaderStayed(), r.leftFrozenNodes()
 	t[14] = r.levels()
 	r.judgeItems(&t)
 	r.lateSessions(&t[8])

@@ -23,7 +23,7 @@ func (r Result) String() string { return [...]string{"not exercised", "held", "b
 
 // Verdict is the result for one invariant, with an example if it was violated.
 type Verdict struct {
-	Invariant string // "I1" to "I20"
+	Invariant string // "I1" to "I24"
 	Promise   string // a description of the invariant
 	Result    Result
 	Judged    int // number of answers that were checked for this invariant
@@ -55,7 +55,7 @@ type Demands struct {
 
 // Judgement is the result for all invariants.
 type Judgement struct {
-	Verdicts     []Verdict // I1 to I20
+	Verdicts     []Verdict // I1 to I24
 	Shortcomings []string  // the reasons why the run proves too little
 }
 

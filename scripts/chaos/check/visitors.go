@@ -43,6 +43,15 @@ func (r *run) mayBeUnsent(v *history.Visit) bool {
 	if v.Kind == history.Create {
 		return false // a login is in the log before it returns
 	}
+	if v.Node == history.UnknownNode {
+		on := *v
+		for on.Node = 0; int(on.Node) < len(r.Nodes); on.Node++ {
+			if r.mayBeUnsent(&on) {
+				return true
+			}
+		}
+		return false
+	}
 	// The first successful write that began after the activity was due shows when the node could send it.
 	sent := time.Duration(math.MaxInt64)
 	for i := sort.Search(len(r.Ops), func(i int) bool { return r.Ops[i].Call > v.Return+collecting }); i < len(r.Ops); i++ {
@@ -58,23 +67,18 @@ func (r *run) mayBeUnsent(v *history.Visit) bool {
 
 // unhurt checks I20: one sick node causes no failed call, and no lasting delay in a client library.
 func (r *run) unhurt() (t tally) {
-	// A saturated machine delays calls without any fault, so the limit rises with their usual duration.
-	delayed := max(300*time.Millisecond, 3*r.usualCall())
+	delayed := r.delayedCall()
 	for _, f := range r.Faults {
-		if !f.OneSick {
+		if !f.OneSick || f.Degree.IsSlow() { // I21 covers slow nodes
 			continue
 		}
 		var late, slow int
-		for i := range r.Visits {
-			v := &r.Visits[i]
-			if !during(v, f) || slices.ContainsFunc(r.Faults, func(other history.Fault) bool { return !other.OneSick && during(v, other) }) {
-				continue
-			}
+		for _, v := range r.visitsDuring(f) {
 			t.judged++
-			if v.Outcome != history.OK && v.Outcome != history.Dead {
+			if v.Failed() {
 				t.broken(fmt.Sprintf("a call failed during %s\n  %v", f.Name, v))
 			}
-			if v.Way == history.Library && v.Call > f.From+leaving && v.Return < f.To {
+			if v.ByLibrary() && v.Call > f.From+leaving && v.Return < f.To {
 				late++
 				if v.Return-v.Call > delayed {
 					slow++
@@ -88,11 +92,26 @@ func (r *run) unhurt() (t tally) {
 	return t
 }
 
+// visitsDuring returns the visits that overlap a fault, except those that also overlap a fault of several nodes.
+func (r *run) visitsDuring(f history.Fault) (visits []*history.Visit) {
+	for i := range r.Visits {
+		v := &r.Visits[i]
+		if during(v, f) && !slices.ContainsFunc(r.Faults, func(other history.Fault) bool { return !other.OneSick && during(v, other) }) {
+			visits = append(visits, v)
+		}
+	}
+	return visits
+}
+
+// delayedCall returns the duration above which a call counts as delayed. A saturated machine delays calls without any fault, so
+// the limit rises with their usual duration.
+func (r *run) delayedCall() time.Duration { return max(300*time.Millisecond, 3*r.usualCall()) }
+
 // usualCall returns the median duration of a client library's calls in the two seconds before the first fault.
 func (r *run) usualCall() time.Duration {
 	var took []time.Duration
 	for _, v := range r.Visits {
-		if v.Way == history.Library && len(r.Faults) > 0 && v.Call >= r.Faults[0].From-2*time.Second && v.Return < r.Faults[0].From {
+		if v.ByLibrary() && len(r.Faults) > 0 && v.Call >= r.Faults[0].From-2*time.Second && v.Return < r.Faults[0].From {
 			took = append(took, v.Return-v.Call)
 		}
 	}

@@ -12,6 +12,7 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/holdfastdb/holdfast/scripts/chaos/history"
 	"github.com/holdfastdb/holdfast/scripts/chaos/world"
 )
 
@@ -23,6 +24,7 @@ type Row struct {
 	Contained bool // requests through nodes that the fault did not hit must not fail
 	OneSick   bool // see history.Fault
 	Orderly   bool // see history.Fault
+	Degree    history.Degree
 	inject    func(context.Context, *Injection) error
 }
 
@@ -34,7 +36,7 @@ const (
 
 // Rows returns all faults.
 func Rows() []Row {
-	return []Row{
+	return append([]Row{
 		{Name: "kill-leader", Does: "kill -9 of the leader", Contained: true, OneSick: true, inject: killLeader},
 		{Name: "pause-leader", Does: "the leader is paused for 0.1 to 30 s", Contained: true, OneSick: true, inject: pauseLeader},
 		{Name: "freeze-follower", Does: "a follower is paused for longer than a rotation's grace period", Contained: true, OneSick: true, inject: freezeFollower},
@@ -66,14 +68,18 @@ func Rows() []Row {
 
 		{Name: "overload", Does: "clients send several times more requests than the nodes can process", inject: overload},
 		{Name: "few-files", Does: "a node reaches its limit of open files", Needs: world.Hosts, Contained: true, inject: exhaustFiles},
-	}
+	}, degreeRows()...)
 }
 
-// Named returns the faults with the given names, separated by commas; "all" returns every fault.
+// Named returns the faults with the given names, separated by commas; "all" returns every fault, and "degrees" those between
+// healthy and dead.
 func Named(names string) ([]Row, error) {
 	all := Rows()
 	if names == "all" {
 		return all, nil
+	}
+	if names == "degrees" {
+		return degreeRows(), nil
 	}
 	var some []Row
 	for name := range strings.SplitSeq(names, ",") {

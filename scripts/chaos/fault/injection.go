@@ -35,6 +35,7 @@ type Injection struct {
 	isolated []Span
 	undo     []func() error // functions that undo the fault, called in reverse order
 	proofs   []string       // observed effects of the fault
+	bursts   []history.Burst
 }
 
 // Span is a period of time on one node.
@@ -55,6 +56,7 @@ type Occurrence struct {
 	From, Undone, Healthy time.Duration
 	Proof                 string
 	LeaderKilled          bool // the leader ended without a shutdown
+	Bursts                []history.Burst
 	Measured
 }
 
@@ -83,7 +85,11 @@ func (r Row) Inject(ctx context.Context, w *world.World, c Conditions, to *histo
 	slices.Sort(s.hit)
 	o.Nodes, o.Isolated, o.Proof = slices.Compact(s.hit), s.isolated, strings.Join(s.proofs, "; ")
 	o.LeaderKilled = slices.Contains(s.killed, s.leader)
-	note := history.Fault{Name: r.Name, From: o.From, To: to.Now(), Proof: o.Proof, Contained: r.Contained, OneSick: r.OneSick, Orderly: r.Orderly}
+	o.Bursts = s.bursts
+	note := history.Fault{
+		Name: r.Name, From: o.From, Undone: o.Undone, To: to.Now(), Proof: o.Proof,
+		Contained: r.Contained, OneSick: r.OneSick, Orderly: r.Orderly, Degree: r.Degree, Bursts: s.bursts,
+	}
 	for _, n := range o.Nodes {
 		note.Nodes = append(note.Nodes, uint8(n))
 	}
@@ -109,15 +115,17 @@ func (s *Injection) observe(ctx context.Context) (err error) {
 // awaitLog waits until a node has logged the text since the fault began.
 func (s *Injection) awaitLog(ctx context.Context, node int, text string) error {
 	return harness.Poll(ctx, time.Minute, func() error {
-		log, err := os.ReadFile(s.Nodes[node].LogFile())
-		if err != nil {
+		if found, err := s.hasLogged(node, text); found || err != nil {
 			return err
 		}
-		if !strings.Contains(string(log[s.logged[node]:]), text) {
-			return fmt.Errorf("%s has not logged %q", s.id(node), text)
-		}
-		return nil
+		return fmt.Errorf("%s has not logged %q", s.id(node), text)
 	})
+}
+
+// hasLogged reports whether a node has logged the text since the fault began.
+func (s *Injection) hasLogged(node int, text string) (bool, error) {
+	log, err := os.ReadFile(s.Nodes[node].LogFile())
+	return err == nil && strings.Contains(string(log[s.logged[node]:]), text), err
 }
 
 // addHit records the nodes whose clients may notice the fault.

@@ -19,6 +19,7 @@ type Measured struct {
 	Example    string        // one of the failed requests
 	Requests   int           // requests through all nodes
 	NewLeaders int           // number of new leaders
+	Slowest    time.Duration // the longest call of a client library that began during the fault
 }
 
 // Measure computes how each fault affected the clients, and stores the result in the field Measured of the occurrence.
@@ -58,6 +59,11 @@ func Measure(h *history.History, all []Occurrence) {
 			o.WritePause = max(o.WritePause, writes[k]-writes[k-1])
 		}
 		o.Latency = Percentile(took, 99)
+		for _, v := range h.Visits {
+			if v.ByLibrary() && v.Call >= o.From && v.Call < o.Undone {
+				o.Slowest = max(o.Slowest, v.Return-v.Call)
+			}
+		}
 		for _, l := range h.Leaderships {
 			if l.At > o.From && l.At <= o.Healthy {
 				o.NewLeaders++

@@ -7,6 +7,7 @@ package history
 
 import (
 	"cmp"
+	"fmt"
 	"slices"
 	"sync"
 	"time"
@@ -44,12 +45,13 @@ type State struct {
 	Index, Hash uint64
 }
 
-// Fault is an injected fault, which began at From and was undone at To. Proof describes the observed effect. If Proof is
-// empty, nothing shows that the fault took effect, and the run fails.
+// Fault is an injected fault, which began at From and was undone at Undone. The cluster was healthy again at To. Proof
+// describes the observed effect. If Proof is empty, nothing shows that the fault took effect, and the run fails.
 type Fault struct {
 	Name     string
 	Nodes    []uint8
 	From, To time.Duration
+	Undone   time.Duration
 	Proof    string
 	// Contained is set if requests through other nodes must not fail because of the fault.
 	Contained bool
@@ -57,6 +59,37 @@ type Fault struct {
 	OneSick bool
 	// Orderly is set if no node crashes, freezes, or is cut off, so that no activity may be lost.
 	Orderly bool
+	Degree  Degree
+	// Bursts holds the results of an overload, first through plain HTTP and then through each client library.
+	Bursts []Burst
+}
+
+// Degree classifies the faults between healthy and dead. It is 0 for all others.
+type Degree uint8
+
+// The degrees.
+const (
+	Slow     Degree = iota + 1 // one node is slow, but the cluster may put up with it
+	VerySlow                   // one node is so slow that calls must stop waiting for it after Recovery
+	Frozen                     // one follower doesn't run at all
+	Even                       // all nodes are equally slow, overloaded, or far apart
+)
+
+// IsSlow reports whether one node is slow or very slow.
+func (d Degree) IsSlow() bool { return d == Slow || d == VerySlow }
+
+// Recovery is how long a very slow node may delay calls.
+const Recovery = 10 * time.Second
+
+// Burst is what got through on one way to the cluster after a burst of writes.
+type Burst struct {
+	Way                string
+	Offered, PerSecond float64 // new and successful writes per second
+	FailedLogouts      int
+}
+
+func (b Burst) String() string {
+	return fmt.Sprintf("%s: %.0f writes/s, %d failed logouts", b.Way, b.PerSecond, b.FailedLogouts)
 }
 
 // Event is an event that a client received from the cluster's event stream. Several clients read the stream; Follower is the

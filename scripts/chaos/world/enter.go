@@ -18,7 +18,7 @@ import (
 const enteredVariable = "HOLDFAST_CHAOS_INSIDE"
 
 // programs lists the required commands. Debian has them in the packages iproute2, nftables, util-linux and e2fsprogs.
-var programs = []string{"unshare", "nsenter", "ip", "nft", "mount", "umount", "mkfs.ext4"}
+var programs = []string{"unshare", "nsenter", "ip", "tc", "nft", "mount", "umount", "mkfs.ext4"}
 
 // EnterNamespaces restarts this program in new network and mount namespaces, with exec. It returns nil in the restarted
 // program. If it returns an error, the namespaces are not available, and the nodes have to use loopback.

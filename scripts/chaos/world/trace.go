@@ -4,6 +4,7 @@ import (
 	"bufio"
 	"context"
 	"fmt"
+	"os"
 	"os/exec"
 	"path/filepath"
 	"strconv"
@@ -12,16 +13,19 @@ import (
 	"github.com/holdfastdb/holdfast/scripts/harness"
 )
 
-// Trace uses strace to make a node's fsync calls on one file fail or hang. The argument "effect" uses strace's notation, for
-// example "error=EIO:when=1" or "delay_enter=60000000". Trace returns when strace is attached. The function that it returns
-// detaches strace.
+// Trace uses strace to make a node's fsync calls on one file fail or hang, or on all if "file" is empty. The argument "effect" uses
+// strace's notation, for example "error=EIO:when=1" or "delay_enter=60000000". Trace returns when strace is attached. The function that it
+// returns detaches strace.
 func (w *World) Trace(ctx context.Context, node int, file, effect string) (end func() error, err error) {
 	strace, err := harness.Program("strace")
 	if err != nil {
 		return nil, err
 	}
-	cmd := exec.Command(strace, "-f", "-p", strconv.Itoa(w.Nodes[node].Child().PID()), "-P", file,
-		"-o", filepath.Join(w.cfg.Dir, "strace.log"), "-e", "trace=fdatasync,fsync", "-e", "inject=fdatasync,fsync:"+effect)
+	cmd := exec.Command(strace, "-f", "-p", strconv.Itoa(w.Nodes[node].Child().PID()),
+		"-o", w.traceFile(node), "-e", "trace=fdatasync,fsync", "-e", "inject=fdatasync,fsync:"+effect)
+	if file != "" {
+		cmd.Args = append(cmd.Args, "-P", file)
+	}
 	said, err := cmd.StderrPipe()
 	if err != nil {
 		return nil, err
@@ -40,6 +44,16 @@ func (w *World) Trace(ctx context.Context, node int, file, effect string) (end f
 	}
 	child.Kill()
 	return nil, fmt.Errorf("strace could not attach to %s", name(node))
+}
+
+func (w *World) traceFile(node int) string {
+	return filepath.Join(w.cfg.Dir, "strace-"+name(node)+".log")
+}
+
+// DelayedSyncs returns how many syncs the node's latest Trace has delayed.
+func (w *World) DelayedSyncs(node int) (int, error) {
+	log, err := os.ReadFile(w.traceFile(node))
+	return strings.Count(string(log), "(DELAYED)"), err
 }
 
 // LimitFiles sets the limit of open files of a running node and returns the previous limit.

@@ -17,7 +17,7 @@ func TestAwaitBalancer_WaitsForEachOfItsNodes(t *testing.T) {
 		w.Header().Set("Holdfast-Node", served[int(requests.Add(1)-1)%len(served)])
 	}))
 	defer balancer.Close()
-	w := World{Cluster: &harness.Cluster{}, haproxy: balancer.Listener.Addr().String()}
+	w := World{Cluster: &harness.Cluster{}, balancers: map[string]string{"haproxy": balancer.Listener.Addr().String()}}
 	for _, id := range []string{"n1", "n2", "n3", "n4", "n5"} {
 		w.Nodes = append(w.Nodes, &harness.Node{ID: id})
 	}

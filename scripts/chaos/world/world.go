@@ -19,11 +19,12 @@ type Means uint8
 
 // The capabilities.
 const (
-	Hosts   Means = 1 << iota // each node has its own network and disk
-	Tracer                    // strace, to delay system calls or make them fail
-	Hooks                     // a binary with crash points, built with the tag chaos
-	Release                   // a binary of the previous release
-	Regions                   // Config.Trip
+	Hosts     Means = 1 << iota // each node has its own network and disk
+	Tracer                      // strace, to delay system calls or make them fail
+	Hooks                       // a binary with crash points, built with the tag chaos
+	Release                     // a binary of the previous release
+	Regions                     // Config.Trip
+	Balancers                   // HAProxy and nginx
 )
 
 func (m Means) String() string {
@@ -36,6 +37,7 @@ func (m Means) String() string {
 		{Hooks, "a binary built with the tag chaos"},
 		{Release, "a binary of the previous release"},
 		{Regions, "nodes in two regions (-trip 80ms)"},
+		{Balancers, "haproxy and nginx"},
 	} {
 		if m&one.means != 0 {
 			return one.what
@@ -47,6 +49,10 @@ func (m Means) String() string {
 // Config describes the cluster and its environment.
 type Config struct {
 	Bin, HooksBin, OlderBin string // holdfast binaries; the last two are optional
+	RelayBin                string // the binary of client/internal/relay
+	Clients                 string // the directory with the client libraries
+	Relays                  string // the directory with the relays for JavaScript and Python
+	Samples                 string // the directory with the load balancers' files
 	Dir                     string // directory for all files of the nodes; the caller removes it
 	Size                    int    // number of nodes
 	Namespaces              bool   // the program runs in the namespaces that EnterNamespaces made
@@ -67,7 +73,7 @@ type World struct {
 	disks     []*disk   // none on loopback
 	bridges   []delayed // the bridges that Delay has inserted, the oldest first
 	closeTrip func() (int, error)
-	haproxy   string // its address, if it runs
+	balancers map[string]string // the addresses of those that run, by name
 
 	children    harness.Children
 	to          *history.Recorder
@@ -79,7 +85,7 @@ type World struct {
 // Open starts a cluster and returns when it has a leader. It records the cluster's leaders and state hashes with the
 // given recorder.
 func Open(ctx context.Context, cfg Config, to *history.Recorder) (*World, error) {
-	w := &World{cfg: cfg, to: to}
+	w := &World{cfg: cfg, to: to, balancers: make(map[string]string)}
 	sites, err := w.prepareSites()
 	if err != nil {
 		return nil, errors.Join(err, w.Close())
@@ -117,8 +123,11 @@ func Open(ctx context.Context, cfg Config, to *history.Recorder) (*World, error)
 
 // Means returns the capabilities of a world with this configuration.
 func (c Config) Means() (m Means) {
-	if _, err := harness.Program("strace"); err == nil {
+	if installed("strace") {
 		m |= Tracer
+	}
+	if installed("haproxy") && installed("nginx") {
+		m |= Balancers
 	}
 	if c.HooksBin != "" {
 		m |= Hooks
@@ -133,6 +142,11 @@ func (c Config) Means() (m Means) {
 		m |= Regions
 	}
 	return m
+}
+
+func installed(program string) bool {
+	_, err := harness.Program(program)
+	return err == nil
 }
 
 // prepareSites creates the addresses and data directories of all nodes, and selects the binary that runs there.

@@ -1,0 +1,113 @@
+package fault
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"strconv"
+	"sync"
+	"sync/atomic"
+	"time"
+
+	"github.com/holdfastdb/holdfast/scripts/chaos/history"
+	"github.com/holdfastdb/holdfast/scripts/chaos/traffic"
+	"github.com/holdfastdb/holdfast/scripts/harness"
+)
+
+// Narrow links make an overload cheap in CPU time, and the same on every machine. They carry about 115 writes a second.
+const (
+	bytesPerFollower = 2_000_000 // per second
+	writeBytes       = 16_000
+	steadyWrites     = 80 // per second
+
+	// Successful writes count from countFrom after the burst until burstTime. Users log out before countFrom and as long after it.
+	countFrom = 3 * time.Second
+	burstTime = 11 * time.Second
+	logouts   = 12
+)
+
+// load is a stream of writes that doesn't slow down when the cluster does.
+type load struct {
+	atOnce    int // additional writes at the start
+	perSecond int
+	bytes     int
+}
+
+// send writes items until ctx ends, and calls succeeded after each successful write.
+func (l load) send(ctx context.Context, way traffic.Way, succeeded func()) {
+	var calls sync.WaitGroup
+	defer calls.Wait()
+	began := time.Now()
+	for i := 0; harness.Pause(ctx, time.Until(began.Add(time.Duration(i-l.atOnce)*time.Second/time.Duration(l.perSecond)))) == nil; i++ {
+		calls.Go(func() {
+			write := traffic.Request{Kind: history.Put, Item: strconv.Itoa(i % 50), N: uint64(l.bytes), Once: fmt.Sprint("load-", began.UnixNano(), "-", i)}
+			if a, _ := way.Do(ctx, write); a.Outcome == history.OK {
+				succeeded()
+			}
+		})
+	}
+}
+
+// burst returns a fault that overloads the cluster once through plain HTTP, and once through each client library. The libraries
+// reach the nodes on the given route.
+func burst(size int, route string) func(context.Context, *Injection) error {
+	return func(ctx context.Context, s *Injection) error {
+		if err := s.overloadThrough(ctx, s.Plain(), size); err != nil {
+			return err
+		}
+		for _, library := range s.Libraries() {
+			way, stop, err := s.OpenRelay(ctx, library, route)
+			if err != nil {
+				return err
+			}
+			s.onUndo(func() error { stop(); return nil }) // this also ends the library's retries
+			if err := s.overloadThrough(ctx, way, size); err != nil {
+				return err
+			}
+		}
+		return nil
+	}
+}
+
+// overloadThrough sends a burst of writes, followed by a load that the cluster can carry, and records what got through.
+func (s *Injection) overloadThrough(ctx context.Context, way traffic.Way, size int) error {
+	var tokens []string
+	for i := range logouts {
+		a, _ := way.Do(ctx, traffic.Request{Kind: history.Create, Idle: time.Minute, Once: fmt.Sprint("burst-", s.Now().Nanoseconds(), "-", i)})
+		if a.Outcome != history.OK {
+			return fmt.Errorf("log in through %s: %s", way.Name, a.Detail)
+		}
+		tokens = append(tokens, a.Token)
+	}
+	if err := s.affect(s.Narrow(bytesPerFollower*(s.Size()-1), s.all()...)); err != nil {
+		return err
+	}
+	began := time.Now()
+	var written, loggedOut atomic.Int64
+	s.inBackground(ctx, func(ctx context.Context) {
+		load{atOnce: size, perSecond: steadyWrites, bytes: writeBytes}.send(ctx, way, func() {
+			if since := time.Since(began); since >= countFrom && since < burstTime {
+				written.Add(1)
+			}
+		})
+	})
+	var users sync.WaitGroup
+	for i, token := range tokens {
+		users.Go(func() {
+			_ = harness.Pause(ctx, time.Duration(i+1)*2*countFrom/logouts) // if ctx has ended, so does the call
+			if a, _ := way.Do(ctx, traffic.Request{Kind: history.Revoke, Token: token}); a.Outcome == history.OK || a.Outcome == history.Dead {
+				loggedOut.Add(1)
+			}
+		})
+	}
+	users.Wait()
+	if err := harness.Pause(ctx, burstTime-time.Since(began)); err != nil {
+		return err
+	}
+	result := history.Burst{
+		Way: way.Name, Offered: steadyWrites, PerSecond: float64(written.Load()) / (burstTime - countFrom).Seconds(), FailedLogouts: logouts - int(loggedOut.Load()),
+	}
+	s.bursts = append(s.bursts, result)
+	s.addProof("%v", result)
+	return errors.Join(s.undoAll(), s.AwaitHealth(ctx), s.AwaitBalancer(ctx))
+}
