@@ -21,9 +21,10 @@ const (
 	steadyWrites     = 80 // per second
 
 	// Successful writes count from countFrom after the burst until burstTime. Users log out before countFrom and as long after it.
-	countFrom = 3 * time.Second
-	burstTime = 11 * time.Second
-	logouts   = 12
+	countFrom  = 3 * time.Second
+	burstTime  = 11 * time.Second
+	logouts    = 12
+	logoutTime = 15 * time.Second // longer than a library's own timeout
 )
 
 // load is a stream of writes that doesn't slow down when the cluster does.
@@ -95,7 +96,9 @@ func (s *Injection) overloadThrough(ctx context.Context, way traffic.Way, size i
 	for i, token := range tokens {
 		users.Go(func() {
 			_ = harness.Pause(ctx, time.Duration(i+1)*2*countFrom/logouts) // if ctx has ended, so does the call
-			if a, _ := way.Do(ctx, traffic.Request{Kind: history.Revoke, Token: token}); a.Outcome == history.OK || a.Outcome == history.Dead {
+			limited, cancel := context.WithTimeout(ctx, logoutTime)
+			defer cancel()
+			if a, _ := way.Do(limited, traffic.Request{Kind: history.Revoke, Token: token}); a.Outcome == history.OK || a.Outcome == history.Dead {
 				loggedOut.Add(1)
 			}
 		})
