@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"flag"
 	"fmt"
+	"maps"
 	"math"
 	"os"
 	"regexp"
@@ -11,6 +12,7 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/holdfastdb/holdfast/scripts/chaos/history"
 	"github.com/holdfastdb/holdfast/scripts/harness/must"
 	"github.com/holdfastdb/holdfast/scripts/results"
 )
@@ -30,7 +32,7 @@ func TestFigures(t *testing.T) {
 			"capacity": f.capacity, "life": f.life, "peer-failover": f.peerFailover, "throughput": f.throughput, "latency": f.latency,
 			"profile": f.profile, "ports": f.ports, "failover": f.failover, "large-stores": f.largeStores, "origins": f.origins,
 		},
-		"docs/proof.md": {"totals": f.totals, "stall": f.stall, "soak": f.soak},
+		"docs/proof.md": {"totals": f.totals, "degrees": f.degrees, "stall": f.stall, "soak": f.soak},
 	} {
 		text := string(must.Get(os.ReadFile(page))(t))
 		want := text
@@ -315,6 +317,30 @@ func (f figures) totals() string {
 		"Responses checked | " + grouped(chaos.Responses) + " | " + grouped(simulated.Operations),
 	}) + fmt.Sprintf("\n\nOf the real responses, %s came from the Redis port, %s from forward authentication, %s from tests of API keys, and %s from `revoke-all`.",
 		grouped(chaos.ByFeature["redis"]), grouped(chaos.ByFeature["forward_auth"]), grouped(chaos.ByFeature["api_keys"]), grouped(chaos.ByFeature["revoke_all"]))
+}
+
+func (f figures) degrees() string {
+	all := record[results.Chaos](f.t, "degrees")
+	clients := []string{"plain HTTP", history.GoClient, history.JavaScriptClient, history.PythonClient}
+	slow := []string{"Fault | Times | Leader changes | Longest pause of writes | Slowest call of a library"}
+	bursts := []string{"Successful writes per second | Times | Plain HTTP | Go | JavaScript | Python"}
+	for _, key := range slices.Sorted(maps.Keys(all.Rows)) {
+		row := all.Rows[key]
+		line := fmt.Sprintf("`%s` | %d", strings.TrimSuffix(key, "/3"), len(row.Pauses))
+		if row.Writes == nil {
+			slow = append(slow, fmt.Sprintf("%s | %d | %.1f s | %.1f s", line, row.NewLeaders, float64(slices.Max(row.Pauses))/1e3, float64(row.Slowest)/1e3))
+			continue
+		}
+		for _, client := range clients {
+			if len(row.Writes[client]) == 0 {
+				f.t.Fatalf("degrees.json has no %s through %s", key, client)
+			}
+			line += fmt.Sprintf(" | %d", slices.Min(row.Writes[client]))
+		}
+		bursts = append(bursts, line)
+	}
+	return fmt.Sprintf("[%d minutes](results/degrees.json) on commit %s injected %d faults. Failed runs: %d. Runs that didn't finish: %d. Each figure is the worst one.\n\n%s\n\n%s",
+		all.Seconds/60, all.Commit, all.Faults, len(all.FailedRuns), all.Repeated+len(all.Unfinished), table(slow), table(bursts))
 }
 
 func (f figures) stall() string {

@@ -46,9 +46,10 @@ type config struct {
 	loopback                   bool // the nodes have no networks and disks of their own
 }
 
-// The settings of the flag -short: one fault of each kind, on three and on five nodes.
+// The settings of the flag -short: one fault of each kind, on three and on five nodes, and a few between healthy and dead.
 const (
-	shortFaults  = "kill-leader,pause-leader,cut-leader,power-cut-all,full-disk,remove-leader,rolling-restart,slow-follower"
+	shortFaults = "kill-leader,pause-leader,cut-leader,power-cut-all,full-disk,remove-leader,rolling-restart,slow-follower," +
+		"disk-4.5s-leader,link-30k-follower,frozen-follower,far-all,burst-200-direct"
 	shortSizes   = "3,5"
 	shortLasts   = 45 * time.Second
 	shortLongest = 2 * time.Second

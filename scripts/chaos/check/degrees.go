@@ -88,7 +88,8 @@ func (r *run) leaderStayed() (t tally) {
 
 // leftFrozenNodes checks I24: a frozen follower delays a library's call by only about a second.
 func (r *run) leftFrozenNodes() (t tally) {
-	limit := frozenCost + r.delayedCall()
+	delayed := r.delayedCall()
+	limit := frozenCost + delayed
 	for _, f := range r.Faults {
 		if f.Degree != history.Frozen {
 			continue
@@ -97,7 +98,9 @@ func (r *run) leftFrozenNodes() (t tally) {
 			if !v.ByLibrary() || v.Call < f.From || v.Call > f.From+leaving { // I20 covers the later calls
 				continue
 			}
-			t.judged++
+			if v.Return-v.Call > delayed { // the others never met the frozen node
+				t.judged++
+			}
 			if v.Return-v.Call > limit {
 				t.broken(fmt.Sprintf("a call took over %v during %s\n  %v", limit, f.Name, v))
 			}

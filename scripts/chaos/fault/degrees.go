@@ -1,10 +1,12 @@
 package fault
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
 	"path/filepath"
+	"slices"
 	"sync"
 	"syscall"
 	"time"
@@ -64,8 +66,10 @@ func degreeRows() []Row {
 	return rows
 }
 
+// freezeBriefly pauses the follower that a library has used last. After earlier faults, the libraries may avoid the other one.
 func freezeBriefly(ctx context.Context, s *Injection) error {
-	if err := s.pause(s.followers()[0]); err != nil {
+	node := slices.MaxFunc(s.followers(), func(a, b int) int { return cmp.Compare(s.LastUse(a), s.LastUse(b)) })
+	if err := s.pause(node); err != nil {
 		return err
 	}
 	return harness.Pause(ctx, 7*time.Second)

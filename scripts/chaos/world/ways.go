@@ -13,6 +13,7 @@ import (
 	"path/filepath"
 	"slices"
 	"strings"
+	"time"
 
 	"github.com/holdfastdb/holdfast/scripts/chaos/history"
 	"github.com/holdfastdb/holdfast/scripts/chaos/traffic"
@@ -131,9 +132,16 @@ func (w *World) way(name string, client *http.Client, addrs ...string) traffic.W
 		if node == "" {
 			return a, history.UnknownNode
 		}
-		return a, slices.IndexFunc(w.Nodes, func(n *harness.Node) bool { return n.ID == node || n.HTTPAddr == node })
+		served := slices.IndexFunc(w.Nodes, func(n *harness.Node) bool { return n.ID == node || n.HTTPAddr == node })
+		if name == history.GoClient && served >= 0 {
+			w.lastUses[served].Store(int64(w.Now()))
+		}
+		return a, served
 	}}
 }
+
+// LastUse returns when a node last served the Go client, which is the only library that reveals its node.
+func (w *World) LastUse(node int) time.Duration { return time.Duration(w.lastUses[node].Load()) }
 
 // visit sends a visitor's request exactly once. It returns the id or the address of the node that responded. For history.Put,
 // the request's N is the size of the value.

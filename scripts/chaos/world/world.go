@@ -8,6 +8,7 @@ import (
 	"path/filepath"
 	"slices"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"github.com/holdfastdb/holdfast/scripts/chaos/history"
@@ -74,6 +75,7 @@ type World struct {
 	bridges   []delayed // the bridges that Delay has inserted, the oldest first
 	closeTrip func() (int, error)
 	balancers map[string]string // the addresses of those that run, by name
+	lastUses  []atomic.Int64    // see LastUse
 
 	children    harness.Children
 	to          *history.Recorder
@@ -85,7 +87,7 @@ type World struct {
 // Open starts a cluster and returns when it has a leader. It records the cluster's leaders and state hashes with the
 // given recorder.
 func Open(ctx context.Context, cfg Config, to *history.Recorder) (*World, error) {
-	w := &World{cfg: cfg, to: to, balancers: make(map[string]string)}
+	w := &World{cfg: cfg, to: to, balancers: make(map[string]string), lastUses: make([]atomic.Int64, cfg.Size)}
 	sites, err := w.prepareSites()
 	if err != nil {
 		return nil, errors.Join(err, w.Close())
