@@ -11,6 +11,7 @@ import (
 	"time"
 
 	"github.com/holdfastdb/holdfast/cluster/clusterstatus"
+	"github.com/holdfastdb/holdfast/cluster/wire"
 	"github.com/holdfastdb/holdfast/session/duration"
 )
 
@@ -60,7 +61,9 @@ type slowHandover struct {
 type checkups struct {
 	*core
 	membership *membership
-	last       atomic.Pointer[slowHandover] // nil before the first one
+	// quiet has this term's connections for vitals. On a narrow link, they would wait behind larger messages on the usual ones.
+	quiet *wire.Client
+	last  atomic.Pointer[slowHandover] // nil before the first one
 }
 
 // run looks for slow members during a term, and hands over if this leader is one. It starts before the opening entry is
@@ -68,6 +71,16 @@ type checkups struct {
 func (ck *checkups) run(ctx context.Context, term uint64) {
 	defer ck.slow.Store(nil)
 	symptoms, found := make(map[string]int), make(map[string]slowness)
+	defer func() {
+		if symptoms[ck.cfg.NodeID] > 1 { // a narrow link can also end a term before its first checkup
+			ck.transport.Load().Resign(term, ck.cfg.scaled(stayOut))
+		}
+	}()
+	ck.quiet = wire.NewClient(wire.ClientConfig{Network: ck.network, DialTimeout: ck.cfg.scaled(2 * time.Second), Logger: ck.log})
+	var connecting sync.WaitGroup
+	defer connecting.Wait()
+	defer ck.quiet.Close()
+	connecting.Go(func() { ck.keepConnected(ctx) })
 	var next time.Time
 	wait, flow := minCheckupPause, ck.measureFlow()
 	for {
@@ -89,7 +102,7 @@ func (ck *checkups) run(ctx context.Context, term uint64) {
 		maps.DeleteFunc(found, func(id string, _ slowness) bool { return symptoms[id] == 0 && id != ck.cfg.NodeID })
 		ck.slow.Store(new(maps.Clone(found)))
 		if len(successors) > 0 {
-			ck.giveWay(ctx, found[ck.cfg.NodeID], successors)
+			ck.giveWay(term, found[ck.cfg.NodeID], successors)
 		}
 	}
 }
@@ -125,13 +138,15 @@ func (ck *checkups) measureFlow() func() float64 {
 }
 
 // compare makes a checkup, and returns the slow members. Any member's symptom may be this leader's fault. If the
-// leader is slow, compare also returns the voters that should take over, unless another slow leader has just handed over.
+// leader is slow, compare also returns the voters that should take over, unless a slow leader has just handed over.
 func (ck *checkups) compare(ctx context.Context, flow func() float64) (found map[string]slowness, successors []string) {
 	var links map[string]time.Duration
 	var own vitals
+	var busy bool
 	var measuring sync.WaitGroup
 	measuring.Go(func() { links = ck.probeLinks(ctx, ck.otherMembers(), probeBytes) })
 	measuring.Go(func() { own = ck.measure() })
+	measuring.Go(func() { busy = schedulerIsBusy() })
 	others := ck.callVitals(ctx, ck.otherMembers(), 0)
 	measuring.Wait()
 
@@ -151,14 +166,14 @@ func (ck *checkups) compare(ctx context.Context, flow func() float64) (found map
 	maps.DeleteFunc(all, func(id string, _ vitals) bool { return id != self && !slices.Contains(voters, id) })
 	slow, faster := compareVitals(self, all)
 	needed := (len(voters)+1)/2 + 1 // otherwise every commit would still wait for this node
-	if len(faster) == 0 && own.CPU >= minCPUShare && !schedulerIsBusy() {
+	if len(faster) == 0 && !busy {
 		slow, faster = ck.compareUplink(ctx, ck.timeToMajority(links), flow())
 		needed = 1 // each has reached a majority
 	}
 	if len(faster) > 0 {
 		found[self] = slow
 	}
-	if len(faster) < needed || slices.ContainsFunc(slices.Collect(maps.Values(others)), func(v vitals) bool { return v.Cooldown }) {
+	if len(faster) < needed || slices.ContainsFunc(slices.Collect(maps.Values(all)), func(v vitals) bool { return v.Cooldown }) {
 		return found, nil
 	}
 	return found, faster
@@ -217,32 +232,28 @@ func (ck *checkups) compareUplink(ctx context.Context, took time.Duration, commi
 	return slowness{clusterstatus.SlowNetwork, evidence}, faster
 }
 
-// schedulerIsBusy reports whether goroutines queue for a core. That delays a probe as much as a narrow link does.
+// schedulerIsBusy reports whether this process is throttled, or its goroutines queue for a core. That delays a probe as much as
+// a narrow link does.
 func schedulerIsBusy() bool {
+	const naps, nap = 10, 5 * time.Millisecond
 	began := time.Now()
-	for range 10 {
+	for range naps {
+		time.Sleep(nap)
 		runtime.Gosched()
 	}
-	return time.Since(began) >= lateWakeUp
+	return time.Since(began) >= 3*naps*nap
 }
 
 func rounded(d time.Duration) string {
 	return duration.Format(max(d.Round(time.Millisecond), time.Millisecond))
 }
 
-// giveWay hands the leadership of this slow leader to one of the given voters.
-func (ck *checkups) giveWay(ctx context.Context, slow slowness, successors []string) {
-	ck.log.Warn("this leader is slow and hands over", "part", slow.Part, "evidence", slow.Evidence)
-	// The handover ends the term's context.
-	limited, cancel := context.WithTimeout(ck.ctx, ck.cfg.scaled(maxOutage))
-	defer cancel()
-	err := ck.membership.handOver(limited, func(r *report) bool {
-		return slices.Contains(successors, r.ID) && !r.Details.DiskLow && r.Details.StorageLost == ""
-	})
-	if err != nil && ctx.Err() == nil {
-		ck.log.Warn("this slow leader could not hand over", "error", err)
+// giveWay ends the term of this slow leader, in favor of one of the given voters.
+func (ck *checkups) giveWay(term uint64, slow slowness, successors []string) {
+	if !ck.membership.resign(term, successors) {
 		return
 	}
+	ck.log.Warn("this leader is slow and hands over", "part", slow.Part, "evidence", slow.Evidence)
 	unfit := minUnfit
 	if last := ck.last.Load(); last != nil && time.Since(last.at) < last.unfit+maxUnfit {
 		unfit = min(2*last.unfit, maxUnfit)

@@ -270,6 +270,40 @@ func TestReplication_BacklogCrossesANarrowLink(t *testing.T) {
 	})
 }
 
+func TestCheckup_LeaderStaysIfTheOthersAreNoMajority(t *testing.T) {
+	for _, c := range sicknesses {
+		t.Run(c.name, func(t *testing.T) {
+			inWard(t, 3, nil, func(w *ward) {
+				leader, term := w.leader(), w.term()
+				w.kill(w.others(leader.id)[0].id)
+				time.Sleep(5 * time.Second)
+				c.make(w, leader.id)
+				w.browse(leader, 10, 4000, 10*time.Second)
+				if w.term() != term {
+					w.t.Error("the leader handed over")
+				}
+			})
+		})
+	}
+}
+
+func TestResign_LeaderWithTheLongestLogStaysOut(t *testing.T) {
+	inWard(t, 3, nil, func(w *ward) {
+		for range 10 {
+			sick, term := w.leader(), w.term()
+			narrowLinks(1000)(w, sick.id)
+			_, _ = w.set(sick, "k", strings.Repeat("x", 50_000), 300*time.Millisecond) // only the leader has this entry
+			sick.node.transport.Load().Resign(term, stayOut)
+			w.eventually(time.Second, "it has stepped down", func() bool { return !sick.node.Leading() })
+			if w.leader() == sick {
+				w.t.Fatal("it leads again")
+			}
+			w.heal()
+			time.Sleep(3 * time.Second)
+		}
+	})
+}
+
 func TestCheckup_OneStallIsNoReason(t *testing.T) {
 	inWard(t, 3, nil, func(w *ward) {
 		leader, term := w.leader(), w.term()

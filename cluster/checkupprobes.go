@@ -19,6 +19,8 @@ const (
 	probeBytes = 64 << 10
 	// maxProbeBytes limits the probe that the leader can ask of a voter.
 	maxProbeBytes = 8_000_000
+	// reconnectInterval is how often the leader checks its connections for vitals.
+	reconnectInterval = 5 * time.Second
 	// probeTrips is how many round trips a probe needs to connect, and for TCP's slow start.
 	probeTrips = 10
 )
@@ -43,6 +45,18 @@ func (ck *checkups) measure() vitals {
 	}
 }
 
+// keepConnected opens the connections for vitals while the links are good. A handshake is too large to cross a narrow one in time.
+func (ck *checkups) keepConnected(ctx context.Context) {
+	for wait := symptomInterval; pause(ctx, ck.ctx, wait) == nil && ctx.Err() == nil; wait = reconnectInterval {
+		limited, cancel := context.WithTimeout(ctx, reconnectInterval)
+		askEach(ck.otherMembers(), func(id string) ([]byte, bool) {
+			echo, err := ck.quiet.Call(limited, id, methodEcho, nil)
+			return echo, err == nil
+		})
+		cancel()
+	}
+}
+
 // callVitals returns the vitals of the given members, except those that don't respond or run an older release. With a size above
 // 0, they probe their links instead of their disks and CPUs.
 func (ck *checkups) callVitals(ctx context.Context, ids []string, size int) map[string]vitals {
@@ -52,7 +66,8 @@ func (ck *checkups) callVitals(ctx context.Context, ids []string, size int) map[
 		if _, responds := ck.transport.Load().Distance(id); !responds {
 			return v, false
 		}
-		b, err := ck.call(ctx, id, methodVitals, binary.BigEndian.AppendUint32(nil, uint32(size)))
+		b, err := ck.quiet.Call(ctx, id, methodVitals, binary.BigEndian.AppendUint32(nil, uint32(size)))
+		b, err = checkAnswer(id, b, err)
 		return v, err == nil && json.Unmarshal(b, &v) == nil
 	})
 }

@@ -12,7 +12,7 @@ import (
 )
 
 // A leader hands over by telling a voter to start an election. That's safe at any moment, like every election. The steps
-// before it only make sure that the voter wins, and that few writes have to be sent again.
+// before it only make sure that the voter wins, and that few writes have to be sent again. A slow leader skips them, and resigns.
 //
 // The Raft library's own transfer isn't used. It waits for Raft's main loop, which a slow disk blocks, and it needs the whole
 // log to cross the leader's links. It can also reject all writes long after its timeout (hashicorp/raft#696).
@@ -24,6 +24,8 @@ const (
 	maxHandoverPause = time.Second
 	// handoverPoll is how often the leader asks the voters for their progress during a handover.
 	handoverPoll = 5 * time.Millisecond
+	// stayOut is how long a slow leader stays out of elections after its term. The other voters need three election timeouts at most.
+	stayOut = 5 * electionTimeout
 	// termTries is how often the leader asks again if all successors are still in an earlier term. They
 	// learn the new one from the first heartbeat after an election.
 	termTries = 10
@@ -42,6 +44,10 @@ func (ms *membership) giveWay(ctx context.Context, room int64) error {
 // transferLeadership hands the leadership to the node with the given id. If the id is
 // empty, it prefers the voter with the longest log.
 func (ms *membership) transferLeadership(ctx context.Context, to string) error {
+	usual, waiting := ms.commitTimes.read()
+	if term := ms.leadingTerm(); to == "" && term != 0 && max(usual, waiting) >= ms.cfg.scaled(maxHandoverPause) && ms.resign(term, nil) {
+		return nil // no successor could catch up
+	}
 	return ms.handOver(ctx, func(r *report) bool { return to == "" || to == r.ID })
 }
 
@@ -195,6 +201,30 @@ func (ms *membership) startElectionOn(ctx context.Context, term uint64, id strin
 		}
 	}
 	return nil
+}
+
+// resign ends a slow leader's term without waiting for any other node, because even a report may not get through its links. It
+// prefers the given voters as successors. It reports false, and changes nothing, unless the other voters are a majority.
+func (ms *membership) resign(term uint64, preferred []string) bool {
+	transport := ms.transport.Load()
+	able := slices.DeleteFunc(ms.otherVoters(), func(id string) bool {
+		_, responds := transport.Distance(id)
+		return !responds || transport.SendsSnapshot(id)
+	})
+	if len(able) <= len(ms.voters())/2 || !ms.holdsTerm(term) || ms.readOnly.Load() {
+		return false
+	}
+	if best := slices.DeleteFunc(slices.Clone(able), func(id string) bool { return !slices.Contains(preferred, id) }); len(best) > 0 {
+		able = best
+	}
+	id := slices.MaxFunc(able, func(a, b string) int { return cmp.Compare(ms.followers.get(a).applied, ms.followers.get(b).applied) })
+	ms.endedTerm.Store(term)
+	ms.announceLeader()
+	transport.Resign(term, ms.cfg.scaled(stayOut))
+	// If this doesn't arrive, or another voter's log is longer, an ordinary election follows.
+	ms.tasks.Go(func() { _ = transport.HandOver(raft.ServerID(id), ms.address(raft.ServerID(id))) })
+	ms.log.Info("leadership transferred", "to", id)
+	return true
 }
 
 // beginDrain implements Node.BeginDrain.

@@ -63,8 +63,9 @@ type Transport struct {
 	early     *earlyAppender
 	tasks     *wire.Tasks
 	distances distances
-	snapshots sync.Map    // the ids of the nodes to which this node is sending a snapshot
-	quiet     *time.Timer // calls SendCommit once commitPause has passed without a commit
+	resigned  atomic.Pointer[resignation] // nil before the first call of Resign
+	snapshots sync.Map                    // the ids of the nodes to which this node is sending a snapshot
+	quiet     *time.Timer                 // calls SendCommit once commitPause has passed without a commit
 
 	raft         atomic.Pointer[raft.Raft]
 	applied      func() uint64 // the index up to which this node has applied the log
@@ -302,6 +303,20 @@ var errCannotTakeOver = errors.New("it is not a voter that follows this leader a
 func (g *Transport) HandOver(id raft.ServerID, target raft.ServerAddress) error {
 	header := raft.RPCHeader{ProtocolVersion: raft.ProtocolVersionMax, ID: []byte(g.stream.id), Addr: []byte(g.stream.id)}
 	return callAgainIfStale(g.TimeoutNow, id, target, &raft.TimeoutNowRequest{RPCHeader: header}, new(raft.TimeoutNowResponse))
+}
+
+// resignation is the last term that this node has given up, and the time before which it doesn't run for the next one.
+type resignation struct {
+	term  uint64
+	until time.Time
+}
+
+var errResigned = errors.New("this node has given up its leadership")
+
+// Resign stops the heartbeats and appends of a term, so that the other voters elect a leader. This node stays out of that
+// election for the given time, because it would win with its longer log.
+func (g *Transport) Resign(term uint64, stayOut time.Duration) {
+	g.resigned.Store(&resignation{term, time.Now().Add(stayOut)})
 }
 
 // SendEarly sends new entries to the followers, before this node appends them to its own

@@ -27,6 +27,9 @@ const (
 func (g *Transport) AppendEntries(id raft.ServerID, target raft.ServerAddress,
 	args *raft.AppendEntriesRequest, resp *raft.AppendEntriesResponse,
 ) error {
+	if r := g.resigned.Load(); r != nil && r.term == args.Term {
+		return errResigned
+	}
 	if isHeartbeat(args) {
 		sent := time.Now()
 		err := g.sendAppend(id, target, args, resp)
@@ -63,6 +66,9 @@ func (g *Transport) RequestVote(id raft.ServerID, target raft.ServerAddress,
 func (g *Transport) RequestPreVote(id raft.ServerID, target raft.ServerAddress,
 	args *raft.RequestPreVoteRequest, resp *raft.RequestPreVoteResponse,
 ) error {
+	if r := g.resigned.Load(); r != nil && time.Now().Before(r.until) {
+		return errResigned
+	}
 	return callAgainIfStale(g.NetworkTransport.RequestPreVote, id, target, args, resp)
 }
 
