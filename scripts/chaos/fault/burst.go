@@ -72,13 +72,18 @@ func burst(size int, route string) func(context.Context, *Injection) error {
 
 // overloadThrough sends a burst of writes, followed by a load that the cluster can carry, and records what got through.
 func (s *Injection) overloadThrough(ctx context.Context, way traffic.Way, size int) error {
-	var tokens []string
-	for i := range logouts {
-		a, _ := way.Do(ctx, traffic.Request{Kind: history.Create, Idle: time.Minute, Once: fmt.Sprint("burst-", s.Now().Nanoseconds(), "-", i)})
-		if a.Outcome != history.OK {
-			return fmt.Errorf("log in through %s: %s", way.Name, a.Detail)
+	var users sync.WaitGroup
+	logins := make([]traffic.Answer, logouts)
+	for i := range logins { // at the same time, so that each user opens a connection
+		users.Go(func() {
+			logins[i], _ = way.Do(ctx, traffic.Request{Kind: history.Create, Idle: time.Minute, Once: fmt.Sprint("burst-", s.Now().Nanoseconds(), "-", i)})
+		})
+	}
+	users.Wait()
+	for _, login := range logins {
+		if login.Outcome != history.OK {
+			return fmt.Errorf("log in through %s: %s", way.Name, login.Detail)
 		}
-		tokens = append(tokens, a.Token)
 	}
 	if err := s.affect(s.Narrow(bytesPerFollower*(s.Size()-1), s.all()...)); err != nil {
 		return err
@@ -92,13 +97,12 @@ func (s *Injection) overloadThrough(ctx context.Context, way traffic.Way, size i
 			}
 		})
 	})
-	var users sync.WaitGroup
-	for i, token := range tokens {
+	for i, login := range logins {
 		users.Go(func() {
 			_ = harness.Pause(ctx, time.Duration(i+1)*2*countFrom/logouts) // if ctx has ended, so does the call
 			limited, cancel := context.WithTimeout(ctx, logoutTime)
 			defer cancel()
-			if a, _ := way.Do(limited, traffic.Request{Kind: history.Revoke, Token: token}); a.Outcome == history.OK || a.Outcome == history.Dead {
+			if a, _ := way.Do(limited, traffic.Request{Kind: history.Revoke, Token: login.Token}); a.Outcome == history.OK || a.Outcome == history.Dead {
 				loggedOut.Add(1)
 			}
 		})

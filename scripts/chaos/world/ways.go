@@ -121,6 +121,8 @@ var (
 	singleUse = &http.Client{Transport: &http.Transport{DisableKeepAlives: true}}
 	// pooled is for the relays, whose connections don't break. A busy Node.js is slow to accept new ones.
 	pooled = &http.Client{Transport: &http.Transport{MaxIdleConnsPerHost: 256}}
+	// bulk carries a burst to a relay, so that logouts keep their connections and don't queue for new ones.
+	bulk = &http.Client{Transport: &http.Transport{MaxIdleConnsPerHost: 256}}
 )
 
 func (w *World) way(name string, client *http.Client, addrs ...string) traffic.Way {
@@ -171,6 +173,9 @@ func (w *World) visit(ctx context.Context, client *http.Client, addr string, r t
 	if r.Kind == history.Put {
 		request.Header.Set("Content-Type", "application/octet-stream")
 		request.Header.Set("Holdfast-TTL", "60")
+		if client == pooled {
+			client = bulk
+		}
 	}
 	response, err := client.Do(request)
 	if err != nil {
