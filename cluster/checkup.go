@@ -29,7 +29,7 @@ const (
 	// lateWakeUp is how late a timer must fire to suggest that this process lacks CPU time.
 	lateWakeUp = 50 * time.Millisecond
 	// The pause between two checkups doubles from minCheckupPause to maxCheckupPause while the symptoms last.
-	minCheckupPause, maxCheckupPause = time.Second, 4 * time.Second
+	minCheckupPause, maxCheckupPause = time.Second, 2 * time.Second
 
 	// A disk or a link is slow if another one is timesFaster times as fast.
 	timesFaster = 10
@@ -142,15 +142,15 @@ func (ck *checkups) measureFlow() func() float64 {
 func (ck *checkups) compare(ctx context.Context, flow func() float64) (found map[string]slowness, successors []string) {
 	var links map[string]time.Duration
 	var own vitals
-	var busy bool
+	var queued time.Duration
 	var measuring sync.WaitGroup
 	measuring.Go(func() { links = ck.probeLinks(ctx, ck.otherMembers(), probeBytes) })
 	measuring.Go(func() { own = ck.measure() })
-	measuring.Go(func() { busy = schedulerIsBusy() })
+	measuring.Go(func() { queued = schedulerDelay() })
 	others := ck.callVitals(ctx, ck.otherMembers(), 0)
 	measuring.Wait()
 
-	ck.log.Debug("checkup", "own", own, "others", others, "links", links)
+	ck.log.Debug("checkup", "own", own, "others", others, "links", links, "scheduler_delay", queued)
 	self, voters := ck.cfg.NodeID, ck.otherVoters()
 	all := maps.Clone(others)
 	all[self] = own
@@ -166,8 +166,8 @@ func (ck *checkups) compare(ctx context.Context, flow func() float64) (found map
 	maps.DeleteFunc(all, func(id string, _ vitals) bool { return id != self && !slices.Contains(voters, id) })
 	slow, faster := compareVitals(self, all)
 	needed := (len(voters)+1)/2 + 1 // otherwise every commit would still wait for this node
-	if len(faster) == 0 && !busy {
-		slow, faster = ck.compareUplink(ctx, ck.timeToMajority(links), flow())
+	if took := ck.timeToMajority(links); len(faster) == 0 && queued < took/2 { // otherwise the links aren't to blame
+		slow, faster = ck.compareUplink(ctx, took, flow())
 		needed = 1 // each has reached a majority
 	}
 	if len(faster) > 0 {
@@ -220,7 +220,9 @@ func (ck *checkups) compareUplink(ctx context.Context, took time.Duration, commi
 	if size > maxProbeBytes {
 		return slowness{}, nil
 	}
-	for id, v := range ck.callVitals(ctx, ck.otherVoters(), size) {
+	voters := ck.callVitals(ctx, ck.otherVoters(), size)
+	ck.log.Debug("checkup of the voters' links", "bytes", size, "voters", voters)
+	for id, v := range voters {
 		if v.Delivered {
 			faster = append(faster, id)
 		}
@@ -232,16 +234,16 @@ func (ck *checkups) compareUplink(ctx context.Context, took time.Duration, commi
 	return slowness{clusterstatus.SlowNetwork, evidence}, faster
 }
 
-// schedulerIsBusy reports whether this process is throttled, or its goroutines queue for a core. That delays a probe as much as
-// a narrow link does.
-func schedulerIsBusy() bool {
+// schedulerDelay estimates how long a probe waits because this process is throttled, or its goroutines queue for a core. A
+// probe wakes up about ten times.
+func schedulerDelay() time.Duration {
 	const naps, nap = 10, 5 * time.Millisecond
 	began := time.Now()
 	for range naps {
 		time.Sleep(nap)
 		runtime.Gosched()
 	}
-	return time.Since(began) >= 3*naps*nap
+	return time.Since(began) - naps*nap
 }
 
 func rounded(d time.Duration) string {
