@@ -165,7 +165,7 @@ func (ck *checkups) compare(ctx context.Context, flow func() float64) (found map
 
 	maps.DeleteFunc(all, func(id string, _ vitals) bool { return id != self && !slices.Contains(voters, id) })
 	slow, faster := compareVitals(self, all)
-	needed := (len(voters)+1)/2 + 1 // otherwise every commit would still wait for this node
+	needed := (len(voters)+1)/2 + 1                                            // otherwise every commit would still wait for this node
 	if took := ck.timeToMajority(links); len(faster) == 0 && queued < took/2 { // otherwise the links aren't to blame
 		slow, faster = ck.compareUplink(ctx, took, flow())
 		needed = 1 // each has reached a majority
@@ -227,7 +227,8 @@ func (ck *checkups) compareUplink(ctx context.Context, took time.Duration, commi
 			faster = append(faster, id)
 		}
 	}
-	if len(faster) == 0 {
+	// Probe again, because the whole network may have been slow, and have recovered before the voters' probes.
+	if len(faster) == 0 || ck.timeToMajority(ck.probeLinks(ctx, ck.otherVoters(), probeBytes)) < ck.cfg.scaled(slowAfter) {
 		return slowness{}, nil
 	}
 	evidence := fmt.Sprintf("its links carry at most %.0f KB/s, and those of %s at least %d times as much", rate/1000, slices.Min(faster), timesFaster)

@@ -248,11 +248,15 @@ func TestCheckup_FullLinkIsNotNarrow(t *testing.T) {
 		for _, id := range w.ids {
 			narrowLinks(10_000_000)(w, id)
 		}
+		if _, faster := leader.node.checkups.compareUplink(w.t.Context(), probeTime, 0); len(faster) > 0 {
+			w.t.Errorf("after all links have recovered, these are faster: %v", faster)
+		}
+		narrowLinks(100_000)(w, leader.id)
 		for committed, want := range map[float64]int{0: 2, 1_400_000: 0, 10_000_000: 0} {
 			if _, faster := leader.node.checkups.compareUplink(w.t.Context(), probeTime, committed); len(faster) != want {
 				w.t.Errorf("beside %.0f bytes per second, these are faster: %v", committed, faster)
 			}
-			time.Sleep(10 * time.Second) // until the probes have left the links
+			time.Sleep(2 * time.Minute) // until the probes have left the links
 		}
 	})
 }
