@@ -81,7 +81,6 @@ type Call struct {
 	Route    *Route
 	Params   httprouter.Params
 	sent     []parameter // the parsed query; nil until a parameter is read
-	held     int64       // what the body adds to Node.bodies
 
 	Client session.Client
 	Caller caller      // set by Authorize
@@ -108,6 +107,8 @@ type Call struct {
 	// staleCookies is set if the browser may have further token cookies, besides the one that this request uses.
 	staleCookies bool
 	hasAPIKey    bool // SentKey is neither the console's nor the cluster key
+
+	heldKiB uint16 // what the body adds to Node.bodies; a wider field would put Call into a larger size class
 }
 
 // newRequestID returns an id that names a request in the logs. It is not secret. The node ignores ids sent by clients, because

@@ -237,8 +237,8 @@ func (c *Call) ReadAll() ([]byte, error) {
 		body = body[:len(body)+n]
 		if err == io.EOF && c.Ctx.Err() == nil {
 			if counts {
-				c.held = int64(len(body))
-				c.node.bodies.bytes.Add(c.held)
+				c.heldKiB = uint16(len(body) >> 10)
+				c.node.bodies.bytes.Add(int64(c.heldKiB) << 10)
 			}
 			return body, nil
 		}

@@ -152,5 +152,5 @@ func (n *Node) Begin(w http.ResponseWriter, r *http.Request, staff *auth.Staff) 
 // End releases the call's timer and its body.
 func (c *Call) End() {
 	c.deadline.stop()
-	c.node.bodies.release(c.held)
+	c.node.bodies.release(int64(c.heldKiB) << 10)
 }
