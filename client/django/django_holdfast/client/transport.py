@@ -23,6 +23,7 @@ SILENCE = 1.0  # seconds without a response after which a call logs that it wait
 
 # The first attempts of a call may end early if another node seems to work. Later ones get the whole timeout.
 HASTY_ATTEMPTS = 2
+HASTY_TIME = OVERDUE_TIME  # the earliest that they end
 # A node that has sent nothing for this long gets a probe. It's silent if it then sends nothing for as long again.
 PROBE_TIME = 0.5
 # A node seems busy if it rejects a save as overloaded, or fails it after BUSY_TIME for a reason other than an election.
@@ -164,7 +165,7 @@ class Transport:
         if node.probed <= node.heard <= now - PROBE_TIME:
             node.probed = now
             self._start_check(node)
-        if now - began < OVERDUE_TIME:
+        if now - began < HASTY_TIME:
             return False
         node.left = now  # new calls try another node, and so provide evidence
         silent = node.heard < node.probed <= now - PROBE_TIME
@@ -174,13 +175,12 @@ class Transport:
         return silent or overtaken or scout
 
     def record(self, node: Node, request: Request, began: float, answer: Optional[Answer]) -> None:
-        """Records the response, if any, and the duration of an attempt. Slow attempts that overlap count as one."""
+        """Records the response, if any, and the duration of an attempt."""
         now = time.monotonic()
         if answer is not None and answer.status in PASSING:
             node.failed = now
         elif answer is not None:
-            node.failed = 0.0
-            self._answered, self._is_silent = now, False
+            self.answered(node)
         succeeded = answer is not None and answer.status < 400
         if not request.is_quick:
             return
@@ -189,12 +189,22 @@ class Transport:
         elif request.kind == "save" and succeeded:
             self._earned += QUICK_TURNS if now - began < SLOW_ANSWER else 1
         if now - began >= SLOW_ANSWER:
-            if 0 <= began - node.slow < SLOW_MEMORY or now - began >= OVERDUE_TIME:
-                node.left = now
-            node.slow = now
+            self.timed(node, began)
         elif succeeded:
             self._quick[request.kind] = now
             self._scouted.discard(request.kind)
+
+    def answered(self, node: Node) -> None:
+        """Marks a node as working."""
+        node.failed = 0.0
+        self._answered, self._is_silent = time.monotonic(), False
+
+    def timed(self, node: Node, began: float) -> None:
+        """Records a slow attempt that has just ended. Attempts that overlap count as one."""
+        now = time.monotonic()
+        if 0 <= began - node.slow < SLOW_MEMORY or now - began >= OVERDUE_TIME:
+            node.left = now
+        node.slow = now
 
     def next(self) -> Node:
         """Returns the first working node, or if all have failed, the one whose last failure is the longest ago."""
@@ -226,7 +236,7 @@ class Transport:
 
     def _recheck(self, node) -> None:
         try:
-            ready = node.exchange(Request("GET", "/readyz", {}), Patience(READY_TIME)).status < 500
+            ready = node.exchange(Request("GET", "/readyz", {}), READY_TIME).status < 500
         except (OSError, http.client.HTTPException):
             ready = False
         node.failed = 0.0 if ready else time.monotonic()

@@ -17,18 +17,18 @@ export interface Patience {
 /** Aborts an attempt after a timeout, or when the caller's signal aborts. Call `end` after the attempt. */
 export class AttemptTimeout {
   #controller: AbortController | undefined;
-  #stop: ((timedOut: boolean) => void) | undefined;
+  #stop: ((timedOut?: boolean) => void) | undefined;
   readonly #caller: AbortSignal | undefined;
   readonly #abort = (): void => this.#stop?.(this.callerTimedOut);
   #timer: ReturnType<typeof setTimeout> | undefined;
   readonly #began = performance.now();
   #expired = false;
 
-  constructor(ms: number, caller?: AbortSignal, shouldLeave?: Patience["shouldLeave"]) {
+  constructor(ms: number, caller?: AbortSignal) {
     this.#caller = caller;
     caller?.throwIfAborted();
     caller?.addEventListener("abort", this.#abort, { once: true });
-    this.#wait(0, shouldLeave ? firstLook : ms, ms, shouldLeave);
+    this.renew(ms);
   }
 
   get signal(): AbortSignal {
@@ -38,11 +38,17 @@ export class AttemptTimeout {
   }
 
   /** An alternative to `signal`, which is costly to create. */
-  readonly onAbort = (stop: (timedOut: boolean) => void): void => void (this.#stop = stop);
+  readonly onAbort = (stop: () => void): void => void (this.#stop = stop);
 
   renew(ms: number): void {
     clearTimeout(this.#timer);
     this.#wait(0, ms, ms);
+  }
+
+  /** Lets an attempt that has just begun end before `ms`, as soon as `shouldLeave` returns true. */
+  leaveIf(shouldLeave: Patience["shouldLeave"], ms: number): void {
+    clearTimeout(this.#timer);
+    this.#wait(0, firstLook, ms, shouldLeave);
   }
 
   /** Waits until the attempt is `until` milliseconds old, and then either aborts it or waits again. */

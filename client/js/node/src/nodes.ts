@@ -96,23 +96,27 @@ export class Nodes {
     return this.count - this.#failed.size > 1;
   }
 
-  /** Records the duration of an attempt that has just ended. Slow attempts that overlap count as one. */
-  timed(node: string, kind: Kind, began: number, succeeded: boolean): void {
+  /** Records an attempt that has just ended. */
+  record(node: string, kind: Kind, began: number, succeeded: boolean): void {
     const now = performance.now();
     if (kind === "save" && now - began >= overdueTime) {
       this.#earned = 0;
     } else if (kind === "save" && succeeded) {
       this.#earned += now - began < slowAnswer ? quickTurns : 1;
     }
-    if (now - began < slowAnswer) {
-      if (succeeded) {
-        this.#quick[kind] = now;
-        this.#scouted[kind] = false;
-      }
-      return;
+    if (now - began >= slowAnswer) {
+      this.timed(node, began, now - began >= overdueTime);
+    } else if (succeeded) {
+      this.#quick[kind] = now;
+      this.#scouted[kind] = false;
     }
+  }
+
+  /** Records a slow attempt that has just ended. Attempts that overlap count as one. */
+  timed(node: string, began: number, timedOut: boolean): void {
+    const now = performance.now();
     const gap = began - (this.#slow.get(node) ?? -Infinity);
-    if (now - began >= overdueTime || (gap >= 0 && gap < slowMemory)) {
+    if (timedOut || (gap >= 0 && gap < slowMemory)) {
       this.#left.set(node, now);
     }
     this.#slow.set(node, now);

@@ -120,10 +120,10 @@ export interface EventFilter {
 
 /**
  * Sends one request to a node, and returns the whole response. It passes `onAbort` a function that makes it give up.
- * `timedOut` is false if the caller merely lost interest.
+ * That function gets the argument `false` if the caller merely lost interest.
  */
 export type Exchange = (
   node: string,
   request: { method: string; path: string; headers: Record<string, string>; body?: string | Uint8Array | undefined },
-  onAbort: (abort: (timedOut?: boolean) => void) => void,
+  onAbort: (abort: () => void) => void,
 ) => Promise<{ status: number; headers: Record<string, unknown>; body: Uint8Array }>;

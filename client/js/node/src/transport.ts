@@ -102,7 +102,7 @@ export class Transport {
       const batches = attempt === 1 && this.#calls > 1 ? this.#batches : undefined;
       const result = await (batches?.attempt(node, request, patience, kind) ?? this.#attempt(node, request, patience));
       if (quick) {
-        this.nodes.timed(node, kind, began, result instanceof Answer && result.status < 400);
+        this.nodes.record(node, kind, began, result instanceof Answer && result.status < 400);
       }
       if (result instanceof Answer && !result.passing) {
         this.nodes.answered(node);
@@ -142,11 +142,18 @@ export class Transport {
   }
 
   async #attempt(node: string, request: Request, { ms, shouldLeave }: Patience): Promise<Answer | UnavailableError> {
-    const timeout = new AttemptTimeout(ms, request.signal, shouldLeave);
+    const timeout = new AttemptTimeout(ms, request.signal);
+    if (shouldLeave) {
+      timeout.leaveIf(shouldLeave, ms);
+    }
     try {
-      const answer = this.#exchange
-        ? Answer.of(await this.#exchange(node, request, timeout.onAbort))
-        : await this.send(node, request, timeout).then(async (response) => new Answer(response, await response.arrayBuffer()));
+      let answer: Answer;
+      if (this.#exchange) {
+        answer = Answer.of(await this.#exchange(node, request, timeout.onAbort));
+      } else {
+        const response = await this.send(node, request, timeout);
+        answer = new Answer(response, await response.arrayBuffer());
+      }
       this.nodes.heard(node);
       return answer;
     } catch (error) {

@@ -41,7 +41,7 @@ export function httpTransport(options: https.AgentOptions = {}): Exchange {
         const wasClosedWhileIdle = !answered && sent.reusedSocket && error.code === "ECONNRESET";
         wasClosedWhileIdle ? resolve(exchange(node, request, onAbort)) : reject(error);
       });
-      onAbort((timedOut) => {
+      onAbort((timedOut?: boolean) => {
         const error = new Error("the attempt was aborted");
         sent.destroy(error); // closes the connection, so no later call can read the response
         reject(error); // a request that waits for a free socket reports no error until it gets one
