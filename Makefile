@@ -112,8 +112,9 @@ test-all: build ## Everyday: run the linters, and all tests, each once; installs
 	@$(call TOGETHER,-j4 test-console test-helm test-workflows e2e SHORT=1 nice-race-packages)
 	@$(call TOGETHER,-j2 test-release nice-simulate test-site FOR=0s ARGS=-failovers=1000)
 	$(MAKE) test-server
+# With `make -j1`, the tests would inherit the pipe of the job server, and make would wait forever for a process that they leave behind.
 bench-and-chaos:
-	@$(MAKE) -j1 test-bench chaos-short soak
+	@for each in test-bench chaos-short soak; do $(MAKE) $$each || failed=1; done; test -z "$$failed"
 race-packages: # compiles what test-server will need
 	@CGO_ENABLED=1 $(GO) build -race ./api ./cluster
 

@@ -47,8 +47,11 @@ var lastingThread = sync.OnceValue(func() chan<- func() {
 	return calls
 })
 
-// Kill sends SIGKILL to the child and waits until it has ended.
+// Kill sends SIGKILL to the child and waits until it has ended. On Linux, it also kills the child's workers.
 func (p *Process) Kill() {
+	if !p.Ended() {
+		killGroup(p.PID())
+	}
 	_ = p.cmd.Process.Kill() // fails only if the process has ended already
 	<-p.done
 }
