@@ -13,6 +13,7 @@ import (
 	"slices"
 	"strings"
 	"sync"
+	"sync/atomic"
 	"unicode"
 	"unicode/utf8"
 
@@ -22,8 +23,14 @@ import (
 
 const batchPath = "/api/batch/"
 
-// maxBatchCalls limits the calls of one batch.
-const maxBatchCalls = 64
+const (
+	// maxBatchCalls limits the calls of one batch.
+	maxBatchCalls = 64
+	// maxBatchLargeBytes limits the large items that one batch returns.
+	maxBatchLargeBytes = 2 << 20
+)
+
+var errBatchFull = session.ErrOverloaded.With("the other large items of this batch have filled its response: send this read again")
 
 // headerWait, with the value "no", asks for status 425 instead of the result of each read that would delay its batch.
 const headerWait = "Holdfast-Wait"
@@ -42,7 +49,7 @@ var batchHeaders = []string{
 
 // resultHeaders are the headers that the result of a call keeps, with their names in the result.
 var resultHeaders = func() (all [][2]string) {
-	for _, name := range []string{request.HeaderContentType, request.HeaderETag, request.HeaderExpiresIn, request.HeaderIndex, request.HeaderRequestID, request.HeaderRetryAfter, request.HeaderSessionID, request.HeaderTTL} {
+	for _, name := range []string{request.HeaderContentType, request.HeaderETag, request.HeaderExpiresIn, request.HeaderIndex, request.HeaderMoved, request.HeaderRequestID, request.HeaderRetryAfter, request.HeaderSessionID, request.HeaderTTL} {
 		all = append(all, [2]string{name, strings.ToLower(name)})
 	}
 	return all
@@ -68,8 +75,12 @@ func (s *Server) batch(c *request.Call) error {
 		return err
 	}
 	results := make([]batchResult, len(requests))
-	var all sync.WaitGroup
+	var all struct {
+		sync.WaitGroup
+		large atomic.Int64
+	}
 	for i, r := range requests {
+		results[i].large = &all.large
 		all.Go(func() { results[i].record(s, r) })
 	}
 	all.Wait()
@@ -163,11 +174,26 @@ func (n neverWait) Done() <-chan struct{} {
 	return n.Context.Done()
 }
 
+// belongsAlone reports whether a call has failed only because it's in a batch whose client repeats such calls alone.
+func belongsAlone(ctx context.Context, err error) bool {
+	_, repeats := ctx.(neverWait)
+	return repeats && (err == errBatchFull || context.Cause(ctx) == errWouldWait)
+}
+
 // batchResult is the http.ResponseWriter of one call.
 type batchResult struct {
 	status int
 	header http.Header
+	large  *atomic.Int64 // bytes of the large items in all results
 	bytes.Buffer
+}
+
+// Reserve counts a large item toward the limit of the batch.
+func (b *batchResult) Reserve(size int) error {
+	if b.large.Add(int64(size)) > maxBatchLargeBytes {
+		return errBatchFull
+	}
+	return nil
 }
 
 func (b *batchResult) Header() http.Header    { return b.header }

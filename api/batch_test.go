@@ -2,6 +2,7 @@ package api_test
 
 import (
 	"encoding/json"
+	"slices"
 	"strings"
 	"testing"
 
@@ -79,6 +80,19 @@ func TestBatch_ReadsThatWouldWaitAreRetriedAlone(t *testing.T) {
 	got := batchWith(n, noWait, readOf(ada), readOf(gone), readOf("garbage"),
 		`{"method":"GET","path":"/api/items/carts/a%2Fb/"}`, `{"method":"GET","path":"/api/items/carts/missing/"}`)
 	Same(t, []int{200, 425, 401, 200, 425}, statuses(got))
+}
+
+func TestBatch_LargeItemsAreLimited(t *testing.T) {
+	n := NewNode(t, nil)
+	n.Do("PUT", "/api/items/carts/large/", strings.Repeat("x", 512<<10), Bearer(n.Service), TTL(60)).Want(201)
+	n.Do("PUT", "/api/items/carts/small/", strings.Repeat("x", 64<<10), Bearer(n.Service), TTL(60)).Want(201)
+	calls := append(slices.Repeat([]string{`{"method":"GET","path":"/api/items/carts/large/"}`}, 6),
+		slices.Repeat([]string{`{"method":"GET","path":"/api/items/carts/small/"}`}, 58)...)
+	for header, status := range map[string]int{"Holdfast-Wait: no": 425, "Accept: */*": 503} {
+		got := statuses(batchWith(n, []string{Bearer(n.Service), header}, calls...))
+		slices.Sort(got[:6])
+		Same(t, append([]int{200, 200, 200, 200, status, status}, slices.Repeat([]int{200}, 58)...), got)
+	}
 }
 
 func TestBatch_ItsConsistencyAppliesToItsCalls(t *testing.T) {

@@ -166,7 +166,7 @@ func (s *Server) serve(w http.ResponseWriter, r *http.Request, staff *auth.Staff
 	if err == nil {
 		err = s.handle(c)
 	}
-	if err != nil && context.Cause(r.Context()) == errWouldWait {
+	if err != nil && belongsAlone(r.Context(), err) {
 		err = c.Send(http.StatusTooEarly, nil)
 	}
 	if err != nil {

@@ -749,6 +749,7 @@ paths:
         less strict. The batch's `Holdfast-Touch`, `Holdfast-Client-IP`, and `Holdfast-Client-User-Agent` apply to calls that lack their own.
 
         The response waits for the slowest call, and a read that finds nothing must ask the leader. To avoid that delay, send `Holdfast-Wait: no`.
+        Items over 64 KiB may total 2 MiB in one response. Further ones get 503 `overloaded`, or 425 with that header.
 
         If your proxy blocks one of these calls by its path, block this route, too. `@holdfast/node` then sends single requests.
       x-codeSamples:
@@ -1463,12 +1464,17 @@ paths:
       tags: [items]
       summary: Create or replace an item.
       description: |
-        The body is the value: any bytes, up to 64 KiB. `If-None-Match: *` only creates the item, and `If-Match` only replaces it. If the
-        condition fails, the response is 412 `version_conflict`. Writes get 503 `upgrade_pending` until all members support items.
+        The body is the value: any bytes, up to 512 KiB (64 KiB below feature level 9). `If-None-Match: *` only creates the item, and `If-Match` only
+        replaces it. If the condition fails, the response is 412 `version_conflict`. Writes get 503 `upgrade_pending` until all members support items.
 
         With `Holdfast-Login`, the item is linked to a session of that user in the key's tenant, and whatever ends one ends the other. A new login
         counts toward the user's limit, so the response may be `session_limit`. Later puts keep the link, with or without the header, until the
         owner or the user changes. Below feature level 8, the header is ignored, and the response lacks `Holdfast-Session-Id`.
+
+        To give a login a new key, put the new key with `Holdfast-Login: user=ada&replaces=OLD_KEY&session=ID`, where ID is the `Holdfast-Session-Id`
+        that you read with the old key. If that session has ended, the response is 404, and nothing changes. Otherwise, the session moves, the old key
+        is deleted, and the response has `Holdfast-Moved`. If another request has moved it first, the same user gets a second session, and may exceed
+        the limit by four. Without `session`, or below feature level 9, the old item stays for up to a minute, so delete it yourself.
       x-codeSamples:
         - lang: Shell
           source: |
@@ -3296,7 +3302,7 @@ components:
     ItemKey: {name: key, in: path, required: true, description: "1 to 512 bytes of UTF-8 without control characters, percent-encoded; a slash in the key is `%2F`. `.` and `..` are rejected. Do not use a credential as a key, because proxies log paths: use its SHA-256.", schema: {type: string}}
     TTL: {name: Holdfast-TTL, in: header, required: true, description: "The item's time to live in seconds, at most 400 days.", schema: {type: integer, minimum: 1, maximum: 34560000}}
     Owner: {name: Holdfast-Owner, in: header, description: "The item's owner, by which items can be listed and deleted; at most 256 bytes of UTF-8. HTTP removes spaces around a header's value.", schema: {type: string, maxLength: 256}}
-    Login: {name: Holdfast-Login, in: header, description: "Whose login the item contains, encoded like a query string: `user=ada`. Add the provider's `iss`, `sub`, and `sid` for back-channel logout. In a put that creates an item, `replaces=KEY` takes over the session of that key, whose item then expires within a minute. If that item is gone, the response is 404.", schema: {type: string}}
+    Login: {name: Holdfast-Login, in: header, description: "Whose login the item contains, encoded like a query string: `user=ada`. Add the provider's `iss`, `sub`, and `sid` for back-channel logout. From feature level 9 on, `email` and `name` let operators find the user: if you send either, both are replaced, and an invalid value is dropped. Send only a verified address, because `revoke-user --email` trusts it. A put can change the login's key with `replaces` and `session`.", schema: {type: string}}
     OwnerQuery: {name: owner, in: query, description: "The item's owner, for names with surrounding spaces or control characters. Takes precedence over `Holdfast-Owner`.", schema: {type: string, maxLength: 256}}
   headers:
     ETag: {description: "The quoted version of the session's data. Another session may have the same version.", required: true, schema: {type: string, pattern: "^\"[1-9][0-9]*\"$"}}
@@ -3363,6 +3369,7 @@ components:
     ItemWritten:
       description: The item was written. The status is 201 if a `PUT` created it.
       headers:
+        Holdfast-Moved: {description: "Present if the put has continued the `session` in `Holdfast-Login`, so the old key needs no delete.", schema: {type: string, const: "true"}}
         ETag: {$ref: "#/components/headers/ItemETag"}
         Holdfast-TTL: {$ref: "#/components/headers/TTL"}
         Holdfast-Session-Id: {$ref: "#/components/headers/LinkedSession"}

@@ -23,6 +23,7 @@ var newLogs = map[string]func(entries int) []Entry{
 	"log-visitors.v1.hex":   visitors,
 	"log-outages.v1.hex":    outages,
 	"log-links.v1.hex":      links,
+	"log-moves.v1.hex":      moves,
 	"log-erase.v1.hex":      Erasures,
 	"log-confirm.v1.hex":    confirmations,
 	"log-access.v1.hex":     func(n int) []Entry { return chosen(17, 30_000).access(2 * n) },

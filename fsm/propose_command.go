@@ -8,6 +8,7 @@ import (
 	"fmt"
 	"io"
 	"sync"
+	"time"
 
 	"github.com/holdfastdb/holdfast/fsm/format"
 	"github.com/holdfastdb/holdfast/session"
@@ -25,8 +26,25 @@ func (s *Sessions) clock(ctx context.Context) (session.Time, error) {
 	return session.Time(now), AsSession(err)
 }
 
+// entryFullPause is the pause before a command is proposed again, because large items or values have filled its log entry.
+const entryFullPause = 5 * time.Millisecond
+
 // propose commits a command that must take effect only once.
 func (s *Sessions) propose(ctx context.Context, e format.Envelope, body format.CommandBody) (format.Reply, error) {
+	for {
+		p, err := s.proposeOnce(ctx, e, body)
+		if p.Code != format.CodeEntryFull {
+			return p, err
+		}
+		select {
+		case <-ctx.Done():
+			return p, err
+		case <-time.After(entryFullPause):
+		}
+	}
+}
+
+func (s *Sessions) proposeOnce(ctx context.Context, e format.Envelope, body format.CommandBody) (format.Reply, error) {
 	command, request, err := s.numberCommand(ctx, e, body)
 	if err != nil {
 		return format.Reply{}, err

@@ -324,7 +324,7 @@ func TestSweep_ShorterRetentionMakesOldHistoriesDue(t *testing.T) {
 }
 
 func TestSweep_LargeCommandIsBoundedByBytes(t *testing.T) {
-	const items, size = 1100, session.MaxItemBytes
+	const items, size = 1100, session.SmallItemBytes
 	l := NewLog(t, 1).Deferring(DirectSessions)
 	m := l.Members[0]
 	for i := range items {

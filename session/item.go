@@ -37,13 +37,18 @@ type Content struct {
 // field is not valid.
 func NewItem(c Content, at Time) (Item, error) {
 	if len(c.Value) > MaxItemBytes {
-		return Item{}, ErrPayloadTooLarge.With("an item has %d bytes; the limit is %d", len(c.Value), MaxItemBytes)
+		return Item{}, ItemTooLarge(len(c.Value), MaxItemBytes)
 	}
 	err := cmp.Or(ValidOwner(c.Owner), validName("Content-Type", c.ContentType, MaxContentTypeBytes), ValidTTL(c.TTL))
 	if err != nil {
 		return Item{}, err
 	}
 	return Item{Value: c.Value, ContentType: c.ContentType, Owner: c.Owner, ExpiresAt: at.Add(c.TTL)}, nil
+}
+
+// ItemTooLarge returns the error for a value that exceeds a limit.
+func ItemTooLarge(size, limit int) error {
+	return ErrPayloadTooLarge.With("an item has %d bytes; the limit is %d", size, limit)
 }
 
 // NewCounter returns a new item with the value 0, to which Incremented can add.

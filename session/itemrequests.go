@@ -45,6 +45,7 @@ type IncrementItem struct {
 type ItemView struct {
 	Item  Item
 	New   bool // the put has created the item, or the adoption its session
+	Moved bool // the put has continued the session that ItemLogin.Session names
 	Now   Time
 	Index Index
 }

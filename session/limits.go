@@ -45,7 +45,8 @@ const (
 
 // Limits of items.
 const (
-	MaxItemBytes        = 64 << 10 // of the value
+	MaxItemBytes        = 512 << 10 // of the value
+	SmallItemBytes      = 64 << 10  // the limit of a value below feature level 9
 	MaxNamespaceBytes   = 64
 	MaxItemKeyBytes     = 512
 	MaxOwnerBytes       = 256

@@ -2,6 +2,7 @@ package session
 
 import (
 	"cmp"
+	"strings"
 	"time"
 )
 
@@ -18,6 +19,22 @@ type ItemLogin struct {
 	UserID               string // in an adoption, empty means the item's owner
 	Issuer, Subject, SID string // the claims of the identity provider, for back-channel logout
 	Replaces             string // the key that had this login until now, or empty
+	// Session is the session that Replaces had when the caller read it, or zero. The put then fails if that session has ended, and
+	// otherwise deletes the old key.
+	Session ID
+	Profile *Profile // the user's address and name; nil keeps those that the session has
+}
+
+// LoginProfile returns the profile of a linked login. It drops invalid values, because they must not fail the login.
+func LoginProfile(email, name string) *Profile {
+	valid := func(text string, limit int) string {
+		text = strings.TrimSpace(text)
+		if cmp.Or(validName("", text, limit), NoCredential("", text)) != nil {
+			return ""
+		}
+		return text
+	}
+	return &Profile{Email: valid(email, MaxEmailBytes), Name: valid(name, MaxNameBytes)}
 }
 
 // Valid returns ErrInvalidRequest if a field exceeds its limit.

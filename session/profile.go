@@ -7,7 +7,7 @@ import (
 )
 
 // Profile holds what forward authentication tells an application about the user. Only the built-in login or a service key can set
-// it, and only when the session is created.
+// it, and only when the session is created. A linked session has at most Email and Name, which its store keeps current.
 type Profile struct {
 	App    string // the only application that the session opens; empty if it opens none
 	Email  string

@@ -158,6 +158,11 @@ func (s *Server) Get(c *request.Call) error {
 	if err != nil {
 		return err
 	}
+	if size := len(view.Item.Value); size > session.SmallItemBytes && !same {
+		if err := c.Reserve(size); err != nil {
+			return err
+		}
+	}
 	itemHeaders(c, &view)
 	if same {
 		c.WriteHeader(http.StatusNotModified)
@@ -197,6 +202,9 @@ func (s *Server) Put(c *request.Call) error {
 	}
 	itemHeaders(c, &view)
 	c.ReportWrite(view.Index)
+	if view.Moved {
+		c.SetHeader(request.HeaderMoved, "true")
+	}
 	if view.New {
 		return c.Send(http.StatusCreated, nil)
 	}

@@ -229,6 +229,21 @@ func TestOwner_RejectsBadInput(t *testing.T) {
 	}
 }
 
+func TestPut_MovesALoginWithItsProfile(t *testing.T) {
+	n := NewNode(t, nil)
+	put := func(key, login string) Response {
+		return n.Do("PUT", "/api/items/sess/"+key+"/", "v", Bearer(n.Service), TTL(60), "Holdfast-Login: user=7&"+login)
+	}
+	id := put("a", "email=ada%40example.com&name=Ada+L.").Want(201).WantHeader("Holdfast-Moved", "").Header.Get("Holdfast-Session-Id")
+	put("b", "session="+id).WantCode(400, "invalid_request")
+	put("b", "replaces=a&session=a").WantCode(400, "invalid_request")
+	put("b", "replaces=a&session="+id).Want(201).WantHeader("Holdfast-Moved", "true").WantHeader("Holdfast-Session-Id", id)
+	n.Do("GET", "/api/items/sess/a/", "", Bearer(n.Service)).Want(404)
+	if found := n.Do("GET", "/api/sessions/?email=Ada@example.com", "", Bearer(n.Service)).Want(200).Body; !strings.Contains(found, `"name":"Ada L."`) {
+		t.Errorf("the search found %s", found)
+	}
+}
+
 func TestLinkItem_ShowsTheSessionButNotTheItem(t *testing.T) {
 	n := NewNode(t, nil)
 	key := Bearer(n.Service)

@@ -18,10 +18,19 @@ func itemLogin(c *request.Call) (*session.ItemLogin, error) {
 	if err != nil || len(fields["user"]) != 1 || fields.Get("user") == "" {
 		return nil, session.ErrInvalidRequest.With("the header Holdfast-Login must name one user, encoded like a query string: user=ada")
 	}
-	return &session.ItemLogin{
+	login := &session.ItemLogin{
 		UserID: StoredOwner(fields.Get("user")), Replaces: fields.Get("replaces"),
 		Issuer: fields.Get("iss"), Subject: fields.Get("sub"), SID: fields.Get("sid"),
-	}, nil
+	}
+	if fields.Has("email") || fields.Has("name") {
+		login.Profile = session.LoginProfile(fields.Get("email"), fields.Get("name"))
+	}
+	if id := fields.Get("session"); id != "" {
+		if login.Session, err = session.ParseID(id); err != nil || login.Session.IsZero() || login.Replaces == "" {
+			return nil, session.ErrInvalidRequest.With("in the header Holdfast-Login, session must be the Holdfast-Session-Id of the key in replaces")
+		}
+	}
+	return login, nil
 }
 
 // Link answers POST /api/items/:namespace/:key/link/.

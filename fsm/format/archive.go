@@ -125,6 +125,8 @@ func (a *archiveChecker) pair(key, value []byte) error {
 			if a.Values++; a.Values == 1 {
 				a.FirstValue = [2][]byte{bytes.Clone(key), bytes.Clone(value)}
 			}
+		} else if len(is.Value) > session.SmallItemBytes && a.Level < LevelOutages {
+			err = errMalformed
 		}
 	case PrefixDocument:
 		a.Documents++

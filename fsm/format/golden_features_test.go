@@ -205,6 +205,15 @@ func goldenConfirmations() []golden {
 }
 
 // goldenLinks returns what level 8 adds for linked sessions.
+func goldenMoves() []golden {
+	login := &CreateBody{ID: fixed[session.ID](0x10), UserID: "alice", Profile: session.Profile{Email: "alice@example.com", Name: "Alice"}}
+	return []golden{
+		goldenCommand("put", Envelope{Type: CmdPutItem, Version: 3},
+			&ItemBody{Namespace: "shop", Key: "k", Login: login, Replaces: "old", Continues: fixed[session.ID](0x20), HasProfile: true}),
+		goldenCommand("link", Envelope{Type: CmdLinkItem, Version: 2}, &ItemBody{Namespace: "shop", Key: "k", Login: login, HasProfile: true}),
+	}
+}
+
 func goldenLinks() []golden {
 	rec := goldenRecord()
 	rec.Item = session.ItemName{Namespace: "shop", Key: "k"}

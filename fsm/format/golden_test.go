@@ -361,6 +361,7 @@ func goldenFiles() map[string][]golden {
 		"tenants.v1.hex": goldenTenants(),
 		"erase.v1.hex":   goldenErasure(),
 		"links.v1.hex":   goldenLinks(),
+		"links.v2.hex":   goldenMoves(),
 		"confirm.v1.hex": goldenConfirmations(),
 	}
 }

@@ -79,6 +79,10 @@ type ItemBody struct {
 	// none for that user. Replaces is the key whose session moves to this item.
 	Login    *CreateBody
 	Replaces string
+	// These fields are used by version 3 of CmdPutItem, and the second also by version 2 of CmdLinkItem. Continues is the session
+	// that Replaces had. HasProfile says that Login.Profile replaces the session's.
+	Continues  session.ID
+	HasProfile bool
 }
 
 func (b *ItemBody) fields(f *form) {
@@ -101,6 +105,8 @@ func (b *ItemBody) fields(f *form) {
 		f.close(&login)
 	}
 	f.text(13, &b.Replaces)
+	f.id(14, &b.Continues)
+	f.bool(15, &b.HasProfile)
 }
 
 // TTL returns the item's time to live.

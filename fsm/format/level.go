@@ -44,7 +44,8 @@ const (
 	// linked to a session.
 	LevelVisitors = 8
 	// LevelOutages pauses the grace periods of rotations after every gap in the log that shows an outage, even if no
-	// election follows it.
+	// election follows it. A linked login can change its key in one step, and can have an email address and a name. Items may have
+	// session.MaxItemBytes, and a restore skips an item that has another user now.
 	// No release knows this level yet, so other features may be added to it.
 	LevelOutages = 9
 
@@ -74,7 +75,7 @@ var commandLevels = [...][]uint16{
 	CmdRestore:       {LevelItems},
 	CmdRestoring:     {LevelItems},
 	CmdRestored:      {LevelItems},
-	CmdPutItem:       {LevelItems, LevelVisitors},
+	CmdPutItem:       {LevelItems, LevelVisitors, LevelOutages},
 	CmdTouchItem:     {LevelItems},
 	CmdTakeItem:      {LevelItems, LevelRetention},
 	CmdIncrementItem: {LevelItems},
@@ -98,7 +99,7 @@ var commandLevels = [...][]uint16{
 	CmdRemember:      {LevelRetention},
 	CmdErase:         {LevelRetention},
 	CmdConfirm:       {LevelRetention},
-	CmdLinkItem:      {LevelVisitors},
+	CmdLinkItem:      {LevelVisitors, LevelOutages},
 }
 
 // Versions returns how many versions of the command this release knows.

@@ -192,11 +192,11 @@ func TestTakeItem_CopiesAreBounded(t *testing.T) {
 }
 
 func TestDeleteItems_TooLargeDeletesNothing(t *testing.T) {
-	const most = 8 * session.MaxItemBytes
+	const most = 8 * session.SmallItemBytes
 	l := NewLog(t, 1).Operated().Limited(func(n *machine.Limits) { n.OwnerBytes = most })
 	m := l.Members[0]
-	body := &format.ItemBody{Namespace: "sess", Owner: "alice", Value: bytes.Repeat([]byte{1}, session.MaxItemBytes), TTLMillis: 60_000}
-	items := most/session.MaxItemBytes + 1
+	body := &format.ItemBody{Namespace: "sess", Owner: "alice", Value: bytes.Repeat([]byte{1}, session.SmallItemBytes), TTLMillis: 60_000}
+	items := most/session.SmallItemBytes + 1
 	for i := range items {
 		body.Key = fmt.Sprint(i)
 		l.Entry(format.EncodeCommand(format.Envelope{Type: format.CmdPutItem, Actor: &session.Actor{Service: true}}, body))

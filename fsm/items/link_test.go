@@ -83,6 +83,7 @@ func TestLink_WhateverEndsOneEndsBoth(t *testing.T) {
 				late := loginOf("k", "ada")
 				late.If.Present = true
 				WantCode(t, errOf(m.PutItem(ctx, late)), session.CodeVersionConflict)
+				WantCode(t, errOf(m.PutItem(ctx, moveOf("new", "ada", id))), session.CodeNotFound)
 				wantEvents(t, m, "created", c.event)
 			})
 		}

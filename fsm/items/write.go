@@ -13,21 +13,46 @@ import (
 
 // PutItem creates or replaces an item.
 func (s *Items) PutItem(ctx context.Context, c session.PutItem) (session.ItemView, error) {
-	if _, err := session.NewItem(c.Content, 0); err != nil {
+	if err := s.checkContent(ctx, c.Content); err != nil {
 		return session.ItemView{}, err
 	}
 	body := putBody(&c)
 	if c.Login != nil {
-		var err error
-		if body.Login, err = s.core.LinkedLogin(ctx, &c.Actor, c.Login); err != nil {
+		if err := s.setLogin(ctx, &body, &c.Actor, c.Login); err != nil {
 			return session.ItemView{}, err
 		}
 	}
-	if body.Login != nil {
-		body.Replaces = c.Login.Replaces
-	}
 	p, err := s.changeItem(ctx, format.CmdPutItem, &c.WriteItem, body)
 	return s.putView(ctx, &p, c.Name, err)
+}
+
+// checkContent returns an error if the cluster can't store an item.
+func (s *Items) checkContent(ctx context.Context, c session.Content) error {
+	if _, err := session.NewItem(c, 0); err != nil || len(c.Value) <= session.SmallItemBytes {
+		return err
+	}
+	reached, err := s.core.Reached(ctx, format.LevelOutages)
+	if err == nil && !reached {
+		err = session.ErrPayloadTooLarge.With("an item has %d bytes; the limit is %d until all nodes are upgraded to feature level %d",
+			len(c.Value), session.SmallItemBytes, format.LevelOutages)
+	}
+	return err
+}
+
+// setLogin adds as much of a login to a command as the cluster's feature level allows.
+func (s *Items) setLogin(ctx context.Context, body *format.ItemBody, a *session.Actor, l *session.ItemLogin) (err error) {
+	if body.Login, err = s.core.LinkedLogin(ctx, a, l); body.Login == nil {
+		return err
+	}
+	body.Replaces = l.Replaces
+	if s.core.Version(format.CmdPutItem) < 3 {
+		return err
+	}
+	body.Continues = l.Session
+	if l.Profile != nil {
+		body.HasProfile, body.Login.Profile = true, *l.Profile
+	}
+	return err
 }
 
 // LinkItem creates the session for a login that an item already contains. It skips items that are linked, have no user, are empty,
@@ -36,11 +61,11 @@ func (s *Items) LinkItem(ctx context.Context, c session.WriteItem, l session.Ite
 	if err := s.core.RequireCommand(ctx, format.CmdLinkItem); err != nil {
 		return session.ItemView{}, err
 	}
-	login, err := s.core.LinkedLogin(ctx, &c.Actor, &l)
-	if err != nil {
+	var body format.ItemBody
+	if err := s.setLogin(ctx, &body, &c.Actor, &l); err != nil {
 		return session.ItemView{}, err
 	}
-	p, err := s.changeItem(ctx, format.CmdLinkItem, &c, format.ItemBody{Login: login})
+	p, err := s.changeItem(ctx, format.CmdLinkItem, &c, body)
 	return s.putView(ctx, &p, c.Name, err)
 }
 
@@ -57,8 +82,7 @@ func (s *Items) PutItems(ctx context.Context, puts []session.PutItem) ([]session
 	commands := make([]fsm.Command, len(puts))
 	for i := range puts {
 		c := &puts[i]
-		_, err := session.NewItem(c.Content, 0)
-		if err = cmp.Or(err, session.ValidItemName(c.Name)); err != nil {
+		if err := cmp.Or(s.checkContent(ctx, c.Content), session.ValidItemName(c.Name)); err != nil {
 			return nil, err
 		}
 		body := putBody(c)
@@ -70,7 +94,11 @@ func (s *Items) PutItems(ctx context.Context, puts []session.PutItem) ([]session
 	}
 	results := make([]session.PutResult, len(puts))
 	for i := range results {
-		results[i].View, results[i].Err = s.putView(ctx, &commands[i].Reply, puts[i].Name, commands[i].Err)
+		c := &commands[i]
+		if c.Reply.Code == format.CodeEntryFull {
+			c.Reply, c.Err = s.core.Propose(ctx, c.Envelope, c.Body)
+		}
+		results[i].View, results[i].Err = s.putView(ctx, &c.Reply, puts[i].Name, c.Err)
 	}
 	return results, nil
 }
@@ -85,7 +113,7 @@ func (s *Items) putView(ctx context.Context, p *format.Reply, name session.ItemN
 		return session.ItemView{}, err
 	}
 	v, err := s.itemView(ctx, p, name)
-	v.New = p.Count == 1
+	v.New, v.Moved = p.Count == 1, !p.ID.IsZero()
 	return v, err
 }
 

@@ -4,15 +4,10 @@ import (
 	"context"
 	"errors"
 	"slices"
-	"time"
 
 	"github.com/holdfastdb/holdfast/fsm/format"
 	"github.com/holdfastdb/holdfast/session"
 )
-
-// entryFullPause is the pause before a change of values is proposed again, because other
-// changes of large values have filled its log entry.
-const entryFullPause = 5 * time.Millisecond
 
 // ChangeValues changes values of the Redis port with one command.
 func (s *Items) ChangeValues(ctx context.Context, c session.ChangeValues) ([]session.ValueResult, error) {
@@ -42,20 +37,11 @@ func (s *Items) ChangeValues(ctx context.Context, c session.ChangeValues) ([]ses
 			body.Ops[i].Guarded = op.Kind.Creates() && s.finalKey(op.Key)
 		}
 	}
-	for {
-		p, err := s.core.Propose(ctx, format.Envelope{Type: format.CmdChangeValues}, body)
-		if p.Code != format.CodeEntryFull {
-			if err == nil {
-				s.written.changed(body.Ops, p.Index)
-			}
-			return s.valueResults(&p, len(c.Ops), err)
-		}
-		select {
-		case <-ctx.Done():
-			return nil, err
-		case <-time.After(entryFullPause):
-		}
+	p, err := s.core.Propose(ctx, format.Envelope{Type: format.CmdChangeValues}, body)
+	if err == nil {
+		s.written.changed(body.Ops, p.Index)
 	}
+	return s.valueResults(&p, len(c.Ops), err)
 }
 
 func (s *Items) valueResults(p *format.Reply, n int, err error) ([]session.ValueResult, error) {

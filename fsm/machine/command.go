@@ -53,7 +53,7 @@ var handlers = [...][]func(*entry, *format.Envelope) format.Reply{
 	format.CmdRestore:       {(*entry).restoreBegin},
 	format.CmdRestoring:     {(*entry).restoreChunk},
 	format.CmdRestored:      {(*entry).restoreEnd},
-	format.CmdPutItem:       {(*entry).putItem, (*entry).putItem},
+	format.CmdPutItem:       {(*entry).putItem, (*entry).putItem, (*entry).putItem},
 	format.CmdTouchItem:     {(*entry).touchItem},
 	format.CmdTakeItem:      {(*entry).takeItem, (*entry).takeItem},
 	format.CmdIncrementItem: {(*entry).incrementItem},
@@ -77,7 +77,7 @@ var handlers = [...][]func(*entry, *format.Envelope) format.Reply{
 	format.CmdRemember:      {(*entry).remember},
 	format.CmdErase:         {(*entry).erase},
 	format.CmdConfirm:       {(*entry).confirm},
-	format.CmdLinkItem:      {(*entry).linkItem},
+	format.CmdLinkItem:      {(*entry).linkItem, (*entry).linkItem},
 }
 
 // handlerOf returns the handler of a command, or nil if this release does not know the
@@ -121,6 +121,9 @@ func sessionReply(rec *format.SessionRecord) format.Reply {
 // refuseError returns the reply that refuses a command with an error of package session. It panics
 // for any other error, because commands must not return one.
 func refuseError(err error) format.Reply {
+	if err == errEntryFull {
+		return refuse(format.CodeEntryFull)
+	}
 	p, ok := format.ReplyOf(err)
 	if !ok {
 		panic(fmt.Sprintf("fsm: a command failed with %v", err))

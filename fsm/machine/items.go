@@ -102,8 +102,8 @@ func (e *entry) nextItemVersion() uint64 {
 }
 
 // itemCommand decodes a command for one item and reads the item. It returns an error if
-// the actor is not a service, the name is invalid, or the item does not meet the
-// condition of the command.
+// the actor is not a service, the name is invalid, the item does not meet the
+// condition of the command, or the entry has no room for another large item.
 func (e *entry) itemCommand(env *format.Envelope) (b format.ItemBody, h *storedItem, err error) {
 	b = bodyOf[format.ItemBody](e, env)
 	if _, err := e.authorize(env.Actor); err != nil || !env.Actor.Service {
@@ -112,7 +112,11 @@ func (e *entry) itemCommand(env *format.Envelope) (b format.ItemBody, h *storedI
 	if err := session.ValidItemName(session.ItemName{Namespace: b.Namespace, Key: b.Key}); err != nil {
 		return b, nil, err
 	}
+	full := e.full()
 	h = e.item(format.ItemName(b.Namespace, b.Key))
+	if e.chargeItem(h) && full {
+		return b, nil, errEntryFull
+	}
 	if !(session.Condition{Absent: b.IfAbsent, Present: b.IfPresent, Version: b.IfVersion}).Holds(h.liveVersion(e.now)) {
 		err = errItemOther
 	}
@@ -136,11 +140,14 @@ func itemReply(next format.ItemRecord, count uint64) format.Reply {
 }
 
 // putItem creates or replaces an item. The count of the reply is 1 if the item is new
-// and 0 otherwise.
+// and 0 otherwise. Its ID is the session that the put has continued, if any.
 func (e *entry) putItem(env *format.Envelope) format.Reply {
 	b, h, err := e.itemCommand(env)
 	if err != nil {
 		return refuseError(err)
+	}
+	if env.Version < 3 && len(b.Value) > session.SmallItemBytes {
+		return refuseError(session.ItemTooLarge(len(b.Value), session.SmallItemBytes))
 	}
 	next, made := format.ItemRecord{}, uint64(1)
 	if h.LiveAt(e.now) {
@@ -150,12 +157,18 @@ func (e *entry) putItem(env *format.Envelope) format.Reply {
 	if err != nil {
 		return refuseError(err)
 	}
-	if refusal := e.linkForPut(h, &next, &b, env.Actor.Client); refusal.Code != format.CodeOK {
+	link := e.linkForPut
+	if !b.Continues.IsZero() {
+		link = e.moveLogin
+	}
+	if refusal := link(h, &next, &b, env.Actor.Client); refusal.Code != format.CodeOK {
 		return refusal
 	}
 	next.Version = e.nextItemVersion()
 	e.saveItem(h, next)
-	return itemReply(next, made)
+	p := itemReply(next, made)
+	p.ID = b.Continues
+	return p
 }
 
 // touchItem restarts an item's time to live.
@@ -169,7 +182,7 @@ func (e *entry) touchItem(env *format.Envelope) format.Reply {
 		return refuseError(err)
 	}
 	if linked := e.sessionOf(h); linked != nil {
-		e.followItem(linked, &next, nil, env.Actor.Client)
+		e.followItem(linked, &next, &format.ItemBody{}, env.Actor.Client)
 	}
 	e.saveItem(h, next)
 	return itemReply(next, 1)

@@ -2,6 +2,7 @@ package machine
 
 import (
 	"cmp"
+	"time"
 
 	"github.com/holdfastdb/holdfast/fsm/format"
 	"github.com/holdfastdb/holdfast/session"
@@ -14,6 +15,8 @@ import (
 
 // reasonAdopted is the reason in the event about a session for a login that already existed.
 const reasonAdopted = "adopted"
+
+var errKeyInUse = session.ErrVersionConflict.With("a login can't move to a key that is in use: choose a new key")
 
 // sessionOf returns the session of an item, or nil.
 func (e *entry) sessionOf(h *storedItem) *format.SessionRecord {
@@ -65,6 +68,7 @@ func (e *entry) dropLinkedItem(rec *format.SessionRecord) {
 		return
 	}
 	if h := e.rawItem(format.ItemName(rec.Item.Namespace, rec.Item.Key)); h.Session == rec.ID {
+		e.chargeItem(h)
 		e.removeItem(h)
 	}
 }
@@ -82,26 +86,88 @@ func isSameLogin(rec *format.SessionRecord, login *format.CreateBody) bool {
 	return rec != nil && rec.UserID == login.UserID && (!login.WithinTenant || rec.TenantID == login.TenantID)
 }
 
-// linkForPut keeps, moves, ends, or creates the session of an item, and sets next.Session. After a refusal, no live session or
-// item has changed.
+// linkForPut links the item of a put that names no session. If the put replaces a key, the old item stays for a minute, unlinked.
 func (e *entry) linkForPut(h *storedItem, next *format.ItemRecord, b *format.ItemBody, client session.Client) (refusal format.Reply) {
-	before := h
-	if b.Replaces != "" && !h.LiveAt(e.now) {
-		if before = e.item(format.ItemName(b.Namespace, b.Replaces)); !before.LiveAt(e.now) {
-			return refuse(format.CodeNotFound) // a new key must not undo a logout
+	if b.Replaces == "" || h.LiveAt(e.now) {
+		return e.link(h, next, b, client)
+	}
+	before := e.item(format.ItemName(b.Namespace, b.Replaces))
+	if !before.LiveAt(e.now) {
+		return refuse(format.CodeNotFound) // a new key must not undo a logout
+	}
+	if refusal = e.link(before, next, b, client); refusal.Code == format.CodeOK {
+		left := before.ItemRecord
+		left.Session, left.ExpiresAt = session.ID{}, min(left.ExpiresAt, e.now.Add(session.ReplacedItemTTL))
+		e.chargeItem(before)
+		e.saveItem(before, left)
+	}
+	return refusal
+}
+
+// overlappingMoves is how many sessions beyond the user's limit can come from requests that change the same key at once.
+const overlappingMoves = 4
+
+// moveLogin links the item of a put that continues a session under a new key, and deletes the old key.
+func (e *entry) moveLogin(h *storedItem, next *format.ItemRecord, b *format.ItemBody, client session.Client) (refusal format.Reply) {
+	rec, ok := e.session(b.Continues)
+	if !ok || rec.Item.Namespace != b.Namespace || b.Login == nil {
+		return refuse(format.CodeNotFound)
+	}
+	if rec.Item.Key == b.Key && h.Session == rec.ID { // the put is repeated
+		return e.link(h, next, b, client)
+	}
+	if e.full() {
+		return refuseError(errEntryFull)
+	}
+	before := e.item(format.ItemName(b.Namespace, rec.Item.Key)) // a pending bulk change may have deleted only the item
+	switch {
+	case before.Session != rec.ID:
+		return refuse(format.CodeNotFound)
+	case h.LiveAt(e.now):
+		return refuseError(errKeyInUse)
+	case rec.Item.Key == b.Replaces:
+		if refusal = e.link(before, next, b, client); refusal.Code == format.CodeOK {
+			e.chargeItem(before)
+			e.removeItem(before)
+		}
+		return refusal
+	case isSameLogin(&rec, b.Login):
+		// Another request has moved the login first. Nobody knows which of the two cookies the browser keeps, so both must work.
+		inherit(b, &rec)
+		if b.Login.MaxPerUser != 0 {
+			b.Login.MaxPerUser += overlappingMoves
 		}
 	}
+	return e.link(h, next, b, client)
+}
+
+// inherit completes a login with the provider's claims and the profile of an earlier session of the same user.
+func inherit(b *format.ItemBody, from *format.SessionRecord) {
+	if b.Login.Issuer == "" {
+		b.Login.Issuer, b.Login.Subject, b.Login.SID = from.Auth.Issuer, from.Auth.Subject, from.Auth.SID
+	}
+	if !b.HasProfile {
+		b.Login.Profile = from.Profile
+	}
+}
+
+// link keeps, moves, ends, or creates the session of the item "before", and sets next.Session. After a refusal, no live session or
+// item has changed.
+func (e *entry) link(before *storedItem, next *format.ItemRecord, b *format.ItemBody, client session.Client) format.Reply {
 	old := e.sessionOf(before)
 	sameOwner := before.LiveAt(e.now) && before.Owner == next.Owner
 	switch {
 	case old != nil && sameOwner && (b.Login == nil || isSameLogin(old, b.Login)):
 		old.Item.Key = b.Key
-		e.followItem(old, next, b.Login, client)
+		e.followItem(old, next, b, client)
 	case b.Login == nil:
 		e.endKeepingItem(old, reasonLogout)
 	case e.idTaken(b.Login.ID):
 		return refuse(format.CodeOutcomeUnknown)
 	case sameOwner && (old == nil || old.UserID == b.Login.UserID):
+		if old != nil && e.reached(format.LevelOutages) {
+			inherit(b, old)
+		}
 		e.endKeepingItem(old, reasonReplaced)
 		e.addLinked(next, b, client, before)
 	default:
@@ -114,11 +180,6 @@ func (e *entry) linkForPut(h *storedItem, next *format.ItemRecord, b *format.Ite
 			e.end(&evicted[i], session.EventEvicted, reasonLimit)
 		}
 		e.addLinked(next, b, client, nil)
-	}
-	if before != h {
-		left := before.ItemRecord
-		left.Session, left.ExpiresAt = session.ID{}, min(left.ExpiresAt, e.now.Add(session.ReplacedItemTTL))
-		e.saveItem(before, left)
 	}
 	return format.Reply{}
 }
@@ -148,8 +209,11 @@ func (e *entry) linkItem(env *format.Envelope) format.Reply {
 	}
 	client := env.Actor.Client
 	if old != nil && b.Login.Issuer == "" { // the session moves to a tenant, and back-channel logout must still find it
-		b.Login.Issuer, b.Login.Subject, b.Login.SID = old.Auth.Issuer, old.Auth.Subject, old.Auth.SID
 		client = cmp.Or(client, session.Client{IP: old.Device.IP, UserAgent: old.Device.UserAgent})
+	}
+	if old != nil {
+		b.HasProfile = b.HasProfile || old.UserID != b.Login.UserID // a profile never passes to another user
+		inherit(&b, old)
 	}
 	e.endKeepingItem(old, reasonReplaced)
 	e.addLinked(&next, &b, client, h)
@@ -167,27 +231,41 @@ func (e *entry) addLinked(item *format.ItemRecord, b *format.ItemBody, client se
 	e.add(&format.SessionRecord{Session: session.Session{
 		ID: login.ID, UserID: login.UserID, TenantID: login.TenantID, Confined: login.WithinTenant, Data: []byte("{}"), Version: 1,
 		CreatedAt: created, UpdatedAt: created, LastActiveAt: e.now, AbsoluteExpiresAt: item.ExpiresAt,
-		Item:   session.ItemName{Namespace: b.Namespace, Key: b.Key},
+		Item: session.ItemName{Namespace: b.Namespace, Key: b.Key}, Profile: login.Profile,
 		Auth:   session.Auth{Issuer: login.Issuer, Subject: login.Subject, SID: login.SID},
 		Device: session.Device{IP: client.IP, UserAgent: client.UserAgent, FirstIP: client.IP, FirstUserAgent: client.UserAgent},
 	}}, reason)
 }
 
-// followItem records a use of a linked session, without an event. The session gets the item's expiry, and the provider's claims of
-// the login, which may be nil.
-func (e *entry) followItem(rec *format.SessionRecord, item *format.ItemRecord, login *format.CreateBody, client session.Client) {
+// followItem records a use of a linked session, without an event. The session gets the item's expiry, and the provider's claims and
+// the profile that the command has.
+func (e *entry) followItem(rec *format.SessionRecord, item *format.ItemRecord, b *format.ItemBody, client session.Client) {
 	item.Session = rec.ID
 	next := *rec
 	next.Session = rec.Touched(e.now, client)
 	next.AbsoluteExpiresAt, next.QueuedAt = item.ExpiresAt, min(rec.QueuedAt, item.ExpiresAt)
-	if login != nil && login.Issuer != "" {
-		next.Auth = session.Auth{Issuer: login.Issuer, Subject: login.Subject, SID: login.SID}
+	if b.Login != nil && b.Login.Issuer != "" {
+		next.Auth = session.Auth{Issuer: b.Login.Issuer, Subject: b.Login.Subject, SID: b.Login.SID}
+	}
+	if b.Login != nil && b.HasProfile {
+		next.Profile = b.Login.Profile
 	}
 	if next.QueuedAt != rec.QueuedAt || next.Auth != rec.Auth {
 		e.removeAll(format.IndexKeys(rec))
 		e.insertAll(format.IndexKeys(&next))
 	}
 	e.save(&next)
+}
+
+// keyChangeTTL is the longest life that a store gives a login's new key until the request saves it.
+const keyChangeTTL = 5 * time.Minute
+
+// changesUser reports whether restoring the value of a live item could log its user out, or log an earlier one in. Besides an item
+// with another owner, that's one that the archive has caught in the middle of a key change, when it may have no user yet.
+func changesUser(live, archived *storedItem) bool {
+	changingKey := !archived.Session.IsZero() && archived.Born == archived.Version &&
+		archived.ExpiresAt.Sub(session.Time(archived.Born/1000)) <= keyChangeTTL
+	return live.Owner != archived.Owner || changingKey
 }
 
 // lacksSession reports whether an archived item is linked to a session that this cluster doesn't have for it.

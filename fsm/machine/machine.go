@@ -241,7 +241,7 @@ type entry struct {
 	cachedOverdue *overdue        // expired sessions; nil until a command needs them
 	orphans       []orphan        // sessions that endImpersonations must end
 	actingKey     string          // name of the API key that causes the current events
-	valueWork     int             // how much work for values the entry may still do
+	valueWork     int             // how much work for values and large items the entry may still do
 	valueCounts   map[string]*valueCount
 	changedKeys   *session.StoredKeys // nil unless the entry has changed keys
 

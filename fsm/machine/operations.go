@@ -46,6 +46,9 @@ func (e *entry) mostDirect() uint64 {
 	if e.m.ops.Pending() >= maxOperations {
 		return e.m.Limits.Rewrites
 	}
+	if e.full() {
+		return 0
+	}
 	return max(e.budget, e.m.AlwaysDirect())
 }
 

@@ -277,7 +277,7 @@ func (e *entry) insertArchived(rec *format.SessionRecord, n *session.RestoreCoun
 // restoreItem restores one item. In the mode format.RestoreAll, it inserts the item if there is
 // no live one with its name, and otherwise changes nothing. In the other modes, it gives
 // a live item its archived value, unless the item was deleted and created again after the
-// archive was made.
+// archive was made, or has another user now.
 func (e *entry) restoreItem(from *storedItem, mode format.RestoreMode, n *session.RestoreCounts) {
 	h := e.item(from.name)
 	if from.Kind != session.NoValue {
@@ -293,6 +293,9 @@ func (e *entry) restoreItem(from *storedItem, mode format.RestoreMode, n *sessio
 		return
 	case alive && (mode == format.RestoreAll || h.Born == from.Born && !differs):
 		n.Unchanged++
+		return
+	case alive && e.reached(format.LevelOutages) && changesUser(h, from):
+		n.Dead++
 		return
 	case alive && h.Born == from.Born:
 		next.Version = e.nextItemVersion()

@@ -14,6 +14,9 @@ func (e *entry) revoke(env *format.Envelope) format.Reply {
 	if err == nil {
 		err = s.MayRevoke(&h.Session)
 	}
+	if err == nil && h.Linked() && e.full() {
+		err = errEntryFull
+	}
 	if err != nil {
 		return refuseError(err)
 	}

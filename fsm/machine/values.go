@@ -11,7 +11,7 @@ import (
 	"github.com/holdfastdb/holdfast/session"
 )
 
-// maxValueWork limits the work of one log entry for values. It is measured in bytes that are
+// maxValueWork limits the work of one log entry for values and large items. It is measured in bytes that are
 // read or written, so that the largest entry takes about 20 ms. A field of a hash counts as
 // fieldWork bytes in addition.
 const (
@@ -24,6 +24,19 @@ var (
 	errValuesLarge = session.ErrPayloadTooLarge.With("the values that this command changes are too large for one command: change fewer of them at once")
 	errEntryFull   = session.ErrOverloaded.With("other changes of large values came first: try again")
 )
+
+// chargeItem counts a large item toward the work of the entry, and reports whether it has. Small items need no limit, because an
+// entry has at most 512 commands.
+func (e *entry) chargeItem(h *storedItem) bool {
+	if len(h.raw) <= maxValueWork/512 || !e.reached(format.LevelOutages) {
+		return false
+	}
+	e.valueWork -= len(h.raw)
+	return true
+}
+
+// full reports whether large items and values have used up the work of the entry.
+func (e *entry) full() bool { return e.valueWork < 0 && e.reached(format.LevelOutages) }
 
 // valueChange executes one command that changes values. It stores nothing before all
 // operations have been executed.
@@ -50,10 +63,7 @@ func (e *entry) changeValues(env *format.Envelope) format.Reply {
 	b := bodyOf[format.ChangeValuesBody](e, env)
 	c := valueChange{entry: e, namespace: b.Namespace, knowsSets: env.Version > format.FirstVersion, values: make(map[session.BlindedKey]*changingValue, len(b.Ops))}
 	results, err := c.execute(&b)
-	switch {
-	case err == errEntryFull:
-		return refuse(format.CodeEntryFull)
-	case err != nil:
+	if err != nil {
 		return refuseError(err)
 	}
 	c.store()

@@ -45,6 +45,7 @@ const (
 	HeaderIdempotency = "Idempotency-Key"
 	HeaderIndex       = "Holdfast-Index"
 	HeaderLogin       = "Holdfast-Login"
+	HeaderMoved       = "Holdfast-Moved"
 	HeaderNode        = "Holdfast-Node"
 	HeaderOwner       = "Holdfast-Owner"
 	HeaderRequestID   = "Holdfast-Request-Id"
@@ -262,4 +263,12 @@ func (c *Call) RespondResult(value any, err error) error {
 		return err
 	}
 	return c.RespondJSON(http.StatusOK, value)
+}
+
+// Reserve returns an error if the response is part of a batch that has no room for a large body.
+func (c *Call) Reserve(size int) error {
+	if batch, ok := c.w.(interface{ Reserve(size int) error }); ok {
+		return batch.Reserve(size)
+	}
+	return nil
 }

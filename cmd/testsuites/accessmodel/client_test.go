@@ -168,7 +168,15 @@ func (w *world) httpRequest(x *exchange, line, body string) *http.Request {
 	}
 	h.Set("Holdfast-TTL", "3600")
 	if x.op.links {
-		h.Set("Holdfast-Login", url.Values{"user": {x.login.user}, "iss": {issuer}, "sub": {x.login.user}, "sid": {x.login.sid}}.Encode())
+		login := url.Values{
+			"user": {x.login.user}, "iss": {issuer}, "sub": {x.login.user}, "sid": {x.login.sid},
+			"name": {x.someName()}, "email": {x.someName() + "@example.com"},
+		}
+		if x.op.moves {
+			login.Set("replaces", x.replaces)
+			login.Set("session", x.target.id)
+		}
+		h.Set("Holdfast-Login", login.Encode())
 	}
 	if x.op.stream {
 		h.Set("Accept", "text/event-stream")

@@ -12,6 +12,7 @@
 //   - Responses and event streams reveal only what their callers may see.
 //   - No session, item, or Redis value appears, changes, or ends without a permitted request, and every logout takes effect.
 //   - A login stays within the user's limits, and other tenants' confined sessions don't count (limits_test.go).
+//   - A linked login changes its key only while it lasts, and the old key is gone afterward (moves_test.go).
 //   - A write that is repeated with its Idempotency-Key applies once, and every token of a repeated login works (retries_test.go).
 //
 // A second kind of history (company_test.go) has an identity provider that removes users, changes their groups, and fails. It

@@ -3,6 +3,7 @@ package accessmodel
 import (
 	"cmp"
 	"slices"
+	"strings"
 	"time"
 )
 
@@ -18,7 +19,8 @@ type request struct {
 	login                              *login // to name in "auth" or in a logout token
 	victim, fresh                      *key
 	flag                               bool
-	late                               bool // other requests may take effect at the same time
+	replaces                           string // the key that the target's item had
+	late                               bool   // other requests may take effect at the same time
 }
 
 // operation is one way to use a route or a command.
@@ -38,6 +40,7 @@ type operation struct {
 	anyStatus         bool // its arguments may be useless, so every status but 401, 403, and 503 means that the caller got in
 	stream            bool
 	links             bool // it sends Holdfast-Login
+	moves             bool // that header continues the target's login
 	weight            int  // how much more often than others it is chosen
 
 	// rule checks the arguments, once the caller has passed.
@@ -225,9 +228,26 @@ func logInToStore(m *model, r *request, lag time.Duration) (verdict, effect) {
 	v, _ := useNamespace(m, r, lag)
 	s := &session{
 		user: r.login.user, subject: r.login.user, sid: r.login.sid, tenant: r.caller.tenantOfNew(""), confined: r.caller.keyTenant() != "",
-		item: "/api/items/" + r.namespace + "/" + r.value + "/", life: life{expires: time.Now().Add(time.Hour)},
+		item: "/api/items/" + r.namespace + "/" + r.value + "/", life: life{expires: time.Now().Add(time.Hour)}, name: r.someName(),
 	}
 	return limitLogin(m, r, v, effect{creates: s}, no)
+}
+
+// changeKey isn't among the random operations, because the model couldn't find the item after a change with an unknown outcome.
+var changeKey = &operation{
+	id: "putItem", line: "PUT /api/items/{namespace}/{value}/", body: `"{value}"`, links: true, moves: true, alone: backends, ignoresToken: true, rule: moveLogin,
+}
+
+// moveLogin gives the target's login a new key, unless it has ended. Another user, or another tenant's key, gets a new session.
+func moveLogin(m *model, r *request, lag time.Duration) (verdict, effect) {
+	v, e := logInToStore(m, r, lag)
+	old, next := r.target, e.creates
+	v = min(v, old.good(0), sureIf(!old.mayEnd), onlyIf(strings.HasPrefix(old.item, "/api/items/"+r.namespace+"/")))
+	if next.user != old.user || next.confined && next.tenant != old.tenant {
+		e.ends = []*session{old}
+		return v, e
+	}
+	return v, effect{then: func(reply) { old.item, old.sid, old.name = next.item, next.sid, next.name }}
 }
 
 // limitLogin adds the session limit to the verdict on a login, and to its effect.
