@@ -66,7 +66,7 @@ func findPerson(ctx context.Context, r *remote.Remote, c output.Console, filter 
 	people := peopleOf(slices.DeleteFunc(sessions, func(s sessionView) bool { return s.UserID == "" || s.Act.Sub != "" }))
 	if len(people) == 0 && filter.Email != "" {
 		return nil, fmt.Errorf("nothing was revoked, because no session has %s. The person may still be logged in: a session has an address "+
-			"only if the identity provider has verified it. Check the spelling, or pass --name or the user ID instead", wanted)
+			"only if the identity provider has verified it, or the app's store sends a profile. Check the spelling, or pass --name or the user ID instead", wanted)
 	}
 	if len(people) == 0 {
 		return nil, fmt.Errorf("nothing was revoked, because nobody is logged in with %s: check the spelling, or pass the user ID instead", wanted)
