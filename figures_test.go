@@ -30,7 +30,7 @@ func TestFigures(t *testing.T) {
 		"docs/performance.md": {
 			"pages": f.pages, "page-details": f.pageDetails,
 			"capacity": f.capacity, "life": f.life, "peer-failover": f.peerFailover, "throughput": f.throughput, "latency": f.latency,
-			"profile": f.profile, "ports": f.ports, "failover": f.failover, "large-stores": f.largeStores, "origins": f.origins,
+			"ports": f.ports, "failover": f.failover, "large-stores": f.largeStores, "origins": f.origins,
 		},
 		"docs/proof.md": {"totals": f.totals, "degrees": f.degrees, "stall": f.stall, "soak": f.soak},
 	} {
@@ -67,7 +67,6 @@ func record[T any](t *testing.T, name string) (all T) {
 var (
 	perSecond = func(c results.Cell) float64 { return c.PerSecond }
 	p50       = func(c results.Cell) float64 { return c.P50 / 1e3 }
-	p99       = func(c results.Cell) float64 { return c.P99 / 1e3 }
 	cpu       = func(c results.Cell) float64 { return c.CPU / 1e3 }
 )
 
@@ -123,16 +122,13 @@ func (f figures) pauses(fault string) []float64 {
 	return seconds
 }
 
-// headline gives the range of all runs, because the machine's speed drifts.
+// headline repeats figures of the other blocks.
 func (f figures) headline() string {
-	span := func(row string) string {
-		all := append(f.runs("bench", row, "Holdfast", perSecond), f.runs("large", row, "Holdfast", perSecond)...) // both have the row
-		return rounded(slices.Min(all)) + " to " + rounded(slices.Max(all))
-	}
-	return f.pageHeadline() + fmt.Sprintf("Three nodes that share two cores serve %s reads or %s logins per second, depending on the run.\n"+
+	rate := func(row string) string { return rounded(median(f.runs("bench", row, "Holdfast", perSecond))) }
+	return f.pageHeadline() + fmt.Sprintf("Three nodes that share two cores serve [%s reads or %s logins per second](docs/performance.md#throughput).\n"+
 		"By our estimate, three machines with two cores each carry [%s active users](docs/performance.md#how-many-users-a-cluster-carries).\n"+
-		"When the leader's process is killed, writes pause for %.2f seconds. When its machine goes silent, they pause for %.1f seconds "+
-		"([medians](docs/performance.md#failover)).", span("get-64"), span("create-64"), grouped(f.activeUsers(6)),
+		"When the leader's process is killed, writes pause for %.2f seconds. When its machine goes silent, they pause for %.2f seconds "+
+		"([medians](docs/performance.md#failover)).", rate("get-64"), rate("create-64"), grouped(f.activeUsers(6)),
 		median(f.pauses("kill-leader")), median(f.pauses("cut-leader")))
 }
 
@@ -181,8 +177,6 @@ func (f figures) life() string {
 		{"CPU time, all nodes", "%.1f ms", lifeCPU},
 		{"Written to disk, all nodes", "%.0f KB", func(l results.Life) float64 { return l.Written / 1e3 }},
 		{"Disk space on one node", "%.1f KB", func(l results.Life) float64 { return l.Disk / 1e3 }},
-		{"99th percentile of its requests", "%.0f ms", func(l results.Life) float64 { return l.P99 / 1e3 }},
-		{"Activity writes", "%.1f", func(l results.Life) float64 { return l.ActivityWrites }},
 	} {
 		row := q.title
 		for _, store := range []string{"Holdfast", "removing events", "nats"} {
@@ -195,7 +189,7 @@ func (f figures) life() string {
 
 func (f figures) peerFailover() string {
 	rows := []string{"Another store's leader is killed | Median write pause | Longest"}
-	names := map[string]string{"etcd": "etcd", "nats": "NATS", "consul": "Consul", "redis": "Redis Sentinel"}
+	names := map[string]string{"nats": "NATS", "redis": "Redis Sentinel"}
 	for _, e := range f.events("failover", "peer-failover") {
 		peer, _, _ := strings.Cut(e.Note, ":")
 		_, longest, _ := strings.Cut(e.Note, "the longest ")
@@ -230,23 +224,11 @@ func (f figures) throughput() string {
 }
 
 func (f figures) latency() string {
-	rows := []string{"Per login | Holdfast | NATS | Ratio"}
-	for _, l := range []line{{"500", "create-at-500"}, {"2,000", "create-at-2000"}} {
-		rows = append(rows,
-			"Median latency at "+l.title+" per second | "+f.compared("bench", l.row, "Holdfast", "nats", p50, milliseconds),
-			"99th percentile at "+l.title+" per second | "+f.compared("bench", l.row, "Holdfast", "nats", p99, milliseconds),
-			"CPU time at "+l.title+" per second | "+f.compared("bench", l.row, "Holdfast", "nats", cpu, milliseconds))
-	}
-	return table(rows)
-}
-
-func (f figures) profile() string {
-	rows := []string{"Share of CPU time | Normal store | Large store"}
-	large := f.events("large", "profile-large")
-	for i, e := range f.events("large", "profile") {
-		rows = append(rows, e.Note+" | "+e.Figure+" | "+large[i].Figure)
-	}
-	return table(rows)
+	return table([]string{
+		"Per login, at 500 per second | Holdfast | NATS | Ratio",
+		"Median latency | " + f.compared("bench", "create-at-500", "Holdfast", "nats", p50, milliseconds),
+		"CPU time | " + f.compared("bench", "create-at-500", "Holdfast", "nats", cpu, milliseconds),
+	})
 }
 
 func (f figures) ports() string {
@@ -284,9 +266,9 @@ func (f figures) largeStores() string {
 	events = append(events, "Removing them all after they expire at once | "+f.events("expiry", "expiry")[0].Figure)
 	backup := f.events("large", "archive")
 	events = append(events, "Adding a node under load | "+f.events("large", "join")[0].Figure, "A backup | "+backup[0].Figure+", "+backup[1].Figure)
-	rows := []string{"Requests per second, 64 clients | Large store | Normal store | Ratio"}
+	rows := []string{"Requests per second, 64 clients | Large store ÷ normal store"}
 	for _, l := range []line{{"Reads", "get-64"}, {"Updates", "patch-64"}, {"Logins", "create-64"}} {
-		rows = append(rows, l.title+" | "+f.compared("large", l.row, "large store", "Holdfast", perSecond, rounded))
+		rows = append(rows, l.title+" | "+ratioRange(f.runs("large", l.row, "large store", perSecond), f.runs("large", l.row, "Holdfast", perSecond)))
 	}
 	return table(events) + "\n\n" + table(rows)
 }

@@ -13,48 +13,48 @@ var pageNames = map[string]string{
 	"redis": "Redis", "postgres": "PostgreSQL", "holdfast": "Holdfast", "holdfast-http": "Holdfast, `httpTransport`",
 }
 
-// pages compares each page with the same page on Redis.
-func (f figures) pages() string {
+// ratio returns a page's cost in the app, divided by that of the same page with Redis.
+func (f figures) ratio(row, page, store string, connections int) float64 {
 	all := record[results.Bench](f.t, "pages").Pages
+	at := slices.IndexFunc(all, func(p results.Page) bool {
+		return p.Row == row && p.Page == page && p.Store == store && p.Connections == connections
+	})
+	if at < 0 || all[at].Ratio == 0 {
+		f.t.Fatalf("pages.json has no ratio for the %s page of %s with %s", page, row, store)
+	}
+	return all[at].Ratio
+}
+
+func (f figures) pages() string {
 	rows := []string{"Page | Store | App's CPU time ÷ Redis, 32 connections | With 1 connection"}
-	for _, p := range all {
-		cost := func(store string, connections int) float64 {
-			return all[slices.IndexFunc(all, func(q results.Page) bool {
-				return q.Row == p.Row && q.Page == p.Page && q.Store == store && q.Connections == connections
-			})].AppCPU
-		}
+	for _, p := range record[results.Bench](f.t, "pages").Pages {
 		if p.Connections > 1 && strings.HasPrefix(p.Store, "holdfast") {
-			rows = append(rows, fmt.Sprintf("%s, %s | %s | %.1f | %.1f",
-				pageNames[p.Row], p.Page, pageNames[p.Store], p.AppCPU/cost("redis", p.Connections), cost(p.Store, 1)/cost("redis", 1)))
+			rows = append(rows, fmt.Sprintf("%s, %s | %s | %.1f | %.1f", pageNames[p.Row], p.Page, pageNames[p.Store], p.Ratio, f.ratio(p.Row, p.Page, p.Store, 1)))
 		}
 	}
 	return table(rows)
 }
 
 func (f figures) pageDetails() string {
-	rows := []string{"Page, 32 connections | Store | Per second | 99th percentile | App's CPU time | Store's CPU time"}
+	rows := []string{"Page, 32 connections | Store | Per second | App's CPU time | Store's CPU time"}
 	for _, p := range record[results.Bench](f.t, "pages").Pages {
 		if p.Connections > 1 {
-			rows = append(rows, fmt.Sprintf("%s, %s | %s | %s | %.0f ms | %s µs | %s µs",
-				pageNames[p.Row], p.Page, pageNames[p.Store], rounded(p.PerSecond), p.P99/1e3, grouped(int(p.AppCPU)), grouped(int(p.StoreCPU))))
+			rows = append(rows, fmt.Sprintf("%s, %s | %s | %s | %s µs | %s µs",
+				pageNames[p.Row], p.Page, pageNames[p.Store], rounded(p.PerSecond), grouped(int(p.AppCPU)), grouped(int(p.StoreCPU))))
 		}
 	}
 	return table(rows)
 }
 
-// pageHeadline gives the range over all frameworks, each set up as in its guide.
+// pageHeadline gives the range of the whole table "pages".
 func (f figures) pageHeadline() string {
-	redis, costs := make(map[string]float64), make(map[string][]float64)
+	costs := make(map[string][]float64)
 	for _, p := range record[results.Bench](f.t, "pages").Pages {
-		switch {
-		case p.Connections == 1:
-		case p.Store == "redis":
-			redis[p.Row+p.Page] = p.AppCPU
-		case p.Store == "holdfast-http", p.Store == "holdfast" && p.Row != "page-express":
-			costs[p.Page] = append(costs[p.Page], p.AppCPU/redis[p.Row+p.Page])
+		if strings.HasPrefix(p.Store, "holdfast") {
+			costs[p.Page] = append(costs[p.Page], p.Ratio)
 		}
 	}
 	return fmt.Sprintf("Compared with Redis, a page that only reads its session costs your app [%.1f to %.1f times the CPU time](docs/performance.md#what-a-page-costs),\n"+
-		"and one that writes it %.1f to %.1f times, depending on the framework.\n",
+		"and one that writes it %.1f to %.1f times, depending on the framework, its transport, and the load.\n",
 		slices.Min(costs["read"]), slices.Max(costs["read"]), slices.Min(costs["write"]), slices.Max(costs["write"]))
 }

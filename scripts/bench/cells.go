@@ -3,7 +3,6 @@ package main
 import (
 	"context"
 	"fmt"
-	"maps"
 	"math"
 	"math/rand/v2"
 	"slices"
@@ -21,25 +20,17 @@ type cell struct {
 	profile load.Profile
 	clients int
 	rate    float64 // requests per second of all clients together
-	spread  bool    // reads go to all sessions, and not only to the active ones
-	batch   uint64  // commands in each request to a Redis port; otherwise 0
 }
 
-// cells returns the cells in their order. Those that create many sessions come late, because they make the stores larger.
-func cells() []cell {
-	var list []cell
-	for _, profile := range []load.Profile{load.Get, load.Mixed, load.Patch, load.Create} {
-		for _, clients := range []int{1, 64, 256} {
-			list = append(list, cell{name: fmt.Sprintf("%s-%d", profile, clients), profile: profile, clients: clients})
-		}
-	}
-	list = slices.Insert(list, 3, cell{name: "get-spread", profile: load.Get, clients: 64, spread: true})
-	for _, profile := range []load.Profile{load.Patch, load.Create} {
-		for _, rate := range []float64{500, 2000} {
-			list = append(list, cell{name: fmt.Sprintf("%s-at-%.0f", profile, rate), profile: profile, clients: 64, rate: rate})
-		}
-	}
-	return append(list, cell{name: "slowest-writes", profile: load.Write, clients: peerClients, rate: 2000})
+// cells lists the cells in their order. Those that create sessions come last, because they make the stores larger.
+var cells = []cell{
+	{name: "get-64", profile: load.Get, clients: 64},
+	{name: "get-256", profile: load.Get, clients: 256},
+	{name: "patch-64", profile: load.Patch, clients: 64},
+	{name: "create-1", profile: load.Create, clients: 1},
+	{name: "create-64", profile: load.Create, clients: 64},
+	{name: "create-256", profile: load.Create, clients: 256},
+	{name: "create-at-500", profile: load.Create, clients: 64, rate: 500},
 }
 
 // loginsPerSecond is how many logins a saturating cell sends for each second of its nominal length. If such a cell ran for a fixed
@@ -51,21 +42,17 @@ func (c cell) fills() bool { return c.profile == load.Create && c.rate == 0 && c
 
 // figure returns what the cell measures, as text and as the number by which stores are compared.
 func (c cell) figure(m results.Cell) (text string, value float64) {
-	switch {
-	case c.rate == 0:
+	if c.rate == 0 {
 		return fmt.Sprintf("%.0f/s", m.PerSecond), m.PerSecond
-	case c.profile == load.Write:
-		text, value = milliseconds(m.Max), m.Max
-	default:
-		text, value = milliseconds(m.P50)+", "+milliseconds(m.P99), m.P99
 	}
+	text, value = milliseconds(m.P50), m.P50
 	if m.PerSecond < .9*c.rate { // then the latency is mostly that of a growing queue
 		text += fmt.Sprintf(" (overloaded: %.0f/s)", m.PerSecond)
 	}
 	return text, value
 }
 
-// store is what a cell is measured with: nodes of Holdfast, the floor server or a peer.
+// store is what a cell is measured with: nodes of Holdfast, or a peer.
 type store struct {
 	name    string
 	options load.Options  // where the requests go, and the stored sessions
@@ -99,18 +86,13 @@ func (b *bench) chosen(cells []cell) []cell {
 	return slices.DeleteFunc(slices.Clone(cells), func(c cell) bool { return !b.selected(c.name) })
 }
 
-// measureCells measures each selected cell with all stores, and takes the profiles.
+// measureCells measures each selected cell with all stores.
 func (b *bench) measureCells(ctx context.Context) error {
-	chosen := b.chosen(cells())
-	if len(chosen) == 0 && !b.selected(profileRow) && !b.selected(largeProfileRow) {
+	chosen := b.chosen(cells)
+	if len(chosen) == 0 {
 		return nil
 	}
 	c, err := b.startCluster(ctx, b.some, harness.ClusterConfig{})
-	if err != nil {
-		return err
-	}
-	profiled := map[string]*cluster{profileRow: c}
-	floor, err := b.startFloor(ctx, c)
 	if err != nil {
 		return err
 	}
@@ -129,12 +111,8 @@ func (b *bench) measureCells(ctx context.Context) error {
 			return fmt.Errorf("large store: %w", err)
 		}
 		stores = append(stores, b.withActive(large.store("large store")))
-		profiled[largeProfileRow] = large
 	}
 	for _, name := range b.peers {
-		if peers[name].start == nil {
-			continue
-		}
 		peer, err := b.startPeer(ctx, name)
 		if err != nil {
 			return fmt.Errorf("%s: %w", name, err)
@@ -142,17 +120,8 @@ func (b *bench) measureCells(ctx context.Context) error {
 		stores = append(stores, peer)
 	}
 	for _, cell := range chosen {
-		with := stores
-		if cell.profile == load.Get { // the floor server answers nothing else
-			with = append(slices.Clip(stores), floor)
-		}
-		if err := b.compare(ctx, cell, with); err != nil {
+		if err := b.compare(ctx, cell, stores); err != nil {
 			return err
-		}
-	}
-	for _, row := range slices.Sorted(maps.Keys(profiled)) { // last, because a profile adds sessions to one store only
-		if err := b.measureProfile(ctx, row, profiled[row]); err != nil {
-			return fmt.Errorf("%s: %w", row, err)
 		}
 	}
 	return nil
@@ -172,8 +141,7 @@ func (b *bench) compare(ctx context.Context, c cell, stores []store) error {
 			if i > 0 {
 				text += fmt.Sprintf(" = %.2f × %s", value/first, stores[0].name)
 			}
-			note := fmt.Sprintf("median %s, 99th percentile %s, longest %s; a request takes %.0f µs of processor time, %.2f reads and writes, and %.2f wake-ups",
-				milliseconds(m.P50), milliseconds(m.P99), milliseconds(m.Max), m.CPU, m.Syscalls, m.WakeUps)
+			note := fmt.Sprintf("median %s, 99th percentile %s; a request takes %.0f µs of CPU time", milliseconds(m.P50), milliseconds(m.P99), m.CPU)
 			if m.Errors > 0 {
 				note += fmt.Sprintf("; %d ERRORS", m.Errors)
 			}
@@ -185,19 +153,17 @@ func (b *bench) compare(ctx context.Context, c cell, stores []store) error {
 	return nil
 }
 
-// takeTurns makes one run of a cell with all stores. Throughput and latencies are the means of a store's turns. Its usage covers the
+// takeTurns makes one run of a cell with all stores. Throughput and latencies are the means of a store's turns. Its CPU time covers the
 // whole run, because a store may put work off until after its turn.
 func (b *bench) takeTurns(ctx context.Context, c cell, stores []store) ([]results.Cell, error) {
 	turns, lasts := b.turns, b.cell/time.Duration(b.turns)
 	switch {
-	case c.profile == load.Write:
-		turns, lasts = 1, b.slowest
 	case c.fills():
 		turns *= 3 // the table merges its buffered index changes in bursts, many seconds apart
 	case c.rate > 0:
-		lasts *= 2 // a 99th percentile needs more time than a throughput
+		lasts *= 2 // a fixed rate sends fewer requests
 	}
-	measured, requests, before := make([]results.Cell, len(stores)), make([]float64, len(stores)), make([]usage, len(stores))
+	measured, requests, before := make([]results.Cell, len(stores)), make([]float64, len(stores)), make([]time.Duration, len(stores))
 	// Some systems drop unused pages from memory. The store that was filled first would then wait for the disk more often.
 	for _, s := range stores {
 		if err := readFiles(ctx, s.dirs...); err != nil {
@@ -213,7 +179,7 @@ func (b *bench) takeTurns(ctx context.Context, c cell, stores []store) ([]result
 		return nil, err
 	}
 	for i, s := range stores {
-		before[i] = usageOf(s.pids)
+		before[i] = cpuOf(s.pids)
 	}
 	for turn := range turns {
 		for place := range stores {
@@ -225,20 +191,19 @@ func (b *bench) takeTurns(ctx context.Context, c cell, stores []store) ([]result
 			if r.Errors > 0 {
 				b.say("%s of %s: %s", c.name, stores[i].name, r.MostFrequentError())
 			}
-			m, batch, share := &measured[i], float64(max(c.batch, 1)), 1/float64(turns)
-			m.PerSecond += r.OperationsPerSecond * batch * share
-			m.P50, m.P99, m.Max, m.Errors = m.P50+r.Latency.P50*share, m.P99+r.Latency.P99*share, max(m.Max, r.Latency.Max), m.Errors+r.Errors
-			requests[i] += float64(r.Operations) * batch
+			m, share := &measured[i], 1/float64(turns)
+			m.PerSecond += r.OperationsPerSecond * share
+			m.P50, m.P99, m.Errors = m.P50+r.Latency.P50*share, m.P99+r.Latency.P99*share, m.Errors+r.Errors
+			requests[i] += float64(r.Operations)
 		}
 	}
 	if err := harness.Pause(ctx, b.cell/5); err != nil { // for the last store's flush
 		return nil, err
 	}
 	for i, s := range stores {
-		m, after := &measured[i], usageOf(s.pids)
-		each := func(total int64) float64 { return math.Round(100*float64(total)/requests[i]) / 100 }
-		m.CPU, m.Syscalls, m.WakeUps = math.Round(each((after.cpu - before[i].cpu).Microseconds())), each(after.syscalls-before[i].syscalls), each(after.wakeUps-before[i].wakeUps)
-		m.PerSecond, m.P50, m.P99, m.Max = math.Round(m.PerSecond), math.Round(m.P50), math.Round(m.P99), math.Round(m.Max)
+		m := &measured[i]
+		m.CPU = math.Round(float64((cpuOf(s.pids) - before[i]).Microseconds()) / requests[i])
+		m.PerSecond, m.P50, m.P99 = math.Round(m.PerSecond), math.Round(m.P50), math.Round(m.P99)
 	}
 	return measured, nil
 }
@@ -246,7 +211,7 @@ func (b *bench) takeTurns(ctx context.Context, c cell, stores []store) ([]result
 // send sends the cell's load for one turn.
 func (c cell) send(ctx context.Context, s store, lasts time.Duration) (r load.Result, err error) {
 	options := s.options
-	if c.profile == load.Get && !c.spread && s.active != nil {
+	if c.profile == load.Get && s.active != nil {
 		options = *s.active
 	}
 	options.Profile, options.Clients, options.RatePerSecond, options.Duration, options.Seed = c.profile, c.clients, c.rate, lasts, rand.Uint64()

@@ -8,7 +8,6 @@ import (
 	"math/rand/v2"
 	"net/http"
 	"os"
-	"strings"
 	"syscall"
 	"time"
 
@@ -109,11 +108,11 @@ func (c *cluster) signal(s syscall.Signal) error {
 func (c *cluster) awaitIdle(ctx context.Context) error {
 	const window, busy = 400 * time.Millisecond, 100 * time.Millisecond
 	for began := time.Now(); time.Since(began) < time.Minute; {
-		before := usageOf(c.pids()).cpu
+		before := cpuOf(c.pids())
 		if err := harness.Pause(ctx, window); err != nil {
 			return err
 		}
-		if usageOf(c.pids()).cpu-before < busy {
+		if cpuOf(c.pids())-before < busy {
 			break
 		}
 	}
@@ -150,11 +149,7 @@ func get(ctx context.Context, n *harness.Node, path, authorization string) (http
 
 // download returns the body of the response to a GET request that needs no key.
 func download(ctx context.Context, addr, path string) ([]byte, error) {
-	return exchange(ctx, http.MethodGet, addr, path, "")
-}
-
-func exchange(ctx context.Context, method, addr, path, body string) ([]byte, error) {
-	request, err := http.NewRequestWithContext(ctx, method, "http://"+addr+path, strings.NewReader(body))
+	request, err := http.NewRequestWithContext(ctx, http.MethodGet, "http://"+addr+path, nil)
 	if err != nil {
 		return nil, err
 	}
@@ -164,7 +159,7 @@ func exchange(ctx context.Context, method, addr, path, body string) ([]byte, err
 	}
 	defer response.Body.Close()
 	if response.StatusCode != http.StatusOK {
-		return nil, fmt.Errorf("%s %s: %s", method, request.URL, response.Status)
+		return nil, fmt.Errorf("GET %s: %s", request.URL, response.Status)
 	}
 	return io.ReadAll(response.Body)
 }

@@ -14,12 +14,12 @@ import (
 
 // config holds the values of the flags.
 type config struct {
-	bin, against, dir, floor string
-	root, clients            string
-	record, commit           string
-	runs                     int
-	rows, peers              []string
-	quick, small, removal    bool
+	bin, against, dir     string
+	root, clients         string
+	record, commit        string
+	runs                  int
+	rows, peers           []string
+	quick, small, removal bool
 	sizes
 }
 
@@ -31,25 +31,24 @@ type sizes struct {
 	repeats                int           // how often nodes are killed
 	peerKills              int           // how often the leader of a peer is killed
 	turns                  int           // into which the time of a cell is divided
+	warmUps, pageTurns     int           // of each page with each store
 	pairs                  int           // number of requests with each kind of invalid token
 	lives                  float64       // logins per second of the row life
 	minute                 time.Duration // how long a user's minute lasts in that row
 	idle                   time.Duration // the idle timeout in that row
 	cell                   time.Duration // how long each throughput is measured
 	baseline               time.Duration // how long the load before an event is measured
-	slowest                time.Duration // duration of the row slowest-writes
-	profile                time.Duration // duration of a CPU profile, in whole seconds
 	election               time.Duration // how long paused nodes need to elect a leader
 }
 
 var (
 	fullSizes = sizes{
-		few: 10_000, some: 100_000, many: 1_000_000, large: 3_000_000, active: 2000, users: 3000, repeats: 10, peerKills: 5, turns: 5, pairs: 10_000, lives: 60, minute: 4 * time.Second, idle: 12 * time.Second,
-		cell: 5 * time.Second, baseline: 10 * time.Second, slowest: 2 * time.Minute, profile: 20 * time.Second, election: time.Second,
+		few: 10_000, some: 100_000, many: 1_000_000, large: 3_000_000, active: 2000, users: 3000, repeats: 10, peerKills: 5, turns: 5, warmUps: 2, pageTurns: 7, pairs: 10_000, lives: 60, minute: 4 * time.Second, idle: 12 * time.Second,
+		cell: 5 * time.Second, baseline: 10 * time.Second, election: time.Second,
 	}
 	smokeSizes = sizes{
-		few: 500, some: 2_000, many: 5_000, large: 5_000, active: 100, users: 40, repeats: 1, peerKills: 1, turns: 1, pairs: 200, lives: 5, minute: 200 * time.Millisecond, idle: 4 * time.Second,
-		cell: 100 * time.Millisecond, baseline: time.Second, slowest: 2 * time.Second, profile: time.Second, election: 50 * time.Millisecond,
+		few: 500, some: 2_000, many: 5_000, large: 5_000, active: 100, users: 40, repeats: 1, peerKills: 1, turns: 1, pageTurns: 1, pairs: 200, lives: 5, minute: 200 * time.Millisecond, idle: 4 * time.Second,
+		cell: 100 * time.Millisecond, baseline: time.Second, election: 50 * time.Millisecond,
 	}
 )
 
@@ -71,9 +70,8 @@ func parseFlags(args []string) (config, error) {
 	flags.BoolVar(&cfg.small, "small", false, "measure without the large store")
 	flags.BoolVar(&cfg.removal, "removal", false, "also measure the row life with nodes that remove events after a short time")
 	flags.StringVar(&rows, "rows", "", "rows to measure, separated by commas; a prefix selects all rows that begin with it: "+strings.Join(rowNames(), " "))
-	flags.StringVar(&others, "peers", "", "other products to compare with, separated by commas: nats,etcd,redis,consul; their servers must be in PATH")
+	flags.StringVar(&others, "peers", "", "other products to compare with, separated by commas: nats,redis; their servers must be in PATH")
 	flags.BoolVar(&cfg.quick, "quick", false, "make a smoke run with small stores in a temporary directory; its figures are meaningless")
-	flags.StringVar(&cfg.floor, "floor", "", "run as the floor server at this address (used internally)")
 	if err := flags.Parse(args); err != nil {
 		return cfg, err
 	}
@@ -120,7 +118,7 @@ func defaultDir(quick bool) string {
 // rowNames returns the names that the flag -rows accepts.
 func rowNames() []string {
 	names := []string{lifeRow, peerFailoverRow}
-	for _, c := range slices.Concat(cells(), redisCells, checkCells) {
+	for _, c := range slices.Concat(cells, redisCells, checkCells) {
 		names = append(names, c.name)
 	}
 	for _, a := range applications {
@@ -129,7 +127,7 @@ func rowNames() []string {
 	for _, s := range scenarios {
 		names = append(names, s.name)
 	}
-	return append(names, profileRow, largeProfileRow)
+	return names
 }
 
 // selectRows returns the rows that begin with one of the words in the value, or all rows if it is empty.

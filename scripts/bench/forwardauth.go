@@ -22,7 +22,7 @@ import (
 )
 
 // checkCells lists the measurements of forward authentication.
-var checkCells = []cell{{name: "check-64", profile: load.Get, clients: 64}, {name: "check-at-2000", profile: load.Get, clients: 64, rate: 2000}}
+var checkCells = []cell{{name: "check-64", profile: load.Get, clients: 64}}
 
 // measureCheck compares /auth/check on three nodes with /oauth2/auth on one oauth2-proxy and one redis-server. The same users log in
 // to both, and the same client asks both.

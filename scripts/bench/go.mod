@@ -3,10 +3,8 @@ module github.com/holdfastdb/holdfast/scripts/bench
 go 1.26.0
 
 require (
-	github.com/google/pprof v0.0.0-20261118010117-084b33a85f63
 	github.com/holdfastdb/holdfast v0.0.0
 	github.com/nats-io/nats.go v1.55.0
-	golang.org/x/sync v0.24.0
 	golang.org/x/sys v0.49.0
 )
 

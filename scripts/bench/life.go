@@ -6,9 +6,9 @@ import (
 	"fmt"
 	"math"
 	"math/rand/v2"
-	"slices"
 	"strings"
 	"sync"
+	"sync/atomic"
 	"syscall"
 	"time"
 
@@ -49,7 +49,6 @@ type visited interface {
 	read(context.Context, *visit) error // also records activity, once a minute
 	update(ctx context.Context, v *visit, step uint64) error
 	logout(context.Context, *visit) error
-	activityWrites(context.Context) (int, error) // so far
 }
 
 // lifeStore is a store with b.some idle sessions, to which the visits add theirs.
@@ -83,8 +82,8 @@ func (b *bench) measureLives(ctx context.Context) error {
 			life.Store, life.Run = s.name, run+1
 			b.results.Lives = append(b.results.Lives, life)
 			b.print(lifeRow, fmt.Sprintf("%-16s %s of CPU time", s.name, milliseconds(life.CPU)), fmt.Sprintf(
-				"%.0f KB written, %.1f activity writes, %.0f bytes on disk; %.0f logins per second, 99th percentile of requests %s",
-				life.Written/1e3, life.ActivityWrites, life.Disk, life.PerSecond, milliseconds(life.P99)))
+				"%.0f KB written, %.0f bytes on disk; %.0f logins per second",
+				life.Written/1e3, life.Disk, life.PerSecond))
 		}
 	}
 	return nil
@@ -112,15 +111,14 @@ func (b *bench) startLifeStores(ctx context.Context) (stores []lifeStore, err er
 
 // lifeSample holds the counters of a store at one moment.
 type lifeSample struct {
-	usage
-	at             time.Time
-	written        int64
-	activityWrites int
+	cpu      time.Duration
+	requests int64
+	at       time.Time
+	written  int64
 }
 
-func (s lifeStore) sample(ctx context.Context) (lifeSample, error) {
-	writes, err := s.activityWrites(ctx)
-	return lifeSample{usageOf(s.pids), time.Now(), bytesWritten(s.dirs[0]), writes}, err
+func (c *crowd) sample() lifeSample {
+	return lifeSample{cpuOf(c.store.pids), c.requests.Load(), time.Now(), bytesWritten(c.store.dirs[0])}
 }
 
 // live makes one run. The measurement begins once the first sessions have expired and lost their events, and lasts for one visit.
@@ -135,28 +133,25 @@ func (b *bench) live(ctx context.Context, s lifeStore, run uint64) (life results
 	users.running.Go(func() { users.arrive(visiting, leave, b.lives, run) })
 	var samples [2]lifeSample
 	for i, lasts := range []time.Duration{(visitMinutes+retentionMinutes)*b.minute + b.idle, visitMinutes * b.minute} {
-		if err == nil && harness.Pause(visiting, lasts) == nil {
-			samples[i], err = s.sample(ctx)
+		if harness.Pause(visiting, lasts) == nil {
+			samples[i] = users.sample()
 		}
 	}
-	err = errors.Join(err, context.Cause(visiting))
+	err = context.Cause(visiting)
 	leave(nil)
 	users.running.Wait()
 	if err != nil {
 		return life, err
 	}
 	before, after := samples[0], samples[1]
-	latencies := users.latenciesBetween(before.at, after.at)
-	if len(latencies) == 0 {
+	if after.requests == before.requests {
 		return life, errors.New("no request ended during the measurement")
 	}
-	lives := float64(len(latencies)) / (1 + visitRequests + .5)
+	lives := float64(after.requests-before.requests) / (1 + visitRequests + .5)
 	life = results.Life{
-		PerSecond:      math.Round(lives / after.at.Sub(before.at).Seconds()),
-		CPU:            math.Round(float64((after.cpu - before.cpu).Microseconds()) / lives),
-		Written:        math.Round(float64(after.written-before.written) / lives),
-		ActivityWrites: math.Round(10*float64(after.activityWrites-before.activityWrites)/lives) / 10,
-		P99:            float64(latencies[len(latencies)*99/100].Microseconds()),
+		PerSecond: math.Round(lives / after.at.Sub(before.at).Seconds()),
+		CPU:       math.Round(float64((after.cpu - before.cpu).Microseconds()) / lives),
+		Written:   math.Round(float64(after.written-before.written) / lives),
 	}
 	// The sessions that are left must not expire during the next store's run.
 	if err := harness.Pause(ctx, b.idle+b.minute); err != nil {
@@ -177,12 +172,9 @@ type crowd struct {
 	samples *load.Samples
 	running sync.WaitGroup
 
-	mu        sync.Mutex
-	requests  []request
-	abandoned *visit // the last one that ended without a logout
+	requests  atomic.Int64          // that have ended
+	abandoned atomic.Pointer[visit] // the last one that ended without a logout
 }
-
-type request struct{ due, ended time.Time }
 
 // arrive starts visits at random moments, however slow the store is, until ctx ends. The first failure ends the run.
 func (c *crowd) arrive(ctx context.Context, fail context.CancelCauseFunc, perSecond float64, seed uint64) {
@@ -207,9 +199,7 @@ func (c *crowd) visit(ctx context.Context, v *visit, began time.Time) error {
 		case step == 0:
 			send = c.store.login
 		case step == last && v.number%2 == 0:
-			c.mu.Lock()
-			defer c.mu.Unlock()
-			c.abandoned = v
+			c.abandoned.Store(v)
 			return nil
 		case step == last:
 			send = c.store.logout
@@ -220,42 +210,28 @@ func (c *crowd) visit(ctx context.Context, v *visit, began time.Time) error {
 		if err := harness.Pause(ctx, time.Until(due)); err != nil {
 			return err
 		}
-		if err := c.send(ctx, due, v, send); err != nil {
+		if err := c.send(ctx, v, send); err != nil {
 			return fmt.Errorf("request %d of a visit: %w", step, err)
 		}
 	}
 	return nil
 }
 
-// send makes one request and records its latency. It ignores the cancellation of ctx, because a canceled request would close a
+// send makes one request and counts it. It ignores the cancellation of ctx, because a canceled request would close a
 // connection that the next run reuses.
-func (c *crowd) send(ctx context.Context, due time.Time, v *visit, send func(context.Context, *visit) error) error {
+func (c *crowd) send(ctx context.Context, v *visit, send func(context.Context, *visit) error) error {
 	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), load.DefaultTimeout)
 	defer cancel()
-	err := send(ctx, v)
-	c.mu.Lock()
-	defer c.mu.Unlock()
-	c.requests = append(c.requests, request{due, time.Now()})
-	return err
-}
-
-// latenciesBetween returns the sorted latencies of the requests that ended in a period.
-func (c *crowd) latenciesBetween(from, to time.Time) (latencies []time.Duration) {
-	for _, r := range c.requests {
-		if r.ended.After(from) && r.ended.Before(to) {
-			latencies = append(latencies, r.ended.Sub(r.due))
-		}
-	}
-	slices.Sort(latencies)
-	return latencies
+	defer c.requests.Add(1)
+	return send(ctx, v)
 }
 
 // checkExpired returns an error if the store still has a session whose idle timeout has passed. It would then have saved itself work.
 func (c *crowd) checkExpired(ctx context.Context) error {
-	if c.abandoned == nil {
+	if c.abandoned.Load() == nil {
 		return errors.New("no visit has ended")
 	}
-	if err := c.store.read(ctx, c.abandoned); !errors.Is(err, errNotFound) {
+	if err := c.store.read(ctx, c.abandoned.Load()); !errors.Is(err, errNotFound) {
 		return fmt.Errorf("reading an expired session returned %v", err)
 	}
 	return nil

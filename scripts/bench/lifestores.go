@@ -7,7 +7,6 @@ import (
 	"fmt"
 	"io"
 	"net/http"
-	"sync/atomic"
 	"time"
 
 	"github.com/holdfastdb/holdfast/cmd/load"
@@ -93,17 +92,6 @@ func (c visitedCluster) send(ctx context.Context, v *visit, method, route string
 	return text, err
 }
 
-func (c visitedCluster) activityWrites(ctx context.Context) (sum int, err error) {
-	for _, addr := range c.adminAddrs {
-		touches, err := metric(ctx, addr, "holdfast_touches_applied_total")
-		if err != nil {
-			return 0, err
-		}
-		sum += int(touches)
-	}
-	return sum, nil
-}
-
 // lifeDriver adds the calls that the row life needs from a peer: idle timeouts and logouts.
 type lifeDriver interface {
 	driver
@@ -116,9 +104,8 @@ type lifeDriver interface {
 
 // visitedPeer does in the client what Holdfast's nodes do: it renews a session's TTL with the first read in each minute.
 type visitedPeer struct {
-	driver   lifeDriver
-	minute   time.Duration
-	renewals atomic.Int64
+	driver lifeDriver
+	minute time.Duration
 }
 
 func (b *bench) startVisitedPeer(ctx context.Context, name string) (lifeStore, error) {
@@ -144,7 +131,6 @@ func (p *visitedPeer) read(ctx context.Context, v *visit) error {
 		return p.driver.get(ctx, int(v.number), v.token)
 	}
 	v.renewed = time.Now()
-	p.renewals.Add(1)
 	return p.driver.renew(ctx, int(v.number), v.token)
 }
 
@@ -155,8 +141,4 @@ func (p *visitedPeer) update(ctx context.Context, v *visit, step uint64) error {
 
 func (p *visitedPeer) logout(ctx context.Context, v *visit) error {
 	return p.driver.remove(ctx, int(v.number), v.token)
-}
-
-func (p *visitedPeer) activityWrites(context.Context) (int, error) {
-	return int(p.renewals.Load()), nil
 }

@@ -6,11 +6,9 @@
 //   - A page (pages.go) is a request to a web application, with its sessions in Holdfast, Redis, or PostgreSQL.
 //   - A session's whole life (life.go) is a steady load of visits, from the login to the logout or the expiry.
 //   - A cell (cells.go) is a load of one kind, such as 64 clients that create sessions. It is measured with a normal and with
-//     a large store, with a plain HTTP server (floor.go), and with peers: other products, such as NATS (peers.go).
-//     A CPU profile (profile.go) shows where the time of logins goes.
+//     a large store, and with the peers NATS and Redis (peers.go).
 //   - The Redis port (redisport.go) is compared with redis-server, and forward authentication (forwardauth.go) with oauth2-proxy.
-//   - A scenario (scenarios.go) is an event, such as a restart or the death of the leader. Peers lose their leaders in
-//     peerfailover.go.
+//   - A scenario (scenarios.go) is an event, such as a restart. Peers lose their leaders in peerfailover.go.
 //
 // Package load sends all requests. The program is a module of its own, so that the server's go.mod does not name the client
 // libraries of the peers. It ends all processes that it started. On Linux the kernel ends them even if this program is
@@ -44,9 +42,6 @@ type bench struct {
 }
 
 func run(ctx context.Context, cfg config) error {
-	if cfg.floor != "" {
-		return serveFloor(ctx, cfg.floor, os.Stdin)
-	}
 	return (&bench{config: cfg, out: os.Stdout}).run(ctx)
 }
 

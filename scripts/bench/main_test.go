@@ -13,14 +13,6 @@ import (
 	"github.com/holdfastdb/holdfast/scripts/results"
 )
 
-// TestMain lets the test binary also act as the floor server, which bench starts as a process of its own.
-func TestMain(m *testing.M) {
-	if len(os.Args) > 1 && os.Args[1] == "-floor" {
-		main()
-	}
-	os.Exit(m.Run())
-}
-
 func TestEveryRowIsMeasuredOnRealNodes(t *testing.T) {
 	needed.Program(t, "redis-server")
 	cfg := must.Get(parseFlags([]string{"-quick", "-root", "../..", "-bin", "../../bin/holdfast", "-dir", t.TempDir(), "-peers", "redis", "-against", "../../bin/holdfast"}))(t)
@@ -40,8 +32,8 @@ func TestEveryRowIsMeasuredOnRealNodes(t *testing.T) {
 			t.Errorf("%s has no result", name)
 		}
 	}
-	if n := lines["get-64"]; n != 5 {
-		t.Errorf("get-64 was measured with %d stores, want three of Holdfast, redis and the floor", n)
+	if n := lines["get-64"]; n != 4 {
+		t.Errorf("get-64 was measured with %d stores, want three of Holdfast, and Redis", n)
 	}
 	var recorded results.Bench
 	must.Do(t, results.Read(cfg.record, &recorded))
@@ -53,7 +45,7 @@ func TestEveryRowIsMeasuredOnRealNodes(t *testing.T) {
 func TestTheLargeStoreIsContinued(t *testing.T) {
 	dir := t.TempDir()
 	open := func(sessions int) []string {
-		cfg := config{bin: "../../bin/holdfast", dir: dir, runs: 1, rows: []string{"get-1"}, sizes: smokeSizes}
+		cfg := config{bin: "../../bin/holdfast", dir: dir, runs: 1, rows: []string{"get-64"}, sizes: smokeSizes}
 		cfg.large = sessions
 		must.Do(t, run(t.Context(), cfg))
 		tokens := must.Get(os.ReadFile(filepath.Join(dir, "large-store", "tokens")))(t)
@@ -81,23 +73,22 @@ func TestFlagsNameAllFaultsAtOnce(t *testing.T) {
 }
 
 func TestRowsAreSelectedByTheStartOfTheirNames(t *testing.T) {
-	got, err := selectRows("patch-at,failover")
-	if want := []string{"patch-at-500", "patch-at-2000", "failover"}; err != nil || !slices.Equal(got, want) {
+	got, err := selectRows("get,join")
+	if want := []string{"get-64", "get-256", "join"}; err != nil || !slices.Equal(got, want) {
 		t.Errorf("%v, %v", got, err)
 	}
 }
 
 func TestALatencyUnderOverloadIsMarked(t *testing.T) {
-	r := results.Cell{PerSecond: 500, P50: 900, P99: 5000, Max: 9000}
+	r := results.Cell{PerSecond: 500, P50: 900, P99: 5000}
 	for _, test := range []struct {
 		cell  cell
 		text  string
 		value float64
 	}{
 		{cell{profile: load.Patch}, "500/s", 500},
-		{cell{profile: load.Patch, rate: 500}, "0.90 ms, 5.00 ms", 5000},
-		{cell{profile: load.Patch, rate: 2000}, "0.90 ms, 5.00 ms (overloaded: 500/s)", 5000},
-		{cell{profile: load.Write, rate: 500}, "9.00 ms", 9000},
+		{cell{profile: load.Patch, rate: 500}, "0.90 ms", 900},
+		{cell{profile: load.Patch, rate: 2000}, "0.90 ms (overloaded: 500/s)", 900},
 	} {
 		if text, value := test.cell.figure(r); text != test.text || value != test.value {
 			t.Errorf("%+v: %q, %v", test.cell, text, value)

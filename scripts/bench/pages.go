@@ -33,10 +33,7 @@ var applications = []application{
 	{"page-go", "./scs", []string{"redis", "holdfast"}, []string{"read", "write"}},
 }
 
-const (
-	manyConnections = 32
-	pageTurns       = 3
-)
+const manyConnections = 32
 
 // measurePages measures what a page of a web application costs with each session store.
 func (b *bench) measurePages(ctx context.Context) error {
@@ -88,34 +85,35 @@ func (b *bench) measureApplication(ctx context.Context, a application, stores *p
 	return nil
 }
 
-// compareSites lets the sites take turns, so that a change in the machine's speed hits all of them. The first turn only warms up.
-// It reports the median of each figure.
+// compareSites lets the sites take turns, so that a change in the machine's speed hits all of them. The first site uses Redis. It
+// reports the median of each figure, including the ratio to Redis within a turn.
 func (b *bench) compareSites(ctx context.Context, row, page string, connections int, sites []*site) error {
-	turns := make(map[*site][]results.Page)
-	for range 1 + pageTurns {
-		for _, s := range sites {
-			turn, err := s.load(ctx, page, load.Options{Clients: connections, Duration: b.cell / 4})
+	turns := make([][]results.Page, len(sites))
+	for turn := range b.warmUps + b.pageTurns {
+		for i, s := range sites {
+			p, err := s.load(ctx, page, load.Options{Clients: connections, Duration: b.cell / 5})
 			if err != nil {
 				return err
 			}
-			turns[s] = append(turns[s], turn)
+			turns[i] = append(turns[i], p)
+			turns[i][turn].Ratio = p.AppCPU / max(1, turns[0][turn].AppCPU)
 		}
 	}
-	for _, s := range sites {
+	for i, s := range sites {
 		median := func(figure func(results.Page) float64) float64 {
-			sorted := slices.SortedFunc(slices.Values(turns[s][1:]), func(x, y results.Page) int { return cmp.Compare(figure(x), figure(y)) })
-			return math.Round(figure(sorted[pageTurns/2]))
+			sorted := slices.SortedFunc(slices.Values(turns[i][b.warmUps:]), func(x, y results.Page) int { return cmp.Compare(figure(x), figure(y)) })
+			return math.Round(figure(sorted[b.pageTurns/2]))
 		}
 		p := results.Page{
 			Row: row, Page: page, Connections: connections, Store: s.store,
 			PerSecond: median(func(p results.Page) float64 { return p.PerSecond }),
-			P99:       median(func(p results.Page) float64 { return p.P99 }),
 			AppCPU:    median(func(p results.Page) float64 { return p.AppCPU }),
 			StoreCPU:  median(func(p results.Page) float64 { return p.StoreCPU }),
+			Ratio:     median(func(p results.Page) float64 { return 100 * p.Ratio }) / 100,
 		}
 		b.results.Pages = append(b.results.Pages, p)
 		b.print(row, fmt.Sprintf("%-5s %2d connections, %s", page, connections, s.store),
-			fmt.Sprintf("%5.0f/s, p99 %s, CPU %.0f µs in the app and %.0f in the store", p.PerSecond, milliseconds(p.P99), p.AppCPU, p.StoreCPU))
+			fmt.Sprintf("%5.0f/s, CPU %.0f µs in the app (%.2f × Redis) and %.0f in the store", p.PerSecond, p.AppCPU, p.Ratio, p.StoreCPU))
 	}
 	return nil
 }
@@ -144,8 +142,7 @@ func (s *site) load(ctx context.Context, page string, o load.Options) (results.P
 	}
 	perPage := func(cpu time.Duration) float64 { return float64(cpu.Microseconds()) / float64(max(r.Operations, 1)) }
 	return results.Page{
-		PerSecond: r.OperationsPerSecond, P99: r.Latency.P99,
-		AppCPU: perPage(familyCPU(s.pid) - app), StoreCPU: perPage(familyCPU(s.storePIDs...) - store),
+		PerSecond: r.OperationsPerSecond, AppCPU: perPage(familyCPU(s.pid) - app), StoreCPU: perPage(familyCPU(s.storePIDs...) - store),
 	}, err
 }
 

@@ -3,10 +3,8 @@ package main
 import (
 	"context"
 	"crypto/rand"
-	"errors"
 	"fmt"
 	"net"
-	"net/http"
 	"slices"
 	"strings"
 	"sync"
@@ -92,42 +90,6 @@ func natsFailover(ctx context.Context, n *peerNodes) (failover, error) {
 	return failover{d.leader, func(ctx context.Context) error { return d.create(ctx, 0, rand.Text(), []byte("{}")) }}, nil
 }
 
-func etcdFailover(ctx context.Context, n *peerNodes) (f failover, err error) {
-	addrs, err := harness.FreeAddrs(2 * nodeCount)
-	if err != nil {
-		return f, err
-	}
-	clients, members := addrs[:nodeCount], addrs[nodeCount:]
-	cluster := fmt.Sprintf("n1=http://%s,n2=http://%s,n3=http://%s", members[0], members[1], members[2])
-	for i := range nodeCount {
-		client, member := "http://"+clients[i], "http://"+members[i]
-		if err := n.run("", "etcd", "--name", fmt.Sprintf("n%d", i+1), "--data-dir", "data", "--initial-cluster", cluster,
-			"--listen-client-urls", client, "--advertise-client-urls", client,
-			"--listen-peer-urls", member, "--initial-advertise-peer-urls", member); err != nil {
-			return f, err
-		}
-	}
-	err = n.await(ctx, func(ctx context.Context) error {
-		f.leader = slices.IndexFunc(clients, func(addr string) bool {
-			leads, _ := metric(ctx, addr, "etcd_server_is_leader")
-			return leads == 1
-		})
-		if f.leader < 0 {
-			return errors.New("no leader")
-		}
-		return nil
-	})
-	f.write = httpWrite(http.MethodPost, clients[(f.leader+1)%nodeCount], "/v3/kv/put", `{"key":"a2V5"}`)
-	return f, err
-}
-
-func httpWrite(method, addr, path, body string) func(context.Context) error {
-	return func(ctx context.Context) error {
-		_, err := exchange(ctx, method, addr, path, body)
-		return err
-	}
-}
-
 // sentinelFailover adds three Sentinels to a primary and two replicas. Each write asks a Sentinel for the primary.
 func sentinelFailover(ctx context.Context, n *peerNodes) (f failover, err error) {
 	d, err := startRedis(ctx, n)
@@ -181,33 +143,4 @@ func askRedis(ctx context.Context, addr string, command ...string) (texts []stri
 		texts = append(texts, element.Text)
 	}
 	return texts, err
-}
-
-const consulConfig = `{"node_name": "n%d", "server": true, "bootstrap_expect": 3, "data_dir": "data", "disable_update_check": true,
-"bind_addr": %[2]q, "client_addr": %[2]q, "retry_join": [%q], "retry_interval": "1s",
-"ports": {"http": %s, "server": %s, "serf_lan": %s, "serf_wan": -1, "dns": -1, "grpc": -1}}`
-
-func consulFailover(ctx context.Context, n *peerNodes) (f failover, err error) {
-	addrs, err := harness.FreeAddrs(3 * nodeCount)
-	if err != nil {
-		return f, err
-	}
-	clients, servers, gossip := addrs[:nodeCount], addrs[nodeCount:2*nodeCount], addrs[2*nodeCount:]
-	port := func(addr string) string { return addr[strings.LastIndex(addr, ":")+1:] }
-	host, _, _ := net.SplitHostPort(addrs[0])
-	for i := range nodeCount {
-		config := fmt.Sprintf(consulConfig, i+1, host, gossip[0], port(clients[i]), port(servers[i]), port(gossip[i]))
-		if err := n.run(config, "consul", "agent", "-config-format", "json", "-config-file", "config"); err != nil {
-			return f, err
-		}
-	}
-	err = n.await(ctx, func(ctx context.Context) error {
-		leader, err := download(ctx, clients[0], "/v1/status/leader")
-		if f.leader = slices.Index(servers, strings.Trim(string(leader), "\"\n")); err == nil && f.leader < 0 {
-			return errors.New("no leader")
-		}
-		return err
-	})
-	f.write = httpWrite(http.MethodPut, clients[(f.leader+1)%nodeCount], "/v1/kv/key", "{}")
-	return f, err
 }

@@ -21,13 +21,11 @@ import (
 var peers = map[string]struct {
 	program  string // of its nodes
 	failover func(context.Context, *peerNodes) (failover, error)
-	start    func(context.Context, *peerNodes) (driver, error) // nil if only the failover is measured
-	lives    bool                                              // its driver is a lifeDriver
+	start    func(context.Context, *peerNodes) (driver, error)
+	lives    bool // its driver is a lifeDriver
 }{
-	"nats":   {"nats-server", natsFailover, asDriver(startNATS), true},
-	"etcd":   {"etcd", etcdFailover, nil, false},
-	"redis":  {"redis-server", sentinelFailover, asDriver(startRedis), false},
-	"consul": {"consul", consulFailover, nil, false},
+	"nats":  {"nats-server", natsFailover, asDriver(startNATS), true},
+	"redis": {"redis-server", sentinelFailover, asDriver(startRedis), false},
 }
 
 func asDriver[D driver](start func(context.Context, *peerNodes) (D, error)) func(context.Context, *peerNodes) (driver, error) {
@@ -37,7 +35,7 @@ func asDriver[D driver](start func(context.Context, *peerNodes) (D, error)) func
 func checkPeer(name string) error {
 	p, known := peers[name]
 	if !known {
-		return fmt.Errorf("unknown peer %q; use nats, etcd, redis, or consul", name)
+		return fmt.Errorf("unknown peer %q; use nats or redis", name)
 	}
 	if _, err := harness.Program(p.program); err != nil {
 		return fmt.Errorf("%s is not installed, or is not in PATH", p.program)

@@ -13,11 +13,9 @@ import (
 
 // redisCells lists the measurements of the Redis port. The first one is made with --redis-consistency=local.
 var redisCells = []cell{
-	{name: "redis-local", profile: load.Get, clients: 64, batch: 1},
-	{name: "redis-get", profile: load.Get, clients: 64, batch: 1},
-	{name: "redis-pipeline", profile: load.Get, clients: 64, batch: 16},
-	{name: "redis-set", profile: load.Create, clients: 64, batch: 1},
-	{name: "redis-set-at-500", profile: load.Create, clients: 64, batch: 1, rate: 500},
+	{name: "redis-local", profile: load.Get, clients: 64},
+	{name: "redis-get", profile: load.Get, clients: 64},
+	{name: "redis-set", profile: load.Create, clients: 64},
 }
 
 // measureRedisPort compares the Redis port of the nodes with redis-server.
@@ -60,8 +58,8 @@ func (b *bench) compareRedisPort(ctx context.Context, consistency string, cells 
 		return err
 	}
 	nodes := c.store("Holdfast")
+	nodes.options, server.options = load.Options{Send: port.send(1)}, load.Options{Send: values.send(1)}
 	for _, cell := range cells {
-		nodes.options, server.options = load.Options{Send: port.send(cell.batch)}, load.Options{Send: values.send(cell.batch)}
 		if err := b.compare(ctx, cell, []store{nodes, server}); err != nil {
 			return err
 		}

@@ -24,7 +24,6 @@ var scenarios = []struct {
 	{"join", true, (*bench).measureJoin},
 	{"archive", true, (*bench).measureArchive}, // last, because the disk is still busy afterwards
 	{"timing", false, (*bench).measureTiming},
-	{"failover", false, (*bench).measureFailover},
 	{"expiry", false, (*bench).measureExpiry},
 }
 

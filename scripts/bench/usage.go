@@ -14,28 +14,15 @@ import (
 	"time"
 
 	"golang.org/x/sys/unix"
-
-	"github.com/holdfastdb/holdfast/scripts/results"
 )
 
-// usage is what running processes have used so far. It is zero on a system without /proc.
-type usage struct {
-	cpu               time.Duration
-	syscalls, wakeUps int64 // only system calls that read or write are counted
-}
-
-func usageOf(pids []int) (u usage) {
+// cpuOf returns the CPU time that running processes have used so far. It is zero on a system without /proc.
+func cpuOf(pids []int) (cpu time.Duration) {
 	for _, pid := range pids {
-		dir := fmt.Sprintf("/proc/%d/", pid)
-		_, own, _ := readStat(dir)
-		u.cpu += own
-		u.syscalls += counter(dir+"io", "syscr") + counter(dir+"io", "syscw")
-		threads, _ := filepath.Glob(dir + "task/*/status")
-		for _, thread := range threads {
-			u.wakeUps += counter(thread, "voluntary_ctxt_switches")
-		}
+		_, own, _ := readStat(fmt.Sprintf("/proc/%d/", pid))
+		cpu += own
 	}
-	return u
+	return cpu
 }
 
 // readStat returns the parent of the process with this directory in /proc, its CPU time, and that of its children that have ended.
@@ -60,11 +47,6 @@ func familyCPU(pids ...int) (cpu time.Duration) {
 		}
 	}
 	return cpu
-}
-
-func counter(path, name string) int64 {
-	n, _ := strconv.ParseInt(results.ProcValue(path, name), 10, 64)
-	return n
 }
 
 // diskSpace returns the bytes that the files in the directories take on disk.

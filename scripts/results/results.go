@@ -22,18 +22,18 @@ type Origin struct {
 // Here returns the origin of a run that begins now.
 func Here(commit string) Origin {
 	machine := fmt.Sprintf("%d cores", runtime.NumCPU())
-	if model := ProcValue("/proc/cpuinfo", "model name"); model != "" {
+	if model := procValue("/proc/cpuinfo", "model name"); model != "" {
 		machine += " of " + model
 	}
 	var kib float64
-	if _, err := fmt.Sscan(ProcValue("/proc/meminfo", "MemTotal"), &kib); err == nil {
+	if _, err := fmt.Sscan(procValue("/proc/meminfo", "MemTotal"), &kib); err == nil {
 		machine += fmt.Sprintf(", %.0f GiB", kib/(1<<20))
 	}
 	return Origin{commit, time.Now().UTC().Format(time.DateOnly), fmt.Sprintf("%s, %s/%s, %s", machine, runtime.GOOS, runtime.GOARCH, runtime.Version())}
 }
 
-// ProcValue returns a value from a file with lines of the form "name: value", or "" on systems without that file.
-func ProcValue(path, name string) string {
+// procValue returns a value from a file with lines of the form "name: value", or "" on systems without that file.
+func procValue(path, name string) string {
 	text, _ := os.ReadFile(path)
 	for line := range strings.Lines(string(text)) {
 		if key, value, _ := strings.Cut(line, ":"); strings.TrimSpace(key) == name {
@@ -50,8 +50,8 @@ type Page struct {
 	Connections int     `json:"connections"`
 	Store       string  `json:"store"`
 	PerSecond   float64 `json:"per_second"`
-	P99         float64 `json:"p99_us"`
 	AppCPU      float64 `json:"app_cpu_us"`
+	Ratio       float64 `json:"app_cpu_ratio"` // to the same page with Redis
 	StoreCPU    float64 `json:"store_cpu_us"`
 }
 
@@ -70,12 +70,10 @@ type Life struct {
 	Store     string  `json:"store"`
 	Run       int     `json:"run"`
 	PerSecond float64 `json:"per_second"`
-	P99       float64 `json:"p99_us"` // of all requests
 	// These are per life, summed over the store's processes.
-	CPU            float64 `json:"cpu_us"`
-	Written        float64 `json:"bytes_written"`
-	ActivityWrites float64 `json:"activity_writes"`
-	Disk           float64 `json:"disk_bytes"` // on one node after the run, per stored session
+	CPU     float64 `json:"cpu_us"`
+	Written float64 `json:"bytes_written"`
+	Disk    float64 `json:"disk_bytes"` // on one node after the run, per stored session
 }
 
 // Cell is one run of one load with one store.
@@ -86,12 +84,8 @@ type Cell struct {
 	PerSecond float64 `json:"per_second"`
 	P50       float64 `json:"p50_us"`
 	P99       float64 `json:"p99_us"`
-	Max       float64 `json:"max_us"`
 	Errors    uint64  `json:"errors"`
-	// These are per request, summed over the store's processes.
-	CPU      float64 `json:"cpu_us"`
-	Syscalls float64 `json:"reads_and_writes"` // system calls
-	WakeUps  float64 `json:"wake_ups"`         // of threads
+	CPU       float64 `json:"cpu_us"` // per request, summed over the store's processes
 }
 
 // Event is the result of a scenario, such as a restart.
