@@ -16,6 +16,7 @@ func (s *Sessions) serveUncached(next http.Handler, w http.ResponseWriter, r *ht
 		if v.begun.Swap(true) {
 			return
 		}
+		s.restartLateTime(r.Context(), v)
 		header := w.Header()
 		mergeHeader(header, "Vary", "Cookie")
 		if slices.ContainsFunc(header["Set-Cookie"], func(line string) bool { return strings.HasPrefix(line, s.cookies.Name) }) {

@@ -5,6 +5,7 @@ import (
 	"errors"
 	"net/http"
 	"slices"
+	"time"
 
 	holdfast "github.com/holdfastdb/holdfast/client"
 )
@@ -18,8 +19,8 @@ var errBegun = errors.New("web: the response has begun, so the browser can't get
 // that session was anonymous, NewSession.Carry copies data from it. A double click on "Log in" creates only one
 // session. Without NewSession.Auth, the user counts as having authenticated now.
 //
-// If a login has replaced the request's token within the last minute, an anonymous session lasts only for this request,
-// because its cookie would overwrite the login's.
+// If a login has replaced the request's token during the request, or in the five seconds before it, an anonymous
+// session lasts only for this request, because its cookie would overwrite the login's.
 func (s *Sessions) SignIn(w http.ResponseWriter, r *http.Request, session holdfast.NewSession) (*holdfast.Session, error) {
 	v := visitOf(r)
 	if v.begun.Load() {
@@ -30,7 +31,7 @@ func (s *Sessions) SignIn(w http.ResponseWriter, r *http.Request, session holdfa
 	late = late && session.UserID == ""
 	if session.UserID == "" && !late {
 		var err error
-		if late, err = s.wasReplaced(r.Context(), old); err != nil {
+		if late, err = s.wasReplaced(r.Context(), old, v.arrived); err != nil {
 			return nil, err
 		}
 	}
@@ -40,6 +41,9 @@ func (s *Sessions) SignIn(w http.ResponseWriter, r *http.Request, session holdfa
 	created, err := s.createOnce(r.Context(), old, session, v.context)
 	if err != nil {
 		return nil, err
+	}
+	if old != "" && session.UserID != "" {
+		v.login.CompareAndSwap(nil, &replacement{old, time.Now()})
 	}
 	user := s.hf.Session(created.Token, slices.Concat(v.context, []holdfast.Option{holdfast.WithIndex(created.Index)})...)
 	created.Session.Remember = cmp.Or(created.Session.Remember, session.Remember) // an old cluster doesn't store it
@@ -52,7 +56,7 @@ func (s *Sessions) SignIn(w http.ResponseWriter, r *http.Request, session holdfa
 // ErrSessionInvalid if the user is signed out. If the browser wrote the patch, add the option
 // holdfast.SessionAuthority, so that the patch cannot change data that needs a service key.
 //
-// If a login has replaced the request's token within the last minute, the change lasts only for this request.
+// If a login has replaced the request's token as SignIn describes, the change lasts only for this request.
 func (s *Sessions) Update(w http.ResponseWriter, r *http.Request, patch any, options ...holdfast.Option) (*holdfast.Session, error) {
 	v := visitOf(r)
 	user := s.User(r)
@@ -60,7 +64,7 @@ func (s *Sessions) Update(w http.ResponseWriter, r *http.Request, patch any, opt
 	if errors.Is(err, holdfast.ErrSessionInvalid) {
 		v.saw(user, nil)
 		token, _ := v.tokenAndLate()
-		late, lookupErr := s.wasReplaced(r.Context(), token)
+		late, lookupErr := s.wasReplaced(r.Context(), token, v.arrived)
 		if !late {
 			return nil, cmp.Or(lookupErr, err)
 		}

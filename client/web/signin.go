@@ -19,6 +19,9 @@ import (
 const (
 	// repeatedLoginTime is how long a second, equal login by the same browser counts as a repetition.
 	repeatedLoginTime = time.Minute
+	// lateTime is how long after a login's response new requests with the old token set no cookie. A browser that sends the old token
+	// after that has lost the response, as at a double click, and needs a new session for the login form.
+	lateTime = 5 * time.Second
 	// firstLoginTimeout is how long a repeated login waits for the result of the first one.
 	firstLoginTimeout = 5 * time.Second
 	pause             = 50 * time.Millisecond // between two checks whether the first login has a result
@@ -48,6 +51,7 @@ func (s *Sessions) createOnce(ctx context.Context, old string, session holdfast.
 	name, seal := signInName(old), sealer(key, old, login)
 	_, err = s.signIns.Set(ctx, name, nil, repeatedLoginTime, holdfast.IfAbsent())
 	if errors.Is(err, holdfast.ErrVersionConflict) {
+		_ = s.signIns.Touch(ctx, name, repeatedLoginTime) // restarts lateTime
 		if first := s.awaitFirstLogin(ctx, name, seal, about); first != nil {
 			return first, nil
 		}
@@ -87,13 +91,23 @@ func (s *Sessions) create(ctx context.Context, old string, session holdfast.NewS
 	return created, nil
 }
 
-// wasReplaced reports whether a login has replaced this token within the last minute, or is replacing it now.
-func (s *Sessions) wasReplaced(ctx context.Context, token string) (bool, error) {
+// wasReplaced reports whether a login has replaced this token during a request, or at most lateTime before it arrived.
+func (s *Sessions) wasReplaced(ctx context.Context, token string, arrived time.Time) (bool, error) {
 	if token == "" || servicekey.Of(s.hf) == "" {
 		return false, nil
 	}
-	_, err := s.signIns.Get(ctx, signInName(token), holdfast.Strong())
-	return err == nil, s.unlessOptional(ctx, err)
+	item, err := s.signIns.Get(ctx, signInName(token), holdfast.Strong())
+	if err != nil {
+		return false, s.unlessOptional(ctx, err)
+	}
+	return repeatedLoginTime-item.TTL <= time.Since(arrived)+lateTime, nil
+}
+
+// restartLateTime makes lateTime count from a login's response, if the handler took long after the login.
+func (s *Sessions) restartLateTime(ctx context.Context, v *requestState) {
+	if login := v.login.Load(); login != nil && time.Since(login.at) > time.Second {
+		_ = s.signIns.Touch(ctx, signInName(login.old), repeatedLoginTime) // the login itself has succeeded
+	}
 }
 
 // signInName returns the name of the item for the login that replaces a token. All clients use the same name.

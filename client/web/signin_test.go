@@ -5,6 +5,8 @@ import (
 	"net/http/httptest"
 	"strings"
 	"testing"
+	"testing/synctest"
+	"time"
 
 	holdfast "github.com/holdfastdb/holdfast/client"
 	"github.com/holdfastdb/holdfast/client/twin"
@@ -42,6 +44,49 @@ func tokenIn(cookies string) string {
 	first, _, _ := strings.Cut(cookies, ";")
 	_, token, _ := strings.Cut(first, "=")
 	return token
+}
+
+func TestSignIn_OldTokenSetsNoCookieForFiveSeconds(t *testing.T) {
+	const second = time.Second
+	for name, c := range map[string]struct {
+		slowLogin, pause, slowGuest time.Duration
+		repeated, getsCookie        bool
+	}{
+		"at once":                 {},
+		"after five seconds":      {pause: 5 * second},
+		"later":                   {pause: 5*second + time.Millisecond, getsCookie: true},
+		"a slow request":          {pause: 4 * second, slowGuest: 30 * second},
+		"after a slow login":      {slowLogin: 10 * second, pause: 4 * second},
+		"long after a slow login": {slowLogin: 10 * second, pause: 6 * second, getsCookie: true},
+		"after a repeated login":  {repeated: true, pause: 4 * second},
+	} {
+		t.Run(name, func(t *testing.T) {
+			synctest.Test(t, func(t *testing.T) {
+				cluster, ada := twin.New(twin.Config{}), holdfast.NewSession{UserID: "ada"}
+				hf := cluster.Client()
+				defer hf.Close()
+				sessions, old := web.New(hf, web.Config{}), logInThrough(t, hf, "", holdfast.NewSession{})
+				if c.repeated {
+					logInThrough(t, hf, old, ada)
+					time.Sleep(10 * second)
+				}
+				requestState(t, sessions, old, func(w http.ResponseWriter, r *http.Request) error {
+					_, err := sessions.SignIn(w, r, ada)
+					time.Sleep(c.slowLogin)
+					return err
+				})
+				time.Sleep(c.pause)
+				response := requestState(t, sessions, old, func(w http.ResponseWriter, r *http.Request) error {
+					time.Sleep(c.slowGuest)
+					_, err := sessions.SignIn(w, r, holdfast.NewSession{})
+					return err
+				})
+				if cookies := sent(response); (cookies != "") != c.getsCookie {
+					t.Errorf("got the cookies %q", cookies)
+				}
+			})
+		})
+	}
 }
 
 // withKey is a transport that replaces the service key of each request.

@@ -128,6 +128,7 @@ func refused(err *holdfast.Error) bool {
 type requestState struct {
 	context []holdfast.Option // options that describe the request to the cluster
 	more    bool              // the browser may have further token cookies
+	arrived time.Time
 
 	mu      sync.Mutex
 	token   string // "" if the browser has none
@@ -138,6 +139,13 @@ type requestState struct {
 	late bool
 
 	begun atomic.Bool // the response's headers are written
+	login atomic.Pointer[replacement]
+}
+
+// replacement is a login of this request that has replaced the browser's token.
+type replacement struct {
+	old string
+	at  time.Time
 }
 
 // visitKey is the key of the requestState in a request's context.
@@ -159,7 +167,7 @@ func (s *Sessions) findSession(next http.Handler) http.Handler {
 	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		token, more := s.cookies.token(r)
 		client := holdfast.ForClient(s.config.ClientIP(r), r.UserAgent())
-		v := &requestState{context: append(s.cookies.indexes(r), client), more: more}
+		v := &requestState{context: append(s.cookies.indexes(r), client), more: more, arrived: time.Now()}
 		if token != "" {
 			v.token, v.user = token, s.hf.Session(token, v.context...)
 			session, err := v.user.Get(r.Context(), holdfast.MaxAge(s.config.CacheFor))

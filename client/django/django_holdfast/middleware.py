@@ -1,6 +1,7 @@
 """A session middleware that adds sessions with a token to Django's own sessions."""
 
 import logging
+import time
 from http import HTTPStatus
 from typing import Any, Callable, Optional, Tuple
 
@@ -73,6 +74,7 @@ class SessionMiddleware(middleware.SessionMiddleware):
     def process_request(self, request):
         super().process_request(request)
         request._holdfast_middleware = True
+        request._holdfast_arrived = time.monotonic()
         request.session.may_fail_to_save = True
 
     def process_view(self, request: HttpRequest, view: Callable[..., Any], *_: Any) -> None:

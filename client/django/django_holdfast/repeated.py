@@ -26,6 +26,6 @@ def begin_once(
     return repeated.begin_once(get_items(), secret, old, login, create, find)
 
 
-def was_replaced(token: str) -> bool:
-    """Reports whether a login has replaced this token within the last minute, or is replacing it now."""
-    return repeated.was_replaced(get_items(), token)
+def was_replaced(token: str, arrived: Optional[float] = None) -> bool:
+    """Reports whether a login has just replaced this token, as described in ``client.repeated``."""
+    return repeated.was_replaced(get_items(), token, arrived)

@@ -57,8 +57,8 @@ class SessionService:
         A timeout is a number of seconds or a timedelta. If ``user`` is an object, Django's
         signal ``user_logged_in`` is sent, which sets ``last_login``.
 
-        If a login has replaced the request's token within the last minute, an anonymous session gets no cookie, which
-        would overwrite the login's.
+        If a login has replaced the request's token in the last five seconds, an anonymous session gets no cookie,
+        which would overwrite the login's.
 
         If a page of another site has sent the request, and its method is not GET, no cookie is set, and the browser
         keeps its session. Otherwise such a page could log its visitor in with another account. ``CSRF_TRUSTED_ORIGINS``
@@ -282,7 +282,7 @@ def begin(
         logger.warning("a login from a page of %s got no cookie: its origin is not in CSRF_TRUSTED_ORIGINS", origin)
         return create(user, body, headers)
     shown = browser.shown_before_login(plain)
-    if user is None and was_replaced(shown):
+    if user is None and was_replaced(shown, getattr(plain, "_holdfast_arrived", None)):
         session = create(user, body, headers)
         browser.lend(request, session)
         return session

@@ -4,6 +4,7 @@ of :meth:`Session.headers` to the response.
 
 import logging
 import os
+import time
 from functools import wraps
 from hashlib import sha256
 from typing import Any, Callable, Dict, Iterable, List, Mapping, Optional, Sequence, Tuple, TypeVar, cast
@@ -140,6 +141,7 @@ class Session:
         self._current: Optional[UserSession] = None
         # Whether a login has replaced the token that the browser sent. The response must not overwrite its cookies.
         self._is_late = False
+        self._arrived = time.monotonic()
         self.is_read = not self._token  # whether ``current`` is known without a call
         self.is_answered = False  # set by the adapter when the response has begun, and no cookie can be set any more
 
@@ -220,7 +222,7 @@ class Session:
         """
         self._expect_response()
         sessions, about, old = self._site.holdfast.sessions, self._about(), self._token
-        is_late = user_id is None and (self._is_late or repeated.was_replaced(self._sign_ins(), old))
+        is_late = user_id is None and (self._is_late or repeated.was_replaced(self._sign_ins(), old, self._arrived))
         login: Dict[str, Any] = {
             "data": data,
             "auth": auth,
@@ -263,8 +265,8 @@ class Session:
 
         Set ``from_browser`` if the browser has sent the patch: it then can't change fields that are closed to users.
 
-        If a login has replaced the request's token within the last minute, the change lasts only for this request. A
-        cookie for a new session would overwrite the login's.
+        If a login has replaced the request's token in the last five seconds, the change lasts only for this request.
+        A cookie for a new session would overwrite the login's.
         """
         if self.current is None:
             if not from_browser:
@@ -277,7 +279,7 @@ class Session:
                 self._token, patch, if_version=if_version, from_browser=from_browser, headers=about
             )
         except SessionInvalidError:
-            if not repeated.was_replaced(self._sign_ins(), self._token):
+            if not repeated.was_replaced(self._sign_ins(), self._token, self._arrived):
                 raise
             self._current, self._is_late = None, True
             return self.update(patch, from_browser=from_browser)

@@ -21,6 +21,9 @@ from .errors import HoldfastError, UnavailableError
 from .items import Items
 
 REPETITION = 60  # seconds in which an identical login by the same browser counts as a double click
+# Seconds after a login in which new requests with the old token set no cookie. A browser that sends the old token after
+# that has lost the response, as at a double click, and needs a new session for the login form.
+LATE = 5
 MAX_WAIT = 5.0  # maximum seconds for which a repeated login waits for the first one
 PAUSE = 0.05  # seconds between two checks whether the first login is complete
 
@@ -51,6 +54,7 @@ def begin_once(
     name = _name(old)
     secret = sha256(secret + json.dumps(login).encode()).digest()
     if not _claim(items, name):
+        _ignore_cluster_errors(lambda: items.touch(name, REPETITION))  # restarts LATE
         first = _first(items, name, secret, find)
         return create() if first is None else first
     try:
@@ -63,13 +67,16 @@ def begin_once(
     return session
 
 
-def was_replaced(items: Items, token: str) -> bool:
-    """Reports whether a login has replaced this token within the last minute, or is replacing it now."""
+def was_replaced(items: Items, token: str, arrived: Optional[float] = None) -> bool:
+    """Reports whether a login has replaced this token during a request, or at most LATE seconds before it. ``arrived``
+    is when the request began, by ``time.monotonic``. Without it, any login of the last minute counts.
+    """
     try:
-        return bool(token) and items.get(_name(token), strong=True) is not None
+        item = items.get(_name(token), strong=True) if token else None
     except HoldfastError as error:
         _continue_without_item(error)
         return False
+    return item is not None and (arrived is None or REPETITION - item.ttl <= time.monotonic() - arrived + LATE)
 
 
 def _name(old: str) -> str:

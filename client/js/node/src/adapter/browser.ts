@@ -18,6 +18,9 @@ const indexSeconds = 60;
 /** The most sessions that a node lists at once. */
 const largestPage = 200;
 
+/** When each request first used its session. */
+const arrivals = new WeakMap<object, number>();
+
 /** The browser that has sent a request. Reads its cookies, and sets those of the response. */
 export class Browser<Data extends object = AnyData> {
   /** The token of the browser's session. Undefined if the browser has sent none. */
@@ -29,6 +32,7 @@ export class Browser<Data extends object = AnyData> {
   readonly #headers: Headers;
   readonly #cookies: Cookies;
   readonly #request: object;
+  readonly #arrived: number;
   readonly #isAnswered: boolean;
   /** Further tokens that the browser has sent, in other cookies. */
   readonly #others: string[];
@@ -45,6 +49,8 @@ export class Browser<Data extends object = AnyData> {
     this.#headers = headers;
     this.#cookies = cookies;
     this.#request = arrival.request ?? headers;
+    this.#arrived = arrivals.get(this.#request) ?? performance.now();
+    arrivals.set(this.#request, this.#arrived);
     this.#isAnswered = arrival.isAnswered ?? false;
     [this.token, ...this.#others] = cookie.tokens(headers, cookies);
     this.token = this.#application.lateTokens.get(this.#request) ?? this.token;
@@ -96,7 +102,7 @@ export class Browser<Data extends object = AnyData> {
     this.#expectResponse();
     this.#application.warnOfRejectedCookie(this.#headers);
     this.#stopActing();
-    if (!create.user_id && (this.#isLate || (await wasReplaced(this.#application, this.token)))) {
+    if (!create.user_id && (this.#isLate || (await wasReplaced(this.#application, this.token, this.#arrived)))) {
       return this.#beginLate(create);
     }
     const made = await signInOnce(this.#application, create, { ...this.context, replaces: this.token });
@@ -134,7 +140,7 @@ export class Browser<Data extends object = AnyData> {
       this.keepIndex(mine.index);
       return changed;
     } catch (error) {
-      if (!(error instanceof SessionInvalidError && (await wasReplaced(this.#application, this.token)))) {
+      if (!(error instanceof SessionInvalidError && (await wasReplaced(this.#application, this.token, this.#arrived)))) {
         throw error;
       }
     }

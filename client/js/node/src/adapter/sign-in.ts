@@ -10,6 +10,12 @@ import type { Site } from "./site.js";
 /** Seconds in which an identical login of the same browser counts as a double click. */
 const repetitionSeconds = 60;
 
+/**
+ * Seconds after a login in which new requests with the old token set no cookie. A browser that sends the old token after
+ * that has lost the response, as at a double click, and needs a new session for the login form.
+ */
+const lateSeconds = 5;
+
 /** How long a repeated login waits for the first one, and the pause between two checks, in milliseconds. */
 const waitMs = 5000;
 const pauseMs = 50;
@@ -45,6 +51,7 @@ export async function signInOnce<Data extends object>(
   const name = await nameOf(replaces);
   const seal = new Seal([JSON.stringify([serviceKey, replaces, create])]);
   if (!(await claim(site, name))) {
+    await items.touch(name, repetitionSeconds).catch(ignoreClusterErrors); // restarts `lateSeconds`
     const token = await tokenOfFirst(items, name, seal);
     const mine = token === null ? undefined : holdfast.session<Data>(token, { ...context, consistency: "strong" });
     const session = await mine?.get();
@@ -63,13 +70,14 @@ export async function signInOnce<Data extends object>(
   }
 }
 
-/** Reports whether a login has replaced this token within the last minute, or is replacing it now. */
-export async function wasReplaced(site: Site<any>, token: string | undefined): Promise<boolean> {
+/** Reports whether a login has replaced this token during a request, or just before it. `arrived` is from `performance.now`. */
+export async function wasReplaced(site: Site<any>, token: string | undefined, arrived: number): Promise<boolean> {
   if (!token || !serviceKeyOf(site.holdfast)) {
     return false;
   }
   const read = site.signIns.get(await nameOf(token), { consistency: "strong" });
-  return !!(await read.catch((error: unknown) => continueWithoutItem(site, error)));
+  const item = await read.catch((error: unknown) => continueWithoutItem(site, error));
+  return !!item && repetitionSeconds - item.ttl <= (performance.now() - arrived) / 1000 + lateSeconds;
 }
 
 /** Creates a session with the site's list of writable fields, and warns of what the cluster can't store yet. */

@@ -54,7 +54,7 @@ export interface WebHoldfast<Data extends object = AnyData> {
    * anonymous, the data keys in `carry` are copied from it. Without `create.auth`, the user counts as having logged in
    * now. The cookies are set in `response`, which may be the headers of a response that you create.
    *
-   * If a login has replaced the request's token within the last minute, an anonymous session lasts only for this
+   * If a login has replaced the request's token in the last five seconds, an anonymous session lasts only for this
    * request, and so does a change by `updateSession`. A cookie for it would overwrite the login's.
    */
   signIn(
