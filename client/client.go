@@ -13,6 +13,7 @@ import (
 	"sync"
 	"time"
 
+	"github.com/holdfastdb/holdfast/client/internal/logouts"
 	"github.com/holdfastdb/holdfast/client/internal/servicekey"
 )
 
@@ -42,6 +43,7 @@ type Client struct {
 	key       string
 	written   writeIndexes
 	reads     readCache
+	logouts   logouts.Log
 	stop      context.CancelFunc
 	keyless   sync.Once       // logs that there is no key
 	own       *http.Transport // nil if Config.Transport is set
@@ -49,6 +51,7 @@ type Client struct {
 
 func init() {
 	servicekey.Of = func(client any) string { return client.(*Client).key }
+	logouts.Of = func(items any) *logouts.Log { return &items.(*Items).caller.client.logouts }
 }
 
 // New returns a client. It does not connect to the cluster yet.

@@ -51,6 +51,7 @@ func contract(t *testing.T, s subject) {
 	t.Run("events", func(t *testing.T) { eventContract(t, s) })
 	t.Run("a service", func(t *testing.T) { serviceContract(t, s) })
 	t.Run("an item", func(t *testing.T) { itemContract(t, s.hf) })
+	t.Run("a linked login", func(t *testing.T) { moveContract(t, s.hf) })
 	t.Run("many items at once", func(t *testing.T) { manyItemsContract(t, s.hf) })
 	t.Run("an item of many", func(t *testing.T) { sharedItemContract(t, s.hf) })
 	t.Run("an owner is who the caller names", func(t *testing.T) { ownerContract(t, s.hf) })

@@ -47,7 +47,7 @@ var _ = []any{template.New, tokens.New, webhooks.New, errors.Is, fmt.Fprintln, l
 
 const snippet = `
 func _(ctx context.Context, w http.ResponseWriter, r *http.Request, mux *http.ServeMux, account http.Handler,
-	hf *holdfast.Client, sessions *web.Sessions, manager *scs.SessionManager, credits int, orders *holdfast.TokenSource,
+	hf *holdfast.Client, sessions *web.Sessions, manager *scs.SessionManager, logins *scsstore.Store, credits int, orders *holdfast.TokenSource,
 	idToken struct {
 		Issuer, Subject, SID string
 		AuthTime             time.Time

@@ -5,6 +5,7 @@ import (
 	"crypto/rand"
 	"errors"
 	"slices"
+	"strings"
 	"sync"
 	"testing"
 	"time"
@@ -50,8 +51,8 @@ func itemContract(t *testing.T, hf *holdfast.Client) {
 		_, err := items.Get(ctx, "a")
 		wantError(t, err, holdfast.ErrNotFound)
 	})
-	t.Run("has 64 KiB at most", func(t *testing.T) {
-		items, full, tooLarge := open(), make([]byte, 64<<10), &holdfast.Error{Code: holdfast.CodePayloadTooLarge}
+	t.Run("has 512 KiB at most", func(t *testing.T) {
+		items, full, tooLarge := open(), make([]byte, 512<<10), &holdfast.Error{Code: holdfast.CodePayloadTooLarge}
 		must.Get(items.Set(ctx, "a", full, time.Minute))(t)
 		_, err := items.Set(ctx, "a", append(full, 0), time.Minute)
 		wantError(t, err, tooLarge)
@@ -100,6 +101,95 @@ func itemContract(t *testing.T, hf *holdfast.Client) {
 			t.Errorf("got %q", got.Value)
 		}
 		must.Get(set("a", "3", holdfast.IfMatch(etag+", "+got.ETag)))(t)
+	})
+}
+
+func moveContract(t *testing.T, hf *holdfast.Client) {
+	ctx := t.Context()
+	// login is an item under the key "old", which is linked to a new user.
+	type login struct {
+		*holdfast.Items
+		user, id string
+	}
+	logIn := func(t *testing.T) login {
+		l := login{Items: newItems(hf), user: somebody()}
+		must.Get(l.Set(ctx, "old", nil, time.Hour, holdfast.Owner(l.user), holdfast.LinkSession(), holdfast.Profile("ada@example.com", "Ada & é")))(t)
+		l.id = must.Get(l.Get(ctx, "old"))(t).SessionID
+		return l
+	}
+	move := func(l login, to, user string) error {
+		return l.Move(ctx, "old", l.id, to, []byte(to), time.Hour, holdfast.Owner(user))
+	}
+	// want checks the keys of a login's namespace, and the profile of each session of a user.
+	want := func(t *testing.T, l login, user, keys string, profiles ...string) {
+		t.Helper()
+		var got []string
+		for _, each := range must.Get(hf.User(user).List(ctx, holdfast.Strong()))(t).Sessions {
+			got = append(got, each.Email+"|"+each.Name)
+		}
+		if page := must.Get(l.Keys(ctx, holdfast.Strong()))(t); strings.Join(page.Keys, " ") != keys || !slices.Equal(got, profiles) {
+			t.Errorf("got the keys %q and the sessions %q, want %q and %q", page.Keys, got, keys, profiles)
+		}
+	}
+	const ada = "ada@example.com|Ada & é"
+	for name, keepsID := range map[string]bool{"with its ID": true, "without its ID": false} {
+		t.Run("keeps its session "+name, func(t *testing.T) {
+			l := logIn(t)
+			id := l.id
+			if !keepsID {
+				l.id = ""
+			}
+			must.Do(t, move(l, "new", l.user))
+			want(t, l, l.user, "new", ada)
+			if got := must.Get(l.Get(ctx, "new"))(t); got.SessionID != id || id == "" || string(got.Value) != "new" {
+				t.Errorf("got %+v, want the session %q", got, id)
+			}
+		})
+		t.Run("stays ended "+name, func(t *testing.T) {
+			l := logIn(t)
+			if !keepsID {
+				l.id = ""
+			}
+			must.Get(hf.User(l.user).RevokeAll(ctx))(t)
+			wantError(t, move(l, "new", l.user), holdfast.ErrSessionInvalid)
+			want(t, l, l.user, "")
+		})
+	}
+	t.Run("moves twice at once, until a logout", func(t *testing.T) {
+		l := logIn(t)
+		for _, key := range []string{"a", "a", "b"} {
+			must.Do(t, move(l, key, l.user))
+		}
+		want(t, l, l.user, "a b", ada, ada)
+		wantError(t, move(l, "b", l.user), holdfast.ErrVersionConflict)
+		must.Get(l.DeleteOwned(ctx, l.user))(t)
+		wantError(t, move(l, "c", l.user), holdfast.ErrSessionInvalid)
+	})
+	t.Run("gives another user a session without its profile", func(t *testing.T) {
+		l, bob := logIn(t), somebody()
+		must.Do(t, move(l, "new", bob))
+		want(t, l, l.user, "new")
+		want(t, l, bob, "new", "|")
+	})
+	t.Run("stays in its namespace", func(t *testing.T) {
+		l := logIn(t)
+		wantError(t, move(login{newItems(hf), l.user, l.id}, "new", l.user), holdfast.ErrSessionInvalid)
+		want(t, l, l.user, "old", ada)
+	})
+	t.Run("changes its profile, and drops what is invalid", func(t *testing.T) {
+		l := logIn(t)
+		for _, each := range []struct {
+			profile holdfast.Option
+			want    string
+		}{
+			{holdfast.LinkSession(), ada},
+			{holdfast.Profile("new@example.com", "a\nb"), "new@example.com|"},
+			{holdfast.Profile(strings.Repeat("x", 300), " Ada "), "|Ada"},
+			{holdfast.Profile("\xff", strings.Repeat("x", 100_000)), "|"},
+		} {
+			must.Get(l.Set(ctx, "old", nil, time.Hour, holdfast.Owner(l.user), holdfast.LinkSession(), each.profile))(t)
+			want(t, l, l.user, "old", each.want)
+		}
 	})
 }
 

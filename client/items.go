@@ -3,6 +3,7 @@ package holdfast
 import (
 	"cmp"
 	"context"
+	"errors"
 	"log/slog"
 	"net/http"
 	"net/url"
@@ -39,6 +40,7 @@ type Item struct {
 	ContentType string
 	ETag        string        // identifies this value, for IfMatch; empty after Take
 	TTL         time.Duration // remaining lifetime in whole seconds; 0 after Take
+	SessionID   string        // the ID of the linked session, or ""
 }
 
 // ItemPage is a page of keys in byte order. If there may be more keys, Next is the position to pass to After.
@@ -75,9 +77,43 @@ func (i *Items) Get(ctx context.Context, key string, options ...Option) (*Item, 
 	return newItem(i.caller.read(ctx, path, path, i.caller.terms.with(options)))
 }
 
-// Set creates or replaces an item and returns its ETag. The ttl is rounded up to whole seconds.
+// Set creates or replaces an item and returns its ETag. The ttl is rounded up to whole seconds. The value may have
+// 512 KiB, or 64 KiB below feature level 9.
 func (i *Items) Set(ctx context.Context, key string, value []byte, ttl time.Duration, options ...Option) (etag string, err error) {
+	a, err := i.put(ctx, key, value, ttl, "", i.caller.terms.with(options))
+	if err != nil {
+		return "", err
+	}
+	return a.etag(), nil
+}
+
+// Move continues the linked login under the key "from" under the new key "to", with a new value, and deletes the old key. It needs
+// the option Owner. If the login has ended, Move stores nothing and returns ErrSessionInvalid.
+//
+// Pass the SessionID that you read from the old key. The move is then one step, and succeeds even if a concurrent request has
+// moved the login first. Without it, or below feature level 9, only one of these requests succeeds.
+func (i *Items) Move(ctx context.Context, from, sessionID, to string, value []byte, ttl time.Duration, options ...Option) error {
 	t := i.caller.terms.with(options)
+	if t.owner == "" || from == "" || from == to {
+		return &Error{Code: CodeInvalidRequest, Detail: "Move needs the option Owner, and two different keys"}
+	}
+	t.linked = true
+	a, err := i.put(ctx, to, value, ttl, "&replaces="+url.QueryEscape(from)+"&session="+url.QueryEscape(sessionID), t)
+	if errors.Is(err, ErrNotFound) {
+		return ErrSessionInvalid
+	}
+	if err != nil || a.header.Get("Holdfast-Moved") == "true" {
+		return err
+	}
+	err = i.Delete(ctx, from, IfMatch("*"))
+	if errors.Is(err, ErrVersionConflict) { // nodes below feature level 8 don't check the old key
+		return cmp.Or[error](i.Delete(ctx, to), ErrSessionInvalid)
+	}
+	return err
+}
+
+// put stores an item. The argument "move" has further fields for the header Holdfast-Login.
+func (i *Items) put(ctx context.Context, key string, value []byte, ttl time.Duration, move string, t terms) (*answer, error) {
 	if t.contentType == "" {
 		t.contentType = "application/octet-stream"
 	}
@@ -88,16 +124,13 @@ func (i *Items) Set(ctx context.Context, key string, value []byte, ttl time.Dura
 	}
 	links := t.linked && t.owner != ""
 	if links {
-		header.Set("Holdfast-Login", "user="+url.QueryEscape(t.owner))
+		header.Set("Holdfast-Login", "user="+url.QueryEscape(t.owner)+t.profile+move)
 	}
 	a, err := i.write(ctx, http.MethodPut, key, owned, header, &content{t.contentType, value}, t)
-	if err != nil {
-		return "", err
-	}
-	if links && a.header.Get("Holdfast-Session-Id") == "" {
+	if err == nil && links && a.header.Get("Holdfast-Session-Id") == "" {
 		warnUnlinked()
 	}
-	return a.etag(), nil
+	return a, err
 }
 
 var warnUnlinked = sync.OnceFunc(func() {
@@ -196,6 +229,7 @@ func (i *Items) Keys(ctx context.Context, options ...Option) (*ItemPage, error) 
 
 // DeleteOwned deletes all items of an owner in one step and returns their number.
 func (i *Items) DeleteOwned(ctx context.Context, owner string, options ...Option) (int, error) {
+	i.caller.client.logouts.Note(ctx, owner)
 	w := writeRequest{method: http.MethodDelete, path: i.path + "?owner=" + url.QueryEscape(validText(owner))}
 	deleted, err := decode[struct{ Deleted int }](i.caller.write(ctx, w, nil, i.caller.terms.with(options)))
 	if err != nil {
@@ -241,5 +275,5 @@ func newItem(a *answer, err error) (*Item, error) {
 		return nil, err
 	}
 	seconds, _ := strconv.Atoi(a.header.Get("Holdfast-TTL"))
-	return &Item{a.body, a.header.Get("Content-Type"), a.etag(), time.Duration(seconds) * time.Second}, nil
+	return &Item{a.body, a.header.Get("Content-Type"), a.etag(), time.Duration(seconds) * time.Second, a.header.Get("Holdfast-Session-Id")}, nil
 }

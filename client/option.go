@@ -2,6 +2,7 @@ package holdfast
 
 import (
 	"net/netip"
+	"net/url"
 	"strconv"
 	"strings"
 	"time"
@@ -26,6 +27,7 @@ type terms struct {
 	contentType string
 	owner       string
 	linked      bool
+	profile     string // the fields email and name of Holdfast-Login
 	limit       int
 	after       string
 	keepCurrent bool
@@ -136,6 +138,19 @@ func Owner(owner string) Option {
 // ForClient describes the device.
 func LinkSession() Option {
 	return func(t *terms) { t.linked = true }
+}
+
+// Profile sets the email address and the name of a linked session, by which operators find its user. Send only an address that you
+// have verified: otherwise, someone could enter another person's address, and an operator would take them for that person. Invalid
+// values count as empty. Without this option, the session keeps its profile. Nodes below feature level 9 ignore it.
+func Profile(email, name string) Option {
+	field := func(text string) string {
+		if len(text) > 1024 {
+			return "" // nodes would drop it, unless it made them reject the whole header
+		}
+		return url.QueryEscape(text)
+	}
+	return func(t *terms) { t.profile = "&email=" + field(email) + "&name=" + field(name) }
 }
 
 // Limit sets the maximum number of entries in a page.

@@ -30,7 +30,7 @@ type Session struct {
 	Confined     bool     `json:"confined,omitempty"`     // whether a tenant key created the session
 	Store        string   `json:"store,omitempty"`        // in a linked session, the namespace of its item
 
-	// These fields are for forward authentication. See NewSession.
+	// These fields are for forward authentication. See NewSession. A linked session gets Email and Name from the option Profile.
 	App    string   `json:"app,omitempty"`
 	Email  string   `json:"email,omitempty"`
 	Name   string   `json:"name,omitempty"`

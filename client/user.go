@@ -51,6 +51,7 @@ func (u *User) Update(ctx context.Context, patch any, options ...Option) (*Updat
 
 // RevokeAll logs the user out everywhere.
 func (u *User) RevokeAll(ctx context.Context, options ...Option) (*Revoked, error) {
+	u.caller.client.logouts.Note(ctx, u.id)
 	return u.caller.revokeAll(ctx, u.id, options)
 }
 

@@ -2,6 +2,7 @@ package gorillastore_test
 
 import (
 	"encoding/gob"
+	"fmt"
 	"net/http/httptest"
 	"slices"
 	"strings"
@@ -97,9 +98,10 @@ func TestASessionThatIsTooLargeIsNotSaved(t *testing.T) {
 	a := newApp(t, twin.New(twin.Config{}))
 	cookie := a.begin()
 	v := a.load(cookie)
-	v.Values["n"] = strings.Repeat("x", 64<<10)
+	v.Values["n"] = strings.Repeat("x", 512<<10)
+	v.Values["small"] = "x"
 	answer := httptest.NewRecorder()
-	if err := v.Session.Save(v.request, answer); err == nil || answer.Header()["Set-Cookie"] != nil {
+	if err := v.Session.Save(v.request, answer); !strings.Contains(fmt.Sprint(err), `largest field is "n"`) || answer.Header()["Set-Cookie"] != nil {
 		t.Errorf("saved with %v, cookies %v", err, answer.Header()["Set-Cookie"])
 	}
 	a.want(cookie, 1)

@@ -27,6 +27,7 @@ import (
 	"github.com/gorilla/sessions"
 
 	holdfast "github.com/holdfastdb/holdfast/client"
+	"github.com/holdfastdb/holdfast/client/internal/logins"
 )
 
 // longest is the maximum lifetime of an item in seconds: 400 days, like that of a cookie.
@@ -47,13 +48,16 @@ type Store struct {
 	// LinkSessions makes each session with an Owner a Holdfast session, which operators can see and end. The device's
 	// address is the request's RemoteAddr.
 	LinkSessions bool
+	// Profile returns the email address and the name of a linked session's user, by which operators find that user. Return only an
+	// address that you have verified, because anyone can enter another person's. Default: sessions have neither.
+	Profile func(*sessions.Session) (email, name string)
 
-	items *holdfast.Items
+	items *logins.Items
 }
 
 // New returns a store that keeps sessions in a namespace of items. Nothing else should use this namespace.
 func New(items *holdfast.Items) *Store {
-	return &Store{items: items, BrowserSession: 30 * 24 * time.Hour, Options: &sessions.Options{
+	return &Store{items: &logins.Items{Items: items}, BrowserSession: 30 * 24 * time.Hour, Options: &sessions.Options{
 		Path: "/", MaxAge: 30 * 24 * 60 * 60, Secure: true, HttpOnly: true, SameSite: http.SameSiteLaxMode,
 	}}
 }
@@ -94,15 +98,18 @@ func (s *Store) New(r *http.Request, name string) (*sessions.Session, error) {
 			return session, fmt.Errorf("gorillastore: decode session %q: %w", name, err)
 		}
 		session.IsNew = false
+		if s.LinkSessions && s.Owner != nil {
+			s.items.Found(key(id), s.Owner(session), item.SessionID)
+		}
 		return session, nil
 	}
 	return session, nil
 }
 
-// Save saves a session of at most 64 KiB and sets its cookie. Call it before writing the response body.
+// Save saves a session of at most 512 KiB and sets its cookie. Call it before writing the response body.
 func (s *Store) Save(r *http.Request, w http.ResponseWriter, session *sessions.Session) error {
 	if session.Options.MaxAge < 0 {
-		if err := s.delete(r, session, false); err != nil {
+		if err := s.delete(r, session); err != nil {
 			return err
 		}
 		http.SetCookie(w, sessions.NewCookie(session.Name(), "", session.Options))
@@ -115,65 +122,92 @@ func (s *Store) Save(r *http.Request, w http.ResponseWriter, session *sessions.S
 	if err := gob.NewEncoder(&value).Encode(session.Values); err != nil {
 		return fmt.Errorf("gorillastore: encode session %q: %w", session.Name(), err)
 	}
-	id, only := session.ID, holdfast.IfMatch("*")
-	if id == "" {
-		id, only = newID(), holdfast.IfAbsent()
-	}
-	options := []holdfast.Option{only}
+	user, options := "", []holdfast.Option(nil)
 	if s.Owner != nil {
-		options = append(options, holdfast.Owner(s.Owner(session)))
+		user = s.Owner(session)
+		options = append(options, holdfast.Owner(user))
 	} else if s.LinkSessions {
 		return errors.New("gorillastore: LinkSessions needs Owner")
 	}
 	if s.LinkSessions {
-		ip, _, _ := net.SplitHostPort(r.RemoteAddr)
-		options = append(options, holdfast.LinkSession(), holdfast.ForClient(cmp.Or(ip, r.RemoteAddr), r.UserAgent()))
+		options = append(options, device(r))
+	} else {
+		user = ""
+	}
+	if user != "" && s.Profile != nil {
+		options = append(options, holdfast.Profile(s.Profile(session)))
 	}
 	ttl := time.Duration(min(session.Options.MaxAge, longest)) * time.Second
 	if ttl == 0 {
 		ttl = min(s.BrowserSession, longest*time.Second)
 	}
-	_, err := s.items.Set(r.Context(), key(id), value.Bytes(), ttl, options...)
-	if errors.Is(err, holdfast.ErrVersionConflict) {
+	id := cmp.Or(session.ID, newID())
+	err := s.items.Save(r.Context(), key(id), user, value.Bytes(), ttl, session.ID != "", options...)
+	if errors.Is(err, holdfast.ErrSessionInvalid) {
 		return nil // the session has ended
 	}
 	if err != nil {
-		return err
+		return logins.NameLargest(err, session.Values)
 	}
 	session.ID = id
 	http.SetCookie(w, sessions.NewCookie(session.Name(), id+"."+s.items.Index(), session.Options))
 	return nil
 }
 
-// Renew deletes the stored session. The next Save stores it under a new id. Call Renew before a change of privileges,
-// such as a login, so that a stolen or planted id becomes useless. If the session has ended during the request, the
-// next Save creates a new session with the same values. With LinkSessions, a login stays ended instead, and Renew
-// returns holdfast.ErrSessionInvalid.
+// device describes the browser of a request.
+func device(r *http.Request) holdfast.Option {
+	ip, _, _ := net.SplitHostPort(r.RemoteAddr)
+	return holdfast.ForClient(cmp.Or(ip, r.RemoteAddr), r.UserAgent())
+}
+
+// Renew ends the session's id, and the next Save sets a cookie with a new one. Call Renew before a change of privileges, such as a
+// login, so that a stolen or planted id becomes useless.
+//
+// With LinkSessions, a login moves to its new id at once, so a logout ends it under either id. If it has already ended, and the
+// session still has an Owner, Renew returns holdfast.ErrSessionInvalid. To keep this browser logged in at a password change, call
+// Renew, then Items.DeleteOwned with the request's context, and then Save.
+//
+// Other sessions are deleted, and the next Save creates a new session with the same values, even if the old one has ended.
 func (s *Store) Renew(r *http.Request, session *sessions.Session) error {
-	err := s.delete(r, session, s.LinkSessions && s.Owner != nil && s.Owner(session) != "")
-	if errors.Is(err, holdfast.ErrVersionConflict) {
-		return holdfast.ErrSessionInvalid
+	if !s.items.HasLogin(key(session.ID)) {
+		return s.abandon(r, session)
 	}
+	old, id := session.ID, newID()
+	s.items.PlanMove(key(old), key(id))
+	err := s.items.FinishMove(r.Context(), key(id), nil, device(r))
+	if errors.Is(err, holdfast.ErrSessionInvalid) && s.Owner(session) == "" {
+		return s.abandon(r, session) // the request has logged the user out, and continues as a guest
+	}
+	if err != nil {
+		return err
+	}
+	session.ID = id
+	return s.deleteOthers(r, session.Name(), old)
+}
+
+// abandon deletes a session, so that the next Save creates another.
+func (s *Store) abandon(r *http.Request, session *sessions.Session) error {
+	err := s.delete(r, session)
 	if err == nil {
 		session.ID = ""
 	}
 	return err
 }
 
-// delete deletes a session, and the sessions in other cookies of the request with the same name. Otherwise the browser
-// would continue with one of these.
-func (s *Store) delete(r *http.Request, session *sessions.Session, mustExist bool) error {
-	ids, _ := read(r, session.Name())
-	if session.ID != "" {
-		ids = append(ids, session.ID)
+// delete deletes a session, and the others that the browser has under its name.
+func (s *Store) delete(r *http.Request, session *sessions.Session) error {
+	if err := s.deleteOthers(r, session.Name(), session.ID); err != nil || session.ID == "" {
+		return err
 	}
-	slices.Sort(ids)
-	for _, id := range slices.Compact(ids) {
-		var options []holdfast.Option
-		if mustExist && id == session.ID {
-			options = append(options, holdfast.IfMatch("*"))
-		}
-		if err := s.items.Delete(r.Context(), key(id), options...); err != nil {
+	return s.items.Delete(r.Context(), key(session.ID))
+}
+
+// deleteOthers deletes the sessions in the request's other cookies with this name. Otherwise the browser would continue with one of
+// these.
+func (s *Store) deleteOthers(r *http.Request, name, own string) error {
+	ids, _ := read(r, name)
+	for _, id := range slices.DeleteFunc(ids, func(id string) bool { return id == own }) {
+		if err := s.items.Delete(r.Context(), key(id)); err != nil {
 			return err
 		}
 	}

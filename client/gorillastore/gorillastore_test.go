@@ -264,21 +264,12 @@ func TestTheClusterKnowsNoID(t *testing.T) {
 	a.want(page.Keys[0], nil)
 }
 
-func TestLinkSessions_RenewDoesNotUndoALogout(t *testing.T) {
-	cluster := twin.New(twin.Config{})
-	a, hf := newApp(t, cluster), cluster.Client()
-	defer hf.Close()
-	a.LinkSessions, a.Owner = true, func(*sessions.Session) string { return "ada" }
-	login := a.load(a.begin())
-	must.Do(t, a.Renew(login.request, login.Session))
-	cookie := login.save()
-
-	slow := a.load(cookie)
-	must.Get(hf.User("ada").RevokeAll(t.Context()))(t)
-	if err := a.Renew(slow.request, slow.Session); !errors.Is(err, holdfast.ErrSessionInvalid) {
-		t.Errorf("Renew returns %v", err)
-	}
-	if slow.save() != "" || !a.load(cookie).IsNew {
-		t.Error("the login is back")
-	}
+func TestRenew_GuestContinuesAfterALogout(t *testing.T) {
+	a, user := newApp(t, twin.New(twin.Config{})), "ada"
+	a.LinkSessions, a.Owner = true, func(*sessions.Session) string { return user }
+	v := a.load(a.begin())
+	must.Get(a.items.DeleteOwned(t.Context(), user))(t)
+	user = ""
+	must.Do(t, a.Renew(v.request, v.Session))
+	a.want(v.save(), 1)
 }

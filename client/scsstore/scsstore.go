@@ -6,10 +6,10 @@
 //
 // If a session is destroyed, renewed or expires during a request, that request cannot restore it: its commit is dropped
 // without an error. Many other stores would save the session again and undo the logout. There is one exception: if the
-// request calls RenewToken, the session is saved again under a new token, unless Store.LinkSessions is set.
+// request calls RenewToken, the session is saved again under a new token. Store.LinkSessions and Store.Renew prevent this.
 //
 // The cluster only gets the SHA-256 hash of a token. Do not set scs's own option HashTokenInStore: Iterate could then not
-// end sessions. The encoded data of a session may have up to 64 KiB.
+// end sessions. The encoded data of a session may have up to 512 KiB.
 package scsstore
 
 import (
@@ -20,7 +20,11 @@ import (
 	"strings"
 	"time"
 
+	"github.com/alexedwards/scs/v2"
+
 	holdfast "github.com/holdfastdb/holdfast/client"
+	"github.com/holdfastdb/holdfast/client/internal/logins"
+	"github.com/holdfastdb/holdfast/client/internal/recent"
 )
 
 // longest is the maximum lifetime of an item: 400 days, like that of a cookie.
@@ -37,18 +41,21 @@ type Store struct {
 	// no owner. Set it before the first request.
 	Owner func(data []byte) string
 	// LinkSessions makes each session with an Owner a Holdfast session, which operators can see and end. If such a login
-	// ends during a request, that request's RenewToken and Destroy return holdfast.ErrSessionInvalid, so that no new
-	// token undoes the logout. Set it before the first request.
+	// ends during a request, that request's Renew, RenewToken, and Destroy return holdfast.ErrSessionInvalid, so that no
+	// new token undoes the logout. After Destroy, treat this error as success. Set it before the first request.
 	LinkSessions bool
+	// Profile returns the email address and the name of a linked session's user, by which operators find that user. Return only an
+	// address that you have verified, because anyone can enter another person's. Default: sessions have neither. Set it before the
+	// first request.
+	Profile func(data []byte) (email, name string)
 
-	items   *holdfast.Items
-	found   recent
-	logins  recent // the keys that had a linked session when they were found
+	items   *logins.Items
+	found   recent.Map[bool]
 	deleted deletions
 }
 
 // New returns a store that keeps sessions in a namespace of items. Nothing else should use this namespace.
-func New(items *holdfast.Items) *Store { return &Store{items: items} }
+func New(items *holdfast.Items) *Store { return &Store{items: &logins.Items{Items: items}} }
 
 // stored is the prefix of the keys that All returns instead of tokens. The rest of such a key is the hash of the token.
 // The key can be used to delete or overwrite the session, but not to read it.
@@ -72,16 +79,17 @@ func (s *Store) FindCtx(ctx context.Context, token string) (b []byte, found bool
 	if !s.Local {
 		options = append(options, holdfast.Strong())
 	}
-	item, err := s.items.Get(ctx, key(token), options...)
+	name := key(token)
+	item, err := s.items.Get(ctx, name, options...)
 	if errors.Is(err, holdfast.ErrNotFound) {
 		return nil, false, nil
 	}
 	if err != nil {
 		return nil, false, err
 	}
-	s.found.add(key(token))
-	if s.LinkSessions && s.Owner != nil && s.Owner(item.Value) != "" {
-		s.logins.add(key(token))
+	s.found.Set(name, true)
+	if s.LinkSessions && s.Owner != nil {
+		s.items.Found(name, s.Owner(item.Value), item.SessionID)
 	}
 	return item.Value, true, nil
 }
@@ -93,41 +101,79 @@ func (s *Store) FindCtx(ctx context.Context, token string) (b []byte, found bool
 // ended it. CommitCtx then stores nothing and returns nil. There is one exception: if the token was deleted with the
 // same ctx, the request itself has deleted the session, and CommitCtx stores it again.
 func (s *Store) CommitCtx(ctx context.Context, token string, b []byte, expiry time.Time) error {
-	if !s.deleted.take(ctx, key(token)) && s.found.has(key(token)) {
-		return s.set(ctx, token, b, expiry, holdfast.IfMatch("*"))
+	if ctx.Value(renewing{}) != nil {
+		return nameLargest(s.items.FinishMove(ctx, key(token), b), b)
 	}
-	return s.set(ctx, token, b, expiry)
+	return s.set(ctx, token, b, expiry, !s.deleted.take(ctx, key(token)) && s.found.Get(key(token)))
 }
 
-func (s *Store) set(ctx context.Context, token string, b []byte, expiry time.Time, options ...holdfast.Option) error {
+func (s *Store) set(ctx context.Context, token string, b []byte, expiry time.Time, mustExist bool) error {
 	ttl := min(time.Until(expiry), longest)
 	if ttl <= 0 {
 		return s.delete(ctx, token)
 	}
-	if strings.HasPrefix(token, stored) {
-		options = append(options, holdfast.IfMatch("*"))
-	}
+	user, options := "", []holdfast.Option(nil)
 	if s.Owner != nil {
-		options = append(options, holdfast.Owner(s.Owner(b)))
+		user = s.Owner(b)
+		options = append(options, holdfast.Owner(user))
 	} else if s.LinkSessions {
 		return errors.New("scsstore: LinkSessions needs Owner")
 	}
-	if s.LinkSessions {
-		options = append(options, holdfast.LinkSession())
+	if !s.LinkSessions {
+		user = ""
 	}
-	_, err := s.items.Set(ctx, key(token), b, ttl, options...)
-	if errors.Is(err, holdfast.ErrVersionConflict) {
+	if user != "" && s.Profile != nil {
+		options = append(options, holdfast.Profile(s.Profile(b)))
+	}
+	err := s.items.Save(ctx, key(token), user, b, ttl, mustExist || strings.HasPrefix(token, stored), options...)
+	if errors.Is(err, holdfast.ErrSessionInvalid) {
 		return nil // the session has ended
 	}
 	if err == nil {
-		s.found.add(key(token))
+		s.found.Set(key(token), true)
 	}
+	return nameLargest(err, b)
+}
+
+// nameLargest adds the largest field to an error about a session's size, if the data comes from scs's default codec.
+func nameLargest(err error, b []byte) error {
+	if err == nil {
+		return nil
+	}
+	_, values, _ := scs.GobCodec{}.Decode(b)
+	return logins.NameLargest(err, values)
+}
+
+// renewing is a key in the contexts that Renew passes to the session manager.
+type renewing struct{}
+
+// Renew replaces manager.RenewToken. With LinkSessions, a login moves to its new token at once, so a logout ends it under either
+// token. If it has already ended, Renew returns holdfast.ErrSessionInvalid. RenewToken ends the login and the commit creates another,
+// which undoes a logout between the two.
+//
+// To keep this browser logged in at a password change, call Renew, and then Items.DeleteOwned with the request's context.
+func (s *Store) Renew(ctx context.Context, manager *scs.SessionManager) error {
+	old := key(manager.Token(ctx))
+	if !s.items.HasLogin(old) {
+		return manager.RenewToken(ctx)
+	}
+	ctx = context.WithValue(ctx, renewing{}, true)
+	if err := manager.RenewToken(ctx); err != nil {
+		return err
+	}
+	next := key(manager.Token(ctx))
+	s.items.PlanMove(old, next)
+	s.found.Set(next, true)
+	_, _, err := manager.Commit(ctx)
 	return err
 }
 
 // DeleteCtx deletes a session. It returns no error if the session does not exist, except as LinkSessions describes.
 func (s *Store) DeleteCtx(ctx context.Context, token string) error {
-	if strings.HasPrefix(token, stored) || !s.logins.has(key(token)) {
+	if ctx.Value(renewing{}) != nil {
+		return nil // the move deletes the old key
+	}
+	if strings.HasPrefix(token, stored) || !s.items.HasLogin(key(token)) {
 		return s.delete(ctx, token)
 	}
 	err := s.delete(ctx, token, holdfast.IfMatch("*"))
@@ -180,7 +226,7 @@ func (s *Store) Find(token string) (b []byte, found bool, err error) {
 // Commit stores the data of a session until expiry, even if the token was deleted before. Session managers call
 // CommitCtx instead.
 func (s *Store) Commit(token string, b []byte, expiry time.Time) error {
-	return s.set(context.Background(), token, b, expiry)
+	return s.set(context.Background(), token, b, expiry, false)
 }
 
 // Delete deletes a session, if it exists. Session managers call DeleteCtx instead.

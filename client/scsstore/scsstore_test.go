@@ -256,21 +256,51 @@ func (s *sniffer) RoundTrip(r *http.Request) (*http.Response, error) {
 	return s.way.RoundTrip(r)
 }
 
-func TestLinkSessions_RenewTokenDoesNotUndoALogout(t *testing.T) {
-	cluster := twin.New(twin.Config{})
-	a, hf := newApp(t, cluster), cluster.Client()
-	defer hf.Close()
+// linked returns an app with linked sessions that all belong to Ada, and the token of a login.
+func linked(t *testing.T, cluster *twin.Twin) (app, *scsstore.Store, string) {
+	a := newApp(t, cluster)
 	store := a.Store.(*scsstore.Store)
 	store.LinkSessions, store.Owner = true, func([]byte) string { return "ada" }
-	login := a.load(a.begin())
+	return a, store, a.begin()
+}
+
+func TestLinkSessions_RenewTokenDoesNotUndoALogout(t *testing.T) {
+	a, _, token := linked(t, twin.New(twin.Config{}))
+	login := a.load(token)
 	must.Do(t, a.RenewToken(login))
-	token := a.commit(login)
+	token = a.commit(login)
 	a.want(token, 1)
 
-	slow := a.load(token)
-	must.Get(hf.User("ada").RevokeAll(t.Context()))(t)
-	if err := a.RenewToken(slow); !errors.Is(err, holdfast.ErrSessionInvalid) {
-		t.Errorf("RenewToken returns %v", err)
+	slow, secondClick := a.load(token), a.load(token)
+	must.Do(t, a.Destroy(a.load(token)))
+	for _, err := range []error{a.RenewToken(slow), a.Destroy(secondClick)} {
+		if !errors.Is(err, holdfast.ErrSessionInvalid) {
+			t.Errorf("got %v", err)
+		}
 	}
 	a.want(a.commit(slow), 0)
+}
+
+// After an error, the manager already has the new token, and its commit sets the cookie.
+func TestRenew_CommitFinishesAfterAnOutage(t *testing.T) {
+	cluster := twin.New(twin.Config{})
+	a, store, token := linked(t, cluster)
+	ctx := a.load(token)
+	canceled, cancel := context.WithCancel(ctx)
+	cancel()
+	if store.Renew(canceled, a.SessionManager) == nil {
+		t.Fatal("Renew has succeeded")
+	}
+	a.want(token, 1)
+	a.want(a.commit(ctx), 1)
+	a.want(token, 0)
+}
+
+func TestCommit_NamesTheLargestField(t *testing.T) {
+	a := newApp(t, twin.New(twin.Config{}))
+	ctx := a.load(a.begin())
+	a.Put(ctx, "draft", strings.Repeat("x", 512<<10))
+	if _, _, err := a.Commit(ctx); !strings.Contains(fmt.Sprint(err), `largest field is "draft"`) {
+		t.Errorf("got %v", err)
+	}
 }

@@ -114,7 +114,7 @@ func (c *call) getItem(_ itemName, found *item) (reply, error) {
 }
 
 // maxItemBytes limits the value of an item.
-const maxItemBytes = 64 << 10
+const maxItemBytes = 512 << 10
 
 func checkValue(value []byte) error {
 	if len(value) <= maxItemBytes {
@@ -132,6 +132,9 @@ func (c *call) putItem(name itemName, before *item) (reply, error) {
 		return reply{}, err
 	}
 	made := &item{value: c.body, media: c.Header.Get("Content-Type"), owner: c.owner()}
+	if c.itemLogin().Get("replaces") != "" {
+		return c.move(name, before, made, ttl)
+	}
 	return reply{status: c.keep(name, before, made, ttl), header: c.itemHeader(made), body: []byte{}}, nil
 }
 

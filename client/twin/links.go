@@ -1,14 +1,82 @@
 package twin
 
 import (
+	"net/http"
 	"net/url"
+	"strings"
+	"time"
+	"unicode"
+	"unicode/utf8"
 
 	holdfast "github.com/holdfastdb/holdfast/client"
 )
 
+// itemLogin returns the fields of the header Holdfast-Login.
+func (c *call) itemLogin() url.Values {
+	login, _ := url.ParseQuery(c.Header.Get("Holdfast-Login"))
+	return login
+}
+
+// move stores an item that continues the login of another key. "there" is the item under the new key, or nil.
+func (c *call) move(name itemName, there, made *item, ttl time.Duration) (reply, error) {
+	login := c.itemLogin()
+	from, id := itemName{name.namespace, login.Get("replaces")}, login.Get("session")
+	before, at := c.twin.item(from), from
+	if id != "" {
+		before, at = c.twin.itemOfSession(name.namespace, id)
+	}
+	status := http.StatusCreated
+	switch {
+	case there != nil && (id == "" || there == before): // the put is repeated
+		status = c.keep(name, there, made, ttl)
+	case before == nil:
+		return reply{}, notFound()
+	case there != nil:
+		return reply{}, conflict()
+	case at != from: // another request has moved the login first
+		c.keep(name, nil, made, ttl)
+		if first := before.session; first.UserID == made.session.UserID && !hasProfile(login) {
+			made.session.Email, made.session.Name = first.Email, first.Name
+		}
+	case id != "":
+		c.keep(name, before, made, ttl)
+		delete(c.twin.items, from)
+	default: // the old item stays for at most a minute, unlinked
+		c.keep(name, before, made, ttl)
+		now := c.twin.log.now()
+		before.session, before.expires = nil, now.Add(min(before.expires.Sub(now), time.Minute))
+	}
+	header := c.itemHeader(made)
+	if id != "" {
+		header["Holdfast-Moved"] = "true"
+	}
+	return reply{status: status, header: header, body: []byte{}}, nil
+}
+
+// itemOfSession returns the live item that is linked to a session, or nil.
+func (t *Twin) itemOfSession(namespace, id string) (*item, itemName) {
+	for name, each := range t.items {
+		if name.namespace == namespace && each.session != nil && each.session.ID == id {
+			return t.item(name), name
+		}
+	}
+	return nil, itemName{}
+}
+
+func hasProfile(login url.Values) bool { return login.Has("email") || login.Has("name") }
+
+// profileField returns an email address or a name, or "" if it's invalid.
+func profileField(text string) string {
+	text = strings.TrimSpace(text)
+	if len(text) > 256 || !utf8.ValidString(text) || strings.ContainsFunc(text, unicode.IsControl) {
+		return ""
+	}
+	return text
+}
+
 // link keeps, ends, or creates the session of an item that a put has stored in place of "before", which may be nil.
 func (c *call) link(name itemName, before, made *item) {
-	login, _ := url.ParseQuery(c.Header.Get("Holdfast-Login"))
+	login := c.itemLogin()
 	user := login.Get("user")
 	switch {
 	case before == nil || before.session == nil:
@@ -21,6 +89,9 @@ func (c *call) link(name itemName, before, made *item) {
 	}
 	if made.session == nil && user != "" {
 		made.session = c.twin.sessions.create(&newSession{UserID: user, Data: map[string]any{}, store: name.namespace}, c.client, nil)
+	}
+	if made.session != nil && hasProfile(login) {
+		made.session.Email, made.session.Name = profileField(login.Get("email")), profileField(login.Get("name"))
 	}
 	c.followItem(made)
 }

@@ -1,31 +1,33 @@
-package scsstore
+// Package recent has a map of bounded size for what a process must remember until a request ends.
+package recent
 
 import "sync"
 
-// maxKeys is the maximum size of each of the two sets. A key is needed until the request that found it has ended.
-// During one request, far fewer keys than this are added, so no key is removed too early.
+// maxKeys is the size of each half of a Map. Far fewer keys than this are set during one request.
 const maxKeys = 50_000
 
-// recent holds the keys that were found or stored most recently. Keys are added to the set in the field "young". When
-// this set is full, it moves to the field "old" and replaces the set there.
-type recent struct {
+// Map holds the entries that were set most recently. The zero value is empty, and safe for concurrent use.
+type Map[V any] struct {
 	mu         sync.Mutex
-	young, old map[string]struct{}
+	young, old map[string]V // when young is full, it replaces old
 }
 
-func (r *recent) add(key string) {
-	r.mu.Lock()
-	defer r.mu.Unlock()
-	if r.young == nil || len(r.young) >= maxKeys {
-		r.old, r.young = r.young, make(map[string]struct{})
+// Set sets the value of a key.
+func (m *Map[V]) Set(key string, value V) {
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	if m.young == nil || len(m.young) >= maxKeys {
+		m.old, m.young = m.young, make(map[string]V)
 	}
-	r.young[key] = struct{}{}
+	m.young[key] = value
 }
 
-func (r *recent) has(key string) bool {
-	r.mu.Lock()
-	defer r.mu.Unlock()
-	_, young := r.young[key]
-	_, old := r.old[key]
-	return young || old
+// Get returns the value of a key, or the zero value.
+func (m *Map[V]) Get(key string) V {
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	if value, ok := m.young[key]; ok {
+		return value
+	}
+	return m.old[key]
 }

@@ -1,0 +1,253 @@
+package logins_test
+
+import (
+	"context"
+	"errors"
+	"net"
+	"net/http"
+	"net/http/httptest"
+	"regexp"
+	"testing"
+	"time"
+
+	"github.com/alexedwards/scs/v2"
+	"github.com/gorilla/sessions"
+
+	holdfast "github.com/holdfastdb/holdfast/client"
+	"github.com/holdfastdb/holdfast/client/gorillastore"
+	"github.com/holdfastdb/holdfast/client/internal/must"
+	"github.com/holdfastdb/holdfast/client/scsstore"
+	"github.com/holdfastdb/holdfast/client/twin"
+)
+
+// request is a request that has read its session from one of the stores.
+type request struct {
+	ctx     context.Context
+	user    func() string
+	setUser func(string)
+	renew   func() error
+	save    func() (cookie string)
+}
+
+// site is an application with linked sessions.
+type site struct {
+	t            *testing.T
+	cluster      *twin.Twin
+	hf, operator *holdfast.Client
+	open         func(cookie string) request
+}
+
+// connection returns the context of a request on a new connection.
+func connection(t *testing.T) context.Context {
+	return context.WithValue(t.Context(), http.LocalAddrContextKey, &net.TCPAddr{})
+}
+
+func withSCS(t *testing.T, items *holdfast.Items) func(string) request {
+	manager, store := scs.New(), scsstore.New(items)
+	manager.Store, store.LinkSessions = store, true
+	store.Owner = func(data []byte) string {
+		_, values, _ := manager.Codec.Decode(data)
+		user, _ := values["user"].(string)
+		return user
+	}
+	store.Profile = func(data []byte) (string, string) { return store.Owner(data) + "@example.com", "Name" }
+	return func(cookie string) request {
+		ctx := must.Get(manager.Load(connection(t), cookie))(t)
+		return request{
+			ctx:     ctx,
+			user:    func() string { return manager.GetString(ctx, "user") },
+			setUser: func(user string) { manager.Put(ctx, "user", user) },
+			renew:   func() error { return store.Renew(ctx, manager) },
+			save: func() string {
+				token, _, err := manager.Commit(ctx)
+				must.Do(t, err)
+				return token
+			},
+		}
+	}
+}
+
+func withGorilla(t *testing.T, items *holdfast.Items) func(string) request {
+	store := gorillastore.New(items)
+	store.LinkSessions = true
+	store.Owner = func(s *sessions.Session) string {
+		user, _ := s.Values["user"].(string)
+		return user
+	}
+	store.Profile = func(s *sessions.Session) (string, string) { return store.Owner(s) + "@example.com", "Name" }
+	return func(cookie string) request {
+		r := httptest.NewRequestWithContext(connection(t), "GET", "/", nil)
+		r.AddCookie(&http.Cookie{Name: "session", Value: cookie})
+		read := must.Get(store.Get(r, "session"))(t)
+		session := sessions.NewSession(store, "session") // a copy, as middleware may make one
+		session.ID, session.Values, session.Options = read.ID, read.Values, read.Options
+		return request{
+			ctx:     r.Context(),
+			user:    func() string { return store.Owner(session) },
+			setUser: func(user string) { session.Values["user"] = user },
+			renew:   func() error { return store.Renew(r, session) },
+			save: func() string {
+				response := httptest.NewRecorder()
+				must.Do(t, session.Save(r, response))
+				for _, set := range response.Result().Cookies() {
+					return set.Value
+				}
+				return cookie
+			},
+		}
+	}
+}
+
+// olderNodes is a transport that removes what nodes below a feature level ignore in the header Holdfast-Login.
+type olderNodes struct {
+	*twin.Twin
+	ignored *regexp.Regexp
+}
+
+func (o olderNodes) RoundTrip(r *http.Request) (*http.Response, error) {
+	r = r.Clone(r.Context())
+	r.Header.Set("Holdfast-Login", o.ignored.ReplaceAllString(r.Header.Get("Holdfast-Login"), ""))
+	return o.Twin.RoundTrip(r)
+}
+
+const (
+	level9 = `^$`
+	level8 = `&(session|email|name)=[^&]*`
+	level7 = `.*`
+)
+
+// inBothStores runs a test with each store at each of the feature levels.
+func inBothStores(t *testing.T, test func(*testing.T, site), levels ...string) {
+	names := map[string]string{level9: "9", level8: "8", level7: "7"}
+	for name, with := range map[string]func(*testing.T, *holdfast.Items) func(string) request{"scs": withSCS, "gorilla": withGorilla} {
+		for _, level := range levels {
+			t.Run(name+" at level "+names[level], func(t *testing.T) {
+				cluster := twin.New(twin.Config{})
+				hf := must.Get(holdfast.New(holdfast.Config{Key: twin.Key, Transport: olderNodes{cluster, regexp.MustCompile(level)}}))(t)
+				defer hf.Close()
+				operator := cluster.Client()
+				defer operator.Close()
+				test(t, site{t, cluster, hf, operator, with(t, hf.Items("shop"))})
+			})
+		}
+	}
+}
+
+// logIn logs a user in, in a browser with this cookie, and returns the new cookie.
+func (s site) logIn(cookie, user string) string {
+	r := s.open(cookie)
+	must.Do(s.t, r.renew())
+	r.setUser(user)
+	return r.save()
+}
+
+func (s site) want(cookie, user string) {
+	s.t.Helper()
+	if got := s.open(cookie).user(); got != user {
+		s.t.Errorf("the browser's user is %q, want %q", got, user)
+	}
+}
+
+func (s site) sessionsOf(user string) []*holdfast.Session {
+	return must.Get(s.operator.User(user).List(s.t.Context()))(s.t).Sessions
+}
+
+func (s site) revoke(user string) {
+	must.Get(s.operator.User(user).RevokeAll(s.t.Context()))(s.t)
+	must.Get(s.operator.Items("shop").DeleteOwned(s.t.Context(), user))(s.t) // for level 7
+}
+
+func TestRenew_KeepsTheSession(t *testing.T) {
+	inBothStores(t, func(t *testing.T, s site) {
+		old := s.logIn("", "ada")
+		id := s.sessionsOf("ada")[0].ID
+		r := s.open(old)
+		must.Do(t, errors.Join(r.renew(), r.renew()))
+		s.want(old, "")
+		next := r.save()
+		s.cluster.Advance(time.Hour)
+		s.want(next, "ada")
+		if all := s.sessionsOf("ada"); len(all) != 1 || all[0].ID != id {
+			t.Errorf("got the sessions %+v, want only %s", all, id)
+		}
+	}, level9, level8)
+}
+
+func TestRenew_DoesNotUndoALogout(t *testing.T) {
+	inBothStores(t, func(t *testing.T, s site) {
+		cookie := s.logIn("", "ada")
+		early, late := s.open(cookie), s.open(cookie)
+		must.Do(t, early.renew())
+		s.revoke("ada")
+		if err := late.renew(); !errors.Is(err, holdfast.ErrSessionInvalid) {
+			t.Errorf("Renew returns %v", err)
+		}
+		s.want(early.save(), "")
+		s.want(late.save(), "")
+		if page := must.Get(s.hf.Items("shop").Keys(t.Context()))(t); len(page.Keys) != 0 {
+			t.Errorf("the keys %q are left", page.Keys)
+		}
+		s.want(s.logIn(cookie, "ada"), "ada") // with the password
+	}, level9, level8, level7)
+}
+
+func TestRenew_OverlappingRequestsBothSucceed(t *testing.T) {
+	inBothStores(t, func(t *testing.T, s site) {
+		for _, user := range []string{"", "ada"} {
+			cookie := s.logIn("", user)
+			clicks := []request{s.open(cookie), s.open(cookie)}
+			for _, r := range clicks {
+				r.setUser("ada")
+				must.Do(t, r.renew())
+				s.want(r.save(), "ada")
+			}
+		}
+	}, level9)
+}
+
+func TestRenew_ChangesTheUser(t *testing.T) {
+	inBothStores(t, func(t *testing.T, s site) {
+		cookie := s.logIn(s.logIn("", "ada"), "bob")
+		s.want(cookie, "bob")
+		logout := s.open(cookie) // keeps the key
+		logout.setUser("")
+		cookie = logout.save()
+		if left := len(s.sessionsOf("ada")) + len(s.sessionsOf("bob")); left != 0 {
+			t.Errorf("%d sessions are left", left)
+		}
+		s.want(s.logIn(cookie, "bob"), "bob")
+	}, level9, level8, level7)
+}
+
+func TestRenew_PasswordChangeKeepsOnlyItsOwnBrowser(t *testing.T) {
+	inBothStores(t, func(t *testing.T, s site) {
+		for _, logOut := range []func(context.Context){
+			func(ctx context.Context) { must.Get(s.hf.Items("shop").DeleteOwned(ctx, "ada"))(t) },
+			func(ctx context.Context) { must.Get(s.hf.User("ada").RevokeAll(ctx))(t) },
+		} {
+			own, thief := s.open(s.logIn("", "ada")), s.open(s.logIn("", "ada"))
+			must.Do(t, errors.Join(own.renew(), thief.renew()))
+			derived, cancel := context.WithCancel(own.ctx)
+			logOut(derived)
+			cancel()
+			s.want(thief.save(), "")
+			s.want(own.save(), "ada")
+			s.revoke("ada")
+			s.want(own.save(), "") // only the first save is exempt
+
+			own = s.open(s.logIn("", "ada"))
+			must.Do(t, own.renew())
+			logOut(context.Background())
+			s.want(own.save(), "ada")
+		}
+	}, level9, level8)
+}
+
+func TestProfile_ReachesTheSession(t *testing.T) {
+	inBothStores(t, func(t *testing.T, s site) {
+		must.Do(t, s.open(s.logIn("", "ada")).renew())
+		if got := s.sessionsOf("ada")[0]; got.Email != "ada@example.com" || got.Name != "Name" {
+			t.Errorf("got %+v", got)
+		}
+	}, level9)
+}
