@@ -8,6 +8,7 @@ import threading
 import unittest
 from copy import deepcopy
 from dataclasses import asdict
+from datetime import timedelta
 from functools import lru_cache
 from typing import Any, Dict, List
 from unittest import mock
@@ -29,7 +30,8 @@ from holdfast_client.client import transport
 from holdfast_client.client.errors import refusal
 from holdfast_client.client.holdfast import KeyMissingError
 from holdfast_client.client.node import Answer
-from holdfast_client.web import Data
+from holdfast_client.responses import WebRequest
+from holdfast_client.web import Data, Session
 
 from . import nodes
 
@@ -77,6 +79,18 @@ class SessionsTests(unittest.IsolatedAsyncioTestCase):
         sessions.end(session.token)
         with self.assertRaises(SessionInvalidError):
             sessions.access_token(session.token)
+
+    def test_data_that_is_not_json_is_the_error_of_whoever_sent_it(self) -> None:
+        token = connect().sessions.create(None).token
+        request = WebRequest("POST", "/", "", "", {"cookie": f"holdfast={token}"})
+        session = Session(Site(connect(), insecure_cookies=True), request)
+        self.assertIsNotNone(session.current)
+        for value in (float("nan"), [float("-inf")]):
+            self.assertRaisesRegex(ValueError, "NaN", session.update, {"average": value})
+            self.assertRaisesRegex(ValueError, "NaN", session.log_in, "ada", {"average": value})
+            self.assertRaisesRegex(HoldfastError, "invalid_request", session.update, {"average": value}, from_browser=True)
+        self.assertRaisesRegex(TypeError, "set", session.log_in, "ada", {"tags": {1}})
+        self.assertEqual(session.log_in("nan", idle_timeout=timedelta(hours=1)).user_id, "nan")
 
     def test_the_error_for_very_long_data_names_the_limit(self) -> None:
         token = connect().sessions.create("carol").token

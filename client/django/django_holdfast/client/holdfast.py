@@ -107,7 +107,12 @@ class Holdfast:
         if once:
             headers["Idempotency-Key"] = idempotency_key or uuid.uuid4().hex
         if isinstance(body, dict):
-            body = whole(json.dumps(body, ensure_ascii=False)).encode()
+            # JSON has no NaN. If a browser has sent one, the node rejects the call, and the browser gets status 400.
+            from_browser = headers.get("Holdfast-Authority") == "session"
+            try:
+                body = whole(json.dumps(body, ensure_ascii=False, allow_nan=from_browser)).encode()
+            except ValueError as error:
+                raise ValueError(f"session data must be JSON, without NaN, Infinity, or cycles: {error}") from error
             headers["Content-Type"] = "application/json"
         return self._call(method, with_query(path, query), headers, body)
 

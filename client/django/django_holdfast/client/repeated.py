@@ -52,7 +52,7 @@ def begin_once(
     ``old`` is the token that the browser has sent. ``find`` returns the session of a token, or None if it has ended.
     """
     name = _name(old)
-    secret = sha256(secret + json.dumps(login).encode()).digest()
+    secret = sha256(secret + json.dumps(login, default=str).encode()).digest()
     if not _claim(items, name):
         _ignore_cluster_errors(lambda: items.touch(name, REPETITION))  # restarts LATE
         first = _first(items, name, secret, find)
