@@ -14,6 +14,7 @@ from .addresses import trusted_proxies
 from .conf import get_holdfast, setting
 from .cookies import cookie_settings
 from .sessions import note_login
+from .users import profile_function
 
 
 class HoldfastConfig(AppConfig):
@@ -33,7 +34,7 @@ def check_settings(**_):
     Faults are reported as warnings, not as errors, so that builds and tests can run without a key.
     """
     warnings = []
-    for check in (get_holdfast, cookie_settings, trusted_proxies, check_names, check_middleware):
+    for check in (get_holdfast, cookie_settings, trusted_proxies, profile_function, check_names, check_middleware):
         try:
             check()
         except ImproperlyConfigured as error:

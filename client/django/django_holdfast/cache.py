@@ -3,7 +3,7 @@
     CACHES = {"default": {"BACKEND": "django_holdfast.cache.HoldfastCache", "LOCATION": "shop"}}
 
 ``LOCATION`` is the name of the cache. Sites with the same name share it. Integers are stored as text, so that the
-cluster can increment them. Other values are pickled, as in Django's own backends. A value may have up to 64 KiB.
+cluster can increment them. Other values are pickled, as in Django's own backends. A value may have up to 512 KiB.
 """
 
 import json

@@ -17,6 +17,7 @@ DEFAULTS = {
     "LOCAL_READS": False,  # read from any node, whose data may be some milliseconds old
     "NAMESPACE": "django",  # separates the data of several sites in one cluster: choose another name for each site
     "LINK_SESSIONS": False,  # make each login of SESSION_ENGINE a Holdfast session, which operators can see and end
+    "PROFILE": None,  # a function, or its dotted path, that returns a user's verified "email" and "name", for operators
     "USER_ID_FIELD": "pk",  # the field of the user model that the cluster stores as user_id
     "TRUSTED_PROXIES": (),  # networks, such as "192.0.2.0/24", whose X-Forwarded-For is trusted: a list, or with commas
     "TOKEN_AUDIENCE": None,  # the name of this service, for short tokens that it verifies

@@ -1,6 +1,7 @@
 """A session middleware that adds sessions with a token to Django's own sessions."""
 
 import logging
+import sys
 import time
 from http import HTTPStatus
 from typing import Any, Callable, Optional, Tuple
@@ -8,6 +9,8 @@ from typing import Any, Callable, Optional, Tuple
 from django.conf import settings
 from django.contrib.sessions import middleware
 from django.contrib.sessions.exceptions import SessionInterrupted
+from django.core.signals import got_request_exception
+from django.dispatch import receiver
 from django.http import HttpRequest, HttpResponse
 from django.utils.cache import patch_vary_headers
 
@@ -60,6 +63,15 @@ def find(request: HttpRequest) -> Tuple[Optional[UserSession], Optional[Unavaila
 HttpRequest.user_session = LazyUserSession()
 
 
+@receiver(got_request_exception)
+def _note_outage(request: Optional[HttpRequest] = None, **_: Any) -> None:
+    """Notes an UnavailableError of another middleware. Django calls ``process_exception`` only for errors of views."""
+    error = sys.exc_info()[1]
+    if isinstance(error, UnavailableError) and getattr(request, "_holdfast_middleware", False):
+        # Django's error page may use the session. This empty one is never saved.
+        request._holdfast_outage, request.session = error, type(request.session)()
+
+
 class SessionMiddleware(middleware.SessionMiddleware):
     """Replaces ``django.contrib.sessions.middleware.SessionMiddleware``, and also handles Django's own sessions.
 
@@ -100,7 +112,8 @@ class SessionMiddleware(middleware.SessionMiddleware):
         # With SESSION_SAVE_EVERY_REQUEST, Django also saves unchanged sessions, to extend them. If this fails because
         # no node can answer, ignore the error. If another request has changed the session's key, set no cookie.
         try:
-            response = super().process_response(request, response)
+            outage = getattr(request, "_holdfast_outage", None)
+            response = unavailable(outage) if outage else super().process_response(request, response)
         except UnavailableError as error:
             if request.session.modified:
                 return unavailable(error)

@@ -9,21 +9,26 @@ links the item of each login to a session of its own.
 
 A session that ends during a request stays ended, even if the request saves it.
 
-When the key of a session changes, as at a login, a marker replaces the value under the old key for a minute. It shows
-that the session has not ended. So a concurrent request that has read the old session, as after a double click, can
-change the key too. The marker does not contain the new key, so later requests with the old key find no session.
-They save nothing and set no cookie, which would overwrite the login's.
+When the key of a session changes, as at a login, the old key gets a marker for a minute. Requests with that key find no
+session. If they arrived before the login's response, or within five seconds of it, they also save nothing and set no
+cookie, which would overwrite the login's. Later ones start a new session, because the browser has missed that response.
 
-A login also replaces a key whose session has ended or belongs to another user. The marker is then under a different
-name, because that session must stay ended.
+A linked login moves to its new key in one command, which the cluster rejects if the login has ended. For any other
+session, and below feature level 9, the marker replaces the value under the old key, and keeps its owner. It then shows
+that the session has not ended, so a concurrent request, as after a double click, can change the key too. All other
+markers are under a name of their own, have no owner, and prove nothing.
 """
 
+from contextlib import suppress
+from contextvars import ContextVar
 from hashlib import sha256
-from typing import Any, Dict, Optional
+from time import monotonic
+from typing import Any, Dict, Optional, Tuple
 from urllib.parse import urlencode
 
 from asgiref.sync import sync_to_async
 from django.conf import settings
+from django.contrib.auth import HASH_SESSION_KEY
 from django.contrib.auth import SESSION_KEY as USER_ID
 from django.contrib.sessions.backends.base import VALID_KEY_CHARS, CreateError, SessionBase, UpdateError
 from django.contrib.sessions.exceptions import SessionInterrupted
@@ -33,16 +38,20 @@ from django.utils.crypto import get_random_string
 
 from . import users
 from .addresses import address_of, client_headers
-from .client import Item, NotFoundError, UnavailableError, VersionConflictError
+from .client import HoldfastError, Item, NotFoundError, UnavailableError, VersionConflictError
+from .client.repeated import LATE
 from .conf import get_holdfast, setting
 
 # When the key of a session changes, this value is stored under the old key. It cannot be confused with a session,
 # whose value always contains colons.
 RENEWED = b"renewed"
 RENEWED_TTL = 60  # lifetime of the value RENEWED in seconds, longer than any request
-REPLACED = ".replaced"  # after the hash of an old key: the name of the marker for a session that has ended
+REPLACED = ".replaced"  # after the hash of an old key: the name of a marker that isn't under the key itself
 LOGIN = "_holdfast_login"  # the entry of a session with the time and the device of its login
 MOST_ATTEMPTS = 100  # maximum number of attempts to save a session while other requests save it too
+
+_NO_DEFAULT: Any = object()
+_ended_at = ContextVar("ended_at", default=float("-inf"))  # when this thread or task last called end_sessions
 
 
 def get_items():
@@ -56,8 +65,8 @@ def hashed(session_key):
 
 
 def end_sessions(user, *, keep=None):
-    """Ends all sessions of a user atomically, and returns their number. Each change of a session's key in the last
-    minute adds one to this number, because the marker under the old key is counted too.
+    """Ends all sessions of a user atomically, and returns their number. Each change of an unlinked login's key in the
+    last minute adds one to this number, because the marker under the old key is counted too.
 
     ``user`` is an object or an id. ``keep`` is a session that continues, such as ``request.session``. The others then
     end one by one.
@@ -65,6 +74,7 @@ def end_sessions(user, *, keep=None):
     owner = users.primary_key_of(user)
     if not owner:
         return 0
+    _ended_at.set(monotonic())
     if keep is None or not keep.session_key:
         return get_items().delete_owned(owner)
     others = set(get_items().keys(owner)) - {hashed(keep.session_key)}
@@ -84,6 +94,8 @@ def note_login(request: Optional[HttpRequest], **_: Any) -> None:
         agent = request.META.get("HTTP_USER_AGENT", "")[:512]
         device = {"name": None, "ip": address_of(request) or None, "user_agent": agent or None}
         session[LOGIN] = {"time": timezone.now().isoformat(), "device": device}
+        if hasattr(getattr(request, "user", None), "backend"):  # set by authenticate(): the login is a new one
+            session._lost = None
 
 
 def links_sessions() -> bool:
@@ -93,12 +105,21 @@ def links_sessions() -> bool:
 
 def login_headers(data: Dict[str, Any], replaces: str = "") -> Optional[Dict[str, Any]]:
     """Returns the headers that link a session with this data, or None if it isn't to be linked."""
+    return _login_headers(data, {"replaces": replaces})
+
+
+def _login_headers(data: Dict[str, Any], fields: Dict[str, str]) -> Optional[Dict[str, Any]]:
     user = links_sessions() and users.id_of_primary_key(data.get(USER_ID))
     if not user:
         return None
     device = data.get(LOGIN, {}).get("device", {})
-    login = urlencode({"user": user, "replaces": replaces}, errors="replace")
+    login = urlencode({"user": user, **fields, **users.profile_of(data[USER_ID])}, errors="replace")
     return {"Holdfast-Login": login, **client_headers(device.get("ip"), device.get("user_agent"))}
+
+
+def _login_in(data: Dict[str, Any]) -> Optional[Tuple[str, Any]]:
+    """Returns the user and the password's hash, which identify the login in a session's data, or None for a guest."""
+    return (str(data[USER_ID]), data.get(HASH_SESSION_KEY)) if USER_ID in data else None
 
 
 class SessionStore(SessionBase):
@@ -110,19 +131,28 @@ class SessionStore(SessionBase):
     # The ETag of the stored session, or None if it is unknown. With it, save() notices that another request has changed
     # the stored value, and never overwrites RENEWED.
     _etag: Optional[str] = None
-    # Whether the session key that the browser has sent was replaced by a new one within the last minute.
+    # Whether the session key that the browser has sent was replaced, so that this request must not set a cookie.
     renewed = False
-    # The key that the browser has sent, if its session has ended, or this request has ended it.
+    # The key that the browser has sent, if its session has ended, or this request has ended or replaced it.
     _abandoned: Optional[str] = None
+    _is_stray = False  # whether that key had no session, and this request has neither logged in nor logged out
     _modified = False
     _sets_cookie = False  # whether Django's middleware has decided to set the cookie after the next save
     _is_new = False  # whether this object has created the key, so that no other request knows it
-    _linked_owner: Optional[str] = None  # the owner of the stored item if it's linked; saves then needn't look up the user
-    _replaces = ""  # during cycle_key, the item whose session moves to the new key
+    _login: Optional[Tuple[str, Any]] = None  # the login that is stored under the key
+    _lost: Optional[Tuple[str, Any]] = None  # a login that this request has read, and later found to be gone
+    _session_id: Optional[str] = None  # the session that the stored item is linked to
+    _move: Optional[Dict[str, str]] = None  # during cycle_key, the fields of Holdfast-Login that name the old item
+    _moved = False  # whether the last write has also deleted the old item
 
     # Set by Holdfast's middleware, which handles a save that fails because the key was replaced. Django's own would
     # respond with 400, so ``modified`` must otherwise read the session again.
     may_fail_to_save = False
+
+    def __init__(self, session_key: Optional[str] = None) -> None:
+        super().__init__(session_key)
+        self._arrived = monotonic()
+        self._marked: Dict[str, float] = {}  # when this request last wrote the marker for a key
 
     @property
     def modified(self) -> bool:
@@ -130,11 +160,12 @@ class SessionStore(SessionBase):
         which may have happened since the session was read.
         """
         was_read = self.session_key and self._etag is not None and not self._is_new
-        if self._modified and was_read and not self.renewed and not self.may_fail_to_save:
-            try:
-                self._notice(get_items().get(hashed(self.session_key)))
-            except UnavailableError:
-                pass  # save() reports it
+        with suppress(UnavailableError):  # save() reports it
+            if self._modified and was_read and not self.renewed and not self.may_fail_to_save:
+                self._read(self.session_key)
+            elif (self._is_stray or self._lost) and not self.renewed and self._has_marker(self._abandoned):
+                if self._is_stray or self._lost == _login_in(self._session):  # a logout must still delete the cookie
+                    self._session_key, self.renewed = self._abandoned, True
         self._sets_cookie = self._modified and not (self.session_key and self.renewed)
         return self._sets_cookie
 
@@ -142,97 +173,145 @@ class SessionStore(SessionBase):
     def modified(self, value: bool) -> None:
         self._modified = value
 
-    def _notice(self, item: Optional[Item]) -> None:
-        """Sets ``renewed`` from the item under the session's key."""
-        if item is None:
-            self.renewed = get_items().get(hashed(self.session_key) + REPLACED) is not None
-        else:
-            self.renewed = item.value == RENEWED
+    def pop(self, key: str, default: Any = _NO_DEFAULT) -> Any:
+        # Django's own method reads ``modified``, which may cost a request to the cluster.
+        self._modified = self._modified or key in self._session
+        return self._session.pop(key) if default is _NO_DEFAULT else self._session.pop(key, default)
+
+    async def apop(self, key: str, default: Any = _NO_DEFAULT) -> Any:
+        return await sync_to_async(self.pop)(key, default)
+
+    def _read(self, session_key: str) -> Optional[Item]:
+        """Returns the item of a session, or None if there is none. Sets ``renewed``."""
+        item = get_items().get(hashed(session_key))
+        is_live = item is not None and item.value != RENEWED
+        self.renewed = not is_live and (self._applies(item) or self._has_marker(session_key))
+        return item if is_live else None
+
+    def _has_marker(self, session_key: str) -> bool:
+        return self._applies(get_items().get(hashed(session_key) + REPLACED))
+
+    def _applies(self, marker: Optional[Item]) -> bool:
+        """Reports whether this request arrived at most ``LATE`` seconds after a marker was written."""
+        return marker is not None and RENEWED_TTL - marker.ttl - round(monotonic() - self._arrived) <= LATE
+
+    def _mark(self, session_key: str) -> None:
+        """Writes the marker for a key, unless this request has just done so."""
+        if session_key not in self._marked or monotonic() - self._marked[session_key] > 0.25:
+            get_items().put(hashed(session_key) + REPLACED, RENEWED, RENEWED_TTL)
+            self._marked[session_key] = monotonic()
 
     def load(self) -> Dict[str, Any]:
         if not self.session_key:
             return {}
-        item = get_items().get(hashed(self.session_key))
-        self._notice(item)
+        item = self._read(self.session_key)
         if self.renewed:
             # Do not reset the session key: Django would then delete the browser's cookie, which may already contain the
             # new key.
             return {}
         if item is None:
-            self._abandoned, self._session_key = self.session_key, None
+            self._abandoned, self._session_key, self._is_stray = self.session_key, None, True
             return {}
-        self._etag = item.etag
         data: Dict[str, Any] = self.decode(item.value.decode(errors="replace"))
-        self._linked_owner = item.session_id and str(data.get(USER_ID, ""))
+        self._etag, self._session_id, self._login = item.etag, item.session_id, _login_in(data)
         return data
 
     def exists(self, session_key):
         return bool(session_key) and find(hashed(session_key)) is not None
 
     def create(self):
+        old = self.session_key
+        if old and self._login and self._move is None and not self.exists(old):
+            self._lose(old, self._login)
         while True:
             self._session_key = get_random_string(32, VALID_KEY_CHARS)
             try:
                 self.save(must_create=True)
             except CreateError:
                 continue
+            except BaseException:
+                self._session_key = old
+                raise
             self.modified = True
             return
+
+    def _lose(self, session_key: str, login: Optional[Tuple[str, Any]]) -> None:
+        """Notes that a login is gone, so that this request can't save it under a new key. That would undo a
+        logout, unless the request itself has logged the user out everywhere.
+        """
+        if login and _ended_at.get() < self._arrived:
+            self._lost, self._abandoned = login, self._abandoned or session_key
 
     def save(self, must_create=False):
         if self.session_key is None:
             self.create()
             return
         data = self._get_session(no_load=must_create)
-        seconds = self.get_expiry_age()
-        if seconds <= 0:
+        if self.session_key is None or self._lost and self._lost == _login_in(data):
+            raise UpdateError
+        if self.get_expiry_age() <= 0:
             self.delete()
             return
-        value, owner = self.encode(data).encode(), str(data.get(USER_ID, ""))
-        if must_create:
-            key, login = hashed(self.session_key), login_headers(data, self._replaces)
-            self._etag = get_items().store(key, value, seconds, owner=owner, if_absent=True, login=login)
+        if not must_create:
+            self._replace()
+        elif self._write():
             self.renewed, self._is_new = False, True
-            if self._etag is None:
-                raise CreateError
         else:
-            self._replace(value, seconds, owner)
-        self._linked_owner = owner
-        if owner and self._abandoned:
-            get_items().put(hashed(self._abandoned) + REPLACED, RENEWED, RENEWED_TTL)
-            self._abandoned = None
+            raise CreateError
+        if USER_ID in data and self._abandoned and not self.renewed:
+            self._mark(self._abandoned)  # a request's last save comes just before its response
 
-    def _replace(self, value: bytes, seconds: float, owner: str) -> None:
+    def _write(self, etag: Optional[str] = None) -> bool:
+        """Replaces the item that has this ETag, or else creates the item. Reports whether the precondition held."""
+        data, login = self._session, _login_in(self._session)
+        is_linked = etag and self._session_id and login == self._login
+        headers = None if is_linked and not setting("PROFILE") else _login_headers(data, self._move or {})
+        key, value, owner = hashed(self.session_key), self.encode(data).encode(), str(data.get(USER_ID, ""))
+        try:
+            answer = get_items().write(key, value, self.get_expiry_age(), owner, headers, if_match=etag, if_absent=not etag)
+        except HoldfastError as error:
+            if error.status != 413 or not data:
+                raise
+            largest = max(data, key=lambda field: len(self.encode({field: data[field]})))
+            detail = f"the session is too large, and its largest field is {largest!r:.100}: {error.detail}"
+            raise HoldfastError("payload_too_large", detail, 413, error.request_id) from None
+        if answer:
+            self._etag, self._session_id = answer.headers["ETag"], answer.headers.get("Holdfast-Session-Id")
+            self._login, self._moved = login, "Holdfast-Moved" in answer.headers
+        return answer is not None
+
+    def _replace(self) -> None:
         """Replaces the stored session, even if another request has changed it.
 
         Raises an UpdateError if the session has ended. If its key was changed, nothing is saved, and the error is
         raised only to keep Django's middleware from setting the old key as the cookie.
         """
-        key = hashed(self.session_key)
         for _ in range(MOST_ATTEMPTS):
             if self.renewed:
                 if self._sets_cookie or settings.SESSION_SAVE_EVERY_REQUEST:
                     raise UpdateError
                 return
-            if self._etag is not None:
-                login = None if owner == self._linked_owner else login_headers(self._session)
-                self._etag = get_items().store(key, value, seconds, owner=owner, if_match=self._etag, login=login)
-                if self._etag is not None:
-                    return
-            item = get_items().get(key)
-            self._notice(item)
-            if item is None and not self.renewed:
+            if self._etag is not None and self._write(self._etag):
+                return
+            item = self._read(self.session_key)
+            if item is not None:
+                self._etag, self._session_id = item.etag, None
+            elif not self.renewed:
                 raise UpdateError
-            self._etag, self._linked_owner = item and item.etag, None
         raise VersionConflictError("version_conflict", f"other requests changed the session {MOST_ATTEMPTS} times")
 
     def delete(self, session_key=None):
         session_key = session_key or self.session_key
-        if session_key:
-            get_items().delete(hashed(session_key))
+        if not session_key:
+            return
+        existed = get_items().delete(hashed(session_key), if_match="*")
+        if session_key == self.session_key:
+            if not existed:
+                self._lose(session_key, self._login)
+            self._login = self._session_id = None
 
     def flush(self) -> None:
-        self._abandoned = self.session_key or self._abandoned
+        self._abandoned, self._is_stray = self._abandoned or self.session_key, False
         super().flush()
 
     async def aflush(self) -> None:
@@ -242,22 +321,37 @@ class SessionStore(SessionBase):
         """Changes the key of the session. If a logged-in session has ended in the meantime, it stays ended, and the
         request fails.
         """
-        data, old, marked = self._session, self.session_key, self.renewed
-        self._replaces = hashed(old) if old and not marked else ""
+        data, old = self._session, self.session_key
+        self._abandoned, self._is_stray = self._abandoned or old, False
+        try:
+            if not old or self.renewed and not self._login:
+                self.create()
+            else:
+                self._leave(old, data)
+        except (NotFoundError, UpdateError):
+            self.flush()
+            raise SessionInterrupted("The session has ended while its key was changed.") from None
+
+    def _leave(self, old: str, data: Dict[str, Any]) -> None:
+        """Moves the stored session to a new key. Raises a NotFoundError or an UpdateError if its login has ended."""
+        if USER_ID in data and links_sessions():
+            if not self._session_id:
+                self.save()  # links the login, because only a linked one can move
+            self._mark(old)  # first, so that no request finds neither the session nor a marker
+        login, self._move = self._login, {"replaces": hashed(old), "session": self._session_id or ""}
         try:
             self.create()
-        except NotFoundError:
-            pass  # the login has ended, so storing the marker fails, too
         finally:
-            self._replaces = ""
-        self._session_cache = data
-        if not old or marked:
+            self._move = None
+        if self._moved:
             return
-        # Store RENEWED under the old key. This also succeeds if a concurrent request has already done so.
-        there = get_items().put(hashed(old), RENEWED, RENEWED_TTL, owner=str(data.get(USER_ID, "")), if_match="*")
-        if not there and USER_ID in data:
-            self.flush()
-            raise SessionInterrupted("The session has ended while its key was changed.")
+        # This also succeeds if a concurrent request has already stored RENEWED.
+        if get_items().put(hashed(old), RENEWED, RENEWED_TTL, owner=str(data.get(USER_ID, "")), if_match="*"):
+            self._marked[old] = monotonic()
+        elif USER_ID in data:
+            raise UpdateError
+        else:
+            self._lose(old, login)
 
     async def acycle_key(self):
         await sync_to_async(self.cycle_key)()

@@ -4,9 +4,13 @@ The cluster identifies users by the field ``USER_ID_FIELD``. Django's own sessio
 functions accept a user object, or the id in the cluster.
 """
 
+import logging
+from typing import Any, Callable, Dict, Optional
+
 from django.contrib.auth import get_user_model
-from django.core.exceptions import ValidationError
+from django.core.exceptions import ImproperlyConfigured, ValidationError
 from django.db.models import Model
+from django.utils.module_loading import import_string
 
 from .conf import setting
 
@@ -31,6 +35,30 @@ def id_of_primary_key(primary_key):
         return None if primary_key is None else str(primary_key)
     user = get_user_model()._default_manager.filter(pk=primary_key).first()
     return id_of(user) if user else None
+
+
+def profile_function() -> Optional[Callable[[Any], Any]]:
+    """Returns the function in the setting ``PROFILE``, or None."""
+    function = setting("PROFILE")
+    try:
+        return import_string(str(function)) if function and not callable(function) else function
+    except ImportError as error:
+        raise ImproperlyConfigured(f"HOLDFAST: PROFILE must be a function or its dotted path: {error}") from error
+
+
+def profile_of(primary_key: Any) -> Dict[str, str]:
+    """Returns the email address and the name of a user, or nothing without the setting ``PROFILE``."""
+    function = profile_function()
+    if not function:
+        return {}
+    user = get_user_model()._default_manager.filter(pk=primary_key).first()
+    try:
+        profile = user and function(user) or {}
+        # Nodes drop a value this long. An even longer one could make a proxy reject the request.
+        return {field: str(profile.get(field) or "")[:300] for field in ("email", "name")}
+    except Exception:
+        logging.getLogger("django_holdfast").exception("HOLDFAST: PROFILE failed, so the login is saved without it")
+        return {}
 
 
 def find(user_id):

@@ -100,8 +100,8 @@ class CacheTests(SimpleTestCase):
         self.assertNotIn("secret", warning.msg)
 
     def test_a_value_that_is_too_large_is_refused_with_the_limit(self) -> None:
-        with self.assertRaisesRegex(HoldfastError, "the limit is 65536"):
-            self.cache.set("n", "x" * 65536)
+        with self.assertRaisesRegex(HoldfastError, "the limit is 524288"):
+            self.cache.set("n", "x" * 524288)
 
 
 @override_settings(CACHES={"default": {**BACKEND, "LOCATION": "locks"}})

@@ -121,7 +121,7 @@ class DjangoSessionTests(ImportTests):
         Session.objects.filter(pk=old.session_key).update(expire_date=timezone.now() - timedelta(seconds=1))
         short = self.begin(n=2)
         Session.objects.filter(pk=short.session_key).update(expire_date=timezone.now() + timedelta(seconds=90))
-        big = self.begin(n="".join(map(str, range(40000))))
+        big = self.begin(n="".join(map(str, range(400_000))))
         said = run("django_session")
         self.assertIn("2 of 2: 1 new, 0 were there, 0 ended meanwhile, 1 refused", said)
         self.assertIn("payload_too_large", said)
@@ -266,7 +266,7 @@ class DjangoSessionTests(ImportTests):
 
     def test_a_huge_item_is_refused_and_the_others_are_made(self):
         bulk = Bulk(get_items())
-        sizes = {"a": 1, "huge": 20_000_000, "limit": 65536, "b": 1}
+        sizes = {"a": 1, "huge": 20_000_000, "limit": 524288, "b": 1}
         rows = [(key, bytes(size), 60, "") for key, size in sizes.items()]
         self.assertEqual([new for _, new in bulk.create(rows)], [True, None, True, True])
         self.assertEqual(bulk.refusal.code, "payload_too_large")

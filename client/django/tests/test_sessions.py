@@ -4,6 +4,8 @@ import os
 import threading
 import unittest
 from hashlib import sha256
+from time import monotonic
+from unittest import mock
 
 from django.conf import settings
 from django.contrib.auth import SESSION_KEY
@@ -12,8 +14,8 @@ from django.contrib.sessions.backends.db import SessionStore as DatabaseStore
 from django.contrib.sessions.exceptions import SessionInterrupted
 from django.test import SimpleTestCase, TestCase, override_settings
 
-from django_holdfast.client import HoldfastError
-from django_holdfast.sessions import SessionStore, end_sessions, get_items, hashed
+from django_holdfast.client import HoldfastError, Items, UnavailableError
+from django_holdfast.sessions import RENEWED_TTL, REPLACED, SessionStore, end_sessions, get_items, hashed
 
 from .runner import new_user
 
@@ -29,6 +31,17 @@ def begin(**data):
 def again(session):
     """Returns a new object for the session, as for the next request."""
     return SessionStore(session.session_key)
+
+
+def age_markers(session_key, seconds):
+    """Makes the markers of an old key look as if they were written this long ago."""
+    for suffix in ("", REPLACED):
+        get_items().touch(hashed(session_key) + suffix, RENEWED_TTL - seconds)
+
+
+def later(seconds):
+    """Advances the engine's clock."""
+    return mock.patch("django_holdfast.sessions.monotonic", lambda: monotonic() + seconds)
 
 
 class KeyTests(SimpleTestCase):
@@ -145,6 +158,66 @@ class LateRequestTests(SimpleTestCase):
         self.assertEqual(again(late)["cart"], "book")
 
 
+class OldKeyTests(SimpleTestCase):
+    """A request with the key from before a login must not overwrite the login's cookie, unless the browser missed it."""
+
+    def old_keys(self):
+        """Yields the old key, the session, and the call that changes the key, for each kind of login."""
+        for before, change in (({"cart": 1}, "cycle_key"), ({SESSION_KEY: "20"}, "flush"), (None, "cycle_key")):
+            old = begin(**before).session_key if before else os.urandom(16).hex()
+            session = SessionStore(old)
+            session.get(SESSION_KEY)
+            yield old, session, getattr(session, change)
+
+    def log_in(self, session, change=lambda: None):
+        change()
+        session[SESSION_KEY] = "21"
+        session.save()
+
+    def touches_cookie(self, session):
+        """Changes a session, and reports whether Django's middleware would set or delete its cookie."""
+        session["csrf"] = 1
+        return session.modified or session.is_empty()
+
+    def test_a_browser_that_missed_the_response_gets_a_session_after_five_seconds(self):
+        for old, session, change in self.old_keys():
+            self.log_in(session, change)
+            self.assertFalse(self.touches_cookie(SessionStore(old)))
+            age_markers(old, 5)
+            form = SessionStore(old)
+            self.assertTrue(self.touches_cookie(form))
+            form.save()
+            self.assertNotIn(form.session_key, (old, session.session_key))
+            self.assertEqual(dict(again(form).items()), {"csrf": 1})
+
+    def test_a_request_in_flight_sets_no_cookie_however_slow_it_is(self):
+        for old, session, change in self.old_keys():
+            has_read, reads_late = SessionStore(old), SessionStore(old)
+            has_read.get("cart")
+            self.log_in(session, change)
+            age_markers(old, 30)
+            with later(30):
+                self.assertEqual([self.touches_cookie(each) for each in (has_read, reads_late)], [False, False])
+
+    def test_the_five_seconds_begin_with_the_response_of_a_slow_login(self):
+        for old, session, change in self.old_keys():
+            change()
+            age_markers(old, 30)
+            with later(30):
+                overlapping = SessionStore(old)
+                overlapping.get("cart")
+                self.log_in(session)
+                self.assertEqual([self.touches_cookie(each) for each in (overlapping, SessionStore(old))], [False, False])
+
+    def test_a_logout_deletes_the_cookie_despite_a_marker(self):
+        session = begin(**{SESSION_KEY: "22"})
+        leaving = again(session)
+        leaving.get(SESSION_KEY)
+        self.log_in(session, session.flush)
+        leaving.flush()
+        self.assertTrue(leaving.modified and leaving.is_empty())
+
+
 class StoredTests(SimpleTestCase):
     def test_the_cluster_knows_the_hash_of_a_key_only(self):
         session = begin(n=1)
@@ -163,9 +236,24 @@ class StoredTests(SimpleTestCase):
         with self.assertLogs("django.security.SuspiciousSession"):
             self.assertEqual(again(session).load(), {})
 
-    def test_a_session_that_is_too_big_is_refused_with_the_reason(self):
-        with self.assertRaisesRegex(HoldfastError, "payload_too_large"):
-            begin(blob=os.urandom(100_000).hex())
+    def test_a_large_session_fits_and_a_larger_one_names_its_largest_field(self):
+        session = begin(n=1, draft=os.urandom(300_000).hex())
+        self.assertEqual(len(again(session)["draft"]), 600_000)
+        session.update({"spaces": " " * 2_000_000, "note": os.urandom(100_000).hex()})  # spaces compress well
+        with self.assertRaisesRegex(HoldfastError, "payload_too_large: .* largest field is 'draft'.* 524288"):
+            session.save()
+
+    def test_an_unread_session_that_has_ended_is_not_saved(self):
+        with self.assertRaises(UpdateError):
+            SessionStore("a key that has ended").save()
+
+    def test_pop_sends_no_request(self):
+        session = again(begin(a=1, b=2))
+        self.assertEqual((session.pop("c", None), session.modified), (None, False))
+        with mock.patch.object(Items, "get", side_effect=AssertionError):
+            self.assertEqual([session.pop("a"), session.pop("b"), session.pop("c", default=3)], [1, 2, 3])
+            self.assertRaises(KeyError, session.pop, "c")
+        self.assertTrue(session.modified)
 
 
 class SiteTests(TestCase):
@@ -189,6 +277,15 @@ class SiteTests(TestCase):
         self.assertEqual(end_sessions(self.ada.pk), 3)
         for browser in browsers:
             self.assertContains(browser.get("/"), "nobody")
+
+    def test_an_outage_in_another_middleware_is_a_503(self):
+        self.client.force_login(self.ada)
+        self.client.raise_request_exception = False
+        with override_settings(CSRF_USE_SESSIONS=True), self.assertLogs("django.request"), self.assertLogs("django_holdfast"):
+            with mock.patch.object(Items, "get", side_effect=UnavailableError("unreachable")) as get:
+                answer = self.client.get("/public/")
+        self.assertEqual((answer.status_code, list(answer.cookies), get.call_count), (503, [], 1))
+        self.assertContains(self.client.get("/"), "ada")
 
     def test_a_log_out_while_a_request_runs_holds(self):
         self.client.force_login(self.ada)
@@ -243,6 +340,8 @@ class AsynchronousTests(SimpleTestCase):
         self.assertEqual([await session.aexists(key) for key in (old, session.session_key)], [False, True])
         late = again(session)
         await late.aset("n", 2)
+        with mock.patch.object(Items, "get", side_effect=AssertionError):
+            self.assertEqual(await late.apop("n"), 2)
         await session.aflush()
         with self.assertRaises(UpdateError):
             await late.asave()

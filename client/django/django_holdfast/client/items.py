@@ -10,9 +10,10 @@ from typing import Any, Dict, Iterator, List, Optional, Tuple
 from urllib.parse import quote
 
 from .errors import HoldfastError, NotFoundError, VersionConflictError
+from .node import Answer
 
 LONGEST = 400 * 24 * 3600  # maximum lifetime of an item in seconds; browsers have the same limit for cookies
-LARGEST = 64 * 1024  # maximum size of a value in bytes
+LARGEST = 512 * 1024  # maximum size of a value in bytes; below feature level 9, nodes accept only 64 KiB
 
 
 class Item:
@@ -94,6 +95,21 @@ class Items:
 
         ``login`` has the headers that link the item to a session, such as Holdfast-Login.
         """
+        answer = self.write(key, value, ttl, owner, login, if_match=if_match, if_absent=if_absent)
+        return answer.headers["ETag"] if answer else None
+
+    def write(
+        self,
+        key: str,
+        value: bytes,
+        ttl: float,
+        owner: str,
+        login: Optional[Dict[str, Any]],
+        *,
+        if_match: Optional[str] = None,
+        if_absent: bool = False,
+    ) -> Optional[Answer]:
+        """Like :meth:`store`, but returns the node's response."""
         # Check the size before sending. If a request is far too large, the node closes the connection early, and the
         # client would treat the node as failed.
         if len(value) > LARGEST:
@@ -110,7 +126,7 @@ class Items:
             return None
         if login and not answer.headers.get("Holdfast-Session-Id"):
             _warn_unlinked()
-        return answer.headers["ETag"]
+        return answer
 
     def link(self, key: str, login: Dict[str, Any], *, if_match: str) -> bool:
         """Links an item to a session, unless its ETag has changed. Returns whether a session was created."""
