@@ -1,6 +1,7 @@
 // Runs the samples of docs/express.md that need other packages. TestExpressGuide starts it.
 import { Holdfast } from "@holdfast/node";
 import { HoldfastStore } from "@holdfast/node/express-session";
+import { httpTransport } from "@holdfast/node/http";
 import { Module } from "@nestjs/common";
 import { NestFactory } from "@nestjs/core";
 import { RedisStore } from "connect-redis";
@@ -45,11 +46,22 @@ async function serve(t, app, jar = {}) {
 
 test("Passport", async (t) => {
   const app = express();
-  await sample("Passport", { app, session, passport, HoldfastStore });
+  await sample("Passport", { app, session, passport, HoldfastStore, httpTransport });
   passport.serializeUser((user, done) => done(null, user.id));
   app.get("/login", (request, response) => request.login({ id: "passport" }, () => response.end()));
   await (await serve(t, app)).get("/login");
   assert.equal((await holdfast.user("passport").revokeAll()).revoked, 1);
+});
+
+test("a password change", async (t) => {
+  const store = newStore();
+  const app = express().use(session({ store, ...settings }));
+  await sample("Change a password", { app, store, changePassword() {} });
+  const [here, there] = [await serve(t, app), await serve(t, app)];
+  await Promise.all([here, there].map(({ get }) => get("/set?userId=password")));
+  const { headers } = await fetch(`${here.url}/password`, { method: "POST", headers: here.jar, redirect: "manual" });
+  here.jar.cookie = headers.getSetCookie()[0].split(";")[0];
+  assert.deepEqual([await here.get("/set"), await there.get("/set")], ["password", ""]);
 });
 
 test("NestJS", async (t) => {
@@ -82,7 +94,7 @@ test("Socket.IO", async (t) => {
 });
 
 test("an absolute timeout", async (t) => {
-  const store = await sample("Add an absolute timeout", { HoldfastStore }, "store");
+  const store = await sample("Add an absolute timeout", { HoldfastStore, httpTransport }, "store");
   const { get } = await serve(t, express().use(session({ store, ...settings, rolling: true })));
   await get(`/set?userId=old&loggedInAt=${Date.now() - 86_400_000 + 600_000}`);
   assert.equal(await get("/set"), "old");
@@ -102,7 +114,7 @@ test("the import from connect-redis", async (t) => {
   await get("/set?userId=imported");
   const [key] = await redis.keys("*"); // a session that has been rolling for long has a past expiry in its value
   await redis.set(key, (await redis.get(key)).replace(/"expires":"\d+/, '"expires":"2001'), { KEEPTTL: true });
-  await redis.mSet({ "sess:broken": "{", "sess:large": JSON.stringify({ x: "x".repeat(70_000) }), cache: "1" });
+  await redis.mSet({ "sess:broken": "{", "sess:large": JSON.stringify({ x: "x".repeat(600_000) }), cache: "1" });
 
   assert.deepEqual(await sample("Switch from connect-redis", { store, redis }, "[imported, failed.length]"), [1, 2]);
   await assert.rejects(store.importFromRedis(redis), /could undo logouts/);

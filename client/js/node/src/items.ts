@@ -11,9 +11,7 @@ export function itemsOf(scope: Scope, namespace: string): Items {
   return {
     async get(key, options = {}) {
       const answer = await orNull(scope.read(at(key), options), "not_found");
-      return (
-        answer && { ...value(answer), etag: answer.headers.get("etag")!, ttl: Number(answer.headers.get("holdfast-ttl")) }
-      );
+      return answer && { ...value(answer), ...version(answer), ttl: Number(answer.headers.get("holdfast-ttl")) };
     },
     async set(key, value, options) {
       const text = typeof value === "string";
@@ -31,7 +29,7 @@ export function itemsOf(scope: Scope, namespace: string): Items {
       if (options.login && !answer.headers.get("holdfast-session-id")) {
         scope.transport.warnings.unlinked();
       }
-      return { etag: answer.headers.get("etag")!, created: answer.status === 201 };
+      return { ...version(answer), created: answer.status === 201, ...(answer.headers.get("holdfast-moved") && { moved: true }) };
     },
     async delete(key, { ifMatch, ...options } = {}) {
       await scope.write("DELETE", at(key), options, undefined, { "If-Match": ifMatch });
@@ -60,12 +58,26 @@ export function itemsOf(scope: Scope, namespace: string): Items {
   };
 }
 
-function loginHeaders({ user, iss, sub, sid, ip, userAgent }: ItemLogin): Record<string, string | undefined> {
+function loginHeaders({ user, iss, sub, sid, ip, userAgent, profile, replaces }: ItemLogin): Record<string, string | undefined> {
   let login = `user=${encodeURIComponent(wellFormed(user))}`;
   if (iss) {
     login += `&${new URLSearchParams({ iss, sub: sub ?? "", sid: sid ?? "" })}`;
   }
+  if (profile) {
+    login += `&${new URLSearchParams({ email: short(profile.email), name: short(profile.name) })}`;
+  }
+  if (replaces) {
+    login += `&${new URLSearchParams({ replaces: replaces.key, session: replaces.sessionId })}`;
+  }
   return { "Holdfast-Login": login, "Holdfast-Client-IP": address(ip), "Holdfast-Client-User-Agent": agent(userAgent) };
+}
+
+/** Drops a value that no node accepts, because a header that's too long would fail the login. */
+const short = (text: unknown): string => (typeof text === "string" && text.length <= 512 ? text : "");
+
+function version({ headers }: Answer): { etag: string; sessionId?: string } {
+  const [etag, sessionId] = [headers.get("etag")!, headers.get("holdfast-session-id")];
+  return sessionId ? { etag, sessionId } : { etag };
 }
 
 /** Encodes one segment of a path. Throws for "", "." and "..", which URL parsers remove even if they are escaped. */

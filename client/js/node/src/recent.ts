@@ -19,7 +19,10 @@ export class Recent<Value> {
     this.#values.delete(key);
     this.#values.set(key, value);
     if (this.#values.size > this.#limit) {
-      this.#values.delete(this.#values.keys().next().value!);
+      const oldest = this.#values.keys(); // drop a hundredth at once, because finding the first key of a large Map is slow
+      for (let dropped = 0; dropped < this.#limit / 100; dropped++) {
+        this.#values.delete(oldest.next().value!);
+      }
     }
   }
 

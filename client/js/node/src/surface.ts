@@ -144,7 +144,14 @@ export interface EventPage {
 export interface Items {
   /** Returns an item, or null if it does not exist. */
   get(key: string, options?: CallOptions): Promise<Item | null>;
-  set(key: string, value: Uint8Array | string, options: SetOptions): Promise<{ etag: string; created: boolean }>;
+  set(key: string, value: Uint8Array | string, options: SetOptions): Promise<{
+    etag: string;
+    created: boolean;
+    /** The id of the linked session. */
+    sessionId?: string;
+    /** True if the cluster has deleted the key in `login.replaces`. Below feature level 9, the caller must delete it. */
+    moved?: boolean;
+  }>;
   /** Deletes an item. Also succeeds if the item does not exist. */
   delete(key: string, options?: WriteOptions & { ifMatch?: string }): Promise<void>;
   /** Sets the time to live, in seconds. Returns false if the item does not exist. */
@@ -185,6 +192,17 @@ export interface ItemLogin {
   /** With `userAgent`, the device. */
   ip?: string | undefined;
   userAgent?: string | undefined;
+  /** Replaces the session's email address and name. */
+  profile?: Profile | null | undefined;
+  /** Moves the session of another item to this one. The call fails with the code "not_found" if that login has ended. */
+  replaces?: { key: string; sessionId: string } | undefined;
+}
+
+/** The names by which operators find a person. */
+export interface Profile {
+  /** Only an address that the application has verified. Otherwise, a user could pose as someone else to support staff. */
+  email?: string | null | undefined;
+  name?: string | null | undefined;
 }
 
 /** A stored value. */
@@ -200,4 +218,6 @@ export interface Item extends Value {
   etag: string;
   /** Remaining time to live in seconds. */
   ttl: number;
+  /** The id of the linked session. */
+  sessionId?: string;
 }

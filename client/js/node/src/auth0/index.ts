@@ -8,6 +8,7 @@ import type {
 import type { StoreOptions } from "../stores/options.js";
 import { type SaveOptions, Sessions } from "../stores/sessions.js";
 import { type Name, nameOf, type SecretSource, Texts } from "../stores/texts.js";
+import type { Profile } from "../surface.js";
 
 export type { StoreOptions };
 
@@ -19,6 +20,11 @@ export interface HoldfastStoreOptions extends StoreOptions {
   secret?: StoreOptions["secret"];
   /** The option `session` of `Auth0Client`, which sets the lifetime of sessions. Omit it if `Auth0Client` has none. */
   session?: Pick<SessionConfiguration, "rolling" | "inactivityDuration" | "absoluteDuration"> | undefined;
+  /**
+   * With `linkSessions`, returns the user's email address and name, by which operators find the person. Never return an
+   * address that isn't verified: a user could pose as someone else to support staff.
+   */
+  profile?: ((session: SessionData) => Profile | null | undefined) | undefined;
 }
 
 const environment: SecretSource = {
@@ -33,6 +39,7 @@ export class HoldfastStore implements SessionDataStore {
   readonly #sessions: Sessions<SessionData>;
   readonly #lifetimes: Required<NonNullable<HoldfastStoreOptions["session"]>>;
   readonly #links: boolean;
+  readonly #profile: HoldfastStoreOptions["profile"];
 
   constructor({ session = {}, ...options }: HoldfastStoreOptions = {}) {
     const namespace = options.namespace ?? "auth0";
@@ -41,6 +48,7 @@ export class HoldfastStore implements SessionDataStore {
     this.#sessions = new Sessions(this.#texts, new Texts(namespace, logins, environment));
     const { rolling = true, inactivityDuration = 86_400, absoluteDuration = 3 * 86_400 } = session;
     this.#links = !!options.linkSessions;
+    this.#profile = options.profile;
     this.#lifetimes = { rolling, inactivityDuration, absoluteDuration };
   }
 
@@ -97,7 +105,7 @@ export class HoldfastStore implements SessionDataStore {
 
   #saving(session: SessionData): SaveOptions {
     const { internal, user } = session;
-    const link = this.#links ? { user: user.sub, iss: issuerOf(session), sub: user.sub, sid: internal.sid } : undefined;
+    const link = this.#links ? { user: user.sub, iss: issuerOf(session), sub: user.sub, sid: internal.sid, profile: this.#profile?.(session) } : undefined;
     const { rolling, inactivityDuration } = this.#lifetimes;
     const most = this.#remaining(internal.createdAt);
     return { ttl: rolling ? Math.min(inactivityDuration, most) : most, most, owner: user.sub, link };

@@ -4,7 +4,7 @@ import { VersionConflictError } from "../errors.js";
 import type { StoreOptions } from "../stores/options.js";
 import { longestLife, type Name, nameOf, type SecretSource, type Text, Texts } from "../stores/texts.js";
 import { Recent } from "../recent.js";
-import { adoptAll, loginIn } from "./logins.js";
+import { adoptAll, type Linking, loginIn, type ProfileOf } from "./logins.js";
 import { environment, secretsOf, type VersionedSecret } from "./secrets.js";
 import { SessionLists } from "./session-lists.js";
 
@@ -19,6 +19,11 @@ export interface HoldfastStorageOptions extends StoreOptions {
   secret?: StoreOptions["secret"];
   /** The option `secrets` of betterAuth. These secrets take precedence over `secret`. */
   secrets?: readonly VersionedSecret[] | undefined;
+  /**
+   * With `linkSessions`, returns the user's email address and name, by which operators find the person. Never return an
+   * address that isn't verified: a user could pose as someone else to support staff.
+   */
+  profile?: ProfileOf | undefined;
 }
 
 /** The interface that better-auth requires of `secondaryStorage`. Times to live are in seconds. */
@@ -50,20 +55,21 @@ export function withHoldfast<Options extends BetterAuthOptions>(
     read: (env) => [...given(storage), ...secretsOf(options, env)],
   };
   const texts = new Texts("better-auth", { ...storage, secret: undefined }, source);
-  const secondaryStorage = storageOf(texts, storage.linkSessions);
-  storage.linkSessions && linking.set(secondaryStorage, texts);
+  const links = storage.linkSessions ? { texts, profile: storage.profile } : undefined;
+  const secondaryStorage = storageOf(texts, links);
+  links && linking.set(secondaryStorage, links);
   return { ...options, secondaryStorage };
 }
 
-const linking = new WeakMap<object, Texts>();
+const linking = new WeakMap<object, Linking>();
 
 /** Links the logins from before `linkSessions` was set, and returns the number of all logins: `adoptSessions(auth.options)`. */
 export async function adoptSessions({ secondaryStorage }: Pick<BetterAuthOptions, "secondaryStorage">): Promise<number> {
-  const texts = secondaryStorage && linking.get(secondaryStorage);
-  if (!texts) {
+  const links = secondaryStorage && linking.get(secondaryStorage);
+  if (!links) {
     throw new TypeError("adoptSessions needs options from `withHoldfast(…, { linkSessions: true })`");
   }
-  return adoptAll(texts);
+  return adoptAll(links);
 }
 
 /**
@@ -82,7 +88,7 @@ const given = ({ secret, secrets = [] }: HoldfastStorageOptions): string[] => [
   ...[secret ?? []].flat(),
 ];
 
-function storageOf(texts: Texts, links: boolean = false): HoldfastStorage {
+function storageOf(texts: Texts, links?: Linking): HoldfastStorage {
   const sessions = new SeenSessions();
   const lists = new SessionLists(texts);
   // A plain object, because better-auth calls the functions without `this`.
@@ -112,7 +118,7 @@ function storageOf(texts: Texts, links: boolean = false): HoldfastStorage {
       }
       const text = ttl === undefined ? value + withoutEnd : value;
       try {
-        const login = links ? await loginIn(name, value) : undefined;
+        const login = links && (await loginIn(name, value, links.profile));
         await texts.set(name, text, { ttl: ttl ?? longestLife, login, ifMatch: sessions.has(name) ? "*" : undefined });
         sessions.note(name, key, value);
       } catch (error) {

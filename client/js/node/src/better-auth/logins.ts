@@ -1,13 +1,26 @@
 import { VersionConflictError } from "../errors.js";
 import { type Name, nameOf, type Texts } from "../stores/texts.js";
-import type { ItemLogin } from "../surface.js";
+import type { ItemLogin, Profile } from "../surface.js";
 
-interface Value {
+/** Gets a session as better-auth stores it. */
+export type ProfileOf = (session: StoredUser) => Profile | null | undefined;
+
+interface StoredUser {
+  user: { email: string; emailVerified: boolean; name: string; [field: string]: unknown };
+}
+
+/** A storage that links its logins. */
+export interface Linking {
+  texts: Texts;
+  profile: ProfileOf | undefined;
+}
+
+interface Value extends StoredUser {
   session?: { token?: unknown; userId?: string | number; ipAddress?: string | null; userAgent?: string | null };
 }
 
 /** Returns the login in a value, or undefined unless it's a session under its own token. */
-export async function loginIn(name: Name, text: string): Promise<ItemLogin | undefined> {
+export async function loginIn(name: Name, text: string, profile: ProfileOf | undefined): Promise<ItemLogin | undefined> {
   let value: Value | null;
   try {
     value = JSON.parse(text) as Value | null;
@@ -18,15 +31,15 @@ export async function loginIn(name: Name, text: string): Promise<ItemLogin | und
   if (typeof token !== "string" || userId === undefined || (await nameOf(token)) !== name) {
     return undefined;
   }
-  return { user: String(userId), ip: ipAddress ?? undefined, userAgent: userAgent ?? undefined };
+  return { user: String(userId), ip: ipAddress ?? undefined, userAgent: userAgent ?? undefined, profile: value?.user && profile?.(value) };
 }
 
 /** Saves each session again, with its login. The items have no owner, so the cluster can't tell whose they are. */
-export async function adoptAll(texts: Texts): Promise<number> {
+export async function adoptAll({ texts, profile }: Linking): Promise<number> {
   let count = 0;
   const adopt = async (name: Name): Promise<void> => {
     const kept = await texts.get(name);
-    const login = kept && (await loginIn(name, kept.text));
+    const login = kept && (await loginIn(name, kept.text, profile));
     if (!login) {
       return;
     }

@@ -6,10 +6,11 @@ import { Recent } from "../recent.js";
 import type { StoreOptions } from "../stores/options.js";
 import { type Fields, fieldsOf, type SaveOptions, Sessions, type Whose } from "../stores/sessions.js";
 import { type Name, nameOf, Texts } from "../stores/texts.js";
+import type { Profile } from "../surface.js";
 import { addGeneration, generationOf, isFastify } from "./fastify.js";
-import { RequestLogin } from "./login.js";
 import { type RedisClient, redisSessions } from "./redis.js";
-import { type Request, Responses } from "./response.js";
+import { Renewals } from "./renewals.js";
+import { type Request, requestOf, Responses } from "./response.js";
 import { SealedIds } from "./sealed-ids.js";
 import { type Serializer, type Stored, StoredSessions } from "./stored.js";
 
@@ -25,6 +26,11 @@ export interface HoldfastStoreOptions extends StoreOptions {
   login?: ((session: SessionData) => string | null | undefined) | undefined;
   /** With `linkSessions`, returns the claims of the ID token, so that the nodes can handle back-channel logouts. */
   claims?: ((session: SessionData) => { iss: string; sub?: string; sid?: string } | null | undefined) | undefined;
+  /**
+   * With `linkSessions`, returns the user's email address and name, by which operators find the person. Never return an
+   * address that the application hasn't verified: a user could pose as someone else to support staff.
+   */
+  profile?: ((session: SessionData) => Profile | null | undefined) | undefined;
   /** Lifetime in seconds of a session whose cookie has no maxAge. Default: 1 day. */
   ttl?: number | undefined;
   /** Default: JSON. With another serializer, concurrent changes of one session are not merged: the last write wins. */
@@ -53,8 +59,9 @@ export interface Device {
 
 const framework = "express-session";
 
-/** Seconds after `regenerate` in which requests with the old id get no cookie. */
-const replacedSeconds = 60;
+/** Milliseconds after a read in which a save of the same user under that id continues the login, and so can't create one. */
+const longestRequest = 300_000;
+const rememberedLogins = 50_000;
 
 type Callback<Result = void> = (error?: any, result?: Result) => void;
 
@@ -68,9 +75,12 @@ export class HoldfastStore extends Store {
   readonly #sessions: Sessions<Stored>;
   readonly #stored: StoredSessions;
   readonly #responses = new Responses((session) => this.#unsaved(session));
-  /** Has an empty text for each id that `regenerate` has recently replaced. */
-  readonly #replaced: Texts;
-  /** Whether the last read of an id without a session has found it in `#replaced`. */
+  readonly #renewals: Renewals;
+  /** The last login that `get` has found under each name. Neither a logout nor a guest replaces an entry. */
+  #logins = new Recent<{ owner: string; read: number }>(rememberedLogins);
+  /** The sessions that `generate` has made. They are new even if `genid` repeats an id. */
+  readonly #generated = new WeakSet<object>();
+  /** Whether the last read of an id without a session has found that `regenerate` has just replaced it. */
   readonly #late = new Recent<boolean>(1000);
   #generate: (request: Request) => void = () => {};
 
@@ -86,19 +96,27 @@ export class HoldfastStore extends Store {
     const { namespace = framework, login } = options;
     const logins = { ...options, namespace: `${namespace}.sid` };
     this.#sessions = new Sessions(this.#texts, login && new Texts(framework, logins));
-    this.#replaced = this.#texts.beside("holdfast.sign-ins");
+    this.#renewals = new Renewals(this.#sessions, this.#responses, this.#texts.beside("holdfast.sign-ins"));
     this.#stored = new StoredSessions(new SealedIds(this.#texts.secrets), options.serializer);
+    this.#stored.ownedMark += options.linkSessions ? (options.claims ? " " : "") + (options.profile ? "  " : "") : "";
   }
 
   override get(sid: string, callback?: Callback<SessionData | null>): Promise<SessionData | null> {
     return tell(callback, async () => {
       const name = await nameOf(sid);
       const session = await this.#read(name);
-      if (!session) {
-        this.#late.set(sid, !!(await this.#replaced.get(name).catch(() => null)));
-      }
+      session ? this.#noteLogin(name, session) : this.#late.set(sid, await this.#renewals.isMarked(name));
       return session;
     });
+  }
+
+  #noteLogin(name: Name, session: SessionData): void {
+    try {
+      const owner = this.#owner(session);
+      owner !== undefined && this.#logins.set(name, { owner, read: performance.now() });
+    } catch {
+      // The next save reports the error of the option `user`. A page that only reads must work.
+    }
   }
 
   /**
@@ -121,26 +139,31 @@ export class HoldfastStore extends Store {
     this.#generate = (request) => {
       const isLate = !request.session && this.#late.get(request.sessionID);
       generate(request);
+      this.#generated.add(request.session);
       isLate && this.#responses.drop(request.session);
       this.#responses.hold(request);
     };
   }
 
+  /** Gives the request a new, empty session. The old id stops working, and the new one can't undo the end of a linked login. */
   override regenerate(request: Request, callback: (error?: any) => any): void {
-    const replace = (): void =>
-      void super.regenerate(request, (error) => {
-        error && this.#responses.keepCookie(request.session);
-        callback(error);
-      });
-    if (!this.#sessions.knows(request.session)) {
-      return replace();
-    }
-    // A login must not fail because the key lacks the namespace. An outage also makes `replace` fail.
-    const old = nameOf(request.sessionID);
-    const marked = old.then((name) => this.#replaced.set(name, "", { ttl: replacedSeconds }));
-    // A browser that gets no new cookie goes on sending the old id, and must be able to get a session.
-    this.#responses.ifNoCookie(request, async () => this.#replaced.delete(await old));
-    marked.catch(() => {}).then(() => process.nextTick(replace));
+    void tell(callback, async () => {
+      const old = { session: request.session, sessionID: request.sessionID };
+      this.generate(request);
+      const next = { session: request.session, sessionID: request.sessionID };
+      Object.assign(request, old); // until the login has moved, a save must not reach the new id
+      try {
+        await this.#renewals.begin(request);
+        const empty = this.#stored.fields(next.sessionID, next.session, undefined);
+        const whose = async (stored: Stored): Promise<Whose> => this.#whose(await this.#stored.read(stored), next.session);
+        (await this.#renewals.move(request, next.session, empty, whose)) || (await this.destroy(old.sessionID));
+      } catch (error) {
+        this.#responses.keepCookie(next.session);
+        throw error;
+      } finally {
+        Object.assign(request, next);
+      }
+    });
   }
 
   /**
@@ -151,9 +174,16 @@ export class HoldfastStore extends Store {
     return this.#tell(callback, async () => {
       if (isFastify(session) && !session.sessionStoreId) {
         if (generationOf(session) === sid) {
-          return void (await this.#replace(sid, sid, session));
+          return void (await this.#replaceGeneration(sid, sid, session));
         }
         addGeneration(session);
+      }
+      const isCopy = !this.#sessions.knows(session) && !this.#generated.has(session) && !isFastify(session);
+      const owner = isCopy ? this.#owner(session) : undefined;
+      const login = owner === undefined ? undefined : this.#logins.get(await nameOf(sid));
+      if (login && login.owner === owner && performance.now() - login.read < longestRequest) {
+        // Some middleware saves a new object at the end of each request.
+        return void (await this.#replace(sid, session, (stored) => this.#owner(stored) === owner));
       }
       return this.#save("save", sid, session);
     });
@@ -162,21 +192,26 @@ export class HoldfastStore extends Store {
   /** Saves a session of @fastify/session. Fails with the code ENOENT if the session has ended or has another generation. */
   compareAndSet(sid: string, generation: string | undefined, session: SessionData, callback?: Callback): Promise<void> {
     return tell(callback, async () => {
-      if (!(await this.#replace(sid, generation, session))) {
+      if (!(await this.#replaceGeneration(sid, generation, session))) {
         throw Object.assign(new Error("the session has ended or was regenerated"), { code: "ENOENT" });
       }
     });
   }
 
-  async #replace(sid: string, generation: string | undefined, session: SessionData): Promise<boolean> {
+  #replaceGeneration(sid: string, generation: string | undefined, session: SessionData): Promise<boolean> {
     // Fastify also saves unchanged sessions. That must not undo the change of another request.
     const unchanged = isFastify(session) && !session.isModified() && session.sessionId === generation;
+    return this.#replace(sid, session, (stored) => (generationOf(stored) ?? sid) === generation, unchanged);
+  }
+
+  /** Overwrites the stored session, or only its cookie, if `matches` accepts it. Returns false if it doesn't, or if none is stored. */
+  async #replace(sid: string, session: SessionData, matches: (stored: SessionData) => boolean, onlyCookie = false): Promise<boolean> {
     for (;;) {
       const stored = await this.#read(await nameOf(sid));
-      if (!stored || (generationOf(stored) ?? sid) !== generation) {
+      if (!stored || !matches(stored)) {
         return false;
       }
-      const next = unchanged ? { ...stored, cookie: session.cookie } : session;
+      const next = onlyCookie ? { ...stored, cookie: session.cookie } : session;
       const options = this.#saveOptions(next, session);
       if (options.ttl <= 0) {
         return this.destroy(sid).then(() => true);
@@ -249,24 +284,37 @@ export class HoldfastStore extends Store {
       for await (const names of this.#texts.names()) {
         await Promise.all(names.map((name) => this.#sessions.delete(name)));
       }
+      this.#logins = new Recent(rememberedLogins);
     });
   }
 
   /**
    * Ends all sessions of a user atomically, and returns their number. `user` is the id that the option `user` returns
-   * for these sessions.
+   * for these sessions. Of the requests in progress, only `request` can log the user in again, with `regenerate`. Without
+   * it, all those in this process can.
    */
-  revokeAll(user: string | number): Promise<number> {
+  revokeAll(user: string | number, request: Request): Promise<number>;
+  revokeAll(user: string | number): Promise<number>;
+  revokeAll(user: string | number, request?: Request): Promise<number> {
     return tell(undefined, async () => {
-      if (!this.#options.user) {
-        throw new TypeError("revokeAll needs the option `user`: new HoldfastStore({ user: (session) => … })");
-      }
-      const owner = userId(user);
-      if (owner === undefined) {
-        throw new TypeError("revokeAll needs the id of a user, such as `session.user.id`");
-      }
-      return this.#texts.deleteOwned(owner);
+      const owner = this.#ownerToRevoke(user);
+      const caller = typeof request === "object" ? request : undefined; // `ids.map(revokeAll)` passes an index
+      this.#renewals.spare(owner, caller);
+      const count = await this.#texts.deleteOwned(owner);
+      caller?.session && this.#owner(caller.session) === owner && this.#renewals.restart(caller);
+      return count;
     });
+  }
+
+  #ownerToRevoke(user: unknown): string {
+    if (!this.#options.user) {
+      throw new TypeError("revokeAll needs the option `user`: new HoldfastStore({ user: (session) => … })");
+    }
+    const owner = userId(user);
+    if (owner === undefined) {
+      throw new TypeError("revokeAll needs the id of a user, such as `session.user.id`");
+    }
+    return owner;
   }
 
   /** Returns the sessions of the request's user. Throws an error with status 401 if nobody is logged in. */
@@ -316,7 +364,7 @@ export class HoldfastStore extends Store {
    */
   async deleteByLogoutToken({ sid, sub }: { sid?: unknown; sub?: unknown }): Promise<void> {
     if (typeof sid !== "string" || !sid) {
-      await this.revokeAll(sub as string);
+      await tell(undefined, async () => this.#texts.deleteOwned(this.#ownerToRevoke(sub)));
       return;
     }
     if (!this.#options.login) {
@@ -350,9 +398,10 @@ export class HoldfastStore extends Store {
     return result;
   }
 
-  async #import(sid: string, text: string, ttl: number | undefined): Promise<void> {
+  async #import(sid: string, text: string, remaining: number | undefined): Promise<void> {
     const session = (await (this.#options.serializer ?? JSON).parse(text)) as SessionData;
     // connect-redis extends a session without rewriting it, so the stored expiry may be long past.
+    const ttl = remaining ?? (typeof this.#options.ttl === "function" ? 0 : (session.cookie?.originalMaxAge ?? 0) / 1000);
     const options = { ...this.#saveOptions(session), ...(ttl && { ttl, most: ttl, expires: Date.now() + ttl * 1000 }) };
     const fields = this.#stored.fields(sid, session, options.owner);
     await this.#sessions.save(sid, fields, { ...options, link: undefined }, {});
@@ -389,7 +438,8 @@ export class HoldfastStore extends Store {
     if (options.ttl <= 0) {
       return this.destroy(sid);
     }
-    if (!(await this.#sessions[how](sid, fields ?? this.#stored.fields(sid, session, options.owner), options, session))) {
+    const now = fields ?? this.#stored.fields(sid, session, options.owner);
+    if (!(await this.#renewals.save(session, options.owner, () => this.#sessions[how](sid, now, options, session)))) {
       this.#responses.drop(session); // it has ended, perhaps by a login
     }
   }
@@ -410,7 +460,10 @@ export class HoldfastStore extends Store {
     if (owner === undefined || !this.#options.linkSessions) {
       return { owner, login, link: undefined };
     }
-    return { owner, login, link: new RequestLogin(owner, this.#options.claims?.(session), ofRequest) };
+    const { iss, sub, sid } = this.#options.claims?.(session) ?? {};
+    const { ip, socket, headers } = requestOf(ofRequest);
+    const device = { ip: ip ?? socket?.remoteAddress, userAgent: headers?.["user-agent"] };
+    return { owner, login, link: { user: owner, iss, sub, sid, profile: this.#options.profile?.(session), ...device } };
   }
 
   /** Returns the id of the session's user, or undefined if nobody has logged in. */
@@ -453,8 +506,8 @@ export class HoldfastStore extends Store {
 /** The results of the option `user` for a session without a login. `false` comes from `session.loggedIn && …`. */
 const nobody: readonly unknown[] = [undefined, null, false, ""];
 
-/** Passport stores whatever `serializeUser` returns: an id, or an object with one. */
-const userId = (user: unknown): string | undefined => idText(user) ?? idText(Object(user).id);
+/** Passport stores whatever `serializeUser` returns: an id, or an object with one. A Mongoose document keeps only `_id` in JSON. */
+const userId = (user: unknown): string | undefined => idText(user) ?? idText(Object(user).id) ?? idText(Object(user)._id);
 
 /** Returns a time, or throws an error with the given message if it is not a number. */
 function valid(time: number, message: string): number {

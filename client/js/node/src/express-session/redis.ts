@@ -1,4 +1,4 @@
-/** A connected client of ioredis or node-redis. Their clients for Redis Cluster don't work. */
+/** A connected client of ioredis or node-redis. Their clients for Redis Cluster, and node-redis's for Sentinel, don't work. */
 export type RedisClient = { call(command: string, ...args: string[]): Promise<unknown> } | { sendCommand(args: string[]): Promise<unknown> };
 
 export interface RedisSession {
@@ -12,6 +12,9 @@ export interface RedisSession {
 export async function* redisSessions(client: RedisClient, prefix: string): AsyncGenerator<RedisSession[], void> {
   if (Reflect.get(client, "isCluster") || "masters" in client) {
     throw new TypeError("the import can't scan a Redis Cluster: use `holdfast migrate redis`, and import from the Redis port");
+  }
+  if ("getSentinelNode" in client) {
+    throw new TypeError("the import can't use node-redis's Sentinel client: pass a client that's connected to the primary");
   }
   const send = <Reply>(command: string, ...args: string[]): Promise<Reply> =>
     ("call" in client ? client.call(command, ...args) : client.sendCommand([command, ...args])) as Promise<Reply>;

@@ -4,6 +4,12 @@ export type Request = Parameters<Store["createSession"]>[0];
 type Response = NonNullable<Request["res"]>;
 type End = (...content: unknown[]) => Response;
 
+/** Returns the request of a session, or the session if it has none. express-session keeps it in `req`, and Fastify under a symbol. */
+export function requestOf(session: object): Request {
+  const key = Object.getOwnPropertySymbols(session).find(({ description }) => description === "request");
+  return Object(Reflect.get(session, key ?? "req") ?? session);
+}
+
 /** Headers of the original page, to be removed before the application sends its error page. */
 const pageHeaders = [
   "Accept-Ranges",
@@ -32,6 +38,7 @@ export class Responses {
   readonly #unreplaced = new WeakSet<object>();
   readonly #dropped = new WeakSet<object>();
   readonly #noCookie = new WeakMap<Request, () => Promise<unknown>>();
+  readonly #atEnd = new WeakMap<Request, () => Promise<unknown>>();
   #ending = false;
 
   /** `unsaved` reports whether a session has changes that are not stored yet. */
@@ -59,8 +66,13 @@ export class Responses {
 
   /** Calls `undo` if the response ends without a session, and so sets no cookie. Its errors are ignored. */
   ifNoCookie(request: Request, undo: () => Promise<unknown>): void {
-    // After a second `regenerate`, the browser still has the first id.
-    this.#noCookie.has(request) || this.#noCookie.set(request, () => undo().catch(() => {}));
+    this.#noCookie.set(request, () => undo().catch(() => {}));
+  }
+
+  /** Starts `run` when the application ends the response, and ignores its errors. Returns false if the response isn't held. */
+  atEnd(request: Request, run: () => Promise<unknown>): boolean {
+    this.#atEnd.set(request, run);
+    return this.#held.has(request.res!);
   }
 
   /**
@@ -101,6 +113,7 @@ export class Responses {
       callback && response.once("finish", callback as () => void);
       const { session } = request;
       const undo = this.#noCookie.get(request);
+      state === "open" && this.#atEnd.get(request)?.().catch(() => {});
       if (state === "failed" || this.#dropped.has(session)) {
         void undo?.(); // an error page doesn't wait for the cluster again
         return finish(content, false);

@@ -1,5 +1,6 @@
 import type { Cookie, SessionData } from "express-session";
 import { type Fields, fieldsOf } from "../stores/sessions.js";
+import { mostBytes } from "../stores/texts.js";
 import type { SealedIds } from "./sealed-ids.js";
 
 /** Converts sessions to text and back, for values that JSON cannot encode. */
@@ -11,18 +12,9 @@ export interface Serializer {
 /** The stored form of a session: the encrypted id, and either the session's fields or the text of a serializer. */
 export type Stored = Partial<SessionData> & { id?: string | undefined; serialized?: string };
 
-/**
- * A session with more bytes than this is stored without its encrypted id, because the id might not fit into the item.
- * An item can have 65,536 bytes.
- */
-const roomForId = 65_000;
-
-/**
- * The end of an encrypted id in a session that was saved with an owner. A session that was saved before the application
- * set the option `user` lacks it. The session therefore counts as changed, and its next request saves it with its
- * owner. Base64 decoders ignore the space, so earlier releases can read the id too.
- */
-const owned = " ";
+/** A session is stored without its encrypted id if it's within `roomForId` bytes below a limit. Older nodes have the first. */
+const limits = [65_536, mostBytes];
+const roomForId = 536;
 
 /** Converts between the sessions of express-session and their stored form. */
 export class StoredSessions {
@@ -30,6 +22,13 @@ export class StoredSessions {
   readonly #serializer: Serializer | undefined;
   /** The encrypted id of each request's session, so that a request encrypts it once. */
   readonly #sealed = new WeakMap<object, { sid: string; id: string | undefined }>();
+
+  /**
+   * Spaces after the encrypted id say what was sent with a login: one for the owner, one for claims, and two for a profile.
+   * After the application sets one of these options, a session therefore counts as changed, and its next request saves it.
+   * Base64 decoders ignore spaces, so earlier releases can read the id, too.
+   */
+  ownedMark: string = " ";
 
   constructor(ids: SealedIds, serializer: Serializer | undefined) {
     this.#ids = ids;
@@ -45,7 +44,7 @@ export class StoredSessions {
     plain.cookie = withoutExpiry(session.cookie) as Cookie;
     const stored: Stored = this.#serializer ? { serialized: this.#serializer.stringify(plain as SessionData) } : plain;
     const id = this.#sealedId(sid, session);
-    stored.id = id && owner !== undefined ? id + owned : id;
+    stored.id = id && owner !== undefined ? id + this.ownedMark : id;
     return stored;
   }
 
@@ -54,7 +53,7 @@ export class StoredSessions {
     const fields = fieldsOf(this.ofOwner(sid, session, owner));
     let bytes = 1;
     fields.forEach((json, field) => (bytes += field === "id" ? 0 : Buffer.byteLength(field) + Buffer.byteLength(json) + '"":,'.length));
-    bytes > roomForId && fields.delete("id");
+    limits.some((limit) => bytes > limit - roomForId && bytes <= limit) && fields.delete("id");
     return fields;
   }
 

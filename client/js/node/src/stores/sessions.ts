@@ -11,6 +11,8 @@ interface Kept {
   etag: string;
   /** The expiry by this process's clock, in milliseconds since 1970. */
   ends: number;
+  /** The id of the linked Holdfast session. */
+  sessionId: string | undefined;
 }
 
 /** What this process knows about an object that the framework uses as a session. */
@@ -19,6 +21,8 @@ interface Known {
   kept: Kept;
   /** The fields as the caller has last read or saved them. Fields that differ from these were changed by the caller. */
   seen: Fields;
+  /** When the caller read or created the session, by the monotonic clock. */
+  since: number;
 }
 
 export interface SaveOptions {
@@ -82,7 +86,7 @@ export class Sessions<Session extends object> {
     const { [expiryField]: exact, ...session } = JSON.parse(text.text) as Session & { [expiryField]?: number };
     const fields = fieldsOf(session);
     const ends = endOf(text.ttl);
-    this.#known.set(session, { name, seen: fields, kept: { fields, etag: text.etag, ends } });
+    this.#known.set(session, { name, seen: fields, since: performance.now(), kept: { fields, etag: text.etag, ends, sessionId: text.sessionId } });
     // An extension does not write the session. The stored expiry is then too early, by more than the tolerance.
     const expires = exact && Math.abs(exact - ends) <= rounding * 1000 ? exact : ends;
     return { session: session as unknown as Session, expires };
@@ -109,6 +113,30 @@ export class Sessions<Session extends object> {
     return this.#known.has(object);
   }
 
+  /** Makes the next `save` of an object create a session. */
+  forget(object: object): void {
+    this.#known.delete(object);
+  }
+
+  /** Waits for the pending writes of an object. If its session is linked, returns what's stored, and what `move` needs. */
+  async linked(object: object): Promise<{ stored: Session; since: number; replaces: ItemLogin["replaces"] } | undefined> {
+    await this.#writes.get(object)?.catch(() => {});
+    const known = this.#known.get(object);
+    const sessionId = known?.kept.sessionId;
+    return sessionId ? { stored: JSON.parse(textOf([...known.kept.fields])), since: known.since, replaces: { key: known.name, sessionId } } : undefined;
+  }
+
+  /**
+   * Creates a session with the login in `link.replaces`, and reports whether the cluster has deleted the old one. The next
+   * save of `to` writes, even if it has no changes, because it decides whether the login continues.
+   */
+  async move(id: string, fields: Fields, options: SaveOptions, to: object): Promise<boolean> {
+    const [name, none] = [await nameOf(id), new Map<string, string>()];
+    const { moved = false, ...kept } = await this.#write(name, fields, options);
+    this.#known.set(to, { name, seen: none, since: performance.now(), kept: { ...kept, fields: none } });
+    return moved;
+  }
+
   /**
    * Reports whether a session differs from what the caller last read or saved, ignoring the field `except`. `from` is
    * the object that is registered for the session. Returns undefined if it is not registered.
@@ -128,7 +156,7 @@ export class Sessions<Session extends object> {
       if (this.#known.get(from)?.name === name) {
         return this.#merge(name, fields, options, from);
       }
-      this.#known.set(from, { name, seen: fields, kept: await this.#write(name, fields, options) });
+      this.#known.set(from, { name, seen: fields, since: performance.now(), kept: await this.#write(name, fields, options) });
       return true;
     });
   }
@@ -160,7 +188,7 @@ export class Sessions<Session extends object> {
         const all = merged(known?.seen ?? kept.fields, fields, kept.fields);
         const whose = all !== fields && (await options.whose?.(JSON.parse(textOf([...all])) as object));
         const saved = await this.#replace(name, kept, all, whose ? { ...options, ...whose } : options);
-        this.#known.set(from, { name, seen: fields, kept: saved ?? kept });
+        this.#known.set(from, { name, seen: fields, since: known?.since ?? performance.now(), kept: saved ?? kept });
         return saved !== null;
       } catch (error) {
         if (!(error instanceof VersionConflictError)) {
@@ -185,14 +213,14 @@ export class Sessions<Session extends object> {
     return live ? { ...kept, ends: endOf(ttl) } : null;
   }
 
-  async #write(name: Name, fields: Fields, options: SaveOptions, ifMatch?: string): Promise<Kept> {
+  async #write(name: Name, fields: Fields, options: SaveOptions, ifMatch?: string): Promise<Kept & { moved?: boolean }> {
     const stored = options.expires ? [...fields, [expiryField, JSON.stringify(options.expires)]] : [...fields];
     const ttl = itemTtl(options);
-    const [etag] = await Promise.all([
-      this.#texts.set(name, textOf(stored), { ttl, owner: options.owner, login: options.link, ifMatch }),
+    const [{ etag, sessionId, moved }] = await Promise.all([
+      this.#texts.put(name, textOf(stored), { ttl, owner: options.owner, login: options.link, ifMatch }),
       this.#saveLogin(name, options),
     ]);
-    return { fields, etag, ends: endOf(ttl) };
+    return { fields, etag, ends: endOf(ttl), sessionId, moved };
   }
 
   async #saveLogin(name: Name, { login, most = longestLife }: SaveOptions): Promise<void> {

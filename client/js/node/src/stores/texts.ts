@@ -21,7 +21,12 @@ export interface Text {
   etag: string;
   /** Remaining time to live in seconds. */
   ttl: number;
+  /** The id of the linked session. */
+  sessionId?: string | undefined;
 }
+
+/** The maximum size of an item. Below feature level 9, it's 64 KiB. */
+export const mostBytes: number = 512 * 1024;
 
 /** The maximum lifetime of an item in seconds. Browsers have the same limit for cookies: 400 days. */
 export const longestLife: number = 400 * 86_400;
@@ -66,21 +71,28 @@ export class Texts {
   async get(name: Name): Promise<Text | null> {
     const item = await this.#items.get(name, this.#reading);
     const text = item && (await this.#open(name, item));
-    return item && text !== null ? { text, etag: item.etag, ttl: item.ttl } : null;
+    return item && text !== null ? { text, etag: item.etag, ttl: item.ttl, sessionId: item.sessionId } : null;
   }
 
   /** Stores a text, and returns its new etag. */
   set(name: Name, text: string, { ttl, ...options }: Pick<SetOptions, "ttl" | "owner" | "ifMatch" | "ifAbsent">): Promise<string>;
   set(name: Name, text: string, options: Omit<SetOptions, "contentType">): Promise<string>;
-  async set(name: Name, text: string, { ttl, ...options }: Omit<SetOptions, "contentType">): Promise<string> {
+  async set(name: Name, text: string, options: Omit<SetOptions, "contentType">): Promise<string> {
+    return (await this.put(name, text, options)).etag;
+  }
+
+  /** Stores a text. If it's too large, the error names its largest field. */
+  async put(name: Name, text: string, options: Omit<SetOptions, "contentType">): ReturnType<Items["set"]> {
     const seal = this.#seal();
     const value = seal ? await seal.close(name, text) : text;
-    const { etag } = await this.#items.set(name, value, {
-      ...options,
-      ttl: seconds(ttl),
-      contentType: seal && sealed,
-    });
-    return etag;
+    if (value.length > mostBytes) {
+      throw tooLarge(text, `an item holds at most ${mostBytes} bytes`); // a node may close the connection instead of responding
+    }
+    try {
+      return await this.#items.set(name, value, { ...options, ttl: seconds(options.ttl), contentType: seal && sealed });
+    } catch (error) {
+      throw error instanceof HoldfastError && error.status === 413 ? tooLarge(text, error.detail) : error;
+    }
   }
 
   /** Sets the time to live of a text, in seconds. Returns false if the text does not exist. */
@@ -155,3 +167,25 @@ export class Texts {
 }
 
 const seconds = (ttl: number): number => Math.min(Math.max(1, Math.ceil(ttl)), longestLife);
+
+function tooLarge(text: string, reason: string | undefined): HoldfastError {
+  const field = largestField(text).slice(0, 3).join(".");
+  const detail = `${reason}. The session has ${utf8(text).length} bytes${field && `, and its largest field is ${JSON.stringify(field)}`}`;
+  return new HoldfastError({ code: "payload_too_large", status: 413, detail });
+}
+
+/** Returns the path of the largest field in JSON, such as ["user", "image"]. It descends while one field has most of the size. */
+function largestField(json: string, least = 0): string[] {
+  let value: unknown;
+  try {
+    value = JSON.parse(json);
+  } catch {
+    return [];
+  }
+  if (typeof value === "string") {
+    return largestField(value, least); // the text of a serializer
+  }
+  const fields = Object.entries(Array.isArray(value) ? {} : (value ?? {})).map(([field, part]) => [field, JSON.stringify(part)] as const);
+  const [field, part] = fields.reduce((a, b) => (b[1].length > a[1].length ? b : a), ["", ""]);
+  return part.length > least ? [field, ...largestField(part, part.length / 2)] : [];
+}

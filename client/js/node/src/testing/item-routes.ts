@@ -1,6 +1,7 @@
+import { mostBytes } from "../stores/texts.js";
 import type { Call } from "./call.js";
 import { etag, type KeptItem, type KeptItems } from "./items.js";
-import { invalid, notFound } from "./refusal.js";
+import { invalid, notFound, Refusal } from "./refusal.js";
 import { page, type Reply, type Route } from "./route.js";
 
 /** The routes under /api/items, as in docs/openapi.yaml. */
@@ -32,9 +33,11 @@ export function itemRoutes(items: KeptItems): Route[] {
     route("PUT", "*/*", (call, name) => {
       const before = items.check(name, condition(call));
       const type = call.header("content-type") ?? "application/octet-stream";
-      const item = items.set(name, { value: call.body, type, owner: owner(call) }, ttl(call));
-      items.links?.put(call, name, before, item);
-      return { status: before ? 200 : 201, headers: headers(item) };
+      if (call.body.length > mostBytes) {
+        throw new Refusal(413, "payload_too_large", `an item holds at most ${mostBytes} bytes`);
+      }
+      const [item, moved] = items.links!.put(call, items, name, { value: call.body, type, owner: owner(call) }, ttl(call));
+      return { status: before ? 200 : 201, headers: { ...headers(item), ...(moved && { "Holdfast-Moved": "true" }) } };
     }),
     route("DELETE", "*/*", (call, name) => {
       items.check(name, condition(call));

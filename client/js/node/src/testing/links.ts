@@ -1,6 +1,10 @@
 import type { Call } from "./call.js";
-import type { KeptItem } from "./items.js";
-import type { Sessions } from "./sessions.js";
+import type { KeptItem, KeptItems } from "./items.js";
+import { notFound, versionConflict } from "./refusal.js";
+import type { Kept, Sessions } from "./sessions.js";
+
+/** Milliseconds for which a replaced item stays if the put names no session. */
+const replacedTime = 60_000;
 
 /** Ties the items of the in-memory cluster to its sessions. */
 export class Links {
@@ -14,18 +18,40 @@ export class Links {
     return !!session && !this.#sessions.byId(session.id);
   }
 
-  /** Keeps, ends, or creates the session of an item that a put has stored in place of `before`. */
-  put(call: Call, name: string, before: KeptItem | undefined, item: KeptItem): void {
+  /** Stores an item, and keeps, moves, ends, or creates its session. Also reports whether the put has continued `session`. */
+  put(call: Call, items: KeptItems, name: string, content: Omit<KeptItem, "version" | "ends">, ttl: number): [KeptItem, boolean] {
     const login = new URLSearchParams(call.header("holdfast-login") ?? "");
-    const user = login.get("user");
+    const [user, replaces, id] = [login.get("user"), login.get("replaces"), login.get("session")];
+    const store = name.split("/")[0]!;
+    const continued = id ? this.#sessions.byId(id) : undefined;
+    let before = items.get(name);
+    const replaced = replaces && !before ? items.get(`${store}/${replaces}`) : undefined;
+    if (id ? continued?.store !== store : replaces && !before && !replaced) {
+      throw notFound(); // a new key must not undo a logout
+    }
+    if (continued && before && before.session !== continued) {
+      throw versionConflict();
+    }
+    const left = !continued || replaced?.session === continued ? replaced : undefined; // another request may have moved it
+    before ??= left;
+
+    const item = items.set(name, content, ttl);
     const sameOwner = before?.owner === item.owner;
-    if (sameOwner && before.session && (!user || user === before.session.user_id)) {
-      item.session = before.session;
+    if (sameOwner && before!.session && (!user || user === before!.session.user_id)) {
+      item.session = before!.session;
     } else {
       this.end(before, user ? "replaced" : "logout");
-      item.session = user ? this.#sessions.link(name.split("/")[0]!, login, call.client, sameOwner && !before.session) : undefined;
+      item.session = user ? this.#sessions.link(store, user, call.client, sameOwner && !before!.session) : undefined;
+    }
+    if (item.session && continued?.user_id === user) {
+      Object.assign(item.session, { auth: continued.auth, choices: continued.choices });
+    }
+    item.session && update(item.session, login);
+    if (left) {
+      Object.assign(left, { session: undefined, ends: continued ? 0 : Math.min(left.ends, item.ends - ttl * 1000 + replacedTime) });
     }
     this.follow(call, item);
+    return [item, !!continued];
   }
 
   /** Gives an item's session the item's expiry. */
@@ -38,5 +64,20 @@ export class Links {
 
   end(item: KeptItem | undefined, reason: string): void {
     item?.session && this.#sessions.revoke([item.session], reason);
+  }
+}
+
+/** Gives a session the provider's claims and the profile in Holdfast-Login. Invalid values of the profile are dropped. */
+function update(session: Kept, login: URLSearchParams): void {
+  if (login.get("iss")) {
+    session.auth = { ...session.auth, issuer: login.get("iss"), subject: login.get("sub") || null, sid: login.get("sid") || null };
+  }
+  const valid = (field: string): string => {
+    const text = login.get(field)?.trim() ?? "";
+    return new TextEncoder().encode(text).length > 256 || /\p{Cc}/u.test(text) ? "" : text;
+  };
+  if (login.has("email") || login.has("name")) {
+    const [email, name] = [valid("email"), valid("name")];
+    session.choices = email || name ? { app: null, email: email || null, ...(name && { name }), groups: [] } : {};
   }
 }

@@ -108,10 +108,9 @@ export class Sessions {
     return this.#create(body, client, replaced, act ? { act } : {}, act ? "impersonator" : null);
   }
 
-  /** Creates the session of an item from the fields of Holdfast-Login. The caller sets `ends`. */
-  link(store: string, login: URLSearchParams, client: Client, adopted: boolean): Kept {
-    const auth = { issuer: login.get("iss"), subject: login.get("sub") || null, sid: login.get("sid") || null };
-    return this.#create({ user_id: login.get("user")! }, client, undefined, { store, tokens: [], auth: { ...noAuth, ...auth } }, adopted ? "adopted" : null);
+  /** Creates the session of an item for a login. The caller sets `ends`. */
+  link(store: string, user: string, client: Client, adopted: boolean): Kept {
+    return this.#create({ user_id: user }, client, undefined, { store, tokens: [] }, adopted ? "adopted" : null);
   }
 
   #create(body: CreateSession & { auth?: Partial<KeptAuth> }, client: Client, replaced: Kept | undefined, more: Partial<Kept>, reason: string | null): Kept {

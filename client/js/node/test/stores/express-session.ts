@@ -28,6 +28,7 @@ export class Shop {
   /** The errors that have reached the application's error handler. */
   readonly failures: unknown[] = [];
   readonly #server: Server;
+  readonly #pages: ((request: Request) => unknown)[] = [];
 
   constructor(
     holdfast: Holdfast,
@@ -65,6 +66,10 @@ export class Shop {
     app.post("/logout", ({ session }, response, next) => {
       session.destroy((error) => (error ? next(error) : response.json({})));
     });
+    app.post("/run", async (request, response) => {
+      await this.#pages[request.body.page]!(request);
+      response.json({});
+    });
     app.get("/bigint", ({ session }, response) => {
       Object.assign(session, { amount: 1n });
       response.json({});
@@ -96,6 +101,11 @@ export class Shop {
     this.#server.listening || (await once(this.#server, "listening"));
     const { port } = this.#server.address() as AddressInfo;
     return browser.ask(fetch, `http://127.0.0.1:${port}${path}`, body);
+  }
+
+  /** Runs a function as the handler of a request. */
+  run(browser: Browser, page: (request: Request) => unknown): Promise<Response> {
+    return this.ask(browser, "/run", { page: this.#pages.push(page) - 1 });
   }
 
   /** Returns the data of the browser's session. */
@@ -201,6 +211,19 @@ export function expressContract(open: Open): void {
         ["plan", "pro"],
       ]);
       await store.clear();
+    });
+
+    test("keeps a session of almost 512 KiB, and names the largest field of a larger one", async () => {
+      const browser = await shop.logIn("ada");
+      const upload = (text: string) => shop.run(browser, ({ session }) => Object.assign(session, { draft: { title: "Tea", text } }));
+      expect((await upload("a".repeat(520_000))).status).toBe(200);
+      expect(await Promise.all([1, 2, 3, 4].map(() => other.see(browser)))).toEqual(Array(4).fill({ user: "ada" }));
+      for (const text of ["é".repeat(263_000), "a".repeat(5_000_000)]) {
+        const response = await upload(text);
+        expect([response.status, await response.text()]).toEqual([500, expect.stringContaining('its largest field is "draft.text"')]);
+      }
+      expect(await other.see(browser)).toEqual({ user: "ada" });
+      await shop.store.clear();
     });
 
     test("takes null for no callback, as older applications write it", async () => {

@@ -1,4 +1,5 @@
-import { adoptSessions, holdfastStorage, withHoldfast } from "@holdfast/node/better-auth";
+import { HoldfastStore as Auth0Store } from "@holdfast/node/auth0";
+import { adoptSessions, holdfastStorage, type HoldfastStorageOptions, withHoldfast } from "@holdfast/node/better-auth";
 import { HoldfastStore } from "@holdfast/node/express-session";
 import type { SessionData } from "express-session";
 import { describe, expect, onTestFinished, test } from "vitest";
@@ -38,6 +39,32 @@ export function linkContract(open: Open): void {
       }
     });
 
+    test("sends claims and the profile with the next page, keeps them in a move, and drops invalid values", async () => {
+      const claims = () => ({ iss: "https://id.example/", sub: "7" });
+      const profile = ({ cart }: SessionData) => ({ email: "ada@example.com", name: cart?.at(-1) ?? "Ada Ł" });
+      const shops = [{}, { claims }, { claims, profile }].map((options) => new Shop(open(0), { linkSessions: true, ...options }));
+      const [plain, withClaims, withProfile, user] = [...(shops as [Shop, Shop, Shop]), crypto.randomUUID()];
+      onTestFinished(() => shops.forEach((shop) => shop.close()));
+      const browser = await plain.logIn(user);
+      await withClaims.see(browser);
+      expect(await sessionsOf(user)).toMatchObject([{ auth: { subject: "7" } }]);
+      expect((await sessionsOf(user))[0]).not.toHaveProperty("email");
+      await withProfile.see(browser);
+      await plain.ask(browser, "/login", { user });
+      expect(await sessionsOf(user)).toMatchObject([{ email: "ada@example.com", name: "Ada Ł", auth: { subject: "7" } }]);
+      for (const item of ["a\nb", "a".repeat(300), "a".repeat(50_000)]) {
+        expect((await withProfile.ask(browser, "/cart", { item })).status).toBe(200);
+        expect((await sessionsOf(user)).map(({ email, name }) => [email, name])).toEqual([["ada@example.com", undefined]]);
+      }
+    });
+
+    test("in @auth0/nextjs-auth0 sends the profile", async () => {
+      const store = new Auth0Store({ holdfast: open(0), secret: "secret", linkSessions: true, profile: ({ user }) => ({ name: user.name }) });
+      const [sub, internal] = [crypto.randomUUID(), { sid: "laptop", createdAt: Date.now() / 1000 }];
+      await store.set(sub, { user: { sub, name: "Ada" }, tokenSet: { accessToken: "a", expiresAt: 0 }, internal });
+      expect(await sessionsOf(sub)).toMatchObject([{ email: null, name: "Ada" }]);
+    });
+
     test("in @auth0/nextjs-auth0 has the provider's claims", async () => {
       const [site, user] = [auth0.openSites(open, true)[0]!, crypto.randomUUID()];
       const browser = await site.logIn(user);
@@ -48,13 +75,14 @@ export function linkContract(open: Open): void {
 
     test("in better-auth covers new and adopted logins", async () => {
       const database = { user: [] as { id: string }[], session: [], account: [], verification: [] };
-      const storage = { holdfast: open(0), namespace: crypto.randomUUID(), secret: "secret" };
+      const storage: HoldfastStorageOptions = { holdfast: open(0), namespace: crypto.randomUUID(), secret: "secret", profile: ({ user }) => user };
       const siteWith = (linkSessions: boolean) => new betterAuth.Site(open(0), database, (options) => withHoldfast(options, { ...storage, linkSessions }));
       const [site, early, late] = [siteWith(true), await siteWith(false).signUp("ada@example.com"), new Browser()];
       await site.ask(late, "/sign-in/email", { email: "ada@example.com", password: "correct horse battery staple" });
       const user = database.user[0]!.id;
       expect(await sessionsOf(user)).toMatchObject([{ device: { ip: "192.0.2.1" } }]);
       expect(await adoptSessions({ secondaryStorage: site.storage })).toBe(2);
+      expect((await sessionsOf(user)).map(({ email }) => email)).toEqual(["ada@example.com", "ada@example.com"]);
       expect([await site.see(early), await site.see(late)]).toEqual(["Ada", "Ada"]);
       await open(1).user(user).revokeAll();
       expect([await site.see(early), await site.see(late)]).toEqual([null, null]);

@@ -6,6 +6,7 @@ import * as auth0 from "./auth0.js";
 import * as betterAuth from "./better-auth.js";
 import * as express from "./express-session.js";
 import { linkContract } from "./links.js";
+import { renewalContract } from "./renewals.js";
 
 let cluster: Cluster;
 beforeAll(async () => {
@@ -23,6 +24,7 @@ describe("with real nodes", () => {
   auth0.auth0Contract(open);
   betterAuth.betterAuthContract(open);
   linkContract(open);
+  renewalContract(open);
 });
 
 /** Two visitors call `visit` repeatedly while `goOn` returns true, and then once more. Returns the number of visits. */

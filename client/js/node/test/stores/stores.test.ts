@@ -9,12 +9,13 @@ import { HoldfastStore } from "@holdfast/node/express-session";
 import { createTwin, type Twin } from "@holdfast/node/testing";
 import type { BetterAuthOptions } from "better-auth";
 import type { SessionData } from "express-session";
-import { beforeEach, describe, expect, test, vi } from "vitest";
+import { beforeEach, describe, expect, onTestFinished, test, vi } from "vitest";
 import * as auth0 from "./auth0.js";
 import * as betterAuth from "./better-auth.js";
 import { Browser } from "./browser.js";
 import { expressContract, Shop } from "./express-session.js";
 import { linkContract } from "./links.js";
+import { regenerate, renewalContract } from "./renewals.js";
 
 const minute = 60_000;
 
@@ -47,6 +48,7 @@ describe("with the twin", () => {
   auth0.auth0Contract(open);
   betterAuth.betterAuthContract(open);
   linkContract(open);
+  renewalContract(open);
 });
 
 describe("what leaves the process", () => {
@@ -142,6 +144,7 @@ describe("express-session", () => {
     [7n, "7"],
     [objectId, "6578616d706c65"],
     [{ id: 7, name: "Ada" }, "7"],
+    [{ _id: "6578616d706c65" }, "6578616d706c65"], // a document of Mongoose, after it was stored
     [{ name: "Ada" }],
     [Object.create(null)],
     [["ada", "bob"]],
@@ -266,7 +269,7 @@ describe("express-session", () => {
         key: twin.key,
         fetch: async (url, init) => {
           const size = (init?.body as Uint8Array | null)?.length ?? 0;
-          const problem = { code: "item_too_large", detail: "an item holds at most 65536 bytes" };
+          const problem = { code: "payload_too_large", detail: "an item holds at most 65536 bytes" };
           const headers = { "Content-Type": "application/problem+json", "Holdfast-Index": "0000000000000001.1" };
           return size > 65_536 ? Response.json(problem, { status: 413, headers }) : twin.fetch(url, init);
         },
@@ -274,7 +277,7 @@ describe("express-session", () => {
     );
     const browser = await refusing.logIn("ada");
     const answer = await refusing.ask(browser, "/cart", { item: "a".repeat(70_000) });
-    expect([answer.status, await answer.text()]).toEqual([500, expect.stringContaining("item_too_large")]);
+    expect([answer.status, await answer.text()]).toEqual([500, expect.stringMatching(/at most 65536 bytes.*largest field is "cart"/)]);
     expect(answer.headers.get("connection")).toBe("keep-alive");
     expect(await refusing.see(browser)).toEqual({ user: "ada" });
     refusing.close();
@@ -384,13 +387,91 @@ describe("express-session", () => {
     const cookie = { originalMaxAge: null };
     await shop.store.set("one", { cookie } as SessionData);
     await shop.store.set("two", { cookie, plan: large } as SessionData);
-    expect(await shop.store.ids()).toEqual(["one"]);
+    await shop.store.set("large", { cookie, plan: large + large } as SessionData);
+    await shop.store.set("largest", { cookie, plan: "a".repeat(524_200) } as SessionData);
+    expect((await shop.store.ids()).sort()).toEqual(["large", "one"]);
     expect(await shop.store.get("two")).toMatchObject({ plan: large });
     const other = new Shop(open(), { secret: "another" });
     await other.store.set("three", { cookie } as SessionData);
     expect(await other.store.ids()).toEqual(["three"]);
     expect(sent.join()).not.toMatch(/"id":"(one|two|three)"/);
     other.close();
+  });
+
+  test.for([0, 30])("sets no cookie for the old id until five seconds after a login that takes %i seconds", async (seconds) => {
+    const browser = new Browser();
+    await shop.ask(browser, "/cart", { item: "tea" });
+    const late = browser.copy();
+    const getsCookie = async (): Promise<boolean> => (await shop.ask(late.copy(), "/cart", { item: "cake" })).headers.has("set-cookie");
+    const response = await shop.run(browser, async (request) => {
+      await regenerate(request);
+      twin.advance(seconds * 1000);
+      expect(await getsCookie()).toBe(false);
+      request.session.user = "ada";
+    });
+    expect(response.status).toBe(200);
+    twin.advance(4000);
+    expect(await getsCookie()).toBe(false);
+    twin.advance(1001);
+    expect(await getsCookie()).toBe(true);
+  });
+
+  /** Returns a shop with linked logins. `intercept` may change or reject each put, given its Holdfast-Login. */
+  function linkedShop(intercept: (login: string) => string | Response): Shop {
+    const fetch: typeof globalThis.fetch = async (url, init) => {
+      const headers = new Headers(init?.headers);
+      const login = headers.has("holdfast-login") ? intercept(headers.get("holdfast-login")!) : undefined;
+      typeof login === "string" && headers.set("holdfast-login", login);
+      return login instanceof Response ? login : twin.fetch(url, { ...init, headers });
+    };
+    const shop = new Shop(new Holdfast({ fetch, key: twin.key }), { linkSessions: true });
+    onTestFinished(() => shop.close());
+    return shop;
+  }
+  const problem = (status: number, code: string): Response => Response.json({ code }, { status, headers: { "Content-Type": "application/problem+json" } });
+
+  test("deletes the old id itself if the nodes are too old to do so", async () => {
+    const shop = linkedShop((login) => login.replace(/&session=[^&]*/, ""));
+    const browser = await shop.logIn("ada");
+    const old = browser.copy();
+    await shop.ask(browser, "/login", { user: "ada" });
+    expect([await shop.see(browser), await shop.see(old)]).toEqual([{ user: "ada" }, {}]);
+    await shop.run(browser, async (request) => (await twin.user("ada").revokeAll(), await regenerate(request), (request.session.user = "ada")));
+    expect(await shop.see(browser)).toEqual({});
+  });
+
+  test("regenerate logs out even if the disks are too full for a move", async () => {
+    const shop = linkedShop((login) => (login.includes("replaces") ? problem(507, "disk_low") : login));
+    const browser = await shop.logIn("ada");
+    expect((await shop.run(browser.copy(), regenerate)).status).toBe(200);
+    expect(await shop.see(browser)).toEqual({});
+  });
+
+  test("ends the moved login if the next user is at the session limit", async () => {
+    const shop = linkedShop((login) => (login === "user=bob" ? problem(409, "session_limit") : login));
+    const browser = await shop.logIn("ada");
+    expect((await shop.ask(browser, "/login", { user: "bob" })).status).toBe(409);
+    await vi.waitFor(async () => expect((await twin.user("ada").sessions()).sessions).toEqual([]));
+  });
+
+  test("a moved login ends after five minutes if its request never saves", async () => {
+    const shop = linkedShop((login) => login);
+    const response = await shop.run(await shop.logIn("ada"), async (request) => {
+      await regenerate(request);
+      twin.advance(5 * minute);
+      expect((await twin.user("ada").sessions()).sessions).toEqual([]);
+    });
+    expect(response.status).toBe(200);
+  });
+
+  test("imports a session without a TTL for its maxAge, and rejects a Sentinel client", async () => {
+    const text = JSON.stringify({ user: "ada", cookie: { originalMaxAge: 60 * minute, expires: new Date(0) } });
+    const replies: Record<string, unknown> = { SCAN: ["0", ["sess:id"]], GET: text, PTTL: -1 };
+    const redis = { call: async (command: string) => replies[command] };
+    await expect(shop.store.importFromRedis({ ...redis, ...{ getSentinelNode() {} } })).rejects.toThrow("connected to the primary");
+    await shop.store.importFromRedis(redis);
+    twin.advance(59 * minute);
+    expect(await shop.store.get("id")).toMatchObject({ user: "ada" });
   });
 
   test("takes trouble for no logout", async () => {
@@ -439,6 +520,11 @@ describe("better-auth", () => {
     await holdfastStorage({ holdfast: open(), secret: "old" }).set("key", "value", 60);
     Object.entries(env).forEach(([name, value]) => vi.stubEnv(name, value));
     expect(await holdfastStorage({ holdfast: open() }).get("key")).toBe("value");
+  });
+
+  test("names the picture that makes a session too large", async () => {
+    const value = JSON.stringify({ session: { token: "t" }, user: { name: "Ada", image: "a".repeat(600_000) } });
+    await expect(holdfastStorage({ holdfast: open(), secret: "a secret" }).set("t", value, 60)).rejects.toThrow('largest field is "user.image"');
   });
 
   test("takes the secrets of betterAuth, and says so when there is none", async () => {
