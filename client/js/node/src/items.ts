@@ -24,8 +24,7 @@ export function itemsOf(scope: Scope, namespace: string): Items {
         "If-Match": options.ifMatch,
         ...(options.login && loginHeaders(options.login)),
       };
-      const body = text ? new TextEncoder().encode(value) : value;
-      const answer = await scope.write("PUT", withQuery(at(key), query), options, body, headers);
+      const answer = await scope.write("PUT", withQuery(at(key), query), options, value, headers);
       if (options.login && !answer.headers.get("holdfast-session-id")) {
         scope.transport.warnings.unlinked();
       }

@@ -10,5 +10,5 @@ export function later(a: string | undefined, b: string | undefined): string | un
   if (!first || !second) {
     return second?.[0] ?? first?.[0];
   }
-  return first[1] === second[1] && BigInt(first[2]!) > BigInt(second[2]!) ? first[0] : second[0];
+  return first[1] === second[1] && first[2]!.padStart(20, "0") > second[2]!.padStart(20, "0") ? first[0] : second[0];
 }

@@ -165,6 +165,9 @@ export class Nodes {
   }
 
   next(): string {
+    if (this.#failed.size === 0 && this.#left.size === 0) {
+      return this.#order[0]!;
+    }
     this.#checkFailed();
     const forgotten = performance.now() - slowMemory;
     const left = (node: string): number => Math.max(this.#left.get(node) ?? forgotten, forgotten);

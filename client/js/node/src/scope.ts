@@ -59,18 +59,18 @@ export class Scope {
   }
 
   /**
-   * Sends a write. Its idempotency key ensures that retries execute it once. `content` is bytes, or an object sent as
-   * JSON.
+   * Sends a write. Its idempotency key ensures that retries execute it once. `content` is text, bytes, or an object
+   * sent as JSON.
    */
   async write(
     method: Request["method"],
     path: string,
     { idempotencyKey = crypto.randomUUID(), ...options }: WriteOptions,
-    content?: object,
+    content?: object | string,
     more: Headers = {},
   ): Promise<Answer> {
-    const headers = { ...(content && json), "Idempotency-Key": idempotencyKey, ...more };
-    const body = content instanceof Uint8Array ? content : content && wellFormedJSON(content);
+    const headers = { ...(content ? json : {}), "Idempotency-Key": idempotencyKey, ...more };
+    const body = typeof content === "string" || content instanceof Uint8Array ? content : content && wellFormedJSON(content);
     // Store the log index of a rejected write, too: a read after a conflict must include the change that caused it.
     const note = ({ index }: Answer): void => this.transport.written.note(subjectOf(path, this.token), index);
     return this.#call({ method, path, headers, body }, options, note);
@@ -163,8 +163,7 @@ export function address(text: string | undefined): string | undefined {
   return ip && (isIPv4(ip) || isIPv6(ip)) ? ip : undefined;
 }
 
-const isIPv4 = (text: string): boolean =>
-  /^[\d.]+$/.test(text) && URL.canParse(`http://${text}`) && new URL(`http://${text}`).hostname === text;
+const isIPv4 = (text: string): boolean => /^(?:(?:25[0-5]|2[0-4]\d|1\d\d|[1-9]?\d)\.){4}$/.test(`${text}.`);
 
 const isIPv6 = (text: string): boolean => /^[\da-fA-F:.]+$/.test(text) && URL.canParse(`http://[${text}]`);
 

@@ -228,6 +228,10 @@ export class HoldfastStore extends Store {
 
   /** Extends the session, unless `disableTouch` is set. Only the cookie's data is written. */
   override touch(sid: string, session: SessionData, callback?: Callback): Promise<void> {
+    if (this.#responses.ending && this.#isCurrent(sid, session)) {
+      callback?.(); // if the callback came later, express-session would send the response in two parts
+      return Promise.resolve();
+    }
     return this.#tell(callback, async () => {
       if (this.#options.disableTouch) {
         return;
@@ -242,6 +246,16 @@ export class HoldfastStore extends Store {
         await this.#save("update", sid, Object.assign(stored, cookie && { cookie }));
       }
     });
+  }
+
+  /** Reports whether a session without unsaved changes needs neither an extension nor a new encrypted id. */
+  #isCurrent(sid: string, session: SessionData): boolean {
+    try {
+      const ttl = (this.#expiry(session) - Date.now()) / 1000;
+      return ttl > 0 && this.#sessions.isCurrent(session, this.#stored.sealedId(sid, this.#owner(session)), { ttl, most: ttl });
+    } catch {
+      return false;
+    }
   }
 
   override destroy(sid: string, callback?: Callback): Promise<void> {
@@ -423,9 +437,9 @@ export class HoldfastStore extends Store {
     if (!found) {
       return null;
     }
-    const session = await this.#stored.read(found.session);
-    this.#sessions.passOn(found.session, session);
     const id = listed ? this.#stored.idOf(name, found.session) : undefined;
+    const session = await this.#stored.read(found.session);
+    session === found.session || this.#sessions.passOn(found.session, session);
     if (session.cookie) {
       const expires = session.cookie.originalMaxAge === null ? session.cookie.expires : found.expires;
       session.cookie.expires = expires ? new Date(expires) : null;

@@ -1,5 +1,6 @@
 import { createCipheriv, createDecipheriv, createHash, createHmac, createSecretKey, type KeyObject } from "node:crypto";
 import { nodeHash } from "../builtins.js";
+import { Recent } from "../recent.js";
 
 const tagBytes = 16;
 
@@ -14,6 +15,8 @@ const nonce = Buffer.alloc(12);
 export class SealedIds {
   /** The secrets after the first step of HKDF, which is the same for all ids. */
   readonly #secrets: readonly KeyObject[];
+  /** The results of `close` by the hash of the id. Each page compares one with the stored id, to notice a new secret. */
+  readonly #closed = new Recent<string>();
 
   /** The first secret encrypts new ids, and the others can still decrypt old ones. */
   constructor(secrets: readonly string[]) {
@@ -27,8 +30,11 @@ export class SealedIds {
       return undefined;
     }
     const name = nodeHash?.("sha256", id) ?? createHash("sha256").update(id).digest("hex");
-    const cipher = createCipheriv("aes-256-gcm", keyOf(secret, name), nonce);
-    return Buffer.concat([cipher.update(id, "utf8"), cipher.final(), cipher.getAuthTag()]).toString("base64url");
+    if (!this.#closed.has(name)) {
+      const cipher = createCipheriv("aes-256-gcm", keyOf(secret, name), nonce);
+      this.#closed.set(name, Buffer.concat([cipher.update(id, "utf8"), cipher.final(), cipher.getAuthTag()]).toString("base64url"));
+    }
+    return this.#closed.get(name);
   }
 
   /** Returns the id whose hash is `name`, or undefined if no secret decrypts it. */

@@ -20,8 +20,6 @@ const roomForId = 536;
 export class StoredSessions {
   readonly #ids: SealedIds;
   readonly #serializer: Serializer | undefined;
-  /** The encrypted id of each request's session, so that a request encrypts it once. */
-  readonly #sealed = new WeakMap<object, { sid: string; id: string | undefined }>();
 
   /**
    * Spaces after the encrypted id say what was sent with a login: one for the owner, one for claims, and two for a profile.
@@ -35,42 +33,38 @@ export class StoredSessions {
     this.#serializer = serializer;
   }
 
+  /** Returns the stored form without the encrypted id. */
   of(sid: string, session: SessionData): Stored {
-    return this.ofOwner(sid, session, undefined);
+    const plain: Stored = { ...session, cookie: withoutExpiry(session.cookie) as Cookie, id: undefined };
+    return this.#serializer ? { serialized: this.#serializer.stringify((delete plain.id, plain as SessionData)) } : plain;
   }
 
   ofOwner(sid: string, session: SessionData, owner: string | undefined): Stored {
-    const { id: _listed, ...plain } = session as Stored;
-    plain.cookie = withoutExpiry(session.cookie) as Cookie;
-    const stored: Stored = this.#serializer ? { serialized: this.#serializer.stringify(plain as SessionData) } : plain;
-    const id = this.#sealedId(sid, session);
-    stored.id = id && owner !== undefined ? id + this.ownedMark : id;
-    return stored;
+    return Object.assign(this.of(sid, session), { id: this.sealedId(sid, owner) });
+  }
+
+  sealedId(sid: string, owner: string | undefined): string | undefined {
+    const id = this.#ids.close(sid);
+    return id && owner !== undefined ? id + this.ownedMark : id;
   }
 
   /** Returns the fields to store. They lack the encrypted id if it might not fit. */
   fields(sid: string, session: SessionData, owner: string | undefined): Fields {
     const fields = fieldsOf(this.ofOwner(sid, session, owner));
     let bytes = 1;
-    fields.forEach((json, field) => (bytes += field === "id" ? 0 : Buffer.byteLength(field) + Buffer.byteLength(json) + '"":,'.length));
+    fields.forEach((json, field) => (bytes += field === "id" ? 0 : Buffer.byteLength(`"${field}":,`) + Buffer.byteLength(json)));
     limits.some((limit) => bytes > limit - roomForId && bytes <= limit) && fields.delete("id");
     return fields;
   }
 
-  #sealedId(sid: string, session: SessionData): string | undefined {
-    if (this.#sealed.get(session)?.sid !== sid) {
-      this.#sealed.set(session, { sid, id: this.#ids.close(sid) });
-    }
-    return this.#sealed.get(session)!.id;
-  }
-
+  /** Returns the session. It may be the same object, without the encrypted id. */
   async read(stored: Stored): Promise<SessionData> {
-    const { id, ...session } = stored;
-    const { serialized } = session;
+    delete stored.id;
+    const { serialized } = stored;
     // If a serializer is used, `serialized` has the whole session as text, and there is no cookie. If there is a
     // cookie, `serialized` is a field that the application has set.
     if (serialized === undefined || stored.cookie) {
-      return session as SessionData;
+      return stored as SessionData;
     }
     if (!this.#serializer) {
       throw new Error("this session was saved with a serializer: pass the same one to the store");
@@ -93,18 +87,9 @@ function withoutExpiry(cookie: Cookie | undefined): object | undefined {
   if (!cookie) {
     return undefined;
   }
-  const data = (cookie as { toJSON?(): Cookie }).toJSON?.() ?? cookie;
-  const settings: Record<string, unknown> = {};
-  for (const [name, value] of Object.entries(data)) {
-    if (value !== undefined && name !== "expires" && name !== "originalExpires" && name !== "originalMaxAge") {
-      settings[name] = value;
-    }
-  }
-  const { expires, originalMaxAge } = data;
+  const { expires, originalExpires: _, originalMaxAge, ...settings }: Partial<Cookie> & { originalExpires?: unknown } =
+    (cookie as { toJSON?(): Cookie }).toJSON?.() ?? cookie;
   const maxAge = originalMaxAge === undefined && expires ? new Date(expires).getTime() - Date.now() : originalMaxAge;
-  settings["originalMaxAge"] = maxAge && Math.ceil(maxAge / 1000) * 1000;
-  if (maxAge === null && expires) {
-    settings["expires"] = expires; // a fixed end, which only Fastify has
-  }
-  return settings;
+  const fixedEnd = (maxAge === null && expires) || undefined; // only Fastify has one
+  return Object.assign(settings, { originalMaxAge: maxAge && Math.ceil(maxAge / 1000) * 1000, expires: fixedEnd });
 }

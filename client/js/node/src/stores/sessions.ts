@@ -83,13 +83,15 @@ export class Sessions<Session extends object> {
     if (!text) {
       return null;
     }
-    const { [expiryField]: exact, ...session } = JSON.parse(text.text) as Session & { [expiryField]?: number };
+    const session = JSON.parse(text.text) as Session & { [expiryField]?: number };
+    const exact = session[expiryField];
+    delete session[expiryField];
     const fields = fieldsOf(session);
     const ends = endOf(text.ttl);
     this.#known.set(session, { name, seen: fields, since: performance.now(), kept: { fields, etag: text.etag, ends, sessionId: text.sessionId } });
     // An extension does not write the session. The stored expiry is then too early, by more than the tolerance.
     const expires = exact && Math.abs(exact - ends) <= rounding * 1000 ? exact : ends;
-    return { session: session as unknown as Session, expires };
+    return { session, expires };
   }
 
   async delete(name: Name): Promise<void> {
@@ -144,6 +146,12 @@ export class Sessions<Session extends object> {
   changed(fields: Fields, from: object, except?: string): boolean | undefined {
     const known = this.#known.get(from);
     return known && !same(known.seen, fields, except);
+  }
+
+  /** Reports whether the stored session has this field `id`, and needs no extension. */
+  isCurrent(from: object, id: string | undefined, options: SaveOptions): boolean {
+    const kept = this.#known.get(from)?.kept;
+    return !!kept && kept.fields.get("id") === JSON.stringify(id) && !needsExtension(kept, options);
   }
 
   /**
@@ -204,11 +212,10 @@ export class Sessions<Session extends object> {
     if (!same(fields, kept.fields)) {
       return this.#write(name, fields, options, kept.etag);
     }
-    const ttl = itemTtl(options);
-    const gained = (endOf(ttl) - kept.ends) / 1000;
-    if (gained >= -rounding && gained <= minimumGain(options)) {
+    if (!needsExtension(kept, options)) {
       return kept;
     }
+    const ttl = itemTtl(options);
     const [live] = await Promise.all([this.#texts.touch(name, ttl), this.#saveLogin(name, options)]);
     return live ? { ...kept, ends: endOf(ttl) } : null;
   }
@@ -257,6 +264,11 @@ const itemTtl = ({ ttl, most = longestLife }: SaveOptions): number => Math.min(t
  */
 const minimumGain = (options: SaveOptions): number =>
   Math.max(itemTtl(options) - options.ttl, rounding, Math.min(60, options.ttl / 100));
+
+function needsExtension({ ends }: Kept, options: SaveOptions): boolean {
+  const gained = (endOf(itemTtl(options)) - ends) / 1000;
+  return gained < -rounding || gained > minimumGain(options);
+}
 
 export function fieldsOf(session: object): Map<string, string> {
   const fields = new Map<string, string>();
