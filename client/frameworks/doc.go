@@ -13,6 +13,8 @@
 //	GET  /streamed-login       tries to log in after the response has begun
 //	POST /data                 {patch, from_browser, gate}: reads the session, calls the URL gate, creates a guest's
 //	                           session if there is none, and applies the patch
+//	POST /renew                {gate, later_gate, everywhere}, only with a framework's own sessions: reads the session, calls
+//	                           gate, changes the session's key, ends the user's other logins if asked to, and calls later_gate
 //	POST /step-up              {fail}: steps up to aal2, and then fails if asked to
 //	POST /api/session/refresh  rotates the token
 //	POST /impersonate          {user}
@@ -20,6 +22,9 @@
 //	POST /logout-others
 //	GET  /devices
 //	POST /devices/logout       {id}
+//
+// The shops for express-session and Django's engine run a second time with the stores that Holdfast replaces, which USUAL_STORE
+// then names. Whatever a visitor can do there must work with Holdfast.
 //
 // The directory recipes has what the frameworks of docs/frameworks.md need besides the files on that page.
 package frameworks

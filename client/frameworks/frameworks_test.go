@@ -2,9 +2,12 @@ package frameworks
 
 import (
 	"fmt"
+	"maps"
+	"net"
 	"os"
 	"os/exec"
 	"path/filepath"
+	"slices"
 	"strings"
 	"sync"
 	"testing"
@@ -28,6 +31,10 @@ const (
 	stepUp          feature = "step-up and rotation"
 	lateResponses   feature = "late responses that leave the cookie alone"
 	outageStatus    feature = "status 503 during an outage"
+	frameworkStore  feature = "a framework's own sessions"
+	twoKeyChanges   feature = "two key changes at once"
+	holdfastCluster feature = "the Holdfast cluster"
+	finalLogout     feature = "a logout that no slow request undoes"
 )
 
 // framework is a shop in one framework.
@@ -36,12 +43,32 @@ type framework struct {
 	cookie  string                      // the name of the session cookie, if it isn't __Host-holdfast
 	command func(t *testing.T) []string // runs in the directory apps
 	lacks   map[feature]string          // what it can't do, and why
+
+	// usualStore starts the store that Holdfast replaces, and returns the variables that make the shop use it.
+	usualStore func(t *testing.T) []string
 }
 
 const (
 	notInJavaScript = "only the JavaScript packages have these routes"
 	noSecondCookie  = "only the JavaScript packages keep the staff member's own cookie beside that of an impersonation"
 	ownCookie       = "the framework owns the cookie and the session's data"
+)
+
+// withStore returns a shop that keeps its framework's own sessions in a store.
+func withStore(name string, command func(*testing.T) []string, lacks map[feature]string) framework {
+	all := map[feature]string{ownSessions: ownCookie, stepUp: ownCookie, cacheHeaders: ownCookie}
+	maps.Copy(all, lacks)
+	return framework{name: name, cookie: "sessionid", command: command, lacks: all}
+}
+
+var (
+	expressSession = withStore("express-session", tool("node", "express-session.js"), map[feature]string{
+		originCheck: "express-session leaves this to other middleware",
+	})
+	passport     = withStore("Passport", tool("node", "express-session.js", "passport"), expressSession.lacks)
+	djangoEngine = withStore("Django engine", gunicorn("shop_django_engine:app", "--threads=4"), map[feature]string{
+		outageStatus: "Django's own middleware responds with status 500",
+	})
 )
 
 var frameworks = []framework{
@@ -66,23 +93,45 @@ var frameworks = []framework{
 	},
 	{name: "Go", command: goShop, lacks: map[feature]string{impersonation: noSecondCookie, reactRoutes: notInJavaScript}},
 
-	{name: "express-session", cookie: "sessionid", command: tool("node", "express-session.js"), lacks: map[feature]string{
-		ownSessions: ownCookie, stepUp: ownCookie, cacheHeaders: ownCookie,
-		originCheck: "express-session leaves this to other middleware",
-	}},
-	{name: "Passport", cookie: "sessionid", command: tool("node", "express-session.js", "passport"), lacks: map[feature]string{
-		ownSessions: ownCookie, stepUp: ownCookie, cacheHeaders: ownCookie,
-		originCheck: "express-session leaves this to other middleware",
-	}},
-	{name: "Fastify", cookie: "sessionid", command: tool("node", "fastify.js"), lacks: map[feature]string{
-		ownSessions: ownCookie, stepUp: ownCookie, cacheHeaders: ownCookie,
+	expressSession,
+	passport,
+	withStore("Fastify", tool("node", "fastify.js"), map[feature]string{
 		originCheck:   "@fastify/session leaves this to other plugins",
 		lateResponses: "@fastify/session clears every cookie whose session it doesn't find, and a store never sees the response",
-	}},
-	{name: "Django engine", cookie: "sessionid", command: gunicorn("shop_django_engine:app", "--threads=4"), lacks: map[feature]string{
-		ownSessions: ownCookie, stepUp: ownCookie, cacheHeaders: ownCookie,
-		outageStatus: "Django's own middleware responds with status 500",
-	}},
+		twoKeyChanges: "@fastify/session requires every store to reject the second",
+	}),
+	djangoEngine,
+}
+
+// yardsticks are shops with the stores that Holdfast replaces. Whatever a visitor can do there must work with Holdfast. What they
+// lack is where Holdfast is stricter.
+var yardsticks = []framework{
+	expressSession.using("Redis", startRedis, redisLacks),
+	passport.using("Redis", startRedis, redisLacks),
+	djangoEngine.using("its database", func(*testing.T) []string { return []string{"USUAL_STORE=db"} }, map[feature]string{
+		lateResponses: "Django deletes or overwrites the login's cookie, or fails the request",
+		finalLogout:   "cycle_key creates the new key even if the old one is gone",
+	}),
+}
+
+var redisLacks = map[feature]string{
+	lateResponses: "express-session gives a late request a new session, whose cookie overwrites the login's",
+	finalLogout:   "connect-redis saves any session, even one that has ended",
+}
+
+// using returns the shop with its framework's usual store.
+func (f framework) using(store string, start func(*testing.T) []string, lacks map[feature]string) framework {
+	f.name, f.usualStore, f.lacks = f.name+" with "+store, start, maps.Clone(f.lacks)
+	maps.Copy(f.lacks, lacks)
+	f.lacks[holdfastCluster] = "it uses the framework's usual store"
+	return f
+}
+
+func startRedis(t *testing.T) []string {
+	address := nodes.FreeAddresses(t, 1)[0]
+	host, port, _ := net.SplitHostPort(address)
+	nodes.Run(t, t.TempDir(), nil, "redis-server", "--bind", host, "--port", port, "--save", "", "--protected-mode", "no")
+	return []string{"USUAL_STORE=redis://" + address}
 }
 
 // toolPath returns the path of a program that `scripts/ci-packages frameworks` installs.
@@ -144,13 +193,15 @@ type scenario struct {
 	name  string
 	run   func(*testing.T, *shop)
 	needs []feature
+	waits bool // runs beside the other scenarios, because it mostly waits
 }
 
 func needs(name string, run func(*testing.T, *shop), features ...feature) scenario {
-	return scenario{name, run, features}
+	return scenario{name: name, run: run, needs: features}
 }
 
 var scenarios = []scenario{
+	{name: "LostLoginResponse", run: lostLoginResponse, waits: true},
 	needs("LogInAndOut", logInAndOut),
 	needs("LoginReplacesTheSession", loginReplacesTheSession),
 	needs("DoubleClick", doubleClick, ownSessions),
@@ -159,11 +210,19 @@ var scenarios = []scenario{
 	needs("RequestInFlight", requestInFlight, lateResponses),
 	needs("LateRequestOfThePreviousUser", lateRequestOfThePreviousUser, lateResponses),
 	needs("EndedSessionBecomesAGuest", endedSessionBecomesAGuest),
-	needs("LogOutEverywhere", logOutEverywhere),
+	needs("TwoTabs", twoTabs),
+	needs("BackButton", backButton),
+	needs("LoginInTwoSteps", loginInTwoSteps),
+	needs("LargeSession", largeSession, frameworkStore),
+	needs("OverlappingKeyChanges", overlappingKeyChanges, frameworkStore, twoKeyChanges),
+	needs("KeyChangeDuringALogout", keyChangeDuringALogout, frameworkStore, finalLogout),
+	needs("KeyChangeDuringRevokeUser", keyChangeDuringRevokeUser, frameworkStore, holdfastCluster),
+	needs("PasswordChange", passwordChange, frameworkStore, holdfastCluster),
+	needs("LogOutEverywhere", logOutEverywhere, holdfastCluster),
 	needs("LogOutOthers", logOutOthers, ownSessions),
-	needs("Devices", devices),
-	needs("OperatorEndsLogins", operatorEndsLogins),
-	needs("DevicesOfAGuest", devicesOfAGuest),
+	needs("Devices", devices, holdfastCluster),
+	needs("OperatorEndsLogins", operatorEndsLogins, holdfastCluster),
+	needs("DevicesOfAGuest", devicesOfAGuest, holdfastCluster),
 
 	needs("WritableFields", writableFields, ownSessions),
 	needs("OlderNodes", olderNodes, ownSessions),
@@ -184,11 +243,11 @@ var scenarios = []scenario{
 	needs("AddressWithoutAProxy", addressWithoutAProxy, ownSessions, clientAddresses),
 	needs("AddressBehindAProxy", addressBehindAProxy, ownSessions),
 
-	needs("OtherProcessSeesTheWrite", otherProcessSeesTheWrite),
-	needs("CallsPerPage", callsPerPage),
-	needs("Outage", outage, outageStatus),
-	needs("LeavesASickNode", leavesASickNode),
-	needs("WrongKey", wrongKey),
+	needs("OtherProcessSeesTheWrite", otherProcessSeesTheWrite, holdfastCluster),
+	needs("CallsPerPage", callsPerPage, holdfastCluster),
+	needs("Outage", outage, holdfastCluster, outageStatus),
+	needs("LeavesASickNode", leavesASickNode, holdfastCluster),
+	needs("WrongKey", wrongKey, holdfastCluster),
 	needs("ShutdownWithAnOpenStream", shutdownWithAnOpenStream, ownSessions, reactRoutes),
 	needs("Remember", remember, ownSessions), // last, because it waits until its tokens are old enough to be rotated
 }
@@ -196,20 +255,37 @@ var scenarios = []scenario{
 func TestFrameworks(t *testing.T) {
 	t.Parallel()
 	cluster := nodes.Start(t, "--protected-keys", "role")
-	for _, f := range frameworks {
+	for _, f := range slices.Concat(frameworks, yardsticks) {
 		t.Run(f.name, func(t *testing.T) {
 			t.Parallel()
 			s := openShop(t, f, cluster)
+			var waiting sync.WaitGroup
+			defer waiting.Wait()
 			for _, each := range scenarios {
-				t.Run(each.name, func(t *testing.T) {
-					for _, needed := range each.needs {
-						if why, lacks := f.lacks[needed]; lacks {
-							t.Skipf("%s lacks %s: %s", f.name, needed, why)
-						}
-					}
-					each.run(t, s)
-				})
+				if each.waits {
+					waiting.Go(func() { s.play(t, each) })
+				} else {
+					s.play(t, each)
+				}
 			}
 		})
 	}
 }
+
+// play runs a scenario as a subtest, unless the shop lacks what it needs.
+func (s *shop) play(t *testing.T, each scenario) {
+	t.Run(each.name, func(t *testing.T) {
+		for _, needed := range each.needs {
+			if why, lacks := s.lacks[needed]; lacks {
+				t.Skipf("%s lacks %s: %s", s.name, needed, why)
+			}
+			if needed == frameworkStore && s.hasTokens() {
+				t.Skipf("%s lacks %s: it uses %s", s.name, needed, ownSessions)
+			}
+		}
+		each.run(t, s)
+	})
+}
+
+// hasTokens reports whether a shop uses Holdfast's own sessions.
+func (f framework) hasTokens() bool { return f.lacks[ownSessions] == "" }

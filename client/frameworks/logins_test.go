@@ -106,13 +106,20 @@ func lateRequest(t *testing.T, s *shop) {
 // response, which arrives last.
 func (b *browser) duringRequest(during func()) *response {
 	b.t.Helper()
+	return b.atGate("/data", body{"patch": body{"theme": "dark"}}, "gate", during)
+}
+
+// atGate is duringRequest for any POST. The request waits at the URL in the named field of its body.
+func (b *browser) atGate(path string, content body, field string, during func()) *response {
+	b.t.Helper()
 	arrived, proceed := make(chan struct{}), make(chan struct{})
 	gate := httptest.NewServer(http.HandlerFunc(func(http.ResponseWriter, *http.Request) {
 		close(arrived)
 		<-proceed
 	}))
 	defer gate.Close()
-	await := b.inBackground("/data", body{"patch": body{"theme": "dark"}, "gate": gate.URL})
+	content[field] = gate.URL
+	await := b.inBackground(path, content)
 	<-arrived
 	func() {
 		defer close(proceed)

@@ -15,6 +15,7 @@ import (
 	"net/url"
 	"os"
 	"path/filepath"
+	"slices"
 	"strings"
 	"sync"
 	"sync/atomic"
@@ -35,6 +36,7 @@ type shop struct {
 	cluster *nodes.Cluster
 	hf      *holdfast.Client // for looking at the cluster from outside
 	dir     string           // shared by all processes of the shop
+	env     []string         // names the usual store, if the shop uses it
 
 	// second returns another process, which trusts proxies on loopback, and reaches the nodes through a link.
 	second func() (*shop, *link)
@@ -52,7 +54,11 @@ func openShop(t *testing.T, f framework, cluster *nodes.Cluster) *shop {
 	hf := must.Get(holdfast.New(holdfast.Config{Addresses: cluster.Addresses(), Key: cluster.Key}))(t)
 	t.Cleanup(hf.Close)
 	f.cookie = cmp.Or(f.cookie, "__Host-holdfast")
-	s := (&shop{framework: f, cluster: cluster, hf: hf, dir: t.TempDir()}).another(t, usualSettings())
+	s := &shop{framework: f, cluster: cluster, hf: hf, dir: t.TempDir()}
+	if f.usualStore != nil {
+		s.env = f.usualStore(t)
+	}
+	s = s.another(t, usualSettings())
 	s.second = sync.OnceValues(func() (*shop, *link) {
 		settings, l := usualSettings(), newLink(t, cluster)
 		settings.Timeout, settings.TrustedProxies = 3, []string{"127.0.0.0/8"}
@@ -73,9 +79,9 @@ func (s *shop) another(t *testing.T, settings Settings, env ...string) *shop {
 	if settings.Cookie != nil {
 		next.cookie = settings.Cookie.Name
 	}
-	next.url, next.Program = serve(t, "apps", s.cluster, s.command(t), append([]string{
+	next.url, next.Program = serve(t, "apps", s.cluster, s.command(t), slices.Concat([]string{
 		"SHOP=" + string(must.Get(json.Marshal(settings))(t)), "SHOP_DIR=" + s.dir, "PYTHONPATH=../../python:../../django", "PYTHONDONTWRITEBYTECODE=1",
-	}, env...))
+	}, s.env, env))
 	return &next
 }
 

@@ -17,7 +17,7 @@ def start(urls: str, session_middleware: str, **more: Any) -> Any:
         ALLOWED_HOSTS=["*"],
         ROOT_URLCONF=urls,
         DATABASES={"default": {"ENGINE": "django.db.backends.sqlite3", "NAME": os.environ["SHOP_DIR"] + "/users.db"}},
-        INSTALLED_APPS=["django.contrib.auth", "django.contrib.contenttypes", "django_holdfast"],
+        INSTALLED_APPS=["django.contrib.auth", "django.contrib.contenttypes", "django.contrib.sessions", "django_holdfast"],
         MIDDLEWARE=[
             "corsheaders.middleware.CorsMiddleware",
             "django.middleware.gzip.GZipMiddleware",
@@ -28,7 +28,7 @@ def start(urls: str, session_middleware: str, **more: Any) -> Any:
         CORS_ALLOWED_ORIGINS=SETTINGS["trusted_origins"],
         CORS_ALLOW_CREDENTIALS=True,
         CSRF_TRUSTED_ORIGINS=SETTINGS["trusted_origins"],
-        SESSION_ENGINE="django_holdfast.sessions",
+        SESSION_ENGINE="django.contrib.sessions.backends.db" if os.environ.get("USUAL_STORE") else "django_holdfast.sessions",
         SESSION_COOKIE_SECURE=True,
         HOLDFAST={
             "NAMESPACE": urls,

@@ -2,14 +2,19 @@
 import { Holdfast } from "@holdfast/node";
 import { HoldfastStore } from "@holdfast/node/express-session";
 import { httpTransport } from "@holdfast/node/http";
+import { RedisStore } from "connect-redis";
 import session from "express-session";
 import { promisify } from "node:util";
 import passport from "passport";
+import { createClient } from "redis";
 import { expressApp, gate, listen, options, pageOf } from "./shop.js";
 
 const withPassport = process.argv[2] === "passport";
 const holdfast = new Holdfast({ ...options, transport: httpTransport() });
-const store = new HoldfastStore({ holdfast, user: ({ user_id, passport }) => (withPassport ? passport?.user : user_id), linkSessions: true });
+const url = process.env.USUAL_STORE;
+const store = url
+  ? new RedisStore({ client: await createClient({ url }).on("error", console.error).connect() })
+  : new HoldfastStore({ holdfast, user: ({ user_id, passport }) => (withPassport ? passport?.user : user_id), linkSessions: true });
 const app = expressApp();
 const cookie = { maxAge: 86_400_000 };
 app.use(session({ store, secret: "secret", name: "sessionid", cookie, resave: false, saveUninitialized: false }));
@@ -34,6 +39,16 @@ app.post("/data", async ({ session, body }, response) => {
   await gate(body);
   session.data = { ...session.data, ...body.patch };
   response.json(pageOf(session));
+});
+app.post("/renew", async (request, response) => {
+  const { session, user, body } = request;
+  const { cookie: _, ...kept } = session;
+  await gate(body);
+  if (body.everywhere) await store.revokeAll(session.user_id, request);
+  await (user ? promisify(request.login).call(request, user) : promisify(session.regenerate).call(session));
+  Object.assign(request.session, kept);
+  await gate({ gate: body.later_gate });
+  response.json(pageOf(request.session));
 });
 app.post("/logout", async (request, response) => {
   if (withPassport && !request.body.everywhere) await promisify(request.logout).call(request);

@@ -28,6 +28,16 @@ app.post("/data", async ({ session, body }) => {
   session.data = { ...session.data, ...body.patch };
   return pageOf(session);
 });
+app.post("/renew", async (request) => {
+  const { session, body } = request;
+  await gate(body);
+  await session.regenerate(["user_id", "data", "agent"]);
+  if (body.everywhere) {
+    for (const { id, is_current } of await store.devices(request)) is_current || (await store.signOutDevice(request, id));
+  }
+  await gate({ gate: body.later_gate });
+  return pageOf(request.session);
+});
 app.post("/logout", async ({ session, body }, reply) => {
   if (body.everywhere && !session.user_id) return reply.status(401).send({});
   await (body.everywhere ? store.revokeAll(session.user_id) : session.destroy());

@@ -24,6 +24,6 @@ def device_of(session: Any) -> Dict[str, Any]:
     return {"id": session.id, "is_current": session.is_current, **(session.device or {})}
 
 
-def gate(body: Mapping[str, Any]) -> None:
-    if "gate" in body:
-        urlopen(body["gate"]).close()
+def gate(body: Mapping[str, Any], field: str = "gate") -> None:
+    if field in body:
+        urlopen(body[field]).close()

@@ -56,6 +56,16 @@ def change(request: HttpRequest, body: Any) -> None:
     request.session.save()
 
 
+@route("renew")
+def renew(request: HttpRequest, body: Any) -> None:
+    user = auth.get_user(request)
+    gate(body)
+    request.session.cycle_key()
+    if body.get("everywhere"):
+        end_sessions(user, keep=request.session)
+    gate(body, "later_gate")
+
+
 @route("logout")
 def logout(request: HttpRequest, body: Any) -> Any:
     if body.get("everywhere"):
