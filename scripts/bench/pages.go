@@ -27,7 +27,7 @@ type application struct {
 
 var applications = []application{
 	{"page-express", "node express.js", []string{"redis", "postgres", "holdfast", "holdfast-http"}, []string{"read", "write"}},
-	{"page-next", "node node_modules/next/dist/bin/next start next --hostname=$HOST --port=$PORT", []string{"redis", "holdfast"}, []string{"read"}},
+	{"page-next", "node node_modules/next/dist/bin/next start next --hostname=$HOST --port=$PORT", []string{"redis", "holdfast", "holdfast-http"}, []string{"read"}},
 	{"page-django", "gunicorn page_django:app --threads=4 --keep-alive=600 --bind=$HOST:$PORT", []string{"redis", "postgres", "holdfast"}, []string{"read", "write"}},
 	{"page-fastapi", "uvicorn page_fastapi:$STORE --no-access-log --host=$HOST --port=$PORT", []string{"redis", "holdfast"}, []string{"read"}},
 	{"page-go", "./scs", []string{"redis", "holdfast"}, []string{"read", "write"}},

@@ -42,10 +42,10 @@ const batchable = /^(?:(?:GET|PATCH) \/api\/sessions\/current\/$|\w+ \/api\/item
 
 /**
  * Reports whether one request of an application may send the calls of another. Cloudflare Workers forbid that, and Next.js
- * tracks the calls of each page through its own `fetch`.
+ * tracks the calls of each page that go through its own `fetch`.
  */
-export const canShareRequests = (): boolean =>
-  !!afterThisTurn && Reflect.get(globalThis, "navigator")?.userAgent !== "Cloudflare-Workers" && !globalThis.process.env["NEXT_RUNTIME"];
+export const canShareRequests = (usesFetch: boolean = true): boolean =>
+  !!afterThisTurn && Reflect.get(globalThis, "navigator")?.userAgent !== "Cloudflare-Workers" && !(usesFetch && globalThis.process.env["NEXT_RUNTIME"]);
 
 /**
  * Sends the calls of one turn of the event loop in one request. A call only joins a batch that hasn't been sent, so a

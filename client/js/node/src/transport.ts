@@ -68,7 +68,7 @@ export class Transport {
     this.#fetch = options.fetch ?? ((...call) => globalThis.fetch(...call));
     if (!options.fetch) {
       this.#exchange = options.transport;
-      this.#batches = this.key && canShareRequests() ? new Batches((...attempt) => this.#attempt(...attempt), this.key) : undefined;
+      this.#batches = this.key && canShareRequests(!options.transport) ? new Batches((...attempt) => this.#attempt(...attempt), this.key) : undefined;
     }
   }
 

@@ -4,7 +4,7 @@ import { once } from "node:events";
 import { createServer, type ServerResponse } from "node:http";
 import type { AddressInfo } from "node:net";
 import { buffer } from "node:stream/consumers";
-import { afterAll, beforeAll, describe, expect, onTestFinished, test } from "vitest";
+import { afterAll, beforeAll, describe, expect, onTestFinished, test, vi } from "vitest";
 import { type Cluster, startCluster } from "../../testing/cluster.js";
 
 let cluster: Cluster;
@@ -53,6 +53,14 @@ describe.each([
     await setAll(items, keys);
     await expectAll(items, keys);
     expect(batches.map(({ length }) => length).sort()).toEqual([35, 35, 64, 64]);
+  });
+
+  test("in Next.js, only calls that avoid its fetch share batches", async () => {
+    vi.stubEnv("NEXT_RUNTIME", "nodejs");
+    onTestFinished(() => void vi.unstubAllEnvs());
+    const { items, batches } = await open();
+    await setAll(items);
+    expect(batches.length).toBe(transport === httpTransport ? 1 : 0);
   });
 
   test("reads, saves, and logouts never share a batch", async () => {

@@ -1,9 +1,11 @@
 import { createHoldfast } from "@holdfast/next";
+import { httpTransport } from "@holdfast/node/http";
 import { cookies } from "next/headers";
 import { createClient } from "redis";
 
 const filler = "x".repeat(400);
-const sessions = createHoldfast();
+const [store, transport] = (process.env.STORE ?? "").split("-");
+const sessions = createHoldfast({ transport: transport && httpTransport() });
 let connected;
 const redis = () => (connected ??= createClient({ url: process.env.REDIS_URL }).connect());
 
@@ -27,6 +29,6 @@ const stores = {
 };
 
 export async function GET(request, { params }) {
-  const user = await stores[process.env.STORE][(await params).page](request.nextUrl.searchParams.get("user"));
+  const user = await stores[store][(await params).page](request.nextUrl.searchParams.get("user"));
   return new Response(user, { status: user ? 200 : 401 });
 }
