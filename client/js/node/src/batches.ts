@@ -65,7 +65,7 @@ export class Batches {
 
   /** Makes an attempt, in a batch if possible. */
   attempt(node: string, request: Request, patience: Patience, kind: Kind): ReturnType<Attempt> {
-    const resting = performance.now() - (this.#rejectedAt.get(node) ?? -Infinity) < restTime;
+    const resting = this.#rejectedAt.has(node) && performance.now() - this.#rejectedAt.get(node)! < restTime;
     const json = resting ? undefined : this.#encode(request);
     if (json === undefined) {
       return this.#attempt(node, request, patience);
@@ -82,18 +82,12 @@ export class Batches {
     if (signal || headers["Authorization"] !== this.#authorization || !batchable.test(`${method} ${path}`)) {
       return undefined;
     }
-    const own: Record<string, string> = {};
-    for (const name in headers) {
-      if (/[^ -~]/.test(headers[name]!)) {
-        return undefined; // these characters stand for bytes, which JSON would encode again
-      }
-      if (name !== "Authorization") {
-        own[name] = headers[name]!;
-      }
+    const own = JSON.stringify({ ...headers, Authorization: undefined });
+    if (/[^ -~]|\\[^"]/.test(own)) {
+      return undefined; // these characters stand for bytes, which JSON would encode again
     }
-    return JSON.stringify(
-      typeof body === "object" ? { method, path, headers: own, body_base64: Buffer.from(body).toString("base64") } : { method, path, headers: own, body },
-    );
+    const content = typeof body === "object" ? `,"body_base64":"${Buffer.from(body).toString("base64")}"` : body && `,"body":${JSON.stringify(body)}`;
+    return `{"method":"${method}","path":${JSON.stringify(path)},"headers":${own}${content ?? ""}}`;
   }
 
   #begin(group: string, node: string, patience: Patience): Batch {

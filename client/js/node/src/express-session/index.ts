@@ -1,49 +1,21 @@
 /** A session store for express-session. docs/express.md has an example. */
 import { type SessionData, Store } from "express-session";
 import { HoldfastError, UnavailableError, VersionConflictError } from "../errors.js";
-import { idText } from "../id-text.js";
 import { Recent } from "../recent.js";
 import type { StoreOptions } from "../stores/options.js";
-import { type Fields, fieldsOf, type SaveOptions, Sessions, type Whose } from "../stores/sessions.js";
+import { type Fields, fieldsOf, Sessions } from "../stores/sessions.js";
 import { type Name, nameOf, Texts } from "../stores/texts.js";
-import type { Profile } from "../surface.js";
 import { addGeneration, generationOf, isFastify } from "./fastify.js";
+import { RecentLogins } from "./logins.js";
 import { type RedisClient, redisSessions } from "./redis.js";
 import { Renewals } from "./renewals.js";
-import { type Request, requestOf, Responses } from "./response.js";
+import { type Request, Responses } from "./response.js";
 import { SealedIds } from "./sealed-ids.js";
+import { type HoldfastStoreOptions, type LifetimeOptions, Settings } from "./settings.js";
 import { type Serializer, type Stored, StoredSessions } from "./stored.js";
 
+export type { HoldfastStoreOptions, LifetimeOptions };
 export type { Serializer, StoreOptions };
-
-export interface HoldfastStoreOptions extends StoreOptions {
-  /** Returns the id of a session's user, for `revokeAll`, or null or undefined if nobody has logged in. */
-  user?: ((session: SessionData) => string | number | null | undefined) | undefined;
-  /**
-   * Returns the id of a session's login at an OpenID provider, for `deleteByLogoutToken`: the claim `sid` of the ID
-   * token.
-   */
-  login?: ((session: SessionData) => string | null | undefined) | undefined;
-  /** With `linkSessions`, returns the claims of the ID token, so that the nodes can handle back-channel logouts. */
-  claims?: ((session: SessionData) => { iss: string; sub?: string; sid?: string } | null | undefined) | undefined;
-  /**
-   * With `linkSessions`, returns the user's email address and name, by which operators find the person. Never return an
-   * address that the application hasn't verified: a user could pose as someone else to support staff.
-   */
-  profile?: ((session: SessionData) => Profile | null | undefined) | undefined;
-  /** Lifetime in seconds of a session whose cookie has no maxAge. Default: 1 day. */
-  ttl?: number | undefined;
-  /** Default: JSON. With another serializer, concurrent changes of one session are not merged: the last write wins. */
-  serializer?: Serializer | undefined;
-  /** If true, a request that changes nothing does not extend the session. Default: false. */
-  disableTouch?: boolean | undefined;
-}
-
-/** Options with a function that returns the lifetime of each session. */
-export interface LifetimeOptions extends Omit<HoldfastStoreOptions, "ttl"> {
-  /** Returns the lifetime in seconds. It takes precedence over the expiry of the cookie. */
-  ttl: (session: SessionData) => number;
-}
 
 /** A session as returned by `all`. The id is missing if it cannot be decrypted. */
 export type ListedSession = SessionData & { id?: string };
@@ -59,10 +31,6 @@ export interface Device {
 
 const framework = "express-session";
 
-/** Milliseconds after a read in which a save of the same user under that id continues the login, and so can't create one. */
-const longestRequest = 300_000;
-const rememberedLogins = 50_000;
-
 type Callback<Result = void> = (error?: any, result?: Result) => void;
 
 /**
@@ -76,8 +44,8 @@ export class HoldfastStore extends Store {
   readonly #stored: StoredSessions;
   readonly #responses = new Responses((session) => this.#unsaved(session));
   readonly #renewals: Renewals;
-  /** The last login that `get` has found under each name. Neither a logout nor a guest replaces an entry. */
-  #logins = new Recent<{ owner: string; read: number }>(rememberedLogins);
+  readonly #settings: Settings;
+  #logins = new RecentLogins((session) => this.#settings.owner(session));
   /** The sessions that `generate` has made. They are new even if `genid` repeats an id. */
   readonly #generated = new WeakSet<object>();
   /** Whether the last read of an id without a session has found that `regenerate` has just replaced it. */
@@ -88,9 +56,6 @@ export class HoldfastStore extends Store {
   constructor(options: HoldfastStoreOptions | LifetimeOptions);
   constructor(options: HoldfastStoreOptions | LifetimeOptions = {}) {
     super();
-    if (options.linkSessions && !options.user) {
-      throw new TypeError("linkSessions needs the option `user`: new HoldfastStore({ user: (session) => … })");
-    }
     this.#options = options;
     this.#texts = new Texts(framework, options);
     const { namespace = framework, login } = options;
@@ -98,6 +63,7 @@ export class HoldfastStore extends Store {
     this.#sessions = new Sessions(this.#texts, login && new Texts(framework, logins));
     this.#renewals = new Renewals(this.#sessions, this.#responses, this.#texts.beside("holdfast.sign-ins"));
     this.#stored = new StoredSessions(new SealedIds(this.#texts.secrets), options.serializer);
+    this.#settings = new Settings(options, this.#stored);
     this.#stored.ownedMark += options.linkSessions ? (options.claims ? " " : "") + (options.profile ? "  " : "") : "";
   }
 
@@ -105,18 +71,9 @@ export class HoldfastStore extends Store {
     return tell(callback, async () => {
       const name = await nameOf(sid);
       const session = await this.#read(name);
-      session ? this.#noteLogin(name, session) : this.#late.set(sid, await this.#renewals.isMarked(name));
+      session ? this.#logins.note(name, session) : this.#late.set(sid, await this.#renewals.isMarked(name));
       return session;
     });
-  }
-
-  #noteLogin(name: Name, session: SessionData): void {
-    try {
-      const owner = this.#owner(session);
-      owner !== undefined && this.#logins.set(name, { owner, read: performance.now() });
-    } catch {
-      // The next save reports the error of the option `user`. A page that only reads must work.
-    }
   }
 
   /**
@@ -155,8 +112,9 @@ export class HoldfastStore extends Store {
       try {
         await this.#renewals.begin(request);
         const empty = this.#stored.fields(next.sessionID, next.session, undefined);
-        const whose = async (stored: Stored): Promise<Whose> => this.#whose(await this.#stored.read(stored), next.session);
-        (await this.#renewals.move(request, next.session, empty, whose)) || (await this.destroy(old.sessionID));
+        if (!(await this.#renewals.move(request, next.session, empty, (stored) => this.#settings.whoseStored(stored, next.session)))) {
+          await this.destroy(old.sessionID);
+        }
       } catch (error) {
         this.#responses.keepCookie(next.session);
         throw error;
@@ -179,11 +137,9 @@ export class HoldfastStore extends Store {
         addGeneration(session);
       }
       const isCopy = !this.#sessions.knows(session) && !this.#generated.has(session) && !isFastify(session);
-      const owner = isCopy ? this.#owner(session) : undefined;
-      const login = owner === undefined ? undefined : this.#logins.get(await nameOf(sid));
-      if (login && login.owner === owner && performance.now() - login.read < longestRequest) {
-        // Some middleware saves a new object at the end of each request.
-        return void (await this.#replace(sid, session, (stored) => this.#owner(stored) === owner));
+      if (isCopy && this.#logins.continues(await nameOf(sid), session)) {
+        const owner = this.#settings.owner(session);
+        return void (await this.#replace(sid, session, (stored) => this.#settings.owner(stored) === owner));
       }
       return this.#save("save", sid, session);
     });
@@ -212,7 +168,7 @@ export class HoldfastStore extends Store {
         return false;
       }
       const next = onlyCookie ? { ...stored, cookie: session.cookie } : session;
-      const options = this.#saveOptions(next, session);
+      const options = this.#settings.saveOptions(next, session);
       if (options.ttl <= 0) {
         return this.destroy(sid).then(() => true);
       }
@@ -236,7 +192,7 @@ export class HoldfastStore extends Store {
       if (this.#options.disableTouch) {
         return;
       }
-      const fields = this.#stored.fields(sid, session, this.#owner(session));
+      const fields = this.#stored.fields(sid, session, this.#settings.owner(session));
       if (this.#sessions.changed(fields, session) === false) {
         return this.#save("update", sid, session, fields);
       }
@@ -251,8 +207,8 @@ export class HoldfastStore extends Store {
   /** Reports whether a session without unsaved changes needs neither an extension nor a new encrypted id. */
   #isCurrent(sid: string, session: SessionData): boolean {
     try {
-      const ttl = (this.#expiry(session) - Date.now()) / 1000;
-      return ttl > 0 && this.#sessions.isCurrent(session, this.#stored.sealedId(sid, this.#owner(session)), { ttl, most: ttl });
+      const ttl = (this.#settings.expiry(session) - Date.now()) / 1000;
+      return ttl > 0 && this.#sessions.isCurrent(session, this.#stored.sealedId(sid, this.#settings.owner(session)), { ttl, most: ttl });
     } catch {
       return false;
     }
@@ -298,7 +254,7 @@ export class HoldfastStore extends Store {
       for await (const names of this.#texts.names()) {
         await Promise.all(names.map((name) => this.#sessions.delete(name)));
       }
-      this.#logins = new Recent(rememberedLogins);
+      this.#logins = new RecentLogins((session) => this.#settings.owner(session));
     });
   }
 
@@ -311,24 +267,13 @@ export class HoldfastStore extends Store {
   revokeAll(user: string | number): Promise<number>;
   revokeAll(user: string | number, request?: Request): Promise<number> {
     return tell(undefined, async () => {
-      const owner = this.#ownerToRevoke(user);
+      const owner = this.#settings.ownerToRevoke(user);
       const caller = typeof request === "object" ? request : undefined; // `ids.map(revokeAll)` passes an index
       this.#renewals.spare(owner, caller);
       const count = await this.#texts.deleteOwned(owner);
-      caller?.session && this.#owner(caller.session) === owner && this.#renewals.restart(caller);
+      caller?.session && this.#settings.owner(caller.session) === owner && this.#renewals.restart(caller);
       return count;
     });
-  }
-
-  #ownerToRevoke(user: unknown): string {
-    if (!this.#options.user) {
-      throw new TypeError("revokeAll needs the option `user`: new HoldfastStore({ user: (session) => … })");
-    }
-    const owner = userId(user);
-    if (owner === undefined) {
-      throw new TypeError("revokeAll needs the id of a user, such as `session.user.id`");
-    }
-    return owner;
   }
 
   /** Returns the sessions of the request's user. Throws an error with status 401 if nobody is logged in. */
@@ -358,10 +303,8 @@ export class HoldfastStore extends Store {
   }
 
   async #namesOfUser({ session }: Request): Promise<Name[]> {
-    if (!this.#options.user) {
-      throw new TypeError("devices need the option `user`: new HoldfastStore({ user: (session) => … })");
-    }
-    const owner = session && this.#owner(session);
+    this.#settings.requireUser("devices need");
+    const owner = session && this.#settings.owner(session);
     if (owner === undefined) {
       throw Object.assign(new Error("nobody is logged in"), { status: 401, statusCode: 401, expose: true });
     }
@@ -378,7 +321,7 @@ export class HoldfastStore extends Store {
    */
   async deleteByLogoutToken({ sid, sub }: { sid?: unknown; sub?: unknown }): Promise<void> {
     if (typeof sid !== "string" || !sid) {
-      await tell(undefined, async () => this.#texts.deleteOwned(this.#ownerToRevoke(sub)));
+      await tell(undefined, async () => this.#texts.deleteOwned(this.#settings.ownerToRevoke(sub)));
       return;
     }
     if (!this.#options.login) {
@@ -416,7 +359,7 @@ export class HoldfastStore extends Store {
     const session = (await (this.#options.serializer ?? JSON).parse(text)) as SessionData;
     // connect-redis extends a session without rewriting it, so the stored expiry may be long past.
     const ttl = remaining ?? (typeof this.#options.ttl === "function" ? 0 : (session.cookie?.originalMaxAge ?? 0) / 1000);
-    const options = { ...this.#saveOptions(session), ...(ttl && { ttl, most: ttl, expires: Date.now() + ttl * 1000 }) };
+    const options = { ...this.#settings.saveOptions(session), ...(ttl && { ttl, most: ttl, expires: Date.now() + ttl * 1000 }) };
     const fields = this.#stored.fields(sid, session, options.owner);
     await this.#sessions.save(sid, fields, { ...options, link: undefined }, {});
     options.link && (await this.#sessions.save(sid, fields, options, {})); // linking an existing item evicts no session
@@ -448,7 +391,7 @@ export class HoldfastStore extends Store {
   }
 
   async #save(how: "save" | "update", sid: string, session: SessionData, fields?: Fields): Promise<void> {
-    const options = this.#saveOptions(session);
+    const options = this.#settings.saveOptions(session);
     if (options.ttl <= 0) {
       return this.destroy(sid);
     }
@@ -456,54 +399,6 @@ export class HoldfastStore extends Store {
     if (!(await this.#renewals.save(session, options.owner, () => this.#sessions[how](sid, now, options, session)))) {
       this.#responses.drop(session); // it has ended, perhaps by a login
     }
-  }
-
-  #saveOptions(session: SessionData, ofRequest: SessionData = session): SaveOptions {
-    if (Object.hasOwn(session, "id") && isFastify(session)) {
-      throw new TypeError("HoldfastStore reserves the session's field `id`: use another name, such as `userId`");
-    }
-    const expires = this.#expiry(session);
-    const ttl = (expires - Date.now()) / 1000;
-    const whose = async (merged: Stored): Promise<Whose> => this.#whose(await this.#stored.read(merged), ofRequest);
-    return { ttl, most: ttl, expires, whose, ...this.#whose(session, ofRequest) };
-  }
-
-  #whose(session: SessionData, ofRequest: SessionData): Whose {
-    const owner = this.#owner(session);
-    const login = this.#options.login?.(session) ?? undefined;
-    if (owner === undefined || !this.#options.linkSessions) {
-      return { owner, login, link: undefined };
-    }
-    const { iss, sub, sid } = this.#options.claims?.(session) ?? {};
-    const { ip, socket, headers } = requestOf(ofRequest);
-    const device = { ip: ip ?? socket?.remoteAddress, userAgent: headers?.["user-agent"] };
-    return { owner, login, link: { user: owner, iss, sub, sid, profile: this.#options.profile?.(session), ...device } };
-  }
-
-  /** Returns the id of the session's user, or undefined if nobody has logged in. */
-  #owner(session: SessionData): string | undefined {
-    const user = this.#options.user?.(session);
-    if (nobody.includes(user)) {
-      return undefined;
-    }
-    const owner = userId(user);
-    if (owner === undefined) {
-      throw new TypeError("`user` must return an id, such as `session.user.id`");
-    }
-    return owner;
-  }
-
-  /** Returns when a session expires, in milliseconds since 1970. */
-  #expiry(session: SessionData): number {
-    const { ttl = 86_400 } = this.#options;
-    const expires = session.cookie?.expires; // sessions that tools or tests store may have no cookie
-    const now = Date.now();
-    if (typeof ttl === "function") {
-      return valid(now + ttl(session) * 1000, "the option `ttl` of HoldfastStore must return a number of seconds");
-    }
-    return expires
-      ? valid(new Date(expires).getTime(), "the cookie's option `expires` or `maxAge` is invalid")
-      : valid(now + ttl * 1000, "the option `ttl` of HoldfastStore must be a number of seconds");
   }
 
   /**
@@ -515,20 +410,6 @@ export class HoldfastStore extends Store {
     const stored = fieldsOf(this.#stored.of(session.id, session));
     return this.#sessions.changed(stored, session, "id") ?? Object.keys(session).some((field) => field !== "cookie");
   }
-}
-
-/** The results of the option `user` for a session without a login. `false` comes from `session.loggedIn && …`. */
-const nobody: readonly unknown[] = [undefined, null, false, ""];
-
-/** Passport stores whatever `serializeUser` returns: an id, or an object with one. A Mongoose document keeps only `_id` in JSON. */
-const userId = (user: unknown): string | undefined => idText(user) ?? idText(Object(user).id) ?? idText(Object(user)._id);
-
-/** Returns a time, or throws an error with the given message if it is not a number. */
-function valid(time: number, message: string): number {
-  if (isNaN(time)) {
-    throw new TypeError(message);
-  }
-  return time;
 }
 
 /**

@@ -6,26 +6,19 @@ type End = (...content: unknown[]) => Response;
 
 /** Returns the request of a session, or the session if it has none. express-session keeps it in `req`, and Fastify under a symbol. */
 export function requestOf(session: object): Request {
-  const key = Object.getOwnPropertySymbols(session).find(({ description }) => description === "request");
-  return Object(Reflect.get(session, key ?? "req") ?? session);
+  const key = "req" in session ? "req" : Object.getOwnPropertySymbols(session).find(({ description }) => description === "request");
+  return Object(key ? Reflect.get(session, key) : session);
 }
 
 /** Headers of the original page, to be removed before the application sends its error page. */
-const pageHeaders = [
-  "Accept-Ranges",
-  "Cache-Control",
-  "Content-Disposition",
-  "Content-Encoding",
-  "Content-Language",
-  "Content-Length",
-  "Content-Range",
-  "Content-Type",
-  "ETag",
-  "Expires",
-  "Last-Modified",
-  "Location",
-  "Transfer-Encoding",
-];
+const pageHeaders = /^(accept-ranges|cache-control|content-(disposition|encoding|language|length|range|type)|etag|expires|last-modified|location|transfer-encoding)$/;
+
+/** A response that waits for its session. */
+interface Held {
+  state: "open" | "saving" | "failed" | "ended";
+  atEnd?: () => Promise<unknown>;
+  undo?: () => Promise<unknown>;
+}
 
 /**
  * Saves sessions before their responses are sent. express-session saves them after the headers are written. That is too
@@ -34,11 +27,8 @@ const pageHeaders = [
  */
 export class Responses {
   readonly #unsaved: (session: Request["session"]) => boolean;
-  readonly #held = new WeakSet<Response>();
-  readonly #unreplaced = new WeakSet<object>();
-  readonly #dropped = new WeakSet<object>();
-  readonly #noCookie = new WeakMap<Request, () => Promise<unknown>>();
-  readonly #atEnd = new WeakMap<Request, () => Promise<unknown>>();
+  readonly #held = new WeakMap<Request, Held>();
+  readonly #noCookie = new WeakMap<object, "always" | "while empty">();
   #ending = false;
 
   /** `unsaved` reports whether a session has changes that are not stored yet. */
@@ -56,23 +46,23 @@ export class Responses {
    * data, the response sets no cookie, so that the browser keeps the old session.
    */
   keepCookie(session: object): void {
-    this.#unreplaced.add(session);
+    this.#noCookie.set(session, "while empty");
   }
 
   /** Keeps the response from saving a session and from setting its cookie, which could overwrite that of a login. */
   drop(session: object): void {
-    this.#dropped.add(session);
+    this.#noCookie.set(session, "always");
   }
 
   /** Calls `undo` if the response ends without a session, and so sets no cookie. Its errors are ignored. */
   ifNoCookie(request: Request, undo: () => Promise<unknown>): void {
-    this.#noCookie.set(request, () => undo().catch(() => {}));
+    Object.assign(this.#held.get(request) ?? {}, { undo: () => undo().catch(() => {}) });
   }
 
   /** Starts `run` when the application ends the response, and ignores its errors. Returns false if the response isn't held. */
   atEnd(request: Request, run: () => Promise<unknown>): boolean {
-    this.#atEnd.set(request, run);
-    return this.#held.has(request.res!);
+    Object.assign(this.#held.get(request) ?? {}, { atEnd: () => run().catch(() => {}) });
+    return this.#held.get(request)?.state === "open";
   }
 
   /**
@@ -81,108 +71,93 @@ export class Responses {
    */
   hold(request: Request): void {
     const { res: response, next } = request;
-    if (!response || !next || this.#held.has(response)) {
+    if (!response || !next || this.#held.has(request)) {
       return;
     }
-    this.#held.add(response);
+    const held: Held = { state: "open" };
+    this.#held.set(request, held);
     const end = response.end as End;
-    let state: "open" | "saving" | "failed" | "ended" = "open";
 
-    const finish = (content: unknown[], withSession: boolean): Response => {
-      state = "ended";
-      return withSession ? this.#end(response, end, content) : endWithoutSession(request, response, end, content);
+    const finish = (content: unknown[], withSession: boolean): void => {
+      held.state = "ended";
+      this.#ending = true;
+      try {
+        withSession ? end.apply(response, content) : endWithoutSession(request, response, end, content);
+      } finally {
+        this.#ending = false;
+      }
     };
-    const fail = (error: unknown, content: unknown[]): Response => {
+    const fail = (error: unknown, content: unknown[]): void => {
       if (response.headersSent) {
         response.once("finish", () => next(error)); // too late for an error page, but the error can still be logged
         return finish(content, false);
       }
-      state = "failed";
-      pageHeaders.forEach((name) => response.removeHeader(name));
+      held.state = "failed";
+      response.getHeaderNames().forEach((name) => pageHeaders.test(name) && response.removeHeader(name));
       response.status((error as { status?: number }).status ?? 500);
       next(error);
-      return response;
     };
-
-    response.end = ((...given: unknown[]): Response => {
-      if (state === "saving" || state === "ended") {
-        return response;
-      }
-      const content = given.filter((argument) => typeof argument !== "function");
-      const callback = given.find((argument) => typeof argument === "function");
-      callback && response.once("finish", callback as () => void);
+    const saveAndFinish = (content: unknown[]): void => {
       const { session } = request;
-      const undo = this.#noCookie.get(request);
-      state === "open" && this.#atEnd.get(request)?.().catch(() => {});
-      if (state === "failed" || this.#dropped.has(session)) {
-        void undo?.(); // an error page doesn't wait for the cluster again
+      if (held.state === "failed" || this.#noCookie.get(session) === "always") {
+        void held.undo?.(); // an error page doesn't wait for the cluster again
         return finish(content, false);
       }
-      if (undo && !session) {
-        state = "saving";
-        const release = freeze(response);
-        void undo().then(() => process.nextTick(() => (release(), finish(content, true))));
-        return response;
-      }
+      void held.atEnd?.();
       let unsaved: boolean;
       try {
         unsaved = !!session && this.#unsaved(session);
       } catch (error) {
         return fail(error, content); // the session contains a value that JSON cannot encode
       }
-      if (!unsaved) {
-        return finish(content, !(session && this.#unreplaced.has(session)));
+      if (!unsaved && (session || !held.undo)) {
+        return finish(content, !this.#noCookie.has(session));
       }
-      state = "saving";
-      save(session, response, (error) => (error ? fail(error, content) : finish(content, !this.#dropped.has(session))));
+      held.state = "saving";
+      const release = freeze(response);
+      const done = (error?: unknown): void => {
+        release();
+        error ? fail(error, content) : finish(content, this.#noCookie.get(session) !== "always");
+      };
+      session ? session.touch().save(done) : void held.undo!().then(() => process.nextTick(done));
+    };
+
+    response.end = ((...content: unknown[]): Response => {
+      if (held.state === "open" || held.state === "failed") {
+        const callback = content.findIndex((argument) => typeof argument === "function");
+        callback >= 0 && response.once("finish", content.splice(callback, 1)[0] as () => void);
+        saveAndFinish(content);
+      }
       return response;
     }) as Response["end"];
   }
-
-  #end(response: Response, end: End, content: unknown[]): Response {
-    this.#ending = true;
-    try {
-      end.apply(response, content);
-    } finally {
-      this.#ending = false;
-    }
-    return response;
-  }
 }
-
-/** Saves a session. Until the save is complete, the response cannot be changed. */
-function save(session: Request["session"], response: Response, callback: (error: unknown) => void): void {
-  const release = freeze(response);
-  session.touch();
-  session.save((error: unknown) => {
-    release();
-    callback(error);
-  });
-}
-
-/** The methods that change a response. */
-const changes = ["appendHeader", "flushHeaders", "removeHeader", "setHeader", "write", "writeHead"] as const;
 
 /**
- * Makes a response ignore all changes: if the application answers a second time by mistake, the two answers must not be
- * mixed. Returns a function that allows changes again.
+ * Makes a response ignore all changes: if the application responds a second time by mistake, the two responses must not be
+ * mixed. Returns a function that allows changes again. It deletes no property, because that would slow the response down.
  */
 function freeze(response: Response): () => void {
-  const { statusCode } = response;
-  const own = changes.map((name) => [name, Object.getOwnPropertyDescriptor(response, name)] as const);
-  changes.forEach((name) => Object.defineProperty(response, name, { value: () => response, configurable: true, writable: true }));
-  Object.defineProperty(response, "headersSent", { get: () => true, configurable: true });
-  return () => {
-    for (const [name, before] of [...own, ["headersSent", undefined] as const]) {
-      Reflect.deleteProperty(response, name);
-      before && Object.defineProperty(response, name, before);
-    }
-    response.statusCode = statusCode;
-  };
+  const { statusCode, appendHeader, flushHeaders, removeHeader, setHeader, write, writeHead } = response;
+  Object.defineProperty(Object.assign(response, frozen), "headersSent", sentOrFrozen);
+  return () => void Object.assign(response, { statusCode, appendHeader, flushHeaders, removeHeader, setHeader, write, writeHead });
 }
 
+function ignore(this: Response): Response {
+  return this;
+}
+
+const frozen = { appendHeader: ignore, flushHeaders: ignore, removeHeader: ignore, setHeader: ignore, write: ignore, writeHead: ignore };
+
+const sentOrFrozen = {
+  configurable: true,
+  get(this: Response): boolean {
+    return this.setHeader === ignore || Reflect.get(Object.getPrototypeOf(this), "headersSent", this);
+  },
+};
+
 /** Ends a response without saving the session again, and without setting its cookie. */
-function endWithoutSession(request: Request, response: Response, end: End, content: unknown[]): Response {
+function endWithoutSession(request: Request, response: Response, end: End, content: unknown[]): void {
   const { session, sessionID } = request;
   Object.assign(request, { session: undefined, sessionID: undefined });
   try {
@@ -190,5 +165,4 @@ function endWithoutSession(request: Request, response: Response, end: End, conte
   } finally {
     Object.assign(request, { session, sessionID });
   }
-  return response;
 }

@@ -1,5 +1,4 @@
 import { createCipheriv, createDecipheriv, createHash, createHmac, createSecretKey, type KeyObject } from "node:crypto";
-import { nodeHash } from "../builtins.js";
 import { Recent } from "../recent.js";
 
 const tagBytes = 16;
@@ -15,7 +14,7 @@ const nonce = Buffer.alloc(12);
 export class SealedIds {
   /** The secrets after the first step of HKDF, which is the same for all ids. */
   readonly #secrets: readonly KeyObject[];
-  /** The results of `close` by the hash of the id. Each page compares one with the stored id, to notice a new secret. */
+  /** The results of `close`. Each page compares one with the stored id, to notice a new secret. */
   readonly #closed = new Recent<string>();
 
   /** The first secret encrypts new ids, and the others can still decrypt old ones. */
@@ -26,15 +25,12 @@ export class SealedIds {
   /** Returns the encrypted id, or undefined if there is no secret. */
   close(id: string): string | undefined {
     const [secret] = this.#secrets;
-    if (secret === undefined) {
-      return undefined;
+    if (secret && !this.#closed.has(id)) {
+      const cipher = createCipheriv("aes-256-gcm", keyOf(secret, createHash("sha256").update(id).digest("hex")), nonce);
+      const sealed = Buffer.concat([cipher.update(id, "utf8"), cipher.final(), cipher.getAuthTag()]).toString("base64url");
+      this.#closed.set(structuredClone(id), sealed); // the id itself may be a slice that keeps a whole Cookie header in memory
     }
-    const name = nodeHash?.("sha256", id) ?? createHash("sha256").update(id).digest("hex");
-    if (!this.#closed.has(name)) {
-      const cipher = createCipheriv("aes-256-gcm", keyOf(secret, name), nonce);
-      this.#closed.set(name, Buffer.concat([cipher.update(id, "utf8"), cipher.final(), cipher.getAuthTag()]).toString("base64url"));
-    }
-    return this.#closed.get(name);
+    return this.#closed.get(id);
   }
 
   /** Returns the id whose hash is `name`, or undefined if no secret decrypts it. */

@@ -1,0 +1,125 @@
+import type { SessionData } from "express-session";
+import { idText } from "../id-text.js";
+import type { StoreOptions } from "../stores/options.js";
+import type { SaveOptions, Whose } from "../stores/sessions.js";
+import type { Profile } from "../surface.js";
+import { isFastify } from "./fastify.js";
+import { requestOf } from "./response.js";
+import type { Serializer, Stored, StoredSessions } from "./stored.js";
+
+export interface HoldfastStoreOptions extends StoreOptions {
+  /** Returns the id of a session's user, for `revokeAll`, or null or undefined if nobody has logged in. */
+  user?: ((session: SessionData) => string | number | null | undefined) | undefined;
+  /**
+   * Returns the id of a session's login at an OpenID provider, for `deleteByLogoutToken`: the claim `sid` of the ID
+   * token.
+   */
+  login?: ((session: SessionData) => string | null | undefined) | undefined;
+  /** With `linkSessions`, returns the claims of the ID token, so that the nodes can handle back-channel logouts. */
+  claims?: ((session: SessionData) => { iss: string; sub?: string; sid?: string } | null | undefined) | undefined;
+  /**
+   * With `linkSessions`, returns the user's email address and name, by which operators find the person. Never return an
+   * address that the application hasn't verified: a user could pose as someone else to support staff.
+   */
+  profile?: ((session: SessionData) => Profile | null | undefined) | undefined;
+  /** Lifetime in seconds of a session whose cookie has no maxAge. Default: 1 day. */
+  ttl?: number | undefined;
+  /** Default: JSON. With another serializer, concurrent changes of one session are not merged: the last write wins. */
+  serializer?: Serializer | undefined;
+  /** If true, a request that changes nothing does not extend the session. Default: false. */
+  disableTouch?: boolean | undefined;
+}
+
+/** Options with a function that returns the lifetime of each session. */
+export interface LifetimeOptions extends Omit<HoldfastStoreOptions, "ttl"> {
+  /** Returns the lifetime in seconds. It takes precedence over the expiry of the cookie. */
+  ttl: (session: SessionData) => number;
+}
+
+/** Applies the options to a session: whose it is, and how long it lives. */
+export class Settings {
+  readonly #options: HoldfastStoreOptions | LifetimeOptions;
+  readonly #stored: StoredSessions;
+
+  constructor(options: HoldfastStoreOptions | LifetimeOptions, stored: StoredSessions) {
+    this.#options = options;
+    this.#stored = stored;
+    options.linkSessions && this.requireUser("linkSessions needs");
+  }
+
+  requireUser(subject: string): void {
+    if (!this.#options.user) {
+      throw new TypeError(`${subject} the option \`user\`: new HoldfastStore({ user: (session) => … })`);
+    }
+  }
+
+  /** Returns the id of the session's user, or undefined if nobody has logged in. */
+  owner(session: SessionData): string | undefined {
+    const user = this.#options.user?.(session);
+    return nobody.includes(user) ? undefined : userId(user, "`user` must return an id");
+  }
+
+  ownerToRevoke(user: unknown): string {
+    this.requireUser("revokeAll needs");
+    return userId(user, "revokeAll needs the id of a user");
+  }
+
+  /** Returns when a session expires, in milliseconds since 1970. */
+  expiry(session: SessionData): number {
+    const { ttl = 86_400 } = this.#options;
+    const expires = session.cookie?.expires; // sessions that tools or tests store may have no cookie
+    if (typeof ttl === "function") {
+      return valid(Date.now() + ttl(session) * 1000, "the option `ttl` of HoldfastStore must return a number of seconds");
+    }
+    return expires
+      ? valid(new Date(expires).getTime(), "the cookie's option `expires` or `maxAge` is invalid")
+      : valid(Date.now() + ttl * 1000, "the option `ttl` of HoldfastStore must be a number of seconds");
+  }
+
+  /** `ofRequest` is the session whose request provides the device. */
+  saveOptions(session: SessionData, ofRequest: SessionData = session): SaveOptions {
+    if (Object.hasOwn(session, "id") && isFastify(session)) {
+      throw new TypeError("HoldfastStore reserves the session's field `id`: use another name, such as `userId`");
+    }
+    const expires = this.expiry(session);
+    const ttl = (expires - Date.now()) / 1000;
+    const { owner, login, link } = this.#whose(session, ofRequest);
+    return { ttl, most: ttl, expires, owner, login, link, whose: (merged) => this.whoseStored(merged, ofRequest) };
+  }
+
+  async whoseStored(stored: Stored, ofRequest: SessionData): Promise<Whose> {
+    return this.#whose(await this.#stored.read(stored), ofRequest);
+  }
+
+  #whose(session: SessionData, ofRequest: SessionData): Whose {
+    const owner = this.owner(session);
+    const login = this.#options.login?.(session) ?? undefined;
+    if (owner === undefined || !this.#options.linkSessions) {
+      return { owner, login, link: undefined };
+    }
+    const { iss, sub, sid } = this.#options.claims?.(session) ?? {};
+    const profile = this.#options.profile?.(session);
+    const { ip, socket, headers } = requestOf(ofRequest);
+    return { owner, login, link: { user: owner, iss, sub, sid, profile, ip: ip ?? socket?.remoteAddress, userAgent: headers?.["user-agent"] } };
+  }
+}
+
+/** The results of the option `user` for a session without a login. `false` comes from `session.loggedIn && …`. */
+const nobody: readonly unknown[] = [undefined, null, false, ""];
+
+/** Passport stores whatever `serializeUser` returns: an id, or an object with one. A Mongoose document keeps only `_id` in JSON. */
+function userId(user: unknown, message: string): string {
+  const id = idText(user) ?? idText(Object(user).id) ?? idText(Object(user)._id);
+  if (id === undefined) {
+    throw new TypeError(`${message}, such as \`session.user.id\``);
+  }
+  return id;
+}
+
+/** Returns a time, or throws an error with the given message if it is not a number. */
+function valid(time: number, message: string): number {
+  if (isNaN(time)) {
+    throw new TypeError(message);
+  }
+  return time;
+}
