@@ -36,7 +36,11 @@ async def attempt(transport: Transport, request: Request) -> Optional[Answer]:
     answer = None
     try:
         connection.sock.setblocking(False)
+        # On a busy loop, the first turn groups the sends of all requests, and by the end of the second one, the response
+        # has usually arrived. That's much cheaper than watching the socket.
+        await asyncio.sleep(0)
         connection.sock.sendall("\r\n".join([*lines, "", ""]).encode())
+        await asyncio.sleep(0)
         answer = await _receive(connection.sock, transport.begin(node, request, transport.timeout))
         node.heard = time.monotonic()
     except (ValueError, NotImplementedError):  # the default event loop on Windows can't watch sockets

@@ -4,6 +4,7 @@ of :meth:`Session.headers` to the response.
 
 import logging
 import os
+import re
 import time
 from functools import wraps
 from hashlib import sha256
@@ -27,6 +28,7 @@ INDEX_LIFETIME = 60  # seconds after which every node that answers has applied a
 
 logger = logging.getLogger("holdfast_client")
 
+_UNPRINTABLE = re.compile(r"[^ -~]")
 _Method = TypeVar("_Method", bound=Callable[..., Any])
 
 
@@ -400,7 +402,7 @@ class Session:
         """
         address, headers = self._request.address, self._request.headers
         address = client_address(address, headers.get("x-forwarded-for", ""), self._site.trusted_proxies)
-        agent = "".join(c if c.isprintable() and c.isascii() else "?" for c in headers.get("user-agent", "")[:512])
+        agent = _UNPRINTABLE.sub("?", headers.get("user-agent", "")[:512])
         index = self._current.index if self._current else ""
         for sent in self._sent(self._index_name):
             index = later(sent, index)

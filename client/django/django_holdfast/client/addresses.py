@@ -32,6 +32,7 @@ def client_address(connection: str, forwarded: str, trusted: Tuple[Network, ...]
     return str(address or "")
 
 
+@lru_cache(maxsize=4096)
 def parse(text: str) -> Optional[Address]:
     """Parses an address with or without a port. Returns None if it is invalid. Converts IPv4-mapped IPv6 addresses to
     IPv4.
