@@ -3,9 +3,13 @@ package main
 import (
 	"fmt"
 	"net/http"
+	"net/http/httputil"
+	"net/url"
 	"regexp"
 	"strings"
 	"testing"
+
+	"github.com/holdfastdb/holdfast/scripts/harness/must"
 )
 
 func TestRevokeUser_FindsExactlyOnePerson(t *testing.T) {
@@ -20,6 +24,9 @@ func TestRevokeUser_FindsExactlyOnePerson(t *testing.T) {
 		"sam":        `{"user_id":"u4","email":"sam@example.com"}`,
 		"admin of a": `{"user_id":"1","tenant_id":"a","name":"admin"}`,
 		"admin of b": `{"user_id":"1","tenant_id":"b","name":"admin"}`,
+		"lee":        `{"user_id":"dev|lee","email":"lee@example.com"}`,
+		"max":        `{"user_id":"u6","email":"max@example.com"}`,
+		"joe":        `{"user_id":"joe@example.com"}`,
 		"kim":        `{"user_id":"u5","name":"kim"}`,
 	} {
 		tokens[name] = n.logIn(n.Cluster.Service, body)
@@ -43,6 +50,14 @@ func TestRevokeUser_FindsExactlyOnePerson(t *testing.T) {
 		{"revoke-user u1 --name kim", exitUsage, "u1", nil},
 		{"revoke-user --name " + tokens["kim"], exitFailed, "nothing was sent", nil},
 		{"revoke-user ada@example.com", exitDone, `(?s)revoked 0 session.*use --email or --name`, nil},
+		{"revoke-user LEE", exitDone, `did you mean 'dev\|lee'\?`, nil},
+		{"revoke-user joe", exitDone, `did you mean joe@example.com\?`, nil},
+		{"revoke-user auth0|u6", exitDone, `did you mean u6\?`, nil},
+		{"revoke-user max@example.com", exitDone, `did you mean u6\?`, nil},
+		{"list kim", exitDone, `did you mean u5\?`, nil},
+		{"revoke-user Lee<lee@example.com>;Max<max@example.com>", exitDone, "pass the list to revoke-user --email", nil},
+		{"revoke-user --email Lee<lee@example.com>;Max<mx@example.com>;N<n@example.com>", exitFailed, `(?s)has --email mx@.*has --email n@`, nil},
+		{"revoke-user --email Lee<lee@example.com>;kim@example.com<max@example.com>;LEE@example.com", exitDone, `(?s)lee': revoked 1 .*u6: revoked 1 `, []string{"lee", "max"}},
 		{"revoke-user --email nobody@example.com", exitFailed, "only if the identity provider has verified it", nil},
 		{"revoke-user --name ada", exitFailed, `(?s)u1 +ada .*u2 +Ada .*matches 2 people`, nil},
 		{"revoke-user --name admin", exitFailed, "matches 2 people", nil},
@@ -76,6 +91,26 @@ func TestRevokeUser_FindsExactlyOnePerson(t *testing.T) {
 		if !strings.Contains(listed, "u9") || withID != exitDone || errs != "" || without != exitUsage || n.accepts(token) || !n.accepts(tokens["kim"]) {
 			t.Errorf("with %q: exit codes %d and %d: %s%s", variables, withID, without, listed, errs)
 		}
+	}
+}
+
+func TestRevokeUser_SuggestsAPrefixBehindManyUsers(t *testing.T) {
+	n := startLoneNode(t)
+	requests := 0
+	for i := range 450 {
+		n.logIn(n.Cluster.Service, fmt.Sprintf(`{"user_id":"auth0|%d"}`, i))
+	}
+	n.logIn(n.Cluster.Service, `{"user_id":"google|ada"}`)
+	node := httputil.NewSingleHostReverseProxy(must.Get(url.Parse(n.URL))(t))
+	counting := func(w http.ResponseWriter, r *http.Request) {
+		if r.URL.Path == "/api/users/" && !r.URL.Query().Has("prefix") {
+			requests++
+		}
+		r.Header.Set("Authorization", "Bearer "+n.Cluster.Service)
+		node.ServeHTTP(w, r)
+	}
+	if code, _, errs := verbAgainst(t, counting, "sessions", "revoke-user", "ada"); code != exitDone || !strings.Contains(errs, "'google|ada'") || requests != 2 {
+		t.Errorf("exit code %d after %d pages: %s", code, requests, errs)
 	}
 }
 

@@ -137,15 +137,18 @@ func (p *program) sessionsRevokeUserVerb() *cobra.Command {
 	return p.command(verb{
 		use: "revoke-user USER", short: "log a user out everywhere, and reject their earlier login JWTs (service or support key)", args: 1,
 		long: "Revokes all of a user's sessions. The ID must match exactly. If the user has no sessions, and another user's ID differs only in\n" +
-			"case, accents, or spaces, the command names that user and exits with code 1. Otherwise, it exits with code 0.\n" +
+			"case, accents, or spaces, the command names that user and exits with code 1. Otherwise, it exits with code 0, and may\n" +
+			"suggest a user, such as dev|ada for ada.\n" +
 			listsOfUsers + "\n\n" +
 			"If you don't know the ID, pass --email or --name instead of USER, as in --email ada@example.com. The command searches\n" +
 			"the live sessions, prints whom it found, and logs that user out. If it finds nobody, several users, or a user ID with\n" +
-			"sessions in several tenants, it revokes nothing and exits with code 1.",
+			"sessions in several tenants, it revokes nothing and exits with code 1.\n\n" +
+			"--email also takes a list of up to 1,000 addresses, as a mail program copies it, or - for standard input. The command\n" +
+			"revokes nothing unless each address finds exactly one user.",
 		argsReplaced: func() bool { return !person.IsZero() },
 		flags: func(f *settings.Flags) {
 			r.Flags(f)
-			f.TargetVar(&person.Email, "email", "find the user by this email address")
+			f.TargetVar(&person.Email, "email", "find the user by this email address, or several by a list")
 			f.TargetVar(&person.Name, "name", "find the user by this login name")
 			f.NamesVar(&logout.Namespaces, "namespaces", nil, "also delete the user's items in these namespaces, such as express-session (not with a support key)")
 			f.BoolVar(&logout.Wait, "wait", false, "wait until every node has applied the logout, list those nodes, and fail if one is missing")
@@ -153,7 +156,15 @@ func (p *program) sessionsRevokeUserVerb() *cobra.Command {
 		check: r.Check,
 		run: func(ctx context.Context, args []string) error {
 			if !person.IsZero() {
-				return sessionops.RevokePerson(ctx, r, p.console(), person, logout)
+				addresses, err := sessionops.ReadAddresses(person.Email, os.Stdin)
+				if err != nil {
+					return err
+				}
+				var filters []sessionops.ProfileFilter
+				for _, address := range addresses {
+					filters = append(filters, sessionops.ProfileFilter{Email: address, Name: person.Name})
+				}
+				return sessionops.RevokePeople(ctx, r, p.console(), filters, logout)
 			}
 			users, err := sessionops.ReadUsers(args[0], os.Stdin)
 			if err != nil {

@@ -132,20 +132,26 @@ func readings(line string) (ids []string) {
 // usersLike returns the users whose ids look like the given one. The user with this id may be among them.
 func usersLike(ctx context.Context, r *remote.Remote, user string) ([]string, error) {
 	// Earlier releases ignore "whole", and find only other capitals.
-	query := url.Values{"prefix": {user}, "whole": {"true"}, "limit": {strconv.Itoa(session.MaxListLimit)}}
+	ids, _, err := listUsers(ctx, r, url.Values{"prefix": {user}, "whole": {"true"}})
+	return ids, err
+}
+
+// listUsers returns one page of user IDs, and the cursor of the next.
+func listUsers(ctx context.Context, r *remote.Remote, query url.Values) (ids []string, next string, err error) {
+	query.Set("limit", strconv.Itoa(session.MaxListLimit))
 	var found struct {
+		Next  string `json:"next"`
 		Users []struct {
 			ID string `json:"user_id"`
 		} `json:"users"`
 	}
 	if err := askIfKnown(ctx, r, "/api/users/?"+query.Encode(), &found); err != nil {
-		return nil, err
+		return nil, "", err
 	}
-	ids := make([]string, 0, len(found.Users))
 	for _, u := range found.Users {
 		ids = append(ids, u.ID)
 	}
-	return ids, nil
+	return ids, found.Next, nil
 }
 
 // tenantsLike is like usersLike, for a tenant.

@@ -32,18 +32,45 @@ type person struct {
 	Sessions int      `json:"sessions"`
 }
 
-// RevokePerson finds the user with an email address or a login name, prints whom it found, and revokes all sessions of that user.
-// It revokes nothing unless it finds exactly one person.
-func RevokePerson(ctx context.Context, r *remote.Remote, c output.Console, filter ProfileFilter, o Logout) error {
-	found, err := findPerson(ctx, r, c, filter)
-	if err != nil {
-		return err
+// RevokePeople finds the user with each email address or login name, prints whom it found, and revokes all sessions of those users.
+// It revokes nothing unless each filter finds exactly one person.
+func RevokePeople(ctx context.Context, r *remote.Remote, c output.Console, filters []ProfileFilter, o Logout) error {
+	var people []*person
+	var faults []error
+	for _, filter := range filters {
+		found, err := findPerson(ctx, r, c, filter)
+		if _, doubtful := errors.AsType[doubtError](err); doubtful {
+			faults = append(faults, err)
+		} else if err != nil {
+			return err
+		} else if !slices.ContainsFunc(people, func(p *person) bool { return p.UserID == found.UserID }) {
+			people = append(people, found)
+		}
+	}
+	if len(faults) > 0 {
+		return errors.Join(faults...)
 	}
 	if r.Output != output.JSON {
-		writePeople(c.Out, []*person{found})
+		writePeople(c.Out, people)
 	}
-	_, err = revokeUser(ctx, r, c, found.UserID, found, o)
-	return err
+	for i, found := range people {
+		if len(people) > 1 && r.Output != output.JSON {
+			fmt.Fprintf(c.Out, "%s: ", typed(found.UserID))
+		}
+		_, err := revokeUser(ctx, r, c, found.UserID, found, o)
+		if _, unsent := errors.AsType[unsentError](err); unsent && len(people) > 1 {
+			return errors.Join(append(faults, fmt.Errorf("stopped at %s, with %s left: %w", typed(found.UserID), output.Count(len(people)-i, "user"), err))...)
+		}
+		faults = append(faults, err)
+	}
+	return errors.Join(faults...)
+}
+
+// doubtError means that a complete search hasn't found exactly one person.
+type doubtError struct{ error }
+
+func doubt(format string, args ...any) error {
+	return doubtError{fmt.Errorf("nothing was revoked, because "+format, args...)}
 }
 
 // findPerson returns the only person who matches the filter. If there are several, it prints them and returns an error.
@@ -65,15 +92,15 @@ func findPerson(ctx context.Context, r *remote.Remote, c output.Console, filter 
 	// The profile of an impersonation may describe either the user or the staff member.
 	people := peopleOf(slices.DeleteFunc(sessions, func(s sessionView) bool { return s.UserID == "" || s.Act.Sub != "" }))
 	if len(people) == 0 && filter.Email != "" {
-		return nil, fmt.Errorf("nothing was revoked, because no session has %s. The person may still be logged in: a session has an address "+
+		return nil, doubt("no session has %s. The person may still be logged in: a session has an address "+
 			"only if the identity provider has verified it, or the app's store sends a profile. Check the spelling, or pass --name or the user ID instead", wanted)
 	}
 	if len(people) == 0 {
-		return nil, fmt.Errorf("nothing was revoked, because nobody is logged in with %s: check the spelling, or pass the user ID instead", wanted)
+		return nil, doubt("nobody is logged in with %s: check the spelling, or pass the user ID instead", wanted)
 	}
 	if len(people) > 1 {
 		writePeople(c.Err, people)
-		return nil, fmt.Errorf("nothing was revoked, because %s matches %d people: %s", wanted, len(people), useID)
+		return nil, doubt("%s matches %d people: %s", wanted, len(people), useID)
 	}
 
 	// A logout covers the user ID in all tenants, and a tenant's key can create a session with anybody's ID and any address.
@@ -84,7 +111,7 @@ func findPerson(ctx context.Context, r *remote.Remote, c output.Console, filter 
 	match, reached := people[0], peopleOf(sessions)
 	if slices.ContainsFunc(reached, func(p *person) bool { return p.TenantID != match.TenantID }) {
 		writePeople(c.Err, reached)
-		return nil, fmt.Errorf("nothing was revoked, because the user ID that %s matches also has sessions in another tenant, where it may be somebody else: "+
+		return nil, doubt("the user ID that %s matches also has sessions in another tenant, where it may be somebody else: "+
 			`to log it out in all tenants, run "holdfast sessions revoke-user USER" with that ID; for one tenant, use that tenant's key`, wanted)
 	}
 	if len(reached) == 0 { // the sessions have just ended

@@ -143,6 +143,7 @@ type Logout struct {
 
 // RevokeUsers ends all sessions of one user after the other. It stops when no node can end sessions.
 func RevokeUsers(ctx context.Context, r *remote.Remote, c output.Console, users []string, o Logout) error {
+	explainPaste(c.Err, users)
 	var faults []error
 	var unmatched []string
 	for i, user := range users {
@@ -163,6 +164,7 @@ func RevokeUsers(ctx context.Context, r *remote.Remote, c output.Console, users 
 	}
 	if len(unmatched) > 0 {
 		fmt.Fprintln(c.Err, "holdfast: USER is a user ID; to log someone out by email address or login name, use --email or --name")
+		suggestNearby(ctx, r, c, unmatched[0])
 	}
 	sayUnmatched(c, "sessions", unmatched, users)
 	return errors.Join(faults...)

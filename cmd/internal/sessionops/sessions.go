@@ -76,7 +76,11 @@ func List(ctx context.Context, r *remote.Remote, c output.Console, user, tenant 
 	case listed > 0:
 		return nil
 	case user != "":
-		return hintAtUser(ctx, r, c, "sessions", user)
+		err := hintAtUser(ctx, r, c, "sessions", user)
+		if err == nil {
+			suggestNearby(ctx, r, c, user)
+		}
+		return err
 	case tenant != "":
 		return hintAtTenant(ctx, r, c, "sessions", tenant)
 	}
