@@ -90,7 +90,7 @@ func (p *program) keysCommand(k *keysFlags, v verb) *cobra.Command {
 	cmd.RunE = func(cmd *cobra.Command, args []string) error {
 		k.addrGiven, k.fileGiven = hasFlag(args, "--addr"), hasFlag(args, "--keys-file")
 		err := run(cmd, args)
-		if err == nil && k.inFile() && !k.fileGiven && !cmd.Flags().Changed("help") { // the image sets the variable
+		if err == nil && k.inFile() && !k.fileGiven && !cmd.Flags().Changed("help") && v.use != "revoke" { // the image sets the variable
 			fmt.Fprintf(p.stderr, "This command used only the file in %s. For the keys of the cluster, add --addr HOST:PORT.\n", settings.Variable("keys-file"))
 		}
 		if _, ofFile := errors.AsType[*fs.PathError](err); k.inFile() && (ofFile || errors.Is(err, auth.ErrNoSuchKey)) {
@@ -248,7 +248,7 @@ func (p *program) keysRevokeVerb() *cobra.Command {
 	return p.keysCommand(k, verb{
 		use: "revoke", short: "revoke a key, and return once no node accepts it (operator key)", more: true,
 		long: "holdfast keys revoke NAME revokes every key with this name. If you have a leaked key and don't know its name, pass the\n" +
-			"key itself instead of NAME.\n",
+			"key itself instead of NAME.\n\n",
 		flags: func(f *settings.Flags) {
 			k.nameFlag(f)
 			f.BoolVar(&k.force, "force", false, "revoke even the last operator key; to create a new one, run holdfast keys create as root on a node")
@@ -267,26 +267,39 @@ func (p *program) keysRevokeVerb() *cobra.Command {
 			if !k.inFile() {
 				return p.revokeInCluster(ctx, k)
 			}
-			k.name = nameInFile(k.file, k.name)
-			if err := auth.RevokeKey(k.file, k.name); err != nil {
-				return err
-			}
-			_, err := fmt.Fprintf(p.stdout, "revoked %s; send SIGHUP to the servers that read %s\n", k.name, k.file)
-			return err
+			return p.revokeInFile(k)
 		},
 	})
 }
 
-// nameInFile returns the name that a keys file has for a key or its hash. It returns any other text as it is.
-func nameInFile(path, text string) string {
-	keys, _ := auth.ListKeys(path) // auth.RevokeKey reports the error
-	if slices.ContainsFunc(keys, func(key auth.Key) bool { return key.Name == text }) {
-		return text
+func (p *program) revokeInFile(k *keysFlags) error {
+	key := keyInFile(k.file, k.name)
+	if err := auth.RevokeKey(k.file, key.Name); err != nil {
+		return fmt.Errorf("nothing was revoked: %w", err)
 	}
+	if k.fileGiven {
+		_, err := fmt.Fprintf(p.stdout, "revoked %s; send SIGHUP to the servers that read %s\n", key.Name, k.file)
+		return err
+	}
+	// The image sets the variable, so the operator may not know that only a file was changed.
+	fmt.Fprintf(p.stderr, "The key still works on the other nodes, and on this one until it gets SIGHUP, because this command changed only the file in %s.\n"+
+		"To revoke it on all nodes, run:\n  holdfast keys revoke --addr %s %s\n", settings.Variable("keys-file"), cmp.Or(p.ownNode, "HOST:PORT"), key.SHA256)
+	_, err := fmt.Fprintf(p.stdout, "removed %s from %s\n", key.Name, k.file)
+	return err
+}
+
+// keyInFile returns the entry of a keys file for a name, a key, or a hash. For any other text, it returns a key with that name.
+func keyInFile(path, text string) operator.ListedKey {
+	found := operator.ListedKey{Name: text}
+	keys, _ := auth.ListKeys(path) // auth.RevokeKey reports the error
 	for _, key := range keys {
-		if operator.ListKey(key).SHA256 == hashIn(text) {
-			return key.Name
+		listed := operator.ListKey(key)
+		if key.Name == text {
+			return listed
+		}
+		if listed.SHA256 == hashIn(text) {
+			found = listed
 		}
 	}
-	return text
+	return found
 }

@@ -118,6 +118,11 @@ func (g *guide) leads() (done bool) {
 		g.say("It survives the loss of %d more %s.", g.status.FailureTolerance, output.Plural(g.status.FailureTolerance, "node"))
 		return len(stopped) == 0
 	}
+	if len(g.voters) == 2 && len(g.status.Members) == 2 && len(stopped) == 0 {
+		g.say("The recovery is complete: both nodes serve requests. But two nodes tolerate no failure, so add a third.\n" +
+			"Until then, this command exits with code 1.")
+		return false
+	}
 	for _, m := range g.status.Members {
 		if m.Demoted && !m.Voter {
 			g.say("%s has no vote, because an operator demoted it. Promote it again:", m.ID)
