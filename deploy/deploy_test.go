@@ -58,6 +58,7 @@ func holdfast(t *testing.T, environ []string, args ...string) (code int, output 
 func serverFlags(t *testing.T) map[string]string {
 	t.Helper()
 	_, help := holdfast(t, nil, "server", "--help")
+	help = regexp.MustCompile(`\n {7,}(\S)`).ReplaceAllString(help, " $1") // joins wrapped lines
 	flags := make(map[string]string)
 	for _, m := range regexp.MustCompile(`(?m)^\s+--([a-z0-9-]+)\s.*?(?:\(default "?([^")]*)"?\))?$`).FindAllStringSubmatch(help, -1) {
 		flags[m[1]] = m[2]

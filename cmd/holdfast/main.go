@@ -43,7 +43,10 @@ func (p *program) main(ctx context.Context, args []string) int {
 	root.SetArgs(args)
 	root.SetOut(p.stdout)
 	root.SetErr(p.stderr)
-	cmd, err := root.ExecuteContextC(ctx)
+	cmd, err := unknownCommand(root, args)
+	if err == nil {
+		cmd, err = root.ExecuteContextC(ctx)
+	}
 	if code, ends := errors.AsType[exitError](err); ends {
 		return int(code)
 	}
@@ -87,14 +90,12 @@ func (p *program) root() *cobra.Command {
 	root.Version = versionLine()
 	root.SetVersionTemplate("{{.Version}}\n")
 	root.SetFlagErrorFunc(flagWithoutVerb)
-	root.AddCommand(
-		p.serverVerb(), p.devVerb(), p.consoleVerb(),
-		p.clusterGroup(), p.sessionsGroup(), p.eventsGroup(), p.webhooksGroup(), p.cleanupVerb(),
-		p.auditVerb(), p.keysGroup(), p.clusterKeyGroup(), p.snapshotGroup(), p.migrateGroup(),
-		p.checkVerb(), p.doctorVerb(), p.benchVerb(), p.versionVerb(),
-		p.completionVerb(), p.manVerb(),
-		p.compactVerb(), p.healVerb(), p.rescueVerb(), p.recoverVerb(),
-	)
+	root.SetHelpFunc(printHelp)
+	addGroup(root, "Start here", p.devVerb(), p.serverVerb(), p.consoleVerb(), p.doctorVerb())
+	addGroup(root, "Sessions and access", p.sessionsGroup(), p.keysGroup(), p.eventsGroup(), p.webhooksGroup(), p.auditVerb(), p.migrateGroup())
+	addGroup(root, "Run a cluster", p.clusterGroup(), p.snapshotGroup(), p.clusterKeyGroup(), p.checkVerb(), p.benchVerb(), p.cleanupVerb())
+	addGroup(root, "Repair", p.rescueVerb(), p.recoverVerb(), p.healVerb(), p.compactVerb())
+	root.AddCommand(p.versionVerb(), p.completionVerb(), p.manVerb())
 	addExamples(root)
 	return root
 }

@@ -63,12 +63,6 @@ func row(cells ...string) string {
 	return "| " + strings.Join(cells, " | ") + " |\n"
 }
 
-// flagSections has the title of each table of flags, by the flag with which the table begins.
-var flagSections = map[string]string{
-	"config": "Node and cluster", "http-addr": "HTTP", "redis-addr": "Redis port", "console-addr": "Web console",
-	"jwt-issuer": "Logins", "idle-timeout": "Sessions", "drain-wait": "Shutdown, logs, and traces",
-}
-
 func flagTables(t *testing.T) string {
 	t.Helper()
 	server, _, err := (&program{}).root().Find([]string{"server"})

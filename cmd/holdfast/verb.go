@@ -11,8 +11,10 @@ import (
 	"github.com/spf13/pflag"
 
 	"github.com/holdfastdb/holdfast/cmd/internal/checks"
+	"github.com/holdfastdb/holdfast/cmd/internal/devcluster"
 	"github.com/holdfastdb/holdfast/cmd/internal/lifecycle"
 	"github.com/holdfastdb/holdfast/cmd/internal/output"
+	"github.com/holdfastdb/holdfast/cmd/internal/remote"
 	"github.com/holdfastdb/holdfast/cmd/internal/settings"
 )
 
@@ -69,7 +71,11 @@ func (p *program) command(v verb) *cobra.Command {
 				fmt.Fprintf(p.stderr, "%s: %s; to do: %s\n", cmd.CommandPath(), warning.Text, warning.Remedy)
 			}
 		}
-		if faults := v.faults(cmd, read); len(faults) > 0 {
+		complaints := v.complaints()
+		if errors.Is(complaints, remote.ErrNoKey) && p.useDevCluster(cmd) {
+			complaints = v.complaints()
+		}
+		if faults := v.faults(cmd, read, complaints); len(faults) > 0 {
 			if v.misused != nil {
 				return v.misused(faults)
 			}
@@ -86,12 +92,33 @@ func (p *program) command(v verb) *cobra.Command {
 	return cmd
 }
 
-// faults returns all mistakes in the command line.
-func (v verb) faults(cmd *cobra.Command, read *settings.Reading) []error {
-	var complaints error
-	if v.check != nil {
-		complaints = v.check()
+// complaints returns all errors in the flags' values, joined.
+func (v verb) complaints() error {
+	if v.check == nil {
+		return nil
 	}
+	return v.check()
+}
+
+// useDevCluster gives a command without a key the addresses and the key of the development cluster that runs in this directory. It
+// reports whether it has. A command that names another key file or another node is meant for another cluster.
+func (p *program) useDevCluster(cmd *cobra.Command) bool {
+	dev, runs := devcluster.Running(devcluster.DefaultDir)
+	addr := cmd.Flags().Lookup("addr")
+	if !runs || cmd.Flags().Changed("cluster-key-file") {
+		return false
+	}
+	if !addr.Changed {
+		_ = addr.Value.Set(strings.Join(dev.Nodes, ",")) // a list accepts any addresses
+	} else if !dev.Has(strings.Split(strings.Trim(addr.Value.String(), "[]"), ",")) {
+		return false
+	}
+	fmt.Fprintf(p.stderr, "%s: no key is set, so this uses the development cluster in %s\n", cmd.CommandPath(), devcluster.DefaultDir)
+	return cmd.Flags().Set("key", dev.Key) == nil
+}
+
+// faults returns all mistakes in the command line.
+func (v verb) faults(cmd *cobra.Command, read *settings.Reading, complaints error) []error {
 	faults := read.Faults(complaints)
 	if v.argsReplaced != nil && v.argsReplaced() {
 		v.args = 0
@@ -126,47 +153,11 @@ func knownVariables(cmd *cobra.Command) []string {
 func (p *program) group(use, short string) *cobra.Command {
 	return &cobra.Command{
 		Use: use, Short: short, Args: cobra.ArbitraryArgs,
-		RunE: func(cmd *cobra.Command, args []string) error {
-			if len(args) > 0 {
-				return &usageError{faults: []error{unknownVerb(cmd, args[0])}}
-			}
+		RunE: func(cmd *cobra.Command, _ []string) error {
 			cmd.SetOut(p.stderr)
 			return errors.Join(cmd.Help(), exitError(exitUsage))
 		},
 	}
-}
-
-// unknownVerb returns the error for a verb that does not exist. It suggests verbs of the same name in other groups or,
-// if there are none, the one with the most similar name.
-func unknownVerb(group *cobra.Command, word string) error {
-	verbs := make(map[string][]string) // full names without "holdfast", by their last word
-	var all []string
-	var visit func(*cobra.Command)
-	visit = func(cmd *cobra.Command) {
-		for _, sub := range cmd.Commands() {
-			_, path, _ := strings.Cut(sub.CommandPath(), " ")
-			verbs[sub.Name()] = append(verbs[sub.Name()], path)
-			all = append(all, sub.Name())
-			visit(sub)
-		}
-	}
-	visit(group.Root())
-	var own []string
-	for _, sub := range group.Commands() {
-		own = append(own, sub.Name())
-	}
-	meant := verbs[word]
-	if near := settings.Nearest(word, own); meant == nil && near != "" {
-		_, path, _ := strings.Cut(group.CommandPath()+" "+near, " ")
-		meant = []string{path}
-	}
-	if meant == nil {
-		meant = verbs[settings.Nearest(word, all)]
-	}
-	if meant == nil {
-		return fmt.Errorf("unknown command %q", word)
-	}
-	return fmt.Errorf("unknown command %q: did you mean \"%s\"?", word, strings.Join(meant, `" or "`))
 }
 
 // flagWithoutVerb returns the error for a command line that has a flag before the verb, or flags and no verb.

@@ -36,10 +36,10 @@ func (r *Rescue) Check() error {
 		_, err := parseSurvivor(text)
 		faults = append(faults, err)
 	}
-	return errors.Join(append(faults,
-		settings.Check(len(r.addrs)+len(r.dirs) > 0, "add --addr for running nodes, or --data-dir for a stopped node on this machine"),
-		settings.Check(len(r.addrs) == 0 || r.key != "", "key is required with --addr (or %s)", settings.Variable("key")),
-	)...)
+	if len(r.addrs) > 0 && r.key == "" {
+		faults = append(faults, fmt.Errorf("%w with --addr (or %s)", remote.ErrNoKey, settings.Variable("key")))
+	}
+	return errors.Join(append(faults, settings.Check(len(r.addrs)+len(r.dirs) > 0, "add --addr for running nodes, or --data-dir for a stopped node on this machine"))...)
 }
 
 // Run looks at the nodes and prints the next steps. It reports whether nothing is left to do.

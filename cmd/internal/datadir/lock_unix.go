@@ -26,3 +26,16 @@ func LockDir(dir string) (*os.File, error) {
 	}
 	return file, nil
 }
+
+// LockedByThisUser reports whether a directory belongs to this user, and a process has locked it with LockDir.
+func LockedByThisUser(dir string) bool {
+	var stat unix.Stat_t
+	if unix.Stat(dir, &stat) != nil || int(stat.Uid) != os.Geteuid() {
+		return false
+	}
+	lock, err := LockDir(dir)
+	if err == nil {
+		lock.Close()
+	}
+	return errors.Is(err, ErrDirInUse)
+}

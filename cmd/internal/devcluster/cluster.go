@@ -82,6 +82,18 @@ func Run(ctx context.Context, flags *Options, stdout io.Writer) (err error) {
 	if err != nil {
 		return err
 	}
+	if err := datadir.PrivateDir(dir); err != nil {
+		return err
+	}
+	// The lock keeps this process from touching the files of another `holdfast dev` with the same directory.
+	lock, err := datadir.LockDir(dir)
+	if errors.Is(err, datadir.ErrDirInUse) {
+		return fmt.Errorf("a development cluster is already running with %s: use it, or start another one with another --data-dir and --port", dir)
+	}
+	if err != nil {
+		return err
+	}
+	defer lock.Close()
 	files, err := OpenFiles(dir)
 	if err != nil {
 		return err
@@ -102,18 +114,13 @@ func Run(ctx context.Context, flags *Options, stdout io.Writer) (err error) {
 	for i := range flags.Nodes {
 		c.nodes = append(c.nodes, newServer(c, program, i))
 	}
-	// The lock keeps this process from overwriting the logs and pid files of another `holdfast dev` with the same directory.
-	lock, err := datadir.LockDir(dir)
-	if errors.Is(err, datadir.ErrDirInUse) {
-		return fmt.Errorf("a development cluster is already running with %s: use it, or start another one with another --data-dir and --port", dir)
-	}
-	if err != nil {
-		return err
-	}
-	defer lock.Close()
 	if err := c.checkPorts(); err != nil {
 		return err
 	}
+	if err := c.announce(); err != nil {
+		return err
+	}
+	defer os.Remove(files.addrs())
 	listener, err := net.Listen("tcp", loopback(flags.Port))
 	if err != nil {
 		return err

@@ -212,6 +212,41 @@ func TestASecondDevLeavesTheFilesOfTheFirstAlone(t *testing.T) {
 	if err == nil || !strings.Contains(err.Error(), "already running with "+dir) {
 		t.Error(err)
 	}
+	if written := must.Get(os.ReadDir(dir))(t); len(written) > 0 {
+		t.Errorf("it has written %s", written[0].Name())
+	}
+}
+
+func TestRunning_FindsOnlyALiveClusterOnLoopback(t *testing.T) {
+	c := devClusterIn(t, t.TempDir(), 3)
+	must.Do(t, c.announce())
+	if _, runs := Running(c.files.Dir); runs {
+		t.Error("a cluster that was killed counts as running")
+	}
+	defer must.Get(datadir.LockDir(c.files.Dir))(t).Close()
+	dev, runs := Running(c.files.Dir)
+	if !runs || len(dev.Nodes) != 3 || !strings.HasPrefix(dev.Key, "hfo_") {
+		t.Fatalf("got %+v", dev)
+	}
+	for addrs, want := range map[string]bool{
+		"127.0.0.1:8080": true, "http://localhost:8082/,127.0.0.1:8083": true,
+		"127.0.0.1:8084": false, "127.0.0.1:8081,n2:8080": false, "https://127.0.0.1:8081": false, "": false,
+	} {
+		if got := dev.Has(strings.Split(addrs, ",")); got != want {
+			t.Errorf("Has(%s) = %t", addrs, got)
+		}
+	}
+	if os.Geteuid() == 0 { // only root can give a directory away
+		must.Do(t, os.Chown(c.files.Dir, 1, 1))
+		if _, runs := Running(c.files.Dir); runs {
+			t.Error("another user's cluster is used")
+		}
+		must.Do(t, os.Chown(c.files.Dir, 0, 0))
+	}
+	must.Do(t, os.WriteFile(c.files.addrs(), []byte("127.0.0.1:8080 192.0.2.1:8081"), 0o600))
+	if _, runs := Running(c.files.Dir); runs {
+		t.Error("an address on another machine is used")
+	}
 }
 
 func TestTheGuideIsShell(t *testing.T) {

@@ -24,7 +24,8 @@ and its output. Most commands need the nodes' addresses and an [API key](keys.md
 
 ` + "```sh\nexport HOLDFAST_ADDR=n1:8080,n2:8080,n3:8080 HOLDFAST_KEY=hfo_…\n```" + `
 
-Every flag has such a variable, unless its description says otherwise.
+Every flag has such a variable, unless its description says otherwise. On the command line, ` + "`--tenant` and `--tenant-id`" + ` mean the same.
+Without a key, commands use the development cluster that you run in the current directory, if there is one.
 Commands exit with 0 for success, 1 for failure, and 2 for a usage error. In the examples, ` + "`$ID`" + ` is a
 session's ID, and ` + "`$WEBHOOK`" + ` is a webhook's.
 
@@ -42,13 +43,14 @@ type help struct {
 }
 
 var (
-	commandLine = regexp.MustCompile(`(?m)^  ([a-z-]+) +(.*)$`)
-	flagLine    = regexp.MustCompile(`(?m)^ +(?:(-\w), )?(--[\w-]+)( \S+)?  +(.*)$`)
+	continuation = regexp.MustCompile(`\n {7,}(\S)`) // of a wrapped description
+	commandLine  = regexp.MustCompile(`(?m)^  ([a-z][a-z-]*) +(.*)$`)
+	flagLine     = regexp.MustCompile(`(?m)^ +(?:(-\w), )?(--[\w-]+)( \S+)?  +(.*)$`)
 )
 
 // helps returns the help of a command, unless it's only a group, and of all commands below it.
 func (s *stage) helps(name, summary string) (all []help) {
-	printed := s.run(name+" --help", succeeds)
+	printed := continuation.ReplaceAllString(s.run(name+" --help", succeeds), " $1")
 	part := func(title string) string {
 		_, after, _ := strings.Cut(printed, "\n"+title+":\n")
 		text, _, _ := strings.Cut(after, "\n\n")
@@ -58,11 +60,14 @@ func (s *stage) helps(name, summary string) (all []help) {
 		text, _, _ := strings.Cut(printed, "\nUsage:\n")
 		usage, _, _ := strings.Cut(strings.TrimSpace(part("Usage")), "\n")
 		all = append(all, help{name, summary, strings.TrimSpace(text), usage, example, flagLine.FindAllStringSubmatch(part("Flags"), -1)})
-	} else if part("Available Commands") == "" {
+	} else if !strings.Contains(printed, "[command]") {
 		s.Errorf("%s has no example", name)
 	}
-	for _, sub := range commandLine.FindAllStringSubmatch(part("Available Commands"), -1) {
-		if sub[1] != "help" {
+	_, lists, _ := strings.Cut(printed, "\nUsage:\n")
+	commands := commandLine.FindAllStringSubmatch(lists, -1)
+	slices.SortFunc(commands, func(a, b []string) int { return strings.Compare(a[1], b[1]) })
+	for _, sub := range commands {
+		if sub[1] != "help" && sub[1] != "holdfast" {
 			all = append(all, s.helps(name+" "+sub[1], sub[2])...)
 		}
 	}
@@ -166,7 +171,7 @@ var (
 
 func (h help) section(output string, common map[string]string) string {
 	text := "\n## " + h.name + "\n\n`" + h.usage + "`\n\n" + sentence(h.summary) + "\n"
-	if h.text != h.summary {
+	if strings.ReplaceAll(h.text, "\n", " ") != h.summary {
 		for paragraph := range strings.SplitSeq(h.text, "\n\n") {
 			if indentedText.MatchString(paragraph + "\n") {
 				text += "\n```sh\n" + strings.ReplaceAll(strings.TrimSpace(paragraph), "\n  ", "\n") + "\n```\n"

@@ -43,7 +43,7 @@ func TestTheFirstPagesShowWhatCommandsPrint(t *testing.T) {
 	key := strings.TrimSpace(string(must.Get(os.ReadFile(filepath.Join(dir, ".holdfast-dev", "service.key")))(t)))
 
 	for _, name := range []string{
-		"README.md", "docs/http.md", "docs/tour.md", "docs/mobile.md",
+		"README.md", "docs/tour.md", "docs/http.md", "docs/mobile.md",
 		"docs/protected-keys.md", "docs/rotation.md", "docs/step-up.md", "docs/impersonation.md", "docs/short-lived-jwts.md",
 	} {
 		waitForAll(t, port)
@@ -65,8 +65,23 @@ func TestTheFirstPagesShowWhatCommandsPrint(t *testing.T) {
 				token = cmp.Or(sessionToken.FindString(got), token)
 			}
 		}
+		if name == "docs/tour.md" {
+			checkNoWarning(t, dir)
+		}
 	}
 	checkStatusOfInstall(t, dir, port)
+}
+
+// checkNoWarning checks that the first pages leave no node with a warning about their own requests. The command has no key and
+// no address.
+func checkNoWarning(t *testing.T, dir string) {
+	t.Helper()
+	status := exec.CommandContext(t.Context(), "bin/holdfast", "cluster", "status", "-o", "json")
+	status.Dir, status.Env = dir, []string{}
+	got, _ := status.CombinedOutput() // a busy machine may be unhealthy for a moment
+	if text := string(got); !strings.Contains(text, "uses the development cluster") || !strings.Contains(text, `"n3"`) || strings.Contains(text, "writable-keys") {
+		t.Errorf("after the tour, the status is:\n%s", got)
+	}
 }
 
 // typeCommand runs a command, and checks that it prints what a page shows. There, … stands for any text.

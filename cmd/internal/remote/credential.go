@@ -2,6 +2,7 @@ package remote
 
 import (
 	"cmp"
+	"errors"
 	"fmt"
 	"io"
 	"net/http"
@@ -22,6 +23,9 @@ const (
 	packagedClusterKey = "/etc/holdfast/cluster.key"
 	packagedAddr       = "127.0.0.1:8080"
 )
+
+// ErrNoKey means that a command has neither an API key nor the cluster key.
+var ErrNoKey = errors.New("key is required")
 
 // ClusterKey returns a Key with which requests are signed, or "" if this user cannot read the cluster key in the file. The path
 // may be empty: that of the packages is the default.
@@ -49,7 +53,7 @@ func (r *Remote) checkKey() error {
 		return settings.Check(!strings.ContainsFunc(r.Key, isStray), "key: contains more than a key: use only the text that begins with hfk_ or hfo_")
 	}
 	if _, err := pki.ParseKeyFile(r.clusterKeyFile); err != nil {
-		return fmt.Errorf("key is required: set %s, or add --key KEY; on a node, root can use the cluster key instead, with --cluster-key-file (%w)", settings.Variable("key"), err)
+		return fmt.Errorf("%w: set %s, or add --key KEY; on a node, root can use the cluster key instead, with --cluster-key-file (%w)", ErrNoKey, settings.Variable("key"), err)
 	}
 	r.Key = signWith + r.clusterKeyFile
 	if r.clusterKeyFile == packagedClusterKey && !r.flags.IsSet("addr") {

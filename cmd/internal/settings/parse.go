@@ -343,9 +343,12 @@ func isFlag(arg string) bool {
 	return len(arg) > 1 && arg[0] == '-' && (arg[1] < '0' || arg[1] > '9')
 }
 
+// aliases are further names of flags. They have no variables, because one that was set for `keys create` would narrow `revoke-all`.
+var aliases = map[string]string{"tenant": "tenant-id", "tenant-id": "tenant"}
+
 func (f *Flags) lookup(dashed string) *pflag.Flag {
 	if name, long := strings.CutPrefix(dashed, "--"); long {
-		return f.set.Lookup(name)
+		return cmp.Or(f.set.Lookup(name), f.set.Lookup(aliases[name]))
 	}
 	if len(dashed) == 2 {
 		return f.set.ShorthandLookup(dashed[1:])
