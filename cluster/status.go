@@ -195,11 +195,10 @@ func (ms *membership) status(ctx context.Context) (clusterstatus.Status, error) 
 		}
 		return foreign
 	})
-	var furthest report
-	var slow map[string]slowness
+	var furthest, leader report
 	for _, r := range reports {
 		if r.ID == own.Leader {
-			slow = r.Slow
+			leader = r
 		}
 		if r.Applied >= furthest.Applied {
 			furthest = r
@@ -207,7 +206,7 @@ func (ms *membership) status(ctx context.Context) (clusterstatus.Status, error) 
 	}
 	for _, r := range reports {
 		m := r.member(configured[r.ID], furthest, own.Leader, ms.cfg.MaxStaleness)
-		if found, ok := slow[r.ID]; ok {
+		if found, ok := leader.Slow[r.ID]; ok {
 			m.Healthy, m.HealthySince, m.Slow, m.Detail = false, "", found.Part, fmt.Sprintf("has a slow %s: %s", found.Part, found.Evidence)
 		}
 		s.Members = append(s.Members, m)
@@ -215,7 +214,11 @@ func (ms *membership) status(ctx context.Context) (clusterstatus.Status, error) 
 	for id, err := range failed {
 		if server := configured[id]; server.ID != "" { // gossip may also list former members
 			addr, _ := ms.peers.Address(id)
-			s.Members = append(s.Members, downMember(server, addr, err))
+			m := downMember(server, addr, err)
+			if leader.SilenceMS[id] == stoppedSilence.Milliseconds() && isAbsent(err) {
+				m.Detail = clusterstatus.DetailStopped
+			}
+			s.Members = append(s.Members, m)
 		}
 	}
 	slices.SortFunc(s.Members, func(a, b clusterstatus.Member) int { return strings.Compare(a.ID, b.ID) })
@@ -274,6 +277,12 @@ func (r *report) member(server raft.Server, furthest report, leader string, maxS
 }
 
 var errForeign = errors.New(clusterstatus.ReasonOtherCluster)
+
+// isAbsent reports whether err suggests that nothing runs at a member's address, as opposed to a node that is set up wrongly.
+func isAbsent(err error) bool {
+	reasons := []string{clusterstatus.ReasonRefused, clusterstatus.ReasonSilent, clusterstatus.ReasonNoRoute, clusterstatus.ReasonUnknownHost}
+	return slices.ContainsFunc(reasons, func(reason string) bool { return strings.HasSuffix(wire.Reason(err), reason) })
+}
 
 // downMember returns the status of a member that could not be asked because of err.
 func downMember(server raft.Server, addr string, err error) clusterstatus.Member {

@@ -21,6 +21,9 @@ const (
 	ReasonUnknownHost  = "no such host name"
 )
 
+// DetailStopped is the Detail of a member that is down, and told the leader that it was shutting down.
+const DetailStopped = "does not respond: it was drained or stopped"
+
 // Status is the cluster as one node sees it.
 type Status struct {
 	Cluster          string `json:"cluster"` // cluster id, 16 hex digits

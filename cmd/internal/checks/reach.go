@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"github.com/holdfastdb/holdfast/api/webhooks"
+	"github.com/holdfastdb/holdfast/cluster/clusterstatus"
 	"github.com/holdfastdb/holdfast/cmd/internal/health"
 	"github.com/holdfastdb/holdfast/cmd/internal/remote"
 	"github.com/holdfastdb/holdfast/cmd/internal/settings"
@@ -35,8 +36,29 @@ func (d *Doctor) ExamineCluster(ctx context.Context) []health.Finding {
 	case status == nil: // no node answers, which nodesFound reports
 		return found
 	}
+	if stopped := stoppedAmong(nodes, status); stopped != "" {
+		found[0] = health.Failure("nodes", "start the stopped nodes again, or leave them out of --addr", "no response from %s", stopped)
+	}
 	found = append(found, health.Report(*status, d.webhooks(ctx), time.Now())...)
 	return slices.Concat(found, d.ExamineKeys(ctx), d.examineStores(ctx))
+}
+
+// stoppedAmong lists the addresses that don't respond, if stopped members can account for all problems of the nodes. The status
+// has no HTTP address of a member that is down, so only their numbers can be compared.
+func stoppedAmong(nodes []probed, status *clusterstatus.Status) string {
+	var silent []string
+	for _, n := range nodes {
+		if !n.alive {
+			silent = append(silent, n.addr)
+		} else if n.problem != "" {
+			return ""
+		}
+	}
+	stopped := slices.DeleteFunc(slices.Clone(status.Members), func(m clusterstatus.Member) bool { return m.Detail != clusterstatus.DetailStopped })
+	if len(silent) > len(stopped) {
+		return ""
+	}
+	return strings.Join(silent, ", ")
 }
 
 // webhooks asks the cluster for its webhooks. It returns nothing if the nodes run a release without them.

@@ -51,6 +51,10 @@ func TestWhatIsWrongWithAClusterIsFoundWithItsRemedy(t *testing.T) {
 		{"a member is down", func(_ *clusterstatus.Status, _, _, three *clusterstatus.Member) {
 			down(three, ": connect: connection refused")
 		}, Bad, "member", "n3 is down. n3 at n3:7001: connection refused", "start it with its data"},
+		{"a member was drained", func(_ *clusterstatus.Status, _, _, three *clusterstatus.Member) {
+			down(three, "")
+			three.Detail = clusterstatus.DetailStopped
+		}, Bad, "member", "n3 is down. n3 at n3:7001: it was drained or stopped", "start it again"},
 		{"a member lags", func(_ *clusterstatus.Status, _, _, three *clusterstatus.Member) {
 			three.Healthy, three.Detail = false, "9 entries behind"
 		}, Warn, "member", "n3 is not healthy: 9 entries behind", "read its log"},

@@ -31,6 +31,9 @@ func membersFound(s clusterstatus.Status) (found []Finding) {
 		}
 		switch {
 		case m.Healthy, !isLed(s), m.StorageLost != "": // storageFound reports the latter
+		case m.Detail == clusterstatus.DetailStopped:
+			found = append(found, Failure("member", "start it again, or run holdfast cluster remove "+output.ShellQuote(m.ID)+" if it's gone for good; if it doesn't come back, its log says why: "+
+				CommandsFor(RuntimeOf(s), m.ID).Log, "%s is down. %s", m.ID, describeUnreachable(m)))
 		case m.State == clusterstatus.StateDown:
 			port := m.ClusterAddr[strings.LastIndex(m.ClusterAddr, ":")+1:]
 			found = append(found, Failure("member", "start it with its data; if it is running, open TCP port "+port+" to it in the firewalls; if it stops again, its log says why: "+
