@@ -94,8 +94,23 @@ func searchRequest(c *request.Call, req *session.List) (err error) {
 		return session.ErrInvalidRequest.With("a service key without Holdfast-Session needs ?user_id=, ?tenant_id=, ?email=, or ?name=; " +
 			"support and operator keys also list the sessions of all users")
 	}
+	if req.MatchUser, err = userFilter(c); err != nil {
+		return err
+	}
 	req.Match, err = deviceFilter(c)
 	return err
+}
+
+// userFilter reads ?search=, which is a part of a user's ID, email address, or name. It returns nil if there is none.
+func userFilter(c *request.Call) (func(string, session.Profile) bool, error) {
+	text, err := c.Filter("search", "give it a value, or leave it out")
+	if err != nil || text == "" {
+		return nil, err
+	}
+	text = spelling.Fold(text)
+	return func(id string, p session.Profile) bool {
+		return text != "" && (looksLike(id, text) || looksLike(p.Email, text) || looksLike(p.Name, text))
+	}, nil
 }
 
 // answerPage sends a list. The caller's session is as its token may read it: after a step-up, an old token still reads the

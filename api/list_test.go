@@ -91,6 +91,31 @@ func TestList_FindsByEmailAndName(t *testing.T) {
 	}
 }
 
+func TestList_SearchesIDsAddressesAndNames(t *testing.T) {
+	n := NewNode(t, nil)
+	n.Login(`{"user_id":"u1","email":"Ada@example.com"}`)
+	n.Login(`{"user_id":"u2","name":"Adá Lovelace","tenant_id":"t1"}`)
+	n.Login(`{"user_id":"dev|ada"}`)
+	n.Login(`{"user_id":"u3","name":"Bob"}`)
+	for query, want := range map[string][]string{
+		"search=ADA":              {"dev|ada", "u1", "u2"},
+		"search=ada&tenant_id=t1": {"u2"},
+		"search=ada+love":         {"u2"},
+		"search=@example.com":     {"u1"},
+		"search=%E2%80%8B":        nil, // only an invisible character
+	} {
+		var got []string
+		for _, s := range n.Do("GET", "/api/sessions/?"+query, "", Bearer(n.Operator)).Want(200).Get("sessions").([]any) {
+			got = append(got, s.(map[string]any)["user_id"].(string))
+		}
+		if slices.Sort(got); !slices.Equal(got, want) {
+			t.Errorf("%q finds %v, want %v", query, got, want)
+		}
+	}
+	n.Do("GET", "/api/sessions/?search=", "", Bearer(n.Operator)).WantCode(400, "invalid_request")
+	n.Do("GET", "/api/sessions/?search=a", "", Bearer(n.Service)).WantCode(400, "invalid_request") // it would list nearly everybody
+}
+
 func TestUsersAreCountedWithinTheTenantOfTheKey(t *testing.T) {
 	n := newTenantNode(t)
 	n.Login(`{"user_id":"Ada","tenant_id":"acme"}`)

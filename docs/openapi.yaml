@@ -880,7 +880,7 @@ paths:
         - A service key without `Holdfast-Session` needs `user_id`, `tenant_id`, `email`, or `name`.
         - A support or operator key without any of these lists the sessions of all users.
 
-        The filters `email`, `name`, `address`, `device`, and `label` apply only to a key without `Holdfast-Session`. A session must match
+        The filters `email`, `name`, `search`, `address`, `device`, and `label` apply only to a key without `Holdfast-Session`. A session must match
         all that you send. Several users can have the same `email` or `name`, so check each session before you act on it.
 
         `is_current` is true for the session of the request's token. A page can have fewer than `limit` sessions, because its `data` is
@@ -897,6 +897,7 @@ paths:
         - {name: tenant_id, in: query, schema: {type: string, maxLength: 256}, description: "Only this tenant's."}
         - {name: email, in: query, schema: {type: string, minLength: 1}, description: "The session's whole `email`, ignoring the case of ASCII letters. Send `+` as `%2B`."}
         - {name: name, in: query, schema: {type: string, minLength: 1}, description: "The session's whole login `name`, ignoring the case of ASCII letters."}
+        - {name: search, in: query, schema: {type: string, minLength: 1}, description: "A part of `user_id`, `email`, or `name`, ignoring case, accents, and spaces. Nodes up to release 0.7.0 ignore it, and send no `searched_to`."}
         - {name: address, in: query, schema: {type: string}, description: "An IP address, a network such as `192.0.2.0/24`, or the beginning of an address: of the session's last client, or of its first."}
         - {name: device, in: query, schema: {type: string}, description: "A part of `device.name` or `device.user_agent`, ignoring case."}
         - {name: label, in: query, schema: {type: string}, description: "A part of `device.label`, ignoring case."}

@@ -249,7 +249,7 @@ func (l *lister) add(v *machine.View, id session.ID) (fits bool, err error) {
 	if err != nil || !there {
 		return true, err
 	}
-	if !l.want.Profile.Matches(&rec.Profile) {
+	if !l.want.Profile.Matches(&rec.Profile) || l.want.MatchUser != nil && !l.want.MatchUser(rec.UserID, rec.Profile) {
 		l.read += len(rec.Data) / searchUnit
 	} else if rec.LiveAt(l.page.Now) && !l.saved.covers(&rec) && session.InTenant(l.want.TenantID, rec.TenantID) {
 		if l.size += len(rec.Data); l.size > maxPageBytes && len(l.page.Sessions) > 0 {

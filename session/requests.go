@@ -235,7 +235,9 @@ type List struct {
 	TenantID string
 	// Match selects sessions by their devices; nil selects all. It must be fast, because
 	// writers wait.
-	Match       func(*Device) bool
+	Match func(*Device) bool
+	// MatchUser is like Match, for the user's ID and profile.
+	MatchUser   func(id string, p Profile) bool
 	Profile     ProfileFilter
 	Limit       int
 	Cursor      string
@@ -243,7 +245,7 @@ type List struct {
 }
 
 // Filters reports whether the list selects sessions by something that has no index.
-func (l *List) Filters() bool { return l.Match != nil || !l.Profile.IsZero() }
+func (l *List) Filters() bool { return l.Match != nil || l.MatchUser != nil || !l.Profile.IsZero() }
 
 // Page is the answer to List. To request the next page, set List.Cursor to the value of
 // Next. On the last page, Next is empty. A page can have fewer sessions than were requested,
