@@ -1,5 +1,6 @@
 // What operators do. The tests share three nodes.
 import { once } from 'node:events'
+import { readFileSync } from 'node:fs'
 import { createServer } from 'node:http'
 import type { AddressInfo } from 'node:net'
 import { setTimeout as pause } from 'node:timers/promises'
@@ -17,10 +18,11 @@ inChromium('on three real nodes', () => {
     const staff = await arrive('/backups')
     const { page } = staff
     await page.getByText('None yet').waitFor()
+    expect(await page.getByRole('link', { name: 'Download' }).count()).toBe(0) // the nodes may encrypt
     await staff.press('Save now')
     await staff.told(/^n\d saved a backup \(/)
     await staff.inspect()
-    const [download] = await Promise.all([page.waitForEvent('download'), page.getByRole('link', { name: 'Download a new backup' }).click()])
+    const [download] = await Promise.all([page.waitForEvent('download'), page.getByRole('link', { name: 'Download a new, unencrypted backup' }).click()])
     expect(cluster.run(['snapshot', 'inspect', await download.path()])).toMatch(/sessions/)
     await page.getByRole('table', { name: 'Stored backups' }).getByRole('rowheader').getByRole('link').first().click()
     await page.getByText('Complete and undamaged.').waitFor()
@@ -30,6 +32,15 @@ inChromium('on three real nodes', () => {
     await page.getByRole('alert').waitFor()
     expect(await page.getByText('holdfast snapshot restore').count()).toBe(0)
     await staff.leave(/status of 404/)
+  })
+
+  test('a node that encrypts its backups offers only an encrypted download', async () => {
+    await ask(first, '/cluster/archives/', { body: { node: 'n3' } })
+    await expect.poll(async () => JSON.stringify(await ask(first, '/cluster/archives/'))).toContain('"encrypted":true')
+    const staff = await arrive('/backups')
+    const [download] = await Promise.all([staff.page.waitForEvent('download'), staff.page.getByRole('link', { name: 'Download' }).click()])
+    expect(readFileSync(await download.path(), 'latin1')).toMatch(/^age-encryption\.org/)
+    await staff.leave()
   })
 
   test('a webhook says why it fails, and sends its events once the receiver works', async () => {
@@ -178,6 +189,8 @@ inChromium('on three real nodes', () => {
     await change(staff, next.id, `Drain ${next.id}`, 'Voters 3 3')
     await next.ended()
     await row(page, next.id, 'Down')
+    await page.getByRole('heading', { name: /was drained or stopped\.$/ }).waitFor()
+    expect(await page.getByRole('main').innerText()).not.toMatch(/firewall|n\d at .*refused/)
     next.start()
     await row(page, next.id, 'Voter')
 

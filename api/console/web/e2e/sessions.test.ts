@@ -44,29 +44,54 @@ inChromium('sessions on three real nodes', () => {
     const staff = await arriveFromCompany('alice@example.com')
     await staff.open('/sessions?user=noor')
     await staff.page.getByText('They own items in express-session.').waitFor()
-    expect(await staff.page.getByText('Not logged in anywhere.').count()).toBe(0)
+    expect(await staff.page.getByText('has no live session').count()).toBe(0)
     await staff.leave()
   })
 
-  test('are found by email address and login name, and show whose they are', async () => {
-    for (const body of [{ user_id: '7f3a9c1e', name: 'kim' }, { user_id: '0b5d22aa', name: 'kim\u200b', tenant_id: 'globex' }]) {
+  test('are found in one box by email address and name, and show whose they are', async () => {
+    for (const body of [{ user_id: '7f3a9c1e', name: 'Kim Lee', tenant_id: 'acme' }, { user_id: '0b5d22aa', name: 'Kim Lee (7f3a9c1e)', tenant_id: 'globex' }]) {
       await ask(first, '/api/sessions/create/', { key: cluster.service, body: { ...body, app: 'wiki', email: 'kim@example.com' } })
     }
-    const staff = await arrive('/sessions?user=Kim@example.com')
+    const [kim, impostor] = ['Kim Lee (7f3a9c1e, tenant acme)', 'Kim Lee [7f3a9c1e] (0b5d22aa, tenant globex)']
+    const staff = await arrive('/sessions?email=Kim@example.com')
     const { page } = staff
-    await page.getByRole('link', { name: 'an email address' }).click()
-    await page.getByText('kim<U+200B> · kim@example.com · tenant globex').waitFor()
-    await page.getByRole('link', { name: '7f3a9c1e' }).waitFor()
+    await page.getByRole('table', { name: 'Sessions of Kim@example.com' }).getByRole('cell').filter({ hasText: impostor }).waitFor()
+    const found = page.getByRole('table', { name: 'Users' }).getByRole('rowheader')
+    for (const text of ['Kim <KIM@example.com>', 'lee', '7f3a9c1e']) {
+      await page.getByRole('searchbox').fill(text)
+      await page.keyboard.press('Enter')
+      await page.getByRole('heading', { name: `Matches for “${text}”` }).waitFor()
+      await expect.poll(async () => (await found.allTextContents()).sort()).toEqual([kim, impostor].map((name) => `${name}kim@example.com`))
+    }
     await staff.inspect()
 
-    await page.getByRole('radio', { name: 'Name' }).check({ force: true })
-    await page.getByRole('searchbox').fill('KIM')
-    await page.keyboard.press('Enter')
-    const found = page.getByRole('table', { name: 'Sessions of KIM', exact: true }).getByRole('link', { name: /^[0-9a-f]{8}$/ })
-    await expect.poll(() => found.allInnerTexts()).toEqual(['7f3a9c1e'])
-    await found.click()
-    await page.getByRole('table', { name: 'Sessions of 7f3a9c1e' }).waitFor()
-    await page.getByText('kim · kim@example.com').waitFor()
+    await found.getByRole('link', { name: 'Kim Lee', exact: true }).click()
+    await staff.press('Log out everywhere')
+    await page.getByRole('dialog', { name: `Log out ${kim} everywhere?` }).getByRole('button', { name: 'Log out everywhere' }).click()
+    await staff.told(`Ended 1 session of ${kim}.`)
+    await page.getByText('Logged out everywhere with the key “operator”').waitFor()
+    await page.getByRole('heading', { name: kim }).waitFor()
+    await staff.leave()
+  })
+
+  test('an incomplete search never says that nobody matches', async () => {
+    await logIn('dev|grace', firefox)
+    const staff = await arrive('/sessions')
+    const { page } = staff
+    // The first page ends early, as it does after 20,000 sessions.
+    const json = { sessions: [], next: 'ffffffff-ffff-7fff-bfff-ffffffffffff', searched_to: new Date().toISOString() }
+    await page.route(/search=grace/, (route) => route.fulfill({ json }), { times: 1 })
+    await staff.open('/sessions?users=grace')
+    await page.getByText('The search isn’t complete: 0 users so far').waitFor()
+    expect(await page.getByText('No live session').count()).toBe(0)
+    await staff.press('Search further back')
+    await page.getByRole('link', { name: 'dev|grace' }).waitFor()
+    await staff.open('/sessions?q=nobody@example.com')
+    await page.getByText('No live session has this name, email address, or ID.').waitFor()
+
+    await page.setViewportSize({ width: 390, height: 844 })
+    await staff.open('/sessions')
+    expect((await page.getByRole('rowheader').first().boundingBox())?.y).toBeLessThan(844 / 2)
     await staff.leave()
   })
 
@@ -86,12 +111,9 @@ inChromium('sessions on three real nodes', () => {
     await page.getByRole('heading', { name: 'History' }).waitFor()
     await staff.inspect()
 
-    await page.getByRole('radio', { name: 'Tenant' }).check({ force: true })
-    await search('acme')
-    await page.getByRole('table', { name: 'Sessions of acme' }).getByRole('link', { name: 'ada' }).waitFor()
     await search('Acmé')
-    await page.getByRole('link', { name: 'acme', exact: true }).click()
-    await page.getByRole('table', { name: 'Sessions of acme' }).waitFor()
+    await page.getByRole('link', { name: 'Sessions of the tenant acme' }).click()
+    await page.getByRole('table', { name: 'Sessions of acme' }).getByRole('link', { name: 'ada' }).waitFor()
     await staff.open('/sessions?user=ADA')
     await page.getByRole('link', { name: 'ada', exact: true }).click()
     await page.getByRole('table', { name: 'Sessions of ada' }).waitFor()
@@ -131,7 +153,7 @@ inChromium('sessions on three real nodes', () => {
     await staff.press(`Log out ${user} on Safari on iPhone`)
     await inDialog('Log out this device')
     await staff.told(`${user} is logged out on Safari on iPhone.`)
-    await staff.page.getByRole('listitem').filter({ hasText: 'Ended from another device' }).getByText('203.0.113.7').waitFor()
+    await staff.page.getByRole('listitem').filter({ hasText: 'Ended with the key “operator”' }).getByText('203.0.113.7').waitFor()
     await expect.poll(() => acceptedBy(phone.token)).toEqual([])
     expect(await acceptedBy(laptop.token)).toEqual(['n1', 'n2', 'n3'])
 
@@ -175,7 +197,7 @@ inChromium('sessions on three real nodes', () => {
     await page.getByRole('dialog').getByRole('button', { name: 'End 2 sessions' }).click()
     await staff.told('Ended 2 sessions.')
     await page.getByText('118 live sessions').waitFor()
-    await page.getByRole('listitem').filter({ hasText: 'Ended from another device, by a service or by staff' }).getByText('2 sessions').waitFor()
+    await page.getByRole('listitem').filter({ hasText: 'Ended with the key “operator”' }).getByText('2 sessions').waitFor()
     await staff.leave()
   })
 
@@ -187,7 +209,8 @@ inChromium('sessions on three real nodes', () => {
     await staff.press('Find')
     await staff.page.getByRole('table', { name: `Sessions of ${user}` }).waitFor()
     await staff.open('/sessions')
-    await staff.page.getByLabel('Address').fill('192.0.2.61')
+    await staff.page.getByText('Filter by IP address').click()
+    await staff.page.getByLabel('IP address').fill('192.0.2.61')
     await staff.press('Filter')
     await staff.page.getByText('1 live session found among all.').waitFor()
     await staff.inspect()

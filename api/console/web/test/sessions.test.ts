@@ -1,7 +1,7 @@
 import { describe, expect, it, test } from 'vitest'
 import type { Session, SessionEvent } from '../src/pages/sessions-api'
 import { describe as describeEvent, toLines } from '../src/pages/sessions-history'
-import { hasSecondFactor, legible, methodsText, nameOf } from '../src/pages/sessions-login'
+import { hasSecondFactor, legible, methodsText, nameOf, personName } from '../src/pages/sessions-login'
 import { bareID, findNearest, idOfToken, listAddress, parseSearch, searchAddress, selectionOf } from '../src/pages/sessions-search'
 
 const id = '0199f3a2-4c1b-7d2e-9b5d-ab8dfbbd4bed'
@@ -9,23 +9,23 @@ const secret = 'q'.repeat(43)
 
 describe('the search field', () => {
   test.each([
-    ['ada', 'users', { kind: 'users', id: 'ada' }],
-    ['  Ada Example ', 'users', { kind: 'users', id: 'Ada Example' }],
-    ['auth0|5f7c8ec7c33c6c004bbafe82', 'users', { kind: 'users', id: 'auth0|5f7c8ec7c33c6c004bbafe82' }],
-    ['acme', 'tenant', { kind: 'tenant', id: 'acme' }],
-    [id, 'tenant', { kind: 'session', id }],
-    [` "${id.toUpperCase()}" `, 'users', { kind: 'session', id }],
-    ['8f14e45f-ceea-467a-9a36-dedd4bea2543', 'users', { kind: 'users', id: '8f14e45f-ceea-467a-9a36-dedd4bea2543' }], // version 4: no session has it
-    [`hfs_${id}.${secret}`, 'tenant', { kind: 'session', id }],
-    [`Authorization: Session hfs_${id}.${secret}`, 'users', { kind: 'session', id }],
-    [`hfs_${id}`, 'users', { kind: 'session', id }],
-    ['   ', 'users', undefined],
-  ] as const)('understands %j for a %s', (text, scope, want) => {
-    expect(parseSearch(text, scope)).toEqual(want)
+    ['ada', { kind: 'q', id: 'ada' }],
+    ['  Ada Example ', { kind: 'q', id: 'Ada Example' }],
+    ['auth0|5f7c8ec7c33c6c004bbafe82', { kind: 'q', id: 'auth0|5f7c8ec7c33c6c004bbafe82' }],
+    ['acme', { kind: 'q', id: 'acme' }],
+    [id, { kind: 'session', id }],
+    [` "${id.toUpperCase()}" `, { kind: 'session', id }],
+    ['8f14e45f-ceea-467a-9a36-dedd4bea2543', { kind: 'q', id: '8f14e45f-ceea-467a-9a36-dedd4bea2543' }], // version 4: no session has it
+    [`hfs_${id}.${secret}`, { kind: 'session', id }],
+    [`Authorization: Session hfs_${id}.${secret}`, { kind: 'session', id }],
+    [`hfs_${id}`, { kind: 'session', id }],
+    ['   ', undefined],
+  ] as const)('understands %j', (text, want) => {
+    expect(parseSearch(text)).toEqual(want)
   })
 
-  test.each([`hfs_0199f3a2.${secret}`, `hfk_${secret}`, `HOLDFAST_KEY=hfo_${secret}`, `hfp_${secret}`, `eyJhbGciOiJFUzI1NiJ9.eyJzdWIiOiJhZGEifQ.${secret}`])('refuses the credential %s', (text) => {
-    const search = parseSearch(text, 'users')
+  test.each([`hfs_0199f3a2.${secret}`, `hfk_${secret}`, `HOLDFAST_KEY=hfo_${secret}`, `hfp_${secret}`, `Cookie: sessionid=${secret}`, `s%3A${secret}.signature`, `eyJhbGciOiJFUzI1NiJ9.eyJzdWIiOiJhZGEifQ.${secret}`])('refuses the credential %s', (text) => {
+    const search = parseSearch(text)
     expect(search?.kind).toBe('credential')
     expect(JSON.stringify(search)).not.toContain(secret)
   })
@@ -43,7 +43,7 @@ describe('the search field', () => {
   })
 
   it('says that a spreadsheet has rounded an id', () => {
-    expect(parseSearch('4.68768768833943E+17', 'users')).toMatchObject({ advice: expect.stringContaining('rounded') })
+    expect(parseSearch('4.68768768833943E+17')).toMatchObject({ advice: expect.stringContaining('rounded') })
   })
 
   it('finds a token while it is pasted, and no id in other texts', () => {
@@ -70,6 +70,8 @@ describe('the history', () => {
     [event(1, 'suspicious', { reason: 'token_reused' }), 'Suspicious: an old token was used'],
     [event(1, 'refused', { reason: 'the login has expired', session_id: '' }), 'Login rejected: the login has expired'],
     [event(1, 'revoked', { reason: 'everywhere' }), 'Logged out everywhere'],
+    [event(1, 'revoked', { reason: 'everywhere', key: 'alice' }), 'Logged out everywhere with the key “alice”'],
+    [event(1, 'revoked', { reason: 'logout', key: 'shop' }), 'Logged out'],
     [event(1, 'revoked', { reason: 'a_later_reason' }), 'Ended: a_later_reason'],
     [event(1, 'a_later_type'), 'a_later_type'],
   ])('says %# in words', (given, want) => {
@@ -117,4 +119,20 @@ test('no id looks like that of another user', () => {
   expect(legible('a\u200fb\u2067')).toBe('a<U+200F>b<U+2067>')
   expect(legible(' a\u200b b\n')).toBe('<U+0020>a<U+200B> b<U+000A>')
   expect(legible('מִשְׁתַּמֵּשׁ-7 👩‍💻')).toBe('מִשְׁתַּמֵּשׁ-7 👩‍💻')
+})
+
+test.each([
+  [[{ tenant_id: 'acme' }], 'u1'],
+  [[{ email: 'ada@example.com' }], 'ada@example.com (u1)'],
+  [[{ tenant_id: 'globex' }, { name: 'Ada', email: 'ada@example.com', tenant_id: 'acme' }], 'Ada (u1, tenant globex, tenant acme)'],
+  [[{ name: 'Bob (u2) （u3）' }], 'Bob [u2] [u3] (u1)'],
+  [[{ name: 'x'.repeat(256) }], `${'x'.repeat(60)}… (u1)`],
+  [[{ name: '\u202eAda' }], '<U+202E>Ada (u1)'],
+  [[{ name: 'שרה' }], '\u2068שרה\u2069 (u1)'],
+])('a name never hides or imitates the id: %j', (sessions, want) => {
+  expect(personName('u1', sessions as Session[])).toBe(want)
+})
+
+test('an id never passes for a name with another id', () => {
+  expect(personName('Ada (u1)', [])).toBe('ID: Ada (u1)')
 })

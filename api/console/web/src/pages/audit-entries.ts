@@ -93,9 +93,9 @@ export const describeAction = (action: string): string => actions[action] ?? act
 /** The person or the key that has made a change. Nodes record refused logins and changes of the keys file, whose author they do not know. */
 export const actorOf = ({ action, actor: { user_id: person, key } }: AuditEntry): string => person ?? key ?? (action.startsWith('key.') ? 'in the keys file' : 'a node')
 
-/** "reason: Ticket 4711, changed: cart". Flags that are not set say nothing. */
+/** "reason: Ticket 4711, changed: cart". Flags that are not set and empty values say nothing. */
 export const describeDetails = ({ details }: AuditEntry): string =>
-  Object.entries(details ?? {}).filter(([, value]) => value !== false && value !== null)
+  Object.entries(details ?? {}).filter(([, value]) => value !== false && value !== null && String(value) !== '')
     .map(([name, value]) => `${name === 'keep_id' ? 'except for the session' : name}: ${Array.isArray(value) ? value.join(' ') : typeof value === 'object' ? JSON.stringify(value) : String(value)}`).join(', ')
 
 /** Reports whether some text of an entry contains all words of the filter. */

@@ -56,7 +56,7 @@ function Entries({ of: { entries, more }, filter, refresh }: { of: Trail; filter
           { title: 'What', kind: 'name', cell: (entry) => <What entry={entry} /> },
           { title: 'Who', cell: (entry) => <>{legible(actorOf(entry))}{entry.actor.role && <small class="dim"> {entry.actor.role}</small>}</> },
           { title: 'To', cell: (entry) => <Target of={entry} /> },
-          { title: 'From', cell: ({ ip }) => ip ?? <span class="dim">–</span> },
+          { title: 'From', kind: 'short', cell: ({ ip }) => ip ?? <span class="dim">–</span> },
           { title: 'When', kind: 'short', cell: ({ time }) => <Ago at={time} /> },
         ]}
       />

@@ -10,6 +10,7 @@ export interface Archive {
   index: string
   /** It is from before a restore, or from another cluster. */
   former?: boolean
+  encrypted?: boolean
 }
 
 /** What a node says about its archives. */
@@ -38,6 +39,9 @@ export interface Archives {
 }
 
 export const getArchives = (signal?: AbortSignal) => call<Archives>('GET', '/cluster/archives/', { signal })
+
+/** The address from which a stored archive is downloaded. */
+export const archiveFile = ({ node, name }: Archive) => path`/cluster/archives/${node}/${name}/file/`
 
 /** Begins an archive, on a node that the cluster chooses. */
 export const saveArchive = () => call<{ node: string }>('POST', '/cluster/archives/', { body: {} })

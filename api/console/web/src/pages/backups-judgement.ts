@@ -8,6 +8,10 @@ const hourMS = 60 * minuteMS
 /** Nodes that can write archives. */
 export const archivingNodes = ({ nodes }: Archives): ArchiveNode[] => nodes.filter(({ dir }) => dir)
 
+/** The newest encrypted archive of a node that still encrypts: one whose last archive is encrypted. */
+export const newestEncrypted = ({ archives }: Archives): Archive | undefined =>
+  archives.find((archive) => archive.encrypted && archives.find(({ node }) => node === archive.node) === archive)
+
 /** "one an hour", "one every 6 h" */
 export function formatPlan(everyMS: number): string {
   const name = new Map([[minuteMS, 'a minute'], [hourMS, 'an hour'], [24 * hourMS, 'a day'], [7 * 24 * hourMS, 'a week']]).get(everyMS)

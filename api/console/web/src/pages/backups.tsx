@@ -12,8 +12,8 @@ import { Page, Section } from '../ui/page'
 import { Table } from '../ui/table'
 import { Ago, now } from '../ui/time'
 import { archiveAddress, ArchivePage } from './backups-archive'
-import { getArchives, saveArchive, type Archive, type ArchiveNode, type Archives } from './backups-api'
-import { archiveKey, archivingNodes, beginSave, followSave, formatPlan, silent, troubleOf, type Save } from './backups-judgement'
+import { archiveFile, getArchives, saveArchive, type Archive, type ArchiveNode, type Archives } from './backups-api'
+import { archiveKey, archivingNodes, beginSave, followSave, formatPlan, newestEncrypted, silent, troubleOf, type Save } from './backups-judgement'
 import { Commands } from './parts'
 
 export function Backups(_: PageProps) {
@@ -39,10 +39,7 @@ function ArchiveList() {
             <Newest of={data} save={save} />
             <ArchiveTable of={data.archives} />
             <Nodes of={data.nodes} />
-            <Section title="Keep a copy elsewhere">
-              <p><Download />. In a terminal on any machine, with an operator key, this command does the same:</p>
-              <Commands>holdfast snapshot save holdfast.archive</Commands>
-            </Section>
+            <Elsewhere of={data} />
           </>
         ) : (
           <NoDirectory of={data} />
@@ -89,11 +86,15 @@ function useSave(data: Archives | undefined, refresh: () => void) {
 
 function Newest({ of: data, save }: { of: Archives; save: Save | 'asked' | undefined }) {
   const finding = health.value.data?.findings.find(({ subject }) => subject === 'archives')
+  const newest = data.archives.find(({ former }) => !former)
+  useEffect(() => health.value.refresh(), [data.newest])
   const writing = data.nodes.filter(({ running }) => running).map(({ node }) => node)
   return (
     <section class="newest" aria-label="Newest backup">
       <p class="newest-age">{data.newest ? <Ago at={data.newest} /> : silent(data).length > 0 ? 'Unknown' : 'None yet'}</p>
-      {finding && <p class="newest-text"><Mark level={finding.level} /> {sentence(finding.text)} {finding.remedy && sentence(finding.remedy)}</p>}
+      {/* A passed check repeats the age, as of another moment than the line above. */}
+      {finding?.level === 'ok' ? newest && <p class="newest-text"><Mark level="ok" /> The newest backup is on {newest.node}.</p>
+        : finding && <p class="newest-text"><Mark level={finding.level} /> {sentence(finding.text)} {finding.remedy && sentence(finding.remedy)}</p>}
       <p class="newest-progress" role="status">
         {typeof save === 'object' ? (
           <><progress aria-label="Saving" /> {save.node} is writing a backup, for {formatDuration(Math.max(1_000, now.value - save.at))}.</>
@@ -120,7 +121,7 @@ function ArchiveTable({ of: archives }: { of: Archive[] }) {
           columns={[
             { title: 'Age', kind: 'name', cell: ({ node, name, at }) => <a href={archiveAddress(node, name)}><Ago at={at} /></a> },
             { title: 'Written', kind: 'short', cell: ({ at }) => <>{formatDay(Date.parse(at), now.value)}, {formatClock(Date.parse(at))}</> },
-            { title: 'Node', cell: ({ node, former }) => <>{node}{former && <> <Badge>former cluster ID</Badge></>}</> },
+            { title: 'Node', cell: ({ node, former, encrypted }) => <>{node}{encrypted && <> <Badge>encrypted</Badge></>}{former && <> <Badge>former cluster ID</Badge></>}</> },
             { title: 'Size', kind: 'number', cell: ({ bytes }) => formatBytes(bytes) },
           ]}
         />
@@ -156,8 +157,23 @@ function Nodes({ of: nodes }: { of: ArchiveNode[] }) {
   )
 }
 
+/** Offers a download. A new backup is never encrypted, so nodes that encrypt theirs, or may do so, offer a stored one. */
+function Elsewhere({ of: data }: { of: Archives }) {
+  const encrypted = newestEncrypted(data)
+  return (
+    <Section title="Keep a copy elsewhere">
+      <p>
+        {encrypted ? <><a href={archiveFile(encrypted)} download>Download the newest encrypted backup</a>, written <Ago at={encrypted.at} />.</>
+          : data.archives.length > 0 ? <><Download />.</> : 'Save a backup, and then download it here.'}
+        {' '}To download a new backup in a terminal, with an operator key:
+      </p>
+      <Commands>{encrypted ? 'holdfast snapshot save --encrypt-to backup.pub holdfast.archive.age' : 'holdfast snapshot save holdfast.archive'}</Commands>
+    </Section>
+  )
+}
+
 /** A link to a new archive. The download begins once the node has written it. */
-const Download = () => <a href="/cluster/snapshot/" download>Download a new backup</a>
+const Download = () => <a href="/cluster/snapshot/" download>Download a new, unencrypted backup</a>
 
 /** What to do if no node has a directory for archives. */
 function NoDirectory({ of: data }: { of: Archives }) {

@@ -53,7 +53,7 @@ export interface SessionPage extends ListPage {
 }
 
 export interface UserPage extends ListPage {
-  users: { user_id: string; sessions: number; last_login: string }[]
+  users: { user_id: string; sessions: number; last_login?: string }[]
 }
 
 export interface SessionEvent {
@@ -65,6 +65,8 @@ export interface SessionEvent {
   user_id: string | null
   reason: string | null
   act?: { sub: string }
+  /** The name of the API key that caused the event. */
+  key?: string
   device?: Device
 }
 
@@ -104,16 +106,29 @@ export async function listSessions({ user, tenant, ...filter }: Selection, optio
   return { ...page, sessions: page.sessions.filter(matches) }
 }
 
-/** Finds the users with live sessions whose ids begin with a text. Case, accents and blanks do not matter. */
-export const listUsers = (prefix: string, options: PageOptions, signal?: AbortSignal) => call<UserPage>('GET', '/api/users/', { query: { prefix, ...options }, signal })
+/** Finds live sessions by a part of the user's ID, email address, or name. A node reads at most 20,000 sessions for one page. */
+export async function searchSessions(search: string, cursor: string | undefined, signal?: AbortSignal): Promise<SessionPage> {
+  const page = await call<SessionPage>('GET', '/api/sessions/', { query: { search, limit: 200, cursor, consistency: consistency() }, signal })
+  if (page.searched_to) return page
+  // During an upgrade, a load balancer may pick a node that ignores the parameter and lists everybody.
+  const matches = ({ user_id, email, name }: Session) => [user_id, email, name].some((text) => text?.toLowerCase().includes(search.toLowerCase()))
+  return { ...page, sessions: page.sessions.filter(matches), searched_to: page.sessions.at(-1)?.created_at }
+}
+
+/** Finds the users whose IDs begin with a text, ignoring case, accents, and spaces. `whole` also finds users who have only a history. */
+export const listUsers = (prefix: string, options: PageOptions & { whole?: boolean }, signal?: AbortSignal) =>
+  call<UserPage>('GET', '/api/users/', { query: { prefix, ...options }, signal })
+
+/** Finds the tenants with this ID, ignoring case, accents, and spaces. */
+export const listTenants = async (like: string, signal?: AbortSignal) => (await call<{ tenants: string[] }>('GET', '/api/tenants/', { query: { like }, signal })).tenants
 
 /**
  * Finds other users or tenants whose ids differ from the given one only in case, accents or blanks. For a user without a history,
  * it also finds those whose ids begin in the same way.
  */
 export async function findAlike(kind: 'user' | 'tenant', id: string, signal?: AbortSignal): Promise<string[]> {
-  if (kind === 'tenant') return (await call<{ tenants: string[] }>('GET', '/api/tenants/', { query: { like: bareID(id) }, signal })).tenants.filter((other) => other !== id)
-  let { users } = await call<UserPage>('GET', '/api/users/', { query: { prefix: id, whole: 'true', limit: 20 }, signal })
+  if (kind === 'tenant') return (await listTenants(bareID(id), signal)).filter((other) => other !== id)
+  let { users } = await listUsers(id, { whole: true, limit: 20 }, signal)
   if (users.length === 0 && (await readHistory(id, undefined, { limit: 1 }, signal)).events.length === 0) {
     users = await findNearest(bareID(id), async (prefix) => (await listUsers(prefix, { limit: 5 }, signal)).users)
   }
@@ -125,14 +140,14 @@ export const readHistory = (user: string, session: string | undefined, options: 
   call<HistoryPage>('GET', '/api/history/', { query: { user_id: user, session_id: session, ...options, consistency: consistency() }, signal })
 
 /** What an id belongs to: a live session, an ended one of a user, or a user or a tenant. */
-export type Found = { session: Session } | { endedOf: string } | { owner: 'user' | 'tenant' }
+export type Found = { session: Session } | { endedOf: string; others: Session[] } | { owner: 'user' | 'tenant' }
 
 /** Finds out what an id belongs to; null if nothing is known. `user` is the user of the session, if the caller knows it. */
 export async function findAny(id: string, user: string | null, signal?: AbortSignal): Promise<Found | null> {
   const session = await unlessUnknown(call<{ session: Session }>('GET', path`/api/sessions/by-id/${id}/`, { query: { consistency: consistency() }, signal }))
   if (session) return session
   const endedOf = user ?? (await findOwner(id, signal))
-  if (endedOf) return { endedOf }
+  if (endedOf) return { endedOf, others: (await listSessions({ user: endedOf }, { limit: 20 }, signal)).sessions }
   // Ids of users and tenants often have the same form as those of sessions.
   for (const owner of ['user', 'tenant'] as const) {
     if ((await listSessions({ [owner]: id }, { limit: 1 }, signal)).sessions.length > 0) return { owner }

@@ -13,7 +13,7 @@ import { Callout, Copy } from './parts'
 import { findAny, type Session } from './sessions-api'
 import { askToEnd, askToEndAll, askToEndOthers } from './sessions-end'
 import { History } from './sessions-events'
-import { deviceName, hasSecondFactor, legible, methodsText, userName } from './sessions-login'
+import { deviceName, hasSecondFactor, legible, methodsText, personName, userName } from './sessions-login'
 import { idOfToken, searchAddress } from './sessions-search'
 import { LastUse } from './sessions-table'
 
@@ -42,7 +42,7 @@ function Known({ id }: { id: string }) {
     if (data && 'owner' in data) go(searchAddress({ kind: data.owner, id }), { replace: true })
   }, [data])
   // It stays the same element, so that its heading keeps the focus.
-  return <Page {...(data === null ? missing(id) : !data || 'owner' in data ? loading(found) : 'session' in data ? live(data.session, found, changes, changed) : ended(id, data.endedOf))} />
+  return <Page {...(data === null ? missing(id) : !data || 'owner' in data ? loading(found) : 'session' in data ? live(data.session, found, changes, changed) : ended(id, data.endedOf, data.others))} />
 }
 
 const loading = (from: Polled<unknown>): PageProps => ({ title: 'Session', children: <Loaded from={from}>{() => null}</Loaded> })
@@ -51,14 +51,14 @@ function live(session: Session, found: Polled<unknown>, changes: number, changed
   const { user_id: user, act } = session
   return {
     title: deviceName(session),
-    subject: user ?? undefined,
-    lead: user === null ? 'Nobody is logged in to this session.' : <>Session of <a href={searchAddress({ kind: 'user', id: user })}>{legible(user)}</a></>,
+    subject: user === null ? undefined : userName(session),
+    lead: user === null ? 'Nobody is logged in to this session.' : <>Session of <a href={searchAddress({ kind: 'user', id: user })}>{userName(session)}</a></>,
     actions: (
       <>
         <Button onClick={changed}>Refresh</Button>
-        <Button onClick={() => askToEnd(session, changed)}>{user === null ? 'End this session' : 'Log out this device'}</Button>
-        {user !== null && <Button onClick={() => askToEndOthers(session, user, changed)}>Log out all others</Button>}
-        {user !== null && <Button onClick={() => askToEndAll(user, changed)}>Log out everywhere</Button>}
+        <Button kind="warning" onClick={() => askToEnd(session, changed)}>{user === null ? 'End this session' : 'Log out this device'}</Button>
+        {user !== null && <Button kind="warning" onClick={() => askToEndOthers(session, user, changed)}>Log out all others</Button>}
+        {user !== null && <Button kind="warning" onClick={() => askToEndAll(user, [session], changed)}>Log out everywhere</Button>}
       </>
     ),
     children: (
@@ -83,10 +83,10 @@ function live(session: Session, found: Polled<unknown>, changes: number, changed
 }
 
 /** The page of a session that is not live. Its history says on which device it was, and why it ended. */
-const ended = (id: string, user: string): PageProps => ({
+const ended = (id: string, user: string, others: Session[]): PageProps => ({
   title: 'This session has ended',
-  subject: user,
-  lead: <>It was a session of <a href={searchAddress({ kind: 'user', id: user })}>{legible(user)}</a>.</>,
+  subject: personName(user, others),
+  lead: <>It was a session of <a href={searchAddress({ kind: 'user', id: user })}>{personName(user, others)}</a>.</>,
   children: <History user={user} session={id} changes={0} />,
 })
 
@@ -110,10 +110,10 @@ function Details({ of: session }: { of: Session }) {
     ['Login', <Login of={session} />],
     ['Application', session.app],
     ['Session store', session.store],
-    ['Login name', session.name && legible(session.name)],
+    ['Name', session.name && legible(session.name)],
     ['Email', session.email && legible(session.email)],
     ['Groups', session.groups?.join(', ')],
-    ['Tenant', session.tenant_id && <a href={searchAddress({ kind: 'tenant', id: session.tenant_id })}>{session.tenant_id}</a>],
+    ['Tenant', session.tenant_id && <a href={searchAddress({ kind: 'tenant', id: session.tenant_id })}>{legible(session.tenant_id)}</a>],
     ['Browser', device.user_agent],
     ['Session ID', <><code>{session.id}</code> <Copy text={session.id} label="Copy the session ID" /></>],
   ]

@@ -4,12 +4,12 @@ import { plural } from '../ui/format'
 import { notify } from '../ui/notes'
 import { Ago } from '../ui/time'
 import { endSession, endSessionsOf, listSessions, type Ended, type Session } from './sessions-api'
-import { deviceName, legible, userName } from './sessions-login'
+import { deviceName, personName, userName } from './sessions-login'
 
 /** Asks, then ends one session. */
 export function askToEnd(session: Session, changed: () => void): void {
   const { user_id: id, device } = session
-  const user = id === null ? null : legible(id)
+  const user = id === null ? null : userName(session)
   const name = deviceName(session)
   confirm({
     title: user === null ? 'End this session?' : `Log out ${user} on this device?`,
@@ -35,9 +35,11 @@ const atOnce = 8
 /** Asks, then ends the chosen sessions. */
 export function askToEndChosen(sessions: Session[], changed: () => void): void {
   const count = plural(sessions.length, 'session')
-  const users = [...new Set(sessions.map(userName))]
+  const users = [...new Set(sessions.map(({ user_id: id }) => id))]
+  const [first] = users
+  const whose = users.length > 1 ? plural(users.length, 'user') : first ? personName(first, sessions) : 'an anonymous visitor'
   confirm({
-    title: `End ${count} of ${users.length === 1 ? users[0] : plural(users.length, 'user')}?`,
+    title: `End ${count} of ${whose}?`,
     action: `End ${count}`,
     danger: true,
     preview: async () => <Ending of={sessions} total={sessions.length} by={users.length === 1 ? deviceName : userName} />,
@@ -54,7 +56,7 @@ export function askToEndChosen(sessions: Session[], changed: () => void): void {
 
 /** Asks, then ends all sessions of a user except for one. */
 export function askToEndOthers(kept: Session, id: string, changed: () => void): void {
-  const user = legible(id)
+  const user = personName(id, [kept])
   confirm({
     title: `Log out all other devices of ${user}?`,
     text: <p>{deviceName(kept)} stays logged in.</p>,
@@ -66,15 +68,15 @@ export function askToEndOthers(kept: Session, id: string, changed: () => void): 
   })
 }
 
-/** Asks, then ends all sessions of a user. */
-export function askToEndAll(id: string, changed: () => void): void {
-  const user = legible(id)
+/** Asks, then ends all sessions of a user. The `known` ones supply the user's name. */
+export function askToEndAll(id: string, known: Session[], changed: () => void): void {
+  const user = personName(id, known)
   confirm({
     title: `Log out ${user} everywhere?`,
-    text: <p>{user} must log in again on every device. Their earlier logins can’t create new sessions.</p>,
+    text: <p>They must log in again on every device. Their earlier logins can’t create new sessions.</p>,
     action: 'Log out everywhere',
     danger: true,
-    preview: () => preview(id, `${user} has no live session. Their earlier logins can’t create new sessions.`),
+    preview: () => preview(id, `${user} has no live session.`),
     done: changed,
     act: async () => report(user, await endSessionsOf(id), 'session'),
   })

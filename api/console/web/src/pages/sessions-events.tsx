@@ -39,7 +39,7 @@ export function History({ user, session, changes, live }: HistoryProps) {
           const lines = toLines(data.flatMap(({ events }) => events))
           return (
             <>
-              {lines.length === 0 && session === undefined && <p>No user with exactly this ID has logged in. Check its spelling and capitalization, or search for a prefix.</p>}
+              {lines.length === 0 && session === undefined && <p>No user with exactly this ID has logged in. Check its spelling and capitalization.</p>}
               <ol class="history">{lines.map((line, i) => <Entry key={line.id} line={line} user={user} linked={session === undefined} live={live} open={pages.more !== undefined && i === lines.length - 1} />)}</ol>
               {pages.more
                 ? <MoreButton onClick={pages.more}>Show earlier events</MoreButton>

@@ -42,7 +42,7 @@ const suspicions: Record<string, string> = {
 }
 
 /** Describes an event. */
-export function describe({ type, reason, act, user_id: user }: SessionEvent): Pick<Line, 'text' | 'level'> {
+export function describe({ type, reason, act, key, user_id: user }: SessionEvent): Pick<Line, 'text' | 'level'> {
   const because = reason ? `: ${reason}` : ''
   switch (type) {
     case 'created':
@@ -53,6 +53,8 @@ export function describe({ type, reason, act, user_id: user }: SessionEvent): Pi
     case 'rotated':
       return { level: 'info', text: 'Logged in again in the same session' }
     case 'revoked':
+      if (key && reason === 'revoked') return { level: 'end', text: `Ended with the key “${key}”` }
+      if (key && (reason === 'everywhere' || reason === 'revoke_all')) return { level: 'end', text: `${ends[reason]} with the key “${key}”` }
       return { level: 'end', text: ends[reason ?? ''] ?? `Ended${because}` }
     case 'evicted':
       return { level: 'end', text: 'Ended, because the user had too many sessions' }

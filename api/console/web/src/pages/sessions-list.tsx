@@ -1,5 +1,5 @@
 // A list of sessions: how many there are, what to do with several of them, and a filter.
-import { useEffect, useState } from 'preact/hooks'
+import { useEffect, useRef, useState } from 'preact/hooks'
 import { role } from '../api'
 import { usePages, usePoll } from '../poll'
 import { go, useKept } from '../router'
@@ -13,8 +13,8 @@ import { endedHere, findAlike, listSessions, type Session, type SessionPage } fr
 import { askToEndAll, askToEndChosen } from './sessions-end'
 import { History } from './sessions-events'
 import { askToEndEveryone } from './sessions-everyone'
-import { deviceName, legible, userName } from './sessions-login'
-import { bareID, listAddress, searchAddress, type Selection } from './sessions-search'
+import { deviceName, legible, personName, userName } from './sessions-login'
+import { listAddress, searchAddress, type Selection } from './sessions-search'
 import { Profiles, SessionTable } from './sessions-table'
 
 const orders = {
@@ -53,7 +53,10 @@ export function SessionList({ of }: { of: Selection }) {
   // A search through the sessions of all users takes too long to be repeated after each change.
   const changed = () => (user === undefined && pages.data?.at(-1)?.searched_to ? undefined : refresh())
   const choose = (id: string) => setChosen(new Set(chosen.has(id) ? [...chosen].filter((other) => other !== id) : [...chosen, id]))
-  const title = legible(user ?? of.email ?? of.name ?? tenant ?? 'Newest logins')
+  // Only live sessions have a name, and the heading should keep it after the last one has ended.
+  const known = useRef(sessions)
+  if (sessions.length > 0) known.current = sessions
+  const title = user === undefined ? legible(of.email ?? of.name ?? tenant ?? 'Newest logins') : personName(user, known.current)
   const isLong = user === undefined || Object.keys(of).length > 1 || sessions.length > shortList || pages.more !== undefined
   return (
     <>
@@ -62,15 +65,15 @@ export function SessionList({ of }: { of: Selection }) {
         title={title}
         actions={
           <>
-            <Button onClick={refresh}>Refresh</Button>
-            {user !== undefined && sessions.length > 0 && <Button onClick={() => askToEndAll(user, changed)}>Log out everywhere</Button>}
+            <Button kind="quiet" onClick={refresh}>Refresh</Button>
+            {user !== undefined && sessions.length > 0 && <Button kind="warning" onClick={() => askToEndAll(user, sessions, changed)}>Log out everywhere</Button>}
             {role.value === 'operator' && Object.keys(of).every((name) => name === 'tenant') && (
-              <Button onClick={() => askToEndEveryone(tenant, refresh)}>Log everyone out</Button>
+              <Button kind="warning" onClick={() => askToEndEveryone(tenant, refresh)}>Log everyone out</Button>
             )}
           </>
         }
       >
-        {user !== undefined && <Profiles of={sessions} />}
+        {user !== undefined && <Profiles of={known.current} />}
         {isLong && <Filter of={of} />}
         <Loaded from={pages}>
           {(data) => (
@@ -145,25 +148,20 @@ function Nothing({ of: { user, tenant, ...filter } }: { of: Selection }) {
   if (Object.keys(filter).length > 0) return <Empty title="No session matches the filter." />
   const id = user ?? tenant
   return (
-    <Empty title={user === undefined ? 'Nobody is logged in.' : 'Not logged in anywhere.'}>
+    <Empty title={user === undefined ? 'Nobody is logged in.' : 'This user ID has no live session.'}>
       {id !== undefined && <Meant kind={user === undefined ? 'tenant' : 'user'} id={id} />}
+      {user !== undefined && <p><a href={searchAddress({ kind: 'q', id: user })}>Search names and email addresses, too</a></p>}
     </Empty>
   )
 }
 
 /** Ids are compared exactly, and people type what they see. */
-function Meant({ kind, id }: { kind: 'user' | 'tenant'; id: string }) {
+export function Meant({ kind, id }: { kind: 'user' | 'tenant'; id: string }) {
   const alike = usePoll((signal) => findAlike(kind, id, signal), 0).data ?? []
-  return (
-    <>
-      {alike.map((other) => <p key={other}>Did you mean <a href={searchAddress({ kind, id: other })}>{legible(other)}</a>?</p>)}
-      {kind === 'user' && <p>That was a search for a user ID. Try it as <a href={listAddress({ email: bareID(id) })}>an email address</a> or <a href={listAddress({ name: id })}>a login name</a>.</p>}
-      {/^(\d+\.){3}\d+$|^[\da-f]*:[\da-f:]+$/i.test(id) && <p><a href={listAddress({ address: id })}>Show the sessions from the address {id}</a></p>}
-    </>
-  )
+  return <>{alike.map((other) => <p key={other}>Did you mean <a href={searchAddress({ kind, id: other })}>{legible(other)}</a>?</p>)}</>
 }
 
-const filters = { address: 'Address', device: 'Device', label: 'Label' } as const
+const filters = { address: 'IP address', device: 'Device', label: 'Label' } as const
 
 /** Shows only the sessions on some devices. */
 function Filter({ of }: { of: Selection }) {
@@ -173,12 +171,15 @@ function Filter({ of }: { of: Selection }) {
     go(listAddress({ ...of, ...Object.fromEntries(Object.keys(filters).map((name) => [name, String(values.get(name)).trim()])) }), { replace: true })
   }
   return (
-    <form class="session-filter" aria-label="Filter" onSubmit={submit}>
-      {Object.entries(filters).map(([name, title]) => (
-        <input key={name} name={name} type="text" aria-label={title} placeholder={title} defaultValue={of[name as keyof typeof filters]} autoComplete="off" autoCapitalize="none" spellcheck={false} />
-      ))}
-      <Button type="submit">Filter</Button>
-    </form>
+    <details class="session-filter" open={Boolean(of.address || of.device || of.label)}>
+      <summary>Filter by IP address or device</summary>
+      <form aria-label="Filter" onSubmit={submit}>
+        {Object.entries(filters).map(([name, title]) => (
+          <input key={name} name={name} type="text" aria-label={title} placeholder={title} defaultValue={of[name as keyof typeof filters]} autoComplete="off" autoCapitalize="none" spellcheck={false} />
+        ))}
+        <Button type="submit">Filter</Button>
+      </form>
+    </details>
   )
 }
 

@@ -46,5 +46,29 @@ export const placeOf = ({ ip, first_ip: first }: Device): string => (ip && first
 export const legible = (id: string): string =>
   id.replace(/[\xad\u061c\u200b\u200e\u200f\u2028-\u202e\u2060-\u206f\ufeff]|^\s|\s$/g, (character) => `<U+${character.charCodeAt(0).toString(16).toUpperCase().padStart(4, '0')}>`)
 
+/**
+ * What a user calls themselves, or undefined. Users choose this text, so it can't imitate the ID that follows it: it has no
+ * parentheses, it's too short to push the ID out of sight, and right-to-left letters don't reorder what is around it.
+ */
+export function chosenName(sessions: Session[]): string | undefined {
+  const named = sessions.find(({ name, email }) => name || email)
+  if (!named) return undefined
+  const text = legible(named.name || named.email || '').replace(/^(.{60}).+/su, '$1…').replace(/\p{Ps}/gu, '[').replace(/\p{Pe}/gu, ']')
+  return /[\u0590-\u08ff\ufb1d-\ufefc\u{10800}-\u{10fff}\u{1e800}-\u{1efff}]/u.test(text) ? `\u2068${text}\u2069` : text
+}
+
+/** "usr_1, tenant acme". A tenant's key can give any user any name, so a name means little without the tenant. */
+export function identity(id: string, sessions: Session[]): string {
+  const tenants = new Set(sessions.flatMap(({ tenant_id: tenant }) => (tenant ? [`tenant ${legible(tenant)}`] : [])))
+  return [legible(id), ...tenants].join(', ')
+}
+
+/** "Ada Lovelace (usr_1, tenant acme)", or only the ID if none of the user's sessions has a name or an address. */
+export function personName(id: string, sessions: Session[]): string {
+  const name = chosenName(sessions)
+  if (name) return `${name} (${identity(id, sessions)})`
+  return /\p{Ps}/u.test(id) ? `ID: ${legible(id)}` : legible(id) // some applications let users choose an ID such as "Ada (usr_1)"
+}
+
 /** Whom a session belongs to, for texts. */
-export const userName = ({ user_id: user }: Session): string => (user === null ? 'an anonymous visitor' : legible(user))
+export const userName = (session: Session): string => (session.user_id === null ? 'an anonymous visitor' : personName(session.user_id, [session]))

@@ -4,12 +4,9 @@
 /** Whose sessions are meant, and on which devices. Without members, all sessions are. */
 export type Selection = Partial<Record<'user' | 'tenant' | 'email' | 'name' | 'address' | 'device' | 'label', string>>
 
-/** What the search field looks for. */
-export type Scope = 'users' | 'email' | 'name' | 'tenant'
-
 export type Search =
-  /** `users` is the beginning of a user id, the others are whole values. */
-  | { kind: Scope | 'user' | 'session'; id: string }
+  /** `q` is any text about a person or a tenant. The others are whole IDs. */
+  | { kind: 'q' | 'user' | 'tenant' | 'session'; id: string }
   /** The text is a credential or a part of one, or it cannot be an id any more. */
   | { kind: 'credential'; advice: string }
 
@@ -24,18 +21,19 @@ const credentials: [pattern: RegExp, advice: string][] = [
   [/hfs_/i, 'That was only a part of a session token. Paste the whole token, or the session ID.'],
   [/\bhf[a-z]_[\w-]{16}/, 'That was a key, and keys find no sessions. It was not sent anywhere.'],
   [/\beyJ[\w-]+\.[\w-]+/, 'That was a JWT. Search for the user ID that it names. It was not sent anywhere.'],
+  [/\b(sessionid|connect\.sid)=|\bs(%3A|:)[\w-]{20,}\./i, 'That was a framework’s session cookie. Search for its user. It was not sent anywhere.'],
   [/^\d[.,]\d+E\+\d+$/i, 'A spreadsheet has rounded this number. Copy the ID from its original source.'],
 ]
 
-/** Returns what to search for, or undefined for an empty text. A session id is one in every scope. */
-export function parseSearch(text: string, scope: Scope): Search | undefined {
+/** Returns what to search for, or undefined for an empty text. */
+export function parseSearch(text: string): Search | undefined {
   const id = text.trim()
   if (!id) return undefined
   const found = idOfToken(id)
   if (found) return { kind: 'session', id: found }
   for (const [pattern, advice] of credentials) if (pattern.test(id)) return { kind: 'credential', advice }
   const bare = id.replace(/^["'`]|["'`]$/g, '')
-  return sessionID.test(bare) ? { kind: 'session', id: bare.toLowerCase() } : { kind: scope, id: scope === 'email' ? bareID(id) || id : id }
+  return sessionID.test(bare) ? { kind: 'session', id: bare.toLowerCase() } : { kind: 'q', id }
 }
 
 /** Removes what people copy together with an id: quotation marks, `mailto:`, or the name before an e-mail address. */

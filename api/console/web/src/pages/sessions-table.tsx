@@ -5,7 +5,7 @@ import { Table, type Column } from '../ui/table'
 import { Ago } from '../ui/time'
 import type { Session } from './sessions-api'
 import { askToEnd } from './sessions-end'
-import { deviceName, hasSecondFactor, legible, userName } from './sessions-login'
+import { chosenName, deviceName, hasSecondFactor, identity, legible, personName, userName } from './sessions-login'
 import { searchAddress } from './sessions-search'
 
 interface SessionTableProps {
@@ -34,12 +34,7 @@ export function SessionTable({ caption, withUsers, sessions, chosen, choose, cha
   }
   const user: Column<Session> = {
     title: 'User',
-    cell: (session) => (
-      <div>
-        {session.user_id === null ? <span class="dim">anonymous</span> : <a href={searchAddress({ kind: 'user', id: session.user_id })}>{legible(session.user_id)}</a>}
-        <Profiles of={[session]} />
-      </div>
-    ),
+    cell: (session) => (session.user_id === null ? <span class="dim">anonymous</span> : <Person id={session.user_id} sessions={[session]} />),
   }
   const rest: Column<Session>[] = [
     { title: 'Logged in from', cell: ({ device: { first_ip, ip } }) => first_ip ?? ip ?? <span class="dim">unknown</span> },
@@ -61,10 +56,27 @@ export function SessionTable({ caption, withUsers, sessions, chosen, choose, cha
   )
 }
 
-/** The login names and email addresses of sessions, each with its tenant, because a tenant's key can set any. */
+/** A link to a user, with what some of the user's sessions say about them. */
+export function Person({ id, sessions }: { id: string; sessions: Session[] }) {
+  const name = chosenName(sessions)
+  return (
+    <div>
+      <a href={searchAddress({ kind: 'user', id })}>{name ?? personName(id, [])}</a>
+      {name && <> <span class="dim profile">({identity(id, sessions)})</span></>}
+      <Profiles of={sessions} />
+    </div>
+  )
+}
+
+/** The names and email addresses of a user's sessions, except for the one in the heading. If tenants differ, each has its tenant. */
 export function Profiles({ of: sessions }: { of: Session[] }) {
-  const lines = sessions.filter(({ name, email }) => name || email).map(({ name, email, tenant_id: tenant }) =>
-    [name, email, tenant && `tenant ${tenant}`].flatMap((text) => (text ? [legible(text)] : [])).join(' · '))
+  const named = sessions.find(({ name, email }) => name || email)
+  const mixed = sessions.some(({ tenant_id: tenant }) => tenant !== named?.tenant_id)
+  const lines = sessions.flatMap(({ name, email, tenant_id: tenant }) => [name, email].flatMap((text) => {
+    if (!text) return []
+    if (mixed) return `${legible(text)} · ${tenant ? `tenant ${legible(tenant)}` : 'no tenant'}`
+    return text === (named?.name || named?.email) ? [] : legible(text)
+  }))
   return <>{[...new Set(lines)].map((line) => <p key={line} class="dim profile">{line}</p>)}</>
 }
 

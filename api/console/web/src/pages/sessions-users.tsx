@@ -1,46 +1,89 @@
-// The users whose ids begin with what was searched for.
-import { useEffect } from 'preact/hooks'
-import { usePages } from '../poll'
+// The users and tenants that match the text in the search field.
+import { useEffect, useState } from 'preact/hooks'
+import { usePages, usePoll } from '../poll'
 import { go } from '../router'
-import { MoreButton } from '../ui/button'
-import { formatCount } from '../ui/format'
-import { Freshness, Loaded } from '../ui/notes'
+import { Button } from '../ui/button'
+import { plural } from '../ui/format'
+import { Empty, Freshness, Loaded } from '../ui/notes'
 import { Section } from '../ui/page'
 import { Table } from '../ui/table'
 import { Ago } from '../ui/time'
-import { listUsers } from './sessions-api'
+import { listSessions, listTenants, listUsers, searchSessions, type Session } from './sessions-api'
+import { Meant } from './sessions-list'
 import { legible } from './sessions-login'
-import { searchAddress } from './sessions-search'
+import { bareID, listAddress, searchAddress } from './sessions-search'
+import { Person } from './sessions-table'
 
-export function Users({ prefix }: { prefix: string }) {
-  const pages = usePages('users', (cursor, signal) => listUsers(prefix, { limit: 50, cursor }, signal))
-  const users = pages.data?.flatMap((page) => page.users) ?? []
-  // Only the whole id opens a user at once. Another one that begins with it may be somebody else.
-  const exact = pages.data && !pages.more && users.every(({ user_id: id }) => id === prefix)
-  const address = searchAddress({ kind: 'user', id: prefix })
+/** Looks a text up in the indexes of IDs, which cover all users and tenants however many there are. */
+async function lookUp(text: string, signal: AbortSignal) {
+  const id = bareID(text) || text
+  const [own, whole, begun, tenants] = await Promise.all([
+    listSessions({ user: text }, { limit: 20 }, signal), listUsers(id, { whole: true, limit: 20 }, signal), listUsers(id, { limit: 50 }, signal), listTenants(id, signal),
+  ])
+  const exact = own.sessions.length > 0 || own.item_namespaces ? [{ user_id: text, last_login: own.sessions[0]?.created_at }] : []
+  return { users: [...exact, ...whole.users, ...begun.users], sessions: own.sessions, tenants }
+}
+
+export function Matches({ text }: { text: string }) {
+  const indexed = usePoll((signal) => lookUp(text, signal), 0)
+  // Names and addresses have no index, so each page covers only some of the sessions.
+  const pages = usePages(undefined, (cursor, signal) => searchSessions(bareID(text) || text, cursor, signal))
+  const users = new Map(indexed.data?.users.map(({ user_id: id, last_login: at }) => [id, { id, at, sessions: [] as Session[] }]))
+  for (const session of [...indexed.data?.sessions ?? [], ...pages.data?.flatMap((page) => page.sessions) ?? []]) {
+    const { user_id: id, created_at: at } = session
+    if (id !== null && !users.has(id)) users.set(id, { id, at, sessions: [] })
+    if (id !== null) users.get(id)?.sessions.push(session)
+  }
+  const complete = pages.data !== undefined && !pages.more
+
+  // "Search further back" continues until it finds another user.
+  const [wanted, setWanted] = useState(0)
+  const searching = users.size < wanted && !complete
   useEffect(() => {
-    if (exact) go(address, { replace: true })
-  }, [exact])
+    if (searching) pages.more?.()
+  }, [searching, pages.data])
+
+  // Only an exact ID that matches nothing else opens at once. Any other match may be somebody else.
+  const only = complete && indexed.data?.tenants.length === 0 && users.size === 1 && users.has(text)
+  useEffect(() => {
+    if (only) go(searchAddress({ kind: 'user', id: text }), { replace: true })
+  }, [only])
+
+  const searchedTo = pages.data?.at(-1)?.searched_to
   return (
     <>
       <Freshness of={pages} />
-      <Section title={`Users that begin with “${legible(prefix)}”`}>
-        {users[0] && users[0].user_id !== prefix && (
-          <p class="dim">They are logged in. To find others, enter their whole ID. <a href={address}>Show the history of “{legible(prefix)}”</a></p>
-        )}
-        <Loaded from={pages}>
-          {() => (
-            <Table
-              caption="Users" rows={users} rowKey={({ user_id: id }) => id}
-              columns={[
-                { title: 'User', kind: 'name', cell: ({ user_id: id }) => <a href={searchAddress({ kind: 'user', id })}>{legible(id)}</a> },
-                { title: 'Live sessions', kind: 'number', cell: ({ sessions }) => formatCount(sessions) },
-                { title: 'Last login', kind: 'short', cell: ({ last_login: at }) => <Ago at={at} /> },
-              ]}
-            />
+      <Section title={`Matches for “${legible(text)}”`}>
+        <Loaded from={indexed}>
+          {({ tenants }) => (
+            <div class="matches">
+              {tenants.map((id) => <p key={id}><a href={searchAddress({ kind: 'tenant', id })}>Sessions of the tenant {legible(id)}</a></p>)}
+              {users.size > 0 && (
+                <Table
+                  caption="Users" rows={[...users.values()]} rowKey={({ id }) => id}
+                  columns={[
+                    { title: 'User', kind: 'name', cell: ({ id, sessions }) => <Person id={id} sessions={sessions} /> },
+                    { title: 'Last login', kind: 'short', cell: ({ at }) => (at ? <Ago at={at} /> : <span class="dim">no live session</span>) },
+                  ]}
+                />
+              )}
+              <Loaded from={pages}>
+                {() => complete ? users.size + tenants.length === 0 && (
+                  <Empty title="No live session has this name, email address, or ID.">
+                    <p>People who are logged out can be found only by their whole user ID.</p>
+                    <Meant kind="user" id={text} />
+                  </Empty>
+                ) : (
+                  <div class="list-head">
+                    <p role="status">The search isn’t complete: {plural(users.size, 'user')} so far{searchedTo && <>, in logins since <Ago at={searchedTo} /></>}.</p>
+                    <Button onClick={() => setWanted(searching ? 0 : users.size + 1)}>{searching ? 'Stop the search' : 'Search further back'}</Button>
+                  </div>
+                )}
+              </Loaded>
+              {/^(\d+\.){3}\d+$|^[\da-f]*:[\da-f:]+$/i.test(text) && <p><a href={listAddress({ address: text })}>Show the sessions from the address {text}</a></p>}
+            </div>
           )}
         </Loaded>
-        {pages.more && <MoreButton onClick={pages.more}>Show more users</MoreButton>}
       </Section>
     </>
   )

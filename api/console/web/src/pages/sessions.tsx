@@ -1,14 +1,13 @@
-// Finds sessions by user, email address, login name, tenant, session ID or token, and lists the newest ones.
+// Finds sessions by user, email address, name, tenant, session ID or token, and lists the newest ones.
 import { useEffect, useRef, useState } from 'preact/hooks'
 import { go, place, type PageProps } from '../router'
-import { Choice } from '../ui/choice'
 import { Button } from '../ui/button'
 import { notify } from '../ui/notes'
 import { Page } from '../ui/page'
 import { SessionDetail } from './sessions-detail'
 import { SessionList } from './sessions-list'
-import { idOfToken, listAddress, parseSearch, searchAddress, selectionOf, type Scope } from './sessions-search'
-import { Users } from './sessions-users'
+import { idOfToken, listAddress, parseSearch, searchAddress, selectionOf } from './sessions-search'
+import { Matches } from './sessions-users'
 
 export function Sessions({ rest }: PageProps) {
   return rest ? <SessionDetail key={rest} id={rest} /> : <Search />
@@ -17,14 +16,15 @@ export function Sessions({ rest }: PageProps) {
 function Search() {
   const { query } = place.value
   const selection = selectionOf(query)
-  const prefix = query.get('users')
-  const scope = (['email', 'name', 'tenant'] as const).find((name) => selection[name]) ?? 'users'
-  const subject = prefix ?? selection.email ?? selection.name ?? selection.user ?? selection.tenant
+  const text = query.get('q') ?? query.get('users') // links from earlier releases have `users`
+  const subject = text ?? selection.email ?? selection.name ?? selection.user ?? selection.tenant
   return (
-    <Page title="Sessions" subject={subject} lead="Find out where someone is logged in, and log them out.">
-      <SearchForm scope={scope} text={subject ?? ''} />
-      {prefix ? <Users key={prefix} prefix={prefix} /> : <SessionList key={listAddress(selection)} of={selection} />}
-    </Page>
+    <div class="sessions-page">
+      <Page title="Sessions" subject={subject} lead="Find out where someone is logged in, and log them out.">
+        <SearchForm text={subject ?? ''} />
+        {text ? <Matches key={text} text={text} /> : <SessionList key={listAddress(selection)} of={selection} />}
+      </Page>
+    </div>
   )
 }
 
@@ -32,9 +32,8 @@ function Search() {
  * The search field. It has no name and no history, so that the browser neither sends nor stores a pasted token. As soon as
  * it holds a token, it is cleared, and only the session ID is used.
  */
-function SearchForm({ scope, text }: { scope: Scope; text: string }) {
+function SearchForm({ text }: { text: string }) {
   const field = useRef<HTMLInputElement>(null)
-  const [chosen, setChosen] = useState(scope)
   const [advice, setAdvice] = useState('')
 
   const clear = () => {
@@ -43,8 +42,7 @@ function SearchForm({ scope, text }: { scope: Scope; text: string }) {
   // Shows what the page shows, also after a step back.
   useEffect(() => {
     if (field.current) field.current.value = text
-    setChosen(scope)
-  }, [scope, text])
+  }, [text])
 
   const openToken = (id: string) => {
     clear()
@@ -58,7 +56,7 @@ function SearchForm({ scope, text }: { scope: Scope; text: string }) {
   }
   const submit = (event: Event) => {
     event.preventDefault()
-    const search = parseSearch(field.current?.value ?? '', chosen)
+    const search = parseSearch(field.current?.value ?? '')
     if (!search) {
       go('/sessions')
     } else if (search.kind === 'credential') {
@@ -70,12 +68,10 @@ function SearchForm({ scope, text }: { scope: Scope; text: string }) {
     }
   }
 
-  const hint = { users: 'User ID or prefix', email: 'Whole email address', name: 'Whole login name', tenant: 'Tenant ID' }[chosen]
   return (
     <form class="search" role="search" onSubmit={submit}>
-      <Choice label="Search for" value={chosen} onChange={setChosen} options={[['users', 'User'], ['email', 'Email'], ['name', 'Name'], ['tenant', 'Tenant']]} />
       <input
-        ref={field} type="search" class="search-field" onInput={input} aria-label={`${hint}, session ID or token`} placeholder={hint}
+        ref={field} type="search" class="search-field" onInput={input} aria-label="Name, email address, user ID, tenant, session ID, or token" placeholder="Name, email address, or ID"
         aria-describedby="search-advice" autoComplete="off" autoCapitalize="none" spellcheck={false} enterKeyHint="search"
       />
       <Button type="submit" kind="primary">Find</Button>
