@@ -43,7 +43,7 @@ type sizes struct {
 
 var (
 	fullSizes = sizes{
-		few: 10_000, some: 100_000, many: 1_000_000, large: 3_000_000, active: 2000, users: 3000, repeats: 10, peerKills: 5, turns: 5, warmUps: 2, pageTurns: 7, pairs: 10_000, lives: 60, minute: 4 * time.Second, idle: 12 * time.Second,
+		few: 10_000, some: 100_000, many: 1_000_000, large: 3_000_000, active: 2000, users: 300, repeats: 10, peerKills: 5, turns: 5, warmUps: 2, pageTurns: 7, pairs: 10_000, lives: 60, minute: 4 * time.Second, idle: 12 * time.Second,
 		cell: 5 * time.Second, baseline: 10 * time.Second, election: time.Second,
 	}
 	smokeSizes = sizes{

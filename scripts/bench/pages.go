@@ -70,9 +70,6 @@ func (b *bench) measureApplication(ctx context.Context, a application, stores *p
 			cookies: make([]string, b.users), transport: &http.Transport{MaxIdleConnsPerHost: manyConnections, DisableCompression: true},
 		}
 		defer interrupt(process)
-		if _, err := s.load(ctx, "login", load.Options{Clients: manyConnections, Count: uint64(b.users)}); err != nil {
-			return err
-		}
 		sites = append(sites, s)
 	}
 	for _, page := range a.pages {
@@ -88,6 +85,13 @@ func (b *bench) measureApplication(ctx context.Context, a application, stores *p
 // compareSites lets the sites take turns, so that a change in the machine's speed hits all of them. The first site uses Redis. It
 // reports the median of each figure, including the ratio to Redis within a turn.
 func (b *bench) compareSites(ctx context.Context, row, page string, connections int, sites []*site) error {
+	// After a minute, a session's next read also extends it. With old logins, the share of such reads would depend on the machine's speed.
+	for _, s := range sites {
+		clear(s.cookies)
+		if _, err := s.load(ctx, "login", load.Options{Clients: manyConnections, Count: uint64(b.users)}); err != nil {
+			return err
+		}
+	}
 	turns := make([][]results.Page, len(sites))
 	for turn := range b.warmUps + b.pageTurns {
 		for i, s := range sites {
