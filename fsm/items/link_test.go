@@ -80,10 +80,10 @@ func TestLink_WhateverEndsOneEndsBoth(t *testing.T) {
 				if got := restored.MustRestore(m.Saved(), "all"); got.Restored != 0 {
 					t.Errorf("a backup brings back %+v", got)
 				}
+				WantCode(t, errOf(m.PutItem(ctx, moveOf("new", "ada", id))), session.CodeNotFound)
 				late := loginOf("k", "ada")
 				late.If.Present = true
 				WantCode(t, errOf(m.PutItem(ctx, late)), session.CodeVersionConflict)
-				WantCode(t, errOf(m.PutItem(ctx, moveOf("new", "ada", id))), session.CodeNotFound)
 				wantEvents(t, m, "created", c.event)
 			})
 		}
