@@ -6,6 +6,7 @@ import type {
   SessionDataStore,
 } from "@auth0/nextjs-auth0/types" with { "resolution-mode": "import" };
 import type { StoreOptions } from "../stores/options.js";
+import { profileOf } from "../stores/profile.js";
 import { type SaveOptions, Sessions } from "../stores/sessions.js";
 import { type Name, nameOf, type SecretSource, Texts } from "../stores/texts.js";
 import type { Profile } from "../surface.js";
@@ -105,7 +106,7 @@ export class HoldfastStore implements SessionDataStore {
 
   #saving(session: SessionData): SaveOptions {
     const { internal, user } = session;
-    const link = this.#links ? { user: user.sub, iss: issuerOf(session), sub: user.sub, sid: internal.sid, profile: this.#profile?.(session) } : undefined;
+    const link = this.#links ? { user: user.sub, iss: issuerOf(session), sub: user.sub, sid: internal.sid, profile: profileOf(this.#profile, session) } : undefined;
     const { rolling, inactivityDuration } = this.#lifetimes;
     const most = this.#remaining(internal.createdAt);
     return { ttl: rolling ? Math.min(inactivityDuration, most) : most, most, owner: user.sub, link };

@@ -1,4 +1,5 @@
 import { VersionConflictError } from "../errors.js";
+import { profileOf } from "../stores/profile.js";
 import { type Name, nameOf, type Texts } from "../stores/texts.js";
 import type { ItemLogin, Profile } from "../surface.js";
 
@@ -31,7 +32,7 @@ export async function loginIn(name: Name, text: string, profile: ProfileOf | und
   if (typeof token !== "string" || userId === undefined || (await nameOf(token)) !== name) {
     return undefined;
   }
-  return { user: String(userId), ip: ipAddress ?? undefined, userAgent: userAgent ?? undefined, profile: value?.user && profile?.(value) };
+  return { user: String(userId), ip: ipAddress ?? undefined, userAgent: userAgent ?? undefined, profile: value?.user && profileOf(profile, value) };
 }
 
 /** Saves each session again, with its login. The items have no owner, so the cluster can't tell whose they are. */

@@ -1,6 +1,7 @@
 import type { SessionData } from "express-session";
 import { idText } from "../id-text.js";
 import type { StoreOptions } from "../stores/options.js";
+import { profileOf } from "../stores/profile.js";
 import type { SaveOptions, Whose } from "../stores/sessions.js";
 import type { Profile } from "../surface.js";
 import { isFastify } from "./fastify.js";
@@ -11,8 +12,8 @@ export interface HoldfastStoreOptions extends StoreOptions {
   /** Returns the id of a session's user, for `revokeAll`, or null or undefined if nobody has logged in. */
   user?: ((session: SessionData) => string | number | null | undefined) | undefined;
   /**
-   * Returns the id of a session's login at an OpenID provider, for `deleteByLogoutToken`: the claim `sid` of the ID
-   * token.
+   * Returns the `sid` claim of the session's ID token. `deleteByLogoutToken` uses it to find the sessions that an OpenID
+   * provider has logged out.
    */
   login?: ((session: SessionData) => string | null | undefined) | undefined;
   /** With `linkSessions`, returns the claims of the ID token, so that the nodes can handle back-channel logouts. */
@@ -98,7 +99,7 @@ export class Settings {
       return { owner, login, link: undefined };
     }
     const { iss, sub, sid } = this.#options.claims?.(session) ?? {};
-    const profile = this.#options.profile?.(session);
+    const profile = profileOf(this.#options.profile, session);
     const { ip, socket, headers } = requestOf(ofRequest);
     return { owner, login, link: { user: owner, iss, sub, sid, profile, ip: ip ?? socket?.remoteAddress, userAgent: headers?.["user-agent"] } };
   }

@@ -2,7 +2,7 @@ import { HoldfastStore as Auth0Store } from "@holdfast/node/auth0";
 import { adoptSessions, holdfastStorage, type HoldfastStorageOptions, withHoldfast } from "@holdfast/node/better-auth";
 import { HoldfastStore } from "@holdfast/node/express-session";
 import type { SessionData } from "express-session";
-import { describe, expect, onTestFinished, test } from "vitest";
+import { describe, expect, onTestFinished, test, vi } from "vitest";
 import * as auth0 from "./auth0.js";
 import * as betterAuth from "./better-auth.js";
 import { Browser } from "./browser.js";
@@ -56,6 +56,20 @@ export function linkContract(open: Open): void {
         expect((await withProfile.ask(browser, "/cart", { item })).status).toBe(200);
         expect((await sessionsOf(user)).map(({ email, name }) => [email, name])).toEqual([["ada@example.com", undefined]]);
       }
+    });
+
+    test("serves the page of an old session for which `profile` throws, and logs that once", async () => {
+      const warn = vi.spyOn(console, "warn").mockImplementation(() => {});
+      const profile = ({ cart }: SessionData) => ({ name: cart!.join() });
+      const [before, after] = [new Shop(open(0), { linkSessions: true }), new Shop(open(0), { linkSessions: true, profile })];
+      onTestFinished(() => [before, after].forEach((shop) => shop.close()));
+      onTestFinished(() => warn.mockRestore());
+      const user = crypto.randomUUID();
+      const browser = await before.logIn(user);
+      expect((await after.ask(browser, "/login", { user })).status).toBe(200);
+      await after.logIn(user);
+      expect(await sessionsOf(user)).toHaveLength(2);
+      expect(warn.mock.calls.filter(([text]) => String(text).includes("`profile`"))).toHaveLength(1);
     });
 
     test("in @auth0/nextjs-auth0 sends the profile", async () => {
