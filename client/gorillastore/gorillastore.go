@@ -164,8 +164,10 @@ func device(r *http.Request) holdfast.Option {
 // login, so that a stolen or planted id becomes useless.
 //
 // With LinkSessions, a login moves to its new id at once, so a logout ends it under either id. If it has already ended, and the
-// session still has an Owner, Renew returns holdfast.ErrSessionInvalid. To keep this browser logged in at a password change, call
-// Renew, then Items.DeleteOwned with the request's context, and then Save.
+// session still has an Owner, Renew returns holdfast.ErrSessionInvalid.
+//
+// After a password change, you can log the user out everywhere except in this browser. Make three calls in this order: Renew,
+// Items.DeleteOwned with the request's context, and Save.
 //
 // Other sessions are deleted, and the next Save creates a new session with the same values, even if the old one has ended.
 func (s *Store) Renew(r *http.Request, session *sessions.Session) error {

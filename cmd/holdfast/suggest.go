@@ -10,8 +10,8 @@ import (
 	"github.com/holdfastdb/holdfast/cmd/internal/settings"
 )
 
-// otherNames has the words that other programs use for a command, by its path, or by its name in any group. They are only
-// suggested, so that each command has one name.
+// otherNames maps a command to what docker, kubectl, and similar tools call it. A key is a full command, such as "cluster status", or
+// a verb that several groups have, such as "list". These words aren't aliases: typing one only prints a suggestion.
 var otherNames = map[string]string{
 	"server":                      "agent daemon init join run serve start up",
 	"dev":                         "demo init run start up",
@@ -88,7 +88,8 @@ func suggest(group *cobra.Command, word string) []*cobra.Command {
 	return nil
 }
 
-// narrow improves a suggestion if the verb came before the noun, as in "delete keys" or "get nodes".
+// narrow handles kubectl's word order, where the verb comes first: for "delete keys", it returns "keys revoke". If the noun names no
+// command, it returns meant unchanged.
 func narrow(root *cobra.Command, meant []*cobra.Command, verb, noun string) []*cobra.Command {
 	nouns := slices.Concat(matching(commandsBelow(root), noun), matching(root.Commands(), noun+"s"))
 	for _, cmd := range nouns {

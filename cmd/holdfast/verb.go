@@ -92,7 +92,7 @@ func (p *program) command(v verb) *cobra.Command {
 	return cmd
 }
 
-// complaints returns all errors in the flags' values, joined.
+// complaints validates the flags' values, and returns all errors joined into one.
 func (v verb) complaints() error {
 	if v.check == nil {
 		return nil
@@ -100,8 +100,8 @@ func (v verb) complaints() error {
 	return v.check()
 }
 
-// useDevCluster gives a command without a key the addresses and the key of the development cluster that runs in this directory. It
-// reports whether it has. A command that names another key file or another node is meant for another cluster.
+// useDevCluster points a command at the development cluster that runs in the current directory, by setting --addr and --key. It
+// reports whether it did. It does nothing if the user passed --cluster-key-file, or an address outside that cluster.
 func (p *program) useDevCluster(cmd *cobra.Command) bool {
 	dev, runs := devcluster.Running(devcluster.DefaultDir)
 	addr := cmd.Flags().Lookup("addr")

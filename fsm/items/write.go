@@ -26,7 +26,7 @@ func (s *Items) PutItem(ctx context.Context, c session.PutItem) (session.ItemVie
 	return s.putView(ctx, &p, c.Name, err)
 }
 
-// checkContent returns an error if the cluster can't store an item.
+// checkContent validates an item. It also rejects a value that is too large for the cluster's current feature level.
 func (s *Items) checkContent(ctx context.Context, c session.Content) error {
 	if _, err := session.NewItem(c, 0); err != nil || len(c.Value) <= session.SmallItemBytes {
 		return err

@@ -113,7 +113,7 @@ func (e *entry) moveLogin(h *storedItem, next *format.ItemRecord, b *format.Item
 	if !ok || rec.Item.Namespace != b.Namespace || b.Login == nil {
 		return refuse(format.CodeNotFound)
 	}
-	if rec.Item.Key == b.Key && h.Session == rec.ID { // the put is repeated
+	if h.Session == rec.ID { // this is a retry of a put that succeeded
 		return e.link(h, next, b, client)
 	}
 	if e.full() {
@@ -132,7 +132,8 @@ func (e *entry) moveLogin(h *storedItem, next *format.ItemRecord, b *format.Item
 		}
 		return refusal
 	case isSameLogin(&rec, b.Login):
-		// Another request has moved the login first. Nobody knows which of the two cookies the browser keeps, so both must work.
+		// A concurrent request has already moved the login to a third key. The browser may keep the cookie of either response, so
+		// this request gets a second session.
 		inherit(b, &rec)
 		if b.Login.MaxPerUser != 0 {
 			b.Login.MaxPerUser += overlappingMoves

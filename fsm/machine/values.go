@@ -25,8 +25,8 @@ var (
 	errEntryFull   = session.ErrOverloaded.With("other changes of large values came first: try again")
 )
 
-// chargeItem counts a large item toward the work of the entry, and reports whether it has. Small items need no limit, because an
-// entry has at most 512 commands.
+// chargeItem subtracts a large item's size from the entry's budget (maxValueWork), and reports whether it did. Small items are free,
+// because even an entry with the maximum of 512 commands can't exceed the budget with them.
 func (e *entry) chargeItem(h *storedItem) bool {
 	if len(h.raw) <= maxValueWork/512 || !e.reached(format.LevelOutages) {
 		return false
@@ -35,7 +35,7 @@ func (e *entry) chargeItem(h *storedItem) bool {
 	return true
 }
 
-// full reports whether large items and values have used up the work of the entry.
+// full reports whether earlier commands in this log entry have used up its budget (maxValueWork).
 func (e *entry) full() bool { return e.valueWork < 0 && e.reached(format.LevelOutages) }
 
 // valueChange executes one command that changes values. It stores nothing before all

@@ -1,4 +1,5 @@
-// Package recent has a map of bounded size for what a process must remember until a request ends.
+// Package recent provides a map that drops its oldest entries when it's full. The session stores use it to remember a key between the
+// read at the start of a request and the save at its end.
 package recent
 
 import "sync"

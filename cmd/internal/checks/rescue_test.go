@@ -58,7 +58,7 @@ func TestRescueNamesTheNextStep(t *testing.T) {
 		{"nobody answers", &rescueState{silent: []string{"h:1 does not respond"}}, []string{"No node with data responds. h:1 does not respond"}, "holdfast recover"},
 		{"a recovered cluster", old, []string{"Some nodes are missing: n2.", "the last line of its log says what to do"}, "two clusters"},
 		{"a recovered region whose nodes had no votes", demoted, []string{"one at a time", "holdfast cluster promote s2"}, "promote s1"},
-		{"two nodes", pair, []string{"both nodes serve requests", "tolerate no failure"}, "run this again"},
+		{"two nodes", pair, []string{"Both nodes serve requests", "tolerate no failure"}, "run this again"},
 		{"a new cluster beside a survivor", beside, []string{"If it has none of your old sessions", "move their data directories away", "Some nodes are missing: n2 (this machine)"}, "Nothing has to be recovered"},
 		{"a node that was asked and is in no cluster", unasked, []string{"Some nodes are missing: h:2 does not respond", "It survives the loss of 1 more node"}, "only voter"},
 		{"replaced machines that run", replaced, []string{

@@ -119,7 +119,7 @@ func (g *guide) leads() (done bool) {
 		return len(stopped) == 0
 	}
 	if len(g.voters) == 2 && len(g.status.Members) == 2 && len(stopped) == 0 {
-		g.say("The recovery is complete: both nodes serve requests. But two nodes tolerate no failure, so add a third.\n" +
+		g.say("Both nodes serve requests. But two nodes tolerate no failure, so add a third.\n" +
 			"Until then, this command exits with code 1.")
 		return false
 	}

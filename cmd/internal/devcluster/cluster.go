@@ -74,7 +74,7 @@ type localCluster struct {
 }
 
 // Run runs a development cluster until ctx ends. Then it stops all servers and waits until they have ended.
-func Run(ctx context.Context, flags *Options, stdout io.Writer) (err error) {
+func Run(ctx context.Context, flags *Options, stdout io.Writer) error {
 	if flags.Chaos && flags.hasIssuer() {
 		return errors.New("--chaos needs the login issuer of holdfast dev: omit --jwt-issuer and --forward-auth")
 	}
@@ -82,14 +82,7 @@ func Run(ctx context.Context, flags *Options, stdout io.Writer) (err error) {
 	if err != nil {
 		return err
 	}
-	if err := datadir.PrivateDir(dir); err != nil {
-		return err
-	}
-	// The lock keeps this process from touching the files of another `holdfast dev` with the same directory.
-	lock, err := datadir.LockDir(dir)
-	if errors.Is(err, datadir.ErrDirInUse) {
-		return fmt.Errorf("a development cluster is already running with %s: use it, or start another one with another --data-dir and --port", dir)
-	}
+	lock, err := lockDir(dir)
 	if err != nil {
 		return err
 	}
@@ -114,14 +107,31 @@ func Run(ctx context.Context, flags *Options, stdout io.Writer) (err error) {
 	for i := range flags.Nodes {
 		c.nodes = append(c.nodes, newServer(c, program, i))
 	}
+	return c.serve(ctx)
+}
+
+// lockDir creates and locks a data directory, so that this process touches no file of another `holdfast dev`.
+func lockDir(dir string) (*os.File, error) {
+	if err := datadir.PrivateDir(dir); err != nil {
+		return nil, err
+	}
+	lock, err := datadir.LockDir(dir)
+	if errors.Is(err, datadir.ErrDirInUse) {
+		return nil, fmt.Errorf("a development cluster is already running with %s: use it, or start another one with another --data-dir and --port", dir)
+	}
+	return lock, err
+}
+
+// serve opens the balancers' ports, and runs the nodes behind them.
+func (c *localCluster) serve(ctx context.Context) (err error) {
 	if err := c.checkPorts(); err != nil {
 		return err
 	}
 	if err := c.announce(); err != nil {
 		return err
 	}
-	defer os.Remove(files.addrs())
-	listener, err := net.Listen("tcp", loopback(flags.Port))
+	defer os.Remove(c.files.addrs())
+	listener, err := net.Listen("tcp", loopback(c.flags.Port))
 	if err != nil {
 		return err
 	}
@@ -147,7 +157,7 @@ func Run(ctx context.Context, flags *Options, stdout io.Writer) (err error) {
 	consoleBalancer.server.Handler = c.withExperiment(consoleBalancer.server.Handler)
 	servingConsole := consoleBalancer.Start(console)
 	defer func() { err = errors.Join(err, consoleBalancer.Close(), <-servingConsole) }()
-	if flags.ForwardAuth {
+	if c.flags.ForwardAuth {
 		stopApp, fault := c.serveForwardAuth()
 		if fault != nil {
 			return fault

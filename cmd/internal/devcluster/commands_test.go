@@ -25,7 +25,7 @@ and its output. Most commands need the nodes' addresses and an [API key](keys.md
 ` + "```sh\nexport HOLDFAST_ADDR=n1:8080,n2:8080,n3:8080 HOLDFAST_KEY=hfo_…\n```" + `
 
 Every flag has such a variable, unless its description says otherwise. On the command line, ` + "`--tenant` and `--tenant-id`" + ` mean the same.
-Without a key, commands use the development cluster that you run in the current directory, if there is one.
+If no key is set and your development cluster is running in the current directory, commands use that cluster.
 Commands exit with 0 for success, 1 for failure, and 2 for a usage error. In the examples, ` + "`$ID`" + ` is a
 session's ID, and ` + "`$WEBHOOK`" + ` is a webhook's.
 

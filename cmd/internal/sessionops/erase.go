@@ -40,7 +40,7 @@ func (e *EraseUser) Run(ctx context.Context, c output.Console, users []string) e
 	if len(users) > 1 && len(e.owners) > 0 {
 		return errors.New("nothing was changed: --owner describes one person, so erase one user at a time")
 	}
-	explainPaste(c.Err, users)
+	explainPaste(c.Err, users, "look up each ID with holdfast sessions list --email ADDRESS")
 	var faults []error
 	var unmatched []string
 	erased := false

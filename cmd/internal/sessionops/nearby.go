@@ -14,11 +14,11 @@ import (
 	"github.com/holdfastdb/holdfast/session"
 )
 
-// Limits of the search for near matches, which must stay cheap with a million users.
+// These limits keep suggestNearby cheap, even with a million users.
 const (
-	nearbyPages    = 8
-	nearbyPrefixes = 8
-	nearbyNamed    = 5
+	nearbyPages    = 8 // pages of users to read
+	nearbyPrefixes = 8 // prefixes to try
+	nearbyNamed    = 5 // users to print
 	nearbyTime     = 3 * time.Second
 )
 
@@ -78,7 +78,8 @@ func prefixesInUse(ctx context.Context, r *remote.Remote) (prefixes []string) {
 	return prefixes
 }
 
-// usersWithProfile returns the users who have the text as their address or name, among the sessions that one request searches.
+// usersWithProfile returns the users whose email address or name is text. It sends only one request, so it can miss users in a
+// large cluster.
 func usersWithProfile(ctx context.Context, r *remote.Remote, text string) (ids []string) {
 	query := url.Values{"name": {text}}
 	if strings.Contains(text, "@") {

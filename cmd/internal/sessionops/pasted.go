@@ -37,7 +37,7 @@ func ReadAddresses(text string, stdin io.Reader) (addresses []string, err error)
 	if tableRule.MatchString(text) {
 		return nil, errors.New("nothing was revoked: " + psqlRemedy)
 	}
-	for _, entry := range strings.FieldsFunc(text, func(r rune) bool { return r == '\n' }) {
+	for entry := range strings.SplitSeq(text, "\n") {
 		if entry = trimBlanks(entry); bareAddress.MatchString(strings.Trim(entry, `"`)) { // a line of CSV
 			entry = strings.Trim(entry, `"`)
 		}
@@ -77,13 +77,13 @@ func addressesIn(text string) (addresses []string, ok bool) {
 }
 
 // explainPaste says what to pass instead if user IDs look like a table, or like a list from a mail program.
-func explainPaste(w io.Writer, users []string) {
+func explainPaste(w io.Writer, users []string, listRemedy string) {
 	text := strings.Join(users, "\n")
 	addresses, _ := ReadAddresses(text, strings.NewReader(""))
 	switch {
 	case tableRule.MatchString(text):
 		fmt.Fprintln(w, "holdfast: "+psqlRemedy+", and pass - as USER")
 	case len(addresses) > 0 && strings.ContainsAny(text, "<;,"):
-		fmt.Fprintln(w, "holdfast: this looks like a list of email addresses, but each line counts as one user ID: pass the list to revoke-user --email instead")
+		fmt.Fprintln(w, "holdfast: this looks like a list of email addresses, but each line counts as one user ID: "+listRemedy)
 	}
 }

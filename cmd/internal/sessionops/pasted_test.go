@@ -37,7 +37,7 @@ func TestExplainPaste_OnlyTablesAndLists(t *testing.T) {
 		"a@x\nb@x": "", "ada\nbob": "", "cn=ada,dc=example": "", "-": "",
 	} {
 		var said strings.Builder
-		if explainPaste(&said, strings.Split(text, "\n")); !strings.Contains(said.String(), want) || want == "" && said.Len() > 0 {
+		if explainPaste(&said, strings.Split(text, "\n"), "use --email"); !strings.Contains(said.String(), want) || want == "" && said.Len() > 0 {
 			t.Errorf("%q: got %q, want %q", text, said.String(), want)
 		}
 	}

@@ -35,35 +35,27 @@ type person struct {
 // RevokePeople finds the user with each email address or login name, prints whom it found, and revokes all sessions of those users.
 // It revokes nothing unless each filter finds exactly one person.
 func RevokePeople(ctx context.Context, r *remote.Remote, c output.Console, filters []ProfileFilter, o Logout) error {
-	var people []*person
-	var faults []error
+	people := make(map[string]*person)
+	var doubts []error
 	for _, filter := range filters {
 		found, err := findPerson(ctx, r, c, filter)
-		if _, doubtful := errors.AsType[doubtError](err); doubtful {
-			faults = append(faults, err)
-		} else if err != nil {
+		switch _, doubtful := errors.AsType[doubtError](err); {
+		case doubtful:
+			doubts = append(doubts, err)
+		case err != nil:
 			return err
-		} else if !slices.ContainsFunc(people, func(p *person) bool { return p.UserID == found.UserID }) {
-			people = append(people, found)
+		default:
+			people[found.UserID] = found
 		}
 	}
-	if len(faults) > 0 {
-		return errors.Join(faults...)
+	if len(doubts) > 0 {
+		return errors.Join(doubts...)
 	}
 	if r.Output != output.JSON {
-		writePeople(c.Out, people)
+		writePeople(c.Out, slices.SortedFunc(maps.Values(people), func(a, b *person) int { return cmp.Compare(a.UserID, b.UserID) }))
 	}
-	for i, found := range people {
-		if len(people) > 1 && r.Output != output.JSON {
-			fmt.Fprintf(c.Out, "%s: ", typed(found.UserID))
-		}
-		_, err := revokeUser(ctx, r, c, found.UserID, found, o)
-		if _, unsent := errors.AsType[unsentError](err); unsent && len(people) > 1 {
-			return errors.Join(append(faults, fmt.Errorf("stopped at %s, with %s left: %w", typed(found.UserID), output.Count(len(people)-i, "user"), err))...)
-		}
-		faults = append(faults, err)
-	}
-	return errors.Join(faults...)
+	_, err := revokeEach(ctx, r, c, slices.Sorted(maps.Keys(people)), people, o)
+	return err
 }
 
 // doubtError means that a complete search hasn't found exactly one person.

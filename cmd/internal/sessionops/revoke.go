@@ -141,20 +141,31 @@ type Logout struct {
 	Namespaces []string // in which the user's items are deleted, too
 }
 
-// RevokeUsers ends all sessions of one user after the other. It stops when no node can end sessions.
+// RevokeUsers logs each user out everywhere, and says which IDs had no sessions.
 func RevokeUsers(ctx context.Context, r *remote.Remote, c output.Console, users []string, o Logout) error {
-	explainPaste(c.Err, users)
+	explainPaste(c.Err, users, "pass the list to --email instead")
+	unmatched, err := revokeEach(ctx, r, c, users, nil, o)
+	if len(unmatched) > 0 {
+		fmt.Fprintln(c.Err, "holdfast: USER is a user ID; to log someone out by email address or login name, use --email or --name")
+		suggestNearby(ctx, r, c, unmatched[0])
+	}
+	sayUnmatched(c, "sessions", unmatched, users)
+	return err
+}
+
+// revokeEach logs out one user after the other, and returns those who had no sessions. It stops when no node can end sessions. If a
+// search has found the users, "found" has its results by user ID.
+func revokeEach(ctx context.Context, r *remote.Remote, c output.Console, users []string, found map[string]*person, o Logout) (unmatched []string, err error) {
 	var faults []error
-	var unmatched []string
 	for i, user := range users {
 		if len(users) > 1 && r.Output != output.JSON {
 			fmt.Fprintf(c.Out, "%s: ", typed(user))
 		}
-		known, err := revokeUser(ctx, r, c, user, nil, o)
+		known, err := revokeUser(ctx, r, c, user, found[user], o)
 		if unsent, ok := errors.AsType[unsentError](err); ok && len(users) > 1 {
 			fmt.Fprintln(c.Err, "failed")
 			if refused, ok := errors.AsType[*remote.Refusal](unsent.error); !ok || refused.Status != http.StatusBadRequest {
-				return errors.Join(append(faults, fmt.Errorf("stopped at %s, with %s left: %w", typed(user), output.Count(len(users)-i, "user"), err))...)
+				return nil, errors.Join(append(faults, fmt.Errorf("stopped at %s, with %s left: %w", typed(user), output.Count(len(users)-i, "user"), err))...)
 			}
 		}
 		if err == nil && !known {
@@ -162,12 +173,7 @@ func RevokeUsers(ctx context.Context, r *remote.Remote, c output.Console, users 
 		}
 		faults = append(faults, err)
 	}
-	if len(unmatched) > 0 {
-		fmt.Fprintln(c.Err, "holdfast: USER is a user ID; to log someone out by email address or login name, use --email or --name")
-		suggestNearby(ctx, r, c, unmatched[0])
-	}
-	sayUnmatched(c, "sessions", unmatched, users)
-	return errors.Join(faults...)
+	return unmatched, errors.Join(faults...)
 }
 
 // unsentError is the error of a logout that no node has confirmed.
