@@ -1,12 +1,19 @@
 import { HoldfastError, SessionInvalidError, UnavailableError, VersionConflictError } from "./errors.js";
 
 const decoder = new TextDecoder();
+const noBytes = new ArrayBuffer(0);
+
+/** Real Headers are slow to build, so these have only `get`, with lowercase names. */
+const head = (status: number, headers: Record<string, unknown>): Response =>
+  ({ status, headers: { get: (name: string) => headers[name] ?? null } }) as Response;
 
 /** The response of a node, with its whole body. */
 export class Answer {
   readonly status: number;
   readonly headers: Headers;
+  /** Empty if the body has arrived as text. `bytes` and `text` work in both cases. */
   readonly body: Uint8Array;
+  #text: string | undefined;
 
   constructor(response: Response, body: ArrayBuffer) {
     this.status = response.status;
@@ -15,19 +22,31 @@ export class Answer {
   }
 
   /**
-   * Converts a response that doesn't come from `fetch`. Real Headers are slow to build, so its headers have only `get`,
-   * with lowercase names. The body is copied, because a Buffer shares its memory with other users' responses.
+   * Converts a response that doesn't come from `fetch`. The body is copied, because a Buffer shares its memory with other
+   * users' responses.
    */
   static of({ status, headers, body }: { status: number; headers: Record<string, unknown>; body: Uint8Array }): Answer {
-    return new Answer({ status, headers: { get: (name: string) => headers[name] ?? null } } as Response, new Uint8Array(body).buffer);
+    return new Answer(head(status, headers), new Uint8Array(body).buffer);
+  }
+
+  /** Converts a result of a batch whose body is text. */
+  static ofText(status: number, headers: Record<string, unknown>, text: string): Answer {
+    const answer = new Answer(head(status, headers), noBytes);
+    answer.#text = text;
+    return answer;
   }
 
   get index(): string | undefined {
     return this.headers.get("holdfast-index") ?? undefined;
   }
 
+  bytes(): Uint8Array {
+    return this.#text === undefined ? this.body : new Uint8Array(Buffer.from(this.#text));
+  }
+
+  /** Returns the body without a byte order mark, as TextDecoder does. */
   text(): string {
-    return decoder.decode(this.body);
+    return this.#text?.replace(/^\ufeff/, "") ?? decoder.decode(this.body);
   }
 
   json<T>(): T {

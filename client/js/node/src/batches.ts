@@ -38,6 +38,13 @@ const restTime = 60_000;
 /** The status of a local read that would have delayed its batch, for example because a miss must ask the leader. */
 const retryAlone = 425;
 
+function answerOf({ status, headers, body = "", body_base64 }: Result): Answer | undefined {
+  if (status === retryAlone) {
+    return undefined;
+  }
+  return body_base64 ? Answer.of({ status, headers, body: Buffer.from(body_base64, "base64") }) : Answer.ofText(status, headers, body);
+}
+
 const batchable = /^(?:(?:GET|PATCH) \/api\/sessions\/current\/$|\w+ \/api\/items\/[^/]+\/[^/?]+\/(?:touch\/)?(?:\?|$))/;
 
 /**
@@ -122,8 +129,6 @@ export class Batches {
     if (answer.status !== 200 || results?.length !== calls.length) {
       throw answer.error();
     }
-    return results.map(({ status, headers, body, body_base64 = "" }) =>
-      status === retryAlone ? undefined : Answer.of({ status, headers, body: body === undefined ? Buffer.from(body_base64, "base64") : Buffer.from(body) }),
-    );
+    return results.map(answerOf);
   }
 }

@@ -1,17 +1,21 @@
 import type { Answer } from "./answer.js";
 import { HoldfastError } from "./errors.js";
+import type { CallOptions } from "./options.js";
 import { address, agent, orNull, type Scope, withQuery } from "./scope.js";
 import type { ItemLogin, Items, Value } from "./surface.js";
 import { wellFormed } from "./well-formed.js";
+
+/** The options of `get` in the stores of this package. With `textOnly`, the `value` of a text item may be empty, which saves a copy. */
+export type StoreReading = CallOptions & { textOnly?: boolean };
 
 /** Returns the items of one namespace. */
 export function itemsOf(scope: Scope, namespace: string): Items {
   const all = `/api/items/${segment(namespace)}/`;
   const at = (key: string): string => `${all}${segment(key)}/`;
   return {
-    async get(key, options = {}) {
+    async get(key, options: StoreReading = {}) {
       const answer = await orNull(scope.read(at(key), options), "not_found");
-      return answer && { ...value(answer), ...version(answer), ttl: Number(answer.headers.get("holdfast-ttl")) };
+      return answer && Object.assign(value(answer, options.textOnly), version(answer), { ttl: Number(answer.headers.get("holdfast-ttl")) });
     },
     async set(key, value, options) {
       const text = typeof value === "string";
@@ -90,8 +94,9 @@ function segment(text: string): string {
   return encodeURIComponent(wellFormed(text));
 }
 
-function value(answer: Answer): Value {
-  return { value: answer.body, text: () => answer.text(), contentType: answer.headers.get("content-type")! };
+function value(answer: Answer, textOnly = false): Value {
+  const contentType = answer.headers.get("content-type")!;
+  return { value: textOnly && contentType?.startsWith("text/") ? answer.body : answer.bytes(), text: () => answer.text(), contentType };
 }
 
 /**

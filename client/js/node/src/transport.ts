@@ -20,6 +20,9 @@ export interface Request {
 /** The longest pause between attempts, in milliseconds. */
 const longestPause = 1000;
 
+/** Calls that may share a batch also share one timer if they begin within this many milliseconds. */
+const groupTime = 20;
+
 /** The first attempts of a call may end early if another node seems to work. Later ones get the whole timeout. */
 const hastyAttempts = 2;
 
@@ -50,6 +53,8 @@ export class Transport {
   readonly #batches: Batches | undefined;
   /** The number of calls in progress. */
   #calls = 0;
+  /** The calls that began last, with the timer for their warning. */
+  #group: { began: number; calls: number; wait: Wait } | undefined;
   readonly written: Written = new Written();
   readonly warnings: Warnings;
 
@@ -74,19 +79,23 @@ export class Transport {
 
   /** Returns the response of a node, which may be a refusal. Throws if no node can answer in time. */
   async call(request: Request): Promise<Answer> {
-    const wait = this.waiting();
-    wait.begin();
+    const now = performance.now();
+    if (!this.#batches || !this.#group?.calls || now - this.#group.began > groupTime) {
+      this.#group = { began: now, calls: 0, wait: this.waiting() };
+    }
+    const group = this.#group;
+    group.wait.begin();
+    group.calls++;
     this.#calls++;
     try {
-      return await this.#callNodes(request);
+      return await this.#callNodes(request, now + this.#timeout);
     } finally {
       this.#calls--;
-      wait.end();
+      --group.calls || group.wait.end();
     }
   }
 
-  async #callNodes(request: Request): Promise<Answer> {
-    const deadline = performance.now() + this.#timeout;
+  async #callNodes(request: Request, deadline: number): Promise<Answer> {
     const kind: Kind = request.method === "GET" ? "read" : saves.test(`${request.method} ${request.path}`) ? "save" : "other";
     // A local read never waits for an election, unlike a write. So the client can stop waiting for a silent node earlier.
     const local = kind === "read" && request.headers["Holdfast-Consistency"] !== "strong";

@@ -55,6 +55,14 @@ describe.each([
     expect(batches.map(({ length }) => length).sort()).toEqual([35, 35, 64, 64]);
   });
 
+  test("a value has the same bytes and text in a batch as alone", async () => {
+    const { items, batches } = await open();
+    await items.set("ada", "\ufeffé", { ttl });
+    const got = await Promise.all(users.map(() => items.get("ada")));
+    expect(batches).toHaveLength(1);
+    expect(got.map((item) => [item?.value, item?.text()])).toEqual(users.map(() => [new TextEncoder().encode("\ufeffé"), "é"]));
+  });
+
   test("in Next.js, only calls that avoid its fetch share batches", async () => {
     vi.stubEnv("NEXT_RUNTIME", "nodejs");
     onTestFinished(() => void vi.unstubAllEnvs());

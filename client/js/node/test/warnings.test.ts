@@ -110,6 +110,17 @@ describe("an outage", () => {
     stop.abort();
   });
 
+  test("is logged for one silent call among others that began with it", async () => {
+    const warn = vi.fn();
+    const transport: HoldfastOptions["transport"] = async (_node, { path }) =>
+      path.includes("silent") ? new Promise(() => {}) : { status: 200, headers: { "holdfast-index": "a.1" }, body: new Uint8Array() };
+    const items = new Holdfast({ addresses: "a.invalid", key: "hfk_key", transport, warn }).items("shop");
+    const { signal } = new AbortController(); // keeps each call in a request of its own
+    ["first", "silent", "last"].forEach((key) => items.get(key, { signal }));
+    await vi.advanceTimersByTimeAsync(1000);
+    expect(warn).toHaveBeenCalledOnce();
+  });
+
   test("is not logged after an answer, or when the caller has stopped waiting", async () => {
     const warn = vi.fn();
     const options: HoldfastOptions = { addresses: "a.invalid", key: "hfk_key", warn };

@@ -1,6 +1,7 @@
 import { nodeHash } from "../builtins.js";
 import { HoldfastError } from "../errors.js";
 import { Holdfast, serviceKeyOf } from "../holdfast.js";
+import type { StoreReading } from "../items.js";
 import type { Items, SetOptions, Value } from "../surface.js";
 import type { StoreOptions } from "./options.js";
 import { Seal, utf8 } from "./seal.js";
@@ -31,6 +32,7 @@ export const mostBytes: number = 512 * 1024;
 /** The maximum lifetime of an item in seconds. Browsers have the same limit for cookies: 400 days. */
 export const longestLife: number = 400 * 86_400;
 
+/** The type of encrypted values. Counters are not encrypted, and neither are texts that were written before a secret was set. */
 const sealed = "application/vnd.holdfast.sealed";
 
 /**
@@ -53,6 +55,7 @@ export class Texts {
   readonly #items: Items;
   readonly #options: StoreOptions;
   readonly #source: SecretSource | undefined;
+  readonly #reading: StoreReading;
 
   /** If `source` is given, the values contain tokens, and cannot be stored without a secret. */
   constructor(framework: string, options: StoreOptions, source?: SecretSource) {
@@ -60,6 +63,7 @@ export class Texts {
     this.#items = this.#holdfast.items(options.namespace ?? framework);
     this.#options = options;
     this.#source = source;
+    this.#reading = { consistency: options.consistency ?? "strong", textOnly: true };
   }
 
   /** Returns the texts of another namespace, with the same client. They aren't encrypted, and reads are strong. */
@@ -70,7 +74,7 @@ export class Texts {
   /** Returns a text, or null if it does not exist or no secret decrypts it. */
   async get(name: Name): Promise<Text | null> {
     const item = await this.#items.get(name, this.#reading);
-    const text = item && (await this.#open(name, item));
+    const text = item && (item.contentType === sealed ? await this.#decrypt(name, item) : item.text());
     return item && text !== null ? { text, etag: item.etag, ttl: item.ttl, sessionId: item.sessionId } : null;
   }
 
@@ -102,7 +106,7 @@ export class Texts {
 
   async take(name: Name): Promise<string | null> {
     const value = await this.#items.take(name);
-    return value && this.#open(name, value);
+    return value && (value.contentType === sealed ? this.#decrypt(name, value) : value.text());
   }
 
   increment(name: Name, ttl: number): Promise<number> {
@@ -138,18 +142,10 @@ export class Texts {
 
   get #secrets(): string[] {
     const { secret = this.#source?.read(globalThis.process?.env ?? {}) } = this.#options;
-    return [secret ?? []].flat().filter((text): text is string => !!text);
+    return (typeof secret === "string" ? [secret] : (secret ?? [])).filter((text): text is string => !!text);
   }
 
-  get #reading(): { consistency: "local" | "strong" } {
-    return { consistency: this.#options.consistency ?? "strong" };
-  }
-
-  /** Decrypts a value. Counters are not encrypted, and neither are texts that were written before a secret was set. */
-  async #open(name: Name, { contentType, value, text }: Value): Promise<string | null> {
-    if (contentType !== sealed) {
-      return text();
-    }
+  async #decrypt(name: Name, { value }: Value): Promise<string | null> {
     return (await this.#seal()?.open(name, value as Uint8Array<ArrayBuffer>)) ?? null;
   }
 
