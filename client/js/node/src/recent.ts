@@ -26,6 +26,10 @@ export class Recent<Value> {
     }
   }
 
+  clear(): void {
+    this.#values.clear();
+  }
+
   delete(key: string): void {
     this.#values.delete(key);
   }

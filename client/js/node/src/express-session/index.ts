@@ -1,15 +1,13 @@
 /** A session store for express-session. docs/express.md has an example. */
 import { type SessionData, Store } from "express-session";
 import { HoldfastError, UnavailableError, VersionConflictError } from "../errors.js";
-import { Recent } from "../recent.js";
 import type { StoreOptions } from "../stores/options.js";
-import { type Fields, fieldsOf, Sessions } from "../stores/sessions.js";
+import { Sessions } from "../stores/sessions.js";
 import { type Name, nameOf, Texts } from "../stores/texts.js";
 import { addGeneration, generationOf, isFastify } from "./fastify.js";
-import { RecentLogins } from "./logins.js";
 import { type RedisClient, redisSessions } from "./redis.js";
 import { Renewals } from "./renewals.js";
-import { type Request, Responses } from "./response.js";
+import { type Request, requestOf, Responses } from "./response.js";
 import { SealedIds } from "./sealed-ids.js";
 import { type HoldfastStoreOptions, type LifetimeOptions, Settings } from "./settings.js";
 import { type Serializer, type Stored, StoredSessions } from "./stored.js";
@@ -38,6 +36,8 @@ type Callback<Result = void> = (error?: any, result?: Result) => void;
  * requires, and also returns a promise.
  */
 export class HoldfastStore extends Store {
+  // A page calls `get` and `createSession`. When its response ends, `#unsaved` serializes the session, and compares the JSON with
+  // what was read. If they differ, `set` writes that JSON with one conditional put. Otherwise, `touch` usually has nothing to do.
   readonly #options: HoldfastStoreOptions | LifetimeOptions;
   readonly #texts: Texts;
   readonly #sessions: Sessions<Stored>;
@@ -45,11 +45,6 @@ export class HoldfastStore extends Store {
   readonly #responses = new Responses((session) => this.#unsaved(session));
   readonly #renewals: Renewals;
   readonly #settings: Settings;
-  #logins = new RecentLogins((session) => this.#settings.owner(session));
-  /** The sessions that `generate` has made. They are new even if `genid` repeats an id. */
-  readonly #generated = new WeakSet<object>();
-  /** Whether the last read of an id without a session has found that `regenerate` has just replaced it. */
-  readonly #late = new Recent<boolean>(1000);
   #generate: (request: Request) => void = () => {};
 
   constructor(options?: HoldfastStoreOptions);
@@ -61,9 +56,9 @@ export class HoldfastStore extends Store {
     const { namespace = framework, login } = options;
     const logins = { ...options, namespace: `${namespace}.sid` };
     this.#sessions = new Sessions(this.#texts, login && new Texts(framework, logins));
-    this.#renewals = new Renewals(this.#sessions, this.#responses, this.#texts.beside("holdfast.sign-ins"));
     this.#stored = new StoredSessions(new SealedIds(this.#texts.secrets), options.serializer);
     this.#settings = new Settings(options, this.#stored);
+    this.#renewals = new Renewals(this.#sessions, this.#responses, this.#settings, this.#texts.beside("holdfast.sign-ins"));
     this.#stored.ownedMark += options.linkSessions ? (options.claims ? " " : "") + (options.profile ? "  " : "") : "";
   }
 
@@ -71,15 +66,12 @@ export class HoldfastStore extends Store {
     return tell(callback, async () => {
       const name = await nameOf(sid);
       const session = await this.#read(name);
-      session ? this.#logins.note(name, session) : this.#late.set(sid, await this.#renewals.isMarked(name));
+      session ? this.#renewals.noteLogin(name, session) : await this.#renewals.noteMissing(sid, name);
       return session;
     });
   }
 
-  /**
-   * Creates the session object of a request from the result of `get`. express-session later passes it to `set` and
-   * `touch`.
-   */
+  /** Creates the session object of a request from the result of `get`. */
   override createSession(...[request, data]: Parameters<Store["createSession"]>): ReturnType<Store["createSession"]> {
     const session = super.createSession(request, data);
     this.#sessions.passOn(data, session);
@@ -94,9 +86,9 @@ export class HoldfastStore extends Store {
 
   set generate(generate: (request: Request) => void) {
     this.#generate = (request) => {
-      const isLate = !request.session && this.#late.get(request.sessionID);
+      const isLate = this.#renewals.isLate(request);
       generate(request);
-      this.#generated.add(request.session);
+      this.#responses.pageOf(request).generatedId = request.sessionID;
       isLate && this.#responses.drop(request.session);
       this.#responses.hold(request);
     };
@@ -111,8 +103,7 @@ export class HoldfastStore extends Store {
       Object.assign(request, old); // until the login has moved, a save must not reach the new id
       try {
         await this.#renewals.begin(request);
-        const empty = this.#stored.fields(next.sessionID, next.session, undefined);
-        if (!(await this.#renewals.move(request, next.session, empty, (stored) => this.#settings.whoseStored(stored, next.session)))) {
+        if (!(await this.#renewals.move(request, next.session, this.#stored.ofOwner(next.sessionID, next.session, undefined)))) {
           await this.destroy(old.sessionID);
         }
       } catch (error) {
@@ -130,18 +121,17 @@ export class HoldfastStore extends Store {
    */
   override set(sid: string, session: SessionData, callback?: Callback): Promise<void> {
     return this.#tell(callback, async () => {
-      if (isFastify(session) && !session.sessionStoreId) {
-        if (generationOf(session) === sid) {
+      const page = this.#responses.pageOf(requestOf(session));
+      if (isFastify(session)) {
+        if (!session.sessionStoreId && generationOf(session) === sid) {
           return void (await this.#replaceGeneration(sid, sid, session));
         }
-        addGeneration(session);
-      }
-      const isCopy = !this.#sessions.knows(session) && !this.#generated.has(session) && !isFastify(session);
-      if (isCopy && this.#logins.continues(await nameOf(sid), session)) {
-        const owner = this.#settings.owner(session);
+        session.sessionStoreId || addGeneration(session);
+      } else if (!this.#sessions.knows(session) && page.generatedId !== sid && this.#renewals.continuesLogin(await nameOf(sid), session)) {
+        const owner = this.#settings.owner(session); // a copy must not create the login again
         return void (await this.#replace(sid, session, (stored) => this.#settings.owner(stored) === owner));
       }
-      return this.#save("save", sid, session);
+      return this.#save("save", sid, session, page.json);
     });
   }
 
@@ -192,9 +182,9 @@ export class HoldfastStore extends Store {
       if (this.#options.disableTouch) {
         return;
       }
-      const fields = this.#stored.fields(sid, session, this.#settings.owner(session));
-      if (this.#sessions.changed(fields, session) === false) {
-        return this.#save("update", sid, session, fields);
+      const json = this.#json(sid, session);
+      if (this.#sessions.differs(json, session) === false) {
+        return this.#save("update", sid, session, json);
       }
       const { cookie } = session;
       const stored = await this.#read(await nameOf(sid));
@@ -207,8 +197,8 @@ export class HoldfastStore extends Store {
   /** Reports whether a session without unsaved changes needs neither an extension nor a new encrypted id. */
   #isCurrent(sid: string, session: SessionData): boolean {
     try {
-      const ttl = (this.#settings.expiry(session) - Date.now()) / 1000;
-      return ttl > 0 && this.#sessions.isCurrent(session, this.#stored.sealedId(sid, this.#settings.owner(session)), { ttl, most: ttl });
+      const lifetime = this.#settings.lifetime(session);
+      return lifetime.ttl > 0 && this.#sessions.isCurrent(session, this.#stored.sealedId(sid, this.#settings.owner(session)), lifetime);
     } catch {
       return false;
     }
@@ -251,10 +241,8 @@ export class HoldfastStore extends Store {
 
   override clear(callback?: Callback): Promise<void> {
     return tell(callback, async () => {
-      for await (const names of this.#texts.names()) {
-        await Promise.all(names.map((name) => this.#sessions.delete(name)));
-      }
-      this.#logins = new RecentLogins((session) => this.#settings.owner(session));
+      await this.#deleteAll(this.#texts.names());
+      this.#renewals.logins.clear();
     });
   }
 
@@ -327,11 +315,13 @@ export class HoldfastStore extends Store {
     if (!this.#options.login) {
       throw new TypeError("deleteByLogoutToken needs the option `login`: new HoldfastStore({ login: (session) => … })");
     }
-    await tell(undefined, async () => {
-      for await (const names of this.#sessions.ofLogin(sid)) {
-        await Promise.all(names.map((name) => this.#sessions.delete(name)));
-      }
-    });
+    await tell(undefined, () => this.#deleteAll(this.#sessions.ofLogin(sid)));
+  }
+
+  async #deleteAll(pages: AsyncIterable<Name[]>): Promise<void> {
+    for await (const names of pages) {
+      await Promise.all(names.map((name) => this.#sessions.delete(name)));
+    }
   }
 
   /**
@@ -360,9 +350,9 @@ export class HoldfastStore extends Store {
     // connect-redis extends a session without rewriting it, so the stored expiry may be long past.
     const ttl = remaining ?? (typeof this.#options.ttl === "function" ? 0 : (session.cookie?.originalMaxAge ?? 0) / 1000);
     const options = { ...this.#settings.saveOptions(session), ...(ttl && { ttl, most: ttl, expires: Date.now() + ttl * 1000 }) };
-    const fields = this.#stored.fields(sid, session, options.owner);
-    await this.#sessions.save(sid, fields, { ...options, link: undefined }, {});
-    options.link && (await this.#sessions.save(sid, fields, options, {})); // linking an existing item evicts no session
+    const stored = this.#stored.ofOwner(sid, session, options.owner);
+    await this.#sessions.save(sid, stored, { ...options, link: undefined }, {});
+    options.link && (await this.#sessions.save(sid, stored, options, {})); // linking an existing item evicts no session
   }
 
   /**
@@ -390,13 +380,13 @@ export class HoldfastStore extends Store {
     return id === undefined ? session : Object.assign(session, { id });
   }
 
-  async #save(how: "save" | "update", sid: string, session: SessionData, fields?: Fields): Promise<void> {
+  async #save(how: "save" | "update", sid: string, session: SessionData, json?: string): Promise<void> {
     const options = this.#settings.saveOptions(session);
     if (options.ttl <= 0) {
       return this.destroy(sid);
     }
-    const now = fields ?? this.#stored.fields(sid, session, options.owner);
-    if (!(await this.#renewals.save(session, options.owner, () => this.#sessions[how](sid, now, options, session)))) {
+    const text = this.#stored.withId(json ?? this.#json(sid, session), sid, options.owner);
+    if (!(await this.#renewals.save(session, options.owner, () => this.#sessions.write(how, sid, text, options, session)))) {
       this.#responses.drop(session); // it has ended, perhaps by a login
     }
   }
@@ -407,8 +397,17 @@ export class HoldfastStore extends Store {
    * after a change of the secret: even if that cannot be saved, the visitor must get the page.
    */
   #unsaved(session: Request["session"]): boolean {
-    const stored = fieldsOf(this.#stored.of(session.id, session));
-    return this.#sessions.changed(stored, session, "id") ?? Object.keys(session).some((field) => field !== "cookie");
+    const json = this.#json(session.id, session);
+    const unsaved = this.#sessions.differs(json, session) ?? Object.keys(session).some((field) => field !== "cookie");
+    // If the application has replaced `touch`, `save`, or `set`, the session may still change on its way to the store.
+    if (unsaved && session.touch?.name === "touch" && session.save?.name === "save" && this.set === HoldfastStore.prototype.set) {
+      this.#responses.pageOf(requestOf(session)).json = json;
+    }
+    return unsaved;
+  }
+
+  #json(sid: string, session: SessionData): string {
+    return JSON.stringify(this.#stored.of(sid, session));
   }
 }
 

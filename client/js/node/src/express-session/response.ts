@@ -1,8 +1,12 @@
 import type { Store } from "express-session";
+import type { Move } from "./renewals.js";
 
 export type Request = Parameters<Store["createSession"]>[0];
 type Response = NonNullable<Request["res"]>;
 type End = (...content: unknown[]) => Response;
+
+/** A response that waits for its session, with the `end` of express-session. */
+type Held = { page: Page; request: Request; response: Response; next: (error: unknown) => void; end: End };
 
 /** Returns the request of a session, or the session if it has none. express-session keeps it in `req`, and Fastify under a symbol. */
 export function requestOf(session: object): Request {
@@ -13,11 +17,25 @@ export function requestOf(session: object): Request {
 /** Headers of the original page, to be removed before the application sends its error page. */
 const pageHeaders = /^(accept-ranges|cache-control|content-(disposition|encoding|language|length|range|type)|etag|expires|last-modified|location|transfer-encoding)$/;
 
-/** A response that waits for its session. */
-interface Held {
-  state: "open" | "saving" | "failed" | "ended";
+/** All that the store remembers about one request. A page that only reads needs nothing but `state`. */
+export interface Page {
+  /** The state of the response, or undefined if the store doesn't hold it. */
+  state?: "open" | "saving" | "failed" | "ended";
+  /** The JSON in which `unsaved` has found changes, for the save that follows at once. */
+  json?: string | undefined;
+  /** The id of the session that `generate` has made last. That session is new even if `genid` repeats an id. */
+  generatedId?: string;
+  /** The sessions that were passed to `drop` and to `keepCookie`. */
+  dropped?: object;
+  keepsCookie?: object;
+  /** `atEnd` starts when the application ends the response, and `undo` if that response sets no cookie. Neither rejects. */
   atEnd?: () => Promise<unknown>;
   undo?: () => Promise<unknown>;
+  /** Whether the request has called `regenerate`, and the login that this has moved. */
+  isRenewed?: boolean;
+  move?: Move | undefined;
+  /** The user whom the request may log in again, because it has revoked that user's sessions. */
+  spared?: string;
 }
 
 /**
@@ -27,8 +45,7 @@ interface Held {
  */
 export class Responses {
   readonly #unsaved: (session: Request["session"]) => boolean;
-  readonly #held = new WeakMap<Request, Held>();
-  readonly #noCookie = new WeakMap<object, "always" | "while empty">();
+  readonly #pages = new WeakMap<Request, Page>();
   #ending = false;
 
   /** `unsaved` reports whether a session has changes that are not stored yet. */
@@ -41,95 +58,99 @@ export class Responses {
     return this.#ending;
   }
 
-  /**
-   * Call this if `regenerate` could not destroy the old session. `session` is the new one. Unless the new session gets
-   * data, the response sets no cookie, so that the browser keeps the old session.
-   */
+  pageOf(request: Request): Page {
+    return this.#pages.get(request) ?? this.#pages.set(request, {}).get(request)!;
+  }
+
+  /** Sets no cookie unless the new `session` gets data. After a failed `regenerate`, the browser then keeps its old session. */
   keepCookie(session: object): void {
-    this.#noCookie.set(session, "while empty");
+    this.pageOf(requestOf(session)).keepsCookie = session;
   }
 
   /** Keeps the response from saving a session and from setting its cookie, which could overwrite that of a login. */
   drop(session: object): void {
-    this.#noCookie.set(session, "always");
+    const request = requestOf(session);
+    if (request.session === session) {
+      this.pageOf(request).dropped = session;
+    }
   }
 
   /** Calls `undo` if the response ends without a session, and so sets no cookie. Its errors are ignored. */
   ifNoCookie(request: Request, undo: () => Promise<unknown>): void {
-    Object.assign(this.#held.get(request) ?? {}, { undo: () => undo().catch(() => {}) });
+    this.pageOf(request).undo = () => undo().catch(() => {});
   }
 
-  /** Starts `run` when the application ends the response, and ignores its errors. Returns false if the response isn't held. */
-  atEnd(request: Request, run: () => Promise<unknown>): boolean {
-    Object.assign(this.#held.get(request) ?? {}, { atEnd: () => run().catch(() => {}) });
-    return this.#held.get(request)?.state === "open";
-  }
-
-  /**
-   * Delays the response of a request until its session is saved. Does nothing outside Express, because it passes errors
-   * to `next`, which Express adds to requests.
-   */
+  /** Delays the response until the session is saved. Does nothing outside Express, because errors need its `request.next`. */
   hold(request: Request): void {
     const { res: response, next } = request;
-    if (!response || !next || this.#held.has(request)) {
+    const page = this.pageOf(request);
+    if (!response || !next || page.state) {
       return;
     }
-    const held: Held = { state: "open" };
-    this.#held.set(request, held);
-    const end = response.end as End;
-
-    const finish = (content: unknown[], withSession: boolean): void => {
-      held.state = "ended";
-      this.#ending = true;
-      try {
-        withSession ? end.apply(response, content) : endWithoutSession(request, response, end, content);
-      } finally {
-        this.#ending = false;
-      }
-    };
-    const fail = (error: unknown, content: unknown[]): void => {
-      if (response.headersSent) {
-        response.once("finish", () => next(error)); // too late for an error page, but the error can still be logged
-        return finish(content, false);
-      }
-      held.state = "failed";
-      response.getHeaderNames().forEach((name) => pageHeaders.test(name) && response.removeHeader(name));
-      response.status((error as { status?: number }).status ?? 500);
-      next(error);
-    };
-    const saveAndFinish = (content: unknown[]): void => {
-      const { session } = request;
-      if (held.state === "failed" || this.#noCookie.get(session) === "always") {
-        void held.undo?.(); // an error page doesn't wait for the cluster again
-        return finish(content, false);
-      }
-      void held.atEnd?.();
-      let unsaved: boolean;
-      try {
-        unsaved = !!session && this.#unsaved(session);
-      } catch (error) {
-        return fail(error, content); // the session contains a value that JSON cannot encode
-      }
-      if (!unsaved && (session || !held.undo)) {
-        return finish(content, !this.#noCookie.has(session));
-      }
-      held.state = "saving";
-      const release = freeze(response);
-      const done = (error?: unknown): void => {
-        release();
-        error ? fail(error, content) : finish(content, this.#noCookie.get(session) !== "always");
-      };
-      session ? session.touch().save(done) : void held.undo!().then(() => process.nextTick(done));
-    };
-
+    page.state = "open";
+    const held = { page, request, response, next, end: response.end as End };
     response.end = ((...content: unknown[]): Response => {
-      if (held.state === "open" || held.state === "failed") {
+      if (page.state === "open" || page.state === "failed") {
         const callback = content.findIndex((argument) => typeof argument === "function");
         callback >= 0 && response.once("finish", content.splice(callback, 1)[0] as () => void);
-        saveAndFinish(content);
+        this.#saveAndFinish(held, content);
       }
       return response;
     }) as Response["end"];
+  }
+
+  #saveAndFinish(held: Held, content: unknown[]): void {
+    const { page, request, response } = held;
+    const { session } = request;
+    const isDropped = (): boolean => !!session && page.dropped === session;
+    if (page.state === "failed" || isDropped()) {
+      void page.undo?.(); // an error page doesn't wait for the cluster again
+      return this.#finish(held, content, false);
+    }
+    void page.atEnd?.();
+    let mustWait: boolean;
+    try {
+      mustWait = session ? this.#unsaved(session) : !!page.undo;
+    } catch (error) {
+      return this.#fail(held, content, error); // the session contains a value that JSON cannot encode
+    }
+    if (!mustWait) {
+      return this.#finish(held, content, !session || page.keepsCookie !== session);
+    }
+    page.state = "saving";
+    const release = freeze(response);
+    const done = (error?: unknown): void => {
+      release();
+      error ? this.#fail(held, content, error) : this.#finish(held, content, !isDropped());
+    };
+    session ? session.touch().save(done) : void page.undo!().then(() => process.nextTick(done));
+    page.json = undefined;
+  }
+
+  /** Lets express-session end the response. If it sees no session, it neither saves one nor sets a cookie. */
+  #finish({ page, request, response, end }: Held, content: unknown[], withSession: boolean): void {
+    const hidden = withSession ? undefined : { session: request.session, sessionID: request.sessionID };
+    hidden && Object.assign(request, { session: undefined, sessionID: undefined });
+    page.state = "ended";
+    this.#ending = true;
+    try {
+      end.apply(response, content);
+    } finally {
+      this.#ending = false;
+      Object.assign(request, hidden);
+    }
+  }
+
+  #fail(held: Held, content: unknown[], error: unknown): void {
+    const { page, response, next } = held;
+    if (response.headersSent) {
+      response.once("finish", () => next(error)); // too late for an error page, but the error can still be logged
+      return this.#finish(held, content, false);
+    }
+    page.state = "failed";
+    response.getHeaderNames().forEach((name) => pageHeaders.test(name) && response.removeHeader(name));
+    response.status((error as { status?: number }).status ?? 500);
+    next(error);
   }
 }
 
@@ -155,14 +176,3 @@ const sentOrFrozen = {
     return this.setHeader === ignore || Reflect.get(Object.getPrototypeOf(this), "headersSent", this);
   },
 };
-
-/** Ends a response without saving the session again, and without setting its cookie. */
-function endWithoutSession(request: Request, response: Response, end: End, content: unknown[]): void {
-  const { session, sessionID } = request;
-  Object.assign(request, { session: undefined, sessionID: undefined });
-  try {
-    end.apply(response, content);
-  } finally {
-    Object.assign(request, { session, sessionID });
-  }
-}

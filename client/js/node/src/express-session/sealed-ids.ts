@@ -15,7 +15,7 @@ export class SealedIds {
   /** The secrets after the first step of HKDF, which is the same for all ids. */
   readonly #secrets: readonly KeyObject[];
   /** The results of `close`. Each page compares one with the stored id, to notice a new secret. */
-  readonly #closed = new Recent<string>();
+  readonly #closed = new Recent<string>(50_000);
 
   /** The first secret encrypts new ids, and the others can still decrypt old ones. */
   constructor(secrets: readonly string[]) {

@@ -65,16 +65,17 @@ export class Settings {
     return userId(user, "revokeAll needs the id of a user");
   }
 
-  /** Returns when a session expires, in milliseconds since 1970. */
-  expiry(session: SessionData): number {
+  /** Returns for how long the cluster must store a session. */
+  lifetime(session: SessionData): SaveOptions {
     const { ttl = 86_400 } = this.#options;
-    const expires = session.cookie?.expires; // sessions that tools or tests store may have no cookie
-    if (typeof ttl === "function") {
-      return valid(Date.now() + ttl(session) * 1000, "the option `ttl` of HoldfastStore must return a number of seconds");
+    const end = typeof ttl !== "function" && session.cookie?.expires; // sessions that tools or tests store may have no cookie
+    const expires = end ? new Date(end).getTime() : Date.now() + (typeof ttl === "function" ? ttl(session) : ttl) * 1000;
+    if (isNaN(expires)) {
+      const ofTtl = `the option \`ttl\` of HoldfastStore must ${typeof ttl === "function" ? "return" : "be"} a number of seconds`;
+      throw new TypeError(end ? "the cookie's option `expires` or `maxAge` is invalid" : ofTtl);
     }
-    return expires
-      ? valid(new Date(expires).getTime(), "the cookie's option `expires` or `maxAge` is invalid")
-      : valid(Date.now() + ttl * 1000, "the option `ttl` of HoldfastStore must be a number of seconds");
+    const seconds = (expires - Date.now()) / 1000;
+    return { ttl: seconds, most: seconds, expires };
   }
 
   /** `ofRequest` is the session whose request provides the device. */
@@ -82,10 +83,9 @@ export class Settings {
     if (Object.hasOwn(session, "id") && isFastify(session)) {
       throw new TypeError("HoldfastStore reserves the session's field `id`: use another name, such as `userId`");
     }
-    const expires = this.expiry(session);
-    const ttl = (expires - Date.now()) / 1000;
+    const { ttl, most, expires } = this.lifetime(session);
     const { owner, login, link } = this.#whose(session, ofRequest);
-    return { ttl, most: ttl, expires, owner, login, link, whose: (merged) => this.whoseStored(merged, ofRequest) };
+    return { ttl, most, expires, owner, login, link, whose: (merged) => this.whoseStored(merged, ofRequest) };
   }
 
   async whoseStored(stored: Stored, ofRequest: SessionData): Promise<Whose> {
@@ -115,12 +115,4 @@ function userId(user: unknown, message: string): string {
     throw new TypeError(`${message}, such as \`session.user.id\``);
   }
   return id;
-}
-
-/** Returns a time, or throws an error with the given message if it is not a number. */
-function valid(time: number, message: string): number {
-  if (isNaN(time)) {
-    throw new TypeError(message);
-  }
-  return time;
 }

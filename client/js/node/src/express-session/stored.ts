@@ -1,5 +1,5 @@
 import type { Cookie, SessionData } from "express-session";
-import { type Fields, fieldsOf } from "../stores/sessions.js";
+import { type Fields, fieldsOf, withField } from "../stores/sessions.js";
 import { mostBytes } from "../stores/texts.js";
 import type { SealedIds } from "./sealed-ids.js";
 
@@ -15,6 +15,11 @@ export type Stored = Partial<SessionData> & { id?: string | undefined; serialize
 /** A session is stored without its encrypted id if it's within `roomForId` bytes below a limit. Older nodes have the first. */
 const limits = [65_536, mostBytes];
 const roomForId = 536;
+
+function hasRoomForId(json: string): boolean {
+  const bytes = Buffer.byteLength(json);
+  return !limits.some((limit) => bytes > limit - roomForId && bytes <= limit);
+}
 
 /** Converts between the sessions of express-session and their stored form. */
 export class StoredSessions {
@@ -39,22 +44,25 @@ export class StoredSessions {
     return this.#serializer ? { serialized: this.#serializer.stringify((delete plain.id, plain as SessionData)) } : plain;
   }
 
+  /** Returns the stored form with the encrypted id, if it fits. */
   ofOwner(sid: string, session: SessionData, owner: string | undefined): Stored {
-    return Object.assign(this.of(sid, session), { id: this.sealedId(sid, owner) });
+    const stored = this.of(sid, session);
+    return Object.assign(stored, { id: hasRoomForId(JSON.stringify(stored)) ? this.sealedId(sid, owner) : undefined });
+  }
+
+  fields(sid: string, session: SessionData, owner: string | undefined): Fields {
+    return fieldsOf(this.ofOwner(sid, session, owner));
+  }
+
+  /** Appends the encrypted id to the JSON of `of`, if it fits. */
+  withId(json: string, sid: string, owner: string | undefined): string {
+    const id = this.sealedId(sid, owner);
+    return id && hasRoomForId(json) ? withField(json, "id", id) : json;
   }
 
   sealedId(sid: string, owner: string | undefined): string | undefined {
     const id = this.#ids.close(sid);
     return id && owner !== undefined ? id + this.ownedMark : id;
-  }
-
-  /** Returns the fields to store. They lack the encrypted id if it might not fit. */
-  fields(sid: string, session: SessionData, owner: string | undefined): Fields {
-    const fields = fieldsOf(this.ofOwner(sid, session, owner));
-    let bytes = 1;
-    fields.forEach((json, field) => (bytes += field === "id" ? 0 : Buffer.byteLength(`"${field}":,`) + Buffer.byteLength(json)));
-    limits.some((limit) => bytes > limit - roomForId && bytes <= limit) && fields.delete("id");
-    return fields;
   }
 
   /** Returns the session. It may be the same object, without the encrypted id. */

@@ -208,6 +208,27 @@ describe("express-session", () => {
     },
   );
 
+  test("writes nothing for a page that reads the result of a merge", async () => {
+    const browser = await shop.logIn("ada");
+    await shop.run(browser, async ({ session }) => (await shop.ask(browser, "/cart", { item: "tea" }), (session.plan = "pro")));
+    writes.length = 0;
+    expect(await shop.see(browser)).toEqual({ user: "ada", cart: ["tea"], plan: "pro" });
+    expect(writes).toEqual([]);
+  });
+
+  test.for(["touch", "save", "set"])("stores what the application's own `%s` changes", async (method) => {
+    const browser = await shop.logIn("ada");
+    writes.length = 0;
+    await shop.run(browser, ({ session }) => {
+      const target = (method === "set" ? shop.store : session) as unknown as Record<string, (...all: unknown[]) => unknown>;
+      const original = target[method]!;
+      target[method] = (...all) => ((session.plan = "pro"), original.apply(target, all));
+      session.cart = ["tea"];
+    });
+    expect(writes).toHaveLength(1);
+    expect(await shop.see(browser)).toEqual({ user: "ada", cart: ["tea"], plan: "pro" });
+  });
+
   test("finds a session by its login for as long as it lives", async () => {
     const store = new HoldfastStore({ holdfast: open(), login: ({ sid }) => sid });
     await store.set("id", { cookie: { originalMaxAge: 3_600_000 }, sid: "laptop" } as SessionData);
