@@ -5,8 +5,19 @@ export type Request = Parameters<Store["createSession"]>[0];
 type Response = NonNullable<Request["res"]>;
 type End = (...content: unknown[]) => Response;
 
-/** A response that waits for its session, with the `end` of express-session. */
-type Held = { page: Page; request: Request; response: Response; next: (error: unknown) => void; end: End };
+/**
+ * A response that waits for its session, with the `end` of express-session. It's a class, because V8 may allocate an object
+ * literal in the old generation, which would keep every request in memory until a full garbage collection.
+ */
+class Held {
+  constructor(
+    readonly page: Page,
+    readonly request: Request,
+    readonly response: Response,
+    readonly next: (error: unknown) => void,
+    readonly end: End,
+  ) {}
+}
 
 /** Returns the request of a session, or the session if it has none. express-session keeps it in `req`, and Fastify under a symbol. */
 export function requestOf(session: object): Request {
@@ -88,7 +99,7 @@ export class Responses {
       return;
     }
     page.state = "open";
-    const held = { page, request, response, next, end: response.end as End };
+    const held = new Held(page, request, response, next, response.end as End);
     response.end = ((...content: unknown[]): Response => {
       if (page.state === "open" || page.state === "failed") {
         const callback = content.findIndex((argument) => typeof argument === "function");
