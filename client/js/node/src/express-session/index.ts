@@ -37,7 +37,7 @@ type Callback<Result = void> = (error?: any, result?: Result) => void;
  */
 export class HoldfastStore extends Store {
   // A page calls `get` and `createSession`. When its response ends, `#unsaved` serializes the session, and compares the JSON with
-  // what was read. If they differ, `set` writes that JSON with one conditional put. Otherwise, `touch` usually has nothing to do.
+  // what was read. If they differ, `set` makes one conditional put. Otherwise, `touch` usually has nothing to do.
   readonly #options: HoldfastStoreOptions | LifetimeOptions;
   readonly #texts: Texts;
   readonly #sessions: Sessions<Stored>;
@@ -121,17 +121,17 @@ export class HoldfastStore extends Store {
    */
   override set(sid: string, session: SessionData, callback?: Callback): Promise<void> {
     return this.#tell(callback, async () => {
-      const page = this.#responses.pageOf(requestOf(session));
+      const { generatedId } = this.#responses.pageOf(requestOf(session));
       if (isFastify(session)) {
         if (!session.sessionStoreId && generationOf(session) === sid) {
           return void (await this.#replaceGeneration(sid, sid, session));
         }
         session.sessionStoreId || addGeneration(session);
-      } else if (!this.#sessions.knows(session) && page.generatedId !== sid && this.#renewals.continuesLogin(await nameOf(sid), session)) {
+      } else if (!this.#sessions.knows(session) && generatedId !== sid && this.#renewals.continuesLogin(await nameOf(sid), session)) {
         const owner = this.#settings.owner(session); // a copy must not create the login again
         return void (await this.#replace(sid, session, (stored) => this.#settings.owner(stored) === owner));
       }
-      return this.#save("save", sid, session, page.json);
+      return this.#save("save", sid, session);
     });
   }
 
@@ -397,13 +397,7 @@ export class HoldfastStore extends Store {
    * after a change of the secret: even if that cannot be saved, the visitor must get the page.
    */
   #unsaved(session: Request["session"]): boolean {
-    const json = this.#json(session.id, session);
-    const unsaved = this.#sessions.differs(json, session) ?? Object.keys(session).some((field) => field !== "cookie");
-    // If the application has replaced `touch`, `save`, or `set`, the session may still change on its way to the store.
-    if (unsaved && session.touch?.name === "touch" && session.save?.name === "save" && this.set === HoldfastStore.prototype.set) {
-      this.#responses.pageOf(requestOf(session)).json = json;
-    }
-    return unsaved;
+    return this.#sessions.differs(this.#json(session.id, session), session) ?? Object.keys(session).some((field) => field !== "cookie");
   }
 
   #json(sid: string, session: SessionData): string {

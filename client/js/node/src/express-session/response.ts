@@ -32,8 +32,6 @@ const pageHeaders = /^(accept-ranges|cache-control|content-(disposition|encoding
 export interface Page {
   /** The state of the response, or undefined if the store doesn't hold it. */
   state?: "open" | "saving" | "failed" | "ended";
-  /** The JSON in which `unsaved` has found changes, for the save that follows at once. */
-  json?: string | undefined;
   /** The id of the session that `generate` has made last. That session is new even if `genid` repeats an id. */
   generatedId?: string;
   /** The sessions that were passed to `drop` and to `keepCookie`. */
@@ -135,7 +133,6 @@ export class Responses {
       error ? this.#fail(held, content, error) : this.#finish(held, content, !isDropped());
     };
     session ? session.touch().save(done) : void page.undo!().then(() => process.nextTick(done));
-    page.json = undefined;
   }
 
   /** Lets express-session end the response. If it sees no session, it neither saves one nor sets a cookie. */

@@ -222,7 +222,8 @@ describe("express-session", () => {
     await shop.run(browser, ({ session }) => {
       const target = (method === "set" ? shop.store : session) as unknown as Record<string, (...all: unknown[]) => unknown>;
       const original = target[method]!;
-      target[method] = (...all) => ((session.plan = "pro"), original.apply(target, all));
+      const wrapper = (...all: unknown[]) => ((session.plan = "pro"), original.apply(target, all));
+      target[method] = Object.defineProperty(wrapper, "name", { value: method });
       session.cart = ["tea"];
     });
     expect(writes).toHaveLength(1);
