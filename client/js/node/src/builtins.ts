@@ -4,7 +4,7 @@
  */
 const builtin = "EdgeRuntime" in globalThis ? undefined : globalThis.process?.getBuiltinModule;
 
-export const nodeHash: ((algorithm: string, text: string) => string) | undefined = builtin?.("node:crypto")?.hash;
+export const nodeCrypto: typeof import("node:crypto") | undefined = builtin?.("node:crypto");
 
 /** It's read at the start, so that the fake timers of an application's tests don't hold calls back. */
 export const afterThisTurn: ((run: () => void) => unknown) | undefined = builtin?.("node:timers")?.setImmediate;

@@ -1,4 +1,4 @@
-import { nodeHash } from "../builtins.js";
+import { nodeCrypto } from "../builtins.js";
 import { HoldfastError } from "../errors.js";
 import { Holdfast, serviceKeyOf } from "../holdfast.js";
 import type { StoreReading } from "../items.js";
@@ -10,8 +10,8 @@ import { Seal, utf8 } from "./seal.js";
 export type Name = string & { readonly is: "SHA-256" };
 
 export async function nameOf(key: string): Promise<Name> {
-  if (nodeHash) {
-    return nodeHash("sha256", key) as Name; // WebCrypto would go through a thread
+  if (nodeCrypto?.hash) {
+    return nodeCrypto.hash("sha256", key) as Name; // WebCrypto would go through a thread
   }
   const hash = new Uint8Array(await crypto.subtle.digest("SHA-256", utf8(key)));
   return Array.from(hash, (byte) => byte.toString(16).padStart(2, "0")).join("") as Name;
