@@ -63,7 +63,7 @@ GOTESTSUM := $(ROOT)/bin/gotestsum --format pkgname-and-test-fails --format-hide
 GO_TEST_FLAGS := -vet=off -ldflags=-w -p 3
 
 # `make test` takes at most 6 minutes on two cores with an empty build cache. For this, it uses the packages that
-# `make build` has compiled, and -short leaves out tests: needed.Time in scripts/harness/needed decides which.
+# `make build` has compiled, and -short leaves out tests: needed.Time in internal/testing/needed decides which.
 QUICK = $(GOTESTSUM) --hide-summary=skipped --jsonfile $(ROOT)/bin/test-$(1).json -- -short $(GO_TEST_FLAGS)
 IF_INSTALLED = || { test $$? = 3 && echo 'NOT CHECKED: the $(1) clients: see above what to install'; }
 
@@ -74,7 +74,7 @@ else
 test: build bin/gotestsum ## Everyday: test the server, and the main job of each client on real nodes, in a few minutes; ALL=1 runs all tests
 	@rm -f bin/test-*.json
 	@echo 'make test: the server. The first time, it takes some minutes to compile the tests.'
-	@$(call QUICK,server) $$($(GO) list ./... | grep -v /scripts/)
+	@$(call QUICK,server) $$($(GO) list ./... | grep -v -e /scripts/ -e /internal/testing/)
 	@echo 'make test: the clients for Go, Redis, JavaScript and Python, each on three nodes'
 	@cd client && HOLDFAST_BIN=$(ROOT)/bin/holdfast $(call QUICK,client) ./...
 	@cd client/redis && HOLDFAST_BIN=$(ROOT)/bin/holdfast $(call QUICK,redis) ./...
@@ -97,7 +97,7 @@ flaky: build bin/gotestsum ## Find faults: repeat the tests of `make test` ROUND
 	@GO='$(GO)' scripts/flaky $(ROUNDS) $(ARGS)
 # testing/synctest fixes the time, but not the order of goroutines. These packages use it, and take under a second.
 FAKE_TIME := ./api/console ./api/tokens ./cluster/raftnet ./cluster/wire/simnet ./fsm/events \
-	$(addprefix ./cmd/internal/,backup credentials diskwatch lifecycle problemlog)
+	./cmd/internal/lifecycle $(addprefix ./cmd/internal/server/,backup credentials diskwatch problemlog)
 flaky-fake-time:
 	@$(MAKE) --no-print-directory flaky ARGS='-count=70 $(FAKE_TIME)'
 
@@ -297,14 +297,14 @@ fuzz: ## Find faults: run each fuzz test for FOR (default 10s; 1000x means 1000 
 	scripts/fuzz $(FOR)
 
 # go test prints the output of a running test only if the test's package is the current directory. So run the simulation
-# in cmd/testsuites/simulate.
+# in tests/simulate.
 .PHONY: simulate
 simulate: ## Find faults: inject faults into simulated clusters for FOR (default 10s), beginning with seed SEED, and check all invariants
-	@cd cmd/testsuites/simulate && $(GO) test $(GO_TEST_FLAGS) -count=1 -timeout=0 -run=TestSimulation -for=$(FOR) -seed=$(SEED) $(RECORDING) $(ARGS)
+	@cd tests/simulate && $(GO) test $(GO_TEST_FLAGS) -count=1 -timeout=0 -run=TestSimulation -for=$(FOR) -seed=$(SEED) $(RECORDING) $(ARGS)
 
 .PHONY: access
 access: ## Find faults: check random requests on every route and port against a model of the access rules for FOR, beginning with seed SEED
-	@cd cmd/testsuites/accessmodel && $(GO) test $(GO_TEST_FLAGS) -count=1 -timeout=0 -run=RandomHistories -for=$(FOR) -seed=$(SEED) $(ARGS)
+	@cd cmd/internal/server/accessmodel && $(GO) test $(GO_TEST_FLAGS) -count=1 -timeout=0 -run=RandomHistories -for=$(FOR) -seed=$(SEED) $(ARGS)
 
 .PHONY: mutants
 mutants: ## Find faults: introduce faults into the code one by one, and check that a test detects each; ARGS=journal selects some

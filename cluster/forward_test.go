@@ -14,7 +14,7 @@ import (
 
 	"github.com/holdfastdb/holdfast/cluster/raftnet"
 	"github.com/holdfastdb/holdfast/cluster/raftstore"
-	"github.com/holdfastdb/holdfast/scripts/harness/must"
+	"github.com/holdfastdb/holdfast/internal/testing/must"
 )
 
 // Without a leader, commands wait up to a limit. They leave when there is a leader, and when their

@@ -11,7 +11,7 @@ import (
 	"github.com/holdfastdb/holdfast/cluster/raftnet"
 	"github.com/holdfastdb/holdfast/cluster/wire"
 	"github.com/holdfastdb/holdfast/cluster/wire/simnet"
-	"github.com/holdfastdb/holdfast/scripts/harness/must"
+	"github.com/holdfastdb/holdfast/internal/testing/must"
 )
 
 // This tests the workaround for hashicorp/raft#695. The library handles heartbeats

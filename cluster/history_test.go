@@ -11,7 +11,7 @@ import (
 
 	"github.com/holdfastdb/holdfast/cluster/clusterstatus"
 	"github.com/holdfastdb/holdfast/cluster/raftstore"
-	"github.com/holdfastdb/holdfast/scripts/harness/must"
+	"github.com/holdfastdb/holdfast/internal/testing/must"
 )
 
 // diskSnapshot returns a function that rolls a running node back to its present log and table. The node must then be down.

@@ -8,7 +8,7 @@ import (
 
 	"github.com/holdfastdb/holdfast/cluster/pki"
 	"github.com/holdfastdb/holdfast/cluster/testlog"
-	"github.com/holdfastdb/holdfast/scripts/harness/must"
+	"github.com/holdfastdb/holdfast/internal/testing/must"
 )
 
 func TestADisagreementIsToldAfterAWhileAndThenNowAndAgain(t *testing.T) {

@@ -14,7 +14,7 @@ import (
 	"github.com/holdfastdb/holdfast/cluster/raftnet"
 	"github.com/holdfastdb/holdfast/cluster/raftstore"
 	"github.com/holdfastdb/holdfast/cluster/wire/simnet"
-	"github.com/holdfastdb/holdfast/scripts/harness/must"
+	"github.com/holdfastdb/holdfast/internal/testing/must"
 )
 
 // slowNodes is the greatest RaftMultiplier that these tests use.

@@ -13,7 +13,7 @@ import (
 	"github.com/holdfastdb/holdfast/cluster/raftnet"
 	"github.com/holdfastdb/holdfast/cluster/wire"
 	"github.com/holdfastdb/holdfast/cluster/wire/simnet"
-	"github.com/holdfastdb/holdfast/scripts/harness/must"
+	"github.com/holdfastdb/holdfast/internal/testing/must"
 )
 
 func TestANodeThatWasRestartedIsAskedForItsVoteAnew(t *testing.T) {

@@ -12,7 +12,7 @@ import (
 
 	"github.com/holdfastdb/holdfast/cluster/raftstore"
 	"github.com/holdfastdb/holdfast/cluster/wire/simnet"
-	"github.com/holdfastdb/holdfast/scripts/harness/must"
+	"github.com/holdfastdb/holdfast/internal/testing/must"
 )
 
 var compareResults = cmp.Options{cmp.AllowUnexported(commandResult{}), cmpopts.EquateErrors(), cmpopts.EquateEmpty()}

@@ -16,7 +16,7 @@ import (
 	"go.uber.org/goleak"
 
 	"github.com/holdfastdb/holdfast/cluster/wire/simnet"
-	"github.com/holdfastdb/holdfast/scripts/harness/must"
+	"github.com/holdfastdb/holdfast/internal/testing/must"
 )
 
 // sim is a cluster of Nodes. They are connected by a network in memory and run in fake

@@ -11,7 +11,7 @@ import (
 
 	"github.com/holdfastdb/holdfast/cluster/raftnet"
 	"github.com/holdfastdb/holdfast/cluster/wire/simnet"
-	"github.com/holdfastdb/holdfast/scripts/harness/must"
+	"github.com/holdfastdb/holdfast/internal/testing/must"
 )
 
 // This tests the workaround for a fault of the Raft library. A node fails to take over the

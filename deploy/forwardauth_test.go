@@ -22,8 +22,8 @@ import (
 	"time"
 
 	"github.com/holdfastdb/holdfast/api/sso/devprovider"
-	"github.com/holdfastdb/holdfast/scripts/harness"
-	"github.com/holdfastdb/holdfast/scripts/harness/must"
+	"github.com/holdfastdb/holdfast/internal/testing/harness"
+	"github.com/holdfastdb/holdfast/internal/testing/must"
 )
 
 // These tests run the proxies with the files in forward-auth, in front of real nodes. They replace the addresses, and exempt /public/

@@ -7,7 +7,7 @@ import (
 	"time"
 
 	. "github.com/holdfastdb/holdfast/fsm/fsmtest"
-	"github.com/holdfastdb/holdfast/scripts/harness/must"
+	"github.com/holdfastdb/holdfast/internal/testing/must"
 	"github.com/holdfastdb/holdfast/session"
 )
 

@@ -8,7 +8,7 @@ import (
 
 	"github.com/holdfastdb/holdfast/fsm"
 	. "github.com/holdfastdb/holdfast/fsm/fsmtest"
-	"github.com/holdfastdb/holdfast/scripts/harness/must"
+	"github.com/holdfastdb/holdfast/internal/testing/must"
 	"github.com/holdfastdb/holdfast/session"
 )
 

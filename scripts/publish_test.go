@@ -8,7 +8,7 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/holdfastdb/holdfast/scripts/harness/must"
+	"github.com/holdfastdb/holdfast/internal/testing/must"
 )
 
 // publishTool stands in for every program that scripts/publish runs. It records uploads, and fails the one in FAIL. npm shows an

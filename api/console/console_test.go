@@ -12,7 +12,7 @@ import (
 	"time"
 
 	"github.com/holdfastdb/holdfast/api/auth"
-	"github.com/holdfastdb/holdfast/scripts/harness/must"
+	"github.com/holdfastdb/holdfast/internal/testing/must"
 )
 
 func TestAKeyOpensTheConsoleUntilItIsRevoked(t *testing.T) {

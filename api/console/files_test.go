@@ -9,7 +9,7 @@ import (
 	"testing"
 
 	"github.com/holdfastdb/holdfast/api/auth"
-	"github.com/holdfastdb/holdfast/scripts/harness/must"
+	"github.com/holdfastdb/holdfast/internal/testing/must"
 )
 
 func TestEveryPageIsTheSameFileAndItsPartsAreCached(t *testing.T) {

@@ -9,8 +9,8 @@ import (
 	"testing"
 
 	"github.com/holdfastdb/holdfast/api/resp"
-	"github.com/holdfastdb/holdfast/scripts/harness/must"
-	"github.com/holdfastdb/holdfast/scripts/harness/needed"
+	"github.com/holdfastdb/holdfast/internal/testing/must"
+	"github.com/holdfastdb/holdfast/internal/testing/needed"
 )
 
 // casesFile is the environment variable with the path of the cases of resp-compatibility, a test suite for servers that

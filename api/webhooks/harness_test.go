@@ -17,7 +17,7 @@ import (
 	"time"
 
 	"github.com/holdfastdb/holdfast/api/documents/documentstest"
-	"github.com/holdfastdb/holdfast/scripts/harness/must"
+	"github.com/holdfastdb/holdfast/internal/testing/must"
 	"github.com/holdfastdb/holdfast/session"
 )
 

@@ -13,7 +13,7 @@ import (
 	"github.com/hashicorp/memberlist"
 
 	"github.com/holdfastdb/holdfast/cluster/testlog"
-	"github.com/holdfastdb/holdfast/scripts/harness/must"
+	"github.com/holdfastdb/holdfast/internal/testing/must"
 )
 
 func TestNodesWithAnotherKeyOrLabelStayOut(t *testing.T) {

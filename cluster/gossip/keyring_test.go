@@ -4,7 +4,7 @@ import (
 	"bytes"
 	"testing"
 
-	"github.com/holdfastdb/holdfast/scripts/harness/must"
+	"github.com/holdfastdb/holdfast/internal/testing/must"
 )
 
 func TestKeysRotateWithoutASplit(t *testing.T) {

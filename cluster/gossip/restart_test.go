@@ -10,7 +10,7 @@ import (
 	"github.com/hashicorp/memberlist"
 
 	"github.com/holdfastdb/holdfast/cluster/testlog"
-	"github.com/holdfastdb/holdfast/scripts/harness/must"
+	"github.com/holdfastdb/holdfast/internal/testing/must"
 )
 
 func TestARestartedNodeIsAcceptedUnderItsIDAtANewAddress(t *testing.T) {

@@ -20,7 +20,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/holdfastdb/holdfast/scripts/harness/must"
+	"github.com/holdfastdb/holdfast/internal/testing/must"
 	"github.com/holdfastdb/holdfast/storage/textfile/pemfile"
 	"github.com/holdfastdb/holdfast/storage/textfile/textfiletest"
 )

@@ -11,7 +11,7 @@ import (
 
 	"github.com/holdfastdb/holdfast/cluster/wire"
 	"github.com/holdfastdb/holdfast/cluster/wire/simnet"
-	"github.com/holdfastdb/holdfast/scripts/harness/must"
+	"github.com/holdfastdb/holdfast/internal/testing/must"
 )
 
 func newTestGuard(t *testing.T, n *simnet.Network, id string, cluster uint64, foreign func(string, uint64)) *Transport {

@@ -9,7 +9,7 @@ import (
 	"time"
 
 	"github.com/holdfastdb/holdfast/cluster/wire/simnet"
-	"github.com/holdfastdb/holdfast/scripts/harness/must"
+	"github.com/holdfastdb/holdfast/internal/testing/must"
 )
 
 func TestASilentConnectionIsGivenUpAndReplaced(t *testing.T) {

@@ -6,9 +6,9 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/holdfastdb/holdfast/api/operator"
-	"github.com/holdfastdb/holdfast/cmd/internal/clusterops"
-	"github.com/holdfastdb/holdfast/cmd/internal/remote"
-	"github.com/holdfastdb/holdfast/cmd/internal/sessionops"
+	"github.com/holdfastdb/holdfast/cmd/internal/cli/clusterops"
+	"github.com/holdfastdb/holdfast/cmd/internal/cli/remote"
+	"github.com/holdfastdb/holdfast/cmd/internal/cli/sessionops"
 	"github.com/holdfastdb/holdfast/cmd/internal/settings"
 )
 

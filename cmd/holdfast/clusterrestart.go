@@ -5,7 +5,7 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"github.com/holdfastdb/holdfast/cmd/internal/clusterops"
+	"github.com/holdfastdb/holdfast/cmd/internal/cli/clusterops"
 	"github.com/holdfastdb/holdfast/cmd/internal/settings"
 )
 

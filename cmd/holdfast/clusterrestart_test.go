@@ -12,7 +12,7 @@ import (
 	"github.com/google/go-cmp/cmp"
 
 	"github.com/holdfastdb/holdfast/cluster/clusterstatus"
-	"github.com/holdfastdb/holdfast/cmd/internal/testkit"
+	"github.com/holdfastdb/holdfast/internal/testing/testkit"
 )
 
 // restartable simulates a cluster of three nodes for `holdfast cluster restart`. The tests pass a --command that only

@@ -7,8 +7,8 @@ import (
 	"testing"
 
 	"github.com/holdfastdb/holdfast/cluster"
-	"github.com/holdfastdb/holdfast/cmd/internal/datadir"
-	"github.com/holdfastdb/holdfast/scripts/harness/must"
+	"github.com/holdfastdb/holdfast/cmd/internal/server/datadir"
+	"github.com/holdfastdb/holdfast/internal/testing/must"
 )
 
 func TestCompactAndHealChangeOnlyWhatTheyMayOfAStoppedNode(t *testing.T) {

@@ -15,10 +15,10 @@ import (
 	"testing"
 	"time"
 
-	"github.com/holdfastdb/holdfast/cmd/internal/testkit"
-	"github.com/holdfastdb/holdfast/scripts/harness"
-	"github.com/holdfastdb/holdfast/scripts/harness/must"
-	"github.com/holdfastdb/holdfast/scripts/harness/needed"
+	"github.com/holdfastdb/holdfast/internal/testing/harness"
+	"github.com/holdfastdb/holdfast/internal/testing/must"
+	"github.com/holdfastdb/holdfast/internal/testing/needed"
+	"github.com/holdfastdb/holdfast/internal/testing/testkit"
 )
 
 const giteaSettings = `I_AM_BEING_UNSAFE_RUNNING_AS_ROOT = true

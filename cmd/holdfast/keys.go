@@ -16,11 +16,11 @@ import (
 	"github.com/holdfastdb/holdfast/api/auth"
 	"github.com/holdfastdb/holdfast/api/operator"
 	"github.com/holdfastdb/holdfast/cluster/clusterstatus"
-	"github.com/holdfastdb/holdfast/cmd/internal/checks"
+	"github.com/holdfastdb/holdfast/cmd/internal/cli/checks"
+	"github.com/holdfastdb/holdfast/cmd/internal/cli/remote"
+	"github.com/holdfastdb/holdfast/cmd/internal/cli/sessionops"
 	"github.com/holdfastdb/holdfast/cmd/internal/health"
 	"github.com/holdfastdb/holdfast/cmd/internal/output"
-	"github.com/holdfastdb/holdfast/cmd/internal/remote"
-	"github.com/holdfastdb/holdfast/cmd/internal/sessionops"
 	"github.com/holdfastdb/holdfast/cmd/internal/settings"
 )
 

@@ -13,7 +13,7 @@ import (
 	"sync"
 	"testing"
 
-	"github.com/holdfastdb/holdfast/scripts/harness/must"
+	"github.com/holdfastdb/holdfast/internal/testing/must"
 )
 
 const runningMembers = `"leader":"n1","term":2,"feature_level":5,"healthy":true,"failure_tolerance":1,"members":[
@@ -72,7 +72,7 @@ func TestPagesForOperatorsShowWhatCommandsPrint(t *testing.T) {
 // sources returns the text of all Go files that are part of the program.
 var sources = sync.OnceValues(func() (string, error) {
 	var all strings.Builder
-	for _, folder := range []string{"api", "cluster", "cmd", "fsm", "session", "snapshot", "storage"} {
+	for _, folder := range []string{"api", "cluster", "cmd", "fsm", "internal/child", "internal/load", "session", "snapshot", "storage"} {
 		err := filepath.WalkDir("../../"+folder, func(path string, _ fs.DirEntry, err error) error {
 			if err != nil || filepath.Ext(path) != ".go" || strings.HasSuffix(path, "_test.go") {
 				return err

@@ -7,7 +7,7 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"github.com/holdfastdb/holdfast/cmd/internal/migrate"
+	"github.com/holdfastdb/holdfast/cmd/internal/cli/migrate"
 	"github.com/holdfastdb/holdfast/cmd/internal/output"
 )
 

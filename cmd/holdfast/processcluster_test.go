@@ -13,11 +13,11 @@ import (
 	"time"
 
 	"github.com/holdfastdb/holdfast/cluster/clusterstatus"
-	"github.com/holdfastdb/holdfast/cmd/internal/node/nodetest"
-	"github.com/holdfastdb/holdfast/cmd/internal/testkit"
-	"github.com/holdfastdb/holdfast/scripts/harness"
-	"github.com/holdfastdb/holdfast/scripts/harness/must"
-	"github.com/holdfastdb/holdfast/scripts/harness/needed"
+	"github.com/holdfastdb/holdfast/cmd/internal/server/node/nodetest"
+	"github.com/holdfastdb/holdfast/internal/testing/harness"
+	"github.com/holdfastdb/holdfast/internal/testing/must"
+	"github.com/holdfastdb/holdfast/internal/testing/needed"
+	"github.com/holdfastdb/holdfast/internal/testing/testkit"
 )
 
 // processCluster is a cluster of real processes, which tests can kill and pause.

@@ -17,11 +17,11 @@ import (
 	"testing"
 	"time"
 
-	"github.com/holdfastdb/holdfast/cmd/child"
-	"github.com/holdfastdb/holdfast/cmd/internal/testkit"
-	"github.com/holdfastdb/holdfast/scripts/harness"
-	"github.com/holdfastdb/holdfast/scripts/harness/must"
-	"github.com/holdfastdb/holdfast/scripts/harness/needed"
+	"github.com/holdfastdb/holdfast/internal/child"
+	"github.com/holdfastdb/holdfast/internal/testing/harness"
+	"github.com/holdfastdb/holdfast/internal/testing/must"
+	"github.com/holdfastdb/holdfast/internal/testing/needed"
+	"github.com/holdfastdb/holdfast/internal/testing/testkit"
 )
 
 // realProvider is an identity provider that others wrote. Its access tokens last six seconds. Its user ada exists as long as the

@@ -6,8 +6,8 @@ import (
 
 	"github.com/alicebob/miniredis/v2"
 
-	"github.com/holdfastdb/holdfast/scripts/harness"
-	"github.com/holdfastdb/holdfast/scripts/harness/must"
+	"github.com/holdfastdb/holdfast/internal/testing/harness"
+	"github.com/holdfastdb/holdfast/internal/testing/must"
 )
 
 func TestRedisPort_MistakesAreNamed(t *testing.T) {

@@ -8,7 +8,7 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/holdfastdb/holdfast/cmd/internal/testkit"
+	"github.com/holdfastdb/holdfast/internal/testing/testkit"
 )
 
 // verbAgainst runs a holdfast command with the addresses of two nodes. No node listens at the first address. A fake node

@@ -4,7 +4,7 @@ import (
 	"net/http"
 	"testing"
 
-	"github.com/holdfastdb/holdfast/cmd/internal/testkit"
+	"github.com/holdfastdb/holdfast/internal/testing/testkit"
 )
 
 // The node is removed while it is stopped, and then starts with its old disk. This happens on Kubernetes when a cluster

@@ -5,7 +5,7 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"github.com/holdfastdb/holdfast/cmd/internal/checks"
+	"github.com/holdfastdb/holdfast/cmd/internal/cli/checks"
 	"github.com/holdfastdb/holdfast/cmd/internal/output"
 )
 

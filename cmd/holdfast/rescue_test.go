@@ -4,8 +4,8 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/holdfastdb/holdfast/cmd/internal/datadir"
-	"github.com/holdfastdb/holdfast/scripts/harness/must"
+	"github.com/holdfastdb/holdfast/cmd/internal/server/datadir"
+	"github.com/holdfastdb/holdfast/internal/testing/must"
 )
 
 func TestRescueNamesWhatIsWrongWithItsFlags(t *testing.T) {

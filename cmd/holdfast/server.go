@@ -7,9 +7,9 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"github.com/holdfastdb/holdfast/cmd/internal/checks"
-	"github.com/holdfastdb/holdfast/cmd/internal/config"
-	"github.com/holdfastdb/holdfast/cmd/internal/node"
+	"github.com/holdfastdb/holdfast/cmd/internal/cli/checks"
+	"github.com/holdfastdb/holdfast/cmd/internal/server/config"
+	"github.com/holdfastdb/holdfast/cmd/internal/server/node"
 	"github.com/holdfastdb/holdfast/cmd/internal/settings"
 )
 

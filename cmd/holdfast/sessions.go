@@ -11,9 +11,9 @@ import (
 
 	"github.com/spf13/cobra"
 
+	"github.com/holdfastdb/holdfast/cmd/internal/cli/remote"
+	"github.com/holdfastdb/holdfast/cmd/internal/cli/sessionops"
 	"github.com/holdfastdb/holdfast/cmd/internal/output"
-	"github.com/holdfastdb/holdfast/cmd/internal/remote"
-	"github.com/holdfastdb/holdfast/cmd/internal/sessionops"
 	"github.com/holdfastdb/holdfast/cmd/internal/settings"
 )
 

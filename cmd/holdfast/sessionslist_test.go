@@ -14,9 +14,9 @@ import (
 	"sync/atomic"
 	"testing"
 
-	"github.com/holdfastdb/holdfast/cmd/internal/node/nodetest"
 	"github.com/holdfastdb/holdfast/cmd/internal/output"
-	"github.com/holdfastdb/holdfast/scripts/harness/must"
+	"github.com/holdfastdb/holdfast/cmd/internal/server/node/nodetest"
+	"github.com/holdfastdb/holdfast/internal/testing/must"
 )
 
 // sessionsNode is a fake node that returns its sessions in pages of pageSize. At each request it records how many

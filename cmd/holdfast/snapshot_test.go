@@ -17,12 +17,12 @@ import (
 	"time"
 
 	"github.com/holdfastdb/holdfast/api/operator"
-	"github.com/holdfastdb/holdfast/cmd/internal/archive"
-	"github.com/holdfastdb/holdfast/cmd/internal/datadir"
+	"github.com/holdfastdb/holdfast/cmd/internal/cli/archive"
 	"github.com/holdfastdb/holdfast/cmd/internal/lifecycle"
-	"github.com/holdfastdb/holdfast/cmd/internal/node/nodetest"
-	"github.com/holdfastdb/holdfast/cmd/internal/testkit"
-	"github.com/holdfastdb/holdfast/scripts/harness/must"
+	"github.com/holdfastdb/holdfast/cmd/internal/server/datadir"
+	"github.com/holdfastdb/holdfast/cmd/internal/server/node/nodetest"
+	"github.com/holdfastdb/holdfast/internal/testing/must"
+	"github.com/holdfastdb/holdfast/internal/testing/testkit"
 )
 
 // snapshotVerb runs a subcommand of `holdfast snapshot` against the nodes of a cluster, and returns its output.

@@ -8,9 +8,9 @@ import (
 	"net/http"
 	"testing"
 
-	"github.com/holdfastdb/holdfast/cmd/internal/testkit"
-	"github.com/holdfastdb/holdfast/scripts/harness"
-	"github.com/holdfastdb/holdfast/scripts/harness/must"
+	"github.com/holdfastdb/holdfast/internal/testing/harness"
+	"github.com/holdfastdb/holdfast/internal/testing/must"
+	"github.com/holdfastdb/holdfast/internal/testing/testkit"
 )
 
 func TestTLSOptional_BothPortsAcceptBothProtocols(t *testing.T) {

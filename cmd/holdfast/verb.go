@@ -10,11 +10,11 @@ import (
 	"github.com/spf13/cobra"
 	"github.com/spf13/pflag"
 
-	"github.com/holdfastdb/holdfast/cmd/internal/checks"
-	"github.com/holdfastdb/holdfast/cmd/internal/devcluster"
+	"github.com/holdfastdb/holdfast/cmd/internal/cli/checks"
+	"github.com/holdfastdb/holdfast/cmd/internal/cli/devcluster"
+	"github.com/holdfastdb/holdfast/cmd/internal/cli/remote"
 	"github.com/holdfastdb/holdfast/cmd/internal/lifecycle"
 	"github.com/holdfastdb/holdfast/cmd/internal/output"
-	"github.com/holdfastdb/holdfast/cmd/internal/remote"
 	"github.com/holdfastdb/holdfast/cmd/internal/settings"
 )
 

@@ -6,8 +6,8 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"github.com/holdfastdb/holdfast/cmd/internal/clusterops"
-	"github.com/holdfastdb/holdfast/cmd/internal/remote"
+	"github.com/holdfastdb/holdfast/cmd/internal/cli/clusterops"
+	"github.com/holdfastdb/holdfast/cmd/internal/cli/remote"
 	"github.com/holdfastdb/holdfast/cmd/internal/settings"
 )
 

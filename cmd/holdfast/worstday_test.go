@@ -13,9 +13,9 @@ import (
 	"filippo.io/age"
 
 	"github.com/holdfastdb/holdfast/cluster/pki"
-	"github.com/holdfastdb/holdfast/cmd/internal/testkit"
-	"github.com/holdfastdb/holdfast/scripts/harness"
-	"github.com/holdfastdb/holdfast/scripts/harness/must"
+	"github.com/holdfastdb/holdfast/internal/testing/harness"
+	"github.com/holdfastdb/holdfast/internal/testing/must"
+	"github.com/holdfastdb/holdfast/internal/testing/testkit"
 )
 
 // says runs a command, and checks its exit code and that it prints each of the texts.

@@ -7,8 +7,8 @@ import (
 	"fmt"
 	"time"
 
-	"github.com/holdfastdb/holdfast/cmd/load"
-	"github.com/holdfastdb/holdfast/scripts/harness"
+	"github.com/holdfastdb/holdfast/internal/load"
+	"github.com/holdfastdb/holdfast/internal/testing/harness"
 )
 
 // measureExpiry creates many sessions that expire at the same time, and measures reads and writes of other sessions before and

@@ -17,8 +17,8 @@ import (
 	"time"
 
 	"github.com/holdfastdb/holdfast/api/sso/devprovider"
-	"github.com/holdfastdb/holdfast/cmd/load"
-	"github.com/holdfastdb/holdfast/scripts/harness"
+	"github.com/holdfastdb/holdfast/internal/load"
+	"github.com/holdfastdb/holdfast/internal/testing/harness"
 )
 
 // checkCells lists the measurements of forward authentication.

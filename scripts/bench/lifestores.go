@@ -9,8 +9,8 @@ import (
 	"net/http"
 	"time"
 
-	"github.com/holdfastdb/holdfast/cmd/load"
-	"github.com/holdfastdb/holdfast/scripts/harness"
+	"github.com/holdfastdb/holdfast/internal/load"
+	"github.com/holdfastdb/holdfast/internal/testing/harness"
 )
 
 // visitedCluster sends the requests of Holdfast's client libraries: with the browser's details, and an Idempotency-Key for each write.

@@ -26,8 +26,8 @@ import (
 	"strings"
 	"time"
 
-	"github.com/holdfastdb/holdfast/scripts/harness"
-	"github.com/holdfastdb/holdfast/scripts/results"
+	"github.com/holdfastdb/holdfast/internal/testing/harness"
+	"github.com/holdfastdb/holdfast/internal/testing/results"
 )
 
 func main() { os.Exit(harness.Main("bench", parseFlags, run)) }

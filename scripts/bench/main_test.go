@@ -7,10 +7,10 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/holdfastdb/holdfast/cmd/load"
-	"github.com/holdfastdb/holdfast/scripts/harness/must"
-	"github.com/holdfastdb/holdfast/scripts/harness/needed"
-	"github.com/holdfastdb/holdfast/scripts/results"
+	"github.com/holdfastdb/holdfast/internal/load"
+	"github.com/holdfastdb/holdfast/internal/testing/must"
+	"github.com/holdfastdb/holdfast/internal/testing/needed"
+	"github.com/holdfastdb/holdfast/internal/testing/results"
 )
 
 func TestEveryRowIsMeasuredOnRealNodes(t *testing.T) {

@@ -10,7 +10,7 @@ import (
 	"github.com/nats-io/nats.go"
 	"github.com/nats-io/nats.go/jetstream"
 
-	"github.com/holdfastdb/holdfast/scripts/harness"
+	"github.com/holdfastdb/holdfast/internal/testing/harness"
 )
 
 const natsBucket = "sessions"

@@ -12,8 +12,8 @@ import (
 	"strings"
 	"time"
 
-	"github.com/holdfastdb/holdfast/cmd/child"
-	"github.com/holdfastdb/holdfast/scripts/harness"
+	"github.com/holdfastdb/holdfast/internal/child"
+	"github.com/holdfastdb/holdfast/internal/testing/harness"
 )
 
 // pageStores are the servers in which the applications keep sessions: three nodes of Holdfast, one Redis server that never syncs,

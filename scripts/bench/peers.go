@@ -12,8 +12,8 @@ import (
 	"sync/atomic"
 	"time"
 
-	"github.com/holdfastdb/holdfast/cmd/load"
-	"github.com/holdfastdb/holdfast/scripts/harness"
+	"github.com/holdfastdb/holdfast/internal/load"
+	"github.com/holdfastdb/holdfast/internal/testing/harness"
 )
 
 // peers lists the other products that Holdfast can be compared with. Each has three nodes, which have every write on disk before

@@ -12,8 +12,8 @@ import (
 	"path/filepath"
 	"time"
 
-	"github.com/holdfastdb/holdfast/cmd/load"
-	"github.com/holdfastdb/holdfast/scripts/harness"
+	"github.com/holdfastdb/holdfast/internal/load"
+	"github.com/holdfastdb/holdfast/internal/testing/harness"
 )
 
 // The sessions of the large store live as long as a node allows.

@@ -24,9 +24,9 @@ import (
 	"strings"
 	"time"
 
+	"github.com/holdfastdb/holdfast/internal/testing/harness"
 	"github.com/holdfastdb/holdfast/scripts/chaos/fault"
 	"github.com/holdfastdb/holdfast/scripts/chaos/world"
-	"github.com/holdfastdb/holdfast/scripts/harness"
 )
 
 func main() { os.Exit(harness.Main("chaos", parseFlags, run)) }

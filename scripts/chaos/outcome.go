@@ -9,9 +9,9 @@ import (
 	"text/tabwriter"
 	"time"
 
-	"github.com/holdfastdb/holdfast/scripts/chaos/check"
+	"github.com/holdfastdb/holdfast/internal/testing/chaos/check"
+	"github.com/holdfastdb/holdfast/internal/testing/chaos/history"
 	"github.com/holdfastdb/holdfast/scripts/chaos/fault"
-	"github.com/holdfastdb/holdfast/scripts/chaos/history"
 )
 
 // outcome holds the results of one run.

@@ -8,11 +8,11 @@ import (
 	"testing"
 	"time"
 
-	"github.com/holdfastdb/holdfast/scripts/chaos/check"
+	"github.com/holdfastdb/holdfast/internal/testing/chaos/check"
+	"github.com/holdfastdb/holdfast/internal/testing/chaos/history"
+	"github.com/holdfastdb/holdfast/internal/testing/must"
+	"github.com/holdfastdb/holdfast/internal/testing/results"
 	"github.com/holdfastdb/holdfast/scripts/chaos/fault"
-	"github.com/holdfastdb/holdfast/scripts/chaos/history"
-	"github.com/holdfastdb/holdfast/scripts/harness/must"
-	"github.com/holdfastdb/holdfast/scripts/results"
 )
 
 func resultsOf(pauses ...time.Duration) *outcome {

@@ -7,9 +7,9 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/holdfastdb/holdfast/internal/testing/chaos/history"
+	"github.com/holdfastdb/holdfast/internal/testing/results"
 	"github.com/holdfastdb/holdfast/scripts/chaos/fault"
-	"github.com/holdfastdb/holdfast/scripts/chaos/history"
-	"github.com/holdfastdb/holdfast/scripts/results"
 )
 
 // changeRecord changes the file of results, if there is one. The file starts over if it describes another commit, machine, or kind

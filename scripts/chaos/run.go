@@ -14,12 +14,12 @@ import (
 	"syscall"
 	"time"
 
-	"github.com/holdfastdb/holdfast/scripts/chaos/check"
+	"github.com/holdfastdb/holdfast/internal/testing/chaos/check"
+	"github.com/holdfastdb/holdfast/internal/testing/chaos/history"
+	"github.com/holdfastdb/holdfast/internal/testing/chaos/traffic"
+	"github.com/holdfastdb/holdfast/internal/testing/harness"
 	"github.com/holdfastdb/holdfast/scripts/chaos/fault"
-	"github.com/holdfastdb/holdfast/scripts/chaos/history"
-	"github.com/holdfastdb/holdfast/scripts/chaos/traffic"
 	"github.com/holdfastdb/holdfast/scripts/chaos/world"
-	"github.com/holdfastdb/holdfast/scripts/harness"
 )
 
 // plan describes one run. Its faults happen in random order until the time is over, but each at least once.

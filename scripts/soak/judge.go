@@ -11,7 +11,7 @@ import (
 	"text/tabwriter"
 	"time"
 
-	"github.com/holdfastdb/holdfast/scripts/results"
+	"github.com/holdfastdb/holdfast/internal/testing/results"
 )
 
 // The table also stores a buffer of index changes, which takes many logins to reach its full size.

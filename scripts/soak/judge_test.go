@@ -4,7 +4,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/holdfastdb/holdfast/scripts/results"
+	"github.com/holdfastdb/holdfast/internal/testing/results"
 )
 
 func seriesOf(value func(i int) int) []float64 {

@@ -13,7 +13,7 @@ import (
 	"strings"
 	"syscall"
 
-	"github.com/holdfastdb/holdfast/scripts/harness"
+	"github.com/holdfastdb/holdfast/internal/testing/harness"
 	"github.com/holdfastdb/holdfast/storage"
 )
 

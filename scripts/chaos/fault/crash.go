@@ -9,7 +9,7 @@ import (
 	"syscall"
 	"time"
 
-	"github.com/holdfastdb/holdfast/scripts/harness"
+	"github.com/holdfastdb/holdfast/internal/testing/harness"
 )
 
 // crashPoint is a named place in the code of Holdfast. A binary that was built with the tag chaos kills itself there if an

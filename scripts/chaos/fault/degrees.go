@@ -11,9 +11,9 @@ import (
 	"syscall"
 	"time"
 
-	"github.com/holdfastdb/holdfast/scripts/chaos/history"
+	"github.com/holdfastdb/holdfast/internal/testing/chaos/history"
+	"github.com/holdfastdb/holdfast/internal/testing/harness"
 	"github.com/holdfastdb/holdfast/scripts/chaos/world"
-	"github.com/holdfastdb/holdfast/scripts/harness"
 )
 
 // sickTime is how long nodes stay slow. It leaves five seconds to judge after history.Recovery.

@@ -1,5 +1,5 @@
 // Package fault holds the faults that a cluster must tolerate and that need real processes, networks or disks.
-// cmd/testsuites/simulate injects all others into simulated clusters.
+// tests/simulate injects all others into simulated clusters.
 //
 // Each fault is a function that does something to a world.World, such as killing a node, and waits while the fault lasts. It
 // registers how to undo the fault, and proves that the fault took effect, for example with the exit of a process. Without such a
@@ -12,7 +12,7 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/holdfastdb/holdfast/scripts/chaos/history"
+	"github.com/holdfastdb/holdfast/internal/testing/chaos/history"
 	"github.com/holdfastdb/holdfast/scripts/chaos/world"
 )
 

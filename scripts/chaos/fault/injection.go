@@ -11,9 +11,9 @@ import (
 	"strings"
 	"time"
 
-	"github.com/holdfastdb/holdfast/scripts/chaos/history"
+	"github.com/holdfastdb/holdfast/internal/testing/chaos/history"
+	"github.com/holdfastdb/holdfast/internal/testing/harness"
 	"github.com/holdfastdb/holdfast/scripts/chaos/world"
-	"github.com/holdfastdb/holdfast/scripts/harness"
 )
 
 // Conditions are the settings of a run that apply to all its faults.

@@ -5,8 +5,8 @@ import (
 	"fmt"
 	"time"
 
+	"github.com/holdfastdb/holdfast/internal/testing/harness"
 	"github.com/holdfastdb/holdfast/scripts/chaos/world"
-	"github.com/holdfastdb/holdfast/scripts/harness"
 )
 
 // affect takes the results of a function that has impaired the links between nodes. When the fault is undone, it calls the

@@ -6,7 +6,7 @@ import (
 	"slices"
 	"time"
 
-	"github.com/holdfastdb/holdfast/scripts/chaos/history"
+	"github.com/holdfastdb/holdfast/internal/testing/chaos/history"
 )
 
 // Measured is the effect of a fault on clients, from its start until the cluster was healthy again.

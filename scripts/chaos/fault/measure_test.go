@@ -5,7 +5,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/holdfastdb/holdfast/scripts/chaos/history"
+	"github.com/holdfastdb/holdfast/internal/testing/chaos/history"
 )
 
 const ms = time.Millisecond

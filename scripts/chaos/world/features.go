@@ -12,9 +12,9 @@ import (
 	"strings"
 	"time"
 
-	"github.com/holdfastdb/holdfast/scripts/chaos/history"
-	"github.com/holdfastdb/holdfast/scripts/chaos/traffic"
-	"github.com/holdfastdb/holdfast/scripts/harness"
+	"github.com/holdfastdb/holdfast/internal/testing/chaos/history"
+	"github.com/holdfastdb/holdfast/internal/testing/chaos/traffic"
+	"github.com/holdfastdb/holdfast/internal/testing/harness"
 )
 
 // forwardAuthArgs turn forward authentication on for sessions that a backend creates.

@@ -9,8 +9,8 @@ import (
 	"net/http"
 	"time"
 
-	"github.com/holdfastdb/holdfast/scripts/chaos/history"
-	"github.com/holdfastdb/holdfast/scripts/harness"
+	"github.com/holdfastdb/holdfast/internal/testing/chaos/history"
+	"github.com/holdfastdb/holdfast/internal/testing/harness"
 )
 
 // streamSilence is how long an event stream may be silent before Follow switches to another node. Clients write all the

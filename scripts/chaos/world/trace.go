@@ -10,7 +10,7 @@ import (
 	"strconv"
 	"strings"
 
-	"github.com/holdfastdb/holdfast/scripts/harness"
+	"github.com/holdfastdb/holdfast/internal/testing/harness"
 )
 
 // Trace uses strace to make a node's fsync calls on one file fail or hang, or on all if "file" is empty. The argument "effect" uses

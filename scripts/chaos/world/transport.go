@@ -17,8 +17,8 @@ import (
 	"sync"
 	"time"
 
-	"github.com/holdfastdb/holdfast/scripts/chaos/history"
-	"github.com/holdfastdb/holdfast/scripts/chaos/traffic"
+	"github.com/holdfastdb/holdfast/internal/testing/chaos/history"
+	"github.com/holdfastdb/holdfast/internal/testing/chaos/traffic"
 )
 
 // Transport sends the requests of the clients to the nodes, over HTTP or to the Redis port. It keeps the connections open.

@@ -11,9 +11,9 @@ import (
 	"testing"
 	"time"
 
-	"github.com/holdfastdb/holdfast/scripts/chaos/history"
-	"github.com/holdfastdb/holdfast/scripts/chaos/traffic"
-	"github.com/holdfastdb/holdfast/scripts/harness/must"
+	"github.com/holdfastdb/holdfast/internal/testing/chaos/history"
+	"github.com/holdfastdb/holdfast/internal/testing/chaos/traffic"
+	"github.com/holdfastdb/holdfast/internal/testing/must"
 )
 
 // asked sends a request to a fake node that answers with the given status and body. It returns the converted answer, and the

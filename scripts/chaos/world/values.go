@@ -8,9 +8,9 @@ import (
 	"sync"
 
 	"github.com/holdfastdb/holdfast/api/resp"
-	"github.com/holdfastdb/holdfast/scripts/chaos/history"
-	"github.com/holdfastdb/holdfast/scripts/chaos/traffic"
-	"github.com/holdfastdb/holdfast/scripts/harness"
+	"github.com/holdfastdb/holdfast/internal/testing/chaos/history"
+	"github.com/holdfastdb/holdfast/internal/testing/chaos/traffic"
+	"github.com/holdfastdb/holdfast/internal/testing/harness"
 )
 
 // redisNamespace is the namespace of the values, which is database 0 of the Redis port.

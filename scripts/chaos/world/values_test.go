@@ -7,9 +7,9 @@ import (
 
 	"github.com/alicebob/miniredis/v2/server"
 
-	"github.com/holdfastdb/holdfast/scripts/chaos/history"
-	"github.com/holdfastdb/holdfast/scripts/chaos/traffic"
-	"github.com/holdfastdb/holdfast/scripts/harness/must"
+	"github.com/holdfastdb/holdfast/internal/testing/chaos/history"
+	"github.com/holdfastdb/holdfast/internal/testing/chaos/traffic"
+	"github.com/holdfastdb/holdfast/internal/testing/must"
 )
 
 // askedRedis sends a request to a Redis port that gives the listed replies, without line ends. It returns the commands that

@@ -9,8 +9,8 @@ import (
 	"strings"
 	"time"
 
-	"github.com/holdfastdb/holdfast/scripts/chaos/history"
-	"github.com/holdfastdb/holdfast/scripts/harness"
+	"github.com/holdfastdb/holdfast/internal/testing/chaos/history"
+	"github.com/holdfastdb/holdfast/internal/testing/harness"
 )
 
 // WebhookAllow is the value of the nodes' flag --webhook-allow with which they reach the receiver in this program.

@@ -8,7 +8,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/holdfastdb/holdfast/scripts/chaos/history"
+	"github.com/holdfastdb/holdfast/internal/testing/chaos/history"
 )
 
 func TestTheReceiverRecordsEachEventThatItAccepts(t *testing.T) {

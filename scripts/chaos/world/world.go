@@ -11,8 +11,8 @@ import (
 	"sync/atomic"
 	"time"
 
-	"github.com/holdfastdb/holdfast/scripts/chaos/history"
-	"github.com/holdfastdb/holdfast/scripts/harness"
+	"github.com/holdfastdb/holdfast/internal/testing/chaos/history"
+	"github.com/holdfastdb/holdfast/internal/testing/harness"
 )
 
 // Means is a set of capabilities that some faults need.

@@ -1,0 +1,70 @@
+package archive
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"net/http"
+	"net/url"
+	"path"
+	"slices"
+
+	"github.com/holdfastdb/holdfast/api/operator"
+	"github.com/holdfastdb/holdfast/cmd/internal/cli/remote"
+	"github.com/holdfastdb/holdfast/cmd/internal/output"
+	"github.com/holdfastdb/holdfast/snapshot/encryption"
+)
+
+// List prints the archives that the nodes have written to their --snapshot-dir, and what keeps a node from writing them.
+func List(ctx context.Context, r *remote.Remote, c output.Console) error {
+	var list operator.ArchiveList
+	if err := r.Ask(ctx, http.MethodGet, "/cluster/archives/", &list); err != nil {
+		return err
+	}
+	if r.Output == output.JSON {
+		return output.WriteJSON(c.Out, list)
+	}
+	rows := make([][]any, 0, len(list.Archives))
+	for _, a := range list.Archives {
+		rows = append(rows, []any{a.At, a.Node, a.Bytes, a.Name})
+	}
+	output.WriteTable(c.Out, []any{"written", "node", "bytes", "name"}, rows)
+	for _, n := range list.Nodes {
+		if n.Error != "" {
+			fmt.Fprintf(c.Out, "%s: %s\n", output.Printable(n.Node), output.Printable(n.Error))
+		}
+	}
+	c.SayIfNone(len(rows), "no running node has a backup in its --snapshot-dir")
+	return nil
+}
+
+// Source says which archive to download. The zero value is a new one, of the present state.
+type Source struct{ stored operator.StoredArchive }
+
+func (s Source) path() string {
+	if s.stored.Name == "" {
+		return "/cluster/snapshot"
+	}
+	return "/cluster/archives/" + url.PathEscape(s.stored.Node) + "/" + url.PathEscape(s.stored.Name) + "/file/"
+}
+
+// Newest stands for the cluster's newest stored archive in place of a name.
+const Newest = "newest"
+
+// FindStored returns the stored archive with this name. If it's already encrypted, it can't have other recipients.
+func FindStored(ctx context.Context, r *remote.Remote, name string, to encryption.Recipients) (Source, error) {
+	var list operator.ArchiveList
+	if err := r.Ask(ctx, http.MethodGet, "/cluster/archives/", &list); err != nil {
+		return Source{}, err
+	}
+	at := slices.IndexFunc(list.Archives, func(a operator.StoredArchive) bool { return a.Name == path.Base(name) || name == Newest && !a.Former })
+	switch {
+	case at < 0 && name == Newest:
+		return Source{}, errors.New("no running node has a backup since the cluster's last restore: holdfast snapshot list shows older ones, and what fails")
+	case at < 0:
+		return Source{}, fmt.Errorf("no running node has a backup named %s: holdfast snapshot list shows the names", output.Printable(name))
+	case list.Archives[at].Encrypted && len(to) > 0:
+		return Source{}, errors.New("the backup is already encrypted: omit --encrypt-to")
+	}
+	return Source{list.Archives[at]}, nil
+}

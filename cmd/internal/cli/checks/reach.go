@@ -1,0 +1,88 @@
+package checks
+
+import (
+	"context"
+	"errors"
+	"net/http"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/holdfastdb/holdfast/api/webhooks"
+	"github.com/holdfastdb/holdfast/cluster/clusterstatus"
+	"github.com/holdfastdb/holdfast/cmd/internal/cli/remote"
+	"github.com/holdfastdb/holdfast/cmd/internal/health"
+	"github.com/holdfastdb/holdfast/cmd/internal/settings"
+)
+
+// ExamineCluster asks the nodes in --addr whether they are ready, and what they see of the cluster.
+func (d *Doctor) ExamineCluster(ctx context.Context) []health.Finding {
+	limited, cancel := context.WithTimeout(ctx, doctorTimeout)
+	defer cancel()
+	nodes := probe(limited, d.Addrs)
+	found := []health.Finding{nodesFound(nodes)}
+	if d.Key == "" {
+		return append(found, health.Warning("status", "set an operator key in "+settings.Variable("key"), "without a key only the nodes of --addr are checked, not the whole cluster"))
+	}
+	status, err := statusFrom(ctx, d.Key, nodes)
+	refused, answered := errors.AsType[*remote.Refusal](err)
+	switch {
+	case answered && refused.Status == http.StatusNotFound:
+		return append(found, health.Warning("status", "use the --http-addr of these nodes as --addr to check the whole cluster, too", "the state of the cluster is not served at an --admin-addr"))
+	case answered && refused.Status/100 == 4:
+		return append(found, health.Failure("status", "use a valid operator key; root on a node needs none: unset "+settings.Variable("key"), "%v", err))
+	case err != nil:
+		return append(found, health.Failure("status", "read the logs of the nodes", "%v", err))
+	case status == nil: // no node answers, which nodesFound reports
+		return found
+	}
+	if stopped := stoppedAmong(nodes, status); stopped != "" {
+		found[0] = health.Failure("nodes", "start the stopped nodes again, or leave them out of --addr", "no response from %s", stopped)
+	}
+	found = append(found, health.Report(*status, d.webhooks(ctx), time.Now())...)
+	return slices.Concat(found, d.ExamineKeys(ctx), d.examineStores(ctx))
+}
+
+// stoppedAmong lists the addresses that don't respond, if stopped members can account for all problems of the nodes. The status
+// has no HTTP address of a member that is down, so only their numbers can be compared.
+func stoppedAmong(nodes []probed, status *clusterstatus.Status) string {
+	var silent []string
+	for _, n := range nodes {
+		if !n.alive {
+			silent = append(silent, n.addr)
+		} else if n.problem != "" {
+			return ""
+		}
+	}
+	stopped := slices.DeleteFunc(slices.Clone(status.Members), func(m clusterstatus.Member) bool { return m.Detail != clusterstatus.DetailStopped })
+	if len(silent) > len(stopped) {
+		return ""
+	}
+	return strings.Join(silent, ", ")
+}
+
+// webhooks asks the cluster for its webhooks. It returns nothing if the nodes run a release without them.
+func (d *Doctor) webhooks(ctx context.Context) []webhooks.Webhook {
+	ctx, cancel := context.WithTimeout(ctx, doctorTimeout)
+	defer cancel()
+	var list struct {
+		Webhooks []webhooks.Webhook `json:"webhooks"`
+	}
+	_ = d.Ask(ctx, http.MethodGet, "/cluster/webhooks/", &list) // other checks report nodes that do not answer
+	return list.Webhooks
+}
+
+// nodesFound reports the nodes that do not answer or are not ready.
+func nodesFound(nodes []probed) health.Finding {
+	var problems []string
+	for _, n := range nodes {
+		if n.problem != "" {
+			problems = append(problems, n.problem)
+		}
+	}
+	if problems == nil {
+		return health.Well("nodes", "all nodes of --addr are ready")
+	}
+	return health.Failure("nodes", "start any nodes that aren't running; if one stops again or is not ready, its log says what to do: "+health.CommandsFor(health.Runtime(), "POD").Log+
+		"; if one is running but does not respond, open its HTTP port to this machine", "%s", strings.Join(problems, ", "))
+}

@@ -1,0 +1,216 @@
+package clusterops
+
+import (
+	"cmp"
+	"context"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"io"
+	"net"
+	"net/http"
+	"net/url"
+	"strings"
+
+	"github.com/holdfastdb/holdfast/api/webhooks"
+	"github.com/holdfastdb/holdfast/cluster/clusterstatus"
+	"github.com/holdfastdb/holdfast/cmd/internal/cli/remote"
+	"github.com/holdfastdb/holdfast/cmd/internal/output"
+)
+
+const webhooksPath = "/cluster/webhooks/"
+
+// webhookPath returns the path of a webhook. All ids are in lower case.
+func webhookPath(id, rest string) string {
+	return webhooksPath + url.PathEscape(strings.ToLower(CleanWebhook(id))) + "/" + rest
+}
+
+// CleanWebhook removes white space, byte-order marks and quotes around a URL or an id, which may come from a file or a
+// document.
+func CleanWebhook(text string) string { return strings.Trim(text, " \t\r\n\uFEFF\"'“”„‘’") }
+
+// ListWebhooks prints all webhooks.
+func ListWebhooks(ctx context.Context, r *remote.Remote, c output.Console) error {
+	var list struct {
+		Webhooks []webhooks.Webhook `json:"webhooks"`
+	}
+	if err := r.Ask(ctx, http.MethodGet, webhooksPath, &list); err != nil {
+		return err
+	}
+	if r.Output == output.JSON {
+		return output.WriteJSON(c.Out, list.Webhooks)
+	}
+	rows := make([][]any, 0, len(list.Webhooks))
+	for _, w := range list.Webhooks {
+		rows = append(rows, []any{w.ID, w.Status.State, w.Status.WaitingUsers, w.Status.FailedEvents, w.URL, w.Description})
+	}
+	output.WriteTable(c.Out, []any{"id", "state", "users waiting", "events failed", "url", "description"}, rows)
+	c.SayIfNone(len(rows), "there are no webhooks")
+	return nil
+}
+
+// GetWebhook prints one webhook and the state of its deliveries.
+func GetWebhook(ctx context.Context, r *remote.Remote, stdout io.Writer, id string) error {
+	var w webhooks.Webhook
+	if err := r.Ask(ctx, http.MethodGet, webhookPath(id, ""), &w); err != nil {
+		return err
+	}
+	return printWebhook(r, stdout, &w)
+}
+
+// UpdateWebhook changes the given settings, which are the members of a request's body.
+func UpdateWebhook(ctx context.Context, r *remote.Remote, stdout io.Writer, id string, changes map[string]any) error {
+	var w webhooks.Webhook
+	if err := r.Send(ctx, http.MethodPatch, webhookPath(id, ""), changes, &w); err != nil {
+		return err
+	}
+	return printWebhook(r, stdout, &w)
+}
+
+func printWebhook(r *remote.Remote, stdout io.Writer, w *webhooks.Webhook) error {
+	if r.Output == output.JSON {
+		return output.WriteJSON(stdout, w)
+	}
+	optional := func(text *string) string {
+		if text == nil {
+			return "-"
+		}
+		return *text
+	}
+	for _, line := range [][2]string{
+		{"id", w.ID},
+		{"url", w.URL},
+		{"events", strings.Join(w.Events, ", ")},
+		{"tenant", optional(w.TenantID)},
+		{"description", cmp.Or(w.Description, "-")},
+		{"created", w.CreatedAt},
+		{"state", w.Status.State},
+		{"disabled", cmp.Or(w.DisabledReason, "-")},
+		{"users waiting", fmt.Sprint(w.Status.WaitingUsers)},
+		{"events failed", fmt.Sprint(w.Status.FailedEvents)},
+		{"oldest waits", optional(w.Status.OldestWaiting)},
+		{"last success", optional(w.Status.LastSuccess)},
+		{"last failure", optional(w.Status.LastFailure)},
+		{"last problem", cmp.Or(w.Status.LastProblem, "-")},
+	} {
+		fmt.Fprintf(stdout, "%-14s %s\n", line[0], output.Printable(line[1]))
+	}
+	return nil
+}
+
+// CreateWebhook adds a webhook with the given settings, and prints its secret.
+func CreateWebhook(ctx context.Context, r *remote.Remote, c output.Console, settings map[string]any) error {
+	body, err := json.Marshal(settings)
+	if err != nil {
+		return err
+	}
+	return sendForSecret(ctx, r, c, webhooksPath, body, "was created")
+}
+
+// RotateWebhookSecret gives a webhook a new secret, and prints it. It also says which former secrets end now.
+func RotateWebhookSecret(ctx context.Context, r *remote.Remote, c output.Console, id string) error {
+	var status clusterstatus.Status
+	if err := r.Ask(ctx, http.MethodGet, "/cluster/status", &status); err != nil {
+		return err
+	}
+	older := "Any earlier secret stops working now"
+	if kept := webhooks.FormerSecrets(status.FeatureLevel) - 1; kept > 0 {
+		older = fmt.Sprintf("Of the earlier secrets, the last %d keep their 24 hours, and any others stop working now", kept)
+	}
+	return sendForSecret(ctx, r, c, webhookPath(id, "rotate-secret/"), nil,
+		"has a new secret; for 24 hours its requests are signed with the old one too. "+older)
+}
+
+// sendForSecret sends a request that must not be repeated, and prints the secret in its answer: only the secret on stdout,
+// so that a script can read it.
+func sendForSecret(ctx context.Context, r *remote.Remote, c output.Console, path string, body []byte, done string) error {
+	var w webhooks.Webhook
+	var err error
+	for _, addr := range r.Addrs {
+		err = r.SendOne(ctx, addr, http.MethodPost, path, body, &w)
+		if dial, ok := errors.AsType[*net.OpError](err); !ok || dial.Op != "dial" {
+			break // the node may have executed the request
+		}
+	}
+	if err != nil {
+		return err
+	}
+	if r.Output == output.JSON {
+		return output.WriteJSON(c.Out, w)
+	}
+	fmt.Fprintf(c.Err, "The webhook %s %s. The secret is shown only once; the receiver checks the signatures with it.\n", w.ID, done)
+	_, err = fmt.Fprintln(c.Out, w.Secret)
+	return err
+}
+
+// DeleteWebhook deletes a webhook.
+func DeleteWebhook(ctx context.Context, r *remote.Remote, stdout io.Writer, id string) error {
+	if err := r.Ask(ctx, http.MethodDelete, webhookPath(id, ""), nil); err != nil {
+		return err
+	}
+	if r.Output == output.JSON {
+		return output.WriteJSON(stdout, map[string]string{"deleted": id})
+	}
+	_, err := fmt.Fprintf(stdout, "deleted %s\n", output.Printable(id))
+	return err
+}
+
+// TestWebhook sends a test event. It returns output.ErrReported if the receiver does not accept it.
+func TestWebhook(ctx context.Context, r *remote.Remote, stdout io.Writer, id string) error {
+	var tested webhooks.Tested
+	if err := r.Ask(ctx, http.MethodPost, webhookPath(id, "test/"), &tested); err != nil {
+		return err
+	}
+	if r.Output == output.JSON {
+		if err := output.WriteJSON(stdout, tested); err != nil {
+			return err
+		}
+	} else if tested.OK {
+		fmt.Fprintf(stdout, "the receiver accepted a test event after %d ms (status %d)\n", tested.Millis, tested.Status)
+	} else {
+		fmt.Fprintf(stdout, "the receiver didn't accept a test event: %s\n", output.Printable(tested.Problem))
+	}
+	if !tested.OK {
+		return output.ErrReported
+	}
+	return nil
+}
+
+// ListFailedEvents prints the events that a webhook's receiver has not accepted for a day.
+func ListFailedEvents(ctx context.Context, r *remote.Remote, c output.Console, id string) error {
+	var list struct {
+		Events []webhooks.FailedEvent `json:"events"`
+	}
+	if err := r.Ask(ctx, http.MethodGet, webhookPath(id, "failed/"), &list); err != nil {
+		return err
+	}
+	if r.Output == output.JSON {
+		return output.WriteJSON(c.Out, list.Events)
+	}
+	rows := make([][]any, 0, len(list.Events))
+	for _, e := range list.Events {
+		rows = append(rows, []any{e.EventID, cmp.Or(e.Type, "no longer kept"), cmp.Or(e.UserID, "-"), e.FailedAt, e.Attempts, e.Problem})
+	}
+	output.WriteTable(c.Out, []any{"event", "type", "user", "failed at", "attempts", "problem"}, rows)
+	c.SayIfNone(len(rows), "this webhook has no failed events")
+	return nil
+}
+
+// RedeliverEvents delivers failed events again: the given ones, or all.
+func RedeliverEvents(ctx context.Context, r *remote.Remote, stdout io.Writer, id string, events []string) error {
+	body := map[string][]string{}
+	for _, event := range events {
+		body["event_ids"] = append(body["event_ids"], CleanWebhook(event))
+	}
+	var answer struct {
+		Redelivered int `json:"redelivered"`
+	}
+	if err := r.Send(ctx, http.MethodPost, webhookPath(id, "redeliver/"), body, &answer); err != nil {
+		return err
+	}
+	if r.Output == output.JSON {
+		return output.WriteJSON(stdout, answer)
+	}
+	_, err := fmt.Fprintf(stdout, "%d failed %s will be delivered again, and waiting events are sent now\n", answer.Redelivered, output.Plural(answer.Redelivered, "event"))
+	return err
+}

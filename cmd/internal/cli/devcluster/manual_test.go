@@ -1,0 +1,65 @@
+package devcluster
+
+import (
+	"fmt"
+	"os"
+	"path/filepath"
+	"regexp"
+	"strings"
+	"testing"
+
+	"filippo.io/age"
+
+	"github.com/holdfastdb/holdfast/internal/testing/must"
+)
+
+var (
+	shellBlock = regexp.MustCompile("(?s)```sh\n(.*?)```")
+	// runnable matches the commands that need only a cluster, and no systemd, SSH, Kubernetes, or root.
+	runnable = regexp.MustCompile(`(?m)^(?:holdfast|curl|install -D) .*$`)
+	// needsMachines matches the exceptions. Tests in cmd/holdfast and scripts/release run such commands.
+	needsMachines = regexp.MustCompile(`^holdfast (?:cluster restart|cluster-key create|heal|recover) `)
+	webhookID     = regexp.MustCompile(`wh_[0-9a-f]{16}`)
+)
+
+// Types the commands of the pages for operators, in their order, with the addresses and keys of a development cluster.
+func TestTheCommandsForOperatorsSucceed(t *testing.T) {
+	t.Parallel()
+	s := newStage(t)
+	drillPort := freeDevPort(t, 3)
+	local := strings.NewReplacer(
+		"n1:8080", loopback(s.port+1), "9080", fmt.Sprint(drillPort), "9081", fmt.Sprint(drillPort+1),
+		"/etc/holdfast", ".holdfast-dev",
+		"restore holdfast.archive", "restore --yes holdfast.archive", // on a terminal, the command asks
+		"revoke-all ", "revoke-all --yes ", "erase-user ", "erase-user --yes ",
+		"curl ", "curl --fail ",
+	)
+	s.env["JWT"] = strings.TrimSpace(s.run("holdfast dev login", succeeds))
+	s.run("holdfast keys create --role service --name shop", succeeds) // keys.md revokes it
+	identity := must.Get(age.GenerateX25519Identity())(t)              // in operations.md, age-keygen writes these files
+	must.Do(t, os.WriteFile(filepath.Join(s.dir, "backup.key"), []byte(identity.String()), 0o600))
+	must.Do(t, os.WriteFile(filepath.Join(s.dir, "backup.pub"), []byte(identity.Recipient().String()), 0o600))
+	s.run(`curl --fail `+loopback(s.port+1)+`/api/sessions/create/ -H "Authorization: Bearer $HOLDFAST_KEY" -H 'Content-Type: application/json' `+
+		`-d '{"user_id":"7f3a9c1e","app":"wiki","email":"ada@example.com"}'`, succeeds) // logout.md finds it
+	hook := ""
+	for _, page := range []string{"install", "trouble", "runbooks/README", "keys", "logout", "tenants", "personal-data", "console", "webhooks", "operations"} {
+		text := string(must.Get(os.ReadFile("../../../../docs/" + page + ".md"))(t))
+		commands := runnable.FindAllString(strings.Join(shellBlock.FindAllString(text, -1), "\n"), -1)
+		if len(commands) == 0 {
+			t.Errorf("%s has no commands", page)
+		}
+		for _, command := range commands {
+			command = webhookID.ReplaceAllString(local.Replace(command), hook)
+			if args, starts := strings.CutPrefix(command, "holdfast dev "); starts {
+				startDev(t, s.dir, strings.Fields(args)...)
+			} else if !needsMachines.MatchString(command) {
+				said := s.run(command, func(_ string, code int) bool {
+					return code == 0 || code == 1 && strings.HasPrefix(command, "holdfast check ") // a warning, of a small disk for example
+				})
+				if id := webhookID.FindString(said); id != "" {
+					hook = id
+				}
+			}
+		}
+	}
+}

@@ -1,0 +1,201 @@
+package sessionops
+
+import (
+	"cmp"
+	"context"
+	"encoding/csv"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"net/http"
+	"net/url"
+	"regexp"
+	"slices"
+	"strconv"
+	"strings"
+	"unicode"
+
+	"golang.org/x/text/unicode/norm"
+
+	"github.com/holdfastdb/holdfast/cmd/internal/cli/remote"
+	"github.com/holdfastdb/holdfast/cmd/internal/output"
+	"github.com/holdfastdb/holdfast/session"
+	"github.com/holdfastdb/holdfast/session/spelling"
+)
+
+// lookup returns the IDs that look like the given one, which may be among them.
+type lookup func(id string) ([]string, error)
+
+// hintAtUser is called by a command that has found none of "what" for a user, and says so. If another user may have been meant, it
+// returns an error that names that user. If the given user exists, it only prints the name, because the command has found all
+// that there is.
+func hintAtUser(ctx context.Context, r *remote.Remote, c output.Console, what, user string) error {
+	return hint(c, what, user, func(id string) ([]string, error) { return usersLike(ctx, r, id) })
+}
+
+// hintAtTenant is like hintAtUser, for a tenant.
+func hintAtTenant(ctx context.Context, r *remote.Remote, c output.Console, what, tenant string) error {
+	return hint(c, what, tenant, func(id string) ([]string, error) { return tenantsLike(ctx, r, id) })
+}
+
+func hint(c output.Console, what, wanted string, like lookup) error {
+	ids, err := like(wanted)
+	if err == nil && !slices.Contains(ids, wanted) {
+		if err := cmp.Or(didYouMean(wanted, ids), misread(wanted, like)); err != nil {
+			return err
+		}
+	}
+	if err = cmp.Or(err, didYouMean(wanted, ids)); err != nil {
+		fmt.Fprintf(c.Err, "holdfast: %v\n", err)
+		return nil
+	}
+	sayNone(c, what+" of "+typed(wanted))
+	return nil
+}
+
+// sayNone prints the last line of a run that has matched nothing.
+func sayNone(c output.Console, what string) { fmt.Fprintf(c.Err, "holdfast: found no %s\n", what) }
+
+// sayUnmatched prints the last line of a run for a list of users, some of whom have none of "what".
+func sayUnmatched(c output.Console, what string, unmatched, users []string) {
+	switch {
+	case len(unmatched) == 1:
+		sayNone(c, what+" of "+typed(unmatched[0]))
+	case len(unmatched) > 1:
+		sayNone(c, fmt.Sprintf("%s of %d of the %d users, such as %s", what, len(unmatched), len(users), typed(unmatched[0])))
+	}
+}
+
+// checkMeant is called for a user who has matched nothing. It returns an error if another user may have been meant.
+func checkMeant(user string, like lookup) error {
+	ids, err := like(user)
+	if err = cmp.Or(err, didYouMean(user, ids)); err != nil || slices.Contains(ids, user) {
+		return err
+	}
+	return misread(user, like)
+}
+
+// explainInvalid adds a hint to err if the line isn't a valid user ID, for example because it's a whole JSON array of IDs.
+func explainInvalid(err error, line string, like lookup) error {
+	if session.ValidUserID(line) == nil {
+		return err
+	}
+	return errors.Join(err, misread(line, like))
+}
+
+// misread returns an error if a line that is nobody's ID contains somebody's, in quotes, CSV, or JSON.
+func misread(line string, like lookup) error {
+	for _, id := range readings(line) {
+		ids, err := like(id)
+		if err != nil {
+			return err
+		}
+		if slices.Contains(ids, id) {
+			return fmt.Errorf("nothing was found for %s: did you mean %s? IDs are taken literally, so give one per line, without quotes, other columns, or JSON",
+				typed(clipped(line)), typed(id))
+		}
+	}
+	return nil
+}
+
+// jsonValue matches a string or a number in a line of JSON, which may be a part of a larger document.
+var jsonValue = regexp.MustCompile(`"(?:\\.|[^"\\])*"(?:\s*:)?|-?\d+`)
+
+// readings returns the first IDs that a line has if it's quoted, CSV, or JSON.
+func readings(line string) (ids []string) {
+	const most = 32
+	add := func(id string) {
+		if len(ids) < most && trimBlanks(id) != "" && id != line && session.ValidUserID(id) == nil && !slices.Contains(ids, id) {
+			ids = append(ids, id)
+		}
+	}
+	text := trimBlanks(line)
+	if strings.IndexAny(text, `"[{`) == 0 {
+		for _, value := range jsonValue.FindAllString(text, 4*most) {
+			if !strings.HasSuffix(value, ":") { // the name of a field
+				_ = json.Unmarshal([]byte(value), &value) // a number stays as it is
+				add(value)
+			}
+		}
+	}
+	for _, separator := range ",;\t" {
+		columns := csv.NewReader(strings.NewReader(text))
+		columns.Comma, columns.LazyQuotes = separator, true
+		fields, _ := columns.Read() // a line that isn't CSV has no such reading
+		for _, field := range fields {
+			add(strings.Trim(field, ` "'“”‘’[]`))
+		}
+	}
+	return ids
+}
+
+// usersLike returns the users whose ids look like the given one. The user with this id may be among them.
+func usersLike(ctx context.Context, r *remote.Remote, user string) ([]string, error) {
+	// Earlier releases ignore "whole", and find only other capitals.
+	ids, _, err := listUsers(ctx, r, url.Values{"prefix": {user}, "whole": {"true"}})
+	return ids, err
+}
+
+// listUsers returns one page of user IDs, and the cursor of the next.
+func listUsers(ctx context.Context, r *remote.Remote, query url.Values) (ids []string, next string, err error) {
+	query.Set("limit", strconv.Itoa(session.MaxListLimit))
+	var found struct {
+		Next  string `json:"next"`
+		Users []struct {
+			ID string `json:"user_id"`
+		} `json:"users"`
+	}
+	if err := askIfKnown(ctx, r, "/api/users/?"+query.Encode(), &found); err != nil {
+		return nil, "", err
+	}
+	for _, u := range found.Users {
+		ids = append(ids, u.ID)
+	}
+	return ids, found.Next, nil
+}
+
+// tenantsLike is like usersLike, for a tenant.
+func tenantsLike(ctx context.Context, r *remote.Remote, tenant string) ([]string, error) {
+	var found struct {
+		Tenants []string `json:"tenants"`
+	}
+	err := askIfKnown(ctx, r, "/api/tenants/?"+url.Values{"like": {tenant}}.Encode(), &found)
+	return found.Tenants, err
+}
+
+// askIfKnown looks for similar ids. An earlier release may not know the path; then the answer is empty.
+func askIfKnown(ctx context.Context, r *remote.Remote, path string, out any) error {
+	err := r.Ask(ctx, http.MethodGet, path, out)
+	if refused, answered := errors.AsType[*remote.Refusal](err); answered && refused.Status == http.StatusNotFound {
+		return nil
+	}
+	if err != nil {
+		return fmt.Errorf("nothing was found, and the search for similar IDs failed: %w", err)
+	}
+	return nil
+}
+
+// didYouMean returns an error that names those of the ids that look like the wanted one, or nil if there are none.
+func didYouMean(wanted string, ids []string) error {
+	const named = 5
+	alike := spelling.Alike(wanted, ids)
+	if len(alike) == 0 {
+		return nil
+	}
+	words := make([]string, 0, named)
+	for _, id := range alike[:min(len(alike), named)] {
+		words = append(words, typed(id))
+	}
+	return fmt.Errorf("nothing was found for %s: did you mean %s? IDs must match exactly", typed(wanted), strings.Join(words, " or "))
+}
+
+// typed returns an id as it can be typed into a shell. It escapes what cannot be seen: blanks other than a space, and
+// accents that are characters of their own.
+func typed(id string) string {
+	isHidden := func(r rune) bool { return r != ' ' && (unicode.IsSpace(r) || !unicode.IsGraphic(r)) }
+	if norm.NFC.IsNormalString(id) && !strings.ContainsFunc(id, isHidden) {
+		return output.ShellQuote(id)
+	}
+	escaped := strconv.QuoteToASCII(id)
+	return "$'" + strings.ReplaceAll(escaped[1:len(escaped)-1], "'", `\'`) + "'"
+}

@@ -1,0 +1,43 @@
+package sessionops
+
+import (
+	"context"
+	"fmt"
+	"net/http"
+	"net/url"
+
+	"github.com/holdfastdb/holdfast/cmd/internal/cli/remote"
+	"github.com/holdfastdb/holdfast/cmd/internal/output"
+)
+
+// ownedItems holds the fields of a response that say where a user owns unlinked items.
+type ownedItems struct {
+	Owned  []string `json:"item_namespaces,omitempty"`
+	Hidden bool     `json:"items_hidden,omitempty"`
+}
+
+// say tells an operator that a user may still be logged in through a framework's session store.
+func (o ownedItems) say(c output.Console, user string) {
+	const remedy = `If a framework keeps logins there, an operator can end them with "holdfast sessions revoke-user USER --namespaces NAMESPACE"`
+	if len(o.Owned) > 0 {
+		fmt.Fprintf(c.Err, "NOT covered: the items of %s in %s. %s\n", typed(user), output.Listed(o.Owned), remedy)
+	}
+	if o.Hidden {
+		fmt.Fprintf(c.Err, "Not checked: unlinked items in namespaces that this key can't access. %s\n", remedy)
+	}
+}
+
+// deleteOwned deletes a user's items in the namespaces. It returns their number, and the nodes that may still serve them.
+func deleteOwned(ctx context.Context, r *remote.Remote, user string, namespaces []string) (count uint64, missing []string, err error) {
+	for _, namespace := range namespaces {
+		var done struct {
+			Deleted uint64   `json:"deleted"`
+			Missing []string `json:"missing"`
+		}
+		if err := r.Ask(ctx, http.MethodDelete, "/api/items/"+url.PathEscape(namespace)+"/?owner="+url.QueryEscape(user), &done); err != nil {
+			return count, missing, fmt.Errorf("the sessions were revoked, but deleting the items in %s failed: %w", typed(namespace), err)
+		}
+		count, missing = count+done.Deleted, append(missing, done.Missing...)
+	}
+	return count, missing, nil
+}

@@ -1,0 +1,238 @@
+package sessionops
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"net"
+	"net/http"
+	"slices"
+	"strings"
+	"sync"
+	"sync/atomic"
+
+	"github.com/holdfastdb/holdfast/cmd/internal/cli/remote"
+	"github.com/holdfastdb/holdfast/cmd/internal/output"
+	"github.com/holdfastdb/holdfast/session"
+)
+
+// revokesAtOnce is the number of sessions that Revoke ends at the same time.
+const revokesAtOnce = 16
+
+var (
+	// errNoNode means that no node has confirmed that it has ended a session.
+	errNoNode = errors.New("no node has confirmed the end of the session")
+	// errNotTried is the error for the sessions that follow one with errNoNode.
+	errNotTried = errors.New("not tried, because no node can revoke sessions now: run the command again later")
+)
+
+// Revoke ends sessions and prints how many. It stops when no node can end sessions. Its error names the sessions that have
+// not been ended.
+func Revoke(ctx context.Context, r *remote.Remote, c output.Console, given *GivenIDs) error {
+	faults := make([]error, len(given.IDs)) // by the position of the id
+	var stopped atomic.Bool
+	var first, ended atomic.Int64
+	var workers sync.WaitGroup
+	bar := output.NewShareBar(c.Err, "revoke")
+	free := make(chan struct{}, revokesAtOnce)
+	for i, id := range given.IDs {
+		free <- struct{}{}
+		workers.Go(func() {
+			defer func() { <-free }()
+			if stopped.Load() {
+				faults[i] = errNotTried
+				return
+			}
+			faults[i] = revokeOne(ctx, r, id, &first)
+			if errors.Is(faults[i], errNoNode) {
+				stopped.Store(true)
+			}
+			n := ended.Add(1)
+			bar.Update(fmt.Sprintf("revoke: %d of %d", n, len(given.IDs)), float64(n)/float64(len(given.IDs)))
+		})
+	}
+	workers.Wait()
+	bar.Close()
+
+	result := struct {
+		Revoked []string          `json:"revoked"`
+		Failed  map[string]string `json:"failed,omitempty"`
+	}{Revoked: []string{}, Failed: map[string]string{}}
+	for _, line := range given.Others {
+		result.Failed[output.Printable(line)] = errNoID.Error()
+	}
+	for i, id := range given.IDs {
+		if faults[i] == nil {
+			result.Revoked = append(result.Revoked, id.String())
+		} else {
+			result.Failed[id.String()] = faults[i].Error()
+		}
+	}
+	if r.Output == output.JSON {
+		if err := output.WriteJSON(c.Out, result); err != nil {
+			return err
+		}
+	} else {
+		fmt.Fprintf(c.Out, "revoked %d session(s)\n", len(result.Revoked))
+	}
+	if len(result.Failed) == 0 {
+		return nil
+	}
+	return output.OneLine(append(groupByFault(given.IDs, faults), given.fault()))
+}
+
+// groupByFault returns one error for all ids that have the same fault. It names the first of them.
+func groupByFault(ids []session.ID, faults []error) (groups []error) {
+	const named = 10
+	var texts []string
+	having := make(map[string][]string) // ids by the text of their fault
+	for i, err := range faults {
+		if err == nil {
+			continue
+		}
+		text := err.Error()
+		if having[text] == nil {
+			texts = append(texts, text)
+		}
+		having[text] = append(having[text], ids[i].String())
+	}
+	for _, text := range texts {
+		names := having[text]
+		if more := len(names) - named; more > 0 {
+			names = append(names[:named], fmt.Sprintf("and %d more", more))
+		}
+		groups = append(groups, fmt.Errorf("%s: %s", strings.Join(names, ", "), text))
+	}
+	return groups
+}
+
+// revokeOne ends one session. If the outcome on one node is unknown and the next node does not find the session, the first
+// attempt has ended it. It begins with the node at position *first, and stores there which node has answered, so that the
+// other calls do not wait for nodes that cannot end sessions.
+func revokeOne(ctx context.Context, r *remote.Remote, id session.ID, first *atomic.Int64) error {
+	unknown := false
+	var faults []error
+	begin := int(first.Load())
+	for i := range r.Addrs {
+		at := (begin + i) % len(r.Addrs)
+		err := r.SendOne(ctx, r.Addrs[at], http.MethodDelete, pathOf(id), nil, nil)
+		refused, answered := errors.AsType[*remote.Refusal](err)
+		if err == nil || (answered && refused.Status != http.StatusServiceUnavailable) {
+			first.Store(int64(at))
+		}
+		switch {
+		case err == nil, answered && refused.Status == http.StatusNotFound && unknown:
+			return nil
+		case answered && refused.Status != http.StatusServiceUnavailable, ctx.Err() != nil:
+			return err
+		}
+		// The request may have been executed if the connection broke after it was opened, or if the node says so.
+		dial, network := errors.AsType[*net.OpError](err)
+		reached := !network || dial.Op != "dial"
+		unknown = unknown || (!answered && reached) || (answered && refused.Code == string(session.CodeOutcomeUnknown))
+		faults = append(faults, err)
+	}
+	return fmt.Errorf("%w: %w", errNoNode, output.OneLine(faults))
+}
+
+// Logout holds the options of `sessions revoke-user`.
+type Logout struct {
+	Wait       bool
+	Namespaces []string // in which the user's items are deleted, too
+}
+
+// RevokeUsers logs each user out everywhere, and says which IDs had no sessions.
+func RevokeUsers(ctx context.Context, r *remote.Remote, c output.Console, users []string, o Logout) error {
+	explainPaste(c.Err, users, "pass the list to --email instead")
+	unmatched, err := revokeEach(ctx, r, c, users, nil, o)
+	if len(unmatched) > 0 {
+		fmt.Fprintln(c.Err, "holdfast: USER is a user ID; to log someone out by email address or login name, use --email or --name")
+		suggestNearby(ctx, r, c, unmatched[0])
+	}
+	sayUnmatched(c, "sessions", unmatched, users)
+	return err
+}
+
+// revokeEach logs out one user after the other, and returns those who had no sessions. It stops when no node can end sessions. If a
+// search has found the users, "found" has its results by user ID.
+func revokeEach(ctx context.Context, r *remote.Remote, c output.Console, users []string, found map[string]*person, o Logout) (unmatched []string, err error) {
+	var faults []error
+	for i, user := range users {
+		if len(users) > 1 && r.Output != output.JSON {
+			fmt.Fprintf(c.Out, "%s: ", typed(user))
+		}
+		known, err := revokeUser(ctx, r, c, user, found[user], o)
+		if unsent, ok := errors.AsType[unsentError](err); ok && len(users) > 1 {
+			fmt.Fprintln(c.Err, "failed")
+			if refused, ok := errors.AsType[*remote.Refusal](unsent.error); !ok || refused.Status != http.StatusBadRequest {
+				return nil, errors.Join(append(faults, fmt.Errorf("stopped at %s, with %s left: %w", typed(user), output.Count(len(users)-i, "user"), err))...)
+			}
+		}
+		if err == nil && !known {
+			unmatched = append(unmatched, user)
+		}
+		faults = append(faults, err)
+	}
+	return unmatched, errors.Join(faults...)
+}
+
+// unsentError is the error of a logout that no node has confirmed.
+type unsentError struct{ error }
+
+func (e unsentError) Unwrap() error { return e.error }
+
+// revokeUser ends all sessions of a user, and reports whether the user had sessions or items. It returns an error if the user has none and another user may
+// have been meant. With o.Wait, it also lists the nodes that already refuse these sessions, and returns an error if a node may
+// still accept them. If a search has found the user, the JSON output includes that person.
+func revokeUser(ctx context.Context, r *remote.Remote, c output.Console, user string, found *person, o Logout) (known bool, err error) {
+	like := func(id string) ([]string, error) { return usersLike(ctx, r, id) }
+	path := "/api/sessions/invalidate-all/"
+	if o.Wait {
+		path += "?wait=all"
+	}
+	var done struct {
+		Revoked   uint64   `json:"revoked"`
+		Index     uint64   `json:"index"`
+		AppliedOn []string `json:"applied_on"`
+		Missing   []string `json:"missing"`
+		Found     *person  `json:"found,omitempty"`
+		Deleted   uint64   `json:"deleted_items,omitempty"`
+		ownedItems
+	}
+	if err := r.Send(ctx, http.MethodPost, path, map[string]string{"user_id": user}, &done); err != nil {
+		return false, unsentError{explainInvalid(err, user, like)}
+	}
+	deleted, missing, err := deleteOwned(ctx, r, user, o.Namespaces)
+	if err != nil {
+		return false, unsentError{err}
+	}
+	if len(missing) > 0 {
+		done.Missing = session.SortedKeys(append(done.Missing, missing...))
+	}
+	done.Found, done.Deleted = found, deleted
+	done.Owned = slices.DeleteFunc(done.Owned, func(name string) bool { return slices.Contains(o.Namespaces, name) })
+	if r.Output == output.JSON {
+		if err := output.WriteJSON(c.Out, done); err != nil {
+			return false, err
+		}
+	} else {
+		fmt.Fprintf(c.Out, "revoked %d session(s)\n", done.Revoked)
+		if len(o.Namespaces) > 0 {
+			fmt.Fprintf(c.Out, "deleted %s in %s\n", output.Count(int(deleted), "item"), output.Listed(o.Namespaces))
+		}
+		if o.Wait {
+			fmt.Fprintf(c.Out, "applied on: %s\n", output.Listed(done.AppliedOn))
+		}
+	}
+	done.say(c, user)
+	if done.Revoked+deleted == 0 {
+		if err := checkMeant(user, like); err != nil {
+			return false, err
+		}
+	}
+	known = done.Revoked+deleted > 0 || len(done.Owned) > 0
+	if o.Wait && len(done.AppliedOn)+len(done.Missing) == 0 {
+		return known, errors.New("the sessions were revoked, but no node confirmed that it has applied the change")
+	}
+	return known, stillAccepting(done.Missing)
+}

@@ -1,0 +1,131 @@
+package sessionops
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"io"
+	"net/http"
+	"slices"
+
+	"github.com/holdfastdb/holdfast/api/operator"
+	"github.com/holdfastdb/holdfast/cmd/internal/cli/remote"
+	"github.com/holdfastdb/holdfast/cmd/internal/output"
+	"github.com/holdfastdb/holdfast/cmd/internal/settings"
+	"github.com/holdfastdb/holdfast/session"
+)
+
+// RevokeAll holds the flags of holdfast sessions revoke-all.
+type RevokeAll struct {
+	remote.Remote
+	request struct {
+		Tenant string   `json:"tenant_id,omitempty"`
+		After  string   `json:"created_after,omitempty"`
+		Before string   `json:"created_before,omitempty"`
+		Items  []string `json:"empty_items,omitempty"`
+		Redis  []string `json:"empty_redis,omitempty"`
+	}
+	yes, dryRun bool
+}
+
+func (a *RevokeAll) Flags(f *settings.Flags) {
+	a.Remote.Flags(f)
+	f.LimitVar(&a.request.Tenant, "tenant-id", "only the sessions and login JWTs of this tenant")
+	f.LimitVar(&a.request.After, "created-after", "only sessions created at this time or later, such as 2026-12-24T18:00Z")
+	f.LimitVar(&a.request.Before, "created-before", "only sessions created before this time")
+	f.NamesVar(&a.request.Items, "empty-items", nil, "also delete all items in these namespaces, whatever the tenant and the times")
+	f.NamesVar(&a.request.Redis, "empty-redis", nil, "also delete all Redis values in these namespaces, whatever the tenant and the times")
+	f.BoolVar(&a.dryRun, "dry-run", false, "only show what would be revoked")
+	f.BoolVarP(&a.yes, "yes", "y", false, "don't ask for confirmation")
+}
+
+func (a *RevokeAll) Check() error {
+	faults := []error{a.Remote.Check()}
+	for _, flag := range [][2]string{{"created-after", a.request.After}, {"created-before", a.request.Before}} {
+		if _, err := session.ParseTime(flag[1]); flag[1] != "" && err != nil {
+			faults = append(faults, fmt.Errorf("%s: %w", flag[0], err))
+		}
+	}
+	return errors.Join(faults...)
+}
+
+const revokeAllPath = "/cluster/sessions/revoke-all/"
+
+// Run shows what would end and asks, unless --yes is set. Then it ends the sessions.
+func (a *RevokeAll) Run(ctx context.Context, c output.Console) error {
+	var result operator.RevokedAll
+	if a.dryRun || !a.yes {
+		if err := a.Send(ctx, http.MethodPost, revokeAllPath+"?dry_run", a.request, &result); err != nil {
+			return err
+		}
+		if a.dryRun {
+			return a.report(ctx, c, &result, "would revoke", "would empty")
+		}
+		if err := a.checkTenant(ctx, c, &result); err != nil {
+			return err
+		}
+		a.describe(c.Err, &result, "this revokes", "this empties")
+		if err := c.Confirm(ctx, "Log them out, and reject all earlier login JWTs? [yes/no] "); err != nil {
+			return err
+		}
+	}
+	result = operator.RevokedAll{}
+	if err := a.Send(ctx, http.MethodPost, revokeAllPath, a.request, &result); err != nil {
+		return err
+	}
+	return errors.Join(a.report(ctx, c, &result, "revoked", "emptied"), stillAccepting(result.Missing))
+}
+
+func (a *RevokeAll) report(ctx context.Context, c output.Console, result *operator.RevokedAll, revoked, emptied string) error {
+	if a.Output != output.JSON {
+		a.describe(c.Out, result, revoked, emptied)
+	} else if err := output.WriteJSON(c.Out, result); err != nil {
+		return err
+	}
+	return a.checkTenant(ctx, c, result)
+}
+
+// checkTenant says so if nothing has matched. It returns an error if the tenant has no sessions, and that of a similar name has.
+func (a *RevokeAll) checkTenant(ctx context.Context, c output.Console, result *operator.RevokedAll) error {
+	switch {
+	case result.Revoked > 0 || !result.Exact:
+	case a.request.Tenant != "":
+		return hintAtTenant(ctx, &a.Remote, c, "sessions", a.request.Tenant)
+	default:
+		sayNone(c, "sessions")
+	}
+	return nil
+}
+
+// describe prints a result. The verbs say whether it has happened.
+func (a *RevokeAll) describe(w io.Writer, result *operator.RevokedAll, revoked, emptied string) {
+	if !result.Exact {
+		revoked += " at least"
+	}
+	fmt.Fprintf(w, "%s %s\n", revoked, output.Count(result.Revoked, "session"))
+	for _, kind := range []struct {
+		name, flag            string
+		asked, emptied, other []string
+	}{
+		{"items", "--empty-items", a.request.Items, result.Emptied.Items, result.Untouched.Items},
+		{"Redis values", "--empty-redis", a.request.Redis, result.Emptied.Redis, result.Untouched.Redis},
+	} {
+		if len(kind.emptied) > 0 {
+			fmt.Fprintf(w, "%s the %s in: %s\n", emptied, kind.name, output.Listed(kind.emptied))
+		}
+		if none := slices.DeleteFunc(slices.Clone(kind.asked), func(name string) bool { return slices.Contains(kind.emptied, name) }); len(none) > 0 {
+			fmt.Fprintf(w, "found no %s in: %s\n", kind.name, output.Listed(none))
+		}
+		if len(kind.other) > 0 {
+			fmt.Fprintf(w, "NOT covered: the %s in %s. If a framework keeps unlinked sessions there, add %s NAMESPACE\n", kind.name, output.Listed(kind.other), kind.flag)
+		}
+	}
+}
+
+// stillAccepting returns an error that names the nodes that haven't confirmed a logout, if there are any.
+func stillAccepting(missing []string) error {
+	if len(missing) == 0 {
+		return nil
+	}
+	return fmt.Errorf("not yet applied on: %s", output.Listed(missing))
+}

@@ -1,0 +1,359 @@
+package backup
+
+import (
+	"bufio"
+	"context"
+	"errors"
+	"fmt"
+	"os"
+	"path/filepath"
+	"sync/atomic"
+	"time"
+
+	"github.com/holdfastdb/holdfast/cmd/internal/server/datadir"
+	"github.com/holdfastdb/holdfast/fsm/format"
+	"github.com/holdfastdb/holdfast/session"
+	"github.com/holdfastdb/holdfast/storage/durable"
+)
+
+const (
+	// scheduleRetry is the pause after a failed attempt.
+	scheduleRetry = time.Minute
+	// beginTimeout is how long an operator's request for an archive waits until the archive begins.
+	beginTimeout = 2 * time.Second
+	// maxArchiveReads limits how many archives are read at the same time to say what they contain.
+	maxArchiveReads = 2
+	// partKept is the age at which an unfinished archive of another node is deleted. That node may still be writing a younger
+	// one.
+	partKept = 24 * time.Hour
+)
+
+// Schedule writes archives into a folder, one at a time: at a fixed interval, and when an operator asks for one. It
+// deletes the oldest ones. The interval is counted from the time of the newest archive in the folder, not from the start of
+// this process: a restart neither skips an archive nor makes an additional one.
+//
+// The folder may be missing or not answer, for example because a NAS is down. The node starts, serves and stops nevertheless,
+// and the schedule tries again every minute.
+type Schedule struct {
+	cfg    Config
+	folder folder
+	mount  datadir.ArchiveMount
+
+	asked chan chan struct{} // requests for an archive; Run closes the channel that it receives once the archive has begun
+	reads chan struct{}      // holds one value for each archive that is being read
+
+	running atomic.Bool // an archive is being written
+	last    atomic.Pointer[scheduled]
+	failing atomic.Pointer[failing] // nil if the last attempt succeeded
+	made    atomic.Uint64
+	fails   atomic.Uint64
+}
+
+// NewSchedule returns a schedule, or nil if there is no folder for archives. It does not look at the folder, which may hang.
+func NewSchedule(cfg Config) (*Schedule, error) {
+	if cfg.Dir == "" {
+		return nil, nil
+	}
+	dir, err := filepath.Abs(cfg.Dir) // operators see it, and copy archives from there
+	if err != nil {
+		return nil, fmt.Errorf("snapshot-dir: %w", err)
+	}
+	return &Schedule{
+		cfg: cfg, folder: newFolder(dir), mount: datadir.ArchiveMount{DataDir: cfg.DataDir},
+		asked: make(chan chan struct{}), reads: make(chan struct{}, maxArchiveReads),
+	}, nil
+}
+
+// Figures are a schedule's metrics.
+type Figures struct {
+	Newest            time.Time     // zero if there is no archive
+	Bytes             int64         // of the newest archive
+	Took              time.Duration // 0 if an earlier process wrote the newest archive
+	Written, Failures uint64
+}
+
+// Figures returns the metrics.
+func (s *Schedule) Figures() Figures {
+	f := Figures{Written: s.made.Load(), Failures: s.fails.Load()}
+	if last := s.last.Load(); last != nil {
+		f.Newest, f.Bytes, f.Took = last.at, last.bytes, last.took
+	}
+	return f
+}
+
+// scheduled describes the newest archive, for the metrics and the cluster's status.
+type scheduled struct {
+	at    time.Time
+	bytes int64
+	took  time.Duration
+}
+
+// failing describes the attempts that failed since the last archive.
+type failing struct {
+	attempts uint64
+	reason   string // of the last one
+}
+
+// Run writes archives until ctx ends.
+func (s *Schedule) Run(ctx context.Context) {
+	wait := min(s.cfg.Every, scheduleRetry)
+	err := s.probe(ctx)
+	switch {
+	case ctx.Err() != nil:
+		return
+	case err == nil:
+		wait = s.due(ctx, time.Now())
+	case s.cfg.Every == 0:
+		s.cfg.Logger.Warn("backups will fail: this node cannot write to --snapshot-dir now", "dir", s.folder.path, "error", err)
+	default:
+		s.failed(err)
+	}
+	for s.await(ctx, wait) {
+		err := s.write(ctx)
+		switch {
+		case ctx.Err() != nil:
+			return
+		case err != nil:
+			s.failed(err)
+			wait = min(s.cfg.Every, scheduleRetry)
+		default:
+			s.failing.Store(nil)
+			wait = s.due(ctx, time.Now())
+		}
+		s.running.Store(false)
+	}
+}
+
+// failed counts a failure for the metrics and the cluster's status.
+func (s *Schedule) failed(err error) {
+	s.fails.Add(1)
+	s.failing.Store(&failing{s.failures().attempts + 1, reasonOf(err)})
+	s.cfg.Logger.Error("a backup failed: this node keeps serving requests, and will try again", "dir", s.folder.path, "error", err)
+}
+
+func (s *Schedule) failures() failing {
+	if f := s.failing.Load(); f != nil {
+		return *f
+	}
+	return failing{}
+}
+
+// await returns when the next archive is due after the given time, or when an operator asks for one. It returns false once ctx
+// has ended.
+func (s *Schedule) await(ctx context.Context, wait time.Duration) bool {
+	var due <-chan time.Time
+	if s.cfg.Every > 0 {
+		timer := time.NewTimer(wait)
+		defer timer.Stop()
+		due = timer.C
+	}
+	select {
+	case <-ctx.Done():
+		return false
+	case <-due:
+		s.running.Store(true)
+	case begun := <-s.asked:
+		s.running.Store(true)
+		close(begun)
+	}
+	return true
+}
+
+// begin makes Run write an archive at once, and returns when it has begun.
+func (s *Schedule) begin(ctx context.Context) error {
+	ctx, cancel := context.WithTimeout(ctx, beginTimeout)
+	defer cancel()
+	if !s.running.Load() {
+		begun := make(chan struct{})
+		select {
+		case s.asked <- begun:
+			<-begun
+			return nil
+		case <-ctx.Done():
+		}
+	}
+	if s.running.Load() {
+		return session.ErrChangeRefused.With("%s is already writing a backup: wait until it has ended", s.cfg.NodeID)
+	}
+	return session.ErrChangeRefused.With("%s is not ready yet: wait, or choose another node", s.cfg.NodeID)
+}
+
+// due returns how long to wait for the next archive. It is at most one interval, even if the clock was set back.
+func (s *Schedule) due(ctx context.Context, now time.Time) time.Duration {
+	kept, err := s.archives(ctx)
+	if err != nil || len(kept) == 0 {
+		return 0 // s.write reports it if the folder cannot be read
+	}
+	if s.last.Load() == nil {
+		s.last.Store(&scheduled{at: kept[0].at, bytes: kept[0].bytes})
+	}
+	return max(0, min(s.cfg.Every, kept[0].at.Add(s.cfg.Every).Sub(now)))
+}
+
+// write makes one archive, and then deletes the oldest ones if there are more than s.cfg.Keep.
+func (s *Schedule) write(ctx context.Context) error {
+	if err := s.prepare(ctx); err != nil {
+		return err
+	}
+	err := s.add(ctx)
+	// Delete old archives also after a failure. Perhaps they have filled the disk.
+	if old := s.retain(ctx); old != nil && err == nil {
+		// Do not return this error. The new archive is good, and after an error the caller would soon write another one.
+		s.cfg.Logger.Error("could not delete an old backup", "dir", s.folder.path, "error", old)
+	}
+	return err
+}
+
+// prepare makes the folder if it does not exist, and deletes what a crash has left there.
+func (s *Schedule) prepare(ctx context.Context) error {
+	return s.folder.do(ctx, folderPatience, func() error {
+		if err := s.mount.Check(s.folder.path); err != nil {
+			return err
+		}
+		if err := os.MkdirAll(s.folder.path, 0o700); err != nil {
+			return err
+		}
+		s.sweepParts()
+		return nil
+	})
+}
+
+// probe checks that this process can write to the folder, so that an operator learns it at the start and not when the next
+// archive is due.
+func (s *Schedule) probe(ctx context.Context) error {
+	if err := s.prepare(ctx); err != nil {
+		return err
+	}
+	part, err := s.create(ctx)
+	if err != nil {
+		return err
+	}
+	return s.discard(ctx, part)
+}
+
+// add writes an archive. If it fails, it leaves no file.
+func (s *Schedule) add(ctx context.Context) error {
+	began := time.Now()
+	part, err := s.create(ctx)
+	if err != nil {
+		return err
+	}
+	at, size, digest, err := s.fill(ctx, part)
+	path := filepath.Join(s.folder.path, scheduledName(at, began, digest))
+	if err == nil {
+		err = s.folder.do(ctx, folderPatience, func() error { return os.Rename(part.Name(), path) })
+	}
+	if err != nil {
+		_ = s.discard(ctx, part) // if this fails, the next attempt deletes the file
+		return err
+	}
+	s.made.Add(1)
+	s.last.Store(&scheduled{at: began, bytes: size, took: time.Since(began)})
+	s.cfg.Logger.Info("archive written", "file", path, "index", at.String(), "bytes", size, "took", time.Since(began).String())
+	err = s.folder.do(ctx, folderPatience, func() error {
+		_ = part.Close() // its content is synced
+		return errors.Join(durable.SyncDir(s.folder.path), s.mount.Remember(s.folder.path))
+	})
+	if err != nil {
+		// The archive is complete, so this is no reason to write another one.
+		s.cfg.Logger.Warn("a power cut may undo the creation of the newest backup", "file", path, "error", err)
+	}
+	return nil
+}
+
+// create creates the file for an unfinished archive. Each node always uses the same name, so that failed attempts leave one
+// file at most, even if it cannot be deleted.
+func (s *Schedule) create(ctx context.Context) (*os.File, error) {
+	path := filepath.Join(s.folder.path, fmt.Sprintf("%s%016x-%s%s", partPrefix, s.cfg.Cluster(), s.cfg.NodeID, datadir.PartSuffix))
+	return try(ctx, s.folder, folderPatience, func() (*os.File, error) {
+		if err := datadir.RemoveIfThere(path); err != nil {
+			return nil, err
+		}
+		return os.OpenFile(path, os.O_RDWR|os.O_CREATE|os.O_EXCL, 0o600)
+	})
+}
+
+func (s *Schedule) discard(ctx context.Context, part *os.File) error {
+	return s.folder.do(ctx, folderPatience, func() error {
+		_ = part.Close()
+		return datadir.RemoveIfThere(part.Name())
+	})
+}
+
+// fill writes an archive and reads it back, because older archives are deleted once this one exists. The digest is empty unless the
+// archive is encrypted.
+func (s *Schedule) fill(ctx context.Context, part *os.File) (at session.Index, size int64, digest string, err error) {
+	save := s.cfg.Save
+	if len(s.cfg.Recipients) > 0 {
+		save = encrypting(save, s.cfg.Recipients, &digest)
+	}
+	limited := &spaceLimitedWriter{to: part, dir: s.folder.path, keepFree: s.cfg.KeepFree}
+	at, size, err = writeArchive(ctx, part, folderFile{ctx: ctx, folder: s.folder, to: limited}, save)
+	if err != nil {
+		return at, 0, "", err
+	}
+	// A slow drive may need long for this. At this point, the archive no longer keeps the table from reusing its space.
+	patience := folderPatience + time.Duration(size/slowestDrive)*time.Second
+	if err := s.folder.do(ctx, patience, part.Sync); err != nil {
+		return at, 0, "", err
+	}
+	written := bufio.NewReaderSize(folderFile{ctx: ctx, folder: s.folder, from: part}, 1<<20)
+	if digest != "" {
+		err = CheckDigest(written, digest)
+	} else {
+		_, err = format.ReadArchive(ctx, written, nil)
+	}
+	if err != nil {
+		return at, 0, "", fmt.Errorf("the backup is damaged after it was written: %w", err)
+	}
+	return at, size, digest, nil
+}
+
+// retain deletes old archives.
+func (s *Schedule) retain(ctx context.Context) error {
+	kept, err := s.archives(ctx)
+	old := s.surplus(kept)
+	if err != nil || len(old) == 0 {
+		return err
+	}
+	return s.folder.do(ctx, folderPatience, func() (err error) {
+		for _, a := range old {
+			err = errors.Join(err, datadir.RemoveIfThere(filepath.Join(s.folder.path, a.name)))
+		}
+		return err
+	})
+}
+
+// surplus returns the archives to delete, so that the newest s.cfg.Keep remain. Archives that another one has followed within half
+// an interval are counted separately: otherwise an operator who saves several times during an incident would delete the
+// archives from before it. The argument has the newest archive first.
+func (s *Schedule) surplus(kept []keptArchive) (old []keptArchive) {
+	var planned, additional int
+	var next time.Time // of the last one that counts as planned
+	for i, a := range kept {
+		count := &planned
+		if i > 0 && s.cfg.Every > 0 && next.Sub(a.at) < s.cfg.Every/2 {
+			count = &additional
+		} else {
+			next = a.at
+		}
+		if *count++; *count > s.cfg.Keep {
+			old = append(old, a)
+		}
+	}
+	return old
+}
+
+// sweepParts deletes unfinished archives that a crash has left.
+func (s *Schedule) sweepParts() {
+	names, _ := filepath.Glob(filepath.Join(s.folder.path, partPrefix+"*"+datadir.PartSuffix)) // the only possible error is a malformed pattern
+	for _, name := range names {
+		stat, err := os.Lstat(name)
+		if err != nil || !stat.Mode().IsRegular() || time.Since(stat.ModTime()) < partKept {
+			continue
+		}
+		if err := datadir.RemoveIfThere(name); err != nil {
+			s.cfg.Logger.Warn("could not delete an unfinished backup", "file", name, "error", err)
+		}
+	}
+}

@@ -1,0 +1,38 @@
+package credentials
+
+import (
+	"bytes"
+	"context"
+	"log/slog"
+	"os"
+	"testing"
+	"testing/synctest"
+	"time"
+
+	"github.com/holdfastdb/holdfast/internal/testing/must"
+	"github.com/holdfastdb/holdfast/internal/testing/testkit"
+)
+
+func TestCertificate_RenewalWaitsForKey(t *testing.T) {
+	certFile, keyFile := testkit.Certificate(t)
+	newCert, newKey := testkit.Certificate(t)
+	synctest.Test(t, func(t *testing.T) {
+		c := must.Get(openCertificate(certFile, keyFile))(t)
+		old := c.current.Load().Certificate[0]
+		ctx, cancel := context.WithCancel(t.Context())
+		defer cancel()
+		go c.follow(ctx, slog.New(slog.DiscardHandler))
+		for _, step := range []struct {
+			from, to string
+			renewed  bool
+		}{{newCert, certFile, false}, {newKey, keyFile, true}} {
+			content := must.Get(os.ReadFile(step.from))(t)
+			must.Do(t, os.WriteFile(step.to, content, 0o600))
+			time.Sleep(certificateInterval + time.Second)
+			synctest.Wait()
+			if used := c.current.Load().Certificate[0]; bytes.Equal(used, old) == step.renewed {
+				t.Errorf("after %s was replaced, renewed: %v", step.to, !step.renewed)
+			}
+		}
+	})
+}

@@ -1,0 +1,40 @@
+// Package needed decides which tests run.
+//
+// `make test` passes -short. It leaves out the tests that need much time or programs other than Go. `make test-all` runs them:
+// it installs the programs with scripts/ci-packages. If that succeeds, it sets HOLDFAST_TOOLS=required, so that a test fails
+// if its program is missing.
+package needed
+
+import (
+	"os"
+	"testing"
+
+	"github.com/holdfastdb/holdfast/internal/testing/harness"
+)
+
+// variable is the environment variable that makes tests fail if their program is missing.
+const variable = "HOLDFAST_TOOLS"
+
+// Time skips a test that takes long, because it starts several processes or builds a program, if the tests run with -short.
+func Time(t testing.TB) {
+	t.Helper()
+	if testing.Short() {
+		t.Skip("left out by -short")
+	}
+}
+
+// Program returns the path of a program that the test needs. It skips the test if the tests run with -short. If the program
+// is missing, it skips or fails the test.
+func Program(t testing.TB, name string) string {
+	t.Helper()
+	Time(t)
+	path, err := harness.Program(name)
+	switch {
+	case err == nil:
+	case os.Getenv(variable) == "required":
+		t.Fatal(err)
+	default:
+		t.Skip("NOT CHECKED: ", err)
+	}
+	return path
+}

@@ -1,0 +1,175 @@
+// Package testkit contains helpers for the tests of several command packages. No program imports it.
+package testkit
+
+import (
+	"crypto/ecdsa"
+	"crypto/elliptic"
+	"crypto/rand"
+	"crypto/x509"
+	"crypto/x509/pkix"
+	"encoding/json"
+	"encoding/pem"
+	"errors"
+	"io"
+	"math/big"
+	"net"
+	"net/http"
+	"os"
+	"path/filepath"
+	"sync/atomic"
+	"testing"
+	"time"
+
+	"github.com/holdfastdb/holdfast/cluster/clusterstatus"
+	"github.com/holdfastdb/holdfast/internal/testing/harness"
+	"github.com/holdfastdb/holdfast/snapshot"
+)
+
+// DeadAddr returns an address on loopback where nobody listens.
+func DeadAddr(t *testing.T) string {
+	t.Helper()
+	ln, err := net.Listen("tcp", "127.0.0.1:0")
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer ln.Close()
+	return ln.Addr().String()
+}
+
+// ClusterOf returns the status of a cluster that has these members and can lose one of them.
+func ClusterOf(leader string, members ...clusterstatus.Member) clusterstatus.Status {
+	s := clusterstatus.Status{Cluster: "00000000000000aa", Leader: leader, Term: 7, Healthy: leader != "", FailureTolerance: 1, Members: members}
+	for _, m := range members {
+		s.Healthy = s.Healthy && m.Healthy
+	}
+	return s
+}
+
+// MemberIn returns a voter in the given state. It is healthy unless the state is down.
+func MemberIn(id, state string) clusterstatus.Member {
+	m := clusterstatus.Member{ID: id, State: state, Voter: true, Healthy: state != clusterstatus.StateDown, Version: "v1", Role: "voter", HTTPAddr: "h-" + id + ":1"}
+	if state == clusterstatus.StateDown {
+		m.Detail = "does not respond"
+	}
+	return m
+}
+
+// Certificate writes a self-signed certificate for 127.0.0.1 and the nodes n1 to n3 that is valid for an hour, and its key.
+func Certificate(t *testing.T) (certFile, keyFile string) {
+	t.Helper()
+	key, err := ecdsa.GenerateKey(elliptic.P256(), rand.Reader)
+	if err != nil {
+		t.Fatal(err)
+	}
+	template := &x509.Certificate{
+		SerialNumber: big.NewInt(1), Subject: pkix.Name{CommonName: "127.0.0.1"}, IPAddresses: []net.IP{net.IPv4(127, 0, 0, 1)}, DNSNames: []string{"n1", "n2", "n3"},
+		NotBefore: time.Now().Add(-time.Minute), NotAfter: time.Now().Add(time.Hour),
+	}
+	cert, err := x509.CreateCertificate(rand.Reader, template, template, key.Public(), key)
+	if err != nil {
+		t.Fatal(err)
+	}
+	secret, err := x509.MarshalPKCS8PrivateKey(key)
+	if err != nil {
+		t.Fatal(err)
+	}
+	dir := t.TempDir()
+	certFile, keyFile = filepath.Join(dir, "cert.pem"), filepath.Join(dir, "key.pem")
+	for file, block := range map[string]*pem.Block{certFile: {Type: "CERTIFICATE", Bytes: cert}, keyFile: {Type: "PRIVATE KEY", Bytes: secret}} {
+		if err := os.WriteFile(file, pem.EncodeToMemory(block), 0o600); err != nil {
+			t.Fatal(err)
+		}
+	}
+	return certFile, keyFile
+}
+
+// StatusPage is a fake node that serves a cluster status, which the test can change. Without a status it breaks every
+// connection.
+type StatusPage struct {
+	now atomic.Pointer[clusterstatus.Status]
+}
+
+// Set changes the status that the node shows.
+func (n *StatusPage) Set(s clusterstatus.Status) { n.now.Store(&s) }
+
+// Break makes the node break every connection.
+func (n *StatusPage) Break() { n.now.Store(nil) }
+
+func (n *StatusPage) ServeHTTP(w http.ResponseWriter, _ *http.Request) {
+	status := n.now.Load()
+	if status == nil {
+		panic(http.ErrAbortHandler)
+	}
+	_ = json.NewEncoder(w).Encode(status)
+}
+
+// Pages is a fake node that serves the pages which `holdfast check` and `holdfast doctor` read.
+type Pages struct {
+	NotReady, Leads bool
+	Metrics         string
+	Status          string // answer to /cluster/status; if empty, the node refuses every key
+}
+
+func (s Pages) ServeHTTP(w http.ResponseWriter, r *http.Request) {
+	answer := func(status int, body string) {
+		w.WriteHeader(status)
+		_, _ = io.WriteString(w, body)
+	}
+	switch r.URL.Path {
+	case "/livez":
+		answer(200, `{"status":"ok"}`)
+	case "/readyz":
+		if s.NotReady {
+			answer(503, `{"code":"stale_node","checks":[{"name":"draining","ok":true},{"name":"fresh","ok":false,"detail":"last proof | is 7s old"}]}`)
+			return
+		}
+		answer(200, `{"status":"ok","checks":[{"name":"fresh","ok":true}]}`)
+	case "/leaderz":
+		if s.Leads {
+			answer(200, "{}")
+			return
+		}
+		answer(429, "{}")
+	case "/metrics":
+		answer(200, s.Metrics)
+	case "/cluster/status":
+		if s.Status == "" || r.Header.Get("Authorization") != "Bearer hfo_secret" {
+			answer(401, `{"code":"key_invalid","detail":"This key is not known."}`)
+			return
+		}
+		answer(200, s.Status)
+	}
+}
+
+// Eventually waits until a condition is true.
+func Eventually(t *testing.T, what string, ok func() bool) {
+	t.Helper()
+	err := harness.Poll(t.Context(), time.Minute, func() error {
+		if !ok() {
+			return errors.New("not yet: " + what)
+		}
+		return nil
+	})
+	if err != nil {
+		t.Fatal(err)
+	}
+}
+
+// FreePorts returns n addresses on loopback that are free for TCP and UDP.
+func FreePorts(t *testing.T, n int) []string {
+	t.Helper()
+	addrs, err := harness.FreeAddrs(n)
+	if err != nil {
+		t.Fatal(err)
+	}
+	return addrs
+}
+
+// EmptyArchive writes the archive of a node that has not applied any command.
+func EmptyArchive(w io.Writer) error {
+	archive, err := snapshot.NewWriter(w, snapshot.Header{Kind: snapshot.Saved})
+	if err != nil {
+		return err
+	}
+	return archive.Close()
+}

@@ -1,0 +1,505 @@
+// Package tests contains only tests: they check the structure of the repository.
+package tests
+
+import (
+	"bytes"
+	"encoding/json"
+	"errors"
+	"go/parser"
+	"go/token"
+	"io"
+	"io/fs"
+	"os"
+	"os/exec"
+	"path/filepath"
+	"regexp"
+	"slices"
+	"strings"
+	"testing"
+)
+
+const module = "github.com/holdfastdb/holdfast/"
+
+// allowedImports lists, for each part of the repository, the other parts that it may import. A part is a folder with
+// everything below it, except the folders that are listed themselves.
+var allowedImports = map[string][]string{
+	"session":          nil,
+	spelling:           nil,
+	durations:          nil,
+	"storage":          {durable, boltfile, crashpoint},
+	"snapshot":         {crashpoint},
+	encryption:         {"snapshot", textfile},
+	crashpoint:         nil,
+	durable:            nil,
+	boltfile:           {durable},
+	textfile:           nil, // reads all text files that people write
+	clusterStatus:      nil,
+	simnet:             nil,
+	"cluster":          {clusterStatus, durable, textfile, boltfile, crashpoint},
+	"fsm":              {machine, format, "session", spelling, durable},
+	"fsm/provider":     {"fsm", format, "session"},
+	"fsm/features":     withFeatures("fsm"),
+	"fsm/admin":        {"fsm", machine, format, "session", "snapshot"},
+	"fsm/events":       {"fsm", machine, format, "session"},
+	"fsm/items":        {"fsm", machine, format, "session"},
+	"fsm/blinding":     {"fsm", format, "session"},
+	machine:            {format, "session", "storage", "snapshot"},
+	format:             {"session", "snapshot"},
+	"api":              {request, itemRoutes, "session", spelling, documents, device, httpconn, clusterStatus, durable, textfile, forwardRoutes, operatorRoutes},
+	request:            {"session", "api", httpconn},
+	itemRoutes:         {request, "session", "api"}, // no package of routes imports another
+	forwardRoutes:      {request, "session", "api"},
+	operatorRoutes:     {request, "session", "api", webhooks, clusterStatus},
+	"api/redis":        {"session", optionalTLS, "api/resp"},
+	"api/resp":         nil, // the protocol of Redis; independent of its commands
+	httpconn:           {optionalTLS},
+	optionalTLS:        nil,
+	device:             nil,
+	documents:          {"session"},
+	webhooks:           {"session", documents, device},
+	console:            {"session", documents, "api", durable, textfile},
+	"client":           nil, // a module of its own: see client/doc.go
+	devProvider:        nil,
+	"scripts":          {"internal/testing", "api/resp", clusterStatus, "storage", durable},
+	"internal/testing": {"internal/child", "api/resp", clusterStatus},
+	"tests":            nil,
+	"deploy":           nil,
+
+	"internal/child":                  nil, // as internal/load
+	"internal/load":                   nil, // used by the program holdfast and by the scripts
+	"tests/released":                  nil,
+	"cmd/internal/server/accessmodel": nil,
+	"tests/simulate":                  nil,
+	"cmd/holdfast": {
+		boltfile, encryption, "cluster", clusterStatus, format, "api", "internal/load",
+		internal + "server/config", internal + "server/node", internal + "server/datadir", internal + "cli/checks", internal + "health", internal + "cli/devcluster", internal + "cli/remote",
+		internal + "output", internal + "lifecycle", internal + "settings", internal + "cli/archive", internal + "cli/clusterops", internal + "cli/sessionops", internal + "cli/migrate", operatorRoutes,
+	},
+	internal + "output":         nil,
+	internal + "lifecycle":      nil,
+	internal + "settings":       {textfile},
+	internal + "cli/remote":     {"session", "api", "cluster", textfile, internal + "output", internal + "settings"},
+	internal + "server/datadir": {"cluster", machine, "storage", boltfile, durable, textfile, internal + "output"},
+	internal + "health":         {clusterStatus, webhooks, textfile, internal + "output"},
+
+	// The parts of a node. None of them imports it.
+	internal + "server/config":     {"session", encryption, textfile, "api", "cluster", internal + "server/datadir", internal + "settings", forwardRoutes},
+	internal + "server/problemlog": {internal + "health"},
+	internal + "server/peers":      {"session", "cluster"},
+	internal + "server/tracing":    {"api", "cluster", internal + "lifecycle"},
+	internal + "server/backup":     {"session", encryption, "storage", durable, clusterStatus, format, internal + "server/datadir", internal + "server/peers", operatorRoutes},
+	internal + "server/diskwatch":  {"cluster", clusterStatus, "api", internal + "server/datadir", internal + "health", internal + "lifecycle", internal + "output"},
+	internal + "server/credentials": {
+		"session", "cluster", textfile, format, "api", documents, internal + "server/config", internal + "server/peers", internal + "health", internal + "lifecycle", internal + "output", operatorRoutes,
+	},
+	internal + "server/node": {
+		"session", "storage", boltfile, "cluster", clusterStatus, "fsm", "fsm/features", "fsm/provider", machine, format, "api", webhooks, console, "api/redis",
+		internal + "server/config", internal + "server/problemlog", internal + "server/peers", internal + "server/tracing", internal + "server/backup", internal + "server/diskwatch", internal + "server/credentials",
+		internal + "server/datadir", internal + "lifecycle", internal + "output", internal + "settings", internal + "health", operatorRoutes,
+	},
+
+	internal + "cli/checks": {
+		"session", "cluster", clusterStatus, "api", webhooks, durable, textfile, internal + "health", internal + "server/config", internal + "server/datadir", internal + "cli/remote", internal + "output",
+		internal + "settings", operatorRoutes,
+	},
+	internal + "cli/devcluster": {"api", devProvider, "internal/child", "internal/load", internal + "server/datadir", internal + "cli/remote", internal + "output", internal + "lifecycle", internal + "settings"},
+	internal + "cli/archive":    {webhooks, internal + "health", format, "snapshot", encryption, durable, internal + "server/backup", internal + "server/datadir", internal + "cli/remote", internal + "output", operatorRoutes},
+	internal + "cli/sessionops": {"session", spelling, textfile, internal + "cli/remote", internal + "output", internal + "lifecycle", internal + "settings", operatorRoutes},
+	internal + "cli/clusterops": {
+		webhooks, "cluster", clusterStatus, internal + "health", internal + "cli/sessionops", internal + "cli/remote", internal + "output", internal + "lifecycle",
+		internal + "settings", operatorRoutes,
+	},
+	internal + "cli/migrate": {"session", "api/resp", internal + "output", internal + "lifecycle", internal + "settings"},
+	testkit:                  {clusterStatus, "snapshot", "internal/testing"},
+	apitest: {
+		"api", itemRoutes, "session", "storage", clusterStatus, simnet, "fsm", "fsm/features", "fsm/provider", "fsm/admin", "fsm/events", "fsm/blinding", machine, format, forwardRoutes, operatorRoutes,
+	},
+	fsmtest:  withFeatures("fsm/features", "fsm", "snapshot", machine, format, "session", "storage", "internal/testing"),
+	nodetest: {clusterStatus, "api", internal + "server/config", internal + "server/node", internal + "cli/devcluster", internal + "cli/remote", testkit},
+}
+
+// allowedInTests lists what the tests of a part may import in addition. All tests may import testHelpers.
+var allowedInTests = map[string][]string{
+	forwardRoutes: {devProvider},
+	request:       {webhooks},
+	"fsm":         {"storage", "snapshot"},
+	"fsm/admin":   {"storage"},
+	"scripts":     {"api"},
+	"deploy":      {"api", devProvider, "internal/load", itemRoutes},
+
+	"tests/released":                  {"session", "storage", "cluster", "fsm", machine, "fsm/features"},
+	"cmd/internal/server/accessmodel": {"cluster", "api", "api/resp", devProvider, internal + "server/config", internal + "server/node"},
+	"tests/simulate":                  {"session", "storage", "cluster", "fsm", machine, format, "fsm/features"},
+	"cmd/holdfast":                    {"session", devProvider, "internal/child"},
+
+	internal + "server/backup":  {"snapshot"},
+	internal + "cli/checks":     {internal + "cli/devcluster"},
+	internal + "cli/devcluster": {"cluster", internal + "server/config"},
+	internal + "cli/migrate":    {"api/redis"},
+	internal + "server/node":    {internal + "cli/archive"},
+}
+
+// withFeatures adds the packages that stand on fsm. None of them is in the list of fsm itself, so the core can't import them.
+func withFeatures(parts ...string) []string {
+	return append(parts, "fsm/provider", "fsm/admin", "fsm/events", "fsm/items", "fsm/blinding")
+}
+
+var testHelpers = []string{"internal/testing", apitest, fsmtest, testkit, nodetest, simnet}
+
+const (
+	request        = "api/internal/request" // "api" stands for its helpers, such as api/auth; importing the server would be a cycle
+	itemRoutes     = "api/items"
+	forwardRoutes  = "api/forward"
+	operatorRoutes = "api/operator"
+	encryption     = "snapshot/encryption"
+	devProvider    = "api/sso/devprovider"
+	optionalTLS    = "api/optionaltls"
+	durations      = "session/duration"      // every part may import it, for its messages
+	spelling       = "session/spelling"      // finds ids that look like another one; no stored value depends on it
+	machine        = "fsm/machine"           // applies the log; does not know the settings of a node
+	format         = "fsm/format"            // commands and stored values as bytes
+	durable        = "storage/durable"       // replaces files safely; does not use the rest of storage
+	boltfile       = "storage/boltfile"      // checks and compacts bbolt files; does not use the rest of storage
+	crashpoint     = "storage/crashpoint"    // lets tests end the process at a certain place
+	textfile       = "storage/textfile"      // reads files that people edit; does not use the rest of storage
+	clusterStatus  = "cluster/clusterstatus" // the JSON of GET /cluster/status; independent of Raft
+	simnet         = "cluster/wire/simnet"   // the network of simulated clusters; only tests import it
+	documents      = "api/documents"         // changes JSON that all nodes share; does not know what it means
+	webhooks       = "api/webhooks"          // delivers events; does not know the API's routes
+	device         = "api/device"            // names devices; used by answers and by webhooks
+	httpconn       = "api/httpconn"          // accepts connections; does not know what a request asks for
+	console        = "api/console"           // the web console: uses the API as its pages do
+	internal       = "cmd/internal/"
+	apitest        = "api/internal/apitest"            // only tests import it
+	fsmtest        = "fsm/fsmtest"                     // only tests import it
+	testkit        = "internal/testing/testkit"        // only tests import it
+	nodetest       = internal + "server/node/nodetest" // only tests import it
+)
+
+// replicationLibraries lists the libraries that only the package cluster and the scripts may import.
+var replicationLibraries = []string{
+	"github.com/hashicorp/raft", "github.com/hashicorp/raft-boltdb", "github.com/hashicorp/memberlist",
+}
+
+// forbiddenDependencies lists libraries that a folder must not depend on, directly
+// or through other packages.
+var forbiddenDependencies = []struct {
+	folder, library, reason string
+}{
+	{"session", "net/http", "the domain is independent of the protocol"},
+	{"storage", "net/http", "the table is independent of the protocol"},
+	{"fsm", "net/http", "commands are not HTTP requests"},
+	{"storage", "github.com/hashicorp/raft", "the table must work behind any log"},
+	{"fsm", "github.com/hashicorp/raft", "the state machine must work behind any log"},
+	{"api", "github.com/hashicorp/raft", "handlers do not know how the state is replicated"},
+	{"cluster", "go.opentelemetry.io", "tracing is an interface here: see cmd/internal/server/tracing"},
+	{"api", "go.opentelemetry.io", "tracing is an interface here: see cmd/internal/server/tracing"},
+	{"cmd", "google.golang.org/grpc", "it would double the size of the program: see cmd/internal/server/tracing"},
+}
+
+// TestMain makes all paths in this package relative to the root of the repository.
+func TestMain(m *testing.M) {
+	if err := os.Chdir(".."); err != nil {
+		panic(err)
+	}
+	m.Run()
+}
+
+type listed struct {
+	ImportPath                string
+	GoFiles                   []string
+	Imports                   []string
+	TestImports, XTestImports []string
+	Deps                      []string
+	Standard                  bool
+}
+
+// packages lists the packages of the server's module and of the client's module.
+func packages(t *testing.T) []listed {
+	t.Helper()
+	return append(packagesIn(t, "."), packagesIn(t, "client")...)
+}
+
+func packagesIn(t *testing.T, dir string) []listed {
+	t.Helper()
+	var stderr bytes.Buffer
+	cmd := exec.CommandContext(t.Context(), "go", "list", "-pgo=off", "-json=ImportPath,GoFiles,Imports,TestImports,XTestImports,Deps,Standard", "./...")
+	cmd.Dir, cmd.Stderr = dir, &stderr
+	out, err := cmd.Output()
+	if err != nil {
+		t.Fatalf("go list: %v\n%s", err, &stderr)
+	}
+	var all []listed
+	for d := json.NewDecoder(bytes.NewReader(out)); ; {
+		var p listed
+		if err := d.Decode(&p); errors.Is(err, io.EOF) {
+			return all
+		} else if err != nil {
+			t.Fatal(err)
+		}
+		all = append(all, p)
+	}
+}
+
+// part returns the part to which a package of this repository belongs, or "" for any other package. A folder that is
+// missing in allowedImports is a part of its own.
+func part(path string) string {
+	folder, ours := strings.CutPrefix(path, module)
+	if !ours {
+		return ""
+	}
+	for at := folder; at != "."; at = filepath.Dir(at) {
+		if _, listed := allowedImports[at]; listed {
+			return at
+		}
+	}
+	return folder
+}
+
+func within(library, path string) bool {
+	return path == library || strings.HasPrefix(path, library+"/")
+}
+
+func TestImports_FollowTheTables(t *testing.T) {
+	inSource, inTests := map[[2]string]bool{}, map[[2]string]bool{} // pairs of the importing and the imported part
+	for _, p := range packages(t) {
+		from := part(p.ImportPath)
+		if from == "" {
+			continue
+		}
+		if _, listed := allowedImports[from]; !listed {
+			t.Errorf("%s: add the folder to allowedImports, and the reason for it to docs/architecture.md", p.ImportPath)
+		}
+		check := func(who string, imports, allowed []string, seen map[[2]string]bool) {
+			for _, i := range imports {
+				to := part(i)
+				seen[[2]string{from, to}] = true
+				if to != "" && to != from && to != durations && !slices.Contains(allowed, to) {
+					t.Errorf("%s imports %s: %s may not import %s", who, i, from, to)
+				}
+			}
+		}
+		check(p.ImportPath, p.Imports, allowedImports[from], inSource)
+		check("a test of "+p.ImportPath, slices.Concat(p.TestImports, p.XTestImports), slices.Concat(allowedImports[from], allowedInTests[from], testHelpers), inTests)
+	}
+	// An entry that nothing needs would allow a new dependency without a review.
+	unused := func(name string, table map[string][]string, seen map[[2]string]bool) {
+		for from, allowed := range table {
+			for _, to := range allowed {
+				if !seen[[2]string{from, to}] {
+					t.Errorf("%s: %s does not import %s: remove the entry", name, from, to)
+				}
+			}
+		}
+	}
+	unused("allowedImports", allowedImports, inSource)
+	unused("allowedInTests", allowedInTests, inTests)
+}
+
+func TestTheBinaryContainsNoScriptsAndNoTestHelpers(t *testing.T) {
+	for _, p := range packages(t) {
+		if p.ImportPath != module+"cmd/holdfast" {
+			continue
+		}
+		for _, d := range p.Deps {
+			if to := part(d); slices.Contains(testHelpers, to) {
+				t.Errorf("%s depends on %s", p.ImportPath, d)
+			}
+		}
+		return
+	}
+	t.Fatal("go list does not know cmd/holdfast")
+}
+
+// With the build tag chaos, an environment variable can make a node crash.
+func TestOnlyTheBuildTagChaosAddsCrashes(t *testing.T) {
+	all := packages(t)
+	i := slices.IndexFunc(all, func(p listed) bool { return p.ImportPath == module+crashpoint })
+	if files := all[i].GoFiles; !slices.Equal(files, []string{"crashpoint.go"}) {
+		t.Errorf("without the tag, %s consists of %q", crashpoint, files)
+	}
+}
+
+func TestOnlyClusterImportsTheReplicationLibraries(t *testing.T) {
+	for _, p := range packages(t) {
+		// The scripts may import these libraries too: scripts/bench compares Holdfast with raft-boltdb. The simulation replaces
+		// the disk under Raft.
+		if from := part(p.ImportPath); from == "cluster" || from == "scripts" || from == "tests/simulate" || from == "" {
+			continue
+		}
+		for _, i := range slices.Concat(p.Imports, p.TestImports, p.XTestImports) {
+			for _, library := range replicationLibraries {
+				if within(library, i) {
+					t.Errorf("%s imports %s: only cluster may", p.ImportPath, i)
+				}
+			}
+		}
+	}
+}
+
+func TestNoFolderDependsOnForbiddenLibraries(t *testing.T) {
+	for _, p := range packages(t) {
+		for _, f := range forbiddenDependencies {
+			if !within(module+f.folder, p.ImportPath) {
+				continue
+			}
+			for _, d := range p.Deps {
+				if within(f.library, d) {
+					t.Errorf("%s depends on %s: %s", p.ImportPath, d, f.reason)
+				}
+			}
+		}
+	}
+}
+
+func TestTheDomainImportsOnlyTheStandardLibrary(t *testing.T) {
+	for _, p := range packages(t) {
+		if part(p.ImportPath) != "session" && part(p.ImportPath) != durations {
+			continue
+		}
+		for _, i := range p.Imports {
+			if first, _, _ := strings.Cut(i, "/"); strings.Contains(first, ".") && part(i) != durations {
+				t.Errorf("%s imports %s", p.ImportPath, i)
+			}
+		}
+	}
+}
+
+func TestEveryPackageHasAComment(t *testing.T) {
+	commented := map[string]bool{}
+	for _, path := range sourceFiles(t) {
+		file, err := parser.ParseFile(token.NewFileSet(), path, nil, parser.PackageClauseOnly|parser.ParseComments)
+		if err != nil {
+			t.Fatal(err)
+		}
+		dir := filepath.Dir(path)
+		commented[dir] = commented[dir] || file.Doc != nil
+	}
+	for dir, has := range commented {
+		if !has {
+			t.Errorf("%s has no package comment", dir)
+		}
+	}
+}
+
+func TestNoSourceFileIsTooLong(t *testing.T) {
+	const maxLines = 400
+	for _, path := range sourceFiles(t) {
+		source, err := os.ReadFile(path)
+		if err != nil {
+			t.Fatal(err)
+		}
+		if lines := bytes.Count(source, []byte("\n")); lines > maxLines {
+			t.Errorf("%s has %d lines: split it, at most %d are allowed", path, lines, maxLines)
+		}
+	}
+}
+
+// sourceFiles returns the paths of all Go files that are not tests.
+func sourceFiles(t *testing.T) []string {
+	t.Helper()
+	var files []string
+	err := filepath.WalkDir(".", func(path string, d fs.DirEntry, err error) error {
+		if err != nil {
+			return err
+		}
+		if d.IsDir() && path != "." && (strings.HasPrefix(d.Name(), ".") || d.Name() == "testdata" || d.Name() == "node_modules") {
+			return filepath.SkipDir
+		}
+		if strings.HasSuffix(path, ".go") && !strings.HasSuffix(path, "_test.go") {
+			files = append(files, path)
+		}
+		return nil
+	})
+	if err != nil {
+		t.Fatal(err)
+	}
+	if len(files) < 100 {
+		t.Fatalf("only %d source files were found", len(files))
+	}
+	return files
+}
+
+// The state would differ between the nodes if the state machine used a clock, random numbers or the environment of the
+// process. Each command contains the time and the random values that it needs.
+func TestTheStateMachineDependsOnlyOnItsInput(t *testing.T) {
+	banned := []string{
+		"time.Now(", "time.Since(", "time.Until(", "time.After", "time.Sleep(", "time.Tick(", "time.NewTimer(", "time.NewTicker(",
+		`"math/rand`, `"crypto/rand"`, `"os"`, `"os/`, `"runtime"`, `"net"`, `"flag"`,
+	}
+	for _, dir := range []string{"session", "snapshot", machine, format} {
+		files, err := filepath.Glob(filepath.Join(dir, "*.go"))
+		if err != nil || len(files) == 0 {
+			t.Fatalf("%s has %d files: %v", dir, len(files), err)
+		}
+		for _, file := range files {
+			if strings.HasSuffix(file, "_test.go") {
+				continue
+			}
+			source, err := os.ReadFile(file)
+			if err != nil {
+				t.Fatal(err)
+			}
+			for _, word := range banned {
+				if bytes.Contains(source, []byte(word)) {
+					t.Errorf("%s uses %s", file, word)
+				}
+			}
+		}
+	}
+}
+
+func TestInstallingNeedsNoReplaceAndNoExclude(t *testing.T) {
+	for _, file := range []string{"go.mod", "client/go.mod"} {
+		mod, err := os.ReadFile(file)
+		if err != nil {
+			t.Fatal(err)
+		}
+		for line := range strings.Lines(string(mod)) {
+			for _, word := range []string{"replace", "exclude"} {
+				if strings.HasPrefix(line, word) {
+					t.Errorf("%s: %q breaks go install …@version", file, strings.TrimSpace(line))
+				}
+			}
+		}
+	}
+}
+
+// A program that uses the client downloads every module in the client's go.mod. So go.mod must not name the server or
+// its libraries.
+func TestTheClientRequiresNothingOfTheServer(t *testing.T) {
+	mod, err := os.ReadFile("client/go.mod")
+	if err != nil {
+		t.Fatal(err)
+	}
+	for _, library := range append([]string{"holdfastdb/holdfast "}, replicationLibraries...) {
+		if strings.Contains(string(mod), library) {
+			t.Errorf("client/go.mod requires %s: see client/doc.go", library)
+		}
+	}
+}
+
+// The client is a module of its own and cannot import package session, so it has a copy of the error codes. This test
+// checks that the copy is complete.
+func TestTheClientKnowsEveryCode(t *testing.T) {
+	of := func(file string) map[string]string {
+		source, err := os.ReadFile(file)
+		if err != nil {
+			t.Fatal(err)
+		}
+		codes := make(map[string]string)
+		for _, found := range regexp.MustCompile(`(?m)^\t(Code\w+) +Code = ("\w+")`).FindAllStringSubmatch(string(source), -1) {
+			codes[found[1]] = found[2]
+		}
+		return codes
+	}
+	domain, client := of("session/errors.go"), of("client/errors.go")
+	if len(domain) < 20 {
+		t.Fatalf("only %d codes were found", len(domain))
+	}
+	for name, code := range domain {
+		if client[name] != code {
+			t.Errorf("client/errors.go: %s is %s, want %s", name, client[name], code)
+		}
+	}
+}

@@ -1,0 +1,284 @@
+package tests
+
+import (
+	"os"
+	"os/exec"
+	"path/filepath"
+	"regexp"
+	"slices"
+	"strconv"
+	"strings"
+	"testing"
+)
+
+var (
+	documentLink = regexp.MustCompile(`(?:\]\(|<img src=")([^)"\s]+)[)"]`)
+	headingLink  = regexp.MustCompile(`\[([^\]]*)\]\([^)]*\)`)
+	namedAnchor  = regexp.MustCompile(`<a id="([^"]+)">`)
+	notInAnchors = regexp.MustCompile(`[^\p{L}\p{N}_\- ]`)
+
+	inBackquotes  = regexp.MustCompile("`([^`]+)`")
+	pathInProse   = regexp.MustCompile(`^(?:[\w.@-]+/)+(?:[\w.@-]+)?$`)
+	mixedCaseWord = regexp.MustCompile(`^[A-Za-z]*[a-z][A-Z][A-Za-z0-9]*$`)
+	rowOfPromise  = regexp.MustCompile(`^\| \d\. `)
+	testInCommand = regexp.MustCompile(`\bTest[A-Z]\w*`)
+	nameOfTest    = regexp.MustCompile(`^Test[A-Z]\w*$`)
+)
+
+// prose returns the lines of a document that are not in code blocks.
+func prose(t *testing.T, path string) []string {
+	t.Helper()
+	raw, err := os.ReadFile(path)
+	if err != nil {
+		t.Fatal(err)
+	}
+	var lines []string
+	code := false
+	for line := range strings.Lines(string(raw)) {
+		if strings.HasPrefix(line, "```") {
+			code = !code
+		} else if !code {
+			lines = append(lines, strings.TrimRight(line, "\n"))
+		}
+	}
+	return lines
+}
+
+// anchors returns the anchors of a document, to which links can point.
+func anchors(t *testing.T, path string) []string {
+	t.Helper()
+	var found []string
+	for _, line := range prose(t, path) {
+		if match := namedAnchor.FindStringSubmatch(line); match != nil {
+			found = append(found, match[1])
+		}
+		if marks, title, ok := strings.Cut(line, " "); ok && marks != "" && strings.Trim(marks, "#") == "" {
+			title = notInAnchors.ReplaceAllString(strings.ToLower(headingLink.ReplaceAllString(title, "$1")), "")
+			found = append(found, strings.ReplaceAll(title, " ", "-"))
+		}
+	}
+	return found
+}
+
+// sources returns the files in Git that match a pattern.
+func sources(t *testing.T, pattern string) []string {
+	t.Helper()
+	listed, err := exec.Command("git", "ls-files", pattern).Output()
+	if err != nil {
+		t.Skip("NOT CHECKED: these are not the sources as Git has them:", err)
+	}
+	return strings.Fields(string(listed))
+}
+
+// quoted returns the texts that a document has in backquotes.
+func quoted(t *testing.T, document string) []string {
+	t.Helper()
+	var texts []string
+	for _, match := range inBackquotes.FindAllStringSubmatch(strings.Join(prose(t, document), "\n"), -1) {
+		texts = append(texts, match[1])
+	}
+	return texts
+}
+
+func TestFilesThatDocumentsNameExist(t *testing.T) {
+	checked := 0
+	for _, document := range sources(t, "*.md") {
+		for _, name := range quoted(t, document) {
+			if !pathInProse.MatchString(name) {
+				continue
+			}
+			folder, _, _ := strings.Cut(name, "/")
+			if _, err := os.Stat(folder); err != nil || folder == "bin" || folder == "." {
+				continue // not a path in this repository, or a program that make builds
+			}
+			checked++
+			if _, err := os.Stat(name); err != nil {
+				t.Errorf("%s names %s, which does not exist", document, name)
+			}
+		}
+	}
+	if checked < 50 {
+		t.Errorf("only %d names of files were found", checked)
+	}
+}
+
+// Checks that documents name only tests that exist. In docs/architecture.md and docs/decisions, it also checks the
+// names of functions and types, which it recognizes by their mixed case.
+func TestGoNamesInDocumentsExist(t *testing.T) {
+	namedBy := make(map[string]string)
+	for _, document := range sources(t, "*.md") {
+		aboutCode := document == "docs/architecture.md" || strings.HasPrefix(document, "docs/decisions/")
+		for _, text := range quoted(t, document) {
+			for name := range strings.SplitSeq(text, ".") {
+				ofLibrary := strings.HasPrefix(text, "raft.")
+				if nameOfTest.MatchString(name) || aboutCode && !ofLibrary && mixedCaseWord.MatchString(name) {
+					namedBy[name] = document
+				}
+			}
+		}
+	}
+	if len(namedBy) < 23 {
+		t.Errorf("only %d names were found", len(namedBy))
+	}
+	search := []string{"grep", "-h", "-o", "-w", "-F"}
+	for name := range namedBy {
+		search = append(search, "-e", name)
+	}
+	found, err := exec.Command("git", append(search, "--", "*.go")...).Output()
+	if err != nil {
+		t.Fatal(err)
+	}
+	for name := range strings.FieldsSeq(string(found)) {
+		delete(namedBy, name)
+	}
+	for name, document := range namedBy {
+		t.Errorf("%s names %s, which no Go source has", document, name)
+	}
+}
+
+// ownFile matches links to files of this repository. Documents that are installed without the others need them.
+var ownFile = regexp.MustCompile(`^https://github\.com/holdfastdb/holdfast/(?:blob|tree)/main/(.+)$`)
+
+func TestLinksBetweenDocumentsLeadSomewhere(t *testing.T) {
+	links := 0
+	for _, document := range sources(t, "*.md") {
+		for _, line := range prose(t, document) {
+			for _, match := range documentLink.FindAllStringSubmatch(line, -1) {
+				path, anchor, _ := strings.Cut(match[1], "#")
+				target := document
+				if inRepository := ownFile.FindStringSubmatch(path); inRepository != nil {
+					target = inRepository[1]
+				} else if strings.Contains(path, ":") {
+					continue // a link to a website
+				} else if path != "" {
+					target = filepath.Join(filepath.Dir(document), path)
+				}
+				links++
+				if _, err := os.Stat(target); err != nil {
+					t.Errorf("%s: %s leads to no file", document, match[1])
+				} else if anchor != "" && filepath.Ext(target) == ".md" && !slices.Contains(anchors(t, target), anchor) {
+					t.Errorf("%s: %s leads to no place in it", document, match[1])
+				}
+			}
+		}
+	}
+	if links < 100 {
+		t.Errorf("only %d links were found", links)
+	}
+}
+
+func TestEveryPageIsInTheListOfDocuments(t *testing.T) {
+	list := strings.Join(prose(t, "docs/README.md"), "\n")
+	for _, page := range sources(t, ":(glob)docs/*.md") {
+		if name := filepath.Base(page); name != "README.md" && !strings.Contains(list, "]("+name+")") {
+			t.Errorf("docs/README.md has no link to %s", name)
+		}
+	}
+}
+
+// For each test that docs/architecture.md names as the proof of a promise, scripts/mutants must have a fault that it detects.
+func TestEachProofOfAPromiseDetectsAFault(t *testing.T) {
+	patches, err := filepath.Glob("scripts/mutants/*.patch")
+	if err != nil {
+		t.Fatal(err)
+	}
+	detecting := make(map[string]bool)
+	for _, patch := range patches {
+		raw, err := os.ReadFile(patch)
+		if err != nil {
+			t.Fatal(err)
+		}
+		command, _, _ := strings.Cut(string(raw), "\n")
+		for _, name := range testInCommand.FindAllString(command, -1) {
+			detecting[name] = true
+		}
+	}
+	if places := "in " + strconv.Itoa(len(patches)) + " places"; !strings.Contains(strings.Join(prose(t, "docs/proof.md"), "\n"), places) {
+		t.Errorf("docs/proof.md does not say that the source is broken %s", places)
+	}
+	_, promises, _ := strings.Cut(strings.Join(prose(t, "docs/architecture.md"), "\n"), "\n## The promises\n")
+	promises, _, _ = strings.Cut(promises, "\n## ")
+	for promise := range strings.SplitSeq(promises, "\n") {
+		if !rowOfPromise.MatchString(promise) {
+			continue
+		}
+		names := testInCommand.FindAllString(promise, -1)
+		if len(names) == 0 {
+			t.Errorf("no test is named for this promise: %s", promise)
+		}
+		for _, name := range names {
+			if !detecting[name] {
+				t.Errorf("no patch in scripts/mutants is detected by %s", name)
+			}
+		}
+	}
+}
+
+func TestTheContentsOfOperationsNameEverySection(t *testing.T) {
+	text := strings.Join(prose(t, "docs/operations.md"), "\n")
+	contents, _, _ := strings.Cut(text, "\n## ")
+	for line := range strings.SplitSeq(text, "\n") {
+		title, isSection := strings.CutPrefix(line, "## ")
+		if isSection && !strings.Contains(contents, "["+title+"](") {
+			t.Errorf("%q is missing in the contents", title)
+		}
+	}
+}
+
+// The packages for JavaScript and Python are in no registry yet, so each README must say how to install them.
+func TestPackagesSayWhereTheyComeFrom(t *testing.T) {
+	readmes, err := filepath.Glob("client/js/*/README.md")
+	if err != nil || len(readmes) < 3 {
+		t.Fatal(readmes, err)
+	}
+	for _, readme := range append(readmes, "client/django/README.md", "client/python/README.md") {
+		text := strings.Join(prose(t, readme), "\n")
+		if !strings.Contains(text, "\n## Install\n") || !strings.Contains(text, "is not on ") {
+			t.Errorf("%s does not say where the package comes from", readme)
+		}
+	}
+}
+
+// The guides install the clients from source, and the changelog's upgrade notes name versions.
+func TestTheClientsHaveTheVersionOfTheLatestRelease(t *testing.T) {
+	latest := regexp.MustCompile(`(?m)^## ([\d.]+) `).FindStringSubmatch(strings.Join(prose(t, "CHANGELOG.md"), "\n"))[1]
+	declaration := regexp.MustCompile(`(?m)^(?:__version__ =|  "version":) "(.*)"`)
+	for _, file := range []string{
+		"client/django/django_holdfast/__init__.py", "client/python/holdfast_client/__init__.py",
+		"client/js/next/package.json", "client/js/node/package.json", "client/js/react/package.json", "client/js/server/package.json",
+	} {
+		if version := declaration.FindStringSubmatch(strings.Join(prose(t, file), "\n"))[1]; version != latest {
+			t.Errorf("%s has version %s, but the latest release is %s", file, version, latest)
+		}
+	}
+}
+
+var (
+	shellBlock   = regexp.MustCompile("(?s)```(?:sh|console)\n.*?```")
+	shellComment = regexp.MustCompile(`(?m)^.*(?:^|\s)# .*$`)
+)
+
+// zsh, the default shell of macOS, passes a pasted comment to the command as arguments.
+func TestCommandsHaveNoComments(t *testing.T) {
+	for _, document := range sources(t, "*.md") {
+		text, err := os.ReadFile(document)
+		if err != nil {
+			t.Fatal(err)
+		}
+		for _, block := range shellBlock.FindAll(text, -1) {
+			if line := shellComment.Find(block); line != nil {
+				t.Errorf("%s: move the comment into the text: %s", document, line)
+			}
+		}
+	}
+}
+
+func TestGuides_HaveTheSameSections(t *testing.T) {
+	want := []string{"## The first login", "## Show a user's devices", "## In production", "## Recipes"}
+	for name := range strings.FieldsSeq("frontend express frameworks django python go") {
+		got := slices.DeleteFunc(prose(t, "docs/"+name+".md"), func(line string) bool { return !strings.HasPrefix(line, "## ") })
+		if !slices.Equal(got, want) {
+			t.Errorf("docs/%s.md has the sections %q", name, got)
+		}
+	}
+}
