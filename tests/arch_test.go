@@ -1,4 +1,4 @@
-// Package tests contains only tests: they check the structure of the repository.
+// Package tests checks the structure of the repository, and the manual. Its subfolders hold the suites that run whole clusters.
 package tests
 
 import (
@@ -23,99 +23,49 @@ const module = "github.com/holdfastdb/holdfast/"
 // allowedImports lists, for each part of the repository, the other parts that it may import. A part is a folder with
 // everything below it, except the folders that are listed themselves.
 var allowedImports = map[string][]string{
-	"session":          nil,
-	spelling:           nil,
-	durations:          nil,
-	"storage":          {durable, boltfile, crashpoint},
-	"snapshot":         {crashpoint},
-	encryption:         {"snapshot", textfile},
-	crashpoint:         nil,
-	durable:            nil,
-	boltfile:           {durable},
-	textfile:           nil, // reads all text files that people write
-	clusterStatus:      nil,
-	simnet:             nil,
-	"cluster":          {clusterStatus, durable, textfile, boltfile, crashpoint},
-	"fsm":              {machine, format, "session", spelling, durable},
-	"fsm/provider":     {"fsm", format, "session"},
-	"fsm/features":     withFeatures("fsm"),
-	"fsm/admin":        {"fsm", machine, format, "session", "snapshot"},
-	"fsm/events":       {"fsm", machine, format, "session"},
-	"fsm/items":        {"fsm", machine, format, "session"},
-	"fsm/blinding":     {"fsm", format, "session"},
-	machine:            {format, "session", "storage", "snapshot"},
-	format:             {"session", "snapshot"},
-	"api":              {request, itemRoutes, "session", spelling, documents, device, httpconn, clusterStatus, durable, textfile, forwardRoutes, operatorRoutes},
-	request:            {"session", "api", httpconn},
-	itemRoutes:         {request, "session", "api"}, // no package of routes imports another
-	forwardRoutes:      {request, "session", "api"},
-	operatorRoutes:     {request, "session", "api", webhooks, clusterStatus},
-	"api/redis":        {"session", optionalTLS, "api/resp"},
-	"api/resp":         nil, // the protocol of Redis; independent of its commands
-	httpconn:           {optionalTLS},
-	optionalTLS:        nil,
-	device:             nil,
-	documents:          {"session"},
-	webhooks:           {"session", documents, device},
-	console:            {"session", documents, "api", durable, textfile},
-	"client":           nil, // a module of its own: see client/doc.go
-	devProvider:        nil,
-	"scripts":          {"internal/testing", "api/resp", clusterStatus, "storage", durable},
-	"internal/testing": {"internal/child", "api/resp", clusterStatus},
-	"tests":            nil,
-	"deploy":           nil,
-
-	"internal/child":                  nil, // as internal/load
-	"internal/load":                   nil, // used by the program holdfast and by the scripts
-	"tests/released":                  nil,
-	"cmd/internal/server/accessmodel": nil,
-	"tests/simulate":                  nil,
-	"cmd/holdfast": {
-		boltfile, encryption, "cluster", clusterStatus, format, "api", "internal/load",
-		internal + "server/config", internal + "server/node", internal + "server/datadir", internal + "cli/checks", internal + "health", internal + "cli/devcluster", internal + "cli/remote",
-		internal + "output", internal + "lifecycle", internal + "settings", internal + "cli/archive", internal + "cli/clusterops", internal + "cli/sessionops", internal + "cli/migrate", operatorRoutes,
-	},
-	internal + "output":         nil,
-	internal + "lifecycle":      nil,
-	internal + "settings":       {textfile},
-	internal + "cli/remote":     {"session", "api", "cluster", textfile, internal + "output", internal + "settings"},
-	internal + "server/datadir": {"cluster", machine, "storage", boltfile, durable, textfile, internal + "output"},
-	internal + "health":         {clusterStatus, webhooks, textfile, internal + "output"},
-
-	// The parts of a node. None of them imports it.
-	internal + "server/config":     {"session", encryption, textfile, "api", "cluster", internal + "server/datadir", internal + "settings", forwardRoutes},
-	internal + "server/problemlog": {internal + "health"},
-	internal + "server/peers":      {"session", "cluster"},
-	internal + "server/tracing":    {"api", "cluster", internal + "lifecycle"},
-	internal + "server/backup":     {"session", encryption, "storage", durable, clusterStatus, format, internal + "server/datadir", internal + "server/peers", operatorRoutes},
-	internal + "server/diskwatch":  {"cluster", clusterStatus, "api", internal + "server/datadir", internal + "health", internal + "lifecycle", internal + "output"},
-	internal + "server/credentials": {
-		"session", "cluster", textfile, format, "api", documents, internal + "server/config", internal + "server/peers", internal + "health", internal + "lifecycle", internal + "output", operatorRoutes,
-	},
-	internal + "server/node": {
-		"session", "storage", boltfile, "cluster", clusterStatus, "fsm", "fsm/features", "fsm/provider", machine, format, "api", webhooks, console, "api/redis",
-		internal + "server/config", internal + "server/problemlog", internal + "server/peers", internal + "server/tracing", internal + "server/backup", internal + "server/diskwatch", internal + "server/credentials",
-		internal + "server/datadir", internal + "lifecycle", internal + "output", internal + "settings", internal + "health", operatorRoutes,
-	},
-
-	internal + "cli/checks": {
-		"session", "cluster", clusterStatus, "api", webhooks, durable, textfile, internal + "health", internal + "server/config", internal + "server/datadir", internal + "cli/remote", internal + "output",
-		internal + "settings", operatorRoutes,
-	},
-	internal + "cli/devcluster": {"api", devProvider, "internal/child", "internal/load", internal + "server/datadir", internal + "cli/remote", internal + "output", internal + "lifecycle", internal + "settings"},
-	internal + "cli/archive":    {webhooks, internal + "health", format, "snapshot", encryption, durable, internal + "server/backup", internal + "server/datadir", internal + "cli/remote", internal + "output", operatorRoutes},
-	internal + "cli/sessionops": {"session", spelling, textfile, internal + "cli/remote", internal + "output", internal + "lifecycle", internal + "settings", operatorRoutes},
-	internal + "cli/clusterops": {
-		webhooks, "cluster", clusterStatus, internal + "health", internal + "cli/sessionops", internal + "cli/remote", internal + "output", internal + "lifecycle",
-		internal + "settings", operatorRoutes,
-	},
-	internal + "cli/migrate": {"session", "api/resp", internal + "output", internal + "lifecycle", internal + "settings"},
-	testkit:                  {clusterStatus, "snapshot", "internal/testing"},
+	"session":      nil,
+	spelling:       nil,
+	durations:      nil,
+	"storage":      {durable, boltfile, crashpoint},
+	"snapshot":     {crashpoint},
+	encryption:     {"snapshot", textfile},
+	crashpoint:     nil,
+	durable:        nil,
+	boltfile:       {durable},
+	textfile:       nil, // reads all text files that people write
+	clusterStatus:  nil,
+	simnet:         nil,
+	"cluster":      {clusterStatus, durable, textfile, boltfile, crashpoint},
+	"fsm":          {machine, format, "session", spelling, durable},
+	"fsm/provider": {"fsm", format, "session"},
+	"fsm/features": withFeatures("fsm"),
+	"fsm/admin":    {"fsm", machine, format, "session", "snapshot"},
+	"fsm/events":   {"fsm", machine, format, "session"},
+	"fsm/items":    {"fsm", machine, format, "session"},
+	"fsm/blinding": {"fsm", format, "session"},
+	machine:        {format, "session", "storage", "snapshot"},
+	format:         {"session", "snapshot"},
+	"api":          {request, itemRoutes, "session", spelling, documents, device, httpconn, clusterStatus, durable, textfile, forwardRoutes, operatorRoutes},
+	request:        {"session", "api", httpconn},
+	itemRoutes:     {request, "session", "api"}, // no package of routes imports another
+	forwardRoutes:  {request, "session", "api"},
+	operatorRoutes: {request, "session", "api", webhooks, clusterStatus},
+	"api/redis":    {"session", optionalTLS, "api/resp"},
+	"api/resp":     nil, // the protocol of Redis; independent of its commands
+	httpconn:       {optionalTLS},
+	optionalTLS:    nil,
+	device:         nil,
+	documents:      {"session"},
+	webhooks:       {"session", documents, device},
+	console:        {"session", documents, "api", durable, textfile},
+	"client":       nil, // a module of its own: see client/doc.go
+	devProvider:    nil,
+	"internal":     nil,
+	"deploy":       nil,
 	apitest: {
 		"api", itemRoutes, "session", "storage", clusterStatus, simnet, "fsm", "fsm/features", "fsm/provider", "fsm/admin", "fsm/events", "fsm/blinding", machine, format, forwardRoutes, operatorRoutes,
 	},
-	fsmtest:  withFeatures("fsm/features", "fsm", "snapshot", machine, format, "session", "storage", "internal/testing"),
-	nodetest: {clusterStatus, "api", internal + "server/config", internal + "server/node", internal + "cli/devcluster", internal + "cli/remote", testkit},
+	fsmtest: withFeatures("fsm/features", "fsm", "snapshot", machine, format, "session", "storage", testTools),
 }
 
 // allowedInTests lists what the tests of a part may import in addition. All tests may import testHelpers.
@@ -124,19 +74,20 @@ var allowedInTests = map[string][]string{
 	request:       {webhooks},
 	"fsm":         {"storage", "snapshot"},
 	"fsm/admin":   {"storage"},
-	"scripts":     {"api"},
-	"deploy":      {"api", devProvider, "internal/load", itemRoutes},
+	"deploy":      {"api", devProvider, "internal", itemRoutes},
+}
 
-	"tests/released":                  {"session", "storage", "cluster", "fsm", machine, "fsm/features"},
-	"cmd/internal/server/accessmodel": {"cluster", "api", "api/resp", devProvider, internal + "server/config", internal + "server/node"},
-	"tests/simulate":                  {"session", "storage", "cluster", "fsm", machine, format, "fsm/features"},
-	"cmd/holdfast":                    {"session", devProvider, "internal/child"},
-
-	internal + "server/backup":  {"snapshot"},
-	internal + "cli/checks":     {internal + "cli/devcluster"},
-	internal + "cli/devcluster": {"cluster", internal + "server/config"},
-	internal + "cli/migrate":    {"api/redis"},
-	internal + "server/node":    {internal + "cli/archive"},
+// outerFolders lists the folders that put the parts above to work, and which of these folders each may import. They may
+// all import the parts above. Their tests may import everything except scripts.
+var outerFolders = map[string][]string{
+	"cmd/holdfast": {cli, server, shared},
+	cli:            {server, shared},
+	server:         {shared},
+	shared:         nil,
+	nodetest:       {cli, server, testTools},
+	testTools:      nil,
+	"tests":        nil,
+	"scripts":      {testTools},
 }
 
 // withFeatures adds the packages that stand on fsm. None of them is in the list of fsm itself, so the core can't import them.
@@ -144,7 +95,7 @@ func withFeatures(parts ...string) []string {
 	return append(parts, "fsm/provider", "fsm/admin", "fsm/events", "fsm/items", "fsm/blinding")
 }
 
-var testHelpers = []string{"internal/testing", apitest, fsmtest, testkit, nodetest, simnet}
+var testHelpers = []string{testTools, apitest, fsmtest, nodetest, simnet}
 
 const (
 	request        = "api/internal/request" // "api" stands for its helpers, such as api/auth; importing the server would be a cycle
@@ -169,11 +120,13 @@ const (
 	device         = "api/device"            // names devices; used by answers and by webhooks
 	httpconn       = "api/httpconn"          // accepts connections; does not know what a request asks for
 	console        = "api/console"           // the web console: uses the API as its pages do
-	internal       = "cmd/internal/"
-	apitest        = "api/internal/apitest"            // only tests import it
-	fsmtest        = "fsm/fsmtest"                     // only tests import it
-	testkit        = "internal/testing/testkit"        // only tests import it
-	nodetest       = internal + "server/node/nodetest" // only tests import it
+	apitest        = "api/internal/apitest"
+	fsmtest        = "fsm/fsmtest"
+	testTools      = "internal/testing"
+	shared         = "cmd/internal"
+	cli            = "cmd/internal/cli"
+	server         = "cmd/internal/server"
+	nodetest       = "cmd/internal/server/node/nodetest"
 )
 
 // replicationLibraries lists the libraries that only the package cluster and the scripts may import.
@@ -242,18 +195,23 @@ func packagesIn(t *testing.T, dir string) []listed {
 }
 
 // part returns the part to which a package of this repository belongs, or "" for any other package. A folder that is
-// missing in allowedImports is a part of its own.
+// in neither table is a part of its own.
 func part(path string) string {
 	folder, ours := strings.CutPrefix(path, module)
 	if !ours {
 		return ""
 	}
 	for at := folder; at != "."; at = filepath.Dir(at) {
-		if _, listed := allowedImports[at]; listed {
+		if _, listed := allowedImports[at]; listed || isOuter(at) {
 			return at
 		}
 	}
 	return folder
+}
+
+func isOuter(folder string) bool {
+	_, outer := outerFolders[folder]
+	return outer
 }
 
 func within(library, path string) bool {
@@ -264,7 +222,7 @@ func TestImports_FollowTheTables(t *testing.T) {
 	inSource, inTests := map[[2]string]bool{}, map[[2]string]bool{} // pairs of the importing and the imported part
 	for _, p := range packages(t) {
 		from := part(p.ImportPath)
-		if from == "" {
+		if from == "" || isOuter(from) {
 			continue
 		}
 		if _, listed := allowedImports[from]; !listed {
@@ -296,13 +254,32 @@ func TestImports_FollowTheTables(t *testing.T) {
 	unused("allowedInTests", allowedInTests, inTests)
 }
 
+func TestImports_OuterFoldersGoOneWay(t *testing.T) {
+	for _, p := range packages(t) {
+		from := part(p.ImportPath)
+		if !isOuter(from) {
+			continue
+		}
+		for _, i := range p.Imports {
+			if to := part(i); isOuter(to) && to != from && !slices.Contains(outerFolders[from], to) {
+				t.Errorf("%s imports %s: %s may not import %s", p.ImportPath, i, from, to)
+			}
+		}
+		for _, i := range slices.Concat(p.TestImports, p.XTestImports) {
+			if part(i) == "scripts" && from != "scripts" {
+				t.Errorf("a test of %s imports %s: move what it needs to %s", p.ImportPath, i, testTools)
+			}
+		}
+	}
+}
+
 func TestTheBinaryContainsNoScriptsAndNoTestHelpers(t *testing.T) {
 	for _, p := range packages(t) {
 		if p.ImportPath != module+"cmd/holdfast" {
 			continue
 		}
 		for _, d := range p.Deps {
-			if to := part(d); slices.Contains(testHelpers, to) {
+			if to := part(d); to == "scripts" || slices.Contains(testHelpers, to) {
 				t.Errorf("%s depends on %s", p.ImportPath, d)
 			}
 		}
@@ -324,7 +301,7 @@ func TestOnlyClusterImportsTheReplicationLibraries(t *testing.T) {
 	for _, p := range packages(t) {
 		// The scripts may import these libraries too: scripts/bench compares Holdfast with raft-boltdb. The simulation replaces
 		// the disk under Raft.
-		if from := part(p.ImportPath); from == "cluster" || from == "scripts" || from == "tests/simulate" || from == "" {
+		if from := part(p.ImportPath); from == "cluster" || from == "scripts" || p.ImportPath == module+"tests/simulate" || from == "" {
 			continue
 		}
 		for _, i := range slices.Concat(p.Imports, p.TestImports, p.XTestImports) {
