@@ -19,7 +19,7 @@ func (s *Server) backchannelLogout(c *request.Call) error {
 	c.Client.IP = s.ClientIP(c.Request)
 	logout, err := s.verifyLogout(c)
 	if err != nil {
-		noteRefusedLogout(c, logout.Issuer, err)
+		noteRejectedLogout(c, logout.Issuer, err)
 		return err
 	}
 	outcome, err := s.sessions.RevokeLogin(c.Ctx, session.RevokeLogin{
@@ -30,7 +30,7 @@ func (s *Server) backchannelLogout(c *request.Call) error {
 		err = session.ErrInvalidRequest.With("the jti of the logout token was already used for another logout")
 	}
 	if err != nil && err != error(session.ErrLogoutSaved) { // errors.Is would compare only the code
-		noteRefusedLogout(c, logout.Issuer, err)
+		noteRejectedLogout(c, logout.Issuer, err)
 	}
 	if err != nil {
 		return err
@@ -49,17 +49,17 @@ func (s *Server) verifyLogout(c *request.Call) (auth.Logout, error) {
 		logout, err = s.cfg.Logins.VerifyLogout(c.Ctx, text)
 	}
 	if err != nil {
-		return logout, cmp.Or(c.CountInvalid(), refusedLogout(err))
+		return logout, cmp.Or(c.CountInvalid(), rejectedLogout(err))
 	}
 	return logout, nil
 }
 
 // noteRefusedLogout says in the node's log why a logout had no effect, at most once a minute for each issuer and reason. Providers
 // rarely show the answer to their operators. Anybody can send a token without a valid signature, so these have one line a minute.
-func noteRefusedLogout(c *request.Call, issuer string, err error) {
+func noteRejectedLogout(c *request.Call, issuer string, err error) {
 	reason := err.Error()
-	if refused, ok := errors.AsType[*session.Error](err); ok {
-		reason = cmp.Or(refused.Detail, reason)
+	if rejected, ok := errors.AsType[*session.Error](err); ok {
+		reason = cmp.Or(rejected.Detail, reason)
 	}
 	kind := "logout"
 	if issuer != "" {
@@ -72,14 +72,14 @@ func noteRefusedLogout(c *request.Call, issuer string, err error) {
 
 // refusedLogout turns an error about the request into status 400, which the specification requires for every invalid
 // logout request (section 2.8). Errors of this node keep their status, so that the provider tries again.
-func refusedLogout(err error) error {
-	refused, ok := errors.AsType[*session.Error](err)
+func rejectedLogout(err error) error {
+	rejected, ok := errors.AsType[*session.Error](err)
 	if !ok {
 		return err
 	}
-	switch refused.Code {
+	switch rejected.Code {
 	case session.CodeLoginInvalid, session.CodeUnsupportedMediaType, session.CodePayloadTooLarge:
-		return session.ErrInvalidRequest.With("%s", refused.Detail)
+		return session.ErrInvalidRequest.With("%s", rejected.Detail)
 	}
 	return err
 }

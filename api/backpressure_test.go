@@ -69,7 +69,7 @@ func TestBackpressure_DelayedUploadMayBeRetried(t *testing.T) {
 		Must(fmt.Fprintf(connection, "PUT /api/items/ns/k/ HTTP/1.1\r\nHost: x\r\n%s\r\nContent-Length: 5000\r\n\r\n", Bearer(n.Service)))
 		time.Sleep(5500 * time.Millisecond)
 		Must(connection.Write(make([]byte, 5000)))
-		ReadAnswers(t, connection)[0].WantCode(503, "overloaded")
+		ReadResponses(t, connection)[0].WantCode(503, "overloaded")
 	})
 }
 

@@ -28,7 +28,7 @@ func (s *Server) byID(c *request.Call) error {
 	if err != nil {
 		return err
 	}
-	return s.answerRead(c, &view, request.ETagForms{Bare: true, Of: view.Session.ID}, own)
+	return s.respondToRead(c, &view, request.ETagForms{Bare: true, Of: view.Session.ID}, own)
 }
 
 func (s *Server) readByID(c *request.Call, allUsers bool) (view session.View, own bool, err error) {

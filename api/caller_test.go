@@ -41,7 +41,7 @@ func TestNoCallTellsWhyATokenIsInvalid(t *testing.T) {
 	// These two reads write once: that the session has expired, and the first keys.
 	n.Do("GET", "/api/sessions/current/", "", Token(expired)).WantCode(401, "session_invalid")
 	n.Do("GET", "/.well-known/jwks.json", "").Want(200)
-	before, refused := n.Sessions.Index(), 0
+	before, rejected := n.Sessions.Index(), 0
 	eachOperation(id, func(method, path, body string) {
 		for _, carrier := range []func(string) string{Token, AsCookie} {
 			want := ""
@@ -53,7 +53,7 @@ func TestNoCallTellsWhyATokenIsInvalid(t *testing.T) {
 				got := fmt.Sprint(a.Status, a.Header["Www-Authenticate"], a.Header["Set-Cookie"])
 				if a.Status == 401 {
 					got += a.Body
-					refused++
+					rejected++
 					if a.Header["Set-Cookie"] != nil { // it would replace the cookie of a login that has just succeeded
 						t.Errorf("%s %s with an invalid token sets %s", method, path, a.Header["Set-Cookie"])
 					}
@@ -75,8 +75,8 @@ func TestNoCallTellsWhyATokenIsInvalid(t *testing.T) {
 			}
 		}
 	}
-	if n.Sessions.Index() != before || refused < 80 {
-		t.Errorf("%d requests were refused, and the index went from %s to %s", refused, before, n.Sessions.Index())
+	if n.Sessions.Index() != before || rejected < 80 {
+		t.Errorf("%d requests were refused, and the index went from %s to %s", rejected, before, n.Sessions.Index())
 	}
 	n.Do("GET", "/api/sessions/current/", "", Token(live)).Want(200)
 }

@@ -32,7 +32,7 @@ func TestTheContractNoticesAWrongAnswer(t *testing.T) {
 	text, _ := n.Login(`{"user_id":"u1"}`)
 	good := []byte(n.Do("GET", "/api/sessions/current/", "", Token(text)).Body)
 	check := func(header http.Header, body []byte) error {
-		return CheckAnswer(request, &http.Response{StatusCode: 200, Header: header}, body)
+		return CheckResponse(request, &http.Response{StatusCode: 200, Header: header}, body)
 	}
 	if err := check(header, good); err != nil {
 		t.Fatalf("a good answer: %v", err)
@@ -79,7 +79,7 @@ func TestTheContractNoticesAWrongProblem(t *testing.T) {
 		{"a check of readyz without its name", "/readyz", strings.Replace(good, "}", `,"checks":[{"ok":false}]}`, 1), false},
 	} {
 		request := Must(http.NewRequest("GET", "http://any"+c.path, nil))
-		err := CheckAnswer(request, &http.Response{StatusCode: 429, Header: header}, []byte(c.body))
+		err := CheckResponse(request, &http.Response{StatusCode: 429, Header: header}, []byte(c.body))
 		if (err == nil) != c.ok {
 			t.Errorf("%s: %v", c.name, err)
 		}

@@ -39,7 +39,7 @@ func BenchmarkCost(b *testing.B) {
 	}
 	first := httptest.NewRecorder()
 	handler.ServeHTTP(first, login())
-	token := string(TokenInAnswer.FindSubmatch(first.Body.Bytes())[1])
+	token := string(TokenInResponse.FindSubmatch(first.Body.Bytes())[1])
 	read := func() *http.Request {
 		r := httptest.NewRequest("GET", "/api/sessions/current/", nil)
 		r.Header.Set("Authorization", "Session "+token)

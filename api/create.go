@@ -45,7 +45,7 @@ func (s *Server) create(c *request.Call) error {
 	text := created.Token.Reveal()
 	c.SetToken(text, created.Session.AbsoluteExpiresAt.Sub(created.Session.CreatedAt), req.Remember)
 	c.ReportWrite(created.Index)
-	return s.answerSession(c, http.StatusCreated, &created.View, text, true)
+	return s.respondWithSession(c, http.StatusCreated, &created.View, text, true)
 }
 
 // createFor creates the session after the checks for the caller's credential.

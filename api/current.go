@@ -16,11 +16,11 @@ func (s *Server) current(c *request.Call) error {
 	}
 	// Accept only ETags with the session's id. A version alone is not unique: after another user has logged in, the new
 	// session may have the version of the old one.
-	return s.answerRead(c, &view, request.ETagForms{Of: view.Session.ID}, true)
+	return s.respondToRead(c, &view, request.ETagForms{Of: view.Session.ID}, true)
 }
 
 // answerRead answers a read of one session: with 304 if If-None-Match lists its version, else with the session.
-func (s *Server) answerRead(c *request.Call, view *session.View, form request.ETagForms, current bool) error {
+func (s *Server) respondToRead(c *request.Call, view *session.View, form request.ETagForms, current bool) error {
 	same, err := c.IfNoneMatch(form, view.Session.Version)
 	if err != nil {
 		return err
@@ -31,7 +31,7 @@ func (s *Server) answerRead(c *request.Call, view *session.View, form request.ET
 		c.WriteHeader(http.StatusNotModified)
 		return nil
 	}
-	return s.answerSession(c, http.StatusOK, view, "", current)
+	return s.respondWithSession(c, http.StatusOK, view, "", current)
 }
 
 // ownSession returns the session that the request acts for.
@@ -131,7 +131,7 @@ func (s *Server) patch(c *request.Call, req session.Patch, versions []uint64, cu
 		return err
 	}
 	c.ReportWrite(view.Index)
-	return s.answerSession(c, http.StatusOK, &view, "", current)
+	return s.respondWithSession(c, http.StatusOK, &view, "", current)
 }
 
 // refresh answers POST /api/sessions/refresh/.
@@ -158,11 +158,11 @@ func (s *Server) refresh(c *request.Call) error {
 	if err != nil {
 		return err
 	}
-	return s.answerRefreshed(c, &refreshed)
+	return s.respondToRefresh(c, &refreshed)
 }
 
 // answerRefreshed sends the session, and its new token if there is one.
-func (s *Server) answerRefreshed(c *request.Call, refreshed *session.Refreshed) error {
+func (s *Server) respondToRefresh(c *request.Call, refreshed *session.Refreshed) error {
 	text := ""
 	if refreshed.Token != nil {
 		text = refreshed.Token.Reveal()
@@ -170,7 +170,7 @@ func (s *Server) answerRefreshed(c *request.Call, refreshed *session.Refreshed) 
 		c.SetToken(text, refreshed.Session.AbsoluteExpiresAt.Sub(refreshed.Now), refreshed.Session.Remember)
 	}
 	c.ReportWrite(refreshed.Index)
-	return s.answerSession(c, http.StatusOK, &refreshed.View, text, true)
+	return s.respondWithSession(c, http.StatusOK, &refreshed.View, text, true)
 }
 
 // deleteCurrent answers DELETE /api/sessions/current/, the logout. An invalid token, or a token of an ended session,

@@ -23,7 +23,7 @@ func (s *Server) ownEvents(c *request.Call) error {
 	if err := eventPage(c, &req); err != nil {
 		return err
 	}
-	return s.answerEvents(c, req)
+	return s.respondWithEvents(c, req)
 }
 
 // allEvents answers GET /api/events/ for callers with a service key: a page of past events or, if the header Accept
@@ -49,7 +49,7 @@ func (s *Server) allEvents(c *request.Call) error {
 	if err := eventPage(c, &req); err != nil {
 		return err
 	}
-	return s.answerEvents(c, req)
+	return s.respondWithEvents(c, req)
 }
 
 // eventFilter reads ?user_id=, ?session_id=, ?key= and ?type=.
@@ -81,7 +81,7 @@ func eventPage(c *request.Call, req *session.ListEvents) (err error) {
 
 // answerEvents sends a page of events. If there may be more events, the member "next" has the value of ?after= for the
 // next page.
-func (s *Server) answerEvents(c *request.Call, req session.ListEvents) error {
+func (s *Server) respondWithEvents(c *request.Call, req session.ListEvents) error {
 	page, err := s.services.Events.ListEvents(c.Ctx, req)
 	if err != nil {
 		return err

@@ -37,7 +37,7 @@ func (s *Server) livez(c *request.Call) error {
 }
 
 // readyAnswer is the body of GET /readyz.
-type readyAnswer struct {
+type readyResponse struct {
 	Status string  `json:"status"`
 	Checks []Check `json:"checks,omitempty"`
 }
@@ -56,11 +56,11 @@ func (s *Server) readyz(c *request.Call) error {
 	checks := s.checks(c.Ctx)
 	failed := slices.IndexFunc(checks, func(check Check) bool { return !check.OK })
 	if failed < 0 {
-		answer := readyAnswer{Status: "ok"}
+		response := readyResponse{Status: "ok"}
 		if verbose {
-			answer.Checks = checks
+			response.Checks = checks
 		}
-		return c.RespondJSON(http.StatusOK, answer)
+		return c.RespondJSON(http.StatusOK, response)
 	}
 	code, status := session.CodeStaleNode, http.StatusServiceUnavailable
 	switch checks[failed].Name {

@@ -42,7 +42,7 @@ func TestAHistoryIsForTheUserAndForServices(t *testing.T) {
 }
 
 // refused returns the users and the reasons of refused logins.
-func refused(n *Node) (all []string) {
+func rejected(n *Node) (all []string) {
 	n.Sessions.Mu.Lock()
 	defer n.Sessions.Mu.Unlock()
 	for _, e := range n.Sessions.Stored {
@@ -86,7 +86,7 @@ func TestOperatorsLearnWhySomebodyCannotLogIn(t *testing.T) {
 		"barbara: timeouts longer than the operator's defaults need a service key",
 		"barbara: there is no live session for this request: log in again",
 	}
-	Same(t, want, refused(n.Node))
+	Same(t, want, rejected(n.Node))
 	if said := strings.Count(n.Log.String(), "a login was refused"); said != len(want)+1 || !strings.Contains(n.Log.String(), `"user_id":""`) {
 		t.Errorf("the log says it %d times: %s", said, n.Log)
 	}
@@ -94,12 +94,12 @@ func TestOperatorsLearnWhySomebodyCannotLogIn(t *testing.T) {
 
 func TestRefusedLoginsOfManyUsersAreRecordedAtALimitedRate(t *testing.T) {
 	n := NewNode(t, nil)
-	const refusedLoginBurst = 60
-	for i := range refusedLoginBurst + 20 {
+	const rejectedLoginBurst = 60
+	for i := range rejectedLoginBurst + 20 {
 		token := n.JWT(fmt.Sprintf("u%d", i), map[string]any{"aud": "other"})
 		n.Do("GET", "/api/sessions/", "", Bearer(token)).WantCode(401, "login_invalid")
 	}
-	if got := len(refused(n)); got < refusedLoginBurst || got > refusedLoginBurst+15 {
+	if got := len(rejected(n)); got < rejectedLoginBurst || got > rejectedLoginBurst+15 {
 		t.Errorf("%d events", got)
 	}
 }

@@ -19,7 +19,7 @@ func (s *Server) impersonate(c *request.Call) error {
 	if err != nil {
 		return err
 	}
-	return s.answerSession(c, http.StatusCreated, &created.View, created.Token.Reveal(), false)
+	return s.respondWithSession(c, http.StatusCreated, &created.View, created.Token.Reveal(), false)
 }
 
 // checkImpersonation refuses a request that impersonate would refuse. The body can be read again.

@@ -21,22 +21,22 @@ func (s *Server) introspect(c *request.Call) error {
 	if req.Tokens, err = parseTokens(texts); err != nil {
 		return err
 	}
-	answered, err := s.sessions.Introspect(c.Ctx, req)
+	results, err := s.sessions.Introspect(c.Ctx, req)
 	if err != nil {
 		return err
 	}
-	c.Index = answered.Index
+	c.Index = results.Index
 	out := []byte(`{"results":[`)
-	for i := range answered.Results {
+	for i := range results.Results {
 		if i > 0 {
 			out = append(out, ',')
 		}
-		one := &answered.Results[i]
+		one := &results.Results[i]
 		if !one.Active {
 			out = append(out, `{"active":false}`...)
 			continue
 		}
-		out = appendSession(c, append(out, `{"active":true,"session":`...), &one.Session, answered.Now, false)
+		out = appendSession(c, append(out, `{"active":true,"session":`...), &one.Session, results.Now, false)
 		out = append(out, '}')
 	}
 	return c.Respond(http.StatusOK, append(out, "]}\n"...))

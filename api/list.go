@@ -34,7 +34,7 @@ func (s *Server) list(c *request.Call) error {
 		return err
 	}
 	if !access.AllUsers && req.UserID == "" { // an anonymous session belongs to no user, so it lists only itself
-		return s.answerPage(c, session.Page{Sessions: []session.Session{view.Session}, Now: view.Now, Index: view.Index}, access, nil)
+		return s.respondWithPage(c, session.Page{Sessions: []session.Session{view.Session}, Now: view.Now, Index: view.Index}, access, nil)
 	}
 	page, err := s.sessions.List(c.Ctx, req)
 	if err != nil {
@@ -44,7 +44,7 @@ func (s *Server) list(c *request.Call) error {
 	if err != nil {
 		return err
 	}
-	return s.answerPage(c, page, access, owned)
+	return s.respondWithPage(c, page, access, owned)
 }
 
 // listAccess checks the credentials of a list, which is the only read that accepts a login JWT. The view is that of the caller's
@@ -115,7 +115,7 @@ func userFilter(c *request.Call) (func(string, session.Profile) bool, error) {
 
 // answerPage sends a list. The caller's session is as its token may read it: after a step-up, an old token still reads the
 // old login.
-func (s *Server) answerPage(c *request.Call, page session.Page, access session.Access, moreFields []byte) error {
+func (s *Server) respondWithPage(c *request.Call, page session.Page, access session.Access, moreFields []byte) error {
 	c.Index = page.Index
 	body := []byte(`{"sessions":[`)
 	for i := range page.Sessions {

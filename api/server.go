@@ -100,7 +100,7 @@ func (s *Server) Handler() http.Handler {
 
 // Serve accepts connections on ln, with TLS if configured, until Shutdown is called. Then it closes ln and returns nil.
 func (s *Server) Serve(ln net.Listener) error {
-	limited := httpconn.Limit(ln, s.cfg.MaxConns, func(why httpconn.Refusal) []byte {
+	limited := httpconn.Limit(ln, s.cfg.MaxConns, func(why httpconn.Rejection) []byte {
 		status, response := s.calls.RejectHead(why)
 		s.metrics.count(s.routes.unknown, 0, status)
 		return response
@@ -170,7 +170,7 @@ func (s *Server) serve(w http.ResponseWriter, r *http.Request, staff *auth.Staff
 		err = c.Send(http.StatusTooEarly, nil)
 	}
 	if err != nil {
-		c.NoteRefusedLogin(err)
+		c.NoteRejectedLogin(err)
 		c.Fail(err)
 	}
 }

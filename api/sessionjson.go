@@ -150,7 +150,7 @@ func appendID(dst []byte, id session.ID) []byte {
 var bodies = sync.Pool{New: func() any { return new([]byte) }}
 
 // answerSession sends {"session":…} and the session's headers. The token is included too, unless it is empty.
-func (s *Server) answerSession(c *request.Call, status int, view *session.View, token string, current bool) error {
+func (s *Server) respondWithSession(c *request.Call, status int, view *session.View, token string, current bool) error {
 	c.Index = view.Index
 	setSessionHeaders(c, view)
 	pooled := bodies.Get().(*[]byte)

@@ -65,7 +65,7 @@ type Events interface {
 	// History returns the logins of a user and their ends, newest first.
 	History(ctx context.Context, q session.ListHistory) (session.HistoryPage, error)
 	// RecordRefusal adds a refused login to the history of the user, unless there are too many of them.
-	RecordRefusal(ctx context.Context, r session.Refusal) error
+	RecordRejection(ctx context.Context, r session.Rejection) error
 	// Follow returns a stream of new events.
 	Follow(ctx context.Context, f session.Follow) (session.Stream, error)
 }

@@ -46,7 +46,7 @@ func (s *Server) stepUp(c *request.Call) error {
 	if err != nil {
 		return err
 	}
-	return s.answerRefreshed(c, &refreshed)
+	return s.respondToRefresh(c, &refreshed)
 }
 
 // newLogin returns the login that a JWT proves for a step-up. The time of the login must be in the JWT: a provider also

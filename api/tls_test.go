@@ -63,13 +63,13 @@ func TestPlainHTTPToATLSPortIsToldSo(t *testing.T) {
 	for _, method := range []string{"GET", "HEAD", "POST", "PUT", "OPTIONS", "PATCH", "DELETE"} {
 		connection := Must(n.Connect())
 		Must(io.WriteString(connection, method+" /livez HTTP/1.1\r\nHost: x\r\n\r\n"))
-		answers := ReadAnswers(t, connection)
+		responses := ReadResponses(t, connection)
 		connection.Close()
-		if len(answers) != 1 {
-			t.Fatalf("%s: %d answers", method, len(answers))
+		if len(responses) != 1 {
+			t.Fatalf("%s: %d answers", method, len(responses))
 		}
-		if answers[0].WantCode(400, "invalid_request"); !strings.Contains(answers[0].Text("detail"), "TLS") {
-			t.Errorf("%s: %s", method, answers[0].Body)
+		if responses[0].WantCode(400, "invalid_request"); !strings.Contains(responses[0].Text("detail"), "TLS") {
+			t.Errorf("%s: %s", method, responses[0].Body)
 		}
 	}
 }

@@ -116,9 +116,9 @@ func TestWhoGetsNoJWT(t *testing.T) {
 	a := n.Do("POST", "/api/tokens/", body, Token(tok)).Want(200)
 	noIssuer := NewNode(t, func(c *api.Config) { c.Logins = nil })
 	for _, each := range []*Node{n, noIssuer} {
-		refused := each.Do("POST", "/api/sessions/create/", "", Bearer(a.Text("token"))).WantCode(401, "login_invalid")
-		if !strings.Contains(refused.Text("detail"), "Authorization: Session hfs_") {
-			t.Errorf("a short-lived JWT as a login: %s", refused.Body)
+		rejected := each.Do("POST", "/api/sessions/create/", "", Bearer(a.Text("token"))).WantCode(401, "login_invalid")
+		if !strings.Contains(rejected.Text("detail"), "Authorization: Session hfs_") {
+			t.Errorf("a short-lived JWT as a login: %s", rejected.Body)
 		}
 	}
 	n.Sessions.FailWith(session.ErrStaleNode)

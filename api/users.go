@@ -75,7 +75,7 @@ func (s *Server) listTenants(c *request.Call) error {
 }
 
 // statsAnswer is the body of GET /api/stats/.
-type statsAnswer struct {
+type statsResponse struct {
 	Sessions      uint64 `json:"sessions"`
 	Items         uint64 `json:"items"`
 	Users         uint64 `json:"users"`
@@ -99,13 +99,13 @@ func (s *Server) stats(c *request.Call) error {
 		return err
 	}
 	c.Index = stats.Index
-	answer := struct {
-		statsAnswer
+	response := struct {
+		statsResponse
 		Stores []session.Store `json:"stores,omitempty"`
-	}{statsAnswer: statsAnswer(stats)}
+	}{statsResponse: statsResponse(stats)}
 	withStores, err := c.Flag("stores")
 	if err == nil && withStores {
-		answer.Stores, err = s.services.Admin.Stores(c.Ctx, at)
+		response.Stores, err = s.services.Admin.Stores(c.Ctx, at)
 	}
-	return c.RespondResult(answer, err)
+	return c.RespondResult(response, err)
 }

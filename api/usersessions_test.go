@@ -32,9 +32,9 @@ func TestARefreshTokenDoesNotUndoALogout(t *testing.T) {
 		live, _ := n.Login(`{"user_id":"u1"}`) // for the step-up
 		for _, call := range calls {
 			method, path, _ := strings.Cut(call, " ")
-			refused := n.Do(method, path, "", Bearer(n.JWT("u1", password)), AsCookie(live)).WantCode(401, "login_invalid")
-			if !strings.Contains(refused.Text("detail"), "max_age=0") {
-				t.Errorf("%s does not say what to do: %s", call, refused.Text("detail"))
+			rejected := n.Do(method, path, "", Bearer(n.JWT("u1", password)), AsCookie(live)).WantCode(401, "login_invalid")
+			if !strings.Contains(rejected.Text("detail"), "max_age=0") {
+				t.Errorf("%s does not say what to do: %s", call, rejected.Text("detail"))
 			}
 		}
 		n.Do("POST", "/api/sessions/create/", `{}`, Bearer(n.JWT("u1", map[string]any{"auth_time": n.Now().Unix()}))).Want(201)

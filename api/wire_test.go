@@ -20,11 +20,11 @@ import (
 )
 
 func TestHeadsThatTwoParsersMayReadDifferentlyAreRefused(t *testing.T) {
-	t.Run("plain", func(t *testing.T) { refuseAmbiguousHeads(t, NewNode(t, nil)) })
-	t.Run("TLS", func(t *testing.T) { refuseAmbiguousHeads(t, NewNode(t, overTLS(t))) })
+	t.Run("plain", func(t *testing.T) { rejectAmbiguousHeads(t, NewNode(t, nil)) })
+	t.Run("TLS", func(t *testing.T) { rejectAmbiguousHeads(t, NewNode(t, overTLS(t))) })
 }
 
-func refuseAmbiguousHeads(t *testing.T, n *Node) {
+func rejectAmbiguousHeads(t *testing.T, n *Node) {
 	smuggled := "GET /livez HTTP/1.1\r\nHost: x\r\nX: smuggled\r\n\r\n"
 	for name, request := range map[string]string{
 		"both lengths":                    "POST /api/sessions/create/ HTTP/1.1\r\nHost: x\r\nContent-Length: 4\r\nTransfer-Encoding: chunked\r\n\r\n0\r\n\r\n" + smuggled,
@@ -60,11 +60,11 @@ func refuseAmbiguousHeads(t *testing.T, n *Node) {
 		"a first line without end":        "GET /" + strings.Repeat("a", 20) + " \r\n\r\n",
 	} {
 		t.Run(name, func(t *testing.T) {
-			answers := n.Raw(request)
-			if len(answers) != 1 {
-				t.Fatalf("%d answers", len(answers))
+			responses := n.Raw(request)
+			if len(responses) != 1 {
+				t.Fatalf("%d answers", len(responses))
 			}
-			a := answers[0]
+			a := responses[0]
 			a.T = t
 			a.WantCode(400, "invalid_request")
 			if a.Header.Get("Holdfast-Request-Id") != a.Text("request_id") || a.Header.Get("Holdfast-Node") != "n1" || !a.Closes {
@@ -101,13 +101,13 @@ func TestARefusalWaitsForTheAnswersBeforeIt(t *testing.T) {
 func TestAChunkedRequestIsServedAndItsConnectionEnds(t *testing.T) {
 	n := NewNode(t, nil)
 	body := `{"user_id":"u1"}`
-	answers := n.Raw("POST /api/sessions/create/ HTTP/1.1\r\nHost: x\r\nAuthorization: Bearer " + n.Service +
+	responses := n.Raw("POST /api/sessions/create/ HTTP/1.1\r\nHost: x\r\nAuthorization: Bearer " + n.Service +
 		"\r\nContent-Type: application/json\r\nTransfer-Encoding: chunked\r\n\r\n" + fmt.Sprintf("%x\r\n%s\r\n0\r\n\r\n", len(body), body) +
 		"GET /livez HTTP/1.1\r\nHost: x\r\n\r\n")
-	if len(answers) != 1 || answers[0].Status != 201 || !answers[0].Closes {
-		t.Fatalf("got %+v", answers)
+	if len(responses) != 1 || responses[0].Status != 201 || !responses[0].Closes {
+		t.Fatalf("got %+v", responses)
 	}
-	n.Secret(answers[0].Text("token"))
+	n.Secret(responses[0].Text("token"))
 }
 
 func TestABodyIsNeverTakenForARefusalOfNetHTTPs(t *testing.T) {
@@ -115,9 +115,9 @@ func TestABodyIsNeverTakenForARefusalOfNetHTTPs(t *testing.T) {
 	// The session's data contains many copies of the text with which an error answer of net/http begins. net/http sends a
 	// long answer in several writes. In some rounds of this loop one of these writes begins with that text, and must still
 	// be sent unchanged.
-	const refusal = "HTTP/1.1 417 Expectation Failed "
-	for shift := range len(refusal) {
-		text := strings.Repeat("x", shift) + strings.Repeat(refusal, 1000)
+	const rejection = "HTTP/1.1 417 Expectation Failed "
+	for shift := range len(rejection) {
+		text := strings.Repeat("x", shift) + strings.Repeat(rejection, 1000)
 		tok, _ := n.Login(`{"data":{"a":"` + text + `"}}`)
 		if a := n.Do("GET", "/api/sessions/current/", "", Token(tok)).Want(200); a.Text("session.data.a") != text {
 			t.Fatalf("with %d bytes before it the answer was cut", shift)
@@ -220,13 +220,13 @@ func TestAnIdleConnectionIsClosedAfterTheIdleTimeout(t *testing.T) {
 		_ = connection.SetDeadline(time.Now().Add(10 * time.Second)) // shorter than the default idle timeout
 		Must(io.WriteString(connection, "GET /livez HTTP/1.1\r\nHost: x\r\n\r\n"))
 		reader := bufio.NewReader(connection)
-		answer := Must(http.ReadResponse(reader, nil))
-		Must(io.Copy(io.Discard, answer.Body))
-		answered := time.Now()
-		if _, err := reader.ReadByte(); !errors.Is(err, io.EOF) || answer.Close {
-			t.Errorf("after an answer (Connection: close %t): %v, want EOF", answer.Close, err)
+		response := Must(http.ReadResponse(reader, nil))
+		Must(io.Copy(io.Discard, response.Body))
+		responded := time.Now()
+		if _, err := reader.ReadByte(); !errors.Is(err, io.EOF) || response.Close {
+			t.Errorf("after an answer (Connection: close %t): %v, want EOF", response.Close, err)
 		}
-		if idle := time.Since(answered); idle < 100*time.Millisecond {
+		if idle := time.Since(responded); idle < 100*time.Millisecond {
 			t.Errorf("the connection was closed after %s", idle)
 		}
 	})

@@ -194,17 +194,17 @@ func TestBatcher_CallerStopsWaitingAtOnce(t *testing.T) {
 // Callers whose commands left alone share a batch as soon as there are many of them.
 func TestManyCallersOfSmallBatchesShareTheNext(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		sizes, answer := make(chan int, 2*gatherFrom), make(chan bool)
+		sizes, response := make(chan int, 2*gatherFrom), make(chan bool)
 		b := runBatcher(t, forwardsAtOnce, func(commands int) {
 			sizes <- commands
-			<-answer
+			<-response
 		})
-		defer close(answer)
+		defer close(response)
 		for range gatherFrom {
 			submit(t.Context(), b)
 		}
 		for range gatherFrom { // each caller sends its next command when it has its answer
-			answer <- true
+			response <- true
 			synctest.Wait()
 			submit(t.Context(), b)
 		}

@@ -67,7 +67,7 @@ func (ck *checkups) callVitals(ctx context.Context, ids []string, size int) map[
 			return v, false
 		}
 		b, err := ck.quiet.Call(ctx, id, methodVitals, binary.BigEndian.AppendUint32(nil, uint32(size)))
-		b, err = checkAnswer(id, b, err)
+		b, err = checkResponse(id, b, err)
 		return v, err == nil && json.Unmarshal(b, &v) == nil
 	})
 }
@@ -117,7 +117,7 @@ func (ck *checkups) probeLinks(ctx context.Context, ids []string, size int) map[
 		ctx, cancel := context.WithDeadline(ctx, began.Add(limit))
 		defer cancel()
 		echo, err := client.Call(ctx, id, methodEcho, body)
-		if _, err := checkAnswer(id, echo, err); err != nil {
+		if _, err := checkResponse(id, echo, err); err != nil {
 			return limit, errors.Is(err, context.DeadlineExceeded)
 		}
 		return max(0, time.Since(began)), true

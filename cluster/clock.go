@@ -74,7 +74,7 @@ func (fr *freshness) wallMedian(ctx context.Context, timeout time.Duration) (ms,
 	ctx, cancel := context.WithCancel(ctx)
 	defer cancel()
 	voters := fr.voters()
-	answers := make(chan int64, len(voters))
+	responses := make(chan int64, len(voters))
 	asked := 0
 	var walls []int64
 	for _, id := range voters {
@@ -88,7 +88,7 @@ func (fr *freshness) wallMedian(ctx context.Context, timeout time.Duration) (ms,
 			if err != nil {
 				wall = 0
 			}
-			answers <- wall
+			responses <- wall
 		})
 	}
 	var enough <-chan time.Time
@@ -99,7 +99,7 @@ func (fr *freshness) wallMedian(ctx context.Context, timeout time.Duration) (ms,
 			enough = timer.C
 		}
 		select {
-		case wall := <-answers:
+		case wall := <-responses:
 			if wall > 0 {
 				walls = append(walls, wall)
 			}

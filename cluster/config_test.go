@@ -68,7 +68,7 @@ func TestADataDirectoryBelongsToOneNodeAndOneCluster(t *testing.T) {
 	steps := []struct {
 		name, node string
 		keys       []string
-		refusal    string
+		rejection  string
 	}{
 		{"first", "a", []string{"k1"}, ""},
 		{"again", "a", []string{"k1"}, ""},
@@ -80,14 +80,14 @@ func TestADataDirectoryBelongsToOneNodeAndOneCluster(t *testing.T) {
 	}
 	for _, s := range steps {
 		_, err := claim(dir, s.node, s.keys)
-		if s.refusal == "" && err != nil || s.refusal != "" && (err == nil || !strings.Contains(err.Error(), s.refusal)) {
+		if s.rejection == "" && err != nil || s.rejection != "" && (err == nil || !strings.Contains(err.Error(), s.rejection)) {
 			t.Errorf("%s: %v", s.name, err)
 		}
 	}
 	newer, _ := json.Marshal(identity{Format: identityFormat + 1, NodeID: "a", Cluster: "k2"})
-	for content, refusal := range map[string]string{string(newer): "newer release", "{": "damaged", "{}": "damaged"} {
+	for content, rejection := range map[string]string{string(newer): "newer release", "{": "damaged", "{}": "damaged"} {
 		must.Do(t, os.WriteFile(filepath.Join(dir, IdentityFile), []byte(content), 0o600))
-		if _, err := claim(dir, "a", []string{"k2"}); err == nil || !strings.Contains(err.Error(), refusal) {
+		if _, err := claim(dir, "a", []string{"k2"}); err == nil || !strings.Contains(err.Error(), rejection) {
 			t.Errorf("%s: %v", content, err)
 		}
 	}

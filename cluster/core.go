@@ -54,7 +54,7 @@ type core struct {
 	election       atomic.Pointer[Election] // how this node last became the leader
 	draining       atomic.Bool              // this node is about to end
 	readOnly       atomic.Bool              // a write has failed because the file system is read-only
-	refusesWrites  atomic.Bool              // the same, and the other nodes cannot continue without this one
+	rejectsWrites  atomic.Bool              // the same, and the other nodes cannot continue without this one
 	committing     atomic.Int32             // how many entries this node has proposed as the leader and is still waiting for
 	operatorCalls  atomic.Int64             // the number of calls of onLeader in progress
 	pausedTerm     atomic.Uint64            // the term whose writes a handover has paused, or 0
@@ -226,8 +226,8 @@ func (c *core) reportOf(ctx context.Context, id string) (report, error) {
 }
 
 func (c *core) call(ctx context.Context, id string, method uint8, body []byte) ([]byte, error) {
-	answer, err := c.client.Call(ctx, id, method, body)
-	return checkAnswer(id, answer, err)
+	response, err := c.client.Call(ctx, id, method, body)
+	return checkResponse(id, response, err)
 }
 
 // maxOperatorCalls bounds the changes by operators that are in progress or wait for a leader.

@@ -46,10 +46,10 @@ func TestNothingIsAcknowledgedBeforeTheLeadersOwnDisk(t *testing.T) {
 		s.converge() // both followers have answered
 		goOn := logs[leader.id].hang()
 		defer goOn()
-		answer := make(chan error, 1)
+		response := make(chan error, 1)
 		go func() {
 			_, _, err := leader.node.Propose(s.t.Context(), []byte("early set k new"))
-			answer <- err
+			response <- err
 		}()
 		for _, one := range s.others(leader.id) {
 			s.eventually(time.Second, "the followers have the entry", func() bool {
@@ -59,7 +59,7 @@ func TestNothingIsAcknowledgedBeforeTheLeadersOwnDisk(t *testing.T) {
 		}
 		time.Sleep(300 * time.Millisecond)
 		select {
-		case err := <-answer:
+		case err := <-response:
 			t.Fatalf("it was answered: %v", err)
 		default:
 		}
@@ -69,7 +69,7 @@ func TestNothingIsAcknowledgedBeforeTheLeadersOwnDisk(t *testing.T) {
 			}
 		}
 		goOn()
-		if err := <-answer; err != nil {
+		if err := <-response; err != nil {
 			t.Error(err)
 		}
 		s.converge()

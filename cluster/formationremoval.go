@@ -71,7 +71,7 @@ func (fo *formation) sameCluster(r report) bool {
 }
 
 // checkVerdict returns an error if the leader's answer means that this node must stop.
-func (c *core) checkVerdict(leader string, a askAnswer) error {
+func (c *core) checkVerdict(leader string, a askResponse) error {
 	switch ours := c.machine.Cluster(); {
 	case ours != 0 && a.cluster != 0 && ours != a.cluster:
 		return otherCluster(ours, a.cluster, leader)

@@ -73,18 +73,18 @@ func TestAForwardedCommandIsNeverForwardedAgain(t *testing.T) {
 	simulate(t, 3, nil, func(s *sim) {
 		leader := s.leader()
 		follower := s.others(leader.id)[0]
-		refuses := func(one *simNode) {
+		rejects := func(one *simNode) {
 			t.Helper()
 			began := time.Now()
-			answer := must.Get(one.node.serveForwarded(context.Background(), raftstore.AppendCommands(nil, [][]byte{[]byte("id set k v")})))(t)
-			if results := must.Get(decodeResults(answer))(t); !errors.Is(results[0].err, errNotExecuted) || time.Since(began) > 0 {
+			response := must.Get(one.node.serveForwarded(context.Background(), raftstore.AppendCommands(nil, [][]byte{[]byte("id set k v")})))(t)
+			if results := must.Get(decodeResults(response))(t); !errors.Is(results[0].err, errNotExecuted) || time.Since(began) > 0 {
 				t.Errorf("%s after %s: %+v", one.id, time.Since(began), results)
 			}
 		}
-		refuses(follower)
+		rejects(follower)
 		s.isolate(leader.id)
 		time.Sleep(2 * time.Second)
-		refuses(leader)
+		rejects(leader)
 	})
 }
 

@@ -49,8 +49,8 @@ type freshness struct {
 	keys *keyRotation
 	// introduced is set once this node has compared its history and its cluster keys with those of a leader.
 	introduced atomic.Bool
-	proofs     *sharedAnswer[*provenFresh] // the leader's answers to this node
-	rounds     *sharedAnswer[proof]        // this node's checks that it still leads
+	proofs     *sharedResponse[*provenFresh] // the leader's answers to this node
+	rounds     *sharedResponse[proof]        // this node's checks that it still leads
 	// lastProof is the last proof that this node is up to date, or nil before the first one.
 	// raft.LastContact proves less: heartbeats carry no commit index, and a node also updates
 	// LastContact when it grants a vote.
@@ -102,10 +102,10 @@ func (fr *freshness) runFreshness() {
 func (fr *freshness) provideProof(q *waitingRequests[*provenFresh]) {
 	for {
 		sameLeader := fr.untilLeaderChanges()
-		answer, err := fr.fetchProof()
+		response, err := fr.fetchProof()
 		if err == nil {
-			fr.noteFresh(answer)
-			q.finish(answer, nil)
+			fr.noteFresh(response)
+			q.finish(response, nil)
 			return
 		}
 		if pause(fr.ctx, sameLeader, retryPause) != nil {
@@ -159,10 +159,10 @@ func (fr *freshness) askLeader(ctx context.Context) (proof, error) {
 }
 
 // noteFresh stores a proof, and the time since which this node has been up to date.
-func (fr *freshness) noteFresh(answer *provenFresh) {
-	before := fr.lastProof.Swap(answer)
-	if before == nil || answer.sent.Sub(before.sent) > fr.cfg.MaxStaleness {
-		fr.freshSince.Store(&answer.sent)
+func (fr *freshness) noteFresh(response *provenFresh) {
+	before := fr.lastProof.Swap(response)
+	if before == nil || response.sent.Sub(before.sent) > fr.cfg.MaxStaleness {
+		fr.freshSince.Store(&response.sent)
 	}
 }
 
@@ -286,7 +286,7 @@ func (fr *freshness) now() int64 {
 // sharedAnswer lets many requests share an answer. A request always waits for the next answer,
 // because the one in progress may depend on an index that was read before the request. One
 // goroutine answers: it receives from the channel "wake" and calls the method "take".
-type sharedAnswer[T any] struct {
+type sharedResponse[T any] struct {
 	wake chan struct{}
 
 	mu      sync.Mutex
@@ -296,21 +296,21 @@ type sharedAnswer[T any] struct {
 
 // waitingRequests are requests that get the same answer.
 type waitingRequests[T any] struct {
-	done   chan struct{}
-	answer T
-	err    error
+	done     chan struct{}
+	response T
+	err      error
 }
 
-func newSharedAnswer[T any]() *sharedAnswer[T] {
-	return &sharedAnswer[T]{wake: make(chan struct{}, 1)}
+func newSharedResponse[T any]() *sharedResponse[T] {
+	return &sharedResponse[T]{wake: make(chan struct{}, 1)}
 }
 
 // join waits for the next answer. The error is ErrOverloaded if too many requests wait.
-func (s *sharedAnswer[T]) join(ctx context.Context) (answer T, err error) {
+func (s *sharedResponse[T]) join(ctx context.Context) (response T, err error) {
 	s.mu.Lock()
 	if s.waiting >= maxFreshnessWaiters {
 		s.mu.Unlock()
-		return answer, ErrOverloaded
+		return response, ErrOverloaded
 	}
 	s.waiting++
 	if s.next == nil {
@@ -326,14 +326,14 @@ func (s *sharedAnswer[T]) join(ctx context.Context) (answer T, err error) {
 	}()
 	select {
 	case <-joined.done:
-		return joined.answer, joined.err
+		return joined.response, joined.err
 	case <-ctx.Done():
-		return answer, ctx.Err()
+		return response, ctx.Err()
 	}
 }
 
 // request asks for an answer without waiting for it.
-func (s *sharedAnswer[T]) request() {
+func (s *sharedResponse[T]) request() {
 	select {
 	case s.wake <- struct{}{}:
 	default:
@@ -341,7 +341,7 @@ func (s *sharedAnswer[T]) request() {
 }
 
 // take returns the requests that wait for the next answer, or nil if there are none.
-func (s *sharedAnswer[T]) take() *waitingRequests[T] {
+func (s *sharedResponse[T]) take() *waitingRequests[T] {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	taken := s.next
@@ -350,9 +350,9 @@ func (s *sharedAnswer[T]) take() *waitingRequests[T] {
 }
 
 // finish gives the requests their answer. It does nothing if w is nil.
-func (w *waitingRequests[T]) finish(answer T, err error) {
+func (w *waitingRequests[T]) finish(response T, err error) {
 	if w != nil {
-		w.answer, w.err = answer, err
+		w.response, w.err = response, err
 		close(w.done)
 	}
 }

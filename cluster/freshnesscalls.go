@@ -72,30 +72,30 @@ const (
 	verdictDiverged byte = 1 << 1
 )
 
-type askAnswer struct {
+type askResponse struct {
 	proof
 	verdict byte
 }
 
 // answerSize is the size of the response in the first release. Later releases append the field "gap".
-const answerSize = 5*8 + 1
+const responseSize = 5*8 + 1
 
-func (a askAnswer) encode() []byte {
-	b := make([]byte, 0, answerSize+8)
+func (a askResponse) encode() []byte {
+	b := make([]byte, 0, responseSize+8)
 	for _, v := range []uint64{a.term, a.index, uint64(a.clock), a.last, a.cluster} {
 		b = binary.BigEndian.AppendUint64(b, v)
 	}
 	return binary.BigEndian.AppendUint64(append(b, a.verdict), uint64(a.gap))
 }
 
-func decodeAnswer(b []byte) (askAnswer, error) {
-	if len(b) < answerSize {
-		return askAnswer{}, errMalformed
+func decodeResponse(b []byte) (askResponse, error) {
+	if len(b) < responseSize {
+		return askResponse{}, errMalformed
 	}
 	u := func(i int) uint64 { return binary.BigEndian.Uint64(b[8*i:]) }
-	a := askAnswer{proof: proof{term: u(0), index: u(1), clock: int64(u(2)), last: u(3), cluster: u(4)}, verdict: b[40]}
-	if len(b) >= answerSize+8 {
-		a.gap = int64(binary.BigEndian.Uint64(b[answerSize:]))
+	a := askResponse{proof: proof{term: u(0), index: u(1), clock: int64(u(2)), last: u(3), cluster: u(4)}, verdict: b[40]}
+	if len(b) >= responseSize+8 {
+		a.gap = int64(binary.BigEndian.Uint64(b[responseSize:]))
 	}
 	return a, nil
 }
@@ -113,7 +113,7 @@ func (c *core) callAsk(ctx context.Context, leader string, proofAge time.Duratio
 	if err != nil {
 		return proof{}, err
 	}
-	a, err := decodeAnswer(b)
+	a, err := decodeResponse(b)
 	if err != nil {
 		return proof{}, err
 	}
@@ -135,42 +135,42 @@ func (fr *freshness) callConfirm(ctx context.Context, id string, term uint64) (b
 
 // serveAsk handles a follower's request for a proof that it is up to date. The answer
 // also tells the follower whether it must stop, for example because it was removed.
-func (n *Node) serveAsk(ctx context.Context, from string, q askBody) (askAnswer, error) {
+func (n *Node) serveAsk(ctx context.Context, from string, q askBody) (askResponse, error) {
 	if !n.leading() {
-		return askAnswer{}, errNotExecuted
+		return askResponse{}, errNotExecuted
 	}
 	if n.membership.followers.replaced(from, q.store) {
-		n.membership.warnRefused("a node was told to stop", from, errReplaced)
-		return askAnswer{verdict: verdictRemoved}, nil
+		n.membership.warnRejected("a node was told to stop", from, errReplaced)
+		return askResponse{verdict: verdictRemoved}, nil
 	}
 	p, proven := n.freshness.proveTo(from, q.term)
 	if !proven && ctx.Err() != nil { // serveQuickly does not wait for a round
-		return askAnswer{}, errNotExecuted
+		return askResponse{}, errNotExecuted
 	}
 	follower := n.membership.followers.update(from, q, n.mark.applied(), &n.hashes, n.cfg.scaled(time.Second))
-	n.membership.damaged.answers(from, time.Now())
+	n.membership.damaged.responds(from, time.Now())
 	n.transport.Load().SendCommit() // the follower needs it to use the proof
 	verdict := n.membership.verdict(from, follower)
 	if verdict == 0 && follower.differs != 0 { // until a majority says whose state is right, the follower must not serve its own
-		return askAnswer{}, errNotExecuted
+		return askResponse{}, errNotExecuted
 	}
 	if !proven {
 		var err error
 		if p, err = n.freshness.rounds.join(ctx); err != nil {
-			return askAnswer{}, fmt.Errorf("%w: %w", errNotExecuted, err)
+			return askResponse{}, fmt.Errorf("%w: %w", errNotExecuted, err)
 		}
 	}
-	return askAnswer{proof: p, verdict: verdict}, nil
+	return askResponse{proof: p, verdict: verdict}, nil
 }
 
 // serveQuickly answers a request for a proof, unless this node must ask others for it. The
 // other requests are left to the method "serve".
-func (n *Node) serveQuickly(from string, method uint8, body []byte) (answer []byte, ok bool) {
+func (n *Node) serveQuickly(from string, method uint8, body []byte) (response []byte, ok bool) {
 	if method != methodConfirm && method != methodAsk {
 		return nil, false
 	}
-	answer, err := n.dispatch(endedContext, from, method, body)
-	return append([]byte{answerOK}, answer...), err == nil
+	response, err := n.dispatch(endedContext, from, method, body)
+	return append([]byte{responseOK}, response...), err == nil
 }
 
 // endedContext prevents a method from waiting.

@@ -103,7 +103,7 @@ func (fr *freshness) proveTo(voter string, term uint64) (p proof, ok bool) {
 func (fr *freshness) confirmed(ctx context.Context, term uint64) bool {
 	voters := fr.voters()
 	need, yes, out := len(voters)/2+1, 0, 0
-	answers := make(chan bool, len(voters))
+	responses := make(chan bool, len(voters))
 	for _, id := range voters {
 		if id == fr.cfg.NodeID {
 			yes++
@@ -117,7 +117,7 @@ func (fr *freshness) confirmed(ctx context.Context, term uint64) bool {
 			ctx, cancel := context.WithTimeout(fr.ctx, fr.cfg.scaled(400*time.Millisecond))
 			defer cancel()
 			ok, err := fr.callConfirm(ctx, id, term)
-			answers <- ok && err == nil
+			responses <- ok && err == nil
 		})
 		if !started {
 			fr.confirming.Delete(id)
@@ -127,7 +127,7 @@ func (fr *freshness) confirmed(ctx context.Context, term uint64) bool {
 	}
 	for yes < need && yes+out >= need {
 		select {
-		case ok := <-answers:
+		case ok := <-responses:
 			out--
 			if ok {
 				yes++

@@ -27,7 +27,7 @@ func (g *gathering) limit(took time.Duration) time.Duration {
 }
 
 // answered records a batch: the number of its commands, and of those that have missed it although it had room.
-func (g *gathering) answered(commands, missed int) {
+func (g *gathering) responded(commands, missed int) {
 	switch {
 	case g.left > 0:
 		g.left--

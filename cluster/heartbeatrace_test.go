@@ -119,9 +119,9 @@ func newElector(t *testing.T, n *simnet.Network, id string, votes bool) *elector
 // append sends an AppendEntries request. It returns an error if the request is refused.
 func (e *elector) append(to raft.ServerID, args *raft.AppendEntriesRequest) error {
 	args.RPCHeader = e.header()
-	var answer raft.AppendEntriesResponse
-	err := e.AppendEntries(to, raft.ServerAddress(to), args, &answer)
-	if err == nil && !answer.Success {
+	var response raft.AppendEntriesResponse
+	err := e.AppendEntries(to, raft.ServerAddress(to), args, &response)
+	if err == nil && !response.Success {
 		err = errors.New("refused")
 	}
 	return err

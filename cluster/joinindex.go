@@ -58,11 +58,11 @@ func (c *core) disableElections(config *raft.Config) {
 // this node voted for this leader in that term. So the node accepts no entries from earlier
 // leaders. And if it voted in that term before its data was deleted, it cannot vote a second
 // time. The caller must have locked formation.starting.
-func (c *core) saveJoin(leader string, answer []byte) error {
-	if c.raft.Load() != nil || len(answer) < 16 { // an older release sends neither of them
+func (c *core) saveJoin(leader string, response []byte) error {
+	if c.raft.Load() != nil || len(response) < 16 { // an older release sends neither of them
 		return nil
 	}
-	term, at := binary.BigEndian.Uint64(answer), binary.BigEndian.Uint64(answer[8:])
+	term, at := binary.BigEndian.Uint64(response), binary.BigEndian.Uint64(response[8:])
 	if err := c.setJoinIndex(at); err != nil {
 		return err
 	}

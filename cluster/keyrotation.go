@@ -263,8 +263,8 @@ func (kr *keyRotation) onMembers(ctx context.Context, result KeyStep, r rotation
 		default:
 			if _, err := kr.callKeyStep(ctx, m.id, body); err != nil {
 				reason := err.Error()
-				if refused, ok := errors.AsType[*refusedError](err); ok {
-					reason = refused.reason
+				if rejected, ok := errors.AsType[*rejectedError](err); ok {
+					reason = rejected.reason
 				}
 				result.addMissing(m.id, reason)
 				continue

@@ -32,18 +32,18 @@ func (kr *keyRotation) leadKeyStep(ctx context.Context, leader, step string, giv
 	if err != nil {
 		return KeyStep{}, err
 	}
-	var a keyStepAnswer
+	var a keyStepResponse
 	if err := json.Unmarshal(raw, &a); err != nil {
 		return KeyStep{}, fmt.Errorf("%w: %w", errMalformed, err)
 	}
 	if a.Refused != "" {
-		return KeyStep{}, &remoteRefusal{kind: ErrImpossible, text: a.Refused}
+		return KeyStep{}, &remoteRejection{kind: ErrImpossible, text: a.Refused}
 	}
 	return a.Made, nil
 }
 
 // keyStepAnswer is the leader's answer to a step that another node forwarded.
-type keyStepAnswer struct {
+type keyStepResponse struct {
 	Made KeyStep `json:"made"`
 	// Refused is the reason for which the leader refused the step, or empty.
 	Refused string `json:"refused,omitempty"`
@@ -57,12 +57,12 @@ func (kr *keyRotation) callKeyStep(ctx context.Context, id string, body []byte) 
 		return kr.serveKeys(ctx, id, body)
 	}
 	for {
-		answer, err := kr.call(ctx, id, methodKeys, body)
+		response, err := kr.call(ctx, id, methodKeys, body)
 		// A step closes connections that were made with the old key, perhaps before the
 		// answer arrives. So repeat the step if its outcome is unknown. Making a step twice
 		// does no harm.
 		if !errors.Is(err, wire.ErrUnknown) || pause(ctx, kr.ctx, retryPause) != nil {
-			return answer, err
+			return response, err
 		}
 	}
 }
@@ -120,10 +120,10 @@ func (kr *keyRotation) serveLeadKeyStep(ctx context.Context, body []byte) ([]byt
 	}
 	made, err := kr.runKeyStep(ctx, step, given)
 	if errors.Is(err, ErrImpossible) {
-		return json.Marshal(keyStepAnswer{Refused: err.Error()})
+		return json.Marshal(keyStepResponse{Refused: err.Error()})
 	}
 	if err != nil {
 		return nil, err
 	}
-	return json.Marshal(keyStepAnswer{Made: made})
+	return json.Marshal(keyStepResponse{Made: made})
 }

@@ -69,8 +69,8 @@ func TestMalformedKeyStepsAreRefused(t *testing.T) {
 			"a step and half a key": {stepLead, 3, 'u', 's', 'e', 1}, "an unknown key to use": append([]byte{stepUse}, "0000000000000000"...),
 			"an unknown key to keep": append([]byte{stepRemove}, "0000000000000000"...), "an unknown key to give": append([]byte{stepGive}, "0000000000000000"...),
 		} {
-			if answer, err := leader.node.keys.serveKeys(s.t.Context(), "n1", body); err == nil {
-				t.Errorf("%s was answered: %q", what, answer)
+			if response, err := leader.node.keys.serveKeys(s.t.Context(), "n1", body); err == nil {
+				t.Errorf("%s was answered: %q", what, response)
 			}
 		}
 		if _, err := leader.node.keys.serveKeys(s.t.Context(), "nobody", append([]byte{stepGive}, name...)); err == nil {
@@ -129,7 +129,7 @@ func TestAFileThatCannotBeRewrittenChangesNothing(t *testing.T) {
 		if !slices.Equal(one.node.KeyNames(), before) {
 			t.Error("a key is in use that is in no file")
 		}
-		s.refused(leader, KeyUse, one.id+" lacks it")
+		s.rejected(leader, KeyUse, one.id+" lacks it")
 		// The rotation can continue after the operator has copied the new key file to the node.
 		installed, err := os.ReadFile(file(leader.id))
 		if err != nil || !strings.HasPrefix(string(installed), string(keys)) {

@@ -39,20 +39,20 @@ func TestOperatorsWaitForALeaderWithoutLookingForOne(t *testing.T) {
 		one := s.others(s.leader().id)[0]
 		s.isolate(one.id)
 		time.Sleep(2 * time.Second)
-		refused := make(chan error, maxOperatorCalls+1)
-		for range cap(refused) {
+		rejected := make(chan error, maxOperatorCalls+1)
+		for range cap(rejected) {
 			go func() {
 				ctx, cancel := context.WithTimeout(context.Background(), time.Second)
 				defer cancel()
 				_, err := one.node.Change(ctx, Change{Verb: VerbDemote, ID: one.id, DryRun: true})
-				refused <- err
+				rejected <- err
 			}()
 		}
-		if err := <-refused; !errors.Is(err, ErrOverloaded) {
+		if err := <-rejected; !errors.Is(err, ErrOverloaded) {
 			t.Errorf("one call too many: %v", err)
 		}
 		for range maxOperatorCalls {
-			if err := <-refused; !errors.Is(err, ErrNoLeader) {
+			if err := <-rejected; !errors.Is(err, ErrNoLeader) {
 				t.Errorf("without a leader: %v", err)
 			}
 		}

@@ -199,13 +199,13 @@ func TestANodeWhoseLogBeginsBehindItsTableTakesAnAppendTwice(t *testing.T) {
 		for index, l := range map[uint64]*raft.Log{first - 1: &before, first: &entry} {
 			must.Do(t, leader.node.logs.GetLog(index, l))
 		}
-		var answer raft.AppendEntriesResponse
+		var response raft.AppendEntriesResponse
 		err = leader.node.transport.Load().NetworkTransport.AppendEntries(raft.ServerID(one.id), raft.ServerAddress(one.id), &raft.AppendEntriesRequest{
 			RPCHeader: raft.RPCHeader{ProtocolVersion: raft.ProtocolVersionMax, ID: []byte(leader.id), Addr: []byte(leader.id)},
 			Term:      leader.node.raft.Load().CurrentTerm(), PrevLogEntry: before.Index, PrevLogTerm: before.Term, Entries: []*raft.Log{&entry},
-		}, &answer)
-		if err != nil || !answer.Success {
-			t.Errorf("%+v, %v", answer, err)
+		}, &response)
+		if err != nil || !response.Success {
+			t.Errorf("%+v, %v", response, err)
 		}
 	})
 }

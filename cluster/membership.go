@@ -26,7 +26,7 @@ type membership struct {
 	followers      followers
 	damaged        damagedMembers
 	recentRemovals recentRemovals
-	refused        hostwarn.Hosts // limits the log lines of warnRefused
+	rejected       hostwarn.Hosts // limits the log lines of warnRefused
 
 	drainAsked sync.Once
 }
@@ -203,7 +203,7 @@ func (ms *membership) awaitChange(f raft.IndexFuture) error {
 }
 
 // changeAnswer is the leader's answer to a change that another node forwarded.
-type changeAnswer struct {
+type changeResponse struct {
 	Effect Effect `json:"effect"`
 	// Refused is a name in refusedKinds, or empty if the change was made. Reason is the text
 	// of the error.
@@ -213,18 +213,18 @@ type changeAnswer struct {
 
 // refusedKinds contains the errors for the names in changeAnswer.Refused. Never rename or
 // remove a name, because the other nodes may run another release.
-var refusedKinds = map[string]error{
+var rejectedKinds = map[string]error{
 	"unknown": ErrUnknownMember, "unsafe": ErrUnsafe, "impossible": ErrImpossible, "outcome_unknown": ErrOutcomeUnknown,
 }
 
 // remoteRefusal is a refusal that another node sent: its kind and its full text.
-type remoteRefusal struct {
+type remoteRejection struct {
 	kind error
 	text string
 }
 
-func (t *remoteRefusal) Error() string { return t.text }
-func (t *remoteRefusal) Unwrap() error { return t.kind }
+func (t *remoteRejection) Error() string { return t.text }
+func (t *remoteRejection) Unwrap() error { return t.kind }
 
 func (ms *membership) callChange(ctx context.Context, leader string, c Change) (Effect, error) {
 	body, err := json.Marshal(c)
@@ -238,18 +238,18 @@ func (ms *membership) callChange(ctx context.Context, leader string, c Change) (
 		}
 		return Effect{}, ErrOutcomeUnknown.because(err)
 	}
-	var a changeAnswer
+	var a changeResponse
 	if err := json.Unmarshal(raw, &a); err != nil {
 		return Effect{}, fmt.Errorf("%w: %w", errMalformed, err)
 	}
 	if a.Refused == "" {
 		return a.Effect, nil
 	}
-	kind, ok := refusedKinds[a.Refused]
+	kind, ok := rejectedKinds[a.Refused]
 	if !ok {
 		kind = ErrImpossible
 	}
-	return a.Effect, &remoteRefusal{kind: kind, text: a.Reason}
+	return a.Effect, &remoteRejection{kind: kind, text: a.Reason}
 }
 
 func (ms *membership) serveChange(ctx context.Context, body []byte) ([]byte, error) {
@@ -261,9 +261,9 @@ func (ms *membership) serveChange(ctx context.Context, body []byte) ([]byte, err
 		return nil, errNotExecuted
 	}
 	e, err := ms.changeMemberAsLeader(ctx, c)
-	a := changeAnswer{Effect: e}
+	a := changeResponse{Effect: e}
 	if err != nil {
-		for name, kind := range refusedKinds {
+		for name, kind := range rejectedKinds {
 			if errors.Is(err, kind) {
 				a.Refused, a.Reason = name, err.Error()
 			}

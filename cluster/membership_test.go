@@ -84,13 +84,13 @@ func TestAWipedNodeDoesNotVoteASecondTimeInTheTermInWhichItIsLetIn(t *testing.T)
 		s.start(wiped.id)
 		s.eventually(10*time.Second, "the wiped node is let in", func() bool { return wiped.node.raft.Load() != nil })
 		term := leader.node.raft.Load().CurrentTerm()
-		var answer raft.RequestVoteResponse
+		var response raft.RequestVoteResponse
 		err := candidate.node.transport.Load().RequestVote(raft.ServerID(wiped.id), raft.ServerAddress(wiped.id), &raft.RequestVoteRequest{
 			RPCHeader: raft.RPCHeader{ProtocolVersion: raft.ProtocolVersionMax, ID: []byte(candidate.id), Addr: []byte(candidate.id)},
 			Term:      term, LastLogIndex: 1 << 40, LastLogTerm: term, LeadershipTransfer: true,
-		}, &answer)
-		if err != nil || answer.Granted {
-			t.Errorf("%+v, %v", answer, err)
+		}, &response)
+		if err != nil || response.Granted {
+			t.Errorf("%+v, %v", response, err)
 		}
 	})
 }

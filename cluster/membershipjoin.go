@@ -22,7 +22,7 @@ func (fo *formation) join(ctx context.Context, reports []report) error {
 	// greatest term. A node that was cut off may name a former leader, which refuses.
 	slices.SortFunc(reports, func(a, b report) int { return cmp.Compare(b.Term, a.Term) })
 	_, known := fo.machine.Level()
-	refusal := errors.New("no node knows the leader of the cluster")
+	rejection := errors.New("no node knows the leader of the cluster")
 	tried := map[string]bool{"": true, fo.cfg.NodeID: true}
 	for _, r := range reports {
 		if tried[r.Leader] {
@@ -34,27 +34,27 @@ func (fo *formation) join(ctx context.Context, reports []report) error {
 			fo.stop(err)
 			return err
 		}
-		answer, err := fo.call(ctx, r.Leader, methodJoin, encodeJoin(known, fo.store, fo.keys.keyNames()))
+		response, err := fo.call(ctx, r.Leader, methodJoin, encodeJoin(known, fo.store, fo.keys.keyNames()))
 		if err != nil {
-			refusal = fmt.Errorf("join through %s: %w", r.Leader, err)
+			rejection = fmt.Errorf("join through %s: %w", r.Leader, err)
 			continue
 		}
 		fo.log.Info("added to the cluster as a non-voter", "leader", r.Leader)
 		fo.starting.Lock()
 		defer fo.starting.Unlock()
-		if err := fo.saveJoin(r.Leader, answer); err != nil {
+		if err := fo.saveJoin(r.Leader, response); err != nil {
 			return err
 		}
 		return fo.startRaft()
 	}
-	return refusal
+	return rejection
 }
 
 var errReplaced = errors.New("another process has joined with the same node ID and another data directory")
 
 // warnRefused logs that this leader refuses a node, once a minute for each reason.
-func (ms *membership) warnRefused(message, node string, reason error) {
-	if ms.refused.Allow(node+" "+reason.Error(), time.Now()) {
+func (ms *membership) warnRejected(message, node string, reason error) {
+	if ms.rejected.Allow(node+" "+reason.Error(), time.Now()) {
 		ms.log.Warn(message, "node", node, "error", reason)
 	}
 }
@@ -76,7 +76,7 @@ func (ms *membership) serveJoin(ctx context.Context, from string, body []byte) (
 		joinIndex, err = ms.admit(ctx, from, level, store)
 	}
 	if err != nil {
-		ms.warnRefused("rejected a node that asked to join", from, err)
+		ms.warnRejected("rejected a node that asked to join", from, err)
 		return nil, err
 	}
 	return binary.BigEndian.AppendUint64(binary.BigEndian.AppendUint64(nil, ms.raft.Load().CurrentTerm()), joinIndex), nil

@@ -58,7 +58,7 @@ var (
 // impossible returns an error that wraps ErrImpossible and has only the reason as its
 // text.
 func impossible(format string, args ...any) error {
-	return &remoteRefusal{kind: ErrImpossible, text: fmt.Sprintf(format, args...)}
+	return &remoteRejection{kind: ErrImpossible, text: fmt.Sprintf(format, args...)}
 }
 
 // voterCount counts the voters of a cluster.

@@ -62,8 +62,8 @@ func (n *Node) ProposeAll(ctx context.Context, commands [][]byte) (replies [][]b
 // errAttemptUnknown, and the other failed ones have errNotExecuted.
 func (n *Node) retryUntilCommitted(ctx context.Context, commands [][]byte) (results []commandResult, gaveUp error) {
 	results = slices.Repeat([]commandResult{{err: errNotExecuted}}, len(commands))
-	if n.refusesWrites.Load() {
-		return results, errRefusesWrites
+	if n.rejectsWrites.Load() {
+		return results, errRejectsWrites
 	}
 	if err := n.pending.add(commands); err != nil {
 		return results, err
@@ -137,14 +137,14 @@ func (n *Node) forward(commands [][]byte) ([]commandResult, error) {
 	ctx, cancel := context.WithTimeout(leader.ctx, n.cfg.RequestTimeout)
 	defer cancel()
 	body := make([]byte, 0, sizeOf(commands)+(len(commands)+1)*binary.MaxVarintLen32)
-	answer, err := n.call(ctx, leader.id, methodPropose, raftstore.AppendCommands(body, commands))
+	response, err := n.call(ctx, leader.id, methodPropose, raftstore.AppendCommands(body, commands))
 	if errors.Is(err, errNotExecuted) {
 		return nil, errNotExecuted
 	}
 	if err != nil {
 		return nil, errAttemptUnknown
 	}
-	results, err := decodeResults(answer)
+	results, err := decodeResults(response)
 	if err != nil || len(results) != len(commands) {
 		return nil, errAttemptUnknown
 	}

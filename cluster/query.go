@@ -31,13 +31,13 @@ func (n *Node) query(ctx context.Context, member, topic string, body []byte) ([]
 	ctx, cancel := context.WithTimeout(ctx, maxQueryTime)
 	defer cancel()
 	if member == n.cfg.NodeID {
-		return n.answerQuery(ctx, topic, body)
+		return n.respondToQuery(ctx, topic, body)
 	}
-	answer, err := n.call(ctx, member, methodQuery, encodeQuery(topic, body))
-	if refused, ok := errors.AsType[*refusedError](err); ok && refused.reason == unknownMethod(methodQuery).Error() {
+	response, err := n.call(ctx, member, methodQuery, encodeQuery(topic, body))
+	if rejected, ok := errors.AsType[*rejectedError](err); ok && rejected.reason == unknownMethod(methodQuery).Error() {
 		return nil, ErrQueryUnknown
 	}
-	return answer, err
+	return response, err
 }
 
 // memberIDs implements Node.MemberIDs.
@@ -47,15 +47,15 @@ func (n *Node) memberIDs() []string {
 	return slices.Compact(ids)
 }
 
-func (n *Node) answerQuery(ctx context.Context, topic string, body []byte) ([]byte, error) {
+func (n *Node) respondToQuery(ctx context.Context, topic string, body []byte) ([]byte, error) {
 	if n.cfg.OnQuery == nil {
 		return nil, unknownMethod(methodQuery) // like a release without questions
 	}
-	answer, err := n.cfg.OnQuery(ctx, topic, body)
-	if err == nil && len(answer) > MaxQueryBytes {
-		return nil, fmt.Errorf("the response has %d bytes, more than %d", len(answer), MaxQueryBytes)
+	response, err := n.cfg.OnQuery(ctx, topic, body)
+	if err == nil && len(response) > MaxQueryBytes {
+		return nil, fmt.Errorf("the response has %d bytes, more than %d", len(response), MaxQueryBytes)
 	}
-	return answer, err
+	return response, err
 }
 
 // encodeQuery encodes the length of the topic as one byte, the topic and the question.

@@ -34,8 +34,8 @@ func TestAMemberAnswersQuestionsAlsoWithoutAMajority(t *testing.T) {
 		ask := func(member, topic, body string) (string, error) {
 			ctx, cancel := context.WithTimeout(s.t.Context(), 5*time.Second)
 			defer cancel()
-			answer, err := from.Query(ctx, member, topic, []byte(body))
-			return string(answer), err
+			response, err := from.Query(ctx, member, topic, []byte(body))
+			return string(response), err
 		}
 		s.eventually(10*time.Second, "all are members", func() bool { return len(from.MemberIDs()) == 4 })
 		for _, member := range []string{"n1", "n2"} {

@@ -29,11 +29,11 @@ func (f *raftFSM) Apply(l *raft.Log) any { return f.ApplyBatch([]*raft.Log{l})[0
 func (f *raftFSM) ApplyBatch(logs []*raft.Log) []any {
 	defer f.node.watch.BeginSteps("a read or write of the table", f.node.machine.Waiting)()
 	crashpoint.Pass("cluster/before apply")
-	answers, began := make([]any, len(logs)), time.Now()
+	responses, began := make([]any, len(logs)), time.Now()
 	for i, l := range logs {
-		answers[i] = f.applyOne(l)
+		responses[i] = f.applyOne(l)
 		if f.halted.Load() {
-			return answers
+			return responses
 		}
 	}
 	f.node.applying.Add(int64(time.Since(began)))
@@ -41,14 +41,14 @@ func (f *raftFSM) ApplyBatch(logs []*raft.Log) []any {
 	f.node.clock.advance(stamp)
 	f.node.mark.advance(logs[len(logs)-1].Index)
 	crashpoint.Pass("cluster/after apply")
-	return answers
+	return responses
 }
 
 // applyOne applies one entry to the state machine. It returns the replies to the entry's commands,
 // which Raft hands to the method "commit" on the leader. If the state machine panics, for example
 // because a record does not match its checksum, applyOne stops the node. Node.Err then
 // returns the reason.
-func (f *raftFSM) applyOne(l *raft.Log) (answer any) {
+func (f *raftFSM) applyOne(l *raft.Log) (response any) {
 	if f.halted.Load() {
 		return errHalted
 	}
@@ -56,7 +56,7 @@ func (f *raftFSM) applyOne(l *raft.Log) (answer any) {
 		if broken := recover(); broken != nil {
 			f.halted.Store(true)
 			f.node.stop(fmt.Errorf("%w: apply entry %d: %v", ErrMachine, l.Index, broken))
-			answer = errHalted
+			response = errHalted
 		}
 	}()
 	if l.Type == raft.LogConfiguration {

@@ -35,38 +35,38 @@ const (
 
 // The first byte of every answer.
 const (
-	answerOK        byte = 0
-	answerNotLeader byte = 1 // the request was not executed, usually because this node does not lead
-	answerRefused   byte = 2 // the rest is the reason, as text
-	answerUnknown   byte = 3 // a proposal's outcome is unknown
+	responseOK        byte = 0
+	responseNotLeader byte = 1 // the request was not executed, usually because this node does not lead
+	responseRejected  byte = 2 // the rest is the reason, as text
+	responseUnknown   byte = 3 // a proposal's outcome is unknown
 )
 
 // refusedError is the answer of a node that refused a request.
-type refusedError struct{ node, reason string }
+type rejectedError struct{ node, reason string }
 
-func (e *refusedError) Error() string { return e.node + " refused: " + e.reason }
+func (e *rejectedError) Error() string { return e.node + " refused: " + e.reason }
 
 var errMalformed = errors.New("malformed message")
 
 // checkAnswer returns an answer without its first byte. That byte is the result of the
 // request, and checkAnswer converts it to an error.
-func checkAnswer(id string, answer []byte, err error) ([]byte, error) {
+func checkResponse(id string, response []byte, err error) ([]byte, error) {
 	if err != nil {
 		if errors.Is(err, wire.ErrNotSent) {
 			return nil, fmt.Errorf("%w: %w", errNotExecuted, err)
 		}
 		return nil, err
 	}
-	if len(answer) == 0 {
+	if len(response) == 0 {
 		return nil, errMalformed
 	}
-	switch answer[0] {
-	case answerOK:
-		return answer[1:], nil
-	case answerNotLeader:
+	switch response[0] {
+	case responseOK:
+		return response[1:], nil
+	case responseNotLeader:
 		return nil, errNotExecuted
-	case answerRefused:
-		return nil, &refusedError{node: id, reason: string(answer[1:])}
+	case responseRejected:
+		return nil, &rejectedError{node: id, reason: string(response[1:])}
 	default:
 		return nil, errAttemptUnknown
 	}
@@ -74,16 +74,16 @@ func checkAnswer(id string, answer []byte, err error) ([]byte, error) {
 
 // serve answers a request of another node, whose id comes from its certificate.
 func (n *Node) serve(ctx context.Context, from string, method uint8, body []byte) []byte {
-	answer, err := n.dispatch(ctx, from, method, body)
+	response, err := n.dispatch(ctx, from, method, body)
 	switch {
 	case err == nil:
-		return append([]byte{answerOK}, answer...)
+		return append([]byte{responseOK}, response...)
 	case errors.Is(err, errNotExecuted):
-		return []byte{answerNotLeader}
+		return []byte{responseNotLeader}
 	case errors.Is(err, errAttemptUnknown):
-		return []byte{answerUnknown}
+		return []byte{responseUnknown}
 	default:
-		return append([]byte{answerRefused}, err.Error()...)
+		return append([]byte{responseRejected}, err.Error()...)
 	}
 }
 
@@ -143,7 +143,7 @@ func (n *Node) dispatch(ctx context.Context, from string, method uint8, body []b
 		if err != nil {
 			return nil, err
 		}
-		return n.answerQuery(ctx, topic, question)
+		return n.respondToQuery(ctx, topic, question)
 	default:
 		return nil, unknownMethod(method)
 	}
@@ -187,14 +187,14 @@ func encodeResults(results []commandResult) []byte {
 	for _, a := range results {
 		switch {
 		case a.err == nil:
-			b = append(b, answerOK)
+			b = append(b, responseOK)
 			b = binary.AppendUvarint(b, a.index)
 			b = binary.AppendUvarint(b, uint64(len(a.reply)))
 			b = append(b, a.reply...)
 		case errors.Is(a.err, errNotExecuted):
-			b = append(b, answerNotLeader)
+			b = append(b, responseNotLeader)
 		default:
-			b = append(b, answerUnknown)
+			b = append(b, responseUnknown)
 		}
 	}
 	return b
@@ -214,7 +214,7 @@ func decodeResults(b []byte) ([]commandResult, error) {
 		kind := b[0]
 		b = b[1:]
 		switch kind {
-		case answerOK:
+		case responseOK:
 			index, n := binary.Uvarint(b)
 			if n <= 0 {
 				return nil, errMalformed
@@ -227,9 +227,9 @@ func decodeResults(b []byte) ([]commandResult, error) {
 			end := n + int(size)
 			results[i] = commandResult{index: index, reply: b[n:end:end]}
 			b = b[end:]
-		case answerNotLeader:
+		case responseNotLeader:
 			results[i].err = errNotExecuted
-		case answerUnknown:
+		case responseUnknown:
 			results[i].err = errAttemptUnknown
 		default:
 			return nil, errMalformed

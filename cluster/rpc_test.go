@@ -33,19 +33,19 @@ func TestMessagesComeBackAsTheyWere(t *testing.T) {
 	if old, err := decodeAsk(q.encode()[:askSize+2+8]); err != nil || old.store != 9 || old.term != 0 {
 		t.Errorf("of a release without terms: %+v, %v", old, err)
 	}
-	a := askAnswer{proof: proof{term: 1, index: 2, clock: -3, last: 4, cluster: 5, gap: 6}, verdict: verdictDiverged}
-	if back, err := decodeAnswer(a.encode()); err != nil || back != a {
+	a := askResponse{proof: proof{term: 1, index: 2, clock: -3, last: 4, cluster: 5, gap: 6}, verdict: verdictDiverged}
+	if back, err := decodeResponse(a.encode()); err != nil || back != a {
 		t.Errorf("%+v, %v", back, err)
 	}
-	if old, err := decodeAnswer(a.encode()[:answerSize]); err != nil || old.cluster != 5 || old.gap != 0 {
+	if old, err := decodeResponse(a.encode()[:responseSize]); err != nil || old.cluster != 5 || old.gap != 0 {
 		t.Errorf("of a release without the clock's gap: %+v, %v", old, err)
 	}
 }
 
 // A request that cannot be answered at once is left to the handler, which may wait.
 func TestAQuickAnswerIsNeverARefusal(t *testing.T) {
-	if answer, ok := new(Node).serveQuickly("b", methodConfirm, nil); ok {
-		t.Errorf("answered %v", answer)
+	if response, ok := new(Node).serveQuickly("b", methodConfirm, nil); ok {
+		t.Errorf("answered %v", response)
 	}
 }
 
@@ -60,7 +60,7 @@ func TestPeerMessagesNeverChange(t *testing.T) {
 		{"commands", raftstore.AppendCommands(nil, [][]byte{[]byte("ab"), {}}), "0202616200"},
 		{"answers", encodeResults([]commandResult{{reply: []byte("yes"), index: 300}, {err: errNotExecuted}, {err: errAttemptUnknown}}), "0300ac02037965730103"},
 		{"a question", askBody{applied: 1, hashIndex: 2, hash: 3, wantsVote: true, level: 4, store: 5, term: 6, process: 7, proofAge: 8}.encode(), "00000000000000010000000000000002000000000000000301000400000000000000050000000000000006" + "0000000000000007" + "0000000000000008"},
-		{"a proof", askAnswer{proof: proof{term: 1, index: 2, clock: 3, last: 4, cluster: 5, gap: 6}, verdict: verdictDiverged}.encode(), "0000000000000001000000000000000200000000000000030000000000000004000000000000000502" + "0000000000000006"},
+		{"a proof", askResponse{proof: proof{term: 1, index: 2, clock: 3, last: 4, cluster: 5, gap: 6}, verdict: verdictDiverged}.encode(), "0000000000000001000000000000000200000000000000030000000000000004000000000000000502" + "0000000000000006"},
 		{"what a join says", encodeJoin(4, 5, []string{"k1", "k2"}), "000400000000000000056b31206b32"},
 		{"a question to a program", encodeQuery("ab", []byte{1, 2}), "0261620102"},
 		{"a configuration", raft.EncodeConfiguration(bootstrapConfiguration([]string{"a"})), "81a7536572766572739183a741646472657373a161a24944a161a8537566667261676500"},
@@ -74,7 +74,7 @@ func TestPeerMessagesNeverChange(t *testing.T) {
 func FuzzPeerMessages(f *testing.F) {
 	f.Add(encodeResults([]commandResult{{reply: []byte("yes"), index: 1}, {err: errNotExecuted}}))
 	f.Add(askBody{applied: 1}.encode())
-	f.Add(askAnswer{verdict: 1}.encode())
+	f.Add(askResponse{verdict: 1}.encode())
 	f.Add(raftstore.AppendCommands(nil, [][]byte{[]byte("a"), {}}))
 	f.Fuzz(func(t *testing.T, b []byte) {
 		if results, err := decodeResults(b); err == nil {
@@ -88,7 +88,7 @@ func FuzzPeerMessages(f *testing.F) {
 			}
 		}
 		_, _ = decodeAsk(b)
-		_, _ = decodeAnswer(b)
+		_, _ = decodeResponse(b)
 		_, _ = raftstore.DecodeConfiguration(b)
 		if r, err := decodeReport(b, "n1"); err == nil && r.ID != "n1" {
 			t.Errorf("a report of %q", r.ID)

@@ -126,15 +126,15 @@ func TestAProofIsAsOldAsItsQuestion(t *testing.T) {
 
 func TestARequestNeverGetsTheAnswerInProgress(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		s := newSharedAnswer[int]()
-		answers := make(chan int, 3)
+		s := newSharedResponse[int]()
+		responses := make(chan int, 3)
 		join := func() {
 			go func() {
-				answer, err := s.join(t.Context())
+				response, err := s.join(t.Context())
 				if err != nil {
 					t.Error(err)
 				}
-				answers <- answer
+				responses <- response
 			}()
 			synctest.Wait()
 		}
@@ -143,11 +143,11 @@ func TestARequestNeverGetsTheAnswerInProgress(t *testing.T) {
 		join()
 		join()
 		inProgress.finish(1, nil)
-		if got := <-answers; got != 1 {
+		if got := <-responses; got != 1 {
 			t.Errorf("%d", got)
 		}
 		s.take().finish(2, nil)
-		if a, b := <-answers, <-answers; a != 2 || b != 2 {
+		if a, b := <-responses, <-responses; a != 2 || b != 2 {
 			t.Errorf("%d, %d", a, b)
 		}
 		if s.take() != nil {

@@ -28,7 +28,7 @@ import (
 var (
 	errReadOnly = errors.New(clusterstatus.StorageReadOnly)
 	// errRefusesWrites is the answer to all writes if the other nodes cannot continue.
-	errRefusesWrites = &Error{reason: "disk_low", detail: "this node accepts no writes", cause: errReadOnly}
+	errRejectsWrites = &Error{reason: "disk_low", detail: "this node accepts no writes", cause: errReadOnly}
 )
 
 // readOnlyPause is the time before each check whether the other nodes can continue. If one
@@ -56,7 +56,7 @@ func (n *Node) foundReadOnly(err error) bool {
 					n.stop(err)
 					return
 				}
-				n.refusesWrites.Store(true)
+				n.rejectsWrites.Store(true)
 			}
 		})
 	}
@@ -107,11 +107,11 @@ func (n *Node) majorityWrites() bool {
 			continue
 		}
 		all.Go(func() {
-			answer, err := n.call(ctx, id, methodStatus, askWrite)
+			response, err := n.call(ctx, id, methodStatus, askWrite)
 			if err != nil {
 				return
 			}
-			r, err := decodeReport(answer, id)
+			r, err := decodeReport(response, id)
 			if err == nil && r.WellSinceMS > 0 && r.Details.StorageLost == "" {
 				able.Add(1)
 			}
@@ -173,7 +173,7 @@ type damagedMembers struct{ sync.Map }
 
 // answers records that a member has called the leader. If the member reported its damage at
 // least damagedAtLeast ago, it has restarted with sound data and is no longer listed.
-func (d *damagedMembers) answers(id string, now time.Time) {
+func (d *damagedMembers) responds(id string, now time.Time) {
 	if told, is := d.Load(id); is && now.Sub(told.(time.Time)) >= damagedAtLeast {
 		d.Delete(id)
 	}

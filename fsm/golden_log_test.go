@@ -63,8 +63,8 @@ func (c *choices) loginHistory(n int) []Entry {
 	raise := format.EncodeCommand(format.Envelope{Type: format.CmdLevel}, &format.LevelBody{Level: format.LevelJournal})
 	entries[1].Commands = append([][]byte{raise}, entries[1].Commands...)
 	for i := 5; i < len(entries); i += 5 {
-		refusal := format.EncodeCommand(format.Envelope{Type: format.CmdRefusal, Actor: &session.Actor{Client: session.Client{IP: "192.0.2.1"}}}, &format.RefusalBody{UserID: "alice", Reason: "expired"})
-		entries[i].Commands = append(entries[i].Commands, refusal)
+		rejection := format.EncodeCommand(format.Envelope{Type: format.CmdRejection, Actor: &session.Actor{Client: session.Client{IP: "192.0.2.1"}}}, &format.RejectionBody{UserID: "alice", Reason: "expired"})
+		entries[i].Commands = append(entries[i].Commands, rejection)
 	}
 	return entries
 }

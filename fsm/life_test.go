@@ -122,12 +122,12 @@ func (l *life) command(line string) (out []string) {
 	if l.named["on"] == "n2" {
 		l.member = l.log.Members[1]
 	}
-	answer, err := l.run(words[0])
+	response, err := l.run(words[0])
 	switch {
 	case err != nil:
 		out = append(out, "refused: "+string(session.CodeOf(err)))
-	case answer != "":
-		out = append(out, strings.Split(answer, "\n")...)
+	case response != "":
+		out = append(out, strings.Split(response, "\n")...)
 	}
 	events := l.log.Members[0].AllEvents()
 	for _, e := range events[min(l.told, len(events)):] {

@@ -86,7 +86,7 @@ func TestARestoreIsTheModelsWhateverHappensBetween(t *testing.T) {
 			if k == nil || len(r.sessions) == 0 {
 				t.Skip("nothing to restore, or into")
 			}
-			r.log.AnswersLost = 0
+			r.log.ResponsesLost = 0
 			restores++
 			want := r.restored(k)
 			got, err := r.any(t).RestoreFrom(k.archive, "")

@@ -107,13 +107,13 @@ func (r *trial) stepUpActions() map[string]func(*rapid.T) {
 		"step up": func(t *rapid.T) {
 			known(t)
 			token := r.token(t)
-			refusal := r.stepUp(token)
+			rejection := r.stepUp(token)
 			ask := session.StepUp{Actor: BackendOf(token), Token: token}
 			if s := r.sessions[token]; s != nil {
 				ask.Auth = session.Auth{Level: "aal2", Time: s.auth + 1}
 			}
 			done, err := r.any(t).StepUp(ctx, ask)
-			if WantCode(t, err, refusal); err != nil {
+			if WantCode(t, err, rejection); err != nil {
 				return
 			}
 			r.refresh(token)
@@ -123,9 +123,9 @@ func (r *trial) stepUpActions() map[string]func(*rapid.T) {
 		"impersonate": func(t *rapid.T) {
 			known(t)
 			token, user := r.token(t), r.user(t)
-			refusal := r.impersonate(token, user)
+			rejection := r.impersonate(token, user)
 			made, err := r.any(t).Impersonate(ctx, session.Impersonate{Actor: BackendOf(token), UserID: user, Data: []byte(`{"n":0}`), Reason: "ticket"})
-			if WantCode(t, err, refusal); err == nil {
+			if WantCode(t, err, rejection); err == nil {
 				r.create(made.Token, user)
 				s := r.sessions[made.Token]
 				s.absolute, s.staff = min(r.now.Add(session.MaxImpersonation), r.sessions[token].absolute), token.ID

@@ -126,12 +126,12 @@ func (r *trial) token(t *rapid.T) session.Token {
 	return rapid.SampledFrom(all).Draw(t, "token")
 }
 
-func expect(t *rapid.T, err error, ok bool, refusal session.Code) {
+func expect(t *rapid.T, err error, ok bool, rejection session.Code) {
 	t.Helper()
 	if ok {
-		refusal = ""
+		rejection = ""
 	}
-	WantCode(t, err, refusal)
+	WantCode(t, err, rejection)
 }
 
 func (r *trial) actions() map[string]func(*rapid.T) {
@@ -234,7 +234,7 @@ func (r *trial) actions() map[string]func(*rapid.T) {
 				}
 			}
 		},
-		"lose the next answer": func(*rapid.T) { r.log.AnswersLost = 1 },
+		"lose the next answer": func(*rapid.T) { r.log.ResponsesLost = 1 },
 		"time passes": func(t *rapid.T) {
 			d := rapid.SampledFrom([]time.Duration{1, 999, 20_000, 1_199_999, 3_600_000, 90_000_000}).Draw(t, "ms")
 			r.log.Advance(d * time.Millisecond)

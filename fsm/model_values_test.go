@@ -129,7 +129,7 @@ func (r *valueTrial) valueActions() map[string]func(*rapid.T) {
 			if r.saved == nil {
 				t.Skip("nothing to restore")
 			}
-			r.log.AnswersLost = 0
+			r.log.ResponsesLost = 0
 			_, err := r.any(t).RestoreFrom(r.saved, "")
 			expect(t, err, true, "")
 			for key, then := range r.kept {

@@ -55,7 +55,7 @@ func (s *Sessions) proposeOnce(ctx context.Context, e format.Envelope, body form
 		return format.Reply{}, err
 	}
 	defer s.admitted.Release(weight)
-	return s.decodeAnswer(s.log.Propose(ctx, command))
+	return s.decodeResponse(s.log.Propose(ctx, command))
 }
 
 // numberCommand encodes a command with a request id, by which the machine recognizes the
@@ -96,7 +96,7 @@ func noCredentials(body format.CommandBody) error {
 		user, tenant, subject = b.UserID, b.TenantID, b.Subject
 	case *format.StepUpBody:
 		subject = b.Subject
-	case *format.RefusalBody:
+	case *format.RejectionBody:
 		user, tenant = b.UserID, b.TenantID
 	case *format.RevokeUserBody:
 		user = b.UserID
@@ -135,11 +135,11 @@ func (s *Sessions) checkCredential(ctx context.Context) (session.KeyRef, error) 
 // needs no request number.
 func (s *Sessions) proposeRepeatable(ctx context.Context, e format.Envelope, body format.CommandBody) (format.Reply, error) {
 	e.Version = s.version(e.Type)
-	return s.decodeAnswer(s.log.Propose(ctx, format.EncodeCommand(e, body)))
+	return s.decodeResponse(s.log.Propose(ctx, format.EncodeCommand(e, body)))
 }
 
 // decodeAnswer decodes the reply to a command and returns a refusal as an error.
-func (s *Sessions) decodeAnswer(raw []byte, index uint64, err error) (format.Reply, error) {
+func (s *Sessions) decodeResponse(raw []byte, index uint64, err error) (format.Reply, error) {
 	if err != nil {
 		return format.Reply{}, AsSession(err)
 	}

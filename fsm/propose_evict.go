@@ -54,7 +54,7 @@ const (
 	// in the table. Expired sessions must be evicted before live ones, so the queue must
 	// include those that have expired a moment ago. If the policy refuses logins at the
 	// limit, refusalLifetime is also the pause before an empty queue is filled again.
-	refusalLifetime = time.Second
+	rejectionLifetime = time.Second
 	// maxEvictionQueues limits the number of pools whose queues are kept.
 	maxEvictionQueues = 64
 )
@@ -116,11 +116,11 @@ func (s *Sessions) chooseEvictions(ctx context.Context, pool format.Pool, replac
 	}
 	kept := candidatesLifetime
 	if many {
-		kept = refusalLifetime
+		kept = rejectionLifetime
 	}
 	logout := s.machine.LastLogout()
 	outdated := func() bool { return now.Sub(q.read) > kept || q.logout < logout }
-	again := !s.cfg.Policy.RejectOverLimit || now.Sub(q.read) > refusalLifetime || outdated()
+	again := !s.cfg.Policy.RejectOverLimit || now.Sub(q.read) > rejectionLifetime || outdated()
 	for len(ids) < n*len(session.ID{}) {
 		if len(q.queue) == 0 || outdated() {
 			if !again {

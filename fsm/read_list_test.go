@@ -281,9 +281,9 @@ func TestReadsCanBeLimitedToATenant(t *testing.T) {
 	if err != nil || len(page.Sessions) != 1 || page.Sessions[0].ID != acme.ID {
 		t.Errorf("listed %+v, %v", page.Sessions, err)
 	}
-	answered, err := m.Introspect(t.Context(), session.Introspect{Tokens: []*session.Token{&acme, &globex}, TenantID: "acme"})
-	if err != nil || !answered.Results[0].Active || answered.Results[1].Active {
-		t.Errorf("introspection answered %+v, %v", answered.Results, err)
+	results, err := m.Introspect(t.Context(), session.Introspect{Tokens: []*session.Token{&acme, &globex}, TenantID: "acme"})
+	if err != nil || !results.Results[0].Active || results.Results[1].Active {
+		t.Errorf("introspection answered %+v, %v", results.Results, err)
 	}
 	events, err := m.ListEvents(t.Context(), session.ListEvents{TenantID: "acme"})
 	if err != nil || len(events.Events) != 1 || events.Events[0].SessionID != acme.ID {

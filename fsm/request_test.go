@@ -16,7 +16,7 @@ import (
 func TestALostAnswerDoesNothingTwice(t *testing.T) {
 	l := NewLog(t, 2)
 	m := l.Members[1]
-	lose := func() { l.AnswersLost = 1 }
+	lose := func() { l.ResponsesLost = 1 }
 
 	lose()
 	token := m.Login("alice", `{"n":1}`).Token
@@ -47,7 +47,7 @@ func TestWhatWasDoneIsNotCalledRefused(t *testing.T) {
 	l := NewLog(t, 1)
 	m := l.Members[0]
 	token := m.Login("alice", `{"n":1}`).Token
-	l.AnswersLost = 1
+	l.ResponsesLost = 1
 	l.OnCommit = func() { m.Stale, l.Leaderless = true, true }
 	_, err := m.Patch(t.Context(), session.Patch{Actor: Holder(token), Patch: []byte(`{"n":2}`)})
 	WantCode(t, err, session.CodeOutcomeUnknown)

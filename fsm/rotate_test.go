@@ -81,7 +81,7 @@ func TestARotationWhoseAnswerWasLostIsRepeated(t *testing.T) {
 	old := m.Login("alice", "").Token
 	l.Advance(session.RotationGrace)
 	ask := session.Refresh{Actor: Holder(old), Rotate: true, Token: old, Idempotency: Idem(1, 1)}
-	l.Set(func() { l.AnswersLost = 1 })
+	l.Set(func() { l.ResponsesLost = 1 })
 	first, err := m.Refresh(t.Context(), ask)
 	if err != nil || first.Token == nil {
 		t.Fatal(first, err)

@@ -50,7 +50,7 @@ func TestALogoutWithoutAMajorityIsAppliedWhenThereIsOne(t *testing.T) {
 			t.Errorf("%d event streams are left", n)
 		}
 
-		refused := func(on *Member) {
+		rejected := func(on *Member) {
 			t.Helper()
 			on.MustDead(over)
 			on.MustLive(live)
@@ -65,14 +65,14 @@ func TestALogoutWithoutAMajorityIsAppliedWhenThereIsOne(t *testing.T) {
 				t.Fatalf("%+v, %v", seen, err)
 			}
 		}
-		refused(m)
+		rejected(m)
 		other.MustLive(over)
 		if info, err := os.Stat(file); err != nil || info.Mode().Perm() != 0o600 {
 			t.Fatal(info, err)
 		}
 
 		m.Reopen()
-		refused(m)
+		rejected(m)
 		m.Stale = true // as after --max-staleness
 		m.MustDead(over)
 		_, err = m.Lookup(live)

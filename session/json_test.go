@@ -194,10 +194,10 @@ func TestEachMemberIsCanonicalAndMayBeData(t *testing.T) {
 			t.Errorf("%s has the members %s, %v; want %s", raw, got, err, want)
 		}
 	}
-	for _, refused := range []string{`[]`, `null`, `{"a":1,"\u0061":2}`, `{"a":"\ud800"}`, `{"data":{"a":` + deepest + `}}`} {
-		err := EachMember([]byte(refused), func(string, json.RawMessage) error { return nil })
+	for _, rejected := range []string{`[]`, `null`, `{"a":1,"\u0061":2}`, `{"a":"\ud800"}`, `{"data":{"a":` + deepest + `}}`} {
+		err := EachMember([]byte(rejected), func(string, json.RawMessage) error { return nil })
 		if !errors.Is(err, ErrInvalidRequest) {
-			t.Errorf("%s: got %v", refused, err)
+			t.Errorf("%s: got %v", rejected, err)
 		}
 	}
 }

@@ -15,7 +15,7 @@ func TestPolicyBoundsTimeouts(t *testing.T) {
 	for name, c := range map[string]struct {
 		create         Create
 		idle, absolute time.Duration
-		refused        bool
+		rejected       bool
 	}{
 		"defaults":                 {Create{Actor: login}, time.Hour, 24 * time.Hour, false},
 		"a login shortens":         {Create{Actor: login, IdleTimeout: 5 * time.Minute, AbsoluteTimeout: time.Hour}, 5 * time.Minute, time.Hour, false},
@@ -34,7 +34,7 @@ func TestPolicyBoundsTimeouts(t *testing.T) {
 		"negative":                 {Create{Actor: service, IdleTimeout: -time.Hour}, 0, 0, true},
 	} {
 		idle, absolute, err := p.Timeouts(c.create)
-		if (err != nil) != c.refused || idle != c.idle || absolute != c.absolute {
+		if (err != nil) != c.rejected || idle != c.idle || absolute != c.absolute {
 			t.Errorf("%s: %v, %v, %v", name, idle, absolute, err)
 		}
 	}

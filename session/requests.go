@@ -169,7 +169,7 @@ type HistoryPage struct {
 }
 
 // Refusal is a refused login, as it appears in the history of its user.
-type Refusal struct {
+type Rejection struct {
 	UserID   string
 	TenantID string
 	Client   Client
@@ -177,11 +177,11 @@ type Refusal struct {
 }
 
 // MaxRefusalBytes limits the reason of a refused login.
-const MaxRefusalBytes = 256
+const MaxRejectionBytes = 256
 
 // Trimmed returns the refusal with a reason that is cut to its limit, and has no control characters.
-func (r Refusal) Trimmed() Refusal {
-	r.Reason = trimmed(r.Reason, MaxRefusalBytes)
+func (r Rejection) Trimmed() Rejection {
+	r.Reason = trimmed(r.Reason, MaxRejectionBytes)
 	return r
 }
 

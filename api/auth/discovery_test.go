@@ -24,20 +24,20 @@ import (
 // site is an HTTP server of an issuer. It answers each path with the status code or the body that the test has set. In
 // a body, {base} stands for the server's address.
 type site struct {
-	mu      sync.Mutex
-	answers map[string]any
-	asked   string
+	mu        sync.Mutex
+	responses map[string]any
+	asked     string
 }
 
 func (s *site) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	s.asked += r.URL.Path + " "
-	switch answer := s.answers[r.URL.Path].(type) {
+	switch response := s.responses[r.URL.Path].(type) {
 	case string:
-		io.WriteString(w, strings.ReplaceAll(answer, "{base}", "http://"+r.Host))
+		io.WriteString(w, strings.ReplaceAll(response, "{base}", "http://"+r.Host))
 	case int:
-		w.WriteHeader(answer)
+		w.WriteHeader(response)
 	default:
 		http.NotFound(w, r)
 	}
@@ -49,18 +49,18 @@ func (s *site) paths() string {
 	return s.asked
 }
 
-func (s *site) add(path string, answer any) {
+func (s *site) add(path string, response any) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	s.answers = maps.Clone(s.answers)
-	s.answers[path] = answer
+	s.responses = maps.Clone(s.responses)
+	s.responses[path] = response
 }
 
 // openDiscovered starts a site with these answers. It returns Logins that trust one issuer, whose URL is the site's
 // address followed by path.
-func openDiscovered(t *testing.T, path string, answers map[string]any, change func(*LoginConfig)) (l *Logins, issuer string, s *site) {
+func openDiscovered(t *testing.T, path string, responses map[string]any, change func(*LoginConfig)) (l *Logins, issuer string, s *site) {
 	t.Helper()
-	s = &site{answers: answers}
+	s = &site{responses: responses}
 	server := httptest.NewServer(s)
 	t.Cleanup(server.Close)
 	base := server.URL
@@ -86,9 +86,9 @@ func TestKeysAreFoundByDiscovery(t *testing.T) {
 	keys := string(allKeys())
 	const document = `{"issuer":"{base}/realm","jwks_uri":"{base}/certs"}`
 	for name, c := range map[string]struct {
-		path    string
-		answers map[string]any
-		asked   string
+		path      string
+		responses map[string]any
+		asked     string
 	}{
 		"where the document says": {
 			"/realm",
@@ -115,7 +115,7 @@ func TestKeysAreFoundByDiscovery(t *testing.T) {
 		},
 	} {
 		t.Run(name, func(t *testing.T) {
-			l, issuer, site := openDiscovered(t, c.path, c.answers, nil)
+			l, issuer, site := openDiscovered(t, c.path, c.responses, nil)
 			if _, err := l.Verify(t.Context(), signFrom(t, issuer)); err != nil {
 				t.Error(err)
 			}
@@ -137,8 +137,8 @@ func TestADocumentThatIsNotTheIssuersIsNotUsed(t *testing.T) {
 		"more than can be read": {`{"issuer":"{base}/realm","jwks_uri":"{base}/certs","pad":"` + strings.Repeat("x", maxDiscoveryBytes) + `"}`, "is larger than"},
 	} {
 		t.Run(name, func(t *testing.T) {
-			answers := map[string]any{"/realm/.well-known/openid-configuration": c.document, "/certs": keys}
-			l, issuer, site := openDiscovered(t, "/realm", answers, nil)
+			responses := map[string]any{"/realm/.well-known/openid-configuration": c.document, "/certs": keys}
+			l, issuer, site := openDiscovered(t, "/realm", responses, nil)
 			if _, err := l.Verify(t.Context(), signFrom(t, issuer)); session.CodeOf(err) != session.CodeStaleNode {
 				t.Errorf("got %v", err)
 			}
@@ -160,9 +160,9 @@ func TestADocumentThatIsNotTheIssuersIsNotUsed(t *testing.T) {
 }
 
 // answering is an http.RoundTripper that gets the answers from a function instead of the network.
-type answering func(*http.Request) (status int, body string)
+type responding func(*http.Request) (status int, body string)
 
-func (f answering) RoundTrip(r *http.Request) (*http.Response, error) {
+func (f responding) RoundTrip(r *http.Request) (*http.Response, error) {
 	status, body := f(r)
 	return &http.Response{StatusCode: status, Status: http.StatusText(status), Header: http.Header{}, Body: io.NopCloser(strings.NewReader(body)), Request: r}, nil
 }
@@ -171,7 +171,7 @@ func TestAnIssuerOverHTTPSKeepsItsKeysThere(t *testing.T) {
 	var plain atomic.Bool
 	l := must.Get(OpenLogins(LoginConfig{Issuers: []Issuer{{Issuer: testIssuer, Audiences: []string{testAudience}}}, Now: func() time.Time { return testNow }}))(t)
 	defer l.Close()
-	l.client.Transport = answering(func(r *http.Request) (int, string) {
+	l.client.Transport = responding(func(r *http.Request) (int, string) {
 		if r.URL.Scheme != "https" {
 			plain.Store(true)
 		}
@@ -196,7 +196,7 @@ func TestAProviderMayBeAwayAndRotateItsKeys(t *testing.T) {
 			Logger: slog.New(slog.DiscardHandler),
 		}))(t)
 		defer l.Close()
-		l.client.Transport = answering(func(r *http.Request) (int, string) {
+		l.client.Transport = responding(func(r *http.Request) (int, string) {
 			switch {
 			case !up:
 				return 502, ""
@@ -253,7 +253,7 @@ func TestASlowProviderCanBeUsed(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		l := must.Get(OpenLogins(LoginConfig{Issuers: []Issuer{{Issuer: testIssuer, Audiences: []string{testAudience}}}, Now: func() time.Time { return testNow }}))(t)
 		defer l.Close()
-		l.client.Transport = slowly{delay: fetchTimeout - time.Second, RoundTripper: answering(func(r *http.Request) (int, string) {
+		l.client.Transport = slowly{delay: fetchTimeout - time.Second, RoundTripper: responding(func(r *http.Request) (int, string) {
 			switch r.URL.Path {
 			case discoveryPath:
 				return 200, `{"issuer":"` + testIssuer + `","jwks_uri":"https://keys.example/certs"}`
@@ -283,7 +283,7 @@ func TestTheKeysOfASlowProviderAreThereWhenTheBrowserComesBack(t *testing.T) {
 			t.Fatal(err)
 		}
 		defer p.Close()
-		p.logins.client.Transport = slowly{delay: 3 * time.Second, RoundTripper: answering(func(r *http.Request) (int, string) {
+		p.logins.client.Transport = slowly{delay: 3 * time.Second, RoundTripper: responding(func(r *http.Request) (int, string) {
 			if r.URL.Path == discoveryPath {
 				return 200, `{"issuer":"` + testIssuer + `","jwks_uri":"https://keys.example/certs","authorization_endpoint":"https://a.example","token_endpoint":"https://a.example"}`
 			}
@@ -294,7 +294,7 @@ func TestTheKeysOfASlowProviderAreThereWhenTheBrowserComesBack(t *testing.T) {
 		ctx, cancel := context.WithTimeout(t.Context(), time.Second)
 		defer cancel()
 		_, err = p.Verify(ctx, signRS(t, goodClaims()), "n", "groups")
-		demandRefusal(t, "a token of another login", err, "nonce")
+		demandRejection(t, "a token of another login", err, "nonce")
 	})
 }
 

@@ -37,7 +37,7 @@ type Issuer struct {
 	// LogoutOnly accepts the issuer's logout tokens, but no login JWTs. Its users log in through forward authentication.
 	LogoutOnly bool
 	// RefuseMachines refuses tokens whose subject is a client application instead of a person.
-	RefuseMachines bool
+	RejectMachines bool
 	// JWKSURL is the address of the key set. If it is empty, the address comes from the issuer's discovery document. An
 	// issuer without this document must publish its key set at <Issuer>/.well-known/jwks.json. JWKSFile takes
 	// precedence.

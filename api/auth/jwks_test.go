@@ -197,7 +197,7 @@ func TestKeysOfOneNameAreAllTried(t *testing.T) {
 	} {
 		_, err := l.Verify(t.Context(), sign(t, c.method, map[string]any{"kid": "k"}, goodClaims(), keys[c.key]))
 		if c.want != "" {
-			demandRefusal(t, name, err, c.want)
+			demandRejection(t, name, err, c.want)
 		} else if err != nil {
 			t.Errorf("%s: %v", name, err)
 		}

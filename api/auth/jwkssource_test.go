@@ -31,7 +31,7 @@ func openRotating(t *testing.T) *rotating {
 	}))(t)
 	t.Cleanup(func() { logins.Close() })
 	r := &rotating{Logins: logins, key: "rs"}
-	r.client.Transport = answering(func(*http.Request) (int, string) {
+	r.client.Transport = responding(func(*http.Request) (int, string) {
 		r.downloads++
 		var keys []map[string]any
 		for kid := range strings.FieldsSeq(r.kids) {
@@ -49,13 +49,13 @@ func openRotating(t *testing.T) *rotating {
 // login returns the answer to a token with this key id: "ok", "401", or "503" with the seconds after which to try again.
 func (r *rotating) login(t *testing.T, kid string) string {
 	_, err := r.Verify(t.Context(), sign(t, jwt.SigningMethodRS256, map[string]any{"kid": kid}, goodClaims(), testKeys()[r.key]))
-	switch refused, _ := errors.AsType[*session.Error](err); session.CodeOf(err) {
+	switch rejected, _ := errors.AsType[*session.Error](err); session.CodeOf(err) {
 	case "":
 		return "ok"
 	case session.CodeLoginInvalid:
 		return "401"
 	case session.CodeStaleNode:
-		return "503 " + refused.RetryAfter.String()
+		return "503 " + rejected.RetryAfter.String()
 	}
 	return err.Error()
 }

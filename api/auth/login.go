@@ -260,7 +260,7 @@ func (l *Logins) checkLogin(issuer *tokenIssuer, claims jwt.MapClaims) error {
 	switch {
 	case err != nil:
 		return err
-	case issuer.RefuseMachines && isMachine(claims):
+	case issuer.RejectMachines && isMachine(claims):
 		return invalid("the subject of the token is a client application, but only people may log in")
 	case expires.Sub(issued) > l.cfg.MaxLifetime:
 		return invalid("the time between iat and exp exceeds the limit of %s", duration.Format(l.cfg.MaxLifetime))

@@ -393,7 +393,7 @@ func TestAnIssuersKeysSpeakForThatIssuerOnly(t *testing.T) {
 		claims["iss"], claims["aud"] = "https://"+c.issuer+"/", c.audience
 		login, err := l.Verify(t.Context(), sign(t, jwt.SigningMethodRS256, map[string]any{"kid": "k"}, claims, testKeys()[c.key]))
 		if c.want != "" {
-			demandRefusal(t, c.issuer+" with the key "+c.key, err, c.want)
+			demandRejection(t, c.issuer+" with the key "+c.key, err, c.want)
 		} else if err != nil || login.UserID != c.issuer+":auth0|123" {
 			t.Errorf("%s: %+v, %v", c.issuer, login, err)
 		}

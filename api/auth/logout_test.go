@@ -107,7 +107,7 @@ func TestLogoutTokensAreChecked(t *testing.T) {
 		case c.want == "" && (err != nil || got.ID == [32]byte{}):
 			t.Errorf("%s: %+v, %v", name, got, err)
 		case c.want != "":
-			demandRefusal(t, name, err, c.want)
+			demandRejection(t, name, err, c.want)
 			if got.Issuer = ""; got != (Logout{}) {
 				t.Errorf("%s: refused, and yet %+v", name, got)
 			}
@@ -130,13 +130,13 @@ func TestOtherTokensAreNoLogoutTokens(t *testing.T) {
 		"a megabyte of dots":       {strings.Repeat(".", 1<<20), "the limit is 16384"},
 	} {
 		_, err := l.VerifyLogout(t.Context(), c.text)
-		demandRefusal(t, name, err, c.want)
+		demandRejection(t, name, err, c.want)
 	}
 }
 
 // demandRefusal checks that a token was refused for the expected reason. Otherwise a test case could pass because of an
 // unrelated fault in its token.
-func demandRefusal(t *testing.T, name string, err error, sentence string) {
+func demandRejection(t *testing.T, name string, err error, sentence string) {
 	t.Helper()
 	if session.CodeOf(err) != session.CodeLoginInvalid || !strings.Contains(err.Error(), sentence) {
 		t.Errorf("%s: got %v, which does not say %q", name, err, sentence)
@@ -152,6 +152,6 @@ func TestALogoutTokenIsNoLogin(t *testing.T) {
 		tokens.Type: "typ", "application/" + tokens.Type: "typ", // short-lived JWTs of sessions
 	} {
 		_, err := l.Verify(t.Context(), signLogout(t, typ, claims))
-		demandRefusal(t, "typ "+typ, err, want)
+		demandRejection(t, "typ "+typ, err, want)
 	}
 }

@@ -80,7 +80,7 @@ func TestAPatternStandsForATenantOnly(t *testing.T) {
 		"a tid of null":        {jwt.MapClaims{"iss": issuerOfTenant(tenantA), "tid": nil}, "different tenants"},
 	} {
 		_, err := l.Verify(t.Context(), signRS(t, changed(c.claims)))
-		demandRefusal(t, name, err, c.want)
+		demandRejection(t, name, err, c.want)
 	}
 	for _, issuer := range []string{
 		"https://{tenantid}/v2.0", "https://{tenantid}.example/v2.0", "https://host/x{tenantid}/v2.0", "https://host/{tenantid}/{tenantid}",
@@ -122,7 +122,7 @@ func TestAKeyOfOneTenantSignsForNoOther(t *testing.T) {
 	} {
 		_, err := l.Verify(t.Context(), sign(t, jwt.SigningMethodRS256, map[string]any{"kid": c.key}, changed(jwt.MapClaims{"iss": c.issuer}), keys[c.key]))
 		if c.want != "" {
-			demandRefusal(t, name, err, c.want)
+			demandRejection(t, name, err, c.want)
 		} else if err != nil {
 			t.Errorf("%s: %v", name, err)
 		}
@@ -139,7 +139,7 @@ func TestBothSpellingsOfGoogleAreOneUser(t *testing.T) {
 			}
 		}
 		_, err := l.Verify(t.Context(), signRS(t, changed(jwt.MapClaims{"iss": "http://accounts.google.com"})))
-		demandRefusal(t, "a third spelling", err, "the issuer")
+		demandRejection(t, "a third spelling", err, "the issuer")
 	}
 	// If both names of Google are configured, each keeps its own user prefix.
 	l := openFiled(t, allKeys(), Issuer{Issuer: googleIssuer, UserPrefix: "a:"}, Issuer{Issuer: googleShortIssuer, UserPrefix: "b:"})
@@ -171,13 +171,13 @@ func TestOnlyCognitosAccessTokensNeedNoAudience(t *testing.T) {
 		"with an empty audience":    {"aud": []string{}},
 	} {
 		_, err := l.Verify(t.Context(), signRS(t, claims(more)))
-		demandRefusal(t, name, err, "audience")
+		demandRejection(t, name, err, "audience")
 	}
 	logout := goodLogout()
 	delete(logout, "aud")
 	logout["token_use"], logout["client_id"] = "access", testAudience
 	_, err := l.VerifyLogout(t.Context(), signLogout(t, "", logout))
-	demandRefusal(t, "a logout token without an audience", err, "audience")
+	demandRejection(t, "a logout token without an audience", err, "audience")
 }
 
 func TestLogoutTokensMayHaveAnAudienceOfTheirOwn(t *testing.T) {
@@ -192,13 +192,13 @@ func TestLogoutTokensMayHaveAnAudienceOfTheirOwn(t *testing.T) {
 	}
 	logout["aud"] = "another"
 	_, err := l.VerifyLogout(t.Context(), signLogout(t, "", logout))
-	demandRefusal(t, "another client's logout", err, "audience")
+	demandRejection(t, "another client's logout", err, "audience")
 	_, err = l.Verify(t.Context(), signRS(t, changed(jwt.MapClaims{"aud": client})))
-	demandRefusal(t, "a login for the client", err, "audience")
+	demandRejection(t, "a login for the client", err, "audience")
 }
 
 func TestMachinesAreRefusedIfTheOperatorWantsPeople(t *testing.T) {
-	refusing := openTestLogins(t, func(c *LoginConfig) { c.Issuers[0].RefuseMachines = true })
+	rejecting := openTestLogins(t, func(c *LoginConfig) { c.Issuers[0].RejectMachines = true })
 	allowing := openTestLogins(t, nil)
 	for name, c := range map[string]struct {
 		claims  jwt.MapClaims
@@ -222,9 +222,9 @@ func TestMachinesAreRefusedIfTheOperatorWantsPeople(t *testing.T) {
 		if _, err := allowing.Verify(t.Context(), text); err != nil {
 			t.Errorf("%s is refused by default: %v", name, err)
 		}
-		_, err := refusing.Verify(t.Context(), text)
+		_, err := rejecting.Verify(t.Context(), text)
 		if c.machine {
-			demandRefusal(t, name, err, "is a client")
+			demandRejection(t, name, err, "is a client")
 		} else if err != nil {
 			t.Errorf("%s: %v", name, err)
 		}

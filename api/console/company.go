@@ -176,7 +176,7 @@ func (s *Server) companyLogin(r *http.Request, begun *sso.Attempt) (*login, erro
 		return l, nil
 	case who.NoUserInfo != nil:
 		return nil, who.NoUserInfo
-	case s.refused.Allow():
+	case s.rejected.Allow():
 		s.record(r, record{Action: "console.login", Failure: session.CodeForbidden, Method: "openid"}, auth.Staff{Person: l.Person})
 	}
 	return nil, &otherAccount{s.company.ChooseAgain(begun, who.Identity), failedLogin{

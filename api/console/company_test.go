@@ -32,12 +32,12 @@ type provider struct {
 	private ed25519.PrivateKey
 	asked   url.Values // the parameters of the last login
 
-	scopes   []string      // that the discovery document names
-	claims   jwt.MapClaims // of the person, besides those that every ID token has
-	userInfo jwt.MapClaims // the answer of the UserInfo endpoint; if it is nil, there is no such endpoint
-	refusal  string        // JSON that the token endpoint answers instead of a token
-	noIssuer bool          // the discovery document is missing
-	noKeys   bool          // the key set is missing
+	scopes    []string      // that the discovery document names
+	claims    jwt.MapClaims // of the person, besides those that every ID token has
+	userInfo  jwt.MapClaims // the answer of the UserInfo endpoint; if it is nil, there is no such endpoint
+	rejection string        // JSON that the token endpoint answers instead of a token
+	noIssuer  bool          // the discovery document is missing
+	noKeys    bool          // the key set is missing
 }
 
 func newProvider(t *testing.T) *provider {
@@ -47,7 +47,7 @@ func newProvider(t *testing.T) *provider {
 	}
 	p := &provider{private: private, scopes: []string{"openid", "groups"}}
 	mux := http.NewServeMux()
-	answer := func(w http.ResponseWriter, status int, body any) {
+	respond := func(w http.ResponseWriter, status int, body any) {
 		w.Header().Set("Content-Type", "application/json")
 		w.WriteHeader(status)
 		if err := json.NewEncoder(w).Encode(body); err != nil {
@@ -66,36 +66,36 @@ func newProvider(t *testing.T) *provider {
 		if p.userInfo != nil {
 			document["userinfo_endpoint"] = p.URL + "/userinfo"
 		}
-		answer(w, http.StatusOK, document)
+		respond(w, http.StatusOK, document)
 	})
 	mux.HandleFunc("GET /userinfo", func(w http.ResponseWriter, r *http.Request) {
 		if r.Header.Get("Authorization") != "Bearer a" {
 			http.Error(w, "no token", http.StatusUnauthorized)
 			return
 		}
-		answer(w, http.StatusOK, p.userInfo)
+		respond(w, http.StatusOK, p.userInfo)
 	})
 	mux.HandleFunc("GET /keys", func(w http.ResponseWriter, r *http.Request) {
 		if p.noKeys {
 			http.NotFound(w, r)
 			return
 		}
-		answer(w, http.StatusOK, map[string]any{"keys": []any{map[string]string{
+		respond(w, http.StatusOK, map[string]any{"keys": []any{map[string]string{
 			"kty": "OKP", "crv": "Ed25519", "kid": "k1", "alg": "EdDSA", "x": base64.RawURLEncoding.EncodeToString(public),
 		}}})
 	})
 	mux.HandleFunc("POST /token", func(w http.ResponseWriter, r *http.Request) {
 		id, secret, _ := r.BasicAuth()
 		switch {
-		case p.refusal != "":
-			answer(w, http.StatusBadRequest, json.RawMessage(p.refusal))
+		case p.rejection != "":
+			respond(w, http.StatusBadRequest, json.RawMessage(p.rejection))
 		case id != "console" || secret != "s3cret":
-			answer(w, http.StatusUnauthorized, map[string]string{"error": "invalid_client"})
+			respond(w, http.StatusUnauthorized, map[string]string{"error": "invalid_client"})
 		case r.PostFormValue("code") != "the-code" || r.PostFormValue("redirect_uri") != consoleURL+"/login/sso/callback" ||
 			oauth2.S256ChallengeFromVerifier(r.PostFormValue("code_verifier")) != p.asked.Get("code_challenge"):
-			answer(w, http.StatusBadRequest, map[string]string{"error": "invalid_grant"})
+			respond(w, http.StatusBadRequest, map[string]string{"error": "invalid_grant"})
 		default:
-			answer(w, http.StatusOK, map[string]any{"access_token": "a", "token_type": "Bearer", "id_token": p.sign(t)})
+			respond(w, http.StatusOK, map[string]any{"access_token": "a", "token_type": "Bearer", "id_token": p.sign(t)})
 		}
 	})
 	p.Server = httptest.NewServer(mux)
@@ -219,10 +219,10 @@ func TestEveryFaultOfTheProviderIsExplained(t *testing.T) {
 		"the person gives up":                       {nil, url.Values{"error": {"access_denied"}, "error_description": {"<b>No</b> consent."}}, http.StatusForbidden, "was canceled or denied: &lt;b&gt;No&lt;/b&gt; consent (access_denied)."},
 		"a login that was begun in another browser": {nil, url.Values{"code": {"the-code"}, "state": {"other"}}, http.StatusBadRequest, "This login can&#39;t be completed."},
 		"an error without a login":                  {nil, url.Values{"error": {"text of a stranger"}, "state": {""}}, http.StatusBadRequest, "This login can&#39;t be completed."},
-		"a wrong secret":                            {func(p *provider) { p.refusal = `{"error":"invalid_client"}` }, code, http.StatusBadGateway, "--console-oidc-secret-file"},
+		"a wrong secret":                            {func(p *provider) { p.rejection = `{"error":"invalid_client"}` }, code, http.StatusBadGateway, "--console-oidc-secret-file"},
 		"a code that was used":                      {nil, url.Values{"code": {"old"}}, http.StatusBadGateway, "rejected the login: invalid_grant."},
 		"no keys":                                   {func(p *provider) { p.noKeys = true }, code, http.StatusServiceUnavailable, "does not have the current keys of"},
-		"no ID token":                               {func(p *provider) { p.refusal = `{"access_token":"a"}` }, code, http.StatusBadGateway, "rejected the login"},
+		"no ID token":                               {func(p *provider) { p.rejection = `{"access_token":"a"}` }, code, http.StatusBadGateway, "rejected the login"},
 		"an ID token for another login":             {func(p *provider) { p.claims = jwt.MapClaims{"nonce": "other"} }, code, http.StatusBadGateway, "the claim nonce is not that of the request"},
 		"an ID token for another client":            {func(p *provider) { p.claims = jwt.MapClaims{"aud": "shop"} }, code, http.StatusBadGateway, "the claim aud does not contain"},
 		"an ID token that has expired":              {func(p *provider) { p.claims = jwt.MapClaims{"exp": time.Now().Add(-time.Hour).Unix()} }, code, http.StatusBadGateway, "the token has expired"},
@@ -351,24 +351,24 @@ func TestALoginIsTriedOnceWithoutWhatTheProviderRefuses(t *testing.T) {
 		p := newProvider(t)
 		p.scopes, p.claims = test.scopes, jwt.MapClaims{"groups": []string{"Help Desk"}}
 		b := companyNode(t, p, func(c *OpenID) { c.Scopes = test.configured }).browser()
-		back := func(begun *httptest.ResponseRecorder, answer url.Values) *httptest.ResponseRecorder {
+		back := func(begun *httptest.ResponseRecorder, response url.Values) *httptest.ResponseRecorder {
 			to := must.Get(url.Parse(begun.Header().Get("Location")))(t)
 			p.asked = to.Query()
-			answer.Set("state", p.asked.Get("state"))
-			return b.get("/login/sso/callback?" + answer.Encode())
+			response.Set("state", p.asked.Get("state"))
+			return b.get("/login/sso/callback?" + response.Encode())
 		}
-		refusal := url.Values{"error": {test.code}, "error_description": {test.description}}
-		second := back(b.get("/login/sso?next=/live"+test.begin), refusal)
+		rejection := url.Values{"error": {test.code}, "error_description": {test.description}}
+		second := back(b.get("/login/sso?next=/live"+test.begin), rejection)
 		if test.scope == "" {
 			if second.Code != http.StatusForbidden {
 				t.Errorf("%s: %d", name, second.Code)
 			}
 			continue
 		}
-		if third := back(second, refusal); p.asked.Get("scope") != test.scope || p.asked.Get("prompt") != test.prompt || third.Code != http.StatusForbidden {
+		if third := back(second, rejection); p.asked.Get("scope") != test.scope || p.asked.Get("prompt") != test.prompt || third.Code != http.StatusForbidden {
 			t.Errorf("%s: then %v, then %d", name, p.asked, third.Code)
 		}
-		back(back(b.get("/login/sso?next=/live"+test.begin), refusal), url.Values{"code": {"the-code"}})
+		back(back(b.get("/login/sso?next=/live"+test.begin), rejection), url.Values{"code": {"the-code"}})
 		if who := b.who(); who != "support u1" {
 			t.Errorf("%s: %s", name, who)
 		}

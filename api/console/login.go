@@ -128,7 +128,7 @@ func (s *Server) countFailure(w http.ResponseWriter, r *http.Request, err error,
 		w.Header().Set("Retry-After", strconv.Itoa(int(math.Ceil(wait.Seconds()))))
 		return &failedLogin{Status: http.StatusTooManyRequests, Problem: "Too many logins from your address have failed.", Remedy: "Wait a few seconds and try again."}
 	}
-	if s.refused.Allow() {
+	if s.rejected.Allow() {
 		s.record(r, record{Action: "console.login", Failure: code, Method: method}, auth.Staff{})
 	}
 	return err

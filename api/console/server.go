@@ -39,7 +39,7 @@ type Server struct {
 	ended    *endedLogins
 	company  *company // nil without an OpenID provider
 	failures *limit.Addresses
-	refused  *rate.Limiter  // limits the entries about failed logins in the audit trail, which anybody could cause
+	rejected *rate.Limiter  // limits the entries about failed logins in the audit trail, which anybody could cause
 	faults   rate.Sometimes // limits the warnings about failed logins in the log
 	recorder *recorder
 	origins  *http.CrossOriginProtection
@@ -54,7 +54,7 @@ func New(cfg Config) (*Server, error) {
 	}
 	s := &Server{
 		cfg: cfg, secure: cfg.TLS != nil || strings.HasPrefix(cfg.URL, "https:"), seals: cfg.SealKeys,
-		failures: limit.NewAddresses(1, 10), refused: rate.NewLimiter(rate.Every(time.Minute), 5), faults: rate.Sometimes{First: 5, Interval: time.Minute}, origins: http.NewCrossOriginProtection(),
+		failures: limit.NewAddresses(1, 10), rejected: rate.NewLimiter(rate.Every(time.Minute), 5), faults: rate.Sometimes{First: 5, Interval: time.Minute}, origins: http.NewCrossOriginProtection(),
 	}
 	if cfg.URL != "" {
 		if err := s.origins.AddTrustedOrigin(cfg.URL); err != nil {

@@ -218,7 +218,7 @@ func (s *Server) showStaff(w http.ResponseWriter, r *http.Request) {
 		ExpiresAt time.Time `json:"expires_at"`
 		EndsAt    time.Time `json:"ends_at"`
 	}
-	answer := struct {
+	response := struct {
 		Staff   *person `json:"staff"`
 		Node    string  `json:"node"`
 		Version string  `json:"version"`
@@ -226,10 +226,10 @@ func (s *Server) showStaff(w http.ResponseWriter, r *http.Request) {
 	}{Node: s.cfg.NodeID}
 	if l, staff, ok := s.identify(r); ok {
 		s.renew(w, l)
-		answer.Version, answer.Cluster = s.cfg.Version, fmt.Sprintf("%016x", s.cfg.Cluster())
-		answer.Staff = &person{nameOf(staff), staff.Role, l.expiresAt().UTC(), l.endsAt().UTC()}
+		response.Version, response.Cluster = s.cfg.Version, fmt.Sprintf("%016x", s.cfg.Cluster())
+		response.Staff = &person{nameOf(staff), staff.Role, l.expiresAt().UTC(), l.endsAt().UTC()}
 	}
-	writeJSON(w, http.StatusOK, answer)
+	writeJSON(w, http.StatusOK, response)
 }
 
 // nameOf returns the name under which a member of the staff appears in the pages and in the audit trail.

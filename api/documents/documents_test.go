@@ -23,8 +23,8 @@ func TestNoUpdateIsLost(t *testing.T) {
 		})
 	}
 	running.Wait()
-	refusal := errors.New("refused")
-	if _, err := Update(t.Context(), &store, put, func(c *counter) error { c.N++; return refusal }); !errors.Is(err, refusal) {
+	rejection := errors.New("refused")
+	if _, err := Update(t.Context(), &store, put, func(c *counter) error { c.N++; return rejection }); !errors.Is(err, rejection) {
 		t.Error(err)
 	}
 	unchanged, err := Update(t.Context(), &store, put, func(*counter) error { return nil })

@@ -127,7 +127,7 @@ func explainRejection(c *request.Call, err error) error {
 	if !ok || request.ProblemTypes[rejected.Code].Status >= http.StatusInternalServerError {
 		return err
 	}
-	c.NoteRefusedLogin(err)
+	c.NoteRejectedLogin(err)
 	if rejected.Code == session.CodeLoginInvalid {
 		return errLoginEnded
 	}
@@ -229,7 +229,7 @@ func (o *otherAccount) Unwrap() error { return &o.Failure }
 func (s *Server) notAllowed(c *request.Call, begun *sso.Attempt, who *auth.Identity) error {
 	f := &s.Config
 	who.EmailVerified = who.EmailVerified || f.trusts(who.Email)
-	c.NoteRefusedLogin(session.ErrForbidden.With("the user isn't listed in --auth-allow"))
+	c.NoteRejectedLogin(session.ErrForbidden.With("the user isn't listed in --auth-allow"))
 	return &otherAccount{f.Login.ChooseAgain(begun, *who), sso.Failure{
 		Status: http.StatusForbidden, Problem: fmt.Sprintf("You are logged in at %s as %s, but you may not use this application.", f.Login.Host(), sso.Person(*who)),
 		Remedy: f.Login.Explain(*who, f.Allow) + " An operator can add a group or a verified address to --auth-allow.",

@@ -39,13 +39,13 @@ type stream interface {
 type Conn struct {
 	stream
 	counted *countedConn
-	refuse  func(Refusal) []byte // returns the complete HTTP answer to a refused request
+	reject  func(Rejection) []byte // returns the complete HTTP answer to a refused request
 
-	scan        headScan
-	pending     []byte // returned by Read before further bytes of the connection
-	stopped     bool   // no further bytes are read from the connection
-	refusal     atomic.Uint32
-	sentRefusal atomic.Bool
+	scan          headScan
+	pending       []byte // returned by Read before further bytes of the connection
+	stopped       bool   // no further bytes are read from the connection
+	rejection     atomic.Uint32
+	sentRejection atomic.Bool
 }
 
 // Read returns the bytes of the connection until the scan refuses a request. Then it returns abortBytes and ends the
@@ -64,10 +64,10 @@ func (c *Conn) Read(p []byte) (int, error) {
 		return n, err
 	}
 	keep, why := c.scan.feed(p[:n])
-	if why == NotRefused {
+	if why == NotRejected {
 		return n, err
 	}
-	c.refusal.Store(uint32(why))
+	c.rejection.Store(uint32(why))
 	c.stopped = true
 	copied := copy(p[keep:], abortBytes)
 	c.pending = []byte(abortBytes[copied:])
@@ -80,15 +80,15 @@ func (c *Conn) Write(p []byte) (int, error) {
 	if len(p) < 16 || p[9] != '4' && p[9] != '5' || !isNetHTTPError(p) {
 		return c.stream.Write(p)
 	}
-	why := Refusal(c.refusal.Load())
-	if why == NotRefused {
+	why := Rejection(c.rejection.Load())
+	if why == NotRejected {
 		why = Malformed
 		if bytes.HasPrefix(p, []byte("HTTP/1.1 431 ")) {
 			why = HeadTooLarge
 		}
 	}
-	c.sentRefusal.Store(true)
-	if _, err := c.stream.Write(c.refuse(why)); err != nil {
+	c.sentRejection.Store(true)
+	if _, err := c.stream.Write(c.reject(why)); err != nil {
 		return 0, err
 	}
 	return len(p), nil
@@ -105,7 +105,7 @@ func isNetHTTPError(p []byte) bool {
 // Close first reads and discards the rest of a refused request, for at most lingerTime. If a connection is closed with
 // unread bytes, TCP resets it, and the client may lose the answer with the reason.
 func (c *Conn) Close() error {
-	if c.sentRefusal.Load() {
+	if c.sentRejection.Load() {
 		_ = c.CloseWrite()
 		_ = c.SetReadDeadline(time.Now().Add(lingerTime))
 		_, _ = io.Copy(io.Discard, io.LimitReader(c.stream, lingerBytes))

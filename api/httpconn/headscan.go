@@ -10,11 +10,11 @@ import (
 const MaxHeadBytes = 32 << 10
 
 // Refusal is the reason why a request is refused before net/http sees it.
-type Refusal uint8
+type Rejection uint8
 
 // The reasons for a refusal.
 const (
-	NotRefused Refusal = iota
+	NotRejected Rejection = iota
 	Malformed
 	BareLineFeed
 	FoldedHeader
@@ -46,7 +46,7 @@ type headScan struct {
 
 // feed scans the next bytes of the connection. If it refuses them, it returns the reason, and how many of the bytes
 // net/http may still read.
-func (s *headScan) feed(p []byte) (keep int, why Refusal) {
+func (s *headScan) feed(p []byte) (keep int, why Rejection) {
 	at := 0
 	for at < len(p) && !s.stopped {
 		if s.body > 0 {
@@ -68,7 +68,7 @@ func (s *headScan) feed(p []byte) (keep int, why Refusal) {
 		}
 		if end < 0 {
 			s.partial = append(s.partial, p[at:]...)
-			return len(p), NotRefused
+			return len(p), NotRejected
 		}
 		line := p[at : at+end]
 		if len(s.partial) > 0 {
@@ -78,33 +78,33 @@ func (s *headScan) feed(p []byte) (keep int, why Refusal) {
 		if len(line) == 0 || line[len(line)-1] != '\r' {
 			return at + end, BareLineFeed
 		}
-		if why := s.line(line[:len(line)-1]); why != NotRefused {
+		if why := s.line(line[:len(line)-1]); why != NotRejected {
 			return max(at, at+end-1), why
 		}
 		s.partial = s.partial[:0]
 		at += step
 	}
-	return len(p), NotRefused
+	return len(p), NotRejected
 }
 
 // line scans one complete line of a head.
-func (s *headScan) line(line []byte) Refusal {
+func (s *headScan) line(line []byte) Rejection {
 	if len(line) == 0 {
 		s.stopped = s.transferCoding
 		s.body = s.length
 		s.size, s.lines, s.lengths, s.length, s.transferCoding, s.http10 = 0, 0, 0, 0, false, false
-		return NotRefused
+		return NotRejected
 	}
 	s.lines++
 	if s.lines == 1 {
 		s.http10 = bytes.HasSuffix(line, []byte(" HTTP/1.0"))
-		return NotRefused
+		return NotRejected
 	}
 	switch line[0] | 0x20 {
 	case 'c':
 		value, ok := headerValue(line, "content-length")
 		if !ok {
-			return NotRefused
+			return NotRejected
 		}
 		length, err := strconv.ParseUint(string(value), 10, 63)
 		if err != nil {
@@ -114,19 +114,19 @@ func (s *headScan) line(line []byte) Refusal {
 		s.length = length
 	case 't':
 		if _, ok := headerValue(line, "transfer-encoding"); !ok {
-			return NotRefused
+			return NotRejected
 		}
 		s.transferCoding = true
 		if s.http10 { // net/http would ignore Transfer-Encoding and read the body as a request (RFC 9112, section 6.1)
 			return HTTP10Coding
 		}
 	default:
-		return NotRefused
+		return NotRejected
 	}
 	if s.lengths > 1 || s.transferCoding && s.lengths > 0 {
 		return TwoLengths
 	}
-	return NotRefused
+	return NotRejected
 }
 
 // headerValue returns the value of a header line with this lower-case name, without surrounding white space.

@@ -19,11 +19,11 @@ func FuzzHeadScan(f *testing.F) {
 		// The position and the reason of a refusal must not depend on how the bytes are split into chunks.
 		var whole, pieces headScan
 		keep, why := whole.feed(raw)
-		at, got := 0, NotRefused
+		at, got := 0, NotRejected
 		for chunk := range chunks(raw, int(step)) {
-			n, refused := pieces.feed(chunk)
+			n, rejected := pieces.feed(chunk)
 			at += n
-			if got = refused; got != NotRefused {
+			if got = rejected; got != NotRejected {
 				break
 			}
 		}
@@ -58,7 +58,7 @@ func FuzzHeadScanSeesTheRequestsOfNetHTTP(f *testing.F) {
 		var scan headScan
 		begins := make(map[int]bool)
 		for i := range raw {
-			if _, why := scan.feed(raw[i : i+1]); why != NotRefused {
+			if _, why := scan.feed(raw[i : i+1]); why != NotRejected {
 				raw = raw[:i]
 				break
 			}

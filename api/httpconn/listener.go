@@ -16,7 +16,7 @@ import (
 type Listener struct {
 	raw    net.Listener
 	slots  chan struct{}
-	refuse func(Refusal) []byte
+	reject func(Rejection) []byte
 
 	closing  sync.Once
 	closed   chan struct{}
@@ -31,8 +31,8 @@ type Listener struct {
 
 // Limit returns a listener that accepts at most max connections at a time from ln. refuse returns the complete HTTP answer to a
 // refused request.
-func Limit(ln net.Listener, max int, refuse func(Refusal) []byte) *Listener {
-	return &Listener{raw: ln, slots: make(chan struct{}, max), refuse: refuse, closed: make(chan struct{}), lastAccept: make(chan struct{}), conns: make(map[*countedConn]bool)}
+func Limit(ln net.Listener, max int, reject func(Rejection) []byte) *Listener {
+	return &Listener{raw: ln, slots: make(chan struct{}, max), reject: reject, closed: make(chan struct{}), lastAccept: make(chan struct{}), conns: make(map[*countedConn]bool)}
 }
 
 // Connections returns the number of open connections.
@@ -54,7 +54,7 @@ func (l *Listener) Accept() (net.Conn, error) {
 	if err != nil {
 		return nil, err
 	}
-	return &Conn{stream: counted, counted: counted, refuse: l.refuse}, nil
+	return &Conn{stream: counted, counted: counted, reject: l.reject}, nil
 }
 
 func (l *Listener) accept() (*countedConn, error) {

@@ -94,7 +94,7 @@ func (h *tlsListener) handshake(raw *countedConn) {
 			raw.Close()
 			return
 		case !isTLS:
-			h.pass(&Conn{stream: peeked, counted: raw, refuse: h.refuse}, raw)
+			h.pass(&Conn{stream: peeked, counted: raw, reject: h.reject}, raw)
 			return
 		}
 		stream = peeked
@@ -103,7 +103,7 @@ func (h *tlsListener) handshake(raw *countedConn) {
 	if err := secure.HandshakeContext(ctx); err != nil {
 		if plain, ok := errors.AsType[tls.RecordHeaderError](err); ok && plain.Conn != nil && looksLikeHTTP(plain.RecordHeader) {
 			_ = plain.Conn.SetWriteDeadline(time.Now().Add(lingerTime))
-			_, _ = plain.Conn.Write(h.refuse(PlainOnTLSPort))
+			_, _ = plain.Conn.Write(h.reject(PlainOnTLSPort))
 		}
 		h.log.Debug("tls handshake failed", "peer", raw.RemoteAddr().String(), "error", err)
 		raw.Close()
@@ -111,7 +111,7 @@ func (h *tlsListener) handshake(raw *countedConn) {
 	}
 	var out net.Conn = secure
 	if secure.ConnectionState().NegotiatedProtocol != "h2" {
-		out = &Conn{stream: secure, counted: raw, refuse: h.refuse}
+		out = &Conn{stream: secure, counted: raw, reject: h.reject}
 	}
 	h.pass(out, raw)
 }

@@ -54,7 +54,7 @@ func (s *Server) PutMany(c *request.Call) error {
 	if err != nil {
 		return err
 	}
-	return answerPuts(c, results)
+	return respondToPuts(c, results)
 }
 
 // itemIdempotency returns the hashes by which a repetition of the i-th item of a call is recognised. Each item needs
@@ -72,7 +72,7 @@ func itemIdempotency(id *session.Idempotency, i int) *session.Idempotency {
 
 // answerPuts answers with a result for each item: it was written, or its condition did not hold. Any other error fails the
 // whole call, which the client may repeat.
-func answerPuts(c *request.Call, results []session.PutResult) error {
+func respondToPuts(c *request.Call, results []session.PutResult) error {
 	var failed error
 	written := false
 	body := []byte(`{"results":[`)

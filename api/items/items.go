@@ -138,7 +138,7 @@ func itemHeaders(c *request.Call, v *session.ItemView) {
 }
 
 // answerValue sends an item's value with its stored Content-Type.
-func answerValue(c *request.Call, v *session.ItemView) error {
+func respondWithValue(c *request.Call, v *session.ItemView) error {
 	c.Index = v.Index
 	c.SetHeader(request.HeaderContentType, cmp.Or(v.Item.ContentType, "application/octet-stream"))
 	return c.Send(http.StatusOK, v.Item.Value)
@@ -168,7 +168,7 @@ func (s *Server) Get(c *request.Call) error {
 		c.WriteHeader(http.StatusNotModified)
 		return nil
 	}
-	return answerValue(c, &view)
+	return respondWithValue(c, &view)
 }
 
 // Put answers PUT /api/items/:namespace/:key/.
@@ -243,7 +243,7 @@ func (s *Server) Take(c *request.Call) error {
 		return err
 	}
 	c.ReportWrite(view.Index)
-	return answerValue(c, &view)
+	return respondWithValue(c, &view)
 }
 
 // Increment answers POST /api/items/:namespace/:key/increment/.

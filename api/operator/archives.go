@@ -26,7 +26,7 @@ type Archives interface {
 }
 
 // RestoreAnswer is the answer of PUT /cluster/snapshot. The counts are those of session.RestoreOutcome.
-type RestoreAnswer struct {
+type RestoreResponse struct {
 	session.RestoreCounts
 	Sessions *session.RestoreCounts `json:"sessions,omitempty"`
 	Index    uint64                 `json:"index"`
@@ -136,14 +136,14 @@ func (s *Server) RestoreSnapshot(c *request.Call) error {
 		return err
 	}
 	c.Index = done.Index
-	answer := RestoreAnswer{
+	response := RestoreResponse{
 		RestoreCounts: done.RestoreCounts, Index: done.Index.Index,
 		Cluster: fmt.Sprintf("%016x", done.Index.Cluster), TookMS: time.Since(c.Started).Milliseconds(),
 	}
 	if done.Apart {
-		answer.Sessions = &done.Sessions
+		response.Sessions = &done.Sessions
 	}
-	return c.RespondJSON(http.StatusOK, answer)
+	return c.RespondJSON(http.StatusOK, response)
 }
 
 // upload is a request body of unlimited size. Reading fails if the body makes no progress for transferIdle.

@@ -25,8 +25,8 @@ func (s *Server) HandleAudited(c *request.Call, entry session.AuditEntry) error 
 	if check := c.Route.Audit.Check; err == nil && check != nil {
 		err = check(c)
 	}
-	refused := err != nil || c.Route.NeedsOperator() && !c.IsOperator()
-	if !refused {
+	rejected := err != nil || c.Route.NeedsOperator() && !c.IsOperator()
+	if !rejected {
 		if err := s.auditFirst(c, entry); err != nil {
 			return notAudited(err)
 		}
@@ -34,7 +34,7 @@ func (s *Server) HandleAudited(c *request.Call, entry session.AuditEntry) error 
 	if err == nil {
 		err = c.Run()
 	}
-	if err != nil && (!refused || c.MayNote(cmp.Or(entry.Key, entry.UserID)+" "+entry.Action)) {
+	if err != nil && (!rejected || c.MayNote(cmp.Or(entry.Key, entry.UserID)+" "+entry.Action)) {
 		s.auditFailure(c, entry, err)
 	}
 	return err

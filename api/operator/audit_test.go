@@ -166,7 +166,7 @@ func TestAudit_List(t *testing.T) {
 	n := NewNode(t, nil)
 	admin, id := n.Login(`{"user_id":"admin"}`)
 	n.Do("DELETE", "/cluster/nodes/n4/?force", "", Bearer(n.Operator), Beside(admin)).Want(200)
-	n.Cluster.Refuse = session.ErrQuorumAtRisk
+	n.Cluster.Reject = session.ErrQuorumAtRisk
 	n.Do("DELETE", "/cluster/nodes/n5/", "", Bearer(n.Operator)).Want(409)
 
 	first := n.Do("GET", "/api/audit/?limit=1", "", Bearer(n.Operator)).Want(200)

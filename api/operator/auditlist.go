@@ -60,14 +60,14 @@ func (s *Server) ListAudit(c *request.Call) (err error) {
 		return err
 	}
 	c.Index = found.Index
-	answer := auditPage{Entries: make([]auditView, len(found.Entries))}
+	response := auditPage{Entries: make([]auditView, len(found.Entries))}
 	for i := range found.Entries {
-		answer.Entries[i] = viewAudit(&found.Entries[i])
+		response.Entries[i] = viewAudit(&found.Entries[i])
 	}
 	if found.More {
-		answer.Next = found.Next.String()
+		response.Next = found.Next.String()
 	}
-	return c.RespondJSON(http.StatusOK, answer)
+	return c.RespondJSON(http.StatusOK, response)
 }
 
 func viewAudit(a *session.AuditEntry) auditView {

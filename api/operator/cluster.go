@@ -172,7 +172,7 @@ func (s *Server) ListTimeline(c *request.Call) error {
 }
 
 // figuresAnswer is the body of GET /cluster/figures/.
-type figuresAnswer struct {
+type figuresResponse struct {
 	StepMS int64           `json:"step_ms"`
 	Now    int64           `json:"now"` // this node's clock
 	Points []figures.Point `json:"points"`
@@ -191,7 +191,7 @@ func (s *Server) ListFigures(c *request.Call) error {
 			return session.ErrInvalidRequest.With("the parameter since must be a time in milliseconds since 1970, such as the field at of the last point")
 		}
 	}
-	return c.RespondJSON(http.StatusOK, figuresAnswer{
+	return c.RespondJSON(http.StatusOK, figuresResponse{
 		StepMS: figures.Step.Milliseconds(), Now: time.Now().UnixMilli(), Points: s.Figures.Since(since),
 	})
 }

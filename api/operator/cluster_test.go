@@ -43,13 +43,13 @@ func TestMembership_Changes(t *testing.T) {
 	n.Do("POST", "/cluster/nodes/n4/promote?force=perhaps", "", asOperator).WantCode(400, "invalid_request")
 	n.Do("POST", "/cluster/transfer-leadership", `{"from":"n2"}`, asOperator).WantCode(400, "invalid_request")
 	n.Do("POST", "/cluster/transfer-leadership", `{"to":7}`, asOperator).WantCode(400, "invalid_request")
-	for code, refusal := range map[string]*session.Error{
+	for code, rejection := range map[string]*session.Error{
 		"quorum_at_risk": session.ErrQuorumAtRisk, "change_refused": session.ErrChangeRefused,
 	} {
-		n.Cluster.Refuse = refusal
+		n.Cluster.Reject = rejection
 		n.Do("DELETE", "/cluster/nodes/n4", "", asOperator).WantCode(409, code)
 	}
-	n.Cluster.Refuse = session.ErrNotFound
+	n.Cluster.Reject = session.ErrNotFound
 	n.Do("DELETE", "/cluster/nodes/n9", "", asOperator).WantCode(404, "not_found")
 }
 
@@ -77,7 +77,7 @@ func TestRotateKey_Steps(t *testing.T) {
 	if strings.Contains(n.Log.String(), key) {
 		t.Error("the key is in the log")
 	}
-	n.Cluster.Refuse = session.ErrChangeRefused.With("n3 does not respond")
+	n.Cluster.Reject = session.ErrChangeRefused.With("n3 does not respond")
 	a := n.Do("POST", "/cluster/key/use", "", Bearer(n.Operator)).WantCode(409, "change_refused")
 	if !strings.Contains(a.Body, "n3 does not respond") {
 		t.Error(a.Body)

@@ -93,16 +93,16 @@ func (s *Server) keyFiles(c *request.Call) []KeyFile {
 // ListKeys answers GET /cluster/keys/.
 func (s *Server) ListKeys(c *request.Call) error {
 	files := s.keyFiles(c)
-	answer := struct {
+	response := struct {
 		Keys    []ListedKey `json:"keys"`
 		Missing []string    `json:"missing_nodes,omitempty"`
 	}{Keys: mergeKeys(s.StoredKeys.StoredKeys(), files)}
 	for _, f := range files {
 		if f.Silent {
-			answer.Missing = append(answer.Missing, f.Node)
+			response.Missing = append(response.Missing, f.Node)
 		}
 	}
-	return c.RespondJSON(http.StatusOK, answer)
+	return c.RespondJSON(http.StatusOK, response)
 }
 
 // mergeKeys makes one list of all valid keys, sorted by their names.

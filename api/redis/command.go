@@ -19,7 +19,7 @@ type command struct {
 
 	run      func(c *conn, args [][]byte)
 	change   func(st *step) (fault string) // checks the arguments and sets st.ops, or st.transact if these arguments need it
-	answer   func(w *resp.Writer, st *step)
+	respond  func(w *resp.Writer, st *step)
 	transact func(v *view, w *resp.Writer, st *step)
 
 	counts resultCounts
@@ -48,7 +48,7 @@ type step struct {
 	matcher *matcher // shared by the steps of a transaction; otherwise nil
 
 	ops      []session.ValueOp // of a command that only writes
-	answer   func(w *resp.Writer, st *step)
+	respond  func(w *resp.Writer, st *step)
 	transact func(v *view, w *resp.Writer, st *step)
 
 	now     session.Time          // when the values were read
@@ -60,7 +60,7 @@ type step struct {
 // prepare checks the arguments of a command and computes the operations of one that only writes. It sets the step instead of
 // returning it, because a new one would be allocated for each command.
 func (s *Server) prepare(st *step, cmd *command, args [][]byte) {
-	*st = step{srv: s, cmd: cmd, args: args, keys: cmd.keys, answer: cmd.answer, transact: cmd.transact}
+	*st = step{srv: s, cmd: cmd, args: args, keys: cmd.keys, respond: cmd.respond, transact: cmd.transact}
 	if st.keys.last < 0 {
 		st.keys.last += len(args)
 	}
@@ -125,7 +125,7 @@ func (st *step) reply(c *conn, v *view) {
 		if fault := st.firstFault(); fault != "" {
 			w.Error(fault)
 		} else {
-			st.answer(w, st)
+			st.respond(w, st)
 		}
 	}
 	st.failed = w.Errors != failed

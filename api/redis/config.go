@@ -34,10 +34,10 @@ type Config struct {
 	// clients away. It's called for every command.
 	Stale func() bool
 	// OnRefused is called when an authenticated client sends something that Holdfast doesn't support. It may be nil.
-	OnRefused func(Refusal)
+	OnRejected func(Rejection)
 	// LeaderAnswers waits until the leader, or the next one, answers this node, and reports whether it did before the context ended
 	// (default: always).
-	LeaderAnswers func(context.Context) bool
+	LeaderResponds func(context.Context) bool
 	// Replicas returns how many other nodes have stored every acknowledged write: in a cluster of three it is 1, because a
 	// write is acknowledged once two nodes have it. WAIT answers with it.
 	Replicas func() int
@@ -85,11 +85,11 @@ func (c *Config) setDefaults() {
 	if c.Stale == nil {
 		c.Stale = func() bool { return false }
 	}
-	if c.OnRefused == nil {
-		c.OnRefused = func(Refusal) {}
+	if c.OnRejected == nil {
+		c.OnRejected = func(Rejection) {}
 	}
-	if c.LeaderAnswers == nil {
-		c.LeaderAnswers = func(context.Context) bool { return true }
+	if c.LeaderResponds == nil {
+		c.LeaderResponds = func(context.Context) bool { return true }
 	}
 	if c.Replicas == nil {
 		c.Replicas = func() int { return 0 }

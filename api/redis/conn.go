@@ -93,13 +93,13 @@ func (c *conn) serve() {
 		if err := c.in.fill(); err != nil {
 			return
 		}
-		c.answer()
+		c.respond()
 		c.limitReceiving()
 	}
 }
 
 // answer executes the commands that have arrived, and sends the replies.
-func (c *conn) answer() {
+func (c *conn) respond() {
 	c.speaking.Lock()
 	defer c.speaking.Unlock()
 	c.pending, c.out.Bytes = pipelines.Get().(*pipeline), takeBuffer()[:0]
@@ -124,7 +124,7 @@ func (c *conn) executeInput() {
 		case errors.Is(err, resp.ErrIncomplete):
 			return
 		case errors.Is(err, resp.ErrTooLarge):
-			c.refuse(errTooLarge)
+			c.reject(errTooLarge)
 		case err != nil:
 			c.flush()
 			c.out.Error("ERR " + err.Error())

@@ -159,9 +159,9 @@ func TestStrangersDoNotKeepClientsOut(t *testing.T) {
 		}
 		first.want("PONG", "PING")
 		second.want("PONG", "PING")
-		refused, server := net.Pipe()
+		rejected, server := net.Pipe()
 		p.accepted <- server
-		if reply, err := io.ReadAll(refused); string(reply) != "-ERR max number of clients reached\r\n" || err != nil {
+		if reply, err := io.ReadAll(rejected); string(reply) != "-ERR max number of clients reached\r\n" || err != nil {
 			t.Errorf("%q, %v", reply, err)
 		}
 	})
@@ -399,7 +399,7 @@ func TestStaleNode_SendsEveryClientAway(t *testing.T) {
 
 func TestRefusals_NameCommandsButNoArguments(t *testing.T) {
 	var told []string
-	inFakeTime(t, func(c *redis.Config) { c.OnRefused = func(r redis.Refusal) { told = append(told, r.What) } }, func(t *testing.T, _ *served, p *pipes) {
+	inFakeTime(t, func(c *redis.Config) { c.OnRejected = func(r redis.Rejection) { told = append(told, r.What) } }, func(t *testing.T, _ *served, p *pipes) {
 		c, full := p.dial(t), []string{"SADD", "all"}
 		for i := range 4096 {
 			full = append(full, strconv.Itoa(i))

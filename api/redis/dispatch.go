@@ -43,15 +43,15 @@ func (c *conn) execute(args [][]byte) {
 	case c.srv.cfg.Stale():
 		c.sendAway()
 	case cmd == nil:
-		c.refuseUnknown(args)
+		c.rejectUnknown(args)
 	case cmd.arity > 0 && len(args) != cmd.arity, len(args) < -cmd.arity:
-		c.refuse(wrongArity(cmd.name))
+		c.reject(wrongArity(cmd.name))
 	case !c.authenticated() && cmd.flags&beforeAuth == 0:
-		c.refuse(errNoAuth)
+		c.reject(errNoAuth)
 	case len(c.subscriptions) > 0 && !c.out.RESP3 && cmd.flags&whileSubscribed == 0:
-		c.refuse("ERR Can't execute '" + cmd.name + "': only (P|S)SUBSCRIBE / (P|S)UNSUBSCRIBE / PING / QUIT / RESET are allowed in this context")
+		c.reject("ERR Can't execute '" + cmd.name + "': only (P|S)SUBSCRIBE / (P|S)UNSUBSCRIBE / PING / QUIT / RESET are allowed in this context")
 	case c.queue != nil && cmd.flags&noMulti != 0:
-		c.refuse("ERR Command not allowed inside a transaction")
+		c.reject("ERR Command not allowed inside a transaction")
 	case c.queue != nil && cmd.flags&immediate == 0:
 		c.enqueue(cmd, args)
 	case cmd.run != nil:
@@ -71,12 +71,12 @@ func (c *conn) execute(args [][]byte) {
 // or if the connection ends. The command isn't executed, so clients may repeat it.
 func (c *conn) sendAway() {
 	c.queue = nil
-	c.refuse(errLoading)
+	c.reject(errLoading)
 	c.closing = true
 }
 
 // refuse answers a command with an error without executing it. In a transaction, EXEC fails then.
-func (c *conn) refuse(text string) {
+func (c *conn) reject(text string) {
 	if c.queue != nil {
 		c.queue.broken = true
 	}
@@ -84,7 +84,7 @@ func (c *conn) refuse(text string) {
 }
 
 // refuseUnknown answers a command that does not exist. Some clients recognise the text and try another command.
-func (c *conn) refuseUnknown(args [][]byte) {
+func (c *conn) rejectUnknown(args [][]byte) {
 	const quoted = 128 // bytes of the name, and of all arguments together
 	name := args[0][:min(len(args[0]), quoted)]
 	if word := strings.ToLower(string(name)); word == "post" || word == "host:" {
@@ -102,7 +102,7 @@ func (c *conn) refuseUnknown(args [][]byte) {
 		}
 		list.WriteString("'" + string(arg[:min(len(arg), quoted-list.Len())]) + "' ")
 	}
-	c.refuse("ERR unknown command '" + string(name) + "', with args beginning with: " + list.String())
+	c.reject("ERR unknown command '" + string(name) + "', with args beginning with: " + list.String())
 }
 
 func wrongArity(name string) string {

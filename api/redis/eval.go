@@ -122,7 +122,7 @@ func changeEval(st *step, found *script, notFound string) string {
 		e.keys = append(e.keys, string(key))
 	}
 	if found.change != nil {
-		st.answer = found.answer
+		st.respond = found.respond
 		return found.change(e)
 	}
 	st.transact = func(v *view, w *resp.Writer, _ *step) {

@@ -8,14 +8,14 @@ import (
 // hashCommands are the commands for hashes.
 func hashCommands() []*command {
 	return []*command{
-		{name: "hset", arity: -4, keys: oneKey, change: changeFields, answer: answerSum},
-		{name: "hmset", arity: -4, keys: oneKey, change: changeFields, answer: answerOK},
+		{name: "hset", arity: -4, keys: oneKey, change: changeFields, respond: respondWithSum},
+		{name: "hmset", arity: -4, keys: oneKey, change: changeFields, respond: respondOK},
 		{name: "hsetnx", arity: 4, keys: oneKey, change: func(st *step) string {
 			fault := changeFields(st)
 			st.ops[0].If = session.IfNoValue
 			return fault
-		}, answer: answerSum},
-		{name: "hincrby", arity: 4, keys: oneKey, change: changeFieldBy, answer: answerSum},
+		}, respond: respondWithSum},
+		{name: "hincrby", arity: 4, keys: oneKey, change: changeFieldBy, respond: respondWithSum},
 		{name: "hdel", arity: -3, keys: oneKey, change: func(st *step) string {
 			op := session.ValueOp{Kind: session.DeleteFields, Key: st.key()}
 			for _, name := range st.args[2:] {
@@ -23,40 +23,40 @@ func hashCommands() []*command {
 			}
 			st.ops = []session.ValueOp{op}
 			return ""
-		}, answer: answerSum},
-		{name: "hget", arity: 3, keys: oneKey, answer: ofHash(func(w *resp.Writer, st *step, v *session.Value) {
+		}, respond: respondWithSum},
+		{name: "hget", arity: 3, keys: oneKey, respond: ofHash(func(w *resp.Writer, st *step, v *session.Value) {
 			writeField(w, v, st.args[2])
 		})},
-		{name: "hmget", arity: -3, keys: oneKey, answer: ofHash(func(w *resp.Writer, st *step, v *session.Value) {
+		{name: "hmget", arity: -3, keys: oneKey, respond: ofHash(func(w *resp.Writer, st *step, v *session.Value) {
 			w.Array(len(st.args) - 2)
 			for _, name := range st.args[2:] {
 				writeField(w, v, name)
 			}
 		})},
-		{name: "hgetall", arity: 2, keys: oneKey, answer: ofHash(func(w *resp.Writer, _ *step, v *session.Value) {
+		{name: "hgetall", arity: 2, keys: oneKey, respond: ofHash(func(w *resp.Writer, _ *step, v *session.Value) {
 			w.Map(len(v.Fields))
 			for _, f := range v.Fields {
 				w.String(f.Name)
 				w.Bulk(f.Data)
 			}
 		})},
-		{name: "hkeys", arity: 2, keys: oneKey, answer: ofHash(func(w *resp.Writer, _ *step, v *session.Value) {
+		{name: "hkeys", arity: 2, keys: oneKey, respond: ofHash(func(w *resp.Writer, _ *step, v *session.Value) {
 			w.Array(len(v.Fields))
 			for _, f := range v.Fields {
 				w.String(f.Name)
 			}
 		})},
-		{name: "hvals", arity: 2, keys: oneKey, answer: ofHash(func(w *resp.Writer, _ *step, v *session.Value) {
+		{name: "hvals", arity: 2, keys: oneKey, respond: ofHash(func(w *resp.Writer, _ *step, v *session.Value) {
 			w.Array(len(v.Fields))
 			for _, f := range v.Fields {
 				w.Bulk(f.Data)
 			}
 		})},
-		{name: "hexists", arity: 3, keys: oneKey, answer: ofHash(func(w *resp.Writer, st *step, v *session.Value) {
+		{name: "hexists", arity: 3, keys: oneKey, respond: ofHash(func(w *resp.Writer, st *step, v *session.Value) {
 			_, found := v.Field(string(st.args[2]))
 			w.Int(oneIf(found))
 		})},
-		{name: "hlen", arity: 2, keys: oneKey, answer: ofHash(func(w *resp.Writer, _ *step, v *session.Value) {
+		{name: "hlen", arity: 2, keys: oneKey, respond: ofHash(func(w *resp.Writer, _ *step, v *session.Value) {
 			w.Int(int64(len(v.Fields)))
 		})},
 	}
@@ -70,13 +70,13 @@ func oneIf(condition bool) int64 {
 }
 
 // ofHash returns an answer for a hash. A value that does not exist is an empty hash.
-func ofHash(answer func(w *resp.Writer, st *step, v *session.Value)) func(w *resp.Writer, st *step) {
+func ofHash(respond func(w *resp.Writer, st *step, v *session.Value)) func(w *resp.Writer, st *step) {
 	return func(w *resp.Writer, st *step) {
 		if st.values[0].Kind.Conflicts(session.HashValue) {
 			w.Error(errWrongType)
 			return
 		}
-		answer(w, st, &st.values[0])
+		respond(w, st, &st.values[0])
 	}
 }
 

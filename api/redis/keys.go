@@ -12,28 +12,28 @@ import (
 // keyCommands are the commands for values of any kind.
 func keyCommands() []*command {
 	return []*command{
-		{name: "del", arity: -2, keys: allKeys, change: changeDelete, answer: answerSum},
-		{name: "unlink", arity: -2, keys: allKeys, change: changeDelete, answer: answerSum},
-		{name: "exists", arity: -2, keys: allKeys, answer: answerCount},
-		{name: "touch", arity: -2, keys: allKeys, answer: answerCount},
-		{name: "type", arity: 2, keys: oneKey, answer: func(w *resp.Writer, st *step) { w.Simple(kindName(st.values[0].Kind)) }},
+		{name: "del", arity: -2, keys: allKeys, change: changeDelete, respond: respondWithSum},
+		{name: "unlink", arity: -2, keys: allKeys, change: changeDelete, respond: respondWithSum},
+		{name: "exists", arity: -2, keys: allKeys, respond: respondWithCount},
+		{name: "touch", arity: -2, keys: allKeys, respond: respondWithCount},
+		{name: "type", arity: 2, keys: oneKey, respond: func(w *resp.Writer, st *step) { w.Simple(kindName(st.values[0].Kind)) }},
 		{name: "rename", arity: 3, keys: twoKeys, transact: rename(false)},
 		{name: "renamenx", arity: 3, keys: twoKeys, transact: rename(true)},
-		{name: "delex", arity: -2, keys: oneKey, change: changeDeleteIf, answer: answerSum},
+		{name: "delex", arity: -2, keys: oneKey, change: changeDeleteIf, respond: respondWithSum},
 
-		{name: "expire", arity: -3, keys: oneKey, change: changeExpiry(time.Second, false), answer: answerSum},
-		{name: "pexpire", arity: -3, keys: oneKey, change: changeExpiry(time.Millisecond, false), answer: answerSum},
-		{name: "expireat", arity: -3, keys: oneKey, change: changeExpiry(time.Second, true), answer: answerSum},
-		{name: "pexpireat", arity: -3, keys: oneKey, change: changeExpiry(time.Millisecond, true), answer: answerSum},
+		{name: "expire", arity: -3, keys: oneKey, change: changeExpiry(time.Second, false), respond: respondWithSum},
+		{name: "pexpire", arity: -3, keys: oneKey, change: changeExpiry(time.Millisecond, false), respond: respondWithSum},
+		{name: "expireat", arity: -3, keys: oneKey, change: changeExpiry(time.Second, true), respond: respondWithSum},
+		{name: "pexpireat", arity: -3, keys: oneKey, change: changeExpiry(time.Millisecond, true), respond: respondWithSum},
 		{name: "persist", arity: 2, keys: oneKey, change: func(st *step) string {
 			never := session.ValueExpiry{Mode: session.NeverExpires}
 			st.ops = []session.ValueOp{{Kind: session.ExpireValue, Key: st.key(), Expiry: never, If: session.IfExpires}}
 			return ""
-		}, answer: answerSum},
-		{name: "ttl", arity: 2, keys: oneKey, answer: answerExpiry(time.Second, false)},
-		{name: "pttl", arity: 2, keys: oneKey, answer: answerExpiry(time.Millisecond, false)},
-		{name: "expiretime", arity: 2, keys: oneKey, answer: answerExpiry(time.Second, true)},
-		{name: "pexpiretime", arity: 2, keys: oneKey, answer: answerExpiry(time.Millisecond, true)},
+		}, respond: respondWithSum},
+		{name: "ttl", arity: 2, keys: oneKey, respond: respondWithExpiry(time.Second, false)},
+		{name: "pttl", arity: 2, keys: oneKey, respond: respondWithExpiry(time.Millisecond, false)},
+		{name: "expiretime", arity: 2, keys: oneKey, respond: respondWithExpiry(time.Second, true)},
+		{name: "pexpiretime", arity: 2, keys: oneKey, respond: respondWithExpiry(time.Millisecond, true)},
 	}
 }
 
@@ -92,7 +92,7 @@ func changeDeleteIf(st *step) string {
 	return ""
 }
 
-func answerCount(w *resp.Writer, st *step) {
+func respondWithCount(w *resp.Writer, st *step) {
 	n := int64(0)
 	for i := range st.values {
 		n += oneIf(st.values[i].Kind != session.NoValue)
@@ -193,7 +193,7 @@ func expiryCondition(options [][]byte) (condition session.ValueCondition, onlyEx
 }
 
 // answerExpiry returns the answer of TTL and its relatives.
-func answerExpiry(unit time.Duration, absolute bool) func(w *resp.Writer, st *step) {
+func respondWithExpiry(unit time.Duration, absolute bool) func(w *resp.Writer, st *step) {
 	return func(w *resp.Writer, st *step) {
 		v := &st.values[0]
 		ms := st.srv.slack.remaining(v, st.now)

@@ -32,13 +32,13 @@ func (s *Server) registerMetrics() error {
 		cmd.counts = counts(name)
 	}
 	s.unknown.counts = counts(s.unknown.name)
-	s.refused = prometheus.NewCounterVec(prometheus.CounterOpts{
+	s.rejected = prometheus.NewCounterVec(prometheus.CounterOpts{
 		Name: "holdfast_redis_refused_total", Help: "Unsupported Redis commands of authenticated clients, by name, or script, too_large, or other.",
 	}, []string{"command"})
-	s.refused.WithLabelValues(otherLabel)
+	s.rejected.WithLabelValues(otherLabel)
 	var faults []error
 	for _, collector := range []prometheus.Collector{
-		commands, s.refused,
+		commands, s.rejected,
 		prometheus.NewGaugeFunc(prometheus.GaugeOpts{
 			Name: "holdfast_redis_connections", Help: "Open Redis connections.",
 		}, func() float64 { return float64(s.connections()) }),

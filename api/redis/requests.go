@@ -40,11 +40,11 @@ func await[T any](c *conn, request func(context.Context) (T, error)) (T, error) 
 // awaitSince is await with a timeout that started at the given time.
 func awaitSince[T any](c *conn, began time.Time, request func(context.Context) (T, error)) (T, error) {
 	ctx := c.context(began)
-	answer, err := request(ctx)
+	response, err := request(ctx)
 	for attempt := 0; err != nil && temporary(err) && pause(ctx, attempt); attempt++ {
-		answer, err = request(ctx)
+		response, err = request(ctx)
 	}
-	return answer, err
+	return response, err
 }
 
 // read returns values of the client's namespace. It reads a repeated key once, so the results share their data and fields. More

@@ -11,11 +11,11 @@ import (
 // script is a Lua script of a library, and the function that does the same. It either reads and changes values (run), or
 // only changes them (change and answer).
 type script struct {
-	tokens string   // SHA-1 of luaTokens of the script
-	shas   []string // SHA-1 of the script, as the library writes it
-	run    func(e *evaluation)
-	change func(e *evaluation) (fault string)
-	answer func(w *resp.Writer, st *step)
+	tokens  string   // SHA-1 of luaTokens of the script
+	shas    []string // SHA-1 of the script, as the library writes it
+	run     func(e *evaluation)
+	change  func(e *evaluation) (fault string)
+	respond func(w *resp.Writer, st *step)
 }
 
 // knownScripts lists the scripts. Unless stated otherwise, a lock is a string with a secret of its owner, KEYS[1] is the
@@ -177,7 +177,7 @@ var knownScripts = []script{
 			e.st.ops = []session.ValueOp{{Kind: session.SetValue, Key: e.keys[0], Data: e.arg(0), Expiry: expiry, If: session.IfNoValue}}
 			return fault
 		},
-		answer: answerSet,
+		respond: respondToSet,
 	},
 	{ // better-auth: GETDEL
 		tokens: "c6b47fa812be78e7bdde78426c1f9acb22a2a27d", shas: []string{"0775ac0b9041d23a100b54ce39e3010003a22726"},
@@ -222,7 +222,7 @@ var knownScripts = []script{
 			e.st.ops = []session.ValueOp{{Kind: session.AddToValue, Key: e.keys[0], By: by}}
 			return ""
 		},
-		answer: answerSum,
+		respond: respondWithSum,
 	},
 	{ // ASP.NET Core up to version 8: HSET of three fields, and EXPIRE by ARGV[3] seconds unless it is -1
 		tokens: "cb1b9cb36bd2458866dbe5a3985388bf1bb89b6f",

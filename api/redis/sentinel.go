@@ -36,7 +36,7 @@ func (s *Server) SetNodes(master string, others []string) {
 // Clients ask at once when the master dies, often before the other nodes notice, and node-redis pauses for a second if it cannot
 // connect to the address. So a master that does not answer counts as unknown until the next SetNodes.
 func (c *conn) master() string {
-	if known := c.srv.nodes.Load(); known.master != "" && !c.srv.leaderAnswers() {
+	if known := c.srv.nodes.Load(); known.master != "" && !c.srv.leaderResponds() {
 		c.srv.nodes.CompareAndSwap(known, &nodes{others: known.others})
 	}
 	if master := c.srv.nodes.Load().master; master != "" || !c.srv.cfg.Ready() {
@@ -45,10 +45,10 @@ func (c *conn) master() string {
 	return c.nodeAddr()
 }
 
-func (s *Server) leaderAnswers() bool {
+func (s *Server) leaderResponds() bool {
 	ctx, cancel := context.WithTimeout(s.ctx, leaderTimeout)
 	defer cancel()
-	return s.cfg.LeaderAnswers(ctx)
+	return s.cfg.LeaderResponds(ctx)
 }
 
 // nodeAddr returns Config.NodeAddr. If that has no host, it returns the address to which this client has connected.

@@ -21,15 +21,15 @@ const (
 )
 
 func TestSentinelNamesTheMaster(t *testing.T) {
-	var ready, answers bool
+	var ready, responds bool
 	s := serve(t, func(c *redis.Config) {
-		c.NodeAddr, c.Ready, c.LeaderAnswers = own, func() bool { return ready }, func(context.Context) bool { return answers }
+		c.NodeAddr, c.Ready, c.LeaderResponds = own, func() bool { return ready }, func(context.Context) bool { return responds }
 	})
 	c := s.dial(t)
 	for _, test := range []struct {
-		name, master   string
-		answers, ready bool
-		ip             string // empty if the client must ask another node
+		name, master    string
+		responds, ready bool
+		ip              string // empty if the client must ask another node
 	}{
 		{"the leader", second, true, true, "192.0.2.2"},
 		{"the leader, for a node that cannot answer reads", second, true, false, "192.0.2.2"},
@@ -37,7 +37,7 @@ func TestSentinelNamesTheMaster(t *testing.T) {
 		{"no leader", "", false, true, "192.0.2.1"},
 		{"no leader for long", "", false, false, ""},
 	} {
-		ready, answers = test.ready, test.answers
+		ready, responds = test.ready, test.responds
 		s.SetNodes(test.master, []string{second, third})
 		addr, master, masters := `["`+test.ip+`" "6379"]`, `["name" "shop" "ip" "`+test.ip+`" "port" "6379" "flags" "master"`, `["name" "mymaster" "ip" "`+test.ip+`"`
 		if test.ip == "" {
@@ -141,7 +141,7 @@ func TestANodeWithoutAHostNamesTheAddressThatTheClientReached(t *testing.T) {
 // Without a leader, a node names itself. A client that has asked then must learn the leader, even if it is the same as before.
 func TestAClientThatAskedWithoutALeaderLearnsTheLeader(t *testing.T) {
 	silent := func(c *redis.Config) {
-		c.NodeAddr, c.LeaderAnswers = own, func(context.Context) bool { return false }
+		c.NodeAddr, c.LeaderResponds = own, func(context.Context) bool { return false }
 	}
 	inFakeTime(t, silent, func(t *testing.T, s *served, p *pipes) {
 		s.SetNodes(second, nil)

@@ -16,7 +16,7 @@ import (
 
 // Server serves the Redis port of one node.
 type Server struct {
-	refused  *prometheus.CounterVec
+	rejected *prometheus.CounterVec
 	cfg      Config
 	slack    expirySlack
 	commands map[string]*command

@@ -10,23 +10,23 @@ import (
 // setCommands are the commands for sets, in which applications list the sessions of a user.
 func setCommands() []*command {
 	return []*command{
-		{name: "sadd", arity: -3, keys: oneKey, change: changeMembers(session.AddMembers), answer: answerSum},
-		{name: "srem", arity: -3, keys: oneKey, change: changeMembers(session.RemoveMembers), answer: answerSum},
-		{name: "smembers", arity: 2, keys: oneKey, answer: ofSet(func(w *resp.Writer, _ *step, v *session.Value) {
+		{name: "sadd", arity: -3, keys: oneKey, change: changeMembers(session.AddMembers), respond: respondWithSum},
+		{name: "srem", arity: -3, keys: oneKey, change: changeMembers(session.RemoveMembers), respond: respondWithSum},
+		{name: "smembers", arity: 2, keys: oneKey, respond: ofSet(func(w *resp.Writer, _ *step, v *session.Value) {
 			w.Set(len(v.Fields))
 			for _, member := range v.Fields {
 				w.String(member.Name)
 			}
 		})},
-		{name: "sismember", arity: 3, keys: oneKey, answer: ofSet(writeMembership)},
-		{name: "smismember", arity: -3, keys: oneKey, answer: ofSet(func(w *resp.Writer, st *step, v *session.Value) {
+		{name: "sismember", arity: 3, keys: oneKey, respond: ofSet(writeMembership)},
+		{name: "smismember", arity: -3, keys: oneKey, respond: ofSet(func(w *resp.Writer, st *step, v *session.Value) {
 			w.Array(len(st.args) - 2)
 			writeMembership(w, st, v)
 		})},
-		{name: "scard", arity: 2, keys: oneKey, answer: ofSet(func(w *resp.Writer, _ *step, v *session.Value) {
+		{name: "scard", arity: 2, keys: oneKey, respond: ofSet(func(w *resp.Writer, _ *step, v *session.Value) {
 			w.Int(int64(len(v.Fields)))
 		})},
-		{name: "sscan", arity: -3, keys: oneKey, answer: ofSet(scanMembers)},
+		{name: "sscan", arity: -3, keys: oneKey, respond: ofSet(scanMembers)},
 	}
 }
 
@@ -42,13 +42,13 @@ func changeMembers(kind session.ValueOpKind) func(*step) string {
 }
 
 // ofSet returns an answer for a set. A value that does not exist is an empty set.
-func ofSet(answer func(w *resp.Writer, st *step, v *session.Value)) func(w *resp.Writer, st *step) {
+func ofSet(respond func(w *resp.Writer, st *step, v *session.Value)) func(w *resp.Writer, st *step) {
 	return func(w *resp.Writer, st *step) {
 		if st.values[0].Kind.Conflicts(session.MembersValue) {
 			w.Error(errWrongType)
 			return
 		}
-		answer(w, st, &st.values[0])
+		respond(w, st, &st.values[0])
 	}
 }
 

@@ -13,17 +13,17 @@ var oneKey, allKeys, twoKeys, eachSecondKey = keyRange{1, 1, 1}, keyRange{1, -1,
 // stringCommands are the commands for strings and counters.
 func stringCommands() []*command {
 	return []*command{
-		{name: "get", arity: 2, keys: oneKey, answer: answerString},
-		{name: "mget", arity: -2, keys: allKeys, answer: answerStrings},
-		{name: "strlen", arity: 2, keys: oneKey, answer: answerLength},
-		{name: "set", arity: -3, keys: oneKey, change: changeSet, answer: answerSet},
+		{name: "get", arity: 2, keys: oneKey, respond: respondWithString},
+		{name: "mget", arity: -2, keys: allKeys, respond: respondWithStrings},
+		{name: "strlen", arity: 2, keys: oneKey, respond: respondWithLength},
+		{name: "set", arity: -3, keys: oneKey, change: changeSet, respond: respondToSet},
 		{name: "setnx", arity: 3, keys: oneKey, change: func(st *step) string {
 			st.set(st.args[2], session.ValueExpiry{Mode: session.NeverExpires}, session.IfNoValue)
 			return ""
-		}, answer: answerSum},
-		{name: "setex", arity: 4, keys: oneKey, change: changeSetEx(time.Second), answer: answerOK},
-		{name: "psetex", arity: 4, keys: oneKey, change: changeSetEx(time.Millisecond), answer: answerOK},
-		{name: "mset", arity: -3, keys: eachSecondKey, change: changeMSet, answer: answerOK},
+		}, respond: respondWithSum},
+		{name: "setex", arity: 4, keys: oneKey, change: changeSetEx(time.Second), respond: respondOK},
+		{name: "psetex", arity: 4, keys: oneKey, change: changeSetEx(time.Millisecond), respond: respondOK},
+		{name: "mset", arity: -3, keys: eachSecondKey, change: changeMSet, respond: respondOK},
 		{name: "getset", arity: 3, keys: oneKey, transact: func(v *view, w *resp.Writer, st *step) {
 			getAndSet(v, w, st, session.ValueOp{Kind: session.SetValue, Key: st.key(), Data: st.args[2], Expiry: session.ValueExpiry{Mode: session.NeverExpires}})
 		}},
@@ -32,20 +32,20 @@ func stringCommands() []*command {
 				v.change(session.ValueOp{Kind: session.DeleteValue, Key: st.key()})
 			}
 		}},
-		{name: "getex", arity: -2, keys: oneKey, change: changeGetEx, answer: answerString},
-		{name: "incr", arity: 2, keys: oneKey, change: changeAdd(1), answer: answerSum},
-		{name: "decr", arity: 2, keys: oneKey, change: changeAdd(-1), answer: answerSum},
-		{name: "incrby", arity: 3, keys: oneKey, change: changeAdd(1), answer: answerSum},
-		{name: "decrby", arity: 3, keys: oneKey, change: changeAdd(-1), answer: answerSum},
+		{name: "getex", arity: -2, keys: oneKey, change: changeGetEx, respond: respondWithString},
+		{name: "incr", arity: 2, keys: oneKey, change: changeAdd(1), respond: respondWithSum},
+		{name: "decr", arity: 2, keys: oneKey, change: changeAdd(-1), respond: respondWithSum},
+		{name: "incrby", arity: 3, keys: oneKey, change: changeAdd(1), respond: respondWithSum},
+		{name: "decrby", arity: 3, keys: oneKey, change: changeAdd(-1), respond: respondWithSum},
 	}
 }
 
 func (st *step) key() string { return string(st.args[1]) }
 
-func answerOK(w *resp.Writer, _ *step) { w.Simple("OK") }
+func respondOK(w *resp.Writer, _ *step) { w.Simple("OK") }
 
 // answerSum writes the sum of the results, which for one operation is its result.
-func answerSum(w *resp.Writer, st *step) {
+func respondWithSum(w *resp.Writer, st *step) {
 	sum := int64(0)
 	for _, result := range st.results {
 		sum += result.Number
@@ -53,7 +53,7 @@ func answerSum(w *resp.Writer, st *step) {
 	w.Int(sum)
 }
 
-func answerString(w *resp.Writer, st *step) { writeString(w, &st.values[0]) }
+func respondWithString(w *resp.Writer, st *step) { writeString(w, &st.values[0]) }
 
 // writeString writes a string or null. It writes an error and reports false if the value is of another kind.
 func writeString(w *resp.Writer, v *session.Value) bool {
@@ -69,7 +69,7 @@ func writeString(w *resp.Writer, v *session.Value) bool {
 	return true
 }
 
-func answerStrings(w *resp.Writer, st *step) {
+func respondWithStrings(w *resp.Writer, st *step) {
 	w.Array(len(st.values))
 	for i := range st.values {
 		if v := &st.values[i]; v.Kind == session.StringValue {
@@ -80,7 +80,7 @@ func answerStrings(w *resp.Writer, st *step) {
 	}
 }
 
-func answerLength(w *resp.Writer, st *step) {
+func respondWithLength(w *resp.Writer, st *step) {
 	if st.values[0].Kind.Conflicts(session.StringValue) {
 		w.Error(errWrongType)
 		return
@@ -131,7 +131,7 @@ func getAndSet(v *view, w *resp.Writer, st *step, op session.ValueOp) {
 	writeString(w, &st.values[0])
 }
 
-func answerSet(w *resp.Writer, st *step) {
+func respondToSet(w *resp.Writer, st *step) {
 	if st.results[0].Number == 0 {
 		w.Null()
 		return

@@ -44,7 +44,7 @@ func announcesMasters(channel []byte) bool {
 func subscribeCommand(name string) *command {
 	return &command{name: name, arity: -2, flags: noMulti | whileSubscribed, run: func(c *conn, args [][]byte) {
 		if !allOf(args[1:], announcesMasters) {
-			c.refuseUnknown(args)
+			c.rejectUnknown(args)
 			return
 		}
 		for _, channel := range args[1:] {

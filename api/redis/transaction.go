@@ -53,7 +53,7 @@ func (c *conn) enqueue(cmd *command, args [][]byte) {
 		size += max(len(arg), 1) // an empty argument takes memory, too
 	}
 	if q.bytes += size; q.bytes > maxQueuedBytes || len(q.commands) >= maxQueued {
-		c.refuse("ERR the transaction is too large: at most 1024 commands with 512 KiB are allowed")
+		c.reject("ERR the transaction is too large: at most 1024 commands with 512 KiB are allowed")
 		return
 	}
 	// The arguments are in a buffer that is used again.

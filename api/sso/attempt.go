@@ -129,7 +129,7 @@ func (begun *Attempt) Retry(callback url.Values) *Attempt {
 	case code == "temporarily_unavailable" && !begun.Again:
 		next.Again = true
 	case code == "invalid_scope" && !begun.Fewer:
-		next.Scopes, next.Fewer = withoutRefused(begun.Scopes, description), true
+		next.Scopes, next.Fewer = withoutRejected(begun.Scopes, description), true
 	case code != "invalid_scope" && begun.Choose:
 		next.Choose, next.Fresh = false, true
 	default:
@@ -140,16 +140,16 @@ func (begun *Attempt) Retry(callback url.Values) *Attempt {
 
 // withoutRefused returns the scopes without those that the provider has refused, as far as the description of the error says which.
 // Keycloak names all scopes of the request, and Cognito none.
-func withoutRefused(scopes []string, description string) []string {
+func withoutRejected(scopes []string, description string) []string {
 	named := strings.FieldsFunc(description, func(r rune) bool { return strings.ContainsRune(" ,:;'\"[]()", r) })
-	refused := slices.DeleteFunc(slices.Clone(scopes), func(s string) bool { return s == "openid" || !slices.Contains(named, s) })
-	if len(refused) == 0 || len(refused) == len(scopes)-1 {
-		refused = []string{"profile"} // as far as is known, Cognito refuses no other
+	rejected := slices.DeleteFunc(slices.Clone(scopes), func(s string) bool { return s == "openid" || !slices.Contains(named, s) })
+	if len(rejected) == 0 || len(rejected) == len(scopes)-1 {
+		rejected = []string{"profile"} // as far as is known, Cognito refuses no other
 		if slices.Contains(scopes, "groups") {
-			refused = []string{"groups"}
+			rejected = []string{"groups"}
 		}
 	}
-	return slices.DeleteFunc(slices.Clone(scopes), func(s string) bool { return s != "openid" && slices.Contains(refused, s) })
+	return slices.DeleteFunc(slices.Clone(scopes), func(s string) bool { return s != "openid" && slices.Contains(rejected, s) })
 }
 
 // keptAttempt is an attempt and its cookie.

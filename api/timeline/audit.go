@@ -40,7 +40,7 @@ var causes = map[string]func(e *event, target string) bool{
 
 // refused returns the ids of the requests that have changed nothing. The audit trail has two entries for each: one from before
 // the attempt, and one with the reason.
-func refused(audit []session.AuditEntry) map[string]bool {
+func rejected(audit []session.AuditEntry) map[string]bool {
 	ids := make(map[string]bool)
 	for i := range audit {
 		if a := &audit[i]; a.Failure != "" && a.Failure != session.CodeOutcomeUnknown && a.RequestID != "" {
@@ -51,7 +51,7 @@ func refused(audit []session.AuditEntry) map[string]bool {
 }
 
 // askedBy returns who has asked for an archive, or "" if it was due. A request explains one archive.
-func (r *record) askedBy(e *event, seen *Observation, refused map[string]bool) string {
+func (r *record) askedBy(e *event, seen *Observation, rejected map[string]bool) string {
 	for i := range seen.Audit {
 		a := &seen.Audit[i]
 		node := a.Target
@@ -59,7 +59,7 @@ func (r *record) askedBy(e *event, seen *Observation, refused map[string]bool) s
 			node = a.Node // without a target, the node that gets the request writes the archive if it can
 		}
 		since := e.At - int64(a.Time)
-		if a.Action != "archive.create" || a.Failure != "" || refused[a.RequestID] || uint64(a.ID) <= r.Asked ||
+		if a.Action != "archive.create" || a.Failure != "" || rejected[a.RequestID] || uint64(a.ID) <= r.Asked ||
 			since < -downAfter.Milliseconds() || since > explains.Milliseconds() || node != "" && node != e.Node {
 			continue
 		}
@@ -78,7 +78,7 @@ func person(a *session.AuditEntry) string { return cmp.Or(a.UserID, a.Key) }
 
 // addAudited names the persons who have caused events. It also adds the downloads of archives and the restores that failed,
 // which the status does not show.
-func (r *record) addAudited(audit []session.AuditEntry, refused map[string]bool) {
+func (r *record) addAudited(audit []session.AuditEntry, rejected map[string]bool) {
 	for i := range audit {
 		a := &audit[i]
 		by := person(a)
@@ -87,7 +87,7 @@ func (r *record) addAudited(audit []session.AuditEntry, refused map[string]bool)
 			if a.Action == "snapshot.restore" {
 				r.addEntry(a, event{Kind: KindRestore, Cause: causeFailed, By: by})
 			}
-		case refused[a.RequestID]:
+		case rejected[a.RequestID]:
 		case a.Action == "snapshot.save":
 			r.addEntry(a, event{Kind: KindArchive, Cause: causeDownload, Node: a.Node, By: by})
 		default:

@@ -56,14 +56,14 @@ func (s *state) compare(seen *Observation) []event {
 		s.Term = seen.Election.Term
 	}
 	s.Cluster = seen.Status.Cluster
-	answering := make(map[string]*clusterstatus.Member)
+	responding := make(map[string]*clusterstatus.Member)
 	for i := range seen.Status.Members {
 		if m := &seen.Status.Members[i]; m.Configured && m.State != clusterstatus.StateDown {
-			answering[m.ID] = m
+			responding[m.ID] = m
 		}
 	}
 	lost := seen.Election.lostSince(s.Term)
-	events = append(events, s.compareLeader(seen, answering)...)
+	events = append(events, s.compareLeader(seen, responding)...)
 	// Otherwise the members have archives and failures from before the record.
 	formed := len(events) > 0 && events[len(events)-1].justFormed(now)
 	if s.Members == nil {
@@ -97,7 +97,7 @@ func (s *state) compare(seen *Observation) []event {
 			}
 		}
 	}
-	events = append(events, s.compareKeys(answering, now)...)
+	events = append(events, s.compareKeys(responding, now)...)
 	slices.SortStableFunc(events, func(a, b event) int { return cmp.Compare(a.At, b.At) })
 	return events
 }
@@ -112,7 +112,7 @@ func (e *Election) lostSince(term uint64) int64 {
 }
 
 // compareLeader returns the event of a new leader's election.
-func (s *state) compareLeader(seen *Observation, answering map[string]*clusterstatus.Member) []event {
+func (s *state) compareLeader(seen *Observation, responding map[string]*clusterstatus.Member) []event {
 	e := seen.Election
 	if e.Term <= s.Term {
 		return nil
@@ -126,7 +126,7 @@ func (s *state) compareLeader(seen *Observation, answering map[string]*clusterst
 		return nil // it was elected before the cluster could record events
 	case e.HandedOver:
 		one.Cause = causeHandedOver
-	case e.Former == "" && s.allStarted(answering):
+	case e.Former == "" && s.allStarted(responding):
 		one.Kind, s.Started = KindStart, one.At
 		for _, m := range s.Members {
 			m.Awaited = true
@@ -142,13 +142,13 @@ func (e *event) justFormed(now int64) bool {
 }
 
 // allStarted reports whether every member that answers has started since the last status.
-func (s *state) allStarted(answering map[string]*clusterstatus.Member) bool {
-	for id, m := range answering {
+func (s *state) allStarted(responding map[string]*clusterstatus.Member) bool {
+	for id, m := range responding {
 		if before := s.Members[id]; before != nil && before.Started == m.Started {
 			return false
 		}
 	}
-	return len(answering) > 0
+	return len(responding) > 0
 }
 
 // compareMember returns what has happened to one member. The argument "lost" is the result of lostSince.
@@ -265,9 +265,9 @@ func (before *member) returned(m *clusterstatus.Member, now int64) (event, bool)
 }
 
 // compareKeys returns the steps of a rotation of the cluster key. A step is an event once all members have completed it.
-func (s *state) compareKeys(answering map[string]*clusterstatus.Member, now int64) (events []event) {
+func (s *state) compareKeys(responding map[string]*clusterstatus.Member, now int64) (events []event) {
 	key, several := "", false
-	for _, m := range answering {
+	for _, m := range responding {
 		if len(m.ClusterKeys) == 0 || key != "" && key != m.ClusterKeys[0] {
 			return nil
 		}

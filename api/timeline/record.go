@@ -34,10 +34,10 @@ type record struct {
 // observe compares an observation with the state and adds the differences.
 func (r *record) observe(seen *Observation) {
 	now := seen.At.UnixMilli()
-	refused := refused(seen.Audit)
+	rejected := rejected(seen.Audit)
 	for _, e := range r.State.compare(seen) {
 		if e.Kind == KindArchive || e.Kind == KindArchiveFailed {
-			e.By = r.askedBy(&e, seen, refused) // before it is combined with others
+			e.By = r.askedBy(&e, seen, rejected) // before it is combined with others
 		}
 		r.add(e)
 	}
@@ -47,7 +47,7 @@ func (r *record) observe(seen *Observation) {
 			r.Since = min(now, r.Events[0].At)
 		}
 	}
-	r.addAudited(seen.Audit, refused)
+	r.addAudited(seen.Audit, rejected)
 	slices.SortStableFunc(r.Events, func(a, b event) int { return cmp.Compare(a.last(), b.last()) })
 	r.removeOld(now)
 }

@@ -365,10 +365,10 @@ func TestAnArchiveOnDemandNamesWhoAskedForIt(t *testing.T) {
 func TestARefusedDownloadIsNoEvent(t *testing.T) {
 	s := newScene(t)
 	s.pass(time.Hour)
-	refused := session.AuditEntry{ID: 1, Time: session.FromStd(s.now), Action: "snapshot.save", Node: "n1", Key: "ops", RequestID: "r"}
-	reason := refused
+	rejected := session.AuditEntry{ID: 1, Time: session.FromStd(s.now), Action: "snapshot.save", Node: "n1", Key: "ops", RequestID: "r"}
+	reason := rejected
 	reason.ID, reason.Failure = 2, session.CodeOverloaded
-	s.audit = []session.AuditEntry{refused, reason}
+	s.audit = []session.AuditEntry{rejected, reason}
 	s.pass(time.Minute)
 	s.want(1)
 }

@@ -129,7 +129,7 @@ func makeVectors() vectors {
 	accept := func(name string, changes object) {
 		add(name, true, signed(header, with(claims, changes), current.es256))
 	}
-	refuse := func(name string, changes object) {
+	reject := func(name string, changes object) {
 		add(name, false, signed(header, with(claims, changes), current.es256))
 	}
 	badHeader := func(name string, changes object) {
@@ -148,17 +148,17 @@ func makeVectors() vectors {
 	accept("issued by a node whose clock is a little ahead", object{"iat": now + 5})
 	add("signed with another published key", true, signed(with(header, object{"kid": next.Public().ID}), claims, next.es256))
 
-	refuse("expired", object{"exp": now - 11})
-	refuse("no exp", object{"exp": nil})
-	refuse("exp is a text", object{"exp": "9999999999"})
-	refuse("not valid yet", object{"nbf": now + 60})
-	refuse("another audience", object{"aud": "invoices"})
-	refuse("several audiences, none of which is expected", object{"aud": []string{"invoices", "orders2"}})
-	refuse("an audience that begins with the expected one", object{"aud": "orders.internal"})
-	refuse("no audience", object{"aud": nil})
-	refuse("another issuer", object{"iss": "https://login.example.com/"})
-	refuse("an issuer in other letters", object{"iss": "Holdfast"})
-	refuse("no issuer", object{"iss": nil})
+	reject("expired", object{"exp": now - 11})
+	reject("no exp", object{"exp": nil})
+	reject("exp is a text", object{"exp": "9999999999"})
+	reject("not valid yet", object{"nbf": now + 60})
+	reject("another audience", object{"aud": "invoices"})
+	reject("several audiences, none of which is expected", object{"aud": []string{"invoices", "orders2"}})
+	reject("an audience that begins with the expected one", object{"aud": "orders.internal"})
+	reject("no audience", object{"aud": nil})
+	reject("another issuer", object{"iss": "https://login.example.com/"})
+	reject("an issuer in other letters", object{"iss": "Holdfast"})
+	reject("no issuer", object{"iss": nil})
 	badHeader("the typ of a login", object{"typ": "JWT"})
 	badHeader("the typ of an access token", object{"typ": "at+jwt"})
 	badHeader("no typ", object{"typ": nil})

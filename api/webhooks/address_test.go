@@ -7,7 +7,7 @@ import (
 )
 
 func TestOnlyPublicUnicastAddressesAreAccepted(t *testing.T) {
-	for address, refusal := range map[string]string{
+	for address, rejection := range map[string]string{
 		"8.8.8.8": "", "1.1.1.1": "", "100.63.255.255": "", "100.128.0.0": "", "172.15.255.255": "", "172.32.0.0": "",
 		"169.253.255.255": "", "192.167.255.255": "", "223.255.255.255": "", "2606:4700::1111": "", "2a00:1450::1": "",
 		"::ffff:8.8.8.8": "",
@@ -28,10 +28,10 @@ func TestOnlyPublicUnicastAddressesAreAccepted(t *testing.T) {
 	} {
 		err := checkAddress(netip.MustParseAddr(address), nil)
 		switch {
-		case refusal == "" && err != nil:
+		case rejection == "" && err != nil:
 			t.Errorf("%s: %v", address, err)
-		case refusal != "" && (err == nil || !strings.Contains(err.Error(), refusal)):
-			t.Errorf("%s: %v, want a refusal that mentions %q", address, err, refusal)
+		case rejection != "" && (err == nil || !strings.Contains(err.Error(), rejection)):
+			t.Errorf("%s: %v, want a refusal that mentions %q", address, err, rejection)
 		}
 	}
 	if checkAddress(netip.Addr{}, nil) == nil {

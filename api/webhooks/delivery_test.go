@@ -17,7 +17,7 @@ func TestEachUserGetsEventsInOrder(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		tries := map[string]int{}
 		r := &receiver{}
-		r.answer = func(m received, _ http.Header) int {
+		r.respond = func(m received, _ http.Header) int {
 			r.mu.Lock()
 			defer r.mu.Unlock()
 			if tries[m.ID]++; tries[m.ID] == 1 && len(m.ID)%2 == 0 && m.ID[len(m.ID)-3]%3 == 0 {
@@ -46,10 +46,10 @@ func TestEachUserGetsEventsInOrder(t *testing.T) {
 
 func TestAFailingEventHoldsBackItsUserForADay(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		refuse := ""
+		reject := ""
 		r := &receiver{}
-		r.answer = func(m received, _ http.Header) int {
-			if m.ID == refuse {
+		r.respond = func(m received, _ http.Header) int {
+			if m.ID == reject {
 				return 422
 			}
 			return 200
@@ -57,7 +57,7 @@ func TestAFailingEventHoldsBackItsUserForADay(t *testing.T) {
 		c := newCluster(t, map[string]*receiver{"shop": r})
 		n := c.nodeThatLooks(true, 2*time.Second)
 		w := c.hook(n, "shop")
-		refuse = c.log.add(session.EventCreated, "ann")
+		reject = c.log.add(session.EventCreated, "ann")
 		var later []string
 		for range 200 { // more than a worker keeps in memory
 			later = append(later, c.log.add(session.EventRevoked, "ann"))
@@ -74,12 +74,12 @@ func TestAFailingEventHoldsBackItsUserForADay(t *testing.T) {
 
 		attempts := 0
 		for _, m := range r.all() {
-			if m.ID == refuse {
+			if m.ID == reject {
 				attempts++
 			}
 		}
 		failed, err := n.Failed(t.Context(), w.ID)
-		if err != nil || len(failed) != 1 || failed[0].EventID != refuse || failed[0].UserID != "ann" || failed[0].Attempts != attempts || attempts < 15 {
+		if err != nil || len(failed) != 1 || failed[0].EventID != reject || failed[0].UserID != "ann" || failed[0].Attempts != attempts || attempts < 15 {
 			t.Fatalf("after %d attempts: %+v, %v", attempts, failed, err)
 		}
 		if s := c.get(n, w.ID).Status; s.State != StateOK || s.FailedEvents != 1 || s.WaitingUsers != 0 {
@@ -87,15 +87,15 @@ func TestAFailingEventHoldsBackItsUserForADay(t *testing.T) {
 		}
 
 		// Delivering it again fails at first, and the event stays in the list.
-		if count, err := n.Redeliver(t.Context(), w.ID, []string{refuse}); err != nil || count != 1 {
+		if count, err := n.Redeliver(t.Context(), w.ID, []string{reject}); err != nil || count != 1 {
 			t.Fatal(count, err)
 		}
 		sleep(5 * time.Second)
 		if failed, _ := n.Failed(t.Context(), w.ID); len(failed) != 1 || failed[0].Redelivered || failed[0].Attempts != attempts+1 {
 			t.Errorf("failed events: %+v", failed)
 		}
-		id := refuse
-		refuse = ""
+		id := reject
+		reject = ""
 		must.Get(n.Redeliver(t.Context(), w.ID, nil))(t)
 		sleep(5 * time.Second)
 		if failed, _ := n.Failed(t.Context(), w.ID); len(failed) != 0 || !slices.Contains(r.ids("ann"), id) {
@@ -147,7 +147,7 @@ func TestNoEventIsGivenUpWhileTheReceiverIsDown(t *testing.T) {
 // Some receivers refuse the types that they do not know. Their other events must not wait.
 func TestAReceiverThatRefusesOneTypeGetsTheOthers(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		r := &receiver{answer: func(m received, _ http.Header) int {
+		r := &receiver{respond: func(m received, _ http.Header) int {
 			if m.Type == SessionCreated {
 				return 400
 			}
@@ -185,7 +185,7 @@ func TestTheNextLeaderContinuesWithoutAGap(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		stuck := true
 		r := &receiver{}
-		r.answer = func(m received, _ http.Header) int {
+		r.respond = func(m received, _ http.Header) int {
 			time.Sleep(20 * time.Millisecond)
 			if m.User == "user0" && stuck {
 				return 500
@@ -260,11 +260,11 @@ func TestReceiversLearnThatEventsWereDeleted(t *testing.T) {
 
 func TestAPauseThatTheReceiverAsksForIsKept(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		refused := time.Time{}
+		rejected := time.Time{}
 		r := &receiver{}
-		r.answer = func(_ received, h http.Header) int {
-			if refused.IsZero() {
-				refused = time.Now()
+		r.respond = func(_ received, h http.Header) int {
+			if rejected.IsZero() {
+				rejected = time.Now()
 				h.Set("Retry-After", "300")
 				return 429
 			}
@@ -281,7 +281,7 @@ func TestAPauseThatTheReceiverAsksForIsKept(t *testing.T) {
 			t.Fatalf("%d requests", len(requests))
 		}
 		for _, m := range requests[1:] {
-			if pause := m.At.Sub(refused); pause < 5*time.Minute || pause > 6*time.Minute {
+			if pause := m.At.Sub(rejected); pause < 5*time.Minute || pause > 6*time.Minute {
 				t.Errorf("%s was sent after %s", m.User, pause)
 			}
 		}
@@ -304,7 +304,7 @@ func TestAReceiverThatIsGoneDisablesItsWebhook(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		status := 410
 		r := &receiver{}
-		r.answer = func(received, http.Header) int { return status }
+		r.respond = func(received, http.Header) int { return status }
 		c := newCluster(t, map[string]*receiver{"shop": r})
 		n := c.node(true)
 		w := c.hook(n, "shop")
@@ -326,7 +326,7 @@ func TestAReceiverThatIsGoneDisablesItsWebhook(t *testing.T) {
 func TestASlowReceiverDoesNotDelayOthers(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		slow, fast := &receiver{}, &receiver{}
-		slow.answer = func(received, http.Header) int {
+		slow.respond = func(received, http.Header) int {
 			time.Sleep(time.Minute)
 			return 200
 		}
@@ -395,7 +395,7 @@ func TestDelivery_RetriesSkipErasedEvents(t *testing.T) {
 func TestHealth_ReceiverThatAcceptsHalfIsNotDown(t *testing.T) {
 	for _, slow := range []string{"accepted", "rejected"} {
 		synctest.Test(t, func(t *testing.T) {
-			r := &receiver{answer: func(m received, _ http.Header) int {
+			r := &receiver{respond: func(m received, _ http.Header) int {
 				if strings.HasPrefix(m.User, slow) {
 					time.Sleep(time.Second)
 				}

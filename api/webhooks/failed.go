@@ -79,7 +79,7 @@ func (e *Engine) Redeliver(ctx context.Context, id string, events []string) (cou
 }
 
 // answerMargin is how long before the end of a request a test gives up.
-const answerMargin = 500 * time.Millisecond
+const responseMargin = 500 * time.Millisecond
 
 // Tested is the result of a test event.
 type Tested struct {
@@ -106,7 +106,7 @@ func (e *Engine) Test(ctx context.Context, id string) (Tested, error) {
 	}
 	if end, ok := ctx.Deadline(); ok { // leave time for the answer
 		var cancel func()
-		ctx, cancel = context.WithDeadline(ctx, end.Add(-answerMargin))
+		ctx, cancel = context.WithDeadline(ctx, end.Add(-responseMargin))
 		defer cancel()
 	}
 	sender := newSender(hook.URL, *e.cfg.Network, e.cfg.Allow)

@@ -101,7 +101,7 @@ func (l *eventLog) ListEvents(_ context.Context, q session.ListEvents) (session.
 // receiver is an HTTP server in memory. It records the messages that it has accepted.
 type receiver struct {
 	// answer returns the status for a message; nil accepts all. It may set headers.
-	answer   func(m received, h http.Header) int
+	respond  func(m received, h http.Header) int
 	broken   atomic.Bool // answers 500
 	mu       sync.Mutex
 	accepted []received
@@ -127,8 +127,8 @@ func (r *receiver) ServeHTTP(w http.ResponseWriter, request *http.Request) {
 	status := http.StatusNoContent
 	if r.broken.Load() {
 		status = http.StatusInternalServerError
-	} else if r.answer != nil {
-		status = r.answer(m, w.Header())
+	} else if r.respond != nil {
+		status = r.respond(m, w.Header())
 	}
 	r.mu.Lock()
 	r.requests = append(r.requests, m)

@@ -16,7 +16,7 @@ import (
 func TestSettingsAreChecked(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		n := newCluster(t, nil).node(false)
-		for url, refusal := range map[string]string{
+		for url, rejection := range map[string]string{
 			"https://shop.example/hook?a=b": "", "https://8.8.8.8/": "", "http://shop.example/": "", "http://203.0.113.7:8080/": "",
 			"": "form", "shop.example": "form", "https://": "form", "https:shop.example": "form", "https://a b/": "form", "https://shop.example/\n": "form",
 			"ftp://shop.example/": "https://", "file:///etc/passwd": "form", "https://user:secret@shop.example/": "password", "https://shop.example/#a": "fragment",
@@ -27,10 +27,10 @@ func TestSettingsAreChecked(t *testing.T) {
 		} {
 			w, err := n.Create(t.Context(), Settings{URL: &url}, nil)
 			switch {
-			case refusal == "" && (err != nil || !w.Enabled || len(w.Events) != 4):
+			case rejection == "" && (err != nil || !w.Enabled || len(w.Events) != 4):
 				t.Errorf("%.60s: %+v, %v", url, w, err)
-			case refusal != "" && (!errors.Is(err, session.ErrInvalidRequest) || !strings.Contains(err.Error(), refusal)):
-				t.Errorf("%.60s: %v, want a refusal that mentions %q", url, err, refusal)
+			case rejection != "" && (!errors.Is(err, session.ErrInvalidRequest) || !strings.Contains(err.Error(), rejection)):
+				t.Errorf("%.60s: %v, want a refusal that mentions %q", url, err, rejection)
 			}
 		}
 		url, long, lines := "https://shop.example/", strings.Repeat("a", MaxDescriptionBytes+1), "a\nb"

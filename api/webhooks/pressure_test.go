@@ -15,7 +15,7 @@ import (
 // Events of other users succeed all the time, and must not cause further attempts for those that are refused.
 func TestRefusedEventsKeepTheirPausesWhileOthersSucceed(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		r := &receiver{answer: func(m received, _ http.Header) int {
+		r := &receiver{respond: func(m received, _ http.Header) int {
 			if strings.HasPrefix(m.User, "refused") {
 				return 422
 			}
@@ -49,7 +49,7 @@ func TestRefusedEventsKeepTheirPausesWhileOthersSucceed(t *testing.T) {
 
 func TestLongProgressIsStoredLessOften(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		r := &receiver{answer: func(m received, _ http.Header) int {
+		r := &receiver{respond: func(m received, _ http.Header) int {
 			if strings.HasPrefix(m.User, "refused") {
 				return 422
 			}

@@ -69,8 +69,8 @@ func (d *dialer) dial(ctx context.Context, _, hostPort string) (net.Conn, error)
 	}
 	err = fmt.Errorf("%s has no address", host)
 	for _, address := range addresses {
-		if refused := d.check(address); refused != nil {
-			err = refused
+		if rejected := d.check(address); rejected != nil {
+			err = rejected
 			continue
 		}
 		conn, failed := d.network.Dial(ctx, netip.AddrPortFrom(address.Unmap(), uint16(port)))

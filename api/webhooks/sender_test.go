@@ -207,7 +207,7 @@ func TestTheDialerConnectsToCheckedAddressesOnly(t *testing.T) {
 
 func TestRedirectsAndProxiesAreNotFollowed(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		r := &receiver{answer: func(_ received, h http.Header) int {
+		r := &receiver{respond: func(_ received, h http.Header) int {
 			h.Set("Location", "/other")
 			return http.StatusTemporaryRedirect
 		}}

@@ -62,7 +62,7 @@ func (b *bridge) Write(line []byte) (int, error) {
 	}
 	if isOtherKey(text) {
 		_, from, _ := strings.Cut(text, "from=")
-		b.refuse(from)
+		b.reject(from)
 		return len(line), nil
 	}
 	if isPortCheck(text) {
@@ -83,7 +83,7 @@ func (b *bridge) Write(line []byte) (int, error) {
 }
 
 // refuse logs that a message from the given address was encrypted with an unknown key.
-func (b *bridge) refuse(from string) {
+func (b *bridge) reject(from string) {
 	level := slog.LevelDebug
 	if b.otherKeys.Allow(from, time.Now()) {
 		level = slog.LevelWarn

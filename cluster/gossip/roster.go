@@ -35,8 +35,8 @@ type roster struct {
 
 // conflict is about a node id that is announced from two addresses.
 type conflict struct {
-	known, refused string // the gossip addresses
-	at             time.Time
+	known, rejected string // the gossip addresses
+	at              time.Time
 }
 
 func newRoster(log *slog.Logger, self string, own []byte) *roster {
@@ -99,12 +99,12 @@ func (r *roster) set(n *memberlist.Node) {
 // configured with the same id. The argument "existing" contains the address that memberlist
 // already knows, and "other" the second one, which it refuses.
 func (r *roster) NotifyConflict(existing, other *memberlist.Node) {
-	c := conflict{known: hostPort(existing.Addr, existing.Port), refused: hostPort(other.Addr, other.Port), at: time.Now()}
+	c := conflict{known: hostPort(existing.Addr, existing.Port), rejected: hostPort(other.Addr, other.Port), at: time.Now()}
 	r.mu.Lock()
 	r.twice[existing.Name] = c
 	r.mu.Unlock()
 	if r.conflicts.Allow(existing.Name, c.at) {
-		r.log.Warn("a node ID is announced from two addresses", "node", existing.Name, "known", c.known, "refused", c.refused,
+		r.log.Warn("a node ID is announced from two addresses", "node", existing.Name, "known", c.known, "refused", c.rejected,
 			"do", "if both nodes are running, set another --node-id on one of them")
 	}
 }
@@ -117,7 +117,7 @@ func (r *roster) duplicates() map[string][2]string {
 	found := make(map[string][2]string)
 	for id, c := range r.twice {
 		if time.Since(c.at) < contestedFor {
-			found[id] = [2]string{c.known, c.refused}
+			found[id] = [2]string{c.known, c.rejected}
 		}
 	}
 	return found
@@ -127,8 +127,8 @@ func (r *roster) duplicates() map[string][2]string {
 // restart with a new address, they refuse it until they have declared the old address dead
 // and this node has joined them again.
 func (r *roster) contested() bool {
-	_, refused := r.duplicates()[r.self]
-	return refused
+	_, rejected := r.duplicates()[r.self]
+	return rejected
 }
 
 func (r *roster) list() []peer {

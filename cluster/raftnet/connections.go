@@ -186,8 +186,8 @@ func (s *Connections) Close() error {
 // errStaleConnection if the connection has worked before and is now broken.
 type dialledConn struct {
 	net.Conn
-	stream   *Connections
-	answered bool // whether any data has arrived; needs no lock, because only one call at a time uses the connection
+	stream    *Connections
+	responded bool // whether any data has arrived; needs no lock, because only one call at a time uses the connection
 }
 
 // errStaleConnection is returned by a connection that has worked before and whose other end
@@ -198,7 +198,7 @@ var errStaleConnection = io.EOF
 
 func (c *dialledConn) Read(p []byte) (int, error) {
 	n, err := c.Conn.Read(p)
-	c.answered = c.answered || n > 0
+	c.responded = c.responded || n > 0
 	return n, c.classify(err)
 }
 
@@ -213,7 +213,7 @@ func (c *dialledConn) classify(err error) error {
 	switch {
 	case err == nil, errors.Is(err, os.ErrDeadlineExceeded), errors.Is(err, net.ErrClosed):
 		return err // the connection is not broken, or this node has closed it
-	case c.answered:
+	case c.responded:
 		return errStaleConnection
 	case err == io.EOF:
 		return io.ErrUnexpectedEOF

@@ -16,13 +16,13 @@ type distances struct {
 // current window of windowAnswers answers and in the previous window.
 type sample struct {
 	before, now time.Duration // the shortest time in the previous window, and in the current one
-	answers     int
+	responses   int
 	fastest     time.Duration // of all answers
 	last        time.Time     // when the last answer arrived
 }
 
 // windowAnswers is the number of answers that are grouped into one window; see sample.
-const windowAnswers = 4
+const windowResponses = 4
 
 // add records how long a node took to answer.
 func (d *distances) add(id string, took time.Duration) {
@@ -34,8 +34,8 @@ func (d *distances) add(id string, took time.Duration) {
 		d.samples[id] = s
 	}
 	s.now, s.fastest, s.last = min(s.now, took), min(s.fastest, took), time.Now()
-	if s.answers++; s.answers == windowAnswers {
-		s.before, s.now, s.answers = s.now, took, 0
+	if s.responses++; s.responses == windowResponses {
+		s.before, s.now, s.responses = s.now, took, 0
 	}
 }
 

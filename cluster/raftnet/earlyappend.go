@@ -57,10 +57,10 @@ type progress struct {
 // earlyCall is an append that was sent early. The fields "answer" and "err" are set before
 // the channel "done" is closed.
 type earlyCall struct {
-	args   raft.AppendEntriesRequest
-	done   chan struct{}
-	answer raft.AppendEntriesResponse
-	err    error
+	args     raft.AppendEntriesRequest
+	done     chan struct{}
+	response raft.AppendEntriesResponse
+	err      error
 }
 
 func newEarlyAppender(g *Transport) *earlyAppender {
@@ -122,7 +122,7 @@ func (a *earlyAppender) transmit(id raft.ServerID, p *progress, args raft.Append
 	address := p.address
 	if !a.transport.tasks.Go(func() {
 		defer close(call.done)
-		call.err = a.transport.sendAppend(id, address, &call.args, &call.answer)
+		call.err = a.transport.sendAppend(id, address, &call.args, &call.response)
 	}) {
 		return nil
 	}
@@ -277,7 +277,7 @@ func (a *earlyAppender) append(id raft.ServerID, target raft.ServerAddress,
 			a.restart(id, args)
 			return a.transport.sendAppend(id, target, args, resp)
 		}
-		*resp = call.answer
+		*resp = call.response
 		if !resp.Success {
 			return nil
 		}

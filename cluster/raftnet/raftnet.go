@@ -71,7 +71,7 @@ type Transport struct {
 	applied      func() uint64 // the index up to which this node has applied the log
 	lastApplied  func() (index, term uint64)
 	otherHistory func(leader string, index uint64)
-	refusing     bool          // otherHistory was called; only for the method "forward"
+	rejecting    bool          // otherHistory was called; only for the method "forward"
 	catchingUp   func() bool   // reports whether this node lost its data and has not caught up
 	handedOver   func()        // called when the leader hands the leadership over to this node
 	timeout      time.Duration // the timeout of one call

@@ -32,8 +32,8 @@ func skipApplied(args *raft.AppendEntriesRequest, applied uint64) {
 // sharesHistory checks what skipApplied relies on, which no longer holds if a majority was rolled back to older disks. After a
 // contradiction, it rejects all appends, so that this node's log and state stay as they are.
 func (g *Transport) sharesHistory(args *raft.AppendEntriesRequest) bool {
-	if g.refusing || g.lastApplied == nil {
-		return !g.refusing
+	if g.rejecting || g.lastApplied == nil {
+		return !g.rejecting
 	}
 	index, term := g.lastApplied()
 	at := contradiction(args, index, term)
@@ -44,7 +44,7 @@ func (g *Transport) sharesHistory(args *raft.AppendEntriesRequest) bool {
 	if r := g.raft.Load(); r == nil || args.Term < r.CurrentTerm() {
 		return r != nil
 	}
-	g.refusing = true
+	g.rejecting = true
 	g.otherHistory(string(args.ID), at)
 	return false
 }

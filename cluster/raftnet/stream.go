@@ -61,7 +61,7 @@ var errStreamClosed = errors.New("the stream to the follower was closed")
 // fails at once. The earlyAppender then closes the stream.
 func (a *earlyAppender) runStream(connection raft.AppendPipeline, p *progress, calls <-chan *earlyCall) {
 	defer connection.Close()
-	answers := connection.Consumer()
+	responses := connection.Consumer()
 	idle := time.NewTimer(streamIdle)
 	defer idle.Stop()
 	var sent []*earlyCall // without an answer, in the order of their answers
@@ -76,10 +76,10 @@ func (a *earlyAppender) runStream(connection raft.AppendPipeline, p *progress, c
 			idle.Reset(streamIdle)
 			sent = append(sent, call)
 			if err == nil {
-				_, err = connection.AppendEntries(&call.args, &call.answer)
+				_, err = connection.AppendEntries(&call.args, &call.response)
 			}
-		case answer := <-answers:
-			err = answer.Error()
+		case response := <-responses:
+			err = response.Error()
 			if err == nil {
 				close(sent[0].done)
 				sent = sent[1:]
@@ -94,7 +94,7 @@ func (a *earlyAppender) runStream(connection raft.AppendPipeline, p *progress, c
 			return
 		}
 		if err != nil {
-			answers = nil
+			responses = nil
 			for _, call := range sent {
 				call.err = err
 				close(call.done)

@@ -55,14 +55,14 @@ func TestOnlyAHeartbeatThatChangesNothingTakesTheFastPath(t *testing.T) {
 
 func TestNoRaftMessagePassesBetweenTwoClusters(t *testing.T) {
 	n := simnet.New()
-	refused := make(chan uint64, 1)
+	rejected := make(chan uint64, 1)
 	a := newTestGuard(t, n, "a", 1, nil)
-	newTestGuard(t, n, "b", 2, func(_ string, cluster uint64) { refused <- cluster })
+	newTestGuard(t, n, "b", 2, func(_ string, cluster uint64) { rejected <- cluster })
 	err := a.RequestVote("b", "b", &raft.RequestVoteRequest{Term: 1}, &raft.RequestVoteResponse{})
 	if err == nil {
 		t.Error("a vote was answered")
 	}
-	if got := <-refused; got != 1 {
+	if got := <-rejected; got != 1 {
 		t.Errorf("refused %d", got)
 	}
 }
@@ -75,9 +75,9 @@ func TestANodeWithoutAClusterMayTalkToOne(t *testing.T) {
 		rpc := <-b.Consumer()
 		rpc.Respond(&raft.RequestVoteResponse{Term: 7}, nil)
 	}()
-	var answer raft.RequestVoteResponse
-	if err := a.RequestVote("b", "b", &raft.RequestVoteRequest{Term: 1}, &answer); err != nil || answer.Term != 7 {
-		t.Errorf("%+v, %v", answer, err)
+	var response raft.RequestVoteResponse
+	if err := a.RequestVote("b", "b", &raft.RequestVoteRequest{Term: 1}, &response); err != nil || response.Term != 7 {
+		t.Errorf("%+v, %v", response, err)
 	}
 }
 
@@ -109,9 +109,9 @@ func TestAMessageReachesOnlyTheDataDirectoryInItsAddress(t *testing.T) {
 					}
 				}
 			}()
-			var answer raft.RequestVoteResponse
-			err := a.RequestVote("b", c.address, &raft.RequestVoteRequest{Term: 1}, &answer)
-			if heard := err == nil && answer.Term == 7; heard != c.heard || replaced != c.replaced {
+			var response raft.RequestVoteResponse
+			err := a.RequestVote("b", c.address, &raft.RequestVoteRequest{Term: 1}, &response)
+			if heard := err == nil && response.Term == 7; heard != c.heard || replaced != c.replaced {
 				t.Errorf("heard %v (%v), replaced %v", heard, err, replaced)
 			}
 		})

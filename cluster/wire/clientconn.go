@@ -20,9 +20,9 @@ type call struct {
 
 	// The result is set before "done" is closed, by the goroutine that has removed the call from
 	// clientConn.waiting.
-	answer []byte
-	err    error
-	done   chan struct{}
+	response []byte
+	err      error
+	done     chan struct{}
 }
 
 // clientConn is the connection to another node, or a running or failed attempt to open it. One
@@ -81,7 +81,7 @@ func (cc *clientConn) exchange(ctx context.Context, method uint8, body []byte) (
 	case <-ctx.Done():
 		cc.giveUp(ctx, request)
 	}
-	return request.answer, request.err
+	return request.response, request.err
 }
 
 // remaining returns the time until the deadline of ctx in ms, rounded up, or 0 if ctx has
@@ -173,10 +173,10 @@ func (cc *clientConn) read() error {
 			return fmt.Errorf("%w: %w", ErrLost, err)
 		}
 		switch {
-		case f.kind == kindAnswer:
+		case f.kind == kindResponse:
 		case f.kind == kindFailure && f.method == codeBusy:
 			err = notSent(cc.id, ErrBusy)
-		case f.kind == kindFailure && f.method == codeAnswerTooLarge:
+		case f.kind == kindFailure && f.method == codeResponseTooLarge:
 			err = fmt.Errorf("call %s: %w", cc.id, ErrTooLarge)
 		default:
 			return fmt.Errorf("%w: %w: frame of kind %d and code %d from a server", ErrLost, errProtocol, f.kind, f.method)
@@ -191,7 +191,7 @@ func (cc *clientConn) read() error {
 			continue // the caller has given up
 		}
 		if request.err = err; err == nil {
-			request.answer = f.body
+			request.response = f.body
 		}
 		close(request.done)
 	}

@@ -66,8 +66,8 @@ func Reason(err error) string {
 
 // The codes of failures. Nodes of other releases know them, so never change or reuse one.
 const (
-	codeBusy           byte = 1 // too many requests of this peer are running, so the handler did not run
-	codeAnswerTooLarge byte = 2
+	codeBusy             byte = 1 // too many requests of this peer are running, so the handler did not run
+	codeResponseTooLarge byte = 2
 )
 
 func notSent(id string, cause error) error {

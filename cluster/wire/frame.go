@@ -12,10 +12,10 @@ const maxBody = 8 << 20
 
 // Kinds of frames.
 const (
-	kindRequest byte = 1
-	kindAnswer  byte = 2
-	kindFailure byte = 3
-	kindCancel  byte = 4
+	kindRequest  byte = 1
+	kindResponse byte = 2
+	kindFailure  byte = 3
+	kindCancel   byte = 4
 )
 
 // A frame consists of a length field, the rest of the header, and the body. The length

@@ -18,7 +18,7 @@ func TestFramesNeverChange(t *testing.T) {
 		bytes string
 	}{
 		{frame{kind: kindRequest, method: 3, id: 0x0102030405060708, deadline: 1500, body: []byte("hi")}, "00000012" + "01" + "03" + "0000" + "0102030405060708" + "000005dc" + "6869"},
-		{frame{kind: kindAnswer, id: 1}, "00000010" + "02" + "00" + "0000" + "0000000000000001" + "00000000"},
+		{frame{kind: kindResponse, id: 1}, "00000010" + "02" + "00" + "0000" + "0000000000000001" + "00000000"},
 		{frame{kind: kindFailure, method: 16, id: 2, body: []byte("x")}, "00000011" + "03" + "10" + "0000" + "0000000000000002" + "00000000" + "78"},
 		{frame{kind: kindCancel, id: 3}, "00000010" + "04" + "00" + "0000" + "0000000000000003" + "00000000"},
 	} {

@@ -91,7 +91,7 @@ func (m *Mux) handshake(raw net.Conn) {
 	}
 	m.endHandshake(raw)
 	if err != nil {
-		m.logRefusal(raw.RemoteAddr(), err)
+		m.logRejection(raw.RemoteAddr(), err)
 		_ = raw.Close()
 		return
 	}
@@ -104,7 +104,7 @@ func (m *Mux) deliver(conn *Conn) {
 		return
 	}
 	if err := m.recheck(conn); err != nil {
-		m.logRefusal(conn.raw.RemoteAddr(), err)
+		m.logRejection(conn.raw.RemoteAddr(), err)
 		_ = conn.Close()
 		return
 	}

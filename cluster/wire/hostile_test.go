@@ -71,7 +71,7 @@ func TestAnOversizedFrameEndsTheConnectionAndCostsNoMemory(t *testing.T) {
 		frame{kind: kindRequest, body: make([]byte, maxBody+1)}.appendHeader(nil),
 		bytes.Repeat([]byte{0xff}, headerSize),
 		make([]byte, headerSize),
-		frame{kind: kindAnswer, id: 1}.appendHeader(nil),
+		frame{kind: kindResponse, id: 1}.appendHeader(nil),
 		frame{kind: 9, id: 1}.appendHeader(nil),
 	} {
 		conn := must.Get(a.Dial(within(t), "b", ProtocolPeer))(t)

@@ -67,11 +67,11 @@ type Mux struct {
 	closed    bool
 	listeners map[string]*muxListener
 	// handshaking contains the connections whose handshake is running, the oldest first.
-	handshaking   []net.Conn
-	accepted      int
-	open          map[*Conn]struct{}
-	refusals      hostwarn.Hosts // limits log lines about failed handshakes
-	startRefusals hostwarn.Hosts // limits log lines about handshakes that failed because a node starts, joins or stops
+	handshaking     []net.Conn
+	accepted        int
+	open            map[*Conn]struct{}
+	rejections      hostwarn.Hosts // limits log lines about failed handshakes
+	startRejections hostwarn.Hosts // limits log lines about handshakes that failed because a node starts, joins or stops
 }
 
 // OpenMux starts to listen on the cluster port. Clients can use a protocol only after

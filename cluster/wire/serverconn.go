@@ -77,7 +77,7 @@ func (sc *serverConn) request(tasks *sync.WaitGroup, f frame) {
 		return
 	}
 	if body, ok := s.quick(sc.from, f.method, f.body); ok {
-		sc.out.write(frame{kind: kindAnswer, id: f.id, body: body})
+		sc.out.write(frame{kind: kindResponse, id: f.id, body: body})
 		return
 	}
 	ctx, cancel := sc.begin(f)
@@ -87,12 +87,12 @@ func (sc *serverConn) request(tasks *sync.WaitGroup, f frame) {
 	}
 	tasks.Go(func() {
 		defer cancel()
-		answer := frame{kind: kindAnswer, id: f.id, body: s.handle(ctx, sc.from, f.method, f.body)}
-		if len(answer.body) > maxBody {
-			answer = frame{kind: kindFailure, method: codeAnswerTooLarge, id: f.id, body: []byte(ErrTooLarge.Error())}
+		response := frame{kind: kindResponse, id: f.id, body: s.handle(ctx, sc.from, f.method, f.body)}
+		if len(response.body) > maxBody {
+			response = frame{kind: kindFailure, method: codeResponseTooLarge, id: f.id, body: []byte(ErrTooLarge.Error())}
 		}
 		sc.end(f.id)
-		sc.out.write(answer)
+		sc.out.write(response)
 	})
 }
 

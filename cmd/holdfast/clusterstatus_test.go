@@ -8,7 +8,7 @@ import (
 	"github.com/google/go-cmp/cmp"
 )
 
-const statusAnswer = `{"cluster":"00000000000000aa","leader":"n1","term":7,"healthy":true,"failure_tolerance":1,"members":[
+const statusResponse = `{"cluster":"00000000000000aa","leader":"n1","term":7,"healthy":true,"failure_tolerance":1,"members":[
 
 {"id":"n1","http_addr":"h1","cluster_addr":"c1","version":"v1","role":"voter","voter":true,"state":"leader","last_contact_ms":12,"applied_index":99,"state_hash":"99:ab","keys_digest":"k","healthy":true},
 {"id":"n2\u001b[2J","http_addr":"h2","cluster_addr":"c2","version":"v1","role":"voter","voter":true,"state":"down","last_contact_ms":-1,"healthy":false,"detail":"does not respond"}]}`
@@ -21,7 +21,7 @@ const largeStatus = `{"cluster":"5b267ca64fa5e50a","leader":"holdfast-0","term":
 {"id":"holdfast-2","http_addr":"h","cluster_addr":"c","version":"v1.22.334","role":"voter","voter":false,"demoted":true,"state":"candidate","last_contact_ms":28356,"applied_index":98000000,"lag":1000000,"lag_ms":3600000,"disk_free_bytes":1,"disk_size_bytes":2,"state_hash":"1:1","cluster_keys":["bb"],"keys_digest":"l","healthy":false,"detail":"last proof of freshness is 28.356s old"}]}`
 
 func TestClusterStatusFitsIntoEightyColumns(t *testing.T) {
-	code, out, errs := verbAgainst(t, answering(200, largeStatus), "cluster", "status")
+	code, out, errs := verbAgainst(t, responding(200, largeStatus), "cluster", "status")
 	if code != exitDone {
 		t.Fatal(code, errs)
 	}
@@ -52,7 +52,7 @@ func TestADeadNodeHasDashesInPlaceOfFigures(t *testing.T) {
 			"no:", "does", "not", "respond",
 		}, []string{"--wide"}},
 	} {
-		_, out, _ := verbAgainst(t, answering(200, largeStatus), append([]string{"cluster", "status"}, test.args...)...)
+		_, out, _ := verbAgainst(t, responding(200, largeStatus), append([]string{"cluster", "status"}, test.args...)...)
 		_, row, _ := strings.Cut(out, "\n holdfast-1 ")
 		row, _, _ = strings.Cut(row, "\n")
 		if diff := cmp.Diff(test.want, strings.Fields("holdfast-1 "+row)); diff != "" {

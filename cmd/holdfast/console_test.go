@@ -6,13 +6,13 @@ import (
 )
 
 func TestConsolePrintsOnlyALink(t *testing.T) {
-	answer := func(w http.ResponseWriter, r *http.Request) {
+	respond := func(w http.ResponseWriter, r *http.Request) {
 		if r.Method != http.MethodPost || r.URL.Path != "/login/links/" {
 			t.Errorf("asked %s %s", r.Method, r.URL)
 		}
-		answering(http.StatusCreated, `{"url":"http://127.0.0.1:7610/login?code=X","expires_at":"2026-01-01T00:00:00Z"}`)(w, r)
+		responding(http.StatusCreated, `{"url":"http://127.0.0.1:7610/login?code=X","expires_at":"2026-01-01T00:00:00Z"}`)(w, r)
 	}
-	code, out, errs := verbAgainst(t, answer, "console")
+	code, out, errs := verbAgainst(t, respond, "console")
 	if code != exitDone || out != "http://127.0.0.1:7610/login?code=X\n" || errs != "" {
 		t.Error(code, out, errs)
 	}

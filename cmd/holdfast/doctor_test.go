@@ -23,11 +23,11 @@ func TestDoctorEndsWithOneIfSomethingIsAFailureAndPrintsNoSecret(t *testing.T) {
 		t.Error(code, out, errs)
 	}
 	code, out, errs = holdfast(t, nil, "doctor", "--addr", node.URL+","+testkit.DeadAddr(t), "--key", "hfo_secret", "-o", "json")
-	var answer struct {
+	var response struct {
 		OK       bool
 		Findings []findingView
 	}
-	if err := json.Unmarshal([]byte(out), &answer); err != nil || answer.OK || len(answer.Findings) == 0 || code != exitFailed || errs != "" {
+	if err := json.Unmarshal([]byte(out), &response); err != nil || response.OK || len(response.Findings) == 0 || code != exitFailed || errs != "" {
 		t.Error(code, err, out, errs)
 	}
 	if strings.Contains(out, "hfo_secret") {

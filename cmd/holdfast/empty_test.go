@@ -29,7 +29,7 @@ func TestEmptyValue_IsRejectedOrNamed(t *testing.T) {
 				sendBackup(w, r)
 				return
 			}
-			answering(http.StatusOK, "{}")(w, r)
+			responding(http.StatusOK, "{}")(w, r)
 		}))
 		code, _, errs := holdfast(t, []string{"HOLDFAST_KEY=hfo_secret", "HOLDFAST_ADDR=" + node.URL, c.variable}, strings.Fields(c.command)...)
 		node.Close()
@@ -45,7 +45,7 @@ func TestEmptyResult_IsNamedInTheLastLine(t *testing.T) {
 		"webhooks list":        "there are no webhooks\n",
 		"webhooks failed wh_1": "this webhook has no failed events\n",
 	} {
-		if code, _, errs := verbAgainst(t, answering(http.StatusOK, "{}"), strings.Fields(command)...); code != exitDone || errs != want {
+		if code, _, errs := verbAgainst(t, responding(http.StatusOK, "{}"), strings.Fields(command)...); code != exitDone || errs != want {
 			t.Errorf("%s: %d %q", command, code, errs)
 		}
 	}

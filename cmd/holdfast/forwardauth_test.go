@@ -99,7 +99,7 @@ func (c *protectedCluster) tryLogIn() (token, page string) {
 	return "", fmt.Sprintf("%s at %s: %s", response.Status, response.Request.URL, must.Get(io.ReadAll(response.Body))(c.t))
 }
 
-func (n *processNode) accessToken(token string) (nodetest.Answer, error) {
+func (n *processNode) accessToken(token string) (nodetest.Response, error) {
 	return n.request("POST", "/api/sessions/current/access-token/", "Bearer "+n.cluster.Service, "", "Holdfast-Session", token)
 }
 
@@ -241,7 +241,7 @@ func TestLostClusterKey_ManualBringsLoginsBack(t *testing.T) {
 	t.Parallel()
 	c := nodetest.NewCluster(t, 1)
 	n := operated(c).Nodes[0]
-	store := func(authorization string) nodetest.Answer {
+	store := func(authorization string) nodetest.Response {
 		return n.Ask("PUT", "/api/sessions/current/provider-tokens/", "Bearer "+c.Service, `{"access_token":"a"}`, "Holdfast-Session", strings.TrimPrefix(authorization, "Session "))
 	}
 	restartWithout := func(path string) {

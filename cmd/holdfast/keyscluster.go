@@ -42,7 +42,7 @@ func (k *keysFlags) keysOfCluster(ctx context.Context) (list keyList, err error)
 
 // explainMissing adds what to do if a node runs a release that does not know the keys of the cluster.
 func explainMissing(err error) error {
-	if refused, answered := errors.AsType[*remote.Refusal](err); answered && refused.Status == http.StatusNotFound {
+	if rejected, responded := errors.AsType[*remote.Rejection](err); responded && rejected.Status == http.StatusNotFound {
 		return fmt.Errorf("%w; older releases have keys only in a file: upgrade all nodes, or add --keys-file FILE", err)
 	}
 	return err
@@ -50,8 +50,8 @@ func explainMissing(err error) error {
 
 // isFinal reports whether a node has refused a request, so that it was not executed, and will not be if it is repeated.
 func isFinal(err error) bool {
-	refused, answered := errors.AsType[*remote.Refusal](err)
-	return answered && refused.Status != http.StatusServiceUnavailable
+	rejected, responded := errors.AsType[*remote.Rejection](err)
+	return responded && rejected.Status != http.StatusServiceUnavailable
 }
 
 // changeKeys sends a request that changes the keys, again and again until a node can execute it.
@@ -162,9 +162,9 @@ func (p *program) revokeInCluster(ctx context.Context, k *keysFlags) error {
 			path += "?force=true"
 		}
 		err := p.changeKeys(ctx, k, http.MethodDelete, path, nil)
-		switch refused, _ := errors.AsType[*remote.Refusal](err); {
+		switch rejected, _ := errors.AsType[*remote.Rejection](err); {
 		case isFinal(err):
-			refused.Detail = strings.ReplaceAll(refused.Detail, "force=true", "--force")
+			rejected.Detail = strings.ReplaceAll(rejected.Detail, "force=true", "--force")
 			faults = append(faults, err)
 			continue
 		case err != nil:

@@ -22,7 +22,7 @@ const runningMembers = `"leader":"n1","term":2,"feature_level":5,"healthy":true,
 {"id":"n3","voter":true,"state":"follower","last_contact_ms":81,"disk_free_bytes":84,"disk_size_bytes":100,"healthy":true}]}`
 
 // sampleAnswers has, for each page, what a node answers to the commands whose output the page shows.
-var sampleAnswers = map[string]map[string]string{
+var sampleResponses = map[string]map[string]string{
 	"operations.md": {
 		"cluster/status":   `{"cluster":"5b267ca64fa5e50a",` + runningMembers,
 		"cluster/nodes/n4": `{"changed":true,"voters_before":4,"voters":3,"failure_tolerance_before":1,"failure_tolerance":1}`,
@@ -39,15 +39,15 @@ var sample = regexp.MustCompile("(?s)```console\n\\$ holdfast ([^\n]*)\n.*?```\n
 
 // Runs each command whose output a page for operators shows. -update writes the output to the page.
 func TestPagesForOperatorsShowWhatCommandsPrint(t *testing.T) {
-	for page, answers := range sampleAnswers {
+	for page, responses := range sampleResponses {
 		path := "../../docs/" + page
 		written := must.Get(os.ReadFile(path))(t)
 		node := func(w http.ResponseWriter, r *http.Request) {
-			answer, ok := answers[strings.Trim(r.URL.Path, "/")]
+			response, ok := responses[strings.Trim(r.URL.Path, "/")]
 			if !ok {
 				t.Errorf("%s: there is no answer to %s", page, r.URL)
 			}
-			_, _ = io.WriteString(w, answer)
+			_, _ = io.WriteString(w, response)
 		}
 		current := sample.ReplaceAllFunc(written, func(block []byte) []byte {
 			command := string(sample.FindSubmatch(block)[1])

@@ -13,15 +13,15 @@ func TestACommandThatFindsNothingNamesTheIDThatWasMeant(t *testing.T) {
 			query := r.URL.Query()
 			switch {
 			case r.URL.Path == "/api/users/" && lists:
-				answering(200, `{"users":[{"user_id":"Ada@Example.com"},{"user_id":"ADA@example.com"},{"user_id":"ada@example.community"}]}`)(w, r)
+				responding(200, `{"users":[{"user_id":"Ada@Example.com"},{"user_id":"ADA@example.com"},{"user_id":"ada@example.community"}]}`)(w, r)
 			case r.URL.Path == "/api/tenants/" && lists:
-				answering(200, `{"tenants":["Acme"]}`)(w, r)
+				responding(200, `{"tenants":["Acme"]}`)(w, r)
 			case r.URL.Path == "/api/users/", r.URL.Path == "/api/tenants/":
-				answering(404, "{}")(w, r)
+				responding(404, "{}")(w, r)
 			case r.URL.Path == "/api/audit/" && query.Get("key")+query.Get("user_id")+query.Get("target") == "":
-				answering(200, trail)(w, r)
+				responding(200, trail)(w, r)
 			default:
-				answering(200, "{}")(w, r)
+				responding(200, "{}")(w, r)
 			}
 		}
 	}
@@ -59,7 +59,7 @@ func TestAnIDMayBeginWithAHyphen(t *testing.T) {
 	var asked string
 	node := func(w http.ResponseWriter, r *http.Request) {
 		asked = r.URL.Query().Get("user_id")
-		answering(200, `{"sessions":[{}]}`)(w, r)
+		responding(200, `{"sessions":[{}]}`)(w, r)
 	}
 	for args, want := range map[string]string{
 		"sessions revoke-user -ada":    `put "--" before it: holdfast sessions revoke-user -- -ada`,

@@ -32,7 +32,7 @@ func TestSessionsAreNamedByWhatPeoplePaste(t *testing.T) {
 			var asked []string
 			code, out, errs := verbAgainst(t, func(w http.ResponseWriter, r *http.Request) {
 				asked = append(asked, r.RequestURI)
-				answering(200, `{"session":`+aSession+`}`)(w, r)
+				responding(200, `{"session":`+aSession+`}`)(w, r)
 			}, append([]string{"sessions", verb}, args...)...)
 			if code != exitDone || !slices.Equal(asked, []string{"/api/sessions/by-id/" + sessionA + "/"}) {
 				t.Errorf("%s %s: %d %q, asked for %q", verb, name, code, errs, asked)
@@ -60,7 +60,7 @@ func TestACredentialInTheWrongPlaceIsNotPrinted(t *testing.T) {
 		{"events", "tail", "--session-id", damaged},
 		{"--" + tokenA},
 	} {
-		code, out, errs := verbAgainst(t, answering(404, "{}"), args...)
+		code, out, errs := verbAgainst(t, responding(404, "{}"), args...)
 		if code == exitDone || errs == "" || strings.Contains(out+errs, secretA) {
 			t.Errorf("%q: %d\n%s%s", args, code, out, errs)
 		}
@@ -73,7 +73,7 @@ func TestTheNameOfAUserOrNodeComesWithoutTheLineEndOfItsFile(t *testing.T) {
 		var body bytes.Buffer
 		_, _ = body.ReadFrom(r.Body)
 		asked = r.Method + " " + r.URL.Path + " " + body.String()
-		answering(200, `{"revoked":1}`)(w, r)
+		responding(200, `{"revoked":1}`)(w, r)
 	}
 	verbAgainst(t, node, "sessions", "revoke-user", "\uFEFF ada \r")
 	if want := `POST /api/sessions/invalidate-all/ {"user_id":" ada "}`; asked != want {
@@ -82,7 +82,7 @@ func TestTheNameOfAUserOrNodeComesWithoutTheLineEndOfItsFile(t *testing.T) {
 	asked = ""
 	verbAgainst(t, func(w http.ResponseWriter, r *http.Request) {
 		asked = r.URL.Query().Get("user_id")
-		answering(200, `{"sessions":[{}]}`)(w, r)
+		responding(200, `{"sessions":[{}]}`)(w, r)
 	}, "sessions", "list", "--user-id", "ada\r")
 	if asked != "ada" {
 		t.Errorf("asked for the sessions of %q", asked)

@@ -135,7 +135,7 @@ func TestRevokeUser_RevokesNothingAfterADoubtfulSearch(t *testing.T) {
 			case cursor == "empty":
 				fmt.Fprint(w, `{"sessions":[],"next":"last"}`)
 			default:
-				answering(c.status, c.lastPage)(w, r)
+				responding(c.status, c.lastPage)(w, r)
 			}
 		}
 		if code, _, errs := verbAgainst(t, node, "sessions", "revoke-user", "--email", "ada@example.com"); code != exitFailed || !strings.Contains(errs, c.says) {

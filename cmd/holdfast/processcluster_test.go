@@ -149,13 +149,13 @@ func (c *processCluster) others(than *processNode) []*processNode {
 }
 
 // request sends one request. It returns an error only if there is no answer. It may be called from any goroutine.
-func (n *processNode) request(method, path, authorization, body string, headers ...string) (nodetest.Answer, error) {
+func (n *processNode) request(method, path, authorization, body string, headers ...string) (nodetest.Response, error) {
 	ctx, cancel := context.WithTimeout(context.Background(), 30*time.Second)
 	defer cancel()
 	return nodetest.Request(ctx, method, "http://"+n.HTTPAddr+path, authorization, body, headers...)
 }
 
-func (n *processNode) ask(method, path, authorization, body string, headers ...string) nodetest.Answer {
+func (n *processNode) ask(method, path, authorization, body string, headers ...string) nodetest.Response {
 	n.cluster.t.Helper()
 	got, err := n.request(method, path, authorization, body, headers...)
 	if err != nil {

@@ -258,11 +258,11 @@ func errorTable(t *testing.T) string {
 			continue
 		}
 		written[code[1]] = true
-		answer := httptest.NewRecorder()
-		server.Handler().ServeHTTP(answer, httptest.NewRequest("GET", "/errors/"+code[1]+"/", nil))
-		page := errorPage.FindStringSubmatch(answer.Body.String())
+		response := httptest.NewRecorder()
+		server.Handler().ServeHTTP(response, httptest.NewRequest("GET", "/errors/"+code[1]+"/", nil))
+		page := errorPage.FindStringSubmatch(response.Body.String())
 		if page == nil {
-			t.Fatalf("%s: %s", code[1], answer.Body)
+			t.Fatalf("%s: %s", code[1], response.Body)
 		}
 		out.WriteString(row(page[1], "`"+code[1]+"`", html.UnescapeString(page[2])))
 	}

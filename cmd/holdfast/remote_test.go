@@ -24,7 +24,7 @@ func verbAgainst(t *testing.T, handler http.HandlerFunc, args ...string) (code i
 	return code, stdout, stderr
 }
 
-func answering(status int, body string) http.HandlerFunc {
+func responding(status int, body string) http.HandlerFunc {
 	return func(w http.ResponseWriter, r *http.Request) {
 		if r.Header.Get("Authorization") != "Bearer hfo_secret" {
 			w.WriteHeader(http.StatusUnauthorized)
@@ -36,7 +36,7 @@ func answering(status int, body string) http.HandlerFunc {
 }
 
 func TestCommandsSayWhatTheNodeAnswers(t *testing.T) {
-	headless := strings.Replace(statusAnswer, `"leader":"n1"`, `"leader":""`, 1)
+	headless := strings.Replace(statusResponse, `"leader":"n1"`, `"leader":""`, 1)
 	const (
 		problem  = `{"type":"/errors/forbidden","title":"Forbidden","status":403,"code":"forbidden","detail":"This needs an operator key."}`
 		hostile  = `{"code":"forbid\u001b[2Jden","detail":"\u001b[2Jno\u202e"}`
@@ -46,11 +46,11 @@ func TestCommandsSayWhatTheNodeAnswers(t *testing.T) {
 		rotate = "webhooks rotate-secret wh_7ecb15130c7e1f90"
 	)
 	for _, c := range []struct {
-		args   string
-		status int
-		answer string
-		code   int
-		says   []string
+		args     string
+		status   int
+		response string
+		code     int
+		says     []string
 	}{
 		{"cleanup", 200, `{"expired":3}`, exitDone, []string{"removed 3 expired session(s) and item(s)\n"}},
 		{"sessions stats", 200, `{"sessions":5,"users":4,"database_bytes":1048576}`, exitDone, []string{"1.0 MiB"}},
@@ -61,9 +61,9 @@ func TestCommandsSayWhatTheNodeAnswers(t *testing.T) {
 		{"events tail", 403, problem, exitFailed, []string{"forbidden"}},
 		{"events tail --type nothing --since x --session-id 1", 200, "", exitUsage, []string{"type", "since", "session-id"}},
 		{"cluster watch", 403, problem, exitFailed, []string{"403 forbidden"}},
-		{"cluster status --wide", 200, statusAnswer, exitDone, []string{"leader", "12ms", "99:ab", "no: does not respond", "term 7, leader n1", "\nNOT healthy: \"n2\\x1b[2J is down\"; run holdfast doctor\n"}},
-		{"cluster status -o json", 200, statusAnswer, exitDone, []string{`"failure_tolerance": 1`}},
-		{"cluster status --fail", 200, statusAnswer, exitDone, []string{"00000000000000aa"}},
+		{"cluster status --wide", 200, statusResponse, exitDone, []string{"leader", "12ms", "99:ab", "no: does not respond", "term 7, leader n1", "\nNOT healthy: \"n2\\x1b[2J is down\"; run holdfast doctor\n"}},
+		{"cluster status -o json", 200, statusResponse, exitDone, []string{`"failure_tolerance": 1`}},
+		{"cluster status --fail", 200, statusResponse, exitDone, []string{"00000000000000aa"}},
 		{"cluster status", 200, headless, exitDone, []string{"00000000000000aa"}},
 		{"cluster status --fail", 200, headless, exitFailed, []string{"00000000000000aa"}},
 		{"cluster status --fail --wide", 200, headless, exitFailed, []string{"00000000000000aa"}},
@@ -77,7 +77,7 @@ func TestCommandsSayWhatTheNodeAnswers(t *testing.T) {
 		{"keys revoke shop", 404, `{"code":"not_found"}`, exitFailed, []string{"upgrade all nodes, or add --keys-file FILE"}},
 		{"keys create --role service --name shop", 404, `{"code":"not_found"}`, exitFailed, []string{"upgrade all nodes, or add --keys-file FILE"}},
 	} {
-		code, out, errs := verbAgainst(t, answering(c.status, c.answer), strings.Fields(c.args)...)
+		code, out, errs := verbAgainst(t, responding(c.status, c.response), strings.Fields(c.args)...)
 		for _, want := range c.says {
 			if !strings.Contains(out+errs, want) {
 				t.Errorf("%s: %q is missing in\n%s%s", c.args, want, out, errs)
@@ -90,9 +90,9 @@ func TestCommandsSayWhatTheNodeAnswers(t *testing.T) {
 }
 
 func TestANodeThatCannotServeNowIsPassedOver(t *testing.T) {
-	draining := httptest.NewServer(answering(503, `{"code":"draining","detail":"This node is going away."}`))
+	draining := httptest.NewServer(responding(503, `{"code":"draining","detail":"This node is going away."}`))
 	defer draining.Close()
-	well := httptest.NewServer(answering(200, `{"expired":1}`))
+	well := httptest.NewServer(responding(200, `{"expired":1}`))
 	defer well.Close()
 	if code, _, errs := holdfast(t, nil, "cleanup", "--key", "hfo_secret", "--addr", draining.URL+","+well.URL); code != exitDone {
 		t.Error(code, errs)

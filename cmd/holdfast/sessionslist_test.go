@@ -23,7 +23,7 @@ import (
 // sessions `holdfast sessions list` has printed so far.
 type sessionsNode struct {
 	sessions, pageSize int
-	refuses            string // a request with this cursor fails
+	rejects            string // a request with this cursor fails
 	total              int    // in each page
 
 	out     nodetest.Buffer
@@ -36,7 +36,7 @@ func (n *sessionsNode) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	n.printed = append(n.printed, strings.Count(n.out.String(), "0195"))
 	n.mu.Unlock()
 	query := r.URL.Query()
-	if query.Has("cursor") && query.Get("cursor") == n.refuses {
+	if query.Has("cursor") && query.Get("cursor") == n.rejects {
 		w.WriteHeader(http.StatusForbidden)
 		return
 	}
@@ -140,7 +140,7 @@ func TestSessionsList_RequestsOnlyWhatItPrints(t *testing.T) {
 }
 
 func TestAListThatBreaksOffIsNoList(t *testing.T) {
-	n := &sessionsNode{sessions: 7, pageSize: 3, refuses: "3"}
+	n := &sessionsNode{sessions: 7, pageSize: 3, rejects: "3"}
 	code, errs := n.list(t, "--all", "-o", "json")
 	if code != exitFailed || !strings.Contains(errs, "403") || json.Valid([]byte(n.out.String())) {
 		t.Errorf("%d %s\n%s", code, errs, &n.out)

@@ -60,7 +60,7 @@ func TestAnArchiveIsNeitherOverwrittenNorLeftHalf(t *testing.T) {
 			t.Errorf("%v: %d %s", step.args, code, errs)
 		}
 	}
-	for name, answer := range map[string]http.HandlerFunc{
+	for name, response := range map[string]http.HandlerFunc{
 		"cut by the connection": func(w http.ResponseWriter, _ *http.Request) {
 			w.Header().Set("Content-Length", "100000")
 			_, _ = w.Write(whole[:len(whole)/2])
@@ -69,7 +69,7 @@ func TestAnArchiveIsNeitherOverwrittenNorLeftHalf(t *testing.T) {
 		"no archive at all":      func(w http.ResponseWriter, _ *http.Request) { _, _ = w.Write(make([]byte, 100)) },
 		"refused":                func(w http.ResponseWriter, _ *http.Request) { w.WriteHeader(http.StatusForbidden) },
 	} {
-		code, _, errs := verbAgainst(t, answer, "snapshot", "save", path+"2")
+		code, _, errs := verbAgainst(t, response, "snapshot", "save", path+"2")
 		if code != exitFailed || errs == "" {
 			t.Errorf("%s: %d %q", name, code, errs)
 		}
@@ -183,10 +183,10 @@ func operated(c *nodetest.Cluster) *nodetest.Cluster {
 	return c
 }
 
-func mustRestore(c *nodetest.Cluster, n *nodetest.Node, path string, more ...string) operator.RestoreAnswer {
+func mustRestore(c *nodetest.Cluster, n *nodetest.Node, path string, more ...string) operator.RestoreResponse {
 	c.T.Helper()
 	code, out, errs := snapshotVerb(c, append([]string{"restore", path, "--yes", "--addr", n.URL, "-o", "json"}, more...)...)
-	var done operator.RestoreAnswer
+	var done operator.RestoreResponse
 	if err := json.Unmarshal([]byte(out), &done); code != exitDone || err != nil {
 		c.T.Fatal(code, out, errs)
 	}
@@ -194,7 +194,7 @@ func mustRestore(c *nodetest.Cluster, n *nodetest.Node, path string, more ...str
 }
 
 // current reads the session that the Authorization header names, with a linearizable read.
-func current(n *nodetest.Node, authorization string) nodetest.Answer {
+func current(n *nodetest.Node, authorization string) nodetest.Response {
 	n.Cluster.T.Helper()
 	return n.Ask("GET", "/api/sessions/current/", authorization, "", "Holdfast-Consistency", "strong")
 }
@@ -275,7 +275,7 @@ func TestRestore_SendsAllOfAPipe(t *testing.T) {
 	must.Do(t, testkit.EmptyArchive(&want))
 	code, _, errs := verbAgainst(t, func(w http.ResponseWriter, r *http.Request) {
 		_, _ = sent.ReadFrom(r.Body)
-		answering(http.StatusOK, "{}")(w, r)
+		responding(http.StatusOK, "{}")(w, r)
 	}, "snapshot", "restore", fmt.Sprintf("/dev/fd/%d", from.Fd()), "--yes")
 	if code != exitDone || !bytes.Equal(sent.Bytes(), want.Bytes()) {
 		t.Errorf("%d, %d of %d bytes: %s", code, sent.Len(), want.Len(), errs)

@@ -24,7 +24,7 @@ func TestWebhooksAreNamedByWhatPeoplePaste(t *testing.T) {
 			code, _, errs := verbAgainst(t, func(w http.ResponseWriter, r *http.Request) {
 				body, _ := io.ReadAll(r.Body)
 				asked = r.Method + " " + r.URL.Path + " " + string(body)
-				answering(200, `{"status":{}}`)(w, r)
+				responding(200, `{"status":{}}`)(w, r)
 			}, append([]string{"webhooks"}, c.args...)...)
 			if code != exitDone || asked != c.want {
 				t.Errorf("%q: %d %s, asked %s, want %s", c.args, code, errs, asked, c.want)

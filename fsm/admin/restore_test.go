@@ -322,7 +322,7 @@ func TestRestore_SurvivesElections(t *testing.T) {
 	crowd(t, source, 60)
 	archive := source.Members[0].Saved()
 	l := NewLog(t, 2).Operated()
-	l.AnswersLost = 100
+	l.ResponsesLost = 100
 	if done := l.Members[0].MustRestore(archive, "all"); done.Restored != 60 || done.Unchanged != 0 {
 		t.Errorf("%+v", done)
 	}

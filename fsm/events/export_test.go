@@ -9,9 +9,9 @@ import (
 const (
 	FeedCheckInterval = feedCheckInterval
 	MaxQueued         = maxQueued
-	MaxRefusals       = maxRefusals
+	MaxRejections     = maxRejections
 	MaxStreamsOfOne   = maxStreamsOfOne
-	RefusalPause      = refusalPause
+	RejectionPause    = rejectionPause
 )
 
 func (s *Events) CheckFeed(ctx context.Context) { s.checkFeed(ctx) }

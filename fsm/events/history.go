@@ -72,33 +72,33 @@ func readHistory(ctx context.Context, table fsm.Reader, q *session.ListHistory, 
 
 const (
 	// refusalPause is the time between two events about the same reason in the history of a user.
-	refusalPause = time.Hour
+	rejectionPause = time.Hour
 	// maxRefusals limits the events about refused logins in the history of a user within refusalPause.
-	maxRefusals = 10
+	maxRejections = 10
 )
 
 // RecordRefusal adds a refused login to the history of its user. Within refusalPause, it records
 // each reason only once, and at most maxRefusals for each tenant, so that repeated attempts do not fill
 // the log. Below feature level 4 it records nothing.
-func (s *Events) RecordRefusal(ctx context.Context, r session.Refusal) error {
+func (s *Events) RecordRejection(ctx context.Context, r session.Rejection) error {
 	table := s.core.Background().Table()
-	if reached, _ := table.Level(); reached < format.CmdRefusal.Level(format.FirstVersion) {
+	if reached, _ := table.Level(); reached < format.CmdRejection.Level(format.FirstVersion) {
 		return nil
 	}
 	if err := errors.Join(session.ValidUserID(r.UserID), session.ValidTenantID(r.TenantID)); err != nil {
 		return err // a service key may have named anything
 	}
 	r = r.Trimmed()
-	recent, err := s.History(ctx, session.ListHistory{UserID: r.UserID, TenantID: r.TenantID, Limit: maxRefusals})
+	recent, err := s.History(ctx, session.ListHistory{UserID: r.UserID, TenantID: r.TenantID, Limit: maxRejections})
 	if err != nil {
 		return err
 	}
-	refused, now := 0, s.core.Background().Now()
+	rejected, now := 0, s.core.Background().Now()
 	for _, e := range recent.Events {
-		if e.Type != session.EventRefused || e.TenantID != r.TenantID || now.Sub(e.Time) >= refusalPause {
+		if e.Type != session.EventRefused || e.TenantID != r.TenantID || now.Sub(e.Time) >= rejectionPause {
 			continue
 		}
-		if refused++; e.Reason == r.Reason || refused == maxRefusals {
+		if rejected++; e.Reason == r.Reason || rejected == maxRejections {
 			return nil
 		}
 	}
@@ -111,7 +111,7 @@ func (s *Events) RecordRefusal(ctx context.Context, r session.Refusal) error {
 	if account.NotBefore != 0 && !slices.ContainsFunc(recent.Events, known) {
 		r.Client = session.Client{}
 	}
-	_, err = s.core.Propose(ctx, format.Envelope{Type: format.CmdRefusal, Actor: &session.Actor{Client: r.Client}},
-		&format.RefusalBody{UserID: r.UserID, TenantID: r.TenantID, Reason: r.Reason})
+	_, err = s.core.Propose(ctx, format.Envelope{Type: format.CmdRejection, Actor: &session.Actor{Client: r.Client}},
+		&format.RejectionBody{UserID: r.UserID, TenantID: r.TenantID, Reason: r.Reason})
 	return err
 }

@@ -30,7 +30,7 @@ func TestHistory_RecordsDevices(t *testing.T) {
 	// Somebody has copied the first token.
 	_, err := m.Get(ctx, phone, session.Client{IP: "203.0.113.9", UserAgent: "thief"}, true, session.Consistency{})
 	WantCode(t, err, session.CodeSessionInvalid)
-	WantCode(t, m.RecordRefusal(ctx, session.Refusal{UserID: "ada", Client: session.Client{IP: "203.0.113.9"}, Reason: "too old"}), "")
+	WantCode(t, m.RecordRejection(ctx, session.Rejection{UserID: "ada", Client: session.Client{IP: "203.0.113.9"}, Reason: "too old"}), "")
 	must.Get(m.Revoke(ctx, session.Revoke{Actor: Service(), Target: laptop.ID}))(t)
 
 	all := []string{
@@ -121,7 +121,7 @@ func TestHistory_RequiresLevel4(t *testing.T) {
 	if events, since := m.HistoryOf(session.ListHistory{UserID: "ada"}); len(events) != 0 || since != l.Now {
 		t.Errorf("%v since %s", events, since)
 	}
-	WantCode(t, m.RecordRefusal(t.Context(), session.Refusal{UserID: "ada", Reason: "too old"}), "")
+	WantCode(t, m.RecordRejection(t.Context(), session.Rejection{UserID: "ada", Reason: "too old"}), "")
 	l.Deferring(DirectSessions)
 	m.Login("ada", "")
 	if events, since := m.HistoryOf(session.ListHistory{UserID: "ada"}); len(events) != 1 || since != l.Now+1 {
@@ -132,35 +132,35 @@ func TestHistory_RequiresLevel4(t *testing.T) {
 func TestRecordRefusal_IsLimited(t *testing.T) {
 	l := NewLog(t, 1).Deferring(DirectSessions)
 	m := l.Members[0]
-	refuse := func(reason string) {
+	reject := func(reason string) {
 		t.Helper()
-		WantCode(t, m.RecordRefusal(t.Context(), session.Refusal{UserID: "ada", Reason: reason}), "")
+		WantCode(t, m.RecordRejection(t.Context(), session.Rejection{UserID: "ada", Reason: reason}), "")
 	}
 	for range 3 {
-		refuse("too old")
+		reject("too old")
 	}
 	if got, _ := m.HistoryOf(session.ListHistory{UserID: "ada"}); len(got) != 1 {
 		t.Errorf("the same reason is there %d times", len(got))
 	}
 	before := l.Counted()
 	for i := range 50 {
-		refuse(fmt.Sprint("reason ", i))
+		reject(fmt.Sprint("reason ", i))
 	}
-	if n := l.Counted() - before; n != events.MaxRefusals-1 {
+	if n := l.Counted() - before; n != events.MaxRejections-1 {
 		t.Errorf("%d commands", n)
 	}
-	l.Advance(events.RefusalPause)
-	refuse("too old")
-	if got, _ := m.HistoryOf(session.ListHistory{UserID: "ada"}); len(got) != events.MaxRefusals+1 || got[0] != "refused too old" {
+	l.Advance(events.RejectionPause)
+	reject("too old")
+	if got, _ := m.HistoryOf(session.ListHistory{UserID: "ada"}); len(got) != events.MaxRejections+1 || got[0] != "refused too old" {
 		t.Errorf("after the pause: %v", got)
 	}
-	WantCode(t, m.RecordRefusal(t.Context(), session.Refusal{UserID: strings.Repeat("a", 300)}), session.CodeInvalidRequest)
+	WantCode(t, m.RecordRejection(t.Context(), session.Rejection{UserID: strings.Repeat("a", 300)}), session.CodeInvalidRequest)
 }
 
 func TestRecordRefusal_IsPerTenant(t *testing.T) {
 	m := NewLog(t, 1).Deferring(DirectSessions).Members[0]
 	for _, tenant := range []string{"acme", "globex", "", "acme", ""} {
-		must.Do(t, m.RecordRefusal(t.Context(), session.Refusal{UserID: "1", TenantID: tenant, Reason: "too many"}))
+		must.Do(t, m.RecordRejection(t.Context(), session.Rejection{UserID: "1", TenantID: tenant, Reason: "too many"}))
 	}
 	if n := len(m.AllEvents()); n != 3 {
 		t.Errorf("%d refusals were recorded, want one for each tenant and one without", n)

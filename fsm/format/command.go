@@ -47,7 +47,7 @@ const (
 	CmdStepUp      CommandType = 27 // gives a session a new login and a new secret
 	CmdPutDocument CommandType = 28 // stores or deletes settings of the cluster itself
 	CmdAudit       CommandType = 29 // adds an entry to the audit trail
-	CmdRefusal     CommandType = 30 // adds a refused login to the history of a user
+	CmdRejection   CommandType = 30 // adds a refused login to the history of a user
 
 	CmdCreateKey CommandType = 31 // accepts a key for backends, staff or the Redis port
 	CmdRevokeKey CommandType = 32
@@ -144,7 +144,7 @@ func (e *Envelope) fields(f *form) {
 		f.buf = appendHead(f.buf, majorUint, r.Sequence)
 		f.buf = appendHead(f.buf, majorUint, r.Lowest)
 	} else if f.has(4) {
-		f.refuse(f.readArray() != 3)
+		f.reject(f.readArray() != 3)
 		e.Request = &RequestID{Incarnation: f.readUint(), Sequence: f.readUint(), Lowest: f.readUint()}
 		f.next()
 	}

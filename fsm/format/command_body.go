@@ -118,7 +118,7 @@ func (b *TouchBody) fields(f *form) {
 // element is an array with the four fields.
 func (t *Touch) element(f *form) {
 	if f.reads {
-		f.refuse(f.readArray() != 4)
+		f.reject(f.readArray() != 4)
 		f.readFixed(t.ID[:])
 		t.Active = session.Time(f.readInt())
 	} else {

@@ -125,7 +125,7 @@ type LogoutBody struct {
 }
 
 // RefusalBody is the body of the command that records a refused login. The client is in the envelope.
-type RefusalBody struct {
+type RejectionBody struct {
 	UserID   string
 	TenantID string
 	Reason   string
@@ -230,7 +230,7 @@ func (b *LogoutBody) fields(f *form) {
 	f.time(10, &b.ReceivedAt)
 }
 
-func (b *RefusalBody) fields(f *form) {
+func (b *RejectionBody) fields(f *form) {
 	f.always().text(1, &b.UserID)
 	f.text(2, &b.TenantID)
 	f.always().text(3, &b.Reason)

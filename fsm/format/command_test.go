@@ -19,7 +19,7 @@ var bodies = []func(*rapid.T) CommandBody{
 	draw[CreateBody], draw[PatchBody], draw[PatchUserBody], draw[ReserveBody], draw[RevokeBody], draw[RevokeUserBody], draw[TouchBody], draw[SweepBody],
 	draw[RotateBody], draw[ReuseBody], draw[StepUpBody], draw[LogoutBody], draw[LevelBody], draw[RestoreBeginBody], draw[RestoreChunkBody],
 	draw[RestoreEndBody], draw[ItemBody], draw[ChangeValuesBody], draw[FlushValuesBody], draw[BlindingBody], draw[PutDocumentBody], draw[AuditBody],
-	draw[RefusalBody], draw[CreateKeyBody], draw[RevokeKeyBody], draw[NoteKeysBody], draw[RevokeAllBody], draw[RememberBody],
+	draw[RejectionBody], draw[CreateKeyBody], draw[RevokeKeyBody], draw[NoteKeysBody], draw[RevokeAllBody], draw[RememberBody],
 }
 
 func draw[T any, B interface {

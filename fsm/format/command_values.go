@@ -58,7 +58,7 @@ func (b *ChangeValuesBody) fields(f *form) {
 // element is an array with the key and the revision.
 func (g *ValueGuard) element(f *form) {
 	if f.reads {
-		f.refuse(f.readArray() != 2)
+		f.reject(f.readArray() != 2)
 		f.readFixed(g.Key[:])
 		g.Revision = f.readUint()
 		return

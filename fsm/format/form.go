@@ -44,7 +44,7 @@ func readForm(raw []byte) form {
 	f := form{reads: true, raw: raw}
 	major, n := f.readHead()
 	f.left = n
-	f.refuse(major != majorMap)
+	f.reject(major != majorMap)
 	f.next()
 	return f
 }
@@ -64,7 +64,7 @@ func (f *form) next() {
 		return
 	}
 	major, key := f.readHead()
-	if f.refuse(major != majorUint || key < f.last || key == noKey); f.bad {
+	if f.reject(major != majorUint || key < f.last || key == noKey); f.bad {
 		return
 	}
 	f.left--
@@ -100,7 +100,7 @@ func (f *form) end() error {
 }
 
 // refuse makes the input malformed if a field has an impossible value.
-func (f *form) refuse(impossible bool) { f.bad = f.bad || impossible }
+func (f *form) reject(impossible bool) { f.bad = f.bad || impossible }
 
 // always makes the next field appear in the map even if its value is zero.
 func (f *form) always() *form {
@@ -162,7 +162,7 @@ func (f *form) remember(key uint64, v *session.Remember) {
 	f.uint(key, &n)
 	if f.reads {
 		*v = session.Remember(n)
-		f.refuse(n > uint64(session.RememberNo))
+		f.reject(n > uint64(session.RememberNo))
 	}
 }
 
@@ -237,7 +237,7 @@ func small[T ~uint8 | ~uint16 | ~uint32](f *form, key uint64, v *T) {
 	n := uint64(*v)
 	if f.uint(key, &n); f.reads {
 		*v = T(n)
-		f.refuse(uint64(*v) != n)
+		f.reject(uint64(*v) != n)
 	}
 }
 
@@ -341,5 +341,5 @@ func (f *form) closeElement(inner *form) {
 	}
 	inner.skipTo(noKey)
 	f.raw = inner.raw
-	f.refuse(inner.bad || inner.left != 0)
+	f.reject(inner.bad || inner.left != 0)
 }

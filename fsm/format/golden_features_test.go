@@ -58,8 +58,8 @@ func goldenHistory() []golden {
 		{"event with a device", EventKey(at), event, EncodeEvent(&event), func(b []byte) (any, error) { return DecodeEvent(at, b) }},
 		{"account with a history", AccountKey("alice"), a, EncodeAccount(a), func(b []byte) (any, error) { return DecodeAccount(b) }},
 		{"meta of a cluster with histories", MetaStateKey, m, EncodeMeta(&m), func(b []byte) (any, error) { return DecodeMeta(b) }},
-		goldenCommand("refused login", Envelope{Type: CmdRefusal, Actor: &session.Actor{Client: session.Client{IP: "192.0.2.1", UserAgent: "agent"}}},
-			&RefusalBody{UserID: "alice", TenantID: "acme", Reason: "the token has expired"}),
+		goldenCommand("refused login", Envelope{Type: CmdRejection, Actor: &session.Actor{Client: session.Client{IP: "192.0.2.1", UserAgent: "agent"}}},
+			&RejectionBody{UserID: "alice", TenantID: "acme", Reason: "the token has expired"}),
 	}
 }
 

@@ -88,7 +88,7 @@ var commandLevels = [...][]uint16{
 	CmdStepUp:        {LevelDeferred},
 	CmdPutDocument:   {LevelDeferred},
 	CmdAudit:         {LevelDeferred},
-	CmdRefusal:       {LevelJournal},
+	CmdRejection:     {LevelJournal},
 	CmdCreateKey:     {LevelJoinIndex},
 	CmdRevokeKey:     {LevelJoinIndex},
 	CmdNoteKeys:      {LevelJoinIndex},

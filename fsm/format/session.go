@@ -47,7 +47,7 @@ func (rec *SessionRecord) fields(f *form) {
 	} else if f.has(23) {
 		rare := readForm(f.readBytes())
 		rec.rare(&rare)
-		f.refuse(rare.end() != nil)
+		f.reject(rare.end() != nil)
 		f.next()
 	}
 }
@@ -95,7 +95,7 @@ func (rec *SessionRecord) rare(f *form) {
 		func(dst []byte, n *session.Network) []byte { return append(dst, n[:]...) },
 		func(b []byte) session.Network { return session.Network(b) })
 	for i, n := range rec.Networks { // no command stores an invalid network, or one twice
-		f.refuse(f.reads && (!n.Valid() || slices.Contains(rec.Networks[:i], n)))
+		f.reject(f.reads && (!n.Valid() || slices.Contains(rec.Networks[:i], n)))
 	}
 	f.text(8, &rec.Auth.Level)
 	f.text(9, &rec.Auth.Methods)
@@ -143,7 +143,7 @@ func (f *form) names(key uint64, p *session.Profile) {
 	if texts(f, key+1, &flat); !f.reads {
 		return
 	}
-	f.refuse(len(flat)%2 != 0)
+	f.reject(len(flat)%2 != 0)
 	for ; len(flat) > 1; flat = flat[2:] {
 		p.Claims = append(p.Claims, session.Claim{Name: flat[0], Value: flat[1]})
 	}
@@ -170,7 +170,7 @@ func flatten[T any](f *form, key uint64, list *[]T, limit, size int, encode func
 		return
 	}
 	if len(flat)%size != 0 || len(flat) > limit*size {
-		f.refuse(true)
+		f.reject(true)
 		return
 	}
 	for ; len(flat) > 0; flat = flat[size:] {
@@ -198,7 +198,7 @@ func (rec *SessionRecord) formerSecrets(f *form) {
 		*former = append(*former, secret)
 	}
 	f.close(&all)
-	f.refuse(len(*former) > session.MaxFormerSecrets)
+	f.reject(len(*former) > session.MaxFormerSecrets)
 }
 
 func (f *form) formerSecret(s *session.FormerSecret) {

@@ -89,7 +89,7 @@ func byteStrings(f *form, key uint64, all *[][]byte, length int) {
 	}
 	for i := range *all {
 		f.bytesElement(&(*all)[i])
-		f.refuse(len((*all)[i]) != length)
+		f.reject(len((*all)[i]) != length)
 	}
 	f.closeArray()
 }

@@ -71,11 +71,11 @@ type Log struct {
 	lowered []func(*machine.Limits)
 
 	// Faults that a test can cause.
-	Leaderless  bool
-	MemberLevel uint16      // highest feature level that all members know; 0 if a member does not answer
-	AnswersLost int         // number of commands to commit twice, as if the first answer was lost
-	Lagging     atomic.Bool // a member is falling behind
-	ApplyTime   atomic.Int64
+	Leaderless    bool
+	MemberLevel   uint16      // highest feature level that all members know; 0 if a member does not answer
+	ResponsesLost int         // number of commands to commit twice, as if the first answer was lost
+	Lagging       atomic.Bool // a member is falling behind
+	ApplyTime     atomic.Int64
 
 	// Counters and hooks for tests.
 	Proposals int

@@ -23,8 +23,8 @@ func (m *Member) Propose(ctx context.Context, command []byte) (reply []byte, ind
 		return nil, 0, Unavailable(session.CodeNoLeader)
 	}
 	l.Proposals++
-	if l.AnswersLost > 0 {
-		l.AnswersLost--
+	if l.ResponsesLost > 0 {
+		l.ResponsesLost--
 		l.Commit(command)
 	}
 	replies := l.Commit(command)

@@ -63,7 +63,7 @@ func TestItems_VersionsNeverRepeat(t *testing.T) {
 func TestItems_LostResponseAppliesOnce(t *testing.T) {
 	l := NewLog(t, 2).Operated()
 	m, other := l.Members[0], l.Members[1]
-	l.AnswersLost = 1
+	l.ResponsesLost = 1
 	if v := other.Count("n", -5, time.Minute); string(v.Item.Value) != "-5" || v.Item.ExpiresAt != Midnight.Add(time.Minute) {
 		t.Errorf("%+v", v)
 	}
@@ -71,11 +71,11 @@ func TestItems_LostResponseAppliesOnce(t *testing.T) {
 	if v := m.Count("n", 2, time.Hour); string(v.Item.Value) != "-3" || v.Item.ExpiresAt != Midnight.Add(time.Minute) {
 		t.Errorf("%+v: a counter's time is that of its first", v)
 	}
-	l.AnswersLost = 1
+	l.ResponsesLost = 1
 	if v := m.Put("a", "secret"); !v.New || v.Item.ExpiresAt != l.Now.Add(time.Hour) {
 		t.Errorf("%+v", v)
 	}
-	l.AnswersLost = 1
+	l.ResponsesLost = 1
 	v, err := other.TakeItem(t.Context(), AboutItem("a"))
 	if err != nil || string(v.Item.Value) != "secret" {
 		t.Errorf("%+v, %v", v, err)
@@ -92,7 +92,7 @@ func TestPutItems_EachHasItsOwnResult(t *testing.T) {
 	for i := range puts {
 		puts[i].If.Absent = true
 	}
-	l.AnswersLost = 2
+	l.ResponsesLost = 2
 	results := must.Get(other.PutItems(t.Context(), puts))(t)
 	WantCode(t, results[0].Err, session.CodeVersionConflict)
 	if v := results[1].View; results[1].Err != nil || !v.New || v.Item.ExpiresAt != l.Now.Add(time.Minute) {

@@ -60,7 +60,7 @@ func TestChangeValues_AppliesOnce(t *testing.T) {
 	m := l.Members[1]
 	add := session.ValueOp{Kind: session.AddToValue, Key: "n", By: 1}
 	m.Change(add)
-	l.AnswersLost = 1
+	l.ResponsesLost = 1
 	if got := m.Change(add, add); !slices.Equal(got, numbers(2, 3)) {
 		t.Errorf("after a lost answer the results are %+v", got)
 	}
@@ -69,7 +69,7 @@ func TestChangeValues_AppliesOnce(t *testing.T) {
 	for range 30 {
 		ops = append(ops, add)
 	}
-	l.AnswersLost = 1
+	l.ResponsesLost = 1
 	_, err := m.ChangeValues(t.Context(), session.ChangeValues{Namespace: "app", Ops: ops})
 	WantCode(t, err, session.CodeOutcomeUnknown)
 	if v := m.Value("n"); string(v.Data) != "33" {

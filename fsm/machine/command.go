@@ -18,7 +18,7 @@ func (e *entry) apply(command []byte) format.Reply {
 	run := handlerOf(env)
 	if run == nil {
 		if env.Ignorable {
-			return refuse(format.CodeIgnored)
+			return reject(format.CodeIgnored)
 		}
 		panic(fmt.Sprintf("fsm: entry %d holds command %d of version %d, which this release does not know: upgrade this node",
 			e.index, env.Type, env.Version))
@@ -66,7 +66,7 @@ var handlers = [...][]func(*entry, *format.Envelope) format.Reply{
 	format.CmdStepUp:        {(*entry).stepUp},
 	format.CmdPutDocument:   {(*entry).putDocument},
 	format.CmdAudit:         {(*entry).audit},
-	format.CmdRefusal:       {(*entry).refuseLogin},
+	format.CmdRejection:     {(*entry).rejectLogin},
 	format.CmdCreateKey:     {(*entry).createKey},
 	format.CmdRevokeKey:     {(*entry).revokeKey},
 	format.CmdNoteKeys:      {(*entry).noteKeys},
@@ -104,7 +104,7 @@ func (e *entry) decodeBody(env *format.Envelope, into format.CommandBody) {
 	}
 }
 
-func refuse(c format.Code) format.Reply {
+func reject(c format.Code) format.Reply {
 	return format.Reply{StoredReply: format.StoredReply{Code: c}}
 }
 
@@ -120,9 +120,9 @@ func sessionReply(rec *format.SessionRecord) format.Reply {
 
 // refuseError returns the reply that refuses a command with an error of package session. It panics
 // for any other error, because commands must not return one.
-func refuseError(err error) format.Reply {
+func rejectError(err error) format.Reply {
 	if err == errEntryFull {
-		return refuse(format.CodeEntryFull)
+		return reject(format.CodeEntryFull)
 	}
 	p, ok := format.ReplyOf(err)
 	if !ok {

@@ -24,7 +24,7 @@ func (e *entry) create(env *format.Envelope) format.Reply {
 	}
 	a := env.Actor
 	if c := e.mayCreate(env, body); c != format.CodeOK {
-		return refuse(c)
+		return reject(c)
 	}
 	var shown *format.SessionRecord
 	if h, ok := e.actorSession(a); ok {
@@ -33,23 +33,23 @@ func (e *entry) create(env *format.Envelope) format.Reply {
 		e.endReused(a.Session.ID, a.Session.Hash, a.Client) // an invalid token does not prevent a login
 	}
 	if a.Login == nil && shown != nil && shown.UserID != "" && shown.UserID != body.UserID {
-		return refuse(format.CodeForbidden)
+		return reject(format.CodeForbidden)
 	}
 	if a.Login == nil && shown != nil && shown.Impersonated() {
-		return refuse(format.CodeImpersonated) // the new session would be like one of the user
+		return reject(format.CodeImpersonated) // the new session would be like one of the user
 	}
 	if _, there := e.session(body.ID); there {
 		// Session ids are random, so an existing id means that this command was executed before
 		// and that its stored outcome was deleted since. A create never overwrites a session.
-		return refuse(format.CodeOutcomeUnknown)
+		return reject(format.CodeOutcomeUnknown)
 	}
 	rec, err := e.newSession(env, body, shown)
 	if err != nil {
-		return refuseError(err)
+		return rejectError(err)
 	}
-	evicted, refusal := e.makeRoom(env.Version, body, shown)
-	if refusal.Code != format.CodeOK {
-		return refusal
+	evicted, rejection := e.makeRoom(env.Version, body, shown)
+	if rejection.Code != format.CodeOK {
+		return rejection
 	}
 
 	if shown != nil {

@@ -32,7 +32,7 @@ func (e *entry) putDocument(env *format.Envelope) format.Reply {
 	next := session.Document{Name: body.Name, Value: body.Value, Revision: e.index}
 	switch {
 	case old.Revision != body.IfRevision:
-		return refuseError(errDocumentChanged)
+		return rejectError(errDocumentChanged)
 	case body.Delete && raw == nil:
 		return format.Reply{}
 	case body.Delete:
@@ -42,7 +42,7 @@ func (e *entry) putDocument(env *format.Envelope) format.Reply {
 	case raw != nil:
 		e.replace(format.DocumentKey(body.Name), raw, format.EncodeDocument(&next))
 	case e.meta.Documents >= session.MaxDocuments:
-		return refuseError(errManyDocuments)
+		return rejectError(errManyDocuments)
 	default:
 		e.insertDocument(&next)
 	}

@@ -25,7 +25,7 @@ func (e *entry) selectEvictions(b *format.CreateBody, shown *format.SessionRecor
 	}
 	there := e.otherSessions(e.poolOf(b), shown)
 	if there >= maxUserSessions {
-		return nil, refuse(format.CodeSessionLimit)
+		return nil, reject(format.CodeSessionLimit)
 	}
 	if b.MaxPerUser == 0 || there < b.MaxPerUser {
 		return nil, format.Reply{}
@@ -45,7 +45,7 @@ func (e *entry) searchEvictions(b *format.CreateBody, shown *format.SessionRecor
 		return nil, format.Reply{}
 	}
 	if b.Reject {
-		return nil, refuse(format.CodeSessionLimit)
+		return nil, reject(format.CodeSessionLimit)
 	}
 	slices.SortFunc(sessions, func(x, y format.SessionRecord) int {
 		return cmp.Or(cmp.Compare(x.LastActiveAt, y.LastActiveAt), slices.Compare(x.ID[:], y.ID[:]))
@@ -92,7 +92,7 @@ func (e *entry) selectEvictionsV2(b *format.CreateBody, shown *format.SessionRec
 		// Nobody has counted the user's sessions of this tenant, and those of other tenants must
 		// stay. So only maxUserSessions applies.
 		if e.otherSessions(pool, shown) >= maxUserSessions {
-			return nil, refuse(format.CodeSessionLimit)
+			return nil, reject(format.CodeSessionLimit)
 		}
 		return nil, format.Reply{}
 	}
@@ -102,11 +102,11 @@ func (e *entry) selectEvictionsV2(b *format.CreateBody, shown *format.SessionRec
 	case there < limit:
 		return nil, format.Reply{}
 	case b.Reject && (!e.mayCountEnded() || (len(b.Evict) > 0 && removed == 0)):
-		return nil, refuse(format.CodeSessionLimit)
+		return nil, reject(format.CodeSessionLimit)
 	}
 	over := min(there+1-limit, maxEvictions)
 	if b.Reject || uint64(len(live)) < over {
-		p := refuse(format.CodeChooseEvictions)
+		p := reject(format.CodeChooseEvictions)
 		p.Count = over
 		return nil, p
 	}

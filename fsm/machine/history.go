@@ -112,14 +112,14 @@ func (v *View) historyDue(now session.Time, most uint64, kept time.Duration) (ye
 }
 
 // refuseLogin adds a refused login to the history of the user.
-func (e *entry) refuseLogin(env *format.Envelope) format.Reply {
-	body := bodyOf[format.RefusalBody](e, env)
-	var refused format.SessionRecord
-	refused.UserID, refused.TenantID = body.UserID, body.TenantID
+func (e *entry) rejectLogin(env *format.Envelope) format.Reply {
+	body := bodyOf[format.RejectionBody](e, env)
+	var rejected format.SessionRecord
+	rejected.UserID, rejected.TenantID = body.UserID, body.TenantID
 	if env.Actor != nil {
-		refused.Device = session.Device{IP: env.Actor.Client.IP, UserAgent: env.Actor.Client.UserAgent}
+		rejected.Device = session.Device{IP: env.Actor.Client.IP, UserAgent: env.Actor.Client.UserAgent}
 	}
-	e.event(session.EventRefused, &refused, body.Reason)
+	e.event(session.EventRefused, &rejected, body.Reason)
 	return format.Reply{}
 }
 

@@ -22,27 +22,27 @@ const reasonImpersonator = "impersonator"
 func (e *entry) impersonate(env *format.Envelope, body *format.CreateBody) format.Reply {
 	a, err := e.mayImpersonate(env)
 	if err != nil {
-		return refuseError(err)
+		return rejectError(err)
 	}
 	switch {
 	case a.own.UserID == "":
-		return refuseError(errImpersonateWho)
+		return rejectError(errImpersonateWho)
 	case a.own.UserID == body.UserID || body.UserID == "":
-		return refuseError(errImpersonateSelf)
+		return rejectError(errImpersonateSelf)
 	}
 	if _, there := e.session(body.ID); there {
-		return refuse(format.CodeOutcomeUnknown) // as in create
+		return reject(format.CodeOutcomeUnknown) // as in create
 	}
 	begun := slices.DeleteFunc(slices.Clone(a.own.Impersonations), func(id session.ID) bool {
 		_, live := e.live(id)
 		return !live
 	})
 	if len(begun) >= session.MaxImpersonations || e.liveImpersonations(e.poolOf(body)) >= session.MaxImpersonations {
-		return refuseError(errImpersonateMany)
+		return rejectError(errImpersonateMany)
 	}
 	rec, err := e.newSession(env, body, nil)
 	if err != nil {
-		return refuseError(err)
+		return rejectError(err)
 	}
 	// If the staff member's session reaches its absolute expiry first, both end at the same
 	// moment, and not only when a sweep has removed the first one.

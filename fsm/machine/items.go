@@ -144,10 +144,10 @@ func itemReply(next format.ItemRecord, count uint64) format.Reply {
 func (e *entry) putItem(env *format.Envelope) format.Reply {
 	b, h, err := e.itemCommand(env)
 	if err != nil {
-		return refuseError(err)
+		return rejectError(err)
 	}
 	if env.Version < 3 && len(b.Value) > session.SmallItemBytes {
-		return refuseError(session.ItemTooLarge(len(b.Value), session.SmallItemBytes))
+		return rejectError(session.ItemTooLarge(len(b.Value), session.SmallItemBytes))
 	}
 	next, made := format.ItemRecord{}, uint64(1)
 	if h.LiveAt(e.now) {
@@ -155,14 +155,14 @@ func (e *entry) putItem(env *format.Envelope) format.Reply {
 	}
 	next.Item, err = session.NewItem(session.Content{Value: b.Value, ContentType: b.ContentType, Owner: b.Owner, TTL: b.TTL()}, e.now)
 	if err != nil {
-		return refuseError(err)
+		return rejectError(err)
 	}
 	link := e.linkForPut
 	if !b.Continues.IsZero() {
 		link = e.moveLogin
 	}
-	if refusal := link(h, &next, &b, env.Actor.Client); refusal.Code != format.CodeOK {
-		return refusal
+	if rejection := link(h, &next, &b, env.Actor.Client); rejection.Code != format.CodeOK {
+		return rejection
 	}
 	next.Version = e.nextItemVersion()
 	e.saveItem(h, next)
@@ -175,11 +175,11 @@ func (e *entry) putItem(env *format.Envelope) format.Reply {
 func (e *entry) touchItem(env *format.Envelope) format.Reply {
 	b, h, err := e.liveItemCommand(env)
 	if err != nil {
-		return refuseError(err)
+		return rejectError(err)
 	}
 	next := h.ItemRecord
 	if next.Item, err = h.Extended(b.TTL(), e.now); err != nil {
-		return refuseError(err)
+		return rejectError(err)
 	}
 	if linked := e.sessionOf(h); linked != nil {
 		e.followItem(linked, &next, &format.ItemBody{}, env.Actor.Client)
@@ -193,18 +193,18 @@ func (e *entry) touchItem(env *format.Envelope) format.Reply {
 func (e *entry) incrementItem(env *format.Envelope) format.Reply {
 	b, h, err := e.itemCommand(env)
 	if err != nil {
-		return refuseError(err)
+		return rejectError(err)
 	}
 	next := h.ItemRecord
 	if !h.LiveAt(e.now) {
 		next = format.ItemRecord{}
 		if next.Item, err = session.NewCounter(b.Owner, b.TTL(), e.now); err != nil {
-			return refuseError(err)
+			return rejectError(err)
 		}
 	}
 	var sum int64
 	if next.Item, sum, err = next.Incremented(b.By); err != nil {
-		return refuseError(err)
+		return rejectError(err)
 	}
 	next.Version = e.nextItemVersion()
 	e.saveItem(h, next)
@@ -216,7 +216,7 @@ func (e *entry) deleteItem(env *format.Envelope) format.Reply {
 	_, h, err := e.itemCommand(env)
 	switch {
 	case err != nil:
-		return refuseError(err)
+		return rejectError(err)
 	case !h.LiveAt(e.now):
 		return format.Reply{}
 	}
@@ -229,11 +229,11 @@ func (e *entry) deleteItem(env *format.Envelope) format.Reply {
 func (e *entry) deleteItems(env *format.Envelope) format.Reply {
 	b := bodyOf[format.ItemBody](e, env)
 	if !e.mayDeleteItems(env.Actor, &b) {
-		return refuse(format.CodeForbidden)
+		return reject(format.CodeForbidden)
 	}
 	items, ok := e.itemsOf(&b, maxUserSessions, e.m.Limits.OwnerBytes)
 	if !ok {
-		return refuseError(errOwnerLarge)
+		return rejectError(errOwnerLarge)
 	}
 	return e.dropAll(items)
 }
@@ -244,7 +244,7 @@ func (e *entry) deleteItems(env *format.Envelope) format.Reply {
 func (e *entry) deleteItemsV2(env *format.Envelope) format.Reply {
 	b := bodyOf[format.ItemBody](e, env)
 	if !e.mayDeleteItems(env.Actor, &b) {
-		return refuse(format.CodeForbidden)
+		return reject(format.CodeForbidden)
 	}
 	if items, ok := e.itemsOf(&b, int(e.mostDirect()), directDeleted); ok && e.direct(uint64(len(items))) {
 		return e.dropAll(items)
@@ -304,7 +304,7 @@ const (
 func (e *entry) takeItem(env *format.Envelope) format.Reply {
 	b, h, err := e.liveItemCommand(env)
 	if err != nil {
-		return refuseError(err)
+		return rejectError(err)
 	}
 	e.endItem(h, reasonLogout)
 	version, copied := e.nextItemVersion(), h.raw

@@ -87,50 +87,50 @@ func isSameLogin(rec *format.SessionRecord, login *format.CreateBody) bool {
 }
 
 // linkForPut links the item of a put that names no session. If the put replaces a key, the old item stays for a minute, unlinked.
-func (e *entry) linkForPut(h *storedItem, next *format.ItemRecord, b *format.ItemBody, client session.Client) (refusal format.Reply) {
+func (e *entry) linkForPut(h *storedItem, next *format.ItemRecord, b *format.ItemBody, client session.Client) (rejection format.Reply) {
 	if b.Replaces == "" || h.LiveAt(e.now) {
 		return e.link(h, next, b, client)
 	}
 	before := e.item(format.ItemName(b.Namespace, b.Replaces))
 	if !before.LiveAt(e.now) {
-		return refuse(format.CodeNotFound) // a new key must not undo a logout
+		return reject(format.CodeNotFound) // a new key must not undo a logout
 	}
-	if refusal = e.link(before, next, b, client); refusal.Code == format.CodeOK {
+	if rejection = e.link(before, next, b, client); rejection.Code == format.CodeOK {
 		left := before.ItemRecord
 		left.Session, left.ExpiresAt = session.ID{}, min(left.ExpiresAt, e.now.Add(session.ReplacedItemTTL))
 		e.chargeItem(before)
 		e.saveItem(before, left)
 	}
-	return refusal
+	return rejection
 }
 
 // overlappingMoves is how many sessions beyond the user's limit can come from requests that change the same key at once.
 const overlappingMoves = 4
 
 // moveLogin links the item of a put that continues a session under a new key, and deletes the old key.
-func (e *entry) moveLogin(h *storedItem, next *format.ItemRecord, b *format.ItemBody, client session.Client) (refusal format.Reply) {
+func (e *entry) moveLogin(h *storedItem, next *format.ItemRecord, b *format.ItemBody, client session.Client) (rejection format.Reply) {
 	rec, ok := e.session(b.Continues)
 	if !ok || rec.Item.Namespace != b.Namespace || b.Login == nil {
-		return refuse(format.CodeNotFound)
+		return reject(format.CodeNotFound)
 	}
 	if h.Session == rec.ID { // this is a retry of a put that succeeded
 		return e.link(h, next, b, client)
 	}
 	if e.full() {
-		return refuseError(errEntryFull)
+		return rejectError(errEntryFull)
 	}
 	before := e.item(format.ItemName(b.Namespace, rec.Item.Key)) // a pending bulk change may have deleted only the item
 	switch {
 	case before.Session != rec.ID:
-		return refuse(format.CodeNotFound)
+		return reject(format.CodeNotFound)
 	case h.LiveAt(e.now):
-		return refuseError(errKeyInUse)
+		return rejectError(errKeyInUse)
 	case rec.Item.Key == b.Replaces:
-		if refusal = e.link(before, next, b, client); refusal.Code == format.CodeOK {
+		if rejection = e.link(before, next, b, client); rejection.Code == format.CodeOK {
 			e.chargeItem(before)
 			e.removeItem(before)
 		}
-		return refusal
+		return rejection
 	case isSameLogin(&rec, b.Login):
 		// A concurrent request has already moved the login to a third key. The browser may keep the cookie of either response, so
 		// this request gets a second session.
@@ -164,7 +164,7 @@ func (e *entry) link(before *storedItem, next *format.ItemRecord, b *format.Item
 	case b.Login == nil:
 		e.endKeepingItem(old, reasonLogout)
 	case e.idTaken(b.Login.ID):
-		return refuse(format.CodeOutcomeUnknown)
+		return reject(format.CodeOutcomeUnknown)
 	case sameOwner && (old == nil || old.UserID == b.Login.UserID):
 		if old != nil && e.reached(format.LevelOutages) {
 			inherit(b, old)
@@ -172,9 +172,9 @@ func (e *entry) link(before *storedItem, next *format.ItemRecord, b *format.Item
 		e.endKeepingItem(old, reasonReplaced)
 		e.addLinked(next, b, client, before)
 	default:
-		evicted, refusal := e.selectEvictionsV2(b.Login, old)
-		if refusal.Code != format.CodeOK {
-			return refusal
+		evicted, rejection := e.selectEvictionsV2(b.Login, old)
+		if rejection.Code != format.CodeOK {
+			return rejection
 		}
 		e.endKeepingItem(old, reasonReplaced)
 		for i := range evicted {
@@ -194,10 +194,10 @@ func (e *entry) idTaken(id session.ID) bool {
 func (e *entry) linkItem(env *format.Envelope) format.Reply {
 	b, h, err := e.liveItemCommand(env)
 	if err != nil {
-		return refuseError(err)
+		return rejectError(err)
 	}
 	if b.Login == nil || e.idTaken(b.Login.ID) {
-		return refuse(format.CodeInvalidRequest)
+		return reject(format.CodeInvalidRequest)
 	}
 	old, user, next := e.sessionOf(h), h.Owner, h.ItemRecord
 	if old != nil {

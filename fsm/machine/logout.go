@@ -14,13 +14,13 @@ import (
 func (e *entry) logout(env *format.Envelope) format.Reply {
 	body := bodyOf[format.LogoutBody](e, env)
 	if !e.firstUse(body.Token) {
-		return refuse(format.CodeIdempotencyConflict)
+		return reject(format.CodeIdempotencyConflict)
 	}
 	p := e.logoutAtOnce(&body)
 	if body.SID != "" {
 		e.firstUse(format.EndedLogin(body.Issuer, body.SID))
 	}
-	e.refuseSubject(&body)
+	e.rejectSubject(&body)
 	return p
 }
 
@@ -35,7 +35,7 @@ func (e *entry) logoutV2(env *format.Envelope) format.Reply {
 	body := bodyOf[format.LogoutBody](e, env)
 	if seen := e.repeated(body.Token, body.Digest()); seen != nil {
 		if seen.Body != body.Digest() {
-			return refuse(format.CodeIdempotencyConflict)
+			return reject(format.CodeIdempotencyConflict)
 		}
 		return format.Reply{}
 	}
@@ -58,7 +58,7 @@ func (e *entry) logoutV2(env *format.Envelope) format.Reply {
 	if body.WithoutSID {
 		e.endLogin(format.EndedSubject(body.Issuer, body.Subject), &body)
 	}
-	e.refuseSubject(&body)
+	e.rejectSubject(&body)
 	return p
 }
 
@@ -82,9 +82,9 @@ func (e *entry) endLogins(of *format.Scope) (n uint64) {
 
 // refuseSubject makes all login JWTs invalid that the user got before the logout. It does
 // nothing if the logout was only for the sessions with a certain sid.
-func (e *entry) refuseSubject(body *format.LogoutBody) {
+func (e *entry) rejectSubject(body *format.LogoutBody) {
 	if body.SID == "" && body.UserID != "" {
-		e.refuseLogins(body.UserID, e.endedAt(body), time.Duration(body.KeepMillis)*time.Millisecond)
+		e.rejectLogins(body.UserID, e.endedAt(body), time.Duration(body.KeepMillis)*time.Millisecond)
 	}
 }
 

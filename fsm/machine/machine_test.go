@@ -40,10 +40,10 @@ func TestATableThatContradictsItselfIsNotOpened(t *testing.T) {
 }
 
 func TestARefusalThatNobodyPlannedForPanics(t *testing.T) {
-	if p := refuseError(session.ErrVersionConflict.With("other words")); p.Code != format.CodeVersionConflict || p.Detail != "other words" {
+	if p := rejectError(session.ErrVersionConflict.With("other words")); p.Code != format.CodeVersionConflict || p.Detail != "other words" {
 		t.Errorf("got %+v", p)
 	}
-	if p := refuseError(session.ErrVersionConflict); p.Code != format.CodeVersionConflict || p.Detail != "" {
+	if p := rejectError(session.ErrVersionConflict); p.Code != format.CodeVersionConflict || p.Detail != "" {
 		t.Errorf("got %+v", p)
 	}
 	defer func() {
@@ -51,7 +51,7 @@ func TestARefusalThatNobodyPlannedForPanics(t *testing.T) {
 			t.Errorf("panicked with %v", fault)
 		}
 	}()
-	refuseError(errors.New("disk on fire"))
+	rejectError(errors.New("disk on fire"))
 }
 
 // For a moment after an entry was written to the table, Machine.Index still returns the previous

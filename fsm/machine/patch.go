@@ -20,20 +20,20 @@ func (e *entry) patch(env *format.Envelope) format.Reply {
 	}
 	switch {
 	case err != nil:
-		return refuseError(err)
+		return rejectError(err)
 	case body.IfVersion != 0 && body.IfVersion != h.Version:
-		return refuse(format.CodeVersionConflict)
+		return reject(format.CodeVersionConflict)
 	}
 	next, changed := h, false
 	if len(body.Patch) > 0 {
 		if next.Session, changed, err = next.Patched(body.Patch, e.now); err != nil {
-			return refuseError(err)
+			return rejectError(err)
 		}
 	}
 	if body.Label != nil && *body.Label != h.Device.Label {
 		changed = true
 		if next.Session, err = next.Labelled(*body.Label); err != nil {
-			return refuseError(err)
+			return rejectError(err)
 		}
 	}
 	if changed {
@@ -61,7 +61,7 @@ func mayPatch(a session.Access, s *session.Session, patch []byte) error {
 func (e *entry) patchUser(env *format.Envelope) format.Reply {
 	body := bodyOf[format.PatchUserBody](e, env)
 	if err := e.mayPatchUser(env.Actor, body.UserID); err != nil {
-		return refuseError(err)
+		return rejectError(err)
 	}
 	return e.patchAtOnce(e.userSessions(body.UserID), body.Patch)
 }
@@ -89,10 +89,10 @@ func (e *entry) patchAtOnce(sessions []format.SessionRecord, patch []byte) forma
 		var differs bool
 		var err error
 		if next.Session, differs, err = next.Patched(patch, e.now); err != nil {
-			return refuseError(err)
+			return rejectError(err)
 		}
 		if size += len(next.Data); size > maxPatchUserBytes {
-			return refuse(format.CodePayloadTooLarge)
+			return reject(format.CodePayloadTooLarge)
 		}
 		if differs {
 			changed[i] = next
@@ -114,13 +114,13 @@ func (e *entry) patchAtOnce(sessions []format.SessionRecord, patch []byte) forma
 func (e *entry) patchUserV2(env *format.Envelope) format.Reply {
 	body := bodyOf[format.PatchUserBody](e, env)
 	if err := e.mayPatchUser(env.Actor, body.UserID); err != nil {
-		return refuseError(err)
+		return rejectError(err)
 	}
 	a, _ := e.account(body.UserID)
 	if body.Reserved != 0 {
 		o := e.m.ops.Reservation(body.UserID)
 		if o == nil || o.Number != body.Reserved {
-			return refuse(format.CodeReserve)
+			return reject(format.CodeReserve)
 		}
 		e.dropOperation(o)
 		count := e.affected(a.Live-e.unswept(body.UserID), body.Counted)
@@ -128,14 +128,14 @@ func (e *entry) patchUserV2(env *format.Envelope) format.Reply {
 		return countReply(count)
 	}
 	if !e.direct(a.Live + a.Ended) {
-		return refuse(format.CodeReserve)
+		return reject(format.CodeReserve)
 	}
 	sessions, size := e.userSessions(body.UserID), 0
 	for i := range sessions {
 		size += len(sessions[i].Stored)
 	}
 	if size > directBytes {
-		return refuse(format.CodeReserve)
+		return reject(format.CodeReserve)
 	}
 	return e.patchAtOnce(sessions, body.Patch)
 }
@@ -147,7 +147,7 @@ func (e *entry) patchUserV2(env *format.Envelope) format.Reply {
 func (e *entry) reserve(env *format.Envelope) format.Reply {
 	body := bodyOf[format.ReserveBody](e, env)
 	if err := e.mayPatchUser(env.Actor, body.UserID); err != nil {
-		return refuseError(err)
+		return rejectError(err)
 	}
 	o := e.m.ops.Reservation(body.UserID)
 	if body.Release != 0 {
@@ -158,7 +158,7 @@ func (e *entry) reserve(env *format.Envelope) format.Reply {
 	}
 	patch, err := session.CanonicalObject(body.Patch)
 	if err != nil {
-		return refuseError(err)
+		return rejectError(err)
 	}
 	if o != nil && e.now >= o.At.Add(format.ReservationLifetime) {
 		e.dropOperation(o)
@@ -170,7 +170,7 @@ func (e *entry) reserve(env *format.Envelope) format.Reply {
 		// this request, through a node that has failed.
 		return format.Reply{StoredReply: format.StoredReply{Version: o.Number}}
 	case o != nil, e.m.ops.Patches(body.UserID) >= maxPatches:
-		return refuseError(errPatchesPending)
+		return rejectError(errPatchesPending)
 	}
 	number := e.beginOperation(format.Operation{Kind: format.OperationReserve, Scope: format.Scope{User: body.UserID}, Patch: patch})
 	return format.Reply{StoredReply: format.StoredReply{Version: number}}

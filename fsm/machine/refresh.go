@@ -18,7 +18,7 @@ func (e *entry) rotate(env *format.Envelope) format.Reply {
 	_, h, err := e.authorizeFor(env.Actor, session.ID{})
 	switch {
 	case err != nil:
-		return refuseError(err)
+		return rejectError(err)
 	case h.SecretStatus(env.Actor.Session.Hash, e.now) == session.SecretInGrace:
 		return sessionReply(&h)
 	case !h.Rotates(e.now):
@@ -129,7 +129,7 @@ func (e *entry) endGracePeriods(limit int) (more bool) {
 func (e *entry) refresh(env *format.Envelope) format.Reply {
 	_, h, err := e.authorizeFor(env.Actor, session.ID{})
 	if err != nil {
-		return refuseError(err)
+		return rejectError(err)
 	}
 	return e.extend(&h)
 }

@@ -51,11 +51,11 @@ func (e *entry) runOnce(env *format.Envelope, run func(*entry, *format.Envelope)
 	case found:
 		return format.Reply{StoredReply: first}
 	case request.Sequence < inc.Lowest, e.now.Sub(env.ProposedAt) > commandLifetime:
-		return refuse(format.CodeOutcomeUnknown)
+		return reject(format.CodeOutcomeUnknown)
 	case request.Sequence >= inc.Lowest+format.MaxOutstanding:
-		return refuse(format.CodeOverloaded)
+		return reject(format.CodeOverloaded)
 	}
-	p := refuse(format.CodeKeyRevoked)
+	p := reject(format.CodeKeyRevoked)
 	if env.Key.Hash == (session.KeyHash{}) || !e.storedKeys().Revoked(env.Key.Hash) {
 		p = e.runOncePerKey(env, run)
 	}
@@ -133,7 +133,7 @@ func (e *entry) runOncePerKey(env *format.Envelope, run func(*entry, *format.Env
 			panic(fmt.Sprintf("fsm: %v", err))
 		}
 		if e.now < first.At.Add(format.IdempotencyKept) {
-			return e.answerRepetition(env, key, raw, &first)
+			return e.respondToRepetition(env, key, raw, &first)
 		}
 		// The key has expired, but no sweep has deleted it yet.
 		e.forget(env.Idem.Scope, raw, &first)
@@ -163,10 +163,10 @@ func (e *entry) remember(env *format.Envelope) format.Reply {
 }
 
 // answerRepetition answers a request whose Idempotency-Key was used before.
-func (e *entry) answerRepetition(env *format.Envelope, key, raw []byte, first *format.IdempotencyRecord) format.Reply {
+func (e *entry) respondToRepetition(env *format.Envelope, key, raw []byte, first *format.IdempotencyRecord) format.Reply {
 	switch {
 	case first.Body != env.Idem.Body || first.Command != env.Type && first.Command != format.CmdRemember:
-		return refuse(format.CodeIdempotencyConflict)
+		return reject(format.CodeIdempotencyConflict)
 	case env.Type == format.CmdCreate:
 		return e.recreate(env, key, raw, first)
 	}
@@ -184,20 +184,20 @@ func (e *entry) recreate(env *format.Envelope, key, raw []byte, first *format.Id
 	// everywhere except in this session. Then somebody who has copied the JWT and the
 	// request must not get the session's new secret.
 	if c := e.mayCreate(env, &body); c != format.CodeOK {
-		return refuse(c)
+		return reject(c)
 	}
 	if body.Reason != "" {
 		if _, err := e.mayImpersonate(env); err != nil {
-			return refuseError(err)
+			return rejectError(err)
 		}
 	}
 	rec, ok := e.session(first.StoredReply.ID)
 	switch {
 	case e.now.Sub(first.At) > recreateWindow,
 		!ok || !rec.LiveAt(e.now) || !rec.SecretHash.Equal(first.Hash):
-		return refuse(format.CodeIdempotencyConflict)
+		return reject(format.CodeIdempotencyConflict)
 	case e.reached(format.LevelRetention) && !provesSameLogin(&body, &rec.Session):
-		return refuseError(errOtherLogin)
+		return rejectError(errOtherLogin)
 	case len(first.Sealed) == 0:
 		rec.SecretHash, rec.SecretSetAt = body.Hash, e.now
 		e.save(&rec)

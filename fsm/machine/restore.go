@@ -71,16 +71,16 @@ func (e *entry) restoreBegin(env *format.Envelope) format.Reply {
 	}
 	switch fresh := e.meta.Created == 0 && e.meta.ItemVersion == 0; {
 	case mode > format.RestoreNone || body.Size == 0:
-		return refuse(format.CodeInvalidRequest)
+		return reject(format.CodeInvalidRequest)
 	case fresh && mode == format.RestoreData:
-		return refuseError(errNeverHad)
+		return rejectError(errNeverHad)
 	case !fresh && mode != format.RestoreData:
-		return refuseError(errHasHad)
+		return rejectError(errHasHad)
 	case fresh, raw == nil, at.Done: // allowed, because no unfinished restore has inserted sessions
 	case at.ID == body.ID && at.Mode == format.RestoreAll:
-		return refuseError(errHalfFilled)
+		return rejectError(errHalfFilled)
 	case e.now < at.Moved.Add(restoreGivenUp):
-		return refuseError(errUnderWay)
+		return rejectError(errUnderWay)
 	}
 	e.saveRestoring(&format.RestoreState{ID: body.ID, Mode: mode, Size: body.Size, Moved: e.now}, raw)
 	return format.Reply{}
@@ -91,18 +91,18 @@ func (e *entry) restoreChunk(env *format.Envelope) format.Reply {
 	body := bodyOf[format.RestoreChunkBody](e, env)
 	at, raw := e.restoring()
 	if raw == nil || at.ID != body.ID {
-		return refuseError(ErrOtherRestore)
+		return rejectError(ErrOtherRestore)
 	}
 	applied, ok := at.Has(body.Number)
 	switch {
 	case applied || at.Done:
 		return format.Reply{}
 	case !ok:
-		return refuseError(errChunkAhead)
+		return rejectError(errChunkAhead)
 	}
 	things, ok := decodeChunk(body.Pairs, e.meta.Level())
 	if !ok {
-		return refuseError(errChunkContent)
+		return rejectError(errChunkContent)
 	}
 	for _, thing := range things {
 		switch {
@@ -138,11 +138,11 @@ func (e *entry) restoreEnd(env *format.Envelope) format.Reply {
 	at, raw := e.restoring()
 	switch {
 	case raw == nil || at.ID != body.ID || body.Cluster == 0:
-		return refuseError(ErrOtherRestore)
+		return rejectError(ErrOtherRestore)
 	case at.Done:
 		return format.Reply{StoredReply: format.StoredReply{Index: at.Index}}
 	case at.Low != body.Chunks || at.Mask != 0:
-		return refuseError(errGaps)
+		return rejectError(errGaps)
 	}
 	at.Done, at.Index = true, e.index
 	e.meta.Renamed = body.Cluster

@@ -18,7 +18,7 @@ func (e *entry) revoke(env *format.Envelope) format.Reply {
 		err = errEntryFull
 	}
 	if err != nil {
-		return refuseError(err)
+		return rejectError(err)
 	}
 	reason := reasonRevoked
 	if s.Owns(&h.Session) {
@@ -34,7 +34,7 @@ func (e *entry) revokeUser(env *format.Envelope) format.Reply {
 	body := bodyOf[format.RevokeUserBody](e, env)
 	target, err := e.revokeUserTarget(env.Actor, &body)
 	if err != nil {
-		return refuseError(err)
+		return rejectError(err)
 	}
 	return e.revokeAtOnce(target, &body)
 }
@@ -44,11 +44,11 @@ func (e *entry) revokeUserV2(env *format.Envelope) format.Reply {
 	body := bodyOf[format.RevokeUserBody](e, env)
 	target, err := e.revokeUserTarget(env.Actor, &body)
 	if err != nil {
-		return refuseError(err)
+		return rejectError(err)
 	}
 	if target.user != "" {
 		if a, _ := e.account(target.user); !e.direct(a.Live + a.Ended) {
-			e.refuseLogins(target.user, e.now, time.Duration(body.KeepMillis)*time.Millisecond)
+			e.rejectLogins(target.user, e.now, time.Duration(body.KeepMillis)*time.Millisecond)
 			return countReply(e.endAll(target.user, target.keep, body.Counted))
 		}
 	}
@@ -95,7 +95,7 @@ func (e *entry) revokeAtOnce(target logoutTarget, body *format.RevokeUserBody) (
 	switch {
 	case target.user != "":
 		sessions = e.userSessions(target.user)
-		e.refuseLogins(target.user, e.now, time.Duration(body.KeepMillis)*time.Millisecond)
+		e.rejectLogins(target.user, e.now, time.Duration(body.KeepMillis)*time.Millisecond)
 	case target.own != nil:
 		sessions = []format.SessionRecord{*target.own} // an anonymous session has no user, so no other session ends
 	}
@@ -112,7 +112,7 @@ func (e *entry) revokeAtOnce(target logoutTarget, body *format.RevokeUserBody) (
 // refuseLogins refuses login JWTs of the user that were issued at or before the time
 // "until". If a later time is stored already, that one remains. The time is stored for
 // the duration "keep". After that, these JWTs have expired.
-func (e *entry) refuseLogins(user string, until session.Time, keep time.Duration) {
+func (e *entry) rejectLogins(user string, until session.Time, keep time.Duration) {
 	a, raw := e.account(user)
 	if a.Until != 0 {
 		e.remove(format.NotBeforeKey(a.Until, user), format.IndexValue)

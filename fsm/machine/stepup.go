@@ -28,12 +28,12 @@ func (e *entry) stepUp(env *format.Envelope) format.Reply {
 	body := bodyOf[format.StepUpBody](e, env)
 	h, err := e.mayStepUp(env.Actor, body.Auth())
 	if err != nil {
-		return refuseError(err)
+		return rejectError(err)
 	}
 	auth, keptLogin := body.Auth(), false
 	if e.reached(format.LevelAccess) {
 		if auth, err = h.Auth.Renewed(auth); err != nil {
-			return refuseError(err)
+			return rejectError(err)
 		}
 		// Only a JWT that names the whole login proves that the provider has seen the user again.
 		keptLogin = auth.Issuer != "" && auth.SameLogin(h.Auth) && (env.Actor.Login == nil || !auth.SameLogin(body.Auth()))
@@ -42,13 +42,13 @@ func (e *entry) stepUp(env *format.Envelope) format.Reply {
 	case auth == h.Auth && h.Former(env.Actor.Session.Hash) != nil:
 		return sessionReply(h)
 	case auth.Time <= h.Auth.Time:
-		return refuseError(errStepUpOld)
+		return rejectError(errStepUpOld)
 	case auth.Time > e.now.Add(session.MaxAuthAhead):
-		return refuseError(errStepUpEarly)
+		return rejectError(errStepUpEarly)
 	}
 	next := *h
 	if next.Session, err = h.Refreshed(e.now).SteppedUp(auth, body.Hash, body.Sealed, e.now); err != nil {
-		return refuseError(err)
+		return rejectError(err)
 	}
 	next.KeptLogin = keptLogin
 	if was := h.Auth; e.reached(format.LevelRetention) && was.Method == session.MethodJWT && (auth.Method != was.Method || auth.Issuer != was.Issuer) {

@@ -93,9 +93,9 @@ func (e *entry) createKey(env *format.Envelope) format.Reply {
 	next, old := body.Key, keys.ByHash[body.Hash]
 	switch {
 	case old.Revoked != 0:
-		return refuseError(errKeyRevoked)
+		return rejectError(errKeyRevoked)
 	case old.Valid() && !old.SameRights(next):
-		return refuseError(errKeyDiffers)
+		return rejectError(errKeyDiffers)
 	case old.Valid():
 		return format.Reply{}
 	}
@@ -105,11 +105,11 @@ func (e *entry) createKey(env *format.Envelope) format.Reply {
 			continue
 		}
 		if valid++; other.Name == next.Name {
-			return refuseError(errKeyName)
+			return rejectError(errKeyName)
 		}
 	}
 	if valid >= session.MaxStoredKeys {
-		return refuseError(errManyKeys)
+		return rejectError(errManyKeys)
 	}
 	next.Created, next.Revoked, next.LastUsed = max(e.now, 1), 0, old.LastUsed
 	e.putStoredKey(body.Hash, next)
@@ -128,7 +128,7 @@ func (e *entry) revokeKey(env *format.Envelope) format.Reply {
 		next.Name, next.Role = body.Name, body.Role
 	}
 	if next.Role == session.RoleOperator && !body.Force && !e.hasOtherOperator(&body) {
-		return refuseError(errLastOperator)
+		return rejectError(errLastOperator)
 	}
 	next.Revoked = max(e.now, 1)
 	e.putStoredKey(body.Hash, next)

@@ -19,7 +19,7 @@ func (e *entry) setTokens(env *format.Envelope) format.Reply {
 		err = a.MayUseTokens()
 	}
 	if err != nil {
-		return refuseError(err)
+		return rejectError(err)
 	}
 	e.put(format.TokensKey(a.own.ID), format.EncodeTokens(&format.TokensRecord{Sealed: body.Sealed}))
 	if !a.own.HasTokens {
@@ -34,12 +34,12 @@ func (e *entry) refreshTokens(env *format.Envelope) format.Reply {
 	body := bodyOf[format.RefreshTokensBody](e, env)
 	h, ok := e.live(body.ID)
 	if !ok {
-		return refuse(format.CodeSessionInvalid)
+		return reject(format.CodeSessionInvalid)
 	}
 	key := format.TokensKey(h.ID)
 	raw, ok := e.get(key)
 	if !ok || body.Claim == 0 {
-		return refuse(format.CodeVersionConflict)
+		return reject(format.CodeVersionConflict)
 	}
 	rec, err := format.DecodeTokens(raw)
 	if err != nil {
@@ -53,7 +53,7 @@ func (e *entry) refreshTokens(env *format.Envelope) format.Reply {
 		// If an earlier claim has run out, its node may have called the provider before it died.
 		next.Claim, next.Doubtful = body.Claim, rec.Doubtful || rec.Claim != 0
 	case !mine:
-		return refuse(format.CodeVersionConflict)
+		return reject(format.CodeVersionConflict)
 	case body.Step == format.RefreshDone:
 		next = format.TokensRecord{Sealed: body.Sealed}
 	case body.Step == format.RefreshRejected && rec.Doubtful: // we may have used up the token ourselves, so it says nothing about the user
@@ -76,7 +76,7 @@ func (e *entry) confirm(env *format.Envelope) format.Reply {
 	h, ok := e.live(body.ID)
 	switch {
 	case !ok:
-		return refuse(format.CodeSessionInvalid)
+		return reject(format.CodeSessionInvalid)
 	case body.Failed && body.At == h.ConfirmedAt():
 		h.Confirmation.FailedAt = e.now
 	case !body.Failed && body.At > h.ConfirmedAt():
@@ -84,7 +84,7 @@ func (e *entry) confirm(env *format.Envelope) format.Reply {
 		h.Profile, h.Confirmation = body.Profile.Sorted(), session.Confirmation{At: body.At}
 		e.passRefreshToken(&h, &body)
 	default:
-		return refuse(format.CodeVersionConflict)
+		return reject(format.CodeVersionConflict)
 	}
 	e.save(&h)
 	return countReply(1)

@@ -64,7 +64,7 @@ func (e *entry) changeValues(env *format.Envelope) format.Reply {
 	c := valueChange{entry: e, namespace: b.Namespace, knowsSets: env.Version > format.FirstVersion, values: make(map[session.BlindedKey]*changingValue, len(b.Ops))}
 	results, err := c.execute(&b)
 	if err != nil {
-		return refuseError(err)
+		return rejectError(err)
 	}
 	c.store()
 	return format.ResultsReply(results)

@@ -29,13 +29,13 @@ func leanPair(t testing.TB) (*writer, *bufio.Reader) {
 
 func TestARequestAllocatesNothing(t *testing.T) {
 	w, p := leanPair(t)
-	var answer response
+	var response response
 	for _, k := range []kind{read, patch, create, logout} {
 		w.request(k, "127.0.0.1:8081", 1, 0) // makes the buffers grow before the measurement
 		if n := testing.AllocsPerRun(100, func() {
 			w.request(k, "127.0.0.1:8081", 7, 0)
-			if err := answer.read(p); err != nil || answer.status != 200 || len(answer.body) != 1000 {
-				t.Fatal(answer, err)
+			if err := response.read(p); err != nil || response.status != 200 || len(response.body) != 1000 {
+				t.Fatal(response, err)
 			}
 		}); n != 0 {
 			t.Errorf("kind %d: %v allocations", k, n)

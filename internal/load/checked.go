@@ -76,27 +76,27 @@ func (w *writer) consistency(k kind) {
 
 // verify checks the response to a request with profile Checked, and records it in the client's session. If the response is
 // wrong, verify returns an error code and a sentence that names the node.
-func (w *writer) verify(k kind, answer *response) (code, detail string) {
+func (w *writer) verify(k kind, response *response) (code, detail string) {
 	node := "a server without a name" // such as a load balancer that reached no node
-	if len(answer.node) > 0 {
-		node = "node " + string(answer.node)
+	if len(response.node) > 0 {
+		node = "node " + string(response.node)
 	}
 	want := [...]int{read: 200, readEnded: 401, patch: 200, create: 201, logout: 204}[k]
 	switch {
-	case k == readEnded && answer.status == 200:
+	case k == readEnded && response.status == 200:
 		return Stale, fmt.Sprintf("%s serves a session that was logged out", node)
-	case answer.status != want:
-		code, detail = string(answer.member("code")), string(answer.member("detail"))
+	case response.status != want:
+		code, detail = string(response.member("code")), string(response.member("detail"))
 		problem := strings.TrimSpace(code + " " + detail)
-		return code, fmt.Sprintf("%s responds with %d instead of %d: %s", node, answer.status, want, problem)
+		return code, fmt.Sprintf("%s responds with %d instead of %d: %s", node, response.status, want, problem)
 	case k == readEnded:
 		w.forgetChecked()
 		return "", ""
 	case k == read:
 		w.checked.unread = false
-		return w.verifyRead(node, answer.body)
+		return w.verifyRead(node, response.body)
 	}
-	return w.acknowledged(k, node, answer)
+	return w.acknowledged(k, node, response)
 }
 
 // verifyRead checks that the session has the value of the last acknowledged patch.
@@ -114,15 +114,15 @@ func (w *writer) verifyRead(node string, body []byte) (code, detail string) {
 }
 
 // acknowledged is called after each successful write. It stores what the next request needs to read the write back.
-func (w *writer) acknowledged(k kind, node string, answer *response) (code, detail string) {
+func (w *writer) acknowledged(k kind, node string, response *response) (code, detail string) {
 	s := &w.checked
-	s.index = append(s.index[:0], answer.index...)
+	s.index = append(s.index[:0], response.index...)
 	if len(s.index) == 0 {
 		return "malformed_response", fmt.Sprintf("%s responds without Holdfast-Index", node)
 	}
 	switch k {
 	case create:
-		token := answer.member("token")
+		token := response.member("token")
 		if err := checkToken(token); err != nil {
 			return "malformed_response", fmt.Sprintf("%s: %v", node, err)
 		}

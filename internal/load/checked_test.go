@@ -11,21 +11,21 @@ import (
 const requestsOfALife = 2 * (1 + checkedPatches + 1)
 
 // checkOne runs profile Checked with one client for a number of requests. It returns the result and all answers.
-func checkOne(t *testing.T, requests int, before func(w http.ResponseWriter, r *http.Request, number int) bool) (Result, []Answer) {
+func checkOne(t *testing.T, requests int, before func(w http.ResponseWriter, r *http.Request, number int) bool) (Result, []Outcome) {
 	t.Helper()
 	node := newFakeNode(t, before)
-	var answers []Answer
+	var responses []Outcome
 	result := mustRun(t, Options{
 		Addrs: []string{node.addr()}, Profile: Checked, Clients: 1, Count: uint64(requests), Key: "hfk_test",
-		Answered: func(a Answer) { answers = append(answers, a) },
+		Responded: func(a Outcome) { responses = append(responses, a) },
 	})
-	return result, answers
+	return result, responses
 }
 
 func TestEveryWriteIsReadAtOnceWithItsIndex(t *testing.T) {
 	keys := map[string]bool{}
 	var asked []string // the index that each read asks for, or "strong"
-	result, answers := checkOne(t, 2*requestsOfALife, func(_ http.ResponseWriter, r *http.Request, number int) bool {
+	result, responses := checkOne(t, 2*requestsOfALife, func(_ http.ResponseWriter, r *http.Request, number int) bool {
 		key, index, strong := r.Header.Get("Idempotency-Key"), r.Header.Get("Holdfast-Index"), r.Header.Get("Holdfast-Consistency")
 		if (number%2 == 0) != (key != "") || keys[key] && key != "" {
 			t.Errorf("request %d is a %s with the key %q", number, r.Method, key)
@@ -42,7 +42,7 @@ func TestEveryWriteIsReadAtOnceWithItsIndex(t *testing.T) {
 	if got, want := strings.Join(asked, " "), "0 2 4 6 8 strong 12 14 16 18 20 22"; got != want {
 		t.Errorf("the reads ask for %s, want %s", got, want)
 	}
-	for i, a := range answers {
+	for i, a := range responses {
 		if !a.OK || a.Write != (i%2 == 0) || a.Received.Before(a.Sent) {
 			t.Errorf("answer %d is %+v", i, a)
 		}
@@ -79,11 +79,11 @@ func TestEveryBrokenPromiseIsNoticed(t *testing.T) {
 		{"a read that is no JSON", "malformed_response", "node n7: invalid character", reply(http.MethodGet, `<html>`)},
 	} {
 		t.Run(test.name, func(t *testing.T) {
-			result, answers := checkOne(t, requestsOfALife, test.before)
+			result, responses := checkOne(t, requestsOfALife, test.before)
 			if len(result.ErrorKinds) != 1 || result.ErrorKinds[0].Code != test.code || !strings.Contains(result.MostFrequentError(), test.detail) {
 				t.Errorf("error kinds %+v", result.ErrorKinds)
 			}
-			for _, a := range answers {
+			for _, a := range responses {
 				if !a.OK {
 					if a.Code != test.code || !strings.Contains(a.Detail, test.detail) {
 						t.Errorf("answer %+v", a)

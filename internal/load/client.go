@@ -83,12 +83,12 @@ func (c *client) once(ctx context.Context, counted bool) bool {
 	}
 	request := c.writer.request(k, addr, c.run.sequence(k), lifetime)
 	start := c.begin()
-	answer, err := c.connection.exchange(request, start)
+	response, err := c.connection.exchange(request, start)
 	if err != nil {
 		return c.broken(ctx, k, start, counted, err, "connection_lost")
 	}
-	c.answered(k, start, counted, answer)
-	if answer.closes {
+	c.responded(k, start, counted, response)
+	if response.closes {
 		c.connection.close()
 	}
 	return true

@@ -23,7 +23,7 @@ type connection struct {
 	conn     net.Conn    // nil if not connected
 	release  func() bool // keeps the end of the context from closing conn
 	in       *bufio.Reader
-	answer   response      // the last one
+	last     response      // the last one
 	deadline time.Duration // deadline of conn, counted from the start of the run
 }
 
@@ -52,11 +52,11 @@ func (l *connection) exchange(request []byte, now time.Duration) (*response, err
 	if _, err := l.conn.Write(request); err != nil {
 		return nil, err
 	}
-	err := l.answer.read(l.in)
+	err := l.last.read(l.in)
 	if err == nil && l.in.Buffered() > 0 {
 		err = fmt.Errorf("%w: more than one response", errMalformed)
 	}
-	return &l.answer, err
+	return &l.last, err
 }
 
 // close closes the connection if it is open.

@@ -83,8 +83,8 @@ type Options struct {
 	AbsoluteTimeout time.Duration // absolute timeout of created sessions; 0 means the server's default
 	ExpireAt        time.Time     // if set, replaces AbsoluteTimeout: all created sessions expire at this time at the latest
 
-	Progress func(Progress) // if set, called about five times a second by one goroutine, and never after Run has returned
-	Answered func(Answer)   // if set, called after each request by several goroutines at once, but never after Run has returned
+	Progress  func(Progress) // if set, called about five times a second by one goroutine, and never after Run has returned
+	Responded func(Outcome)  // if set, called after each request by several goroutines at once, but never after Run has returned
 
 	dial dialFunc // tests in fake time replace the network
 }

@@ -16,7 +16,7 @@ func TestMalformedAnswersAreCountedAndTheRunGoesOn(t *testing.T) {
 	defer listener.Close()
 	good := "HTTP/1.1 200 OK\r\nContent-Length: 2\r\n\r\n{}"
 	chunked := "HTTP/1.1 200 OK\r\nTransfer-Encoding: chunked\r\n\r\n1\r\n{\r\n1;x=y\r\n}\r\n0\r\nTrailer: z\r\n\r\n"
-	answers := []string{good, "garbage\r\n\r\n", chunked, good + good, good, "HTTP/1.1 200 OK\r\nContent-Length: x\r\n\r\n", good, "HTTP/1.1 200 OK\r\n\r\n"}
+	responses := []string{good, "garbage\r\n\r\n", chunked, good + good, good, "HTTP/1.1 200 OK\r\nContent-Length: x\r\n\r\n", good, "HTTP/1.1 200 OK\r\n\r\n"}
 	go func() {
 		for i := 0; ; {
 			conn, err := listener.Accept()
@@ -27,7 +27,7 @@ func TestMalformedAnswersAreCountedAndTheRunGoesOn(t *testing.T) {
 				if _, err := http.ReadRequest(in); err != nil {
 					break
 				}
-				io.WriteString(conn, answers[i%len(answers)])
+				io.WriteString(conn, responses[i%len(responses)])
 			}
 			conn.Close()
 		}

@@ -180,6 +180,6 @@ func (d *natsDriver) rewrite(ctx context.Context, client int, key string, change
 // natsConflict reports whether an update was refused because the key has changed, or because an update is in progress.
 func natsConflict(err error) bool {
 	const inProgress = 10164
-	var refused *jetstream.APIError
-	return errors.As(err, &refused) && (refused.ErrorCode == jetstream.JSErrCodeStreamWrongLastSequence || refused.ErrorCode == inProgress)
+	var rejected *jetstream.APIError
+	return errors.As(err, &rejected) && (rejected.ErrorCode == jetstream.JSErrCodeStreamWrongLastSequence || rejected.ErrorCode == inProgress)
 }

@@ -18,7 +18,7 @@ import (
 func resultsOf(pauses ...time.Duration) *outcome {
 	r := &outcome{ByFeature: map[string]int{"redis": 1}, Nodes: 3, History: &history.History{Ops: make([]history.Op, 100), Leaderships: make([]history.Leadership, 3)}}
 	r.History.Ops[99].Call = 7 * time.Second
-	r.History.Ops[0].Outcome, r.History.Ops[1].Outcome = history.OK, history.Refused
+	r.History.Ops[0].Outcome, r.History.Ops[1].Outcome = history.OK, history.Rejected
 	for _, p := range pauses {
 		r.Faults = append(r.Faults, fault.Occurrence{
 			Row: "kill-leader", LeaderKilled: true, Measured: fault.Measured{WritePause: p, Requests: 10, NewLeaders: 1, Failed: 1},

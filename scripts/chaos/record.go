@@ -88,7 +88,7 @@ func (r *outcome) addTo(all *results.Chaos) {
 		all.Seconds += int(r.History.Ops[n-1].Call.Seconds())
 	}
 	for i := range r.History.Ops {
-		if op := &r.History.Ops[i]; op.Outcome != history.Unknown && op.Outcome != history.Refused {
+		if op := &r.History.Ops[i]; op.Outcome != history.Unknown && op.Outcome != history.Rejected {
 			all.Responses++
 		}
 	}

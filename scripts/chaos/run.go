@@ -236,7 +236,7 @@ func judge(r *outcome) {
 	all := append([]fault.Occurrence{r.Control}, r.Faults...)
 	fault.Measure(r.History, all)
 	r.Control, r.Faults = all[0], all[1:]
-	r.Breaches = append(r.Breaches, fault.IsolatedAnswers(r.History, r.Faults)...)
+	r.Breaches = append(r.Breaches, fault.IsolatedResponses(r.History, r.Faults)...)
 	demands := check.Demands{Faults: len(r.Faults)}
 	for _, o := range r.Faults {
 		// Expect a new leader after each kill of the leader. If all nodes were killed, the old leader may be elected
@@ -248,7 +248,7 @@ func judge(r *outcome) {
 	// Without faults, clients would get answers at the same rate as before the first fault. Demand a tenth of that, because
 	// clients wait while their node is isolated or there is no leader.
 	last := r.Faults[len(r.Faults)-1]
-	demands.Answers = int(float64(r.Control.Requests) / control.Seconds() * last.Healthy.Seconds() / 10)
+	demands.Responses = int(float64(r.Control.Requests) / control.Seconds() * last.Healthy.Seconds() / 10)
 	r.Judgement = check.Judge(r.History, demands)
 }
 

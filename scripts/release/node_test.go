@@ -74,9 +74,9 @@ func ask(t *testing.T, method, url, authorization, body string) string {
 		return ""
 	}
 	defer response.Body.Close()
-	answer, err := io.ReadAll(response.Body)
+	raw, err := io.ReadAll(response.Body)
 	if err != nil || response.StatusCode >= 300 {
 		return ""
 	}
-	return string(answer)
+	return string(raw)
 }

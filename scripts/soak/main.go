@@ -149,7 +149,7 @@ func (s *soak) killLeader(ctx context.Context) error {
 
 func (s *soak) makeLeader(ctx context.Context, n *harness.Node) error {
 	return harness.Poll(ctx, harness.StartTimeout, func() error {
-		if n.Answers(ctx, "/leaderz") == nil {
+		if n.Responds(ctx, "/leaderz") == nil {
 			return nil
 		}
 		_, _, err := n.Request(ctx, http.MethodPost, "/cluster/transfer-leadership/", "Bearer "+s.Operator, `{"to":"`+n.ID+`"}`)

@@ -84,8 +84,8 @@ func TestAWholeFileIsWalkedPairByPair(t *testing.T) {
 	if figures.WholeMetas != 2 || figures.Used >= figures.Pages {
 		t.Errorf("%+v", figures)
 	}
-	refused := errors.New("refused")
-	if _, err := Check(path, func(string, []byte, []byte) error { return refused }); !errors.Is(err, refused) {
+	rejected := errors.New("refused")
+	if _, err := Check(path, func(string, []byte, []byte) error { return rejected }); !errors.Is(err, rejected) {
 		t.Error(err)
 	}
 }

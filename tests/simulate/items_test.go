@@ -12,7 +12,7 @@ import (
 )
 
 // answerItem executes a request about an item, which is a value that a service stores under a key.
-func (l *process) answerItem(ctx context.Context, r traffic.Request, service session.Actor, at session.Consistency) traffic.Answer {
+func (l *process) respondToItemRequest(ctx context.Context, r traffic.Request, service session.Actor, at session.Consistency) traffic.Response {
 	write := session.WriteItem{Actor: service, Name: session.ItemName{Namespace: "simulated", Key: r.Item}}
 	if r.Once != "" {
 		write.Idempotency = &session.Idempotency{Scope: sha256.Sum256([]byte(r.Once))}
@@ -45,8 +45,8 @@ func (l *process) answerItem(ctx context.Context, r traffic.Request, service ses
 
 // viewedItem converts an item to the client's answer. Like package api, it leaves out the value that the client has just
 // written, and the expiry of a deleted item.
-func viewedItem(kind history.Kind, v *session.ItemView) traffic.Answer {
-	a := traffic.Answer{Outcome: history.OK, Index: v.Index.String()}
+func viewedItem(kind history.Kind, v *session.ItemView) traffic.Response {
+	a := traffic.Response{Outcome: history.OK, Index: v.Index.String()}
 	if kind == history.Get || kind == history.Take || kind == history.Increment {
 		n, err := strconv.ParseUint(string(v.Item.Value), 10, 64)
 		if err != nil {

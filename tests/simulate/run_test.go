@@ -90,7 +90,7 @@ func (r *run) play() {
 	for _, l := range r.loads() {
 		loads.Go(func() { r.clients.Run(ctx, l) })
 	}
-	anyNode := traffic.Way{Name: "a direct call", Do: func(ctx context.Context, request traffic.Request) (traffic.Answer, int) {
+	anyNode := traffic.Way{Name: "a direct call", Do: func(ctx context.Context, request traffic.Request) (traffic.Response, int) {
 		node := r.newRandom().IntN(r.size)
 		return transport{r.world}.Do(ctx, node, request), node
 	}}
@@ -139,7 +139,7 @@ func (r *run) loads() []traffic.Load {
 
 // judge returns the errors of the run. It is also an error if there were too few answers, changes of the leader or faults.
 func (r *run) judge() []string {
-	r.verdict = check.Judge(r.history, check.Demands{Answers: 500, LeaderChanges: minLeaderChanges, Faults: minFaults})
+	r.verdict = check.Judge(r.history, check.Demands{Responses: 500, LeaderChanges: minLeaderChanges, Faults: minFaults})
 	wrong := slices.Clone(r.wrong)
 	if err := r.verdict.Err(); err != nil {
 		wrong = append(wrong, err.Error())

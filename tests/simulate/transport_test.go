@@ -24,14 +24,14 @@ func (d transport) Nodes() int { return d.size }
 // requestTimeout is how long a node may work on one request.
 const requestTimeout = session.MinIdle * 5
 
-var refusedConnection = traffic.Answer{Outcome: history.Refused, Detail: "connection refused"}
+var refusedConnection = traffic.Response{Outcome: history.Rejected, Detail: "connection refused"}
 
 // Do returns the answer as the client of a real node would see it: no answer if the node was killed during the request, and
 // a late one if the node was paused.
-func (d transport) Do(ctx context.Context, i int, r traffic.Request) traffic.Answer {
+func (d transport) Do(ctx context.Context, i int, r traffic.Request) traffic.Response {
 	n := d.nodes[i]
 	if !awaitResume(ctx, n) {
-		return traffic.Answer{Detail: "timeout"}
+		return traffic.Response{Detail: "timeout"}
 	}
 	l := n.running()
 	if l == nil {
@@ -39,15 +39,15 @@ func (d transport) Do(ctx context.Context, i int, r traffic.Request) traffic.Ans
 	}
 	began := time.Now()
 	l.requests.Add(1)
-	a := l.answer(ctx, r)
+	a := l.respond(ctx, r)
 	l.requests.Add(-1)
 	d.checkClock(&a, began)
 	if !awaitResume(ctx, n) {
-		return traffic.Answer{Detail: "timeout"}
+		return traffic.Response{Detail: "timeout"}
 	}
 	select {
 	case <-l.gone:
-		return traffic.Answer{Detail: "connection reset"}
+		return traffic.Response{Detail: "connection reset"}
 	default:
 	}
 	if a.Outcome == history.OK && r.Kind.Writes() && !r.Redis {
@@ -66,7 +66,7 @@ func (d transport) Do(ctx context.Context, i int, r traffic.Request) traffic.Ans
 const clockMargin = 5 * time.Second
 
 // checkClock compares the log's clock, as an answer shows it, with the true time.
-func (d transport) checkClock(a *traffic.Answer, began time.Time) {
+func (d transport) checkClock(a *traffic.Response, began time.Time) {
 	if a.ExpiresAt.IsZero() {
 		return
 	}
@@ -91,11 +91,11 @@ func awaitResume(ctx context.Context, n *node) bool {
 var client = session.Client{IP: "192.0.2.7", UserAgent: "simulated"}
 
 // answer executes a request like package api.
-func (l *process) answer(ctx context.Context, r traffic.Request) traffic.Answer {
+func (l *process) respond(ctx context.Context, r traffic.Request) traffic.Response {
 	ctx, cancel := context.WithTimeout(ctx, requestTimeout)
 	defer cancel()
 	if r.Redis {
-		return l.answerValue(ctx, r)
+		return l.respondToValueRequest(ctx, r)
 	}
 	at, err := session.Consistency{Strong: r.Strong}, error(nil)
 	if r.AtLeast != "" {
@@ -105,7 +105,7 @@ func (l *process) answer(ctx context.Context, r traffic.Request) traffic.Answer 
 	}
 	service := session.Actor{Service: true, Client: client}
 	if r.Item != "" {
-		return l.answerItem(ctx, r, service, at)
+		return l.respondToItemRequest(ctx, r, service, at)
 	}
 	switch r.Kind {
 	case history.Create:
@@ -134,11 +134,11 @@ func (l *process) answer(ctx context.Context, r traffic.Request) traffic.Answer 
 	if err != nil {
 		return failed(err)
 	}
-	return l.answerFor(ctx, r, token, at)
+	return l.responseFor(ctx, r, token, at)
 }
 
 // impersonate creates a session in which the holder of the token acts for a user.
-func (l *process) impersonate(ctx context.Context, r traffic.Request) traffic.Answer {
+func (l *process) impersonate(ctx context.Context, r traffic.Request) traffic.Response {
 	staff, err := session.ParseToken(r.Token)
 	if err != nil {
 		return failed(err)
@@ -156,19 +156,19 @@ func (l *process) impersonate(ctx context.Context, r traffic.Request) traffic.An
 }
 
 // revokeUser logs a user out everywhere. Like package api, it answers once no node accepts the sessions any more.
-func (l *process) revokeUser(ctx context.Context, c session.RevokeUser) traffic.Answer {
+func (l *process) revokeUser(ctx context.Context, c session.RevokeUser) traffic.Response {
 	revoked, err := l.sessions.RevokeUser(ctx, c)
 	if err != nil {
 		return failed(err)
 	}
 	if _, missing, err := l.node.Applied(ctx, revoked.Index.Index); err != nil {
-		return traffic.Answer{Detail: fmt.Sprintf("revoked, but %v may accept the sessions for a while", missing)}
+		return traffic.Response{Detail: fmt.Sprintf("revoked, but %v may accept the sessions for a while", missing)}
 	}
 	return counted(revoked, nil)
 }
 
 // answerFor executes requests that are authenticated with a session's token.
-func (l *process) answerFor(ctx context.Context, r traffic.Request, token session.Token, at session.Consistency) traffic.Answer {
+func (l *process) responseFor(ctx context.Context, r traffic.Request, token session.Token, at session.Consistency) traffic.Response {
 	proof := token.Proof()
 	actor := session.Actor{Session: &proof, Client: client, Active: true}
 	var view session.View
@@ -205,8 +205,8 @@ func (l *process) answerFor(ctx context.Context, r traffic.Request, token sessio
 	return a
 }
 
-func (l *process) list(ctx context.Context, r traffic.Request, at session.Consistency) traffic.Answer {
-	a := traffic.Answer{Outcome: history.OK}
+func (l *process) list(ctx context.Context, r traffic.Request, at session.Consistency) traffic.Response {
+	a := traffic.Response{Outcome: history.OK}
 	for cursor := ""; ; {
 		page, err := l.sessions.List(ctx, session.List{UserID: r.User, Limit: session.MaxListLimit, Cursor: cursor, Consistency: at})
 		if err != nil {
@@ -226,29 +226,29 @@ func (l *process) list(ctx context.Context, r traffic.Request, at session.Consis
 
 func data(n uint64) []byte { return fmt.Appendf(nil, `{"n":%d}`, n) }
 
-func viewed(v *session.View) traffic.Answer {
+func viewed(v *session.View) traffic.Response {
 	var held struct{ N uint64 }
 	if err := json.Unmarshal(v.Session.Data, &held); err != nil {
 		panic("a session's data are not JSON: " + err.Error())
 	}
 	level, _ := strconv.ParseUint(v.Session.Auth.Level, 10, 64) // 0 if the session has never stepped up
-	return traffic.Answer{
+	return traffic.Response{
 		Outcome: history.OK, ID: v.Session.ID.String(), Version: v.Session.Version, N: held.N, Level: level, Index: v.Index.String(),
 		ExpiresAt: v.Session.ExpiresAt().Std(), Remaining: v.Session.ExpiresAt().Sub(v.Now),
 	}
 }
 
-func counted(o session.Outcome, err error) traffic.Answer {
+func counted(o session.Outcome, err error) traffic.Response {
 	if err != nil {
 		return failed(err)
 	}
-	return traffic.Answer{Outcome: history.OK, Index: o.Index.String()}
+	return traffic.Response{Outcome: history.OK, Index: o.Index.String()}
 }
 
 // failed converts an error to the client's answer. It panics if the error code is unexpected, because the invariants do not
 // cover such an answer.
-func failed(err error) traffic.Answer {
-	a := traffic.Answer{Detail: string(session.CodeOf(err))}
+func failed(err error) traffic.Response {
+	a := traffic.Response{Detail: string(session.CodeOf(err))}
 	switch session.CodeOf(err) {
 	case session.CodeSessionInvalid, session.CodeNotFound:
 		a.Outcome = history.Dead
@@ -256,7 +256,7 @@ func failed(err error) traffic.Answer {
 		a.Outcome = history.Conflict
 	case session.CodeNoLeader, session.CodeStaleNode, session.CodeDraining, session.CodeOverloaded, session.CodeDiskLow,
 		session.CodeUpgradePending:
-		a.Outcome = history.Refused
+		a.Outcome = history.Rejected
 	case session.CodeOutcomeUnknown:
 	default:
 		if !errors.Is(err, context.DeadlineExceeded) && !errors.Is(err, context.Canceled) {

@@ -13,7 +13,7 @@ import (
 const valueNamespace = "simulated"
 
 // answerValue executes a request to the Redis port like package api/redis, but it does not wait for a leader.
-func (l *process) answerValue(ctx context.Context, r traffic.Request) traffic.Answer {
+func (l *process) respondToValueRequest(ctx context.Context, r traffic.Request) traffic.Response {
 	op := session.ValueOp{Key: r.Item, Expiry: session.ValueExpiry{Mode: session.ExpiresAfter, TTL: r.TTL}}
 	switch r.Kind {
 	case history.Get:
@@ -40,11 +40,11 @@ func (l *process) answerValue(ctx context.Context, r traffic.Request) traffic.An
 	case results[0].Fault != session.NoFault:
 		panic("an operation on a string has failed")
 	case results[0].Number == 1:
-		return traffic.Answer{Outcome: history.OK, Remaining: r.TTL}
+		return traffic.Response{Outcome: history.OK, Remaining: r.TTL}
 	case r.Kind == history.Add:
-		return traffic.Answer{Outcome: history.Conflict}
+		return traffic.Response{Outcome: history.Conflict}
 	}
-	return traffic.Answer{Outcome: history.Dead}
+	return traffic.Response{Outcome: history.Dead}
 }
 
 func (l *process) readValue(ctx context.Context, key string) (session.Value, error) {
@@ -55,28 +55,28 @@ func (l *process) readValue(ctx context.Context, key string) (session.Value, err
 	return read.Values[0], nil
 }
 
-func shownValue(v session.Value, err error) traffic.Answer {
+func shownValue(v session.Value, err error) traffic.Response {
 	switch {
 	case err != nil:
 		return failed(err)
 	case v.Kind == session.NoValue:
-		return traffic.Answer{Outcome: history.Dead}
+		return traffic.Response{Outcome: history.Dead}
 	}
 	n, err := strconv.ParseUint(string(v.Data), 10, 64)
 	if err != nil {
 		panic("a value contains data that were never written: " + err.Error())
 	}
-	return traffic.Answer{Outcome: history.OK, N: n}
+	return traffic.Response{Outcome: history.OK, N: n}
 }
 
 // deleteValueIf deletes a value, for Release only if it holds the number in the request. It starts again if the value has
 // changed after it was read.
-func (l *process) deleteValueIf(ctx context.Context, r traffic.Request) traffic.Answer {
+func (l *process) deleteValueIf(ctx context.Context, r traffic.Request) traffic.Response {
 	for {
 		v, err := l.readValue(ctx, r.Item)
 		a := shownValue(v, err)
 		if r.Kind == history.Release && (a.Outcome == history.Dead || a.Outcome == history.OK && a.N != r.N) {
-			return traffic.Answer{Outcome: history.Conflict}
+			return traffic.Response{Outcome: history.Conflict}
 		}
 		if a.Outcome != history.OK {
 			return a

@@ -202,7 +202,7 @@ func (n *Node) JWT(sub string, more map[string]any) string {
 	return n.Secret(Must(token.SignedString(n.Signer)))
 }
 
-var TokenInAnswer = regexp.MustCompile(`"token":"([^"]+)"`)
+var TokenInResponse = regexp.MustCompile(`"token":"([^"]+)"`)
 
 // Do sends a request. The log must not contain a token from the answer. The headers are given as "Name: value"; with a body, the default Content-Type is JSON.
 func (n *Node) Do(method, path, body string, headers ...string) Response {
@@ -227,7 +227,7 @@ func (n *Node) Do(method, path, body string, headers ...string) Response {
 	}
 	defer response.Body.Close()
 	raw := Must(io.ReadAll(response.Body))
-	for _, token := range TokenInAnswer.FindAllSubmatch(raw, -1) {
+	for _, token := range TokenInResponse.FindAllSubmatch(raw, -1) {
 		n.Secret(string(token[1]))
 	}
 	return Response{n.T, response.StatusCode, response.Header, string(raw), response.Close}

@@ -53,14 +53,14 @@ func (c *Contract) RoundTrip(request *http.Request) (*http.Response, error) {
 	if err != nil {
 		return nil, err
 	}
-	if fault := CheckAnswer(request, response, body); fault != nil {
+	if fault := CheckResponse(request, response, body); fault != nil {
 		c.T.Errorf("%s %s answered %d against the contract: %v\n%s", request.Method, request.URL.Path, response.StatusCode, fault, body)
 	}
 	return response, nil
 }
 
 // answered is the set of documented answers that the tests have received. Its keys are names as documented() returns them.
-var answered sync.Map
+var responded sync.Map
 
 // documented returns a name for a documented answer: the operation in docs/openapi.yaml and the status, or "default" instead
 // of the status if the operation does not list it.
@@ -75,7 +75,7 @@ func documented(operation *openapi3.Operation, status int) string {
 // describes for the package's routes.
 func Main(m *testing.M, name string) {
 	// Ignore this goroutine of net/http: it sleeps for half a second before it closes a connection with an unread body.
-	goleak.VerifyTestMain(everyAnswer{m, name}, goleak.IgnoreAnyFunction("net/http.(*conn).closeWriteAndWait"))
+	goleak.VerifyTestMain(everyResponse{m, name}, goleak.IgnoreAnyFunction("net/http.(*conn).closeWriteAndWait"))
 }
 
 // testedIn returns the package whose tests must receive a response. The tests of api provoke an error on every route.
@@ -98,12 +98,12 @@ func documentPath() string {
 	return dir[:strings.LastIndex(filepath.ToSlash(dir), "/api")] + "/docs/openapi.yaml"
 }
 
-type everyAnswer struct {
+type everyResponse struct {
 	*testing.M
 	name string
 }
 
-func (m everyAnswer) Run() int {
+func (m everyResponse) Run() int {
 	code := m.M.Run()
 	for _, name := range []string{"test.run", "test.skip", "test.fuzz", "test.bench", "test.list"} {
 		if flag.Lookup(name).Value.String() != "" {
@@ -114,7 +114,7 @@ func (m everyAnswer) Run() int {
 	for path, item := range document.Paths.Map() {
 		for _, operation := range item.Operations() {
 			for status := range operation.Responses.Map() {
-				if _, ok := answered.Load(operation.OperationID + " " + status); !ok && testedIn(path, status) == m.name {
+				if _, ok := responded.Load(operation.OperationID + " " + status); !ok && testedIn(path, status) == m.name {
 					fmt.Fprintf(os.Stderr, "no test has seen the response %q of %s\n", status, operation.OperationID)
 					code = 1
 				}
@@ -124,7 +124,7 @@ func (m everyAnswer) Run() int {
 	return code
 }
 
-func CheckAnswer(request *http.Request, response *http.Response, body []byte) error {
+func CheckResponse(request *http.Request, response *http.Response, body []byte) error {
 	asked := request.Clone(request.Context())
 	var err error
 	if asked.URL, err = url.Parse("http://any" + strings.TrimSuffix(request.URL.EscapedPath(), "/") + "/?" + request.URL.RawQuery); err != nil {
@@ -152,7 +152,7 @@ func CheckAnswer(request *http.Request, response *http.Response, body []byte) er
 	if err != nil {
 		return err
 	}
-	answered.Store(documented(route.Operation, response.StatusCode), true)
+	responded.Store(documented(route.Operation, response.StatusCode), true)
 	return openapi3filter.ValidateResponse(request.Context(), &openapi3filter.ResponseValidationInput{
 		RequestValidationInput: &openapi3filter.RequestValidationInput{Request: asked, Route: route, PathParams: params},
 		Status:                 response.StatusCode, Header: response.Header, Options: options,

@@ -208,7 +208,7 @@ func (m *Memory) History(_ context.Context, q session.ListHistory) (session.Hist
 }
 
 // RecordRefusal adds an event.
-func (m *Memory) RecordRefusal(_ context.Context, r session.Refusal) error {
+func (m *Memory) RecordRejection(_ context.Context, r session.Rejection) error {
 	m.Mu.Lock()
 	defer m.Mu.Unlock()
 	m.Position++
@@ -310,13 +310,13 @@ type FixedCluster struct {
 	Asked       uint64   // index in the last call of Applied
 
 	LastChange operator.MembershipChange // argument of the last Change
-	Refuse     error                     // error of Change and RotateKey
+	Reject     error                     // error of Change and RotateKey
 	Key        string                    // argument of the last RotateKey
 }
 
 func (f *FixedCluster) RotateKey(_ context.Context, step, key string) (operator.KeyStep, error) {
 	f.Key = key
-	return operator.KeyStep{Step: step, Key: "7f52ebefae1bd2b8", Done: []string{"n1"}, Missing: []operator.KeyMissing{}}, f.Refuse
+	return operator.KeyStep{Step: step, Key: "7f52ebefae1bd2b8", Done: []string{"n1"}, Missing: []operator.KeyMissing{}}, f.Reject
 }
 
 func (f *FixedCluster) Change(_ context.Context, c operator.MembershipChange) (operator.MembershipEffect, error) {
@@ -324,7 +324,7 @@ func (f *FixedCluster) Change(_ context.Context, c operator.MembershipChange) (o
 	return operator.MembershipEffect{
 		Action: c.Action, Node: c.Node, Changed: !c.DryRun, Leader: "n1",
 		VotersBefore: 3, Voters: 2, FailureToleranceBefore: 1,
-	}, f.Refuse
+	}, f.Reject
 }
 
 func (f *FixedCluster) Applied(_ context.Context, index uint64) (on, missing []string, err error) {

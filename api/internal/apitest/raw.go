@@ -29,18 +29,18 @@ func (n *Node) Raw(chunks ...string) []Response {
 			break // the server may already have closed the connection
 		}
 	}
-	return ReadAnswers(n.T, connection)
+	return ReadResponses(n.T, connection)
 }
 
-func ReadAnswers(t *testing.T, connection net.Conn) []Response {
+func ReadResponses(t *testing.T, connection net.Conn) []Response {
 	t.Helper()
 	_ = connection.SetReadDeadline(time.Now().Add(time.Minute))
 	reader := bufio.NewReader(connection)
-	var answers []Response
+	var responses []Response
 	for {
 		response, err := http.ReadResponse(reader, nil)
 		if err != nil {
-			return answers
+			return responses
 		}
 		body, err := io.ReadAll(response.Body)
 		response.Body.Close()
@@ -50,16 +50,16 @@ func ReadAnswers(t *testing.T, connection net.Conn) []Response {
 		// docs/openapi.yaml describes error answers in the same way for every path, so check this one as an answer of
 		// /livez.
 		if response.StatusCode >= 400 {
-			if fault := CheckAnswer(Must(http.NewRequest("GET", "http://any/livez", nil)), response, body); fault != nil {
+			if fault := CheckResponse(Must(http.NewRequest("GET", "http://any/livez", nil)), response, body); fault != nil {
 				t.Errorf("an answer is against the contract: %v\n%s", fault, body)
 			}
 		}
-		answers = append(answers, Response{t, response.StatusCode, response.Header, string(body), response.Close})
+		responses = append(responses, Response{t, response.StatusCode, response.Header, string(body), response.Close})
 		if response.Close {
 			if _, err := reader.ReadByte(); err == nil {
 				t.Error("bytes follow the last answer")
 			}
-			return answers
+			return responses
 		}
 	}
 }

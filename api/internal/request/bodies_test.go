@@ -107,18 +107,18 @@ func TestBody_StallsOrEndsEarly(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		n := NewNodeInMemory(t, func(c *api.Config) { c.ReadTimeout, c.HeaderTimeout = 200*time.Millisecond, 200*time.Millisecond })
 		head := "POST /api/sessions/create/ HTTP/1.1\r\nHost: x\r\nAuthorization: Bearer " + n.Service + "\r\nContent-Type: application/json\r\nContent-Length: 20\r\n\r\n"
-		answers := n.Raw(head + `{"user`)
-		if len(answers) != 1 {
-			t.Fatalf("%d answers", len(answers))
+		responses := n.Raw(head + `{"user`)
+		if len(responses) != 1 {
+			t.Fatalf("%d answers", len(responses))
 		}
-		answers[0].WantCode(400, "invalid_request")
+		responses[0].WantCode(400, "invalid_request")
 		before := n.Sessions.Index()
 		late := NewNodeInMemory(t, func(c *api.Config) { c.RequestTimeout = 50 * time.Millisecond })
-		answers = slowly(late, 100*time.Millisecond, strings.Replace(head, n.Service, late.Service, 1)+`{"user`, `_id":"a"}     `)
-		if len(answers) != 1 || late.Sessions.Index() != before {
-			t.Fatalf("a body that came after the deadline: %+v", answers)
+		responses = slowly(late, 100*time.Millisecond, strings.Replace(head, n.Service, late.Service, 1)+`{"user`, `_id":"a"}     `)
+		if len(responses) != 1 || late.Sessions.Index() != before {
+			t.Fatalf("a body that came after the deadline: %+v", responses)
 		}
-		answers[0].WantCode(400, "invalid_request")
+		responses[0].WantCode(400, "invalid_request")
 	})
 }
 
@@ -137,5 +137,5 @@ func slowly(n *Node, pause time.Duration, chunks ...string) []Response {
 		}
 		Must(io.WriteString(connection, chunk))
 	}
-	return ReadAnswers(n.T, connection)
+	return ReadResponses(n.T, connection)
 }

@@ -151,7 +151,7 @@ func (c *Call) signer(text string) (*session.Credential, error) {
 }
 
 // refuseUserHeaders refuses the headers that only a backend with a service key may send.
-func (c *Call) refuseUserHeaders() error {
+func (c *Call) rejectUserHeaders() error {
 	for _, name := range [...]string{HeaderSession, HeaderClientIP, HeaderClientUA} {
 		if c.Request.Header[name] != nil && !(name == HeaderSession && c.Route.WithLogin) {
 			return session.ErrInvalidRequest.With("the header %s requires a service key", name)

@@ -55,8 +55,8 @@ func (c *Call) Log() *slog.Logger { return c.node.cfg.Logger }
 const (
 	// refusedLoginRate and refusedLoginBurst limit how many refused logins this node adds to the histories of users,
 	// a second and at once.
-	refusedLoginRate  = 1
-	refusedLoginBurst = 60
+	rejectedLoginRate  = 1
+	rejectedLoginBurst = 60
 )
 
 // NoteRefusedLogin says in the node's log and in the history of the user why a login was refused. It does nothing for
@@ -64,34 +64,34 @@ const (
 //
 // The user is unknown unless a trusted issuer has signed the login JWT, or a service key has named the user. Anybody
 // can cause such refusals, so only the log has them, and only one a minute.
-func (c *Call) NoteRefusedLogin(err error) {
-	refused, ok := errors.AsType[*session.Error](err)
-	if !ok || !c.refusesLogin(refused.Code) {
+func (c *Call) NoteRejectedLogin(err error) {
+	rejected, ok := errors.AsType[*session.Error](err)
+	if !ok || !c.rejectsLogin(rejected.Code) {
 		return
 	}
-	refusal := session.Refusal{Client: c.Client, Reason: cmp.Or(refused.Detail, ProblemTypes[refused.Code].Title)}
+	rejection := session.Rejection{Client: c.Client, Reason: cmp.Or(rejected.Detail, ProblemTypes[rejected.Code].Title)}
 	kind := "login"
 	if c.Applicant != nil && c.Applicant.UserID != "" {
-		refusal.UserID, refusal.TenantID = c.Applicant.UserID, c.Applicant.TenantID
-		kind += " " + refusal.TenantID + " " + refusal.UserID + " " + refusal.Reason
+		rejection.UserID, rejection.TenantID = c.Applicant.UserID, c.Applicant.TenantID
+		kind += " " + rejection.TenantID + " " + rejection.UserID + " " + rejection.Reason
 	}
 	if !c.MayNote(kind) {
 		return
 	}
-	c.Log().Warn("a login was refused", "user_id", Clip(refusal.UserID), "reason", refusal.Reason, "request_id", c.ID)
-	if refusal.UserID == "" || !c.node.refusedLogins.AllowN(c.Started, 1) {
+	c.Log().Warn("a login was refused", "user_id", Clip(rejection.UserID), "reason", rejection.Reason, "request_id", c.ID)
+	if rejection.UserID == "" || !c.node.rejectedLogins.AllowN(c.Started, 1) {
 		return
 	}
 	ctx, cancel := c.ContextForRecord()
 	defer cancel()
-	if err := c.node.services.Events.RecordRefusal(ctx, refusal); err != nil {
+	if err := c.node.services.Events.RecordRejection(ctx, rejection); err != nil {
 		c.Log().Debug("a rejected login could not be recorded in the user's history", "request_id", c.ID, "error", err)
 	}
 }
 
 // refusesLogin reports whether an error with this code means that a user cannot log in. Errors that soon pass do not
 // count.
-func (c *Call) refusesLogin(code session.Code) bool {
+func (c *Call) rejectsLogin(code session.Code) bool {
 	if code == session.CodeLoginInvalid || code == session.CodeSessionLimit && c.Applicant != nil {
 		return true
 	}

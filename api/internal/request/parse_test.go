@@ -171,7 +171,7 @@ func TestMayNote_OnceAMinute(t *testing.T) {
 func TestQuery_AnySpelling(t *testing.T) {
 	for _, c := range []struct {
 		query, name, want string
-		there, refused    bool
+		there, rejected   bool
 	}{
 		{query: "user_id=ada", name: "user_id", want: "ada", there: true},
 		{query: "userid=ada", name: "user_id", want: "ada", there: true},
@@ -182,13 +182,13 @@ func TestQuery_AnySpelling(t *testing.T) {
 		{query: "cursor=x", name: "after", want: "x", there: true},
 		{query: "userid=bob&user_id=ada&UserID=eve", name: "user_id", want: "ada", there: true},
 		{query: "after=x&cursor=y", name: "cursor", want: "y", there: true},
-		{query: "userid=bob&UserID=eve", name: "user_id", there: true, refused: true},
+		{query: "userid=bob&UserID=eve", name: "user_id", there: true, rejected: true},
 		{query: "user=ada&user_id2=ada&id=ada&_=1&=2", name: "user_id"},
 		{query: "before=x", name: "after"},
 	} {
 		request := &Call{Request: &http.Request{URL: &url.URL{RawQuery: c.query}}}
 		value, there, err := request.Query(c.name)
-		if value != c.want || there != c.there || (err != nil) != c.refused {
+		if value != c.want || there != c.there || (err != nil) != c.rejected {
 			t.Errorf("%s in ?%s is %q, %t, %v", c.name, c.query, value, there, err)
 		}
 	}

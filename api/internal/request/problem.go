@@ -138,7 +138,7 @@ func ErrorPage(c *Call) error {
 }
 
 // refusalErrors are the errors for requests that are refused before they reach a handler.
-var refusalErrors = map[httpconn.Refusal]*session.Error{
+var rejectionErrors = map[httpconn.Rejection]*session.Error{
 	httpconn.Malformed:      session.ErrInvalidRequest.With("the request is not valid HTTP/1.1, or uses an unsupported transfer coding or expectation"),
 	httpconn.BareLineFeed:   session.ErrInvalidRequest.With("a request header ends in a bare line feed"),
 	httpconn.FoldedHeader:   session.ErrInvalidRequest.With("a header of the request is folded over several lines"),
@@ -149,11 +149,11 @@ var refusalErrors = map[httpconn.Refusal]*session.Error{
 }
 
 // RejectHead returns the complete HTTP answer to a request that was refused before it reached a handler.
-func (n *Node) RejectHead(why httpconn.Refusal) (status int, response []byte) {
-	refused := refusalErrors[why]
-	kind := ProblemTypes[refused.Code]
+func (n *Node) RejectHead(why httpconn.Rejection) (status int, response []byte) {
+	rejected := rejectionErrors[why]
+	kind := ProblemTypes[rejected.Code]
 	requestID := newRequestID()
-	body := appendProblem(nil, refused.Code, kind.Title, kind.Status, refused.Detail, requestID, nil)
+	body := appendProblem(nil, rejected.Code, kind.Title, kind.Status, rejected.Detail, requestID, nil)
 	head := "HTTP/1.1 " + strconv.Itoa(kind.Status) + " " + http.StatusText(kind.Status) +
 		"\r\nContent-Type: application/problem+json" +
 		"\r\nCache-Control: no-store" +

@@ -274,7 +274,7 @@ func (c *Call) checkMediaType(merge bool) error {
 	}
 	media, parameters, err := mime.ParseMediaType(text)
 	if err != nil || media != "application/json" && !(merge && media == "application/merge-patch+json") {
-		return mediaTypeRefused(merge)
+		return mediaTypeRejected(merge)
 	}
 	for name, value := range parameters {
 		if name != "charset" || !strings.EqualFold(value, "utf-8") {
@@ -284,7 +284,7 @@ func (c *Call) checkMediaType(merge bool) error {
 	return nil
 }
 
-func mediaTypeRefused(merge bool) error {
+func mediaTypeRejected(merge bool) error {
 	if merge {
 		return session.ErrUnsupportedMediaType.With("the Content-Type must be application/json or application/merge-patch+json")
 	}

@@ -79,7 +79,7 @@ type Sessions interface {
 type Services struct {
 	Sessions Sessions
 	Events   interface {
-		RecordRefusal(ctx context.Context, r session.Refusal) error
+		RecordRejection(ctx context.Context, r session.Rejection) error
 	}
 	Applied        func(ctx context.Context, index uint64) (on, missing []string, err error) // see operator.Cluster
 	OthersHaveRoom func(context.Context) bool                                                // whether a majority has disk space, but this node doesn't
@@ -90,16 +90,16 @@ type Node struct {
 	// Limited counts the calls that a rate limit has rejected. The server registers it.
 	Limited *prometheus.CounterVec
 
-	cfg           Config
-	services      Services
-	nodeHeader    []string
-	cookies       cookieJar
-	origins       *http.CrossOriginProtection
-	proxies       proxies
-	limits        rateLimits
-	notes         noteLimiter
-	bodies        heldBodies
-	refusedLogins *rate.Limiter // limits NoteRefusedLogin
+	cfg            Config
+	services       Services
+	nodeHeader     []string
+	cookies        cookieJar
+	origins        *http.CrossOriginProtection
+	proxies        proxies
+	limits         rateLimits
+	notes          noteLimiter
+	bodies         heldBodies
+	rejectedLogins *rate.Limiter // limits NoteRefusedLogin
 
 	streams    context.Context // ends with Drain, because open event streams would delay the shutdown
 	endStreams context.CancelFunc
@@ -110,8 +110,8 @@ func NewNode(cfg Config, services Services) *Node {
 	n := &Node{
 		cfg: cfg, services: services, nodeHeader: []string{cfg.NodeID}, proxies: cfg.TrustedProxies,
 		cookies: newCookieJar(cfg.Cookie, cfg.InsecureCookies), origins: http.NewCrossOriginProtection(),
-		bodies:        heldBodies{freed: make(chan struct{})},
-		refusedLogins: rate.NewLimiter(refusedLoginRate, refusedLoginBurst),
+		bodies:         heldBodies{freed: make(chan struct{})},
+		rejectedLogins: rate.NewLimiter(rejectedLoginRate, rejectedLoginBurst),
 		limits: rateLimits{
 			addresses: newLimit(cfg.RatePerAddress, cfg.RateBurst),
 			creates:   newLimit(cfg.CreateRate, rateBurst(cfg.CreateRate)), badTokens: newLimit(cfg.BadTokenRate, rateBurst(cfg.BadTokenRate)),

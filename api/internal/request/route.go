@@ -79,7 +79,7 @@ func (c *Call) Authorize() error {
 	if c.Caller.isGuess(err) {
 		err = cmp.Or(c.CountInvalid(), err)
 	}
-	return cmp.Or(err, c.refuseUserHeaders(), c.checkNeeds())
+	return cmp.Or(err, c.rejectUserHeaders(), c.checkNeeds())
 }
 
 func (c *Call) confineKey() error {
@@ -237,5 +237,5 @@ func (c *Call) limitSupport() error {
 	if c.Request.Header[HeaderSession] != nil {
 		return session.ErrForbidden.With("a support key cannot act for a user: repeat the request without Holdfast-Session")
 	}
-	return c.refuseUserHeaders()
+	return c.rejectUserHeaders()
 }

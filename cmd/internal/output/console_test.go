@@ -9,9 +9,9 @@ import (
 )
 
 func TestOnlyYesConfirms(t *testing.T) {
-	for answer, want := range map[string]error{"yes\n": nil, "y\n": ErrNotConfirmed, "yes": ErrNotConfirmed} {
-		if err := readConfirmation(t.Context(), strings.NewReader(answer)); !errors.Is(err, want) {
-			t.Errorf("%q: got %v, want %v", answer, err, want)
+	for response, want := range map[string]error{"yes\n": nil, "y\n": ErrNotConfirmed, "yes": ErrNotConfirmed} {
+		if err := readConfirmation(t.Context(), strings.NewReader(response)); !errors.Is(err, want) {
+			t.Errorf("%q: got %v, want %v", response, err, want)
 		}
 	}
 }

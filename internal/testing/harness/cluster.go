@@ -225,7 +225,7 @@ func (c *Cluster) Leader(ctx context.Context) (*Node, error) {
 	var leader *Node
 	err := Poll(ctx, StartTimeout, func() error {
 		for _, n := range c.Nodes {
-			if n.Running() && n.Answers(ctx, "/leaderz") == nil {
+			if n.Running() && n.Responds(ctx, "/leaderz") == nil {
 				leader = n
 				return nil
 			}

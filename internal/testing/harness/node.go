@@ -69,7 +69,7 @@ func (n *Node) AwaitReady(ctx context.Context) error {
 		if n.Child().Ended() {
 			return Permanent{Err: fmt.Errorf("the process ended: %v", n.Child().State())}
 		}
-		return n.Answers(ctx, "/readyz")
+		return n.Responds(ctx, "/readyz")
 	})
 }
 
@@ -82,7 +82,7 @@ func (n *Node) Terminate(ctx context.Context) error {
 }
 
 // Answers returns nil if the path answers 200 without credentials, and otherwise the reason.
-func (n *Node) Answers(ctx context.Context, path string) error {
+func (n *Node) Responds(ctx context.Context, path string) error {
 	ctx, cancel := context.WithTimeout(ctx, 2*time.Second)
 	defer cancel()
 	_, _, err := n.Request(ctx, http.MethodGet, path, "", "")
@@ -108,9 +108,9 @@ func (n *Node) Request(ctx context.Context, method, path, authorization, body st
 		return nil, nil, err
 	}
 	defer response.Body.Close()
-	answer, err := io.ReadAll(response.Body)
+	raw, err := io.ReadAll(response.Body)
 	if err == nil && response.StatusCode >= 300 {
-		err = fmt.Errorf("%s %s of %s: status %d: %.300s", method, path, n.ID, response.StatusCode, answer)
+		err = fmt.Errorf("%s %s of %s: status %d: %.300s", method, path, n.ID, response.StatusCode, raw)
 	}
-	return response.Header, answer, err
+	return response.Header, raw, err
 }

@@ -111,33 +111,33 @@ type Pages struct {
 }
 
 func (s Pages) ServeHTTP(w http.ResponseWriter, r *http.Request) {
-	answer := func(status int, body string) {
+	respond := func(status int, body string) {
 		w.WriteHeader(status)
 		_, _ = io.WriteString(w, body)
 	}
 	switch r.URL.Path {
 	case "/livez":
-		answer(200, `{"status":"ok"}`)
+		respond(200, `{"status":"ok"}`)
 	case "/readyz":
 		if s.NotReady {
-			answer(503, `{"code":"stale_node","checks":[{"name":"draining","ok":true},{"name":"fresh","ok":false,"detail":"last proof | is 7s old"}]}`)
+			respond(503, `{"code":"stale_node","checks":[{"name":"draining","ok":true},{"name":"fresh","ok":false,"detail":"last proof | is 7s old"}]}`)
 			return
 		}
-		answer(200, `{"status":"ok","checks":[{"name":"fresh","ok":true}]}`)
+		respond(200, `{"status":"ok","checks":[{"name":"fresh","ok":true}]}`)
 	case "/leaderz":
 		if s.Leads {
-			answer(200, "{}")
+			respond(200, "{}")
 			return
 		}
-		answer(429, "{}")
+		respond(429, "{}")
 	case "/metrics":
-		answer(200, s.Metrics)
+		respond(200, s.Metrics)
 	case "/cluster/status":
 		if s.Status == "" || r.Header.Get("Authorization") != "Bearer hfo_secret" {
-			answer(401, `{"code":"key_invalid","detail":"This key is not known."}`)
+			respond(401, `{"code":"key_invalid","detail":"This key is not known."}`)
 			return
 		}
-		answer(200, s.Status)
+		respond(200, s.Status)
 	}
 }
 

@@ -73,7 +73,7 @@ func burst(size int, route string) func(context.Context, *Injection) error {
 // overloadThrough sends a burst of writes, followed by a load that the cluster can carry, and records what got through.
 func (s *Injection) overloadThrough(ctx context.Context, way traffic.Way, size int) error {
 	var users sync.WaitGroup
-	logins := make([]traffic.Answer, logouts)
+	logins := make([]traffic.Response, logouts)
 	for i := range logins { // at the same time, so that each user opens a connection
 		users.Go(func() {
 			logins[i], _ = way.Do(ctx, traffic.Request{Kind: history.Create, Idle: time.Minute, Once: fmt.Sprint("burst-", s.Now().Nanoseconds(), "-", i)})

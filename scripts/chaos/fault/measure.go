@@ -49,7 +49,7 @@ func Measure(h *history.History, all []Occurrence) {
 			if written {
 				took = append(took, op.Return-op.Call)
 			}
-			if (op.Outcome == history.Refused || op.Outcome == history.Unknown) && op.Ended() <= o.Healthy {
+			if (op.Outcome == history.Rejected || op.Outcome == history.Unknown) && op.Ended() <= o.Healthy {
 				o.Failed++
 				o.Example = op.String()
 			}
@@ -90,7 +90,7 @@ func Percentile(all []time.Duration, percent float64) time.Duration {
 
 // IsolatedAnswers returns the answers that an isolated node must not have given. Such a node must not confirm writes or
 // strong reads. After the staleness limit it must not answer any reads.
-func IsolatedAnswers(h *history.History, all []Occurrence) (breaches []string) {
+func IsolatedResponses(h *history.History, all []Occurrence) (breaches []string) {
 	for _, o := range all {
 		for _, span := range o.Isolated {
 			for k := range h.Ops {

@@ -37,7 +37,7 @@ func TestWhatClientsNoticeIsMeasuredThroughTheNodesThatWereNotHit(t *testing.T) 
 		case op.Kind == history.Patch && during(op, 500*ms, 800*ms): // there was no leader
 			return false
 		case op.Node == 1 && op.Call == 700*ms:
-			op.Outcome = history.Refused
+			op.Outcome = history.Rejected
 		}
 		return true
 	})
@@ -93,7 +93,7 @@ func TestANodeThatIsAloneMustFallSilent(t *testing.T) {
 	silent := func(op *history.Op) bool {
 		return op.Node != 1 || !during(op, 500*ms, time.Second) || op.Kind == history.Read && op.Call <= 600*ms
 	}
-	if said := IsolatedAnswers(steady(silent), alone); said != nil {
+	if said := IsolatedResponses(steady(silent), alone); said != nil {
 		t.Errorf("a node that kept to the rules: %v", said)
 	}
 	for name, wrong := range map[string]func(*history.Op) bool{
@@ -102,7 +102,7 @@ func TestANodeThatIsAloneMustFallSilent(t *testing.T) {
 		"a strong read": func(op *history.Op) bool { op.Strong = op.Call == 520*ms; return op.Strong && op.Kind == history.Read },
 	} {
 		h := steady(func(op *history.Op) bool { return op.Node == 1 && wrong(op) || silent(op) })
-		if said := IsolatedAnswers(h, alone); len(said) != 1 {
+		if said := IsolatedResponses(h, alone); len(said) != 1 {
 			t.Errorf("%s: %v", name, said)
 		}
 	}

@@ -22,19 +22,19 @@ func overload(ctx context.Context, s *Injection) error {
 	elections := s.Elections()
 	ctx, stop := context.WithTimeout(ctx, 4*time.Second)
 	defer stop()
-	var outcomes [history.Refused + 1]atomic.Int64
+	var outcomes [history.Rejected + 1]atomic.Int64
 	var running sync.WaitGroup
 	for i := range clients {
 		running.Go(func() {
 			for n := uint64(1); ctx.Err() == nil; n++ {
-				answer := s.Transport.Do(ctx, i%s.Size(), traffic.Request{Kind: history.Create, N: n})
-				outcomes[answer.Outcome].Add(1)
+				response := s.Transport.Do(ctx, i%s.Size(), traffic.Request{Kind: history.Create, N: n})
+				outcomes[response.Outcome].Add(1)
 			}
 		})
 	}
 	running.Wait()
 	s.addProof("%d clients: %d logins succeeded, %d were refused, %d got no answer; there were %d elections",
-		clients, outcomes[history.OK].Load(), outcomes[history.Refused].Load(), outcomes[history.Unknown].Load(), s.Elections()-elections)
+		clients, outcomes[history.OK].Load(), outcomes[history.Rejected].Load(), outcomes[history.Unknown].Load(), s.Elections()-elections)
 	return nil
 }
 

@@ -93,9 +93,9 @@ func (d *Transport) status(ctx context.Context, node int, method, path, key, bod
 }
 
 // countFeature adds a response to the total of the feature that it tests, such as the Redis port. Failed requests don't count.
-func (d *Transport) countFeature(r *traffic.Request, a *traffic.Answer) {
+func (d *Transport) countFeature(r *traffic.Request, a *traffic.Response) {
 	switch {
-	case a.Outcome == history.Unknown || a.Outcome == history.Refused:
+	case a.Outcome == history.Unknown || a.Outcome == history.Rejected:
 	case r.Redis:
 		d.count("redis")
 	case linked(r):

@@ -50,7 +50,7 @@ func newTransport(service string, addrs []string) *Transport {
 func (d *Transport) Nodes() int { return len(d.addrs) }
 
 // Do implements traffic.Transport.
-func (d *Transport) Do(ctx context.Context, node int, r traffic.Request) (a traffic.Answer) {
+func (d *Transport) Do(ctx context.Context, node int, r traffic.Request) (a traffic.Response) {
 	if d.operator == "" {
 		r.Tenant, r.Proxied = false, false
 	}
@@ -60,19 +60,19 @@ func (d *Transport) Do(ctx context.Context, node int, r traffic.Request) (a traf
 	}
 	request, err := d.newRequest(ctx, node, &r)
 	if err != nil {
-		return traffic.Answer{Outcome: history.Refused, Detail: err.Error()}
+		return traffic.Response{Outcome: history.Rejected, Detail: err.Error()}
 	}
 	response, err := d.clients[node].RoundTrip(request)
 	if failed, ok := errors.AsType[*net.OpError](err); ok && failed.Op == "dial" { // nothing was sent
-		return traffic.Answer{Outcome: history.Refused, Detail: "no connection"}
+		return traffic.Response{Outcome: history.Rejected, Detail: "no connection"}
 	}
 	if err != nil {
-		return traffic.Answer{Outcome: history.Unknown, Detail: "no answer"}
+		return traffic.Response{Outcome: history.Unknown, Detail: "no answer"}
 	}
 	defer response.Body.Close()
 	body, err := io.ReadAll(response.Body)
 	if err != nil {
-		return traffic.Answer{Outcome: history.Unknown, Detail: "no answer"}
+		return traffic.Response{Outcome: history.Unknown, Detail: "no answer"}
 	}
 	return d.read(&r, response, body)
 }
@@ -221,9 +221,9 @@ func createBody(r *traffic.Request) string {
 var outcomes = map[string]history.Outcome{
 	"session_invalid": history.Dead, "not_found": history.Dead,
 	"version_conflict": history.Conflict,
-	"no_leader":        history.Refused, "stale_node": history.Refused, "draining": history.Refused,
-	"overloaded": history.Refused, "disk_low": history.Refused, "rate_limited": history.Refused,
-	"upgrade_pending": history.Refused, // returned until all nodes of a new cluster have reported support for items
+	"no_leader":        history.Rejected, "stale_node": history.Rejected, "draining": history.Rejected,
+	"overloaded": history.Rejected, "disk_low": history.Rejected, "rate_limited": history.Rejected,
+	"upgrade_pending": history.Rejected, // returned until all nodes of a new cluster have reported support for items
 	"outcome_unknown": history.Unknown,
 }
 
@@ -252,10 +252,10 @@ type reply struct {
 }
 
 // read converts an HTTP response to an Answer.
-func (d *Transport) read(r *traffic.Request, response *http.Response, body []byte) traffic.Answer {
+func (d *Transport) read(r *traffic.Request, response *http.Response, body []byte) traffic.Response {
 	var told reply
 	_ = json.Unmarshal(body, &told) // fails if the body is empty or the value of an item; missing members are noticed below
-	a := traffic.Answer{Outcome: history.OK, Index: response.Header.Get("Holdfast-Index")}
+	a := traffic.Response{Outcome: history.OK, Index: response.Header.Get("Holdfast-Index")}
 	well := true
 	switch {
 	case response.StatusCode >= 300:
@@ -269,7 +269,7 @@ func (d *Transport) read(r *traffic.Request, response *http.Response, body []byt
 			a.Outcome = history.Conflict
 		}
 	case len(told.Missing) > 0:
-		return traffic.Answer{Detail: "revoked, but some nodes may accept the sessions for a while"}
+		return traffic.Response{Detail: "revoked, but some nodes may accept the sessions for a while"}
 	case r.Kind == history.Revoke || r.Kind == history.RevokeAll || r.Kind == history.Delete:
 	case r.Kind == history.List:
 		for _, s := range told.Sessions {
@@ -296,7 +296,7 @@ func (d *Transport) read(r *traffic.Request, response *http.Response, body []byt
 	}
 	if !well {
 		d.note(fmt.Sprintf("%s was answered %d %.300s", r.Kind, response.StatusCode, body))
-		return traffic.Answer{Detail: "unexpected response"}
+		return traffic.Response{Detail: "unexpected response"}
 	}
 	return a
 }
@@ -308,7 +308,7 @@ func atLeastSome(seconds time.Duration) time.Duration {
 }
 
 // readItem adds the values in a successful response about an item to the answer. It reports whether the response is valid.
-func readItem(a *traffic.Answer, r *traffic.Request, header http.Header, body []byte, told *reply) bool {
+func readItem(a *traffic.Response, r *traffic.Request, header http.Header, body []byte, told *reply) bool {
 	etag := header.Get("ETag")
 	left, err := strconv.Atoi(header.Get("Holdfast-TTL"))
 	a.Remaining = atLeastSome(time.Duration(left))
@@ -319,7 +319,7 @@ func readItem(a *traffic.Answer, r *traffic.Request, header http.Header, body []
 		}
 		one := told.Results[0]
 		if one.Status == http.StatusPreconditionFailed {
-			*a = traffic.Answer{Outcome: history.Conflict, Index: a.Index}
+			*a = traffic.Response{Outcome: history.Conflict, Index: a.Index}
 			return true
 		}
 		etag, a.Remaining, err = one.ETag, r.TTL, nil

@@ -18,7 +18,7 @@ import (
 
 // asked sends a request to a fake node that answers with the given status and body. It returns the converted answer, and the
 // answers that the transport did not expect.
-func asked(t *testing.T, r traffic.Request, status int, body string) (a traffic.Answer, odd []string) {
+func asked(t *testing.T, r traffic.Request, status int, body string) (a traffic.Response, odd []string) {
 	t.Helper()
 	node := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) {
 		w.WriteHeader(status)
@@ -33,7 +33,7 @@ func asked(t *testing.T, r traffic.Request, status int, body string) (a traffic.
 func TestTheTransportTellsWhatDidNotHappenFromWhatMayHave(t *testing.T) {
 	read := traffic.Request{Kind: history.Read, Token: "t"}
 	for code, want := range map[string]history.Outcome{
-		"session_invalid": history.Dead, "version_conflict": history.Conflict, "no_leader": history.Refused, "outcome_unknown": history.Unknown,
+		"session_invalid": history.Dead, "version_conflict": history.Conflict, "no_leader": history.Rejected, "outcome_unknown": history.Unknown,
 	} {
 		if a, odd := asked(t, read, 503, `{"code":"`+code+`"}`); a.Outcome != want || a.Detail != code || odd != nil {
 			t.Errorf("%s: %+v, odd: %v", code, a, odd)
@@ -79,7 +79,7 @@ func TestARequestThatWasSentAndNotAnsweredMayHaveHappened(t *testing.T) {
 		ctx = t.Context()
 	}
 	listener.Close()
-	if a := d.Do(t.Context(), 0, patch); a.Outcome != history.Refused {
+	if a := d.Do(t.Context(), 0, patch); a.Outcome != history.Rejected {
 		t.Errorf("where nobody listens: %+v", a)
 	}
 }

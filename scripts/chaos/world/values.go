@@ -79,11 +79,11 @@ func (p *redisPool) closeIdle() {
 }
 
 // doValue sends a request to the Redis port of a node.
-func (d *Transport) doValue(ctx context.Context, node int, r *traffic.Request) traffic.Answer {
+func (d *Transport) doValue(ctx context.Context, node int, r *traffic.Request) traffic.Response {
 	port := &d.redis[node]
 	c, err := port.take(ctx, d.password)
 	if err != nil { // nothing was sent
-		return traffic.Answer{Outcome: history.Refused, Detail: "no connection: " + err.Error()}
+		return traffic.Response{Outcome: history.Rejected, Detail: "no connection: " + err.Error()}
 	}
 	stop := context.AfterFunc(ctx, func() { c.Close() })
 	replies, err := c.Pipeline(valueCommands(r)...)
@@ -93,7 +93,7 @@ func (d *Transport) doValue(ctx context.Context, node int, r *traffic.Request) t
 	}
 	if timedOut || err != nil {
 		c.Close()
-		return traffic.Answer{Outcome: history.Unknown, Detail: "no answer"}
+		return traffic.Response{Outcome: history.Unknown, Detail: "no answer"}
 	}
 	port.put(c)
 	return d.readValue(r, replies[len(replies)-1])
@@ -131,12 +131,12 @@ func valueCommands(r *traffic.Request) [][]string {
 
 // redisErrors maps the beginnings of error replies to what they mean for a client.
 var redisErrors = map[string]history.Outcome{
-	"LOADING ": history.Refused, "OOM ": history.Refused, "ERR max number of clients": history.Refused,
+	"LOADING ": history.Rejected, "OOM ": history.Rejected, "ERR max number of clients": history.Rejected,
 	"ERR the write was sent but not confirmed": history.Unknown,
 }
 
 // readValue converts a reply to an Answer.
-func (d *Transport) readValue(r *traffic.Request, reply resp.Reply) traffic.Answer {
+func (d *Transport) readValue(r *traffic.Request, reply resp.Reply) traffic.Response {
 	if reply.Kind == resp.ArrayKind && len(reply.List) == 2 { // the reply to EXEC, after SET and PEXPIRE
 		if set, expire := reply.List[0], reply.List[1]; set.Kind == resp.ErrorKind || expire.Text == "1" {
 			reply = set
@@ -145,11 +145,11 @@ func (d *Transport) readValue(r *traffic.Request, reply resp.Reply) traffic.Answ
 	if reply.Kind == resp.ErrorKind {
 		for text, outcome := range redisErrors {
 			if strings.HasPrefix(reply.Text, text) {
-				return traffic.Answer{Outcome: outcome, Detail: reply.Text}
+				return traffic.Response{Outcome: outcome, Detail: reply.Text}
 			}
 		}
 	}
-	done := traffic.Answer{Outcome: history.OK}
+	done := traffic.Response{Outcome: history.OK}
 	switch told := string(reply.Kind) + reply.Text; r.Kind {
 	case history.Put, history.Add:
 		done.Remaining = r.TTL
@@ -157,13 +157,13 @@ func (d *Transport) readValue(r *traffic.Request, reply resp.Reply) traffic.Answ
 		case told == "+OK":
 			return done
 		case reply.Kind == resp.NullKind && r.Kind == history.Add:
-			return traffic.Answer{Outcome: history.Conflict}
+			return traffic.Response{Outcome: history.Conflict}
 		}
 	case history.Get, history.Take:
 		n, err := strconv.ParseUint(reply.Text, 10, 64)
 		switch {
 		case reply.Kind == resp.NullKind:
-			return traffic.Answer{Outcome: history.Dead}
+			return traffic.Response{Outcome: history.Dead}
 		case reply.Kind == resp.BulkKind && err == nil:
 			done.N = n
 			return done
@@ -171,14 +171,14 @@ func (d *Transport) readValue(r *traffic.Request, reply resp.Reply) traffic.Answ
 	case history.Touch, history.Delete, history.Release:
 		switch {
 		case told == ":0" && r.Kind == history.Release:
-			return traffic.Answer{Outcome: history.Conflict}
+			return traffic.Response{Outcome: history.Conflict}
 		case told == ":0":
-			return traffic.Answer{Outcome: history.Dead}
+			return traffic.Response{Outcome: history.Dead}
 		case told == ":1":
 			done.N, done.Remaining = r.N, r.TTL
 			return done
 		}
 	}
 	d.note(fmt.Sprintf("%s on the Redis port was answered %.300q", r.Kind, fmt.Sprint(reply)))
-	return traffic.Answer{Detail: "unexpected reply"}
+	return traffic.Response{Detail: "unexpected reply"}
 }

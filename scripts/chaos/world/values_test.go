@@ -14,7 +14,7 @@ import (
 
 // askedRedis sends a request to a Redis port that gives the listed replies, without line ends. It returns the commands that
 // the port received, the converted answer, and the replies that the transport did not expect.
-func askedRedis(t *testing.T, r traffic.Request, replies ...string) (commands []string, a traffic.Answer, odd []string) {
+func askedRedis(t *testing.T, r traffic.Request, replies ...string) (commands []string, a traffic.Response, odd []string) {
 	t.Helper()
 	port := must.Get(server.NewServer("127.0.0.1:0"))(t)
 	defer port.Close()
@@ -39,7 +39,7 @@ func TestErrorsOfTheRedisPortSayWhetherAWriteMayHaveHappened(t *testing.T) {
 	write := traffic.Request{Kind: history.Put, N: 17, TTL: time.Second}
 	const full = "-OOM command not allowed when used memory > 'maxmemory'."
 	transaction := traffic.Request{Kind: history.Put, N: 16, TTL: time.Second}
-	if _, a, odd := askedRedis(t, transaction, "+OK", "+QUEUED", "+QUEUED", "*2\r\n"+full+"\r\n"+full); a.Outcome != history.Refused || odd != nil {
+	if _, a, odd := askedRedis(t, transaction, "+OK", "+QUEUED", "+QUEUED", "*2\r\n"+full+"\r\n"+full); a.Outcome != history.Rejected || odd != nil {
 		t.Errorf("a transaction that was not executed: %+v, odd: %q", a, odd)
 	}
 	for _, c := range []struct {
@@ -47,8 +47,8 @@ func TestErrorsOfTheRedisPortSayWhetherAWriteMayHaveHappened(t *testing.T) {
 		want  history.Outcome
 		odd   int
 	}{
-		{"-LOADING Redis is loading the dataset in memory", history.Refused, 0},
-		{full, history.Refused, 0},
+		{"-LOADING Redis is loading the dataset in memory", history.Rejected, 0},
+		{full, history.Rejected, 0},
 		{"-ERR the write was sent but not confirmed in time: it may or may not take effect", history.Unknown, 0},
 		{"-ERR internal error: see the log of the node", history.Unknown, 1},
 		{":7", history.Unknown, 1},

@@ -80,7 +80,7 @@ func (w *World) Leader(ctx context.Context) (leader int, err error) {
 			return errors.New("no node has logged that it is the leader")
 		}
 		leader = int(last.Node)
-		return w.Nodes[leader].Answers(ctx, "/leaderz")
+		return w.Nodes[leader].Responds(ctx, "/leaderz")
 	})
 	return leader, err
 }

@@ -126,10 +126,10 @@ var (
 )
 
 func (w *World) way(name string, client *http.Client, addrs ...string) traffic.Way {
-	return traffic.Way{Name: name, Do: func(ctx context.Context, r traffic.Request) (traffic.Answer, int) {
+	return traffic.Way{Name: name, Do: func(ctx context.Context, r traffic.Request) (traffic.Response, int) {
 		a, node, err := w.visit(ctx, client, addrs[rand.IntN(len(addrs))], r)
 		if err != nil {
-			return traffic.Answer{Detail: err.Error()}, 0
+			return traffic.Response{Detail: err.Error()}, 0
 		}
 		if node == "" {
 			return a, history.UnknownNode
@@ -147,7 +147,7 @@ func (w *World) LastUse(node int) time.Duration { return time.Duration(w.lastUse
 
 // visit sends a visitor's request exactly once. It returns the id or the address of the node that responded. For history.Put,
 // the request's N is the size of the value.
-func (w *World) visit(ctx context.Context, client *http.Client, addr string, r traffic.Request) (a traffic.Answer, node string, err error) {
+func (w *World) visit(ctx context.Context, client *http.Client, addr string, r traffic.Request) (a traffic.Response, node string, err error) {
 	method, path, authorization, body := http.MethodGet, "sessions/current", "Session "+r.Token, ""
 	switch r.Kind {
 	case history.Create:
@@ -189,9 +189,9 @@ func (w *World) visit(ctx context.Context, client *http.Client, addr string, r t
 	case err != nil:
 		return a, "", err
 	case response.StatusCode == http.StatusUnauthorized:
-		return traffic.Answer{Outcome: history.Dead}, node, nil
+		return traffic.Response{Outcome: history.Dead}, node, nil
 	case response.StatusCode >= 300 || len(raw) > 0 && json.Unmarshal(raw, &got) != nil:
 		return a, "", fmt.Errorf("status %d: %.200q", response.StatusCode, raw)
 	}
-	return traffic.Answer{Outcome: history.OK, ID: got.Session.ID, Token: got.Token}, node, nil
+	return traffic.Response{Outcome: history.OK, ID: got.Session.ID, Token: got.Token}, node, nil
 }

@@ -24,10 +24,10 @@ func TestTheReceiverRecordsEachEventThatItAccepts(t *testing.T) {
 	} {
 		r := httptest.NewRequest(http.MethodPost, "/", strings.NewReader(c.body))
 		r.Header.Set("webhook-id", c.id)
-		answer := httptest.NewRecorder()
-		receive(to)(answer, r)
-		if answer.Code != c.want {
-			t.Errorf("id %q with %s: status %d, want %d", c.id, c.body, answer.Code, c.want)
+		response := httptest.NewRecorder()
+		receive(to)(response, r)
+		if response.Code != c.want {
+			t.Errorf("id %q with %s: status %d, want %d", c.id, c.body, response.Code, c.want)
 		}
 	}
 	want := []history.Delivery{{Index: 4711, User: "u"}, {Index: 4712, Ordinal: 3}}

@@ -279,7 +279,7 @@ func (w *World) AwaitHealth(ctx context.Context) error {
 			if !n.Running() {
 				return harness.Permanent{Err: fmt.Errorf("%s has ended: %v", n.ID, n.Child().State())}
 			}
-			if err := n.Answers(ctx, "/readyz"); err != nil {
+			if err := n.Responds(ctx, "/readyz"); err != nil {
 				return err
 			}
 			// A node stays ready for some seconds without its leader. A strong read proves that it has caught up.

@@ -62,9 +62,9 @@ func TestAFileInAPrivateFolderNeedsNoOtherMode(t *testing.T) {
 }
 
 func TestADriveWithoutLocksIsNamed(t *testing.T) {
-	for errno, refused := range map[syscall.Errno]bool{syscall.ENOLCK: true, syscall.ENOSYS: true, syscall.EINTR: false} {
+	for errno, rejected := range map[syscall.Errno]bool{syscall.ENOLCK: true, syscall.ENOSYS: true, syscall.EINTR: false} {
 		err := checkDrive(t.TempDir(), func(int, int) error { return errno })
-		if errors.Is(err, errno) != refused {
+		if errors.Is(err, errno) != rejected {
 			t.Errorf("%v: %v", errno, err)
 		}
 	}

@@ -52,7 +52,7 @@ func (r *Restore) Run(ctx context.Context, c output.Console, path string) error 
 			return err
 		}
 	}
-	var done operator.RestoreAnswer
+	var done operator.RestoreResponse
 	err = r.Transfer(ctx, func(addr string) error { return r.upload(ctx, c.Err, addr, file, info.Bytes, &done) })
 	switch {
 	case err != nil && ctx.Err() != nil:
@@ -77,7 +77,7 @@ func (r *Restore) Run(ctx context.Context, c output.Console, path string) error 
 }
 
 // warnIfFruitless says so if the cluster has none of the backup's sessions and items after the restore.
-func (r *Restore) warnIfFruitless(w io.Writer, done operator.RestoreAnswer) {
+func (r *Restore) warnIfFruitless(w io.Writer, done operator.RestoreResponse) {
 	if done.Restored+done.Unchanged > 0 || r.Sessions == "none" {
 		return
 	}
@@ -144,16 +144,16 @@ func counted(all, sessions uint64, apart bool) string {
 
 // inFlags replaces the parameter names of the HTTP API in an error message with the flags of `holdfast snapshot restore`.
 func inFlags(err error) error {
-	if refused, ok := errors.AsType[*remote.Refusal](err); ok {
-		refused.Detail = strings.NewReplacer(
+	if rejected, ok := errors.AsType[*remote.Rejection](err); ok {
+		rejected.Detail = strings.NewReplacer(
 			"say sessions=", "add --sessions ", "sessions=", "--sessions ", "the parameter sessions", "--sessions",
-		).Replace(refused.Detail)
+		).Replace(rejected.Detail)
 	}
 	return err
 }
 
 // upload sends the archive to one node.
-func (r *Restore) upload(ctx context.Context, stderr io.Writer, addr string, file *os.File, size int64, out *operator.RestoreAnswer) error {
+func (r *Restore) upload(ctx context.Context, stderr io.Writer, addr string, file *os.File, size int64, out *operator.RestoreResponse) error {
 	archive, _, err := r.Keys.Decrypt(io.NewSectionReader(file, 0, math.MaxInt64))
 	if err != nil {
 		return err

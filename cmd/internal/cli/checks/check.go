@@ -51,7 +51,7 @@ func (c *Plugin) Judge(ctx context.Context) (found []health.Finding, figures []s
 	}
 	status, err := statusFrom(ctx, c.Key, nodes)
 	found, figures = c.limits.judge(nodes, status, time.Now())
-	if refused, answered := errors.AsType[*remote.Refusal](err); answered && refused.Status/100 == 4 {
+	if rejected, responded := errors.AsType[*remote.Rejection](err); responded && rejected.Status/100 == 4 {
 		return found, figures, err
 	}
 	if err != nil {

@@ -54,12 +54,12 @@ func askLive(ctx context.Context, addr string) error {
 	if err != nil {
 		return err
 	}
-	answer, _, err := fetch(ctx, anyCertificate, base+"/livez")
-	if err == nil && answer.StatusCode == http.StatusBadRequest && !strings.Contains(addr, "://") {
-		answer, _, err = fetch(ctx, anyCertificate, "https://"+addr+"/livez")
+	response, _, err := fetch(ctx, anyCertificate, base+"/livez")
+	if err == nil && response.StatusCode == http.StatusBadRequest && !strings.Contains(addr, "://") {
+		response, _, err = fetch(ctx, anyCertificate, "https://"+addr+"/livez")
 	}
-	if err == nil && answer.StatusCode != http.StatusOK {
-		err = fmt.Errorf("status %d", answer.StatusCode)
+	if err == nil && response.StatusCode != http.StatusOK {
+		err = fmt.Errorf("status %d", response.StatusCode)
 	}
 	return err
 }

@@ -89,9 +89,9 @@ func unready(ctx context.Context, client *http.Client, base string) string {
 	if ready.StatusCode == http.StatusOK {
 		return ""
 	}
-	var answer struct{ Checks []api.Check }
-	_ = json.NewDecoder(body).Decode(&answer) // without the reason, the status still counts
-	for _, c := range answer.Checks {
+	var response struct{ Checks []api.Check }
+	_ = json.NewDecoder(body).Decode(&response) // without the reason, the status still counts
+	for _, c := range response.Checks {
 		if !c.OK {
 			return strings.TrimSuffix(c.Name+": "+c.Detail, ": ")
 		}
@@ -126,6 +126,6 @@ func fetch(ctx context.Context, client *http.Client, page string) (*http.Respons
 		return nil, nil, err
 	}
 	defer response.Body.Close()
-	body, err := remote.ReadAtMost(response.Body, remote.MaxAnswer)
+	body, err := remote.ReadAtMost(response.Body, remote.MaxResponse)
 	return response, body, err
 }

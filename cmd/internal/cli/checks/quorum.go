@@ -80,8 +80,8 @@ func markApart(ctx context.Context, s *clusterstatus.Status, nodes []probed) {
 			continue
 		}
 		trying.Go(func() {
-			answers := slices.ContainsFunc(nodes, func(n probed) bool { return n.id == m.ID && n.alive })
-			if answers || m.ClusterAddr != "" && reach(ctx, m.ClusterAddr) == nil {
+			responses := slices.ContainsFunc(nodes, func(n probed) bool { return n.id == m.ID && n.alive })
+			if responses || m.ClusterAddr != "" && reach(ctx, m.ClusterAddr) == nil {
 				m.Detail = health.Apart
 			}
 		})

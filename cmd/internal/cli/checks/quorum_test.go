@@ -53,7 +53,7 @@ func TestALostMajorityIsToldFromAnElectionAndFromANetworkThatIsCut(t *testing.T)
 	for _, c := range []struct {
 		name       string
 		status     *clusterstatus.Status
-		answers    string // the node that answers this machine over HTTP
+		responds   string // the node that answers this machine over HTTP
 		leaderless bool
 		lost       bool
 		down       string
@@ -69,7 +69,7 @@ func TestALostMajorityIsToldFromAnElectionAndFromANetworkThatIsCut(t *testing.T)
 		{"three are starting with their data", starting, "", true, false, ""},
 		{"a reader has no vote", reader(five("", "n1", "n2")), "", true, false, "n1, n2"},
 	} {
-		markApart(t.Context(), c.status, []probed{{id: c.answers, alive: true}, {id: "n3", alive: true}})
+		markApart(t.Context(), c.status, []probed{{id: c.responds, alive: true}, {id: "n3", alive: true}})
 		q, leaderless := health.QuorumOf(*c.status)
 		if leaderless != c.leaderless || q.Lost() != c.lost || strings.Join(q.Down, ", ") != c.down {
 			t.Errorf("%s: %+v, leaderless %t, lost %t", c.name, q, leaderless, q.Lost())

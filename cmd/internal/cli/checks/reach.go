@@ -25,11 +25,11 @@ func (d *Doctor) ExamineCluster(ctx context.Context) []health.Finding {
 		return append(found, health.Warning("status", "set an operator key in "+settings.Variable("key"), "without a key only the nodes of --addr are checked, not the whole cluster"))
 	}
 	status, err := statusFrom(ctx, d.Key, nodes)
-	refused, answered := errors.AsType[*remote.Refusal](err)
+	rejected, responded := errors.AsType[*remote.Rejection](err)
 	switch {
-	case answered && refused.Status == http.StatusNotFound:
+	case responded && rejected.Status == http.StatusNotFound:
 		return append(found, health.Warning("status", "use the --http-addr of these nodes as --addr to check the whole cluster, too", "the state of the cluster is not served at an --admin-addr"))
-	case answered && refused.Status/100 == 4:
+	case responded && rejected.Status/100 == 4:
 		return append(found, health.Failure("status", "use a valid operator key; root on a node needs none: unset "+settings.Variable("key"), "%v", err))
 	case err != nil:
 		return append(found, health.Failure("status", "read the logs of the nodes", "%v", err))

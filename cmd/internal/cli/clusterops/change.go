@@ -96,7 +96,7 @@ func (c Change) Run(ctx context.Context, r *remote.Remote, console output.Consol
 // send sends the request. If there is no such member, its error names the members.
 func (c Change) send(ctx context.Context, r *remote.Remote, query url.Values, effect *operator.MembershipEffect) error {
 	err := r.Send(ctx, c.Method, c.Path+"?"+query.Encode(), c.Body, effect)
-	if refused, answered := errors.AsType[*remote.Refusal](err); answered && refused.Status == http.StatusNotFound {
+	if rejected, responded := errors.AsType[*remote.Rejection](err); responded && rejected.Status == http.StatusNotFound {
 		if status, unknown := Status(ctx, r); unknown == nil {
 			return errNoMember(c.Node, status)
 		}

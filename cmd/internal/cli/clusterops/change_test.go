@@ -35,7 +35,7 @@ func (c *fakeCluster) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 func TestAMemberIsRemovedAfterThePlanWasConfirmed(t *testing.T) {
 	for _, c := range []struct {
 		node, format string
-		answer       error
+		response     error
 		removed      []string
 		says         string
 	}{
@@ -52,11 +52,11 @@ func TestAMemberIsRemovedAfterThePlanWasConfirmed(t *testing.T) {
 			if !strings.Contains(said.String(), c.says) {
 				t.Errorf("%s %s: asked after %q", c.node, c.format, &said)
 			}
-			return c.answer
+			return c.response
 		}
 		err := change.Run(t.Context(), &remote.Remote{Addrs: []string{node.URL}, Output: c.format}, output.Console{Out: &said, Err: &said})
 		node.Close()
-		if !slices.Equal(fake.changes, c.removed) || c.answer != nil && !errors.Is(err, c.answer) || !strings.Contains(fmt.Sprint(&said, err), c.says) {
+		if !slices.Equal(fake.changes, c.removed) || c.response != nil && !errors.Is(err, c.response) || !strings.Contains(fmt.Sprint(&said, err), c.says) {
 			t.Errorf("%s %s: removed %v, %v\n%s", c.node, c.format, fake.changes, err, &said)
 		}
 	}

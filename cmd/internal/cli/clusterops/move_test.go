@@ -28,31 +28,31 @@ func twoZones() clusterstatus.Status {
 
 func TestAMoveGivesVotesBeforeItTakesThem(t *testing.T) {
 	for _, c := range []struct {
-		zone    string
-		change  func(*clusterstatus.Status)
-		want    string
-		refused string
+		zone     string
+		change   func(*clusterstatus.Status)
+		want     string
+		rejected string
 	}{
 		{zone: "south", want: "promotes n4, promotes n5, transfers leadership to n4, demotes n1, demotes n2, demotes n3"},
 		{zone: "south", want: "promotes n5, demotes n2, demotes n3", change: func(s *clusterstatus.Status) {
 			s.Leader, s.Members[0].Voter, s.Members[3].Voter = "n4", false, true // a move was interrupted
 		}},
 		{zone: "north"},
-		{zone: "west", refused: "the zones are north south"},
-		{zone: "south", refused: "set --zone on the nodes", change: func(s *clusterstatus.Status) { s.Members = []clusterstatus.Member{{ID: "n1", Voter: true}} }},
-		{zone: "north", refused: "n3 does not respond", change: func(s *clusterstatus.Status) {
+		{zone: "west", rejected: "the zones are north south"},
+		{zone: "south", rejected: "set --zone on the nodes", change: func(s *clusterstatus.Status) { s.Members = []clusterstatus.Member{{ID: "n1", Voter: true}} }},
+		{zone: "north", rejected: "n3 does not respond", change: func(s *clusterstatus.Status) {
 			s.Members[2] = clusterstatus.Member{ID: "n3", Voter: true, State: clusterstatus.StateDown} // it would lose its vote
 		}},
-		{zone: "south", refused: "no leader", change: func(s *clusterstatus.Status) { s.Leader = "" }},
-		{zone: "south", refused: "are readers", change: func(s *clusterstatus.Status) { s.Members = slices.Delete(s.Members, 3, 5) }},
+		{zone: "south", rejected: "no leader", change: func(s *clusterstatus.Status) { s.Leader = "" }},
+		{zone: "south", rejected: "are readers", change: func(s *clusterstatus.Status) { s.Members = slices.Delete(s.Members, 3, 5) }},
 	} {
 		s := twoZones()
 		if c.change != nil {
 			c.change(&s)
 		}
 		steps, err := planMove(s, c.zone)
-		if c.refused != "" && (err == nil || !strings.Contains(err.Error(), c.refused)) || c.refused == "" && err != nil {
-			t.Errorf("to %s: %v, want %q", c.zone, err, c.refused)
+		if c.rejected != "" && (err == nil || !strings.Contains(err.Error(), c.rejected)) || c.rejected == "" && err != nil {
+			t.Errorf("to %s: %v, want %q", c.zone, err, c.rejected)
 		}
 		var got []string
 		for _, step := range steps {

@@ -183,7 +183,7 @@ func (r *rollingRestart) await(ctx context.Context, before clusterstatus.Member)
 	lacks := "no node has responded since the restart"
 	for {
 		status, err := r.cluster.ask(ctx, r.Key)
-		if _, refused := errors.AsType[*remote.Refusal](err); refused {
+		if _, rejected := errors.AsType[*remote.Rejection](err); rejected {
 			return err // a retry would not help
 		}
 		if err == nil && ctx.Err() == nil {

@@ -126,7 +126,7 @@ func (k *keyRotation) make(ctx context.Context, step, result string) error {
 				return nil
 			}
 			err = missingNodes(made.Missing)
-		} else if refused, answered := errors.AsType[*remote.Refusal](err); answered && refused.Status != http.StatusConflict {
+		} else if rejected, responded := errors.AsType[*remote.Rejection](err); responded && rejected.Status != http.StatusConflict {
 			return err
 		}
 		if !time.Now().Add(rotatePause).Before(k.until) {

@@ -60,7 +60,7 @@ func (w *statusPoller) poll(ctx context.Context, key string) error {
 		asking, cancel := context.WithTimeout(ctx, pollTimeout)
 		err := r.SendOne(asking, addr, http.MethodGet, "/cluster/status", nil, &status)
 		cancel()
-		if refused, ok := errors.AsType[*remote.Refusal](err); ok && refused.Status/100 == 4 {
+		if rejected, ok := errors.AsType[*remote.Rejection](err); ok && rejected.Status/100 == 4 {
 			return err
 		}
 		switch {
@@ -71,12 +71,12 @@ func (w *statusPoller) poll(ctx context.Context, key string) error {
 				leaderless, leaderlessFrom = &status, addr
 			}
 		default:
-			w.answered(addr, &status)
+			w.responded(addr, &status)
 			return nil
 		}
 	}
 	if leaderless != nil {
-		w.answered(leaderlessFrom, leaderless)
+		w.responded(leaderlessFrom, leaderless)
 		return nil
 	}
 	w.status, w.silence = nil, output.OneLine(faults).Error()
@@ -94,7 +94,7 @@ func (w *statusPoller) order() []string {
 // answered is called when a node has returned its status. It stores the status and the addresses of the other members, so
 // that poll can ask them if this node stops answering. The stored addresses get the scheme of this node's address, http or
 // https.
-func (w *statusPoller) answered(addr string, status *clusterstatus.Status) {
+func (w *statusPoller) responded(addr string, status *clusterstatus.Status) {
 	w.from, w.status, w.seen, w.silence = addr, status, true, ""
 	scheme := "http://"
 	if strings.HasPrefix(addr, "https://") {

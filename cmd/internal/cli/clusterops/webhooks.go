@@ -202,15 +202,15 @@ func RedeliverEvents(ctx context.Context, r *remote.Remote, stdout io.Writer, id
 	for _, event := range events {
 		body["event_ids"] = append(body["event_ids"], CleanWebhook(event))
 	}
-	var answer struct {
+	var response struct {
 		Redelivered int `json:"redelivered"`
 	}
-	if err := r.Send(ctx, http.MethodPost, webhookPath(id, "redeliver/"), body, &answer); err != nil {
+	if err := r.Send(ctx, http.MethodPost, webhookPath(id, "redeliver/"), body, &response); err != nil {
 		return err
 	}
 	if r.Output == output.JSON {
-		return output.WriteJSON(stdout, answer)
+		return output.WriteJSON(stdout, response)
 	}
-	_, err := fmt.Fprintf(stdout, "%d failed %s will be delivered again, and waiting events are sent now\n", answer.Redelivered, output.Plural(answer.Redelivered, "event"))
+	_, err := fmt.Fprintf(stdout, "%d failed %s will be delivered again, and waiting events are sent now\n", response.Redelivered, output.Plural(response.Redelivered, "event"))
 	return err
 }

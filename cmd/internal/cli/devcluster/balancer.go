@@ -95,7 +95,7 @@ func (b *balancer) Start(listener net.Listener) <-chan error {
 	for _, t := range b.checked {
 		b.checks.Go(func() {
 			for {
-				t.ready.Store(answersOK(ctx, client, t.addr, "/readyz"))
+				t.ready.Store(respondsOK(ctx, client, t.addr, "/readyz"))
 				if !lifecycle.Pause(ctx, balancerCheckEvery) {
 					return
 				}

@@ -29,13 +29,13 @@ import (
 func TestOnlyAStaleReadIsNoFailure(t *testing.T) {
 	began := time.Now()
 	c := &tally{began: began}
-	for _, a := range []load.Answer{
+	for _, a := range []load.Outcome{
 		{Kind: "read", OK: true},
 		{Kind: "read", Code: load.Stale, Detail: "node n1 shows write 0 after write 1 was acknowledged"},
 		{Kind: "patch", Write: true, Code: "no_leader", Detail: "node n2 answers \x1b[2J"},
 	} {
 		a.Received = began.Add(time.Second)
-		c.answered(a)
+		c.responded(a)
 	}
 	if c.requests != 3 || c.stale != 1 || c.failed != 1 || c.spotless() {
 		t.Errorf("%d requests, %d stale, %d failed", c.requests, c.stale, c.failed)

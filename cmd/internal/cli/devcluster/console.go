@@ -22,7 +22,7 @@ func (c *localCluster) withExperiment(console http.Handler) http.Handler {
 	s := &startSession{cluster: c}
 	calls := map[string]http.HandlerFunc{
 		"POST /dev/kill-leader": c.killLeader,
-		"GET /dev/kill-leader":  c.showRefusal,
+		"GET /dev/kill-leader":  c.showRejection,
 		"POST /dev/session":     s.create,
 		"GET /dev/session":      s.read,
 	}
@@ -38,10 +38,10 @@ func (c *localCluster) withExperiment(console http.Handler) http.Handler {
 }
 
 // refusal says why the leader can't be killed now. It is empty if the nodes that remain are a majority, or if no node is dead.
-func (c *localCluster) refusal(ctx context.Context) string {
+func (c *localCluster) rejection(ctx context.Context) string {
 	dead := 0
 	for _, n := range c.nodes {
-		if !AnswersOK(ctx, n.httpAddr, "/livez") {
+		if !RespondsOK(ctx, n.httpAddr, "/livez") {
 			dead++
 		}
 	}
@@ -52,15 +52,15 @@ func (c *localCluster) refusal(ctx context.Context) string {
 }
 
 // showRefusal tells the console's pages whether their button can kill the leader now.
-func (c *localCluster) showRefusal(w http.ResponseWriter, r *http.Request) {
+func (c *localCluster) showRejection(w http.ResponseWriter, r *http.Request) {
 	w.Header().Set("Content-Type", "application/json")
-	_ = json.NewEncoder(w).Encode(map[string]string{"refusal": c.refusal(r.Context())})
+	_ = json.NewEncoder(w).Encode(map[string]string{"refusal": c.rejection(r.Context())})
 }
 
 // killLeader kills the leading server with SIGKILL, and answers with its name. The server starts again after devRestartPause.
 func (c *localCluster) killLeader(w http.ResponseWriter, r *http.Request) {
-	if refusal := c.refusal(r.Context()); refusal != "" {
-		problem(w, http.StatusServiceUnavailable, refusal)
+	if rejection := c.rejection(r.Context()); rejection != "" {
+		problem(w, http.StatusServiceUnavailable, rejection)
 		return
 	}
 	for _, n := range c.nodes {

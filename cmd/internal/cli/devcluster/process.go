@@ -181,8 +181,8 @@ func (n *server) restartPause() (wait time.Duration, wanted bool) {
 	return cmp.Or(wait, devRestartPause), wait != 0
 }
 
-func (n *server) ready(ctx context.Context) bool { return AnswersOK(ctx, n.httpAddr, "/readyz") }
-func (n *server) leads(ctx context.Context) bool { return AnswersOK(ctx, n.httpAddr, "/leaderz") }
+func (n *server) ready(ctx context.Context) bool { return RespondsOK(ctx, n.httpAddr, "/readyz") }
+func (n *server) leads(ctx context.Context) bool { return RespondsOK(ctx, n.httpAddr, "/leaderz") }
 
 // checkDisk returns an error if the server refuses logins because its disk is nearly full.
 func (n *server) checkDisk(ctx context.Context) error {
@@ -208,11 +208,11 @@ func (n *server) checkDisk(ctx context.Context) error {
 }
 
 // AnswersOK reports whether the health page at the given path answers 200 within a second.
-func AnswersOK(ctx context.Context, addr, path string) bool {
-	return answersOK(ctx, remote.AskClient, addr, path)
+func RespondsOK(ctx context.Context, addr, path string) bool {
+	return respondsOK(ctx, remote.AskClient, addr, path)
 }
 
-func answersOK(ctx context.Context, client *http.Client, addr, path string) bool {
+func respondsOK(ctx context.Context, client *http.Client, addr, path string) bool {
 	ctx, cancel := context.WithTimeout(ctx, time.Second)
 	defer cancel()
 	request, err := http.NewRequestWithContext(ctx, http.MethodGet, "http://"+addr+path, nil)

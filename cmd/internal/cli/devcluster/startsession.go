@@ -75,7 +75,7 @@ func (s *startSession) read(w http.ResponseWriter, r *http.Request) {
 	var asking sync.WaitGroup
 	for i, n := range s.cluster.nodes {
 		asking.Go(func() {
-			nodes[i] = startNode{ID: n.id, Up: AnswersOK(ctx, n.httpAddr, "/livez"), Leads: n.leads(ctx)}
+			nodes[i] = startNode{ID: n.id, Up: RespondsOK(ctx, n.httpAddr, "/livez"), Leads: n.leads(ctx)}
 			if token != "" {
 				nodes[i].Session, _ = askAsBrowser(r, http.MethodGet, n.httpAddr, "/api/sessions/current/", "Session "+token, "", nil) // 0 says that it failed
 			}

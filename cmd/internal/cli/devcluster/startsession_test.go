@@ -40,17 +40,17 @@ func TestThePageStartAsksEveryNodeForItsSession(t *testing.T) {
 		console.ServeHTTP(w, httptest.NewRequest(method, "http://127.0.0.1:7610/dev/session", nil))
 		return strings.TrimSpace(w.Body.String())
 	}
-	answer := func(id, session string) string {
+	respond := func(id, session string) string {
 		return `{"nodes":[{"id":"n1","up":true,"leads":false,"session":` + session + `},{"id":"n2","up":false,"leads":false,"session":0}],"session_id":"` + id + `","user":"ada"}`
 	}
-	if got := ask("GET"); got != answer("", "0") {
+	if got := ask("GET"); got != respond("", "0") {
 		t.Errorf("before the login: %s", got)
 	}
-	if got := ask("POST"); got != answer("the-id", "200") {
+	if got := ask("POST"); got != respond("the-id", "200") {
 		t.Errorf("after the login: %s", got)
 	}
 	live = false
-	if got := ask("GET"); got != answer("the-id", "401") {
+	if got := ask("GET"); got != respond("the-id", "401") {
 		t.Errorf("after the logout: %s", got)
 	}
 }

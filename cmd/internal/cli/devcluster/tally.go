@@ -38,7 +38,7 @@ type tally struct {
 }
 
 // answered is called after each request, and counts it.
-func (t *tally) answered(a load.Answer) {
+func (t *tally) responded(a load.Outcome) {
 	t.mu.Lock()
 	defer t.mu.Unlock()
 	t.requests++

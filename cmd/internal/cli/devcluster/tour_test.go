@@ -150,6 +150,6 @@ func startDev(t *testing.T, dir string, args ...string) {
 func waitForAll(t *testing.T, port int) {
 	t.Helper()
 	for i := range 3 {
-		testkit.Eventually(t, "each node is ready", func() bool { return AnswersOK(t.Context(), loopback(port+1+i), "/readyz") })
+		testkit.Eventually(t, "each node is ready", func() bool { return RespondsOK(t.Context(), loopback(port+1+i), "/readyz") })
 	}
 }

@@ -39,13 +39,13 @@ func node(t *testing.T) *miniredis.Miniredis {
 }
 
 // beforeCommands has a node call a function before each command. The function reports whether it has answered.
-func beforeCommands(to *miniredis.Miniredis, answer func(c *server.Peer, command string) bool) {
+func beforeCommands(to *miniredis.Miniredis, respond func(c *server.Peer, command string) bool) {
 	to.Server().SetPreHook(func(c *server.Peer, command string, _ ...string) bool {
 		if command == "INFO" {
 			c.WriteBulk("holdfast_version:test\r\n")
 			return true
 		}
-		return answer(c, command)
+		return respond(c, command)
 	})
 }
 

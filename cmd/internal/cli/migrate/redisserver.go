@@ -104,13 +104,13 @@ func (s *redisServer) do(ctx context.Context, command ...string) (resp.Reply, er
 		return resp.Reply{}, err
 	}
 	if replies[0].Kind == resp.ErrorKind {
-		return resp.Reply{}, s.refused(command[0], replies[0])
+		return resp.Reply{}, s.rejected(command[0], replies[0])
 	}
 	return replies[0], nil
 }
 
 // refused returns the error for an error reply. It names only the command, because the arguments are secret.
-func (s *redisServer) refused(command string, reply resp.Reply) error {
+func (s *redisServer) rejected(command string, reply resp.Reply) error {
 	return fmt.Errorf("%s replies to %s: %w", s.address.Host, command, resp.Error(reply.Text))
 }
 

@@ -121,14 +121,14 @@ func (s *redisSource) read(ctx context.Context, keys []string, use func([]redisE
 		kind, bytes, fields := about[4*i], about[4*i+1].Int(), max(about[4*i+2].Int(), about[4*i+3].Int())
 		switch {
 		case kind.Kind == resp.ErrorKind:
-			return s.server.refused("TYPE", kind)
+			return s.server.rejected("TYPE", kind)
 		case kind.Text == missingType:
 			continue // deleted or expired meanwhile
 		case kind.Text != stringType && kind.Text != hashType && (kind.Text != setType || !s.copiesSets):
 			s.result.leaveOut(kind.Text, key)
 			continue
 		case len(key) > session.MaxValueKeyBytes || bytes > session.MaxValueBytes || fields > session.MaxValueFields:
-			s.result.refuse("too large", &redisEntry{key: key, isSet: kind.Text == setType})
+			s.result.reject("too large", &redisEntry{key: key, isSet: kind.Text == setType})
 			continue
 		}
 		entry := redisEntry{key: key, isSet: kind.Text == setType}
@@ -160,10 +160,10 @@ func (s *redisSource) readValues(ctx context.Context, entries []redisEntry, use 
 		ttl, value := replies[2*i], replies[2*i+1]
 		switch {
 		case value.Kind == resp.ErrorKind: // the type has changed since TYPE
-			s.result.refuse(value.Text, &entry)
+			s.result.reject(value.Text, &entry)
 		case !entry.set(ttl, value): // deleted or expired since TYPE
 		case entry.size() > session.MaxValueBytes:
-			s.result.refuse("too large", &entry)
+			s.result.reject("too large", &entry)
 		default:
 			found = append(found, entry)
 		}

@@ -134,7 +134,7 @@ const (
 	copied outcome = iota
 	unchanged
 	kept // the cluster has a newer value
-	refused
+	rejected
 	deleted // the cluster ignores writes to the key, because of a final delete
 )
 
@@ -160,7 +160,7 @@ func (t *redisTarget) compare(ctx context.Context, entries []redisEntry) ([]chan
 	}
 	for i, reply := range replies {
 		if reply.Kind == resp.ErrorKind && !strings.HasPrefix(reply.Text, "WRONGTYPE") {
-			return nil, t.server.refused(append([][]string{{"UNWATCH"}, watch}, commands...)[i][0], reply)
+			return nil, t.server.rejected(append([][]string{{"UNWATCH"}, watch}, commands...)[i][0], reply)
 		}
 	}
 	replies = replies[2:]
@@ -188,7 +188,7 @@ func (t *redisTarget) decide(from, there *redisEntry, otherType bool) change {
 	switch {
 	case there == nil:
 	case otherType && from.fields != nil:
-		return change{outcome: refused, reason: "the cluster has a string with this name"}
+		return change{outcome: rejected, reason: "the cluster has a string with this name"}
 	case from.isSet && !t.overwrite: // both sides may have added members, and an index must list every session
 		return from.addMissing(there)
 	case !otherType && from.sameValue(there) && !from.expiresAfter(there):
@@ -287,12 +287,12 @@ func (t *redisTarget) apply(ctx context.Context, changes []change) error {
 		tooLarge := strings.HasPrefix(results.Text, "ERR the value or the command is too large")
 		switch {
 		case strings.HasPrefix(results.Text, "ERR") && !tooLarge: // the outcome is unknown; the next comparison shows it
-			return fmt.Errorf("%w: %w", errNoConnection, t.server.refused("EXEC", results))
+			return fmt.Errorf("%w: %w", errNoConnection, t.server.rejected("EXEC", results))
 		case !strings.HasPrefix(results.Text, "EXECABORT") && !tooLarge || isLeaderless(first.Text):
-			return t.server.refused("EXEC", first)
+			return t.server.rejected("EXEC", first)
 		}
 		for i := range changes {
-			changes[i].outcome, changes[i].reason = refused, first.Text
+			changes[i].outcome, changes[i].reason = rejected, first.Text
 		}
 		return errAborted
 	case len(results.List) != len(commands)-1:
@@ -306,7 +306,7 @@ func (t *redisTarget) apply(ctx context.Context, changes []change) error {
 			continue
 		}
 		if failed := slices.IndexFunc(own, isError); failed >= 0 {
-			changes[i].outcome, changes[i].reason = refused, own[failed].Text
+			changes[i].outcome, changes[i].reason = rejected, own[failed].Text
 		} else if !isError(exists[0]) && exists[0].Int() == 0 {
 			changes[i].outcome = deleted
 		}

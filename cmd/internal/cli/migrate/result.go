@@ -52,8 +52,8 @@ func (r *Result) add(entry *redisEntry, c *change) {
 		r.Unchanged++
 	case c.outcome == kept:
 		r.Kept++
-	case c.outcome == refused:
-		r.refuse(c.reason, entry)
+	case c.outcome == rejected:
+		r.reject(c.reason, entry)
 	case c.outcome == deleted:
 		r.Deleted++
 	case entry.isSet:
@@ -72,7 +72,7 @@ func (r *Result) leaveOut(kind, key string) {
 	count(r.LeftOut, kind, key)
 }
 
-func (r *Result) refuse(reason string, entry *redisEntry) {
+func (r *Result) reject(reason string, entry *redisEntry) {
 	if entry.isSet { // scripts rely on an exit code that sets don't affect
 		r.leaveOut("set that doesn't fit", entry.key)
 		return

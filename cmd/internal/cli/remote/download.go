@@ -34,8 +34,8 @@ func (r *Remote) Transfer(ctx context.Context, transfer func(addr string) error)
 	var faults []error
 	for _, addr := range r.Addrs {
 		err := transfer(addr)
-		refused, answered := errors.AsType[*Refusal](err)
-		if err == nil || answered && refused.Status/100 != 5 || ctx.Err() != nil {
+		rejected, responded := errors.AsType[*Rejection](err)
+		if err == nil || responded && rejected.Status/100 != 5 || ctx.Err() != nil {
 			return err
 		}
 		faults = append(faults, err)

@@ -26,7 +26,7 @@ const (
 	askTimeout = 10 * time.Second
 	// MaxAnswer limits the size of an answer. A list of 200 sessions with 64 KiB each takes 13 MiB, if the node does not
 	// end the page earlier.
-	MaxAnswer = 32 << 20
+	MaxResponse = 32 << 20
 )
 
 // Remote holds the flags of a command that sends requests to running nodes.
@@ -97,7 +97,7 @@ func BaseURL(addr string) (string, error) {
 
 // Refusal is the error for an answer with an error status. Its texts come from the problem document (RFC 9457) in the
 // answer.
-type Refusal struct {
+type Rejection struct {
 	addr   string
 	signed bool // with the cluster key
 	Status int
@@ -106,7 +106,7 @@ type Refusal struct {
 	Detail string `json:"detail"`
 }
 
-func (r *Refusal) Error() string {
+func (r *Rejection) Error() string {
 	sentence := cmp.Or(r.Detail, r.Title, http.StatusText(r.Status))
 	text := fmt.Sprintf("%s responds: %s (%d", r.addr, output.Printable(strings.TrimSuffix(sentence, ".")), r.Status)
 	if r.Code != "" {
@@ -139,11 +139,11 @@ func (r *Remote) Send(ctx context.Context, method, path string, in, out any) err
 	var faults []error
 	for i, addr := range r.Addrs {
 		err := r.SendOne(ctx, addr, method, path, body, out)
-		refused, answered := errors.AsType[*Refusal](err)
+		rejected, responded := errors.AsType[*Rejection](err)
 		if err == nil {
 			r.Addrs = slices.Concat(r.Addrs[i:], r.Addrs[:i]) // the next call begins with the node that answered
 		}
-		if err == nil || (answered && refused.Status != http.StatusServiceUnavailable) || ctx.Err() != nil {
+		if err == nil || (responded && rejected.Status != http.StatusServiceUnavailable) || ctx.Err() != nil {
 			return err
 		}
 		faults = append(faults, err)
@@ -154,9 +154,9 @@ func (r *Remote) Send(ctx context.Context, method, path string, in, out any) err
 // SendOne sends a request to one node, and decodes the answer into out, which may be nil.
 func (r *Remote) SendOne(ctx context.Context, addr, method, path string, body []byte, out any) error {
 	err := r.sendOne(ctx, addr, method, path, body, out)
-	refused, answered := errors.AsType[*Refusal](err)
+	rejected, responded := errors.AsType[*Rejection](err)
 	looks := method == http.MethodGet && strings.HasPrefix(path, "/cluster/")
-	if !answered || refused.Code != string(session.CodeStaleNode) || r.Signs() || !looks {
+	if !responded || rejected.Code != string(session.CodeStaleNode) || r.Signs() || !looks {
 		return err
 	}
 	// A node that is cut off accepts hardly any API key, because the others may have revoked it. It still accepts the cluster key, which
@@ -217,38 +217,38 @@ func Do(client *http.Client, addr string, request *http.Request) (*http.Response
 	}
 	defer response.Body.Close()
 	defer time.AfterFunc(askTimeout, func() { response.Body.Close() }).Stop() // TransferClient has no time limit
-	answer, err := readAnswer(addr, response.Body)
+	raw, err := readResponse(addr, response.Body)
 	if err != nil {
 		return nil, err
 	}
-	refused := &Refusal{addr: addr, Status: response.StatusCode}
-	_ = json.Unmarshal(answer, refused) // without a problem document, the error contains only the status
-	refused.signed = strings.HasPrefix(request.Header.Get("Authorization"), auth.ClusterScheme)
-	return nil, refused
+	rejected := &Rejection{addr: addr, Status: response.StatusCode}
+	_ = json.Unmarshal(raw, rejected) // without a problem document, the error contains only the status
+	rejected.signed = strings.HasPrefix(request.Header.Get("Authorization"), auth.ClusterScheme)
+	return nil, rejected
 }
 
 // Decode reads the answer of the node at addr into out, which may be nil, and closes it.
 func Decode(addr string, response *http.Response, out any) error {
 	defer response.Body.Close()
-	answer, err := readAnswer(addr, response.Body)
+	raw, err := readResponse(addr, response.Body)
 	if err != nil || out == nil {
 		return err
 	}
-	if err := json.NewDecoder(bytes.NewReader(answer)).Decode(out); err != nil {
+	if err := json.NewDecoder(bytes.NewReader(raw)).Decode(out); err != nil {
 		return fmt.Errorf("the response of %s is not JSON: %w", addr, err)
 	}
 	return nil
 }
 
-func readAnswer(addr string, body io.Reader) ([]byte, error) {
-	answer, err := io.ReadAll(io.LimitReader(body, MaxAnswer+1))
+func readResponse(addr string, body io.Reader) ([]byte, error) {
+	raw, err := io.ReadAll(io.LimitReader(body, MaxResponse+1))
 	switch {
 	case err != nil:
 		return nil, fmt.Errorf("the response of %s ended early: %w", addr, err)
-	case len(answer) > MaxAnswer:
-		return nil, fmt.Errorf("%s responds with more than %d MiB: check whether this is a Holdfast node", addr, MaxAnswer>>20)
+	case len(raw) > MaxResponse:
+		return nil, fmt.Errorf("%s responds with more than %d MiB: check whether this is a Holdfast node", addr, MaxResponse>>20)
 	}
-	return answer, nil
+	return raw, nil
 }
 
 // ReadAtMost reads a body that must not be longer than limit.

@@ -60,11 +60,11 @@ func adoptAll(ctx context.Context, r *remote.Remote, path string, keys []string)
 			own := *r // a call reorders the addresses
 			err := own.Ask(ctx, http.MethodPost, path+url.PathEscape(key)+"/link/", &done)
 			adopted.Add(done.Adopted)
-			refused, ok := errors.AsType[*remote.Refusal](err)
+			rejected, ok := errors.AsType[*remote.Rejection](err)
 			switch {
-			case !ok || refused.Status != http.StatusNotFound:
+			case !ok || rejected.Status != http.StatusNotFound:
 				return err
-			case strings.HasPrefix(refused.Detail, "no resource has this path"):
+			case strings.HasPrefix(rejected.Detail, "no resource has this path"):
 				return errors.New("the node can't link sessions: upgrade all nodes first")
 			}
 			return nil // the user has logged out since the listing

@@ -39,7 +39,7 @@ func (e *Events) Follow(ctx context.Context, c output.Console) error {
 	for turn := 0; ctx.Err() == nil; turn++ {
 		before := last
 		err := e.followOne(ctx, c.Out, e.Addrs[turn%len(e.Addrs)], &last)
-		if refused, ok := errors.AsType[*remote.Refusal](err); ok && refused.Status < http.StatusInternalServerError && refused.Status != http.StatusTooManyRequests {
+		if rejected, ok := errors.AsType[*remote.Rejection](err); ok && rejected.Status < http.StatusInternalServerError && rejected.Status != http.StatusTooManyRequests {
 			return err
 		}
 		if ctx.Err() != nil {

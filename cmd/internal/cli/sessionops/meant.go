@@ -166,7 +166,7 @@ func tenantsLike(ctx context.Context, r *remote.Remote, tenant string) ([]string
 // askIfKnown looks for similar ids. An earlier release may not know the path; then the answer is empty.
 func askIfKnown(ctx context.Context, r *remote.Remote, path string, out any) error {
 	err := r.Ask(ctx, http.MethodGet, path, out)
-	if refused, answered := errors.AsType[*remote.Refusal](err); answered && refused.Status == http.StatusNotFound {
+	if rejected, responded := errors.AsType[*remote.Rejection](err); responded && rejected.Status == http.StatusNotFound {
 		return nil
 	}
 	if err != nil {

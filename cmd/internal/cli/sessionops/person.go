@@ -189,8 +189,8 @@ func checkFiltered(page []json.RawMessage, filter session.ProfileFilter) error {
 
 // explainOldNode replaces the error with which release 0.5.0 rejects a service key's search.
 func explainOldNode(err error, filter session.ProfileFilter) error {
-	refused, ok := errors.AsType[*remote.Refusal](err)
-	if ok && !filter.IsZero() && refused.Status == http.StatusBadRequest && strings.Contains(refused.Detail, "needs ?user_id= or") {
+	rejected, ok := errors.AsType[*remote.Rejection](err)
+	if ok && !filter.IsZero() && rejected.Status == http.StatusBadRequest && strings.Contains(rejected.Detail, "needs ?user_id= or") {
 		return errOldNode
 	}
 	return err

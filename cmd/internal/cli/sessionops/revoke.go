@@ -116,20 +116,20 @@ func revokeOne(ctx context.Context, r *remote.Remote, id session.ID, first *atom
 	for i := range r.Addrs {
 		at := (begin + i) % len(r.Addrs)
 		err := r.SendOne(ctx, r.Addrs[at], http.MethodDelete, pathOf(id), nil, nil)
-		refused, answered := errors.AsType[*remote.Refusal](err)
-		if err == nil || (answered && refused.Status != http.StatusServiceUnavailable) {
+		rejected, responded := errors.AsType[*remote.Rejection](err)
+		if err == nil || (responded && rejected.Status != http.StatusServiceUnavailable) {
 			first.Store(int64(at))
 		}
 		switch {
-		case err == nil, answered && refused.Status == http.StatusNotFound && unknown:
+		case err == nil, responded && rejected.Status == http.StatusNotFound && unknown:
 			return nil
-		case answered && refused.Status != http.StatusServiceUnavailable, ctx.Err() != nil:
+		case responded && rejected.Status != http.StatusServiceUnavailable, ctx.Err() != nil:
 			return err
 		}
 		// The request may have been executed if the connection broke after it was opened, or if the node says so.
 		dial, network := errors.AsType[*net.OpError](err)
 		reached := !network || dial.Op != "dial"
-		unknown = unknown || (!answered && reached) || (answered && refused.Code == string(session.CodeOutcomeUnknown))
+		unknown = unknown || (!responded && reached) || (responded && rejected.Code == string(session.CodeOutcomeUnknown))
 		faults = append(faults, err)
 	}
 	return fmt.Errorf("%w: %w", errNoNode, output.OneLine(faults))
@@ -164,7 +164,7 @@ func revokeEach(ctx context.Context, r *remote.Remote, c output.Console, users [
 		known, err := revokeUser(ctx, r, c, user, found[user], o)
 		if unsent, ok := errors.AsType[unsentError](err); ok && len(users) > 1 {
 			fmt.Fprintln(c.Err, "failed")
-			if refused, ok := errors.AsType[*remote.Refusal](unsent.error); !ok || refused.Status != http.StatusBadRequest {
+			if rejected, ok := errors.AsType[*remote.Rejection](unsent.error); !ok || rejected.Status != http.StatusBadRequest {
 				return nil, errors.Join(append(faults, fmt.Errorf("stopped at %s, with %s left: %w", typed(user), output.Count(len(users)-i, "user"), err))...)
 			}
 		}

@@ -138,16 +138,16 @@ func Get(ctx context.Context, r *remote.Remote, stdout io.Writer, args []string)
 	if err != nil {
 		return err
 	}
-	var answer struct {
+	var response struct {
 		Session json.RawMessage `json:"session"`
 	}
-	if err := r.Ask(ctx, http.MethodGet, pathOf(id), &answer); err != nil {
+	if err := r.Ask(ctx, http.MethodGet, pathOf(id), &response); err != nil {
 		return err
 	}
 	if r.Output == output.JSON {
-		return output.WriteJSON(stdout, answer.Session)
+		return output.WriteJSON(stdout, response.Session)
 	}
-	return newTable(stdout, false).write([]json.RawMessage{answer.Session})
+	return newTable(stdout, false).write([]json.RawMessage{response.Session})
 }
 
 func pathOf(id session.ID) string { return "/api/sessions/by-id/" + id.String() + "/" }

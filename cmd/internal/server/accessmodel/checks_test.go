@@ -136,7 +136,7 @@ func (h *history) checkOpen() {
 	for _, x := range h.waiting {
 		switch {
 		case x.checked:
-		case x.answered():
+		case x.responded():
 			h.finish(x)
 		default:
 			h.judge(x)

@@ -331,7 +331,7 @@ func (w *world) sendRedis(x *exchange, command []string) {
 	}
 }
 
-func (x *exchange) answered() bool {
+func (x *exchange) responded() bool {
 	select {
 	case <-x.done:
 		return true

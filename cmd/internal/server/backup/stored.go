@@ -40,11 +40,11 @@ func (a Stored) List(ctx context.Context) (operator.ArchiveList, error) {
 	ctx, cancel := context.WithTimeout(ctx, listTimeout)
 	defer cancel()
 	var reports []nodeArchives
-	for _, answer := range peers.AskAll[nodeArchives](ctx, a.Cluster, peers.Archives) {
-		report := answer.Value
-		report.Node = answer.Member
-		if answer.Err != nil {
-			report.Error = reasonOf(answer.Err)
+	for _, response := range peers.AskAll[nodeArchives](ctx, a.Cluster, peers.Archives) {
+		report := response.Value
+		report.Node = response.Member
+		if response.Err != nil {
+			report.Error = reasonOf(response.Err)
 		}
 		reports = append(reports, report)
 	}

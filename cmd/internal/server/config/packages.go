@@ -174,7 +174,7 @@ func (c Config) issuers() (cfg auth.LoginConfig, client auth.Issuer, err error) 
 
 			AuthTimeClaim: c.JWTAuthTimeClaim, LevelClaim: c.JWTACRClaim, MethodsClaim: c.JWTAMRClaim,
 
-			LogoutAudiences: c.JWTLogoutAudience, RefuseMachines: c.JWTMachineTokens == machineTokensRefuse,
+			LogoutAudiences: c.JWTLogoutAudience, RejectMachines: c.JWTMachineTokens == machineTokensRefuse,
 		})
 	}
 	if c.AuthOIDCIssuer != "" && c.AuthOIDCClientID != "" {

@@ -22,7 +22,7 @@ func CompactFiles(dir string, trimLog bool, done func(name string, r boltfile.Re
 		return err
 	}
 	defer func() { err = errors.Join(err, lock.Close()) }()
-	if err := RefuseDamaged(dir); err != nil {
+	if err := RejectDamaged(dir); err != nil {
 		return err
 	}
 	if trimLog {

@@ -57,7 +57,7 @@ func IsDamage(err error) bool {
 func HealCommand(dir string) string { return "holdfast heal --yes --data-dir " + dir }
 
 // RefuseDamaged returns an error if the directory is marked as damaged, even if the marker cannot be read.
-func RefuseDamaged(dir string) error {
+func RejectDamaged(dir string) error {
 	m, err := ReadMarker(dir)
 	if err != nil || m == nil {
 		return err

@@ -29,7 +29,7 @@ func WithRecovery(dir string, readOnly bool, use func(*cluster.Recovery) error) 
 		return err
 	}
 	defer func() { err = errors.Join(err, lock.Close()) }()
-	if err := refuseToRecover(dir); err != nil {
+	if err := rejectRecovery(dir); err != nil {
 		return err
 	}
 	table, err := openExisting(dir)
@@ -55,7 +55,7 @@ func WithRecovery(dir string, readOnly bool, use func(*cluster.Recovery) error) 
 // refuseToRecover returns an error if the directory is marked as damaged: a cluster that is recovered from it would treat
 // the damage as its valid state. The error does not advise the operator to heal the node, because that would delete what may
 // be the last copy of the data.
-func refuseToRecover(dir string) error {
+func rejectRecovery(dir string) error {
 	m, err := ReadMarker(dir)
 	if err != nil || m == nil || m.Intact {
 		return err

@@ -15,7 +15,7 @@ import (
 )
 
 func TestADirectoryKeepsItsModeAndIsRefusedOnlyIfEverybodyCanWriteThere(t *testing.T) {
-	for mode, refused := range map[fs.FileMode]bool{
+	for mode, rejected := range map[fs.FileMode]bool{
 		0o700:                 false,
 		0o755:                 false, // a project of a developer
 		0o770 | fs.ModeSetgid: false, // a Kubernetes volume with fsGroup
@@ -26,7 +26,7 @@ func TestADirectoryKeepsItsModeAndIsRefusedOnlyIfEverybodyCanWriteThere(t *testi
 		must.Do(t, os.Mkdir(dir, 0o700))
 		must.Do(t, os.Chmod(dir, mode))
 		err := PrivateDir(dir)
-		if got := err != nil && strings.Contains(err.Error(), "such as "+dir+"/holdfast"); got != refused || err != nil && !refused {
+		if got := err != nil && strings.Contains(err.Error(), "such as "+dir+"/holdfast"); got != rejected || err != nil && !rejected {
 			t.Errorf("%v: %v", mode, err)
 		}
 		if stat, err := os.Stat(dir); err != nil || stat.Mode() != mode|fs.ModeDir {

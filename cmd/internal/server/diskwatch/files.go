@@ -69,8 +69,8 @@ func (w *Files) Watch(ctx context.Context, check func() error, leave func(contex
 		if checks%storageLeaveEvery != storageLeaveAfter {
 			continue
 		}
-		refusal := leave(ctx)
-		if refusal == nil {
+		rejection := leave(ctx)
+		if rejection == nil {
 			w.Log.Error("this node has lost its storage: it stops, and joins the cluster again when it is started", "lost", w.Lost())
 			return fmt.Errorf("%w: %w", ErrStorageLost, err)
 		}
@@ -78,7 +78,7 @@ func (w *Files) Watch(ctx context.Context, check func() error, leave func(contex
 		if w.Lost() == clusterstatus.StorageReadOnly {
 			advice = "the data on disk is intact; repair the file system and restart the node"
 		}
-		w.Log.Error("this node has lost its storage and must continue without it: "+advice, "lost", w.Lost(), "reason", refusal)
+		w.Log.Error("this node has lost its storage and must continue without it: "+advice, "lost", w.Lost(), "reason", rejection)
 	}
 	return nil
 }

@@ -56,10 +56,10 @@ func (s *Server) checkAlive() error {
 	if err != nil {
 		return err
 	}
-	answer := statusWriter{header: make(http.Header)}
-	s.api.Handler().ServeHTTP(&answer, request)
-	if answer.status != http.StatusOK {
-		return fmt.Errorf("/livez: status %d", answer.status)
+	response := statusWriter{header: make(http.Header)}
+	s.api.Handler().ServeHTTP(&response, request)
+	if response.status != http.StatusOK {
+		return fmt.Errorf("/livez: status %d", response.status)
 	}
 	if _, _, err := s.table.Get([]byte("watchdog")); err != nil {
 		return fmt.Errorf("read the table: %w", err)

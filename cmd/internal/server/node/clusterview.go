@@ -55,11 +55,11 @@ func (v clusterView) Change(ctx context.Context, c operator.MembershipChange) (o
 	return operator.MembershipEffect{
 		Action: c.Action, Node: e.ID, Changed: e.Changed, Leader: e.Leader, VotersBefore: e.VotersBefore, Voters: e.Voters,
 		FailureToleranceBefore: e.ToleranceBefore, FailureTolerance: e.Tolerance,
-	}, refusedChange(err)
+	}, rejectedChange(err)
 }
 
 // refusedChange maps the errors of package cluster about a refused change to error codes of the API.
-func refusedChange(err error) error {
+func rejectedChange(err error) error {
 	for reason, code := range map[error]*session.Error{
 		cluster.ErrUnknownMember: session.ErrNotFound, cluster.ErrUnsafe: session.ErrQuorumAtRisk, cluster.ErrImpossible: session.ErrChangeRefused,
 	} {
@@ -87,9 +87,9 @@ func (v clusterView) RotateKey(ctx context.Context, step, key string) (operator.
 	if err != nil {
 		return operator.KeyStep{}, fsm.AsSession(err)
 	}
-	answer := operator.KeyStep{Step: made.Step, Key: made.Key, Done: made.Done, Missing: make([]operator.KeyMissing, 0, len(made.Missing))}
+	response := operator.KeyStep{Step: made.Step, Key: made.Key, Done: made.Done, Missing: make([]operator.KeyMissing, 0, len(made.Missing))}
 	for _, m := range made.Missing {
-		answer.Missing = append(answer.Missing, operator.KeyMissing{ID: m.ID, Reason: m.Reason})
+		response.Missing = append(response.Missing, operator.KeyMissing{ID: m.ID, Reason: m.Reason})
 	}
-	return answer, nil
+	return response, nil
 }

@@ -23,8 +23,8 @@ func (s *Server) findings(ctx context.Context) (operator.Findings, error) {
 	if err != nil {
 		return operator.Findings{}, fsm.AsSession(err)
 	}
-	if answer, ok := leaving(status, s.cfg.NodeID); ok {
-		return answer, nil
+	if response, ok := leaving(status, s.cfg.NodeID); ok {
+		return response, nil
 	}
 	var hooks []webhooks.Webhook
 	if status.Leader != "" {
@@ -38,7 +38,7 @@ func (s *Server) findings(ctx context.Context) (operator.Findings, error) {
 
 // leaving returns the findings of a node that is draining and has left the others. It knows no leader, which says nothing about
 // the cluster.
-func leaving(status clusterstatus.Status, id string) (answer operator.Findings, ok bool) {
+func leaving(status clusterstatus.Status, id string) (response operator.Findings, ok bool) {
 	ok = status.Leader == "" && slices.ContainsFunc(status.Members, func(m clusterstatus.Member) bool {
 		return m.ID == id && m.State == clusterstatus.StateDraining
 	})

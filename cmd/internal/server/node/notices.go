@@ -32,12 +32,12 @@ type notice struct {
 // notices holds one notice for each risk.
 type notices struct {
 	overwrite, proxy notice
-	refused          refusals
+	rejected         rejections
 }
 
 func newNotices() *notices {
 	return &notices{
-		refused: refusals{last: make(map[redis.Refusal]time.Time)},
+		rejected: rejections{last: make(map[redis.Rejection]time.Time)},
 		overwrite: notice{
 			subject: "writable-keys", text: "browsers can overwrite their own session data, and have done so for %q: that's fine for a cart, but not for a role or a plan",
 			remedy: "name the fields that browsers may write, which ends this warning: in writable_keys when your backend creates a session, and in " +
@@ -80,39 +80,39 @@ func (all *notices) findings(now time.Time) (found []health.Finding) {
 		}
 		n.mu.Unlock()
 	}
-	return append(found, all.refused.findings(now)...)
+	return append(found, all.rejected.findings(now)...)
 }
 
 // maxRefusals limits the pairs of a command and an API key that a node remembers.
-const maxRefusals = 128
+const maxRejections = 128
 
 // refusals records what the Redis port has refused. It logs each command once for each API key.
-type refusals struct {
+type rejections struct {
 	mu   sync.Mutex
-	last map[redis.Refusal]time.Time
+	last map[redis.Rejection]time.Time
 }
 
-func (r *refusals) add(log *slog.Logger, refusal redis.Refusal, now time.Time) {
+func (r *rejections) add(log *slog.Logger, rejection redis.Rejection, now time.Time) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
-	if _, known := r.last[refusal]; !known {
-		maps.DeleteFunc(r.last, func(_ redis.Refusal, at time.Time) bool { return now.Sub(at) > noticeLife })
-		if len(r.last) >= maxRefusals {
+	if _, known := r.last[rejection]; !known {
+		maps.DeleteFunc(r.last, func(_ redis.Rejection, at time.Time) bool { return now.Sub(at) > noticeLife })
+		if len(r.last) >= maxRejections {
 			return
 		}
-		log.Warn("the Redis port rejected a command", "command", refusal.What, "key", refusal.Key, "remedy", refusal.Remedy)
+		log.Warn("the Redis port rejected a command", "command", rejection.What, "key", rejection.Key, "remedy", rejection.Remedy)
 	}
-	r.last[refusal] = now
+	r.last[rejection] = now
 }
 
 // findings returns one finding for the commands that have the same API key and remedy.
-func (r *refusals) findings(now time.Time) (found []health.Finding) {
+func (r *rejections) findings(now time.Time) (found []health.Finding) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
-	commands := make(map[redis.Refusal][]string)
-	for refusal, at := range r.last {
-		if group := (redis.Refusal{Key: refusal.Key, Remedy: refusal.Remedy}); now.Sub(at) <= noticeLife {
-			commands[group] = append(commands[group], refusal.What)
+	commands := make(map[redis.Rejection][]string)
+	for rejection, at := range r.last {
+		if group := (redis.Rejection{Key: rejection.Key, Remedy: rejection.Remedy}); now.Sub(at) <= noticeLife {
+			commands[group] = append(commands[group], rejection.What)
 		}
 	}
 	for group, names := range commands {

@@ -76,7 +76,7 @@ func (s *Server) openDataDir() error {
 	if disk, _ := s.readDisk(); disk.ReadOnly {
 		return s.readOnlyError()
 	}
-	if err := datadir.RefuseDamaged(s.cfg.DataDir); err != nil {
+	if err := datadir.RejectDamaged(s.cfg.DataDir); err != nil {
 		return fmt.Errorf("data-dir: %w", err)
 	}
 	// Remove the unfinished copies that a killed compaction has left.

@@ -51,10 +51,10 @@ func (p *redisPorts) exchange(_ context.Context, asking redisPort) (redisPort, e
 }
 
 // learn stores what a member has answered or told. If it has not answered, an address that was known before stays.
-func (p *redisPorts) learn(port redisPort, answered bool) {
+func (p *redisPorts) learn(port redisPort, responded bool) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
-	if known, ok := p.addrs[port.Node]; ok && (known == port.Addr || !answered) {
+	if known, ok := p.addrs[port.Node]; ok && (known == port.Addr || !responded) {
 		return
 	}
 	p.addrs[port.Node] = port.Addr

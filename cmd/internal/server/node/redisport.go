@@ -20,8 +20,8 @@ func (s *Server) openRedis() (err error) {
 	}
 	s.redis, err = redis.New(redis.Config{
 		Store: countedValues{s.features.Items, s.requests}, Credentials: s.redisGrant, TLS: s.credentials.TLS(), TLSOptional: s.cfg.TLSOptional,
-		NodeAddr: s.cfg.RedisNodeAddr(), Ready: func() bool { return s.node.Ready() == nil }, LeaderAnswers: s.leaderAnswers, Replicas: s.replicas,
-		Stale: s.isCutOff(time.Now()), OnRefused: func(r redis.Refusal) { s.notices.refused.add(s.log, r, time.Now()) },
+		NodeAddr: s.cfg.RedisNodeAddr(), Ready: func() bool { return s.node.Ready() == nil }, LeaderResponds: s.leaderResponds, Replicas: s.replicas,
+		Stale: s.isCutOff(time.Now()), OnRejected: func(r redis.Rejection) { s.notices.rejected.add(s.log, r, time.Now()) },
 		Local: s.cfg.RedisConsistency == config.RedisLocal, FinalDelete: s.cfg.RedisFinalDelete, ExpireSlack: s.cfg.RedisExpireSlack,
 		MaxConnections: s.cfg.RedisMaxConns, Timeout: s.cfg.RequestTimeout,
 		Version: s.cfg.Version, Logger: s.log.With("component", "redis"), Metrics: s.registry,
@@ -55,7 +55,7 @@ func (s *Server) redisFindings() (found []health.Finding) {
 	return found
 }
 
-func (s *Server) leaderAnswers(ctx context.Context) bool {
+func (s *Server) leaderResponds(ctx context.Context) bool {
 	_, err := s.node.Read(ctx, 0, true)
 	return err == nil
 }

@@ -68,10 +68,10 @@ func Handle[Q, A any](m *Mux, topic Topic, handler func(context.Context, Q) (A, 
 // open, so a handler must not use parts of a node that are opened later.
 func (m *Mux) Seal() func(ctx context.Context, topic string, body []byte) ([]byte, error) {
 	m.sealed = true
-	return m.answer
+	return m.respond
 }
 
-func (m *Mux) answer(ctx context.Context, topic string, body []byte) ([]byte, error) {
+func (m *Mux) respond(ctx context.Context, topic string, body []byte) ([]byte, error) {
 	handler, ok := m.handlers[Topic(topic)]
 	if !ok {
 		return nil, fmt.Errorf("unknown topic %q", topic)
@@ -103,55 +103,55 @@ var (
 )
 
 // Ask asks a member a question and decodes the answer.
-func Ask[T any](ctx context.Context, c Cluster, member string, topic Topic, question any) (answer T, err error) {
+func Ask[T any](ctx context.Context, c Cluster, member string, topic Topic, question any) (response T, err error) {
 	body, err := json.Marshal(question)
 	if err != nil {
-		return answer, err
+		return response, err
 	}
 	raw, err := c.Query(ctx, member, string(topic), body)
 	switch {
 	case errors.Is(err, context.Canceled):
-		return answer, err
+		return response, err
 	case errors.Is(err, cluster.ErrUnknownMember):
-		return answer, session.ErrNotFound.With("the cluster has no member %q", member)
+		return response, session.ErrNotFound.With("the cluster has no member %q", member)
 	case errors.Is(err, cluster.ErrQueryUnknown):
-		return answer, errOutdated
+		return response, errOutdated
 	case err != nil:
-		return answer, errSilent
+		return response, errSilent
 	}
 	var r reply
 	if err := json.Unmarshal(raw, &r); err != nil {
-		return answer, fmt.Errorf("decode the response of %s: %w", member, err)
+		return response, fmt.Errorf("decode the response of %s: %w", member, err)
 	}
 	if r.Code != "" {
-		return answer, &session.Error{Code: r.Code, Detail: r.Detail}
+		return response, &session.Error{Code: r.Code, Detail: r.Detail}
 	}
-	if err := json.Unmarshal(r.Value, &answer); err != nil {
-		return answer, fmt.Errorf("decode the response of %s: %w", member, err)
+	if err := json.Unmarshal(r.Value, &response); err != nil {
+		return response, fmt.Errorf("decode the response of %s: %w", member, err)
 	}
-	return answer, nil
+	return response, nil
 }
 
 // Answer is the result of Ask for one member.
-type Answer[T any] struct {
+type Response[T any] struct {
 	Member string
 	Value  T
 	Err    error
 }
 
 // AskAll asks all members at once, including this node.
-func AskAll[T any](ctx context.Context, c Cluster, topic Topic) []Answer[T] {
+func AskAll[T any](ctx context.Context, c Cluster, topic Topic) []Response[T] {
 	members := c.MemberIDs()
-	answers := make([]Answer[T], len(members))
+	responses := make([]Response[T], len(members))
 	var asking sync.WaitGroup
 	for i, member := range members {
 		asking.Go(func() {
 			value, err := Ask[T](ctx, c, member, topic, nil)
-			answers[i] = Answer[T]{member, value, err}
+			responses[i] = Response[T]{member, value, err}
 		})
 	}
 	asking.Wait()
-	return answers
+	return responses
 }
 
 // ForClient returns the error of Ask for a client that has named the member. The argument "silent" is the error if the member

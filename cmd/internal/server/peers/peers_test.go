@@ -12,7 +12,7 @@ import (
 
 // wire is a cluster whose member n1 is a Mux. Member n2 is down, and n3 runs a release without questions.
 type wire struct {
-	answer func(context.Context, string, []byte) ([]byte, error)
+	respond func(context.Context, string, []byte) ([]byte, error)
 }
 
 func (wire) MemberIDs() []string { return []string{"n1", "n2", "n3"} }
@@ -20,7 +20,7 @@ func (wire) MemberIDs() []string { return []string{"n1", "n2", "n3"} }
 func (w wire) Query(ctx context.Context, member, topic string, body []byte) ([]byte, error) {
 	switch member {
 	case "n1":
-		return w.answer(ctx, topic, body)
+		return w.respond(ctx, topic, body)
 	case "n2":
 		return nil, errors.New("connection refused")
 	case "n3":
@@ -48,7 +48,7 @@ func TestMux_KeepsReleasedJSON(t *testing.T) {
 		{"archive-now", `null`, `{"value":null}`},
 		{"archive", `"a"`, `{"code":"overloaded","detail":"busy with a"}`},
 	} {
-		if got, err := newWire().answer(t.Context(), c[0], []byte(c[1])); string(got) != c[2] {
+		if got, err := newWire().respond(t.Context(), c[0], []byte(c[1])); string(got) != c[2] {
 			t.Errorf("%s: got %s, %v; want %s", c[0], got, err, c[2])
 		}
 	}
@@ -89,7 +89,7 @@ func TestAsk_ErrorsForClients(t *testing.T) {
 }
 
 func TestAskAll_ReportsEveryMember(t *testing.T) {
-	want := []Answer[[]string]{{"n1", []string{"shop"}, nil}, {"n2", nil, errSilent}, {"n3", nil, errOutdated}}
+	want := []Response[[]string]{{"n1", []string{"shop"}, nil}, {"n2", nil, errSilent}, {"n3", nil, errOutdated}}
 	if got := AskAll[[]string](t.Context(), newWire(), Keys); !reflect.DeepEqual(got, want) {
 		t.Errorf("got %v, want %v", got, want)
 	}

@@ -159,18 +159,18 @@ func (o *otlp) post(body []byte) (rejected int, err error) {
 		return 0, statusError(response)
 	}
 	// A collector that accepts only a part answers 200 as well (opentelemetry.io/docs/specs/otlp, "Partial Success").
-	var answer struct {
+	var result struct {
 		PartialSuccess struct {
 			RejectedSpans json.Number `json:"rejectedSpans"`
 			ErrorMessage  string      `json:"errorMessage"`
 		} `json:"partialSuccess"`
 	}
-	_ = json.Unmarshal(text, &answer) // the answer may be empty
-	count, _ := strconv.Atoi(answer.PartialSuccess.RejectedSpans.String())
+	_ = json.Unmarshal(text, &result) // the answer may be empty
+	count, _ := strconv.Atoi(result.PartialSuccess.RejectedSpans.String())
 	if count <= 0 {
 		return 0, nil
 	}
-	return count, fmt.Errorf("the collector rejected %d: %s", count, answer.PartialSuccess.ErrorMessage)
+	return count, fmt.Errorf("the collector rejected %d: %s", count, result.PartialSuccess.ErrorMessage)
 }
 
 func statusError(response *http.Response) error {

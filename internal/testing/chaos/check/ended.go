@@ -46,7 +46,7 @@ func alive(op *history.Op) bool {
 }
 
 func (r *run) useAfterEnd(op *history.Op, l *life, alive bool, revoked, expired, acting, issued *tally) {
-	if l.ended == nil || op == l.ended || op.Outcome == history.Unknown || op.Outcome == history.Refused {
+	if l.ended == nil || op == l.ended || op.Outcome == history.Unknown || op.Outcome == history.Rejected {
 		return
 	}
 	t, what := revoked, "it was revoked"

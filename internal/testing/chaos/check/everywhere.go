@@ -79,7 +79,7 @@ func (r *run) generation(l *life) generation {
 func (r *run) endedEverywhere(s uint32) bool {
 	l := &r.lives[s]
 	return r.generation(l).logout != nil && l.create.Staff == 0 && l.expires*int64(time.Millisecond) > r.clockAt(l.ended.Return) &&
-		!slices.ContainsFunc(r.sessions[s], func(op *history.Op) bool { return op.Kind == history.Revoke && op.Outcome != history.Refused })
+		!slices.ContainsFunc(r.sessions[s], func(op *history.Op) bool { return op.Kind == history.Revoke && op.Outcome != history.Rejected })
 }
 
 // completeList checks that a list contains all sessions that existed before the request, and that nothing can have ended.

@@ -94,14 +94,14 @@ func Judge(h *history.History, d Demands) Judgement {
 
 // shortcomings returns the reasons why the run proves too little.
 func shortcomings(h *history.History, d Demands, verdicts []Verdict) (why []string) {
-	answers := 0
+	responses := 0
 	for i := range h.Ops {
 		if h.Ops[i].Outcome == history.OK {
-			answers++
+			responses++
 		}
 	}
-	if answers < max(d.Answers, 1) {
-		why = append(why, fmt.Sprintf("%d requests succeeded, but at least %d are needed", answers, max(d.Answers, 1)))
+	if responses < max(d.Responses, 1) {
+		why = append(why, fmt.Sprintf("%d requests succeeded, but at least %d are needed", responses, max(d.Responses, 1)))
 	}
 	if n := changes(h); n < d.LeaderChanges {
 		why = append(why, fmt.Sprintf("the leader changed %d times, but at least %d changes are needed", n, d.LeaderChanges))

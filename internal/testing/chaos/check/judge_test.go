@@ -45,7 +45,7 @@ func TestEachBreachAmongEventsAndNodesIsFound(t *testing.T) {
 		{"I11", "two followers are told different things", func(h *history.History) { h.Events[4].Type = "expired" }},
 		{"I12", "a node has another state", func(h *history.History) { h.States[1].Hash++ }},
 		{"I12", "a term has two leaders", func(h *history.History) { h.Leaderships[1].Term = 1 }},
-		{"I14", "a node fails because another one was killed", func(h *history.History) { h.Ops[5].Outcome = history.Refused }},
+		{"I14", "a node fails because another one was killed", func(h *history.History) { h.Ops[5].Outcome = history.Rejected }},
 	} {
 		t.Run(m.invariant+" "+m.name, func(t *testing.T) {
 			h := good()
@@ -65,9 +65,9 @@ func TestARunThatProvesTooLittleFails(t *testing.T) {
 		demands Demands
 		why     string // part of the expected error; empty if the run passes
 	}{
-		{"a good run", func(h *history.History) { h.Faults = []history.Fault{fault} }, Demands{Answers: 4, LeaderChanges: 1, Faults: 1, Exercised: []string{"I1"}}, ""},
+		{"a good run", func(h *history.History) { h.Faults = []history.Fault{fault} }, Demands{Responses: 4, LeaderChanges: 1, Faults: 1, Exercised: []string{"I1"}}, ""},
 		{"no traffic", func(h *history.History) { h.Ops = nil }, Demands{}, "0 requests succeeded"},
-		{"too little traffic", func(*history.History) {}, Demands{Answers: 5}, "4 requests succeeded"},
+		{"too little traffic", func(*history.History) {}, Demands{Responses: 5}, "4 requests succeeded"},
 		{"no leader", func(h *history.History) { h.Leaderships = nil }, Demands{LeaderChanges: 1}, "the leader changed 0 times"},
 		{"the same leader again", func(h *history.History) { h.Leaderships[0].Node = 1 }, Demands{LeaderChanges: 1}, "the leader changed 0 times"},
 		{"no fault", func(*history.History) {}, Demands{Faults: 1}, "there were 0 faults"},

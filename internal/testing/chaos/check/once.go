@@ -18,7 +18,7 @@ func once(t *tally, asked []*history.Op) (done []*history.Op) {
 	for _, op := range asked {
 		first := keys[op.Once]
 		switch {
-		case op.Outcome == history.Refused:
+		case op.Outcome == history.Rejected:
 		case op.Once == 0:
 			done = append(done, op)
 		case op.Outcome == history.Dead || op.Outcome == history.Conflict:

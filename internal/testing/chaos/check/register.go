@@ -45,7 +45,7 @@ func (g *register) sort() {
 	clear(g.shown)
 	clear(g.latest)
 	for _, op := range g.ops {
-		if op.Kind.WritesN() && op.Outcome != history.Refused && op.Outcome != history.Conflict {
+		if op.Kind.WritesN() && op.Outcome != history.Rejected && op.Outcome != history.Conflict {
 			g.tried[op.N] = op
 		}
 		version, n := state(op)

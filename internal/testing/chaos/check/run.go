@@ -83,7 +83,7 @@ func (r *run) findLives() {
 		l.expires = max(l.expires, op.ExpiresAt)
 		l.steppedUp = l.steppedUp || op.Kind == history.StepUp
 		switch {
-		case op.Outcome == history.Refused:
+		case op.Outcome == history.Rejected:
 		case op.Kind == history.RevokeAll:
 			r.everywhere[op.User] = append(r.everywhere[op.User], op)
 		case op.Session == 0:
@@ -131,7 +131,7 @@ func (r *run) staffLogouts(l *life) (logouts []*history.Op) {
 		return nil
 	}
 	for _, op := range r.sessions[l.create.Staff] {
-		if op.Kind == history.Revoke && op.Outcome != history.Refused {
+		if op.Kind == history.Revoke && op.Outcome != history.Rejected {
 			logouts = append(logouts, op)
 		}
 	}

@@ -149,7 +149,7 @@ func (r *run) unharmed() (t tally) {
 			continue
 		}
 		t.judged++
-		if op.Outcome == history.Refused || op.Outcome == history.Unknown {
+		if op.Outcome == history.Rejected || op.Outcome == history.Unknown {
 			t.broken("a client of the Redis port got an error through a node that worked", op)
 		}
 	}

@@ -47,7 +47,7 @@ func (v Verdict) String() string {
 
 // Demands states what a run must contain to prove anything.
 type Demands struct {
-	Answers       int      // minimum number of successful requests
+	Responses     int      // minimum number of successful requests
 	LeaderChanges int      // minimum number of leader changes
 	Faults        int      // minimum number of faults; a fault that had no visible effect always fails the run
 	Exercised     []string // invariants that must have been tested; nil means those in the function exercised

@@ -63,7 +63,7 @@ const (
 	OK                      // the request was executed
 	Dead                    // the cluster answered that the session or item does not exist or has ended
 	Conflict                // the version did not match, Add found an existing item, or Release found another number or no item
-	Refused                 // the request was certainly not executed: no leader, stale node, draining, overloaded, disk full
+	Rejected                // the request was certainly not executed: no leader, stale node, draining, overloaded, disk full
 )
 
 func (o Outcome) String() string {

@@ -8,7 +8,7 @@ import (
 
 // String returns the request in one line: its times, client, node, arguments and answer.
 func (o *Op) String() string {
-	return fmt.Sprintf("%11s … %-11s client %d, node %d: %s → %s", clock(o.Call), clock(o.Return), o.Client, o.Node, o.asked(), o.answered())
+	return fmt.Sprintf("%11s … %-11s client %d, node %d: %s → %s", clock(o.Call), clock(o.Return), o.Client, o.Node, o.asked(), o.responded())
 }
 
 // asked describes the request with its arguments.
@@ -52,11 +52,11 @@ func (o *Op) asked() string {
 }
 
 // answered describes the outcome with the values in the answer.
-func (o *Op) answered() string {
+func (o *Op) responded() string {
 	b := new(strings.Builder)
 	b.WriteString(o.Outcome.String())
 	if o.Outcome == OK {
-		o.answer(b)
+		o.printResponse(b)
 	}
 	if o.Index != 0 {
 		fmt.Fprintf(b, " at index %d", o.Index)
@@ -64,7 +64,7 @@ func (o *Op) answered() string {
 	return b.String()
 }
 
-func (o *Op) answer(b *strings.Builder) {
+func (o *Op) printResponse(b *strings.Builder) {
 	if o.Kind == List {
 		fmt.Fprintf(b, " sessions %v", o.Found)
 	}

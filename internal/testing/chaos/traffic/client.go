@@ -91,16 +91,16 @@ func (c *client) awaitTurn() bool {
 }
 
 // notAsked is returned for a request that was not sent, because the client must stop. It is not recorded.
-var notAsked = Answer{Outcome: history.Refused, Detail: "the load is over"}
+var notAsked = Response{Outcome: history.Rejected, Detail: "the load is over"}
 
 // do sends one request about a session and records it. For a request about a user, the caller passes a session that contains
 // only the user.
-func (c *client) do(node int, s *session, r Request) Answer {
-	return c.ask(node, history.Op{Session: s.number, User: s.user}, r, func(op *history.Op, a *Answer) { c.learn(op, s, a) })
+func (c *client) do(node int, s *session, r Request) Response {
+	return c.ask(node, history.Op{Session: s.number, User: s.user}, r, func(op *history.Op, a *Response) { c.learn(op, s, a) })
 }
 
 // ask sends one request and records it. The given function completes the record with the values from the answer.
-func (c *client) ask(node int, op history.Op, r Request, learn func(*history.Op, *Answer)) Answer {
+func (c *client) ask(node int, op history.Op, r Request, learn func(*history.Op, *Response)) Response {
 	if !c.awaitTurn() {
 		return notAsked
 	}
@@ -121,26 +121,26 @@ func (c *client) ask(node int, op history.Op, r Request, learn func(*history.Op,
 	}
 	learn(&op, &a)
 	c.to.Add(op)
-	if a.Outcome == history.Refused {
+	if a.Outcome == history.Rejected {
 		// Pause like real clients, which do not retry immediately. The pause also lets simulated time advance if a refusal takes
 		// no time.
-		c.wait(refusedPause)
+		c.wait(rejectedPause)
 	}
 	return a
 }
 
-const refusedPause = 20 * time.Millisecond
+const rejectedPause = 20 * time.Millisecond
 
 // learn copies the values in an answer about a session to the record of the request. It also updates the session: it sets
 // the number and token of a new session, and notes if a request with the token got no answer.
-func (c *client) learn(op *history.Op, s *session, a *Answer) {
+func (c *client) learn(op *history.Op, s *session, a *Response) {
 	if op.Kind == history.Create {
 		s.number, s.token = c.Number(a.ID), a.Token
 		op.Session = s.number
 	}
 	switch a.Outcome {
 	case history.Unknown:
-		s.unanswered.Store(true)
+		s.noResponse.Store(true)
 	case history.OK:
 		if op.Kind == history.StepUp {
 			s.level++
@@ -202,7 +202,7 @@ func (c *client) asked(kind history.Kind, h consistency) Request {
 	return r
 }
 
-func (c *client) read(node int, s *session, h consistency) Answer {
+func (c *client) read(node int, s *session, h consistency) Response {
 	r := c.asked(history.Read, h)
 	r.Token = s.token
 	return c.do(node, s, r)
@@ -250,23 +250,23 @@ func name(user uint32) string {
 	return "user-" + strconv.FormatUint(uint64(user), 10)
 }
 
-func (c *client) patch(s *session) Answer {
+func (c *client) patch(s *session) Response {
 	return c.do(c.node(), s, Request{Kind: history.Patch, Token: s.token, N: c.n.Add(1), AtLeast: c.index})
 }
 
-func (c *client) swap(s *session, version uint64) Answer {
+func (c *client) swap(s *session, version uint64) Response {
 	return c.do(c.node(), s, Request{Kind: history.Swap, Token: s.token, N: c.n.Add(1), IfVersion: version, AtLeast: c.index})
 }
 
-func (c *client) refresh(s *session) Answer {
+func (c *client) refresh(s *session) Response {
 	return c.do(c.node(), s, Request{Kind: history.Refresh, Token: s.token, AtLeast: c.index})
 }
 
 // rotate requests a new token for a session that no other client uses. If an earlier request got no answer, the session
 // keeps its token and is only refreshed: the earlier request may still arrive, and with an outdated token it would end the
 // session.
-func (c *client) rotate(s *session) Answer {
-	if s.unanswered.Load() {
+func (c *client) rotate(s *session) Response {
+	if s.noResponse.Load() {
 		return c.refresh(s)
 	}
 	a := c.do(c.node(), s, Request{Kind: history.Rotate, Token: s.token, AtLeast: c.index})
@@ -277,7 +277,7 @@ func (c *client) rotate(s *session) Answer {
 	return a
 }
 
-func (c *client) revoke(s *session) Answer {
+func (c *client) revoke(s *session) Response {
 	return c.do(c.node(), s, Request{Kind: history.Revoke, Token: s.token, AtLeast: c.index})
 }
 

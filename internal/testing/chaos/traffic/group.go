@@ -98,7 +98,7 @@ func (c *client) hotSession() {
 	if c.last != s {
 		c.last, c.version = s, 1
 	}
-	var a Answer
+	var a Response
 	switch roll := c.random.IntN(200); {
 	case roll < 60:
 		a = c.patch(s)

@@ -98,7 +98,7 @@ func (c *client) useCounter(i *item) {
 	}
 }
 
-func (c *client) useValue(i *item) Answer {
+func (c *client) useValue(i *item) Response {
 	switch roll := c.random.IntN(100); {
 	case roll < 35:
 		return c.get(i, [...]consistency{local, sinceIndex, sinceIndex, strong}[c.random.IntN(4)])
@@ -119,7 +119,7 @@ func (c *client) useValue(i *item) Answer {
 }
 
 // update reads an item and writes it back, unless another client has changed it.
-func (c *client) update(i *item) Answer {
+func (c *client) update(i *item) Response {
 	a := c.get(i, sinceIndex)
 	if a.Version == 0 {
 		return a
@@ -154,13 +154,13 @@ func (c *client) passValue() {
 	c.get(i, c.randomConsistency())
 }
 
-func (c *client) get(i *item, h consistency) Answer {
+func (c *client) get(i *item, h consistency) Response {
 	return c.about(c.node(), i, c.asked(history.Get, h), 0)
 }
 
 // write sends a write. Usually it does what the API recommends: it adds an Idempotency-Key and repeats the request until
 // there is an answer. Sometimes it sends the request once, without a key.
-func (c *client) write(i *item, r Request) (a Answer) {
+func (c *client) write(i *item, r Request) (a Response) {
 	if c.chance(20) {
 		return c.about(c.node(), i, r, 0)
 	}
@@ -172,11 +172,11 @@ const maxAttempts = 5
 
 // retry repeats a write through random nodes until there is an answer. Sometimes it repeats the write even after an answer,
 // as if the answer had been lost.
-func (c *client) retry(i *item, r Request, once uint32) (a Answer) {
+func (c *client) retry(i *item, r Request, once uint32) (a Response) {
 	r.Once = "once-" + strconv.FormatUint(uint64(once), 10)
 	for range maxAttempts {
 		a = c.about(c.node(), i, r, once)
-		if c.over() || a.Outcome != history.Unknown && a.Outcome != history.Refused && !c.chance(10) {
+		if c.over() || a.Outcome != history.Unknown && a.Outcome != history.Rejected && !c.chance(10) {
 			break
 		}
 	}
@@ -184,7 +184,7 @@ func (c *client) retry(i *item, r Request, once uint32) (a Answer) {
 }
 
 // about sends one request about an item and records it.
-func (c *client) about(node int, i *item, r Request, once uint32) Answer {
+func (c *client) about(node int, i *item, r Request, once uint32) Response {
 	r.Item, r.Redis = i.key, i.redis
 	if r.Kind.Writes() {
 		r.TTL = i.ttl
@@ -192,7 +192,7 @@ func (c *client) about(node int, i *item, r Request, once uint32) Answer {
 	if r.Kind.Writes() && !i.redis {
 		r.AtLeast = c.index
 	}
-	return c.ask(node, history.Op{Item: i.number, Once: once, Redis: i.redis}, r, func(op *history.Op, a *Answer) {
+	return c.ask(node, history.Op{Item: i.number, Once: once, Redis: i.redis}, r, func(op *history.Op, a *Response) {
 		if a.Outcome != history.OK {
 			return
 		}

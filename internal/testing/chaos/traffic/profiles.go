@@ -64,7 +64,7 @@ func (c *client) shop() {
 	}
 	version := uint64(1)
 	for range 20 + c.random.IntN(requestsPerGroup-20) {
-		var a Answer
+		var a Response
 		switch roll := c.random.IntN(100); {
 		case roll < 25:
 			a = c.patch(s)

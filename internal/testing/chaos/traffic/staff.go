@@ -67,12 +67,12 @@ func (c *client) stepUp(s *session) bool {
 		} else {
 			c.read(c.node(), old, c.randomConsistency())
 		}
-		if old.unanswered.Load() {
+		if old.noResponse.Load() {
 			s.tokenLost = true
 			return false
 		}
 	}
-	return !s.unanswered.Load()
+	return !s.noResponse.Load()
 }
 
 // LoginTime returns the time of the login with which a session steps up to a level. Each login must be newer than the last.
@@ -82,7 +82,7 @@ func LoginTime(level uint64) time.Time { return time.Unix(int64(level), 0).UTC()
 func (c *client) impersonate(staff *session, user uint32) *session {
 	s := &session{user: user}
 	r := Request{Kind: history.Create, Token: staff.token, User: name(user), N: c.n.Add(1), AtLeast: c.index}
-	a := c.ask(c.node(), history.Op{User: user, Staff: staff.number}, r, func(op *history.Op, a *Answer) { c.learn(op, s, a) })
+	a := c.ask(c.node(), history.Op{User: user, Staff: staff.number}, r, func(op *history.Op, a *Response) { c.learn(op, s, a) })
 	if a.Outcome != history.OK || a.Token == "" {
 		return nil
 	}

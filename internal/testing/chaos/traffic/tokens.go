@@ -34,7 +34,7 @@ func (c *client) useTokens() {
 	c.useEnded()
 }
 
-func (c *client) issue(node int, s *session, h consistency) Answer {
+func (c *client) issue(node int, s *session, h consistency) Response {
 	r := c.asked(history.Issue, h)
 	r.Token, r.Proxied = s.token, h != strong && c.chance(60) // a proxy can't ask for a strong read
 	return c.do(node, s, r)
@@ -43,5 +43,5 @@ func (c *client) issue(node int, s *session, h consistency) Answer {
 // verify records no session, because a JWT remains valid after its session has ended.
 func (c *client) verify(node int, user uint32, jwt string) {
 	r := Request{Kind: history.Verify, Token: jwt, User: name(user)}
-	c.ask(node, history.Op{User: user}, r, func(*history.Op, *Answer) {})
+	c.ask(node, history.Op{User: user}, r, func(*history.Op, *Response) {})
 }

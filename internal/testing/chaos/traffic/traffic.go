@@ -97,12 +97,12 @@ func (t *Traffic) Settle(ctx context.Context) error {
 		clients.Go(func() {
 			for k := i; k < len(t.sessions) && faults[i] == nil; k += settleClients {
 				if s := t.sessions[k]; !s.tokenLost {
-					faults[i] = c.settle("session", s.number, func(node int) Answer { return c.read(node, s, strong) })
+					faults[i] = c.settle("session", s.number, func(node int) Response { return c.read(node, s, strong) })
 				}
 			}
 			for k := i; k < len(t.items) && faults[i] == nil; k += settleClients {
 				one := t.items[k]
-				faults[i] = c.settle("item", one.number, func(node int) Answer {
+				faults[i] = c.settle("item", one.number, func(node int) Response {
 					return c.about(node, one, Request{Kind: history.Get, Strong: true}, 0)
 				})
 			}
@@ -113,7 +113,7 @@ func (t *Traffic) Settle(ctx context.Context) error {
 }
 
 // settle reads one session or item through every node.
-func (c *client) settle(what string, number uint32, read func(node int) Answer) error {
+func (c *client) settle(what string, number uint32, read func(node int) Response) error {
 	for node := range c.transport.Nodes() {
 		for {
 			a := read(node)
@@ -135,7 +135,7 @@ type session struct {
 	level        uint64 // how often the token has stepped up
 	// unanswered is set if a request with the token got no answer and may still reach a node. The token must then not be
 	// rotated: the cluster would treat a late request with the old token as a theft, and end the session.
-	unanswered atomic.Bool
+	noResponse atomic.Bool
 	tokenLost  bool // a rotation of the token got no answer, so the current token is unknown
 }
 

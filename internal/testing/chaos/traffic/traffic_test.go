@@ -18,27 +18,27 @@ import (
 
 // counter is a transport that answers most requests, refuses some, leaves some without an answer, and counts all.
 type counter struct {
-	asked  atomic.Int64
-	answer func(ctx context.Context, node int, r Request) Answer
+	asked   atomic.Int64
+	respond func(ctx context.Context, node int, r Request) Response
 }
 
 func (c *counter) Nodes() int { return 3 }
 
-func (c *counter) Do(ctx context.Context, node int, r Request) Answer {
+func (c *counter) Do(ctx context.Context, node int, r Request) Response {
 	n := c.asked.Add(1)
 	time.Sleep(time.Millisecond)
-	if c.answer != nil {
-		return c.answer(ctx, node, r)
+	if c.respond != nil {
+		return c.respond(ctx, node, r)
 	}
 	switch {
 	case n%50 == 0:
 		<-ctx.Done()
-		return Answer{Outcome: history.Unknown}
+		return Response{Outcome: history.Unknown}
 	case n%51 == 0:
-		return Answer{Outcome: history.Refused}
+		return Response{Outcome: history.Rejected}
 	}
 	id := fmt.Sprint(n)
-	return Answer{
+	return Response{
 		Outcome: history.OK, Token: id, ID: id, Version: 1, N: r.N, Index: "1122334455667788." + id,
 		ExpiresAt: time.Now().Add(time.Hour), Remaining: 4 * time.Second,
 	}
@@ -98,11 +98,11 @@ func TestSettleAsksUntilThereIsAnAnswer(t *testing.T) {
 		defer cancel()
 		all.Run(ctx, Load{Profile: Logins, Clients: 4, Rate: 100, Timeout: time.Second})
 		heals := time.Now().Add(5 * time.Second)
-		door.answer = func(_ context.Context, node int, _ Request) Answer {
+		door.respond = func(_ context.Context, node int, _ Request) Response {
 			if node == 1 && time.Now().Before(heals) {
-				return Answer{Outcome: history.Refused, Detail: "no_leader"}
+				return Response{Outcome: history.Rejected, Detail: "no_leader"}
 			}
-			return Answer{Outcome: history.Dead}
+			return Response{Outcome: history.Dead}
 		}
 		short, cancel := context.WithTimeout(t.Context(), 2*time.Second)
 		defer cancel()

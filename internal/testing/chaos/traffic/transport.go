@@ -14,7 +14,7 @@ type Transport interface {
 	// Nodes returns the number of nodes.
 	Nodes() int
 	// Do sends one request to one node and never repeats it. It returns when ctx ends at the latest.
-	Do(ctx context.Context, node int, r Request) Answer
+	Do(ctx context.Context, node int, r Request) Response
 }
 
 // Request is one request to the API, in a form that does not depend on HTTP.
@@ -44,7 +44,7 @@ type Request struct {
 }
 
 // Answer is what the client learns from a response.
-type Answer struct {
+type Response struct {
 	Outcome   history.Outcome
 	Detail    string   // the error code, for people; empty for OK
 	Token     string   // for Create, Rotate and StepUp; for Issue, the JWT

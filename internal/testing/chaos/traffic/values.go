@@ -31,7 +31,7 @@ func (c *client) useValues() {
 }
 
 // value sends a request about a value through the client's node.
-func (c *client) value(i *item, r Request) Answer {
+func (c *client) value(i *item, r Request) Response {
 	node := int(c.id) % c.transport.Nodes()
 	if len(c.load.Through) > 0 {
 		node = c.node()

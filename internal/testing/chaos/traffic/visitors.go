@@ -20,7 +20,7 @@ const visitorIdle = 24 * time.Second
 type Way struct {
 	Name string
 	// Do makes one call, and also returns the node that served it.
-	Do func(context.Context, Request) (a Answer, node int)
+	Do func(context.Context, Request) (a Response, node int)
 }
 
 // Visit runs honest visitors until ctx ends. They browse, save, and rotate their tokens. A tenth of them do so all the time,

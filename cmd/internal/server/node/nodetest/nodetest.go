@@ -171,13 +171,13 @@ func (n *Node) AwaitReady() {
 }
 
 // Answer is the response of a node.
-type Answer struct {
+type Response struct {
 	Status int
 	Index  string
 	Body   string
 }
 
-func (a Answer) Member(t *testing.T, path ...string) any {
+func (a Response) Member(t *testing.T, path ...string) any {
 	t.Helper()
 	var value any
 	if err := json.Unmarshal([]byte(a.Body), &value); err != nil {
@@ -194,7 +194,7 @@ func (a Answer) Member(t *testing.T, path ...string) any {
 }
 
 // Ask sends a request to the node, and fails the test if there is no answer.
-func (n *Node) Ask(method, path, authorization, body string, headers ...string) Answer {
+func (n *Node) Ask(method, path, authorization, body string, headers ...string) Response {
 	n.Cluster.T.Helper()
 	got, err := Request(n.Cluster.T.Context(), method, n.URL+path, authorization, body, headers...)
 	if err != nil {
@@ -204,10 +204,10 @@ func (n *Node) Ask(method, path, authorization, body string, headers ...string) 
 }
 
 // Request sends a request. The headers are given as names and values in turn.
-func Request(ctx context.Context, method, url, authorization, body string, headers ...string) (Answer, error) {
+func Request(ctx context.Context, method, url, authorization, body string, headers ...string) (Response, error) {
 	request, err := http.NewRequestWithContext(ctx, method, url, strings.NewReader(body))
 	if err != nil {
-		return Answer{}, err
+		return Response{}, err
 	}
 	request.Header.Set("Authorization", authorization)
 	request.Header.Set("Content-Type", "application/json")
@@ -216,11 +216,11 @@ func Request(ctx context.Context, method, url, authorization, body string, heade
 	}
 	response, err := remote.AskClient.Do(request)
 	if err != nil {
-		return Answer{}, err
+		return Response{}, err
 	}
 	defer response.Body.Close()
 	raw, err := io.ReadAll(response.Body)
-	return Answer{response.StatusCode, response.Header.Get("Holdfast-Index"), string(raw)}, err
+	return Response{response.StatusCode, response.Header.Get("Holdfast-Index"), string(raw)}, err
 }
 
 // Login creates a session with a signed login JWT. It returns the Authorization header for requests of this session.

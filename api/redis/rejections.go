@@ -8,7 +8,7 @@ import (
 )
 
 // Refusal describes a command that Holdfast doesn't support. It never contains arguments, which may be secret.
-type Refusal struct {
+type Rejection struct {
 	What   string // such as "LPUSH", or a script with its SHA-1
 	Key    string // name of the client's API key
 	Remedy string
@@ -39,14 +39,14 @@ func (c *conn) noteUnknown(name string) {
 	first, _, _ := strings.Cut(name, " ")
 	switch {
 	case slices.Contains(unsupported, name):
-		c.noteRefused(name, strings.ToUpper(name), keepInRedis)
+		c.noteRejected(name, strings.ToUpper(name), keepInRedis)
 	case !slices.Contains(probes, first):
-		c.noteRefused(otherLabel, "an unknown command", "check that the client speaks the Redis protocol, and that it uses no Redis module")
+		c.noteRejected(otherLabel, "an unknown command", "check that the client speaks the Redis protocol, and that it uses no Redis module")
 	}
 }
 
 func (c *conn) noteScript(sha string) {
-	c.noteRefused(scriptLabel, "the Lua script with the SHA-1 "+sha, "Holdfast runs only the scripts of common session stores and locks: keep the feature that sends this one in Redis")
+	c.noteRejected(scriptLabel, "the Lua script with the SHA-1 "+sha, "Holdfast runs only the scripts of common session stores and locks: keep the feature that sends this one in Redis")
 }
 
 // noteFailed reports a command that has failed because its script is unknown, or because its set or hash is full.
@@ -56,20 +56,20 @@ func (c *conn) noteFailed(st *step) {
 	case st.fault == errUnknownScript:
 		c.noteScript(scriptSHA(string(st.args[1])))
 	case len(st.ops) > 0 && len(st.ops[0].Fields) > 0 && (st.fault == errTooLarge || slices.ContainsFunc(st.results, isFull)):
-		c.noteRefused(fullLabel, strings.ToUpper(st.cmd.name)+" beyond 4,096 entries or 512 KiB",
+		c.noteRejected(fullLabel, strings.ToUpper(st.cmd.name)+" beyond 4,096 entries or 512 KiB",
 			"a set or hash of all sessions outgrows this limit, and one per user doesn't: turn off that index, or keep it in Redis")
 	}
 }
 
-func (c *conn) noteRefused(label, what, remedy string) {
+func (c *conn) noteRejected(label, what, remedy string) {
 	grant := c.grant.Load()
 	if grant == nil {
 		return
 	}
-	c.srv.refused.WithLabelValues(label).Inc()
-	refusal := Refusal{What: what, Remedy: remedy}
+	c.srv.rejected.WithLabelValues(label).Inc()
+	rejection := Rejection{What: what, Remedy: remedy}
 	if grant.Credential != nil {
-		refusal.Key = grant.Credential.Key.Name
+		rejection.Key = grant.Credential.Key.Name
 	}
-	c.srv.cfg.OnRefused(refusal)
+	c.srv.cfg.OnRejected(rejection)
 }

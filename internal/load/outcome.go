@@ -7,8 +7,8 @@ import (
 	"time"
 )
 
-// Answer describes a request that has ended, with or without a response.
-type Answer struct {
+// Outcome describes a request that has ended, with or without a response.
+type Outcome struct {
 	Kind  string // "read", "patch", "create", "logout" or "read after logout"
 	Write bool
 	// Sent is the time at which the request was sent. If Options.RatePerSecond is set and the client was late, it is the
@@ -19,10 +19,10 @@ type Answer struct {
 }
 
 // answered is called for each request that got a response, whatever the status. It records the result.
-func (c *client) answered(k kind, start time.Duration, counted bool, answer *response) {
+func (c *client) responded(k kind, start time.Duration, counted bool, resp *response) {
 	now := c.run.now()
-	if ok, code, detail := c.accept(k, answer); !ok {
-		c.failed(k, start, now, counted, answer.status, code, detail)
+	if ok, code, detail := c.accept(k, resp); !ok {
+		c.failed(k, start, now, counted, resp.status, code, detail)
 		return
 	}
 	c.succeeded(k, start, now, counted)
@@ -30,21 +30,21 @@ func (c *client) answered(k kind, start time.Duration, counted bool, answer *res
 
 func (c *client) succeeded(k kind, start, now time.Duration, counted bool) {
 	c.run.tally.success(k, start, now, counted)
-	if c.run.options.Answered != nil {
+	if c.run.options.Responded != nil {
 		c.report(k, start, now, true, "", "")
 	}
 }
 
 // accept reports whether a response is the expected one. If it is not, accept also returns what is wrong.
-func (c *client) accept(k kind, answer *response) (ok bool, code, detail string) {
+func (c *client) accept(k kind, resp *response) (ok bool, code, detail string) {
 	switch {
 	case c.run.options.Profile == Checked:
-		code, detail = c.writer.verify(k, answer)
+		code, detail = c.writer.verify(k, resp)
 		return detail == "", code, detail
-	case answer.status < 200 || answer.status >= 300:
-		return false, string(answer.member("code")), string(answer.member("detail"))
+	case resp.status < 200 || resp.status >= 300:
+		return false, string(resp.member("code")), string(resp.member("detail"))
 	case c.run.options.Profile == Create && c.run.options.Tokens != nil:
-		if err := c.run.options.Tokens.add(answer.member("token")); err != nil {
+		if err := c.run.options.Tokens.add(resp.member("token")); err != nil {
 			return false, "malformed_response", err.Error()
 		}
 	}
@@ -55,7 +55,7 @@ func (c *client) accept(k kind, answer *response) (ok bool, code, detail string)
 func (c *client) failed(k kind, start, now time.Duration, counted bool, status int, code, detail string) {
 	c.writer.forgetChecked()
 	c.run.tally.failure(k, start, now, counted, status, code, detail)
-	if c.run.options.Answered != nil {
+	if c.run.options.Responded != nil {
 		c.report(k, start, now, false, code, detail)
 	}
 }
@@ -88,7 +88,7 @@ func (c *client) broken(ctx context.Context, k kind, start time.Duration, counte
 
 // report calls Options.Answered.
 func (c *client) report(k kind, start, end time.Duration, ok bool, code, detail string) {
-	c.run.options.Answered(Answer{
+	c.run.options.Responded(Outcome{
 		Kind: k.String(), Write: k.writes(), Sent: c.run.start.Add(start), Received: c.run.start.Add(end),
 		OK: ok, Code: code, Detail: detail,
 	})

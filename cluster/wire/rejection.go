@@ -14,7 +14,7 @@ import (
 )
 
 // logRefusal logs that this node has refused an incoming connection.
-func (m *Mux) logRefusal(from net.Addr, err error) {
+func (m *Mux) logRejection(from net.Addr, err error) {
 	m.c.Logger.Log(context.Background(), m.level(from.String(), err), "cluster connection refused",
 		"from", from.String(), "error", explain(err))
 }
@@ -27,7 +27,7 @@ func (m *Mux) logDialFailure(id string, at net.Addr, err error) {
 
 // logFallback logs that a node does not answer at its first address, but at another one.
 func (m *Mux) logFallback(id, first, used string, err error) {
-	if !m.refusals.Allow(first, time.Now()) {
+	if !m.rejections.Allow(first, time.Now()) {
 		return
 	}
 	if err == nil {
@@ -47,12 +47,12 @@ func (m *Mux) level(other string, err error) slog.Level {
 		return slog.LevelDebug
 	}
 	if errors.Is(err, errNotOpen) || isNotOpenThere(err) {
-		if m.startRefusals.Allow(other, time.Now()) {
+		if m.startRejections.Allow(other, time.Now()) {
 			return slog.LevelInfo
 		}
 		return slog.LevelDebug
 	}
-	if !m.refusals.Allow(other, time.Now()) {
+	if !m.rejections.Allow(other, time.Now()) {
 		return slog.LevelDebug
 	}
 	return slog.LevelWarn
