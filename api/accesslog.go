@@ -18,7 +18,7 @@ var secretText = regexp.MustCompile(`(?i:hf[skorp]_)[^/]*|[\w-]{40,}(\.[\w-]*)*`
 // maxLoggedPath limits the length of a path in a log line.
 const maxLoggedPath = 512
 
-// writeAccessLog logs an answered call. If Config.AccessLog is AccessLogErrors, it skips health checks and all answers
+// writeAccessLog logs a completed call. If Config.AccessLog is AccessLogErrors, it skips health checks and all responses
 // with a status below 500. Every request of operators and support staff is also logged as "audit", except for successful
 // reads of the cluster's state by the console, which repeats them every few seconds. The values of parameters and headers are
 // never logged, because both may contain secrets.

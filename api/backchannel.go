@@ -11,7 +11,7 @@ import (
 	"github.com/holdfastdb/holdfast/session"
 )
 
-// backchannelLogout answers POST /api/backchannel-logout/ (OpenID Connect Back-Channel Logout 1.0, section 2.5). An
+// backchannelLogout serves POST /api/backchannel-logout/ (OpenID Connect Back-Channel Logout 1.0, section 2.5). An
 // identity provider sends this request when a user has logged out. The signed logout token is its only credential.
 //
 // No limit for requests applies to a valid token: a provider may log out thousands of users at once, and send each logout only once.
@@ -54,8 +54,8 @@ func (s *Server) verifyLogout(c *request.Call) (auth.Logout, error) {
 	return logout, nil
 }
 
-// noteRefusedLogout says in the node's log why a logout had no effect, at most once a minute for each issuer and reason. Providers
-// rarely show the answer to their operators. Anybody can send a token without a valid signature, so these have one line a minute.
+// noteRejectedLogout says in the node's log why a logout had no effect, at most once a minute for each issuer and reason. Providers
+// rarely show the response to their operators. Anybody can send a token without a valid signature, so these have one line a minute.
 func noteRejectedLogout(c *request.Call, issuer string, err error) {
 	reason := err.Error()
 	if rejected, ok := errors.AsType[*session.Error](err); ok {
@@ -70,7 +70,7 @@ func noteRejectedLogout(c *request.Call, issuer string, err error) {
 	}
 }
 
-// refusedLogout turns an error about the request into status 400, which the specification requires for every invalid
+// rejectedLogout turns an error about the request into status 400, which the specification requires for every invalid
 // logout request (section 2.8). Errors of this node keep their status, so that the provider tries again.
 func rejectedLogout(err error) error {
 	rejected, ok := errors.AsType[*session.Error](err)

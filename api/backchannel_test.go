@@ -50,7 +50,7 @@ func TestTheIdentityProviderLogsOut(t *testing.T) {
 	n.Do("GET", "/api/sessions/current/", "", Token(two)).Want(200)
 	n.Sessions.Pass(2 * time.Second)
 	next := login("s1")
-	tellLogout(n, token1).Want(200).WantMember("revoked", 0.0) // the provider repeats the token if it got no answer
+	tellLogout(n, token1).Want(200).WantMember("revoked", 0.0) // the provider repeats the token if it got no response
 	n.Do("GET", "/api/sessions/current/", "", Token(next)).Want(200)
 	tellLogout(n, logoutToken(n, "j1", map[string]any{"sid": "s2"})).WantCode(400, "invalid_request").Has("already used")
 	tellLogout(n, logoutToken(n, "j2", map[string]any{"sub": "alice"})).Want(200).WantMember("revoked", 3.0)
@@ -91,7 +91,7 @@ func TestLogoutTokensThatAreNoneAreRefused(t *testing.T) {
 	tellLogout(without, "a.b.c").WantCode(404, "not_found")
 }
 
-// Most providers send a logout only once, and show nobody that it was refused.
+// Most providers send a logout only once, and show nobody that it was rejected.
 func TestTheLogSaysWhyALogoutWasRefused(t *testing.T) {
 	n := NewNode(t, nil)
 	otherClient := map[string]any{"sid": "s1", "aud": "shop-web"}

@@ -64,7 +64,7 @@ type batchCall struct {
 	Bytes   []byte            `json:"body_base64"`
 }
 
-// batch answers POST /api/batch/. Each call passes through serve like a request of its own, so it's authorized, limited, and
+// batch serves POST /api/batch/. Each call passes through serve like a request of its own, so it's authorized, limited, and
 // counted in the same way. If one call doesn't belong in a batch, none runs.
 func (s *Server) batch(c *request.Call) error {
 	if _, err := c.ForAllUsers("each call of a batch names its own session"); err != nil {

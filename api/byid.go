@@ -18,7 +18,7 @@ func needKeyOrSession(c *request.Call) (allUsers bool, err error) {
 	return c.Caller.KeyAlone(), err
 }
 
-// byID answers GET /api/sessions/by-id/:id/.
+// byID serves GET /api/sessions/by-id/:id/.
 func (s *Server) byID(c *request.Call) error {
 	allUsers, err := needKeyOrSession(c)
 	if err != nil {
@@ -58,7 +58,7 @@ func (s *Server) readByID(c *request.Call, allUsers bool) (view session.View, ow
 	return view, false, err
 }
 
-// patchByID answers PATCH /api/sessions/by-id/:id/. A session token may change the label of its user's sessions. A service
+// patchByID serves PATCH /api/sessions/by-id/:id/. A session token may change the label of its user's sessions. A service
 // key without the header Holdfast-Session may change the data of any session.
 func (s *Server) patchByID(c *request.Call) error {
 	allUsers, err := needKeyOrSession(c)
@@ -108,7 +108,7 @@ func labelPatch(c *request.Call, of session.ID) (req session.Patch, versions []u
 	return req, versions, err
 }
 
-// deleteByID answers DELETE /api/sessions/by-id/:id/.
+// deleteByID serves DELETE /api/sessions/by-id/:id/.
 func (s *Server) deleteByID(c *request.Call) error {
 	_, err := needKeyOrSession(c)
 	if err != nil {

@@ -30,7 +30,7 @@ func eachOperation(id string, do func(method, path, body string)) {
 	}
 }
 
-// A client that guesses must not learn from the answer whether a token was ever valid.
+// A client that guesses must not learn from the response whether a token was ever valid.
 func TestNoCallTellsWhyATokenIsInvalid(t *testing.T) {
 	n := NewNode(t, nil)
 	live, id := n.Login(`{"user_id":"u1"}`)

@@ -23,8 +23,8 @@ import (
 
 // Values of Config.AccessLog.
 const (
-	AccessLogErrors = "errors" // answers with status 500 or more
-	AccessLogAll    = "all"    // every answer; logging it takes as long as answering a read
+	AccessLogErrors = "errors" // responses with status 500 or more
+	AccessLogAll    = "all"    // every response; logging it takes as long as serving a read
 )
 
 const (
@@ -78,7 +78,7 @@ type Config struct {
 	Metrics prometheus.Registerer
 	// Tracer creates a span for each request; nil disables tracing.
 	Tracer Tracer
-	// MetricsHandler answers GET /metrics. If it is nil, /metrics answers 404.
+	// MetricsHandler serves GET /metrics. If it is nil, /metrics responds with 404.
 	MetricsHandler http.Handler
 	// MetricsOnAdmin serves /metrics through AdminHandler only.
 	MetricsOnAdmin bool

@@ -14,7 +14,7 @@ import (
 // the host to which the request for it was sent.
 type ConsoleLinks func(ctx context.Context, key auth.Key, host string) (url string, expiresAt time.Time, err error)
 
-// createConsoleLink answers POST /login/links/. The web console serves the same call on its own address.
+// createConsoleLink serves POST /login/links/. The web console serves the same call on its own address.
 func (s *Server) createConsoleLink(c *request.Call) error {
 	if s.cfg.ConsoleLinks == nil {
 		return session.ErrNotFound.With("this node has no web console: start it with --console-addr")

@@ -150,7 +150,7 @@ func TestNginxLetsTheLargestBodyOfEveryRoutePass(t *testing.T) {
 	}
 	limit := int64(Must(strconv.Atoi(string(found[1])))) << 20
 	for _, r := range api.RouteTable() {
-		// nginx must accept larger bodies than the node does. Otherwise nginx would refuse a large body, and the client
+		// nginx must accept larger bodies than the node does. Otherwise nginx would reject a large body, and the client
 		// would not get the node's problem document.
 		if most := max(r.MaxBody, request.MaxBodyBytes); most >= limit {
 			t.Errorf("%s %s accepts %d bytes, nginx lets %d pass", r.Method, r.Path, most, limit)

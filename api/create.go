@@ -14,7 +14,7 @@ import (
 	"github.com/holdfastdb/holdfast/session"
 )
 
-// create answers POST /api/sessions/create/.
+// create serves POST /api/sessions/create/.
 func (s *Server) create(c *request.Call) error {
 	if _, err := c.Consistency(); err != nil {
 		return err
@@ -36,7 +36,7 @@ func (s *Server) create(c *request.Call) error {
 	req.Lenient = prefersLenient(c)
 	created, err := s.createFor(c, &req, body)
 	if err != nil {
-		if c.Caller.Credential == request.CredentialKey { // so that NoteRefusedLogin knows the user
+		if c.Caller.Credential == request.CredentialKey { // so that NoteRejectedLogin knows the user
 			c.Applicant = &auth.Login{UserID: req.UserID, TenantID: session.TenantOf(cmp.Or(c.Caller.Key.Tenant, req.TenantID))}
 		}
 		return err

@@ -7,7 +7,7 @@ import (
 	"github.com/holdfastdb/holdfast/session"
 )
 
-// current answers GET and HEAD /api/sessions/current/. Frontends call it on every page, so it is the most frequent
+// current serves GET and HEAD /api/sessions/current/. Frontends call it on every page, so it is the most frequent
 // call.
 func (s *Server) current(c *request.Call) error {
 	view, err := s.ownSession(c)
@@ -19,7 +19,7 @@ func (s *Server) current(c *request.Call) error {
 	return s.respondToRead(c, &view, request.ETagForms{Of: view.Session.ID}, true)
 }
 
-// answerRead answers a read of one session: with 304 if If-None-Match lists its version, else with the session.
+// respondToRead responds to a read of one session: with 304 if If-None-Match lists its version, else with the session.
 func (s *Server) respondToRead(c *request.Call, view *session.View, form request.ETagForms, current bool) error {
 	same, err := c.IfNoneMatch(form, view.Session.Version)
 	if err != nil {
@@ -51,7 +51,7 @@ func (s *Server) ownSession(c *request.Call) (session.View, error) {
 	return s.sessions.Get(c.Ctx, token, c.Client, touch, at)
 }
 
-// patchCurrent answers PATCH /api/sessions/current/.
+// patchCurrent serves PATCH /api/sessions/current/.
 func (s *Server) patchCurrent(c *request.Call) error {
 	if _, err := c.Caller.NeedSession(); err != nil {
 		return err
@@ -134,7 +134,7 @@ func (s *Server) patch(c *request.Call, req session.Patch, versions []uint64, cu
 	return s.respondWithSession(c, http.StatusOK, &view, "", current)
 }
 
-// refresh answers POST /api/sessions/refresh/.
+// refresh serves POST /api/sessions/refresh/.
 func (s *Server) refresh(c *request.Call) error {
 	if _, err := c.Consistency(); err != nil {
 		return err
@@ -161,7 +161,7 @@ func (s *Server) refresh(c *request.Call) error {
 	return s.respondToRefresh(c, &refreshed)
 }
 
-// answerRefreshed sends the session, and its new token if there is one.
+// respondToRefresh sends the session, and its new token if there is one.
 func (s *Server) respondToRefresh(c *request.Call, refreshed *session.Refreshed) error {
 	text := ""
 	if refreshed.Token != nil {
@@ -173,7 +173,7 @@ func (s *Server) respondToRefresh(c *request.Call, refreshed *session.Refreshed)
 	return s.respondWithSession(c, http.StatusOK, &refreshed.View, text, true)
 }
 
-// deleteCurrent answers DELETE /api/sessions/current/, the logout. An invalid token, or a token of an ended session,
+// deleteCurrent serves DELETE /api/sessions/current/, the logout. An invalid token, or a token of an ended session,
 // gets 204 too, because the result is what the caller wants.
 func (s *Server) deleteCurrent(c *request.Call) (err error) {
 	if _, err := c.Consistency(); err != nil {

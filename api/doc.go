@@ -1,5 +1,5 @@
 // Package api is the public HTTP interface of a node: it authenticates the caller, reads the request, calls the session
-// service and writes the answer. docs/openapi.yaml is its contract.
+// service and writes the response. docs/openapi.yaml is its contract.
 //
 //	httpconn  →  Server.serve  →  routeTable  →  request.Call.Authorize  →  handler  →  Services
 //
@@ -11,8 +11,8 @@
 //
 // # Invariants
 //
-//   - Every error is answered with a problem document that has a code of package session. An error without such a code
-//     is logged in full and answered as "internal". All "session_invalid" answers have the same body, byte for byte.
+//   - Every error is returned as a problem document that has a code of package session. An error without such a code
+//     is logged in full and returned as "internal". All "session_invalid" responses have the same body, byte for byte.
 //   - Status 401 is only for faults of the credential, never for a fault of the node. It does not reveal which
 //     check failed.
 //   - One credential is used: Authorization, else the cookie. Headers that name another client or user, such as

@@ -9,7 +9,7 @@ import (
 	"github.com/holdfastdb/holdfast/session"
 )
 
-// ownEvents answers GET /api/sessions/events/: the events of the sessions that the caller's token reaches, oldest first. An
+// ownEvents serves GET /api/sessions/events/: the events of the sessions that the caller's token reaches, oldest first. An
 // anonymous session gets only its own events.
 func (s *Server) ownEvents(c *request.Call) error {
 	access, view, err := s.sessionAccess(c)
@@ -26,7 +26,7 @@ func (s *Server) ownEvents(c *request.Call) error {
 	return s.respondWithEvents(c, req)
 }
 
-// allEvents answers GET /api/events/ for callers with a service key: a page of past events or, if the header Accept
+// allEvents serves GET /api/events/ for callers with a service key: a page of past events or, if the header Accept
 // lists text/event-stream, a stream of new ones.
 func (s *Server) allEvents(c *request.Call) error {
 	at, err := c.ForAllUsers("this call returns the events of all users")
@@ -79,7 +79,7 @@ func eventPage(c *request.Call, req *session.ListEvents) (err error) {
 	return err
 }
 
-// answerEvents sends a page of events. If there may be more events, the member "next" has the value of ?after= for the
+// respondWithEvents sends a page of events. If there may be more events, the member "next" has the value of ?after= for the
 // next page.
 func (s *Server) respondWithEvents(c *request.Call, req session.ListEvents) error {
 	page, err := s.services.Events.ListEvents(c.Ctx, req)
@@ -112,7 +112,7 @@ func appendEvent(c *request.Call, dst []byte, e *session.Event) []byte {
 	dst = request.AppendString(append(dst, `,"type":`...), e.Type.String())
 	dst = appendTime(append(dst, `,"time":`...), e.Time)
 	dst = append(dst, `,"session_id":"`...)
-	if !e.SessionID.IsZero() { // a refused login has no session; former clients expect a string
+	if !e.SessionID.IsZero() { // a rejected login has no session; former clients expect a string
 		dst = appendID(dst, e.SessionID)
 	}
 	dst = append(dst, '"')

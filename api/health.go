@@ -31,18 +31,18 @@ type Check struct {
 	Detail string `json:"detail,omitempty"`
 }
 
-// livez answers GET /livez/ with 200 while the process runs.
+// livez serves GET /livez/ with 200 while the process runs.
 func (s *Server) livez(c *request.Call) error {
 	return c.Respond(http.StatusOK, []byte(`{"status":"ok"}`+"\n"))
 }
 
-// readyAnswer is the body of GET /readyz.
+// readyResponse is the body of GET /readyz.
 type readyResponse struct {
 	Status string  `json:"status"`
 	Checks []Check `json:"checks,omitempty"`
 }
 
-// readyz answers GET /readyz/: whether this node may serve requests. A draining node answers 503 before it stops
+// readyz serves GET /readyz/: whether this node may serve requests. A draining node responds with 503 before it stops
 // listening. HAProxy needs ?draincode=404, because it takes status 404 to mean "alive, but send no new clients".
 func (s *Server) readyz(c *request.Call) error {
 	drainCode, err := readDrainCode(c)
@@ -85,7 +85,7 @@ func (s *Server) readyz(c *request.Call) error {
 	return nil
 }
 
-// The checks whose failure has its own problem code. Any other failed check is answered as "stale_node".
+// The checks whose failure has its own problem code. Any other failed check is reported as "stale_node".
 const (
 	CheckDisk     = "disk"
 	checkDraining = "draining"
@@ -122,7 +122,7 @@ func readDrainCode(c *request.Call) (int, error) {
 	return status, nil
 }
 
-// leaderz answers GET /leaderz/ with 200 on the leader and with 429 on all other nodes.
+// leaderz serves GET /leaderz/ with 200 on the leader and with 429 on all other nodes.
 func (s *Server) leaderz(c *request.Call) error {
 	if s.cluster.IsLeader() {
 		return c.Respond(http.StatusOK, []byte(`{"leader":true}`+"\n"))

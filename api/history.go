@@ -7,7 +7,7 @@ import (
 	"github.com/holdfastdb/holdfast/session"
 )
 
-// history answers GET /api/history/: the logins of a user and their ends, newest first. Holders of a session token
+// history serves GET /api/history/: the logins of a user and their ends, newest first. Holders of a session token
 // see their own.
 func (s *Server) history(c *request.Call) error {
 	req, err := historyRequest(c)

@@ -41,7 +41,7 @@ func TestAHistoryIsForTheUserAndForServices(t *testing.T) {
 	n.Do("GET", "/api/history/", "", Bearer(n.JWT("u1", nil))).WantCode(403, "forbidden")
 }
 
-// refused returns the users and the reasons of refused logins.
+// rejected returns the users and the reasons of rejected logins.
 func rejected(n *Node) (all []string) {
 	n.Sessions.Mu.Lock()
 	defer n.Sessions.Mu.Unlock()

@@ -12,7 +12,7 @@ import (
 	"github.com/holdfastdb/holdfast/session"
 )
 
-// checkHost refuses a request whose target is in absolute form (`GET http://host/path`) and names another host. Such a
+// checkHost rejects a request whose target is in absolute form (`GET http://host/path`) and names another host. Such a
 // request was meant for a proxy or for another server.
 func (s *Server) checkHost(r *http.Request) error {
 	named := strings.ToLower(r.URL.Host)
@@ -78,10 +78,10 @@ func parseOrigin(text string) (string, error) {
 	return origin, err
 }
 
-// corsMaxAge is how many seconds a browser may cache the answer to a preflight request.
+// corsMaxAge is how many seconds a browser may cache the response to a preflight request.
 const corsMaxAge = 600
 
-// withCORS answers preflight requests and lets pages of the allowed origins read our headers. No origin is allowed by
+// withCORS responds to preflight requests and lets pages of the allowed origins read our headers. No origin is allowed by
 // default, because in most applications the pages and the nodes have the same origin.
 func withCORS(origins []string, next http.Handler) http.Handler {
 	if len(origins) == 0 {

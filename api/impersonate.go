@@ -8,7 +8,7 @@ import (
 	"github.com/holdfastdb/holdfast/session"
 )
 
-// impersonate answers POST /api/sessions/impersonate/: a member of the staff gets a session as another user. The token is
+// impersonate serves POST /api/sessions/impersonate/: a member of the staff gets a session as another user. The token is
 // in the body only, because a cookie would replace the staff member's own session.
 func (s *Server) impersonate(c *request.Call) error {
 	req, _, err := impersonation(c)
@@ -22,7 +22,7 @@ func (s *Server) impersonate(c *request.Call) error {
 	return s.respondWithSession(c, http.StatusCreated, &created.View, created.Token.Reveal(), false)
 }
 
-// checkImpersonation refuses a request that impersonate would refuse. The body can be read again.
+// checkImpersonation rejects a request that impersonate would reject. The body can be read again.
 func (s *Server) checkImpersonation(c *request.Call) error {
 	if err := c.Authorize(); err != nil {
 		return err

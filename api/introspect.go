@@ -7,7 +7,7 @@ import (
 	"github.com/holdfastdb/holdfast/session"
 )
 
-// introspect answers POST /api/introspect/: for each token, whether its session is live, and the session.
+// introspect serves POST /api/introspect/: for each token, whether its session is live, and the session.
 func (s *Server) introspect(c *request.Call) error {
 	at, err := c.ForAllUsers("introspection accepts the tokens of all users")
 	if err != nil {
@@ -42,7 +42,7 @@ func (s *Server) introspect(c *request.Call) error {
 	return c.Respond(http.StatusOK, append(out, "]}\n"...))
 }
 
-// parseTokens parses the member "tokens". A malformed token, or null, becomes nil and is answered as not active.
+// parseTokens parses the member "tokens". A malformed token, or null, becomes nil and is reported as not active.
 func parseTokens(texts []*string) ([]*session.Token, error) {
 	if texts == nil {
 		return nil, session.ErrInvalidRequest.With("the field \"tokens\" is missing: send an array of at most %d session tokens", session.MaxIntrospect)

@@ -14,7 +14,7 @@ import (
 	"github.com/holdfastdb/holdfast/session/spelling"
 )
 
-// list answers GET /api/sessions/.
+// list serves GET /api/sessions/.
 func (s *Server) list(c *request.Call) error {
 	req, err := listRequest(c)
 	if err != nil {
@@ -113,7 +113,7 @@ func userFilter(c *request.Call) (func(string, session.Profile) bool, error) {
 	}, nil
 }
 
-// answerPage sends a list. The caller's session is as its token may read it: after a step-up, an old token still reads the
+// respondWithPage sends a list. The caller's session is as its token may read it: after a step-up, an old token still reads the
 // old login.
 func (s *Server) respondWithPage(c *request.Call, page session.Page, access session.Access, moreFields []byte) error {
 	c.Index = page.Index

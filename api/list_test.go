@@ -129,7 +129,7 @@ func TestUsersAreCountedWithinTheTenantOfTheKey(t *testing.T) {
 }
 
 // A token from before a step-up still works for a while, but reads its own session with the
-// login from before in every answer.
+// login from before in every response.
 func TestAListShowsAnOldTokenTheLoginFromBeforeTheStepUp(t *testing.T) {
 	n := NewNode(t, nil)
 	text, _ := n.Login(`{"user_id":"u1","auth":{"method":"pwd"}}`)

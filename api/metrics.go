@@ -105,7 +105,7 @@ func (m *metrics) observe(c *request.Call) {
 	m.count(c.Route, which, c.Status)
 }
 
-// count counts one answer by route, method and status. It is also called for requests that are refused before they
+// count counts one response by route, method and status. It is also called for requests that are rejected before they
 // reach a handler.
 func (m *metrics) count(rt *request.Route, which, status int) {
 	slot := &m.routes[rt].counters[which][status-100]
@@ -118,7 +118,7 @@ func (m *metrics) count(rt *request.Route, which, status int) {
 	(*counter).Inc()
 }
 
-// metricsPage answers GET /metrics, unless MetricsOnAdmin is set.
+// metricsPage serves GET /metrics, unless MetricsOnAdmin is set.
 func (s *Server) metricsPage(c *request.Call) error {
 	if s.cfg.MetricsHandler == nil || s.cfg.MetricsOnAdmin {
 		return session.ErrNotFound.With("no resource has this path")

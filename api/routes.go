@@ -119,7 +119,7 @@ type routes struct {
 }
 
 // newRoutes registers every route with and without the trailing slash, and HEAD for every GET. The router's redirects
-// and its own error answers are disabled, because they would bypass our checks and are not problem documents.
+// and its own error responses are disabled, because they would bypass our checks and are not problem documents.
 func newRoutes(table []*request.Route) *routes {
 	router := httprouter.New()
 	router.RedirectTrailingSlash, router.RedirectFixedPath = false, false
@@ -185,7 +185,7 @@ func (r *routes) allowed(path string) string {
 //go:embed openapi.json
 var openAPIDocument []byte
 
-// openAPI answers GET /openapi.json.
+// openAPI serves GET /openapi.json.
 func (s *Server) openAPI(c *request.Call) error { return c.Respond(http.StatusOK, openAPIDocument) }
 
 // auditSession returns the rule for a call about sessions that service keys make in normal work.

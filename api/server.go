@@ -19,8 +19,8 @@ import (
 	"github.com/holdfastdb/holdfast/session"
 )
 
-// maxHTTP2HeadBytes is the limit that net/http applies to HTTP/2 heads. Its answer to a larger head is not a problem
-// document. The limit is therefore higher than httpconn.MaxHeadBytes, so that checkHeadSize can refuse most large heads.
+// maxHTTP2HeadBytes is the limit that net/http applies to HTTP/2 heads. Its response to a larger head is not a problem
+// document. The limit is therefore higher than httpconn.MaxHeadBytes, so that checkHeadSize can reject most large heads.
 const maxHTTP2HeadBytes = 64 << 10
 
 // Server is the public HTTP server of one node.
@@ -76,7 +76,7 @@ func New(cfg Config, services Services, cluster Cluster) (*Server, error) {
 	}
 	s.http = http.Server{
 		Handler:                      s.Handler(),
-		DisableGeneralOptionsHandler: true, // answer OPTIONS * like any other request
+		DisableGeneralOptionsHandler: true, // handle OPTIONS * like any other request
 		ReadHeaderTimeout:            cfg.HeaderTimeout,
 		ReadTimeout:                  cfg.ReadTimeout,
 		WriteTimeout:                 cfg.WriteTimeout,
@@ -93,7 +93,7 @@ func New(cfg Config, services Services, cluster Cluster) (*Server, error) {
 }
 
 // Handler returns the HTTP handler, for tests and for servers other than Serve. Malformed HTTP/1 heads (two body
-// lengths, bare line feeds, folded headers) are refused by Serve only, because a handler cannot see them.
+// lengths, bare line feeds, folded headers) are rejected by Serve only, because a handler cannot see them.
 func (s *Server) Handler() http.Handler {
 	return withCORS(s.cfg.CORSOrigins, http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) { s.serve(w, r, nil) }))
 }
@@ -131,7 +131,7 @@ func (s *Server) connections() int {
 	return open
 }
 
-// Drain prepares a shutdown: /readyz answers 503, event streams end, and each connection closes after its next answer.
+// Drain prepares a shutdown: /readyz responds with 503, event streams end, and each connection closes after its next response.
 // Requests are still served.
 func (s *Server) Drain() { s.calls.Drain() }
 
@@ -139,7 +139,7 @@ func (s *Server) Drain() { s.calls.Drain() }
 func (s *Server) ClientIP(r *http.Request) string { return s.calls.ClientIP(r) }
 
 // Shutdown stops listening and waits for open requests until ctx ends. Then it closes the remaining connections. On
-// Linux no established connection is dropped without an answer.
+// Linux no established connection is dropped without a response.
 func (s *Server) Shutdown(ctx context.Context) error {
 	s.Drain()
 	s.mu.Lock()
@@ -154,7 +154,7 @@ func (s *Server) Shutdown(ctx context.Context) error {
 }
 
 // serve handles one request: it creates the call, finds the route and runs the handler. If one of these steps fails,
-// serve answers with a problem document. The argument "staff" is nil unless the request comes from the console.
+// serve responds with a problem document. The argument "staff" is nil unless the request comes from the console.
 func (s *Server) serve(w http.ResponseWriter, r *http.Request, staff *auth.Staff) {
 	c := s.calls.Begin(w, r, staff)
 	defer c.End()
@@ -175,7 +175,7 @@ func (s *Server) serve(w http.ResponseWriter, r *http.Request, staff *auth.Staff
 	}
 }
 
-// finishCall completes a call: it answers a panic with 500, and writes the metrics and the logs.
+// finishCall completes a call: it responds with 500 after a panic, and writes the metrics and the logs.
 func (s *Server) finishCall(c *request.Call, endSpan func(Traced), broken any) {
 	defer s.metrics.inFlight.Add(-1)
 	if broken != nil && broken != http.ErrAbortHandler {
@@ -187,7 +187,7 @@ func (s *Server) finishCall(c *request.Call, endSpan func(Traced), broken any) {
 		endSpan(spanOf(c))
 	}
 	if broken != nil && (broken == http.ErrAbortHandler || c.Size == 0) {
-		// Abort the connection, so that the client does not take a partial answer for a complete one.
+		// Abort the connection, so that the client does not take a partial response for a complete one.
 		panic(http.ErrAbortHandler)
 	}
 }
@@ -225,7 +225,7 @@ func (s *Server) handle(c *request.Call) error {
 	return c.Run()
 }
 
-// ServeStaff answers a request of the API for a member of the staff, with the rights that the routes open to the role. It
+// ServeStaff serves a request of the API for a member of the staff, with the rights that the routes open to the role. It
 // ignores credentials in the request's headers. The caller has authenticated the person, and has checked that a write does
 // not come from another origin. It cancels the request's context when the person's login ends, because an event stream would
 // go on.

@@ -72,7 +72,7 @@ func TestEveryAnswerHasItsHeaders(t *testing.T) {
 			t.Errorf("%s: the body says %s", call, a.Body)
 		}
 	}
-	// A browser can send these requests by itself, so a page could show or embed the answer.
+	// A browser can send these requests by itself, so a page could show or embed the response.
 	for _, credential := range []string{"Cookie: __Host-holdfast=x", "Authorization: Basic c2hvcDp4"} {
 		n.Do("GET", "/api/sessions/current", "", credential).WantHeader("Cross-Origin-Resource-Policy", "same-origin")
 	}

@@ -10,7 +10,7 @@ import (
 	"github.com/holdfastdb/holdfast/session"
 )
 
-// appendSession appends a session as JSON. A node answers tens of thousands of reads a second, and encoding/json would take
+// appendSession appends a session as JSON. A node serves tens of thousands of reads a second, and encoding/json would take
 // longer than everything else that a read does. The session's data are stored as canonical JSON, so they are copied as they
 // are. Support staff get an empty object instead.
 func appendSession(c *request.Call, dst []byte, x *session.Session, now session.Time, current bool) []byte {
@@ -146,10 +146,10 @@ func appendID(dst []byte, id session.ID) []byte {
 	return dst
 }
 
-// bodies are buffers for answerSession, which a node calls tens of thousands of times a second.
+// bodies are buffers for respondWithSession, which a node calls tens of thousands of times a second.
 var bodies = sync.Pool{New: func() any { return new([]byte) }}
 
-// answerSession sends {"session":…} and the session's headers. The token is included too, unless it is empty.
+// respondWithSession sends {"session":…} and the session's headers. The token is included too, unless it is empty.
 func (s *Server) respondWithSession(c *request.Call, status int, view *session.View, token string, current bool) error {
 	c.Index = view.Index
 	setSessionHeaders(c, view)

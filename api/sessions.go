@@ -11,7 +11,7 @@ import (
 )
 
 // Services are what the handlers call: package fsm, and one package below it for each feature. Errors meant for clients are
-// *session.Error values. Any other error is logged and answered as "internal". Every call returns by ctx's deadline.
+// *session.Error values. Any other error is logged and returned as "internal". Every call returns by ctx's deadline.
 type Services struct {
 	Sessions       Sessions
 	Items          items.Store
@@ -64,7 +64,7 @@ type Events interface {
 	ListEvents(ctx context.Context, q session.ListEvents) (session.EventPage, error)
 	// History returns the logins of a user and their ends, newest first.
 	History(ctx context.Context, q session.ListHistory) (session.HistoryPage, error)
-	// RecordRefusal adds a refused login to the history of the user, unless there are too many of them.
+	// RecordRejection adds a rejected login to the history of the user, unless there are too many of them.
 	RecordRejection(ctx context.Context, r session.Rejection) error
 	// Follow returns a stream of new events.
 	Follow(ctx context.Context, f session.Follow) (session.Stream, error)

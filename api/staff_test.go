@@ -17,7 +17,7 @@ import (
 	"github.com/holdfastdb/holdfast/session"
 )
 
-// supportCases has a request for every route that is open to support staff. An answer must not contain the data of a
+// supportCases has a request for every route that is open to support staff. A response must not contain the data of a
 // session, nor a token.
 var supportCases = map[string]struct {
 	path, body string
@@ -45,7 +45,7 @@ func TestSupportStaffUsesOnlyTheRoutesThatAreOpenToIt(t *testing.T) {
 			if a := console.Plain(rt.Method, path); a.Status != 403 {
 				t.Errorf("%s: the console answers support staff with %d %s: decide what the route opens to it (route.staff), and add it to supportCases", name, a.Status, a.Body)
 			}
-			// Routes that anybody may use answer this key, too.
+			// Routes that anybody may use accept this key, too.
 			if a, anybody := closed.Plain(rt.Method, path, Bearer(closed.Key)), closed.Plain(rt.Method, path); a.Status != 403 && a.Status != anybody.Status {
 				t.Errorf("%s: a support key gets %d %s", name, a.Status, a.Body)
 			}

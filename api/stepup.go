@@ -6,7 +6,7 @@ import (
 	"github.com/holdfastdb/holdfast/session"
 )
 
-// stepUp answers POST /api/sessions/step-up/: the caller's session gets a new login of its user, and a new token. The
+// stepUp serves POST /api/sessions/step-up/: the caller's session gets a new login of its user, and a new token. The
 // login is proved by a login JWT, or stated by a backend with a service key.
 func (s *Server) stepUp(c *request.Call) error {
 	if _, err := c.Consistency(); err != nil {

@@ -23,7 +23,7 @@ const (
 
 var eventStream = []string{"text/event-stream"}
 
-// followCurrent answers GET /api/sessions/current/events/: a stream of the events of the caller's session, until the
+// followCurrent serves GET /api/sessions/current/events/: a stream of the events of the caller's session, until the
 // session ends.
 func (s *Server) followCurrent(c *request.Call) error {
 	view, err := s.ownSession(c)

@@ -27,7 +27,7 @@ type tokenRequest struct {
 	claims   []string // names of protected keys
 }
 
-// createToken answers POST /api/tokens/ with a short-lived JWT for the session of the request.
+// createToken serves POST /api/tokens/ with a short-lived JWT for the session of the request.
 func (s *Server) createToken(c *request.Call) error {
 	if s.cfg.Tokens == nil {
 		return errNoTokens
@@ -90,7 +90,7 @@ func pick(data []byte, names []string) (members map[string]json.RawMessage, err 
 	return members, err
 }
 
-// publicKeys answers GET /.well-known/jwks.json with the keys that verify the JWTs. Everybody may read them, also pages of
+// publicKeys serves GET /.well-known/jwks.json with the keys that verify the JWTs. Everybody may read them, also pages of
 // other origins.
 func (s *Server) publicKeys(c *request.Call) error {
 	if s.cfg.Tokens == nil {

@@ -13,7 +13,7 @@ import (
 type Tracer interface {
 	// Begin starts the span of a request that arrived at the given time. The argument "traceparent" is the client's W3C
 	// Trace Context header, unchecked, or "". The request is handled with the returned context. The returned function
-	// is called once, after the answer. It is nil if the request is not traced.
+	// is called once, after the response. It is nil if the request is not traced.
 	Begin(ctx context.Context, began time.Time, traceparent string) (_ context.Context, end func(Traced))
 }
 
@@ -23,7 +23,7 @@ type Traced struct {
 	Method    string // the route's method or HEAD, never another text from the client
 	Route     string // the route's pattern, not the requested path
 	Status    int
-	Problem   session.Code // "" if the answer is not a problem document
+	Problem   session.Code // "" if the response is not a problem document
 	RequestID string
 	Streamed  bool // the duration includes the whole event stream
 }

@@ -8,7 +8,7 @@ import (
 	"github.com/holdfastdb/holdfast/session"
 )
 
-// listUsers answers GET /api/users/: the users whose ids look like a text or its continuation.
+// listUsers serves GET /api/users/: the users whose ids look like a text or its continuation.
 func (s *Server) listUsers(c *request.Call) error {
 	at, err := c.ForAllUsers("this call finds all users")
 	if err != nil {
@@ -54,7 +54,7 @@ func (s *Server) listUsers(c *request.Call) error {
 	return c.Respond(http.StatusOK, append(body, "}\n"...))
 }
 
-// listTenants answers GET /api/tenants/: the tenants whose ids look like another one.
+// listTenants serves GET /api/tenants/: the tenants whose ids look like another one.
 func (s *Server) listTenants(c *request.Call) error {
 	at, err := c.ForAllUsers("this call finds all tenants")
 	if err != nil {
@@ -74,7 +74,7 @@ func (s *Server) listTenants(c *request.Call) error {
 	return c.Respond(http.StatusOK, append(request.AppendTexts([]byte(`{"tenants":`), found), "}\n"...))
 }
 
-// statsAnswer is the body of GET /api/stats/.
+// statsResponse is the body of GET /api/stats/.
 type statsResponse struct {
 	Sessions      uint64 `json:"sessions"`
 	Items         uint64 `json:"items"`
@@ -88,7 +88,7 @@ type statsResponse struct {
 	Index session.Index `json:"-"`
 }
 
-// stats answers GET /api/stats/.
+// stats serves GET /api/stats/.
 func (s *Server) stats(c *request.Call) error {
 	at, err := c.ForAllUsers("this call returns statistics over all users")
 	if err != nil {

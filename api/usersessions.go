@@ -9,7 +9,7 @@ import (
 	"github.com/holdfastdb/holdfast/session"
 )
 
-// invalidateAll answers POST /api/sessions/invalidate-all/.
+// invalidateAll serves POST /api/sessions/invalidate-all/.
 func (s *Server) invalidateAll(c *request.Call) error {
 	if _, err := c.Consistency(); err != nil {
 		return err
@@ -97,7 +97,7 @@ func keptSession(c *request.Call, text *string) (session.ID, error) {
 	return id, err
 }
 
-// waitParam reads ?wait=all. With it, the answer lists the members that have applied the write.
+// waitParam reads ?wait=all. With it, the response lists the members that have applied the write.
 func waitParam(c *request.Call) (bool, error) {
 	text, there, err := c.Query("wait")
 	if err != nil || !there {
@@ -109,7 +109,7 @@ func waitParam(c *request.Call) (bool, error) {
 	return true, nil
 }
 
-// patchUser answers PATCH /api/sessions/?user_id=. It applies one merge patch to all live sessions of a user.
+// patchUser serves PATCH /api/sessions/?user_id=. It applies one merge patch to all live sessions of a user.
 func (s *Server) patchUser(c *request.Call) error {
 	if _, err := c.Consistency(); err != nil {
 		return err

@@ -101,12 +101,12 @@ func TestLogOutEverywhereNamesWhoHasAppliedIt(t *testing.T) {
 	if fmt.Sprint(a.Get("applied_on"), a.Get("missing")) != "[n1 n2] [n3]" || n.Cluster.Asked != n.Sessions.Position {
 		t.Errorf("the answer is %s, asked for %d", a.Body, n.Cluster.Asked)
 	}
-	// Without ?wait=all the call waits too, but the answer does not list the members.
+	// Without ?wait=all the call waits too, but the response does not list the members.
 	a = n.Do("POST", "/api/sessions/invalidate-all/", `{"user_id":"u1"}`, Bearer(n.Service)).Want(200)
 	if strings.Contains(a.Body, "missing") || strings.Contains(a.Body, "applied_on") || n.Cluster.Asked != n.Sessions.Position {
 		t.Errorf("the answer is %s, waited for %d of %d", a.Body, n.Cluster.Asked, n.Sessions.Position)
 	}
-	// If the wait fails, the sessions have still ended, so the call succeeds. The answer then lists the nodes that may
+	// If the wait fails, the sessions have still ended, so the call succeeds. The response then lists the nodes that may
 	// still accept them.
 	n.Cluster.Err = errors.New("the time is up")
 	a = n.Do("POST", "/api/sessions/invalidate-all/", `{"user_id":"u1"}`, Bearer(n.Service)).Want(200)

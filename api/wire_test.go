@@ -70,7 +70,7 @@ func rejectAmbiguousHeads(t *testing.T, n *Node) {
 			if a.Header.Get("Holdfast-Request-Id") != a.Text("request_id") || a.Header.Get("Holdfast-Node") != "n1" || !a.Closes {
 				t.Errorf("the headers are %v", a.Header)
 			}
-			// The request must also be refused if its bytes arrive one by one.
+			// The request must also be rejected if its bytes arrive one by one.
 			one := n.Raw(strings.Split(request[:min(len(request), 120)], "")...)
 			if len(request) <= 120 && (len(one) != 1 || one[0].Status != 400) {
 				t.Errorf("byte by byte: %+v", one)
@@ -112,8 +112,8 @@ func TestAChunkedRequestIsServedAndItsConnectionEnds(t *testing.T) {
 
 func TestABodyIsNeverTakenForARefusalOfNetHTTPs(t *testing.T) {
 	n := NewNode(t, nil)
-	// The session's data contains many copies of the text with which an error answer of net/http begins. net/http sends a
-	// long answer in several writes. In some rounds of this loop one of these writes begins with that text, and must still
+	// The session's data contains many copies of the text with which an error response of net/http begins. net/http sends a
+	// long response in several writes. In some rounds of this loop one of these writes begins with that text, and must still
 	// be sent unchanged.
 	const rejection = "HTTP/1.1 417 Expectation Failed "
 	for shift := range len(rejection) {

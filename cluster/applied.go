@@ -111,7 +111,7 @@ func (w *appliedWait) awaitMember(ctx context.Context, id raft.ServerID) (applie
 }
 
 // skipSilent stops waiting for members that have been silent for MaxStaleness. The leader
-// has heard nothing from them in that time, so they already refuse reads. It asks the leader as soon as
+// has heard nothing from them in that time, so they already reject reads. It asks the leader as soon as
 // allReached ends, and otherwise only after a while.
 func (n *Node) skipSilent(ctx, allReached context.Context, waits map[string]context.CancelFunc) {
 	for ; pause(ctx, allReached, silenceAfter) == nil; allReached = context.Background() {
@@ -176,7 +176,7 @@ func (n *Node) appliedOn(ctx context.Context, id raft.ServerID, index uint64) er
 // farewellTimeout limits how long a closing node tries to tell the leader that it has stopped.
 const farewellTimeout = 250 * time.Millisecond
 
-// tellStopped tells the leader that this process answers no more reads, so that Applied needn't wait for it.
+// tellStopped tells the leader that this process serves no more reads, so that Applied needn't wait for it.
 // The caller must have ended the node's context. If the leader doesn't get the message, Applied only takes
 // longer.
 func (n *Node) tellStopped() {
@@ -198,7 +198,7 @@ func (n *Node) tellStopped() {
 	}
 }
 
-// serveStopped records that a process answers no more reads. The message may arrive after the node has started
+// serveStopped records that a process serves no more reads. The message may arrive after the node has started
 // again. So it names the process, and the term: the next process may have its proofs from a later leader.
 func (n *Node) serveStopped(from string, body []byte) error {
 	if len(body) < 16 {
@@ -236,7 +236,7 @@ func (n *Node) serveApplied(ctx context.Context, body []byte) error {
 }
 
 // recentRemovals remembers when members were removed. A member that was cut off at that
-// time does not know that it was removed, and still answers reads for up to MaxStaleness.
+// time does not know that it was removed, and still serves reads for up to MaxStaleness.
 type recentRemovals struct {
 	mu      sync.Mutex
 	members map[string]bool // the members in the last configuration that was applied

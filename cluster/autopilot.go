@@ -99,7 +99,7 @@ func (ms *membership) earnedVote(id string) bool {
 	return f.wantsVote && !f.demoted && ms.keepsUp(f) && time.Since(f.keepsUpSince) >= ms.cfg.scaled(ms.cfg.StableTime)
 }
 
-// keepsUp reports whether a follower answers, is near the end of the log, and has the same
+// keepsUp reports whether a follower responds, is near the end of the log, and has the same
 // state as this leader.
 func (ms *membership) keepsUp(f follower) bool {
 	return time.Since(f.heard) < ms.cfg.scaled(time.Second) && f.applied+maxLag >= ms.mark.applied() && f.differs == 0

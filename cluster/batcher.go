@@ -25,9 +25,9 @@ type batcher struct {
 	bytes     int           // the size of the commands in the queue
 	lastAdded time.Time     // when the last command was queued
 	lastSent  time.Time     // when the last batch was sent
-	inFlight  int           // the number of batches without an answer
+	inFlight  int           // the number of batches without a response
 	commands  int           // the number of commands in these batches
-	lastDone  time.Time     // when the last batch was answered
+	lastDone  time.Time     // when the last batch got its response
 	atATime   int           // the number of commands that were in flight or queued just before that
 	lastTook  time.Duration // how long the last batch was in flight
 	gather    gathering
@@ -47,7 +47,7 @@ type commandResult struct {
 type queuedCommand struct {
 	command []byte
 	result  commandResult // so far: errNotExecuted in the queue, errAttemptUnknown in flight
-	done    chan struct{} // closed when the batch is answered
+	done    chan struct{} // closed when the batch has its response
 }
 
 // do sends commands and returns their results. It stops waiting when ctx ends or the node closes. A

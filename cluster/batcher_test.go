@@ -81,7 +81,7 @@ func TestOnlySoManySmallBatchesAreInFlight(t *testing.T) {
 	}
 }
 
-// Callers that were answered together send their next commands a moment later. Many of them share
+// Callers that got their responses together send their next commands a moment later. Many of them share
 // a batch again, and the second of a few goes at once.
 func TestManyCallersShareABatchAgain(t *testing.T) {
 	for _, c := range []struct{ callers, want int }{{gatherFrom, gatherFrom}, {gatherFrom - 1, 1}} {
@@ -104,7 +104,7 @@ func TestManyCallersShareABatchAgain(t *testing.T) {
 	}
 }
 
-// Most users don't wait for each other's answers. If each batch waited for as many commands as the last one had, batches and
+// Most users don't wait for each other's responses. If each batch waited for as many commands as the last one had, batches and
 // latency would keep growing.
 func TestSteadyArrivalsRarelyWaitLong(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
@@ -203,7 +203,7 @@ func TestManyCallersOfSmallBatchesShareTheNext(t *testing.T) {
 		for range gatherFrom {
 			submit(t.Context(), b)
 		}
-		for range gatherFrom { // each caller sends its next command when it has its answer
+		for range gatherFrom { // each caller sends its next command when it has its response
 			response <- true
 			synctest.Wait()
 			submit(t.Context(), b)

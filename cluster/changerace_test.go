@@ -83,7 +83,7 @@ func TestAChangeThatNobodyWaitsForAnyMoreIsNotCarriedOut(t *testing.T) {
 		dry.DryRun = true
 		s.mustChange(leader, dry) // a dry run does not wait for membershipLock
 		leader.node.membershipLock.unlock()
-		// The lock is free now, but the context has ended. So the change must still be refused.
+		// The lock is free now, but the context has ended. So the change must still be rejected.
 		if _, err := leader.node.membership.changeMemberAsLeader(ctx, remove); !errors.Is(err, ErrImpossible) {
 			t.Errorf("too late: %v", err)
 		}

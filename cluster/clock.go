@@ -13,7 +13,7 @@ const (
 	// their times, with the voters' wall clocks.
 	clockInterval = time.Minute
 	// clockWait is how long a new leader waits for the remaining wall clocks once a majority
-	// has answered. Each failover may take this much longer.
+	// has responded. Each failover may take this much longer.
 	clockWait = 10 * time.Millisecond
 	// clockTimeout bounds one comparison with the wall clocks.
 	clockTimeout = 250 * time.Millisecond
@@ -67,8 +67,8 @@ func lowerMedian(ms []int64) int64 {
 }
 
 // wallMedian asks every voter for its wall clock and returns the lower median. Once a
-// majority has answered, it waits for the others no longer than the given timeout. It also
-// reports whether every voter has answered. The median is 0 if no majority answered before
+// majority has responded, it waits for the others no longer than the given timeout. It also
+// reports whether every voter has responded. The median is 0 if no majority responded before
 // ctx ended. "latest" is a time that the clocks of a majority of the voters hadn't passed.
 func (fr *freshness) wallMedian(ctx context.Context, timeout time.Duration) (ms, latest int64, all bool) {
 	ctx, cancel := context.WithCancel(ctx)
@@ -117,7 +117,7 @@ func (fr *freshness) wallMedian(ctx context.Context, timeout time.Duration) (ms,
 }
 
 // moveClock advances the log's clock to the lower median of the voters' wall clocks, and
-// reports whether every voter answered. Once a majority has answered, it waits for the
+// reports whether every voter responded. Once a majority has responded, it waits for the
 // others no longer than the given timeout.
 func (fr *freshness) moveClock(ctx context.Context, timeout time.Duration) (all bool) {
 	ctx, cancel := context.WithTimeout(ctx, fr.cfg.scaled(clockTimeout))
@@ -134,7 +134,7 @@ func (fr *freshness) moveClock(ctx context.Context, timeout time.Duration) (all 
 }
 
 // runClock compares the log's clock with the voters' wall clocks a second after the
-// election and then every minute. If a voter did not answer, it tries again after a second.
+// election and then every minute. If a voter did not respond, it tries again after a second.
 func (fr *freshness) runClock(ctx context.Context) {
 	wait := fr.cfg.scaled(time.Second)
 	for pause(ctx, context.Background(), wait) == nil {

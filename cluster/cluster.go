@@ -23,7 +23,7 @@ type Node struct {
 	formation  *formation   // forms or joins a cluster, and notices that this node was removed
 	membership *membership  // the members: joins, changes, drains, promotion and removal (autopilot)
 	keys       *keyRotation // the cluster keys and their rotation
-	freshness  *freshness   // decides whether this node is up to date and may answer reads
+	freshness  *freshness   // decides whether this node is up to date and may serve reads
 	checkups   *checkups    // finds slow members, and hands over if this leader is one
 
 	pending  pendingCommands
@@ -33,7 +33,7 @@ type Node struct {
 	applying atomic.Int64 // see ApplyTime
 
 	opened  time.Time        // when Open was called, by the clock in Config.Wall
-	server  *wire.Server     // answers the calls of other nodes
+	server  *wire.Server     // serves the calls of other nodes
 	logFile *raftstore.Store // nil if Config.Logs is set
 	// journalFrom is the index of an entry from which on the state has the feature level of
 	// the journal, or 0. Only journalAllowed uses it.
@@ -76,7 +76,7 @@ func (n *Node) Err() error { return n.stopReason() }
 
 // Reads.
 
-// Read waits until this node may answer a read from its own state machine. It returns the
+// Read waits until this node may serve a read from its own state machine. It returns the
 // time with which the caller compares expiry times. This is an upper bound of the log's
 // clock, in milliseconds.
 //
@@ -90,7 +90,7 @@ func (n *Node) Read(ctx context.Context, atLeast uint64, strong bool) (now int64
 }
 
 // Now returns an upper bound of the log's clock in milliseconds, or 0 if the leader has
-// not yet told this node the time. The result may go back: a slow answer of the leader
+// not yet told this node the time. The result may go back: a slow response from the leader
 // gives a higher bound than the next fast one.
 func (n *Node) Now() int64 { return n.freshness.now() }
 
@@ -112,7 +112,7 @@ func (n *Node) FreshAge() time.Duration { return n.freshness.freshAge() }
 // became a member. It is false while the node is in no cluster.
 func (n *Node) Joined() bool { return n.joined() }
 
-// Applied waits until every node has either applied the entry at index or stopped answering
+// Applied waits until every node has either applied the entry at index or stopped serving
 // reads. It waits for the members and for nodes that were removed recently. The entry must
 // be committed.
 //
@@ -122,7 +122,7 @@ func (n *Node) Joined() bool { return n.joined() }
 //
 // A node that has crashed looks like one that is cut off or paused, even if its port refuses
 // connections: a firewall can do that, too. Such a node gets no proof that it is up to date, and after
-// MaxStaleness it refuses reads. So Applied returns soon after MaxStaleness at the latest. It doesn't
+// MaxStaleness it rejects reads. So Applied returns soon after MaxStaleness at the latest. It doesn't
 // wait for a node that was closed and has told the leader so.
 func (n *Node) Applied(ctx context.Context, index uint64) (on, missing []string, err error) {
 	return n.appliedEverywhere(ctx, index)
@@ -162,7 +162,7 @@ func (n *Node) MostDisksLow(ctx context.Context) bool { return n.mostDisksLow(ct
 // The members.
 
 // Status asks every node in the configuration, and every other node that gossip has found,
-// for its report. Members that do not answer within a second are reported as down.
+// for its report. Members that do not respond within a second are reported as down.
 func (n *Node) Status(ctx context.Context) (clusterstatus.Status, error) {
 	return n.membership.status(ctx)
 }
@@ -195,13 +195,13 @@ func (n *Node) AdmitBulk() bool { return n.admitBulk() }
 // ApplyTime returns how long the state machine has spent applying entries since Open.
 func (n *Node) ApplyTime() time.Duration { return time.Duration(n.applying.Load()) }
 
-// Query asks a member a question, which the function Config.OnQuery of that member answers.
+// Query asks a member a question, and returns the response of that member's Config.OnQuery.
 // It needs no leader and no majority. The question may be asked at any time and must change
 // nothing that is replicated.
 //
 // The error is ErrUnknownMember if the latest configuration has no such member, and
 // ErrQueryUnknown if the member's release is too old. Any other error is that of OnQuery, as
-// text, or says why the member does not answer.
+// text, or says why the member does not respond.
 func (n *Node) Query(ctx context.Context, member, topic string, body []byte) ([]byte, error) {
 	return n.query(ctx, member, topic, body)
 }
@@ -223,12 +223,12 @@ func (n *Node) Ready() error { return n.ready() }
 func (n *Node) Checks() []Check { return n.checks() }
 
 // BeginDrain makes Ready return an error, so that load balancers send this node no new
-// requests. The node still answers the requests that it gets. The other nodes count it as
-// unhealthy, and refuse to drain a second node if that would lose the quorum.
+// requests. The node still serves the requests that it gets. The other nodes count it as
+// unhealthy, and reject the drain of a second node if that would lose the quorum.
 func (n *Node) BeginDrain() { n.membership.beginDrain() }
 
 // Drain does what BeginDrain does, hands the leadership to another voter, and tells the
-// other nodes through gossip that this node leaves. Requests are answered until Close.
+// other nodes through gossip that this node leaves. Requests are served until Close.
 // The node stays in the configuration, so that it can come back after a restart.
 func (n *Node) Drain(ctx context.Context) error { return n.membership.drain(ctx) }
 

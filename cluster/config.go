@@ -43,7 +43,7 @@ type Config struct {
 	// GossipAddr is the address on which memberlist listens, with TCP and UDP.
 	GossipAddr string
 	// Join contains gossip addresses of other nodes. The node keeps trying to reach the nodes
-	// that do not answer.
+	// that do not respond.
 	Join []string
 	// BootstrapExpect is the number of nodes that form a new cluster together. With 0 this
 	// node only joins an existing cluster.
@@ -76,14 +76,14 @@ type Config struct {
 	Details func() clusterstatus.Details
 	// OnDrain is called when another node passes on an operator's request to drain this
 	// node, that is, to finish its requests and exit. OnDrain is called at most once and
-	// must not block. If it is nil, the operator's request is refused.
+	// must not block. If it is nil, the operator's request is rejected.
 	OnDrain func()
-	// OnQuery answers the questions that other members ask with Node.Query. Several questions
+	// OnQuery responds to the questions that other members ask with Node.Query. Several questions
 	// may be asked at the same time. The context ends when the caller gives up. If OnQuery is
-	// nil, this node answers no questions.
+	// nil, this node responds to no questions.
 	OnQuery func(ctx context.Context, topic string, body []byte) ([]byte, error)
 
-	// MaxStaleness is how long a node may answer reads after the leader has last confirmed
+	// MaxStaleness is how long a node may serve reads after the leader has last confirmed
 	// that the node is up to date. Default 5 s.
 	MaxStaleness time.Duration
 	// RequestTimeout bounds calls of Propose and Read whose context has no deadline. Default
@@ -225,7 +225,7 @@ func (c Config) Validate() error {
 		fault("raft-multiplier %d: must be between 1 and 20", c.RaftMultiplier)
 		c.RaftMultiplier = 1 // so that the check below does not report a second fault
 	}
-	// With a shorter MaxStaleness, nodes would refuse reads during every election.
+	// With a shorter MaxStaleness, nodes would reject reads during every election.
 	if least := time.Second * time.Duration(c.RaftMultiplier); c.MaxStaleness < least {
 		fault("max-staleness %s: must be at least %s", duration.Format(c.MaxStaleness), duration.Format(least))
 	}

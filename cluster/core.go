@@ -142,7 +142,7 @@ func (c *core) configuration() raft.Configuration {
 	if r == nil {
 		return raft.Configuration{}
 	}
-	f := r.GetConfiguration() // answered from a copy, never waits
+	f := r.GetConfiguration() // served from a copy, never waits
 	if f.Error() != nil {
 		return raft.Configuration{}
 	}
@@ -190,7 +190,7 @@ func (c *core) members() []string {
 }
 
 // reports asks all given nodes for their reports at the same time. It returns these
-// reports, and for each node that did not answer the error.
+// reports, and the error for each node that did not respond.
 func (c *core) reports(ctx context.Context, ids []string) (got []report, failed map[string]error) {
 	ctx, cancel := context.WithTimeout(ctx, c.cfg.scaled(time.Second))
 	defer cancel()
@@ -262,7 +262,7 @@ func onLeader[T any](ctx context.Context, c *core,
 }
 
 // maxOutage is how long requests wait for a leader. An election takes about a second. If this node
-// has had no answer from a leader for maxOutage, it is probably cut off, and requests that wait
+// has had no response from a leader for maxOutage, it is probably cut off, and requests that wait
 // would only pile up in the applications.
 const maxOutage = 5 * time.Second
 

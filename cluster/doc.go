@@ -25,7 +25,7 @@
 //
 // # A read
 //
-//	Read ──┬─ the last proof is recent, the index is applied ── answer at once
+//	Read ──┬─ the last proof is recent, the index is applied ── respond at once
 //	       └─ otherwise wait for a new proof from the leader
 //	              └─ leader: read the commit index ── ask a majority ── check the term
 //

@@ -43,7 +43,7 @@ func TestNothingIsAcknowledgedBeforeTheLeadersOwnDisk(t *testing.T) {
 	simulate(t, 3, configure, func(s *sim) {
 		leader := s.leader()
 		index := s.mustSet(leader, "k", "old")
-		s.converge() // both followers have answered
+		s.converge() // both followers have responded
 		goOn := logs[leader.id].hang()
 		defer goOn()
 		response := make(chan error, 1)

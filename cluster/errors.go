@@ -7,7 +7,7 @@ import (
 	"github.com/holdfastdb/holdfast/cluster/raftstore"
 )
 
-// Error means that this node cannot answer a valid request now. The method Unavailable
+// Error means that this node cannot serve a valid request now. The method Unavailable
 // returns the error code for the client.
 type Error struct {
 	reason string
@@ -43,7 +43,7 @@ func (e *Error) because(cause error) error {
 var (
 	// ErrNoLeader: the command was not sent to any node and was not executed.
 	ErrNoLeader = &Error{reason: "no_leader", detail: "no leader was found in time"}
-	// ErrOutcomeUnknown: the command was sent but not answered. It may still be executed.
+	// ErrOutcomeUnknown: the command was sent but got no response. It may still be executed.
 	ErrOutcomeUnknown = &Error{reason: "outcome_unknown", detail: "the command was sent and its outcome is unknown"}
 	// ErrStale: the leader did not confirm in time that this node is up to date.
 	ErrStale = &Error{reason: "stale_node", detail: "this node could not prove that it is fresh"}

@@ -30,7 +30,7 @@ type follower struct {
 	heard     time.Time     // when the node's last request arrived; zero if none has in this term
 	proofAge  time.Duration // how old its last proof was then
 	process   uint64        // the id of the process that sent that request
-	stopped   bool          // that process has said that it answers no more reads
+	stopped   bool          // that process has said that it serves no more reads
 	// demoted is set if an operator demoted the node in this term. The node may have asked for
 	// promotion just before. If that request arrives late, it must not cause a promotion.
 	demoted bool
@@ -80,7 +80,7 @@ func (f *followers) silence(id string) time.Duration {
 	return time.Since(f.began)
 }
 
-// stop records that a process of a node answers no more reads, unless another process of the node has asked
+// stop records that a process of a node serves no more reads, unless another process of the node has asked
 // for a proof.
 func (f *followers) stop(id string, process uint64) {
 	f.mu.Lock()

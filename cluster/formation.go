@@ -127,7 +127,7 @@ func (fo *formation) tryJoinOrForm() error {
 	return fo.form(bootstrapConfiguration(members))
 }
 
-// describeUnreachable returns an error that says for each node why it did not answer, and what
+// describeUnreachable returns an error that says for each node why it did not respond, and what
 // to do. It returns nil if there is none.
 func (fo *formation) describeUnreachable(failed map[string]error) error {
 	if len(failed) == 0 {

@@ -34,7 +34,7 @@ func (fo *formation) watchRemoval() {
 }
 
 // askReportedLeader calls the leader that other nodes report. If this node was removed, the
-// answer makes it stop. If the cluster was recovered without this node, the node stops once
+// response makes it stop. If the cluster was recovered without this node, the node stops once
 // it has had no leader for supersededAfter.
 func (fo *formation) askReportedLeader(leaderless time.Duration) {
 	ctx, cancel := context.WithTimeout(fo.ctx, fo.cfg.scaled(2*time.Second))
@@ -70,7 +70,7 @@ func (fo *formation) sameCluster(r report) bool {
 	return fo.configured(r.ID)
 }
 
-// checkVerdict returns an error if the leader's answer means that this node must stop.
+// checkVerdict returns an error if the leader's response means that this node must stop.
 func (c *core) checkVerdict(leader string, a askResponse) error {
 	switch ours := c.machine.Cluster(); {
 	case ours != 0 && a.cluster != 0 && ours != a.cluster:

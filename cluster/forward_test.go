@@ -67,7 +67,7 @@ func TestOnlyFailedCommandsAreRetriedAndAnUnknownOutcomeStaysUnknown(t *testing.
 	}
 }
 
-// The sender of the commands may know the leader. So a node that does not lead refuses them at once,
+// The sender of the commands may know the leader. So a node that does not lead rejects them at once,
 // whether or not it knows a leader itself.
 func TestAForwardedCommandIsNeverForwardedAgain(t *testing.T) {
 	simulate(t, 3, nil, func(s *sim) {

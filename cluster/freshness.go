@@ -20,7 +20,7 @@ const (
 	// A node asks for one proof at a time, so that many requests share it. If the leader takes
 	// distantLeader or longer, it is probably in another region. A request would then wait for
 	// the previous proof and its own, so the node asks again askPause after the last question.
-	// It has at most maxAsking questions without an answer.
+	// It has at most maxAsking questions without a response.
 	distantLeader = 20 * time.Millisecond
 	askPause      = 5 * time.Millisecond
 	maxAsking     = 64
@@ -42,29 +42,29 @@ func (f *provenFresh) now(age time.Duration) int64 {
 }
 
 // freshness checks that this node has applied everything that was acknowledged, and decides
-// whether it may answer reads. On the leader it also proves to the other nodes that they
+// whether it may serve reads. On the leader it also proves to the other nodes that they
 // are up to date.
 type freshness struct {
 	*core
 	keys *keyRotation
 	// introduced is set once this node has compared its history and its cluster keys with those of a leader.
 	introduced atomic.Bool
-	proofs     *sharedResponse[*provenFresh] // the leader's answers to this node
+	proofs     *sharedResponse[*provenFresh] // the leader's responses to this node
 	rounds     *sharedResponse[proof]        // this node's checks that it still leads
 	// lastProof is the last proof that this node is up to date, or nil before the first one.
 	// raft.LastContact proves less: heartbeats carry no commit index, and a node also updates
 	// LastContact when it grants a vote.
 	lastProof atomic.Pointer[provenFresh]
 	// confirming contains the voters that have not yet told this leader whether it still leads.
-	// Until they answer, they are not asked again. So a voter that hangs costs only one
+	// Until they respond, they are not asked again. So a voter that hangs costs only one
 	// goroutine.
 	confirming sync.Map
 	// roundTaken lets tests pause the leader: it is called while the leader checks that it still
 	// leads, before it asks the voters.
 	roundTaken atomic.Pointer[func()]
-	// trip is how long the leader took for its last answer, in nanoseconds.
+	// trip is how long the leader took for its last response, in nanoseconds.
 	trip atomic.Int64
-	// asking is the number of questions to a distant leader that have no answer yet.
+	// asking is the number of questions to a distant leader that have no response yet.
 	asking atomic.Int32
 	// clockGap is this leader's last measurement of Node.ClockGap, in milliseconds.
 	clockGap atomic.Int64
@@ -203,7 +203,7 @@ func (fr *freshness) read(ctx context.Context, atLeast uint64, strong bool) (now
 }
 
 // timeIfFresh reports whether this node's last proof that it is up to date is recent enough to
-// answer a read at once. If so, it also returns an upper bound of the log's clock. It takes
+// serve a read at once. If so, it also returns an upper bound of the log's clock. It takes
 // no lock.
 func (fr *freshness) timeIfFresh() (now int64, ok bool) {
 	f := fr.lastProof.Load()
@@ -226,7 +226,7 @@ func (fr *freshness) bound(f *provenFresh, age time.Duration) int64 {
 
 // awaitIndex waits up to indexWait until this node has applied the index atLeast, and
 // reports whether it has. It asks the leader, which then tells this node at once how far the log is
-// committed. The answer itself takes longer if the leader is in another region.
+// committed. The response itself takes longer if the leader is in another region.
 func (fr *freshness) awaitIndex(ctx context.Context, atLeast uint64) bool {
 	if _, ok := fr.timeIfFresh(); !ok {
 		return false
@@ -283,18 +283,18 @@ func (fr *freshness) now() int64 {
 	return fr.bound(f, time.Since(f.sent))
 }
 
-// sharedAnswer lets many requests share an answer. A request always waits for the next answer,
+// sharedResponse lets many requests share a response. A request always waits for the next response,
 // because the one in progress may depend on an index that was read before the request. One
-// goroutine answers: it receives from the channel "wake" and calls the method "take".
+// goroutine responds: it receives from the channel "wake" and calls the method "take".
 type sharedResponse[T any] struct {
 	wake chan struct{}
 
 	mu      sync.Mutex
-	next    *waitingRequests[T] // the next answer is for these; nil if there are none
-	waiting int                 // the number of requests that have no answer yet
+	next    *waitingRequests[T] // the next response is for these; nil if there are none
+	waiting int                 // the number of requests that have no response yet
 }
 
-// waitingRequests are requests that get the same answer.
+// waitingRequests are requests that get the same response.
 type waitingRequests[T any] struct {
 	done     chan struct{}
 	response T
@@ -305,7 +305,7 @@ func newSharedResponse[T any]() *sharedResponse[T] {
 	return &sharedResponse[T]{wake: make(chan struct{}, 1)}
 }
 
-// join waits for the next answer. The error is ErrOverloaded if too many requests wait.
+// join waits for the next response. The error is ErrOverloaded if too many requests wait.
 func (s *sharedResponse[T]) join(ctx context.Context) (response T, err error) {
 	s.mu.Lock()
 	if s.waiting >= maxFreshnessWaiters {
@@ -332,7 +332,7 @@ func (s *sharedResponse[T]) join(ctx context.Context) (response T, err error) {
 	}
 }
 
-// request asks for an answer without waiting for it.
+// request asks for a response without waiting for it.
 func (s *sharedResponse[T]) request() {
 	select {
 	case s.wake <- struct{}{}:
@@ -340,7 +340,7 @@ func (s *sharedResponse[T]) request() {
 	}
 }
 
-// take returns the requests that wait for the next answer, or nil if there are none.
+// take returns the requests that wait for the next response, or nil if there are none.
 func (s *sharedResponse[T]) take() *waitingRequests[T] {
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -349,7 +349,7 @@ func (s *sharedResponse[T]) take() *waitingRequests[T] {
 	return taken
 }
 
-// finish gives the requests their answer. It does nothing if w is nil.
+// finish gives the requests their response. It does nothing if w is nil.
 func (w *waitingRequests[T]) finish(response T, err error) {
 	if w != nil {
 		w.response, w.err = response, err

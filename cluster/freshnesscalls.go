@@ -66,7 +66,7 @@ func decodeAsk(b []byte) (askBody, error) {
 	return q, nil
 }
 
-// The bits of askAnswer.verdict: reasons for which the node that asked must stop.
+// The bits of askResponse.verdict: reasons for which the node that asked must stop.
 const (
 	verdictRemoved  byte = 1 << 0
 	verdictDiverged byte = 1 << 1
@@ -77,7 +77,7 @@ type askResponse struct {
 	verdict byte
 }
 
-// answerSize is the size of the response in the first release. Later releases append the field "gap".
+// responseSize is the size of the response in the first release. Later releases append the field "gap".
 const responseSize = 5*8 + 1
 
 func (a askResponse) encode() []byte {
@@ -101,7 +101,7 @@ func decodeResponse(b []byte) (askResponse, error) {
 }
 
 // callAsk asks the leader for a proof that this node is up to date. It stops the node if
-// the answer says that the node was removed or that its state has diverged.
+// the response says that the node was removed or that its state has diverged.
 func (c *core) callAsk(ctx context.Context, leader string, proofAge time.Duration) (proof, error) {
 	index, hash := c.machine.Hash()
 	_, level := c.machine.Level()
@@ -133,7 +133,7 @@ func (fr *freshness) callConfirm(ctx context.Context, id string, term uint64) (b
 	return err == nil && len(b) == 1 && b[0] == 1, err
 }
 
-// serveAsk handles a follower's request for a proof that it is up to date. The answer
+// serveAsk handles a follower's request for a proof that it is up to date. The response
 // also tells the follower whether it must stop, for example because it was removed.
 func (n *Node) serveAsk(ctx context.Context, from string, q askBody) (askResponse, error) {
 	if !n.leading() {
@@ -163,7 +163,7 @@ func (n *Node) serveAsk(ctx context.Context, from string, q askBody) (askRespons
 	return askResponse{proof: p, verdict: verdict}, nil
 }
 
-// serveQuickly answers a request for a proof, unless this node must ask others for it. The
+// serveQuickly responds to a request for a proof, unless this node must ask others for it. The
 // other requests are left to the method "serve".
 func (n *Node) serveQuickly(from string, method uint8, body []byte) (response []byte, ok bool) {
 	if method != methodConfirm && method != methodAsk {

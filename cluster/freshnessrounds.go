@@ -59,7 +59,7 @@ func (fr *freshness) prove(ctx context.Context, term uint64) (proof, error) {
 
 // readIndex returns the index that a node must have applied to be up to date: the commit
 // index of this node, which leads. The index that this node has applied may be too low.
-// Another node may apply entries faster and may already have answered a read from them.
+// Another node may apply entries faster and may already have served a read from them.
 //
 // Every node's state machine reaches the commit index, because a leader appends only
 // commands and configurations after its opening entry. Entries of other types, such as a

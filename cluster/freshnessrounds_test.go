@@ -43,7 +43,7 @@ func TestAFollowerAndTheLeaderAreAMajorityOfThree(t *testing.T) {
 	}
 }
 
-// The reads of a follower need no round. So they go on while the leader waits for the answers of a round.
+// The reads of a follower need no round. So they go on while the leader waits for the responses of a round.
 func TestAStrongReadOfAFollowerNeedsNoRound(t *testing.T) {
 	simulate(t, 3, nil, func(s *sim) {
 		leader := s.leader()

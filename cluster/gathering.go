@@ -26,7 +26,7 @@ func (g *gathering) limit(took time.Duration) time.Duration {
 	return min(max(gatherLimit, 2*took), maxBatchWait)
 }
 
-// answered records a batch: the number of its commands, and of those that have missed it although it had room.
+// responded records a batch: the number of its commands, and of those that have missed it although it had room.
 func (g *gathering) responded(commands, missed int) {
 	switch {
 	case g.left > 0:

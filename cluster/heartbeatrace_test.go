@@ -116,7 +116,7 @@ func newElector(t *testing.T, n *simnet.Network, id string, votes bool) *elector
 	return e
 }
 
-// append sends an AppendEntries request. It returns an error if the request is refused.
+// append sends an AppendEntries request. It returns an error if the request is rejected.
 func (e *elector) append(to raft.ServerID, args *raft.AppendEntriesRequest) error {
 	args.RPCHeader = e.header()
 	var response raft.AppendEntriesResponse

@@ -23,9 +23,9 @@ import (
 // was added:
 //
 //   - If the old one is a candidate, it loses, because its log ends before the new one was added.
-//   - If a candidate knows that the new one was added, the old one refuses its connections.
+//   - If a candidate knows that the new one was added, the old one rejects its connections.
 //   - Any other candidate does not ask the old one, or lacks the entry that removed it. A
-//     majority of the other voters has this entry, and refuses a candidate that lacks it.
+//     majority of the other voters has this entry, and rejects a candidate that lacks it.
 
 // noElection is an election timeout that no node reaches while it catches up.
 const noElection = 365 * 24 * time.Hour
@@ -53,7 +53,7 @@ func (c *core) disableElections(config *raft.Config) {
 	}
 }
 
-// saveJoin stores the answer of the leader that added this node: the leader's term and
+// saveJoin stores the response of the leader that added this node: the leader's term and
 // the join index, which this node must reach before it may vote. saveJoin also stores that
 // this node voted for this leader in that term. So the node accepts no entries from earlier
 // leaders. And if it voted in that term before its data was deleted, it cannot vote a second
@@ -92,7 +92,7 @@ func (c *core) readJoinIndex() error {
 
 // stopReplaced is called when another member expects a newer data directory of this node. It
 // stops this node. If the other member does not know its cluster's id yet, it may belong to
-// another cluster, so this node only refuses the connection.
+// another cluster, so this node only rejects the connection.
 func (fo *formation) stopReplaced(peer string, cluster uint64) {
 	err := fmt.Errorf("%w and has joined again with another data directory, and %[2]s is older than that one: "+
 		"the other nodes have everything that is in it; run holdfast heal --force --yes --keep --data-dir %[2]s and start this node, "+

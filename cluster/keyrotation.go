@@ -64,9 +64,9 @@ func (m memberKeys) signs(key string) bool { return len(m.keys) > 0 && m.keys[0]
 //
 // Each member first writes its own key file, because it starts with that file. The log and the
 // data directory must not contain the key: archives and stolen disks would have it. Only the
-// leader draws a new key, and only if every member answers, because a silent member may already
+// leader draws a new key, and only if every member responds, because a silent member may already
 // have one from an earlier leader. "use" also waits for all members: a node that has only the old
-// key refuses members that sign with the new one, so it could not receive the new key any more.
+// key rejects members that sign with the new one, so it could not receive the new key any more.
 //
 // A rotation does not lock out a person who has the old key, who can be a member and receive the
 // new one. There is no rotation by time, because nobody would have a copy of the current key.
@@ -126,7 +126,7 @@ func (r rotation) String() string {
 
 // lacking lists the members for which the given function returns false, with the given
 // reason: "n2 lacks it". It also lists the members whose keys are unknown: "n3 does not
-// answer".
+// respond".
 func (r rotation) lacking(ok func(memberKeys) bool, reason string) []string {
 	var texts []string
 	for _, m := range r {
@@ -196,8 +196,8 @@ func (kr *keyRotation) runKeyStep(ctx context.Context, step string, given *pki.K
 	}
 }
 
-// runInstall starts or continues a rotation. It refuses to start one while a member does
-// not answer. That member may be a former leader that created a new key and failed before
+// runInstall starts or continues a rotation. It doesn't start one while a member does
+// not respond. That member may be a former leader that created a new key and failed before
 // it sent the key to others. With a second new key, the rotation could not finish.
 func (kr *keyRotation) runInstall(ctx context.Context, r rotation, target string, given *pki.Key) (KeyStep, error) {
 	if silent := r.lacking(func(memberKeys) bool { return true }, ""); silent != nil && r.idle() {
@@ -247,7 +247,7 @@ func (kr *keyRotation) newKey(ctx context.Context, r rotation, target string, gi
 	return pki.Key{}, impossible("no responding member has key %s, the new key of the rotation in progress: %v", target, reason)
 }
 
-// onMembers makes a step on every member that answers and has not made it yet. The given
+// onMembers makes a step on every member that responds and has not made it yet. The given
 // function reports whether a member has made it. Each member closes its connections when it
 // makes the step. This node is last, because the caller may use one of its connections.
 func (kr *keyRotation) onMembers(ctx context.Context, result KeyStep, r rotation, body []byte, done func(memberKeys) bool) KeyStep {

@@ -38,7 +38,7 @@ func writeKeys(t *testing.T, path string, keys ...pki.Key) {
 }
 
 // step runs a step of a key rotation through one node. The test fails if the step is
-// refused.
+// rejected.
 func (s *sim) step(one *simNode, step string) KeyStep {
 	s.t.Helper()
 	k, err := one.node.RotateKey(s.t.Context(), step, nil)
@@ -48,7 +48,7 @@ func (s *sim) step(one *simNode, step string) KeyStep {
 	return k
 }
 
-// refused runs a step of a key rotation that must be refused. The error must contain all of
+// rejected runs a step of a key rotation that must be rejected. The error must contain all of
 // the given reasons.
 func (s *sim) rejected(one *simNode, step string, reasons ...string) {
 	s.t.Helper()

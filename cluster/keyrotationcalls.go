@@ -42,10 +42,10 @@ func (kr *keyRotation) leadKeyStep(ctx context.Context, leader, step string, giv
 	return a.Made, nil
 }
 
-// keyStepAnswer is the leader's answer to a step that another node forwarded.
+// keyStepResponse is the leader's response to a step that another node forwarded.
 type keyStepResponse struct {
 	Made KeyStep `json:"made"`
-	// Refused is the reason for which the leader refused the step, or empty.
+	// Refused is the reason for which the leader rejected the step, or empty.
 	Refused string `json:"refused,omitempty"`
 }
 
@@ -59,7 +59,7 @@ func (kr *keyRotation) callKeyStep(ctx context.Context, id string, body []byte) 
 	for {
 		response, err := kr.call(ctx, id, methodKeys, body)
 		// A step closes connections that were made with the old key, perhaps before the
-		// answer arrives. So repeat the step if its outcome is unknown. Making a step twice
+		// response arrives. So repeat the step if its outcome is unknown. Making a step twice
 		// does no harm.
 		if !errors.Is(err, wire.ErrUnknown) || pause(ctx, kr.ctx, retryPause) != nil {
 			return response, err

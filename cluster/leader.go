@@ -223,7 +223,7 @@ func (n *Node) commitOpening(ctx context.Context, term uint64) error {
 		}
 		n.freshness.moveClock(ctx, n.cfg.scaled(clockWait))
 		if n.clock.now() == 0 {
-			// The log has no time yet, and no majority of the voters has answered. Ask them
+			// The log has no time yet, and no majority of the voters has responded. Ask them
 			// again, because the log's first time must come from a majority.
 			if err := pause(ctx, ctx, retryPause); err != nil {
 				return err

@@ -9,7 +9,7 @@ import (
 
 // A feature level is a version of the commands in the log. The state machine decides
 // which level the log uses. The functions in this file tell the leader which level each
-// node supports, and refuse nodes that could not read the log.
+// node supports, and reject nodes that could not read the log.
 
 // firstLevel is the feature level of releases that do not report one.
 const firstLevel = 1
@@ -23,7 +23,7 @@ const joinIndexLevel = 5
 
 // journalAllowed reports whether new entries may be appended to the journal. The table on
 // disk must have the feature level, so that a release that does not know the journal's format
-// refuses the data directory before it reads the log.
+// rejects the data directory before it reads the log.
 func (n *Node) journalAllowed() bool {
 	if n.journalFrom == 0 {
 		if reached, _ := n.machine.Level(); reached < journalLevel {

@@ -171,7 +171,7 @@ type bareNode struct {
 type transportOf func(*raftnet.Connections) raft.Transport
 
 // bareTransport creates the library's own transport. It does not pipeline appends, because
-// a follower that refuses a pipelined append gets no entries until the next election.
+// a follower that rejects a pipelined append gets no entries until the next election.
 func bareTransport(s *raftnet.Connections) raft.Transport {
 	return raft.NewNetworkTransportWithConfig(&raft.NetworkTransportConfig{
 		Stream: s, MaxPool: 3, Timeout: raftnet.CallTimeout, MaxRPCsInFlight: 1,

@@ -174,7 +174,7 @@ func (r *receivedLog) StoreLogs(logs []*raft.Log) error {
 func (r *receivedLog) StoreLog(l *raft.Log) error { return r.StoreLogs([]*raft.Log{l}) }
 
 // A node that lost its log but kept its state (the table) receives only the entries that
-// the state lacks. If its answer is lost, the leader sends the same entries again, and the
+// the state lacks. If its response is lost, the leader sends the same entries again, and the
 // node must accept them.
 func TestANodeWhoseLogBeginsBehindItsTableTakesAnAppendTwice(t *testing.T) {
 	simulate(t, 3, nil, func(s *sim) {

@@ -26,7 +26,7 @@ type membership struct {
 	followers      followers
 	damaged        damagedMembers
 	recentRemovals recentRemovals
-	rejected       hostwarn.Hosts // limits the log lines of warnRefused
+	rejected       hostwarn.Hosts // limits the log lines of warnRejected
 
 	drainAsked sync.Once
 }
@@ -202,22 +202,22 @@ func (ms *membership) awaitChange(f raft.IndexFuture) error {
 	}
 }
 
-// changeAnswer is the leader's answer to a change that another node forwarded.
+// changeResponse is the leader's response to a change that another node forwarded.
 type changeResponse struct {
 	Effect Effect `json:"effect"`
-	// Refused is a name in refusedKinds, or empty if the change was made. Reason is the text
+	// Refused is a name in rejectedKinds, or empty if the change was made. Reason is the text
 	// of the error.
 	Refused string `json:"refused,omitempty"`
 	Reason  string `json:"reason,omitempty"`
 }
 
-// refusedKinds contains the errors for the names in changeAnswer.Refused. Never rename or
+// rejectedKinds contains the errors for the names in changeResponse.Refused. Never rename or
 // remove a name, because the other nodes may run another release.
 var rejectedKinds = map[string]error{
 	"unknown": ErrUnknownMember, "unsafe": ErrUnsafe, "impossible": ErrImpossible, "outcome_unknown": ErrOutcomeUnknown,
 }
 
-// remoteRefusal is a refusal that another node sent: its kind and its full text.
+// remoteRejection is a rejection that another node sent: its kind and its full text.
 type remoteRejection struct {
 	kind error
 	text string

@@ -74,7 +74,7 @@ func TestAWipedNodeOpensNoRaftTransportBeforeItIsAddedAgain(t *testing.T) {
 }
 
 // A node whose data was deleted may already have voted in the current term. So it must
-// refuse a vote request of this term that arrives late.
+// reject a vote request of this term that arrives late.
 func TestAWipedNodeDoesNotVoteASecondTimeInTheTermInWhichItIsLetIn(t *testing.T) {
 	simulate(t, 3, nil, func(s *sim) {
 		leader := s.leader()

@@ -19,7 +19,7 @@ import (
 // join asks the leader to add this node, whose log is empty, and then starts Raft.
 func (fo *formation) join(ctx context.Context, reports []report) error {
 	// Try the leaders that the reports name, beginning with the report that has the
-	// greatest term. A node that was cut off may name a former leader, which refuses.
+	// greatest term. A node that was cut off may name a former leader, which rejects the join.
 	slices.SortFunc(reports, func(a, b report) int { return cmp.Compare(b.Term, a.Term) })
 	_, known := fo.machine.Level()
 	rejection := errors.New("no node knows the leader of the cluster")
@@ -52,7 +52,7 @@ func (fo *formation) join(ctx context.Context, reports []report) error {
 
 var errReplaced = errors.New("another process has joined with the same node ID and another data directory")
 
-// warnRefused logs that this leader refuses a node, once a minute for each reason.
+// warnRejected logs that this leader rejects a node, once a minute for each reason.
 func (ms *membership) warnRejected(message, node string, reason error) {
 	if ms.rejected.Allow(node+" "+reason.Error(), time.Now()) {
 		ms.log.Warn(message, "node", node, "error", reason)

@@ -45,7 +45,7 @@ type Effect struct {
 	Leader          string `json:"leader"`
 }
 
-// The errors of a refused change. Nothing was changed.
+// The errors of a rejected change. Nothing was changed.
 var (
 	// ErrUnknownMember: there is no such member.
 	ErrUnknownMember = errors.New("no such member")
@@ -78,7 +78,7 @@ func countVoters(members []clusterstatus.Member) (t voterCount) {
 	return t
 }
 
-// plan returns the effect of a change, or an error if the change is refused. It changes
+// plan returns the effect of a change, or an error if the change is rejected. It changes
 // nothing. The status must list exactly the members of the cluster's configuration.
 func plan(s clusterstatus.Status, c Change) (Effect, error) {
 	before := countVoters(s.Members)

@@ -45,7 +45,7 @@ func votesAfterARestart(t *testing.T, transport transportOf) bool {
 	return ask()
 }
 
-// refusing is a network on which every connection ends during its handshake.
+// rejecting is a network on which every connection ends during its handshake.
 type refusing struct {
 	wire.Network
 	dialled int

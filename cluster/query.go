@@ -10,12 +10,12 @@ import (
 
 // Limits of Query.
 const (
-	MaxQueryBytes = 1 << 20          // of a question and of an answer
+	MaxQueryBytes = 1 << 20          // of a question and of a response
 	maxQueryTime  = 10 * time.Minute // if the caller's context has no earlier deadline
 	maxTopicBytes = 64
 )
 
-// ErrQueryUnknown means that a member runs a release that cannot answer the question.
+// ErrQueryUnknown means that a member runs a release that does not support the question.
 var ErrQueryUnknown = errors.New("its release does not support this question")
 
 // query implements Node.Query.

@@ -14,7 +14,7 @@ import (
 // A recovery makes a cluster of one node after the majority was lost for good. It applies
 // this node's whole log, even entries that may not have been committed. So every
 // acknowledged write that this node has is kept, and entries that only lost nodes had are
-// gone. The new log has a new cluster id, so that nodes with the old data are refused,
+// gone. The new log has a new cluster id, so that nodes with the old data are rejected,
 // and clients do not wait for indexes of the old log.
 //
 // raft.RecoverCluster is not used: it keeps the cluster id, and restores a snapshot that is

@@ -46,7 +46,7 @@ func twoRegions(t *testing.T, test func(s *sim)) {
 	})
 }
 
-// A distant node must get each entry and its commit at once. If it had to answer before it gets the
+// A distant node must get each entry and its commit at once. If it had to respond before it gets the
 // next ones, it would also fall behind under load. A strong read must not wait for an earlier question.
 func TestADistantNodeNeedsOneTrip(t *testing.T) {
 	for _, every := range []time.Duration{time.Hour, 5 * time.Millisecond} {

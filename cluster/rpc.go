@@ -28,12 +28,12 @@ const (
 	methodVote    uint8 = 13 // tells a node whether it may be a voter
 	methodDamaged uint8 = 14 // reports that the sender stops because its data is damaged
 	methodQuery   uint8 = 15 // asks the program that runs the node a question (Config.OnQuery)
-	methodStopped uint8 = 16 // tells the leader that the sender's process answers no more reads
+	methodStopped uint8 = 16 // tells the leader that the sender's process serves no more reads
 	methodVitals  uint8 = 17 // asks a member to measure its disk and CPU, or its links
 	methodEcho    uint8 = 18 // returns the request, to measure a link
 )
 
-// The first byte of every answer.
+// The first byte of every response.
 const (
 	responseOK        byte = 0
 	responseNotLeader byte = 1 // the request was not executed, usually because this node does not lead
@@ -41,15 +41,15 @@ const (
 	responseUnknown   byte = 3 // a proposal's outcome is unknown
 )
 
-// refusedError is the answer of a node that refused a request.
+// rejectedError is the response of a node that rejected a request.
 type rejectedError struct{ node, reason string }
 
 func (e *rejectedError) Error() string { return e.node + " refused: " + e.reason }
 
 var errMalformed = errors.New("malformed message")
 
-// checkAnswer returns an answer without its first byte. That byte is the result of the
-// request, and checkAnswer converts it to an error.
+// checkResponse returns a response without its first byte. That byte is the result of the
+// request, and checkResponse converts it to an error.
 func checkResponse(id string, response []byte, err error) ([]byte, error) {
 	if err != nil {
 		if errors.Is(err, wire.ErrNotSent) {
@@ -72,7 +72,7 @@ func checkResponse(id string, response []byte, err error) ([]byte, error) {
 	}
 }
 
-// serve answers a request of another node, whose id comes from its certificate.
+// serve responds to a request from another node, whose id comes from its certificate.
 func (n *Node) serve(ctx context.Context, from string, method uint8, body []byte) []byte {
 	response, err := n.dispatch(ctx, from, method, body)
 	switch {
@@ -175,8 +175,8 @@ func decodeReport(b []byte, id string) (report, error) {
 	return r, nil
 }
 
-// encodeResults encodes the number of results as a uvarint, then an answer byte for each.
-// An answerOK is followed by the index, the length of the reply (both uvarints) and the
+// encodeResults encodes the number of results as a uvarint, then a response byte for each.
+// A responseOK is followed by the index, the length of the reply (both uvarints) and the
 // reply.
 func encodeResults(results []commandResult) []byte {
 	size := binary.MaxVarintLen32

@@ -42,7 +42,7 @@ func TestMessagesComeBackAsTheyWere(t *testing.T) {
 	}
 }
 
-// A request that cannot be answered at once is left to the handler, which may wait.
+// A request that cannot be served at once is left to the handler, which may wait.
 func TestAQuickAnswerIsNeverARefusal(t *testing.T) {
 	if response, ok := new(Node).serveQuickly("b", methodConfirm, nil); ok {
 		t.Errorf("answered %v", response)
@@ -96,7 +96,7 @@ func FuzzPeerMessages(f *testing.F) {
 	})
 }
 
-// A node must answer everything that another node sends, and must not crash.
+// A node must respond to everything that another node sends, and must not crash.
 func FuzzServe(f *testing.F) {
 	f.Add(methodPropose, raftstore.AppendCommands(nil, [][]byte{[]byte("r1 set k v")}))
 	f.Add(methodAsk, askBody{applied: 1}.encode())

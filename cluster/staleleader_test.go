@@ -48,7 +48,7 @@ func votesAfterAFailedTransfer(t *testing.T, transport transportOf) bool {
 }
 
 // In the Raft library, a follower may need up to three election timeouts to notice that
-// its leader is silent. Until then it refuses to vote for other nodes. The transport of
+// its leader is silent. Until then it doesn't vote for other nodes. The transport of
 // raftnet lets it vote after one election timeout.
 func TestAFollowerIsLoyalForNoLongerThanAnElectionTimeout(t *testing.T) {
 	onlyGuarded(t, "it votes for who has noticed first", func(t *testing.T, transport transportOf) bool {

@@ -157,7 +157,7 @@ func TestARequestNeverGetsTheAnswerInProgress(t *testing.T) {
 }
 
 // The leader reads its commit index and asks the voters whether it still leads. Before they
-// answer, a write is committed and another node begins a linearizable read. For this read the
+// respond, a write is committed and another node begins a linearizable read. For this read the
 // leader must read its commit index again. In a cluster of five, the read needs a round.
 func TestAReadSeesWhatWasWrittenDuringARoundThatBeganBeforeIt(t *testing.T) {
 	simulate(t, 5, nil, func(s *sim) {

@@ -95,7 +95,7 @@ type report struct {
 	Details clusterstatus.Details `json:"details,omitzero"`
 }
 
-// stoppedSilence is the silence of a member that has said that it answers no more reads.
+// stoppedSilence is the silence of a member that has said that it serves no more reads.
 const stoppedSilence time.Duration = math.MaxInt64
 
 func (n *Node) report() report {
@@ -187,7 +187,7 @@ func (ms *membership) status(ctx context.Context) (clusterstatus.Status, error) 
 		Cluster: fmt.Sprintf("%016x", ms.machine.Public()), Leader: own.Leader, Term: own.Term, FeatureLevel: own.Reached, LogClockAheadMS: own.ClockGapMS,
 		Members: make([]clusterstatus.Member, 0, len(reports)+len(failed)),
 	}
-	// Gossip may have found nodes of other clusters. If one of them answers in place of a member, that member is down.
+	// Gossip may have found nodes of other clusters. If one of them responds in place of a member, that member is down.
 	reports = slices.DeleteFunc(reports, func(r report) bool {
 		foreign := own.Cluster != 0 && r.Cluster != 0 && r.Cluster != own.Cluster
 		if foreign {

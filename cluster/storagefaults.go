@@ -20,14 +20,14 @@ import (
 // So if a write fails because the file system is read-only, the node goes on until the others
 // can continue without it. On the leader, the goroutine that wrote to the log waits. To the
 // Raft library, this looks like a slow disk: it still sends heartbeats, so the nodes can still
-// prove that they are up to date, and answer reads.
+// prove that they are up to date, and serve reads.
 //
 // The failed write is never reported as done, and the leader does not repeat it: a file system
 // must be mounted again before it takes writes, and for that the node must end anyway.
 
 var (
 	errReadOnly = errors.New(clusterstatus.StorageReadOnly)
-	// errRefusesWrites is the answer to all writes if the other nodes cannot continue.
+	// errRejectsWrites is the response to all writes if the other nodes cannot continue.
 	errRejectsWrites = &Error{reason: "disk_low", detail: "this node accepts no writes", cause: errReadOnly}
 )
 
@@ -171,7 +171,7 @@ const damagedAtLeast = time.Minute
 // map contains the time at which each member reported its damage.
 type damagedMembers struct{ sync.Map }
 
-// answers records that a member has called the leader. If the member reported its damage at
+// responds records that a member has called the leader. If the member reported its damage at
 // least damagedAtLeast ago, it has restarted with sound data and is no longer listed.
 func (d *damagedMembers) responds(id string, now time.Time) {
 	if told, is := d.Load(id); is && now.Sub(told.(time.Time)) >= damagedAtLeast {

@@ -198,7 +198,7 @@ func TestADrainIsBegunOnTheNodeThatIsNamed(t *testing.T) {
 		if len(asked) != 1 || <-asked != one.id {
 			t.Error("another drains, or it drains twice")
 		}
-		// The draining node counts as unhealthy at once, although it still answers requests.
+		// The draining node counts as unhealthy at once, although it still serves requests.
 		if _, err := s.change(one, Change{Verb: VerbDrain, ID: s.others(one.id)[0].id}); !errors.Is(err, ErrUnsafe) {
 			t.Errorf("a second drain: %v", err)
 		}

@@ -9,11 +9,11 @@ import (
 // writePauses measures how long this node could not reach a leader. A follower notices
 // only after its election timeout that the leader is dead, so it is not enough to check
 // whether a leader is known. A pause begins when the node proposes a command, or asks
-// whether it is up to date, and the leader does not answer. It ends with the leader's
-// next answer.
+// whether it is up to date, and the leader does not respond. It ends with the leader's
+// next response.
 //
 // An idle node asks the leader only once in freshnessInterval, and not before it has
-// applied the index in the previous answer. So writePauses may miss short pauses.
+// applied the index in the previous response. So writePauses may miss short pauses.
 type writePauses struct {
 	over func(time.Duration) // called with the length of each pause that ends
 
@@ -38,7 +38,7 @@ func (p *writePauses) begin(began time.Time) {
 	}
 }
 
-// end records that the leader has answered.
+// end records that the leader has responded.
 func (p *writePauses) end() {
 	p.mu.Lock()
 	defer p.mu.Unlock()

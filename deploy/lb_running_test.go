@@ -49,7 +49,7 @@ func send(t *testing.T, addr, method, path, body string, header ...string) (*htt
 	return http.DefaultTransport.RoundTrip(request)
 }
 
-// fakeNodes are three nodes that record the requests that they receive. The path selects the answer: the first request to
+// fakeNodes are three nodes that record the requests that they receive. The path selects the response: the first request to
 // /fail/ loses its connection, the first one to /busy/ gets 503, and a request to /events/ gets an event and no end.
 // The first request with ?frozen gets no response, and each one with ?late waits for three seconds. Each one with ?broken loses
 // its connection.
@@ -109,7 +109,7 @@ func (f *fakeNodes) serve(w http.ResponseWriter, r *http.Request) {
 	}
 }
 
-// exchange sends one request through the load balancer. It returns the status, which is 0 without an answer, and the
+// exchange sends one request through the load balancer. It returns the status, which is 0 without a response, and the
 // requests that the nodes received.
 func (f *fakeNodes) exchange(t *testing.T, method, path, body string, header ...string) (status int, seen []*http.Request) {
 	t.Helper()

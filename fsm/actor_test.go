@@ -194,7 +194,7 @@ func TestALoginFromBeforeLogOutEverywhereIsRefused(t *testing.T) {
 		"in the second after":                {out.Add(time.Second), out.Add(time.Second), ""},
 		"without a time":                     {0, out, session.CodeLoginInvalid},
 		"just before the login's whole life": {Midnight, out.Add(time.Hour - time.Millisecond), session.CodeLoginInvalid},
-		"after the login's whole life":       {Midnight, out.Add(time.Hour), ""}, // accepted here, because package api refuses expired JWTs
+		"after the login's whole life":       {Midnight, out.Add(time.Hour), ""}, // accepted here, because package api rejects expired JWTs
 	} {
 		t.Run(name, func(t *testing.T) {
 			l := NewLog(t, 1)

@@ -122,7 +122,7 @@ func BenchmarkApplyPatches(b *testing.B) {
 	})
 }
 
-// BenchmarkGet reads on a node that is up to date and so answers from its own table.
+// BenchmarkGet reads on a node that is up to date and so responds from its own table.
 // freshLog takes no lock, because the real log takes none either.
 func BenchmarkGet(b *testing.B) {
 	m, _ := newBenchMember(b, time.Hour)

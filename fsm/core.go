@@ -142,7 +142,7 @@ func (c Core) Continue(ctx context.Context, operation, limit uint64) error {
 	return err
 }
 
-// Read waits until this node may answer a read with the given consistency.
+// Read waits until this node may serve a read with the given consistency.
 func (c Core) Read(ctx context.Context, at session.Consistency) (Table, error) {
 	now, err := c.s.waitReadable(ctx, at)
 	if err != nil {

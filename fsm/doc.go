@@ -1,5 +1,5 @@
 // Package fsm is the session service of a node. It proposes commands to the replicated log, and
-// answers reads from the table of this node.
+// serves reads from the table of this node.
 //
 //	api ── Sessions ── command ──▶ Log … Log ──▶ machine ── stage ──▶ storage
 //	          ▲                                     │
@@ -18,7 +18,7 @@
 // service. The first word of most other files' names is their role:
 //
 //	propose_  checks a request and commits a command. Runs on the node that received the request.
-//	read_     answers from the table of this node.
+//	read_     serves a read from the table of this node.
 //
 // To follow the life of a session, read these files in order:
 //

@@ -57,7 +57,7 @@ func TestALogOfVersionOneMakesTheStateThatItMade(t *testing.T) {
 	}
 }
 
-// loginHistory returns a log that begins at the feature level of histories, and in which logins are refused.
+// loginHistory returns a log that begins at the feature level of histories, and in which logins are rejected.
 func (c *choices) loginHistory(n int) []Entry {
 	entries := c.operated().history(n)
 	raise := format.EncodeCommand(format.Envelope{Type: format.CmdLevel}, &format.LevelBody{Level: format.LevelJournal})

@@ -158,7 +158,7 @@ func TestWhoMayImpersonateWhom(t *testing.T) {
 	}
 	good.Idempotency, good.TenantID, good.Data, good.Lifetime = Idem(1, 1), "acme", []byte(`{"role":"user"}`), time.Minute
 	var last session.Created
-	for range 2 { // the client has lost the first answer
+	for range 2 { // the client has lost the first response
 		made, err := m.Impersonate(t.Context(), good)
 		if err != nil || last.Session.ID != (session.ID{}) && made.Session.ID != last.Session.ID {
 			t.Fatal(made.Session.ID, err)

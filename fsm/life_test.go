@@ -21,7 +21,7 @@ import (
 )
 
 // The scripts in testdata show what happens to sessions. A paragraph has commands, a
-// line of dashes, and the expected output: the answers and the new events. Times count
+// line of dashes, and the expected output: the responses and the new events. Times count
 // from the start of the script. The argument as= gives a new session a name for later
 // commands. A command with on=n2 goes to the follower. Lines that begin with # are
 // comments.

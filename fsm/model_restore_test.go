@@ -69,7 +69,7 @@ func (m *model) restored(k *kept) (want session.RestoreOutcome) {
 }
 
 // After a restore, live sessions have the archive's data. Ended sessions are still
-// refused, and so are login JWTs from before a "log out everywhere". All nodes agree,
+// rejected, and so are login JWTs from before a "log out everywhere". All nodes agree,
 // even after a restart.
 func TestARestoreIsTheModelsWhateverHappensBetween(t *testing.T) {
 	restores := 0

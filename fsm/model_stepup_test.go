@@ -33,7 +33,7 @@ func (m *model) replace(old, next session.Token, rotated bool) {
 	m.sessions[next] = s
 }
 
-// stepUp returns the expected refusal of a step-up, or an empty code.
+// stepUp returns the expected rejection of a step-up, or an empty code.
 func (m *model) stepUp(token session.Token) session.Code {
 	s := m.sessions[token]
 	switch {
@@ -47,7 +47,7 @@ func (m *model) stepUp(token session.Token) session.Code {
 	return ""
 }
 
-// impersonate returns the expected refusal of an impersonation, or an empty code.
+// impersonate returns the expected rejection of an impersonation, or an empty code.
 func (m *model) impersonate(token session.Token, user string) session.Code {
 	s := m.sessions[token]
 	ofUser, ofStaff := 0, 0

@@ -171,7 +171,7 @@ func TestValuesAreTheModelsThroughCrashesArchivesAndTime(t *testing.T) {
 	checkTrials(t, func(t *rapid.T, dir string) {
 		r := &valueTrial{trial: &trial{model: newModel(), log: OpenLog(t, dir, 2).Deferring(1)}, values: map[string]modelledValue{}}
 		defer r.log.Close()
-		// A cluster that has never had an item refuses a restore without further parameters.
+		// A cluster that has never had an item rejects a restore without further parameters.
 		r.log.Members[0].Change(SetOp("first", "", 0))
 		r.log.Members[0].Change(session.ValueOp{Kind: session.DeleteValue, Key: "first"})
 		actions := r.valueActions()

@@ -17,7 +17,7 @@ import (
 // clock returns an estimate of the log's current time, which is never too low. If the
 // node has not heard from the leader since its start, clock asks the leader first. The
 // node then also learns the id of the cluster, which is part of the log indexes in its
-// answers.
+// responses.
 func (s *Sessions) clock(ctx context.Context) (session.Time, error) {
 	if now := s.log.Now(); now != 0 {
 		return session.Time(now), nil
@@ -138,7 +138,7 @@ func (s *Sessions) proposeRepeatable(ctx context.Context, e format.Envelope, bod
 	return s.decodeResponse(s.log.Propose(ctx, format.EncodeCommand(e, body)))
 }
 
-// decodeAnswer decodes the reply to a command and returns a refusal as an error.
+// decodeResponse decodes the reply to a command and returns a rejection as an error.
 func (s *Sessions) decodeResponse(raw []byte, index uint64, err error) (format.Reply, error) {
 	if err != nil {
 		return format.Reply{}, AsSession(err)
@@ -148,7 +148,7 @@ func (s *Sessions) decodeResponse(raw []byte, index uint64, err error) (format.R
 		return format.Reply{}, err
 	}
 	if err := p.Err(); err != nil {
-		// The refusal may depend on an entry that this node has not applied yet. With the
+		// The rejection may depend on an entry that this node has not applied yet. With the
 		// index, the client can wait for that entry in its next read.
 		return p, session.AsOf(err, s.machine.IndexAt(index))
 	}
@@ -167,7 +167,7 @@ func (s *Sessions) proposeAs(ctx context.Context, what format.CommandType, a ses
 
 // checkActor checks the actor's session token and login JWT, and returns what the actor may touch. It
 // accepts an ended session or login only if the Idempotency-Key was used before: the first attempt may
-// have ended it, and the machine then answers with the outcome of that attempt.
+// have ended it, and the machine then responds with the outcome of that attempt.
 func (s *Sessions) checkActor(ctx context.Context, a *session.Actor, idem *session.Idempotency) (session.Access, error) {
 	own, err := s.actorSession(ctx, a)
 	if err == nil && a.Login != nil {
@@ -201,7 +201,7 @@ func (s *Sessions) actorSession(ctx context.Context, a *session.Actor) (*session
 	return &v.Session, nil
 }
 
-// replyView returns the session for the answer to a command, as the actor may see it.
+// replyView returns the session for the response to a command, as the actor may see it.
 func (s *Sessions) replyView(ctx context.Context, p *format.Reply, actor *session.Proof) (session.View, error) {
 	v, err := s.changedView(ctx, p, actor)
 	if err == nil && actor != nil {
@@ -251,7 +251,7 @@ func (s *Sessions) currentView(ctx context.Context, id session.ID, actor *sessio
 	return v, err
 }
 
-// outcome returns the result of a command that answers with a count and not with a
+// outcome returns the result of a command that responds with a count and not with a
 // session.
 func (s *Sessions) outcome(p format.Reply, err error) (session.Outcome, error) {
 	if err != nil {
@@ -262,7 +262,7 @@ func (s *Sessions) outcome(p format.Reply, err error) (session.Outcome, error) {
 
 // maxPendingRequests limits how far the number of the next command may be ahead of the
 // number of the oldest pending one. It must stay below format.MaxOutstanding, because the
-// machine refuses commands that are further ahead.
+// machine rejects commands that are further ahead.
 const maxPendingRequests = format.MaxOutstanding / 2
 
 // requestNumbers assigns a request id to each command of this process: a random number

@@ -8,7 +8,7 @@ import (
 	"github.com/holdfastdb/holdfast/session"
 )
 
-// The answer to some commands says how many sessions they have ended or patched. The
+// The response to some commands says how many sessions they have ended or patched. The
 // machine takes that number from the stored record about the user. If the stored number
 // may include ended sessions, the proposing node counts the live ones first and sends
 // their number with the command.

@@ -114,7 +114,7 @@ func TestAPatchOfAllSessionsCountsOnlyThoseThatWereLive(t *testing.T) {
 }
 
 // After a node has counted the user's sessions for a command, other sessions may begin or
-// end before the command is applied. The number in the answer must still not exceed the
+// end before the command is applied. The number in the response must still not exceed the
 // stored number of sessions.
 func TestANumberThatTheProposerHasCountedStaysWithinTheAccount(t *testing.T) {
 	const live = 10

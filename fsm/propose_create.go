@@ -105,8 +105,8 @@ func (s *Sessions) creatorAccess(ctx context.Context, a *session.Actor) (session
 	return a.Access(own), err
 }
 
-// begin draws the id and the secret of a new session. It refuses everything that the
-// machine would refuse, so that invalid requests do not reach the log. The caller has
+// begin draws the id and the secret of a new session. It rejects everything that the
+// machine would reject, so that invalid requests do not reach the log. The caller has
 // checked the session's data.
 func (s *Sessions) begin(ctx context.Context, a *session.Actor, idem *session.Idempotency, c session.Start) (session.Token, error) {
 	now, err := s.clock(ctx)
@@ -161,7 +161,7 @@ func (s *Sessions) Impersonate(ctx context.Context, c session.Impersonate) (sess
 	if err != nil {
 		return session.Created{}, err
 	}
-	if access.Own != nil { // otherwise the request is a repetition, which the machine answers
+	if access.Own != nil { // otherwise the request is a repetition, which the machine handles
 		err = access.MayImpersonate()
 	}
 	if err == nil && c.Lenient {

@@ -50,10 +50,10 @@ const (
 	// again. If a client uses a session that is in the queue, that session is not
 	// evicted.
 	candidatesLifetime = time.Minute
-	// refusalLifetime replaces candidatesLifetime while many expired sessions are still
+	// rejectionLifetime replaces candidatesLifetime while many expired sessions are still
 	// in the table. Expired sessions must be evicted before live ones, so the queue must
-	// include those that have expired a moment ago. If the policy refuses logins at the
-	// limit, refusalLifetime is also the pause before an empty queue is filled again.
+	// include those that have expired a moment ago. If the policy rejects logins at the
+	// limit, rejectionLifetime is also the pause before an empty queue is filled again.
 	rejectionLifetime = time.Second
 	// maxEvictionQueues limits the number of pools whose queues are kept.
 	maxEvictionQueues = 64
@@ -99,8 +99,8 @@ func (s *Sessions) proposeEvicting(ctx context.Context, e format.Envelope, body 
 }
 
 // chooseEvictions returns the ids of up to n sessions to evict so that the user can log
-// in. It is called after the machine has refused the login with format.CodeChooseEvictions, in
-// the log entry with the given index. If the policy is to refuse logins at the limit,
+// in. It is called after the machine has rejected the login with format.CodeChooseEvictions, in
+// the log entry with the given index. If the policy is to reject logins at the limit,
 // chooseEvictions returns only sessions that have ended, because live ones must stay.
 func (s *Sessions) chooseEvictions(ctx context.Context, pool format.Pool, replaced *session.Proof, n int, index uint64) (ids []byte, err error) {
 	q := s.evictions.of(pool)

@@ -12,7 +12,7 @@ import (
 
 const (
 	// logoutTimeout is how long RevokeLogin waits for a majority before it saves a logout.
-	// Dex waits 5 s for the answer, and then never sends the logout again.
+	// Dex waits 5 s for the response, and then never sends the logout again.
 	logoutTimeout = 3 * time.Second
 	// wallClockTolerance is how much the clock of this node may be behind the log's clock.
 	wallClockTolerance = 30 * time.Second

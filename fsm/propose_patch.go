@@ -37,7 +37,7 @@ func (s *Sessions) PatchUser(ctx context.Context, c session.PatchUser) (session.
 		}
 		p, err = s.proposeAs(ctx, format.CmdPatchUser, c.Actor, c.Idempotency, &body)
 		if (err != nil && p.Code != format.CodeReserve) || (err == nil && p.Index < index) {
-			// The patch was refused, or was applied by an earlier attempt, so the
+			// The patch was rejected, or was applied by an earlier attempt, so the
 			// reservation was not used.
 			s.release(ctx, &body)
 		}

@@ -28,7 +28,7 @@ const (
 
 // savedLogouts holds the logouts by identity providers that wait for a majority. Most
 // providers send a logout only once. So the node that got it keeps it in a file, and applies
-// it when there is a majority again. Until then, this node refuses the affected sessions and logins, but
+// it when there is a majority again. Until then, this node rejects the affected sessions and logins, but
 // the other nodes don't know of the logout.
 //
 // The file is a JSON list of commands, as format.EncodeCommand encodes them. It exists only

@@ -11,7 +11,7 @@ import (
 // Index returns the log index up to which this node has applied the log.
 func (s *Sessions) Index() session.Index { return s.machine.Index() }
 
-// waitReadable waits until this node may answer a read with the given consistency. It
+// waitReadable waits until this node may serve a read with the given consistency. It
 // returns an estimate of the log's current time, which is never too low. It returns an error if the
 // request's credential was revoked in the meantime.
 func (s *Sessions) waitReadable(ctx context.Context, at session.Consistency) (session.Time, error) {
@@ -46,7 +46,7 @@ type lookupResult struct {
 }
 
 // lookupConfirmed reports whether a live session or item exists. The function "look"
-// searches the table of this node. If it finds a live session or item, the answer is
+// searches the table of this node. If it finds a live session or item, the response is
 // true. If not, this node may lag behind, so lookupConfirmed waits until the node is up
 // to date and calls "look" again before it returns false.
 //

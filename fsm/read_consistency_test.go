@@ -120,8 +120,8 @@ func TestAReadAsksTheLogForTheIndexOfTheClient(t *testing.T) {
 	}
 }
 
-// A follower may receive the refusal of a write before it has applied the entry that
-// has caused the refusal. With the index in the error, the client's next read waits for
+// A follower may receive the rejection of a write before it has applied the entry that
+// has caused the rejection. With the index in the error, the client's next read waits for
 // that entry.
 func TestARefusalCarriesTheIndexAtWhichItWasFound(t *testing.T) {
 	l := NewLog(t, 2)
@@ -183,7 +183,7 @@ func TestARestartChangesNoIndexForAReader(t *testing.T) {
 	m.Crash()
 	s := must.Get(fsm.Open(m.Config.Config, m, m.Machine))(t)
 	defer s.Close()
-	l.Leaderless = true // the node must answer from its own table
+	l.Leaderless = true // the node must respond from its own table
 	defer func() { l.Leaderless = false }()
 	page := must.Get(s.List(t.Context(), session.List{UserID: "alice"}))(t)
 	if at := s.Index(); at != want || page.Index != at || len(page.Sessions) != 1 {

@@ -40,7 +40,7 @@ func (s *Sessions) eachOf(ctx context.Context, prefix []byte, index uint64, fn f
 const (
 	// listBatch is how many pairs are read at a time. Writers wait meanwhile.
 	listBatch = 256
-	// maxPageBytes limits the data on one page of a list, so that a few large answers do
+	// maxPageBytes limits the data on one page of a list, so that a few large responses do
 	// not exhaust the memory. A page of the default length always fits.
 	maxPageBytes = 4 << 20
 

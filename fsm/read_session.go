@@ -138,7 +138,7 @@ func (s *Sessions) Recheck(a *session.Actor) error {
 	return err
 }
 
-// checkLogin checks a login against the logouts that this node knows. A refusal is right even if this
+// checkLogin checks a login against the logouts that this node knows. A rejection is right even if this
 // node lags behind, because nothing undoes a logout.
 func (s *Sessions) checkLogin(l *session.Login, now session.Time) error {
 	if s.saved.coversLogin(l) {

@@ -125,7 +125,7 @@ func inTenant(v *machine.View, tenant string, id session.ID) (bool, error) {
 	return there, err
 }
 
-// maxTenantsLike limits the answer of TenantsLike.
+// maxTenantsLike limits the result of TenantsLike.
 const maxTenantsLike = 50
 
 // TenantsLike returns the tenants with sessions whose ids look like the given one.

@@ -41,8 +41,8 @@ func TestALostAnswerDoesNothingTwice(t *testing.T) {
 	}
 }
 
-// A command that took effect must not be reported as refused, even if the node can no
-// longer read the session for the answer.
+// A command that took effect must not be reported as rejected, even if the node can no
+// longer read the session for the response.
 func TestWhatWasDoneIsNotCalledRefused(t *testing.T) {
 	l := NewLog(t, 1)
 	m := l.Members[0]

@@ -73,7 +73,7 @@ func TestASuccessorSealedUnderAnotherNodesKeyIsRead(t *testing.T) {
 	}
 }
 
-// A client that got no answer can repeat the rotation, with or without the same
+// A client that got no response can repeat the rotation, with or without the same
 // Idempotency-Key. It gets the token that the first attempt has created.
 func TestARotationWhoseAnswerWasLostIsRepeated(t *testing.T) {
 	l := NewLog(t, 1)

@@ -30,10 +30,10 @@ type Config struct {
 	Policy session.Policy
 	// LoginLifetime is the longest time for which a login JWT is valid, including the
 	// tolerance for different clocks. The logout of one login is stored for that long, so
-	// that its JWTs are refused until they have expired.
+	// that its JWTs are rejected until they have expired.
 	LoginLifetime time.Duration
 	// LogoutKept is how long the logout of a user from all devices is stored. During this
-	// time, the user's earlier logins are refused, even if a refresh token gives them new
+	// time, the user's earlier logins are rejected, even if a refresh token gives them new
 	// JWTs. Refresh tokens often live for months, so the default is 400 days, or
 	// LoginLifetime if that is longer.
 	LogoutKept time.Duration
@@ -47,7 +47,7 @@ type Config struct {
 	// MaxIdempotencyKeys limits the stored idempotency keys, except those of the last minute. The default is 100,000.
 	MaxIdempotencyKeys uint64
 	// DiskLow reports whether this node's disk is nearly full. If so, writes that need
-	// more space are refused. If DiskLow is nil, they are never refused.
+	// more space are rejected. If DiskLow is nil, they are never rejected.
 	DiskLow func() bool
 	// WebhooksBehind reports whether webhooks have events left to read. Sweeps then remove the sessions that
 	// RevokeAll has ended only slowly, because each causes an event. It may be nil.
@@ -107,7 +107,7 @@ func (c Config) validate() error {
 	return errors.Join(append(faults, c.Policy.Validate())...)
 }
 
-// Sessions proposes commands and answers reads from the machine of this node. Any
+// Sessions proposes commands and serves reads from the machine of this node. Any
 // goroutine may call its methods. The errors that callers need to distinguish are those
 // of package session.
 type Sessions struct {
@@ -177,7 +177,7 @@ type Log interface {
 	Propose(ctx context.Context, command []byte) (reply []byte, index uint64, err error)
 	// ProposeAll commits many commands at once, with a result for each.
 	ProposeAll(ctx context.Context, commands [][]byte) (replies [][]byte, indexes []uint64, errs []error)
-	// Read waits until this node may answer a read. It returns an estimate of the log's
+	// Read waits until this node may serve a read. It returns an estimate of the log's
 	// current time in milliseconds, which is never too low. If "strong" is false, the node
 	// may lag a little behind the leader, but must have applied the log up to the index
 	// "atLeast". If "strong" is true, the node must have applied every entry that was
@@ -190,7 +190,7 @@ type Log interface {
 	// Leading reports whether this node is the leader.
 	Leading() bool
 	// MemberLevel returns the highest feature level that all members know. It returns 0 if
-	// this node is not the leader or if a member has not answered lately.
+	// this node is not the leader or if a member has not responded lately.
 	MemberLevel() uint16
 	// AdmitBulk reports whether bulk work may send its next command now. It doesn't while a member is falling behind.
 	AdmitBulk() bool
@@ -198,7 +198,7 @@ type Log interface {
 	ApplyTime() time.Duration
 }
 
-// errReadOnly is the answer to all writes, logouts included, while the file systems of most nodes are read-only.
+// errReadOnly is the error for all writes, logouts included, while the file systems of most nodes are read-only.
 var errReadOnly = session.ErrDiskLow.With("the file systems of most nodes are read-only: nothing can be changed until they are repaired")
 
 // AsSession converts an error of the log to an error of package session. An error of the

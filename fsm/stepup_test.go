@@ -85,7 +85,7 @@ func TestTheTokenOfAStepUpIsNotForHoldersOfOtherTokens(t *testing.T) {
 	rotated := must.Get(m.Refresh(t.Context(), session.Refresh{Actor: Holder(old), Rotate: true, Token: old}))(t)
 	m.SteppedUp(renewal(*rotated.Token, "alice", "aal2", l.Now))
 	_, err := m.StepUp(t.Context(), renewal(old, "alice", "aal2", l.Now))
-	WantCode(t, err, session.CodeLoginInvalid) // no other node could answer, so it is not stale_node
+	WantCode(t, err, session.CodeLoginInvalid) // no other node could do better, so it is not stale_node
 	l.Advance(time.Second)
 	if next := m.SteppedUp(renewal(old, "alice", "aal2", l.Now)); next.Token.Secret == old.Secret {
 		t.Error("a newer login has not renewed the session")

@@ -9,7 +9,7 @@ import (
 // AuditKept is how long entries of the audit trail are kept.
 const AuditKept = 400 * 24 * time.Hour
 
-// Limits of an entry of the audit trail. Longer text is cut, because no change is refused for the
+// Limits of an entry of the audit trail. Longer text is cut, because no change is rejected for the
 // length of its entry.
 const (
 	MaxAuditTextBytes    = 512
@@ -55,7 +55,7 @@ type AuditEntry struct {
 	Action  string // such as "node.remove"
 	Target  string // what the action has changed, for example the id of a node
 	Details []byte // a JSON object with more about the change, or nil
-	// Failure is empty in the entry that is written before the change. If the change is refused
+	// Failure is empty in the entry that is written before the change. If the change is rejected
 	// or fails, another entry with the same RequestID has the reason.
 	Failure Code
 
@@ -105,7 +105,7 @@ func (l *ListAudit) Matches(a *AuditEntry) bool {
 	return action && (l.Key == "" || l.Key == a.Key) && (l.UserID == "" || l.UserID == a.UserID) && (l.Target == "" || l.Target == a.Target)
 }
 
-// AuditPage is the answer to ListAudit, the oldest entry first. If More is set, there may be
+// AuditPage is the result of ListAudit, the oldest entry first. If More is set, there may be
 // more entries: set ListAudit.After to the value of Next.
 type AuditPage struct {
 	Entries []AuditEntry

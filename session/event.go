@@ -21,7 +21,7 @@ const (
 	EventExpired
 	EventEvicted
 	EventSuspicious
-	EventRefused // a login was refused, so there is no session
+	EventRefused // a login was rejected, so there is no session
 )
 
 var eventTypeNames = [...]string{
@@ -98,7 +98,7 @@ type Event struct {
 	// Store is the namespace of a linked session's item, or empty.
 	Store string
 	// Device is set for the events of histories. It is that of the session, or the client of a
-	// refused login. FirstUserAgent is always empty.
+	// rejected login. FirstUserAgent is always empty.
 	Device Device
 	// Previous is the event before this one in the history of the user, or zero.
 	Previous EventID

@@ -25,7 +25,7 @@ type Consistency struct {
 // InvalidTokenLimiter limits how often one client may make this node confirm an invalid
 // token with the leader. A valid token needs no confirmation, so the limit does not apply
 // to it. The function is called with invalid=false before the confirmation. If it then
-// returns an error, the request is refused. It is called with invalid=true to count a
+// returns an error, the request is rejected. It is called with invalid=true to count a
 // token that proved to be invalid. A nil InvalidTokenLimiter sets no limit.
 type InvalidTokenLimiter func(invalid bool) error
 
@@ -40,7 +40,7 @@ func (l InvalidTokenLimiter) Check() error {
 // Count counts one invalid token.
 func (l InvalidTokenLimiter) Count() {
 	if l != nil {
-		_ = l(true) // ignore the error: the next Check refuses the client
+		_ = l(true) // ignore the error: the next Check rejects the client
 	}
 }
 

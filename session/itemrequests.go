@@ -41,7 +41,7 @@ type IncrementItem struct {
 }
 
 // ItemView is the state of an item on one node. Now and Index say at which time and at
-// which log index it had this state. The answer to a write may omit the value.
+// which log index it had this state. The response to a write may omit the value.
 type ItemView struct {
 	Item  Item
 	New   bool // the put has created the item, or the adoption its session
@@ -61,7 +61,7 @@ type ListItems struct {
 	Consistency Consistency
 }
 
-// ItemPage is the answer to ListItems. To request the next page, set ListItems.Cursor to
+// ItemPage is the result of ListItems. To request the next page, set ListItems.Cursor to
 // the value of Next. On the last page, Next is empty.
 type ItemPage struct {
 	Keys  []string

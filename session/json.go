@@ -41,7 +41,7 @@ func ReceivedObject(raw []byte) ([]byte, error) {
 
 // EachMember calls a function for each member of a JSON object, sorted by name, with the
 // canonical form of the value. An empty text counts as an object without members. EachMember
-// refuses what CanonicalObject refuses, except that the object may be larger, and one level
+// rejects what CanonicalObject rejects, except that the object may be larger, and one level
 // deeper, so that it can contain data.
 func EachMember(raw []byte, each func(name string, value json.RawMessage) error) error {
 	return EachCanonical(raw, func(name string, value Canonical) error { return each(name, value.text) })

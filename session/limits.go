@@ -124,7 +124,7 @@ func validName(field, s string, limit int) error {
 }
 
 // Trimmed returns the client's data as a session can store it: without control
-// characters, and cut to the limits. No request is refused because of its address or user
+// characters, and cut to the limits. No request is rejected because of its address or user
 // agent.
 func (c Client) Trimmed() Client {
 	return Client{IP: trimmed(c.IP, MaxIPBytes), UserAgent: trimmed(c.UserAgent, MaxUserAgentBytes)}

@@ -21,7 +21,7 @@ type Policy struct {
 	// if there is no such list. The tag keeps the digest of a policy without one as in older releases.
 	LoginWritable   []string     `json:",omitzero"`
 	MaxPerUser      int          // 0 means no limit
-	RejectOverLimit bool         // at MaxPerUser, refuse the login instead of evicting the least recently active session
+	RejectOverLimit bool         // at MaxPerUser, reject the login instead of evicting the least recently active session
 	ClientChange    ClientChange // the reaction to a suspicious client
 }
 
@@ -67,7 +67,7 @@ func (p Policy) Validate() error {
 // for callers with a service key, which may use up to MaxIdle and MaxAbsolute.
 //
 // The default idle timeout is shortened if it is longer than the absolute timeout. A
-// requested idle timeout is never changed. It is refused with ErrInvalidRequest if it is
+// requested idle timeout is never changed. It is rejected with ErrInvalidRequest if it is
 // longer than the absolute timeout, shorter than MinIdle, or shorter than twice
 // TouchInterval.
 func (p Policy) Timeouts(c Create) (idle, absolute time.Duration, err error) {

@@ -42,7 +42,7 @@ type View struct {
 	Index   Index
 }
 
-// Created is a new session with its token. No other answer contains this token.
+// Created is a new session with its token. No other response contains this token.
 type Created struct {
 	Token Token
 	View
@@ -86,7 +86,7 @@ type Refreshed struct {
 // RevokeLogin ends sessions after a logout at the identity provider. If SID is set, it
 // ends the sessions with this SID. If Subject is set too, it ends only those of this
 // subject. If SID is empty, it ends all sessions of Subject, and the login JWTs that the
-// user got before the logout are refused from then on.
+// user got before the logout are rejected from then on.
 type RevokeLogin struct {
 	Issuer  string
 	SID     string
@@ -94,7 +94,7 @@ type RevokeLogin struct {
 	UserID  string   // user id that belongs to Subject
 	TokenID [32]byte // hash of the logout token's issuer and jti; a logout token is accepted once
 	// IssuedAt is the iat of the logout token. Login JWTs issued up to this time are
-	// refused, even if the provider's clock is ahead and this time is in the future.
+	// rejected, even if the provider's clock is ahead and this time is in the future.
 	IssuedAt Time
 	// WithoutSID can be set if SID is set. The sessions of Subject that have no SID then
 	// end too.
@@ -117,7 +117,7 @@ type Introspect struct {
 	Consistency Consistency
 }
 
-// Introspected is the answer to Introspect. Results has the order of the tokens.
+// Introspected is the result of Introspect. Results has the order of the tokens.
 type Introspected struct {
 	Results []Introspection
 	Now     Time
@@ -137,7 +137,7 @@ type ListEvents struct {
 	Consistency Consistency
 }
 
-// EventPage is the answer to ListEvents. Next is the position that the search has
+// EventPage is the result of ListEvents. Next is the position that the search has
 // reached. To request the next page, set ListEvents.After to this position. More reports
 // whether later events may exist. If Deleted is not zero, events between ListEvents.After
 // and Deleted may have been deleted.
@@ -160,7 +160,7 @@ type ListHistory struct {
 	Consistency Consistency
 }
 
-// HistoryPage is the answer to ListHistory. Next is zero on the last page.
+// HistoryPage is the result of ListHistory. Next is zero on the last page.
 type HistoryPage struct {
 	Events        []Event
 	Next          EventID
@@ -168,7 +168,7 @@ type HistoryPage struct {
 	Index         Index
 }
 
-// Refusal is a refused login, as it appears in the history of its user.
+// Rejection is a rejected login, as it appears in the history of its user.
 type Rejection struct {
 	UserID   string
 	TenantID string
@@ -176,10 +176,10 @@ type Rejection struct {
 	Reason   string
 }
 
-// MaxRefusalBytes limits the reason of a refused login.
+// MaxRejectionBytes limits the reason of a rejected login.
 const MaxRejectionBytes = 256
 
-// Trimmed returns the refusal with a reason that is cut to its limit, and has no control characters.
+// Trimmed returns the rejection with a reason that is cut to its limit, and has no control characters.
 func (r Rejection) Trimmed() Rejection {
 	r.Reason = trimmed(r.Reason, MaxRejectionBytes)
 	return r
@@ -247,7 +247,7 @@ type List struct {
 // Filters reports whether the list selects sessions by something that has no index.
 func (l *List) Filters() bool { return l.Match != nil || l.MatchUser != nil || !l.Profile.IsZero() }
 
-// Page is the answer to List. To request the next page, set List.Cursor to the value of
+// Page is the result of List. To request the next page, set List.Cursor to the value of
 // Next. On the last page, Next is empty. A page can have fewer sessions than were requested,
 // or none, and still have a next one.
 type Page struct {
@@ -276,7 +276,7 @@ type ListUsers struct {
 	Consistency Consistency
 }
 
-// UserPage is the answer to ListUsers. To request the next page, set ListUsers.Cursor to the
+// UserPage is the result of ListUsers. To request the next page, set ListUsers.Cursor to the
 // value of Next. On the last page, Next is empty.
 type UserPage struct {
 	Users []User
@@ -292,7 +292,7 @@ type User struct {
 	LastLogin Time // when the newest session began; 0 if there is none
 }
 
-// Outcome is the answer to a command that returns no session.
+// Outcome is the result of a command that returns no session.
 type Outcome struct {
 	Count int
 	Index Index

@@ -10,7 +10,7 @@ import (
 
 var secretEncoding = base64.RawURLEncoding.Strict()
 
-// parseSecret decodes base64url without padding. A secret has only one form: Strict refuses
+// parseSecret decodes base64url without padding. A secret has only one form: Strict rejects
 // other values of the last two bits, and line ends, which the decoder ignores, make the
 // result too short.
 func parseSecret(text string) (s Secret, ok bool) {

@@ -71,7 +71,7 @@ type ReadValues struct {
 	Keys      []string // a repeated key is read and decoded again
 	// Bounded makes the read fail with ErrReadTooLarge instead of exceeding MaxValueReadBytes.
 	Bounded bool
-	// Strong requires that the answer includes every write that was acknowledged before.
+	// Strong requires that the response includes every write that was acknowledged before.
 	// Without it, only those that this node has acknowledged are certain to be included.
 	Strong bool
 	// Hint asks for what this node's copy says, at once and without a confirmation, even if the
@@ -79,7 +79,7 @@ type ReadValues struct {
 	Hint bool
 }
 
-// ValuesRead is the answer to ReadValues. Values has the order of the keys. An expired
+// ValuesRead is the result of ReadValues. Values has the order of the keys. An expired
 // value counts as none. Now is the time by which expiries are judged.
 type ValuesRead struct {
 	Values []Value
@@ -239,7 +239,7 @@ type ScanValues struct {
 	Strong    bool
 }
 
-// ValuesScanned is the answer to ScanValues. Next is 0 after the last page.
+// ValuesScanned is the result of ScanValues. Next is 0 after the last page.
 type ValuesScanned struct {
 	Keys []ScannedValue
 	Next uint64

@@ -9,7 +9,7 @@ import (
 // Version is the format version of the archives that this release writes.
 const Version = 1
 
-// Limits in bytes. A reader refuses an archive that exceeds one of them.
+// Limits in bytes. A reader rejects an archive that exceeds one of them.
 const (
 	MaxHeaderBytes = 1 << 20
 	MaxKeyBytes    = 4 << 10

@@ -14,7 +14,7 @@ var filterSeed = maphash.MakeSeed()
 func hashOf(key []byte) uint64 { return maphash.Bytes(filterSeed, key) }
 
 // newFilter returns an empty filter with 26 bits for each of the given number of keys. One
-// answer in 300 is then a false positive.
+// result in 300 is then a false positive.
 func newFilter(keys int) filter { return make(filter, keys*26/64+1) }
 
 func (f filter) add(hash uint64) {

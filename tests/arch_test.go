@@ -117,7 +117,7 @@ const (
 	simnet         = "cluster/wire/simnet"   // the network of simulated clusters; only tests import it
 	documents      = "api/documents"         // changes JSON that all nodes share; does not know what it means
 	webhooks       = "api/webhooks"          // delivers events; does not know the API's routes
-	device         = "api/device"            // names devices; used by answers and by webhooks
+	device         = "api/device"            // names devices; used by responses and by webhooks
 	httpconn       = "api/httpconn"          // accepts connections; does not know what a request asks for
 	console        = "api/console"           // the web console: uses the API as its pages do
 	apitest        = "api/internal/apitest"

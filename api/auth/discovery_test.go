@@ -21,7 +21,7 @@ import (
 	"github.com/holdfastdb/holdfast/session"
 )
 
-// site is an HTTP server of an issuer. It answers each path with the status code or the body that the test has set. In
+// site is an HTTP server of an issuer. It responds to each path with the status code or the body that the test has set. In
 // a body, {base} stands for the server's address.
 type site struct {
 	mu        sync.Mutex
@@ -56,7 +56,7 @@ func (s *site) add(path string, response any) {
 	s.responses[path] = response
 }
 
-// openDiscovered starts a site with these answers. It returns Logins that trust one issuer, whose URL is the site's
+// openDiscovered starts a site with these responses. It returns Logins that trust one issuer, whose URL is the site's
 // address followed by path.
 func openDiscovered(t *testing.T, path string, responses map[string]any, change func(*LoginConfig)) (l *Logins, issuer string, s *site) {
 	t.Helper()
@@ -159,7 +159,7 @@ func TestADocumentThatIsNotTheIssuersIsNotUsed(t *testing.T) {
 	}
 }
 
-// answering is an http.RoundTripper that gets the answers from a function instead of the network.
+// responding is an http.RoundTripper that gets the responses from a function instead of the network.
 type responding func(*http.Request) (status int, body string)
 
 func (f responding) RoundTrip(r *http.Request) (*http.Response, error) {
@@ -234,7 +234,7 @@ func TestAProviderMayBeAwayAndRotateItsKeys(t *testing.T) {
 	})
 }
 
-// slowly delays each answer, or returns early if the request's context ends.
+// slowly delays each response, or returns early if the request's context ends.
 type slowly struct {
 	http.RoundTripper
 	delay time.Duration

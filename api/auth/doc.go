@@ -24,13 +24,13 @@
 // A key consists of "hfk_" (role service), "hfo_" (role operator),
 // "hfp_" (role support) or "hfr_" (role redis) and 32 random bytes in unpadded base64url, which URLs hold without escapes.
 // Nobody can guess 32 random bytes, so a plain SHA-256 is sufficient and no slow password hash is needed. The hash includes the
-// prefix, so a key cannot be used as one of another role. A file with a newer version or an unknown field is refused, because
+// prefix, so a key cannot be used as one of another role. A file with a newer version or an unknown field is rejected, because
 // this binary could misread the rights of its keys.
 //
 // # Invariants
 //
 //   - Checking a key takes the same time whichever entry of the file matches. The text of a key is never stored.
-//   - A key that the cluster has revoked is refused although the file has it. Once the cluster has created or revoked a key, a
+//   - A key that the cluster has revoked is rejected although the file has it. Once the cluster has created or revoked a key, a
 //     node that cannot prove that it is up to date accepts no key, only requests that are signed with the cluster key.
 //     Neither does a node that is still joining, because it doesn't know yet whether the cluster has.
 //   - If a file cannot be read or parsed, the keys loaded before remain valid.

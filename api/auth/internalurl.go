@@ -88,7 +88,7 @@ func (u InternalURL) tls() *tls.Config {
 }
 
 // providerTransport sends requests to login providers. Those for a public address with an internal one go there, with the
-// headers of a reverse proxy, so the provider gives the same answers as to browsers.
+// headers of a reverse proxy, so the provider sends the same responses as to browsers.
 type providerTransport struct {
 	*http.Transport // for all other addresses
 	urls            []InternalURL

@@ -36,7 +36,7 @@ type Issuer struct {
 	LogoutAudiences []string
 	// LogoutOnly accepts the issuer's logout tokens, but no login JWTs. Its users log in through forward authentication.
 	LogoutOnly bool
-	// RefuseMachines refuses tokens whose subject is a client application instead of a person.
+	// RejectMachines rejects tokens whose subject is a client application instead of a person.
 	RejectMachines bool
 	// JWKSURL is the address of the key set. If it is empty, the address comes from the issuer's discovery document. An
 	// issuer without this document must publish its key set at <Issuer>/.well-known/jwks.json. JWKSFile takes
@@ -63,7 +63,7 @@ type LoginConfig struct {
 	// Transport replaces the network in simulations, and is nil otherwise.
 	Transport http.RoundTripper
 	// MaxLifetime is the longest accepted time between iat and exp (default 24h). After a user has logged out
-	// everywhere, JWTs issued before the logout are refused for this long. By the end of this time, all of them have
+	// everywhere, JWTs issued before the logout are rejected for this long. By the end of this time, all of them have
 	// expired.
 	MaxLifetime time.Duration
 	// Now is the clock for checking exp, nbf and iat. Default: time.Now.

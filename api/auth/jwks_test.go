@@ -21,7 +21,7 @@ import (
 	"github.com/holdfastdb/holdfast/storage/textfile/textfiletest"
 )
 
-// A login is not refused as invalid, and keys that are known go on working.
+// A login is not rejected as invalid, and keys that are known go on working.
 func TestAKeySetThatCannotBeHadIsNotTheLoginsFault(t *testing.T) {
 	others := jwks(jwk("rs", testKeys()["ps"], nil)) // good logins would be invalid with these keys
 	var followed atomic.Int64

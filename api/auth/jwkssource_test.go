@@ -46,7 +46,7 @@ func openRotating(t *testing.T) *rotating {
 	return r
 }
 
-// login returns the answer to a token with this key id: "ok", "401", or "503" with the seconds after which to try again.
+// login returns the response to a token with this key id: "ok", "401", or "503" with the seconds after which to try again.
 func (r *rotating) login(t *testing.T, kid string) string {
 	_, err := r.Verify(t.Context(), sign(t, jwt.SigningMethodRS256, map[string]any{"kid": kid}, goodClaims(), testKeys()[r.key]))
 	switch rejected, _ := errors.AsType[*session.Error](err); session.CodeOf(err) {

@@ -21,7 +21,7 @@ const (
 	// keyFileVersion is the version of a file that every release can read.
 	keyFileVersion = 1
 	// The versions of a file with keys for the Redis port, with keys that are limited to a tenant, with keys for support staff,
-	// with keys that may not flush, and with keys for sessions without a tenant. Releases that do not know such keys refuse the file.
+	// with keys that may not flush, and with keys for sessions without a tenant. Releases that do not know such keys reject the file.
 	redisKeyFileVersion    = 2
 	tenantKeyFileVersion   = 3
 	supportKeyFileVersion  = 4

@@ -17,7 +17,7 @@ import (
 )
 
 // Keys holds the keys that a server accepts: those of its keys file, and those that the cluster stores. A key that the cluster
-// has revoked is refused although the file has it. Keys is safe for concurrent use.
+// has revoked is rejected although the file has it. Keys is safe for concurrent use.
 type Keys struct {
 	path     string // "" without a keys file
 	optional bool   // the file may be missing until it exists for the first time
@@ -58,7 +58,7 @@ func openKeys(k *Keys) (*Keys, error) {
 	return k, nil
 }
 
-// Join makes Keys also accept and refuse keys as the cluster does.
+// Join makes Keys also accept and reject keys as the cluster does.
 func (k *Keys) Join(c Cluster) { k.cluster.Store(&c) }
 
 // Reload reads the file again. After an error the old keys remain valid.
@@ -110,7 +110,7 @@ func (k *Keys) stored() *session.StoredKeys {
 	return &noStoredKeys
 }
 
-// ErrOutdated refuses a request because this node is Outdated.
+// ErrOutdated rejects a request because this node is Outdated.
 var ErrOutdated = session.ErrStaleNode.With("This node hasn't joined its cluster yet or has lost contact with it, so it can't tell whether the key was revoked. " +
 	"Ask another node. An operator key still works for holdfast cluster status, doctor, and rescue; for other commands, use the cluster key on a node's machine.")
 
@@ -147,7 +147,7 @@ func (k *Keys) isLastKnown(key Key) bool {
 }
 
 // FindRedis returns the key for the Redis port with this text. It also does if this node is Outdated, because the port then
-// refuses the commands. A client that reconnects would take a refused password for a wrong one.
+// rejects the commands. A client that reconnects would take a rejected password for a wrong one.
 func (k *Keys) FindRedis(text string) (Key, bool) {
 	key, ok := k.find(text)
 	if !ok || key.Role != RoleRedis {

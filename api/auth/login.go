@@ -28,7 +28,7 @@ type Login struct {
 	SID      string    // session id at the provider, for back-channel logout; may be empty
 	IssuedAt time.Time // whole seconds; see issueTime
 	AuthTime time.Time // when the user authenticated, or zero if that is unknown
-	// Since is the earliest time in the token: IssuedAt, or a time at which the user authenticated. A logout refuses logins from
+	// Since is the earliest time in the token: IssuedAt, or a time at which the user authenticated. A logout rejects logins from
 	// before it by this time, because a refresh token gives an old login new tokens, with a new iat.
 	Since time.Time
 
@@ -225,8 +225,8 @@ func (i *tokenIssuer) key(ctx context.Context, token *jwt.Token) (any, error) {
 	return keys, nil
 }
 
-// login checks the claims of a token whose signature is valid, and returns its content. If it refuses the token, it still returns
-// the UserID, so that the log can say whose login was refused.
+// login checks the claims of a token whose signature is valid, and returns its content. If it rejects the token, it still returns
+// the UserID, so that the log can say whose login was rejected.
 func (l *Logins) login(issuer *tokenIssuer, claims jwt.MapClaims) (Login, error) {
 	if issuer.LogoutOnly {
 		return Login{}, invalid("this node does not accept login JWTs of the issuer: add it to --jwt-issuer")

@@ -134,7 +134,7 @@ func TestOtherTokensAreNoLogoutTokens(t *testing.T) {
 	}
 }
 
-// demandRefusal checks that a token was refused for the expected reason. Otherwise a test case could pass because of an
+// demandRejection checks that a token was rejected for the expected reason. Otherwise a test case could pass because of an
 // unrelated fault in its token.
 func demandRejection(t *testing.T, name string, err error, sentence string) {
 	t.Helper()

@@ -26,7 +26,7 @@ import (
 
 const consoleURL = "https://console.example.com"
 
-// provider is an OpenID provider. Its fields change its answers.
+// provider is an OpenID provider. Its fields change its responses.
 type provider struct {
 	*httptest.Server
 	private ed25519.PrivateKey
@@ -34,8 +34,8 @@ type provider struct {
 
 	scopes    []string      // that the discovery document names
 	claims    jwt.MapClaims // of the person, besides those that every ID token has
-	userInfo  jwt.MapClaims // the answer of the UserInfo endpoint; if it is nil, there is no such endpoint
-	rejection string        // JSON that the token endpoint answers instead of a token
+	userInfo  jwt.MapClaims // the response of the UserInfo endpoint; if it is nil, there is no such endpoint
+	rejection string        // JSON that the token endpoint returns instead of a token
 	noIssuer  bool          // the discovery document is missing
 	noKeys    bool          // the key set is missing
 }

@@ -45,9 +45,9 @@ type Config struct {
 	Logger   *slog.Logger
 }
 
-// API answers the calls of the pages.
+// API serves the calls of the pages.
 type API interface {
-	// ServeStaff answers a request for a member of the staff. It ignores credentials in the request's headers.
+	// ServeStaff serves a request for a member of the staff. It ignores credentials in the request's headers.
 	ServeStaff(http.ResponseWriter, *http.Request, auth.Staff)
 }
 

@@ -259,7 +259,7 @@ func TestALongRequestEndsWithItsLogin(t *testing.T) {
 			ended <- time.Since(began)
 		}()
 		time.Sleep(time.Hour)
-		ada.ask("POST", "/logout", nil) // refused: this browser was idle for too long
+		ada.ask("POST", "/logout", nil) // rejected: this browser was idle for too long
 		select {
 		case after := <-ended:
 			t.Fatalf("the stream ended after %s", after)

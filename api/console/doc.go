@@ -14,6 +14,6 @@
 //   - No script sees a key, a link's code or the cookie.
 //   - Every request checks that the key is still valid and has the same rights, or that the person's groups still
 //     give a role.
-//   - Requests to the API, and all that change something, are refused if a page of another origin sent them.
+//   - Requests to the API, and all that change something, are rejected if a page of another origin sent them.
 //   - The pages load nothing from other hosts.
 package console

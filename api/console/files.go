@@ -124,7 +124,7 @@ func pageFiles(files map[string]*file) (styles []string, icon string) {
 	return append(styles, "/login.css"), icon
 }
 
-// serveFile returns a handler that answers with a file.
+// serveFile returns a handler that responds with a file.
 func (s *Server) serveFile(name string, status int) http.HandlerFunc {
 	f := s.files[name]
 	return func(w http.ResponseWriter, r *http.Request) {

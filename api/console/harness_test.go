@@ -81,7 +81,7 @@ func (c *cluster) key(role auth.Role, name string) string {
 	return text
 }
 
-// node is the console of one node. Its API answers with the person who has asked.
+// node is the console of one node. Its API responds with the person who has asked.
 type node struct {
 	*Server
 	cluster *cluster
@@ -171,7 +171,7 @@ func (b *browser) ask(method, path string, form url.Values, headers ...string) *
 
 func (b *browser) get(path string) *httptest.ResponseRecorder { return b.ask("GET", path, nil) }
 
-// login logs in with a key and fails the test if that is refused.
+// login logs in with a key and fails the test if that is rejected.
 func (b *browser) login(key string) {
 	b.node.cluster.t.Helper()
 	if got := b.ask("POST", "/login", url.Values{"key": {key}}); got.Code != http.StatusSeeOther {
@@ -179,7 +179,7 @@ func (b *browser) login(key string) {
 	}
 }
 
-// who returns the person for whom the API answers, or the status of the refusal.
+// who returns the person whom the API sees as the caller, or the status of the rejection.
 func (b *browser) who() string {
 	got := b.get("/api/sessions/?user_id=ada")
 	if got.Code != http.StatusOK {

@@ -88,7 +88,7 @@ func (s *Server) Link(ctx context.Context, key auth.Key, address string) (Link, 
 	return Link{URL: address + "/login?code=" + code, ExpiresAt: time.UnixMilli(link.Until).UTC()}, err
 }
 
-// createLink answers POST /login/links/.
+// createLink serves POST /login/links/.
 func (s *Server) createLink(w http.ResponseWriter, r *http.Request) {
 	scheme, text, _ := strings.Cut(r.Header.Get("Authorization"), " ")
 	key, ok := auth.Key{}, false

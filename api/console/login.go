@@ -49,7 +49,7 @@ type failedLogin = sso.Failure
 
 var errNoRights = &failedLogin{Status: http.StatusForbidden, Problem: "Your key or group no longer has access.", Remedy: "Ask the cluster's operators."}
 
-// showPage answers with the login page.
+// showPage responds with the login page.
 func (s *Server) showPage(w http.ResponseWriter, r *http.Request, status int, page loginPage) {
 	page.Keys, page.Company, page.Node = s.cfg.Keys != nil, s.company.host(), s.cfg.NodeID
 	page.Next = cmp.Or(page.Next, nextPage(r.FormValue("next")))
@@ -61,7 +61,7 @@ func (s *Server) showPage(w http.ResponseWriter, r *http.Request, status int, pa
 	}
 }
 
-// showFailure answers with the login page and the reason why a login failed.
+// showFailure responds with the login page and the reason why a login failed.
 func (s *Server) showFailure(w http.ResponseWriter, r *http.Request, err error) {
 	failed, ok := errors.AsType[*failedLogin](err)
 	if !ok {
@@ -75,7 +75,7 @@ func (s *Server) showFailure(w http.ResponseWriter, r *http.Request, err error) 
 	s.showPage(w, r, failed.Status, loginPage{Failure: failed, Choose: other})
 }
 
-// showLogin answers GET /login. If the address contains the code of a link, the page only has a button, which logs in. Opening the
+// showLogin serves GET /login. If the address contains the code of a link, the page only has a button, which logs in. Opening the
 // link must not log in by itself, because chat programs open links to show a preview.
 func (s *Server) showLogin(w http.ResponseWriter, r *http.Request) {
 	query := r.URL.Query()
@@ -99,7 +99,7 @@ func (s *Server) showLogin(w http.ResponseWriter, r *http.Request) {
 	s.showPage(w, r, http.StatusOK, page)
 }
 
-// logIn answers POST /login. The form contains a key, or the code of a link from `holdfast console`.
+// logIn serves POST /login. The form contains a key, or the code of a link from `holdfast console`.
 func (s *Server) logIn(w http.ResponseWriter, r *http.Request) {
 	r.Body = http.MaxBytesReader(w, r.Body, maxFormBytes)
 	if err := r.ParseForm(); err != nil {
@@ -165,7 +165,7 @@ func opensConsole(key auth.Key) bool {
 // loginOf returns a login with a key.
 func loginOf(key auth.Key) *login { return &login{Key: key.Name, KeySum: key.State().Sum} }
 
-// logout answers POST /logout.
+// logout serves POST /logout.
 func (s *Server) logout(w http.ResponseWriter, r *http.Request) {
 	next := "/login?ended"
 	if l, staff, ok := s.identify(r); ok {

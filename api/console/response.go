@@ -14,7 +14,7 @@ func writeJSON(w http.ResponseWriter, status int, value any) {
 	_ = json.NewEncoder(w).Encode(value) // an error means that the client has disconnected
 }
 
-// problem answers with a problem document (RFC 9457), as the API does.
+// problem responds with a problem document (RFC 9457), as the API does.
 func problem(w http.ResponseWriter, status int, err error) {
 	known := session.ErrInternal
 	if e, ok := errors.AsType[*session.Error](err); ok {

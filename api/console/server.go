@@ -116,7 +116,7 @@ func (s *Server) routes() *http.ServeMux {
 	return mux
 }
 
-// ServeHTTP answers one request.
+// ServeHTTP serves one request.
 func (s *Server) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	setSecurityHeaders(w.Header())
 	if err := s.origins.Check(r); err != nil || isForeignRead(r) {
@@ -126,7 +126,7 @@ func (s *Server) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	s.mux.ServeHTTP(w, r)
 }
 
-// isForeignRead reports whether a page of another origin reads from the API. It does not see the answer, but could cause
+// isForeignRead reports whether a page of another origin reads from the API. It does not see the response, but could cause
 // downloads in the name of whoever has logged in: browsers send the cookie also for pages of other ports of the same host.
 func isForeignRead(r *http.Request) bool {
 	switch r.Header.Get("Sec-Fetch-Site") {

@@ -210,7 +210,7 @@ func cancelWhenEnded(ctx context.Context, cancel context.CancelFunc, credential 
 	}
 }
 
-// showStaff answers GET /console/me/: who has logged in, and which node answers. Only staff learns the version.
+// showStaff serves GET /console/me/: who has logged in, and which node responds. Only staff learns the version.
 func (s *Server) showStaff(w http.ResponseWriter, r *http.Request) {
 	type person struct {
 		Name      string    `json:"name"`

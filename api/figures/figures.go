@@ -73,13 +73,13 @@ func quantile(counts []uint64, share float64) (d time.Duration, ok bool) {
 	return 0, false // impossible: the share is at most 1
 }
 
-// Requests counts the requests that one node has answered. Counting takes one atomic addition, and no lock.
+// Requests counts the requests that one node has served. Counting takes one atomic addition, and no lock.
 type Requests struct {
 	reads, writes [buckets]atomic.Uint64
 	errors        atomic.Uint64
 }
 
-// Observe counts an answered request. The argument "failed" says that the node could not answer it as it should.
+// Observe counts a completed request. The argument "failed" says that the node could not serve it as it should.
 func (r *Requests) Observe(writes bool, took time.Duration, failed bool) {
 	counts := &r.reads
 	if writes {

@@ -37,7 +37,7 @@ type Point struct {
 	Ended    *float64 `json:"ended"`
 	Expired  *float64 `json:"expired"`
 	Leader   string   `json:"leader"` // empty if there is none
-	Nodes    int      `json:"nodes"`  // members that have answered
+	Nodes    int      `json:"nodes"`  // members that have responded
 }
 
 // History keeps the points of the last 15 minutes.
@@ -118,7 +118,7 @@ func (h *History) setSessions(p *Point, now sample) {
 	}
 	rate := func(now, before uint64) *float64 {
 		if now < before {
-			return nil // an archive was restored, or the members that had applied more do not answer
+			return nil // an archive was restored, or the members that had applied more do not respond
 		}
 		return rounded(float64(now-before) / seconds)
 	}

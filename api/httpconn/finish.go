@@ -17,13 +17,13 @@ const (
 	acceptTimeout = 5 * time.Second
 	// firstRequestGrace is how long a shutdown waits for the first request of a new connection.
 	firstRequestGrace = time.Second
-	// requestPollInterval is how often a shutdown checks for unanswered requests.
+	// requestPollInterval is how often a shutdown checks for requests without a response.
 	requestPollInterval = 2 * time.Millisecond
 )
 
-// Finish stops accepting connections and answers the requests on all established ones:
+// Finish stops accepting connections and serves the requests on all established ones:
 //
-//	refuse new connections → accept the established connections → close the listeners → answer all requests
+//	refuse new connections → accept the established connections → close the listeners → serve all requests
 //
 // Without these steps, closing a listener would reset the connections that wait to be accepted, and net/http would drop
 // requests that arrive during its own shutdown. A client cannot tell whether such a request was executed, so a load

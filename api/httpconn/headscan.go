@@ -5,14 +5,14 @@ import (
 	"strconv"
 )
 
-// MaxHeadBytes limits the head of a request, including its first line. A request with a larger head is answered with 431.
+// MaxHeadBytes limits the head of a request, including its first line. A request with a larger head is rejected with 431.
 // A login JWT of auth.MaxJWTBytes fits, together with the cookies of a site.
 const MaxHeadBytes = 32 << 10
 
-// Refusal is the reason why a request is refused before net/http sees it.
+// Rejection is the reason why a request is rejected before net/http sees it.
 type Rejection uint8
 
-// The reasons for a refusal.
+// The reasons for a rejection.
 const (
 	NotRejected Rejection = iota
 	Malformed
@@ -25,7 +25,7 @@ const (
 )
 
 // headScan finds where each request head begins and ends on an HTTP/1 connection. net/http accepts some ambiguous
-// heads, which a proxy may read differently (request smuggling), and handlers cannot recognise them. headScan refuses
+// heads, which a proxy may read differently (request smuggling), and handlers cannot recognise them. headScan rejects
 // these heads.
 //
 //	head lines ──empty line──▶ body of n bytes ──▶ head lines …
@@ -44,7 +44,7 @@ type headScan struct {
 	stopped        bool   // the rest of the connection is not scanned
 }
 
-// feed scans the next bytes of the connection. If it refuses them, it returns the reason, and how many of the bytes
+// feed scans the next bytes of the connection. If it rejects them, it returns the reason, and how many of the bytes
 // net/http may still read.
 func (s *headScan) feed(p []byte) (keep int, why Rejection) {
 	at := 0

@@ -16,7 +16,7 @@ func FuzzHeadScan(f *testing.F) {
 		if step == 0 {
 			return
 		}
-		// The position and the reason of a refusal must not depend on how the bytes are split into chunks.
+		// The position and the reason of a rejection must not depend on how the bytes are split into chunks.
 		var whole, pieces headScan
 		keep, why := whole.feed(raw)
 		at, got := 0, NotRejected

@@ -29,8 +29,8 @@ type Listener struct {
 	conns map[*countedConn]bool // the open connections
 }
 
-// Limit returns a listener that accepts at most max connections at a time from ln. refuse returns the complete HTTP answer to a
-// refused request.
+// Limit returns a listener that accepts at most max connections at a time from ln. reject returns the complete HTTP response to a
+// rejected request.
 func Limit(ln net.Listener, max int, reject func(Rejection) []byte) *Listener {
 	return &Listener{raw: ln, slots: make(chan struct{}, max), reject: reject, closed: make(chan struct{}), lastAccept: make(chan struct{}), conns: make(map[*countedConn]bool)}
 }
@@ -93,7 +93,7 @@ func (l *Listener) Close() (err error) {
 	return err
 }
 
-// hasOpenRequests reports whether a connection has an unanswered request. A connection that was accepted less than
+// hasOpenRequests reports whether a connection has a request without a response. A connection that was accepted less than
 // firstRequestGrace ago counts too, because its first request may be on its way.
 func (l *Listener) hasOpenRequests() bool {
 	l.mu.Lock()
@@ -120,7 +120,7 @@ type countedConn struct {
 	once     sync.Once
 }
 
-// SetState stores whether the connection has an unanswered request, for Finish.
+// SetState stores whether the connection has a request without a response, for Finish.
 func (c *countedConn) SetState(state http.ConnState) { c.state.Store(int32(state)) }
 
 // ConnState stores the state that net/http reports for a connection. It must be the field ConnState of the http.Server.
@@ -147,7 +147,7 @@ func (c *countedConn) Close() error {
 	return err
 }
 
-// CloseWrite closes the sending half of the connection. net/http calls it so that the client receives the whole answer
+// CloseWrite closes the sending half of the connection. net/http calls it so that the client receives the whole response
 // before the connection is closed.
 func (c *countedConn) CloseWrite() error {
 	if half, ok := c.Conn.(interface{ CloseWrite() error }); ok {

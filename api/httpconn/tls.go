@@ -15,7 +15,7 @@ import (
 )
 
 // tlsListener completes the TLS handshake before net/http sees a connection. net/http serves HTTP/2 connections
-// directly. HTTP/1 connections are wrapped in Conn, which refuses malformed heads as it does without TLS.
+// directly. HTTP/1 connections are wrapped in Conn, which rejects malformed heads as it does without TLS.
 //
 //	accept ─▶ handshake (own goroutine, with a timeout) ─▶ HTTP/2: *tls.Conn
 //	                                                    └▶ HTTP/1: *Conn around *tls.Conn
@@ -81,7 +81,7 @@ func (h *tlsListener) acceptLoop() {
 }
 
 // handshake passes a connection to net/http once its TLS handshake is complete. If the handshake fails, it closes the
-// connection without an answer. Only a client that sent plain HTTP gets an error answer.
+// connection without a response. Only a client that sent plain HTTP gets an error response.
 func (h *tlsListener) handshake(raw *countedConn) {
 	ctx, cancel := context.WithTimeout(h.ctx, h.timeout)
 	defer cancel()

@@ -20,7 +20,7 @@ const (
 	MaxItems     = 512
 )
 
-// PutMany answers POST /api/items/:namespace/: several items in one call, for imports. This avoids one HTTP request
+// PutMany serves POST /api/items/:namespace/: several items in one call, for imports. This avoids one HTTP request
 // for each item. Each item is still a separate write, but the leader can append many writes to the log together.
 func (s *Server) PutMany(c *request.Call) error {
 	_, name, err := itemRequest(c)
@@ -70,7 +70,7 @@ func itemIdempotency(id *session.Idempotency, i int) *session.Idempotency {
 	return &own
 }
 
-// answerPuts answers with a result for each item: it was written, or its condition did not hold. Any other error fails the
+// respondToPuts responds with a result for each item: it was written, or its condition did not hold. Any other error fails the
 // whole call, which the client may repeat.
 func respondToPuts(c *request.Call, results []session.PutResult) error {
 	var failed error

@@ -143,7 +143,7 @@ func TestPutMany_PartialFailureIsUnknown(t *testing.T) {
 	}
 }
 
-// If the Idempotency-Key was used for other items before, the answer is a conflict. It must not be outcome_unknown,
+// If the Idempotency-Key was used for other items before, the response is a conflict. It must not be outcome_unknown,
 // because clients would then repeat a call that always fails.
 func TestPutMany_ReusedKeyConflicts(t *testing.T) {
 	n := NewNode(t, nil)

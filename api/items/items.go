@@ -137,14 +137,14 @@ func itemHeaders(c *request.Call, v *session.ItemView) {
 	}
 }
 
-// answerValue sends an item's value with its stored Content-Type.
+// respondWithValue sends an item's value with its stored Content-Type.
 func respondWithValue(c *request.Call, v *session.ItemView) error {
 	c.Index = v.Index
 	c.SetHeader(request.HeaderContentType, cmp.Or(v.Item.ContentType, "application/octet-stream"))
 	return c.Send(http.StatusOK, v.Item.Value)
 }
 
-// Get answers GET and HEAD /api/items/:namespace/:key/.
+// Get serves GET and HEAD /api/items/:namespace/:key/.
 func (s *Server) Get(c *request.Call) error {
 	at, name, err := itemRequest(c)
 	if err != nil {
@@ -171,7 +171,7 @@ func (s *Server) Get(c *request.Call) error {
 	return respondWithValue(c, &view)
 }
 
-// Put answers PUT /api/items/:namespace/:key/.
+// Put serves PUT /api/items/:namespace/:key/.
 func (s *Server) Put(c *request.Call) error {
 	write, value, err := readWrite(c, itemBytes)
 	if err != nil {
@@ -194,7 +194,7 @@ func (s *Server) Put(c *request.Call) error {
 	view, err := tryItemVersions(write, func(w session.WriteItem) (session.ItemView, error) {
 		return s.Store.PutItem(c.Ctx, session.PutItem{WriteItem: w, Content: content, Login: login})
 	})
-	if session.CodeOf(err) == session.CodeSessionLimit && login != nil { // so that NoteRefusedLogin knows the user
+	if session.CodeOf(err) == session.CodeSessionLimit && login != nil { // so that NoteRejectedLogin knows the user
 		c.Applicant = &auth.Login{UserID: login.UserID, TenantID: session.TenantOf(write.Actor.TenantID)}
 	}
 	if err != nil {
@@ -211,7 +211,7 @@ func (s *Server) Put(c *request.Call) error {
 	return c.Send(http.StatusOK, nil)
 }
 
-// Touch answers POST /api/items/:namespace/:key/touch/.
+// Touch serves POST /api/items/:namespace/:key/touch/.
 func (s *Server) Touch(c *request.Call) error {
 	write, _, err := readWrite(c, noBody)
 	if err != nil {
@@ -232,7 +232,7 @@ func (s *Server) Touch(c *request.Call) error {
 	return c.NoContent()
 }
 
-// Take answers POST /api/items/:namespace/:key/take/.
+// Take serves POST /api/items/:namespace/:key/take/.
 func (s *Server) Take(c *request.Call) error {
 	write, _, err := readWrite(c, noBody)
 	if err != nil {
@@ -246,7 +246,7 @@ func (s *Server) Take(c *request.Call) error {
 	return respondWithValue(c, &view)
 }
 
-// Increment answers POST /api/items/:namespace/:key/increment/.
+// Increment serves POST /api/items/:namespace/:key/increment/.
 func (s *Server) Increment(c *request.Call) error {
 	write, body, err := readWrite(c, func(*request.Call) ([]byte, error) { return c.ReadBody(false) })
 	if err != nil {
@@ -274,7 +274,7 @@ func (s *Server) Increment(c *request.Call) error {
 	return c.Respond(http.StatusOK, append(append([]byte(`{"value":`), view.Item.Value...), "}\n"...))
 }
 
-// Delete answers DELETE /api/items/:namespace/:key/. Deleting an item that does not exist is answered with 204 too.
+// Delete serves DELETE /api/items/:namespace/:key/. Deleting an item that does not exist also returns 204.
 func (s *Server) Delete(c *request.Call) error {
 	write, _, err := readWrite(c, noBody)
 	if err != nil {
@@ -288,7 +288,7 @@ func (s *Server) Delete(c *request.Call) error {
 	return c.NoContent()
 }
 
-// List answers GET /api/items/:namespace/.
+// List serves GET /api/items/:namespace/.
 func (s *Server) List(c *request.Call) error {
 	at, name, err := itemRequest(c)
 	if err != nil {
@@ -314,7 +314,7 @@ func (s *Server) List(c *request.Call) error {
 	return c.Respond(http.StatusOK, append(body, "}\n"...))
 }
 
-// DeleteOwned answers DELETE /api/items/:namespace/?owner=. It waits for all nodes, because session stores log users out with it.
+// DeleteOwned serves DELETE /api/items/:namespace/?owner=. It waits for all nodes, because session stores log users out with it.
 func (s *Server) DeleteOwned(c *request.Call) error {
 	_, name, err := itemRequest(c)
 	if err != nil {
@@ -355,7 +355,7 @@ const hashedOwner = "\ufdd0"
 // StoredOwner returns the text under which an owner's items are stored. An owner with control characters is stored as a
 // hash, because commands cannot contain such characters. An owner that begins with hashedOwner is hashed too, so that it
 // cannot equal the hash of another owner. Any other owner is returned unchanged, even if it is too long or not valid UTF-8:
-// validation refuses it later.
+// validation rejects it later.
 func StoredOwner(owner string) string {
 	if len(owner) > session.MaxOwnerBytes || !utf8.ValidString(owner) {
 		return owner

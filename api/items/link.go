@@ -33,7 +33,7 @@ func itemLogin(c *request.Call) (*session.ItemLogin, error) {
 	return login, nil
 }
 
-// Link answers POST /api/items/:namespace/:key/link/.
+// Link serves POST /api/items/:namespace/:key/link/.
 func (s *Server) Link(c *request.Call) error {
 	write, _, err := readWrite(c, noBody)
 	if err != nil {

@@ -25,7 +25,7 @@ type Archives interface {
 	Restore(ctx context.Context, archive io.Reader, sessions string) (session.RestoreOutcome, error)
 }
 
-// RestoreAnswer is the answer of PUT /cluster/snapshot. The counts are those of session.RestoreOutcome.
+// RestoreResponse is the response of PUT /cluster/snapshot. The counts are those of session.RestoreOutcome.
 type RestoreResponse struct {
 	session.RestoreCounts
 	Sessions *session.RestoreCounts `json:"sessions,omitempty"`
@@ -50,7 +50,7 @@ const transferChunk = 256 << 10
 
 var errNoArchives = session.ErrNotFound.With("this server is not configured for backups")
 
-// SaveSnapshot answers GET /cluster/snapshot.
+// SaveSnapshot serves GET /cluster/snapshot.
 func (s *Server) SaveSnapshot(c *request.Call) error {
 	if s.Archives == nil {
 		return errNoArchives
@@ -106,7 +106,7 @@ func sendArchive(c *request.Call, open func(context.Context) (Archive, error)) e
 	panic(http.ErrAbortHandler)
 }
 
-// RestoreSnapshot answers PUT /cluster/snapshot. Once the archive is uploaded, the restore continues even if the client
+// RestoreSnapshot serves PUT /cluster/snapshot. Once the archive is uploaded, the restore continues even if the client
 // disconnects, because a partial restore is useless. It stops if the caller's key is revoked.
 func (s *Server) RestoreSnapshot(c *request.Call) error {
 	if s.Archives == nil {

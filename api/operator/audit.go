@@ -170,13 +170,13 @@ func (s *Server) addPerson(c *request.Call, entry *session.AuditEntry) error {
 	}
 	token, err := session.ParseToken(text)
 	if err != nil {
-		return nil // the handler refuses the token
+		return nil // the handler rejects the token
 	}
 	view, err := s.Sessions.Get(c.Ctx, token, session.Client{}, false, session.Consistency{})
 	switch {
 	case err == nil:
 		entry.UserID, entry.SessionID = cmp.Or(view.Session.Impersonator.UserID, view.Session.UserID), view.Session.ID
-	case session.CodeOf(err) != session.CodeSessionInvalid: // the handler refuses an invalid token
+	case session.CodeOf(err) != session.CodeSessionInvalid: // the handler rejects an invalid token
 		return err
 	}
 	return nil
@@ -250,7 +250,7 @@ func auditedDetails(details map[string]any) ([]byte, error) {
 		}
 		var decoded any
 		if json.Unmarshal(raw, &decoded) != nil {
-			delete(details, name) // the handler refuses the value
+			delete(details, name) // the handler rejects the value
 			continue
 		}
 		if text, ok := decoded.(string); ok {

@@ -35,7 +35,7 @@ type auditActor struct {
 	SessionID *string `json:"session_id"`
 }
 
-// ListAudit answers GET /api/audit/.
+// ListAudit serves GET /api/audit/.
 func (s *Server) ListAudit(c *request.Call) (err error) {
 	var q session.ListAudit
 	if q.Consistency, err = c.Consistency(); err != nil {

@@ -13,7 +13,7 @@ import (
 	"github.com/holdfastdb/holdfast/session"
 )
 
-// ClusterStatus answers GET /cluster/status.
+// ClusterStatus serves GET /cluster/status.
 func (s *Server) ClusterStatus(c *request.Call) error {
 	status, err := s.Cluster.Status(c.Ctx)
 	if err != nil {
@@ -58,14 +58,14 @@ type MembershipEffect struct {
 	FailureTolerance       int    `json:"failure_tolerance"`
 }
 
-// ChangeMember answers POST /cluster/nodes/:id/… and DELETE /cluster/nodes/:id/.
+// ChangeMember serves POST /cluster/nodes/:id/… and DELETE /cluster/nodes/:id/.
 func (s *Server) ChangeMember(action Action) func(*request.Call) error {
 	return func(c *request.Call) error {
 		return s.changeMembership(c, MembershipChange{Action: action, Node: c.Params.ByName("id")})
 	}
 }
 
-// TransferLeadership answers POST /cluster/transfer-leadership/.
+// TransferLeadership serves POST /cluster/transfer-leadership/.
 func (s *Server) TransferLeadership(c *request.Call) error {
 	change := MembershipChange{Action: ActionTransfer}
 	if err := c.ReadMembers(request.Members{"to": &change.Node}); err != nil {
@@ -99,7 +99,7 @@ type KeyMissing struct {
 	Reason string `json:"reason"`
 }
 
-// RotateKey answers POST /cluster/key/:step/.
+// RotateKey serves POST /cluster/key/:step/.
 func (s *Server) RotateKey(c *request.Call) error {
 	step := c.Params.ByName("step")
 	if step != "install" && step != "use" && step != "remove" {
@@ -115,7 +115,7 @@ func (s *Server) RotateKey(c *request.Call) error {
 	return c.RespondResult(s.Cluster.RotateKey(c.Ctx, step, key))
 }
 
-// Sweep answers POST /cluster/sweep.
+// Sweep serves POST /cluster/sweep.
 func (s *Server) Sweep(c *request.Call) error {
 	outcome, err := s.Sessions.Sweep(c.Ctx)
 	if err != nil {
@@ -132,7 +132,7 @@ type Findings struct {
 	Findings []clusterstatus.Finding `json:"findings"`
 }
 
-// ClusterFindings answers GET /cluster/findings/.
+// ClusterFindings serves GET /cluster/findings/.
 func (s *Server) ClusterFindings(c *request.Call) error {
 	if s.Findings == nil {
 		return session.ErrNotFound.With("this server does not check its cluster")
@@ -146,7 +146,7 @@ type FindingsFunc func(ctx context.Context) (Findings, error)
 // defaultTimeline is the time for which GET /cluster/timeline/ lists events without ?since=.
 const defaultTimeline = 24 * time.Hour
 
-// ListTimeline answers GET /cluster/timeline/.
+// ListTimeline serves GET /cluster/timeline/.
 func (s *Server) ListTimeline(c *request.Call) error {
 	if s.Timeline == nil {
 		return session.ErrNotFound.With("this server records no timeline")
@@ -171,14 +171,14 @@ func (s *Server) ListTimeline(c *request.Call) error {
 	return c.RespondJSON(http.StatusOK, page)
 }
 
-// figuresAnswer is the body of GET /cluster/figures/.
+// figuresResponse is the body of GET /cluster/figures/.
 type figuresResponse struct {
 	StepMS int64           `json:"step_ms"`
 	Now    int64           `json:"now"` // this node's clock
 	Points []figures.Point `json:"points"`
 }
 
-// ListFigures answers GET /cluster/figures/.
+// ListFigures serves GET /cluster/figures/.
 func (s *Server) ListFigures(c *request.Call) error {
 	if s.Figures == nil {
 		return session.ErrNotFound.With("this node keeps no chart data, because it has no console: set --console-addr, or ask a node that has one")

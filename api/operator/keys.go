@@ -28,7 +28,7 @@ type StoredKeys interface {
 type KeyFile struct {
 	Node   string
 	Keys   []ListedKey
-	Silent bool // the member has not answered, or runs an older release
+	Silent bool // the member has not responded, or runs an older release
 }
 
 // ListedKey describes a key, without its text.
@@ -90,7 +90,7 @@ func (s *Server) keyFiles(c *request.Call) []KeyFile {
 	return s.KeyFiles(ctx)
 }
 
-// ListKeys answers GET /cluster/keys/.
+// ListKeys serves GET /cluster/keys/.
 func (s *Server) ListKeys(c *request.Call) error {
 	files := s.keyFiles(c)
 	response := struct {
@@ -149,7 +149,7 @@ func mergeKeys(stored *session.StoredKeys, files []KeyFile) []ListedKey {
 	return keys
 }
 
-// CreateKey answers POST /cluster/keys/. The client has made the key and sends only its hash, so that it can repeat the request.
+// CreateKey serves POST /cluster/keys/. The client has made the key and sends only its hash, so that it can repeat the request.
 func (s *Server) CreateKey(c *request.Call) error {
 	var role, hash, tenant string
 	var noTenant bool
@@ -189,7 +189,7 @@ func (s *Server) CreateKey(c *request.Call) error {
 // maxOperatorsNamed limits how many other operator keys a revocation names. One that is valid suffices.
 const maxOperatorsNamed = 16
 
-// RevokeKey answers DELETE /cluster/keys/:sha256/, once no node accepts the key.
+// RevokeKey serves DELETE /cluster/keys/:sha256/, once no node accepts the key.
 func (s *Server) RevokeKey(c *request.Call) error {
 	hash, err := auth.ParseHash(c.Params.ByName("sha256"))
 	if err != nil {
@@ -237,8 +237,8 @@ func (s *Server) RevokeKey(c *request.Call) error {
 	}{revoked.Name, hex.EncodeToString(hash[:]), on, append([]string{}, missing...)})
 }
 
-// keysEverywhere waits until every member has applied a change of the keys, or refuses all keys because it is cut off. It may
-// wait longer than RequestTimeout. A member refuses them only if it knows that the cluster decides about keys, so
+// keysEverywhere waits until every member has applied a change of the keys, or rejects all keys because it is cut off. It may
+// wait longer than RequestTimeout. A member rejects them only if it knows that the cluster decides about keys, so
 // keysEverywhere records which members know that.
 func (s *Server) keysEverywhere(c *request.Call, index session.Index) (on, missing []string, err error) {
 	// The caller may have revoked its own key, which must not end the wait.

@@ -180,7 +180,7 @@ func TestKeys_ErrorsSayWhy(t *testing.T) {
 	n.files = n.files[:2]
 	n.Do("DELETE", "/cluster/keys/"+strings.Repeat("0b", 32), "", operator).WantCode(404, "not_found")
 
-	// n3 is cut off. It refuses all keys only if it knows that the cluster decides about them.
+	// n3 is cut off. It rejects all keys only if it knows that the cluster decides about them.
 	n.Cluster.On, n.Cluster.Missing = []string{"n1", "n2"}, []string{"n3"}
 	n.Do("DELETE", "/cluster/keys/"+hashOf(n.Service), "", operator).Want(200)
 	n.store.keys.Informed = []string{"n1", "n2"}

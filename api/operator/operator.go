@@ -29,20 +29,20 @@ type Server struct {
 // Parts are the services that a node may lack.
 type Parts struct {
 	// StoredKeys are the keys that the cluster stores, and KeyFiles returns those in the files of all members. Without both,
-	// /cluster/keys/ answers 404.
+	// /cluster/keys/ responds with 404.
 	StoredKeys StoredKeys
 	KeyFiles   func(ctx context.Context) []KeyFile
-	// Archives saves and restores all data of the cluster. If it is nil, /cluster/snapshot answers 404.
+	// Archives saves and restores all data of the cluster. If it is nil, /cluster/snapshot responds with 404.
 	Archives Archives
-	// StoredArchives are the archives in the directories of the members. If it is nil, /cluster/archives/ answers 404.
+	// StoredArchives are the archives in the directories of the members. If it is nil, /cluster/archives/ responds with 404.
 	StoredArchives StoredArchives
-	// Findings checks the cluster. If it is nil, /cluster/findings/ answers 404.
+	// Findings checks the cluster. If it is nil, /cluster/findings/ responds with 404.
 	Findings FindingsFunc
-	// Webhooks delivers events to the operator's endpoints. If it is nil, /cluster/webhooks/ answers 404.
+	// Webhooks delivers events to the operator's endpoints. If it is nil, /cluster/webhooks/ responds with 404.
 	Webhooks *webhooks.Engine
-	// Timeline records what happens to the cluster. If it is nil, /cluster/timeline/ answers 404.
+	// Timeline records what happens to the cluster. If it is nil, /cluster/timeline/ responds with 404.
 	Timeline *timeline.Recorder
-	// Figures has the latest figures of the cluster. If it is nil, /cluster/figures/ answers 404.
+	// Figures has the latest figures of the cluster. If it is nil, /cluster/figures/ responds with 404.
 	Figures *figures.History
 	// LateAudit lets an operator replace a leader that is too sick to commit an audit entry. It may be nil.
 	LateAudit LateAudit
@@ -60,9 +60,9 @@ type LateAudit interface {
 type Cluster interface {
 	// Status asks every member for its status.
 	Status(ctx context.Context) (clusterstatus.Status, error)
-	// Applied waits until no member answers reads from a state older than the given index. The first result lists the
+	// Applied waits until no member serves reads from a state older than the given index. The first result lists the
 	// members that have applied this index, and the second result lists the others. If err is nil, the members in the
-	// second list are down or refuse reads. If err is not nil, they may still answer reads from an older state.
+	// second list are down or reject reads. If err is not nil, they may still serve reads from an older state.
 	Applied(ctx context.Context, index uint64) (on, missing []string, err error)
 	// Change changes the membership through the leader. If it returns session.ErrNotFound, session.ErrQuorumAtRisk or
 	// session.ErrChangeRefused, nothing was changed.

@@ -30,7 +30,7 @@ func namespacesOf(n session.Namespaces) Namespaces {
 	return Namespaces{Items: append([]string{}, n.Items...), Redis: append([]string{}, n.Redis...)}
 }
 
-// RevokeAll answers POST /cluster/sessions/revoke-all/.
+// RevokeAll serves POST /cluster/sessions/revoke-all/.
 func (s *Server) RevokeAll(c *request.Call) (err error) {
 	var req session.RevokeAll
 	if req.DryRun, err = onlyDryRun(c); err != nil {
@@ -78,7 +78,7 @@ type Erased struct {
 	Missing        []string `json:"missing,omitempty"` // nodes that may still accept the sessions
 }
 
-// EraseUser answers POST /cluster/users/erase/.
+// EraseUser serves POST /cluster/users/erase/.
 func (s *Server) EraseUser(c *request.Call) (err error) {
 	var req session.EraseUser
 	if req.DryRun, err = onlyDryRun(c); err != nil {

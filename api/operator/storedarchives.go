@@ -11,7 +11,7 @@ import (
 // StoredArchives are the archives that the members write into their own directories. Errors meant for clients are
 // *session.Error values.
 type StoredArchives interface {
-	// List returns the archives of all members. A member that does not answer appears with an error.
+	// List returns the archives of all members. A member that does not respond appears with an error.
 	List(ctx context.Context) (ArchiveList, error)
 	// Begin makes a member write an archive, and returns the member's id once it has begun. If the argument is empty, any
 	// member with a directory for archives is chosen.
@@ -85,12 +85,12 @@ func (s *Server) ForStoredArchives(handle func(a StoredArchives, c *request.Call
 	}
 }
 
-// ListArchives answers GET /cluster/archives/.
+// ListArchives serves GET /cluster/archives/.
 func ListArchives(a StoredArchives, c *request.Call) error {
 	return c.RespondResult(a.List(c.Ctx))
 }
 
-// BeginArchive answers POST /cluster/archives/.
+// BeginArchive serves POST /cluster/archives/.
 func BeginArchive(a StoredArchives, c *request.Call) error {
 	node := ""
 	if err := c.ReadMembers(request.Members{"node": &node}); err != nil {
@@ -103,7 +103,7 @@ func BeginArchive(a StoredArchives, c *request.Call) error {
 	return c.RespondJSON(http.StatusAccepted, map[string]string{"node": node})
 }
 
-// InspectArchive answers GET /cluster/archives/:node/:name/. Reading a large archive takes longer than other requests may,
+// InspectArchive serves GET /cluster/archives/:node/:name/. Reading a large archive takes longer than other requests may,
 // and ends if the client disconnects.
 func InspectArchive(a StoredArchives, c *request.Call) error {
 	c.Streamed = true
@@ -120,7 +120,7 @@ func InspectArchive(a StoredArchives, c *request.Call) error {
 	return c.RespondResult(contents, err)
 }
 
-// DownloadArchive answers GET /cluster/archives/:node/:name/file/.
+// DownloadArchive serves GET /cluster/archives/:node/:name/file/.
 func DownloadArchive(a StoredArchives, c *request.Call) error {
 	return sendArchive(c, func(ctx context.Context) (Archive, error) { return a.Open(ctx, c.Param("node"), c.Param("name")) })
 }

@@ -18,13 +18,13 @@ func (s *Server) ForWebhooks(handle func(e *webhooks.Engine, c *request.Call) er
 	}
 }
 
-// ListWebhooks answers GET /cluster/webhooks/.
+// ListWebhooks serves GET /cluster/webhooks/.
 func ListWebhooks(e *webhooks.Engine, c *request.Call) error {
 	all, err := e.List(c.Ctx)
 	return c.RespondResult(map[string]any{"webhooks": all}, err)
 }
 
-// CreateWebhook answers POST /cluster/webhooks/. Only this answer and that of a new secret contain the secret.
+// CreateWebhook serves POST /cluster/webhooks/. Only this response and that of a new secret contain the secret.
 func CreateWebhook(e *webhooks.Engine, c *request.Call) error {
 	settings, err := webhookSettings(c)
 	if err != nil {
@@ -37,12 +37,12 @@ func CreateWebhook(e *webhooks.Engine, c *request.Call) error {
 	return c.RespondJSON(http.StatusCreated, created)
 }
 
-// GetWebhook answers GET /cluster/webhooks/:id/.
+// GetWebhook serves GET /cluster/webhooks/:id/.
 func GetWebhook(e *webhooks.Engine, c *request.Call) error {
 	return c.RespondResult(e.Get(c.Ctx, c.Params.ByName("id")))
 }
 
-// PatchWebhook answers PATCH /cluster/webhooks/:id/.
+// PatchWebhook serves PATCH /cluster/webhooks/:id/.
 func PatchWebhook(e *webhooks.Engine, c *request.Call) error {
 	settings, err := webhookSettings(c)
 	if err != nil {
@@ -51,7 +51,7 @@ func PatchWebhook(e *webhooks.Engine, c *request.Call) error {
 	return c.RespondResult(e.Update(c.Ctx, c.Params.ByName("id"), settings))
 }
 
-// DeleteWebhook answers DELETE /cluster/webhooks/:id/.
+// DeleteWebhook serves DELETE /cluster/webhooks/:id/.
 func DeleteWebhook(e *webhooks.Engine, c *request.Call) error {
 	if err := e.Delete(c.Ctx, c.Params.ByName("id")); err != nil {
 		return err
@@ -59,23 +59,23 @@ func DeleteWebhook(e *webhooks.Engine, c *request.Call) error {
 	return c.NoContent()
 }
 
-// RotateWebhookSecret answers POST /cluster/webhooks/:id/rotate-secret/.
+// RotateWebhookSecret serves POST /cluster/webhooks/:id/rotate-secret/.
 func RotateWebhookSecret(e *webhooks.Engine, c *request.Call) error {
 	return c.RespondResult(e.RotateSecret(c.Ctx, c.Params.ByName("id"), c.RetryID))
 }
 
-// TestWebhook answers POST /cluster/webhooks/:id/test/.
+// TestWebhook serves POST /cluster/webhooks/:id/test/.
 func TestWebhook(e *webhooks.Engine, c *request.Call) error {
 	return c.RespondResult(e.Test(c.Ctx, c.Params.ByName("id")))
 }
 
-// FailedEvents answers GET /cluster/webhooks/:id/failed/.
+// FailedEvents serves GET /cluster/webhooks/:id/failed/.
 func FailedEvents(e *webhooks.Engine, c *request.Call) error {
 	failed, err := e.Failed(c.Ctx, c.Params.ByName("id"))
 	return c.RespondResult(map[string]any{"events": failed}, err)
 }
 
-// RedeliverEvents answers POST /cluster/webhooks/:id/redeliver/.
+// RedeliverEvents serves POST /cluster/webhooks/:id/redeliver/.
 func RedeliverEvents(e *webhooks.Engine, c *request.Call) error {
 	var ids []string
 	if err := c.ReadMembers(request.Members{"event_ids": &ids}); err != nil {

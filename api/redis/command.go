@@ -8,8 +8,8 @@ import (
 // command describes a command of the Redis port. The function run executes a command that concerns the connection or the
 // server. Any other command reads values, changes them, or both:
 //
-//	reads    answer writes the reply from the values of the keys
-//	writes   change returns the operations, and answer writes the reply from their results
+//	reads    respond writes the reply from the values of the keys
+//	writes   change returns the operations, and respond writes the reply from their results
 //	both     transact reads and changes the values in a view
 type command struct {
 	name  string // in lower case
@@ -33,7 +33,7 @@ type flags uint8
 const (
 	beforeAuth      flags = 1 << iota // allowed before AUTH
 	immediate                         // not queued after MULTI
-	noMulti                           // refused after MULTI
+	noMulti                           // rejected after MULTI
 	whileSubscribed                   // allowed after SUBSCRIBE, also in RESP2
 )
 

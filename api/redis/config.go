@@ -28,20 +28,20 @@ type Config struct {
 	TLSOptional bool
 	// NodeAddr is the address ("host:port") under which clients reach this port. The host may be empty or 0.0.0.0 if it is not known.
 	NodeAddr string
-	// Ready reports whether this node can answer reads (default: always). SENTINEL needs it while no master is known.
+	// Ready reports whether this node can serve reads (default: always). SENTINEL needs it while no master is known.
 	Ready func() bool
 	// Stale reports whether this node has been without a leader for longer than an election takes (default: never). It then sends
 	// clients away. It's called for every command.
 	Stale func() bool
-	// OnRefused is called when an authenticated client sends something that Holdfast doesn't support. It may be nil.
+	// OnRejected is called when an authenticated client sends something that Holdfast doesn't support. It may be nil.
 	OnRejected func(Rejection)
-	// LeaderAnswers waits until the leader, or the next one, answers this node, and reports whether it did before the context ended
-	// (default: always).
+	// LeaderResponds waits until the leader, or the next one, responds to this node, and reports whether it did before the context
+	// ended (default: always).
 	LeaderResponds func(context.Context) bool
 	// Replicas returns how many other nodes have stored every acknowledged write: in a cluster of three it is 1, because a
-	// write is acknowledged once two nodes have it. WAIT answers with it.
+	// write is acknowledged once two nodes have it. WAIT responds with it.
 	Replicas func() int
-	// Local answers reads from this node's copy, without asking the leader whether it is up to date. They include the writes
+	// Local serves reads from this node's copy, without asking the leader whether it is up to date. They include the writes
 	// that this node has acknowledged.
 	Local bool
 	// FinalDelete are glob patterns of keys. Once DEL or UNLINK has deleted such a key, SET does not create it again.

@@ -98,7 +98,7 @@ func (c *conn) serve() {
 	}
 }
 
-// answer executes the commands that have arrived, and sends the replies.
+// respond executes the commands that have arrived, and sends the replies.
 func (c *conn) respond() {
 	c.speaking.Lock()
 	defer c.speaking.Unlock()

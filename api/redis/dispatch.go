@@ -66,7 +66,7 @@ func (c *conn) execute(args [][]byte) {
 	}
 }
 
-// sendAway answers a command on a node that is cut off, and closes the connection. No reply moves all Sentinel clients to another
+// sendAway responds to a command on a node that is cut off, and closes the connection. No reply moves all Sentinel clients to another
 // node: Predis and Lettuce give up after an empty one, and redis-rb stays after LOADING. But all of them move on if AUTH or HELLO fails,
 // or if the connection ends. The command isn't executed, so clients may repeat it.
 func (c *conn) sendAway() {
@@ -75,7 +75,7 @@ func (c *conn) sendAway() {
 	c.closing = true
 }
 
-// refuse answers a command with an error without executing it. In a transaction, EXEC fails then.
+// reject responds to a command with an error without executing it. In a transaction, EXEC fails then.
 func (c *conn) reject(text string) {
 	if c.queue != nil {
 		c.queue.broken = true
@@ -83,7 +83,7 @@ func (c *conn) reject(text string) {
 	c.add(&step{srv: c.srv, cmd: c.srv.unknown, fault: text})
 }
 
-// refuseUnknown answers a command that does not exist. Some clients recognise the text and try another command.
+// rejectUnknown responds to a command that does not exist. Some clients recognise the text and try another command.
 func (c *conn) rejectUnknown(args [][]byte) {
 	const quoted = 128 // bytes of the name, and of all arguments together
 	name := args[0][:min(len(args[0]), quoted)]

@@ -1,4 +1,4 @@
-// Package redis serves the Redis port of a node: it authenticates connections, reads commands and answers them from the
+// Package redis serves the Redis port of a node: it authenticates connections, reads commands and serves them from the
 // cluster's values.
 //
 // The package knows Redis' commands, replies and error texts. It does not know how values are stored or which node is

@@ -26,9 +26,9 @@ const (
 	errAborted       = "EXECABORT Transaction discarded because of previous errors."
 	errMaxClients    = "ERR max number of clients reached"
 	errDiskFull      = "OOM command not allowed when used memory > 'maxmemory'."
-	// errLoading is answered if there was no leader for the whole timeout. Many clients repeat the command by themselves.
+	// errLoading is the reply if there was no leader for the whole timeout. Many clients repeat the command by themselves.
 	errLoading = "LOADING Redis is loading the dataset in memory"
-	// errUnknownOutcome is answered if the cluster has received a write and not confirmed it in time. No client repeats the
+	// errUnknownOutcome is the reply if the cluster has received a write and not confirmed it in time. No client repeats the
 	// command by itself after this text, because the write may take effect later.
 	errUnknownOutcome = "ERR the write was sent but not confirmed in time: it may or may not take effect, so read the key before you repeat the command"
 	errInternal       = "ERR internal error: see the log of the node"

@@ -36,7 +36,7 @@ func (x expirySlack) at(ms int64, now time.Time) session.ValueExpiry {
 	return session.ValueExpiry{Mode: session.ExpiresAt, At: session.Time(max(ms, 1))}
 }
 
-// remaining returns the milliseconds that a value has left to live, as clients see them: without the slack. So the answer
+// remaining returns the milliseconds that a value has left to live, as clients see them: without the slack. So the response
 // never exceeds what the client has asked for. It is -1 if the value never expires.
 func (x expirySlack) remaining(v *session.Value, now session.Time) int64 {
 	if v.ExpiresAt == 0 {

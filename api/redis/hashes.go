@@ -69,7 +69,7 @@ func oneIf(condition bool) int64 {
 	return 0
 }
 
-// ofHash returns an answer for a hash. A value that does not exist is an empty hash.
+// ofHash returns a respond function for a hash. A value that does not exist is an empty hash.
 func ofHash(respond func(w *resp.Writer, st *step, v *session.Value)) func(w *resp.Writer, st *step) {
 	return func(w *resp.Writer, st *step) {
 		if st.values[0].Kind.Conflicts(session.HashValue) {

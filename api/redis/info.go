@@ -57,7 +57,7 @@ func (c *conn) runPing(args [][]byte) {
 	}
 }
 
-// runWait answers WAIT. Every acknowledged write is already on a majority of the nodes, so there is nothing to wait for.
+// runWait serves WAIT. Every acknowledged write is already on a majority of the nodes, so there is nothing to wait for.
 func (c *conn) runWait(args [][]byte) {
 	_, replicas := parseInt(args[1])
 	timeout, ok := parseInt(args[2])
@@ -101,7 +101,7 @@ func (c *conn) runInfo(args [][]byte) {
 			texts = append(texts, "# "+section[0]+"\r\n"+section[1])
 		}
 	}
-	// The number of keys is not part of the default answer, because some clients send INFO with each new connection, and a
+	// The number of keys is not part of the default reply, because some clients send INFO with each new connection, and a
 	// node without a leader does not know the number.
 	if wanted["keyspace"] {
 		n, err := await(c, func(ctx context.Context) (uint64, error) { return c.srv.cfg.Store.CountValues(ctx, c.client.namespace) })
@@ -118,7 +118,7 @@ func (c *conn) runInfo(args [][]byte) {
 	c.out.Text(strings.Join(texts, "\r\n"))
 }
 
-// runConfigGet answers for the settings that clients ask for.
+// runConfigGet responds with the settings that clients ask for.
 func (c *conn) runConfigGet(args [][]byte) {
 	settings := map[string]string{
 		"appendonly": "yes", "databases": strconv.Itoa(len(c.grant.Load().Namespaces)), "maxclients": strconv.Itoa(c.srv.cfg.MaxConnections),

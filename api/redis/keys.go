@@ -192,7 +192,7 @@ func expiryCondition(options [][]byte) (condition session.ValueCondition, onlyEx
 	return session.Always, false, ""
 }
 
-// answerExpiry returns the answer of TTL and its relatives.
+// respondWithExpiry returns the respond function of TTL and its relatives.
 func respondWithExpiry(unit time.Duration, absolute bool) func(w *resp.Writer, st *step) {
 	return func(w *resp.Writer, st *step) {
 		v := &st.values[0]

@@ -62,7 +62,7 @@ const (
 const (
 	// authTimeout limits the time until the first successful AUTH.
 	authTimeout = 10 * time.Second
-	// wrongPasswordDelay is the time that the answer to a wrong password takes.
+	// wrongPasswordDelay is the time that the response to a wrong password takes.
 	wrongPasswordDelay = 500 * time.Millisecond
 	// maxWrongPasswords is the number of wrong passwords after which the connection is closed.
 	maxWrongPasswords = 10

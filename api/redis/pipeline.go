@@ -9,7 +9,7 @@ import (
 // pipeline holds commands that wait to be executed together: consecutive reads become one request to the store, and so do
 // consecutive writes. The commands take effect in their order, and a connection never has two writes under way.
 type pipeline struct {
-	args [][]byte // of all commands that were received and not answered yet
+	args [][]byte // of all commands that were received and have no reply yet
 	next step     // the command that is being added
 
 	steps  []step

@@ -7,7 +7,7 @@ import (
 	"github.com/holdfastdb/holdfast/session"
 )
 
-// Refusal describes a command that Holdfast doesn't support. It never contains arguments, which may be secret.
+// Rejection describes a command that Holdfast doesn't support. It never contains arguments, which may be secret.
 type Rejection struct {
 	What   string // such as "LPUSH", or a script with its SHA-1
 	Key    string // name of the client's API key

@@ -145,7 +145,7 @@ func (c *conn) runKeys(args [][]byte) {
 	writeStrings(&c.out, keys)
 }
 
-// flushNamespaces answers FLUSHDB and FLUSHALL.
+// flushNamespaces serves FLUSHDB and FLUSHALL.
 func (c *conn) flushNamespaces(args [][]byte, namespaces []string) {
 	switch {
 	case len(args) > 2 || len(args) == 2 && !strings.EqualFold(string(args[1]), "async") && !strings.EqualFold(string(args[1]), "sync"):

@@ -9,7 +9,7 @@ import (
 )
 
 // script is a Lua script of a library, and the function that does the same. It either reads and changes values (run), or
-// only changes them (change and answer).
+// only changes them (change and respond).
 type script struct {
 	tokens  string   // SHA-1 of luaTokens of the script
 	shas    []string // SHA-1 of the script, as the library writes it
@@ -300,7 +300,7 @@ func takeLocks(e *evaluation) {
 	}
 }
 
-// setLocks takes all locks for ARGV[2] milliseconds if that is allowed, and answers how many it has taken.
+// setLocks takes all locks for ARGV[2] milliseconds if that is allowed, and responds with how many it has taken.
 func setLocks(e *evaluation, allowed bool) {
 	if !allowed {
 		e.w.Int(0)

@@ -10,7 +10,7 @@ import (
 	"sync"
 )
 
-// nodes is what SENTINEL answers: the master, and the other nodes, which clients may ask as well. Addresses are "host:port".
+// nodes is what SENTINEL returns: the master, and the other nodes, which clients may ask as well. Addresses are "host:port".
 type nodes struct {
 	master string // empty if none is known
 	others []string
@@ -31,10 +31,10 @@ func (s *Server) SetNodes(master string, others []string) {
 }
 
 // master returns the address that SENTINEL names. Every node accepts every command. So while no master is known, this node names
-// itself, unless it cannot answer reads: then it returns "", and clients ask another node.
+// itself, unless it cannot serve reads: then it returns "", and clients ask another node.
 //
 // Clients ask at once when the master dies, often before the other nodes notice, and node-redis pauses for a second if it cannot
-// connect to the address. So a master that does not answer counts as unknown until the next SetNodes.
+// connect to the address. So a master that does not respond counts as unknown until the next SetNodes.
 func (c *conn) master() string {
 	if known := c.srv.nodes.Load(); known.master != "" && !c.srv.leaderResponds() {
 		c.srv.nodes.CompareAndSwap(known, &nodes{others: known.others})

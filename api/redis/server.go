@@ -20,7 +20,7 @@ type Server struct {
 	cfg      Config
 	slack    expirySlack
 	commands map[string]*command
-	unknown  *command // counts the commands that were refused
+	unknown  *command // counts the commands that were rejected
 	scripts  *scripts
 	started  time.Time
 	nodes    atomic.Pointer[nodes]

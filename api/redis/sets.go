@@ -41,7 +41,7 @@ func changeMembers(kind session.ValueOpKind) func(*step) string {
 	}
 }
 
-// ofSet returns an answer for a set. A value that does not exist is an empty set.
+// ofSet returns a respond function for a set. A value that does not exist is an empty set.
 func ofSet(respond func(w *resp.Writer, st *step, v *session.Value)) func(w *resp.Writer, st *step) {
 	return func(w *resp.Writer, st *step) {
 		if st.values[0].Kind.Conflicts(session.MembersValue) {
@@ -59,7 +59,7 @@ func writeMembership(w *resp.Writer, st *step, v *session.Value) {
 	}
 }
 
-// scanMembers answers SSCAN with all members at once, as Redis does for small sets.
+// scanMembers responds to SSCAN with all members at once, as Redis does for small sets.
 func scanMembers(w *resp.Writer, st *step, v *session.Value) {
 	scan, fault := parseScan(st.args[2:], false)
 	if fault != "" {

@@ -26,7 +26,7 @@ type Credentials func(password string) (Grant, bool)
 // Grant is what a password permits.
 type Grant struct {
 	Namespaces []string // database N is the Nth of them, from 0 on
-	NoFlush    bool     // FLUSHDB and FLUSHALL are refused
+	NoFlush    bool     // FLUSHDB and FLUSHALL are rejected
 	// Credential is checked before every command. The store checks it again after waiting.
 	Credential *session.Credential
 	// NoteUse is called for every command, so it must be fast. It may be nil.

@@ -44,7 +44,7 @@ func (st *step) key() string { return string(st.args[1]) }
 
 func respondOK(w *resp.Writer, _ *step) { w.Simple("OK") }
 
-// answerSum writes the sum of the results, which for one operation is its result.
+// respondWithSum writes the sum of the results, which for one operation is its result.
 func respondWithSum(w *resp.Writer, st *step) {
 	sum := int64(0)
 	for _, result := range st.results {

@@ -10,7 +10,7 @@ import (
 type queue struct {
 	commands []queued
 	bytes    int
-	broken   bool // a command was refused, so EXEC must fail
+	broken   bool // a command was rejected, so EXEC must fail
 }
 
 type queued struct {

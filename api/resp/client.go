@@ -13,7 +13,7 @@ type Client struct {
 	replies replyReader
 }
 
-// NewClient returns a client for a connection. It refuses a reply of more than maxReplyBytes.
+// NewClient returns a client for a connection. It rejects a reply of more than maxReplyBytes.
 func NewClient(conn io.ReadWriter, maxReplyBytes int) *Client {
 	return &Client{conn: conn, replies: replyReader{in: bufio.NewReader(conn), maxBytes: maxReplyBytes}}
 }

@@ -35,7 +35,7 @@ const (
 	PushKind     Kind = '>'
 )
 
-// Reply is what a server answers to a command.
+// Reply is a server's response to a command.
 type Reply struct {
 	Kind Kind
 	Text string  // of every kind that has no elements; for Int too

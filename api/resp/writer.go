@@ -119,7 +119,7 @@ func (w *Writer) Map(n int) {
 // Set begins a set; the caller writes its n elements.
 func (w *Writer) Set(n int) { w.aggregate('~', n) }
 
-// Push begins a message that answers no command; the caller writes its n elements.
+// Push begins a message that isn't a reply to a command; the caller writes its n elements.
 func (w *Writer) Push(n int) { w.aggregate('>', n) }
 
 func (w *Writer) aggregate(kind byte, n int) {

@@ -117,7 +117,7 @@ func (c *Client) ChooseAgain(begun *Attempt, who auth.Identity) *Attempt {
 }
 
 // Retry returns the login to begin after the provider has rejected one, or nil if it would not help. A provider may know
-// a scope and refuse it for this client, and not every provider lets a person choose an account. Keycloak answers
+// a scope and reject it for this client, and not every provider lets a person choose an account. Keycloak returns
 // temporarily_unavailable in a tab whose login page has expired, if the person has logged in in another tab since, and asks clients
 // to begin again at once (www.keycloak.org/securing-apps/oidc-layers).
 func (begun *Attempt) Retry(callback url.Values) *Attempt {
@@ -138,13 +138,13 @@ func (begun *Attempt) Retry(callback url.Values) *Attempt {
 	return &next
 }
 
-// withoutRefused returns the scopes without those that the provider has refused, as far as the description of the error says which.
+// withoutRejected returns the scopes without those that the provider has rejected, as far as the description of the error says which.
 // Keycloak names all scopes of the request, and Cognito none.
 func withoutRejected(scopes []string, description string) []string {
 	named := strings.FieldsFunc(description, func(r rune) bool { return strings.ContainsRune(" ,:;'\"[]()", r) })
 	rejected := slices.DeleteFunc(slices.Clone(scopes), func(s string) bool { return s == "openid" || !slices.Contains(named, s) })
 	if len(rejected) == 0 || len(rejected) == len(scopes)-1 {
-		rejected = []string{"profile"} // as far as is known, Cognito refuses no other
+		rejected = []string{"profile"} // as far as is known, Cognito rejects no other
 		if slices.Contains(scopes, "groups") {
 			rejected = []string{"groups"}
 		}

@@ -17,7 +17,7 @@ const explains = 10 * time.Minute
 // by itself: it promotes a node that was removed and has joined again.
 const explainsChange = 10 * time.Second
 
-// explainsDrain is the same for drains: a node stops once it has answered its open requests.
+// explainsDrain is the same for drains: a node stops once it has served its open requests.
 const explainsDrain = time.Minute
 
 // causes maps the actions of the audit trail to the events that follow from them. The argument "target" is what the action
@@ -38,7 +38,7 @@ var causes = map[string]func(e *event, target string) bool{
 	},
 }
 
-// refused returns the ids of the requests that have changed nothing. The audit trail has two entries for each: one from before
+// rejected returns the ids of the requests that have changed nothing. The audit trail has two entries for each: one from before
 // the attempt, and one with the reason.
 func rejected(audit []session.AuditEntry) map[string]bool {
 	ids := make(map[string]bool)

@@ -10,7 +10,7 @@ import (
 )
 
 const (
-	// downAfter is how long a member must not answer before that is an event. A single request may fail because a machine is
+	// downAfter is how long a member must be unresponsive before that is an event. A single request may fail because a machine is
 	// overloaded.
 	downAfter = 2 * time.Second
 	// startGrace is how long members may start later than the first ones after the whole cluster was down.
@@ -34,15 +34,15 @@ type member struct {
 	Voter       bool   `json:"voter,omitempty"`
 	Started     string `json:"started,omitempty"`
 	Version     string `json:"version,omitempty"`
-	Down        int64  `json:"down,omitempty"` // since when the member does not answer
+	Down        int64  `json:"down,omitempty"` // since when the member does not respond
 	Draining    bool   `json:"draining,omitempty"`
-	Awaited     bool   `json:"awaited,omitempty"` // the member has not answered since the whole cluster was down
+	Awaited     bool   `json:"awaited,omitempty"` // the member has not responded since the whole cluster was down
 	DiskLow     bool   `json:"disk_low,omitempty"`
 	StorageLost bool   `json:"storage_lost,omitempty"`
 	Archive     string `json:"archive,omitempty"`  // time of the newest archive
 	Failures    uint64 `json:"failures,omitempty"` // archives that failed in the member's present process
 
-	missed int64 // since when the member does not answer, if that is not an event yet
+	missed int64 // since when the member does not respond, if that is not an event yet
 }
 
 // compare updates the state and returns what has happened since the last call, the oldest first.
@@ -141,7 +141,7 @@ func (e *event) justFormed(now int64) bool {
 	return e.Kind == KindStart && e.Cause == causeFormed && now-e.At <= startGrace.Milliseconds()
 }
 
-// allStarted reports whether every member that answers has started since the last status.
+// allStarted reports whether every member that responds has started since the last status.
 func (s *state) allStarted(responding map[string]*clusterstatus.Member) bool {
 	for id, m := range responding {
 		if before := s.Members[id]; before != nil && before.Started == m.Started {
@@ -222,7 +222,7 @@ func madeSince(started, archive string) bool {
 	return err == nil && startedErr == nil && !at.Before(since.Truncate(time.Second)) // archives have the time in seconds
 }
 
-// missing reports whether a member that does not answer has been away for long enough that it counts as down from now on.
+// missing reports whether a member that does not respond has been away for long enough that it counts as down from now on.
 func (before *member) missing(now, lost int64) bool {
 	if before.missed == 0 {
 		before.missed = cmp.Or(lost, now)
@@ -242,7 +242,7 @@ func (before *member) restarted(m *clusterstatus.Member) bool {
 	return before.Started != "" && before.Started != m.Started
 }
 
-// returned returns the event of a member that answers again, or whose process has started again since the last status.
+// returned returns the event of a member that responds again, or whose process has started again since the last status.
 func (before *member) returned(m *clusterstatus.Member, now int64) (event, bool) {
 	restarted := before.restarted(m)
 	if restarted {

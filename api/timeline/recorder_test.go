@@ -16,7 +16,7 @@ import (
 // store has the timeline in memory, and an empty audit trail.
 type store struct {
 	documentstest.Store
-	lost bool // the next PutDocument succeeds, and its answer is lost
+	lost bool // the next PutDocument succeeds, and its response is lost
 }
 
 func (s *store) ListAudit(context.Context, session.ListAudit) (session.AuditPage, error) {

@@ -66,7 +66,7 @@ type event struct {
 	At   int64  `json:"at"`
 	Kind Kind   `json:"kind"`
 	Node string `json:"node,omitempty"`
-	// Until is when a node that was down answered again, or when an event that has occurred several times (Count) occurred
+	// Until is when a node that was down responded again, or when an event that has occurred several times (Count) occurred
 	// last.
 	Until int64  `json:"until,omitempty"`
 	Count int    `json:"count,omitempty"`

@@ -14,7 +14,7 @@ const (
 	LevelFail Level = "fail" // requests have failed
 )
 
-// Page is the answer of GET /cluster/timeline/.
+// Page is the response of GET /cluster/timeline/.
 type Page struct {
 	Events []View `json:"events"` // the newest first
 	// CompleteSince is the time since which no event is missing. List returns 0 if the cluster records none yet.

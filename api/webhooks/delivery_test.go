@@ -144,7 +144,7 @@ func TestNoEventIsGivenUpWhileTheReceiverIsDown(t *testing.T) {
 	}
 }
 
-// Some receivers refuse the types that they do not know. Their other events must not wait.
+// Some receivers reject the types that they do not know. Their other events must not wait.
 func TestAReceiverThatRefusesOneTypeGetsTheOthers(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		r := &receiver{respond: func(m received, _ http.Header) int {

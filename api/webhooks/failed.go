@@ -78,13 +78,13 @@ func (e *Engine) Redeliver(ctx context.Context, id string, events []string) (cou
 	return count, err
 }
 
-// answerMargin is how long before the end of a request a test gives up.
+// responseMargin is how long before the end of a request a test gives up.
 const responseMargin = 500 * time.Millisecond
 
 // Tested is the result of a test event.
 type Tested struct {
 	OK      bool   `json:"ok"`
-	Status  int    `json:"status,omitempty"` // of the receiver's answer
+	Status  int    `json:"status,omitempty"` // of the receiver's response
 	Problem string `json:"problem,omitempty"`
 	Millis  int64  `json:"duration_ms"`
 }
@@ -104,7 +104,7 @@ func (e *Engine) Test(ctx context.Context, id string) (Tested, error) {
 	if err != nil {
 		return Tested{}, session.ErrChangeRefused.With("%v", err)
 	}
-	if end, ok := ctx.Deadline(); ok { // leave time for the answer
+	if end, ok := ctx.Deadline(); ok { // leave time for the response
 		var cancel func()
 		ctx, cancel = context.WithDeadline(ctx, end.Add(-responseMargin))
 		defer cancel()

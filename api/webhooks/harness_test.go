@@ -100,9 +100,9 @@ func (l *eventLog) ListEvents(_ context.Context, q session.ListEvents) (session.
 
 // receiver is an HTTP server in memory. It records the messages that it has accepted.
 type receiver struct {
-	// answer returns the status for a message; nil accepts all. It may set headers.
+	// respond returns the status for a message; nil accepts all. It may set headers.
 	respond  func(m received, h http.Header) int
-	broken   atomic.Bool // answers 500
+	broken   atomic.Bool // responds with 500
 	mu       sync.Mutex
 	accepted []received
 	requests []received

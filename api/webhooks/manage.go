@@ -42,7 +42,7 @@ type Webhook struct {
 	Enabled        bool     `json:"enabled"`
 	DisabledReason string   `json:"disabled_reason,omitempty"` // set if no operator has disabled it
 	CreatedAt      string   `json:"created_at"`
-	Secret         string   `json:"secret,omitempty"` // only in the answer that makes it
+	Secret         string   `json:"secret,omitempty"` // only in the response that makes it
 	Status         *Status  `json:"status,omitempty"`
 }
 
@@ -58,7 +58,7 @@ const (
 // Status is the state of the deliveries, at most a few seconds old.
 type Status struct {
 	State         string  `json:"state"`
-	WaitingUsers  int     `json:"waiting_users"` // users whose events wait for another attempt or for an answer
+	WaitingUsers  int     `json:"waiting_users"` // users whose events wait for another attempt or for a response
 	FailedEvents  int     `json:"failed_events"` // length of the dead-letter list
 	OldestWaiting *string `json:"oldest_waiting_at"`
 	LastSuccess   *string `json:"last_success_at"`
@@ -344,7 +344,7 @@ func endsInNumber(host string) bool {
 	return last != "" && strings.Trim(last, "0123456789") == ""
 }
 
-// checkURL refuses URLs that can never work. The address behind a host name is checked at each connection.
+// checkURL rejects URLs that can never work. The address behind a host name is checked at each connection.
 func (e *Engine) checkURL(text string) error {
 	invalid := session.ErrInvalidRequest
 	if len(text) > MaxURLBytes {

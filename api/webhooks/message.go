@@ -85,7 +85,7 @@ type actor struct {
 	Sub string `json:"sub"`
 }
 
-// client is the device of the session, in the same form as in answers.
+// client is the device of the session, in the same form as in responses.
 type client struct {
 	IP        *string `json:"ip"`
 	UserAgent *string `json:"user_agent"`

@@ -12,7 +12,7 @@ import (
 	"github.com/holdfastdb/holdfast/session"
 )
 
-// Events of other users succeed all the time, and must not cause further attempts for those that are refused.
+// Events of other users succeed all the time, and must not cause further attempts for those that are rejected.
 func TestRefusedEventsKeepTheirPausesWhileOthersSucceed(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		r := &receiver{respond: func(m received, _ http.Header) int {

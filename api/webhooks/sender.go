@@ -113,7 +113,7 @@ func (s *sender) close() { s.transport.CloseIdleConnections() }
 
 // outcome is the result of one request.
 type outcome struct {
-	status     int           // 0 if there was no answer
+	status     int           // 0 if there was no response
 	retryAfter time.Duration // what the receiver asked for, or 0
 	connected  bool
 	problem    string // empty if the receiver has accepted the message

@@ -148,7 +148,7 @@ func (w *worker) hasRoom() bool {
 		return false
 	}
 	if w.health.down() {
-		// There must be something to send. If the receiver refuses only certain events, it takes another one to find out that
+		// There must be something to send. If the receiver rejects only certain events, it takes another one to find out that
 		// it accepts the rest.
 		return w.open == 0 && !slices.ContainsFunc(w.ready, func(q *queue) bool { return !q.tried() })
 	}
@@ -265,7 +265,7 @@ func (w *worker) send(ctx context.Context, now time.Time) error {
 	return nil
 }
 
-// chooseProbe moves the queue to the front that says most about the receiver: the one that it has refused least often.
+// chooseProbe moves the queue to the front that says most about the receiver: the one that it has rejected least often.
 func (w *worker) chooseProbe() {
 	best := 0
 	for i, q := range w.ready {
@@ -323,7 +323,7 @@ func (w *worker) finished(ctx context.Context, r *result) error {
 
 // recovered is called after each request that succeeded. If the receiver had failed as a whole, that time does not count
 // for the events that wait. After a long failure, all of them are tried again at once. After a short one, each event keeps its
-// pause: a receiver that refuses many events, but not all of them, also looks as if it failed and recovered all the time.
+// pause: a receiver that rejects many events, but not all of them, also looks as if it failed and recovered all the time.
 func (w *worker) recovered(failed time.Duration) {
 	if failed == 0 {
 		return

@@ -6,7 +6,7 @@ package clusterstatus
 
 // Values of Member.State, in addition to "leader", "follower" and "candidate".
 const (
-	StateDown     = "down" // the member does not answer
+	StateDown     = "down" // the member does not respond
 	StateJoining  = "joining"
 	StateDraining = "draining"
 )
@@ -37,7 +37,7 @@ type Status struct {
 	Members         []Member `json:"members"`
 }
 
-// Member is one node of the cluster. If the node does not answer, the fields that only the node itself knows are zero.
+// Member is one node of the cluster. If the node does not respond, the fields that only the node itself knows are zero.
 type Member struct {
 	ID          string `json:"id"`
 	HTTPAddr    string `json:"http_addr"`
@@ -65,7 +65,7 @@ type Member struct {
 	FeatureLevel  uint16 `json:"feature_level"`      // highest version of replicated commands that the member can apply
 	DiskFreeBytes int64  `json:"disk_free_bytes"`    // free space on the data directory's disk; 0 if unknown
 	DiskSizeBytes int64  `json:"disk_size_bytes"`
-	DiskLow       bool   `json:"disk_low"` // the member refuses writes that need disk space, because its disk is nearly full
+	DiskLow       bool   `json:"disk_low"` // the member rejects writes that need disk space, because its disk is nearly full
 	// StateHash is "<index>:<hash>", the hash of the member's state at that index. Only hashes of the same index can be
 	// compared.
 	StateHash  string `json:"state_hash"`
@@ -96,7 +96,7 @@ type Member struct {
 
 	// The remaining fields are for this program only.
 	Configured bool      `json:"-"` // the member is in the cluster's configuration, and not only known by gossip
-	Counters   *Counters `json:"-"` // nil if the member does not answer, or runs a release without them
+	Counters   *Counters `json:"-"` // nil if the member does not respond, or runs a release without them
 }
 
 // Values of Member.Slow.
@@ -150,10 +150,10 @@ type Archive struct {
 
 // Counters count what a member has done since its process started, and what the cluster has done since it began.
 type Counters struct {
-	// Reads and Writes are the numbers of answered requests, by duration. Package api/figures defines the durations.
+	// Reads and Writes are the numbers of served requests, by duration. Package api/figures defines the durations.
 	Reads  []uint64 `json:"reads,omitempty"`
 	Writes []uint64 `json:"writes,omitempty"`
-	Errors uint64   `json:"errors,omitempty"` // requests that this member could not answer, such as those with status 500 and above
+	Errors uint64   `json:"errors,omitempty"` // requests that this member could not serve, such as those with status 500 and above
 
 	// The remaining fields are part of the replicated state.
 	Sessions uint64 `json:"sessions,omitempty"` // in the table now

@@ -60,7 +60,7 @@ func (c Config) reachable(ctx context.Context, current netip.Addr) (netip.Addr, 
 	if c.ClusterAddr != "" {
 		addrs, err := c.resolve(ctx, c.ClusterAddr)
 		if err != nil && current.IsValid() {
-			return current, nil // the name server does not answer now
+			return current, nil // the name server does not respond now
 		}
 		for _, a := range addrs {
 			named = append(named, a.Addr())

@@ -37,7 +37,7 @@ func TestTheBestAddressIsAnnounced(t *testing.T) {
 }
 
 func TestANodeAnnouncesTheHostOfItsClusterAddress(t *testing.T) {
-	var found atomic.Pointer[netip.Addr] // nil while the name server does not answer
+	var found atomic.Pointer[netip.Addr] // nil while the name server does not respond
 	resolveTo := func(text string) { addr := netip.MustParseAddr(text); found.Store(&addr) }
 	resolveTo("198.51.100.1")
 	c := config("n1")

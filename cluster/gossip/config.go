@@ -60,7 +60,7 @@ func (c Config) settings() *memberlist.Config {
 	// Packets with their IPv6 and UDP headers then have at most 1280 bytes. Some networks drop
 	// larger ones (see wire.LimitSegments).
 	s.UDPBufferSize = 1232
-	// A node may restart with a new address. Other nodes refuse the new address until one
+	// A node may restart with a new address. Other nodes reject the new address until one
 	// second after they have declared the node dead at its old address.
 	s.DeadNodeReclaimTime = time.Second
 	if c.tune != nil {

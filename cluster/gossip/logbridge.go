@@ -82,7 +82,7 @@ func (b *bridge) Write(line []byte) (int, error) {
 	return len(line), nil
 }
 
-// refuse logs that a message from the given address was encrypted with an unknown key.
+// reject logs that a message from the given address was encrypted with an unknown key.
 func (b *bridge) reject(from string) {
 	level := slog.LevelDebug
 	if b.otherKeys.Allow(from, time.Now()) {

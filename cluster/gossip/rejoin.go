@@ -17,11 +17,11 @@ const (
 	rejoinInterval = 10 * time.Second
 	// lonelyInterval is the maximum time between attempts to join other nodes in three cases:
 	// no other node is reachable, some are missing within startingFor, or this node has restarted
-	// with a new address and the others still refuse that address.
+	// with a new address and the others still reject that address.
 	lonelyInterval = time.Second
 	startingFor    = time.Minute
 	// After a restart with a new address, this node tries every second to join the other
-	// nodes. They refuse the new address until they have declared the old one dead. This
+	// nodes. They reject the new address until they have declared the old one dead. This
 	// node stops trying when nobody has announced the old address within the last
 	// contestedFor.
 	contestedFor = 30 * time.Second
@@ -75,7 +75,7 @@ func (p *Pool) learn() {
 }
 
 // follow announces the current address of this node, which changes if it is that of a host name.
-// Nodes refuse a second address of a node that is alive, so this node leaves and joins again.
+// Nodes reject a second address of a node that is alive, so this node leaves and joins again.
 func (p *Pool) follow() {
 	addr, err := p.address()
 	if err != nil || addr == p.announced || !p.mu.TryLock() { // Close waits for look while it holds the lock
@@ -209,7 +209,7 @@ func (p *Pool) failed(addr string, err error) {
 }
 
 // missing returns the gossip addresses that this node should try to join: all known
-// addresses at which there is no member. While other nodes may refuse this node's new
+// addresses at which there is no member. While other nodes may reject this node's new
 // address, the result also contains the addresses of the members, because this node must
 // join them again. The second result is false if some names in Config.Join are still looked up.
 func (p *Pool) missing() (wanted map[string]struct{}, all bool) {

@@ -40,7 +40,7 @@ func TestARestartedNodeIsNotKeptOutUntilTheNextRejoin(t *testing.T) {
 		c.tune = func(s *memberlist.Config) {
 			quick(s)
 			s.PushPullInterval = time.Hour
-			// n1 refuses the new address of n2 for one second. The first messages about
+			// n1 rejects the new address of n2 for one second. The first messages about
 			// the new address arrive earlier, so n2 must repeat them.
 			s.DeadNodeReclaimTime = time.Second
 		}

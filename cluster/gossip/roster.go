@@ -54,7 +54,7 @@ func signal(c chan<- struct{}) {
 	}
 }
 
-// NotifyAlive refuses an invalid announcement before memberlist processes it.
+// NotifyAlive rejects an invalid announcement before memberlist processes it.
 func (r *roster) NotifyAlive(n *memberlist.Node) error {
 	_, err := memberOf(n)
 	return err
@@ -85,7 +85,7 @@ func (r *roster) clear() {
 func (r *roster) set(n *memberlist.Node) {
 	m, err := memberOf(n)
 	if err != nil {
-		return // NotifyAlive has refused it
+		return // NotifyAlive has rejected it
 	}
 	r.mu.Lock()
 	defer r.mu.Unlock()
@@ -97,7 +97,7 @@ func (r *roster) set(n *memberlist.Node) {
 // NotifyConflict logs that a node id is announced from a second address. A node that restarts
 // with a new address causes this for a few seconds. If it lasts longer, two nodes are
 // configured with the same id. The argument "existing" contains the address that memberlist
-// already knows, and "other" the second one, which it refuses.
+// already knows, and "other" the second one, which it rejects.
 func (r *roster) NotifyConflict(existing, other *memberlist.Node) {
 	c := conflict{known: hostPort(existing.Addr, existing.Port), rejected: hostPort(other.Addr, other.Port), at: time.Now()}
 	r.mu.Lock()
@@ -123,8 +123,8 @@ func (r *roster) duplicates() map[string][2]string {
 	return found
 }
 
-// contested reports whether other nodes may still refuse this node's address. After a
-// restart with a new address, they refuse it until they have declared the old address dead
+// contested reports whether other nodes may still reject this node's address. After a
+// restart with a new address, they reject it until they have declared the old address dead
 // and this node has joined them again.
 func (r *roster) contested() bool {
 	_, rejected := r.duplicates()[r.self]

@@ -9,7 +9,7 @@ import (
 
 const (
 	// resolveTimeout limits how long this node waits for a name server before it goes on without
-	// the answer.
+	// the response.
 	resolveTimeout = 3 * time.Second
 	// lookupTimeout limits a lookup in the background. If the first name server is down, the
 	// second one is asked after 5 seconds.

@@ -62,7 +62,7 @@ func shake(client, server *tls.Config) (clientErr, serverErr error) {
 	c := tls.Client(a, client)
 	clientErr = c.Handshake()
 	if clientErr == nil {
-		// In TLS 1.3, a client learns only from its first read that the server has refused
+		// In TLS 1.3, a client learns only from its first read that the server has rejected
 		// it.
 		_, clientErr = c.Read(make([]byte, 1))
 	}

@@ -14,7 +14,7 @@
 // key pair of its TLS handshake. An operator's certificate comes in addition, so an authority
 // that also signs for other services does not decide who is a node. The operator's certificate
 // comes first, so that scanners find an authority that they know. Releases without these files
-// refuse such a node, because they look at the first certificate only.
+// reject such a node, because they look at the first certificate only.
 //
 // Invariants:
 //

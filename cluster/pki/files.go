@@ -18,7 +18,7 @@ import (
 
 const (
 	// lookInterval is the minimum time between two looks at certificate files that have not
-	// caused a refusal.
+	// caused a rejection.
 	lookInterval = time.Second
 	// lookPatience is how long after the start of a look handshakes stop waiting for it. The files may be on a hung mount.
 	lookPatience = 500 * time.Millisecond
@@ -41,7 +41,7 @@ type Files struct {
 	// Key contains the private key of Cert. Other users of the machine must not have access
 	// to the file.
 	Key string
-	// Only means that a node without a valid certificate of CA is refused. Otherwise the
+	// Only means that a node without a valid certificate of CA is rejected. Otherwise the
 	// cluster key suffices, and such a node is only reported.
 	Only bool
 }
@@ -304,7 +304,7 @@ func (o *ownFiles) report(id string, err error) {
 	switch {
 	case err == nil:
 		o.log.Info("the node shows a valid certificate of cluster-ca", "node", id)
-	case !o.files.Only: // otherwise the caller logs the refused connection
+	case !o.files.Only: // otherwise the caller logs the rejected connection
 		o.log.Info("the node shows no valid certificate of cluster-ca, and is accepted by its cluster key alone until cluster-ca-only is set",
 			"node", id, "error", err)
 	}

@@ -20,7 +20,7 @@ type Key [KeyBytes]byte
 
 // The purposes of the derived keys, as HKDF gets them in its parameter "info". These texts
 // must never change: a node with a different text would derive different keys, and other
-// nodes would refuse it.
+// nodes would reject it.
 const (
 	purposeName      = "holdfast/1 cluster name"
 	purposeGossip    = "holdfast/1 gossip key"

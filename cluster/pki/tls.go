@@ -29,7 +29,7 @@ func (a *Authority) ServerTLS(protocols ...string) *tls.Config {
 }
 
 // ClientTLS returns the configuration for a connection that this node opens to the node
-// with this id. The handshake fails if another node answers.
+// with this id. The handshake fails if another node responds.
 func (a *Authority) ClientTLS(id, protocol string) *tls.Config {
 	c := a.base([]string{protocol})
 	// This disables only the verification by crypto/tls, which needs a host name, and a

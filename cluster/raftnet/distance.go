@@ -5,26 +5,26 @@ import (
 	"time"
 )
 
-// distances measures how far away other nodes are: the time from a heartbeat to its answer.
+// distances measures how far away other nodes are: the time from a heartbeat to its response.
 type distances struct {
 	mu      sync.Mutex
 	samples map[string]*sample // by node id
 }
 
-// sample is the shortest time that a node took for one of its recent answers. A lost packet or a
-// busy machine delays some answers, but seldom all of them. The recent answers are those in the
-// current window of windowAnswers answers and in the previous window.
+// sample is the shortest time that a node took for one of its recent responses. A lost packet or a
+// busy machine delays some responses, but seldom all of them. The recent responses are those in the
+// current window of windowResponses responses and in the previous window.
 type sample struct {
 	before, now time.Duration // the shortest time in the previous window, and in the current one
 	responses   int
-	fastest     time.Duration // of all answers
-	last        time.Time     // when the last answer arrived
+	fastest     time.Duration // of all responses
+	last        time.Time     // when the last response arrived
 }
 
-// windowAnswers is the number of answers that are grouped into one window; see sample.
+// windowResponses is the number of responses that are grouped into one window; see sample.
 const windowResponses = 4
 
-// add records how long a node took to answer.
+// add records how long a node took to respond.
 func (d *distances) add(id string, took time.Duration) {
 	d.mu.Lock()
 	defer d.mu.Unlock()
@@ -51,7 +51,7 @@ func (g *Transport) Distance(id string) (fastest time.Duration, responds bool) {
 	return s.fastest, time.Since(s.last) < g.timeout
 }
 
-// to returns the time of the node's fastest recent answer, or 0 before the first one.
+// to returns the time of the node's fastest recent response, or 0 before the first one.
 func (d *distances) to(id string) time.Duration {
 	d.mu.Lock()
 	defer d.mu.Unlock()

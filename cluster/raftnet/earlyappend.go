@@ -12,17 +12,17 @@ import (
 // disks, one after the other. Ongaro's dissertation (10.2.1) allows the leader to do both
 // at the same time.
 //
-// earlyAppender keeps the follower's answer until the library sends the same entries, which
+// earlyAppender keeps the follower's response until the library sends the same entries, which
 // it does only after the leader has written them. So the library never regards entries as
 // committed that the leader does not have on disk. If the leader cannot write the entries,
 // the node stops. So it cannot later write different entries with the same indexes and the
 // same term. A follower may then hold an entry that its leader never wrote, as after a crash of
 // any leader, and the next leader replaces or commits it.
 //
-// A follower nearby gets the next entries when it has answered. A follower in another region
+// A follower nearby gets the next entries when it has responded. A follower in another region
 // gets them at once, through a stream. Otherwise they would wait for a whole trip there and back.
 //
-// The library renews its leader lease when it receives the answer. If the leader's disk is
+// The library renews its leader lease when it receives the response. If the leader's disk is
 // slow, that is long after the follower has sent it, so the lease may last too long.
 // Holdfast does not rely on the lease.
 type earlyAppender struct {
@@ -40,7 +40,7 @@ type progress struct {
 	address raft.ServerAddress
 	// committed is the highest commit index that was sent to the follower.
 	committed uint64
-	// owed is true if the follower must be told the commit index as soon as it has answered.
+	// owed is true if the follower must be told the commit index as soon as it has responded.
 	owed bool
 	// limit is the size at which a message ends, unless it has only one entry.
 	limit int
@@ -54,7 +54,7 @@ type progress struct {
 	opening bool
 }
 
-// earlyCall is an append that was sent early. The fields "answer" and "err" are set before
+// earlyCall is an append that was sent early. The fields "response" and "err" are set before
 // the channel "done" is closed.
 type earlyCall struct {
 	args     raft.AppendEntriesRequest
@@ -107,7 +107,7 @@ func (p *progress) sent(args *raft.AppendEntriesRequest) {
 	p.next.Entries, p.next.PrevLogEntry, p.next.PrevLogTerm = nil, last.Index, last.Term
 }
 
-// transmit sends an append to a follower without waiting for the answer. It returns nil if that
+// transmit sends an append to a follower without waiting for the response. It returns nil if that
 // is not possible now. The caller holds a.mu.
 func (a *earlyAppender) transmit(id raft.ServerID, p *progress, args raft.AppendEntriesRequest) *earlyCall {
 	call := &earlyCall{args: args, done: make(chan struct{})}
@@ -260,7 +260,7 @@ func (a *earlyAppender) end(id raft.ServerID, term uint64, success bool, took ti
 }
 
 // append sends entries to a follower when the Raft library asks for it. If the first of these
-// entries were already sent early, append waits for the answers. If an early call failed, append
+// entries were already sent early, append waits for the responses. If an early call failed, append
 // sends its entries again.
 func (a *earlyAppender) append(id raft.ServerID, target raft.ServerAddress,
 	args *raft.AppendEntriesRequest, resp *raft.AppendEntriesResponse,

@@ -1,5 +1,5 @@
 // Package raftnet is the network transport that Raft uses between the nodes of one cluster.
-// It extends the Raft library's transport: it connects by node id, refuses nodes of other
+// It extends the Raft library's transport: it connects by node id, rejects nodes of other
 // clusters, sends new entries to the followers before the leader's own fsync returns, and
 // starts an election when the leader's process has ended.
 //
@@ -8,7 +8,7 @@
 // Invariants:
 //
 //   - Nodes of different clusters exchange no Raft messages.
-//   - The leader processes a follower's answer only after the leader itself has written the
+//   - The leader processes a follower's response only after the leader itself has written the
 //     same entries to disk.
 //   - A node that has lost its data does not vote until it has caught up.
 //   - The vote of a node does not count if the node runs with an older data directory than the
@@ -28,7 +28,7 @@ import (
 	"github.com/holdfastdb/holdfast/cluster/wire"
 )
 
-// CallTimeout limits the time from sending a Raft message to receiving its answer. It must be
+// CallTimeout limits the time from sending a Raft message to receiving its response. It must be
 // long enough for a message with one log entry.
 const CallTimeout = 2500 * time.Millisecond
 
@@ -44,7 +44,7 @@ const commitPause = 8 * time.Millisecond
 // An append, a message with the commit index, and a heartbeat can run at the same time.
 const PooledConnections = 3
 
-// Transport extends the Raft library's network transport. It refuses nodes of other
+// Transport extends the Raft library's network transport. It rejects nodes of other
 // clusters, and sends new entries before this node's own fsync returns.
 //
 // It also changes how heartbeats are handled. The Raft library has a fast path, which handles
@@ -185,13 +185,13 @@ func (g *Transport) enqueue(rpc raft.RPC) {
 }
 
 // prepareVote changes a vote request so that Raft decides only by the term and the
-// candidate's log, as in Ongaro's dissertation (4.1). The Raft library would also refuse a
+// candidate's log, as in Ongaro's dissertation (4.1). The Raft library would also reject a
 // vote in three cases in which the cluster could stay without a leader:
 //
 //   - The candidate is not a voter in this node's configuration, which may be outdated.
 //     prepareVote removes the candidate's id from the request. A pre-vote request must have
 //     an id, so prepareVote replaces it by the id of a voter. A removed node still cannot win
-//     an election: its log lacks the entry that removed it, so a majority refuses to vote for
+//     an election: its log lacks the entry that removed it, so a majority won't vote for
 //     it.
 //   - The leader has been silent for an election timeout, but this node still follows it. A
 //     node may follow a silent leader for up to three election timeouts.
@@ -201,12 +201,12 @@ func (g *Transport) enqueue(rpc raft.RPC) {
 // makes a pre-vote look like one from the previous leader. The library accepts both.
 //
 // If this node has lost its data, it must not vote until it has caught up. prepareVote then
-// sets the term of the request to 0, and Raft refuses the request.
+// sets the term of the request to 0, and Raft rejects the request.
 //
 // A voter does not need to know that the candidate is a voter (Ongaro's dissertation, 4.1 and
 // 4.2.2). Two successive configurations differ by one server, so their majorities share a node.
 // If the newer configuration is committed, a candidate that lacks it asks a node that has it.
-// That node refuses, because the candidate's log is older.
+// That node rejects the request, because the candidate's log is older.
 func (g *Transport) prepareVote(command any) {
 	switch c := command.(type) {
 	case *raft.RequestVoteRequest:

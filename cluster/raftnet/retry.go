@@ -12,7 +12,7 @@ import (
 )
 
 const (
-	// retryInterval is the pause between two attempts to reach a node that does not answer.
+	// retryInterval is the pause between two attempts to reach a node that does not respond.
 	retryInterval = 50 * time.Millisecond
 	// snapshotWait limits how long InstallSnapshot waits for an unreachable node. A longer
 	// wait is useless, because the snapshot becomes outdated.
@@ -74,7 +74,7 @@ func (g *Transport) RequestPreVote(id raft.ServerID, target raft.ServerAddress,
 
 // callAgainIfStale calls another node through the Raft library's transport. If the connection is
 // stale because the other node has restarted, it calls again over the next one. Otherwise a stale
-// connection would count as a refused vote and delay the next election. The other node may handle
+// connection would count as a rejected vote and delay the next election. The other node may handle
 // the call twice: it skips entries that it already has, and gives a candidate the same vote again.
 func callAgainIfStale[Q, A any](call func(raft.ServerID, raft.ServerAddress, *Q, *A) error,
 	id raft.ServerID, target raft.ServerAddress, args *Q, resp *A,

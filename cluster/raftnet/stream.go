@@ -8,18 +8,18 @@ import (
 )
 
 const (
-	// distantFrom is the time of the fastest answers from which on a follower counts as
-	// distant. Nodes of one region are about a millisecond apart, and seldom all answers take
+	// distantFrom is the time of the fastest responses from which on a follower counts as
+	// distant. Nodes of one region are about a millisecond apart, and seldom all responses take
 	// so long because the machines are busy.
 	distantFrom = 20 * time.Millisecond
-	// maxStreamed is the maximum number of appends that a distant follower has not answered.
+	// maxStreamed is the maximum number of appends to a distant follower that have no response yet.
 	maxStreamed = 256
 	// streamIdle is the time without an append after which a stream is closed.
 	streamIdle = 10 * time.Second
 )
 
 // streams reports whether there is a stream to a follower: a connection that takes all appends in
-// their order, so that none waits for the answer to an earlier one. If the follower is distant and
+// their order, so that none waits for the response to an earlier one. If the follower is distant and
 // has no stream, the method begins to open one. The caller holds a.mu.
 //
 // The Raft library can do the same (pipelining), but its sender blocks for ever if a follower
@@ -64,7 +64,7 @@ func (a *earlyAppender) runStream(connection raft.AppendPipeline, p *progress, c
 	responses := connection.Consumer()
 	idle := time.NewTimer(streamIdle)
 	defer idle.Stop()
-	var sent []*earlyCall // without an answer, in the order of their answers
+	var sent []*earlyCall // without a response, in the order of their responses
 	var err error
 	for calls != nil {
 		select {

@@ -92,7 +92,7 @@ func AppendCommands(b []byte, commands [][]byte) []byte {
 }
 
 // checkEntry verifies only the checksum of an encoded entry. The log store uses it to
-// refuse a damaged entry before the entry is sent to another node.
+// reject a damaged entry before the entry is sent to another node.
 func checkEntry(b []byte) error {
 	if len(b) < entryHeaderSize {
 		return fmt.Errorf("%w: %d bytes", errEntryCorrupt, len(b))

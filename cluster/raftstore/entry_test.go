@@ -66,7 +66,7 @@ func FuzzDecodeEntry(f *testing.F) {
 	f.Add(EncodeBatch(3, [][]byte{[]byte("ab"), []byte("c")}))
 	f.Fuzz(func(t *testing.T, b []byte) {
 		if len(b) >= entryHeaderSize {
-			// Correct the checksum of the random input. Otherwise the decoder would refuse
+			// Correct the checksum of the random input. Otherwise the decoder would reject
 			// almost all inputs because of their checksum.
 			b = setChecksum(bytes.Clone(b))
 		}

@@ -192,7 +192,7 @@ func TestAScrubRereadsTheLogFromItsFile(t *testing.T) {
 	}
 }
 
-// A stored entry with any content is either refused as damaged, or can be stored and read
+// A stored entry with any content is either rejected as damaged, or can be stored and read
 // again.
 func FuzzUnseal(f *testing.F) {
 	for _, l := range someLogs() {

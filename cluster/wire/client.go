@@ -11,13 +11,13 @@ import (
 )
 
 const (
-	// maxWaiting is the maximum number of calls that wait for answers of the same node. Further
+	// maxWaiting is the maximum number of calls that wait for responses of the same node. Further
 	// calls fail with ErrBusy.
 	maxWaiting = 4096
 	// backoffMin and backoffMax limit the pause after a failed attempt to connect. During the
 	// pause, calls fail immediately.
 	backoffMin, backoffMax = 20 * time.Millisecond, 250 * time.Millisecond
-	// silenceAfter is how long another node may send nothing while calls wait for its answers.
+	// silenceAfter is how long another node may send nothing while calls wait for its responses.
 	// If a call reaches its deadline after such a silence, the connection is closed.
 	silenceAfter = 500 * time.Millisecond
 )
@@ -51,13 +51,13 @@ func NewClient(c ClientConfig) *Client {
 	return &Client{config: c, ctx: ctx, cancel: cancel, conns: make(map[string]*clientConn)}
 }
 
-// Call sends a request to the node with this id and returns the answer. It never sends the
+// Call sends a request to the node with this id and returns the response. It never sends the
 // request twice. It sends the deadline of ctx with the request. It does not copy the request's
 // body, which must never be changed, not even after Call has returned. The caller may change
-// the answer.
+// the response.
 //
 // The error is ErrNotSent if the other node did not handle the request and never will,
-// ErrUnknown if it may have handled it, and otherwise ErrTooLarge, because its answer is too
+// ErrUnknown if it may have handled it, and otherwise ErrTooLarge, because its response is too
 // large.
 func (c *Client) Call(ctx context.Context, id string, method uint8, body []byte) ([]byte, error) {
 	if err := ctx.Err(); err != nil {
@@ -80,7 +80,7 @@ func (c *Client) Call(ctx context.Context, id string, method uint8, body []byte)
 }
 
 // newest returns the newest connection to a node, which may not be open yet. If that connection has
-// ended, newest starts another one. After a failed attempt to connect, it first refuses to do so for
+// ended, newest starts another one. After a failed attempt to connect, it doesn't try again for
 // a while.
 func (c *Client) newest(id string) (*clientConn, error) {
 	c.mu.Lock()

@@ -13,7 +13,7 @@ import (
 	"time"
 )
 
-// call is a request that waits for its answer.
+// call is a request that waits for its response.
 type call struct {
 	id   uint64
 	sent bool // whether the request may have been written; protected by clientConn.mu
@@ -26,7 +26,7 @@ type call struct {
 }
 
 // clientConn is the connection to another node, or a running or failed attempt to open it. One
-// goroutine opens the connection and reads the answers, another one writes.
+// goroutine opens the connection and reads the responses, another one writes.
 type clientConn struct {
 	id  string
 	log *slog.Logger
@@ -40,9 +40,9 @@ type clientConn struct {
 
 	mu      sync.Mutex
 	err     error            // why the connection has ended or was not opened
-	waiting map[uint64]*call // the calls that wait for an answer
+	waiting map[uint64]*call // the calls that wait for a response
 	last    uint64           // the id of the last call
-	owed    int              // requests that the other node has not answered, also if nobody waits any more
+	owed    int              // requests without a response from the other node, even if nobody waits any more
 	// silentSince is when the first call was made after the last frame from the other node. It is
 	// zero if there was none.
 	silentSince time.Time
@@ -55,7 +55,7 @@ func (cc *clientConn) ended() error {
 	return cc.err
 }
 
-// exchange sends a request and returns the answer.
+// exchange sends a request and returns the response.
 func (cc *clientConn) exchange(ctx context.Context, method uint8, body []byte) ([]byte, error) {
 	if len(body) > maxBody {
 		return nil, notSent(cc.id, ErrTooLarge)
@@ -100,7 +100,7 @@ func remaining(ctx context.Context) (uint32, bool) {
 }
 
 // register adds a call to cc.waiting. The result "idle" reports that the other node has
-// answered everything that was sent before.
+// responded to everything that was sent before.
 func (cc *clientConn) register(request *call) (idle bool, err error) {
 	cc.mu.Lock()
 	defer cc.mu.Unlock()
@@ -164,7 +164,7 @@ func (cc *clientConn) giveUp(ctx context.Context, request *call) {
 	}
 }
 
-// read passes answers to their calls until the connection ends, and returns why it ended.
+// read passes responses to their calls until the connection ends, and returns why it ended.
 func (cc *clientConn) read() error {
 	r := bufio.NewReaderSize(cc.conn, bufferBytes)
 	for {

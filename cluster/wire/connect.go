@@ -11,7 +11,7 @@ import (
 // fallbackAfter is how long a node's first address may take before the next one is tried too.
 const fallbackAfter = 300 * time.Millisecond
 
-// connect opens a TCP connection to the first of a node's addresses that answers. It tries an
+// connect opens a TCP connection to the first of a node's addresses that responds. It tries an
 // address once the previous one has failed or has taken longer than fallbackAfter. So a name
 // server that is down does not separate the nodes, and a name with a new address is followed.
 //

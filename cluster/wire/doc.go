@@ -11,15 +11,15 @@
 // Invariants:
 //
 //   - The PeerID of a connection comes from a verified certificate. Dial fails if another
-//     node than the requested one answers. Clients without a valid certificate cannot
+//     node than the requested one responds. Clients without a valid certificate cannot
 //     complete the handshake, and the time and number of their attempts are limited.
 //   - A call fails with ErrNotSent only if its handler did not run and never will. Any
-//     other failure without an answer is ErrUnknown.
-//   - A Client has one connection to each node and sends each call once. Without an answer, a call
+//     other failure without a response is ErrUnknown.
+//   - A Client has one connection to each node and sends each call once. Without a response, a call
 //     ends at its deadline or with the connection. If the other node has sent nothing for a while by
 //     that deadline, the Client closes the connection, and the next call opens a new one.
 //   - Calls do not wait for each other: each request that may take time has its own
-//     goroutine, and requests beyond a limit are refused.
+//     goroutine, and requests beyond a limit are rejected.
 //   - Close waits for all goroutines that its object has started.
 //   - No lock is held during a blocking operation, so a simulated cluster (simnet) works
 //     under testing/synctest.
@@ -50,13 +50,13 @@
 //	20  n  body
 //
 //	kind 1  request   client to server
-//	kind 2  answer    server to client; the body is the handler's
+//	kind 2  response  server to client; the body is the handler's
 //	kind 3  failure   server to client; the body is text
 //	kind 4  cancel    client to server; the caller no longer waits
 //
-// Answers may come in any order. A body has at most 8 MiB. An invalid frame or an unknown
+// Responses may come in any order. A body has at most 8 MiB. An invalid frame or an unknown
 // kind ends the connection, so a new kind needs a new protocol name.
 //
 // Codes of failures: 1 too many requests of this peer are running, so the handler did
-// not run; 2 the answer is too large.
+// not run; 2 the response is too large.
 package wire

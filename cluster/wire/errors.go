@@ -8,12 +8,12 @@ import (
 	"os"
 )
 
-// Every error of Client.Call is one of these, or ErrTooLarge if the answer is too large. They
+// Every error of Client.Call is one of these, or ErrTooLarge if the response is too large. They
 // tell the caller whether it can safely try again.
 var (
 	// ErrNotSent means that the handler did not run and never will.
 	ErrNotSent = errors.New("not sent")
-	// ErrUnknown means that the request was sent and no answer came. The handler may have run,
+	// ErrUnknown means that the request was sent and no response came. The handler may have run,
 	// or may still run later.
 	ErrUnknown = errors.New("outcome unknown")
 )
@@ -24,7 +24,7 @@ var (
 	ErrClosed = errors.New("closed")
 	// ErrLost means that the connection broke.
 	ErrLost = errors.New("connection lost")
-	// ErrTooLarge means that a request or an answer is too large.
+	// ErrTooLarge means that a request or a response is too large.
 	ErrTooLarge = errors.New("message is too large")
 	// ErrBusy means that too many calls are waiting.
 	ErrBusy = errors.New("too many calls are waiting")

@@ -7,7 +7,7 @@ import (
 	"slices"
 )
 
-// maxBody is the maximum size of a request or an answer, in bytes.
+// maxBody is the maximum size of a request or a response, in bytes.
 const maxBody = 8 << 20
 
 // Kinds of frames.
@@ -26,7 +26,7 @@ const (
 	headerSize = lengthSize + headerRest
 )
 
-// frame is one message between two nodes, such as a request or an answer.
+// frame is one message between two nodes, such as a request or a response.
 type frame struct {
 	kind byte
 	// method is the method of a request or the code of a failure, and otherwise 0.

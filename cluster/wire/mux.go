@@ -109,7 +109,7 @@ func (m *Mux) Listen(protocol string) (net.Listener, error) {
 	return l, nil
 }
 
-// Dial opens a connection to the node with this id. It fails if a different node answers at
+// Dial opens a connection to the node with this id. It fails if a different node responds at
 // that node's address.
 func (m *Mux) Dial(ctx context.Context, id, protocol string) (net.Conn, error) {
 	ctx, cancel := context.WithCancel(ctx)
@@ -142,7 +142,7 @@ func (m *Mux) Dial(ctx context.Context, id, protocol string) (net.Conn, error) {
 	return conn, nil
 }
 
-// dialAt connects to the first address that answers, and completes the handshake there. It also returns that address.
+// dialAt connects to the first address that responds, and completes the handshake there. It also returns that address.
 func (m *Mux) dialAt(ctx context.Context, id, protocol string, addrs []string) (_ *Conn, reached string, _ error) {
 	raw, err := m.connect(ctx, id, addrs)
 	if err != nil {

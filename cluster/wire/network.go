@@ -19,7 +19,7 @@ type Network interface {
 	// PeerID returns the verified id of the node that opened an accepted connection.
 	Listen(protocol string) (net.Listener, error)
 	// Dial opens a connection to the node with this id. It fails if a different node
-	// answers.
+	// responds.
 	Dial(ctx context.Context, id, protocol string) (net.Conn, error)
 	// Close closes all listeners and connections, and waits for the goroutines of the
 	// Network.

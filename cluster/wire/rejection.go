@@ -13,7 +13,7 @@ import (
 	"time"
 )
 
-// logRefusal logs that this node has refused an incoming connection.
+// logRejection logs that this node has rejected an incoming connection.
 func (m *Mux) logRejection(from net.Addr, err error) {
 	m.c.Logger.Log(context.Background(), m.level(from.String(), err), "cluster connection refused",
 		"from", from.String(), "error", explain(err))
@@ -25,13 +25,13 @@ func (m *Mux) logDialFailure(id string, at net.Addr, err error) {
 		"node", id, "addr", at.String(), "error", explain(err))
 }
 
-// logFallback logs that a node does not answer at its first address, but at another one.
+// logFallback logs that a node does not respond at its first address, but at another one.
 func (m *Mux) logFallback(id, first, used string, err error) {
 	if !m.rejections.Allow(first, time.Now()) {
 		return
 	}
 	if err == nil {
-		err = context.DeadlineExceeded // it has not answered within fallbackAfter
+		err = context.DeadlineExceeded // it has not responded within fallbackAfter
 	}
 	m.c.Logger.Warn("a node does not respond at its advertised address, so its gossip address is used",
 		"node", id, "advertised", first, "used", used, "reason", Reason(err), "do", "if this outlasts the name server's cache, repair the name server, or correct --advertise-addr on that node")

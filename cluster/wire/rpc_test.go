@@ -158,7 +158,7 @@ func TestASlowHandlerHoldsUpNobody(t *testing.T) {
 			}
 		})
 		<-g.entered
-		// The server is handling as many requests as it may. It must refuse another one
+		// The server is handling as many requests as it may. It must reject another one
 		// without running the handler.
 		if _, err := c.Call(ctx, "b", 1, nil); !errors.Is(err, ErrBusy) || !errors.Is(err, ErrNotSent) {
 			t.Errorf("above the bound: %v", err)

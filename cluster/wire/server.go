@@ -10,17 +10,17 @@ import (
 	"sync"
 )
 
-// Handler answers a request of another node, whose id is the second argument. The context
+// Handler responds to a request from another node, whose id is the second argument. The context
 // ends at the caller's deadline, when the caller gives up, when the connection breaks, and
 // when the server closes. The handler may modify the body.
 type Handler func(ctx context.Context, from string, method uint8, body []byte) []byte
 
-// QuickHandler answers the requests that need no waiting, without a goroutine for each. If the
-// second result is false, the Handler answers. A QuickHandler must not modify the body.
+// QuickHandler responds to the requests that need no waiting, without a goroutine for each. If the
+// second result is false, the Handler responds. A QuickHandler must not modify the body.
 type QuickHandler func(from string, method uint8, body []byte) ([]byte, bool)
 
 // maxHandlers is the maximum number of requests of one connection that are running or whose
-// answer is not yet written. Further requests are refused.
+// response is not yet written. Further requests are rejected.
 const maxHandlers = 256
 
 // connsPerPeer is the maximum number of connections from one node. If there is one more, the
@@ -29,7 +29,7 @@ const maxHandlers = 256
 // notices that it broke.
 const connsPerPeer = 8
 
-// Server answers calls of other nodes.
+// Server responds to calls from other nodes.
 type Server struct {
 	listener net.Listener
 	handle   Handler
@@ -45,7 +45,7 @@ type Server struct {
 	conns  map[string][]*serverConn // the connections of each node, the oldest first
 }
 
-// OpenServer answers the calls of other nodes on a network until Close.
+// OpenServer serves calls from other nodes on a network until Close.
 func OpenServer(n Network, handle Handler, quick QuickHandler, log *slog.Logger) (*Server, error) {
 	listener, err := n.Listen(ProtocolPeer)
 	if err != nil {

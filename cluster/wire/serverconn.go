@@ -24,8 +24,8 @@ type serverConn struct {
 	cancel context.CancelFunc
 	once   sync.Once
 
-	// busy counts the requests whose answer is not completely written yet. If the other
-	// node does not read its answers, this number reaches a limit, and the connection is
+	// busy counts the requests whose response is not completely written yet. If the other
+	// node does not read its responses, this number reaches a limit, and the connection is
 	// closed.
 	busy atomic.Int64
 
@@ -62,11 +62,11 @@ func (sc *serverConn) read(tasks *sync.WaitGroup) error {
 	}
 }
 
-// request starts the handler of a request, or refuses the request if too many are running.
+// request starts the handler of a request, or rejects the request if too many are running.
 func (sc *serverConn) request(tasks *sync.WaitGroup, f frame) {
 	s := sc.server
-	// A refused request also counts in "busy" until its refusal is written. Otherwise, a
-	// node that reads nothing could fill this node's memory with refusals. If "busy"
+	// A rejected request also counts in "busy" until its rejection is written. Otherwise, a
+	// node that reads nothing could fill this node's memory with rejections. If "busy"
 	// exceeds twice the limit, the connection is closed.
 	switch n := sc.busy.Add(1); {
 	case n > 2*maxHandlers:
@@ -138,7 +138,7 @@ func (sc *serverConn) fail(cause error) {
 			sc.server.log.Debug("peer connection ended", "node", sc.from, "error", cause)
 		}
 		// Close the outbox before the contexts end. A handler whose context ends may
-		// refuse the request, which must not be sent as its answer.
+		// reject the request, and that rejection must not be sent as the response.
 		sc.out.close()
 		_ = sc.conn.Close()
 		sc.cancel()

@@ -171,7 +171,7 @@ func TestCheckLiveFollowsANodeToThePortInItsVariables(t *testing.T) {
 	}
 }
 
-// A node that accepts a connection but does not answer counts as down. It must not delay the answers of the other
+// A node that accepts a connection but does not respond counts as down. It must not delay the responses of the other
 // nodes.
 func TestCheckEndsInTimeWhenANodeHangs(t *testing.T) {
 	released := make(chan struct{})

@@ -43,7 +43,7 @@ func (p *program) consoleVerb() *cobra.Command {
 }
 
 // tunnelFor returns the command that makes a console on a loopback address of another machine reachable from here. It
-// returns "" if the node that answered at addr is on this machine, or if the console needs no tunnel.
+// returns "" if the node that responded at addr is on this machine, or if the console needs no tunnel.
 func tunnelFor(link, addr string) string {
 	to, err := url.Parse(link)
 	if err != nil || !settings.IsLoopback(to.Hostname()) {

@@ -86,7 +86,7 @@ func TestEventsTailFollowsFromNodeToNode(t *testing.T) {
 	}
 }
 
-// The first node answers that the outcome is unknown, and the second node does not find the session. So the first node has
+// The first node responds that the outcome is unknown, and the second node does not find the session. So the first node has
 // ended it, and the command must succeed.
 func TestARevokedSessionThatIsGoneAfterAnUnknownOutcomeIsDone(t *testing.T) {
 	var calls atomic.Int32
@@ -107,7 +107,7 @@ func TestARevokedSessionThatIsGoneAfterAnUnknownOutcomeIsDone(t *testing.T) {
 	}
 }
 
-// Without a majority, a node answers only after some seconds. So the command must not send thousands of requests one after
+// Without a majority, a node responds only after some seconds. So the command must not send thousands of requests one after
 // the other.
 func TestRevokeStopsWhenNoNodeCanEndSessions(t *testing.T) {
 	const sessions = 500

@@ -25,7 +25,7 @@ import (
 type keyNode struct {
 	*httptest.Server
 	keyFile string
-	list    string // the answer to GET
+	list    string // the response to GET
 	asked   []string
 	sent    []map[string]any // the new keys
 }

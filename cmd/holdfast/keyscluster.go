@@ -29,7 +29,7 @@ const (
 	keysPause    = 250 * time.Millisecond
 )
 
-// keyList is the answer to GET /cluster/keys/.
+// keyList is the response to GET /cluster/keys/.
 type keyList struct {
 	Keys         []operator.ListedKey `json:"keys"`
 	MissingNodes []string             `json:"missing_nodes"` // did not say what their keys files contain
@@ -48,7 +48,7 @@ func explainMissing(err error) error {
 	return err
 }
 
-// isFinal reports whether a node has refused a request, so that it was not executed, and will not be if it is repeated.
+// isFinal reports whether a node has rejected a request, so that it was not executed, and will not be if it is repeated.
 func isFinal(err error) bool {
 	rejected, responded := errors.AsType[*remote.Rejection](err)
 	return responded && rejected.Status != http.StatusServiceUnavailable
@@ -150,7 +150,7 @@ func (p *program) revokeInCluster(ctx context.Context, k *keysFlags) error {
 	if len(named) == 0 {
 		return noKeyNamed(k.name, list.Keys, missing)
 	}
-	// The command's own key comes last, because the nodes refuse all further requests with it.
+	// The command's own key comes last, because the nodes reject all further requests with it.
 	if own := slices.IndexFunc(named, func(key operator.ListedKey) bool { return key.SHA256 == hashIn(k.Key) }); own >= 0 {
 		named[own], named[len(named)-1] = named[len(named)-1], named[own]
 	}

@@ -30,7 +30,7 @@ import (
 type loginProvider struct {
 	name    string            // first column of the provider's row in docs/logins.md
 	sources string            // where the examples are published
-	pages   map[string]string // answers of the provider by URL; {key} is replaced by the test's public key
+	pages   map[string]string // responses of the provider by URL; {key} is replaced by the test's public key
 	header  string            // header of a login JWT, without alg and kid
 	claims  string            // claims of a login JWT, with the times of the example
 	user    string            // expected user id of the session

@@ -21,7 +21,7 @@ const runningMembers = `"leader":"n1","term":2,"feature_level":5,"healthy":true,
 {"id":"n2","voter":true,"state":"follower","last_contact_ms":87,"disk_free_bytes":83,"disk_size_bytes":100,"healthy":true},
 {"id":"n3","voter":true,"state":"follower","last_contact_ms":81,"disk_free_bytes":84,"disk_size_bytes":100,"healthy":true}]}`
 
-// sampleAnswers has, for each page, what a node answers to the commands whose output the page shows.
+// sampleResponses has, for each page, a node's responses to the commands whose output the page shows.
 var sampleResponses = map[string]map[string]string{
 	"operations.md": {
 		"cluster/status":   `{"cluster":"5b267ca64fa5e50a",` + runningMembers,

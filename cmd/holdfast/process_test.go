@@ -72,7 +72,7 @@ func TestANodeThatIsCutOffRefusesAfterMaxStaleness(t *testing.T) {
 		}
 	}
 	// "Writes fail" in docs/trouble.md describes these responses. A node that is
-	// cut off must not answer with 401 or 404, as it does not know whether the session exists.
+	// cut off must not respond with 401 or 404, as it does not know whether the session exists.
 	service := "Bearer " + c.Service
 	unknown := "Session " + "hfs_01890000-0000-7000-8000-000000000000." + strings.Repeat("A", 43)
 	for _, test := range []struct{ method, path, authorization, body, code string }{

@@ -148,7 +148,7 @@ func (c *processCluster) others(than *processNode) []*processNode {
 	return slices.DeleteFunc(slices.Clone(c.nodes), func(n *processNode) bool { return n == than })
 }
 
-// request sends one request. It returns an error only if there is no answer. It may be called from any goroutine.
+// request sends one request. It returns an error only if there is no response. It may be called from any goroutine.
 func (n *processNode) request(method, path, authorization, body string, headers ...string) (nodetest.Response, error) {
 	ctx, cancel := context.WithTimeout(context.Background(), 30*time.Second)
 	defer cancel()
@@ -174,7 +174,7 @@ func (n *processNode) create(data string) string {
 	return "Session " + got.Member(n.cluster.t, "token").(string)
 }
 
-// status asks this node for the status of the cluster. It returns an empty status if the node does not answer.
+// status asks this node for the status of the cluster. It returns an empty status if the node does not respond.
 func (n *processNode) status() clusterstatus.Status {
 	status, _ := n.cluster.Status(n.cluster.t.Context(), n.Node)
 	return status

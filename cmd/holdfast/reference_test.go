@@ -241,7 +241,7 @@ func (onlyTime) Import(path string) (*types.Package, error) {
 	return imported, nil
 }
 
-// noSessions is enough for a server that only answers /errors/.
+// noSessions is enough for a server that only serves /errors/.
 type noSessions struct{ api.Sessions }
 
 func (noSessions) Index() session.Index { return session.Index{} }

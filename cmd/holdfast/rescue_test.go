@@ -24,7 +24,7 @@ func TestRescueNamesWhatIsWrongWithItsFlags(t *testing.T) {
 	}
 }
 
-// `holdfast recover` must refuse a data directory that is marked as damaged. It must not advise the operator to run
+// `holdfast recover` must reject a data directory that is marked as damaged. It must not advise the operator to run
 // `holdfast heal`, which would delete what may be the last copy of the data.
 func TestANodeThatTookItselfOutOfServiceIsNotRecoveredFrom(t *testing.T) {
 	dir := t.TempDir()

@@ -128,7 +128,7 @@ func TestTwoSavesUnderOneNameDoNotMix(t *testing.T) {
 	}
 }
 
-// A finished archive is renamed to the given path. So the command must refuse the path of a device or a link such as
+// A finished archive is renamed to the given path. So the command must reject the path of a device or a link such as
 // /dev/stdout: the archive would replace it, and nothing would be written to its target.
 func TestAnArchiveReplacesPlainFilesOnly(t *testing.T) {
 	_, node := fakeSave(t)

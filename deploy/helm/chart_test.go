@@ -59,7 +59,7 @@ func render(t *testing.T, release, chart, values string) map[string]meta.Object 
 	return objects
 }
 
-// decode refuses fields that the type does not have, and fields that occur twice.
+// decode rejects fields that the type does not have, and fields that occur twice.
 func decode(t *testing.T, document string) (string, meta.Object) {
 	t.Helper()
 	var of meta.TypeMeta
@@ -145,7 +145,7 @@ func TestTheIngressExposesOnlyWhatApplicationsNeed(t *testing.T) {
 	}
 }
 
-// Kubernetes refuses an upgrade that changes one of these fields. They are those of the manifests that people have installed.
+// Kubernetes rejects an upgrade that changes one of these fields. They are those of the manifests that people have installed.
 func TestUpgradesChangeOnlyWhatKubernetesAllows(t *testing.T) {
 	const released = `
 serviceName: holdfast-nodes

@@ -137,7 +137,7 @@ func (r *restorer) begin(ctx context.Context) (format.RestoreState, error) {
 	return r.progress(ctx)
 }
 
-// progress returns the state of the restore after all commands that were answered before.
+// progress returns the state of the restore after all commands that have already returned.
 func (r *restorer) progress(ctx context.Context) (at format.RestoreState, err error) {
 	var table fsm.Table
 	err = retryUnavailable(ctx, func() (err error) {
@@ -162,7 +162,7 @@ func (r *restorer) progress(ctx context.Context) (at format.RestoreState, err er
 
 // apply proposes all chunks that were not applied before. It sends the time of each
 // user's last "log out everywhere" only after the sessions are applied. Otherwise the
-// machine would refuse every session that is older than this time, even the one that the
+// machine would reject every session that is older than this time, even the one that the
 // user kept when logging out everywhere.
 func (r *restorer) apply(ctx context.Context, archive io.Reader, size, from uint64) error {
 	ctx, cancel := context.WithCancelCause(ctx)

@@ -13,7 +13,7 @@ import (
 func (s *Admin) StoredKeys() *session.StoredKeys { return s.core.Background().Table().StoredKeys() }
 
 // CreateKey makes the cluster accept a key. The count of the outcome is 0 if it does already. A
-// key that was revoked is refused. A nearly full disk does not matter, as somebody may need a key
+// key that was revoked is rejected. A nearly full disk does not matter, as somebody may need a key
 // to free it.
 func (s *Admin) CreateKey(ctx context.Context, c session.CreateKey) (session.Outcome, error) {
 	if c.Key.TenantID == session.NoTenant { // older releases would take it for a tenant's ID
@@ -25,7 +25,7 @@ func (s *Admin) CreateKey(ctx context.Context, c session.CreateKey) (session.Out
 }
 
 // RevokeKey revokes a key forever. The count of the outcome is 0 if it was revoked before. Each node
-// refuses the key once it has applied the index of the outcome.
+// rejects the key once it has applied the index of the outcome.
 func (s *Admin) RevokeKey(ctx context.Context, r session.RevokeKey) (session.Outcome, error) {
 	return s.changeKeys(ctx, format.CmdRevokeKey,
 		&format.RevokeKeyBody{Hash: r.Hash, Name: r.Name, Role: r.Role, Force: r.Force, Operators: rawHashes(r.Operators)})

@@ -142,7 +142,7 @@ func TestNoteKeys_KeepsLastUse(t *testing.T) {
 	check()
 	l.Advance(session.KeyUseKept + 2*time.Hour)
 	note(first.Add(time.Hour), KeyHash(4))
-	delete(want, KeyHash(3)) // a key that nobody has used for so long is forgotten, unless the cluster has or refuses it
+	delete(want, KeyHash(3)) // a key that nobody has used for so long is forgotten, unless the cluster has or rejects it
 	want[KeyHash(4)] = first.Add(time.Hour)
 	check()
 	WantCode(t, m.NoteKeys(t.Context(), session.NoteKeys{Informed: []string{"n1", "n2"}}), "")

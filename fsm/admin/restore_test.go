@@ -132,8 +132,8 @@ func TestRestore_EmptyClusterNeedsChoice(t *testing.T) {
 		}
 		m.MustDead(old)
 		m.MustDead(alice) // the token from before the rotation, which is no longer valid
-		// If the answer was lost, the client can repeat the call and gets the same
-		// result. The same call with "none" instead of "all" is refused, because the
+		// If the response was lost, the client can repeat the call and gets the same
+		// result. The same call with "none" instead of "all" is rejected, because the
 		// cluster is no longer empty.
 		if again := m.MustRestore(archive, "all"); again != done {
 			t.Errorf("again: %+v, and it was %+v", again, done)
@@ -206,7 +206,7 @@ func TestRestore_BadArchiveChangesNothing(t *testing.T) {
 }
 
 // A member of an older release would store the archive's records differently, and the
-// states of the members would diverge. So a cluster refuses a restore until it has
+// states of the members would diverge. So a cluster rejects a restore until it has
 // reached the feature level of the archive.
 func TestRestore_RequiresArchivesLevel(t *testing.T) {
 	newer := NewLog(t, 1).RaisedTo(format.LevelDeferred).Members[0]
@@ -316,7 +316,7 @@ func TestRestore_CountsSessionsAndItems(t *testing.T) {
 	}
 }
 
-// A restore retries by itself if an answer is lost.
+// A restore retries by itself if a response is lost.
 func TestRestore_SurvivesElections(t *testing.T) {
 	source := NewLog(t, 1)
 	crowd(t, source, 60)
@@ -407,7 +407,7 @@ func commandOfChunk(t Tester, id format.RestoreID, pairs [][]byte) []byte {
 	return format.EncodeCommand(format.Envelope{Type: format.CmdRestoring}, &format.RestoreChunkBody{ID: id, Pairs: pairs})
 }
 
-// If a pair of a chunk is malformed, every node refuses the whole chunk.
+// If a pair of a chunk is malformed, every node rejects the whole chunk.
 func TestRestore_BadChunkChangesNothing(t *testing.T) {
 	source := NewLog(t, 1)
 	crowd(t, source, 2)
@@ -441,7 +441,7 @@ func TestRestore_BadChunkChangesNothing(t *testing.T) {
 }
 
 // An unfinished restore can be replaced by a restore of another archive, but only after
-// it has made no progress for machine.restoreGivenUp. Its remaining chunks are then refused.
+// it has made no progress for machine.restoreGivenUp. Its remaining chunks are then rejected.
 // After an unfinished restore with sessions=all has inserted sessions, the same archive
 // can be restored only with sessions=all, so that the missing sessions are inserted too.
 func TestRestore_LatestWins(t *testing.T) {

@@ -148,7 +148,7 @@ func (d *feed) dropAll(why error) {
 }
 
 // dropSessions ends the streams of single sessions for which "over" returns true. Their clients
-// connect again, and are refused then.
+// connect again, and are rejected then.
 func (d *feed) dropSessions(over func(session.ID) bool) {
 	d.mu.Lock()
 	defer d.mu.Unlock()

@@ -71,14 +71,14 @@ func readHistory(ctx context.Context, table fsm.Reader, q *session.ListHistory, 
 }
 
 const (
-	// refusalPause is the time between two events about the same reason in the history of a user.
+	// rejectionPause is the time between two events about the same reason in the history of a user.
 	rejectionPause = time.Hour
-	// maxRefusals limits the events about refused logins in the history of a user within refusalPause.
+	// maxRejections limits the events about rejected logins in the history of a user within rejectionPause.
 	maxRejections = 10
 )
 
-// RecordRefusal adds a refused login to the history of its user. Within refusalPause, it records
-// each reason only once, and at most maxRefusals for each tenant, so that repeated attempts do not fill
+// RecordRejection adds a rejected login to the history of its user. Within rejectionPause, it records
+// each reason only once, and at most maxRejections for each tenant, so that repeated attempts do not fill
 // the log. Below feature level 4 it records nothing.
 func (s *Events) RecordRejection(ctx context.Context, r session.Rejection) error {
 	table := s.core.Background().Table()

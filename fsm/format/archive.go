@@ -20,7 +20,7 @@ type Contents struct {
 	Sessions    uint64
 	Users       uint64 // users with at least one session
 	Anonymous   uint64 // sessions without a user
-	NotBefores  uint64 // users with a stored time up to which login JWTs are refused
+	NotBefores  uint64 // users with a stored time up to which login JWTs are rejected
 	EndedLogins uint64 // logins ended by identity providers, plus logout tokens that were used
 	Events      uint64
 	Items       uint64

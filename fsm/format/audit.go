@@ -77,7 +77,7 @@ func DecodeAudit(key, raw []byte) (session.AuditEntry, error) {
 	}
 	var b AuditBody
 	f := readForm(raw)
-	f.utf8 = true // a restore refuses other text
+	f.utf8 = true // a restore rejects other text
 	if b.fields(&f); f.end() != nil {
 		return session.AuditEntry{}, fmt.Errorf("audit entry: %w", errMalformed)
 	}

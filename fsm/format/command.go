@@ -47,7 +47,7 @@ const (
 	CmdStepUp      CommandType = 27 // gives a session a new login and a new secret
 	CmdPutDocument CommandType = 28 // stores or deletes settings of the cluster itself
 	CmdAudit       CommandType = 29 // adds an entry to the audit trail
-	CmdRejection   CommandType = 30 // adds a refused login to the history of a user
+	CmdRejection   CommandType = 30 // adds a rejected login to the history of a user
 
 	CmdCreateKey CommandType = 31 // accepts a key for backends, staff or the Redis port
 	CmdRevokeKey CommandType = 32

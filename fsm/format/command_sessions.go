@@ -23,7 +23,7 @@ type CreateBody struct {
 	Carry      []string
 	Label      string
 	MaxPerUser uint64 // 0: no limit
-	Reject     bool   // at the limit, refuse the login instead of evicting a session
+	Reject     bool   // at the limit, reject the login instead of evicting a session
 	Evict      []byte // version 2: ids of the sessions to evict, in this order
 	// These fields are used by version 2 of the command, too. If there is a reason, the
 	// actor's user acts for UserID in the new session.
@@ -78,7 +78,7 @@ type RevokeUserBody struct {
 	UserID      string // empty: the actor's own user
 	KeepCurrent bool
 	// KeepMillis is how long login JWTs from before this "log out everywhere" are
-	// refused. After that, all of them have expired.
+	// rejected. After that, all of them have expired.
 	KeepMillis int64
 	// Counted is used by version 2 of the command. It is how many live sessions the
 	// command ends, as counted by the proposing node. The reply may contain this number.
@@ -124,7 +124,7 @@ type LogoutBody struct {
 	ReceivedAt session.Time
 }
 
-// RefusalBody is the body of the command that records a refused login. The client is in the envelope.
+// RejectionBody is the body of the command that records a rejected login. The client is in the envelope.
 type RejectionBody struct {
 	UserID   string
 	TenantID string

@@ -49,7 +49,7 @@ func readForm(raw []byte) form {
 	return f
 }
 
-// readBody returns a form that decodes the body of a command. It refuses fields that are not
+// readBody returns a form that decodes the body of a command. It rejects fields that are not
 // listed: a node that ignored one would compute another state than the other nodes.
 func readBody(raw []byte) form {
 	f := readForm(raw)
@@ -99,7 +99,7 @@ func (f *form) end() error {
 	return nil
 }
 
-// refuse makes the input malformed if a field has an impossible value.
+// reject makes the input malformed if a field has an impossible value.
 func (f *form) reject(impossible bool) { f.bad = f.bad || impossible }
 
 // always makes the next field appear in the map even if its value is zero.

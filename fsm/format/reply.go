@@ -64,12 +64,12 @@ type StoredReply struct {
 	Count   uint64     // number of sessions or items that were changed
 }
 
-// Reply is the machine's answer to the node that has proposed a command.
+// Reply is the machine's response to the node that has proposed a command.
 type Reply struct {
 	StoredReply
 	More   bool         // after a sweep: whether there is more to remove
 	Now    session.Time // the time of the entry
-	Detail string       // message of a refusal, if it differs from the default
+	Detail string       // message of a rejection, if it differs from the default
 	Record []byte       // the session or item after the command; nil for a repeated command
 }
 
@@ -101,7 +101,7 @@ func DecodeReply(raw []byte) (p Reply, err error) {
 	return p, nil
 }
 
-// Err returns the error of a refused command, or nil if the command succeeded.
+// Err returns the error of a rejected command, or nil if the command succeeded.
 func (p *Reply) Err() error {
 	switch {
 	case p.Code == CodeOK:
@@ -114,7 +114,7 @@ func (p *Reply) Err() error {
 	return sentinels[p.Code]
 }
 
-// ReplyOf returns the reply that refuses a command with an error of package session. ok is
+// ReplyOf returns the reply that rejects a command with an error of package session. ok is
 // false for any other error.
 func ReplyOf(err error) (p Reply, ok bool) {
 	e, ok := errors.AsType[*session.Error](err)

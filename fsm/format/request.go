@@ -159,7 +159,7 @@ func (inc *Incarnation) Rise(lowest uint64) {
 const IdempotencyKept = 24 * time.Hour
 
 // IdempotencyRecord is the stored outcome of a command with an Idempotency-Key. Only successful
-// commands are stored, so that a refused request can be repeated. The table also stores
+// commands are stored, so that a rejected request can be repeated. The table also stores
 // in this form which logins an identity provider has ended, and which logout tokens were
 // used.
 type IdempotencyRecord struct {

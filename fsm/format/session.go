@@ -256,7 +256,7 @@ func DecodeDevice(raw []byte) (d session.Device, err error) {
 // everywhere". It is not stored if all fields are zero.
 type Account struct {
 	Live      uint64       // sessions in the table, including expired ones that no sweep has removed yet
-	NotBefore session.Time // login JWTs issued at or before this time are refused; 0 if none is refused
+	NotBefore session.Time // login JWTs issued at or before this time are rejected; 0 if none is rejected
 	Until     session.Time // when notBefore is deleted
 	Ended     uint64       // sessions that "log out everywhere" has ended, but that are still in the table
 	Apart     uint64       // sessions in Live that are counted in a tenant's Pool

@@ -72,8 +72,8 @@ type Log struct {
 
 	// Faults that a test can cause.
 	Leaderless    bool
-	MemberLevel   uint16      // highest feature level that all members know; 0 if a member does not answer
-	ResponsesLost int         // number of commands to commit twice, as if the first answer was lost
+	MemberLevel   uint16      // highest feature level that all members know; 0 if a member does not respond
+	ResponsesLost int         // number of commands to commit twice, as if the first response was lost
 	Lagging       atomic.Bool // a member is falling behind
 	ApplyTime     atomic.Int64
 

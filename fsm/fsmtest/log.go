@@ -7,7 +7,7 @@ import (
 	"github.com/holdfastdb/holdfast/session"
 )
 
-// Unavailable is the error of a log that cannot answer. Its value is the error code.
+// Unavailable is the error of a log that cannot serve a request. Its value is the error code.
 type Unavailable session.Code
 
 func (u Unavailable) Error() string { return "the log is not available: " + string(u) }

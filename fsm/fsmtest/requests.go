@@ -69,7 +69,7 @@ func (m *Member) MustLive(token session.Token) session.View {
 	return v
 }
 
-// MustDead fails the test unless the token is refused.
+// MustDead fails the test unless the token is rejected.
 func (m *Member) MustDead(token session.Token) {
 	m.Log.T.Helper()
 	_, err := m.Lookup(token)

@@ -107,7 +107,7 @@ func putBody(c *session.PutItem) format.ItemBody {
 	return format.ItemBody{Value: c.Value, ContentType: c.ContentType, Owner: c.Owner, TTLMillis: c.TTL.Milliseconds()}
 }
 
-// putView returns the item for the answer to a put.
+// putView returns the item for the response to a put.
 func (s *Items) putView(ctx context.Context, p *format.Reply, name session.ItemName, err error) (session.ItemView, error) {
 	if err != nil {
 		return session.ItemView{}, err
@@ -237,7 +237,7 @@ func setItem(b *format.ItemBody, c *session.WriteItem) {
 	b.IfAbsent, b.IfPresent, b.IfVersion = c.If.Absent, c.If.Present, c.If.Version
 }
 
-// itemView returns the item for the answer to a write, without its value. The reply to a
+// itemView returns the item for the response to a write, without its value. The reply to a
 // repeated command does not contain the expiry, so itemView reads the current one. The
 // expiry is zero if the item no longer exists.
 func (s *Items) itemView(ctx context.Context, p *format.Reply, name session.ItemName) (v session.ItemView, err error) {

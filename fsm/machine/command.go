@@ -118,7 +118,7 @@ func sessionReply(rec *format.SessionRecord) format.Reply {
 	return format.Reply{StoredReply: format.StoredReply{ID: rec.ID, Version: rec.Version, Count: 1}, Record: rec.Stored}
 }
 
-// refuseError returns the reply that refuses a command with an error of package session. It panics
+// rejectError returns the reply that rejects a command with an error of package session. It panics
 // for any other error, because commands must not return one.
 func rejectError(err error) format.Reply {
 	if err == errEntryFull {

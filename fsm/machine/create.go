@@ -12,7 +12,7 @@ import (
 // session ends in the same command. The new session never keeps the old token, which
 // prevents session fixation.
 //
-// Version 1 refuses to create a session for a user who already has maxUserSessions. Version 2
+// Version 1 rejects a new session for a user who already has maxUserSessions. Version 2
 // can end some of these sessions instead, and can create a session in which the actor acts for
 // another user. In version 3, the proposing node guarantees that the data is canonical.
 func (e *entry) create(env *format.Envelope) format.Reply {
@@ -72,7 +72,7 @@ func (e *entry) mayCreate(env *format.Envelope, b *format.CreateBody) format.Cod
 		return format.CodeOK
 	}
 	// Older commands name the provider's login only in the body. After the provider has ended a
-	// login, version 1 also refuses newer JWTs with the same sid.
+	// login, version 1 also rejects newer JWTs with the same sid.
 	account, _ := e.account(a.Login.UserID)
 	logouts := session.Logouts{Everywhere: max(account.NotBefore, e.cutoff(b.TenantID)), AtProvider: e.providerLogout(b.Issuer, b.SID, b.Subject)}
 	switch {

@@ -9,7 +9,7 @@ import (
 )
 
 // makeRoom returns the sessions that must end so that a new session does not
-// exceed the user's session limit, or a refusal. The argument "shown" is the session
+// exceed the user's session limit, or a rejection. The argument "shown" is the session
 // that the new one replaces, or nil.
 func (e *entry) makeRoom(version uint8, b *format.CreateBody, shown *format.SessionRecord) ([]format.SessionRecord, format.Reply) {
 	if version == 1 {
@@ -65,7 +65,7 @@ func (e *entry) otherSessions(p format.Pool, shown *format.SessionRecord) uint64
 
 // selectEvictionsV2 chooses the sessions to evict from version 2 of the create command on. If the user
 // has more sessions than one log entry can read, the proposing node chooses the sessions
-// to evict and sends their ids in the command. A command with too few ids is refused with
+// to evict and sends their ids in the command. A command with too few ids is rejected with
 // format.CodeChooseEvictions, and the node sends it again with more.
 func (e *entry) selectEvictionsV2(b *format.CreateBody, shown *format.SessionRecord) ([]format.SessionRecord, format.Reply) {
 	limit := uint64(maxUserSessions)

@@ -45,7 +45,7 @@ func inHistory(m *format.Meta, e *session.Event) bool {
 // addToHistory makes a new event the newest one in the history of its user, unless "count" has done so.
 func (e *entry) addToHistory(added *session.Event, device *session.Device) {
 	added.Device = *device
-	added.Device.FirstUserAgent = "" // no answer has it
+	added.Device.FirstUserAgent = "" // no response has it
 	if a, raw := e.account(added.UserID); a.LastEvent != added.ID {
 		e.previousEvent, a.LastEvent = a.LastEvent, added.ID
 		e.saveAccount(added.UserID, a, raw)
@@ -111,7 +111,7 @@ func (v *View) historyDue(now session.Time, most uint64, kept time.Duration) (ye
 	return yes, err
 }
 
-// refuseLogin adds a refused login to the history of the user.
+// rejectLogin adds a rejected login to the history of the user.
 func (e *entry) rejectLogin(env *format.Envelope) format.Reply {
 	body := bodyOf[format.RejectionBody](e, env)
 	var rejected format.SessionRecord

@@ -291,7 +291,7 @@ func (e *entry) dropAll(items []*storedItem) (p format.Reply) {
 }
 
 // takenKept is how long a copy of an item is stored after takeItem has deleted the item.
-// With the copy, the client can repeat the request if the answer was lost. If all copies
+// With the copy, the client can repeat the request if the response was lost. If all copies
 // together exceed maxTakenBytes, the oldest ones are deleted earlier.
 const (
 	takenKept     = 10 * time.Minute

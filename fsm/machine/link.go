@@ -152,7 +152,7 @@ func inherit(b *format.ItemBody, from *format.SessionRecord) {
 	}
 }
 
-// link keeps, moves, ends, or creates the session of the item "before", and sets next.Session. After a refusal, no live session or
+// link keeps, moves, ends, or creates the session of the item "before", and sets next.Session. After a rejection, no live session or
 // item has changed.
 func (e *entry) link(before *storedItem, next *format.ItemRecord, b *format.ItemBody, client session.Client) format.Reply {
 	old := e.sessionOf(before)

@@ -27,7 +27,7 @@ func (e *entry) logout(env *format.Envelope) format.Reply {
 // logoutV2 is version 2 of logout and can end any number of sessions. It allows a new
 // login with the sid of an ended login, because some providers reuse sids. A repeated
 // logout token succeeds and changes nothing, because the provider may not have received
-// the first answer.
+// the first response.
 //
 // Version 3 of the command may come long after the logout. It also has the field ReceivedAt,
 // and so ends only logins from before the logout.
@@ -80,7 +80,7 @@ func (e *entry) endLogins(of *format.Scope) (n uint64) {
 	return n
 }
 
-// refuseSubject makes all login JWTs invalid that the user got before the logout. It does
+// rejectSubject makes all login JWTs invalid that the user got before the logout. It does
 // nothing if the logout was only for the sessions with a certain sid.
 func (e *entry) rejectSubject(body *format.LogoutBody) {
 	if body.SID == "" && body.UserID != "" {
@@ -89,7 +89,7 @@ func (e *entry) rejectSubject(body *format.LogoutBody) {
 }
 
 // endedAt returns the time of a logout. Login JWTs that were issued at or before that
-// time are refused. Version 3 of the command uses the provider's time, because JWTs have
+// time are rejected. Version 3 of the command uses the provider's time, because JWTs have
 // the times of the same clock. Earlier versions use the time of the log entry if that is
 // later.
 func (e *entry) endedAt(b *format.LogoutBody) session.Time {

@@ -66,7 +66,7 @@ func (e *entry) patchUser(env *format.Envelope) format.Reply {
 	return e.patchAtOnce(e.userSessions(body.UserID), body.Patch)
 }
 
-// errBeyondTenant refuses a command for all sessions of a user from an actor that reaches only some of
+// errBeyondTenant rejects a command for all sessions of a user from an actor that reaches only some of
 // them. Nodes send a command for each session instead.
 var errBeyondTenant = session.ErrForbidden.With("the caller is limited to a tenant, and this command is not")
 
@@ -108,7 +108,7 @@ func (e *entry) patchAtOnce(sessions []format.SessionRecord, patch []byte) forma
 }
 
 // patchUserV2 is version 2 of patchUser and can patch any number of sessions. If there
-// are too many for one entry, later entries patch them. By then it is too late to refuse
+// are too many for one entry, later entries patch them. By then it is too late to reject
 // the patch if the data of a session would become too large. So the proposing node must
 // first reserve room for the patch in all sessions.
 func (e *entry) patchUserV2(env *format.Envelope) format.Reply {

@@ -12,7 +12,7 @@ import (
 	"github.com/holdfastdb/holdfast/storage"
 )
 
-// A node proposes a command again if it got no answer. The machine must not execute the
+// A node proposes a command again if it got no response. The machine must not execute the
 // command twice. So each proposing process identifies its commands by a random number
 // (its incarnation) and a counter. The machine keeps the outcomes of all commands whose
 // proposer may still wait for them.
@@ -23,14 +23,14 @@ const (
 	// commandLifetime is the age at which a command becomes too old to be executed. The
 	// age counts from the first attempt to propose the command. commandLifetime must be
 	// shorter than incarnationKept: a late repetition then either finds the outcome of
-	// the first attempt, or is refused.
+	// the first attempt, or is rejected.
 	commandLifetime = 5 * time.Minute
 )
 
 // runOnce executes a command, unless it was executed before. Then it returns the stored reply
 // of the first execution. A command that is too old, or that its proposer no longer waits for,
 // gets outcome_unknown, because an earlier attempt may have taken effect. A command whose API key was
-// revoked is refused, whatever its type.
+// revoked is rejected, whatever its type.
 func (e *entry) runOnce(env *format.Envelope, run func(*entry, *format.Envelope) format.Reply) format.Reply {
 	request := env.Request
 	if request == nil {
@@ -162,7 +162,7 @@ func (e *entry) remember(env *format.Envelope) format.Reply {
 	return countReply(bodyOf[format.RememberBody](e, env).Count)
 }
 
-// answerRepetition answers a request whose Idempotency-Key was used before.
+// respondToRepetition returns the reply to a request whose Idempotency-Key was used before.
 func (e *entry) respondToRepetition(env *format.Envelope, key, raw []byte, first *format.IdempotencyRecord) format.Reply {
 	switch {
 	case first.Body != env.Idem.Body || first.Command != env.Type && first.Command != format.CmdRemember:
@@ -173,11 +173,11 @@ func (e *entry) respondToRepetition(env *format.Envelope, key, raw []byte, first
 	return format.Reply{StoredReply: first.StoredReply}
 }
 
-// recreate answers a repeated request to create a session. Only the first answer
+// recreate handles a repeated request to create a session. Only the first response
 // contained the secret of the session, and the client has probably lost it. The proposing node
 // decrypts that secret from the stored outcome. If the outcome lacks it, the session gets
 // the new secret that the repeated command contains instead. The repetition is
-// refused if the session has ended or its secret has changed since the first attempt.
+// rejected if the session has ended or its secret has changed since the first attempt.
 func (e *entry) recreate(env *format.Envelope, key, raw []byte, first *format.IdempotencyRecord) format.Reply {
 	body := bodyOf[format.CreateBody](e, env)
 	// Check the login JWT again. Since the first attempt, the user may have logged out

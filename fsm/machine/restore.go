@@ -61,7 +61,7 @@ const restoreGivenUp = 2 * time.Minute
 
 // restoreBegin begins a restore, or continues it if the same restore has begun before. If
 // a restore of all sessions is complete, the same request succeeds again, because the
-// client may not have received the first answer.
+// client may not have received the first response.
 func (e *entry) restoreBegin(env *format.Envelope) format.Reply {
 	body := bodyOf[format.RestoreBeginBody](e, env)
 	mode := format.RestoreMode(body.Mode)
@@ -337,7 +337,7 @@ func (e *entry) restoreValue(h, from *storedItem, mode format.RestoreMode, n *se
 
 // restoreNotBefore restores the time of a user's last "log out everywhere", unless a
 // later time is stored already. Login JWTs that were issued at or before that time are
-// refused. If the archived time is in the future, the current time is used instead, so
+// rejected. If the archived time is in the future, the current time is used instead, so
 // that new JWTs are accepted.
 func (e *entry) restoreNotBefore(user string, from *format.Account) {
 	a, raw := e.account(user)

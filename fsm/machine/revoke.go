@@ -62,7 +62,7 @@ type logoutTarget struct {
 	keep *format.SessionRecord // the session that doesn't end, or nil
 }
 
-// ErrKeptSession refuses a "log out everywhere" that would keep a session that the user doesn't have.
+// ErrKeptSession rejects a "log out everywhere" that would keep a session that the user doesn't have.
 // Otherwise, a typing error would end the session that the caller wants to keep.
 var ErrKeptSession = session.ErrNotFound.With("nothing was changed, because \"keep_id\" is no session of this user")
 
@@ -109,7 +109,7 @@ func (e *entry) revokeAtOnce(target logoutTarget, body *format.RevokeUserBody) (
 	return p
 }
 
-// refuseLogins refuses login JWTs of the user that were issued at or before the time
+// rejectLogins rejects login JWTs of the user that were issued at or before the time
 // "until". If a later time is stored already, that one remains. The time is stored for
 // the duration "keep". After that, these JWTs have expired.
 func (e *entry) rejectLogins(user string, until session.Time, keep time.Duration) {

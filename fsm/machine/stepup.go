@@ -22,7 +22,7 @@ const reasonStepUp = "step_up"
 // from before stay valid for the grace period. Their holders still read the old login.
 //
 // If the actor presents such a secret together with the session's present login, the
-// request repeats an earlier one whose answer may be lost. It changes nothing, and the
+// request repeats an earlier one whose response may be lost. It changes nothing, and the
 // node decrypts the current secret for the client.
 func (e *entry) stepUp(env *format.Envelope) format.Reply {
 	body := bodyOf[format.StepUpBody](e, env)

@@ -10,7 +10,7 @@ import (
 // requestsOfALife is the number of requests for one session with profile Checked: each write is followed by a read.
 const requestsOfALife = 2 * (1 + checkedPatches + 1)
 
-// checkOne runs profile Checked with one client for a number of requests. It returns the result and all answers.
+// checkOne runs profile Checked with one client for a number of requests. It returns the result and all responses.
 func checkOne(t *testing.T, requests int, before func(w http.ResponseWriter, r *http.Request, number int) bool) (Result, []Outcome) {
 	t.Helper()
 	node := newFakeNode(t, before)

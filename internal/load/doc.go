@@ -4,7 +4,7 @@
 // the standard library, so that `holdfast bench`, `holdfast dev --chaos` and the programs in scripts can share it. Profile
 // Checked also verifies that each response keeps the promises of the cluster.
 //
-// The package does not use http.Client, which needs more processor time for a small request than the node that answers it.
+// The package does not use http.Client, which needs more processor time for a small request than the node that serves it.
 // On a machine that runs both, the measured rates would be only half as high. Instead, each client of this package has one
 // keep-alive connection. It builds a request by hand, writes it in one call, and parses only what it needs of the response.
 //

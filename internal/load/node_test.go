@@ -20,11 +20,11 @@ import (
 
 func TestMain(m *testing.M) { goleak.VerifyTestMain(m) }
 
-// fakeNode answers requests like a Holdfast node. It fails the test if it gets a request that a real node would refuse.
+// fakeNode responds to requests like a Holdfast node. It fails the test if it gets a request that a real node would reject.
 type fakeNode struct {
 	*httptest.Server
 	t *testing.T
-	// The function "before" is called at the start of each request. It returns true if it has answered the request. It may
+	// The function "before" is called at the start of each request. It returns true if it has responded to the request. It may
 	// be nil.
 	before func(w http.ResponseWriter, r *http.Request, number int) bool
 

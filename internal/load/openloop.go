@@ -7,11 +7,11 @@ import (
 	"time"
 )
 
-// openLoop sends the requests of profile Checked at a steady rate, however long the answers take. At regular intervals, one
-// client sends a write and then the read that must show it. If all clients still wait for answers, both requests are
+// openLoop sends the requests of profile Checked at a steady rate, however long the responses take. At regular intervals, one
+// client sends a write and then the read that must show it. If all clients still wait for responses, both requests are
 // skipped.
 //
-// The client that became idle last is the next to send. So a few clients do all the work while answers are fast, and each of
+// The client that became idle last is the next to send. So a few clients do all the work while responses are fast, and each of
 // them soon creates, patches and ends many sessions. The other clients are needed only during a failover.
 func (r *run) openLoop(ctx context.Context, clients []*client) {
 	defer func() {

@@ -20,7 +20,7 @@ func TestSlowAnswersDelayNoOtherClient(t *testing.T) {
 			return false
 		})
 		go func() {
-			all.Wait() // each client has sent a request, although none was answered
+			all.Wait() // each client has sent a request, although none got a response
 			time.AfterFunc(250*time.Millisecond, func() { close(held) })
 		}()
 		result := mustRun(t, Options{

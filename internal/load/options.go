@@ -22,9 +22,9 @@ const (
 	Mixed  Profile = "mixed"  // 95 % Get, 5 % Patch
 	Write  Profile = "write"  // half Create, half Patch
 
-	// Checked verifies every answer. Each client repeatedly creates a session, patches it and logs out. After each of these
+	// Checked verifies every response. Each client repeatedly creates a session, patches it and logs out. After each of these
 	// writes, it immediately sends a read that must show the write. If Options.Addrs is a load balancer, the write and the
-	// read can reach different nodes. With Options.RatePerSecond, slow answers do not reduce the rate, because idle clients
+	// read can reach different nodes. With Options.RatePerSecond, slow responses do not reduce the rate, because idle clients
 	// send the next requests.
 	Checked Profile = "checked"
 )
@@ -40,7 +40,7 @@ const (
 	MaxClients      = 4096
 	MaxRun          = time.Hour
 	DefaultClients  = 64
-	DefaultTimeout  = 10 * time.Second // a node answers within 5 s, even when there is no leader
+	DefaultTimeout  = 10 * time.Second // a node responds within 5 s, even when there is no leader
 	DefaultCountRun = 10 * time.Minute // time limit of a run that has a count but no duration
 	MaxDataBytes    = 60 << 10
 )

@@ -18,7 +18,7 @@ type Outcome struct {
 	Code, Detail   string // error code, such as "timeout" or "no_leader", and message; empty if OK is true
 }
 
-// answered is called for each request that got a response, whatever the status. It records the result.
+// responded is called for each request that got a response, whatever the status. It records the result.
 func (c *client) responded(k kind, start time.Duration, counted bool, resp *response) {
 	now := c.run.now()
 	if ok, code, detail := c.accept(k, resp); !ok {
@@ -86,7 +86,7 @@ func (c *client) broken(ctx context.Context, k kind, start time.Duration, counte
 	return true
 }
 
-// report calls Options.Answered.
+// report calls Options.Responded.
 func (c *client) report(k kind, start, end time.Duration, ok bool, code, detail string) {
 	c.run.options.Responded(Outcome{
 		Kind: k.String(), Write: k.writes(), Sent: c.run.start.Add(start), Received: c.run.start.Add(end),

@@ -9,7 +9,7 @@ import (
 type Result struct {
 	Profile    Profile `json:"profile"`
 	Clients    int     `json:"clients"`
-	Seconds    float64 `json:"seconds"`    // from the end of the warm-up to the last answer
+	Seconds    float64 `json:"seconds"`    // from the end of the warm-up to the last response
 	Operations uint64  `json:"operations"` // requests with a 2xx response or, with profile Checked, the expected one
 	Errors     uint64  `json:"errors"`     // failed requests, including those that got no response
 	Abandoned  uint64  `json:"abandoned"`  // requests that were in progress when the run was interrupted
@@ -29,7 +29,7 @@ type Result struct {
 
 	SlowestErrorMS float64      `json:"slowest_error_ms"` // the longest duration of a failed request
 	ErrorKinds     []ErrorCount `json:"error_kinds,omitempty"`
-	Timeline       []Second     `json:"timeline"` // one entry for each second after the warm-up, by the time of the answer
+	Timeline       []Second     `json:"timeline"` // one entry for each second after the warm-up, by the time of the response
 }
 
 func (r *run) result() Result {

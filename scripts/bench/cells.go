@@ -221,7 +221,7 @@ func (c cell) send(ctx context.Context, s store, lasts time.Duration) (r load.Re
 	if c.fills() {
 		options.Duration, options.Count = 0, uint64(math.Ceil(lasts.Seconds()*loginsPerSecond))
 	}
-	for err == nil && r.Operations+r.Errors == 0 { // a smoke run is so short that a busy machine may answer nothing meanwhile
+	for err == nil && r.Operations+r.Errors == 0 { // a smoke run is so short that a busy machine may complete no request
 		r, err = load.Run(ctx, options)
 	}
 	return r, errorOf(r, err)

@@ -48,7 +48,7 @@ func (b *bench) startCluster(ctx context.Context, sessions int, cfg harness.Clus
 		return nil, err
 	}
 	c := &cluster{Cluster: started, dir: dir, tokens: &load.Tokens{}, adminAddrs: adminAddrs}
-	// Put a follower first. Runs with one client use only the first node, and a leader would answer faster than a follower.
+	// Put a follower first. Runs with one client use only the first node, and a leader would respond faster than a follower.
 	follower, err := c.follower(ctx)
 	if err != nil {
 		return nil, err
@@ -140,7 +140,7 @@ func (c *cluster) follower(ctx context.Context) (*harness.Node, error) {
 	return c.Nodes[0], nil
 }
 
-// get returns the header and the body of a node's answer to a GET request.
+// get returns the header and the body of a node's response to a GET request.
 func get(ctx context.Context, n *harness.Node, path, authorization string) (http.Header, []byte, error) {
 	ctx, cancel := context.WithTimeout(ctx, load.DefaultTimeout)
 	defer cancel()

@@ -23,7 +23,7 @@ jetstream { store_dir: "data", sync_interval: always }
 cluster { name: bench, listen: "%s", routes: [ "nats://%s", "nats://%s", "nats://%s" ] }
 `
 
-// natsDriver uses a JetStream key-value bucket with three replicas. Each key has its own TTL. Any replica answers reads.
+// natsDriver uses a JetStream key-value bucket with three replicas. Each key has its own TTL. Any replica serves reads.
 type natsDriver struct {
 	conns   []*nats.Conn
 	streams []jetstream.JetStream
@@ -169,7 +169,7 @@ func (d *natsDriver) rewrite(ctx context.Context, client int, key string, change
 		if !natsConflict(err) {
 			return err
 		}
-		// The replica that answered the read may be behind.
+		// The replica that served the read may be behind.
 		if err := harness.Pause(ctx, time.Duration(try)*time.Millisecond); err != nil {
 			return err
 		}
@@ -177,7 +177,7 @@ func (d *natsDriver) rewrite(ctx context.Context, client int, key string, change
 	return errConflict
 }
 
-// natsConflict reports whether an update was refused because the key has changed, or because an update is in progress.
+// natsConflict reports whether an update was rejected because the key has changed, or because an update is in progress.
 func natsConflict(err error) bool {
 	const inProgress = 10164
 	var rejected *jetstream.APIError

@@ -36,7 +36,7 @@ session.data.subscription_plan = 'professional'
 return redis.call('SET', KEYS[1], cjson.encode(session), 'KEEPTTL')`
 
 // redisDriver writes to the primary and waits until one replica has received the write (WAIT 1). This is less than a majority
-// on disk, because the replica has the write only in memory. The replicas answer reads.
+// on disk, because the replica has the write only in memory. The replicas serve reads.
 type redisDriver struct {
 	primary, replicas []*harness.Redis // one for each client
 	patchID           string           // of redisPatch on the server

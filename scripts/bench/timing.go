@@ -16,11 +16,11 @@ import (
 	"github.com/holdfastdb/holdfast/internal/testing/harness"
 )
 
-// The time to answer an invalid session token must not reveal why the token is invalid. So requests with an invalid token of
+// The time to reject an invalid session token must not reveal why the token is invalid. So requests with an invalid token of
 // some kind alternate with requests whose token belongs to no session.
 
-// timingKept is the share of the answers that are compared. The slowest tenth is left out, because the machine has probably
-// delayed these answers (Reparaz, Balasch and Verbauwhede, "Dude, is my code constant time?", DATE 2017).
+// timingKept is the share of the responses that are compared. The slowest tenth is left out, because the machine has probably
+// delayed these responses (Reparaz, Balasch and Verbauwhede, "Dude, is my code constant time?", DATE 2017).
 const timingKept = .9
 
 // measureTiming reports Welch's t for each kind of invalid token: how clearly the response times differ from those for tokens
@@ -85,7 +85,7 @@ type timingClient struct {
 	http *http.Client
 }
 
-// send sends a request for the session of a token, and returns the time until the end of the answer.
+// send sends a request for the session of a token, and returns the time until the end of the response.
 func (c timingClient) send(ctx context.Context, method, token string, want int) (time.Duration, error) {
 	request, err := http.NewRequestWithContext(ctx, method, "http://"+c.node.HTTPAddr+"/api/sessions/current/", nil)
 	if err != nil {

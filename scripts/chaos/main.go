@@ -1,11 +1,11 @@
-// Command chaos starts a cluster of real nodes, sends requests over HTTP, injects faults, and checks that every answer was
+// Command chaos starts a cluster of real nodes, sends requests over HTTP, injects faults, and checks that every response was
 // correct.
 //
 //	world/    the nodes, with networks and disks of their own
 //	fault/    the faults
 //	traffic/  the clients
 //	relays/   programs through which they use the JavaScript and Python libraries
-//	history/  the recorded requests and answers
+//	history/  the recorded requests and responses
 //	check/    decides whether the cluster kept its promises
 //
 // Example: `make chaos FAULTS=kill-leader,cut-leader FOR=1m`. docs/proof.md describes the method and the results.

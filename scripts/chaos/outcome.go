@@ -22,7 +22,7 @@ type outcome struct {
 	Judgement check.Judgement
 	Control   fault.Occurrence // the traffic before the first fault
 	Faults    []fault.Occurrence
-	// Breaches lists answers that no client should ever get, and answers that an isolated node must not give.
+	// Breaches lists responses that no client should ever get, and responses that an isolated node must not send.
 	Breaches []string
 }
 

@@ -245,7 +245,7 @@ func judge(r *outcome) {
 			demands.LeaderChanges++
 		}
 	}
-	// Without faults, clients would get answers at the same rate as before the first fault. Demand a tenth of that, because
+	// Without faults, clients would get responses at the same rate as before the first fault. Demand a tenth of that, because
 	// clients wait while their node is isolated or there is no leader.
 	last := r.Faults[len(r.Faults)-1]
 	demands.Responses = int(float64(r.Control.Requests) / control.Seconds() * last.Healthy.Seconds() / 10)

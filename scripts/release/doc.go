@@ -2,7 +2,7 @@
 // package, a container image, a Helm chart, the packages for JavaScript and Python, a list of dependencies (SBOM), checksums
 // and release notes. `make release` runs it.
 //
-// It builds the last commit, and refuses to run if the checkout has uncommitted changes. The same commit gives the same
+// It builds the last commit, and doesn't run if the checkout has uncommitted changes. The same commit gives the same
 // bytes on every machine with the same versions of Go, npm and Python's build tools, because all files get the time of the
 // commit.
 //

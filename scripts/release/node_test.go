@@ -60,7 +60,7 @@ func serves(t *testing.T, p place) {
 	}
 }
 
-// ask sends a request and returns the body of a successful answer, or "".
+// ask sends a request and returns the body of a successful response, or "".
 func ask(t *testing.T, method, url, authorization, body string) string {
 	t.Helper()
 	request, err := http.NewRequestWithContext(t.Context(), method, "http://"+url, strings.NewReader(body))

@@ -86,7 +86,7 @@ func TestADirectoryThatCannotBeSyncedIsNoFailure(t *testing.T) {
 	if err := SyncDir(filepath.Join(t.TempDir(), "none")); !errors.Is(err, fs.ErrNotExist) {
 		t.Errorf("a missing directory: %v", err)
 	}
-	if runtime.GOOS == "linux" { // its /proc refuses to be synced
+	if runtime.GOOS == "linux" { // its /proc can't be synced
 		must.Do(t, SyncDir("/proc"))
 	}
 }

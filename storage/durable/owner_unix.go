@@ -25,7 +25,7 @@ func InheritOwner(file *os.File) error {
 }
 
 // keepOwner gives the new file the owner and group of another one, unless it already has
-// them. It refuses a file with a second name: somebody who may write to the directory could
+// them. It rejects a file with a second name: somebody who may write to the directory could
 // otherwise make root give away any file of the same disk.
 func keepOwner(next *os.File, other fs.FileInfo) error {
 	want, ok := other.Sys().(*syscall.Stat_t)

@@ -138,7 +138,7 @@ func (n *node) holdsEvents(t *testing.T, want []event) {
 	var got []event
 	for _, e := range stored {
 		one := event{ID: e.ID.String(), Type: e.Type.String(), UserID: e.UserID, Reason: e.Reason}
-		if e.SessionID != (session.ID{}) { // a refused login has no session
+		if e.SessionID != (session.ID{}) { // a rejected login has no session
 			one.SessionID = e.SessionID.String()
 		}
 		got = append(got, one)

@@ -38,7 +38,7 @@ func (r *run) injectFault() bool {
 		time.Sleep(time.Duration(r.rng.Int64N(int64(longest))))
 	}
 	if r.rng.IntN(8) == 0 {
-		// Wait long enough that isolated nodes must refuse reads.
+		// Wait long enough that isolated nodes must reject reads.
 		time.Sleep(maxStaleness + time.Duration(r.rng.Int64N(int64(maxStaleness))))
 	}
 	for _, one := range all {

@@ -11,7 +11,7 @@ import (
 	"github.com/holdfastdb/holdfast/session"
 )
 
-// answerItem executes a request about an item, which is a value that a service stores under a key.
+// respondToItemRequest executes a request about an item, which is a value that a service stores under a key.
 func (l *process) respondToItemRequest(ctx context.Context, r traffic.Request, service session.Actor, at session.Consistency) traffic.Response {
 	write := session.WriteItem{Actor: service, Name: session.ItemName{Namespace: "simulated", Key: r.Item}}
 	if r.Once != "" {
@@ -43,7 +43,7 @@ func (l *process) respondToItemRequest(ctx context.Context, r traffic.Request, s
 	return viewedItem(r.Kind, &view)
 }
 
-// viewedItem converts an item to the client's answer. Like package api, it leaves out the value that the client has just
+// viewedItem converts an item to the client's response. Like package api, it leaves out the value that the client has just
 // written, and the expiry of a deleted item.
 func viewedItem(kind history.Kind, v *session.ItemView) traffic.Response {
 	a := traffic.Response{Outcome: history.OK, Index: v.Index.String()}

@@ -53,7 +53,7 @@ type process struct {
 
 	requests atomic.Int64 // in progress
 
-	gone  chan struct{} // closed when the process is killed or stopped; from then on, clients get no answer from it
+	gone  chan struct{} // closed when the process is killed or stopped; from then on, clients get no response from it
 	ended chan struct{} // closed when all goroutines have ended
 }
 
@@ -192,7 +192,7 @@ func (l *process) close() error {
 	return errors.Join(faults...)
 }
 
-// kill simulates a power cut: clients get no more answers from the process, and data that were not synced are lost. The
+// kill simulates a power cut: clients get no more responses from the process, and data that were not synced are lost. The
 // goroutines of the process end some time later, but they cannot reach other nodes.
 func (n *node) kill() {
 	n.mu.Lock()

@@ -137,7 +137,7 @@ func (r *run) loads() []traffic.Load {
 	return loads
 }
 
-// judge returns the errors of the run. It is also an error if there were too few answers, changes of the leader or faults.
+// judge returns the errors of the run. It is also an error if there were too few responses, changes of the leader or faults.
 func (r *run) judge() []string {
 	r.verdict = check.Judge(r.history, check.Demands{Responses: 500, LeaderChanges: minLeaderChanges, Faults: minFaults})
 	wrong := slices.Clone(r.wrong)

@@ -26,7 +26,7 @@ const requestTimeout = session.MinIdle * 5
 
 var refusedConnection = traffic.Response{Outcome: history.Rejected, Detail: "connection refused"}
 
-// Do returns the answer as the client of a real node would see it: no answer if the node was killed during the request, and
+// Do returns the response as the client of a real node would see it: no response if the node was killed during the request, and
 // a late one if the node was paused.
 func (d transport) Do(ctx context.Context, i int, r traffic.Request) traffic.Response {
 	n := d.nodes[i]
@@ -61,11 +61,11 @@ func (d transport) Do(ctx context.Context, i int, r traffic.Request) traffic.Res
 }
 
 // clockMargin is how much the log's clock may differ from the true time. Sessions expire by the log's clock, which is the
-// time in the last log entry. It stands still while there is no leader, and slow links delay answers. The margin is far less
+// time in the last log entry. It stands still while there is no leader, and slow links delay responses. The margin is far less
 // than an hour, so checkClock notices if the log's clock follows a wall clock that skewClock has changed.
 const clockMargin = 5 * time.Second
 
-// checkClock compares the log's clock, as an answer shows it, with the true time.
+// checkClock compares the log's clock, as a response shows it, with the true time.
 func (d transport) checkClock(a *traffic.Response, began time.Time) {
 	if a.ExpiresAt.IsZero() {
 		return
@@ -90,7 +90,7 @@ func awaitResume(ctx context.Context, n *node) bool {
 
 var client = session.Client{IP: "192.0.2.7", UserAgent: "simulated"}
 
-// answer executes a request like package api.
+// respond executes a request like package api.
 func (l *process) respond(ctx context.Context, r traffic.Request) traffic.Response {
 	ctx, cancel := context.WithTimeout(ctx, requestTimeout)
 	defer cancel()
@@ -155,7 +155,7 @@ func (l *process) impersonate(ctx context.Context, r traffic.Request) traffic.Re
 	return a
 }
 
-// revokeUser logs a user out everywhere. Like package api, it answers once no node accepts the sessions any more.
+// revokeUser logs a user out everywhere. Like package api, it responds once no node accepts the sessions any more.
 func (l *process) revokeUser(ctx context.Context, c session.RevokeUser) traffic.Response {
 	revoked, err := l.sessions.RevokeUser(ctx, c)
 	if err != nil {
@@ -167,7 +167,7 @@ func (l *process) revokeUser(ctx context.Context, c session.RevokeUser) traffic.
 	return counted(revoked, nil)
 }
 
-// answerFor executes requests that are authenticated with a session's token.
+// responseFor executes requests that are authenticated with a session's token.
 func (l *process) responseFor(ctx context.Context, r traffic.Request, token session.Token, at session.Consistency) traffic.Response {
 	proof := token.Proof()
 	actor := session.Actor{Session: &proof, Client: client, Active: true}
@@ -245,8 +245,8 @@ func counted(o session.Outcome, err error) traffic.Response {
 	return traffic.Response{Outcome: history.OK, Index: o.Index.String()}
 }
 
-// failed converts an error to the client's answer. It panics if the error code is unexpected, because the invariants do not
-// cover such an answer.
+// failed converts an error to the client's response. It panics if the error code is unexpected, because the invariants do not
+// cover such a response.
 func failed(err error) traffic.Response {
 	a := traffic.Response{Detail: string(session.CodeOf(err))}
 	switch session.CodeOf(err) {

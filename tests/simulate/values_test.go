@@ -12,7 +12,7 @@ import (
 
 const valueNamespace = "simulated"
 
-// answerValue executes a request to the Redis port like package api/redis, but it does not wait for a leader.
+// respondToValueRequest executes a request to the Redis port like package api/redis, but it does not wait for a leader.
 func (l *process) respondToValueRequest(ctx context.Context, r traffic.Request) traffic.Response {
 	op := session.ValueOp{Key: r.Item, Expiry: session.ValueExpiry{Mode: session.ExpiresAfter, TTL: r.TTL}}
 	switch r.Kind {

@@ -16,7 +16,7 @@ import (
 	"github.com/holdfastdb/holdfast/session"
 )
 
-// maxStaleness is how long a node that is cut off may still answer reads. It is as short as possible, so that short faults
+// maxStaleness is how long a node that is cut off may still serve reads. It is as short as possible, so that short faults
 // exceed it.
 const maxStaleness = time.Second
 

@@ -39,7 +39,7 @@ const (
 	Audience = "https://api.example.com"
 )
 
-// Node is a server on a real socket, with its sessions and its cluster in memory. Its client checks every answer
+// Node is a server on a real socket, with its sessions and its cluster in memory. Its client checks every response
 // against docs/openapi.yaml. At the end of the test, its log must not contain a secret.
 type Node struct {
 	T        *testing.T
@@ -204,7 +204,7 @@ func (n *Node) JWT(sub string, more map[string]any) string {
 
 var TokenInResponse = regexp.MustCompile(`"token":"([^"]+)"`)
 
-// Do sends a request. The log must not contain a token from the answer. The headers are given as "Name: value"; with a body, the default Content-Type is JSON.
+// Do sends a request. The log must not contain a token from the response. The headers are given as "Name: value"; with a body, the default Content-Type is JSON.
 func (n *Node) Do(method, path, body string, headers ...string) Response {
 	n.T.Helper()
 	request := Must(http.NewRequestWithContext(n.T.Context(), method, "http://"+n.Addr+path, strings.NewReader(body)))
@@ -245,7 +245,7 @@ func (n *Node) Login(body string, headers ...string) (tokenText, id string) {
 	return a.Text("token"), a.Text("session.id")
 }
 
-// Plain sends a request without a body. It does not check the answer against docs/openapi.yaml, which does not describe
+// Plain sends a request without a body. It does not check the response against docs/openapi.yaml, which does not describe
 // preflight requests.
 func (n *Node) Plain(method, path string, headers ...string) Response {
 	n.T.Helper()

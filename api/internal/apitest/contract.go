@@ -36,7 +36,7 @@ var apiDocument = sync.OnceValue(func() routers.Router {
 	return Must(gorillamux.NewRouter(document))
 })
 
-// Contract is an http.RoundTripper that checks every answer against docs/openapi.yaml.
+// Contract is an http.RoundTripper that checks every response against docs/openapi.yaml.
 type Contract struct {
 	T    *testing.T
 	Next http.RoundTripper
@@ -59,10 +59,10 @@ func (c *Contract) RoundTrip(request *http.Request) (*http.Response, error) {
 	return response, nil
 }
 
-// answered is the set of documented answers that the tests have received. Its keys are names as documented() returns them.
+// responded is the set of documented responses that the tests have received. Its keys are names as documented() returns them.
 var responded sync.Map
 
-// documented returns a name for a documented answer: the operation in docs/openapi.yaml and the status, or "default" instead
+// documented returns a name for a documented response: the operation in docs/openapi.yaml and the status, or "default" instead
 // of the status if the operation does not list it.
 func documented(operation *openapi3.Operation, status int) string {
 	if operation.Responses.Status(status) != nil {
@@ -136,7 +136,7 @@ func CheckResponse(request *http.Request, response *http.Response, body []byte) 
 		options.ExcludeResponseBody = true
 	}
 	route, params, err := apiDocument().FindRoute(asked)
-	// If docs/openapi.yaml does not describe this method or path, the answer must be a problem document. Problem
+	// If docs/openapi.yaml does not describe this method or path, the response must be a problem document. Problem
 	// documents have the same schema for every path, so check this one as if the request had been a GET of its path, or
 	// a GET of /livez/ if the path is unknown.
 	for _, path := range []string{asked.URL.Path, "/livez/"} {

@@ -18,7 +18,7 @@ func (n *Node) Event(index uint64, what session.EventType, id, user string) sess
 	}
 }
 
-// EventReader reads a stream of Server-Sent Events. It does not check the answer against docs/openapi.yaml, because
+// EventReader reads a stream of Server-Sent Events. It does not check the response against docs/openapi.yaml, because
 // that check waits for the end of the stream.
 type EventReader struct {
 	t        *testing.T

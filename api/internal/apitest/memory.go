@@ -207,7 +207,7 @@ func (m *Memory) History(_ context.Context, q session.ListHistory) (session.Hist
 	return page, m.Fail
 }
 
-// RecordRefusal adds an event.
+// RecordRejection adds an event.
 func (m *Memory) RecordRejection(_ context.Context, r session.Rejection) error {
 	m.Mu.Lock()
 	defer m.Mu.Unlock()

@@ -19,7 +19,7 @@ func (n *Node) dial() net.Conn {
 	return tls.Client(Must(n.Connect()), &tls.Config{InsecureSkipVerify: true})
 }
 
-// Raw sends bytes and reads the answers until the connection ends or nothing more comes.
+// Raw sends bytes and reads the responses until the connection ends or nothing more comes.
 func (n *Node) Raw(chunks ...string) []Response {
 	n.T.Helper()
 	connection := n.dial()
@@ -47,7 +47,7 @@ func ReadResponses(t *testing.T, connection net.Conn) []Response {
 		if err != nil {
 			t.Fatalf("the body of an answer: %v", err)
 		}
-		// docs/openapi.yaml describes error answers in the same way for every path, so check this one as an answer of
+		// docs/openapi.yaml describes error responses in the same way for every path, so check this one as a response of
 		// /livez.
 		if response.StatusCode >= 400 {
 			if fault := CheckResponse(Must(http.NewRequest("GET", "http://any/livez", nil)), response, body); fault != nil {
@@ -66,8 +66,8 @@ func ReadResponses(t *testing.T, connection net.Conn) []Response {
 
 const Closing = "Connection: close\r\n"
 
-// DoUnchecked sends a request without checking the answer against docs/openapi.yaml, because that check reads the whole
-// answer first.
+// DoUnchecked sends a request without checking the response against docs/openapi.yaml, because that check reads the whole
+// response first.
 func (n *Node) DoUnchecked(ctx context.Context, method, path string, body io.Reader) (*http.Response, error) {
 	request := Must(http.NewRequestWithContext(ctx, method, "http://"+n.Addr+path, body))
 	request.Header.Set("Authorization", "Bearer "+n.Operator)

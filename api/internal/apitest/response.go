@@ -9,13 +9,13 @@ import (
 	"github.com/google/go-cmp/cmp"
 )
 
-// Response is an HTTP answer that a test has received.
+// Response is an HTTP response that a test has received.
 type Response struct {
 	T      *testing.T
 	Status int
 	Header http.Header
 	Body   string
-	Closes bool // the server closes the connection after this answer
+	Closes bool // the server closes the connection after this response
 }
 
 func (a Response) Want(status int) Response {
@@ -26,7 +26,7 @@ func (a Response) Want(status int) Response {
 	return a
 }
 
-// WantCode checks that the answer is a problem document with this status and code.
+// WantCode checks that the response is a problem document with this status and code.
 func (a Response) WantCode(status int, code string) Response {
 	a.T.Helper()
 	if got := a.Get("code"); a.Status != status || got != code || a.Header.Get("Content-Type") != "application/problem+json" {

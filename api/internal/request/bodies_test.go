@@ -98,7 +98,7 @@ func TestBody_LargeOneIsRejectedEarly(t *testing.T) {
 		}
 		a[0].WantCode(413, "payload_too_large")
 	}
-	// A body of exactly MaxBodyBytes is read, and then refused because it is not a JSON object.
+	// A body of exactly MaxBodyBytes is read, and then rejected because it is not a JSON object.
 	n.Do("POST", "/api/sessions/create/", strings.Repeat(" ", request.MaxBodyBytes), Bearer(n.Service)).WantCode(400, "invalid_request")
 	n.Do("POST", "/api/sessions/create/", strings.Repeat(" ", request.MaxBodyBytes+1), Bearer(n.Service)).WantCode(413, "payload_too_large")
 }
@@ -122,7 +122,7 @@ func TestBody_StallsOrEndsEarly(t *testing.T) {
 	})
 }
 
-// slowly sends the chunks with a pause before each except the first, and returns the answers. No answer may arrive
+// slowly sends the chunks with a pause before each except the first, and returns the responses. No response may arrive
 // during a pause.
 func slowly(n *Node, pause time.Duration, chunks ...string) []Response {
 	n.T.Helper()

@@ -55,7 +55,7 @@ const (
 	HeaderTTL         = "Holdfast-Ttl"
 )
 
-// Header values that many answers share. net/http copies them when it writes the head and never changes them.
+// Header values that many responses share. net/http copies them when it writes the head and never changes them.
 var (
 	noStore     = []string{"no-store"}
 	noSniff     = []string{"nosniff"}
@@ -69,8 +69,8 @@ var (
 // netHTTPSetsLength is the body size up to which net/http sets Content-Length itself.
 const netHTTPSetsLength = 2000
 
-// Call is one request and its answer. It is also the http.ResponseWriter of handlers from other packages, and records
-// the answer for the log and the metrics.
+// Call is one request and its response. It is also the http.ResponseWriter of handlers from other packages, and records
+// the response for the log and the metrics.
 type Call struct {
 	node     *Node
 	w        http.ResponseWriter
@@ -88,7 +88,7 @@ type Call struct {
 	Staff  *auth.Staff // who makes the request with the console; nil for any other request
 	// SentKey is the key that FindKey has found, or that of the staff member. It's never nil. Unlike the caller's, it may be a proxy's.
 	SentKey   *auth.Key
-	Applicant *auth.Login          // who tries to log in, for NoteRefusedLogin; nil if unknown
+	Applicant *auth.Login          // who tries to log in, for NoteRejectedLogin; nil if unknown
 	RetryID   *session.Idempotency // set for a route that is Remembered
 
 	Index  session.Index // Holdfast-Index of the response; zero stands for the index that this node has applied
@@ -148,7 +148,7 @@ func (c *Call) InTrueTime(of *session.Session, now session.Time) (*session.Sessi
 	return &s, now.Add(-gap)
 }
 
-// SetHeader sets a header of the answer to one value. The key must be in canonical form.
+// SetHeader sets a header of the response to one value. The key must be in canonical form.
 func (c *Call) SetHeader(key, value string) {
 	if int(c.usedValues) == len(c.values) {
 		c.w.Header()[key] = []string{value}
@@ -180,7 +180,7 @@ func (c *Call) Write(body []byte) (int, error) {
 // Unwrap gives http.ResponseController access to the connection.
 func (c *Call) Unwrap() http.ResponseWriter { return c.w }
 
-// head writes the status and the headers that answers share.
+// head writes the status and the headers that responses share.
 func (c *Call) head(status int) {
 	h := c.w.Header()
 	if _, there := h[HeaderCacheControl]; !there {
@@ -234,7 +234,7 @@ func (c *Call) Send(status int, body []byte) error {
 	return nil
 }
 
-// NoContent answers with status 204 and no body.
+// NoContent responds with status 204 and no body.
 func (c *Call) NoContent() error {
 	c.head(http.StatusNoContent)
 	return nil
@@ -249,7 +249,7 @@ func (c *Call) RespondJSON(status int, value any) error {
 	return c.Respond(status, append(body, '\n'))
 }
 
-// RespondCount answers a call that changed several sessions or items. The body is {"<what>":n,"index":i}, where n is how
+// RespondCount responds to a call that changed several sessions or items. The body is {"<what>":n,"index":i}, where n is how
 // many were changed and i is the index of the write. The argument "extra" may contain further JSON members, each
 // preceded by a comma: ,"name":value.
 func (c *Call) RespondCount(what string, outcome session.Outcome, extra []byte) error {

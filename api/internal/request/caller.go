@@ -150,7 +150,7 @@ func (c *Call) signer(text string) (*session.Credential, error) {
 	}}, nil
 }
 
-// refuseUserHeaders refuses the headers that only a backend with a service key may send.
+// rejectUserHeaders rejects the headers that only a backend with a service key may send.
 func (c *Call) rejectUserHeaders() error {
 	for _, name := range [...]string{HeaderSession, HeaderClientIP, HeaderClientUA} {
 		if c.Request.Header[name] != nil && !(name == HeaderSession && c.Route.WithLogin) {
@@ -184,7 +184,7 @@ func (c *Call) sessionWithLogin(cookie string, hasCookie bool) error {
 	return nil
 }
 
-// useCookie takes the session token from a cookie. It refuses a write that a browser sent from another origin.
+// useCookie takes the session token from a cookie. It rejects a write that a browser sent from another origin.
 func (c *Call) useCookie(text string) error {
 	if c.Route.Writes && c.IsCrossOrigin(c.Request) {
 		return session.ErrCrossOrigin.With("A browser sent this write with a cookie from another origin.")

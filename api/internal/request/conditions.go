@@ -33,8 +33,8 @@ type ETagForms struct {
 	Of   session.ID // `"<id>.7"` is valid for this session; zero for none
 }
 
-// version returns the version in a strong ETag, or 0 if the ETag is not valid for the resource. Proxies that compress an
-// answer append the encoding to its ETag: `"7-gzip"`. It still stands for version 7.
+// version returns the version in a strong ETag, or 0 if the ETag is not valid for the resource. Proxies that compress a
+// response append the encoding to its ETag: `"7-gzip"`. It still stands for version 7.
 func (e ETagForms) version(tag string) uint64 {
 	text := tag[1 : len(tag)-1]
 	if id, rest, found := strings.Cut(text, "."); found {
@@ -106,7 +106,7 @@ func TryVersions[T any](versions []uint64, write func(version uint64) (T, error)
 	return result, err
 }
 
-// NoIfMatch refuses If-Match on a write to several sessions. Each has its own version, and ignoring the header could
+// NoIfMatch rejects If-Match on a write to several sessions. Each has its own version, and ignoring the header could
 // overwrite data that the caller wants to protect.
 func (c *Call) NoIfMatch() error {
 	if c.Request.Header[HeaderIfMatch] == nil {
@@ -163,7 +163,7 @@ func ParseTags(text string) (tags []string, any, ok bool) {
 	}
 }
 
-// Consistency returns how fresh the answer must be. It reads Holdfast-Index from the header or the cookie, and the
+// Consistency returns how fresh the response must be. It reads Holdfast-Index from the header or the cookie, and the
 // consistency level from Holdfast-Consistency or ?consistency=. Writes call it too, only to reject malformed values.
 func (c *Call) Consistency() (session.Consistency, error) {
 	at := session.Consistency{InvalidTokens: c.invalidTokens()}
@@ -207,7 +207,7 @@ func (c *Call) Consistency() (session.Consistency, error) {
 }
 
 // cookieIndex adds the index from the browser's cookie to the required consistency. If the request also has the header
-// Holdfast-Index, the later index is used. An invalid cookie is refused and also deleted, because otherwise the browser
+// Holdfast-Index, the later index is used. An invalid cookie is rejected and also deleted, because otherwise the browser
 // would send it with every request.
 func (c *Call) cookieIndex(at *session.Consistency, hasHeader bool) error {
 	text, there, err := c.indexCookie()

@@ -86,7 +86,7 @@ func cookieLine(name, value string, maxAge int64, attributes string) string {
 	return name + "=" + value + "; Max-Age=" + strconv.FormatInt(maxAge, 10) + attributes
 }
 
-// addCookie adds a Set-Cookie line to the answer.
+// addCookie adds a Set-Cookie line to the response.
 func (c *Call) addCookie(line string) {
 	h := c.w.Header()
 	h[headerSetCookie] = append(h[headerSetCookie], line)
@@ -239,7 +239,7 @@ func (c *Call) indexCookie() (value string, there bool, err error) {
 	return value, true, nil
 }
 
-// sentTwice refuses a cookie that browsers send only once, unless partitions were configured earlier. So it also deletes
+// sentTwice rejects a cookie that browsers send only once, unless partitions were configured earlier. So it also deletes
 // the partitioned cookie, and the browser's next request is accepted.
 func (c *Call) sentTwice(name string, count int) error {
 	c.addCookie(cookieLine(name, "", 0, "; Path=/; HttpOnly; Secure; SameSite=None"+partitioned))

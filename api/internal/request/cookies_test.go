@@ -85,7 +85,7 @@ func TestCookie_FormerNameCannotBePlanted(t *testing.T) {
 	}
 }
 
-// After the operator has changed the cookie's domain or path, an answer with a new token must also delete the old
+// After the operator has changed the cookie's domain or path, a response with a new token must also delete the old
 // cookie. Otherwise the browser would still send the old token, which counts as stolen and ends the session.
 func TestCookie_NewTokenDeletesStaleOne(t *testing.T) {
 	for _, cookie := range []api.Cookie{{Name: "login"}, {Name: "login", Path: "/app"}, {Name: "login", Domain: "example.com"}} {
@@ -234,7 +234,7 @@ func TestCookie_Attributes(t *testing.T) {
 
 		a = n.Do("DELETE", "/api/sessions/current/", "", cookie).Want(204).WantHeader("Cache-Control", "no-store")
 		want := []string{name + "=; Max-Age=0; Path=" + attributes, name + "-index=; Max-Age=0; Path=" + attributes}
-		if c.cookie.Domain != "" || c.cookie.Partitioned { // the answer also deletes a cookie that was set before that was configured
+		if c.cookie.Domain != "" || c.cookie.Partitioned { // the response also deletes a cookie that was set before that was configured
 			_, sameSite, _ := strings.Cut(strings.TrimSuffix(c.want, "; Partitioned"), "SameSite=")
 			want = append([]string{name + "=; Max-Age=0; Path=/; HttpOnly; Secure; SameSite=" + sameSite}, want...)
 		}
@@ -252,7 +252,7 @@ func TestCookie_ReadStrictly(t *testing.T) {
 	n.Do("GET", "/api/sessions/current/", "", "Cookie: x__Host-holdfast="+tok).WantCode(401, "session_invalid")
 	n.Do("GET", "/api/sessions/current/", "", "Cookie: "+strings.Repeat("a=b; ", 2000)+"__Host-holdfast="+tok).Want(200)
 	n.Do("GET", "/api/sessions/current/", "", "Cookie: __Host-holdfast-index=rubbish; __Host-holdfast="+tok).WantCode(400, "invalid_request")
-	// Authorization takes precedence over a cookie. Two token cookies are refused nevertheless, because no browser sends
+	// Authorization takes precedence over a cookie. Two token cookies are rejected nevertheless, because no browser sends
 	// two cookies with the same __Host- name.
 	n.Do("GET", "/api/sessions/current/", "", Token(tok), AsCookie(tok), AsCookie("x")).WantCode(400, "invalid_request")
 	n.Do("GET", "/api/sessions/", "", Bearer(n.JWT("u1", nil)), AsCookie(tok), AsCookie("x")).WantCode(400, "invalid_request")

@@ -55,7 +55,7 @@ func (k Cookie) withDefaults(insecure bool) Cookie {
 	return k
 }
 
-// Validate returns an error for every setting with which browsers would silently refuse the cookies.
+// Validate returns an error for every setting with which browsers would silently reject the cookies.
 func (k Cookie) Validate(insecure bool) error {
 	var faults []error
 	fault := func(format string, args ...any) { faults = append(faults, fmt.Errorf(format, args...)) }

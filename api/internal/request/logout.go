@@ -14,7 +14,7 @@ func (c *Call) EndOwnSession(idem *session.Idempotency) error {
 		if err != nil && session.CodeOf(err) != session.CodeSessionInvalid {
 			return err
 		}
-		// If the session had already ended, there is no outcome, and the index for the answer is in the error.
+		// If the session had already ended, there is no outcome, and the index for the response is in the error.
 		c.Index = cmp.Or(outcome.Index, session.IndexOf(err))
 	}
 	if err := c.RevokeOtherTokens(); err != nil {
@@ -25,7 +25,7 @@ func (c *Call) EndOwnSession(idem *session.Idempotency) error {
 	return nil
 }
 
-// RevokeOtherTokens ends the sessions of the browser's other token cookies. The answer cannot delete cookies that were
+// RevokeOtherTokens ends the sessions of the browser's other token cookies. The response cannot delete cookies that were
 // set for another domain or path. With such a cookie, the browser would otherwise stay logged in.
 func (c *Call) RevokeOtherTokens() error {
 	if !c.Caller.fromCookie || !c.staleCookies {

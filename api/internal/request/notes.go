@@ -14,7 +14,7 @@ import (
 	"github.com/holdfastdb/holdfast/session"
 )
 
-// noteLimiter limits what is written about refused calls, in the log and in the audit trail. Otherwise somebody could replace
+// noteLimiter limits what is written about rejected calls, in the log and in the audit trail. Otherwise somebody could replace
 // the whole audit trail by repeating a call that a service key may not make.
 type noteLimiter struct {
 	mu   sync.Mutex
@@ -53,17 +53,17 @@ func (c *Call) MayNote(kind string) bool { return c.node.notes.allow(kind, c.Sta
 func (c *Call) Log() *slog.Logger { return c.node.cfg.Logger }
 
 const (
-	// refusedLoginRate and refusedLoginBurst limit how many refused logins this node adds to the histories of users,
+	// rejectedLoginRate and rejectedLoginBurst limit how many rejected logins this node adds to the histories of users,
 	// a second and at once.
 	rejectedLoginRate  = 1
 	rejectedLoginBurst = 60
 )
 
-// NoteRefusedLogin says in the node's log and in the history of the user why a login was refused. It does nothing for
-// other errors. At most one refusal a minute is noted for each user and reason.
+// NoteRejectedLogin says in the node's log and in the history of the user why a login was rejected. It does nothing for
+// other errors. At most one rejection a minute is noted for each user and reason.
 //
 // The user is unknown unless a trusted issuer has signed the login JWT, or a service key has named the user. Anybody
-// can cause such refusals, so only the log has them, and only one a minute.
+// can cause such rejections, so only the log has them, and only one a minute.
 func (c *Call) NoteRejectedLogin(err error) {
 	rejected, ok := errors.AsType[*session.Error](err)
 	if !ok || !c.rejectsLogin(rejected.Code) {
@@ -89,7 +89,7 @@ func (c *Call) NoteRejectedLogin(err error) {
 	}
 }
 
-// refusesLogin reports whether an error with this code means that a user cannot log in. Errors that soon pass do not
+// rejectsLogin reports whether an error with this code means that a user cannot log in. Errors that soon pass do not
 // count.
 func (c *Call) rejectsLogin(code session.Code) bool {
 	if code == session.CodeLoginInvalid || code == session.CodeSessionLimit && c.Applicant != nil {

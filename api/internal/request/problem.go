@@ -20,8 +20,8 @@ import (
 
 var problemContent = []string{"application/problem+json"}
 
-// Fail answers an error with a problem document (RFC 9457). An error that is not a session.Error is logged in full and
-// answered without details.
+// Fail responds with a problem document (RFC 9457) for an error. An error that is not a session.Error is logged in full and
+// returned without details.
 func (c *Call) Fail(err error) {
 	if c.Status != 0 {
 		c.Log().Error("request failed after the response had started", "error", err, "request_id", c.ID)
@@ -44,7 +44,7 @@ func (c *Call) Fail(err error) {
 	}
 	if at := session.IndexOf(err); !at.IsZero() {
 		c.Index = at
-		if kind.Status != http.StatusUnauthorized { // all session_invalid answers (401) must be equal, byte for byte
+		if kind.Status != http.StatusUnauthorized { // all session_invalid responses (401) must be equal, byte for byte
 			c.ReportWrite(at)
 		}
 	}
@@ -81,7 +81,7 @@ func (c *Call) Problem(code session.Code, status int, detail string, extra []byt
 		detail = sessionInvalidDetail
 	}
 	if status == http.StatusUnauthorized {
-		requestID = "" // all session_invalid answers (401) must be equal, byte for byte
+		requestID = "" // all session_invalid responses (401) must be equal, byte for byte
 	}
 	if detail == "" {
 		detail = kind.Title
@@ -121,7 +121,7 @@ func appendProblem(dst []byte, code session.Code, title string, status int, deta
 	return append(dst, "}\n"...)
 }
 
-// ErrorPage answers GET /errors/:code/ with an explanation for people. The member "type" of a problem document contains this
+// ErrorPage serves GET /errors/:code/ with an explanation for people. The member "type" of a problem document contains this
 // address.
 func ErrorPage(c *Call) error {
 	code := session.Code(c.Params.ByName("code"))
@@ -137,7 +137,7 @@ func ErrorPage(c *Call) error {
 `, html.EscapeString(kind.Title), html.EscapeString(string(code)), kind.Status, html.EscapeString(kind.Help)))
 }
 
-// refusalErrors are the errors for requests that are refused before they reach a handler.
+// rejectionErrors are the errors for requests that are rejected before they reach a handler.
 var rejectionErrors = map[httpconn.Rejection]*session.Error{
 	httpconn.Malformed:      session.ErrInvalidRequest.With("the request is not valid HTTP/1.1, or uses an unsupported transfer coding or expectation"),
 	httpconn.BareLineFeed:   session.ErrInvalidRequest.With("a request header ends in a bare line feed"),
@@ -148,7 +148,7 @@ var rejectionErrors = map[httpconn.Rejection]*session.Error{
 	httpconn.HeadTooLarge:   session.ErrHeadersTooLarge.With("the request's headers exceed the limit of %d bytes", httpconn.MaxHeadBytes),
 }
 
-// RejectHead returns the complete HTTP answer to a request that was refused before it reached a handler.
+// RejectHead returns the complete HTTP response to a request that was rejected before it reached a handler.
 func (n *Node) RejectHead(why httpconn.Rejection) (status int, response []byte) {
 	rejected := rejectionErrors[why]
 	kind := ProblemTypes[rejected.Code]

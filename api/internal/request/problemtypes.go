@@ -6,7 +6,7 @@ import (
 	"github.com/holdfastdb/holdfast/session"
 )
 
-// problemType describes how an error code is answered.
+// problemType describes the response for an error code.
 type problemType struct {
 	Status     int
 	Title      string
@@ -15,11 +15,11 @@ type problemType struct {
 	Challenge  string // WWW-Authenticate, which RFC 9110 requires with every 401
 }
 
-// CodeNotLeader is the answer of /leaderz on a node that is not the leader. Package session has no such code, because
+// CodeNotLeader is the response of /leaderz on a node that is not the leader. Package session has no such code, because
 // every other request works on all nodes: they forward writes to the leader.
 const CodeNotLeader session.Code = "not_leader"
 
-// ProblemTypes maps each error code to its HTTP answer. Codes are never removed, because clients depend on them.
+// ProblemTypes maps each error code to its HTTP response. Codes are never removed, because clients depend on them.
 var ProblemTypes = map[session.Code]problemType{
 	session.CodeInvalidRequest: {
 		Status: http.StatusBadRequest, Title: "The request is not valid",
@@ -151,6 +151,6 @@ var ProblemTypes = map[session.Code]problemType{
 	},
 }
 
-// sessionInvalidDetail is the detail of every session_invalid answer. These answers must be equal, byte for byte, so
+// sessionInvalidDetail is the detail of every session_invalid response. These responses must be equal, byte for byte, so
 // that they do not reveal why a token is invalid.
 const sessionInvalidDetail = "There is no valid session for this request."

@@ -15,7 +15,7 @@ import (
 	"github.com/holdfastdb/holdfast/session"
 )
 
-// HeaderValue returns the value of a request header. It refuses a repeated header, because a proxy and this node might each
+// HeaderValue returns the value of a request header. It rejects a repeated header, because a proxy and this node might each
 // use a different value.
 func (c *Call) HeaderValue(key string) (value string, there bool, err error) {
 	values := c.Request.Header[key]
@@ -60,7 +60,7 @@ func (c *Call) parameters() ([]parameter, error) {
 }
 
 // Query returns the value of a query parameter. It also finds other spellings of the name, unless the exact one was sent.
-// It refuses a repeated or malformed parameter. Unknown parameters are ignored.
+// It rejects a repeated or malformed parameter. Unknown parameters are ignored.
 //
 // A caller who forgets to escape the "+" in ada+shop@example.com gets an empty list, because user ids may contain spaces.
 // The header Holdfast-Hint names the cause.
@@ -185,7 +185,7 @@ func (c *Call) Limit(usual, most int) (int, error) {
 	return limit, nil
 }
 
-// MaxBodyBytes limits the body of a request. A larger one is answered with 413. Session data of session.MaxDataBytes
+// MaxBodyBytes limits the body of a request. A larger one is rejected with 413. Session data of session.MaxDataBytes
 // fits even if every character is escaped.
 const MaxBodyBytes = 512 << 10
 

@@ -39,14 +39,14 @@ type Config struct {
 	OnUntrustedProxy func(address string)
 	// TrustedOrigins are other origins whose pages may send writes with cookies. Their form is "scheme://host[:port]".
 	TrustedOrigins []string
-	// CORSOrigins are other origins whose pages may send any request with cookies and read the answer. Default: none.
+	// CORSOrigins are other origins whose pages may send any request with cookies and read the response. Default: none.
 	CORSOrigins []string
 	// ClockGap returns how far the log's clock is ahead of the true time. It must be fast, and may be nil.
 	ClockGap func() time.Duration
 	// RequestTimeout limits the work on one request (default 5s).
 	RequestTimeout time.Duration
 	// HeaderTimeout limits the time to receive a request's head (5s), ReadTimeout the time to receive the whole request
-	// (10s), and WriteTimeout the time from the end of the head to the end of the answer (15s). Tests use shorter ones.
+	// (10s), and WriteTimeout the time from the end of the head to the end of the response (15s). Tests use shorter ones.
 	HeaderTimeout, ReadTimeout, WriteTimeout time.Duration
 	// RatePerAddress limits requests without a service key, per second and client address; 0 is no limit. An IPv6 /64
 	// network counts as one address. RateBurst requests may arrive at once; 0 means twice the rate.
@@ -62,7 +62,7 @@ type Config struct {
 // Sessions is the part of the session service that identifies callers, logs them out, and remembers responses.
 type Sessions interface {
 	// Get returns the session for a token, or session.ErrSessionInvalid. If the argument "touch" is true, the read also
-	// counts as activity of the client. Recording the activity does not delay the answer.
+	// counts as activity of the client. Recording the activity does not delay the response.
 	Get(ctx context.Context, token session.Token, client session.Client, touch bool, at session.Consistency) (session.View, error)
 	// ByID returns a live session by its public id, or session.ErrNotFound.
 	ByID(ctx context.Context, id session.ID, at session.Consistency) (session.View, error)
@@ -99,7 +99,7 @@ type Node struct {
 	limits         rateLimits
 	notes          noteLimiter
 	bodies         heldBodies
-	rejectedLogins *rate.Limiter // limits NoteRefusedLogin
+	rejectedLogins *rate.Limiter // limits NoteRejectedLogin
 
 	streams    context.Context // ends with Drain, because open event streams would delay the shutdown
 	endStreams context.CancelFunc

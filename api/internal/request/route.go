@@ -15,7 +15,7 @@ type Route struct {
 	Method, Path string // the path ends in a slash; without the slash it is served too
 	Handle       func(*Call) error
 	Needs        needs        // the least that a caller must have; routes under /cluster/ need an operator key
-	Writes       bool         // the call changes something: refuse it if it has a cookie and comes from another origin
+	Writes       bool         // the call changes something: reject it if it has a cookie and comes from another origin
 	Remembered   bool         // the call is for operators, and a retry with its Idempotency-Key gets the stored response
 	MaxBody      int64        // limit of the body in bytes, if it is larger than MaxBodyBytes
 	EndsSession  bool         // the call creates a session, and ends the one whose token is sent with it
@@ -120,8 +120,8 @@ type AuditRule struct {
 	// StaffOnly is set if service keys make the same call in normal work: then only calls of operators and support staff are
 	// recorded. If there is no target, it is the session of the request.
 	StaffOnly bool
-	// Check refuses a call that would change nothing, before it is recorded. It is needed for calls that service keys make:
-	// otherwise a backend that repeats a refused call would replace the whole audit trail.
+	// Check rejects a call that would change nothing, before it is recorded. It is needed for calls that service keys make:
+	// otherwise a backend that repeats a rejected call would replace the whole audit trail.
 	Check func(*Call) error
 	// DryRun is set if ?dry_run makes the call change nothing. Such a call is not recorded.
 	DryRun bool
@@ -136,7 +136,7 @@ func (w *caller) KeyAccess() session.Access { return session.KeyAccess(w.Key.Ten
 type tenantAccess uint8
 
 const (
-	// TenantNothing refuses these keys. It is the zero value, so that a new route is closed until somebody has decided.
+	// TenantNothing rejects these keys. It is the zero value, so that a new route is closed until somebody has decided.
 	TenantNothing tenantAccess = iota
 	// TenantSessions opens the sessions of the key's tenant. limitToTenant checks the session in Holdfast-Session and the one
 	// in the path. A handler that reads other sessions limits them to what session.Access reaches.
@@ -145,7 +145,7 @@ const (
 	TenantItems
 )
 
-// limitToTenant refuses a request beyond the limits of its key. Every request with a key passes it, because Authorize
+// limitToTenant rejects a request beyond the limits of its key. Every request with a key passes it, because Authorize
 // calls it. A token of another tenant's session counts as invalid, and its id as unknown. A session never changes its
 // tenant, so this check also holds for the command that follows.
 func (c *Call) limitToTenant() error {
@@ -175,7 +175,7 @@ func (c *Call) limitSessions() error {
 		switch {
 		case err == nil:
 			c.Caller.ValidToken = c.Caller.KeyAccess().Reaches(&view.Session)
-		case session.CodeOf(err) != session.CodeSessionInvalid: // the handler answers an invalid token
+		case session.CodeOf(err) != session.CodeSessionInvalid: // the handler responds to an invalid token
 			return err
 		}
 	}
@@ -194,11 +194,11 @@ func (c *Call) limitSessions() error {
 }
 
 // staffAccess says what a route opens to the staff: to people who use the console, and to support keys. It does not limit
-// operator keys. No answer of an open route may contain the token of a session.
+// operator keys. No response of an open route may contain the token of a session.
 type staffAccess uint8
 
 const (
-	// StaffNothing refuses the staff. It is the zero value, so that a new route is closed until somebody has decided.
+	// StaffNothing rejects the staff. It is the zero value, so that a new route is closed until somebody has decided.
 	StaffNothing staffAccess = iota
 	// StaffOperators opens the route to operators who use the console.
 	StaffOperators
@@ -227,7 +227,7 @@ func (c *Call) CheckStaff() error {
 	return nil
 }
 
-// limitSupport refuses a request beyond the rights of support keys. A session token beside such a key would let its holder
+// limitSupport rejects a request beyond the rights of support keys. A session token beside such a key would let its holder
 // act as the user, and the headers with the user's address and browser are for backends only.
 func (c *Call) limitSupport() error {
 	c.Client = session.Client{}

@@ -121,7 +121,7 @@ func (l *listener) closedError() error {
 
 func (l *listener) Addr() net.Addr { return addr(l.node.id) }
 
-// Close refuses the connections that wait for Accept. Accepted connections remain
+// Close rejects the connections that wait for Accept. Accepted connections remain
 // open.
 func (l *listener) Close() error {
 	l.once.Do(func() {

@@ -1,4 +1,4 @@
-// Package health judges what a cluster says about itself: the answer of GET /cluster/status, and its webhooks. `holdfast doctor`,
+// Package health judges what a cluster says about itself: the response of GET /cluster/status, and its webhooks. `holdfast doctor`,
 // `check` and `rescue`, the servers, and through them the web console share its rules.
 //
 // Nothing here uses the network. Package checks adds what only another machine can find out.

@@ -91,7 +91,7 @@ func votersFound(s clusterstatus.Status) []Finding {
 	return append(found, Well("zones", "the loss of any one zone leaves a majority of the %d voters", voters))
 }
 
-// group returns the members that answer, by a value. It leaves out members without the value.
+// group returns the members that respond, by a value. It leaves out members without the value.
 func group(s clusterstatus.Status, of func(clusterstatus.Member) string) map[string][]string {
 	groups := make(map[string][]string)
 	for _, m := range s.Members {
@@ -110,7 +110,7 @@ func describeGroups(groups map[string][]string) string {
 	return strings.Join(texts, "; ")
 }
 
-// differ reports whether members that answer have different values although they are alike. Empty values do not count.
+// differ reports whether members that respond have different values although they are alike. Empty values do not count.
 func differ(s clusterstatus.Status, alike, value func(clusterstatus.Member) string) bool {
 	first := make(map[string]string)
 	return slices.ContainsFunc(s.Members, func(m clusterstatus.Member) bool {
@@ -170,7 +170,7 @@ func Differ(s clusterstatus.Status, subject string) bool {
 	return slices.ContainsFunc(Differences(s), func(f Finding) bool { return f.Subject == subject && f.Level != OK })
 }
 
-// clocksApart is the difference between two clocks that is reported. Nodes whose clocks differ by a minute refuse valid login JWTs.
+// clocksApart is the difference between two clocks that is reported. Nodes whose clocks differ by a minute reject valid login JWTs.
 const clocksApart = time.Second
 
 // logClockAhead is the lead of the log's clock that is reported.

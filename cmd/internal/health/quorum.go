@@ -17,7 +17,7 @@ import (
 // MajorityLost is the subject of the finding that too few voters run to elect a leader.
 const MajorityLost = "majority"
 
-// Apart is the Detail of a member that is down for the nodes, but answers the machine that judges them.
+// Apart is the Detail of a member that is down for the nodes, but responds to the machine that judges them.
 const Apart = "responds to this machine, but not to the other nodes"
 
 // Quorum counts the voters of a cluster that has no leader.

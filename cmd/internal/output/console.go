@@ -31,7 +31,7 @@ func (c Console) Confirm(ctx context.Context, question string) error {
 func readConfirmation(ctx context.Context, in io.Reader) error {
 	lines := make(chan string, 1)
 	go func() {
-		line, _ := bufio.NewReader(in).ReadString('\n') // without a whole line, the answer is no
+		line, _ := bufio.NewReader(in).ReadString('\n') // without a whole line, the response is no
 		lines <- line
 	}()
 	select {

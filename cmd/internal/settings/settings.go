@@ -86,7 +86,7 @@ func (f *Flags) ExactVar(p *string, name, def, usage string) {
 }
 
 // LimitVar declares a text setting that limits something, such as to a tenant. Like ExactVar it uses the text as given, but it
-// refuses an empty one: with --tenant "$TENANT" and an unset variable, there would be no limit.
+// rejects an empty one: with --tenant "$TENANT" and an unset variable, there would be no limit.
 func (f *Flags) LimitVar(p *string, name, usage string) {
 	f.ExactVar(p, name, "", usage)
 	f.RejectEmpty(name, "omit the flag if you want no limit")

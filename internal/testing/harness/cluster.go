@@ -246,7 +246,7 @@ func (c *Cluster) Status(ctx context.Context, n *Node) (s clusterstatus.Status, 
 	return s, err
 }
 
-// Operate sends an operator's request without a body, such as DELETE /cluster/nodes/n1/, and discards the answer.
+// Operate sends an operator's request without a body, such as DELETE /cluster/nodes/n1/, and discards the response.
 func (c *Cluster) Operate(ctx context.Context, through *Node, method, path string) error {
 	return c.operate(ctx, through, method, path, "", nil)
 }
@@ -260,7 +260,7 @@ func (c *Cluster) CreateWebhook(ctx context.Context, through *Node, url string, 
 	return c.operate(ctx, through, http.MethodPost, "/cluster/webhooks/", string(body), nil)
 }
 
-// operate sends a request with the operator key. It decodes the answer into the last argument, or discards the answer if
+// operate sends a request with the operator key. It decodes the response into the last argument, or discards the response if
 // that argument is nil.
 func (c *Cluster) operate(ctx context.Context, n *Node, method, path, body string, into any) error {
 	ctx, cancel := context.WithTimeout(ctx, verbTime)

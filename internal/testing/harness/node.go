@@ -63,7 +63,7 @@ func (n *Node) Kill() {
 // Child returns the node's latest process, which may have ended.
 func (n *Node) Child() *child.Process { return n.process.Load() }
 
-// AwaitReady waits until /readyz answers 200. If the process has ended, AwaitReady returns an error immediately.
+// AwaitReady waits until /readyz responds with 200. If the process has ended, AwaitReady returns an error immediately.
 func (n *Node) AwaitReady(ctx context.Context) error {
 	return Poll(ctx, StartTimeout, func() error {
 		if n.Child().Ended() {
@@ -81,7 +81,7 @@ func (n *Node) Terminate(ctx context.Context) error {
 	return nil
 }
 
-// Answers returns nil if the path answers 200 without credentials, and otherwise the reason.
+// Responds returns nil if the path responds with 200 without credentials, and otherwise the reason.
 func (n *Node) Responds(ctx context.Context, path string) error {
 	ctx, cancel := context.WithTimeout(ctx, 2*time.Second)
 	defer cancel()
@@ -89,7 +89,7 @@ func (n *Node) Responds(ctx context.Context, path string) error {
 	return err
 }
 
-// Request sends a request and returns the header and the body of the answer. A status of 300 or more is an error. The body of
+// Request sends a request and returns the header and the body of the response. A status of 300 or more is an error. The body of
 // the request is JSON or empty.
 func (n *Node) Request(ctx context.Context, method, path, authorization, body string) (http.Header, []byte, error) {
 	request, err := http.NewRequestWithContext(ctx, method, "http://"+n.HTTPAddr+path, strings.NewReader(body))

@@ -107,7 +107,7 @@ func (n *StatusPage) ServeHTTP(w http.ResponseWriter, _ *http.Request) {
 type Pages struct {
 	NotReady, Leads bool
 	Metrics         string
-	Status          string // answer to /cluster/status; if empty, the node refuses every key
+	Status          string // response to /cluster/status; if empty, the node rejects every key
 }
 
 func (s Pages) ServeHTTP(w http.ResponseWriter, r *http.Request) {

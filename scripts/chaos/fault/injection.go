@@ -48,7 +48,7 @@ type Span struct {
 type Occurrence struct {
 	Row   string
 	Nodes []int // nodes whose clients may have noticed the fault
-	// Isolated lists the periods in which a node could not reach a majority. It may then answer reads only until its data
+	// Isolated lists the periods in which a node could not reach a majority. It may then serve reads only until its data
 	// is older than the staleness limit.
 	Isolated []Span
 	// From is the start of the fault, Undone the time at which it was undone, and Healthy the time at which the cluster was

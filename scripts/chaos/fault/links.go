@@ -37,7 +37,7 @@ func (s *Injection) isolate(nodes ...int) {
 	})
 }
 
-// longestCut is longer than the staleness limit, after which an isolated node must stop answering.
+// longestCut is longer than the staleness limit, after which an isolated node must stop serving.
 const longestCut = 9 * time.Second
 
 func cutLeader(ctx context.Context, s *Injection) error {

@@ -15,7 +15,7 @@ type Measured struct {
 	// all nodes, it is the longest time without an acknowledged write through any node after the fault was undone.
 	WritePause time.Duration
 	Latency    time.Duration // the 99th percentile of the duration of writes through nodes that no fault had hit
-	Failed     int           // refused and unanswered requests through nodes that no fault had hit
+	Failed     int           // requests that were rejected or got no response, through nodes that no fault had hit
 	Example    string        // one of the failed requests
 	Requests   int           // requests through all nodes
 	NewLeaders int           // number of new leaders
@@ -88,8 +88,8 @@ func Percentile(all []time.Duration, percent float64) time.Duration {
 	return all[int(math.Ceil(percent/100*float64(len(all))))-1]
 }
 
-// IsolatedAnswers returns the answers that an isolated node must not have given. Such a node must not confirm writes or
-// strong reads. After the staleness limit it must not answer any reads.
+// IsolatedResponses returns the responses that an isolated node must not have given. Such a node must not confirm writes or
+// strong reads. After the staleness limit it must not serve any reads.
 func IsolatedResponses(h *history.History, all []Occurrence) (breaches []string) {
 	for _, o := range all {
 		for _, span := range o.Isolated {

@@ -10,7 +10,7 @@ import (
 
 const ms = time.Millisecond
 
-// steady returns two seconds of traffic: every 10 ms, each of three nodes receives a write and a read, and answers both
+// steady returns two seconds of traffic: every 10 ms, each of three nodes receives a write and a read, and responds to both
 // after 1 ms. The given function may change each request, or return false to leave it out.
 func steady(edit func(op *history.Op) bool) *history.History {
 	h := &history.History{Nodes: []string{"n1", "n2", "n3"}, MaxStaleness: 100 * ms}

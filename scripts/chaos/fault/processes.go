@@ -87,7 +87,7 @@ func (s *Injection) pause(node int) error {
 	return nil
 }
 
-// pauseLeader pauses the leader for 0.1 to 30 s, usually for a few seconds. The resumed node must not answer from its
+// pauseLeader pauses the leader for 0.1 to 30 s, usually for a few seconds. The resumed node must not respond from its
 // outdated state.
 func pauseLeader(ctx context.Context, s *Injection) error {
 	if err := s.pause(s.leader); err != nil {
@@ -116,7 +116,7 @@ func slowFollower(ctx context.Context, s *Injection) error {
 }
 
 // pauseRepeatedly pauses the current leader for about an election timeout, several times. Some requests are then paused
-// after the node has checked that its data is up to date, but before it answers.
+// after the node has checked that its data is up to date, but before it responds.
 func pauseRepeatedly(ctx context.Context, s *Injection) error {
 	for range 6 {
 		leader, err := s.Leader(ctx)

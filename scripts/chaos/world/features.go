@@ -38,7 +38,7 @@ func (d *Transport) newCheck(ctx context.Context, node int, r *traffic.Request) 
 }
 
 // ReplaceKeys creates and revokes API keys until ctx ends. A new key must work through every node that can respond, and no node may
-// accept a key after its revocation was acknowledged. Violations are among the transport's unexpected answers.
+// accept a key after its revocation was acknowledged. Violations are among the transport's unexpected responses.
 func (w *World) ReplaceKeys(ctx context.Context) {
 	d := w.Transport
 	for n := 0; harness.Pause(ctx, time.Second) == nil; n++ {

@@ -32,7 +32,7 @@ type Transport struct {
 	redis    []redisPool       // by node
 
 	mu         sync.Mutex
-	unexpected map[string]int // answers that no client should ever get, with how often each arrived
+	unexpected map[string]int // responses that no client should ever get, with how often each arrived
 	byFeature  map[string]int
 }
 
@@ -85,7 +85,7 @@ func (d *Transport) closeIdle(node int) {
 	}
 }
 
-// Unexpected lists the answers that no client should ever get, and how often each arrived.
+// Unexpected lists the responses that no client should ever get, and how often each arrived.
 func (d *Transport) Unexpected() []string {
 	d.mu.Lock()
 	defer d.mu.Unlock()
@@ -251,7 +251,7 @@ type reply struct {
 	}
 }
 
-// read converts an HTTP response to an Answer.
+// read converts an HTTP response to a traffic.Response.
 func (d *Transport) read(r *traffic.Request, response *http.Response, body []byte) traffic.Response {
 	var told reply
 	_ = json.Unmarshal(body, &told) // fails if the body is empty or the value of an item; missing members are noticed below
@@ -307,7 +307,7 @@ func atLeastSome(seconds time.Duration) time.Duration {
 	return max(seconds*time.Second, time.Millisecond)
 }
 
-// readItem adds the values in a successful response about an item to the answer. It reports whether the response is valid.
+// readItem adds the values in a successful response about an item to the response. It reports whether the response is valid.
 func readItem(a *traffic.Response, r *traffic.Request, header http.Header, body []byte, told *reply) bool {
 	etag := header.Get("ETag")
 	left, err := strconv.Atoi(header.Get("Holdfast-TTL"))
@@ -337,11 +337,11 @@ func readItem(a *traffic.Response, r *traffic.Request, header http.Header, body 
 	return err == nil && a.Version != 0
 }
 
-// note records an answer that no client should get.
+// note records a response that no client should get.
 func (d *Transport) note(what string) {
 	d.mu.Lock()
 	defer d.mu.Unlock()
-	const most = 50 // limits the size of the map, because answers that differ only in an id are separate entries
+	const most = 50 // limits the size of the map, because responses that differ only in an id are separate entries
 	if len(d.unexpected) >= most {
 		what = "other answers"
 	}

@@ -16,8 +16,8 @@ import (
 	"github.com/holdfastdb/holdfast/internal/testing/must"
 )
 
-// asked sends a request to a fake node that answers with the given status and body. It returns the converted answer, and the
-// answers that the transport did not expect.
+// asked sends a request to a fake node that responds with the given status and body. It returns the converted result, and the
+// responses that the transport did not expect.
 func asked(t *testing.T, r traffic.Request, status int, body string) (a traffic.Response, odd []string) {
 	t.Helper()
 	node := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) {
@@ -61,7 +61,7 @@ func TestARequestThatWasSentAndNotAnsweredMayHaveHappened(t *testing.T) {
 			}
 			buf := make([]byte, 4<<10)
 			_, _ = conn.Read(buf)
-			if conns.Add(1) == 1 { // the first request gets no answer, the second loses its connection
+			if conns.Add(1) == 1 { // the first request gets no response, the second loses its connection
 				defer conn.Close()
 				continue
 			}

@@ -135,7 +135,7 @@ var redisErrors = map[string]history.Outcome{
 	"ERR the write was sent but not confirmed": history.Unknown,
 }
 
-// readValue converts a reply to an Answer.
+// readValue converts a reply to a traffic.Response.
 func (d *Transport) readValue(r *traffic.Request, reply resp.Reply) traffic.Response {
 	if reply.Kind == resp.ArrayKind && len(reply.List) == 2 { // the reply to EXEC, after SET and PEXPIRE
 		if set, expire := reply.List[0], reply.List[1]; set.Kind == resp.ErrorKind || expire.Text == "1" {

@@ -13,7 +13,7 @@ import (
 )
 
 // askedRedis sends a request to a Redis port that gives the listed replies, without line ends. It returns the commands that
-// the port received, the converted answer, and the replies that the transport did not expect.
+// the port received, the converted result, and the replies that the transport did not expect.
 func askedRedis(t *testing.T, r traffic.Request, replies ...string) (commands []string, a traffic.Response, odd []string) {
 	t.Helper()
 	port := must.Get(server.NewServer("127.0.0.1:0"))(t)

@@ -111,7 +111,7 @@ func (w *World) watchStates(ctx context.Context) {
 		if !n.Running() {
 			continue
 		}
-		if status, err := w.Status(ctx, n); err == nil { // a node under a fault may not answer
+		if status, err := w.Status(ctx, n); err == nil { // a node under a fault may not respond
 			w.noteStates(status)
 		}
 	}

@@ -1,5 +1,5 @@
 // Package pemfile reads certificates and private keys from PEM files. It accepts
-// files that other programs refuse: blocks that were joined without a line break,
+// files that other programs reject: blocks that were joined without a line break,
 // text around them, and certificates in any order.
 //
 // If a file cannot be used, the error says what the file contains and how to

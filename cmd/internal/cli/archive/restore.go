@@ -170,7 +170,7 @@ func (r *Restore) upload(ctx context.Context, stderr io.Writer, addr string, fil
 	}
 	request.ContentLength = size
 	request.Header.Set("Content-Type", "application/octet-stream")
-	request.Header.Set("Expect", "100-continue") // a node can refuse the request before the whole archive is sent
+	request.Header.Set("Expect", "100-continue") // a node can reject the request before the whole archive is sent
 	response, err := remote.Do(remote.TransferClient, addr, request)
 	if err != nil {
 		return err

@@ -47,7 +47,7 @@ func Save(ctx context.Context, stderr io.Writer, r *remote.Remote, from Source, 
 	if err != nil {
 		return nil, err
 	}
-	_ = durable.InheritOwner(part) // network drives may refuse this, and the archive is good nevertheless
+	_ = durable.InheritOwner(part) // network drives may reject this, and the archive is good nevertheless
 	info, digest, err := from.receive(ctx, stderr, part, response, to)
 	if err = errors.Join(err, durable.Close(part)); err != nil {
 		return nil, errors.Join(fmt.Errorf("%s: the download is incomplete: %w", addr, err), os.Remove(part.Name()))

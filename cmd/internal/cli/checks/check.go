@@ -39,8 +39,8 @@ func (c *Plugin) Check() error {
 }
 
 // Judge reads the health pages and the metrics of every node. With a key, it also requests the state of the whole cluster. It
-// returns findings, and the performance data for the monitoring system. If a node refuses the request with a 4xx status, for example
-// because the key is wrong, Judge returns the refusal as an error: the health of the cluster is then unknown.
+// returns findings, and the performance data for the monitoring system. If a node rejects the request with a 4xx status, for example
+// because the key is wrong, Judge returns the rejection as an error: the health of the cluster is then unknown.
 func (c *Plugin) Judge(ctx context.Context) (found []health.Finding, figures []string, unknown error) {
 	probing, cancel := context.WithTimeout(ctx, c.Timeout/2)
 	defer cancel()

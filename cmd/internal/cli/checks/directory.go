@@ -106,7 +106,7 @@ func (c *localChecks) identity() health.Finding {
 	return health.Failure("identity", remedy, "%s: %v", c.cfg.DataDir, err)
 }
 
-// disk compares the free space with --disk-low-bytes. If less is free, the server refuses logins and patches. Otherwise it measures
+// disk compares the free space with --disk-low-bytes. If less is free, the server rejects logins and patches. Otherwise it measures
 // the speed of the disk.
 func (c *localChecks) disk(dir string) []health.Finding {
 	where := "df -h " + output.ShellQuote(dir) + " shows the disk"

@@ -23,7 +23,7 @@ func (d *Doctor) ExamineKeys(ctx context.Context) []health.Finding {
 	var list struct {
 		Keys []operator.ListedKey `json:"keys"`
 	}
-	_ = d.Ask(ctx, http.MethodGet, "/cluster/keys/", &list) // other checks report nodes that do not answer
+	_ = d.Ask(ctx, http.MethodGet, "/cluster/keys/", &list) // other checks report nodes that do not respond
 	return PlainKeys(list.Keys)
 }
 
@@ -54,7 +54,7 @@ func (d *Doctor) examineStores(ctx context.Context) (found []health.Finding) {
 	var stats struct {
 		Stores []session.Store `json:"stores"`
 	}
-	_ = d.Ask(ctx, http.MethodGet, "/api/stats/?stores=true", &stats) // other checks report nodes that do not answer
+	_ = d.Ask(ctx, http.MethodGet, "/api/stats/?stores=true", &stats) // other checks report nodes that do not respond
 	byTenant := make(map[string][]string)
 	for _, store := range stats.Stores {
 		where := "without a tenant"

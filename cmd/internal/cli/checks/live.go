@@ -26,7 +26,7 @@ var anyCertificate = &http.Client{
 	CheckRedirect: remote.AskClient.CheckRedirect,
 }
 
-// Lifeless reports for each node whether /livez answers with 200. A node without a quorum counts as alive: a restart
+// Lifeless reports for each node whether /livez responds with 200. A node without a quorum counts as alive: a restart
 // would not help it, and would take away a vote that the cluster needs.
 //
 // The health checks of released images name port 8080 of this machine. If nothing listens there, Lifeless asks the node to which
@@ -48,7 +48,7 @@ func (c *Plugin) Lifeless(ctx context.Context, environ []string) (found []health
 	return found
 }
 
-// askLive requests /livez. If addr has no scheme, it tries HTTPS after HTTP: a port for HTTPS answers 400 to plain HTTP.
+// askLive requests /livez. If addr has no scheme, it tries HTTPS after HTTP: a port for HTTPS responds with 400 to plain HTTP.
 func askLive(ctx context.Context, addr string) error {
 	base, err := remote.BaseURL(addr)
 	if err != nil {

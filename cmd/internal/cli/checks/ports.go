@@ -69,7 +69,7 @@ func (c *localChecks) lowPortRemedy() string {
 		"echo CapabilityBoundingSet=CAP_NET_BIND_SERVICE; echo PrivateUsers=no) >" + folder + "/ports.conf; systemctl daemon-reload; systemctl restart --no-block holdfast"
 }
 
-// servingNode returns the id of the node that answers at --http-addr, or "" if none does. If the node is not ready, "waiting" says
+// servingNode returns the id of the node that responds at --http-addr, or "" if none does. If the node is not ready, "waiting" says
 // why.
 func (c *localChecks) servingNode(ctx context.Context) (id, waiting string) {
 	ctx, cancel := context.WithTimeout(ctx, doctorTimeout)

@@ -23,8 +23,8 @@ import (
 // probed is what one node shows without an API key: its health, its metrics and its certificate.
 type probed struct {
 	addr     string
-	id       string // empty if the node does not answer
-	alive    bool   // the node answers /livez
+	id       string // empty if the node does not respond
+	alive    bool   // the node serves /livez
 	leads    bool
 	problem  string  // why the node is not ready; empty if it is
 	tlsUntil float64 // when the certificate of an https address expires, in Unix time; 0 for http
@@ -71,7 +71,7 @@ func probeOne(ctx context.Context, addr string) probed {
 	p.leads = err == nil && leads.StatusCode == http.StatusOK
 	if metrics, body, err := fetch(ctx, remote.AskClient, base+"/metrics"); err == nil && metrics.StatusCode == http.StatusOK {
 		parser := expfmt.NewTextParser(model.LegacyValidation)
-		// If the answer is incomplete, use none of the metrics. Otherwise, a check whose metric is missing would report
+		// If the response is incomplete, use none of the metrics. Otherwise, a check whose metric is missing would report
 		// that all is well.
 		if p.metrics, err = parser.TextToMetricFamilies(body); err != nil {
 			p.metrics = nil

@@ -21,8 +21,8 @@ func knowsVoters(s clusterstatus.Status) bool {
 	return slices.ContainsFunc(s.Members, func(m clusterstatus.Member) bool { return m.Voter })
 }
 
-// statusFrom asks the nodes for the state of the cluster. It leaves out nodes that did not answer the health checks, and
-// returns nil if none is left. If the first answer names no leader, statusFrom asks the other nodes too, because the first node may
+// statusFrom asks the nodes for the state of the cluster. It leaves out nodes that did not respond to the health checks, and
+// returns nil if none is left. If the first response names no leader, statusFrom asks the other nodes too, because the first node may
 // be cut off, or may not know the voters.
 func statusFrom(ctx context.Context, key string, nodes []probed) (*clusterstatus.Status, error) {
 	asked := remote.Remote{Key: key}
@@ -41,7 +41,7 @@ func statusFrom(ctx context.Context, key string, nodes []probed) (*clusterstatus
 		return nil, err
 	}
 	if status.Leader == "" {
-		status = combine(append(statusesOf(ctx, &asked, asked.Addrs[1:]), status)) // Ask has moved the node that answered to the front
+		status = combine(append(statusesOf(ctx, &asked, asked.Addrs[1:]), status)) // Ask has moved the node that responded to the front
 	}
 	markApart(ctx, &status, nodes)
 	return &status, nil
@@ -65,7 +65,7 @@ func combine(all []clusterstatus.Status) clusterstatus.Status {
 	return status
 }
 
-// markApart finds the members that are down for the nodes, but answer this machine over HTTP or at their cluster port. It only does
+// markApart finds the members that are down for the nodes, but respond to this machine over HTTP or at their cluster port. It only does
 // so if the majority seems to be lost.
 func markApart(ctx context.Context, s *clusterstatus.Status, nodes []probed) {
 	if q, leaderless := health.QuorumOf(*s); !leaderless || !q.Lost() {

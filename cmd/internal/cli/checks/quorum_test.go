@@ -53,7 +53,7 @@ func TestALostMajorityIsToldFromAnElectionAndFromANetworkThatIsCut(t *testing.T)
 	for _, c := range []struct {
 		name       string
 		status     *clusterstatus.Status
-		responds   string // the node that answers this machine over HTTP
+		responds   string // the node that responds to this machine over HTTP
 		leaderless bool
 		lost       bool
 		down       string

@@ -33,7 +33,7 @@ func (d *Doctor) ExamineCluster(ctx context.Context) []health.Finding {
 		return append(found, health.Failure("status", "use a valid operator key; root on a node needs none: unset "+settings.Variable("key"), "%v", err))
 	case err != nil:
 		return append(found, health.Failure("status", "read the logs of the nodes", "%v", err))
-	case status == nil: // no node answers, which nodesFound reports
+	case status == nil: // no node responds, which nodesFound reports
 		return found
 	}
 	if stopped := stoppedAmong(nodes, status); stopped != "" {
@@ -68,11 +68,11 @@ func (d *Doctor) webhooks(ctx context.Context) []webhooks.Webhook {
 	var list struct {
 		Webhooks []webhooks.Webhook `json:"webhooks"`
 	}
-	_ = d.Ask(ctx, http.MethodGet, "/cluster/webhooks/", &list) // other checks report nodes that do not answer
+	_ = d.Ask(ctx, http.MethodGet, "/cluster/webhooks/", &list) // other checks report nodes that do not respond
 	return list.Webhooks
 }
 
-// nodesFound reports the nodes that do not answer or are not ready.
+// nodesFound reports the nodes that do not respond or are not ready.
 func nodesFound(nodes []probed) health.Finding {
 	var problems []string
 	for _, n := range nodes {

@@ -31,13 +31,13 @@ func (s survivor) confirmation() string { return fmt.Sprintf("%s:%d:%d", s.id, s
 
 // rescueState holds what `holdfast rescue` has found out about a cluster.
 type rescueState struct {
-	status *clusterstatus.Status // nil if no node that answers knows the voters
+	status *clusterstatus.Status // nil if no node that responds knows the voters
 	led    bool
 	quorum health.Quorum // only without a leader
 	voters []string
 	found  []survivor // the node with the newest data comes first
 	blank  []string   // nodes that run with an empty data directory; only without a leader
-	silent []string   // errors that name the addresses which do not answer
+	silent []string   // errors that name the addresses which do not respond
 }
 
 func (r *Rescue) look(ctx context.Context) (*rescueState, error) {

@@ -74,8 +74,8 @@ func (c Change) Run(ctx context.Context, r *remote.Remote, console output.Consol
 			}
 		}
 		query.Del("dry_run")
-		// If a node does not answer, Send repeats the request at the next one. If the first attempt has made the change, the
-		// second answer says that nothing has changed.
+		// If a node does not respond, Send repeats the request at the next one. If the first attempt has made the change, the
+		// second response says that nothing has changed.
 		if err := c.send(ctx, r, query, &effect); err != nil {
 			return err
 		}

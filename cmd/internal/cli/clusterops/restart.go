@@ -55,7 +55,7 @@ func Restart(ctx context.Context, c output.Console, o *RestartOptions, nodes []s
 type rollingRestart struct {
 	*RestartOptions
 	console   output.Console
-	cluster   statusPoller // polls the state of the cluster through any node that answers
+	cluster   statusPoller // polls the state of the cluster through any node that responds
 	restarted []string
 	left      []string // ids of the nodes that are still to be restarted; the leader is restarted last
 }

@@ -121,6 +121,6 @@ func sameProcess(before, now clusterstatus.Member) bool {
 	}
 	was, errWas := time.Parse(time.RFC3339, before.HealthySince)
 	is, errIs := time.Parse(time.RFC3339, now.HealthySince)
-	// Nodes compute HealthySince anew for each answer, so it varies a little.
+	// Nodes compute HealthySince anew for each response, so it varies a little.
 	return errWas == nil && errIs == nil && is.Sub(was).Abs() < time.Second
 }

@@ -54,7 +54,7 @@ type keyRotation struct {
 type rotated struct {
 	Key      string             `json:"key"`
 	Finished bool               `json:"finished"`
-	Steps    []operator.KeyStep `json:"steps"`          // the last answer to each step
+	Steps    []operator.KeyStep `json:"steps"`          // the last response to each step
 	Left     string             `json:"left,omitempty"` // why the rotation is not finished
 }
 
@@ -71,7 +71,7 @@ func (k *keyRotation) run(ctx context.Context) error {
 	for _, s := range keySteps {
 		if err = k.make(ctx, s.step, s.result); err != nil {
 			again := "run this again"
-			// Suggest --resume only if a node has answered. Otherwise perhaps no node has the new key, and there is no
+			// Suggest --resume only if a node has responded. Otherwise perhaps no node has the new key, and there is no
 			// rotation to resume.
 			if k.done.Key != "" {
 				again += " with --resume"

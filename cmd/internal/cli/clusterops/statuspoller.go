@@ -14,30 +14,30 @@ import (
 )
 
 const (
-	// pollTimeout is how long one node may take to answer before the next is asked.
+	// pollTimeout is how long one node may take to respond before the next is asked.
 	pollTimeout = 3 * time.Second
 	// maxLearnedAddrs limits how many addresses of members a statusPoller remembers.
 	maxLearnedAddrs = 64
 )
 
-// Status asks the nodes for the state of the cluster. It prefers an answer that names a leader: a node that knows no leader
+// Status asks the nodes for the state of the cluster. It prefers a response that names a leader: a node that knows no leader
 // may be cut off.
 func Status(ctx context.Context, r *remote.Remote) (clusterstatus.Status, error) {
 	nodes := &statusPoller{given: r.Addrs}
 	return nodes.ask(ctx, r.Key)
 }
 
-// statusPoller polls the state of a cluster and remembers the last answer.
+// statusPoller polls the state of a cluster and remembers the last response.
 type statusPoller struct {
 	given   []string              // addresses that the operator gave
 	learned []string              // addresses of members in the last status
-	from    string                // the address that answered last
-	status  *clusterstatus.Status // the answer to the last poll; nil if no node answered
-	seen    bool                  // a node has answered at least once
-	silence string                // why no node answered the last poll
+	from    string                // the address that responded last
+	status  *clusterstatus.Status // the response to the last poll; nil if no node responded
+	seen    bool                  // a node has responded at least once
+	silence string                // why no node responded to the last poll
 }
 
-// ask polls once, and returns an error if no node answers.
+// ask polls once, and returns an error if no node responds.
 func (w *statusPoller) ask(ctx context.Context, key string) (clusterstatus.Status, error) {
 	if err := w.poll(ctx, key); err != nil {
 		return clusterstatus.Status{}, err
@@ -48,8 +48,8 @@ func (w *statusPoller) ask(ctx context.Context, key string) (clusterstatus.Statu
 	return *w.status, nil
 }
 
-// poll asks the nodes in turn, starting with the one that answered last. It uses an answer without a leader only if no
-// other node knows a leader: a node that is cut off knows none. It returns an error only if a node refuses the request.
+// poll asks the nodes in turn, starting with the one that responded last. It uses a response without a leader only if no
+// other node knows a leader: a node that is cut off knows none. It returns an error only if a node rejects the request.
 func (w *statusPoller) poll(ctx context.Context, key string) error {
 	var faults []error
 	var leaderless *clusterstatus.Status
@@ -91,8 +91,8 @@ func (w *statusPoller) order() []string {
 	return order
 }
 
-// answered is called when a node has returned its status. It stores the status and the addresses of the other members, so
-// that poll can ask them if this node stops answering. The stored addresses get the scheme of this node's address, http or
+// responded is called when a node has returned its status. It stores the status and the addresses of the other members, so
+// that poll can ask them if this node stops responding. The stored addresses get the scheme of this node's address, http or
 // https.
 func (w *statusPoller) responded(addr string, status *clusterstatus.Status) {
 	w.from, w.status, w.seen, w.silence = addr, status, true, ""

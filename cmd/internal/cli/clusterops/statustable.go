@@ -19,7 +19,7 @@ import (
 // statusColumns is the default width of a terminal.
 const statusColumns = 80
 
-// unknownCell is shown in tables for a value that is unknown because the node does not answer.
+// unknownCell is shown in tables for a value that is unknown because the node does not respond.
 const unknownCell = "-"
 
 // PrintStatus prints the most important facts about the cluster, in lines of at most statusColumns characters.

@@ -29,7 +29,7 @@ func (w *Watch) Check() error {
 		settings.Check(w.Interval >= 10*time.Millisecond && w.Interval <= time.Hour, "interval %s: must be between 10ms and 1h", duration.Format(w.Interval)))
 }
 
-// Run polls the state of the cluster and prints the changes until ctx ends. It returns an error if a node refuses the
+// Run polls the state of the cluster and prints the changes until ctx ends. It returns an error if a node rejects the
 // request, because a retry would not help.
 func (w *Watch) Run(ctx context.Context, stdout io.Writer) error {
 	seen := &statusPoller{given: w.Addrs}

@@ -121,7 +121,7 @@ func RotateWebhookSecret(ctx context.Context, r *remote.Remote, c output.Console
 		"has a new secret; for 24 hours its requests are signed with the old one too. "+older)
 }
 
-// sendForSecret sends a request that must not be repeated, and prints the secret in its answer: only the secret on stdout,
+// sendForSecret sends a request that must not be repeated, and prints the secret in its response: only the secret on stdout,
 // so that a script can read it.
 func sendForSecret(ctx context.Context, r *remote.Remote, c output.Console, path string, body []byte, done string) error {
 	var w webhooks.Webhook

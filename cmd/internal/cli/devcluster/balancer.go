@@ -120,7 +120,7 @@ func (b *balancer) Close() error {
 	return err
 }
 
-// RoundTrip tries the nodes in turn until one of them answers the request. A node that fails may already have carried
+// RoundTrip tries the nodes in turn until one of them responds to the request. A node that fails may already have carried
 // out the request. So RoundTrip tries the next node only if the request is safe to repeat. It sends a request whose
 // body is larger than balancerMaxBody only once.
 func (b *balancer) RoundTrip(r *http.Request) (*http.Response, error) {
@@ -215,7 +215,7 @@ func balancerProblem(w http.ResponseWriter, _ *http.Request, err error) {
 	problem(w, http.StatusBadGateway, fmt.Sprintf("The development balancer got no response: %v. The request may have been executed.", err))
 }
 
-// problem answers with an error that a later attempt may not get, as a problem document.
+// problem responds with an error that a later attempt may not get, as a problem document.
 func problem(w http.ResponseWriter, status int, detail string) {
 	w.Header().Set("Content-Type", "application/problem+json")
 	w.Header().Set("Retry-After", "1")

@@ -16,8 +16,8 @@ import (
 const (
 	ChaosRate    = 100
 	maxChaosRate = 500 // every 12th request is a login, and a node accepts only 50 logins a second from one address
-	// maxPendingSeconds is the time within which a node answers every request. Chaos has enough clients to keep its rate
-	// even if every answer takes that long.
+	// maxPendingSeconds is the time within which a node responds to every request. Chaos has enough clients to keep its rate
+	// even if every response takes that long.
 	maxPendingSeconds = 5
 	chaosUsers        = 10
 
@@ -59,7 +59,7 @@ func (c *localCluster) chaos(ctx context.Context) error {
 	return loadErr
 }
 
-// sendRequests sends requests to the balancer until ctx ends, and then waits for the remaining answers.
+// sendRequests sends requests to the balancer until ctx ends, and then waits for the remaining responses.
 func (c *localCluster) sendRequests(ctx context.Context, t *tally) error {
 	// Clients send their requests in pairs: a write and then a read. So ChaosRate/2 clients begin a pair every second, and
 	// each of them may be busy for maxPendingSeconds.
@@ -74,7 +74,7 @@ func (c *localCluster) sendRequests(ctx context.Context, t *tally) error {
 			logins[i] = "Bearer " + login
 		}
 		// Do not pass ctx itself: if ctx ended, load.Run would abandon the pending requests. When Options.Stop is closed,
-		// load.Run waits for their answers.
+		// load.Run waits for their responses.
 		result, err := load.Run(context.WithoutCancel(ctx), load.Options{
 			Addrs: []string{loopback(c.flags.Port)}, Profile: load.Checked, Clients: clients, RatePerSecond: float64(c.flags.ChaosRate),
 			Duration: load.MaxRun, Stop: ctx.Done(), Logins: logins, Responded: t.responded,

@@ -179,7 +179,7 @@ func TestChaosFailsNoRequest(t *testing.T) {
 
 func TestChaosEndsWithAFailureIfOneRequestFailed(t *testing.T) {
 	files := must.Get(OpenFiles(t.TempDir()))(t)
-	// In place of the balancer, this listener closes each connection without an answer, and then ends the chaos.
+	// In place of the balancer, this listener closes each connection without a response, and then ends the chaos.
 	ln := must.Get(net.Listen("tcp", loopback(0)))(t)
 	ctx, cancel := context.WithCancel(t.Context())
 	var accepting sync.WaitGroup

@@ -202,7 +202,7 @@ func startOn(port int) string {
 
 // run starts the nodes and prints how to use them. When ctx ends or chaos returns, it stops all nodes.
 func (c *localCluster) run(ctx context.Context) error {
-	// The servers run longer than ctx, so that they can still answer the last requests of --chaos.
+	// The servers run longer than ctx, so that they can still serve the last requests of --chaos.
 	serving, stop := context.WithCancelCause(context.WithoutCancel(ctx))
 	defer stop(nil)
 	ctx, cancel := context.WithCancelCause(ctx)

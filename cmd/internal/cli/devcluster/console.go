@@ -37,7 +37,7 @@ func (c *localCluster) withExperiment(console http.Handler) http.Handler {
 	})
 }
 
-// refusal says why the leader can't be killed now. It is empty if the nodes that remain are a majority, or if no node is dead.
+// rejection says why the leader can't be killed now. It is empty if the nodes that remain are a majority, or if no node is dead.
 func (c *localCluster) rejection(ctx context.Context) string {
 	dead := 0
 	for _, n := range c.nodes {
@@ -51,13 +51,13 @@ func (c *localCluster) rejection(ctx context.Context) string {
 	return fmt.Sprintf("A killed node restarts after %.0f s; killing another one before then would stop all writes.", devRestartPause.Seconds())
 }
 
-// showRefusal tells the console's pages whether their button can kill the leader now.
+// showRejection tells the console's pages whether their button can kill the leader now.
 func (c *localCluster) showRejection(w http.ResponseWriter, r *http.Request) {
 	w.Header().Set("Content-Type", "application/json")
 	_ = json.NewEncoder(w).Encode(map[string]string{"refusal": c.rejection(r.Context())})
 }
 
-// killLeader kills the leading server with SIGKILL, and answers with its name. The server starts again after devRestartPause.
+// killLeader kills the leading server with SIGKILL, and responds with its name. The server starts again after devRestartPause.
 func (c *localCluster) killLeader(w http.ResponseWriter, r *http.Request) {
 	if rejection := c.rejection(r.Context()); rejection != "" {
 		problem(w, http.StatusServiceUnavailable, rejection)

@@ -77,7 +77,7 @@ func missing(path string) bool {
 }
 
 // EnsureRedisKey creates the key for the Redis port if it does not exist. OpenFiles does not create it, because older
-// releases refuse a keys file with such a key.
+// releases reject a keys file with such a key.
 func (d Files) EnsureRedisKey() error { return d.ensureKey(auth.RoleRedis, redisNamespaces...) }
 
 // redisNamespaces are the databases that the key for the Redis port opens.

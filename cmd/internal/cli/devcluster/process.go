@@ -90,7 +90,7 @@ func CheckServerFlags(args []string) error {
 	return nil
 }
 
-// hasIssuer reports whether the servers accept the logins of another provider. They refuse those of Files.Login then,
+// hasIssuer reports whether the servers accept the logins of another provider. They reject those of Files.Login then,
 // because user ids have no prefix only with a single issuer.
 func (d *Options) hasIssuer() bool {
 	return d.ForwardAuth || slices.ContainsFunc(d.ServerFlags, func(arg string) bool {
@@ -184,7 +184,7 @@ func (n *server) restartPause() (wait time.Duration, wanted bool) {
 func (n *server) ready(ctx context.Context) bool { return RespondsOK(ctx, n.httpAddr, "/readyz") }
 func (n *server) leads(ctx context.Context) bool { return RespondsOK(ctx, n.httpAddr, "/leaderz") }
 
-// checkDisk returns an error if the server refuses logins because its disk is nearly full.
+// checkDisk returns an error if the server rejects logins because its disk is nearly full.
 func (n *server) checkDisk(ctx context.Context) error {
 	request, err := http.NewRequestWithContext(ctx, http.MethodGet, "http://"+n.httpAddr+"/readyz?verbose", nil)
 	if err != nil {
@@ -207,7 +207,7 @@ func (n *server) checkDisk(ctx context.Context) error {
 	return nil
 }
 
-// AnswersOK reports whether the health page at the given path answers 200 within a second.
+// RespondsOK reports whether the health page at the given path responds with 200 within a second.
 func RespondsOK(ctx context.Context, addr, path string) bool {
 	return respondsOK(ctx, remote.AskClient, addr, path)
 }

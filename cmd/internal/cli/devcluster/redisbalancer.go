@@ -45,7 +45,7 @@ func balanceRedis(ctx context.Context, listener net.Listener, nodes *balancer, a
 }
 
 // join copies in both directions until the node ends the connection, or until ctx ends. If the client stops sending, it still
-// gets the remaining answers.
+// gets the remaining responses.
 func join(ctx context.Context, client, node net.Conn) {
 	closeBoth := func() {
 		client.Close()

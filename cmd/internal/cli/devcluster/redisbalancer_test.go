@@ -14,7 +14,7 @@ import (
 	"github.com/holdfastdb/holdfast/internal/testing/testkit"
 )
 
-// lineNode stands for the Redis port of a node. It answers each line with its name.
+// lineNode stands for the Redis port of a node. It responds to each line with its name.
 func lineNode(t *testing.T, name string) (addr string, kill func()) {
 	t.Helper()
 	ln := must.Get(net.Listen("tcp", "127.0.0.1:0"))(t)
@@ -68,7 +68,7 @@ func TestAConnectionEndsWithItsNodeAndTheNextOneGoesToAnother(t *testing.T) {
 		}
 	}()
 
-	// connect sends a line, and returns the connection and the name of the node that has answered.
+	// connect sends a line, and returns the connection and the name of the node that has responded.
 	connect := func() (*net.TCPConn, string) {
 		t.Helper()
 		conn := must.Get(net.Dial("tcp", ln.Addr().String()))(t)
@@ -87,7 +87,7 @@ func TestAConnectionEndsWithItsNodeAndTheNextOneGoesToAnother(t *testing.T) {
 		if now != other[name] {
 			t.Errorf("%s was killed, and %s answers", name, now)
 		}
-		// A client that sends no more gets the remaining answers.
+		// A client that sends no more gets the remaining responses.
 		must.Get(io.WriteString(conn, "PING\nPING\n"))(t)
 		must.Do(t, conn.CloseWrite())
 		if rest, err := io.ReadAll(conn); err != nil || string(rest) != now+"\n"+now+"\n" {

@@ -29,7 +29,7 @@ type startSession struct {
 	token   string // empty until a session is created
 }
 
-// create logs startUser in through the balancer, and answers like read.
+// create logs startUser in through the balancer, and responds like read.
 func (s *startSession) create(w http.ResponseWriter, r *http.Request) {
 	key, err := s.cluster.files.ReadKey(auth.RoleService) // a login JWT would need the issuer of holdfast dev
 	if err != nil {
@@ -58,12 +58,12 @@ type startNode struct {
 	ID    string `json:"id"`
 	Up    bool   `json:"up"`
 	Leads bool   `json:"leads"`
-	// Session is the status of the node's answer to a request with the session's token: 200, 401 after its end, or 0 without
-	// an answer.
+	// Session is the status of the node's response to a request with the session's token: 200, 401 after its end, or 0 without
+	// a response.
 	Session int `json:"session"`
 }
 
-// read reads the session through every node, and answers with what each of them said.
+// read reads the session through every node, and responds with what each of them said.
 func (s *startSession) read(w http.ResponseWriter, r *http.Request) {
 	s.mu.Lock()
 	id, token := s.id, s.token
@@ -87,7 +87,7 @@ func (s *startSession) read(w http.ResponseWriter, r *http.Request) {
 }
 
 // askAsBrowser sends a request with the browser's name, which the session shows as its device. A request with a body uses the service
-// key, and names the browser in other headers. If out is not nil, it gets the JSON of the answer.
+// key, and names the browser in other headers. If out is not nil, it gets the JSON of the response.
 func askAsBrowser(browser *http.Request, method, addr, path, authorization, body string, out any) (status int, err error) {
 	request, err := http.NewRequestWithContext(browser.Context(), method, "http://"+addr+path, strings.NewReader(body))
 	if err != nil {

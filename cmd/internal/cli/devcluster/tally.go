@@ -17,7 +17,7 @@ const (
 	maxPauses   = 4096
 )
 
-// tally counts the answers to the requests of `holdfast dev --chaos`, and measures how long writes pause after each kill of
+// tally counts the responses to the requests of `holdfast dev --chaos`, and measures how long writes pause after each kill of
 // a leader.
 type tally struct {
 	mu       sync.Mutex
@@ -37,7 +37,7 @@ type tally struct {
 	resumed   chan struct{}   // closed when writes resume after the kill
 }
 
-// answered is called after each request, and counts it.
+// responded is called after each request, and counts it.
 func (t *tally) responded(a load.Outcome) {
 	t.mu.Lock()
 	defer t.mu.Unlock()

@@ -38,7 +38,7 @@ func node(t *testing.T) *miniredis.Miniredis {
 	return to
 }
 
-// beforeCommands has a node call a function before each command. The function reports whether it has answered.
+// beforeCommands has a node call a function before each command. The function reports whether it has responded.
 func beforeCommands(to *miniredis.Miniredis, respond func(c *server.Peer, command string) bool) {
 	to.Server().SetPreHook(func(c *server.Peer, command string, _ ...string) bool {
 		if command == "INFO" {

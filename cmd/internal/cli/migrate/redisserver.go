@@ -109,7 +109,7 @@ func (s *redisServer) do(ctx context.Context, command ...string) (resp.Reply, er
 	return replies[0], nil
 }
 
-// refused returns the error for an error reply. It names only the command, because the arguments are secret.
+// rejected returns the error for an error reply. It names only the command, because the arguments are secret.
 func (s *redisServer) rejected(command string, reply resp.Reply) error {
 	return fmt.Errorf("%s replies to %s: %w", s.address.Host, command, resp.Error(reply.Text))
 }
@@ -139,7 +139,7 @@ func (s *redisServer) pipeline(ctx context.Context, commands [][]string) ([]resp
 	return replies, nil
 }
 
-// errNoConnection is the error if a server cannot be reached, ends the connection or does not answer.
+// errNoConnection is the error if a server cannot be reached, ends the connection or does not respond.
 var errNoConnection = errors.New("no connection")
 
 func (s *redisServer) broken(ctx context.Context, err error) error {

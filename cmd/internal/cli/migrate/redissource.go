@@ -16,7 +16,7 @@ const (
 	readBytes = 4 << 20 // of the strings among them
 )
 
-// The types of keys that are copied, as TYPE names them, and the answer for a key that does not exist.
+// The types of keys that are copied, as TYPE names them, and the response for a key that does not exist.
 const (
 	stringType  = "string"
 	hashType    = "hash"
@@ -61,7 +61,7 @@ func (e *redisEntry) readCommands() [][]string {
 func (e *redisEntry) set(ttl, value resp.Reply) bool {
 	if ms := ttl.Int(); ms > 0 {
 		e.expires = time.Now().Add(time.Duration(ms) * time.Millisecond)
-	} else if ms != -1 { // -1 is the answer for a key that never expires
+	} else if ms != -1 { // -1 is the response for a key that never expires
 		return false
 	}
 	if e.fields == nil {

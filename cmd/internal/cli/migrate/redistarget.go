@@ -91,7 +91,7 @@ func (t *redisTarget) try(ctx context.Context, entries []redisEntry) (err error)
 	}
 	if !t.dryRun {
 		if err := t.apply(ctx, changes); errors.Is(err, errAborted) && len(entries) > 1 {
-			// In the end, an entry that the node refuses is alone.
+			// In the end, an entry that the node rejects is alone.
 			half := len(entries) / 2
 			if err := t.writeTogether(ctx, entries[:half]); err != nil {
 				return err
@@ -141,7 +141,7 @@ const (
 // change is what the migration does with one entry.
 type change struct {
 	outcome  outcome
-	reason   string     // why it is refused
+	reason   string     // why it is rejected
 	commands [][]string // which write it, if it is to be copied
 }
 
@@ -257,10 +257,10 @@ func (e *redisEntry) writeCommands(there *redisEntry) [][]string {
 	return append(commands, []string{"PERSIST", e.key})
 }
 
-// errAborted is the error if the node has refused a whole transaction, because of one command or of its size.
+// errAborted is the error if the node has rejected a whole transaction, because of one command or of its size.
 var errAborted = errors.New("the transaction was rejected")
 
-// apply executes the changes in one transaction. It sets the outcome of those that the node refuses.
+// apply executes the changes in one transaction. It sets the outcome of those that the node rejects.
 func (t *redisTarget) apply(ctx context.Context, changes []change) error {
 	commands := [][]string{{"MULTI"}}
 	// After a final delete, writes report success and change nothing. Only a read after the transaction shows that.
@@ -282,7 +282,7 @@ func (t *redisTarget) apply(ctx context.Context, changes []change) error {
 	case results.Kind == resp.NullKind:
 		return errConflict
 	case results.Kind == resp.ErrorKind:
-		// If the node has refused a command before EXEC, that reply has the reason.
+		// If the node has rejected a command before EXEC, that reply has the reason.
 		first := replies[slices.IndexFunc(replies, isError)]
 		tooLarge := strings.HasPrefix(results.Text, "ERR the value or the command is too large")
 		switch {

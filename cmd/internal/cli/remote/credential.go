@@ -18,7 +18,7 @@ import (
 // sent. The path stands in place of the secret, so that it does no harm if a command sends or prints its Key.
 const signWith = "cluster-key-file:"
 
-// Where a node from a package or the container image has its cluster key, and answers.
+// Where a node from a package or the container image has its cluster key, and where it listens.
 const (
 	packagedClusterKey = "/etc/holdfast/cluster.key"
 	packagedAddr       = "127.0.0.1:8080"

@@ -28,7 +28,7 @@ var TransferClient = &http.Client{
 	CheckRedirect: func(*http.Request, []*http.Request) error { return http.ErrUseLastResponse },
 }
 
-// Transfer calls a function with the address of one node after the other until one transfer succeeds. If a node answers with a
+// Transfer calls a function with the address of one node after the other until one transfer succeeds. If a node responds with a
 // 4xx status, Transfer returns this error and tries no other node.
 func (r *Remote) Transfer(ctx context.Context, transfer func(addr string) error) error {
 	var faults []error

@@ -22,9 +22,9 @@ import (
 
 const (
 	DefaultAddr = "127.0.0.1:8081"
-	// askTimeout is longer than the node's own deadline for a request, so that the caller receives the node's answer.
+	// askTimeout is longer than the node's own deadline for a request, so that the caller receives the node's response.
 	askTimeout = 10 * time.Second
-	// MaxAnswer limits the size of an answer. A list of 200 sessions with 64 KiB each takes 13 MiB, if the node does not
+	// MaxResponse limits the size of a response. A list of 200 sessions with 64 KiB each takes 13 MiB, if the node does not
 	// end the page earlier.
 	MaxResponse = 32 << 20
 )
@@ -66,7 +66,7 @@ func (r *Remote) Check() error {
 	)
 }
 
-// CheckAddrs returns an error for each address that BaseURL refuses, joined.
+// CheckAddrs returns an error for each address that BaseURL rejects, joined.
 func CheckAddrs(addrs []string) error {
 	var faults []error
 	for _, addr := range addrs {
@@ -95,8 +95,8 @@ func BaseURL(addr string) (string, error) {
 	return (&url.URL{Scheme: u.Scheme, Host: u.Host}).String(), nil
 }
 
-// Refusal is the error for an answer with an error status. Its texts come from the problem document (RFC 9457) in the
-// answer.
+// Rejection is the error for a response with an error status. Its texts come from the problem document (RFC 9457) in the
+// response.
 type Rejection struct {
 	addr   string
 	signed bool // with the cluster key
@@ -119,9 +119,9 @@ func (r *Rejection) Error() string {
 	return text
 }
 
-// Ask sends a request to one node after the other until one answers, and decodes the answer into out. It skips nodes that
-// cannot be reached or that answer 503. Such a node may have executed the request all the same, and the next node then
-// executes it again. So Ask is only for requests that are safe to repeat. The answer describes the last execution, which
+// Ask sends a request to one node after the other until one responds, and decodes the response into out. It skips nodes that
+// cannot be reached or that respond with 503. Such a node may have executed the request all the same, and the next node then
+// executes it again. So Ask is only for requests that are safe to repeat. The response describes the last execution, which
 // may have changed nothing.
 func (r *Remote) Ask(ctx context.Context, method, path string, out any) error {
 	return r.Send(ctx, method, path, nil, out)
@@ -141,7 +141,7 @@ func (r *Remote) Send(ctx context.Context, method, path string, in, out any) err
 		err := r.SendOne(ctx, addr, method, path, body, out)
 		rejected, responded := errors.AsType[*Rejection](err)
 		if err == nil {
-			r.Addrs = slices.Concat(r.Addrs[i:], r.Addrs[:i]) // the next call begins with the node that answered
+			r.Addrs = slices.Concat(r.Addrs[i:], r.Addrs[:i]) // the next call begins with the node that responded
 		}
 		if err == nil || (responded && rejected.Status != http.StatusServiceUnavailable) || ctx.Err() != nil {
 			return err
@@ -151,7 +151,7 @@ func (r *Remote) Send(ctx context.Context, method, path string, in, out any) err
 	return output.OneLine(faults)
 }
 
-// SendOne sends a request to one node, and decodes the answer into out, which may be nil.
+// SendOne sends a request to one node, and decodes the response into out, which may be nil.
 func (r *Remote) SendOne(ctx context.Context, addr, method, path string, body []byte, out any) error {
 	err := r.sendOne(ctx, addr, method, path, body, out)
 	rejected, responded := errors.AsType[*Rejection](err)
@@ -201,7 +201,7 @@ func (r *Remote) NewRequest(ctx context.Context, addr, method, path string, body
 	return request, nil
 }
 
-// Do sends a request to the node at addr. An answer with another status than 2xx is returned as a Refusal. The caller must
+// Do sends a request to the node at addr. A response with another status than 2xx is returned as a Rejection. The caller must
 // close the body of the response.
 func Do(client *http.Client, addr string, request *http.Request) (*http.Response, error) {
 	response, err := client.Do(request)
@@ -227,7 +227,7 @@ func Do(client *http.Client, addr string, request *http.Request) (*http.Response
 	return nil, rejected
 }
 
-// Decode reads the answer of the node at addr into out, which may be nil, and closes it.
+// Decode reads the response of the node at addr into out, which may be nil, and closes it.
 func Decode(addr string, response *http.Response, out any) error {
 	defer response.Body.Close()
 	raw, err := readResponse(addr, response.Body)

@@ -28,7 +28,7 @@ const (
 )
 
 // Follow prints the events of one node after the other until ctx ends. Each node continues after the last event that
-// was printed. Follow returns an error if a node answers with a 4xx status other than 429.
+// was printed. Follow returns an error if a node responds with a 4xx status other than 429.
 func (e *Events) Follow(ctx context.Context, c output.Console) error {
 	if user := CleanName(e.user); user != "" {
 		if err := checkMeant(user, func(id string) ([]string, error) { return usersLike(ctx, &e.Remote, id) }); err != nil {

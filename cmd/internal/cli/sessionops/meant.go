@@ -163,7 +163,7 @@ func tenantsLike(ctx context.Context, r *remote.Remote, tenant string) ([]string
 	return found.Tenants, err
 }
 
-// askIfKnown looks for similar ids. An earlier release may not know the path; then the answer is empty.
+// askIfKnown looks for similar ids. An earlier release may not know the path; then the response is empty.
 func askIfKnown(ctx context.Context, r *remote.Remote, path string, out any) error {
 	err := r.Ask(ctx, http.MethodGet, path, out)
 	if rejected, responded := errors.AsType[*remote.Rejection](err); responded && rejected.Status == http.StatusNotFound {

@@ -107,7 +107,7 @@ func groupByFault(ids []session.ID, faults []error) (groups []error) {
 }
 
 // revokeOne ends one session. If the outcome on one node is unknown and the next node does not find the session, the first
-// attempt has ended it. It begins with the node at position *first, and stores there which node has answered, so that the
+// attempt has ended it. It begins with the node at position *first, and stores there which node has responded, so that the
 // other calls do not wait for nodes that cannot end sessions.
 func revokeOne(ctx context.Context, r *remote.Remote, id session.ID, first *atomic.Int64) error {
 	unknown := false
@@ -182,7 +182,7 @@ type unsentError struct{ error }
 func (e unsentError) Unwrap() error { return e.error }
 
 // revokeUser ends all sessions of a user, and reports whether the user had sessions or items. It returns an error if the user has none and another user may
-// have been meant. With o.Wait, it also lists the nodes that already refuse these sessions, and returns an error if a node may
+// have been meant. With o.Wait, it also lists the nodes that already reject these sessions, and returns an error if a node may
 // still accept them. If a search has found the user, the JSON output includes that person.
 func revokeUser(ctx context.Context, r *remote.Remote, c output.Console, user string, found *person, o Logout) (known bool, err error) {
 	like := func(id string) ([]string, error) { return usersLike(ctx, r, id) }

@@ -195,7 +195,7 @@ func decodeSessions(page []json.RawMessage) ([]sessionView, error) {
 	return sessions, nil
 }
 
-// statistics is the answer of GET /api/stats/.
+// statistics is the response of GET /api/stats/.
 type statistics struct {
 	Sessions      uint64 `json:"sessions"`
 	Items         uint64 `json:"items"`

@@ -14,7 +14,7 @@ import (
 // partBytes is how much of an archive a member sends at once. In base64, it fits into cluster.MaxQueryBytes.
 const partBytes = 512 << 10
 
-// partRequest and filePart are the question and the answer of peers.ArchivePart.
+// partRequest and filePart are the question and the response of peers.ArchivePart.
 type partRequest struct {
 	Name   string `json:"name"`
 	Offset int64  `json:"offset"`

@@ -83,7 +83,7 @@ func archivesIn(dir string) ([]keptArchive, error) {
 	return kept, nil
 }
 
-// nodeArchives is what a member answers to the question for its archives. Never rename or remove a field, because the other
+// nodeArchives is a member's response to a request for its archives. Never rename or remove a field, because the other
 // nodes may run another release.
 type nodeArchives struct {
 	operator.ArchivingNode

@@ -32,7 +32,7 @@ const (
 // deletes the oldest ones. The interval is counted from the time of the newest archive in the folder, not from the start of
 // this process: a restart neither skips an archive nor makes an additional one.
 //
-// The folder may be missing or not answer, for example because a NAS is down. The node starts, serves and stops nevertheless,
+// The folder may be missing or unresponsive, for example because a NAS is down. The node starts, serves and stops nevertheless,
 // and the schedule tries again every minute.
 type Schedule struct {
 	cfg    Config

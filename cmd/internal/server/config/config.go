@@ -134,7 +134,7 @@ type Config struct {
 }
 
 // Validate returns all faults of the configuration, joined. Each starts with the name of its flag, and a flag that several
-// checks refuse is reported by the first of them only.
+// checks reject is reported by the first of them only.
 func (c Config) Validate() error {
 	var faults []error
 	named := make(map[string]bool)

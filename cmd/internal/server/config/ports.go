@@ -53,7 +53,7 @@ func (c *Config) TryPorts() (faults []*PortError) {
 
 // Listen opens the TCP port that a flag sets. Its error is a *PortError.
 func Listen(flag, addr string) (net.Listener, error) {
-	// Go's default is multipath TCP. In older kernels, it lacks the socket options with which api.Server refuses new
+	// Go's default is multipath TCP. In older kernels, it lacks the socket options with which api.Server rejects new
 	// connections when it shuts down (api/httpconn/finish_linux.go).
 	var plain net.ListenConfig
 	plain.SetMultipathTCP(false)

@@ -70,7 +70,7 @@ func SaveOnlyCopy(dir string) string {
 }
 
 // SetIdentityAside renames a damaged identity.json and returns its new path. The node then writes a new file, and its data are
-// kept. SetIdentityAside does nothing if the file is whole, or if the other nodes are a majority: their leader may refuse a
+// kept. SetIdentityAside does nothing if the file is whole, or if the other nodes are a majority: their leader may reject a
 // node whose identity has changed, and `holdfast heal` lets it join again.
 func SetIdentityAside(dir string) (aside string, err error) {
 	if _, err := cluster.Examine(dir, "", nil); !errors.Is(err, cluster.ErrIdentity) || CopiesOf(dir).Majority {

@@ -19,7 +19,7 @@ import (
 
 // A node whose data are damaged, or differ from those of the other nodes, must not serve again after a restart: systemd
 // would restart it, and it would serve until it reads the damaged part again. The node therefore writes a marker to its data
-// directory. A server refuses to start while the marker exists, and `holdfast heal` removes it.
+// directory. A server doesn't start while the marker exists, and `holdfast heal` removes it.
 
 const (
 	markerFile   = "damaged.json"
@@ -56,7 +56,7 @@ func IsDamage(err error) bool {
 // HealCommand returns the command that heals a damaged directory. The caller quotes the directory for the shell.
 func HealCommand(dir string) string { return "holdfast heal --yes --data-dir " + dir }
 
-// RefuseDamaged returns an error if the directory is marked as damaged, even if the marker cannot be read.
+// RejectDamaged returns an error if the directory is marked as damaged, even if the marker cannot be read.
 func RejectDamaged(dir string) error {
 	m, err := ReadMarker(dir)
 	if err != nil || m == nil {

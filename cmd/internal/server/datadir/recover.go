@@ -52,7 +52,7 @@ func WithRecovery(dir string, readOnly bool, use func(*cluster.Recovery) error) 
 	return RemoveIfThere(filepath.Join(dir, markerFile)) // this node's history is now the cluster's
 }
 
-// refuseToRecover returns an error if the directory is marked as damaged: a cluster that is recovered from it would treat
+// rejectRecovery returns an error if the directory is marked as damaged: a cluster that is recovered from it would treat
 // the damage as its valid state. The error does not advise the operator to heal the node, because that would delete what may
 // be the last copy of the data.
 func rejectRecovery(dir string) error {

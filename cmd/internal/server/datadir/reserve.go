@@ -30,12 +30,12 @@ const ReserveFile = "reserve"
 //	     ◀───────────────────────────────
 //	        free < limit/4, or a write failed because the disk is full
 //
-// Below the limit, the node refuses logins. The file is created only if enough space remains above the limit, so that the
-// file is never the reason for a refusal.
+// Below the limit, the node rejects logins. The file is created only if enough space remains above the limit, so that the
+// file is never the reason for a rejection.
 type Reserve struct {
 	path  string
 	Size  int64 // bytes; 0 disables the reserve
-	mark  int64 // --disk-low-bytes: with less free space, the node refuses logins
+	mark  int64 // --disk-low-bytes: with less free space, the node rejects logins
 	log   *slog.Logger
 	alloc func(file *os.File, size int64) error
 

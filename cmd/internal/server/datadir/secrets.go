@@ -39,7 +39,7 @@ func CreateSecretFile(path, content string) error {
 
 // PrivateDir creates a directory that only its owner can enter. An existing directory keeps its mode: other programs may use
 // the directory, or the server may have access as a member of its group, as on a Kubernetes volume. All files of a node have
-// mode 0600. PrivateDir refuses a directory to which every user can write, and a drive on which no database works. If dir is
+// mode 0600. PrivateDir rejects a directory to which every user can write, and a drive on which no database works. If dir is
 // a link to a directory that was deleted, PrivateDir creates that directory.
 func PrivateDir(dir string) error {
 	err := os.MkdirAll(dir, 0o700)

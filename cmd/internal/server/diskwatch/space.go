@@ -24,7 +24,7 @@ const (
 )
 
 // Space watches the free space of the data directory. On a full disk, writes fail at random and the leadership changes every
-// few seconds. This node therefore acts earlier: while less space is free than --disk-low-bytes says, it refuses writes that
+// few seconds. This node therefore acts earlier: while less space is free than --disk-low-bytes says, it rejects writes that
 // need space, and hands leadership over. It still accepts logouts and deletes. It isn't ready, unless most nodes are low on
 // space: load balancers would then have no node left for reads and logouts.
 type Space struct {

@@ -48,7 +48,7 @@ func checkRepeatedly(ctx context.Context, within time.Duration, checkAlive func(
 	}
 }
 
-// checkAlive returns an error if this node cannot answer /livez or read its table. It hangs if a lock that requests or
+// checkAlive returns an error if this node cannot serve /livez or read its table. It hangs if a lock that requests or
 // commands need is never released. It does not check the other nodes: ending a node that has lost the quorum would take
 // away a vote that the cluster needs.
 func (s *Server) checkAlive() error {

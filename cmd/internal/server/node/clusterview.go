@@ -58,7 +58,7 @@ func (v clusterView) Change(ctx context.Context, c operator.MembershipChange) (o
 	}, rejectedChange(err)
 }
 
-// refusedChange maps the errors of package cluster about a refused change to error codes of the API.
+// rejectedChange maps the errors of package cluster about a rejected change to error codes of the API.
 func rejectedChange(err error) error {
 	for reason, code := range map[error]*session.Error{
 		cluster.ErrUnknownMember: session.ErrNotFound, cluster.ErrUnsafe: session.ErrQuorumAtRisk, cluster.ErrImpossible: session.ErrChangeRefused,

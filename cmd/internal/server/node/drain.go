@@ -14,7 +14,7 @@ import (
 
 // drain stops this node without losing a request:
 //
-//  1. /readyz answers 503 for --drain-wait, so that load balancers stop sending requests.
+//  1. /readyz responds with 503 for --drain-wait, so that load balancers stop sending requests.
 //  2. The node hands leadership over and leaves gossip.
 //  3. Open requests to the API and to the console, and open commands of the Redis port, are finished. Their connections are
 //     closed.

@@ -30,7 +30,7 @@ func (s *Server) findings(ctx context.Context) (operator.Findings, error) {
 	if status.Leader != "" {
 		ctx, cancel := context.WithTimeout(ctx, webhooksTimeout)
 		defer cancel()
-		hooks, _ = s.webhooks.Load().List(ctx) // an error means that the leader does not answer, which other findings report
+		hooks, _ = s.webhooks.Load().List(ctx) // an error means that the leader does not respond, which other findings report
 	}
 	found := health.Report(status, hooks, time.Now())
 	return operator.Findings{Level: health.Worst(found), Summary: health.Summary(status, found), Findings: found}, nil

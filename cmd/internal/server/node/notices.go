@@ -83,10 +83,10 @@ func (all *notices) findings(now time.Time) (found []health.Finding) {
 	return append(found, all.rejected.findings(now)...)
 }
 
-// maxRefusals limits the pairs of a command and an API key that a node remembers.
+// maxRejections limits the pairs of a command and an API key that a node remembers.
 const maxRejections = 128
 
-// refusals records what the Redis port has refused. It logs each command once for each API key.
+// rejections records what the Redis port has rejected. It logs each command once for each API key.
 type rejections struct {
 	mu   sync.Mutex
 	last map[redis.Rejection]time.Time

@@ -10,7 +10,7 @@ import (
 	"github.com/holdfastdb/holdfast/cmd/internal/lifecycle"
 )
 
-// port is an address at which clients reach this node, and the server that answers there.
+// port is an address at which clients reach this node, and the server that listens there.
 type port struct {
 	flag, addr string
 	server     interface {
@@ -24,7 +24,7 @@ type port struct {
 // checkPorts returns an error if this node cannot listen on all of its addresses. It replaces port 0 of a client address with
 // the port that the system has chosen.
 //
-// checkPorts closes the ports again and only reserves them. While a node opens its table, which may take minutes, it must refuse
+// checkPorts closes the ports again and only reserves them. While a node opens its table, which may take minutes, it must reject
 // connections, so that clients and load balancers use another node.
 func (s *Server) checkPorts() error {
 	if s.sim.Network != nil {
@@ -76,10 +76,10 @@ func (s *Server) serveClients(ctx context.Context) {
 }
 
 const (
-	// leaderWait is how long a starting node refuses clients while it knows no leader. After that, it probably waits for the
-	// other nodes, and must answer /livez.
+	// leaderWait is how long a starting node rejects clients while it knows no leader. After that, it probably waits for the
+	// other nodes, and must serve /livez.
 	leaderWait = 2 * time.Second
-	// catchUpWait is how long a starting node refuses clients while it catches up with the leader. Whatever watches /livez
+	// catchUpWait is how long a starting node rejects clients while it catches up with the leader. Whatever watches /livez
 	// would otherwise end a node that needs very long.
 	catchUpWait = time.Minute
 )

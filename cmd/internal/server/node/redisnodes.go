@@ -15,7 +15,7 @@ const (
 	// membersPoll is the time between two looks at the membership, which cost next to nothing.
 	membersPoll = time.Second
 	// redisPortTimeout limits how long a node waits for the address of a member's Redis port. Until then, or if the leader does not
-	// answer, the node names itself as the master.
+	// respond, the node names itself as the master.
 	redisPortTimeout = time.Second
 )
 
@@ -27,7 +27,7 @@ type redisPort struct {
 	Addr string `json:"addr"`
 }
 
-// redisPorts are the known addresses of the members' Redis ports. A member of an older release does not answer, and counts as one
+// redisPorts are the known addresses of the members' Redis ports. A member of an older release does not respond, and counts as one
 // without the port.
 type redisPorts struct {
 	own redisPort
@@ -50,7 +50,7 @@ func (p *redisPorts) exchange(_ context.Context, asking redisPort) (redisPort, e
 	return p.own, nil
 }
 
-// learn stores what a member has answered or told. If it has not answered, an address that was known before stays.
+// learn stores the address from a member's request or response. If the member has not responded, an earlier address stays.
 func (p *redisPorts) learn(port redisPort, responded bool) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
@@ -81,7 +81,7 @@ func (p *redisPorts) find(leader string, members []string) (master string, other
 }
 
 // followLeader tells the Redis port which node leads, and where clients reach the others. It asks the members for their addresses
-// when the leader or the membership changes, so that no command waits for an answer.
+// when the leader or the membership changes, so that no command waits for a response.
 func (s *Server) followLeader(ctx context.Context) {
 	if s.redis == nil {
 		return

@@ -18,22 +18,22 @@ import (
 // Topic is the subject of a question.
 type Topic string
 
-// All topics, with their questions and answers.
+// All topics, with their requests and responses.
 const (
-	Archives    Topic = "archives"     // nothing; answers operator.ArchivingNode with its archives
-	Archive     Topic = "archive"      // the name of an archive; answers operator.ArchiveContents
-	ArchivePart Topic = "archive-part" // the name of an archive and an offset; answers the size of the file and some of its bytes
-	ArchiveNow  Topic = "archive-now"  // nothing; answers nothing, once an archive has begun
-	Keys        Topic = "keys"         // nothing; answers []operator.ListedKey, the keys in the keys file
-	RedisPort   Topic = "redis-port"   // the Redis port of the node that asks; answers that of the member
-	Figures     Topic = "figures"      // nothing; answers []figures.Point, the oldest first, or nothing without a console
-	Approve     Topic = "approve"      // an operator's request that has no audit entry yet; answers nothing if its key is good
+	Archives    Topic = "archives"     // nothing; returns operator.ArchivingNode with its archives
+	Archive     Topic = "archive"      // the name of an archive; returns operator.ArchiveContents
+	ArchivePart Topic = "archive-part" // the name of an archive and an offset; returns the size of the file and some of its bytes
+	ArchiveNow  Topic = "archive-now"  // nothing; returns nothing, once an archive has begun
+	Keys        Topic = "keys"         // nothing; returns []operator.ListedKey, the keys in the keys file
+	RedisPort   Topic = "redis-port"   // the Redis port of the node that asks; returns that of the member
+	Figures     Topic = "figures"      // nothing; returns []figures.Point, the oldest first, or nothing without a console
+	Approve     Topic = "approve"      // an operator's request that has no audit entry yet; returns nothing if its key is good
 )
 
-// Nothing is a question or an answer without content. Its only value is nil.
+// Nothing is a question or a response without content. Its only value is nil.
 type Nothing *struct{}
 
-// reply is the answer to a question. It contains either a value or an error for the client that has caused the question.
+// reply is the response to a question. It contains either a value or an error for the client that has caused the question.
 type reply struct {
 	Value  json.RawMessage `json:"value,omitempty"`
 	Code   session.Code    `json:"code,omitempty"`
@@ -47,7 +47,7 @@ type Mux struct {
 }
 
 // Handle registers the handler of a topic. If it returns a *session.Error, Ask returns the same error. Any other error counts as
-// no answer.
+// no response.
 func Handle[Q, A any](m *Mux, topic Topic, handler func(context.Context, Q) (A, error)) {
 	if m.sealed || m.handlers[topic] != nil {
 		panic("peers: topic " + topic + " is registered twice, or after Seal")
@@ -96,13 +96,13 @@ type Cluster interface {
 	Query(ctx context.Context, member, topic string, body []byte) ([]byte, error)
 }
 
-// The errors of Ask if a member has not answered. Their texts follow the member's id.
+// The errors of Ask if a member has not responded. Their texts follow the member's id.
 var (
 	errSilent   = errors.New("does not respond")
 	errOutdated = errors.New("runs a release that does not support this: upgrade it")
 )
 
-// Ask asks a member a question and decodes the answer.
+// Ask asks a member a question and decodes the response.
 func Ask[T any](ctx context.Context, c Cluster, member string, topic Topic, question any) (response T, err error) {
 	body, err := json.Marshal(question)
 	if err != nil {
@@ -132,7 +132,7 @@ func Ask[T any](ctx context.Context, c Cluster, member string, topic Topic, ques
 	return response, nil
 }
 
-// Answer is the result of Ask for one member.
+// Response is the result of Ask for one member.
 type Response[T any] struct {
 	Member string
 	Value  T
@@ -155,7 +155,7 @@ func AskAll[T any](ctx context.Context, c Cluster, topic Topic) []Response[T] {
 }
 
 // ForClient returns the error of Ask for a client that has named the member. The argument "silent" is the error if the member
-// does not answer.
+// does not respond.
 func ForClient(member string, err, silent error) error {
 	switch {
 	case errors.Is(err, errOutdated):

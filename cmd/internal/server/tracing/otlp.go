@@ -158,14 +158,14 @@ func (o *otlp) post(body []byte) (rejected int, err error) {
 	if response.StatusCode/100 != 2 {
 		return 0, statusError(response)
 	}
-	// A collector that accepts only a part answers 200 as well (opentelemetry.io/docs/specs/otlp, "Partial Success").
+	// A collector that accepts only a part responds with 200 as well (opentelemetry.io/docs/specs/otlp, "Partial Success").
 	var result struct {
 		PartialSuccess struct {
 			RejectedSpans json.Number `json:"rejectedSpans"`
 			ErrorMessage  string      `json:"errorMessage"`
 		} `json:"partialSuccess"`
 	}
-	_ = json.Unmarshal(text, &result) // the answer may be empty
+	_ = json.Unmarshal(text, &result) // the response may be empty
 	count, _ := strconv.Atoi(result.PartialSuccess.RejectedSpans.String())
 	if count <= 0 {
 		return 0, nil

@@ -11,7 +11,7 @@ import (
 	"github.com/holdfastdb/holdfast/internal/testing/chaos/history"
 )
 
-// breaches has short histories that end in two ways: as a correct cluster answers, and with one wrong answer. The function
+// breaches has short histories that end in two ways: with a correct cluster's response, and with a wrong one. The function
 // request explains the words.
 var breaches = []struct{ invariant, name, given, right, wrong string }{
 	{"I1", "a strong read shows an older version", "create s1 n1 v1, patch s1 n2 v2", "read s1 strong n2 v2", "read s1 strong n1 v1"},
@@ -78,7 +78,7 @@ var breaches = []struct{ invariant, name, given, right, wrong string }{
 	{"I13", "a lock is given to a second client", "add i1 redis n1", "add i1 redis n2 conflict, release i1 redis n1", "add i1 redis n2, release i1 redis n1"},
 }
 
-// tolerated has histories that look wrong, although a correct cluster may answer so.
+// tolerated has histories that look wrong, although a correct cluster may produce them.
 var tolerated = map[string]string{
 	"a repeated take asks for an index after its first attempt":  "put i1 n1 v1, take i1 once1 unknown, get i1 strong dead, take i1 once1 after n1 index3",
 	"a write without an answer is executed":                      "create s1 n1 v1, patch s1 n2 unknown, read s1 final n2 v2",
@@ -125,7 +125,7 @@ func verdict(h *history.History, invariant string) Verdict {
 }
 
 // requests returns the history of some requests, separated by commas. A request about another session comes before them and
-// after them, because only the answers about sessions reveal the clock by which sessions and items expire.
+// after them, because only the responses about sessions reveal the clock by which sessions and items expire.
 func requests(t *testing.T, text string) *history.History {
 	t.Helper()
 	h := &history.History{Nodes: []string{"n1", "n2", "n3"}, MaxStaleness: 3 * time.Second}
@@ -141,10 +141,10 @@ var numbered = regexp.MustCompile(`^([a-z]+)(\d+)$`)
 // request returns the next request of a history. The first word is its kind. The other words are fields of history.Op, and:
 //
 //	t9       the request begins at second 9; by default a second after the one before
-//	for5     the answer takes 5 s instead of a millisecond
+//	for5     the response takes 5 s instead of a millisecond
 //	until60  the session or item expires at second 60; by default after an hour
-//	left1    the answer says that 1 s remains, although that is wrong
-//	after    the request asks for the index in the answer before it
+//	left1    the response says that 1 s remains, although that is wrong
+//	after    the request asks for the index in the response before it
 //	final    the request is a final read
 func request(t *testing.T, h *history.History, words []string) history.Op {
 	t.Helper()

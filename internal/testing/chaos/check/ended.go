@@ -9,7 +9,7 @@ import (
 // usesAfterEnd checks I6 (a revoked session stays dead). It also checks a part of I9 (no session is served after its
 // expiry), because the same rule applies: a session that has ended stays ended.
 //
-// A session has ended once a logout was acknowledged, or once any node has answered "dead". A node gives this answer only
+// A session has ended once a logout was acknowledged, or once any node has responded with "dead". A node sends this response only
 // after a majority has confirmed it. From then on:
 //
 //   - Writes and strong reads must find the session dead.
@@ -19,7 +19,7 @@ import (
 //     serves the sessions any more.
 //
 // For expired sessions the rule is stricter, because all nodes compare the expiry with the same clock: the timestamps in log
-// entries, plus the time that has passed since the last entry. Once one node has answered that the session expired, the
+// entries, plus the time that has passed since the last entry. Once one node has responded that the session expired, the
 // session has expired by the clock of the other nodes, too. There is one exception: a new log entry can move the clock
 // forward. On a node that has not applied this entry yet, the clock is behind by up to run.leap.
 //
@@ -40,7 +40,7 @@ func (r *run) usesAfterEnd() (revoked, expired, acting, issued tally) {
 	return revoked, expired, acting, issued
 }
 
-// alive reports whether the answer shows that the session was alive.
+// alive reports whether the response shows that the session was alive.
 func alive(op *history.Op) bool {
 	return op.Outcome == history.Conflict || op.Outcome == history.OK && op.Kind != history.Revoke
 }
@@ -60,7 +60,7 @@ func (r *run) useAfterEnd(op *history.Op, l *life, alive bool, revoked, expired,
 	}
 	after := op.Call > l.ended.Return
 	// A request can ask for the state at a certain index or later. It must find the session dead if the session was dead at
-	// that index. The answer to a logout contains such an index. The index in the answer to a read is less certain, because the
+	// that index. The response to a logout contains such an index. The index in the response to a read is less certain, because the
 	// session may have expired after the entry with this index was applied. After such a read, only requests that began later
 	// are checked.
 	asked := l.endedAt != nil && op.AtLeast >= l.endedAt.Index && (l.endedAt.Kind != history.Read || op.Call > l.endedAt.Return)

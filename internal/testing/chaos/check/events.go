@@ -78,7 +78,7 @@ var made = map[history.Kind]string{
 // and only the writes that were certainly executed between the first and the last of these events.
 //
 // The exact log index of a write is unknown. It is greater than all indexes that clients had received before the write
-// began, and at most the index in the answer to the write. A logout is checked only if no earlier request can have ended the
+// began, and at most the index in the response to the write. A logout is checked only if no earlier request can have ended the
 // session, because logging out of a dead session causes no event.
 func (r *run) complete(t *tally, stream []history.Event) {
 	type kind struct {

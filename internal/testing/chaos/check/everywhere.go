@@ -8,10 +8,10 @@ import (
 )
 
 // atOnce checks I2 (log out everywhere is atomic) with the writes and strong reads. A logout everywhere ends all sessions of
-// the user at one moment. From the first answer which shows that one of them has ended, the others must be dead, too. It also
+// the user at one moment. From the first response which shows that one of them has ended, the others must be dead, too. It also
 // checks that a list contains every session that was certainly alive.
 func (r *run) atOnce() (t tally) {
-	ended := make(map[generation]*history.Op) // for each generation, the first answer which shows that it has ended
+	ended := make(map[generation]*history.Op) // for each generation, the first response which shows that it has ended
 	users := make(map[uint32][]uint32)        // sessions by user
 	for user, logouts := range r.everywhere {
 		for _, logout := range logouts {

@@ -7,10 +7,10 @@ import (
 )
 
 // early reports whether a session was found dead before its expiry, although no client can have ended it. The first argument
-// is the request that found the session dead. The second is an earlier request whose answer contains an expiry. An expiry
+// is the request that found the session dead. The second is an earlier request whose response contains an expiry. An expiry
 // never moves back, so the session must live at least until that expiry.
 //
-// Sessions expire by the timestamps in log entries. The answers of the cluster reveal the latest timestamp that was possible
+// Sessions expire by the timestamps in log entries. The responses of the cluster reveal the latest timestamp that was possible
 // when the session was found dead (run.clock). If even this timestamp is before the expiry, the session ended early.
 func (r *run) early(dead, alive *history.Op) bool {
 	return alive != nil && alive.ExpiresAt != 0 && r.lives[dead.Session].mayEnd > dead.Return &&
@@ -18,8 +18,8 @@ func (r *run) early(dead, alive *history.Op) bool {
 }
 
 // earlyExpiry checks I8 (no session expires early) and I10 (a renewed session lives until its new expiry). The session must
-// not be found dead before its expiry. For I8 this is the expiry in the answer to the create request, for I10 the latest
-// expiry in any answer.
+// not be found dead before its expiry. For I8 this is the expiry in the response to the create request, for I10 the latest
+// expiry in any response.
 func (g *register) earlyExpiry(born, renewed *tally) {
 	create, dead := g.life.create, g.life.ended
 	if create == nil || !g.life.expired() {
@@ -73,7 +73,7 @@ func (r *run) lateSessions(t *tally) {
 	}
 }
 
-// mayHaveExpired reports whether the session may have expired before the request was answered, or the session of the staff
+// mayHaveExpired reports whether the session may have expired before the response arrived, or the session of the staff
 // member who created it. This is the case if the log's timestamps may have reached the latest known expiry.
 func (r *run) mayHaveExpired(op *history.Op) bool {
 	l := &r.lives[op.Session]

@@ -25,7 +25,7 @@ func (g *register) finalItemReads(t *tally) {
 // finalReads checks the final reads of a session.
 //
 // Each write makes one new version. A session's final version is therefore at least the number of acknowledged writes. It is
-// at most that number plus the writes that may have been executed: those without an answer and those answered "dead". A
+// at most that number plus the writes that may have been executed: those without a response and those that got "dead". A
 // session must still exist unless it has expired or a request may have ended it.
 func (g *register) finalReads(t *tally) {
 	if g.Settled == 0 || g.life.create == nil {

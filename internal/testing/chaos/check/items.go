@@ -10,7 +10,7 @@ import (
 
 // The invariants also apply to items, which are values that applications store under keys of their own. Unlike a session, an
 // item can be created again under the same key after it ended. The new item never reuses a version of the old one, so no
-// later answer may contain an old version.
+// later response may contain an old version.
 
 // judgeItems checks the invariants for each item separately.
 func (r *run) judgeItems(t *[len(promises)]tally) {

@@ -6,7 +6,7 @@ import (
 	"github.com/holdfastdb/holdfast/internal/testing/chaos/history"
 )
 
-// Items expire by the timestamps in log entries, but answers about items contain only the remaining time. The checks
+// Items expire by the timestamps in log entries, but responses about items contain only the remaining time. The checks
 // therefore use the time that has elapsed in the test program. They tolerate the greatest difference between this time and
 // the timestamps (run.leap).
 

@@ -8,11 +8,11 @@ import (
 )
 
 // once merges the attempts of a repeated request about an item. Attempts with the same Idempotency-Key become one request,
-// which begins with the first attempt that may have been executed and ends with the first successful answer. Later attempts
-// must get the same answer.
+// which begins with the first attempt that may have been executed and ends with the first successful response. Later attempts
+// must get the same response.
 //
 // An attempt that failed because of the item's state remains a separate request. No earlier attempt can have been executed,
-// because the cluster would then have repeated the answer to that attempt.
+// because the cluster would then have repeated the response to that attempt.
 func once(t *tally, asked []*history.Op) (done []*history.Op) {
 	keys := make(map[uint32]*history.Op)
 	for _, op := range asked {
@@ -40,7 +40,7 @@ func once(t *tally, asked []*history.Op) (done []*history.Op) {
 			*first = *op
 			first.Call, first.AtLeast = call, atLeast
 		default:
-			first.Return = min(first.Return, op.Return) // attempts may overlap, so a later one may be answered first
+			first.Return = min(first.Return, op.Return) // attempts may overlap, so a later one may get its response first
 			t.judged++
 			if op.Version != first.Version || op.N != first.N {
 				t.broken("a repeated request got a different answer", first, op)

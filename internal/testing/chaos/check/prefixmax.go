@@ -8,7 +8,7 @@ import (
 	"github.com/holdfastdb/holdfast/internal/testing/chaos/history"
 )
 
-// prefixMax answers questions such as: what was the greatest version in any answer before second 10? Each value is added
+// prefixMax serves queries such as: what was the greatest version in any response before second 10? Each value is added
 // with a position, which is a time or an index. A search returns the greatest value whose position is below the given one.
 type prefixMax []prefixEntry
 

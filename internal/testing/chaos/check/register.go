@@ -9,19 +9,19 @@ import (
 )
 
 // register holds the requests about one session or item, sorted and indexed for the checks. It is reused for every session
-// and item. Every write stores a different number, so the number in an answer identifies the write. Counters are the
+// and item. Every write stores a different number, so the number in a response identifies the write. Counters are the
 // exception.
 type register struct {
 	*run
 	life   *life                  // nil for an item
 	counts bool                   // the item is a counter, so different writes may store the same number
 	ops    []*history.Op          // all requests, by Call
-	done   []*history.Op          // requests whose answer contains a version, sorted by Return
-	writes []*history.Op          // writes whose answer contains the version that they made, sorted by version
+	done   []*history.Op          // requests whose response contains a version, sorted by Return
+	writes []*history.Op          // writes whose response contains the version that they made, sorted by version
 	tried  map[uint64]*history.Op // for each stored number, the write that may have stored it
-	named  map[uint64]*history.Op // for each version, the first answer that contains both the version and its number
-	shown  map[uint64]*history.Op // for each stored number, the first answer that contains both the number and its version
-	latest map[uint32]*history.Op // for each client, the answer with the greatest version that it got
+	named  map[uint64]*history.Op // for each version, the first response that contains both the version and its number
+	shown  map[uint64]*history.Op // for each stored number, the first response that contains both the number and its version
+	latest map[uint32]*history.Op // for each client, the response with the greatest version that it got
 }
 
 func (r *run) newRegister() *register {
@@ -73,8 +73,8 @@ func (g *register) sort() {
 // reads reports whether the request is a read of a session or an item.
 func reads(k history.Kind) bool { return k == history.Read || k == history.Get }
 
-// state returns the version and the number in the answer. The version is 0 if the answer contains neither, and the number
-// is 0 if the answer contains only the version.
+// state returns the version and the number in the response. The version is 0 if the response contains neither, and the number
+// is 0 if the response contains only the version.
 func state(op *history.Op) (version, n uint64) {
 	switch {
 	case op.Outcome != history.OK || op.Kind == history.Revoke:
@@ -88,7 +88,7 @@ func state(op *history.Op) (version, n uint64) {
 // increasingVersions checks most of I1 (linearizability). The versions show the order of all writes, so no search for a
 // possible order is needed.
 //
-// Every write makes a new version. A write or strong read must not return a lower version than an answer that any client
+// Every write makes a new version. A write or strong read must not return a lower version than a response that any client
 // received before the request began.
 func (g *register) increasingVersions(t *tally) {
 	for i, w := range g.writes {
@@ -103,7 +103,7 @@ func (g *register) increasingVersions(t *tally) {
 			t.broken(fmt.Sprintf("a compare-and-set of version %d replaced a later one", w.IfVersion), g.writes[i-1], w)
 		}
 	}
-	var seen *history.Op // the answer with the greatest version before the current request
+	var seen *history.Op // the response with the greatest version before the current request
 	next := 0
 	for _, op := range g.ops {
 		for ; next < len(g.done) && g.done[next].Return < op.Call; next++ {
@@ -122,8 +122,8 @@ func (g *register) increasingVersions(t *tally) {
 	}
 }
 
-// wrongConflicts checks the rest of I1: a compare-and-set must not be refused if the session or item had the expected version
-// all the time. It certainly had if an answer before the request and one after it contain that version.
+// wrongConflicts checks the rest of I1: a compare-and-set must not be rejected if the session or item had the expected version
+// all the time. It certainly had if a response before the request and one after it contain that version.
 func (g *register) wrongConflicts(t *tally) {
 	for _, op := range g.ops {
 		if op.Outcome != history.Conflict || op.IfVersion == 0 {
@@ -148,7 +148,7 @@ func (g *register) wrongConflicts(t *tally) {
 }
 
 // readsOwnWrites checks I3 (clients read their own writes). A client can ask for the state at a certain index or later. The
-// answer must then contain every write that was acknowledged with this index or a lower one, because the log entry of such a
+// response must then contain every write that was acknowledged with this index or a lower one, because the log entry of such a
 // write is at or before this index.
 func (g *register) readsOwnWrites(t *tally) {
 	for _, op := range g.ops {
@@ -169,7 +169,7 @@ func (g *register) readsOwnWrites(t *tally) {
 	}
 }
 
-// monotonicReads checks I4 (reads never go back in time): if a client sends the index of its last answer, or reads with
+// monotonicReads checks I4 (reads never go back in time): if a client sends the index of its last response, or reads with
 // strong consistency, it never sees an older state than before.
 func (g *register) monotonicReads(t *tally) {
 	for _, op := range g.ops {
@@ -195,8 +195,8 @@ func (g *register) monotonicReads(t *tally) {
 }
 
 // existingStates checks I5 (a read returns a state that existed). A request must have written the returned value, and it must
-// have been the current one at the index in the answer. The exact index of a write is unknown. It is greater than all indexes
-// that clients had received before the write began, and at most the index in the answer to the write.
+// have been the current one at the index in the response. The exact index of a write is unknown. It is greater than all indexes
+// that clients had received before the write began, and at most the index in the response to the write.
 func (g *register) existingStates(t *tally) {
 	for _, op := range g.ops {
 		version, n := state(op)
@@ -208,7 +208,7 @@ func (g *register) existingStates(t *tally) {
 			t.broken(fmt.Sprintf("n=%d was read, but never written there", n), op)
 			continue
 		}
-		if version == 0 { // the answer to a take, or of the Redis port
+		if version == 0 { // the response to a take, or of the Redis port
 			continue
 		}
 		if first := g.named[version]; first != op {
@@ -225,7 +225,7 @@ func (g *register) existingStates(t *tally) {
 	}
 }
 
-// atIndex checks that a read returned the state at the index in its answer.
+// atIndex checks that a read returned the state at the index in its response.
 func (g *register) atIndex(t *tally, op *history.Op) {
 	i, known := slices.BinarySearchFunc(g.writes, op.Version, func(w *history.Op, v uint64) int { return cmp.Compare(w.Version, v) })
 	if known {

@@ -7,14 +7,14 @@ import (
 	"github.com/holdfastdb/holdfast/internal/testing/chaos/history"
 )
 
-// run is a history with the data that the checks share: the requests by session and item, and what the answers reveal about
+// run is a history with the data that the checks share: the requests by session and item, and what the responses reveal about
 // the log's indexes and timestamps.
 type run struct {
 	*history.History
 	lives    []life          // by session number; element 0 is unused
 	sessions [][]*history.Op // the requests about each session, sorted by Call; element 0 is unused
 	items    [][]*history.Op // the requests about each item, sorted by Call; element 0 is unused
-	// everywhere holds the RevokeAll requests for each user, except refused ones.
+	// everywhere holds the RevokeAll requests for each user, except rejected ones.
 	everywhere map[uint32][]*history.Op
 
 	known prefixMax     // the log indexes that clients received, by time
@@ -25,11 +25,11 @@ type run struct {
 // life is what the history reveals about the beginning and end of one session.
 type life struct {
 	user    uint32
-	create  *history.Op   // the request that created the session, or nil if its answer was lost
-	expires int64         // the greatest expiry in any answer, in milliseconds since 1970
+	create  *history.Op   // the request that created the session, or nil if its response was lost
+	expires int64         // the greatest expiry in any response, in milliseconds since 1970
 	mayEnd  time.Duration // no request can have ended the session before this time
-	ended   *history.Op   // the first answer that proves that the session is over, or nil
-	endedAt *history.Op   // the answer with the lowest index at which the session is over, or nil
+	ended   *history.Op   // the first response that proves that the session is over, or nil
+	endedAt *history.Op   // the response with the lowest index at which the session is over, or nil
 
 	steppedUp bool // there was a request for a step-up
 }
@@ -95,8 +95,8 @@ func (r *run) findLives() {
 				l.end(op, true)
 			}
 		case op.Outcome == history.Dead:
-			// Only a read proves that the session was dead at the index in the answer. A write is checked by the leader, but its
-			// answer has the index of the node that received the request, and that node may be behind the leader.
+			// Only a read proves that the session was dead at the index in the response. A write is checked by the leader, but its
+			// response has the index of the node that received the request, and that node may be behind the leader.
 			l.end(op, op.Kind == history.Read)
 		}
 	}
@@ -138,8 +138,8 @@ func (r *run) staffLogouts(l *life) (logouts []*history.Op) {
 	return logouts
 }
 
-// end records an answer which proves that the session is over. The second argument says whether the session was already over
-// at the log index in the answer.
+// end records a response which proves that the session is over. The second argument says whether the session was already over
+// at the log index in the response.
 func (l *life) end(op *history.Op, indexed bool) {
 	if l.ended == nil || op.Return < l.ended.Return {
 		l.ended = op
@@ -153,10 +153,10 @@ func (l *life) end(op *history.Op, indexed bool) {
 // make the estimate too inexact.
 const shortRequest = 100 * time.Millisecond
 
-// setClocks finds out from the answers how the log's index and the log's timestamps advanced. Nodes compare the expiry of a
+// setClocks finds out from the responses how the log's index and the log's timestamps advanced. Nodes compare the expiry of a
 // session with these timestamps.
 //
-// An answer with an expiry reveals the time that the node compared it with: the expiry minus the remaining time. For writes
+// A response with an expiry reveals the time that the node compared it with: the expiry minus the remaining time. For writes
 // and strong reads, this time is not before the timestamp of any entry that any node had applied when the request began. It
 // is therefore an upper bound of the timestamps at the beginning of the request. The API rounds the remaining time down,
 // which can only raise the bound.
@@ -205,7 +205,7 @@ func (r *run) knownAt(at time.Duration) int64 {
 	return 0
 }
 
-// final reports whether the answer belongs to a final read, after all clients had stopped writing.
+// final reports whether the response belongs to a final read, after all clients had stopped writing.
 func (r *run) final(op *history.Op) bool {
 	return r.Settled != 0 && op.Call >= r.Settled && reads(op.Kind) && op.Strong && (op.Outcome == history.OK || op.Outcome == history.Dead)
 }

@@ -9,8 +9,8 @@ import (
 	"github.com/holdfastdb/holdfast/internal/testing/chaos/history"
 )
 
-// A value of the Redis port is an item, but the answers about it contain neither a version nor an index. Every write stores a
-// different number, so an answer still shows which write it has seen, and every read must return the latest state.
+// A value of the Redis port is an item, but the responses about it contain neither a version nor an index. Every write stores a
+// different number, so a response still shows which write it has seen, and every read must return the latest state.
 
 // judgeValue checks the invariants for one value.
 func (g *register) judgeValue(t *[len(promises)]tally) {
@@ -22,7 +22,7 @@ func (g *register) judgeValue(t *[len(promises)]tally) {
 	g.holders(&t[12])
 }
 
-// shows returns the number that the answer shows to have been in the value, or 0.
+// shows returns the number that the response shows to have been in the value, or 0.
 func shows(op *history.Op) uint64 {
 	if op.Outcome != history.OK || op.Kind.WritesN() {
 		return 0
@@ -31,7 +31,7 @@ func shows(op *history.Op) uint64 {
 }
 
 // replacedNumbers checks that a number does not return to an item or value. A number was certainly there when the first
-// answer that shows it arrived. If a later request has replaced or deleted it, or found nothing, no request after that may see
+// response that shows it arrived. If a later request has replaced or deleted it, or found nothing, no request after that may see
 // it. Local reads may see it for MaxStaleness, unless they ask for an index at which it was deleted.
 //
 // A number that returns is reported as a lost write in a final read, and otherwise as an outdated read (I1) or as the return
@@ -90,7 +90,7 @@ func (g *register) replacedNumbers(outdated, deleted, lost *tally) {
 	}
 }
 
-// holders checks I13 (a lock has at most one holder). A client holds a lock from the answer to its Add until it sends the
+// holders checks I13 (a lock has at most one holder). A client holds a lock from the response to its Add until it sends the
 // Release, or until the lock may have expired.
 func (g *register) holders(t *tally) {
 	if g.leap == history.Forever || !slices.ContainsFunc(g.ops, func(op *history.Op) bool { return op.Kind == history.Release }) {

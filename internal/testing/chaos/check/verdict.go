@@ -26,8 +26,8 @@ type Verdict struct {
 	Invariant string // "I1" to "I24"
 	Promise   string // a description of the invariant
 	Result    Result
-	Judged    int // number of answers that were checked for this invariant
-	Breaches  int // number of answers that violated the invariant
+	Judged    int // number of responses that were checked for this invariant
+	Breaches  int // number of responses that violated the invariant
 	// The fields Why and Ops describe one violation: the one that can be shown with the fewest requests. Ops holds these
 	// requests, sorted by Call, and may be empty.
 	Why string

@@ -1,4 +1,4 @@
-// Package history records one run against a cluster: each client request with its answer, and the cluster's leaders, state
+// Package history records one run against a cluster: each client request with its response, and the cluster's leaders, state
 // hashes and events. Package traffic writes a history and package check checks it, for real processes and for simulated
 // clusters alike.
 //

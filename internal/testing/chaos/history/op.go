@@ -59,9 +59,9 @@ type Outcome uint8
 
 // The outcomes of a request.
 const (
-	Unknown  Outcome = iota // no answer, or an ambiguous one: the request may have been executed, or may be executed later
+	Unknown  Outcome = iota // no response, or an ambiguous one: the request may have been executed, or may be executed later
 	OK                      // the request was executed
-	Dead                    // the cluster answered that the session or item does not exist or has ended
+	Dead                    // the cluster responded that the session or item does not exist or has ended
 	Conflict                // the version did not match, Add found an existing item, or Release found another number or no item
 	Rejected                // the request was certainly not executed: no leader, stale node, draining, overloaded, disk full
 )
@@ -73,7 +73,7 @@ func (o Outcome) String() string {
 // Forever is the Return of a write whose outcome is unknown: it may take effect at any time after its Call.
 const Forever = time.Duration(math.MaxInt64)
 
-// Op is one request of one client, with its answer.
+// Op is one request of one client, with its response.
 type Op struct {
 	Client  uint32
 	Session uint32 // number of the session in this history, from 1; 0 if the request names none
@@ -86,7 +86,7 @@ type Op struct {
 	Outcome Outcome
 	Node    uint8 // index in History.Nodes of the node that received the request
 	Strong  bool  // a read or list with strong consistency
-	// Redis is set for a request to the Redis port. Item then identifies a value of that port. The answer has no version and
+	// Redis is set for a request to the Redis port. Item then identifies a value of that port. The response has no version and
 	// no index, and Remaining is the time to live that the request has set.
 	Redis bool
 
@@ -94,29 +94,29 @@ type Op struct {
 	Waited       time.Duration // time from Call until the client gave up or lost its connection, if Return is Forever
 
 	AtLeast   uint64 // the minimum log index that the client asked for, or 0
-	Index     uint64 // the log index in the answer, or 0
+	Index     uint64 // the log index in the response, or 0
 	IfVersion uint64 // the version that the session or item must have, for Swap and Replace
-	Version   uint64 // version of the session's data or of the item, from the answer
+	Version   uint64 // version of the session's data or of the item, from the response
 	// N is the number in the session's data or in the item that the request wrote or read. Every write of a history has a
 	// different N, except for increments.
 	N uint64
-	// Shown is the number in the answer to a successful write, if it differs from N. That happens if a node proposes a write
-	// twice: it then answers with the current session, which a later write may have changed. Version then belongs to Shown, not
+	// Shown is the number in the response to a successful write, if it differs from N. That happens if a node proposes a write
+	// twice: it then responds with the current session, which a later write may have changed. Version then belongs to Shown, not
 	// to N.
 	Shown uint64
-	// ExpiresAt is the expiry in the answer, in milliseconds since 1970. Remaining is the time from the answer until then.
-	// Answers about items contain only Remaining.
+	// ExpiresAt is the expiry in the response, in milliseconds since 1970. Remaining is the time from the response until then.
+	// Responses about items contain only Remaining.
 	ExpiresAt int64
 	Remaining time.Duration
 	Found     []uint32 // the listed sessions, for List
 
 	Staff uint32 // for Create: the session of the staff member who acts for User in the new session, or 0
-	// Proved is how often the client's token has stepped up, and Level is how often the session in the answer has. Both are 0
+	// Proved is how often the client's token has stepped up, and Level is how often the session in the response has. Both are 0
 	// for sessions without a step-up.
 	Proved, Level uint64
 }
 
-// Ended returns the time at which the client got the answer or gave up.
+// Ended returns the time at which the client got the response or gave up.
 func (o *Op) Ended() time.Duration {
 	if o.Return == Forever {
 		return o.Call + o.Waited

@@ -6,7 +6,7 @@ import (
 	"time"
 )
 
-// String returns the request in one line: its times, client, node, arguments and answer.
+// String returns the request in one line: its times, client, node, arguments and response.
 func (o *Op) String() string {
 	return fmt.Sprintf("%11s … %-11s client %d, node %d: %s → %s", clock(o.Call), clock(o.Return), o.Client, o.Node, o.asked(), o.responded())
 }
@@ -51,7 +51,7 @@ func (o *Op) asked() string {
 	return b.String()
 }
 
-// answered describes the outcome with the values in the answer.
+// responded describes the outcome with the values in the response.
 func (o *Op) responded() string {
 	b := new(strings.Builder)
 	b.WriteString(o.Outcome.String())

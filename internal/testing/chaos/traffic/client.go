@@ -24,7 +24,7 @@ type client struct {
 	// twin is a second client that uses the same session or item at the same time, like a second browser window.
 	twin *client
 
-	index string // the greatest index in any answer
+	index string // the greatest index in any response
 	at    uint64 // the number at the end of that index
 
 	ended      []*session   // some sessions that the client saw end
@@ -99,7 +99,7 @@ func (c *client) do(node int, s *session, r Request) Response {
 	return c.ask(node, history.Op{Session: s.number, User: s.user}, r, func(op *history.Op, a *Response) { c.learn(op, s, a) })
 }
 
-// ask sends one request and records it. The given function completes the record with the values from the answer.
+// ask sends one request and records it. The given function completes the record with the values from the response.
 func (c *client) ask(node int, op history.Op, r Request, learn func(*history.Op, *Response)) Response {
 	if !c.awaitTurn() {
 		return notAsked
@@ -122,7 +122,7 @@ func (c *client) ask(node int, op history.Op, r Request, learn func(*history.Op,
 	learn(&op, &a)
 	c.to.Add(op)
 	if a.Outcome == history.Rejected {
-		// Pause like real clients, which do not retry immediately. The pause also lets simulated time advance if a refusal takes
+		// Pause like real clients, which do not retry immediately. The pause also lets simulated time advance if a rejection takes
 		// no time.
 		c.wait(rejectedPause)
 	}
@@ -131,8 +131,8 @@ func (c *client) ask(node int, op history.Op, r Request, learn func(*history.Op,
 
 const rejectedPause = 20 * time.Millisecond
 
-// learn copies the values in an answer about a session to the record of the request. It also updates the session: it sets
-// the number and token of a new session, and notes if a request with the token got no answer.
+// learn copies the values in a response about a session to the record of the request. It also updates the session: it sets
+// the number and token of a new session, and notes if a request with the token got no response.
 func (c *client) learn(op *history.Op, s *session, a *Response) {
 	if op.Kind == history.Create {
 		s.number, s.token = c.Number(a.ID), a.Token
@@ -180,7 +180,7 @@ func (c *client) node() int {
 // chance returns true with the given probability in percent.
 func (c *client) chance(percent int) bool { return c.random.IntN(100) < percent }
 
-// consistency says how up to date the answer to a read must be.
+// consistency says how up to date the response to a read must be.
 type consistency uint8
 
 const (
@@ -262,7 +262,7 @@ func (c *client) refresh(s *session) Response {
 	return c.do(c.node(), s, Request{Kind: history.Refresh, Token: s.token, AtLeast: c.index})
 }
 
-// rotate requests a new token for a session that no other client uses. If an earlier request got no answer, the session
+// rotate requests a new token for a session that no other client uses. If an earlier request got no response, the session
 // keeps its token and is only refreshed: the earlier request may still arrive, and with an outdated token it would end the
 // session.
 func (c *client) rotate(s *session) Response {

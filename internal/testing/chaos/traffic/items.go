@@ -159,7 +159,7 @@ func (c *client) get(i *item, h consistency) Response {
 }
 
 // write sends a write. Usually it does what the API recommends: it adds an Idempotency-Key and repeats the request until
-// there is an answer. Sometimes it sends the request once, without a key.
+// there is a response. Sometimes it sends the request once, without a key.
 func (c *client) write(i *item, r Request) (a Response) {
 	if c.chance(20) {
 		return c.about(c.node(), i, r, 0)
@@ -170,8 +170,8 @@ func (c *client) write(i *item, r Request) (a Response) {
 // maxAttempts is the maximum number of times that a write is sent.
 const maxAttempts = 5
 
-// retry repeats a write through random nodes until there is an answer. Sometimes it repeats the write even after an answer,
-// as if the answer had been lost.
+// retry repeats a write through random nodes until there is a response. Sometimes it repeats the write even after a response,
+// as if the response had been lost.
 func (c *client) retry(i *item, r Request, once uint32) (a Response) {
 	r.Once = "once-" + strconv.FormatUint(uint64(once), 10)
 	for range maxAttempts {

@@ -115,7 +115,7 @@ func (c *client) writeEnded(s *session) {
 }
 
 // logOutTwice logs out twice at the same time, like two windows of a browser. Both requests must succeed. After that, reads
-// that ask for the index in either answer must find the session dead on every node.
+// that ask for the index in either response must find the session dead on every node.
 func (c *client) logOutTwice(s *session) {
 	c.withTwin(1+c.transport.Nodes(), func(w *client) {
 		at := w.revoke(s).Index

@@ -46,7 +46,7 @@ func (c *client) actForUser() {
 // token works, because a later use would end the session.
 const oldTokenUse = 10 * time.Second
 
-// stepUp steps up a session and uses its old and its new token. If a request with the old token got no answer, it returns
+// stepUp steps up a session and uses its old and its new token. If a request with the old token got no response, it returns
 // false: the request may still arrive much later, and would then end the session.
 func (c *client) stepUp(s *session) bool {
 	old := &session{number: s.number, user: s.user, token: s.token, level: s.level}

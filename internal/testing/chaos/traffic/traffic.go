@@ -43,7 +43,7 @@ type Load struct {
 	// Through lists the nodes that these clients use; empty means all. A client that waits for one node cannot test the
 	// others, so a run should have separate clients for each node.
 	Through []int
-	// Timeout is how long a client waits for an answer. The default of 10 s is longer than the nodes' own timeouts.
+	// Timeout is how long a client waits for a response. The default of 10 s is longer than the nodes' own timeouts.
 	Timeout time.Duration
 }
 
@@ -51,7 +51,7 @@ type Load struct {
 // timeout below twice their --touch-interval, so start the nodes with a short --touch-interval.
 const shortIdle = 4 * time.Second
 
-// New returns the clients of one run. The same seed leads to the same choices as long as the answers are the same.
+// New returns the clients of one run. The same seed leads to the same choices as long as the responses are the same.
 func New(transport Transport, to *history.Recorder, seed uint64) *Traffic {
 	return &Traffic{transport: transport, to: to, seed: seed, numbers: make(map[string]uint32)}
 }
@@ -86,7 +86,7 @@ const (
 )
 
 // Settle makes the final reads: every session and every item, with strong consistency, through every node. The caller must have
-// stopped all writes. Settle repeats a read until the node answers. If the node has not answered when ctx ends, the error names it.
+// stopped all writes. Settle repeats a read until the node responds. If the node has not responded when ctx ends, the error names it.
 func (t *Traffic) Settle(ctx context.Context) error {
 	t.to.Settle()
 	load := Load{Timeout: 10 * time.Second}
@@ -133,10 +133,10 @@ type session struct {
 	number, user uint32
 	token        string
 	level        uint64 // how often the token has stepped up
-	// unanswered is set if a request with the token got no answer and may still reach a node. The token must then not be
+	// noResponse is set if a request with the token got no response and may still reach a node. The token must then not be
 	// rotated: the cluster would treat a late request with the old token as a theft, and end the session.
 	noResponse atomic.Bool
-	tokenLost  bool // a rotation of the token got no answer, so the current token is unknown
+	tokenLost  bool // a rotation of the token got no response, so the current token is unknown
 }
 
 // Number returns the number by which the history identifies the session with the given public id. An empty id always gets
@@ -158,7 +158,7 @@ func (t *Traffic) lookUp(id string) uint32 {
 	return t.last
 }
 
-// found returns the numbers of listed sessions. A list can contain a session before its create request is answered. Such a
+// found returns the numbers of listed sessions. A list can contain a session before its create request returns. Such a
 // session gets its number here.
 func (t *Traffic) found(ids []string) []uint32 {
 	t.mu.Lock()

@@ -16,7 +16,7 @@ import (
 	"github.com/holdfastdb/holdfast/internal/testing/must"
 )
 
-// counter is a transport that answers most requests, refuses some, leaves some without an answer, and counts all.
+// counter is a transport that serves most requests, rejects some, leaves some without a response, and counts all.
 type counter struct {
 	asked   atomic.Int64
 	respond func(ctx context.Context, node int, r Request) Response

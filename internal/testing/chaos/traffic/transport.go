@@ -1,4 +1,4 @@
-// Package traffic simulates the clients of a run and records their requests and answers. It does not check the answers. The
+// Package traffic simulates the clients of a run and records their requests and responses. It does not check them. The
 // clients reach the cluster through a Transport, so that the same clients can use real processes and simulated nodes.
 package traffic
 
@@ -27,7 +27,7 @@ type Request struct {
 	User      string // for Create, RevokeAll, List and Verify; an empty one creates an anonymous session
 	N         uint64 // written to the session's data as the member "n", or the value of the item; for Release, the expected value
 	IfVersion uint64 // for Swap and Replace
-	AtLeast   string // a Holdfast-Index from an earlier answer, or ""
+	AtLeast   string // a Holdfast-Index from an earlier response, or ""
 	Strong    bool
 	Idle      time.Duration // the idle timeout of a new session; 0 uses the server's default
 	// Tenant is set for Create and RevokeAll if all sessions of User are created this way. A transport may then give the user
@@ -43,7 +43,7 @@ type Request struct {
 	Redis bool          // a request to the Redis port, where every read is strong; see history.Op
 }
 
-// Answer is what the client learns from a response.
+// Response is what the client learns from a request.
 type Response struct {
 	Outcome   history.Outcome
 	Detail    string   // the error code, for people; empty for OK

@@ -71,8 +71,8 @@ func (c *client) useLock(lock, saved *item) {
 	if lock.ttl < longTTL && c.chance(30) {
 		return // as if the client had crashed; the lock expires
 	}
-	// Without an answer, the client does not know whether it holds the lock, or whether it has released it. So it repeats the
-	// release, through other nodes too. Sometimes it does so even after an answer.
+	// Without a response, the client does not know whether it holds the lock, or whether it has released it. So it repeats the
+	// release, through other nodes too. Sometimes it does so even after a response.
 	for range maxAttempts {
 		a := c.about(c.node(), lock, Request{Kind: history.Release, N: secret}, 0)
 		if c.over() || (a.Outcome == history.OK || a.Outcome == history.Conflict) && !c.chance(10) {

@@ -52,7 +52,7 @@ type visitor struct {
 	id, token string // empty while she is logged out
 }
 
-// use makes a call of the given kind, or logs in. It retries an unanswered rotation, as the manual demands.
+// use makes a call of the given kind, or logs in. It retries a rotation that got no response, as the manual demands.
 func (v *visitor) use(ctx context.Context, kind history.Kind) {
 	r := Request{Kind: kind, Token: v.token, N: v.n.Add(1), Idle: visitorIdle, Once: fmt.Sprint("visit-", v.onces.Add(1))}
 	if v.token == "" {

@@ -170,7 +170,7 @@ func (n *Node) AwaitReady() {
 	}
 }
 
-// Answer is the response of a node.
+// Response is what a node returns for a request.
 type Response struct {
 	Status int
 	Index  string
@@ -193,7 +193,7 @@ func (a Response) Member(t *testing.T, path ...string) any {
 	return value
 }
 
-// Ask sends a request to the node, and fails the test if there is no answer.
+// Ask sends a request to the node, and fails the test if there is no response.
 func (n *Node) Ask(method, path, authorization, body string, headers ...string) Response {
 	n.Cluster.T.Helper()
 	got, err := Request(n.Cluster.T.Context(), method, n.URL+path, authorization, body, headers...)
