@@ -49,7 +49,7 @@ func (s *Server) verifyLogout(c *request.Call) (auth.Logout, error) {
 		logout, err = s.cfg.Logins.VerifyLogout(c.Ctx, text)
 	}
 	if err != nil {
-		return logout, cmp.Or(c.CountInvalid(), rejectedLogout(err))
+		return logout, cmp.Or(c.CountInvalid(), logoutRejection(err))
 	}
 	return logout, nil
 }
@@ -70,9 +70,9 @@ func noteRejectedLogout(c *request.Call, issuer string, err error) {
 	}
 }
 
-// rejectedLogout turns an error about the request into status 400, which the specification requires for every invalid
+// logoutRejection turns an error about the request into status 400, which the specification requires for every invalid
 // logout request (section 2.8). Errors of this node keep their status, so that the provider tries again.
-func rejectedLogout(err error) error {
+func logoutRejection(err error) error {
 	rejected, ok := errors.AsType[*session.Error](err)
 	if !ok {
 		return err

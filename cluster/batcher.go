@@ -173,9 +173,9 @@ func (b *batcher) sendBatch(batch []*queuedCommand, full bool) {
 	b.lastTook = b.lastDone.Sub(batch[0].result.sent)
 	switch {
 	case full:
-		b.gather.responded(len(batch), 0)
+		b.gather.recordBatch(len(batch), 0)
 	case b.atATime >= gatherFrom:
-		b.gather.responded(len(batch), b.atATime-len(batch))
+		b.gather.recordBatch(len(batch), b.atATime-len(batch))
 	}
 	for i, c := range batch {
 		c.result.reply, c.result.index, c.result.err = results[i].reply, results[i].index, results[i].err

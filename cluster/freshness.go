@@ -49,8 +49,8 @@ type freshness struct {
 	keys *keyRotation
 	// introduced is set once this node has compared its history and its cluster keys with those of a leader.
 	introduced atomic.Bool
-	proofs     *sharedResponse[*provenFresh] // the leader's responses to this node
-	rounds     *sharedResponse[proof]        // this node's checks that it still leads
+	proofs     *sharedResult[*provenFresh] // the leader's responses to this node
+	rounds     *sharedResult[proof]        // this node's checks that it still leads
 	// lastProof is the last proof that this node is up to date, or nil before the first one.
 	// raft.LastContact proves less: heartbeats carry no commit index, and a node also updates
 	// LastContact when it grants a vote.
@@ -283,10 +283,10 @@ func (fr *freshness) now() int64 {
 	return fr.bound(f, time.Since(f.sent))
 }
 
-// sharedResponse lets many requests share a response. A request always waits for the next response,
+// sharedResult lets many requests share a response. A request always waits for the next response,
 // because the one in progress may depend on an index that was read before the request. One
 // goroutine responds: it receives from the channel "wake" and calls the method "take".
-type sharedResponse[T any] struct {
+type sharedResult[T any] struct {
 	wake chan struct{}
 
 	mu      sync.Mutex
@@ -301,12 +301,12 @@ type waitingRequests[T any] struct {
 	err      error
 }
 
-func newSharedResponse[T any]() *sharedResponse[T] {
-	return &sharedResponse[T]{wake: make(chan struct{}, 1)}
+func newSharedResult[T any]() *sharedResult[T] {
+	return &sharedResult[T]{wake: make(chan struct{}, 1)}
 }
 
 // join waits for the next response. The error is ErrOverloaded if too many requests wait.
-func (s *sharedResponse[T]) join(ctx context.Context) (response T, err error) {
+func (s *sharedResult[T]) join(ctx context.Context) (response T, err error) {
 	s.mu.Lock()
 	if s.waiting >= maxFreshnessWaiters {
 		s.mu.Unlock()
@@ -333,7 +333,7 @@ func (s *sharedResponse[T]) join(ctx context.Context) (response T, err error) {
 }
 
 // request asks for a response without waiting for it.
-func (s *sharedResponse[T]) request() {
+func (s *sharedResult[T]) request() {
 	select {
 	case s.wake <- struct{}{}:
 	default:
@@ -341,7 +341,7 @@ func (s *sharedResponse[T]) request() {
 }
 
 // take returns the requests that wait for the next response, or nil if there are none.
-func (s *sharedResponse[T]) take() *waitingRequests[T] {
+func (s *sharedResult[T]) take() *waitingRequests[T] {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	taken := s.next

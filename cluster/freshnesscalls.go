@@ -77,25 +77,25 @@ type askResponse struct {
 	verdict byte
 }
 
-// responseSize is the size of the response in the first release. Later releases append the field "gap".
-const responseSize = 5*8 + 1
+// askResponseSize is the size of the response in the first release. Later releases append the field "gap".
+const askResponseSize = 5*8 + 1
 
 func (a askResponse) encode() []byte {
-	b := make([]byte, 0, responseSize+8)
+	b := make([]byte, 0, askResponseSize+8)
 	for _, v := range []uint64{a.term, a.index, uint64(a.clock), a.last, a.cluster} {
 		b = binary.BigEndian.AppendUint64(b, v)
 	}
 	return binary.BigEndian.AppendUint64(append(b, a.verdict), uint64(a.gap))
 }
 
-func decodeResponse(b []byte) (askResponse, error) {
-	if len(b) < responseSize {
+func decodeAskResponse(b []byte) (askResponse, error) {
+	if len(b) < askResponseSize {
 		return askResponse{}, errMalformed
 	}
 	u := func(i int) uint64 { return binary.BigEndian.Uint64(b[8*i:]) }
 	a := askResponse{proof: proof{term: u(0), index: u(1), clock: int64(u(2)), last: u(3), cluster: u(4)}, verdict: b[40]}
-	if len(b) >= responseSize+8 {
-		a.gap = int64(binary.BigEndian.Uint64(b[responseSize:]))
+	if len(b) >= askResponseSize+8 {
+		a.gap = int64(binary.BigEndian.Uint64(b[askResponseSize:]))
 	}
 	return a, nil
 }
@@ -113,7 +113,7 @@ func (c *core) callAsk(ctx context.Context, leader string, proofAge time.Duratio
 	if err != nil {
 		return proof{}, err
 	}
-	a, err := decodeResponse(b)
+	a, err := decodeAskResponse(b)
 	if err != nil {
 		return proof{}, err
 	}
@@ -148,7 +148,7 @@ func (n *Node) serveAsk(ctx context.Context, from string, q askBody) (askRespons
 		return askResponse{}, errNotExecuted
 	}
 	follower := n.membership.followers.update(from, q, n.mark.applied(), &n.hashes, n.cfg.scaled(time.Second))
-	n.membership.damaged.responds(from, time.Now())
+	n.membership.damaged.heardFrom(from, time.Now())
 	n.transport.Load().SendCommit() // the follower needs it to use the proof
 	verdict := n.membership.verdict(from, follower)
 	if verdict == 0 && follower.differs != 0 { // until a majority says whose state is right, the follower must not serve its own

@@ -26,8 +26,8 @@ func (g *gathering) limit(took time.Duration) time.Duration {
 	return min(max(gatherLimit, 2*took), maxBatchWait)
 }
 
-// responded records a batch: the number of its commands, and of those that have missed it although it had room.
-func (g *gathering) responded(commands, missed int) {
+// recordBatch records a batch: the number of its commands, and of those that have missed it although it had room.
+func (g *gathering) recordBatch(commands, missed int) {
 	switch {
 	case g.left > 0:
 		g.left--

@@ -48,9 +48,9 @@ func (s *sim) step(one *simNode, step string) KeyStep {
 	return k
 }
 
-// rejected runs a step of a key rotation that must be rejected. The error must contain all of
+// mustReject runs a step of a key rotation that must be rejected. The error must contain all of
 // the given reasons.
-func (s *sim) rejected(one *simNode, step string, reasons ...string) {
+func (s *sim) mustReject(one *simNode, step string, reasons ...string) {
 	s.t.Helper()
 	_, err := one.node.RotateKey(s.t.Context(), step, nil)
 	if !errors.Is(err, ErrImpossible) {
@@ -99,7 +99,7 @@ func TestAClusterKeyIsRotatedStepByStepThroughAnyNode(t *testing.T) {
 		if again := s.step(b, KeyInstall); again.Key != after {
 			t.Errorf("another key was drawn: %+v", again)
 		}
-		s.rejected(a, KeyRemove, "does not use it")
+		s.mustReject(a, KeyRemove, "does not use it")
 		for range 2 {
 			s.step(b, KeyUse)
 			s.keysAre(file, after, before)
@@ -174,7 +174,7 @@ func TestARotationWaitsForANodeThatIsDownAndTheLeaderBringsItTheKey(t *testing.T
 		down, other := s.others(leader.id)[0].id, s.others(leader.id)[1]
 		before := other.node.KeyNames()[0]
 		s.kill(down)
-		s.rejected(other, KeyInstall, "a rotation can start only", down+" does not respond")
+		s.mustReject(other, KeyInstall, "a rotation can start only", down+" does not respond")
 		s.keysAre(file, before)
 		// Install a new key on the leader, as if the step had begun before the third node
 		// went down.
@@ -183,7 +183,7 @@ func TestARotationWaitsForANodeThatIsDownAndTheLeaderBringsItTheKey(t *testing.T
 		if len(installed.Done) != 2 || len(installed.Missing) != 1 || installed.Missing[0] != (KeyMissing{down, "does not respond"}) {
 			t.Fatalf("%+v", installed)
 		}
-		s.rejected(other, KeyUse, down+" does not respond")
+		s.mustReject(other, KeyUse, down+" does not respond")
 		s.start(down)
 		s.eventually(30*time.Second, "the node has the key", func() bool {
 			return slices.Contains(s.nodes[down].node.KeyNames(), installed.Key)
@@ -191,7 +191,7 @@ func TestARotationWaitsForANodeThatIsDownAndTheLeaderBringsItTheKey(t *testing.T
 		s.keysAre(file, before, installed.Key)
 		s.step(other, KeyUse)
 		s.kill(down)
-		s.rejected(other, KeyRemove, down+" does not respond")
+		s.mustReject(other, KeyRemove, down+" does not respond")
 		s.start(down)
 		s.eventually(30*time.Second, "the node is back", func() bool {
 			_, err := other.node.RotateKey(s.t.Context(), KeyRemove, nil)
@@ -209,7 +209,7 @@ func TestNoSecondKeyIsDrawnWhileALeaderIsLostThatDrewOne(t *testing.T) {
 		must.Do(t, lost.node.keys.installKey(drawn))
 		s.kill(lost.id)
 		next := s.leader()
-		s.rejected(next, KeyInstall, lost.id+" does not respond")
+		s.mustReject(next, KeyInstall, lost.id+" does not respond")
 		mine := pki.NewKey()
 		if _, err := next.node.RotateKey(s.t.Context(), KeyInstall, &mine); !errors.Is(err, ErrImpossible) {
 			t.Errorf("a key of the operator's own: %v", err)

@@ -129,7 +129,7 @@ func TestAFileThatCannotBeRewrittenChangesNothing(t *testing.T) {
 		if !slices.Equal(one.node.KeyNames(), before) {
 			t.Error("a key is in use that is in no file")
 		}
-		s.rejected(leader, KeyUse, one.id+" lacks it")
+		s.mustReject(leader, KeyUse, one.id+" lacks it")
 		// The rotation can continue after the operator has copied the new key file to the node.
 		installed, err := os.ReadFile(file(leader.id))
 		if err != nil || !strings.HasPrefix(string(installed), string(keys)) {

@@ -24,7 +24,7 @@ func newNode(c *core) *Node {
 	n.keys.keyring.Store(new(keysInUse))
 	n.formation = &formation{core: c, keys: n.keys, startRaft: n.startRaft}
 	n.membership = &membership{core: c, keys: n.keys}
-	n.freshness = &freshness{core: c, keys: n.keys, proofs: newSharedResponse[*provenFresh](), rounds: newSharedResponse[proof]()}
+	n.freshness = &freshness{core: c, keys: n.keys, proofs: newSharedResult[*provenFresh](), rounds: newSharedResult[proof]()}
 	n.checkups = &checkups{core: c, membership: n.membership}
 	n.forwards = &batcher{send: n.forward, atOnce: forwardsAtOnce, closed: c.ctx, tasks: &c.tasks}
 	n.commits = &batcher{send: n.commit, atOnce: entriesAtOnce, closed: c.ctx, tasks: &c.tasks}

@@ -205,15 +205,15 @@ func (ms *membership) awaitChange(f raft.IndexFuture) error {
 // changeResponse is the leader's response to a change that another node forwarded.
 type changeResponse struct {
 	Effect Effect `json:"effect"`
-	// Refused is a name in rejectedKinds, or empty if the change was made. Reason is the text
+	// Refused is a name in rejectionKinds, or empty if the change was made. Reason is the text
 	// of the error.
 	Refused string `json:"refused,omitempty"`
 	Reason  string `json:"reason,omitempty"`
 }
 
-// rejectedKinds contains the errors for the names in changeResponse.Refused. Never rename or
+// rejectionKinds contains the errors for the names in changeResponse.Refused. Never rename or
 // remove a name, because the other nodes may run another release.
-var rejectedKinds = map[string]error{
+var rejectionKinds = map[string]error{
 	"unknown": ErrUnknownMember, "unsafe": ErrUnsafe, "impossible": ErrImpossible, "outcome_unknown": ErrOutcomeUnknown,
 }
 
@@ -245,7 +245,7 @@ func (ms *membership) callChange(ctx context.Context, leader string, c Change) (
 	if a.Refused == "" {
 		return a.Effect, nil
 	}
-	kind, ok := rejectedKinds[a.Refused]
+	kind, ok := rejectionKinds[a.Refused]
 	if !ok {
 		kind = ErrImpossible
 	}
@@ -263,7 +263,7 @@ func (ms *membership) serveChange(ctx context.Context, body []byte) ([]byte, err
 	e, err := ms.changeMemberAsLeader(ctx, c)
 	a := changeResponse{Effect: e}
 	if err != nil {
-		for name, kind := range rejectedKinds {
+		for name, kind := range rejectionKinds {
 			if errors.Is(err, kind) {
 				a.Refused, a.Reason = name, err.Error()
 			}

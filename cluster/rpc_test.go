@@ -34,10 +34,10 @@ func TestMessagesComeBackAsTheyWere(t *testing.T) {
 		t.Errorf("of a release without terms: %+v, %v", old, err)
 	}
 	a := askResponse{proof: proof{term: 1, index: 2, clock: -3, last: 4, cluster: 5, gap: 6}, verdict: verdictDiverged}
-	if back, err := decodeResponse(a.encode()); err != nil || back != a {
+	if back, err := decodeAskResponse(a.encode()); err != nil || back != a {
 		t.Errorf("%+v, %v", back, err)
 	}
-	if old, err := decodeResponse(a.encode()[:responseSize]); err != nil || old.cluster != 5 || old.gap != 0 {
+	if old, err := decodeAskResponse(a.encode()[:askResponseSize]); err != nil || old.cluster != 5 || old.gap != 0 {
 		t.Errorf("of a release without the clock's gap: %+v, %v", old, err)
 	}
 }
@@ -88,7 +88,7 @@ func FuzzPeerMessages(f *testing.F) {
 			}
 		}
 		_, _ = decodeAsk(b)
-		_, _ = decodeResponse(b)
+		_, _ = decodeAskResponse(b)
 		_, _ = raftstore.DecodeConfiguration(b)
 		if r, err := decodeReport(b, "n1"); err == nil && r.ID != "n1" {
 			t.Errorf("a report of %q", r.ID)

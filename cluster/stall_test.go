@@ -126,7 +126,7 @@ func TestAProofIsAsOldAsItsQuestion(t *testing.T) {
 
 func TestARequestNeverGetsTheAnswerInProgress(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		s := newSharedResponse[int]()
+		s := newSharedResult[int]()
 		responses := make(chan int, 3)
 		join := func() {
 			go func() {

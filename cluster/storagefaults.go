@@ -171,9 +171,9 @@ const damagedAtLeast = time.Minute
 // map contains the time at which each member reported its damage.
 type damagedMembers struct{ sync.Map }
 
-// responds records that a member has called the leader. If the member reported its damage at
+// heardFrom records that a member has called the leader. If the member reported its damage at
 // least damagedAtLeast ago, it has restarted with sound data and is no longer listed.
-func (d *damagedMembers) responds(id string, now time.Time) {
+func (d *damagedMembers) heardFrom(id string, now time.Time) {
 	if told, is := d.Load(id); is && now.Sub(told.(time.Time)) >= damagedAtLeast {
 		d.Delete(id)
 	}

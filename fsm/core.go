@@ -104,7 +104,7 @@ func (c Core) ProposeAll(ctx context.Context, commands []Command) error {
 	defer c.s.admitted.Release(weight)
 	replies, indexes, errs := c.s.log.ProposeAll(ctx, encoded)
 	for i := range commands {
-		commands[i].Reply, commands[i].Err = c.s.decodeResponse(replies[i], indexes[i], errs[i])
+		commands[i].Reply, commands[i].Err = c.s.decodeReply(replies[i], indexes[i], errs[i])
 	}
 	return nil
 }

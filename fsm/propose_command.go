@@ -55,7 +55,7 @@ func (s *Sessions) proposeOnce(ctx context.Context, e format.Envelope, body form
 		return format.Reply{}, err
 	}
 	defer s.admitted.Release(weight)
-	return s.decodeResponse(s.log.Propose(ctx, command))
+	return s.decodeReply(s.log.Propose(ctx, command))
 }
 
 // numberCommand encodes a command with a request id, by which the machine recognizes the
@@ -135,11 +135,11 @@ func (s *Sessions) checkCredential(ctx context.Context) (session.KeyRef, error) 
 // needs no request number.
 func (s *Sessions) proposeRepeatable(ctx context.Context, e format.Envelope, body format.CommandBody) (format.Reply, error) {
 	e.Version = s.version(e.Type)
-	return s.decodeResponse(s.log.Propose(ctx, format.EncodeCommand(e, body)))
+	return s.decodeReply(s.log.Propose(ctx, format.EncodeCommand(e, body)))
 }
 
-// decodeResponse decodes the reply to a command and returns a rejection as an error.
-func (s *Sessions) decodeResponse(raw []byte, index uint64, err error) (format.Reply, error) {
+// decodeReply decodes the reply to a command and returns a rejection as an error.
+func (s *Sessions) decodeReply(raw []byte, index uint64, err error) (format.Reply, error) {
 	if err != nil {
 		return format.Reply{}, AsSession(err)
 	}

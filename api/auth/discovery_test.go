@@ -159,10 +159,10 @@ func TestADocumentThatIsNotTheIssuersIsNotUsed(t *testing.T) {
 	}
 }
 
-// responding is an http.RoundTripper that gets the responses from a function instead of the network.
-type responding func(*http.Request) (status int, body string)
+// responder is an http.RoundTripper that gets the responses from a function instead of the network.
+type responder func(*http.Request) (status int, body string)
 
-func (f responding) RoundTrip(r *http.Request) (*http.Response, error) {
+func (f responder) RoundTrip(r *http.Request) (*http.Response, error) {
 	status, body := f(r)
 	return &http.Response{StatusCode: status, Status: http.StatusText(status), Header: http.Header{}, Body: io.NopCloser(strings.NewReader(body)), Request: r}, nil
 }
@@ -171,7 +171,7 @@ func TestAnIssuerOverHTTPSKeepsItsKeysThere(t *testing.T) {
 	var plain atomic.Bool
 	l := must.Get(OpenLogins(LoginConfig{Issuers: []Issuer{{Issuer: testIssuer, Audiences: []string{testAudience}}}, Now: func() time.Time { return testNow }}))(t)
 	defer l.Close()
-	l.client.Transport = responding(func(r *http.Request) (int, string) {
+	l.client.Transport = responder(func(r *http.Request) (int, string) {
 		if r.URL.Scheme != "https" {
 			plain.Store(true)
 		}
@@ -196,7 +196,7 @@ func TestAProviderMayBeAwayAndRotateItsKeys(t *testing.T) {
 			Logger: slog.New(slog.DiscardHandler),
 		}))(t)
 		defer l.Close()
-		l.client.Transport = responding(func(r *http.Request) (int, string) {
+		l.client.Transport = responder(func(r *http.Request) (int, string) {
 			switch {
 			case !up:
 				return 502, ""
@@ -253,7 +253,7 @@ func TestASlowProviderCanBeUsed(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		l := must.Get(OpenLogins(LoginConfig{Issuers: []Issuer{{Issuer: testIssuer, Audiences: []string{testAudience}}}, Now: func() time.Time { return testNow }}))(t)
 		defer l.Close()
-		l.client.Transport = slowly{delay: fetchTimeout - time.Second, RoundTripper: responding(func(r *http.Request) (int, string) {
+		l.client.Transport = slowly{delay: fetchTimeout - time.Second, RoundTripper: responder(func(r *http.Request) (int, string) {
 			switch r.URL.Path {
 			case discoveryPath:
 				return 200, `{"issuer":"` + testIssuer + `","jwks_uri":"https://keys.example/certs"}`
@@ -283,7 +283,7 @@ func TestTheKeysOfASlowProviderAreThereWhenTheBrowserComesBack(t *testing.T) {
 			t.Fatal(err)
 		}
 		defer p.Close()
-		p.logins.client.Transport = slowly{delay: 3 * time.Second, RoundTripper: responding(func(r *http.Request) (int, string) {
+		p.logins.client.Transport = slowly{delay: 3 * time.Second, RoundTripper: responder(func(r *http.Request) (int, string) {
 			if r.URL.Path == discoveryPath {
 				return 200, `{"issuer":"` + testIssuer + `","jwks_uri":"https://keys.example/certs","authorization_endpoint":"https://a.example","token_endpoint":"https://a.example"}`
 			}

@@ -31,7 +31,7 @@ func openRotating(t *testing.T) *rotating {
 	}))(t)
 	t.Cleanup(func() { logins.Close() })
 	r := &rotating{Logins: logins, key: "rs"}
-	r.client.Transport = responding(func(*http.Request) (int, string) {
+	r.client.Transport = responder(func(*http.Request) (int, string) {
 		r.downloads++
 		var keys []map[string]any
 		for kid := range strings.FieldsSeq(r.kids) {

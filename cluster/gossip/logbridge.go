@@ -62,7 +62,7 @@ func (b *bridge) Write(line []byte) (int, error) {
 	}
 	if isOtherKey(text) {
 		_, from, _ := strings.Cut(text, "from=")
-		b.reject(from)
+		b.logOtherKey(from)
 		return len(line), nil
 	}
 	if isPortCheck(text) {
@@ -82,8 +82,8 @@ func (b *bridge) Write(line []byte) (int, error) {
 	return len(line), nil
 }
 
-// reject logs that a message from the given address was encrypted with an unknown key.
-func (b *bridge) reject(from string) {
+// logOtherKey logs that a message from the given address was encrypted with an unknown key.
+func (b *bridge) logOtherKey(from string) {
 	level := slog.LevelDebug
 	if b.otherKeys.Allow(from, time.Now()) {
 		level = slog.LevelWarn

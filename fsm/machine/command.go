@@ -66,7 +66,7 @@ var handlers = [...][]func(*entry, *format.Envelope) format.Reply{
 	format.CmdStepUp:        {(*entry).stepUp},
 	format.CmdPutDocument:   {(*entry).putDocument},
 	format.CmdAudit:         {(*entry).audit},
-	format.CmdRejection:     {(*entry).rejectLogin},
+	format.CmdRejection:     {(*entry).recordRejectedLogin},
 	format.CmdCreateKey:     {(*entry).createKey},
 	format.CmdRevokeKey:     {(*entry).revokeKey},
 	format.CmdNoteKeys:      {(*entry).noteKeys},

@@ -111,8 +111,8 @@ func (v *View) historyDue(now session.Time, most uint64, kept time.Duration) (ye
 	return yes, err
 }
 
-// rejectLogin adds a rejected login to the history of the user.
-func (e *entry) rejectLogin(env *format.Envelope) format.Reply {
+// recordRejectedLogin adds a rejected login to the history of the user.
+func (e *entry) recordRejectedLogin(env *format.Envelope) format.Reply {
 	body := bodyOf[format.RejectionBody](e, env)
 	var rejected format.SessionRecord
 	rejected.UserID, rejected.TenantID = body.UserID, body.TenantID

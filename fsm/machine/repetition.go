@@ -133,7 +133,7 @@ func (e *entry) runOncePerKey(env *format.Envelope, run func(*entry, *format.Env
 			panic(fmt.Sprintf("fsm: %v", err))
 		}
 		if e.now < first.At.Add(format.IdempotencyKept) {
-			return e.respondToRepetition(env, key, raw, &first)
+			return e.replyToRepetition(env, key, raw, &first)
 		}
 		// The key has expired, but no sweep has deleted it yet.
 		e.forget(env.Idem.Scope, raw, &first)
@@ -162,8 +162,8 @@ func (e *entry) remember(env *format.Envelope) format.Reply {
 	return countReply(bodyOf[format.RememberBody](e, env).Count)
 }
 
-// respondToRepetition returns the reply to a request whose Idempotency-Key was used before.
-func (e *entry) respondToRepetition(env *format.Envelope, key, raw []byte, first *format.IdempotencyRecord) format.Reply {
+// replyToRepetition returns the reply to a request whose Idempotency-Key was used before.
+func (e *entry) replyToRepetition(env *format.Envelope, key, raw []byte, first *format.IdempotencyRecord) format.Reply {
 	switch {
 	case first.Body != env.Idem.Body || first.Command != env.Type && first.Command != format.CmdRemember:
 		return reject(format.CodeIdempotencyConflict)

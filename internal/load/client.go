@@ -87,7 +87,7 @@ func (c *client) once(ctx context.Context, counted bool) bool {
 	if err != nil {
 		return c.broken(ctx, k, start, counted, err, "connection_lost")
 	}
-	c.responded(k, start, counted, response)
+	c.recordResponse(k, start, counted, response)
 	if response.closes {
 		c.connection.close()
 	}

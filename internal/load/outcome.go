@@ -18,8 +18,8 @@ type Outcome struct {
 	Code, Detail   string // error code, such as "timeout" or "no_leader", and message; empty if OK is true
 }
 
-// responded is called for each request that got a response, whatever the status. It records the result.
-func (c *client) responded(k kind, start time.Duration, counted bool, resp *response) {
+// recordResponse is called for each request that got a response, whatever the status. It records the result.
+func (c *client) recordResponse(k kind, start time.Duration, counted bool, resp *response) {
 	now := c.run.now()
 	if ok, code, detail := c.accept(k, resp); !ok {
 		c.failed(k, start, now, counted, resp.status, code, detail)

@@ -59,8 +59,8 @@ func (c *Contract) RoundTrip(request *http.Request) (*http.Response, error) {
 	return response, nil
 }
 
-// responded is the set of documented responses that the tests have received. Its keys are names as documented() returns them.
-var responded sync.Map
+// seenResponses is the set of documented responses that the tests have received. Its keys are names as documented() returns them.
+var seenResponses sync.Map
 
 // documented returns a name for a documented response: the operation in docs/openapi.yaml and the status, or "default" instead
 // of the status if the operation does not list it.
@@ -114,7 +114,7 @@ func (m everyResponse) Run() int {
 	for path, item := range document.Paths.Map() {
 		for _, operation := range item.Operations() {
 			for status := range operation.Responses.Map() {
-				if _, ok := responded.Load(operation.OperationID + " " + status); !ok && testedIn(path, status) == m.name {
+				if _, ok := seenResponses.Load(operation.OperationID + " " + status); !ok && testedIn(path, status) == m.name {
 					fmt.Fprintf(os.Stderr, "no test has seen the response %q of %s\n", status, operation.OperationID)
 					code = 1
 				}
@@ -152,7 +152,7 @@ func CheckResponse(request *http.Request, response *http.Response, body []byte) 
 	if err != nil {
 		return err
 	}
-	responded.Store(documented(route.Operation, response.StatusCode), true)
+	seenResponses.Store(documented(route.Operation, response.StatusCode), true)
 	return openapi3filter.ValidateResponse(request.Context(), &openapi3filter.ResponseValidationInput{
 		RequestValidationInput: &openapi3filter.RequestValidationInput{Request: asked, Route: route, PathParams: params},
 		Status:                 response.StatusCode, Header: response.Header, Options: options,

@@ -71,12 +71,12 @@ func (w *statusPoller) poll(ctx context.Context, key string) error {
 				leaderless, leaderlessFrom = &status, addr
 			}
 		default:
-			w.responded(addr, &status)
+			w.recordResponse(addr, &status)
 			return nil
 		}
 	}
 	if leaderless != nil {
-		w.responded(leaderlessFrom, leaderless)
+		w.recordResponse(leaderlessFrom, leaderless)
 		return nil
 	}
 	w.status, w.silence = nil, output.OneLine(faults).Error()
@@ -91,10 +91,10 @@ func (w *statusPoller) order() []string {
 	return order
 }
 
-// responded is called when a node has returned its status. It stores the status and the addresses of the other members, so
+// recordResponse is called when a node has returned its status. It stores the status and the addresses of the other members, so
 // that poll can ask them if this node stops responding. The stored addresses get the scheme of this node's address, http or
 // https.
-func (w *statusPoller) responded(addr string, status *clusterstatus.Status) {
+func (w *statusPoller) recordResponse(addr string, status *clusterstatus.Status) {
 	w.from, w.status, w.seen, w.silence = addr, status, true, ""
 	scheme := "http://"
 	if strings.HasPrefix(addr, "https://") {

@@ -77,7 +77,7 @@ func (c *localCluster) sendRequests(ctx context.Context, t *tally) error {
 		// load.Run waits for their responses.
 		result, err := load.Run(context.WithoutCancel(ctx), load.Options{
 			Addrs: []string{loopback(c.flags.Port)}, Profile: load.Checked, Clients: clients, RatePerSecond: float64(c.flags.ChaosRate),
-			Duration: load.MaxRun, Stop: ctx.Done(), Logins: logins, Responded: t.responded,
+			Duration: load.MaxRun, Stop: ctx.Done(), Logins: logins, Responded: t.recordResponse,
 		})
 		if err != nil {
 			return err

@@ -35,7 +35,7 @@ func TestOnlyAStaleReadIsNoFailure(t *testing.T) {
 		{Kind: "patch", Write: true, Code: "no_leader", Detail: "node n2 answers \x1b[2J"},
 	} {
 		a.Received = began.Add(time.Second)
-		c.responded(a)
+		c.recordResponse(a)
 	}
 	if c.requests != 3 || c.stale != 1 || c.failed != 1 || c.spotless() {
 		t.Errorf("%d requests, %d stale, %d failed", c.requests, c.stale, c.failed)

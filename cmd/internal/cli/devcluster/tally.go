@@ -37,8 +37,8 @@ type tally struct {
 	resumed   chan struct{}   // closed when writes resume after the kill
 }
 
-// responded is called after each request, and counts it.
-func (t *tally) responded(a load.Outcome) {
+// recordResponse is called after each request, and counts it.
+func (t *tally) recordResponse(a load.Outcome) {
 	t.mu.Lock()
 	defer t.mu.Unlock()
 	t.requests++

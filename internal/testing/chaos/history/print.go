@@ -8,7 +8,7 @@ import (
 
 // String returns the request in one line: its times, client, node, arguments and response.
 func (o *Op) String() string {
-	return fmt.Sprintf("%11s … %-11s client %d, node %d: %s → %s", clock(o.Call), clock(o.Return), o.Client, o.Node, o.asked(), o.responded())
+	return fmt.Sprintf("%11s … %-11s client %d, node %d: %s → %s", clock(o.Call), clock(o.Return), o.Client, o.Node, o.asked(), o.describeResponse())
 }
 
 // asked describes the request with its arguments.
@@ -51,8 +51,8 @@ func (o *Op) asked() string {
 	return b.String()
 }
 
-// responded describes the outcome with the values in the response.
-func (o *Op) responded() string {
+// describeResponse describes the outcome with the values in the response.
+func (o *Op) describeResponse() string {
 	b := new(strings.Builder)
 	b.WriteString(o.Outcome.String())
 	if o.Outcome == OK {

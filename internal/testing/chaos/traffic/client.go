@@ -124,12 +124,12 @@ func (c *client) ask(node int, op history.Op, r Request, learn func(*history.Op,
 	if a.Outcome == history.Rejected {
 		// Pause like real clients, which do not retry immediately. The pause also lets simulated time advance if a rejection takes
 		// no time.
-		c.wait(rejectedPause)
+		c.wait(pauseAfterRejection)
 	}
 	return a
 }
 
-const rejectedPause = 20 * time.Millisecond
+const pauseAfterRejection = 20 * time.Millisecond
 
 // learn copies the values in a response about a session to the record of the request. It also updates the session: it sets
 // the number and token of a new session, and notes if a request with the token got no response.
