@@ -247,7 +247,7 @@ test-kubernetes: build ## Test one part: run the manual's procedures on the Kube
 	@test -n "$$HOLDFAST_TEST_CONTEXT" || { echo "set HOLDFAST_TEST_CONTEXT to the kubectl context of a test cluster: see docs/contributing.md" >&2; exit 2; }
 	cd deploy/helm && $(GO) test $(GO_TEST_FLAGS) -count=1 -timeout 60m -v ./live
 manifests: ## Build and publish: write the manifests in deploy/kubernetes from the Helm chart
-	@scripts/ci-packages helm && cd deploy/helm && $(GO) test $(GO_TEST_FLAGS) -count=1 -run TestThePlainManifests . -update
+	@scripts/ci-packages helm && cd deploy/helm && $(GO) test $(GO_TEST_FLAGS) -count=1 -run TestChart_GeneratesPlainManifests . -update
 
 .PHONY: release
 release: ## Build and publish: build everything that people install into dist/, with the version from CHANGELOG.md

@@ -8,9 +8,9 @@ import (
 	. "github.com/holdfastdb/holdfast/api/internal/apitest"
 )
 
-// TestLogsStayOneJSONLine sends heads that no HTTP library would send. At its end, the node of the test
+// TestAccessLog_EscapesInputAndOmitsSecrets sends heads that no HTTP library would send. At its end, the node of the test
 // checks that each line of the log is a JSON object, and that no secret is in it.
-func TestLogsStayOneJSONLine(t *testing.T) {
+func TestAccessLog_EscapesInputAndOmitsSecrets(t *testing.T) {
 	n := NewNode(t, nil)
 	tok, _ := n.Login(`{"user_id":"u1"}`)
 	jwt := n.JWT("u1", nil)

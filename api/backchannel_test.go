@@ -33,7 +33,7 @@ func tellLogout(n *Node, text string) Response {
 	return n.Do("POST", "/api/backchannel-logout/", "logout_token="+url.QueryEscape(text), "Content-Type: application/x-www-form-urlencoded")
 }
 
-func TestTheIdentityProviderLogsOut(t *testing.T) {
+func TestBackchannelLogout_RevokesBySIDOrSubject(t *testing.T) {
 	n := NewNode(t, nil)
 	login := func(sid string) string {
 		return n.Do("POST", "/api/sessions/create/", "", Bearer(n.JWT("alice", map[string]any{"sid": sid}))).Want(201).Text("token")
@@ -59,7 +59,7 @@ func TestTheIdentityProviderLogsOut(t *testing.T) {
 	}
 }
 
-func TestLogoutTokensThatAreNoneAreRefused(t *testing.T) {
+func TestBackchannelLogout_RejectsInvalidRequests(t *testing.T) {
 	n := NewNode(t, nil)
 	for name, text := range map[string]string{
 		"rubbish": "a.b.c", "a login": n.JWT("alice", nil), "nobody": logoutToken(n, "j1", nil),
@@ -92,7 +92,7 @@ func TestLogoutTokensThatAreNoneAreRefused(t *testing.T) {
 }
 
 // Most providers send a logout only once, and show nobody that it was rejected.
-func TestTheLogSaysWhyALogoutWasRefused(t *testing.T) {
+func TestBackchannelLogout_LogsRejectionReasonOnce(t *testing.T) {
 	n := NewNode(t, nil)
 	otherClient := map[string]any{"sid": "s1", "aud": "shop-web"}
 	for _, text := range []string{"a.b.c", "d.e.f", logoutToken(n, "j1", otherClient), logoutToken(n, "j2", otherClient), logoutToken(n, "j3", nil)} {
@@ -105,7 +105,7 @@ func TestTheLogSaysWhyALogoutWasRefused(t *testing.T) {
 	}
 }
 
-func TestAProviderMayLogOutManyUsersAtOnce(t *testing.T) {
+func TestBackchannelLogout_RateLimitsOnlyBadTokens(t *testing.T) {
 	n := NewNode(t, func(c *api.Config) { c.RatePerAddress, c.RateBurst, c.BadTokenRate = 0.001, 1, 0.1 })
 	for i := range 5 {
 		tellLogout(n, logoutToken(n, strconv.Itoa(i), map[string]any{"sid": strconv.Itoa(i)})).Want(200)
@@ -115,7 +115,7 @@ func TestAProviderMayLogOutManyUsersAtOnce(t *testing.T) {
 	tellLogout(n, logoutToken(n, "after", map[string]any{"sid": "after"})).Want(200)
 }
 
-func TestALogoutEndsSessionsWithoutASIDIfTheOperatorWantsThat(t *testing.T) {
+func TestBackchannelLogout_WithoutSIDIsOptIn(t *testing.T) {
 	for _, wanted := range []bool{false, true} {
 		n := NewNode(t, func(c *api.Config) { c.LogoutWithoutSID = wanted })
 		bare := n.Do("POST", "/api/sessions/create/", "", Bearer(n.JWT("alice", nil))).Want(201).Text("token")

@@ -73,7 +73,7 @@ func TestBackpressure_DelayedUploadMayBeRetried(t *testing.T) {
 	})
 }
 
-func TestBackpressure_WhoWaits(t *testing.T) {
+func TestBackpressure_DelaysOnlyLargeWrites(t *testing.T) {
 	large := strings.Repeat("x", 60_000)
 	batch := func(calls int, call string) string {
 		return `{"calls":[` + strings.Repeat(call+",", calls-1) + call + "]}"

@@ -146,7 +146,7 @@ func TestBatch_KeepsTheLimitsOfATenantKey(t *testing.T) {
 	Same(t, []int{200, 401, 403}, []int{got[0].Status, got[1].Status, got[2].Status})
 }
 
-func TestBatch_IsNoTunnel(t *testing.T) {
+func TestBatch_RejectsUnsupportedCalls(t *testing.T) {
 	n := NewNode(t, nil)
 	for name, call := range map[string]string{
 		"an operator's route": `{"method":"POST","path":"/cluster/sweep/"}`,

@@ -31,7 +31,7 @@ func eachOperation(id string, do func(method, path, body string)) {
 }
 
 // A client that guesses must not learn from the response whether a token was ever valid.
-func TestNoCallTellsWhyATokenIsInvalid(t *testing.T) {
+func TestAuth_InvalidTokensGetSameResponse(t *testing.T) {
 	n := NewNode(t, nil)
 	live, id := n.Login(`{"user_id":"u1"}`)
 	revoked, _ := n.Login(`{"user_id":"u1"}`)
@@ -81,7 +81,7 @@ func TestNoCallTellsWhyATokenIsInvalid(t *testing.T) {
 	n.Do("GET", "/api/sessions/current/", "", Token(live)).Want(200)
 }
 
-func TestNoCallWritesForAPageOfAnotherSite(t *testing.T) {
+func TestAuth_RejectsCrossSiteCookieWrites(t *testing.T) {
 	n := NewNode(t, nil)
 	tok, id := n.Login(`{"user_id":"u1"}`)
 	n.Do("GET", "/.well-known/jwks.json", "").Want(200) // writes the first keys
@@ -102,7 +102,7 @@ func TestNoCallWritesForAPageOfAnotherSite(t *testing.T) {
 	n.Do("PATCH", "/api/sessions/current/", `{"a":1}`, Token(tok), "Origin: https://evil.example").Want(200)
 }
 
-func TestTheClusterIsForOperatorsAndItemsAreForBackends(t *testing.T) {
+func TestAuth_ClusterAndItemRoutesRequireKeys(t *testing.T) {
 	n := NewNode(t, nil)
 	tok, id := n.Login(`{"user_id":"u1"}`)
 	login := Bearer(n.JWT("u1", nil))
@@ -124,7 +124,7 @@ func TestTheClusterIsForOperatorsAndItemsAreForBackends(t *testing.T) {
 	n.Do("PUT", "/api/items/sess/a", "x", TTL(60), Bearer(n.Operator)).Want(201)
 }
 
-func TestCredentialsCountOnlyInTheirPlace(t *testing.T) {
+func TestAuth_RejectsMisplacedCredentials(t *testing.T) {
 	n := NewNode(t, nil)
 	tok, id := n.Login(`{"user_id":"u1"}`)
 	login := n.JWT("u1", nil)
@@ -167,7 +167,7 @@ func TestCredentialsCountOnlyInTheirPlace(t *testing.T) {
 	n.Do("GET", "/api/sessions/current/", "", Token(tok)).Want(200)
 }
 
-func TestASessionReachesNoOtherUser(t *testing.T) {
+func TestAuth_SessionCannotReachOtherUsers(t *testing.T) {
 	n := NewNode(t, nil)
 	tok, id := n.Login(`{"user_id":"u1"}`)
 	_, otherID := n.Login(`{"user_id":"u2"}`)

@@ -8,7 +8,7 @@ import (
 	. "github.com/holdfastdb/holdfast/api/internal/apitest"
 )
 
-func TestAReadIsNotAnsweredTwiceForTheVersionThatTheCallerHas(t *testing.T) {
+func TestIfNoneMatch_CurrentVersionGets304(t *testing.T) {
 	n := NewNode(t, nil)
 	tok, id := n.Login(`{"user_id":"u1"}`)
 	own := func(tag string) string { return strings.ReplaceAll(tag, "ID", id) }
@@ -57,7 +57,7 @@ func TestAReadIsNotAnsweredTwiceForTheVersionThatTheCallerHas(t *testing.T) {
 	n.Do("GET", "/api/sessions/current/", "", Token(tok), `If-None-Match: "x"`, own(`If-None-Match: "ID.1"`)).Want(304)
 }
 
-func TestWhoeverLogsInNextIsNotAnsweredWithTheDataOfTheUserBefore(t *testing.T) {
+func TestETag_DoesNotMatchOtherSessions(t *testing.T) {
 	n := NewNode(t, nil)
 	ada, adaID := n.Login(`{"user_id":"ada","data":{"cart":"hers"}}`)
 	bob, bobID := n.Login(`{"user_id":"bob","data":{"cart":"his"}}`)
@@ -70,7 +70,7 @@ func TestWhoeverLogsInNextIsNotAnsweredWithTheDataOfTheUserBefore(t *testing.T) 
 	n.Do("PATCH", "/api/sessions/current/", `{"cart":"new"}`, Token(bob), `If-Match: "`+bobID+`.1"`).Want(200)
 }
 
-func TestAWriteIsMadeOnlyIfTheVersionIsOneThatTheCallerNames(t *testing.T) {
+func TestIfMatch_WriteRequiresListedVersion(t *testing.T) {
 	n := NewNode(t, nil)
 	upTo := func(most int) string {
 		list := `"1"`
@@ -107,7 +107,7 @@ func TestAWriteIsMadeOnlyIfTheVersionIsOneThatTheCallerNames(t *testing.T) {
 	}
 }
 
-func TestALabelIsChangedOnlyIfTheVersionIsTheOneThatTheCallerNames(t *testing.T) {
+func TestIfMatch_AppliesToLabels(t *testing.T) {
 	n := NewNode(t, nil)
 	tok, id := n.Login(`{"user_id":"u1"}`)
 	for match, want := range map[string]int{`"1"`: 200, `"` + id + `.1"`: 200, `"9", "1"`: 200, `"9"`: 412, `9`: 400} {
@@ -117,7 +117,7 @@ func TestALabelIsChangedOnlyIfTheVersionIsTheOneThatTheCallerNames(t *testing.T)
 	}
 }
 
-func TestAConditionIsReadAfterTheCaller(t *testing.T) {
+func TestIfMatch_OtherErrorsComeFirst(t *testing.T) {
 	n := NewNode(t, nil)
 	n.Login(`{"user_id":"u1"}`)
 	n.Do("PATCH", "/api/sessions/current/", `{"a":1}`, Token("hfs_x"), `If-Match: "7"`).WantCode(401, "session_invalid")
@@ -125,7 +125,7 @@ func TestAConditionIsReadAfterTheCaller(t *testing.T) {
 	n.Do("PATCH", "/api/sessions/?user_id=u1", `{"a":1}`, Bearer(n.Service), `If-Match: "1"`).WantCode(400, "invalid_request")
 }
 
-func TestAWriteThatNamesSeveralVersionsIsMadeOnce(t *testing.T) {
+func TestIfMatch_RetryWithSeveralVersionsWritesOnce(t *testing.T) {
 	n := NewNode(t, nil)
 	tok, _ := n.Login(`{}`)
 	for range 2 {

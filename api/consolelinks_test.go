@@ -7,7 +7,7 @@ import (
 	. "github.com/holdfastdb/holdfast/api/internal/apitest"
 )
 
-func TestOnlyStaffGetsALinkToTheConsole(t *testing.T) {
+func TestConsoleLinks_RequireStaffKey(t *testing.T) {
 	n := NewNode(t, func(cfg *api.Config) { cfg.ConsoleLinks = LinkForTests })
 	n.Do("POST", "/login/links/", "", Bearer(n.Operator)).Want(201).WantMember("url", "https://"+n.Addr+"/login?code=ops").WantMember("expires_at", "2027-01-15T08:00:00Z")
 	n.Do("POST", "/login/links/", "", Bearer(n.Service)).WantCode(403, "forbidden")

@@ -22,7 +22,7 @@ import (
 
 var update = flag.Bool("update", false, "write api/openapi.json from docs/openapi.yaml")
 
-func TestTheContractNoticesAWrongAnswer(t *testing.T) {
+func TestContract_DetectsInvalidResponse(t *testing.T) {
 	request := Must(http.NewRequest("GET", "http://any/api/sessions/current", nil))
 	header := http.Header{
 		"Content-Type": {"application/json"}, "Etag": {`"1"`}, "Holdfast-Expires-In": {"5"}, "Holdfast-Node": {"n1"},
@@ -58,7 +58,7 @@ func TestTheContractNoticesAWrongAnswer(t *testing.T) {
 	}
 }
 
-func TestTheContractNoticesAWrongProblem(t *testing.T) {
+func TestContract_DetectsInvalidProblem(t *testing.T) {
 	header := http.Header{
 		"Content-Type": {"application/problem+json"}, "Holdfast-Node": {"n1"}, "Holdfast-Index": {"1122334455667788.1"},
 		"Holdfast-Request-Id": {strings.Repeat("0", 24)}, "Retry-After": {"1"},
@@ -86,7 +86,7 @@ func TestTheContractNoticesAWrongProblem(t *testing.T) {
 	}
 }
 
-func TestOpenAPIDocumentIsInStep(t *testing.T) {
+func TestOpenAPI_JSONMatchesYAML(t *testing.T) {
 	raw := Must(os.ReadFile("../docs/openapi.yaml"))
 	var document any
 	if err := yaml.Unmarshal(raw, &document); err != nil {
@@ -104,7 +104,7 @@ func TestOpenAPIDocumentIsInStep(t *testing.T) {
 	}
 }
 
-func TestEveryRouteIsInTheContractAndNoOther(t *testing.T) {
+func TestOpenAPI_MatchesRouteTable(t *testing.T) {
 	document := Must(openapi3.NewLoader().LoadFromFile("../docs/openapi.yaml"))
 	described := make(map[string]bool)
 	for path, item := range document.Paths.Map() {
@@ -127,7 +127,7 @@ func TestEveryRouteIsInTheContractAndNoOther(t *testing.T) {
 	}
 }
 
-func TestEveryCodeOfTheContractHasItsFailure(t *testing.T) {
+func TestProblemTypes_AreCompleteAndDocumented(t *testing.T) {
 	text := string(Must(os.ReadFile("../docs/openapi.yaml")))
 	for code, look := range request.ProblemTypes {
 		if look.Title == "" || look.Help == "" || http.StatusText(look.Status) == "" {
@@ -142,7 +142,7 @@ func TestEveryCodeOfTheContractHasItsFailure(t *testing.T) {
 	}
 }
 
-func TestNginxLetsTheLargestBodyOfEveryRoutePass(t *testing.T) {
+func TestRoutes_LargestBodiesFitNginxLimit(t *testing.T) {
 	configuration := Must(os.ReadFile("../deploy/lb/nginx.conf"))
 	found := regexp.MustCompile(`(?m)^\s*client_max_body_size (\d+)m;`).FindSubmatch(configuration)
 	if found == nil {
@@ -159,7 +159,7 @@ func TestNginxLetsTheLargestBodyOfEveryRoutePass(t *testing.T) {
 }
 
 // A new route that changes something must say how it appears in the audit trail, or stand here.
-func TestEveryWriteHasAnAuditRule(t *testing.T) {
+func TestRoutes_EveryWriteHasAuditRule(t *testing.T) {
 	for _, rt := range api.RouteTable() {
 		exempt := strings.HasPrefix(rt.Path, "/api/items/")
 		if rt.Writes && !exempt && rt.Audit == nil {

@@ -18,7 +18,7 @@ import (
 )
 
 // The tests of package auth try all kinds of forged logins.
-func TestARefusedLoginIsAnsweredWithTheReason(t *testing.T) {
+func TestLoginJWT_RejectionIncludesReason(t *testing.T) {
 	n := NewNode(t, nil)
 	good := n.JWT("u1", nil)
 	for name, text := range map[string]string{
@@ -55,7 +55,7 @@ func (waiting) Patch(ctx context.Context, _ session.Patch) (session.View, error)
 	return session.View{}, ctx.Err()
 }
 
-func TestNoRequestWaitsPastItsDeadline(t *testing.T) {
+func TestRequestTimeout_EndsWaitingRequests(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		server := Must(api.New(api.Config{CallConfig: api.CallConfig{NodeID: "n1", RequestTimeout: 50 * time.Millisecond}}, api.Services{Sessions: waiting{NewMemory(t)}}, &FixedCluster{}))
 		for method, want := range map[string]string{"GET": "overloaded", "PATCH": "outcome_unknown"} {
@@ -76,7 +76,7 @@ func TestNoRequestWaitsPastItsDeadline(t *testing.T) {
 	})
 }
 
-func TestALoginWithAnUnknownKeyIsToldWhenToTryAgain(t *testing.T) {
+func TestLoginJWT_UnknownKeyGetsRetryAfter(t *testing.T) {
 	down := httptest.NewServer(http.NotFoundHandler())
 	defer down.Close()
 	logins := Must(auth.OpenLogins(auth.LoginConfig{Issuers: []auth.Issuer{{Issuer: Issuer, Audiences: []string{Audience}, JWKSURL: down.URL}}}))

@@ -12,7 +12,7 @@ import (
 	"github.com/holdfastdb/holdfast/session"
 )
 
-func TestEventsArePagedByWhoMaySeeThem(t *testing.T) {
+func TestEvents_PagedAndScopedToCaller(t *testing.T) {
 	n := NewNode(t, nil)
 	mine, id := n.Login(`{"user_id":"u1"}`)
 	_, other := n.Login(`{"user_id":"u2"}`)
@@ -51,7 +51,7 @@ func TestEventsArePagedByWhoMaySeeThem(t *testing.T) {
 	}
 }
 
-func TestAnOwnStreamTellsWhatHappensAndEndsWithTheSession(t *testing.T) {
+func TestEventStream_FollowsOwnSessionUntilRevoked(t *testing.T) {
 	n := NewNode(t, nil)
 	mine, id := n.Login(`{"user_id":"u1"}`)
 	n.Sessions.Say(n.Event(5, session.EventCreated, id, "u1")) // older than the stream, so it must not be delivered
@@ -76,7 +76,7 @@ func TestAnOwnStreamTellsWhatHappensAndEndsWithTheSession(t *testing.T) {
 	}
 }
 
-func TestAStreamResumes(t *testing.T) {
+func TestEventStream_ResumesAfterLastEventID(t *testing.T) {
 	n := NewNode(t, nil)
 	mine, id := n.Login(`{"user_id":"u1"}`)
 	for i := range 3 {
@@ -99,7 +99,7 @@ func TestAStreamResumes(t *testing.T) {
 	}
 }
 
-func TestAServiceFollowsAllByType(t *testing.T) {
+func TestEventStream_ServiceKeyFiltersByType(t *testing.T) {
 	n := NewNode(t, nil)
 	_, id := n.Login(`{"user_id":"u1"}`)
 	l := n.Listen("/api/events/?type=suspicious", Bearer(n.Service), "Accept: text/html, text/event-stream;q=0.9")
@@ -112,7 +112,7 @@ func TestAServiceFollowsAllByType(t *testing.T) {
 
 // A stream ends when the node drains, or when it can no longer prove that it is up to date. It must then release its
 // resources.
-func TestStreamsEnd(t *testing.T) {
+func TestEventStream_EndsOnDrainOrStaleNode(t *testing.T) {
 	n := NewNode(t, nil)
 	mine, _ := n.Login(`{"user_id":"u1"}`)
 	stale, drained := n.Listen("/api/sessions/current/events/", Token(mine)), n.Listen("/api/sessions/current/events/", Token(mine))
@@ -146,7 +146,7 @@ func TestStreamsEnd(t *testing.T) {
 	n.Sessions.FailWith(nil)
 }
 
-func TestARevokedKeyEndsItsStreams(t *testing.T) {
+func TestEventStream_EndsWhenKeyIsRevoked(t *testing.T) {
 	var keys *auth.Keys
 	n := NewNode(t, func(c *api.Config) { keys = c.Keys })
 	_, id := n.Login(`{"user_id":"u1"}`)

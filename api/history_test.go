@@ -12,7 +12,7 @@ import (
 	"github.com/holdfastdb/holdfast/session"
 )
 
-func TestAHistoryIsForTheUserAndForServices(t *testing.T) {
+func TestHistory_PagedAndScopedToCaller(t *testing.T) {
 	n := NewNode(t, nil)
 	mine, id := n.Login(`{"user_id":"u1"}`)
 	began := n.Event(100, session.EventCreated, id, "u1")
@@ -53,7 +53,7 @@ func rejected(n *Node) (all []string) {
 	return all
 }
 
-func TestOperatorsLearnWhySomebodyCannotLogIn(t *testing.T) {
+func TestRejectedLogins_RecordedOnceWithReason(t *testing.T) {
 	n := NewStaffNode(t)
 	create := func(token string) {
 		t.Helper()
@@ -92,7 +92,7 @@ func TestOperatorsLearnWhySomebodyCannotLogIn(t *testing.T) {
 	}
 }
 
-func TestRefusedLoginsOfManyUsersAreRecordedAtALimitedRate(t *testing.T) {
+func TestRejectedLogins_RecordingIsRateLimited(t *testing.T) {
 	n := NewNode(t, nil)
 	const rejectedLoginBurst = 60
 	for i := range rejectedLoginBurst + 20 {

@@ -11,7 +11,7 @@ import (
 	"github.com/holdfastdb/holdfast/session"
 )
 
-func TestTextsThatAreNoOriginsAreRefused(t *testing.T) {
+func TestConfig_RejectsMalformedOrigins(t *testing.T) {
 	for text, want := range map[string]string{
 		"*":                            "patterns are not supported",
 		"app.example.com":              "must be scheme://host[:port]",
@@ -30,7 +30,7 @@ func TestTextsThatAreNoOriginsAreRefused(t *testing.T) {
 	}
 }
 
-func TestHostsAndOriginsThatNoRequestNamesAreUnused(t *testing.T) {
+func TestConfig_ReportsUnusedHostsAndOrigins(t *testing.T) {
 	for _, c := range []struct {
 		setting string
 		cfg     api.Config
@@ -54,7 +54,7 @@ func TestHostsAndOriginsThatNoRequestNamesAreUnused(t *testing.T) {
 	}
 }
 
-func TestPagesOfAllowedOriginsMayCall(t *testing.T) {
+func TestCORS_AllowsOnlyConfiguredOrigins(t *testing.T) {
 	n := NewNode(t, func(c *api.Config) {
 		c.CORSOrigins, c.TrustedOrigins = []string{"https://App.Example.com:443/"}, []string{"https://Trusted.Example.com:443"}
 	})
@@ -84,7 +84,7 @@ func TestPagesOfAllowedOriginsMayCall(t *testing.T) {
 	n.Do("PATCH", "/api/sessions/current/", `{"a":1}`, AsCookie(tok), "Origin: https://trusted.example.com:8443", "Sec-Fetch-Site: cross-site").WantCode(403, "cross_origin")
 }
 
-func TestNoOriginIsAllowedByDefault(t *testing.T) {
+func TestCORS_OffByDefault(t *testing.T) {
 	n := NewNode(t, nil)
 	n.Do("OPTIONS", "/api/sessions/current/", "", "Origin: https://app.example.com", "Access-Control-Request-Method: GET").WantCode(405, "method_not_allowed")
 	tok, _ := n.Login(`{"user_id":"u1"}`)
@@ -93,7 +93,7 @@ func TestNoOriginIsAllowedByDefault(t *testing.T) {
 	}
 }
 
-func TestBadTokensAndLoginsAreLimitedByAddressAndGoodOnesAreNot(t *testing.T) {
+func TestRateLimit_CoversBadTokensAndLogins(t *testing.T) {
 	n := NewNode(t, func(c *api.Config) { c.BadTokenRate, c.CreateRate = 0.1, 0.1 })
 	good, _ := n.Login(`{"user_id":"u1"}`)
 	jwt := n.JWT("u2", nil)

@@ -7,7 +7,7 @@ import (
 	. "github.com/holdfastdb/holdfast/api/internal/apitest"
 )
 
-func TestIntrospection(t *testing.T) {
+func TestIntrospect_ReportsEachTokenToBackends(t *testing.T) {
 	n := NewNode(t, nil)
 	mine, id := n.Login(`{"user_id":"u1"}`)
 	dead, _ := n.Login(`{"user_id":"u1"}`)

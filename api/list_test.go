@@ -10,7 +10,7 @@ import (
 	"github.com/holdfastdb/holdfast/session"
 )
 
-func TestKeysFindSessionsByTheirDevices(t *testing.T) {
+func TestList_FiltersByDevice(t *testing.T) {
 	n := NewNode(t, nil)
 	for _, one := range []struct{ body, ip, agent string }{
 		{`{"user_id":"ada","tenant_id":"t1"}`, "192.0.2.1", "Mozilla/5.0 (iPhone; CPU iPhone OS 17_0 like Mac OS X) Version/17.0 Mobile Safari/604.1"},
@@ -116,7 +116,7 @@ func TestList_SearchesIDsAddressesAndNames(t *testing.T) {
 	n.Do("GET", "/api/sessions/?search=a", "", Bearer(n.Service)).WantCode(400, "invalid_request") // it would list nearly everybody
 }
 
-func TestUsersAreCountedWithinTheTenantOfTheKey(t *testing.T) {
+func TestUsers_CountedWithinKeysTenant(t *testing.T) {
 	n := newTenantNode(t)
 	n.Login(`{"user_id":"Ada","tenant_id":"acme"}`)
 	n.Login(`{"user_id":"ADA","tenant_id":"globex"}`)
@@ -130,7 +130,7 @@ func TestUsersAreCountedWithinTheTenantOfTheKey(t *testing.T) {
 
 // A token from before a step-up still works for a while, but reads its own session with the
 // login from before in every response.
-func TestAListShowsAnOldTokenTheLoginFromBeforeTheStepUp(t *testing.T) {
+func TestList_OldTokenSeesAuthBeforeStepUp(t *testing.T) {
 	n := NewNode(t, nil)
 	text, _ := n.Login(`{"user_id":"u1","auth":{"method":"pwd"}}`)
 	old, err := session.ParseToken(text)

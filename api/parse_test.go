@@ -14,7 +14,7 @@ import (
 	"github.com/holdfastdb/holdfast/session"
 )
 
-func TestValidateNamesAllFaults(t *testing.T) {
+func TestConfig_ReportsAllErrors(t *testing.T) {
 	err := Config{
 		CallConfig: CallConfig{NodeID: "a b", RequestTimeout: -1, RatePerAddress: -1, TrustedProxies: []netip.Prefix{{}}, TrustedOrigins: []string{"example.com"}},
 		MaxConns:   -1, AccessLog: "some", Hosts: []string{""}, TLS: &tls.Config{},
@@ -80,7 +80,7 @@ func FuzzLoggable(f *testing.F) {
 	})
 }
 
-func TestOriginsAreComparedAsBrowsersSendThem(t *testing.T) {
+func TestParseOrigin_NormalizesLikeBrowsers(t *testing.T) {
 	for text, want := range map[string]string{
 		"https://app.example.com":      "https://app.example.com",
 		"HTTPS://App.Example.COM:443/": "https://app.example.com",
@@ -100,7 +100,7 @@ func TestOriginsAreComparedAsBrowsersSendThem(t *testing.T) {
 	}
 }
 
-func TestHostsAreComparedAsClientsSendThem(t *testing.T) {
+func TestParseHost_NormalizesLikeClients(t *testing.T) {
 	for text, want := range map[string]string{
 		"Sessions.example.com": "sessions.example.com", "other.example.com:8443": "other.example.com:8443", "[::1]": "::1", "::1": "::1",
 		"[::1]:8080": "[::1]:8080", "my_app": "my_app", "müller.example": "xn--mller-kva.example",

@@ -9,7 +9,7 @@ import (
 	"github.com/holdfastdb/holdfast/session"
 )
 
-func TestWhoMayCreate(t *testing.T) {
+func TestCreate_EnforcesCallerRights(t *testing.T) {
 	n := NewNode(t, nil)
 	own, _ := n.Login(`{"user_id":"u1"}`)
 	jwt := n.JWT("u1", nil)
@@ -45,7 +45,7 @@ func TestWhoMayCreate(t *testing.T) {
 	t.Error("the limit of sessions was never reached")
 }
 
-func TestWhatClaimsToSpeakForAUserNeedsAServiceKey(t *testing.T) {
+func TestAuth_ForwardedUserHeadersRequireServiceKey(t *testing.T) {
 	n := NewNode(t, nil)
 	tok, _ := n.Login(`{"user_id":"u1"}`)
 	for _, header := range []string{Beside(tok), "Holdfast-Client-IP: 192.0.2.7", "Holdfast-Client-User-Agent: x"} {
@@ -68,7 +68,7 @@ func TestWhatClaimsToSpeakForAUserNeedsAServiceKey(t *testing.T) {
 	n.Do("GET", "/api/sessions/current/", "", Bearer(n.Service), Beside(tok), Beside(tok)).WantCode(400, "invalid_request")
 }
 
-func TestHoldfastSessionConfinesToItsUser(t *testing.T) {
+func TestAuth_SessionHeaderLimitsKeyToUser(t *testing.T) {
 	n := NewNode(t, nil)
 	tok, id := n.Login(`{"user_id":"u1"}`)
 	second, secondID := n.Login(`{"user_id":"u1"}`)
@@ -94,7 +94,7 @@ func TestHoldfastSessionConfinesToItsUser(t *testing.T) {
 	n.Do("DELETE", "/api/sessions/by-id/"+otherID+"/", "", Bearer(n.Service)).WantCode(404, "not_found")
 }
 
-func TestABackendMayWaiveItsKeysRights(t *testing.T) {
+func TestAuth_BackendCanWaiveKeyRights(t *testing.T) {
 	n := NewNode(t, nil)
 	tok, _ := n.Login(`{"user_id":"u1"}`)
 	with := []string{Bearer(n.Service), Beside(tok), "Holdfast-Authority: session"}
@@ -114,7 +114,7 @@ func TestCarry_HasTheLimitsOfTheUsersWrites(t *testing.T) {
 	n.Do("POST", "/api/sessions/create/", `{"user_id":"u1","carry":["cart"],"writable_keys":["cart"]}`, with...).Want(201).WantMember("session.data.cart", 1.0)
 }
 
-func TestLoginJWTsDoOnlyWhatTheyMay(t *testing.T) {
+func TestLoginJWT_HasLimitedRights(t *testing.T) {
 	n := NewNode(t, nil)
 	_, id := n.Login(`{"user_id":"u1"}`)
 	jwt := Bearer(n.JWT("u1", nil))
@@ -142,7 +142,7 @@ func TestLoginJWTsDoOnlyWhatTheyMay(t *testing.T) {
 	n.Do("GET", "/api/sessions/", "", Bearer(n.JWT("u1", nil))).Want(200)
 }
 
-func TestWhoIsNobodyOrTooLittle(t *testing.T) {
+func TestAuth_RejectsMissingCredentialsOrUser(t *testing.T) {
 	n := NewNode(t, nil)
 	tok, _ := n.Login(`{"user_id":"u1"}`)
 	for _, call := range []string{"GET /api/stats/", "PATCH /api/sessions/?user_id=u1"} {

@@ -178,7 +178,7 @@ func (r *routes) allowed(path string) string {
 	}), ", ")
 }
 
-//go:generate go test . -run OpenAPIDocument -update
+//go:generate go test . -run TestOpenAPI_JSONMatchesYAML -update
 
 // openAPIDocument is docs/openapi.yaml as JSON. `go generate ./api` writes it, and a test checks that it is up to date.
 //

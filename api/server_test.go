@@ -15,7 +15,7 @@ import (
 	"github.com/holdfastdb/holdfast/session"
 )
 
-func TestTheAdminHandlerServesBothSlashForms(t *testing.T) {
+func TestAdminHandler_AcceptsTrailingSlash(t *testing.T) {
 	n := NewNode(t, nil)
 	for path, want := range map[string]int{
 		"/livez": 200, "/livez/": 200, "/readyz/": 200, "/leaderz/": 200, "/metrics": 200, "/metrics/": 200, "/debug/pprof/cmdline": 200,
@@ -30,7 +30,7 @@ func TestTheAdminHandlerServesBothSlashForms(t *testing.T) {
 }
 
 // Profiles can contain tokens from the node's memory, so the public handler must not serve them.
-func TestProfilesAreNotPublic(t *testing.T) {
+func TestPprof_NotOnPublicHandler(t *testing.T) {
 	for _, config := range []func(*api.Config){nil, func(c *api.Config) { c.MetricsOnAdmin = true }} {
 		n := NewNode(t, config)
 		for _, path := range []string{
@@ -44,7 +44,7 @@ func TestProfilesAreNotPublic(t *testing.T) {
 	}
 }
 
-func TestHeadIsGetWithoutABody(t *testing.T) {
+func TestRoutes_HeadMatchesGetWithoutBody(t *testing.T) {
 	n := NewNode(t, nil)
 	tok, _ := n.Login(`{"user_id":"u1"}`)
 	get, head := n.Do("GET", "/api/sessions/current/", "", Token(tok)).Want(200), n.Do("HEAD", "/api/sessions/current", "", Token(tok)).Want(200)
@@ -54,7 +54,7 @@ func TestHeadIsGetWithoutABody(t *testing.T) {
 	n.Do("HEAD", "/api/sessions/current", "", Token("x")).Want(401)
 }
 
-func TestEveryAnswerHasItsHeaders(t *testing.T) {
+func TestResponse_HasStandardHeaders(t *testing.T) {
 	n := NewNode(t, nil)
 	id := regexp.MustCompile(`^[0-9a-f]{24}$`)
 	seen := make(map[string]bool)
@@ -79,7 +79,7 @@ func TestEveryAnswerHasItsHeaders(t *testing.T) {
 	n.Do("GET", "/api/sessions/current", "", Token("x")).WantHeader("Cross-Origin-Resource-Policy", "")
 }
 
-func TestPathsAndMethods(t *testing.T) {
+func TestRoutes_RejectUnknownPathsAndMethods(t *testing.T) {
 	n := NewNode(t, nil)
 	for _, path := range []string{
 		"/", "//", "/api", "/api//sessions/current/", "/api/sessions/current//", "/api/sessions/../sessions/current/", "/api/sessions/%63urrent/", "/api/sessions%2Fcurrent/", "/API/sessions/current/", "/api/sessions/current/x", "/livez/x",
@@ -99,7 +99,7 @@ func TestPathsAndMethods(t *testing.T) {
 	}
 }
 
-func TestNodeTroubleIsNeverA401(t *testing.T) {
+func TestResponse_NodeFailureIsNever401(t *testing.T) {
 	n := NewNode(t, nil)
 	tok, _ := n.Login(`{"user_id":"u1"}`)
 	for err, want := range map[*session.Error]int{
@@ -125,7 +125,7 @@ func TestNodeTroubleIsNeverA401(t *testing.T) {
 	}
 }
 
-func TestHealthPages(t *testing.T) {
+func TestHealth_ReflectsNodeState(t *testing.T) {
 	n := NewNode(t, nil)
 	n.Do("GET", "/livez", "").Want(200)
 	n.Do("GET", "/leaderz", "").Want(200)
@@ -157,7 +157,7 @@ func TestHealthPages(t *testing.T) {
 	n.Do("GET", "/livez", "").Want(200)
 }
 
-func TestErrorPagesAndDocument(t *testing.T) {
+func TestRoutes_ServeErrorPagesAndOpenAPI(t *testing.T) {
 	n := NewNode(t, nil)
 	for code, look := range request.ProblemTypes {
 		a := n.Do("GET", "/errors/"+string(code), "").Want(200)
@@ -169,7 +169,7 @@ func TestErrorPagesAndDocument(t *testing.T) {
 	n.Do("GET", "/openapi.json", "").Want(200).WantMember("openapi", "3.1.0")
 }
 
-func TestMetricsCountByRoute(t *testing.T) {
+func TestMetrics_CountByRoute(t *testing.T) {
 	n := NewNode(t, nil)
 	for range 3 {
 		n.Do("GET", "/api/sessions/current/", "")
@@ -205,7 +205,7 @@ func TestMetricsCountByRoute(t *testing.T) {
 	moved.Do("GET", "/metrics", "").WantCode(404, "not_found")
 }
 
-func TestRequestsAreLimitedByAddressAndServiceKeysAreNot(t *testing.T) {
+func TestRateLimit_ExemptsServiceKeys(t *testing.T) {
 	for name, headers := range map[string][]string{
 		"nothing":     nil,
 		"keys":        {Bearer("hfk_" + strings.Repeat("A", 43))},
@@ -225,7 +225,7 @@ func TestRequestsAreLimitedByAddressAndServiceKeysAreNot(t *testing.T) {
 	}
 }
 
-func TestAPanicIsAnInternalErrorAndTheNodeGoesOn(t *testing.T) {
+func TestServer_RecoversFromPanic(t *testing.T) {
 	n := NewNode(t, nil)
 	n.Sessions.FailWith(panicking{})
 	n.Do("GET", "/api/sessions/current/", "", Token(Must(session.Mint(zeros{}, 1)).Reveal())).WantCode(500, "internal")

@@ -13,7 +13,7 @@ import (
 
 const firefox = "Mozilla/5.0 (X11; Linux x86_64; rv:128.0) Gecko/20100101 Firefox/128.0"
 
-func TestASessionLivesAndDies(t *testing.T) {
+func TestSession_CreateReadUpdateDelete(t *testing.T) {
 	n := NewNode(t, nil)
 	created := n.Do("POST", "/api/sessions/create", `{"data":{"b":1,"a":12345678901234567890}}`, Bearer(n.JWT("auth0|1", map[string]any{"org_id": "org_1", "sid": "s"})), "User-Agent: "+firefox).Want(201)
 	tok := created.Text("token")
@@ -32,7 +32,7 @@ func TestASessionLivesAndDies(t *testing.T) {
 	n.Do("GET", "/api/sessions/current/", "", Token(tok)).WantCode(401, "session_invalid")
 }
 
-func TestAPublicIDIsNoCredential(t *testing.T) {
+func TestByID_HidesOtherUsersSessions(t *testing.T) {
 	n := NewNode(t, nil)
 	_, id := n.Login(`{"user_id":"u1"}`)
 	other, _ := n.Login(`{"user_id":"u2"}`)
@@ -44,7 +44,7 @@ func TestAPublicIDIsNoCredential(t *testing.T) {
 	n.Do("GET", "/api/sessions/by-id/nonsense/", "", Token(other)).WantCode(404, "not_found")
 }
 
-func TestASessionIsNamedByWhatPeoplePaste(t *testing.T) {
+func TestByID_AcceptsPastedIDsAndTokens(t *testing.T) {
 	n := NewNode(t, nil)
 	for name, pasted := range map[string]func(text, id string) string{
 		"the id":                    func(_, id string) string { return id },
@@ -68,7 +68,7 @@ func TestASessionIsNamedByWhatPeoplePaste(t *testing.T) {
 	}
 }
 
-func TestASessionSentAlongIsEndedNeverAdopted(t *testing.T) {
+func TestCreate_PreventsSessionFixation(t *testing.T) {
 	n := NewNode(t, nil)
 	anonymous, id := n.Login(`{"data":{"cart":[1],"other":2}}`)
 	jwt := n.JWT("u1", nil)
@@ -91,7 +91,7 @@ func TestASessionSentAlongIsEndedNeverAdopted(t *testing.T) {
 	n.Do("GET", "/api/sessions/current/", "", Token(fresh)).WantCode(401, "session_invalid")
 }
 
-func TestNamesThatCannotBeAreRefusedEverywhere(t *testing.T) {
+func TestRoutes_RejectInvalidUserAndTenantIDs(t *testing.T) {
 	n := NewNode(t, nil)
 	for _, name := range []string{"a%00b", "a%0ab", "%ff", strings.Repeat("a", 257)} {
 		n.Do("GET", "/api/sessions/?user_id="+name, "", Bearer(n.Service)).WantCode(400, "invalid_request")
@@ -104,7 +104,7 @@ func TestNamesThatCannotBeAreRefusedEverywhere(t *testing.T) {
 	}
 }
 
-func TestLabels(t *testing.T) {
+func TestLabel_SetClearAndValidate(t *testing.T) {
 	n := NewNode(t, nil)
 	tok, id := n.Login(`{"user_id":"u1"}`)
 	path := "/api/sessions/by-id/" + id + "/"
@@ -115,7 +115,7 @@ func TestLabels(t *testing.T) {
 	}
 }
 
-func TestIdempotencyKeys(t *testing.T) {
+func TestIdempotencyKey_ReplaysOnlySameRequest(t *testing.T) {
 	n := NewNode(t, nil)
 	tok, _ := n.Login(`{"user_id":"u1"}`)
 	other, _ := n.Login(`{"user_id":"u1"}`)
@@ -144,7 +144,7 @@ func TestIdempotencyKeys(t *testing.T) {
 	n.Do("DELETE", "/api/sessions/current/", "", Token(second.Text("token")), "Idempotency-Key: d").Want(204)
 }
 
-func TestARefusalByTheLogIsAnsweredWithItsIndex(t *testing.T) {
+func TestResponse_RejectedWriteCarriesLogIndex(t *testing.T) {
 	n := NewNode(t, nil)
 	tok, _ := n.Login(`{"user_id":"u1"}`)
 	at := session.Index{Cluster: TestCluster, Index: 4711}
@@ -153,7 +153,7 @@ func TestARefusalByTheLogIsAnsweredWithItsIndex(t *testing.T) {
 	n.Do("PATCH", "/api/sessions/current/", `{"n":1}`, Token(tok)).Want(401).WantHeader("Holdfast-Index", at.String())
 }
 
-func TestConsistency(t *testing.T) {
+func TestConsistency_ReadFromHeaderQueryAndCookie(t *testing.T) {
 	n := NewNode(t, nil)
 	tok, id := n.Login(`{"user_id":"u1"}`)
 	index := n.Sessions.Index().String()
@@ -204,7 +204,7 @@ func TestConsistency(t *testing.T) {
 	}
 }
 
-func TestTouch(t *testing.T) {
+func TestTouch_HeaderOptsOut(t *testing.T) {
 	n := NewNode(t, nil)
 	tok, _ := n.Login(`{"user_id":"u1"}`)
 	for header, want := range map[string]bool{"X: no": true, "Holdfast-Touch: no": false} {
@@ -216,7 +216,7 @@ func TestTouch(t *testing.T) {
 	n.Do("GET", "/api/sessions/current/", "", Token(tok), "Holdfast-Touch: maybe").WantCode(400, "invalid_request")
 }
 
-func TestARefreshRotatesWhenItIsAskedTo(t *testing.T) {
+func TestRefresh_RotatesOnRequest(t *testing.T) {
 	n := NewNode(t, nil)
 	old, id := n.Login(`{"user_id":"u1"}`)
 	young := n.Do("POST", "/api/sessions/refresh/", `{"rotate":true}`, Token(old)).Want(200)

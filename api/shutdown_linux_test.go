@@ -36,7 +36,7 @@ func (l *gatedListener) Close() error {
 
 // A shutdown waits until the server has accepted all established connections, even if that takes much longer than the
 // handshakes.
-func TestAShutdownWaitsForConnectionsThatAreNotAcceptedYet(t *testing.T) {
+func TestShutdown_ServesConnectionsInBacklog(t *testing.T) {
 	n := NewNode(t, nil)
 	var plain net.ListenConfig
 	plain.SetMultipathTCP(false)

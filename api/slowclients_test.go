@@ -13,9 +13,9 @@ import (
 	. "github.com/holdfastdb/holdfast/api/internal/apitest"
 )
 
-// TestSlowClientsLoseTheirConnections sends the beginning of a request, and then one more byte at a time. The timeouts must
+// TestConn_SlowClientsAreDisconnected sends the beginning of a request, and then one more byte at a time. The timeouts must
 // not start again with each byte.
-func TestSlowClientsLoseTheirConnections(t *testing.T) {
+func TestConn_SlowClientsAreDisconnected(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		const timeout, pause = 300 * time.Millisecond, 50 * time.Millisecond
 		n := NewNodeInMemory(t, func(c *api.Config) { c.HeaderTimeout, c.ReadTimeout = timeout, timeout })

@@ -34,7 +34,7 @@ var supportCases = map[string]struct {
 	"POST /login/links/":                 {"/login/links/", "", 201},
 }
 
-func TestSupportStaffUsesOnlyTheRoutesThatAreOpenToIt(t *testing.T) {
+func TestStaff_SupportUsesOnlyAllowedRoutes(t *testing.T) {
 	left := maps.Clone(supportCases)
 	closed := NewStaffNode(t)
 	console := closed.Console(SupportAlice)
@@ -75,7 +75,7 @@ func TestSupportStaffUsesOnlyTheRoutesThatAreOpenToIt(t *testing.T) {
 	}
 }
 
-func TestTheConsoleOffersOperatorsWhatTheRoutesOpen(t *testing.T) {
+func TestConsole_EnforcesRouteAccess(t *testing.T) {
 	n := NewStaffNode(t)
 	operator, nobody := n.Console(OperatorAda), n.Console(auth.Staff{Role: auth.RoleService, Key: "web"})
 	lastKnown := n.Console(auth.Staff{Role: auth.RoleOperator, Key: "ops", LastKnown: true})
@@ -95,7 +95,7 @@ func TestTheConsoleOffersOperatorsWhatTheRoutesOpen(t *testing.T) {
 	operator.Plain("POST", "/cluster/keys/").Want(403) // a new key would outlive the login
 }
 
-func TestAnEventStreamOfTheConsoleEndsWithTheLogin(t *testing.T) {
+func TestConsole_StreamEndsWithLogin(t *testing.T) {
 	n := NewStaffNode(t)
 	login, end := context.WithCancel(t.Context())
 	server := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
@@ -114,7 +114,7 @@ func TestAnEventStreamOfTheConsoleEndsWithTheLogin(t *testing.T) {
 }
 
 // The only exception is the new secret of a webhook, which an operator copies into the receiver.
-func TestTheConsoleOffersNoRouteThatAnswersSecrets(t *testing.T) {
+func TestConsole_ExcludesRoutesThatReturnSecrets(t *testing.T) {
 	for _, rt := range api.RouteTable() {
 		for _, secret := range []string{"create/", "refresh/", "step-up/", "impersonate/", "introspect/", "tokens/", "/current/", "/items/", "/cluster/key/"} {
 			if strings.Contains(rt.Path, secret) && rt.Staff != request.StaffNothing {
@@ -124,7 +124,7 @@ func TestTheConsoleOffersNoRouteThatAnswersSecrets(t *testing.T) {
 	}
 }
 
-func TestTheConsoleIgnoresCredentialsInHeaders(t *testing.T) {
+func TestConsole_IgnoresCredentialHeaders(t *testing.T) {
 	n := NewStaffNode(t)
 	console := n.Console(SupportAlice)
 	for _, headers := range [][]string{{Bearer(n.Operator)}, {Bearer(n.Operator), Beside(n.Other.Token)}, {Token(n.Other.Token)}, {AsCookie(n.Other.Token)}} {
@@ -133,7 +133,7 @@ func TestTheConsoleIgnoresCredentialsInHeaders(t *testing.T) {
 	}
 }
 
-func TestASupportKeyActsForNoUser(t *testing.T) {
+func TestStaff_SupportKeyCannotActForUser(t *testing.T) {
 	n := NewStaffNode(t)
 	n.Do("GET", "/api/sessions/", "", Bearer(n.Key), Beside(n.Phone.Token)).WantCode(403, "forbidden")
 	n.Do("DELETE", "/api/sessions/by-id/"+n.Phone.ID+"/", "", Bearer(n.Key), Beside(n.Phone.Token)).WantCode(403, "forbidden")
@@ -143,7 +143,7 @@ func TestASupportKeyActsForNoUser(t *testing.T) {
 	}
 }
 
-func TestTheAuditTrailNamesTheStaff(t *testing.T) {
+func TestStaff_NamedInAuditTrail(t *testing.T) {
 	n := NewStaffNode(t)
 	ada, alice, desk := n.Console(OperatorAda), n.Console(SupportAlice), n.Console(auth.Staff{Role: auth.RoleSupport, Key: "desk"})
 	for _, c := range []struct {
@@ -169,7 +169,7 @@ func TestTheAuditTrailNamesTheStaff(t *testing.T) {
 	}
 }
 
-func TestTheLogNamesTheStaffExceptForRefreshedPages(t *testing.T) {
+func TestStaff_LoggedExceptForPolling(t *testing.T) {
 	for _, c := range []struct {
 		method, path string
 		logged       bool
@@ -191,7 +191,7 @@ func TestTheLogNamesTheStaffExceptForRefreshedPages(t *testing.T) {
 	}
 }
 
-func TestAKeyEndsAllOtherSessionsOfAUser(t *testing.T) {
+func TestInvalidateAll_KeepIDSparesOneSession(t *testing.T) {
 	n := NewStaffNode(t)
 	for name, c := range map[string]struct {
 		body    string
@@ -221,7 +221,7 @@ func TestAKeyEndsAllOtherSessionsOfAUser(t *testing.T) {
 	n.Do("GET", "/api/sessions/", "", Bearer(n.JWT("u1", map[string]any{"iat": n.Now().Unix() - 60}))).WantCode(401, "login_invalid")
 }
 
-func TestStaffDoesNotShareIdempotencyKeys(t *testing.T) {
+func TestIdempotencyKey_NotSharedBetweenStaff(t *testing.T) {
 	n := NewStaffNode(t)
 	once := "Idempotency-Key: k"
 	body := `{"user_id":"u1"}`

@@ -8,7 +8,7 @@ import (
 	"github.com/holdfastdb/holdfast/session"
 )
 
-func TestANewLoginOfTheUserRenewsTheSession(t *testing.T) {
+func TestStepUp_RequiresNewerLoginOfSameUser(t *testing.T) {
 	n := NewNode(t, nil)
 	ago := func(d time.Duration) int64 { return n.Now().Add(-d).Unix() }
 	old, id := n.Login(`{"user_id":"u1","auth":{"time":"2026-03-01T11:00:00.000Z","acr":"aal1","amr":["pwd"]}}`)
@@ -46,7 +46,7 @@ func TestANewLoginOfTheUserRenewsTheSession(t *testing.T) {
 	n.Do("POST", "/api/sessions/step-up/", "").WantCode(401, "login_invalid")
 }
 
-func TestABackendStatesTheNewLogin(t *testing.T) {
+func TestStepUp_BackendSuppliesAuth(t *testing.T) {
 	n := NewNode(t, nil)
 	old, _ := n.Login(`{"user_id":"u1","auth":{"time":"2026-03-01T11:00:00.000Z"}}`)
 	step := func(body string) Response {
@@ -58,14 +58,14 @@ func TestABackendStatesTheNewLogin(t *testing.T) {
 	step(`{"auth":{"time":"2026-03-01T11:30:00.000Z","method":"passkey","amr":["hwk"]}}`).Want(200).WantMember("session.auth.method", "passkey")
 }
 
-func TestAWriteFromAnotherOriginCannotStepUp(t *testing.T) {
+func TestStepUp_RejectsCrossOriginRequest(t *testing.T) {
 	n := NewNode(t, nil)
 	old, _ := n.Login(`{"user_id":"u1"}`)
 	fresh := n.JWT("u1", map[string]any{"auth_time": n.Now().Unix()})
 	n.Do("POST", "/api/sessions/step-up/", "", Bearer(fresh), AsCookie(old), "Sec-Fetch-Site: cross-site").WantCode(403, "cross_origin")
 }
 
-func TestStaffActsForAUser(t *testing.T) {
+func TestImpersonate_GrantsOnlyUserRights(t *testing.T) {
 	n := NewNode(t, nil)
 	staff, staffID := n.Login(`{"user_id":"agent"}`)
 	body := `{"user_id":"u1","reason":"case 7","lifetime":"15m"}`

@@ -104,7 +104,7 @@ var tenantCases = map[string]struct {
 	"errorPage":             {path: "/errors/forbidden/", status: 200},
 }
 
-func TestAKeyOfATenantReachesNothingOfAnotherOnAnyRoute(t *testing.T) {
+func TestTenantKey_CannotReachOtherTenants(t *testing.T) {
 	document := Must(openapi3.NewLoader().LoadFromFile("../docs/openapi.yaml"))
 	left := maps.Clone(tenantCases)
 	for path, item := range document.Paths.Map() {
@@ -150,7 +150,7 @@ func TestAKeyOfATenantReachesNothingOfAnotherOnAnyRoute(t *testing.T) {
 	}
 }
 
-func TestAKeyOfATenantServesItsTenant(t *testing.T) {
+func TestTenantKey_WorksWithinOwnTenant(t *testing.T) {
 	n := newTenantNode(t)
 	key, own := Bearer(n.key), Beside(n.own.token)
 
@@ -199,7 +199,7 @@ func TestList_FindsPeopleOnlyInTheKeysTenant(t *testing.T) {
 	}
 }
 
-func TestStaffOfATenantActsInThatTenantOnly(t *testing.T) {
+func TestTenantKey_ImpersonatesOnlyInOwnTenant(t *testing.T) {
 	n := newTenantNode(t)
 	act := func(body string) Response {
 		return n.Do("POST", "/api/sessions/impersonate/", body, Bearer(n.key), Beside(n.own.token))
@@ -208,7 +208,7 @@ func TestStaffOfATenantActsInThatTenantOnly(t *testing.T) {
 	act(`{"user_id":"u2","reason":"r","tenant_id":"globex"}`).WantCode(403, "forbidden")
 }
 
-func TestALoginBesideATokenOfAnotherTenantEndsNothing(t *testing.T) {
+func TestTenantKey_LoginKeepsOtherTenantsSession(t *testing.T) {
 	n := newTenantNode(t)
 	n.Do("POST", "/api/sessions/create/", `{"user_id":"u2"}`, Bearer(n.key), Beside(n.foreign.token)).Want(201)
 	n.Do("GET", "/api/sessions/current/", "", Bearer(n.Service), Beside(n.foreign.token)).Want(200)

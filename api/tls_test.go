@@ -26,7 +26,7 @@ func overTLS(t *testing.T) func(*api.Config) {
 	return func(c *api.Config) { c.TLS = &tls.Config{Certificates: []tls.Certificate{certificate}} }
 }
 
-func TestTLSSpeaksBothProtocols(t *testing.T) {
+func TestTLS_ServesHTTP1AndHTTP2(t *testing.T) {
 	n := NewNode(t, overTLS(t))
 	for protocol, alpn := range map[string]string{"HTTP/2.0": "h2", "HTTP/1.1": "http/1.1"} {
 		transport := &http.Transport{
@@ -58,7 +58,7 @@ func TestTLSSpeaksBothProtocols(t *testing.T) {
 	}
 }
 
-func TestPlainHTTPToATLSPortIsToldSo(t *testing.T) {
+func TestTLS_PlainHTTPGetsExplanation(t *testing.T) {
 	n := NewNode(t, overTLS(t))
 	for _, method := range []string{"GET", "HEAD", "POST", "PUT", "OPTIONS", "PATCH", "DELETE"} {
 		connection := Must(n.Connect())
@@ -74,7 +74,7 @@ func TestPlainHTTPToATLSPortIsToldSo(t *testing.T) {
 	}
 }
 
-func TestAHandshakeThatStallsEnds(t *testing.T) {
+func TestTLS_StalledHandshakeTimesOut(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		n := NewNodeInMemory(t, func(c *api.Config) {
 			overTLS(t)(c)

@@ -28,7 +28,7 @@ func claimsOf(t *testing.T, text any) map[string]any {
 	return claims
 }
 
-func TestASessionGetsAShortLivedJWTForAnAudience(t *testing.T) {
+func TestTokens_IssuesShortLivedJWTForAudience(t *testing.T) {
 	n := NewNode(t, protectRole)
 	at := time.Date(2026, 3, 1, 12, 0, 0, 0, time.UTC)
 	n.Sessions.Clock = session.FromStd(at.Add(700 * time.Millisecond))
@@ -80,7 +80,7 @@ func TestClockGap_ResponsesShowTrueTime(t *testing.T) {
 	n.Do("POST", "/cluster/sessions/revoke-all/?dry_run", `{"created_before":"2026-03-01T10:01:00Z"}`, Bearer(n.Operator)).Want(200).WantMember("revoked", 2.0)
 }
 
-func TestAJWTNamesTheStaffMemberWhoActsForTheUser(t *testing.T) {
+func TestTokens_JWTNamesImpersonator(t *testing.T) {
 	n := NewNode(t, nil)
 	staff, _ := n.Login(`{"user_id":"agent"}`)
 	started := n.Do("POST", "/api/sessions/impersonate/", `{"user_id":"u1","reason":"ticket 7"}`, Bearer(n.Service), "Holdfast-Session: "+staff).Want(201)
@@ -91,7 +91,7 @@ func TestAJWTNamesTheStaffMemberWhoActsForTheUser(t *testing.T) {
 	}
 }
 
-func TestWhoGetsNoJWT(t *testing.T) {
+func TestTokens_RejectsInvalidRequests(t *testing.T) {
 	n := NewNode(t, protectRole)
 	tok, _ := n.Login(`{"user_id":"u1"}`)
 	const body = `{"audience":"orders"}`
@@ -132,7 +132,7 @@ func TestWhoGetsNoJWT(t *testing.T) {
 	without.Do("GET", "/.well-known/jwks.json", "").WantCode(404, "not_found")
 }
 
-func TestEverybodyMayReadThePublicKeys(t *testing.T) {
+func TestJWKS_IsPublicAndCacheable(t *testing.T) {
 	const page = "Origin: https://app.example.com"
 	n := NewNode(t, func(c *api.Config) { c.CORSOrigins = []string{"https://app.example.com"} })
 	tok, _ := n.Login(`{"user_id":"u1"}`)

@@ -13,7 +13,7 @@ import (
 )
 
 // A refresh token outlives "log out everywhere". It gives its holder new JWTs, but no new auth_time.
-func TestARefreshTokenDoesNotUndoALogout(t *testing.T) {
+func TestInvalidateAll_RejectsRefreshedLoginJWTs(t *testing.T) {
 	const day = 24 * time.Hour
 	n := NewNode(t, nil)
 	password := map[string]any{"auth_time": n.Now().Unix()}
@@ -45,7 +45,7 @@ func TestARefreshTokenDoesNotUndoALogout(t *testing.T) {
 	n.Do("POST", "/api/sessions/create/", `{}`, Bearer(n.JWT("u1", password))).Want(201) // the logout is forgotten
 }
 
-func TestListsArePagedAndMarkTheCurrent(t *testing.T) {
+func TestList_PagesAndMarksCurrentSession(t *testing.T) {
 	n := NewNode(t, nil)
 	var tok, id string
 	for range 3 {
@@ -75,7 +75,7 @@ func TestListsArePagedAndMarkTheCurrent(t *testing.T) {
 	}
 }
 
-func TestLogOutEverywhere(t *testing.T) {
+func TestInvalidateAll_RevokesUserSessions(t *testing.T) {
 	n := NewNode(t, nil)
 	one, _ := n.Login(`{"user_id":"u1"}`)
 	two, _ := n.Login(`{"user_id":"u1"}`)
@@ -93,7 +93,7 @@ func TestLogOutEverywhere(t *testing.T) {
 	n.Do("POST", "/api/sessions/invalidate-all/", `{"user_id":"u1"}`, Bearer(n.Service)).Want(200).WantMember("revoked", 1.0)
 }
 
-func TestLogOutEverywhereNamesWhoHasAppliedIt(t *testing.T) {
+func TestInvalidateAll_ReportsAppliedAndMissingNodes(t *testing.T) {
 	n := NewNode(t, nil)
 	n.Login(`{"user_id":"u1"}`)
 	n.Cluster.On, n.Cluster.Missing = []string{"n1", "n2"}, []string{"n3"}

@@ -19,7 +19,7 @@ import (
 	. "github.com/holdfastdb/holdfast/api/internal/apitest"
 )
 
-func TestHeadsThatTwoParsersMayReadDifferentlyAreRefused(t *testing.T) {
+func TestConn_RejectsAmbiguousHeads(t *testing.T) {
 	t.Run("plain", func(t *testing.T) { rejectAmbiguousHeads(t, NewNode(t, nil)) })
 	t.Run("TLS", func(t *testing.T) { rejectAmbiguousHeads(t, NewNode(t, overTLS(t))) })
 }
@@ -79,7 +79,7 @@ func rejectAmbiguousHeads(t *testing.T, n *Node) {
 	}
 }
 
-func TestARefusalWaitsForTheAnswersBeforeIt(t *testing.T) {
+func TestConn_RejectionFollowsEarlierResponses(t *testing.T) {
 	n := NewNode(t, nil)
 	good := "GET /livez HTTP/1.1\r\nHost: x\r\n\r\n"
 	body := "POST /livez HTTP/1.1\r\nHost: x\r\nContent-Length: 12\r\n\r\n\n a:b\nX\n 12 "
@@ -98,7 +98,7 @@ func TestARefusalWaitsForTheAnswersBeforeIt(t *testing.T) {
 	}
 }
 
-func TestAChunkedRequestIsServedAndItsConnectionEnds(t *testing.T) {
+func TestConn_ClosesAfterChunkedRequest(t *testing.T) {
 	n := NewNode(t, nil)
 	body := `{"user_id":"u1"}`
 	responses := n.Raw("POST /api/sessions/create/ HTTP/1.1\r\nHost: x\r\nAuthorization: Bearer " + n.Service +
@@ -110,7 +110,7 @@ func TestAChunkedRequestIsServedAndItsConnectionEnds(t *testing.T) {
 	n.Secret(responses[0].Text("token"))
 }
 
-func TestABodyIsNeverTakenForARefusalOfNetHTTPs(t *testing.T) {
+func TestConn_BodyResemblingErrorIsUnchanged(t *testing.T) {
 	n := NewNode(t, nil)
 	// The session's data contains many copies of the text with which an error response of net/http begins. net/http sends a
 	// long response in several writes. In some rounds of this loop one of these writes begins with that text, and must still
@@ -125,7 +125,7 @@ func TestABodyIsNeverTakenForARefusalOfNetHTTPs(t *testing.T) {
 	}
 }
 
-func TestHeadsHaveALimit(t *testing.T) {
+func TestConn_RejectsOversizedHeads(t *testing.T) {
 	n := NewNode(t, nil)
 	fits := "GET /livez HTTP/1.1\r\nHost: x\r\n" + Closing + "X: "
 	fits += strings.Repeat("a", httpconn.MaxHeadBytes-len(fits)-4) + "\r\n\r\n"
@@ -147,7 +147,7 @@ func TestHeadsHaveALimit(t *testing.T) {
 	}
 }
 
-func TestAbsoluteTargetsOfOtherHostsAreMisdirected(t *testing.T) {
+func TestHosts_ForeignAbsoluteTargetGets421(t *testing.T) {
 	n := NewNode(t, func(c *api.Config) { c.Hosts = []string{"Sessions.example.com", "other.example.com:8443"} })
 	_, port, _ := net.SplitHostPort(n.Addr)
 	for target, want := range map[string]int{
@@ -180,7 +180,7 @@ func TestAbsoluteTargetsOfOtherHostsAreMisdirected(t *testing.T) {
 	}
 }
 
-func TestConnectionsAreBounded(t *testing.T) {
+func TestConn_WaitsAtConnectionLimit(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		n := NewNodeInMemory(t, func(c *api.Config) { c.MaxConns = 2 })
 		open := func() net.Conn {
@@ -212,7 +212,7 @@ func TestConnectionsAreBounded(t *testing.T) {
 	})
 }
 
-func TestAnIdleConnectionIsClosedAfterTheIdleTimeout(t *testing.T) {
+func TestConn_ClosesAfterIdleTimeout(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		n := NewNodeInMemory(t, func(c *api.Config) { c.IdleTimeout = 200 * time.Millisecond })
 		connection := Must(n.Connect())
@@ -232,7 +232,7 @@ func TestAnIdleConnectionIsClosedAfterTheIdleTimeout(t *testing.T) {
 	})
 }
 
-func TestDrainingEndsConnections(t *testing.T) {
+func TestConn_ClosesDuringDrain(t *testing.T) {
 	n := NewNode(t, nil)
 	n.Server.Drain()
 	a := n.Raw("GET /livez HTTP/1.1\r\nHost: x\r\n\r\nGET /livez HTTP/1.1\r\nHost: x\r\n\r\n")
@@ -241,7 +241,7 @@ func TestDrainingEndsConnections(t *testing.T) {
 	}
 }
 
-func TestForwardingHeadersAreBelievedOnlyFromTrustedProxies(t *testing.T) {
+func TestClientIP_ForwardedOnlyByTrustedProxies(t *testing.T) {
 	headers := []string{"X-Forwarded-For: 198.51.100.9", "Forwarded: for=198.51.100.9", "X-Real-IP: 198.51.100.9", "X-Forwarded-Host: evil.example", "True-Client-IP: 198.51.100.9", "CF-Connecting-IP: 198.51.100.9", "X-HTTP-Method-Override: DELETE"}
 	loopback := []netip.Prefix{netip.MustParsePrefix("127.0.0.0/8")}
 	for _, c := range []struct {
@@ -258,7 +258,7 @@ func TestForwardingHeadersAreBelievedOnlyFromTrustedProxies(t *testing.T) {
 	}
 }
 
-func TestOnlyFailuresAreLoggedByDefault(t *testing.T) {
+func TestAccessLog_OnlyFailuresByDefault(t *testing.T) {
 	n := NewNode(t, func(c *api.Config) { c.AccessLog = "" })
 	n.Do("GET", "/livez", "")
 	n.Do("GET", "/nothing", "")

@@ -11,7 +11,7 @@ import (
 	"github.com/holdfastdb/holdfast/client/internal/nodes"
 )
 
-func TestAnOperatorRunsACluster(t *testing.T) {
+func TestCluster_OperatorCallsWork(t *testing.T) {
 	ctx := t.Context()
 	real := nodes.Start(t)
 	hf := must.Get(holdfast.New(holdfast.Config{Addresses: real.Addresses(), Key: real.Operator}))(t)

@@ -17,11 +17,11 @@ import (
 // The tests in this file run with package twin, a cluster in memory, and with real nodes. Both must behave in the same
 // way.
 
-func TestTheContractHoldsWithTheTwin(t *testing.T) {
+func TestContract_HoldsWithTwin(t *testing.T) {
 	contract(t, subject{twin.New(twin.Config{ProtectedKeys: []string{"subscription_plan"}}).Client(), nodes.NewIssuer(t)})
 }
 
-func TestTheContractHoldsWithRealNodes(t *testing.T) {
+func TestContract_HoldsWithRealNodes(t *testing.T) {
 	cluster := nodes.Start(t, "--protected-keys", "subscription_plan")
 	hf := must.Get(holdfast.New(holdfast.Config{Addresses: cluster.Addresses(), Key: cluster.Key}))(t)
 	t.Cleanup(hf.Close)

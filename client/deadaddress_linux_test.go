@@ -15,7 +15,7 @@ import (
 )
 
 // The name of a headless service in Kubernetes has the addresses of all nodes. The machine of the first one is dead here.
-func TestANameWorksWhileOneOfItsAddressesIsDead(t *testing.T) {
+func TestTransport_SkipsDeadAddressOfHost(t *testing.T) {
 	node := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) {
 		w.Header().Set("Holdfast-Index", "aaaaaaaaaaaaaaaa.7")
 		fmt.Fprint(w, "{}")

@@ -52,7 +52,7 @@ type counter func(ctx context.Context, n int) (int, error)
 
 // Each visitor repeatedly increments a number of its own. A wrong number means that a write was lost or executed twice,
 // or that a read missed a write.
-func TestNoCallFailsAndNothingIsLostWhileLeadersDie(t *testing.T) {
+func TestFailover_LosesNothingWhileLeadersDie(t *testing.T) {
 	cluster := nodes.Start(t)
 	kinds := map[string]func(*testing.T, [2]*holdfast.Client) counter{
 		"client": visitByClient, "web": visitWeb(0), "web with a cache": visitWeb(time.Second), "scs": visitSCS, "gorilla": visitGorilla,
@@ -108,7 +108,7 @@ func endLeaders(t *testing.T, cluster *nodes.Cluster, until time.Time) (ends int
 	return ends
 }
 
-func TestNodesComeAndGoAndNothingIsLeftOfThem(t *testing.T) {
+func TestFailover_ReturnsToNodeWithoutLeaks(t *testing.T) {
 	cluster := nodes.Start(t)
 	hf := newClient(t, cluster, 0)
 	home := cluster.Nodes[0]

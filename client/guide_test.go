@@ -90,7 +90,7 @@ func build(t *testing.T, source string) string {
 	return program
 }
 
-func TestEverySnippetOfTheGuideCompiles(t *testing.T) {
+func TestGuide_SnippetsCompile(t *testing.T) {
 	all := surroundings
 	for _, block := range guide(t, "go") {
 		if formatted, err := format.Source([]byte(block)); err != nil || string(formatted) != block {
@@ -115,7 +115,7 @@ func TestEverySnippetOfTheGuideCompiles(t *testing.T) {
 }
 
 // Runs the example application and the shell commands of docs/go.md. Package twin simulates the cluster in memory.
-func TestTheGuideLogsIn(t *testing.T) {
+func TestGuide_ExampleAppLogsIn(t *testing.T) {
 	if _, err := exec.LookPath("curl"); err != nil {
 		t.Skip("NOT CHECKED: the examples of the guide: ", err)
 	}

@@ -24,7 +24,7 @@ func ownerCases(t *testing.T) []ownerCase {
 	return table.Owners
 }
 
-func TestARequestNamesTheOwnerOfAnItem(t *testing.T) {
+func TestItems_SendOwner(t *testing.T) {
 	for _, c := range ownerCases(t) {
 		s := &script{answers: []func() (*http.Response, error){says(200, "application/json", `{"value":1}`, "Holdfast-Index", "ea789481e28ce284.5")}}
 		items := must.Get(holdfast.New(holdfast.Config{Key: someKey, Transport: s}))(t).Items("sessions")

@@ -30,7 +30,7 @@ func pastedCases(t *testing.T) pastedTable {
 	return table
 }
 
-func TestAddressesAreFoundHoweverTheListIsWritten(t *testing.T) {
+func TestConfig_ParsesPastedAddresses(t *testing.T) {
 	for _, c := range pastedCases(t).Addresses {
 		t.Setenv("HOLDFAST_ADDR", c.Text)
 		var want, asked []string
@@ -52,7 +52,7 @@ func TestAddressesAreFoundHoweverTheListIsWritten(t *testing.T) {
 	}
 }
 
-func TestAKeyIsSentWithoutWhatItsFileHasAroundIt(t *testing.T) {
+func TestConfig_TrimsPastedKey(t *testing.T) {
 	for _, c := range pastedCases(t).Keys {
 		t.Setenv("HOLDFAST_KEY", c.Text)
 		for name, config := range map[string]holdfast.Config{"environment": {}, "Config": {Key: c.Text}} {
@@ -68,7 +68,7 @@ func TestAKeyIsSentWithoutWhatItsFileHasAroundIt(t *testing.T) {
 	}
 }
 
-func TestASessionIsNamedByWhatPeoplePaste(t *testing.T) {
+func TestSessionID_AcceptsPastedText(t *testing.T) {
 	for _, c := range pastedCases(t).Sessions {
 		hf, s := open(t, fine)
 		want := "/api/sessions/by-id/" + cmp.Or(c.ID, "none") + "/"

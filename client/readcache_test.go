@@ -25,7 +25,7 @@ func (c *counted) RoundTrip(r *http.Request) (*http.Response, error) {
 	return c.Twin.RoundTrip(r)
 }
 
-func TestARecentReadIsUsedAgainUntilSomethingNewerIsKnown(t *testing.T) {
+func TestReadCache_ServesUntilOutdated(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		ctx := t.Context()
 		way := &counted{Twin: twin.New(twin.Config{})}
@@ -78,7 +78,7 @@ func TestARecentReadIsUsedAgainUntilSomethingNewerIsKnown(t *testing.T) {
 	})
 }
 
-func TestARecentReadIsNotUsedAfterTheSessionsEnd(t *testing.T) {
+func TestReadCache_NeverServesExpiredSession(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		cluster := twin.New(twin.Config{})
 		hf := cluster.Client()

@@ -10,7 +10,7 @@ import (
 	"github.com/holdfastdb/holdfast/client/twin"
 )
 
-func TestASourceRenewsATokenInTimeAndKeepsTheOldOneDuringAnOutage(t *testing.T) {
+func TestTokenSource_RenewsEarlyAndSurvivesOutage(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		cluster := twin.New(twin.Config{})
 		hf := cluster.Client()

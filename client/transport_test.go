@@ -74,7 +74,7 @@ func open(t *testing.T, answers ...func() (*http.Response, error)) (*holdfast.Cl
 	return hf, s
 }
 
-func TestACallGoesOnToTheNextNodeAsTheSameWrite(t *testing.T) {
+func TestTransport_FailsOverWithSameIdempotencyKey(t *testing.T) {
 	hf, script := open(t, refused, problem(503, "draining"), fine)
 	must.Get(hf.Session(someToken).Update(t.Context(), object{"n": 1}))(t)
 	hosts, keys := map[string]bool{}, map[string]bool{}
@@ -87,7 +87,7 @@ func TestACallGoesOnToTheNextNodeAsTheSameWrite(t *testing.T) {
 	}
 }
 
-func TestARefusalIsNotRepeated(t *testing.T) {
+func TestTransport_DoesNotRetryRejection(t *testing.T) {
 	for _, status := range []int{400, 403, 404, 409, 412, 413, 429, 500, 507} {
 		hf, script := open(t, problem(status, "some_code"))
 		_, err := hf.Session(someToken).Update(t.Context(), object{"n": 1})
@@ -101,7 +101,7 @@ func TestARefusalIsNotRepeated(t *testing.T) {
 	}
 }
 
-func TestACallEndsInTimeWithTheLastReason(t *testing.T) {
+func TestTransport_TimesOutWithLastError(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		hf, script := open(t, refused)
 		began := time.Now()
@@ -126,7 +126,7 @@ func (s *silent) RoundTrip(r *http.Request) (*http.Response, error) {
 	return nil, r.Context().Err()
 }
 
-func TestANodeThatSaysNothingIsLeftForAnother(t *testing.T) {
+func TestTransport_LeavesSilentNode(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		nodes := &silent{}
 		hf := must.Get(holdfast.New(holdfast.Config{Addresses: []string{"a", "b"}, Key: someKey, Transport: nodes}))(t)
@@ -140,7 +140,7 @@ func TestANodeThatSaysNothingIsLeftForAnother(t *testing.T) {
 	})
 }
 
-func TestACallEndsWithItsContext(t *testing.T) {
+func TestTransport_EndsWithContext(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		hf, _ := open(t, refused)
 		ctx, cancel := context.WithCancelCause(t.Context())
@@ -175,7 +175,7 @@ func (h *halfDead) RoundTrip(r *http.Request) (*http.Response, error) {
 
 // A client must stop using a node that does not answer, even if the callers always cancel before the client's own
 // timeout.
-func TestImpatientCallersLeaveASilentNodeToo(t *testing.T) {
+func TestTransport_LeavesSilentNodeAfterCancel(t *testing.T) {
 	for name, impatient := range map[string]func(context.Context) (context.Context, context.CancelFunc){
 		"a deadline": func(ctx context.Context) (context.Context, context.CancelFunc) {
 			return context.WithTimeout(ctx, 100*time.Millisecond)
@@ -204,7 +204,7 @@ func TestImpatientCallersLeaveASilentNodeToo(t *testing.T) {
 	}
 }
 
-func TestACallSaysForWhomItIsMade(t *testing.T) {
+func TestTransport_SendsOptionsAsHeaders(t *testing.T) {
 	hf, script := open(t, fine)
 	at := func(n int) string { return fmt.Sprintf("%s.%d", strings.Repeat("a", 16), n) }
 	browser := hf.Session(someToken, holdfast.ForClient("::ffff:192.0.2.1", "Füchsin\n"), holdfast.WithIndex("rubbish"), holdfast.Strong())
@@ -231,7 +231,7 @@ func TestACallSaysForWhomItIsMade(t *testing.T) {
 	}
 }
 
-func TestWithoutAKeyTheTokenIsTheCredential(t *testing.T) {
+func TestTransport_UsesTokenWithoutKey(t *testing.T) {
 	script := &script{answers: []func() (*http.Response, error){fine}}
 	hf := must.Get(holdfast.New(holdfast.Config{Transport: script}))(t)
 	defer hf.Close()
@@ -241,7 +241,7 @@ func TestWithoutAKeyTheTokenIsTheCredential(t *testing.T) {
 	}
 }
 
-func TestAWrongAddressIsSaidToBeOne(t *testing.T) {
+func TestTransport_ReportsWrongAddress(t *testing.T) {
 	for want, answer := range map[holdfast.Code]func() (*http.Response, error){
 		holdfast.CodeUnexpectedAnswer: says(404, "text/html", "<html>"),
 		holdfast.CodeRedirected:       says(308, "text/html", "", "Location", "https://elsewhere.invalid/"),
@@ -255,7 +255,7 @@ func TestAWrongAddressIsSaidToBeOne(t *testing.T) {
 	}
 }
 
-func TestAProxyThatRefusesSlashesInKeysIsNamed(t *testing.T) {
+func TestTransport_ExplainsProxyRejectingSlashes(t *testing.T) {
 	hf, _ := open(t, says(404, "text/html", "<html>"))
 	_, err := hf.Items("shop").Get(t.Context(), "a/b")
 	if !errors.Is(err, &holdfast.Error{Code: holdfast.CodeUnexpectedAnswer}) || !strings.Contains(err.Error(), "AllowEncodedSlashes") {
@@ -263,7 +263,7 @@ func TestAProxyThatRefusesSlashesInKeysIsNamed(t *testing.T) {
 	}
 }
 
-func TestNoErrorHoldsATokenOrAKey(t *testing.T) {
+func TestTransport_ErrorsContainNoSecrets(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		for _, answer := range []func() (*http.Response, error){
 			refused, problem(401, "session_invalid"), problem(403, "forbidden"), problem(503, "no_leader"), says(502, "text/html", "<html>"),
@@ -279,7 +279,7 @@ func TestNoErrorHoldsATokenOrAKey(t *testing.T) {
 	})
 }
 
-func TestWhatNoHeaderCanCarryIsRefusedAtOnce(t *testing.T) {
+func TestTransport_RejectsInvalidHeaderValue(t *testing.T) {
 	hf, script := open(t, fine)
 	_, err := hf.Session(someToken).Update(t.Context(), object{}, holdfast.IdempotencyKey("a\nb"))
 	wantError(t, err, &holdfast.Error{Code: holdfast.CodeInvalidRequest})
@@ -288,7 +288,7 @@ func TestWhatNoHeaderCanCarryIsRefusedAtOnce(t *testing.T) {
 	}
 }
 
-func TestWrongSettingsAreToldAtOnceAndNotRepeated(t *testing.T) {
+func TestConfig_RejectsInvalidWithoutQuotingKeys(t *testing.T) {
 	for _, config := range []holdfast.Config{
 		{Addresses: []string{"http://user:hfk_x@a.invalid"}},
 		{Addresses: []string{"ftp://a.invalid"}},
@@ -305,7 +305,7 @@ func TestWrongSettingsAreToldAtOnceAndNotRepeated(t *testing.T) {
 	}
 }
 
-func TestAnIPv6AddressMayHaveAZone(t *testing.T) {
+func TestConfig_AcceptsIPv6Zone(t *testing.T) {
 	s := &script{answers: []func() (*http.Response, error){fine}}
 	hf := must.Get(holdfast.New(holdfast.Config{Addresses: []string{"[fe80::1%eth0]:8080"}, Key: someKey, Transport: s}))(t)
 	must.Get(hf.Stats(t.Context()))(t)
@@ -314,7 +314,7 @@ func TestAnIPv6AddressMayHaveAZone(t *testing.T) {
 	}
 }
 
-func TestARequestStaysSmallEnoughForANodeWhateverABrowserHasSent(t *testing.T) {
+func TestTransport_BoundsHeaderSize(t *testing.T) {
 	hf, sent := open(t, fine)
 	much := strings.Repeat("0", 1_000_000)
 	if _, err := hf.Session("hfs_"+much, holdfast.ForClient("", much), holdfast.WithIndex(strings.Repeat("a", 16)+"."+much+"7")).Get(t.Context()); err != nil {
@@ -326,7 +326,7 @@ func TestARequestStaysSmallEnoughForANodeWhateverABrowserHasSent(t *testing.T) {
 	}
 }
 
-func TestACallIsNotDoneBecauseABalancersPageForMaintenanceSays200(t *testing.T) {
+func TestTransport_RejectsMaintenancePage(t *testing.T) {
 	hf, _ := open(t, says(200, "text/html", "<html>We are back soon."))
 	_, got := hf.Items("shop").Get(t.Context(), "a")
 	_, set := hf.Items("shop").Set(t.Context(), "a", nil, time.Minute)
@@ -337,7 +337,7 @@ func TestACallIsNotDoneBecauseABalancersPageForMaintenanceSays200(t *testing.T) 
 	}
 }
 
-func TestAnItemHasAStrongETagBehindAProxyThatWeakensIt(t *testing.T) {
+func TestItems_KeepStrongETagBehindProxy(t *testing.T) {
 	proxy := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		w.Header().Set("Holdfast-Index", strings.Repeat("a", 16)+".7")
 		w.Header().Set("ETag", `W/"7"`)
@@ -355,7 +355,7 @@ func TestAnItemHasAStrongETagBehindAProxyThatWeakensIt(t *testing.T) {
 
 // If another client rotates the token, a stream must not connect again with the old token. The cluster would consider
 // that token stolen and end the session.
-func TestAStreamDoesNotShowATokenAgainThatWasRotatedAway(t *testing.T) {
+func TestEvents_StreamEndsAfterRotation(t *testing.T) {
 	hf, sent := open(t, says(200, "text/event-stream", "id: 8-0\nevent: refreshed\ndata: {\"id\":\"8-0\",\"type\":\"rotated\"}\n\n"), problem(403, "forbidden"))
 	var told []holdfast.EventType
 	for event, err := range hf.Session(someToken).Events(t.Context()) {

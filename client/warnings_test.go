@@ -50,7 +50,7 @@ func logged(t *testing.T) func() string {
 	return lines.take
 }
 
-func TestAMissingKeyIsNamedWhenTheApplicationStartsAndWhenACallNeedsIt(t *testing.T) {
+func TestWarnings_NameMissingKey(t *testing.T) {
 	t.Setenv("HOLDFAST_KEY", "")
 	log := logged(t)
 	script := &script{answers: []func() (*http.Response, error){problem(401, "login_invalid")}}
@@ -82,7 +82,7 @@ func (o outage) RoundTrip(r *http.Request) (*http.Response, error) {
 	return o()
 }
 
-func TestAnOutageIsLoggedAfterASecondAndThenOncePerMinute(t *testing.T) {
+func TestWarnings_LogOutageOncePerMinute(t *testing.T) {
 	const line = `level=WARN msg="no response from Holdfast for a second" addresses=http://a.invalid`
 	for name, nodes := range map[string]struct {
 		answer func() (*http.Response, error) // nil: none
@@ -128,7 +128,7 @@ func TestAnOutageIsLoggedAfterASecondAndThenOncePerMinute(t *testing.T) {
 }
 
 // HTTP_PROXY is read once per process, so the test runs itself with this variable.
-func TestTheProxyForHTTPNeverSeesTheKey(t *testing.T) {
+func TestTransport_UsesProxyOnlyForHTTPS(t *testing.T) {
 	if os.Getenv("HTTP_PROXY") != "http://proxy.example.com:3128" {
 		again := exec.Command(os.Args[0], "-test.run=^"+t.Name()+"$")
 		again.Env = append(os.Environ(), "HTTP_PROXY=http://proxy.example.com:3128", "HTTPS_PROXY=http://proxy.example.com:3129", "NO_PROXY=")

@@ -25,7 +25,7 @@ import (
 
 // Runs examples/gateway, which must refuse a short token once the webhook has told it that the session has
 // ended.
-func TestTheGatewayOfTheGuideRefusesEndedSessions(t *testing.T) {
+func TestGuide_GatewayRejectsEndedSessions(t *testing.T) {
 	source := must.Get(os.ReadFile("examples/gateway/main.go"))(t)
 	cluster := httptest.NewServer(twin.New(twin.Config{}))
 	defer cluster.Close()

@@ -10,7 +10,7 @@ func at(index int, cluster ...string) string {
 	return fmt.Sprintf("%s.%d", strings.Repeat(append(cluster, "a")[0], 16), index)
 }
 
-func TestTheLaterOfTwoIndexes(t *testing.T) {
+func TestLater_PicksNewerValidIndex(t *testing.T) {
 	for _, c := range []struct{ a, b, want string }{
 		{at(10), at(9), at(10)},
 		{at(9), at(10), at(10)},
@@ -29,7 +29,7 @@ func TestTheLaterOfTwoIndexes(t *testing.T) {
 	}
 }
 
-func TestAReadAsksForWhatWasWrittenAboutItsSubjectOrAboutMany(t *testing.T) {
+func TestWriteIndexes_TrackSubjectAndBulkWrites(t *testing.T) {
 	var w writeIndexes
 	w.note("ada", at(5))
 	w.note("bob", at(6))
@@ -44,7 +44,7 @@ func TestAReadAsksForWhatWasWrittenAboutItsSubjectOrAboutMany(t *testing.T) {
 	}
 }
 
-func TestWhatIsForgottenStillCounts(t *testing.T) {
+func TestWriteIndexes_CoverEvictedSubjects(t *testing.T) {
 	var w writeIndexes
 	for i := 1; i <= 5*maxSubjects; i++ {
 		w.note(fmt.Sprint("user ", i), at(i))

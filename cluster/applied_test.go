@@ -23,7 +23,7 @@ func (s *sim) mustApply(through *simNode, index uint64, missing ...string) time.
 	return time.Since(began)
 }
 
-func TestNoNodeThatIsCutOffServesOldReadsAfterTheWait(t *testing.T) {
+func TestApplied_CutOffNodeServesNoStaleReads(t *testing.T) {
 	for _, who := range []string{"a follower", "the leader", "a member that is removed"} {
 		t.Run(who, func(t *testing.T) {
 			simulate(t, 3, nil, func(s *sim) {
@@ -75,7 +75,7 @@ func TestApplied_SkipsANodeThatCannotBeFresh(t *testing.T) {
 	}
 }
 
-func TestApplied_WaitsForANodeThatRefusesConnections(t *testing.T) {
+func TestApplied_WaitsForNodeRejectingConnections(t *testing.T) {
 	for _, restarted := range []bool{false, true} { // the message that the last process stopped must not count for the next
 		simulate(t, 3, nil, func(s *sim) {
 			leader := s.leader()
@@ -99,7 +99,7 @@ func TestApplied_WaitsForANodeThatRefusesConnections(t *testing.T) {
 	}
 }
 
-func TestACallerThatGivesUpIsToldThatTheWaitWasNotOver(t *testing.T) {
+func TestApplied_TimeoutNamesMissingNodes(t *testing.T) {
 	simulate(t, 3, nil, func(s *sim) {
 		leader := s.leader()
 		slow := s.others(leader.id)[0]
@@ -114,7 +114,7 @@ func TestACallerThatGivesUpIsToldThatTheWaitWasNotOver(t *testing.T) {
 	})
 }
 
-func TestAMemberOfWhichTheAskedNodeHasNotHeardServesNoOldReadsAfterTheWait(t *testing.T) {
+func TestApplied_UnknownMemberServesNoStaleReads(t *testing.T) {
 	simulate(t, 3, nil, func(s *sim) {
 		leader := s.leader()
 		through, other := s.others(leader.id)[0], s.others(leader.id)[1]

@@ -38,7 +38,7 @@ func submit(ctx context.Context, b *batcher) <-chan commandResult {
 	return result
 }
 
-func TestWhatArrivesMeanwhileTravelsTogether(t *testing.T) {
+func TestBatcher_GroupsQueuedCommands(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		var mu sync.Mutex
 		var sizes []int
@@ -61,7 +61,7 @@ func TestWhatArrivesMeanwhileTravelsTogether(t *testing.T) {
 	})
 }
 
-func TestOnlySoManySmallBatchesAreInFlight(t *testing.T) {
+func TestBatcher_LimitsBatchesInFlight(t *testing.T) {
 	for _, atOnce := range []int{entriesAtOnce, forwardsAtOnce} {
 		synctest.Test(t, func(t *testing.T) {
 			var inFlight atomic.Int64
@@ -83,7 +83,7 @@ func TestOnlySoManySmallBatchesAreInFlight(t *testing.T) {
 
 // Callers that got their responses together send their next commands a moment later. Many of them share
 // a batch again, and the second of a few goes at once.
-func TestManyCallersShareABatchAgain(t *testing.T) {
+func TestBatcher_RegroupsManyReturningCallers(t *testing.T) {
 	for _, c := range []struct{ callers, want int }{{gatherFrom, gatherFrom}, {gatherFrom - 1, 1}} {
 		synctest.Test(t, func(t *testing.T) {
 			sizes := make(chan int, 3)
@@ -106,7 +106,7 @@ func TestManyCallersShareABatchAgain(t *testing.T) {
 
 // Most users don't wait for each other's responses. If each batch waited for as many commands as the last one had, batches and
 // latency would keep growing.
-func TestSteadyArrivalsRarelyWaitLong(t *testing.T) {
+func TestBatcher_SteadyArrivalsRarelyWaitLong(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		const took = 8 * time.Millisecond
 		b := runBatcher(t, entriesAtOnce, func(int) { time.Sleep(took) })
@@ -129,7 +129,7 @@ func TestSteadyArrivalsRarelyWaitLong(t *testing.T) {
 }
 
 // On a busy machine, callers need longer than gatherLimit to return.
-func TestSlowCallersOfAFixedGroupShareABatch(t *testing.T) {
+func TestBatcher_SlowCallersShareBatch(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		const group, rounds, took = 64, 200, 8 * time.Millisecond
 		var batches atomic.Int64
@@ -192,7 +192,7 @@ func TestBatcher_CallerStopsWaitingAtOnce(t *testing.T) {
 }
 
 // Callers whose commands left alone share a batch as soon as there are many of them.
-func TestManyCallersOfSmallBatchesShareTheNext(t *testing.T) {
+func TestBatcher_MergesManySmallBatches(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		sizes, response := make(chan int, 2*gatherFrom), make(chan bool)
 		b := runBatcher(t, forwardsAtOnce, func(commands int) {
@@ -219,7 +219,7 @@ func TestManyCallersOfSmallBatchesShareTheNext(t *testing.T) {
 	})
 }
 
-func TestNoCommandWaitsLongForABatchThatIsFarAway(t *testing.T) {
+func TestBatcher_SlowBatchDelaysOthersBriefly(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		const far = 300 * time.Millisecond
 		var under, most int
@@ -253,7 +253,7 @@ func TestNoCommandWaitsLongForABatchThatIsFarAway(t *testing.T) {
 	})
 }
 
-func TestALargeCommandTravelsAlone(t *testing.T) {
+func TestBatcher_SendsLargeCommandAlone(t *testing.T) {
 	sizes := make(chan int, 3)
 	b := runBatcher(t, entriesAtOnce, func(commands int) { sizes <- commands })
 	large := make([]byte, maxBatchBytes+1)
@@ -263,7 +263,7 @@ func TestALargeCommandTravelsAlone(t *testing.T) {
 	}
 }
 
-func TestACallerThatGivesUpLearnsWhetherItsCommandWasSent(t *testing.T) {
+func TestBatcher_CancelReportsWhetherCommandWasSent(t *testing.T) {
 	for _, nodeCloses := range []bool{false, true} {
 		synctest.Test(t, func(t *testing.T) {
 			batches, release := 0, make(chan struct{})

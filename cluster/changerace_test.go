@@ -11,7 +11,7 @@ import (
 	"github.com/holdfastdb/holdfast/internal/testing/must"
 )
 
-func TestAQuestionThatWasOnItsWayDoesNotUndoADemotion(t *testing.T) {
+func TestDemote_SurvivesInFlightProofRequest(t *testing.T) {
 	simulate(t, 3, nil, func(s *sim) {
 		leader := s.leader()
 		follower := s.others(leader.id)[0]
@@ -35,7 +35,7 @@ func TestAQuestionThatWasOnItsWayDoesNotUndoADemotion(t *testing.T) {
 	})
 }
 
-func TestADemotionThatStoppedHalfWayIsUndoneByAPromotion(t *testing.T) {
+func TestPromote_UndoesPartialDemotion(t *testing.T) {
 	simulate(t, 3, nil, func(s *sim) {
 		leader := s.leader()
 		follower := s.others(leader.id)[0]
@@ -49,7 +49,7 @@ func TestADemotionThatStoppedHalfWayIsUndoneByAPromotion(t *testing.T) {
 	})
 }
 
-func TestAutopilotPromotesNobodyWhoWasRemovedMeanwhile(t *testing.T) {
+func TestAutopilot_DoesNotPromoteRemovedNode(t *testing.T) {
 	simulate(t, 3, nil, func(s *sim) {
 		leader := s.leader()
 		s.add("n4")
@@ -67,7 +67,7 @@ func TestAutopilotPromotesNobodyWhoWasRemovedMeanwhile(t *testing.T) {
 	})
 }
 
-func TestAChangeThatNobodyWaitsForAnyMoreIsNotCarriedOut(t *testing.T) {
+func TestChange_IsDroppedAfterTimeout(t *testing.T) {
 	simulate(t, 3, nil, func(s *sim) {
 		leader := s.leader()
 		follower := s.others(leader.id)[0]

@@ -308,7 +308,7 @@ func TestResign_LeaderWithTheLongestLogStaysOut(t *testing.T) {
 	})
 }
 
-func TestCheckup_OneStallIsNoReason(t *testing.T) {
+func TestCheckup_LeaderStaysAfterOneStall(t *testing.T) {
 	inWard(t, 3, nil, func(w *ward) {
 		leader, term := w.leader(), w.term()
 		w.browse(leader, 30, 100, time.Second)

@@ -9,7 +9,7 @@ import (
 	"github.com/holdfastdb/holdfast/internal/testing/must"
 )
 
-func TestLowerMedian(t *testing.T) {
+func TestLowerMedian_OddAndEvenCounts(t *testing.T) {
 	for _, c := range []struct {
 		ms   []int64
 		want int64
@@ -25,7 +25,7 @@ func TestLowerMedian(t *testing.T) {
 	}
 }
 
-func TestTheLogsClockRunsWithMonotonicTimeAndNeverBack(t *testing.T) {
+func TestLogClock_IsMonotonic(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		var c logClock
 		if c.now() != 0 {
@@ -50,7 +50,7 @@ func (s *sim) drift(one *simNode) time.Duration {
 	return time.Duration(one.node.clock.now()-time.Now().UnixMilli()) * time.Millisecond
 }
 
-func TestOneWallClockAnHourOffChangesNothing(t *testing.T) {
+func TestLogClock_IgnoresOneWrongWallClock(t *testing.T) {
 	for name, offset := range map[string]time.Duration{"ahead": time.Hour, "behind": -time.Hour} {
 		t.Run(name, func(t *testing.T) {
 			bubble(t, 3, nil, func(s *sim) {
@@ -84,7 +84,7 @@ func TestOneWallClockAnHourOffChangesNothing(t *testing.T) {
 	}
 }
 
-func TestAClusterThatWasDownHasLostThatTime(t *testing.T) {
+func TestLogClock_CountsClusterDowntime(t *testing.T) {
 	simulate(t, 3, nil, func(s *sim) {
 		s.mustSet(s.nodes["n1"], "k", "v")
 		written := time.Now()
@@ -109,7 +109,7 @@ func TestAClusterThatWasDownHasLostThatTime(t *testing.T) {
 
 // Two nodes whose wall clocks differ cannot tell which clock is wrong. Once a third node
 // runs, the median of the clocks is right.
-func TestANodeThatComesBackLaterPutsTheClockRight(t *testing.T) {
+func TestLogClock_LateNodeCorrectsIt(t *testing.T) {
 	simulate(t, 3, nil, func(s *sim) {
 		s.mustSet(s.nodes["n1"], "k", "v")
 		for _, id := range s.ids {
@@ -156,7 +156,7 @@ func TestStatus_ReportsALogClockThatIsAhead(t *testing.T) {
 	})
 }
 
-func TestAReadsClockIsAnUpperBound(t *testing.T) {
+func TestRead_ClockIsUpperBound(t *testing.T) {
 	const most = 50
 	simulate(t, 3, nil, func(s *sim) {
 		for range 100 {

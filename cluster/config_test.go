@@ -18,7 +18,7 @@ import (
 	"github.com/holdfastdb/holdfast/internal/testing/must"
 )
 
-func TestValidateNamesEveryFaultAtOnce(t *testing.T) {
+func TestValidate_ReportsAllErrorsAtOnce(t *testing.T) {
 	err := Config{
 		NodeID: "a b", ClusterAddr: "nowhere", GossipAddr: "127.0.0.1:7101", Join: []string{"x"},
 		BootstrapExpect: -1, MaxStaleness: time.Millisecond, RaftMultiplier: 99, Role: "king",
@@ -33,14 +33,14 @@ func TestValidateNamesEveryFaultAtOnce(t *testing.T) {
 	}
 }
 
-func TestAFaultBringsNoOthersWithIt(t *testing.T) {
+func TestValidate_ReportsNoFollowOnErrors(t *testing.T) {
 	err := Config{NodeID: "a", DataDir: "d", KeyFile: "k", GossipAddr: "a:2", RaftMultiplier: 99}.Validate()
 	if want := "cluster-addr \"\": must be HOST:PORT\nraft-multiplier 99: must be between 1 and 20"; err == nil || err.Error() != want {
 		t.Errorf("got %v, want %s", err, want)
 	}
 }
 
-func TestAddressesThatNobodyCanJoinAreRefused(t *testing.T) {
+func TestValidate_RejectsBadJoinAddresses(t *testing.T) {
 	for addr, valid := range map[string]bool{
 		"n2:7101": true, "192.0.2.2:7101": true, "[::1]:7101": true, ":7101": false, "n2": false, "n2:": false, "n2:gossip": false, "http://n2:7101": false,
 	} {
@@ -51,7 +51,7 @@ func TestAddressesThatNobodyCanJoinAreRefused(t *testing.T) {
 	}
 }
 
-func TestTheLibrarysConfigurationIsValidAtEveryMultiplier(t *testing.T) {
+func TestRaftConfig_ValidAtEveryMultiplier(t *testing.T) {
 	for m := 1; m <= 20; m++ {
 		c := Config{NodeID: "a", RaftMultiplier: m}.withDefaults().raftConfig(nil)
 		if err := raft.ValidateConfig(c); err != nil {
@@ -63,7 +63,7 @@ func TestTheLibrarysConfigurationIsValidAtEveryMultiplier(t *testing.T) {
 	}
 }
 
-func TestADataDirectoryBelongsToOneNodeAndOneCluster(t *testing.T) {
+func TestIdentity_RejectsOtherNodeOrCluster(t *testing.T) {
 	dir := filepath.Join(t.TempDir(), "data")
 	steps := []struct {
 		name, node string
@@ -109,7 +109,7 @@ func FuzzDecodeIdentity(f *testing.F) {
 	})
 }
 
-func TestALogWithoutItsTableIsRefused(t *testing.T) {
+func TestOpen_RejectsLogWithoutTable(t *testing.T) {
 	store := raft.NewInmemStore()
 	must.Do(t, store.StoreLog(&raft.Log{Index: 100, Term: 3}))
 	_, err := Open(Config{
@@ -121,7 +121,7 @@ func TestALogWithoutItsTableIsRefused(t *testing.T) {
 	}
 }
 
-func TestTheLibrarysLinesBecomeOurs(t *testing.T) {
+func TestRaftLogger_WritesToSlog(t *testing.T) {
 	var out bytes.Buffer
 	l := newRaftLogger(slog.New(slog.NewJSONHandler(&out, &slog.HandlerOptions{Level: slog.LevelDebug})))
 	l.Named("net").With("peer", "b").Warn("failed to contact", "servers", hclog.Fmt("%d of %d", 1, 2), "dangling")

@@ -16,7 +16,7 @@ func slowDisks(d time.Duration) (map[string]*hangingLog, func(*Config)) {
 	}
 }
 
-func TestAWriteWaitsForOneDiskAndNotForTwoInARow(t *testing.T) {
+func TestEarlyAppend_DisksWriteInParallel(t *testing.T) {
 	const disk = 20 * time.Millisecond
 	_, configure := slowDisks(disk)
 	simulate(t, 3, configure, func(s *sim) {
@@ -38,7 +38,7 @@ func TestAWriteWaitsForOneDiskAndNotForTwoInARow(t *testing.T) {
 
 // A follower may store an entry before the leader does. The entry must not be committed
 // until the leader's own append has finished.
-func TestNothingIsAcknowledgedBeforeTheLeadersOwnDisk(t *testing.T) {
+func TestEarlyAppend_CommitWaitsForLeaderDisk(t *testing.T) {
 	logs, configure := slowDisks(0)
 	simulate(t, 3, configure, func(s *sim) {
 		leader := s.leader()
@@ -78,7 +78,7 @@ func TestNothingIsAcknowledgedBeforeTheLeadersOwnDisk(t *testing.T) {
 
 // Followers learn with the next entry that an entry is committed. If none follows, a read that needs
 // the entry must not wait, and other reads see it soon.
-func TestTheLastWriteIsSoonOnEveryNode(t *testing.T) {
+func TestReplication_LastWriteAppliesPromptly(t *testing.T) {
 	simulate(t, 3, nil, func(s *sim) {
 		leader := s.leader()
 		for i, one := range s.others(leader.id) {

@@ -8,7 +8,7 @@ import (
 // The leader computes a wrong state at entry 6. At entry 5, the state hashes of all voters
 // were equal. These older comparisons must not outvote the first voter that reports a
 // different hash for entry 6.
-func TestAComparisonFromBeforeTheDifferenceIsNoVote(t *testing.T) {
+func TestStateHash_OlderComparisonsDoNotCount(t *testing.T) {
 	var f followers
 	f.reset()
 	var ours hashes

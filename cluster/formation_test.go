@@ -21,7 +21,7 @@ type addressedPeers struct{ memPeers }
 
 func (*addressedPeers) Address(id string) (string, bool) { return id + ".example.com:7001", true }
 
-func TestANodeSaysWhichAddressesItCannotReach(t *testing.T) {
+func TestFormation_NamesUnreachableAddresses(t *testing.T) {
 	fo := formation{core: &core{peers: &addressedPeers{}}}
 	err := fo.describeUnreachable(map[string]error{
 		"n3": fmt.Errorf("call n3: %w", context.DeadlineExceeded),
@@ -37,7 +37,7 @@ func TestANodeSaysWhichAddressesItCannotReach(t *testing.T) {
 	}
 }
 
-func TestFormationResumesAfterTheFirstNodeDied(t *testing.T) {
+func TestFormation_ResumesAfterFirstNodeCrashes(t *testing.T) {
 	bubble(t, 3, nil, func(s *sim) {
 		// n1 has formed the cluster, and crashed before it could tell the other nodes. After its
 		// restart, its calls do not reach them at first.
@@ -62,7 +62,7 @@ func TestFormationResumesAfterTheFirstNodeDied(t *testing.T) {
 	})
 }
 
-func TestANodeOfAnotherClusterIsRefused(t *testing.T) {
+func TestJoin_RejectsNodeOfOtherCluster(t *testing.T) {
 	simulate(t, 3, nil, func(s *sim) {
 		s.mustSet(s.nodes["n1"], "k", "v")
 		one := s.others(s.leader().id)[0]
@@ -79,7 +79,7 @@ func TestANodeOfAnotherClusterIsRefused(t *testing.T) {
 	})
 }
 
-func TestTwoNodesThatWouldBothBeginAloneBeginNothing(t *testing.T) {
+func TestFormation_TwoSoloNodesFormNothing(t *testing.T) {
 	alone := map[string]int{"n1": 1, "n2": 1}
 	bubble(t, 2, func(c *Config) { c.BootstrapExpect = alone[c.NodeID] }, func(s *sim) {
 		s.startAll()
@@ -97,7 +97,7 @@ func TestTwoNodesThatWouldBothBeginAloneBeginNothing(t *testing.T) {
 	})
 }
 
-func TestAHealedNodeBeginsNoClusterAndTakesNoFirstConfiguration(t *testing.T) {
+func TestFormation_HealedNodeNeverBootstraps(t *testing.T) {
 	for _, expect := range []int{1, 3} {
 		bubble(t, 3, func(c *Config) { c.BootstrapExpect = expect }, func(s *sim) {
 			healed := s.nodes["n2"]

@@ -19,7 +19,7 @@ import (
 
 // Without a leader, commands wait up to a limit. They leave when there is a leader, and when their
 // callers give up.
-func TestALimitedNumberOfCommandsWaitsForALeader(t *testing.T) {
+func TestPropose_LimitsCommandsWaitingForLeader(t *testing.T) {
 	simulate(t, 3, nil, func(s *sim) {
 		one := s.others(s.leader().id)[0]
 		s.isolate(one.id)
@@ -47,7 +47,7 @@ func TestALimitedNumberOfCommandsWaitsForALeader(t *testing.T) {
 	})
 }
 
-func TestOnlyFailedCommandsAreRetriedAndAnUnknownOutcomeStaysUnknown(t *testing.T) {
+func TestMergeAttempt_RetriesFailedAndKeepsUnknown(t *testing.T) {
 	commands := bytes.Fields([]byte("a b c d"))
 	results := slices.Repeat([]commandResult{{err: errNotExecuted}}, len(commands))
 	for _, c := range []struct {
@@ -69,7 +69,7 @@ func TestOnlyFailedCommandsAreRetriedAndAnUnknownOutcomeStaysUnknown(t *testing.
 
 // The sender of the commands may know the leader. So a node that does not lead rejects them at once,
 // whether or not it knows a leader itself.
-func TestAForwardedCommandIsNeverForwardedAgain(t *testing.T) {
+func TestForward_NeverForwardsTwice(t *testing.T) {
 	simulate(t, 3, nil, func(s *sim) {
 		leader := s.leader()
 		follower := s.others(leader.id)[0]
@@ -89,7 +89,7 @@ func TestAForwardedCommandIsNeverForwardedAgain(t *testing.T) {
 }
 
 // A firewall can forget a connection. Then nothing arrives any more, and neither node is told.
-func TestADeadConnectionToTheLeaderIsReplaced(t *testing.T) {
+func TestForward_ReplacesDeadConnection(t *testing.T) {
 	simulate(t, 3, nil, func(s *sim) {
 		leader := s.leader()
 		follower := s.others(leader.id)[0]
@@ -111,7 +111,7 @@ func TestADeadConnectionToTheLeaderIsReplaced(t *testing.T) {
 	})
 }
 
-func TestProposingNothingNeedsNoLeader(t *testing.T) {
+func TestProposeAll_EmptyListNeedsNoLeader(t *testing.T) {
 	simulate(t, 3, nil, func(s *sim) {
 		one := s.others(s.leader().id)[0]
 		s.isolate(one.id)
@@ -125,7 +125,7 @@ func TestProposingNothingNeedsNoLeader(t *testing.T) {
 }
 
 // The wait for a leader belongs to an earlier pause, which must not be counted again.
-func TestAWritePauseBeginsWhenTheFailedCommandWasSent(t *testing.T) {
+func TestWritePause_StartsWhenCommandWasSent(t *testing.T) {
 	simulate(t, 1, nil, func(s *sim) {
 		n := s.leader().node
 		time.Sleep(time.Minute)

@@ -7,7 +7,7 @@ import (
 	"time"
 )
 
-func TestAFollowerAndTheLeaderAreAMajorityOfThree(t *testing.T) {
+func TestFreshness_FollowerAndLeaderFormMajority(t *testing.T) {
 	for size, wanted := range map[int]bool{2: true, 3: true, 4: false, 5: false} {
 		simulate(t, size, nil, func(s *sim) {
 			leader := s.leader()
@@ -44,7 +44,7 @@ func TestAFollowerAndTheLeaderAreAMajorityOfThree(t *testing.T) {
 }
 
 // The reads of a follower need no round. So they go on while the leader waits for the responses of a round.
-func TestAStrongReadOfAFollowerNeedsNoRound(t *testing.T) {
+func TestStrongRead_FollowerNeedsNoRound(t *testing.T) {
 	simulate(t, 3, nil, func(s *sim) {
 		leader := s.leader()
 		s.mustSet(leader, "k", "v")
@@ -74,7 +74,7 @@ func TestAStrongReadOfAFollowerNeedsNoRound(t *testing.T) {
 // The leader has committed an entry but is slow to apply it. Another node has applied the
 // entry and shows it to a reader. Every linearizable read that begins afterwards must see the
 // entry too, on any node. Three nodes need no round for a follower's read, five need one.
-func TestAStrongReadSeesWhatAnEarlierOneSawOnAnotherNode(t *testing.T) {
+func TestStrongRead_IsMonotonicAcrossNodes(t *testing.T) {
 	for _, size := range []int{3, 5} {
 		simulate(t, size, nil, func(s *sim) {
 			leader := s.leader()
@@ -115,7 +115,7 @@ func TestAStrongReadSeesWhatAnEarlierOneSawOnAnotherNode(t *testing.T) {
 
 // A proof contains the leader's commit index. If the last committed entry did not reach the
 // state machines, reads would wait until somebody writes.
-func TestStrongReadsNeedNoWriteAfterAPromotion(t *testing.T) {
+func TestStrongRead_NeedsNoWriteAfterPromotion(t *testing.T) {
 	simulate(t, 3, nil, func(s *sim) {
 		leader := s.leader()
 		follower := s.others(leader.id)[0]

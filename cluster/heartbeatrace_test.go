@@ -22,7 +22,7 @@ import (
 // the leader of the next term, sends a heartbeat. With the library's own transport, n1
 // then stores its own entry with n2's term. Later n1 mistakes this entry for n2's entry
 // at the same index, and never applies n2's.
-func TestAHeartbeatChangesNoTermUnderAnAppend(t *testing.T) {
+func TestHeartbeat_KeepsTermDuringAppend(t *testing.T) {
 	onlyGuarded(t, "n1 has applied the leader's entry", appliesWhatTheNextLeaderSends)
 }
 

@@ -13,7 +13,7 @@ import (
 	"github.com/holdfastdb/holdfast/internal/testing/must"
 )
 
-func TestAFlippedBitInIdentityIsNoticed(t *testing.T) {
+func TestIdentity_DetectsFlippedBit(t *testing.T) {
 	whole := identity{Format: identityFormat, NodeID: "n1", Cluster: "51a63d8b9d3b044f"}
 	dir := t.TempDir()
 	must.Do(t, writeIdentity(dir, whole))
@@ -39,7 +39,7 @@ func TestAFlippedBitInIdentityIsNoticed(t *testing.T) {
 	}
 }
 
-func TestExamineSaysWhoseADirectoryIsAndChangesNothing(t *testing.T) {
+func TestExamine_ReportsOwnerWithoutWriting(t *testing.T) {
 	dir := t.TempDir()
 	const ours, theirs = "00000000000000aa", "00000000000000bb"
 	if _, err := Examine(dir, "n1", []string{ours}); !errors.Is(err, fs.ErrNotExist) {

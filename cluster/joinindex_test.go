@@ -41,7 +41,7 @@ func (s *sim) joinAgain(one *simNode) (restore func()) {
 
 // A node joins again with an empty disk, and acknowledges a write that a minority of the others
 // lacks. Then all nodes fail, and the node starts with its old disk, which lacks the write as well.
-func TestANodeWithAnOlderDiskElectsNobodyWhoLacksWhatItHasAcknowledged(t *testing.T) {
+func TestJoinIndex_OlderDiskElectsNoStaleLeader(t *testing.T) {
 	for _, size := range []int{3, 5} {
 		t.Run(fmt.Sprint(size, " nodes"), func(t *testing.T) {
 			simulateAt(t, joinIndexLevel, size, func(s *sim) {
@@ -95,7 +95,7 @@ func TestANodeWithAnOlderDiskElectsNobodyWhoLacksWhatItHasAcknowledged(t *testin
 }
 
 // Releases that know only feature level 4 cannot connect to an address with a join index.
-func TestTheAddressOfANodeHasItsJoinIndexFromLevel5On(t *testing.T) {
+func TestJoinIndex_InAddressFromLevel5(t *testing.T) {
 	for level, joined := range map[uint16]bool{joinIndexLevel - 1: false, joinIndexLevel: true} {
 		t.Run(fmt.Sprint("level ", level), func(t *testing.T) {
 			simulateAt(t, level, 3, func(s *sim) {

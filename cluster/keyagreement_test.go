@@ -11,7 +11,7 @@ import (
 	"github.com/holdfastdb/holdfast/internal/testing/must"
 )
 
-func TestADisagreementIsToldAfterAWhileAndThenNowAndAgain(t *testing.T) {
+func TestDisagreement_WarnsAfterDelayThenReminds(t *testing.T) {
 	start := time.Unix(1<<30, 0)
 	var d disagreement
 	for _, step := range []struct {
@@ -35,7 +35,7 @@ func TestADisagreementIsToldAfterAWhileAndThenNowAndAgain(t *testing.T) {
 	}
 }
 
-func TestFlagsAreComparedOnlyBetweenNodesOfOneRelease(t *testing.T) {
+func TestDisagreement_ComparesFlagsWithinRelease(t *testing.T) {
 	flags := mustAgree[len(mustAgree)-1].of
 	before, one, other := report{Version: "1", PolicyDigest: "a"}, report{Version: "2", PolicyDigest: "b"}, report{Version: "2", PolicyDigest: "c"}
 	if differ([]report{before, one, {Version: "2"}, one}, flags) {
@@ -46,7 +46,7 @@ func TestFlagsAreComparedOnlyBetweenNodesOfOneRelease(t *testing.T) {
 	}
 }
 
-func TestTheLeaderTellsOfFilesThatDiffer(t *testing.T) {
+func TestDisagreement_LeaderLogsDifferingFiles(t *testing.T) {
 	var log testlog.Log
 	var mu sync.Mutex
 	digests := map[string]string{}

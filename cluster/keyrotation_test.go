@@ -79,7 +79,7 @@ func (s *sim) keysAre(file func(string) string, want ...string) {
 	}
 }
 
-func TestAClusterKeyIsRotatedStepByStepThroughAnyNode(t *testing.T) {
+func TestRotateKey_WorksThroughAnyNode(t *testing.T) {
 	configure, file := withKeyFiles(t)
 	simulate(t, 3, configure, func(s *sim) {
 		leader := s.leader()
@@ -136,7 +136,7 @@ func TestAClusterKeyIsRotatedStepByStepThroughAnyNode(t *testing.T) {
 	})
 }
 
-func TestAKeyIsRemovedOnlyAfterItsDataWereEncryptedAnew(t *testing.T) {
+func TestRotateKey_RemovalWaitsForReencryption(t *testing.T) {
 	configure, file := withKeyFiles(t)
 	simulate(t, 3, configure, func(s *sim) {
 		leader := s.leader()
@@ -167,7 +167,7 @@ func TestAKeyIsRemovedOnlyAfterItsDataWereEncryptedAnew(t *testing.T) {
 	})
 }
 
-func TestARotationWaitsForANodeThatIsDownAndTheLeaderBringsItTheKey(t *testing.T) {
+func TestRotateKey_WaitsForDownNode(t *testing.T) {
 	configure, file := withKeyFiles(t)
 	simulate(t, 3, configure, func(s *sim) {
 		leader := s.leader()
@@ -201,7 +201,7 @@ func TestARotationWaitsForANodeThatIsDownAndTheLeaderBringsItTheKey(t *testing.T
 	})
 }
 
-func TestNoSecondKeyIsDrawnWhileALeaderIsLostThatDrewOne(t *testing.T) {
+func TestRotateKey_NoSecondKeyAfterLeaderLoss(t *testing.T) {
 	configure, file := withKeyFiles(t)
 	simulate(t, 3, configure, func(s *sim) {
 		lost := s.leader()
@@ -225,7 +225,7 @@ func TestNoSecondKeyIsDrawnWhileALeaderIsLostThatDrewOne(t *testing.T) {
 	})
 }
 
-func TestAKeyOfTheOperatorsOwnIsInstalledAndNoSecond(t *testing.T) {
+func TestRotateKey_InstallsOneOperatorKey(t *testing.T) {
 	configure, file := withKeyFiles(t)
 	simulate(t, 3, configure, func(s *sim) {
 		one := s.others(s.leader().id)[0]
@@ -253,7 +253,7 @@ func (s *sim) keysAreInUse(one *simNode, keys ...pki.Key) {
 	}
 }
 
-func TestARotationSurvivesTheLossOfEveryLeaderThatMakesAStep(t *testing.T) {
+func TestRotateKey_SurvivesLeaderLossAtEachStep(t *testing.T) {
 	configure, file := withKeyFiles(t)
 	simulate(t, 3, configure, func(s *sim) {
 		before := s.leader().node.KeyNames()[0]
@@ -283,7 +283,7 @@ func TestARotationSurvivesTheLossOfEveryLeaderThatMakesAStep(t *testing.T) {
 	})
 }
 
-func TestAKeyThatCameWhileTheNodeWasDownIsPendingWhenItStarts(t *testing.T) {
+func TestRotateKey_KeyAddedOfflineIsPending(t *testing.T) {
 	configure, file := withKeyFiles(t)
 	simulate(t, 3, configure, func(s *sim) {
 		one := s.others(s.leader().id)[0]
@@ -310,7 +310,7 @@ func TestAKeyThatCameWhileTheNodeWasDownIsPendingWhenItStarts(t *testing.T) {
 	})
 }
 
-func TestAnOldKeyFileBringsNoRemovedKeyBack(t *testing.T) {
+func TestRotateKey_OldFileRestoresNoRemovedKey(t *testing.T) {
 	configure, file := withKeyFiles(t)
 	simulate(t, 3, configure, func(s *sim) {
 		one := s.others(s.leader().id)[0]
@@ -341,7 +341,7 @@ func TestAnOldKeyFileBringsNoRemovedKeyBack(t *testing.T) {
 	})
 }
 
-func TestANodeThatJoinsDuringARotationNeverLacksTheKeyInUse(t *testing.T) {
+func TestRotateKey_JoiningNodeNeedsActiveKey(t *testing.T) {
 	configure, file := withKeyFiles(t)
 	expectNone := func(c *Config) {
 		configure(c)

@@ -10,7 +10,7 @@ import (
 	"github.com/holdfastdb/holdfast/internal/testing/must"
 )
 
-func TestWhichKeyIsPending(t *testing.T) {
+func TestIdentity_TracksPendingKey(t *testing.T) {
 	for _, c := range []struct {
 		name          string
 		id            identity
@@ -36,7 +36,7 @@ func TestWhichKeyIsPending(t *testing.T) {
 	}
 }
 
-func TestMembersThatDisagreeTooMuchAreNamed(t *testing.T) {
+func TestRotateKey_FindsTargetOrNamesConflict(t *testing.T) {
 	for _, c := range []struct {
 		name   string
 		r      rotation
@@ -58,7 +58,7 @@ func TestMembersThatDisagreeTooMuchAreNamed(t *testing.T) {
 	}
 }
 
-func TestMalformedKeyStepsAreRefused(t *testing.T) {
+func TestRotateKey_RejectsMalformedSteps(t *testing.T) {
 	configure, file := withKeyFiles(t)
 	simulate(t, 3, configure, func(s *sim) {
 		leader := s.leader()
@@ -80,7 +80,7 @@ func TestMalformedKeyStepsAreRefused(t *testing.T) {
 	})
 }
 
-func TestAReloadTakesTheStepsThatASafeRotationHasAndNoOther(t *testing.T) {
+func TestReloadKeys_AcceptsOnlySafeSteps(t *testing.T) {
 	configure, file := withKeyFiles(t)
 	simulate(t, 3, configure, func(s *sim) {
 		one := s.others(s.leader().id)[0]
@@ -113,7 +113,7 @@ func TestAReloadTakesTheStepsThatASafeRotationHasAndNoOther(t *testing.T) {
 	})
 }
 
-func TestAFileThatCannotBeRewrittenChangesNothing(t *testing.T) {
+func TestRotateKey_UnwritableFileChangesNothing(t *testing.T) {
 	configure, file := withKeyFiles(t)
 	simulate(t, 3, configure, func(s *sim) {
 		leader := s.leader()

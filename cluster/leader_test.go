@@ -10,7 +10,7 @@ import (
 
 // The Raft library may find a leader before watchLeader has registered its observer. Whoever
 // waits for a leader must be woken then, too.
-func TestALeaderThatWasFoundEarlyIsAnnounced(t *testing.T) {
+func TestWatchLeader_AnnouncesEarlyLeader(t *testing.T) {
 	simulate(t, 1, nil, func(s *sim) {
 		n := s.leader().node
 		synctest.Wait()
@@ -23,7 +23,7 @@ func TestALeaderThatWasFoundEarlyIsAnnounced(t *testing.T) {
 	})
 }
 
-func TestNobodyWaitsForALeaderOnAClosedNode(t *testing.T) {
+func TestUntilLeaderChanges_EndsOnClosedNode(t *testing.T) {
 	ctx, closeNode := context.WithCancel(t.Context())
 	c := &core{ctx: ctx}
 	c.announceLeader()
@@ -34,7 +34,7 @@ func TestNobodyWaitsForALeaderOnAClosedNode(t *testing.T) {
 	}
 }
 
-func TestOperatorsWaitForALeaderWithoutLookingForOne(t *testing.T) {
+func TestChange_LimitsCallsWaitingForLeader(t *testing.T) {
 	simulate(t, 3, nil, func(s *sim) {
 		one := s.others(s.leader().id)[0]
 		s.isolate(one.id)
@@ -68,7 +68,7 @@ func (s *sim) election(one *simNode) Election {
 	return e
 }
 
-func TestALeaderWhoseProcessHasEndedIsReplacedAtOnce(t *testing.T) {
+func TestElection_ReplacesDeadLeaderAtOnce(t *testing.T) {
 	for _, size := range []int{3, 5} {
 		simulate(t, size, nil, func(s *sim) {
 			for range 2 {
@@ -87,7 +87,7 @@ func TestALeaderWhoseProcessHasEndedIsReplacedAtOnce(t *testing.T) {
 	}
 }
 
-func TestALeaderTellsWhomItFollowedAndForHowLongNobodyLed(t *testing.T) {
+func TestElection_ReportsFormerLeaderAndPause(t *testing.T) {
 	simulate(t, 3, nil, func(s *sim) {
 		first := s.leader()
 		if e := s.election(first); e.Former != "" || e.HandedOver || e.Pause != 0 || e.Term == 0 || time.Since(e.At).Abs() > time.Second {
@@ -114,7 +114,7 @@ func TestALeaderTellsWhomItFollowedAndForHowLongNobodyLed(t *testing.T) {
 	})
 }
 
-func TestALeaderThatGetsItsMajorityBackCountsTheTimeWithoutIt(t *testing.T) {
+func TestElection_PauseCountsTimeWithoutMajority(t *testing.T) {
 	simulate(t, 3, nil, func(s *sim) {
 		leader := s.leader()
 		s.mustSet(leader, "k", "v")
@@ -136,7 +136,7 @@ func TestALeaderThatGetsItsMajorityBackCountsTheTimeWithoutIt(t *testing.T) {
 	})
 }
 
-func TestVotersTakeDifferentTurns(t *testing.T) {
+func TestTurn_DiffersAmongVoters(t *testing.T) {
 	simulate(t, 3, nil, func(s *sim) {
 		s.converge()
 		for i, id := range s.ids {

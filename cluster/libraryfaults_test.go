@@ -16,7 +16,7 @@ import (
 
 // This tests the workaround for hashicorp/raft#503. If the leader's disk hangs, another
 // node must become the leader.
-func TestALeaderWhoseDiskHangsMakesRoomForAnother(t *testing.T) {
+func TestElection_ReplacesLeaderWithHungDisk(t *testing.T) {
 	logs := make(map[string]*hangingLog)
 	configure := func(c *Config) {
 		logs[c.NodeID] = &hangingLog{LogStore: c.Logs}
@@ -35,7 +35,7 @@ func TestALeaderWhoseDiskHangsMakesRoomForAnother(t *testing.T) {
 // leadership, but the other nodes still regard it as their leader and vote for it again.
 // This repeats until another node starts an election first. In this test n1 has the bad
 // disk, and it is always the first to start an election.
-func TestALeaderThatCannotWriteIsNotElectedAgain(t *testing.T) {
+func TestElection_SkipsLeaderThatCannotWrite(t *testing.T) {
 	disks := make(map[string]*mount)
 	configure := func(c *Config) {
 		disks[c.NodeID] = &mount{LogStore: c.Logs}
@@ -91,7 +91,7 @@ func cutOffTail(h *herd, tail, more int) (old, next string) {
 // This tests the workaround for hashicorp/raft#697. A follower receives a copy of the whole
 // state, and its log has uncommitted entries beyond the end of that copy. It must still
 // catch up.
-func TestAFollowerWithATailOfItsOwnGetsOverAnArchive(t *testing.T) {
+func TestSnapshot_FollowerWithLongerTailCatchesUp(t *testing.T) {
 	onBoth(t, 3, func(c *Config) { c.TrailingEntries = 1 }, func(h *herd) bool {
 		old, next := cutOffTail(h, 30, 3)
 		h.rejoin(old)
@@ -105,7 +105,7 @@ func TestAFollowerWithATailOfItsOwnGetsOverAnArchive(t *testing.T) {
 // node receives such a copy, the library keeps the node's old entries in its log. If the
 // node later becomes the leader, it sends them as if they were committed, and a follower
 // that lags applies them.
-func TestAnEntryThatAnArchiveHasReplacedIsSentToNobody(t *testing.T) {
+func TestSnapshot_ReplacedEntriesAreNeverSent(t *testing.T) {
 	received := make(map[string]*receivedLog)
 	configure := func(c *Config) {
 		received[c.NodeID] = &receivedLog{LogStore: c.Logs}
@@ -132,7 +132,7 @@ func TestAnEntryThatAnArchiveHasReplacedIsSentToNobody(t *testing.T) {
 	})
 }
 
-func TestWhatAnArchiveHasReplacedIsDroppedAtTheStartAfterACrash(t *testing.T) {
+func TestSnapshot_RestartDropsReplacedEntries(t *testing.T) {
 	simulate(t, 3, nil, func(s *sim) {
 		leader := s.leader()
 		one := s.others(leader.id)[0]
@@ -176,7 +176,7 @@ func (r *receivedLog) StoreLog(l *raft.Log) error { return r.StoreLogs([]*raft.L
 // A node that lost its log but kept its state (the table) receives only the entries that
 // the state lacks. If its response is lost, the leader sends the same entries again, and the
 // node must accept them.
-func TestANodeWhoseLogBeginsBehindItsTableTakesAnAppendTwice(t *testing.T) {
+func TestReplication_RepeatedAppendAfterLogLoss(t *testing.T) {
 	simulate(t, 3, nil, func(s *sim) {
 		leader := s.leader()
 		one := s.others(leader.id)[0]

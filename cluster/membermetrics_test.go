@@ -40,7 +40,7 @@ func valueOf(m *dto.Metric) float64 {
 	return m.GetGauge().GetValue() + m.GetCounter().GetValue()
 }
 
-func TestTheLeaderShowsItsMembersAndAPauseIsMeasured(t *testing.T) {
+func TestMetrics_ShowMembersAndWritePause(t *testing.T) {
 	simulate(t, 3, nil, func(s *sim) {
 		leader := s.leader()
 		other := s.others(leader.id)[0]
@@ -97,7 +97,7 @@ func TestTheLeaderShowsItsMembersAndAPauseIsMeasured(t *testing.T) {
 	})
 }
 
-func TestAStateHashThatDiffersIsCountedOnce(t *testing.T) {
+func TestStateHash_MismatchIsCountedOnce(t *testing.T) {
 	var f followers
 	f.reset()
 	var ours hashes

@@ -22,7 +22,7 @@ func suffrage(n *Node, id string) (raft.ServerSuffrage, bool) {
 	return 0, false
 }
 
-func TestAWipedNodeJoinsAsANonVoterAndIsPromotedOnceItHasKeptUp(t *testing.T) {
+func TestWipedNode_IsPromotedAfterKeepingUp(t *testing.T) {
 	simulate(t, 3, nil, func(s *sim) {
 		for i := range 20 {
 			s.mustSet(s.nodes["n1"], fmt.Sprint("k", i), "v")
@@ -49,7 +49,7 @@ func TestAWipedNodeJoinsAsANonVoterAndIsPromotedOnceItHasKeptUp(t *testing.T) {
 	})
 }
 
-func TestAWipedNodeOpensNoRaftTransportBeforeItIsAddedAgain(t *testing.T) {
+func TestWipedNode_RunsNoRaftBeforeRejoining(t *testing.T) {
 	simulate(t, 3, nil, func(s *sim) {
 		s.mustSet(s.nodes["n1"], "k", "v")
 		for _, id := range s.ids {
@@ -75,7 +75,7 @@ func TestAWipedNodeOpensNoRaftTransportBeforeItIsAddedAgain(t *testing.T) {
 
 // A node whose data was deleted may already have voted in the current term. So it must
 // reject a vote request of this term that arrives late.
-func TestAWipedNodeDoesNotVoteASecondTimeInTheTermInWhichItIsLetIn(t *testing.T) {
+func TestWipedNode_NeverVotesTwiceInTerm(t *testing.T) {
 	simulate(t, 3, nil, func(s *sim) {
 		leader := s.leader()
 		wiped, candidate := s.others(leader.id)[0], s.others(leader.id)[1]
@@ -99,7 +99,7 @@ func TestAWipedNodeDoesNotVoteASecondTimeInTheTermInWhichItIsLetIn(t *testing.T)
 // believes that two votes make it the leader, and its log is outdated. Another node loses
 // its data and joins again, so it cannot tell that the follower's log is outdated. It must
 // not vote for the follower.
-func TestAWipedNodeElectsNobodyWhoLacksWhatItHasForgotten(t *testing.T) {
+func TestWipedNode_ElectsNoStaleLeader(t *testing.T) {
 	simulate(t, 3, nil, func(s *sim) {
 		leader := s.leader()
 		wiped, behind := s.others(leader.id)[0], s.others(leader.id)[1]
@@ -136,7 +136,7 @@ func TestAWipedNodeElectsNobodyWhoLacksWhatItHasForgotten(t *testing.T) {
 // The log begins with a configuration in which n1 is the only voter. n1 has lost its
 // data, joins again, and receives the log from the beginning. It must not elect itself
 // when it reads the old configuration.
-func TestAWipedNodeThatBeganAloneDoesNotLeadWhileItCatchesUp(t *testing.T) {
+func TestWipedNode_DoesNotLeadWhileCatchingUp(t *testing.T) {
 	configure := func(c *Config) {
 		if c.BootstrapExpect = 0; c.NodeID == "n1" {
 			c.BootstrapExpect = 1
@@ -175,7 +175,7 @@ func TestAWipedNodeThatBeganAloneDoesNotLeadWhileItCatchesUp(t *testing.T) {
 	})
 }
 
-func TestAFollowerFarBehindCatchesUpByAnArchive(t *testing.T) {
+func TestSnapshot_LaggingFollowerCatchesUp(t *testing.T) {
 	small := func(c *Config) {
 		c.SnapshotBytes, c.TrailingEntries = 4<<10, 4
 	}
@@ -235,7 +235,7 @@ func TestSnapshot_SlowTransferUnderLoadIsNotRepeated(t *testing.T) {
 	})
 }
 
-func TestANodeWhoseStateDiffersTakesItselfOut(t *testing.T) {
+func TestStateHash_DivergedNodeStops(t *testing.T) {
 	t.Run("follower", func(t *testing.T) {
 		simulate(t, 3, nil, func(s *sim) {
 			leader := s.leader()
@@ -262,7 +262,7 @@ func (s *sim) spoil(one *simNode) {
 	one.machine.spoil = true
 }
 
-func TestALeaderWhoseMachineHangsMakesRoom(t *testing.T) {
+func TestStateMachine_HangReplacesLeader(t *testing.T) {
 	simulate(t, 3, nil, func(s *sim) {
 		leader := s.leader()
 		goOn := leader.machine.pause()
@@ -281,7 +281,7 @@ func TestALeaderWhoseMachineHangsMakesRoom(t *testing.T) {
 // A command may change so much that the nodes need longer than DiskTimeout to apply it.
 // This must not stop them: the command would take as long on every node, and after every
 // restart.
-func TestALongApplyThatMakesProgressStopsNoNode(t *testing.T) {
+func TestStateMachine_LongApplyStopsNoNode(t *testing.T) {
 	simulate(t, 3, nil, func(s *sim) {
 		hold := make(chan struct{})
 		for _, n := range s.nodes {
@@ -308,7 +308,7 @@ func TestALongApplyThatMakesProgressStopsNoNode(t *testing.T) {
 	})
 }
 
-func TestStatusTellsWhoIsDown(t *testing.T) {
+func TestStatus_ReportsDownMember(t *testing.T) {
 	simulate(t, 3, nil, func(s *sim) {
 		s.mustSet(s.nodes["n1"], "k", "v")
 		time.Sleep(time.Second)
@@ -330,7 +330,7 @@ func TestStatusTellsWhoIsDown(t *testing.T) {
 	})
 }
 
-func TestANodeWhoseMachineCannotGoOnStopsInOrder(t *testing.T) {
+func TestStateMachine_PanicStopsNodeCleanly(t *testing.T) {
 	simulate(t, 1, nil, func(s *sim) {
 		only := s.leader()
 		ctx, cancel := context.WithTimeout(s.t.Context(), time.Second)
@@ -348,7 +348,7 @@ func TestANodeWhoseMachineCannotGoOnStopsInOrder(t *testing.T) {
 
 // The leader fails right after it has promoted a node. A follower that does not know about
 // the promotion must vote for the new voter, because no other node can be elected.
-func TestTheLossOfTheLeaderThatHasJustGivenAVoteIsBorne(t *testing.T) {
+func TestPromote_SurvivesImmediateLeaderLoss(t *testing.T) {
 	simulate(t, 3, nil, func(s *sim) {
 		leader := s.leader()
 		promoted, behind := s.others(leader.id)[0], s.others(leader.id)[1]

@@ -33,7 +33,7 @@ func members(kinds string) clusterstatus.Status {
 	return s
 }
 
-func TestAChangeSaysWhatItDoesToTheFailureToleranceOrWhyItIsRefused(t *testing.T) {
+func TestPlan_ReportsToleranceOrRejects(t *testing.T) {
 	for _, c := range []struct {
 		name              string
 		members           string
@@ -89,7 +89,7 @@ func TestAChangeSaysWhatItDoesToTheFailureToleranceOrWhyItIsRefused(t *testing.T
 	}
 }
 
-func TestADrainOfANodeThatIsDownSaysThatThereIsNothingToDrain(t *testing.T) {
+func TestPlan_ExplainsDrainOfDownNode(t *testing.T) {
 	_, err := plan(members("hhd"), Change{Verb: VerbDrain, ID: "n3"})
 	if err == nil || err.Error() != "n3 is already down: nothing to drain" {
 		t.Errorf("%v", err)

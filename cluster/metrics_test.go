@@ -19,7 +19,7 @@ func countRounds(n *Node) float64 {
 
 // The libraries use one of two versions of go-metrics, depending on a build tag. With
 // either version, the metrics of all libraries must be registered.
-func TestTheSeriesOfAllLibrariesAreThere(t *testing.T) {
+func TestMetrics_IncludeAllLibraries(t *testing.T) {
 	registry := prometheus.NewRegistry()
 	must.Do(t, InstallMetrics(registry))
 	// The libraries send their metrics to one global sink. After the test, replace it by one

@@ -16,7 +16,7 @@ import (
 	"github.com/holdfastdb/holdfast/internal/testing/must"
 )
 
-func TestANodeThatWasRestartedIsAskedForItsVoteAnew(t *testing.T) {
+func TestRequestVote_RedialsRestartedNode(t *testing.T) {
 	onlyGuarded(t, "connections to its former process do not count as a refusal", votesAfterARestart)
 }
 
@@ -56,7 +56,7 @@ func (r *refusing) Dial(context.Context, string, string) (net.Conn, error) {
 	return nil, fmt.Errorf("handshake: %w", io.EOF)
 }
 
-func TestANewConnectionThatFailsIsTriedOnce(t *testing.T) {
+func TestRequestVote_TriesNewConnectionOnce(t *testing.T) {
 	refuses := &refusing{Network: simnet.New().Node("n1")}
 	s := must.Get(raftnet.Listen("n1", refuses, func() uint64 { return 0 }, nil))(t)
 	n1 := guardedTransport(s)

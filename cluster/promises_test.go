@@ -7,7 +7,7 @@ import (
 	"time"
 )
 
-func TestAcknowledgedWritesSurviveTheLossOfTheLeader(t *testing.T) {
+func TestPropose_AcknowledgedWritesSurviveLeaderLoss(t *testing.T) {
 	for _, size := range []int{3, 5} {
 		t.Run(fmt.Sprint(size), func(t *testing.T) {
 			simulate(t, size, nil, func(s *sim) {
@@ -43,7 +43,7 @@ func TestAcknowledgedWritesSurviveTheLossOfTheLeader(t *testing.T) {
 // The node applies the write late: while the read still waits for the index, and after the read has
 // asked the leader how long its log is. Raft's applied index includes the entry by then, because the
 // state machine has received it.
-func TestAReadWaitsUntilItsNodeHasAppliedTheRequestedIndex(t *testing.T) {
+func TestRead_WaitsForRequestedIndex(t *testing.T) {
 	for _, late := range []time.Duration{indexWait / 2, 10 * indexWait} {
 		simulate(t, 3, nil, func(s *sim) {
 			leader := s.leader()
@@ -59,7 +59,7 @@ func TestAReadWaitsUntilItsNodeHasAppliedTheRequestedIndex(t *testing.T) {
 	}
 }
 
-func TestAMinorityRefusesAfterMaxStalenessAlsoForAnIndexItHas(t *testing.T) {
+func TestRead_MinorityRejectsAfterMaxStaleness(t *testing.T) {
 	simulate(t, 3, nil, func(s *sim) {
 		leader := s.leader()
 		cut := s.others(leader.id)[0]
@@ -93,7 +93,7 @@ func TestAMinorityRefusesAfterMaxStalenessAlsoForAnIndexItHas(t *testing.T) {
 	})
 }
 
-func TestAnIndexBeyondTheLogIsIgnoredAfterAskingTheLeader(t *testing.T) {
+func TestRead_IgnoresIndexBeyondLog(t *testing.T) {
 	simulate(t, 3, nil, func(s *sim) {
 		s.mustSet(s.nodes["n1"], "k", "v")
 		for _, id := range s.ids {
@@ -106,7 +106,7 @@ func TestAnIndexBeyondTheLogIsIgnoredAfterAskingTheLeader(t *testing.T) {
 	})
 }
 
-func TestTransferOfLeadershipFailsNoRequest(t *testing.T) {
+func TestHandover_FailsNoRequest(t *testing.T) {
 	simulate(t, 3, nil, func(s *sim) {
 		for range 5 {
 			leader := s.leader()

@@ -26,7 +26,7 @@ func (s *sim) setAll(one *simNode, limit time.Duration) []error {
 	return errs
 }
 
-func TestManyCommandsOfOneCallTakeEffectOnceWhoeverLeads(t *testing.T) {
+func TestProposeAll_AppliesOnceAcrossLeaders(t *testing.T) {
 	simulate(t, 3, nil, func(s *sim) {
 		for _, id := range s.ids {
 			if err := errors.Join(s.setAll(s.nodes[id], 10*time.Second)...); err != nil {
@@ -44,7 +44,7 @@ func TestManyCommandsOfOneCallTakeEffectOnceWhoeverLeads(t *testing.T) {
 	})
 }
 
-func TestManyCommandsOfOneCallMayHaveHappenedIfTheirLeaderWasCutOff(t *testing.T) {
+func TestProposeAll_CutOffLeaderLeavesOutcomeUnknown(t *testing.T) {
 	simulate(t, 3, nil, func(s *sim) {
 		old := s.leader()
 		s.isolate(old.id)
@@ -58,7 +58,7 @@ func TestManyCommandsOfOneCallMayHaveHappenedIfTheirLeaderWasCutOff(t *testing.T
 	})
 }
 
-func TestOfManyCommandsOneThatIsTooLargeHasNoneProposed(t *testing.T) {
+func TestProposeAll_OversizedCommandRejectsAll(t *testing.T) {
 	simulate(t, 1, nil, func(s *sim) {
 		leader := s.leader()
 		_, _, errs := leader.node.ProposeAll(t.Context(), [][]byte{[]byte("r1 set k v"), make([]byte, MaxCommandBytes+1)})

@@ -10,7 +10,7 @@ import (
 	"time"
 )
 
-func TestAMemberAnswersQuestionsAlsoWithoutAMajority(t *testing.T) {
+func TestQuery_RespondsEvenWithoutMajority(t *testing.T) {
 	var leftAlone atomic.Bool
 	simulate(t, 4, func(c *Config) {
 		if c.NodeID == "n4" {

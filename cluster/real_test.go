@@ -74,7 +74,7 @@ func readStrong(t *testing.T, n *Node) {
 	must.Get(n.Read(ctx, 0, true))(t)
 }
 
-func TestThreeRealNodesFormWriteRestartUnderNewAddressesAndRefuseStrangers(t *testing.T) {
+func TestRealNodes_FormRestartAndRejectStrangers(t *testing.T) {
 	c := startReal(t)
 	c.write()
 	for id, n := range c.nodes {
@@ -106,7 +106,7 @@ func TestThreeRealNodesFormWriteRestartUnderNewAddressesAndRefuseStrangers(t *te
 	}
 }
 
-func TestTheKeyFileOfANodeThatWasNeverInAClusterCanBeCorrected(t *testing.T) {
+func TestOpen_AcceptsNewKeyBeforeFirstJoin(t *testing.T) {
 	dir := t.TempDir()
 	cfg := Config{
 		NodeID: "n1", DataDir: filepath.Join(dir, "n1"), KeyFile: filepath.Join(dir, "cluster.key"),

@@ -31,7 +31,7 @@ func (s *sim) survivor(id string) *Recovery {
 	return r
 }
 
-func TestASurvivorBecomesAClusterOfItsOwnWithAllThatItsLogHolds(t *testing.T) {
+func TestRecover_SurvivorKeepsWholeLog(t *testing.T) {
 	simulate(t, 3, nil, func(s *sim) {
 		for i := range 30 {
 			s.mustSet(s.leader(), fmt.Sprint("k", i), "v")
@@ -78,7 +78,7 @@ func TestASurvivorBecomesAClusterOfItsOwnWithAllThatItsLogHolds(t *testing.T) {
 	})
 }
 
-func TestARecoveryThatIsCutShortIsBegunAgain(t *testing.T) {
+func TestRecover_NodeLeadsAfterInterruption(t *testing.T) {
 	simulate(t, 3, nil, func(s *sim) {
 		s.mustSet(s.leader(), "k", "v")
 		one := s.nodes["n1"]
@@ -97,7 +97,7 @@ func TestARecoveryThatIsCutShortIsBegunAgain(t *testing.T) {
 	})
 }
 
-func TestANodeThatHadNotCaughtUpLeadsOnceItIsRecovered(t *testing.T) {
+func TestRecover_LaggingNodeLeads(t *testing.T) {
 	simulate(t, 3, nil, func(s *sim) {
 		s.mustSet(s.leader(), "k", "v")
 		one := s.nodes["n1"]
@@ -113,7 +113,7 @@ type brokenStable struct{ raft.StableStore }
 
 func (brokenStable) SetUint64([]byte, uint64) error { return errors.New("no room") }
 
-func TestWhatCannotBeRecoveredFromSaysWhy(t *testing.T) {
+func TestRecover_ExplainsDamagedOrEmptyLog(t *testing.T) {
 	simulate(t, 3, nil, func(s *sim) {
 		s.mustSet(s.leader(), "k", "v")
 		s.converge()
@@ -137,7 +137,7 @@ func TestWhatCannotBeRecoveredFromSaysWhy(t *testing.T) {
 
 // An operator may recover a node by mistake while the other nodes still have a majority.
 // These nodes must keep running.
-func TestARecoveryByMistakeEndsNoNodeOfAMajorityThatRuns(t *testing.T) {
+func TestRecover_MistakeLeavesMajorityRunning(t *testing.T) {
 	simulate(t, 3, nil, func(s *sim) {
 		s.mustSet(s.leader(), "k", "v")
 		s.converge()
@@ -163,7 +163,7 @@ func TestARecoveryByMistakeEndsNoNodeOfAMajorityThatRuns(t *testing.T) {
 	})
 }
 
-func TestTheIdOfARecoveredClusterTellsFromWhichItWasMade(t *testing.T) {
+func TestRecover_ClusterIDShowsAncestry(t *testing.T) {
 	const first = 0x0123456789_abcdef
 	second := drawSuccessor(first)
 	third, sibling := drawSuccessor(second), drawSuccessor(first)
@@ -195,7 +195,7 @@ func TestTheIdOfARecoveredClusterTellsFromWhichItWasMade(t *testing.T) {
 
 // A reader, which never votes, may have more log entries than all surviving voters. So it
 // must be possible to recover a reader.
-func TestAReaderThatIsRecoveredLeadsAndLetsOthersJoin(t *testing.T) {
+func TestRecover_ReaderLeadsAndAdmitsOthers(t *testing.T) {
 	configure := func(c *Config) {
 		if c.NodeID == "n4" {
 			c.Role, c.BootstrapExpect = RoleReader, 0

@@ -48,7 +48,7 @@ func twoRegions(t *testing.T, test func(s *sim)) {
 
 // A distant node must get each entry and its commit at once. If it had to respond before it gets the
 // next ones, it would also fall behind under load. A strong read must not wait for an earlier question.
-func TestADistantNodeNeedsOneTrip(t *testing.T) {
+func TestRegions_DistantNodeNeedsOneRoundTrip(t *testing.T) {
 	for _, every := range []time.Duration{time.Hour, 5 * time.Millisecond} {
 		t.Run(fmt.Sprintf("with a write elsewhere every %v", every), func(t *testing.T) {
 			twoRegions(t, func(s *sim) {
@@ -81,7 +81,7 @@ func TestADistantNodeNeedsOneTrip(t *testing.T) {
 }
 
 // An interruption breaks the stream of entries to a distant node. The leader must notice, and begin another one.
-func TestADistantNodeCatchesUpAfterItsRegionWasCutOff(t *testing.T) {
+func TestRegions_DistantNodeCatchesUpAfterPartition(t *testing.T) {
 	twoRegions(t, func(s *sim) {
 		for i := range 20 {
 			s.mustSet(s.nodes["n1"], "k", fmt.Sprint("before", i))
@@ -104,7 +104,7 @@ func TestADistantNodeCatchesUpAfterItsRegionWasCutOff(t *testing.T) {
 }
 
 // If requests waited in a region that is cut off, they would pile up in the applications.
-func TestARegionThatIsCutOffRefusesAtOnce(t *testing.T) {
+func TestRegions_CutOffRegionRejectsAtOnce(t *testing.T) {
 	twoRegions(t, func(s *sim) {
 		there := s.nodes["n5"]
 		s.mustRead(there, "k", "v", s.mustSet(there, "k", "v"), false)
@@ -125,7 +125,7 @@ func TestARegionThatIsCutOffRefusesAtOnce(t *testing.T) {
 	})
 }
 
-func TestTheLeadershipReturnsToItsZone(t *testing.T) {
+func TestRegions_LeadershipReturnsToLeaderZone(t *testing.T) {
 	zones := func(c *Config) { c.Zone, c.LeaderZone = "zone of "+c.NodeID, "zone of n2" }
 	simulate(t, 3, zones, func(s *sim) {
 		s.kill("n2")

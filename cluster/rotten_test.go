@@ -50,7 +50,7 @@ func leading(t *testing.T, nodes []*Node) *Node {
 // A leader reads entries from its log file to send them to a follower that lags. If such
 // an entry is damaged, the leader must stop and not send it. The other nodes, whose
 // entries are intact, must continue.
-func TestALeaderWhoseLogHasRottenSendsNothingOfItAndStops(t *testing.T) {
+func TestDamagedLog_LeaderStopsWithoutSendingIt(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		dir, ids := t.TempDir(), []string{"a", "b", "c"}
 		network := simnet.New()
@@ -97,7 +97,7 @@ func TestALeaderWhoseLogHasRottenSendsNothingOfItAndStops(t *testing.T) {
 	})
 }
 
-func TestALogFileThatIsNotWholeIsRefused(t *testing.T) {
+func TestDamagedLog_FileIsRejected(t *testing.T) {
 	dir := t.TempDir()
 	n := must.Get(Open(Config{
 		NodeID: "a", DataDir: filepath.Join(dir, "a"), BootstrapExpect: 1,

@@ -17,7 +17,7 @@ import (
 
 var compareResults = cmp.Options{cmp.AllowUnexported(commandResult{}), cmpopts.EquateErrors(), cmpopts.EquateEmpty()}
 
-func TestMessagesComeBackAsTheyWere(t *testing.T) {
+func TestPeerMessages_RoundTrip(t *testing.T) {
 	results := []commandResult{{reply: []byte("yes"), index: 1 << 40}, {err: errNotExecuted}, {err: errAttemptUnknown}, {index: 3}}
 	got := must.Get(decodeResults(encodeResults(results)))(t)
 	if diff := cmp.Diff(results, got, compareResults); diff != "" {
@@ -43,7 +43,7 @@ func TestMessagesComeBackAsTheyWere(t *testing.T) {
 }
 
 // A request that cannot be served at once is left to the handler, which may wait.
-func TestAQuickAnswerIsNeverARefusal(t *testing.T) {
+func TestServeQuickly_LeavesFailuresToHandler(t *testing.T) {
 	if response, ok := new(Node).serveQuickly("b", methodConfirm, nil); ok {
 		t.Errorf("answered %v", response)
 	}
@@ -51,7 +51,7 @@ func TestAQuickAnswerIsNeverARefusal(t *testing.T) {
 
 // During an upgrade, nodes of two releases exchange these messages, so the encodings must
 // stay the same.
-func TestPeerMessagesNeverChange(t *testing.T) {
+func TestPeerMessages_EncodingIsStable(t *testing.T) {
 	for _, c := range []struct {
 		name string
 		got  []byte

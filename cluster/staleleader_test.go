@@ -18,7 +18,7 @@ import (
 // leadership, and then hears from the old leader once more. The library records the old
 // leader again, but the node stays a candidate. If the old leader now fails, the library
 // never lets this node vote for another one.
-func TestACandidateHasNoLeader(t *testing.T) {
+func TestElection_CandidateForgetsOldLeader(t *testing.T) {
 	onlyGuarded(t, "it votes for the next leader", votesAfterAFailedTransfer)
 }
 
@@ -50,7 +50,7 @@ func votesAfterAFailedTransfer(t *testing.T, transport transportOf) bool {
 // In the Raft library, a follower may need up to three election timeouts to notice that
 // its leader is silent. Until then it doesn't vote for other nodes. The transport of
 // raftnet lets it vote after one election timeout.
-func TestAFollowerIsLoyalForNoLongerThanAnElectionTimeout(t *testing.T) {
+func TestElection_FollowerVotesAfterOneTimeout(t *testing.T) {
 	onlyGuarded(t, "it votes for who has noticed first", func(t *testing.T, transport transportOf) bool {
 		return votesAfterSilence(t, transport, electionTimeout)
 	})
@@ -71,7 +71,7 @@ func votesAfterSilence(t *testing.T, transport transportOf, silence time.Duratio
 }
 
 // The Raft library handles no vote while it reads a snapshot, and it reads without a deadline.
-func TestAFollowerVotesIfItsLeaderFailsWhileSendingASnapshot(t *testing.T) {
+func TestElection_FollowerVotesDuringStalledSnapshot(t *testing.T) {
 	onlyGuarded(t, "it votes for the next leader", func(t *testing.T, transport transportOf) bool {
 		n1, n2, n3 := startFollower(t, transport)
 		n2.sendStalledSnapshot(t)
@@ -82,7 +82,7 @@ func TestAFollowerVotesIfItsLeaderFailsWhileSendingASnapshot(t *testing.T) {
 	})
 }
 
-func TestAStalledSnapshotContinuesWhileTheLeaderSendsHeartbeats(t *testing.T) {
+func TestSnapshot_HeartbeatsKeepStalledTransferAlive(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		n1, n2, _ := startFollower(t, guardedTransport)
 		n2.sendStalledSnapshot(t)

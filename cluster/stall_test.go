@@ -65,7 +65,7 @@ func (h *hangingLog) StoreLog(l *raft.Log) error { return h.StoreLogs([]*raft.Lo
 // A leader whose main loop hangs does not check its lease. It still believes that it leads
 // while the other nodes have a new leader. It must not serve stale reads, because no
 // majority confirms any more that it leads.
-func TestALeaderThatCannotStepDownServesNothingStale(t *testing.T) {
+func TestRead_HungLeaderServesNothingStale(t *testing.T) {
 	logs, configure := slowDisks(0)
 	simulate(t, 3, configure, func(s *sim) {
 		old := s.leader()
@@ -104,7 +104,7 @@ func TestALeaderThatCannotStepDownServesNothingStale(t *testing.T) {
 
 // The age of a proof is the time since the node asked for it. If the node takes long to
 // apply the index in the proof, the proof may be too old by then.
-func TestAProofIsAsOldAsItsQuestion(t *testing.T) {
+func TestFreshness_ProofAgeCountsFromRequest(t *testing.T) {
 	simulate(t, 3, func(c *Config) { c.MaxStaleness = time.Second }, func(s *sim) {
 		leader := s.leader()
 		slow := s.others(leader.id)[0]
@@ -124,7 +124,7 @@ func TestAProofIsAsOldAsItsQuestion(t *testing.T) {
 	})
 }
 
-func TestARequestNeverGetsTheAnswerInProgress(t *testing.T) {
+func TestSharedResult_NeverJoinsRoundInProgress(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		s := newSharedResult[int]()
 		responses := make(chan int, 3)
@@ -159,7 +159,7 @@ func TestARequestNeverGetsTheAnswerInProgress(t *testing.T) {
 // The leader reads its commit index and asks the voters whether it still leads. Before they
 // respond, a write is committed and another node begins a linearizable read. For this read the
 // leader must read its commit index again. In a cluster of five, the read needs a round.
-func TestAReadSeesWhatWasWrittenDuringARoundThatBeganBeforeIt(t *testing.T) {
+func TestStrongRead_SeesWriteDuringEarlierRound(t *testing.T) {
 	simulate(t, 5, nil, func(s *sim) {
 		leader := s.leader()
 		reader := s.others(leader.id)[0]
@@ -197,7 +197,7 @@ func TestAReadSeesWhatWasWrittenDuringARoundThatBeganBeforeIt(t *testing.T) {
 	})
 }
 
-func TestConfirmationsShareQuestionsAndAreBounded(t *testing.T) {
+func TestStrongRead_WaitersShareRoundsAndAreBounded(t *testing.T) {
 	simulate(t, 3, nil, func(s *sim) {
 		leader := s.leader()
 		cut := s.others(leader.id)[0]
@@ -220,7 +220,7 @@ func TestConfirmationsShareQuestionsAndAreBounded(t *testing.T) {
 	})
 }
 
-func TestANodeIsNotFreshAtStart(t *testing.T) {
+func TestFreshness_NodeStartsStale(t *testing.T) {
 	bubble(t, 3, nil, func(s *sim) {
 		n := s.start("n1")
 		if n.Ready() == nil || n.Now() != 0 {
@@ -237,7 +237,7 @@ func TestANodeIsNotFreshAtStart(t *testing.T) {
 	})
 }
 
-func TestErrorsCarryTheirReason(t *testing.T) {
+func TestErrors_CarryTheirReason(t *testing.T) {
 	for err, reason := range map[error]string{
 		ErrNoLeader.because(context.Canceled):                     "no_leader",
 		ErrStale.because(ErrRemoved):                              "stale_node",
@@ -264,7 +264,7 @@ func TestErrorsCarryTheirReason(t *testing.T) {
 // The tasks of a leader may end long after its term. In this test, the leader's check
 // that it still leads is paused until the node leads again in a later term. The late
 // check must not disturb that term.
-func TestATermThatEndsLateLeavesTheNextOneAlone(t *testing.T) {
+func TestFreshness_LateRoundLeavesNextTermAlone(t *testing.T) {
 	simulate(t, 3, nil, func(s *sim) {
 		old := s.leader()
 		s.mustSet(old, "k", "old")
@@ -300,7 +300,7 @@ func TestATermThatEndsLateLeavesTheNextOneAlone(t *testing.T) {
 	})
 }
 
-func TestCloseWaitsForNoPeerThatHangs(t *testing.T) {
+func TestClose_DoesNotWaitForHungPeers(t *testing.T) {
 	simulate(t, 3, nil, func(s *sim) {
 		leader := s.leader()
 		s.mustSet(leader, "k", "v")

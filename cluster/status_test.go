@@ -13,7 +13,7 @@ import (
 )
 
 // Clients parse this JSON: names, order, formats and omitted fields must stay as they are.
-func TestTheStatusOfAMemberKeepsItsJSON(t *testing.T) {
+func TestStatus_JSONIsStable(t *testing.T) {
 	const full = `{"id":"n1","http_addr":"h1:8080","cluster_addr":"h1:7000","version":"v1","role":"voter","zone":"a",` +
 		`"keys_digest":"kd","policy_digest":"pd","cluster_keys":["k1","k2"],"state":"leader","applied":2000,"last_index":2001,` +
 		`"last_term":3,"hash_index":2000,"hash":171,"fresh_age_ms":40,"wall_ms":1772366400123,"well_since_ms":1772366300000,` +
@@ -57,7 +57,7 @@ func TestTheStatusOfAMemberKeepsItsJSON(t *testing.T) {
 	}
 }
 
-func TestAMemberThatIsNotHealthyHasAReason(t *testing.T) {
+func TestStatus_UnhealthyMemberHasReason(t *testing.T) {
 	for _, c := range []struct {
 		name       string
 		report     report

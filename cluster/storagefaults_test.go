@@ -54,7 +54,7 @@ func mounts() (map[string]*mount, func(*Config)) {
 	}
 }
 
-func TestReadsGoOnWhileTheFileSystemsOfAMajorityAreReadOnly(t *testing.T) {
+func TestReadOnlyDisk_MajorityKeepsServingReads(t *testing.T) {
 	for name, writable := range map[string]int{"all read-only": 0, "one follower can write": 1} {
 		t.Run(name, func(t *testing.T) {
 			disks, configure := mounts()
@@ -100,7 +100,7 @@ func TestReadsGoOnWhileTheFileSystemsOfAMajorityAreReadOnly(t *testing.T) {
 	}
 }
 
-func TestANodeWithAReadOnlyFileSystemStopsIfTheOthersCanWrite(t *testing.T) {
+func TestReadOnlyDisk_NodeStopsIfOthersCanWrite(t *testing.T) {
 	disks, configure := mounts()
 	simulate(t, 3, configure, func(s *sim) {
 		old := s.leader()
@@ -114,7 +114,7 @@ func TestANodeWithAReadOnlyFileSystemStopsIfTheOthersCanWrite(t *testing.T) {
 	})
 }
 
-func TestRepairedNodesTakeOverFromALeaderWithAReadOnlyFileSystem(t *testing.T) {
+func TestReadOnlyDisk_RepairedNodesTakeOver(t *testing.T) {
 	disks, configure := mounts()
 	simulate(t, 3, configure, func(s *sim) {
 		old := s.leader()
@@ -138,7 +138,7 @@ func TestRepairedNodesTakeOverFromALeaderWithAReadOnlyFileSystem(t *testing.T) {
 	})
 }
 
-func TestADamagedMemberIsRememberedUntilItIsBackForGood(t *testing.T) {
+func TestDamagedMembers_ListedUntilRecovered(t *testing.T) {
 	var d damagedMembers
 	began := time.Unix(1_700_000_000, 0)
 	if d.heardFrom("n1", began); d.has("n1") {

@@ -25,7 +25,7 @@ func (r spanRecorder) Record(ctx context.Context, s Span) {
 	r[name] = append(r[name], fmt.Sprint(s.Name, " ", s.Commands, s.Node, " ", s.Err))
 }
 
-func TestEachAttemptHasItsSpansInTheTraceOfTheRequest(t *testing.T) {
+func TestTrace_EachAttemptHasSpans(t *testing.T) {
 	recorder := make(spanRecorder)
 	n := &Node{core: &core{cfg: Config{NodeID: "n1", Tracer: recorder}}}
 	one := context.WithValue(t.Context(), traced{}, "one")

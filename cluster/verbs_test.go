@@ -41,7 +41,7 @@ func (s *sim) isVoter(id string) func() bool {
 	}
 }
 
-func TestADemotedNodeIsNotPromotedByItselfAgain(t *testing.T) {
+func TestDemote_LastsUntilManualPromotion(t *testing.T) {
 	simulate(t, 3, nil, func(s *sim) {
 		follower := s.others(s.leader().id)[0]
 		through := s.others(s.leader().id)[1]
@@ -68,7 +68,7 @@ func TestADemotedNodeIsNotPromotedByItselfAgain(t *testing.T) {
 	})
 }
 
-func TestALeaderThatIsDemotedOrRemovedHandsOverFirst(t *testing.T) {
+func TestChange_LeaderHandsOverFirst(t *testing.T) {
 	simulate(t, 3, nil, func(s *sim) {
 		first := s.leader()
 		through := s.others(first.id)[0]
@@ -87,7 +87,7 @@ func TestALeaderThatIsDemotedOrRemovedHandsOverFirst(t *testing.T) {
 	})
 }
 
-func TestANodeWithoutStorageHasNoVoteUntilItHasStartedAgain(t *testing.T) {
+func TestLeave_NoVoteUntilRestart(t *testing.T) {
 	var lost sync.Map
 	simulate(t, 3, func(c *Config) {
 		id := c.NodeID
@@ -118,7 +118,7 @@ func TestANodeWithoutStorageHasNoVoteUntilItHasStartedAgain(t *testing.T) {
 	})
 }
 
-func TestALeaderWithAFullDiskGivesWayToANodeWithRoomOnly(t *testing.T) {
+func TestGiveWay_RequiresSuccessorWithDiskSpace(t *testing.T) {
 	room := map[string]*atomic.Int64{"n1": {}, "n2": {}, "n3": {}}
 	simulate(t, 3, func(c *Config) {
 		free := room[c.NodeID]
@@ -140,7 +140,7 @@ func TestALeaderWithAFullDiskGivesWayToANodeWithRoomOnly(t *testing.T) {
 	})
 }
 
-func TestANodeThatWasRemovedWhileItWasDownLearnsItAndDisturbsNobody(t *testing.T) {
+func TestRemove_DownNodeStopsOnReturn(t *testing.T) {
 	simulate(t, 3, nil, func(s *sim) {
 		leader := s.leader()
 		gone := s.others(leader.id)[0]
@@ -164,7 +164,7 @@ func TestANodeThatWasRemovedWhileItWasDownLearnsItAndDisturbsNobody(t *testing.T
 	})
 }
 
-func TestANodeThatWasRemovedBeforeItHadAppliedAnythingLearnsIt(t *testing.T) {
+func TestRemove_NodeWithEmptyTableStops(t *testing.T) {
 	bubble(t, 3, nil, func(s *sim) {
 		s.startAll()
 		s.eventually(10*time.Second, "the cluster is formed", func() bool {
@@ -187,7 +187,7 @@ func TestANodeThatWasRemovedBeforeItHadAppliedAnythingLearnsIt(t *testing.T) {
 	})
 }
 
-func TestADrainIsBegunOnTheNodeThatIsNamed(t *testing.T) {
+func TestDrain_StartsOnceOnNamedNode(t *testing.T) {
 	asked := make(chan string, 9)
 	configure := func(c *Config) { c.OnDrain = func() { asked <- c.NodeID } }
 	simulate(t, 3, configure, func(s *sim) {
@@ -206,7 +206,7 @@ func TestADrainIsBegunOnTheNodeThatIsNamed(t *testing.T) {
 	})
 }
 
-func TestAReaderServesReadsAndIsNeverGivenAVote(t *testing.T) {
+func TestReader_ServesReadsAndNeverVotes(t *testing.T) {
 	configure := func(c *Config) {
 		if c.NodeID == "n4" {
 			c.Role, c.BootstrapExpect = RoleReader, 0
@@ -232,7 +232,7 @@ func TestAReaderServesReadsAndIsNeverGivenAVote(t *testing.T) {
 	})
 }
 
-func TestAReaderThatStartsWithTheOthersNeitherKeepsThemFromFormingNorGetsAVote(t *testing.T) {
+func TestReader_StaysOutOfFormation(t *testing.T) {
 	for _, voters := range []int{1, 3} {
 		configure := func(c *Config) {
 			c.BootstrapExpect = voters // all nodes have the same flags
@@ -252,7 +252,7 @@ func TestAReaderThatStartsWithTheOthersNeitherKeepsThemFromFormingNorGetsAVote(t
 	}
 }
 
-func TestADeadServerIsRemovedAfterALongTimeAndNeverBelowTheIntendedSize(t *testing.T) {
+func TestAutopilot_RemovesDeadNodesAboveClusterSize(t *testing.T) {
 	configure := func(c *Config) {
 		c.DeadServerAfter, c.ClusterSize = time.Minute, 3
 		if len(c.NodeID) == 2 && c.NodeID > "n3" {
@@ -293,7 +293,7 @@ func TestADeadServerIsRemovedAfterALongTimeAndNeverBelowTheIntendedSize(t *testi
 	})
 }
 
-func TestANodeOfARunningGossipIsNotDeadHoweverSilent(t *testing.T) {
+func TestAutopilot_KeepsNodeThatGossipSees(t *testing.T) {
 	configure := func(c *Config) { c.DeadServerAfter, c.ClusterSize = time.Minute, 1 }
 	simulate(t, 3, configure, func(s *sim) {
 		cut := s.others(s.leader().id)[0]
@@ -305,7 +305,7 @@ func TestANodeOfARunningGossipIsNotDeadHoweverSilent(t *testing.T) {
 	})
 }
 
-func TestANodeOfALowerLevelIsRefusedAndOneOfAnEqualIsNot(t *testing.T) {
+func TestJoin_RejectsLowerFeatureLevel(t *testing.T) {
 	bubble(t, 3, nil, func(s *sim) {
 		for _, id := range s.ids {
 			s.nodes[id].disk.reached, s.nodes[id].disk.known = 2, 2
@@ -333,7 +333,7 @@ func TestANodeOfALowerLevelIsRefusedAndOneOfAnEqualIsNot(t *testing.T) {
 	})
 }
 
-func TestAProcessWhoseIDWasTakenOverIsToldToStop(t *testing.T) {
+func TestJoin_StopsProcessWithDuplicateID(t *testing.T) {
 	var log testlog.Log
 	configure := func(c *Config) { c.Logger = slog.New(slog.NewTextHandler(&log, nil)) }
 	simulate(t, 3, configure, func(s *sim) {

@@ -11,7 +11,7 @@ import (
 	"github.com/holdfastdb/holdfast/internal/testing/must"
 )
 
-func TestWaitersWakeAtTheirIndex(t *testing.T) {
+func TestWatermark_WakesWaitersAtTheirIndex(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		w := newWatermark(5)
 		must.Do(t, w.wait(t.Context(), 5))
@@ -38,7 +38,7 @@ func TestWaitersWakeAtTheirIndex(t *testing.T) {
 	})
 }
 
-func TestAWaiterLeavesNothingBehind(t *testing.T) {
+func TestWatermark_RemovesTimedOutWaiter(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		w := newWatermark(0)
 		ctx, cancel := context.WithTimeout(t.Context(), time.Second)
@@ -52,7 +52,7 @@ func TestAWaiterLeavesNothingBehind(t *testing.T) {
 	})
 }
 
-func TestWaitersAreBounded(t *testing.T) {
+func TestWatermark_LimitsWaiters(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		w := newWatermark(0)
 		var all sync.WaitGroup
@@ -74,7 +74,7 @@ func TestWaitersAreBounded(t *testing.T) {
 	})
 }
 
-func TestNoWakeUpIsLost(t *testing.T) {
+func TestWatermark_LosesNoWakeup(t *testing.T) {
 	w := newWatermark(0)
 	var all sync.WaitGroup
 	for index := range uint64(2000) {

@@ -132,7 +132,7 @@ func tool(t *testing.T, name string, args ...string) string {
 	return string(out)
 }
 
-func TestEveryVariableInAFileIsOneOfTheServerOrOfABalancer(t *testing.T) {
+func TestVariables_BelongToServerOrBalancer(t *testing.T) {
 	known := make(map[string]bool)
 	for flag := range serverFlags(t) {
 		known[variable(flag)] = true
@@ -162,7 +162,7 @@ func TestEveryVariableInAFileIsOneOfTheServerOrOfABalancer(t *testing.T) {
 	}
 }
 
-func TestTheBinaryOfTheImageIsStatic(t *testing.T) {
+func TestImage_BinaryIsStatic(t *testing.T) {
 	program := must.Get(elf.Open(binary))(t)
 	defer program.Close()
 	for _, segment := range program.Progs {

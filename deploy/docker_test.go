@@ -31,7 +31,7 @@ func imageSettings(t *testing.T) map[string]string {
 	return settings
 }
 
-func TestTheImageIsBuiltWithTheGoOfTheModule(t *testing.T) {
+func TestImage_UsesGoVersionOfModule(t *testing.T) {
 	want := regexp.MustCompile(`(?m)^go (\d+\.\d+)`).FindStringSubmatch(read(t, "../go.mod"))[1]
 	if got := regexp.MustCompile(`golang:(\d+\.\d+)-`).FindStringSubmatch(read(t, dockerfile)); got == nil || got[1] != want {
 		t.Errorf("%v, the module needs %s", got, want)
@@ -41,7 +41,7 @@ func TestTheImageIsBuiltWithTheGoOfTheModule(t *testing.T) {
 	}
 }
 
-func TestTheImageExposesItsPortsAndRunsAsNobodyInParticular(t *testing.T) {
+func TestImage_ExposesPortsAndRunsUnprivileged(t *testing.T) {
 	text, settings := read(t, dockerfile), imageSettings(t)
 	exposed := regexp.MustCompile(`(?m)^EXPOSE (.*)$`).FindStringSubmatch(text)[1]
 	for _, name := range []string{"HTTP_ADDR", "CLUSTER_ADDR", "GOSSIP_ADDR"} {
@@ -132,7 +132,7 @@ func certificate(t *testing.T) map[string]string {
 	}
 }
 
-func TestTheHealthCheckOfTheImageFindsItsNode(t *testing.T) {
+func TestImage_HealthCheckFindsNode(t *testing.T) {
 	files := certificate(t)
 	files["node.yaml"] = "http-addr: '[::1]:9003'\n"
 	alone := map[string]string{"HOLDFAST_NODE_ID": "n1", "HOLDFAST_BOOTSTRAP_EXPECT": "1"}
@@ -159,7 +159,7 @@ func TestTheHealthCheckOfTheImageFindsItsNode(t *testing.T) {
 }
 
 // Without a node, the health check must report a critical state and not a usage error.
-func TestTheHealthCheckOfTheImageNoticesADeadNode(t *testing.T) {
+func TestImage_HealthCheckDetectsDeadNode(t *testing.T) {
 	code, output := holdfast(t, []string{"HOLDFAST_DATA_DIR=/var/lib/holdfast", "HOLDFAST_HTTP_ADDR=127.0.0.1:1"}, healthCheck(t)...)
 	if code != 2 || !strings.Contains(output, "HOLDFAST CRITICAL: http://127.0.0.1:1: /livez") {
 		t.Errorf("exit code %d: %s", code, output)
@@ -198,7 +198,7 @@ func compose(t *testing.T) map[string]composeService {
 	return file.Services
 }
 
-func TestTheNodesOfComposeFindEachOtherAndTheirBalancer(t *testing.T) {
+func TestCompose_ConnectsNodesAndBalancer(t *testing.T) {
 	services := compose(t)
 	balancer := services["haproxy"]
 	addresses, data := make(map[string]bool), make(map[string]bool)
@@ -245,7 +245,7 @@ func TestTheNodesOfComposeFindEachOtherAndTheirBalancer(t *testing.T) {
 	}
 }
 
-func TestPrometheusTakesTheConfigurationOfCompose(t *testing.T) {
+func TestCompose_PrometheusConfigIsValid(t *testing.T) {
 	dir := t.TempDir()
 	for name, source := range map[string]string{"prometheus.yml": "docker/prometheus.yml", "alerts.yaml": "monitoring/alerts.yaml"} {
 		must.Do(t, os.WriteFile(filepath.Join(dir, name), []byte(read(t, source)), 0o600))

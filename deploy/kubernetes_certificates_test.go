@@ -6,7 +6,7 @@ import (
 	"testing"
 )
 
-func TestThePatchForOwnCertificatesFitsTheStatefulSet(t *testing.T) {
+func TestKubernetes_CertificatePatchFitsStatefulSet(t *testing.T) {
 	var patch struct {
 		Spec struct {
 			Template struct {

@@ -42,7 +42,7 @@ func scale(t *testing.T, replicas, members, wanted, failing string) (calls []str
 	return calls, err
 }
 
-func TestScalingDownTakesTheVoteThenThePodThenTheMemberThenTheVolume(t *testing.T) {
+func TestScale_RunsStepsInSafeOrder(t *testing.T) {
 	down := []string{
 		"holdfast cluster demote holdfast-4", "kubectl scale statefulset holdfast --replicas=4",
 		"holdfast cluster remove holdfast-4", "kubectl delete persistentvolumeclaim data-holdfast-4 --ignore-not-found",
@@ -72,7 +72,7 @@ func TestScalingDownTakesTheVoteThenThePodThenTheMemberThenTheVolume(t *testing.
 	}
 }
 
-func TestScalingFirstRemovesMembersThatHaveNoPodAnyMore(t *testing.T) {
+func TestScale_FirstRemovesMembersWithoutPods(t *testing.T) {
 	calls, err := scale(t, "3", `{"nodes":[{"id":"holdfast-2"},{"id":"holdfast-3"},{"id":"holdfast-4"}]}`, "3", "")
 	want := []string{
 		"holdfast cluster remove holdfast-3", "kubectl delete persistentvolumeclaim data-holdfast-3 --ignore-not-found",

@@ -121,7 +121,7 @@ func theStatefulSet(t *testing.T) (manifest, container) {
 }
 
 // The pod alone is a cluster here. Its volume belongs to root and to the group fsGroup.
-func TestThePodOfTheSetRunsUnderItsConstraints(t *testing.T) {
+func TestKubernetes_PodRunsUnderItsConstraints(t *testing.T) {
 	_, c := theStatefulSet(t)
 	args := []string{c.Args[0]}
 	for _, arg := range c.Args[1:] {
@@ -130,7 +130,7 @@ func TestThePodOfTheSetRunsUnderItsConstraints(t *testing.T) {
 	inContainer(t, "mode=2775,gid=65532", map[string]string{"HOLDFAST_NODE_ID": "holdfast-0", "GOMEMLIMIT": "100MiB"}, nil, append(args, "--bootstrap-expect=1", "--drain-wait=0s")...)
 }
 
-func TestNoProbeOfLifeAsksForTheQuorum(t *testing.T) {
+func TestKubernetes_LivenessNeedsNoQuorum(t *testing.T) {
 	_, c := theStatefulSet(t)
 	for name, want := range map[string]struct {
 		probe probe
@@ -145,7 +145,7 @@ func TestNoProbeOfLifeAsksForTheQuorum(t *testing.T) {
 	}
 }
 
-func TestThePodsOfTheSetAreNodesOfOneCluster(t *testing.T) {
+func TestKubernetes_PodsFormOneCluster(t *testing.T) {
 	set, c := theStatefulSet(t)
 	settings := map[string]string{"HOLDFAST_NODE_ID": "holdfast-0"}
 	var args []string
@@ -194,7 +194,7 @@ func TestThePodsOfTheSetAreNodesOfOneCluster(t *testing.T) {
 	}
 }
 
-func TestTheManifestsSelectTheirPods(t *testing.T) {
+func TestKubernetes_SelectorsMatchPods(t *testing.T) {
 	all := manifests(t)
 	set, c := theStatefulSet(t)
 	labels := set.Spec.Template.Metadata.Labels
@@ -250,7 +250,7 @@ func TestTheManifestsSelectTheirPods(t *testing.T) {
 }
 
 // The debug container in the README gets none of the node's mounts or arguments, so the commands must repeat them.
-func TestTheRepairInTheReadmeFindsTheDataOfThePod(t *testing.T) {
+func TestKubernetes_RepairStepsFindPodData(t *testing.T) {
 	set, c := theStatefulSet(t)
 	_, repair, _ := strings.Cut(read(t, "kubernetes/README.md"), "\n## Repair a node\n")
 	mount := `{"name":"` + set.Spec.VolumeClaimTemplates[0].Metadata.Name + `","mountPath":"` + imageSettings(t)["HOLDFAST_DATA_DIR"] + `"}`

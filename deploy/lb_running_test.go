@@ -128,7 +128,7 @@ func (f *fakeNodes) exchange(t *testing.T, method, path, body string, header ...
 
 var balancers = []string{"haproxy", "nginx", "caddy", "apache2"}
 
-func TestABalancerPassesOnWhatItShouldAndNothingElse(t *testing.T) {
+func TestBalancer_ForwardsAndRetriesCorrectly(t *testing.T) {
 	for _, name := range balancers {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
@@ -320,7 +320,7 @@ func TestNginx_CountsOnlyAbandonedReadsAsFailures(t *testing.T) {
 }
 
 // All load balancers use the same nodes at the same time.
-func TestNoRequestFailsWhenEveryNodeIsRestarted(t *testing.T) {
+func TestBalancer_RollingRestartFailsNoRequest(t *testing.T) {
 	needed.Time(t)
 	var children harness.Children
 	t.Cleanup(children.KillAll)

@@ -15,7 +15,7 @@ import (
 // These tests check the configuration files with the load balancers' own checkers. lb_running_test.go runs the load
 // balancers.
 
-func TestHAProxyTakesItsFileWithoutAWarning(t *testing.T) {
+func TestHAProxy_ConfigHasNoWarnings(t *testing.T) {
 	tool(t, "haproxy", "-c", "-dW", "-f", "lb/haproxy.cfg")
 	tool(t, "haproxy", "-c", "-dW", "-f", "lb/haproxy.cfg", "-f", "lb/haproxy-redis.cfg")
 }
@@ -32,7 +32,7 @@ func nginxMain(t *testing.T, dir, file string) (path string) {
 // timeout of the nodes.
 var idleTimes = regexp.MustCompile("(?m)^\\| ([^|]+) \\| [^|]*?\\b(\\d+[smh])\\b[^|]* \\| `(\\d+[smh])`[^|]*\\|$")
 
-func TestANodeKeepsIdleConnectionsLongerThanEveryBalancer(t *testing.T) {
+func TestBalancer_ClosesIdleConnectionsFirst(t *testing.T) {
 	rows := idleTimes.FindAllStringSubmatch(read(t, "lb/README.md"), -1)
 	if len(rows) != 8 {
 		t.Fatalf("%d balancers were found in the table: %q", len(rows), rows)

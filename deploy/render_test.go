@@ -61,7 +61,7 @@ func (b blueprint) settings(t *testing.T, s renderService, hosts map[string]stri
 	return settings
 }
 
-func TestRenderHasThreeServicesOfOneDiskEach(t *testing.T) {
+func TestRender_HasThreeServicesWithOwnDisks(t *testing.T) {
 	var b blueprint
 	readYAML(t, "render/render.yaml", &b)
 	hosts := make(map[string]string)

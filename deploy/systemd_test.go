@@ -38,7 +38,7 @@ func variables(t *testing.T, file string, examples bool) map[string]string {
 	return settings
 }
 
-func TestSystemdTakesTheUnit(t *testing.T) {
+func TestSystemd_UnitIsValidAndHardened(t *testing.T) {
 	// The limit for the score of systemd-analyze security, in tenths. A unit without hardening has 96.
 	const exposureAtMost = "15"
 	file := filepath.Join(t.TempDir(), "holdfast.service")
@@ -50,7 +50,7 @@ func TestSystemdTakesTheUnit(t *testing.T) {
 	tool(t, "systemd-analyze", "security", "--offline=true", "--no-pager", "--threshold="+exposureAtMost, file)
 }
 
-func TestTheUnitWaitsForADrainAndWatchesANodeThatIsAlone(t *testing.T) {
+func TestSystemd_TimeoutsAndLimitsFitNode(t *testing.T) {
 	u := unit(t)
 	for name, want := range map[string]string{
 		"Type": "notify", "Restart": "on-failure", "RestartPreventExitStatus": "2 3", "StartLimitIntervalSec": "0",
@@ -81,7 +81,7 @@ func TestTheUnitWaitsForADrainAndWatchesANodeThatIsAlone(t *testing.T) {
 	}
 }
 
-func TestTheSettingsAreEditedBeforeTheServiceIsStarted(t *testing.T) {
+func TestSystemd_ManualEditsSettingsBeforeStart(t *testing.T) {
 	// The README installs the files, and sends the reader to install.md for the rest.
 	_, steps, _ := strings.Cut(read(t, "../docs/install.md"), "\n## Start three nodes\n")
 	before, _, linked := strings.Cut(read(t, "systemd/README.md"), "install.md#start-three-nodes")
@@ -93,12 +93,12 @@ func TestTheSettingsAreEditedBeforeTheServiceIsStarted(t *testing.T) {
 	}
 }
 
-func TestTheServerTakesTheSettingsOfTheUnit(t *testing.T) {
+func TestSystemd_ServerAcceptsUnitSettings(t *testing.T) {
 	accepted(t, variables(t, "systemd/holdfast.env", false))
 	accepted(t, variables(t, "systemd/holdfast.env", true))
 }
 
-func TestTheAccountAndTheDirectoryAreMade(t *testing.T) {
+func TestSystemd_CreatesAccountAndDirectory(t *testing.T) {
 	if os.Geteuid() != 0 {
 		t.Skip("NOT CHECKED: files of another account are made by root alone")
 	}

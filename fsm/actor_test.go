@@ -12,7 +12,7 @@ import (
 	"github.com/holdfastdb/holdfast/session"
 )
 
-func TestWhoMayDoWhat(t *testing.T) {
+func TestActor_PermissionsPerCommand(t *testing.T) {
 	m := NewMember(t)
 	ctx := t.Context()
 	alice, second := m.Login("alice", `{"n":1}`).Token, m.Login("alice", "").Token
@@ -117,7 +117,7 @@ func TestWhoMayDoWhat(t *testing.T) {
 }
 
 // A node checks a token before it proposes a command, but it may lag behind. So the machine checks the token again.
-func TestTheMachineRefusesACommandWithAWrongSecret(t *testing.T) {
+func TestMachine_RejectsWrongSecret(t *testing.T) {
 	l := NewLog(t, 1)
 	m := l.Members[0]
 	token := m.Login("alice", "").Token
@@ -130,7 +130,7 @@ func TestTheMachineRefusesACommandWithAWrongSecret(t *testing.T) {
 	m.MustLive(token)
 }
 
-func TestARevokedActorDoesNothingEvenThroughAStaleNode(t *testing.T) {
+func TestActor_RevokedCannotWriteThroughStaleNode(t *testing.T) {
 	for name, do := range map[string]func(m *Member, a session.Actor, id session.ID) error{
 		"patch": func(m *Member, a session.Actor, _ session.ID) error {
 			_, err := m.Patch(context.Background(), session.Patch{Actor: a, Patch: []byte(`{"x":1}`)})
@@ -180,7 +180,7 @@ func TestARevokedActorDoesNothingEvenThroughAStaleNode(t *testing.T) {
 	}
 }
 
-func TestALoginFromBeforeLogOutEverywhereIsRefused(t *testing.T) {
+func TestRevokeUser_RejectsEarlierLogins(t *testing.T) {
 	// Login JWTs contain times in whole seconds, so test a logout in the middle of a
 	// second.
 	out := Midnight.Add(100*time.Second + 500*time.Millisecond)

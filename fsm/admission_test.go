@@ -73,7 +73,7 @@ func TestAdmission_LimitsWaitingBytes(t *testing.T) {
 	})
 }
 
-func TestAdmission_WhoWaits(t *testing.T) {
+func TestAdmission_TimesOutAllButDeletes(t *testing.T) {
 	change := func(kind session.ValueOpKind) func(context.Context, *Member) error {
 		return func(ctx context.Context, m *Member) error {
 			_, err := m.ChangeValues(ctx, session.ChangeValues{Namespace: "ns", Ops: []session.ValueOp{{Kind: kind, Key: "k"}}})

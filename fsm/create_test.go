@@ -11,7 +11,7 @@ import (
 	"github.com/holdfastdb/holdfast/session"
 )
 
-func TestALoginEndsTheSessionThatWasThereAndAdoptsNothing(t *testing.T) {
+func TestCreate_ReplacesPreviousSession(t *testing.T) {
 	for name, c := range map[string]struct {
 		user, data, carry, brings string // user and data of the old session; key to copy from it; data sent with the login
 		want                      string
@@ -47,7 +47,7 @@ func TestALoginEndsTheSessionThatWasThereAndAdoptsNothing(t *testing.T) {
 	}
 }
 
-func TestATokenThatIsShownAtLoginAndDoesNotFitIsIgnored(t *testing.T) {
+func TestCreate_IgnoresWrongPreviousToken(t *testing.T) {
 	m := NewMember(t)
 	victim := m.Login("", `{"cart":[1]}`).Token
 	wrong := victim
@@ -61,7 +61,7 @@ func TestATokenThatIsShownAtLoginAndDoesNotFitIsIgnored(t *testing.T) {
 	m.MustLive(victim)
 }
 
-func TestAPatchOfAUserIsForAllOrNone(t *testing.T) {
+func TestPatchUser_ChangesAllOrNone(t *testing.T) {
 	m := NewMember(t)
 	full := `{"big":"` + strings.Repeat("x", session.MaxDataBytes-30) + `"}`
 	small, big := m.Login("alice", `{}`).Token, m.Login("alice", full).Token
@@ -87,7 +87,7 @@ func TestAPatchOfAUserIsForAllOrNone(t *testing.T) {
 
 // The second node does not know the first patch yet. It sends only its own patch to the log, and the
 // machine merges both.
-func TestPatchesThroughDifferentNodesAreMerged(t *testing.T) {
+func TestPatch_MergesWritesFromDifferentNodes(t *testing.T) {
 	l := NewLog(t, 2)
 	leader, follower := l.Members[0], l.Members[1]
 	token := leader.Login("alice", `{"a":1}`).Token
@@ -103,7 +103,7 @@ func TestPatchesThroughDifferentNodesAreMerged(t *testing.T) {
 	}
 }
 
-func TestTheLimitOfAUserIsKeptInTheSameCommand(t *testing.T) {
+func TestSessionLimit_EnforcedDuringLogin(t *testing.T) {
 	t.Run("a login is refused", func(t *testing.T) {
 		l := NewLog(t, 1, func(c *Config) { c.Policy.MaxPerUser, c.Policy.RejectOverLimit = 1, true })
 		m := l.Members[0]
@@ -140,7 +140,7 @@ func TestTheLimitOfAUserIsKeptInTheSameCommand(t *testing.T) {
 	})
 }
 
-func TestAKeyOfATenantEndsNoSessionOfAnother(t *testing.T) {
+func TestSessionLimit_TenantKeySparesOtherTenants(t *testing.T) {
 	for _, budget := range []uint64{DirectSessions, 0} { // 0: the user has too many sessions for one entry
 		l := NewLog(t, 1, func(c *Config) { c.Policy.MaxPerUser = 2 }).Deferring(budget)
 		m := l.Members[0]

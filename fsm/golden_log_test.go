@@ -32,7 +32,7 @@ var newLogs = map[string]func(entries int) []Entry{
 
 // Each file holds a log and the state hash after each of its entries. Every later
 // release must compute the same hashes.
-func TestALogOfVersionOneMakesTheStateThatItMade(t *testing.T) {
+func TestReplay_GoldenLogsKeepStateHashes(t *testing.T) {
 	for file, made := range newLogs {
 		if _, err := os.Stat(filepath.Join("testdata", file)); err != nil && *update {
 			keptFile(t, file, writtenLog(t, made(60)))

@@ -396,7 +396,7 @@ func replay(t *testing.T, entries []Entry, between func(m *Member, i int)) (hash
 	return hashes
 }
 
-func TestOneLogMakesOneStateHoweverItIsReplayed(t *testing.T) {
+func TestReplay_SameLogGivesSameState(t *testing.T) {
 	for seed, kind := range []func(*choices, int) []Entry{(*choices).history, (*choices).loginHistory, (*choices).history, (*choices).access, (*choices).retention} {
 		entries := kind(chosen(uint64(seed), 40_000), 400)
 		want := replay(t, entries, func(*Member, int) {})

@@ -12,7 +12,7 @@ import (
 	"github.com/holdfastdb/holdfast/session"
 )
 
-func TestARepeatedRequestHasTheSameOutcome(t *testing.T) {
+func TestIdempotency_RetryGetsFirstResult(t *testing.T) {
 	for name, do := range map[string]func(m *Member, token session.Token, i *session.Idempotency) (string, error){
 		"patch": func(m *Member, token session.Token, i *session.Idempotency) (string, error) {
 			v, err := m.Patch(context.Background(), session.Patch{Actor: Holder(token), Patch: []byte(`{"n":1}`), IfVersion: 1, Idempotency: i})
@@ -56,7 +56,7 @@ func TestARepeatedRequestHasTheSameOutcome(t *testing.T) {
 	}
 }
 
-func TestAKeyOfOneCommandIsNotAnothers(t *testing.T) {
+func TestIdempotency_KeyConflictsAcrossCommands(t *testing.T) {
 	m := NewMember(t)
 	token := m.Login("alice", "").Token
 	must.Get(m.Refresh(t.Context(), session.Refresh{Actor: Holder(token), Idempotency: Idem(1, 1)}))(t)
@@ -65,7 +65,7 @@ func TestAKeyOfOneCommandIsNotAnothers(t *testing.T) {
 	m.MustLive(token)
 }
 
-func TestACreateMayBeRepeatedForAMinute(t *testing.T) {
+func TestCreate_RetryWorksForOneMinute(t *testing.T) {
 	for name, c := range map[string]struct {
 		between func(l *Log, m *Member, first session.Created)
 		body    byte
@@ -121,7 +121,7 @@ func TestACreateMayBeRepeatedForAMinute(t *testing.T) {
 	}
 }
 
-func TestARepeatedCreateCannotGoAroundALogOutEverywhere(t *testing.T) {
+func TestCreate_RetryCannotBypassRevokeUser(t *testing.T) {
 	m := NewMember(t)
 	login := LoginOf("alice", Midnight)
 	create := session.Create{Actor: login, UserID: "alice", Idempotency: Idem(1, 1)}
@@ -134,7 +134,7 @@ func TestARepeatedCreateCannotGoAroundALogOutEverywhere(t *testing.T) {
 	m.MustLive(kept.Token)
 }
 
-func TestARepetitionShowsNoSessionToADeadToken(t *testing.T) {
+func TestIdempotency_InvalidTokenGetsNoSession(t *testing.T) {
 	label := "phone"
 	t.Run("of a session that has ended", func(t *testing.T) {
 		m := NewMember(t)
@@ -162,7 +162,7 @@ func TestARepetitionShowsNoSessionToADeadToken(t *testing.T) {
 	})
 }
 
-func TestIdempotencyKeysAreBounded(t *testing.T) {
+func TestIdempotency_KeysAreBounded(t *testing.T) {
 	l := NewLog(t, 1, func(c *Config) { c.MaxIdempotencyKeys = 3 })
 	m := l.Members[0]
 	token := m.Login("alice", "").Token

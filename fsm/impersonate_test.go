@@ -10,7 +10,7 @@ import (
 	"github.com/holdfastdb/holdfast/session"
 )
 
-func TestAnImpersonationEndsAtTheAbsoluteExpiryOfTheStaffSession(t *testing.T) {
+func TestImpersonate_EndsAtStaffAbsoluteExpiry(t *testing.T) {
 	l := NewLog(t, 1).Deferring(DirectSessions)
 	m := l.Members[0]
 	staff := m.Created(session.Create{Actor: Service(), UserID: "staff", AbsoluteTimeout: 10 * time.Minute}).Token
@@ -22,7 +22,7 @@ func TestAnImpersonationEndsAtTheAbsoluteExpiryOfTheStaffSession(t *testing.T) {
 	m.MustDead(made.Token) // no sweep has removed the staff member's session yet
 }
 
-func TestWhatEndsAnImpersonation(t *testing.T) {
+func TestImpersonate_EndsWithLogoutOrExpiry(t *testing.T) {
 	for name, c := range map[string]struct {
 		budget uint64
 		end    func(m *Member, staff session.Token) error
@@ -69,7 +69,7 @@ func TestWhatEndsAnImpersonation(t *testing.T) {
 	}
 }
 
-func TestWhatAnImpersonationMayNotDo(t *testing.T) {
+func TestImpersonate_RejectsSensitiveCommands(t *testing.T) {
 	l := NewLog(t, 1, func(c *Config) { c.Policy.ProtectedKeys = []string{"role"} }).Deferring(DirectSessions)
 	m, ctx := l.Members[0], t.Context()
 	staff, other := m.Login("staff", "").Token, m.Login("alice", "").Token
@@ -129,7 +129,7 @@ func TestWhatAnImpersonationMayNotDo(t *testing.T) {
 	m.MustLive(staff)
 }
 
-func TestWhoMayImpersonateWhom(t *testing.T) {
+func TestImpersonate_ValidatesRequest(t *testing.T) {
 	l := NewLog(t, 1).Deferring(DirectSessions)
 	m := l.Members[0]
 	staff, anonymous := m.Login("staff", "").Token, m.Login("", "").Token
@@ -170,7 +170,7 @@ func TestWhoMayImpersonateWhom(t *testing.T) {
 	}
 }
 
-func TestImpersonationsNeitherCountNorEvict(t *testing.T) {
+func TestImpersonate_ExemptFromSessionLimit(t *testing.T) {
 	for _, budget := range []uint64{DirectSessions, 0} { // 0: the node that creates the session chooses the sessions to evict
 		l := NewLog(t, 1, func(c *Config) { c.Policy.MaxPerUser = 2 }).Deferring(budget)
 		m := l.Members[0]
@@ -189,7 +189,7 @@ func TestImpersonationsNeitherCountNorEvict(t *testing.T) {
 	}
 }
 
-func TestAUserHasAFewImpersonations(t *testing.T) {
+func TestImpersonate_LimitPerStaffAndUser(t *testing.T) {
 	l := NewLog(t, 1).Deferring(DirectSessions)
 	m := l.Members[0]
 	full := func(staff session.Token, user string) {
@@ -218,7 +218,7 @@ func TestAUserHasAFewImpersonations(t *testing.T) {
 }
 
 // An archive is older than the present, so it brings back no impersonation.
-func TestARestoreBringsBackNoImpersonation(t *testing.T) {
+func TestRestore_OmitsImpersonations(t *testing.T) {
 	l := NewLog(t, 1).Deferring(DirectSessions)
 	m := l.Members[0]
 	old := m.Login("staff", "").Token

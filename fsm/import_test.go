@@ -14,7 +14,7 @@ import (
 	"github.com/holdfastdb/holdfast/storage"
 )
 
-func TestAnArchiveThatIsNotSoundLeavesTheOldState(t *testing.T) {
+func TestImport_BadSnapshotKeepsOldState(t *testing.T) {
 	state := Pair{format.MetaStateKey, format.EncodeMeta(&format.Meta{Cluster: 2, Stamp: Midnight})}
 	hashAt := func(index byte) Pair { return Pair{format.MetaHashKey, []byte{0, 0, 0, 0, 0, 0, 0, index}} }
 	whole := Forge(t, snapshot.Header{Index: 9}, hashAt(9), state)
@@ -52,7 +52,7 @@ func TestAnArchiveThatIsNotSoundLeavesTheOldState(t *testing.T) {
 	}
 }
 
-func TestASoundArchiveIsImported(t *testing.T) {
+func TestImport_AcceptsValidSnapshot(t *testing.T) {
 	m := NewTestMachine(t)
 	archive := Forge(t, snapshot.Header{Index: 12},
 		Pair{format.MetaHashKey, []byte{0, 0, 0, 0, 0, 0, 0, 9}}, Pair{format.MetaStateKey, format.EncodeMeta(&format.Meta{Cluster: 2, Stamp: Midnight})})

@@ -37,7 +37,7 @@ func TestTouchQueue_KeepsOneTouchPerInterval(t *testing.T) {
 	}
 }
 
-func TestALongWaitMovesTheOthersToAnotherIncarnation(t *testing.T) {
+func TestRequestNumbers_SlowRequestStartsNewIncarnation(t *testing.T) {
 	n := requestNumbers{rand: rand.NewChaCha8([32]byte{1})}
 	slow := must.Get(n.begin())(t)
 	seen := map[uint64]uint64{}

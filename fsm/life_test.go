@@ -45,7 +45,7 @@ type life struct {
 	plain  []string          // all other arguments of the command
 }
 
-func TestLivesOfSessions(t *testing.T) {
+func TestLifecycle_MatchesScripts(t *testing.T) {
 	files, err := filepath.Glob("testdata/*.txt")
 	if err != nil || len(files) == 0 {
 		t.Fatalf("no scripts: %v", err)

@@ -12,7 +12,7 @@ import (
 
 // Keycloak may reuse a sid: the next login of a browser gets the sid of the login that
 // was ended.
-func TestALoginAfterAProvidersLogoutMayUseItsSIDAgain(t *testing.T) {
+func TestRevokeLogin_LaterLoginMayReuseSID(t *testing.T) {
 	for _, c := range []struct {
 		name      string
 		level     func(*Log) *Log
@@ -48,7 +48,7 @@ func TestALoginAfterAProvidersLogoutMayUseItsSIDAgain(t *testing.T) {
 
 // The times in login JWTs and in logout tokens are from the provider's clock, which may
 // be ahead of the times in the log.
-func TestALoginFromBeforeALogoutIsRefusedWhateverTheProvidersClock(t *testing.T) {
+func TestRevokeLogin_RejectsEarlierLoginsDespiteSkew(t *testing.T) {
 	for name, logout := range map[string]session.RevokeLogin{
 		"by sid":                     {SID: "sid"},
 		"by subject":                 {Subject: "ada", UserID: "ada"},
@@ -88,7 +88,7 @@ func TestALoginFromBeforeALogoutIsRefusedWhateverTheProvidersClock(t *testing.T)
 // A logout is stored until all login JWTs from before the logout have expired. With a
 // long --jwt-max-lifetime, that takes longer than format.IdempotencyKept. The logout of a
 // user from all devices is stored until nobody can renew an earlier login.
-func TestALogoutIsRememberedForAsLongAsALoginMayLive(t *testing.T) {
+func TestRevokeLogin_KeptWhileLoginsAreValid(t *testing.T) {
 	const week = 7 * 24 * time.Hour
 	for name, c := range map[string]struct {
 		logout    session.RevokeLogin
@@ -120,7 +120,7 @@ func TestALogoutIsRememberedForAsLongAsALoginMayLive(t *testing.T) {
 // A session that was created with an access token has no sid, but the provider's logout
 // token has one. The logout also ends such sessions, unless the operator has switched
 // that off.
-func TestALogoutBySIDMayEndSessionsWithoutOne(t *testing.T) {
+func TestRevokeLogin_CanEndSessionsWithoutSID(t *testing.T) {
 	for name, c := range map[string]struct {
 		at         uint64 // number of sessions that one entry may end
 		withoutSID bool
@@ -176,7 +176,7 @@ func TestALogoutBySIDMayEndSessionsWithoutOne(t *testing.T) {
 	}
 }
 
-func TestALogoutDuringAnUpgradeEndsWhatItCan(t *testing.T) {
+func TestRevokeLogin_EndsOnlySIDDuringUpgrade(t *testing.T) {
 	InBubble(t, 1, func(t *testing.T, l *Log) {
 		m := l.Operated().Members[0]
 		login := func(sid string) session.Token {

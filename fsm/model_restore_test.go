@@ -71,7 +71,7 @@ func (m *model) restored(k *kept) (want session.RestoreOutcome) {
 // After a restore, live sessions have the archive's data. Ended sessions are still
 // rejected, and so are login JWTs from before a "log out everywhere". All nodes agree,
 // even after a restart.
-func TestARestoreIsTheModelsWhateverHappensBetween(t *testing.T) {
+func TestModel_RestoreMatches(t *testing.T) {
 	restores := 0
 	checkTrials(t, func(t *rapid.T, dir string) {
 		r := &trial{

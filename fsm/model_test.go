@@ -343,7 +343,7 @@ func checkTrials(t *testing.T, run func(t *rapid.T, dir string)) {
 	})
 }
 
-func TestTheMachineIsTheModelThroughCrashesArchivesAndTime(t *testing.T) {
+func TestModel_SessionsMatchThroughCrashes(t *testing.T) {
 	checkTrials(t, func(t *rapid.T, dir string) {
 		r := &trial{model: newModel(), log: OpenLog(t, dir, 2)}
 		defer r.log.Close()

@@ -75,7 +75,7 @@ func (r *valueTrial) draw(t *rapid.T) session.ValueOp {
 }
 
 // execute applies an operation to the model, and returns the expected result. That
-// session.Value.Change is right is checked by TestWhatAnOperationDoesToAValue in package session.
+// session.Value.Change is right is checked by TestValue_ChangeAppliesEachOperation in package session.
 func (r *valueTrial) execute(op *session.ValueOp) session.ValueResult {
 	v := r.value(op.Key)
 	v.Fields = slices.Clone(v.Fields)
@@ -167,7 +167,7 @@ func (r *valueTrial) agreeOnValues(t *rapid.T) {
 	r.log.Check()
 }
 
-func TestValuesAreTheModelsThroughCrashesArchivesAndTime(t *testing.T) {
+func TestModel_ValuesMatchThroughCrashes(t *testing.T) {
 	checkTrials(t, func(t *rapid.T, dir string) {
 		r := &valueTrial{trial: &trial{model: newModel(), log: OpenLog(t, dir, 2).Deferring(1)}, values: map[string]modelledValue{}}
 		defer r.log.Close()

@@ -31,7 +31,7 @@ func newCrowd(t *testing.T, configure ...func(*Config)) (l *Log, sessions []sess
 	return l, sessions
 }
 
-func TestLogOutEverywhereOfManySessionsEndsThemAtOnceAndRemovesThemLater(t *testing.T) {
+func TestRevokeUser_EndsManySessionsBeforeSweep(t *testing.T) {
 	l, sessions := newCrowd(t)
 	m, other := l.Members[0], l.Members[1]
 	bob := m.Login("bob", `{}`)
@@ -72,7 +72,7 @@ func TestLogOutEverywhereOfManySessionsEndsThemAtOnceAndRemovesThemLater(t *test
 	m.MustLive(own)
 }
 
-func TestAPatchOfManySessionsIsSeenWholeAndHappensToAllOrToNone(t *testing.T) {
+func TestPatchUser_IsAtomicForManySessions(t *testing.T) {
 	l, sessions := newCrowd(t)
 	m := l.Members[0]
 	patch := func(text string) (session.Outcome, error) {
@@ -113,7 +113,7 @@ func TestAPatchOfManySessionsIsSeenWholeAndHappensToAllOrToNone(t *testing.T) {
 	}
 }
 
-func TestAWriteThatTakesTheRoomOfAPatchEndsItsReservation(t *testing.T) {
+func TestPatchUser_LargeWriteCancelsReservation(t *testing.T) {
 	l := NewLog(t, 1).Deferring(0)
 	m := l.Members[0]
 	ada, bob := m.Login("ada", `{}`), m.Login("bob", `{}`)
@@ -167,7 +167,7 @@ func TestAWriteThatTakesTheRoomOfAPatchEndsItsReservation(t *testing.T) {
 	}
 }
 
-func TestALoginEvictsTheLeastActiveOfMoreSessionsThanAnEntryCanRead(t *testing.T) {
+func TestSessionLimit_EvictsLeastActiveOfMany(t *testing.T) {
 	l, sessions := newCrowd(t, func(c *Config) { c.Policy.MaxPerUser = many })
 	m := l.Members[0]
 	// At the first login, the node evicts one session and chooses the next ones to evict.
@@ -198,7 +198,7 @@ func TestALoginEvictsTheLeastActiveOfMoreSessionsThanAnEntryCanRead(t *testing.T
 	}
 }
 
-func TestManySessionsAreRefusedOneMoreWhereTheOperatorSaysSo(t *testing.T) {
+func TestSessionLimit_RejectsLoginWithManySessions(t *testing.T) {
 	l, _ := newCrowd(t, func(c *Config) { c.Policy.MaxPerUser, c.Policy.RejectOverLimit = many, true })
 	m := l.Members[0]
 	_, err := m.Create(t.Context(), session.Create{Actor: Service(), UserID: "ada"})
@@ -207,7 +207,7 @@ func TestManySessionsAreRefusedOneMoreWhereTheOperatorSaysSo(t *testing.T) {
 	m.Login("ada", `{}`)
 }
 
-func TestAProviderLogsOutMoreSessionsThanAnEntryCanEnd(t *testing.T) {
+func TestRevokeLogin_EndsManySessions(t *testing.T) {
 	for _, c := range []struct {
 		name   string
 		logout session.RevokeLogin
@@ -248,7 +248,7 @@ func TestAProviderLogsOutMoreSessionsThanAnEntryCanEnd(t *testing.T) {
 	}
 }
 
-func TestAllItemsOfAnOwnerAreDeletedHoweverManyThereAre(t *testing.T) {
+func TestDeleteItems_DeletesManyOfOneOwner(t *testing.T) {
 	l := NewLog(t, 2).Deferring(2)
 	m := l.Members[0]
 	put := func(key, owner string) {
@@ -283,7 +283,7 @@ func TestAllItemsOfAnOwnerAreDeletedHoweverManyThereAre(t *testing.T) {
 
 // A change of many sessions is written by several entries. At any moment, concurrent
 // readers must see either the whole change or nothing of it.
-func TestReadersSeeEachOperationWholeWhileItIsCarriedOut(t *testing.T) {
+func TestOperation_IsAtomicForConcurrentReaders(t *testing.T) {
 	l := NewLog(t, 1).Deferring(0)
 	m := l.Members[0]
 	var all []session.Created
@@ -334,7 +334,7 @@ func TestReadersSeeEachOperationWholeWhileItIsCarriedOut(t *testing.T) {
 
 // After a rotation, the old secret is valid for a grace period, and then a sweep removes
 // it. The sweep must accept that a logout may already have ended the session.
-func TestASessionThatAnOperationHasEndedMayHaveBeenRotatedJustBefore(t *testing.T) {
+func TestSweep_HandlesRotatedThenRevokedSessions(t *testing.T) {
 	l := NewLog(t, 2).Deferring(0)
 	m := l.Members[0]
 	for range 3 {
@@ -350,7 +350,7 @@ func TestASessionThatAnOperationHasEndedMayHaveBeenRotatedJustBefore(t *testing.
 	}
 }
 
-func TestWhoHadManySessionsLogsInOnceTheyHaveEnded(t *testing.T) {
+func TestSessionLimit_IgnoresUnsweptEndedSessions(t *testing.T) {
 	const limit = 4
 	for _, c := range []struct {
 		name   string
@@ -408,7 +408,7 @@ func endedByTime(l *Log) error {
 	return nil
 }
 
-func TestAPatchOfAllSessionsThatWasNotNeededKeepsNoRoom(t *testing.T) {
+func TestPatchUser_DuplicateReleasesReservation(t *testing.T) {
 	l := NewLog(t, 1).Deferring(0)
 	m := l.Members[0]
 	m.Login("ada", `{}`)
@@ -443,7 +443,7 @@ func TestAPatchOfAllSessionsThatWasNotNeededKeepsNoRoom(t *testing.T) {
 	}
 }
 
-func TestManyUsersWithFewSessionsLogOutWithoutOperations(t *testing.T) {
+func TestRevokeUser_FewSessionsNeedNoOperation(t *testing.T) {
 	l := NewLog(t, 1).Deferring(DirectSessions)
 	m := l.Members[0]
 	var revokes [][]byte
@@ -466,7 +466,7 @@ func TestManyUsersWithFewSessionsLogOutWithoutOperations(t *testing.T) {
 
 // Other writes wait while a sweep is applied, so it must be short. It may rewrite many
 // small sessions, but only a few large ones.
-func TestASweepRewritesSeveralOperationsAndFewLargeSessionsAtOnce(t *testing.T) {
+func TestSweep_BatchesOperationsWithinByteLimit(t *testing.T) {
 	l := NewLog(t, 1).Deferring(0)
 	m := l.Members[0]
 	for i := range 10 {

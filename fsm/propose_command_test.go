@@ -12,7 +12,7 @@ import (
 	"github.com/holdfastdb/holdfast/session"
 )
 
-func TestWhatIsDeadWritesNothing(t *testing.T) {
+func TestPropose_InvalidTokenWritesNothing(t *testing.T) {
 	l := NewLog(t, 1)
 	m := l.Members[0]
 	dead := m.Login("alice", "").Token
@@ -40,7 +40,7 @@ func TestWhatIsDeadWritesNothing(t *testing.T) {
 	}
 }
 
-func TestALowDiskRefusesWhatGrowsAndLetsTheRestPass(t *testing.T) {
+func TestPropose_LowDiskRejectsOnlyGrowth(t *testing.T) {
 	low := false
 	m := NewValueLog(t, func(c *Config) { c.DiskLow = func() bool { return low } }).Members[0]
 	mine, other := m.Login("alice", "").Token, m.Login("alice", "").Token
@@ -83,7 +83,7 @@ func TestALowDiskRefusesWhatGrowsAndLetsTheRestPass(t *testing.T) {
 // errOf returns the error of a call in whose result a test is not interested.
 func errOf[T any](_ T, err error) error { return err }
 
-func TestWhatTheMachineCannotReadStopsTheNode(t *testing.T) {
+func TestMachine_PanicsOnUnreadableCommand(t *testing.T) {
 	good := format.EncodeCommand(format.Envelope{Type: format.CmdTick}, nil)
 	flipped := append([]byte(nil), good...)
 	flipped[len(flipped)-1] ^= 1
@@ -105,7 +105,7 @@ func TestWhatTheMachineCannotReadStopsTheNode(t *testing.T) {
 	}
 }
 
-func TestAnUnknownCommandThatMayBeIgnoredIsPassedOver(t *testing.T) {
+func TestMachine_SkipsUnknownIgnorableCommand(t *testing.T) {
 	l := NewLog(t, 2)
 	p := l.Entry(format.EncodeCommand(format.Envelope{Type: 99, Ignorable: true}, nil))[0]
 	if p.Code != format.CodeIgnored || session.CodeOf(p.Err()) != session.CodeInternal {

@@ -58,7 +58,7 @@ var unsweptCrowds = []struct {
 	}, 0},
 }
 
-func TestLogOutEverywhereCountsOnlySessionsThatWereLive(t *testing.T) {
+func TestRevokeUser_CountsOnlyLiveSessions(t *testing.T) {
 	for _, c := range unsweptCrowds {
 		for _, as := range []struct {
 			name string
@@ -96,7 +96,7 @@ func TestLogOutEverywhereCountsOnlySessionsThatWereLive(t *testing.T) {
 	}
 }
 
-func TestAPatchOfAllSessionsCountsOnlyThoseThatWereLive(t *testing.T) {
+func TestPatchUser_CountsOnlyLiveSessions(t *testing.T) {
 	for _, c := range unsweptCrowds {
 		t.Run(c.name, func(t *testing.T) {
 			inNoTime(t, func(t *testing.T, l *Log) {
@@ -116,7 +116,7 @@ func TestAPatchOfAllSessionsCountsOnlyThoseThatWereLive(t *testing.T) {
 // After a node has counted the user's sessions for a command, other sessions may begin or
 // end before the command is applied. The number in the response must still not exceed the
 // stored number of sessions.
-func TestANumberThatTheProposerHasCountedStaysWithinTheAccount(t *testing.T) {
+func TestRevokeUser_CountNeverExceedsStoredSessions(t *testing.T) {
 	const live = 10
 	counted := func(n uint64) *uint64 { return &n }
 	for _, c := range []struct {
@@ -154,7 +154,7 @@ func TestANumberThatTheProposerHasCountedStaysWithinTheAccount(t *testing.T) {
 
 // Counting 100,000 sessions takes a large part of a second, so a node counts only if it
 // must.
-func TestSessionsAreCountedOnlyWhereTheAccountMayBeWrong(t *testing.T) {
+func TestCount_RunsOnlyWhenNeeded(t *testing.T) {
 	inNoTime(t, countedOnlyWhereTheAccountMayBeWrong)
 }
 
@@ -187,7 +187,7 @@ func countedOnlyWhereTheAccountMayBeWrong(t *testing.T, l *Log) {
 }
 
 // A logout must not fail because its sessions could not be counted.
-func TestSessionsThatCannotBeCountedEndAllTheSame(t *testing.T) {
+func TestCount_FailureDoesNotBlockLogout(t *testing.T) {
 	l := NewLog(t, 1).Deferring(0)
 	m := l.Members[0]
 	l.Crowd("ada", 300, time.Hour, session.Auth{Issuer: "iss", Subject: "ada"})
@@ -208,7 +208,7 @@ func TestSessionsThatCannotBeCountedEndAllTheSame(t *testing.T) {
 
 // A node chooses sessions to evict for several logins in advance. If enough other
 // sessions end before the next login, that login must evict none.
-func TestALoginEvictsNobodyWhereEnoughSessionsHaveEndedMeanwhile(t *testing.T) {
+func TestSessionLimit_EvictsNothingAfterOthersEnd(t *testing.T) {
 	const limit = 8
 	for _, c := range []struct {
 		name string
@@ -247,7 +247,7 @@ func TestALoginEvictsNobodyWhereEnoughSessionsHaveEndedMeanwhile(t *testing.T) {
 	}
 }
 
-func TestANodeThatIsBehindCountsWhatTheOthersHave(t *testing.T) {
+func TestCount_IsCorrectOnLaggingNode(t *testing.T) {
 	l := NewLog(t, 2).Deferring(0)
 	l.Crowd("ada", 300, time.Hour, session.Auth{Issuer: "iss", Subject: "ada"})
 	l.Crowd("ada", 200, time.Hour, session.Auth{})

@@ -15,7 +15,7 @@ import (
 	"github.com/holdfastdb/holdfast/storage"
 )
 
-func TestTheLevelRisesOnceEveryMemberAnnouncesIt(t *testing.T) {
+func TestLevel_RisesWhenAllMembersAnnounce(t *testing.T) {
 	l := NewLog(t, 2)
 	m := l.Members[0]
 	for _, c := range []struct {
@@ -51,7 +51,7 @@ func TestTheLevelRisesOnceEveryMemberAnnouncesIt(t *testing.T) {
 	}
 }
 
-func TestADataDirectoryOfALaterLevelIsRefused(t *testing.T) {
+func TestLevel_RejectsNewerDataDirectory(t *testing.T) {
 	path := t.TempDir() + "/t.db"
 	table := must.Get(storage.Open(path, storage.Options{InitialMmapSize: 1 << 20}))(t)
 	defer table.Close()
@@ -66,7 +66,7 @@ func TestADataDirectoryOfALaterLevelIsRefused(t *testing.T) {
 	}
 }
 
-func TestAnArchiveOfALaterLevelIsRefused(t *testing.T) {
+func TestLevel_RejectsNewerSnapshot(t *testing.T) {
 	m := NewTestMachine(t)
 	archive := Forge(t, snapshot.Header{Index: 9}, Pair{format.MetaHashKey, []byte{0, 0, 0, 0, 0, 0, 0, 9}},
 		Pair{format.MetaStateKey, format.EncodeMeta(&format.Meta{Cluster: 2, Stamp: Midnight, Raised: LevelUnknown})})
@@ -75,7 +75,7 @@ func TestAnArchiveOfALaterLevelIsRefused(t *testing.T) {
 	}
 }
 
-func TestACommandThatRaisesTheLevelTooFarStopsTheNode(t *testing.T) {
+func TestLevel_RaiseToUnknownPanics(t *testing.T) {
 	m := NewMember(t)
 	command := format.EncodeCommand(format.Envelope{Type: format.CmdLevel}, &format.LevelBody{Level: LevelUnknown})
 	index, term, stamp := m.Machine.Applied()
@@ -87,7 +87,7 @@ func TestACommandThatRaisesTheLevelTooFarStopsTheNode(t *testing.T) {
 	m.Machine.Apply(index+1, term, stamp, [][]byte{command}, true)
 }
 
-func TestANodeThatIsBehindAsksForTheLevelBeforeItRefuses(t *testing.T) {
+func TestLevel_LaggingNodeCatchesUpFirst(t *testing.T) {
 	l := NewLog(t, 2)
 	leader, behind := l.Members[0], l.Members[1]
 	behind.Behind = true
@@ -101,7 +101,7 @@ func TestANodeThatIsBehindAsksForTheLevelBeforeItRefuses(t *testing.T) {
 	}
 }
 
-func TestAnOldMemberGetsNoCommandThatItDoesNotKnow(t *testing.T) {
+func TestLevel_GatesNewCommands(t *testing.T) {
 	InBubble(t, 1, func(t *testing.T, l *Log) {
 		m, ctx := l.Members[0], t.Context()
 		token := m.Login("alice", "").Token

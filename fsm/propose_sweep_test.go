@@ -14,7 +14,7 @@ import (
 	"github.com/holdfastdb/holdfast/session"
 )
 
-func TestTheSweeperEndsWhatHasExpiredOnceThereIsALeader(t *testing.T) {
+func TestSweep_WaitsForLeader(t *testing.T) {
 	InBubble(t, 2, func(t *testing.T, l *Log) {
 		leader := l.Members[0]
 		leader.Login("alice", "")
@@ -34,7 +34,7 @@ func TestTheSweeperEndsWhatHasExpiredOnceThereIsALeader(t *testing.T) {
 	})
 }
 
-func TestAFollowerDoesNotSweep(t *testing.T) {
+func TestSweep_SkipsFollowers(t *testing.T) {
 	InBubble(t, 2, func(t *testing.T, l *Log) {
 		leader, follower := l.Members[0], l.Members[1]
 		leader.Login("alice", "")
@@ -46,7 +46,7 @@ func TestAFollowerDoesNotSweep(t *testing.T) {
 	})
 }
 
-func TestASweeperThatFindsNothingWritesNothing(t *testing.T) {
+func TestSweep_RarelyWritesWhenIdle(t *testing.T) {
 	InBubble(t, 1, func(t *testing.T, l *Log) {
 		m := l.Members[0]
 		token := m.Login("alice", "").Token
@@ -67,7 +67,7 @@ func TestASweeperThatFindsNothingWritesNothing(t *testing.T) {
 	})
 }
 
-func TestASweepComesInPiecesWithRestsBetween(t *testing.T) {
+func TestSweep_PausesBetweenBatches(t *testing.T) {
 	InBubble(t, 1, func(t *testing.T, l *Log) {
 		Fill(t, l, 3000) // 1,000 of the 3,000 sessions expire after a second
 		began, n := time.Now(), l.Counted()
@@ -160,7 +160,7 @@ func TestSweep_SpareWorkDoesNotGrowWhenWritesSlowDown(t *testing.T) {
 // command removes fewer than sweepBatch.
 func pieces(n int) int { return n/fsm.SweepBatch + 1 }
 
-func TestASweepNeedsALeaderAndNoFreshNode(t *testing.T) {
+func TestSweep_NeedsLeaderButNotFreshness(t *testing.T) {
 	InBubble(t, 1, func(t *testing.T, l *Log) {
 		m := l.Members[0]
 		m.Login("alice", "")
@@ -175,7 +175,7 @@ func TestASweepNeedsALeaderAndNoFreshNode(t *testing.T) {
 	})
 }
 
-func TestASweepWhoseCallerGoesAwaySaysThatMoreIsDue(t *testing.T) {
+func TestSweep_CanceledReportsPartialCount(t *testing.T) {
 	l := NewLog(t, 1)
 	Fill(t, l, 3*fsm.SweepBatch+3)
 	l.Advance(time.Second)
@@ -188,7 +188,7 @@ func TestASweepWhoseCallerGoesAwaySaysThatMoreIsDue(t *testing.T) {
 	}
 }
 
-func TestTouchesGatherAndAreSentTogether(t *testing.T) {
+func TestTouch_BatchesActivity(t *testing.T) {
 	InBubble(t, 2, func(t *testing.T, l *Log) {
 		m := l.Members[1]
 		ctx := t.Context()
@@ -234,7 +234,7 @@ func TestTouchesGatherAndAreSentTogether(t *testing.T) {
 	}, func(c *Config) { c.SweepInterval = time.Hour })
 }
 
-func TestAReadWithoutTouchIsNoActivity(t *testing.T) {
+func TestTouch_PassiveReadRecordsNothing(t *testing.T) {
 	InBubble(t, 1, func(t *testing.T, l *Log) {
 		m := l.Members[0]
 		token := m.Login("alice", "").Token
@@ -247,7 +247,7 @@ func TestAReadWithoutTouchIsNoActivity(t *testing.T) {
 	})
 }
 
-func TestATouchInTheLastQuarterGoesAtOnce(t *testing.T) {
+func TestTouch_SentImmediatelyNearExpiry(t *testing.T) {
 	InBubble(t, 1, func(t *testing.T, l *Log) {
 		m := l.Members[0]
 		token := m.Login("alice", "").Token

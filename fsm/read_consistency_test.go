@@ -11,7 +11,7 @@ import (
 	"github.com/holdfastdb/holdfast/session"
 )
 
-func TestALocalNoIsConfirmedByABarrier(t *testing.T) {
+func TestRead_ConfirmsMissWithBarrier(t *testing.T) {
 	for name, read := range map[string]func(m *Member, token session.Token) error{
 		"get": func(m *Member, token session.Token) error {
 			_, err := m.Lookup(token)
@@ -39,7 +39,7 @@ func TestALocalNoIsConfirmedByABarrier(t *testing.T) {
 	}
 }
 
-func TestASecretThatAStaleNodeFindsWrongMayBeTheNewOne(t *testing.T) {
+func TestRead_LaggingNodeAcceptsNewSecret(t *testing.T) {
 	l := NewLog(t, 2)
 	leader, follower := l.Members[0], l.Members[1]
 	create := session.Create{Actor: Service(), UserID: "alice", Idempotency: Idem(1, 1)}
@@ -49,7 +49,7 @@ func TestASecretThatAStaleNodeFindsWrongMayBeTheNewOne(t *testing.T) {
 	follower.MustLive(again)
 }
 
-func TestAnExtendedSessionIsFoundByANodeThatThinksItExpired(t *testing.T) {
+func TestRead_LaggingNodeFindsExtendedSession(t *testing.T) {
 	l := NewLog(t, 2)
 	leader, follower := l.Members[0], l.Members[1]
 	token := leader.Login("alice", "").Token
@@ -64,7 +64,7 @@ func TestAnExtendedSessionIsFoundByANodeThatThinksItExpired(t *testing.T) {
 	}
 }
 
-func TestANodeThatIsNotFreshSaysNothing(t *testing.T) {
+func TestRead_FailsOnStaleNode(t *testing.T) {
 	l := NewLog(t, 2)
 	m := l.Members[1]
 	token := m.Login("alice", "").Token
@@ -81,7 +81,7 @@ func TestANodeThatIsNotFreshSaysNothing(t *testing.T) {
 	m.MustLive(token)
 }
 
-func TestANodeThatHasNeverBeenFreshAsksForTheTime(t *testing.T) {
+func TestCreate_NeverFreshNodeFetchesTime(t *testing.T) {
 	l := NewLog(t, 2)
 	m := l.Members[1]
 	m.Newborn = true
@@ -95,9 +95,9 @@ func TestANodeThatHasNeverBeenFreshAsksForTheTime(t *testing.T) {
 	l.Leaderless = false
 }
 
-// The log of this test always waits. TestAReadWaitsUntilItsNodeHasAppliedTheRequestedIndex (package cluster)
+// The log of this test always waits. TestRead_WaitsForRequestedIndex (package cluster)
 // checks that the real one does.
-func TestAReadAsksTheLogForTheIndexOfTheClient(t *testing.T) {
+func TestRead_RequestsClientIndex(t *testing.T) {
 	l := NewLog(t, 2)
 	leader, follower := l.Members[0], l.Members[1]
 	token := leader.Login("alice", `{"n":1}`).Token
@@ -123,7 +123,7 @@ func TestAReadAsksTheLogForTheIndexOfTheClient(t *testing.T) {
 // A follower may receive the rejection of a write before it has applied the entry that
 // has caused the rejection. With the index in the error, the client's next read waits for
 // that entry.
-func TestARefusalCarriesTheIndexAtWhichItWasFound(t *testing.T) {
+func TestIndex_IncludedInRejectedWrite(t *testing.T) {
 	l := NewLog(t, 2)
 	leader, follower := l.Members[0], l.Members[1]
 	token := leader.Login("alice", `{"n":1}`).Token
@@ -142,7 +142,7 @@ func TestARefusalCarriesTheIndexAtWhichItWasFound(t *testing.T) {
 	WantCode(t, err, session.CodeSessionInvalid)
 }
 
-func TestANoCarriesTheIndexOfTheStateThatSaysIt(t *testing.T) {
+func TestIndex_IncludedInEndedSessionErrors(t *testing.T) {
 	m := NewMember(t)
 	token := m.Login("alice", "").Token
 	out := must.Get(m.Revoke(t.Context(), session.Revoke{Actor: Holder(token)}))(t)
@@ -156,7 +156,7 @@ func TestANoCarriesTheIndexOfTheStateThatSaysIt(t *testing.T) {
 	}
 }
 
-func TestAnIndexOfAnotherClusterAsksForNothingOnceTheLeaderWasAsked(t *testing.T) {
+func TestRead_IgnoresForeignIndexAfterBarrier(t *testing.T) {
 	l := NewLog(t, 1)
 	m := l.Members[0]
 	token := m.Login("alice", "").Token
@@ -172,7 +172,7 @@ func TestAnIndexOfAnotherClusterAsksForNothingOnceTheLeaderWasAsked(t *testing.T
 	l.Leaderless = false
 }
 
-func TestARestartChangesNoIndexForAReader(t *testing.T) {
+func TestIndex_UnchangedByRestart(t *testing.T) {
 	l := NewLog(t, 1)
 	m := l.Members[0]
 	m.Login("alice", "")
@@ -194,7 +194,7 @@ func TestARestartChangesNoIndexForAReader(t *testing.T) {
 
 // The number of invalid tokens from one client is limited, because the node must ask the
 // leader about each of them. Valid tokens do not count towards the limit.
-func TestABadTokenIsPaidForAndAGoodOneIsNot(t *testing.T) {
+func TestRead_RateLimitsOnlyInvalidTokens(t *testing.T) {
 	l := NewLog(t, 2)
 	m := l.Members[1]
 	good := l.Members[0].Login("alice", "").Token

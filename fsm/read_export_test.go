@@ -12,7 +12,7 @@ import (
 	"github.com/holdfastdb/holdfast/storage"
 )
 
-func TestAnArchiveHoldsTheWholeState(t *testing.T) {
+func TestExport_ContainsWholeState(t *testing.T) {
 	l := NewLog(t, 1)
 	m := l.Members[0]
 	m.Machine.Configure(1, []byte("who is a member"))
@@ -35,7 +35,7 @@ func TestAnArchiveHoldsTheWholeState(t *testing.T) {
 	}
 }
 
-func TestAnExportThatCannotBeWrittenSaysSo(t *testing.T) {
+func TestExport_ReportsWriteError(t *testing.T) {
 	m := NewMember(t)
 	m.Login("alice", "")
 	m.Flush()
@@ -50,7 +50,7 @@ func (failing) Write([]byte) (int, error) { return 0, io.ErrShortWrite }
 
 // The last entries before a flush may have no commands. The index that clients get
 // ignores such entries, and it must be the same after an import.
-func TestAnArchiveTellsClientsTheIndexThatItsMakerTells(t *testing.T) {
+func TestExport_PreservesClientIndex(t *testing.T) {
 	from, to := NewTestMachine(t), NewTestMachine(t)
 	from.Begin(5, 1, 1000, 7)
 	must.Do(t, from.Flush(8, 1))

@@ -16,7 +16,7 @@ import (
 	"github.com/holdfastdb/holdfast/session"
 )
 
-func TestAListGoesFromNewToOldAndSkipsWhatHasExpired(t *testing.T) {
+func TestList_NewestFirstWithoutExpired(t *testing.T) {
 	l := NewLog(t, 1)
 	m := l.Members[0]
 	must.Get(m.Create(t.Context(), session.Create{Actor: Service(), UserID: "bob", Label: "bob's"}))(t)
@@ -62,7 +62,7 @@ func TestAListGoesFromNewToOldAndSkipsWhatHasExpired(t *testing.T) {
 	}
 }
 
-func TestAPageOfLargeSessionsEndsEarly(t *testing.T) {
+func TestList_LargeSessionsShortenPage(t *testing.T) {
 	l := NewLog(t, 1)
 	m := l.Members[0]
 	large := `{"a":"` + strings.Repeat("x", session.MaxDataBytes-8) + `"}`
@@ -92,7 +92,7 @@ func TestAPageOfLargeSessionsEndsEarly(t *testing.T) {
 	}
 }
 
-func TestAListThatFindsNothingGoesThroughAllPieces(t *testing.T) {
+func TestList_ScansExpiredSessionsUnlessCanceled(t *testing.T) {
 	l := NewLog(t, 1)
 	m := l.Members[0]
 	Fill(t, l, 2*fsm.ListBatch+1)
@@ -119,7 +119,7 @@ func (b between) Err() error {
 	return nil
 }
 
-func TestAListIsAsOfItsFirstPiece(t *testing.T) {
+func TestList_ReportsIndexOfFirstBatch(t *testing.T) {
 	l := NewLog(t, 1)
 	m := l.Members[0]
 	ids := Fill(t, l, 2*fsm.ListBatch)
@@ -144,7 +144,7 @@ func TestAListIsAsOfItsFirstPiece(t *testing.T) {
 	}
 }
 
-func TestASearchStopsAfterItsLimitAndGoesOn(t *testing.T) {
+func TestList_SearchStopsAtLimitAndResumes(t *testing.T) {
 	l := NewLog(t, 1)
 	m := l.Members[0]
 	ids := Fill(t, l, fsm.MaxSearched+3) // the oldest one expires first
@@ -225,7 +225,7 @@ func TestListItems_PagesThroughExpiredItems(t *testing.T) {
 	}
 }
 
-func TestAListKnowsItsTotal(t *testing.T) {
+func TestList_ReportsTotal(t *testing.T) {
 	m := NewMember(t)
 	for _, user := range []string{"alice", "alice", "bob"} {
 		must.Get(m.Create(t.Context(), session.Create{Actor: Service(), UserID: user, TenantID: "acme"}))(t)
@@ -243,7 +243,7 @@ func TestAListKnowsItsTotal(t *testing.T) {
 	}
 }
 
-func TestAListRefusesWhatItCannotAnswer(t *testing.T) {
+func TestList_RejectsBadCursorOrLimit(t *testing.T) {
 	m := NewMember(t)
 	for name, ask := range map[string]session.List{
 		"a foreign cursor": {UserID: "alice", Cursor: "page-2"},
@@ -256,7 +256,7 @@ func TestAListRefusesWhatItCannotAnswer(t *testing.T) {
 	}
 }
 
-func TestNamesOfUsersDoNotMeetInTheIndex(t *testing.T) {
+func TestList_SeparatesUsersWithCommonPrefix(t *testing.T) {
 	m := NewMember(t)
 	for _, user := range []string{"a", "ab", "a\u00ff", "b"} {
 		m.Login(user, "")
@@ -267,7 +267,7 @@ func TestNamesOfUsersDoNotMeetInTheIndex(t *testing.T) {
 	}
 }
 
-func TestReadsCanBeLimitedToATenant(t *testing.T) {
+func TestRead_FiltersByTenant(t *testing.T) {
 	l := NewLog(t, 1)
 	m := l.Members[0]
 	tokens := make(map[string]session.Token)

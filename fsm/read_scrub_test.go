@@ -12,7 +12,7 @@ import (
 	"github.com/holdfastdb/holdfast/storage"
 )
 
-func TestAScrubFindsAPairThatIsGoneOrHasComeBack(t *testing.T) {
+func TestScrub_DetectsMissingOrExtraPair(t *testing.T) {
 	for name, change := range map[string]func(b *storage.Batch){
 		"gone":      func(b *storage.Batch) { b.Delete(format.AccountKey("alice")) },
 		"come back": func(b *storage.Batch) { b.Put(format.AccountKey("bob"), format.EncodeAccount(format.Account{Live: 1})) },

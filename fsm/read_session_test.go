@@ -10,7 +10,7 @@ import (
 	"github.com/holdfastdb/holdfast/session"
 )
 
-func TestASessionIsReadAsItWasCreated(t *testing.T) {
+func TestGet_ReturnsSessionAsCreated(t *testing.T) {
 	m := NewMember(t)
 	created := m.Created(session.Create{
 		Actor:  session.Actor{Service: true, Client: session.Client{IP: "192.0.2.1", UserAgent: "agent"}},
@@ -37,7 +37,7 @@ func TestASessionIsReadAsItWasCreated(t *testing.T) {
 	}
 }
 
-func TestOnlyTheWholeTokenOpensASession(t *testing.T) {
+func TestGet_RequiresMatchingIDAndSecret(t *testing.T) {
 	m := NewMember(t)
 	good := m.Login("alice", "").Token
 	other := m.Login("bob", "").Token
@@ -55,7 +55,7 @@ func TestOnlyTheWholeTokenOpensASession(t *testing.T) {
 	m.MustLive(good)
 }
 
-func TestIntrospectionAnswersInOrderWithOneBarrier(t *testing.T) {
+func TestIntrospect_KeepsOrderWithOneBarrier(t *testing.T) {
 	l := NewLog(t, 2)
 	m := l.Members[1]
 	live, dead := l.Members[0].Login("alice", `{"n":1}`).Token, l.Members[0].Login("bob", "").Token

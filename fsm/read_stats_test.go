@@ -7,7 +7,7 @@ import (
 	. "github.com/holdfastdb/holdfast/fsm/fsmtest"
 )
 
-func TestTheBacklogShowsWhatTheSweeperHasNotReached(t *testing.T) {
+func TestBacklog_ReportsUnsweptSessions(t *testing.T) {
 	InBubble(t, 2, func(t *testing.T, l *Log) {
 		m := l.Members[0]
 		m.Login("alice", "")

@@ -12,7 +12,7 @@ import (
 	"github.com/holdfastdb/holdfast/session"
 )
 
-func TestUsersAreFoundByTheBeginningOfTheirIDs(t *testing.T) {
+func TestListUsers_FindsByIDPrefix(t *testing.T) {
 	l := NewLog(t, 1).RaisedTo(format.LevelJournal)
 	m := l.Members[0]
 	for _, one := range []struct{ user, tenant string }{

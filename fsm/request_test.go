@@ -13,7 +13,7 @@ import (
 	"github.com/holdfastdb/holdfast/session"
 )
 
-func TestALostAnswerDoesNothingTwice(t *testing.T) {
+func TestRequestID_LostResponseAppliesOnce(t *testing.T) {
 	l := NewLog(t, 2)
 	m := l.Members[1]
 	lose := func() { l.ResponsesLost = 1 }
@@ -43,7 +43,7 @@ func TestALostAnswerDoesNothingTwice(t *testing.T) {
 
 // A command that took effect must not be reported as rejected, even if the node can no
 // longer read the session for the response.
-func TestWhatWasDoneIsNotCalledRefused(t *testing.T) {
+func TestRequestID_AppliedWriteIsNeverRejected(t *testing.T) {
 	l := NewLog(t, 1)
 	m := l.Members[0]
 	token := m.Login("alice", `{"n":1}`).Token
@@ -67,7 +67,7 @@ func try(t *testing.T, l *Log, r format.RequestID, proposed session.Time) format
 	}, &format.CreateBody{ID: id, UserID: "alice", IdleMillis: 1000, AbsMillis: 1000}))[0]
 }
 
-func TestRequestIDs(t *testing.T) {
+func TestRequestID_DeduplicatesWithinWindow(t *testing.T) {
 	type step struct {
 		PrefixEnd time.Duration
 		sequence  uint64
@@ -124,7 +124,7 @@ func TestRequestIDs(t *testing.T) {
 	}
 }
 
-func TestACommandWhoseIncarnationIsForgottenMakesNoSecondSession(t *testing.T) {
+func TestRequestID_UnknownIncarnationCannotOverwrite(t *testing.T) {
 	l := NewLog(t, 1)
 	first := try(t, l, format.RequestID{Incarnation: 1, Sequence: 1, Lowest: 1}, l.Now)
 	// This command has the same session id as the first one, but another request id. So
@@ -136,7 +136,7 @@ func TestACommandWhoseIncarnationIsForgottenMakesNoSecondSession(t *testing.T) {
 	}
 }
 
-func TestARequestBelowItsOwnLowestIsImpossible(t *testing.T) {
+func TestRequestID_SequenceBelowLowestPanics(t *testing.T) {
 	for name, r := range map[string]format.RequestID{
 		"below": {Incarnation: 1, Sequence: 1, Lowest: 2},
 		"zero":  {Incarnation: 1},
@@ -150,7 +150,7 @@ func TestARequestBelowItsOwnLowestIsImpossible(t *testing.T) {
 	}
 }
 
-func TestManyServicesAtOnceAgree(t *testing.T) {
+func TestRequestID_ConcurrentWritesApplyOnce(t *testing.T) {
 	l := NewLog(t, 2)
 	var wait sync.WaitGroup
 	token := l.Members[0].Login("alice", "").Token

@@ -10,7 +10,7 @@ import (
 	"github.com/holdfastdb/holdfast/session"
 )
 
-func TestLogOutEverywhereKeepsWhatItIsToldTo(t *testing.T) {
+func TestRevokeUser_HonorsKeepCurrent(t *testing.T) {
 	for name, c := range map[string]struct {
 		as          string
 		keep        bool
@@ -62,7 +62,7 @@ func TestLogOutEverywhereKeepsWhatItIsToldTo(t *testing.T) {
 	}
 }
 
-func TestASecondLogOutEverywhereMovesTheNotBefore(t *testing.T) {
+func TestRevokeUser_SecondCallMovesNotBefore(t *testing.T) {
 	l := NewLog(t, 1)
 	m := l.Members[0]
 	revoke := func() {

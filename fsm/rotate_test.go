@@ -9,7 +9,7 @@ import (
 	"github.com/holdfastdb/holdfast/session"
 )
 
-func TestAllWhoRotateOneTokenGetTheSameOne(t *testing.T) {
+func TestRotate_ConcurrentCallersGetSameToken(t *testing.T) {
 	const racers = 50
 	l := NewLog(t, 3)
 	old := l.Members[0].Login("alice", "").Token
@@ -49,7 +49,7 @@ func TestAllWhoRotateOneTokenGetTheSameOne(t *testing.T) {
 
 // While the cluster key is being changed, some nodes encrypt new secrets with the old key
 // and others with the new one. Every node must be able to decrypt them.
-func TestASuccessorSealedUnderAnotherNodesKeyIsRead(t *testing.T) {
+func TestRotate_WorksDuringClusterKeyChange(t *testing.T) {
 	keys := [][]byte{make([]byte, session.SealKeyLen), make([]byte, session.SealKeyLen)}
 	keys[1][0] = 1
 	first := true
@@ -75,7 +75,7 @@ func TestASuccessorSealedUnderAnotherNodesKeyIsRead(t *testing.T) {
 
 // A client that got no response can repeat the rotation, with or without the same
 // Idempotency-Key. It gets the token that the first attempt has created.
-func TestARotationWhoseAnswerWasLostIsRepeated(t *testing.T) {
+func TestRotate_RetryReturnsSameToken(t *testing.T) {
 	l := NewLog(t, 1)
 	m := l.Members[0]
 	old := m.Login("alice", "").Token

@@ -18,7 +18,7 @@ import (
 	"github.com/holdfastdb/holdfast/session"
 )
 
-func TestALogoutWithoutAMajorityIsAppliedWhenThereIsOne(t *testing.T) {
+func TestSavedLogout_AppliedWhenMajorityReturns(t *testing.T) {
 	file := filepath.Join(t.TempDir(), "logouts.json")
 	files := []string{file, filepath.Join(t.TempDir(), "missing", "logouts.json")} // the second member can't write its file
 	next := func(c *Config) { c.LogoutsFile, files = files[0], files[1:] }
@@ -99,7 +99,7 @@ func TestALogoutWithoutAMajorityIsAppliedWhenThereIsOne(t *testing.T) {
 }
 
 // A node of an older release stops at a command with a field that it does not know.
-func TestALogoutDuringAnUpgradeHasOnlyKnownFields(t *testing.T) {
+func TestRevokeLogin_SendsOnlyFieldsOfLevel(t *testing.T) {
 	for level, want := range map[uint16]uint8{format.LevelItems: 1, format.LevelDeferred: 2, format.LevelJournal: 2, format.LevelJoinIndex: 3} {
 		l := NewLog(t, 1).RaisedTo(level)
 		must.Get(l.Members[0].RevokeLogin(t.Context(), session.RevokeLogin{Issuer: "iss", SID: "sid", IssuedAt: l.Now}))(t)
@@ -112,7 +112,7 @@ func TestALogoutDuringAnUpgradeHasOnlyKnownFields(t *testing.T) {
 	}
 }
 
-func TestADamagedFileOfLogoutsDoesNotKeepANodeFromStarting(t *testing.T) {
+func TestSavedLogout_DamagedFileAllowsStart(t *testing.T) {
 	for _, text := range []string{"", "{", `["AAAA"]`} {
 		file := filepath.Join(t.TempDir(), "logouts.json")
 		must.Do(t, os.WriteFile(file, []byte(text), 0o600))
@@ -121,7 +121,7 @@ func TestADamagedFileOfLogoutsDoesNotKeepANodeFromStarting(t *testing.T) {
 }
 
 // The provider's clock is an hour behind, and the logout was at 12:00 by that clock.
-func TestALateLogoutEndsOnlyEarlierLogins(t *testing.T) {
+func TestSavedLogout_EndsOnlyEarlierSessions(t *testing.T) {
 	const behind = time.Hour
 	noon := Midnight.Add(12 * time.Hour)
 	for name, c := range map[string]struct {
@@ -168,7 +168,7 @@ func TestALateLogoutEndsOnlyEarlierLogins(t *testing.T) {
 	}
 }
 
-func TestALateLogoutRefusesOnlyEarlierLogins(t *testing.T) {
+func TestSavedLogout_RejectsOnlyEarlierLogins(t *testing.T) {
 	for name, body := range map[string]format.LogoutBody{
 		"by sid": {SID: "sid"}, "by subject": {Subject: "ada", UserID: "ada"},
 	} {
@@ -189,7 +189,7 @@ func TestALateLogoutRefusesOnlyEarlierLogins(t *testing.T) {
 }
 
 // The provider's clock is a minute behind, so its logout seems to be from before the session.
-func TestARestoreBringsBackNoSessionThatAProviderHasLoggedOut(t *testing.T) {
+func TestRestore_OmitsSessionsEndedByProvider(t *testing.T) {
 	const behind = time.Minute
 	source := NewLog(t, 1).Deferring(DirectSessions)
 	created := source.Members[0].Created(session.Create{Actor: Service(), UserID: "ada", Auth: session.Auth{
@@ -210,7 +210,7 @@ func TestARestoreBringsBackNoSessionThatAProviderHasLoggedOut(t *testing.T) {
 }
 
 // Ory Hydra's logout tokens have only a sid, and its access tokens have none.
-func TestLogoutsThatCanEndNothingAreReported(t *testing.T) {
+func TestRevokeLogin_ReportsIneffectiveLogouts(t *testing.T) {
 	for name, c := range map[string]struct {
 		sids   []string // of the sessions
 		logout session.RevokeLogin

@@ -12,7 +12,7 @@ import (
 	"github.com/holdfastdb/holdfast/session"
 )
 
-func TestAConfigurationNamesAllItsFaults(t *testing.T) {
+func TestOpen_ReportsAllConfigErrors(t *testing.T) {
 	_, err := fsm.Open(fsm.Config{SweepInterval: -1}, nil, nil)
 	for _, part := range []string{"randomness", "negative", "touch-interval", "idle-timeout"} {
 		if err == nil || !strings.Contains(err.Error(), part) {
@@ -21,7 +21,7 @@ func TestAConfigurationNamesAllItsFaults(t *testing.T) {
 	}
 }
 
-func TestOnlyCanonicalDataCountTowardsTheLimit(t *testing.T) {
+func TestDataLimit_CountsCanonicalBytes(t *testing.T) {
 	m := NewLog(t, 1).Deferring(DirectSessions).Members[0]
 	staff := m.Login("staff", "").Token
 	for name, write := range map[string]func(data []byte) (session.Token, error){
@@ -63,7 +63,7 @@ func TestOnlyCanonicalDataCountTowardsTheLimit(t *testing.T) {
 	}
 }
 
-func TestErrorsOfTheLogBecomeTheDomains(t *testing.T) {
+func TestAsSession_MapsLogErrors(t *testing.T) {
 	for _, code := range []session.Code{
 		session.CodeNoLeader, session.CodeStaleNode, session.CodeOverloaded, session.CodeOutcomeUnknown,
 		session.CodeDraining, session.CodeDiskLow,

@@ -20,7 +20,7 @@ func renewal(token session.Token, user, level string, at session.Time) session.S
 
 // Requests under way keep working, but only the client with the new token has the new
 // level.
-func TestAnOldTokenNeverReadsTheLevelOfAStepUp(t *testing.T) {
+func TestStepUp_OldTokenKeepsOldLevel(t *testing.T) {
 	l := NewLog(t, 3).Deferring(DirectSessions)
 	m := l.Members[0]
 	old := m.Login("alice", `{"n":1}`)
@@ -63,7 +63,7 @@ func TestAnOldTokenNeverReadsTheLevelOfAStepUp(t *testing.T) {
 	m.MustDead(old.Token)
 }
 
-func TestAStepUpWhoseAnswerWasLostIsRepeated(t *testing.T) {
+func TestStepUp_RetryReturnsSameToken(t *testing.T) {
 	l := NewLog(t, 2).Deferring(DirectSessions)
 	old := l.Members[0].Login("alice", "").Token
 	ask := renewal(old, "alice", "aal2", l.Now)
@@ -77,7 +77,7 @@ func TestAStepUpWhoseAnswerWasLostIsRepeated(t *testing.T) {
 }
 
 // Two tabs have the tokens from before and after a rotation, and step up with the same login.
-func TestTheTokenOfAStepUpIsNotForHoldersOfOtherTokens(t *testing.T) {
+func TestStepUp_OlderTokenNeedsNewerLogin(t *testing.T) {
 	l := NewLog(t, 2).Deferring(DirectSessions)
 	m := l.Members[0]
 	old := m.Login("alice", "").Token
@@ -92,7 +92,7 @@ func TestTheTokenOfAStepUpIsNotForHoldersOfOtherTokens(t *testing.T) {
 	}
 }
 
-func TestWhoMayStepUp(t *testing.T) {
+func TestStepUp_ValidatesRequest(t *testing.T) {
 	l := NewLog(t, 1).Deferring(DirectSessions)
 	m := l.Members[0]
 	l.Advance(time.Minute)
@@ -131,7 +131,7 @@ func TestWhoMayStepUp(t *testing.T) {
 }
 
 // The identity provider ends a session by the login that it has now.
-func TestAProviderEndsASessionByItsNewLogin(t *testing.T) {
+func TestStepUp_ProviderLogoutUsesNewSID(t *testing.T) {
 	l := NewLog(t, 1).Deferring(DirectSessions)
 	m := l.Members[0]
 	old := m.Created(session.Create{Actor: Service(), UserID: "alice", Auth: session.Auth{Issuer: "iss", SID: "first"}}).Token
@@ -149,7 +149,7 @@ func TestAProviderEndsASessionByItsNewLogin(t *testing.T) {
 }
 
 // A login that has ended, or that is older than a "log out everywhere", proves nothing.
-func TestALoginFromBeforeALogoutDoesNotStepUp(t *testing.T) {
+func TestStepUp_RejectsLoginFromBeforeLogout(t *testing.T) {
 	for name, logout := range map[string]func(*Member, session.Token) error{
 		"of the provider's session": func(m *Member, _ session.Token) error {
 			_, err := m.RevokeLogin(t.Context(), session.RevokeLogin{Issuer: "iss", SID: "sid-aal2", TokenID: [32]byte{1}})

@@ -15,7 +15,7 @@ import (
 	"github.com/holdfastdb/holdfast/session"
 )
 
-func TestASessionEndsToTheMillisecond(t *testing.T) {
+func TestExpiry_IsExactToMillisecond(t *testing.T) {
 	l := NewLog(t, 2)
 	leader, m := l.Members[0], l.Members[1]
 	token := leader.Login("alice", "").Token
@@ -29,7 +29,7 @@ func TestASessionEndsToTheMillisecond(t *testing.T) {
 	WantCode(t, err, session.CodeSessionInvalid)
 }
 
-func TestExpiredIsSaidOnlyOnceAnEntrySaysSo(t *testing.T) {
+func TestExpiry_NeedsLogEntry(t *testing.T) {
 	t.Run("a tick is committed, once", func(t *testing.T) {
 		l := NewLog(t, 2)
 		m := l.Members[1]
@@ -83,7 +83,7 @@ func TestExpiredIsSaidOnlyOnceAnEntrySaysSo(t *testing.T) {
 	})
 }
 
-func TestTheLogsClockNeverGoesBack(t *testing.T) {
+func TestClock_NeverGoesBack(t *testing.T) {
 	l := NewLog(t, 2)
 	m := l.Members[0]
 	token := m.Login("alice", "").Token
@@ -103,7 +103,7 @@ func TestTheLogsClockNeverGoesBack(t *testing.T) {
 	m.MustDead(token)
 }
 
-func TestAnExtendedSessionIsQueuedAnewByTheSweepAndByNothingElse(t *testing.T) {
+func TestSweep_RequeuesExtendedSession(t *testing.T) {
 	l := NewLog(t, 2)
 	m := l.Members[0]
 	token := m.Login("alice", "").Token
@@ -138,7 +138,7 @@ func TestAnExtendedSessionIsQueuedAnewByTheSweepAndByNothingElse(t *testing.T) {
 	}
 }
 
-func TestATouchRacesASweep(t *testing.T) {
+func TestTouch_RacesWithSweep(t *testing.T) {
 	touchAt := func(id session.ID, at session.Time) []byte {
 		return format.EncodeCommand(format.Envelope{Type: format.CmdTouch}, &format.TouchBody{Touches: []format.Touch{{ID: id, Active: at}}})
 	}
@@ -203,7 +203,7 @@ func TestATouchRacesASweep(t *testing.T) {
 // position and searches the whole index. It must find the same keys as the other nodes,
 // even a key that was added in the same millisecond as the previous sweep. With a
 // LogoutKept of 0 ms, "log out everywhere" adds such a key.
-func TestANotBeforeThatIsKeptForNoTimeIsStillForgottenOnEveryNode(t *testing.T) {
+func TestSweep_RemovesNotBeforeAfterRestart(t *testing.T) {
 	l := NewLog(t, 2, func(c *Config) { c.LogoutKept = 1 })
 	m := l.Members[0]
 	revoke := func(user string) {
@@ -223,7 +223,7 @@ func TestANotBeforeThatIsKeptForNoTimeIsStillForgottenOnEveryNode(t *testing.T) 
 	}
 }
 
-func TestASweepGoesInPiecesAndForgetsEventsByAgeAndCount(t *testing.T) {
+func TestSweep_BatchesSessionsAndTrimsEvents(t *testing.T) {
 	t.Run("sessions", func(t *testing.T) {
 		l := NewLog(t, 2)
 		m := l.Members[0]
@@ -279,7 +279,7 @@ func TestASweepGoesInPiecesAndForgetsEventsByAgeAndCount(t *testing.T) {
 	})
 }
 
-func TestAnAbsoluteExpiryIsNotExtended(t *testing.T) {
+func TestExpiry_RefreshKeepsAbsoluteLimit(t *testing.T) {
 	l := NewLog(t, 1)
 	m := l.Members[0]
 	token := m.Created(session.Create{Actor: Service(), UserID: "alice", AbsoluteTimeout: 90 * time.Minute}).Token

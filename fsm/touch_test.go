@@ -33,7 +33,7 @@ func (c *choices) visits(n int) (entries []Entry) {
 	return entries
 }
 
-func TestVisitsFromManyNetworksAreRememberedInBounds(t *testing.T) {
+func TestTouch_StoredNetworksAreBounded(t *testing.T) {
 	most := 0
 	for seed := range uint64(20) {
 		replay(t, chosen(seed, 4000).visits(200), func(m *Member, i int) {
@@ -57,7 +57,7 @@ func TestVisitsFromManyNetworksAreRememberedInBounds(t *testing.T) {
 
 // A session stores only the beginning of a very long user agent. The same client must not
 // be suspicious because its full user agent differs from the stored part.
-func TestAVeryLongUserAgentIsNotStrange(t *testing.T) {
+func TestClientChange_IgnoresTruncatedUserAgent(t *testing.T) {
 	for _, level := range []uint16{format.LevelFirst, format.LevelDeferred} {
 		l := NewLog(t, 1, func(c *Config) { c.Policy.ClientChange = session.ClientChangeRevoke })
 		if level > format.LevelFirst {
@@ -77,7 +77,7 @@ func TestAVeryLongUserAgentIsNotStrange(t *testing.T) {
 // A node that lags behind may not know all networks of a session, and may therefore
 // report a known client as suspicious. The machine checks the client again, and must not
 // end the session.
-func TestANodeThatIsBehindEndsNoSessionOfAKnownVisitor(t *testing.T) {
+func TestClientChange_LaggingNodeSparesKnownClient(t *testing.T) {
 	l := NewLog(t, 2, func(c *Config) { c.Policy.ClientChange = session.ClientChangeRevoke }).RaisedTo(format.LevelDeferred)
 	actor := Service()
 	actor.Client = session.Client{IP: "192.0.2.1", UserAgent: "x"}

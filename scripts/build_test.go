@@ -11,7 +11,7 @@ import (
 	"github.com/holdfastdb/holdfast/internal/testing/must"
 )
 
-func TestTheBuildShowsThatItRunsAndWhichGoItNeeds(t *testing.T) {
+func TestBuild_ShowsProgressAndRequiredGo(t *testing.T) {
 	const compiles = "make build: compiling Holdfast. The first time, this takes one to three minutes.\n"
 	for _, c := range []struct{ name, version, toolchain, says, fails string }{
 		{name: "no Go", fails: "Go 1.26 or later, but there is no Go in PATH"},
@@ -60,7 +60,7 @@ func write(t *testing.T, path, text string) {
 
 // Runs the first step of the JavaScript guides as people do: in a directory with a space in its name, which Git for Windows has
 // checked out, and with NODE_ENV=production. Fakes replace node and npm.
-func TestTheJavaScriptPackagesInstallInAnyCheckout(t *testing.T) {
+func TestInstallJS_WorksInAnyCheckout(t *testing.T) {
 	origin, clone, tools := t.TempDir(), filepath.Join(t.TempDir(), "My Projects"), t.TempDir()
 	for _, name := range []string{".gitattributes", "Makefile", "scripts/with-node", "client/js/package-lock.json"} {
 		write(t, filepath.Join(origin, name), string(must.Get(os.ReadFile(filepath.Join("..", name)))(t)))

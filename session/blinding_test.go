@@ -17,7 +17,7 @@ func testBlinder(t testing.TB, seed byte) *Blinder {
 	return b
 }
 
-func TestABlinderHidesKeysAndRevealsThem(t *testing.T) {
+func TestBlinder_HidesAndRecoversKeys(t *testing.T) {
 	b, other := testBlinder(t, 1), testBlinder(t, 2)
 	seen := map[BlindedKey]string{}
 	for _, name := range []string{"", "a", "sess:x2J9", strings.Repeat("k", MaxValueKeyBytes)} {
@@ -48,7 +48,7 @@ func TestABlinderHidesKeysAndRevealsThem(t *testing.T) {
 }
 
 // Stored data depend on these bytes. Python's hmac and openssl's aes-256-ctr compute the same.
-func TestBlindingNeverChanges(t *testing.T) {
+func TestBlinder_OutputNeverChanges(t *testing.T) {
 	b := testBlinder(t, 1)
 	blinded := b.Blind("sess", "sess:x2J9")
 	got := fmt.Sprintf("%x %x", blinded, b.Encrypt(blinded, "sess:x2J9"))
@@ -57,7 +57,7 @@ func TestBlindingNeverChanges(t *testing.T) {
 	}
 }
 
-func TestTheBlindingKeyIsEncryptedForTheCluster(t *testing.T) {
+func TestBlindingKey_OpensOnlyWithClusterKey(t *testing.T) {
 	key := BlindingKey{7, 8, 9}
 	mine, other := bytes.Repeat([]byte{1}, SealKeyLen), bytes.Repeat([]byte{2}, SealKeyLen)
 	sealed, err := key.Seal(rand.Reader, mine)

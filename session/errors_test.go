@@ -7,7 +7,7 @@ import (
 	"testing"
 )
 
-func TestErrorsMatchByCodeThroughWrapping(t *testing.T) {
+func TestError_MatchesByCodeWhenWrapped(t *testing.T) {
 	err := fmt.Errorf("patch %s: %w", "x", ErrVersionConflict.With("version is %d", 7))
 	if !errors.Is(err, ErrVersionConflict) || errors.Is(err, ErrNotFound) {
 		t.Error("errors.Is does not go by code")
@@ -20,7 +20,7 @@ func TestErrorsMatchByCodeThroughWrapping(t *testing.T) {
 	}
 }
 
-func TestCodeOfTellsOurErrorsFromAllOthers(t *testing.T) {
+func TestCodeOf_MapsForeignErrorsToInternal(t *testing.T) {
 	for name, c := range map[string]struct {
 		err  error
 		want Code
@@ -42,7 +42,7 @@ func TestCodeOfTellsOurErrorsFromAllOthers(t *testing.T) {
 	}
 }
 
-func TestEveryCodeHasOneSentinelWithASentence(t *testing.T) {
+func TestError_SentinelsHaveUniqueCodeAndDetail(t *testing.T) {
 	seen := map[Code]bool{}
 	for _, e := range []*Error{
 		ErrInvalidRequest, ErrSessionInvalid, ErrLoginInvalid, ErrKeyInvalid, ErrForbidden, ErrProtectedKey, ErrCrossOrigin,

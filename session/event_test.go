@@ -5,7 +5,7 @@ import (
 	"testing"
 )
 
-func TestEventTypesReadBack(t *testing.T) {
+func TestEventType_RoundTrips(t *testing.T) {
 	for e := EventCreated; int(e) < len(eventTypeNames); e++ {
 		if got, err := ParseEventType(e.String()); err != nil || got != e {
 			t.Errorf("%v: %v, %v", e, got, err)
@@ -22,7 +22,7 @@ func TestEventTypesReadBack(t *testing.T) {
 }
 
 // Event types are stored as numbers, so the numbers must never change.
-func TestEventTypesKeepTheirNumbers(t *testing.T) {
+func TestEventType_NumbersNeverChange(t *testing.T) {
 	for i, name := range []string{"created", "updated", "refreshed", "rotated", "revoked", "expired", "evicted", "suspicious"} {
 		if got := EventType(i + 1).String(); got != name {
 			t.Errorf("%d is %s, and was %s", i+1, got, name)
@@ -30,7 +30,7 @@ func TestEventTypesKeepTheirNumbers(t *testing.T) {
 	}
 }
 
-func TestAnEventIDHasOneSpelling(t *testing.T) {
+func TestEventID_HasOneSpelling(t *testing.T) {
 	for id, want := range map[EventID]string{{}: "0-0", {7, 2}: "7-2", {1<<64 - 1, 1<<32 - 1}: "18446744073709551615-4294967295"} {
 		got, err := ParseEventID(want)
 		if err != nil || got != id || id.String() != want {
@@ -44,7 +44,7 @@ func TestAnEventIDHasOneSpelling(t *testing.T) {
 	}
 }
 
-func TestEventIDsComeInTheOrderOfTheLog(t *testing.T) {
+func TestEventID_ComparesInLogOrder(t *testing.T) {
 	ordered := []EventID{{0, 0}, {1, 0}, {1, 1}, {1, 10}, {2, 0}, {10, 0}}
 	for i, a := range ordered {
 		for j, b := range ordered {

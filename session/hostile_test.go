@@ -108,7 +108,7 @@ func FuzzActivity(f *testing.F) {
 
 // A hostile patch may succeed, or fail with ErrInvalidRequest or
 // ErrPayloadTooLarge.
-func TestHostileInputNeverPanics(t *testing.T) {
+func TestJSON_HostileInputNeverPanics(t *testing.T) {
 	s := start(t)
 	for name, raw := range hostile() {
 		after, changed, err := s.Patched(raw, noon)

@@ -7,7 +7,7 @@ import (
 	"testing"
 )
 
-func TestAnIndexHasOneSpelling(t *testing.T) {
+func TestIndex_RoundTrips(t *testing.T) {
 	for i, want := range map[Index]string{
 		{}:                               "0000000000000000.0",
 		{1, 1}:                           "0000000000000001.1",
@@ -24,7 +24,7 @@ func TestAnIndexHasOneSpelling(t *testing.T) {
 	}
 }
 
-func TestParseIndexRefusesEverythingElse(t *testing.T) {
+func TestParseIndex_RejectsMalformed(t *testing.T) {
 	for _, s := range []string{
 		"", ".", "1", "0000000000000001.", "0000000000000001.-1", "0000000000000001.+1", "0000000000000001.01",
 		"000000000000000A.1", "0000000000000001,1", "0000000000000001.18446744073709551616", "0000000000000001.1 ", "1.1",

@@ -6,7 +6,7 @@ import (
 	"testing"
 )
 
-func TestNamesOfItems(t *testing.T) {
+func TestItem_ValidatesName(t *testing.T) {
 	long := strings.Repeat("x", MaxItemKeyBytes)
 	for _, c := range []struct {
 		namespace, key string
@@ -40,7 +40,7 @@ func TestNamesOfItems(t *testing.T) {
 	}
 }
 
-func TestWhatAnItemMayHold(t *testing.T) {
+func TestItem_EnforcesContentLimits(t *testing.T) {
 	full := Content{Value: make([]byte, MaxItemBytes), ContentType: strings.Repeat("t", MaxContentTypeBytes), Owner: strings.Repeat("o", MaxOwnerBytes), TTL: MaxTTL}
 	item, err := NewItem(full, 1000)
 	if err != nil || item.ExpiresAt != Time(1000).Add(MaxTTL) || !item.LiveAt(item.ExpiresAt-1) || item.LiveAt(item.ExpiresAt) {
@@ -69,7 +69,7 @@ func TestWhatAnItemMayHold(t *testing.T) {
 	}
 }
 
-func TestIncrementsStayWithinWhatJSONHolds(t *testing.T) {
+func TestItem_IncrementStaysInSafeRange(t *testing.T) {
 	for _, c := range []struct {
 		value string
 		by    int64
@@ -105,7 +105,7 @@ func TestIncrementsStayWithinWhatJSONHolds(t *testing.T) {
 	}
 }
 
-func TestWhatConditionsHold(t *testing.T) {
+func TestCondition_MatchesPresenceAndVersion(t *testing.T) {
 	for _, c := range []struct {
 		is           Condition
 		gone, v3, v4 bool
@@ -123,7 +123,7 @@ func TestWhatConditionsHold(t *testing.T) {
 	}
 }
 
-func TestAnArchiveGivesAnItemItsValueAlone(t *testing.T) {
+func TestItem_RestoreKeepsOwnerAndExpiry(t *testing.T) {
 	now := Item{Value: []byte("new"), ContentType: "b", Owner: "alice", Version: 9, ExpiresAt: 7}
 	then := Item{Value: []byte("old"), ContentType: "a", Owner: "bob", Version: 3, ExpiresAt: 5}
 	got, differs := now.Restored(&then)

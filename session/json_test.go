@@ -12,7 +12,7 @@ import (
 // big returns an object that is n bytes long.
 func big(n int) []byte { return []byte(`{"a":"` + strings.Repeat("x", n-8) + `"}`) }
 
-func TestCanonicalObjectHasOneSpelling(t *testing.T) {
+func TestCanonicalObject_HasOneSpelling(t *testing.T) {
 	for in, want := range map[string]string{
 		" {\t\"b\" : 1 ,\r\n \"a\":[ true , null ] } ":        `{"a":[true,null],"b":1}`,
 		`{"n":12345678901234567890123,"f":1.50e+10,"z":-0}`:   `{"f":1.50e+10,"n":12345678901234567890123,"z":-0}`,
@@ -32,7 +32,7 @@ func TestCanonicalObjectHasOneSpelling(t *testing.T) {
 	}
 }
 
-func TestCanonicalObjectRefuses(t *testing.T) {
+func TestCanonicalObject_RejectsMalformed(t *testing.T) {
 	for name, in := range map[string]string{
 		"nothing":                ``,
 		"an array":               `[]`,
@@ -86,7 +86,7 @@ func TestCanonicalObjectRefuses(t *testing.T) {
 	}
 }
 
-func TestDataOverItsLimitIsTooLarge(t *testing.T) {
+func TestCanonicalObject_EnforcesSizeLimit(t *testing.T) {
 	if _, err := CanonicalObject(big(MaxDataBytes)); err != nil {
 		t.Errorf("data at its limit is refused: %v", err)
 	}
@@ -97,7 +97,7 @@ func TestDataOverItsLimitIsTooLarge(t *testing.T) {
 
 // If the result shared memory with its input, the session's data would change when
 // the request's buffer is used again.
-func TestACanonicalObjectSharesNothingWithItsInput(t *testing.T) {
+func TestCanonicalObject_CopiesInput(t *testing.T) {
 	raw := []byte(`{"a":"text","b":[1,2]}`)
 	out, err := CanonicalObject(raw)
 	if err != nil {
@@ -110,7 +110,7 @@ func TestACanonicalObjectSharesNothingWithItsInput(t *testing.T) {
 	}
 }
 
-func TestReadingLeavesTheInputAlone(t *testing.T) {
+func TestCanonicalObject_LeavesInputUnchanged(t *testing.T) {
 	raw := []byte(`{"b":"x\u0041\n","a\u0062":{"d":1,"c":"\ud83d\ude00"}}`)
 	before := string(raw)
 	if _, err := CanonicalObject(raw); err != nil || string(raw) != before {
@@ -169,7 +169,7 @@ func hostile() map[string][]byte {
 	}
 }
 
-func TestHostileDocumentsCostNoMoreThanTheirLength(t *testing.T) {
+func TestCanonicalObject_AllocationsAreBounded(t *testing.T) {
 	for name, raw := range hostile() {
 		if allocs := testing.AllocsPerRun(1, func() { _, _ = CanonicalObject(raw) }); allocs > 40 {
 			t.Errorf("%s: %v allocations", name, allocs)
@@ -177,7 +177,7 @@ func TestHostileDocumentsCostNoMoreThanTheirLength(t *testing.T) {
 	}
 }
 
-func TestEachMemberIsCanonicalAndMayBeData(t *testing.T) {
+func TestEachMember_YieldsCanonicalValues(t *testing.T) {
 	deepest := strings.Repeat(`{"a":`, MaxDepth) + "1" + strings.Repeat("}", MaxDepth)
 	for raw, want := range map[string]string{
 		``:        "",
@@ -202,7 +202,7 @@ func TestEachMemberIsCanonicalAndMayBeData(t *testing.T) {
 	}
 }
 
-func TestEveryByteThatNeedsAnEscapeIsFoundAtEveryPosition(t *testing.T) {
+func TestPlainPrefix_FindsEveryByteToEscape(t *testing.T) {
 	for _, filler := range []byte{' ', '!', '#', ']', 0x7f, 0x80, 0xff} {
 		for c := range 256 {
 			for at := range 19 {

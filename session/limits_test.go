@@ -11,7 +11,7 @@ import (
 	"unicode/utf8"
 )
 
-func TestNamesAreHeldToTheirLimits(t *testing.T) {
+func TestLimits_ApplyToNames(t *testing.T) {
 	for name, err := range map[string]error{
 		"too long":          ValidUserID(strings.Repeat("x", MaxUserIDBytes+1)),
 		"a zero byte":       ValidTenantID("a\x00b"),
@@ -80,7 +80,7 @@ var releasedLimits = map[string]struct{ now, then int64 }{
 	"MaxCount":            {MaxCount, 1<<53 - 1},
 }
 
-func TestNoLimitIsLowered(t *testing.T) {
+func TestLimits_AreNeverTightened(t *testing.T) {
 	file, err := goparser.ParseFile(token.NewFileSet(), "limits.go", nil, 0)
 	if err != nil {
 		t.Fatal(err)
@@ -110,7 +110,7 @@ func TestNoLimitIsLowered(t *testing.T) {
 	}
 }
 
-func TestWhatAClientSaysOfItselfIsCutAndNeverRefused(t *testing.T) {
+func TestClient_TrimmedSanitizesAndTruncates(t *testing.T) {
 	for name, c := range map[string]struct{ in, want string }{
 		"as it is":           {"curl/8", "curl/8"},
 		"a header injection": {"curl\r\nX: y\x00", "curlX: y"},

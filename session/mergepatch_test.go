@@ -28,7 +28,7 @@ var rfc7396 = []struct{ target, patch, want string }{
 	{`{}`, `{"a":{"bb":{"ccc":null}}}`, `{"a":{"bb":{}}}`},
 }
 
-func TestMergeFollowsEveryVectorOfTheRFC(t *testing.T) {
+func TestMergePatch_MatchesRFC7396(t *testing.T) {
 	for _, v := range rfc7396 {
 		target := must.Get(canonical([]byte(v.target)))(t)
 		patch := must.Get(canonical([]byte(v.patch)))(t)
@@ -38,7 +38,7 @@ func TestMergeFollowsEveryVectorOfTheRFC(t *testing.T) {
 	}
 }
 
-func TestAPatchThatGrowsDataOverItsLimitIsRefused(t *testing.T) {
+func TestMergePatch_RejectsOversizedResult(t *testing.T) {
 	half := MaxDataBytes/2 + 10
 	_, err := mergePatch(big(half), []byte(`{"b":"`+strings.Repeat("x", half)+`"}`))
 	if !errors.Is(err, ErrPayloadTooLarge) {
@@ -46,14 +46,14 @@ func TestAPatchThatGrowsDataOverItsLimitIsRefused(t *testing.T) {
 	}
 }
 
-func TestPatchKeysNamesWhatIsSetAndWhatIsRemoved(t *testing.T) {
+func TestPatchKeys_ListsSetAndRemovedKeys(t *testing.T) {
 	keys, err := PatchKeys([]byte(`{"roles":null,"\u0061":{"deep":1}}`))
 	if err != nil || strings.Join(keys, ",") != "a,roles" {
 		t.Errorf("PatchKeys = %v, %v", keys, err)
 	}
 }
 
-func TestPickTakesNamedKeysOnly(t *testing.T) {
+func TestPick_ReturnsOnlyNamedKeys(t *testing.T) {
 	got, err := Pick([]byte(`{"a":1,"cart":[2],"z":3}`), []string{"cart", "absent"})
 	if err != nil || string(got) != `{"cart":[2]}` {
 		t.Errorf("Pick = %s, %v", got, err)

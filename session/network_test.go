@@ -13,7 +13,7 @@ const (
 	updated = "Mozilla/5.0 (X11; Linux x86_64; rv:131.0) Gecko/20100101 Firefox/131.0"
 )
 
-func TestAddressesOfOnePlaceHaveOneNetwork(t *testing.T) {
+func TestNetworkOf_GroupsAddressesByPrefix(t *testing.T) {
 	for _, c := range []struct{ a, b string }{
 		{"192.0.2.1", "192.0.2.255"},
 		{"192.0.2.1", "::ffff:192.0.2.9"},
@@ -54,7 +54,7 @@ func used(agent string, ips ...string) Session {
 	return s
 }
 
-func TestWhichClientsAreStrangeToASession(t *testing.T) {
+func TestSuspicious_ComparesWithKnownNetworks(t *testing.T) {
 	home := used(firefox, "198.51.100.7", "2001:db8:1::5")
 	for name, c := range map[string]struct {
 		session Session
@@ -85,7 +85,7 @@ func TestWhichClientsAreStrangeToASession(t *testing.T) {
 	}
 }
 
-func TestASessionRemembersTheNetworksThatItWasUsedFromLast(t *testing.T) {
+func TestTouched_KeepsMostRecentNetworks(t *testing.T) {
 	rapid.Check(t, func(t *rapid.T) {
 		ip := func() string {
 			n := rapid.IntRange(0, 11).Draw(t, "network")

@@ -9,7 +9,7 @@ import (
 	"github.com/holdfastdb/holdfast/internal/testing/must"
 )
 
-func TestPolicyBoundsTimeouts(t *testing.T) {
+func TestPolicy_BoundsTimeouts(t *testing.T) {
 	p := DefaultPolicy()
 	service, login := Actor{Service: true}, Actor{Login: &Login{UserID: "ada"}}
 	for name, c := range map[string]struct {
@@ -40,7 +40,7 @@ func TestPolicyBoundsTimeouts(t *testing.T) {
 	}
 }
 
-func TestARefusedTimeoutSaysWhatWouldBeAccepted(t *testing.T) {
+func TestPolicy_TimeoutErrorNamesMinimum(t *testing.T) {
 	_, _, err := DefaultPolicy().Timeouts(Create{IdleTimeout: time.Minute})
 	if !errors.Is(err, ErrInvalidRequest) || !strings.Contains(err.Error(), "at least 2m") {
 		t.Error(err)
@@ -53,7 +53,7 @@ func TestARefusedTimeoutSaysWhatWouldBeAccepted(t *testing.T) {
 }
 
 // New must accept all timeouts that Policy.Timeouts returns.
-func TestWhatThePolicyPassesBeginsASession(t *testing.T) {
+func TestPolicy_TimeoutsAreValidForNew(t *testing.T) {
 	p := DefaultPolicy()
 	for _, c := range []Create{{}, {AbsoluteTimeout: MinIdle}, {IdleTimeout: 2 * p.TouchInterval}, {Actor: Actor{Service: true}, IdleTimeout: MaxIdle, AbsoluteTimeout: MaxAbsolute}} {
 		idle, absolute, err := p.Timeouts(c)
@@ -68,7 +68,7 @@ func TestWhatThePolicyPassesBeginsASession(t *testing.T) {
 	}
 }
 
-func TestPolicyNamesEveryFaultAtOnce(t *testing.T) {
+func TestPolicy_ValidateReportsAllErrors(t *testing.T) {
 	err := Policy{IdleTimeout: -1, AbsoluteTimeout: -2, MaxPerUser: -1, ProtectedKeys: []string{"", "\xff"}}.Validate()
 	if err == nil || strings.Count(err.Error(), "\n") != 6 {
 		t.Errorf("%v", err)
@@ -121,7 +121,7 @@ func TestPolicy_FieldLimits(t *testing.T) {
 	}
 }
 
-func TestOverwritten(t *testing.T) {
+func TestOverwritten_FindsChangedField(t *testing.T) {
 	for patch, want := range map[string]string{
 		`{"a":1}`: "", `{"b":"x","new":1}`: "", `{"b":"y"}`: "b", `{"a":1,"d":null}`: "d", `{"b":"x","d":{"e":2}}`: "d", `{}`: "",
 	} {

@@ -2,7 +2,7 @@ package session
 
 import "testing"
 
-func TestEqualFoldASCII(t *testing.T) {
+func TestEqualFoldASCII_FoldsOnlyASCIILetters(t *testing.T) {
 	for pair, want := range map[[2]string]bool{
 		{"Ada@Example.com", "aDA@example.COM"}: true,
 		{"Éz", "ÉZ"}:                           true,

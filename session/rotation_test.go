@@ -9,7 +9,7 @@ import (
 
 func hashOf(b byte) SecretHash { return Token{Secret: Secret{b}}.Hash() }
 
-func TestWhatASecretIsToASession(t *testing.T) {
+func TestRotation_SecretStatusFollowsGrace(t *testing.T) {
 	s := start(t)
 	s.SecretHash, s.SecretSetAt = hashOf(0), noon
 	first := noon.Add(RotationGrace)
@@ -49,7 +49,7 @@ func TestWhatASecretIsToASession(t *testing.T) {
 
 // Rotating as often as possible must not make a session forget the secrets that
 // were current for a long time.
-func TestTheSecretsThatWereHeldForLongAreRemembered(t *testing.T) {
+func TestRotation_RemembersLongLivedSecrets(t *testing.T) {
 	s := start(t)
 	s.SecretHash, s.SecretSetAt = hashOf(0), noon
 	at := noon
@@ -72,7 +72,7 @@ func TestTheSecretsThatWereHeldForLongAreRemembered(t *testing.T) {
 	}
 }
 
-func TestASealedSecretOpensForTheOldOneAlone(t *testing.T) {
+func TestSeal_OpensOnlyWithOldSecret(t *testing.T) {
 	key, other := bytes.Repeat([]byte{7}, SealKeyLen), bytes.Repeat([]byte{8}, SealKeyLen)
 	id, old, next := ID{1}, Secret{2}, Secret{3}
 	sealed, err := SealSecret(rand.Reader, key, id, old, next)
@@ -118,7 +118,7 @@ func FuzzOpenSecret(f *testing.F) {
 	})
 }
 
-func TestWhichClientsAreStrange(t *testing.T) {
+func TestSuspicious_ComparesWithDevice(t *testing.T) {
 	const agent = "Mozilla/5.0 (X11; Linux x86_64; rv:128.0) Gecko/20100101 Firefox/128.0"
 	known := Device{IP: "192.0.2.1", UserAgent: agent}
 	v6 := Device{IP: "2001:db8:1::1"}
@@ -147,7 +147,7 @@ func TestWhichClientsAreStrange(t *testing.T) {
 	}
 }
 
-func TestClientChangesHaveNames(t *testing.T) {
+func TestClientChange_RoundTrips(t *testing.T) {
 	for c := ClientChangeOff; c <= ClientChangeRevoke; c++ {
 		if got, err := ParseClientChange(c.String()); err != nil || got != c {
 			t.Errorf("%q is read as %v, %v", c, got, err)

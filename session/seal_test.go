@@ -7,7 +7,7 @@ import (
 )
 
 // Nodes store what they seal, so a later release must be able to open it.
-func TestWhatEarlierReleasesHaveSealedIsOpened(t *testing.T) {
+func TestSeal_OpensDataOfEarlierReleases(t *testing.T) {
 	key, id := bytes.Repeat([]byte{7}, SealKeyLen), ID{1}
 	old, next, blinding := Secret{2}, Secret{3}, BlindingKey{4}
 	rotated, _ := hex.DecodeString("01000000000000000000000000d1f822005628060e2eb9ff5cf0d1d3f36c84fe8262af80cc58db332834a0791d20abcf462ed400e69b57e2d93afe154d")

@@ -8,7 +8,7 @@ import (
 	"github.com/holdfastdb/holdfast/internal/testing/must"
 )
 
-func TestIDsOfOneMillisecondAscend(t *testing.T) {
+func TestSequence_IDsAscendWithinMillisecond(t *testing.T) {
 	var s Sequence
 	var last ID
 	for i := range sequenceRange {
@@ -24,7 +24,7 @@ func TestIDsOfOneMillisecondAscend(t *testing.T) {
 	}
 }
 
-func TestADelayedIDLeavesTheOrderOfOthers(t *testing.T) {
+func TestSequence_LateIDKeepsOrder(t *testing.T) {
 	var s Sequence
 	order := func(random byte, at Time) ID {
 		token := must.Get(Mint(bytes.NewReader(bytes.Repeat([]byte{random}, 42)), at))(t)
@@ -37,7 +37,7 @@ func TestADelayedIDLeavesTheOrderOfOthers(t *testing.T) {
 	}
 }
 
-func TestAnIDKeepsItsOwnTime(t *testing.T) {
+func TestSequence_IDKeepsItsTime(t *testing.T) {
 	var s Sequence
 	for _, at := range []Time{1000, 1002, 5, 1_700_000_000_123, 1_700_000_000_100} {
 		token := must.Get(Mint(bytes.NewReader(make([]byte, 42)), at))(t)

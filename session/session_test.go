@@ -28,7 +28,7 @@ func start(t testing.TB) Session {
 	return s
 }
 
-func TestANewSessionIsLiveUntilItsIdleExpiry(t *testing.T) {
+func TestNew_LiveUntilIdleExpiry(t *testing.T) {
 	s := start(t)
 	idle := noon.Add(time.Hour)
 	if s.Version != 1 || s.CreatedAt != noon || s.SecretSetAt != noon || s.Device.FirstIP != "192.0.2.1" {
@@ -39,7 +39,7 @@ func TestANewSessionIsLiveUntilItsIdleExpiry(t *testing.T) {
 	}
 }
 
-func TestANewSessionWithoutDataHoldsAnEmptyObject(t *testing.T) {
+func TestNew_DefaultsToEmptyData(t *testing.T) {
 	b := begin(t)
 	b.Data = nil
 	if s, err := New(b, noon); err != nil || string(s.Data) != "{}" {
@@ -47,7 +47,7 @@ func TestANewSessionWithoutDataHoldsAnEmptyObject(t *testing.T) {
 	}
 }
 
-func TestNewRefusesWhatBreaksALimit(t *testing.T) {
+func TestNew_EnforcesLimits(t *testing.T) {
 	for name, c := range map[string]struct {
 		change func(*Start)
 		want   error
@@ -72,7 +72,7 @@ func TestNewRefusesWhatBreaksALimit(t *testing.T) {
 	}
 }
 
-func TestActivityIsNoChangeOfData(t *testing.T) {
+func TestTouched_ChangesOnlyActivity(t *testing.T) {
 	s := start(t).Touched(noon.Add(30*time.Minute), Client{IP: "198.51.100.2"})
 	if s.ExpiresAt() != noon.Add(90*time.Minute) || s.Version != 1 || s.UpdatedAt != noon {
 		t.Errorf("touched: %+v", s)
@@ -85,7 +85,7 @@ func TestActivityIsNoChangeOfData(t *testing.T) {
 	}
 }
 
-func TestNoActivityBringsAnEndedSessionBack(t *testing.T) {
+func TestTouched_NeverRevivesExpiredSession(t *testing.T) {
 	s := start(t)
 	for _, at := range []Time{s.ExpiresAt(), s.ExpiresAt() + 1, s.AbsoluteExpiresAt, s.AbsoluteExpiresAt + 1} {
 		touched, refreshed := s.Touched(at, Client{}), s.Refreshed(at)
@@ -95,7 +95,7 @@ func TestNoActivityBringsAnEndedSessionBack(t *testing.T) {
 	}
 }
 
-func TestAPatchThatFailsLeavesTheSessionAsItWas(t *testing.T) {
+func TestPatched_FailureChangesNothing(t *testing.T) {
 	s := start(t)
 	for _, patch := range []string{`{"a":1,"a":2}`, `[1]`, `null`} {
 		after, changed, err := s.Patched([]byte(patch), noon)
@@ -105,7 +105,7 @@ func TestAPatchThatFailsLeavesTheSessionAsItWas(t *testing.T) {
 	}
 }
 
-func TestAPatchLeavesTheOldCopyAlone(t *testing.T) {
+func TestPatched_LeavesOriginalUnchanged(t *testing.T) {
 	old := start(t)
 	patch := []byte(`{"plan":"paid"}`)
 	s, changed, err := old.Patched(patch, noon+1)
@@ -120,7 +120,7 @@ func TestAPatchLeavesTheOldCopyAlone(t *testing.T) {
 	}
 }
 
-func TestALabelIsHeldToItsLimit(t *testing.T) {
+func TestLabelled_RejectsInvalidLabel(t *testing.T) {
 	s, err := start(t).Labelled("Ada's phone")
 	if err != nil || s.Device.Label != "Ada's phone" || s.Version != 1 {
 		t.Fatalf("%+v, %v", s.Device, err)

@@ -6,7 +6,7 @@ import (
 	"time"
 )
 
-func TestWhoSeesWhichLoginAfterStepUps(t *testing.T) {
+func TestSteppedUp_OldSecretsKeepOldLevel(t *testing.T) {
 	s := start(t)
 	s.SecretHash, s.SecretSetAt, s.Auth = hashOf(0), noon, Auth{Level: "aal1", Time: noon}
 	second := noon.Add(RotationGrace)
@@ -45,7 +45,7 @@ func TestWhoSeesWhichLoginAfterStepUps(t *testing.T) {
 	}
 }
 
-func TestWhichMethodsASessionStores(t *testing.T) {
+func TestJoinMethods_ValidatesMethods(t *testing.T) {
 	for _, c := range []struct {
 		amr  []string
 		want string

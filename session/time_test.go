@@ -5,7 +5,7 @@ import (
 	"time"
 )
 
-func TestTimeReadsAsRFC3339WithMilliseconds(t *testing.T) {
+func TestTime_FormatsAsRFC3339(t *testing.T) {
 	for ms, want := range map[Time]string{
 		0:                 "1970-01-01T00:00:00.000Z",
 		-1:                "1969-12-31T23:59:59.999Z",
@@ -22,7 +22,7 @@ func TestTimeReadsAsRFC3339WithMilliseconds(t *testing.T) {
 	}
 }
 
-func TestTimeCountsInMilliseconds(t *testing.T) {
+func TestTime_CountsInMilliseconds(t *testing.T) {
 	if noon.Add(1500*time.Microsecond) != noon+1 || (noon+90_000).Sub(noon) != 90*time.Second {
 		t.Error("arithmetic is wrong")
 	}

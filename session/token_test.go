@@ -25,7 +25,7 @@ func mint(t testing.TB) Token {
 	return token
 }
 
-func TestATokenReadsBackAsItWasMinted(t *testing.T) {
+func TestToken_RoundTrips(t *testing.T) {
 	token := mint(t)
 	if len(token.Reveal()) != TokenLen {
 		t.Errorf("%d bytes, want %d", len(token.Reveal()), TokenLen)
@@ -43,7 +43,7 @@ func TestATokenReadsBackAsItWasMinted(t *testing.T) {
 	}
 }
 
-func TestMintReportsAFailingRandomSource(t *testing.T) {
+func TestMint_ReportsRandomSourceError(t *testing.T) {
 	for n := range 42 {
 		if _, err := Mint(bytes.NewReader(make([]byte, n)), 0); err == nil {
 			t.Fatalf("minted from %d random bytes", n)
@@ -51,7 +51,7 @@ func TestMintReportsAFailingRandomSource(t *testing.T) {
 	}
 }
 
-func TestParseTokenRefusesEverythingElse(t *testing.T) {
+func TestParseToken_RejectsMalformed(t *testing.T) {
 	good := mint(t).Reveal()
 	last := good[len(good)-1:]
 	const alphabet = "ABCDEFGHIJKLMNOPQRSTUVWXYZabcdefghijklmnopqrstuvwxyz0123456789-_"
@@ -84,7 +84,7 @@ func TestParseTokenRefusesEverythingElse(t *testing.T) {
 
 // If one byte of a token's text changes, the result must be invalid or another
 // token.
-func TestEveryByteOfATokenCounts(t *testing.T) {
+func TestParseToken_EveryByteMatters(t *testing.T) {
 	token := mint(t)
 	good := []byte(token.Reveal())
 	for at := range good {
@@ -101,7 +101,7 @@ func TestEveryByteOfATokenCounts(t *testing.T) {
 	}
 }
 
-func TestNoPrintingShowsASecret(t *testing.T) {
+func TestToken_NeverPrintsSecret(t *testing.T) {
 	token := mint(t)
 	held := []any{token, &token, token.Secret, Created{Token: token}, []Token{token}, map[string]Secret{"k": token.Secret}}
 	var log bytes.Buffer
@@ -131,7 +131,7 @@ func TestNoPrintingShowsASecret(t *testing.T) {
 	}
 }
 
-func TestParseIDTakesOneSpellingOfVersion7(t *testing.T) {
+func TestParseID_AcceptsOnlyCanonicalUUIDv7(t *testing.T) {
 	good := mint(t).ID.String()
 	for name, s := range map[string]string{
 		"empty":           "",
@@ -152,7 +152,7 @@ func TestParseIDTakesOneSpellingOfVersion7(t *testing.T) {
 	}
 }
 
-func TestAnIDCarriesTheTimeAndTheMarksOfItsVersion(t *testing.T) {
+func TestMint_IDHasTimeAndVersionBits(t *testing.T) {
 	for rand, want := range map[byte]string{0x00: "018bcfe5-687b-7000-8000-000000000000", 0xff: "018bcfe5-687b-7fff-bfff-ffffffffffff"} {
 		token, err := Mint(bytes.NewReader(bytes.Repeat([]byte{rand}, 42)), 1_700_000_000_123)
 		if err != nil || token.ID.String() != want {
@@ -168,7 +168,7 @@ func TestAnIDCarriesTheTimeAndTheMarksOfItsVersion(t *testing.T) {
 	}
 }
 
-func TestAProofCarriesTheHashAndNoSecret(t *testing.T) {
+func TestToken_ProofHasIDAndHash(t *testing.T) {
 	token := mint(t)
 	if p := token.Proof(); p.ID != token.ID || !p.Hash.Equal(token.Hash()) || p.Hash != sha256.Sum256(token.Secret[:]) {
 		t.Errorf("%+v", p)
@@ -187,7 +187,7 @@ func FuzzParseToken(f *testing.F) {
 }
 
 // The tests of the client libraries use the same table of cases.
-func TestAnIDIsFoundInWhatPeoplePaste(t *testing.T) {
+func TestFindID_AcceptsPastedText(t *testing.T) {
 	raw := must.Get(os.ReadFile("../client/testdata/pasted.json"))(t)
 	var table struct{ Sessions []struct{ Text, ID string } }
 	if err := json.Unmarshal(raw, &table); err != nil || len(table.Sessions) == 0 {

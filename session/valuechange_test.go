@@ -29,7 +29,7 @@ func fieldsOf(texts ...string) (fields []ValueField) {
 	return fields
 }
 
-func TestWhatAnOperationDoesToAValue(t *testing.T) {
+func TestValue_ChangeAppliesEachOperation(t *testing.T) {
 	const now, later, never = Time(10_000), Time(20_000), Time(0)
 	after := func(d time.Duration) ValueExpiry { return ValueExpiry{Mode: ExpiresAfter, TTL: d} }
 	at := func(t Time) ValueExpiry { return ValueExpiry{Mode: ExpiresAt, At: t} }
@@ -109,7 +109,7 @@ func TestWhatAnOperationDoesToAValue(t *testing.T) {
 	}
 }
 
-func TestAFinalDeletionOutlastsLateSaves(t *testing.T) {
+func TestValue_FinalDeleteBlocksLateSaves(t *testing.T) {
 	const now = Time(1_000_000_000)
 	for name, c := range map[string]struct{ expires, until Time }{
 		"of a value that expires soon":   {now + 1, now.Add(FinalDeleteKept)},
@@ -150,7 +150,7 @@ func TestAFinalDeletionOutlastsLateSaves(t *testing.T) {
 	}
 }
 
-func TestFieldsAreOrderedAndTheLastOfANameCounts(t *testing.T) {
+func TestOrderedFields_SortsAndKeepsLastDuplicate(t *testing.T) {
 	got := OrderedFields(fieldsOf("b", "1", "a", "2", "b", "3", "a", "4", "c", "5"))
 	if want := fieldsOf("a", "4", "b", "3", "c", "5"); !reflect.DeepEqual(got, want) {
 		t.Errorf("%+v", got)

@@ -63,7 +63,7 @@ func some(n int) []pair {
 	return pairs
 }
 
-func TestAnArchiveReadsBackAsItWasWritten(t *testing.T) {
+func TestArchive_RoundTrip(t *testing.T) {
 	for _, n := range []int{0, 1, 5000} {
 		archive := write(t, some(n))
 		for name, in := range map[string]io.Reader{"at once": bytes.NewReader(archive), "byte by byte": iotest.OneByteReader(bytes.NewReader(archive))} {
@@ -81,7 +81,7 @@ func TestAnArchiveReadsBackAsItWasWritten(t *testing.T) {
 	}
 }
 
-func TestACutArchiveIsDamagedWhereverItIsCut(t *testing.T) {
+func TestReader_DetectsAnyTruncation(t *testing.T) {
 	archive := write(t, some(20))
 	for n := range archive {
 		if _, _, err := read(bytes.NewReader(archive[:n])); !errors.Is(err, ErrDamaged) {
@@ -90,13 +90,13 @@ func TestACutArchiveIsDamagedWhereverItIsCut(t *testing.T) {
 	}
 }
 
-func TestWhatFollowsAnArchiveIsRefused(t *testing.T) {
+func TestReader_RejectsTrailingBytes(t *testing.T) {
 	if _, _, err := read(bytes.NewReader(append(write(t, some(3)), 'x'))); err == nil {
 		t.Error("a byte behind the end was passed over")
 	}
 }
 
-func TestAnotherFileAndALaterVersionAreTold(t *testing.T) {
+func TestReader_ReportsForeignOrNewerFile(t *testing.T) {
 	if _, err := NewReader(bytes.NewReader(bytes.Repeat([]byte("PK\x03\x04"), 20))); !errors.Is(err, ErrForeign) {
 		t.Errorf("another file: %v", err)
 	}
@@ -107,7 +107,7 @@ func TestAnotherFileAndALaterVersionAreTold(t *testing.T) {
 	}
 }
 
-func TestAFailingSourceIsNotTakenForDamage(t *testing.T) {
+func TestReader_SourceErrorIsNotDamage(t *testing.T) {
 	gone := errors.New("the disk is gone")
 	archive := write(t, some(100))
 	_, _, err := read(io.MultiReader(bytes.NewReader(archive[:len(archive)/2]), iotest.ErrReader(gone)))
@@ -116,7 +116,7 @@ func TestAFailingSourceIsNotTakenForDamage(t *testing.T) {
 	}
 }
 
-func TestPairsOutOfBoundsAreRefused(t *testing.T) {
+func TestWriter_RejectsInvalidSizes(t *testing.T) {
 	w := must.Get(NewWriter(io.Discard, header))(t)
 	for name, p := range map[string]pair{
 		"no key": {}, "a long key": {Key: string(make([]byte, MaxKeyBytes+1))}, "a long value": {"k", string(make([]byte, MaxValueBytes+1))},
@@ -130,7 +130,7 @@ func TestPairsOutOfBoundsAreRefused(t *testing.T) {
 	}
 }
 
-func TestAnArchiveOfVersion1ReadsForEver(t *testing.T) {
+func TestReader_ReadsVersion1(t *testing.T) {
 	golden := filepath.Join("testdata", "v1.archive")
 	if *update {
 		must.Do(t, os.WriteFile(golden, write(t, some(10)), 0o644))

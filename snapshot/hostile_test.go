@@ -54,7 +54,7 @@ func drain(in io.Reader) error {
 	}
 }
 
-func TestAHostileBodyIsDamagedAndCostsLittle(t *testing.T) {
+func TestReader_RejectsHostileBodyCheaply(t *testing.T) {
 	const huge = 1 << 62
 	zeros := make([]byte, 40<<20)
 	bomb := append(uvarints(1, MaxValueBytes, 'k'), zeros...)
@@ -94,7 +94,7 @@ func TestAHostileBodyIsDamagedAndCostsLittle(t *testing.T) {
 	}
 }
 
-func TestEveryFaultOfAnArchiveHasItsName(t *testing.T) {
+func TestReader_ClassifiesEveryDamagedByte(t *testing.T) {
 	archive := write(t, some(200))
 	for n := range archive {
 		broken := bytes.Clone(archive)
@@ -106,7 +106,7 @@ func TestEveryFaultOfAnArchiveHasItsName(t *testing.T) {
 	}
 }
 
-func TestAnArchivePassesThroughBoundedMemory(t *testing.T) {
+func TestArchive_StreamsInBoundedMemory(t *testing.T) {
 	in, out := io.Pipe()
 	written := make(chan error, 1)
 	go func() {

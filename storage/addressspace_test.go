@@ -5,7 +5,7 @@ import (
 	"testing"
 )
 
-func TestATableFitsIntoALimitedAddressSpace(t *testing.T) {
+func TestDefaultMmapSize_FitsLimitedAddressSpace(t *testing.T) {
 	for limit, want := range map[uint64]int{
 		4 << 30:        256 << 20,
 		math.MaxUint64: min(64<<30, math.MaxInt/4),

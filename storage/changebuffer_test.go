@@ -53,7 +53,7 @@ func fileOf(t *testing.T, path string) (format uint16, buckets []string, keys in
 	return format, buckets, keys
 }
 
-func TestScatteredKeysAreCollectedAndMovedLater(t *testing.T) {
+func TestChangeBuffer_CollectsAndMovesScatteredKeys(t *testing.T) {
 	path := filepath.Join(t.TempDir(), "state.db")
 	table := must.Get(openBuffering(path, 1000))(t)
 	want := map[string]string{}
@@ -102,7 +102,7 @@ func TestScatteredKeysAreCollectedAndMovedLater(t *testing.T) {
 	}
 }
 
-func TestNothingIsBufferedBeforeItIsAllowed(t *testing.T) {
+func TestChangeBuffer_UnusedUntilAllowed(t *testing.T) {
 	path := filepath.Join(t.TempDir(), "state.db")
 	table := must.Get(Open(path, buffering(1000)))(t)
 	flushPairs(t, table, 1, map[string]string{"s1": "1"})
@@ -113,7 +113,7 @@ func TestNothingIsBufferedBeforeItIsAllowed(t *testing.T) {
 }
 
 // A node allows buffering a moment after its start, when it knows the cluster's feature level.
-func TestABufferedKeyCanChangeBeforeBufferingIsAllowedAgain(t *testing.T) {
+func TestChangeBuffer_KeyChangesRightAfterRestart(t *testing.T) {
 	path := filepath.Join(t.TempDir(), "state.db")
 	table := must.Get(openBuffering(path, 1<<20))(t)
 	flushPairs(t, table, 1, map[string]string{"s1": "old"})
@@ -126,7 +126,7 @@ func TestABufferedKeyCanChangeBeforeBufferingIsAllowedAgain(t *testing.T) {
 	}
 }
 
-func TestAnExportIncludesBufferedChanges(t *testing.T) {
+func TestExport_IncludesBufferedChanges(t *testing.T) {
 	table := newTestTable(t, buffering(1<<20))
 	table.BufferScattered()
 	flushPairs(t, table, 1, map[string]string{"a": "1", "s1": "old", "s2": "deleted later", "z": "1"})
@@ -151,7 +151,7 @@ func TestAnExportIncludesBufferedChanges(t *testing.T) {
 	}
 }
 
-func TestDamagedBufferedChangesAreRefused(t *testing.T) {
+func TestChangeBuffer_OpenRejectsDamage(t *testing.T) {
 	for name, damage := range map[string]func(bucket *bbolt.Bucket, key, value []byte) error{
 		"a flipped bit": func(bucket *bbolt.Bucket, key, value []byte) error {
 			value[len(value)-1] ^= 1
@@ -188,7 +188,7 @@ func TestDamagedBufferedChangesAreRefused(t *testing.T) {
 	}
 }
 
-func TestACheckFindsDamageInBufferedChanges(t *testing.T) {
+func TestChangeBuffer_CheckFindsDamage(t *testing.T) {
 	path := filepath.Join(t.TempDir(), "state.db")
 	table := must.Get(openBuffering(path, 1<<20))(t)
 	defer table.Close()

@@ -29,7 +29,7 @@ func closedTable(t *testing.T) (path string, data []byte) {
 	return path, data
 }
 
-func TestAFileThatIsCutShortIsRefused(t *testing.T) {
+func TestOpen_RejectsTruncatedFile(t *testing.T) {
 	path, data := closedTable(t)
 	for _, n := range []int{1, 100, 4096, 5000, 8192, 16384, len(data) / 2} {
 		must.Do(t, os.WriteFile(path, data[:n], 0o600))
@@ -43,7 +43,7 @@ func TestAFileThatIsCutShortIsRefused(t *testing.T) {
 	}
 }
 
-func TestWhatIsNoTableIsRefused(t *testing.T) {
+func TestOpen_RejectsForeignFile(t *testing.T) {
 	dir := t.TempDir()
 	text := filepath.Join(dir, "text")
 	must.Do(t, os.WriteFile(text, bytes.Repeat([]byte("not a table\n"), 10_000), 0o600))
@@ -61,7 +61,7 @@ func TestWhatIsNoTableIsRefused(t *testing.T) {
 
 // If the process is killed after bbolt has created the file, the file may not contain any
 // buckets yet. Open must then create them.
-func TestAFileWhoseMakerWasKilledIsATableAllTheSame(t *testing.T) {
+func TestOpen_CreatesMissingBuckets(t *testing.T) {
 	path := filepath.Join(t.TempDir(), "state.db")
 	db := must.Get(bbolt.Open(path, 0o600, nil))(t)
 	must.Do(t, db.Close())
@@ -71,7 +71,7 @@ func TestAFileWhoseMakerWasKilledIsATableAllTheSame(t *testing.T) {
 
 // If the disk cannot read a page, or returns wrong data, the table must return an error.
 // The process must not crash.
-func TestDamageUnderAnOpenTableIsAnError(t *testing.T) {
+func TestTable_DamageWhileOpenReturnsErrors(t *testing.T) {
 	for name, harm := range map[string]func(t *testing.T, f *os.File, data []byte){
 		"pages of noise": func(t *testing.T, f *os.File, data []byte) {
 			for at := 2 * os.Getpagesize(); at < len(data); at++ {

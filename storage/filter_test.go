@@ -2,7 +2,7 @@ package storage
 
 import "testing"
 
-func TestAFilterKnowsAllKeysAndFewOthers(t *testing.T) {
+func TestFilter_MatchesAllKeysAndFewOthers(t *testing.T) {
 	const keys = 20_000
 	f := newFilter(keys)
 	for i := range uint64(keys) {

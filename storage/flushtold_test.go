@@ -8,7 +8,7 @@ import (
 	"github.com/holdfastdb/holdfast/internal/testing/must"
 )
 
-func TestEachFlushIsToldWithItsLength(t *testing.T) {
+func TestFlush_ReportsDurationAndBytes(t *testing.T) {
 	var flushes, written atomic.Int64
 	o := quiet()
 	o.OnFlush = func(took time.Duration, bytes int64) {

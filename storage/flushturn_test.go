@@ -6,7 +6,7 @@ import (
 	"time"
 )
 
-func TestNodesFlushInTurn(t *testing.T) {
+func TestFlush_NodesTakeTurns(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		table := &Table{o: Options{FlushInterval: time.Second}}
 		time.Sleep(300 * time.Millisecond) // the clock of a synctest begins with a whole second

@@ -20,7 +20,7 @@ func one(key, value string) func(func(k, v []byte) error) error {
 	return func(put func(k, v []byte) error) error { return put([]byte(key), []byte(value)) }
 }
 
-func TestAnExportOutlivesAnImportAndDoesNotHoldIt(t *testing.T) {
+func TestExport_SurvivesImportWithoutBlockingIt(t *testing.T) {
 	table := newTestTable(t, quiet())
 	put(table, map[string]string{"a": "old"})
 	table.Advance(1, 1)
@@ -40,7 +40,7 @@ func TestAnExportOutlivesAnImportAndDoesNotHoldIt(t *testing.T) {
 	}
 }
 
-func TestAnImportThatFailsLeavesTheOldState(t *testing.T) {
+func TestImport_FailureKeepsOldState(t *testing.T) {
 	gone := errors.New("the archive ends here")
 	for name, c := range map[string]struct {
 		at    string
@@ -107,7 +107,7 @@ func TestAnImportThatFailsLeavesTheOldState(t *testing.T) {
 	}
 }
 
-func TestAFlushThatAnImportOvertakesSaysSo(t *testing.T) {
+func TestFlush_FailsIfImportOvertakesIt(t *testing.T) {
 	table := newTestTable(t, quiet())
 	put(table, map[string]string{"a": "1"})
 	table.Advance(5, 1)
@@ -155,7 +155,7 @@ func holdFlushes(o *Options) (frozen, held chan struct{}) {
 	return frozen, held
 }
 
-func TestAFlushEndsWithItsContext(t *testing.T) {
+func TestFlush_EndsWithContext(t *testing.T) {
 	o := quiet()
 	_, held := holdFlushes(&o)
 	table := newTestTable(t, o)
@@ -169,7 +169,7 @@ func TestAFlushEndsWithItsContext(t *testing.T) {
 	close(held)
 }
 
-func TestCloseReleasesWhoeverWaits(t *testing.T) {
+func TestClose_ReleasesWaiters(t *testing.T) {
 	o := quiet()
 	o.FlushBytes = 1000
 	frozen, held := holdFlushes(&o)
@@ -192,7 +192,7 @@ func TestCloseReleasesWhoeverWaits(t *testing.T) {
 	waiting.Wait()
 }
 
-func TestAClosedTableAnswersWithErrors(t *testing.T) {
+func TestClose_LaterCallsFail(t *testing.T) {
 	table := newTestTable(t, quiet())
 	put(table, map[string]string{"a": "1"})
 	table.Advance(1, 1)
@@ -215,7 +215,7 @@ func TestAClosedTableAnswersWithErrors(t *testing.T) {
 	_ = table.Stats()
 }
 
-func TestOpenRemovesItsOwnUnfinishedImportAndNobodyElses(t *testing.T) {
+func TestOpen_RemovesOnlyOwnUnfinishedImport(t *testing.T) {
 	path := filepath.Join(t.TempDir(), "state.db")
 	table := must.Get(Open(path, quiet()))(t)
 	must.Do(t, os.WriteFile(path+importSuffix, []byte("half"), 0o600))
@@ -235,7 +235,7 @@ func TestOpenRemovesItsOwnUnfinishedImportAndNobodyElses(t *testing.T) {
 
 // Get, Scan and Export run while the table is flushed and imported, and while its
 // file outgrows the memory mapping. No result may mix two states of the table.
-func TestReadersSeeWholeStatesThroughFlushesAndImports(t *testing.T) {
+func TestTable_ReadsStayConsistentUnderConcurrency(t *testing.T) {
 	for name, mapping := range map[string]int{"a mapping to spare": 1 << 30, "a mapping outgrown": 1 << 15} {
 		t.Run(name, func(t *testing.T) {
 			o := quiet()
@@ -312,7 +312,7 @@ func TestReadersSeeWholeStatesThroughFlushesAndImports(t *testing.T) {
 	}
 }
 
-func TestATableNoticesThatItsFileWasMovedAlsoAfterAnImport(t *testing.T) {
+func TestCheckFile_DetectsMoveAfterImport(t *testing.T) {
 	table := newTestTable(t, quiet())
 	must.Do(t, table.Import(Point{Index: 1, Term: 1}, func(func(key, value []byte) error) error { return nil }))
 	if err := table.CheckFile(); err != nil {
@@ -329,7 +329,7 @@ func TestATableNoticesThatItsFileWasMovedAlsoAfterAnImport(t *testing.T) {
 	}
 }
 
-func TestATableTakesAnImportAlsoWithoutItsDirectory(t *testing.T) {
+func TestImport_WorksWithoutDirectory(t *testing.T) {
 	dir, aside := t.TempDir(), t.TempDir()
 	t.Setenv("TMPDIR", aside)
 	table := must.Get(Open(filepath.Join(dir, "state.db"), quiet()))(t)

@@ -8,7 +8,7 @@ import (
 	"pgregory.net/rapid"
 )
 
-func TestAMemtableIsAnOrderedMap(t *testing.T) {
+func TestMemtable_ActsAsOrderedMap(t *testing.T) {
 	rapid.Check(t, func(rt *rapid.T) {
 		m, want, deleted := newMemtable(), map[string]string{}, map[string]bool{}
 		for range rapid.IntRange(1, 20).Draw(rt, "batches") {

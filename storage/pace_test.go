@@ -6,7 +6,7 @@ import (
 	"time"
 )
 
-func TestALongReadRestsInBetween(t *testing.T) {
+func TestPacer_RestsDuringLongRead(t *testing.T) {
 	for _, c := range []struct {
 		pace         Pace
 		bytes        int

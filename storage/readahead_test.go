@@ -13,7 +13,7 @@ import (
 )
 
 // The test finds the pages of each value from its address in bbolt's memory mapping.
-func TestAScanRequestsItsPagesShortlyBeforeItReadsThem(t *testing.T) {
+func TestReadAhead_RequestsPagesJustBeforeUse(t *testing.T) {
 	path := filepath.Join(t.TempDir(), "state.db")
 	table := must.Get(Open(path, quiet()))(t)
 	defer table.Close()

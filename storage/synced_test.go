@@ -10,7 +10,7 @@ import (
 
 // The node deletes log entries that the table reports as durable. So a power cut must not
 // undo the writes of these entries.
-func TestWhatIsDurableIsOnTheDisk(t *testing.T) {
+func TestTable_SyncsFlushAndImport(t *testing.T) {
 	path := filepath.Join(synced.Dir(t), "state.db")
 	table := must.Get(Open(path, quiet()))(t)
 	defer table.Close()

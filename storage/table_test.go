@@ -93,7 +93,7 @@ func contents(t interface {
 	return got
 }
 
-func TestReadersSeeTheYoungestOfThreeLevels(t *testing.T) {
+func TestTable_ReadsNewestOfThreeLevels(t *testing.T) {
 	o := quiet()
 	held := make(chan struct{})
 	frozen := make(chan struct{})
@@ -140,7 +140,7 @@ func TestReadersSeeTheYoungestOfThreeLevels(t *testing.T) {
 	}
 }
 
-func TestAFullMemtableBehindAFlushSlowsTheWriterAndThenHoldsIt(t *testing.T) {
+func TestWrite_FullMemtableSlowsThenBlocks(t *testing.T) {
 	o := quiet()
 	o.FlushBytes = 10_000
 	frozen, held := holdFlushes(&o)
@@ -172,7 +172,7 @@ func TestAFullMemtableBehindAFlushSlowsTheWriterAndThenHoldsIt(t *testing.T) {
 	<-wrote
 }
 
-func TestAFlippedByteIsNoticed(t *testing.T) {
+func TestTable_DetectsFlippedByte(t *testing.T) {
 	path := filepath.Join(t.TempDir(), "broken.db")
 	o := quiet()
 	var told []error
@@ -209,7 +209,7 @@ func TestAFlippedByteIsNoticed(t *testing.T) {
 	must.Do(t, e.Close())
 }
 
-func TestOpenRefusesANewerFormatAndALockedFile(t *testing.T) {
+func TestOpen_RejectsNewerFormatAndLockedFile(t *testing.T) {
 	path := filepath.Join(t.TempDir(), "state.db")
 	db, _, err := openFile(path, 1<<20, 0)
 	if err != nil {
@@ -227,7 +227,7 @@ func TestOpenRefusesANewerFormatAndALockedFile(t *testing.T) {
 	}
 }
 
-func TestThePointCarriesTheConfigurationAndTheGreaterIndex(t *testing.T) {
+func TestFlush_RecordsConfigurationAndGreaterIndex(t *testing.T) {
 	table := newTestTable(t, quiet())
 	put(table, map[string]string{"a": "1"})
 	table.Advance(3, 1)
@@ -243,7 +243,7 @@ func TestThePointCarriesTheConfigurationAndTheGreaterIndex(t *testing.T) {
 	}
 }
 
-func TestAFailedFlushIsToldOnceAndHoldsNobody(t *testing.T) {
+func TestFlush_FailureReportedOnceWithoutBlocking(t *testing.T) {
 	o := quiet()
 	o.FlushBytes = 1
 	told := make(chan error, 2)
@@ -288,7 +288,7 @@ func TestAFailedFlushIsToldOnceAndHoldsNobody(t *testing.T) {
 	}
 }
 
-func TestAFileOfVersion1OpensForEver(t *testing.T) {
+func TestOpen_ReadsVersion1(t *testing.T) {
 	data := must.Get(os.ReadFile(filepath.Join("testdata", "v1.db")))(t)
 	path := filepath.Join(t.TempDir(), "state.db")
 	must.Do(t, os.WriteFile(path, data, 0o600))
@@ -302,7 +302,7 @@ func TestAFileOfVersion1OpensForEver(t *testing.T) {
 	}
 }
 
-func TestTakenCountsEachWrite(t *testing.T) {
+func TestTaken_CountsEachWrite(t *testing.T) {
 	table := newTestTable(t, quiet())
 	var b Batch
 	for i := range uint64(2*writeChunk + 1) {

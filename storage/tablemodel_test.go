@@ -116,7 +116,7 @@ func keysBack(t *rapid.T, table *Table) (keys []string) {
 	return keys
 }
 
-func TestTheTableIsAMapThatSurvivesACrashBetweenAnyTwoSteps(t *testing.T) {
+func TestTable_SurvivesCrashAtAnyStep(t *testing.T) {
 	rapid.Check(t, func(rt *rapid.T) {
 		m := &tableModel{dir: t.TempDir(), state: map[string]string{}, history: map[uint64]map[string]string{0: {}}}
 		m.open(rt)

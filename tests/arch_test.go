@@ -273,7 +273,7 @@ func TestImports_OuterFoldersGoOneWay(t *testing.T) {
 	}
 }
 
-func TestTheBinaryContainsNoScriptsAndNoTestHelpers(t *testing.T) {
+func TestImports_BinaryHasNoScriptsOrTestHelpers(t *testing.T) {
 	for _, p := range packages(t) {
 		if p.ImportPath != module+"cmd/holdfast" {
 			continue
@@ -289,7 +289,7 @@ func TestTheBinaryContainsNoScriptsAndNoTestHelpers(t *testing.T) {
 }
 
 // With the build tag chaos, an environment variable can make a node crash.
-func TestOnlyTheBuildTagChaosAddsCrashes(t *testing.T) {
+func TestCrashpoint_RequiresChaosBuildTag(t *testing.T) {
 	all := packages(t)
 	i := slices.IndexFunc(all, func(p listed) bool { return p.ImportPath == module+crashpoint })
 	if files := all[i].GoFiles; !slices.Equal(files, []string{"crashpoint.go"}) {
@@ -297,7 +297,7 @@ func TestOnlyTheBuildTagChaosAddsCrashes(t *testing.T) {
 	}
 }
 
-func TestOnlyClusterImportsTheReplicationLibraries(t *testing.T) {
+func TestImports_OnlyClusterUsesReplicationLibraries(t *testing.T) {
 	for _, p := range packages(t) {
 		// The scripts may import these libraries too: scripts/bench compares Holdfast with raft-boltdb. The simulation replaces
 		// the disk under Raft.
@@ -314,7 +314,7 @@ func TestOnlyClusterImportsTheReplicationLibraries(t *testing.T) {
 	}
 }
 
-func TestNoFolderDependsOnForbiddenLibraries(t *testing.T) {
+func TestImports_NoForbiddenLibraries(t *testing.T) {
 	for _, p := range packages(t) {
 		for _, f := range forbiddenDependencies {
 			if !within(module+f.folder, p.ImportPath) {
@@ -329,7 +329,7 @@ func TestNoFolderDependsOnForbiddenLibraries(t *testing.T) {
 	}
 }
 
-func TestTheDomainImportsOnlyTheStandardLibrary(t *testing.T) {
+func TestImports_DomainUsesOnlyStandardLibrary(t *testing.T) {
 	for _, p := range packages(t) {
 		if part(p.ImportPath) != "session" && part(p.ImportPath) != durations {
 			continue
@@ -342,7 +342,7 @@ func TestTheDomainImportsOnlyTheStandardLibrary(t *testing.T) {
 	}
 }
 
-func TestEveryPackageHasAComment(t *testing.T) {
+func TestSource_EveryPackageHasComment(t *testing.T) {
 	commented := map[string]bool{}
 	for _, path := range sourceFiles(t) {
 		file, err := parser.ParseFile(token.NewFileSet(), path, nil, parser.PackageClauseOnly|parser.ParseComments)
@@ -359,7 +359,7 @@ func TestEveryPackageHasAComment(t *testing.T) {
 	}
 }
 
-func TestNoSourceFileIsTooLong(t *testing.T) {
+func TestSource_NoFileIsTooLong(t *testing.T) {
 	const maxLines = 400
 	for _, path := range sourceFiles(t) {
 		source, err := os.ReadFile(path)
@@ -399,7 +399,7 @@ func sourceFiles(t *testing.T) []string {
 
 // The state would differ between the nodes if the state machine used a clock, random numbers or the environment of the
 // process. Each command contains the time and the random values that it needs.
-func TestTheStateMachineDependsOnlyOnItsInput(t *testing.T) {
+func TestStateMachine_DependsOnlyOnItsInput(t *testing.T) {
 	banned := []string{
 		"time.Now(", "time.Since(", "time.Until(", "time.After", "time.Sleep(", "time.Tick(", "time.NewTimer(", "time.NewTicker(",
 		`"math/rand`, `"crypto/rand"`, `"os"`, `"os/`, `"runtime"`, `"net"`, `"flag"`,
@@ -426,7 +426,7 @@ func TestTheStateMachineDependsOnlyOnItsInput(t *testing.T) {
 	}
 }
 
-func TestInstallingNeedsNoReplaceAndNoExclude(t *testing.T) {
+func TestGoMod_HasNoReplaceOrExclude(t *testing.T) {
 	for _, file := range []string{"go.mod", "client/go.mod"} {
 		mod, err := os.ReadFile(file)
 		if err != nil {
@@ -444,7 +444,7 @@ func TestInstallingNeedsNoReplaceAndNoExclude(t *testing.T) {
 
 // A program that uses the client downloads every module in the client's go.mod. So go.mod must not name the server or
 // its libraries.
-func TestTheClientRequiresNothingOfTheServer(t *testing.T) {
+func TestClient_RequiresNoServerModules(t *testing.T) {
 	mod, err := os.ReadFile("client/go.mod")
 	if err != nil {
 		t.Fatal(err)
@@ -458,7 +458,7 @@ func TestTheClientRequiresNothingOfTheServer(t *testing.T) {
 
 // The client is a module of its own and cannot import package session, so it has a copy of the error codes. This test
 // checks that the copy is complete.
-func TestTheClientKnowsEveryCode(t *testing.T) {
+func TestClient_KnowsEveryErrorCode(t *testing.T) {
 	of := func(file string) map[string]string {
 		source, err := os.ReadFile(file)
 		if err != nil {

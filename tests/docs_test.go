@@ -80,7 +80,7 @@ func quoted(t *testing.T, document string) []string {
 	return texts
 }
 
-func TestFilesThatDocumentsNameExist(t *testing.T) {
+func TestDocs_NameOnlyExistingFiles(t *testing.T) {
 	checked := 0
 	for _, document := range sources(t, "*.md") {
 		for _, name := range quoted(t, document) {
@@ -104,7 +104,7 @@ func TestFilesThatDocumentsNameExist(t *testing.T) {
 
 // Checks that documents name only tests that exist. In docs/architecture.md and docs/decisions, it also checks the
 // names of functions and types, which it recognizes by their mixed case.
-func TestGoNamesInDocumentsExist(t *testing.T) {
+func TestDocs_NameOnlyExistingGoIdentifiers(t *testing.T) {
 	namedBy := make(map[string]string)
 	for _, document := range sources(t, "*.md") {
 		aboutCode := document == "docs/architecture.md" || strings.HasPrefix(document, "docs/decisions/")
@@ -139,7 +139,7 @@ func TestGoNamesInDocumentsExist(t *testing.T) {
 // ownFile matches links to files of this repository. Documents that are installed without the others need them.
 var ownFile = regexp.MustCompile(`^https://github\.com/holdfastdb/holdfast/(?:blob|tree)/main/(.+)$`)
 
-func TestLinksBetweenDocumentsLeadSomewhere(t *testing.T) {
+func TestDocs_LinksResolve(t *testing.T) {
 	links := 0
 	for _, document := range sources(t, "*.md") {
 		for _, line := range prose(t, document) {
@@ -167,7 +167,7 @@ func TestLinksBetweenDocumentsLeadSomewhere(t *testing.T) {
 	}
 }
 
-func TestEveryPageIsInTheListOfDocuments(t *testing.T) {
+func TestDocs_IndexListsEveryPage(t *testing.T) {
 	list := strings.Join(prose(t, "docs/README.md"), "\n")
 	for _, page := range sources(t, ":(glob)docs/*.md") {
 		if name := filepath.Base(page); name != "README.md" && !strings.Contains(list, "]("+name+")") {
@@ -177,7 +177,7 @@ func TestEveryPageIsInTheListOfDocuments(t *testing.T) {
 }
 
 // For each test that docs/architecture.md names as the proof of a promise, scripts/mutants must have a fault that it detects.
-func TestEachProofOfAPromiseDetectsAFault(t *testing.T) {
+func TestDocs_EveryProofDetectsMutant(t *testing.T) {
 	patches, err := filepath.Glob("scripts/mutants/*.patch")
 	if err != nil {
 		t.Fatal(err)
@@ -214,7 +214,7 @@ func TestEachProofOfAPromiseDetectsAFault(t *testing.T) {
 	}
 }
 
-func TestTheContentsOfOperationsNameEverySection(t *testing.T) {
+func TestDocs_OperationsContentsListEverySection(t *testing.T) {
 	text := strings.Join(prose(t, "docs/operations.md"), "\n")
 	contents, _, _ := strings.Cut(text, "\n## ")
 	for line := range strings.SplitSeq(text, "\n") {
@@ -226,7 +226,7 @@ func TestTheContentsOfOperationsNameEverySection(t *testing.T) {
 }
 
 // The packages for JavaScript and Python are in no registry yet, so each README must say how to install them.
-func TestPackagesSayWhereTheyComeFrom(t *testing.T) {
+func TestDocs_PackageReadmesExplainInstallation(t *testing.T) {
 	readmes, err := filepath.Glob("client/js/*/README.md")
 	if err != nil || len(readmes) < 3 {
 		t.Fatal(readmes, err)
@@ -240,7 +240,7 @@ func TestPackagesSayWhereTheyComeFrom(t *testing.T) {
 }
 
 // The guides install the clients from source, and the changelog's upgrade notes name versions.
-func TestTheClientsHaveTheVersionOfTheLatestRelease(t *testing.T) {
+func TestClient_VersionsMatchLatestRelease(t *testing.T) {
 	latest := regexp.MustCompile(`(?m)^## ([\d.]+) `).FindStringSubmatch(strings.Join(prose(t, "CHANGELOG.md"), "\n"))[1]
 	declaration := regexp.MustCompile(`(?m)^(?:__version__ =|  "version":) "(.*)"`)
 	for _, file := range []string{
@@ -259,7 +259,7 @@ var (
 )
 
 // zsh, the default shell of macOS, passes a pasted comment to the command as arguments.
-func TestCommandsHaveNoComments(t *testing.T) {
+func TestDocs_ShellCommandsHaveNoComments(t *testing.T) {
 	for _, document := range sources(t, "*.md") {
 		text, err := os.ReadFile(document)
 		if err != nil {

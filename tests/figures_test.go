@@ -23,7 +23,7 @@ var update = flag.Bool("update", false, "write the figures from docs/results int
 var figureBlock = regexp.MustCompile(`(?s)<!-- ([a-z-]+) -->\n.*?<!-- end -->`)
 
 // Each measured figure in the manual is in a block that is generated from docs/results.
-func TestFigures(t *testing.T) {
+func TestFigures_MatchRecordedResults(t *testing.T) {
 	f := figures{t}
 	for page, blocks := range map[string]map[string]func() string{
 		"README.md": {"headline": f.headline},

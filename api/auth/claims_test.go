@@ -13,7 +13,7 @@ import (
 )
 
 // A refresh token gives new JWTs to an old login. A logout must recognize the login by the time that all of them have.
-func TestANewTokenDoesNotMakeALoginYounger(t *testing.T) {
+func TestLogin_RefreshedTokenKeepsLoginTime(t *testing.T) {
 	const issued = 1000
 	for name, c := range map[string]struct {
 		claims string

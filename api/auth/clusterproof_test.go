@@ -8,7 +8,7 @@ import (
 	"time"
 )
 
-func TestASignedRequestIsAcceptedForAMinuteAndOnlyUnchanged(t *testing.T) {
+func TestCheckRequest_RejectsChangedOrExpired(t *testing.T) {
 	secret, other := []byte("the secret of this cluster"), []byte("another secret")
 	const path = "/cluster/keys/?force=true"
 	text := SignRequest(secret, testNow, "POST", path, []byte(`{}`))
@@ -43,7 +43,7 @@ func TestASignedRequestIsAcceptedForAMinuteAndOnlyUnchanged(t *testing.T) {
 }
 
 // Programs of other releases sign requests, too.
-func TestTheSignatureOfARequestNeverChanges(t *testing.T) {
+func TestSignRequest_StableAcrossReleases(t *testing.T) {
 	got := SignRequest(make([]byte, 32), time.Unix(1_800_000_000, 0), "GET", "/cluster/keys/", nil)
 	if want := "1800000000.l4L93rlmUdLQ_G33A09VispdUnxPpL-tdwMpGlVQ0Ts"; got != want {
 		t.Errorf("%s, was %s", got, want)

@@ -82,7 +82,7 @@ func signFrom(t *testing.T, issuer string) string {
 	return signRS(t, claims)
 }
 
-func TestKeysAreFoundByDiscovery(t *testing.T) {
+func TestDiscovery_FindsKeySet(t *testing.T) {
 	keys := string(allKeys())
 	const document = `{"issuer":"{base}/realm","jwks_uri":"{base}/certs"}`
 	for name, c := range map[string]struct {
@@ -126,7 +126,7 @@ func TestKeysAreFoundByDiscovery(t *testing.T) {
 	}
 }
 
-func TestADocumentThatIsNotTheIssuersIsNotUsed(t *testing.T) {
+func TestDiscovery_IgnoresInvalidDocument(t *testing.T) {
 	keys := string(allKeys())
 	for name, c := range map[string]struct{ document, want string }{
 		"another issuer":        {`{"issuer":"https://other.example","jwks_uri":"{base}/certs"}`, `names the issuer "https://other.example"`},
@@ -167,7 +167,7 @@ func (f responder) RoundTrip(r *http.Request) (*http.Response, error) {
 	return &http.Response{StatusCode: status, Status: http.StatusText(status), Header: http.Header{}, Body: io.NopCloser(strings.NewReader(body)), Request: r}, nil
 }
 
-func TestAnIssuerOverHTTPSKeepsItsKeysThere(t *testing.T) {
+func TestDiscovery_HTTPSIssuerRequiresHTTPSKeys(t *testing.T) {
 	var plain atomic.Bool
 	l := must.Get(OpenLogins(LoginConfig{Issuers: []Issuer{{Issuer: testIssuer, Audiences: []string{testAudience}}}, Now: func() time.Time { return testNow }}))(t)
 	defer l.Close()
@@ -187,7 +187,7 @@ func TestAnIssuerOverHTTPSKeepsItsKeysThere(t *testing.T) {
 
 // A provider may be unavailable, rotate its keys, or change the address of its key set. Known keys are accepted while
 // it is unavailable, and new keys once they have been downloaded.
-func TestAProviderMayBeAwayAndRotateItsKeys(t *testing.T) {
+func TestDiscovery_SurvivesOutagesAndKeyRotation(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		keys, place := jwks(jwk("rs", testKeys()["rs"], nil)), "/a"
 		up, documented := false, true
@@ -249,7 +249,7 @@ func (s slowly) RoundTrip(r *http.Request) (*http.Response, error) {
 	}
 }
 
-func TestASlowProviderCanBeUsed(t *testing.T) {
+func TestDiscovery_SlowDownloadServesLaterLogins(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		l := must.Get(OpenLogins(LoginConfig{Issuers: []Issuer{{Issuer: testIssuer, Audiences: []string{testAudience}}}, Now: func() time.Time { return testNow }}))(t)
 		defer l.Close()
@@ -276,7 +276,7 @@ func TestASlowProviderCanBeUsed(t *testing.T) {
 	})
 }
 
-func TestTheKeysOfASlowProviderAreThereWhenTheBrowserComesBack(t *testing.T) {
+func TestProvider_PrefetchesKeys(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		p, err := OpenProvider(LoginConfig{Issuers: []Issuer{{Issuer: testIssuer}}}, testAudience)
 		if err != nil {
@@ -298,7 +298,7 @@ func TestTheKeysOfASlowProviderAreThereWhenTheBrowserComesBack(t *testing.T) {
 	})
 }
 
-func TestTheAddressesOfAnIssuer(t *testing.T) {
+func TestDiscovery_DerivesURLFromIssuer(t *testing.T) {
 	for issuer, want := range map[string]string{
 		"https://t.auth0.com/":                              "https://t.auth0.com",
 		"https://login.microsoftonline.com/{tenantid}/v2.0": "https://login.microsoftonline.com/common/v2.0",

@@ -8,7 +8,7 @@ import (
 	"github.com/holdfastdb/holdfast/internal/testing/must"
 )
 
-func TestGroupsAreFoundInTheFormatsOfRealProviders(t *testing.T) {
+func TestGroups_ReadsProviderFormats(t *testing.T) {
 	const keycloak = `{"realm_access":{"roles":["ops"]},"resource_access":{"account":{"roles":["view-profile"]},"my.client":{"roles":["admin"]}}}`
 	for _, test := range []struct {
 		name, claim, token string
@@ -44,7 +44,7 @@ func TestGroupsAreFoundInTheFormatsOfRealProviders(t *testing.T) {
 	}
 }
 
-func TestTheNamesOfClaimsCanBeConfiguredAsTheyAreShown(t *testing.T) {
+func TestGroups_SuggestedClaimNamesWork(t *testing.T) {
 	claims := map[string]any{
 		"sub": "u1", "aud": []any{"console"}, "admin": true, "department": "IT",
 		"resource_access": map[string]any{"my.client": map[string]any{"roles": []any{"ops"}}},

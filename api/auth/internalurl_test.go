@@ -17,7 +17,7 @@ import (
 )
 
 // Providers build the addresses in their discovery document in different ways.
-func TestAProviderIsCalledAtItsInternalAddress(t *testing.T) {
+func TestInternalURL_UsedForProviderCalls(t *testing.T) {
 	const public = "https://sso.example.com"
 	shared := http.DefaultTransport.(*http.Transport)
 	defer func(proxy func(*http.Request) (*url.URL, error)) { shared.Proxy = proxy }(shared.Proxy)
@@ -69,7 +69,7 @@ func TestAProviderIsCalledAtItsInternalAddress(t *testing.T) {
 	}
 }
 
-func TestTheProxyForHTTPSeesNoClientSecret(t *testing.T) {
+func TestProviderTransport_ProxiesOnlyHTTPS(t *testing.T) {
 	shared := http.DefaultTransport.(*http.Transport)
 	defer func(proxy func(*http.Request) (*url.URL, error)) { shared.Proxy = proxy }(shared.Proxy)
 	shared.Proxy = http.ProxyURL(&url.URL{Scheme: "http", Host: "proxy.example.com"})
@@ -82,7 +82,7 @@ func TestTheProxyForHTTPSeesNoClientSecret(t *testing.T) {
 }
 
 // The certificate of httptest is for example.com and 127.0.0.1.
-func TestTheCertificateAtAnInternalAddressHasEitherName(t *testing.T) {
+func TestInternalURL_CertificateMayHaveEitherName(t *testing.T) {
 	server := httptest.NewUnstartedServer(http.HandlerFunc(func(http.ResponseWriter, *http.Request) {}))
 	server.Config.ErrorLog = log.New(io.Discard, "", 0)
 	server.StartTLS()
@@ -115,7 +115,7 @@ func TestTheCertificateAtAnInternalAddressHasEitherName(t *testing.T) {
 	}
 }
 
-func TestInternalURLsAreTwoAddresses(t *testing.T) {
+func TestInternalURL_RequiresPublicInternalPair(t *testing.T) {
 	for text, want := range map[string]string{
 		"https://a=http://b:8080":               "",
 		"https://a/x/=http://b/y/":              "",
@@ -133,7 +133,7 @@ func TestInternalURLsAreTwoAddresses(t *testing.T) {
 	}
 }
 
-func TestAFaultAtAnInternalAddressSaysWhatToCorrect(t *testing.T) {
+func TestInternalURL_ErrorsSayWhatToFix(t *testing.T) {
 	server := httptest.NewUnstartedServer(http.NotFoundHandler())
 	server.Config.ErrorLog = log.New(io.Discard, "", 0)
 	server.StartTLS()

@@ -22,7 +22,7 @@ import (
 )
 
 // A login is not rejected as invalid, and keys that are known go on working.
-func TestAKeySetThatCannotBeHadIsNotTheLoginsFault(t *testing.T) {
+func TestJWKS_FailedDownloadDoesNotInvalidateLogins(t *testing.T) {
 	others := jwks(jwk("rs", testKeys()["ps"], nil)) // good logins would be invalid with these keys
 	var followed atomic.Int64
 	elsewhere := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) {
@@ -89,7 +89,7 @@ func (c counting) RoundTrip(r *http.Request) (*http.Response, error) {
 	return c.next.RoundTrip(r)
 }
 
-func TestAKeySetMayComeFromAFile(t *testing.T) {
+func TestJWKS_LoadsAndReloadsFile(t *testing.T) {
 	path := filepath.Join(t.TempDir(), "jwks.json")
 	write := func(raw []byte) {
 		must.Do(t, os.WriteFile(path, raw, 0o600))
@@ -117,7 +117,7 @@ func TestAKeySetMayComeFromAFile(t *testing.T) {
 	}
 }
 
-func TestAKeySetIsReadHoweverItWasSaved(t *testing.T) {
+func TestJWKS_AcceptsAnyFormAndEncoding(t *testing.T) {
 	one := must.Get(json.Marshal(jwk("rs", testKeys()["rs"], nil)))(t)
 	for form, text := range map[string]string{
 		"a set": string(jwks(jwk("rs", testKeys()["rs"], nil))), "one key": string(one), "a list": "[" + string(one) + "]",
@@ -137,7 +137,7 @@ func TestAKeySetIsReadHoweverItWasSaved(t *testing.T) {
 	}
 }
 
-func TestAKeySetThatIsNoneIsNamed(t *testing.T) {
+func TestJWKS_ExplainsUnusableSet(t *testing.T) {
 	for text, want := range map[string]string{
 		"-----BEGIN PUBLIC KEY-----\n": "this is a PEM file",
 		"{}":                           "no usable key",
@@ -152,7 +152,7 @@ func TestAKeySetThatIsNoneIsNamed(t *testing.T) {
 	}
 }
 
-func TestAStrangeKeyDoesNotSpoilItsSet(t *testing.T) {
+func TestJWKS_SkipsUnusableKeys(t *testing.T) {
 	l := openTestLogins(t, nil)
 	l.serve(func(w http.ResponseWriter, _ *http.Request) {
 		w.Write(jwks(map[string]any{"kty": "FUTURE", "kid": 7, "x5c": "text"}, map[string]any{"kty": "OKP", "crv": "Ed25519", "kid": "short", "x": "AAAA"}, jwk("rs", testKeys()["rs"], nil)))
@@ -177,7 +177,7 @@ func FuzzParseJWKS(f *testing.F) {
 	})
 }
 
-func TestKeysOfOneNameAreAllTried(t *testing.T) {
+func TestJWKS_TriesAllKeysWithSameID(t *testing.T) {
 	keys := testKeys()
 	l := openTestLogins(t, nil)
 	l.serve(func(w http.ResponseWriter, _ *http.Request) {
@@ -211,7 +211,7 @@ func TestKeysOfOneNameAreAllTried(t *testing.T) {
 	}
 }
 
-func TestKeySetsSaysWhichIssuerHasNone(t *testing.T) {
+func TestJWKS_ReportsErrorsPerIssuer(t *testing.T) {
 	broken := httptest.NewServer(http.NotFoundHandler())
 	defer broken.Close()
 	empty := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) {

@@ -61,7 +61,7 @@ func (r *rotating) login(t *testing.T, kid string) string {
 }
 
 // A stray token has a key id that the issuer does not know, for example that of another realm.
-func TestLoginsWithANewKeyAreNeverRefusedAsInvalid(t *testing.T) {
+func TestJWKS_NewKeyNeverGets401(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		r := openRotating(t)
 		for i, step := range []struct {
@@ -96,7 +96,7 @@ func TestLoginsWithANewKeyAreNeverRefusedAsInvalid(t *testing.T) {
 }
 
 // The running download may have read the key set before the issuer published the new key.
-func TestALoginDuringADownloadWaitsForTheNext(t *testing.T) {
+func TestJWKS_LoginDuringDownloadWaitsForNext(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		r := openRotating(t)
 		r.kids, r.delay = "a", time.Second
@@ -109,7 +109,7 @@ func TestALoginDuringADownloadWaitsForTheNext(t *testing.T) {
 	})
 }
 
-func TestANewKeyMayHaveTheIDOfTheOldOne(t *testing.T) {
+func TestJWKS_NewKeyMayReuseID(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		r := openRotating(t)
 		r.kids = "a"
@@ -126,7 +126,7 @@ func TestANewKeyMayHaveTheIDOfTheOldOne(t *testing.T) {
 	})
 }
 
-func TestRandomKeyIDsStartFewDownloads(t *testing.T) {
+func TestJWKS_UnknownKeyIDsCauseFewDownloads(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		r := openRotating(t)
 		r.kids = "a"

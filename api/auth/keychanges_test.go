@@ -11,7 +11,7 @@ import (
 	"github.com/holdfastdb/holdfast/internal/testing/must"
 )
 
-func TestAReloadTellsWhichKeysHaveChanged(t *testing.T) {
+func TestKeys_ReloadReportsChanges(t *testing.T) {
 	path := filepath.Join(t.TempDir(), "keys.json")
 	create := func(key Key) {
 		t.Helper()

@@ -11,7 +11,7 @@ import (
 	"github.com/holdfastdb/holdfast/internal/testing/must"
 )
 
-func TestAChangedKeysFileStaysReadableForTheServersAccount(t *testing.T) {
+func TestKeyFile_KeepsOwnerModeAndSymlink(t *testing.T) {
 	dir := t.TempDir()
 	file, link := filepath.Join(dir, "keys.json"), filepath.Join(dir, "link.json")
 	newKey(t, file, RoleService, "first")

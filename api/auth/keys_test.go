@@ -26,7 +26,7 @@ func newKey(t *testing.T, path string, role Role, name string) string {
 	return must.Get(AddKey(path, Key{Name: name, Role: role, Created: created}))(t)
 }
 
-func TestAKeyIsFoundByItsTextAndNothingElseIs(t *testing.T) {
+func TestKeys_FindRequiresExactText(t *testing.T) {
 	path := filepath.Join(t.TempDir(), "keys.json")
 	service, operator, support := newKey(t, path, RoleService, "web"), newKey(t, path, RoleOperator, "ops"), newKey(t, path, RoleSupport, "desk")
 	keys := must.Get(OpenKeys(path))(t)
@@ -54,7 +54,7 @@ func TestAKeyIsFoundByItsTextAndNothingElseIs(t *testing.T) {
 	}
 }
 
-func TestTheFileHoldsNoKey(t *testing.T) {
+func TestKeyFile_IsPrivateAndOmitsSecrets(t *testing.T) {
 	path := filepath.Join(t.TempDir(), "keys.json")
 	text := newKey(t, path, RoleService, "web")
 	raw := must.Get(os.ReadFile(path))(t)
@@ -66,7 +66,7 @@ func TestTheFileHoldsNoKey(t *testing.T) {
 	}
 }
 
-func TestARevokedKeyIsRefusedAfterAReload(t *testing.T) {
+func TestRevokeKey_TakesEffectOnReload(t *testing.T) {
 	path := filepath.Join(t.TempDir(), "keys.json")
 	gone, stays := newKey(t, path, RoleService, "gone"), newKey(t, path, RoleService, "stays")
 	keys := must.Get(OpenKeys(path))(t)
@@ -93,7 +93,7 @@ func TestARevokedKeyIsRefusedAfterAReload(t *testing.T) {
 	}
 }
 
-func TestAFileThatIsBrokenChangesNothing(t *testing.T) {
+func TestKeyFile_InvalidFileKeepsLoadedKeys(t *testing.T) {
 	path := filepath.Join(t.TempDir(), "keys.json")
 	text := newKey(t, path, RoleService, "web")
 	keys := must.Get(OpenKeys(path))(t)
@@ -122,7 +122,7 @@ func TestAFileThatIsBrokenChangesNothing(t *testing.T) {
 	}
 }
 
-func TestAFaultInTheKeysFileIsNamedByItsLine(t *testing.T) {
+func TestKeyFile_ErrorNamesLine(t *testing.T) {
 	for content, want := range map[string]string{
 		"{\n  \"version\": 1,\n  \"keys\": [],\n}":       "line 4: invalid character '}'",
 		"{\n  \"version\": \"1\"\n}":                     "line 2: json: cannot unmarshal string",
@@ -136,7 +136,7 @@ func TestAFaultInTheKeysFileIsNamedByItsLine(t *testing.T) {
 	}
 }
 
-func TestTheKeysFileIsReadHoweverItWasSaved(t *testing.T) {
+func TestKeyFile_AcceptsAnyEncoding(t *testing.T) {
 	path := filepath.Join(t.TempDir(), "keys.json")
 	text := newKey(t, path, RoleService, "web")
 	written := must.Get(os.ReadFile(path))(t)
@@ -156,7 +156,7 @@ func TestTheKeysFileIsReadHoweverItWasSaved(t *testing.T) {
 	}
 }
 
-func TestTheDigestIsThatOfTheSetWhateverItsOrder(t *testing.T) {
+func TestKeys_DigestIgnoresOrder(t *testing.T) {
 	one, two := Key{Name: "a", Role: RoleService}, Key{Name: "b", Role: RoleOperator}
 	var keys, turned Keys
 	keys.set.Store(&loadedKeys{keys: []Key{one, two}})
@@ -168,7 +168,7 @@ func TestTheDigestIsThatOfTheSetWhateverItsOrder(t *testing.T) {
 	}
 }
 
-func TestNamesAreCheckedAndUnique(t *testing.T) {
+func TestAddKey_RequiresValidUniqueName(t *testing.T) {
 	path := filepath.Join(t.TempDir(), "keys.json")
 	newKey(t, path, RoleService, "web")
 	for _, name := range []string{"", "web", "a b", "a\n", strings.Repeat("a", 65), "ü"} {
@@ -181,7 +181,7 @@ func TestNamesAreCheckedAndUnique(t *testing.T) {
 	}
 }
 
-func TestARedisKeyOpensOnlyTheRedisPort(t *testing.T) {
+func TestKeys_RedisKeyOnlyForRedisPort(t *testing.T) {
 	path := filepath.Join(t.TempDir(), "keys.json")
 	service := newKey(t, path, RoleService, "web")
 	text := must.Get(AddKey(path, Key{Name: "shop", Role: RoleRedis, Created: created, Namespaces: []string{"shop", "admin"}}))(t)
@@ -209,7 +209,7 @@ func TestARedisKeyOpensOnlyTheRedisPort(t *testing.T) {
 	}
 }
 
-func TestOnlyAFileWithNewKindsOfKeysNeedsANewerRelease(t *testing.T) {
+func TestKeyFile_UsesLowestPossibleVersion(t *testing.T) {
 	path := filepath.Join(t.TempDir(), "keys.json")
 	version := func() int {
 		t.Helper()
@@ -240,7 +240,7 @@ func TestOnlyAFileWithNewKindsOfKeysNeedsANewerRelease(t *testing.T) {
 	}
 }
 
-func TestLimitsOfAKeyAreChecked(t *testing.T) {
+func TestCheckLimits_ValidatesTenantAndNamespaces(t *testing.T) {
 	many := make([]string, MaxKeyNamespaces+1)
 	for i := range many {
 		many[i] = "n" + strconv.Itoa(i)
@@ -280,7 +280,7 @@ func TestLimitsOfAKeyAreChecked(t *testing.T) {
 	}
 }
 
-func TestAKeyIsHeldOnlyWithItsRoleAndItsLimits(t *testing.T) {
+func TestKeys_HoldsComparesRoleAndLimits(t *testing.T) {
 	path := filepath.Join(t.TempDir(), "keys.json")
 	text := must.Get(AddKey(path, Key{Name: "acme", Role: RoleService, Tenant: "acme", Namespaces: []string{"a", "b"}}))(t)
 	keys := must.Get(OpenKeys(path))(t)
@@ -313,7 +313,7 @@ func TestAKeyIsHeldOnlyWithItsRoleAndItsLimits(t *testing.T) {
 	}
 }
 
-func TestAServerNeedsItsKeysFile(t *testing.T) {
+func TestOpenKeys_RequiresFile(t *testing.T) {
 	if _, err := OpenKeys(filepath.Join(t.TempDir(), "none.json")); !errors.Is(err, os.ErrNotExist) {
 		t.Errorf("got %v", err)
 	}

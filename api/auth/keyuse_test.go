@@ -7,7 +7,7 @@ import (
 	"github.com/holdfastdb/holdfast/session"
 )
 
-func TestEachUseOfAKeyIsNoted(t *testing.T) {
+func TestKeyUse_RecordsEachUsedKey(t *testing.T) {
 	var u keyUse
 	a, b := session.KeyHash{1}, session.KeyHash{2}
 	for _, used := range [][]session.KeyHash{{a}, {}, {a, b}, {b}, {b, b, a}} {

@@ -151,7 +151,7 @@ type ed25519Method struct{ *jwt.SigningMethodEd25519 }
 func (ed25519Method) Alg() string { return "Ed25519" }
 
 // The logins arrive at once, and all wait for the same download of the key set.
-func TestEachAlgorithmVerifiesWithItsOwnKey(t *testing.T) {
+func TestVerify_AcceptsEachAlgorithm(t *testing.T) {
 	logins := openTestLogins(t, nil)
 	var group sync.WaitGroup
 	for _, c := range []struct {
@@ -186,7 +186,7 @@ func TestEachAlgorithmVerifiesWithItsOwnKey(t *testing.T) {
 	}
 }
 
-func TestForgedTokensAreRefused(t *testing.T) {
+func TestVerify_RejectsForgedTokens(t *testing.T) {
 	logins := openTestLogins(t, nil)
 	keys := testKeys()
 	good := signRS(t, goodClaims())
@@ -286,7 +286,7 @@ func TestForgedTokensAreRefused(t *testing.T) {
 	}
 }
 
-func TestClaimsAreChecked(t *testing.T) {
+func TestVerify_ChecksClaims(t *testing.T) {
 	logins := openTestLogins(t, nil)
 	at := func(d time.Duration) int64 { return testNow.Add(d).Unix() }
 	const drop = "drop"
@@ -357,7 +357,7 @@ func TestClaimsAreChecked(t *testing.T) {
 	}
 }
 
-func TestSeveralIssuersNeverShareAUser(t *testing.T) {
+func TestLoginConfig_RejectsOverlappingUserPrefixes(t *testing.T) {
 	one := Issuer{Issuer: "https://a/", Audiences: []string{"x"}, UserPrefix: "a:"}
 	two := Issuer{Issuer: "https://b/", Audiences: []string{"x"}, UserPrefix: "b:"}
 	if err := (LoginConfig{Issuers: []Issuer{one, two}}).Validate(); err != nil {
@@ -371,7 +371,7 @@ func TestSeveralIssuersNeverShareAUser(t *testing.T) {
 	}
 }
 
-func TestAnIssuersKeysSpeakForThatIssuerOnly(t *testing.T) {
+func TestVerify_KeysApplyOnlyToTheirIssuer(t *testing.T) {
 	dir := t.TempDir()
 	issuer := func(name, key string) Issuer {
 		path := filepath.Join(dir, name)
@@ -400,7 +400,7 @@ func TestAnIssuersKeysSpeakForThatIssuerOnly(t *testing.T) {
 	}
 }
 
-func TestAnIssuerThatNoSessionMayNameIsRefused(t *testing.T) {
+func TestLoginConfig_RejectsInvalidIssuer(t *testing.T) {
 	good := Issuer{Issuer: testIssuer, Audiences: []string{testAudience}}
 	long, control, prefix, two, twoSets := good, good, good, good, good
 	two.Issuer, two.JWKSFile = "https://a.example/ https://b.example/", "a.json"
@@ -418,7 +418,7 @@ func TestAnIssuerThatNoSessionMayNameIsRefused(t *testing.T) {
 	}
 }
 
-func TestValidateNamesAllFaults(t *testing.T) {
+func TestLoginConfig_ReportsAllErrors(t *testing.T) {
 	err := LoginConfig{MaxLifetime: -1, Issuers: []Issuer{{}, {Issuer: "ftp://x", Audiences: []string{""}, UserPrefix: "p", JWKSURL: "u", JWKSFile: "f"}}}.Validate()
 	if err == nil {
 		t.Fatal("accepted")
@@ -475,7 +475,7 @@ func FuzzSignedToken(f *testing.F) {
 	})
 }
 
-func TestALoginSaysHowAndWhenTheUserAuthenticated(t *testing.T) {
+func TestLogin_ReadsAuthTimeLevelAndMethods(t *testing.T) {
 	long := strings.Repeat("x", session.MaxLevelBytes+1)
 	many := `"` + strings.Repeat(`x","`, session.MaxMethods+5) + `x"`
 	for _, c := range []struct {

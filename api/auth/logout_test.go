@@ -29,7 +29,7 @@ func signLogout(t *testing.T, typ string, claims jwt.MapClaims) string {
 	return sign(t, jwt.SigningMethodRS256, header, claims, testKeys()["rs"])
 }
 
-func TestALogoutTokenSaysWhichLoginIsOver(t *testing.T) {
+func TestVerifyLogout_IdentifiesLogin(t *testing.T) {
 	l := openTestLogins(t, func(c *LoginConfig) { c.Issuers[0].UserPrefix = "auth0:" })
 	for name, typ := range map[string]string{"its own type": "logout+jwt", "with its prefix": "application/LOGOUT+JWT", "plain": "JWT", "none": ""} {
 		got, err := l.VerifyLogout(t.Context(), signLogout(t, typ, goodLogout()))
@@ -49,7 +49,7 @@ func TestALogoutTokenSaysWhichLoginIsOver(t *testing.T) {
 	}
 }
 
-func TestLogoutTokensAreChecked(t *testing.T) {
+func TestVerifyLogout_ChecksClaims(t *testing.T) {
 	l := openTestLogins(t, func(c *LoginConfig) { c.Issuers[0].UserPrefix = "auth0:" })
 	gone := func(name string) func(jwt.MapClaims) { return func(c jwt.MapClaims) { delete(c, name) } }
 	set := func(name string, value any) func(jwt.MapClaims) { return func(c jwt.MapClaims) { c[name] = value } }
@@ -115,8 +115,8 @@ func TestLogoutTokensAreChecked(t *testing.T) {
 	}
 }
 
-// The signature is checked as that of a login is: see TestForgedTokensAreRefused.
-func TestOtherTokensAreNoLogoutTokens(t *testing.T) {
+// The signature is checked as that of a login is: see TestVerify_RejectsForgedTokens.
+func TestVerifyLogout_RejectsOtherTokens(t *testing.T) {
 	l := openTestLogins(t, nil)
 	keys := testKeys()
 	for name, c := range map[string]struct{ text, want string }{
@@ -143,7 +143,7 @@ func demandRejection(t *testing.T, name string, err error, sentence string) {
 	}
 }
 
-func TestALogoutTokenIsNoLogin(t *testing.T) {
+func TestVerify_RejectsLogoutTokens(t *testing.T) {
 	l := openTestLogins(t, nil)
 	claims := goodLogout()
 	maps.Copy(claims, goodClaims())

@@ -43,7 +43,7 @@ func changed(more jwt.MapClaims) jwt.MapClaims {
 	return claims
 }
 
-func TestTwoTenantsAreNeverOneUser(t *testing.T) {
+func TestIssuerPattern_SeparatesUsersByTenant(t *testing.T) {
 	l := openFiled(t, allKeys(), Issuer{Issuer: tenantPattern, UserPrefix: "entra:"})
 	users := make(map[string]bool)
 	for _, tenant := range []string{tenantA, tenantB} {
@@ -63,7 +63,7 @@ func TestTwoTenantsAreNeverOneUser(t *testing.T) {
 	}
 }
 
-func TestAPatternStandsForATenantOnly(t *testing.T) {
+func TestIssuerPattern_MatchesOnlyTenantIDs(t *testing.T) {
 	l := openFiled(t, allKeys(), Issuer{Issuer: tenantPattern})
 	for name, c := range map[string]struct {
 		claims jwt.MapClaims
@@ -94,7 +94,7 @@ func TestAPatternStandsForATenantOnly(t *testing.T) {
 
 // One configured issuer accepts all tenants, and another one only tenant A. Users of tenant A get the user prefix of
 // the second issuer.
-func TestAnIssuerByNameComesBeforeAPattern(t *testing.T) {
+func TestIssuerPattern_ExactIssuerWins(t *testing.T) {
 	l := openFiled(t, allKeys(), Issuer{Issuer: tenantPattern, UserPrefix: "any:"}, Issuer{Issuer: issuerOfTenant(tenantA), UserPrefix: "ours:"})
 	login, err := l.Verify(t.Context(), signRS(t, changed(jwt.MapClaims{"iss": issuerOfTenant(tenantA), "sub": "x"})))
 	if err != nil || login.UserID != "ours:x" {
@@ -102,7 +102,7 @@ func TestAnIssuerByNameComesBeforeAPattern(t *testing.T) {
 	}
 }
 
-func TestAKeyOfOneTenantSignsForNoOther(t *testing.T) {
+func TestIssuerPattern_TenantKeySignsOnlyForTenant(t *testing.T) {
 	keys := testKeys()
 	set := jwks(
 		jwk("rs", keys["rs"], map[string]any{"issuer": tenantPattern}), jwk("ps", keys["ps"], map[string]any{"issuer": issuerOfTenant(tenantB)}),
@@ -129,7 +129,7 @@ func TestAKeyOfOneTenantSignsForNoOther(t *testing.T) {
 	}
 }
 
-func TestBothSpellingsOfGoogleAreOneUser(t *testing.T) {
+func TestVerify_AcceptsBothGoogleIssuerSpellings(t *testing.T) {
 	for _, configured := range []string{googleIssuer, googleShortIssuer} {
 		l := openFiled(t, allKeys(), Issuer{Issuer: configured})
 		for _, spelling := range []string{googleIssuer, googleShortIssuer} {
@@ -148,7 +148,7 @@ func TestBothSpellingsOfGoogleAreOneUser(t *testing.T) {
 	}
 }
 
-func TestOnlyCognitosAccessTokensNeedNoAudience(t *testing.T) {
+func TestVerify_AudienceOptionalOnlyForCognito(t *testing.T) {
 	l := openTestLogins(t, nil)
 	claims := func(more jwt.MapClaims) jwt.MapClaims {
 		claims := goodClaims()
@@ -180,7 +180,7 @@ func TestOnlyCognitosAccessTokensNeedNoAudience(t *testing.T) {
 	demandRejection(t, "a logout token without an audience", err, "audience")
 }
 
-func TestLogoutTokensMayHaveAnAudienceOfTheirOwn(t *testing.T) {
+func TestVerifyLogout_AcceptsLogoutAudience(t *testing.T) {
 	const client = "TuhNLv7ulXD3RfyLlSMbOvszzwJJFPpO"
 	l := openTestLogins(t, func(c *LoginConfig) { c.Issuers[0].LogoutAudiences = []string{client} })
 	logout := goodLogout()
@@ -197,7 +197,7 @@ func TestLogoutTokensMayHaveAnAudienceOfTheirOwn(t *testing.T) {
 	demandRejection(t, "a login for the client", err, "audience")
 }
 
-func TestMachinesAreRefusedIfTheOperatorWantsPeople(t *testing.T) {
+func TestVerify_RejectsMachinesIfConfigured(t *testing.T) {
 	rejecting := openTestLogins(t, func(c *LoginConfig) { c.Issuers[0].RejectMachines = true })
 	allowing := openTestLogins(t, nil)
 	for name, c := range map[string]struct {
@@ -232,7 +232,7 @@ func TestMachinesAreRefusedIfTheOperatorWantsPeople(t *testing.T) {
 }
 
 // developers.google.com/identity/gsi/web/guides/verify-google-id-token
-func TestGoogleVouchesOnlyForAddressesThatItManages(t *testing.T) {
+func TestProvider_TrustsOnlyGoogleManagedEmails(t *testing.T) {
 	for _, c := range []struct {
 		issuer string
 		claims jwt.MapClaims
@@ -257,7 +257,7 @@ func TestGoogleVouchesOnlyForAddressesThatItManages(t *testing.T) {
 }
 
 // Auth0 leaves auth_time out of access tokens (auth0.com/docs/secure/tokens/json-web-tokens/create-custom-claims).
-func TestATokenWithoutTheTimeOfTheLoginIsOldOnlyWithTheSetting(t *testing.T) {
+func TestVerify_MissingAuthTimeDependsOnSetting(t *testing.T) {
 	for claim, want := range map[string]time.Time{"": testNow.Add(-time.Minute), "https://shop.example/auth_time": {}} {
 		var log strings.Builder
 		logins := openTestLogins(t, func(cfg *LoginConfig) {

@@ -10,7 +10,7 @@ import (
 	"github.com/holdfastdb/holdfast/session"
 )
 
-func TestTheClusterDecidesBeforeTheFile(t *testing.T) {
+func TestKeys_ClusterOverridesFile(t *testing.T) {
 	path := filepath.Join(t.TempDir(), "keys.json")
 	inFile, revoked, redis := newKey(t, path, RoleOperator, "ops"), newKey(t, path, RoleService, "web"), "hfr_"+newKey(t, path, RoleService, "x")[4:]
 	keys := must.Get(OpenKeys(path))(t)
@@ -63,7 +63,7 @@ func TestTheClusterDecidesBeforeTheFile(t *testing.T) {
 	}
 }
 
-func TestAFileWithoutKeysDoesNotDifferFromNoFile(t *testing.T) {
+func TestKeys_DigestIsEmptyWithoutKeys(t *testing.T) {
 	path := filepath.Join(t.TempDir(), "keys.json")
 	newKey(t, path, RoleService, "web")
 	must.Do(t, RevokeKey(path, "web"))
@@ -74,7 +74,7 @@ func TestAFileWithoutKeysDoesNotDifferFromNoFile(t *testing.T) {
 	}
 }
 
-func TestAnOptionalFileMayBeMissingUntilItExists(t *testing.T) {
+func TestOpenOptionalKeys_FileMayBeMissingAtFirst(t *testing.T) {
 	path := filepath.Join(t.TempDir(), "keys.json")
 	keys, err := OpenOptionalKeys(path)
 	if err != nil || keys.Digest() != "" || !keys.Modified().Equal(time.Time{}) {

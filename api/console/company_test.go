@@ -151,7 +151,7 @@ func (p *provider) logIn(t *testing.T, b *browser, back url.Values) *httptest.Re
 	return b.get("/login/sso/callback?" + back.Encode())
 }
 
-func TestStaffLogInAtTheCompanysProvider(t *testing.T) {
+func TestSSO_MapsClaimsToRoleAndName(t *testing.T) {
 	for _, test := range []struct {
 		claims jwt.MapClaims
 		want   string
@@ -176,7 +176,7 @@ func TestStaffLogInAtTheCompanysProvider(t *testing.T) {
 	}
 }
 
-func TestTheCookieOfAPersonInManyGroupsIsSmall(t *testing.T) {
+func TestSSO_CookieStaysSmallWithManyGroups(t *testing.T) {
 	groups := make([]string, 200)
 	for i := range groups {
 		groups[i] = fmt.Sprintf("%08d-0000-0000-0000-000000000000", i) // as Entra names them
@@ -191,7 +191,7 @@ func TestTheCookieOfAPersonInManyGroupsIsSmall(t *testing.T) {
 	}
 }
 
-func TestAPersonWhoseGroupLosesItsRoleIsLoggedOut(t *testing.T) {
+func TestSSO_LoginEndsWhenGroupLosesRole(t *testing.T) {
 	p := newProvider(t)
 	p.claims = jwt.MapClaims{"groups": []string{"Help Desk"}}
 	n := companyNode(t, p, nil)
@@ -206,7 +206,7 @@ func TestAPersonWhoseGroupLosesItsRoleIsLoggedOut(t *testing.T) {
 	}
 }
 
-func TestEveryFaultOfTheProviderIsExplained(t *testing.T) {
+func TestSSO_ExplainsEveryFailure(t *testing.T) {
 	member := jwt.MapClaims{"groups": []string{"holdfast-operators"}}
 	code := url.Values{"code": {"the-code"}}
 	for name, test := range map[string]struct {
@@ -278,7 +278,7 @@ func TestEveryFaultOfTheProviderIsExplained(t *testing.T) {
 // Authelia and Zitadel send groups and e-mail from the UserInfo endpoint only, unless told otherwise, and Okta's custom
 // authorization servers do so with the authorization code flow (www.authelia.com/integration/openid-connect/openid-connect-1.0-claims,
 // zitadel.com/docs/apis/openidoauth/claims, developer.okta.com/docs/api/openapi/okta-oauth/guides/overview).
-func TestGroupsMayComeFromTheUserInfoEndpoint(t *testing.T) {
+func TestSSO_ReadsGroupsFromUserInfo(t *testing.T) {
 	for name, test := range map[string]struct {
 		claims, userInfo jwt.MapClaims
 		want, says       string
@@ -306,7 +306,7 @@ func TestGroupsMayComeFromTheUserInfoEndpoint(t *testing.T) {
 	}
 }
 
-func TestTheLogSaysThatTheProviderHasAFault(t *testing.T) {
+func TestSSO_LogsProviderErrorsAtLimitedRate(t *testing.T) {
 	p := newProvider(t)
 	p.noIssuer = true
 	var log strings.Builder
@@ -321,7 +321,7 @@ func TestTheLogSaysThatTheProviderHasAFault(t *testing.T) {
 	}
 }
 
-func TestSomebodyWithoutKeycloaksRolesLearnsOfTheMapper(t *testing.T) {
+func TestSSO_SuggestsKeycloakRoleMapper(t *testing.T) {
 	for claim, mapper := range map[string]string{"realm_access.roles": "realm roles", "resource_access.console.roles": "client roles"} {
 		p := newProvider(t)
 		b := companyNode(t, p, func(c *OpenID) { c.GroupsClaim = claim }).browser()
@@ -331,7 +331,7 @@ func TestSomebodyWithoutKeycloaksRolesLearnsOfTheMapper(t *testing.T) {
 	}
 }
 
-func TestALoginIsTriedOnceWithoutWhatTheProviderRefuses(t *testing.T) {
+func TestSSO_RetriesOnceWithoutRejectedParameters(t *testing.T) {
 	for name, test := range map[string]struct {
 		scopes, configured []string
 		begin              string
@@ -375,7 +375,7 @@ func TestALoginIsTriedOnceWithoutWhatTheProviderRefuses(t *testing.T) {
 	}
 }
 
-func TestCompanyLogin_AsksForThePasswordIfSelectAccountIsIgnored(t *testing.T) {
+func TestSSO_AsksForPasswordIfSelectAccountIgnored(t *testing.T) {
 	p := newProvider(t)
 	p.claims = jwt.MapClaims{"groups": []string{"Guests"}}
 	b := companyNode(t, p, func(*OpenID) {}).browser()

@@ -42,7 +42,7 @@ func staffProvider(t *testing.T) *provider {
 	return p
 }
 
-func TestTabsLogInInAnyOrder(t *testing.T) {
+func TestSSO_TabsLogInInAnyOrder(t *testing.T) {
 	for _, order := range [][]int{{0}, {1}, {0, 1}, {1, 0}} {
 		p := staffProvider(t)
 		b := companyNode(t, p, nil).browser()
@@ -56,7 +56,7 @@ func TestTabsLogInInAnyOrder(t *testing.T) {
 	}
 }
 
-func TestALoginThatIsCompleteOrOldLeadsOn(t *testing.T) {
+func TestSSO_HandlesRepeatedOrExpiredCallback(t *testing.T) {
 	p := staffProvider(t)
 	n := companyNode(t, p, nil)
 	b := n.browser()
@@ -77,7 +77,7 @@ func TestALoginThatIsCompleteOrOldLeadsOn(t *testing.T) {
 
 // During a rolling upgrade, a login may begin at a node of an older release and return to a newer one, or the other way round. Older
 // releases have a single cookie.
-func TestALoginMayMoveBetweenReleases(t *testing.T) {
+func TestSSO_AcceptsCookieOfOlderRelease(t *testing.T) {
 	p := staffProvider(t)
 	b := companyNode(t, p, nil).browser()
 	login := b.tab(t, p, "/live")
@@ -87,7 +87,7 @@ func TestALoginMayMoveBetweenReleases(t *testing.T) {
 	}
 }
 
-func TestManyTabsDoNotFillTheRequestsWithCookies(t *testing.T) {
+func TestSSO_ManyTabsKeepCookiesSmall(t *testing.T) {
 	p := staffProvider(t)
 	b := companyNode(t, p, nil).browser()
 	b.cookies["__Host-holdfast-console-sso-x"] = strings.Repeat("x", 2000) // from before a change of the cluster key
@@ -110,7 +110,7 @@ func TestManyTabsDoNotFillTheRequestsWithCookies(t *testing.T) {
 	}
 }
 
-func TestALogoutSaysThatTheProviderMayStillKnowThePerson(t *testing.T) {
+func TestLogout_WarnsThatProviderLoginRemains(t *testing.T) {
 	p := staffProvider(t)
 	b := companyNode(t, p, nil).browser()
 	b.tab(t, p, "/live").back()

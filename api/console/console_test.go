@@ -15,7 +15,7 @@ import (
 	"github.com/holdfastdb/holdfast/internal/testing/must"
 )
 
-func TestAKeyOpensTheConsoleUntilItIsRevoked(t *testing.T) {
+func TestLogin_LastsUntilKeyIsRevoked(t *testing.T) {
 	c := newCluster(t)
 	operator, support := c.key(auth.RoleOperator, "ada"), c.key(auth.RoleSupport, "alice")
 	n := c.node(nil)
@@ -49,7 +49,7 @@ func TestAKeyOpensTheConsoleUntilItIsRevoked(t *testing.T) {
 	}
 }
 
-func TestALoginLastsWhileItIsUsedAndTwelveHoursAtMost(t *testing.T) {
+func TestLogin_HasIdleAndAbsoluteTimeouts(t *testing.T) {
 	c := newCluster(t)
 	key := c.key(auth.RoleOperator, "ada")
 	n := c.node(nil)
@@ -83,7 +83,7 @@ func TestLogin_CannotBeginInTheFuture(t *testing.T) {
 	}
 }
 
-func TestALoginThatIsUsedSurvivesAChangeOfTheClusterKey(t *testing.T) {
+func TestLogin_SurvivesClusterKeyRotationIfUsed(t *testing.T) {
 	c := newCluster(t)
 	key := c.key(auth.RoleOperator, "ada")
 	keys := [][]byte{[]byte("old")}
@@ -103,7 +103,7 @@ func TestALoginThatIsUsedSurvivesAChangeOfTheClusterKey(t *testing.T) {
 }
 
 // Browsers send a cookie to all ports of a host, and kubectl port-forward brings every console to 127.0.0.1.
-func TestConsolesOfTwoClustersOnOneHostKeepTheirLogins(t *testing.T) {
+func TestLogin_SeparatePerClusterOnOneHost(t *testing.T) {
 	c := newCluster(t)
 	key := c.key(auth.RoleOperator, "ada")
 	id := uint64(0) // the node does not know its cluster yet
@@ -125,7 +125,7 @@ func TestConsolesOfTwoClustersOnOneHostKeepTheirLogins(t *testing.T) {
 	}
 }
 
-func TestALogoutEndsCopiesOfTheCookieOnEveryNode(t *testing.T) {
+func TestLogout_InvalidatesCookieOnEveryNode(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		c := newCluster(t)
 		key := c.key(auth.RoleOperator, "ada")
@@ -154,7 +154,7 @@ func TestALogoutEndsCopiesOfTheCookieOnEveryNode(t *testing.T) {
 	})
 }
 
-func TestLoginsAndLogoutsWorkWithoutAMajority(t *testing.T) {
+func TestConsole_LoginAndLogoutWorkWithoutMajority(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		c := newCluster(t)
 		key := c.key(auth.RoleOperator, "ada")
@@ -195,7 +195,7 @@ func TestLoginsAndLogoutsWorkWithoutAMajority(t *testing.T) {
 	})
 }
 
-func TestALogoutWithoutAMajoritySurvivesARestart(t *testing.T) {
+func TestLogout_WithoutMajoritySurvivesRestart(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		c := newCluster(t)
 		key := c.key(auth.RoleOperator, "ada")
@@ -230,7 +230,7 @@ func TestALogoutWithoutAMajoritySurvivesARestart(t *testing.T) {
 	})
 }
 
-func TestADamagedFileOfLogoutsKeepsNoNodeFromStarting(t *testing.T) {
+func TestConsole_StartsWithDamagedPendingFile(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		c := newCluster(t)
 		key := c.key(auth.RoleOperator, "ada")
@@ -245,7 +245,7 @@ func TestADamagedFileOfLogoutsKeepsNoNodeFromStarting(t *testing.T) {
 	})
 }
 
-func TestALongRequestEndsWithItsLogin(t *testing.T) {
+func TestConsole_StreamEndsWithLogin(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		c := newCluster(t)
 		key := c.key(auth.RoleOperator, "ada")
@@ -273,7 +273,7 @@ func TestALongRequestEndsWithItsLogin(t *testing.T) {
 	})
 }
 
-func TestRequestsOfOtherOriginsAreRefused(t *testing.T) {
+func TestConsole_RejectsCrossOriginRequests(t *testing.T) {
 	c := newCluster(t)
 	key := c.key(auth.RoleOperator, "ada")
 	n := c.node(func(cfg *Config) { cfg.URL = "https://console.example.com" })
@@ -299,7 +299,7 @@ func TestRequestsOfOtherOriginsAreRefused(t *testing.T) {
 	}
 }
 
-func TestTheCookieNeedsHTTPSIfTheConsoleHasIt(t *testing.T) {
+func TestLogin_CookieIsSecureWithHTTPS(t *testing.T) {
 	c := newCluster(t)
 	key := c.key(auth.RoleOperator, "ada")
 	n := c.node(func(cfg *Config) { cfg.URL = "https://console.example.com" })
@@ -309,7 +309,7 @@ func TestTheCookieNeedsHTTPSIfTheConsoleHasIt(t *testing.T) {
 	}
 }
 
-func TestAFailedLoginSaysWhatToDo(t *testing.T) {
+func TestLogin_FailureSaysWhatToDo(t *testing.T) {
 	c := newCluster(t)
 	c.key(auth.RoleOperator, "ada")
 	service := c.key(auth.RoleService, "web")
@@ -335,7 +335,7 @@ func TestAFailedLoginSaysWhatToDo(t *testing.T) {
 	}
 }
 
-func TestFailedLoginsAreLimitedAndRecordedNowAndThen(t *testing.T) {
+func TestLogin_FailuresAreRateLimitedAndAudited(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		c := newCluster(t)
 		key := c.key(auth.RoleOperator, "ada")
@@ -356,7 +356,7 @@ func TestFailedLoginsAreLimitedAndRecordedNowAndThen(t *testing.T) {
 	})
 }
 
-func TestNobodyIsSentToAnotherSiteAfterALogin(t *testing.T) {
+func TestLogin_RedirectsOnlyToConsolePages(t *testing.T) {
 	for asked, want := range map[string]string{
 		"": "/", "/": "/", "/live": "/live", "/sessions?user=ada": "/sessions?user=ada", "/sessions/hfs_1": "/sessions/hfs_1",
 		"https://other.example/live": "/", "//other.example/live": "/", `/\other.example`: "/", "/sessions/../x": "/", "live": "/",
@@ -368,7 +368,7 @@ func TestNobodyIsSentToAnotherSiteAfterALogin(t *testing.T) {
 	}
 }
 
-func TestTooManyLogoutsEndOldLoginsInsteadOfForgettingLogouts(t *testing.T) {
+func TestLogout_FullListEndsOldLogins(t *testing.T) {
 	var list endedList
 	now := time.UnixMilli(1_800_000_000_000)
 	begun := func(i int) endedLogin {

@@ -12,7 +12,7 @@ import (
 	"github.com/holdfastdb/holdfast/internal/testing/must"
 )
 
-func TestEveryPageIsTheSameFileAndItsPartsAreCached(t *testing.T) {
+func TestFiles_PagesShareOneCacheableIndex(t *testing.T) {
 	c := newCluster(t)
 	c.key(auth.RoleOperator, "ada")
 	b := c.node(nil).browser()
@@ -42,7 +42,7 @@ func TestEveryPageIsTheSameFileAndItsPartsAreCached(t *testing.T) {
 	}
 }
 
-func TestAllFilesTogetherAreSmall(t *testing.T) {
+func TestFiles_StayWithinSizeBudget(t *testing.T) {
 	files := must.Get(builtFiles())(t)
 	sum := 0
 	for name, f := range files {

@@ -43,7 +43,7 @@ func (b *browser) follow(link string) *httptest.ResponseRecorder {
 	return b.ask("POST", "/login", u.Query())
 }
 
-func TestALinkWorksOnceAndForAQuarterOfAnHour(t *testing.T) {
+func TestLinks_WorkOnceAndExpire(t *testing.T) {
 	c := newCluster(t)
 	key := c.key(auth.RoleSupport, "alice")
 	n, other := c.node(nil), c.node(nil)
@@ -78,7 +78,7 @@ func TestALinkWorksOnceAndForAQuarterOfAnHour(t *testing.T) {
 	}
 }
 
-func TestLinksNeedAMajorityAndSaySo(t *testing.T) {
+func TestLinks_RequireMajority(t *testing.T) {
 	c := newCluster(t)
 	key := c.key(auth.RoleOperator, "ada")
 	n := c.node(nil)
@@ -97,7 +97,7 @@ func TestLinksNeedAMajorityAndSaySo(t *testing.T) {
 	}
 }
 
-func TestOnlyStaffGetLinks(t *testing.T) {
+func TestLinks_RequireStaffKey(t *testing.T) {
 	c := newCluster(t)
 	service := c.key(auth.RoleService, "web")
 	n := c.node(nil)
@@ -111,7 +111,7 @@ func TestOnlyStaffGetLinks(t *testing.T) {
 	}
 }
 
-func TestManyOpenLinksReplaceTheOldest(t *testing.T) {
+func TestLinks_FullListDropsOldest(t *testing.T) {
 	var list linkList
 	now := time.UnixMilli(1_800_000_000_000)
 	for i := range 2 * maxLinks {

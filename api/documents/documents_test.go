@@ -11,7 +11,7 @@ import (
 
 type counter struct{ N int }
 
-func TestNoUpdateIsLost(t *testing.T) {
+func TestUpdate_LosesNoConcurrentWrites(t *testing.T) {
 	var store documentstest.Store
 	put := session.PutDocument{Name: "counter"}
 	var running sync.WaitGroup
@@ -33,7 +33,7 @@ func TestNoUpdateIsLost(t *testing.T) {
 	}
 }
 
-func TestADeletedDocumentIsEmpty(t *testing.T) {
+func TestDelete_ResetsDocument(t *testing.T) {
 	var store documentstest.Store
 	put := session.PutDocument{Name: "counter"}
 	for range 2 {

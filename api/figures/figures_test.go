@@ -13,7 +13,7 @@ import (
 	"github.com/holdfastdb/holdfast/internal/testing/must"
 )
 
-func TestEveryDurationIsInItsBucket(t *testing.T) {
+func TestBuckets_CoverEveryDuration(t *testing.T) {
 	last := time.Duration(0)
 	for bucket := range buckets {
 		from, to := bounds(bucket)
@@ -32,7 +32,7 @@ func TestEveryDurationIsInItsBucket(t *testing.T) {
 	}
 }
 
-func TestAQuantileIsNearTheTrueOne(t *testing.T) {
+func TestQuantile_WithinTenPercent(t *testing.T) {
 	random := rand.New(rand.NewPCG(1, 2))
 	var r Requests
 	var all []time.Duration
@@ -115,7 +115,7 @@ func (c *cluster) serve(n int) {
 	}
 }
 
-func TestAChartGoesOnWhileTheLeaderDies(t *testing.T) {
+func TestHistory_ContinuesThroughLeaderFailure(t *testing.T) {
 	c, h := newCluster(), new(History)
 	c.state = clusterstatus.Counters{Sessions: 100, Created: 500, Ended: 300, Expired: 100}
 	steps := []struct {
@@ -141,7 +141,7 @@ func TestAChartGoesOnWhileTheLeaderDies(t *testing.T) {
 	}
 }
 
-func TestTheHistoryKeepsAQuarterOfAnHour(t *testing.T) {
+func TestHistory_KeepsFifteenMinutesInOrder(t *testing.T) {
 	c, h := newCluster(), new(History)
 	for range 1000 {
 		c.next(t, h, "n1")
@@ -159,7 +159,7 @@ func TestTheHistoryKeepsAQuarterOfAnHour(t *testing.T) {
 	}
 }
 
-func TestANodeThatHasStartedContinuesTheHistoryOfAnother(t *testing.T) {
+func TestHistory_ExtendsFromAnotherNode(t *testing.T) {
 	start := time.UnixMilli(1_790_000_000_000)
 	at := func(step int) time.Time { return start.Add(time.Duration(step) * Step) }
 	var old, started History

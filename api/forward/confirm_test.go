@@ -92,7 +92,7 @@ func TestConfirm_ProfileFollowsTheProvider(t *testing.T) {
 	b.passes(302, 401)
 }
 
-func TestConfirm_RemovedUserIsOut(t *testing.T) {
+func TestConfirm_RemovedUserLosesAccess(t *testing.T) {
 	for name, test := range map[string]struct {
 		remove     func(*site)
 		background int // in the interval after the failure
@@ -135,7 +135,7 @@ func TestConfirm_AppliesAfterAStepUp(t *testing.T) {
 	b.passes(302, 401)
 }
 
-func TestConfirm_OutageEarnsAnHour(t *testing.T) {
+func TestConfirm_OutageHasGracePeriod(t *testing.T) {
 	for name, fault := range map[string]func(http.ResponseWriter, *http.Request){
 		"bad gateway":    func(w http.ResponseWriter, _ *http.Request) { respondJSON(w, 502, `{"error":"invalid_request"}`) },
 		"expired secret": func(w http.ResponseWriter, _ *http.Request) { respondJSON(w, 401, `{"error":"invalid_client"}`) },

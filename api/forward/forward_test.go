@@ -119,7 +119,7 @@ func TestCheck_SeesTheBrowsersLastWrite(t *testing.T) {
 	}
 }
 
-func TestCheck_RejectsAMistakenProxy(t *testing.T) {
+func TestCheck_RejectsMisconfiguredProxy(t *testing.T) {
 	s := newSite(t, nil)
 	b := s.loggedIn("ada")
 	for _, query := range []string{"", "groups=staff", "app=wiki&group=admins", "app=wiki&groups=", "app=wiki&groups=a&groups=b", "app=wiki&max_age=0", "app=wiki&preflight=no", "app=blog", "app=shop"} {
@@ -131,7 +131,7 @@ func TestCheck_RejectsAMistakenProxy(t *testing.T) {
 	newSite(t, func(cfg *api.Config) { cfg.TrustedProxies = nil }).browser().check("app=wiki").WantCode(403, "forbidden").Has("--trusted-proxies")
 }
 
-func TestCheck_JudgesTheVisitorsRequest(t *testing.T) {
+func TestCheck_EvaluatesForwardedRequest(t *testing.T) {
 	s := newSite(t, nil)
 	in, out := s.loggedIn("ada"), s.browser()
 	for _, test := range []struct {
@@ -188,7 +188,7 @@ func TestCheck_RejectsDotSegments(t *testing.T) {
 	}
 }
 
-func TestCheck_PreflightPassesAsNobody(t *testing.T) {
+func TestCheck_PreflightPassesAnonymously(t *testing.T) {
 	s := newSite(t, nil)
 	const origin, asks = "|Origin: https://blog.example", "|Access-Control-Request-Method: PUT"
 	check := func(b *browser, query, request string) Response {
@@ -351,7 +351,7 @@ func TestLogin_StrictCookieNeedsAPageInBetween(t *testing.T) {
 	s.browser().logIn("ada", "/auth/login?rd=/a").Want(200).WantHeader("Refresh", "0; url="+wikiURL+"/a")
 }
 
-func TestLogout_NeedsTheUsersIntent(t *testing.T) {
+func TestLogout_RequiresUserIntent(t *testing.T) {
 	s := newSite(t, nil)
 	b := s.loggedIn("ada")
 	copied := s.browser()

@@ -15,7 +15,7 @@ import (
 
 // After refuseNewConnections, connections that the kernel has already established can still be accepted, and new ones are
 // refused. This must not need privileges: a node has none.
-func TestAListenerThatRefusesNewConnectionsKeepsThoseThatWait(t *testing.T) {
+func TestListener_RejectsNewConnectionsButKeepsBacklog(t *testing.T) {
 	for _, network := range []string{"tcp4", "tcp6"} {
 		t.Run(network, func(t *testing.T) {
 			var plain net.ListenConfig

@@ -5,7 +5,7 @@ import (
 	"time"
 )
 
-func TestAnAddressMayMakeItsBurstAndThenItsRate(t *testing.T) {
+func TestAllow_BurstThenRate(t *testing.T) {
 	now := time.Unix(0, 0)
 	a := NewAddresses(2, 3)
 	for range 3 {
@@ -25,7 +25,7 @@ func TestAnAddressMayMakeItsBurstAndThenItsRate(t *testing.T) {
 	}
 }
 
-func TestANetworkOfIPv6IsOneAddress(t *testing.T) {
+func TestAllow_IPv6NetworkSharesBucket(t *testing.T) {
 	now := time.Unix(0, 0)
 	a := NewAddresses(1, 1)
 	for address, want := range map[string]bool{"2001:db8::1": true, "2001:db8:0:1::1": true, "::ffff:192.0.2.1": true} {
@@ -40,7 +40,7 @@ func TestANetworkOfIPv6IsOneAddress(t *testing.T) {
 	}
 }
 
-func TestWhatIsNoAddressSharesABucket(t *testing.T) {
+func TestAllow_InvalidAddressesShareBucket(t *testing.T) {
 	now := time.Unix(0, 0)
 	a := NewAddresses(1, 0)
 	a.Allow("", now)
@@ -50,7 +50,7 @@ func TestWhatIsNoAddressSharesABucket(t *testing.T) {
 	}
 }
 
-func TestWhatIsLeftIsNotTakenByLooking(t *testing.T) {
+func TestLeft_ConsumesNothing(t *testing.T) {
 	now := time.Unix(0, 0)
 	a := NewAddresses(2, 1)
 	for range 3 {

@@ -205,7 +205,7 @@ func TestKeys_OnACutOffNode(t *testing.T) {
 	n.Do("GET", "/api/stats/", "", Bearer(n.Operator)).Want(200)
 }
 
-func TestSignedRequest_IsAnOperators(t *testing.T) {
+func TestSignedRequest_HasOperatorRights(t *testing.T) {
 	n := newKeysNode(t)
 	path, body := "/cluster/keys/?x=%20y", `{"name":"first","role":"operator","sha256":"`+strings.Repeat("0a", 32)+`"}`
 	n.Do("POST", path, body, signed("POST", path, body)).Want(201)

@@ -25,7 +25,7 @@ type compatibilityCase struct {
 	Sort    bool     `json:"sort_result"`
 }
 
-func TestTheCasesOfRespCompatibility(t *testing.T) {
+func TestCompatibility_PassesRespCompatibilitySuite(t *testing.T) {
 	path := os.Getenv(casesFile)
 	if path == "" {
 		needed.Time(t)

@@ -495,7 +495,7 @@ var differences = map[string]struct{ reply, why string }{
 	`differences: WAIT 0 0`:          {"(integer) 1", "each write is on a majority of the nodes"},
 }
 
-func TestTheRepliesAreThoseOfRedis(t *testing.T) {
+func TestCompatibility_RepliesMatchRedis(t *testing.T) {
 	socket, ours := redisServer(t), serve(t, nil)
 	for name, text := range conversations {
 		for _, protocol := range []string{"2", "3"} {
@@ -537,7 +537,7 @@ var streams = map[string]string{
 	"a transaction that quits": "MULTI\r\nSET x 1\r\nQUIT\r\n",
 }
 
-func TestStreamsOfBytesHaveTheRepliesOfRedis(t *testing.T) {
+func TestCompatibility_RawStreamsMatchRedis(t *testing.T) {
 	socket, ours := redisServer(t), serve(t, nil)
 	for _, authenticated := range []bool{true, false} {
 		for name, stream := range streams {

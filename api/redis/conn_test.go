@@ -27,7 +27,7 @@ import (
 	"github.com/holdfastdb/holdfast/session"
 )
 
-func TestTheDatabaseAndTheUserSelectTheNamespace(t *testing.T) {
+func TestNamespace_SelectedByDatabaseAndUser(t *testing.T) {
 	s := serve(t, nil)
 	c := s.dial(t)
 	c.want("OK", "SET", "k", "in n0")
@@ -56,7 +56,7 @@ func TestTheDatabaseAndTheUserSelectTheNamespace(t *testing.T) {
 	c.want(`"in n0"`, "GET", "k")
 }
 
-func TestARevokedKeyLosesItsConnections(t *testing.T) {
+func TestCloseRevoked_ClosesConnectionsOfRevokedKey(t *testing.T) {
 	s := serve(t, nil)
 	c := s.dial(t)
 	s.CloseRevoked()
@@ -69,7 +69,7 @@ func TestARevokedKeyLosesItsConnections(t *testing.T) {
 	connect(t, "tcp", s.addr).want("(error) WRONGPASS invalid username-password pair or user is disabled.", "AUTH", password)
 }
 
-func TestACommandThatIsTooLargeIsRefusedAndSkipped(t *testing.T) {
+func TestLimits_OversizedCommandIsRejectedAndSkipped(t *testing.T) {
 	c := serve(t, nil).dial(t)
 	tooLarge := "(error) ERR the value or the command is too large: at most 512 KiB, 1024 changed keys and 4096 fields of hashes are allowed"
 	c.want(tooLarge, "SET", "k", strings.Repeat("x", 5<<20))
@@ -93,7 +93,7 @@ func TestACommandThatIsTooLargeIsRefusedAndSkipped(t *testing.T) {
 	}
 }
 
-func TestAValueOfTheLargestSizeFitsBesideTheLongestKey(t *testing.T) {
+func TestLimits_LargestValueFitsWithLongestKey(t *testing.T) {
 	c := serve(t, nil).dial(t)
 	key, value := strings.Repeat("k", session.MaxValueKeyBytes), strings.Repeat("x", session.MaxValueBytes)
 	for _, write := range [][]string{
@@ -121,7 +121,7 @@ func TestAValueOfTheLargestSizeFitsBesideTheLongestKey(t *testing.T) {
 	}
 }
 
-func TestAStrangerHasLittleTimeAndRoom(t *testing.T) {
+func TestConn_UnauthenticatedHasTimeAndSizeLimits(t *testing.T) {
 	inFakeTime(t, nil, func(t *testing.T, _ *served, p *pipes) {
 		client, server := net.Pipe()
 		p.accepted <- server
@@ -148,7 +148,7 @@ func TestAStrangerHasLittleTimeAndRoom(t *testing.T) {
 	}
 }
 
-func TestStrangersDoNotKeepClientsOut(t *testing.T) {
+func TestConn_UnauthenticatedIsEvictedAtLimit(t *testing.T) {
 	inFakeTime(t, func(c *redis.Config) { c.MaxConnections = 2 }, func(t *testing.T, _ *served, p *pipes) {
 		stranger, server := net.Pipe()
 		p.accepted <- server
@@ -167,7 +167,7 @@ func TestStrangersDoNotKeepClientsOut(t *testing.T) {
 	})
 }
 
-func TestAShutdownWaitsForCommandsAndQuietClients(t *testing.T) {
+func TestShutdown_WaitsForBusyClients(t *testing.T) {
 	inFakeTime(t, nil, func(t *testing.T, s *served, p *pipes) {
 		idle, busy := p.dial(t), p.dial(t)
 		time.Sleep(time.Minute) // they belong to a pool
@@ -202,7 +202,7 @@ func TestAShutdownWaitsForCommandsAndQuietClients(t *testing.T) {
 	})
 }
 
-func TestAnUnusedConnectionStaysOpenAndAnUnfinishedCommandDoesNot(t *testing.T) {
+func TestConn_OnlyUnfinishedCommandsTimeOut(t *testing.T) {
 	inFakeTime(t, nil, func(t *testing.T, _ *served, p *pipes) {
 		c := p.dial(t)
 		time.Sleep(24 * time.Hour)
@@ -215,7 +215,7 @@ func TestAnUnusedConnectionStaysOpenAndAnUnfinishedCommandDoesNot(t *testing.T) 
 	})
 }
 
-func TestACommandThatPanicsEndsOnlyItsConnection(t *testing.T) {
+func TestConn_PanicClosesOnlyItsConnection(t *testing.T) {
 	var log bytes.Buffer
 	configure := func(c *redis.Config) { c.Logger = slog.New(slog.NewTextHandler(&log, nil)) }
 	inFakeTime(t, configure, func(t *testing.T, s *served, p *pipes) {
@@ -233,7 +233,7 @@ func TestACommandThatPanicsEndsOnlyItsConnection(t *testing.T) {
 	})
 }
 
-func TestTheConnectionMayUseTLS(t *testing.T) {
+func TestConn_WorksOverTLS(t *testing.T) {
 	certificates := httptest.NewTLSServer(nil) // only its certificates are used
 	defer certificates.Close()
 	s := serve(t, func(c *redis.Config) { c.TLS = &tls.Config{Certificates: certificates.TLS.Certificates} })
@@ -275,7 +275,7 @@ func TestCloseRevoked_DoesNotWaitForTLSClient(t *testing.T) {
 	})
 }
 
-func TestTheServerTellsClientsWhatTheyLookFor(t *testing.T) {
+func TestHandshake_ReportsWhatClientsExpect(t *testing.T) {
 	s := serve(t, nil)
 	c := s.dial(t)
 	info := c.do("INFO")
@@ -305,7 +305,7 @@ func TestTheServerTellsClientsWhatTheyLookFor(t *testing.T) {
 
 // StackExchange.Redis sends these commands to each of its endpoints when it connects, and uses the first one that calls itself
 // a master. SENTINEL makes it take a node for a Sentinel, until INFO says otherwise.
-func TestStackExchangeRedisTakesEachNodeForAMaster(t *testing.T) {
+func TestHandshake_StackExchangeSeesMaster(t *testing.T) {
 	c := serve(t, nil).dial(t)
 	for _, step := range []struct{ command, reply string }{
 		{"CLIENT SETNAME web-1", "OK"},
@@ -327,7 +327,7 @@ func TestStackExchangeRedisTakesEachNodeForAMaster(t *testing.T) {
 	}
 }
 
-func TestTheMetricsCountCommandsConnectionsAndWaits(t *testing.T) {
+func TestMetrics_CountCommandsConnectionsAndWaits(t *testing.T) {
 	registry := prometheus.NewRegistry()
 	inFakeTime(t, func(c *redis.Config) { c.Metrics = registry }, func(t *testing.T, s *served, p *pipes) {
 		c := p.dial(t)
@@ -397,7 +397,7 @@ func TestStaleNode_SendsEveryClientAway(t *testing.T) {
 	})
 }
 
-func TestRefusals_NameCommandsButNoArguments(t *testing.T) {
+func TestRejections_NameCommandsButNoArguments(t *testing.T) {
 	var told []string
 	inFakeTime(t, func(c *redis.Config) { c.OnRejected = func(r redis.Rejection) { told = append(told, r.What) } }, func(t *testing.T, _ *served, p *pipes) {
 		c, full := p.dial(t), []string{"SADD", "all"}

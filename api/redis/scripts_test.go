@@ -86,7 +86,7 @@ const (
 		return 1`
 )
 
-func TestTheScriptsOfLibrariesDoWhatRedisDoes(t *testing.T) {
+func TestScripts_LibraryScriptsMatchRedis(t *testing.T) {
 	redis, ours := connect(t, "unix", redisServer(t)), serve(t, nil).dial(t)
 	redis.want("OK", "AUTH", password)
 	before := [][]string{
@@ -140,7 +140,7 @@ func expiresAtOnce(script string, args []string) bool {
 	return false
 }
 
-func TestRedlockReleasesOnlyItsOwnLocks(t *testing.T) {
+func TestScripts_RedlockReleasesOnlyOwnLocks(t *testing.T) {
 	const acquire, extend, release = "e5a322e2634ef59a516e8ea150cb085afafee684", "ce46f80993d5dac20dd066eb301a4e37994bdbed", "0f0f23b9048b36752b5be114f357ba083449f908"
 	c := serve(t, nil).dial(t)
 	c.want("(integer) 2", "EVALSHA", acquire, "2", "a", "b", "me", "60000")
@@ -162,7 +162,7 @@ func rounded(reply string) string {
 	return reply
 }
 
-func TestTheLayoutOfAScriptDoesNotMatter(t *testing.T) {
+func TestScripts_MatchedRegardlessOfFormatting(t *testing.T) {
 	c := serve(t, nil).dial(t)
 	for _, text := range []string{
 		"if redis.call('get',KEYS[1])==ARGV[1] then return redis.call('del',KEYS[1]) else return 0 end",

@@ -20,7 +20,7 @@ const (
 	third  = "192.0.2.3:6379"
 )
 
-func TestSentinelNamesTheMaster(t *testing.T) {
+func TestSentinel_NamesMaster(t *testing.T) {
 	var ready, responds bool
 	s := serve(t, func(c *redis.Config) {
 		c.NodeAddr, c.Ready, c.LeaderResponds = own, func() bool { return ready }, func(context.Context) bool { return responds }
@@ -57,7 +57,7 @@ func TestSentinelNamesTheMaster(t *testing.T) {
 	}
 }
 
-func TestClientsLearnOfAnotherMaster(t *testing.T) {
+func TestSentinel_AnnouncesNewMaster(t *testing.T) {
 	asksFor := func(name string) []string { return []string{"SENTINEL", "get-master-addr-by-name", name} }
 	subscribe := []string{"SUBSCRIBE", "+switch-master"}
 	for _, test := range []struct {
@@ -132,14 +132,14 @@ func TestClientsLearnOfAnotherMaster(t *testing.T) {
 	}
 }
 
-func TestANodeWithoutAHostNamesTheAddressThatTheClientReached(t *testing.T) {
+func TestSentinel_WildcardHostUsesLocalAddress(t *testing.T) {
 	for _, addr := range []string{":6380", "[::]:6380", "0.0.0.0:6380"} {
 		serve(t, func(c *redis.Config) { c.NodeAddr = addr }).dial(t).want(`["127.0.0.1" "6380"]`, "SENTINEL", "get-master-addr-by-name", "mymaster")
 	}
 }
 
 // Without a leader, a node names itself. A client that has asked then must learn the leader, even if it is the same as before.
-func TestAClientThatAskedWithoutALeaderLearnsTheLeader(t *testing.T) {
+func TestSentinel_AnnouncesLeaderAfterLeaderlessQuery(t *testing.T) {
 	silent := func(c *redis.Config) {
 		c.NodeAddr, c.LeaderResponds = own, func(context.Context) bool { return false }
 	}
@@ -157,7 +157,7 @@ func TestAClientThatAskedWithoutALeaderLearnsTheLeader(t *testing.T) {
 	})
 }
 
-func TestNewsIsSentForTheNamesThatWereAskedLast(t *testing.T) {
+func TestSentinel_AnnouncesRecentlyQueriedNames(t *testing.T) {
 	inFakeTime(t, nil, func(t *testing.T, s *served, p *pipes) {
 		s.SetNodes(second, nil)
 		c := p.dial(t)
@@ -176,7 +176,7 @@ func TestNewsIsSentForTheNamesThatWereAskedLast(t *testing.T) {
 	})
 }
 
-func TestASubscribedConnectionEndsWithItsKeyAndDoesNotDelayAShutdown(t *testing.T) {
+func TestSubscribe_EndsOnRevocationOrShutdown(t *testing.T) {
 	for name, end := range map[string]func(*served){
 		"revoked": func(s *served) { s.keys.Revoke(password); s.CloseRevoked() },
 		"shutdown": func(s *served) {
@@ -196,7 +196,7 @@ func TestASubscribedConnectionEndsWithItsKeyAndDoesNotDelayAShutdown(t *testing.
 	}
 }
 
-func TestOnlySubscriptionsForMastersAreAccepted(t *testing.T) {
+func TestSubscribe_AcceptsOnlySentinelChannels(t *testing.T) {
 	c := serve(t, nil).dial(t)
 	c.want("(error) ERR unknown command 'PSUBSCRIBE', with args beginning with: '__keyevent@0__:expired' ", "PSUBSCRIBE", "__keyevent@0__:expired")
 	c.want("(error) ERR unknown command 'SUBSCRIBE', with args beginning with: 'chat' ", "SUBSCRIBE", "chat")
@@ -206,7 +206,7 @@ func TestOnlySubscriptionsForMastersAreAccepted(t *testing.T) {
 }
 
 // StackExchange.Redis sends these commands to a server that it shall use as a Sentinel. It knows no others there.
-func TestStackExchangeRedisTakesEachNodeForASentinel(t *testing.T) {
+func TestHandshake_StackExchangeSeesSentinel(t *testing.T) {
 	c := serve(t, nil).dial(t)
 	c.do("SENTINEL", "MASTERS")
 	if got := c.do("INFO", "replication"); !strings.Contains(got, "role:master") {

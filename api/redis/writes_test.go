@@ -14,7 +14,7 @@ import (
 	"github.com/holdfastdb/holdfast/session"
 )
 
-func TestWritesThatChangeNothingAreNotWritten(t *testing.T) {
+func TestWrite_SkippedIfNothingChanges(t *testing.T) {
 	inFakeTime(t, func(c *redis.Config) { c.ExpireSlack = time.Minute }, func(t *testing.T, s *served, p *pipes) {
 		c := p.dial(t)
 		for _, step := range []struct {
@@ -59,7 +59,7 @@ func TestWritesThatChangeNothingAreNotWritten(t *testing.T) {
 	})
 }
 
-func TestAPipelineOfWritesIsOneWrite(t *testing.T) {
+func TestPipeline_BatchesWrites(t *testing.T) {
 	s := serve(t, nil)
 	c := s.dial(t)
 	const n = 500
@@ -105,7 +105,7 @@ func TestAPipelineOfWritesIsOneWrite(t *testing.T) {
 	}
 }
 
-func TestManyKeysCanBeDeletedAndReadAtOnce(t *testing.T) {
+func TestLimits_DelAndMGetAcceptManyKeys(t *testing.T) {
 	c := serve(t, nil).dial(t)
 	const n = 3000
 	del, mget := []string{"DEL"}, []string{"MGET"}
@@ -125,7 +125,7 @@ func TestManyKeysCanBeDeletedAndReadAtOnce(t *testing.T) {
 	c.want("(integer) 0", "DBSIZE")
 }
 
-func TestACommandWaitsForALeader(t *testing.T) {
+func TestCommand_WaitsForLeader(t *testing.T) {
 	for _, command := range [][]string{{"GET", "k"}, {"SET", "k", "v"}, {"GETDEL", "k"}, {"DBSIZE"}, {"SCAN", "0"}} {
 		inFakeTime(t, nil, func(t *testing.T, s *served, p *pipes) {
 			c := p.dial(t)
@@ -155,7 +155,7 @@ func TestACommandWaitsForALeader(t *testing.T) {
 	}
 }
 
-func TestAWriteWithAnUnknownOutcomeIsNotRepeated(t *testing.T) {
+func TestWrite_UnknownOutcomeIsNotRetried(t *testing.T) {
 	inFakeTime(t, nil, func(t *testing.T, s *served, p *pipes) {
 		c := p.dial(t)
 		tries := 0
@@ -179,7 +179,7 @@ func TestAWriteWithAnUnknownOutcomeIsNotRepeated(t *testing.T) {
 	})
 }
 
-func TestScriptsAndTransactionsLoseNoUpdate(t *testing.T) {
+func TestWrite_ScriptsAndTransactionsLoseNoUpdates(t *testing.T) {
 	inFakeTime(t, nil, func(t *testing.T, s *served, p *pipes) {
 		const clients, rounds = 6, 30
 		var running sync.WaitGroup
@@ -212,7 +212,7 @@ func TestScriptsAndTransactionsLoseNoUpdate(t *testing.T) {
 	})
 }
 
-func TestAFinallyDeletedSessionStaysDeleted(t *testing.T) {
+func TestFinalDelete_IgnoresLateWrites(t *testing.T) {
 	inFakeTime(t, func(c *redis.Config) { c.FinalDelete = []string{"sess:*"} }, func(t *testing.T, s *served, p *pipes) {
 		c := p.dial(t)
 		for _, key := range []string{"sess:1", "other"} {

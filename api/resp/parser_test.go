@@ -49,7 +49,7 @@ func parseAll(t testing.TB, limits Limits, stream string, piece int) (commands [
 	return commands
 }
 
-func TestCommandsAreFoundInAnyPieces(t *testing.T) {
+func TestParser_HandlesAnyChunkSize(t *testing.T) {
 	normal, strict := Limits{Args: 4, Bytes: 32}, Limits{Args: 2, Bytes: 10, Strict: true}
 	for _, test := range []struct {
 		name, stream string

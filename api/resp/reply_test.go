@@ -18,7 +18,7 @@ type connection struct {
 
 func (c *connection) Write(p []byte) (int, error) { return c.sent.Write(p) }
 
-func TestAClientReadsWhatTheServerWrites(t *testing.T) {
+func TestClient_ReadsWriterOutput(t *testing.T) {
 	write := func(w *Writer) {
 		w.Simple("OK")
 		w.Error("ERR unknown command 'a\r\n'")
@@ -83,7 +83,7 @@ type oneByte struct{ io.Reader }
 
 func (r oneByte) Read(p []byte) (int, error) { return r.Reader.Read(p[:min(1, len(p))]) }
 
-func TestAClientSendsWhatAParserReads(t *testing.T) {
+func TestClient_SendsParsableCommands(t *testing.T) {
 	conn := &connection{Reader: strings.NewReader("+OK\r\n-ERR no such key\r\n")}
 	c := NewClient(conn, 1<<10)
 	if _, err := c.Do("SET", "k", "a\r\nb"); err != nil {
@@ -98,7 +98,7 @@ func TestAClientSendsWhatAParserReads(t *testing.T) {
 	}
 }
 
-func TestMalformedRepliesAreErrors(t *testing.T) {
+func TestClient_RejectsMalformedReplies(t *testing.T) {
 	for name, stream := range map[string]string{
 		"an unknown type":       "x1\r\n",
 		"an empty line":         "\r\n",

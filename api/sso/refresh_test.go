@@ -58,7 +58,7 @@ func TestDescribe_UserInfoCanBeDown(t *testing.T) {
 	}
 }
 
-func TestRejectsClient_OnlyIfItKnows(t *testing.T) {
+func TestRejectsClient_RequiresUnambiguousError(t *testing.T) {
 	for description, want := range map[string]bool{"client is not authorized": false, "invalid client secret": true} { // Gitea's
 		c := clientOf(t, "sso.example", func(w http.ResponseWriter, _ *http.Request) {
 			w.WriteHeader(http.StatusBadRequest)

@@ -67,7 +67,7 @@ func texts(t *testing.T, r *Recorder) (all []string) {
 	return all
 }
 
-func TestNothingIsWrittenWhileNothingHappens(t *testing.T) {
+func TestRecorder_WritesOnlyOnChange(t *testing.T) {
 	s, d := newScene(t), new(store)
 	r := newRecorder(d)
 	s.watch(10*time.Minute, r)
@@ -81,7 +81,7 @@ func TestNothingIsWrittenWhileNothingHappens(t *testing.T) {
 	}
 }
 
-func TestACongestedClusterIsNotWrittenToAllTheTime(t *testing.T) {
+func TestRecorder_LimitsWriteRate(t *testing.T) {
 	s, d := newScene(t), new(store)
 	r := newRecorder(d)
 	for i := range 300 {
@@ -96,7 +96,7 @@ func TestACongestedClusterIsNotWrittenToAllTheTime(t *testing.T) {
 	}
 }
 
-func TestAnOldClusterRecordsNothing(t *testing.T) {
+func TestRecorder_RequiresFeatureLevel(t *testing.T) {
 	s, d := newScene(t), new(store)
 	r := newRecorder(d)
 	s.status.FeatureLevel = featureLevel - 1
@@ -107,7 +107,7 @@ func TestAnOldClusterRecordsNothing(t *testing.T) {
 	}
 }
 
-func TestAnEventSurvivesAFailedWrite(t *testing.T) {
+func TestRecorder_EventSurvivesFailedWrite(t *testing.T) {
 	for name, fail := range map[string]func(*store){
 		"no leader":       func(d *store) { d.failOnce(session.ErrNoLeader) },
 		"outcome unknown": func(d *store) { d.failOnce(session.ErrOutcomeUnknown) },
@@ -126,7 +126,7 @@ func TestAnEventSurvivesAFailedWrite(t *testing.T) {
 	}
 }
 
-func TestTheNextLeaderContinuesTheTimeline(t *testing.T) {
+func TestRecorder_NextLeaderContinues(t *testing.T) {
 	s, d := newScene(t), new(store)
 	first, second := newRecorder(d), newRecorder(d)
 	s.watch(10*time.Second, first)
@@ -148,7 +148,7 @@ n2 transferred leadership to n1. Writes paused for 10 ms.`
 	}
 }
 
-func TestWithoutALeaderTheTimelineSaysSo(t *testing.T) {
+func TestRecorder_ReportsMissingLeader(t *testing.T) {
 	s, d := newScene(t), new(store)
 	r := newRecorder(d)
 	s.watch(10*time.Second, r)

@@ -103,7 +103,7 @@ func (s *scene) want(hours int, lines ...string) {
 
 const formed = "12:00:00 info The cluster was formed, with n1 as its first leader."
 
-func TestTheStoryOfALeaderThatIsKilled(t *testing.T) {
+func TestTimeline_ReportsKilledLeader(t *testing.T) {
 	s := newScene(t)
 	s.now = s.now.Add(600 * time.Millisecond)
 	s.stop("n1")
@@ -119,7 +119,7 @@ func TestTheStoryOfALeaderThatIsKilled(t *testing.T) {
 		"12:10:00 warn n2 took over from n1, which stopped responding. Writes paused for 0.6 s.")
 }
 
-func TestALostMajorityIsToldFromItsBeginning(t *testing.T) {
+func TestTimeline_DatesLostMajorityFromItsStart(t *testing.T) {
 	s := newScene(t)
 	s.stop("n2")
 	s.stop("n3")
@@ -138,7 +138,7 @@ func TestALostMajorityIsToldFromItsBeginning(t *testing.T) {
 		"12:11:15 warn n2 isn't responding. If another voter fails, writes will fail.")
 }
 
-func TestARollingUpgradeIsNoFailure(t *testing.T) {
+func TestTimeline_RollingUpgradeIsNotFailure(t *testing.T) {
 	s := newScene(t)
 	s.audit = []session.AuditEntry{{Time: session.FromStd(s.now), Action: "node.drain", Target: "n3", Key: "ops", UserID: "ada@example.com"}}
 	s.member("n3").State = clusterstatus.StateDraining
@@ -162,7 +162,7 @@ func TestARollingUpgradeIsNoFailure(t *testing.T) {
 		"12:12:10 info n1 now runs 1.1.0 (was 1.0.0). It was down for 4.0 s.")
 }
 
-func TestAClusterThatWasDownTellsItOnce(t *testing.T) {
+func TestTimeline_ReportsFullOutageOnce(t *testing.T) {
 	s := newScene(t)
 	s.now = s.now.Add(5 * time.Minute)
 	for _, id := range []string{"n1", "n2", "n3"} {
@@ -181,7 +181,7 @@ func TestAClusterThatWasDownTellsItOnce(t *testing.T) {
 	s.want(24, append(want, "12:15:12 warn n3 isn't responding. If another voter fails, writes will fail.")...)
 }
 
-func TestALongOutageHasABeginningAndAnEnd(t *testing.T) {
+func TestTimeline_LongOutageHasStartAndEnd(t *testing.T) {
 	s := newScene(t)
 	s.stop("n3")
 	s.pass(5 * time.Minute)
@@ -193,7 +193,7 @@ func TestALongOutageHasABeginningAndAnEnd(t *testing.T) {
 	s.want(1, "12:15:12 warn n2 isn't responding. If another voter fails, writes will fail.")
 }
 
-func TestEventsOfMembers(t *testing.T) {
+func TestTimeline_ReportsMemberChanges(t *testing.T) {
 	s := newScene(t)
 	for _, c := range []struct {
 		name   string
@@ -248,7 +248,7 @@ func TestEventsOfMembers(t *testing.T) {
 	}
 }
 
-func TestRepeatedEventsAreCombined(t *testing.T) {
+func TestTimeline_CombinesRepeatedEvents(t *testing.T) {
 	s := newScene(t)
 	for range 500 {
 		s.stop("n3")
@@ -276,7 +276,7 @@ func TestRepeatedEventsAreCombined(t *testing.T) {
 	}
 }
 
-func TestArchivesOfADayAreOneEvent(t *testing.T) {
+func TestTimeline_CombinesBackupsByDay(t *testing.T) {
 	s := newScene(t)
 	archive := new(clusterstatus.Archive)
 	s.member("n2").Archive = archive
@@ -295,7 +295,7 @@ func TestArchivesOfADayAreOneEvent(t *testing.T) {
 		"04:40:02 warn n2 failed 30 times to save a backup. Its log has the reason.")
 }
 
-func TestTheFirstArchivesOfANewClusterAreEvents(t *testing.T) {
+func TestTimeline_ReportsFirstBackupsOfNewCluster(t *testing.T) {
 	s := newScene(t)
 	s.record = record{}
 	s.elect("n1", Election{})
@@ -308,7 +308,7 @@ func TestTheFirstArchivesOfANewClusterAreEvents(t *testing.T) {
 		"12:10:02 info n3 saved a backup (1.0 MiB).")
 }
 
-func TestTheTimelineOfAnUpgradedClusterBeginsWithTheUpgrade(t *testing.T) {
+func TestTimeline_StartsAtUpgrade(t *testing.T) {
 	s := newScene(t)
 	s.record = record{}
 	s.member("n2").Archive = &clusterstatus.Archive{Failures: 5, At: s.clock()}
@@ -320,7 +320,7 @@ func TestTheTimelineOfAnUpgradedClusterBeginsWithTheUpgrade(t *testing.T) {
 }
 
 // A new cluster can store events some seconds after its formation.
-func TestALeaderThatIsKilledBeforeTheFirstRecordIsInTheTimeline(t *testing.T) {
+func TestTimeline_ReportsLeaderKilledBeforeFirstRecord(t *testing.T) {
 	s := newScene(t)
 	s.record = record{}
 	s.stop("n1")
@@ -331,7 +331,7 @@ func TestALeaderThatIsKilledBeforeTheFirstRecordIsInTheTimeline(t *testing.T) {
 		"12:10:00 warn n2 took over from n1, which stopped responding. Writes paused for 0.6 s.")
 }
 
-func TestAnArchiveOnDemandNamesWhoAskedForIt(t *testing.T) {
+func TestTimeline_ManualBackupNamesRequester(t *testing.T) {
 	s := newScene(t)
 	archive := new(clusterstatus.Archive)
 	s.member("n2").Archive = archive
@@ -362,7 +362,7 @@ func TestAnArchiveOnDemandNamesWhoAskedForIt(t *testing.T) {
 		"13:14:02 info n2 saved 2 backups; the latest is 5.0 MiB.")
 }
 
-func TestARefusedDownloadIsNoEvent(t *testing.T) {
+func TestTimeline_OmitsRejectedDownload(t *testing.T) {
 	s := newScene(t)
 	s.pass(time.Hour)
 	rejected := session.AuditEntry{ID: 1, Time: session.FromStd(s.now), Action: "snapshot.save", Node: "n1", Key: "ops", RequestID: "r"}
@@ -373,7 +373,7 @@ func TestARefusedDownloadIsNoEvent(t *testing.T) {
 	s.want(1)
 }
 
-func TestTheAuditTrailNamesWhoDidIt(t *testing.T) {
+func TestTimeline_NamesActorFromAuditTrail(t *testing.T) {
 	s := newScene(t)
 	s.pass(time.Hour)
 	at := session.FromStd(s.now)
@@ -399,7 +399,7 @@ func TestTheAuditTrailNamesWhoDidIt(t *testing.T) {
 		"13:11:00 info n2 transferred leadership to n1. Writes paused for 9 ms.")
 }
 
-func TestADrainedNodeDidNotStopUnexpectedly(t *testing.T) {
+func TestTimeline_DrainedNodeStopIsExpected(t *testing.T) {
 	s := newScene(t)
 	s.pass(time.Hour)
 	s.audit = []session.AuditEntry{{ID: 1, Time: session.FromStd(s.now), Action: "node.drain", Target: "n3", Key: "ops"}}
@@ -414,7 +414,7 @@ func TestADrainedNodeDidNotStopUnexpectedly(t *testing.T) {
 		"13:15:12 warn n3 stopped unexpectedly, and was back after 10 s.")
 }
 
-func TestAPromotionByTheClusterHasNoPerson(t *testing.T) {
+func TestTimeline_AutomaticPromotionHasNoActor(t *testing.T) {
 	s := newScene(t)
 	s.member("n3").Voter = false
 	s.pass(time.Hour)
@@ -425,7 +425,7 @@ func TestAPromotionByTheClusterHasNoPerson(t *testing.T) {
 	s.want(1, "13:10:16 info n3 became a voter.")
 }
 
-func TestTheDocumentHasALimit(t *testing.T) {
+func TestTimeline_LimitsSizeAndAge(t *testing.T) {
 	s := newScene(t)
 	for i := range 700 {
 		s.status.Members[2].ID = fmt.Sprint("node-with-a-long-name-", i)
@@ -444,7 +444,7 @@ func TestTheDocumentHasALimit(t *testing.T) {
 	}
 }
 
-func TestDurationsHaveTwoUnitsAtMost(t *testing.T) {
+func TestSpan_UsesAtMostTwoUnits(t *testing.T) {
 	for d, want := range map[time.Duration]string{
 		0: "0 ms", 99 * time.Millisecond: "99 ms", 612 * time.Millisecond: "0.6 s", 12 * time.Second: "12 s", time.Minute: "1 min",
 		83 * time.Second: "1 min 23 s", time.Hour + 5*time.Minute + 3*time.Second: "1 h 5 min", 25 * time.Hour: "1 day 1 h", 72 * time.Hour: "3 days",

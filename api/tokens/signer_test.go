@@ -79,7 +79,7 @@ func (n *testNode) signs(with byte, published ...byte) {
 // testStart is when every synctest bubble begins.
 func testStart() time.Time { return time.Date(2000, 1, 1, 0, 0, 0, 0, time.UTC) }
 
-func TestARotationPublishesEachKeyBeforeItsFirstUseAndAfterItsLast(t *testing.T) {
+func TestRotation_PublishesKeysBeforeAndAfterUse(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		store := &documentstest.Store{}
 		leader, follower := newTestNode(t, store, true, 1), newTestNode(t, store, false, 1)
@@ -127,7 +127,7 @@ func TestARotationPublishesEachKeyBeforeItsFirstUseAndAfterItsLast(t *testing.T)
 	})
 }
 
-func TestARotationThatIsGivenUpKeepsTheOldKey(t *testing.T) {
+func TestRotation_KeepsOldKeyIfAbandoned(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		leader := newTestNode(t, &documentstest.Store{}, true, 1)
 		leader.signs(1, 1)
@@ -146,7 +146,7 @@ func TestARotationThatIsGivenUpKeepsTheOldKey(t *testing.T) {
 	})
 }
 
-func TestNodesThatPublishAtTheSameTimeAgree(t *testing.T) {
+func TestSigner_ConcurrentPublishersAgree(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		store := &documentstest.Store{}
 		a, b := newTestNode(t, store, false, 1), newTestNode(t, store, false, 1)
@@ -164,7 +164,7 @@ func TestNodesThatPublishAtTheSameTimeAgree(t *testing.T) {
 	})
 }
 
-func TestAKeySetOfAnotherClusterGivesWayToTheOwnKey(t *testing.T) {
+func TestSigner_UsesOwnKeyAfterForeignRestore(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		store := &documentstest.Store{}
 		other := newTestNode(t, store, true, 1)
@@ -179,7 +179,7 @@ func TestAKeySetOfAnotherClusterGivesWayToTheOwnKey(t *testing.T) {
 	})
 }
 
-func TestANodeWithoutAPublishedKeySaysWhatToDo(t *testing.T) {
+func TestSigner_UnpublishedKeyErrorSaysWhatToDo(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		store := &documentstest.Store{}
 		newTestNode(t, store, false, 1).signs(1, 1)
@@ -190,7 +190,7 @@ func TestANodeWithoutAPublishedKeySaysWhatToDo(t *testing.T) {
 	})
 }
 
-func TestDuringAnUpgradeTheErrorOfTheClusterIsReturned(t *testing.T) {
+func TestSigner_ReturnsUpgradePending(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		store := &documentstest.Store{Fail: func(put *session.PutDocument) error {
 			if put != nil {
@@ -209,7 +209,7 @@ func TestDuringAnUpgradeTheErrorOfTheClusterIsReturned(t *testing.T) {
 	})
 }
 
-func TestAJWTHasALimit(t *testing.T) {
+func TestSigner_RejectsOversizedJWT(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		node := newTestNode(t, &documentstest.Store{}, true, 1)
 		large := json.RawMessage(`"` + strings.Repeat("x", MaxBytes) + `"`)

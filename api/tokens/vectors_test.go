@@ -223,7 +223,7 @@ func (v vectors) verify(text string) error {
 	return err
 }
 
-func TestTheCasesForClientsAreWhatTheServerSigns(t *testing.T) {
+func TestVectors_MatchServerOutput(t *testing.T) {
 	var want bytes.Buffer
 	encoder := json.NewEncoder(&want)
 	encoder.SetEscapeHTML(false)
@@ -259,7 +259,7 @@ func TestTheCasesForClientsAreWhatTheServerSigns(t *testing.T) {
 	}
 }
 
-func TestTheSameSecretGivesTheSameKeyInEveryRelease(t *testing.T) {
+func TestKey_StableAcrossReleases(t *testing.T) {
 	if got, want := testKey(1).Public().ID, "i1wCmhyErpIhVPXdZwznPuWAqShANA8otpyKX5OUskU"; got != want {
 		t.Errorf("the kid is %s, want %s", got, want)
 	}

@@ -6,7 +6,7 @@ import (
 	"testing"
 )
 
-func TestOnlyPublicUnicastAddressesAreAccepted(t *testing.T) {
+func TestCheckAddress_AcceptsOnlyPublicUnicast(t *testing.T) {
 	for address, rejection := range map[string]string{
 		"8.8.8.8": "", "1.1.1.1": "", "100.63.255.255": "", "100.128.0.0": "", "172.15.255.255": "", "172.32.0.0": "",
 		"169.253.255.255": "", "192.167.255.255": "", "223.255.255.255": "", "2606:4700::1111": "", "2a00:1450::1": "",
@@ -39,7 +39,7 @@ func TestOnlyPublicUnicastAddressesAreAccepted(t *testing.T) {
 	}
 }
 
-func TestAnAllowedRangeAcceptsItsAddressesOnly(t *testing.T) {
+func TestCheckAddress_AllowsOnlyListedPrivateRanges(t *testing.T) {
 	allowed := []netip.Prefix{netip.MustParsePrefix("127.0.0.0/8"), netip.MustParsePrefix("fd00::/8")}
 	for address, want := range map[string]bool{
 		"127.0.0.1": true, "::ffff:127.0.0.1": true, "fd12::1": true, "fd12::1%eth0": true, "8.8.8.8": true,

@@ -13,7 +13,7 @@ import (
 	"github.com/holdfastdb/holdfast/session"
 )
 
-func TestEachUserGetsEventsInOrder(t *testing.T) {
+func TestDelivery_InOrderPerUser(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		tries := map[string]int{}
 		r := &receiver{}
@@ -44,7 +44,7 @@ func TestEachUserGetsEventsInOrder(t *testing.T) {
 	})
 }
 
-func TestAFailingEventHoldsBackItsUserForADay(t *testing.T) {
+func TestDelivery_FailingEventBlocksUserForOneDay(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		reject := ""
 		r := &receiver{}
@@ -104,7 +104,7 @@ func TestAFailingEventHoldsBackItsUserForADay(t *testing.T) {
 	})
 }
 
-func TestNoEventIsGivenUpWhileTheReceiverIsDown(t *testing.T) {
+func TestDelivery_KeepsEventsWhileReceiverIsDown(t *testing.T) {
 	for name, change := range map[string]func(*cluster, *receiver, bool){
 		"refused connections": func(c *cluster, _ *receiver, broken bool) { c.network.broken.Store(broken) },
 		"every request fails": func(_ *cluster, r *receiver, broken bool) { r.broken.Store(broken) },
@@ -145,7 +145,7 @@ func TestNoEventIsGivenUpWhileTheReceiverIsDown(t *testing.T) {
 }
 
 // Some receivers reject the types that they do not know. Their other events must not wait.
-func TestAReceiverThatRefusesOneTypeGetsTheOthers(t *testing.T) {
+func TestDelivery_RejectedTypeDoesNotBlockOthers(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		r := &receiver{respond: func(m received, _ http.Header) int {
 			if m.Type == SessionCreated {
@@ -181,7 +181,7 @@ func TestAReceiverThatRefusesOneTypeGetsTheOthers(t *testing.T) {
 	})
 }
 
-func TestTheNextLeaderContinuesWithoutAGap(t *testing.T) {
+func TestDelivery_NextLeaderContinuesWithoutGap(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		stuck := true
 		r := &receiver{}
@@ -218,7 +218,7 @@ func TestTheNextLeaderContinuesWithoutAGap(t *testing.T) {
 	})
 }
 
-func TestReceiversLearnThatEventsWereDeleted(t *testing.T) {
+func TestDelivery_ReportsMissedEvents(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		r := &receiver{}
 		c := newCluster(t, map[string]*receiver{"shop": r})
@@ -258,7 +258,7 @@ func TestReceiversLearnThatEventsWereDeleted(t *testing.T) {
 	})
 }
 
-func TestAPauseThatTheReceiverAsksForIsKept(t *testing.T) {
+func TestDelivery_HonorsRetryAfter(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		rejected := time.Time{}
 		r := &receiver{}
@@ -288,7 +288,7 @@ func TestAPauseThatTheReceiverAsksForIsKept(t *testing.T) {
 	})
 }
 
-func TestRetryAfter(t *testing.T) {
+func TestParseRetryAfter_AcceptsSecondsAndDates(t *testing.T) {
 	now := time.Date(2026, 1, 2, 3, 4, 5, 0, time.UTC)
 	for text, want := range map[string]time.Duration{
 		"": 0, "0": 0, "120": 2 * time.Minute, "-5": 0, "soon": 0, "86400": maxRetryAfter, "99999999999999999999": 0,
@@ -300,7 +300,7 @@ func TestRetryAfter(t *testing.T) {
 	}
 }
 
-func TestAReceiverThatIsGoneDisablesItsWebhook(t *testing.T) {
+func TestDelivery_Status410DisablesWebhook(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		status := 410
 		r := &receiver{}
@@ -323,7 +323,7 @@ func TestAReceiverThatIsGoneDisablesItsWebhook(t *testing.T) {
 	})
 }
 
-func TestASlowReceiverDoesNotDelayOthers(t *testing.T) {
+func TestDelivery_SlowReceiverDoesNotDelayOthers(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		slow, fast := &receiver{}, &receiver{}
 		slow.respond = func(received, http.Header) int {
@@ -348,7 +348,7 @@ func TestASlowReceiverDoesNotDelayOthers(t *testing.T) {
 	})
 }
 
-func TestProgressIsStoredAtMostOnceASecond(t *testing.T) {
+func TestProgress_StoredAtMostOncePerSecond(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		c := newCluster(t, map[string]*receiver{"shop": {}})
 		c.hook(c.node(true), "shop")

@@ -25,7 +25,7 @@ func (c silentConn) Write(b []byte) (int, error) {
 }
 
 // A request of HTTP/2 that times out leaves its connection open, so later ones would be sent over it.
-func TestALostConnectionIsReplaced(t *testing.T) {
+func TestSender_ReplacesDeadHTTP2Connection(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		var protocols http.Protocols
 		protocols.SetUnencryptedHTTP2(true)

@@ -13,7 +13,7 @@ import (
 	"github.com/holdfastdb/holdfast/session"
 )
 
-func TestSettingsAreChecked(t *testing.T) {
+func TestCreate_ValidatesSettings(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		n := newCluster(t, nil).node(false)
 		for url, rejection := range map[string]string{
@@ -50,7 +50,7 @@ func TestSettingsAreChecked(t *testing.T) {
 	})
 }
 
-func TestTheNumberOfWebhooksIsLimited(t *testing.T) {
+func TestCreate_LimitsNumberOfWebhooks(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		n, url := newCluster(t, nil).node(false), "https://shop.example/"
 		for range MaxWebhooks {
@@ -67,7 +67,7 @@ func TestTheNumberOfWebhooksIsLimited(t *testing.T) {
 	})
 }
 
-func TestAWebhookGetsWhatItAsksFor(t *testing.T) {
+func TestDelivery_FiltersByTypeAndTenant(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		r := &receiver{}
 		c := newCluster(t, map[string]*receiver{"shop": r})
@@ -100,7 +100,7 @@ func TestAWebhookGetsWhatItAsksFor(t *testing.T) {
 	})
 }
 
-func TestADeletedWebhookLeavesNothingBehind(t *testing.T) {
+func TestDelete_RemovesAllDocuments(t *testing.T) {
 	for _, writesFail := range []bool{false, true} {
 		synctest.Test(t, func(t *testing.T) {
 			r := &receiver{}
@@ -134,7 +134,7 @@ func TestADeletedWebhookLeavesNothingBehind(t *testing.T) {
 }
 
 // An archive of the production cluster, restored for a test, must not send events to production receivers.
-func TestAWebhookFromAnotherClusterIsOff(t *testing.T) {
+func TestDelivery_DisabledInAnotherCluster(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		r := &receiver{}
 		c := newCluster(t, map[string]*receiver{"shop": r})

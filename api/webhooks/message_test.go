@@ -7,7 +7,7 @@ import (
 	"github.com/holdfastdb/holdfast/session"
 )
 
-func TestTheIDOfAMessageBeginsWithTheClusterSinceTheFeatureLevel(t *testing.T) {
+func TestMessage_IDHasClusterPrefixAfterUpgrade(t *testing.T) {
 	event := eventMessage(&session.Event{ID: session.EventID{Index: 18, Ordinal: 2}, Type: session.EventRevoked})
 	missed := (&gap{From: "5-0", To: "18-0"}).message()
 	for _, c := range []struct {
@@ -24,7 +24,7 @@ func TestTheIDOfAMessageBeginsWithTheClusterSinceTheFeatureLevel(t *testing.T) {
 	}
 }
 
-func TestAMessageSaysFromWhereTheSessionWasUsed(t *testing.T) {
+func TestMessage_IncludesDeviceIfKnown(t *testing.T) {
 	known := eventMessage(&session.Event{Type: session.EventSuspicious, Device: session.Device{IP: "192.0.2.1", UserAgent: "curl/8.0"}})
 	if want := `"device":{"ip":"192.0.2.1","user_agent":"curl/8.0","name":"curl","first_ip":null,"label":null}`; !strings.Contains(string(known.body), want) {
 		t.Errorf("got %s", known.body)

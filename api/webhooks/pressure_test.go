@@ -13,7 +13,7 @@ import (
 )
 
 // Events of other users succeed all the time, and must not cause further attempts for those that are rejected.
-func TestRefusedEventsKeepTheirPausesWhileOthersSucceed(t *testing.T) {
+func TestDelivery_BackoffHoldsWhileOthersSucceed(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		r := &receiver{respond: func(m received, _ http.Header) int {
 			if strings.HasPrefix(m.User, "refused") {
@@ -47,7 +47,7 @@ func TestRefusedEventsKeepTheirPausesWhileOthersSucceed(t *testing.T) {
 	})
 }
 
-func TestLongProgressIsStoredLessOften(t *testing.T) {
+func TestProgress_StoredLessOftenWhenLarge(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		r := &receiver{respond: func(m received, _ http.Header) int {
 			if strings.HasPrefix(m.User, "refused") {
@@ -80,7 +80,7 @@ func TestLongProgressIsStoredLessOften(t *testing.T) {
 }
 
 // Otherwise nothing could be stored any more, and the events would be delivered again after each change of the leader.
-func TestTheLongestListsFitInADocument(t *testing.T) {
+func TestProgress_LongestListsFitInDocument(t *testing.T) {
 	long := session.EventID{Index: 1 << 62, Ordinal: 1 << 31}.String()
 	at := stamp(time.Date(2026, 12, 21, 10, 11, 12, 345e6, time.UTC))
 	for _, text := range []string{"<", `"`, "\\", "\x01", "é", "\u2028", "\xff", "x"} {
@@ -101,7 +101,7 @@ func TestTheLongestListsFitInADocument(t *testing.T) {
 }
 
 // The worker stores less often if it has much to store, so it must know the size of both documents.
-func TestTheSizeOfTheFailedEventsIsKnown(t *testing.T) {
+func TestSaveFailed_ReturnsWrittenSize(t *testing.T) {
 	var store documentstest.Store
 	w := &worker{id: "shop", documents: &store}
 	w.failures.add(failedEvent{Event: "1-1", Problem: "status 500"})

@@ -18,7 +18,7 @@ import (
 )
 
 // The secret, the message and the signature are those with which libraries for Standard Webhooks are tested.
-func TestSignaturesFollowTheStandard(t *testing.T) {
+func TestSignature_MatchesStandardWebhooks(t *testing.T) {
 	raw := must.Get(base64.StdEncoding.DecodeString("MfKQ9r8GKYqrTwjUPD8ILPZIo2LaLaSw"))(t)
 	const want = "v1,g0hM9SsE+OTPJTGt/tmIKtSyZlE3uFJELVlNIOLJ1OE="
 	at, body := time.Unix(1614265330, 0), []byte(`{"test": 2432232314}`)
@@ -30,7 +30,7 @@ func TestSignaturesFollowTheStandard(t *testing.T) {
 	}
 }
 
-func TestARequestIsThatOfTheStandard(t *testing.T) {
+func TestDelivery_RequestFollowsStandardWebhooks(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		r := &receiver{}
 		c := newCluster(t, map[string]*receiver{"shop": r})
@@ -68,7 +68,7 @@ func TestARequestIsThatOfTheStandard(t *testing.T) {
 }
 
 // Older releases know one former secret, and would remove the others from a stored webhook.
-func TestFormerSecretsStayValidForTheirDay(t *testing.T) {
+func TestSecret_ValidOneDayAfterRotation(t *testing.T) {
 	for _, c := range []struct {
 		name                  string
 		level                 uint32
@@ -121,7 +121,7 @@ func parsed(t *testing.T, texts []string) (secrets []secret) {
 	return secrets
 }
 
-func TestSecretsSurviveARotationOfTheClusterKey(t *testing.T) {
+func TestSecret_SurvivesClusterKeyRotation(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		key := func(b byte) []byte { return []byte(strings.Repeat(string(rune(b)), session.SealKeyLen)) }
 		r := &receiver{}
@@ -156,7 +156,7 @@ func TestSecretsSurviveARotationOfTheClusterKey(t *testing.T) {
 	})
 }
 
-func TestSecretsAreNotPrinted(t *testing.T) {
+func TestSecret_RedactedWhenPrinted(t *testing.T) {
 	s := secret("0123456789abcdef")
 	if s.String() != "whsec_…" || s.GoString() != "whsec_…" {
 		t.Errorf("%v %#v", s, s)
@@ -180,7 +180,7 @@ func noNetwork(addresses ...string) (network Network, dialed *[]string) {
 	}, dialed
 }
 
-func TestTheDialerConnectsToCheckedAddressesOnly(t *testing.T) {
+func TestSender_DialsOnlyCheckedAddresses(t *testing.T) {
 	allowed := []netip.Prefix{netip.MustParsePrefix("10.1.0.0/16")}
 	for _, tt := range []struct {
 		url       string
@@ -205,7 +205,7 @@ func TestTheDialerConnectsToCheckedAddressesOnly(t *testing.T) {
 	}
 }
 
-func TestRedirectsAndProxiesAreNotFollowed(t *testing.T) {
+func TestSender_IgnoresRedirectsAndProxies(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		r := &receiver{respond: func(_ received, h http.Header) int {
 			h.Set("Location", "/other")

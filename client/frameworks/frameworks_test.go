@@ -252,7 +252,7 @@ var scenarios = []scenario{
 	needs("Remember", remember, ownSessions), // last, because it waits until its tokens are old enough to be rotated
 }
 
-func TestFrameworks(t *testing.T) {
+func TestFrameworks_PassAllScenarios(t *testing.T) {
 	t.Parallel()
 	cluster := nodes.Start(t, "--protected-keys", "role")
 	for _, f := range slices.Concat(frameworks, yardsticks) {

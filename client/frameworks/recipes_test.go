@@ -85,7 +85,7 @@ func (r *response) wantText(text string, times int) *response {
 	return r
 }
 
-func TestRecipes(t *testing.T) {
+func TestRecipes_WorkAsDocumented(t *testing.T) {
 	t.Parallel()
 	cluster := nodes.Start(t)
 	for name, recipe := range recipes {
@@ -169,7 +169,7 @@ func returnFetchedResponse(t *testing.T, s *shop) {
 	}
 }
 
-func TestExpressGuide(t *testing.T) {
+func TestExpressGuide_WorksAsDocumented(t *testing.T) {
 	t.Parallel()
 	cluster := nodes.Start(t)
 	must.Do(t, build("apps", "env", "HOLDFAST_ADDR="+strings.Join(cluster.Addresses(), ","), "HOLDFAST_KEY="+cluster.Key, "SHOP_DIR="+t.TempDir(),

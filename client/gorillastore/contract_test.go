@@ -19,7 +19,7 @@ import (
 
 type notice struct{ Text string }
 
-func TestFlashesOfEachKindAreShownOnce(t *testing.T) {
+func TestFlashes_AreShownOnce(t *testing.T) {
 	gob.Register(notice{})
 	a := newApp(t, twin.New(twin.Config{}))
 	v := a.load("")
@@ -39,7 +39,7 @@ func TestFlashesOfEachKindAreShownOnce(t *testing.T) {
 	}
 }
 
-func TestOneSaveSavesAllSessionsOfARequest(t *testing.T) {
+func TestSave_StoresAllSessionsOfRequest(t *testing.T) {
 	a := newApp(t, twin.New(twin.Config{}))
 	r, answer := httptest.NewRequest("GET", "/", nil), httptest.NewRecorder()
 	for _, name := range []string{"session", "cart"} {
@@ -62,7 +62,7 @@ func TestOneSaveSavesAllSessionsOfARequest(t *testing.T) {
 	}
 }
 
-func TestOptionsOfASessionAreItsOwn(t *testing.T) {
+func TestOptions_AreCopiedPerSession(t *testing.T) {
 	a := newApp(t, twin.New(twin.Config{}))
 	a.load("").Options.MaxAge = 7
 	if a.Options.MaxAge == 7 || a.load("").Options.MaxAge == 7 {
@@ -74,14 +74,14 @@ func TestOptionsOfASessionAreItsOwn(t *testing.T) {
 	}
 }
 
-func TestASessionThatWasNotReadFromARequestCanBeSaved(t *testing.T) {
+func TestSave_AcceptsManuallyCreatedSession(t *testing.T) {
 	a := newApp(t, twin.New(twin.Config{}))
 	v := visit{a, sessions.NewSession(a.Store, "session"), httptest.NewRequest("GET", "/", nil)}
 	v.Values["n"] = 1
 	a.want(v.save(), 1)
 }
 
-func TestASessionMayBeginAndEndInOneRequest(t *testing.T) {
+func TestSave_CreatesAndDeletesInOneRequest(t *testing.T) {
 	a := newApp(t, twin.New(twin.Config{}))
 	v := a.load("")
 	v.Values["n"] = 1
@@ -94,7 +94,7 @@ func TestASessionMayBeginAndEndInOneRequest(t *testing.T) {
 	a.want(cookie, nil)
 }
 
-func TestASessionThatIsTooLargeIsNotSaved(t *testing.T) {
+func TestSave_RejectsOversizedSession(t *testing.T) {
 	a := newApp(t, twin.New(twin.Config{}))
 	cookie := a.begin()
 	v := a.load(cookie)
@@ -107,7 +107,7 @@ func TestASessionThatIsTooLargeIsNotSaved(t *testing.T) {
 	a.want(cookie, 1)
 }
 
-func TestEachSaveCountsTheLifetimeAnew(t *testing.T) {
+func TestSave_ExtendsLifetime(t *testing.T) {
 	cluster := twin.New(twin.Config{})
 	a := newApp(t, cluster)
 	a.Options.MaxAge = 3600

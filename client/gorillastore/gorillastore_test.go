@@ -79,7 +79,7 @@ func (a app) want(cookie string, n any) {
 	}
 }
 
-func TestASessionIsTheSameInEachProcess(t *testing.T) {
+func TestStore_SharesSessionsAcrossProcesses(t *testing.T) {
 	cluster := twin.New(twin.Config{})
 	one, other := newApp(t, cluster), newApp(t, cluster)
 	cookie := one.begin()
@@ -96,7 +96,7 @@ func TestASessionIsTheSameInEachProcess(t *testing.T) {
 	}
 }
 
-func TestWhatIsOverStaysSoWhenALateRequestSaves(t *testing.T) {
+func TestSave_NeverRevivesEndedSession(t *testing.T) {
 	for name, end := range map[string]func(a app, cluster *twin.Twin, cookie string){
 		"deleted": func(a app, _ *twin.Twin, cookie string) {
 			v := a.load(cookie)
@@ -127,7 +127,7 @@ func TestWhatIsOverStaysSoWhenALateRequestSaves(t *testing.T) {
 	}
 }
 
-func TestASessionLastsAtMost400Days(t *testing.T) {
+func TestMaxAge_IsCappedAt400Days(t *testing.T) {
 	for _, seconds := range []int{0, 10 * 365 * 24 * 60 * 60, math.MaxInt} { // 0: until the browser is closed
 		a := newApp(t, twin.New(twin.Config{}))
 		a.BrowserSession = 1000 * 24 * time.Hour
@@ -144,7 +144,7 @@ func TestASessionLastsAtMost400Days(t *testing.T) {
 
 // In sessions.Options, a MaxAge of 0 means that the cookie has no attribute Max-Age. It does not mean that the cookie
 // is deleted.
-func TestAMaxAgeOf0LogsInUntilTheBrowserIsClosed(t *testing.T) {
+func TestMaxAge_ZeroSetsBrowserSessionCookie(t *testing.T) {
 	cluster := twin.New(twin.Config{})
 	a := newApp(t, cluster)
 	v := a.load("")
@@ -161,7 +161,7 @@ func TestAMaxAgeOf0LogsInUntilTheBrowserIsClosed(t *testing.T) {
 	a.want(cookie.Value, nil)
 }
 
-func TestOtherCookiesOfTheNameHideNoSession(t *testing.T) {
+func TestGet_FindsSessionAmongDuplicateCookies(t *testing.T) {
 	a := newApp(t, twin.New(twin.Config{}))
 	ended, lives := a.begin(), a.begin()
 	if v := a.load(ended); a.Renew(v.request, v.Session) != nil {
@@ -174,7 +174,7 @@ func TestOtherCookiesOfTheNameHideNoSession(t *testing.T) {
 }
 
 // If a logout ended only one of several sessions, the browser would continue with another one.
-func TestALogOutEndsEachSessionThatTheBrowserHasByThisName(t *testing.T) {
+func TestSave_LogoutEndsAllDuplicateCookies(t *testing.T) {
 	a := newApp(t, twin.New(twin.Config{}))
 	first, second := a.begin(), a.begin()
 	v := a.load(first + "; session=" + second)
@@ -184,7 +184,7 @@ func TestALogOutEndsEachSessionThatTheBrowserHasByThisName(t *testing.T) {
 	a.want(second, nil)
 }
 
-func TestNobodyChoosesAnIDForSomebodyElse(t *testing.T) {
+func TestStore_PreventsSessionFixation(t *testing.T) {
 	a := newApp(t, twin.New(twin.Config{}))
 	planted := strings.Repeat("A", 52)
 	v := a.load(planted)
@@ -198,7 +198,7 @@ func TestNobodyChoosesAnIDForSomebodyElse(t *testing.T) {
 	}
 }
 
-func TestASessionMayBeSavedTwiceInOneRequest(t *testing.T) {
+func TestSave_WorksTwicePerRequest(t *testing.T) {
 	a := newApp(t, twin.New(twin.Config{}))
 	v := a.load("")
 	v.Values["n"] = 1
@@ -212,7 +212,7 @@ func TestASessionMayBeSavedTwiceInOneRequest(t *testing.T) {
 	}
 }
 
-func TestAClusterInTroubleSignsNobodyOutAlsoIfErrorsAreIgnored(t *testing.T) {
+func TestStore_OutageLogsNobodyOut(t *testing.T) {
 	cluster := twin.New(twin.Config{})
 	a := newApp(t, cluster)
 	cookie := a.begin()
@@ -234,7 +234,7 @@ func TestAClusterInTroubleSignsNobodyOutAlsoIfErrorsAreIgnored(t *testing.T) {
 	a.want(cookie, 1)
 }
 
-func TestAllSessionsOfAUserEndInOneStep(t *testing.T) {
+func TestOwner_DeleteOwnedEndsAllSessions(t *testing.T) {
 	a := newApp(t, twin.New(twin.Config{}))
 	a.Owner = func(s *sessions.Session) string {
 		user, _ := s.Values["user"].(string)
@@ -254,7 +254,7 @@ func TestAllSessionsOfAUserEndInOneStep(t *testing.T) {
 	a.want(other, 1)
 }
 
-func TestTheClusterKnowsNoID(t *testing.T) {
+func TestStore_HidesIDsFromCluster(t *testing.T) {
 	a := newApp(t, twin.New(twin.Config{}))
 	id, _, _ := strings.Cut(a.begin(), ".")
 	page, err := a.items.Keys(t.Context())

@@ -22,7 +22,7 @@ func readFile(t *testing.T, path string) string {
 }
 
 // Checks each block of code whose preceding paragraph links to a file of this folder: the file must have all its lines.
-func TestTheDocumentShowsWhatIsTested(t *testing.T) {
+func TestManual_ShowsTestedCode(t *testing.T) {
 	block := regexp.MustCompile("(?s)\\]\\(\\.\\./client/redis/(\\S+?)\\)(?:[^\n]|\n[^\n])*?:\n\n```\\w+\n(.*?)\n```")
 	found := block.FindAllStringSubmatch(readFile(t, document), -1)
 	if len(found) != 7 {

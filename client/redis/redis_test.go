@@ -9,7 +9,7 @@ import (
 	"github.com/holdfastdb/holdfast/client/internal/nodes"
 )
 
-func TestApplicationsForRedisRunUnchanged(t *testing.T) {
+func TestApplications_RunUnchanged(t *testing.T) {
 	if !testing.Short() {
 		need(t, "haproxy")
 	}

@@ -36,7 +36,7 @@ type iterableStore interface {
 }
 
 // This test checks what the documentation of scs requires of an scs.Store and an scs.CtxStore.
-func TestTheStoreKeepsTheContractOfSCS(t *testing.T) {
+func TestStore_MeetsSCSContract(t *testing.T) {
 	for name, open := range map[string]func(*scsstore.Store) iterableStore{
 		"without contexts": func(s *scsstore.Store) iterableStore { return s },
 		"with contexts":    func(s *scsstore.Store) iterableStore { return withContext{t.Context(), s} },

@@ -26,7 +26,7 @@ func (c *workerContext) AfterFunc(func()) func() bool {
 // Context.
 func (c *workerContext) Value(any) any { return nil }
 
-func TestALongLivedContextKeepsAThousandDeletionsAtMost(t *testing.T) {
+func TestDelete_RemembersAtMost1000PerContext(t *testing.T) {
 	hf := twin.New(twin.Config{}).Client()
 	defer hf.Close()
 	store := scsstore.New(hf.Items("shop"))
@@ -47,7 +47,7 @@ type valuesContext struct {
 	values any
 }
 
-func TestAContextThatCannotBeComparedDeletesAndCommits(t *testing.T) {
+func TestDelete_AcceptsUncomparableContext(t *testing.T) {
 	hf := twin.New(twin.Config{}).Client()
 	defer hf.Close()
 	store := scsstore.New(hf.Items("shop"))

@@ -72,7 +72,7 @@ func (a app) want(token string, n int) {
 	}
 }
 
-func TestASessionIsTheSameInEachProcess(t *testing.T) {
+func TestStore_SharesSessionsAcrossProcesses(t *testing.T) {
 	cluster := twin.New(twin.Config{})
 	one, other := newApp(t, cluster), newApp(t, cluster)
 	token := one.begin()
@@ -89,7 +89,7 @@ func TestASessionIsTheSameInEachProcess(t *testing.T) {
 }
 
 // A request that is still running when its session ends must not restore the session. That would undo a logout.
-func TestWhatIsOverStaysSoWhenALateRequestCommits(t *testing.T) {
+func TestCommit_NeverRevivesEndedSession(t *testing.T) {
 	for name, end := range map[string]func(a app, cluster *twin.Twin, token string){
 		"destroyed": func(a app, _ *twin.Twin, token string) {
 			must.Do(t, a.Destroy(a.load(token)))
@@ -126,7 +126,7 @@ func TestWhatIsOverStaysSoWhenALateRequestCommits(t *testing.T) {
 	}
 }
 
-func TestASessionMayGoOnAfterADestroyInTheSameRequest(t *testing.T) {
+func TestCommit_StartsNewSessionAfterDestroy(t *testing.T) {
 	a := newApp(t, twin.New(twin.Config{}))
 	token := a.begin()
 	ctx := a.load(token)
@@ -140,7 +140,7 @@ func TestASessionMayGoOnAfterADestroyInTheSameRequest(t *testing.T) {
 	}
 }
 
-func TestTheIdleTimeIsCountedAnewByEachRequest(t *testing.T) {
+func TestCommit_ExtendsIdleTimeout(t *testing.T) {
 	cluster := twin.New(twin.Config{})
 	a := newApp(t, cluster)
 	a.IdleTimeout = 20 * time.Minute
@@ -154,7 +154,7 @@ func TestTheIdleTimeIsCountedAnewByEachRequest(t *testing.T) {
 	a.want(token, 0)
 }
 
-func TestACommitThatIsLateByItselfDeletes(t *testing.T) {
+func TestCommit_PastDeadlineDeletes(t *testing.T) {
 	a := newApp(t, twin.New(twin.Config{}))
 	token := a.begin()
 	ctx := a.load(token)
@@ -163,7 +163,7 @@ func TestACommitThatIsLateByItselfDeletes(t *testing.T) {
 	a.want(token, 0)
 }
 
-func TestAllSessionsCanBeVisitedAndEnded(t *testing.T) {
+func TestIterate_VisitsAndChangesAllSessions(t *testing.T) {
 	a := newApp(t, twin.New(twin.Config{}))
 	if all, err := a.Store.(*scsstore.Store).All(); all == nil || len(all) != 0 || err != nil {
 		t.Errorf("got %v, %v", all, err)
@@ -195,7 +195,7 @@ func TestAllSessionsCanBeVisitedAndEnded(t *testing.T) {
 	a.want(tokens[4], 400)
 }
 
-func TestAllSessionsOfAUserEndInOneStep(t *testing.T) {
+func TestOwner_DeleteOwnedEndsAllSessions(t *testing.T) {
 	a := newApp(t, twin.New(twin.Config{}))
 	a.Store.(*scsstore.Store).Owner = func(data []byte) string {
 		_, values, err := a.Codec.Decode(data)
@@ -219,7 +219,7 @@ func TestAllSessionsOfAUserEndInOneStep(t *testing.T) {
 	a.want(other, 1)
 }
 
-func TestTheClusterNeverSeesAToken(t *testing.T) {
+func TestStore_HidesTokensFromCluster(t *testing.T) {
 	cluster := twin.New(twin.Config{})
 	sniffer := &sniffer{way: cluster}
 	hf := must.Get(holdfast.New(holdfast.Config{Key: twin.Key, Transport: sniffer}))(t)
@@ -234,7 +234,7 @@ func TestTheClusterNeverSeesAToken(t *testing.T) {
 	}
 }
 
-func TestWhatStandsOnADiskOpensNothing(t *testing.T) {
+func TestStore_StoredKeyIsNoToken(t *testing.T) {
 	a := newApp(t, twin.New(twin.Config{}))
 	a.begin()
 	page, err := a.items.Keys(t.Context())

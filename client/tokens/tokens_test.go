@@ -42,7 +42,7 @@ func (c *cases) verifier(read func(context.Context) (json.RawMessage, error)) *V
 	return &Verifier{config, newParser(config, now), &keySet{read: read}}
 }
 
-func TestExactlyTheValidTokensAreAccepted(t *testing.T) {
+func TestVerify_AcceptsOnlyValidTokens(t *testing.T) {
 	all := readCases(t)
 	verifier := all.verifier(func(context.Context) (json.RawMessage, error) { return all.JWKS, nil })
 	if tolerance != time.Duration(all.Tolerance)*time.Second || len(all.Tokens) < 20 {
@@ -74,7 +74,7 @@ func TestExactlyTheValidTokensAreAccepted(t *testing.T) {
 	}
 }
 
-func TestKeysAreReadRarelyAndOldOnesStayInUse(t *testing.T) {
+func TestVerify_CachesKeysThroughOutages(t *testing.T) {
 	all := readCases(t)
 	valid, unknown := all.Tokens[0].Token, ""
 	for _, each := range all.Tokens {

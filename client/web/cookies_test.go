@@ -39,7 +39,7 @@ func wantUser(t *testing.T, sessions *web.Sessions, cookies, user string) {
 	})
 }
 
-func TestTheApplicationChoosesHowBrowsersKeepTheirLogins(t *testing.T) {
+func TestCookie_FollowsConfig(t *testing.T) {
 	for _, c := range []struct {
 		cookie web.Cookie
 		want   string // name and attributes
@@ -79,7 +79,7 @@ func TestTheApplicationChoosesHowBrowsersKeepTheirLogins(t *testing.T) {
 	}
 }
 
-func TestCookiesThatBrowsersWouldRefuseAreRefusedAtTheStart(t *testing.T) {
+func TestCookie_RejectsInvalidConfig(t *testing.T) {
 	for _, c := range []struct {
 		config web.Config
 		want   string
@@ -103,7 +103,7 @@ func TestCookiesThatBrowsersWouldRefuseAreRefusedAtTheStart(t *testing.T) {
 	}
 }
 
-func TestLoginsOutliveAChangeOfTheirCookie(t *testing.T) {
+func TestCookie_LoginsSurviveConfigChange(t *testing.T) {
 	cluster := twin.New(twin.Config{})
 	hf := cluster.Client()
 	defer hf.Close()

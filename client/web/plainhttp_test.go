@@ -15,7 +15,7 @@ import (
 	"github.com/holdfastdb/holdfast/client/web"
 )
 
-func TestALoginOverHTTPThatBrowsersWillForgetIsLoggedOnce(t *testing.T) {
+func TestSignIn_WarnsOnceOverPlainHTTP(t *testing.T) {
 	var table struct {
 		Cases []struct {
 			About   string

@@ -32,7 +32,7 @@ func newGuardedSite(t *testing.T, config web.Config) *site {
 	return s
 }
 
-func TestAPageAsksForANewerOrStrongerLogin(t *testing.T) {
+func TestRequire_DemandsFreshOrStrongLogin(t *testing.T) {
 	s := newGuardedSite(t, web.Config{})
 	s.want(s.browser, 401, "Sign in", "GET", "/fresh")
 	s.want(s.browser, 200, "", "POST", "/in", "user", "ada")
@@ -62,7 +62,7 @@ func TestAPageAsksForANewerOrStrongerLogin(t *testing.T) {
 	s.want(s.browser, 200, "welcome", "GET", "/strong")
 }
 
-func TestAnApplicationAnswersAStepUpItself(t *testing.T) {
+func TestRequire_UsesCustomStepUpHandler(t *testing.T) {
 	s := newGuardedSite(t, web.Config{StepUp: func(w http.ResponseWriter, _ *http.Request, need web.StepUpRequired) {
 		w.WriteHeader(http.StatusTeapot)
 		_ = json.NewEncoder(w).Encode(need)
@@ -71,7 +71,7 @@ func TestAnApplicationAnswersAStepUpItself(t *testing.T) {
 	s.want(s.browser, 418, `{"MaxAge":900000000000,"Levels":null}`, "GET", "/fresh")
 }
 
-func TestALevelThatNoLoginHasStopsTheApplicationAtItsStart(t *testing.T) {
+func TestRequire_PanicsOnInvalidLevel(t *testing.T) {
 	_, sessions := newSite(t, web.Config{})
 	for _, level := range []string{"", " ", "aal2 aal3", `"aal2"`} {
 		for name, require := range map[string]func(){
@@ -90,7 +90,7 @@ func TestALevelThatNoLoginHasStopsTheApplicationAtItsStart(t *testing.T) {
 	}
 }
 
-func TestARefusedCallIsNoOutage(t *testing.T) {
+func TestFail_TellsRejectionFromOutage(t *testing.T) {
 	s, sessions := newSite(t, web.Config{})
 	s.mux.HandleFunc("POST /act", func(w http.ResponseWriter, r *http.Request) {
 		_, err := sessions.User(r).Impersonate(r.Context(), holdfast.Impersonation{UserID: "ada", Reason: r.FormValue("reason")})

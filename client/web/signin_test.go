@@ -101,7 +101,7 @@ func (t withKey) RoundTrip(r *http.Request) (*http.Response, error) {
 	return t.Twin.RoundTrip(r)
 }
 
-func TestTheOldTokenDoesNotOpenTheStoredTokenWithoutTheServiceKey(t *testing.T) {
+func TestSignIn_StoredTokenNeedsServiceKey(t *testing.T) {
 	cluster := twin.New(twin.Config{})
 	guest := logIn(t, cluster, "", holdfast.NewSession{})
 	login := holdfast.NewSession{UserID: "ada"}

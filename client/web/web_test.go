@@ -95,7 +95,7 @@ func (s *site) want(browser *http.Client, status int, begins, method, path strin
 	return response
 }
 
-func TestAClusterInTroubleSignsNobodyOut(t *testing.T) {
+func TestHandler_OutageLogsNobodyOut(t *testing.T) {
 	var seen error
 	s, _ := newSite(t, web.Config{Failed: func(w http.ResponseWriter, _ *http.Request, err error) {
 		seen = err
@@ -118,7 +118,7 @@ func TestAClusterInTroubleSignsNobodyOut(t *testing.T) {
 	s.want(s.browser, 200, "ada", "GET", "/who")
 }
 
-func TestASessionThatEndsWhileARequestRunsIsOverForIt(t *testing.T) {
+func TestUpdate_RevokedSessionSetsNoCookie(t *testing.T) {
 	s, sessions := newSite(t, web.Config{})
 	s.handle("POST /slow", func(w http.ResponseWriter, r *http.Request) error {
 		if _, err := s.hf.User("ada").RevokeAll(r.Context()); err != nil {
@@ -140,7 +140,7 @@ func TestASessionThatEndsWhileARequestRunsIsOverForIt(t *testing.T) {
 	s.want(s.browser, 200, "nobody", "GET", "/who")
 }
 
-func TestOtherOriginsCannotWrite(t *testing.T) {
+func TestHandler_RejectsCrossOriginWrites(t *testing.T) {
 	own := http.NewCrossOriginProtection()
 	own.SetDenyHandler(http.RedirectHandler("/why", http.StatusSeeOther))
 	for _, c := range []struct {
@@ -160,7 +160,7 @@ func TestOtherOriginsCannotWrite(t *testing.T) {
 
 // RFC 9110 requires the header WWW-Authenticate in answers with status 401. It also requires that HEAD works wherever
 // GET does.
-func TestAnAnswerToWhoIsSignedOutNamesTheScheme(t *testing.T) {
+func TestProtect_SendsWWWAuthenticate(t *testing.T) {
 	s, sessions := newSite(t, web.Config{})
 	s.mux.Handle("GET /account", sessions.Protect(http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) { w.Header().Set("Account", "ada") })))
 	for _, method := range []string{"GET", "HEAD"} {
@@ -174,7 +174,7 @@ func TestAnAnswerToWhoIsSignedOutNamesTheScheme(t *testing.T) {
 	}
 }
 
-func TestTheBrowsersAddressIsTheOneThatTrustedProxiesSaw(t *testing.T) {
+func TestBehindProxies_FindsClientAddress(t *testing.T) {
 	// The table of cases is shared with the tests of the nodes and of the JavaScript and Django clients.
 	var table struct {
 		Proxies   []netip.Prefix

@@ -40,7 +40,7 @@ func deliver(t *testing.T, handler http.Handler, at time.Time, body string, secr
 	return answer.Code
 }
 
-func TestAReceiverAcceptsWhatTheClusterHasSigned(t *testing.T) {
+func TestReceiver_AcceptsOnlySignedEvents(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		receiver := must.Get(webhooks.New(secret + "\r\n"))(t)
 		var got *webhooks.Event
@@ -82,7 +82,7 @@ func TestAReceiverAcceptsWhatTheClusterHasSigned(t *testing.T) {
 	})
 }
 
-func TestASecretIsNeededAndNeverQuoted(t *testing.T) {
+func TestNew_RejectsBadSecretWithoutQuoting(t *testing.T) {
 	for _, text := range []string{"", "hfk_key", "whsec_", "whsec_not base64", "MfKQ9r8GKYqrTwjUPD8ILPZIo2LaLaSw"} {
 		_, err := webhooks.New(text)
 		if err == nil || strings.Contains(err.Error(), "base64") {

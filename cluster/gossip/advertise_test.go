@@ -17,7 +17,7 @@ func addrs(text string) []netip.Addr {
 	return list
 }
 
-func TestTheBestAddressIsAnnounced(t *testing.T) {
+func TestAdvertise_ChoosesBestAddress(t *testing.T) {
 	const own = "127.0.0.1 fe80::1 192.0.2.1 198.51.100.1 2001:db8::1"
 	for _, c := range []struct{ name, addrs, current, want string }{
 		{"the one of a second network card", "198.51.100.1", "", "198.51.100.1"},
@@ -36,7 +36,7 @@ func TestTheBestAddressIsAnnounced(t *testing.T) {
 	}
 }
 
-func TestANodeAnnouncesTheHostOfItsClusterAddress(t *testing.T) {
+func TestAdvertise_FollowsClusterAddressHost(t *testing.T) {
 	var found atomic.Pointer[netip.Addr] // nil while the name server does not respond
 	resolveTo := func(text string) { addr := netip.MustParseAddr(text); found.Store(&addr) }
 	resolveTo("198.51.100.1")

@@ -16,7 +16,7 @@ import (
 	"github.com/holdfastdb/holdfast/internal/testing/must"
 )
 
-func TestNodesWithAnotherKeyOrLabelStayOut(t *testing.T) {
+func TestJoin_RejectsOtherKeyOrLabel(t *testing.T) {
 	a := open(t, config("n1"))
 	other := config("n2", a.Addr())
 	other.Keys = [][32]byte{key(2)}
@@ -43,7 +43,7 @@ func TestNodesWithAnotherKeyOrLabelStayOut(t *testing.T) {
 	}
 }
 
-func TestStrangersBytesDoNoHarm(t *testing.T) {
+func TestTransport_SurvivesGarbage(t *testing.T) {
 	var log testlog.Log
 	c := config("n1")
 	c.Logger = slog.New(slog.NewTextHandler(&log, nil))
@@ -67,7 +67,7 @@ func TestStrangersBytesDoNoHarm(t *testing.T) {
 	}
 }
 
-func TestHeldOpenStreamsAreBoundedAndEndWithClose(t *testing.T) {
+func TestTransport_LimitsAndClosesIdleStreams(t *testing.T) {
 	c := config("n1")
 	c.tune = func(s *memberlist.Config) { quick(s); s.TCPTimeout = time.Hour }
 	a := open(t, c)

@@ -7,7 +7,7 @@ import (
 	"github.com/holdfastdb/holdfast/internal/testing/must"
 )
 
-func TestKeysRotateWithoutASplit(t *testing.T) {
+func TestSetKeys_RotatesWithoutSplit(t *testing.T) {
 	a := open(t, config("n1"))
 	b := open(t, config("n2", a.Addr()))
 	until(t, "they meet", func() bool { return sees(a, "n1", "n2") && sees(b, "n1", "n2") })
@@ -29,7 +29,7 @@ func TestKeysRotateWithoutASplit(t *testing.T) {
 	}
 }
 
-func TestReplacedKeysNeverMoveUnderAReader(t *testing.T) {
+func TestReplaceKeys_LeavesReadersSliceUnchanged(t *testing.T) {
 	ring := must.Get(newKeyring([][32]byte{key(1), key(2), key(3), key(4)}))(t)
 	held := ring.GetKeys()
 	want := make([][]byte, len(held))

@@ -7,7 +7,7 @@ import (
 	"testing"
 )
 
-func TestAPortCheckLeavesNoWarning(t *testing.T) {
+func TestLogBridge_PortCheckLogsNoWarning(t *testing.T) {
 	for line, want := range map[string]string{
 		`[ERR] memberlist: discarding stream with unacceptable label "": from=192.0.2.9:5000`:                                                                                 "",
 		"[ERR] memberlist: failed to receive and remove the stream label header: read tcp 192.0.2.1:7101->192.0.2.9:5000: read: connection reset by peer from=192.0.2.9:5000": "",

@@ -11,7 +11,7 @@ import (
 	"github.com/holdfastdb/holdfast/internal/testing/must"
 )
 
-func TestMetadataNeverChange(t *testing.T) {
+func TestMeta_EncodingIsStable(t *testing.T) {
 	raw := must.Get(encodeMeta("n1", "h:1"))(t)
 	if got, want := hex.EncodeToString(raw), "01"+"00000000000000000000"+"02"+"6e31"+"03"+"683a31"; got != want {
 		t.Errorf("metadata are %s, were %s", got, want)
@@ -23,7 +23,7 @@ func TestMetadataNeverChange(t *testing.T) {
 	}
 }
 
-func TestMetadataThatDoNotFitAreAnErrorAndNoPanic(t *testing.T) {
+func TestMeta_RejectsInvalidLengths(t *testing.T) {
 	for name, length := range map[string]struct{ id, addr int }{
 		"no id": {0, 0}, "long id": {256, 0}, "long address": {1, 256}, "both long": {255, 255},
 	} {
@@ -37,7 +37,7 @@ func TestMetadataThatDoNotFitAreAnErrorAndNoPanic(t *testing.T) {
 	}
 }
 
-func TestAnAddressWithoutAHostIsTheGossipsOwn(t *testing.T) {
+func TestCompleteAddr_DefaultsToGossipHost(t *testing.T) {
 	for addr, want := range map[string]string{
 		":7421": "192.0.2.3:7421", "0.0.0.0:7421": "192.0.2.3:7421", "[::]:7421": "192.0.2.3:7421",
 		"192.0.2.9:1": "192.0.2.9:1", "node.example:1": "node.example:1", "": "",

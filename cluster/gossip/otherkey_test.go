@@ -14,7 +14,7 @@ import (
 )
 
 // This test fails if memberlist changes the text that isOtherKey looks for.
-func TestANodeWithAnotherKeyIsNamedOnBothSidesOnce(t *testing.T) {
+func TestJoin_BothSidesLogOtherKeyOnce(t *testing.T) {
 	var here, there testlog.Log
 	logging := func(c Config, to *testlog.Log) Config {
 		c.Logger = slog.New(slog.NewTextHandler(to, nil))
@@ -39,7 +39,7 @@ func TestANodeWithAnotherKeyIsNamedOnBothSidesOnce(t *testing.T) {
 	}
 }
 
-func TestAPoolSaysWhyNobodyIsAtAnAddress(t *testing.T) {
+func TestUnreached_ReportsReasonPerAddress(t *testing.T) {
 	gone := open(t, config("n1"))
 	addr := gone.Addr()
 	must.Do(t, gone.Close())
@@ -53,7 +53,7 @@ func TestAPoolSaysWhyNobodyIsAtAnAddress(t *testing.T) {
 	until(t, "the reasons are known", func() bool { return maps.Equal(p.Unreached(), want) })
 }
 
-func TestAFailureIsDescribedInOneLine(t *testing.T) {
+func TestDescribeFailure_ReturnsOneLine(t *testing.T) {
 	err := errors.New("1 error occurred:\n\t* Failed to join 192.0.2.12:7101: dial tcp 192.0.2.12:7101: connect: no route to host\n\n")
 	if got := describeFailure(err); got != clusterstatus.ReasonNoRoute {
 		t.Errorf("%q", got)

@@ -17,7 +17,7 @@ func member(id string) peer {
 	return peer{ID: id, GossipAddr: id + ":1", ClusterAddr: id + ":2"}
 }
 
-func TestPeersAreRememberedAcrossARestart(t *testing.T) {
+func TestPeerStore_SurvivesRestart(t *testing.T) {
 	path := filepath.Join(t.TempDir(), "peers.json")
 	m := must.Get(openPeerStore(path))(t)
 	m.update([]peer{member("a"), member("b")}, "a", seen)
@@ -47,7 +47,7 @@ func TestPeersAreRememberedAcrossARestart(t *testing.T) {
 	}
 }
 
-func TestTheFileIsWrittenOnlyForNews(t *testing.T) {
+func TestPeerStore_WritesOnlyChanges(t *testing.T) {
 	path := filepath.Join(t.TempDir(), "peers.json")
 	m, _ := openPeerStore(path)
 	m.update([]peer{member("b")}, "a", seen)
@@ -60,7 +60,7 @@ func TestTheFileIsWrittenOnlyForNews(t *testing.T) {
 	}
 }
 
-func TestTheOldestAreForgottenFirst(t *testing.T) {
+func TestPeerStore_ForgetsOldestFirst(t *testing.T) {
 	m, _ := openPeerStore("")
 	for i := range maxPeers + 10 {
 		m.update([]peer{member(fmt.Sprintf("n%03d", i))}, "a", seen.Add(time.Duration(i)*time.Minute))
@@ -76,7 +76,7 @@ func TestTheOldestAreForgottenFirst(t *testing.T) {
 	}
 }
 
-func TestADamagedFileIsSaidAndForgotten(t *testing.T) {
+func TestPeerStore_ReportsAndReplacesDamagedFile(t *testing.T) {
 	for name, content := range map[string]string{
 		"garbage": "{", "newer": `{"format":2,"peers":[]}`, "no format": `{"peers":[]}`,
 		"nameless": `{"format":1,"peers":[{"gossip_addr":"x:1"}]}`, "endless": strings.Repeat(" ", maxPeersBytes+1),
@@ -95,7 +95,7 @@ func TestADamagedFileIsSaidAndForgotten(t *testing.T) {
 	}
 }
 
-func TestAFailedWriteIsTriedAgain(t *testing.T) {
+func TestPeerStore_RetriesFailedWrite(t *testing.T) {
 	dir := filepath.Join(t.TempDir(), "missing")
 	m := must.Get(openPeerStore(filepath.Join(dir, "peers.json")))(t)
 	m.update([]peer{member("b")}, "a", seen)

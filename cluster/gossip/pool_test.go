@@ -73,7 +73,7 @@ func shut(t *testing.T, p *Pool) {
 
 func sees(p *Pool, ids ...string) bool { return slices.Equal(p.Members(), ids) }
 
-func TestNodesFindEachOtherThroughOneSeed(t *testing.T) {
+func TestJoin_OneSeedFindsAllNodes(t *testing.T) {
 	a := open(t, config("n1"))
 	b := open(t, config("n2", a.Addr()))
 	c := open(t, config("n3", a.Addr()))
@@ -95,7 +95,7 @@ func TestNodesFindEachOtherThroughOneSeed(t *testing.T) {
 	}
 }
 
-func TestASeedThatComesLaterIsFound(t *testing.T) {
+func TestJoin_FindsLateSeed(t *testing.T) {
 	reserved := must.Get(net.Listen("tcp", "127.0.0.1:0"))(t)
 	addr := reserved.Addr().String()
 	_ = reserved.Close()
@@ -106,7 +106,7 @@ func TestASeedThatComesLaterIsFound(t *testing.T) {
 	until(t, "they meet", func() bool { return sees(a, "n1", "n2") && sees(b, "n1", "n2") })
 }
 
-func TestALeavingNodeIsGoneAtOnceAndADeadOneSoon(t *testing.T) {
+func TestMembers_DropsLeavingAndDeadNodes(t *testing.T) {
 	a := open(t, config("n1"))
 	b := open(t, config("n2", a.Addr()))
 	c := open(t, config("n3", a.Addr()))
@@ -123,7 +123,7 @@ func TestALeavingNodeIsGoneAtOnceAndADeadOneSoon(t *testing.T) {
 	b.Leave(t.Context())
 }
 
-func TestAnInvalidConfigurationIsRefused(t *testing.T) {
+func TestOpen_RejectsInvalidConfig(t *testing.T) {
 	a := open(t, config("n1"))
 	for want, change := range map[string]func(*Config){
 		"no gossip key": func(c *Config) { c.Keys = nil },

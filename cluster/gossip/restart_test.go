@@ -13,7 +13,7 @@ import (
 	"github.com/holdfastdb/holdfast/internal/testing/must"
 )
 
-func TestARestartedNodeIsAcceptedUnderItsIDAtANewAddress(t *testing.T) {
+func TestRestart_AcceptedAtNewAddress(t *testing.T) {
 	a := open(t, config("n1"))
 	b := open(t, config("n2", a.Addr()))
 	c := open(t, config("n3", a.Addr()))
@@ -34,7 +34,7 @@ func TestARestartedNodeIsAcceptedUnderItsIDAtANewAddress(t *testing.T) {
 	}
 }
 
-func TestARestartedNodeIsNotKeptOutUntilTheNextRejoin(t *testing.T) {
+func TestRestart_AcceptedBeforeNextRejoin(t *testing.T) {
 	rarely := func(c Config) Config {
 		c.rejoinInterval = time.Hour
 		c.tune = func(s *memberlist.Config) {
@@ -56,7 +56,7 @@ func TestARestartedNodeIsNotKeptOutUntilTheNextRejoin(t *testing.T) {
 	until(t, "the new address is believed", func() bool { addr, _ := a.Address("n2"); return addr == "127.0.0.1:222" })
 }
 
-func TestARestartedNodeIsAcceptedAtItsOldAddressWithNewMetadata(t *testing.T) {
+func TestRestart_AcceptedWithNewMetadata(t *testing.T) {
 	a := open(t, config("n1"))
 	b := open(t, config("n2", a.Addr()))
 	until(t, "they meet", func() bool { return sees(a, "n1", "n2") })
@@ -71,7 +71,7 @@ func TestARestartedNodeIsAcceptedAtItsOldAddressWithNewMetadata(t *testing.T) {
 	until(t, "the new address is believed", func() bool { addr, _ := a.Address("n2"); return addr == "127.0.0.1:222" })
 }
 
-func TestNodesThatAllRestartFindEachOtherWithoutSeeds(t *testing.T) {
+func TestRestart_AllNodesMeetWithoutSeeds(t *testing.T) {
 	dir := t.TempDir()
 	start := func(id, bind string, join ...string) *Pool {
 		c := config(id, join...)
@@ -95,7 +95,7 @@ func TestNodesThatAllRestartFindEachOtherWithoutSeeds(t *testing.T) {
 	until(t, "they meet again", func() bool { return sees(a, "n1", "n2") && sees(b, "n1", "n2") })
 }
 
-func TestANodeWithANameAlsoHasTheAddressOfItsGossip(t *testing.T) {
+func TestAddresses_IncludeGossipIPForHostName(t *testing.T) {
 	named := config("n1")
 	named.ClusterAddr = "n1.example.com:7001"
 	a := open(t, named)
@@ -108,7 +108,7 @@ func TestANodeWithANameAlsoHasTheAddressOfItsGossip(t *testing.T) {
 	}
 }
 
-func TestTwoProcessesWithOneIDAreNoticed(t *testing.T) {
+func TestDuplicates_ReportsSharedNodeID(t *testing.T) {
 	var log testlog.Log
 	first := config("n1")
 	first.Logger = slog.New(slog.NewTextHandler(&log, nil))

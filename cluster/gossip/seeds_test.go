@@ -10,7 +10,7 @@ import (
 )
 
 // If the first of two name servers is down, each lookup takes 5 seconds.
-func TestASlowNameServerDelaysOnlyTheNamesItKnows(t *testing.T) {
+func TestSeeds_SlowDNSDelaysOnlyHostNames(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		p := &Pool{ctx: t.Context(), c: Config{
 			Join: []string{"n1.example.com:7101", "192.0.2.2:7101"}, Logger: slog.New(slog.DiscardHandler),

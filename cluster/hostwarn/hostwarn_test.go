@@ -6,7 +6,7 @@ import (
 	"time"
 )
 
-func TestEachHostHasOneLineInAnInterval(t *testing.T) {
+func TestAllow_OneLinePerHostAndInterval(t *testing.T) {
 	var hosts Hosts
 	now := time.Unix(1<<30, 0)
 	at := func(n int) string { return fmt.Sprintf("192.0.2.%d:%d", n, 1000+n) }

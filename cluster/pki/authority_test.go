@@ -70,7 +70,7 @@ func shake(client, server *tls.Config) (clientErr, serverErr error) {
 	return clientErr, <-done
 }
 
-func TestClocksADayApartDoNotMatter(t *testing.T) {
+func TestHandshake_ToleratesOneDayClockSkew(t *testing.T) {
 	ahead, behind := &clock{start.Add(23 * time.Hour)}, &clock{start}
 	a, b := newNode(t, "a", ahead, testKey(1)), newNode(t, "b", behind, testKey(1))
 	for _, pair := range [][2]*Authority{{a, b}, {b, a}} {
@@ -80,7 +80,7 @@ func TestClocksADayApartDoNotMatter(t *testing.T) {
 	}
 }
 
-func TestALeafIsRenewedInPlace(t *testing.T) {
+func TestLeaf_RenewsInPlace(t *testing.T) {
 	c := &clock{start}
 	a, b := newNode(t, "a", c, testKey(1)), newNode(t, "b", c, testKey(1))
 	client, server := a.ClientTLS("b", protocol), b.ServerTLS(protocol)
@@ -110,7 +110,7 @@ func TestALeafIsRenewedInPlace(t *testing.T) {
 	}
 }
 
-func TestRotatingTheKeyNeverSplitsTheCluster(t *testing.T) {
+func TestSetKeys_RotatesWithoutSplit(t *testing.T) {
 	c := &clock{start}
 	before, after := testKey(1), testKey(2)
 	a, b := newNode(t, "a", c, before), newNode(t, "b", c, before)
@@ -134,7 +134,7 @@ func TestRotatingTheKeyNeverSplitsTheCluster(t *testing.T) {
 	}
 }
 
-func TestPeerTellsWhichConnectionsHaveToGo(t *testing.T) {
+func TestPeer_RejectsExpiredOrRemovedCredentials(t *testing.T) {
 	c := &clock{start}
 	a := newNode(t, "a", c, testKey(1), testKey(2))
 	peer := newNode(t, "b", c, testKey(2))
@@ -157,7 +157,7 @@ func TestPeerTellsWhichConnectionsHaveToGo(t *testing.T) {
 	}
 }
 
-func TestNewRefusesWhatCannotWork(t *testing.T) {
+func TestOpen_RejectsBadIDOrMissingKey(t *testing.T) {
 	for _, id := range []string{"", "a b", "a/b", "ä", strings.Repeat("a", 65)} {
 		if _, err := Open(Config{NodeID: id, Keys: []Key{testKey(1)}}); err == nil {
 			t.Errorf("id %q was taken", id)

@@ -105,7 +105,7 @@ func meet(a, b *Authority) (errs []error) {
 	return errs
 }
 
-func TestEachStepOfTheChangeToOwnCertificatesIsHarmlessInBothDirections(t *testing.T) {
+func TestOwnCertificates_AdjacentMigrationStepsConnect(t *testing.T) {
 	c, ca := &clock{start}, newCompany(t)
 	own := map[string]Files{"a": ca.files(t, t.TempDir(), "a.nodes.example"), "b": ca.files(t, t.TempDir(), "b")}
 	steps := []func(id string) Files{
@@ -132,7 +132,7 @@ func TestEachStepOfTheChangeToOwnCertificatesIsHarmlessInBothDirections(t *testi
 	}
 }
 
-func TestWhoIsRefusedBesideAnOperatorsAuthority(t *testing.T) {
+func TestOwnCertificates_RejectInvalidPeers(t *testing.T) {
 	c, ca := &clock{start}, newCompany(t)
 	a := openNode(t, "a", c, ca.files(t, t.TempDir(), "a").only(), testKey(1))
 	// The authority signs for this service too. Its first label is even the id of a node.
@@ -176,7 +176,7 @@ func stolen(t *testing.T, from *Authority, id string) *Authority {
 	return thief
 }
 
-func TestAnOperatorsCertificateNamesItsNode(t *testing.T) {
+func TestOwnCertificates_MustNameNode(t *testing.T) {
 	c, ca := &clock{start}, newCompany(t)
 	uri := func(text string) func(*x509.Certificate) {
 		return func(x *x509.Certificate) {
@@ -212,7 +212,7 @@ func TestAnOperatorsCertificateNamesItsNode(t *testing.T) {
 	}
 }
 
-func TestOwnCertificatesOfAnyUsualKindWork(t *testing.T) {
+func TestOwnCertificates_CommonKindsWork(t *testing.T) {
 	c, ca := &clock{start}, newCompany(t)
 	large := must.Get(rsa.GenerateKey(rand.Reader, 2048))(t)
 	anyUse := func(x *x509.Certificate) { x.ExtKeyUsage = nil }
@@ -234,7 +234,7 @@ func TestOwnCertificatesOfAnyUsualKindWork(t *testing.T) {
 	}
 }
 
-func TestFaultsInAnOperatorsFilesAreFoundAtOnce(t *testing.T) {
+func TestOwnCertificates_OpenExplainsBadFiles(t *testing.T) {
 	c, ca := &clock{start}, newCompany(t)
 	good := func(*x509.Certificate) {}
 	for _, test := range []struct {
@@ -265,7 +265,7 @@ func TestFaultsInAnOperatorsFilesAreFoundAtOnce(t *testing.T) {
 	}
 }
 
-func TestChangedFilesAreReadAgainAndBadOnesAreNot(t *testing.T) {
+func TestOwnCertificates_ReloadOnlyValidFiles(t *testing.T) {
 	var log bytes.Buffer
 	c, ca, dir := &clock{start}, newCompany(t), t.TempDir()
 	files := ca.files(t, dir, "a")
@@ -293,7 +293,7 @@ func TestChangedFilesAreReadAgainAndBadOnesAreNot(t *testing.T) {
 
 // Kubernetes writes the files of a secret into a new folder, and then changes the symbolic
 // link ..data to it. The files have the same size and, on some disks, the same time.
-func TestAChangedSymbolicLinkIsNoticed(t *testing.T) {
+func TestOwnCertificates_ReloadAfterSymlinkChange(t *testing.T) {
 	c, ca, dir := &clock{start}, newCompany(t), t.TempDir()
 	folder := func(name string, changes ...func(*x509.Certificate)) {
 		t.Helper()
@@ -319,7 +319,7 @@ func TestAChangedSymbolicLinkIsNoticed(t *testing.T) {
 	}
 }
 
-func TestANewAuthorityIsReadBeforeItsNodeIsRefused(t *testing.T) {
+func TestOwnCertificates_ReloadCABeforeRejecting(t *testing.T) {
 	c, before, after, dir := &clock{start}, newCompany(t), newCompany(t), t.TempDir()
 	files := before.files(t, dir, "a")
 	a := openNode(t, "a", c, files.only(), testKey(1))
@@ -336,7 +336,7 @@ func TestANewAuthorityIsReadBeforeItsNodeIsRefused(t *testing.T) {
 	}
 }
 
-func TestCertificatesAreReportedBeforeTheyAreRequired(t *testing.T) {
+func TestOwnCertificates_ReportedBeforeRequired(t *testing.T) {
 	var log bytes.Buffer
 	c, ca := &clock{start}, newCompany(t)
 	a := must.Get(Open(Config{

@@ -26,7 +26,7 @@ func testKey(n byte) Key {
 	return k
 }
 
-func TestDerivationsNeverChange(t *testing.T) {
+func TestKey_DerivationsAreStable(t *testing.T) {
 	key := testKey(7)
 	i := must.Get(newIssuer(key))(t)
 	gossip := key.Gossip()
@@ -46,7 +46,7 @@ func TestDerivationsNeverChange(t *testing.T) {
 	}
 }
 
-func TestAKeyIsNeverPrinted(t *testing.T) {
+func TestKey_IsNeverPrinted(t *testing.T) {
 	key := testKey(0xab)
 	var out bytes.Buffer
 	for _, verb := range []string{"%v", "%+v", "%#v", "%s", "%x", "%X", "%q", "%d"} {
@@ -72,7 +72,7 @@ func TestAKeyIsNeverPrinted(t *testing.T) {
 	}
 }
 
-func TestKeyFiles(t *testing.T) {
+func TestParseKeyFile_ValidatesContent(t *testing.T) {
 	a, b := strings.Repeat("0a", 32), strings.Repeat("B1", 32)
 	for _, c := range []struct {
 		name, content, fault string
@@ -113,7 +113,7 @@ func TestKeyFiles(t *testing.T) {
 	}
 }
 
-func TestAKeyFileIsReadAndRewrittenHoweverItWasSaved(t *testing.T) {
+func TestReplaceKeyFile_HandlesAnyTextEncoding(t *testing.T) {
 	text := "# Schlüssel\n" + testKey(1).Reveal() + "\n" + testKey(2).Reveal() + "\n"
 	for name, saved := range textfiletest.SavedForms(text) {
 		path := keyFileAt(t, string(saved))
@@ -141,7 +141,7 @@ func manyKeys(n int) string {
 	return b.String()
 }
 
-func TestAKeyFileThatOthersMayReadIsRefused(t *testing.T) {
+func TestParseKeyFile_RejectsOpenPermissions(t *testing.T) {
 	path := filepath.Join(textfiletest.OpenDir(t), "cluster.key")
 	must.Do(t, os.WriteFile(path, []byte(testKey(1).Reveal()), 0o600))
 	for _, mode := range []os.FileMode{0o644, 0o640, 0o604, 0o620} {

@@ -7,7 +7,7 @@ import (
 	"testing"
 )
 
-func TestOnlyAFileOfRootsMayBeReadByItsGroup(t *testing.T) {
+func TestIsPrivate_GroupMayReadOnlyRootFiles(t *testing.T) {
 	for _, test := range []struct {
 		mode           fs.FileMode
 		ofRoot, asRoot bool

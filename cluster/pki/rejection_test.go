@@ -14,7 +14,7 @@ import (
 	"github.com/holdfastdb/holdfast/internal/testing/must"
 )
 
-func TestWhoIsRefused(t *testing.T) {
+func TestHandshake_RejectsInvalidPeers(t *testing.T) {
 	c := &clock{start}
 	a, b := newNode(t, "a", c, testKey(1)), newNode(t, "b", c, testKey(1))
 	stranger := newNode(t, "a", c, testKey(2))

@@ -16,7 +16,7 @@ func keyFileAt(t *testing.T, content string) string {
 	return path
 }
 
-func TestAReplacedKeyFileHoldsTheNewKeysAndTheOldComments(t *testing.T) {
+func TestReplaceKeyFile_KeepsCommentsAndMode(t *testing.T) {
 	path := keyFileAt(t, "# ours\n\n"+testKey(1).Reveal()+"\n  # of 2030")
 	must.Do(t, os.Chmod(path, 0o400))
 	must.Do(t, ReplaceKeyFile(path, []Key{testKey(2), testKey(1)}))
@@ -33,7 +33,7 @@ func TestAReplacedKeyFileHoldsTheNewKeysAndTheOldComments(t *testing.T) {
 	}
 }
 
-func TestALinkToAKeyFileStaysALink(t *testing.T) {
+func TestReplaceKeyFile_KeepsSymlink(t *testing.T) {
 	path := keyFileAt(t, testKey(1).Reveal())
 	link := filepath.Join(t.TempDir(), "link")
 	must.Do(t, os.Symlink(path, link))
@@ -46,7 +46,7 @@ func TestALinkToAKeyFileStaysALink(t *testing.T) {
 	}
 }
 
-func TestAKeyFileThatCannotBeReplacedStaysAndNothingIsLeftBeside(t *testing.T) {
+func TestReplaceKeyFile_FailureChangesNothing(t *testing.T) {
 	for name, path := range map[string]string{
 		"is not there": filepath.Join(t.TempDir(), "none"),
 		"is no file":   t.TempDir(),

@@ -44,7 +44,7 @@ func FuzzGreeting(f *testing.F) {
 	})
 }
 
-func TestThePreambleNeverChanges(t *testing.T) {
+func TestPreamble_EncodingIsStable(t *testing.T) {
 	for joinIndex, want := range map[uint64]string{
 		0: "HFR1\x00\x00\x00\x00\x00\x00\x00\x05",
 		9: "HFR2\x00\x00\x00\x00\x00\x00\x00\x05\x00\x00\x00\x00\x00\x00\x00\x09",
@@ -61,7 +61,7 @@ func (listenerFunc) Accept() (net.Conn, error) { return nil, net.ErrClosed }
 func (listenerFunc) Addr() net.Addr            { return nil }
 func (f listenerFunc) Close() error            { return f() }
 
-func TestANodeRefusesConnectionsBeforeItsOwnOnesEnd(t *testing.T) {
+func TestConnections_CloseListenerFirst(t *testing.T) {
 	near, far := net.Pipe()
 	defer far.Close()
 	inTime := false

@@ -14,7 +14,7 @@ import (
 
 // A dead leader's connections end one after another. A second request for an election could reach
 // this node after it has won the first one, and would depose it.
-func TestALeaderWithSeveralConnectionsCausesOneElectionWhenItDies(t *testing.T) {
+func TestDeadLeader_CausesOneElection(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		g := newTestGuard(t, simnet.New(), "b", 1, nil)
 		r, deliver := followerOf(t, "a", "b")

@@ -5,7 +5,7 @@ import (
 	"time"
 )
 
-func TestTheDistanceToANodeIsThatOfItsFastestRecentAnswer(t *testing.T) {
+func TestDistance_IsFastestRecentResponse(t *testing.T) {
 	d := distances{samples: make(map[string]*sample)}
 	for i := range 10 * windowResponses {
 		if d.add("near", time.Millisecond); i%2 == 0 {

@@ -6,7 +6,7 @@ import (
 	"github.com/hashicorp/raft"
 )
 
-func TestWhatWasSentEarlyIsKnownByItsPlace(t *testing.T) {
+func TestEarlyAppend_MatchesByPositionAndTerm(t *testing.T) {
 	entries := func(term uint64, indexes ...uint64) []*raft.Log {
 		var logs []*raft.Log
 		for _, i := range indexes {

@@ -6,7 +6,7 @@ import (
 	"github.com/hashicorp/raft"
 )
 
-func TestAnAppendIsTakenFromWhereTheStateEnds(t *testing.T) {
+func TestSkipApplied_TrimsAppliedEntries(t *testing.T) {
 	for _, c := range []struct {
 		name                             string
 		prev, entries, applied           uint64

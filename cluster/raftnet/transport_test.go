@@ -32,7 +32,7 @@ func newTestGuard(t *testing.T, n *simnet.Network, id string, cluster uint64, fo
 	return g
 }
 
-func TestOnlyAHeartbeatThatChangesNothingTakesTheFastPath(t *testing.T) {
+func TestHeartbeat_FastPathOnlyIfNothingChanges(t *testing.T) {
 	const term = 7
 	for _, c := range []struct {
 		name  string
@@ -53,7 +53,7 @@ func TestOnlyAHeartbeatThatChangesNothingTakesTheFastPath(t *testing.T) {
 	}
 }
 
-func TestNoRaftMessagePassesBetweenTwoClusters(t *testing.T) {
+func TestTransport_RejectsOtherCluster(t *testing.T) {
 	n := simnet.New()
 	rejected := make(chan uint64, 1)
 	a := newTestGuard(t, n, "a", 1, nil)
@@ -67,7 +67,7 @@ func TestNoRaftMessagePassesBetweenTwoClusters(t *testing.T) {
 	}
 }
 
-func TestANodeWithoutAClusterMayTalkToOne(t *testing.T) {
+func TestTransport_AcceptsNodeWithoutCluster(t *testing.T) {
 	n := simnet.New()
 	a := newTestGuard(t, n, "a", 0, nil)
 	b := newTestGuard(t, n, "b", 2, func(string, uint64) { t.Error("refused") })
@@ -82,7 +82,7 @@ func TestANodeWithoutAClusterMayTalkToOne(t *testing.T) {
 }
 
 // A node's data directories have different join indexes. An address without one belongs to all of them.
-func TestAMessageReachesOnlyTheDataDirectoryInItsAddress(t *testing.T) {
+func TestTransport_RequiresMatchingJoinIndex(t *testing.T) {
 	for _, c := range []struct {
 		address         raft.ServerAddress
 		heard, replaced bool

@@ -17,7 +17,7 @@ func logsOf(first uint64, sizes ...int) []*raft.Log {
 
 // The cache must never return an entry that the log does not contain, or an entry whose
 // data differ from those in the log.
-func TestTheLogCacheAgreesWithTheLog(t *testing.T) {
+func TestLogCache_AgreesWithLog(t *testing.T) {
 	rapid.Check(t, func(t *rapid.T) {
 		c := newLogCache(rapid.Int64Range(100, 2000).Draw(t, "limit"))
 		model := make(map[uint64]*raft.Log)
@@ -71,7 +71,7 @@ func TestTheLogCacheAgreesWithTheLog(t *testing.T) {
 	})
 }
 
-func TestTheTailIsBoundedInBytes(t *testing.T) {
+func TestLogCache_TailIsBoundedInBytes(t *testing.T) {
 	c := newLogCache(1 << 30)
 	c.add(logsOf(1, 936, 936, 936, 936, 936)) // 1000 bytes each
 	for _, want := range []struct {

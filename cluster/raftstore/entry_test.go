@@ -9,7 +9,7 @@ import (
 	"github.com/google/go-cmp/cmp"
 )
 
-func TestEntryGolden(t *testing.T) {
+func TestEntry_EncodingIsStable(t *testing.T) {
 	for _, c := range []struct {
 		entry entry
 		want  string
@@ -33,7 +33,7 @@ func TestEntryGolden(t *testing.T) {
 	}
 }
 
-func TestEveryFlippedBitOfAnEntryIsNoticed(t *testing.T) {
+func TestEntry_DetectsEveryFlippedBit(t *testing.T) {
 	whole := EncodeBatch(7, [][]byte{[]byte("first"), []byte("second")})
 	for i := range len(whole) * 8 {
 		spoilt := bytes.Clone(whole)
@@ -49,7 +49,7 @@ func TestEveryFlippedBitOfAnEntryIsNoticed(t *testing.T) {
 	}
 }
 
-func TestNewerEntriesAreRefusedAsNewer(t *testing.T) {
+func TestEntry_RejectsNewerVersion(t *testing.T) {
 	b := EncodeBatch(7, nil)
 	b[0] = 2
 	if _, err := DecodeEntry(setChecksum(b)); !errors.Is(err, ErrEntryVersion) {

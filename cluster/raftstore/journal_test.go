@@ -15,7 +15,7 @@ import (
 )
 
 // A node must be able to read the journal that an earlier release has left after a crash.
-func TestTheJournalsFormatNeverChanges(t *testing.T) {
+func TestJournal_FormatIsStable(t *testing.T) {
 	const (
 		header  = "0000000000000007" + "58e2d661"
 		entries = "1c83a4c5" + // the checksum of the entries
@@ -60,7 +60,7 @@ func TestTheJournalsFormatNeverChanges(t *testing.T) {
 
 // Releases up to feature level 3 fill the first sector of a half with zeros when its entries
 // are in raft.db. What follows that sector is old.
-func TestAJournalOfFeatureLevel3BeginsWithItsLowerNumber(t *testing.T) {
+func TestJournal_ReadsLevel3HalvesInOrder(t *testing.T) {
 	entry := func(index uint64) []*raft.Log {
 		return []*raft.Log{{Index: index, Term: 1, Data: []byte("x"), Extensions: []byte{}}}
 	}

@@ -17,7 +17,7 @@ func noFailure(t *testing.T) func(error) {
 	return func(err error) { t.Errorf("the node was stopped: %v", err) }
 }
 
-func TestTheLogKeepsWhatWasAppendedAcrossAReopening(t *testing.T) {
+func TestLogStore_SurvivesReopen(t *testing.T) {
 	dir := t.TempDir()
 	file := must.Get(OpenFile(dir, false))(t)
 	s := NewLogStore(file, 1<<20, NewWatchdog(time.Minute, noFailure(t)), noFailure(t))
@@ -47,7 +47,7 @@ func TestTheLogKeepsWhatWasAppendedAcrossAReopening(t *testing.T) {
 	}
 }
 
-func TestALogThatAnotherProcessHasOpenIsRefusedWithTheReason(t *testing.T) {
+func TestOpenFile_ExplainsLockedFile(t *testing.T) {
 	dir := t.TempDir()
 	file := must.Get(OpenFile(dir, false))(t)
 	defer file.Close()
@@ -66,7 +66,7 @@ func (brokenStore) DeleteRange(uint64, uint64) error { return errBroken }
 func (brokenStore) Set([]byte, []byte) error         { return errBroken }
 func (brokenStore) SetUint64([]byte, uint64) error   { return errBroken }
 
-func TestAnyWriteErrorEndsTheNode(t *testing.T) {
+func TestStores_WriteErrorStopsNode(t *testing.T) {
 	inner := brokenStore{raft.NewInmemStore()}
 	must.Do(t, inner.InmemStore.StoreLog(&raft.Log{Index: 1})) // something to delete
 	for name, write := range map[string]func(*LogStore, *VoteStore) error{
@@ -90,7 +90,7 @@ func TestAnyWriteErrorEndsTheNode(t *testing.T) {
 	}
 }
 
-func TestALogIsDroppedAsFarAsAnArchiveHasReplacedIt(t *testing.T) {
+func TestLogStore_DropsEntriesReplacedBySnapshot(t *testing.T) {
 	for _, c := range []struct {
 		name                string
 		from, to            uint64 // the first and the last entry of term 2 in the log
@@ -125,7 +125,7 @@ func TestALogIsDroppedAsFarAsAnArchiveHasReplacedIt(t *testing.T) {
 	}
 }
 
-func TestAWipedStoreIsKnown(t *testing.T) {
+func TestEmpty_DetectsWipedStore(t *testing.T) {
 	store := raft.NewInmemStore()
 	if empty, err := Empty(store, store); err != nil || !empty {
 		t.Errorf("%v, %v", empty, err)
@@ -141,7 +141,7 @@ func TestAWipedStoreIsKnown(t *testing.T) {
 	}
 }
 
-func TestTheWatchdogBitesOnceSomethingHangs(t *testing.T) {
+func TestWatchdog_FiresOnHungOperation(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		bitten := make(chan error, 1)
 		w := NewWatchdog(5*time.Second, func(err error) { bitten <- err })
@@ -169,7 +169,7 @@ func TestTheWatchdogBitesOnceSomethingHangs(t *testing.T) {
 }
 
 // In a small memory, an entry that is read again comes from the disk.
-func TestAStartReadsEachEntryOnce(t *testing.T) {
+func TestLogStore_StartReadsEachEntryOnce(t *testing.T) {
 	dir := t.TempDir()
 	store := must.Get(Open(dir))(t)
 	const entries = 100

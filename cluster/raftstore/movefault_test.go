@@ -31,7 +31,7 @@ func openMoving(t *testing.T, before func(*Store)) (s *Store, last uint64) {
 
 // Entries are moved to raft.db in the background. If that fails, the node must stop at the
 // next append, and not only when the journal is full.
-func TestAnAppendAfterAFailedMoveFails(t *testing.T) {
+func TestMove_FailureFailsNextAppend(t *testing.T) {
 	s, last := openMoving(t, func(s *Store) {
 		must.Do(t, s.BoltStore.Close())
 	})
@@ -45,7 +45,7 @@ func TestAnAppendAfterAFailedMoveFails(t *testing.T) {
 }
 
 // After a failed append, the node closes the log while entries may still be being moved.
-func TestCloseAfterAFailedAppendWaitsForTheMove(t *testing.T) {
+func TestMove_CloseWaitsAfterFailedAppend(t *testing.T) {
 	s, last := openMoving(t, func(*Store) {})
 	s.failed = errors.New("the append failed")
 	if err := s.Close(); !errors.Is(err, s.failed) {
@@ -59,7 +59,7 @@ func TestCloseAfterAFailedAppendWaitsForTheMove(t *testing.T) {
 }
 
 // A write of the term or the vote waits for the transaction in progress.
-func TestATransactionMovesOnlyAFewEntries(t *testing.T) {
+func TestMove_LimitsTransactionSize(t *testing.T) {
 	s, last := openMoving(t, func(s *Store) { s.transactions.RLock() })
 	s.add(t, last+1, 1, 1000, 8000)
 	all := s.tailBytes
@@ -72,7 +72,7 @@ func TestATransactionMovesOnlyAFewEntries(t *testing.T) {
 
 // An append or a truncation waits for all of these entries. With a sync for every few of them,
 // the watchdog would stop the node on a slow disk.
-func TestATruncationMovesAllEntriesInOneTransaction(t *testing.T) {
+func TestMove_TruncationUsesOneTransaction(t *testing.T) {
 	s, last := openMoving(t, func(s *Store) { s.transactions.RLock() })
 	s.add(t, last+1, 1, 1000, 4000)
 	s.transactions.RUnlock()
@@ -93,7 +93,7 @@ func transactionsOf(t *testing.T, s *Store) uint64 {
 }
 
 // A crash during the first start can leave a file without buckets.
-func TestAReadOnlyLogWithoutBucketsIsAnError(t *testing.T) {
+func TestOpenFile_ReadOnlyRejectsMissingBuckets(t *testing.T) {
 	dir := t.TempDir()
 	file := must.Get(bbolt.Open(filepath.Join(dir, LogFile), 0o600, nil))(t)
 	must.Do(t, file.Close())

@@ -27,7 +27,7 @@ func someLogs() []*raft.Log {
 	}
 }
 
-func TestNoBitOfAnEntryChangesUnseen(t *testing.T) {
+func TestCheckLog_DetectsEveryFlippedBit(t *testing.T) {
 	for _, l := range addChecksums(someLogs()) {
 		whole := *l
 		if err := checkLog(l.Index, &whole); err != nil || whole.Extensions != nil {
@@ -59,7 +59,7 @@ func TestNoBitOfAnEntryChangesUnseen(t *testing.T) {
 	}
 }
 
-func TestEntriesOfAReleaseWithoutSealsAreRead(t *testing.T) {
+func TestCheckLog_AcceptsEntriesWithoutChecksum(t *testing.T) {
 	for _, l := range someLogs() {
 		if err := checkLog(l.Index, l); err != nil {
 			t.Errorf("%s: %v", l.Type, err)
@@ -67,7 +67,7 @@ func TestEntriesOfAReleaseWithoutSealsAreRead(t *testing.T) {
 	}
 }
 
-func TestTermAndVoteAreSealedAndReadBack(t *testing.T) {
+func TestVoteStore_TermAndVoteRoundTrip(t *testing.T) {
 	dir := t.TempDir()
 	file := must.Get(OpenFile(dir, false))(t)
 	fail := noFailure(t)
@@ -92,7 +92,7 @@ func TestTermAndVoteAreSealedAndReadBack(t *testing.T) {
 	}
 }
 
-func TestWhatAnOlderReleasePromisedIsSealedAtTheStart(t *testing.T) {
+func TestVoteStore_AddsChecksumsToOlderFile(t *testing.T) {
 	file := must.Get(OpenFile(t.TempDir(), false))(t)
 	defer file.Close()
 	must.Do(t, errors.Join(file.SetUint64(KeyCurrentTerm, 9), file.SetUint64(keyLastVoteTerm, 8), file.Set(keyLastVoteCand, []byte("n3"))))
@@ -111,7 +111,7 @@ func TestWhatAnOlderReleasePromisedIsSealedAtTheStart(t *testing.T) {
 
 // A node must not start if its term or vote was lost or changed, because it could vote
 // twice in one term.
-func TestANodeThatHasForgottenAPromiseDoesNotStart(t *testing.T) {
+func TestVoteStore_DetectsLostTermOrVote(t *testing.T) {
 	put := func(key, value []byte) func(*testing.T, *bbolt.Bucket) error {
 		return func(_ *testing.T, b *bbolt.Bucket) error { return b.Put(key, value) }
 	}
@@ -150,7 +150,7 @@ func TestANodeThatHasForgottenAPromiseDoesNotStart(t *testing.T) {
 	}
 }
 
-func TestAScrubRereadsTheLogFromItsFile(t *testing.T) {
+func TestLogStore_ScrubRereadsFile(t *testing.T) {
 	file := must.Get(OpenFile(t.TempDir(), false))(t)
 	defer file.Close()
 	s := NewLogStore(file, 1<<20, NewWatchdog(time.Minute, noFailure(t)), noFailure(t))

@@ -64,7 +64,7 @@ func votersOnly(ids ...string) (c raft.Configuration) {
 	return c
 }
 
-func TestASinkWithoutDataFlushesAndRecordsTheGreaterIndex(t *testing.T) {
+func TestSnapshots_EmptySinkFlushesTable(t *testing.T) {
 	s, m, _, _ := newTestSnapshots(t)
 	if list, err := s.List(); err != nil || len(list) != 0 {
 		t.Fatalf("an empty machine lists %v, %v", list, err)
@@ -81,7 +81,7 @@ func TestASinkWithoutDataFlushesAndRecordsTheGreaterIndex(t *testing.T) {
 	}
 }
 
-func TestOpenGivesTheExportsOwnPlaceAndSize(t *testing.T) {
+func TestSnapshots_OpenReportsExportIndexAndSize(t *testing.T) {
 	s, m, _, _ := newTestSnapshots(t)
 	m.index, m.term, m.conf = 5, 2, raft.EncodeConfiguration(votersOnly("a"))
 	must.Do(t, m.Flush(0, 0))
@@ -101,7 +101,7 @@ func TestOpenGivesTheExportsOwnPlaceAndSize(t *testing.T) {
 	}
 }
 
-func TestAReceivedArchiveIsOpenedByItsIDAndNotListed(t *testing.T) {
+func TestSnapshots_ReceivedOpensByIDButIsUnlisted(t *testing.T) {
 	s, m, _, _ := newTestSnapshots(t)
 	conf := votersOnly("a")
 	sink := must.Get(s.Create(1, 7, 2, conf, 1, nil))(t)
@@ -127,7 +127,7 @@ func TestAReceivedArchiveIsOpenedByItsIDAndNotListed(t *testing.T) {
 	}
 }
 
-func TestAStoppingNodeWaitsForNoArchive(t *testing.T) {
+func TestSnapshots_ShutdownCancelsTransfers(t *testing.T) {
 	s, m, _, _ := newTestSnapshots(t)
 	running, stop := context.WithCancel(t.Context())
 	s.Running = running
@@ -152,7 +152,7 @@ func TestAStoppingNodeWaitsForNoArchive(t *testing.T) {
 	_ = archive.Close()
 }
 
-func TestAnOldArchiveIsRefused(t *testing.T) {
+func TestSnapshots_RejectOlderSnapshot(t *testing.T) {
 	s, _, applied, _ := newTestSnapshots(t)
 	*applied = 8
 	sink, _ := s.Create(1, 7, 2, raft.Configuration{}, 1, nil)
@@ -162,7 +162,7 @@ func TestAnOldArchiveIsRefused(t *testing.T) {
 	}
 }
 
-func TestTheSameArchiveTwiceWithALongerLogMeansADivergedTail(t *testing.T) {
+func TestSnapshots_RepeatWithLongerLogIsDivergence(t *testing.T) {
 	s, _, _, failed := newTestSnapshots(t)
 	s.Installed(7)
 	s.Installed(7)
@@ -176,7 +176,7 @@ func TestTheSameArchiveTwiceWithALongerLogMeansADivergedTail(t *testing.T) {
 	}
 }
 
-func TestACancelledArchiveLeavesNothing(t *testing.T) {
+func TestSnapshots_CancelLeavesNothing(t *testing.T) {
 	s, _, _, _ := newTestSnapshots(t)
 	sink, _ := s.Create(1, 7, 2, raft.Configuration{}, 1, nil)
 	_, _ = io.WriteString(sink, "half an arch")

@@ -118,7 +118,7 @@ func (s *Store) settled(t *testing.T) {
 // The test appends and deletes entries, and fails the power during each operation: of the
 // sectors that it writes to the journal, only some reach the disk. The log must then be the
 // one before or the one after the operation.
-func TestAPowerCutLosesNoEntryThatWasAppended(t *testing.T) {
+func TestJournal_PowerLossKeepsAppendedEntries(t *testing.T) {
 	seed := rand.Uint64()
 	random := rand.New(rand.NewPCG(seed, 0))
 	s, dir := openJournaled(t)
@@ -176,7 +176,7 @@ func TestAPowerCutLosesNoEntryThatWasAppended(t *testing.T) {
 
 // Some disks return the old content of a sector after they have confirmed a write. The log
 // must then be complete, or the node must not start.
-func TestOldSectorsOfTheJournalNeverChangeTheLog(t *testing.T) {
+func TestJournal_StaleSectorsNeverChangeLog(t *testing.T) {
 	add := func(t *testing.T, s *Store, term, first, last uint64) {
 		t.Helper()
 		for i := first; i <= last; i++ {
@@ -242,7 +242,7 @@ func TestOldSectorsOfTheJournalNeverChangeTheLog(t *testing.T) {
 }
 
 // The entries of a journal and of raft.db must form one log.
-func TestEntriesThatDoNotFollowEachOtherAreDamage(t *testing.T) {
+func TestJournal_NonconsecutiveEntriesAreDamage(t *testing.T) {
 	for _, c := range []struct {
 		name      string
 		journaled []*raft.Log // after the entries 1 to 5 of term 2 in raft.db
@@ -264,7 +264,7 @@ func TestEntriesThatDoNotFollowEachOtherAreDamage(t *testing.T) {
 }
 
 // An append at an index that the log already has replaces the entry, also after a crash.
-func TestAnAppendOverAnEntryReplacesIt(t *testing.T) {
+func TestJournal_AppendReplacesExistingEntry(t *testing.T) {
 	s, dir := openJournaled(t)
 	must.Do(t, errors.Join(s.StoreLogs(entriesFrom(1, 1, 3, 100)), s.StoreLogs(entriesFrom(3, 2, 1, 100))))
 	want := describe(t, s)
@@ -274,7 +274,7 @@ func TestAnAppendOverAnEntryReplacesIt(t *testing.T) {
 }
 
 // Appends wait for a move of the whole journal, so a compaction must not need one.
-func TestACompactionLeavesEntriesThatAreOnlyInTheJournal(t *testing.T) {
+func TestJournal_CompactionKeepsUnmovedEntries(t *testing.T) {
 	s, _ := openJournaled(t)
 	logs := NewLogStore(s, 1<<20, NewWatchdog(time.Minute, noFailure(t)), noFailure(t))
 	last := uint64(0)
@@ -295,7 +295,7 @@ func TestACompactionLeavesEntriesThatAreOnlyInTheJournal(t *testing.T) {
 	}
 }
 
-func TestNoFlippedBitInTheJournalLosesAnEntryUnseen(t *testing.T) {
+func TestJournal_FlippedBitLosesNoEntrySilently(t *testing.T) {
 	seed := rand.Uint64()
 	random := rand.New(rand.NewPCG(seed, 0))
 	s, dir := openJournaled(t)
@@ -325,7 +325,7 @@ func TestNoFlippedBitInTheJournalLosesAnEntryUnseen(t *testing.T) {
 	}
 }
 
-func TestALogWithoutItsJournalIsDamaged(t *testing.T) {
+func TestJournal_MissingOrForeignFileIsDamage(t *testing.T) {
 	s, dir := openJournaled(t)
 	other, otherDir := openJournaled(t)
 	for _, s := range []*Store{s, other} {
@@ -345,7 +345,7 @@ func TestALogWithoutItsJournalIsDamaged(t *testing.T) {
 
 // If somebody deletes raft.db, the node has lost its log and joins again. A journal that is
 // left over must not change that.
-func TestAJournalWithoutItsLogIsIgnored(t *testing.T) {
+func TestJournal_IgnoredWithoutItsLog(t *testing.T) {
 	s, dir := openJournaled(t)
 	s.add(t, 1, 1, 3, 100)
 	empty := must.Get(OpenFile(t.TempDir(), false))(t)
@@ -359,7 +359,7 @@ func TestAJournalWithoutItsLogIsIgnored(t *testing.T) {
 
 // Somebody may put a copy of a data directory in the place of one that is in use. The node then
 // goes on with the files that it has open, and must not change the copy.
-func TestALogLeavesTheJournalOfAReplacedDirectoryAlone(t *testing.T) {
+func TestJournal_LeavesReplacedDirectoryAlone(t *testing.T) {
 	for name, appended := range map[string]uint64{"with a journal": 3, "before its first append": 0} {
 		t.Run(name, func(t *testing.T) {
 			other, otherDir := openJournaled(t)
@@ -382,7 +382,7 @@ func TestALogLeavesTheJournalOfAReplacedDirectoryAlone(t *testing.T) {
 	}
 }
 
-func TestAReadOnlyLogHasTheEntriesOfItsJournal(t *testing.T) {
+func TestJournal_VisibleInReadOnlyLog(t *testing.T) {
 	s, dir := openJournaled(t)
 	s.add(t, 1, 1, 3, 100)
 	image, want, copied := imageOf(t, dir), describe(t, s), t.TempDir()

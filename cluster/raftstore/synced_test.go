@@ -13,7 +13,7 @@ import (
 
 // Raft tells other nodes about a write as soon as the write has returned. So a power cut
 // must not undo it.
-func TestEntriesTermAndVoteAreOnTheDiskOnceTheyAreWritten(t *testing.T) {
+func TestStores_SyncEntriesTermAndVote(t *testing.T) {
 	dir := synced.Dir(t)
 	file := must.Get(OpenFile(dir, false))(t)
 	defer file.Close()

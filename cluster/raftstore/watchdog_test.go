@@ -9,7 +9,7 @@ import (
 // The watchdog does not run while the process is paused. If a disk operation began before
 // the pause, it must still get its full time after the pause. An operation that begins
 // after the pause must not get more time than usual.
-func TestAPauseOfTheProcessIsNotTakenForADiskThatHangsNorHidesOne(t *testing.T) {
+func TestWatchdog_DiscountsProcessPause(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		w := NewWatchdog(10*time.Second, nil)
 		endBefore := w.begin("append before the pause")

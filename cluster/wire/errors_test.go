@@ -10,7 +10,7 @@ import (
 	"testing"
 )
 
-func TestTheReasonOfAFailedCallIsTheSameForEachAttempt(t *testing.T) {
+func TestReason_IsStableAcrossAttempts(t *testing.T) {
 	there := &net.TCPAddr{IP: net.IPv4(192, 0, 2, 2), Port: 7001}
 	for _, test := range []struct {
 		cause error

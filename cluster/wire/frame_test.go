@@ -12,7 +12,7 @@ import (
 	"github.com/holdfastdb/holdfast/internal/testing/must"
 )
 
-func TestFramesNeverChange(t *testing.T) {
+func TestFrame_EncodingIsStable(t *testing.T) {
 	for _, c := range []struct {
 		frame frame
 		bytes string
@@ -37,7 +37,7 @@ func TestFramesNeverChange(t *testing.T) {
 	}
 }
 
-func TestALengthAloneCostsNoMemory(t *testing.T) {
+func TestFrame_LengthAloneAllocatesLittle(t *testing.T) {
 	head := frame{kind: kindRequest, id: 1, body: make([]byte, maxBody)}.appendHeader(nil)
 	allocated := testing.Benchmark(func(b *testing.B) {
 		b.ReportAllocs()
@@ -52,7 +52,7 @@ func TestALengthAloneCostsNoMemory(t *testing.T) {
 	}
 }
 
-func TestGreetings(t *testing.T) {
+func TestGreeting_RejectsMalformedOrNewer(t *testing.T) {
 	must.Do(t, readGreeting(strings.NewReader(greeting)))
 	for name, text := range map[string]string{
 		"empty": "", "cut": greeting[:11], "other magic": "HTTP/1.1 400 ", "newer": "HFPR\x00\x02" + greeting[6:],

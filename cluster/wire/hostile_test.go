@@ -15,7 +15,7 @@ import (
 	"github.com/holdfastdb/holdfast/internal/testing/must"
 )
 
-func TestRandomBytesAreDropped(t *testing.T) {
+func TestMux_DropsGarbage(t *testing.T) {
 	m, l, d, key := target(t, silent)
 	for _, junk := range []string{
 		"\x00", "GET / HTTP/1.1\r\n\r\n", strings.Repeat("\xff", 100_000), "HFPR\x00\x01\x00\x00\x00\x80\x00\x00",
@@ -31,7 +31,7 @@ func TestRandomBytesAreDropped(t *testing.T) {
 	stillServes(t, m, l, d, key)
 }
 
-func TestASlowHandshakeIsCutOff(t *testing.T) {
+func TestMux_CutsOffSlowHandshake(t *testing.T) {
 	m, l, d, key := target(t, silent)
 	silent, dripping := rawDial(t, m), rawDial(t, m)
 	must.Get(dripping.Write([]byte("\x16\x03\x01\x02\x00")))(t)
@@ -43,7 +43,7 @@ func TestASlowHandshakeIsCutOff(t *testing.T) {
 	stillServes(t, m, l, d, key)
 }
 
-func TestHeldOpenHandshakesCannotKeepNodesOut(t *testing.T) {
+func TestMux_IdleHandshakesBlockNoNode(t *testing.T) {
 	var log testlog.Log
 	m, l, d, key := target(t, logged(&log))
 	for range 2 * maxHandshakes {
@@ -61,7 +61,7 @@ func TestHeldOpenHandshakesCannotKeepNodesOut(t *testing.T) {
 	stillServes(t, m, l, d, key)
 }
 
-func TestAnOversizedFrameEndsTheConnectionAndCostsNoMemory(t *testing.T) {
+func TestServer_InvalidFrameClosesConnection(t *testing.T) {
 	key := pki.NewKey()
 	d := new(directory)
 	b := newMux(t, "b", d, newAuthority(t, "b", key), silent)

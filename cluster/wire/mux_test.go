@@ -58,7 +58,7 @@ func rawDial(t *testing.T, m *Mux) net.Conn {
 	return conn
 }
 
-func TestDialDemandsTheIDInTheCertificate(t *testing.T) {
+func TestMux_DialVerifiesNodeID(t *testing.T) {
 	m, l, d, key := target(t, silent)
 	a := newMux(t, "a", d, newAuthority(t, "a", key), silent)
 	d.addrs.Store("c", m.Addr().String())
@@ -76,7 +76,7 @@ func TestDialDemandsTheIDInTheCertificate(t *testing.T) {
 }
 
 // The first address of a node may be a name. If the name cannot be looked up, the next address is used.
-func TestANodeIsReachedWithoutANameServer(t *testing.T) {
+func TestMux_DialWorksWithoutDNS(t *testing.T) {
 	resolver := net.DefaultResolver
 	defer func() { net.DefaultResolver = resolver }()
 	for name, ask := range map[string]func(context.Context) error{
@@ -92,7 +92,7 @@ func TestANodeIsReachedWithoutANameServer(t *testing.T) {
 	}
 }
 
-func TestConnectionsAreBounded(t *testing.T) {
+func TestMux_LimitsConnections(t *testing.T) {
 	m, l, d, key := target(t, silent)
 	m.mu.Lock()
 	m.accepted = maxConns - 2
@@ -114,7 +114,7 @@ func TestConnectionsAreBounded(t *testing.T) {
 	stillServes(t, m, l, d, key)
 }
 
-func TestConnectionsOfARemovedKeyAreDropped(t *testing.T) {
+func TestMux_DropsConnectionsOfRemovedKey(t *testing.T) {
 	before, after := pki.NewKey(), pki.NewKey()
 	d := new(directory)
 	authority := newAuthority(t, "b", before, after)
@@ -142,7 +142,7 @@ func TestConnectionsOfARemovedKeyAreDropped(t *testing.T) {
 	}
 }
 
-func TestAPortInUseIsAnError(t *testing.T) {
+func TestMux_OpenFailsOnUsedPort(t *testing.T) {
 	m, _, d, key := target(t, silent)
 	_, err := OpenMux(MuxConfig{Addr: m.Addr().String(), Authority: newAuthority(t, "x", key), Resolve: d.find, Logger: silent})
 	if err == nil || !strings.Contains(err.Error(), "in use") {

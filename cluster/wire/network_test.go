@@ -123,7 +123,7 @@ func connect(t *testing.T, from Network, to string, l net.Listener, protocol str
 	return dialled, accepted
 }
 
-func TestANetworkCarriesBytesBothWaysAndKnowsWhoIsThere(t *testing.T) {
+func TestNetwork_CarriesBytesAndIdentifiesPeers(t *testing.T) {
 	inBoth(t, func(t *testing.T, w world) {
 		a, b := w(t, "a"), w(t, "b")
 		other := listen(t, b, "other/1")
@@ -150,7 +150,7 @@ func TestANetworkCarriesBytesBothWaysAndKnowsWhoIsThere(t *testing.T) {
 	})
 }
 
-func TestProtocolsDoNotMix(t *testing.T) {
+func TestNetwork_KeepsProtocolsApart(t *testing.T) {
 	inBoth(t, func(t *testing.T, w world) {
 		a, b := w(t, "a"), w(t, "b")
 		one, two := listen(t, b, "one/1"), listen(t, b, "two/1")
@@ -178,7 +178,7 @@ func TestProtocolsDoNotMix(t *testing.T) {
 	})
 }
 
-func TestDialFailsForNodesThatAreNotThere(t *testing.T) {
+func TestNetwork_DialFailsForAbsentNodes(t *testing.T) {
 	inBoth(t, func(t *testing.T, w world) {
 		a, b := w(t, "a"), w(t, "b")
 		if _, err := a.Dial(within(t), "nobody", "test/1"); err == nil {
@@ -210,7 +210,7 @@ func TestDialFailsForNodesThatAreNotThere(t *testing.T) {
 	})
 }
 
-func TestDeadlinesInterruptReadsAndWrites(t *testing.T) {
+func TestNetwork_DeadlinesInterruptReadsAndWrites(t *testing.T) {
 	inBoth(t, func(t *testing.T, w world) {
 		a, b := w(t, "a"), w(t, "b")
 		here, there := connect(t, a, "b", listen(t, b, "test/1"), "test/1")
@@ -246,7 +246,7 @@ func TestDeadlinesInterruptReadsAndWrites(t *testing.T) {
 	})
 }
 
-func TestClosingANodeEndsItsConnections(t *testing.T) {
+func TestNetwork_CloseEndsConnections(t *testing.T) {
 	inBoth(t, func(t *testing.T, w world) {
 		a, b := w(t, "a"), w(t, "b")
 		here, there := connect(t, a, "b", listen(t, b, "test/1"), "test/1")

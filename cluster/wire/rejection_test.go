@@ -20,7 +20,7 @@ func logged(log *testlog.Log) *slog.Logger {
 	return slog.New(slog.NewTextHandler(log, &slog.HandlerOptions{Level: slog.LevelDebug}))
 }
 
-func TestAWrongClusterKeyIsNamedOnBothSidesAndOnlyNowAndThen(t *testing.T) {
+func TestMux_BothSidesLogWrongKeyOnce(t *testing.T) {
 	d := new(directory)
 	var here, there testlog.Log
 	right, wrong := pki.NewKey(), pki.NewKey()
@@ -45,7 +45,7 @@ func TestAWrongClusterKeyIsNamedOnBothSidesAndOnlyNowAndThen(t *testing.T) {
 	}
 }
 
-func TestAPortThatIsOnlyLookedAtIsNoNews(t *testing.T) {
+func TestMux_PortCheckLogsNoWarning(t *testing.T) {
 	d := new(directory)
 	var log testlog.Log
 	b := newMux(t, "b", d, newAuthority(t, "b", pki.NewKey()), logged(&log))
@@ -74,7 +74,7 @@ func (a *turning) Peer(state tls.ConnectionState) (string, error) {
 	return id, err
 }
 
-func TestAHandshakeUnderWayDoesNotSurviveTheRemovalOfItsKey(t *testing.T) {
+func TestMux_KeyRemovalAbortsHandshake(t *testing.T) {
 	before, after := pki.NewKey(), pki.NewKey()
 	d := new(directory)
 	authority := &turning{Authority: newAuthority(t, "b", before)}
@@ -97,7 +97,7 @@ func TestAHandshakeUnderWayDoesNotSurviveTheRemovalOfItsKey(t *testing.T) {
 	until(t, "it is forgotten", func() bool { return authority.checks.Load() == 2 && len(b.openConns()) == 0 })
 }
 
-func TestANodeThatJoinsIsNoReasonForAWarning(t *testing.T) {
+func TestMux_JoiningNodeLogsNoWarning(t *testing.T) {
 	var here, there testlog.Log
 	_, _, d, key := target(t, logged(&there))
 	a := newMux(t, "a", d, newAuthority(t, "a", key), logged(&here))

@@ -42,7 +42,7 @@ func echo(_ context.Context, from string, method uint8, body []byte) []byte {
 	return fmt.Appendf(nil, "%s %d %s", from, method, body)
 }
 
-func TestManyCallsShareAConnection(t *testing.T) {
+func TestCall_SharesOneConnection(t *testing.T) {
 	inBoth(t, func(t *testing.T, w world) {
 		a, b := w(t, "a"), w(t, "b")
 		s := serve(t, b, echo)
@@ -70,7 +70,7 @@ func TestManyCallsShareAConnection(t *testing.T) {
 	})
 }
 
-func TestBodiesAreBounded(t *testing.T) {
+func TestCall_LimitsBodySize(t *testing.T) {
 	inBoth(t, func(t *testing.T, w world) {
 		a, b := w(t, "a"), w(t, "b")
 		var ran atomic.Int64
@@ -120,7 +120,7 @@ func (g *gate) handle(ctx context.Context, _ string, method uint8, body []byte) 
 	return body
 }
 
-func TestASlowHandlerHoldsUpNobody(t *testing.T) {
+func TestServer_SlowHandlerBlocksNoOtherCall(t *testing.T) {
 	inBoth(t, func(t *testing.T, w world) {
 		a, b := w(t, "a"), w(t, "b")
 		g := newGate()
@@ -168,7 +168,7 @@ func TestASlowHandlerHoldsUpNobody(t *testing.T) {
 	})
 }
 
-func TestQuickAnswersNeedNoHandler(t *testing.T) {
+func TestServer_QuickResponsesSkipHandler(t *testing.T) {
 	inBoth(t, func(t *testing.T, w world) {
 		a, b := w(t, "a"), w(t, "b")
 		quick := func(from string, method uint8, body []byte) ([]byte, bool) {

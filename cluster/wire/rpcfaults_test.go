@@ -14,7 +14,7 @@ import (
 	"github.com/holdfastdb/holdfast/internal/testing/must"
 )
 
-func TestADeadConnectionFailsAllItsCallsAtOnce(t *testing.T) {
+func TestCall_FailsAtOnceOnDeadConnection(t *testing.T) {
 	inBoth(t, func(t *testing.T, w world) {
 		a, b := w(t, "a"), w(t, "b")
 		g := newGate()
@@ -48,7 +48,7 @@ func TestADeadConnectionFailsAllItsCallsAtOnce(t *testing.T) {
 	})
 }
 
-func TestFramesAfterAFailedWriteAreNotTaken(t *testing.T) {
+func TestOutbox_TakesNoFramesAfterFailedWrite(t *testing.T) {
 	conn, other := net.Pipe()
 	must.Do(t, other.Close())
 	taken, failed := 0, 0
@@ -59,7 +59,7 @@ func TestFramesAfterAFailedWriteAreNotTaken(t *testing.T) {
 	}
 }
 
-func TestAClosedClientFailsItsCallsAndStaysClosed(t *testing.T) {
+func TestCall_FailsOnClosedClient(t *testing.T) {
 	inBoth(t, func(t *testing.T, w world) {
 		a, b := w(t, "a"), w(t, "b")
 		g := newGate()
@@ -79,7 +79,7 @@ func TestAClosedClientFailsItsCallsAndStaysClosed(t *testing.T) {
 	})
 }
 
-func TestWaitingCallsAreBounded(t *testing.T) {
+func TestCall_LimitsWaitingCalls(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		m := simnet.New()
 		serve(t, m.Node("b"), echo)
@@ -97,7 +97,7 @@ func TestWaitingCallsAreBounded(t *testing.T) {
 	})
 }
 
-func TestAnEndedContextSendsNothing(t *testing.T) {
+func TestCall_EndedContextSendsNothing(t *testing.T) {
 	inBoth(t, func(t *testing.T, w world) {
 		a, b := w(t, "a"), w(t, "b")
 		serve(t, b, func(context.Context, string, uint8, []byte) []byte {
@@ -118,7 +118,7 @@ func TestAnEndedContextSendsNothing(t *testing.T) {
 	})
 }
 
-func TestTheOldestConnectionOfAPeerMakesRoomForANewOne(t *testing.T) {
+func TestServer_EvictsOldestConnectionOfPeer(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		m := simnet.New()
 		serve(t, m.Node("b"), echo)
@@ -141,7 +141,7 @@ func TestTheOldestConnectionOfAPeerMakesRoomForANewOne(t *testing.T) {
 
 // The limit on the number of connections from one node must also hold while handlers are
 // slow. A closed connection remains in the server's list until its handlers return.
-func TestConnectionsOfAPeerAreBoundedAlsoBehindSlowHandlers(t *testing.T) {
+func TestServer_LimitsConnectionsWithSlowHandlers(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		m := simnet.New()
 		written := make(chan struct{})

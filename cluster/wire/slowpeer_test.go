@@ -12,7 +12,7 @@ import (
 	"github.com/holdfastdb/holdfast/internal/testing/must"
 )
 
-func TestASilentConnectionIsGivenUpAndReplaced(t *testing.T) {
+func TestCall_ReplacesSilentConnection(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		m := simnet.New()
 		serve(t, m.Node("b"), echo)
@@ -40,7 +40,7 @@ func TestASilentConnectionIsGivenUpAndReplaced(t *testing.T) {
 	})
 }
 
-func TestASlowPeerHoldsUpNoOther(t *testing.T) {
+func TestCall_SlowPeerBlocksNoOtherPeer(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		m := simnet.New()
 		serve(t, m.Node("b"), echo)
@@ -96,7 +96,7 @@ func TestASlowPeerHoldsUpNoOther(t *testing.T) {
 	})
 }
 
-func TestAPeerThatNeverReadsItsAnswersIsDropped(t *testing.T) {
+func TestServer_DropsPeerThatNeverReads(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		m := simnet.New()
 		big := make([]byte, 1<<20)

@@ -23,7 +23,7 @@ func eachEnd(t *testing.T, check func(end string, fd int)) {
 
 // Larger packets could get lost on the way through a VPN. The kernel reports the segment size
 // without the 12 bytes of TCP timestamps.
-func TestPacketsFitThroughEveryNetwork(t *testing.T) {
+func TestSocket_LimitsSegmentSize(t *testing.T) {
 	eachEnd(t, func(end string, fd int) {
 		if size, err := unix.GetsockoptInt(fd, unix.IPPROTO_TCP, unix.TCP_MAXSEG); err != nil || size > segmentBytes {
 			t.Errorf("%s sends segments of %d bytes: %v", end, size, err)
@@ -31,7 +31,7 @@ func TestPacketsFitThroughEveryNetwork(t *testing.T) {
 	})
 }
 
-func TestWhatIsLostIsSentAgainSoon(t *testing.T) {
+func TestSocket_RetransmitsQuickly(t *testing.T) {
 	eachEnd(t, func(end string, fd int) {
 		if err := unix.SetsockoptInt(fd, unix.IPPROTO_TCP, tcpDelackMax, acknowledgeAfter); err != nil {
 			t.Skip("NOT CHECKED: when lost packets are sent again: this kernel cannot acknowledge at once: ", err)

@@ -49,7 +49,7 @@ func endFatally() {
 	fatalEnds[os.Args[1]]()
 }
 
-func TestEveryFatalErrorEndsTheProcessByASignal(t *testing.T) {
+func TestFatalError_AbortsWithStackTrace(t *testing.T) {
 	for end := range fatalEnds {
 		t.Run(end, func(t *testing.T) {
 			t.Parallel()

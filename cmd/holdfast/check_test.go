@@ -67,7 +67,7 @@ func statusWith(member string) string {
 
 const wellMember = `{"id":"n3","voter":true,"state":"follower","last_contact_ms":11,"lag":2,"healthy":true}`
 
-func TestCheckIsAMonitoringPlugin(t *testing.T) {
+func TestCheck_ActsAsMonitoringPlugin(t *testing.T) {
 	leader, follower := testkit.Pages{Leads: true, Metrics: wellMetrics}, testkit.Pages{}
 	soon := fmt.Sprintf("# TYPE %s gauge\n%s %d\n", checks.SeriesCertificate, checks.SeriesCertificate, time.Now().Add(24*time.Hour).Unix())
 	open := must.Get(net.Listen("tcp", "127.0.0.1:0"))(t)
@@ -133,7 +133,7 @@ func TestCheckIsAMonitoringPlugin(t *testing.T) {
 	}
 }
 
-func TestCheckLiveAsksForNoQuorum(t *testing.T) {
+func TestCheckLive_NeedsNoQuorum(t *testing.T) {
 	lonely := testkit.Pages{NotReady: true}
 	if code, line := plugin(t, "", []string{"--live"}, lonely); code != pluginOK || !strings.Contains(line, "is alive") {
 		t.Errorf("a node without a quorum: %d %q", code, line)
@@ -146,7 +146,7 @@ func TestCheckLiveAsksForNoQuorum(t *testing.T) {
 }
 
 // Only life counts: the certificate may name another host than the loopback address.
-func TestCheckLiveFindsOutWhetherAPortWantsTLS(t *testing.T) {
+func TestCheckLive_DetectsTLS(t *testing.T) {
 	node := httptest.NewTLSServer(testkit.Pages{NotReady: true})
 	t.Cleanup(node.Close)
 	for _, addr := range []string{node.Listener.Addr().String(), node.URL} {
@@ -157,7 +157,7 @@ func TestCheckLiveFindsOutWhetherAPortWantsTLS(t *testing.T) {
 }
 
 // Compose files have copied the health check of released images, which names port 8080, and then another port was set.
-func TestCheckLiveFollowsANodeToThePortInItsVariables(t *testing.T) {
+func TestCheckLive_UsesPortFromEnvironment(t *testing.T) {
 	node := httptest.NewServer(testkit.Pages{NotReady: true})
 	t.Cleanup(node.Close)
 	environ := []string{"HOLDFAST_NODE_ID=n1", "HOLDFAST_HTTP_ADDR=" + node.Listener.Addr().String()}
@@ -173,7 +173,7 @@ func TestCheckLiveFollowsANodeToThePortInItsVariables(t *testing.T) {
 
 // A node that accepts a connection but does not respond counts as down. It must not delay the responses of the other
 // nodes.
-func TestCheckEndsInTimeWhenANodeHangs(t *testing.T) {
+func TestCheck_FinishesWhenNodeHangs(t *testing.T) {
 	released := make(chan struct{})
 	hanging := http.HandlerFunc(func(_ http.ResponseWriter, r *http.Request) {
 		select {

@@ -57,7 +57,7 @@ func (c *restartable) restart(args ...string) (code int, out, errs string) {
 	return verbAgainst(c.t, c.ServeHTTP, append([]string{"cluster", "restart", "--pause", "0s"}, args...)...)
 }
 
-func TestClusterRestartTakesOneNodeAfterTheOtherAndTheLeaderLast(t *testing.T) {
+func TestClusterRestart_RestartsInTurnLeaderLast(t *testing.T) {
 	c := newRestartable(t)
 	command := "echo {node} >> " + c.file + "; echo on {host}; echo oops >&2"
 	code, out, errs := c.restart("--yes", "--command", command)
@@ -74,7 +74,7 @@ func TestClusterRestartTakesOneNodeAfterTheOtherAndTheLeaderLast(t *testing.T) {
 	}
 }
 
-func TestClusterRestartStopsAtTheFirstProblemAndCanBeRepeated(t *testing.T) {
+func TestClusterRestart_StopsAtFailureAndResumes(t *testing.T) {
 	c := newRestartable(t)
 	command := "echo {node} >> " + c.file
 	code, _, errs := c.restart("--yes", "--command", "test {node} != n3 && "+command)
@@ -91,7 +91,7 @@ func TestClusterRestartStopsAtTheFirstProblemAndCanBeRepeated(t *testing.T) {
 	}
 }
 
-func TestClusterRestartGoesOnOnlyWhenTheNodeIsWell(t *testing.T) {
+func TestClusterRestart_WaitsForHealthyNode(t *testing.T) {
 	change := func(id string, f func(*clusterstatus.Member)) func(*clusterstatus.Status) {
 		return func(s *clusterstatus.Status) {
 			if i := slices.IndexFunc(s.Members, func(m clusterstatus.Member) bool { return m.ID == id }); strings.HasSuffix(s.Members[i].Started, "+") {
@@ -125,7 +125,7 @@ func TestClusterRestartGoesOnOnlyWhenTheNodeIsWell(t *testing.T) {
 	}
 }
 
-func TestClusterRestartBeginsOnlyWhereNothingIsLost(t *testing.T) {
+func TestClusterRestart_RequiresHealthyCluster(t *testing.T) {
 	for _, test := range []struct {
 		name, want string
 		change     func(*clusterstatus.Status)
@@ -151,7 +151,7 @@ func TestClusterRestartBeginsOnlyWhereNothingIsLost(t *testing.T) {
 	}
 }
 
-func TestClusterRestartAsksFirstAndChecksItsCommand(t *testing.T) {
+func TestClusterRestart_ConfirmsAndValidatesArguments(t *testing.T) {
 	for _, test := range []struct {
 		args []string
 		code int
@@ -172,7 +172,7 @@ func TestClusterRestartAsksFirstAndChecksItsCommand(t *testing.T) {
 	}
 }
 
-func TestWithoutACommandClusterRestartWaitsForTheOperator(t *testing.T) {
+func TestClusterRestart_WaitsForManualRestart(t *testing.T) {
 	c := newRestartable(t)
 	looks := 0
 	handler := func(w http.ResponseWriter, r *http.Request) {

@@ -20,7 +20,7 @@ const largeStatus = `{"cluster":"5b267ca64fa5e50a","leader":"holdfast-0","term":
 {"id":"holdfast-1","cluster_addr":"holdfast-1.holdfast.default.svc.cluster.local:7000","voter":true,"state":"down","last_contact_ms":-1,"healthy":false,"detail":"does not respond"},
 {"id":"holdfast-2","http_addr":"h","cluster_addr":"c","version":"v1.22.334","role":"voter","voter":false,"demoted":true,"state":"candidate","last_contact_ms":28356,"applied_index":98000000,"lag":1000000,"lag_ms":3600000,"disk_free_bytes":1,"disk_size_bytes":2,"state_hash":"1:1","cluster_keys":["bb"],"keys_digest":"l","healthy":false,"detail":"last proof of freshness is 28.356s old"}]}`
 
-func TestClusterStatusFitsIntoEightyColumns(t *testing.T) {
+func TestClusterStatus_FitsIn80Columns(t *testing.T) {
 	code, out, errs := verbAgainst(t, responding(200, largeStatus), "cluster", "status")
 	if code != exitDone {
 		t.Fatal(code, errs)
@@ -41,7 +41,7 @@ func TestClusterStatusFitsIntoEightyColumns(t *testing.T) {
 	}
 }
 
-func TestADeadNodeHasDashesInPlaceOfFigures(t *testing.T) {
+func TestClusterStatus_ShowsDashesForDeadNode(t *testing.T) {
 	for _, test := range []struct {
 		want []string
 		args []string

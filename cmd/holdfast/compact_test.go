@@ -11,7 +11,7 @@ import (
 	"github.com/holdfastdb/holdfast/internal/testing/must"
 )
 
-func TestCompactAndHealChangeOnlyWhatTheyMayOfAStoppedNode(t *testing.T) {
+func TestCompact_ShrinksOnlyStoppedUndamagedNode(t *testing.T) {
 	t.Parallel()
 	c := startProcesses(t, 3, "--snapshot-bytes", "200000", "--trailing-bytes", "100000")
 	n := c.nodes[1]

@@ -36,7 +36,7 @@ func eachVerb(do func(words []string, cmd *cobra.Command)) {
 	visit((&program{}).root())
 }
 
-func TestCompletionOffersEveryFlagOfEveryVerb(t *testing.T) {
+func TestCompletion_OffersEveryFlag(t *testing.T) {
 	verbs := 0
 	eachVerb(func(words []string, cmd *cobra.Command) {
 		verbs++
@@ -56,7 +56,7 @@ func TestCompletionOffersEveryFlagOfEveryVerb(t *testing.T) {
 	}
 }
 
-func TestCompletionOffersValuesAndFilesWhereTheyFit(t *testing.T) {
+func TestCompletion_OffersValuesAndFiles(t *testing.T) {
 	const files, noFiles = ":0\n", ":4\n"
 	for line, want := range map[string]string{
 		"cluster status -o ":         "table\njson\n" + noFiles,
@@ -78,7 +78,7 @@ func TestCompletionOffersValuesAndFilesWhereTheyFit(t *testing.T) {
 	}
 }
 
-func TestCompletionScriptsAreForTheirShells(t *testing.T) {
+func TestCompletion_ScriptsParseInTheirShells(t *testing.T) {
 	for shell, check := range map[string]string{"bash": "-n", "zsh": "-n", "fish": "--no-execute"} {
 		script := said(t, "completion", shell)
 		if !strings.Contains(script, cobra.ShellCompRequestCmd) {
@@ -97,7 +97,7 @@ func TestCompletionScriptsAreForTheirShells(t *testing.T) {
 	}
 }
 
-func TestTheManualHasEveryVerbAndFlag(t *testing.T) {
+func TestManPage_ListsEveryCommandAndFlag(t *testing.T) {
 	page := said(t, "man")
 	_, page, _ = strings.Cut(page, "\n.SH VERBS\n")
 	sections := make(map[string]string)
@@ -119,7 +119,7 @@ func TestTheManualHasEveryVerbAndFlag(t *testing.T) {
 	})
 }
 
-func TestTextForTheManualIsPrintedAsItStands(t *testing.T) {
+func TestManPage_EscapesSpecialCharacters(t *testing.T) {
 	for text, want := range map[string]string{
 		".TH":         `\&.TH`,
 		"a\n'b.c":     "a\n" + `\(aqb.c`,

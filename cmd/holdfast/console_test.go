@@ -5,7 +5,7 @@ import (
 	"testing"
 )
 
-func TestConsolePrintsOnlyALink(t *testing.T) {
+func TestConsole_PrintsOnlyLink(t *testing.T) {
 	respond := func(w http.ResponseWriter, r *http.Request) {
 		if r.Method != http.MethodPost || r.URL.Path != "/login/links/" {
 			t.Errorf("asked %s %s", r.Method, r.URL)
@@ -18,7 +18,7 @@ func TestConsolePrintsOnlyALink(t *testing.T) {
 	}
 }
 
-func TestAConsoleOnALoopbackAddressElsewhereNeedsATunnel(t *testing.T) {
+func TestConsole_SuggestsTunnelForRemoteLoopback(t *testing.T) {
 	for _, c := range []struct{ link, addr, want string }{
 		{"http://127.0.0.1:7610/login?code=X", "n1.example.com:8080", "ssh -N -L 7610:127.0.0.1:7610 n1.example.com"},
 		{"http://[::1]:7610/login?code=X", "https://n1.example.com", "ssh -N -L 7610:[::1]:7610 n1.example.com"},

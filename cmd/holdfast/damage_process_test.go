@@ -84,7 +84,7 @@ func (n *processNode) reads(session, want string) {
 }
 
 // The tests of the packages boltfile, raftstore and cluster flip other bits of these files.
-func TestAFlippedBitInAnyFileOfAStoppedNodeIsFoundAndHealedByOneCommand(t *testing.T) {
+func TestHeal_RepairsFlippedBitInStoppedNode(t *testing.T) {
 	t.Parallel()
 	c := startProcesses(t, 3, "--stable-time", "100ms")
 	session := c.nodes[0].create(`{"k":"` + needle + `"}`)
@@ -132,7 +132,7 @@ func TestAFlippedBitInAnyFileOfAStoppedNodeIsFoundAndHealedByOneCommand(t *testi
 	}
 }
 
-func TestTheOnlyNodeKeepsItsDataWhateverIsDamaged(t *testing.T) {
+func TestHeal_ProtectsDataOfSingleNode(t *testing.T) {
 	t.Parallel()
 	c := startProcesses(t, 1)
 	n := c.nodes[0]

@@ -39,7 +39,7 @@ func readDashboard(t *testing.T) (panels []dashboardPanel) {
 	return board.Panels
 }
 
-func TestPrometheusUnderstandsEveryQueryOfTheDashboard(t *testing.T) {
+func TestDashboard_QueriesPassPromtool(t *testing.T) {
 	promtool := needed.Program(t, "promtool")
 	variables := strings.NewReplacer("$__rate_interval", "5m", "$job", ".*")
 	var rules strings.Builder
@@ -57,7 +57,7 @@ func TestPrometheusUnderstandsEveryQueryOfTheDashboard(t *testing.T) {
 	}
 }
 
-func TestTheDashboardIsWholeAndUsesSeriesThatExist(t *testing.T) {
+func TestDashboard_HasValidPanelsAndMetrics(t *testing.T) {
 	panels := readDashboard(t)
 	known := documented(t)
 	used, ids, taken := make(map[string]bool), make(map[int]string), make(map[[2]int]string)

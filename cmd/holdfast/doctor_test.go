@@ -15,7 +15,7 @@ import (
 	"github.com/holdfastdb/holdfast/internal/testing/testkit"
 )
 
-func TestDoctorEndsWithOneIfSomethingIsAFailureAndPrintsNoSecret(t *testing.T) {
+func TestDoctor_SetsExitCodeAndHidesSecrets(t *testing.T) {
 	node := httptest.NewServer(testkit.Pages{Leads: true, Status: statusWith(wellMember)})
 	defer node.Close()
 	code, out, errs := holdfast(t, nil, "doctor", "--addr", node.URL, "--key", "hfo_secret")
@@ -52,7 +52,7 @@ func TestDoctorEndsWithOneIfSomethingIsAFailureAndPrintsNoSecret(t *testing.T) {
 	}
 }
 
-func TestDoctorSaysWhatToDoWithANodeThatIsNotReady(t *testing.T) {
+func TestDoctor_ExplainsUnreadyNode(t *testing.T) {
 	for _, c := range []struct {
 		name, path string // of the page that differs from that of a healthy node
 		status     int

@@ -17,7 +17,7 @@ import (
 
 // `holdfast check`, `holdfast doctor` and `holdfast cluster watch` read metrics and JSON fields by name. Only this test
 // shows that a real node uses the same names.
-func TestCheckAndDoctorSeeARealCluster(t *testing.T) {
+func TestDiagnostics_ReadRealCluster(t *testing.T) {
 	c := nodetest.NewCluster(t, 3)
 	addrs := []string{c.Nodes[0].URL, c.Nodes[1].URL, c.Nodes[2].URL}
 	run := func(args ...string) (int, string) {

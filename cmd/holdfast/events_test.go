@@ -19,7 +19,7 @@ func eventJSON(id int, user string) string {
 	return fmt.Sprintf(`{"id":"%d-0","type":"revoked","time":"2026-03-01T12:00:00.000Z","session_id":"0195-x","user_id":%s,"tenant_id":null,"version":1,"reason":"logout"}`, id, quoted)
 }
 
-func TestStoredEventsOfAUserAreListed(t *testing.T) {
+func TestEvents_ListsStoredEventsOfUser(t *testing.T) {
 	handler := func(w http.ResponseWriter, r *http.Request) {
 		q := r.URL.Query()
 		switch {
@@ -45,7 +45,7 @@ func TestStoredEventsOfAUserAreListed(t *testing.T) {
 }
 
 // If a stream breaks, `holdfast events tail` continues at the next node, after the last event that it has received.
-func TestEventsTailFollowsFromNodeToNode(t *testing.T) {
+func TestEventsTail_ResumesOnNextNode(t *testing.T) {
 	ctx, cancel := context.WithCancel(t.Context())
 	defer cancel()
 	var calls atomic.Int32
@@ -88,7 +88,7 @@ func TestEventsTailFollowsFromNodeToNode(t *testing.T) {
 
 // The first node responds that the outcome is unknown, and the second node does not find the session. So the first node has
 // ended it, and the command must succeed.
-func TestARevokedSessionThatIsGoneAfterAnUnknownOutcomeIsDone(t *testing.T) {
+func TestSessionsRevoke_SucceedsAfterUnknownOutcome(t *testing.T) {
 	var calls atomic.Int32
 	handler := func(w http.ResponseWriter, r *http.Request) {
 		if calls.Add(1) == 1 {
@@ -109,7 +109,7 @@ func TestARevokedSessionThatIsGoneAfterAnUnknownOutcomeIsDone(t *testing.T) {
 
 // Without a majority, a node responds only after some seconds. So the command must not send thousands of requests one after
 // the other.
-func TestRevokeStopsWhenNoNodeCanEndSessions(t *testing.T) {
+func TestSessionsRevoke_StopsWithoutLeader(t *testing.T) {
 	const sessions = 500
 	var ids []string
 	for i := range sessions {
@@ -142,7 +142,7 @@ const (
 
 const aSession = `{"id":"` + sessionA + `","user_id":"alice","tenant_id":null,"version":3,"created_at":"2026-03-01T12:00:00.000Z","last_active_at":"2026-03-01T12:00:00.000Z","expires_in":90,"device":{"ip":"192.0.2.1","name":"Firefox on Linux","label":null}}`
 
-func TestSessionsAreListedReadAndEnded(t *testing.T) {
+func TestSessionsVerbs_ListGetAndRevoke(t *testing.T) {
 	var ended []string
 	handler := func(w http.ResponseWriter, r *http.Request) {
 		switch {

@@ -38,7 +38,7 @@ func (n *processNode) hasReserve() bool {
 // With --disk-low-bytes 0, nothing keeps the disk from filling up completely. When a write then fails, the node must
 // log the reason and end. It must also delete its reserve file, so that it has room to start again. No acknowledged
 // write may be lost.
-func TestADiskThatIsFullEndsTheNodeAndItsReserveLetsItStartAgain(t *testing.T) {
+func TestFullDisk_NodeExitsAndRestartsOnReserve(t *testing.T) {
 	c := newProcesses(t, harness.ClusterConfig{Size: 3, Args: []string{"--disk-low-bytes", "0", "--disk-reserve-bytes", "4194304"}})
 	c.smallDisks("size=64m,mode=0700")
 	c.startAll()

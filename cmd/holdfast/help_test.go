@@ -6,7 +6,7 @@ import (
 	"unicode/utf8"
 )
 
-func TestHelp_FitsTheScreenAndBeginsWithTheEssentials(t *testing.T) {
+func TestHelp_FitsScreenWithEssentialsFirst(t *testing.T) {
 	for _, cmd := range append(commandsBelow((&program{}).root()), (&program{}).root()) {
 		_, help, _ := holdfast(t, nil, append(strings.Fields(pathOf(cmd)), "--help")...)
 		for line := range strings.Lines(help) {
@@ -29,7 +29,7 @@ func TestHelp_FitsTheScreenAndBeginsWithTheEssentials(t *testing.T) {
 	}
 }
 
-func TestUnknownCommand_SuggestsWhatOtherProgramsCallSo(t *testing.T) {
+func TestUnknownCommand_SuggestsEquivalentCommand(t *testing.T) {
 	for typed, want := range map[string]string{
 		"serve --help": "server", "help serve": "server", "serve --node-id n1": "server", "agent -dev": "server", "up": "dev|server",
 		"keys delete ci": "keys revoke", "keys rm --help": "keys revoke", "keys ls": "keys list", "keys add": "keys create", "key list": "keys",

@@ -15,7 +15,7 @@ import (
 )
 
 // Network drives may interrupt a sync with EINTR. The node starts again by itself, with everything that it has acknowledged.
-func TestAnInterruptedSyncIsNoBrokenDisk(t *testing.T) {
+func TestInterruptedSync_NodeRestartsWithItsData(t *testing.T) {
 	strace := needed.Program(t, "strace")
 	c := newProcesses(t, harness.ClusterConfig{Size: 1})
 	c.startAll()

@@ -67,7 +67,7 @@ func (n *keyNode) run(t *testing.T, args ...string) (code int, stdout, stderr st
 	return holdfast(t, []string{"HOLDFAST_CLUSTER_KEY_FILE=" + n.keyFile, "HOLDFAST_ADDR=" + n.URL}, args...)
 }
 
-func TestTheFirstKeyIsCreatedWithTheClusterKeyAndOnlyItsHashIsSent(t *testing.T) {
+func TestKeysCreate_UsesClusterKeyAndSendsHash(t *testing.T) {
 	n := newKeyNode(t, "")
 	code, out, errs := n.run(t, "keys", "create", "--role", "operator", "--name", "ops")
 	text, _ := strings.CutSuffix(out, "\n")
@@ -110,7 +110,7 @@ func TestKeysCreate_WarnsOfASecondUnrestrictedServiceKey(t *testing.T) {
 // aHash is that of a key whose revocation was interrupted, so that it is no longer in the list.
 var aHash = strings.Repeat("0a", sha256.Size)
 
-func TestKeysAreRevokedByNameWhereverTheyAre(t *testing.T) {
+func TestKeysRevoke_FindsAllKeysByName(t *testing.T) {
 	for _, c := range []struct {
 		args   []string
 		code   int
@@ -147,7 +147,7 @@ func TestKeysAreRevokedByNameWhereverTheyAre(t *testing.T) {
 	}
 }
 
-func TestALeakedKeyIsRevokedWithoutItsName(t *testing.T) {
+func TestKeysRevoke_AcceptsKeyInsteadOfName(t *testing.T) {
 	file := filepath.Join(t.TempDir(), "keys.json")
 	leaked, err := auth.AddKey(file, auth.Key{Name: "shop", Role: auth.RoleService})
 	must.Do(t, err)
@@ -166,7 +166,7 @@ func TestALeakedKeyIsRevokedWithoutItsName(t *testing.T) {
 	}
 }
 
-func TestTheOwnKeyIsRevokedAfterOthersWithItsName(t *testing.T) {
+func TestKeysRevoke_RevokesOwnKeyLast(t *testing.T) {
 	own := "hfo_" + strings.Repeat("A", 43)
 	var revoked []string
 	node := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
@@ -182,7 +182,7 @@ func TestTheOwnKeyIsRevokedAfterOthersWithItsName(t *testing.T) {
 	}
 }
 
-func TestOnlyAKeysFileOrAddrDecidesWhichKeysAreListed(t *testing.T) {
+func TestKeysList_ChoosesFileOrCluster(t *testing.T) {
 	n := newKeyNode(t, someKeys)
 	file := filepath.Join(t.TempDir(), "keys.json")
 	said(t, "keys", "create", "--keys-file", file, "--role", "service", "--name", "local")
@@ -205,7 +205,7 @@ func TestOnlyAKeysFileOrAddrDecidesWhichKeysAreListed(t *testing.T) {
 	}
 }
 
-func TestWhatCannotBeSignedNeedsAnAPIKey(t *testing.T) {
+func TestClusterKey_CannotSignBenchOrRestore(t *testing.T) {
 	n := newKeyNode(t, "")
 	for role, args := range map[string][]string{"service": {"bench"}, "operator": {"snapshot", "restore", "an.archive"}} {
 		if code, _, errs := n.run(t, args...); code != exitUsage || !strings.Contains(errs, "holdfast keys create --role "+role) {

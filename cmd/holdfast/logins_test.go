@@ -291,7 +291,7 @@ func issue(t *testing.T, key *rsa.PrivateKey, header, claims string, more jwt.Ma
 	return must.Get(token.SignedString(key))(t)
 }
 
-func TestLoginsOfEachProviderWorkAsDocumented(t *testing.T) {
+func TestLogins_EachProviderWorksAsDocumented(t *testing.T) {
 	key := must.Get(rsa.GenerateKey(rand.Reader, 2048))(t)
 	rows := providerRows(t)
 	tried := make(map[string]bool)

@@ -17,7 +17,7 @@ import (
 )
 
 // Ory Hydra's logout tokens name only a sid, and it sends each only once.
-func TestALogoutThatNamesOnlyASIDIsNotLost(t *testing.T) {
+func TestBackChannelLogout_SIDOnlyLogoutIsNotLost(t *testing.T) {
 	const issuer = "https://sso.shop.example"
 	key := must.Get(rsa.GenerateKey(rand.Reader, 2048))(t)
 	standIn(t, key, map[string]string{

@@ -12,7 +12,7 @@ import (
 
 // The program that reads the output ends first. A server must go on without a log. Other commands end quietly, as in
 // `holdfast sessions list | head`.
-func TestOnlyAServerOutlivesTheReaderOfItsOutput(t *testing.T) {
+func TestBrokenPipe_OnlyServerSurvives(t *testing.T) {
 	t.Parallel()
 	none := filepath.Join(t.TempDir(), "none") // the server logs that there is no such file, and ends with exit code 1
 	for name, c := range map[string]struct {

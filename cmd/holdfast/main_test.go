@@ -25,8 +25,8 @@ func holdfast(t *testing.T, environ []string, args ...string) (code int, stdout,
 	return code, out.String(), errs.String()
 }
 
-// TestScripts runs the command line as a user would. The scripts are in testdata/script.
-func TestScripts(t *testing.T) {
+// TestCommandLine_RunsScripts runs the command line as a user would. The scripts are in testdata/script.
+func TestCommandLine_RunsScripts(t *testing.T) {
 	testscript.Run(t, testscript.Params{
 		Dir:                 "testdata/script",
 		RequireExplicitExec: true,

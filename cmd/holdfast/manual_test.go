@@ -38,7 +38,7 @@ var sampleResponses = map[string]map[string]string{
 var sample = regexp.MustCompile("(?s)```console\n\\$ holdfast ([^\n]*)\n.*?```\n")
 
 // Runs each command whose output a page for operators shows. -update writes the output to the page.
-func TestPagesForOperatorsShowWhatCommandsPrint(t *testing.T) {
+func TestManual_SamplesMatchCommandOutput(t *testing.T) {
 	for page, responses := range sampleResponses {
 		path := "../../docs/" + page
 		written := must.Get(os.ReadFile(path))(t)
@@ -102,7 +102,7 @@ func checkMessage(t *testing.T, where, quoted string) {
 // symptom matches the part of a list item before its colon, which names a message that the reader has seen.
 var symptom = regexp.MustCompile("(?m)^- (`.*?): [A-Z]")
 
-func TestMessagesAndCommandsInTroubleExist(t *testing.T) {
+func TestManual_TroubleMessagesAndCommandsExist(t *testing.T) {
 	const where = "docs/trouble.md"
 	page := string(must.Get(os.ReadFile("../../" + where))(t))
 	checked := 0
@@ -123,7 +123,7 @@ var inBackquotes = regexp.MustCompile("`([^`]+)`")
 // mention matches a command of holdfast in backquotes, or on a line of a code block. One of the groups has its arguments.
 var mention = regexp.MustCompile("(?m)`(?:bin/)?holdfast ([a-z][^`]*)`|^ *(?:\\$ |sudo )?(?:bin/|\\./)?holdfast ([a-z].*)$")
 
-func TestCommandsInAllDocumentsExist(t *testing.T) {
+func TestManual_NamesOnlyExistingCommands(t *testing.T) {
 	listed, err := exec.Command("git", "-C", "../..", "ls-files", "*.md").Output()
 	if err != nil {
 		t.Skip("NOT CHECKED: these are not the sources as Git has them:", err)

@@ -6,7 +6,7 @@ import (
 	"testing"
 )
 
-func TestACommandThatFindsNothingNamesTheIDThatWasMeant(t *testing.T) {
+func TestEmptyResult_SuggestsSimilarID(t *testing.T) {
 	const trail = `{"entries":[{"target":"N2","actor":{"key":"Ops","user_id":"Ada@Example.com"}}]}`
 	node := func(lists bool) http.HandlerFunc {
 		return func(w http.ResponseWriter, r *http.Request) {
@@ -55,7 +55,7 @@ func TestACommandThatFindsNothingNamesTheIDThatWasMeant(t *testing.T) {
 	}
 }
 
-func TestAnIDMayBeginWithAHyphen(t *testing.T) {
+func TestUserID_MayBeginWithHyphen(t *testing.T) {
 	var asked string
 	node := func(w http.ResponseWriter, r *http.Request) {
 		asked = r.URL.Query().Get("user_id")

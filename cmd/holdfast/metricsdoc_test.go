@@ -232,7 +232,7 @@ func documented(t *testing.T) families {
 }
 
 // With -update, this test generates docs/metrics.md.
-func TestTheDocumentOfMetricsIsCompleteAndTrue(t *testing.T) {
+func TestManual_MetricsPageMatchesNodes(t *testing.T) {
 	seen := runningFamilies(t)
 	if *update {
 		must.Do(t, os.WriteFile(metricsDocument, document(seen), 0o644))

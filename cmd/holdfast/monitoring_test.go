@@ -73,7 +73,7 @@ func checkSeries(t *testing.T, where, expr string, known families) {
 	}
 }
 
-func TestAlertsPassPrometheussOwnChecks(t *testing.T) {
+func TestAlerts_PassPromtool(t *testing.T) {
 	t.Parallel()
 	promtool := needed.Program(t, "promtool")
 	for _, args := range [][]string{
@@ -87,7 +87,7 @@ func TestAlertsPassPrometheussOwnChecks(t *testing.T) {
 	}
 }
 
-func TestEveryAlertHasATestThatFiresAndOneThatDoesNot(t *testing.T) {
+func TestAlerts_HaveFiringAndSilentTests(t *testing.T) {
 	var file struct {
 		Tests []struct {
 			Rules []struct {
@@ -114,7 +114,7 @@ func TestEveryAlertHasATestThatFiresAndOneThatDoesNot(t *testing.T) {
 	}
 }
 
-func TestAlertsUseSeriesThatExistAndHaveARunbookEach(t *testing.T) {
+func TestAlerts_HaveRealMetricsAndRunbooks(t *testing.T) {
 	known := documented(t)
 	var named []string
 	for _, rule := range alertRules(t) {
@@ -152,7 +152,7 @@ var runbookSection = regexp.MustCompile(`(?m)^## (.*)\n\n[^#\n]`)
 func runbookLink(alert string) string { return "README.md#" + strings.ToLower(alert) }
 
 // The alerts of releases up to 0.3.0 link to one file each, and people still have those alerts installed.
-func TestOldRunbookFilesLinkToTheirSections(t *testing.T) {
+func TestRunbooks_OldFilesLinkToSections(t *testing.T) {
 	const released = 34
 	page := string(must.Get(os.ReadFile(runbooks + "README.md"))(t))
 	files := must.Get(filepath.Glob(runbooks + "Holdfast*.md"))(t)

@@ -19,7 +19,7 @@ import (
 
 const tokenA = "hfs_" + sessionA + "." + secretA
 
-func TestSessionsAreNamedByWhatPeoplePaste(t *testing.T) {
+func TestSessionsVerbs_AcceptPastedIDsAndTokens(t *testing.T) {
 	for name, args := range map[string][]string{
 		"an id from a CRLF file":       {sessionA + "\r"},
 		"an id in upper case":          {strings.ToUpper(sessionA)},
@@ -44,7 +44,7 @@ func TestSessionsAreNamedByWhatPeoplePaste(t *testing.T) {
 	}
 }
 
-func TestACredentialInTheWrongPlaceIsNotPrinted(t *testing.T) {
+func TestArguments_MisplacedCredentialIsNotPrinted(t *testing.T) {
 	damaged := strings.Replace(tokenA, "-0000-", "-", 1)
 	for _, args := range [][]string{
 		{"sessions", "get", damaged},
@@ -67,7 +67,7 @@ func TestACredentialInTheWrongPlaceIsNotPrinted(t *testing.T) {
 	}
 }
 
-func TestTheNameOfAUserOrNodeComesWithoutTheLineEndOfItsFile(t *testing.T) {
+func TestArguments_StripLineEndingAndBOM(t *testing.T) {
 	var asked string
 	node := func(w http.ResponseWriter, r *http.Request) {
 		var body bytes.Buffer
@@ -93,7 +93,7 @@ func TestTheNameOfAUserOrNodeComesWithoutTheLineEndOfItsFile(t *testing.T) {
 	}
 }
 
-func TestAKeyIsSentWithoutWhatItsFileHasAroundIt(t *testing.T) {
+func TestAPIKey_StripsQuotesAndLineEnding(t *testing.T) {
 	const key = "hfk_" + secretA
 	for _, text := range []string{key, key + "\r\n", "\uFEFF" + key, "\xff\xfe" + key + "\r", ` "` + key + `" `, "'" + key + "'\r"} {
 		var sent string

@@ -32,7 +32,7 @@ func (c *processCluster) checkCounters(counters []*countingClient) {
 	}
 }
 
-func TestKillingTheLeaderUnderLoadFailsNoRequestAndLosesNothing(t *testing.T) {
+func TestLeaderKill_LosesNoRequestsOrWrites(t *testing.T) {
 	t.Parallel()
 	c := startProcesses(t, 3)
 	for range 2 {
@@ -50,7 +50,7 @@ func TestKillingTheLeaderUnderLoadFailsNoRequestAndLosesNothing(t *testing.T) {
 	}
 }
 
-func TestANodeThatIsCutOffRefusesAfterMaxStaleness(t *testing.T) {
+func TestIsolatedNode_RejectsAfterMaxStaleness(t *testing.T) {
 	t.Parallel()
 	c := startProcesses(t, 3, "--max-staleness", "2s", "--request-timeout", "1s")
 	session := c.nodes[0].create(`{"n":0}`)

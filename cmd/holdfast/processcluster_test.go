@@ -46,7 +46,7 @@ func startProcesses(t *testing.T, size int, flags ...string) *processCluster {
 }
 
 // mainProcessTest is the only test with processes that `make test` runs.
-const mainProcessTest = "TestKillingTheLeaderUnderLoadFailsNoRequestAndLosesNothing"
+const mainProcessTest = "TestLeaderKill_LosesNoRequestsOrWrites"
 
 // newProcesses makes a cluster whose nodes are not started yet. They run this test binary, because building another one
 // would take longer than many tests.

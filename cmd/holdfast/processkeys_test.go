@@ -45,7 +45,7 @@ func (c *processCluster) readClusterKeys(path string) []pki.Key {
 
 // The keys of values are encrypted under the cluster key, and the keys that sign short-lived JWTs are derived from it. A
 // rotation must encrypt the former anew before it removes the old cluster key, also if all nodes fail directly afterwards.
-func TestTheClusterKeyIsRotatedUnderLoadThoughANodeIsDownMeanwhile(t *testing.T) {
+func TestClusterKey_RotatesUnderLoadWithNodeDown(t *testing.T) {
 	t.Parallel()
 	c := newProcesses(t, harness.ClusterConfig{Size: 3, RedisNamespace: "shop"})
 	c.ownKeyFiles()

@@ -61,7 +61,7 @@ func (n *processNode) recoverAsTold(said string) {
 }
 
 // The test only does what `holdfast rescue` tells the operator to do.
-func TestRescueLeadsFromThreeLostDisksOfFiveToAWholeCluster(t *testing.T) {
+func TestRescue_RecoversFromThreeLostDisks(t *testing.T) {
 	t.Parallel()
 	c := startProcesses(t, 5)
 	best, behind := c.nodes[2], c.nodes[4]

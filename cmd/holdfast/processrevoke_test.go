@@ -36,7 +36,7 @@ func (n *processNode) follow(key string) <-chan struct{} {
 }
 
 // All nodes have the keys in their keys files, and nobody edits the files. One node is cut off while the keys are revoked.
-func TestNoNodeAcceptsARevokedKey(t *testing.T) {
+func TestKeysRevoke_NoNodeAcceptsRevokedKey(t *testing.T) {
 	t.Parallel()
 	c := newProcesses(t, harness.ClusterConfig{Size: 3, RedisNamespace: "shop", Args: []string{"--max-staleness", "2s", "--request-timeout", "1s"}})
 	c.startAll()

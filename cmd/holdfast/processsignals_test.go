@@ -12,7 +12,7 @@ import (
 	"github.com/holdfastdb/holdfast/internal/testing/testkit"
 )
 
-func TestANodeHeedsSignalsWhileItStartsRunsAndStops(t *testing.T) {
+func TestSignals_HandledFromStartupToShutdown(t *testing.T) {
 	c := newProcesses(t, harness.ClusterConfig{Size: 1})
 	n := c.nodes[0]
 	// The cluster key file is a named pipe, so the starting node blocks until the test writes the key.

@@ -23,7 +23,7 @@ func (n *processNode) loseStorage() {
 	}
 }
 
-func TestADeletedDataDirectoryLogsNobodyOut(t *testing.T) {
+func TestDeletedDataDir_LogsNobodyOut(t *testing.T) {
 	t.Parallel()
 	c := startProcesses(t, 3).operated()
 	session := c.nodes[0].create(`{"k":"v"}`)

@@ -32,8 +32,8 @@ import (
 const reference = "../../docs/reference.md"
 
 // The tables of docs/reference.md stand between two comments, such as <!-- limits --> and <!-- end -->. The text around them is
-// written by hand. `go test ./cmd/holdfast -run TestReferenceIsUpToDate -update` writes the tables.
-func TestReferenceIsUpToDate(t *testing.T) {
+// written by hand. `go test ./cmd/holdfast -run TestManual_ReferenceIsUpToDate -update` writes the tables.
+func TestManual_ReferenceIsUpToDate(t *testing.T) {
 	written := must.Get(os.ReadFile(reference))(t)
 	page := written
 	for name, table := range map[string]string{

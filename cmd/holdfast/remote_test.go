@@ -35,7 +35,7 @@ func responding(status int, body string) http.HandlerFunc {
 	}
 }
 
-func TestCommandsSayWhatTheNodeAnswers(t *testing.T) {
+func TestCommands_PrintNodeResponses(t *testing.T) {
 	headless := strings.Replace(statusResponse, `"leader":"n1"`, `"leader":""`, 1)
 	const (
 		problem  = `{"type":"/errors/forbidden","title":"Forbidden","status":403,"code":"forbidden","detail":"This needs an operator key."}`
@@ -89,7 +89,7 @@ func TestCommandsSayWhatTheNodeAnswers(t *testing.T) {
 	}
 }
 
-func TestANodeThatCannotServeNowIsPassedOver(t *testing.T) {
+func TestCommands_SkipUnavailableNode(t *testing.T) {
 	draining := httptest.NewServer(responding(503, `{"code":"draining","detail":"This node is going away."}`))
 	defer draining.Close()
 	well := httptest.NewServer(responding(200, `{"expired":1}`))
@@ -99,7 +99,7 @@ func TestANodeThatCannotServeNowIsPassedOver(t *testing.T) {
 	}
 }
 
-func TestTheKeyIsNotCarriedAlongARedirect(t *testing.T) {
+func TestAPIKey_IsNotSentToRedirect(t *testing.T) {
 	code, _, errs := verbAgainst(t, func(w http.ResponseWriter, r *http.Request) {
 		if r.URL.Path == "/elsewhere" {
 			t.Error("the redirect was followed")
@@ -111,7 +111,7 @@ func TestTheKeyIsNotCarriedAlongARedirect(t *testing.T) {
 	}
 }
 
-func TestAKeyWithOtherTextIsRefusedBeforeANodeIsAsked(t *testing.T) {
+func TestAPIKey_RejectsExtraTextLocally(t *testing.T) {
 	for _, key := range []string{"Bearer hfo_secret", "hfo_secret\nhfo_other", `{"keys": []}`} {
 		code, _, errs := verbAgainst(t, func(http.ResponseWriter, *http.Request) { t.Error("a node was asked") }, "cleanup", "--key", key)
 		if code != exitUsage || !strings.Contains(errs, "use only the text that begins with hfk_ or hfo_") {

@@ -9,7 +9,7 @@ import (
 
 // The node is removed while it is stopped, and then starts with its old disk. This happens on Kubernetes when a cluster
 // is scaled down and up again.
-func TestARemovedNodeWithItsOldDataJoinsAgainWhereTheOperatorWantsIt(t *testing.T) {
+func TestRemovedNode_RejoinsOnlyIfConfigured(t *testing.T) {
 	t.Parallel()
 	c := startProcesses(t, 3)
 	session := c.nodes[0].create(`{"k":"v"}`)

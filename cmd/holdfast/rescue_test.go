@@ -8,7 +8,7 @@ import (
 	"github.com/holdfastdb/holdfast/internal/testing/must"
 )
 
-func TestRescueNamesWhatIsWrongWithItsFlags(t *testing.T) {
+func TestRescue_ExplainsInvalidFlags(t *testing.T) {
 	for _, c := range []struct {
 		args []string
 		want string
@@ -26,7 +26,7 @@ func TestRescueNamesWhatIsWrongWithItsFlags(t *testing.T) {
 
 // `holdfast recover` must reject a data directory that is marked as damaged. It must not advise the operator to run
 // `holdfast heal`, which would delete what may be the last copy of the data.
-func TestANodeThatTookItselfOutOfServiceIsNotRecoveredFrom(t *testing.T) {
+func TestRecover_RejectsDamagedDataDir(t *testing.T) {
 	dir := t.TempDir()
 	must.Do(t, datadir.WriteMarker(dir, datadir.Marker{Reason: "a state of its own"}))
 	if code, _, errs := holdfast(t, nil, "recover", "--data-dir", dir); code != exitFailed || !strings.Contains(errs, "a state of its own: use another survivor") {

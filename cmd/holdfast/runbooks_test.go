@@ -24,7 +24,7 @@ var (
 	ofOthers = regexp.MustCompile(`^(sudo (systemctl|journalctl) |kubectl |iostat |smartctl |df |(dmesg|fsck|LimitNOFILE|subPath|HOLDFAST_ADDR|--previous|fatal error|leader none)$|\{)`)
 )
 
-func TestRunbooksNameCommandsAndSeriesThatExist(t *testing.T) {
+func TestRunbooks_NameExistingCommandsAndMetrics(t *testing.T) {
 	checkPage(t, "docs/runbooks/README.md", string(must.Get(os.ReadFile(runbooks+"README.md"))(t)))
 }
 

@@ -15,7 +15,7 @@ import (
 	"github.com/holdfastdb/holdfast/internal/testing/testkit"
 )
 
-func TestAFlippedBitUnderARunningNodeIsFoundByTheScrubAndHealed(t *testing.T) {
+func TestScrub_FindsFlippedBitInRunningNode(t *testing.T) {
 	t.Parallel()
 	c := startProcesses(t, 3)
 	// The session must be larger than a page, so that bbolt reads it from the file. Otherwise it may read the session

@@ -18,7 +18,7 @@ import (
 )
 
 // A thief of a disk or a log, and everybody who may read the metrics, must not get a token or a key from them.
-func TestFilesLogsAndAnswersOfNodesContainNoSecret(t *testing.T) {
+func TestSecrets_AbsentFromFilesLogsAndResponses(t *testing.T) {
 	c := nodetest.NewCluster(t, 3, "--access-log", "all")
 	secrets := make(map[string]string) // names by secret, as text and as the bytes that the text encodes
 	add := func(name, text string) {

@@ -71,7 +71,7 @@ func (n *sessionsNode) list(t *testing.T, flags ...string) (code int, errs strin
 	return code, stderr.String()
 }
 
-func TestAListIsPrintedPageByPage(t *testing.T) {
+func TestSessionsList_PrintsPageByPage(t *testing.T) {
 	for _, output := range []string{"table", "json"} {
 		n := &sessionsNode{sessions: 7, pageSize: 3}
 		if code, errs := n.list(t, "--all", "-o", output); code != exitDone {
@@ -83,7 +83,7 @@ func TestAListIsPrintedPageByPage(t *testing.T) {
 	}
 }
 
-func TestAListInPartsLooksAsIfItWereWhole(t *testing.T) {
+func TestSessionsList_JoinsPagesIntoOneArray(t *testing.T) {
 	parts, whole := &sessionsNode{sessions: 7, pageSize: 3}, &sessionsNode{sessions: 7, pageSize: 7}
 	parts.list(t, "--all", "-o", "json")
 	whole.list(t, "--all", "-o", "json")
@@ -102,7 +102,7 @@ func TestAListInPartsLooksAsIfItWereWhole(t *testing.T) {
 	}
 }
 
-func TestTheColumnsOfATableGrowFromPageToPage(t *testing.T) {
+func TestSessionsList_ColumnsWidenAcrossPages(t *testing.T) {
 	n := &sessionsNode{sessions: 60, pageSize: 30}
 	n.list(t, "--all")
 	lines := strings.Split(strings.TrimSuffix(n.out.String(), "\n"), "\n")
@@ -115,7 +115,7 @@ func TestTheColumnsOfATableGrowFromPageToPage(t *testing.T) {
 	}
 }
 
-func TestAListIsWholeOrSaysHowManyAreLeftOut(t *testing.T) {
+func TestSessionsList_ReportsOmittedSessions(t *testing.T) {
 	for _, c := range []struct {
 		flags string
 		want  int
@@ -139,7 +139,7 @@ func TestSessionsList_RequestsOnlyWhatItPrints(t *testing.T) {
 	}
 }
 
-func TestAListThatBreaksOffIsNoList(t *testing.T) {
+func TestSessionsList_FailureLeavesInvalidJSON(t *testing.T) {
 	n := &sessionsNode{sessions: 7, pageSize: 3, rejects: "3"}
 	code, errs := n.list(t, "--all", "-o", "json")
 	if code != exitFailed || !strings.Contains(errs, "403") || json.Valid([]byte(n.out.String())) {
@@ -147,7 +147,7 @@ func TestAListThatBreaksOffIsNoList(t *testing.T) {
 	}
 }
 
-func TestASilentNodeIsNotAskedForEveryPageOrSession(t *testing.T) {
+func TestSessionsVerbs_RememberUnavailableNode(t *testing.T) {
 	var asked atomic.Int32
 	away := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) {
 		asked.Add(1)
@@ -170,7 +170,7 @@ func TestASilentNodeIsNotAskedForEveryPageOrSession(t *testing.T) {
 	}
 }
 
-func TestALargeAnswerIsReadWholeOrCalledTooLarge(t *testing.T) {
+func TestSessionsList_LimitsResponseSize(t *testing.T) {
 	page := func(size int) http.HandlerFunc {
 		return func(w http.ResponseWriter, _ *http.Request) {
 			large := strings.Replace(aSession, `"version"`, `"data":{"a":"`+strings.Repeat("x", size)+`"},"version"`, 1)

@@ -47,7 +47,7 @@ func fakeSave(t *testing.T) (whole []byte, node http.HandlerFunc) {
 	return archive.Bytes(), func(w http.ResponseWriter, _ *http.Request) { _, _ = w.Write(archive.Bytes()) }
 }
 
-func TestAnArchiveIsNeitherOverwrittenNorLeftHalf(t *testing.T) {
+func TestSnapshotSave_NoOverwriteOrPartialFile(t *testing.T) {
 	whole, node := fakeSave(t)
 	path := filepath.Join(t.TempDir(), "a")
 	for _, step := range []struct {
@@ -79,7 +79,7 @@ func TestAnArchiveIsNeitherOverwrittenNorLeftHalf(t *testing.T) {
 	}
 }
 
-func TestAnArchiveOnTheStandardOutputIsWholeOrTheCommandFails(t *testing.T) {
+func TestSnapshotSave_FailsIfStdoutIsIncomplete(t *testing.T) {
 	whole, _ := fakeSave(t)
 	for name, c := range map[string]struct {
 		length, sent int
@@ -101,7 +101,7 @@ func TestAnArchiveOnTheStandardOutputIsWholeOrTheCommandFails(t *testing.T) {
 }
 
 // Two commands save an archive to the same path at the same time. Both must succeed, and leave a complete archive.
-func TestTwoSavesUnderOneNameDoNotMix(t *testing.T) {
+func TestSnapshotSave_ConcurrentSavesDoNotMix(t *testing.T) {
 	whole, node := fakeSave(t)
 	path := filepath.Join(t.TempDir(), "a")
 	slow := func(w http.ResponseWriter, _ *http.Request) {
@@ -130,7 +130,7 @@ func TestTwoSavesUnderOneNameDoNotMix(t *testing.T) {
 
 // A finished archive is renamed to the given path. So the command must reject the path of a device or a link such as
 // /dev/stdout: the archive would replace it, and nothing would be written to its target.
-func TestAnArchiveReplacesPlainFilesOnly(t *testing.T) {
+func TestSnapshotSave_ReplacesOnlyRegularFiles(t *testing.T) {
 	_, node := fakeSave(t)
 	dir := t.TempDir()
 	link := filepath.Join(dir, "link")
@@ -149,7 +149,7 @@ func TestAnArchiveReplacesPlainFilesOnly(t *testing.T) {
 	}
 }
 
-func TestInspectSaysWhatIsWrongWithAnArchive(t *testing.T) {
+func TestSnapshotInspect_ExplainsInvalidBackup(t *testing.T) {
 	whole, _ := fakeSave(t)
 	path := filepath.Join(t.TempDir(), "a")
 	flipped := bytes.Clone(whole)
@@ -199,7 +199,7 @@ func current(n *nodetest.Node, authorization string) nodetest.Response {
 	return n.Ask("GET", "/api/sessions/current/", authorization, "", "Holdfast-Consistency", "strong")
 }
 
-func TestAnEmptyClusterIsFilledFromAnArchive(t *testing.T) {
+func TestRestore_FillsEmptyCluster(t *testing.T) {
 	path := filepath.Join(t.TempDir(), "a")
 	source := nodetest.NewCluster(t, 1)
 	alice := source.Nodes[0].Login()
@@ -245,7 +245,7 @@ func TestAnEmptyClusterIsFilledFromAnArchive(t *testing.T) {
 	}
 }
 
-func TestWhoeverInterruptsARestoreLearnsThatItGoesOn(t *testing.T) {
+func TestRestore_InterruptSaysItContinues(t *testing.T) {
 	path := filepath.Join(t.TempDir(), "a")
 	file := must.Get(os.Create(path))(t)
 	must.Do(t, errors.Join(testkit.EmptyArchive(file), file.Close()))

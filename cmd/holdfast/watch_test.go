@@ -33,7 +33,7 @@ func await(t *testing.T, l *nodetest.Buffer, what string) {
 	testkit.Eventually(t, "it prints "+what, func() bool { return strings.Contains(l.String(), what) })
 }
 
-func TestAWatchSurvivesTheNodeThatItAsks(t *testing.T) {
+func TestClusterWatch_FailsOverToAnotherNode(t *testing.T) {
 	first, second := &testkit.StatusPage{}, &testkit.StatusPage{}
 	one, two := httptest.NewServer(first), httptest.NewServer(second)
 	defer one.Close()
@@ -61,7 +61,7 @@ func TestAWatchSurvivesTheNodeThatItAsks(t *testing.T) {
 	}
 }
 
-func TestAWatchAsJSONIsOneObjectALine(t *testing.T) {
+func TestClusterWatch_PrintsJSONLines(t *testing.T) {
 	node := &testkit.StatusPage{}
 	server := httptest.NewServer(node)
 	defer server.Close()

@@ -8,7 +8,7 @@ import (
 	"testing"
 )
 
-func TestWebhooksAreNamedByWhatPeoplePaste(t *testing.T) {
+func TestWebhooks_AcceptPastedIDsAndURLs(t *testing.T) {
 	const url, id = "https://hook.example/x", "wh_7ecb15130c7e1f90"
 	capitals := strings.ToUpper(id)
 	for _, around := range []string{"%s\r", "\uFEFF%s\r\n", " %s", "“%s”", `"%s"`} {

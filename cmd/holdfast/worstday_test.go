@@ -48,7 +48,7 @@ func (c *processCluster) awaitNewestLevel() {
 	testkit.Eventually(c.t, "the newest feature level", func() bool { return c.nodes[0].status().FeatureLevel >= 6 })
 }
 
-func TestRevokeAll_EndsWhatIsSelectedWithOneAuditEntry(t *testing.T) {
+func TestRevokeAll_RevokesSelectionWithOneAuditEntry(t *testing.T) {
 	t.Parallel()
 	c := startProcesses(t, 3)
 	c.awaitNewestLevel()
@@ -78,7 +78,7 @@ func TestRevokeAll_EndsWhatIsSelectedWithOneAuditEntry(t *testing.T) {
 	}
 }
 
-func TestRestore_EncryptedBackupFromBeforeARotationUndoesNoDecision(t *testing.T) {
+func TestRestore_OldEncryptedBackupUndoesNoDecision(t *testing.T) {
 	t.Parallel()
 	c := newProcesses(t, harness.ClusterConfig{Size: 1, RedisNamespace: "shop", Args: []string{"--webhook-allow", "127.0.0.1/32"}})
 	c.startAll()
@@ -159,7 +159,7 @@ func TestClusterKey_OldFileIsAFindingAndNeverValidAgain(t *testing.T) {
 	}
 }
 
-func TestLostMajority_OperatorKeyOnlyLooks(t *testing.T) {
+func TestLostMajority_OperatorKeyIsReadOnly(t *testing.T) {
 	t.Parallel()
 	c := startProcesses(t, 3, "--max-staleness", "2s")
 	c.awaitNewestLevel()

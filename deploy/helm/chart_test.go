@@ -81,7 +81,7 @@ func decode(t *testing.T, document string) (string, meta.Object) {
 	return of.Kind, object
 }
 
-func TestEveryObjectIsValid(t *testing.T) {
+func TestChart_RendersValidObjects(t *testing.T) {
 	long := strings.Repeat("x", 53) // helm allows no longer name
 	for _, c := range []struct {
 		values, release, name string
@@ -134,7 +134,7 @@ func TestEveryObjectIsValid(t *testing.T) {
 	}
 }
 
-func TestTheIngressExposesOnlyWhatApplicationsNeed(t *testing.T) {
+func TestChart_IngressExposesOnlyApplicationPaths(t *testing.T) {
 	ingress := render(t, "holdfast", "holdfast", "everything.yaml")["Ingress/holdfast"].(*networking.Ingress)
 	var paths []string
 	for _, path := range ingress.Spec.Rules[0].HTTP.Paths {
@@ -146,7 +146,7 @@ func TestTheIngressExposesOnlyWhatApplicationsNeed(t *testing.T) {
 }
 
 // Kubernetes rejects an upgrade that changes one of these fields. They are those of the manifests that people have installed.
-func TestUpgradesChangeOnlyWhatKubernetesAllows(t *testing.T) {
+func TestChart_UpgradeKeepsImmutableFields(t *testing.T) {
 	const released = `
 serviceName: holdfast-nodes
 podManagementPolicy: Parallel
@@ -178,7 +178,7 @@ template: {}
 	}
 }
 
-func TestTheRulesAreThoseOfMonitoring(t *testing.T) {
+func TestChart_RulesMatchMonitoringAlerts(t *testing.T) {
 	source, err := os.ReadFile("../monitoring/alerts.yaml")
 	if err != nil {
 		t.Fatal(err)
@@ -193,7 +193,7 @@ func TestTheRulesAreThoseOfMonitoring(t *testing.T) {
 	}
 }
 
-func TestMistakesInValuesAreExplained(t *testing.T) {
+func TestChart_ExplainsInvalidValues(t *testing.T) {
 	for set, want := range map[string]string{
 		"replicaCount=5":                  "additional properties 'replicaCount' not allowed",
 		"redis.enable=false":              "at '/redis': additional properties 'enable' not allowed",
@@ -212,7 +212,7 @@ func TestMistakesInValuesAreExplained(t *testing.T) {
 }
 
 // Other charts accept these values, so people write them.
-func TestCommonIdiomsOfChartsWork(t *testing.T) {
+func TestChart_AcceptsCommonIdioms(t *testing.T) {
 	for _, c := range []struct{ release, set, want string }{
 		{"holdfast", "resources=null", "kind: StatefulSet"},
 		{"holdfast", "persistence.storageClass=-", `storageClassName: ""`},
@@ -231,7 +231,7 @@ func TestCommonIdiomsOfChartsWork(t *testing.T) {
 }
 
 // `make manifests` runs this test with -update.
-func TestThePlainManifestsComeFromTheChart(t *testing.T) {
+func TestChart_GeneratesPlainManifests(t *testing.T) {
 	source := regexp.MustCompile(`(?m)^(# Source: |  namespace: ).*\n`) // kubectl chooses the namespace
 	for _, name := range []string{"networkpolicy.yaml", "poddisruptionbudget.yaml", "service.yaml", "statefulset.yaml"} {
 		text, errs, err := helm(t, "template", "holdfast", "holdfast", "--values", "testdata/plain.yaml", "--show-only", "templates/"+name)
@@ -251,7 +251,7 @@ func TestThePlainManifestsComeFromTheChart(t *testing.T) {
 	}
 }
 
-func TestTheManualListsEveryValue(t *testing.T) {
+func TestChart_ReadmeListsEveryValue(t *testing.T) {
 	read := func(path string) []byte {
 		text, err := os.ReadFile(filepath.Join("holdfast", path))
 		if err != nil {

@@ -66,7 +66,7 @@ func TestSave_HasEveryWriteAndNoSecret(t *testing.T) {
 	}
 }
 
-func TestSave_IsNoSnapshot(t *testing.T) {
+func TestSave_BackupIsNotSnapshot(t *testing.T) {
 	m := NewMember(t)
 	m.Login("alice", `{}`)
 	if err := NewTestMachine(t).Import(bytes.NewReader(m.Saved())); err == nil {

@@ -129,7 +129,7 @@ func TestHistory_RequiresLevel4(t *testing.T) {
 	}
 }
 
-func TestRecordRefusal_IsLimited(t *testing.T) {
+func TestRecordRejection_IsLimited(t *testing.T) {
 	l := NewLog(t, 1).Deferring(DirectSessions)
 	m := l.Members[0]
 	reject := func(reason string) {
@@ -157,7 +157,7 @@ func TestRecordRefusal_IsLimited(t *testing.T) {
 	WantCode(t, m.RecordRejection(t.Context(), session.Rejection{UserID: strings.Repeat("a", 300)}), session.CodeInvalidRequest)
 }
 
-func TestRecordRefusal_IsPerTenant(t *testing.T) {
+func TestRecordRejection_IsPerTenant(t *testing.T) {
 	m := NewLog(t, 1).Deferring(DirectSessions).Members[0]
 	for _, tenant := range []string{"acme", "globex", "", "acme", ""} {
 		must.Do(t, m.RecordRejection(t.Context(), session.Rejection{UserID: "1", TenantID: tenant, Reason: "too many"}))

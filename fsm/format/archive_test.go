@@ -7,7 +7,7 @@ import (
 	"github.com/holdfastdb/holdfast/session"
 )
 
-func TestAnArchivedDocumentIsCheckedLikeANewOne(t *testing.T) {
+func TestDecodeArchivedDocument_RejectsInvalid(t *testing.T) {
 	good := session.Document{Name: "a", Value: []byte("b"), Revision: 1}
 	if _, err := DecodeArchivedDocument(DocumentKey("a"), EncodeDocument(&good)); err != nil {
 		t.Error(err)

@@ -108,7 +108,7 @@ func random[T any](encode func(*T) []byte, decode func(raw []byte, like *T) (T, 
 	}
 }
 
-func TestAStoredValueReadsBackAsItWasWritten(t *testing.T) {
+func TestRecord_RoundTrips(t *testing.T) {
 	for name, property := range map[string]func(*rapid.T){
 		"record": random(func(r *SessionRecord) []byte {
 			r.Stored = nil
@@ -140,7 +140,7 @@ func TestAStoredValueReadsBackAsItWasWritten(t *testing.T) {
 	}
 }
 
-func TestNumbersHaveOneSpelling(t *testing.T) {
+func TestForm_NumbersHaveOneEncoding(t *testing.T) {
 	for _, n := range []uint64{0, 1, 23, 24, 255, 256, 65535, 65536, math.MaxUint32, math.MaxUint32 + 1, math.MaxInt64, math.MaxUint64} {
 		signed := int64(n)
 		w := writeForm(nil)
@@ -162,7 +162,7 @@ func TestNumbersHaveOneSpelling(t *testing.T) {
 	}
 }
 
-func TestMalformedValuesAreRefused(t *testing.T) {
+func TestRecord_RejectsMalformed(t *testing.T) {
 	for name, raw := range map[string][]byte{
 		"nothing":                          {},
 		"no map":                           {0x80},
@@ -196,7 +196,7 @@ func TestMalformedValuesAreRefused(t *testing.T) {
 	}
 }
 
-func TestFieldsOfALaterReleaseArePassedOver(t *testing.T) {
+func TestRecord_SkipsUnknownFields(t *testing.T) {
 	for name, later := range map[string]any{
 		"a number":  uint64(1 << 40),
 		"less":      int64(-5),
@@ -220,7 +220,7 @@ func TestFieldsOfALaterReleaseArePassedOver(t *testing.T) {
 	}
 }
 
-func TestARecordWithNetworksThatNoCommandStoresIsMalformed(t *testing.T) {
+func TestRecord_RejectsInvalidNetworks(t *testing.T) {
 	good := session.Network{4, 192, 0, 2}
 	for name, networks := range map[string][]session.Network{
 		"no address family": {{5, 192, 0, 2}},

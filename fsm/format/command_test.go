@@ -35,7 +35,7 @@ func framed(raw []byte) []byte {
 	return append(binary.BigEndian.AppendUint32(nil, crc32.Checksum(raw, castagnoli)), raw...)
 }
 
-func TestACommandReadsBackAsItWasWritten(t *testing.T) {
+func TestCommand_RoundTrips(t *testing.T) {
 	rapid.Check(t, func(t *rapid.T) {
 		e := randomly[Envelope]().Draw(t, "envelope")
 		e.Body, e.Version = nil, max(e.Version, FirstVersion)
@@ -56,7 +56,7 @@ func TestACommandReadsBackAsItWasWritten(t *testing.T) {
 	})
 }
 
-func TestMalformedCommandsAreRefused(t *testing.T) {
+func TestCommand_RejectsMalformed(t *testing.T) {
 	id := fixed[session.ID](0x10)
 	short := func(b []byte) []byte { return b[:len(b)-1] }
 	type fields = map[uint64]any

@@ -369,7 +369,7 @@ func goldenFiles() map[string][]golden {
 // Later releases must be able to read the bytes in testdata, and must encode the same
 // values to the same bytes. If this test fails, the change needs a new version of the
 // format. Use the flag -update only to add new values.
-func TestWhatIsWrittenIsWhatVersionOneWrote(t *testing.T) {
+func TestEncoding_MatchesGoldenFiles(t *testing.T) {
 	for file, all := range goldenFiles() {
 		var b strings.Builder
 		for _, g := range all {

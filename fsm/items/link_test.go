@@ -35,7 +35,7 @@ func wantEvents(t *testing.T, m *Member, want ...string) {
 	}
 }
 
-func TestLink_WhateverEndsOneEndsBoth(t *testing.T) {
+func TestLink_ItemAndSessionEndTogether(t *testing.T) {
 	ctx := t.Context()
 	errOf := func(_ any, err error) error { return err }
 	for _, c := range []struct {

@@ -12,7 +12,7 @@ import (
 	"github.com/holdfastdb/holdfast/storage"
 )
 
-func TestATableThatContradictsItselfIsNotOpened(t *testing.T) {
+func TestOpen_RejectsInconsistentTable(t *testing.T) {
 	for name, c := range map[string]struct {
 		key, value []byte
 		says       string
@@ -39,7 +39,7 @@ func TestATableThatContradictsItselfIsNotOpened(t *testing.T) {
 	}
 }
 
-func TestARefusalThatNobodyPlannedForPanics(t *testing.T) {
+func TestRejectError_PanicsOnUnknownError(t *testing.T) {
 	if p := rejectError(session.ErrVersionConflict.With("other words")); p.Code != format.CodeVersionConflict || p.Detail != "other words" {
 		t.Errorf("got %+v", p)
 	}
@@ -56,7 +56,7 @@ func TestARefusalThatNobodyPlannedForPanics(t *testing.T) {
 
 // For a moment after an entry was written to the table, Machine.Index still returns the previous
 // index. So a read must return the index of the state from which it has read.
-func TestAReadReturnsTheIndexOfTheStateThatItHasRead(t *testing.T) {
+func TestGet_ReturnsIndexOfStateRead(t *testing.T) {
 	m := newWaitingMachine(t)
 	m.Begin(1, 1, 1000, 7)
 	before := *m.position.Load()

@@ -22,7 +22,7 @@ func newWaitingMachine(t *testing.T) *Machine {
 	return m
 }
 
-func TestAWriteThatHangsIsWaitingInOneCall(t *testing.T) {
+func TestWaiting_BlockedWriteStaysInOneCall(t *testing.T) {
 	m := newWaitingMachine(t)
 	held, letGo, written := make(chan struct{}), make(chan struct{}), make(chan struct{})
 	go func() { // this reader blocks writers, like a reader that waits for a disk that hangs
@@ -56,7 +56,7 @@ func TestAWriteThatHangsIsWaitingInOneCall(t *testing.T) {
 	}
 }
 
-func TestALongScanMovesFromCallToCall(t *testing.T) {
+func TestWaiting_AdvancesDuringLongScan(t *testing.T) {
 	m := newWaitingMachine(t)
 	var b storage.Batch
 	for i := range byte(100) {

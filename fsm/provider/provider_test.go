@@ -46,7 +46,7 @@ func withExpiredToken(t *testing.T) (*Member, *singleUse, session.Token) {
 	return m, p, token
 }
 
-func TestRefresh_LogoutDuringItStaysALogout(t *testing.T) {
+func TestRefresh_ConcurrentLogoutWins(t *testing.T) {
 	m, p, token := withExpiredToken(t)
 	p.during = func() { must.Get(m.Revoke(t.Context(), session.Revoke{Actor: Holder(token)}))(t) }
 	_, err := m.TokenOf(token)

@@ -27,7 +27,7 @@ func leanPair(t testing.TB) (*writer, *bufio.Reader) {
 	return w, bufio.NewReader(endless{wire})
 }
 
-func TestARequestAllocatesNothing(t *testing.T) {
+func TestRequest_DoesNotAllocate(t *testing.T) {
 	w, p := leanPair(t)
 	var response response
 	for _, k := range []kind{read, patch, create, logout} {

@@ -22,7 +22,7 @@ func checkOne(t *testing.T, requests int, before func(w http.ResponseWriter, r *
 	return result, responses
 }
 
-func TestEveryWriteIsReadAtOnceWithItsIndex(t *testing.T) {
+func TestChecked_ReadsEachWriteAtItsIndex(t *testing.T) {
 	keys := map[string]bool{}
 	var asked []string // the index that each read asks for, or "strong"
 	result, responses := checkOne(t, 2*requestsOfALife, func(_ http.ResponseWriter, r *http.Request, number int) bool {
@@ -49,7 +49,7 @@ func TestEveryWriteIsReadAtOnceWithItsIndex(t *testing.T) {
 	}
 }
 
-func TestEveryBrokenPromiseIsNoticed(t *testing.T) {
+func TestChecked_DetectsEveryViolation(t *testing.T) {
 	reply := func(method, body string) func(http.ResponseWriter, *http.Request, int) bool {
 		return func(w http.ResponseWriter, r *http.Request, _ int) bool {
 			if r.Method == method {
@@ -96,7 +96,7 @@ func TestEveryBrokenPromiseIsNoticed(t *testing.T) {
 	}
 }
 
-func TestAClientBeginsWithANewSessionAfterAFailure(t *testing.T) {
+func TestChecked_StartsNewSessionAfterFailure(t *testing.T) {
 	result, _ := checkOne(t, 5*3, func(w http.ResponseWriter, r *http.Request, _ int) bool {
 		if r.Method == http.MethodPatch {
 			problem(w, http.StatusServiceUnavailable, "no_leader")
@@ -108,7 +108,7 @@ func TestAClientBeginsWithANewSessionAfterAFailure(t *testing.T) {
 	}
 }
 
-func TestLoginsReplaceTheKeyAndTheUser(t *testing.T) {
+func TestChecked_LoginsReplaceKeyAndUser(t *testing.T) {
 	var logins []string
 	node := newFakeNode(t, func(w http.ResponseWriter, r *http.Request, _ int) bool {
 		body, _ := io.ReadAll(r.Body)

@@ -10,7 +10,7 @@ import (
 	"time"
 )
 
-func TestARunEndsAtItsHardDeadlineWhenNothingAnswers(t *testing.T) {
+func TestRun_EndsAtDeadlineWithoutResponses(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		node, dial := newNodeInMemory(t, func(_ http.ResponseWriter, r *http.Request, _ int) bool {
 			<-r.Context().Done()
@@ -26,7 +26,7 @@ func TestARunEndsAtItsHardDeadlineWhenNothingAnswers(t *testing.T) {
 	})
 }
 
-func TestARunEndsWithItsContextAndAbandonsWhatIsOutstanding(t *testing.T) {
+func TestRun_CancelAbandonsPendingRequests(t *testing.T) {
 	ctx, cancel := context.WithCancel(t.Context())
 	defer cancel()
 	var waiting sync.WaitGroup
@@ -46,7 +46,7 @@ func TestARunEndsWithItsContextAndAbandonsWhatIsOutstanding(t *testing.T) {
 	}
 }
 
-func TestARunEndsWhenItIsAskedToAndLosesNothing(t *testing.T) {
+func TestRun_StopFinishesPendingRequests(t *testing.T) {
 	stop := make(chan struct{})
 	var once sync.Once
 	node := newFakeNode(t, func(_ http.ResponseWriter, _ *http.Request, number int) bool {

@@ -8,7 +8,7 @@ import (
 	"time"
 )
 
-func TestAnswersOfTroubleAreCountedByCode(t *testing.T) {
+func TestRun_CountsErrorsByCode(t *testing.T) {
 	node := newFakeNode(t, func(w http.ResponseWriter, _ *http.Request, number int) bool {
 		switch {
 		case number%10 == 0:
@@ -31,7 +31,7 @@ func TestAnswersOfTroubleAreCountedByCode(t *testing.T) {
 	}
 }
 
-func TestALostConnectionIsCountedAndReplaced(t *testing.T) {
+func TestRun_CountsAndReplacesLostConnection(t *testing.T) {
 	node := newFakeNode(t, func(w http.ResponseWriter, _ *http.Request, number int) bool {
 		if number%50 != 49 {
 			return false
@@ -51,7 +51,7 @@ func TestALostConnectionIsCountedAndReplaced(t *testing.T) {
 	}
 }
 
-func TestAConnectionThatTheNodeEndsPolitelyIsNoError(t *testing.T) {
+func TestRun_ConnectionCloseIsNoError(t *testing.T) {
 	node := newFakeNode(t, func(w http.ResponseWriter, _ *http.Request, _ int) bool {
 		w.Header().Set("Connection", "close")
 		return false
@@ -62,7 +62,7 @@ func TestAConnectionThatTheNodeEndsPolitelyIsNoError(t *testing.T) {
 	}
 }
 
-func TestClientsOfADeadNodeGoOnWithTheNext(t *testing.T) {
+func TestRun_FailsOverFromDeadNode(t *testing.T) {
 	dead, alive := newFakeNode(t, nil), newFakeNode(t, nil)
 	dead.Close()
 	result := mustRun(t, Options{
@@ -73,7 +73,7 @@ func TestClientsOfADeadNodeGoOnWithTheNext(t *testing.T) {
 	}
 }
 
-func TestARequestWithoutAnswerTimesOut(t *testing.T) {
+func TestRun_TimesOutWithoutResponse(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		node, dial := newNodeInMemory(t, func(_ http.ResponseWriter, r *http.Request, number int) bool {
 			if number > 0 {

@@ -13,7 +13,7 @@ import (
 	"github.com/holdfastdb/holdfast/internal/testing/must"
 )
 
-func TestHistogramQuantilesAreWithinOnePercent(t *testing.T) {
+func TestHistogram_QuantilesWithinOnePercent(t *testing.T) {
 	rapid.Check(t, func(t *rapid.T) {
 		// Draw exponents, so that all magnitudes are equally likely.
 		magnitude := rapid.Float64Range(0, 41)
@@ -42,7 +42,7 @@ func TestHistogramQuantilesAreWithinOnePercent(t *testing.T) {
 	})
 }
 
-func TestTheLongestGapBeginsAfterTheWarmUp(t *testing.T) {
+func TestLongestGap_StartsAfterWarmUp(t *testing.T) {
 	p := pulse{last: 100}
 	for _, at := range []time.Duration{50, 130, 180, 170, 190} {
 		p.mark(at)
@@ -55,7 +55,7 @@ func TestTheLongestGapBeginsAfterTheWarmUp(t *testing.T) {
 	}
 }
 
-func TestTokensRefuseWhatIsNone(t *testing.T) {
+func TestTokens_RejectsMalformedToken(t *testing.T) {
 	var tokens Tokens
 	for _, s := range []string{"", "hfs_", strings.Repeat("x", tokenBytes), testToken(1) + "x"} {
 		if tokens.Add(s) == nil {
@@ -64,7 +64,7 @@ func TestTokensRefuseWhatIsNone(t *testing.T) {
 	}
 }
 
-func TestTimesInAResultCarryTheirUnit(t *testing.T) {
+func TestResult_FieldNamesIncludeUnits(t *testing.T) {
 	raw := must.Get(json.Marshal(Result{Reads: &Class{}, Timeline: []Second{{}}}))(t)
 	for _, name := range []string{`"p50_us"`, `"p999_us"`, `"max_us"`, `"longest_gap_ms"`, `"slowest_error_ms"`, `"seconds"`, `"operations_per_second"`} {
 		if !strings.Contains(string(raw), name) {

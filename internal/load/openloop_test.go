@@ -8,7 +8,7 @@ import (
 	"time"
 )
 
-func TestSlowAnswersDelayNoOtherClient(t *testing.T) {
+func TestOpenLoop_SlowResponseDelaysNoOtherClient(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		const clients = 5
 		held := make(chan struct{})
@@ -32,7 +32,7 @@ func TestSlowAnswersDelayNoOtherClient(t *testing.T) {
 	})
 }
 
-func TestAnOpenLoopKeepsItsRate(t *testing.T) {
+func TestOpenLoop_KeepsItsRate(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		node, dial := newNodeInMemory(t, nil)
 		result := mustRun(t, Options{
@@ -44,7 +44,7 @@ func TestAnOpenLoopKeepsItsRate(t *testing.T) {
 	})
 }
 
-func TestTheClientThatBecameIdleLastIsTheNextToSend(t *testing.T) {
+func TestIdleClients_LastInFirstOut(t *testing.T) {
 	first, last := &client{}, &client{}
 	var idle idleClients
 	idle.push(first)

@@ -11,7 +11,7 @@ import (
 	"github.com/holdfastdb/holdfast/internal/testing/must"
 )
 
-func TestMalformedAnswersAreCountedAndTheRunGoesOn(t *testing.T) {
+func TestRun_CountsMalformedResponsesAndContinues(t *testing.T) {
 	listener := must.Get(net.Listen("tcp", "127.0.0.1:0"))(t)
 	defer listener.Close()
 	good := "HTTP/1.1 200 OK\r\nContent-Length: 2\r\n\r\n{}"

@@ -13,7 +13,7 @@ import (
 	"github.com/holdfastdb/holdfast/internal/testing/must"
 )
 
-func TestEveryRequestOfACountIsCountedOnce(t *testing.T) {
+func TestRun_CountsEveryRequestOnce(t *testing.T) {
 	for _, profile := range Profiles() {
 		t.Run(string(profile), func(t *testing.T) {
 			nodes := []*fakeNode{newFakeNode(t, nil), newFakeNode(t, nil), newFakeNode(t, nil)}
@@ -52,7 +52,7 @@ func TestEveryRequestOfACountIsCountedOnce(t *testing.T) {
 	}
 }
 
-func TestMixedPatchesOneInTwenty(t *testing.T) {
+func TestMixed_PatchesOneInTwenty(t *testing.T) {
 	node := newFakeNode(t, nil)
 	result := mustRun(t, Options{Addrs: []string{node.addr()}, Profile: Mixed, Clients: 8, Count: 4000, Tokens: testTokens(t, 9)})
 	if n := node.byMethod[http.MethodPatch]; uint64(n) != result.Writes.Operations || n < 120 || n > 280 {
@@ -60,7 +60,7 @@ func TestMixedPatchesOneInTwenty(t *testing.T) {
 	}
 }
 
-func TestEveryPatchAsksForAnotherValue(t *testing.T) {
+func TestPatch_SendsDistinctValues(t *testing.T) {
 	node := newFakeNode(t, nil)
 	mustRun(t, Options{Addrs: []string{node.addr()}, Profile: Patch, Clients: 4, Count: 500, Tokens: testTokens(t, 1)})
 	slices.Sort(node.bodies)
@@ -69,7 +69,7 @@ func TestEveryPatchAsksForAnotherValue(t *testing.T) {
 	}
 }
 
-func TestWarmUpIsNotCounted(t *testing.T) {
+func TestRun_DoesNotCountWarmUp(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		node, dial := newNodeInMemory(t, nil)
 		result := mustRun(t, Options{
@@ -82,7 +82,7 @@ func TestWarmUpIsNotCounted(t *testing.T) {
 }
 
 // The times are simulated, so the latencies are exact.
-func TestALateRequestToAnotherServerCountsFromItsDueTime(t *testing.T) {
+func TestRun_MeasuresLatencyFromDueTime(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		var sent []time.Time
 		result := mustRun(t, Options{
@@ -122,7 +122,7 @@ func TestALateRequestToAnotherServerCountsFromItsDueTime(t *testing.T) {
 	})
 }
 
-func TestPreloadBringsTheWholeNumberInSpiteOfFailures(t *testing.T) {
+func TestPreload_ReachesCountDespiteFailures(t *testing.T) {
 	node := newFakeNode(t, func(w http.ResponseWriter, _ *http.Request, number int) bool {
 		if number%5 == 4 {
 			problem(w, 503, "no_leader")
@@ -157,7 +157,7 @@ func TestPreloadBringsTheWholeNumberInSpiteOfFailures(t *testing.T) {
 	}
 }
 
-func TestPreloadSaysWhyItFellShort(t *testing.T) {
+func TestPreload_ExplainsFailure(t *testing.T) {
 	node := newFakeNode(t, func(w http.ResponseWriter, _ *http.Request, _ int) bool { problem(w, 507, "disk_low"); return true })
 	_, _, err := Preload(t.Context(), Options{Addrs: []string{node.addr()}, Key: "hfk_test"}, 10)
 	if err == nil || !strings.Contains(err.Error(), "disk_low") {
@@ -165,7 +165,7 @@ func TestPreloadSaysWhyItFellShort(t *testing.T) {
 	}
 }
 
-func TestOptionsNameAllFaultsAtOnce(t *testing.T) {
+func TestOptions_ReportsAllErrorsAtOnce(t *testing.T) {
 	_, err := Run(t.Context(), Options{Addrs: []string{"nowhere"}, Profile: "dance", Clients: -1, Logins: []string{"a\r\nb"}})
 	for _, want := range []string{"HOST:PORT", "dance", "clients", "duration", "control characters", "tokens"} {
 		if err == nil || !strings.Contains(err.Error(), want) {
@@ -174,7 +174,7 @@ func TestOptionsNameAllFaultsAtOnce(t *testing.T) {
 	}
 }
 
-func TestProgressIsReported(t *testing.T) {
+func TestRun_ReportsProgress(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		node, dial := newNodeInMemory(t, nil)
 		var last Progress

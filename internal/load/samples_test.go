@@ -6,7 +6,7 @@ import (
 	"testing"
 )
 
-func TestSampleDataAreOrdinaryJSONOfTheWantedSize(t *testing.T) {
+func TestSamples_AreJSONOfRequestedSize(t *testing.T) {
 	for _, size := range []int{0, minDocumentBytes, 200, 350, 5000, MaxDataBytes} {
 		lengths, different := map[int]bool{}, map[string]bool{}
 		samples := NewSamples(1, size)
@@ -34,7 +34,7 @@ func TestSampleDataAreOrdinaryJSONOfTheWantedSize(t *testing.T) {
 	}
 }
 
-func TestSampleUsersAreSpreadAndDoNotAscend(t *testing.T) {
+func TestSamples_UsersAreSpreadAndUnordered(t *testing.T) {
 	const sessions = 100_000
 	samples := NewSamples(7, 0)
 	different, owners := map[uint64]bool{}, map[string]bool{}
@@ -63,7 +63,7 @@ func TestSampleUsersAreSpreadAndDoNotAscend(t *testing.T) {
 	}
 }
 
-func TestSamplesDependOnlyOnSeedAndNumber(t *testing.T) {
+func TestSamples_DependOnlyOnSeedAndNumber(t *testing.T) {
 	a, b, other := NewSamples(1, 0), NewSamples(1, 0), NewSamples(1<<32, 0)
 	same := 0
 	for i := range uint64(1000) {

@@ -13,7 +13,7 @@ import (
 	"github.com/holdfastdb/holdfast/internal/testing/results"
 )
 
-func TestEveryRowIsMeasuredOnRealNodes(t *testing.T) {
+func TestBench_MeasuresEveryRowOnRealNodes(t *testing.T) {
 	needed.Program(t, "redis-server")
 	cfg := must.Get(parseFlags([]string{"-quick", "-root", "../..", "-bin", "../../bin/holdfast", "-dir", t.TempDir(), "-peers", "redis", "-against", "../../bin/holdfast"}))(t)
 	cfg.record, cfg.commit = filepath.Join(t.TempDir(), "results.json"), "abc"
@@ -42,7 +42,7 @@ func TestEveryRowIsMeasuredOnRealNodes(t *testing.T) {
 	}
 }
 
-func TestTheLargeStoreIsContinued(t *testing.T) {
+func TestBench_ResumesLargeStore(t *testing.T) {
 	dir := t.TempDir()
 	open := func(sessions int) []string {
 		cfg := config{bin: "../../bin/holdfast", dir: dir, runs: 1, rows: []string{"get-64"}, sizes: smokeSizes}
@@ -63,7 +63,7 @@ func TestTheLargeStoreIsContinued(t *testing.T) {
 	}
 }
 
-func TestFlagsNameAllFaultsAtOnce(t *testing.T) {
+func TestParseFlags_ReportsAllErrorsAtOnce(t *testing.T) {
 	_, err := parseFlags([]string{"-rows", "nothing", "-peers", "mysql", "surplus"})
 	for _, want := range []string{"nothing", "mysql", "surplus"} {
 		if err == nil || !strings.Contains(err.Error(), want) {
@@ -72,14 +72,14 @@ func TestFlagsNameAllFaultsAtOnce(t *testing.T) {
 	}
 }
 
-func TestRowsAreSelectedByTheStartOfTheirNames(t *testing.T) {
+func TestSelectRows_MatchesByPrefix(t *testing.T) {
 	got, err := selectRows("get,join")
 	if want := []string{"get-64", "get-256", "join"}; err != nil || !slices.Equal(got, want) {
 		t.Errorf("%v, %v", got, err)
 	}
 }
 
-func TestALatencyUnderOverloadIsMarked(t *testing.T) {
+func TestFigure_MarksLatencyUnderOverload(t *testing.T) {
 	r := results.Cell{PerSecond: 500, P50: 900, P99: 5000}
 	for _, test := range []struct {
 		cell  cell

@@ -13,7 +13,7 @@ import (
 	"github.com/holdfastdb/holdfast/internal/testing/results"
 )
 
-func TestFlagsNameWhatIsWrong(t *testing.T) {
+func TestParseFlags_ValidatesAndAppliesShort(t *testing.T) {
 	if _, err := parseFlags([]string{"-faults", "nothing", "-nodes", "4", "-for", "-1s"}); err == nil {
 		t.Error("no fault of three is found")
 	}

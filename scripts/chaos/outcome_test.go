@@ -27,7 +27,7 @@ func resultsOf(pauses ...time.Duration) *outcome {
 	return r
 }
 
-func TestTheRecordAddsUpTheRunsOfOneCommit(t *testing.T) {
+func TestRecord_SumsRunsOfOneCommit(t *testing.T) {
 	c := config{record: filepath.Join(t.TempDir(), "chaos.json"), commit: "older", dir: "/var/tmp"}
 	must.Do(t, c.recordEnd(plan{}, resultsOf(time.Hour), nil))
 	c.commit = "c0ffee"
@@ -45,7 +45,7 @@ func TestTheRecordAddsUpTheRunsOfOneCommit(t *testing.T) {
 	}
 }
 
-func TestABrokenInvariantIsPrintedWithItsRequests(t *testing.T) {
+func TestPrint_ShowsBrokenInvariantWithRequests(t *testing.T) {
 	r := resultsOf(time.Second)
 	r.Judgement.Verdicts = []check.Verdict{{
 		Invariant: "I6", Promise: "a revoked session stays dead", Result: check.Broken, Breaches: 2, Why: "it was served",

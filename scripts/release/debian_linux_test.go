@@ -60,7 +60,7 @@ func (r throwaway) command(args ...string) *exec.Cmd {
 	return cmd
 }
 
-func TestTheDebianPackageRunsANodeAndKeepsItsData(t *testing.T) {
+func TestDebian_RunsNodeAndKeepsData(t *testing.T) {
 	path := result(t, "holdfast_*_"+runtime.GOARCH+".deb")
 	needRoot(t)
 	system := newThrowaway(t)

@@ -71,14 +71,14 @@ func checkVersion(t *testing.T, version *exec.Cmd) {
 	}
 }
 
-func TestChecksumsMatch(t *testing.T) {
+func TestChecksums_MatchReleaseFiles(t *testing.T) {
 	result(t, "SHA256SUMS")
 	cmd := exec.Command("sha256sum", "--check", "--quiet", "SHA256SUMS")
 	cmd.Dir = *dist
 	run(t, cmd)
 }
 
-func TestTheArchiveRunsANode(t *testing.T) {
+func TestTarball_RunsNode(t *testing.T) {
 	dir := t.TempDir()
 	run(t, exec.Command("tar", "-xzf", result(t, "holdfast-*-"+runtime.GOOS+"-"+runtime.GOARCH+".tar.gz"), "-C", dir, "--strip-components=1"))
 	for _, name := range []string{"LICENSE", "licenses.txt", "docs/install.md", "deploy/systemd/holdfast.service", "man/holdfast.1", "completion/holdfast.bash"} {
@@ -92,7 +92,7 @@ func TestTheArchiveRunsANode(t *testing.T) {
 	serves(t, place{data: data, keys: data, command: func(args ...string) *exec.Cmd { return exec.Command(binary, args...) }})
 }
 
-func TestTheImageRunsANode(t *testing.T) {
+func TestImage_RunsNode(t *testing.T) {
 	path := result(t, "holdfast-*-image-"+runtime.GOARCH+".tar")
 	needRoot(t)
 	image, err := tarball.ImageFromPath(path, nil) // as docker load reads it

@@ -69,7 +69,7 @@ func pack(t *testing.T) map[string][]byte {
 	return packed
 }
 
-func TestTheSameCommitGivesTheSameBytes(t *testing.T) {
+func TestRelease_IsReproducible(t *testing.T) {
 	first := pack(t)
 	time.Sleep(1100 * time.Millisecond) // if an archive contained the present time, in seconds, the second one would differ
 	second := pack(t)
@@ -83,7 +83,7 @@ func TestTheSameCommitGivesTheSameBytes(t *testing.T) {
 	}
 }
 
-func TestTheChartHasTheVersionAndTheAlerts(t *testing.T) {
+func TestChart_IncludesVersionAndAlerts(t *testing.T) {
 	s, _ := fakeBuilds(t)
 	dir := t.TempDir()
 	if err := s.writeChart(dir, "registry.example.com/team/holdfast"); err != nil {
@@ -97,7 +97,7 @@ func TestTheChartHasTheVersionAndTheAlerts(t *testing.T) {
 	}
 }
 
-func TestTheReadmeInAnArchiveStartsTheProgram(t *testing.T) {
+func TestTarball_ReadmeCommandAndLinksWork(t *testing.T) {
 	s, builds := fakeBuilds(t)
 	dir := t.TempDir()
 	if err := errors.Join(s.writeArchives(dir, builds[:1]), s.writeDebianPackages(dir, builds[:1])); err != nil {
@@ -132,7 +132,7 @@ func TestTheReadmeInAnArchiveStartsTheProgram(t *testing.T) {
 }
 
 // Machines without a network have only the manual that is installed with the program.
-func TestTheInstalledManualHasThePagesForTheInstallation(t *testing.T) {
+func TestManual_IncludesInstallationPages(t *testing.T) {
 	files, err := manual(t.Context(), "../..")
 	if err != nil {
 		t.Fatal(err)
@@ -150,7 +150,7 @@ func TestTheInstalledManualHasThePagesForTheInstallation(t *testing.T) {
 	}
 }
 
-func TestPlatformsAreChosenByName(t *testing.T) {
+func TestChoosePlatforms_SelectsByName(t *testing.T) {
 	own := runtime.GOOS + "/" + runtime.GOARCH
 	if chosen, err := choosePlatforms(own + ", darwin/arm64"); err != nil || len(chosen) != 2 || chosen[1].os != "darwin" {
 		t.Errorf("%v, %v", chosen, err)
@@ -162,7 +162,7 @@ func TestPlatformsAreChosenByName(t *testing.T) {
 	}
 }
 
-func TestNotesAreTheSectionOfTheVersion(t *testing.T) {
+func TestSection_ExtractsNotesOfVersion(t *testing.T) {
 	const log = "# Changelog\n\nText.\n\n## Unreleased\n\n- new\n\n## [1.2.0] - 2026-12-01\n\n### Added\n\n- a\n\n## 1.1.0\n\n- b\n"
 	for name, want := range map[string]string{"Unreleased": "- new\n", "1.2.0": "### Added\n\n- a\n", "1.1.0": "- b\n", "1.3.0": ""} {
 		if got := section(log, name); got != want {
@@ -171,7 +171,7 @@ func TestNotesAreTheSectionOfTheVersion(t *testing.T) {
 	}
 }
 
-func TestTheVersionComesFromTheChangeLog(t *testing.T) {
+func TestVersion_ComesFromChangeLog(t *testing.T) {
 	s := newRepository(t)
 	t.Setenv("GIT_COMMITTER_DATE", "2023-11-14T23:13:20+01:00")
 	for _, step := range []struct{ file, text, want string }{

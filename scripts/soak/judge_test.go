@@ -67,7 +67,7 @@ func TestJudge_ExemptsOnlyRowsThatOutliveTheRun(t *testing.T) {
 	}
 }
 
-func TestJudge_AllowsForTheTablesBufferOnlyInShortRuns(t *testing.T) {
+func TestJudge_AllowsTableBufferOnlyInShortRuns(t *testing.T) {
 	for logins, fails := range map[int]bool{100_000: false, 1_000_000: true} {
 		m := measure{"n1", "table.db in MiB", largeFiles["table.db"]}
 		s := soak{

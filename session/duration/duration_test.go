@@ -5,7 +5,7 @@ import (
 	"time"
 )
 
-func TestFormat(t *testing.T) {
+func TestFormat_RoundTrips(t *testing.T) {
 	for want, d := range map[string]time.Duration{
 		"0s": 0, "90ms": 90 * time.Millisecond, "59s": 59 * time.Second, "1m": time.Minute, "1m30.5s": 90500 * time.Millisecond,
 		"1m5ms": time.Minute + 5*time.Millisecond, "1h30m": 90 * time.Minute, "1h5s": time.Hour + 5*time.Second, "24h": day, "47h": 47 * time.Hour,

@@ -7,7 +7,7 @@ import (
 	"testing"
 )
 
-func TestIDsLookAlikeWithoutCaseAccentsAndBlanks(t *testing.T) {
+func TestFold_IgnoresCaseAccentsAndSpaces(t *testing.T) {
 	for _, c := range []struct {
 		a, b  string
 		alike bool
@@ -50,7 +50,7 @@ func find(s Search, ids []string) (found []string, read int) {
 	return found, read
 }
 
-func TestASearchFindsAllAndSkipsMostOfTheList(t *testing.T) {
+func TestSearch_FindsAllMatchesWithFewReads(t *testing.T) {
 	ids := []string{
 		"", " ada", "ADA", "A\u0301da", "Ada", "Ada ", "Adam", "ada", "ada lovelace", "ada\u200b", "ad\u00e1", "\u00c1da", "\u200bada", "\ufeffada",
 		"stra\u00dfe", "strass", "strasse", "\u6f22", "\U0010ffff",

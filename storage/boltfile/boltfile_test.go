@@ -66,7 +66,7 @@ func writeFileWith(t *testing.T, noList bool) string {
 	return path
 }
 
-func TestAWholeFileIsWalkedPairByPair(t *testing.T) {
+func TestCheck_VisitsEveryPair(t *testing.T) {
 	path := writeFile(t)
 	var small, big, sum atomic.Int64
 	figures, err := Check(path, func(bucket string, key, _ []byte) error {
@@ -95,7 +95,7 @@ func TestAWholeFileIsWalkedPairByPair(t *testing.T) {
 // name, which its callers do not know; or all pairs are
 // read, and at most one key or value is wrong. Check cannot detect a wrong key or value,
 // because bbolt has no checksums for them.
-func TestNoFlippedBitChangesWhatAFileHoldsUnseen(t *testing.T) {
+func TestCheck_DetectsFlippedStructureBits(t *testing.T) {
 	path := writeFile(t)
 	whole := must.Get(os.ReadFile(path))(t)
 	read := func() (pairs map[string]string, figures Figures, err error) {
@@ -147,7 +147,7 @@ func TestNoFlippedBitChangesWhatAFileHoldsUnseen(t *testing.T) {
 
 // A page stores the number of its pairs. If this is a power of two, one changed bit can
 // turn it into 0. Check must notice this, because all pairs of the page would be missing.
-func TestAPageWhoseCountWasFlippedToNothingIsDamaged(t *testing.T) {
+func TestCheck_DetectsZeroedPairCount(t *testing.T) {
 	for _, pairs := range []int{1, 2, 4, 32} {
 		path := filepath.Join(t.TempDir(), "some.db")
 		db := must.Get(bbolt.Open(path, 0o600, &bbolt.Options{NoFreelistSync: true}))(t)
@@ -173,7 +173,7 @@ func TestAPageWhoseCountWasFlippedToNothingIsDamaged(t *testing.T) {
 
 // bbolt overwrites the pages that its list calls free, so no changed number may name a page
 // that is in use.
-func TestAListOfFreePagesThatNamesAPageInUseIsDamaged(t *testing.T) {
+func TestCheck_DetectsUsedPageInFreeList(t *testing.T) {
 	path := writeFileWith(t, false)
 	whole := must.Get(os.ReadFile(path))(t)
 	newest, _ := readMetas(bytes.NewReader(whole))
@@ -204,7 +204,7 @@ func TestAListOfFreePagesThatNamesAPageInUseIsDamaged(t *testing.T) {
 	}
 }
 
-func TestAnEmptyBucketIsWhole(t *testing.T) {
+func TestCheck_AcceptsEmptyBucket(t *testing.T) {
 	path := writeFile(t)
 	db := must.Get(bbolt.Open(path, 0o600, &bbolt.Options{NoFreelistSync: true}))(t)
 	for _, name := range []string{"big", "small"} {
@@ -249,7 +249,7 @@ func sameButForOnePair(got, want map[string]string) bool {
 	return differ <= 1 && len(got) == len(want)
 }
 
-func TestAFileThatIsCutShortIsDamaged(t *testing.T) {
+func TestCheck_DetectsTruncatedFile(t *testing.T) {
 	path := writeFile(t)
 	whole := must.Get(os.ReadFile(path))(t)
 	for _, n := range []int{0, 1, 4096, 8192, 16384, len(whole) / 2} {
@@ -260,7 +260,7 @@ func TestAFileThatIsCutShortIsDamaged(t *testing.T) {
 	}
 }
 
-func TestACompactedFileHoldsTheSameAndIsSmaller(t *testing.T) {
+func TestCompact_KeepsContentAndShrinksFile(t *testing.T) {
 	path := writeFile(t)
 	before, _, err := digestOf(path)
 	if err != nil {
@@ -280,7 +280,7 @@ func TestACompactedFileHoldsTheSameAndIsSmaller(t *testing.T) {
 	}
 }
 
-func TestWhatCannotBeCompactedStaysAsItIs(t *testing.T) {
+func TestCompact_FailureLeavesFileUnchanged(t *testing.T) {
 	plenty := func(string) (int64, error) { return 1 << 40, nil }
 	for name, c := range map[string]struct {
 		harm func(t *testing.T, path string)
@@ -330,7 +330,7 @@ func flip(t *testing.T, path string, at int64) {
 }
 
 // With long names, the names of the buckets take several levels of pages.
-func TestManyBucketsAreChecked(t *testing.T) {
+func TestCheck_HandlesManyBuckets(t *testing.T) {
 	path := filepath.Join(t.TempDir(), "buckets.db")
 	db := must.Get(bbolt.Open(path, 0o600, nil))(t)
 	const buckets = 200
@@ -355,7 +355,7 @@ func TestManyBucketsAreChecked(t *testing.T) {
 
 // A disk that is reached over a network needs about a millisecond for each read, so a start
 // must not read single pages. With a small memory, pages that are read again come from the disk.
-func TestAFileIsReadOnceAndInLargePieces(t *testing.T) {
+func TestCheck_ReadsOnceInLargeChunks(t *testing.T) {
 	data := must.Get(os.ReadFile(writeFile(t)))(t)
 	file := &countingReader{ReaderAt: bytes.NewReader(data)}
 	newest, _ := readMetas(file)

@@ -11,7 +11,7 @@ import (
 
 // bbolt searches a file for its free pages when it opens it. It must find the same pages in
 // the stored list.
-func TestBboltReadsTheStoredListOfFreePages(t *testing.T) {
+func TestStoreFreeList_ReadableByBbolt(t *testing.T) {
 	for name, pages := range map[string]int64{"as written": 0, "more pages than the header of a list can count": 70_000} {
 		t.Run(name, func(t *testing.T) {
 			path := writeFile(t)

@@ -28,7 +28,7 @@ func holds(t *testing.T, path, content string, mode os.FileMode) {
 	}
 }
 
-func TestReplaceLeavesTheNewFileAlone(t *testing.T) {
+func TestReplace_LeavesOnlyNewFile(t *testing.T) {
 	path := filepath.Join(t.TempDir(), "peers.json")
 	must.Do(t, os.WriteFile(path+".new", []byte("a longer text that a crash left behind"), 0o600))
 	for _, content := range []string{"first", "2nd"} {
@@ -37,7 +37,7 @@ func TestReplaceLeavesTheNewFileAlone(t *testing.T) {
 	}
 }
 
-func TestReplaceKeepingOwnerKeepsModeAndLink(t *testing.T) {
+func TestReplaceKeepingOwner_KeepsModeAndSymlink(t *testing.T) {
 	path, link := filepath.Join(t.TempDir(), "keys.json"), filepath.Join(t.TempDir(), "link")
 	must.Do(t, os.Symlink(path, link))
 	must.Do(t, ReplaceKeepingOwner(path, []byte("first")))
@@ -50,7 +50,7 @@ func TestReplaceKeepingOwnerKeepsModeAndLink(t *testing.T) {
 	}
 }
 
-func TestAFailedReplaceLeavesNothingBeside(t *testing.T) {
+func TestReplace_FailureLeavesNoTempFile(t *testing.T) {
 	for name, replace := range map[string]func(string, []byte) error{"Replace": Replace, "ReplaceKeepingOwner": ReplaceKeepingOwner} {
 		path := filepath.Join(t.TempDir(), "taken")
 		must.Do(t, os.MkdirAll(filepath.Join(path, "full"), 0o700))
@@ -63,7 +63,7 @@ func TestAFailedReplaceLeavesNothingBeside(t *testing.T) {
 	}
 }
 
-func TestADirectoryThatCannotBeSyncedIsNoFailure(t *testing.T) {
+func TestSyncDir_IgnoresUnsupportedSync(t *testing.T) {
 	for _, c := range []struct {
 		err  error
 		want bool
@@ -91,7 +91,7 @@ func TestADirectoryThatCannotBeSyncedIsNoFailure(t *testing.T) {
 	}
 }
 
-func TestAnInterruptedCallIsRepeated(t *testing.T) {
+func TestUninterrupted_RetriesOnEINTR(t *testing.T) {
 	calls := []error{syscall.EINTR, &fs.PathError{Op: "fallocate", Err: syscall.EINTR}, syscall.ENOSPC, nil}
 	err := Uninterrupted(func() (err error) {
 		err, calls = calls[0], calls[1:]

@@ -12,7 +12,7 @@ import (
 	"github.com/holdfastdb/holdfast/internal/testing/must"
 )
 
-func TestFilesOfRootGetTheOwnerOfTheirDirectory(t *testing.T) {
+func TestOwner_RootWritesAsDirectoryOwner(t *testing.T) {
 	const service = 12345
 	for name, write := range map[string]func(path string) error{
 		"Replace":             func(path string) error { return Replace(path, nil) },
@@ -35,7 +35,7 @@ func TestFilesOfRootGetTheOwnerOfTheirDirectory(t *testing.T) {
 }
 
 // Whoever may write to a directory must not make root give them another file.
-func TestRootGivesAwayNoFileWithAnotherName(t *testing.T) {
+func TestOwner_RootRejectsLinkedFiles(t *testing.T) {
 	dir := t.TempDir()
 	secret, planted := filepath.Join(dir, "secret"), filepath.Join(dir, "theirs", "file")
 	must.Do(t, errors.Join(os.WriteFile(secret, nil, 0o600), os.Mkdir(filepath.Dir(planted), 0o700)))

@@ -10,7 +10,7 @@ import (
 	"github.com/holdfastdb/holdfast/internal/testing/must"
 )
 
-func TestAPlaceNoticesThatItsFileIsGone(t *testing.T) {
+func TestPlace_DetectsMissingOrReplacedFile(t *testing.T) {
 	for _, c := range []struct {
 		name   string
 		change func(path string) error

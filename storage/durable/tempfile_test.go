@@ -8,7 +8,7 @@ import (
 	"github.com/holdfastdb/holdfast/internal/testing/must"
 )
 
-func TestATemporaryFileIsWritableAlsoWithoutItsDirectory(t *testing.T) {
+func TestTempFile_WorksWithoutDirectory(t *testing.T) {
 	dir, other := t.TempDir(), t.TempDir()
 	t.Setenv("TMPDIR", other)
 	for name, c := range map[string]struct{ dir, want string }{

@@ -12,7 +12,7 @@ import (
 	"github.com/holdfastdb/holdfast/storage/textfile/textfiletest"
 )
 
-func TestTheSameTextIsReadHoweverItWasSaved(t *testing.T) {
+func TestDecode_HandlesAnyTextEncoding(t *testing.T) {
 	const want = "# Schlüssel 🔑\nabc\n\n{}"
 	trailing := regexp.MustCompile(`[ \t]+(\n|$)`) // these blanks do not matter, because callers trim each line
 	for name, saved := range textfiletest.SavedForms(want + "\n") {
@@ -23,13 +23,13 @@ func TestTheSameTextIsReadHoweverItWasSaved(t *testing.T) {
 	}
 }
 
-func TestAMarkBetweenJoinedFilesIsRemoved(t *testing.T) {
+func TestDecode_RemovesBOMBetweenJoinedFiles(t *testing.T) {
 	if got := string(textfile.Decode([]byte("\uFEFFa\r\n\uFEFFb\r\n"))); got != "a\nb\n" {
 		t.Errorf("got %q", got)
 	}
 }
 
-func TestOtherBytesStayAsTheyAre(t *testing.T) {
+func TestDecode_KeepsOtherBytes(t *testing.T) {
 	for _, text := range []string{"", "a", "\x00", "# Schl\xFCssel\n", "\x00\x00\x00\x01", "\xEF\xBB"} {
 		if got := string(textfile.Decode([]byte(text))); got != text {
 			t.Errorf("got %q, want %q", got, text)
@@ -37,7 +37,7 @@ func TestOtherBytesStayAsTheyAre(t *testing.T) {
 	}
 }
 
-func TestAFileIsReadUpToItsLimit(t *testing.T) {
+func TestRead_EnforcesSizeLimit(t *testing.T) {
 	path := filepath.Join(t.TempDir(), "key")
 	must.Do(t, os.WriteFile(path, []byte("\uFEFFabc\r\n"), 0o600))
 	if got, err := textfile.Read(path, 8); string(got) != "abc\n" || err != nil {

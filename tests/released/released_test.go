@@ -35,7 +35,7 @@ func releases(t *testing.T) []string {
 
 var strong = session.Consistency{Strong: true}
 
-func TestTheDataDirectoriesOfEachReleaseOpen(t *testing.T) {
+func TestReleased_DataDirectoriesOpen(t *testing.T) {
 	for _, release := range releases(t) {
 		t.Run(release, func(t *testing.T) {
 			dir, want := unpack(t, release)
@@ -57,7 +57,7 @@ func TestTheDataDirectoriesOfEachReleaseOpen(t *testing.T) {
 	}
 }
 
-func TestTheArchiveOfEachReleaseIsRestored(t *testing.T) {
+func TestReleased_BackupsRestore(t *testing.T) {
 	for _, release := range releases(t) {
 		t.Run(release, func(t *testing.T) {
 			dir, want := unpack(t, release)

@@ -133,7 +133,7 @@ func (d *tableDisk) cutPower() {
 	d.skipDelays()
 }
 
-func TestAnImportWaitsForNoDisk(t *testing.T) {
+func TestTableDisk_ImportSkipsDelays(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		d, began, flushed := newTableDisk(new(diskFault)), time.Now(), make(chan error)
 		go func() { flushed <- d.step("frozen") }()

@@ -112,7 +112,7 @@ func needsFaults(injected, leaderChanges int) bool {
 	return injected < minFaults || leaderChanges < minLeaderChanges && injected < maxFaults
 }
 
-func TestNeedsFaults_UntilTheLeaderHasChangedOftenEnough(t *testing.T) {
+func TestNeedsFaults_UntilEnoughLeaderChanges(t *testing.T) {
 	for counts, want := range map[[2]int]bool{{39, 20}: true, {40, 12}: true, {40, 13}: false, {120, 12}: false} {
 		if got := needsFaults(counts[0], counts[1]); got != want {
 			t.Errorf("after %d faults and %d leader changes: got %v, want %v", counts[0], counts[1], got, want)

@@ -13,7 +13,7 @@ import (
 	. "github.com/holdfastdb/holdfast/api/internal/apitest"
 )
 
-func TestCookie_RejectsWhatBrowsersWould(t *testing.T) {
+func TestCookie_RejectsInvalidSettings(t *testing.T) {
 	for _, c := range []struct {
 		cookie   api.Cookie
 		insecure bool

@@ -1,4 +1,4 @@
-// Runs the samples of docs/express.md that need other packages. TestExpressGuide starts it.
+// Runs the samples of docs/express.md that need other packages. TestExpressGuide_WorksAsDocumented starts it.
 import { Holdfast } from "@holdfast/node";
 import { HoldfastStore } from "@holdfast/node/express-session";
 import { httpTransport } from "@holdfast/node/http";

@@ -52,7 +52,7 @@ type Cluster struct {
 const RedisNamespaces = 8
 
 // mainTests are the only tests with nodes that run with -short, as in `make test`.
-var mainTests = []string{"TestTheContractHoldsWithRealNodes", "TestApplicationsForRedisRunUnchanged"}
+var mainTests = []string{"TestContract_HoldsWithRealNodes", "TestApplications_RunUnchanged"}
 
 // Start starts three nodes with these additional flags, and waits until all are ready. The nodes are killed at the end
 // of the test.

@@ -60,7 +60,7 @@ func hearNothing(t *testing.T, conn net.Conn, for_ time.Duration) {
 	must.Do(t, conn.SetReadDeadline(time.Time{}))
 }
 
-func TestAOneWayCutLeavesTheOtherWayOpen(t *testing.T) {
+func TestCutOneWay_LeavesOtherDirectionOpen(t *testing.T) {
 	simulated(t, func(t *testing.T, nw *Network, here, there net.Conn) {
 		nw.CutOneWay("a", "b")
 		say(t, here, "lost?")
@@ -80,7 +80,7 @@ func TestAOneWayCutLeavesTheOtherWayOpen(t *testing.T) {
 	})
 }
 
-func TestADialWaitsForAHealedPath(t *testing.T) {
+func TestDial_WaitsForHealedPath(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		nw := New()
 		l := listen(t, nw.Node("b"), "test/1")
@@ -96,7 +96,7 @@ func TestADialWaitsForAHealedPath(t *testing.T) {
 	})
 }
 
-func TestADelayedPathKeepsTheOrder(t *testing.T) {
+func TestDelay_KeepsOrder(t *testing.T) {
 	simulated(t, func(t *testing.T, nw *Network, here, there net.Conn) {
 		nw.Delay("a", "b", 200*time.Millisecond)
 		began := time.Now()
@@ -115,7 +115,7 @@ func TestADelayedPathKeepsTheOrder(t *testing.T) {
 	})
 }
 
-func TestAKilledNodeIsGoneAndComesBackAsAnother(t *testing.T) {
+func TestKill_ClosesNodeAndAllowsRestart(t *testing.T) {
 	simulated(t, func(t *testing.T, nw *Network, here, there net.Conn) {
 		say(t, there, "bye")
 		old := nw.Node("b")
@@ -139,7 +139,7 @@ func TestAKilledNodeIsGoneAndComesBackAsAnother(t *testing.T) {
 	})
 }
 
-func TestAKillBehindACutIsNoticedOnlyAfterIt(t *testing.T) {
+func TestKill_UnnoticedUntilPartitionHeals(t *testing.T) {
 	simulated(t, func(t *testing.T, nw *Network, here, _ net.Conn) {
 		nw.Partition([]string{"a"}, []string{"b"})
 		nw.Kill("b")

@@ -39,7 +39,7 @@ func joining(m *clusterstatus.Member, reason string) {
 	*m = clusterstatus.Member{ID: m.ID, State: clusterstatus.StateJoining, Detail: "is in no cluster yet: " + reason}
 }
 
-func TestWhatIsWrongWithAClusterIsFoundWithItsRemedy(t *testing.T) {
+func TestReport_FindsProblemsWithRemedies(t *testing.T) {
 	for _, c := range []struct {
 		name    string
 		spoil   func(s *clusterstatus.Status, one, two, three *clusterstatus.Member)
@@ -149,7 +149,7 @@ func TestReport_BlamesNoFollowerOfASlowLeader(t *testing.T) {
 	}
 }
 
-func TestNothingIsReportedWithoutACause(t *testing.T) {
+func TestReport_HasNoFalseAlarms(t *testing.T) {
 	for name, change := range map[string]func(s *clusterstatus.Status, m *clusterstatus.Member){
 		"nothing":                     func(*clusterstatus.Status, *clusterstatus.Member) {},
 		"a log clock that drifts":     func(s *clusterstatus.Status, _ *clusterstatus.Member) { s.LogClockAheadMS = 900 },
@@ -177,7 +177,7 @@ func TestNothingIsReportedWithoutACause(t *testing.T) {
 	}
 }
 
-func TestASentenceSaysWhatIsWrongAndWhatMayStillFail(t *testing.T) {
+func TestSummary_StatesProblemAndFailureTolerance(t *testing.T) {
 	for _, c := range []struct {
 		name             string
 		change           func(s *clusterstatus.Status, m *clusterstatus.Member)
@@ -218,7 +218,7 @@ func TestASentenceSaysWhatIsWrongAndWhatMayStillFail(t *testing.T) {
 	}
 }
 
-func TestANodeThatIsNotReadyReportsOnlyWhatItWaitsFor(t *testing.T) {
+func TestWaiting_ReportsOnlyWhatBlocksReadiness(t *testing.T) {
 	s := healthy()
 	s.Members[0].KeysDigest, s.Members[2].Healthy, s.Members[2].Detail = "x", false, "9999 entries behind"
 	if found := Waiting(s, "n3"); len(found) != 1 || !strings.Contains(found[0].Text, "9999 entries behind") {
@@ -230,7 +230,7 @@ func TestANodeThatIsNotReadyReportsOnlyWhatItWaitsFor(t *testing.T) {
 	}
 }
 
-func TestPoliciesAreComparedWithinARelease(t *testing.T) {
+func TestDiffer_ComparesPoliciesWithinRelease(t *testing.T) {
 	s := healthy()
 	s.Members[0].PolicyDigest, s.Members[1].PolicyDigest, s.Members[2].PolicyDigest = "p", "p", "q"
 	if !Differ(s, "flags") {

@@ -7,7 +7,7 @@ import (
 	"github.com/holdfastdb/holdfast/api/webhooks"
 )
 
-func TestDoctorReportsWebhooksThatFail(t *testing.T) {
+func TestWebhooksFound_ReportsFailingWebhooks(t *testing.T) {
 	for name, tt := range map[string]struct {
 		hook webhooks.Webhook
 		want []string // what the findings mention

@@ -8,7 +8,7 @@ import (
 	"testing"
 )
 
-func TestOnlyYesConfirms(t *testing.T) {
+func TestConfirmation_AcceptsOnlyYes(t *testing.T) {
 	for response, want := range map[string]error{"yes\n": nil, "y\n": ErrNotConfirmed, "yes": ErrNotConfirmed} {
 		if err := readConfirmation(t.Context(), strings.NewReader(response)); !errors.Is(err, want) {
 			t.Errorf("%q: got %v, want %v", response, err, want)
@@ -16,7 +16,7 @@ func TestOnlyYesConfirms(t *testing.T) {
 	}
 }
 
-func TestAnInterruptEndsAQuestion(t *testing.T) {
+func TestConfirmation_InterruptCancelsPrompt(t *testing.T) {
 	interrupted, cancel := context.WithCancel(t.Context())
 	cancel()
 	terminal, keyboard := io.Pipe()

@@ -11,7 +11,7 @@ import (
 	"github.com/holdfastdb/holdfast/internal/testing/must"
 )
 
-func TestABarThatIsClosedAtOnceEnds(t *testing.T) {
+func TestByteBar_ImmediateCloseReturns(t *testing.T) {
 	defer runtime.GOMAXPROCS(runtime.GOMAXPROCS(1)) // the goroutine that draws the bar begins only when Close waits for it
 	file := must.Get(os.OpenFile("/dev/zero", os.O_WRONLY, 0))(t)
 	defer file.Close()
@@ -22,7 +22,7 @@ func TestABarThatIsClosedAtOnceEnds(t *testing.T) {
 	bar.Close()
 }
 
-func TestNobodySeesWhatGoesToTheNullDevice(t *testing.T) {
+func TestIsTerminal_FalseForNullDevice(t *testing.T) {
 	number := must.Get(syscall.Open(os.DevNull, syscall.O_WRONLY, 0))(t)
 	file := os.NewFile(uintptr(number), "/dev/stdout") // as os.Stdout is called after >/dev/null
 	defer file.Close()

@@ -13,7 +13,7 @@ import (
 	"github.com/holdfastdb/holdfast/storage/textfile/textfiletest"
 )
 
-func TestTheFileIsReadHoweverItWasSaved(t *testing.T) {
+func TestFile_AcceptsAnyEncoding(t *testing.T) {
 	const text = "# Schlüssel\nnode-id: n1\n\njoin:\n  - a:1\n  - b:2\n"
 	for name, saved := range textfiletest.SavedForms(text) {
 		s, _, faults := read(t, string(saved), nil)
@@ -23,7 +23,7 @@ func TestTheFileIsReadHoweverItWasSaved(t *testing.T) {
 	}
 }
 
-func TestAFileMeansWhatPeopleExpect(t *testing.T) {
+func TestFile_ReadsYAMLVariants(t *testing.T) {
 	home := t.TempDir()
 	must.Do(t, os.WriteFile(filepath.Join(home, "n1.yaml"), []byte("node-id: n1\n"), 0o600))
 	for content, want := range map[string]string{ // node-id, role, join and protected-keys, and a warning
@@ -53,7 +53,7 @@ func TestAFileMeansWhatPeopleExpect(t *testing.T) {
 	}
 }
 
-func TestAFileThatHoldsNoSettingsIsAFault(t *testing.T) {
+func TestFile_RejectsMalformedContent(t *testing.T) {
 	for content, want := range map[string]string{
 		"# a\nnode-id: K\xf6ln\n":         "line 2 is not valid UTF-8",
 		"node-id: [":                      "yaml: line 2",

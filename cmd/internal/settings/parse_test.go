@@ -74,7 +74,7 @@ func texts(faults []error) []string {
 	return strings.Split(errors.Join(faults...).Error(), "\n")
 }
 
-func TestFlagsWinOverTheEnvironmentWhichWinsOverTheFile(t *testing.T) {
+func TestParse_FlagsOverrideEnvironmentOverridesFile(t *testing.T) {
 	file := "node-id: from-file\nrole: reader\ndata-dir: from-file\nlog-bytes: 64MiB\nidle-timeout: 30m\ninsecure-cookies: true\n"
 	environ := []string{"HOLDFAST_NODE_ID=from-env", "HOLDFAST_DATA_DIR=from-env", "HOLDFAST_LOG_BYTES=", "HOLDFAST_JOIN=\"\"", "PATH=/bin"}
 	got, _, faults := read(t, file, environ, "--node-id", "from-flag", "--idle-timeout=7d")
@@ -87,7 +87,7 @@ func TestFlagsWinOverTheEnvironmentWhichWinsOverTheFile(t *testing.T) {
 	}
 }
 
-func TestEveryFaultOfTheThreePlacesIsNamedOnce(t *testing.T) {
+func TestParse_ReportsEveryErrorOnce(t *testing.T) {
 	file := "node-idd: n1\nidle-timeout: 5\nrole:\njoin: {a: b}\nhelp: true\nconfig: x\njwt:\n  user-prefix: a\n"
 	_, r, faults := read(t, file, []string{"HOLDFAST_MAX_CONNS=many"}, "--nodeid=n1", "-x", "1", "--trace-ratio", "three", "--data-dir")
 	path := r.Former("config")[0]
@@ -110,7 +110,7 @@ func TestEveryFaultOfTheThreePlacesIsNamedOnce(t *testing.T) {
 	}
 }
 
-func TestOneCauseHasOneMessage(t *testing.T) {
+func TestParse_ReportsOneMessagePerCause(t *testing.T) {
 	complaints := errors.Join(errors.New(`node-id "": must be 1 to 64 letters`), errors.New("data-dir is required"), errors.New("role: is odd"))
 	for name, c := range map[string]struct {
 		environ, args, want []string
@@ -146,7 +146,7 @@ func TestOneCauseHasOneMessage(t *testing.T) {
 	}
 }
 
-func TestTheNearestNameIsOneThatMayHaveBeenMeant(t *testing.T) {
+func TestNearest_SuggestsOnlySimilarNames(t *testing.T) {
 	names := []string{"key", "keys-file", "role", "idle-timeout", "absolute-timeout", "max-sessions-per-user", "bootstrap-expect", "join", "hosts"}
 	for written, want := range map[string]string{
 		"kye": "key", "rol": "role", "idleTimeout": "idle-timeout", "idle_timeuot": "idle-timeout", "max-session-per-user": "max-sessions-per-user",
@@ -158,7 +158,7 @@ func TestTheNearestNameIsOneThatMayHaveBeenMeant(t *testing.T) {
 	}
 }
 
-func TestArgumentsAndFlagsAreToldApart(t *testing.T) {
+func TestParse_SeparatesArgumentsFromFlags(t *testing.T) {
 	s, r, faults := read(t, "", nil, "a", "-r", "Reader", "-", "--idle-timeout", "-1s", "-5", "--insecure-cookies", "no", "--", "--b", "-r")
 	if diff := cmp.Diff([]string{"a", "-", "-5", "no", "--b", "-r"}, r.Args); diff != "" || faults != nil {
 		t.Error(faults, diff)
@@ -177,7 +177,7 @@ func TestArgumentsAndFlagsAreToldApart(t *testing.T) {
 	}
 }
 
-func TestVariablesThatSetNothingAreNamedUnlessSomebodyElseReadsThem(t *testing.T) {
+func TestEnvironment_WarnsOfUnknownVariables(t *testing.T) {
 	_, r, faults := read(t, "", []string{
 		"HOLDFAST_IDLE_TIMOUT=5m", "HOLDFAST_JWT_USER_PREFIXES=a", "holdfast_node_id=n1", "HOLDFAST_ADDRS=x", "HOLDFAST_FROBNICATE=1",
 		"export HOLDFAST_ROLE=reader", "holdfast.protected-keys=a", "HOLDFAST-ROLE=reader",
@@ -210,7 +210,7 @@ func TestVariablesThatSetNothingAreNamedUnlessSomebodyElseReadsThem(t *testing.T
 	}
 }
 
-func TestAVariableIsFoundBehindAByteOrderMark(t *testing.T) {
+func TestEnvironment_IgnoresByteOrderMark(t *testing.T) {
 	if s, _, faults := read(t, "", []string{"\uFEFFHOLDFAST_PROTECTED_KEYS=a"}); !cmp.Equal(s.Keys, []string{"a"}) || faults != nil {
 		t.Errorf("%+v %q", s, faults)
 	}

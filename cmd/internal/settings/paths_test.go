@@ -29,7 +29,7 @@ func inDirectories(t *testing.T, files ...string) (home string) {
 	return home
 }
 
-func TestATildeIsTheHomeDirectory(t *testing.T) {
+func TestPath_ExpandsTilde(t *testing.T) {
 	home := inDirectories(t)
 	environ := []string{"HOME=" + home, "HOLDFAST_JWT_JWKS_FILE=, ~/b.json"}
 	s, r, faults := read(t, "data-dir: ~/data\n", environ)
@@ -43,7 +43,7 @@ func TestATildeIsTheHomeDirectory(t *testing.T) {
 }
 
 // Earlier releases used these texts literally as a path, and kept data there.
-func TestDataAtThePathOfAnEarlierReleaseIsUsedAndNamed(t *testing.T) {
+func TestPath_UsesEarlierReleasesDataWithWarning(t *testing.T) {
 	for name, c := range map[string]struct{ file, variable, former string }{
 		"a folder called ~":        {file: "data-dir: ~/data\n", former: "~/data"},
 		"a number in the file":     {file: "data-dir: 007\n", former: "7"},
@@ -67,7 +67,7 @@ func TestDataAtThePathOfAnEarlierReleaseIsUsedAndNamed(t *testing.T) {
 	}
 }
 
-func TestTwoDirectoriesThatMayBeMeantAreRefused(t *testing.T) {
+func TestPath_RejectsAmbiguousDirectory(t *testing.T) {
 	home := inDirectories(t, "~/data/identity.json", "(home)/data/identity.json")
 	_, _, faults := read(t, "data-dir: ~/data\n", []string{"HOME=" + home})
 	if len(faults) != 1 || !strings.Contains(faults[0], "set the full path of the right one") || !strings.Contains(faults[0], filepath.Join(home, "data")) {
@@ -75,7 +75,7 @@ func TestTwoDirectoriesThatMayBeMeantAreRefused(t *testing.T) {
 	}
 }
 
-func TestAPathToAStrangeDirectoryIsUsedWithAWarning(t *testing.T) {
+func TestPath_WarnsOfSuspiciousName(t *testing.T) {
 	for path, want := range map[string]string{
 		"$HOME/data": "variables are not expanded", "/d/${POD}": "variables are not expanded", "/d/$(POD_NAME)": "variables are not expanded",
 		"%h/data": "variables are not expanded", "/d/{{ .Name }}": "variables are not expanded",
@@ -100,7 +100,7 @@ func TestAPathToAStrangeDirectoryIsUsedWithAWarning(t *testing.T) {
 	}
 }
 
-func TestADirectoryThatIsThereMayHaveAnyName(t *testing.T) {
+func TestPath_AcceptsAnyExistingDirectory(t *testing.T) {
 	inDirectories(t, "issue #12/a $b/it's \"new\"/x")
 	dir := must.Get(filepath.Abs("issue #12/a $b/it's \"new\""))(t)
 	s, _, faults := read(t, "", nil, "--data-dir", filepath.Join(dir, "data"), "--jwt-jwks-file", filepath.Join(dir, "login.json"))

@@ -12,7 +12,7 @@ import (
 	"github.com/holdfastdb/holdfast/cmd/internal/settings"
 )
 
-func TestDurationsAreReadAsPeopleWriteThem(t *testing.T) {
+func TestParseDuration_AcceptsCommonSpellings(t *testing.T) {
 	const day = 24 * time.Hour
 	for text, want := range map[string]time.Duration{
 		"1h30m": 90 * time.Minute, "30 min": 30 * time.Minute, "30min": 30 * time.Minute, "1 hour": time.Hour, "2 Hours": 2 * time.Hour,
@@ -27,7 +27,7 @@ func TestDurationsAreReadAsPeopleWriteThem(t *testing.T) {
 	}
 }
 
-func TestDurationsThatAreNotClearAreRefused(t *testing.T) {
+func TestParseDuration_RejectsAmbiguousInput(t *testing.T) {
 	for text, want := range map[string]string{
 		"30":          `"30" has no unit: write 30s for seconds, 30m for minutes or 30h for hours`,
 		"-1":          "write 1s for seconds",
@@ -48,7 +48,7 @@ func TestDurationsThatAreNotClearAreRefused(t *testing.T) {
 	}
 }
 
-func TestSizesAreReadAsPeopleWriteThem(t *testing.T) {
+func TestParseSize_AcceptsCommonSpellings(t *testing.T) {
 	for text, want := range map[string]int64{
 		"67108864": 64 << 20, "64MiB": 64 << 20, "64 mib": 64 << 20, "64Mi": 64 << 20, "1 GiB": 1 << 30, "1.5GiB": 3 << 29,
 		"256 MB": 256e6, "256mb": 256e6, "1G": 1e9, "10k": 10e3, "1 TB": 1e12, "512 bytes": 512, "512B": 512, "64\u00A0MiB": 64 << 20,
@@ -68,7 +68,7 @@ func TestSizesAreReadAsPeopleWriteThem(t *testing.T) {
 	}
 }
 
-func TestSwitchesWordsAndNumbersAreReadAsPeopleWriteThem(t *testing.T) {
+func TestParse_AcceptsBooleanWordAndNumberSpellings(t *testing.T) {
 	for text, want := range map[string]bool{
 		"yes": true, "on": true, "True": true, "1": true, "Y": true, "no": false, "OFF": false, "false": false, "0": false, "disabled": false,
 	} {
@@ -102,7 +102,7 @@ func TestSwitchesWordsAndNumbersAreReadAsPeopleWriteThem(t *testing.T) {
 	}
 }
 
-func TestListsAreReadAsPeopleWriteThem(t *testing.T) {
+func TestList_AcceptsCommonSpellings(t *testing.T) {
 	want := []string{"a:1", "b:2"}
 	for name, c := range map[string]struct {
 		file    string
@@ -151,7 +151,7 @@ func TestListsAreReadAsPeopleWriteThem(t *testing.T) {
 	}
 }
 
-func TestEmptyPlacesKeepTheirPositionWhereTheOrderMatters(t *testing.T) {
+func TestList_KeepsEmptyEntriesInPosition(t *testing.T) {
 	for name, c := range map[string]struct {
 		file string
 		args []string
@@ -173,7 +173,7 @@ func TestEmptyPlacesKeepTheirPositionWhereTheOrderMatters(t *testing.T) {
 	}
 }
 
-func TestAListThatAShellHasCutOffIsAWarning(t *testing.T) {
+func TestList_WarnsOfTrailingComma(t *testing.T) {
 	for variable, want := range map[string]int{"PROTECTED_KEYS=role,": 1, "JOIN=a:1,b:2": 0, "JOIN=a:1,\nb:2,\n": 0, "JWT_JWKS_FILE=a.json,": 0} {
 		_, r, faults := read(t, "", []string{"HOLDFAST_" + variable})
 		if len(r.Warnings) != want || want == 1 && !strings.Contains(r.Warnings[0].Text, "protected-keys ends with a comma") || faults != nil {
@@ -185,7 +185,7 @@ func TestAListThatAShellHasCutOffIsAWarning(t *testing.T) {
 	}
 }
 
-func TestANumberThatCanBeReadInTwoWaysKeepsItsValueWithAWarning(t *testing.T) {
+func TestNumber_WarnsIfAmbiguous(t *testing.T) {
 	for file, want := range map[string]string{
 		"idle-timeout: 604.800 s\n": `idle-timeout "604.800 s" is read as 10m4.8s, and not as 7d`,
 		"idle-timeout: 604.800s\n":  `idle-timeout "604.800s" is read as 10m4.8s, and not as 7d`,
@@ -212,7 +212,7 @@ func TestANumberThatCanBeReadInTwoWaysKeepsItsValueWithAWarning(t *testing.T) {
 	}
 }
 
-func TestPointsBetweenThousandsThatNoReleaseAcceptedAreRefused(t *testing.T) {
+func TestNumber_RejectsDotsAsThousandsSeparators(t *testing.T) {
 	for _, args := range [][]string{{"--max-conns", "8.192"}, {"--log-bytes", "64.000.000"}} {
 		if _, _, faults := read(t, "", nil, args...); len(faults) != 1 || !strings.Contains(faults[0], "without a point") {
 			t.Errorf("%q: %q", args, faults)
@@ -220,7 +220,7 @@ func TestPointsBetweenThousandsThatNoReleaseAcceptedAreRefused(t *testing.T) {
 	}
 }
 
-func TestAnEntryMayContainCommas(t *testing.T) {
+func TestList_EntryMayContainCommas(t *testing.T) {
 	const group = "CN=Admins,DC=example"
 	for name, c := range map[string]struct {
 		file    string
@@ -243,7 +243,7 @@ func TestAnEntryMayContainCommas(t *testing.T) {
 	}
 }
 
-func TestListsThatOnlyTheFirstReleaseUnderstoodKeepTheirMeaning(t *testing.T) {
+func TestList_KeepsMeaningOfFirstRelease(t *testing.T) {
 	for text, want := range map[string][]string{`"a""b"`: {`a"b`}, "'tis": {"'tis"}, "a # b": {"a # b"}, "team #5,x": {"team #5", "x"}} {
 		if s, _, faults := read(t, "", nil, "--protected-keys", text); !cmp.Equal(want, s.Keys) || faults != nil {
 			t.Errorf("%q: %q %q", text, s.Keys, faults)
@@ -251,7 +251,7 @@ func TestListsThatOnlyTheFirstReleaseUnderstoodKeepTheirMeaning(t *testing.T) {
 	}
 }
 
-func TestACommentBehindAValueIsNamed(t *testing.T) {
+func TestEnvironment_RejectsTrailingComment(t *testing.T) {
 	for _, variable := range []string{"IDLE_TIMEOUT=30m # half an hour", "MAX_CONNS=5 #five", `PROTECTED_KEYS="a","b" # both`} {
 		if _, _, faults := read(t, "", []string{"HOLDFAST_" + variable}); len(faults) != 1 || !strings.Contains(faults[0], "comments are not possible here") {
 			t.Errorf("%s: %q", variable, faults)
@@ -259,7 +259,7 @@ func TestACommentBehindAValueIsNamed(t *testing.T) {
 	}
 }
 
-func TestTextsLoseWhatDoesNotBelongToThemAndExactOnesLoseNothing(t *testing.T) {
+func TestText_IsTrimmedUnlessExact(t *testing.T) {
 	for _, text := range []string{"n1", " n1\r", `"n1"`, `'n1' `, "\uFEFFn1", "„n1“", `'"n1"'`} {
 		s, _, _ := read(t, "", nil, "--node-id", text, "--user-id", text)
 		if s.NodeID != "n1" || s.User != text {
@@ -271,7 +271,7 @@ func TestTextsLoseWhatDoesNotBelongToThemAndExactOnesLoseNothing(t *testing.T) {
 	}
 }
 
-func TestTheHelpShowsTypesAndDefaultsAsPflagDoes(t *testing.T) {
+func TestHelp_MatchesPflag(t *testing.T) {
 	var text, word, path string
 	var size int64
 	var wait, never time.Duration
@@ -311,7 +311,7 @@ func TestTheHelpShowsTypesAndDefaultsAsPflagDoes(t *testing.T) {
 }
 
 // `docker run --env-file` passes on the quotes around a value, and the carriage returns of a file from Windows.
-func TestAValueInQuotesMeansTheSameInEveryVariable(t *testing.T) {
+func TestEnvironment_IgnoresQuotesAndLineEndings(t *testing.T) {
 	inDirectories(t, "data/identity.json")
 	values := map[string]string{
 		"NODE_ID": "n1", "DATA_DIR": "data", "ROLE": "reader", "USER_ID": "ada", "JOIN": "a:1, b:2", "PROTECTED_KEYS": "role, plan",
@@ -338,7 +338,7 @@ func TestAValueInQuotesMeansTheSameInEveryVariable(t *testing.T) {
 	}
 }
 
-func TestQuotesAroundGroupsMayBelongToAListOrToOneName(t *testing.T) {
+func TestGroups_QuotesMeanListOrOneName(t *testing.T) {
 	for text, want := range map[string][]string{
 		`"platform-team,ops"`:          {"platform-team", "ops", "platform-team,ops"},
 		`"Sales, EMEA"`:                {"Sales, EMEA"},

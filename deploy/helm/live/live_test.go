@@ -21,7 +21,7 @@ type release struct {
 	service, operator string // API keys
 }
 
-func TestKubernetes(t *testing.T) {
+func TestKubernetes_LifecycleLosesNoSessions(t *testing.T) {
 	r := &release{cluster: newCluster(t)}
 	r.buildImages()
 	r.startLoad(r.certificate())

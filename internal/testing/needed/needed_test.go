@@ -15,7 +15,7 @@ func (a *asked) Helper()      {}
 func (a *asked) Fatal(...any) { a.fatal = true }
 func (a *asked) Skip(...any)  { a.skipped = true }
 
-func TestAMissingProgramSkipsTheTestUnlessItIsRequired(t *testing.T) {
+func TestProgram_SkipsIfMissingUnlessRequired(t *testing.T) {
 	Time(t)
 	for _, test := range []struct {
 		name, program, required string

@@ -8,7 +8,7 @@ import (
 	"github.com/holdfastdb/holdfast/internal/testing/must"
 )
 
-func TestAWriteCountsUntilItIsSynced(t *testing.T) {
+func TestUnsynced_CountsPagesUntilFsync(t *testing.T) {
 	path := filepath.Join(Dir(t), "file")
 	file := must.Get(os.Create(path))(t)
 	defer file.Close()

@@ -13,7 +13,7 @@ import (
 
 var call = regexp.MustCompile(`\b(crashpoint\.Pass|Step)\("([^"]+)"\)`)
 
-func TestNodesCrashAtEveryPointOfTheSource(t *testing.T) {
+func TestCrashPoints_MatchSource(t *testing.T) {
 	var source []string
 	for _, folder := range []string{"cluster", "cluster/raftstore", "snapshot", "storage"} {
 		files := must.Get(filepath.Glob(filepath.Join("..", "..", "..", folder, "*.go")))(t)

@@ -29,7 +29,7 @@ func steady(edit func(op *history.Op) bool) *history.History {
 
 func during(op *history.Op, from, to time.Duration) bool { return op.Call >= from && op.Call < to }
 
-func TestWhatClientsNoticeIsMeasuredThroughTheNodesThatWereNotHit(t *testing.T) {
+func TestMeasure_CountsOnlyUnaffectedNodes(t *testing.T) {
 	h := steady(func(op *history.Op) bool {
 		switch {
 		case op.Node == 0 && during(op, 500*ms, 900*ms): // the node was killed
@@ -59,7 +59,7 @@ func TestWhatClientsNoticeIsMeasuredThroughTheNodesThatWereNotHit(t *testing.T) 
 	}
 }
 
-func TestAWriteThatWaitedForOneFaultIsNotCountedToTheNext(t *testing.T) {
+func TestMeasure_IgnoresWaitFromEarlierFault(t *testing.T) {
 	h := steady(func(op *history.Op) bool {
 		if op.Node == 0 && op.Call == 500*ms && op.Kind == history.Patch {
 			op.Return = time.Second
@@ -79,7 +79,7 @@ func TestAWriteThatWaitedForOneFaultIsNotCountedToTheNext(t *testing.T) {
 	}
 }
 
-func TestWhereAllNodesWereHitThePauseCountsFromTheirStart(t *testing.T) {
+func TestMeasure_FullOutageCountsFromRestart(t *testing.T) {
 	h := steady(func(op *history.Op) bool { return !during(op, 500*ms, 1200*ms) })
 	all := []Occurrence{{Nodes: []int{0, 1, 2}, From: 500 * ms, Undone: 900 * ms, Healthy: 1250 * ms}}
 	Measure(h, all)
@@ -88,7 +88,7 @@ func TestWhereAllNodesWereHitThePauseCountsFromTheirStart(t *testing.T) {
 	}
 }
 
-func TestANodeThatIsAloneMustFallSilent(t *testing.T) {
+func TestIsolatedNode_MustStopServing(t *testing.T) {
 	alone := []Occurrence{{Row: "cut-leader", Isolated: []Span{{Node: 1, From: 500 * ms, To: time.Second}}}}
 	silent := func(op *history.Op) bool {
 		return op.Node != 1 || !during(op, 500*ms, time.Second) || op.Kind == history.Read && op.Call <= 600*ms
@@ -108,7 +108,7 @@ func TestANodeThatIsAloneMustFallSilent(t *testing.T) {
 	}
 }
 
-func TestEveryRowCanBeNamedAndSaysWhatItDoes(t *testing.T) {
+func TestRows_HaveUniqueNamesAndDescriptions(t *testing.T) {
 	names := make(map[string]bool)
 	for _, r := range Rows() {
 		if one, err := Named(r.Name); err != nil || len(one) != 1 || r.Does == "" || r.inject == nil || names[r.Name] {

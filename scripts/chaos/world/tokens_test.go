@@ -12,7 +12,7 @@ import (
 	"github.com/holdfastdb/holdfast/internal/testing/must"
 )
 
-func TestTheTransportVerifiesJWTsWithTheKeysOfANode(t *testing.T) {
+func TestTransport_VerifiesJWTsWithNodeKeys(t *testing.T) {
 	key := func(secret string) (tokens.Key, string) {
 		k := must.Get(tokens.NewKey([]byte(secret)))(t)
 		set := must.Get(json.Marshal(map[string]any{"keys": []tokens.PublicKey{k.Public()}}))(t)

@@ -30,7 +30,7 @@ func asked(t *testing.T, r traffic.Request, status int, body string) (a traffic.
 	return a, d.Unexpected()
 }
 
-func TestTheTransportTellsWhatDidNotHappenFromWhatMayHave(t *testing.T) {
+func TestTransport_SeparatesRejectedFromUnknown(t *testing.T) {
 	read := traffic.Request{Kind: history.Read, Token: "t"}
 	for code, want := range map[string]history.Outcome{
 		"session_invalid": history.Dead, "version_conflict": history.Conflict, "no_leader": history.Rejected, "outcome_unknown": history.Unknown,
@@ -50,7 +50,7 @@ func TestTheTransportTellsWhatDidNotHappenFromWhatMayHave(t *testing.T) {
 	}
 }
 
-func TestARequestThatWasSentAndNotAnsweredMayHaveHappened(t *testing.T) {
+func TestTransport_MissingResponseIsUnknown(t *testing.T) {
 	listener := must.Get(net.Listen("tcp", "127.0.0.1:0"))(t)
 	var conns atomic.Int64
 	go func() {
@@ -86,7 +86,7 @@ func TestARequestThatWasSentAndNotAnsweredMayHaveHappened(t *testing.T) {
 
 // Go's HTTP client repeats some requests. If the second attempt found no node, the transport would report that nothing was
 // sent, although the first attempt may have been executed.
-func TestAWriteIsNeverRepeated(t *testing.T) {
+func TestTransport_NeverRetriesWrite(t *testing.T) {
 	var requests atomic.Int64
 	node := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) {
 		if requests.Add(1) > 1 {

@@ -35,7 +35,7 @@ func askedRedis(t *testing.T, r traffic.Request, replies ...string) (commands []
 	return commands, a, d.Unexpected()
 }
 
-func TestErrorsOfTheRedisPortSayWhetherAWriteMayHaveHappened(t *testing.T) {
+func TestRedisErrors_SeparateRejectedFromUnknown(t *testing.T) {
 	write := traffic.Request{Kind: history.Put, N: 17, TTL: time.Second}
 	const full = "-OOM command not allowed when used memory > 'maxmemory'."
 	transaction := traffic.Request{Kind: history.Put, N: 16, TTL: time.Second}

@@ -11,7 +11,7 @@ import (
 	"github.com/holdfastdb/holdfast/internal/testing/chaos/history"
 )
 
-func TestTheReceiverRecordsEachEventThatItAccepts(t *testing.T) {
+func TestReceiver_RecordsAcceptedEvents(t *testing.T) {
 	to := history.NewRecorder(time.Second, "n1")
 	for _, c := range []struct {
 		id, body string

@@ -60,7 +60,7 @@ func write(t *testing.T, name string, content []byte) string {
 	return path
 }
 
-func TestAChainIsReadHoweverItsFileWasPutTogether(t *testing.T) {
+func TestLoadKeyPair_ReadsAnyChainLayout(t *testing.T) {
 	root := issue(t, "root", nil)
 	middle := issue(t, "middle", root)
 	leaf := issue(t, "leaf", middle)
@@ -116,7 +116,7 @@ func demandChain(t *testing.T, name, certFile, keyFile string, want ...*made) {
 	}
 }
 
-func TestAPoolHoldsEveryAuthorityOfItsFile(t *testing.T) {
+func TestLoadPool_IncludesEveryAuthority(t *testing.T) {
 	one, two := issue(t, "one", nil), issue(t, "two", nil)
 	text := "one\n" + strings.TrimSuffix(one.certPEM(), "\n") + two.certPEM()
 	for name, saved := range textfiletest.SavedForms(text) {
@@ -134,7 +134,7 @@ func TestAPoolHoldsEveryAuthorityOfItsFile(t *testing.T) {
 	}
 }
 
-func TestAFileThatCannotBeUsedIsExplained(t *testing.T) {
+func TestLoadKeyPair_ExplainsUnusableFiles(t *testing.T) {
 	leaf, other := issue(t, "leaf", nil), issue(t, "other", nil)
 	cert, key := leaf.certPEM(), leaf.keyPEM(t)
 	block := func(label string, headers map[string]string) string {

@@ -14,7 +14,7 @@ import (
 	"github.com/holdfastdb/holdfast/storage/textfile/textfiletest"
 )
 
-func TestAFileIsOnlyClosedIfThatIsPossibleAndNecessary(t *testing.T) {
+func TestCanBeClosed_OnlyIfPossibleAndNecessary(t *testing.T) {
 	const root, server, ada = 0, 999, 1000
 	for name, c := range map[string]struct {
 		access
@@ -44,7 +44,7 @@ func TestAFileIsOnlyClosedIfThatIsPossibleAndNecessary(t *testing.T) {
 	}
 }
 
-func TestAFileInAPrivateFolderNeedsNoOtherMode(t *testing.T) {
+func TestCloseCommand_EmptyInPrivateFolder(t *testing.T) {
 	dir := filepath.Join(textfiletest.OpenDir(t), "a folder")
 	path := filepath.Join(dir, "key")
 	must.Do(t, os.Mkdir(dir, 0o700))
@@ -61,7 +61,7 @@ func TestAFileInAPrivateFolderNeedsNoOtherMode(t *testing.T) {
 	}
 }
 
-func TestADriveWithoutLocksIsNamed(t *testing.T) {
+func TestCheckDrive_ReportsMissingLockSupport(t *testing.T) {
 	for errno, rejected := range map[syscall.Errno]bool{syscall.ENOLCK: true, syscall.ENOSYS: true, syscall.EINTR: false} {
 		err := checkDrive(t.TempDir(), func(int, int) error { return errno })
 		if errors.Is(err, errno) != rejected {

@@ -5,7 +5,7 @@ import (
 	"testing"
 )
 
-func TestTheMountOfAFileIsFoundAndWhetherItsOriginIsGone(t *testing.T) {
+func TestMountOf_FindsMountAndDeletedSource(t *testing.T) {
 	const mountinfo = `21 1 8:1 / / rw,relatime shared:1 - ext4 /dev/sda1 rw
 30 21 0:40 / /etc/holdfast rw,relatime - tmpfs tmpfs rw
 31 30 8:1 /home/ada/keys.json//deleted /etc/holdfast/keys.json rw,relatime - ext4 /dev/sda1 rw

@@ -2,7 +2,7 @@ package archive
 
 import "testing"
 
-func TestRestoredSessionsAndItemsAreCountedApart(t *testing.T) {
+func TestCounted_SeparatesSessionsAndItems(t *testing.T) {
 	for _, c := range []struct {
 		all, sessions uint64
 		apart         bool

@@ -28,7 +28,7 @@ func serving(t *testing.T, denied ...string) *localChecks {
 	return c
 }
 
-func TestAForeignDataDirectoryNeedsOnlyAnotherOwner(t *testing.T) {
+func TestDoctor_SuggestsChownForDataDir(t *testing.T) {
 	dir := healthy(t).cfg.DataDir
 	for _, denied := range []string{dir, filepath.Join(dir, datadir.TableFile)} {
 		c := serving(t, denied)
@@ -40,7 +40,7 @@ func TestAForeignDataDirectoryNeedsOnlyAnotherOwner(t *testing.T) {
 	}
 }
 
-func TestReadOnlyDataFilesNeedAnotherMode(t *testing.T) {
+func TestDoctor_SuggestsChmodForReadOnlyFiles(t *testing.T) {
 	dir := t.TempDir()
 	table := filepath.Join(dir, datadir.TableFile)
 	must.Do(t, os.Chmod(dir, 0o700))
@@ -52,7 +52,7 @@ func TestReadOnlyDataFilesNeedAnotherMode(t *testing.T) {
 	}
 }
 
-func TestTheRemedyForAFileThatOnlyRootCanReadIsComplete(t *testing.T) {
+func TestDoctor_GivesFullRemedyForUnreadableFile(t *testing.T) {
 	for _, c := range []struct {
 		name, file, closed string
 		want               []string
@@ -82,7 +82,7 @@ func TestTheRemedyForAFileThatOnlyRootCanReadIsComplete(t *testing.T) {
 	}
 }
 
-func TestAServerThatCannotStartExplainsOnlyWhatIsWrong(t *testing.T) {
+func TestExplain_ReportsOnlyProblems(t *testing.T) {
 	c := healthy(t)
 	if found := Explain(t.Context(), c.cfg, false); len(found) > 0 {
 		t.Errorf("%+v", found)

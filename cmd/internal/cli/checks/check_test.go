@@ -12,7 +12,7 @@ import (
 	"github.com/holdfastdb/holdfast/internal/testing/testkit"
 )
 
-func TestTheCertificateOfAnHTTPSNodeIsLookedAt(t *testing.T) {
+func TestCheck_ExaminesHTTPSCertificates(t *testing.T) {
 	node := httptest.NewTLSServer(testkit.Pages{Leads: true})
 	t.Cleanup(node.Close)
 	got := probe(t.Context(), []string{node.URL})[0]
@@ -29,7 +29,7 @@ func TestTheCertificateOfAnHTTPSNodeIsLookedAt(t *testing.T) {
 	}
 }
 
-func TestCheckIsCriticalIfARestartWouldLoseSessions(t *testing.T) {
+func TestCheck_CriticalIfRestartLosesSessions(t *testing.T) {
 	lost := testkit.MemberIn("n1", "leader")
 	lost.Healthy, lost.StorageLost = false, "raft.db is gone"
 	for _, c := range []struct {

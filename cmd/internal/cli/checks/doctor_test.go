@@ -49,7 +49,7 @@ func healthy(t *testing.T) *localChecks {
 	return c
 }
 
-func TestDoctorFindsNothingOnAHealthyMachine(t *testing.T) {
+func TestDoctor_FindsNothingOnHealthyMachine(t *testing.T) {
 	for _, f := range healthy(t).Examine(t.Context()) {
 		if f.Level != health.OK || f.Remedy != "" {
 			t.Errorf("%+v", f)
@@ -67,7 +67,7 @@ func slowly(c *localChecks, each time.Duration) {
 	}
 }
 
-func TestDoctorFindsWhatGoesWrongOnAMachine(t *testing.T) {
+func TestDoctor_FindsLocalProblems(t *testing.T) {
 	write := func(t *testing.T, path, text string, mode os.FileMode) {
 		t.Helper()
 		must.Do(t, os.WriteFile(path, []byte(text), mode))
@@ -172,7 +172,7 @@ func TestDoctorFindsWhatGoesWrongOnAMachine(t *testing.T) {
 	}
 }
 
-func TestDoctorDoesNotMissTheNodeThatItIsAbout(t *testing.T) {
+func TestDoctor_SkipsOwnJoinAddress(t *testing.T) {
 	c := healthy(t)
 	c.cfg.Join = []string{testkit.DeadAddr(t)}
 	c.cfg.GossipAddr = c.cfg.Join[0][strings.LastIndex(c.cfg.Join[0], ":"):] // only the port, as in deploy/systemd/holdfast.env
@@ -181,7 +181,7 @@ func TestDoctorDoesNotMissTheNodeThatItIsAbout(t *testing.T) {
 	}
 }
 
-func TestDoctorReadsTheServersCertificate(t *testing.T) {
+func TestDoctor_ChecksTLSCertificate(t *testing.T) {
 	node := httptest.NewTLSServer(nil)
 	defer node.Close()
 	pair := node.TLS.Certificates[0] // of example.com and 127.0.0.1
@@ -204,7 +204,7 @@ func TestDoctorReadsTheServersCertificate(t *testing.T) {
 	wantFinding(t, c.certificate(), health.Warn, "tls", "can read the private key")
 }
 
-func TestDoctorReadsTheCertificateForTheClusterPort(t *testing.T) {
+func TestDoctor_ChecksClusterCertificate(t *testing.T) {
 	cert, key := testkit.Certificate(t)
 	c := healthy(t)
 	c.cfg.ClusterCert, c.cfg.ClusterCertKey, c.cfg.ClusterCA = cert, key, cert
@@ -237,7 +237,7 @@ func wantFinding(t *testing.T, findings []health.Finding, l clusterstatus.Level,
 	}
 }
 
-func TestDoctorLeavesNothingInTheDataDirectory(t *testing.T) {
+func TestDoctor_LeavesDataDirUntouched(t *testing.T) {
 	c := healthy(t)
 	c.Examine(t.Context())
 	left, err := os.ReadDir(c.cfg.DataDir)
@@ -253,7 +253,7 @@ func TestDoctorLeavesNothingInTheDataDirectory(t *testing.T) {
 	}
 }
 
-func TestDoctorKnowsAServerThatRuns(t *testing.T) {
+func TestDoctor_RecognizesRunningNode(t *testing.T) {
 	c := healthy(t)
 	ln := must.Get(net.Listen("tcp", c.cfg.HTTPAddr))(t)
 	node := &httptest.Server{Listener: ln, Config: &http.Server{Handler: http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) {
@@ -272,7 +272,7 @@ func TestDoctorKnowsAServerThatRuns(t *testing.T) {
 	wantFinding(t, c.ports(t.Context()), health.Bad, "ports", "http-addr")
 }
 
-func TestDoctorKnowsAServerWhoseCertificateNobodyVouchesFor(t *testing.T) {
+func TestDoctor_RecognizesNodeWithUntrustedCertificate(t *testing.T) {
 	c := healthy(t)
 	node := httptest.NewTLSServer(http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) {
 		w.Header().Set("Holdfast-Node", "n1")

@@ -6,7 +6,7 @@ import (
 	"github.com/holdfastdb/holdfast/cmd/internal/server/config"
 )
 
-func TestTooFewPrefixesAreOneFault(t *testing.T) {
+func TestDoctor_DoesNotRepeatUserPrefixErrors(t *testing.T) {
 	cfg, _ := config.Parse([]string{"--node-id", "n1", "--data-dir", t.TempDir(), "--cluster-key-file", "cluster.key", "--cluster-addr", "127.0.0.1:7001", "--gossip-addr", "127.0.0.1:7101"}, nil)
 	cfg.JWTIssuer, cfg.JWTAudience, cfg.JWTUserPrefix = []string{"https://a/", "https://b/"}, []string{"us"}, []string{"a|"}
 	if err := cfg.Validate(); err == nil || err.Error() != "jwt-user-prefix: has 1 values for 2 of jwt-issuer" {

@@ -16,7 +16,7 @@ import (
 	"github.com/holdfastdb/holdfast/internal/testing/testkit"
 )
 
-func TestALostMajorityIsToldFromAnElectionAndFromANetworkThatIsCut(t *testing.T) {
+func TestQuorum_DistinguishesLossElectionAndPartition(t *testing.T) {
 	five := func(leader string, down ...string) *clusterstatus.Status {
 		s := testkit.ClusterOf(leader)
 		for i := range 5 {
@@ -78,7 +78,7 @@ func TestALostMajorityIsToldFromAnElectionAndFromANetworkThatIsCut(t *testing.T)
 }
 
 // A node with an empty data directory knows its peers by gossip, but not who the voters are.
-func TestANodeWithAnEmptyDataDirectoryDoesNotHideALostMajority(t *testing.T) {
+func TestQuorum_EmptyNodeDoesNotHideLoss(t *testing.T) {
 	serve := func(s clusterstatus.Status) string {
 		raw := must.Get(json.Marshal(s))(t)
 		server := httptest.NewServer(testkit.Pages{NotReady: true, Status: string(raw)})
@@ -101,7 +101,7 @@ func TestANodeWithAnEmptyDataDirectoryDoesNotHideALostMajority(t *testing.T) {
 	}
 }
 
-func TestDoctorNamesNodesThatRunButDoNotAnswerTheOthers(t *testing.T) {
+func TestDoctor_NamesPartitionedNodes(t *testing.T) {
 	s := testkit.ClusterOf("", testkit.MemberIn("n1", "follower"), testkit.MemberIn("n2", clusterstatus.StateDown), testkit.MemberIn("n3", clusterstatus.StateDown))
 	markApart(t.Context(), &s, []probed{{id: "n2", alive: true}})
 	found := health.Report(s, nil, time.Now())

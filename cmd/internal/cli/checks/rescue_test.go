@@ -9,7 +9,7 @@ import (
 	"github.com/holdfastdb/holdfast/cmd/internal/health"
 )
 
-func TestRescueNamesTheNextStep(t *testing.T) {
+func TestRescue_NamesNextStep(t *testing.T) {
 	at := time.Unix(1_700_000_000, 0)
 	silent := []string{"a", "b", "c", "d", "e"}
 	lost := func(found ...survivor) *rescueState {
@@ -87,7 +87,7 @@ func TestRescueNamesTheNextStep(t *testing.T) {
 	}
 }
 
-func TestTheSurvivorWithTheGreatestTermThenIndexComesFirst(t *testing.T) {
+func TestRescue_SortsSurvivorsByTermThenIndex(t *testing.T) {
 	w := &rescueState{found: []survivor{{id: "reader", term: 3, index: 5}, {id: "n1", term: 2, index: 99}, {id: "n2", term: 3, index: 4}, {id: "n3", term: 3, index: 5, voter: true}}}
 	w.sort()
 	var order []string

@@ -17,7 +17,7 @@ import (
 	"github.com/holdfastdb/holdfast/internal/testing/testkit"
 )
 
-func TestDoctorWithoutFlagsAsksTheNodeThatTheUnitRuns(t *testing.T) {
+func TestDoctor_FindsNodeOfSystemdUnit(t *testing.T) {
 	pages := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		w.Header().Set("Holdfast-Node", "n1")
 		testkit.Pages{NotReady: true}.ServeHTTP(w, r)

@@ -32,7 +32,7 @@ func (c *fakeCluster) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	}
 }
 
-func TestAMemberIsRemovedAfterThePlanWasConfirmed(t *testing.T) {
+func TestMemberChange_RemovesOnlyAfterConfirmation(t *testing.T) {
 	for _, c := range []struct {
 		node, format string
 		response     error

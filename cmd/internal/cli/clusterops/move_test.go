@@ -26,7 +26,7 @@ func twoZones() clusterstatus.Status {
 	}}
 }
 
-func TestAMoveGivesVotesBeforeItTakesThem(t *testing.T) {
+func TestMove_PlansPromotionsBeforeDemotions(t *testing.T) {
 	for _, c := range []struct {
 		zone     string
 		change   func(*clusterstatus.Status)
@@ -65,7 +65,7 @@ func TestAMoveGivesVotesBeforeItTakesThem(t *testing.T) {
 }
 
 // The fake node carries out each change. The tests of package cluster show that none of them fails a request.
-func TestAMoveTakesOneStepAfterTheOther(t *testing.T) {
+func TestMove_RunsStepsInOrder(t *testing.T) {
 	status, changes := twoZones(), []string(nil)
 	node := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		var body struct{ To string }
@@ -94,7 +94,7 @@ func TestAMoveTakesOneStepAfterTheOther(t *testing.T) {
 	}
 }
 
-func TestAnInterruptedMoveBlamesNoNode(t *testing.T) {
+func TestMove_InterruptSaysHowToContinue(t *testing.T) {
 	interrupted, cancel := context.WithCancel(t.Context())
 	cancel()
 	o := &MoveOptions{Remote: remote.Remote{Addrs: []string{"127.0.0.1:1"}, Output: output.Table}}

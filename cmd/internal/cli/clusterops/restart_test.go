@@ -9,7 +9,7 @@ import (
 
 // `holdfast cluster restart` replaces {node} and {host} in the operator's command with texts that the nodes report. A
 // malicious node must not be able to run another command on the operator's machine.
-func TestNoNodeCanPutACommandIntoThatOfTheOperator(t *testing.T) {
+func TestRestart_PreventsCommandInjection(t *testing.T) {
 	for _, host := range []string{"192.0.2.1", "2001:db8::1", "fe80::1%eth0", "::1", "n1.example.org", "holdfast_1"} {
 		got, err := restartCommand(`ssh "{host}" 'restart {node} {x}'`, clusterstatus.Member{ID: "n1", ClusterAddr: net.JoinHostPort(host, "7000")})
 		if want := `ssh "` + host + `" 'restart n1 {x}'`; got != want || err != nil {
@@ -25,7 +25,7 @@ func TestNoNodeCanPutACommandIntoThatOfTheOperator(t *testing.T) {
 	}
 }
 
-func TestANodeOfTheFirstReleaseIsSeenToRestart(t *testing.T) {
+func TestRestart_DetectedOnFirstRelease(t *testing.T) {
 	at := func(clock string) clusterstatus.Member {
 		return clusterstatus.Member{ID: "n1", Healthy: true, HealthySince: clock}
 	}

@@ -10,7 +10,7 @@ import (
 	"github.com/holdfastdb/holdfast/internal/testing/testkit"
 )
 
-func TestOnlyWhatAnOperatorWouldBeToldIsAChange(t *testing.T) {
+func TestStatusChanges_ReportsOnlySignificantChanges(t *testing.T) {
 	three := func(change func(*clusterstatus.Status)) clusterstatus.Status {
 		s := testkit.ClusterOf("n1", testkit.MemberIn("n1", "leader"), testkit.MemberIn("n2", "follower"), testkit.MemberIn("n3", "follower"))
 		if change != nil {
@@ -57,7 +57,7 @@ func TestOnlyWhatAnOperatorWouldBeToldIsAChange(t *testing.T) {
 	}
 }
 
-func TestAWatchBelievesWhoKnowsALeader(t *testing.T) {
+func TestStatusPoller_PrefersNodeThatKnowsLeader(t *testing.T) {
 	cutOff, well := &testkit.StatusPage{}, &testkit.StatusPage{}
 	one, two := httptest.NewServer(cutOff), httptest.NewServer(well)
 	defer one.Close()

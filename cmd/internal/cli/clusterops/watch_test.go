@@ -11,7 +11,7 @@ import (
 	"github.com/holdfastdb/holdfast/internal/testing/testkit"
 )
 
-func TestAScreenIsRefreshedInPlace(t *testing.T) {
+func TestScreen_RedrawsInPlace(t *testing.T) {
 	var out bytes.Buffer
 	status := testkit.ClusterOf("n1", testkit.MemberIn("n1", "leader"))
 	var s screen

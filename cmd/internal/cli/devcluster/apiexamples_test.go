@@ -18,7 +18,7 @@ import (
 )
 
 // Runs the example of every operation in docs/openapi.yaml, and compares docs/api with the result.
-func TestHTTPReference(t *testing.T) {
+func TestManual_HTTPReferenceIsUpToDate(t *testing.T) {
 	t.Parallel()
 	s, spec := newStage(t, "--forward-auth"), readAPISpec(t)
 	s.env["APP"] = "http://" + s.at(devAppPort)

@@ -46,7 +46,7 @@ func echo(w http.ResponseWriter, r *http.Request) {
 	_, _ = w.Write(body)
 }
 
-func TestTheBalancerSendsAWriteToAnotherNodeWhenOneIsDown(t *testing.T) {
+func TestBalancer_SendsWriteToLiveNode(t *testing.T) {
 	url := balanced(t, nil, http.HandlerFunc(echo), nil)
 	for range 6 {
 		response := must.Get(http.Post(url+"/x", "application/json", strings.NewReader("hello")))(t)
@@ -64,7 +64,7 @@ func TestTheBalancerSendsAWriteToAnotherNodeWhenOneIsDown(t *testing.T) {
 	}
 }
 
-func TestTheBalancerPassesOnTheWholeBody(t *testing.T) {
+func TestBalancer_ForwardsWholeBody(t *testing.T) {
 	url := balanced(t, http.HandlerFunc(echo))
 	for _, size := range []int{0, 1 << 20, balancerMaxBody, balancerMaxBody + 1, 3 * balancerMaxBody} {
 		response := must.Get(http.Post(url+"/x", "application/octet-stream", strings.NewReader(strings.Repeat("x", size))))(t)
@@ -76,7 +76,7 @@ func TestTheBalancerPassesOnTheWholeBody(t *testing.T) {
 	}
 }
 
-func TestTheBalancerRepeatsOnlyWhatDoesNoHarm(t *testing.T) {
+func TestBalancer_RetriesOnlyIdempotentRequests(t *testing.T) {
 	breaking := http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		if r.URL.Path == "/readyz" {
 			return
@@ -105,7 +105,7 @@ func TestTheBalancerRepeatsOnlyWhatDoesNoHarm(t *testing.T) {
 	}
 }
 
-func TestTheBalancerPrefersNodesThatAreReady(t *testing.T) {
+func TestBalancer_PrefersReadyNodes(t *testing.T) {
 	notReady := http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		w.WriteHeader(http.StatusServiceUnavailable)
 	})

@@ -26,7 +26,7 @@ import (
 	"github.com/holdfastdb/holdfast/internal/testing/needed"
 )
 
-func TestOnlyAStaleReadIsNoFailure(t *testing.T) {
+func TestTally_SeparatesStaleReadsFromFailures(t *testing.T) {
 	began := time.Now()
 	c := &tally{began: began}
 	for _, a := range []load.Outcome{
@@ -50,7 +50,7 @@ func TestOnlyAStaleReadIsNoFailure(t *testing.T) {
 	}
 }
 
-func TestAPauseLastsUntilAWriteThatWasSentAfterTheKill(t *testing.T) {
+func TestTally_PauseEndsWithWriteAfterKill(t *testing.T) {
 	began := time.Now()
 	at := func(ms int) time.Time { return began.Add(time.Duration(ms) * time.Millisecond) }
 	c := &tally{began: began}
@@ -80,7 +80,7 @@ func closedBy(c *tally, killed, sent, acknowledged time.Time) <-chan struct{} {
 	return resumed
 }
 
-func TestALineThatIsRefreshedStaysBelowWhatIsSaid(t *testing.T) {
+func TestTerminal_KeepsStatusLineBelowMessages(t *testing.T) {
 	var out bytes.Buffer
 	screen := &terminal{w: &out, screen: true}
 	screen.refresh("one")
@@ -100,7 +100,7 @@ func TestALineThatIsRefreshedStaysBelowWhatIsSaid(t *testing.T) {
 	}
 }
 
-func TestTheBalancerRepeatsWhatBreaksInTheMiddleOfAnAnswer(t *testing.T) {
+func TestBalancer_RetriesTruncatedResponse(t *testing.T) {
 	dying := http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		if r.URL.Path == "/readyz" {
 			return
@@ -151,8 +151,8 @@ func devPortsFree(port, nodes int) bool {
 	return true
 }
 
-// TestChaosFailsNoRequest runs `holdfast dev --chaos` for some seconds, with real servers that are killed under load.
-func TestChaosFailsNoRequest(t *testing.T) {
+// TestChaos_FailsNoRequest runs `holdfast dev --chaos` for some seconds, with real servers that are killed under load.
+func TestChaos_FailsNoRequest(t *testing.T) {
 	needed.Time(t)
 	program := must.Get(harness.Build(t.Context(), t.TempDir()))(t)
 	dir := filepath.Join(t.TempDir(), "dev")
@@ -177,7 +177,7 @@ func TestChaosFailsNoRequest(t *testing.T) {
 	}
 }
 
-func TestChaosEndsWithAFailureIfOneRequestFailed(t *testing.T) {
+func TestChaos_FailsIfAnyRequestFails(t *testing.T) {
 	files := must.Get(OpenFiles(t.TempDir()))(t)
 	// In place of the balancer, this listener closes each connection without a response, and then ends the chaos.
 	ln := must.Get(net.Listen("tcp", loopback(0)))(t)

@@ -21,7 +21,7 @@ import (
 	"github.com/holdfastdb/holdfast/internal/testing/must"
 )
 
-func TestDevFilesAreMadeOnceAndForTheirOwnerAlone(t *testing.T) {
+func TestOpenFiles_CreatesPrivateFilesOnce(t *testing.T) {
 	dir := filepath.Join(t.TempDir(), "dev")
 	before := make(map[string]string)
 	for range 2 {
@@ -44,7 +44,7 @@ func TestDevFilesAreMadeOnceAndForTheirOwnerAlone(t *testing.T) {
 	}
 }
 
-func TestALostKeyIsMadeAnew(t *testing.T) {
+func TestOpenFiles_ReplacesLostKey(t *testing.T) {
 	dir := t.TempDir()
 	files := must.Get(OpenFiles(dir))(t)
 	lost := must.Get(files.ReadKey(auth.RoleService))(t)
@@ -63,7 +63,7 @@ func TestALostKeyIsMadeAnew(t *testing.T) {
 	}
 }
 
-func TestAServerAcceptsADevLogin(t *testing.T) {
+func TestLogin_IsAcceptedByServer(t *testing.T) {
 	files := must.Get(OpenFiles(t.TempDir()))(t)
 	logins := must.Get(auth.OpenLogins(auth.LoginConfig{Issuers: []auth.Issuer{{Issuer: Issuer, Audiences: []string{Audience}, JWKSFile: files.Jwks()}}}))(t)
 	defer logins.Close()
@@ -89,7 +89,7 @@ func devClusterIn(t *testing.T, dir string, nodes int) *localCluster {
 	return c
 }
 
-func TestDevGivesItsServersFlagsWithoutFault(t *testing.T) {
+func TestServerFlags_DefaultsAreValid(t *testing.T) {
 	c := devClusterIn(t, t.TempDir(), 3)
 	for i, n := range c.nodes {
 		cfg, faults := config.Parse(n.args[1:], nil)
@@ -114,7 +114,7 @@ func TestDevGivesItsServersFlagsWithoutFault(t *testing.T) {
 	}
 }
 
-func TestServersGetTheUsersFlags(t *testing.T) {
+func TestServerFlags_IncludeUserFlags(t *testing.T) {
 	c := devClusterIn(t, t.TempDir(), 2)
 	c.flags.ServerFlags = []string{"--zone", "zone-of-{node}", "--drain-timeout=7s"}
 	for i, zone := range []string{"zone-of-n1", "zone-of-n2"} {
@@ -125,7 +125,7 @@ func TestServersGetTheUsersFlags(t *testing.T) {
 	}
 }
 
-func TestTheUsersLoginProviderTakesThePlaceOfTheIssuerOfDev(t *testing.T) {
+func TestServerFlags_UserIssuerReplacesDevIssuer(t *testing.T) {
 	c := devClusterIn(t, t.TempDir(), 1)
 	const mine = "https://sso.shop.example"
 	for _, issuer := range [][]string{{"--jwt-issuer", mine}, {"--jwt-issuer=" + mine}} {
@@ -140,7 +140,7 @@ func TestTheUsersLoginProviderTakesThePlaceOfTheIssuerOfDev(t *testing.T) {
 	}
 }
 
-func TestUsersCannotChangeHowTheServersAreConnected(t *testing.T) {
+func TestServerFlags_RejectReservedFlags(t *testing.T) {
 	for _, c := range []struct {
 		args []string
 		want string
@@ -163,7 +163,7 @@ func TestUsersCannotChangeHowTheServersAreConnected(t *testing.T) {
 	}
 }
 
-func TestTwoDevClustersOnPortsThatAreFiftyOrMoreApartDoNotCollide(t *testing.T) {
+func TestPorts_Clusters50ApartDoNotCollide(t *testing.T) {
 	ports := func(balancer int) map[int]bool {
 		c := &localCluster{flags: &Options{Nodes: maxDevNodes, Port: balancer}}
 		taken := map[int]bool{balancer: true, c.port(devRedisPort, -1): true, c.port(devConsolePort, -1): true}
@@ -187,7 +187,7 @@ func TestTwoDevClustersOnPortsThatAreFiftyOrMoreApartDoNotCollide(t *testing.T) 
 	}
 }
 
-func TestDevSaysWhatToDoIfAPortIsTaken(t *testing.T) {
+func TestPorts_ConflictSuggestsAnotherPort(t *testing.T) {
 	taken := must.Get(net.Listen("tcp", "127.0.0.1:0"))(t)
 	defer taken.Close()
 	port := taken.Addr().(*net.TCPAddr).Port
@@ -204,7 +204,7 @@ func TestDevSaysWhatToDoIfAPortIsTaken(t *testing.T) {
 	}
 }
 
-func TestASecondDevLeavesTheFilesOfTheFirstAlone(t *testing.T) {
+func TestRun_RejectsDirectoryInUse(t *testing.T) {
 	dir := t.TempDir()
 	first := must.Get(datadir.LockDir(dir))(t)
 	defer first.Close()
@@ -249,7 +249,7 @@ func TestRunning_FindsOnlyALiveClusterOnLoopback(t *testing.T) {
 	}
 }
 
-func TestTheGuideIsShell(t *testing.T) {
+func TestGuide_IsValidShell(t *testing.T) {
 	for _, nodes := range []int{1, 3} {
 		c := devClusterIn(t, filepath.Join(t.TempDir(), "it's a dir"), nodes)
 		guide := must.Get(c.guide("http://127.0.0.1:7610/login?code=x"))(t)

@@ -15,7 +15,7 @@ import (
 	"github.com/holdfastdb/holdfast/internal/testing/must"
 )
 
-const aboutCommands = `<!-- Generated from the help texts: go test ./cmd/internal/cli/devcluster -run TestCommandReference -update -->
+const aboutCommands = `<!-- Generated from the help texts: go test ./cmd/internal/cli/devcluster -run TestManual_CommandReferenceIsUpToDate -update -->
 
 # Commands
 
@@ -75,7 +75,7 @@ func (s *stage) helps(name, summary string) (all []help) {
 }
 
 // Runs the example in each command's help, and compares docs/commands.md with the help texts.
-func TestCommandReference(t *testing.T) {
+func TestManual_CommandReferenceIsUpToDate(t *testing.T) {
 	t.Parallel()
 	s := newStage(t, "--", "--zone", "north")
 	s.env["REDIS_KEY"] = s.file(".holdfast-dev/redis.key")

@@ -12,7 +12,7 @@ import (
 	"github.com/holdfastdb/holdfast/internal/testing/must"
 )
 
-func TestThePagesOfTheConsoleKillTheLeader(t *testing.T) {
+func TestConsole_KillsLeader(t *testing.T) {
 	serve := func(handler http.HandlerFunc) string {
 		node := httptest.NewServer(handler)
 		t.Cleanup(node.Close)

@@ -9,7 +9,7 @@ import (
 )
 
 // `holdfast heal` deletes the data of a server. The cluster must start with it again.
-func TestAHealedServerCounts(t *testing.T) {
+func TestFiles_CountsHealedNode(t *testing.T) {
 	files := Files{Dir: t.TempDir()}
 	for _, name := range []string{"n1", "n2", "n3"} {
 		must.Do(t, os.Mkdir(filepath.Join(files.Dir, name), 0o700))

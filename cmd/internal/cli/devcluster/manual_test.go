@@ -23,7 +23,7 @@ var (
 )
 
 // Types the commands of the pages for operators, in their order, with the addresses and keys of a development cluster.
-func TestTheCommandsForOperatorsSucceed(t *testing.T) {
+func TestManual_OperatorCommandsSucceed(t *testing.T) {
 	t.Parallel()
 	s := newStage(t)
 	drillPort := freeDevPort(t, 3)

@@ -48,7 +48,7 @@ func lineNode(t *testing.T, name string) (addr string, kill func()) {
 	return ln.Addr().String(), kill
 }
 
-func TestAConnectionEndsWithItsNodeAndTheNextOneGoesToAnother(t *testing.T) {
+func TestRedisBalancer_FailsOverOnNextConnection(t *testing.T) {
 	http1, http2 := httptest.NewServer(http.NotFoundHandler()), httptest.NewServer(http.NotFoundHandler())
 	defer http1.Close()
 	defer http2.Close()

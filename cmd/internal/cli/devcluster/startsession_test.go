@@ -12,7 +12,7 @@ import (
 	"github.com/holdfastdb/holdfast/internal/testing/must"
 )
 
-func TestThePageStartAsksEveryNodeForItsSession(t *testing.T) {
+func TestConsole_StartPageChecksEveryNode(t *testing.T) {
 	files := must.Get(OpenFiles(t.TempDir()))(t)
 	key := must.Get(files.ReadKey(auth.RoleService))(t)
 	const token = "hfs_secret"

@@ -27,7 +27,7 @@ var (
 const logIn = `curl 127.0.0.1:8080/api/sessions/create/ -H "Authorization: Bearer $KEY" -H 'Content-Type: application/json' -d '{"user_id":"ada"}'`
 
 // Types the commands of the pages for new users, on other ports than those of the pages.
-func TestTheFirstPagesShowWhatCommandsPrint(t *testing.T) {
+func TestManual_FirstPagesMatchCommandOutput(t *testing.T) {
 	if _, err := exec.LookPath("curl"); err != nil {
 		t.Skip("NOT CHECKED: the tour: ", err)
 	}

@@ -73,7 +73,7 @@ func check(t *testing.T, got *Result, want string) {
 	}
 }
 
-func TestAMigrationCopiesStringsAndHashesWithTheirExpiry(t *testing.T) {
+func TestMigration_CopiesStringsHashesAndExpiry(t *testing.T) {
 	from, to := miniredis.RunT(t), node(t)
 	const sessions = 2500 // several pages of SCAN
 	for i := range sessions {
@@ -111,7 +111,7 @@ func TestAMigrationCopiesStringsAndHashesWithTheirExpiry(t *testing.T) {
 	}
 }
 
-func TestASecondMigrationWritesOnlyWhatIsNewer(t *testing.T) {
+func TestMigration_RerunWritesOnlyNewerValues(t *testing.T) {
 	for _, c := range []struct {
 		name             string
 		from, to         string
@@ -149,7 +149,7 @@ func TestASecondMigrationWritesOnlyWhatIsNewer(t *testing.T) {
 	}
 }
 
-func TestAHashIsReplacedWithoutBeingDeleted(t *testing.T) {
+func TestMigration_ReplacesHashWithoutDeleting(t *testing.T) {
 	from, to := miniredis.RunT(t), node(t)
 	from.HSet("h", "a", "new", "b", "2")
 	to.HSet("h", "a", "old", "gone", "3")
@@ -167,7 +167,7 @@ func TestAHashIsReplacedWithoutBeingDeleted(t *testing.T) {
 	}
 }
 
-func TestWhatCannotBeCopiedIsCountedWithoutTheKeysOfSessions(t *testing.T) {
+func TestMigration_ReportsSkippedKeysWithoutSecrets(t *testing.T) {
 	from, to := miniredis.RunT(t), node(t)
 	for i := range 3 {
 		if _, err := from.Lpush(fmt.Sprintf("queue:secret%d", i), "x"); err != nil {
@@ -194,8 +194,8 @@ func TestWhatCannotBeCopiedIsCountedWithoutTheKeysOfSessions(t *testing.T) {
 	}
 }
 
-// TestADryRunSaysWhatTheRunDoes copies to the Redis port of a node, with all of its limits.
-func TestADryRunSaysWhatTheRunDoes(t *testing.T) {
+// TestMigration_DryRunMatchesRealRun copies to the Redis port of a node, with all of its limits.
+func TestMigration_DryRunMatchesRealRun(t *testing.T) {
 	port, err := redis.New(redis.Config{Store: redistest.NewStore(), Credentials: redistest.NewKeys("key", "shop").Grant})
 	must(t, err)
 	ln, err := net.Listen("tcp", "127.0.0.1:0")
@@ -227,7 +227,7 @@ func TestADryRunSaysWhatTheRunDoes(t *testing.T) {
 	}
 }
 
-func TestNothingIsWrittenIntoARedisServer(t *testing.T) {
+func TestMigration_RejectsRedisAsTarget(t *testing.T) {
 	from, to := node(t), miniredis.RunT(t)
 	must(t, from.Set("sess:1", "x"))
 	_, err := migration(t, from, to).Run(t.Context(), io.Discard)
@@ -236,7 +236,7 @@ func TestNothingIsWrittenIntoARedisServer(t *testing.T) {
 	}
 }
 
-func TestAMigrationSelectsTheDatabaseAndThePattern(t *testing.T) {
+func TestMigration_SelectsDatabaseAndPattern(t *testing.T) {
 	for _, database := range []string{"/3", "?db=3", "/?db=3"} {
 		t.Run(database, func(t *testing.T) { selectDatabase(t, database) })
 	}
@@ -257,7 +257,7 @@ func selectDatabase(t *testing.T, database string) {
 	}
 }
 
-func TestAMigrationGoesOnWhenItsNodeDiesOrAClientInterferes(t *testing.T) {
+func TestMigration_SurvivesFailoverAndConcurrentWrite(t *testing.T) {
 	for name, trouble := range map[string]func(*miniredis.Miniredis, *server.Peer){
 		"the connection ends": func(_ *miniredis.Miniredis, c *server.Peer) { c.Close() },
 		"no leader":           func(_ *miniredis.Miniredis, c *server.Peer) { c.WriteError("LOADING there is no leader") },
@@ -292,7 +292,7 @@ func TestAMigrationGoesOnWhenItsNodeDiesOrAClientInterferes(t *testing.T) {
 	}
 }
 
-func TestAFaultyURLIsRefusedWithoutItsPassword(t *testing.T) {
+func TestMigration_RejectsBadURLAndHidesPassword(t *testing.T) {
 	for text, want := range map[string]string{
 		"":                           "from is required",
 		"redis://:secret%zz@h/0":     "is not a URL",

@@ -13,7 +13,7 @@ import (
 	"github.com/holdfastdb/holdfast/internal/testing/must"
 )
 
-func TestAddressesMayHaveAZone(t *testing.T) {
+func TestBaseURL_AcceptsIPv6Zones(t *testing.T) {
 	for addr, want := range map[string]string{
 		"n1:8080":                        "http://n1:8080",
 		"[fe80::1%eth0]:8080":            "http://[fe80::1%25eth0]:8080",
@@ -29,7 +29,7 @@ func TestAddressesMayHaveAZone(t *testing.T) {
 	}
 }
 
-func TestTheClusterKeyHelpsWhereANodeThatIsCutOffAcceptsNoAPIKey(t *testing.T) {
+func TestClusterKey_UsedWhenNodeIsStale(t *testing.T) {
 	node := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		if strings.HasPrefix(r.Header.Get("Authorization"), "Bearer ") {
 			w.WriteHeader(http.StatusServiceUnavailable)
@@ -50,7 +50,7 @@ func TestTheClusterKeyHelpsWhereANodeThatIsCutOffAcceptsNoAPIKey(t *testing.T) {
 	}
 }
 
-func TestAnUploadCannotBeSignedWithTheClusterKey(t *testing.T) {
+func TestClusterKey_CannotSignUpload(t *testing.T) {
 	r := &Remote{Key: signWith + "cluster.key"}
 	_, err := r.NewRequest(t.Context(), DefaultAddr, http.MethodPut, "/cluster/snapshot", io.LimitReader(strings.NewReader("a backup"), 4))
 	if err == nil || !strings.Contains(err.Error(), "keys create --role operator") {

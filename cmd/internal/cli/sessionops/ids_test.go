@@ -15,7 +15,7 @@ const (
 	sessionB = "01950000-0000-7000-8000-00000000000b"
 )
 
-func TestSessionIDsAreReadFromStandardInputHoweverTheyWereSaved(t *testing.T) {
+func TestReadIDs_AcceptsAnyEncodingOnStdin(t *testing.T) {
 	for name, saved := range textfiletest.SavedForms(sessionA + "\n\nhfs_" + sessionB + "." + strings.Repeat("k", 43) + "\n") {
 		given, err := ReadIDs([]string{"-"}, bytes.NewReader(saved))
 		if err != nil || len(given.Others) > 0 || fmt.Sprint(given.IDs) != "["+sessionA+" "+sessionB+"]" {
@@ -30,7 +30,7 @@ func TestSessionIDsAreReadFromStandardInputHoweverTheyWereSaved(t *testing.T) {
 	}
 }
 
-func TestSessionIDsAreFoundAnywhereInAText(t *testing.T) {
+func TestReadIDs_FindsIDsAnywhereInText(t *testing.T) {
 	const a, b = sessionA, sessionB
 	for name, c := range map[string]struct {
 		text        string

@@ -2,7 +2,7 @@ package sessionops
 
 import "testing"
 
-func TestAnIDIsPrintedAsItCanBeTyped(t *testing.T) {
+func TestTyped_QuotesIDForShell(t *testing.T) {
 	for id, want := range map[string]string{
 		"Ada@Example.com": "Ada@Example.com",
 		" a da":           "' a da'",

@@ -8,7 +8,7 @@ import (
 	"github.com/holdfastdb/holdfast/internal/testing/must"
 )
 
-func TestTheTableShowsWhoActsForAUserAndTheZoneOfTimes(t *testing.T) {
+func TestTable_ShowsImpersonatorAndTimeZone(t *testing.T) {
 	var out strings.Builder
 	table := newTable(&out, false)
 	must.Do(t, table.write([]json.RawMessage{

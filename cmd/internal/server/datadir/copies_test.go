@@ -20,7 +20,7 @@ func TestHeal_KeepsDataThatDiffersFromTheLeaders(t *testing.T) {
 	}
 }
 
-func TestOnlyDataThatOtherNodesHaveMayBeDeleted(t *testing.T) {
+func TestRemedy_DeletesOnlyReplicatedData(t *testing.T) {
 	for peers, want := range map[string]bool{
 		``:                                    false,
 		`{"peers":[{"id":"n2"}]}`:             false, // one of two voters is no majority

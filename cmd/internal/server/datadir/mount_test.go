@@ -9,7 +9,7 @@ import (
 	"github.com/holdfastdb/holdfast/internal/testing/must"
 )
 
-func TestArchivesDoNotGoToTheDiskBelowAMissingMount(t *testing.T) {
+func TestArchiveMount_RejectsMissingMount(t *testing.T) {
 	data, dir := t.TempDir(), realPath(t.TempDir())
 	m, file := ArchiveMount{data}, filepath.Join(data, archiveMountFile)
 	nas := filepath.Join(dir, "nas", "holdfast") // does not exist
@@ -29,7 +29,7 @@ func TestArchivesDoNotGoToTheDiskBelowAMissingMount(t *testing.T) {
 	}
 }
 
-func TestTheMountOfAnotherDiskIsRemembered(t *testing.T) {
+func TestArchiveMount_RemembersSeparateDisk(t *testing.T) {
 	const other = "/dev/shm"
 	data := t.TempDir()
 	if mount, apart, err := mountOf(other, data); err != nil || !apart || mount != other {

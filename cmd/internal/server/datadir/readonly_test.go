@@ -6,7 +6,7 @@ import (
 	"testing"
 )
 
-func TestAServiceThatMayNotWriteIsToldHowToAllowIt(t *testing.T) {
+func TestAllowWriting_ExplainsSystemdOverride(t *testing.T) {
 	dir := t.TempDir()
 	missing := filepath.Join(dir, "a b")
 	for _, c := range []struct {

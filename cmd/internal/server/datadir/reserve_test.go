@@ -13,7 +13,7 @@ import (
 	"github.com/holdfastdb/holdfast/internal/testing/must"
 )
 
-func TestTheReserveIsGivenBackAndMadeAgainWhereItLeavesTheDiskWell(t *testing.T) {
+func TestReserve_ReleasedAndRecreatedWithFreeSpace(t *testing.T) {
 	dir := t.TempDir()
 	r := NewReserve(dir, 4096, 1000, slog.New(slog.DiscardHandler))
 	there := func() bool {
@@ -59,7 +59,7 @@ func TestTheReserveIsGivenBackAndMadeAgainWhereItLeavesTheDiskWell(t *testing.T)
 	}
 }
 
-func TestAReserveThatIsNotTheOneThatIsWantedGoes(t *testing.T) {
+func TestReserve_DeletesUnwantedAndPartialFiles(t *testing.T) {
 	dir := t.TempDir()
 	path := filepath.Join(dir, ReserveFile)
 	must.Do(t, os.WriteFile(path, make([]byte, 100), 0o600))
@@ -81,7 +81,7 @@ func TestAReserveThatIsNotTheOneThatIsWantedGoes(t *testing.T) {
 }
 
 // ZFS accepts fallocate and allocates nothing. The reserve file must have its blocks all the same.
-func TestAReserveTakesUpRoom(t *testing.T) {
+func TestReserve_AllocatesDiskBlocks(t *testing.T) {
 	const size = 3<<20 + 5
 	for name, alloc := range map[string]func(*os.File, int64) error{
 		"allocated": allocate,
@@ -100,7 +100,7 @@ func TestAReserveTakesUpRoom(t *testing.T) {
 	}
 }
 
-func TestAFileSystemThatReservesNothingIsNamedInTheLog(t *testing.T) {
+func TestReserve_LogsIfFileStaysSparse(t *testing.T) {
 	var log bytes.Buffer
 	r := NewReserve(t.TempDir(), 1<<20, 0, slog.New(slog.NewTextHandler(&log, nil)))
 	r.Look(1 << 40)

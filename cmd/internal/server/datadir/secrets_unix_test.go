@@ -14,7 +14,7 @@ import (
 	"github.com/holdfastdb/holdfast/storage/textfile/textfiletest"
 )
 
-func TestADirectoryKeepsItsModeAndIsRefusedOnlyIfEverybodyCanWriteThere(t *testing.T) {
+func TestPrivateDir_RejectsOnlyWorldWritable(t *testing.T) {
 	for mode, rejected := range map[fs.FileMode]bool{
 		0o700:                 false,
 		0o755:                 false, // a project of a developer
@@ -35,7 +35,7 @@ func TestADirectoryKeepsItsModeAndIsRefusedOnlyIfEverybodyCanWriteThere(t *testi
 	}
 }
 
-func TestAClusterKeyThatRootCreatesBelongsToTheService(t *testing.T) {
+func TestCreateClusterKey_InheritsDirectoryOwner(t *testing.T) {
 	if os.Geteuid() != 0 {
 		t.Skip("NOT CHECKED: only root can create files for another user")
 	}

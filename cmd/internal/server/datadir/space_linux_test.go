@@ -7,7 +7,7 @@ import (
 	"golang.org/x/sys/unix"
 )
 
-func TestFreeSpaceIsCountedInTheUnitOfTheFileSystem(t *testing.T) {
+func TestDiskFrom_UsesFragmentSize(t *testing.T) {
 	disk, err := diskFrom(&unix.Statfs_t{Blocks: 1000, Bavail: 10, Bsize: 1 << 20, Frsize: 4096}) // as on NFS
 	if err != nil || disk != (Disk{Free: 10 * 4096, Size: 1000 * 4096}) {
 		t.Errorf("%+v, %v", disk, err)

@@ -2,7 +2,7 @@ package datadir
 
 import "testing"
 
-func TestTheFreeSpaceOfThisMachineIsKnown(t *testing.T) {
+func TestFreeBytes_RequiresExistingDirectory(t *testing.T) {
 	free, err := FreeBytes(t.TempDir())
 	if err != nil || free <= 0 {
 		t.Errorf("%d, %v", free, err)

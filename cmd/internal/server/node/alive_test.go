@@ -8,7 +8,7 @@ import (
 	"time"
 )
 
-func TestTheWatchdogIsFedThreeTimesWithinItsIntervalUntilALifeCanNotBeProved(t *testing.T) {
+func TestWatchdog_FedUntilCheckHangs(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		ctx, cancel := context.WithCancel(t.Context())
 		hung, release := make(chan struct{}), make(chan struct{})
@@ -33,7 +33,7 @@ func TestTheWatchdogIsFedThreeTimesWithinItsIntervalUntilALifeCanNotBeProved(t *
 	})
 }
 
-func TestABadProofIsPassedOn(t *testing.T) {
+func TestWatchdog_ReportsFailedCheck(t *testing.T) {
 	ctx, cancel := context.WithCancel(t.Context())
 	bad := errors.New("broken")
 	var got error

@@ -12,7 +12,7 @@ import (
 	"github.com/holdfastdb/holdfast/internal/testing/testkit"
 )
 
-func TestAServerWritesScheduledArchivesThatAreWhole(t *testing.T) {
+func TestBackups_ScheduleWritesValidArchive(t *testing.T) {
 	dir := filepath.Join(t.TempDir(), "archives")
 	c := nodetest.NewCluster(t, 1, "--snapshot-schedule", "1m", "--snapshot-dir", dir)
 	n := c.Nodes[0]

@@ -24,7 +24,7 @@ func (s starting) Ready() error {
 	return nil
 }
 
-func TestAStartingNodeRefusesClientsWhileItCatchesUp(t *testing.T) {
+func TestStartup_RejectsClientsWhileCatchingUp(t *testing.T) {
 	for _, test := range []struct {
 		name                string
 		leader, ready, want time.Duration

@@ -15,7 +15,7 @@ import (
 	"github.com/holdfastdb/holdfast/internal/testing/testkit"
 )
 
-func TestAllPortsForClientsServeTheNewestCertificateThatFitsItsKey(t *testing.T) {
+func TestTLS_AllPortsServeRenewedCertificate(t *testing.T) {
 	cert, private := testkit.Certificate(t)
 	newCert, newPrivate := testkit.Certificate(t)
 	_, otherPrivate := testkit.Certificate(t)

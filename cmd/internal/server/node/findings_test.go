@@ -9,7 +9,7 @@ import (
 	"github.com/holdfastdb/holdfast/internal/testing/testkit"
 )
 
-func TestEveryNodeKnowsTheArchivesAndTheTroublesOfTheClusterAlsoWithoutALeader(t *testing.T) {
+func TestFindings_AvailableWithoutLeader(t *testing.T) {
 	c := nodetest.NewCluster(t, 3)
 	first, second, third := c.Nodes[0], c.Nodes[1], c.Nodes[2]
 	operator := "Bearer " + c.Operator

@@ -16,7 +16,7 @@ import (
 	"github.com/holdfastdb/holdfast/internal/testing/testkit"
 )
 
-func TestTheLastUseOfAKeySurvivesARestart(t *testing.T) {
+func TestKeys_LastUseSurvivesRestart(t *testing.T) {
 	began := time.Now().Truncate(time.Hour)
 	n := nodetest.NewCluster(t, 1).Nodes[0]
 	service, operator := "Bearer "+n.Cluster.Service, "Bearer "+n.Cluster.Operator
@@ -54,7 +54,7 @@ func TestTheLastUseOfAKeySurvivesARestart(t *testing.T) {
 	}
 }
 
-func TestAChangedKeysFileCountsAfterAReloadOrARestartAndIsAuditedOnce(t *testing.T) {
+func TestKeys_FileChangeIsLoadedAndAuditedOnce(t *testing.T) {
 	c := nodetest.NewCluster(t, 3)
 	first, last := c.Nodes[0], c.Nodes[2]
 	audited := func(action string) int {
@@ -88,7 +88,7 @@ func TestAChangedKeysFileCountsAfterAReloadOrARestartAndIsAuditedOnce(t *testing
 }
 
 // The tests of package pki have the steps of the change to these certificates.
-func TestNodesWithCertificatesOfTheirOwnRefuseOneWithout(t *testing.T) {
+func TestClusterCAOnly_RejectsNodeWithoutCertificate(t *testing.T) {
 	cert, key := testkit.Certificate(t)
 	own := []string{"--cluster-cert", cert, "--cluster-cert-key", key, "--cluster-ca", cert, "--cluster-ca-only"}
 	c := nodetest.NewCluster(t, 3, own...)

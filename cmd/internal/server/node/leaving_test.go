@@ -6,7 +6,7 @@ import (
 	"github.com/holdfastdb/holdfast/cluster/clusterstatus"
 )
 
-func TestANodeThatIsLeavingDoesNotReportThatTheClusterHasNoLeader(t *testing.T) {
+func TestLeaving_ReportsDrainInsteadOfNoLeader(t *testing.T) {
 	for name, c := range map[string]struct {
 		leader, state string
 		leaving       bool

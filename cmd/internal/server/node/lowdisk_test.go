@@ -8,7 +8,7 @@ import (
 	"github.com/holdfastdb/holdfast/internal/testing/testkit"
 )
 
-func TestLowDisk_ClientsAreSentElsewhereOnlyIfMostNodesHaveRoom(t *testing.T) {
+func TestLowDisk_UnreadyOnlyIfMostHaveRoom(t *testing.T) {
 	c := nodetest.NewCluster(t, 3)
 	n := c.Nodes[0]
 	session := n.Login()

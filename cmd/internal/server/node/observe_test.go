@@ -10,7 +10,7 @@ import (
 	"github.com/holdfastdb/holdfast/internal/testing/testkit"
 )
 
-func TestTheTimelineAndTheChartsTellWhatHappenedToTheCluster(t *testing.T) {
+func TestTimeline_ShowsClusterHistory(t *testing.T) {
 	c := nodetest.NewCluster(t, 3, "--console-addr", "127.0.0.1:0")
 	await := func(n *nodetest.Node, text string) {
 		t.Helper()

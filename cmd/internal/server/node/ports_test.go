@@ -39,7 +39,7 @@ func open(t *testing.T, args []string, logged onLine) (*node.Server, error) {
 	return node.Open(cfg, slog.New(slog.NewJSONHandler(logged, &slog.HandlerOptions{Level: slog.LevelDebug})), prometheus.NewRegistry())
 }
 
-func TestANodeRefusesConnectionsUntilItCanAnswer(t *testing.T) {
+func TestStartup_PortsStayClosedUntilNodeServes(t *testing.T) {
 	clients := testkit.FreePorts(t, 4)
 	c := nodetest.NewCluster(t, 1, "--http-addr", clients[0], "--redis-addr", clients[1], "--console-addr", clients[2], "--admin-addr", clients[3])
 	c.Nodes[0].Stop()
@@ -81,7 +81,7 @@ func TestANodeRefusesConnectionsUntilItCanAnswer(t *testing.T) {
 	must.Do(t, errors.Join(<-stopped, server.Close()))
 }
 
-func TestAPortInUseIsReportedBeforeADataDirectoryIsCreated(t *testing.T) {
+func TestStartup_ChecksPortsBeforeCreatingDataDir(t *testing.T) {
 	c := nodetest.NewCluster(t, 1)
 	taken := must.Get(net.Listen("tcp", "127.0.0.1:0"))(t)
 	defer taken.Close()

@@ -5,7 +5,7 @@ import (
 	"testing"
 )
 
-func TestANodeWithoutTheLeadersRedisPortIsTheMasterItself(t *testing.T) {
+func TestRedisPorts_FallsBackToSelfAsMaster(t *testing.T) {
 	members := []string{"n1", "n2", "n3", "n4"}
 	ports := newRedisPorts("n1", "n1:6379")
 	ports.learn(redisPort{"n2", "n2:6379"}, true)

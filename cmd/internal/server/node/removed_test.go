@@ -12,7 +12,7 @@ import (
 	"github.com/holdfastdb/holdfast/internal/testing/must"
 )
 
-func TestANodeThatHasLostItsStorageFindsAnEmptyDirectoryAtItsNextStart(t *testing.T) {
+func TestPrepareRejoin_LeavesEmptyDataDir(t *testing.T) {
 	for _, test := range []struct {
 		name  string
 		found func(dir string) error

@@ -14,7 +14,7 @@ import (
 	"github.com/holdfastdb/holdfast/internal/testing/testkit"
 )
 
-func TestReadyIsLoggedOnceAndDrainingIsSeenFromOutside(t *testing.T) {
+func TestDrain_FailsReadinessButKeepsServing(t *testing.T) {
 	c := nodetest.NewCluster(t, 1, "--drain-wait", "3s")
 	n := c.Nodes[0]
 	if got := n.Ask("GET", "/readyz", "", ""); got.Status != http.StatusOK {
@@ -50,7 +50,7 @@ func TestReadyIsLoggedOnceAndDrainingIsSeenFromOutside(t *testing.T) {
 }
 
 // Without a quorum, a node is not ready. But its process works, and systemd must not restart it.
-func TestSystemdIsToldThatANodeLivesAlsoWithoutAQuorum(t *testing.T) {
+func TestSystemd_WatchdogIsFedWithoutQuorum(t *testing.T) {
 	c := nodetest.NewCluster(t, 3)
 	address := filepath.Join(t.TempDir(), "notify")
 	socket := must.Get(net.ListenUnixgram("unixgram", &net.UnixAddr{Name: address, Net: "unixgram"}))(t)

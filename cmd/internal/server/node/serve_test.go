@@ -14,7 +14,7 @@ import (
 	"github.com/holdfastdb/holdfast/internal/testing/must"
 )
 
-func TestSystemdShowsTheFirstReasonWhyANodeIsDown(t *testing.T) {
+func TestSystemd_StatusShowsFirstFailure(t *testing.T) {
 	address := filepath.Join(t.TempDir(), "notify")
 	socket := must.Get(net.ListenUnixgram("unixgram", &net.UnixAddr{Name: address, Net: "unixgram"}))(t)
 	defer socket.Close()
@@ -29,7 +29,7 @@ func TestSystemdShowsTheFirstReasonWhyANodeIsDown(t *testing.T) {
 	}
 }
 
-func TestAnInterruptedWriteIsNoFailureOfANodeThatStops(t *testing.T) {
+func TestContinueAfter_IgnoresEINTRWhileStopping(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		failed, starts := errors.New("cannot start"), 0
 		startAgain := func() error { starts++; return failed }

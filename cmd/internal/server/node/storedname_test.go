@@ -16,7 +16,7 @@ import (
 	"github.com/holdfastdb/holdfast/internal/testing/must"
 )
 
-func TestANodeKeepsTheNameThatAnEarlierReleaseReadInItsFile(t *testing.T) {
+func TestNodeID_KeepsEarlierReleasesYAMLReading(t *testing.T) {
 	n := nodetest.NewCluster(t, 1, "--node-id", "7").Nodes[0]
 	token := n.Login()
 	n.Stop()

@@ -17,7 +17,7 @@ func newLog(level slog.Level) (*slog.Logger, *Handler, func(string) int) {
 	return slog.New(h), h, func(text string) int { return strings.Count(out.String(), text) }
 }
 
-func TestHandler_RepeatedProblemIsLoggedOnceAndIsAFindingWhileItLasts(t *testing.T) {
+func TestHandler_LogsRepeatsOnceAndKeepsFinding(t *testing.T) {
 	for level, lines := range map[slog.Level]int{slog.LevelInfo: 1, slog.LevelError: 0} {
 		synctest.Test(t, func(t *testing.T) {
 			log, h, count := newLog(level)
@@ -40,7 +40,7 @@ func TestHandler_RepeatedProblemIsLoggedOnceAndIsAFindingWhileItLasts(t *testing
 	}
 }
 
-func TestHandler_WritesWhatIsNews(t *testing.T) {
+func TestHandler_LogsNewProblems(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		log, h, count := newLog(slog.LevelInfo)
 		for range 2 {

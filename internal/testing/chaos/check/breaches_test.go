@@ -94,7 +94,7 @@ var tolerated = map[string]string{
 	"an item expires":                                            "put i1 n1 v1 until4, get i1 t9 strong dead, add i1 n2 v2",
 }
 
-func TestWhatACorrectClusterMayAnswerIsAccepted(t *testing.T) {
+func TestJudge_AcceptsCorrectHistories(t *testing.T) {
 	for name, text := range tolerated {
 		for _, v := range Judge(requests(t, text), Demands{}).Verdicts {
 			if v.Result == Broken {
@@ -104,7 +104,7 @@ func TestWhatACorrectClusterMayAnswerIsAccepted(t *testing.T) {
 	}
 }
 
-func TestEachBreachIsFoundByItsInvariant(t *testing.T) {
+func TestJudge_FindsEachBreachByItsInvariant(t *testing.T) {
 	for _, c := range breaches {
 		t.Run(c.invariant+" "+c.name, func(t *testing.T) {
 			for _, v := range Judge(requests(t, c.given+", "+c.right), Demands{}).Verdicts {

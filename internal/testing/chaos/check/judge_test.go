@@ -9,7 +9,7 @@ import (
 	"github.com/holdfastdb/holdfast/internal/testing/chaos/history"
 )
 
-func TestEachBreachAmongEventsAndNodesIsFound(t *testing.T) {
+func TestJudge_FindsEventAndNodeBreaches(t *testing.T) {
 	good := func() *history.History {
 		h := requests(t, "create s1 n1 v1, patch s1 n2 v2, patch s1 n3 v3, patch s1 n4 v4, put i1 redis n1")
 		events := []history.Event{
@@ -57,7 +57,7 @@ func TestEachBreachAmongEventsAndNodesIsFound(t *testing.T) {
 	}
 }
 
-func TestARunThatProvesTooLittleFails(t *testing.T) {
+func TestJudge_FailsInconclusiveRun(t *testing.T) {
 	fault := history.Fault{Name: "kill the leader", Proof: "exit status 137"}
 	for _, c := range []struct {
 		name    string
@@ -87,7 +87,7 @@ func TestARunThatProvesTooLittleFails(t *testing.T) {
 	}
 }
 
-func TestAWebhookThatMissesOrSwapsEventsIsFound(t *testing.T) {
+func TestJudge_FindsMissedOrReorderedWebhooks(t *testing.T) {
 	events := []history.Event{{Index: 5, Type: "created"}, {Index: 6, Type: "updated"}, {Index: 7, Type: "revoked"}, {Index: 7, Ordinal: 1, Type: "revoked"}}
 	first, second, third := history.Delivery{Index: 5, User: "u"}, history.Delivery{Index: 7, User: "u"}, history.Delivery{Index: 7, Ordinal: 1, User: "u"}
 	other := third

@@ -44,7 +44,7 @@ func (c *counter) Do(ctx context.Context, node int, r Request) Response {
 	}
 }
 
-func TestEveryRequestIsWrittenDownOnce(t *testing.T) {
+func TestRun_RecordsEveryRequestOnce(t *testing.T) {
 	for _, p := range Profiles() {
 		t.Run(string(p), func(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {
@@ -90,7 +90,7 @@ func look(t *testing.T, h *history.History) {
 	}
 }
 
-func TestSettleAsksUntilThereIsAnAnswer(t *testing.T) {
+func TestSettle_RetriesUntilEveryNodeResponds(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		door, to := new(counter), history.NewRecorder(time.Second, "n1", "n2", "n3")
 		all := New(door, to, 1)

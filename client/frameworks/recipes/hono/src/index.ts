@@ -1,5 +1,5 @@
 
-// TestRecipes prepends the Hono recipe from docs/frameworks.md, which defines `app`.
+// TestRecipes_WorkAsDocumented prepends the Hono recipe from docs/frameworks.md, which defines `app`.
 app.get("/relay", async (c) => {
   await c.var.visit.signIn({ user_id: "ada" });
   return fetch(c.req.query("from")!);
