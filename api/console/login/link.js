@@ -1,5 +1,5 @@
-// Sends the form of a link only once. A double click would spend the link with the first request, discard that answer with its
-// cookie, and show the refusal of the second request. Somebody whose request was lost can try again after retryMS.
+// Sends the form of a link only once. A double click would spend the link with the first request, discard that response with its
+// cookie, and show the rejection of the second request. Somebody whose request was lost can try again after retryMS.
 const retryMS = 10_000
 let sentAt = -Infinity
 

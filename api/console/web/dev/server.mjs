@@ -45,7 +45,7 @@ export async function startCluster() {
 }
 
 /**
- * Serves the built pages in front of a console, which answers everything else. Returns the link of that console with the
+ * Serves the built pages in front of a console, which serves everything else. Returns the link of that console with the
  * address of this server.
  * @param {URL} console
  * @param {number} [port]

@@ -132,7 +132,7 @@ inChromium('on three real nodes', () => {
       while (texts.nextNode()) found.push(texts.currentNode as Text)
       for (const text of found) text.replaceWith(Object.assign(document.createElement('font'), { textContent: text.data }))
     })
-    await page.route('**/cluster/**', () => {}) // no answer, and no error
+    await page.route('**/cluster/**', () => {}) // no response, and no error
     await page.clock.fastForward('03:00:00') // the laptop sleeps
     await heading.getByText('No response from this node. Last response: 3 h ago.').waitFor()
     expect(await heading.innerText()).not.toContain('Healthy')
@@ -264,7 +264,7 @@ inChromium('on three real nodes', () => {
     await Promise.all([overview, live, timeline, onLeader].map((staff) => staff.leave(/ERR_CONNECTION_REFUSED|ERR_CONNECTION_RESET|ERR_EMPTY_RESPONSE|status of (404|409|503)/)))
   })
 
-  // This test is the last one: after a revocation, nodes without a majority refuse all keys.
+  // This test is the last one: after a revocation, nodes without a majority reject all keys.
   test('a key is revoked on all nodes, and the last operator key only after a second confirmation', async () => {
     const key = cluster.createKey('operator', 'leaked')
     await cluster.reload()

@@ -1,10 +1,10 @@
-// The calls of the API that the console uses, and the JSON of their answers. docs/openapi.yaml describes both.
+// The calls of the API that the console uses, and the JSON of their responses. docs/openapi.yaml describes both.
 import { signal } from '@preact/signals'
 import { call, path } from './http'
 
 export type Role = 'operator' | 'support'
 
-/** Me is the answer of /console/me/. */
+/** Me is the response of /console/me/. */
 export interface Me {
   staff: { name: string; role: Role; expires_at: string; ends_at: string } | null
   node?: string

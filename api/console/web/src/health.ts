@@ -10,7 +10,7 @@ export const health = signal<Polled<Findings>>({ refresh: () => {} })
 const knownMS = 13_000
 
 /**
- * Whether the last answer is too old to say how the cluster is, for example because the node is dead or the laptop slept.
- * If the clock was set back, the answer seems to come from the future.
+ * Whether the last response is too old to say how the cluster is, for example because the node is dead or the laptop slept.
+ * If the clock was set back, the response seems to come from the future.
  */
 export const isOutdated = computed(() => health.value.at !== undefined && Math.abs(now.value - health.value.at) > knownMS)

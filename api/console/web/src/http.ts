@@ -1,12 +1,12 @@
 // Requests to the node that served the page. Every request has a time limit, and every failure is a Problem.
 import { signal } from '@preact/signals'
 
-/** Problem is a request that failed: a problem document of the API (RFC 9457), or no answer at all. */
+/** Problem is a request that failed: a problem document of the API (RFC 9457), or no response at all. */
 export class Problem extends Error {
   constructor(
     /** The API's error code, or `unreachable`. */
     readonly code: string,
-    /** The HTTP status, or 0 without an answer. */
+    /** The HTTP status, or 0 without a response. */
     readonly status: number,
     /** One or two sentences for people. */
     message: string,
@@ -34,7 +34,7 @@ export interface CallOptions {
   signal?: AbortSignal
 }
 
-/** The id of the node that gave the last answer. */
+/** The id of the node that gave the last response. */
 export const answeredBy = signal('')
 
 /** Whether this is a development cluster, which offers to kill its leader. */
@@ -57,7 +57,7 @@ export function withQuery(to: string, query: CallOptions['query'] = {}): string 
 }
 
 /**
- * Call sends a request and returns the answer's JSON. It throws a Problem. Without a login it goes to the login page.
+ * Call sends a request and returns the response's JSON. It throws a Problem. Without a login it goes to the login page.
  */
 export async function call<Answer>(method: string, to: string, options: CallOptions = {}): Promise<Answer> {
   const request = new AbortController()

@@ -4,7 +4,7 @@ import { Problem } from './http'
 import { useKept } from './router'
 
 export interface Polled<Data> {
-  /** The last answer; undefined before the first one. */
+  /** The last response; undefined before the first one. */
   data?: Data
   /** Why the last request failed; undefined if it succeeded. */
   problem?: Problem
@@ -24,7 +24,7 @@ export const oldMS = 5 * 60_000
 export const pauseMS = (everyMS: number, problem?: Problem): number => everyMS || (problem?.passing ? 3_000 : 0)
 
 /**
- * Loads at once, then every everyMS milliseconds after the last answer, and when a hidden page is shown again. If deps
+ * Loads at once, then every everyMS milliseconds after the last response, and when a hidden page is shown again. If deps
  * change, it drops the data and begins anew. everyMS 0 loads once, and again when the reader returns to old data. With alsoHidden, it goes on in a tab in the background.
  */
 export function usePoll<Data>(load: (signal: AbortSignal) => Promise<Data>, everyMS: number, deps: readonly unknown[] = [], alsoHidden = false): Polled<Data> {

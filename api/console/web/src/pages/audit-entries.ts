@@ -90,7 +90,7 @@ const actions: Record<string, string> = {
 
 export const describeAction = (action: string): string => actions[action] ?? action
 
-/** The person or the key that has made a change. Nodes record refused logins and changes of the keys file, whose author they do not know. */
+/** The person or the key that has made a change. Nodes record rejected logins and changes of the keys file, whose author they do not know. */
 export const actorOf = ({ action, actor: { user_id: person, key } }: AuditEntry): string => person ?? key ?? (action.startsWith('key.') ? 'in the keys file' : 'a node')
 
 /** "reason: Ticket 4711, changed: cart". Flags that are not set and empty values say nothing. */

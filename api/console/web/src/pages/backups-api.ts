@@ -16,7 +16,7 @@ export interface Archive {
 /** What a node says about its archives. */
 export interface ArchiveNode {
   node: string
-  /** Missing if the node has no directory for archives, or does not answer. */
+  /** Missing if the node has no directory for archives, or does not respond. */
   dir?: string
   /** Time between two archives; 0: only on demand. */
   schedule_seconds: number

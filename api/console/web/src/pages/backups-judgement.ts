@@ -18,7 +18,7 @@ export function formatPlan(everyMS: number): string {
   return `one ${name ?? `every ${formatDuration(everyMS)}`}`
 }
 
-/** Nodes that do not answer. They may have archives. */
+/** Nodes that do not respond. They may have archives. */
 export const silent = ({ nodes }: Archives): string[] => nodes.filter(({ dir, error }) => !dir && error).map(({ node }) => node)
 
 /** What is wrong with the archives of a node, if anything. */
@@ -48,7 +48,7 @@ const lostMS = 15_000
 
 export type Progress = { state: 'saving' } | { state: 'saved'; archive: Archive } | { state: 'failed'; why: string }
 
-/** Tells from a newer answer how a save goes on. */
+/** Tells from a newer response how a save goes on. */
 export function followSave(save: Save, { archives, nodes }: Archives, now: number): Progress {
   const archive = archives.find((each) => each.node === save.node && !save.known.has(archiveKey(each)))
   if (archive) return { state: 'saved', archive }

@@ -59,7 +59,7 @@ function ask({ action, name, text, result, danger }: Offer, node: string, refres
   })
 }
 
-/** Carries out a change, and explains a refusal that the command line can override. */
+/** Carries out a change, and explains a rejection that the command line can override. */
 async function explained(action: MemberAction, node: string, dryRun: boolean): Promise<Effect> {
   try {
     return await changeMember(action, node, dryRun)

@@ -27,7 +27,7 @@ export interface Keys {
 
 export const listKeys = (signal?: AbortSignal) => call<Keys>('GET', '/cluster/keys/', { signal })
 
-/** Returns once no node accepts the key, which can take 15 seconds. The last operator key is refused without force. */
+/** Returns once no node accepts the key, which can take 15 seconds. The last operator key is rejected without force. */
 export const revokeKey = (sha256: string, force: boolean) => call<unknown>('DELETE', path`/cluster/keys/${sha256}/`, { query: { force }, timeoutMS: 20_000 })
 
 /** The cluster knows only the hour of a key's last use, and that hour may have begun before the key was created. */

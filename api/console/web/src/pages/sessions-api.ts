@@ -60,8 +60,8 @@ export interface SessionEvent {
   id: string
   type: string
   time: string
-  /** Null for a refused login. */
-  session_id: string // empty for a refused login
+  /** Null for a rejected login. */
+  session_id: string // empty for a rejected login
   user_id: string | null
   reason: string | null
   act?: { sub: string }
@@ -135,7 +135,7 @@ export async function findAlike(kind: 'user' | 'tenant', id: string, signal?: Ab
   return users.map((user) => user.user_id).filter((other) => other !== id)
 }
 
-/** Reads the logins of a user, how they ended, and what was refused; or those of one session. */
+/** Reads the logins of a user, how they ended, and what was rejected; or those of one session. */
 export const readHistory = (user: string, session: string | undefined, options: PageOptions, signal?: AbortSignal) =>
   call<HistoryPage>('GET', '/api/history/', { query: { user_id: user, session_id: session, ...options, consistency: consistency() }, signal })
 
@@ -192,7 +192,7 @@ export interface Ended {
   missing?: string[]
 }
 
-/** Ends all sessions of a user, or all except for one. The answer can take 14 seconds, if a node has just failed. */
+/** Ends all sessions of a user, or all except for one. The response can take 14 seconds, if a node has just failed. */
 export const endSessionsOf = (user: string, keepID?: string) =>
   change(call<Ended>('POST', '/api/sessions/invalidate-all/', { body: { user_id: user, keep_id: keepID }, timeoutMS: 20_000 }))
 

@@ -8,7 +8,7 @@ import type { Device, SessionEvent } from './sessions-api'
 export interface Line {
   /** Id of the newest event. */
   id: string
-  /** The sessions by their ids. A refused login has none. */
+  /** The sessions by their ids. A rejected login has none. */
   sessions: Map<string, Device | undefined>
   /** The device of the newest event. */
   device?: Device

@@ -12,7 +12,7 @@ export interface StartNode {
   id: string
   up: boolean
   leads: boolean
-  /** The status with which the node answers a request of the session: 200, 401 after its end, or 0 without an answer. */
+  /** The status with which the node responds to a request of the session: 200, 401 after its end, or 0 without a response. */
   session: number
 }
 

@@ -10,7 +10,7 @@ export interface Webhook {
   enabled: boolean
   disabled_reason?: string
   created_at: string
-  /** Only in the answer that makes the secret. */
+  /** Only in the response that makes the secret. */
   secret?: string
   status?: {
     state: 'ok' | 'retrying' | 'down' | 'disabled' | 'secret_unreadable'
@@ -43,7 +43,7 @@ export const listFailedEvents = async (id: string, signal?: AbortSignal) => (awa
 export const enableWebhook = (id: string, enabled: boolean) => call<Webhook>('PATCH', path`/cluster/webhooks/${id}/`, { body: { enabled } })
 export const rotateSecret = (id: string) => call<Webhook>('POST', path`/cluster/webhooks/${id}/rotate-secret/`)
 
-/** Sends a test event. The receiver has 15 seconds to answer. */
+/** Sends a test event. The receiver has 15 seconds to respond. */
 export const testWebhook = (id: string) => call<{ ok: boolean; status?: number; problem?: string; duration_ms: number }>('POST', path`/cluster/webhooks/${id}/test/`, { timeoutMS: 20_000 })
 
 /** Sends some failed events again, or all, and tries the events that wait at once. */
