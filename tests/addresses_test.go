@@ -26,6 +26,7 @@ var realAddresses = []string{
 
 // Somebody who runs an unedited example must not connect to a machine on their own network, trust it, or reach a stranger's.
 func TestExamples_UseReservedAddresses(t *testing.T) {
+	t.Chdir("..")
 	const pattern = `[0-9]{1,3}(\.[0-9]{1,3}){3,}(/[0-9]+)?|[0-9A-Fa-f]{4}(:[0-9A-Fa-f]{0,4}){2,7}(/[0-9]+)?`
 	found, err := exec.Command("git", "grep", "-I", "--word-regexp", "--only-matching", "--extended-regexp", pattern).Output()
 	if err != nil {

@@ -16,6 +16,8 @@ import (
 	"slices"
 	"strings"
 	"testing"
+
+	"github.com/holdfastdb/holdfast/internal/testing/must"
 )
 
 const module = "github.com/holdfastdb/holdfast/"
@@ -150,14 +152,6 @@ var forbiddenDependencies = []struct {
 	{"cmd", "google.golang.org/grpc", "it would double the size of the program: see cmd/internal/server/tracing"},
 }
 
-// TestMain makes all paths in this package relative to the root of the repository.
-func TestMain(m *testing.M) {
-	if err := os.Chdir(".."); err != nil {
-		panic(err)
-	}
-	m.Run()
-}
-
 type listed struct {
 	ImportPath                string
 	GoFiles                   []string
@@ -219,6 +213,7 @@ func within(library, path string) bool {
 }
 
 func TestImports_FollowTheTables(t *testing.T) {
+	t.Chdir("..")
 	inSource, inTests := map[[2]string]bool{}, map[[2]string]bool{} // pairs of the importing and the imported part
 	for _, p := range packages(t) {
 		from := part(p.ImportPath)
@@ -255,6 +250,7 @@ func TestImports_FollowTheTables(t *testing.T) {
 }
 
 func TestImports_OuterFoldersGoOneWay(t *testing.T) {
+	t.Chdir("..")
 	for _, p := range packages(t) {
 		from := part(p.ImportPath)
 		if !isOuter(from) {
@@ -274,6 +270,7 @@ func TestImports_OuterFoldersGoOneWay(t *testing.T) {
 }
 
 func TestImports_BinaryHasNoScriptsOrTestHelpers(t *testing.T) {
+	t.Chdir("..")
 	for _, p := range packages(t) {
 		if p.ImportPath != module+"cmd/holdfast" {
 			continue
@@ -290,6 +287,7 @@ func TestImports_BinaryHasNoScriptsOrTestHelpers(t *testing.T) {
 
 // With the build tag chaos, an environment variable can make a node crash.
 func TestCrashpoint_RequiresChaosBuildTag(t *testing.T) {
+	t.Chdir("..")
 	all := packages(t)
 	i := slices.IndexFunc(all, func(p listed) bool { return p.ImportPath == module+crashpoint })
 	if files := all[i].GoFiles; !slices.Equal(files, []string{"crashpoint.go"}) {
@@ -298,6 +296,7 @@ func TestCrashpoint_RequiresChaosBuildTag(t *testing.T) {
 }
 
 func TestImports_OnlyClusterUsesReplicationLibraries(t *testing.T) {
+	t.Chdir("..")
 	for _, p := range packages(t) {
 		// The scripts may import these libraries too: scripts/bench compares Holdfast with raft-boltdb. The simulation replaces
 		// the disk under Raft.
@@ -315,6 +314,7 @@ func TestImports_OnlyClusterUsesReplicationLibraries(t *testing.T) {
 }
 
 func TestImports_NoForbiddenLibraries(t *testing.T) {
+	t.Chdir("..")
 	for _, p := range packages(t) {
 		for _, f := range forbiddenDependencies {
 			if !within(module+f.folder, p.ImportPath) {
@@ -330,6 +330,7 @@ func TestImports_NoForbiddenLibraries(t *testing.T) {
 }
 
 func TestImports_DomainUsesOnlyStandardLibrary(t *testing.T) {
+	t.Chdir("..")
 	for _, p := range packages(t) {
 		if part(p.ImportPath) != "session" && part(p.ImportPath) != durations {
 			continue
@@ -343,12 +344,10 @@ func TestImports_DomainUsesOnlyStandardLibrary(t *testing.T) {
 }
 
 func TestSource_EveryPackageHasComment(t *testing.T) {
+	t.Chdir("..")
 	commented := map[string]bool{}
 	for _, path := range sourceFiles(t) {
-		file, err := parser.ParseFile(token.NewFileSet(), path, nil, parser.PackageClauseOnly|parser.ParseComments)
-		if err != nil {
-			t.Fatal(err)
-		}
+		file := must.Get(parser.ParseFile(token.NewFileSet(), path, nil, parser.PackageClauseOnly|parser.ParseComments))(t)
 		dir := filepath.Dir(path)
 		commented[dir] = commented[dir] || file.Doc != nil
 	}
@@ -360,12 +359,10 @@ func TestSource_EveryPackageHasComment(t *testing.T) {
 }
 
 func TestSource_NoFileIsTooLong(t *testing.T) {
+	t.Chdir("..")
 	const maxLines = 400
 	for _, path := range sourceFiles(t) {
-		source, err := os.ReadFile(path)
-		if err != nil {
-			t.Fatal(err)
-		}
+		source := must.Get(os.ReadFile(path))(t)
 		if lines := bytes.Count(source, []byte("\n")); lines > maxLines {
 			t.Errorf("%s has %d lines: split it, at most %d are allowed", path, lines, maxLines)
 		}
@@ -400,6 +397,7 @@ func sourceFiles(t *testing.T) []string {
 // The state would differ between the nodes if the state machine used a clock, random numbers or the environment of the
 // process. Each command contains the time and the random values that it needs.
 func TestStateMachine_DependsOnlyOnItsInput(t *testing.T) {
+	t.Chdir("..")
 	banned := []string{
 		"time.Now(", "time.Since(", "time.Until(", "time.After", "time.Sleep(", "time.Tick(", "time.NewTimer(", "time.NewTicker(",
 		`"math/rand`, `"crypto/rand"`, `"os"`, `"os/`, `"runtime"`, `"net"`, `"flag"`,
@@ -413,10 +411,7 @@ func TestStateMachine_DependsOnlyOnItsInput(t *testing.T) {
 			if strings.HasSuffix(file, "_test.go") {
 				continue
 			}
-			source, err := os.ReadFile(file)
-			if err != nil {
-				t.Fatal(err)
-			}
+			source := must.Get(os.ReadFile(file))(t)
 			for _, word := range banned {
 				if bytes.Contains(source, []byte(word)) {
 					t.Errorf("%s uses %s", file, word)
@@ -427,11 +422,9 @@ func TestStateMachine_DependsOnlyOnItsInput(t *testing.T) {
 }
 
 func TestGoMod_HasNoReplaceOrExclude(t *testing.T) {
+	t.Chdir("..")
 	for _, file := range []string{"go.mod", "client/go.mod"} {
-		mod, err := os.ReadFile(file)
-		if err != nil {
-			t.Fatal(err)
-		}
+		mod := must.Get(os.ReadFile(file))(t)
 		for line := range strings.Lines(string(mod)) {
 			for _, word := range []string{"replace", "exclude"} {
 				if strings.HasPrefix(line, word) {
@@ -445,10 +438,8 @@ func TestGoMod_HasNoReplaceOrExclude(t *testing.T) {
 // A program that uses the client downloads every module in the client's go.mod. So go.mod must not name the server or
 // its libraries.
 func TestClient_RequiresNoServerModules(t *testing.T) {
-	mod, err := os.ReadFile("client/go.mod")
-	if err != nil {
-		t.Fatal(err)
-	}
+	t.Chdir("..")
+	mod := must.Get(os.ReadFile("client/go.mod"))(t)
 	for _, library := range append([]string{"holdfastdb/holdfast "}, replicationLibraries...) {
 		if strings.Contains(string(mod), library) {
 			t.Errorf("client/go.mod requires %s: see client/doc.go", library)
@@ -459,11 +450,9 @@ func TestClient_RequiresNoServerModules(t *testing.T) {
 // The client is a module of its own and cannot import package session, so it has a copy of the error codes. This test
 // checks that the copy is complete.
 func TestClient_KnowsEveryErrorCode(t *testing.T) {
+	t.Chdir("..")
 	of := func(file string) map[string]string {
-		source, err := os.ReadFile(file)
-		if err != nil {
-			t.Fatal(err)
-		}
+		source := must.Get(os.ReadFile(file))(t)
 		codes := make(map[string]string)
 		for _, found := range regexp.MustCompile(`(?m)^\t(Code\w+) +Code = ("\w+")`).FindAllStringSubmatch(string(source), -1) {
 			codes[found[1]] = found[2]

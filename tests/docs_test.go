@@ -9,6 +9,8 @@ import (
 	"strconv"
 	"strings"
 	"testing"
+
+	"github.com/holdfastdb/holdfast/internal/testing/must"
 )
 
 var (
@@ -28,10 +30,7 @@ var (
 // prose returns the lines of a document that are not in code blocks.
 func prose(t *testing.T, path string) []string {
 	t.Helper()
-	raw, err := os.ReadFile(path)
-	if err != nil {
-		t.Fatal(err)
-	}
+	raw := must.Get(os.ReadFile(path))(t)
 	var lines []string
 	code := false
 	for line := range strings.Lines(string(raw)) {
@@ -81,6 +80,7 @@ func quoted(t *testing.T, document string) []string {
 }
 
 func TestDocs_NameOnlyExistingFiles(t *testing.T) {
+	t.Chdir("..")
 	checked := 0
 	for _, document := range sources(t, "*.md") {
 		for _, name := range quoted(t, document) {
@@ -105,6 +105,7 @@ func TestDocs_NameOnlyExistingFiles(t *testing.T) {
 // Checks that documents name only tests that exist. In docs/architecture.md and docs/decisions, it also checks the
 // names of functions and types, which it recognizes by their mixed case.
 func TestDocs_NameOnlyExistingGoIdentifiers(t *testing.T) {
+	t.Chdir("..")
 	namedBy := make(map[string]string)
 	for _, document := range sources(t, "*.md") {
 		aboutCode := document == "docs/architecture.md" || strings.HasPrefix(document, "docs/decisions/")
@@ -140,6 +141,7 @@ func TestDocs_NameOnlyExistingGoIdentifiers(t *testing.T) {
 var ownFile = regexp.MustCompile(`^https://github\.com/holdfastdb/holdfast/(?:blob|tree)/main/(.+)$`)
 
 func TestDocs_LinksResolve(t *testing.T) {
+	t.Chdir("..")
 	links := 0
 	for _, document := range sources(t, "*.md") {
 		for _, line := range prose(t, document) {
@@ -168,6 +170,7 @@ func TestDocs_LinksResolve(t *testing.T) {
 }
 
 func TestDocs_IndexListsEveryPage(t *testing.T) {
+	t.Chdir("..")
 	list := strings.Join(prose(t, "docs/README.md"), "\n")
 	for _, page := range sources(t, ":(glob)docs/*.md") {
 		if name := filepath.Base(page); name != "README.md" && !strings.Contains(list, "]("+name+")") {
@@ -178,16 +181,14 @@ func TestDocs_IndexListsEveryPage(t *testing.T) {
 
 // For each test that docs/architecture.md names as the proof of a promise, scripts/mutants must have a fault that it detects.
 func TestDocs_EveryProofDetectsMutant(t *testing.T) {
+	t.Chdir("..")
 	patches, err := filepath.Glob("scripts/mutants/*.patch")
 	if err != nil {
 		t.Fatal(err)
 	}
 	detecting := make(map[string]bool)
 	for _, patch := range patches {
-		raw, err := os.ReadFile(patch)
-		if err != nil {
-			t.Fatal(err)
-		}
+		raw := must.Get(os.ReadFile(patch))(t)
 		command, _, _ := strings.Cut(string(raw), "\n")
 		for _, name := range testInCommand.FindAllString(command, -1) {
 			detecting[name] = true
@@ -215,6 +216,7 @@ func TestDocs_EveryProofDetectsMutant(t *testing.T) {
 }
 
 func TestDocs_OperationsContentsListEverySection(t *testing.T) {
+	t.Chdir("..")
 	text := strings.Join(prose(t, "docs/operations.md"), "\n")
 	contents, _, _ := strings.Cut(text, "\n## ")
 	for line := range strings.SplitSeq(text, "\n") {
@@ -227,6 +229,7 @@ func TestDocs_OperationsContentsListEverySection(t *testing.T) {
 
 // The packages for JavaScript and Python are in no registry yet, so each README must say how to install them.
 func TestDocs_PackageReadmesExplainInstallation(t *testing.T) {
+	t.Chdir("..")
 	readmes, err := filepath.Glob("client/js/*/README.md")
 	if err != nil || len(readmes) < 3 {
 		t.Fatal(readmes, err)
@@ -241,6 +244,7 @@ func TestDocs_PackageReadmesExplainInstallation(t *testing.T) {
 
 // The guides install the clients from source, and the changelog's upgrade notes name versions.
 func TestClient_VersionsMatchLatestRelease(t *testing.T) {
+	t.Chdir("..")
 	latest := regexp.MustCompile(`(?m)^## ([\d.]+) `).FindStringSubmatch(strings.Join(prose(t, "CHANGELOG.md"), "\n"))[1]
 	declaration := regexp.MustCompile(`(?m)^(?:__version__ =|  "version":) "(.*)"`)
 	for _, file := range []string{
@@ -260,11 +264,9 @@ var (
 
 // zsh, the default shell of macOS, passes a pasted comment to the command as arguments.
 func TestDocs_ShellCommandsHaveNoComments(t *testing.T) {
+	t.Chdir("..")
 	for _, document := range sources(t, "*.md") {
-		text, err := os.ReadFile(document)
-		if err != nil {
-			t.Fatal(err)
-		}
+		text := must.Get(os.ReadFile(document))(t)
 		for _, block := range shellBlock.FindAll(text, -1) {
 			if line := shellComment.Find(block); line != nil {
 				t.Errorf("%s: move the comment into the text: %s", document, line)
@@ -274,6 +276,7 @@ func TestDocs_ShellCommandsHaveNoComments(t *testing.T) {
 }
 
 func TestGuides_HaveTheSameSections(t *testing.T) {
+	t.Chdir("..")
 	want := []string{"## The first login", "## Show a user's devices", "## In production", "## Recipes"}
 	for name := range strings.FieldsSeq("frontend express frameworks django python go") {
 		got := slices.DeleteFunc(prose(t, "docs/"+name+".md"), func(line string) bool { return !strings.HasPrefix(line, "## ") })

@@ -24,6 +24,7 @@ var figureBlock = regexp.MustCompile(`(?s)<!-- ([a-z-]+) -->\n.*?<!-- end -->`)
 
 // Each measured figure in the manual is in a block that is generated from docs/results.
 func TestFigures_MatchRecordedResults(t *testing.T) {
+	t.Chdir("..")
 	f := figures{t}
 	for page, blocks := range map[string]map[string]func() string{
 		"README.md": {"headline": f.headline},
