@@ -29,7 +29,7 @@ function ArchiveList() {
   return (
     <Page
       title="Backups"
-      lead="A backup is all of the cluster’s data in one file."
+      lead="A backup holds sessions, items, Redis values, webhooks, events, and the audit trail. It leaves out API keys, the cluster key, and provider tokens."
       actions={possible && <Button kind="primary" busy={save !== undefined} onClick={start}>Save now</Button>}
     >
       <Freshness of={polled} />
