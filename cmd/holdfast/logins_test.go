@@ -26,9 +26,9 @@ import (
 )
 
 // loginProvider contains the examples from an identity provider's documentation. Only their hosts, audiences and client
-// ids are replaced by those in docs/logins.md.
+// ids are replaced by those in docs/providers.md.
 type loginProvider struct {
-	name    string            // first column of the provider's row in docs/logins.md
+	name    string            // heading of the provider's section in docs/providers.md
 	sources string            // where the examples are published
 	pages   map[string]string // responses of the provider by URL; {key} is replaced by the test's public key
 	header  string            // header of a login JWT, without alg and kid
@@ -36,7 +36,7 @@ type loginProvider struct {
 	user    string            // expected user id of the session
 	tenant  string
 	logout  string              // claims of a logout token; empty if the provider sends none
-	flags   func(string) string // adapts the flags from docs/logins.md; nil if they fit
+	flags   func(string) string // adapts the flags from docs/providers.md; nil if they fit
 }
 
 const backchannelEvent = `"events": {"http://schemas.openid.net/event/backchannel-logout": {}}`
@@ -232,15 +232,20 @@ func loginProviders() []loginProvider {
 	}
 }
 
-// providerRows maps the name of each provider in docs/logins.md to the flags and the last column of its row.
-func providerRows(t *testing.T) map[string][2]string {
+// providerSettings maps the name of each provider with login JWTs in docs/providers.md to its flags, and to what its section says
+// about back-channel logout.
+func providerSettings(t *testing.T) map[string][2]string {
 	t.Helper()
-	text := must.Get(os.ReadFile("../../docs/logins.md"))(t)
-	rows := make(map[string][2]string)
-	for _, row := range regexp.MustCompile("(?m)^\\| ([\\w -]+) \\| `(--jwt-issuer [^`]+)` \\|.*\\| ([^|]+) \\|$").FindAllStringSubmatch(string(text), -1) {
-		rows[row[1]] = [2]string{row[2], row[3]}
+	text := must.Get(os.ReadFile("../../docs/providers.md"))(t)
+	items := regexp.MustCompile("(?s)Login JWTs:\\W+(--jwt-issuer [^`]+).*Back-channel logout:\\W+(Yes|No)\\b")
+	providers := make(map[string][2]string)
+	for section := range strings.SplitSeq(string(text), "\n## ") {
+		name, _, _ := strings.Cut(section, "\n")
+		if found := items.FindStringSubmatch(section); found != nil {
+			providers[name] = [2]string{found[1], found[2]}
+		}
 	}
-	return rows
+	return providers
 }
 
 // standIn starts a server on loopback that takes the place of all identity providers. Every https connection of this
@@ -293,14 +298,14 @@ func issue(t *testing.T, key *rsa.PrivateKey, header, claims string, more jwt.Ma
 
 func TestLogins_EachProviderWorksAsDocumented(t *testing.T) {
 	key := must.Get(rsa.GenerateKey(rand.Reader, 2048))(t)
-	rows := providerRows(t)
+	rows := providerSettings(t)
 	tried := make(map[string]bool)
 	for _, p := range loginProviders() {
 		tried[p.name] = true
 		t.Run(p.name, func(t *testing.T) {
 			row, there := rows[p.name]
 			if !there || p.sources == "" {
-				t.Fatal("it has no row in docs/logins.md, or no source")
+				t.Fatal("it has no settings in docs/providers.md, or no source")
 			}
 			if p.flags != nil {
 				row[0] = p.flags(row[0])
@@ -320,8 +325,8 @@ func TestLogins_EachProviderWorksAsDocumented(t *testing.T) {
 					t.Errorf("%s: %+v", name, got)
 				}
 			}
-			if promised := strings.HasPrefix(row[1], "yes"); promised != (p.logout != "") {
-				t.Errorf("docs/logins.md says of back-channel logout: %s", row[1])
+			if promised := row[1] == "Yes"; promised != (p.logout != "") {
+				t.Errorf("docs/providers.md says of back-channel logout: %s", row[1])
 			}
 			if p.logout == "" {
 				return
@@ -336,10 +341,10 @@ func TestLogins_EachProviderWorksAsDocumented(t *testing.T) {
 	}
 	for name := range rows {
 		if !tried[name] {
-			t.Errorf("nothing tries the row of %s", name)
+			t.Errorf("nothing tries the settings of %s", name)
 		}
 	}
 	if len(rows) != 12 {
-		t.Errorf("docs/logins.md has %d providers", len(rows))
+		t.Errorf("docs/providers.md has login JWTs of %d providers", len(rows))
 	}
 }
