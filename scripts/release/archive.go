@@ -39,7 +39,7 @@ func (s *source) writeArchives(dir string, builds []build) error {
 		}
 		files := []file{{name: top + "/holdfast", mode: 0o755, content: binary}}
 		for name, path := range from {
-			content, err := s.installed(path)
+			content, err := s.installed(path, "./holdfast")
 			if err != nil {
 				return err
 			}

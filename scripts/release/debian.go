@@ -75,7 +75,7 @@ func (s *source) preparePackageFiles() error {
 		}
 	}
 	for _, path := range s.manual {
-		text, err := s.installed(path)
+		text, err := s.installed(path, "holdfast")
 		if err != nil {
 			return err
 		}
@@ -83,7 +83,7 @@ func (s *source) preparePackageFiles() error {
 		if err := os.MkdirAll(filepath.Dir(to), 0o755); err != nil {
 			return err
 		}
-		if err := os.WriteFile(to, bytes.ReplaceAll(text, []byte("`./holdfast"), []byte("`holdfast")), 0o644); err != nil {
+		if err := os.WriteFile(to, text, 0o644); err != nil {
 			return err
 		}
 	}

@@ -24,13 +24,15 @@ func manual(ctx context.Context, root string) ([]string, error) {
 	}), nil
 }
 
-// installed returns a file as an installation has it, without the rest of the repository.
-func (s *source) installed(name string) ([]byte, error) {
+// installed returns a file as an installation has it, without the rest of the repository. Documents name the program
+// as that installation runs it.
+func (s *source) installed(name, program string) ([]byte, error) {
 	content, err := os.ReadFile(s.path(name))
 	if err != nil || filepath.Ext(name) != ".md" {
 		return content, err
 	}
-	return []byte(s.linkToGitHub(name, string(content), s.manual)), nil
+	text := strings.ReplaceAll(string(content), "`~/go/bin/holdfast", "`"+program)
+	return []byte(s.linkToGitHub(name, text, s.manual)), nil
 }
 
 // linkToGitHub makes the links of a document lead to GitHub, except for those to the files that are beside it.
