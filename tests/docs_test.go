@@ -194,8 +194,8 @@ func TestDocs_EveryProofDetectsMutant(t *testing.T) {
 			detecting[name] = true
 		}
 	}
-	if places := "in " + strconv.Itoa(len(patches)) + " places"; !strings.Contains(strings.Join(prose(t, "docs/proof.md"), "\n"), places) {
-		t.Errorf("docs/proof.md does not say that the source is broken %s", places)
+	if places := "in " + strconv.Itoa(len(patches)) + " places"; !strings.Contains(strings.Join(prose(t, "docs/testing-methods.md"), "\n"), places) {
+		t.Errorf("docs/testing-methods.md does not say that the source is broken %s", places)
 	}
 	_, promises, _ := strings.Cut(strings.Join(prose(t, "docs/architecture.md"), "\n"), "\n## The promises\n")
 	promises, _, _ = strings.Cut(promises, "\n## ")

@@ -33,7 +33,8 @@ func TestFigures_MatchRecordedResults(t *testing.T) {
 			"capacity": f.capacity, "life": f.life, "peer-failover": f.peerFailover, "throughput": f.throughput, "latency": f.latency,
 			"ports": f.ports, "failover": f.failover, "large-stores": f.largeStores, "origins": f.origins,
 		},
-		"docs/proof.md": {"totals": f.totals, "degrees": f.degrees, "stall": f.stall, "soak": f.soak},
+		"docs/proof.md":           {"totals": f.totals},
+		"docs/testing-methods.md": {"degrees": f.degrees, "soak": f.soak},
 	} {
 		text := string(must.Get(os.ReadFile(page))(t))
 		want := text
@@ -324,12 +325,6 @@ func (f figures) degrees() string {
 	}
 	return fmt.Sprintf("[%d minutes](results/degrees.json) on commit %s injected %d faults. Failed runs: %d. Runs that didn't finish: %d. Each figure is the worst one.\n\n%s\n\n%s",
 		all.Seconds/60, all.Commit, all.Faults, len(all.FailedRuns), all.Repeated+len(all.Unfinished), table(slow), table(bursts))
-}
-
-func (f figures) stall() string {
-	s := record[results.Simulation](f.t, "stall")
-	return fmt.Sprintf("[%s runs](results/stall.json) of commit %s inject %s faults of those kinds. Failed runs: %d. Further runs that didn't finish: %d.",
-		grouped(s.Seeds), s.Commit, grouped(s.Faults), len(s.Broken), unfinished(s))
 }
 
 // unfinished counts the runs that started without ending, whether or not they were repeated.

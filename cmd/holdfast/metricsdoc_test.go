@@ -170,7 +170,7 @@ func sectionOf(name string) int {
 const metricsPreface = "# Metrics\n\n" +
 	"Each node serves Prometheus metrics at `/metrics` on port 8080 (`--http-addr`), or on `--admin-addr` if you set it. The endpoint\n" +
 	"exposes no secrets or user data, but it's unauthenticated, so keep it private. See [Monitoring](../deploy/monitoring/README.md) for alerts and a dashboard.\n\n" +
-	"Names that end in `_total` are counters, histograms are marked, and the rest are gauges. The\n[glossary](architecture.md#glossary) defines terms such as *item*, *fresh*, and *sweep*.\n"
+	"Names that end in `_total` are counters, histograms are marked, and the rest are gauges. The\n[glossary](glossary.md) defines terms such as *item*, *fresh*, and *sweep*.\n"
 
 // document returns the text of docs/metrics.md.
 func document(all families) []byte {

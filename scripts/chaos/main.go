@@ -8,7 +8,7 @@
 //	history/  the recorded requests and responses
 //	check/    decides whether the cluster kept its promises
 //
-// Example: `make chaos FAULTS=kill-leader,cut-leader FOR=1m`. docs/proof.md describes the method and the results.
+// Example: `make chaos FAULTS=kill-leader,cut-leader FOR=1m`. docs/testing-methods.md describes the method.
 package main
 
 import (
