@@ -13,8 +13,10 @@ export const search: DefaultTheme.LocalSearchOptions = {
       // People type whole questions in their own words. Drop the filler, reduce each word to its stem, and merge synonyms.
       processTerm(term) {
         const word = term.toLowerCase();
-        const filler = /^(a|an|and|are|be|by|can|do|does|for|from|get|how|i|if|in|is|it|me|much|my|need|needed|of|on|or|s|should|t|that|the|to|what|when|where|why|with|won|you|your)$/;
-        if (filler.test(word)) return null;
+        const filler = `a about am an and any are aren as at be been but by can could d did didn do does doesn don for from had happen happens has have how
+          i if in is isn it its ll m me much my need needed needs of on or our re s should so t than that the their them then there these they this to too us
+          use using ve want was wasn way we were what when where which why will with won work works would you your`;
+        if (filler.split(/\s+/).includes(word)) return null;
         const stem = word.replace(/ies$/, "y").replace(/(?<=\w{2}[^s])s$/, "").replace(/(?<=\w{4})(ing|ed|e)$|(?<=\w{3}t)ion$/, "");
         const synonyms = [
           "log sign logg", "login signin", "logout signout", "revok destroy invalidat terminat revocat", "expir expiry expirat", "timeout ttl lifetim lifespan",
@@ -31,7 +33,7 @@ export const search: DefaultTheme.LocalSearchOptions = {
       // Most questions contain this word, so it says little about the right page.
       boostTerm: (term) => (term === "session" ? 0.25 : 1),
       // Rank the guides first, then the references, then the changelog and the pages about internals.
-      boostDocument: (id) => (/CHANGELOG|\/(decisions\/|architecture|formats|proof|asvs|contributing)|docs\/#/.test(id) ? 0.3 : /\/(api\/|client\/|examples\/|commands|reference)/.test(id) ? 0.5 : 1),
+      boostDocument: (id) => (/CHANGELOG|\/(contributing\/|proof|asvs)|docs\/#/.test(id) ? 0.3 : /\/(api\/|client\/|examples\/|commands|reference)/.test(id) ? 0.5 : 1),
     },
   },
 };
