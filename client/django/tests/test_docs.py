@@ -67,7 +67,7 @@ class DocumentTests(SimpleTestCase):
                     "python ", sys.executable + " "
                 )
 
-            make_run, project, start = blocks("docs/django.md", "sh")[:3]
+            project, start = blocks("docs/django.md", "sh")[:2]
             urls = "".join(code for code in blocks("docs/django.md", "python") if "urlpatterns" in code)
             script = f"set -e\n{project}cat > shop/urls.py <<'END'\n{urls}END\n{start}"
             env = {name: value for name, value in os.environ.items() if name != "DJANGO_SETTINGS_MODULE"}

@@ -71,7 +71,7 @@ class GuideTests(unittest.TestCase):
         real.update({"127.0.0.1:8000": address, "--port 8000": "--port " + address.split(":")[1]})
         install, start = blocks(framework, "sh")
         code = blocks(framework, "python")[0] + blocks("Show a user's devices", "python")[framework == "Flask"]
-        script = f"set -e\n{blocks('The first login', 'sh')[1]}{install}cat > shop.py <<'END'\n{code}END\n{start}"
+        script = f"set -e\n{blocks('The first login', 'sh')[0]}{install}cat > shop.py <<'END'\n{code}END\n{start}"
         env = {**os.environ, "PATH": f"{Path(sys.executable).parent}:{os.environ['PATH']}", "PYTHONUNBUFFERED": "1"}
         with open(directory / "log", "w+") as log:
             shop = subprocess.Popen(
