@@ -244,7 +244,7 @@ test-helm: ## Test one part: test the Helm chart in deploy/helm
 	@if scripts/ci-packages helm; then export HOLDFAST_TOOLS=required; fi; cd deploy/helm && $(GO) test $(GO_TEST_FLAGS) -count=1 .
 .PHONY: test-kubernetes
 test-kubernetes: build ## Test one part: run the manual's procedures on the Kubernetes cluster in HOLDFAST_TEST_CONTEXT; it drains a machine
-	@test -n "$$HOLDFAST_TEST_CONTEXT" || { echo "set HOLDFAST_TEST_CONTEXT to the kubectl context of a test cluster: see docs/testing-methods.md" >&2; exit 2; }
+	@test -n "$$HOLDFAST_TEST_CONTEXT" || { echo "set HOLDFAST_TEST_CONTEXT to the kubectl context of a test cluster: see docs/contributing/test-methods.md" >&2; exit 2; }
 	cd deploy/helm && $(GO) test $(GO_TEST_FLAGS) -count=1 -timeout 60m -v ./live
 manifests: ## Build and publish: write the manifests in deploy/kubernetes from the Helm chart
 	@scripts/ci-packages helm && cd deploy/helm && $(GO) test $(GO_TEST_FLAGS) -count=1 -run TestChart_GeneratesPlainManifests . -update
@@ -328,7 +328,7 @@ soak: build ## Measure: keep three nodes under a steady load for FOR (default 1m
 	$(GO) run ./scripts/soak $(if $(filter file,$(origin FOR)),,-for $(FOR)) $(if $(RATE),-rate $(RATE)) $(RECORDING) $(ARGS)
 
 # The targets below inject faults into real nodes. If they run as root, each node has its own network and disk; see
-# docs/testing-methods.md.
+# docs/contributing/test-methods.md.
 CHAOS := $(WITH_NODE) $(GO) run ./scripts/chaos -bin bin/holdfast -hooks-bin bin/holdfast-chaos -older-bin bin/holdfast-older $(RECORDING)
 FAULTS ?= all
 NODES ?= 3

@@ -11,7 +11,7 @@ import (
 
 // batcher groups the commands of concurrent callers into batches. It decides only when a batch is
 // sent and which commands it contains. It never retries, and knows nothing of leaders.
-// Callers need only its method "do". docs/decisions/0065-writes-travel-in-batches.md explains the rules.
+// Callers need only its method "do". docs/contributing/decisions/0065-writes-travel-in-batches.md explains the rules.
 type batcher struct {
 	// send sends one batch. It returns a result for each command, or an error for all of them.
 	send   func(commands [][]byte) ([]commandResult, error)

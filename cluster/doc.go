@@ -72,5 +72,5 @@
 //   - Close waits for every goroutine that the node started. Only a node that stopped
 //     because of a disk fault gives up waiting.
 //
-// docs/formats.md describes the data directory.
+// docs/contributing/formats.md describes the data directory.
 package cluster

@@ -221,7 +221,7 @@ func TestImports_FollowTheTables(t *testing.T) {
 			continue
 		}
 		if _, listed := allowedImports[from]; !listed {
-			t.Errorf("%s: add the folder to allowedImports, and the reason for it to docs/architecture.md", p.ImportPath)
+			t.Errorf("%s: add the folder to allowedImports, and the reason for it to docs/contributing/architecture.md", p.ImportPath)
 		}
 		check := func(who string, imports, allowed []string, seen map[[2]string]bool) {
 			for _, i := range imports {

@@ -102,13 +102,13 @@ func TestDocs_NameOnlyExistingFiles(t *testing.T) {
 	}
 }
 
-// Checks that documents name only tests that exist. In docs/architecture.md and docs/decisions, it also checks the
+// Checks that documents name only tests that exist. In docs/contributing/architecture.md and docs/contributing/decisions, it also checks the
 // names of functions and types, which it recognizes by their mixed case.
 func TestDocs_NameOnlyExistingGoIdentifiers(t *testing.T) {
 	t.Chdir("..")
 	namedBy := make(map[string]string)
 	for _, document := range sources(t, "*.md") {
-		aboutCode := document == "docs/architecture.md" || strings.HasPrefix(document, "docs/decisions/")
+		aboutCode := document == "docs/contributing/architecture.md" || strings.HasPrefix(document, "docs/contributing/decisions/")
 		for _, text := range quoted(t, document) {
 			for name := range strings.SplitSeq(text, ".") {
 				ofLibrary := strings.HasPrefix(text, "raft.")
@@ -172,14 +172,15 @@ func TestDocs_LinksResolve(t *testing.T) {
 func TestDocs_IndexListsEveryPage(t *testing.T) {
 	t.Chdir("..")
 	list := strings.Join(prose(t, "docs/README.md"), "\n")
-	for _, page := range sources(t, ":(glob)docs/*.md") {
-		if name := filepath.Base(page); name != "README.md" && !strings.Contains(list, "]("+name+")") {
+	for _, page := range slices.Concat(sources(t, ":(glob)docs/*.md"), sources(t, ":(glob)docs/contributing/*.md")) {
+		// formats.md only leads to its successor: the OpenAPI documents of early releases name it.
+		if name := strings.TrimPrefix(page, "docs/"); name != "README.md" && name != "formats.md" && !strings.Contains(list, "]("+name+")") {
 			t.Errorf("docs/README.md has no link to %s", name)
 		}
 	}
 }
 
-// For each test that docs/architecture.md names as the proof of a promise, scripts/mutants must have a fault that it detects.
+// For each test that docs/contributing/architecture.md names as the proof of a promise, scripts/mutants must have a fault that it detects.
 func TestDocs_EveryProofDetectsMutant(t *testing.T) {
 	t.Chdir("..")
 	patches, err := filepath.Glob("scripts/mutants/*.patch")
@@ -194,10 +195,10 @@ func TestDocs_EveryProofDetectsMutant(t *testing.T) {
 			detecting[name] = true
 		}
 	}
-	if places := "in " + strconv.Itoa(len(patches)) + " places"; !strings.Contains(strings.Join(prose(t, "docs/testing-methods.md"), "\n"), places) {
-		t.Errorf("docs/testing-methods.md does not say that the source is broken %s", places)
+	if places := "in " + strconv.Itoa(len(patches)) + " places"; !strings.Contains(strings.Join(prose(t, "docs/contributing/test-methods.md"), "\n"), places) {
+		t.Errorf("docs/contributing/test-methods.md does not say that the source is broken %s", places)
 	}
-	_, promises, _ := strings.Cut(strings.Join(prose(t, "docs/architecture.md"), "\n"), "\n## The promises\n")
+	_, promises, _ := strings.Cut(strings.Join(prose(t, "docs/contributing/architecture.md"), "\n"), "\n## The promises\n")
 	promises, _, _ = strings.Cut(promises, "\n## ")
 	for promise := range strings.SplitSeq(promises, "\n") {
 		if !rowOfPromise.MatchString(promise) {

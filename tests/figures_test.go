@@ -33,8 +33,8 @@ func TestFigures_MatchRecordedResults(t *testing.T) {
 			"capacity": f.capacity, "life": f.life, "peer-failover": f.peerFailover, "throughput": f.throughput, "latency": f.latency,
 			"ports": f.ports, "failover": f.failover, "large-stores": f.largeStores, "origins": f.origins,
 		},
-		"docs/proof.md":           {"totals": f.totals},
-		"docs/testing-methods.md": {"degrees": f.degrees, "soak": f.soak},
+		"docs/proof.md":                     {"totals": f.totals},
+		"docs/contributing/test-methods.md": {"degrees": f.degrees, "soak": f.soak},
 	} {
 		text := string(must.Get(os.ReadFile(page))(t))
 		want := text
@@ -323,7 +323,7 @@ func (f figures) degrees() string {
 		}
 		bursts = append(bursts, line)
 	}
-	return fmt.Sprintf("[%d minutes](results/degrees.json) on commit %s injected %d faults. Failed runs: %d. Runs that didn't finish: %d. Each figure is the worst one.\n\n%s\n\n%s",
+	return fmt.Sprintf("[%d minutes](../results/degrees.json) on commit %s injected %d faults. Failed runs: %d. Runs that didn't finish: %d. Each figure is the worst one.\n\n%s\n\n%s",
 		all.Seconds/60, all.Commit, all.Faults, len(all.FailedRuns), all.Repeated+len(all.Unfinished), table(slow), table(bursts))
 }
 
@@ -343,7 +343,7 @@ func (f figures) soak() string {
 		}
 	}
 	return table(append([]string{
-		fmt.Sprintf("[%d minutes at full load](results/soak-full.json) | Commit %s", s.Seconds/60, s.Commit),
+		fmt.Sprintf("[%d minutes at full load](../results/soak-full.json) | Commit %s", s.Seconds/60, s.Commit),
 		"Logins | " + grouped(s.Logins), "Leaders killed | " + grouped(s.LeadersKilled), "Failed requests | " + grouped(s.Failed),
 		"Measures that stayed level | " + grouped(level), "Measures that grew | " + cmp.Or(strings.Join(grew, ", "), "None"),
 	}, files...))

@@ -1,5 +1,5 @@
 // Package items stores data beside sessions: the items of the HTTP API, and the values of the Redis port. A value is an item whose
-// key is blinded; see docs/decisions/0057-keys-of-values-are-blinded.md.
+// key is blinded; see docs/contributing/decisions/0057-keys-of-values-are-blinded.md.
 //
 // It knows neither HTTP nor the Redis protocol.
 package items

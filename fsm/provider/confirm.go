@@ -9,7 +9,7 @@ import (
 	"github.com/holdfastdb/holdfast/session"
 )
 
-// Confirmer says which sessions the provider must confirm, and reads its responses. See docs/decisions/0067-confirmations.md.
+// Confirmer says which sessions the provider must confirm, and reads its responses. See docs/contributing/decisions/0067-confirmations.md.
 type Confirmer interface {
 	// IntervalFor returns how often the provider must confirm a session, or 0 if it never must.
 	IntervalFor(*session.Session) time.Duration

@@ -1,5 +1,5 @@
 // Package provider keeps the tokens that an identity provider has issued for a session, and refreshes them. At most one node
-// refreshes a session's tokens at a time; see docs/decisions/0064-one-refresh-at-a-time.md. A refresh can also confirm that the
+// refreshes a session's tokens at a time; see docs/contributing/decisions/0064-one-refresh-at-a-time.md. A refresh can also confirm that the
 // provider still knows the session's user.
 //
 // It doesn't know the provider's protocol, which the interface Provider hides.

@@ -8,7 +8,7 @@
 //	history/  the recorded requests and responses
 //	check/    decides whether the cluster kept its promises
 //
-// Example: `make chaos FAULTS=kill-leader,cut-leader FOR=1m`. docs/testing-methods.md describes the method.
+// Example: `make chaos FAULTS=kill-leader,cut-leader FOR=1m`. docs/contributing/test-methods.md describes the method.
 package main
 
 import (
