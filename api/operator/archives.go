@@ -13,7 +13,7 @@ import (
 	"github.com/holdfastdb/holdfast/session"
 )
 
-// Archives saves and restores all data of the cluster. Errors meant for clients are *session.Error values.
+// Archives saves and restores backups. Errors meant for clients are *session.Error values.
 type Archives interface {
 	// Save makes an archive that holds every write acknowledged before the call. An archive of many gigabytes takes
 	// minutes. Only ctx limits the time. The caller closes the archive.
@@ -34,7 +34,7 @@ type RestoreResponse struct {
 	TookMS   int64                  `json:"took_ms"`
 }
 
-// Archive contains all data of the cluster.
+// Archive is a backup of the cluster's table.
 type Archive struct {
 	io.ReadCloser
 	Size  int64  // bytes

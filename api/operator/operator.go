@@ -32,7 +32,7 @@ type Parts struct {
 	// /cluster/keys/ responds with 404.
 	StoredKeys StoredKeys
 	KeyFiles   func(ctx context.Context) []KeyFile
-	// Archives saves and restores all data of the cluster. If it is nil, /cluster/snapshot responds with 404.
+	// Archives saves and restores backups. If it is nil, /cluster/snapshot responds with 404.
 	Archives Archives
 	// StoredArchives are the archives in the directories of the members. If it is nil, /cluster/archives/ responds with 404.
 	StoredArchives StoredArchives

@@ -54,6 +54,10 @@ const questions = {
   "address already in use": "trouble",
   "test my app without a cluster": "testing",
   "can I deploy on vercel": "serverless",
+  "does it work with websockets": "logout",
+  "my session is too large": "concepts",
+  "why doesn't my cookie work": "cookies",
+  "I want to use keycloak": "providers",
   "put a login in front of an app with nginx": "forward-auth",
 };
 

@@ -21,7 +21,7 @@ export const search: DefaultTheme.LocalSearchOptions = {
         const synonyms = [
           "log sign logg", "login signin", "logout signout", "revok destroy invalidat terminat revocat", "expir expiry expirat", "timeout ttl lifetim lifespan",
           "memory ram", "kubernet k8s", "backup snapshot", "fram ifram", "openid oidc oauth", "tls ssl", "exempt skip bypass whitelist", "sett config configur configurat",
-          "upstream applicat app", "concurrent parallel simultaneou", "user person peopl", "tenant org organizat",
+          "upstream applicat app", "concurrent parallel simultaneou", "user person peopl", "tenant org organizat", "larg big",
         ];
         return synonyms.find((words) => words.split(" ").includes(stem))?.split(" ")[0] ?? stem;
       },

@@ -1,4 +1,4 @@
-// Package archive downloads, checks and restores archives, which contain all data of a cluster. It implements `holdfast
+// Package archive downloads, checks and restores backups. It implements `holdfast
 // snapshot` with its verbs save, list, inspect and restore.
 //
 // A downloaded file gets its final name only after it has been read back without an error, and no archive is sent to a

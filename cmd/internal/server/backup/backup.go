@@ -1,4 +1,4 @@
-// Package backup writes archives of all data: into a folder on a schedule (Schedule), and to and from clients of the HTTP API
+// Package backup writes archives of the table: into a folder on a schedule (Schedule), and to and from clients of the HTTP API
 // (Transfers). Stored lists the archives of all members.
 //
 // An archive never fills the disk, and a folder that hangs never blocks the node.
@@ -33,7 +33,7 @@ type Config struct {
 	Logger  *slog.Logger
 }
 
-// SaveFunc writes an archive of all data to w, and returns the index of the state that it contains.
+// SaveFunc writes an archive of the table to w, and returns the index of the state that it contains.
 type SaveFunc func(ctx context.Context, w io.Writer) (session.Index, error)
 
 // writeArchive writes an archive to an empty file through the writer to, and leaves the file ready to be read from its start.

@@ -16,7 +16,7 @@ import (
 // maxArchives limits how many archives a node makes or sends at the same time: each needs a processor and disk space.
 const maxArchives = 2
 
-// Transfers makes and restores archives of all data for the HTTP API. It writes an archive to a temporary file before it
+// Transfers makes and restores backups for the HTTP API. It writes an archive to a temporary file before it
 // sends it: making an archive holds a read transaction of bbolt open, and the table's file grows until that transaction
 // ends. If the archive were sent directly, a slow client would keep the transaction open for long.
 type Transfers struct {

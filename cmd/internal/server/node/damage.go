@@ -54,7 +54,7 @@ func (s *Server) examine(err error) error {
 // examineTimeout limits how long examine reads the table.
 const examineTimeout = 20 * time.Second
 
-// saveState writes an archive of all data to w. It reads the whole table, and stops the node if it finds damage.
+// saveState writes a backup to w. It reads the whole table, and stops the node if it finds damage.
 func (s *Server) saveState(ctx context.Context, w io.Writer) (session.Index, error) {
 	at, err := s.features.Admin.Save(ctx, w)
 	if errors.Is(err, machine.ErrStateHash) || errors.Is(err, storage.ErrCorrupt) {
