@@ -248,7 +248,7 @@ func (f figures) failover() string {
 		{"The leader's process is killed", "kill-leader"},
 		{"The leader's machine goes silent", "cut-leader"},
 		{"30% of packets are lost", "loss"},
-		{"The leader's disk hangs (see `--disk-timeout`)", "hang-disk"},
+		{"The leader's disk hangs", "hang-disk"},
 	} {
 		pauses := f.pauses(l.row)
 		rows = append(rows, fmt.Sprintf("%s | %.2f s | %.2f s | %s", l.title, median(pauses), slices.Max(pauses), grouped(len(pauses))))
