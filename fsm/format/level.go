@@ -46,7 +46,6 @@ const (
 	// LevelOutages pauses the grace periods of rotations after every gap in the log that shows an outage, even if no
 	// election follows it. A linked login can change its key in one step, and can have an email address and a name. Items may have
 	// session.MaxItemBytes, and a restore skips an item that has another user now.
-	// No release knows this level yet, so other features may be added to it.
 	LevelOutages = 9
 
 	// KnownLevel is the highest feature level that this release knows.

@@ -17,6 +17,7 @@ var released = map[uint16]string{
 	6: "2.3 8.3 9.2 24.2 34.1 35.1 36.1 37.1",
 	7: "2.4 9.3 19.2 24.3 34.2 38.1 39.1 40.1",
 	8: "17.2 41.1",
+	9: "17.3 41.2",
 }
 
 func TestCommandLevel_ReleasedLevelsAreFrozen(t *testing.T) {
