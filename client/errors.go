@@ -122,8 +122,9 @@ func (e *Error) temporary() bool {
 }
 
 // passing reports whether the status means that a node, or a proxy in front of it, is temporarily unable to answer.
+// Cloudflare responds with 520 to 524 where other proxies use 502 and 504.
 func passing(status int) bool {
-	return status == http.StatusBadGateway || status == http.StatusServiceUnavailable || status == http.StatusGatewayTimeout
+	return status >= http.StatusBadGateway && status <= http.StatusGatewayTimeout || status >= 520 && status <= 524
 }
 
 // answerError converts an answer that is not a success to an error.

@@ -28,9 +28,10 @@ type retryCase struct {
 }
 
 type sickness struct {
-	Frozen, Forgotten bool
-	Delay, Lasts      time.Duration
-	Rejects           string
+	Dead, Frozen, Forgotten bool
+	Delay, Lasts            time.Duration
+	Rejects                 string
+	Status                  int
 }
 
 // fakeNodes serves all addresses of a case through connections in memory.
@@ -79,6 +80,9 @@ func (f *fakeNodes) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	if node.Lasts > 0 && time.Since(*since) >= node.Lasts*time.Millisecond {
 		node = f.After
 	}
+	if node.Dead {
+		panic(http.ErrAbortHandler)
+	}
 	forgotten := node.Forgotten && r.Context().Value(isOldKey{}) == true
 	if since != nil && isCall && !forgotten {
 		f.requests.Add(1)
@@ -93,6 +97,10 @@ func (f *fakeNodes) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 		case <-r.Context().Done():
 		case <-time.After(node.Delay * time.Millisecond):
 		}
+	}
+	if node.Status != 0 {
+		w.WriteHeader(node.Status)
+		return
 	}
 	w.Header().Set("Holdfast-Index", "aaaaaaaaaaaaaaaa.7")
 	if isCall && node.Rejects != "" {

@@ -33,7 +33,7 @@ const (
 	silentTime = time.Second
 )
 
-// slowRoutes matches the paths for which a healthy node may need seconds.
+// slowRoutes matches the paths for which a healthy node may need seconds. Waiting for them is no reason for a warning.
 var slowRoutes = regexp.MustCompile(`^/(cluster/|api/(sessions/(invalidate-all|current/access-token)|backchannel-logout|items/[^/]+)/(\?|$))`)
 
 // request is a request that any node may answer. It must be safe to send repeatedly.
@@ -98,9 +98,11 @@ func (t *transport) call(caller context.Context, r *request) (*answer, error) {
 	if r.method == http.MethodGet && r.header.Get("Holdfast-Consistency") == "" {
 		timeout /= 3 // a write may have to wait for an election, but a local read does not
 	}
-	silence := time.AfterFunc(silentTime, t.nodes.reportSilence)
-	defer silence.Stop()
 	kind, quick := r.kind(), !slowRoutes.MatchString(r.path)
+	if quick {
+		silence := time.AfterFunc(silentTime, t.nodes.reportSilence)
+		defer silence.Stop()
+	}
 	for attempt := 1; ; attempt++ {
 		t.nodes.checkFailed(t.ready)
 		node, began := t.nodes.next(), time.Now()

@@ -1,6 +1,7 @@
 package holdfast_test
 
 import (
+	"errors"
 	"fmt"
 	"log/slog"
 	"net/http"
@@ -125,6 +126,18 @@ func TestWarnings_LogOutageOncePerMinute(t *testing.T) {
 			})
 		})
 	}
+}
+
+func TestWarnings_NoneForCallThatIsMeantToWait(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		log := logged(t)
+		hf := must.Get(holdfast.New(holdfast.Config{Addresses: []string{"a.invalid"}, Key: someKey, Transport: outage(nil)}))(t)
+		defer hf.Close()
+		_, err := hf.User("ada").RevokeAll(t.Context())
+		if got := log(); got != "" || !errors.Is(err, holdfast.ErrUnavailable) {
+			t.Errorf("logged %q, and returned %v", got, err)
+		}
+	})
 }
 
 // HTTP_PROXY is read once per process, so the test runs itself with this variable.

@@ -129,6 +129,14 @@ class TroubleTests(unittest.IsolatedAsyncioTestCase):
         self.assertEqual(len(log.output), 1)
         self.assertIn(self.address, log.output[0])
 
+    def test_a_call_that_is_meant_to_wait_logs_nothing(self) -> None:
+        holdfast = Holdfast(self.address, "hfk_x", timeout=0.3)
+        ring = mock.patch.object(threading.Timer, "cancel", threading.Timer.join)
+        with ring, mock.patch.object(transport, "SILENCE", 0.05), mock.patch.object(transport, "logger") as log:
+            with self.assertRaises(UnavailableError):
+                holdfast.sessions.end_all("ada")
+        log.warning.assert_not_called()
+
     def test_without_a_key_an_application_starts_with_a_warning(self) -> None:
         with mock.patch.dict(os.environ, {"HOLDFAST_KEY": ""}):
             with self.assertLogs("holdfast_client", "WARNING") as log:

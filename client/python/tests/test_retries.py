@@ -71,12 +71,17 @@ class FakeNodes:
                 head = (await reader.readuntil(b"\r\n\r\n")).decode()  # no request has a body
                 self.encodings.add(head.partition("Accept-Encoding: ")[2].partition("\r")[0])
                 node, is_call = self.describe(address), "/readyz" not in head
+                if node.get("dead"):
+                    return
                 if node.get("forgotten") and is_old:
                     continue
                 if self.since is not None and is_call:
                     self.requests += 1
                     self.at_home += address == self.home
                 if node.get("frozen"):
+                    continue
+                if "status" in node:
+                    writer.write(f"HTTP/1.1 {node['status']} -\r\nContent-Length: 0\r\n\r\n".encode())
                     continue
                 await clock.wait(node.get("delay", 0) / 1000 if is_call else 0)
                 code = is_call and node.get("rejects")

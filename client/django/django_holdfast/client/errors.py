@@ -54,7 +54,8 @@ _KINDS = {
 }
 
 # The statuses with which a node or a proxy reports a temporary failure. Another node or a later attempt may succeed.
-PASSING = frozenset({502, 503, 504})
+# Cloudflare responds with 520 to 524 where other proxies use 502 and 504.
+PASSING = frozenset({502, 503, 504, 520, 521, 522, 523, 524})
 
 # The statuses with which a node refuses a call because of its content. 401 is not among them: it means that the node does
 # not accept the service key, and would tell a browser that its user is logged out.

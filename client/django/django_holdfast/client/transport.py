@@ -36,7 +36,7 @@ QUICK_TURNS = 4  # each quick save earns this many more retries
 # election.
 SLOW_ANSWER = 0.25
 SLOW_MEMORY = 300.0
-# The paths for which a healthy node may need seconds.
+# The paths for which a healthy node may need seconds. Waiting for them is no reason for a warning.
 SLOW_ROUTES = re.compile(
     r"/api/(sessions/(invalidate-all|current/access-token)|backchannel-logout|items/[^/]+)/(\?|$)"
 )
@@ -92,7 +92,7 @@ class Transport:
 
     def call_within(self, request: Request, limit: float) -> Answer:
         """Like :meth:`call`, but waits for at most ``limit`` seconds."""
-        if self._is_silent or time.monotonic() - self._answered < SILENCE:
+        if not request.is_quick or self._is_silent or time.monotonic() - self._answered < SILENCE:
             return self._call(request, limit)
         alarm = threading.Timer(SILENCE, self._report_silence)
         alarm.daemon = True

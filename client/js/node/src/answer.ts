@@ -59,10 +59,10 @@ export class Answer {
 
   /**
    * Reports whether the node, or a proxy in front of it, is temporarily unable to answer. Another node or a later
-   * attempt may succeed.
+   * attempt may succeed. Cloudflare responds with 520 to 524 where other proxies use 502 and 504.
    */
   get passing(): boolean {
-    return this.status === 502 || this.status === 503 || this.status === 504;
+    return (this.status >= 502 && this.status <= 504) || (this.status >= 520 && this.status <= 524);
   }
 
   /** Converts an unsuccessful response into an error. */

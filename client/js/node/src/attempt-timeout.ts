@@ -96,7 +96,7 @@ export class AttemptTimeout {
 /**
  * Returns the reason of a network error, or undefined for other errors, such as those with which Next.js ends the
  * prerendering of a page. Each runtime reports network errors in its own way: Bun with a code, Node.js as a TypeError
- * with a cause, and Deno as a TypeError with one of a few messages.
+ * with a cause, Deno as a TypeError with one of a few messages, and Cloudflare's workerd as a plain Error.
  */
 function networkFault(error: unknown): { message: string; code?: string } | undefined {
   // Compare the name: in some test environments the global TypeError is another class.
@@ -105,7 +105,7 @@ function networkFault(error: unknown): { message: string; code?: string } | unde
     return /^(?!NEXT_|ERR_INVALID_)[A-Z]/.test(code) ? { message: message.split(". ")[0]!, code } : undefined;
   }
   if (name !== "TypeError") {
-    return undefined;
+    return message === "Network connection lost." ? { message: "connection lost" } : undefined;
   }
   const inDeno = /^error (sending|reading) /.test(message);
   return cause ?? (inDeno ? { message: message.replace(/^.*\): /, "") } : undefined); // without the URL

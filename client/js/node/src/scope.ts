@@ -91,11 +91,11 @@ export class Scope {
 
   async #call(
     request: Pick<Request, "method" | "path" | "body"> & { headers: Headers },
-    { signal = this.#context.signal }: { signal?: AbortSignal | undefined },
+    { signal = this.#context.signal, isLogout }: Pick<Request, "signal" | "isLogout">,
     note?: (answer: Answer) => void,
   ): Promise<Answer> {
     const { method, path, headers, body } = request;
-    const answer = await this.transport.call({ method, path, headers: this.headers(headers), body, signal });
+    const answer = await this.transport.call({ method, path, headers: this.headers(headers), body, signal, isLogout });
     if (this.#credential) {
       this.#index = later(this.#index, answer.index);
       this.seen = this.#index && `${this.#index.split(".")[1]}-4294967295`;

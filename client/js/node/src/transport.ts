@@ -15,6 +15,8 @@ export interface Request {
   headers: Record<string, string>;
   body?: string | Uint8Array | undefined;
   signal?: AbortSignal | undefined;
+  /** Marks a put that logs a user out, as Passport's does. It looks like any other save, but must not wait behind them. */
+  isLogout?: boolean | undefined;
 }
 
 /** The longest pause between attempts, in milliseconds. */
@@ -36,7 +38,7 @@ const turnInterval = 100;
 /** Matches the requests that wait their turn on a busy node. Logouts and rotations don't. */
 const saves = /^(PATCH \/api\/|PUT \/api\/items\/|POST \/api\/.*\/(create|increment)\/(\?|$))/;
 
-/** Matches the paths for which a healthy node may need seconds. */
+/** Matches the paths for which a healthy node may need seconds. Waiting for them is no reason for a warning. */
 const slowRoutes = /^\/api\/(sessions\/(invalidate-all|current\/access-token)|backchannel-logout|items\/[^/]+)\/(\?|$)/;
 
 /**
@@ -80,6 +82,9 @@ export class Transport {
   /** Returns the response of a node, which may be a refusal. Throws if no node can answer in time. */
   async call(request: Request): Promise<Answer> {
     const now = performance.now();
+    if (slowRoutes.test(request.path)) {
+      return this.#callNodes(request, now + this.#timeout, false);
+    }
     if (!this.#batches || !this.#group?.calls || now - this.#group.began > groupTime) {
       this.#group = { began: now, calls: 0, wait: this.waiting() };
     }
@@ -88,19 +93,18 @@ export class Transport {
     group.calls++;
     this.#calls++;
     try {
-      return await this.#callNodes(request, now + this.#timeout);
+      return await this.#callNodes(request, now + this.#timeout, true);
     } finally {
       this.#calls--;
       --group.calls || group.wait.end();
     }
   }
 
-  async #callNodes(request: Request, deadline: number): Promise<Answer> {
-    const kind: Kind = request.method === "GET" ? "read" : saves.test(`${request.method} ${request.path}`) ? "save" : "other";
+  async #callNodes(request: Request, deadline: number, quick: boolean): Promise<Answer> {
+    const kind: Kind = request.method === "GET" ? "read" : !request.isLogout && saves.test(`${request.method} ${request.path}`) ? "save" : "other";
     // A local read never waits for an election, unlike a write. So the client can stop waiting for a silent node earlier.
     const local = kind === "read" && request.headers["Holdfast-Consistency"] !== "strong";
     const attemptTimeout = local ? this.#attemptTimeout / 3 : this.#attemptTimeout;
-    const quick = !slowRoutes.test(request.path);
     for (let attempt = 1; ; attempt++) {
       const node = this.nodes.next();
       const began = performance.now();

@@ -9,10 +9,12 @@ import { afterAll, beforeAll, describe, expect, onTestFinished, test, vi } from 
 import table from "../../../testdata/retries.json" with { type: "json" }; // explains the fields
 
 interface Sickness {
+  dead?: boolean;
   frozen?: boolean;
   forgotten?: boolean;
   delay?: number;
   rejects?: string;
+  status?: number;
   lasts?: number;
 }
 type Sicknesses = { [which in "home" | "all" | "after"]?: Sickness | undefined };
@@ -20,6 +22,10 @@ type Sicknesses = { [which in "home" | "all" | "after"]?: Sickness | undefined }
 const key = "hfk_the-service-key";
 const served = { status: 200, headers: { "holdfast-index": "aaaaaaaaaaaaaaaa.7" } as Record<string, string>, body: "" };
 const rejected = (code: string): typeof served => ({ status: 503, headers: { "content-type": "application/problem+json" }, body: JSON.stringify({ code }) });
+
+/** Fails as fetch does in Cloudflare's workerd: with a plain error that has neither a code nor a cause. */
+const workerdFetch: typeof fetch = (...call) =>
+  fetch(...call).catch((error: unknown) => Promise.reject(error instanceof TypeError ? new Error("Network connection lost.") : error));
 
 async function listen(listener: RequestListener): Promise<Server> {
   const server = createServer({ keepAliveTimeout: 0 }, listener);
@@ -54,6 +60,9 @@ class FakeNodes {
     const { home, all = {}, after = {} } = this.#sickness;
     const first: Sickness = since === undefined ? { delay: 50 } : (atHome && home) || all; // each first call needs a connection of its own
     const node = performance.now() - since! >= first.lasts! ? after : first;
+    if (node.dead) {
+      return void socket.destroy();
+    }
     if (node.forgotten && this.#old.has(socket)) {
       return;
     }
@@ -64,6 +73,9 @@ class FakeNodes {
     }
     if (node.frozen) {
       return;
+    }
+    if (node.status) {
+      return void response.writeHead(node.status).end();
     }
     if (calls && node.delay) {
       await new Promise((resolve) => setTimeout(resolve, node.delay));
@@ -98,6 +110,7 @@ afterAll(() => void vi.useRealTimers());
 describe.each<[string, () => HoldfastOptions, boolean]>([
   ["fetch", () => ({}), false],
   ["fetch and batches", () => ({}), true],
+  ["the fetch of workerd", () => ({ fetch: workerdFetch }), false],
   ["httpTransport", () => ({ transport: httpTransport() }), false],
   ["httpTransport and batches", () => ({ transport: httpTransport() }), true],
 ])("with %s", (_, options, batches) => {

@@ -121,6 +121,15 @@ describe("an outage", () => {
     expect(warn).toHaveBeenCalledOnce();
   });
 
+  test.for<[string, (holdfast: Holdfast) => Promise<unknown>]>([
+    ["revokeAll", (holdfast) => holdfast.user("ada").revokeAll()],
+    ["deleteOwned", (holdfast) => holdfast.items("shop").deleteOwned("ada")],
+  ])("is not logged for a call that is meant to wait: %s", async ([, call]) => {
+    call(new Holdfast({ addresses: "a.invalid", key: "hfk_key", fetch: isSilent })).catch(() => {});
+    await vi.advanceTimersByTimeAsync(5000);
+    expect(logged()).toEqual([]);
+  });
+
   test("is not logged after an answer, or when the caller has stopped waiting", async () => {
     const warn = vi.fn();
     const options: HoldfastOptions = { addresses: "a.invalid", key: "hfk_key", warn };

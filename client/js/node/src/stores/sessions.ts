@@ -54,6 +54,9 @@ export type Whose = Pick<SaveOptions, "owner" | "login" | "link">;
 const idAtEnd = /,"id":"[\w-]+ *"}$/;
 const expiryAtEnd = /,?"holdfast\.expires":([^,}]+)}$/;
 
+/** Spaces after the encrypted id say that the session has an owner. */
+const ownedId = /,"id":"[\w-]+ +"/;
+
 /**
  * Sessions of a framework that reads a session at the beginning of a request, and writes it at the end. Other requests
  * may change or end the session in between. Therefore:
@@ -228,7 +231,7 @@ export class Sessions<Session extends object> {
   /** Writes the session if it has changed, or extends it if necessary. Returns null if it has ended. */
   async #replace(name: Name, kept: Kept, json: string, options: SaveOptions): Promise<Kept | null> {
     if (json !== kept.json) {
-      return this.#put(name, json, options, kept.etag);
+      return this.#put(name, json, options, kept);
     }
     if (!needsExtension(kept, options)) {
       return kept;
@@ -238,10 +241,11 @@ export class Sessions<Session extends object> {
     return live ? { ...kept, ends: endOf(ttl) } : null;
   }
 
-  async #put(name: Name, json: string, options: SaveOptions, ifMatch?: string): Promise<Kept & { moved?: boolean }> {
+  async #put(name: Name, json: string, options: SaveOptions, replaced?: Kept): Promise<Kept & { moved?: boolean }> {
     const text = options.expires ? withField(json, "holdfast.expires", options.expires) : json;
     const ttl = itemTtl(options);
-    const put = this.#texts.put(name, text, { ttl, owner: options.owner, login: options.link, ifMatch });
+    const isLogout = replaced && options.owner === undefined && ownedId.test(replaced.json);
+    const put = this.#texts.put(name, text, { ttl, owner: options.owner, login: options.link, ifMatch: replaced?.etag, isLogout });
     const { etag, sessionId, moved } = await this.#withLogin(put, name, options);
     return { json, etag, ends: endOf(ttl), sessionId, moved };
   }

@@ -3,6 +3,7 @@ import { HoldfastError } from "../errors.js";
 import { Holdfast, serviceKeyOf } from "../holdfast.js";
 import type { StoreReading } from "../items.js";
 import type { Items, SetOptions, Value } from "../surface.js";
+import type { Request } from "../transport.js";
 import type { StoreOptions } from "./options.js";
 import { Seal, utf8 } from "./seal.js";
 
@@ -86,7 +87,7 @@ export class Texts {
   }
 
   /** Stores a text. If it's too large, the error names its largest field. */
-  async put(name: Name, text: string, options: Omit<SetOptions, "contentType">): ReturnType<Items["set"]> {
+  async put(name: Name, text: string, options: Omit<SetOptions, "contentType"> & Pick<Request, "isLogout">): ReturnType<Items["set"]> {
     const seal = this.#seal();
     const value = seal ? await seal.close(name, text) : text;
     if (value.length > mostBytes) {

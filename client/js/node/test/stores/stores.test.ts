@@ -9,6 +9,7 @@ import { HoldfastStore } from "@holdfast/node/express-session";
 import { createTwin, type Twin } from "@holdfast/node/testing";
 import type { BetterAuthOptions } from "better-auth";
 import type { SessionData } from "express-session";
+import { setImmediate as nextTurn } from "node:timers/promises";
 import { beforeEach, describe, expect, onTestFinished, test, vi } from "vitest";
 import * as auth0 from "./auth0.js";
 import * as betterAuth from "./better-auth.js";
@@ -85,6 +86,33 @@ describe("what leaves the process", () => {
     expect(sent.length).toBeGreaterThan(4);
     expect(sent.join()).not.toMatch(/tokenSet|"token"/);
     expect(sent.join()).not.toContain(token);
+  });
+});
+
+describe("in an overload, express-session's save", () => {
+  test.for<[string, string | undefined, string | undefined, number]>([
+    ["that logs out, as Passport's does, doesn't wait for a turn", "ada", undefined, 4],
+    ["of a user waits for its turn", "ada", "ada", 1],
+    ["of a guest waits for its turn", undefined, undefined, 1],
+  ])("%s", async ([, before, after, retries]) => {
+    const user = (session: SessionData): string | undefined => Reflect.get(session, "user");
+    const ids = ["a", "b", "c", "d"];
+    await Promise.all(ids.map((id) => new HoldfastStore({ holdfast: open(), user }).set(id, { user: before } as unknown as SessionData)));
+    let puts = 0;
+    const overloaded = { status: 503, headers: { "Content-Type": "application/problem+json" } };
+    const fetch: typeof globalThis.fetch = async (url, init) =>
+      init?.method === "PUT" && ++puts ? Response.json({ code: "overloaded" }, overloaded) : twin.fetch(url, init);
+    const store = new HoldfastStore({ holdfast: new Holdfast({ fetch, key: twin.key, warn() {} }), user });
+    const sessions = await Promise.all(ids.map((id) => store.get(id)));
+
+    vi.useFakeTimers({ toFake: ["setTimeout", "clearTimeout", "performance"] });
+    onTestFinished(() => void vi.useRealTimers());
+    ids.forEach((id, i) => store.set(id, Object.assign(sessions[i]!, { user: after, page: 2 })));
+    while (puts < ids.length) {
+      await nextTurn();
+    }
+    await vi.advanceTimersByTimeAsync(125); // enough for one retry of each
+    expect(puts - ids.length).toBe(retries);
   });
 });
 
