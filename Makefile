@@ -108,7 +108,7 @@ nice-%:
 
 .PHONY: test-all bench-and-chaos race-packages
 test-all: build ## Everyday: run the linters, and all tests, each once; installs the Debian packages that they need (scripts/ci-packages)
-	@$(call TOGETHER,-j2 bench-and-chaos nice-lint)
+	@$(call TOGETHER,-j2 bench-and-chaos nice-lint nice-lint-new)
 	@$(call TOGETHER,-j4 test-console test-helm test-workflows e2e SHORT=1 nice-race-packages)
 	@$(call TOGETHER,-j2 test-release nice-simulate test-site FOR=0s ARGS=-failovers=1000)
 	$(MAKE) test-server
@@ -279,10 +279,16 @@ lint: bin/staticcheck bin/gofumpt ## Everyday: vet, staticcheck, gofumpt; check 
 	@out=$$(bin/gofumpt -l .); test -z "$$out" || { echo "gofumpt would change:"; echo "$$out"; exit 1; }
 	@for patch in scripts/mutants/*.patch; do git apply --check "$$patch" || exit; done
 
+# One of ESLint's dependencies contains a Go package, which `./...` would match.
+.PHONY: lint-new
+lint-new: ## Everyday: run ESLint, ruff, and mypy on the files that were added after release 0.8.0
+	@cd scripts/lint && $(NPM_CI) && rm -rf node_modules/flatted/golang
+	@scripts/lint/run
+
 .PHONY: test-workflows
 test-workflows: export PATH := $(HOME)/.cache/holdfast/actionlint/bin:$(PATH)
 test-workflows: ## Test one part: lint the workflows in .github, and the scripts that publish releases
-	@scripts/ci-packages actionlint || { test "$$HOLDFAST_TOOLS" != required; exit; }; actionlint && shellcheck scripts/bench/pages/prepare scripts/failures-last scripts/flaky scripts/publish scripts/publish-packages scripts/test-side-by-side scripts/version
+	@scripts/ci-packages actionlint || { test "$$HOLDFAST_TOOLS" != required; exit; }; actionlint && shellcheck scripts/bench/pages/prepare scripts/failures-last scripts/flaky scripts/lint/run scripts/publish scripts/publish-packages scripts/test-side-by-side scripts/version
 
 .PHONY: vuln
 vuln: ## Find faults: look for known vulnerabilities in what the server and the Go client use; needs the network
