@@ -198,3 +198,10 @@ func (s *stopwatch) read() (usual, waiting time.Duration) {
 	}
 	return slices.Sorted(slices.Values(s.recent[:]))[1], waiting
 }
+
+// runs returns the times of the last three runs, the latest first, and when it ended. It also reports whether one is in progress.
+func (s *stopwatch) runs() (recent [3]time.Duration, ended time.Time, running bool) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	return s.recent, s.progress, s.running > 0
+}

@@ -38,6 +38,7 @@ type core struct {
 	pauses  writePauses
 
 	appendTimes    stopwatch                           // of the appends to this node's log
+	voteTimes      stopwatch                           // of the writes of this node's term and vote
 	commitTimes    stopwatch                           // of this leader's entries
 	committedBytes atomic.Int64                        // of this leader's entries
 	slow           atomic.Pointer[map[string]slowness] // see slowMembers
@@ -61,6 +62,7 @@ type core struct {
 	endedTerm      atomic.Uint64            // the last term that this node has handed over, even if Raft hasn't noticed yet
 	handoverLock   contextLock              // held during a handover
 	membershipLock contextLock              // held during a change of the membership or a step of a key rotation
+	reconfiguring  sync.Mutex               // held by reconfigure
 
 	leaderMu         sync.Mutex
 	sameLeader       context.Context // see untilLeaderChanges; protected by leaderMu, as is its cancel function

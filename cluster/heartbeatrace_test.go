@@ -50,7 +50,7 @@ func onlyGuarded(t *testing.T, what string, try func(*testing.T, transportOf) bo
 func guardedTransport(s *raftnet.Connections) raft.Transport {
 	return raftnet.New(s, raftnet.Config{
 		Timeout: raftnet.CallTimeout, Logger: newRaftLogger(Config{}.withDefaults().Logger), Tasks: new(wire.Tasks),
-		Applied: func() uint64 { return 0 }, CatchingUp: func() bool { return false },
+		Applied: func() uint64 { return 0 }, CatchingUp: func() bool { return false }, Elections: elections{new(core)},
 	})
 }
 

@@ -164,7 +164,7 @@ func (n *Node) startRaft() error {
 	n.disableElections(config)
 	g := raftnet.New(stream, raftnet.Config{
 		Timeout: n.cfg.scaled(raftnet.CallTimeout), Logger: config.Logger, Tasks: &n.tasks, Applied: n.mark.applied, CatchingUp: n.catchingUp,
-		HandedOver: n.lastLeader.handedOver, JoinIndex: n.joinIndex.Load(), Replaced: n.formation.stopReplaced,
+		HandedOver: n.lastLeader.handedOver, JoinIndex: n.joinIndex.Load(), Replaced: n.formation.stopReplaced, Elections: elections{n.core},
 		LastApplied: func() (index, term uint64) {
 			index, term, _ = n.machine.Applied()
 			return index, term

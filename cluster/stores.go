@@ -92,6 +92,10 @@ func (n *Node) openStores() error {
 		n.writeFailed(err)
 		n.endRaft()
 	})
+	n.stable.OnWrite = func() (end func()) {
+		began := n.voteTimes.start()
+		return func() { n.voteTimes.stop(began) }
+	}
 	var err error
 	n.snapshots, err = raftstore.OpenSnapshots(n.cfg.DataDir, raftstore.SnapshotConfig{
 		Running: n.ctx, Machine: n.machine, Logs: n.logs, Applied: n.mark.applied, Watch: n.watch, Fail: n.writeFailed, Counts: &n.counts,
@@ -164,19 +168,13 @@ func (n *Node) estimateLogBytes() (size int64) {
 }
 
 // tuneRaft sets how many entries Raft keeps after a snapshot. Once a node has caught up, tuneRaft
-// also sets the timeouts after which the node starts an election. All changes of Raft's
-// configuration must be made here, because a change made elsewhere could be overwritten.
+// also sets the timeouts after which the node starts an election.
 func (n *Node) tuneRaft(r *raft.Raft) {
-	config := r.ReloadableConfig()
-	next := config
-	next.TrailingLogs = uint64(max(1, n.logs.Tail(n.cfg.TrailingBytes, n.cfg.TrailingEntries))) + n.snapshots.AwaitedEntries(r.LastIndex())
-	if !n.catchingUp() {
-		next.HeartbeatTimeout, next.ElectionTimeout = n.cfg.scaled(electionTimeout), n.cfg.scaled(electionTimeout)
-	}
-	if next == config {
-		return
-	}
-	if err := r.ReloadConfig(next); err != nil {
-		n.log.Warn("could not reload the raft configuration", "error", err)
-	}
+	trailing := uint64(max(1, n.logs.Tail(n.cfg.TrailingBytes, n.cfg.TrailingEntries))) + n.snapshots.AwaitedEntries(r.LastIndex())
+	n.reconfigure(func(c *raft.ReloadableConfig) {
+		c.TrailingLogs = trailing
+		if c.HeartbeatTimeout == noElection && !n.catchingUp() {
+			c.HeartbeatTimeout, c.ElectionTimeout = n.cfg.scaled(electionTimeout), n.cfg.scaled(electionTimeout)
+		}
+	})
 }

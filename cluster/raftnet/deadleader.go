@@ -16,11 +16,14 @@ import (
 // followers would wait for the election timeout. The system closes the connections of a
 // process that has ended, and refuses new ones. A leader whose machine has failed or is cut
 // off is still replaced after the election timeout.
+//
+// A node with a slow disk waits for that timeout too. Its request for votes wouldn't arrive before
+// the next follower's turn, and without a pre-vote, they would split the votes.
 func (g *Transport) watchLeader() {
 	for {
 		select {
 		case peer := <-g.stream.ended:
-			if g.follows(peer) && g.hasEnded(peer) && g.awaitTurn(peer) {
+			if g.follows(peer) && !g.hasSlowDisk() && g.hasEnded(peer) && g.awaitTurn(peer) {
 				g.startElection()
 			}
 		case <-g.stop:
@@ -74,13 +77,15 @@ func (g *Transport) hasEnded(id string) bool {
 
 // awaitTurn lets the followers start their elections one after another. If they started at
 // the same time, each would vote for itself. It reports false if this node has meanwhile
-// voted for another one or heard from a new leader, or if the transport was closed.
+// begun to vote for another one or heard from a new leader, or if the transport was closed.
 func (g *Transport) awaitTurn(leader string) bool {
 	began := time.Now()
 	others := slices.DeleteFunc(g.voters(), func(id string) bool { return id == leader })
 	slices.Sort(others)
 	r := g.raft.Load()
-	return g.sleep(time.Duration(slices.Index(others, g.stream.id))*g.turn) && r.State() == raft.Follower && !r.LastContact().After(began)
+	turn := g.turn + voteSyncs*g.elections.SyncTime()
+	waited := g.sleep(time.Duration(slices.Index(others, g.stream.id)) * turn)
+	return waited && r.State() == raft.Follower && !r.LastContact().After(began) && !g.elections.Voting()
 }
 
 // sleep waits for the given time. It returns false if the transport is closing.

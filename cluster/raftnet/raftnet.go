@@ -1,7 +1,7 @@
 // Package raftnet is the network transport that Raft uses between the nodes of one cluster.
 // It extends the Raft library's transport: it connects by node id, rejects nodes of other
-// clusters, sends new entries to the followers before the leader's own fsync returns, and
-// starts an election when the leader's process has ended.
+// clusters, sends new entries to the followers before the leader's own fsync returns, starts an
+// election when the leader's process has ended, and lets an election wait for slow disks.
 //
 // It does not know how the log is stored or what an entry contains.
 //
@@ -63,6 +63,8 @@ type Transport struct {
 	early     *earlyAppender
 	tasks     *wire.Tasks
 	distances distances
+	elections Elections
+	campaign  campaign
 	resigned  atomic.Pointer[resignation] // nil before the first call of Resign
 	snapshots sync.Map                    // the ids of the nodes to which this node is sending a snapshot
 	quiet     *time.Timer                 // calls SendCommit once commitPause has passed without a commit
@@ -93,6 +95,7 @@ type Config struct {
 	Timeout    time.Duration // the timeout of one call; normally CallTimeout
 	Logger     hclog.Logger
 	Tasks      *wire.Tasks
+	Elections  Elections
 	Applied    func() uint64 // the index up to which this node has applied the log
 	CatchingUp func() bool   // reports whether this node lost its data and has not caught up, so that it must not vote
 	HandedOver func()        // called when the leader hands the leadership over to this node; it must not block, and may be nil
@@ -120,6 +123,7 @@ func New(s *Connections, c Config) *Transport {
 		}),
 		stream:       s,
 		tasks:        c.Tasks,
+		elections:    c.Elections,
 		distances:    distances{samples: make(map[string]*sample)},
 		applied:      c.Applied,
 		catchingUp:   c.CatchingUp,
@@ -159,6 +163,10 @@ func (g *Transport) forward() {
 				skipApplied(args, g.applied())
 			case *raft.InstallSnapshotRequest:
 				rpc.Reader = &incomingSnapshot{data: rpc.Reader, leader: string(args.ID), transport: g}
+			case *raft.RequestPreVoteRequest:
+				if g.rejectPreVote(rpc, args) {
+					continue
+				}
 			case *raft.TimeoutNowRequest:
 				if !g.follows(string(args.ID)) { // the request may have been on its way for long
 					rpc.Respond(nil, errCannotTakeOver)

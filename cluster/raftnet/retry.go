@@ -57,21 +57,6 @@ func (g *Transport) sendAppend(id raft.ServerID, target raft.ServerAddress,
 	return callAgainIfStale(g.NetworkTransport.AppendEntries, id, target, args, resp)
 }
 
-func (g *Transport) RequestVote(id raft.ServerID, target raft.ServerAddress,
-	args *raft.RequestVoteRequest, resp *raft.RequestVoteResponse,
-) error {
-	return callAgainIfStale(g.NetworkTransport.RequestVote, id, target, args, resp)
-}
-
-func (g *Transport) RequestPreVote(id raft.ServerID, target raft.ServerAddress,
-	args *raft.RequestPreVoteRequest, resp *raft.RequestPreVoteResponse,
-) error {
-	if r := g.resigned.Load(); r != nil && time.Now().Before(r.until) {
-		return errResigned
-	}
-	return callAgainIfStale(g.NetworkTransport.RequestPreVote, id, target, args, resp)
-}
-
 // callAgainIfStale calls another node through the Raft library's transport. If the connection is
 // stale because the other node has restarted, it calls again over the next one. Otherwise a stale
 // connection would count as a rejected vote and delay the next election. The other node may handle

@@ -6,6 +6,7 @@ import (
 	"errors"
 	"fmt"
 	"hash/crc32"
+	"sync"
 
 	"github.com/hashicorp/raft"
 
@@ -34,30 +35,43 @@ var (
 // term is stored and a part of the vote is missing, data was lost.
 type VoteStore struct {
 	raft.StableStore
+	// OnWrite is called before each write, and its result afterward. Set it before the first write.
+	OnWrite func() (end func())
+
 	watch *Watchdog
 	fail  func(error)
 
-	voteExists bool // the term and the candidate of the vote are known to be stored
+	voteExists bool     // the term and the candidate of the vote are known to be stored
+	synced     sync.Map // the values that this process has written, as strings by key
 }
 
 // NewVoteStore returns a VoteStore that stores values in the given store. If a read or
 // write fails, it calls the given function, which must stop the node. The function should also
 // end the calling goroutine if that belongs to the Raft library, as LogStore.EndGoroutine does.
 func NewVoteStore(inner raft.StableStore, watch *Watchdog, fail func(error)) *VoteStore {
-	return &VoteStore{StableStore: inner, watch: watch, fail: fail}
+	return &VoteStore{StableStore: inner, watch: watch, fail: fail, OnWrite: func() func() { return func() {} }}
 }
 
+// Set writes a value and syncs it, unless this process has already done so. A candidate that hears from the winner writes its
+// unchanged term again. On a slow disk, that would take longer than the winner waits for a response.
 func (s *VoteStore) Set(key, value []byte) error {
+	if synced, _ := s.synced.Load(string(key)); synced == string(value) {
+		return nil
+	}
+	s.synced.Delete(string(key)) // a failed write may leave either value
 	if bytes.Equal(key, KeyCurrentTerm) {
 		if err := s.ensureVote(); err != nil {
 			return err
 		}
 	}
-	defer s.watch.begin("write of term or vote")()
+	defer s.OnWrite()()
+	defer s.watch.beginTransaction("write of term or vote")()
 	crashpoint.Pass("cluster/before vote")
 	err := CatchDamage(func() error { return s.StableStore.Set(key, addChecksum(key, value)) })
 	crashpoint.Pass("cluster/after vote")
-	if err != nil && !errors.Is(err, ErrCorrupt) {
+	if err == nil {
+		s.synced.Store(string(key), string(value))
+	} else if !errors.Is(err, ErrCorrupt) {
 		err = fmt.Errorf("%w: write of term or vote: %w", ErrDisk, err)
 	}
 	return s.result(err)

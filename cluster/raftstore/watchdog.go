@@ -63,6 +63,11 @@ func NewWatchdog(limit time.Duration, fail func(error)) *Watchdog {
 // operation has finished.
 func (w *Watchdog) begin(name string) (end func()) { return w.watch(&operation{name: name, factor: 1}) }
 
+// beginTransaction is like begin, for a write with two syncs. A disk that is fast enough for appends must be able to vote.
+func (w *Watchdog) beginTransaction(name string) (end func()) {
+	return w.watch(&operation{name: name, factor: 2})
+}
+
 // flushFactor multiplies the time limit for a flush of the table. A flush takes longer than
 // other operations: it writes all changes of a log entry, and an entry from an older
 // release may contain any number of changes.
