@@ -348,8 +348,8 @@ chaos-bins: build build-js bin/relay
 	@scripts/ci-packages nftables strace haproxy nginx
 
 .PHONY: chaos
-chaos: chaos-bins ## Find faults: inject FAULTS=kill-leader,cut-leader (or degrees, or all) into real nodes for FOR=1m, each at least once, and check all answers; NODES=3,5
-	$(CHAOS) -faults $(FAULTS) -nodes $(NODES) -for $(FOR) $(ARGS)
+chaos: chaos-bins ## Find faults: inject FAULTS=kill-leader,cut-leader (or degrees, pairs, or all) into real nodes for FOR=1m, each at least once, and check all answers; NODES=3,5
+	$(CHAOS) -faults '$(FAULTS)' -nodes $(NODES) -for $(FOR) $(ARGS)
 
 .PHONY: crashpoints
 crashpoints: ## Find faults: crash real nodes at each crash point of their code, and check all answers

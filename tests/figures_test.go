@@ -34,7 +34,7 @@ func TestFigures_MatchRecordedResults(t *testing.T) {
 			"ports": f.ports, "failover": f.failover, "large-stores": f.largeStores, "origins": f.origins,
 		},
 		"docs/proof.md":                     {"totals": f.totals},
-		"docs/contributing/test-methods.md": {"degrees": f.degrees, "soak": f.soak},
+		"docs/contributing/test-methods.md": {"degrees": f.degrees, "pairs": f.pairs, "soak": f.soak},
 	} {
 		text := string(must.Get(os.ReadFile(page))(t))
 		want := text
@@ -325,6 +325,58 @@ func (f figures) degrees() string {
 	}
 	return fmt.Sprintf("[%d minutes](../results/degrees.json) on commit %s injected %d faults. Failed runs: %d. Runs that didn't finish: %d. Each figure is the worst one.\n\n%s\n\n%s",
 		all.Seconds/60, all.Commit, all.Faults, len(all.FailedRuns), all.Repeated+len(all.Unfinished), table(slow), table(bursts))
+}
+
+// pairs returns a table with a row for each recorded condition, and a column for each loss.
+func (f figures) pairs() string {
+	all := record[results.Chaos](f.t, "pairs")
+	var conditions, losses []string
+	runs, failed := 0, 0
+	for name, pair := range all.Pairs {
+		condition, loss, _ := strings.Cut(name, "+")
+		conditions, losses = append(conditions, condition), append(losses, loss)
+		for _, run := range pair {
+			runs++
+			if run.Failure != "" {
+				failed++
+			}
+		}
+	}
+	slices.Sort(conditions)
+	slices.Sort(losses)
+	conditions, losses = slices.Compact(conditions), slices.Compact(losses)
+	rows := []string{"Condition | `" + strings.Join(losses, "` | `") + "`"}
+	for _, condition := range conditions {
+		line := "`" + condition + "`"
+		for _, loss := range losses {
+			var cells []string
+			for _, run := range all.Pairs[condition+"+"+loss] {
+				cells = append(cells, pairCell(run))
+			}
+			line += " | " + strings.Join(cells, ", ")
+		}
+		rows = append(rows, line)
+	}
+	return fmt.Sprintf("[%d runs](../results/pairs.json) on commit %s covered %d pairs. Failed runs: %d.\n\n%s", runs, all.Commit, len(all.Pairs), failed, table(rows))
+}
+
+func pairCell(run results.Pair) string {
+	cell := fmt.Sprintf("%.1f", run.Seconds)
+	switch {
+	case run.Seconds == 0:
+		cell = "no result"
+	case run.NotLost != "":
+		cell = "not transferred"
+	case !run.Recovered:
+		cell = "no recovery"
+	}
+	if run.NoPromise != "" {
+		cell = "(" + cell + ")"
+	}
+	if run.Failure != "" {
+		cell = "**" + cell + "**"
+	}
+	return cell
 }
 
 // unfinished counts the runs that started without ending, whether or not they were repeated.

@@ -66,7 +66,7 @@ func parseFlags(args []string) (config, error) {
 	f.StringVar(&c.samples, "samples", "deploy/lb", "directory with the load balancers' files")
 	f.StringVar(&c.clients, "clients", "client", "directory with the client libraries for JavaScript (built) and Python")
 	f.StringVar(&c.commit, "commit", "", "commit of the binary, for -record")
-	names := f.String("faults", "all", `names of faults, separated by commas, or "degrees" for slow nodes and bursts`)
+	names := f.String("faults", "all", `names of faults, separated by commas, or "degrees" for slow nodes and bursts, or "pairs" for a condition and then a loss; * matches any text`)
 	sizes := f.String("nodes", "3", "cluster sizes, separated by commas; each size has a run of its own")
 	f.DurationVar(&c.lasts, "for", time.Minute, "how long each run injects faults; each fault happens at least once")
 	f.Float64Var(&c.rate, "rate", 6000, "requests a second from all clients together")
@@ -142,14 +142,18 @@ func run(ctx context.Context, c config) error {
 }
 
 // plans returns one run for each cluster size and each binary that the chosen faults need. The faults between healthy and dead get a run of
-// their own, with three nodes: promise 7 is about those.
+// their own, with three nodes: promise 7 is about those. So does each pair, because nodes remember how slow they were.
 func (c config) plans() (plans []plan) {
 	var degrees []fault.Row
+	var pairs []plan
 	byBinary := make(map[world.Means][]fault.Row)
 	for _, row := range c.faults {
-		if row.Degree != 0 {
+		switch {
+		case row.IsPair():
+			pairs = append(pairs, plan{rows: []fault.Row{row}, size: 3, seed: c.seed})
+		case row.Degree != 0:
 			degrees = append(degrees, row)
-		} else {
+		default:
 			byBinary[row.Binary()] = append(byBinary[row.Binary()], row)
 		}
 	}
@@ -161,7 +165,7 @@ func (c config) plans() (plans []plan) {
 	if len(degrees) > 0 {
 		plans = append(plans, plan{rows: degrees, size: 3, lasts: c.lasts, seed: c.seed})
 	}
-	return plans
+	return append(plans, pairs...)
 }
 
 // runAndReport makes a run and prints its results, and records them on request. An interrupted run stays unfinished in the record.
@@ -174,8 +178,10 @@ func (c config) runAndReport(ctx context.Context, this plan) error {
 	}
 	r, err := c.run(ctx, this)
 	if r != nil {
-		r.print(os.Stdout)
 		err = errors.Join(err, r.err())
+		if err != nil || !this.isPair() {
+			r.print(os.Stdout)
+		}
 	}
 	if ctx.Err() != nil {
 		return err

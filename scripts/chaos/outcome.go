@@ -41,7 +41,8 @@ func (r *outcome) err() error {
 // print writes what was done, the effect of each fault on clients, and the result for each invariant. A broken invariant is
 // shown with the requests that prove it.
 func (r *outcome) print(out io.Writer) {
-	fmt.Fprintf(out, "\n%d faults on %d nodes, %d requests, %d leaders\n\n", len(r.Faults), r.Nodes, len(r.History.Ops), len(r.History.Leaderships))
+	fmt.Fprintf(out, "\n%d faults on %d nodes, %d requests, %d leaders; the host stalled for %.1f s\n\n",
+		len(r.Faults), r.Nodes, len(r.History.Ops), len(r.History.Leaderships), r.History.Stalled(0, history.Forever).Seconds())
 	faults := make(map[string][]fault.Occurrence)
 	for _, o := range append([]fault.Occurrence{r.Control}, r.Faults...) {
 		faults[o.Row] = append(faults[o.Row], o)

@@ -4,8 +4,12 @@ import (
 	"errors"
 	"fmt"
 	"io/fs"
+	"math"
+	"os"
+	"path/filepath"
 	"slices"
 	"strings"
+	"syscall"
 
 	"github.com/holdfastdb/holdfast/internal/testing/chaos/history"
 	"github.com/holdfastdb/holdfast/internal/testing/results"
@@ -21,6 +25,14 @@ func (c config) changeRecord(change func(*results.Chaos)) error {
 	origin, disk := results.Here(c.commit), "disk"
 	if strings.HasPrefix(c.dir, memoryDir) {
 		disk = "memory"
+	}
+	dir, err := os.Open(filepath.Dir(c.record))
+	if err != nil {
+		return err
+	}
+	defer dir.Close()
+	if err := syscall.Flock(int(dir.Fd()), syscall.LOCK_EX); err != nil { // pairs can run side by side
+		return fmt.Errorf("lock %s: %w", dir.Name(), err)
 	}
 	var all results.Chaos
 	if err := results.Read(c.record, &all); err != nil && !errors.Is(err, fs.ErrNotExist) {
@@ -57,11 +69,19 @@ func (c config) unfinishedPlans() (plans []plan, err error) {
 	return plans, nil
 }
 
+var unfinishedPair = results.Pair{Failure: "the run didn't finish"}
+
 func (c config) recordStart(p plan) error {
 	return c.changeRecord(func(all *results.Chaos) {
-		if slices.Contains(all.Unfinished, p.recorded()) {
+		switch {
+		case p.isPair(): // not among the unfinished runs, which a program next to this one would repeat
+			if all.Pairs == nil {
+				all.Pairs = make(map[string][]results.Pair)
+			}
+			all.Pairs[p.rows[0].Name] = append(all.Pairs[p.rows[0].Name], unfinishedPair)
+		case slices.Contains(all.Unfinished, p.recorded()):
 			all.Repeated++
-		} else {
+		default:
 			all.Unfinished = append(all.Unfinished, p.recorded())
 		}
 	})
@@ -71,6 +91,11 @@ func (c config) recordEnd(p plan, r *outcome, failure error) error {
 	return c.changeRecord(func(all *results.Chaos) {
 		all.Unfinished = slices.DeleteFunc(all.Unfinished, func(run results.ChaosRun) bool { return run == p.recorded() })
 		switch {
+		case p.isPair():
+			runs := all.Pairs[p.rows[0].Name]
+			if i := slices.Index(runs, unfinishedPair); i >= 0 { // otherwise another commit has started the record over
+				runs[i] = r.pair(failure)
+			}
 		case errors.Is(failure, errCannotHappen):
 		case failure != nil:
 			reason, _, _ := strings.Cut(failure.Error(), "\n")
@@ -79,6 +104,18 @@ func (c config) recordEnd(p plan, r *outcome, failure error) error {
 			r.addTo(all)
 		}
 	})
+}
+
+// pair returns the record of a pair's run. The outcome is nil if the run didn't begin.
+func (r *outcome) pair(failure error) (p results.Pair) {
+	if r != nil && len(r.Faults) > 0 {
+		s := r.Faults[0].Survival
+		p = results.Pair{Seconds: math.Round(10*(s.To-s.From).Seconds()) / 10, NoPromise: s.NoPromise, NotLost: s.NotLost, Recovered: s.Recovered}
+	}
+	if failure != nil {
+		p.Failure, _, _ = strings.Cut(failure.Error(), "\n")
+	}
+	return p
 }
 
 func (r *outcome) addTo(all *results.Chaos) {

@@ -30,9 +30,12 @@ type plan struct {
 	seed  uint64
 }
 
+// isPair reports whether the run injects one pair of faults. Such a run is short and light: it has no visitors and no webhook.
+func (p plan) isPair() bool { return len(p.rows) == 1 && p.rows[0].IsPair() }
+
 // usesWebhook reports whether a webhook receives the events, and clients ask for JWTs. A short run must also succeed on a
 // busy machine, so it does without.
-func (c config) usesWebhook() bool { return !c.short }
+func (c config) usesWebhook(this plan) bool { return !c.short && !this.isPair() }
 
 var errCannotHappen = errors.New("no fault of this run is possible on this machine")
 
@@ -50,8 +53,14 @@ const (
 // time, and narrow links need room for the bursts.
 const degreesRate = 150
 
+// pairRate limits the requests a second in the run of a pair, so that several of them can share a machine.
+const pairRate = 30
+
 // smallLog makes nodes compact the log often, so that even a short run tests snapshots. A single burst would exceed it.
 var smallLog = []string{"--snapshot-bytes", "262144", "--trailing-bytes", "65536"}
+
+// frequentSnapshots lets a pair's condition keep a snapshot in progress. Followers still catch up from the log.
+var frequentSnapshots = []string{"--snapshot-bytes", "262144"}
 
 // flags are the flags of all nodes. With them, nodes accept short idle timeouts, so that even a short run tests expiry.
 var flags = []string{
@@ -78,12 +87,16 @@ func (c config) run(ctx context.Context, this plan) (r *outcome, err error) {
 		return nil, errCannotHappen
 	}
 	home.Start = this.rows[0].Binary()
-	if this.rows[0].Degree != 0 {
+	switch {
+	case this.isPair():
+		c.rate = min(c.rate, pairRate)
+		home.Args = slices.Concat(home.Args, frequentSnapshots)
+	case this.rows[0].Degree != 0:
 		c.rate = min(c.rate, degreesRate)
-	} else {
+	default:
 		home.Args = slices.Concat(home.Args, smallLog)
 	}
-	if c.usesWebhook() {
+	if c.usesWebhook(this) {
 		home.Args = append(slices.Clone(home.Args), "--webhook-allow", world.WebhookAllow)
 	}
 	if home.Dir, err = os.MkdirTemp(c.dir, fmt.Sprintf("%s%d-", prefix, os.Getpid())); err != nil {
@@ -116,7 +129,7 @@ func (c config) run(ctx context.Context, this plan) (r *outcome, err error) {
 
 // play runs the clients and injects the faults. After that it reads every session and item once more through every node.
 func (c config) play(ctx context.Context, this plan, w *world.World, to *history.Recorder, r *outcome) error {
-	if c.usesWebhook() {
+	if c.usesWebhook(this) {
 		receiver, err := w.OpenWebhook(ctx)
 		if err != nil {
 			return err
@@ -124,7 +137,7 @@ func (c config) play(ctx context.Context, this plan, w *world.World, to *history
 		defer receiver.Close()
 	}
 	var ways []traffic.Way
-	if this.rows[0].Binary() != world.Release { // the previous release may promise visitors less
+	if this.rows[0].Binary() != world.Release && !this.isPair() { // the previous release may promise visitors less
 		libraries := w.Libraries()
 		if c.short && this.rows[0].Degree == 0 {
 			libraries = libraries[:1] // that run leaves no CPU time for the others on a busy machine
@@ -162,7 +175,7 @@ func (c config) play(ctx context.Context, this plan, w *world.World, to *history
 	if err := clients.Settle(ctx); err != nil {
 		return err
 	}
-	if c.usesWebhook() {
+	if c.usesWebhook(this) {
 		_ = harness.Poll(ctx, settling, func() error { // package check reports the events that have not arrived
 			if missing := len(check.Undelivered(to.History())); missing > 0 {
 				return fmt.Errorf("the webhook lacks %d events", missing)
@@ -179,8 +192,10 @@ func (c config) injectFaults(ctx context.Context, this plan, w *world.World, to 
 		return err
 	}
 	r.Control = fault.Occurrence{Row: "none", From: to.Now()}
-	if err := harness.Pause(ctx, control); err != nil {
-		return err
+	if !this.isPair() {
+		if err := harness.Pause(ctx, control); err != nil {
+			return err
+		}
 	}
 	r.Control.Undone, r.Control.Healthy = to.Now(), to.Now()
 	conditions := fault.Conditions{Random: rand.New(rand.NewPCG(this.seed, uint64(this.size))), Longest: c.longest}
@@ -195,6 +210,10 @@ func (c config) injectFaults(ctx context.Context, this plan, w *world.World, to 
 			return err
 		}
 		r.Faults = append(r.Faults, o)
+		if o.Survival != nil {
+			fmt.Printf("%-36s %v (%s)\n", o.Row, o.Survival, o.Proof)
+			return nil
+		}
 		fmt.Printf("%7.1fs  %-18s for %5.2fs, healthy after %5.2fs  %s\n",
 			o.From.Seconds(), o.Row, (o.Undone - o.From).Seconds(), (o.Healthy - o.Undone).Seconds(), o.Proof)
 	}
@@ -214,7 +233,7 @@ func (c config) runClients(ctx context.Context, clients *traffic.Traffic, this p
 		{Profile: traffic.Values, Clients: 32, Rate: 0.1},
 		{Profile: traffic.Staff, Clients: 8, Rate: 0.05},
 	}
-	if c.usesWebhook() {
+	if c.usesWebhook(this) {
 		loads = append(loads, traffic.Load{Profile: traffic.Tokens, Clients: 8, Rate: 0.05})
 	}
 	for i := range this.size {
@@ -249,6 +268,9 @@ func judge(r *outcome) {
 	// clients wait while their node is isolated or there is no leader.
 	last := r.Faults[len(r.Faults)-1]
 	demands.Responses = int(float64(r.Control.Requests) / control.Seconds() * last.Healthy.Seconds() / 10)
+	if last.Survival != nil { // its few requests may miss any other invariant
+		demands.Responses, demands.Exercised = 1, []string{"I25"}
+	}
 	r.Judgement = check.Judge(r.History, demands)
 }
 

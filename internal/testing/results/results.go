@@ -111,6 +111,17 @@ type Chaos struct {
 	LeadersKilled int              `json:"leaders_killed"` // by SIGKILL, a crash point, or a power cut
 	LeaderChanges int              `json:"leader_changes"`
 	Rows          map[string]Fault `json:"rows"` // the key consists of the fault and the cluster size: "kill-leader/3"
+	// Pairs holds each run of each pair of faults, also the failed ones. A key is a name such as "disk-120ms-all+stop-leader".
+	Pairs map[string][]Pair `json:"pairs,omitempty"`
+}
+
+// Pair is the result of losing a node under a condition, such as slow disks.
+type Pair struct {
+	Seconds   float64 `json:"seconds"`              // the longest pause of logins
+	NoPromise string  `json:"no_promise,omitempty"` // what the status said, unless it promised to survive the loss
+	NotLost   string  `json:"not_lost,omitempty"`   // why the leadership didn't move
+	Recovered bool    `json:"recovered"`
+	Failure   string  `json:"failure,omitempty"`
 }
 
 // ChaosRun is what it takes to repeat a run of `make chaos`.

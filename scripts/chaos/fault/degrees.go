@@ -39,8 +39,8 @@ func degreeRows() []Row {
 		{"disk-1s", "every sync takes 1 s", world.Tracer, history.VerySlow, true, slowSyncs("", time.Second)},
 		// Only the log is this slow, because a flush of the table has several syncs, and would exceed --disk-timeout.
 		{"disk-4.5s", "a sync of the log takes 4.5 s", world.Tracer, history.VerySlow, false, slowSyncs(logFile, 4500*time.Millisecond)},
-		{"link-100k", "the link carries 100 KB/s", world.Hosts, history.VerySlow, true, narrowLinks(100_000)},
-		{"link-30k", "the link carries 30 KB/s", world.Hosts, history.VerySlow, false, narrowLinks(30_000)},
+		{"link-100k", "the link carries 100 KB/s", world.Hosts, history.VerySlow, true, narrowLinks(100_000, 30)},
+		{"link-30k", "the link carries 30 KB/s", world.Hosts, history.VerySlow, false, narrowLinks(30_000, 30)},
 		{"cpu-20", "the process runs for 20 ms of every 100", 0, history.Slow, true, throttle(20*time.Millisecond, 80*time.Millisecond)},
 		{"cpu-2", "the process runs for 5 ms of every 250", 0, history.VerySlow, false, throttle(5*time.Millisecond, 245*time.Millisecond)},
 	} {
@@ -141,10 +141,12 @@ func slowSyncs(file string, by time.Duration) slowdown {
 	}
 }
 
-// narrowLinks limits the links of nodes. It also adds 30 writes of 4 KB a second, because the other clients write too little to fill them.
-func narrowLinks(bytesPerSecond int) slowdown {
+// narrowLinks limits the links of nodes. It also adds writes of 4 KB, because the other clients write too little to fill them.
+func narrowLinks(bytesPerSecond, writesPerSecond int) slowdown {
 	return func(ctx context.Context, s *Injection, nodes ...int) error {
-		s.inBackground(ctx, func(ctx context.Context) { load{perSecond: 30, bytes: 4000}.send(ctx, s.Plain(), func() {}) })
+		s.inBackground(ctx, func(ctx context.Context) {
+			load{perSecond: writesPerSecond, bytes: 4000}.send(ctx, s.Plain(), func() {})
+		})
 		return s.affect(s.Narrow(bytesPerSecond, nodes...))
 	}
 }
@@ -160,7 +162,7 @@ func throttle(running, paused time.Duration) slowdown {
 		})
 		signal := func(signal syscall.Signal, thenWait time.Duration) {
 			for _, n := range nodes {
-				failure = errors.Join(failure, s.Nodes[n].Child().Signal(signal))
+				failure = errors.Join(failure, s.signalUnlessLost(n, signal))
 			}
 			time.Sleep(thenWait)
 		}

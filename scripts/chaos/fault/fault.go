@@ -9,7 +9,7 @@ package fault
 import (
 	"context"
 	"fmt"
-	"slices"
+	"path"
 	"strings"
 
 	"github.com/holdfastdb/holdfast/internal/testing/chaos/history"
@@ -34,7 +34,7 @@ const (
 	fails = "input/output error"
 )
 
-// Rows returns all faults.
+// Rows returns all single faults.
 func Rows() []Row {
 	return append([]Row{
 		{Name: "kill-leader", Does: "kill -9 of the leader", Contained: true, OneSick: true, inject: killLeader},
@@ -71,27 +71,32 @@ func Rows() []Row {
 	}, degreeRows()...)
 }
 
-// Named returns the faults with the given names, separated by commas; "all" returns every fault, and "degrees" those between
-// healthy and dead.
-func Named(names string) ([]Row, error) {
-	all := Rows()
-	if names == "all" {
-		return all, nil
-	}
-	if names == "degrees" {
+// Named returns the faults with the given names or patterns, separated by commas. "degrees" returns the faults between healthy and
+// dead, "pairs" returns the pairs, and "all" returns everything but the pairs. A pattern matches pairs only if it has a "+".
+func Named(names string) (some []Row, err error) {
+	switch names {
+	case "all":
+		return Rows(), nil
+	case "degrees":
 		return degreeRows(), nil
+	case "pairs":
+		return pairRows(), nil
 	}
-	var some []Row
-	for name := range strings.SplitSeq(names, ",") {
-		i := slices.IndexFunc(all, func(r Row) bool { return r.Name == name })
-		if i < 0 {
-			var known []string
-			for _, r := range all {
-				known = append(known, r.Name)
-			}
-			return nil, fmt.Errorf("there is no fault %q; the faults are %s", name, strings.Join(known, ", "))
+	for pattern := range strings.SplitSeq(names, ",") {
+		rows, before := Rows(), len(some)
+		if strings.Contains(pattern, "+") {
+			rows = pairRows()
 		}
-		some = append(some, all[i])
+		var known []string
+		for _, r := range rows {
+			known = append(known, r.Name)
+			if matches, _ := path.Match(pattern, r.Name); matches { // a malformed pattern matches nothing
+				some = append(some, r)
+			}
+		}
+		if len(some) == before {
+			return nil, fmt.Errorf("there is no fault %q; the faults are %s", pattern, strings.Join(known, ", "))
+		}
 	}
 	return some, nil
 }

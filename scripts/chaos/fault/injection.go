@@ -9,8 +9,10 @@ import (
 	"os"
 	"slices"
 	"strings"
+	"sync"
 	"time"
 
+	"github.com/holdfastdb/holdfast/internal/child"
 	"github.com/holdfastdb/holdfast/internal/testing/chaos/history"
 	"github.com/holdfastdb/holdfast/internal/testing/harness"
 	"github.com/holdfastdb/holdfast/scripts/chaos/world"
@@ -36,6 +38,10 @@ type Injection struct {
 	undo     []func() error // functions that undo the fault, called in reverse order
 	proofs   []string       // observed effects of the fault
 	bursts   []history.Burst
+	survival *history.Survival
+
+	signals sync.Mutex     // keeps a throttle from resuming a paused node
+	paused  *child.Process // the process that was paused last
 }
 
 // Span is a period of time on one node.
@@ -57,6 +63,7 @@ type Occurrence struct {
 	Proof                 string
 	LeaderKilled          bool // the leader ended without a shutdown
 	Bursts                []history.Burst
+	Survival              *history.Survival // nil unless the fault is a pair
 	Measured
 }
 
@@ -85,10 +92,10 @@ func (r Row) Inject(ctx context.Context, w *world.World, c Conditions, to *histo
 	slices.Sort(s.hit)
 	o.Nodes, o.Isolated, o.Proof = slices.Compact(s.hit), s.isolated, strings.Join(s.proofs, "; ")
 	o.LeaderKilled = slices.Contains(s.killed, s.leader)
-	o.Bursts = s.bursts
+	o.Bursts, o.Survival = s.bursts, s.survival
 	note := history.Fault{
 		Name: r.Name, From: o.From, Undone: o.Undone, To: to.Now(), Proof: o.Proof,
-		Contained: r.Contained, OneSick: r.OneSick, Orderly: r.Orderly, Degree: r.Degree, Bursts: s.bursts,
+		Contained: r.Contained, OneSick: r.OneSick, Orderly: r.Orderly, Degree: r.Degree, Bursts: s.bursts, Survival: s.survival,
 	}
 	for _, n := range o.Nodes {
 		note.Nodes = append(note.Nodes, uint8(n))

@@ -3,6 +3,7 @@ package fault
 import (
 	"cmp"
 	"context"
+	"errors"
 	"fmt"
 	"net/http"
 	"os"
@@ -14,12 +15,17 @@ import (
 )
 
 func killLeader(ctx context.Context, s *Injection) error {
-	s.addHit(s.leader)
-	s.killed = append(s.killed, s.leader)
-	s.Kill(s.leader)
-	s.addProof("%s: %v", s.id(s.leader), s.Nodes[s.leader].Child().State())
-	s.onUndo(func() error { return s.Start(s.leader) })
+	s.kill(s.leader)
 	return s.AwaitSuccessor(ctx, s.leader)
+}
+
+// kill ends a node with SIGKILL. The node is restarted when the fault is undone.
+func (s *Injection) kill(node int) {
+	s.addHit(node)
+	s.killed = append(s.killed, node)
+	s.Kill(node)
+	s.addProof("%s: %v", s.id(node), s.Nodes[node].Child().State())
+	s.onUndo(func() error { return s.Start(node) })
 }
 
 // stop sends SIGTERM to a node and waits until it has ended. The node is restarted when the fault is undone.
@@ -75,7 +81,10 @@ func changeRelease(ctx context.Context, s *Injection) error {
 // pause stops a node's process with SIGSTOP. A virtual machine that is being migrated stops in the same way.
 func (s *Injection) pause(node int) error {
 	s.addHit(node)
+	s.signals.Lock()
+	defer s.signals.Unlock()
 	child := s.Nodes[node].Child()
+	s.paused = child
 	if err := child.Signal(syscall.SIGSTOP); err != nil {
 		return fmt.Errorf("pause %s: %w", s.id(node), err)
 	}
@@ -84,6 +93,20 @@ func (s *Injection) pause(node int) error {
 		s.addProof("%s was paused for %v", s.id(node), time.Since(began).Round(time.Millisecond))
 		return child.Signal(syscall.SIGCONT)
 	})
+	return nil
+}
+
+// signalUnlessLost sends a signal to a node, unless this fault has paused it or it has ended.
+func (s *Injection) signalUnlessLost(node int, signal syscall.Signal) error {
+	s.signals.Lock()
+	defer s.signals.Unlock()
+	child := s.Nodes[node].Child()
+	if child == s.paused {
+		return nil
+	}
+	if err := child.Signal(signal); !errors.Is(err, os.ErrProcessDone) {
+		return err
+	}
 	return nil
 }
 

@@ -85,10 +85,16 @@ func (w *World) Leader(ctx context.Context) (leader int, err error) {
 	return leader, err
 }
 
+// LastLeader returns the node that was elected last, which may no longer lead.
+func (w *World) LastLeader() int {
+	last, _ := w.leaderships.latest()
+	return int(last.Node)
+}
+
 // AwaitSuccessor waits until a node other than the given one is the leader.
 func (w *World) AwaitSuccessor(ctx context.Context, before int) error {
 	return harness.Poll(ctx, time.Minute, func() error {
-		if last, _ := w.leaderships.latest(); int(last.Node) == before {
+		if w.LastLeader() == before {
 			return fmt.Errorf("no other node became the leader after %s", name(before))
 		}
 		return nil

@@ -117,6 +117,11 @@ func Open(ctx context.Context, cfg Config, to *history.Recorder) (*World, error)
 		})
 	}
 	w.watchers.Go(func() { w.watchStates(watching) })
+	w.watchers.Go(func() {
+		if err := w.watchHost(watching); err != nil {
+			fmt.Fprintln(os.Stderr, "the host's own delays are unknown:", err)
+		}
+	})
 	if _, err := w.Leader(ctx); err != nil {
 		return nil, errors.Join(err, w.Close())
 	}

@@ -22,7 +22,7 @@ func (r *run) recovered() (t tally) {
 		if !f.Degree.IsSlow() {
 			continue
 		}
-		late, slow := make(map[string]int), make(map[string]int)
+		late := make(map[string]delays)
 		for _, v := range r.visitsDuring(f) {
 			isLate := v.Call > f.From+history.Recovery && v.Call < f.Undone
 			if !isLate && !v.ByLibrary() {
@@ -33,17 +33,13 @@ func (r *run) recovered() (t tally) {
 				t.broken(fmt.Sprintf("a call failed during %s at %.3f\n  %v", f.Name, f.From.Seconds(), v))
 			}
 			if isLate && v.ByLibrary() && f.Degree == history.VerySlow {
-				late[v.Way]++
-				if v.Return-v.Call > delayed {
-					slow[v.Way]++
-				}
+				calls := late[v.Way]
+				calls.add(r, v, delayed)
+				late[v.Way] = calls
 			}
 		}
-		for way, n := range slow {
-			if n > 3+late[way]/20 {
-				t.broken(fmt.Sprintf("%d of %d calls of %s still took over %v after the first %v of %s at %.3f",
-					n, late[way], way, delayed, history.Recovery, f.Name, f.From.Seconds()))
-			}
+		for way, calls := range late {
+			calls.judge(&t, 3, fmt.Sprintf("of %s still took over %v after the first %v of %s at %.3f", way, delayed, history.Recovery, f.Name, f.From.Seconds()))
 		}
 	}
 	return t
@@ -102,8 +98,29 @@ func (r *run) leftFrozenNodes() (t tally) {
 				t.judged++
 			}
 			if v.Return-v.Call > limit {
-				t.broken(fmt.Sprintf("a call took over %v during %s\n  %v", limit, f.Name, v))
+				t.tooSlow(fmt.Sprintf("a call took over %v during %s\n  %v", limit, f.Name, v), r.withoutStalls(v.Call, v.Return) <= limit)
 			}
+		}
+	}
+	return t
+}
+
+// survivedLosses checks I25: after the status has promised to survive a loss, logins work again in time. The status may withhold its
+// promise only because of a node that can't keep up.
+func (r *run) survivedLosses() (t tally) {
+	for _, f := range r.Faults {
+		s := f.Survival
+		if s == nil {
+			continue
+		}
+		t.judged++
+		why := fmt.Sprintf("%s: %v", f.Name, s)
+		switch {
+		case s.NoPromise != "" && s.Excused:
+		case s.NoPromise != "" || s.NotLost != "" || !s.Recovered:
+			t.broken(why)
+		case s.To-s.From > s.Within:
+			t.tooSlow(fmt.Sprintf("%s, of which the host stalled for %.1f s", why, r.Stalled(s.From, s.To).Seconds()), r.withoutStalls(s.From, s.To) <= s.Within)
 		}
 	}
 	return t

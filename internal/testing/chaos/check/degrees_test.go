@@ -2,6 +2,7 @@ package check
 
 import (
 	"slices"
+	"strings"
 	"testing"
 	"time"
 
@@ -54,6 +55,58 @@ func TestDegrees_Verdicts(t *testing.T) {
 		}
 		if !slices.Equal(broken, c.broken) {
 			t.Errorf("%s: %v are broken, want %v", name, broken, c.broken)
+		}
+	}
+}
+
+func TestSurvival_Verdicts(t *testing.T) {
+	const s = time.Second
+	for name, c := range map[string]struct {
+		survival history.Survival
+		stalled  time.Duration
+		want     Result
+	}{
+		"in time":                          {survival: history.Survival{To: 9 * s, Recovered: true}, want: Held},
+		"too late":                         {survival: history.Survival{To: 11 * s, Recovered: true}, want: Broken},
+		"too late because of the host":     {survival: history.Survival{To: 11 * s, Recovered: true}, stalled: 2 * s, want: SlowHost},
+		"never":                            {survival: history.Survival{To: 9 * s}, stalled: 9 * s, want: Broken},
+		"a promise despite a lagging node": {survival: history.Survival{Excused: true, To: 11 * s, Recovered: true}, want: Broken},
+		"no promise without a reason":      {survival: history.Survival{NoPromise: "n2 is slow", To: s, Recovered: true}, want: Broken},
+		"no promise with a lagging node":   {survival: history.Survival{NoPromise: "n2 is slow", Excused: true, To: 60 * s}, want: Held},
+		"a rejected transfer":              {survival: history.Survival{NotLost: "409", To: s, Recovered: true}, want: Broken},
+	} {
+		c.survival.Within = 10 * s
+		r := &run{History: &history.History{Faults: []history.Fault{{Survival: &c.survival}}, Stalls: []history.Stall{{To: c.stalled}}}}
+		if found := r.survivedLosses(); found.verdict("I25", "").Result != c.want {
+			t.Errorf("%s: got %v, want %v", name, found.verdict("I25", ""), c.want)
+		}
+	}
+}
+
+func TestDelays_TellSlowHostFromSlowCluster(t *testing.T) {
+	const s = time.Second
+	for invariant, c := range map[string]struct {
+		degree history.Degree
+		call   time.Duration
+	}{"I20": {0, 16 * s}, "I21": {history.VerySlow, 16 * s}, "I24": {history.Frozen, 6 * s}} {
+		for name, host := range map[string]struct {
+			stalls []history.Stall
+			want   string
+		}{
+			"a healthy host":           {nil, " is broken"},
+			"stalls during the calls":  {[]history.Stall{{From: c.call - s, To: c.call + s}, {From: c.call + 11*s/10, To: c.call + 3*s}}, "the host was too slow to check "},
+			"a stall that's too short": {[]history.Stall{{From: c.call, To: c.call + s/10}}, " is broken"},
+			"stalls at other times":    {[]history.Stall{{To: c.call}, {From: c.call + 2*s, To: 20 * s}}, " is broken"},
+		} {
+			visit := history.Visit{Way: history.GoClient, Outcome: history.OK, Call: c.call, Return: c.call + 2*s}
+			h := &history.History{
+				Visits: slices.Repeat([]history.Visit{visit}, 20), Stalls: host.stalls,
+				Faults: []history.Fault{{From: 5 * s, Undone: 20 * s, To: 22 * s, OneSick: true, Degree: c.degree}},
+			}
+			err := Judgement{Verdicts: Judge(h, Demands{}).Verdicts}.Err()
+			if err == nil || !strings.Contains(err.Error(), invariant) || !strings.Contains(err.Error(), host.want) {
+				t.Errorf("%s with %s: got %v, want %q", invariant, name, err, host.want)
+			}
 		}
 	}
 }

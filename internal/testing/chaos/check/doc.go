@@ -1,5 +1,5 @@
 // Package check reports for each invariant whether a history violates it. The variable promises lists the invariants I1 to
-// I24. The checks use only the responses that clients got and what observers of the cluster saw, so they work for real and for
+// I25. The checks use only the responses that clients got and what observers of the cluster saw, so they work for real and for
 // simulated clusters.
 //
 // A strong read returns the latest state. A local read returns the state of the node that responds, which may be older.

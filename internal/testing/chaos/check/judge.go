@@ -33,6 +33,7 @@ var promises = [...]string{
 	"an overload ends with its cause through every client library, and logouts get through",
 	"the leader stays if all nodes are equally slow, overloaded, or far apart",
 	"a frozen follower delays a client library's call by only about a second",
+	"if the status says that the cluster survives the loss of a node, logins work again in time",
 }
 
 // exercised lists the invariants that every run must test. The others need a logout everywhere, expiries, events, state
@@ -79,6 +80,7 @@ func Judge(h *history.History, d Demands) Judgement {
 	t[17] = r.webhook()
 	t[18], t[19] = r.stayedLoggedIn(), r.unhurt()
 	t[20], t[21], t[22], t[23] = r.recovered(), r.overloadsEnded(), r.leaderStayed(), r.leftFrozenNodes()
+	t[24] = r.survivedLosses()
 	t[14] = r.levels()
 	r.judgeItems(&t)
 	r.lateSessions(&t[8])

@@ -17,13 +17,16 @@ const (
 	NotExercised Result = iota // no request tested the invariant
 	Held
 	Broken
+	SlowHost // a time limit was missed, but not without the machine's own stalls. The run fails all the same.
 )
 
-func (r Result) String() string { return [...]string{"not exercised", "held", "broken"}[r] }
+func (r Result) String() string {
+	return [...]string{"not exercised", "held", "broken", "SLOW HOST"}[r]
+}
 
 // Verdict is the result for one invariant, with an example if it was violated.
 type Verdict struct {
-	Invariant string // "I1" to "I24"
+	Invariant string // "I1" to "I25"
 	Promise   string // a description of the invariant
 	Result    Result
 	Judged    int // number of responses that were checked for this invariant
@@ -42,6 +45,9 @@ func (v Verdict) String() string {
 			line += "\n  " + v.Ops[i].String()
 		}
 	}
+	if v.Result == SlowHost {
+		line += "\n" + v.Why
+	}
 	return line
 }
 
@@ -55,7 +61,7 @@ type Demands struct {
 
 // Judgement is the result for all invariants.
 type Judgement struct {
-	Verdicts     []Verdict // I1 to I24
+	Verdicts     []Verdict // I1 to I25
 	Shortcomings []string  // the reasons why the run proves too little
 }
 
@@ -65,6 +71,9 @@ func (j Judgement) Err() error {
 	for _, v := range j.Verdicts {
 		if v.Result == Broken {
 			faults = append(faults, fmt.Errorf("%s is broken: %s", v.Invariant, v.Why))
+		}
+		if v.Result == SlowHost {
+			faults = append(faults, fmt.Errorf("the host was too slow to check %s: %s", v.Invariant, v.Why))
 		}
 	}
 	for _, w := range j.Shortcomings {
@@ -78,6 +87,7 @@ type tally struct {
 	judged, breaches int
 	why              string
 	ops              []history.Op
+	slowHost         string // a missed time limit that the machine's stalls explain
 }
 
 // broken counts a violation. The violation with the fewest requests becomes the example in the verdict.
@@ -93,11 +103,22 @@ func (t *tally) broken(why string, ops ...*history.Op) {
 	slices.SortStableFunc(t.ops, func(a, b history.Op) int { return cmp.Compare(a.Call, b.Call) })
 }
 
+// tooSlow counts a missed time limit. It's a violation unless the limit is met without the time that the machine lost.
+func (t *tally) tooSlow(why string, metWithoutStalls bool) {
+	if metWithoutStalls {
+		t.slowHost = why
+	} else {
+		t.broken(why)
+	}
+}
+
 func (t *tally) verdict(invariant, promise string) Verdict {
 	v := Verdict{Invariant: invariant, Promise: promise, Judged: t.judged, Breaches: t.breaches, Why: t.why, Ops: t.ops}
 	switch {
 	case t.breaches > 0:
 		v.Result = Broken
+	case t.slowHost != "":
+		v.Result, v.Why = SlowHost, t.slowHost
 	case t.judged > 0:
 		v.Result = Held
 	}

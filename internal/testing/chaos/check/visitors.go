@@ -72,24 +72,45 @@ func (r *run) unhurt() (t tally) {
 		if !f.OneSick || f.Degree.IsSlow() { // I21 covers slow nodes
 			continue
 		}
-		var late, slow int
+		var late delays
 		for _, v := range r.visitsDuring(f) {
 			t.judged++
 			if v.Failed() {
 				t.broken(fmt.Sprintf("a call failed during %s\n  %v", f.Name, v))
 			}
 			if v.ByLibrary() && v.Call > f.From+leaving && v.Return < f.To {
-				late++
-				if v.Return-v.Call > delayed {
-					slow++
-				}
+				late.add(r, v, delayed)
 			}
 		}
-		if slow > 10+late/20 {
-			t.broken(fmt.Sprintf("%d of %d calls still took over %v after the first %v of %s at %.3f", slow, late, delayed, leaving, f.Name, f.From.Seconds()))
-		}
+		late.judge(&t, 10, fmt.Sprintf("still took over %v after the first %v of %s at %.3f", delayed, leaving, f.Name, f.From.Seconds()))
 	}
 	return t
+}
+
+// delays counts calls, the delayed ones among them, and those that are delayed even without the machine's stalls.
+type delays struct{ calls, delayed, byCluster int }
+
+func (d *delays) add(r *run, v *history.Visit, limit time.Duration) {
+	d.calls++
+	if v.Return-v.Call > limit {
+		d.delayed++
+	}
+	if r.withoutStalls(v.Call, v.Return) > limit {
+		d.byCluster++
+	}
+}
+
+// judge tolerates the given number of delayed calls, plus 5% of all calls.
+func (d delays) judge(t *tally, tolerated int, what string) {
+	tolerated += d.calls / 20
+	if d.delayed > tolerated {
+		t.tooSlow(fmt.Sprintf("%d of %d calls %s, and %d without the host's stalls", d.delayed, d.calls, what, d.byCluster), d.byCluster <= tolerated)
+	}
+}
+
+// withoutStalls returns the length of a period, less the time that the machine lost in it.
+func (r *run) withoutStalls(from, to time.Duration) time.Duration {
+	return to - from - r.Stalled(from, to)
 }
 
 // visitsDuring returns the visits that overlap a fault, except those that also overlap a fault of several nodes.

@@ -9,6 +9,8 @@ import (
 	"cmp"
 	"fmt"
 	"slices"
+	"sort"
+	"strings"
 	"sync"
 	"time"
 )
@@ -24,6 +26,7 @@ type History struct {
 	States       []State
 	Faults       []Fault
 	Events       []Event
+	Stalls       []Stall // sorted, and without overlaps
 	// Webhook is set if a webhook received the events created and revoked. Deliveries holds what arrived, in this order.
 	Webhook    bool
 	Deliveries []Delivery
@@ -62,6 +65,41 @@ type Fault struct {
 	Degree  Degree
 	// Bursts holds the results of an overload, first through plain HTTP and then through each client library.
 	Bursts []Burst
+	// Survival is set if the fault is a pair: a condition, such as slow disks, and then the loss of a node.
+	Survival *Survival
+}
+
+// Survival is what the status promised before the loss of a node, and what happened to logins afterward.
+type Survival struct {
+	NoPromise string        // what the status said, unless it promised to survive the loss
+	Excused   bool          // the status blamed only nodes that the condition can keep from catching up
+	NotLost   string        // why the leader kept the leadership that it was asked to transfer
+	Within    time.Duration // how long logins may pause
+	From, To  time.Duration // the longest pause of logins
+	Recovered bool          // logins worked again before the test gave up
+}
+
+func (s *Survival) String() string {
+	text := fmt.Sprintf("logins paused for %.1f s", (s.To - s.From).Seconds())
+	if !s.Recovered {
+		text += " and didn't recover"
+	}
+	return strings.Join(slices.DeleteFunc([]string{text, s.NoPromise, s.NotLost}, func(part string) bool { return part == "" }), "; ")
+}
+
+// Stall is a period in which the machine itself delayed a probe that doesn't depend on any node.
+type Stall struct{ From, To time.Duration }
+
+// Stalled returns how much of a period the machine lost in stalls.
+func (h *History) Stalled(from, to time.Duration) (lost time.Duration) {
+	first := sort.Search(len(h.Stalls), func(i int) bool { return h.Stalls[i].To > from })
+	for _, s := range h.Stalls[first:] {
+		if s.From >= to {
+			break
+		}
+		lost += min(s.To, to) - max(s.From, from)
+	}
+	return lost
 }
 
 // Degree classifies the faults between healthy and dead. It is 0 for all others.
@@ -138,6 +176,9 @@ func (r *Recorder) State(one State) { r.note(func(h *History) { h.States = appen
 
 // Fault records an injected fault.
 func (r *Recorder) Fault(one Fault) { r.note(func(h *History) { h.Faults = append(h.Faults, one) }) }
+
+// Stall records a stall of the machine.
+func (r *Recorder) Stall(one Stall) { r.note(func(h *History) { h.Stalls = append(h.Stalls, one) }) }
 
 // Event records an event that a reader of the event stream received.
 func (r *Recorder) Event(one Event) { r.note(func(h *History) { h.Events = append(h.Events, one) }) }
