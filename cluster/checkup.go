@@ -72,7 +72,8 @@ func (ck *checkups) run(ctx context.Context, term uint64) {
 	defer ck.slow.Store(nil)
 	symptoms, found := make(map[string]int), make(map[string]slowness)
 	defer func() {
-		if symptoms[ck.cfg.NodeID] > 1 { // a narrow link can also end a term before its first checkup
+		// A narrow link can also end a term before its first checkup.
+		if symptoms[ck.cfg.NodeID] > 1 && ck.membership.majorityOfOthers() != nil {
 			ck.transport.Load().Resign(term, ck.cfg.scaled(stayOut))
 		}
 	}()
@@ -176,7 +177,8 @@ func (ck *checkups) compare(ctx context.Context, flow func() float64) (found map
 	if len(faster) < needed || slices.ContainsFunc(slices.Collect(maps.Values(all)), func(v vitals) bool { return v.Cooldown }) {
 		return found, nil
 	}
-	return found, faster
+	// A successor that gives way would return the leadership, unless this node is no better off.
+	return found, slices.DeleteFunc(faster, func(id string) bool { return others[id].GivesWay && !own.GivesWay })
 }
 
 // compareVitals returns the members whose disk or CPU is much faster than that of the given one.

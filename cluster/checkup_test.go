@@ -9,6 +9,8 @@ import (
 	"testing"
 	"time"
 
+	"github.com/hashicorp/raft"
+
 	"github.com/holdfastdb/holdfast/cluster/clusterstatus"
 	"github.com/holdfastdb/holdfast/internal/testing/must"
 )
@@ -306,6 +308,103 @@ func TestResign_LeaderWithTheLongestLogStaysOut(t *testing.T) {
 			time.Sleep(3 * time.Second)
 		}
 	})
+}
+
+func TestHandover_AvoidsVotersThatCannotKeepLeading(t *testing.T) {
+	resigns := func(sick sickness) func(*ward, *simNode) {
+		return func(w *ward, leader *simNode) {
+			sick(w, leader.id)
+			w.browse(leader, 30, 4000, 6*time.Second)
+		}
+	}
+	transfers := func(syncs time.Duration) func(*ward, *simNode) {
+		return func(w *ward, leader *simNode) {
+			w.logs[leader.id].setDelay(syncs)
+			_, _ = w.set(leader, "k", "v", 1100*time.Millisecond)
+			must.Do(w.t, leader.node.TransferLeadership(w.t.Context()))
+		}
+	}
+	for name, handOver := range map[string]func(*ward, *simNode){
+		"slow disk": resigns(slowDisk(time.Second)), "narrow links": resigns(narrowLinks(30_000)),
+		"transfer": transfers(0), "transfer of a sick leader": transfers(4 * time.Second),
+	} {
+		for _, trouble := range []string{"draining", "disk low", "storage lost"} {
+			t.Run(name+"/"+trouble, func(t *testing.T) {
+				var troubles sync.Map
+				inWard(t, 3, reportsTroubles(&troubles), func(w *ward) {
+					leader, term := w.leader(), w.term()
+					unable, able := w.others(leader.id)[0], w.others(leader.id)[1] // a tie favors the first
+					troubles.Store(unable.id, trouble)
+					if trouble == "draining" {
+						unable.node.BeginDrain()
+					}
+					time.Sleep(time.Second)
+					handOver(w, leader)
+					if next := w.leader(leader.id); next != able || next.node.raft.Load().CurrentTerm() != term+1 {
+						w.t.Errorf("%s leads, want %s after one election", next.id, able.id)
+					}
+				})
+			})
+		}
+	}
+}
+
+// reportsTroubles makes each node report the trouble that is stored under its id.
+func reportsTroubles(troubles *sync.Map) func(*Config) {
+	return func(c *Config) {
+		id := c.NodeID
+		c.Details = func() (d clusterstatus.Details) {
+			trouble, _ := troubles.Load(id)
+			d.DiskLow = trouble == "disk low"
+			if trouble == "storage lost" {
+				d.StorageLost = "raft.db is gone"
+			}
+			return d
+		}
+	}
+}
+
+// A follower that is short of disk would give the leadership back, unless the slow leader is short of disk, too.
+func TestCheckup_AllFollowersAreShortOfDisk(t *testing.T) {
+	for _, leaderToo := range []bool{false, true} {
+		var troubles sync.Map
+		inWard(t, 3, reportsTroubles(&troubles), func(w *ward) {
+			leader := w.leader()
+			for _, id := range w.ids {
+				if id != leader.id || leaderToo {
+					troubles.Store(id, "disk low")
+				}
+			}
+			w.logs[leader.id].setDelay(time.Second)
+			w.browse(leader, 30, 100, 8*time.Second)
+			if handedOver := w.leader() != leader; handedOver != leaderToo {
+				w.t.Errorf("the leader is short of disk: %v, and handed over: %v", leaderToo, handedOver)
+			}
+		})
+	}
+}
+
+func TestCheckup_FormerLeaderStaysOutOnlyIfTheOthersAreAMajority(t *testing.T) {
+	for _, majority := range []bool{false, true} {
+		inWard(t, 3, nil, func(w *ward) {
+			leader := w.leader()
+			voter := raft.ServerID(w.others(leader.id)[0].id)
+			if !majority {
+				w.kill(w.others(leader.id)[1].id)
+			}
+			for _, log := range w.logs {
+				log.setDelay(400 * time.Millisecond)
+			}
+			w.browse(leader, 30, 100, 5*time.Second)
+			w.net.Isolate(leader.id)
+			w.eventually(2*time.Second, "its term has ended", func() bool { return !leader.node.Leading() })
+			time.Sleep(100 * time.Millisecond)
+			err := leader.node.transport.Load().RequestPreVote(voter, leader.node.membership.address(voter), new(raft.RequestPreVoteRequest), new(raft.RequestPreVoteResponse))
+			if staysOut := strings.Contains(fmt.Sprint(err), "given up its leadership"); staysOut != majority {
+				w.t.Errorf("the others are a majority: %v, and a pre-vote returned %v", majority, err)
+			}
+		})
+	}
 }
 
 func TestCheckup_LeaderStaysAfterOneStall(t *testing.T) {

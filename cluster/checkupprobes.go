@@ -32,16 +32,18 @@ type vitals struct {
 	CPU       float64       `json:"cpu"`                 // how many cores the process can get
 	Delivered bool          `json:"delivered,omitempty"` // the requested probe has reached a majority within probeTime
 	Cooldown  bool          `json:"cooldown,omitempty"`  // the member was a slow leader within handoverCooldown
+	GivesWay  bool          `json:"gives_way,omitempty"` // see report.wouldGiveWay
 }
 
 // measure returns this node's vitals, with the time of its recent appends.
 func (ck *checkups) measure() vitals {
 	usual, waiting := ck.appendTimes.read()
-	last := ck.last.Load()
+	last, own := ck.last.Load(), ck.membership.self()
 	return vitals{
 		Disk:     max(usual, waiting/2), // a single append must be twice as slow
 		CPU:      ck.cfg.CPUShare(ck.cfg.scaled(probeTime)),
 		Cooldown: last != nil && time.Since(last.at) < ck.cfg.scaled(handoverCooldown),
+		GivesWay: own.wouldGiveWay(),
 	}
 }
 

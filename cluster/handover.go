@@ -45,10 +45,27 @@ func (ms *membership) giveWay(ctx context.Context, room int64) error {
 // empty, it prefers the voter with the longest log.
 func (ms *membership) transferLeadership(ctx context.Context, to string) error {
 	usual, waiting := ms.commitTimes.read()
-	if term := ms.leadingTerm(); to == "" && term != 0 && max(usual, waiting) >= ms.cfg.scaled(maxHandoverPause) && ms.resign(term, nil) {
-		return nil // no successor could catch up
+	if term := ms.leadingTerm(); to == "" && term != 0 && max(usual, waiting) >= ms.cfg.scaled(maxHandoverPause) {
+		if ms.resign(term, ms.lastingVoters(ctx)) || ms.resign(term, ms.otherVoters()) {
+			return nil // no successor could catch up
+		}
 	}
 	return ms.handOver(ctx, func(r *report) bool { return to == "" || to == r.ID })
+}
+
+// lastingVoters returns the other voters, except those that report within catchUpTime that they would give way.
+func (ms *membership) lastingVoters(ctx context.Context) []string {
+	ctx, cancel := context.WithTimeout(ctx, ms.cfg.scaled(catchUpTime))
+	defer cancel()
+	reports, _ := ms.reports(ctx, ms.otherVoters())
+	return slices.DeleteFunc(ms.otherVoters(), func(id string) bool {
+		return slices.ContainsFunc(reports, func(r report) bool { return r.ID == id && r.wouldGiveWay() })
+	})
+}
+
+// wouldGiveWay reports whether a member would hand over again if it became the leader.
+func (r *report) wouldGiveWay() bool {
+	return r.Draining || r.Details.DiskLow || r.Details.StorageLost != ""
 }
 
 // handOver hands the leadership to a suitable voter. It returns once this node no longer leads, or the successor does.
@@ -115,8 +132,10 @@ func (ms *membership) successors(reports []report, term uint64, suitable func(*r
 	return append(fit, slices.DeleteFunc(reports, func(r report) bool { return ms.isFit(&r) })...)
 }
 
-// isFit reports whether a member isn't slow, and hasn't been a slow leader lately.
-func (ms *membership) isFit(r *report) bool { return !r.Unfit && ms.slowMembers()[r.ID].Part == "" }
+// isFit reports whether a member would keep the leadership, isn't slow, and hasn't been a slow leader lately.
+func (ms *membership) isFit(r *report) bool {
+	return !r.wouldGiveWay() && !r.Unfit && ms.slowMembers()[r.ID].Part == ""
+}
 
 // compareLogs compares two nodes' logs as an election does.
 func compareLogs(a, b report) int {
@@ -203,20 +222,31 @@ func (ms *membership) startElectionOn(ctx context.Context, term uint64, id strin
 	return nil
 }
 
-// resign ends a slow leader's term without waiting for any other node, because even a report may not get through its links. It
-// prefers the given voters as successors. It reports false, and changes nothing, unless the other voters are a majority.
-func (ms *membership) resign(term uint64, preferred []string) bool {
+// majorityOfOthers returns the other voters that can take part in an election, or nil if they are no majority.
+func (ms *membership) majorityOfOthers() []string {
 	transport := ms.transport.Load()
 	able := slices.DeleteFunc(ms.otherVoters(), func(id string) bool {
 		_, responds := transport.Distance(id)
 		return !responds || transport.SendsSnapshot(id)
 	})
-	if len(able) <= len(ms.voters())/2 || !ms.holdsTerm(term) || ms.readOnly.Load() {
+	if len(able) <= len(ms.voters())/2 {
+		return nil
+	}
+	return able
+}
+
+// resign ends a slow leader's term without waiting for any other node, because even a report may not get through its links. It
+// reports false, and changes nothing, unless the other voters are a majority, and one of the given successors can take over.
+func (ms *membership) resign(term uint64, successors []string) bool {
+	able := slices.DeleteFunc(ms.majorityOfOthers(), func(id string) bool {
+		f := ms.followers.get(id)
+		draining := !f.heard.IsZero() && !f.wantsVote
+		return draining || !slices.Contains(successors, id)
+	})
+	if len(able) == 0 || !ms.holdsTerm(term) || ms.readOnly.Load() {
 		return false
 	}
-	if best := slices.DeleteFunc(slices.Clone(able), func(id string) bool { return !slices.Contains(preferred, id) }); len(best) > 0 {
-		able = best
-	}
+	transport := ms.transport.Load()
 	id := slices.MaxFunc(able, func(a, b string) int { return cmp.Compare(ms.followers.get(a).applied, ms.followers.get(b).applied) })
 	ms.endedTerm.Store(term)
 	ms.announceLeader()
