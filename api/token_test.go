@@ -74,8 +74,10 @@ func TestClockGap_ResponsesShowTrueTime(t *testing.T) {
 	Same(t, []any{float64(now.Unix() - 60), float64(now.Unix()), float64(now.Unix() + 300)}, []any{claims["auth_time"], claims["iat"], claims["exp"]})
 
 	// If the wall clocks have gone back instead, a login from before that keeps its age.
-	token, _ = n.Login(`{"user_id":"bob","auth":{"time":"2026-03-01T12:00:00Z"}}`)
-	n.Do("GET", "/api/sessions/current/", "", Token(token)).Want(200).Has(`"time":"2026-03-01T10:01:00.`)
+	token, _ = n.Login(`{"user_id":"bob","auth":{"time":"2026-03-01T11:20:00Z"}}`)
+	n.Do("GET", "/api/sessions/current/", "", Token(token)).Want(200).WantMember("session.auth.time", "2026-03-01T09:20:00.000Z")
+	claims = claimsOf(t, n.Do("POST", "/api/tokens/", `{"audience":"orders"}`, Token(token)).Want(200).Get("token"))
+	Same(t, any(float64(now.Add(-40*time.Minute).Unix())), claims["auth_time"])
 
 	n.Do("POST", "/cluster/sessions/revoke-all/?dry_run", `{"created_before":"2026-03-01T10:01:00Z"}`, Bearer(n.Operator)).Want(200).WantMember("revoked", 2.0)
 }

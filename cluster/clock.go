@@ -69,7 +69,7 @@ func lowerMedian(ms []int64) int64 {
 // wallMedian asks every voter for its wall clock and returns the lower median. Once a
 // majority has responded, it waits for the others no longer than the given timeout. It also
 // reports whether every voter has responded. The median is 0 if no majority responded before
-// ctx ended. "latest" is a time that the clocks of a majority of the voters hadn't passed.
+// ctx ended. "latest" is the time of the clock that is furthest ahead.
 func (fr *freshness) wallMedian(ctx context.Context, timeout time.Duration) (ms, latest int64, all bool) {
 	ctx, cancel := context.WithCancel(ctx)
 	defer cancel()
@@ -112,8 +112,7 @@ func (fr *freshness) wallMedian(ctx context.Context, timeout time.Duration) (ms,
 	if len(walls) <= len(voters)/2 {
 		return 0, 0, false
 	}
-	slices.Sort(walls)
-	return lowerMedian(walls), walls[len(voters)/2], len(walls) == len(voters)
+	return lowerMedian(walls), slices.Max(walls), len(walls) == len(voters)
 }
 
 // moveClock advances the log's clock to the lower median of the voters' wall clocks, and
@@ -124,7 +123,7 @@ func (fr *freshness) moveClock(ctx context.Context, timeout time.Duration) (all 
 	defer cancel()
 	before := fr.clock.now()
 	median, latest, all := fr.wallMedian(ctx, timeout)
-	if latest != 0 {
+	if latest != 0 { // if even one voter agrees with the log's clock, the other clocks may have fallen behind
 		fr.clockGap.Store(max(0, before-latest))
 	}
 	if fr.clock.advance(median) && before != 0 && median-before > 1000 {

@@ -173,7 +173,7 @@ func TestRead_ClockIsUpperBound(t *testing.T) {
 	})
 }
 
-func TestClockGap_NeedsAMajority(t *testing.T) {
+func TestClockGap_NeedsEveryRespondingVoter(t *testing.T) {
 	const h = time.Hour
 	for name, c := range map[string]struct {
 		during, after [3]time.Duration // the offsets of the wall clocks
@@ -182,7 +182,9 @@ func TestClockGap_NeedsAMajority(t *testing.T) {
 	}{
 		"two were ahead":                    {during: [3]time.Duration{2 * h, 2 * h}, want: 2 * h},
 		"two were ahead, and one is behind": {during: [3]time.Duration{2 * h, 2 * h}, after: [3]time.Duration{-h}, want: 2 * h},
-		"two were ahead, and one still is":  {during: [3]time.Duration{2 * h, 2 * h}, after: [3]time.Duration{2 * h}, want: 2 * h},
+		"two were ahead, and one still is":  {during: [3]time.Duration{2 * h, 2 * h}, after: [3]time.Duration{2 * h}},
+		"two were ahead, and one is down":   {during: [3]time.Duration{2 * h, 2 * h}, killed: "n3", want: 2 * h},
+		"two are behind":                    {after: [3]time.Duration{0, -h, -h}},
 		"one is behind":                     {after: [3]time.Duration{-h}},
 		"one is behind, and one is down":    {after: [3]time.Duration{-h}, killed: "n3"},
 	} {

@@ -94,7 +94,7 @@ func (n *Node) Read(ctx context.Context, atLeast uint64, strong bool) (now int64
 // gives a higher bound than the next fast one.
 func (n *Node) Now() int64 { return n.freshness.now() }
 
-// ClockGap returns how far the log's clock is ahead of the wall clocks of a majority of the voters, in whole seconds. The leader
+// ClockGap returns how far the log's clock is ahead of the wall clocks of all responding voters, in whole seconds. The leader
 // measures that once a minute. A gap remains after most clocks were ahead, because the log's clock never goes back.
 func (n *Node) ClockGap() time.Duration {
 	f := n.freshness.lastProof.Load()

@@ -90,7 +90,7 @@ func (s *Server) checkSession(c *request.Call, r *checkRequest) error {
 		return err
 	}
 	shown, now := c.InTrueTime(of, view.Now)
-	if !r.need.hasLevel(&of.Auth) || !r.need.isRecent(&of.Auth, now) {
+	if !r.need.hasLevel(&of.Auth) || !r.need.isRecent(&shown.Auth, now) {
 		return session.ErrSessionInvalid
 	}
 	access, err := s.checkedAccessToken(c, r, of)

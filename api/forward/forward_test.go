@@ -346,6 +346,15 @@ func TestCheck_LogClockAhead(t *testing.T) {
 	b.check("app=wiki&max_age=5m").Want(200)
 }
 
+func TestCheck_LoginKeepsItsAgeIfClocksFallBehind(t *testing.T) {
+	s := newSite(t, nil)
+	b := s.loggedIn("ada")
+	s.wait(6 * time.Minute)
+	s.clockGap.Store(int64(time.Hour))
+	b.check("app=wiki&max_age=5m").Want(401)
+	b.check("app=wiki&max_age=7m").Want(200)
+}
+
 func TestLogin_StrictCookieNeedsAPageInBetween(t *testing.T) {
 	s := newSite(t, func(cfg *api.Config) { cfg.Cookie.SameSite = "strict" })
 	s.browser().logIn("ada", "/auth/login?rd=/a").Want(200).WantHeader("Refresh", "0; url="+wikiURL+"/a")

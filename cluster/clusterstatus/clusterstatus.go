@@ -32,7 +32,7 @@ type Status struct {
 	Healthy          bool   `json:"healthy"`           // there is a leader, and every member is healthy
 	FailureTolerance int    `json:"failure_tolerance"` // number of healthy voters that may fail without stopping writes
 	FeatureLevel     uint16 `json:"feature_level"`     // highest version of replicated commands that the log may contain
-	// LogClockAheadMS is how far the log's clock is ahead of the wall clocks of most voters.
+	// LogClockAheadMS is how far the log's clock is ahead of the wall clocks of all responding voters.
 	LogClockAheadMS int64    `json:"log_clock_ahead_ms,omitempty"`
 	Members         []Member `json:"members"`
 }

@@ -142,8 +142,9 @@ func (c *Call) InTrueTime(of *session.Session, now session.Time) (*session.Sessi
 	for _, at := range []*session.Time{&s.CreatedAt, &s.UpdatedAt, &s.LastActiveAt, &s.AbsoluteExpiresAt} {
 		*at = at.Add(-gap)
 	}
-	if s.Auth.Time != 0 { // no login is newer than the session's token, even if the gap comes from clocks that have gone back
-		s.Auth.Time = min(s.Auth.Time, s.SecretSetAt.Add(session.MaxAuthAhead-gap))
+	// No login is newer than the session's token. One that seems so was timed by a clock that agrees with the log's.
+	if s.Auth.Time > s.SecretSetAt.Add(session.MaxAuthAhead-gap) {
+		s.Auth.Time = s.Auth.Time.Add(-gap)
 	}
 	return &s, now.Add(-gap)
 }
