@@ -41,6 +41,8 @@ type Config struct {
 	// Replicas returns how many other nodes have stored every acknowledged write: in a cluster of three it is 1, because a
 	// write is acknowledged once two nodes have it. WAIT responds with it.
 	Replicas func() int
+	// ClockGap returns how far the store's clock is ahead of the true time, in which clients state absolute expiries (default: 0).
+	ClockGap func() time.Duration
 	// Local serves reads from this node's copy, without asking the leader whether it is up to date. They include the writes
 	// that this node has acknowledged.
 	Local bool
@@ -93,6 +95,9 @@ func (c *Config) setDefaults() {
 	}
 	if c.Replicas == nil {
 		c.Replicas = func() int { return 0 }
+	}
+	if c.ClockGap == nil {
+		c.ClockGap = func() time.Duration { return 0 }
 	}
 	if c.MaxConnections == 0 {
 		c.MaxConnections = defaultMaxConnections

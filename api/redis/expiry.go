@@ -1,6 +1,7 @@
 package redis
 
 import (
+	"math"
 	"time"
 
 	"github.com/holdfastdb/holdfast/session"
@@ -19,7 +20,7 @@ const maxTTL = 100 * 365 * 24 * time.Hour
 // after returns the expiry of a value that is to live for the given time in milliseconds.
 func (x expirySlack) after(ms int64, now time.Time) session.ValueExpiry {
 	if ms > maxTTL.Milliseconds() {
-		return x.at(now.UnixMilli()+ms, now)
+		return x.at(now.UnixMilli()+ms, now, 0)
 	}
 	ttl := time.Duration(max(ms, 0)) * time.Millisecond
 	if ttl >= longLife {
@@ -28,11 +29,14 @@ func (x expirySlack) after(ms int64, now time.Time) session.ValueExpiry {
 	return session.ValueExpiry{Mode: session.ExpiresAfter, TTL: ttl}
 }
 
-// at returns the expiry of a value that is to expire at the given time in milliseconds.
-func (x expirySlack) at(ms int64, now time.Time) session.ValueExpiry {
-	if ms-now.UnixMilli() >= longLife.Milliseconds() {
-		ms += x.milliseconds()
+// at returns the expiry of a value that is to expire at the given time in milliseconds. The store's clock is ahead of
+// that time by the gap.
+func (x expirySlack) at(ms int64, now time.Time, gap time.Duration) session.ValueExpiry {
+	later := gap.Milliseconds()
+	if ms >= now.Add(longLife).UnixMilli() {
+		later += x.milliseconds()
 	}
+	ms = min(ms, math.MaxInt64-later) + later
 	return session.ValueExpiry{Mode: session.ExpiresAt, At: session.Time(max(ms, 1))}
 }
 

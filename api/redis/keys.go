@@ -205,7 +205,7 @@ func respondWithExpiry(unit time.Duration, absolute bool) func(w *resp.Writer, s
 			w.Int(-1)
 			return
 		case absolute:
-			ms += int64(st.now)
+			ms += int64(st.now.Add(-st.srv.cfg.ClockGap()))
 		}
 		if unit == time.Second {
 			ms = (ms + 500) / 1000

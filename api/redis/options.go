@@ -72,7 +72,7 @@ func (st *step) anyExpiry(n int64, unit time.Duration, absolute bool) (session.V
 		return session.ValueExpiry{}, st.invalidExpiry()
 	}
 	if absolute {
-		return st.srv.slack.at(n*perUnit, now), ""
+		return st.srv.slack.at(n*perUnit, now, st.srv.cfg.ClockGap()), ""
 	}
 	return st.srv.slack.after(n*perUnit, now), ""
 }

@@ -2,6 +2,7 @@ package redis_test
 
 import (
 	"fmt"
+	"math"
 	"strconv"
 	"sync"
 	"sync/atomic"
@@ -56,6 +57,34 @@ func TestWrite_SkippedIfNothingChanges(t *testing.T) {
 				t.Errorf("%q: %d writes, want %d", step.command, wrote, step.writes)
 			}
 		}
+	})
+}
+
+func TestExpiry_AbsoluteTimesAreTrueTimes(t *testing.T) {
+	const gap = 2 * time.Hour
+	inFakeTime(t, func(c *redis.Config) { c.ClockGap = func() time.Duration { return gap } }, func(t *testing.T, _ *served, p *pipes) {
+		c, at := p.dial(t), time.Now().Add(time.Minute-gap)
+		seconds, ms := fmt.Sprint(at.Unix()), fmt.Sprint(at.UnixMilli())
+		for _, command := range [][]string{
+			{"SET", "k", "w", "EXAT", seconds, "OK"},
+			{"SET", "k", "w", "PXAT", ms, "OK"},
+			{"SET", "k", "w", "EX", "60", "OK"},
+			{"GETEX", "k", "EXAT", seconds, `"v"`},
+			{"GETEX", "k", "PXAT", ms, `"v"`},
+			{"EXPIREAT", "k", seconds, "(integer) 1"},
+			{"PEXPIREAT", "k", ms, "LT", "(integer) 1"},
+		} {
+			c.want("OK", "SET", "k", "v")
+			c.want(command[len(command)-1], command[:len(command)-1]...)
+			c.want("OK", "RENAME", "k", "renamed")
+			c.want("(integer) 60", "TTL", "renamed")
+			c.want("(integer) "+seconds, "EXPIRETIME", "renamed")
+			c.want("(integer) "+ms, "PEXPIRETIME", "renamed")
+		}
+		c.want("(integer) 1", "PEXPIREAT", "renamed", fmt.Sprint(int64(math.MaxInt64)))
+		c.want("(integer) 1", "EXISTS", "renamed")
+		c.want("(integer) 1", "EXPIREAT", "renamed", fmt.Sprint(at.Unix()-61))
+		c.want("(integer) 0", "EXISTS", "renamed")
 	})
 }
 
