@@ -34,17 +34,51 @@ func (s slowStore) PutItem(ctx context.Context, c session.PutItem) (session.Item
 
 // burst sends 100 puts of 512 KiB, each without its last bytes. It returns the number of puts that have reached the store.
 func burst(t *testing.T, n *Node, takes time.Duration, missing int) *atomic.Int64 {
+	received := slowDown(n, takes)
+	upload(t, n, 100, missing)
+	return received
+}
+
+func slowDown(n *Node, takes time.Duration) (received *atomic.Int64) {
 	store := slowStore{n.Sessions.ItemService.Store, takes, new(atomic.Int64)}
 	n.Sessions.ItemService.Store = store
+	return store.received
+}
+
+// upload starts puts of 512 KiB, each without its last bytes.
+func upload(t *testing.T, n *Node, puts, missing int) (connections []io.Closer) {
 	put := fmt.Sprintf("PUT /api/items/burst/k/ HTTP/1.1\r\nHost: x\r\n%s\r\nHoldfast-TTL: 60\r\nContent-Length: %d\r\n\r\n%s",
 		Bearer(n.Service), 512<<10, strings.Repeat("x", 512<<10-missing))
-	for range 100 {
+	for range puts {
 		connection := Must(n.Connect())
 		t.Cleanup(func() { connection.Close() })
 		go func() { _, _ = io.WriteString(connection, put) }()
 		synctest.Wait()
+		connections = append(connections, connection)
 	}
-	return store.received
+	return connections
+}
+
+func TestBackpressure_UnfinishedUploadsPassTheirTurnOn(t *testing.T) {
+	for name, abandoned := range map[string]bool{"abandoned": true, "stalled": false} {
+		t.Run(name, func(t *testing.T) {
+			synctest.Test(t, func(t *testing.T) {
+				n := NewNodeInMemory(t, nil)
+				slowDown(n, 100*time.Millisecond)
+				upload(t, n, 33, 0)
+				for _, connection := range upload(t, n, 100, 1) {
+					if abandoned {
+						connection.Close()
+					}
+				}
+				began := time.Now()
+				n.Do("PUT", "/api/items/ns/k/", strings.Repeat("x", 5000), Bearer(n.Service), "Holdfast-TTL: 60").Want(201)
+				if waited := time.Since(began); waited < 100*time.Millisecond || waited > 300*time.Millisecond {
+					t.Errorf("the put waited for %v", waited)
+				}
+			})
+		})
+	}
 }
 
 func TestBackpressure_BurstWaitsInSockets(t *testing.T) {

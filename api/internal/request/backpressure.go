@@ -16,36 +16,45 @@ const (
 	// batches, it must exceed smallQuery, so that reads don't wait for writes.
 	smallBody  = 4 << 10
 	smallQuery = 64 << 10
+	// headStart is the time that a woken request has to read its body before the next one is woken. Waking all at once would
+	// exceed maxHeldBytes.
+	headStart = 2 * time.Millisecond
 )
 
 // heldBodies counts the large bodies of unfinished requests. A body counts only once it has arrived, so slow uploads delay nobody.
 type heldBodies struct {
 	bytes atomic.Int64
-	freed chan struct{} // wakes one waiting request
+	freed chan struct{} // wakes one request; its buffer covers one that is about to wait
 }
 
 // await waits for room for another body, and reports whether there was any before the timeout.
 func (h *heldBodies) await(timeout time.Duration) bool {
-	for limit := time.After(timeout); h.bytes.Load() > maxHeldBytes; {
+	for limit := time.After(timeout); !h.hasRoom(); {
 		select {
 		case <-h.freed:
+			if h.hasRoom() {
+				time.AfterFunc(headStart, h.wake) // this body may never arrive, and then releases nothing
+				return true
+			}
 		case <-limit:
-			return false
+			return h.hasRoom()
 		}
 	}
 	return true
 }
 
-// release wakes two requests, so that the queue drains even if some of them turn out to be slow uploads.
+func (h *heldBodies) hasRoom() bool { return h.bytes.Load() <= maxHeldBytes }
+
 func (h *heldBodies) release(size int64) {
-	if size == 0 || h.bytes.Add(-size) > maxHeldBytes {
-		return
+	if size > 0 && h.bytes.Add(-size) <= maxHeldBytes {
+		h.wake()
 	}
-	for range 2 {
-		select {
-		case h.freed <- struct{}{}:
-		default:
-		}
+}
+
+func (h *heldBodies) wake() {
+	select {
+	case h.freed <- struct{}{}:
+	default:
 	}
 }
 

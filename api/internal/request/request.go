@@ -110,7 +110,7 @@ func NewNode(cfg Config, services Services) *Node {
 	n := &Node{
 		cfg: cfg, services: services, nodeHeader: []string{cfg.NodeID}, proxies: cfg.TrustedProxies,
 		cookies: newCookieJar(cfg.Cookie, cfg.InsecureCookies), origins: http.NewCrossOriginProtection(),
-		bodies:         heldBodies{freed: make(chan struct{})},
+		bodies:         heldBodies{freed: make(chan struct{}, 1)},
 		rejectedLogins: rate.NewLimiter(rejectedLoginRate, rejectedLoginBurst),
 		limits: rateLimits{
 			addresses: newLimit(cfg.RatePerAddress, cfg.RateBurst),
