@@ -15,15 +15,19 @@ const (
 	minWeight     = 1 << 10
 	// maxWaitingBytes limits the writes that wait for their turn.
 	maxWaitingBytes = 32 << 20
+	// A touch rewrites the whole item, so it's an ordinary write if the stored item exceeds smallItem. Other touches never wait,
+	// because they keep users logged in.
+	smallItem = 32 << 10
 )
 
-// admit waits until this node may propose a command. The caller releases the returned weight afterward. Only logins and
-// changes of data wait here, because logouts, rotations, and upkeep must get through an overload.
+// admit waits until this node may propose a command. The caller releases the returned weight afterward. Only logins, changes
+// of data, and touches of large items wait here, because logouts, rotations, and upkeep must get through an overload.
 func (s *Sessions) admit(ctx context.Context, e *format.Envelope, body format.CommandBody, size int) (weight int64, err error) {
-	if !takesTurns(e.Type, body) {
+	touched := s.touchedBytes(e.Type, body)
+	if touched == 0 && !takesTurns(e.Type, body) {
 		return 0, nil
 	}
-	weight = int64(min(max(size, minWeight), admittedBytes))
+	weight = int64(min(max(size+touched, minWeight), admittedBytes))
 	if s.admitted.TryAcquire(weight) {
 		return weight, nil
 	}
@@ -49,6 +53,29 @@ func takesTurns(t format.CommandType, body format.CommandBody) bool {
 		return slices.ContainsFunc(values.Ops, func(op format.ValueOp) bool { return session.ValueOpKind(op.Kind).Creates() })
 	}
 	return t == format.CmdCreate || t == format.CmdPatch || t == format.CmdPutItem || t == format.CmdIncrementItem
+}
+
+// touchedBytes returns the size of the large items that a command rewrites only to change their expiry.
+func (s *Sessions) touchedBytes(t format.CommandType, body format.CommandBody) (total int) {
+	add := func(key []byte) {
+		if raw, _, _, _ := s.machine.Get(key); len(raw) > smallItem {
+			total += len(raw)
+		}
+	}
+	switch b := body.(type) {
+	case *format.ItemBody:
+		if t == format.CmdTouchItem {
+			add(format.ItemKey(format.ItemName(b.Namespace, b.Key)))
+		}
+	case *format.ChangeValuesBody:
+		for _, op := range b.Ops {
+			deletes := session.ValueExpiryMode(op.ExpiryMode) == session.ExpiresAfter && op.Expiry == 0
+			if session.ValueOpKind(op.Kind) == session.ExpireValue && !deletes {
+				add(format.ValueKey(b.Namespace, op.Key))
+			}
+		}
+	}
+	return total
 }
 
 // grows reports whether a command can increase the amount of stored data.

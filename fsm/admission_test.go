@@ -3,6 +3,7 @@ package fsm_test
 import (
 	"context"
 	"errors"
+	"fmt"
 	"slices"
 	"strings"
 	"sync"
@@ -108,6 +109,63 @@ func TestAdmission_TimesOutAllButDeletes(t *testing.T) {
 			})
 		})
 	}
+}
+
+// touches store a value of some size, and return a function that sets its time to live.
+var touches = map[string]func(t *testing.T, m *Member, size int) func(time.Duration) error{
+	"item": func(t *testing.T, m *Member, size int) func(time.Duration) error {
+		put := PutOf("k", strings.Repeat("x", size), time.Hour)
+		m.MustPut(put)
+		return func(ttl time.Duration) error {
+			_, err := m.TouchItem(t.Context(), session.TouchItem{WriteItem: put.WriteItem, TTL: ttl})
+			return err
+		}
+	},
+	"Redis value": func(t *testing.T, m *Member, size int) func(time.Duration) error {
+		change := func(op session.ValueOp) error {
+			_, err := m.ChangeValues(t.Context(), session.ChangeValues{Namespace: "ns", Ops: []session.ValueOp{op}})
+			return err
+		}
+		must.Do(t, change(session.ValueOp{Kind: session.SetValue, Key: "k", Data: make([]byte, size)}))
+		return func(ttl time.Duration) error {
+			return change(session.ValueOp{Kind: session.ExpireValue, Key: "k", Expiry: session.ValueExpiry{Mode: session.ExpiresAfter, TTL: ttl}})
+		}
+	},
+}
+
+func TestAdmission_TouchWeighsAsMuchAsALargeItem(t *testing.T) {
+	for name, store := range touches {
+		for size, want := range map[int]int64{30_000: 100, 500_000: 4} {
+			t.Run(fmt.Sprint(name, "/", size), func(t *testing.T) {
+				InBubble(t, 1, func(t *testing.T, l *Log) {
+					m := l.RaisedTo(format.KnownLevel).Members[0]
+					touch := store(t, m, size)
+					m.ReopenOn(heldLog{m, func() { time.Sleep(3 * time.Second) }})
+					var admitted atomic.Int64
+					var all sync.WaitGroup
+					for range 100 {
+						all.Go(func() {
+							if touch(time.Hour) == nil {
+								admitted.Add(1)
+							}
+						})
+					}
+					if all.Wait(); admitted.Load() != want {
+						t.Errorf("%d touches were admitted, want %d", admitted.Load(), want)
+					}
+				})
+			})
+		}
+	}
+}
+
+func TestAdmission_ExpiryThatDeletesNeverWaits(t *testing.T) {
+	InBubble(t, 1, func(t *testing.T, l *Log) {
+		m := l.RaisedTo(format.KnownLevel).Members[0]
+		expire := touches["Redis value"](t, m, 500_000)
+		defer congest(t, m)()
+		must.Do(t, expire(0))
+	})
 }
 
 func TestAdmission_SaveThatLogsOut(t *testing.T) {
