@@ -225,7 +225,7 @@ func (ck *checkups) compareUplink(ctx context.Context, took time.Duration, commi
 	voters := ck.callVitals(ctx, ck.otherVoters(), size)
 	ck.log.Debug("checkup of the voters' links", "bytes", size, "voters", voters)
 	for id, v := range voters {
-		if v.Delivered {
+		if v.Delivered && v.Took < took { // otherwise all links may just have become longer
 			faster = append(faster, id)
 		}
 	}

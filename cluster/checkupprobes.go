@@ -31,6 +31,7 @@ type vitals struct {
 	Disk      time.Duration `json:"disk_ns"`             // how long a write takes
 	CPU       float64       `json:"cpu"`                 // how many cores the process can get
 	Delivered bool          `json:"delivered,omitempty"` // the requested probe has reached a majority within probeTime
+	Took      time.Duration `json:"took_ns,omitempty"`   // how long that probe took
 	Cooldown  bool          `json:"cooldown,omitempty"`  // the member was a slow leader within handoverCooldown
 	GivesWay  bool          `json:"gives_way,omitempty"` // see report.wouldGiveWay
 }
@@ -82,12 +83,13 @@ func (ck *checkups) serveVitals(ctx context.Context, leader string, body []byte)
 		return nil, errNotExecuted
 	}
 	if size := int(binary.BigEndian.Uint32(body)); size > 0 {
-		delivers := func(ids []string) bool {
-			return ck.timeToMajority(ck.probeLinks(ctx, ids, size)) < ck.cfg.scaled(probeTime)
-		}
 		// Try without the leader first. A probe would fill its narrow link, which the handover needs.
 		followers := slices.DeleteFunc(ck.otherVoters(), func(id string) bool { return id == leader })
-		return json.Marshal(vitals{Delivered: delivers(followers) || delivers(ck.otherVoters())})
+		limit, took := ck.cfg.scaled(probeTime), ck.timeToMajority(ck.probeLinks(ctx, followers, size))
+		if took >= limit {
+			took = ck.timeToMajority(ck.probeLinks(ctx, ck.otherVoters(), size))
+		}
+		return json.Marshal(vitals{Delivered: took < limit, Took: took})
 	}
 	// Appends aren't enough. A follower gets none while the leader's disk stalls, so its own could have become as slow.
 	written, began := make(chan time.Duration, 1), time.Now()
