@@ -1,15 +1,31 @@
 package cluster
 
 import (
+	"fmt"
 	"slices"
 	"time"
 
 	"github.com/hashicorp/raft"
+
+	"github.com/holdfastdb/holdfast/cluster/clusterstatus"
 )
 
 // maxVoteEcho limits how long a node still counts as voting after a write. That's enough for its vote to reach the candidate, and
 // for the winner's first heartbeat to come back.
 const maxVoteEcho = 300 * time.Millisecond
+
+// failoverSyncs is about how many syncs in series lie between the loss of a leader and the next write: twelve for the election, and
+// the rest for the new leader's first entries. From slowFailoverSync on, that takes ten seconds.
+const failoverSyncs, slowFailoverSync = 20, 500 * time.Millisecond
+
+// slowFailover warns about a voter whose disk would make a failover slow. A comparison can't find it if all disks are as slow.
+func slowFailover(sync time.Duration) clusterstatus.Finding {
+	return clusterstatus.Finding{
+		Level: clusterstatus.Warn, Subject: "member", Remedy: clusterstatus.SlowRemedy(clusterstatus.SlowDisk),
+		Text: fmt.Sprintf("its disk is slow: a sync takes %s, so losing the leader can stop writes for about %s",
+			rounded(sync), rounded((failoverSyncs * sync).Round(time.Second))),
+	}
+}
 
 // elections implements raftnet.Elections.
 type elections struct{ *core }

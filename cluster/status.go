@@ -91,6 +91,8 @@ type report struct {
 	// because it was slow.
 	Slow  map[string]slowness `json:"slow,omitempty"`
 	Unfit bool                `json:"unfit,omitempty"`
+	// SyncTime is how long the node's disk has recently taken for a sync.
+	SyncTime time.Duration `json:"sync_ns,omitempty"`
 	// Details comes from Config.Details.
 	Details clusterstatus.Details `json:"details,omitzero"`
 }
@@ -111,6 +113,7 @@ func (n *Node) report() report {
 		NonVoter:   n.nonVoter.Load(),
 		Draining:   n.draining.Load(),
 		StartedMS:  n.opened.UnixMilli(),
+		SyncTime:   elections{n.core}.SyncTime(),
 		Details:    n.cfg.Details(),
 	}
 	if n.readOnly.Load() && r.Details.StorageLost == "" {
@@ -208,6 +211,8 @@ func (ms *membership) status(ctx context.Context) (clusterstatus.Status, error) 
 		m := r.member(configured[r.ID], furthest, own.Leader, ms.cfg.MaxStaleness)
 		if found, ok := leader.Slow[r.ID]; ok {
 			m.Healthy, m.HealthySince, m.Slow, m.Detail = false, "", found.Part, fmt.Sprintf("has a slow %s: %s", found.Part, found.Evidence)
+		} else if m.Voter && r.SyncTime >= slowFailoverSync && len(ms.voters()) > 1 {
+			m.Findings = append(slices.Clip(m.Findings), slowFailover(r.SyncTime))
 		}
 		s.Members = append(s.Members, m)
 	}

@@ -78,7 +78,7 @@ groups:
           severity: warning
         annotations:
           summary: "over 1% of log appends on {{ $labels.instance }} take more than 100 ms"
-          description: "The disk is slow. Every write waits for an fsync on a majority of the nodes."
+          description: "The disk is slow. Every write waits for an fsync on a majority of the nodes, and replacing a lost leader takes about 20 of them."
           runbook_url: https://github.com/holdfastdb/holdfast/blob/main/docs/runbooks/README.md#holdfastlogappendslow
       - alert: HoldfastDiskLow
         expr: holdfast_disk_low == 1

@@ -202,7 +202,7 @@ tests:
           - exp_labels: {severity: warning, job: holdfast, instance: n1}
             exp_annotations:
               summary: "over 1% of log appends on n1 take more than 100 ms"
-              description: "The disk is slow. Every write waits for an fsync on a majority of the nodes."
+              description: "The disk is slow. Every write waits for an fsync on a majority of the nodes, and replacing a lost leader takes about 20 of them."
               runbook_url: https://github.com/holdfastdb/holdfast/blob/main/docs/runbooks/README.md#holdfastlogappendslow
   - name: HoldfastLogAppendSlow stays silent
     interval: 1m

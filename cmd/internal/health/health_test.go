@@ -59,6 +59,10 @@ func TestReport_FindsProblemsWithRemedies(t *testing.T) {
 			three.Healthy, three.Detail = false, "9 entries behind"
 		}, Warn, "member", "n3 is not healthy: 9 entries behind", "read its log"},
 		{"an election", func(s *clusterstatus.Status, _, _, _ *clusterstatus.Member) { s.Leader = "" }, Bad, "leader", "there is no leader", "for the voters to elect a leader"},
+		{"an election on a slow disk", func(s *clusterstatus.Status, _, two, _ *clusterstatus.Member) {
+			s.Leader = ""
+			two.Findings = []Finding{Warning("member", clusterstatus.SlowRemedy(clusterstatus.SlowDisk), "its disk is slow")}
+		}, Bad, "leader", "slow disks delay the election on n2", "I/O credits"},
 		{"a lost majority", func(s *clusterstatus.Status, _, two, three *clusterstatus.Member) {
 			s.Leader = ""
 			down(two, ": connect: connection refused")

@@ -93,8 +93,22 @@ func leaderFound(s clusterstatus.Status) []Finding {
 		return []Finding{Failure("leader", "check the network between the cluster ports, and the logs of these nodes; delete no data, because enough voters are running",
 			"there is no leader; this machine can reach %s, but the other nodes cannot", strings.Join(q.Apart, ", "))}
 	}
+	if slow := slowDisks(s); len(slow) > 0 {
+		return []Finding{Failure("leader", "wait for the election, and restart no node; on each of these nodes, "+clusterstatus.SlowRemedy(clusterstatus.SlowDisk),
+			"there is no leader: writes fail, and slow disks delay the election on %s", strings.Join(slow, ", "))}
+	}
 	return []Finding{Failure("leader", "wait a few seconds for the voters to elect a leader; if this persists, "+openPorts,
 		"there is no leader: writes fail")}
+}
+
+// slowDisks returns the members that have found their own disks slow.
+func slowDisks(s clusterstatus.Status) (ids []string) {
+	for _, m := range s.Members {
+		if slices.ContainsFunc(m.Findings, func(f Finding) bool { return f.Remedy == clusterstatus.SlowRemedy(clusterstatus.SlowDisk) }) {
+			ids = append(ids, m.ID)
+		}
+	}
+	return ids
 }
 
 // lostFound reports a lost majority. Nothing is lost if enough voters start again, so that comes first.
