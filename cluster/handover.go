@@ -9,6 +9,8 @@ import (
 	"time"
 
 	"github.com/hashicorp/raft"
+
+	"github.com/holdfastdb/holdfast/cluster/raftnet"
 )
 
 // A leader hands over by telling a voter to start an election. That's safe at any moment, like every election. The steps
@@ -22,6 +24,9 @@ const (
 	catchUpTime = 400 * time.Millisecond
 	// maxHandoverPause is how long a handover may pause writes.
 	maxHandoverPause = time.Second
+	// A successor with a slow disk gets more time for both: catchUpSyncs of its syncs for the entries in flight, and then those of
+	// its vote. It would lose the election if writes resumed earlier. maxSuccessorSync limits that.
+	catchUpSyncs, maxSuccessorSync = 3, time.Second
 	// handoverPoll is how often the leader asks the voters for their progress during a handover.
 	handoverPoll = 5 * time.Millisecond
 	// stayOut is how long a slow leader stays out of elections after its term. The other voters need three election timeouts at most.
@@ -89,12 +94,13 @@ func (ms *membership) handOver(ctx context.Context, suitable func(*report) bool)
 	if err != nil {
 		return err
 	}
-	defer ms.pauseWrites(term)()
-	id, err := ms.awaitSuccessor(ctx, term, voters, suitable)
+	paused := ms.pauseWrites(term)
+	defer paused.resume()
+	id, err := ms.awaitSuccessor(ctx, paused, voters, suitable)
 	if err != nil {
 		return err
 	}
-	if err := ms.startElectionOn(ctx, term, id); err != nil {
+	if err := ms.startElectionOn(ctx, paused, id); err != nil {
 		return fmt.Errorf("transfer leadership to %s: %w", id, err)
 	}
 	ms.endedTerm.Store(term)
@@ -142,21 +148,42 @@ func compareLogs(a, b report) int {
 	return cmp.Or(cmp.Compare(a.LastTerm, b.LastTerm), cmp.Compare(a.LastIndex, b.LastIndex))
 }
 
-// pauseWrites makes this leader reject new entries until the returned function is called, or for maxHandoverPause. Their
-// senders retry.
-func (ms *membership) pauseWrites(term uint64) (resume func()) {
+// handoverPause is the time in which a leader rejects new entries, so that its successor stays up to date. Their senders retry.
+type handoverPause struct {
+	*core
+	term  uint64
+	began time.Time
+	sync  time.Duration // how long the successor's disk takes for a sync
+	limit *time.Timer
+}
+
+// pauseWrites begins a pause. It ends by itself if the handover stalls.
+func (ms *membership) pauseWrites(term uint64) *handoverPause {
+	p := &handoverPause{core: ms.core, term: term, began: time.Now()}
 	ms.pausedTerm.Store(term)
-	limit := time.AfterFunc(ms.cfg.scaled(maxHandoverPause), func() { ms.pausedTerm.Store(0) })
-	return func() {
-		limit.Stop()
-		ms.pausedTerm.Store(0)
-	}
+	p.limit = time.AfterFunc(p.length(), func() { ms.pausedTerm.Store(0) })
+	return p
+}
+
+func (p *handoverPause) length() time.Duration {
+	return p.cfg.scaled(maxHandoverPause) + (catchUpSyncs+raftnet.VoteSyncs)*p.sync
+}
+
+// allowFor lengthens the pause if the successor has a slow disk.
+func (p *handoverPause) allowFor(successor report) {
+	p.sync = max(p.sync, min(successor.SyncTime, maxSuccessorSync))
+	p.limit.Reset(time.Until(p.began.Add(p.length())))
+}
+
+func (p *handoverPause) resume() {
+	p.limit.Stop()
+	p.pausedTerm.Store(0)
 }
 
 // awaitSuccessor returns a successor that has the whole log. If there's none after catchUpTime, it settles for one that
 // a majority would elect. Such a voter has all committed entries, and the senders of the other entries retry.
-func (ms *membership) awaitSuccessor(ctx context.Context, term uint64, voters []string, suitable func(*report) bool) (string, error) {
-	limit := time.Now().Add(ms.cfg.scaled(catchUpTime))
+func (ms *membership) awaitSuccessor(ctx context.Context, paused *handoverPause, voters []string, suitable func(*report) bool) (string, error) {
+	term := paused.term
 	for {
 		idle := ms.committing.Load() == 0
 		reports, _ := ms.reports(ctx, voters)
@@ -164,10 +191,11 @@ func (ms *membership) awaitSuccessor(ctx context.Context, term uint64, voters []
 		if len(successors) == 0 {
 			return "", errNoSuccessor
 		}
+		paused.allowFor(successors[0])
 		if best := successors[0]; idle && ms.hasWholeLog(best, term) && ms.wouldWin(best, reports, term) {
 			return best.ID, nil
 		}
-		if time.Now().After(limit) {
+		if time.Since(paused.began) > ms.cfg.scaled(catchUpTime)+catchUpSyncs*paused.sync {
 			i := slices.IndexFunc(successors, func(r report) bool { return ms.wouldWin(r, reports, term) })
 			if i < 0 {
 				return "", fmt.Errorf("%s is too far behind to win an election: try again once it has caught up", successors[0].ID)
@@ -194,9 +222,12 @@ func (ms *membership) wouldWin(candidate report, reports []report, term uint64) 
 }
 
 // startElectionOn tells a voter to start an election, and waits until this node's term has ended.
-func (ms *membership) startElectionOn(ctx context.Context, term uint64, id string) error {
-	ctx, cancel := context.WithTimeout(ctx, 2*ms.cfg.scaled(maxHandoverPause))
+func (ms *membership) startElectionOn(ctx context.Context, paused *handoverPause, id string) error {
+	term, began := paused.term, time.Now()
+	ctx, cancel := context.WithCancel(ctx)
 	defer cancel()
+	limit := time.AfterFunc(2*paused.length(), cancel)
+	defer limit.Stop()
 	failed := make(chan error, 1)
 	ms.tasks.Go(func() {
 		if err := ms.transport.Load().HandOver(raft.ServerID(id), ms.address(raft.ServerID(id))); err != nil {
@@ -214,9 +245,12 @@ func (ms *membership) startElectionOn(ctx context.Context, term uint64, id strin
 		}
 		// While this node's disk blocks Raft's main loop, only the successor knows the result.
 		if ms.holdsTerm(term) {
-			if r, err := ms.reportOf(ctx, id); err == nil && r.State == "leader" {
+			r, err := ms.reportOf(ctx, id)
+			if err == nil && r.State == "leader" {
 				break
 			}
+			paused.allowFor(r) // an idle successor only finds out now that its disk is slow
+			limit.Reset(time.Until(began.Add(2 * paused.length())))
 		}
 	}
 	return nil

@@ -83,7 +83,7 @@ func (g *Transport) awaitTurn(leader string) bool {
 	others := slices.DeleteFunc(g.voters(), func(id string) bool { return id == leader })
 	slices.Sort(others)
 	r := g.raft.Load()
-	turn := g.turn + voteSyncs*g.elections.SyncTime()
+	turn := g.turn + VoteSyncs*g.elections.SyncTime()
 	waited := g.sleep(time.Duration(slices.Index(others, g.stream.id)) * turn)
 	return waited && r.State() == raft.Follower && !r.LastContact().After(began) && !g.elections.Voting()
 }

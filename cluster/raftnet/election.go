@@ -14,9 +14,9 @@ import (
 // So the election timeout is suspended while votes are being written, and no second election starts in that time.
 
 const (
-	// voteSyncs is how many syncs a node needs to write a new term and its vote.
-	voteSyncs = 6
-	// voteAttempts limits how long a candidate waits for one vote, in timeouts of a call. That's enough for voteSyncs syncs just
+	// VoteSyncs is how many syncs a node needs to write a new term and its vote.
+	VoteSyncs = 6
+	// voteAttempts limits how long a candidate waits for one vote, in timeouts of a call. That's enough for VoteSyncs syncs just
 	// below the default disk timeout.
 	voteAttempts = 13
 )
