@@ -308,6 +308,10 @@ fuzz: ## Find faults: run each fuzz test for FOR (default 10s; 1000x means 1000 
 simulate: ## Find faults: inject faults into simulated clusters for FOR (default 10s), beginning with seed SEED, and check all invariants
 	@cd tests/simulate && $(GO) test $(GO_TEST_FLAGS) -count=1 -timeout=0 -run=TestSimulation -for=$(FOR) -seed=$(SEED) $(RECORDING) $(ARGS)
 
+.PHONY: simulate-pairs
+simulate-pairs: ## Find faults: in simulated clusters, lose a node after each kind of slowness, ROUNDS times, and print how long logins fail
+	@cd tests/simulate && $(GO) test $(GO_TEST_FLAGS) -count=1 -timeout=0 -run=TestPairs -trials=$(ROUNDS) -seed=$(SEED) $(ARGS)
+
 .PHONY: access
 access: ## Find faults: check random requests on every route and port against a model of the access rules for FOR, beginning with seed SEED
 	@cd cmd/internal/server/accessmodel && $(GO) test $(GO_TEST_FLAGS) -count=1 -timeout=0 -run=RandomHistories -for=$(FOR) -seed=$(SEED) $(ARGS)

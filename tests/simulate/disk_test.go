@@ -51,8 +51,11 @@ func (d *logDisk) cutPower(rng *rand.Rand) *logDisk {
 	return next
 }
 
+// An append needs one sync of the journal. Every other write is a transaction in bbolt, which syncs its pages and then its meta page.
+const appendSyncs, transactionSyncs = 1, 2
+
 // write executes one transaction.
-func (d *logDisk) write(change func(*image)) {
+func (d *logDisk) write(syncs int, change func(*image)) {
 	d.writing <- struct{}{}
 	defer func() { <-d.writing }()
 	d.mu.Lock()
@@ -62,7 +65,9 @@ func (d *logDisk) write(change func(*image)) {
 	blank := len(d.synced.entries) == 0
 	d.mu.Unlock()
 	if !blank {
-		d.diskFault.sync(d.dead)
+		for range syncs {
+			d.diskFault.sync(d.dead)
+		}
 	}
 	d.mu.Lock()
 	defer d.mu.Unlock()
@@ -111,7 +116,7 @@ func (d *logDisk) StoreLogs(logs []*raft.Log) error {
 	for i, l := range logs {
 		written[i] = *l
 	}
-	d.write(func(i *image) {
+	d.write(appendSyncs, func(i *image) {
 		for _, l := range written {
 			at, found := i.place(l.Index)
 			if found {
@@ -125,7 +130,7 @@ func (d *logDisk) StoreLogs(logs []*raft.Log) error {
 }
 
 func (d *logDisk) DeleteRange(from, to uint64) error {
-	d.write(func(i *image) {
+	d.write(transactionSyncs, func(i *image) {
 		first, _ := i.place(from)
 		behind, _ := i.place(to + 1)
 		i.entries = slices.Delete(i.entries, first, behind)
@@ -138,7 +143,7 @@ var errNotFound = errors.New("not found")
 
 func (d *logDisk) Set(key, value []byte) error {
 	stored := slices.Clone(value)
-	d.write(func(i *image) { i.values[string(key)] = stored })
+	d.write(transactionSyncs, func(i *image) { i.values[string(key)] = stored })
 	return nil
 }
 

@@ -67,6 +67,13 @@ func (t *diskFault) heal() {
 	}
 }
 
+// delay returns how much longer than usual a sync takes.
+func (t *diskFault) delay() time.Duration {
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	return t.slow
+}
+
 // delayedSyncs returns how many syncs were delayed or hung so far.
 func (t *diskFault) delayedSyncs() int {
 	t.mu.Lock()

@@ -12,6 +12,9 @@
 //	                    │                │                                │
 //	                 simnet          logDisk                         tableDisk
 //
+// TestPairs checks the status line instead. It combines each kind of slowness with each loss of a node, and measures how long
+// logins fail.
+//
 // # What is simulated
 //
 // All packages below the HTTP API are the real ones, and so is table.db, the file with a node's sessions. The following
@@ -22,7 +25,7 @@
 //   - The disk of the log: logDisk keeps the content of raft.db in memory. A power cut during a write keeps or loses the
 //     write at random, so a run can reveal that a node acknowledges writes before they are synced.
 //   - The syncs of table.db: the file is on a RAM disk, and a power cut prevents every flush that has not begun.
-//   - Gossip always knows all nodes. There are no certificates, no HTTP requests and no backups.
+//   - Gossip always knows all nodes. There are no certificates, no HTTP requests and no restores.
 //   - A paused process (SIGSTOP): its disk hangs, its links are cut and its clients wait. Unlike in reality, its timers
 //     continue.
 //

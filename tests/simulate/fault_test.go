@@ -173,13 +173,13 @@ func transferLeadership(w *world, leader *node, _ *rand.Rand) *activeFault {
 	}
 }
 
-// slowest is the longest delay that a slow disk adds to each sync. Elections still succeed with it: a vote needs three syncs
-// and must be given within 400 ms.
-const slowest = 60 * time.Millisecond
+// syncDelays are the delays that a slow disk adds to each sync.
+var syncDelays = []time.Duration{50 * time.Millisecond, 120 * time.Millisecond, 300 * time.Millisecond, time.Second}
 
+// slowDisk delays the syncs of one node by up to a second. Short delays are more likely.
 func slowDisk(w *world, _ *node, rng *rand.Rand) *activeFault {
 	n := w.nodes[rng.IntN(w.size)]
-	n.diskFault.slowDown(time.Duration(rng.Int64N(int64(slowest))))
+	n.diskFault.slowDown(time.Duration(rng.Int64N(int64(syncDelays[rng.IntN(len(syncDelays))]))))
 	return &activeFault{
 		nodes: []*node{n}, proof: delayProof(n), heal: n.diskFault.heal, otherProof: "the other fault prevented all writes",
 	}

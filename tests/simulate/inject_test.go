@@ -80,10 +80,22 @@ func (r *run) begin(f fault, leader *node) *injectedFault {
 
 // awaitSuccessor waits for a new leader that has acknowledged a client's write.
 func (r *run) awaitSuccessor(one *injectedFault) {
-	if !r.await(recoveryTimeout, func() bool { return r.ledger.serving().term > one.led.term }) {
-		r.fail("%s: no new leader has acknowledged a write after %s", one.name, recoveryTimeout)
+	limit := recoveryTimeout
+	if slices.ContainsFunc(r.nodes, func(n *node) bool { return n.diskFault.delay() > 120*time.Millisecond }) {
+		limit = slowDiskPause
+	}
+	if !r.await(limit, func() bool { return r.ledger.serving().term > one.led.term }) {
+		r.fail("%s: no new leader has acknowledged a write after %s", one.name, limit)
 		r.stall()
 		return
+	}
+	if end := r.record.Now(); end-one.began > recoveryTimeout {
+		// No node can record activity without a leader, and a visit only waits for that in its session's last ten seconds.
+		outage := history.Fault{Name: "a slow election", From: one.began, To: end, Proof: "it took over ten seconds"}
+		for _, n := range r.nodes {
+			outage.Nodes = append(outage.Nodes, n.number)
+		}
+		r.record.Fault(outage)
 	}
 	now := r.ledger.serving()
 	one.seen = fmt.Sprintf("%s led term %d, %s leads term %d", one.led.node.id, one.led.term, now.node.id, now.term)

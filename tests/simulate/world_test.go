@@ -31,6 +31,7 @@ type world struct {
 	ledger *ledger
 	policy session.Policy
 
+	maxStaleness time.Duration
 	// Small values of snapshotBytes and trailing make nodes catch up from a snapshot after a fault.
 	snapshotBytes int64
 	trailing      int
@@ -51,8 +52,8 @@ type world struct {
 func newWorld(dir string, size int, rng *rand.Rand) *world {
 	w := &world{
 		size: size, dir: dir, net: simnet.New(), ledger: newLedger(), rng: rng,
-		policy:        session.Policy{IdleTimeout: time.Minute, AbsoluteTimeout: time.Hour, TouchInterval: 500 * time.Millisecond},
-		snapshotBytes: 1 << 20, trailing: 10_000, rewrites: 256,
+		policy:       session.Policy{IdleTimeout: time.Minute, AbsoluteTimeout: time.Hour, TouchInterval: 500 * time.Millisecond},
+		maxStaleness: maxStaleness, snapshotBytes: 1 << 20, trailing: 10_000, rewrites: 256,
 	}
 	for i := range size {
 		n := &node{id: fmt.Sprintf("n%d", i+1), number: uint8(i), world: w, diskFault: new(diskFault), starting: make(chan struct{}, 1)}
