@@ -364,6 +364,6 @@ chaos-all: chaos-bins ## Find faults: inject all faults on three and on five nod
 	$(CHAOS) -nodes 3,5 -for $(FOR) $(ARGS)
 
 .PHONY: chaos-short
-chaos-short: build build-js bin/relay ## Find faults: a short run for every commit: a few faults on three and on five nodes, in 4 to 5 minutes
+chaos-short: build build-js bin/relay ## Find faults: a short run for every commit: a few faults on three and on five nodes, in about 5 minutes
 	@scripts/ci-packages nftables strace haproxy nginx
 	$(WITH_NODE) $(GO) run ./scripts/chaos -bin bin/holdfast -short $(ARGS)

@@ -46,10 +46,11 @@ type config struct {
 	loopback                   bool // the nodes have no networks and disks of their own
 }
 
-// The settings of the flag -short: one fault of each kind, on three and on five nodes, and a few between healthy and dead.
+// The settings of the flag -short: one fault of each kind, on three and on five nodes, a few between healthy and dead, and three pairs.
 const (
 	shortFaults = "kill-leader,pause-leader,cut-leader,power-cut-all,full-disk,remove-leader,rolling-restart,slow-follower," +
-		"disk-4.5s-leader,link-30k-follower,frozen-follower,far-all,burst-200-direct"
+		"disk-4.5s-leader,link-30k-follower,frozen-follower,far-all,burst-200-direct," +
+		"disk-120ms-all+kill-leader,disk-120ms-all+stop-leader,snapshot-all+freeze-leader"
 	shortSizes   = "3,5"
 	shortLasts   = 45 * time.Second
 	shortLongest = 2 * time.Second

@@ -20,7 +20,7 @@ func TestParseFlags_ValidatesAndAppliesShort(t *testing.T) {
 		t.Error("no fault of three is found")
 	}
 	c, err := parseFlags([]string{"-short", "-for", "1h"})
-	if err != nil || len(c.sizes) != 2 || len(c.faults) != 13 || c.lasts > time.Minute {
+	if err != nil || len(c.sizes) != 2 || len(c.faults) != 16 || c.lasts > time.Minute {
 		t.Errorf("a short run is %+v, %v", c, err)
 	}
 }
