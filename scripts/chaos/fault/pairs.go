@@ -148,7 +148,7 @@ func (s *Injection) pair(ctx context.Context, slow slowdown, slowed []int, d dem
 	if err := l.lose(s, waiting, node); errors.Is(err, errNotTransferred) {
 		result.NotLost = err.Error()
 	} else if err != nil {
-		s.addProof("%v", err) // a node whose shutdown fails is lost all the same
+		s.addProof("%v", err) // the loss has happened, even if the shutdown or the request failed
 	}
 	// The condition ends first, because it would resume a frozen node, and would wait for a restarted one to end.
 	s.undo = slices.Concat(s.undo[conditionUndos:], s.undo[:conditionUndos])
@@ -188,22 +188,23 @@ var errNotTransferred = errors.New("the leadership didn't move")
 
 // transfer asks the leader to hand over, and waits for the election. That can succeed even if the request has timed out.
 func (s *Injection) transfer(ctx context.Context, leader int) error {
-	before, patience := s.Elections(), giveUp
-	response := s.Transfer(ctx, s.Nodes[leader])
-	if response != nil {
-		patience = aim
-	}
-	err := harness.Poll(ctx, patience, func() error {
-		if s.Elections() == before {
-			return errNotTransferred
+	before := s.Elections()
+	failure := s.Transfer(ctx, s.Nodes[leader])
+	responded := time.Now()
+	err := harness.Poll(ctx, giveUp, func() error {
+		switch {
+		case s.Elections() > before:
+			return nil
+		case failure != nil && time.Since(responded) > aim && s.Nodes[leader].Responds(ctx, "/leaderz") == nil:
+			return harness.Permanent{Err: failure}
 		}
-		return nil
+		return errors.New("no node was elected")
 	})
 	s.addProof("%s was asked to hand over, and %s was elected last", s.id(leader), s.id(s.LastLeader()))
-	if err != nil && response != nil {
-		return fmt.Errorf("%w: %w", errNotTransferred, response)
+	if err != nil {
+		return fmt.Errorf("%w: %w", errNotTransferred, err)
 	}
-	return errors.Join(err, response)
+	return failure
 }
 
 // takeSnapshots keeps a snapshot in progress on each node. The writes make one due every second, and slow syncs of the table make it last longer.
