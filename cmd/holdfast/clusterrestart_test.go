@@ -125,6 +125,47 @@ func TestClusterRestart_WaitsForHealthyNode(t *testing.T) {
 	}
 }
 
+func TestClusterRestart_SlowNode(t *testing.T) {
+	reader := func(s *clusterstatus.Status) {
+		s.Members[2].Voter = false
+		s.Members = append(s.Members, testkit.MemberIn("n4", "follower"))
+		s.FailureTolerance = 1
+	}
+	for _, test := range []struct {
+		name     string
+		slowFrom int // n3 is slow after this many restarts
+		change   func(*clusterstatus.Status)
+		want     []string
+	}{
+		{"without a vote", 0, reader, []string{"n2", "n3", "n1"}},
+		{"a voter, from the start", 0, nil, nil},
+		{"a voter, later", 1, nil, []string{"n2", "n3", "n1"}},
+		{"a voter that lags", 1, func(s *clusterstatus.Status) { s.Members[2].Lag = 5000 }, []string{"n2", "n3"}},
+		{"a voter that is stale", 1, func(s *clusterstatus.Status) { s.Members[2].LastContactMS = 9000 }, []string{"n2", "n3"}},
+		{"one of two voters", 1, func(s *clusterstatus.Status) {
+			s.Members[1].Voter = len(s.Members[2].Started) == len(s.Members[0].Started)
+		}, []string{"n2", "n3"}},
+	} {
+		t.Run(test.name, func(t *testing.T) {
+			t.Parallel()
+			c := newRestartable(t)
+			c.change = func(s *clusterstatus.Status) {
+				if len(c.restarts()) < test.slowFrom {
+					return
+				}
+				s.Members[2].Healthy, s.Members[2].Slow, s.FailureTolerance = false, clusterstatus.SlowDisk, 0
+				if test.change != nil {
+					test.change(s)
+				}
+			}
+			code, _, errs := c.restart("--yes", "--wait", "1s", "--command", "echo {node} >> "+c.file, "n1", "n2", "n3")
+			if !slices.Equal(c.restarts(), test.want) || (code == exitDone) != (len(test.want) == 3) {
+				t.Errorf("exit code %d, restarts of %v: %s", code, c.restarts(), errs)
+			}
+		})
+	}
+}
+
 func TestClusterRestart_RequiresHealthyCluster(t *testing.T) {
 	for _, test := range []struct {
 		name, want string

@@ -142,7 +142,7 @@ func (r *rollingRestart) choose(status clusterstatus.Status) (clusterstatus.Memb
 	case r.Force:
 		return m, nil
 	}
-	return m, mayRestart(status, m)
+	return m, mayRestart(status, m, len(r.restarted) == 0)
 }
 
 // next chooses one of the nodes that are left, restarts it, and waits until it is healthy.

@@ -80,20 +80,43 @@ func leaderLast(s clusterstatus.Status) []clusterstatus.Member {
 	return members
 }
 
-// mayRestart returns an error if restarting the node now would stop writes, or if another node is unhealthy.
-func mayRestart(s clusterstatus.Status, m clusterstatus.Member) error {
+// mayRestart returns an error if restarting the node now would stop writes, or if another node is unhealthy. Slowness counts
+// only for a voter, and only before the first restart: stopping halfway would leave the cluster with two releases or settings.
+func mayRestart(s clusterstatus.Status, m clusterstatus.Member, first bool) error {
 	if s.Leader == "" {
 		return errors.New("there is no leader: run holdfast doctor")
 	}
 	for _, other := range s.Members {
-		if other.ID != m.ID && !other.Healthy {
+		excused := other.Slow != "" && !other.Voter || !first && keepsUp(other)
+		if other.ID != m.ID && !other.Healthy && !excused {
 			return fmt.Errorf("%s is not healthy: %s. Repair it first", output.Printable(other.ID), output.Printable(cmp.Or(other.Detail, other.State)))
 		}
 	}
-	if m.Voter && m.Healthy && s.FailureTolerance < 1 {
+	if m.Voter && keepsUp(m) && !hasSpareVoter(s) {
 		return errors.New("writes would fail until it is back, because the cluster does not survive the loss of a node: add --force to restart it anyway")
 	}
 	return nil
+}
+
+// A slow member keeps up within the limits that a healthy one has by default.
+const (
+	maxLag       = 1000
+	maxStaleness = 5 * time.Second
+)
+
+// keepsUp reports whether a member is healthy, or would be if it weren't slow.
+func keepsUp(m clusterstatus.Member) bool {
+	fresh := m.LastContactMS >= 0 && m.LastContactMS <= maxStaleness.Milliseconds()
+	return m.Healthy || m.Slow != "" && fresh && m.Lag <= maxLag && m.State != clusterstatus.StateDraining && m.StorageLost == ""
+}
+
+// hasSpareVoter reports whether the voters that keep up are still a majority without one of them. The failure tolerance in the
+// status leaves out the slow ones.
+func hasSpareVoter(s clusterstatus.Status) bool {
+	voters := slices.DeleteFunc(slices.Clone(s.Members), func(m clusterstatus.Member) bool { return !m.Voter })
+	majority := len(voters)/2 + 1
+	voters = slices.DeleteFunc(voters, func(m clusterstatus.Member) bool { return !keepsUp(m) })
+	return s.FailureTolerance > 0 || len(voters) > majority && slices.ContainsFunc(voters, func(m clusterstatus.Member) bool { return !m.Healthy })
 }
 
 // lacking returns why a restarted node is not healthy yet, or "" if it is.
@@ -105,7 +128,7 @@ func lacking(before, now clusterstatus.Member, leader string) string {
 		return "it has not been restarted"
 	case leader == "":
 		return "there is no leader"
-	case !now.Healthy:
+	case !keepsUp(now):
 		return output.Printable(cmp.Or(now.Detail, "it is "+now.State))
 	case before.Voter && !now.Voter:
 		return "it is not a voter yet"

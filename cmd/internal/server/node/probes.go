@@ -23,7 +23,7 @@ func (s *Server) syncDisk() {
 const cpuProbe = 50 * time.Millisecond
 
 // cpuShare implements cluster.Config.CPUShare. It counts all threads, so a busy process has a large share, and only a starved
-// one has a small one.
+// one has a small one. It misses time that a hypervisor steals if the kernel charges that time to the process.
 func cpuShare(limit time.Duration) float64 {
 	began := time.Now()
 	before, ok := cpuTime()
