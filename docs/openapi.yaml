@@ -2170,7 +2170,8 @@ paths:
       summary: Transfer leadership.
       description: |
         Needs an operator key. Without `to`, the voter with the most recent log becomes the leader. It works while the leader is slow: if
-        the audit entry can't be committed within half a second, the leader checks the key, and the entry is written afterward.
+        the audit entry can't be committed within half a second, the leader checks the key, and the new leader writes the entry before the
+        response. If that fails, too, the response has `audit_pending`.
       x-codeSamples:
         - lang: Shell
           source: |
@@ -3742,7 +3743,7 @@ components:
         term: {type: integer, minimum: 0, description: "The Raft term."}
         healthy: {type: boolean, description: "Whether it has no known problem."}
         failure_tolerance: {type: integer, minimum: 0, description: "How many more voters can fail before writes stop."}
-        log_clock_ahead_ms: {type: integer, minimum: 0, description: "How far the log's clock is ahead of most voters' clocks. Absent if it isn't."}
+        log_clock_ahead_ms: {type: integer, minimum: 0, description: "How far the log's clock is ahead of all responding voters' clocks. Absent if it isn't."}
         feature_level: {type: integer, minimum: 0, description: "Feature level of the log. It rises once every member supports the next level."}
         members:
           type: array
@@ -3817,4 +3818,5 @@ components:
         voters_before: {type: integer, minimum: 0, description: "The number of voters before the change."}
         voters: {type: integer, minimum: 0, description: "The number of voters after the change."}
         failure_tolerance_before: {type: integer, description: "How many more healthy voters may fail; negative without a quorum."}
+        audit_pending: {type: boolean, description: "True if a transfer's audit entry isn't committed yet. It's lost if the responding node stops first."}
         failure_tolerance: {type: integer, description: "How many more voters can fail before writes stop."}

@@ -34,6 +34,9 @@ func (s *Server) HandleAudited(c *request.Call, entry session.AuditEntry) error 
 	if err == nil {
 		err = c.Run()
 	}
+	if late := lateEntryOf(c); late != nil && !late.written {
+		s.LateAudit.Add(entry)
+	}
 	if err != nil && (!rejected || c.MayNote(cmp.Or(entry.Key, entry.UserID)+" "+entry.Action)) {
 		s.auditFailure(c, entry, err)
 	}
@@ -42,6 +45,21 @@ func (s *Server) HandleAudited(c *request.Call, entry session.AuditEntry) error 
 
 // remedyAuditTimeout is how long a remedy for a sick leader waits for its audit entry.
 const remedyAuditTimeout = 500 * time.Millisecond
+
+// lateEntry is the entry of a remedy that a sick leader has approved, but not committed. It's a value of the call's context.
+type lateEntry struct {
+	session.AuditEntry
+	leader  string
+	written bool
+}
+
+type lateEntryKey struct{}
+
+// lateEntryOf returns the entry that a call still owes, or nil.
+func lateEntryOf(c *request.Call) *lateEntry {
+	late, _ := c.Ctx.Value(lateEntryKey{}).(*lateEntry)
+	return late
+}
 
 // auditFirst writes the entry of a call before its change. If a remedy's entry isn't committed in time, the leader's approval is
 // enough. The first attempt may still be committed, so the trail can have the request twice.
@@ -64,10 +82,11 @@ func (s *Server) auditFirst(c *request.Call, entry session.AuditEntry) error {
 			return err
 		}
 	}
-	if err := s.LateAudit.Approve(c.Ctx, entry); err != nil {
-		return err
+	leader, err := s.LateAudit.Approve(c.Ctx, entry)
+	if err == nil {
+		c.Ctx = context.WithValue(c.Ctx, lateEntryKey{}, &lateEntry{AuditEntry: entry, leader: leader})
 	}
-	return s.LateAudit.Add(entry)
+	return err
 }
 
 // leaderTrouble are the errors that a sick leader causes.
@@ -87,7 +106,8 @@ func (s *Server) auditFailure(c *request.Call, entry session.AuditEntry, reason 
 	defer cancel()
 	err := s.Admin.Audit(ctx, entry)
 	if err != nil && c.Route.Audit.Remedy && s.LateAudit != nil && c.IsOperator() {
-		err = s.LateAudit.Add(entry)
+		s.LateAudit.Add(entry)
+		return
 	}
 	if err != nil && session.CodeOf(err) != session.CodeUpgradePending {
 		c.Log().Warn("a failed change could not be recorded in the audit trail", "action", entry.Action, "request_id", entry.RequestID,

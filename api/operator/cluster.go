@@ -56,6 +56,8 @@ type MembershipEffect struct {
 	Voters                 int    `json:"voters"`
 	FailureToleranceBefore int    `json:"failure_tolerance_before"`
 	FailureTolerance       int    `json:"failure_tolerance"`
+	// AuditPending is set if the audit entry of a transfer is only in the memory of the node that responds.
+	AuditPending bool `json:"audit_pending,omitempty"`
 }
 
 // ChangeMember serves POST /cluster/nodes/:id/… and DELETE /cluster/nodes/:id/.
@@ -81,7 +83,12 @@ func (s *Server) changeMembership(c *request.Call, change MembershipChange) (err
 	if change.DryRun, err = c.Flag("dry_run"); err != nil {
 		return err
 	}
-	return c.RespondResult(s.Cluster.Change(c.Ctx, change))
+	effect, err := s.Cluster.Change(c.Ctx, change)
+	if late := lateEntryOf(c); late != nil && err == nil { // the operator may stop this node right after the response
+		late.written = effect.Changed && s.LateAudit.Write(c.Ctx, late.AuditEntry, late.leader) == nil
+		effect.AuditPending = !late.written
+	}
+	return c.RespondResult(effect, err)
 }
 
 // KeyStep is the result of one step of a cluster key rotation. Keys appear by name only, which reveals nothing about

@@ -51,9 +51,11 @@ type Parts struct {
 // LateAudit stands in for an audit entry that can't be committed before its change.
 type LateAudit interface {
 	// Approve has the leader check the API key in the context, and log the request. This node may have missed a revocation.
-	Approve(ctx context.Context, a session.AuditEntry) error
-	// Add has the entry written in the background.
-	Add(a session.AuditEntry) error
+	Approve(ctx context.Context, a session.AuditEntry) (leader string, err error)
+	// Write has the successor of the given leader commit the entry.
+	Write(ctx context.Context, a session.AuditEntry, former string) error
+	// Add has the entry written in the background. It's lost if this node stops first.
+	Add(a session.AuditEntry)
 }
 
 // Cluster describes and changes the cluster.

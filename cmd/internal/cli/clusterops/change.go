@@ -80,6 +80,9 @@ func (c Change) Run(ctx context.Context, r *remote.Remote, console output.Consol
 			return err
 		}
 	}
+	if effect.AuditPending {
+		fmt.Fprintln(console.Err, "warning: the audit entry is still missing, and is lost if you stop the node now: wait until holdfast audit shows it")
+	}
 	if r.Output == output.JSON {
 		return output.WriteJSON(console.Out, effect)
 	}

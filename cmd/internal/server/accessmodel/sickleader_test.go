@@ -6,6 +6,8 @@ import (
 	"net/http"
 	"slices"
 	"strings"
+	"sync"
+	"sync/atomic"
 	"testing"
 	"testing/synctest"
 	"time"
@@ -63,6 +65,9 @@ func TestTransfer_SickLeaderChecksTheKey(t *testing.T) {
 		expect(401, "n3", stolen, transfer, "{}")
 		expect(503, "n2", good, "POST /cluster/nodes/n1/drain/", "")
 		expect(200, "n1", good, "GET /leaderz/", "")
+		if response := expect(200, "n1", good, transfer, `{"to":"n1"}`); !strings.Contains(response, `"audit_pending":true`) {
+			t.Errorf("no leader can have written the audit entry, but the response is %s", response)
+		}
 		expect(200, "n3", good, transfer, "{}")
 		expect(429, "n1", good, "GET /leaderz/", "")
 
@@ -73,4 +78,63 @@ func TestTransfer_SickLeaderChecksTheKey(t *testing.T) {
 			t.Errorf("the audit trail lacks the transfer: %s", entries)
 		}
 	})
+}
+
+func TestTransfer_AuditEntryOutlivesTheRespondingNode(t *testing.T) {
+	for name, through := range map[string]string{"the sick leader": "n1", "a follower": "n3"} {
+		t.Run(name, func(t *testing.T) {
+			synctest.Test(t, func(t *testing.T) {
+				w := newWorld(t)
+				defer w.close()
+				k := newKey("night-shift", operator, "")
+				k.inFile = true
+				w.writeKeys([]*key{k})
+				for _, id := range nodeIDs {
+					w.start(id)
+				}
+				time.Sleep(5 * time.Second)
+				w.call("n2", k, "POST /cluster/transfer-leadership/", `{"to":"n1"}`)
+				time.Sleep(time.Second)
+				var responded atomic.Bool
+				var illness sync.WaitGroup
+				defer illness.Wait()
+				illness.Go(func() { // the leader's links are narrow until its term ends
+					for status := 200; status == 200; status, _ = w.call("n1", k, "GET /leaderz/", "") {
+						time.Sleep(50 * time.Millisecond)
+					}
+					if !responded.Load() {
+						w.net.Reject("n1", "n2") // drops the queued bytes
+						w.net.Reject("n1", "n3")
+						w.net.HealAll()
+					}
+				})
+				for _, other := range []string{"n2", "n3"} {
+					w.net.Limit("n1", other, 5000)
+					w.net.Delay(other, "n1", 10*time.Millisecond)
+				}
+				w.net.Delay("n2", "n3", 20*time.Millisecond) // so that an election takes time
+				w.net.Delay("n3", "n2", 20*time.Millisecond)
+				illness.Go(func() {
+					w.call("n1", k, "POST /api/sessions/create/", `{"user_id":"ada","data":{"a":"`+strings.Repeat("x", 30_000)+`"}}`)
+				})
+				time.Sleep(100 * time.Millisecond)
+
+				status, response := w.call(through, k, "POST /cluster/transfer-leadership/", "{}")
+				responded.Store(true)
+				if status != 200 || strings.Contains(response, "audit_pending") {
+					t.Fatalf("%d %s", status, response)
+				}
+				for _, other := range nodeIDs {
+					w.net.Cut(through, other)
+				}
+				time.Sleep(10 * time.Second)
+				_, trail := w.call("n2", k, "GET /api/audit/?action=leadership.transfer", "")
+				if entries := strings.Split(trail, `"id"`); !slices.ContainsFunc(entries, func(e string) bool {
+					return strings.Contains(e, `"key":"night-shift","role":"operator"`) && strings.Contains(e, `"node":"`+through+`"`)
+				}) {
+					t.Errorf("the audit trail lacks the transfer: %s", trail)
+				}
+			})
+		})
+	}
 }

@@ -178,6 +178,7 @@ func (s *Server) topics() *peers.Mux {
 	backup.Handle(mux, s.cfg.NodeID, s.schedule)
 	s.credentials.Handle(mux)
 	peers.Handle(mux, peers.Approve, s.approve)
+	peers.Handle(mux, peers.Audit, s.auditApproved)
 	peers.Handle(mux, peers.RedisPort, s.redisPorts.exchange)
 	peers.Handle(mux, peers.Figures, func(context.Context, peers.Nothing) ([]figures.Point, error) {
 		if s.figures == nil {

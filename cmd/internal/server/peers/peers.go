@@ -1,5 +1,5 @@
-// Package peers lets members ask each other questions, such as which backups they have. Questions need no leader and change nothing
-// that is replicated.
+// Package peers lets members ask each other questions, such as which backups they have. Except for Approve and Audit, questions need
+// no leader and change nothing that is replicated.
 //
 // Topics and their JSON are a protocol between releases: never rename a topic or a field, or change its meaning.
 package peers
@@ -28,6 +28,7 @@ const (
 	RedisPort   Topic = "redis-port"   // the Redis port of the node that asks; returns that of the member
 	Figures     Topic = "figures"      // nothing; returns []figures.Point, the oldest first, or nothing without a console
 	Approve     Topic = "approve"      // an operator's request that has no audit entry yet; returns nothing if its key is good
+	Audit       Topic = "audit"        // the same request; returns nothing, once its audit entry is committed
 )
 
 // Nothing is a question or a response without content. Its only value is nil.
