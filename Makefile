@@ -145,13 +145,16 @@ test-redis: build bin/gotestsum ## Test one part: test applications that were wr
 	@cd client/redis && HOLDFAST_BIN=$(ROOT)/bin/holdfast $(WITH_NODE) $(GOTESTSUM) -- $(LONG) ./...
 
 # npm copies the JavaScript clients, and doesn't notice when their files change. So copy them again.
-.PHONY: test-frameworks
-test-frameworks: export PATH := $(HOME)/.cache/holdfast/frameworks/bin:$(PATH)
-test-frameworks: build build-js bin/gotestsum ## Test one part: run the same scenarios against every web framework on real nodes; ARGS='-run /Flask' selects some
+.PHONY: install-frameworks test-frameworks differential
+install-frameworks test-frameworks differential: export PATH := $(HOME)/.cache/holdfast/frameworks/bin:$(PATH)
+install-frameworks: build-js
 	@scripts/ci-packages frameworks && scripts/ci-packages redis-server
 	@cd client/frameworks && $(NPM_CI) && for each in node react next; do \
 		rm -rf node_modules/@holdfast/$$each/{dist,cjs} && cp -R ../js/$$each/{package.json,dist,cjs} node_modules/@holdfast/$$each || exit; done
-	@cd client/frameworks && HOLDFAST_BIN=$(ROOT)/bin/holdfast $(GOTESTSUM) -- $(LONG) -count=1 . $(ARGS)
+test-frameworks: build install-frameworks bin/gotestsum ## Test one part: run the same scenarios against every web framework on real nodes; ARGS='-run /Flask' selects some
+	@cd client/frameworks && HOLDFAST_BIN=$(ROOT)/bin/holdfast $(GOTESTSUM) -- $(LONG) -count=1 . ./differential $(ARGS)
+differential: build install-frameworks ## Find faults: compare the framework stores with the usual ones in all generated cases; STORE=Django selects one
+	@cd client/frameworks && HOLDFAST_BIN=$(ROOT)/bin/holdfast $(GO) test $(GO_TEST_FLAGS) -count=1 -timeout 2h -v ./differential -run '_$(STORE)' -all $(ARGS)
 
 # npm ci reinstalls every package, so run it only if the lock file has changed since the last installation.
 # --include=dev installs the compiler even if NODE_ENV is production.

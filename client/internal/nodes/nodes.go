@@ -39,7 +39,7 @@ func binary(t testing.TB, dir string) string {
 	return path
 }
 
-// Cluster is a cluster of three nodes on loopback addresses.
+// Cluster is a cluster of nodes on loopback addresses.
 type Cluster struct {
 	Nodes    []*Node
 	Key      string // the service key
@@ -57,6 +57,31 @@ var mainTests = []string{"TestContract_HoldsWithRealNodes", "TestApplications_Ru
 // Start starts three nodes with these additional flags, and waits until all are ready. The nodes are killed at the end
 // of the test.
 func Start(t testing.TB, flags ...string) *Cluster {
+	t.Helper()
+	return start(t, 3, t.TempDir(), flags)
+}
+
+// StartOne starts a cluster of one node, whose data is in memory if possible. It's for tests that make many writes.
+func StartOne(t testing.TB) *Cluster {
+	t.Helper()
+	return start(t, 1, MemoryDir(t), nil)
+}
+
+// MemoryDir is like t.TempDir, but uses a RAM disk if there is one.
+func MemoryDir(t testing.TB) string {
+	dir, err := os.MkdirTemp("/dev/shm", "holdfast-test")
+	if err != nil {
+		return t.TempDir()
+	}
+	t.Cleanup(func() {
+		if err := os.RemoveAll(dir); err != nil {
+			t.Error(err)
+		}
+	})
+	return dir
+}
+
+func start(t testing.TB, size int, dataDir string, flags []string) *Cluster {
 	t.Helper()
 	if testing.Short() && !slices.Contains(mainTests, t.Name()) {
 		t.Skip("left out by -short")
@@ -76,15 +101,19 @@ func Start(t testing.TB, flags ...string) *Cluster {
 		namespaces = append(namespaces, fmt.Sprintf("shop%d", i))
 	}
 	c.RedisKey = key("redis", "--namespaces", strings.Join(namespaces, ","))
-	addresses := FreeAddresses(t, 12)
+	addresses := FreeAddresses(t, 4*size)
+	var gossip []string
+	for i := range size {
+		gossip = append(gossip, addresses[4*i+2])
+	}
 	flags = append(flags, c.Issuer.flags(t, file("jwks.json"))...)
-	for i := range 3 {
+	for i := range size {
 		own := addresses[4*i:]
 		id := fmt.Sprintf("n%d", i+1)
 		node := &Node{URL: "http://" + own[0], Redis: own[3], log: file(id + ".log"), command: append([]string{
-			path, "server", "--node-id", id, "--data-dir", file(id), "--http-addr", own[0], "--cluster-addr", own[1], "--gossip-addr", own[2],
+			path, "server", "--node-id", id, "--data-dir", filepath.Join(dataDir, id), "--http-addr", own[0], "--cluster-addr", own[1], "--gossip-addr", own[2],
 			"--redis-addr", own[3],
-			"--join", strings.Join([]string{addresses[2], addresses[6], addresses[10]}, ","), "--bootstrap-expect", "3",
+			"--join", strings.Join(gossip, ","), "--bootstrap-expect", fmt.Sprint(size),
 			"--cluster-key-file", file("cluster.key"), "--keys-file", file("keys.json"), "--drain-wait", "0s",
 		}, flags...)}
 		c.Nodes = append(c.Nodes, node)
