@@ -7,13 +7,14 @@
 // The cookie contains a random id with 256 bits, so no secret keys are needed. The cluster only gets the SHA-256 hash of
 // the id.
 //
-// If a session is deleted or expires during a request, that request cannot restore it: its changes are dropped without
-// an error. Many other stores would save the session again and undo the logout.
+// If a session is deleted or expires during a request, that request cannot restore it: its changes are dropped with a
+// warning in the log. Many other stores would save the session again and undo the logout.
 package gorillastore
 
 import (
 	"bytes"
 	"cmp"
+	"context"
 	"crypto/sha256"
 	"encoding/gob"
 	"encoding/hex"
@@ -23,11 +24,13 @@ import (
 	"net/http"
 	"slices"
 	"time"
+	"weak"
 
 	"github.com/gorilla/sessions"
 
 	holdfast "github.com/holdfastdb/holdfast/client"
 	"github.com/holdfastdb/holdfast/client/internal/logins"
+	"github.com/holdfastdb/holdfast/client/internal/recent"
 )
 
 // longest is the maximum lifetime of an item in seconds: 400 days, like that of a cookie.
@@ -49,10 +52,18 @@ type Store struct {
 	// address is the request's RemoteAddr.
 	LinkSessions bool
 	// Profile returns the email address and the name of a linked session's user, by which operators find that user. Return only an
-	// address that you have verified, because anyone can enter another person's. Default: sessions have neither.
+	// address that you have verified, because anyone can enter another person's. Each Save calls it, and logs a panic
+	// instead of failing. Default: sessions have neither.
 	Profile func(*sessions.Session) (email, name string)
 
-	items *logins.Items
+	items   *logins.Items
+	deleted recent.Map[deletion] // by handle
+}
+
+// deletion records that Save has deleted a session, whose request may save it again.
+type deletion struct {
+	session weak.Pointer[sessions.Session] // tells it from a later session at the same address
+	next    string                         // see Store.delete
 }
 
 // New returns a store that keeps sessions in a namespace of items. Nothing else should use this namespace.
@@ -98,8 +109,8 @@ func (s *Store) New(r *http.Request, name string) (*sessions.Session, error) {
 			return session, fmt.Errorf("gorillastore: decode session %q: %w", name, err)
 		}
 		session.IsNew = false
-		if s.LinkSessions && s.Owner != nil {
-			s.items.Found(key(id), s.Owner(session), item.SessionID)
+		if s.Owner != nil {
+			s.items.Found(key(id), s.Owner(session), item.SessionID, s.LinkSessions)
 		}
 		return session, nil
 	}
@@ -107,11 +118,15 @@ func (s *Store) New(r *http.Request, name string) (*sessions.Session, error) {
 }
 
 // Save saves a session of at most 512 KiB and sets its cookie. Call it before writing the response body.
+//
+// A request that has deleted its session can save it again, for example with a flash message. The session then gets a new id.
 func (s *Store) Save(r *http.Request, w http.ResponseWriter, session *sessions.Session) error {
 	if session.Options.MaxAge < 0 {
-		if err := s.delete(r, session); err != nil {
+		next, err := s.delete(r, session)
+		if err != nil {
 			return err
 		}
+		s.deleted.Set(handle(session), deletion{weak.Make(session), next})
 		http.SetCookie(w, sessions.NewCookie(session.Name(), "", session.Options))
 		return nil
 	}
@@ -122,29 +137,33 @@ func (s *Store) Save(r *http.Request, w http.ResponseWriter, session *sessions.S
 	if err := gob.NewEncoder(&value).Encode(session.Values); err != nil {
 		return fmt.Errorf("gorillastore: encode session %q: %w", session.Name(), err)
 	}
-	user, options := "", []holdfast.Option(nil)
+	owner, options := logins.Owner{Linked: s.LinkSessions}, []holdfast.Option(nil)
 	if s.Owner != nil {
-		user = s.Owner(session)
-		options = append(options, holdfast.Owner(user))
+		owner.User = s.Owner(session)
+		options = append(options, holdfast.Owner(owner.User))
 	} else if s.LinkSessions {
 		return errors.New("gorillastore: LinkSessions needs Owner")
 	}
 	if s.LinkSessions {
 		options = append(options, device(r))
-	} else {
-		user = ""
 	}
-	if user != "" && s.Profile != nil {
-		options = append(options, holdfast.Profile(s.Profile(session)))
+	if s.Profile != nil {
+		owner.Profile = func() (string, string) { return s.Profile(session) }
 	}
 	ttl := time.Duration(min(session.Options.MaxAge, longest)) * time.Second
 	if ttl == 0 {
 		ttl = min(s.BrowserSession, longest*time.Second)
 	}
-	id := cmp.Or(session.ID, newID())
-	err := s.items.Save(r.Context(), key(id), user, value.Bytes(), ttl, session.ID != "", options...)
+	current := s.currentID(session)
+	id := cmp.Or(current, newID())
+	err := s.items.Save(r.Context(), key(id), owner, value.Bytes(), ttl, current != "", options...)
+	if errors.Is(err, holdfast.ErrSessionInvalid) && s.items.HasLeft(r.Context(), key(id), owner.User) {
+		id = newID()
+		err = s.items.Save(r.Context(), key(id), owner, value.Bytes(), ttl, false, options...)
+	}
 	if errors.Is(err, holdfast.ErrSessionInvalid) {
-		return nil // the session has ended
+		logins.WarnDropped(r.Context())
+		return nil
 	}
 	if err != nil {
 		return logins.NameLargest(err, session.Values)
@@ -152,6 +171,18 @@ func (s *Store) Save(r *http.Request, w http.ResponseWriter, session *sessions.S
 	session.ID = id
 	http.SetCookie(w, sessions.NewCookie(session.Name(), id+"."+s.items.Index(), session.Options))
 	return nil
+}
+
+// handle identifies one request's copy of a session.
+func handle(session *sessions.Session) string { return fmt.Sprintf("%p %s", session, session.ID) }
+
+// currentID returns the id under which a session continues, or "" if it needs a new one. A deleted session keeps its field ID, which the
+// application may still need.
+func (s *Store) currentID(session *sessions.Session) string {
+	if d := s.deleted.Get(handle(session)); d.session.Value() == session {
+		return d.next
+	}
+	return session.ID
 }
 
 // device describes the browser of a request.
@@ -163,22 +194,26 @@ func device(r *http.Request) holdfast.Option {
 // Renew ends the session's id, and the next Save sets a cookie with a new one. Call Renew before a change of privileges, such as a
 // login, so that a stolen or planted id becomes useless.
 //
-// With LinkSessions, a login moves to its new id at once, so a logout ends it under either id. If it has already ended, and the
-// session still has an Owner, Renew returns holdfast.ErrSessionInvalid.
+// With LinkSessions, a login moves to its new id at once, so a logout ends it under either id. If someone else has ended it, and the
+// session still has an Owner, Renew returns holdfast.ErrSessionInvalid. Other sessions are deleted, and the next Save creates a new
+// session with the same values, even if the old one has ended.
 //
-// After a password change, you can log the user out everywhere except in this browser. Make three calls in this order: Renew,
-// Items.DeleteOwned with the request's context, and Save.
-//
-// Other sessions are deleted, and the next Save creates a new session with the same values, even if the old one has ended.
+// A request that calls Renew, Items.DeleteOwned with its context, and Save stays logged in. RevokeOthers is safer: if that context has
+// its own deadline, DeleteOwned also spares other requests on the same HTTP/2 connection.
 func (s *Store) Renew(r *http.Request, session *sessions.Session) error {
+	session.ID = s.currentID(session)
 	if !s.items.HasLogin(key(session.ID)) {
-		return s.abandon(r, session)
+		next, err := s.delete(r, session)
+		if err == nil {
+			session.ID = next
+		}
+		return err
 	}
 	old, id := session.ID, newID()
-	s.items.PlanMove(key(old), key(id))
+	s.items.PlanMove(r.Context(), key(old), key(id))
 	err := s.items.FinishMove(r.Context(), key(id), nil, device(r))
 	if errors.Is(err, holdfast.ErrSessionInvalid) && s.Owner(session) == "" {
-		return s.abandon(r, session) // the request has logged the user out, and continues as a guest
+		err = nil // the request has logged the user out, and continues as a guest
 	}
 	if err != nil {
 		return err
@@ -187,21 +222,29 @@ func (s *Store) Renew(r *http.Request, session *sessions.Session) error {
 	return s.deleteOthers(r, session.Name(), old)
 }
 
-// abandon deletes a session, so that the next Save creates another.
-func (s *Store) abandon(r *http.Request, session *sessions.Session) error {
-	err := s.delete(r, session)
-	if err == nil {
-		session.ID = ""
+// RevokeOthers ends all sessions of a user, except that the next Save continues the request's session under a new id. Call it at a
+// password change. It needs Owner.
+func (s *Store) RevokeOthers(r *http.Request, session *sessions.Session, user string) error {
+	if s.Owner == nil {
+		return errors.New("gorillastore: RevokeOthers needs Owner")
 	}
-	return err
+	return s.items.RevokeOthers(r.Context(), user, func(ctx context.Context) error { return s.Renew(r.WithContext(ctx), session) })
 }
 
-// delete deletes a session, and the others that the browser has under its name.
-func (s *Store) delete(r *http.Request, session *sessions.Session) error {
-	if err := s.deleteOthers(r, session.Name(), session.ID); err != nil || session.ID == "" {
-		return err
+// delete deletes a session, and the others that the browser has under its name. It returns the id under which the request may continue:
+// "", or one that rejects the session's login if someone else had ended that.
+func (s *Store) delete(r *http.Request, session *sessions.Session) (next string, err error) {
+	id := s.currentID(session)
+	if err := s.deleteOthers(r, session.Name(), id); err != nil || id == "" {
+		return "", err
 	}
-	return s.items.Delete(r.Context(), key(session.ID))
+	err = s.items.End(r.Context(), key(id))
+	if !errors.Is(err, holdfast.ErrSessionInvalid) {
+		return "", err
+	}
+	next = newID()
+	s.items.PlanMove(r.Context(), key(id), key(next))
+	return next, nil
 }
 
 // deleteOthers deletes the sessions in the request's other cookies with this name. Otherwise the browser would continue with one of

@@ -5,7 +5,7 @@
 //	sessions.Store = scsstore.New(hf.Items("shop"))
 //
 // If a session is destroyed, renewed or expires during a request, that request cannot restore it: its commit is dropped
-// without an error. Many other stores would save the session again and undo the logout. There is one exception: if the
+// with a warning in the log. Many other stores would save the session again and undo the logout. There is one exception: if the
 // request calls RenewToken, the session is saved again under a new token. Store.LinkSessions and Store.Renew prevent this.
 //
 // The cluster only gets the SHA-256 hash of a token. Do not set scs's own option HashTokenInStore: Iterate could then not
@@ -24,7 +24,6 @@ import (
 
 	holdfast "github.com/holdfastdb/holdfast/client"
 	"github.com/holdfastdb/holdfast/client/internal/logins"
-	"github.com/holdfastdb/holdfast/client/internal/recent"
 )
 
 // longest is the maximum lifetime of an item: 400 days, like that of a cookie.
@@ -40,17 +39,17 @@ type Store struct {
 	// session manager's Codec. Items.DeleteOwned can then end all sessions of a user in one step. Default: sessions have
 	// no owner. Set it before the first request.
 	Owner func(data []byte) string
-	// LinkSessions makes each session with an Owner a Holdfast session, which operators can see and end. If such a login
-	// ends during a request, that request's Renew, RenewToken, and Destroy return holdfast.ErrSessionInvalid, so that no
-	// new token undoes the logout. After Destroy, treat this error as success. Set it before the first request.
+	// LinkSessions makes each session with an Owner a Holdfast session, which operators can see and end. If someone else
+	// ends such a login during a request, that request's Renew, RenewToken, and Destroy return holdfast.ErrSessionInvalid,
+	// so that no new token undoes the logout. After Destroy, treat this error as success. Set it before the first request.
 	LinkSessions bool
 	// Profile returns the email address and the name of a linked session's user, by which operators find that user. Return only an
-	// address that you have verified, because anyone can enter another person's. Default: sessions have neither. Set it before the
-	// first request.
+	// address that you have verified, because anyone can enter another person's. Each commit calls it, and logs a panic
+	// instead of failing. Default: sessions have neither. Set it before the first request.
 	Profile func(data []byte) (email, name string)
 
 	items   *logins.Items
-	found   recent.Map[bool]
+	tokens  tokens
 	deleted deletions
 }
 
@@ -87,10 +86,12 @@ func (s *Store) FindCtx(ctx context.Context, token string) (b []byte, found bool
 	if err != nil {
 		return nil, false, err
 	}
-	s.found.Set(name, true)
+	s.tokens.note(ctx, name, token)
+	user := ""
 	if s.LinkSessions && s.Owner != nil {
-		s.items.Found(name, s.Owner(item.Value), item.SessionID)
+		user = s.Owner(item.Value)
 	}
+	s.items.Found(name, user, item.SessionID, s.LinkSessions)
 	return item.Value, true, nil
 }
 
@@ -98,13 +99,13 @@ func (s *Store) FindCtx(ctx context.Context, token string) (b []byte, found bool
 // request.
 //
 // If this Store has found or stored the token before, but the cluster no longer has the session, another request has
-// ended it. CommitCtx then stores nothing and returns nil. There is one exception: if the token was deleted with the
+// ended it. CommitCtx then stores nothing, logs a warning, and returns nil. There is one exception: if the token was deleted with the
 // same ctx, the request itself has deleted the session, and CommitCtx stores it again.
 func (s *Store) CommitCtx(ctx context.Context, token string, b []byte, expiry time.Time) error {
 	if ctx.Value(renewing{}) != nil {
 		return nameLargest(s.items.FinishMove(ctx, key(token), b), b)
 	}
-	return s.set(ctx, token, b, expiry, !s.deleted.take(ctx, key(token)) && s.found.Get(key(token)))
+	return s.set(ctx, token, b, expiry, !s.deleted.take(ctx, key(token)) && s.tokens.has(key(token)))
 }
 
 func (s *Store) set(ctx context.Context, token string, b []byte, expiry time.Time, mustExist bool) error {
@@ -112,25 +113,23 @@ func (s *Store) set(ctx context.Context, token string, b []byte, expiry time.Tim
 	if ttl <= 0 {
 		return s.delete(ctx, token)
 	}
-	user, options := "", []holdfast.Option(nil)
+	owner, options := logins.Owner{Linked: s.LinkSessions}, []holdfast.Option(nil)
 	if s.Owner != nil {
-		user = s.Owner(b)
-		options = append(options, holdfast.Owner(user))
+		owner.User = s.Owner(b)
+		options = append(options, holdfast.Owner(owner.User))
 	} else if s.LinkSessions {
 		return errors.New("scsstore: LinkSessions needs Owner")
 	}
-	if !s.LinkSessions {
-		user = ""
+	if s.Profile != nil {
+		owner.Profile = func() (string, string) { return s.Profile(b) }
 	}
-	if user != "" && s.Profile != nil {
-		options = append(options, holdfast.Profile(s.Profile(b)))
-	}
-	err := s.items.Save(ctx, key(token), user, b, ttl, mustExist || strings.HasPrefix(token, stored), options...)
+	err := s.items.Save(ctx, key(token), owner, b, ttl, mustExist || strings.HasPrefix(token, stored), options...)
 	if errors.Is(err, holdfast.ErrSessionInvalid) {
-		return nil // the session has ended
+		logins.WarnDropped(ctx)
+		return nil
 	}
 	if err == nil {
-		s.found.Set(key(token), true)
+		s.tokens.note(ctx, key(token), token)
 	}
 	return nameLargest(err, b)
 }
@@ -148,10 +147,11 @@ func nameLargest(err error, b []byte) error {
 type renewing struct{}
 
 // Renew replaces manager.RenewToken. With LinkSessions, a login moves to its new token at once, so a logout ends it under either
-// token. If it has already ended, Renew returns holdfast.ErrSessionInvalid. RenewToken ends the login and the commit creates another,
+// token. If someone else has ended it, Renew returns holdfast.ErrSessionInvalid. RenewToken ends the login and the commit creates another,
 // which undoes a logout between the two.
 //
-// To keep this browser logged in at a password change, call Renew, and then Items.DeleteOwned with the request's context.
+// A request that calls Renew, and then Items.DeleteOwned with its context, stays logged in. RevokeOthers is safer: if that context has
+// its own deadline, DeleteOwned also spares other requests on the same HTTP/2 connection.
 func (s *Store) Renew(ctx context.Context, manager *scs.SessionManager) error {
 	old := key(manager.Token(ctx))
 	if !s.items.HasLogin(old) {
@@ -161,11 +161,20 @@ func (s *Store) Renew(ctx context.Context, manager *scs.SessionManager) error {
 	if err := manager.RenewToken(ctx); err != nil {
 		return err
 	}
-	next := key(manager.Token(ctx))
-	s.items.PlanMove(old, next)
-	s.found.Set(next, true)
+	next := manager.Token(ctx)
+	s.items.PlanMove(ctx, old, key(next))
+	s.tokens.note(ctx, key(next), next)
 	_, _, err := manager.Commit(ctx)
 	return err
+}
+
+// RevokeOthers ends all sessions of a user, except that the request's session continues under a new token. Call it at a password
+// change. It needs Owner.
+func (s *Store) RevokeOthers(ctx context.Context, manager *scs.SessionManager, user string) error {
+	if s.Owner == nil {
+		return errors.New("scsstore: RevokeOthers needs Owner")
+	}
+	return s.items.RevokeOthers(ctx, user, func(ctx context.Context) error { return s.Renew(ctx, manager) })
 }
 
 // DeleteCtx deletes a session. It returns no error if the session does not exist, except as LinkSessions describes.
@@ -176,18 +185,18 @@ func (s *Store) DeleteCtx(ctx context.Context, token string) error {
 	if strings.HasPrefix(token, stored) || !s.items.HasLogin(key(token)) {
 		return s.delete(ctx, token)
 	}
-	err := s.delete(ctx, token, holdfast.IfMatch("*"))
-	if errors.Is(err, holdfast.ErrVersionConflict) {
-		return holdfast.ErrSessionInvalid
+	err := s.items.End(ctx, key(token))
+	if err == nil {
+		s.deleted.note(ctx, key(token))
 	}
 	return err
 }
 
-func (s *Store) delete(ctx context.Context, token string, options ...holdfast.Option) error {
+func (s *Store) delete(ctx context.Context, token string) error {
 	if token == "" {
 		return nil // the session was never committed
 	}
-	err := s.items.Delete(ctx, key(token), options...)
+	err := s.items.Delete(ctx, key(token))
 	if err == nil {
 		s.deleted.note(ctx, key(token))
 	}
@@ -196,7 +205,8 @@ func (s *Store) delete(ctx context.Context, token string, options ...holdfast.Op
 
 // AllCtx returns the data of all sessions, for SessionManager.Iterate. It reads each session separately, so it suits
 // thousands of sessions but not millions. The cluster does not store tokens, so the keys of the map contain hashes. The
-// methods Destroy and Commit of the session manager work with these keys.
+// methods Destroy and Commit of the session manager work with these keys. Only the session of the request of ctx has
+// its token as the key, so a loop can recognize it.
 func (s *Store) AllCtx(ctx context.Context) (map[string][]byte, error) {
 	all := make(map[string][]byte)
 	for next, more := "", true; more; more = next != "" {
@@ -208,7 +218,7 @@ func (s *Store) AllCtx(ctx context.Context) (map[string][]byte, error) {
 			item, err := s.items.Get(ctx, key)
 			switch {
 			case err == nil:
-				all[stored+key] = item.Value
+				all[s.tokens.nameFor(ctx, key)] = item.Value
 			case !errors.Is(err, holdfast.ErrNotFound): // a session that has ended since the listing is left out
 				return nil, err
 			}

@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"net"
 	"net/http"
 	"strings"
 	"testing"
@@ -193,6 +194,39 @@ func TestIterate_VisitsAndChangesAllSessions(t *testing.T) {
 	a.want(tokens[2], 2)
 	a.want(tokens[3], 0)
 	a.want(tokens[4], 400)
+}
+
+// The usual loop for "log out my other devices" skips the request's own token.
+func TestIterate_ShowsOnlyTheRequestsOwnToken(t *testing.T) {
+	a, store, _ := linked(t, twin.New(twin.Config{}))
+	request := func(connection net.Addr, token string) (context.Context, context.CancelFunc) {
+		ctx, end := context.WithCancel(context.WithValue(t.Context(), http.LocalAddrContextKey, connection))
+		t.Cleanup(end)
+		return must.Get(a.Load(ctx, token))(t), end
+	}
+	for _, renews := range []bool{false, true} {
+		connection, own, earlier, running := &net.TCPAddr{}, a.begin(), a.begin(), a.begin()
+		_, end := request(connection, earlier)
+		end()
+		ctx, _ := request(connection, own)
+		request(&net.TCPAddr{}, own) // another tab
+		request(&net.TCPAddr{}, running)
+		if renews {
+			must.Do(t, store.Renew(ctx, a.SessionManager))
+		}
+		must.Do(t, a.Iterate(ctx, func(each context.Context) error {
+			if a.Token(each) == a.Token(ctx) {
+				return nil
+			}
+			if !strings.HasPrefix(a.Token(each), "sha256:") {
+				t.Error("Iterate shows the token of another session")
+			}
+			return a.Destroy(each)
+		}))
+		a.want(a.commit(ctx), 1)
+		a.want(earlier, 0)
+		a.want(running, 0)
+	}
 }
 
 func TestOwner_DeleteOwnedEndsAllSessions(t *testing.T) {

@@ -21,18 +21,37 @@ import (
 func TestDifferential_Gorilla(t *testing.T) {
 	framework{
 		start: startGorilla,
-		calls: []call{write, save, rekey, login, loginOther},
+		calls: []call{write, save, reload, rekey, remove, login, loginOther, logout, endOthers, endAll},
 		doubleClicks: slices.Concat(
 			doubleClick(noCookie, login), doubleClick(guest, login), doubleClick(loggedIn, login),
-			doubleClick(loggedIn, rekey),
+			doubleClick(loggedIn, rekey), doubleClick(loggedIn, endOthers),
 		),
+		differences: []difference{savesAfterEndAll, {
+			"a deleted key that a browser has stays deleted, so a save after delete or reload uses a new key",
+			func(f finding) bool {
+				return f.aspect == oldCookie && f.got == "user= note=" && f.program.has(remove, reload)
+			},
+		}},
 	}.test(t)
+}
+
+// savesAfterEndAll is a difference of both Go stores.
+var savesAfterEndAll = difference{
+	"a deleted key that a browser has stays deleted, so a save after end-all doesn't log the user in again",
+	func(f finding) bool {
+		keepsKey := !f.program.has(rekey, remove, login, loginOther, logout, endOthers)
+		first := slices.IndexFunc(f.program, func(c call) bool { return c.effects != 0 })
+		loggedOut := !strings.Contains(f.got, ada) && strings.Contains(f.want, ada)
+		onOldKey := f.aspect == oldCookie || f.aspect == oldWrite
+		return f.start == loggedIn && first >= 0 && f.program[first].name == endAll.name && loggedOut && (keepsKey || onOldKey || f.program.has(reload))
+	},
 }
 
 // gorillaStore is a store, with the calls that gorilla/sessions leaves to each store.
 type gorillaStore interface {
 	sessions.Store
 	Renew(*http.Request, *sessions.Session) error
+	RevokeOthers(r *http.Request, session *sessions.Session, user string) error
 	endAll(r *http.Request, user string) error
 }
 
@@ -55,6 +74,10 @@ func (g *gorillaFiles) Renew(r *http.Request, session *sessions.Session) error {
 	err := g.erase(r, session.ID)
 	session.ID = ""
 	return err
+}
+
+func (g *gorillaFiles) RevokeOthers(r *http.Request, session *sessions.Session, user string) error {
+	return errors.Join(g.Renew(r, session), g.endAll(r, user))
 }
 
 func (g *gorillaFiles) erase(r *http.Request, id string) error {
@@ -156,10 +179,8 @@ func startGorilla(t *testing.T, s settings) string {
 					return renew()
 				},
 				"end-others": func() error {
-					if err := renew(); err != nil {
-						return err
-					}
-					return store.endAll(r, r.FormValue("user"))
+					changed = true
+					return store.RevokeOthers(r, session, r.FormValue("user"))
 				},
 				"end-all": func() error { return store.endAll(r, r.FormValue("user")) },
 			})

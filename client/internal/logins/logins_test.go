@@ -3,10 +3,12 @@ package logins_test
 import (
 	"context"
 	"errors"
+	"log"
 	"net"
 	"net/http"
 	"net/http/httptest"
 	"regexp"
+	"strings"
 	"testing"
 	"time"
 
@@ -27,6 +29,9 @@ type request struct {
 	setUser func(string)
 	renew   func() error
 	save    func() (cookie string)
+
+	destroy      func() error
+	revokeOthers func(user string) error
 }
 
 // site is an application with linked sessions.
@@ -34,7 +39,18 @@ type site struct {
 	t            *testing.T
 	cluster      *twin.Twin
 	hf, operator *holdfast.Client
-	open         func(cookie string) request
+	openOn       func(ctx context.Context, cookie string) request
+}
+
+// open begins a request on a new connection.
+func (s site) open(cookie string) request { return s.openOn(connection(s.t), cookie) }
+
+// profile panics for the user "broken".
+func profile(user string) (email, name string) {
+	if user == "broken" {
+		panic("no such account")
+	}
+	return user + "@example.com", "Name"
 }
 
 // connection returns the context of a request on a new connection.
@@ -42,7 +58,7 @@ func connection(t *testing.T) context.Context {
 	return context.WithValue(t.Context(), http.LocalAddrContextKey, &net.TCPAddr{})
 }
 
-func withSCS(t *testing.T, items *holdfast.Items) func(string) request {
+func withSCS(t *testing.T, items *holdfast.Items) func(context.Context, string) request {
 	manager, store := scs.New(), scsstore.New(items)
 	manager.Store, store.LinkSessions = store, true
 	store.Owner = func(data []byte) string {
@@ -50,9 +66,9 @@ func withSCS(t *testing.T, items *holdfast.Items) func(string) request {
 		user, _ := values["user"].(string)
 		return user
 	}
-	store.Profile = func(data []byte) (string, string) { return store.Owner(data) + "@example.com", "Name" }
-	return func(cookie string) request {
-		ctx := must.Get(manager.Load(connection(t), cookie))(t)
+	store.Profile = func(data []byte) (string, string) { return profile(store.Owner(data)) }
+	return func(ctx context.Context, cookie string) request {
+		ctx = must.Get(manager.Load(ctx, cookie))(t)
 		return request{
 			ctx:     ctx,
 			user:    func() string { return manager.GetString(ctx, "user") },
@@ -63,20 +79,22 @@ func withSCS(t *testing.T, items *holdfast.Items) func(string) request {
 				must.Do(t, err)
 				return token
 			},
+			destroy:      func() error { return manager.Destroy(ctx) },
+			revokeOthers: func(user string) error { return store.RevokeOthers(ctx, manager, user) },
 		}
 	}
 }
 
-func withGorilla(t *testing.T, items *holdfast.Items) func(string) request {
+func withGorilla(t *testing.T, items *holdfast.Items) func(context.Context, string) request {
 	store := gorillastore.New(items)
 	store.LinkSessions = true
 	store.Owner = func(s *sessions.Session) string {
 		user, _ := s.Values["user"].(string)
 		return user
 	}
-	store.Profile = func(s *sessions.Session) (string, string) { return store.Owner(s) + "@example.com", "Name" }
-	return func(cookie string) request {
-		r := httptest.NewRequestWithContext(connection(t), "GET", "/", nil)
+	store.Profile = func(s *sessions.Session) (string, string) { return profile(store.Owner(s)) }
+	return func(ctx context.Context, cookie string) request {
+		r := httptest.NewRequestWithContext(ctx, "GET", "/", nil)
 		r.AddCookie(&http.Cookie{Name: "session", Value: cookie})
 		read := must.Get(store.Get(r, "session"))(t)
 		session := sessions.NewSession(store, "session") // a copy, as middleware may make one
@@ -94,6 +112,12 @@ func withGorilla(t *testing.T, items *holdfast.Items) func(string) request {
 				}
 				return cookie
 			},
+			destroy: func() error {
+				defer func(maxAge int) { session.Options.MaxAge = maxAge }(session.Options.MaxAge)
+				session.Options.MaxAge = -1
+				return session.Save(r, httptest.NewRecorder())
+			},
+			revokeOthers: func(user string) error { return store.RevokeOthers(r, session, user) },
 		}
 	}
 }
@@ -119,7 +143,7 @@ const (
 // inBothStores runs a test with each store at each of the feature levels.
 func inBothStores(t *testing.T, test func(*testing.T, site), levels ...string) {
 	names := map[string]string{level9: "9", level8: "8", level7: "7"}
-	for name, with := range map[string]func(*testing.T, *holdfast.Items) func(string) request{"scs": withSCS, "gorilla": withGorilla} {
+	for name, with := range map[string]func(*testing.T, *holdfast.Items) func(context.Context, string) request{"scs": withSCS, "gorilla": withGorilla} {
 		for _, level := range levels {
 			t.Run(name+" at level "+names[level], func(t *testing.T) {
 				cluster := twin.New(twin.Config{})
@@ -241,6 +265,105 @@ func TestRenew_PasswordChangeKeepsOnlyItsOwnBrowser(t *testing.T) {
 			s.want(own.save(), "ada")
 		}
 	}, level9, level8)
+}
+
+// As behind a proxy that speaks HTTP/2 to the application.
+func TestPasswordChange_SparesNoOtherRequestOnItsConnection(t *testing.T) {
+	inBothStores(t, func(t *testing.T, s site) {
+		for _, change := range []func(request) error{
+			func(r request) error { return r.revokeOthers("ada") },
+			func(r request) error {
+				must.Do(t, r.renew())
+				_, err := s.hf.Items("shop").DeleteOwned(r.ctx, "ada")
+				return err
+			},
+		} {
+			shared := connection(t)
+			open := func() request {
+				ctx, cancel := context.WithCancel(shared)
+				t.Cleanup(cancel)
+				return s.openOn(ctx, s.logIn("", "ada"))
+			}
+			own, early, late := open(), open(), open()
+			must.Do(t, early.renew())
+			must.Do(t, change(own))
+			if err := late.renew(); !errors.Is(err, holdfast.ErrSessionInvalid) {
+				t.Errorf("Renew returns %v", err)
+			}
+			s.want(early.save(), "")
+			s.want(late.save(), "")
+			s.want(own.save(), "ada")
+		}
+	}, level9, level8)
+}
+
+func TestRevokeOthers_NeedsNoConnection(t *testing.T) {
+	inBothStores(t, func(t *testing.T, s site) {
+		old := s.logIn("", "ada")
+		own, thief := s.openOn(context.Background(), old), s.openOn(context.Background(), s.logIn("", "ada"))
+		must.Do(t, errors.Join(thief.renew(), own.revokeOthers("ada")))
+		s.want(thief.save(), "")
+		s.want(own.save(), "ada")
+		s.want(old, "")
+	}, level9, level8, level7)
+}
+
+func TestRevokeOthers_OfAnotherUserDoesNotUndoALogout(t *testing.T) {
+	inBothStores(t, func(t *testing.T, s site) {
+		r := s.open(s.logIn("", "ada"))
+		s.revoke("ada")
+		if err := r.revokeOthers("bob"); !errors.Is(err, holdfast.ErrSessionInvalid) {
+			t.Errorf("RevokeOthers returns %v", err)
+		}
+		s.want(r.save(), "")
+	}, level9)
+}
+
+func TestDelete_AllowsANewLoginOnlyIfTheRequestEndedTheOld(t *testing.T) {
+	inBothStores(t, func(t *testing.T, s site) {
+		own := s.open(s.logIn("", "ada"))
+		must.Get(s.hf.Items("shop").DeleteOwned(own.ctx, "ada"))(t)
+		must.Do(t, own.destroy())
+		own.setUser("ada")
+		s.want(own.save(), "ada")
+
+		late := s.open(s.logIn("", "ada"))
+		s.revoke("ada")
+		_ = late.destroy() // only scs reports that the login has ended
+		late.setUser("ada")
+		s.want(late.save(), "")
+	}, level9)
+}
+
+// captureLog returns what the default logger prints until the test ends.
+func captureLog(t *testing.T) *strings.Builder {
+	logged, before := &strings.Builder{}, log.Writer()
+	log.SetOutput(logged)
+	t.Cleanup(func() { log.SetOutput(before) })
+	return logged
+}
+
+func TestSave_WarnsWhenItDropsALogin(t *testing.T) {
+	inBothStores(t, func(t *testing.T, s site) {
+		logged := captureLog(t)
+		r := s.open(s.logIn("", "ada"))
+		must.Do(t, r.renew())
+		s.revoke("ada")
+		s.want(r.save(), "")
+		if strings.Count(logged.String(), "WARN session not saved") != 1 {
+			t.Errorf("the log has %q", logged)
+		}
+	}, level9)
+}
+
+func TestProfile_PanicDoesNotFailTheLogin(t *testing.T) {
+	inBothStores(t, func(t *testing.T, s site) {
+		logged := captureLog(t)
+		s.want(s.logIn("", "broken"), "broken")
+		if len(s.sessionsOf("broken")) != 1 || !strings.Contains(logged.String(), "no such account") {
+			t.Errorf("got the sessions %+v, and the log has %q", s.sessionsOf("broken"), logged)
+		}
+	}, level9)
 }
 
 func TestProfile_ReachesTheSession(t *testing.T) {

@@ -14,9 +14,13 @@ type Map[V any] struct {
 }
 
 // Set sets the value of a key.
-func (m *Map[V]) Set(key string, value V) {
+func (m *Map[V]) Set(key string, value V) { m.Update(key, func(V) V { return value }) }
+
+// Update replaces the value of a key in one step. The function gets what Get would return.
+func (m *Map[V]) Update(key string, replace func(V) V) {
 	m.mu.Lock()
 	defer m.mu.Unlock()
+	value := replace(m.get(key))
 	if m.young == nil || len(m.young) >= maxKeys {
 		m.old, m.young = m.young, make(map[string]V)
 	}
@@ -27,6 +31,10 @@ func (m *Map[V]) Set(key string, value V) {
 func (m *Map[V]) Get(key string) V {
 	m.mu.Lock()
 	defer m.mu.Unlock()
+	return m.get(key)
+}
+
+func (m *Map[V]) get(key string) V {
 	if value, ok := m.young[key]; ok {
 		return value
 	}
