@@ -103,7 +103,11 @@ func (s *Store) FindCtx(ctx context.Context, token string) (b []byte, found bool
 // same ctx, the request itself has deleted the session, and CommitCtx stores it again.
 func (s *Store) CommitCtx(ctx context.Context, token string, b []byte, expiry time.Time) error {
 	if ctx.Value(renewing{}) != nil {
-		return nameLargest(s.items.FinishMove(ctx, key(token), b), b)
+		err := s.items.FinishMove(ctx, key(token), b)
+		if errors.Is(err, holdfast.ErrSessionInvalid) && s.Owner(b) == "" {
+			return nil // the request has logged the user out, and continues as a guest
+		}
+		return nameLargest(err, b)
 	}
 	return s.set(ctx, token, b, expiry, !s.deleted.take(ctx, key(token)) && s.tokens.has(key(token)))
 }
@@ -147,8 +151,8 @@ func nameLargest(err error, b []byte) error {
 type renewing struct{}
 
 // Renew replaces manager.RenewToken. With LinkSessions, a login moves to its new token at once, so a logout ends it under either
-// token. If someone else has ended it, Renew returns holdfast.ErrSessionInvalid. RenewToken ends the login and the commit creates another,
-// which undoes a logout between the two.
+// token. If someone else has ended it, and the session still has an Owner, Renew returns holdfast.ErrSessionInvalid. RenewToken ends
+// the login and the commit creates another, which undoes a logout between the two.
 //
 // A request that calls Renew, and then Items.DeleteOwned with its context, stays logged in. RevokeOthers is safer: if that context has
 // its own deadline, DeleteOwned also spares other requests on the same HTTP/2 connection.

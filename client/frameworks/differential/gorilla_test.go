@@ -39,7 +39,7 @@ func TestDifferential_Gorilla(t *testing.T) {
 var savesAfterEndAll = difference{
 	"a deleted key that a browser has stays deleted, so a save after end-all doesn't log the user in again",
 	func(f finding) bool {
-		keepsKey := !f.program.has(rekey, remove, login, loginOther, logout, endOthers)
+		keepsKey := !f.program.does(changesKey) && !f.program.has(remove, logout, endOthers)
 		first := slices.IndexFunc(f.program, func(c call) bool { return c.effects != 0 })
 		loggedOut := !strings.Contains(f.got, ada) && strings.Contains(f.want, ada)
 		onOldKey := f.aspect == oldCookie || f.aspect == oldWrite

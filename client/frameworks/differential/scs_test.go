@@ -15,11 +15,14 @@ import (
 	"github.com/holdfastdb/holdfast/client/scsstore"
 )
 
+// renewToken is scs's own key change, which most programs use.
+var renewToken = call{name: "renew-token", effects: changesKey}
+
 // scs has no call that reloads a session.
 func TestDifferential_SCS(t *testing.T) {
 	framework{
 		start: startSCS,
-		calls: []call{write, save, rekey, remove, login, loginOther, logout, endOthers, endAll},
+		calls: []call{write, save, rekey, renewToken, remove, login, loginOther, logout, endOthers, endAll},
 		doubleClicks: slices.Concat(
 			doubleClick(noCookie, login), doubleClick(guest, login), doubleClick(loggedIn, login),
 			doubleClick(loggedIn, rekey), doubleClick(loggedIn, endOthers),
@@ -27,9 +30,13 @@ func TestDifferential_SCS(t *testing.T) {
 		differences: []difference{savesAfterEndAll, {
 			"a replaced key stays deleted, and scs sets its cookie after a late commit even though the store has dropped that",
 			func(f finding) bool {
-				return f.aspect == nextUser && f.got == "" && f.actor == sameBrowser && f.during.does(changesKey) && f.program.has(write) &&
-					!f.program.does(changesKey|revokes)
+				before := f.program.beforePause()
+				keepsToken := !before.does(changesKey|revokes) && !f.program.has(rekey, login, loginOther, endOthers) // a late RenewToken fails
+				return f.aspect == nextUser && f.got == "" && f.actor == sameBrowser && f.during.does(changesKey) && f.program.has(write) && keepsToken
 			},
+		}, {
+			"RenewToken ends the login and the commit creates another, so a revocation between the two finds nothing",
+			func(f finding) bool { return f.aspect == revocation && f.program.beforePause().has(renewToken) },
 		}},
 	}.test(t)
 }
@@ -128,6 +135,7 @@ func startSCS(t *testing.T, s settings) string {
 				return err
 			},
 			"rekey":       func() error { return renew(ctx) },
+			"renew-token": func() error { return manager.RenewToken(ctx) },
 			"delete":      func() error { return manager.Destroy(ctx) },
 			"login":       func() error { return logIn(r.FormValue("user")) },
 			"login-other": func() error { return logIn(r.FormValue("other")) },

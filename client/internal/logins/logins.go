@@ -111,11 +111,13 @@ func (i *Items) FinishMove(ctx context.Context, key string, value []byte, option
 
 // Save stores a session. With mustExist, it returns holdfast.ErrSessionInvalid if the session has ended, unless the key is new and the
 // rule allows the save.
-func (i *Items) Save(ctx context.Context, key string, owner Owner, value []byte, ttl time.Duration, mustExist bool, options ...holdfast.Option) error {
+func (i *Items) Save(
+	ctx context.Context, key string, owner Owner, value []byte, ttl time.Duration, mustExist bool, options ...holdfast.Option,
+) error {
 	l := i.logins.Get(key)
 	mayCreate := !mustExist || l.isNew() && (owner.User != l.user || i.endedBy(ctx, l))
 	err := i.FinishMove(ctx, key, value)
-	if err != nil && !(mayCreate && errors.Is(err, holdfast.ErrSessionInvalid)) {
+	if err != nil && (!mayCreate || !errors.Is(err, holdfast.ErrSessionInvalid)) {
 		return err
 	}
 	if !mayCreate {

@@ -335,6 +335,20 @@ func TestDelete_AllowsANewLoginOnlyIfTheRequestEndedTheOld(t *testing.T) {
 	}, level9)
 }
 
+func TestRenew_SecondClickOnLogOutContinuesAsAGuest(t *testing.T) {
+	inBothStores(t, func(t *testing.T, s site) {
+		cookie := s.logIn("", "ada")
+		for _, click := range []request{s.open(cookie), s.open(cookie)} {
+			click.setUser("")
+			must.Do(t, click.renew())
+			s.want(click.save(), "")
+		}
+		if page := must.Get(s.hf.Items("shop").Keys(t.Context()))(t); len(page.Keys) != 2 {
+			t.Errorf("got the keys %q, want a guest session for each click", page.Keys)
+		}
+	}, level9)
+}
+
 // captureLog returns what the default logger prints until the test ends.
 func captureLog(t *testing.T) *strings.Builder {
 	logged, before := &strings.Builder{}, log.Writer()

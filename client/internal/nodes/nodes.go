@@ -111,8 +111,8 @@ func start(t testing.TB, size int, dataDir string, flags []string) *Cluster {
 		own := addresses[4*i:]
 		id := fmt.Sprintf("n%d", i+1)
 		node := &Node{URL: "http://" + own[0], Redis: own[3], log: file(id + ".log"), command: append([]string{
-			path, "server", "--node-id", id, "--data-dir", filepath.Join(dataDir, id), "--http-addr", own[0], "--cluster-addr", own[1], "--gossip-addr", own[2],
-			"--redis-addr", own[3],
+			path, "server", "--node-id", id, "--data-dir", filepath.Join(dataDir, id), "--http-addr", own[0], "--cluster-addr", own[1],
+			"--gossip-addr", own[2], "--redis-addr", own[3],
 			"--join", strings.Join(gossip, ","), "--bootstrap-expect", fmt.Sprint(size),
 			"--cluster-key-file", file("cluster.key"), "--keys-file", file("keys.json"), "--drain-wait", "0s",
 		}, flags...)}
