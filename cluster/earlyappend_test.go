@@ -100,3 +100,18 @@ func TestReplication_LastWriteAppliesPromptly(t *testing.T) {
 		}
 	})
 }
+
+// A distant follower gets each entry at once. With one sync for each, a slow disk would fall further and further behind.
+func TestEarlyAppend_CombinesEntriesForADistantSlowDisk(t *testing.T) {
+	inWard(t, 3, nil, func(w *ward) {
+		leader := w.leader()
+		followers := w.others(leader.id)
+		w.kill(followers[0].id)
+		farAway(w, followers[1].id)
+		slowDisk(300*time.Millisecond)(w, followers[1].id)
+		seen := w.browse(leader, 30, 100, 30*time.Second)
+		if slowest := time.Duration(seen.slowest.Load()); seen.failed.Load() > 0 || slowest > 2*time.Second {
+			t.Errorf("%d writes failed, and one took %s", seen.failed.Load(), slowest)
+		}
+	})
+}

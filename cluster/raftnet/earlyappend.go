@@ -21,6 +21,8 @@ import (
 //
 // A follower nearby gets the next entries when it has responded. A follower in another region
 // gets them at once, through a stream. Otherwise they would wait for a whole trip there and back.
+// That stops while appends queue up at the follower: it syncs each append, so a slow disk keeps up
+// only if they are combined.
 //
 // The library renews its leader lease when it receives the response. If the leader's disk is
 // slow, that is long after the follower has sent it, so the lease may last too long.
@@ -46,6 +48,8 @@ type progress struct {
 	limit int
 	// busy is true while the Raft library appends entries to the follower.
 	busy bool
+	// queues is true if the last append took much longer than a trip there and back.
+	queues bool
 	// early are the appends that were sent before the Raft library has requested them.
 	early []*earlyCall
 	// stream sends to a distant follower. It is nil if there is none; opening is true while this
@@ -88,7 +92,7 @@ func (a *earlyAppender) send(logs []*raft.Log) {
 			continue
 		}
 		waiting := p.busy || len(p.early) > 0
-		if !a.streams(id, p) && waiting || len(p.early) >= maxStreamed {
+		if (!a.streams(id, p) || p.queues) && waiting || len(p.early) >= maxStreamed {
 			continue
 		}
 		args := p.next
@@ -240,7 +244,7 @@ func (a *earlyAppender) end(id raft.ServerID, term uint64, success bool, took ti
 	a.mu.Lock()
 	defer a.mu.Unlock()
 	p := a.known[id]
-	p.busy = false
+	p.busy, p.queues = false, took > 2*a.transport.distances.to(string(id))+distantFrom
 	switch {
 	case took >= a.transport.timeout:
 		p.limit = max(p.limit/8, minAppendBytes)
