@@ -162,7 +162,7 @@ func (s *LogStore) delete(from, to, batch uint64, remove func(from, to uint64) e
 	for from <= to {
 		end := from + min(to-from, batch-1)
 		crashpoint.Pass("cluster/before deletion")
-		ended := s.watch.begin("delete from the log")
+		ended := s.watch.beginTransactions("delete from the log", 3) // it may have to empty the journal first
 		err := s.write("delete from the log", func() error { return remove(from, end) })
 		ended()
 		crashpoint.Pass("cluster/after deletion")

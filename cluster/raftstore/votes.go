@@ -65,7 +65,7 @@ func (s *VoteStore) Set(key, value []byte) error {
 		}
 	}
 	defer s.OnWrite()()
-	defer s.watch.beginTransaction("write of term or vote")()
+	defer s.watch.beginTransactions("write of term or vote", 1)()
 	crashpoint.Pass("cluster/before vote")
 	err := CatchDamage(func() error { return s.StableStore.Set(key, addChecksum(key, value)) })
 	crashpoint.Pass("cluster/after vote")

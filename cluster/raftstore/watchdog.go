@@ -63,9 +63,10 @@ func NewWatchdog(limit time.Duration, fail func(error)) *Watchdog {
 // operation has finished.
 func (w *Watchdog) begin(name string) (end func()) { return w.watch(&operation{name: name, factor: 1}) }
 
-// beginTransaction is like begin, for a write with two syncs. A disk that is fast enough for appends must be able to vote.
-func (w *Watchdog) beginTransaction(name string) (end func()) {
-	return w.watch(&operation{name: name, factor: 2})
+// beginTransactions is like begin, for a number of bbolt transactions. Each has two syncs, and gets the time for both. Otherwise a
+// disk that is fast enough for appends would stop its node at the next election.
+func (w *Watchdog) beginTransactions(name string, count int) (end func()) {
+	return w.watch(&operation{name: name, factor: 2 * count})
 }
 
 // flushFactor multiplies the time limit for a flush of the table. A flush takes longer than

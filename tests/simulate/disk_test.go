@@ -130,7 +130,11 @@ func (d *logDisk) StoreLogs(logs []*raft.Log) error {
 }
 
 func (d *logDisk) DeleteRange(from, to uint64) error {
-	d.write(transactionSyncs, func(i *image) {
+	syncs := transactionSyncs
+	if last, _ := d.LastIndex(); to >= last {
+		syncs *= 3 // the real store empties its journal first
+	}
+	d.write(syncs, func(i *image) {
 		first, _ := i.place(from)
 		behind, _ := i.place(to + 1)
 		i.entries = slices.Delete(i.entries, first, behind)
