@@ -42,6 +42,7 @@ type campaign struct {
 	rival      bool                        // a voter has responded to it with errCampaigning
 	holds      int                         // how many calls keep the election timeout suspended
 	suspended  bool
+	opposed    bool // a voter has rejected this node's request for a vote
 }
 
 // hasSlowDisk reports whether this node's request for votes could take longer than a turn to get out.
@@ -49,9 +50,12 @@ func (g *Transport) hasSlowDisk() bool { return 2*g.elections.SyncTime() >= g.tu
 
 // rejectPreVote rejects a pre-vote while this node takes part in an election, and reports whether it did. Raft would grant the
 // pre-vote, and the new candidate would split the votes or depose the winner.
+//
+// A fast candidate that has been rejected does grant it. It could otherwise wait long for a slow voter's decision, while the
+// fast nodes can elect another one at once.
 func (g *Transport) rejectPreVote(rpc raft.RPC, args *raft.RequestPreVoteRequest) bool {
 	g.campaign.mu.Lock()
-	campaigning := g.campaign.suspended
+	campaigning := g.campaign.suspended && (!g.campaign.opposed || g.hasSlowDisk())
 	g.campaign.mu.Unlock()
 	switch {
 	case campaigning:
@@ -115,6 +119,12 @@ func (c *campaign) record(preVote *raft.RequestPreVoteRequest, id raft.ServerID,
 	return len(c.supporters)
 }
 
+func (c *campaign) oppose() {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	c.opposed = true
+}
+
 func (c *campaign) hasRival() bool {
 	c.mu.Lock()
 	defer c.mu.Unlock()
@@ -140,6 +150,9 @@ func (g *Transport) RequestVote(id raft.ServerID, target raft.ServerAddress,
 	for attempt := 1; ; attempt++ {
 		began := time.Now()
 		err := callAgainIfStale(g.NetworkTransport.RequestVote, id, target, args, resp)
+		if err == nil && !resp.Granted {
+			g.campaign.oppose()
+		}
 		timedOut := err != nil && time.Since(began) >= g.timeout
 		if !timedOut || attempt == voteAttempts || !g.isCandidate() || !g.reachable(id) {
 			return err
@@ -159,7 +172,7 @@ func (g *Transport) holdTimeout() (release func()) {
 	defer c.mu.Unlock()
 	c.holds++
 	if !c.suspended {
-		c.suspended = true
+		c.suspended, c.opposed = true, false
 		g.elections.SuspendTimeout(true)
 		g.tasks.Go(func() {
 			for g.sleep(g.turn/4) && !g.resumeTimeout() {

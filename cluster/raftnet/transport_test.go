@@ -20,7 +20,7 @@ func newTestGuard(t *testing.T, n *simnet.Network, id string, cluster uint64, fo
 	owned := new(wire.Tasks)
 	g := New(s, Config{
 		Timeout: time.Second, Logger: hclog.NewNullLogger(), Tasks: owned, Applied: func() uint64 { return 0 }, CatchingUp: func() bool { return false },
-		Elections: healthyDisk{},
+		Elections: disk{},
 	})
 	t.Cleanup(func() {
 		if err := g.Close(); err != nil && !errors.Is(err, net.ErrClosed) {
@@ -118,10 +118,3 @@ func TestTransport_RequiresMatchingJoinIndex(t *testing.T) {
 		})
 	}
 }
-
-// healthyDisk implements Elections for a node whose votes take no time.
-type healthyDisk struct{}
-
-func (healthyDisk) Voting() bool            { return false }
-func (healthyDisk) SyncTime() time.Duration { return 0 }
-func (healthyDisk) SuspendTimeout(bool)     {}
