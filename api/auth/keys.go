@@ -121,6 +121,12 @@ func (k *Keys) Outdated() bool {
 	return c != nil && !c.Stored().Complete(c.Standing())
 }
 
+// MayLack reports whether this node may not know a valid key yet. That includes the cluster's first one, which doesn't make it Outdated.
+func (k *Keys) MayLack() bool {
+	c := k.cluster.Load()
+	return c != nil && c.Standing() != session.Fresh
+}
+
 // Find returns the service, operator or support key with this text.
 func (k *Keys) Find(text string) (Key, bool) {
 	key, ok := k.find(text)

@@ -222,3 +222,11 @@ func TestSignedRequest_HasOperatorRights(t *testing.T) {
 		n.Do("POST", path, body, header).WantCode(401, "key_invalid")
 	}
 }
+
+// A node that was cut off before the cluster got its first key still trusts its keys file, but can't reject other keys.
+func TestKeys_StaleNodeDoesNotRejectTheFirstKey(t *testing.T) {
+	n := newKeysNode(t)
+	n.cutOff = true
+	n.Do("GET", "/api/events/", "", Bearer(n.Secret("hfk_"+strings.Repeat("A", 43)))).WantCode(503, "stale_node")
+	n.Do("GET", "/api/events/", "", Bearer(n.Service)).Want(200)
+}

@@ -321,5 +321,5 @@ func (c *Call) NoteKeyUse() {
 	}
 }
 
-// KeysOutdated reports whether this node can't tell which keys are valid.
-func (c *Call) KeysOutdated() bool { return c.node.cfg.Keys != nil && c.node.cfg.Keys.Outdated() }
+// KeysOutdated reports whether a key that this node hasn't accepted may be valid.
+func (c *Call) KeysOutdated() bool { return c.node.cfg.Keys != nil && c.node.cfg.Keys.MayLack() }
