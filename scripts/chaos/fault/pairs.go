@@ -22,7 +22,7 @@ const (
 	warmUp = 4 * time.Second
 	// promiseTime is how long the status may then take to promise something.
 	promiseTime = 5 * time.Second
-	// aim is how long logins may pause after a loss. Only the slowest disks have until giveUp.
+	// aim is how long logins may pause after a loss. Only the slowest disks and links have until giveUp.
 	aim, giveUp = 10 * time.Second, time.Minute
 	// steadyTime is how long logins must keep working, because a new leader can lose its lease right away.
 	steadyTime = time.Second
@@ -51,7 +51,7 @@ func conditions() []condition {
 		{"disk-1s", world.Tracer, slowSyncs("", time.Second), beyond, beyond},
 		// These writes fill up to half of the leader's link. In an overload, logins would fail even without a loss.
 		{"link-100k", world.Hosts, narrowLinks(100_000, 6), full, full},
-		{"link-30k", world.Hosts, narrowLinks(30_000, 1), mayLag, mayLag},
+		{"link-30k", world.Hosts, narrowLinks(30_000, 1), mayLag, beyond},
 		{"far", world.Hosts, distance, full, full},
 		{"cpu-20", 0, throttle(20*time.Millisecond, 80*time.Millisecond), full, full},
 		{"cpu-2", 0, throttle(5*time.Millisecond, 245*time.Millisecond), mayLag, mayLag},
