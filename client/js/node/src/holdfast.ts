@@ -25,6 +25,13 @@ export let serviceKeyOf: (holdfast: Holdfast) => string | undefined;
 
 /** The symbol is the same in every copy of this package, so that `serviceKeyOf` works with a client of another copy. */
 const serviceKey = Symbol.for("@holdfast/node serviceKey");
+const warn = Symbol.for("@holdfast/node warn");
+
+/** Logs a message with a client's option `warn`. Only other modules of this package use it. */
+export function warnWith(holdfast: Holdfast, message: string): void {
+  const log = (holdfast as Holdfast & { [warn]?: (message: string) => void })[warn] ?? console.warn;
+  log(message);
+}
 
 /**
  * A client of a Holdfast cluster. One object serves a whole process, and does not need to be closed.
@@ -46,6 +53,11 @@ export class Holdfast {
     Object.defineProperty(this.prototype, serviceKey, {
       get(this: Holdfast) {
         return #transport in this ? this.#transport.key : undefined;
+      },
+    });
+    Object.defineProperty(this.prototype, warn, {
+      get(this: Holdfast) {
+        return #transport in this ? this.#transport.warnings.log : undefined;
       },
     });
     serviceKeyOf = (holdfast) => (holdfast as Holdfast & { [serviceKey]?: string })[serviceKey];

@@ -9,13 +9,13 @@ const keyMissing = Symbol.for("@holdfast/node key missing");
 
 /** Logs what an application's developer or operator must know. */
 export class Warnings {
-  readonly #log: (message: string) => void;
+  readonly log: (message: string) => void;
   readonly #addresses: readonly string[];
   #last = -Infinity;
   #unlinked = false;
 
   constructor(log: ((message: string) => void) | undefined, addresses: readonly string[]) {
-    this.#log = log ?? ((message) => console.warn(message));
+    this.log = log ?? ((message) => console.warn(message));
     this.#addresses = addresses;
   }
 
@@ -24,7 +24,7 @@ export class Warnings {
     const { NODE_ENV, NEXT_PHASE } = globalThis.process?.env ?? {};
     if (!(keyMissing in globalThis) && NODE_ENV !== "test" && NEXT_PHASE !== "phase-production-build") {
       Object.assign(globalThis, { [keyMissing]: true });
-      this.#log("HOLDFAST_KEY is not set: without a service key, nobody can log in");
+      this.log("HOLDFAST_KEY is not set: without a service key, nobody can log in");
     }
   }
 
@@ -39,7 +39,7 @@ export class Warnings {
     const hosts = this.#addresses.filter((address) => address.startsWith("http:")).map((address) => new URL(address).hostname);
     const proxied = hosts.filter((host) => !direct.some((name) => name === "*" || host.endsWith(name)));
     if (inUse && (env["http_proxy"] || env["HTTP_PROXY"]) && proxied.length > 0) {
-      this.#log(`the proxy in HTTP_PROXY sees HOLDFAST_KEY: add ${proxied.join()} to NO_PROXY`);
+      this.log(`the proxy in HTTP_PROXY sees HOLDFAST_KEY: add ${proxied.join()} to NO_PROXY`);
     }
   }
 
@@ -47,7 +47,7 @@ export class Warnings {
   unlinked(): void {
     if (!this.#unlinked) {
       this.#unlinked = true;
-      this.#log("logins work, but Holdfast can't link them to sessions yet: upgrade all nodes, and then adopt the logins");
+      this.log("logins work, but Holdfast can't link them to sessions yet: upgrade all nodes, and then adopt the logins");
     }
   }
 
@@ -58,7 +58,7 @@ export class Warnings {
       this.#last = now;
       const unknown = !fault || fault.code === "timeout";
       const reason = unknown ? "check the addresses, and whether the nodes are running" : fault.message;
-      this.#log(`no response from Holdfast for a second, at ${this.#addresses.join()}: ${reason}`);
+      this.log(`no response from Holdfast for a second, at ${this.#addresses.join()}: ${reason}`);
     }
   }
 }

@@ -16,6 +16,8 @@ export interface FastifySession extends SessionData {
 export const isFastify = (session: object): session is FastifySession =>
   "encryptedSessionId" in session && typeof Reflect.get(session, "isModified") === "function";
 
+export const storeIdOf = (session: FastifySession): string => session.sessionStoreId ?? session.sessionId;
+
 export const generationOf = (session: object): string | undefined => Reflect.get(session, metadata)?.generation;
 
 /** Adds the field that 11.2 adds by itself. Earlier versions copy it, which shows that a session was stored before. */

@@ -1,13 +1,15 @@
 /** A session store for express-session. docs/express.md has an example. */
 import { type SessionData, Store } from "express-session";
-import { HoldfastError, UnavailableError, VersionConflictError } from "../errors.js";
+import { HoldfastError, VersionConflictError } from "../errors.js";
 import type { StoreOptions } from "../stores/options.js";
 import { Sessions } from "../stores/sessions.js";
 import { type Name, nameOf, Texts } from "../stores/texts.js";
-import { addGeneration, generationOf, isFastify } from "./fastify.js";
+import { type Callback, Calls } from "./calls.js";
+import { addGeneration, type FastifySession, generationOf, isFastify, storeIdOf } from "./fastify.js";
+import { Pages, type Request, requestOf } from "./pages.js";
 import { type RedisClient, redisSessions } from "./redis.js";
 import { Renewals } from "./renewals.js";
-import { type Request, requestOf, Responses } from "./response.js";
+import { Responses } from "./response.js";
 import { SealedIds } from "./sealed-ids.js";
 import { type HoldfastStoreOptions, type LifetimeOptions, Settings } from "./settings.js";
 import { type Serializer, type Stored, StoredSessions } from "./stored.js";
@@ -29,7 +31,13 @@ export interface Device {
 
 const framework = "express-session";
 
-type Callback<Result = void> = (error?: any, result?: Result) => void;
+const warnings = {
+  ended:
+    "a logged-in session wasn't saved, because a logout, a revocation, its expiry, or another request's `regenerate` had ended it. " +
+    "To keep a user logged in while you end their sessions, call `regenerate`, and then `store.revokeAll(id, request)`",
+  late: "a login wasn't saved, because another request had just replaced this browser's session id. Call `regenerate` at each login",
+  oldFastify: "with this version of @fastify/session, `regenerate` can undo a revocation: upgrade to 11.2 or later",
+};
 
 /**
  * Stores the sessions of express-session in a Holdfast cluster. Each method calls its callback, as express-session
@@ -42,10 +50,14 @@ export class HoldfastStore extends Store {
   readonly #texts: Texts;
   readonly #sessions: Sessions<Stored>;
   readonly #stored: StoredSessions;
-  readonly #responses = new Responses((session) => this.#unsaved(session));
+  readonly #calls = new Calls((message) => this.#texts.warn(message));
+  readonly #pages = new Pages();
+  readonly #responses = new Responses(this.#pages, (session) => this.#unsaved(session));
   readonly #renewals: Renewals;
   readonly #settings: Settings;
-  #generate: (request: Request) => void = () => {};
+  /** It's undefined unless express-session uses the store. */
+  #generate: ((request: Request) => void) | undefined;
+  #hasSeenOldFastify = false;
 
   constructor(options?: HoldfastStoreOptions);
   constructor(options: HoldfastStoreOptions | LifetimeOptions);
@@ -58,16 +70,20 @@ export class HoldfastStore extends Store {
     this.#sessions = new Sessions(this.#texts, login && new Texts(framework, logins));
     this.#stored = new StoredSessions(new SealedIds(this.#texts.secrets), options.serializer);
     this.#settings = new Settings(options, this.#stored);
-    this.#renewals = new Renewals(this.#sessions, this.#responses, this.#settings, this.#texts.beside("holdfast.sign-ins"));
+    this.#renewals = new Renewals(this.#sessions, this.#pages, this.#settings, this.#texts.beside("holdfast.sign-ins"));
     this.#stored.ownedMark += options.linkSessions ? (options.claims ? " " : "") + (options.profile ? "  " : "") : "";
   }
 
   override get(sid: string, callback?: Callback<SessionData | null>): Promise<SessionData | null> {
-    return tell(callback, async () => {
+    return this.#calls.run(callback, async () => {
       const name = await nameOf(sid);
-      const session = await this.#read(name);
-      session ? this.#renewals.noteLogin(name, session) : await this.#renewals.noteMissing(sid, name);
-      return session;
+      const session = await this.#calls.afterWrites(sid, () => this.#read(name));
+      if (!session) {
+        await this.#renewals.noteMissing(sid, name);
+        return null;
+      }
+      this.#renewals.noteLogin(name, session);
+      return this.#renewals.isMovedTo(sid, this.#pages.caller) ? null : session;
     });
   }
 
@@ -75,39 +91,53 @@ export class HoldfastStore extends Store {
   override createSession(...[request, data]: Parameters<Store["createSession"]>): ReturnType<Store["createSession"]> {
     const session = super.createSession(request, data);
     this.#sessions.passOn(data, session);
-    this.#responses.hold(request);
+    this.#follow(request);
     return session;
   }
 
   /** Creates a new session for a request. express-session assigns this function. */
   get generate(): (request: Request) => void {
-    return this.#generate;
+    return this.#generate ?? (() => {});
   }
 
   set generate(generate: (request: Request) => void) {
     this.#generate = (request) => {
+      const page = this.#pages.of(request);
       const isLate = this.#renewals.isLate(request);
       generate(request);
-      this.#responses.pageOf(request).generatedId = request.sessionID;
-      isLate && this.#responses.drop(request.session);
-      this.#responses.hold(request);
+      page.newIds = new Set(page.newIds).add(request.sessionID);
+      if (isLate) {
+        page.lateSession = request.session;
+        page.beforeResponse ??= async (sid) => {
+          if (sid === undefined && request.session && this.#settings.ownerIfValid(request.session) !== undefined) {
+            this.#texts.warn(warnings.late);
+          }
+        };
+      }
+      this.#follow(request);
     };
+  }
+
+  /** Holds a request's response until its session is saved, and notes that later calls come from this request. */
+  #follow(request: Request): void {
+    this.#responses.hold(request);
+    if (this.#options.user) {
+      this.#pages.enter(request);
+    }
   }
 
   /** Gives the request a new, empty session. The old id stops working, and the new one can't undo the end of a linked login. */
   override regenerate(request: Request, callback: (error?: any) => any): void {
-    void tell(callback, async () => {
+    void this.#calls.run(callback, async () => {
       const old = { session: request.session, sessionID: request.sessionID };
       this.generate(request);
       const next = { session: request.session, sessionID: request.sessionID };
       Object.assign(request, old); // until the login has moved, a save must not reach the new id
       try {
-        await this.#renewals.begin(request);
-        if (!(await this.#renewals.move(request, next.session, this.#stored.ofOwner(next.sessionID, next.session, undefined)))) {
-          await this.destroy(old.sessionID);
-        }
+        const empty = this.#stored.ofOwner(next.sessionID, next.session, undefined);
+        await this.#calls.write(old.sessionID, () => this.#renewals.renew(request, old, next.session, empty));
       } catch (error) {
-        this.#responses.keepCookie(next.session);
+        this.#pages.of(request).failedSession = next.session;
         throw error;
       } finally {
         Object.assign(request, next);
@@ -117,37 +147,72 @@ export class HoldfastStore extends Store {
 
   /**
    * Writes the fields that changed since the session was read. Changes by other requests are kept. If the session was
-   * destroyed in the meantime, nothing is written, and the call succeeds.
+   * destroyed in the meantime, nothing is written, and the call succeeds. For a login, it then logs a warning.
    */
   override set(sid: string, session: SessionData, callback?: Callback): Promise<void> {
-    return this.#tell(callback, async () => {
-      const { generatedId } = this.#responses.pageOf(requestOf(session));
+    return this.#runSave(callback, async () => {
       if (isFastify(session)) {
-        if (!session.sessionStoreId && generationOf(session) === sid) {
-          return void (await this.#replaceGeneration(sid, sid, session));
-        }
-        session.sessionStoreId || addGeneration(session);
-      } else if (!this.#sessions.knows(session) && generatedId !== sid && this.#renewals.continuesLogin(await nameOf(sid), session)) {
-        const owner = this.#settings.owner(session); // a copy must not create the login again
-        return void (await this.#replace(sid, session, (stored) => this.#settings.owner(stored) === owner));
+        return this.#setFastify(sid, session);
       }
-      return this.#save("save", sid, session);
+      const isCopy = !this.#sessions.knows(session) && !this.#pages.of(requestOf(session)).newIds?.has(sid);
+      return isCopy ? this.#setCopy(sid, session) : this.#save("save", sid, session);
     });
+  }
+
+  /** Saves an object that the store hasn't returned. If it has the user who was just read, it must not create the login again. */
+  async #setCopy(sid: string, session: SessionData): Promise<void> {
+    if (!this.#renewals.continuesLogin(await nameOf(sid), session)) {
+      return this.#save("save", sid, session);
+    }
+    const owner = this.#settings.owner(session);
+    if (!(await this.#calls.write(sid, () => this.#replace(sid, session, (stored) => this.#settings.owner(stored) === owner)))) {
+      this.#drop(session, owner);
+    }
+  }
+
+  /** Since 11.2, Fastify calls `set` only for new sessions. */
+  async #setFastify(sid: string, session: FastifySession): Promise<void> {
+    if (session.sessionStoreId) {
+      return this.#save("save", sid, session);
+    }
+    if (this.#options.linkSessions && !this.#hasSeenOldFastify) {
+      this.#hasSeenOldFastify = true;
+      this.#texts.warn(warnings.oldFastify);
+    }
+    if (generationOf(session) === sid) {
+      await this.#replaceGeneration(sid, sid, session);
+      return;
+    }
+    if (requestOf(session).session !== (session as object)) {
+      this.#pages.of(requestOf(session)).isRenewed = true; // `regenerate` saves a session before it gives it to the request
+    }
+    addGeneration(session);
+    return this.#save("save", sid, session);
   }
 
   /** Saves a session of @fastify/session. Fails with the code ENOENT if the session has ended or has another generation. */
   compareAndSet(sid: string, generation: string | undefined, session: SessionData, callback?: Callback): Promise<void> {
-    return tell(callback, async () => {
+    return this.#calls.run(callback, async () => {
       if (!(await this.#replaceGeneration(sid, generation, session))) {
         throw Object.assign(new Error("the session has ended or was regenerated"), { code: "ENOENT" });
+      }
+      if (generationOf(session) !== generation) {
+        this.#pages.of(requestOf(session)).isRenewed = true;
       }
     });
   }
 
-  #replaceGeneration(sid: string, generation: string | undefined, session: SessionData): Promise<boolean> {
-    // Fastify also saves unchanged sessions. That must not undo the change of another request.
-    const unchanged = isFastify(session) && !session.isModified() && session.sessionId === generation;
-    return this.#replace(sid, session, (stored) => (generationOf(stored) ?? sid) === generation, unchanged);
+  async #replaceGeneration(sid: string, generation: string | undefined, session: SessionData): Promise<boolean> {
+    const matches = (stored: SessionData): boolean => (generationOf(stored) ?? sid) === generation;
+    if (isFastify(session) && !session.isModified() && session.sessionId === generation) {
+      // Fastify also saves unchanged sessions. That must not undo the change of another request.
+      return this.#calls.afterWrites(sid, () => this.#replace(sid, session, matches, true));
+    }
+    const saved = await this.#calls.write(sid, () => this.#replace(sid, session, matches));
+    if (!saved) {
+      this.#drop(session, this.#settings.ownerIfValid(session));
+    }
+    return saved;
   }
 
   /** Overwrites the stored session, or only its cookie, if `matches` accepts it. Returns false if it doesn't, or if none is stored. */
@@ -160,7 +225,8 @@ export class HoldfastStore extends Store {
       const next = onlyCookie ? { ...stored, cookie: session.cookie } : session;
       const options = this.#settings.saveOptions(next, session);
       if (options.ttl <= 0) {
-        return this.destroy(sid).then(() => true);
+        await this.#sessions.delete(await nameOf(sid));
+        return true;
       }
       try {
         return await this.#sessions.overwrite(stored, this.#stored.fields(sid, next, options.owner), options);
@@ -178,7 +244,7 @@ export class HoldfastStore extends Store {
       callback?.(); // if the callback came later, express-session would send the response in two parts
       return Promise.resolve();
     }
-    return this.#tell(callback, async () => {
+    return this.#runSave(callback, async () => {
       if (this.#options.disableTouch) {
         return;
       }
@@ -204,15 +270,44 @@ export class HoldfastStore extends Store {
     }
   }
 
+  /** Ends a session. If it's a linked login, the request that calls this method can log its user in again, with `regenerate`. */
   override destroy(sid: string, callback?: Callback): Promise<void> {
-    return tell(callback, async () => this.#sessions.delete(await nameOf(sid)));
+    const { caller, entered } = this.#pages;
+    const isOwn = entered?.sessionID === sid;
+    // After `session.destroy`, the request has no session that could log in again. That logout needs no read.
+    const mayLogInAgain = isOwn ? !!entered.session : this.#options.linkSessions && this.#generate;
+    return this.#calls.run(callback, () =>
+      this.#calls.write(sid, async () => {
+        const name = await nameOf(sid);
+        const found = mayLogInAgain ? await this.#read(name).catch(() => null) : null;
+        await this.#sessions.delete(name);
+        if (!found) {
+          return;
+        }
+        const owner = caller && this.#renewals.isMovedTo(sid, caller) ? this.#pages.of(caller).owner : this.#settings.ownerIfValid(found);
+        if (owner !== undefined) {
+          this.#renewals.spare(owner, caller);
+        }
+        if (caller?.sessionID === sid) {
+          await this.#restart(caller);
+        }
+      }),
+    );
+  }
+
+  /** Keeps the session of a request that has regenerated it, and has then ended it along with the user's other sessions. */
+  async #restart(request: Request): Promise<void> {
+    const { session } = request;
+    if (session && this.#renewals.restart(request) && isFastify(session)) {
+      await this.#save("save", storeIdOf(session), session); // Fastify itself never creates a session twice
+    }
   }
 
   /** Returns all sessions with their ids. */
   override all(): Promise<ListedSession[]>;
   override all(callback?: Callback<SessionData[]>): Promise<SessionData[]>;
   override all(callback?: Callback<ListedSession[]>): Promise<ListedSession[]> {
-    return tell(callback, async () => {
+    return this.#calls.run(callback, async () => {
       const all: (ListedSession | null)[] = [];
       for await (const names of this.#texts.names()) {
         all.push(...(await Promise.all(names.map((name) => this.#read(name, true)))));
@@ -226,11 +321,11 @@ export class HoldfastStore extends Store {
    * is no secret. After you replace the service key, a session's id is missing until the visitor's next request.
    */
   ids(callback?: Callback<string[]>): Promise<string[]> {
-    return tell(callback, async () => (await this.all()).flatMap(({ id }) => id ?? []));
+    return this.#calls.run(callback, async () => (await this.all()).flatMap(({ id }) => id ?? []));
   }
 
   override length(callback?: Callback<number>): Promise<number> {
-    return tell(callback, async () => {
+    return this.#calls.run(callback, async () => {
       let count = 0;
       for await (const names of this.#texts.names()) {
         count += names.length;
@@ -240,7 +335,7 @@ export class HoldfastStore extends Store {
   }
 
   override clear(callback?: Callback): Promise<void> {
-    return tell(callback, async () => {
+    return this.#calls.run(callback, async () => {
       await this.#deleteAll(this.#texts.names());
       this.#renewals.logins.clear();
     });
@@ -248,31 +343,35 @@ export class HoldfastStore extends Store {
 
   /**
    * Ends all sessions of a user atomically, and returns their number. `user` is the id that the option `user` returns
-   * for these sessions. Of the requests in progress, only `request` can log the user in again, with `regenerate`. Without
-   * it, all those in this process can.
+   * for these sessions. Of the requests in progress, only `request` can log the user in again, and it stays logged in if it
+   * has called `regenerate`. The default is the Express request that makes the call. If that's unknown, all requests in this
+   * process can log the user in again.
    */
   revokeAll(user: string | number, request: Request): Promise<number>;
   revokeAll(user: string | number): Promise<number>;
   revokeAll(user: string | number, request?: Request): Promise<number> {
-    return tell(undefined, async () => {
+    return this.#calls.run(undefined, async () => {
       const owner = this.#settings.ownerToRevoke(user);
-      const caller = typeof request === "object" ? request : undefined; // `ids.map(revokeAll)` passes an index
+      const caller = typeof request === "object" ? request : this.#pages.caller; // `ids.map(revokeAll)` passes an index
       this.#renewals.spare(owner, caller);
       const count = await this.#texts.deleteOwned(owner);
-      caller?.session && this.#settings.owner(caller.session) === owner && this.#renewals.restart(caller);
+      if (caller?.session && this.#settings.owner(caller.session) === owner) {
+        await this.#restart(caller);
+      }
       return count;
     });
   }
 
   /** Returns the sessions of the request's user. Throws an error with status 401 if nobody is logged in. */
   devices(request: Request): Promise<Device[]> {
-    return tell(undefined, async () => {
-      const own = request.session;
-      const current = await nameOf(own && isFastify(own) ? (own.sessionStoreId ?? own.sessionId) : request.sessionID);
+    return this.#calls.run(undefined, async () => {
+      const current = await currentName(request);
       const devices: Device[] = [];
       for (const id of await this.#namesOfUser(request)) {
         const session = await this.#read(id);
-        session && devices.push({ id, is_current: id === current, session });
+        if (session) {
+          devices.push({ id, is_current: id === current, session });
+        }
       }
       return devices;
     });
@@ -283,10 +382,15 @@ export class HoldfastStore extends Store {
    * ends another user's session, so the id may come from the browser.
    */
   signOutDevice(request: Request, id: string): Promise<boolean> {
-    return tell(undefined, async () => {
+    return this.#calls.run(undefined, async () => {
+      const owner = request.session && this.#settings.owner(request.session);
       const name = (await this.#namesOfUser(request)).find((each) => each === id);
-      name && (await this.#sessions.delete(name));
-      return !!name;
+      if (!name) {
+        return false;
+      }
+      await this.#sessions.delete(name);
+      this.#renewals.spare(owner!, request);
+      return true;
     });
   }
 
@@ -309,13 +413,13 @@ export class HoldfastStore extends Store {
    */
   async deleteByLogoutToken({ sid, sub }: { sid?: unknown; sub?: unknown }): Promise<void> {
     if (typeof sid !== "string" || !sid) {
-      await tell(undefined, async () => this.#texts.deleteOwned(this.#settings.ownerToRevoke(sub)));
+      await this.#calls.run(undefined, async () => this.#texts.deleteOwned(this.#settings.ownerToRevoke(sub)));
       return;
     }
     if (!this.#options.login) {
       throw new TypeError("deleteByLogoutToken needs the option `login`: new HoldfastStore({ login: (session) => … })");
     }
-    await tell(undefined, () => this.#deleteAll(this.#sessions.ofLogin(sid)));
+    await this.#calls.run(undefined, () => this.#deleteAll(this.#sessions.ofLogin(sid)));
   }
 
   async #deleteAll(pages: AsyncIterable<Name[]>): Promise<void> {
@@ -360,9 +464,9 @@ export class HoldfastStore extends Store {
    * already saved by then: only an extension or the first save of an empty session can fail, and the visitor must still
    * get the page.
    */
-  #tell(callback: Callback | null | undefined, call: () => Promise<void>): Promise<void> {
+  #runSave(callback: Callback | null | undefined, call: () => Promise<void>): Promise<void> {
     const { ending } = this.#responses;
-    return tell(callback, ending ? () => call().catch(() => {}) : call);
+    return this.#calls.run(callback, ending ? () => call().catch(() => {}) : call);
   }
 
   async #read(name: Name, listed = false): Promise<ListedSession | null> {
@@ -372,7 +476,9 @@ export class HoldfastStore extends Store {
     }
     const id = listed ? this.#stored.idOf(name, found.session) : undefined;
     const session = await this.#stored.read(found.session);
-    session === found.session || this.#sessions.passOn(found.session, session);
+    if (session !== found.session) {
+      this.#sessions.passOn(found.session, session);
+    }
     if (session.cookie) {
       const expires = session.cookie.originalMaxAge === null ? session.cookie.expires : found.expires;
       session.cookie.expires = expires ? new Date(expires) : null;
@@ -383,12 +489,27 @@ export class HoldfastStore extends Store {
   async #save(how: "save" | "update", sid: string, session: SessionData, json?: string): Promise<void> {
     const options = this.#settings.saveOptions(session);
     if (options.ttl <= 0) {
-      return this.destroy(sid);
+      return this.#calls.write(sid, async () => this.#sessions.delete(await nameOf(sid)));
     }
     const text = this.#stored.withId(json ?? this.#json(sid, session), sid, options.owner);
-    if (!(await this.#renewals.save(session, options.owner, () => this.#sessions.write(how, sid, text, options, session)))) {
-      this.#responses.drop(session); // it has ended, perhaps by a login
+    const write = (): Promise<boolean> => this.#sessions.write(how, sid, text, options, session);
+    if (how === "update") {
+      if (!(await this.#calls.afterWrites(sid, write))) {
+        this.#responses.dropped.add(session);
+      }
+    } else if (await this.#calls.write(sid, () => this.#renewals.save(sid, session, options.owner, write))) {
+      this.#responses.dropped.delete(session);
+    } else {
+      this.#drop(session, options.owner);
     }
+  }
+
+  /** Records that a session wasn't saved because it has ended. */
+  #drop(session: SessionData, owner: string | undefined): void {
+    if (owner !== undefined && !this.#responses.dropped.has(session)) {
+      this.#texts.warn(warnings.ended);
+    }
+    this.#responses.dropped.add(session);
   }
 
   /**
@@ -405,30 +526,7 @@ export class HoldfastStore extends Store {
   }
 }
 
-/**
- * Runs a call, and passes its result to the callback and to the returned promise. If the callback throws, it is not
- * called again. express-session ignores the promise, so its rejection must not end the process.
- */
-function tell<Result>(callback: Callback<Result> | null | undefined, call: () => Promise<Result>): Promise<Result> {
-  const result = call().catch((error: unknown) => {
-    throw failure(error);
-  });
-  const told = callback ?? (() => {});
-  result.then(
-    (value) => process.nextTick(told, null, value),
-    (error) => process.nextTick(told, error),
-  );
-  return result;
-}
-
-/**
- * Replaces an error of the cluster. Express uses the `status` of an error for the response, and the status of a node is
- * not meant for browsers: a wrong service key must not look like a logout.
- */
-function failure(error: unknown): unknown {
-  if (!(error instanceof HoldfastError)) {
-    return error;
-  }
-  const status = error instanceof UnavailableError ? 503 : error.code === "session_limit" ? 409 : 500;
-  return Object.assign(new Error(`the session store failed: ${error.message}`, { cause: error }), { status, statusCode: status });
+/** Returns the name under which a request's session is stored. */
+function currentName({ session, sessionID }: Request): Promise<Name> {
+  return nameOf(session && isFastify(session) ? storeIdOf(session) : sessionID);
 }

@@ -1,9 +1,9 @@
 import type { SessionData } from "express-session";
 import { HoldfastError, UnavailableError } from "../errors.js";
 import { Recent } from "../recent.js";
-import type { Sessions, Whose } from "../stores/sessions.js";
+import type { Sessions } from "../stores/sessions.js";
 import { type Name, nameOf, type Texts } from "../stores/texts.js";
-import { type Request, requestOf, type Responses } from "./response.js";
+import { type Page, type Pages, type Request, requestOf } from "./pages.js";
 import type { Settings } from "./settings.js";
 import type { Stored } from "./stored.js";
 
@@ -16,22 +16,16 @@ const movedSeconds = 300;
 /** Milliseconds after a read in which a save may still belong to the same request. */
 const longestRequest = 300_000;
 
-/** A linked login that a request has taken to a new id. */
-export interface Move {
-  whose: Whose;
-  /** When the request read the login, by the monotonic clock. */
-  since: number;
-  /** "moved": the new id has an empty session. "ended": the login ended before the request's first save. */
-  state: "moved" | "saved" | "ended";
-}
-
 /**
  * Keeps requests that overlap a login or a logout from undoing it. After `regenerate`, the store learns only at the next save
  * whether the same user continues. So a linked login moves to the new id at once, and that save keeps, replaces, or ends it.
+ *
+ * A request can't save a linked login that has ended since it read it, under any id. The exception is a request that has itself
+ * ended that user's sessions: it may log in again under a new id.
  */
 export class Renewals {
   readonly #sessions: Sessions<Stored>;
-  readonly #responses: Responses;
+  readonly #pages: Pages;
   readonly #settings: Settings;
   /** Has an empty text for each id that was recently replaced. A new cookie for such an id would overwrite the login's. */
   readonly #marks: Texts;
@@ -39,22 +33,20 @@ export class Renewals {
   readonly #marked = new Recent<boolean>(1000);
   /** The login that was last read under each id. Neither a logout nor a guest replaces an entry. */
   readonly logins: Recent<{ owner: string; read: number }> = new Recent(50_000);
-  /** When `revokeAll` was last called for each user without a request. */
+  /** When an unknown request last ended sessions of each user. */
   readonly #revoked = new Recent<number>();
 
-  constructor(sessions: Sessions<Stored>, responses: Responses, settings: Settings, marks: Texts) {
+  constructor(sessions: Sessions<Stored>, pages: Pages, settings: Settings, marks: Texts) {
     this.#sessions = sessions;
-    this.#responses = responses;
+    this.#pages = pages;
     this.#settings = settings;
     this.#marks = marks;
   }
 
   noteLogin(name: Name, session: SessionData): void {
-    try {
-      const owner = this.#settings.owner(session);
-      owner !== undefined && this.logins.set(name, { owner, read: performance.now() });
-    } catch {
-      // The next save reports the error of the option `user`. A page that only reads must work.
+    const owner = this.#settings.ownerIfValid(session);
+    if (owner !== undefined) {
+      this.logins.set(name, { owner, read: performance.now() });
     }
   }
 
@@ -73,78 +65,128 @@ export class Renewals {
     return !request.session && !!this.#marked.get(request.sessionID);
   }
 
-  /** Marks the id that the browser has sent as replaced. Errors are ignored, because the key may lack the namespace. */
-  async begin(request: Request): Promise<void> {
-    const page = this.#responses.pageOf(request);
-    const hasOldId = !page.isRenewed && this.#sessions.knows(request.session);
-    page.isRenewed = true;
-    if (!hasOldId) {
-      return;
-    }
-    const old = await nameOf(request.sessionID);
-    page.atEnd = () => this.#marks.touch(old, markedSeconds.afterResponse).catch(() => {});
-    this.#responses.ifNoCookie(request, async () => {
-      // The browser goes on sending the old id, and must be able to get a session. It can't reach the moved login.
-      const unreachable = page.move?.state === "moved" && nameOf(request.sessionID).then((name) => this.#sessions.delete(name));
-      await Promise.all([this.#marks.delete(old), unreachable]);
-    });
-    await this.#marks.set(old, "", { ttl: markedSeconds[page.state === "open" ? "untilResponse" : "afterResponse"] }).catch(() => {});
+  /** Reports whether an id has only the moved login of a request. To that request, the session isn't saved yet. */
+  isMovedTo(sid: string, request: Request | undefined): boolean {
+    return request?.sessionID === sid && !!this.#pages.of(request).moved;
   }
 
-  /** Moves the request's login, if it's linked, to `next`, whose stored form is `empty`. Reports whether that has deleted the old id. */
-  async move(request: Request, next: Request["session"], empty: Stored): Promise<boolean> {
-    const page = this.#responses.pageOf(request);
-    const linked = await this.#sessions.linked(request.session);
-    const whose = linked && (page.move?.state === "moved" ? page.move.whose : await this.#settings.whoseStored(linked.stored, next));
-    if (!whose?.link || next.id === request.sessionID) {
+  /** Ends the session `old`, but moves a linked login to `next`, whose stored form is `empty`. */
+  async renew(request: Request, old: { session: Request["session"]; sessionID: string }, next: Request["session"], empty: Stored): Promise<void> {
+    const page = this.#pages.of(request);
+    const name = await nameOf(old.sessionID);
+    const hasBrowsersId = !page.isRenewed && this.#sessions.knows(old.session);
+    page.isRenewed = true;
+    if (hasBrowsersId && !request.res?.headersSent) {
+      await this.#mark(request, old.sessionID, name);
+    }
+    const hasMoved = old.session && next.id !== old.sessionID && (await this.#move(page, old.session, next, empty));
+    if (!hasMoved) {
+      await this.#sessions.delete(name);
+    }
+  }
+
+  /** Marks the id that the browser has sent as replaced. Errors are ignored, because the key may lack the namespace. */
+  async #mark(request: Request, oldId: string, name: Name): Promise<void> {
+    const page = this.#pages.of(request);
+    const ttl = page.state === "open" ? markedSeconds.untilResponse : markedSeconds.afterResponse;
+    const marked = this.#marks.set(name, "", { ttl }).catch(() => {});
+    page.beforeResponse = async (sid) => {
+      if (sid !== undefined && sid !== oldId) {
+        void this.#marks.touch(name, markedSeconds.afterResponse).catch(() => {});
+        return;
+      }
+      // The browser goes on sending the old id, and must be able to get a session. It can't reach the moved login.
+      await marked;
+      const unreachable = page.moved && sid === undefined && this.#sessions.delete(await nameOf(request.sessionID));
+      await Promise.allSettled([this.#marks.delete(name), unreachable]);
+    };
+    await marked;
+  }
+
+  /** Moves the login of `old` if it's linked, and reports whether that has deleted the old id. */
+  async #move(page: Page, old: object, next: Request["session"], empty: Stored): Promise<boolean> {
+    const linked = await this.#sessions.linked(old);
+    const whose = linked && (page.moved ?? (await this.#settings.whoseStored(linked.stored, next)));
+    page.moved = undefined;
+    if (!linked || !whose?.link) {
       return false;
     }
-    const { since, replaces } = linked!;
     try {
-      const link = { ...whose.link, replaces };
+      const link = { ...whose.link, replaces: linked.replaces };
       const deleted = await this.#sessions.move(next.id, empty, { ...whose, link, ttl: movedSeconds, most: movedSeconds }, next);
-      page.move = { whose, since, state: "moved" };
+      page.moved = whose;
+      page.owner = whose.owner;
       return deleted;
     } catch (error) {
       if (!(error instanceof HoldfastError) || error instanceof UnavailableError) {
         throw error;
       }
-      // After other rejections, such as `disk_low`, `regenerate` must still work as a logout.
-      page.move = error.code === "not_found" ? { whose, since, state: "ended" } : undefined;
+      if (error.code === "not_found") {
+        noteEnded(page, whose.owner);
+      }
+      return false; // after other rejections, such as `disk_low`, `regenerate` must still work as a logout
+    }
+  }
+
+  /** Calls `write` for a session of `owner`, unless that would undo a logout. Returns false if the session has ended. */
+  async save(sid: string, session: SessionData, owner: string | undefined, write: () => Promise<boolean>): Promise<boolean> {
+    const request = requestOf(session);
+    const page = this.#pages.of(request);
+    if (!page.newIds?.has(sid)) {
+      const wasLinked = this.#sessions.isLinked(session);
+      const saved = await write();
+      if (wasLinked && !this.#sessions.isLinked(session)) {
+        noteEnded(page, owner); // the write was merged with another request's logout
+      }
+      return saved;
+    }
+    if (this.#mustStayEnded(page, owner)) {
       return false;
     }
-  }
-
-  /** Calls `save` for a session of `owner`, unless that would undo a logout. Returns false if the session has ended. */
-  async save(session: SessionData, owner: string | undefined, save: () => Promise<boolean>): Promise<boolean> {
-    const request = requestOf(session);
-    const { move } = this.#responses.pageOf(request);
-    if (!move || move.state === "saved" || session !== request.session) {
-      return save();
+    let saved = await write();
+    if (sid !== request.sessionID) {
+      return saved;
     }
-    if (move.state === "moved") {
-      const saved = await save();
-      move.state = saved ? "saved" : "ended";
-      if (saved) {
-        return true;
-      }
+    if (!saved) {
+      // The id has ended before the browser got it, so it can start over with anything but the login that it had.
+      noteEnded(page, page.owner);
       this.#sessions.forget(session);
+      saved = !this.#mustStayEnded(page, owner) && (await write());
     }
-    const continues = owner !== undefined && owner === move.whose.owner;
-    const isSpared = continues && (this.#responses.pageOf(request).spared === owner || (this.#revoked.get(owner) ?? -1) > move.since);
-    return (!continues || isSpared) && save();
+    page.moved = undefined;
+    page.owner = owner;
+    return saved;
   }
 
-  /**
-   * Records that the application is revoking a user's sessions, as after a password change. `request` may log that user in
-   * again. Without it, the caller is unknown, so all requests in progress may.
-   */
+  #mustStayEnded(page: Page, owner: string | undefined): boolean {
+    if (owner === undefined || !page.ended?.has(owner) || page.revoked?.has(owner)) {
+      return false;
+    }
+    return (this.#revoked.get(owner) ?? -Infinity) < page.since;
+  }
+
+  /** Lets the request that ends a user's sessions log that user in again. If it's unknown, all requests in progress may. */
   spare(owner: string, request: Request | undefined): void {
-    request ? (this.#responses.pageOf(request).spared = owner) : this.#revoked.set(owner, performance.now());
+    if (!request) {
+      this.#revoked.set(owner, performance.now());
+      return;
+    }
+    const page = this.#pages.of(request);
+    page.revoked = new Set(page.revoked).add(owner);
   }
 
-  /** Makes the next save create the request's session again, if the request has regenerated it. */
-  restart(request: Request): void {
-    this.#responses.pageOf(request).isRenewed && this.#sessions.forget(request.session);
+  /** Makes the next save create the request's session again, if the request has regenerated it. Reports whether it has. */
+  restart(request: Request): boolean {
+    const { isRenewed = false } = this.#pages.of(request);
+    if (isRenewed) {
+      this.#sessions.forget(request.session);
+    }
+    return isRenewed;
+  }
+}
+
+function noteEnded(page: Page, owner: string | undefined): void {
+  if (owner !== undefined) {
+    page.ended = new Set(page.ended).add(owner);
   }
 }

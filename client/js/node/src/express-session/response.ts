@@ -1,7 +1,5 @@
-import type { Store } from "express-session";
-import type { Move } from "./renewals.js";
+import type { Page, Pages, Request } from "./pages.js";
 
-export type Request = Parameters<Store["createSession"]>[0];
 type Response = NonNullable<Request["res"]>;
 type End = (...content: unknown[]) => Response;
 
@@ -19,33 +17,13 @@ class Held {
   ) {}
 }
 
-/** Returns the request of a session, or the session if it has none. express-session keeps it in `req`, and Fastify under a symbol. */
-export function requestOf(session: object): Request {
-  const key = "req" in session ? "req" : Object.getOwnPropertySymbols(session).find(({ description }) => description === "request");
-  return Object(key ? Reflect.get(session, key) : session);
-}
+/** What express-session reads from a request to save its session and to set the cookie. */
+type Current = { session: Request["session"] | undefined; sessionID: string | undefined };
+
+const noSession: Current = { session: undefined, sessionID: undefined };
 
 /** Headers of the original page, to be removed before the application sends its error page. */
 const pageHeaders = /^(accept-ranges|cache-control|content-(disposition|encoding|language|length|range|type)|etag|expires|last-modified|location|transfer-encoding)$/;
-
-/** All that the store remembers about one request. A page that only reads needs nothing but `state`. */
-export interface Page {
-  /** The state of the response, or undefined if the store doesn't hold it. */
-  state?: "open" | "saving" | "failed" | "ended";
-  /** The id of the session that `generate` has made last. That session is new even if `genid` repeats an id. */
-  generatedId?: string;
-  /** The sessions that were passed to `drop` and to `keepCookie`. */
-  dropped?: object;
-  keepsCookie?: object;
-  /** `atEnd` starts when the application ends the response, and `undo` if that response sets no cookie. Neither rejects. */
-  atEnd?: () => Promise<unknown>;
-  undo?: () => Promise<unknown>;
-  /** Whether the request has called `regenerate`, and the login that this has moved. */
-  isRenewed?: boolean;
-  move?: Move | undefined;
-  /** The user whom the request may log in again, because it has revoked that user's sessions. */
-  spared?: string;
-}
 
 /**
  * Saves sessions before their responses are sent. express-session saves them after the headers are written. That is too
@@ -53,12 +31,15 @@ export interface Page {
  * page could no longer replace the response.
  */
 export class Responses {
+  /** The sessions whose last save found that they have ended. Their cookies could overwrite that of a login. */
+  readonly dropped: WeakSet<object> = new WeakSet();
+  readonly #pages: Pages;
   readonly #unsaved: (session: Request["session"]) => boolean;
-  readonly #pages = new WeakMap<Request, Page>();
   #ending = false;
 
   /** `unsaved` reports whether a session has changes that are not stored yet. */
-  constructor(unsaved: (session: Request["session"]) => boolean) {
+  constructor(pages: Pages, unsaved: (session: Request["session"]) => boolean) {
+    this.#pages = pages;
     this.#unsaved = unsaved;
   }
 
@@ -67,32 +48,10 @@ export class Responses {
     return this.#ending;
   }
 
-  pageOf(request: Request): Page {
-    return this.#pages.get(request) ?? this.#pages.set(request, {}).get(request)!;
-  }
-
-  /** Sets no cookie unless the new `session` gets data. After a failed `regenerate`, the browser then keeps its old session. */
-  keepCookie(session: object): void {
-    this.pageOf(requestOf(session)).keepsCookie = session;
-  }
-
-  /** Keeps the response from saving a session and from setting its cookie, which could overwrite that of a login. */
-  drop(session: object): void {
-    const request = requestOf(session);
-    if (request.session === session) {
-      this.pageOf(request).dropped = session;
-    }
-  }
-
-  /** Calls `undo` if the response ends without a session, and so sets no cookie. Its errors are ignored. */
-  ifNoCookie(request: Request, undo: () => Promise<unknown>): void {
-    this.pageOf(request).undo = () => undo().catch(() => {});
-  }
-
   /** Delays the response until the session is saved. Does nothing outside Express, because errors need its `request.next`. */
   hold(request: Request): void {
     const { res: response, next } = request;
-    const page = this.pageOf(request);
+    const page = this.#pages.of(request);
     if (!response || !next || page.state) {
       return;
     }
@@ -101,51 +60,73 @@ export class Responses {
     response.end = ((...content: unknown[]): Response => {
       if (page.state === "open" || page.state === "failed") {
         const callback = content.findIndex((argument) => typeof argument === "function");
-        callback >= 0 && response.once("finish", content.splice(callback, 1)[0] as () => void);
-        this.#saveAndFinish(held, content);
+        if (callback >= 0) {
+          response.once("finish", content.splice(callback, 1)[0] as () => void);
+        }
+        this.#end(held, content);
       }
       return response;
     }) as Response["end"];
   }
 
-  #saveAndFinish(held: Held, content: unknown[]): void {
-    const { page, request, response } = held;
-    const { session } = request;
-    const isDropped = (): boolean => !!session && page.dropped === session;
-    if (page.state === "failed" || isDropped()) {
-      void page.undo?.(); // an error page doesn't wait for the cluster again
-      return this.#finish(held, content, false);
-    }
-    void page.atEnd?.();
-    let mustWait: boolean;
+  #end(held: Held, content: unknown[]): void {
+    const { page, request } = held;
+    const { session, sessionID } = request; // a call that the application hasn't awaited may still replace them
+    let mustSave: boolean;
     try {
-      mustWait = session ? this.#unsaved(session) : !!page.undo;
+      mustSave = page.state === "open" && !!session && session !== page.lateSession && this.#unsaved(session);
     } catch (error) {
       return this.#fail(held, content, error); // the session contains a value that JSON cannot encode
     }
-    if (!mustWait) {
-      return this.#finish(held, content, !session || page.keepsCookie !== session);
+    if (page.state === "failed" || (session && session === page.failedSession && !mustSave)) {
+      void page.beforeResponse?.(undefined); // an error page doesn't wait for the cluster again
+      return this.#finish(held, content, noSession);
     }
+    if (!mustSave && !page.beforeResponse) {
+      return this.#finish(held, content, this.#forCookie(page, { session, sessionID }));
+    }
+    this.#saveAndFinish(held, content, { session, sessionID }, mustSave).catch((error: unknown) => this.#fail(held, content, error));
+  }
+
+  async #saveAndFinish(held: Held, content: unknown[], current: Current, mustSave: boolean): Promise<void> {
+    const { page, response } = held;
     page.state = "saving";
     const release = freeze(response);
-    const done = (error?: unknown): void => {
+    try {
+      if (mustSave) {
+        await new Promise<void>((resolve, reject) => current.session!.touch().save((error) => (error ? reject(error) : resolve())));
+      }
+      if (page.beforeResponse) {
+        await page.beforeResponse(this.#forCookie(page, current).session?.id);
+      }
+    } finally {
       release();
-      error ? this.#fail(held, content, error) : this.#finish(held, content, !isDropped());
-    };
-    session ? session.touch().save(done) : void page.undo!().then(() => process.nextTick(done));
+    }
+    this.#finish(held, content, this.#forCookie(page, current));
+  }
+
+  /** Returns `current`, unless its cookie must not be set. */
+  #forCookie(page: Page, current: Current): Current {
+    const { session } = current;
+    return session && (session === page.lateSession || this.dropped.has(session)) ? noSession : current;
   }
 
   /** Lets express-session end the response. If it sees no session, it neither saves one nor sets a cookie. */
-  #finish({ page, request, response, end }: Held, content: unknown[], withSession: boolean): void {
-    const hidden = withSession ? undefined : { session: request.session, sessionID: request.sessionID };
-    hidden && Object.assign(request, { session: undefined, sessionID: undefined });
+  #finish({ page, request, response, end }: Held, content: unknown[], shown: Current): void {
+    const { session, sessionID } = request;
+    const differs = shown.session !== session || shown.sessionID !== sessionID;
+    if (differs) {
+      Object.assign(request, shown);
+    }
     page.state = "ended";
     this.#ending = true;
     try {
       end.apply(response, content);
     } finally {
       this.#ending = false;
-      Object.assign(request, hidden);
+      if (differs) {
+        Object.assign(request, { session, sessionID });
+      }
     }
   }
 
@@ -153,7 +134,7 @@ export class Responses {
     const { page, response, next } = held;
     if (response.headersSent) {
       response.once("finish", () => next(error)); // too late for an error page, but the error can still be logged
-      return this.#finish(held, content, false);
+      return this.#finish(held, content, noSession);
     }
     page.state = "failed";
     response.getHeaderNames().forEach((name) => pageHeaders.test(name) && response.removeHeader(name));

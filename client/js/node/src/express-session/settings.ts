@@ -5,7 +5,7 @@ import { profileOf } from "../stores/profile.js";
 import type { SaveOptions, Whose } from "../stores/sessions.js";
 import type { Profile } from "../surface.js";
 import { isFastify } from "./fastify.js";
-import { requestOf } from "./response.js";
+import { requestOf } from "./pages.js";
 import type { Serializer, Stored, StoredSessions } from "./stored.js";
 
 export interface HoldfastStoreOptions extends StoreOptions {
@@ -58,6 +58,15 @@ export class Settings {
   owner(session: SessionData): string | undefined {
     const user = this.#options.user?.(session);
     return nobody.includes(user) ? undefined : userId(user, "`user` must return an id");
+  }
+
+  /** Like `owner`, but ignores an error of the option `user`. The next save reports it, and reads and logouts must work. */
+  ownerIfValid(session: SessionData): string | undefined {
+    try {
+      return this.owner(session);
+    } catch {
+      return undefined;
+    }
   }
 
   ownerToRevoke(user: unknown): string {

@@ -22,8 +22,6 @@ interface Known {
   kept: Kept;
   /** The JSON that the caller has last read or saved. It differs from `kept` after a merge. */
   seen: string;
-  /** When the caller read or created the session, by the monotonic clock. */
-  since: number;
 }
 
 /** The state of one object. Its writes run in order, so each waits for `lastWrite`. */
@@ -87,7 +85,7 @@ export class Sessions<Session extends object> {
       return null;
     }
     const session = JSON.parse(kept.json) as Session;
-    this.#entries.set(session, { known: { name, kept, seen: kept.json, since: performance.now() } });
+    this.#entries.set(session, { known: { name, kept, seen: kept.json } });
     // An extension does not write the session. The stored expiry is then too early, by more than the tolerance.
     return { session, expires: Math.abs(kept.exact - kept.ends) <= rounding * 1000 ? kept.exact : kept.ends };
   }
@@ -99,6 +97,11 @@ export class Sessions<Session extends object> {
 
   knows(object: object): boolean {
     return !!this.#known(object);
+  }
+
+  /** Reports whether an object's session was linked when it was last read or saved. */
+  isLinked(object: object): boolean {
+    return !!this.#known(object)?.kept.sessionId;
   }
 
   /** Makes the next `save` of an object create a session. */
@@ -146,7 +149,7 @@ export class Sessions<Session extends object> {
       if (how === "update" || entry.known?.name === name) {
         return this.#update(name, json, options, entry);
       }
-      entry.known = { name, seen: json, since: performance.now(), kept: await this.#put(name, json, options) };
+      entry.known = { name, seen: json, kept: await this.#put(name, json, options) };
       return true;
     };
     const result = entry.lastWrite?.then(run, run) ?? run(); // the caller of the last write has received its error
@@ -161,11 +164,11 @@ export class Sessions<Session extends object> {
   }
 
   /** Waits for the pending writes of an object. If its session is linked, returns what's stored, and what `move` needs. */
-  async linked(object: object): Promise<{ stored: Session; since: number; replaces: ItemLogin["replaces"] } | undefined> {
+  async linked(object: object): Promise<{ stored: Session; replaces: ItemLogin["replaces"] } | undefined> {
     await this.#entries.get(object)?.lastWrite?.catch(() => {});
     const known = this.#known(object);
     const sessionId = known?.kept.sessionId;
-    return sessionId ? { stored: JSON.parse(known.kept.json), since: known.since, replaces: { key: known.name, sessionId } } : undefined;
+    return sessionId ? { stored: JSON.parse(known.kept.json), replaces: { key: known.name, sessionId } } : undefined;
   }
 
   /**
@@ -175,7 +178,7 @@ export class Sessions<Session extends object> {
   async move(id: string, session: object, options: SaveOptions, to: object): Promise<boolean> {
     const name = await nameOf(id);
     const { moved = false, ...kept } = await this.#put(name, JSON.stringify(session), options);
-    this.#entry(to).known = { name, seen: "{}", since: performance.now(), kept: { ...kept, json: "{}" } };
+    this.#entry(to).known = { name, seen: "{}", kept: { ...kept, json: "{}" } };
     return moved;
   }
 
@@ -217,7 +220,7 @@ export class Sessions<Session extends object> {
       const whose = next !== json && (await options.whose?.(JSON.parse(next) as object));
       try {
         const saved = await this.#replace(name, kept, next, whose ? { ...options, ...whose } : options);
-        entry.known = { name, kept: saved ?? kept, seen: json, since: known?.since ?? performance.now() };
+        entry.known = { name, kept: saved ?? kept, seen: json };
         return saved !== null;
       } catch (error) {
         if (!(error instanceof VersionConflictError)) {

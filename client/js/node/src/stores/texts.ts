@@ -1,6 +1,6 @@
 import { nodeCrypto } from "../builtins.js";
 import { HoldfastError } from "../errors.js";
-import { Holdfast, serviceKeyOf } from "../holdfast.js";
+import { Holdfast, serviceKeyOf, warnWith } from "../holdfast.js";
 import type { StoreReading } from "../items.js";
 import type { Items, SetOptions, Value } from "../surface.js";
 import type { Request } from "../transport.js";
@@ -70,6 +70,11 @@ export class Texts {
   /** Returns the texts of another namespace, with the same client. They aren't encrypted, and reads are strong. */
   beside(namespace: string): Texts {
     return new Texts(namespace, { holdfast: this.#holdfast });
+  }
+
+  /** Logs a message with the client's option `warn`. */
+  warn(message: string): void {
+    warnWith(this.#holdfast, message);
   }
 
   /** Returns a text, or null if it does not exist or no secret decrypts it. */

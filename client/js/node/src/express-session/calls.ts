@@ -1,0 +1,74 @@
+/** Gives the store's calls the behavior that applications know from connect-redis, even if they don't wait for them. */
+import { HoldfastError, UnavailableError } from "../errors.js";
+
+// eslint-disable-next-line @typescript-eslint/no-explicit-any -- express-session declares its callbacks this way
+export type Callback<Result = void> = (error?: any, result?: Result) => void;
+
+/** Milliseconds for which a call waits for an earlier one. Without a limit, the timeouts of an outage would add up. */
+const longestWait = 1000;
+
+/** Orders calls, and passes their results to callbacks. */
+export class Calls {
+  readonly #warn: (message: string) => void;
+  /** The last write of each session that is still running. These promises never reject. */
+  readonly #writes = new Map<string, Promise<void>>();
+
+  constructor(warn: (message: string) => void) {
+    this.#warn = warn;
+  }
+
+  /** Runs a call after this process's earlier writes of a session. */
+  afterWrites<Result>(sid: string, call: () => Promise<Result>): Promise<Result> {
+    const earlier = this.#writes.get(sid);
+    if (!earlier) {
+      return call();
+    }
+    return new Promise<void>((resolve) => {
+      const timer = setTimeout(resolve, longestWait);
+      void earlier.then(() => {
+        clearTimeout(timer);
+        resolve();
+      });
+    }).then(call);
+  }
+
+  /** Like `afterWrites`, but later calls also wait for this one. */
+  write<Result>(sid: string, call: () => Promise<Result>): Promise<Result> {
+    const result = this.afterWrites(sid, call);
+    const remove = (): void => {
+      if (this.#writes.get(sid) === finished) {
+        this.#writes.delete(sid);
+      }
+    };
+    const finished = result.then(remove, remove);
+    this.#writes.set(sid, finished);
+    return result;
+  }
+
+  /**
+   * Runs a call, and passes its result to the callback and to the returned promise. If the callback throws, it's called again
+   * with that error. Neither that nor the promise, which express-session ignores, can end the process.
+   */
+  run<Result>(callback: Callback<Result> | null | undefined, call: () => Promise<Result>): Promise<Result> {
+    const result = call().catch((error: unknown) => {
+      throw failure(error);
+    });
+    result
+      .then((value) => callback?.(null, value))
+      .catch((error: unknown) => callback?.(error))
+      .catch((error: unknown) => this.#warn(`a callback of the session store threw an error: ${error instanceof Error ? error.stack : String(error)}`));
+    return result;
+  }
+}
+
+/**
+ * Replaces an error of the cluster. Express uses the `status` of an error for the response, and the status of a node is
+ * not meant for browsers: a wrong service key must not look like a logout.
+ */
+function failure(error: unknown): unknown {
+  if (!(error instanceof HoldfastError)) {
+    return error;
+  }
+  const status = error instanceof UnavailableError ? 503 : error.code === "session_limit" ? 409 : 500;
+  return Object.assign(new Error(`the session store failed: ${error.message}`, { cause: error }), { status, statusCode: status });
+}
