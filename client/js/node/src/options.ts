@@ -18,8 +18,8 @@ export interface HoldfastOptions {
   /** `httpTransport()` from `@holdfast/node/http`, which is faster than `fetch`. It's ignored if the option `fetch` is set. */
   transport?: Exchange | undefined;
   /**
-   * Logs the client's warnings: that HOLDFAST_KEY is not set, that no node answers, and that a safeguard for logins
-   * can't work. Default: `console.warn`.
+   * Logs the client's warnings: that HOLDFAST_KEY is not set, that no node answers, that a safeguard for logins
+   * can't work, and that a store hasn't saved a login. Default: `console.warn`.
    */
   warn?: ((message: string) => void) | undefined;
 }

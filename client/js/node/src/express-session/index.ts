@@ -128,7 +128,15 @@ export class HoldfastStore extends Store {
 
   /** Gives the request a new, empty session. The old id stops working, and the new one can't undo the end of a linked login. */
   override regenerate(request: Request, callback: (error?: any) => any): void {
-    void this.#calls.run(callback, async () => {
+    const emptyAfterError: Callback = (error) => {
+      if (error) {
+        // The callback may have thrown in the middle of a login, which other stores also discard.
+        const fields = Object.keys(request.session ?? {}).filter((field) => field !== "cookie");
+        fields.forEach((field) => Reflect.deleteProperty(request.session, field));
+      }
+      return callback?.(error);
+    };
+    void this.#calls.run(emptyAfterError, async () => {
       const old = { session: request.session, sessionID: request.sessionID };
       this.generate(request);
       const next = { session: request.session, sessionID: request.sessionID };

@@ -75,6 +75,7 @@ describe.each([
       .get("/set", async ({ session, query }) => (Object.assign(session, query), ""))
       .get("/slow", async ({ session, query }) => (await meanwhile(), Object.assign(session, query), ""))
       .get("/login", async (request) => (await request.session.regenerate(), Object.assign(request.session, { user: "ada" }).user))
+      .get("/password", async (request) => (await request.session.regenerate(["user"]), `${await store.revokeAll("ada", request as never)}`))
       .get("/logout", async ({ session }) => (await session.destroy(), ""))
       .get("/expires", async ({ session }) => `${session.cookie.expires?.getTime()}`)
       .get("/", async ({ session }) => `${Reflect.get(session, "user")} ${Reflect.get(session, "cart")}`);
@@ -91,6 +92,15 @@ describe.each([
     expect(await thief.get("/")).toBe("ada undefined");
     await during("/slow?cart=tea", () => (how === "logout" ? ada.get("/logout") : store.revokeAll("ada")));
     expect(await thief.get("/")).toBe("undefined undefined");
+  });
+
+  test("a password change keeps only this browser logged in", async () => {
+    const { ada } = await open();
+    const phone = ada.copy();
+    await Promise.all([ada.get("/login"), phone.get("/login")]);
+    const thief = ada.copy();
+    expect(await ada.get("/password")).toBe("2");
+    expect(await Promise.all([ada, phone, thief].map((each) => each.get("/")))).toEqual(["ada undefined", "undefined undefined", "undefined undefined"]);
   });
 
   test("a slow request of the guest neither undoes nor shares the login", async () => {

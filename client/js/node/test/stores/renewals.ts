@@ -2,6 +2,7 @@ import type { Holdfast } from "@holdfast/node";
 import { HoldfastStore } from "@holdfast/node/express-session";
 import type { Request } from "express";
 import type { SessionData } from "express-session";
+import { AsyncResource } from "node:async_hooks";
 import { promisify } from "node:util";
 import { beforeEach, describe, expect, onTestFinished, test, vi } from "vitest";
 import type { Browser } from "./browser.js";
@@ -10,6 +11,9 @@ import type { Open } from "./open.js";
 
 export const regenerate = ({ session }: Request): Promise<unknown> => promisify(session.regenerate).call(session);
 const save = ({ session }: Request): Promise<void> => promisify(session.save).call(session);
+
+/** Runs a function outside any request, as a connection pool may. */
+const withoutRequest = AsyncResource.bind((run: () => Promise<unknown>) => run());
 
 /** The tests of logouts that overlap other requests. They run with real nodes and with the in-memory cluster. */
 export function renewalContract(open: Open): void {
@@ -35,6 +39,12 @@ export function renewalContract(open: Open): void {
       cart: ({ session }) => (session.cart = ["tea"]),
       unset: (request) => Object.assign(request, { session: null }),
       destroy: ({ session }) => promisify(session.destroy).call(session),
+      "store.destroy": (request) => shop.store.destroy(request.sessionID),
+      "store.destroy(other)": (request) => shop.run(new Browser(), () => shop.store.destroy(request.sessionID)),
+      "store.destroy(pool)": (request) => withoutRequest(() => shop.store.destroy(request.sessionID)),
+      "revokeAll(pool)": () => withoutRequest(() => shop.store.revokeAll(ada)),
+      "revokeAll(unnamed)": () => shop.run(new Browser(), () => shop.store.revokeAll(ada)),
+      "guest(other)": () => shop.run(browser.copy(), ({ session }) => Reflect.deleteProperty(session, "user")),
       operator: () => operator.user(ada).revokeAll(),
       provider: () => shop.store.deleteByLogoutToken({ sub: ada }),
       revokeAll: () => shop.store.revokeAll(ada),
@@ -77,6 +87,19 @@ export function renewalContract(open: Open): void {
       ["regenerate ada revokeAll(request)", "a new session"],
       ["regenerate ada save revokeAll(request)", "a new session"],
       ["revokeAll(request) cart", "nobody"],
+      ["store.destroy regenerate ada", "a new session"],
+      ["regenerate store.destroy ada", "a new session"],
+      ["regenerate ada save store.destroy", "a new session"],
+      ["store.destroy(pool) regenerate ada", "a new session"],
+      ["revokeAll(pool) regenerate ada", "a new session"],
+      ["store.destroy cart", "nobody"],
+      ["store.destroy(other) regenerate ada", "nobody"],
+      ["revokeAll(unnamed) regenerate ada", "nobody"],
+      ["operator store.destroy regenerate ada", "nobody"],
+      ["regenerate ada save operator store.destroy cart", "nobody"],
+      ["operator regenerate bob save regenerate ada", "nobody"],
+      ["operator regenerate ada save bob", "bob"],
+      ["guest(other) cart save regenerate ada", "nobody"],
       ["revokeAll(other) regenerate ada", "nobody"],
       ["regenerate revokeAll(other) ada", "nobody"],
     ])("`%s` leaves %s", async ([script, result]) => {
