@@ -36,6 +36,14 @@ export class Page {
   ended?: Set<string>;
   /** The users whose sessions the request has ended itself. */
   revoked?: Set<string>;
+
+  /**
+   * Whether the request has ended a user's sessions, and has that user under a new id. Each of its saves creates the session,
+   * because the second request of a double click may have ended it.
+   */
+  get isSpared(): boolean {
+    return !!this.isRenewed && this.owner !== undefined && !!this.revoked?.has(this.owner);
+  }
 }
 
 /** The request whose code is running. All stores share it, because each AsyncLocalStorage slows every promise before Node.js 24. */

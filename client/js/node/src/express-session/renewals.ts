@@ -143,6 +143,9 @@ export class Renewals {
     if (this.#mustStayEnded(page, owner)) {
       return false;
     }
+    if (page.isSpared && sid === request.sessionID) {
+      this.#sessions.forget(session);
+    }
     let saved = await write();
     if (sid !== request.sessionID) {
       return saved;

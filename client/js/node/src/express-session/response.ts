@@ -74,7 +74,7 @@ export class Responses {
     const { session, sessionID } = request; // a call that the application hasn't awaited may still replace them
     let mustSave: boolean;
     try {
-      mustSave = page.state === "open" && !!session && session !== page.lateSession && this.#unsaved(session);
+      mustSave = page.state === "open" && !!session && session !== page.lateSession && (page.isSpared || this.#unsaved(session));
     } catch (error) {
       return this.#fail(held, content, error); // the session contains a value that JSON cannot encode
     }

@@ -5,7 +5,7 @@ import type { SessionData } from "express-session";
 import { AsyncResource } from "node:async_hooks";
 import { promisify } from "node:util";
 import { beforeEach, describe, expect, onTestFinished, test, vi } from "vitest";
-import type { Browser } from "./browser.js";
+import { Browser } from "./browser.js";
 import { Shop } from "./express-session.js";
 import type { Open } from "./open.js";
 
