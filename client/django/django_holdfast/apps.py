@@ -1,6 +1,11 @@
 """The configuration of the app ``django_holdfast``."""
 
+import ast
+import inspect
 import re
+from importlib import import_module
+from textwrap import dedent
+from typing import Any, Iterator
 
 from django.apps import AppConfig
 from django.conf import settings
@@ -9,11 +14,12 @@ from django.contrib.auth.signals import user_logged_in
 from django.core.cache import caches
 from django.core.checks import Warning, register
 from django.core.exceptions import ImproperlyConfigured
+from django.utils.module_loading import import_string
 
 from .addresses import trusted_proxies
 from .conf import get_holdfast, setting
 from .cookies import cookie_settings
-from .sessions import note_login
+from .sessions import SessionStore, note_login
 from .users import profile_function
 
 
@@ -34,7 +40,16 @@ def check_settings(**_):
     Faults are reported as warnings, not as errors, so that builds and tests can run without a key.
     """
     warnings = []
-    for check in (get_holdfast, cookie_settings, trusted_proxies, profile_function, check_names, check_middleware):
+    for check in (
+        get_holdfast,
+        cookie_settings,
+        trusted_proxies,
+        profile_function,
+        check_names,
+        check_middleware,
+        check_store_arguments,
+        check_shadow,
+    ):
         try:
             check()
         except ImproperlyConfigured as error:
@@ -64,3 +79,54 @@ def check_middleware() -> None:
             "with SESSION_SAVE_EVERY_REQUEST, requests that overlap a login get status 400: in MIDDLEWARE, replace "
             "Django's SessionMiddleware with django_holdfast.middleware.SessionMiddleware"
         )
+
+
+def check_shadow() -> None:
+    """Checks that the setting ``SHADOW`` has an effect."""
+    if setting("SHADOW") and not hasattr(_session_store(), "second"):
+        raise ImproperlyConfigured(
+            'HOLDFAST: SHADOW has no effect: set SESSION_ENGINE = "django_holdfast.shadow", or remove SHADOW'
+        )
+
+
+def check_store_arguments() -> None:
+    """Checks for a middleware that passes arguments which only its own engine accepts, as django-user-sessions does."""
+    store = _session_store()
+    stores = filter(None, (store, getattr(store, "second", None)))
+    if not any(issubclass(each, SessionStore) for each in stores):
+        return
+    for path in settings.MIDDLEWARE:
+        for call in _store_calls(path):
+            try:
+                inspect.signature(store).bind_partial(*call.args, **{each.arg: None for each in call.keywords if each.arg})
+            except TypeError as error:
+                raise ImproperlyConfigured(
+                    f"{path} can't open the sessions of {settings.SESSION_ENGINE} ({error}): in MIDDLEWARE, replace "
+                    "it with django_holdfast.middleware.SessionMiddleware"
+                ) from None
+
+
+def _session_store() -> Any:
+    """Returns the class of the sessions, or None if ``SESSION_ENGINE`` is wrong, which Django reports."""
+    try:
+        return import_module(settings.SESSION_ENGINE).SessionStore
+    except (ImportError, AttributeError):
+        return None
+
+
+def _store_calls(path: str) -> Iterator[ast.Call]:
+    """Yields the calls of the engine's ``SessionStore`` in a middleware's ``process_request``.
+
+    It reads the source, because running a site's middleware could have side effects.
+    """
+    try:
+        classes = inspect.getmro(import_string(path))
+        methods = [vars(each)["process_request"] for each in classes if "process_request" in vars(each)]
+        trees = [ast.parse(dedent(inspect.getsource(method))) for method in methods]
+    except (ImportError, AttributeError, OSError, TypeError, SyntaxError):  # not a class with source code
+        return
+    for tree in trees:
+        calls = [node for node in ast.walk(tree) if isinstance(node, ast.Call) and isinstance(node.func, ast.Attribute)]
+        yield from (call for call in calls if call.func.attr == "SessionStore")
+        if not any(call.func.attr == "process_request" for call in calls):
+            return  # the inherited method never runs
