@@ -14,7 +14,7 @@ from django.dispatch import receiver
 from django.http import HttpRequest, HttpResponse
 from django.utils.cache import patch_vary_headers
 
-from . import browser, cookies
+from . import browser, cookies, ending
 from .client import HoldfastError, ImpersonatedError, SessionInvalidError, UnavailableError
 from .client.cookies import NOT_CACHED, merged
 from .client.errors import is_rejection
@@ -85,6 +85,7 @@ class SessionMiddleware(middleware.SessionMiddleware):
 
     def process_request(self, request):
         super().process_request(request)
+        ending.begin_request()
         request._holdfast_middleware = True
         request._holdfast_arrived = time.monotonic()
         request.session.may_fail_to_save = True

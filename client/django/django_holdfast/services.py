@@ -25,7 +25,7 @@ from django.middleware.csrf import rotate_token
 from django.utils import timezone
 from django.utils.dateparse import parse_datetime
 
-from . import browser, calls, cookies, imported, passwords, sessions, stepup, users
+from . import browser, calls, cookies, ending, imported, passwords, sessions, stepup, users
 from .apierrors import api_error
 from .client import HoldfastError, NotFoundError, SessionInvalidError, UnavailableError, creating, provider
 from .client.pasted import pasted_id, pasted_key
@@ -350,9 +350,13 @@ def begin_imported(session, seconds):
 def end(session):
     session_id = session.id if isinstance(session, UserSession) else pasted_key(session or "")
     if _DJANGOS_ID.fullmatch(session_id or ""):
-        return sessions.get_items().delete(session_id, if_match="*")
-    path, headers, _ = calls.whose(session)
-    get_holdfast().write("DELETE", path, None, headers)
+        if not sessions.get_items().delete(session_id, if_match="*"):
+            return False
+    else:
+        path, headers, _ = calls.whose(session)
+        get_holdfast().write("DELETE", path, None, headers)
+    if session_id:
+        ending.note(session_id)
     return True
 
 

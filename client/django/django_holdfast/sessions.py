@@ -7,7 +7,9 @@ Its value is the text that the table ``django_session`` would contain, signed wi
 logged-in user, so that :func:`end_sessions` can end all sessions of a user atomically. With ``LINK_SESSIONS``, the cluster
 links the item of each login to a session of its own.
 
-A session that ends during a request stays ended, even if the request saves it.
+A request can't save a login that has ended since the request read it, under any key. The exception is a request that has
+itself ended that user's sessions: it may log in again under a new key. The save decides, not the key change, because
+Django stores a new password hash after it has changed the key. Another user or a new password hash is another login.
 
 When the key of a session changes, as at a login, the old key gets a marker for a minute. Requests with that key find no
 session. If they arrived before the login's response, or within five seconds of it, they also save nothing and set no
@@ -19,11 +21,11 @@ that the session has not ended, so a concurrent request, as after a double click
 markers are under a name of their own, have no owner, and prove nothing.
 """
 
+import logging
 from contextlib import suppress
-from contextvars import ContextVar
 from hashlib import sha256
 from time import monotonic
-from typing import Any, Dict, Optional, Tuple
+from typing import Any, Dict, Optional, Set, Tuple
 from urllib.parse import urlencode
 
 from asgiref.sync import sync_to_async
@@ -36,7 +38,7 @@ from django.http import HttpRequest
 from django.utils import timezone
 from django.utils.crypto import get_random_string
 
-from . import users
+from . import ending, users
 from .addresses import address_of, client_headers
 from .client import HoldfastError, Item, NotFoundError, UnavailableError, VersionConflictError
 from .client.repeated import LATE
@@ -51,7 +53,13 @@ LOGIN = "_holdfast_login"  # the entry of a session with the time and the device
 MOST_ATTEMPTS = 100  # maximum number of attempts to save a session while other requests save it too
 
 _NO_DEFAULT: Any = object()
-_ended_at = ContextVar("ended_at", default=float("-inf"))  # when this thread or task last called end_sessions
+_Login = Tuple[str, str]  # a user's primary key, and the hash of the password
+
+logger = logging.getLogger("django_holdfast")
+
+
+class _LoginEnded(UpdateError, SessionInterrupted):
+    """Causes status 400, whether the middleware or a view has called ``save()``."""
 
 
 def get_items():
@@ -74,7 +82,7 @@ def end_sessions(user, *, keep=None):
     owner = users.primary_key_of(user)
     if not owner:
         return 0
-    _ended_at.set(monotonic())
+    ending.note(owner)
     if keep is None or not keep.session_key:
         return get_items().delete_owned(owner)
     others = set(get_items().keys(owner)) - {hashed(keep.session_key)}
@@ -87,15 +95,15 @@ def find(key: str) -> Optional[Item]:
     return None if item is None or item.value == RENEWED else item
 
 
-def note_login(request: Optional[HttpRequest], **_: Any) -> None:
+def note_login(request: Optional[HttpRequest], user: Any = None, **_: Any) -> None:
     """Receives ``user_logged_in``, and stores the time and the device of the login for the list of devices."""
     session = getattr(request, "session", None)
     if isinstance(session, SessionStore) and session.accessed and USER_ID in session:
         agent = request.META.get("HTTP_USER_AGENT", "")[:512]
         device = {"name": None, "ip": address_of(request) or None, "user_agent": agent or None}
         session[LOGIN] = {"time": timezone.now().isoformat(), "device": device}
-        if hasattr(getattr(request, "user", None), "backend"):  # set by authenticate(): the login is a new one
-            session._lost = None
+        if hasattr(user, "backend"):  # set by authenticate(): the login is a new one
+            session._lost.pop(_login_in(session._session), None)
 
 
 def links_sessions() -> bool:
@@ -117,9 +125,14 @@ def _login_headers(data: Dict[str, Any], fields: Dict[str, str]) -> Optional[Dic
     return {"Holdfast-Login": login, **client_headers(device.get("ip"), device.get("user_agent"))}
 
 
-def _login_in(data: Dict[str, Any]) -> Optional[Tuple[str, Any]]:
+def _login_in(data: Dict[str, Any]) -> Optional[_Login]:
     """Returns the user and the password's hash, which identify the login in a session's data, or None for a guest."""
-    return (str(data[USER_ID]), data.get(HASH_SESSION_KEY)) if USER_ID in data else None
+    return (str(data[USER_ID]), str(data.get(HASH_SESSION_KEY))) if USER_ID in data else None
+
+
+def _is_same_login(old: _Login, new: _Login) -> bool:
+    """Reports whether two logins have the same user and password. A new ``SECRET_KEY`` changes only the hash."""
+    return old == new or old[0] == new[0] and old[1] in users.former_hashes(old[0])
 
 
 class SessionStore(SessionBase):
@@ -139,8 +152,8 @@ class SessionStore(SessionBase):
     _modified = False
     _sets_cookie = False  # whether Django's middleware has decided to set the cookie after the next save
     _is_new = False  # whether this object has created the key, so that no other request knows it
-    _login: Optional[Tuple[str, Any]] = None  # the login that is stored under the key
-    _lost: Optional[Tuple[str, Any]] = None  # a login that this request has read, and later found to be gone
+    _has_warned = False
+    _login: Optional[_Login] = None  # the login that is stored under the key
     _session_id: Optional[str] = None  # the session that the stored item is linked to
     _move: Optional[Dict[str, str]] = None  # during cycle_key, the fields of Holdfast-Login that name the old item
     _moved = False  # whether the last write has also deleted the old item
@@ -152,21 +165,23 @@ class SessionStore(SessionBase):
     def __init__(self, session_key: Optional[str] = None) -> None:
         super().__init__(session_key)
         self._arrived = monotonic()
-        self._marked: Dict[str, float] = {}  # when this request last wrote the marker for a key
+        # For each marker that this request has written: the time, and the ETag.
+        self._markers: Dict[str, Tuple[float, str]] = {}
+        # The logins that this request has read and later found to be gone, each with its names for ``ending``.
+        self._lost: Dict[_Login, Set[Optional[str]]] = {}
 
     @property
     def modified(self) -> bool:
         """Whether Django's middleware must save the session and set its cookie. It must not once the key is replaced,
         which may have happened since the session was read.
         """
-        was_read = self.session_key and self._etag is not None and not self._is_new
-        with suppress(UnavailableError):  # save() reports it
-            if self._modified and was_read and not self.renewed and not self.may_fail_to_save:
-                self._read(self.session_key)
-            elif (self._is_stray or self._lost) and not self.renewed and self._has_marker(self._abandoned):
-                if self._is_stray or self._lost == _login_in(self._session):  # a logout must still delete the cookie
-                    self._session_key, self.renewed = self._abandoned, True
-        self._sets_cookie = self._modified and not (self.session_key and self.renewed)
+        if not self.renewed:
+            with suppress(UnavailableError):  # save() reports it
+                self._check_renewed()
+        is_dropped = self._modified and self.renewed and bool(self.session_key)
+        if is_dropped:
+            self._warn_dropped()
+        self._sets_cookie = self._modified and not is_dropped
         return self._sets_cookie
 
     @modified.setter
@@ -180,6 +195,22 @@ class SessionStore(SessionBase):
 
     async def apop(self, key: str, default: Any = _NO_DEFAULT) -> Any:
         return await sync_to_async(self.pop)(key, default)
+
+    def _check_renewed(self) -> None:
+        """Sets ``renewed`` if another request has replaced the browser's key by now."""
+        was_read = self.session_key and self._etag is not None and not self._is_new
+        if self._modified and was_read and not self.may_fail_to_save:
+            self._read(self.session_key)
+        elif (self._is_stray or self._has_ended_login()) and self._has_marker(self._abandoned):
+            self._session_key, self.renewed = self._abandoned, True
+
+    def _warn_dropped(self) -> None:
+        if USER_ID in self._session and not self._has_warned:
+            self._has_warned = True
+            logger.warning(
+                "a session with a login was not saved, because a concurrent request has replaced its key: "
+                "the browser keeps the cookie from that request"
+            )
 
     def _read(self, session_key: str) -> Optional[Item]:
         """Returns the item of a session, or None if there is none. Sets ``renewed``."""
@@ -195,11 +226,39 @@ class SessionStore(SessionBase):
         """Reports whether this request arrived at most ``LATE`` seconds after a marker was written."""
         return marker is not None and RENEWED_TTL - marker.ttl - round(monotonic() - self._arrived) <= LATE
 
-    def _mark(self, session_key: str) -> None:
-        """Writes the marker for a key, unless this request has just done so."""
-        if session_key not in self._marked or monotonic() - self._marked[session_key] > 0.25:
-            get_items().put(hashed(session_key) + REPLACED, RENEWED, RENEWED_TTL)
-            self._marked[session_key] = monotonic()
+    def _mark(self, name: str, **options: Any) -> bool:
+        """Writes a marker under this name, with the options of ``Items.store``. Reports whether it was written."""
+        etag = get_items().store(name, RENEWED, RENEWED_TTL, **options)
+        if etag:
+            self._markers[name] = monotonic(), etag
+        return etag is not None
+
+    def _refresh_marker(self, session_key: str) -> None:
+        """Starts the ``LATE`` seconds of an old key again, unless this request has just written a marker for it."""
+        names = hashed(session_key), hashed(session_key) + REPLACED
+        if not any(name in names and monotonic() - at <= 0.25 for name, (at, _) in self._markers.items()):
+            self._mark(hashed(session_key) + REPLACED)
+
+    def _withdraw_markers(self) -> None:
+        """Deletes this request's markers. They protect the cookie of a session that is gone."""
+        while self._markers:
+            name, (_, etag) = self._markers.popitem()
+            get_items().delete(name, if_match=etag)
+
+    def _lose(self, session_key: str, login: Optional[_Login], session_id: Optional[str]) -> None:
+        """Notes that the session under a key is gone, so that this request can't save its login under another key."""
+        self._abandoned = self._abandoned or session_key
+        if login:
+            self._lost[login] = {login[0], hashed(session_key), session_id}
+        self._withdraw_markers()
+
+    def _has_ended_login(self) -> bool:
+        """Reports whether the data contains a login that somebody else has ended since this request read it."""
+        login = self._lost and _login_in(self._get_session(no_load=True))
+        return bool(login) and any(
+            _is_same_login(lost, login) and not ending.has_ended(names, self._arrived)
+            for lost, names in self._lost.items()
+        )
 
     def load(self) -> Dict[str, Any]:
         if not self.session_key:
@@ -210,7 +269,8 @@ class SessionStore(SessionBase):
             # new key.
             return {}
         if item is None:
-            self._abandoned, self._session_key, self._is_stray = self.session_key, None, True
+            self._lose(self.session_key, self._login, self._session_id)
+            self._session_key, self._is_stray = None, True
             return {}
         data: Dict[str, Any] = self.decode(item.value.decode(errors="replace"))
         self._etag, self._session_id, self._login = item.etag, item.session_id, _login_in(data)
@@ -222,11 +282,14 @@ class SessionStore(SessionBase):
     def create(self):
         old = self.session_key
         if old and self._login and self._move is None and not self.exists(old):
-            self._lose(old, self._login)
+            self._lose(old, self._login, self._session_id)
         while True:
             self._session_key = get_random_string(32, VALID_KEY_CHARS)
             try:
-                self.save(must_create=True)
+                if self._has_ended_login():
+                    self._insert({})  # reserves the key: the next save decides about the login
+                else:
+                    self.save(must_create=True)
             except CreateError:
                 continue
             except BaseException:
@@ -235,35 +298,33 @@ class SessionStore(SessionBase):
             self.modified = True
             return
 
-    def _lose(self, session_key: str, login: Optional[Tuple[str, Any]]) -> None:
-        """Notes that a login is gone, so that this request can't save it under a new key. That would undo a
-        logout, unless the request itself has logged the user out everywhere.
-        """
-        if login and _ended_at.get() < self._arrived:
-            self._lost, self._abandoned = login, self._abandoned or session_key
-
     def save(self, must_create=False):
+        if self._has_ended_login():
+            raise _LoginEnded("The login has ended during this request, so the session was not saved.")
         if self.session_key is None:
             self.create()
             return
         data = self._get_session(no_load=must_create)
-        if self.session_key is None or self._lost and self._lost == _login_in(data):
+        if self.session_key is None:
             raise UpdateError
         if self.get_expiry_age() <= 0:
             self.delete()
             return
-        if not must_create:
-            self._replace()
-        elif self._write():
-            self.renewed, self._is_new = False, True
+        if must_create:
+            self._insert(data)
         else:
-            raise CreateError
-        if USER_ID in data and self._abandoned and not self.renewed:
-            self._mark(self._abandoned)  # a request's last save comes just before its response
+            self._replace(data)
+        if USER_ID in data and self._abandoned and not self.renewed and self._move is None:
+            self._refresh_marker(self._abandoned)  # a request's last save comes just before its response
 
-    def _write(self, etag: Optional[str] = None) -> bool:
+    def _insert(self, data: Dict[str, Any]) -> None:
+        if not self._write(data):
+            raise CreateError
+        self.renewed, self._is_new = False, True
+
+    def _write(self, data: Dict[str, Any], etag: Optional[str] = None) -> bool:
         """Replaces the item that has this ETag, or else creates the item. Reports whether the precondition held."""
-        data, login = self._session, _login_in(self._session)
+        login = _login_in(data)
         is_linked = etag and self._session_id and login == self._login
         headers = None if is_linked and not setting("PROFILE") else _login_headers(data, self._move or {})
         key, value, owner = hashed(self.session_key), self.encode(data).encode(), str(data.get(USER_ID, ""))
@@ -280,7 +341,7 @@ class SessionStore(SessionBase):
             self._login, self._moved = login, "Holdfast-Moved" in answer.headers
         return answer is not None
 
-    def _replace(self) -> None:
+    def _replace(self, data: Dict[str, Any]) -> None:
         """Replaces the stored session, even if another request has changed it.
 
         Raises an UpdateError if the session has ended. If its key was changed, nothing is saved, and the error is
@@ -288,15 +349,17 @@ class SessionStore(SessionBase):
         """
         for _ in range(MOST_ATTEMPTS):
             if self.renewed:
+                self._warn_dropped()
                 if self._sets_cookie or settings.SESSION_SAVE_EVERY_REQUEST:
                     raise UpdateError
                 return
-            if self._etag is not None and self._write(self._etag):
+            if self._etag is not None and self._write(data, self._etag):
                 return
             item = self._read(self.session_key)
             if item is not None:
                 self._etag, self._session_id = item.etag, None
             elif not self.renewed:
+                self._withdraw_markers()
                 raise UpdateError
         raise VersionConflictError("version_conflict", f"other requests changed the session {MOST_ATTEMPTS} times")
 
@@ -305,9 +368,11 @@ class SessionStore(SessionBase):
         if not session_key:
             return
         existed = get_items().delete(hashed(session_key), if_match="*")
+        if existed:
+            ending.note(hashed(session_key))
         if session_key == self.session_key:
             if not existed:
-                self._lose(session_key, self._login)
+                self._lose(session_key, self._login, self._session_id)
             self._login = self._session_id = None
 
     def flush(self) -> None:
@@ -318,40 +383,38 @@ class SessionStore(SessionBase):
         await sync_to_async(self.flush)()
 
     def cycle_key(self):
-        """Changes the key of the session. If a logged-in session has ended in the meantime, it stays ended, and the
-        request fails.
-        """
+        """Changes the key of the session. If its login has ended, the key change succeeds, and the save fails."""
         data, old = self._session, self.session_key
+        login, session_id = self._login, self._session_id
         self._abandoned, self._is_stray = self._abandoned or old, False
-        try:
-            if not old or self.renewed and not self._login:
-                self.create()
-            else:
-                self._leave(old, data)
-        except (NotFoundError, UpdateError):
-            self.flush()
-            raise SessionInterrupted("The session has ended while its key was changed.") from None
-
-    def _leave(self, old: str, data: Dict[str, Any]) -> None:
-        """Moves the stored session to a new key. Raises a NotFoundError or an UpdateError if its login has ended."""
-        if USER_ID in data and links_sessions():
-            if not self._session_id:
-                self.save()  # links the login, because only a linked one can move
-            self._mark(old)  # first, so that no request finds neither the session nor a marker
-        login, self._move = self._login, {"replaces": hashed(old), "session": self._session_id or ""}
-        try:
+        if not old or self.renewed and not login:
             self.create()
+        elif not self._move_from(old, data):
+            self._lose(old, login, session_id)
+            self._session_key = None
+            self.create()
+
+    def _move_from(self, old: str, data: Dict[str, Any]) -> bool:
+        """Moves the stored session to a new key. Returns False, and leaves no new key, if the session has ended."""
+        try:
+            if USER_ID in data and not self._has_ended_login():
+                if links_sessions() and not self._session_id:
+                    self.save()  # links the login, because only a linked one can move
+                # The marker comes first, so that no request finds neither the session nor a marker. One that exists
+                # belongs to another request, so this one must not withdraw it.
+                self._mark(hashed(old) + REPLACED, if_absent=True)
+            self._move = {"replaces": hashed(old), "session": self._session_id or ""}
+            self.create()
+        except (NotFoundError, UpdateError):
+            return False
         finally:
             self._move = None
-        if self._moved:
-            return
-        # This also succeeds if a concurrent request has already stored RENEWED.
-        if get_items().put(hashed(old), RENEWED, RENEWED_TTL, owner=str(data.get(USER_ID, "")), if_match="*"):
-            self._marked[old] = monotonic()
-        elif USER_ID in data:
-            raise UpdateError
-        else:
-            self._lose(old, login)
+        # The marker also replaces one that a concurrent request has stored.
+        owner = self._login[0] if self._login else ""
+        if self._moved or self._mark(hashed(old), owner=owner, if_match="*"):
+            return True
+        self.delete()
+        return False
 
     async def acycle_key(self):
         await sync_to_async(self.cycle_key)()

@@ -5,8 +5,9 @@ functions accept a user object, or the id in the cluster.
 """
 
 import logging
-from typing import Any, Callable, Dict, Optional
+from typing import Any, Callable, Dict, List, Optional
 
+from django.conf import settings
 from django.contrib.auth import get_user_model
 from django.core.exceptions import ImproperlyConfigured, ValidationError
 from django.db.models import Model
@@ -59,6 +60,14 @@ def profile_of(primary_key: Any) -> Dict[str, str]:
     except Exception:
         logging.getLogger("django_holdfast").exception("HOLDFAST: PROFILE failed, so the login is saved without it")
         return {}
+
+
+def former_hashes(primary_key: str) -> List[str]:
+    """Returns the session hashes of a user's current password for the keys in ``SECRET_KEY_FALLBACKS``."""
+    if not getattr(settings, "SECRET_KEY_FALLBACKS", None):
+        return []
+    user = get_user_model()._default_manager.filter(pk=primary_key).first()
+    return list(user.get_session_auth_fallback_hash()) if hasattr(user, "get_session_auth_fallback_hash") else []
 
 
 def find(user_id):

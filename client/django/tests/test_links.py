@@ -1,10 +1,13 @@
 """Tests of the setting ``LINK_SESSIONS``."""
 
 import json
+import unittest
 from io import StringIO
 from types import SimpleNamespace
 from unittest import mock
 
+from asgiref.sync import async_to_sync
+from django.conf import settings
 from django.contrib import auth
 from django.contrib.sessions.backends.base import UpdateError
 from django.contrib.sessions.exceptions import SessionInterrupted
@@ -13,10 +16,12 @@ from django.core.management import CommandError, call_command
 from django.test import Client, TestCase, override_settings
 
 from django_holdfast import sessions
+from django_holdfast.client import Items
 from django_holdfast.conf import get_holdfast
 from django_holdfast.services import SessionService
 
 from .runner import ClusterRunner, new_user
+from .test_sessions import elsewhere
 
 
 def linking(on=True, **more):
@@ -48,6 +53,7 @@ KEY_CHANGES = {
     "cycle_key": lambda request: request.session.cycle_key(),
     "update_session_auth_hash": lambda request: auth.update_session_auth_hash(request, request.user),
     "create": lambda request: request.session.create(),
+    "load and save": lambda request: (request.session.load(), request.session.update({"n": 1})),
     "flush": restore_after(lambda session: session.flush()),
     "delete and create": restore_after(lambda session: (session.delete(), session.create())),
     "clear and login": lambda request: (request.session.clear(), auth.login(request, request.user)),
@@ -96,26 +102,83 @@ class LinkTests(TestCase):
 
                 request = self.begin_request(browser)
                 self.revoke_user()
-                with self.assertRaises((SessionInterrupted, UpdateError)):
-                    change(request)
+                sessions.end_sessions("somebody else")
+                change(request)
+                with self.assertRaises(UpdateError):
                     self.respond(request, browser)
                 self.assertEqual(SessionService.get_active_sessions(self.user), [])
+
+    def test_a_request_that_has_ended_its_own_login_may_change_the_key(self):
+        ends = {
+            "all": lambda _: SessionService.invalidate_all_sessions(self.user),
+            "each device": lambda _: list(map(SessionService.invalidate_session, SessionService.get_active_sessions(self.user))),
+            "by its key": lambda request: sessions.SessionStore().delete(request.session.session_key),
+        }
+        for name, end in ends.items():
+            for is_linked in (False, True):
+                with self.subTest(name, is_linked=is_linked), linking(is_linked):
+                    browser = self.log_in()
+                    request = self.begin_request(browser)
+                    end(request)
+                    request.session.cycle_key()
+                    self.respond(request, browser)
+                    self.assertEqual(self.logged_in(browser), [True])
+
+                    request = self.begin_request(browser)  # the exception doesn't pass to the thread's next request
+                    elsewhere(end, request)
+                    request.session.cycle_key()
+                    self.assertRaises(SessionInterrupted, request.session.save)
+
+    def test_a_password_change_survives_a_tab_that_finds_the_old_hash(self):
+        for is_linked in (False, True):
+            with self.subTest(is_linked=is_linked), linking(is_linked):
+                browser = self.log_in()
+                request, tab = self.begin_request(browser), SimpleNamespace(session=browser.session)
+                request.user.set_password("secret")
+                request.user.save()
+                self.assertFalse(elsewhere(auth.get_user, tab).is_authenticated)
+                auth.update_session_auth_hash(request, request.user)
+                self.respond(request, browser)
+                self.assertEqual(self.logged_in(browser), [True])
+
+    @unittest.skipUnless(hasattr(auth.get_user_model(), "get_session_auth_fallback_hash"), "needs Django 4.1")
+    def test_a_new_secret_key_does_not_make_an_ended_login_another_one(self):
+        kept, revoked = self.log_in(), self.log_in()
+        with override_settings(SECRET_KEY="new", SECRET_KEY_FALLBACKS=[settings.SECRET_KEY]):
+            self.assertEqual(self.logged_in(kept, kept), [True, True])
+            request = SimpleNamespace(session=revoked.session)
+            request.session.get("n")
+            self.revoke_user()
+            auth.get_user(request)  # changes the key and the hash
+            self.assertRaises(SessionInterrupted, request.session.save)
+
+    @unittest.skipUnless(hasattr(auth, "alogin"), "needs Django 5.0")
+    def test_alogin_with_a_password_is_a_new_login(self):
+        browser = self.log_in()
+        request = self.begin_request(browser)
+        self.revoke_user()
+        async_to_sync(auth.alogout)(request)
+        async_to_sync(auth.alogin)(request, auth.authenticate(username=self.user.username, password="secret"))
+        self.respond(request, browser)
+        self.assertEqual(self.logged_in(browser), [True])
 
     def test_overlapping_changes_of_the_key_succeed_until_the_login_ends(self):
         browser = self.log_in()
         first, second, third, by_hand = (self.begin_request(browser) for _ in range(4))
-        for request in (first, second):
-            request.session["n"] = 1
-            request.session.save()  # the second one notices that the key has changed
-            request.session.cycle_key()
-            self.respond(request, browser)
-            self.assertEqual(self.logged_in(browser), [True])
+        with self.assertLogs("django_holdfast", "WARNING"):
+            for request in (first, second):
+                request.session["n"] = 1
+                request.session.save()  # the second one notices that the key has changed
+                request.session.cycle_key()
+                self.respond(request, browser)
+                self.assertEqual(self.logged_in(browser), [True])
         log_out_and_in(by_hand)
-        self.assertFalse(by_hand.session.modified)  # the browser keeps the cookie that it has by now
+        with self.assertLogs("django_holdfast", "WARNING"):
+            self.assertFalse(by_hand.session.modified)  # the browser keeps the cookie that it has by now
         self.revoke_user()
         self.assertEqual(list(sessions.get_items().keys(str(self.user.pk))), [])
-        with self.assertRaises(SessionInterrupted):
-            third.session.cycle_key()
+        third.session.cycle_key()
+        self.assertRaises(SessionInterrupted, third.session.save)
 
     def test_a_login_that_was_not_linked_yet_leaves_no_marker_of_its_user(self):
         with linking(False):
@@ -158,6 +221,8 @@ class LinkTests(TestCase):
             (change_password, keep, end_others),
             (change_password, end_others, keep),
             (change_password, end_all, log_in),
+            (change_password, end_all, keep),
+            (change_password, revoke, keep, end_others),
             (change_password, revoke, log_in),
             (end_all, log_out_and_in),
             (revoke, authenticate, log_out_and_in),
@@ -201,8 +266,8 @@ class LinkTests(TestCase):
             session.save()
         self.assertEqual(SessionService.get_active_sessions(self.user), [before])
         self.revoke_user()
-        with self.assertRaises(SessionInterrupted):
-            session.cycle_key()
+        session.cycle_key()
+        self.assertRaises(SessionInterrupted, session.save)
         self.assertEqual([event.type for event in SessionService.get_session_events(self.user)], ["created", "revoked"])
 
     def test_a_process_without_the_setting_keeps_the_current_login(self):
@@ -223,3 +288,22 @@ class LinkTests(TestCase):
         self.assertEqual(self.logged_in(browser), [True])
         self.revoke_user()
         self.assertEqual(self.logged_in(browser), [False])
+
+    def test_adoption_gives_a_linked_login_its_profile_and_changes_nothing_else(self):
+        self.user.email = "ada@example.org"
+        self.user.save()
+        session = self.log_in().session
+        session.set_expiry(600)
+        session.save()
+        key = sessions.hashed(session.session_key)
+        sessions.get_items().touch(key, 300)
+        before = sessions.find(key)
+        with linking(PROFILE=profile), mock.patch.object(Items, "keys", return_value=[key]):
+            for more in ("updated the profile of 1 login(s)\n", ""):
+                call_command("holdfast_adopt", stdout=(output := StringIO()))
+                self.assertEqual(output.getvalue(), "adopted 0 login(s)\n" + more)
+        after = sessions.find(key)
+        self.assertEqual((after.value, after.session_id), (before.value, before.session_id))
+        self.assertLessEqual(after.ttl, before.ttl)
+        stored = json.loads(get_holdfast().read(f"/api/sessions/by-id/{after.session_id}/").body)["session"]
+        self.assertEqual(stored["email"], "ada@example.org")

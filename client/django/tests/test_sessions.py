@@ -3,6 +3,7 @@
 import os
 import threading
 import unittest
+from contextvars import Context
 from hashlib import sha256
 from time import monotonic
 from unittest import mock
@@ -31,6 +32,11 @@ def begin(**data):
 def again(session):
     """Returns a new object for the session, as for the next request."""
     return SessionStore(session.session_key)
+
+
+def elsewhere(call, *args):
+    """Makes a call as another request would."""
+    return Context().run(call, *args)
 
 
 def age_markers(session_key, seconds):
@@ -91,6 +97,15 @@ class LateRequestTests(SimpleTestCase):
         self.assertFalse(late.modified)
         self.assertFalse(late.exists(late.session_key))
 
+    def test_a_login_that_is_dropped_causes_a_warning(self):
+        for saves in (lambda late: late.save(), lambda late: late.modified):
+            session, late = self.late(n=1)
+            session.cycle_key()
+            late[SESSION_KEY] = "6"
+            with self.assertLogs("django_holdfast", "WARNING") as logs:
+                self.assertFalse(saves(late))
+            self.assertIn("a concurrent request has replaced its key", logs.output[0])
+
     def test_a_key_that_changes_just_before_the_save_is_not_set_as_the_cookie(self):
         session, late = self.late(n=1)
         self.assertTrue(late.modified)  # as Django's middleware asks
@@ -98,13 +113,15 @@ class LateRequestTests(SimpleTestCase):
         with self.assertRaises(UpdateError):
             late.save()
 
-    def test_a_key_cannot_be_changed_once_its_user_is_logged_out(self):
+    def test_a_new_key_is_not_saved_once_its_user_is_logged_out(self):
         session, late = self.late(**{SESSION_KEY: "7"})
-        self.assertEqual(end_sessions(7), 1)
+        self.assertEqual(elsewhere(end_sessions, 7), 1)
+        late.cycle_key()
+        self.assertTrue(late.modified)
         with self.assertRaises(SessionInterrupted):
-            late.cycle_key()
+            late.save()
         self.assertEqual(list(get_items().keys(owner="7")), [])
-        self.assertTrue(late.is_empty())
+        self.assertEqual(again(late).load(), {})
 
     def test_a_double_click_changes_the_key_twice_and_both_requests_go_on(self):
         first, second = self.late(**{SESSION_KEY: "9"})
@@ -135,9 +152,10 @@ class LateRequestTests(SimpleTestCase):
         old = session.session_key
         session.cycle_key()
         SessionStore(old).cycle_key()  # an attacker with the old key must not prevent the logout below
-        end_sessions(11)
+        elsewhere(end_sessions, 11)
+        late.cycle_key()
         with self.assertRaises(SessionInterrupted):
-            late.cycle_key()
+            late.save()
         self.assertEqual(list(get_items().keys(owner="11")), [])
 
     def test_requests_that_save_at_the_same_time_replace_each_other(self):
@@ -208,6 +226,13 @@ class OldKeyTests(SimpleTestCase):
                 overlapping.get("cart")
                 self.log_in(session)
                 self.assertEqual([self.touches_cookie(each) for each in (overlapping, SessionStore(old))], [False, False])
+
+    def test_a_request_that_fails_leaves_no_marker(self):
+        for old, session, change in self.old_keys():
+            self.log_in(session, change)
+            elsewhere(end_sessions, 21)
+            self.assertRaises(UpdateError, session.save)
+            self.assertTrue(self.touches_cookie(SessionStore(old)))
 
     def test_a_logout_deletes_the_cookie_despite_a_marker(self):
         session = begin(**{SESSION_KEY: "22"})
@@ -293,6 +318,11 @@ class SiteTests(TestCase):
         self.assertEqual(answer.status_code, 400)
         self.assertContains(self.client.get("/"), "nobody")
 
+    def test_a_request_may_change_the_key_after_its_task_has_ended_the_sessions(self):
+        self.client.force_login(self.ada)
+        self.assertContains(elsewhere(self.client.get, "/starting-over/"), "ada")
+        self.assertContains(self.client.get("/"), "ada")
+
     def test_a_browser_stays_logged_in_while_two_of_its_requests_change_the_key(self):
         self.client.force_login(self.ada)
         late = self.client_class()
@@ -347,10 +377,11 @@ class AsynchronousTests(SimpleTestCase):
             await late.asave()
         await SessionStore.aclear_expired()
 
-    async def test_a_key_cannot_be_changed_once_its_user_is_logged_out(self):
+    async def test_a_new_key_is_not_saved_once_its_user_is_logged_out(self):
         session = SessionStore()
         await session.aset(SESSION_KEY, "8")
         await session.asave()
-        await SessionStore().adelete(session.session_key)
+        elsewhere(end_sessions, 8)
+        await session.acycle_key()
         with self.assertRaises(SessionInterrupted):
-            await session.acycle_key()
+            await session.asave()

@@ -1,5 +1,7 @@
 """The views of the site that the tests use."""
 
+from contextvars import copy_context
+
 from django.contrib import admin
 from django.contrib.auth import get_user_model
 from django.contrib.auth.views import LoginView, LogoutView
@@ -41,6 +43,13 @@ def renewing(request):
     """Changes the session's key after another request has done so."""
     request.session.get("n")
     SessionStore(request.session.session_key).cycle_key()
+    request.session.cycle_key()
+    return who(request)
+
+
+def starting_over(request):
+    """Ends the user's sessions in a copy of its context, as a task does, and then changes the key."""
+    copy_context().run(end_sessions, request.user.pk)
     request.session.cycle_key()
     return who(request)
 
@@ -98,6 +107,7 @@ urlpatterns = [
     path("async/token/", token_in_a_coroutine),
     path("async/public/", public_in_a_coroutine),
     path("renewing/", renewing),
+    path("starting-over/", starting_over),
     path("slow/", slow),
     path("login/", LoginView.as_view()),
     path("logout/", LogoutView.as_view(next_page="/")),
