@@ -3,7 +3,9 @@ package differential
 import (
 	"encoding/json"
 	"errors"
+	"io"
 	"io/fs"
+	"log"
 	"net/http"
 	"net/http/httptest"
 	"slices"
@@ -204,6 +206,9 @@ func (s settings) items(t *testing.T) *holdfast.Items {
 
 // serve runs a Go app in this process, and returns its URL.
 func serve(t *testing.T, app http.Handler) string {
+	output := log.Writer()
+	log.SetOutput(io.Discard) // the stores warn about each save that they drop
+	t.Cleanup(func() { log.SetOutput(output) })
 	server := httptest.NewServer(app)
 	t.Cleanup(server.Close)
 	return server.URL
