@@ -76,14 +76,18 @@ export class HoldfastStore extends Store {
 
   override get(sid: string, callback?: Callback<SessionData | null>): Promise<SessionData | null> {
     return this.#calls.run(callback, async () => {
-      const name = await nameOf(sid);
-      const session = await this.#calls.afterWrites(sid, () => this.#read(name));
+      const { caller } = this.#pages;
+      const naming = nameOf(sid);
+      const read = async (): Promise<SessionData | null> => this.#read(await naming);
+      const isReload = caller?.sessionID === sid; // the request's next write must not overtake it
+      const session = await (isReload ? this.#calls.write(sid, read) : this.#calls.afterWrites(sid, read));
+      const name = await naming;
       if (!session) {
         await this.#renewals.noteMissing(sid, name);
         return null;
       }
       this.#renewals.noteLogin(name, session);
-      return this.#renewals.isMovedTo(sid, this.#pages.caller) ? null : session;
+      return this.#renewals.isMovedTo(sid, caller) ? null : session;
     });
   }
 
