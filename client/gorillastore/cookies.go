@@ -21,6 +21,13 @@ func isID(text string) bool {
 	return len(text) >= 52 && len(text) <= 128 && strings.Trim(text, "ABCDEFGHIJKLMNOPQRSTUVWXYZ234567") == ""
 }
 
+// withdrawCookie removes the cookie that an earlier Save has set for an id that has ended since. It could overwrite a login's cookie.
+func withdrawCookie(w http.ResponseWriter, name, id string) {
+	if cookies, ok := w.Header()["Set-Cookie"]; ok {
+		w.Header()["Set-Cookie"] = slices.DeleteFunc(cookies, func(cookie string) bool { return strings.HasPrefix(cookie, name+"="+id+".") })
+	}
+}
+
 // read returns the session ids in the request's cookies with this name, in the browser's order. Each cookie also
 // contains the log index of the write that saved its session. A read with the returned options waits until
 // the node has applied these writes, so it is up to date even if another process saved the session.

@@ -163,6 +163,7 @@ func (s *Store) Save(r *http.Request, w http.ResponseWriter, session *sessions.S
 	}
 	if errors.Is(err, holdfast.ErrSessionInvalid) {
 		logins.WarnDropped(r.Context())
+		withdrawCookie(w, session.Name(), id)
 		return nil
 	}
 	if err != nil {

@@ -35,6 +35,12 @@ func TestDifferential_SCS(t *testing.T) {
 				return f.aspect == nextUser && f.got == "" && f.actor == sameBrowser && f.during.does(changesKey) && f.program.has(write) && keepsToken
 			},
 		}, {
+			"another request's RenewToken ends the login, so Renew fails, and scs still sets the cookie for the token that Renew has made",
+			func(f finding) bool {
+				late := f.program[len(f.program.beforePause()):]
+				return f.store == linked && f.aspect == nextUser && f.actor == sameBrowser && f.during.has(renewToken) && late.has(rekey, login)
+			},
+		}, {
 			"RenewToken ends the login and the commit creates another, so a revocation between the two finds nothing",
 			func(f finding) bool { return f.aspect == revocation && f.program.beforePause().has(renewToken) },
 		}},
