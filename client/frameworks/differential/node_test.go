@@ -59,6 +59,12 @@ func TestDifferential_Express(t *testing.T) {
 		}, {
 			"a second click that comes after the key change is a guest's, and a login that it ends stays ended",
 			func(f finding) bool { return f.actor == secondClick && f.program.String() == "end-others login pause" },
+		}, {
+			"an app's own loop over `store.destroy` can't find a login between `regenerate` and its first save",
+			func(f finding) bool {
+				before := f.program.beforePause()
+				return f.aspect == revocation && f.during.has(destroyAll) && before.has(rekey)
+			},
 		}},
 	}.test(t)
 }
