@@ -315,6 +315,7 @@ class SessionStore(SessionBase):
         else:
             self._replace(data)
         if USER_ID in data and self._abandoned and not self.renewed and self._move is None:
+            self._is_stray = False  # or else ``modified`` would take this marker for that of another request
             self._refresh_marker(self._abandoned)  # a request's last save comes just before its response
 
     def _insert(self, data: Dict[str, Any]) -> None:

@@ -227,6 +227,11 @@ class OldKeyTests(SimpleTestCase):
                 self.log_in(session)
                 self.assertEqual([self.touches_cookie(each) for each in (overlapping, SessionStore(old))], [False, False])
 
+    def test_a_login_is_not_dropped_because_of_its_own_marker(self):
+        session = SessionStore(os.urandom(16).hex())
+        self.log_in(session)
+        self.assertTrue(session.modified)
+
     def test_a_request_that_fails_leaves_no_marker(self):
         for old, session, change in self.old_keys():
             self.log_in(session, change)
