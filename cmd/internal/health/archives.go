@@ -1,6 +1,7 @@
 package health
 
 import (
+	"slices"
 	"time"
 
 	"github.com/holdfastdb/holdfast/cluster/clusterstatus"
@@ -8,10 +9,25 @@ import (
 	"github.com/holdfastdb/holdfast/session/duration"
 )
 
+// BackupDue is the age at which the newest backup is too old, unless a schedule says otherwise.
+const BackupDue = 48 * time.Hour
+
+const backupRemedy = "set --snapshot-schedule and --snapshot-dir on a node, or run holdfast snapshot save regularly; if a node has a schedule, read the logs"
+
+// WithSavedBackup revises the findings of Report if `holdfast snapshot save` has run recently, which the status doesn't show. Such a
+// backup doesn't make up for a schedule that is late, or for a node whose last backup failed.
+func WithSavedBackup(found []Finding, s clusterstatus.Status, saved, now time.Time) []Finding {
+	at := slices.IndexFunc(found, func(f Finding) bool { return f.Remedy == backupRemedy })
+	scheduled := slices.ContainsFunc(s.Members, func(m clusterstatus.Member) bool { return m.Archive != nil && m.Archive.ScheduleSeconds > 0 })
+	if age := max(0, now.Sub(saved)); at >= 0 && !scheduled && age <= BackupDue {
+		found[at] = Well("archives", "the newest backup is %s old, from holdfast snapshot save", duration.Format(age.Round(time.Second)))
+	}
+	return found
+}
+
 // archivesFound checks the archives that the members write to their --snapshot-dir: whether there are any, how old the newest is,
 // and whether the last attempt failed.
 func archivesFound(s clusterstatus.Status, now time.Time) []Finding {
-	const remedy = "set --snapshot-schedule and --snapshot-dir on a node, or run holdfast snapshot save regularly; if a node has a schedule, read the logs"
 	var newest time.Time
 	who, schedule, pending := "", int64(0), false // schedule is the shortest interval in seconds
 	for _, m := range s.Members {
@@ -30,7 +46,7 @@ func archivesFound(s clusterstatus.Status, now time.Time) []Finding {
 			newest, who = at, m.ID
 		}
 	}
-	due := 48 * time.Hour
+	due := BackupDue
 	if schedule > 0 {
 		due = 2 * time.Duration(schedule) * time.Second
 	}
@@ -39,9 +55,9 @@ func archivesFound(s clusterstatus.Status, now time.Time) []Finding {
 	case newest.IsZero() && pending:
 		return nil
 	case newest.IsZero():
-		return []Finding{Warning("archives", remedy, "no backup has been written yet")}
+		return []Finding{Warning("archives", backupRemedy, "no node has a backup in its --snapshot-dir")}
 	case age > due:
-		return []Finding{Warning("archives", remedy, "the newest backup is %s old, on %s", output.Days(age), who)}
+		return []Finding{Warning("archives", backupRemedy, "the newest backup is %s old, on %s", output.Days(age), who)}
 	}
 	return []Finding{Well("archives", "the newest backup is %s old, on %s", duration.Format(age.Round(time.Second)), who)}
 }

@@ -94,6 +94,8 @@ func Verdict(s clusterstatus.Status) string {
 	switch worst := worstOf(Report(s, nil, time.Now())); {
 	case worst != "":
 		return "NOT healthy: " + output.Printable(worst) + "; run holdfast doctor"
+	case len(s.Members) == 1:
+		return "healthy: a single node, so requests fail while it's down"
 	case s.FailureTolerance == 0:
 		return "healthy, but the loss of one node stops all writes: add nodes"
 	}

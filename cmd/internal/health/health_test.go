@@ -113,7 +113,7 @@ func TestReport_FindsProblemsWithRemedies(t *testing.T) {
 		{"two voters in one zone", func(_ *clusterstatus.Status, _, _, three *clusterstatus.Member) { three.Zone = "a" }, Warn, "zones", `2 of 3 voters are in zone "a"`, "spread the voters"},
 		{"a disk that fills", func(_ *clusterstatus.Status, _, _, three *clusterstatus.Member) { three.DiskFreeBytes = 10 }, Warn, "disk", "the disk of n3 is 10 % free", "delete other programs' files"},
 		{"a full disk", func(_ *clusterstatus.Status, _, _, three *clusterstatus.Member) { three.DiskLow = true }, Bad, "disk", "the disk of n3 is nearly full", "delete other programs' files"},
-		{"no backup", func(_ *clusterstatus.Status, _, two, _ *clusterstatus.Member) { two.Archive = nil }, Warn, "archives", "no backup has been written yet", "--snapshot-schedule"},
+		{"no backup", func(_ *clusterstatus.Status, _, two, _ *clusterstatus.Member) { two.Archive = nil }, Warn, "archives", "no node has a backup", "--snapshot-schedule"},
 		{"a late archive", func(_ *clusterstatus.Status, _, two, _ *clusterstatus.Member) { two.Archive.At = ago(3 * time.Hour) }, Warn, "archives", "3h old, on n2", "read the logs"},
 		{"a failed archive", func(_ *clusterstatus.Status, _, two, _ *clusterstatus.Member) { two.Archive.Failing = true }, Warn, "archives", "the last backup of n2 failed", "--snapshot-dir"},
 		{"what a member has found", func(_ *clusterstatus.Status, _, two, _ *clusterstatus.Member) {
@@ -205,7 +205,7 @@ func TestSummary_StatesProblemAndFailureTolerance(t *testing.T) {
 		}, "No leader. Writes fail; 2 of 3 voters are down: n2, n3.", "NOT healthy: 2 of 3 voters are down; run holdfast doctor"},
 		{"a single node", func(s *clusterstatus.Status, _ *clusterstatus.Member) {
 			s.Members, s.FailureTolerance = s.Members[:1], 0
-		}, "Healthy. This is a single node, so losing it stops everything.", "healthy, but the loss of one node stops all writes: add nodes"},
+		}, "Healthy. This is a single node, so losing it stops everything.", "healthy: a single node, so requests fail while it's down"},
 		{"a node that waits", func(s *clusterstatus.Status, m *clusterstatus.Member) {
 			joining(m, "found 1 of 3 nodes")
 			s.Leader, s.Members = "", s.Members[2:]
@@ -243,5 +243,26 @@ func TestDiffer_ComparesPoliciesWithinRelease(t *testing.T) {
 	s.Members[2].Version = "v2"
 	if Differ(s, "flags") {
 		t.Error("a later release computes another digest")
+	}
+}
+
+func TestWithSavedBackup_ReplacesOnlyMissingBackup(t *testing.T) {
+	now := time.Now()
+	for _, c := range []struct {
+		name    string
+		archive *clusterstatus.Archive
+		saved   time.Time
+		want    clusterstatus.Level
+	}{
+		{"recent", nil, now.Add(-time.Hour), OK},
+		{"old", nil, now.Add(-BackupDue - time.Hour), Warn},
+		{"never", nil, time.Time{}, Warn},
+		{"a schedule is late", &clusterstatus.Archive{ScheduleSeconds: 60}, now, Warn},
+		{"a node's backup failed", &clusterstatus.Archive{Failing: true}, now, Warn},
+	} {
+		s := clusterstatus.Status{Members: []clusterstatus.Member{{ID: "n1", Archive: c.archive}}}
+		if found := WithSavedBackup(archivesFound(s, now), s, c.saved, now); Worst(found) != c.want {
+			t.Errorf("%s: %+v", c.name, found)
+		}
 	}
 }

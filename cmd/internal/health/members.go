@@ -73,7 +73,9 @@ func votersFound(s clusterstatus.Status) []Finding {
 		}
 	}
 	found := []Finding{Well("tolerance", "survives the loss of %d more %s", s.FailureTolerance, output.Plural(s.FailureTolerance, "node"))}
-	if s.FailureTolerance == 0 {
+	if len(s.Members) == 1 {
+		found[0] = Warning("tolerance", "if that's intended, keep backups on another disk; to survive a failure, grow to three nodes", "this is a single node, so requests fail while it's down")
+	} else if s.FailureTolerance == 0 {
 		found[0] = Warning("tolerance", "start the nodes that are down, or add voters: three voters survive the loss of one, five the loss of two", "the loss of one more voter stops all writes")
 	}
 	if voters > 0 && voters%2 == 0 {

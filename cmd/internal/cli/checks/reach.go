@@ -3,6 +3,7 @@ package checks
 import (
 	"context"
 	"errors"
+	"fmt"
 	"net/http"
 	"slices"
 	"strings"
@@ -13,6 +14,7 @@ import (
 	"github.com/holdfastdb/holdfast/cmd/internal/cli/remote"
 	"github.com/holdfastdb/holdfast/cmd/internal/health"
 	"github.com/holdfastdb/holdfast/cmd/internal/settings"
+	"github.com/holdfastdb/holdfast/session"
 )
 
 // ExamineCluster asks the nodes in --addr whether they are ready, and what they see of the cluster.
@@ -39,8 +41,32 @@ func (d *Doctor) ExamineCluster(ctx context.Context) []health.Finding {
 	if stopped := stoppedAmong(nodes, status); stopped != "" {
 		found[0] = health.Failure("nodes", "start the stopped nodes again, or leave them out of --addr", "no response from %s", stopped)
 	}
-	found = append(found, health.Report(*status, d.webhooks(ctx), time.Now())...)
-	return slices.Concat(found, d.ExamineKeys(ctx), d.examineStores(ctx))
+	report := health.WithSavedBackup(health.Report(*status, d.webhooks(ctx), time.Now()), *status, d.lastSaved(ctx), time.Now())
+	return slices.Concat(found, report, d.ExamineKeys(ctx), d.examineStores(ctx))
+}
+
+// lastSaved returns when the audit trail last recorded a `holdfast snapshot save`, or the zero time if it has no recent one.
+func (d *Doctor) lastSaved(ctx context.Context) time.Time {
+	ctx, cancel := context.WithTimeout(ctx, doctorTimeout)
+	defer cancel()
+	var page struct {
+		Entries []struct {
+			Time      time.Time `json:"time"`
+			RequestID string    `json:"request_id"`
+			Failure   string    `json:"failure"`
+		} `json:"entries"`
+	}
+	path := fmt.Sprintf("/api/audit/?action=snapshot.save&limit=%d&after=%s", session.MaxEventLimit, session.AuditAfter(time.Now().Add(-health.BackupDue)))
+	_ = d.Ask(ctx, http.MethodGet, path, &page) // after an error, only the nodes' own backups count
+	failed := make(map[string]bool)
+	for _, entry := range slices.Backward(page.Entries) {
+		if entry.Failure != "" { // this entry follows the one for the attempt
+			failed[entry.RequestID] = true
+		} else if !failed[entry.RequestID] {
+			return entry.Time
+		}
+	}
+	return time.Time{}
 }
 
 // stoppedAmong lists the addresses that don't respond, if stopped members can account for all problems of the nodes. The status
