@@ -70,6 +70,16 @@ func mustRejoin(dir string) (bool, error) {
 	return err == nil, nil
 }
 
+// LastIndex returns the index of the last log entry in a data directory that no process has open, or 0 if the log is empty.
+func LastIndex(dir string) (uint64, error) {
+	file, err := raftstore.OpenFile(dir, true)
+	if err != nil {
+		return 0, err
+	}
+	last, err := file.LastIndex()
+	return last, errors.Join(err, file.Close())
+}
+
 // TrimLog deletes the log entries before the given index from a data directory that no process has open. The state machine must have
 // that entry on disk. It returns the number of deleted entries.
 func TrimLog(dir string, durable uint64) (deleted uint64, err error) {

@@ -33,6 +33,7 @@ var examples = map[string]string{
 	"events":                      "--user-id ada --type created",
 	"events tail":                 "--type created --since 0-0",
 	"heal":                        "--data-dir /var/lib/holdfast --force",
+	"init":                        ">> .env",
 	"keys create":                 "--role service --name shop",
 	"keys list":                   "",
 	"keys revoke":                 "shop",

@@ -30,7 +30,7 @@ func realMain() int {
 
 // program is one invocation of holdfast, with its environment and outputs. Tests replace these.
 type program struct {
-	ownNode        string // URL of the node in whose container the command runs, or ""
+	ownNode        string // URL of the node in whose container the command runs, or that holdfast init set up; may be ""
 	environ        []string
 	stdout, stderr io.Writer
 }
@@ -91,7 +91,7 @@ func (p *program) root() *cobra.Command {
 	root.SetVersionTemplate("{{.Version}}\n")
 	root.SetFlagErrorFunc(flagWithoutVerb)
 	root.SetHelpFunc(printHelp)
-	addGroup(root, "Start here", p.devVerb(), p.serverVerb(), p.consoleVerb(), p.doctorVerb())
+	addGroup(root, "Start here", p.devVerb(), p.initVerb(), p.serverVerb(), p.consoleVerb(), p.doctorVerb())
 	addGroup(root, "Sessions and access", p.sessionsGroup(), p.keysGroup(), p.eventsGroup(), p.webhooksGroup(), p.auditVerb(), p.migrateGroup())
 	addGroup(root, "Run a cluster", p.clusterGroup(), p.snapshotGroup(), p.clusterKeyGroup(), p.checkVerb(), p.benchVerb(), p.cleanupVerb())
 	addGroup(root, "Repair", p.rescueVerb(), p.recoverVerb(), p.healVerb(), p.compactVerb())

@@ -3,6 +3,7 @@ package main
 import (
 	"context"
 	"errors"
+	"os"
 	"slices"
 
 	"github.com/spf13/cobra"
@@ -16,14 +17,30 @@ import (
 func (p *program) serverVerb() *cobra.Command {
 	cfg := &config.Config{Version: versionText()}
 	var notes []settings.Note
+	var setUp bool // the settings are those of holdfast init
+	var bare bool  // the command has no flags
 	return p.command(verb{
 		use: "server", short: "run one node",
 		long: "Runs one node. SIGTERM or SIGINT drains and stops it; a second signal stops it without draining.\n\n" +
 			"SIGHUP reloads the keys file, the login key sets, the certificate, and the cluster key file. SIGUSR1 checks all\n" +
 			"stored data for damage. SIGUSR2 writes the cluster key in use to its file, if the file no longer has it.\n\n" +
 			"You can also set each flag with an environment variable (HOLDFAST_NODE_ID for --node-id) or in the YAML file that\n" +
-			"--config names. Flags take precedence over the environment, and the environment over the file.",
-		flags: cfg.Flags, check: func() error { return cfg.Validate() },
+			"--config names. Flags take precedence over the environment, and the environment over the file. Without a node ID\n" +
+			"and without --config, the node uses the settings that holdfast init wrote.",
+		flags: cfg.Flags,
+		environ: func(args []string) (environ []string) {
+			environ, setUp = config.WithOwnSettings(args, p.environ)
+			bare = len(args) == 0
+			return environ
+		},
+		check: func() error {
+			if bare && cfg.NodeID == "" && cfg.Config == "" {
+				return errors.Join(cfg.Validate(), errors.New("to set up a single node without these flags, run holdfast init"))
+			}
+			// Root would leave files there that the service can't open.
+			return errors.Join(cfg.Validate(), settings.Check(!setUp || os.Geteuid() != 0 || checks.OwnerOf(cfg.DataDir) == 0,
+				"%s belongs to another user: run systemctl start holdfast, or run this as that user", cfg.DataDir))
+		},
 		review: func(read *settings.Reading) {
 			cfg.Review(read)
 			notes = slices.Concat(read.Warnings, read.UnknownVariables)

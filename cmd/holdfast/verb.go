@@ -1,6 +1,7 @@
 package main
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -23,6 +24,8 @@ type verb struct {
 	use, short, long string
 	// flags declares the verb's flags. Each can also be set by a HOLDFAST_ variable.
 	flags func(*settings.Flags)
+	// environ returns the variables from which the flags are set. If it is nil, they are the program's.
+	environ func(args []string) []string
 	// args is the number of arguments that the verb requires.
 	args int
 	more bool // the verb also accepts further arguments
@@ -51,15 +54,16 @@ func (p *program) command(v verb) *cobra.Command {
 	}
 	cmd.ValidArgsFunction = v.completeValue(flags)
 	cmd.RunE = func(cmd *cobra.Command, args []string) error {
-		read := flags.Parse(args, p.environ, knownVariables(cmd.Root()))
+		environ := p.environ
+		if v.environ != nil {
+			environ = v.environ(args)
+		}
+		read := flags.Parse(args, environ, knownVariables(cmd.Root()))
 		if help, err := cmd.Flags().GetBool("help"); err == nil && help {
 			return cmd.Help()
 		}
-		if addr := cmd.Flags().Lookup("addr"); addr != nil {
-			// With --addr, doctor would skip the checks of this machine.
-			if p.ownNode = checks.UseOwnNode(p.environ); p.ownNode != "" && !addr.Changed && cmd.Name() != "doctor" {
-				addr.Changed = addr.Value.Set(p.ownNode) == nil
-			}
+		if cmd.Flags().Lookup("addr") != nil {
+			p.useOwnNode(cmd)
 		}
 		if v.review != nil {
 			v.review(read)
@@ -98,6 +102,26 @@ func (v verb) complaints() error {
 		return nil
 	}
 	return v.check()
+}
+
+// useOwnNode points a command at the node in whose container it runs, or else at the one that `holdfast init` set up. It sets
+// --addr and --cluster-key-file, unless the user did. A development cluster in the current directory takes precedence over the latter.
+func (p *program) useOwnNode(cmd *cobra.Command) {
+	url, keyFile := checks.UseSetUpNode(p.environ)
+	if url != "" {
+		if _, runs := devcluster.Running(devcluster.DefaultDir); runs {
+			url, keyFile = "", ""
+		}
+	}
+	p.ownNode = cmp.Or(checks.UseOwnNode(p.environ), url)
+	if cmd.Name() == "doctor" { // with --addr, it would skip the checks of this machine
+		return
+	}
+	for name, value := range map[string]string{"addr": p.ownNode, "cluster-key-file": keyFile} {
+		if flag := cmd.Flags().Lookup(name); flag != nil && !flag.Changed && value != "" {
+			flag.Changed = flag.Value.Set(value) == nil
+		}
+	}
 }
 
 // useDevCluster points a command at the development cluster that runs in the current directory, by setting --addr and --key. It

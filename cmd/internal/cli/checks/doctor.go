@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"context"
 	"errors"
+	"os"
 	"slices"
 	"time"
 
@@ -42,7 +43,8 @@ func (d *Doctor) Local() bool {
 }
 
 func (d *Doctor) Check() error {
-	d.Key = cmp.Or(d.Key, remote.ClusterKey(d.Server.ClusterKeyFile))
+	_, setUpKey := UseSetUpNode(os.Environ())
+	d.Key = cmp.Or(d.Key, remote.ClusterKey(cmp.Or(d.Server.ClusterKeyFile, setUpKey)))
 	var site error
 	if d.URL != "" {
 		_, site = parseSite(d.URL)

@@ -10,8 +10,8 @@ import (
 	"golang.org/x/sys/unix"
 )
 
-// ownerOf returns the id of the user who owns a file, or that of this process if there is no file.
-func ownerOf(path string) (uid int) {
+// OwnerOf returns the id of the user who owns a file, or that of this process if there is no file.
+func OwnerOf(path string) (uid int) {
 	var stat unix.Stat_t
 	if unix.Stat(path, &stat) != nil {
 		return os.Geteuid()

@@ -11,7 +11,8 @@ import (
 // errNotKnownHere is returned for values that this operating system does not provide.
 var errNotKnownHere = errors.New("not known on this system")
 
-func ownerOf(string) int { return os.Geteuid() }
+// OwnerOf returns the id of this process's user, because the owners of files aren't known here.
+func OwnerOf(string) int { return os.Geteuid() }
 
 func actAs(*user.User) error { return errNotKnownHere }
 

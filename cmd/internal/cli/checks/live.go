@@ -94,9 +94,22 @@ func UseOwnNode(environ []string) string {
 	if args == nil {
 		return ""
 	}
+	environ, _ = config.WithOwnSettings(args, environ)
 	cfg, _ := config.Parse(args, environ) // the node runs with them
 	trustOwn(cfg)
-	return ownURL(cfg)
+	return OwnURL(cfg)
+}
+
+// UseSetUpNode returns the URL and the cluster key file of the node that `holdfast init` set up, or empty strings if there is
+// none. From then on, requests trust that node's certificate.
+func UseSetUpNode(environ []string) (url, clusterKeyFile string) {
+	environ, found := config.WithOwnSettings(nil, environ)
+	if !found {
+		return "", ""
+	}
+	cfg, _ := config.Parse(nil, environ) // the server reports mistakes in its settings
+	trustOwn(cfg)
+	return OwnURL(cfg), cfg.ClusterKeyFile
 }
 
 // trustOwn makes requests trust the certificate of a node on this machine. If this user can't read it, they report the unknown
@@ -110,16 +123,17 @@ func trustOwn(cfg config.Config) {
 // nodeAddr returns the URL of a node on this machine that was started with the given arguments and environment. It returns ""
 // if they do not describe a node.
 func nodeAddr(args, environ []string) string {
+	environ, _ = config.WithOwnSettings(args, environ)
 	cfg, _ := config.Parse(args, environ) // the node runs, even if somebody has made a mistake in its file since
 	if args == nil && !(&Doctor{Server: cfg}).Local() {
 		return ""
 	}
-	return ownURL(cfg)
+	return OwnURL(cfg)
 }
 
-// ownURL returns the URL at which this machine reaches its own node. A server that listens on all addresses is reached at 127.0.0.1,
+// OwnURL returns the URL at which this machine reaches its own node. A server that listens on all addresses is reached at 127.0.0.1,
 // because an image without /etc/hosts does not know the name localhost.
-func ownURL(cfg config.Config) string {
+func OwnURL(cfg config.Config) string {
 	host, port, _ := net.SplitHostPort(cfg.HTTPAddr) // no server runs with an invalid address
 	if ip := net.ParseIP(host); host == "" || ip != nil && ip.IsUnspecified() {
 		host = "127.0.0.1"

@@ -74,11 +74,11 @@ func (c *localChecks) lowPortRemedy() string {
 func (c *localChecks) servingNode(ctx context.Context) (id, waiting string) {
 	ctx, cancel := context.WithTimeout(ctx, doctorTimeout)
 	defer cancel()
-	live, _, err := fetch(ctx, anyCertificate, ownURL(c.cfg)+"/livez")
+	live, _, err := fetch(ctx, anyCertificate, OwnURL(c.cfg)+"/livez")
 	if err != nil || live.StatusCode != http.StatusOK {
 		return "", ""
 	}
-	return live.Header.Get("Holdfast-Node"), unready(ctx, anyCertificate, ownURL(c.cfg))
+	return live.Header.Get("Holdfast-Node"), unready(ctx, anyCertificate, OwnURL(c.cfg))
 }
 
 // joins checks that the other nodes in --join can be reached. A new node needs at least one of them.

@@ -19,9 +19,6 @@ import (
 	"github.com/holdfastdb/holdfast/cmd/internal/settings"
 )
 
-// unitDataDir is the data directory that the systemd unit sets, in addition to the settings in holdfast.env.
-const unitDataDir = "/var/lib/holdfast"
-
 // unitProperty returns a property of the installed systemd unit, or "" without systemd.
 func unitProperty(ctx context.Context, name string) string {
 	said, err := exec.CommandContext(ctx, "systemctl", "show", "holdfast", "--property="+name, "--value").Output()
@@ -47,7 +44,8 @@ func unitServer(ctx context.Context) (args, environ []string) {
 }
 
 // completeSettings adds what this process cannot know. In a container, the server may have further settings in its arguments. On a
-// machine with the systemd unit, the unit sets the data directory, and its server has all settings.
+// machine with the systemd unit, the unit sets the data directory, and its server has all settings. After `holdfast init`,
+// a file has them.
 func (d *Doctor) completeSettings(ctx context.Context) {
 	fromVariables, _ := config.Parse(nil, os.Environ())
 	d.noServerFlags = reflect.DeepEqual(d.Server, fromVariables)
@@ -58,7 +56,13 @@ func (d *Doctor) completeSettings(ctx context.Context) {
 	case d.noServerFlags && len(d.Addrs) == 0 && d.URL == "":
 		args, environ = unitServer(ctx)
 	}
+	setUp := false
 	if args != nil {
+		environ, _ = config.WithOwnSettings(args, environ)
+	} else if d.noServerFlags && len(d.Addrs) == 0 && d.URL == "" {
+		environ, setUp = config.WithOwnSettings(nil, os.Environ())
+	}
+	if args != nil || setUp {
 		var read *settings.Reading
 		d.Server, read = config.Read(args, environ) // the server runs with them, so they are valid
 		d.Notes = append(d.Notes, slices.DeleteFunc(read.Warnings, func(n settings.Note) bool { return slices.Contains(d.Notes, n) })...)
@@ -66,10 +70,10 @@ func (d *Doctor) completeSettings(ctx context.Context) {
 	if d.Server.NodeID == "" || d.Server.DataDir != "" {
 		return
 	}
-	d.Server.DataDir = unitDataDir
+	d.Server.DataDir = config.SystemDataDir
 	if unitProperty(ctx, "User") == "" {
 		d.Notes = append(d.Notes, settings.Note{
-			Text: "data-dir is not set, so " + unitDataDir + " is checked, which the systemd unit sets", Remedy: "set " + settings.Variable("data-dir") + " if the server runs without that unit",
+			Text: "data-dir is not set, so " + config.SystemDataDir + " is checked, which the systemd unit sets", Remedy: "set " + settings.Variable("data-dir") + " if the server runs without that unit",
 		})
 	}
 }
@@ -101,7 +105,7 @@ func (d *Doctor) ExamineOwnCluster(ctx context.Context) []health.Finding {
 		return nil // ExamineHost says that it does not run
 	}
 	trustOwn(d.Server)
-	d.Addrs = []string{ownURL(d.Server)}
+	d.Addrs = []string{OwnURL(d.Server)}
 	if !d.noServerFlags {
 		return d.unloadedFiles(ctx)
 	}
@@ -135,7 +139,7 @@ func serviceUser(ctx context.Context, dir string) *user.User {
 	if account, err := user.Lookup(unitProperty(ctx, "User")); err == nil {
 		return account
 	}
-	return accountOf(ownerOf(dir))
+	return accountOf(OwnerOf(dir))
 }
 
 // accountOf returns the user with an id. A container's user has no account here, so its name is the id.

@@ -143,6 +143,10 @@ func (s *stage) runCommand(h help) string {
 		return ""
 	case name == "dev": // it has run already
 		return ""
+	case name == "init": // the output has this machine's paths
+		must.Do(s.T, os.MkdirAll(filepath.Join(s.dir, "home/.config/holdfast"), 0o700))
+		s.run(`HOME="$PWD/home" HOLDFAST_HTTP_ADDR=127.0.0.1:0 HOLDFAST_CLUSTER_ADDR=127.0.0.1:0 HOLDFAST_GOSSIP_ADDR=127.0.0.1:0 `+command, succeeds)
+		return ""
 	case name == "cluster watch":
 		return s.runUntil("leader", command)
 	case name == "events tail":

@@ -20,6 +20,7 @@ import (
 	"github.com/holdfastdb/holdfast/cmd/internal/lifecycle"
 	"github.com/holdfastdb/holdfast/cmd/internal/output"
 	"github.com/holdfastdb/holdfast/cmd/internal/server/config"
+	"github.com/holdfastdb/holdfast/cmd/internal/server/datadir"
 	"github.com/holdfastdb/holdfast/cmd/internal/settings"
 	"github.com/holdfastdb/holdfast/session/duration"
 )
@@ -54,7 +55,7 @@ func Serve(ctx context.Context, cfg config.Config, notes []settings.Note, explai
 	hangups := lifecycle.Signals(syscall.SIGHUP)
 	scrubs, keyRequests := lifecycle.UserSignals()
 	registry.MustRegister(collectors.NewGoCollector(), collectors.NewProcessCollector(collectors.ProcessCollectorOpts{}))
-	err = cluster.InstallMetrics(registry)
+	err = errors.Join(cluster.InstallMetrics(registry), datadir.RejectUnfinished(cfg.DataDir))
 	var s *Server
 	if err == nil {
 		s, err = Open(cfg, log, registry)

@@ -1,0 +1,128 @@
+package main
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"io"
+	"net/http"
+	"os"
+	"path/filepath"
+
+	"github.com/spf13/cobra"
+
+	"github.com/holdfastdb/holdfast/api/auth"
+	"github.com/holdfastdb/holdfast/cmd/internal/cli/archive"
+	"github.com/holdfastdb/holdfast/cmd/internal/cli/checks"
+	"github.com/holdfastdb/holdfast/cmd/internal/cli/remote"
+	"github.com/holdfastdb/holdfast/cmd/internal/cli/setup"
+	"github.com/holdfastdb/holdfast/cmd/internal/output"
+	"github.com/holdfastdb/holdfast/cmd/internal/server/config"
+	"github.com/holdfastdb/holdfast/cmd/internal/settings"
+)
+
+// initFlags are the flags of `holdfast init`.
+type initFlags struct {
+	config.Config
+	backup, sessions string
+	identities       identityFlag
+}
+
+func (p *program) initVerb() *cobra.Command {
+	i := &initFlags{}
+	return p.command(verb{
+		use: "init", short: "set up a single node, and print an API key for your application",
+		long: "Writes a node's settings, its cluster key, and its first data. Then start the node with holdfast server, or with\n" +
+			"systemctl if you installed the package. Other commands find this node without flags.\n\n" +
+			"With the package or the image, the files go to /etc/holdfast and /var/lib/holdfast. Otherwise they go to\n" +
+			"~/.config/holdfast and ~/.local/share/holdfast. Standard output has only the variables for your application.\n" +
+			"The command never replaces a node's data or its cluster key.",
+		flags: func(f *settings.Flags) {
+			f.StringVar(&i.NodeID, "node-id", "", "unique name of this node; default: n1")
+			f.PathVar(&i.DataDir, "data-dir", "", "directory for all data of this node")
+			f.PathVar(&i.ClusterKeyFile, "cluster-key-file", "", "file for the cluster key; default: cluster.key beside the settings")
+			f.StringVar(&i.HTTPAddr, "http-addr", "", "HOST:PORT to listen on for HTTP requests; default: 127.0.0.1:8080")
+			f.StringVar(&i.ClusterAddr, "cluster-addr", "", "HOST:PORT to listen on for other nodes; default: 127.0.0.1:7001")
+			f.StringVar(&i.GossipAddr, "gossip-addr", "", "HOST:PORT to listen on for gossip; default: 127.0.0.1:7101")
+			f.PathVar(&i.backup, "restore", "", "backup from which to set up a node that has lost its data; - for standard input")
+			f.RejectEmpty("restore", "name the backup")
+			f.WordVar(&i.sessions, "sessions", "", "all or none: which sessions to restore; all includes those logged out after the backup")
+			i.identities.declare(f)
+		},
+		check: func() error {
+			if i.backup == "" {
+				return settings.Check(i.sessions == "", "restore is required with sessions")
+			}
+			return settings.OneOf("sessions", i.sessions, "all", "none")
+		},
+		interruptible: true,
+		run:           func(ctx context.Context, _ []string) error { return p.initNode(ctx, i) },
+	})
+}
+
+func (p *program) initNode(ctx context.Context, i *initFlags) error {
+	given := map[string]string{"node-id": i.NodeID, "http-addr": i.HTTPAddr, "cluster-addr": i.ClusterAddr, "gossip-addr": i.GossipAddr}
+	for name, path := range map[string]string{"data-dir": i.DataDir, "cluster-key-file": i.ClusterKeyFile} {
+		if whole, err := filepath.Abs(path); path != "" && err == nil {
+			given[name] = whole
+		}
+	}
+	n, err := setup.Plan(given, p.environ, i.backup != "")
+	if err != nil {
+		return err
+	}
+	n.Version = versionText()
+	key := ""
+	fill := func(ctx context.Context, addr string) (err error) {
+		k := &keysFlags{Remote: remote.Remote{Addrs: []string{addr}, Key: remote.ClusterKey(n.ClusterKeyFile)}}
+		if i.backup != "" {
+			err = p.restoreFirst(ctx, i, k)
+		}
+		if err == nil {
+			key, err = addKey(ctx, k, auth.RoleService, "app")
+		}
+		return err
+	}
+	return n.Create(ctx, fill, func() error {
+		start := "holdfast server"
+		if _, err := os.Stat("/run/systemd/system"); err == nil && checks.OwnerOf(n.DataDir) != os.Geteuid() {
+			start = "systemctl enable --now holdfast"
+		}
+		fmt.Fprintf(p.stderr, "Settings:    %s\nData:        %s\nCluster key: %s\n\n"+
+			"Keep a copy of the cluster key on another machine. The node can't start without it, and backups don't include it.\n"+
+			"Start the node with: %s\nGive these variables to your application. Its key is shown only once.\n\n", n.SettingsFile, n.DataDir, n.ClusterKeyFile, start)
+		_, err := fmt.Fprintf(p.stdout, "%s=%s\n%s=%s\n", settings.Variable("addr"), checks.OwnURL(n.Config), settings.Variable("key"), key)
+		return err
+	})
+}
+
+// addKey adds a new API key to a node that has just formed its cluster, and returns it.
+func addKey(ctx context.Context, k *keysFlags, role auth.Role, name string) (string, error) {
+	key, err := auth.NewKeyText(role)
+	if err != nil {
+		return "", err
+	}
+	// The first attempts may come before the node has raised its feature level, which is no news to the user.
+	quiet := &program{stderr: io.Discard}
+	return key, quiet.changeKeys(ctx, k, http.MethodPost, keysPath, map[string]any{"name": name, "role": role, "sha256": hashIn(key)})
+}
+
+// restoreFirst restores the backup. That requires an operator key, which it creates and revokes.
+func (p *program) restoreFirst(ctx context.Context, i *initFlags, k *keysFlags) error {
+	identities, err := i.identities.read(i.backup)
+	if err != nil {
+		return err
+	}
+	key, err := addKey(ctx, k, auth.RoleOperator, "init")
+	if err != nil {
+		return err
+	}
+	restore := archive.Restore{Remote: remote.Remote{Addrs: k.Addrs, Key: key, Output: output.Table}, Sessions: i.sessions, Keys: identities, Yes: true}
+	err = restore.Run(ctx, output.Console{Out: p.stderr, Err: p.stderr}, i.backup)
+	if ctx.Err() != nil {
+		return errors.New("interrupted")
+	} else if err != nil {
+		return err
+	}
+	return p.changeKeys(ctx, k, http.MethodDelete, keysPath+hashIn(key)+"/?force=true", nil)
+}
