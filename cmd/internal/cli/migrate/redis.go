@@ -8,14 +8,13 @@ import (
 	"net/url"
 	"strings"
 
-	"github.com/holdfastdb/holdfast/api/resp"
 	"github.com/holdfastdb/holdfast/cmd/internal/output"
 	"github.com/holdfastdb/holdfast/cmd/internal/settings"
 )
 
 // Redis holds the options of `holdfast migrate redis`.
 type Redis struct {
-	Strict            bool
+	Strict, ToRedis   bool
 	From, To          string
 	Match             string
 	Overwrite, DryRun bool
@@ -27,6 +26,7 @@ type Redis struct {
 func (r *Redis) Flags(f *settings.Flags) {
 	f.StringVar(&r.From, "from", "", "the Redis server, redis://USER:PASSWORD@HOST:PORT/DATABASE, or rediss:// with TLS; prefer setting "+settings.Variable("from")+", because other users of this machine can see flags")
 	f.StringVar(&r.To, "to", "", "the Redis port of a node, redis://:KEY@HOST:PORT/DATABASE; prefer setting "+settings.Variable("to"))
+	f.BoolVar(&r.ToRedis, "to-redis", false, "copy back: --from is the Redis port of a node, and --to a Redis or Valkey server that has no matching key; stop the application first")
 	f.StringVar(&r.Match, "match", "", "copy only keys that match this pattern, such as sess:*")
 	f.BoolVar(&r.Overwrite, "overwrite", false, "replace values in the cluster that differ, also newer ones; only while no application uses the cluster")
 	f.BoolVar(&r.Strict, "strict", false, "exit with code 1 if any key was left out, or was not copied because it is finally deleted")
@@ -36,6 +36,9 @@ func (r *Redis) Flags(f *settings.Flags) {
 
 func (r *Redis) Check() error {
 	faults := []error{settings.OneOf("output", r.Output, output.Table, output.JSON)}
+	if r.ToRedis && r.Overwrite {
+		faults = append(faults, errors.New("overwrite can't be combined with to-redis, which never replaces a key"))
+	}
 	for _, side := range []struct {
 		flag, text string
 		address    **url.URL
@@ -51,16 +54,19 @@ func (r *Redis) Check() error {
 	return errors.Join(faults...)
 }
 
-// Run copies the strings and hashes of a Redis server. It returns the result so far also after an error, and no result if
+// Run copies the strings, hashes, and sets of one database. It returns the result so far also after an error, and no result if
 // it has not begun. Progress appears on stderr if that is a terminal.
 func (r *Redis) Run(ctx context.Context, stderr io.Writer) (*Result, error) {
-	result := newResult(r.DryRun)
+	result := newResult(r.DryRun, r.ToRedis)
 	server, err := openRedis(ctx, r.from)
 	if err != nil {
 		return nil, err
 	}
 	defer server.Close()
 	source := &redisSource{server: server, match: r.Match, result: result}
+	if r.ToRedis {
+		return r.copyBack(ctx, source, stderr)
+	}
 	target := &redisTarget{address: r.to, overwrite: r.Overwrite, dryRun: r.DryRun, result: result}
 	defer target.close()
 	if err := target.connect(ctx); err != nil {
@@ -71,17 +77,24 @@ func (r *Redis) Run(ctx context.Context, stderr io.Writer) (*Result, error) {
 	}
 	_, err = target.server.do(ctx, "SCARD", "holdfast:probe")
 	source.copiesSets = err == nil || !strings.Contains(err.Error(), "unknown command")
-	size, err := server.do(ctx, "DBSIZE")
-	if err != nil {
-		return nil, err
-	}
-	return result, r.copyAll(ctx, source, target, size, stderr)
+	return result, copyAll(ctx, source, func(entries []redisEntry) error { return target.write(ctx, entries) }, stderr)
 }
 
-func (r *Redis) copyAll(ctx context.Context, source *redisSource, target *redisTarget, size resp.Reply, stderr io.Writer) error {
+// Remedy says how to finish a copy that has stopped halfway.
+func (r *Redis) Remedy() string {
+	if r.ToRedis && !r.DryRun {
+		return "Redis may have only some of the keys, so keep the application stopped, and copy again. First, " + r.howToMakeRoom()
+	}
+	return "run the same command again to copy the rest"
+}
+
+func copyAll(ctx context.Context, source *redisSource, write func([]redisEntry) error, stderr io.Writer) error {
+	size, err := source.server.do(ctx, "DBSIZE")
+	if err != nil {
+		return err
+	}
 	bar := output.NewShareBar(stderr, "migrate")
 	defer bar.Close()
-	write := func(entries []redisEntry) error { return target.write(ctx, entries) }
 	cursor, pages, seen := "0", int64(0), 0
 	for {
 		keys, next, err := source.scan(ctx, cursor)

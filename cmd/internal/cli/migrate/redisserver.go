@@ -97,6 +97,26 @@ func (s *redisServer) logIn(ctx context.Context) error {
 
 func (s *redisServer) Close() { s.conn.Close() }
 
+type serverKind int
+
+const (
+	singleRedis serverKind = iota
+	redisCluster
+	holdfastNode
+)
+
+// kind asks the server what it is.
+func (s *redisServer) kind(ctx context.Context) (serverKind, error) {
+	info, err := s.do(ctx, "INFO", "server")
+	switch {
+	case strings.Contains(info.Text, "holdfast_version:"):
+		return holdfastNode, nil
+	case strings.Contains(info.Text, "_mode:cluster"): // redis_mode, or Valkey's server_mode
+		return redisCluster, nil
+	}
+	return singleRedis, err
+}
+
 // do sends one command. An error reply is returned as an error.
 func (s *redisServer) do(ctx context.Context, command ...string) (resp.Reply, error) {
 	replies, err := s.pipeline(ctx, [][]string{command})

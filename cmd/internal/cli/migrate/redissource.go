@@ -3,7 +3,9 @@ package migrate
 import (
 	"context"
 	"maps"
+	"math"
 	"strconv"
+	"strings"
 	"time"
 
 	"github.com/holdfastdb/holdfast/api/resp"
@@ -60,7 +62,7 @@ func (e *redisEntry) readCommands() [][]string {
 // set stores the replies to readCommands. It reports false if there is no such key.
 func (e *redisEntry) set(ttl, value resp.Reply) bool {
 	if ms := ttl.Int(); ms > 0 {
-		e.expires = time.Now().Add(time.Duration(ms) * time.Millisecond)
+		e.expires = time.Now().Add(min(time.Duration(ms), math.MaxInt64/time.Millisecond) * time.Millisecond)
 	} else if ms != -1 { // -1 is the response for a key that never expires
 		return false
 	}
@@ -77,11 +79,11 @@ func (e *redisEntry) set(ttl, value resp.Reply) bool {
 	return len(value.List) > 0
 }
 
-// redisSource reads the keys of a Redis server page by page.
+// redisSource reads the keys of a Redis server or a node page by page.
 type redisSource struct {
 	server     *redisServer
 	match      string // pattern of the keys; empty for all
-	copiesSets bool   // the node supports them
+	copiesSets bool   // the target supports them
 	result     *Result
 }
 
@@ -159,7 +161,11 @@ func (s *redisSource) readValues(ctx context.Context, entries []redisEntry, use 
 	for i, entry := range entries {
 		ttl, value := replies[2*i], replies[2*i+1]
 		switch {
-		case value.Kind == resp.ErrorKind: // the type has changed since TYPE
+		case isError(ttl):
+			return s.server.rejected("PTTL", ttl)
+		case isError(value) && !strings.HasPrefix(value.Text, "WRONGTYPE"):
+			return s.server.rejected(commands[2*i+1][0], value)
+		case isError(value): // the type has changed since TYPE
 			s.result.reject(value.Text, &entry)
 		case !entry.set(ttl, value): // deleted or expired since TYPE
 		case entry.size() > session.MaxValueBytes:

@@ -117,14 +117,11 @@ func (t *redisTarget) connect(ctx context.Context) (err error) {
 // requireNode returns an error if the server is not a node, so that nothing is written into the application's Redis if
 // both addresses are confused.
 func (t *redisTarget) requireNode(ctx context.Context) error {
-	info, err := t.server.do(ctx, "INFO", "server")
-	if err != nil {
-		return err
+	kind, err := t.server.kind(ctx)
+	if err == nil && kind != holdfastNode {
+		return fmt.Errorf("%s is not a node of Holdfast: --from is the Redis server, and --to the Redis port of a node. To leave Holdfast, add --to-redis", t.address.Host)
 	}
-	if !strings.Contains(info.Text, "holdfast_version:") {
-		return fmt.Errorf("%s is not a node of Holdfast: --from is the Redis server, and --to the Redis port of a node", t.address.Host)
-	}
-	return nil
+	return err
 }
 
 // outcome says what happens to an entry.

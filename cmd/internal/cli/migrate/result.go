@@ -25,6 +25,8 @@ type Result struct {
 	LeftOut map[string]*Group `json:"left_out"`
 	// Refused has the strings and hashes that could not be copied, by the reason.
 	Refused map[string]*Group `json:"refused"`
+
+	toRedis bool
 }
 
 // Group is a number of keys with some of the patterns that they match. The key of a session is a credential, so only keys of
@@ -39,8 +41,8 @@ const (
 	maxReasons  = 20
 )
 
-func newResult(dryRun bool) *Result {
-	return &Result{DryRun: dryRun, LeftOut: make(map[string]*Group), Refused: make(map[string]*Group)}
+func newResult(dryRun, toRedis bool) *Result {
+	return &Result{DryRun: dryRun, toRedis: toRedis, LeftOut: make(map[string]*Group), Refused: make(map[string]*Group)}
 }
 
 // Found returns the number of keys that the cluster could take, whether or not they were copied.
@@ -115,7 +117,9 @@ func (r *Result) Print(w io.Writer) {
 	}
 	rows := [][]any{
 		{done, r.Strings + r.Hashes + r.Sets, fmt.Sprintf("%d strings, %d hashes, %d sets", r.Strings, r.Hashes, r.Sets)},
-		{"unchanged", r.Unchanged, "the cluster has the same value"},
+	}
+	if !r.toRedis {
+		rows = append(rows, []any{"unchanged", r.Unchanged, "the cluster has the same value"})
 	}
 	if r.Kept > 0 {
 		rows = append(rows, []any{"kept", r.Kept, "the cluster has another value, which does not expire earlier; --overwrite replaces it"})
