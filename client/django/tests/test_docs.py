@@ -28,7 +28,7 @@ from django_holdfast.sessions import SessionStore, end_sessions
 from django_holdfast.signals import session_suspicious
 class request: user = 0; session = SessionStore()
 from django.urls import path
-INSTALLED_APPS, HOLDFAST, urlpatterns = [], {"TIMEOUT": 1}, []
+INSTALLED_APPS, HOLDFAST, urlpatterns = [], {"TIMEOUT": 1, "SHADOW": []}, []
 MIDDLEWARE = ["django.contrib.sessions.middleware.SessionMiddleware"]
 """
 
