@@ -7,7 +7,7 @@ import { type Name, nameOf, Texts } from "../stores/texts.js";
 import { type Callback, Calls } from "./calls.js";
 import { addGeneration, type FastifySession, generationOf, isFastify, storeIdOf } from "./fastify.js";
 import { Pages, type Request, requestOf } from "./pages.js";
-import { type RedisClient, redisSessions } from "./redis.js";
+import { type ExportedSession, type RedisClient, redisSessions, redisWriter } from "./redis.js";
 import { Renewals } from "./renewals.js";
 import { Responses } from "./response.js";
 import { SealedIds } from "./sealed-ids.js";
@@ -449,12 +449,7 @@ export class HoldfastStore extends Store {
       throw new Error("the store has sessions, and an import could undo logouts: if no user has used it yet, call `clear` first");
     }
     const result = { imported: 0, failed: [] as string[] };
-    const skip = (error: unknown): void => {
-      if (error instanceof HoldfastError && error.code !== "payload_too_large") {
-        throw error;
-      }
-      result.failed.push(error instanceof SyntaxError ? "the value isn't JSON" : String(error));
-    };
+    const skip = (error: unknown): void => void result.failed.push(reasonToSkip(error));
     for await (const page of redisSessions(client, prefix)) {
       await Promise.all(page.map(({ sid, text, ttl }) => this.#import(sid, text, ttl).then(() => result.imported++, skip)));
     }
@@ -469,6 +464,40 @@ export class HoldfastStore extends Store {
     const stored = this.#stored.ofOwner(sid, session, options.owner);
     await this.#sessions.save(sid, stored, { ...options, link: undefined }, {});
     options.link && (await this.#sessions.save(sid, stored, options, {})); // linking an existing item evicts no session
+  }
+
+  /**
+   * Copies this store's sessions to Redis for connect-redis, with their remaining lifetimes. Call it once, while no process of
+   * the application runs. Redis must have no key with the prefix. `failed` has the reason for each session that couldn't be copied.
+   */
+  async exportToRedis(client: RedisClient, prefix: string = "sess:"): Promise<{ exported: number; failed: string[] }> {
+    const write = await redisWriter(client, prefix);
+    const result = { exported: 0, failed: [] as string[] };
+    const skip = (error: unknown): void => void result.failed.push(reasonToSkip(error));
+    for await (const names of this.#texts.names()) {
+      const page = await Promise.all(names.map((name) => this.#export(name).catch(skip)));
+      await Promise.all(page.map((session) => session && write(session).then(() => result.exported++)));
+    }
+    if (result.exported + result.failed.length === 0) {
+      throw new Error("the store has no sessions: give it the same `namespace` and service key as in the application");
+    }
+    return result;
+  }
+
+  /** Returns undefined if the session has ended since it was listed. */
+  async #export(name: Name): Promise<ExportedSession | undefined> {
+    const found = await this.#sessions.get(name);
+    if (!found) {
+      if (await this.#texts.has(name)) {
+        throw new Error("the store's `secret` doesn't decrypt the session");
+      }
+      return undefined;
+    }
+    const sid = this.#stored.idOf(name, found.session);
+    if (sid === undefined) {
+      throw new Error("the session's id is missing, or was encrypted with another service key or `secret`");
+    }
+    return { sid, text: (this.#options.serializer ?? JSON).stringify(await this.#restore(found)), expires: found.expires };
   }
 
   /**
@@ -487,6 +516,12 @@ export class HoldfastStore extends Store {
       return null;
     }
     const id = listed ? this.#stored.idOf(name, found.session) : undefined;
+    const session = await this.#restore(found);
+    return id === undefined ? session : Object.assign(session, { id });
+  }
+
+  /** Turns a stored session back into the one that was saved. */
+  async #restore(found: { session: Stored; expires: number }): Promise<SessionData> {
     const session = await this.#stored.read(found.session);
     if (session !== found.session) {
       this.#sessions.passOn(found.session, session);
@@ -495,7 +530,7 @@ export class HoldfastStore extends Store {
       const expires = session.cookie.originalMaxAge === null ? session.cookie.expires : found.expires;
       session.cookie.expires = expires ? new Date(expires) : null;
     }
-    return id === undefined ? session : Object.assign(session, { id });
+    return session;
   }
 
   async #save(how: "save" | "update", sid: string, session: SessionData, json?: string): Promise<void> {
@@ -541,4 +576,12 @@ export class HoldfastStore extends Store {
 /** Returns the name under which a request's session is stored. */
 function currentName({ session, sessionID }: Request): Promise<Name> {
   return nameOf(session && isFastify(session) ? storeIdOf(session) : sessionID);
+}
+
+/** Returns why an import or export skips one session. Throws the error if it would affect all sessions. */
+function reasonToSkip(error: unknown): string {
+  if (error instanceof HoldfastError && error.code !== "payload_too_large") {
+    throw error;
+  }
+  return error instanceof SyntaxError ? "the value isn't JSON" : String(error);
 }

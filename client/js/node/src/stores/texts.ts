@@ -84,6 +84,11 @@ export class Texts {
     return item && text !== null ? { text, etag: item.etag, ttl: item.ttl, sessionId: item.sessionId } : null;
   }
 
+  /** Reports whether a text exists, even if no secret decrypts it. */
+  async has(name: Name): Promise<boolean> {
+    return !!(await this.#items.get(name, this.#reading));
+  }
+
   /** Stores a text, and returns its new etag. */
   set(name: Name, text: string, { ttl, ...options }: Pick<SetOptions, "ttl" | "owner" | "ifMatch" | "ifAbsent">): Promise<string>;
   set(name: Name, text: string, options: Omit<SetOptions, "contentType">): Promise<string>;

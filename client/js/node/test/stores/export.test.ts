@@ -1,0 +1,87 @@
+import { Holdfast } from "@holdfast/node";
+import { HoldfastStore, type HoldfastStoreOptions } from "@holdfast/node/express-session";
+import { createTwin, type Twin } from "@holdfast/node/testing";
+import type { SessionData } from "express-session";
+import { beforeEach, expect, test } from "vitest";
+
+const hour = 3_600_000;
+
+let twin: Twin;
+/** The arguments of each SET. */
+let written: string[][];
+beforeEach(() => {
+  [twin, written] = [createTwin(), []];
+});
+
+const emptyRedis = {
+  call: async (command: string, ...args: string[]): Promise<unknown> => (command === "SCAN" ? ["0", []] : written.push(args)),
+};
+
+function open(options: HoldfastStoreOptions = {}, fetch: typeof globalThis.fetch = twin.fetch): HoldfastStore {
+  return new HoldfastStore({ holdfast: new Holdfast({ fetch, key: twin.key }), ...options });
+}
+
+const sessionOf = (user: string): SessionData => ({ user, cookie: { originalMaxAge: null } }) as SessionData;
+
+test("the export writes the serializer's text without the id, for the remaining lifetime", async () => {
+  const serializer = { stringify: (session: SessionData) => `v1${JSON.stringify(session)}`, parse: (text: string) => JSON.parse(text.slice(2)) };
+  const store = open({ serializer, secret: "secret", ttl: 7200 });
+  await store.set("a", sessionOf("ada"));
+  twin.advance(hour);
+  expect(await store.exportToRedis(emptyRedis, "shop:")).toEqual({ exported: 1, failed: [] });
+  const [key, text, unit, lifetime] = written[0]!;
+  expect([key, text, unit]).toEqual(["shop:a", 'v1{"user":"ada","cookie":{"originalMaxAge":null,"expires":null}}', "PX"]);
+  expect(Number(lifetime) / hour).toBeCloseTo(1, 1);
+});
+
+test("the export counts each session that it can't copy", async () => {
+  const store = open({ secret: "secret" });
+  await store.set("good", sessionOf("ada"));
+  await store.set("no room for the id", sessionOf("x".repeat(65_400)));
+  await open().set("id under the service key", sessionOf("bob"));
+  await open({ secret: "other" }).set("data under another secret", sessionOf("eve"));
+  await open({ secret: "secret", serializer: JSON }).set("unknown serializer", sessionOf("joe"));
+  const { exported, failed } = await store.exportToRedis(emptyRedis);
+  expect([exported, written.length]).toEqual([1, 1]);
+  expect(failed.map((reason) => /id is missing|doesn't decrypt|serializer/.exec(reason)?.[0]).sort()).toEqual([
+    "doesn't decrypt",
+    "id is missing",
+    "id is missing",
+    "serializer",
+  ]);
+});
+
+/** Returns a store that calls `happen` between listing its sessions and reading them. */
+function afterListing(happen: () => void): HoldfastStore {
+  let isFirst = true;
+  return open({}, async (url, init) => {
+    const response = await twin.fetch(url, init);
+    if (isFirst) {
+      happen();
+    }
+    isFirst = false;
+    return response;
+  });
+}
+
+test("a session that expires during the export is neither copied nor counted", async () => {
+  await open({ ttl: 60 }).set("a", sessionOf("ada"));
+  await open().set("b", sessionOf("bob"));
+  expect(await afterListing(() => twin.advance(hour)).exportToRedis(emptyRedis)).toEqual({ exported: 1, failed: [] });
+});
+
+test("the export fails as a whole if Holdfast or Redis does", async () => {
+  await open().set("a", sessionOf("ada"));
+  const full = { call: async (command: string) => (command === "SCAN" ? ["0", []] : Promise.reject(new Error("OOM"))) };
+  await expect(open().exportToRedis(full)).rejects.toThrow("OOM");
+  await expect(afterListing(() => (twin.outage = true)).exportToRedis(emptyRedis)).rejects.toMatchObject({ status: 503 });
+});
+
+test("the export rejects old sessions on any page, a key prefix, and an empty store", async () => {
+  await open().set("a", sessionOf("ada"));
+  const used = { call: async (_: string, cursor: string) => (cursor === "0" ? ["7", []] : ["0", ["sess:old"]]) };
+  await expect(open().exportToRedis(used)).rejects.toThrow("--scan --pattern 'sess:*'");
+  await expect(open().exportToRedis({ ...emptyRedis, ...{ options: { keyPrefix: "shop:" } } })).rejects.toThrow("keyPrefix");
+  await expect(open({ namespace: "other" }).exportToRedis(emptyRedis)).rejects.toThrow("has no sessions");
+  expect(written).toEqual([]);
+});
