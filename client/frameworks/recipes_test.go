@@ -172,6 +172,7 @@ func returnFetchedResponse(t *testing.T, s *shop) {
 func TestExpressGuide_WorksAsDocumented(t *testing.T) {
 	t.Parallel()
 	cluster := nodes.Start(t)
+	host, port, _ := strings.Cut(nodes.FreeAddresses(t, 1)[0], ":")
 	must.Do(t, build("apps", "env", "HOLDFAST_ADDR="+strings.Join(cluster.Addresses(), ","), "HOLDFAST_KEY="+cluster.Key, "SHOP_DIR="+t.TempDir(),
-		toolPath(t, "node"), "--test", "--test-timeout=120000", "--test-force-exit", "express-guide.test.js"))
+		"REDIS_HOST="+host, "REDIS_PORT="+port, toolPath(t, "node"), "--test", "--test-timeout=120000", "--test-force-exit", "express-guide.test.js"))
 }

@@ -1,17 +1,19 @@
-// Runs the samples of docs/express.md that need other packages. TestExpressGuide_WorksAsDocumented starts it.
+// Runs the samples of docs/express.md and docs/migration.md that need other packages. TestExpressGuide_WorksAsDocumented starts it.
 import { Holdfast } from "@holdfast/node";
 import { HoldfastStore } from "@holdfast/node/express-session";
 import { httpTransport } from "@holdfast/node/http";
 import { Module } from "@nestjs/common";
 import { NestFactory } from "@nestjs/core";
 import { RedisStore } from "connect-redis";
+import cookieSession from "cookie-session";
 import express from "express";
 import session from "express-session";
 import assert from "node:assert/strict";
-import { spawn } from "node:child_process";
+import { execFile, spawn } from "node:child_process";
 import { once } from "node:events";
 import { readFileSync } from "node:fs";
 import { test } from "node:test";
+import { promisify } from "node:util";
 import passport from "passport";
 import { createClient } from "redis";
 import { Server } from "socket.io";
@@ -22,10 +24,20 @@ const settings = { secret, resave: false, saveUninitialized: false };
 const holdfast = new Holdfast();
 const newStore = () => new HoldfastStore({ namespace: crypto.randomUUID(), user: ({ userId }) => userId, linkSessions: true });
 
-/** Runs the sample under a heading with these variables, and returns the value of an expression. */
+/** Returns the samples in a language under a heading of either page. */
+function samples(heading, language = "js") {
+  const pages = ["express", "migration"].map((name) => readFileSync(`../../../docs/${name}.md`, "utf8")).join("");
+  const [section] = pages.split(`# ${heading}\n`)[1].split("\n##");
+  return [...section.matchAll(new RegExp(`\`\`\`${language}\n(.*?)\`\`\``, "gs"))].map(([, code]) => code);
+}
+
+/** Runs the first sample under a heading with these variables, and returns the value of an expression. */
 function sample(heading, variables, result = "") {
-  const guide = readFileSync("../../../docs/express.md", "utf8");
-  const [, code] = /```js\n(.*?)```/s.exec(guide.slice(guide.indexOf(`# ${heading}\n`)));
+  return evaluate(samples(heading)[0], variables, result);
+}
+
+function evaluate(source, variables, result) {
+  const code = source.replace(/^import .*/gm, "");
   return (async () => {}).constructor(...Object.keys(variables), `${code}\nreturn ${result}`)(...Object.values(variables));
 }
 
@@ -120,4 +132,75 @@ test("the import from connect-redis", async (t) => {
   await assert.rejects(store.importFromRedis(redis), /could undo logouts/);
   assert.equal(await (await serve(t, express().use(session({ store, ...rolling })), jar)).get("/set"), "imported");
   assert.equal((await holdfast.user("imported").revokeAll()).revoked, 1);
+});
+
+/** Serves an app with a logout. Returns a function that requests a page with a browser's cookies, which are in a Map. */
+async function shop(t, app) {
+  app.get("/logout", ({ session }, response) => session.destroy(() => response.end()));
+  const { url } = await serve(t, app);
+  return async (cookies, path = "/set") => {
+    const response = await fetch(url + path, { headers: { cookie: [...cookies.values()].join("; ") } });
+    response.headers.getSetCookie().forEach((line) => cookies.set(line.split("=")[0], line.split(";")[0]));
+    return response.text();
+  };
+}
+
+test("the migration from cookie-session", async (t) => {
+  process.env.OLD_SECRET = "old secret";
+  const before = await shop(t, express().use(cookieSession({ name: "session", keys: [process.env.OLD_SECRET] })));
+  const ada = new Map();
+  await before(ada, "/set?userId=cookie");
+
+  const [app, store] = [express(), newStore()];
+  await sample("From cookies", { app, store, session, cookieSession });
+  const during = await shop(t, app);
+  assert.equal(await during(ada), "cookie");
+  const after = await shop(t, express().use(session({ store, ...settings })));
+  assert.equal(await after(ada), "cookie");
+
+  assert.equal(await store.revokeAll("cookie"), 1);
+  assert.equal(await during(ada), "", "the old cookie undoes the logout");
+});
+
+test("from connect-redis and back", async (t) => {
+  const port = process.env.REDIS_PORT;
+  const server = spawn("redis-server", ["--bind", process.env.REDIS_HOST, "--port", port, "--requirepass", "PASSWORD", "--save", ""]);
+  t.after(() => server.kill());
+  const run = (...command) => promisify(execFile)(command[0], command.slice(1));
+  const [name, clear] = samples("Make room in Redis", "sh").map((code) => code.replace("redis:6379", `${process.env.REDIS_HOST}:${port}`));
+  process.env.OLD_REDIS_URL = (await run("bash", "-ec", `${name} printenv OLD_REDIS_URL`)).stdout.trim();
+  const redis = await createClient({ url: process.env.OLD_REDIS_URL }).on("error", () => {}).connect();
+  t.after(() => redis.destroy());
+  const open = (store) => shop(t, express().use(session({ store, ...settings, cookie: { maxAge: 3_600_000 } })));
+  const [ada, bob, eve, joe] = [new Map(), new Map(), new Map(), new Map()];
+
+  let visit = await open(new RedisStore({ client: redis }));
+  await visit(ada, "/set?userId=ada");
+  await visit(eve, "/set?userId=eve");
+  await redis.set("cache", "1");
+
+  const store = new HoldfastStore({ user: ({ userId }) => userId, linkSessions: true });
+  await store.clear(); // other samples use the default namespace too
+  await sample("Switch from connect-redis", { store, redis });
+  visit = await open(store);
+  assert.deepEqual([await visit(ada), await visit(eve)], ["ada", "eve"]);
+  await visit(bob, "/set?userId=bob");
+  await visit(joe, "/set?userId=joe");
+  await visit(eve, "/logout");
+  await holdfast.user("joe").revokeAll();
+
+  const [script, replacement] = samples("Export Express sessions to Redis");
+  const runExport = () => run(process.execPath, "--input-type=module", "--eval", script);
+  await assert.rejects(runExport(), /could undo logouts/);
+  await run("bash", "-ec", clear);
+  assert.match((await runExport()).stdout, /exported 2 sessions, 0 failed/);
+  const back = await evaluate(replacement, { RedisStore, createClient }, "store");
+  t.after(() => back.client.destroy());
+  for (const key of await redis.keys("sess:*")) {
+    const ttl = await redis.ttl(key);
+    assert.ok(ttl > 3000 && ttl <= 3601, `expires in ${ttl} s`);
+  }
+  visit = await open(back);
+  assert.deepEqual(await Promise.all([ada, bob, eve, joe].map((browser) => visit(browser))), ["ada", "bob", "", ""]);
+  assert.equal(await redis.get("cache"), "1");
 });

@@ -174,6 +174,9 @@ type Node struct {
 	ended   chan struct{} // closed when the process has ended
 }
 
+// Binary returns the path of the holdfast command.
+func (n *Node) Binary() string { return n.command[0] }
+
 // FillDisk restarts the node as if its disk were nearly full, and waits until it serves requests.
 func (n *Node) FillDisk(t testing.TB) (makeRoom func()) {
 	t.Helper()
