@@ -6,7 +6,6 @@ import (
 	"fmt"
 	"io"
 	"net/http"
-	"os"
 	"path/filepath"
 
 	"github.com/spf13/cobra"
@@ -84,13 +83,9 @@ func (p *program) initNode(ctx context.Context, i *initFlags) error {
 		return err
 	}
 	return n.Create(ctx, fill, func() error {
-		start := "holdfast server"
-		if _, err := os.Stat("/run/systemd/system"); err == nil && checks.OwnerOf(n.DataDir) != os.Geteuid() {
-			start = "systemctl enable --now holdfast"
-		}
 		fmt.Fprintf(p.stderr, "Settings:    %s\nData:        %s\nCluster key: %s\n\n"+
 			"Keep a copy of the cluster key on another machine. The node can't start without it, and backups don't include it.\n"+
-			"Start the node with: %s\nGive these variables to your application. Its key is shown only once.\n\n", n.SettingsFile, n.DataDir, n.ClusterKeyFile, start)
+			"%s\nGive these variables to your application. Its key is shown only once.\n\n", n.SettingsFile, n.DataDir, n.ClusterKeyFile, n.NextStep())
 		_, err := fmt.Fprintf(p.stdout, "%s=%s\n%s=%s\n", settings.Variable("addr"), checks.OwnURL(n.Config), settings.Variable("key"), key)
 		return err
 	})

@@ -137,7 +137,8 @@ func TestInit_StartsNodeThatCommandsFind(t *testing.T) {
 		t.Errorf("the settings are:\n%s", s.read(ownSettings))
 	}
 	s.run("holdfast cluster status", 0, "healthy: a single node")
-	if _, said := s.shell(onPage(t, "holdfast check")); !regexp.MustCompile(`HOLDFAST (OK|WARNING: .*disk)`).MatchString(said) {
+	// The exit code depends on how full this machine's disk is.
+	if _, said := s.shell(onPage(t, "holdfast check")); !strings.Contains(said, "tolerance=0;0:") {
 		t.Error(said)
 	}
 	s.run("holdfast cluster status --addr 127.0.0.1:1", 1, "127.0.0.1:1")
@@ -171,6 +172,7 @@ func TestInit_RejectsMistakesBeforeWritingKey(t *testing.T) {
 		{"holdfast init --http-addr " + busy.Addr().String(), 1, "choose another with --http-addr"},
 		{"holdfast init --node-id 'a b'", 1, "node-id"},
 		{"holdfast init --data-dir data --cluster-key-file data/key", 1, "must be outside data-dir"},
+		{"mkdir -p shared/spool; holdfast init --data-dir shared", 1, "has other files"},
 		{"HOLDFAST_BOOTSTRAP_EXPECT=1 holdfast init", 1, "remove HOLDFAST_BOOTSTRAP_EXPECT"},
 		{"holdfast init --restore x", 2, "sessions"},
 		{"holdfast init --restore '' --sessions all", 2, "must not be empty"},
@@ -185,6 +187,7 @@ func TestInit_StartsOverAfterFailure(t *testing.T) {
 	t.Parallel()
 	needed.Time(t)
 	s := newOneServer(t)
+	s.run("mkdir -p "+ownData+"/lost+found", 0, "")
 	s.run("holdfast init > /dev/full", 1, "no space left") // nobody has seen the API key
 	s.run("holdfast server", 1, "didn't finish: run holdfast init again")
 	s.setUp()

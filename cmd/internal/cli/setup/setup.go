@@ -91,10 +91,26 @@ func (n *Node) checkPlaces() error {
 	if inside, err := filepath.Rel(n.DataDir, n.ClusterKeyFile); err == nil && filepath.IsLocal(inside) {
 		return errors.New("cluster-key-file: must be outside data-dir, so that a copy of the data doesn't include its key")
 	}
-	program, _ := os.Executable()
 	mounts, _ := os.ReadFile("/proc/self/mountinfo")
-	lost := program == "/holdfast" && filepath.Dir(n.ClusterKeyFile) == config.SystemDir && !strings.Contains(string(mounts), " "+config.SystemDir+" ")
+	lost := inImage() && filepath.Dir(n.ClusterKeyFile) == config.SystemDir && !strings.Contains(string(mounts), " "+config.SystemDir+" ")
 	return settings.Check(!lost, "the cluster key would be lost with this container: mount a volume at %s", config.SystemDir)
+}
+
+// inImage reports whether this program runs in a container of Holdfast's image.
+func inImage() bool {
+	program, _ := os.Executable()
+	return program == "/holdfast"
+}
+
+// NextStep says how to start the node.
+func (n *Node) NextStep() string {
+	switch {
+	case inImage():
+		return "Start the node's container with the same volumes."
+	case checks.OwnerOf(n.DataDir) != os.Geteuid():
+		return "Start the node with: systemctl enable --now holdfast"
+	}
+	return "Start the node with: holdfast server"
 }
 
 // Create writes the node's files and forms its cluster. The node then runs on a port that no application knows, while fill
@@ -106,8 +122,10 @@ func (n *Node) Create(ctx context.Context, fill func(ctx context.Context, addr s
 		}
 	}
 	lock, err := datadir.LockDir(filepath.Dir(n.SettingsFile))
-	if err != nil {
-		return fmt.Errorf("another holdfast init may be running: %w", err)
+	if errors.Is(err, datadir.ErrDirInUse) {
+		return errors.New("nothing was changed: another holdfast init is running")
+	} else if err != nil {
+		return err
 	}
 	defer lock.Close()
 	if err := n.prepare(); err != nil {
@@ -176,6 +194,8 @@ func (n *Node) mayForm(hasKey bool) error {
 		return fmt.Errorf("%s already has a node's data. For another API key, start the node and run holdfast keys create", n.DataDir)
 	case rejoins || len(n.Join) > 0:
 		return errors.New("this node belongs to a cluster with other nodes: start it, and it gets the data from them")
+	case len(unfinished) == 0 && isForeign(n.DataDir):
+		return fmt.Errorf("%s has other files: choose a directory for the node alone, such as %s", n.DataDir, filepath.Join(n.DataDir, "holdfast"))
 	case n.BootstrapExpect != 0:
 		return fmt.Errorf("remove %s from %s and from the environment", settings.Variable("bootstrap-expect"), n.SettingsFile)
 	case n.restore && !hasKey:
@@ -199,6 +219,14 @@ func hasData(dir string) bool {
 	}
 	last, err := cluster.LastIndex(dir)
 	return err != nil || last > 0
+}
+
+// isForeign reports whether a directory has files, although no node has used it. Create must not delete them or change their owner.
+func isForeign(dir string) bool {
+	entries, _ := os.ReadDir(dir) // the caller has opened it
+	return isMissing(datadir.TablePath(dir)) && slices.ContainsFunc(entries, func(e fs.DirEntry) bool {
+		return e.Name() != "lost+found" && !strings.HasPrefix(e.Name(), "."+datadir.UnfinishedFile)
+	})
 }
 
 func isMissing(path string) bool {
@@ -245,7 +273,7 @@ func (n *Node) form(ctx context.Context, fill func(ctx context.Context, addr str
 	if server.AwaitReady(forming) {
 		err = fill(ctx, server.Addr())
 	} else {
-		err = fmt.Errorf("the node didn't become ready: %w", forming.Err())
+		err = fmt.Errorf("the node didn't become ready: %w", context.Cause(forming))
 	}
 	stop()
 	return errors.Join(err, <-stopped, server.Close())
