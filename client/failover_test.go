@@ -50,6 +50,23 @@ func (w *traffic) count(began time.Time) {
 // A counter increments a stored number, which begins with 0, and returns the new value. Its n-th call must return n.
 type counter func(ctx context.Context, n int) (int, error)
 
+func TestFailover_WaitsForOnlyNodeToRestart(t *testing.T) {
+	cluster := nodes.StartOne(t)
+	node, hf := cluster.Leader(t), newClient(t, cluster, 0)
+	visit := visitByClient(t, [2]*holdfast.Client{hf, hf})
+	for i, stop := range []func(){func() { node.Terminate(t) }, node.Kill} {
+		stop()
+		var call sync.WaitGroup
+		call.Go(func() {
+			if got, err := visit(t.Context(), i+1); err != nil || got != i+1 {
+				t.Errorf("restart %d: got %d, %v", i+1, got, err)
+			}
+		})
+		node.Start(t)
+		call.Wait()
+	}
+}
+
 // Each visitor repeatedly increments a number of its own. A wrong number means that a write was lost or executed twice,
 // or that a read missed a write.
 func TestFailover_LosesNothingWhileLeadersDie(t *testing.T) {
