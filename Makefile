@@ -249,6 +249,9 @@ test-helm: ## Test one part: test the Helm chart in deploy/helm
 test-kubernetes: build ## Test one part: run the manual's procedures on the Kubernetes cluster in HOLDFAST_TEST_CONTEXT; it drains a machine
 	@test -n "$$HOLDFAST_TEST_CONTEXT" || { echo "set HOLDFAST_TEST_CONTEXT to the kubectl context of a test cluster: see docs/contributing/test-methods.md" >&2; exit 2; }
 	cd deploy/helm && $(GO) test $(GO_TEST_FLAGS) -count=1 -timeout 60m -v ./live
+.PHONY: test-docker
+test-docker: pack-js ## Test one part: build the image, and run both Compose files on this machine's Docker engine
+	@$(WITH_NODE) scripts/test-docker
 manifests: ## Build and publish: write the manifests in deploy/kubernetes from the Helm chart
 	@scripts/ci-packages helm && cd deploy/helm && $(GO) test $(GO_TEST_FLAGS) -count=1 -run TestChart_GeneratesPlainManifests . -update
 
@@ -291,7 +294,7 @@ lint-new: ## Everyday: run ESLint, ruff, and mypy on the files that were added a
 .PHONY: test-workflows
 test-workflows: export PATH := $(HOME)/.cache/holdfast/actionlint/bin:$(PATH)
 test-workflows: ## Test one part: lint the workflows in .github, and the scripts that publish releases
-	@scripts/ci-packages actionlint || { test "$$HOLDFAST_TOOLS" != required; exit; }; actionlint && shellcheck scripts/bench/pages/prepare scripts/failures-last scripts/flaky scripts/lint/run scripts/publish scripts/publish-packages scripts/test-side-by-side scripts/version
+	@scripts/ci-packages actionlint || { test "$$HOLDFAST_TOOLS" != required; exit; }; actionlint && shellcheck scripts/bench/pages/prepare scripts/failures-last scripts/flaky scripts/lint/run scripts/publish scripts/publish-packages scripts/test-docker scripts/test-side-by-side scripts/version
 
 .PHONY: vuln
 vuln: ## Find faults: look for known vulnerabilities in what the server and the Go client use; needs the network

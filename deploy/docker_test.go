@@ -245,6 +245,28 @@ func TestCompose_ConnectsNodesAndBalancer(t *testing.T) {
 	}
 }
 
+func TestCompose_OneServerKeepsKeyApartAndPortsOnLoopback(t *testing.T) {
+	var file struct{ Services map[string]composeService }
+	readYAML(t, "docker/one-server/compose.yaml", &file)
+	node, settings := file.Services["holdfast"], imageSettings(t)
+	if got := strings.Join(node.Volumes, " "); got != "data:/var/lib/holdfast key:/etc/holdfast" {
+		t.Errorf("the volumes are %s", got)
+	}
+	if stop, err := time.ParseDuration(node.StopGracePeriod); err != nil || stop < stopTime(t, node.Environment) {
+		t.Errorf("the node has %s to stop and may need %s", node.StopGracePeriod, stopTime(t, node.Environment))
+	}
+	settings["HOLDFAST_NODE_ID"] = "n1" // from holdfast init
+	maps.Copy(settings, node.Environment)
+	accepted(t, settings)
+	for name, s := range file.Services {
+		for _, port := range s.Ports {
+			if !strings.HasPrefix(port, "127.0.0.1:") {
+				t.Errorf("%s is open to every network: %s", name, port)
+			}
+		}
+	}
+}
+
 func TestCompose_PrometheusConfigIsValid(t *testing.T) {
 	dir := t.TempDir()
 	for name, source := range map[string]string{"prometheus.yml": "docker/prometheus.yml", "alerts.yaml": "monitoring/alerts.yaml"} {

@@ -11,9 +11,8 @@ x-node: &node
   read_only: true
   cap_drop: [ALL]
   security_opt: ["no-new-privileges:true"]
-  ulimits:
-    nofile: 65536
-    core: 0
+  # A core dump would contain session data and keys. The node raises its limit on open files as far as the engine allows.
+  ulimits: {core: 0}
 
 x-environment: &environment
   HOLDFAST_JOIN: 10.97.0.11:7101,10.97.0.12:7101,10.97.0.13:7101
@@ -65,7 +64,7 @@ services:
       holdfast: {ipv4_address: 10.97.0.10}
 
   prometheus:
-    image: prom/prometheus:v2.53.4
+    image: prom/prometheus:v3.13.4
     volumes: ["./prometheus.yml:/etc/prometheus/prometheus.yml:ro", "../monitoring/alerts.yaml:/etc/prometheus/alerts.yaml:ro", "prometheus:/prometheus"]
     ports: ["127.0.0.1:9090:9090"]
     networks:
