@@ -215,14 +215,7 @@ func (f figures) throughput() string {
 	} {
 		rows = append(rows, l.title+" | "+f.compared("bench", l.row, "Holdfast", "nats", perSecond, rounded))
 	}
-	failed := 0
-	for _, c := range record[results.Bench](f.t, "bench").Cells {
-		failed += int(c.Errors)
-	}
-	if failed == 0 {
-		return table(rows) + "\n\nNo request failed."
-	}
-	return table(rows) + fmt.Sprintf("\n\nRequests to NATS that failed: %d. None to Holdfast did.", failed)
+	return table(rows)
 }
 
 func (f figures) latency() string {
