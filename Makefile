@@ -355,7 +355,7 @@ bin/relay:
 chaos-bins: build build-js bin/relay
 	$(GO) build -tags chaos -o bin/holdfast-chaos ./cmd/holdfast
 	GO='$(GO)' scripts/build-released bin/holdfast-older
-	@scripts/ci-packages nftables strace haproxy nginx
+	@scripts/ci-packages iproute2 e2fsprogs nftables strace haproxy nginx
 
 .PHONY: chaos
 chaos: chaos-bins ## Find faults: inject FAULTS=kill-leader,cut-leader (or degrees, pairs, or all) into real nodes for FOR=1m, each at least once, and check all answers; NODES=3,5
@@ -371,5 +371,5 @@ chaos-all: chaos-bins ## Find faults: inject all faults on three and on five nod
 
 .PHONY: chaos-short
 chaos-short: build build-js bin/relay ## Find faults: a short run for every commit: a few faults on three and on five nodes, in about 5 minutes
-	@scripts/ci-packages nftables strace haproxy nginx
+	@scripts/ci-packages iproute2 e2fsprogs nftables strace haproxy nginx
 	$(WITH_NODE) $(GO) run ./scripts/chaos -bin bin/holdfast -short $(ARGS)
