@@ -10,7 +10,7 @@ permissions:
 
 jobs:
   repeat:
-    runs-on: ubuntu-latest
+    runs-on: ubuntu-24.04
     timeout-minutes: 150
     steps:
       - uses: actions/checkout@v6

@@ -15,7 +15,7 @@ jobs:
 
   # The build runs the scripts of dependencies, so it can't get a token that publishes.
   build:
-    runs-on: ubuntu-latest
+    runs-on: ubuntu-24.04
     timeout-minutes: 60
     steps:
       - uses: actions/checkout@v6
@@ -41,7 +41,7 @@ jobs:
   # npm and PyPI trust this file's name and this job's environment, so neither can be renamed without telling them.
   publish:
     needs: [ci, build]
-    runs-on: ubuntu-latest # npm's trusted publishing rejects self-hosted runners
+    runs-on: ubuntu-24.04 # npm's trusted publishing rejects self-hosted runners
     timeout-minutes: 180 # npm can take 90 minutes to scan the binaries
     environment: release
     permissions:
@@ -56,7 +56,7 @@ jobs:
         with:
           name: dist
           path: dist
-      - uses: mamba-org/setup-micromamba@v2
+      - uses: mamba-org/setup-micromamba@v3
         with:
           init-shell: none
       - run: make publish TAG="$GITHUB_REF_NAME"
