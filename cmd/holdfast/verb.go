@@ -76,7 +76,8 @@ func (p *program) command(v verb) *cobra.Command {
 			}
 		}
 		complaints := v.complaints()
-		if errors.Is(complaints, remote.ErrNoKey) && p.useDevCluster(cmd) {
+		lacksKey := errors.Is(complaints, remote.ErrNoKey) || errors.Is(complaints, checks.ErrNothingToCheck) && !cmd.Flags().Changed("key")
+		if lacksKey && p.useDevCluster(cmd) {
 			complaints = v.complaints()
 		}
 		if faults := v.faults(cmd, read, complaints); len(faults) > 0 {

@@ -17,6 +17,9 @@ import (
 // doctorTimeout limits each check that uses the network.
 const doctorTimeout = 3 * time.Second
 
+// ErrNothingToCheck means that the flags of `holdfast doctor` name no machine, cluster, or page.
+var ErrNothingToCheck = errors.New("add a server's flags or --config to check this machine, or --addr to check a running cluster. With the systemd unit, run as root: set -a; . /etc/holdfast/holdfast.env; holdfast doctor")
+
 // Doctor holds the flags of `holdfast doctor`: those of a server, for checks on this machine, and those of a client, for
 // checks of a running cluster.
 type Doctor struct {
@@ -45,14 +48,15 @@ func (d *Doctor) Local() bool {
 func (d *Doctor) Check() error {
 	_, setUpKey := UseSetUpNode(os.Environ())
 	d.Key = cmp.Or(d.Key, remote.ClusterKey(cmp.Or(d.Server.ClusterKeyFile, setUpKey)))
-	var site error
+	var target error
 	if d.URL != "" {
-		_, site = parseSite(d.URL)
+		_, target = parseSite(d.URL)
+	} else if !d.Local() && len(d.Addrs) == 0 {
+		target = ErrNothingToCheck
 	}
-	return errors.Join(site,
+	return errors.Join(target,
 		settings.OneOf("output", d.Output, output.Table, output.JSON),
 		remote.CheckAddrs(d.Addrs),
-		settings.Check(d.Local() || len(d.Addrs) > 0 || d.URL != "", "add a server's flags or --config to check this machine, or --addr to check a running cluster. With the systemd unit, run as root: set -a; . /etc/holdfast/holdfast.env; holdfast doctor"),
 	)
 }
 

@@ -67,6 +67,8 @@ func TestManual_FirstPagesMatchCommandOutput(t *testing.T) {
 		}
 		if name == "docs/tour.md" {
 			checkNoWarning(t, dir)
+			// The status suggests doctor. On a busy machine, any of its checks may fail.
+			typeCommand(t, dir, "env -i bin/holdfast doctor | tail -1", "… ok, … warn, … FAIL")
 		}
 	}
 	checkStatusOfInstall(t, dir, port)
