@@ -76,3 +76,10 @@ func TestHAProxy_SectionNamesAreUnique(t *testing.T) {
 		}
 	}
 }
+
+// The file is included in a main configuration, and Debian's turns compression on.
+func TestNginx_KeepsETagsStrong(t *testing.T) {
+	if !strings.Contains(read(t, "lb/nginx.conf"), "\n    gzip off;") {
+		t.Error("the server inherits the setting gzip")
+	}
+}
