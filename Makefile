@@ -271,6 +271,12 @@ test-release: UNCOMMITTED := -uncommitted
 test-release: build release ## Test one part: build the release for this platform, and install each of its files as a user would
 	@$(call TOGETHER,-j2 test-installs test-packages)
 
+.PHONY: test-arm64
+test-arm64: build ## Test one part: run an arm64 node under QEMU beside two amd64 nodes, and compare their data
+	GOARCH=arm64 $(GO) build -o bin/holdfast-arm64 ./cmd/holdfast
+	@scripts/ci-packages qemu-user-static
+	scripts/test-arm64
+
 .PHONY: test-installs test-packages
 test-installs: bin/gotestsum
 	@cd scripts/release && $(ROOT)/bin/gotestsum --format pkgname-and-test-fails -- $(GO_TEST_FLAGS) -count=1 . -args -dist $(ROOT)/dist
@@ -294,7 +300,7 @@ lint-new: ## Everyday: run ESLint, ruff, and mypy on the files that were added a
 .PHONY: test-workflows
 test-workflows: export PATH := $(HOME)/.cache/holdfast/actionlint/bin:$(PATH)
 test-workflows: ## Test one part: lint the workflows in .github, and the scripts that publish releases
-	@scripts/ci-packages actionlint || { test "$$HOLDFAST_TOOLS" != required; exit; }; actionlint && shellcheck scripts/bench/pages/prepare scripts/failures-last scripts/flaky scripts/lint/run scripts/publish scripts/publish-packages scripts/test-docker scripts/test-side-by-side scripts/version
+	@scripts/ci-packages actionlint || { test "$$HOLDFAST_TOOLS" != required; exit; }; actionlint && shellcheck scripts/bench/pages/prepare scripts/failures-last scripts/flaky scripts/lint/run scripts/publish scripts/publish-packages scripts/test-arm64 scripts/test-docker scripts/test-side-by-side scripts/version
 
 .PHONY: vuln
 vuln: ## Find faults: look for known vulnerabilities in what the server and the Go client use; needs the network
