@@ -35,7 +35,7 @@ async function open(t, path, options) {
   return page;
 }
 
-/** Questions that people type, and the page that must be among the first three results. */
+/** Questions that people type, and the page or section that must be among the first three results. */
 const questions = {
   "how do I log a user out everywhere": "logout",
   "log a user out of all devices": "logout",
@@ -59,16 +59,18 @@ const questions = {
   "why doesn't my cookie work": "cookies",
   "I want to use keycloak": "providers",
   "put a login in front of an app with nginx": "forward-auth",
+  "how many nodes": "install#choose-the-number-of-nodes",
+  "503 errors": "trouble#writes-fail-or-no-leader-is-elected",
 };
 
 for (const [question, name] of Object.entries(questions)) {
-  test(`searching for "${question}" finds ${name}.md`, async (t) => {
+  test(`searching for "${question}" finds ${name}`, async (t) => {
     const page = await open(t, "");
     await page.getByRole("button", { name: "Search" }).click();
     await page.locator("#localsearch-input").fill(question);
     await page.locator("a.result").first().waitFor();
     const found = await page.locator("a.result").evaluateAll((all) => all.slice(0, 3).map((each) => each.getAttribute("href")));
-    assert(found.some((link) => link?.startsWith(`/holdfast/docs/${name}.html`)), `got ${found.join(", ")}`);
+    assert(found.some((link) => link?.startsWith(`/holdfast/docs/${name.replace(/#|$/, ".html$&")}`)), `got ${found.join(", ")}`);
   });
 }
 

@@ -38,7 +38,7 @@ export const keywords: Record<string, string> = {
   "frontend#react-without-nextjs": "SPA single-page Vite",
   "frontend#serve-the-app-from-another-origin": "CORS cross-domain, ajax axios fetch credentials, separate frontend and backend",
   "impersonation#impersonation": "admin login as another user, switch masquerade",
-  "install#choose-the-number-of-nodes": "minimum maximum cluster size, single two 2 even, quorum, fault tolerance",
+  "install#choose-the-number-of-nodes": "how many nodes, minimum maximum cluster size, single two 2 even, quorum, fault tolerance",
   "install#plan-cpu-memory-and-disks": "hardware requirements, sizing",
   "install#turn-on-tls": "HTTPS certificate renewal, encrypt communication between nodes",
   "javascript#cookies": "rename custom cookie name prefix path",
@@ -90,5 +90,6 @@ export const keywords: Record<string, string> = {
   "trouble#one-user-cant-log-in": "randomly unexpectedly logged out",
   "trouble#the-disk-is-full": "out of space, database file grows, shrink compact defragment",
   "trouble#the-majority-is-lost": "recover lost quorum, force new cluster",
+  "trouble#writes-fail-or-no-leader-is-elected": "503 errors, service unavailable",
   "webhooks#webhooks": "callback hook listener notification, on login logout expiry",
 };
