@@ -147,7 +147,7 @@ func limitTable(t *testing.T) string {
 		{"session data", bytes(limits, "MaxDataBytes") + " of canonical JSON, " + number(limits, "MaxDepth") + " levels deep"},
 		{"sessions per user, in each tenant with a key and outside them", number("fsm", "MaxUserSessions")},
 		{"sessions evicted by one login", number("fsm", "maxEvictions")},
-		{"timeouts a service key can request", "idle " + kept(limits, "MaxIdle") + ", absolute " + kept(limits, "MaxAbsolute") + "; a login JWT can only shorten `--idle-timeout` and `--absolute-timeout`"},
+		{"timeouts a service key can request", "idle from twice `--touch-interval` (2 minutes by default) to " + kept(limits, "MaxIdle") + ", absolute up to " + kept(limits, "MaxAbsolute") + "; a login JWT can only shorten `--idle-timeout` and `--absolute-timeout`"},
 		{`"log out everywhere"`, "rejects earlier login JWTs for " + kept(limits, "MaxAbsolute")},
 		{"user ID, tenant ID, item owner", bytes(limits, "MaxUserIDBytes") + " bytes"},
 		{"login issuer, subject, `sid`", bytes(limits, "MaxSubjectBytes") + " bytes each"},
