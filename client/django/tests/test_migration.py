@@ -92,8 +92,7 @@ class MigrationTests(SimpleTestCase):
 
     def shell(self, commands: str) -> None:
         script = commands.replace("python manage.py", f"{sys.executable} -m django")
-        done = subprocess.run(["bash", "-ec", script], cwd=self.directory, env=self.env, capture_output=True, text=True)
-        self.assertEqual(done.returncode, 0, commands + done.stderr)
+        subprocess.run(["bash", "-ec", script], cwd=self.directory, env=self.env, stdout=subprocess.DEVNULL, check=True)
 
     def start(self) -> None:
         (address,) = free_ports(1, "127.0.0.1")
