@@ -67,13 +67,24 @@ func TestNoTenantKey_LogsOutOldAndNewSessionsButNoTenant(t *testing.T) {
 
 func TestNoTenantKey_ReadsOnlyWhatHasNoTenant(t *testing.T) {
 	m := NewLog(t, 1).RaisedTo(format.LevelRetention).Members[0]
-	own := m.Login("ada", "{}").Token.ID
+	profile := session.Profile{Email: "ada@example.com", Name: "ada"}
+	own := m.Created(session.Create{Actor: Service(), UserID: "ada", Profile: profile}).Token.ID
 	for _, user := range []string{"ada", "bob"} {
-		m.Created(session.Create{Actor: Service(), UserID: user, TenantID: "acme"})
+		m.Created(session.Create{Actor: Service(), UserID: user, TenantID: "acme", Profile: profile})
 	}
 	ctx, none := t.Context(), session.NoTenant
-	if got := must.Get(m.List(ctx, session.List{UserID: "ada", TenantID: none}))(t); len(got.Sessions) != 1 || got.Sessions[0].ID != own || got.Total > 1 {
-		t.Errorf("sessions: %+v", got)
+	for name, ask := range map[string]session.List{
+		"all":        {},
+		"by user":    {UserID: "ada"},
+		"by email":   {Profile: session.ProfileFilter{Email: profile.Email}},
+		"by name":    {Profile: session.ProfileFilter{Name: profile.Name}},
+		"by device":  {Match: func(*session.Device) bool { return true }},
+		"by profile": {MatchUser: func(string, session.Profile) bool { return true }},
+	} {
+		ask.TenantID = none
+		if got := must.Get(m.List(ctx, ask))(t); len(got.Sessions) != 1 || got.Sessions[0].ID != own || got.Total > 1 {
+			t.Errorf("sessions %s: %+v", name, got)
+		}
 	}
 	if got := must.Get(m.ListUsers(ctx, session.ListUsers{TenantID: none}))(t).Users; !slices.Equal(got, []session.User{{ID: "ada", Sessions: 1, LastLogin: own.Time()}}) {
 		t.Errorf("users: %+v", got)

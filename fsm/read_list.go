@@ -79,7 +79,7 @@ func (s *Sessions) List(ctx context.Context, l session.List) (session.Page, erro
 		return session.Page{}, err
 	}
 	list.searchEffort = beginSearch(ctx)
-	isSearch := l.Filters() || l.UserID == "" && l.TenantID == ""
+	isSearch := l.Filters() || list.scansAll()
 	if err = s.readPage(ctx, isSearch, list.readBatch); err != nil {
 		return session.Page{}, err
 	}
@@ -185,20 +185,30 @@ func (l *lister) readBatch(v *machine.View) (more bool, err error) {
 	return more, cmp.Or(err, fault)
 }
 
+// scansAll reports whether no index has the wanted sessions. The index by tenant lacks those without a tenant.
+func (l *lister) scansAll() bool {
+	return l.want.UserID == "" && session.TenantOf(l.want.TenantID) == ""
+}
+
+// unread returns the range of the sessions that are older than l.last.
+func (l *lister) unread() (from, to []byte) {
+	if l.last.IsZero() {
+		return []byte{format.PrefixSession}, []byte{format.PrefixSession + 1}
+	}
+	return []byte{format.PrefixSession}, format.SessionKey(l.last)
+}
+
 // scan calls fn for the sessions after l.last, the newest first, until it returns false.
 func (l *lister) scan(v *machine.View, fn func(session.ID) bool) error {
 	var prefix []byte
 	switch {
+	case l.scansAll():
+		from, to := l.unread()
+		return v.KeysBack(from, to, func(key []byte) bool { return fn(format.TailID(key)) })
 	case l.want.UserID != "":
 		prefix = format.UserPrefix(l.want.UserID)
-	case l.want.TenantID != "":
-		prefix = format.TenantPrefix(l.want.TenantID)
 	default:
-		from, to := []byte{format.PrefixSession}, []byte{format.PrefixSession + 1}
-		if !l.last.IsZero() {
-			to = format.SessionKey(l.last)
-		}
-		return v.KeysBack(from, to, func(key []byte) bool { return fn(format.TailID(key)) })
+		prefix = format.TenantPrefix(l.want.TenantID)
 	}
 	from, to := prefix, format.PrefixEnd(prefix)
 	if !l.last.IsZero() {
