@@ -80,6 +80,17 @@ func listRequest(c *request.Call) (req session.List, err error) {
 	return req, err
 }
 
+// searcher returns the group whose share of the node the caller's searches use.
+func searcher(c *request.Call) session.Searcher {
+	switch {
+	case c.IsOperator(), c.IsSupport():
+		return session.SearcherStaff
+	case session.TenantOf(c.Caller.Key.Tenant) != "":
+		return session.SearcherTenant
+	}
+	return session.SearcherApp
+}
+
 // searchRequest reads the parameters that only a key without Holdfast-Session may send. A service key must name a person or a
 // tenant: a backend that does not know its user must not get the sessions of all users.
 func searchRequest(c *request.Call, req *session.List) (err error) {
@@ -94,6 +105,7 @@ func searchRequest(c *request.Call, req *session.List) (err error) {
 		return session.ErrInvalidRequest.With("a service key without Holdfast-Session needs ?user_id=, ?tenant_id=, ?email=, or ?name=; " +
 			"support and operator keys also list the sessions of all users")
 	}
+	req.Searcher = searcher(c)
 	if req.MatchUser, err = userFilter(c); err != nil {
 		return err
 	}

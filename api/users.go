@@ -14,7 +14,7 @@ func (s *Server) listUsers(c *request.Call) error {
 	if err != nil {
 		return err
 	}
-	req := session.ListUsers{Consistency: at}
+	req := session.ListUsers{Searcher: searcher(c), Consistency: at}
 	if req.Prefix, _, err = c.Query("prefix"); err != nil {
 		return err
 	}

@@ -2,6 +2,7 @@ package fsm
 
 import (
 	"context"
+	"time"
 
 	"github.com/holdfastdb/holdfast/fsm/format"
 	"github.com/holdfastdb/holdfast/fsm/machine"
@@ -14,6 +15,7 @@ const (
 	ListBatch         = listBatch
 	MaxSearched       = maxSearched
 	SavedLogoutPause  = savedLogoutPause
+	SearchBurst       = searchBurst
 	SweepAnyway       = sweepAnyway
 	SweepBatch        = sweepBatch
 	SweepOwed         = sweepOwed
@@ -62,4 +64,9 @@ func (s *Sessions) Stall() {
 	s.stalls.mu.Lock()
 	defer s.stalls.mu.Unlock()
 	s.stalls.beat = s.stalls.beat.Add(-minStall)
+}
+
+// SpendSearches pretends that a group's searches have just read this many batches.
+func (s *Sessions) SpendSearches(by session.Searcher, batches int) {
+	s.searches[by].saved.ReserveN(time.Now(), batches)
 }

@@ -3,7 +3,6 @@ package fsm
 import (
 	"cmp"
 	"context"
-	"time"
 
 	"github.com/holdfastdb/holdfast/fsm/format"
 	"github.com/holdfastdb/holdfast/fsm/machine"
@@ -43,22 +42,6 @@ const (
 	// maxPageBytes limits the data on one page of a list, so that a few large responses do
 	// not exhaust the memory. A page of the default length always fits.
 	maxPageBytes = 4 << 20
-
-	// maxSearched and maxSearchTime limit what a list reads for one page, including the rows that
-	// have ended and await the sweep. At the limit, the page is returned even if it is not full.
-	maxSearched   = 20_000
-	maxSearchTime = 2 * time.Second
-	// searchRate is how many batches a second all searches of this node read together. With it,
-	// constant searching takes 2 % of a core, and the p99 latency of other requests rises by a
-	// tenth. At twice the rate it rises by a half. A single search is not slowed down, because
-	// the node saves up searchBurst batches.
-	searchRate  = 30
-	searchBurst = maxSearched/listBatch + 1
-	// searchPause is the pause between two batches of a search.
-	searchPause = 4 * time.Millisecond
-	// searchUnit is the size of a session that counts as another one for listBatch and
-	// maxSearched, because its value must be read to verify the checksum.
-	searchUnit = 8 << 10
 )
 
 // List returns live sessions, the newest first: those of a user, of a tenant, of a user in a
@@ -69,7 +52,7 @@ func (s *Sessions) List(ctx context.Context, l session.List) (session.Page, erro
 	if err != nil {
 		return session.Page{}, err
 	}
-	list := lister{want: &l, limit: limit, saved: s.saved}
+	list := lister{want: &l, limit: limit, saved: s.saved, searchEffort: beginSearch(ctx)}
 	if l.Cursor != "" {
 		if list.last, err = session.ParseID(l.Cursor); err != nil {
 			return session.Page{}, session.ErrInvalidRequest.With("the cursor is not valid: use the one that the previous page has returned")
@@ -78,62 +61,22 @@ func (s *Sessions) List(ctx context.Context, l session.List) (session.Page, erro
 	if list.page.Now, err = s.waitReadable(ctx, l.Consistency); err != nil {
 		return session.Page{}, err
 	}
-	list.searchEffort = beginSearch(ctx)
-	isSearch := l.Filters() || list.scansAll()
-	if err = s.readPage(ctx, isSearch, list.readBatch); err != nil {
+	if l.Filters() || list.scansAll() {
+		list.share = &s.searches[l.Searcher]
+	}
+	if l.Filters() && list.scansAll() {
+		list.warm = func() {
+			from, to := list.unread()
+			s.machine.WarmBack(from, to, listBatch+1)
+		}
+	}
+	if err = s.readPage(ctx, &list.searchEffort, list.readBatch); err != nil {
 		return session.Page{}, err
 	}
 	if l.Filters() && !list.last.IsZero() {
 		list.page.SearchedTo = list.last.Time()
 	}
 	return list.page, nil
-}
-
-// readPage calls readBatch until it reports that the page is complete. For a search, it waits
-// in between, so that other requests are hardly slower.
-func (s *Sessions) readPage(ctx context.Context, isSearch bool, readBatch func(*machine.View) (more bool, err error)) error {
-	for more := true; more; {
-		if isSearch && s.searches.Wait(ctx) != nil {
-			return session.ErrOverloaded.With("too many searches run on this node: try again, or ask another node")
-		}
-		err := s.machine.View(func(v *machine.View) (err error) {
-			more, err = readBatch(v)
-			return err
-		})
-		if err != nil {
-			return err
-		}
-		if more && ctx.Err() != nil {
-			return errListTooSlow
-		}
-		if more && isSearch {
-			time.Sleep(searchPause)
-		}
-	}
-	return nil
-}
-
-var errListTooSlow = session.ErrOverloaded.With("the list took too long: ask for a smaller page")
-
-// searchEffort is what a list has done for one page.
-type searchEffort struct {
-	until time.Time
-	read  int // rows that were read, see searchUnit
-}
-
-// beginSearch allows a page at most half of the time that the request has left.
-func beginSearch(ctx context.Context) searchEffort {
-	allowed := maxSearchTime
-	if deadline, ok := ctx.Deadline(); ok {
-		allowed = min(allowed, time.Until(deadline)/2)
-	}
-	return searchEffort{until: time.Now().Add(allowed)}
-}
-
-// exhausted reports whether the page must be returned even if it is not full. Every page reads
-// at least one batch, so the cursor always advances.
-func (e *searchEffort) exhausted() bool {
-	return e.read >= maxSearched || e.read >= listBatch && time.Now().After(e.until)
 }
 
 // lister reads one page of sessions.

@@ -19,11 +19,12 @@ func (s *Sessions) ListUsers(ctx context.Context, q session.ListUsers) (session.
 	if err = cmp.Or(err, session.ValidUserID(q.Prefix), session.ValidUserID(q.Cursor)); err != nil {
 		return session.UserPage{}, err
 	}
+	list := userLister{want: &q, limit: limit, search: spelling.NewSearch(q.Prefix, q.Whole), from: q.Cursor, searchEffort: beginSearch(ctx)}
+	list.share = &s.searches[q.Searcher]
 	if _, err := s.waitReadable(ctx, q.Consistency); err != nil {
 		return session.UserPage{}, err
 	}
-	list := userLister{want: &q, limit: limit, search: spelling.NewSearch(q.Prefix, q.Whole), from: q.Cursor, searchEffort: beginSearch(ctx)}
-	err = s.readPage(ctx, true, list.readBatch)
+	err = s.readPage(ctx, &list.searchEffort, list.readBatch)
 	return list.page, err
 }
 
@@ -128,7 +129,8 @@ func inTenant(v *machine.View, tenant string, id session.ID) (bool, error) {
 // maxTenantsLike limits the result of TenantsLike.
 const maxTenantsLike = 50
 
-// TenantsLike returns the tenants with sessions whose ids look like the given one.
+// TenantsLike returns the tenants with sessions whose ids look like the given one. It skips most of the index. It isn't
+// throttled, because it has no cursor with which a caller could continue.
 func (s *Sessions) TenantsLike(ctx context.Context, id string, at session.Consistency) (found []string, err error) {
 	if err := session.ValidTenantID(id); err != nil {
 		return nil, err
@@ -137,7 +139,7 @@ func (s *Sessions) TenantsLike(ctx context.Context, id string, at session.Consis
 		return nil, err
 	}
 	search, effort, from := spelling.NewSearch(id, true), beginSearch(ctx), []byte{format.PrefixTenant}
-	err = s.readPage(ctx, true, func(v *machine.View) (more bool, err error) {
+	err = s.readPage(ctx, &effort, func(v *machine.View) (more bool, err error) {
 		for end := effort.read + listBatch; effort.read < end && err == nil; effort.read++ {
 			more = false
 			err = v.Scan(from, []byte{format.PrefixTenant + 1}, func(key, _ []byte) bool {

@@ -11,7 +11,6 @@ import (
 	"time"
 
 	"golang.org/x/sync/semaphore"
-	"golang.org/x/time/rate"
 
 	"github.com/holdfastdb/holdfast/fsm/machine"
 	"github.com/holdfastdb/holdfast/session"
@@ -124,7 +123,7 @@ type Sessions struct {
 	evictions evictionQueues
 	saved     *savedLogouts
 	inVain    logoutsInVain
-	searches  *rate.Limiter // of batches that searches read
+	searches  [session.Searchers]searchShare
 
 	onLogoutSaved func(ended func(session.ID) bool) // see Background.OnLogoutSaved
 
@@ -150,7 +149,7 @@ func Open(cfg Config, log Log, machine *machine.Machine) (*Sessions, error) {
 	s := &Sessions{
 		cfg: cfg, log: log, machine: machine, saved: saved, numbers: requestNumbers{rand: cfg.Rand},
 		admitted: semaphore.NewWeighted(admittedBytes),
-		touches:  newTouches(), searches: rate.NewLimiter(searchRate, searchBurst), stop: cancel,
+		touches:  newTouches(), searches: newSearchShares(), stop: cancel,
 		stalls: stallWatch{beat: time.Now()}, running: ctx, onLogoutSaved: func(func(session.ID) bool) {},
 	}
 	s.done.Go(func() { s.runSweeper(ctx) })

@@ -227,6 +227,20 @@ type RevokeUser struct {
 	Idempotency *Idempotency
 }
 
+// Searcher is a group of callers whose searches are throttled together. No group can use up another's share of a node.
+type Searcher uint8
+
+const (
+	// SearcherApp is a service key that isn't limited to a tenant.
+	SearcherApp Searcher = iota
+	// SearcherTenant is any tenant's key.
+	SearcherTenant
+	// SearcherStaff is an operator or support staff, with a key or in the console.
+	SearcherStaff
+	// Searchers is the number of groups.
+	Searchers
+)
+
 // List requests a page of live sessions, the newest first: those of UserID, of TenantID, of
 // UserID in TenantID, or of all users. A Limit of 0 means DefaultListLimit; the maximum is
 // MaxListLimit.
@@ -239,6 +253,7 @@ type List struct {
 	// MatchUser is like Match, for the user's ID and profile.
 	MatchUser   func(id string, p Profile) bool
 	Profile     ProfileFilter
+	Searcher    Searcher
 	Limit       int
 	Cursor      string
 	Consistency Consistency
@@ -271,6 +286,7 @@ type ListUsers struct {
 	// Whole leaves out longer ids. Without a TenantID, it also finds users with only a history.
 	Whole       bool
 	TenantID    string
+	Searcher    Searcher
 	Limit       int
 	Cursor      string
 	Consistency Consistency

@@ -4,6 +4,7 @@ import (
 	"bytes"
 	"iter"
 	"os"
+	"runtime/debug"
 
 	"github.com/holdfastdb/holdfast/storage/boltfile"
 )
@@ -37,6 +38,23 @@ func (t *Table) Prefetch(from, to []byte) {
 	if file, willNeed := openForAdvice(t.path); file != nil {
 		defer file.Close()
 		new(readAhead).start(file, willNeed, uint64(d.data.Root()), from, to)()
+	}
+}
+
+// WarmBack loads the last n keys with from ≤ key < to into the page cache, and waits for them without the table's lock. A call
+// of KeysBack that follows then doesn't make writers wait for the disk.
+func (t *Table) WarmBack(from, to []byte, n int) {
+	t.mu.RLock()
+	d, err := t.pinDisk()
+	t.mu.RUnlock()
+	if err != nil {
+		return // the next read reports this error, and those below
+	}
+	defer d.unpin()
+	defer recoverDamage(&err, debug.SetPanicOnFault(true))
+	c, err := d.seekBack(to)
+	for ; err == nil && n > 0 && c.key != nil && bytes.Compare(c.key, from) >= 0; n-- {
+		err = c.previous()
 	}
 }
 

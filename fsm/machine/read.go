@@ -178,6 +178,9 @@ func (m *Machine) View(fn func(*View) error) error {
 	})
 }
 
+// WarmBack prepares a call of KeysBack that reads n keys. Don't call it inside View.
+func (m *Machine) WarmBack(from, to []byte, n int) { m.table.WarmBack(from, to, n) }
+
 // Applied returns the index, the term and the time in milliseconds of the last applied
 // entry. All are 0 if there is none.
 func (m *Machine) Applied() (index, term uint64, stamp int64) {
