@@ -5,6 +5,7 @@ package spelling
 
 import (
 	"strings"
+	"sync/atomic"
 	"unicode"
 	"unicode/utf8"
 
@@ -42,6 +43,14 @@ var ascii = strings.ToLower(func() string {
 	return string(all[:])
 }())
 
+// foldings caches the folded forms of other letters, because Unicode's tables are slow, and searches fold under the table's lock.
+var foldings [1 << 14]atomic.Pointer[folding]
+
+type folding struct {
+	letter rune
+	folded string
+}
+
 func fold(letter rune) string {
 	if letter < utf8.RuneSelf {
 		if letter <= ' ' || letter == '\x7f' {
@@ -49,13 +58,19 @@ func fold(letter rune) string {
 		}
 		return ascii[letter : letter+1]
 	}
+	slot := &foldings[int(letter)%len(foldings)]
+	if known := slot.Load(); known != nil && known.letter == letter {
+		return known.folded
+	}
 	visible := strings.Map(func(part rune) rune {
 		if isInvisible(part) || isAccent(part) {
 			return -1
 		}
 		return part
 	}, norm.NFKD.String(string(letter)))
-	return cases.Fold().String(visible)
+	folded := cases.Fold().String(visible)
+	slot.Store(&folding{letter, folded})
+	return folded
 }
 
 func isInvisible(r rune) bool {

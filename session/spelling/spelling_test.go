@@ -37,6 +37,18 @@ func TestFold_IgnoresCaseAccentsAndSpaces(t *testing.T) {
 	}
 }
 
+// Unicode's tables allocate for every letter, so allocations show whether Fold has consulted them.
+func TestFold_CyrillicCostsNoMoreThanASCII(t *testing.T) {
+	allocations := func(text string) float64 { return testing.AllocsPerRun(10, func() { Fold(text) }) }
+	if got, want := allocations("Анна Иванова"), allocations("Anna Ivanova"); got > want {
+		t.Errorf("%v allocations, want %v", got, want)
+	}
+	rival := string('Ж' + rune(len(foldings))) // it has the same slot in the cache
+	if got, want := Fold("Ж"+rival+"Ж"), "ж"+rival+"ж"; got != want {
+		t.Errorf("got %q, want %q", got, want)
+	}
+}
+
 // find returns the ids that a search finds, and how many ids it has looked at.
 func find(s Search, ids []string) (found []string, read int) {
 	for at := 0; at < len(ids); read++ {
