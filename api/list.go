@@ -4,6 +4,7 @@ import (
 	"errors"
 	"net/http"
 	"net/netip"
+	"slices"
 	"strconv"
 	"strings"
 
@@ -45,6 +46,35 @@ func (s *Server) list(c *request.Call) error {
 		return err
 	}
 	return s.respondWithPage(c, page, access, owned)
+}
+
+// search serves POST /api/sessions/search/: the sessions that have one of many email addresses, which wouldn't fit in a URL.
+func (s *Server) search(c *request.Call) error {
+	at, err := c.ForAllUsers("this call searches the sessions of all users")
+	if err != nil {
+		return err
+	}
+	req := session.List{TenantID: c.Caller.Key.Tenant, Searcher: searcher(c), Consistency: at}
+	if req.Limit, req.Cursor, err = c.Paging(); err != nil {
+		return err
+	}
+	var emails []string
+	if err := c.ReadMembers(request.Members{"emails": &emails, "name": &req.Profile.Name}); err != nil {
+		return err
+	}
+	if len(emails) == 0 || len(emails) > session.MaxSearchedEmails || slices.Contains(emails, "") {
+		return session.ErrInvalidRequest.With("emails must have 1 to %d addresses, and none may be empty", session.MaxSearchedEmails)
+	}
+	wanted := make(map[string]bool, len(emails))
+	for _, email := range emails {
+		wanted[session.LowerASCII(email)] = true
+	}
+	req.MatchUser = func(_ string, p session.Profile) bool { return wanted[session.LowerASCII(p.Email)] }
+	page, err := s.sessions.List(c.Ctx, req)
+	if err != nil {
+		return err
+	}
+	return s.respondWithPage(c, page, c.Caller.KeyAccess(), nil)
 }
 
 // listAccess checks the credentials of a list, which is the only read that accepts a login JWT. The view is that of the caller's
@@ -150,6 +180,9 @@ func (s *Server) respondWithPage(c *request.Call, page session.Page, access sess
 	}
 	if page.SearchedTo != 0 {
 		body = appendTime(append(body, `,"searched_to":`...), page.SearchedTo)
+	}
+	if page.SearchedShare > 0 {
+		body = strconv.AppendFloat(append(body, `,"searched_share":`...), page.SearchedShare, 'g', 4, 64)
 	}
 	return c.Respond(http.StatusOK, append(body, "}\n"...))
 }

@@ -91,6 +91,46 @@ func TestList_FindsByEmailAndName(t *testing.T) {
 	}
 }
 
+func TestSearch_FindsAListOfAddresses(t *testing.T) {
+	n := newTenantNode(t)
+	n.Login(`{"user_id":"kim","email":"Kim@example.com","name":"kim"}`)
+	n.Login(`{"user_id":"ada","email":"ada@example.com","tenant_id":"acme"}`)
+	n.Login(`{"user_id":"kelvin","email":"\u212aim@example.com"}`)
+	const both = `{"emails":["kim@example.com","ADA@example.com","nobody@example.com"]`
+	for _, c := range []struct {
+		key, body string
+		want      []string
+	}{
+		{n.Operator, both + `}`, []string{"ada", "kim"}},
+		{n.Service, both + `,"name":"KIM"}`, []string{"kim"}},
+		{n.key, both + `}`, []string{"ada"}},
+	} {
+		var got []string
+		for _, s := range n.Do("POST", "/api/sessions/search/", c.body, Bearer(c.key)).Want(200).Get("sessions").([]any) {
+			got = append(got, s.(map[string]any)["user_id"].(string))
+		}
+		if slices.Sort(got); !slices.Equal(got, c.want) {
+			t.Errorf("%s finds %v, want %v", c.body, got, c.want)
+		}
+	}
+	for _, body := range []string{`{}`, `{"emails":[]}`, `{"emails":[""]}`, `{"emails":[` + strings.Repeat(`"a",`, session.MaxSearchedEmails) + `"a"]}`} {
+		n.Do("POST", "/api/sessions/search/", body, Bearer(n.Operator)).WantCode(400, "invalid_request")
+	}
+	n.Do("POST", "/api/sessions/search/", both+`}`, Bearer(n.Service), Beside(n.own.token)).WantCode(403, "forbidden")
+}
+
+func TestSearch_UsesTheCallersShare(t *testing.T) {
+	n := newTenantNode(t)
+	for key, want := range map[string]session.Searcher{n.Operator: session.SearcherStaff, n.Service: session.SearcherApp, n.key: session.SearcherTenant} {
+		for _, call := range [][3]string{{"GET", "/api/sessions/?name=ada"}, {"POST", "/api/sessions/search/", `{"emails":["ada@example.com"]}`}} {
+			n.Do(call[0], call[1], call[2], Bearer(key)).Want(200)
+			if got := n.Sessions.Searcher.Load(); got != uint32(want) {
+				t.Errorf("%s used share %d, want %d", call[1], got, want)
+			}
+		}
+	}
+}
+
 func TestList_SearchesIDsAddressesAndNames(t *testing.T) {
 	n := NewNode(t, nil)
 	n.Login(`{"user_id":"u1","email":"Ada@example.com"}`)

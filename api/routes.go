@@ -30,6 +30,7 @@ func (s *Server) routeTable() []*request.Route {
 		{Method: "POST", Path: "/api/sessions/step-up/", Handle: s.stepUp, Tenant: request.TenantSessions, Writes: true, WithLogin: true, Audit: auditSession("session.step_up", "")},
 		{Method: "POST", Path: "/api/sessions/impersonate/", Handle: s.impersonate, Needs: request.NeedsKey, Tenant: request.TenantSessions, Writes: true, Audit: &request.AuditRule{Action: "session.impersonate", Target: "user_id", Details: []string{"reason", "tenant_id"}, Check: s.checkImpersonation}},
 		{Method: "GET", Path: "/api/sessions/", Handle: s.list, Tenant: request.TenantSessions, Staff: request.StaffSupport},
+		{Method: "POST", Path: "/api/sessions/search/", Handle: s.search, Needs: request.NeedsKey, Tenant: request.TenantSessions, Staff: request.StaffSupport},
 		{Method: "PATCH", Path: "/api/sessions/", Handle: s.patchUser, Needs: request.NeedsKey, Tenant: request.TenantSessions, Writes: true, Audit: auditPatch("user.update", "?user_id")},
 		{Method: "POST", Path: "/api/sessions/invalidate-all/", Handle: s.invalidateAll, Tenant: request.TenantSessions, Staff: request.StaffSupport, Writes: true, Audit: &request.AuditRule{Action: "user.logout", Target: "user_id", Details: []string{"keep_id"}, StaffOnly: true}},
 		{Method: "GET", Path: "/api/sessions/by-id/:id/", Handle: s.byID, Tenant: request.TenantSessions, Staff: request.StaffSupport},

@@ -27,6 +27,7 @@ var supportCases = map[string]struct {
 	"POST /api/sessions/invalidate-all/": {"/api/sessions/invalidate-all/", `{"user_id":"u1"}`, 200},
 	"GET /api/sessions/by-id/:id/":       {"/api/sessions/by-id/ID/", "", 200},
 	"DELETE /api/sessions/by-id/:id/":    {"/api/sessions/by-id/ID/", "", 204},
+	"POST /api/sessions/search/":         {"/api/sessions/search/", `{"emails":["u1@example.com"]}`, 200},
 	"GET /api/users/":                    {"/api/users/?prefix=u1", "", 200},
 	"GET /api/tenants/":                  {"/api/tenants/?like=Acme", "", 200},
 	"GET /api/events/":                   {"/api/events/?user_id=u1", "", 200},

@@ -79,6 +79,7 @@ var tenantCases = map[string]struct {
 	"getSessionByID":        {path: "/api/sessions/by-id/ID/", status: 404},
 	"patchSessionByID":      {path: "/api/sessions/by-id/ID/", body: `{"a":1}`, status: 404},
 	"deleteSessionByID":     {path: "/api/sessions/by-id/ID/", status: 404},
+	"searchSessions":        {path: "/api/sessions/search/", body: `{"emails":["u1@example.com"]}`, status: 200},
 	"listUsers":             {path: "/api/users/?prefix=u&tenant_id=globex", status: 403},
 	"listTenants":           {path: "/api/tenants/?like=Globex", status: 403},
 	"createToken":           {path: "/api/tokens/", headers: "Holdfast-Session: SESSION", body: `{"audience":"a"}`, status: 401},

@@ -108,7 +108,7 @@ tags:
   - name: users
     x-displayName: Users and devices
     description: "List, update, and revoke the sessions of a user, a tenant, or everyone."
-    x-order: [listSessions, getSessionByID, patchSessionByID, deleteSessionByID, patchUserSessions, invalidateAllSessions, backchannelLogout, listUsers, listTenants, getStats, revokeAllSessions, eraseUser]
+    x-order: [listSessions, searchSessions, getSessionByID, patchSessionByID, deleteSessionByID, patchUserSessions, invalidateAllSessions, backchannelLogout, listUsers, listTenants, getStats, revokeAllSessions, eraseUser]
   - name: tokens
     x-displayName: Tokens
     description: "Get short-lived JWTs and a provider's access tokens, and check session tokens in bulk."
@@ -887,7 +887,11 @@ paths:
         limited to 4 MiB. Keep going as long as the response has `next`.
 
         The node reads at most 20,000 sessions per page, including ended ones that it hasn't deleted yet, so a page can even be empty.
-        With a filter, `searched_to` says how far back it got. A node slows down constant searching to protect other requests.
+        With a filter, `searched_to` says how far back it got. Only a page without `next` completes a search.
+
+        A page of a search returns within a second. A node reads up to 115,000 sessions per second for searches. After 5 million, it slows
+        down to 7,680 per second to protect other requests, and returns shorter pages. It recovers fully in 11 minutes without searches.
+        Staff, tenants' keys, and other service keys are three groups, each with its own allowance.
       x-codeSamples:
         - lang: Shell
           source: |
@@ -938,6 +942,7 @@ paths:
                     type: string
                     format: date-time
                     description: The login time of the oldest session that was read to find those that match a filter.
+                  searched_share: {type: number, minimum: 0, maximum: 1, description: "The fraction of all sessions that a search read for this page. Add up the pages to show progress. Omitted if the search is limited to a user or a tenant, or the key is."}
         default: {$ref: "#/components/responses/Problem"}
     patch:
       operationId: patchUserSessions
@@ -982,6 +987,58 @@ paths:
                 properties:
                   updated: {type: integer, minimum: 0, description: "The number of updated sessions."}
                   index: {type: integer, minimum: 0, description: "The log index of the change."}
+        default: {$ref: "#/components/responses/Problem"}
+  /api/sessions/search/:
+    post:
+      operationId: searchSessions
+      tags: [users]
+      summary: Find sessions by a list of email addresses.
+      description: |
+        Needs a key without `Holdfast-Session`. Returns the live sessions that have one of the addresses, newest first, and reads the
+        sessions only once for all addresses. Pages and the throttle work as in `GET /api/sessions/`: a page can be empty, so
+        send the same body again as long as the response has `next`.
+
+        Nodes up to release 0.8.0 respond with 404. Continue with `GET /api/sessions/?email=` for each address, from the same cursor.
+      x-codeSamples:
+        - lang: Shell
+          source: |
+            curl $HOLDFAST/api/sessions/search/ -H "Authorization: Bearer $KEY" --json '{"emails":["ada@example.com","bob@example.com"]}'
+      security: [{bearer: []}]
+      parameters:
+        - {name: limit, in: query, schema: {type: integer, minimum: 1, maximum: 200, default: 50}, description: "The page size."}
+        - {name: cursor, in: query, schema: {type: string}, description: "The `next` field of the previous page."}
+        - {$ref: "#/components/parameters/Consistency"}
+        - {$ref: "#/components/parameters/ConsistencyQuery"}
+        - {$ref: "#/components/parameters/Index"}
+      requestBody:
+        required: true
+        content:
+          application/json:
+            schema:
+              type: object
+              required: [emails]
+              additionalProperties: false
+              properties:
+                emails: {type: array, minItems: 1, maxItems: 1000, items: {type: string, minLength: 1}, description: "Whole addresses. The case of ASCII letters is ignored."}
+                name: {type: [string, "null"], description: "Only sessions that also have this login `name`."}
+      responses:
+        "200":
+          description: A page of sessions; `next` is the cursor of the next one, absent on the last.
+          headers:
+            Holdfast-Index: {$ref: "#/components/headers/Index"}
+            Holdfast-Node: {$ref: "#/components/headers/Node"}
+            Holdfast-Request-ID: {$ref: "#/components/headers/RequestID"}
+          content:
+            application/json:
+              schema:
+                type: object
+                required: [sessions]
+                additionalProperties: false
+                properties:
+                  sessions: {type: array, items: {$ref: "#/components/schemas/Session"}}
+                  next: {type: string, description: "Pass it with the next request to get the next page."}
+                  searched_to: {type: string, format: date-time, description: "The login time of the oldest session that was read."}
+                  searched_share: {type: number, minimum: 0, maximum: 1, description: "The fraction of all sessions that was read for this page. Omitted for a limited key."}
         default: {$ref: "#/components/responses/Problem"}
   /api/users/:
     get:

@@ -82,7 +82,7 @@ func TestNoTenantKey_ReadsOnlyWhatHasNoTenant(t *testing.T) {
 		"by profile": {MatchUser: func(string, session.Profile) bool { return true }},
 	} {
 		ask.TenantID = none
-		if got := must.Get(m.List(ctx, ask))(t); len(got.Sessions) != 1 || got.Sessions[0].ID != own || got.Total > 1 {
+		if got := must.Get(m.List(ctx, ask))(t); len(got.Sessions) != 1 || got.Sessions[0].ID != own || got.Total > 1 || got.SearchedShare != 0 {
 			t.Errorf("sessions %s: %+v", name, got)
 		}
 	}

@@ -76,6 +76,9 @@ func (s *Sessions) List(ctx context.Context, l session.List) (session.Page, erro
 	if l.Filters() && !list.last.IsZero() {
 		list.page.SearchedTo = list.last.Time()
 	}
+	if list.stored > 0 {
+		list.page.SearchedShare = min(float64(list.visited)/float64(list.stored), 1)
+	}
 	return list.page, nil
 }
 
@@ -93,6 +96,8 @@ type lister struct {
 	// The account of the user says how many live sessions there were when the list began. The
 	// list can stop after the last of them, although the index may still hold many that have ended.
 	live, seen uint64
+	// A search of all sessions reports its progress: how many it has visited for this page, and how many there are.
+	visited, stored uint64
 }
 
 // readBatch reads the next sessions. It reports whether there may be more for this page.
@@ -123,6 +128,7 @@ func (l *lister) readBatch(v *machine.View) (more bool, err error) {
 			return false
 		}
 		l.last = id
+		l.visited++
 		return !l.hasAll(v)
 	})
 	return more, cmp.Or(err, fault)
@@ -174,6 +180,8 @@ func (l *lister) count(v *machine.View) error {
 		l.live = a.Live
 	}
 	switch {
+	case l.want.Filters() && l.want.UserID == "" && l.want.TenantID == "":
+		l.stored = v.Meta.Sessions
 	case l.want.Filters() || l.want.TenantID != "":
 	case l.want.UserID != "":
 		l.page.Total = l.live

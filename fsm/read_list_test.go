@@ -3,9 +3,11 @@ package fsm_test
 import (
 	"context"
 	"fmt"
+	"math"
 	"slices"
 	"strings"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"github.com/holdfastdb/holdfast/fsm"
@@ -145,22 +147,29 @@ func TestList_ReportsIndexOfFirstBatch(t *testing.T) {
 }
 
 func TestList_SearchStopsAtLimitAndResumes(t *testing.T) {
-	l := NewLog(t, 1)
-	m := l.Members[0]
-	ids := Fill(t, l, fsm.MaxSearched+3) // the oldest one expires first
-	must.Get(m.Patch(t.Context(), session.Patch{Actor: Service(), Target: ids[1], Label: new("stolen")}))(t)
-	ask := session.List{Match: func(d *session.Device) bool { return d.Label == "stolen" }}
-	page := must.Get(m.List(t.Context(), ask))(t)
-	if len(page.Sessions) != 0 || page.Next == "" || page.SearchedTo < ids[3].Time() {
-		t.Fatalf("%d sessions, next %q, searched to %v", len(page.Sessions), page.Next, page.SearchedTo)
-	}
-	for len(page.Sessions) == 0 && page.Next != "" {
-		ask.Cursor = page.Next
-		page = must.Get(m.List(t.Context(), ask))(t)
-	}
-	if len(page.Sessions) != 1 || page.Sessions[0].ID != ids[1] || page.Next != "" || page.SearchedTo != ids[0].Time() {
-		t.Errorf("%d sessions, next %q, searched to %v", len(page.Sessions), page.Next, page.SearchedTo)
-	}
+	synctest.Test(t, func(t *testing.T) { // on a busy machine, the real clock would end pages early
+		l := NewLog(t, 1)
+		m := l.Members[0]
+		ids := Fill(t, l, fsm.MaxSearched+3) // the oldest one expires first
+		must.Get(m.Patch(t.Context(), session.Patch{Actor: Service(), Target: ids[1], Label: new("stolen")}))(t)
+		ask := session.List{Match: func(d *session.Device) bool { return d.Label == "stolen" }}
+		page := must.Get(m.List(t.Context(), ask))(t)
+		if len(page.Sessions) != 0 || page.Next == "" || page.SearchedTo < ids[3].Time() {
+			t.Fatalf("%d sessions, next %q, searched to %v", len(page.Sessions), page.Next, page.SearchedTo)
+		}
+		share := page.SearchedShare
+		for len(page.Sessions) == 0 && page.Next != "" {
+			ask.Cursor = page.Next
+			page = must.Get(m.List(t.Context(), ask))(t)
+			share += page.SearchedShare
+		}
+		if math.Abs(share-1) > 1e-9 {
+			t.Errorf("the shares of all pages add up to %v", share)
+		}
+		if len(page.Sessions) != 1 || page.Sessions[0].ID != ids[1] || page.Next != "" || page.SearchedTo != ids[0].Time() {
+			t.Errorf("%d sessions, next %q, searched to %v", len(page.Sessions), page.Next, page.SearchedTo)
+		}
+	})
 }
 
 func TestList_SearchByProfileIsBounded(t *testing.T) {
@@ -189,21 +198,23 @@ type lateContext struct{ context.Context }
 func (lateContext) Deadline() (time.Time, bool) { return time.Now(), true }
 
 func TestList_PagesThroughExpiredSessions(t *testing.T) {
-	l := NewLog(t, 1)
-	m := l.Members[0]
-	Fill(t, l, fsm.MaxSearched+1)
-	l.Advance(2 * time.Hour)
-	for _, ask := range []session.List{{UserID: "alice"}, {TenantID: "acme"}} {
-		for ctx, want := range map[context.Context]int{t.Context(): 2, lateContext{t.Context()}: fsm.MaxSearched/fsm.ListBatch + 1} {
-			pages := 0
-			for ask.Cursor = ""; pages == 0 || ask.Cursor != ""; pages++ {
-				ask.Cursor = must.Get(m.List(ctx, ask))(t).Next
-			}
-			if pages != want {
-				t.Errorf("%+v has %d pages, want %d", ask, pages, want)
+	synctest.Test(t, func(t *testing.T) { // on a busy machine, the real clock would end pages early
+		l := NewLog(t, 1)
+		m := l.Members[0]
+		Fill(t, l, fsm.MaxSearched+1)
+		l.Advance(2 * time.Hour)
+		for _, ask := range []session.List{{UserID: "alice"}, {TenantID: "acme"}} {
+			for ctx, want := range map[context.Context]int{t.Context(): 2, lateContext{t.Context()}: fsm.MaxSearched/fsm.ListBatch + 1} {
+				pages := 0
+				for ask.Cursor = ""; pages == 0 || ask.Cursor != ""; pages++ {
+					ask.Cursor = must.Get(m.List(ctx, ask))(t).Next
+				}
+				if pages != want {
+					t.Errorf("%+v has %d pages, want %d", ask, pages, want)
+				}
 			}
 		}
-	}
+	})
 }
 
 func TestListItems_PagesThroughExpiredItems(t *testing.T) {

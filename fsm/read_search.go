@@ -69,7 +69,7 @@ func beginSearch(ctx context.Context) searchEffort {
 // exhausted reports whether the page must be returned even if it is not full. Every page reads
 // some rows, so the cursor always advances.
 func (e *searchEffort) exhausted() bool {
-	return e.read >= e.most || e.read >= listBatch && time.Now().After(e.until)
+	return e.read >= e.most || e.read >= listBatch && !time.Now().Before(e.until)
 }
 
 // awaitTurn waits until the next batch may be read, and reports whether that was in time for this page.

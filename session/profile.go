@@ -97,6 +97,20 @@ func (f ProfileFilter) Matches(p *Profile) bool {
 	return (f.Email == "" || EqualFoldASCII(f.Email, p.Email)) && (f.Name == "" || EqualFoldASCII(f.Name, p.Name))
 }
 
+// MaxSearchedEmails limits the email addresses in one search.
+const MaxSearchedEmails = 1000
+
+// LowerASCII returns the same text for all texts that EqualFoldASCII treats as equal.
+func LowerASCII(text string) string {
+	lower := []byte(text)
+	for i, letter := range lower {
+		if 'A' <= letter && letter <= 'Z' {
+			lower[i] |= 0x20
+		}
+	}
+	return string(lower)
+}
+
 // EqualFoldASCII reports whether two texts differ only in the case of ASCII letters. For strings.EqualFold, the Kelvin sign is a k,
 // so one person's address could pass for another's.
 func EqualFoldASCII(a, b string) bool {

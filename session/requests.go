@@ -273,8 +273,11 @@ type Page struct {
 	Total uint64
 	// SearchedTo is when the oldest session began that was read for a List that filters.
 	SearchedTo Time
-	Now        Time
-	Index      Index
+	// SearchedShare is the fraction of all sessions that a List that filters has read for this
+	// page. It is 0 if the list is limited to a user or a tenant.
+	SearchedShare float64
+	Now           Time
+	Index         Index
 }
 
 // ListUsers requests the users with live sessions whose ids begin with Prefix, without regard

@@ -95,6 +95,51 @@ func TestRevokeUser_FindsExactlyOnePerson(t *testing.T) {
 	}
 }
 
+// The balancer asks for pages of one session, and reaches an older node after some of them.
+func TestRevokeUser_SearchesOnceForAListOfAddresses(t *testing.T) {
+	n := startLoneNode(t)
+	node := httputil.NewSingleHostReverseProxy(must.Get(url.Parse(n.URL))(t))
+	for name, c := range map[string]struct {
+		newPages, passes int
+		last, says       string // the last address, and the output
+		code             int
+	}{
+		"new nodes":           {100, 1, "c@example.com", "revoked 1 session(s)", exitDone},
+		"older nodes":         {0, 4, "c@example.com", "takes its own pass", exitDone},
+		"mixed nodes":         {1, 4, "c@example.com", "takes its own pass", exitDone},
+		"an unknown address":  {100, 1, "d@example.com", "no session has --email d@example.com", exitFailed},
+		"unknown, with older": {1, 4, "d@example.com", "no session has --email d@example.com", exitFailed},
+	} {
+		for _, user := range []string{"a", "b", "c"} {
+			n.says(exitDone, []string{"sessions", "revoke-user", user})
+			n.logIn(n.Cluster.Service, fmt.Sprintf(`{"user_id":"%s","email":"%[1]s@example.com"}`, user))
+		}
+		searches, logouts := map[string]bool{}, 0
+		balancer := func(w http.ResponseWriter, r *http.Request) {
+			switch query := r.URL.Query(); {
+			case r.URL.Path == "/api/sessions/search/":
+				searches["list"] = true
+				if c.newPages--; c.newPages < 0 {
+					http.NotFound(w, r)
+					return
+				}
+				query.Set("limit", "1")
+				r.URL.RawQuery = query.Encode()
+			case query.Has("email"):
+				searches[query.Get("email")] = true
+			case r.Method == http.MethodPost:
+				logouts++
+			}
+			r.Header.Set("Authorization", "Bearer "+n.Cluster.Service)
+			node.ServeHTTP(w, r)
+		}
+		code, out, errs := verbAgainst(t, balancer, "sessions", "revoke-user", "--email", "A@example.com,b@example.com,"+c.last)
+		if want := map[int]int{exitDone: 3}[c.code]; code != c.code || logouts != want || len(searches) != c.passes || !strings.Contains(out+errs, c.says) {
+			t.Errorf("%s: exit code %d after %d logouts and the searches %v: %s%s", name, code, logouts, searches, out, errs)
+		}
+	}
+}
+
 func TestRevokeUser_SuggestsAPrefixBehindManyUsers(t *testing.T) {
 	n := startLoneNode(t)
 	requests := 0

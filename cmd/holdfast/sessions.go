@@ -160,11 +160,7 @@ func (p *program) sessionsRevokeUserVerb() *cobra.Command {
 				if err != nil {
 					return err
 				}
-				var filters []sessionops.ProfileFilter
-				for _, address := range addresses {
-					filters = append(filters, sessionops.ProfileFilter{Email: address, Name: person.Name})
-				}
-				return sessionops.RevokePeople(ctx, r, p.console(), filters, logout)
+				return sessionops.RevokePeople(ctx, r, p.console(), addresses, person.Name, logout)
 			}
 			users, err := sessionops.ReadUsers(args[0], os.Stdin)
 			if err != nil {

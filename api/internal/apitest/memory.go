@@ -7,6 +7,7 @@ import (
 	"path/filepath"
 	"slices"
 	"sync"
+	"sync/atomic"
 	"testing"
 	"time"
 
@@ -52,6 +53,8 @@ type Memory struct {
 	client  session.Client      // client in the last Get
 	Touched bool                // whether the last read of a token counted as activity
 	Logout  session.RevokeLogin // argument of the last RevokeLogin
+
+	Searcher atomic.Uint32 // the session.Searcher of the last list
 }
 
 // memoryLog is a log with one member. Each entry advances the clock by a millisecond.
@@ -155,6 +158,12 @@ func (m *Memory) Get(ctx context.Context, token session.Token, client session.Cl
 	m.client, m.Touched = client, touch
 	m.Mu.Unlock()
 	return m.Sessions.Get(ctx, token, client, false, at) // without a touch, which would write to the log at any time
+}
+
+// List records whose share the list uses.
+func (m *Memory) List(ctx context.Context, l session.List) (session.Page, error) {
+	m.Searcher.Store(uint32(l.Searcher))
+	return m.Sessions.List(ctx, l)
 }
 
 func (m *Memory) Introspect(ctx context.Context, q session.Introspect) (session.Introspected, error) {

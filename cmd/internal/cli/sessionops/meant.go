@@ -132,8 +132,16 @@ func readings(line string) (ids []string) {
 // usersLike returns the users whose ids look like the given one. The user with this id may be among them.
 func usersLike(ctx context.Context, r *remote.Remote, user string) ([]string, error) {
 	// Earlier releases ignore "whole", and find only other capitals.
-	ids, _, err := listUsers(ctx, r, url.Values{"prefix": {user}, "whole": {"true"}})
-	return ids, err
+	query := url.Values{"prefix": {user}, "whole": {"true"}}
+	var all []string
+	for {
+		ids, next, err := listUsers(ctx, r, query)
+		all = append(all, ids...)
+		if err != nil || next == "" || len(all) >= session.MaxListLimit {
+			return all, err
+		}
+		query.Set("cursor", next) // the throttle has shortened the page
+	}
 }
 
 // listUsers returns one page of user IDs, and the cursor of the next.

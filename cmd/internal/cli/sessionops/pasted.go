@@ -7,10 +7,9 @@ import (
 	"regexp"
 	"slices"
 	"strings"
-)
 
-// maxAddresses limits a list of email addresses, because each takes a search through all sessions.
-const maxAddresses = 1000
+	"github.com/holdfastdb/holdfast/session"
+)
 
 var (
 	quotedName = regexp.MustCompile(`"(?:\\.|[^"\\\n])*"|\([^()\n]*\)`)
@@ -49,8 +48,8 @@ func ReadAddresses(text string, stdin io.Reader) (addresses []string, err error)
 			addresses = append(addresses, found...)
 		}
 	}
-	if addresses = slices.Compact(slices.Sorted(slices.Values(addresses))); len(addresses) == 0 || len(addresses) > maxAddresses {
-		return nil, fmt.Errorf("nothing was revoked: --email takes 1 to %d addresses, got %d", maxAddresses, len(addresses))
+	if addresses = slices.Compact(slices.Sorted(slices.Values(addresses))); len(addresses) == 0 || len(addresses) > session.MaxSearchedEmails {
+		return nil, fmt.Errorf("nothing was revoked: --email takes 1 to %d addresses, got %d", session.MaxSearchedEmails, len(addresses))
 	}
 	return addresses, nil
 }

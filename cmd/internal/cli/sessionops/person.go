@@ -8,7 +8,6 @@ import (
 	"fmt"
 	"io"
 	"maps"
-	"math"
 	"net/http"
 	"net/url"
 	"slices"
@@ -32,13 +31,17 @@ type person struct {
 	Sessions int      `json:"sessions"`
 }
 
-// RevokePeople finds the user with each email address or login name, prints whom it found, and revokes all sessions of those users.
-// It revokes nothing unless each filter finds exactly one person.
-func RevokePeople(ctx context.Context, r *remote.Remote, c output.Console, filters []ProfileFilter, o Logout) error {
+// RevokePeople finds the user with each email address, prints whom it found, and revokes all sessions of those users. It revokes
+// nothing unless each address finds exactly one person. The login name is optional. To search by name only, pass one empty address.
+func RevokePeople(ctx context.Context, r *remote.Remote, c output.Console, addresses []string, name string, o Logout) error {
+	sessions, err := searchAddresses(ctx, r, c, addresses, name)
+	if err != nil {
+		return fmt.Errorf("nothing was revoked, because the search didn't finish: %w", err)
+	}
 	people := make(map[string]*person)
 	var doubts []error
-	for _, filter := range filters {
-		found, err := findPerson(ctx, r, c, filter)
+	for _, address := range addresses {
+		found, err := findPerson(ctx, r, c, ProfileFilter{Email: address, Name: name}, sessions)
 		switch _, doubtful := errors.AsType[doubtError](err); {
 		case doubtful:
 			doubts = append(doubts, err)
@@ -54,7 +57,7 @@ func RevokePeople(ctx context.Context, r *remote.Remote, c output.Console, filte
 	if r.Output != output.JSON {
 		writePeople(c.Out, slices.SortedFunc(maps.Values(people), func(a, b *person) int { return cmp.Compare(a.UserID, b.UserID) }))
 	}
-	_, err := revokeEach(ctx, r, c, slices.Sorted(maps.Keys(people)), people, o)
+	_, err = revokeEach(ctx, r, c, slices.Sorted(maps.Keys(people)), people, o)
 	return err
 }
 
@@ -65,24 +68,25 @@ func doubt(format string, args ...any) error {
 	return doubtError{fmt.Errorf("nothing was revoked, because "+format, args...)}
 }
 
-// findPerson returns the only person who matches the filter. If there are several, it prints them and returns an error.
-func findPerson(ctx context.Context, r *remote.Remote, c output.Console, filter session.ProfileFilter) (*person, error) {
+// findPerson returns the only person who matches the filter among the results of a search. If there are several, it prints them and
+// returns an error.
+func findPerson(ctx context.Context, r *remote.Remote, c output.Console, filter ProfileFilter, results []sessionView) (*person, error) {
 	const useID = `pick the right one, and run "holdfast sessions revoke-user USER" with the user ID`
-	query := url.Values{}
 	var flags []string
 	for _, field := range [][2]string{{"email", filter.Email}, {"name", filter.Name}} {
 		if field[1] != "" {
-			query.Set(field[0], field[1])
 			flags = append(flags, "--"+field[0]+" "+typed(field[1]))
 		}
 	}
 	wanted := strings.Join(flags, " ")
-	sessions, err := readSessions(ctx, r, query)
-	if err != nil {
-		return nil, err
+	var matching []sessionView
+	for _, s := range results {
+		// The profile of an impersonation may describe either the user or the staff member.
+		if s.UserID != "" && s.Act.Sub == "" && filter.Matches(&session.Profile{Email: s.Email, Name: s.Name}) {
+			matching = append(matching, s)
+		}
 	}
-	// The profile of an impersonation may describe either the user or the staff member.
-	people := peopleOf(slices.DeleteFunc(sessions, func(s sessionView) bool { return s.UserID == "" || s.Act.Sub != "" }))
+	people := peopleOf(matching)
 	if len(people) == 0 && filter.Email != "" {
 		return nil, doubt("no session has %s. The person may still be logged in: a session has an address "+
 			"only if the identity provider has verified it, or the app's store sends a profile. Check the spelling, or pass --name or the user ID instead", wanted)
@@ -96,7 +100,7 @@ func findPerson(ctx context.Context, r *remote.Remote, c output.Console, filter 
 	}
 
 	// A logout covers the user ID in all tenants, and a tenant's key can create a session with anybody's ID and any address.
-	sessions, err = readSessions(ctx, r, url.Values{"user_id": {people[0].UserID}})
+	sessions, err := readSessions(ctx, r, url.Values{"user_id": {people[0].UserID}}, nil)
 	if err != nil {
 		return nil, err
 	}
@@ -110,17 +114,6 @@ func findPerson(ctx context.Context, r *remote.Remote, c output.Console, filter 
 		return match, nil
 	}
 	return reached[0], nil
-}
-
-// readSessions returns all sessions that match a query, including those that were created a moment ago.
-func readSessions(ctx context.Context, r *remote.Remote, query url.Values) (all []sessionView, err error) {
-	query.Set("consistency", "strong")
-	_, err = eachPage(ctx, r, output.Console{Err: io.Discard}, query, math.MaxInt, func(page []json.RawMessage) error {
-		sessions, err := decodeSessions(page)
-		all = append(all, sessions...)
-		return err
-	})
-	return all, err
 }
 
 // peopleOf groups sessions by person, sorted by user ID and tenant.

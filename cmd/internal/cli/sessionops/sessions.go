@@ -63,7 +63,7 @@ func List(ctx context.Context, r *remote.Remote, c output.Console, user, tenant 
 	if r.Output == output.JSON {
 		write = list.Write
 	}
-	listed, err := eachPage(ctx, r, c, query, limit, write)
+	listed, err := eachPage(ctx, r, c, query, limit, newProgress(c.Err), write)
 	if err != nil {
 		return err
 	}
@@ -91,19 +91,14 @@ func List(ctx context.Context, r *remote.Remote, c output.Console, user, tenant 
 // eachPage requests a list of sessions page by page and passes each page to a callback, until it has received the given
 // number of sessions. It returns how many it has received, and says if there are more. A page may have fewer sessions than
 // were requested, or none.
-func eachPage(ctx context.Context, r *remote.Remote, c output.Console, query url.Values, limit int, use func([]json.RawMessage) error) (listed int, err error) {
+func eachPage(ctx context.Context, r *remote.Remote, c output.Console, query url.Values, limit int, progress *progress, use func([]json.RawMessage) error) (listed int, err error) {
 	filter := profileFilter(query)
 	if err := cmp.Or(noCredential("--email", filter.Email), noCredential("--name", filter.Name)); err != nil {
 		return 0, err
 	}
 	for {
 		query.Set("limit", strconv.Itoa(min(limit-listed, session.MaxListLimit)))
-		var page struct {
-			Sessions []json.RawMessage `json:"sessions"`
-			Next     string            `json:"next"`
-			Total    int               `json:"total"` // 0 for a tenant or a search
-			ownedItems
-		}
+		var page sessionPage
 		if err := r.Ask(ctx, http.MethodGet, "/api/sessions/?"+query.Encode(), &page); err != nil {
 			return listed, explainOldNode(err, filter)
 		}
@@ -121,6 +116,7 @@ func eachPage(ctx context.Context, r *remote.Remote, c output.Console, query url
 		case page.Next == "":
 			return listed, nil
 		case listed < limit:
+			progress.add(&page)
 			query.Set("cursor", page.Next)
 			continue
 		case page.Total > listed:

@@ -54,7 +54,7 @@ func (op *operation) isForwardAuth() bool { return strings.Contains(op.line, " /
 func (op *operation) isConsole() bool { return strings.HasPrefix(op.id, "console") }
 
 func (op *operation) reads() bool {
-	return strings.HasPrefix(op.line, "GET ") || op.id == "introspect" || op.id == "batch" || op.id == "createToken" || op.id == "getAccessToken" || op.id == "consoleLogin" || op.id == "redisScan"
+	return strings.HasPrefix(op.line, "GET ") || op.id == "introspect" || op.id == "searchSessions" || op.id == "batch" || op.id == "createToken" || op.id == "getAccessToken" || op.id == "consoleLogin" || op.id == "redisScan"
 }
 
 // signJWT returns a token from the login provider.

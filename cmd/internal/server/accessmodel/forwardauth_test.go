@@ -17,6 +17,7 @@ var forwardAuthOperations = []*operation{
 	{id: "listSessions", line: "GET /api/sessions/?email={NAME}@example.com", alone: loginJWT | backends | staff, withToken: holders, weight: 1},
 	{id: "listSessions", line: "GET /api/sessions/?name={NAME}", alone: loginJWT | backends | staff, withToken: holders, weight: 1},
 	{id: "listSessions", line: "GET /api/sessions/?name={NAME}&tenant_id={some tenant}", alone: backends | staff, rule: namesSomeTenant},
+	{id: "searchSessions", line: "POST /api/sessions/search/", body: `{"emails":["{NAME}@example.com","nobody@example.com"]}`, alone: backends | staff},
 	{id: "beginLogin", line: "GET /auth/login/", public: true, anyStatus: true},
 	{id: "finishLogin", line: "GET /auth/callback/?code=x&state=y", public: true, anyStatus: true},
 	{id: "showLogout", line: "GET /auth/logout/", public: true, anyStatus: true}, // not a click on the application's page, so nothing ends
@@ -37,7 +38,8 @@ func (r *request) someName() string { return cmp.Or(r.name, "kim") }
 // filtersOut reports whether the request is a key's search for another name or address than the session has.
 func (r *request) filtersOut(s *session) bool {
 	_, isUser := r.caller.user()
-	return r.op.id == "listSessions" && strings.Contains(r.op.line, "{NAME}") && !isUser && s.name != r.someName()
+	isSearch := r.op.id == "searchSessions" || r.op.id == "listSessions" && strings.Contains(r.op.line, "{NAME}")
+	return isSearch && !isUser && s.name != r.someName()
 }
 
 // check returns the rule of a check that may require a group, and the request's tenant.

@@ -1,0 +1,27 @@
+package sessionops
+
+import (
+	"strings"
+	"testing"
+	"testing/synctest"
+	"time"
+
+	"github.com/holdfastdb/holdfast/cmd/internal/output"
+)
+
+func TestProgress_ReportsOnlyLongSearches(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		var out strings.Builder
+		p, at := newProgress(&out), time.Now()
+		for _, share := range []float64{.1, .2, .1, 0, .1} { // an older node sends no share
+			time.Sleep(progressInterval / 2)
+			p.add(&sessionPage{SearchedTo: at, SearchedShare: share})
+		}
+		time.Sleep(progressInterval)
+		p.add(&sessionPage{}) // not a search
+		back := "back to logins at " + at.Format(output.TimeFormat) + "\n"
+		if want := "holdfast: still searching: 30% done, " + back + "holdfast: still searching: " + back; out.String() != want {
+			t.Errorf("got %q, want %q", &out, want)
+		}
+	})
+}
