@@ -78,13 +78,19 @@ inChromium('sessions on three real nodes', () => {
     await logIn('dev|grace', firefox)
     const staff = await arrive('/sessions')
     const { page } = staff
-    // The first page ends early, as it does after 20,000 sessions.
-    const json = { sessions: [], next: 'ffffffff-ffff-7fff-bfff-ffffffffffff', searched_to: new Date().toISOString() }
-    await page.route(/search=grace/, (route) => route.fulfill({ json }), { times: 1 })
-    await staff.open('/sessions?users=grace')
-    await page.getByText('The search isn’t complete: 0 users so far').waitFor()
-    expect(await page.getByText('No live session').count()).toBe(0)
-    await staff.press('Search further back')
+    // The first page ends early, as it does after 20,000 sessions. The second waits until the test has seen the progress.
+    const json = { sessions: [], next: 'ffffffff-ffff-7fff-bfff-ffffffffffff', searched_to: new Date().toISOString(), searched_share: 0.25 }
+    for (const [address, query, found] of [['name=grace', /api.*name=grace/, '0 live sessions'], ['users=grace', /search=grace/, '0 users']] as const) {
+      let resume = (): void => {}
+      const seen = new Promise<void>((resolve) => { resume = resolve })
+      await page.route(query, (route) => (route.request().url().includes('cursor=') ? seen.then(() => route.continue()) : route.fulfill({ json })))
+      await staff.open(`/sessions?${address}`)
+      await page.getByText(new RegExp(`The search isn’t complete: ${found} so far.*25% of all sessions`)).waitFor()
+      await page.getByRole('button', { name: 'Stop the search' }).waitFor()
+      expect(await page.getByText(/No live session|No session matches/).count()).toBe(0)
+      resume()
+      await page.getByText('The search isn’t complete').waitFor({ state: 'detached' })
+    }
     await page.getByRole('link', { name: 'dev|grace' }).waitFor()
     await staff.open('/sessions?q=nobody@example.com')
     await page.getByText('No live session has this name, email address, or ID.').waitFor()

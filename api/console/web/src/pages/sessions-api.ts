@@ -48,6 +48,8 @@ export interface SessionPage extends ListPage {
   total?: number
   /** How far back a search with a filter has come. */
   searched_to?: string
+  /** The fraction of all sessions that a search has read for this page. It is 0 or absent if unknown. */
+  searched_share?: number
   /** Where the user owns items, which may be the logins of a framework. */
   item_namespaces?: string[]
 }

@@ -39,8 +39,8 @@ export function SessionList({ of }: { of: Selection }) {
   const { user, tenant } = of
   const sessions = (pages.data?.flatMap((page) => page.sessions) ?? []).filter(({ id }) => !endedHere.value.has(id)).sort(orders[order][1])
   const selected = sessions.filter(({ id }) => chosen.has(id))
-  // A search reads one page after the other, until it has found as many sessions as one page of a list has.
-  const [wanted, setWanted] = useState(0)
+  // A search reads one page after the other until it finds a session. "Search further back" continues for as many as a list's page has.
+  const [wanted, setWanted] = useState(1)
   const searching = sessions.length < wanted && pages.more !== undefined
   useEffect(() => {
     if (searching) pages.more?.()
@@ -128,10 +128,22 @@ function Tools({ of, sessions, selected, choose, order, setOrder, changed }: Too
 /** Says how many sessions there are, and how many of them were read. */
 function Extent({ of: pages, shown }: { of: SessionPage[]; shown: number }) {
   const last = pages.at(-1)
-  if (last?.searched_to) return <>{plural(shown, 'live session')} found{last.next ? <>. The search covers logins since <Ago at={last.searched_to} />.</> : ' among all.'}</>
+  if (last?.searched_to) return last.next ? <Progress of={pages} found={plural(shown, 'live session')} /> : <>{plural(shown, 'live session')} found among all.</>
   const total = pages[0]?.total ?? (last?.next ? undefined : shown)
   if (total === undefined) return <>The newest {plural(shown, 'session')}</>
   return <>{plural(total, 'live session')}{last?.next && `, of which the newest ${formatCount(shown)} are shown`}</>
+}
+
+/** Says what an incomplete search has found, and how far it has come. */
+export function Progress({ of: pages, found }: { of: SessionPage[]; found: string }) {
+  const last = pages.at(-1)
+  const percent = Math.min(99, Math.floor(100 * pages.reduce((sum, page) => sum + (page.searched_share ?? 0), 0)))
+  return (
+    <>
+      The search isn’t complete: {found} so far{last?.searched_to && <>, in logins since <Ago at={last.searched_to} /></>}
+      {Boolean(last?.searched_share) && ` (${percent}% of all sessions)`}.
+    </>
+  )
 }
 
 /** Frameworks such as express-session keep logins in items, which this page can neither list nor end. */

@@ -9,7 +9,7 @@ import { Section } from '../ui/page'
 import { Table } from '../ui/table'
 import { Ago } from '../ui/time'
 import { listSessions, listTenants, listUsers, searchSessions, type Session } from './sessions-api'
-import { Meant } from './sessions-list'
+import { Meant, Progress } from './sessions-list'
 import { legible } from './sessions-login'
 import { bareID, listAddress, searchAddress } from './sessions-search'
 import { Person } from './sessions-table'
@@ -36,8 +36,8 @@ export function Matches({ text }: { text: string }) {
   }
   const complete = pages.data !== undefined && !pages.more
 
-  // "Search further back" continues until it finds another user.
-  const [wanted, setWanted] = useState(0)
+  // The search runs until it finds a user, and "Search further back" until it finds another.
+  const [wanted, setWanted] = useState(1)
   const searching = users.size < wanted && !complete
   useEffect(() => {
     if (searching) pages.more?.()
@@ -49,7 +49,6 @@ export function Matches({ text }: { text: string }) {
     if (only) go(searchAddress({ kind: 'user', id: text }), { replace: true })
   }, [only])
 
-  const searchedTo = pages.data?.at(-1)?.searched_to
   return (
     <>
       <Freshness of={pages} />
@@ -68,14 +67,14 @@ export function Matches({ text }: { text: string }) {
                 />
               )}
               <Loaded from={pages}>
-                {() => complete ? users.size + tenants.length === 0 && (
+                {(data) => complete ? users.size + tenants.length === 0 && (
                   <Empty title="No live session has this name, email address, or ID.">
                     <p>People who are logged out can be found only by their whole user ID.</p>
                     <Meant kind="user" id={text} />
                   </Empty>
                 ) : (
                   <div class="list-head">
-                    <p role="status">The search isn’t complete: {plural(users.size, 'user')} so far{searchedTo && <>, in logins since <Ago at={searchedTo} /></>}.</p>
+                    <p role="status"><Progress of={data} found={plural(users.size, 'user')} /></p>
                     <Button onClick={() => setWanted(searching ? 0 : users.size + 1)}>{searching ? 'Stop the search' : 'Search further back'}</Button>
                   </div>
                 )}
