@@ -20,6 +20,7 @@ var scenarios = []struct {
 }{
 	{"heap", true, (*bench).measureHeap},
 	{"disk", true, (*bench).measureDisk},
+	{"search", true, (*bench).measureSearch},
 	{"restart", true, (*bench).measureRestart},
 	{"join", true, (*bench).measureJoin},
 	{"archive", true, (*bench).measureArchive}, // last, because the disk is still busy afterwards
