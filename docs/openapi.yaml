@@ -942,7 +942,7 @@ paths:
                     type: string
                     format: date-time
                     description: The login time of the oldest session that was read to find those that match a filter.
-                  searched_share: {type: number, minimum: 0, maximum: 1, description: "The fraction of all sessions that a search read for this page. Add up the pages to show progress. Omitted if the search is limited to a user or a tenant, or the key is."}
+                  searched_share: {type: number, minimum: 0, maximum: 1, description: "The fraction of all sessions that a search read for this page. Add up the pages to show progress. It's 0 with `user_id`, `tenant_id`, or a limited key. Nodes up to release 0.8.0 omit it."}
         default: {$ref: "#/components/responses/Problem"}
     patch:
       operationId: patchUserSessions
@@ -1038,7 +1038,7 @@ paths:
                   sessions: {type: array, items: {$ref: "#/components/schemas/Session"}}
                   next: {type: string, description: "Pass it with the next request to get the next page."}
                   searched_to: {type: string, format: date-time, description: "The login time of the oldest session that was read."}
-                  searched_share: {type: number, minimum: 0, maximum: 1, description: "The fraction of all sessions that was read for this page. Omitted for a limited key."}
+                  searched_share: {type: number, minimum: 0, maximum: 1, description: "The fraction of all sessions that was read for this page. It's 0 for a limited key."}
         default: {$ref: "#/components/responses/Problem"}
   /api/users/:
     get:

@@ -73,6 +73,7 @@ func (s *Sessions) List(ctx context.Context, l session.List) (session.Page, erro
 	if err = s.readPage(ctx, &list.searchEffort, list.readBatch); err != nil {
 		return session.Page{}, err
 	}
+	list.page.Filtered = l.Filters()
 	if l.Filters() && !list.last.IsZero() {
 		list.page.SearchedTo = list.last.Time()
 	}

@@ -271,6 +271,8 @@ type Page struct {
 	// Total is the number of sessions on all pages, or 0 if it is not known. It may include
 	// sessions that have just expired.
 	Total uint64
+	// Filtered is set if the List filters.
+	Filtered bool
 	// SearchedTo is when the oldest session began that was read for a List that filters.
 	SearchedTo Time
 	// SearchedShare is the fraction of all sessions that a List that filters has read for this

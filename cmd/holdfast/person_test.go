@@ -168,6 +168,7 @@ func TestRevokeUser_RevokesNothingAfterADoubtfulSearch(t *testing.T) {
 	}{
 		"a second person on the last page": {200, `{"sessions":[{"user_id":"u3","email":"ada@example.com"}]}`, "matches 2 people"},
 		"a page fails":                     {500, `{}`, "500"},
+		"0.8.0 with a --no-tenant key":     {200, `{"sessions":[]}`, "upgrade it"},
 		"0.5.0 ignores the filter":         {200, `{"sessions":[` + bob + `]}`, "upgrade it"},
 		"0.5.0 rejects a service key":      {400, `{"detail":"a service key without Holdfast-Session needs ?user_id= or ?tenant_id=; …"}`, "upgrade it"},
 	} {
@@ -175,6 +176,8 @@ func TestRevokeUser_RevokesNothingAfterADoubtfulSearch(t *testing.T) {
 			switch cursor := r.URL.Query().Get("cursor"); {
 			case r.Method != http.MethodGet:
 				t.Errorf("%s: got %s %s", name, r.Method, r.URL)
+			case r.URL.Query().Has("tenant_id"):
+				responding(403, `{"detail":"the key is limited to sessions without a tenant"}`)(w, r)
 			case cursor == "":
 				fmt.Fprintf(w, `{"sessions":[%s],"next":"empty"}`, ada)
 			case cursor == "empty":

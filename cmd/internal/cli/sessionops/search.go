@@ -1,6 +1,7 @@
 package sessionops
 
 import (
+	"cmp"
 	"context"
 	"encoding/json"
 	"errors"
@@ -10,6 +11,7 @@ import (
 	"net/http"
 	"net/url"
 	"strconv"
+	"strings"
 	"time"
 
 	"github.com/holdfastdb/holdfast/cmd/internal/cli/remote"
@@ -23,7 +25,7 @@ type sessionPage struct {
 	Next          string            `json:"next"`
 	Total         int               `json:"total"` // 0 for a tenant or a search
 	SearchedTo    time.Time         `json:"searched_to"`
-	SearchedShare float64           `json:"searched_share"`
+	SearchedShare *float64          `json:"searched_share"` // nil from nodes up to 0.8.0
 	ownedItems
 }
 
@@ -90,6 +92,23 @@ func readSessions(ctx context.Context, r *remote.Remote, query url.Values, progr
 	return all, err
 }
 
+// checkComplete returns an error if a page only seems to end a search. With a --no-tenant key, nodes up to 0.8.0 search nothing, and
+// respond with an empty last page.
+func checkComplete(ctx context.Context, r *remote.Remote, query url.Values, page *sessionPage) error {
+	if page.SearchedShare != nil || page.Next != "" || len(page.Sessions) > 0 || query.Has("user_id") || profileFilter(query).IsZero() {
+		return nil
+	}
+	err := r.Ask(ctx, http.MethodGet, "/api/sessions/?limit=1&tenant_id=any", nil) // the rejection reveals the key's limit
+	rejected, ok := errors.AsType[*remote.Rejection](err)
+	switch {
+	case !ok || rejected.Status != http.StatusForbidden:
+		return err
+	case strings.Contains(rejected.Detail, "without a tenant"):
+		return errors.New("the node can't search with a --no-tenant key: upgrade it, or use a support key or the user ID")
+	}
+	return nil
+}
+
 // progressInterval is the least time before and between the lines about a search's progress.
 const progressInterval = 2 * time.Second
 
@@ -108,13 +127,14 @@ func (p *progress) add(page *sessionPage) {
 	if p == nil || page.SearchedTo.IsZero() {
 		return
 	}
-	p.share += page.SearchedShare
+	share := *cmp.Or(page.SearchedShare, new(0.0))
+	p.share += share
 	if time.Since(p.printed) < progressInterval {
 		return
 	}
 	p.printed = time.Now()
 	percent := ""
-	if page.SearchedShare > 0 { // older nodes omit it, and limited keys don't get it
+	if share > 0 { // older nodes and limited keys have none
 		percent = fmt.Sprintf("%.0f%% done, ", min(100*p.share, 99))
 	}
 	fmt.Fprintf(p.w, "holdfast: still searching%s: %sback to logins at %s\n", p.pass, percent, page.SearchedTo.Format(output.TimeFormat))

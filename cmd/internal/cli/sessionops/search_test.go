@@ -13,9 +13,9 @@ func TestProgress_ReportsOnlyLongSearches(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		var out strings.Builder
 		p, at := newProgress(&out), time.Now()
-		for _, share := range []float64{.1, .2, .1, 0, .1} { // an older node sends no share
+		for _, share := range []float64{.1, .2, .1, 0, .1} { // 0 means unknown
 			time.Sleep(progressInterval / 2)
-			p.add(&sessionPage{SearchedTo: at, SearchedShare: share})
+			p.add(&sessionPage{SearchedTo: at, SearchedShare: &share})
 		}
 		time.Sleep(progressInterval)
 		p.add(&sessionPage{}) // not a search

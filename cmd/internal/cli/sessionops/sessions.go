@@ -102,7 +102,7 @@ func eachPage(ctx context.Context, r *remote.Remote, c output.Console, query url
 		if err := r.Ask(ctx, http.MethodGet, "/api/sessions/?"+query.Encode(), &page); err != nil {
 			return listed, explainOldNode(err, filter)
 		}
-		if err := checkFiltered(page.Sessions, filter); err != nil {
+		if err := cmp.Or(checkFiltered(page.Sessions, filter), checkComplete(ctx, r, query, &page)); err != nil {
 			return listed, err
 		}
 		if err := use(page.Sessions); err != nil {
