@@ -82,3 +82,19 @@ func TestInstallJS_WorksInAnyCheckout(t *testing.T) {
 		t.Error("npm did not install the compiler: ", err)
 	}
 }
+
+// Debian 12 has Node.js 18, so npm downloads a newer one. With npm's variables, npx would take a package's name for a command.
+func TestWithNode_RunsCommandOutsideNpm(t *testing.T) {
+	old, modern := t.TempDir(), t.TempDir()
+	write(t, filepath.Join(old, "node"), "#!/bin/sh\nexit 1\n")
+	write(t, filepath.Join(old, "npm"), `#!/bin/sh
+		while [ "$1" != -- ]; do shift; done; shift
+		npm_config_package=node@22 PATH="$MODERN:$PATH" exec "$@"`)
+	write(t, filepath.Join(modern, "node"), `#!/bin/sh
+		if [ "$1" = -p ]; then echo "$0"; else echo "modern$npm_config_package"; fi`)
+	run := exec.CommandContext(t.Context(), "./with-node", "node")
+	run.Env = []string{"PATH=" + old + ":" + os.Getenv("PATH"), "MODERN=" + modern}
+	if out, err := run.CombinedOutput(); err != nil || string(out) != "modern\n" {
+		t.Errorf("got %q, %v", out, err)
+	}
+}
