@@ -7,9 +7,9 @@ ignore node_modules
 require (
 	github.com/alexedwards/scs/v2 v2.9.0
 	github.com/felixge/httpsnoop v1.1.0
-	github.com/golang-jwt/jwt/v5 v5.3.1
+	github.com/golang-jwt/jwt/v5 v5.4.0
 	github.com/gorilla/sessions v1.4.0
-	github.com/standard-webhooks/standard-webhooks/libraries v1.3.0
+	github.com/standard-webhooks/standard-webhooks/libraries v1.4.2
 )
 
 require github.com/gorilla/securecookie v1.1.2 // indirect
