@@ -39,6 +39,7 @@ type framework struct {
 	calls        []call
 	doubleClicks []testCase // see doubleClick
 	differences  []difference
+	hangs        func(testCase) bool // reports whether the framework never finishes a case, with any store; may be nil
 }
 
 // difference is an intended difference from the usual store, or an exception to the rule.
@@ -177,7 +178,9 @@ func (f framework) cases(t *testing.T) []testCase {
 		alone, overlapping = sample(alone, sampleSize, *seed), sample(overlapping, sampleSize, *seed)
 	}
 	pattern := must.Get(regexp.Compile(*selected))(t)
-	cases := slices.DeleteFunc(slices.Concat(alone, overlapping, f.doubleClicks), func(c testCase) bool { return !pattern.MatchString(c.String()) })
+	cases := slices.DeleteFunc(slices.Concat(alone, overlapping, f.doubleClicks), func(c testCase) bool {
+		return !pattern.MatchString(c.String()) || f.hangs != nil && f.hangs(c)
+	})
 	if len(cases) == 0 {
 		t.Fatalf("no case matches %q", *selected)
 	}

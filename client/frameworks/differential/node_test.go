@@ -25,6 +25,8 @@ func TestDifferential_Express(t *testing.T) {
 	framework{
 		start: startExpress,
 		calls: calls,
+		// express-session throws instead of calling back if a reload finds nothing, and the request no longer has a session.
+		hangs: func(c testCase) bool { return strings.HasPrefix(c.String(), "no cookie: reload:unawaited delete") },
 		doubleClicks: slices.Concat(
 			doubleClick(noCookie, login), doubleClick(guest, login), doubleClick(loggedIn, login),
 			doubleClick(loggedIn, endOthers, login), doubleClick(loggedIn, login, endAll), doubleClick(loggedIn, endAll, login),
@@ -38,7 +40,8 @@ func TestDifferential_Express(t *testing.T) {
 			"a deleted key that a browser has stays deleted, so a save after the request has ended its own session is lost",
 			func(f finding) bool {
 				endsOwn := f.start == loggedIn && f.program.has(endAll, destroyAll)
-				return endsOwn && f.actor != secondClick && f.program.has(write, save, logout) && hasLostSession(f)
+				saves := f.program.has(write, save, logout) || f.program.has(reload) && f.during.has(write)
+				return endsOwn && f.actor != secondClick && saves && hasLostSession(f)
 			},
 		}, {
 			"a key change that isn't awaited deletes a key that the response may still name, and that key stays deleted",
