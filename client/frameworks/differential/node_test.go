@@ -17,6 +17,18 @@ const (
 // destroyAll ends each of the user's sessions with `store.destroy`, which names no request.
 var destroyAll = call{name: "destroy-all", effects: revokes | leaves}
 
+var unawaitedRace = difference{
+	"a reload or key change that isn't awaited races with the next call, and any store may finish either one first",
+	func(f finding) bool {
+		if len(f.program) != 2 || f.program[0].variant != unawaited || f.aspect == oldCookie || f.aspect == loginAgain {
+			return false
+		}
+		first, second := f.program[:1], f.program[1:]
+		replacesSession := first.has(reload, logout) || first.does(changesKey)
+		return replacesSession && (second.has(logout) || second.does(changesKey|revokes))
+	},
+}
+
 func TestDifferential_Express(t *testing.T) {
 	calls := []call{write, endOthers, endAll, destroyAll}
 	for _, c := range []call{save, reload, rekey, remove, login, loginOther, logout} {
@@ -49,17 +61,7 @@ func TestDifferential_Express(t *testing.T) {
 				races := slices.ContainsFunc(f.program, func(c call) bool { return c.variant == unawaited && c.effects&changesKey != 0 })
 				return races && len(f.program) > 1 && hasLostSession(f)
 			},
-		}, {
-			"a reload or key change that isn't awaited races with the next call, and any store may finish either one first",
-			func(f finding) bool {
-				if len(f.program) != 2 || f.program[0].variant != unawaited || f.aspect == oldCookie || f.aspect == loginAgain {
-					return false
-				}
-				first, second := f.program[:1], f.program[1:]
-				replacesSession := first.has(reload, logout) || first.does(changesKey)
-				return replacesSession && (second.has(logout) || second.does(changesKey|revokes))
-			},
-		}, {
+		}, unawaitedRace, {
 			"a second click that comes after the key change is a guest's, and a login that it ends stays ended",
 			func(f finding) bool { return f.actor == secondClick && f.program.String() == "end-others login pause" },
 		}, {
@@ -104,7 +106,7 @@ func TestDifferential_Fastify(t *testing.T) {
 				isRecipe := renewal >= 0 && f.program[renewal:].has(endAll)
 				return isRecipe && !slices.Contains([]aspect{oldCookie, oldWrite, otherPage, revocation}, f.aspect)
 			},
-		}, {
+		}, unawaitedRace, {
 			"the plugin clears the cookie if a second click has regenerated the session first, as it does with its own store",
 			func(f finding) bool {
 				return f.actor == secondClick && f.start != noCookie && len(f.program.beforePause()) == 0
