@@ -1,3 +1,5 @@
+//lint:file-ignore SA1019 Backups must keep working with X25519 keys.
+
 package main
 
 import (

@@ -48,6 +48,7 @@ func ParseRecipients(entries []string) (all Recipients, err error) {
 		if bytes.Contains(bytes.ToUpper(text), []byte(privatePrefix)) {
 			return nil, errors.New("this is a private key, which doesn't belong here: age-keygen -y FILE prints its public key")
 		}
+		//lint:ignore SA1019 Operators already have X25519 keys.
 		keys, err := age.ParseRecipients(bytes.NewReader(textfile.BareKeys(text)))
 		if err != nil {
 			return nil, fmt.Errorf("%s: %w", entry, err)
