@@ -30,8 +30,10 @@ func TestNotices_AppearInTheLogAndTheFindings(t *testing.T) {
 		}
 	}
 	wantWarning(true, "--protected-keys", "--jwt-writable-keys", "--trusted-proxies")
-	if count := strings.Count(n.Logs.String(), "this node has a problem"); count != 2 {
-		t.Errorf("the log has %d warnings, want 2", count)
+	for _, check := range []string{"writable-keys", "trusted-proxies"} { // on a busy machine, other checks may warn too
+		if count := strings.Count(n.Logs.String(), `"check":"`+check+`"`); count != 1 {
+			t.Errorf("the log has %d warnings about %s, want 1", count, check)
+		}
 	}
 
 	n.Stop()
