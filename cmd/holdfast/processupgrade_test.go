@@ -93,16 +93,24 @@ func upgradeFrom(t *testing.T, older string) {
 		patched(n)
 		alive()
 	}
-	testkit.Eventually(t, "the level rises once all are upgraded", func() bool { return c.nodes[0].status().FeatureLevel > level })
+	newest := c.nodes[0].status().Members[0].FeatureLevel
+	testkit.Eventually(t, "the level rises once all are upgraded", func() bool { return c.nodes[0].status().FeatureLevel == newest })
 	patched(c.nodes[0])
 	c.converge()
 
-	// A node that is started with the older release again must log why it cannot run, and end. It must not change its
-	// data.
+	// Without a new level, the older release must still work with the node's files. Otherwise it must log why it cannot run,
+	// and end. It must not change its data.
 	back := c.others(c.leader())[0]
 	back.stop()
 	back.Bin = older
 	back.start()
+	if newest == level {
+		back.awaitReady()
+		patched(back)
+		c.converge()
+		alive()
+		return
+	}
 	back.awaitFailure("a downgrade below the cluster's feature level is not possible")
 	if _, err := os.Stat(filepath.Join(back.Dir, "damaged.json")); err == nil {
 		t.Error("a downgrade counts as damage")
