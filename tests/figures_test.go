@@ -31,8 +31,9 @@ func TestFigures_MatchRecordedResults(t *testing.T) {
 		"docs/performance.md": {
 			"pages": f.pages, "page-details": f.pageDetails,
 			"capacity": f.capacity, "life": f.life, "peer-failover": f.peerFailover, "throughput": f.throughput, "latency": f.latency,
-			"ports": f.ports, "failover": f.failover, "large-stores": f.largeStores, "origins": f.origins,
+			"ports": f.ports, "failover": f.failover, "large-stores": f.largeStores, "search": f.search, "origins": f.origins,
 		},
+		"docs/logout.md":                    {"search-time": f.searchTime},
 		"docs/proof.md":                     {"totals": f.totals},
 		"docs/contributing/test-methods.md": {"degrees": f.degrees, "pairs": f.pairs, "soak": f.soak},
 	} {
@@ -268,9 +269,32 @@ func (f figures) largeStores() string {
 	return table(events) + "\n\n" + table(rows)
 }
 
+// searches returns the time of a search and its effect on reads and updates, for a cached table and for a cold one.
+func (f figures) searches() (cached, cold []results.Event) {
+	events := f.events("search", "search")
+	if len(events) != 6 {
+		f.t.Fatalf("search.json has %d figures, want 6", len(events))
+	}
+	return events[:3], events[3:]
+}
+
+func (f figures) search() string {
+	cached, cold := f.searches()
+	rows := []string{"A search of a million sessions | In the page cache | On disk"}
+	for i, title := range []string{"Duration", "Median read, before and during", "Median update, before and during"} {
+		rows = append(rows, title+" | "+cached[i].Figure+" | "+cold[i].Figure)
+	}
+	return table(rows)
+}
+
+func (f figures) searchTime() string {
+	cached, cold := f.searches()
+	return fmt.Sprintf("A search reads every session. [A million](performance.md#search) took %s from the page cache, and %s from disk.", cached[0].Figure, cold[0].Figure)
+}
+
 func (f figures) origins() string {
 	rows := []string{"Record | Commit | Date | Machine"}
-	for _, name := range []string{"pages", "life", "bench", "ports", "large", "expiry", "failover", "chaos"} {
+	for _, name := range []string{"pages", "life", "bench", "ports", "large", "search", "expiry", "failover", "chaos"} {
 		o := record[results.Origin](f.t, name)
 		rows = append(rows, fmt.Sprintf("[%s.json](results/%[1]s.json) | %s | %s | %s", name, o.Commit, o.Date, o.Machine))
 	}
