@@ -52,7 +52,7 @@ func send(t *testing.T, addr, method, path, body string, header ...string) (*htt
 // fakeNodes are three nodes that record the requests that they receive. The path selects the response: the first request to
 // /fail/ loses its connection, the first one to /busy/ gets 503, and a request to /events/ gets an event and no end.
 // The first request with ?frozen gets no response, and each one with ?late waits for three seconds. Each one with ?broken loses
-// its connection.
+// its connection. Each one with ?reject waits for a second, and then gets 503 if the parameter names the node.
 type fakeNodes struct {
 	balancer  string // its address
 	mu        sync.Mutex
@@ -102,6 +102,11 @@ func (f *fakeNodes) serve(w http.ResponseWriter, r *http.Request) {
 		f.frozen <- w.Header().Get("Holdfast-Node")
 	case r.URL.Query().Has("late"):
 		<-time.After(3 * time.Second)
+	case r.URL.Query().Has("reject"):
+		<-time.After(time.Second)
+		if slices.Contains(r.URL.Query()["reject"], w.Header().Get("Holdfast-Node")) {
+			w.WriteHeader(http.StatusServiceUnavailable)
+		}
 	case r.URL.Path == "/events/":
 		_, _ = io.WriteString(w, "data: 1\n")
 		_ = http.NewResponseController(w).Flush()
@@ -241,31 +246,46 @@ func TestHAProxy_UsesNodesWithSlowHealthChecks(t *testing.T) {
 	}
 }
 
-func TestBalancer_DoesNotMultiplyAnOverload(t *testing.T) {
+func TestBalancer_ManyWritesInProgress(t *testing.T) {
 	const writes = 300
-	for name, most := range map[string]int{"haproxy": writes + 5*100, "nginx": writes + 20} {
-		t.Run(name, func(t *testing.T) {
-			t.Parallel()
-			f := startFakeNodes(t, name)
-			var all sync.WaitGroup
-			var succeeded atomic.Int64
-			for range writes {
-				all.Go(func() {
-					if response, err := send(t, f.balancer, "PATCH", "/api/sessions/current/?late", "{}", "Idempotency-Key", "k"); err == nil {
-						if response.Body.Close(); response.StatusCode == http.StatusOK {
-							succeeded.Add(1)
-						}
-					}
-				})
-			}
-			all.Wait()
-			f.mu.Lock()
-			defer f.mu.Unlock()
-			if succeeded.Load() < writes-100 || len(f.seen) > most {
-				t.Errorf("%d of %d slow writes succeeded, and the nodes received %d requests", succeeded.Load(), writes, len(f.seen))
+	for _, test := range []struct {
+		name, query string
+		succeed     int            // at least
+		attempts    map[string]int // at most
+	}{
+		{"slow nodes get no second write", "late", writes - 100, map[string]int{"haproxy": writes + 5*100, "nginx": writes + 20}},
+		{"a node without a leader fails no write", "reject=n1", writes, map[string]int{"haproxy": 2 * writes, "nginx": 2 * writes}},
+		{"overloaded nodes get few retries", "reject=n1&reject=n2&reject=n3", 0, map[string]int{"haproxy": 2*writes + 4*100, "nginx": 3*writes + 3*100}},
+	} {
+		for balancer, most := range test.attempts {
+			t.Run(test.name+"/"+balancer, func(t *testing.T) {
+				t.Parallel()
+				succeeded, attempts := startFakeNodes(t, balancer).writeAtOnce(t, writes, test.query)
+				if succeeded < test.succeed || attempts > most {
+					t.Errorf("%d of %d writes succeeded, and the nodes received %d requests", succeeded, writes, attempts)
+				}
+			})
+		}
+	}
+}
+
+// writeAtOnce sends many writes with an Idempotency-Key, and counts those that succeeded and the requests that the nodes received.
+func (f *fakeNodes) writeAtOnce(t *testing.T, writes int, query string) (succeeded, attempts int) {
+	var all sync.WaitGroup
+	var ok atomic.Int64
+	for range writes {
+		all.Go(func() {
+			if response, err := send(t, f.balancer, "PATCH", "/api/sessions/current/?"+query, "{}", "Idempotency-Key", "k"); err == nil {
+				if response.Body.Close(); response.StatusCode == http.StatusOK {
+					ok.Add(1)
+				}
 			}
 		})
 	}
+	all.Wait()
+	f.mu.Lock()
+	defer f.mu.Unlock()
+	return int(ok.Load()), len(f.seen)
 }
 
 // A third attempt after two timeouts of 20 s could carry a token whose grace period is over.
