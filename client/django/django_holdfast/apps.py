@@ -19,7 +19,7 @@ from django.utils.module_loading import import_string
 from .addresses import trusted_proxies
 from .conf import get_holdfast, setting
 from .cookies import cookie_settings
-from .sessions import SessionStore, note_login
+from .sessions import SessionStore, allow_new_login, note_login
 from .users import profile_function
 
 
@@ -32,6 +32,7 @@ class HoldfastConfig(AppConfig):
     def ready(self):
         register(check_settings)
         user_logged_in.connect(note_login)
+        user_logged_in.connect(allow_new_login)
 
 
 def check_settings(**_):

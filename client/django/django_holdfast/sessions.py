@@ -95,15 +95,20 @@ def find(key: str) -> Optional[Item]:
     return None if item is None or item.value == RENEWED else item
 
 
-def note_login(request: Optional[HttpRequest], user: Any = None, **_: Any) -> None:
+def note_login(request: Optional[HttpRequest], **_: Any) -> None:
     """Receives ``user_logged_in``, and stores the time and the device of the login for the list of devices."""
     session = getattr(request, "session", None)
     if isinstance(session, SessionStore) and session.accessed and USER_ID in session:
         agent = request.META.get("HTTP_USER_AGENT", "")[:512]
         device = {"name": None, "ip": address_of(request) or None, "user_agent": agent or None}
         session[LOGIN] = {"time": timezone.now().isoformat(), "device": device}
-        if hasattr(user, "backend"):  # set by authenticate(): the login is a new one
-            session._lost.pop(_login_in(session._session), None)
+
+
+def allow_new_login(request: Optional[HttpRequest], user: Any = None, **_: Any) -> None:
+    """Receives ``user_logged_in``. A user who has just authenticated may log in, even if an earlier login has ended."""
+    session = getattr(request, "session", None)
+    if isinstance(session, SessionStore) and session._lost and hasattr(user, "backend"):  # set by authenticate()
+        session._lost.pop(_login_in(session._session), None)
 
 
 def links_sessions() -> bool:
