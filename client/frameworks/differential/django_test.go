@@ -32,6 +32,12 @@ func TestDifferential_Django(t *testing.T) {
 				replacesKey := f.program.does(changesKey) || f.program.has(reload) // a save after a reload that finds nothing has a new key
 				return f.aspect == oldWrite && f.got == "200 user= note=" && f.want == "200 user= note=late" && replacesKey
 			},
+		}, {
+			"a late save is dropped instead of failing, so the next call runs, and has the effect that it has in any store",
+			func(f finding) bool {
+				isLate := f.actor == sameBrowser && f.during.does(changesKey)
+				return isLate && f.aspect == nextUser && slices.Contains([]string{"pause save rekey", "pause save end-others"}, f.program.String())
+			},
 		}},
 	}.test(t)
 }
