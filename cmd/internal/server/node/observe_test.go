@@ -15,12 +15,12 @@ func TestTimeline_ShowsClusterHistory(t *testing.T) {
 	await := func(n *nodetest.Node, text string) {
 		t.Helper()
 		testkit.Eventually(t, "the timeline says: "+text, func() bool {
-			got := n.Ask("GET", "/cluster/timeline/", "Bearer "+c.Operator, "")
+			got := n.Ask("GET", "/cluster/timeline/", "Bearer "+n.Cluster.Operator, "")
 			return got.Status == http.StatusOK && strings.Contains(got.Body, text)
 		})
 	}
+	await(c.Leader(), `"text":`) // the first event is an election if a busy host has cut the first term short
 	old := c.Leader()
-	await(old, "The cluster was formed, with")
 	// The node that should take over may lose the election to the old leader. GiveWay must then hand leadership over again at
 	// once.
 	if old.Server.GiveWay(t.Context()) {
@@ -31,7 +31,9 @@ func TestTimeline_ShowsClusterHistory(t *testing.T) {
 		t.Error("it leads")
 	}
 	await(next, old.Args[1]+" transferred leadership to "+next.Args[1]+".")
-	if alone := nodetest.NewCluster(t, 1).Leader(); !alone.Server.GiveWay(t.Context()) || alone.Cluster.Leader() != alone {
+	alone := nodetest.NewCluster(t, 1, "--console-addr", "127.0.0.1:0").Leader()
+	await(alone, "The cluster was formed, with")
+	if !alone.Server.GiveWay(t.Context()) || alone.Cluster.Leader() != alone {
 		t.Error("with nobody to take over it has to lead on")
 	}
 
