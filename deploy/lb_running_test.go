@@ -253,7 +253,7 @@ func TestBalancer_ManyWritesInProgress(t *testing.T) {
 		succeed     int            // at least
 		attempts    map[string]int // at most
 	}{
-		{"slow nodes get no second write", "late", writes - 100, map[string]int{"haproxy": writes + 5*100, "nginx": writes + 20}},
+		{"slow nodes get few retries", "late", writes - 100, map[string]int{"haproxy": writes + 5*100, "nginx": writes + 20}},
 		{"a node without a leader fails no write", "reject=n1", writes, map[string]int{"haproxy": 2 * writes, "nginx": 2 * writes}},
 		{"overloaded nodes get few retries", "reject=n1&reject=n2&reject=n3", 0, map[string]int{"haproxy": 2*writes + 4*100, "nginx": 3*writes + 3*100}},
 	} {
