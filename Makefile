@@ -219,10 +219,10 @@ test-site: site ## Test one part: test the site and its search in Chromium
 	@scripts/ci-packages chromium-headless-shell || { test "$$HOLDFAST_TOOLS" != required; exit; }; cd scripts/site && $(WITH_NODE) npm test
 
 # npm does not reinstall a package if its version is still the same, even if its files have changed. So delete the
-# installed JavaScript clients first.
+# installed JavaScript clients first. Without --no-save, Debian's older npm would rewrite the lock file.
 .PHONY: next-shop
 next-shop: build build-js
-	cd examples/next-shop && rm -rf node_modules/@holdfast && $(WITH_NODE) npm install --include=dev --no-audit --no-fund && NEXT_TELEMETRY_DISABLED=1 $(WITH_NODE) npm run build
+	cd examples/next-shop && rm -rf node_modules/@holdfast && $(WITH_NODE) npm install --no-save --include=dev --no-audit --no-fund && NEXT_TELEMETRY_DISABLED=1 $(WITH_NODE) npm run build
 
 .PHONY: example
 example: next-shop ## Everyday: start the example shop (Next.js) with three nodes; PORT=4000 changes its port

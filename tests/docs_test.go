@@ -256,6 +256,11 @@ func TestClient_VersionsMatchLatestRelease(t *testing.T) {
 			t.Errorf("%s has version %s, but the latest release is %s", file, version, latest)
 		}
 	}
+	for _, dir := range []string{"client/js", "client/frameworks", "examples/next-shop"} {
+		if lock := must.Get(os.ReadFile(dir + "/package-lock.json"))(t); !strings.Contains(string(lock), `"@holdfast/node": "^`+latest+`"`) {
+			t.Errorf("the lock file in %s lacks the clients' version %s: run npm install there", dir, latest)
+		}
+	}
 }
 
 var (
