@@ -13,17 +13,34 @@ import (
 	"github.com/holdfastdb/holdfast/internal/testing/must"
 )
 
+// runCI runs .ci/run in a new repository with the files "lock" and "edited", of which the second has an uncommitted change.
+// Shell commands replace scripts/ci-packages and make.
+func runCI(t *testing.T, install, test string) (string, error) {
+	t.Helper()
+	dir := t.TempDir()
+	write(t, filepath.Join(dir, ".ci/run"), string(must.Get(os.ReadFile("../.ci/run"))(t)))
+	write(t, filepath.Join(dir, "scripts/ci-packages"), "#!/bin/sh\n"+install)
+	write(t, filepath.Join(dir, "make"), "#!/bin/sh\n"+test)
+	run := exec.CommandContext(t.Context(), "bash", "-ec", "git init -q; touch lock edited; git add .; echo >edited; .ci/run")
+	run.Dir = dir
+	run.Env = append(os.Environ(), "HOLDFAST_TOOLS=", "PATH="+dir+":"+os.Getenv("PATH"))
+	out, err := run.CombinedOutput()
+	return string(out), err
+}
+
 func TestCI_FailsIfAnInstallationFails(t *testing.T) {
 	for _, failing := range []string{"nothing", "", "go", "helm", "actionlint", "python", "frameworks"} {
-		dir := t.TempDir()
-		write(t, filepath.Join(dir, ".ci/run"), string(must.Get(os.ReadFile("../.ci/run"))(t)))
-		write(t, filepath.Join(dir, "scripts/ci-packages"), "#!/bin/sh\ntest \"$1\" != '"+failing+"'")
-		write(t, filepath.Join(dir, "make"), "#!/bin/sh\necho \"tools are $HOLDFAST_TOOLS\"")
-		run := exec.CommandContext(t.Context(), "bash", filepath.Join(dir, ".ci/run"))
-		run.Env = append(os.Environ(), "HOLDFAST_TOOLS=", "PATH="+dir+":"+os.Getenv("PATH"))
-		out, err := run.CombinedOutput()
-		if passes := failing == "nothing"; passes != (err == nil) || passes != (string(out) == "tools are required\n") {
+		out, err := runCI(t, `test "$1" != '`+failing+`'`, `echo "tools are $HOLDFAST_TOOLS"`)
+		if passes := failing == "nothing"; passes != (err == nil) || passes != (out == "tools are required\n") {
 			t.Errorf("installing %q fails: %v, %s", failing, err, out)
+		}
+	}
+}
+
+func TestCI_FailsIfTheTestsChangeACommittedFile(t *testing.T) {
+	for test, passes := range map[string]bool{"touch lock": true, "echo >output": true, "echo >lock": false, "rm lock": false} {
+		if out, err := runCI(t, "true", test); passes != (err == nil) || passes == strings.Contains(out, "lock") {
+			t.Errorf("the tests run %q: %v, %s", test, err, out)
 		}
 	}
 }
