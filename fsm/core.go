@@ -180,7 +180,8 @@ func (c Core) Session(ctx context.Context, a *session.Actor, at session.Consiste
 	return v, Table{c.s.machine, v.Now}, a.Check(&v.Session)
 }
 
-// EachSession waits until this node is up to date, and calls fn for each live session of a user.
+// EachSession waits until this node is up to date, and calls fn for each live session of a user. It holds the table's
+// lock meanwhile, so fn must not read the table.
 func (c Core) EachSession(ctx context.Context, user string, fn func(*format.SessionRecord) error) error {
 	_, err := c.s.eachOf(ctx, format.UserPrefix(user), 0, fn)
 	return err
