@@ -73,7 +73,8 @@ type Reader struct {
 	disk *disk
 }
 
-// View calls fn with a Reader. Writers wait until fn returns, so fn must be fast.
+// View calls fn with a Reader. Writers wait until fn returns, so fn must be fast. It must read only through the Reader: a call of the
+// table would wait for such a writer forever.
 func (t *Table) View(fn func(Reader) error) error {
 	t.mu.RLock()
 	defer t.mu.RUnlock()

@@ -133,7 +133,7 @@ type Table struct {
 	retired   sync.WaitGroup // waits for the goroutines that close old files after an import
 
 	// mu protects the fields from here to the next empty line.
-	mu       sync.RWMutex
+	mu       tableLock
 	changed  chan struct{} // closed and replaced after each flush and import, and by Close
 	db       *bbolt.DB
 	disk     *disk         // the state of the file that readers see; nil while the file may have to be mapped again

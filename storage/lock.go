@@ -1,0 +1,7 @@
+//go:build !race
+
+package storage
+
+import "sync"
+
+type tableLock = sync.RWMutex
