@@ -180,11 +180,27 @@ func (c Core) Session(ctx context.Context, a *session.Actor, at session.Consiste
 	return v, Table{c.s.machine, v.Now}, a.Check(&v.Session)
 }
 
-// EachSession waits until this node is up to date, and calls fn for each live session of a user. It holds the table's
-// lock meanwhile, so fn must not read the table.
+// EachSession waits until this node is up to date, and calls fn for each live session of a user.
 func (c Core) EachSession(ctx context.Context, user string, fn func(*format.SessionRecord) error) error {
-	_, err := c.s.eachOf(ctx, format.UserPrefix(user), 0, fn)
-	return err
+	// eachOf holds the table's read lock. Collect the IDs first, so that fn can read the table without a deadlock.
+	var ids []session.ID
+	_, err := c.s.eachOf(ctx, format.UserPrefix(user), 0, func(rec *format.SessionRecord) error {
+		ids = append(ids, rec.ID)
+		return nil
+	})
+	if err != nil {
+		return err
+	}
+	for _, id := range ids {
+		rec, there, err := c.s.machine.Session(id)
+		if err == nil && there {
+			err = fn(&rec)
+		}
+		if err != nil {
+			return err
+		}
+	}
+	return nil
 }
 
 // Background returns the handle for work that no caller's credential covers, such as storing a refreshed token.

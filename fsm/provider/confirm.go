@@ -196,22 +196,16 @@ func (s *Tokens) holderFor(ctx context.Context, of *session.Session) (found *hol
 	case !own.FromLogin || !own.Replaced:
 		return nil, nil
 	}
-	var lenders []session.Session
 	err = s.core.EachSession(ctx, of.UserID, func(other *format.SessionRecord) error {
 		// The token must give the session no access that its own login lacks.
 		alike := other.TenantID == of.TenantID && other.Auth.Level == of.Auth.Level && other.Auth.Methods == of.Auth.Methods
-		if alike && other.HasTokens {
-			lenders = append(lenders, other.Session)
+		if alike && other.HasTokens && (found == nil || other.ConfirmedAt() > found.ConfirmedAt()) {
+			if tokens, err := s.storedTokens(table, other.ID); err == nil && tokens.FromLogin && s.canRefresh(&tokens.ProviderTokens) {
+				found = &holder{other.Session, tokens}
+			}
 		}
 		return nil
 	})
-	for _, other := range lenders {
-		if found == nil || other.ConfirmedAt() > found.ConfirmedAt() {
-			if tokens, err := s.storedTokens(table, other.ID); err == nil && tokens.FromLogin && s.canRefresh(&tokens.ProviderTokens) {
-				found = &holder{other, tokens}
-			}
-		}
-	}
 	return found, err
 }
 
