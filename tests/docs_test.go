@@ -258,7 +258,7 @@ func TestClient_VersionsMatchLatestRelease(t *testing.T) {
 	}
 	for _, dir := range []string{"client/js", "client/frameworks", "examples/next-shop"} {
 		if lock := must.Get(os.ReadFile(dir + "/package-lock.json"))(t); !strings.Contains(string(lock), `"@holdfast/node": "^`+latest+`"`) {
-			t.Errorf("the lock file in %s lacks the clients' version %s: run npm install there", dir, latest)
+			t.Errorf("%s/package-lock.json is outdated: set its @holdfast packages and their ranges to %s by hand", dir, latest)
 		}
 	}
 }
