@@ -13,8 +13,8 @@ import (
 	"github.com/holdfastdb/holdfast/internal/testing/must"
 )
 
-// runCI runs .ci/run in a new repository with the files "lock" and "edited", of which the second has an uncommitted change.
-// Shell commands replace scripts/ci-packages and make.
+// runCI runs .ci/run in a new repository that tracks two files: "lock" is clean, and "edited" already has a change.
+// The shell commands install and test stand in for scripts/ci-packages and make.
 func runCI(t *testing.T, install, test string) (string, error) {
 	t.Helper()
 	dir := t.TempDir()

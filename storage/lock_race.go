@@ -8,8 +8,8 @@ import (
 	"sync"
 )
 
-// tableLock panics if a reader locks it from inside View. Such a call deadlocks only if a writer arrives just before it, which tests would
-// almost never see.
+// tableLock is a sync.RWMutex that panics if View's callback takes the read lock again. A recursive read lock deadlocks only if a writer
+// is waiting, which rarely happens in tests. The panic makes them fail every time.
 type tableLock struct{ sync.RWMutex }
 
 func (l *tableLock) RLock() {
@@ -17,7 +17,7 @@ func (l *tableLock) RLock() {
 	const skipped = 3 // Callers, RLock, and the method that locks, which may be View itself
 	for _, pc := range callers[:runtime.Callers(skipped, callers[:])] {
 		if strings.HasSuffix(runtime.FuncForPC(pc-1).Name(), "/storage.(*Table).View") {
-			panic("storage: a call of the table inside View can deadlock: use the view's Reader, or read afterward")
+			panic("storage: recursive read lock inside View: read through its Reader, or after View has returned")
 		}
 	}
 	l.RWMutex.RLock()

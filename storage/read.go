@@ -73,8 +73,8 @@ type Reader struct {
 	disk *disk
 }
 
-// View calls fn with a Reader. Writers wait until fn returns, so fn must be fast. It must read only through the Reader: a call of the
-// table would wait for such a writer forever.
+// View calls fn with a Reader while it holds the table's read lock. Writers wait until fn returns, so fn must be fast. If fn calls a
+// method of Table instead of Reader, it takes the lock again and can deadlock. Builds with -race panic on such a read.
 func (t *Table) View(fn func(Reader) error) error {
 	t.mu.RLock()
 	defer t.mu.RUnlock()
