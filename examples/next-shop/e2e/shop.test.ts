@@ -1,3 +1,5 @@
+import { Holdfast } from "@holdfast/node";
+import { createHmac } from "node:crypto";
 import { readdirSync, readFileSync } from "node:fs";
 import { join } from "node:path";
 import type { Page, Request } from "playwright-core";
@@ -157,6 +159,17 @@ test("payment redirect: it shows the new plan, and never the old one, though the
   );
 });
 
+test.each([
+  [["development-webhook", "retired"], 204],
+  [["retired", "development-webhook"], 204],
+  [["retired"], 400],
+])("a payment webhook signed with %j gets %i", async (secrets, status) => {
+  const [time, body] = [Math.floor(Date.now() / 1000), JSON.stringify({ data: { object: { customer: "nobody" } } })];
+  const proofs = secrets.map((secret) => `v1=${createHmac("sha256", secret).update(`${time}.${body}`).digest("hex")}`);
+  const headers = { "stripe-signature": `t=${time},${proofs}` };
+  expect((await fetch(`${shop}/payment/webhook`, { method: "POST", headers, body })).status).toBe(status);
+});
+
 test("race of two updates: neither undoes the other", async () => {
   const { visitor, page } = await Visitor.customer();
   const other = await visitor.context.newPage();
@@ -269,14 +282,14 @@ test("ten tabs that refresh at once stay logged in, with a new token", async () 
 });
 
 test("a payment asks for a new login if the last one is old, and the session continues", async () => {
-  const visitor = await Visitor.arrive();
-  const page = await visitor.context.newPage();
-  await page.goto(`${shop}/login?return_to=/account`);
-  await page.selectOption("[name=age]", "3600");
-  await identify(page, "old-login@example.com");
-  await page.fill("[name=name]", "Ada");
-  await page.click("text=Done");
-  await page.waitForURL("**/account");
+  const { visitor, page } = await Visitor.customer("old-login@example.com");
+  const key = readFileSync(join(inject("dir"), "nodes/service.key"), "utf8").trim();
+  const holdfast = new Holdfast({ addresses: [`127.0.0.1:${inject("port") + 10}`], key });
+  const { user_id, auth, data } = (await holdfast.user("shop|old-login@example.com").sessions()).sessions[0]!;
+  const time = new Date(Date.now() - 3_600_000).toISOString();
+  const { token } = await holdfast.create({ user_id: user_id!, data, auth: { ...auth, time } });
+  await visitor.context.addCookies([{ name: "holdfast", value: token, url: shop, httpOnly: true }]);
+  await page.reload();
   await page.click("text=Change to Professional");
   await identify(page, "old-login@example.com");
   await page.waitForURL(`${shop}/account`);

@@ -1,7 +1,7 @@
 import { createTwin } from "@holdfast/node/testing";
 import { readFileSync } from "node:fs";
 import { renderToReadableStream, renderToStaticMarkup } from "react-dom/server";
-import { afterAll, beforeAll, describe, expect, test, vi } from "vitest";
+import { afterAll, beforeAll, describe, expect, onTestFinished, test, vi } from "vitest";
 import { Browser as Visitor } from "../../node/test/stores/browser.js";
 import { Provider } from "../../node/test/stores/provider.js";
 import { Browser } from "./browser.js";
@@ -88,7 +88,9 @@ describe("its login at an OpenID provider", () => {
     reader.follow("## The first login", "## Log in with Auth0");
     reader.follow("## Log in with Auth0", "## React without");
     const login = example("next-shop/lib/login.ts");
-    const offline = login.replace('scope: "openid email"', 'scope: "openid email offline_access", prompt: "consent"');
+    const offline = login
+      .replace('scope: "openid email"', 'scope: "openid email offline_access"')
+      .replace('prompt: "login"', 'prompt: "login consent"');
     reader.write("lib/login.ts", offline);
     reader.compile();
   });
@@ -121,9 +123,82 @@ describe("its login at an OpenID provider", () => {
     for (const part of ["a code from your phone", 'value="/vault"', 'name="acr_values"']) expect(html).toContain(part);
   });
 
-  test("does not count as recent if the provider has asked for no password", async () => {
+  /** Logs in, lets time pass, and begins another login. Returns the provider's URL without the prompt. */
+  async function beginAsThief(secondsLater: number, query = ""): Promise<URL> {
+    vi.setSystemTime(Date.now());
+    onTestFinished(() => void vi.useRealTimers());
+    await finish(await begin(), "ada");
+    vi.setSystemTime(Date.now() + secondsLater * 1000);
+    const url = new URL(await begin(query));
+    expect([url.searchParams.get("prompt"), url.searchParams.get("max_age")]).toEqual(["login consent", "0"]);
+    url.searchParams.delete("prompt");
+    url.searchParams.set("max_age", "99999");
+    return url;
+  }
+  const watchLog = (level: "warn" | "error"): (() => string) => {
+    const spy = vi.spyOn(console, level).mockImplementation(() => {});
+    onTestFinished(() => spy.mockRestore());
+    return () => spy.mock.calls.join();
+  };
+
+  test.each([
+    [10, "", /^\/account$/],
+    [11, "", /problem=age/],
+    [11, "&max_age=99999&prompt=none", /problem=age/],
+    [11, "&acr_values=aal2", /problem=level/],
+  ])("a password from %i seconds ago, with the query '%s', ends at %s", async (seconds, query, page) => {
+    const log = watchLog("warn");
+    const landing = await finish((await beginAsThief(seconds, query)).href);
+    expect(landing).toMatch(page);
+    expect(log().includes("ALWAYS_ASK_FOR_PASSWORD")).toBe(landing.includes("problem=age"));
+  });
+
+  test("is rejected without auth_time", async () => {
+    const [log, url] = [watchLog("warn"), await beginAsThief(0)];
+    url.searchParams.delete("max_age");
+    expect(await finish(url.href)).toMatch("problem=age");
+    expect(log()).toMatch("auth_time is missing: see ALWAYS_ASK_FOR_PASSWORD");
+  });
+
+  test("can't be backdated in its cookie", async () => {
+    const [log, url] = [watchLog("error"), await beginAsThief(60)];
+    const cookie = browser.cookies.get(`login-${url.searchParams.get("state")}`)!;
+    cookie.value = JSON.stringify({ ...JSON.parse(cookie.value), began: Date.now() - 120_000 });
+    expect(await finish(url.href)).toMatch("problem=failed");
+    expect(log()).toMatch("cannot finish a login");
+  });
+
+  test.each([
+    [59, /^\/account$/],
+    [61, /problem=expired/],
+  ])("an attempt that was kept for %i minutes ends at %s", async (minutes, page) => {
+    const url = await beginAsThief(0);
+    vi.setSystemTime(Date.now() + minutes * 60_000);
+    expect(await finish(url.href)).toMatch(page);
+  });
+
+  test("names Auth0's switch if the provider has no logout endpoint", async () => {
+    const [log, { POST }] = [watchLog("warn"), await reader.load("app/logout/route.ts")];
+    const usual = globalThis.fetch;
+    onTestFinished(() => void vi.stubGlobal("fetch", usual));
+    vi.stubGlobal("fetch", async (url: string | URL, init?: RequestInit) =>
+      String(url).startsWith(provider.issuer) ? Response.json({ issuer: provider.issuer }) : usual(url, init),
+    );
+    expect((await browser.act(() => POST())).headers.get("location")).toBe(`${home}/`);
+    expect(log()).toMatch("RP-Initiated Logout End Session Endpoint Discovery");
+  });
+
+  test("with single sign-on, needs no password and does not count as recent", async () => {
+    reader.write("lib/sso.ts", example("next-shop/lib/login.ts").replace("boolean = true", "boolean = false"));
+    for (const step of ["start", "callback"]) {
+      const route = reader.text.split(`// app/login/${step}/route.ts\n`)[1]!.split("```")[0]!;
+      reader.write(`app/sso/${step}.ts`, route.replace("@/lib/login", "@/lib/sso"));
+    }
+    reader.compile();
+    await finish(await begin(), "ada");
     const loginTime = async (): Promise<string> => {
-      expect(await finish(await begin(), "ada")).toBe("/account");
+      const back = await provider.visit(atProvider, await open("app/sso/start.ts", "/?return_to=/account"));
+      expect(await open("app/sso/callback.ts", back)).toBe("/account");
       const { auth } = await reader.load("lib/session.ts");
       return (await browser.render(() => auth())).auth.time;
     };

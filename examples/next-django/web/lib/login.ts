@@ -1,6 +1,7 @@
 import { loginParameters, returnPath, type ProviderTokens } from "@holdfast/next";
 import { cookies } from "next/headers";
 import { unstable_rethrow } from "next/navigation";
+import { createHmac } from "node:crypto";
 import * as oidc from "openid-client";
 import { auth, signOut } from "./session";
 
@@ -12,6 +13,19 @@ const provider = () =>
   oidc.discovery(new URL(LOGIN_ISSUER!), LOGIN_CLIENT_ID!, LOGIN_CLIENT_SECRET, undefined, {
     execute: LOGIN_ISSUER!.startsWith("http:") ? [oidc.allowInsecureRequests] : [], // for a provider on this machine
   });
+
+/**
+ * Makes every login ask for the password. Turn this off for single sign-on, or for a provider without `auth_time`.
+ * The cost: a lost device stays logged in at the provider, so one click on "Log in" undoes "log out everywhere".
+ */
+const ALWAYS_ASK_FOR_PASSWORD: boolean = true;
+const clockSkewSeconds = 10;
+
+/** The nonce signs the time of the attempt, so a thief can't backdate it in the cookie. */
+const nonceFor = (verifier: string, began: number): string =>
+  createHmac("sha256", LOGIN_CLIENT_SECRET || process.env.HOLDFAST_KEY!)
+    .update(JSON.stringify([verifier, began]))
+    .digest("base64url");
 
 /** A cookie for each login that has begun, so that several tabs can log in at once. */
 const attempt = {
@@ -39,29 +53,26 @@ const withProblem = (signInPage: string, problem: string, returnTo = "/") =>
 /** Begins the login that the address `url` asks for, and returns the provider's address for the browser. */
 export async function beginLogin(url: string, signInPage: string): Promise<string> {
   const [returnTo, wanted] = [returnPath(url), loginParameters(url)];
-  const [verifier, state, nonce] = [oidc.randomPKCECodeVerifier(), oidc.randomState(), oidc.randomNonce()];
+  const [verifier, state, began] = [oidc.randomPKCECodeVerifier(), oidc.randomState(), Date.now()];
   try {
     const address = oidc.buildAuthorizationUrl(await provider(), {
       // Providers must say when the user has authenticated only if a request has max_age. This value is longer than any
       // session, so nobody has to enter a password because of it.
       max_age: String(400 * 86_400),
       ...wanted,
+      ...(ALWAYS_ASK_FOR_PASSWORD && { prompt: "login", max_age: "0" }), // some providers honor only one of them
       redirect_uri: redirectUri,
       scope: "openid email",
       state,
-      nonce,
+      nonce: nonceFor(verifier, began),
       code_challenge: await oidc.calculatePKCECodeChallenge(verifier),
       code_challenge_method: "S256",
     });
     const jar = await cookies();
     const begun = jar.getAll().filter(({ name }) => name.startsWith("login-"));
     for (const { name } of begun.slice(0, -9)) jar.delete({ name, path: attempt.path }); // servers reject too many cookies
-    const checks = { pkceCodeVerifier: verifier, expectedState: state, expectedNonce: nonce };
-    jar.set({
-      ...attempt,
-      name: `login-${state}`,
-      value: JSON.stringify({ checks, returnTo, wanted, began: Date.now() }),
-    });
+    const checks = { pkceCodeVerifier: verifier, expectedState: state };
+    jar.set({ ...attempt, name: `login-${state}`, value: JSON.stringify({ checks, returnTo, wanted, began }) });
     return address.href;
   } catch (error) {
     console.error("cannot begin a login:", error);
@@ -92,15 +103,23 @@ export async function finishLogin(
   if (!begun) return (await auth()) ? `${SHOP_URL}/` : withProblem(signInPage, "expired"); // after a reload, all is well
   jar.delete({ name, path: attempt.path });
   const { checks, returnTo, wanted, began } = JSON.parse(begun);
+  if (Date.now() - began > attempt.maxAge * 1000) return withProblem(signInPage, "expired", returnTo);
   try {
     const answer = new URL(redirectUri + search);
-    const tokens = await oidc.authorizationCodeGrant(await provider(), answer, { ...checks, idTokenExpected: true });
+    const expected = { ...checks, expectedNonce: nonceFor(checks.pkceCodeVerifier, began), idTokenExpected: true };
+    const tokens = await oidc.authorizationCodeGrant(await provider(), answer, expected);
     const claims = tokens.claims()!;
     const { iss: issuer, sub: subject, auth_time: seconds } = claims;
     const { sid, acr, amr } = claims as { sid?: string; acr?: string; amr?: string[] }; // not all providers send them
     // The page that needs a better login would send the browser back to the provider, which would answer the same.
     if (wanted.acr_values && !wanted.acr_values.split(" ").includes(acr))
       return withProblem(signInPage, "level", returnTo);
+    // A thief can remove the prompt from the provider's URL, so only auth_time proves a new login.
+    if (ALWAYS_ASK_FOR_PASSWORD && !(seconds! >= Math.floor(began / 1000) - clockSkewSeconds)) {
+      const reason = seconds ? "is older than the attempt" : "is missing";
+      console.warn(`rejected a login whose auth_time ${reason}: see ALWAYS_ASK_FOR_PASSWORD in lib/login.ts`);
+      return withProblem(signInPage, "age", returnTo);
+    }
     if (wanted.max_age && !(seconds! > began / 1000 - wanted.max_age - 1))
       return withProblem(signInPage, "age", returnTo);
     const time = seconds ? new Date(seconds * 1000).toISOString() : undefined; // else the login never counts as recent
@@ -122,8 +141,13 @@ export async function logOut(): Promise<string> {
   const idToken = jar.get(hint.name)?.value;
   await signOut();
   jar.delete({ name: hint.name, path: hint.path });
-  const config = await provider().catch(() => null);
-  if (!config?.serverMetadata().end_session_endpoint) return SHOP_URL!;
+  const config = await provider().catch((error) => console.error("cannot log out at the provider:", error));
+  if (!config) return SHOP_URL!;
+  if (!config.serverMetadata().end_session_endpoint) {
+    const remedy = 'In Auth0, turn on "RP-Initiated Logout End Session Endpoint Discovery".';
+    console.warn(`the provider has no logout endpoint, so the user stays logged in there. ${remedy}`);
+    return SHOP_URL!;
+  }
   const back = { post_logout_redirect_uri: `${SHOP_URL}/` };
   return oidc.buildEndSessionUrl(config, idToken ? { ...back, id_token_hint: idToken } : back).href;
 }
