@@ -22,7 +22,7 @@ import (
 const dockerfile = "docker/Dockerfile"
 
 // imageSettings returns the variables that the image sets with ENV.
-func imageSettings(t *testing.T) map[string]string {
+func imageSettings(t *testing.T, dockerfile string) map[string]string {
 	t.Helper()
 	settings := make(map[string]string)
 	for _, m := range regexp.MustCompile(`(HOLDFAST_[A-Z_]+)=(\S+)`).FindAllStringSubmatch(read(t, dockerfile), -1) {
@@ -42,7 +42,7 @@ func TestImage_UsesGoVersionOfModule(t *testing.T) {
 }
 
 func TestImage_ExposesPortsAndRunsUnprivileged(t *testing.T) {
-	text, settings := read(t, dockerfile), imageSettings(t)
+	text, settings := read(t, dockerfile), imageSettings(t, dockerfile)
 	exposed := regexp.MustCompile(`(?m)^EXPOSE (.*)$`).FindStringSubmatch(text)[1]
 	for _, name := range []string{"HTTP_ADDR", "CLUSTER_ADDR", "GOSSIP_ADDR"} {
 		if port := strings.TrimPrefix(settings["HOLDFAST_"+name], ":"); port == "" || !strings.Contains(exposed, port) {
@@ -99,7 +99,7 @@ func inContainer(t *testing.T, volume string, environ, files map[string]string, 
 	defer cancel()
 	cmd := exec.CommandContext(ctx, "unshare", append([]string{"--mount", "--pid", "--net", "--fork", "--kill-child", "sh", "-ec", sandbox, "sh"}, args...)...)
 	cmd.Env = []string{"PATH=" + os.Getenv("PATH"), "BINARY=" + binary, "KEYS=" + keys, "VOLUME=" + volume, "HEALTHCHECK=" + strings.Join(healthCheck(t), " ")}
-	settings := imageSettings(t)
+	settings := imageSettings(t, dockerfile)
 	maps.Copy(settings, environ)
 	for name, value := range settings {
 		cmd.Env = append(cmd.Env, name+"="+value)
@@ -206,11 +206,11 @@ func TestCompose_ConnectsNodesAndBalancer(t *testing.T) {
 	for _, name := range []string{"n1", "n2", "n3"} {
 		n := services[name]
 		addresses[n.address()], data[n.Volumes[0]] = true, true
-		gossip = append(gossip, n.address()+imageSettings(t)["HOLDFAST_GOSSIP_ADDR"])
-		if n.Environment["HOLDFAST_NODE_ID"] != name || n.Environment["HOLDFAST_ADVERTISE_ADDR"] != n.address()+imageSettings(t)["HOLDFAST_CLUSTER_ADDR"] {
+		gossip = append(gossip, n.address()+imageSettings(t, dockerfile)["HOLDFAST_GOSSIP_ADDR"])
+		if n.Environment["HOLDFAST_NODE_ID"] != name || n.Environment["HOLDFAST_ADVERTISE_ADDR"] != n.address()+imageSettings(t, dockerfile)["HOLDFAST_CLUSTER_ADDR"] {
 			t.Errorf("%s at %s: %v", name, n.address(), n.Environment)
 		}
-		if got := balancer.Environment["HOLDFAST_"+strings.ToUpper(name)]; got != n.address()+imageSettings(t)["HOLDFAST_HTTP_ADDR"] {
+		if got := balancer.Environment["HOLDFAST_"+strings.ToUpper(name)]; got != n.address()+imageSettings(t, dockerfile)["HOLDFAST_HTTP_ADDR"] {
 			t.Errorf("the balancer looks for %s at %s", name, got)
 		}
 		if n.Environment["HOLDFAST_TRUSTED_PROXIES"] != balancer.address()+"/32" {
@@ -227,7 +227,7 @@ func TestCompose_ConnectsNodesAndBalancer(t *testing.T) {
 		t.Errorf("addresses %v, volumes %v", addresses, data)
 	}
 	for _, name := range []string{"n1", "n2", "n3"} {
-		settings := imageSettings(t)
+		settings := imageSettings(t, dockerfile)
 		for key, value := range services[name].Environment {
 			settings[key] = value
 		}
@@ -248,7 +248,7 @@ func TestCompose_ConnectsNodesAndBalancer(t *testing.T) {
 func TestCompose_OneServerKeepsKeyApartAndPortsOnLoopback(t *testing.T) {
 	var file struct{ Services map[string]composeService }
 	readYAML(t, "docker/one-server/compose.yaml", &file)
-	node, settings := file.Services["holdfast"], imageSettings(t)
+	node, settings := file.Services["holdfast"], imageSettings(t, dockerfile)
 	if got := strings.Join(node.Volumes, " "); got != "data:/var/lib/holdfast key:/etc/holdfast" {
 		t.Errorf("the volumes are %s", got)
 	}

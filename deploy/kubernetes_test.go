@@ -173,7 +173,7 @@ func TestKubernetes_PodsFormOneCluster(t *testing.T) {
 	if settings["HOLDFAST_WHEN_REMOVED"] != "rejoin" {
 		t.Error("a pod that gets the volume of a removed node crashes in a loop")
 	}
-	if len(s.VolumeClaimTemplates) != 1 || !strings.HasPrefix(settings["HOLDFAST_DATA_DIR"], imageSettings(t)["HOLDFAST_DATA_DIR"]+"/") {
+	if len(s.VolumeClaimTemplates) != 1 || !strings.HasPrefix(settings["HOLDFAST_DATA_DIR"], imageSettings(t, dockerfile)["HOLDFAST_DATA_DIR"]+"/") {
 		t.Errorf("claims %v for %s", s.VolumeClaimTemplates, settings["HOLDFAST_DATA_DIR"])
 	}
 	grace := time.Duration(s.Template.Spec.TerminationGracePeriodSeconds) * time.Second
@@ -253,7 +253,7 @@ func TestKubernetes_SelectorsMatchPods(t *testing.T) {
 func TestKubernetes_RepairStepsFindPodData(t *testing.T) {
 	set, c := theStatefulSet(t)
 	_, repair, _ := strings.Cut(read(t, "kubernetes/README.md"), "\n## Repair a node\n")
-	mount := `{"name":"` + set.Spec.VolumeClaimTemplates[0].Metadata.Name + `","mountPath":"` + imageSettings(t)["HOLDFAST_DATA_DIR"] + `"}`
+	mount := `{"name":"` + set.Spec.VolumeClaimTemplates[0].Metadata.Name + `","mountPath":"` + imageSettings(t, dockerfile)["HOLDFAST_DATA_DIR"] + `"}`
 	if !strings.Contains(repair, mount) {
 		t.Errorf("the debug container does not mount %s", mount)
 	}

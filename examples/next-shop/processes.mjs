@@ -2,6 +2,7 @@
 import { spawn } from "node:child_process";
 import { once } from "node:events";
 import { closeSync, mkdirSync, openSync, readFileSync } from "node:fs";
+import { connect } from "node:net";
 import { join } from "node:path";
 import { setTimeout as pause } from "node:timers/promises";
 
@@ -21,8 +22,7 @@ export class Processes {
 
   /** Starts a program, and returns when it serves `url`. */
   async run(name, url, command, env) {
-    if (await serves(url))
-      throw new Error(`${url} is already in use. To use other ports, run the command again with PORT=4000.`);
+    await requireFree(url);
     const logFile = join(this.#dir, `${name}.log`);
     const log = openSync(logFile, "w");
     const child = spawn("sh", ["-c", guard, name, ...command], {
@@ -50,6 +50,18 @@ export class Processes {
     for (const child of running) child.stdin.end();
     await Promise.all(gone);
   }
+}
+
+/**
+ * Throws if a program already listens at `url`.
+ * @param {string} url
+ */
+export async function requireFree(url) {
+  const { hostname, port } = new URL(url);
+  const socket = connect(Number(port), hostname);
+  const connected = await once(socket, "connect").catch(() => false);
+  socket.destroy();
+  if (connected) throw new Error(`${url} is already in use. To use other ports, run the command again with PORT=4000.`);
 }
 
 /** Reports whether a server answers at `url`, with a status below 500. */

@@ -5,7 +5,7 @@ import type { Page } from "playwright-core";
 import { beforeAll, expect, test } from "vitest";
 import { prepareApps, startNodes } from "../start.mjs";
 import { filesIn, read } from "./manual";
-import { newDevice, origin, place, planIn, processes } from "./stack";
+import { newDevice, origin, place, planIn, processes, requireForwardedProto } from "./stack";
 
 let old: Record<string, { token: string; tenant: string }>;
 let holdfast: Holdfast;
@@ -17,6 +17,7 @@ beforeAll(async () => {
   for (const { part, path, code } of filesIn(steps)) {
     writeFileSync(join(place[part], path), code, { flag: path.endsWith("settings.py") ? "a" : "w" });
   }
+  requireForwardedProto("api/me/$");
   const nodes = await startNodes(processes, place);
   const apps = await prepareApps(processes, place, nodes);
   old = JSON.parse(await apps.manage("shell", "-v0", "-c", read("examples/next-django/e2e/old_app.py")));

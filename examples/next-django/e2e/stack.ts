@@ -1,5 +1,5 @@
 import { randomInt } from "node:crypto";
-import { cpSync, mkdtempSync, rmSync } from "node:fs";
+import { appendFileSync, cpSync, mkdtempSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { chromium, type Page } from "playwright-core";
@@ -39,3 +39,12 @@ export async function newDevice(): Promise<Page> {
 
 /** Returns the plan as the server rendered it. Checking the live page would miss a stale plan that is corrected later. */
 export const planIn = (html: string): string | undefined => /id="plan">(\w+)/.exec(html)?.[1];
+
+/** Makes Django redirect the matching paths to HTTPS, unless Next.js has passed on the browser's protocol. */
+export function requireForwardedProto(paths: string): void {
+  const settings = `SECURE_SSL_REDIRECT = True
+SECURE_PROXY_SSL_HEADER = (SECURE_PROXY_SSL_HEADER[0], "http")
+SECURE_REDIRECT_EXEMPT = ["^(?!${paths})"]
+`;
+  appendFileSync(join(place.backend, "accounts/settings.py"), settings);
+}

@@ -2,9 +2,11 @@ import type { NextConfig } from "next";
 import { dirname } from "node:path";
 
 export default {
-  // Django's URLs end with a slash. Without both lines, Next.js and Django redirect to each other forever.
+  // Django's URLs end with a slash. Without both settings, Next.js and Django redirect to each other forever.
   skipTrailingSlashRedirect: true,
-  rewrites: async () => [{ source: "/api/:path*", destination: `${process.env.DJANGO_URL}/api/:path*/` }],
+  rewrites: async () => ({
+    fallback: [{ source: "/api/:path*", destination: `${process.env.DJANGO_URL}/api/:path*/` }],
+  }),
 
   turbopack: { root: dirname(import.meta.dirname) }, // where package.json is
   agentRules: false,

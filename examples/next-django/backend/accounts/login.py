@@ -6,7 +6,7 @@ import json
 import logging
 from functools import cache
 from typing import Any
-from urllib.request import urlopen
+from urllib.request import Request, urlopen
 
 import jwt
 from django.conf import settings
@@ -24,9 +24,11 @@ logger = logging.getLogger(__name__)
 @cache
 def provider() -> tuple[str, jwt.PyJWKClient]:
     """Returns the issuer as the provider spells it (Auth0 appends a slash), and its signing keys."""
-    with urlopen(settings.LOGIN_ISSUER.rstrip("/") + "/.well-known/openid-configuration", timeout=10) as response:
+    url = settings.LOGIN_ISSUER.rstrip("/") + "/.well-known/openid-configuration"
+    headers = {"User-Agent": "harbour-coffee"}  # Cloudflare often rejects urllib's default
+    with urlopen(Request(url, headers=headers), timeout=10) as response:
         metadata = json.load(response)
-    return metadata["issuer"], jwt.PyJWKClient(metadata["jwks_uri"], timeout=10)
+    return metadata["issuer"], jwt.PyJWKClient(metadata["jwks_uri"], headers=headers, timeout=10)
 
 
 def verify(id_token: str) -> dict[str, Any]:
@@ -51,12 +53,13 @@ def admit(request: HttpRequest) -> JsonResponse:
     except jwt.PyJWTError as error:
         logger.warning("cannot verify an ID token: %r", error)
         return JsonResponse({"detail": "The ID token can't be verified."}, status=401)
-    profile = {"email": claims.get("email", "")}
-    user, _ = User.objects.update_or_create(
+    email = claims.get("email") or ""
+    user, _ = User.objects.get_or_create(
         subject=claims["sub"],
-        defaults=profile,
-        create_defaults={**profile, "password": make_password(None), "tenant": Tenant.objects.create},
+        defaults={"email": email, "password": make_password(None), "tenant": Tenant.objects.create},
     )
     if not user.is_active:
         return JsonResponse({"detail": "This account is deactivated."}, status=403)
+    user.email = email
+    user.save(update_fields=["email"])
     return JsonResponse({"user_id": user.subject, "tenant_id": user.tenant_id, "data": session_data(user)})

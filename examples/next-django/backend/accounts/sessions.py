@@ -20,7 +20,12 @@ def session_data(user: User) -> dict[str, object]:
 
 
 @transaction.atomic
-def update_sessions(tenant_id: UUID) -> None:
-    """Copies a tenant's state to its members' sessions. The lock keeps an older copy from overwriting a newer one."""
-    for user in Tenant.objects.select_for_update().get(pk=tenant_id).members.all():
-        SessionService.update_user_data(user, session_data(user))
+def update_sessions(user: User) -> None:
+    """Copies the tenant's state to a user's sessions. The lock keeps an older copy from overwriting a newer one."""
+    user.tenant = Tenant.objects.select_for_update().get(pk=user.tenant_id)
+    SessionService.update_user_data(user, session_data(user))
+
+
+def update_team(tenant_id: UUID) -> None:
+    for user in User.objects.filter(tenant=tenant_id):
+        update_sessions(user)

@@ -7,7 +7,7 @@ from rest_framework.request import Request
 from rest_framework.response import Response
 
 from .models import Tenant
-from .sessions import update_sessions
+from .sessions import update_sessions, update_team
 
 BAGS_PER_MONTH = {"free": 1, "professional": 10}
 
@@ -23,7 +23,7 @@ def me(request: Request) -> Response:
 
 @api_view(["POST"])
 def sync(request: Request) -> Response:
-    update_sessions(request.user.tenant_id)
+    update_sessions(request.user)
     return Response({})
 
 
@@ -32,7 +32,7 @@ def onboarding(request: Request) -> Response:
     form = Onboarding(data=request.data)
     form.is_valid(raise_exception=True)
     Tenant.objects.filter(pk=request.user.tenant_id).update(name=form.validated_data["name"])
-    update_sessions(request.user.tenant_id)
+    update_team(request.user.tenant_id)
     return Response({})
 
 

@@ -1,4 +1,4 @@
-import { refresh } from "next/cache";
+import { revalidatePath } from "next/cache";
 import { redirect } from "next/navigation";
 import type { ReactNode } from "react";
 import { devices, protect, signOut, signOutDevice } from "@/lib/session";
@@ -7,7 +7,7 @@ async function logOutDevice(form: FormData): Promise<void> {
   "use server";
   await protect({ returnTo: "/devices" });
   await signOutDevice(String(form.get("id")));
-  refresh();
+  revalidatePath("/devices");
 }
 
 async function logOutEverywhere(): Promise<never> {

@@ -1,5 +1,5 @@
 import { redirect } from "next/navigation";
-import { django } from "@/lib/django";
+import { django, fetchDjango } from "@/lib/django";
 import { finishLogin, type Login } from "@/lib/login";
 import { signIn, signOut } from "@/lib/session";
 
@@ -9,7 +9,7 @@ export async function GET(request: Request): Promise<never> {
 
 async function accept({ auth, tokens }: Login): Promise<void> {
   const body = new URLSearchParams({ id_token: tokens.id_token! });
-  const response = await fetch(`${process.env.DJANGO_URL}/admit/`, { method: "POST", body });
+  const response = await fetchDjango("/admit/", { method: "POST", body });
   if (response.status === 403) redirect("/?problem=deactivated");
   if (!response.ok) throw new Error(`Django responded to the login with ${response.status}`);
   await signIn({ ...(await response.json()), auth });

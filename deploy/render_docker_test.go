@@ -1,0 +1,190 @@
+package deploy
+
+import (
+	"cmp"
+	"crypto/rand"
+	"encoding/json"
+	"flag"
+	"fmt"
+	"net/http"
+	"os/exec"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/holdfastdb/holdfast/internal/testing/harness"
+	"github.com/holdfastdb/holdfast/internal/testing/must"
+)
+
+var useDocker = flag.Bool("docker", false, "run Render's Blueprint on this machine's Docker engine")
+
+const renderSubnet = "10.213.7."
+
+// dockerRender runs a Blueprint's nodes as Render's documentation describes.
+type dockerRender struct {
+	blueprint
+	t       *testing.T
+	name    string            // of the image and the network
+	edited  map[string]string // variables that were changed in the dashboard
+	deploys int
+	tokens  []string
+}
+
+func (r *dockerRender) docker(args ...string) string {
+	r.t.Helper()
+	out, err := exec.Command("docker", args...).CombinedOutput()
+	if err != nil {
+		r.t.Fatalf("docker %v: %v\n%s", args, err, out)
+	}
+	return strings.TrimSpace(string(out))
+}
+
+// id returns the name of a node's container and of its volume.
+func (r *dockerRender) id(node renderService) string { return r.name + "-" + node.Name }
+
+// start runs nodes at addresses that no node has had before. Only root can enter their mount points.
+func (r *dockerRender) start(nodes ...renderService) {
+	for _, node := range nodes {
+		r.deploys++
+		disk := "--volume=" + r.id(node) + ":" + node.Disk.MountPath
+		r.docker("run", "--rm", "--network=none", disk, r.name, "chmod", "0700", node.Disk.MountPath)
+		args := []string{
+			"run", "--detach", "--name", r.id(node), "--memory=512m", "--cpus=0.5", disk,
+			"--network", r.name, "--ip", fmt.Sprint(renderSubnet, 10+r.deploys), "--publish=127.0.0.1::8080",
+			"--network-alias", r.variable(r.t, node, "RENDER_DISCOVERY_SERVICE"),
+		}
+		for _, v := range node.EnvVars {
+			args = append(args, "--env", v.Key+"="+cmp.Or(r.edited[v.Key], r.variable(r.t, node, v.Key)))
+		}
+		r.docker(append(args, r.name)...)
+	}
+}
+
+func (r *dockerRender) stop(nodes ...renderService) {
+	var ids []string
+	for _, node := range nodes {
+		ids = append(ids, r.id(node))
+	}
+	r.docker(append([]string{"stop", "-t", "30"}, ids...)...)
+	for _, id := range ids {
+		if code := r.docker("wait", id); code != "0" {
+			r.t.Fatalf("%s exited with code %s", id, code)
+		}
+		r.docker("rm", id)
+	}
+}
+
+// call repeats a request while the node is unavailable, and returns the response's token, if it has one.
+func (r *dockerRender) call(node renderService, method, route, authorization, body string) string {
+	r.t.Helper()
+	url := "http://" + r.docker("port", r.id(node), "8080") + "/api/sessions/" + route
+	var result struct{ Token string }
+	must.Do(r.t, harness.Poll(r.t.Context(), 2*time.Minute, func() error {
+		request := must.Get(http.NewRequest(method, url, strings.NewReader(body)))(r.t)
+		request.Header = http.Header{"Authorization": {authorization}, "Content-Type": {"application/json"}}
+		response, err := http.DefaultClient.Do(request)
+		if err != nil {
+			return err
+		}
+		defer response.Body.Close()
+		if response.StatusCode < 300 {
+			return json.NewDecoder(response.Body).Decode(&result)
+		}
+		err = fmt.Errorf("%s responded to %s with %s", node.Name, route, response.Status)
+		if response.StatusCode == http.StatusServiceUnavailable {
+			return err
+		}
+		return harness.Permanent{Err: err}
+	}))
+	return result.Token
+}
+
+// checkSessions adds a session, and checks that the nodes have every session so far.
+func (r *dockerRender) checkSessions(nodes ...renderService) {
+	r.t.Helper()
+	r.tokens = append(r.tokens, r.call(nodes[0], "POST", "create/", "Bearer "+r.appKey(r.t), `{"user_id":"ada"}`))
+	for _, node := range nodes {
+		for _, token := range r.tokens {
+			r.call(node, "GET", "current/", "Session "+token, "")
+		}
+	}
+}
+
+func (r *dockerRender) waitUntilHealthy(node renderService) {
+	r.t.Helper()
+	must.Do(r.t, harness.Poll(r.t.Context(), 2*time.Minute, func() error {
+		out, err := exec.Command("docker", "exec", r.id(node), "holdfast", "cluster", "status").CombinedOutput()
+		if !strings.Contains(string(out), "survives the loss of 1 more node") {
+			return fmt.Errorf("%v\n%s", err, out)
+		}
+		return nil
+	}))
+}
+
+func (r *dockerRender) remove() {
+	// Errors are ignored, because a failed test hasn't created everything.
+	for _, node := range r.Services {
+		if r.t.Failed() {
+			log, _ := exec.Command("docker", "logs", "--tail=20", r.id(node)).CombinedOutput()
+			r.t.Logf("%s:\n%s", node.Name, log)
+		}
+		_ = exec.Command("docker", "rm", "--force", r.id(node)).Run()
+		_ = exec.Command("docker", "volume", "rm", r.id(node)).Run()
+	}
+	_ = exec.Command("docker", "network", "rm", r.name).Run()
+	_ = exec.Command("docker", "image", "rm", r.name).Run()
+}
+
+func TestRender_SessionsSurviveDeploys(t *testing.T) {
+	if !*useDocker {
+		t.Skip("needs a Docker engine: run make test-docker")
+	}
+	r := &dockerRender{t: t, name: "holdfast-test-" + strings.ToLower(rand.Text()[:8])}
+	readYAML(t, nodesBlueprint, &r.blueprint)
+	all, first, others := r.Services, r.Services[0], r.Services[1:]
+	t.Cleanup(r.remove)
+	r.docker("build", "--quiet", "--file", "../"+first.DockerfilePath, "--tag", r.name, "..")
+	r.docker("network", "create", "--subnet", renderSubnet+"0/24", r.name)
+
+	t.Log("the first deploy")
+	r.start(all...)
+	r.waitUntilHealthy(first)
+	r.checkSessions(all...)
+
+	t.Log("all at once")
+	r.stop(all...)
+	r.start(all...)
+	r.waitUntilHealthy(first)
+	r.checkSessions(all...)
+
+	t.Log("the first node loses its disk, and the others are deployed without it")
+	r.docker("rm", "--force", r.id(first))
+	r.docker("volume", "rm", r.id(first))
+	r.checkSessions(others...)
+	r.stop(others...)
+	r.start(others...)
+	r.checkSessions(others...)
+	r.start(first)
+	r.waitUntilHealthy(first)
+	r.checkSessions(all...)
+
+	t.Log("one at a time, for each step of a key rotation")
+	old, next := r.variable(t, first, "CLUSTER_SECRET"), renderSecret("next")
+	for _, secrets := range []string{old + " " + next, next + " " + old, next} {
+		r.edited = map[string]string{"CLUSTER_SECRET": secrets}
+		for i, node := range all {
+			r.stop(node)
+			r.checkSessions(all[(i+1)%len(all)])
+			r.start(node)
+			r.waitUntilHealthy(node)
+		}
+	}
+	r.checkSessions(all...)
+
+	t.Log("a backup and a restore, in a shell that lacks the image's variables")
+	r.docker("exec", r.id(first), "env", "-i", "sh", "-ec", `
+		holdfast snapshot save /tmp/holdfast.archive
+		export HOLDFAST_ADDR=127.0.0.1:8080 HOLDFAST_KEY=$(holdfast keys create --role operator --name restore)
+		holdfast snapshot restore --yes /tmp/holdfast.archive`)
+	r.checkSessions(all...)
+}
