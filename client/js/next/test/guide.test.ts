@@ -61,7 +61,7 @@ test("the shop of docs/frontend.md lets ada in, and shows what she has chosen an
   const { GET } = await reader.load("app/api/devices/route.ts");
   const [{ id }] = await (await browser.fetch(GET)).json();
   expect(await show("app/account/devices/page.tsx")).toMatch(new RegExp(`this device.*value="${id}"`));
-  await submit("app/account/devices/page.tsx", { id });
+  await submit("app/account/devices/page.tsx", { device: id });
   expect((await browser.fetch(GET)).status).toBe(401);
   for (const { props } of forms) {
     expect(await leadsTo(browser.act(() => props.action(new FormData()))), "a form that is still open").toMatch(/^\/login/);

@@ -6,7 +6,7 @@ import { devices, protect, signOut, signOutDevice } from "@/lib/session";
 async function logOutDevice(form: FormData): Promise<void> {
   "use server";
   await protect({ returnTo: "/devices" });
-  await signOutDevice(String(form.get("id")));
+  await signOutDevice(String(form.get("device"))); // in Next.js 15.3, a button named "id" loses its value
   revalidatePath("/devices");
 }
 
@@ -26,7 +26,7 @@ export default async function Devices(): Promise<ReactNode> {
         {(await devices()).map(({ id, device, is_current }) => (
           <li key={id}>
             <b>{device.name ?? "Unknown device"}</b> {device.ip}
-            <button className="quiet" name="id" value={id} disabled={is_current}>
+            <button className="quiet" name="device" value={id} disabled={is_current}>
               {is_current ? "This device" : "Remove"}
             </button>
           </li>
