@@ -11,12 +11,14 @@ from __future__ import annotations
 import json
 from collections import Counter
 from concurrent.futures import Executor, ThreadPoolExecutor
+from ipaddress import ip_interface
 from itertools import islice
-from typing import Any, Callable, Iterator
+from typing import Any, Callable, Iterable, Iterator
 
 from django.db.models import Max
 
 from . import calls, imported, passwords, users
+from .addresses import client_headers
 from .client import HoldfastError, Items, SessionLimitError, creating
 from .client.bulk import MOST_ITEMS, OF_THE_ITEM, Row, parts
 from .conf import get_holdfast, setting
@@ -79,7 +81,16 @@ class EagerImport(Import):
         self.state["first_event"] = get_holdfast().index.partition(".")[2] + "-0"
         previous = _session_ids(self.state["run"] - 1).keys()
         while ids := list(islice(previous, MOST_ITEMS)):
-            list(pool.map(SessionService.invalidate_session, ids))
+            self._each(pool, SessionService.invalidate_session, ids)
+
+    def _each(self, pool: Executor, write: Callable[[Any], Any], values: Iterable[Any]) -> list[Any]:
+        """Calls a function for all values concurrently, as long as this import has the lock."""
+
+        def locked(value: Any) -> Any:
+            self._renew_lock()
+            return write(value)
+
+        return list(pool.map(locked, values))
 
     def _accepted(self, batch: list[Any]) -> list[OldSession]:
         """Returns the sessions that can be imported, and counts the other rows."""
@@ -98,7 +109,7 @@ class EagerImport(Import):
         hashes: list[Row] = []
         tokens: list[Row] = []
         site = passwords._site_hashes()[0]
-        for old, outcome in zip(batch, pool.map(self._import_row, batch)):
+        for old, outcome in zip(batch, self._each(pool, self._import_row, batch)):
             if isinstance(outcome, HoldfastError):
                 self._reject(str(outcome))
             elif isinstance(outcome, str):
@@ -112,9 +123,9 @@ class EagerImport(Import):
                 # The item has no owner, so it outlives a logout, and tells a resumed import that the row is done.
                 sealed = imported.SEALED + imported.seal(str(outcome.token).encode(), token)
                 tokens.append((imported.key_of(token), sealed, ttl, ""))
-        list(pool.map(_session_ids(self.state["run"]).create_many, parts(ids)))
-        list(pool.map(passwords.get_items().create_many, parts(hashes)))
-        list(pool.map(self.items.create_many, parts(tokens)))  # last, because it completes the rows
+        self._each(pool, _session_ids(self.state["run"]).create_many, parts(ids))
+        self._each(pool, passwords.get_items().create_many, parts(hashes))
+        self._each(pool, self.items.create_many, parts(tokens))  # last, because it completes the rows
 
     def _import_row(self, old: OldSession) -> UserSession | HoldfastError | str:
         """Returns the new session, the cluster's rejection, "there", or "ended"."""
@@ -170,6 +181,14 @@ def _find_session(user_id: str, method: str) -> str:
             return ""
 
 
+def _device_headers(row: Any) -> dict[str, Any]:
+    try:
+        address = str(ip_interface(getattr(row, "ip_address", "")).ip)
+    except ValueError:  # the nodes would reject the session
+        address = ""
+    return client_headers(address, getattr(row, "user_agent", ""))
+
+
 def _create(old: OldSession, method: str, idempotency_key: str) -> UserSession:
     """Creates a session that lasts until the row expires, even if it's never used."""
     seconds, writable = seconds_until(old.row.expires_at), setting("BROWSER_WRITABLE")
@@ -183,8 +202,9 @@ def _create(old: OldSession, method: str, idempotency_key: str) -> UserSession:
     }
 
     def send(**more: str) -> UserSession:
-        path = calls.SESSIONS + "create/"
-        return calls.found(get_holdfast().write("POST", path, {**body, **more}, idempotency_key=idempotency_key))
+        path, device = calls.SESSIONS + "create/", _device_headers(old.row)
+        response = get_holdfast().write("POST", path, {**body, **more}, device, idempotency_key=idempotency_key)
+        return calls.found(response)
 
     try:
         return send(idle_timeout=f"{min(seconds, MAX_IDLE_SECONDS)}s")

@@ -177,6 +177,7 @@ class Import:
         self.counts, self.unwrapped = Counter(), 0
         self.refusal = None  # why the cluster rejected a row; the last reason if there were several
         self._remembering = Lock()
+        self._renew_lock = lambda: None  # the command replaces this if it holds a lock
 
     def _open(self, source, rows):
         return SOURCES[source](rows, self.state["run"])
@@ -279,6 +280,7 @@ class Import:
             self._remember()
 
     def _remember(self):
+        self._renew_lock()
         imported.imports().put(self.name, json.dumps(self.state).encode(), REMEMBERED)
 
 

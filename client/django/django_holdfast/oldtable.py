@@ -26,6 +26,14 @@ DATA_COLUMNS = {
     "session_type": models.TextField(),
     "session_data": models.JSONField(),  # stays nested, or users could have chosen their own plan and tenant
 }
+_OPTIONAL_COLUMNS = {"ip_address": models.TextField(), "user_agent": models.TextField()}
+
+
+def _columns_of(database: str, table: str) -> set[str]:
+    connection = connections[database]
+    with connection.cursor() as cursor:
+        cursor.execute(f"SELECT * FROM {connection.ops.quote_name(table)} WHERE 1 = 0")
+        return {column[0] for column in cursor.description}
 
 
 class OldSession(NamedTuple):
@@ -40,15 +48,18 @@ class OldTable(UserSessions):
         "session_id": models.UUIDField(primary_key=True),
         **{name: UserSessions.columns[name] for name in ("user_id", "tenant_id", "expires_at", "is_active")},
         **DATA_COLUMNS,
+        **_OPTIONAL_COLUMNS,
     }
+
+    def __init__(self, rows: Any, run: int) -> None:
+        missing = _OPTIONAL_COLUMNS.keys() - _columns_of(rows.db, rows.model._meta.db_table)
+        self.columns = {name: field for name, field in self.columns.items() if name not in missing}
+        super().__init__(rows, run)
 
     @staticmethod
     def matches(database: str, table: str) -> bool:
         """Reports whether a table or view has this layout."""
-        connection = connections[database]
-        with connection.cursor() as cursor:
-            cursor.execute(f"SELECT * FROM {connection.ops.quote_name(table)} WHERE 1 = 0")
-            names = {column[0] for column in cursor.description}
+        names = _columns_of(database, table)
         return "session_id" in names and "session_token" not in names
 
     def bookmark(self, row: Any) -> str:

@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import json
 import signal
+import threading
 from datetime import timedelta
 from typing import Any
 from unittest import mock
@@ -16,9 +17,10 @@ from django.db import connection, models
 from django.test import override_settings
 from django.test.utils import isolate_apps
 from django.utils import timezone
-from django_holdfast import eagerimport, imported, importing
+from django_holdfast import _importlock, eagerimport, imported, importing
 from django_holdfast.client import HoldfastError, Items
 from django_holdfast.conf import get_holdfast
+from django_holdfast.locks import Lock
 from django_holdfast.services import SessionService
 
 from .cluster import Cluster
@@ -187,7 +189,7 @@ class EagerImportTests(ImportTests):
                 progress = json.dumps(imported.state_of("user_sessions"))
                 self.assertEqual([token for token in tokens if token[-12:] in progress], [])
                 SessionService.invalidate_all_sessions(bob)
-                self.assertIn("Continuing", run("user_sessions"))
+                self.assertRegex(run("user_sessions"), "(?s)logouts since the interruption.*Continuing")
                 self.assertEqual((list(filter(validate, tokens)), self.live()), (tokens[1:], 4))
 
     def test_resuming_twice_and_later(self) -> None:
@@ -196,8 +198,6 @@ class EagerImportTests(ImportTests):
         self.interrupt(after=0)
         self.interrupt(after=0)
         revoke_elsewhere(bob)
-        with self.assertRaisesRegex(CommandError, "without --again"):
-            run("user_sessions", again=True)
         with mock.patch.object(eagerimport, "seconds_until", return_value=3600):
             self.assertIn("1 new, 0 were there, 1 ended", run("user_sessions"))
         self.assertEqual((bool(validate(kept)), validate(revoked), self.live()), (True, None, 1))
@@ -227,6 +227,90 @@ class EagerImportTests(ImportTests):
             run("user_sessions", again=True)
         with self.assertRaisesRegex(CommandError, "without --column"):
             run("user_sessions", again=True, column=["id=session_id"])
+
+    @mock.patch.object(importing, "BATCH", 2)
+    def test_again_after_an_interruption_keeps_the_old_apps_logouts(self) -> None:
+        logged_out, *kept = sorted(self.login() for _ in range(5))
+        self.interrupt(after=4)
+        self.rows.filter(pk=logged_out).update(is_active=False)
+        run("user_sessions", again=True)
+        self.assertEqual((list(filter(validate, [logged_out, *kept])), self.live()), (kept, 4))
+
+    def test_again_after_an_interrupted_revocation_strands_nothing(self) -> None:
+        token = self.login()
+        run("user_sessions")
+        with mock.patch.object(SessionService, "invalidate_session", side_effect=KeyboardInterrupt):
+            self.interrupt("--again", after=0)
+        run("user_sessions", again=True)
+        self.assertEqual((bool(validate(token)), self.live()), (True, 1))
+
+    @mock.patch.object(importing, "BATCH", 1)
+    def test_an_interrupted_import_in_use_can_only_be_finished(self) -> None:
+        first, second = sorted([self.login(), self.login()])
+        self.interrupt(after=3)
+        used = validate(first)
+        with self.assertRaisesRegex(CommandError, "omit --again"):
+            run("user_sessions", again=True)
+        self.assertIsNone(validate(second))
+        run("user_sessions")
+        self.assertEqual((validate(first).id, bool(validate(second))), (used.id, True))
+
+    def test_a_second_import_changes_nothing(self) -> None:
+        def overlap(_: Any) -> dict[str, Any]:
+            for flags in (), ("--again",), ("--column", "id=session_id"):
+                with self.assertRaisesRegex(CommandError, "Another import is running"):
+                    run("user_sessions", *flags)
+            self.assertIn("Nothing was written", run("user_sessions", dry_run=True))
+            self.assertLessEqual(imported.imports().get(_importlock.KEY).ttl, 60)
+            return {"overlapped": True}
+
+        token = self.login()
+        with mock.patch(f"{__name__}.profile", overlap):
+            run("user_sessions", data=f"{__name__}.profile")
+        self.assertEqual((validate(token).data["overlapped"], self.live()), (True, 1))
+
+    @mock.patch.object(_importlock, "RENEWAL_SECONDS", 0)
+    def test_an_import_stops_once_another_has_its_lock(self) -> None:
+        for _ in range(3):
+            self.login()
+        for owner, step in (eagerimport, "_create"), (SessionService, "invalidate_session"):
+
+            def take_over(*arguments: Any, real: Any = getattr(owner, step)) -> Any:  # noqa: B008
+                imported.imports().put(_importlock.KEY, b"another", 600)
+                return real(*arguments)
+
+            stops = self.assertRaisesRegex(CommandError, "lost its lock")
+            with mock.patch.object(owner, step, side_effect=take_over) as write, stops:
+                run("user_sessions", again=True, connections=1)
+            self.assertEqual((write.call_count, imported.imports().get(_importlock.KEY).value), (1, b"another"))
+            imported.imports().delete(_importlock.KEY)
+            run("user_sessions")
+            self.assertEqual(self.live(), 3)
+
+    @mock.patch.object(_importlock, "EXPIRY_SECONDS", 1)
+    def test_the_lock_is_renewed_during_a_step_without_writes(self) -> None:
+        renewed = threading.Event()
+        with mock.patch.object(Lock, "reacquire", side_effect=renewed.set), _importlock.import_lock():
+            self.assertTrue(renewed.wait(60))
+
+    def test_sessions_keep_their_devices(self) -> None:
+        cases = {
+            ("192.0.2.7", "Firefox/140"): ("192.0.2.7", "Firefox/140"),
+            ("2001:db8::1/128", "Bröwser\r\n"): ("2001:db8::1", "Bröwser??"),
+            (None, None): (None, None),
+        }
+        if connection.vendor == "sqlite":  # which stores any text
+            cases["unknown", ""] = (None, None)
+        with connection.cursor() as cursor:
+            cursor.execute("ALTER TABLE user_sessions ADD ip_address inet")
+            cursor.execute("ALTER TABLE user_sessions ADD user_agent text")
+            for n, columns in enumerate(cases):
+                self.login(onboarding_step=str(n))
+                update = "UPDATE user_sessions SET ip_address = %s, user_agent = %s WHERE onboarding_step = %s"
+                cursor.execute(update, [*columns, str(n)])
+        run("user_sessions")
+        sessions = sorted(SessionService.get_active_sessions(self.ada), key=lambda each: each.data["onboarding_step"])
+        self.assertEqual([(each.device["ip"], each.device["user_agent"]) for each in sessions], list(cases.values()))
 
     def test_earlier_import_is_replaced_unless_used(self) -> None:
         token = self.login()

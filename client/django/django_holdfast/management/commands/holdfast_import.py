@@ -1,5 +1,6 @@
 import time
 from argparse import ArgumentTypeError
+from contextlib import nullcontext
 from typing import Optional
 
 from django.conf import settings
@@ -9,6 +10,7 @@ from django.db.utils import ConnectionDoesNotExist
 from django.utils.module_loading import import_string
 
 from ... import imported
+from ..._importlock import import_lock
 from ...client import HoldfastError
 from ...conf import setting
 from ...eagerimport import EagerImport
@@ -25,21 +27,20 @@ def number(text):
     return int(text)
 
 
-def _starts_over(again: bool) -> bool:
-    """Reports whether an eager import needs a new run. Raises a CommandError if it must not run at all."""
+def _is_interrupted(state: dict) -> bool:
+    return imported.is_eager(state) and not state["done"]
+
+
+def _check_new_run(again: bool) -> None:
+    """Raises a CommandError if an eager import must not start over."""
     state = imported.state_of(OLD_TABLE)
-    if imported.is_eager(state) and not state["done"]:
-        if again:
-            raise CommandError("The last import was interrupted. Finish it first: run the command without --again.")
-        return False
     if imported.was_used(state):
-        raise CommandError(
-            "This table is already imported, and your site has used its tokens. Another import would undo logouts. "
-            "Users without a session have to log in again."
-        )
+        advice = "Users without a session have to log in again."
+        if _is_interrupted(state):
+            advice = "To finish the interrupted run, omit --again, and then repeat the old app's logouts since that run."
+        raise CommandError(f"Your site has already used this table's tokens. Another import would undo logouts. {advice}")
     if state["done"] and not again:
         raise CommandError("This table is already imported. If the old app has run since then, add --again.")
-    return True
 
 
 class Command(BaseCommand):
@@ -80,6 +81,11 @@ class Command(BaseCommand):
 
     def bring(self, source, dry_run, again, connections, **options):
         rows = self.rows(source, **options)
+        with import_lock() if source == OLD_TABLE and not dry_run else nullcontext(lambda: None) as renew_lock:
+            self._renew_lock = renew_lock
+            self._import(source, rows, dry_run, again, connections, options)
+
+    def _import(self, source: str, rows, dry_run: bool, again: bool, connections: Optional[int], options: dict) -> None:
         if rows.model._meta.pk.name == "session_id":
             return self._import_eagerly(rows, dry_run, again, connections or 32, options.get("data"))
         if options.get("data"):
@@ -117,7 +123,22 @@ class Command(BaseCommand):
             self.stderr.write('Set HOLDFAST["IMPORTED_COOKIE"] before you deploy, or Django ignores the old tokens.')
         elif setting("IMPORTED_COOKIE") == settings.SESSION_COOKIE_NAME:
             raise CommandError("Django would overwrite the old cookie. Make SESSION_COOKIE_NAME differ from IMPORTED_COOKIE.")
-        work = EagerImport(rows, not dry_run and _starts_over(again), data_of)
+        resumes = not dry_run and _is_interrupted(imported.state_of(OLD_TABLE))
+        if resumes and again:
+            # A new run revokes only what the previous one has recorded, so the previous one must be complete.
+            _check_new_run(again)
+            self.stdout.write("Step 1 of 2: finishing the interrupted run.")
+            self._run(EagerImport(rows, False, data_of), dry_run, connections)
+            self.stdout.write("Step 2 of 2: starting over.")
+        elif resumes:
+            self.stderr.write(
+                "Resuming can undo logouts since the interruption, so repeat them afterward. "
+                "If the old app has run since then, run this command with --again."
+            )
+        starts_over = not dry_run and (again or not resumes)
+        if starts_over:
+            _check_new_run(again)
+        work = EagerImport(rows, starts_over, data_of)
         self._run(work, dry_run, connections)
         for reason, count in work.rejections.most_common(10):
             self.stderr.write(f"Rejected {count:,}: {reason}")
@@ -130,6 +151,7 @@ class Command(BaseCommand):
         self.stdout.write("Drop the old tables once you won't go back: their foreign keys block deleting users.")
 
     def _run(self, work: Import, dry_run: bool, connections: int) -> None:
+        work._renew_lock = self._renew_lock
         after = "" if dry_run else work.state["after"]
         if after:
             self.stdout.write("Continuing after the last run.")
