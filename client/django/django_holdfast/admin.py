@@ -58,6 +58,7 @@ class UserSessionAdmin(admin.ModelAdmin):
 
 
 def find(name):
-    """Returns the user with this name or id, or None."""
+    """Returns the user with this name or id, or None. An id that several users have is returned as it is."""
     User = get_user_model()
-    return User._default_manager.filter(**{User.USERNAME_FIELD: name}).first() or users.find(name)
+    user = User._default_manager.filter(**{User.USERNAME_FIELD: name}).first() or users.find(name)
+    return user or (name if users._matching(name) else None)

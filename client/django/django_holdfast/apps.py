@@ -15,13 +15,14 @@ from django.contrib.auth.signals import user_logged_in
 from django.core.cache import caches
 from django.core.checks import Warning, register
 from django.core.exceptions import ImproperlyConfigured
+from django.db.models import F, Func, UniqueConstraint
 from django.utils.module_loading import import_string
 
 from .addresses import trusted_proxies
 from .conf import get_holdfast, setting
 from .cookies import cookie_settings
 from .sessions import SessionStore, allow_new_login, note_login
-from .users import profile_function
+from .users import _id_field, profile_function
 
 
 class HoldfastConfig(AppConfig):
@@ -61,7 +62,22 @@ def check_settings(**_):
             check()
         except ImproperlyConfigured as error:
             warnings.append(Warning(str(error), id="holdfast.W001"))
+    field = _id_field()
+    if field and not _is_unique(field):
+        text = f"HOLDFAST: USER_ID_FIELD: {field} isn't unique, and users with the same value can't use token sessions"
+        warnings.append(Warning(text, hint="Add unique=True or a UniqueConstraint.", id="holdfast.W002"))
     return warnings
+
+
+def _is_unique(field: Any) -> bool:
+    """Reports whether a field is unique by itself. A constraint may have a condition, or a function such as Lower."""
+    meta = field.model._meta
+    groups = [set(names) for names in meta.unique_together]
+    for constraint in meta.constraints:
+        if isinstance(constraint, UniqueConstraint):
+            parts = Func(*constraint.fields, *getattr(constraint, "expressions", ())).flatten()  # since Django 4.0
+            groups.append({part.name for part in parts if isinstance(part, F)})
+    return field.unique or {field.name} in groups or {field.attname} in groups
 
 
 def check_names():

@@ -1,7 +1,8 @@
-"""With ``SHARED_SESSIONS``, ends token sessions when their user gets a new password, is deactivated, or is deleted.
+"""With ``SHARED_SESSIONS``, ends token sessions if their user gets a new password or ID, is deactivated, or is deleted.
 
 Django checks the user at each request, but a frontend that shares the sessions can't. Logins of ``SESSION_ENGINE`` are
-left to Django, so that its own ``update_session_auth_hash`` keeps working.
+left to Django, so that its own ``update_session_auth_hash`` keeps working. After a change of the ID, linked logins end
+too, because no logout by the new ID would reach them.
 """
 
 from __future__ import annotations
@@ -9,7 +10,8 @@ from __future__ import annotations
 import logging
 import shlex
 from contextlib import suppress
-from typing import Any, Collection
+from functools import partial
+from typing import Any, Callable, Collection
 
 from django.apps import apps
 from django.contrib.auth import get_user_model
@@ -17,7 +19,7 @@ from django.core.exceptions import ImproperlyConfigured
 from django.db import transaction
 from django.db.models import signals
 
-from . import passwords, services, users
+from . import ending, passwords, services, users
 from .client import HoldfastError, NotFoundError
 from .conf import setting
 
@@ -55,30 +57,50 @@ def _before_save(instance: Any, raw: bool, using: str, update_fields: Collection
         state["_holdfast_new_password"] = True
     has_new_password = "password" not in unsaved and state.pop("_holdfast_new_password", False)
     is_inactive = "is_active" not in unsaved and not getattr(instance, "is_active", True)
-    if has_new_password or is_inactive:
-        # The sessions have the stored ID, which a save that anonymizes the user overwrites.
-        stored = get_user_model()._base_manager.using(using).filter(pk=instance.pk).first()
-        state["_holdfast_lockout"] = stored, is_inactive
+    saves_id = _may_change_id(instance, update_fields)
+    state.pop("_holdfast_lockout", None)  # left by a save that failed
+    stored = _stored(instance, using) if has_new_password or is_inactive or saves_id else None
+    if not users.has_id(stored):
+        return
+    if saves_id and (not users.has_id(instance) or users.id_of(instance) != users.id_of(stored)):
+        state["_holdfast_lockout"] = stored, partial(_end_old_id, primary_key=users.primary_key_of(stored))
+    elif has_new_password or is_inactive:
+        state["_holdfast_lockout"] = stored, partial(_end_sessions, with_new_password=None if is_inactive else instance)
+
+
+def _may_change_id(instance: Any, update_fields: Collection[str] | None) -> bool:
+    field = users._id_field()
+    if field is None:
+        return False
+    if update_fields is None:
+        return not instance._state.adding
+    return field.name in update_fields or field.attname in update_fields
+
+
+def _stored(instance: Any, using: str) -> Any:
+    """Returns the user as the database has it. The sessions have that user's ID, whatever the instance says."""
+    return get_user_model()._base_manager.using(using).filter(pk=instance.pk).first()
 
 
 def _after_save(instance: Any, using: str, **_: Any) -> None:
-    stored, is_inactive = vars(instance).pop("_holdfast_lockout", (None, False))
-    _end_at_commit(stored, using, None if is_inactive else instance)
+    stored, end_sessions = vars(instance).pop("_holdfast_lockout", (None, None))
+    _end_at_commit(stored, using, end_sessions)
 
 
 def _before_delete(instance: Any, using: str, **_: Any) -> None:
-    if setting("SHARED_SESSIONS"):
-        _end_at_commit(instance, using, None)  # Django sends this signal inside the deletion's transaction
+    if setting("SHARED_SESSIONS"):  # Django sends this signal inside the deletion's transaction
+        _end_at_commit(_stored(instance, using) if users._id_field() else instance, using, _end_sessions)
 
 
-def _end_at_commit(user: Any, using: str, with_new_password: Any) -> None:
+def _end_at_commit(user: Any, using: str, end_sessions: Callable[[str], None]) -> None:
     if not users.has_id(user):
         return
     user_id = users.id_of(user)
 
     def end() -> None:
         try:
-            _end_sessions(user_id, with_new_password)
+            services.forget_imported(user_id)
+            end_sessions(user_id)
         except (HoldfastError, ImproperlyConfigured) as error:  # raising wouldn't undo the commit
             logger.error(
                 "a user was changed or deleted, but their sessions could not be ended (%s). "
@@ -90,11 +112,15 @@ def _end_at_commit(user: Any, using: str, with_new_password: Any) -> None:
     transaction.on_commit(end, using)
 
 
-def _end_sessions(user_id: str, with_new_password: Any) -> None:
+def _end_old_id(user_id: str, primary_key: str) -> None:
+    ending.note(primary_key)  # lets this request log the user in again
+    services.revoke_user({"user_id": user_id}, {}, None)
+
+
+def _end_sessions(user_id: str, with_new_password: Any = None) -> None:
     """Ends a user's token sessions. If ``with_new_password`` is the user, spares the sessions that have that password:
     from ``update_session_auth_hash``, or from a login before the commit.
     """
-    services.forget_imported(user_id)
     live = services.list_sessions(user_id, {"Holdfast-Consistency": "strong"})
     spared = [each.id for each in live if each.store or passwords.is_remembered(each, with_new_password)]
     # "Log out everywhere" is atomic and waits for every node, but it can keep only one session.

@@ -63,7 +63,8 @@ def unchanged(session: UserSession) -> bool:
 def _site_hashes() -> List[str]:
     """Returns the hashes that identify this site: one for its SECRET_KEY, and one for each earlier key."""
     keys = [settings.SECRET_KEY, *getattr(settings, "SECRET_KEY_FALLBACKS", ())]
-    return [salted_hmac("django_holdfast.passwords", "", secret=key).hexdigest() for key in keys]
+    # With another algorithm, existing sessions would look like another site's, and skip the password check.
+    return [salted_hmac("django_holdfast.passwords", "", secret=key, algorithm="sha1").hexdigest() for key in keys]
 
 
 def _read(session_id: str) -> Tuple[str, ...]:

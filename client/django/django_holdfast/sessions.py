@@ -34,6 +34,7 @@ from django.contrib.auth import HASH_SESSION_KEY
 from django.contrib.auth import SESSION_KEY as USER_ID
 from django.contrib.sessions.backends.base import VALID_KEY_CHARS, CreateError, SessionBase, UpdateError
 from django.contrib.sessions.exceptions import SessionInterrupted
+from django.db.models import Model
 from django.http import HttpRequest
 from django.utils import timezone
 from django.utils.crypto import get_random_string
@@ -79,6 +80,8 @@ def end_sessions(user, *, keep=None):
     ``user`` is an object or an id. ``keep`` is a session that continues, such as ``request.session``. The others then
     end one by one.
     """
+    if not isinstance(user, Model) and users._id_field():  # several users may have this id
+        return sum(end_sessions(each, keep=keep) for each in users._matching(user))
     owner = users.primary_key_of(user)
     if not owner:
         return 0

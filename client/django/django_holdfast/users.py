@@ -5,7 +5,8 @@ functions accept a user object, or the id in the cluster.
 """
 
 import logging
-from typing import Any, Callable, Dict, List, Optional
+from functools import lru_cache
+from typing import Any, Callable, Dict, List, Optional, Sequence
 
 from django.conf import settings
 from django.contrib.auth import get_user_model
@@ -81,10 +82,35 @@ def former_hashes(primary_key: str) -> List[str]:
 
 
 def find(user_id):
-    """Returns the user with this id, or None."""
+    """Returns the user with this id. Returns None if there is none, or if several users have it."""
+    matches = _matching(user_id)[:2]
+    if len(matches) > 1:
+        _log_duplicate(str(user_id))
+    return matches[0] if len(matches) == 1 else None
+
+
+def _matching(user_id: Any) -> Sequence[Any]:
+    """Returns all users with this id."""
     if not has_id(user_id):  # the query would match any user without an id
-        return None
+        return []
     try:
-        return get_user_model()._default_manager.filter(**{setting("USER_ID_FIELD"): user_id}).first()
+        return get_user_model()._default_manager.filter(**{setting("USER_ID_FIELD"): user_id})
     except (ValueError, TypeError, ValidationError):  # no user of this site can have this id
-        return None
+        return []
+
+
+@lru_cache(maxsize=10_000)  # logs each id once per process
+def _log_duplicate(user_id: str) -> None:
+    logging.getLogger("django_holdfast").error(
+        "several users have the %s %r, so its token sessions authenticate none of them: "
+        "log that ID out everywhere, and then make USER_ID_FIELD unique",
+        setting("USER_ID_FIELD"),
+        user_id,
+    )
+
+
+def _id_field() -> Any:
+    """Returns the model field that ``USER_ID_FIELD`` names, or None if that is the primary key or no field."""
+    name = setting("USER_ID_FIELD")
+    fields = () if name == "pk" else get_user_model()._meta.concrete_fields
+    return next((each for each in fields if name in (each.name, each.attname) and not each.primary_key), None)

@@ -52,6 +52,12 @@ class Cluster:
         """Returns the leader. Waits until there is one."""
         return until("a leader", lambda: next((n for n in self.nodes if n.running and n.answers("/leaderz")), None))
 
+    def tenant_key(self, tenant: str, namespaces: str) -> str:
+        """Creates a service key for a tenant."""
+        limits = ["--role", "service", "--name", tenant, "--tenant", tenant, "--namespaces", namespaces]
+        create = ["keys", "create", "--addr", self.addresses[0], "--key", self.operator_key, *limits]
+        return self._run(*create).strip()
+
     def stop(self):
         """Kills all nodes, and removes their data."""
         for node in self.nodes:

@@ -10,7 +10,7 @@ from django.contrib.auth.hashers import MD5PasswordHasher
 from django.contrib.auth.models import User
 from django.contrib.sessions.models import Session
 from django.core import serializers
-from django.db import transaction
+from django.db import IntegrityError, transaction
 from django.db.models.signals import pre_delete
 from django_holdfast import imported
 from django_holdfast.client import UnavailableError
@@ -106,6 +106,55 @@ class LockoutTests(SharedTestCase):
                 joan.email = ""
                 deactivate(joan)
         self.assertFalse(is_live(session))
+
+    def test_which_saves_end_the_old_ids_sessions(self) -> None:
+        def save(user: Any, new_id: Any, **options: Any) -> None:
+            user.last_name = new_id
+            user.save(**options)
+
+        def fail_and_undo(user: Any) -> None:
+            with suppress(IntegrityError), transaction.atomic():
+                save(user, None)
+            user.refresh_from_db()
+            user.save()
+
+        ending = {
+            "changed": lambda user: save(user, "another"),
+            "cleared": lambda user: save(user, "", update_fields=["last_name"]),
+            "deferred": lambda user: save(Customer.objects.only("pk").get(pk=user.pk), "deferred"),
+            "not loaded": lambda user: save(User(pk=user.pk), "unloaded", update_fields=["last_name"]),
+        }
+        harmless = {
+            "unchanged": User.save,
+            "the same as a number": lambda user: save(user, int(user.last_name)),
+            "unsaved": lambda user: save(user, "unsaved", update_fields=["email"]),
+            "failed": fail_and_undo,
+        }
+        for n, (name, change) in enumerate({**ending, **harmless}.items()):
+            with self.subTest(name), configured(USER_ID_FIELD="last_name", LINK_SESSIONS=True):
+                user, browser = new_user(name, last_name=str(770_000 + n)), self.client_class()
+                session = frontend_login(user.last_name)
+                browser.force_login(user)
+                with self.committed():
+                    change(user)
+                    self.assertTrue(is_live(session))
+                self.assertEqual([is_live(session), name in browser.get("/").content.decode()], [name in harmless] * 2)
+
+    def test_a_save_that_cannot_change_the_id_costs_no_query(self) -> None:
+        for field, save in (
+            ("pk", self.ada.save),
+            ("id", self.ada.save),
+            ("email", User(username="new").save),
+            ("email", lambda: self.ada.save(update_fields=["last_login"])),
+        ):
+            with configured(USER_ID_FIELD=field), self.assertNumQueries(1):
+                save()
+
+    def test_a_deletion_by_primary_key_ends_the_stored_ids_sessions(self) -> None:
+        user, session, bystander = new_user("by-key"), frontend_login("by-key"), frontend_login("bystander")
+        with configured(USER_ID_FIELD="username"), self.committed():
+            User(pk=user.pk, username="bystander").delete()
+        self.assertEqual([is_live(session), is_live(bystander)], [False, True])
 
     def test_update_session_auth_hash_spares_a_session_from_one_change(self) -> None:
         for next_change in (change_password, deactivate):

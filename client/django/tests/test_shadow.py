@@ -3,10 +3,12 @@ changes, and its errors must not affect users.
 """
 
 import io
+import re
+from pathlib import Path
 from unittest import mock
 
 from django.contrib.sessions.backends.base import UpdateError
-from django.core.management import call_command
+from django.core.management import CommandError, call_command
 from django.test import TestCase, override_settings
 
 from django_holdfast import shadow
@@ -192,3 +194,20 @@ class SiteTests(TestCase):
             out = io.StringIO()
             call_command("session_stats", stdout=out)
         self.assertRegex(out.getvalue(), r"\d{4}-\d\d-\d\d  2 same, 1 missing, 0 different, 0 left over, 0 failed")
+
+    def test_the_guides_tenant_key_can_import_and_compare(self):
+        def with_key(name, namespaces):
+            key = ClusterRunner.cluster.tenant_key(name, namespaces)
+            holdfast = {**ClusterRunner.settings(), "NAMESPACE": "shop", "KEY": key}
+            return override_settings(HOLDFAST=holdfast, SESSION_ENGINE="django_holdfast.shadow")
+
+        guide, out = (Path(__file__).parents[3] / "docs/django.md").read_text(), io.StringIO()
+        with with_key("narrow", "shop"), self.assertRaisesRegex(CommandError, "include shop.shadow"):
+            call_command("session_stats", stdout=out, stderr=out)
+        with with_key("guide", re.search(r"--namespaces (\S+)", guide)[1]), mock.patch.object(shadow, "REPORT", 0):
+            call_command("holdfast_import", "django_session", stdout=out)
+            shadow.Tally().add("same")
+            call_command("session_stats", stdout=out, stderr=out)
+            self.assertRaisesRegex(CommandError, "limited to a tenant", call_command, "session_stats", "--json")
+        self.assertIn("1 same, 0 missing", out.getvalue())
+        self.assertNotIn("live sessions", out.getvalue())
