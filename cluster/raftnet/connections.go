@@ -76,9 +76,14 @@ func Address(id string, joinIndex uint64) raft.ServerAddress {
 	return raft.ServerAddress(id + "#" + strconv.FormatUint(joinIndex, 10))
 }
 
+// forEntries is a suffix for addresses. The Raft library has one pool per address, so entries and snapshots get their own
+// connections. Otherwise, a heartbeat can find the pool empty, and wait longer than the lease for a TLS handshake on a
+// full link. Heartbeats share the votes' pool, so that a new leader needs no handshake either.
+const forEntries = " (entries)"
+
 // splitAddress returns the id and the join index in an address.
 func splitAddress(address raft.ServerAddress) (id string, joinIndex uint64, err error) {
-	id, index, joined := strings.Cut(string(address), "#")
+	id, index, joined := strings.Cut(strings.TrimSuffix(string(address), forEntries), "#")
 	if joined {
 		joinIndex, err = strconv.ParseUint(index, 10, 64)
 	}

@@ -40,8 +40,7 @@ const minAppendBytes, maxAppendBytes = 16 << 10, 2 << 20
 // next entry tells them sooner. A message for each commit would cost a tenth of the processor time.
 const commitPause = 8 * time.Millisecond
 
-// PooledConnections is the maximum number of idle connections that are kept for each node.
-// An append, a message with the commit index, and a heartbeat can run at the same time.
+// PooledConnections is the maximum number of idle connections in each of a node's two pools; see forEntries.
 const PooledConnections = 3
 
 // Transport extends the Raft library's network transport. It rejects nodes of other

@@ -54,6 +54,9 @@ func (g *Transport) AppendEntries(id raft.ServerID, target raft.ServerAddress,
 func (g *Transport) sendAppend(id raft.ServerID, target raft.ServerAddress,
 	args *raft.AppendEntriesRequest, resp *raft.AppendEntriesResponse,
 ) error {
+	if !isHeartbeat(args) {
+		target += forEntries
+	}
 	return callAgainIfStale(g.NetworkTransport.AppendEntries, id, target, args, resp)
 }
 
@@ -86,7 +89,7 @@ func (g *Transport) InstallSnapshot(id raft.ServerID, target raft.ServerAddress,
 	limit := time.Now().Add(snapshotWait)
 	for !g.reachable(id) && g.shouldRetry(id, target, args.Term) && time.Now().Before(limit) && g.sleep(retryInterval) {
 	}
-	return g.NetworkTransport.InstallSnapshot(id, target, args, resp, data)
+	return g.NetworkTransport.InstallSnapshot(id, target+forEntries, args, resp, data)
 }
 
 // SendsSnapshot reports whether this node is sending a snapshot to another one.

@@ -34,7 +34,7 @@ func (a *earlyAppender) streams(id raft.ServerID, p *progress) bool {
 
 // openStream connects to a follower, and sends appends until the stream ends.
 func (a *earlyAppender) openStream(id raft.ServerID, address raft.ServerAddress, p *progress) {
-	connection, err := a.transport.NetworkTransport.AppendEntriesPipeline(id, address)
+	connection, err := a.transport.NetworkTransport.AppendEntriesPipeline(id, address+forEntries)
 	calls := make(chan *earlyCall, maxStreamed)
 	a.mu.Lock()
 	p.opening = false

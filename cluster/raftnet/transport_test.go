@@ -118,3 +118,23 @@ func TestTransport_RequiresMatchingJoinIndex(t *testing.T) {
 		})
 	}
 }
+
+// On a full link, a handshake takes longer than the leader's lease. So even a new leader's heartbeats must not need one.
+func TestHeartbeat_NeedsNoNewConnectionDuringAppend(t *testing.T) {
+	n := simnet.New()
+	a, b := newTestGuard(t, n, "a", 2, nil), newTestGuard(t, n, "b", 2, nil)
+	respond := func() { rpc := <-b.Consumer(); rpc.Respond(&raft.AppendEntriesResponse{}, nil) }
+	go respond()
+	if err := a.RequestVote("b", "b", &raft.RequestVoteRequest{Term: 1}, new(raft.RequestVoteResponse)); err != nil {
+		t.Fatal(err)
+	}
+	a.tasks.Go(func() {
+		_ = a.AppendEntries("b", "b", &raft.AppendEntriesRequest{Term: 1, Entries: []*raft.Log{{Index: 1}}}, new(raft.AppendEntriesResponse))
+	})
+	<-b.Consumer()                // the append gets no response
+	_ = b.stream.listener.Close() // and no further connection is accepted
+	go respond()
+	if err := a.AppendEntries("b", "b", &raft.AppendEntriesRequest{Term: 1}, new(raft.AppendEntriesResponse)); err != nil {
+		t.Error(err)
+	}
+}
