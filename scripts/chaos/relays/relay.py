@@ -49,6 +49,8 @@ class Handler(BaseHTTPRequestHandler):
     do_GET = do_PATCH = do_DELETE = do_PUT = do_POST = relay
 
 
+# A burst starts 600 threads. By default, each one that waits for the interpreter wakes every 5 ms, and together they starve the nodes.
+sys.setswitchinterval(1)
 host, port = sys.argv[1].split(":")
 ThreadingHTTPServer.request_queue_size = 1024
 ThreadingHTTPServer((host, int(port)), Handler).serve_forever()

@@ -42,7 +42,7 @@ func (r *leaderships) latest() (last history.Leadership, n int) {
 	return r.last, r.n
 }
 
-// watchLog reads the log of a node until ctx ends, and records when the node becomes the leader.
+// watchLog reads the log of a node until ctx ends, and records when the node becomes the leader or hands over.
 func (w *World) watchLog(ctx context.Context, node int) error {
 	log, err := os.Open(w.Nodes[node].LogFile())
 	if err != nil {
@@ -51,6 +51,7 @@ func (w *World) watchLog(ctx context.Context, node int) error {
 	defer log.Close()
 	reader := bufio.NewReader(log)
 	var line []byte
+	var term uint64 // in which the node last led
 	for ctx.Err() == nil {
 		part, err := reader.ReadBytes('\n')
 		line = append(line, part...)
@@ -66,6 +67,10 @@ func (w *World) watchLog(ctx context.Context, node int) error {
 			one := history.Leadership{Node: uint8(node), Term: said.Term, At: w.to.Now() - time.Since(said.Time)}
 			w.to.Leadership(one)
 			w.leaderships.add(one)
+			term = said.Term
+		}
+		if bytes.Contains(line, []byte(`"msg":"leadership transferred"`)) && json.Unmarshal(line, &said) == nil {
+			w.to.Handover(history.Leadership{Node: uint8(node), Term: term, At: w.to.Now() - time.Since(said.Time)})
 		}
 		line = line[:0]
 	}

@@ -2,6 +2,7 @@ package check
 
 import (
 	"fmt"
+	"slices"
 	"time"
 
 	"github.com/holdfastdb/holdfast/internal/testing/chaos/history"
@@ -74,12 +75,27 @@ func (r *run) leaderStayed() (t tally) {
 		}
 		t.judged++
 		for _, l := range r.Leaderships {
-			if l.At > f.From && l.At <= f.To {
+			if l.At > f.From && l.At <= f.To && !r.followsLateHandover(l, f) {
 				t.broken(fmt.Sprintf("n%d became the leader at %.3f, during %s at %.3f", l.Node+1, l.At.Seconds(), f.Name, f.From.Seconds()))
 			}
 		}
 	}
 	return t
+}
+
+// followsLateHandover reports whether the previous leader handed over just after a fault had ended. If links recover during
+// a checkup, a leader can mistake its own for the slow ones.
+func (r *run) followsLateHandover(next history.Leadership, f history.Fault) bool {
+	const within = 5 * time.Second
+	var previous uint64
+	for _, l := range r.Leaderships {
+		if l.Term < next.Term {
+			previous = max(previous, l.Term)
+		}
+	}
+	return slices.ContainsFunc(r.Handovers, func(h history.Leadership) bool {
+		return h.Term == previous && h.At >= f.Undone && h.At <= f.Undone+within
+	})
 }
 
 // leftFrozenNodes checks I24: a frozen follower delays a library's call by only about a second.

@@ -59,6 +59,31 @@ func TestDegrees_Verdicts(t *testing.T) {
 	}
 }
 
+func TestDegrees_OnlyALateHandoverMayChangeTheLeader(t *testing.T) {
+	const s = time.Second
+	type terms = []history.Leadership
+	for name, c := range map[string]struct {
+		handovers, elected terms
+		want               Result
+	}{
+		"just after the fault":          {terms{{Term: 1, At: 21 * s}}, terms{{Term: 2, At: 21 * s}}, Held},
+		"with a split vote":             {terms{{Term: 1, At: 21 * s}}, terms{{Term: 3, At: 22 * s}}, Held},
+		"during the fault":              {terms{{Term: 1, At: 19 * s}}, terms{{Term: 2, At: 21 * s}}, Broken},
+		"long after the fault":          {terms{{Term: 1, At: 26 * s}}, terms{{Term: 2, At: 26 * s}}, Broken},
+		"a lost lease":                  {nil, terms{{Term: 2, At: 21 * s}}, Broken},
+		"a lost lease after a handover": {terms{{Term: 1, At: 21 * s}}, terms{{Term: 2, At: 21 * s}, {Term: 3, At: 22 * s}}, Broken},
+	} {
+		r := &run{History: &history.History{
+			Faults:      []history.Fault{{From: 5 * s, Undone: 20 * s, To: 30 * s, Degree: history.Even}},
+			Leaderships: append(c.elected, history.Leadership{Term: 1}),
+			Handovers:   c.handovers,
+		}}
+		if found := r.leaderStayed(); found.verdict("I23", "").Result != c.want {
+			t.Errorf("%s: got %v, want %v", name, found.verdict("I23", ""), c.want)
+		}
+	}
+}
+
 func TestSurvival_Verdicts(t *testing.T) {
 	const s = time.Second
 	for name, c := range map[string]struct {

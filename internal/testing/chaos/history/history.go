@@ -23,6 +23,7 @@ type History struct {
 	Ops          []Op     // sorted by Call
 	Visits       []Visit  // sorted by Return
 	Leaderships  []Leadership
+	Handovers    []Leadership // the terms that a leader ended voluntarily, and when
 	States       []State
 	Faults       []Fault
 	Events       []Event
@@ -165,6 +166,11 @@ func (r *Recorder) Now() time.Duration { return time.Since(r.began) }
 
 // Add records a request that has ended.
 func (r *Recorder) Add(op Op) { r.note(func(h *History) { h.Ops = append(h.Ops, op) }) }
+
+// Handover records that a leader has ended its term voluntarily.
+func (r *Recorder) Handover(one Leadership) {
+	r.note(func(h *History) { h.Handovers = append(h.Handovers, one) })
+}
 
 // Leadership records a new leader.
 func (r *Recorder) Leadership(one Leadership) {
