@@ -4,6 +4,7 @@ import (
 	"errors"
 	"fmt"
 	"path/filepath"
+	"strings"
 	"time"
 
 	"github.com/hashicorp/raft"
@@ -45,10 +46,23 @@ func (w RecoverySummary) Confirmation() string {
 
 // SoleVoterError is returned if the node is the only voter of its cluster, as after a
 // recovery. Such a node needs no recovery.
-type SoleVoterError struct{ RecoverySummary }
+type SoleVoterError struct {
+	RecoverySummary
+	// Finish is the command that finishes an interrupted recovery. It's empty if the node can start.
+	Finish string
+}
 
 func (e *SoleVoterError) Error() string {
+	if e.Finish != "" {
+		return "this node's recovery was interrupted: finish it with " + e.Finish
+	}
 	return "this node is the only voter of its cluster, so the majority is not lost: start it normally"
+}
+
+// RecoveredBy reports whether a confirmation is for the recovery that wrote this node's last entry. It ignores the term,
+// which the recovery has replaced.
+func (e *SoleVoterError) RecoveredBy(confirmation string) bool {
+	return strings.HasPrefix(confirmation, e.NodeID+":") && strings.HasSuffix(confirmation, fmt.Sprint(":", e.Index-1))
 }
 
 // ErrEmptyLog is returned for a data directory from which nothing can be recovered.
@@ -152,7 +166,7 @@ func (r *Recovery) readSummary() error {
 		}
 	}
 	if len(r.summary.Voters) == 1 && r.summary.Voters[0] == r.summary.NodeID {
-		return &SoleVoterError{r.summary}
+		return &SoleVoterError{RecoverySummary: r.summary}
 	}
 	return nil
 }

@@ -2,6 +2,7 @@ package main
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"strings"
 	"time"
@@ -31,7 +32,7 @@ func (p *program) recoverVerb() *cobra.Command {
 }
 
 func (p *program) recoverNode(dir, confirm string) error {
-	return datadir.WithRecovery(dir, confirm == "", func(r *cluster.Recovery) error {
+	err := datadir.WithRecovery(dir, confirm, func(r *cluster.Recovery) error {
 		words := r.Summary()
 		p.printRecovery(words)
 		if confirm == "" {
@@ -45,11 +46,20 @@ func (p *program) recoverNode(dir, confirm string) error {
 		if err != nil {
 			return fmt.Errorf("recover: %w; run the same command again", err)
 		}
-		fmt.Fprintf(p.stdout, "\nrecovered: %s is the only member of the new cluster %016x.\n", words.NodeID, id)
-		fmt.Fprintln(p.stdout, "Start it. Once it is the leader, run holdfast heal --force --yes --keep on each other node, and start it: it joins as a new member.")
-		fmt.Fprintf(p.stdout, "\n%s\n", health.DecideAgain(lastWrite(words)))
+		p.printRecovered(words, id)
 		return nil
 	})
+	if sole, ok := errors.AsType[*cluster.SoleVoterError](err); ok && sole.RecoveredBy(confirm) {
+		p.printRecovered(sole.RecoverySummary, sole.Cluster)
+		return nil
+	}
+	return err
+}
+
+func (p *program) printRecovered(words cluster.RecoverySummary, id uint64) {
+	fmt.Fprintf(p.stdout, "\nrecovered: %s is the only member of the new cluster %016x.\n", words.NodeID, id)
+	fmt.Fprintln(p.stdout, "Start it. Once it is the leader, run holdfast heal --force --yes --keep on each other node, and start it: it joins as a new member.")
+	fmt.Fprintf(p.stdout, "\n%s\n", health.DecideAgain(lastWrite(words)))
 }
 
 func lastWrite(w cluster.RecoverySummary) string {

@@ -129,7 +129,7 @@ func (w *rescueState) addStopped(dir string) error {
 	}
 	one := survivor{id: seen.NodeID, place: seen.NodeID + " (this machine)", dir: dir}
 	var words cluster.RecoverySummary
-	err = datadir.WithRecovery(dir, true, func(r *cluster.Recovery) error {
+	err = datadir.WithRecovery(dir, "", func(r *cluster.Recovery) error {
 		words = r.Summary()
 		return nil
 	})
@@ -140,7 +140,7 @@ func (w *rescueState) addStopped(dir string) error {
 	case errors.Is(err, datadir.ErrDirInUse):
 		return fmt.Errorf("data-dir %s: node %s is running on it: omit this directory, and add the node's HTTP address to --addr", dir, one.id)
 	case recovered && !w.led:
-		return fmt.Errorf("data-dir %s: %w, keep the other nodes stopped, and run this with the HTTP address of %s", dir, err, one.id)
+		return fmt.Errorf("data-dir %s: %w; keep the other nodes stopped, and run this with the HTTP address of %s", dir, err, one.id)
 	case err != nil:
 		one.fault = output.OneLine([]error{err}).Error()
 	}

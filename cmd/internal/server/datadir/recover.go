@@ -1,6 +1,7 @@
 package datadir
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
 	"log/slog"
@@ -18,9 +19,10 @@ func RecoverCommand(dir, confirmation string) string {
 	return fmt.Sprintf("holdfast recover --data-dir %s --confirm %s", output.ShellQuote(dir), confirmation)
 }
 
-// WithRecovery opens the data directory of a stopped node and passes it to a callback. Opening changes nothing. The
-// callback may recover the node unless readOnly is set.
-func WithRecovery(dir string, readOnly bool, use func(*cluster.Recovery) error) (err error) {
+// WithRecovery opens the data directory of a stopped node and passes it to a callback, which may recover the node. Without
+// a confirmation, the directory is read-only. If the node is already recovered, the error is a cluster.SoleVoterError.
+func WithRecovery(dir, confirmation string, use func(*cluster.Recovery) error) (err error) {
+	readOnly := confirmation == ""
 	if _, err := os.Stat(dir); err != nil {
 		return fmt.Errorf("data-dir: %w", err)
 	}
@@ -42,6 +44,9 @@ func WithRecovery(dir string, readOnly bool, use func(*cluster.Recovery) error) 
 		return err
 	}
 	r, err := cluster.OpenRecovery(dir, machine, readOnly)
+	if sole, ok := errors.AsType[*cluster.SoleVoterError](err); ok {
+		return cmp.Or(finishRecovery(dir, confirmation, sole), err)
+	}
 	if err != nil {
 		return err
 	}
@@ -50,6 +55,21 @@ func WithRecovery(dir string, readOnly bool, use func(*cluster.Recovery) error) 
 		return err
 	}
 	return RemoveIfThere(filepath.Join(dir, markerFile)) // this node's history is now the cluster's
+}
+
+// finishRecovery removes the marker that an interrupted recovery may have left, with which the node can't start. Without
+// the right confirmation, it only adds the command to the error.
+func finishRecovery(dir, confirmation string, sole *cluster.SoleVoterError) error {
+	if sole.RecoveredBy(confirmation) {
+		return RemoveIfThere(filepath.Join(dir, markerFile))
+	}
+	marker, err := ReadMarker(dir)
+	if marker != nil {
+		before := sole.RecoverySummary
+		before.Index--
+		sole.Finish = RecoverCommand(dir, before.Confirmation())
+	}
+	return err
 }
 
 // rejectRecovery returns an error if the directory is marked as damaged: a cluster that is recovered from it would treat
