@@ -36,10 +36,7 @@ func (p *program) serverVerb() *cobra.Command {
 		},
 		check: func() error {
 			if bare && cfg.NodeID == "" && cfg.Config == "" {
-				file, _ := config.OwnFiles(p.environ)
-				return errors.Join(cfg.Validate(), fmt.Errorf("found no usable NAME=VALUE settings in %s\n"+
-					"if you have already set up a node, start it as the same user and with the same home directory: HOME=DIR holdfast server\n"+
-					"to set up a new, empty node, run holdfast init", file))
+				return errors.Join(cfg.Validate(), p.explainMissingSettings())
 			}
 			// Root would leave files there that the service can't open.
 			return errors.Join(cfg.Validate(), settings.Check(!setUp || os.Geteuid() != 0 || checks.OwnerOf(cfg.DataDir) == 0,
@@ -57,4 +54,16 @@ func (p *program) serverVerb() *cobra.Command {
 			return err
 		},
 	})
+}
+
+// explainMissingSettings says why the settings file names no node.
+func (p *program) explainMissingSettings() error {
+	_, err := config.ReadOwnSettings(p.environ)
+	if err == nil {
+		file, _ := config.OwnFiles(p.environ)
+		return fmt.Errorf("%s doesn't set %s", file, settings.Variable("node-id"))
+	}
+	return fmt.Errorf("%w\n"+
+		"if you have already set up a node, start it as the same user and with the same home directory: HOME=DIR holdfast server\n"+
+		"to set up a new, empty node, run holdfast init", err)
 }

@@ -53,6 +53,9 @@ func (d *Doctor) Check() error {
 		_, target = parseSite(d.URL)
 	} else if !d.Local() && len(d.Addrs) == 0 {
 		target = ErrNothingToCheck
+		if _, err := config.ReadOwnSettings(os.Environ()); !errors.Is(err, os.ErrNotExist) {
+			target = errors.Join(err, target)
+		}
 	}
 	return errors.Join(target,
 		settings.OneOf("output", d.Output, output.Table, output.JSON),

@@ -65,7 +65,10 @@ func (d *Doctor) completeSettings(ctx context.Context) {
 	if args != nil || setUp {
 		var read *settings.Reading
 		d.Server, read = config.Read(args, environ) // the server runs with them, so they are valid
-		d.Notes = append(d.Notes, slices.DeleteFunc(read.Warnings, func(n settings.Note) bool { return slices.Contains(d.Notes, n) })...)
+		// Variables that resemble no server setting may be for other commands.
+		typos := slices.DeleteFunc(read.UnknownVariables, func(n settings.Note) bool { return n.Setting == "" })
+		isKnown := func(n settings.Note) bool { return slices.Contains(d.Notes, n) }
+		d.Notes = append(d.Notes, slices.DeleteFunc(slices.Concat(read.Warnings, typos), isKnown)...)
 	}
 	if d.Server.NodeID == "" || d.Server.DataDir != "" {
 		return

@@ -61,6 +61,9 @@ func Plan(given map[string]string, environ []string, restore bool) (*Node, error
 	if err != nil && !errors.Is(err, fs.ErrNotExist) {
 		return nil, advise(err)
 	}
+	if err := config.CheckEncoding(old); err != nil {
+		return nil, fmt.Errorf("%s: %w", file, err)
+	}
 	n := &Node{SettingsFile: file, restore: restore}
 	if len(old) > 0 {
 		others := slices.DeleteFunc(slices.Clone(environ), func(pair string) bool { return strings.HasPrefix(pair, settings.EnvPrefix) })

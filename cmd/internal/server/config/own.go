@@ -1,10 +1,12 @@
 package config
 
 import (
+	"bytes"
+	"cmp"
+	"errors"
 	"fmt"
 	"os"
 	"path/filepath"
-	"regexp"
 	"slices"
 	"strings"
 
@@ -48,41 +50,36 @@ func Variables(text string) (environ []string) {
 	return environ
 }
 
-// validLine matches an empty line, a comment, or an assignment.
-var validLine = regexp.MustCompile(`^\x{FEFF}?\s*($|[#;]|[\w.-]+\s*=)`)
-
-// IgnoredLines returns a warning for each line of the settings file that sets nothing, unless the file is for another node. It
-// doesn't matter whether this program or systemd loads the file. The warnings omit the text, which may be a secret.
-func IgnoredLines(environ []string, nodeID string) (notes []settings.Note) {
-	file, _ := OwnFiles(environ)
-	text, _ := os.ReadFile(file) // it may be missing, or another user's
-	lines := strings.Split(string(text), "\n")
-	for i, line := range lines {
-		continues := i > 0 && strings.HasSuffix(lines[i-1], `\`) // systemd joins such lines
-		if !continues && !validLine.MatchString(line) {
-			notes = append(notes, settings.Note{Text: fmt.Sprintf("line %d of %s is ignored", i+1, file), Remedy: "write it as NAME=VALUE"})
-		}
-	}
-	if notes != nil && nodeID != "" {
-		if own, _ := Parse(nil, Variables(string(text))); own.NodeID != nodeID {
-			return nil
-		}
-	}
-	return notes
-}
-
 // WithOwnSettings adds the settings that `holdfast init` wrote to an environment, whose own variables take precedence. It reports
 // whether it did. It adds nothing if the arguments or the environment name a node or a YAML file.
 func WithOwnSettings(args, environ []string) ([]string, bool) {
 	if c, _ := Parse(args, environ); c.NodeID != "" || c.Config != "" {
 		return environ, false
 	}
+	own, err := ReadOwnSettings(environ)
+	return append(own, environ...), err == nil
+}
+
+// ReadOwnSettings returns the variables in the settings file, or the reason why a node can't start from that file alone.
+func ReadOwnSettings(environ []string) ([]string, error) {
 	file, _ := OwnFiles(environ)
-	text, _ := os.ReadFile(file) // it may be missing, or another user's
-	own := Variables(string(text))
+	text, err := os.ReadFile(file)
+	own, dataDir := Variables(string(text)), settings.Variable("data-dir")+"="
 	// A file without a data directory is complete only together with the systemd unit.
-	if !slices.ContainsFunc(own, func(pair string) bool { return strings.HasPrefix(pair, settings.Variable("data-dir")+"=") }) {
-		return environ, false
+	if slices.ContainsFunc(own, func(pair string) bool { return strings.HasPrefix(pair, dataDir) }) {
+		return own, nil
 	}
-	return append(own, environ...), true
+	cause := cmp.Or(errors.Unwrap(err), CheckEncoding(text), fmt.Errorf("no line starts with %s", dataDir))
+	return nil, fmt.Errorf("found no usable NAME=VALUE settings in %s: %w", file, cause)
+}
+
+// CheckEncoding returns an error for a settings file that a shell couldn't read either.
+func CheckEncoding(text []byte) error {
+	switch {
+	case bytes.ContainsRune(text, 0):
+		return errors.New("it has NUL bytes, as UTF-16 does: save it as UTF-8")
+	case bytes.ContainsRune(text, '\r') && !bytes.ContainsRune(text, '\n'):
+		return errors.New("its lines end with CR: save it with LF")
+	}
+	return nil
 }
