@@ -54,7 +54,8 @@ func (fo *formation) joinOrForm() {
 	defer tick.Stop()
 	last := ""
 	for fo.raft.Load() == nil {
-		if err := fo.tryJoinOrForm(); err != nil && err.Error() != last {
+		err := fo.blameTakenID(fo.tryJoinOrForm())
+		if err != nil && err.Error() != last {
 			last = err.Error()
 			reason := last
 			fo.waits.Store(&reason)
@@ -67,6 +68,16 @@ func (fo *formation) joinOrForm() {
 		case <-tick.C:
 		}
 	}
+}
+
+// blameTakenID replaces the reason for a failed join if another node announces this node's ID. Gossip hides that node,
+// so the cluster seems to be missing or to have no leader.
+func (fo *formation) blameTakenID(err error) error {
+	addrs, taken := fo.peers.Duplicates()[fo.cfg.NodeID]
+	if err == nil || !taken || fo.cfg.BootstrapExpect > 0 { // see describeDuplicates for a cluster that forms
+		return err
+	}
+	return fmt.Errorf("%s: %s and %s both announce %s", clusterstatus.ReasonIDTaken, addrs[0], addrs[1], fo.cfg.NodeID)
 }
 
 // tryJoinOrForm makes one attempt to get into a cluster.

@@ -102,7 +102,7 @@ func claim(dir, nodeID string, keys []string) (identity, error) {
 		return identity{}, fmt.Errorf("data directory %s: %s: %w", dir, IdentityFile, err)
 	}
 	if found.NodeID != nodeID {
-		return identity{}, fmt.Errorf("data directory %s belongs to node %q, but this is node %q", dir, found.NodeID, nodeID)
+		return found, fmt.Errorf("data directory %s %w %q, but this is node %q", dir, errOtherNode, found.NodeID, nodeID)
 	}
 	next, ok := found.withKeys(keys)
 	if !ok {
@@ -114,6 +114,9 @@ func claim(dir, nodeID string, keys []string) (identity, error) {
 	return next, writeIdentity(dir, next)
 }
 
+// errOtherNode is the error for a data directory that was last used with another node ID.
+var errOtherNode = errors.New("belongs to node")
+
 // errOtherKey is the error for a data directory that was last used with another cluster key.
 var errOtherKey = errors.New("belongs to the cluster with key")
 
@@ -122,7 +125,7 @@ func otherKey(stored, given string) error {
 }
 
 // isUnused reports whether the log in a data directory has neither an entry nor a vote, as after
-// a first start with the wrong cluster key. It returns false while a node runs.
+// a first start with the wrong cluster key or node ID. It returns false while a node runs.
 func isUnused(dir string) bool {
 	file, err := raftstore.OpenFile(dir, true)
 	if err != nil {
@@ -218,7 +221,7 @@ func Examine(dir, nodeID string, keys []string) (Examined, error) {
 		return Examined{}, fmt.Errorf("%s: %w", IdentityFile, err)
 	}
 	seen := Examined{NodeID: found.NodeID, Key: found.Cluster}
-	if nodeID != "" && found.NodeID != nodeID {
+	if nodeID != "" && found.NodeID != nodeID && !isUnused(dir) {
 		return seen, fmt.Errorf("it belongs to node %q, but this is node %q", found.NodeID, nodeID)
 	}
 	if len(keys) == 0 {

@@ -123,9 +123,10 @@ func (kr *keyRotation) claim(keys []string) (identity, error) {
 	kr.identity.Lock()
 	defer kr.identity.Unlock()
 	id, err := claim(kr.cfg.DataDir, kr.cfg.NodeID, keys)
-	if applied, _, _ := kr.machine.Applied(); errors.Is(err, errOtherKey) && applied == 0 && isUnused(kr.cfg.DataDir) {
-		// The node was never in the cluster of that key, so an operator may correct the key file.
-		id.Cluster, id.Keys, id.Pending, id.Removed = keys[0], keys, "", nil
+	mismatch := errors.Is(err, errOtherKey) || errors.Is(err, errOtherNode)
+	if applied, _, _ := kr.machine.Applied(); mismatch && applied == 0 && isUnused(kr.cfg.DataDir) {
+		// The node was never in a cluster, so an operator may correct its key file or its ID.
+		id.NodeID, id.Cluster, id.Keys, id.Pending, id.Removed = kr.cfg.NodeID, keys[0], keys, "", nil
 		return id, writeIdentity(kr.cfg.DataDir, id)
 	}
 	return id, err

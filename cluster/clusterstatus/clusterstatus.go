@@ -20,6 +20,7 @@ const (
 	ReasonOtherCluster = "a node of another cluster answers in its place"
 	ReasonUnknownHost  = "no such host name"
 	ReasonAlone        = "has no data and sees no other node"
+	ReasonIDTaken      = "its node ID is taken"
 )
 
 // DetailStopped is the Detail of a member that is down, and told the leader that it was shutting down.

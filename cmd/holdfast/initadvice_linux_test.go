@@ -1,6 +1,7 @@
 package main
 
 import (
+	"fmt"
 	"net/http"
 	"path/filepath"
 	"strings"
@@ -83,6 +84,69 @@ func TestInit_RemediesWork(t *testing.T) {
 			said := second.run("holdfast server", 1, "")
 			second.run("cp "+s.path(ownKey)+" "+s.find(said, `cluster key to (\S+),`)+";"+s.find(said, `away: ([^;]*)`), 0, "")
 			serves(second, newer)
+		},
+		"lost or replaced key file": func(s *oneServer) {
+			serves(s, newer)
+			for _, mishap := range []string{"true", "holdfast cluster-key create --out " + ownKey} {
+				s.run("mv "+ownKey+" saved;"+mishap, 0, "")
+				said := s.run("holdfast doctor", 1, "don't restart")
+				if strings.Contains(said, "cluster-key create") || strings.Contains(said, "start the server again") {
+					s.t.Error(said)
+				}
+				s.run(fmt.Sprint(s.find(said, `(kill \S+ )PID`), s.server.PID()), 0, "")
+				testkit.Eventually(s.t, "the key is back", func() bool { code, _ := s.shell("cmp saved " + ownKey); return code == 0 })
+			}
+			s.stop()
+			s.run("rm "+ownKey+"; holdfast doctor", 1, "put your saved copy back")
+			s.run("mv saved "+ownKey, 0, "")
+			serves(s, newer)
+		},
+		"copied node ID": func(s *oneServer) {
+			serves(s, newer)
+			for _, id := range []string{"n2", "n3"} {
+				next := used.clone(s.t)
+				next.run("rm -r "+ownData, 0, "")
+				next.addSettings("HOLDFAST_JOIN=" + s.ports[2] + "\n")
+				next.start("/livez")
+				var said string
+				testkit.Eventually(s.t, "doctor says that the ID is taken", func() bool {
+					_, said = next.shell("holdfast doctor")
+					return strings.Contains(said, "ID is taken")
+				})
+				next.stop()
+				next.addSettings(s.find(said, `its own (\w+), and restart`) + "=" + id + "\n")
+				serves(next, newer)
+			}
+			s.stop()
+			s.addSettings("HOLDFAST_NODE_ID=n4\n")
+			s.run("holdfast server", 1, "set HOLDFAST_NODE_ID=n1")
+		},
+		"the app's key in the shell": func(s *oneServer) {
+			serves(s, newer)
+			const load = "export $(grep KEY= .env);"
+			for _, command := range []string{"cluster status", "keys list", "snapshot save new.archive", "audit"} {
+				said := s.run(load+"holdfast "+command, 1, "comes from the variable HOLDFAST_KEY")
+				s.run(load+s.find(said, `run (unset \w+)`)+"; holdfast "+command, 0, "")
+			}
+			s.run(". ./.env; holdfast keys list --key $HOLDFAST_KEY 2>&1 | grep -v unset", 0, "403")
+		},
+		"misspelled settings": func(s *oneServer) {
+			s.addSettings("idle-timeout=15m\nHOLDFAST_ABSOLUTE_TIMOUT=1h\n")
+			said := s.run("holdfast doctor || true", 0, "HOLDFAST_ABSOLUTE_TIMEOUT")
+			s.addSettings(s.find(said, `write it as (\w+=)VALUE`) + "15m\n")
+			s.start("/readyz")
+			session := s.ask("GET", "/api/sessions/current/", s.logIn(), "").Member(s.t, "session").(map[string]any)
+			if left := session["expires_in"].(float64); left > 900 {
+				s.t.Errorf("the session lasts %v seconds", left)
+			}
+		},
+		"UTF-16": func(s *oneServer) {
+			s.run("iconv -t UTF-16 "+ownSettings+" > wide; cp wide "+ownSettings, 0, "")
+			for command, code := range map[string]int{"server": 2, "doctor": 2, "init": 1} {
+				s.run("holdfast "+command, code, "UTF-16 does: save it as UTF-8")
+			}
+			s.run("cmp wide "+ownSettings+"; iconv -f UTF-16 -t UTF-8 wide > "+ownSettings, 0, "")
+			serves(s, newer)
 		},
 		"purge": func(s *oneServer) {
 			sample := must.Get(filepath.Abs("../../deploy/systemd/holdfast.env"))(s.t)

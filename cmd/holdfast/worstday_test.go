@@ -15,8 +15,10 @@ import (
 	"filippo.io/age"
 
 	"github.com/holdfastdb/holdfast/cluster/pki"
+	"github.com/holdfastdb/holdfast/cmd/internal/server/datadir"
 	"github.com/holdfastdb/holdfast/internal/testing/harness"
 	"github.com/holdfastdb/holdfast/internal/testing/must"
+	"github.com/holdfastdb/holdfast/internal/testing/needed"
 	"github.com/holdfastdb/holdfast/internal/testing/testkit"
 )
 
@@ -192,4 +194,59 @@ func TestLostMajority_OperatorKeyIsReadOnly(t *testing.T) {
 	c.Operator = operator
 	c.says(exitFailed, "doctor", "2 of 3 voters")
 	c.says(exitFailed, "rescue", "holdfast recover", "Decide it again")
+}
+
+func TestRecover_FinishesAfterInterruption(t *testing.T) {
+	t.Parallel()
+	c := startProcesses(t, 3)
+	n := c.leader()
+	session := c.login(`{"user_id":"ada"}`)
+	for _, each := range c.nodes {
+		each.Kill()
+	}
+	dryRun := "recover --data-dir " + n.Dir
+	printed := regexp.MustCompile(`recover --data-dir \S+ --confirm \S+`)
+	first := printed.FindString(c.says(exitFailed, dryRun))
+	c.says(exitDone, first)
+	for _, repeats := range []bool{true, false} {
+		// A recovery removes the marker last, so this is the state after a kill.
+		must.Do(t, datadir.WriteMarker(n.Dir, datadir.Marker{Reason: "lost writes", Intact: true}))
+		c.says(exitFailed, dryRun+" --confirm other:1:1", "interrupted")
+		command := printed.FindString(c.says(exitFailed, dryRun, "interrupted"))
+		if repeats {
+			command = first
+		}
+		c.says(exitDone, command, "recovered:", "holdfast heal")
+		c.says(exitFailed, dryRun, "start it normally")
+	}
+	n.start()
+	n.awaitReady()
+	if got := n.ask("GET", "/api/sessions/current/", session, ""); got.Status != http.StatusOK {
+		t.Errorf("the session is lost: %v", got)
+	}
+}
+
+func TestDoctor_SuggestsRemovingAReplacedNode(t *testing.T) {
+	t.Parallel()
+	needed.Time(t)
+	c := startProcesses(t, 3)
+	spare := c.nodes[2]
+	spare.Kill()
+	must.Do(t, os.RemoveAll(spare.Dir))
+	spare.Args = append(spare.Args, "--node-id", "spare")
+	spare.start()
+	var remedy []string
+	testkit.Eventually(t, "doctor names the dead one of four voters", func() bool {
+		_, said := c.holdfast("doctor")
+		remedy = regexp.MustCompile(`replaced it, run holdfast (cluster remove n3)`).FindStringSubmatch(said)
+		return remedy != nil && strings.Contains(said, "there are 4 voters")
+	})
+	testkit.Eventually(t, "the removal succeeds", func() bool {
+		code, _ := c.holdfast(strings.Fields(remedy[1] + " --yes")...)
+		return code == exitDone
+	})
+	c.nodes[0].Kill()
+	testkit.Eventually(t, "logins survive the next failure", func() bool {
+		return spare.ask("POST", "/api/sessions/create/", "Bearer "+c.Service, "{}").Status == http.StatusCreated
+	})
 }

@@ -36,7 +36,8 @@ func membersFound(s clusterstatus.Status) (found []Finding) {
 				CommandsFor(RuntimeOf(s), m.ID).Log, "%s is down. %s", m.ID, describeUnreachable(m)))
 		case m.State == clusterstatus.StateDown:
 			port := m.ClusterAddr[strings.LastIndex(m.ClusterAddr, ":")+1:]
-			found = append(found, Failure("member", "start it with its data; if it is running, open TCP port "+port+" to it in the firewalls; if it stops again, its log says why: "+
+			found = append(found, Failure("member", "start it with its data; if a node with another ID has replaced it, run holdfast cluster remove "+
+				output.ShellQuote(m.ID)+"; if it is running, open TCP port "+port+" to it in the firewalls; if it stops again, its log says why: "+
 				CommandsFor(RuntimeOf(s), m.ID).Log+"; if its disk is lost, start an empty node with the same ID",
 				"%s is down. %s", m.ID, describeUnreachable(m)))
 		case m.Slow != "" && m.ID == s.Leader:
@@ -76,10 +77,10 @@ func votersFound(s clusterstatus.Status) []Finding {
 	if len(s.Members) == 1 {
 		found[0] = Warning("tolerance", "if that's intended, keep backups on another disk; to survive a failure, grow to three nodes", "this is a single node, so requests fail while it's down")
 	} else if s.FailureTolerance == 0 {
-		found[0] = Warning("tolerance", "start the nodes that are down, or add voters: three voters survive the loss of one, five the loss of two", "the loss of one more voter stops all writes")
+		found[0] = Warning("tolerance", "start the nodes that are down, remove those that were replaced, or add voters: three voters survive the loss of one, five the loss of two", "the loss of one more voter stops all writes")
 	}
 	if voters > 0 && voters%2 == 0 {
-		found = append(found, Warning("voters", "add or demote one voter (holdfast cluster demote): an even number tolerates no more failures than one voter fewer", "there are %d voters, an even number", voters))
+		found = append(found, Warning("voters", "remove a voter that was replaced; otherwise add or demote one voter (holdfast cluster demote): an even number tolerates no more failures than one voter fewer", "there are %d voters, an even number", voters))
 	}
 	if demoted || voters < 3 || zones[""] == voters {
 		return found

@@ -45,6 +45,9 @@ const (
 // reachRemedy says what to do about the reasons in a text why nodes cannot reach others. A firewall may cause each of the first
 // three.
 func reachRemedy(text string) string {
+	if strings.Contains(text, clusterstatus.ReasonIDTaken) {
+		return "if both nodes are running, give the new one its own HOLDFAST_NODE_ID, and restart it"
+	}
 	var remedies []string
 	for _, r := range [][2]string{
 		{clusterstatus.ReasonRefused, Connect},

@@ -98,6 +98,7 @@ func (c *localChecks) identity() health.Finding {
 		return health.Well("identity", "the directory does not belong to a node yet")
 	case seen.NodeID != "" && (c.cfg.NodeID == "" || seen.NodeID == c.cfg.NodeID):
 		remedy = fmt.Sprintf("copy the cluster key file of another node, or your saved copy, to %s, and start the server again", c.cfg.ClusterKeyFile)
+		remedy = c.keyRemedy(remedy)
 	case seen.NodeID != "":
 		remedy = fmt.Sprintf("set %s=%s, or choose the data directory of node %s", settings.Variable("node-id"), seen.NodeID, c.cfg.NodeID)
 	case errors.Is(err, cluster.ErrIdentity):

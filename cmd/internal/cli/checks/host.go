@@ -28,6 +28,8 @@ type localChecks struct {
 	syncData    func(*os.File) error
 	space       func(dir string) (free, size int64, err error)
 
+	// running reports whether the server is up, and so has its cluster key in memory.
+	running func() bool
 	// used reports whether the data directory belongs to a node that has run. localChecks.identity sets it.
 	used bool
 	// keys are the names of the cluster keys. localChecks.clusterKey sets them; they are empty if the key file cannot be
@@ -42,7 +44,7 @@ func NewLocalChecks(cfg config.Config) *localChecks {
 	}
 	return &localChecks{
 		cfg: cfg, now: time.Now, user: accountOf(os.Geteuid()).Username, group: group, runtime: health.Runtime(),
-		access: access, syncData: durable.SyncData, space: datadir.DiskSpace,
+		access: access, syncData: durable.SyncData, space: datadir.DiskSpace, running: func() bool { return false },
 	}
 }
 
@@ -51,6 +53,7 @@ func NewLocalChecks(cfg config.Config) *localChecks {
 func Explain(ctx context.Context, cfg config.Config, started bool) []health.Finding {
 	c := NewLocalChecks(cfg)
 	c.failed = !started
+	c.running = func() bool { return started }
 	if !started { // a slow disk does not keep it from starting
 		c.syncData = func(*os.File) error { return nil }
 	}
@@ -63,6 +66,10 @@ func Explain(ctx context.Context, cfg config.Config, started bool) []health.Find
 
 // Examine runs all checks of this machine and of the server's configuration.
 func (c *localChecks) Examine(ctx context.Context) []health.Finding {
+	c.running = func() bool {
+		id, _ := c.servingNode(ctx)
+		return id != "" && id == c.cfg.NodeID
+	}
 	return slices.Concat(
 		c.configuration(), c.clusterKey(), c.clusterCertificate(), c.dataDir(), c.keysFile(), c.certificate(), c.logins(ctx), c.singleSignOn(ctx),
 		c.ports(ctx), c.joins(ctx),
@@ -93,8 +100,9 @@ func (c *localChecks) clusterKey() []health.Finding {
 	}
 	keys, err := pki.ParseKeyFile(c.cfg.ClusterKeyFile)
 	if err != nil {
-		return c.unusable("cluster-key", "copy the file from another node, or put your saved copy back; for the first node of a new cluster, create it with holdfast cluster-key create", err,
-			setFile{"cluster-key-file", c.cfg.ClusterKeyFile})
+		remedy := c.keyRemedy("copy the file from another node, or put your saved copy back; " +
+			"for the first node of a new cluster, create it with holdfast cluster-key create")
+		return c.unusable("cluster-key", remedy, err, setFile{"cluster-key-file", c.cfg.ClusterKeyFile})
 	}
 	for _, key := range keys {
 		c.keys = append(c.keys, key.Name())
@@ -104,6 +112,15 @@ func (c *localChecks) clusterKey() []health.Finding {
 			"%s contains %d keys, all of them valid; the first is %s", c.cfg.ClusterKeyFile, len(keys), c.keys[0])}
 	}
 	return []health.Finding{health.Well("cluster-key", "%s contains key %s", c.cfg.ClusterKeyFile, c.keys[0])}
+}
+
+// keyRemedy returns what to do if the key file lacks the node's cluster key.
+func (c *localChecks) keyRemedy(ifStopped string) string {
+	if !c.running() {
+		return ifStopped
+	}
+	return "don't restart the node, which may have the only copy of its key; SIGUSR2 makes it write the key back, " +
+		"and log where: run kill -USR2 PID, or " + health.CommandsFor(c.runtime, c.cfg.NodeID).WriteKey
 }
 
 // clusterCertificate checks the operator's own certificates for the cluster port.

@@ -10,6 +10,7 @@ import (
 	"io"
 	"net/http"
 	"net/url"
+	"os"
 	"slices"
 	"strings"
 	"time"
@@ -98,12 +99,13 @@ func BaseURL(addr string) (string, error) {
 // Rejection is the error for a response with an error status. Its texts come from the problem document (RFC 9457) in the
 // response.
 type Rejection struct {
-	addr   string
-	signed bool // with the cluster key
-	Status int
-	Code   string `json:"code"`
-	Title  string `json:"title"`
-	Detail string `json:"detail"`
+	addr      string
+	signed    bool // with the cluster key
+	inherited bool // the key is from the environment, and isn't an operator's
+	Status    int
+	Code      string `json:"code"`
+	Title     string `json:"title"`
+	Detail    string `json:"detail"`
 }
 
 func (r *Rejection) Error() string {
@@ -115,6 +117,10 @@ func (r *Rejection) Error() string {
 	text += ")"
 	if r.signed && r.Status == http.StatusUnauthorized {
 		text += "; no key is set, so the request was signed with the cluster key of this machine: set " + settings.Variable("key") + " to an operator key of that cluster"
+	}
+	if r.inherited && r.Code == string(session.CodeForbidden) {
+		text += "; the key comes from the variable HOLDFAST_KEY, perhaps from an app's .env: " +
+			"to act as an operator, run unset HOLDFAST_KEY on a node, or set it to an operator key"
 	}
 	return text
 }
@@ -224,6 +230,8 @@ func Do(client *http.Client, addr string, request *http.Request) (*http.Response
 	rejected := &Rejection{addr: addr, Status: response.StatusCode}
 	_ = json.Unmarshal(raw, rejected) // without a problem document, the error contains only the status
 	rejected.signed = strings.HasPrefix(request.Header.Get("Authorization"), auth.ClusterScheme)
+	key, isBearer := strings.CutPrefix(request.Header.Get("Authorization"), "Bearer ")
+	rejected.inherited = isBearer && !strings.HasPrefix(key, "hfo_") && strings.Contains(os.Getenv(settings.Variable("key")), key)
 	return nil, rejected
 }
 

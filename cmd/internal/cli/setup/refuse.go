@@ -59,7 +59,8 @@ func (n *Node) adviseExisting() string {
 	case n.restore:
 		return n.adviseReplacing(n.DataDir)
 	case isMissing(n.ClusterKeyFile):
-		return "Put your copy of its cluster key at " + n.ClusterKeyFile
+		return "If the node is running, don't restart it: SIGUSR2 makes it write its key back.\n" +
+			"Otherwise, put your copy of its cluster key at " + n.ClusterKeyFile
 	case n.sample == nil && n.former.DataDir != "":
 		return fmt.Sprintf("For another API key, run this while the node is up:\n  holdfast keys create --addr %s --role service --name NAME", checks.OwnURL(n.former))
 	}

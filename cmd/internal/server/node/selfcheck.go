@@ -155,7 +155,7 @@ func (s *Server) checkClusterKey() (found []health.Finding) {
 	case err != nil && missing == nil:
 		return append(found, health.Failure("cluster-key", "don't restart it; the key in use is in "+rescued+": copy it into the key file or the secret, and reload", "it can't start again: %v", err))
 	case err != nil:
-		return append(found, health.Failure("cluster-key", "don't restart it; have it write the key in use with "+health.CommandsFor(runtimeOnce(), s.cfg.NodeID).WriteKey+
+		return append(found, health.Failure("cluster-key", "don't restart it; have it write the key in use with kill -USR2 PID or "+health.CommandsFor(runtimeOnce(), s.cfg.NodeID).WriteKey+
 			", and give that key to whatever manages the file", "it can't start again: %v", err))
 	case s.node.KeyFileChanged():
 		return append(found, credentials.NotReloaded("cluster-key-file", s.cfg.ClusterKeyFile))
