@@ -22,6 +22,9 @@ var realAddresses = []string{
 	"CHANGELOG.md",           // says which network earlier examples named
 	"api/auth/provider.go",   // the number of a section
 	"cluster/pki/derived.go", // the number of a section
+
+	"deploy/render",                  // names Render's private network, which a test creates in Docker
+	"examples/next-django/on-render", // trusts Render's proxies
 }
 
 // Somebody who runs an unedited example must not connect to a machine on their own network, trust it, or reach a stranger's.

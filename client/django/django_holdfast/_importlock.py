@@ -20,7 +20,7 @@ RENEWAL_SECONDS = 1
 
 @contextmanager
 def import_lock() -> Iterator[Callable[[], None]]:
-    """Holds the lock, which a thread renews. Yields a function to call before a write: it raises if the lock is lost."""
+    """Holds and renews the lock. Call the yielded function before a write: it raises if the lock is lost."""
     lock, renewed = Lock(imported.imports(), KEY, EXPIRY_SECONDS), time.time()  # monotonic() stops in a suspend
     if not lock.acquire(blocking=False):
         raise CommandError(
