@@ -62,7 +62,8 @@ func write(t *testing.T, path, text string) {
 // checked out, and with NODE_ENV=production. Fakes replace node and npm.
 func TestInstallJS_WorksInAnyCheckout(t *testing.T) {
 	origin, clone, tools := t.TempDir(), filepath.Join(t.TempDir(), "My Projects"), t.TempDir()
-	for _, name := range []string{".gitattributes", "Makefile", "scripts/with-node", "client/js/package-lock.json"} {
+	must.Do(t, os.CopyFS(filepath.Join(origin, "scripts/make"), os.DirFS("make")))
+	for _, name := range []string{".gitattributes", "Makefile", ".ci/schedule.mk", "scripts/with-node", "client/js/package-lock.json"} {
 		write(t, filepath.Join(origin, name), string(must.Get(os.ReadFile(filepath.Join("..", name)))(t)))
 	}
 	write(t, filepath.Join(tools, "node"), "#!/bin/sh\n")
@@ -72,6 +73,7 @@ func TestInstallJS_WorksInAnyCheckout(t *testing.T) {
 	steps := exec.CommandContext(t.Context(), "sh", "-ec", `
 		git init -q && git add . && git -c user.name=test -c user.email=test@example.com commit -qm test
 		git clone -q -c core.autocrlf=true . "$0"
+		make -C "$0" help | grep chaos-short
 		make -C "$0" install-js`, clone)
 	steps.Dir = origin
 	steps.Env = []string{"PATH=" + tools + ":" + os.Getenv("PATH"), "HOME=" + tools, "GO=true", "NODE_ENV=production"}
@@ -96,5 +98,26 @@ func TestWithNode_RunsCommandOutsideNpm(t *testing.T) {
 	run.Env = []string{"PATH=" + old + ":" + os.Getenv("PATH"), "MODERN=" + modern}
 	if out, err := run.CombinedOutput(); err != nil || string(out) != "modern\n" {
 		t.Errorf("got %q, %v", out, err)
+	}
+}
+
+// These scripts install what `make test` lacks. ci-packages would call sudo for an ordinary user.
+func TestSetUp_UsesDebiansPackagesOnlyAsRoot(t *testing.T) {
+	for _, script := range []string{"with-node", "test-django"} {
+		for uid, installs := range map[string]bool{"0": true, "1000": false} {
+			dir, tools := t.TempDir(), t.TempDir()
+			write(t, filepath.Join(dir, "scripts", script), string(must.Get(os.ReadFile(script))(t)))
+			write(t, filepath.Join(dir, "scripts/ci-packages"), "#!/bin/sh\necho 'from Debian' >&2; exit 1")
+			write(t, filepath.Join(dir, "scripts/install-python"), "#!/bin/sh\nexit 1")
+			write(t, filepath.Join(dir, "client/django/django.py"), "raise ImportError")
+			write(t, filepath.Join(tools, "id"), "#!/bin/sh\necho "+uid)
+			must.Do(t, os.Symlink(must.Get(exec.LookPath("dirname"))(t), filepath.Join(tools, "dirname")))
+			run := exec.CommandContext(t.Context(), "bash", filepath.Join(dir, "scripts", script))
+			run.Env = []string{"PATH=" + tools}
+			out, err := run.CombinedOutput()
+			if run.ProcessState.ExitCode() != 3 || strings.Contains(string(out), "from Debian") != installs {
+				t.Errorf("%s as user %s: %v\n%s", script, uid, err, out)
+			}
+		}
 	}
 }

@@ -62,7 +62,7 @@ func TestFailuresLast_RepeatsFailedTargets(t *testing.T) {
 	const enter, leave = "make[1]: Entering directory '/a'\n", "make[1]: Leaving directory '/a'\n"
 	end := strings.Repeat("  a\\b *\n", 79) + "make[1]: *** [Makefile:1: lint] Error 1\n"
 	input := enter + "early\n" + end + leave + enter + "passed\n" + leave + "no line break"
-	run := exec.CommandContext(t.Context(), "./failures-last")
+	run := exec.CommandContext(t.Context(), "../.ci/failures-last")
 	run.Stdin = strings.NewReader(input)
 	if got, want := string(must.Get(run.Output())(t)), input+"\n\n=== FAILED: the end of its output ===\n"+end; got != want {
 		t.Errorf("got %s, want %s", got, want)
@@ -78,7 +78,7 @@ func TestFailuresLast_ReportsSilence(t *testing.T) {
 	defer input.Close()
 	defer target.Close()
 	must.Get(target.WriteString("half a "))(t)
-	run := exec.CommandContext(t.Context(), "./failures-last", "1")
+	run := exec.CommandContext(t.Context(), "../.ci/failures-last", "1")
 	run.Stdin = input
 	output := bufio.NewReader(must.Get(run.StdoutPipe())(t))
 	must.Do(t, run.Start())

@@ -34,3 +34,8 @@ jobs:
       - run: git config --system --add safe.directory '*' # the checkout belongs to the runner's user
       - run: scripts/ci-packages && scripts/ci-packages go
       - run: make ${{ matrix.target }}
+      - if: failure() && matrix.target == 'fuzz'
+        uses: actions/upload-artifact@v6
+        with:
+          name: fuzz-inputs
+          path: "**/testdata/fuzz/"

@@ -62,7 +62,7 @@ func TestManual_SamplesMatchCommandOutput(t *testing.T) {
 			continue
 		}
 		if !*update {
-			t.Errorf("a sample in docs/%s is outdated: run this test with -update", page)
+			t.Errorf("a sample in docs/%s is outdated: run make docs", page)
 		} else if err := os.WriteFile(path, current, 0o644); err != nil {
 			t.Fatal(err)
 		}

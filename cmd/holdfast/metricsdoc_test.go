@@ -245,13 +245,13 @@ func TestManual_MetricsPageMatchesNodes(t *testing.T) {
 		row := written[name]
 		switch {
 		case row == nil:
-			t.Errorf("%s is shown and not in docs/metrics.md: run this test with -update", name)
+			t.Errorf("%s is shown and not in docs/metrics.md: run make docs", name)
 			continue
 		case row.kind != f.kind:
 			t.Errorf("%s is a %s, docs/metrics.md says %s", name, f.kind, row.kind)
 		}
 		if !strings.HasPrefix(row.help, f.help) {
-			t.Errorf("%s: docs/metrics.md says %q, the node %q: run this test with -update", name, row.help, f.help)
+			t.Errorf("%s: docs/metrics.md says %q, the node %q: run make docs", name, row.help, f.help)
 		}
 		if !maps.Equal(row.labels, f.labels) {
 			t.Errorf("%s: labels %v, docs/metrics.md has %v", name, f.labels, row.labels)

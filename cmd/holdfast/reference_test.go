@@ -32,7 +32,7 @@ import (
 const reference = "../../docs/reference.md"
 
 // The tables of docs/reference.md stand between two comments, such as <!-- limits --> and <!-- end -->. The text around them is
-// written by hand. `go test ./cmd/holdfast -run TestManual_ReferenceIsUpToDate -update` writes the tables.
+// written by hand. `make docs` writes the tables.
 func TestManual_ReferenceIsUpToDate(t *testing.T) {
 	written := must.Get(os.ReadFile(reference))(t)
 	page := written
@@ -50,7 +50,7 @@ func TestManual_ReferenceIsUpToDate(t *testing.T) {
 		return
 	}
 	if !*update {
-		t.Fatal("docs/reference.md is outdated: run this test with -update")
+		t.Fatal("docs/reference.md is outdated: run make docs")
 	}
 	must.Do(t, os.WriteFile(reference, page, 0o644))
 }

@@ -95,7 +95,7 @@ func readAPISpec(t *testing.T) *apiSpec {
 	return spec
 }
 
-const generatedAPI = "<!-- Generated from openapi.yaml: go test ./cmd/internal/cli/devcluster -run TestManual_HTTPReferenceIsUpToDate -update -->\n\n"
+const generatedAPI = "<!-- Generated from openapi.yaml: make docs -->\n\n"
 
 // commonParameters are listed once, in docs/api/README.md.
 var commonParameters = []string{"HoldfastSession", "IdempotencyKey", "Index", "Consistency", "ConsistencyQuery", "Authority", "ClientIP", "ClientUserAgent"}

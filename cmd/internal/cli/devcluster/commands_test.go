@@ -15,7 +15,7 @@ import (
 	"github.com/holdfastdb/holdfast/internal/testing/must"
 )
 
-const aboutCommands = `<!-- Generated from the help texts: go test ./cmd/internal/cli/devcluster -run TestManual_CommandReferenceIsUpToDate -update -->
+const aboutCommands = `<!-- Generated from the help texts: make docs -->
 
 # Commands
 

@@ -134,16 +134,15 @@ func (s *stage) shown(output string) string {
 func comparePage(t *testing.T, name, page string, outline func(string) string) {
 	t.Helper()
 	path := "../../../../docs/" + name
-	if *update {
-		must.Do(t, os.WriteFile(path, []byte(page), 0o644))
-		return
-	}
 	written, err := os.ReadFile(path)
 	if err != nil && !errors.Is(err, fs.ErrNotExist) {
 		t.Fatal(err)
 	}
-	if diff := cmp.Diff(outline(string(written)), outline(page)); diff != "" {
-		t.Errorf("docs/%s is outdated: run this test with -update\n%s", name, diff)
+	diff := cmp.Diff(outline(string(written)), outline(page))
+	if diff != "" && *update {
+		must.Do(t, os.WriteFile(path, []byte(page), 0o644))
+	} else if diff != "" {
+		t.Errorf("docs/%s is outdated: run make docs\n%s", name, diff)
 	}
 }
 
