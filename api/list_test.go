@@ -121,12 +121,16 @@ func TestSearch_FindsAListOfAddresses(t *testing.T) {
 
 func TestSearch_HonorsTheFiltersOfAList(t *testing.T) {
 	n := newTenantNode(t)
-	n.Login(`{"user_id":"kim","email":"kim@example.com","name":"kim"}`)
+	kim := n.Do("POST", "/api/sessions/create/", `{"user_id":"kim","email":"kim@example.com","name":"kim"}`, Bearer(n.Service),
+		"Holdfast-Client-IP: 203.0.113.7", "Holdfast-Client-User-Agent: Mozilla/5.0 (X11; Linux) Firefox/140.0").Want(201)
+	id := kim.Get("session").(map[string]any)["id"].(string)
+	n.Do("PATCH", "/api/sessions/by-id/"+id+"/", `{"label":"Office"}`, Token(kim.Get("token").(string))).Want(200)
 	n.Login(`{"user_id":"ada","email":"ada@example.com","tenant_id":"acme"}`)
 	n.Login(`{"user_id":"adam","email":"adam@example.com","tenant_id":"acme"}`)
 	const body = `{"emails":["kim@example.com","ada@example.com"]}`
 	for query, want := range map[string]string{
 		"tenant_id=acme": "ada", "user_id=kim": "kim", "email=ada@example.com": "ada", "name=kim": "kim", "search=ad": "ada",
+		"address=203.0.113.7": "kim", "device=firefox": "kim", "label=office": "kim",
 		"address=203.0.113.99": "", "device=toaster": "", "label=kitchen": "",
 	} {
 		got := ""

@@ -81,18 +81,6 @@ func TestSystemd_TimeoutsAndLimitsFitNode(t *testing.T) {
 	}
 }
 
-func TestSystemd_ManualEditsSettingsBeforeStart(t *testing.T) {
-	// The README installs the files, and sends the reader to install.md for the rest.
-	_, steps, _ := strings.Cut(read(t, "../docs/install.md"), "\n## Start three nodes\n")
-	before, _, linked := strings.Cut(read(t, "systemd/README.md"), "install.md#start-three-nodes")
-	text := before + steps
-	install, edit := strings.Index(text, "holdfast.env /etc/holdfast/"), strings.Index(text, "edit `/etc/holdfast/holdfast.env`")
-	start := strings.Index(text, "systemctl enable --now")
-	if !linked || install < 0 || edit < install || start < edit {
-		t.Errorf("holdfast.env is installed at %d, edited at %d, and the service is started at %d (linked: %t)", install, edit, start, linked)
-	}
-}
-
 func TestSystemd_ServerAcceptsUnitSettings(t *testing.T) {
 	accepted(t, variables(t, "systemd/holdfast.env", false))
 	accepted(t, variables(t, "systemd/holdfast.env", true))

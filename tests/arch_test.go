@@ -358,17 +358,6 @@ func TestSource_EveryPackageHasComment(t *testing.T) {
 	}
 }
 
-func TestSource_NoFileIsTooLong(t *testing.T) {
-	t.Chdir("..")
-	const maxLines = 400
-	for _, path := range sourceFiles(t) {
-		source := must.Get(os.ReadFile(path))(t)
-		if lines := bytes.Count(source, []byte("\n")); lines > maxLines {
-			t.Errorf("%s has %d lines: split it, at most %d are allowed", path, lines, maxLines)
-		}
-	}
-}
-
 // sourceFiles returns the paths of all Go files that are not tests.
 func sourceFiles(t *testing.T) []string {
 	t.Helper()

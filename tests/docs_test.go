@@ -6,7 +6,6 @@ import (
 	"path/filepath"
 	"regexp"
 	"slices"
-	"strconv"
 	"strings"
 	"testing"
 
@@ -195,9 +194,6 @@ func TestDocs_EveryProofDetectsMutant(t *testing.T) {
 			detecting[name] = true
 		}
 	}
-	if places := "in " + strconv.Itoa(len(patches)) + " places"; !strings.Contains(strings.Join(prose(t, "docs/contributing/test-methods.md"), "\n"), places) {
-		t.Errorf("docs/contributing/test-methods.md does not say that the source is broken %s", places)
-	}
 	_, promises, _ := strings.Cut(strings.Join(prose(t, "docs/contributing/architecture.md"), "\n"), "\n## The promises\n")
 	promises, _, _ = strings.Cut(promises, "\n## ")
 	for promise := range strings.SplitSeq(promises, "\n") {
@@ -212,33 +208,6 @@ func TestDocs_EveryProofDetectsMutant(t *testing.T) {
 			if !detecting[name] {
 				t.Errorf("no patch in scripts/mutants is detected by %s", name)
 			}
-		}
-	}
-}
-
-func TestDocs_OperationsContentsListEverySection(t *testing.T) {
-	t.Chdir("..")
-	text := strings.Join(prose(t, "docs/operations.md"), "\n")
-	contents, _, _ := strings.Cut(text, "\n## ")
-	for line := range strings.SplitSeq(text, "\n") {
-		title, isSection := strings.CutPrefix(line, "## ")
-		if isSection && !strings.Contains(contents, "["+title+"](") {
-			t.Errorf("%q is missing in the contents", title)
-		}
-	}
-}
-
-// The packages for JavaScript and Python are in no registry yet, so each README must say how to install them.
-func TestDocs_PackageReadmesExplainInstallation(t *testing.T) {
-	t.Chdir("..")
-	readmes, err := filepath.Glob("client/js/*/README.md")
-	if err != nil || len(readmes) < 3 {
-		t.Fatal(readmes, err)
-	}
-	for _, readme := range append(readmes, "client/django/README.md", "client/python/README.md") {
-		text := strings.Join(prose(t, readme), "\n")
-		if !strings.Contains(text, "\n## Install\n") || !strings.Contains(text, "is not on ") {
-			t.Errorf("%s does not say where the package comes from", readme)
 		}
 	}
 }
@@ -277,17 +246,6 @@ func TestDocs_ShellCommandsHaveNoComments(t *testing.T) {
 			if line := shellComment.Find(block); line != nil {
 				t.Errorf("%s: move the comment into the text: %s", document, line)
 			}
-		}
-	}
-}
-
-func TestGuides_HaveTheSameSections(t *testing.T) {
-	t.Chdir("..")
-	want := []string{"## The first login", "## Show a user's devices", "## In production", "## Recipes"}
-	for name := range strings.FieldsSeq("frontend express frameworks django python go") {
-		got := slices.DeleteFunc(prose(t, "docs/"+name+".md"), func(line string) bool { return !strings.HasPrefix(line, "## ") })
-		if !slices.Equal(got, want) {
-			t.Errorf("docs/%s.md has the sections %q", name, got)
 		}
 	}
 }

@@ -1,6 +1,7 @@
 package main
 
 import (
+	"cmp"
 	"crypto/sha256"
 	"fmt"
 	"io/fs"
@@ -85,18 +86,34 @@ func TestInit_NeverHarmsWhatExists(t *testing.T) {
 		"good": restore + "good.archive", "trial": restore + "good.archive --data-dir other/data",
 		"missing": restore + "missing.archive", "cut": restore + "cut.archive", "piped": "cat cut.archive | " + restore + "-",
 	}
-	for _, state := range []struct{ name, prepare, succeed string }{
-		{"nothing", lose + "rm .config/holdfast/*", "new elsewhere"},
-		{"no data", lose, "good trial"},
-		{"data", "", ""},
-		{"running", "", ""},
-		{"marker", lose + mark, "new good trial"},
-		{"marker and data", mark, "new good"},
-		{"marker of a restore and data", "echo restore > " + ownData + "/unfinished", "good"},
-		{"no key", "rm " + ownKey, ""},
-		{"data-dir from the unit", "sed -i /DATA_DIR/d " + ownSettings, ""},
-		{"former member", join, ""},
-		{"former member without data", lose + join, ""},
+	const (
+		succeeds  = "HOLDFAST_KEY="
+		otherNode = "is for the node with the data in"
+		noData    = "has no data"
+		noKey     = "copy the lost node's cluster key"
+	)
+	// These are the results if nothing on the machine is in the way.
+	unhindered := map[string]string{"unseen": "no space left", "missing": "no such file", "cut": "cut short", "piped": "cut short"}
+	type results map[string]string // by command; "*" stands for the others
+	hasData := results{"*": "already has a node's data", "elsewhere": otherNode, "trial": otherNode}
+	for _, state := range []struct {
+		name, prepare string
+		want          results
+	}{
+		{"nothing", lose + "rm .config/holdfast/*", results{"*": noKey, "new": succeeds, "elsewhere": succeeds, "unseen": "no space left"}},
+		{"no data", lose, results{"new": noData, "elsewhere": noData, "unseen": noData}},
+		{"data", "", hasData},
+		{"running", "", results{"*": "already running", "elsewhere": otherNode, "trial": otherNode}},
+		{"marker", lose + mark, results{"elsewhere": noData}},
+		{"marker and data", mark, results{"elsewhere": otherNode, "trial": otherNode}},
+		{
+			"marker of a restore and data", "echo restore > " + ownData + "/unfinished",
+			results{"new": "run restore", "unseen": "run restore", "elsewhere": otherNode, "trial": otherNode},
+		},
+		{"no key", "rm " + ownKey, hasData},
+		{"data-dir from the unit", "sed -i /DATA_DIR/d " + ownSettings, hasData},
+		{"former member", join, hasData},
+		{"former member without data", lose + join, results{"*": "belongs to a cluster with other nodes"}},
 	} {
 		t.Run(state.name, func(t *testing.T) {
 			t.Parallel()
@@ -110,12 +127,13 @@ func TestInit_NeverHarmsWhatExists(t *testing.T) {
 					}
 				}
 				before := s.files()
-				if strings.Contains(state.succeed, name) {
-					s.wantKept(before, s.run(command, 0, "HOLDFAST_KEY="))
+				want := cmp.Or(state.want[name], state.want["*"], unhindered[name], succeeds)
+				if want == succeeds {
+					s.wantKept(before, s.run(command, 0, want))
 					s = nil
 					continue
 				}
-				said := s.run(command, 1, "")
+				said := s.run(command, 1, want)
 				if after := s.files(); !maps.Equal(before, after) {
 					t.Fatalf("$ %s\n%s\nbefore: %v\nafter:  %v", command, said, before, after)
 				}
