@@ -53,7 +53,7 @@ func TestFigures_MatchRecordedResults(t *testing.T) {
 		if *update {
 			must.Do(t, os.WriteFile(page, []byte(want), 0o644))
 		} else if text != want {
-			t.Errorf("%s differs from docs/results; run: go test ./tests -run TestFigures -update", page)
+			t.Errorf("%s differs from docs/results; run: make docs", page)
 		}
 	}
 }
@@ -130,7 +130,7 @@ func (f figures) headline() string {
 	rate := func(row string) string { return rounded(median(f.runs("bench", row, "Holdfast", perSecond))) }
 	return f.pageHeadline() + fmt.Sprintf("Three nodes that share two cores serve [%s reads or %s logins per second](docs/performance.md#throughput).\n"+
 		"By our estimate, three machines with two cores each carry [%s active users](docs/performance.md#how-many-users-a-cluster-carries).\n"+
-		"When the leader's process is killed, writes pause for %.2f seconds. When its machine goes silent, they pause for %.2f seconds "+
+		"When the leader's process is killed, writes and reads through the leader pause for %.2f seconds. When its machine goes silent, they pause for %.2f seconds "+
 		"([medians](docs/performance.md#failover)).", rate("get-64"), rate("create-64"), grouped(f.activeUsers(6)),
 		median(f.pauses("kill-leader")), median(f.pauses("cut-leader")))
 }
