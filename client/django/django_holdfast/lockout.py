@@ -58,14 +58,11 @@ def _before_save(instance: Any, raw: bool, using: str, update_fields: Collection
     has_new_password = "password" not in unsaved and state.pop("_holdfast_new_password", False)
     is_inactive = "is_active" not in unsaved and not getattr(instance, "is_active", True)
     saves_id = _may_change_id(instance, update_fields)
-    state.pop("_holdfast_lockout", None)  # left by a save that failed
     stored = _stored(instance, using) if has_new_password or is_inactive or saves_id else None
-    if not users.has_id(stored):
-        return
-    if saves_id and (not users.has_id(instance) or users.id_of(instance) != users.id_of(stored)):
-        state["_holdfast_lockout"] = stored, partial(_end_old_id, primary_key=users.primary_key_of(stored))
-    elif has_new_password or is_inactive:
-        state["_holdfast_lockout"] = stored, partial(_end_sessions, with_new_password=None if is_inactive else instance)
+    if has_new_password or is_inactive:
+        state["_holdfast_lockout"] = stored, is_inactive
+    if saves_id:
+        state.setdefault("_holdfast_before", stored)  # another receiver may save again before _after_save runs
 
 
 def _may_change_id(instance: Any, update_fields: Collection[str] | None) -> bool:
@@ -82,14 +79,19 @@ def _stored(instance: Any, using: str) -> Any:
     return get_user_model()._base_manager.using(using).filter(pk=instance.pk).first()
 
 
-def _after_save(instance: Any, using: str, **_: Any) -> None:
-    stored, end_sessions = vars(instance).pop("_holdfast_lockout", (None, None))
-    _end_at_commit(stored, using, end_sessions)
+def _after_save(instance: Any, using: str, update_fields: Collection[str] | None, **_: Any) -> None:
+    stored, is_inactive = vars(instance).pop("_holdfast_lockout", (None, False))
+    before = vars(instance).pop("_holdfast_before", None) if _may_change_id(instance, update_fields) else None
+    if users.has_id(before) and not (users.has_id(instance) and users.id_of(instance) == users.id_of(before)):
+        _end_at_commit(before, using, partial(_end_old_id, primary_key=users.primary_key_of(before)))
+    else:
+        _end_at_commit(stored, using, partial(_end_sessions, with_new_password=None if is_inactive else instance))
 
 
 def _before_delete(instance: Any, using: str, **_: Any) -> None:
     if setting("SHARED_SESSIONS"):  # Django sends this signal inside the deletion's transaction
-        _end_at_commit(_stored(instance, using) if users._id_field() else instance, using, _end_sessions)
+        stored = _stored(instance, using) if users._id_field() else None
+        _end_at_commit(stored or instance, using, _end_sessions)
 
 
 def _end_at_commit(user: Any, using: str, end_sessions: Callable[[str], None]) -> None:

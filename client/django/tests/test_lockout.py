@@ -6,13 +6,14 @@ from contextlib import suppress
 from typing import Any
 from unittest import mock
 
+from django.contrib.auth import update_session_auth_hash
 from django.contrib.auth.hashers import MD5PasswordHasher
 from django.contrib.auth.models import User
 from django.contrib.sessions.models import Session
 from django.core import serializers
 from django.db import IntegrityError, transaction
-from django.db.models.signals import pre_delete
-from django_holdfast import imported
+from django.db.models.signals import post_save, pre_delete, pre_save
+from django_holdfast import imported, lockout
 from django_holdfast.client import UnavailableError
 from django_holdfast.conf import get_holdfast
 from django_holdfast.services import SessionService
@@ -139,6 +140,43 @@ class LockoutTests(SharedTestCase):
                     change(user)
                     self.assertTrue(is_live(session))
                 self.assertEqual([is_live(session), name in browser.get("/").content.decode()], [name in harmless] * 2)
+
+    def test_other_receivers_neither_hide_nor_fake_a_change(self) -> None:
+        def normalize(instance: Any, **_: Any) -> None:
+            instance.username = instance.username.lower()
+
+        def save_again(instance: Any, **_: Any) -> None:
+            if vars(instance).pop("saves_twice", False):
+                instance.save()
+
+        post_save.disconnect(lockout._after_save, User)
+        for signal, receiver in (pre_save, normalize), (post_save, save_again):
+            signal.connect(receiver, User)
+            self.addCleanup(signal.disconnect, receiver, User)
+        post_save.connect(lockout._after_save, User)
+        for old, new, save, survives in (
+            ("same", "SAME", User.save, True),
+            ("former", "latter", User.save, False),
+            ("rekeyed", "rekeyed", change_password, False),
+        ):
+            user, session = new_user(old), frontend_login(old)
+            user.username, user.saves_twice = new, True
+            with configured(USER_ID_FIELD="username"), self.committed():
+                save(user)
+            self.assertEqual(is_live(session), survives, old)
+
+    def test_the_request_that_changes_an_id_can_keep_its_linked_login(self) -> None:
+        user = new_user("maiden")
+        with configured(USER_ID_FIELD="username", LINK_SESSIONS=True):
+            self.client.force_login(user)
+            request = mock.Mock(session=self.client.session, user=user)
+            request.session["notice"] = "Saved"
+            with self.committed():
+                user.username = "married"
+                user.save()
+            update_session_auth_hash(request, user)
+            request.session.save()
+            self.assertEqual([len(SessionService.get_active_sessions(name)) for name in ("maiden", "married")], [0, 1])
 
     def test_a_save_that_cannot_change_the_id_costs_no_query(self) -> None:
         for field, save in (
