@@ -4,13 +4,15 @@
 SEPARATELY := $(if $(filter output-sync,$(.FEATURES)),--output-sync=target)
 CLIENT_TESTS := test-js test-frameworks test-client test-django test-python test-redis
 
-# Tests on real nodes often wait. So each of their steps has a target beside it that only computes, at low priority.
+# Tests on real nodes often wait. So most of their steps have a target beside them that only computes, at low priority.
+# The chaos tests judge speed, so they run alone.
 TOGETHER = set -o pipefail; $(MAKE) -kw $(SEPARATELY) $(1) 2>&1 | .ci/failures-last
 nice-%:
 	@nice -n 19 $(MAKE) $*
 
 test-all: build ## Everyday: run the linters, and all tests, each once; installs the Debian packages that they need (scripts/ci-packages)
-	@$(call TOGETHER,-j2 bench-and-chaos nice-lint nice-lint-new)
+	@$(MAKE) lint lint-new
+	@$(call TOGETHER,-j2 bench-and-chaos)
 	@$(call TOGETHER,-j4 test-console test-helm test-workflows e2e SHORT=1 nice-race-packages)
 	@$(MAKE) e2e-django
 	@$(call TOGETHER,-j2 test-release nice-simulate test-site FOR=0s ARGS=-failovers=1000)
