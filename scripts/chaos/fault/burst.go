@@ -62,12 +62,29 @@ func burst(size int, route string) func(context.Context, *Injection) error {
 				return err
 			}
 			s.onUndo(func() error { stop(); return nil }) // this also ends the library's retries
+			if library == history.JavaScriptClient {
+				warmUpNode(ctx, way)
+			}
 			if err := s.overloadThrough(ctx, way, size); err != nil {
 				return err
 			}
 		}
 		return nil
 	}
+}
+
+// warmUpNode lets Node.js compile the client's code, as it has in any running app. Otherwise, the compiler competes with the
+// burst, and a slow machine runs out of CPU time before its links are full.
+func warmUpNode(ctx context.Context, way traffic.Way) {
+	var users sync.WaitGroup
+	for range 8 {
+		users.Go(func() {
+			for i := range 200 {
+				_, _ = way.Do(ctx, traffic.Request{Kind: history.Put, Item: strconv.Itoa(i % 50), N: 100}) // only the burst is judged
+			}
+		})
+	}
+	users.Wait()
 }
 
 // overloadThrough sends a burst of writes, followed by a load that the cluster can carry, and records what got through.

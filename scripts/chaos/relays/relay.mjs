@@ -4,7 +4,6 @@
 //
 // CLIENTS is the directory "client" of a checkout, after `make build-js`.
 import { createServer } from "node:http";
-import { buffer } from "node:stream/consumers";
 import { pathToFileURL } from "node:url";
 
 const [address, directory] = process.argv.slice(2);
@@ -31,7 +30,8 @@ async function call(holdfast, request, body) {
 const [host, port] = address.split(":");
 createServer({ keepAliveTimeout: 0 }, async (request, response) => {
   try {
-    const result = await call(clients[Math.floor(Math.random() * clients.length)], request, await buffer(request));
+    const body = Buffer.concat(await request.toArray()); // node:stream/consumers would take a detour through a Blob
+    const result = await call(clients[Math.floor(Math.random() * clients.length)], request, body);
     response.writeHead(result ? 200 : 401).end(JSON.stringify(result));
   } catch (error) {
     response.writeHead(error.code === "session_invalid" ? 401 : 502).end(String(error));

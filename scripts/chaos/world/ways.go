@@ -65,7 +65,12 @@ func (w *World) Libraries() []string {
 func (w *World) relay(library, addr string) *exec.Cmd {
 	switch library {
 	case history.JavaScriptClient:
-		return exec.Command("node", filepath.Join(w.cfg.Relays, "relay.mjs"), addr, w.cfg.Clients)
+		// Node.js 20 needs about 50% more CPU time per call than 24, which a slow machine can't spare during a burst.
+		node := harness.FromCondaForge("frameworks", "node")
+		if !installed(node) {
+			node = "node"
+		}
+		return exec.Command(node, filepath.Join(w.cfg.Relays, "relay.mjs"), addr, w.cfg.Clients)
 	case history.PythonClient:
 		return exec.Command("python3", "-B", filepath.Join(w.cfg.Relays, "relay.py"), addr)
 	}
