@@ -287,7 +287,8 @@ test("a payment asks for a new login if the last one is old, and the session con
   const holdfast = new Holdfast({ addresses: [`127.0.0.1:${inject("port") + 10}`], key });
   const { user_id, auth, data } = (await holdfast.user("shop|old-login@example.com").sessions()).sessions[0]!;
   const time = new Date(Date.now() - 3_600_000).toISOString();
-  const { token } = await holdfast.create({ user_id: user_id!, data, auth: { ...auth, time } });
+  const oldLogin = { issuer: auth.issuer!, subject: auth.subject!, time };
+  const { token } = await holdfast.create({ user_id: user_id!, data, auth: oldLogin });
   await visitor.context.addCookies([{ name: "holdfast", value: token, url: shop, httpOnly: true }]);
   await page.reload();
   await page.click("text=Change to Professional");
