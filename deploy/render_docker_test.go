@@ -137,7 +137,7 @@ func (r *dockerRender) remove() {
 
 func TestRender_SessionsSurviveDeploys(t *testing.T) {
 	if !*useDocker {
-		t.Skip("needs a Docker engine: run make test-docker")
+		t.Skip("NOT CHECKED: the Blueprint in Docker: run make test-docker")
 	}
 	r := &dockerRender{t: t, name: "holdfast-test-" + strings.ToLower(rand.Text()[:8])}
 	readYAML(t, nodesBlueprint, &r.blueprint)
