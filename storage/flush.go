@@ -20,6 +20,13 @@ const (
 	orderedFill = 0.95 // for an import, which inserts all pairs in ascending order
 )
 
+// diskLock is a mutex that is held while the disk syncs. It's a channel, because testing/synctest stops the clock while a
+// goroutine waits for a sync.Mutex. In the simulation, the sync would then never end.
+type diskLock chan struct{}
+
+func (l diskLock) Lock()   { l <- struct{}{} }
+func (l diskLock) Unlock() { <-l }
+
 // signal requests a flush, and wakes the flusher. The caller holds the lock t.mu.
 func (t *Table) signal() {
 	t.wanted = true

@@ -11,6 +11,8 @@ import (
 	"strconv"
 	"sync"
 	"testing"
+	"testing/synctest"
+	"time"
 
 	"github.com/holdfastdb/holdfast/internal/testing/must"
 )
@@ -231,6 +233,25 @@ func TestOpen_RemovesOnlyOwnUnfinishedImport(t *testing.T) {
 		t.Errorf("an unfinished import was left: %v", err)
 	}
 	must.Do(t, table.Close())
+}
+
+// The file outgrows its mapping, so the export has to wait for the flush. This test hangs if that wait stops fake time.
+func TestExport_WaitsForASlowFlush(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		o := quiet()
+		o.Step = func(string) error { time.Sleep(time.Second); return nil }
+		table := newTestTable(t, o)
+		put(table, map[string]string{"a": "1"})
+		table.Advance(1, 1)
+		go func() { _ = table.Flush(t.Context(), 0, 0) }()
+		synctest.Wait()
+
+		export := must.Get(table.Export())(t)
+		defer export.Close()
+		if export.Point.Index != 1 {
+			t.Errorf("the export is at index %d, want 1", export.Point.Index)
+		}
+	})
 }
 
 // Get, Scan and Export run while the table is flushed and imported, and while its

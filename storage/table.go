@@ -127,7 +127,7 @@ type Table struct {
 
 	// flushing is locked during a flush and during an import, because both replace the
 	// state on disk. It must be locked before mu.
-	flushing  sync.Mutex
+	flushing  diskLock
 	values    valueArena     // for the flush in progress
 	scattered sortedRun      // collects the scattered keys of the flush in progress
 	retired   sync.WaitGroup // waits for the goroutines that close old files after an import
@@ -193,7 +193,7 @@ func Open(path string, o Options) (*Table, error) {
 	}
 	t := &Table{
 		path: path, o: o, db: db, disk: d, changes: changes, mem: newMemtable(), written: p, durable: p,
-		changed: make(chan struct{}), wake: make(chan struct{}, 1), stop: make(chan struct{}),
+		flushing: make(diskLock, 1), changed: make(chan struct{}), wake: make(chan struct{}, 1), stop: make(chan struct{}),
 	}
 	if err := t.remember(); err != nil {
 		d.unpin()
