@@ -8,6 +8,8 @@ import (
 	"math/rand/v2"
 	"slices"
 	"sync"
+	"testing"
+	"testing/synctest"
 
 	"github.com/hashicorp/raft"
 )
@@ -38,7 +40,7 @@ func newLogDisk(t *diskFault) *logDisk {
 }
 
 // cutPower returns the disk for the node's next process, with everything that was synced. A transaction in progress is
-// applied or lost at random. The killed process continues to write to the old disk, which no longer matters.
+// applied or lost at random. The killed process keeps the old disk, on which appends fail.
 func (d *logDisk) cutPower(rng *rand.Rand) *logDisk {
 	d.mu.Lock()
 	defer d.mu.Unlock()
@@ -126,7 +128,27 @@ func (d *logDisk) StoreLogs(logs []*raft.Log) error {
 			}
 		}
 	})
-	return nil
+	select {
+	case <-d.dead: // otherwise, a killed leader could commit and apply an entry that it never synced
+		return errPowerCut
+	default:
+		return nil
+	}
+}
+
+func TestLogDisk_PowerCutFailsAnAppend(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		d, stored := newLogDisk(new(diskFault)), make(chan error)
+		if err := d.StoreLog(&raft.Log{Index: 1}); err != nil {
+			t.Fatal(err)
+		}
+		go func() { stored <- d.StoreLog(&raft.Log{Index: 2}) }()
+		synctest.Wait()
+		d.cutPower(rand.New(rand.NewPCG(1, 0)))
+		if err := <-stored; !errors.Is(err, errPowerCut) {
+			t.Errorf("the interrupted append returned %v", err)
+		}
+	})
 }
 
 func (d *logDisk) DeleteRange(from, to uint64) error {
