@@ -142,7 +142,7 @@ func TestInit_RemediesWork(t *testing.T) {
 		},
 		"UTF-16": func(s *oneServer) {
 			s.run("iconv -t UTF-16 "+ownSettings+" > wide; cp wide "+ownSettings, 0, "")
-			for command, code := range map[string]int{"server": 2, "doctor": 2, "init": 1} {
+			for command, code := range map[string]int{"server": 2, "server --log-level debug": 2, "doctor": 2, "init": 1} {
 				s.run("holdfast "+command, code, "UTF-16 does: save it as UTF-8")
 			}
 			s.run("cmp wide "+ownSettings+"; iconv -f UTF-16 -t UTF-8 wide > "+ownSettings, 0, "")

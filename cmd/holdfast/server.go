@@ -35,8 +35,8 @@ func (p *program) serverVerb() *cobra.Command {
 			return environ
 		},
 		check: func() error {
-			if bare && cfg.NodeID == "" && cfg.Config == "" {
-				return errors.Join(cfg.Validate(), p.explainMissingSettings())
+			if cfg.NodeID == "" && cfg.Config == "" {
+				return errors.Join(cfg.Validate(), p.explainMissingSettings(bare))
 			}
 			// Root would leave files there that the service can't open.
 			return errors.Join(cfg.Validate(), settings.Check(!setUp || os.Geteuid() != 0 || checks.OwnerOf(cfg.DataDir) == 0,
@@ -56,9 +56,12 @@ func (p *program) serverVerb() *cobra.Command {
 	})
 }
 
-// explainMissingSettings says why the settings file names no node.
-func (p *program) explainMissingSettings() error {
+// explainMissingSettings says why the settings file names no node. A command with flags may not need that file.
+func (p *program) explainMissingSettings(bare bool) error {
 	_, err := config.ReadOwnSettings(p.environ)
+	if !bare && errors.Is(err, os.ErrNotExist) {
+		return nil
+	}
 	if err == nil {
 		file, _ := config.OwnFiles(p.environ)
 		return fmt.Errorf("%s doesn't set %s", file, settings.Variable("node-id"))
