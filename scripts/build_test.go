@@ -85,6 +85,27 @@ func TestInstallJS_WorksInAnyCheckout(t *testing.T) {
 	}
 }
 
+// The manual's commands add several runs to one record, and the first of them changes the checkout.
+func TestRecord_IsDirtyOnlyAfterChangesToCode(t *testing.T) {
+	for changed, want := range map[string]string{"docs/results/chaos.json": "v1", "README.md": "v1", "fsm/fsm.go": "v1-dirty"} {
+		dir := t.TempDir()
+		must.Do(t, os.CopyFS(filepath.Join(dir, "scripts/make"), os.DirFS("make")))
+		for _, name := range []string{"Makefile", ".ci/schedule.mk"} {
+			write(t, filepath.Join(dir, name), string(must.Get(os.ReadFile(filepath.Join("..", name)))(t)))
+		}
+		write(t, filepath.Join(dir, changed), "old")
+		steps := exec.CommandContext(t.Context(), "sh", "-ec", `
+			git init -q && git add . && git -c user.name=test -c user.email=test@example.com commit -qm test && git tag v1
+			echo new > "$0"
+			make -n simulate RECORD=chaos`, changed)
+		steps.Dir = dir
+		steps.Env = []string{"PATH=" + os.Getenv("PATH"), "HOME=" + dir, "GO=true"}
+		if out, err := steps.CombinedOutput(); err != nil || !strings.Contains(string(out), "-commit "+want+" ") {
+			t.Errorf("after a change to %s, want version %s: %v\n%s", changed, want, err, out)
+		}
+	}
+}
+
 // Debian 12 has Node.js 18, so npm downloads a newer one. With npm's variables, npx would take a package's name for a command.
 func TestWithNode_RunsCommandOutsideNpm(t *testing.T) {
 	old, modern := t.TempDir(), t.TempDir()

@@ -5,7 +5,9 @@
 FOR ?= 10s
 SEED ?= 1
 # RECORD=name makes `make bench`, `make chaos`, `make chaos-all`, `make simulate`, and `make soak` write docs/results/name.json.
-RECORDING = $(if $(RECORD),-commit $(VERSION) -record $(ROOT)/docs/results/$(RECORD).json)
+# A record starts over with another version, so changes to the manual and its records don't make the version dirty.
+RECORDED_VERSION = $(if $(shell git status --porcelain -uno -- ':!docs' ':!*.md'),$(VERSION),$(VERSION:-dirty=))
+RECORDING = $(if $(RECORD),-commit $(RECORDED_VERSION) -record $(ROOT)/docs/results/$(RECORD).json)
 
 ROUNDS ?= 3
 flaky: build bin/gotestsum ## Find faults: repeat the tests of `make test` ROUNDS times on a busy machine, and list the failures; ARGS='-count=50 ./api' selects some
