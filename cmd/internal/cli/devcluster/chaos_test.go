@@ -127,7 +127,7 @@ func freeDevPort(t *testing.T, nodes int) int {
 	t.Helper()
 	for range 100 {
 		port := 20000 + rand.IntN(10000) // below the ephemeral ports
-		if devPortsFree(port, nodes) {
+		if reserveDevPorts(t, port, nodes) {
 			return port
 		}
 	}
@@ -135,13 +135,21 @@ func freeDevPort(t *testing.T, nodes int) int {
 	return 0
 }
 
-func devPortsFree(port, nodes int) bool {
+// reservedPorts keeps parallel tests apart, because a test starts to listen only seconds after it has chosen its ports.
+var reservedPorts sync.Map
+
+// reserveDevPorts reports whether the cluster's ports are free, and reserves them until the test ends.
+func reserveDevPorts(t *testing.T, port, nodes int) bool {
 	c := &localCluster{flags: &Options{Nodes: nodes, Port: port}}
 	wanted := []int{port, c.port(devRedisPort, -1), c.port(devConsolePort, -1), c.port(devAppPort, -1), c.port(devProviderPort, -1)}
 	for i := range nodes {
 		wanted = append(wanted, c.port(DefaultPort, i), c.port(devClusterPort, i), c.port(devGossipPort, i), c.port(devRedisPort, i), c.port(devConsolePort, i))
 	}
 	for _, p := range wanted {
+		if _, taken := reservedPorts.LoadOrStore(p, true); taken {
+			return false
+		}
+		t.Cleanup(func() { reservedPorts.Delete(p) })
 		ln, err := net.Listen("tcp", loopback(p))
 		if err != nil {
 			return false
@@ -149,6 +157,15 @@ func devPortsFree(port, nodes int) bool {
 		ln.Close()
 	}
 	return true
+}
+
+func TestFreeDevPort_KeepsClustersApartBeforeTheyListen(t *testing.T) {
+	port := freeDevPort(t, 3)
+	for _, overlapping := range []int{port, port + 1, port + devGossipPort - devClusterPort} {
+		if reserveDevPorts(t, overlapping, 3) {
+			t.Errorf("the clusters on %d and %d share a port", port, overlapping)
+		}
+	}
 }
 
 // TestChaos_FailsNoRequest runs `holdfast dev --chaos` for some seconds, with real servers that are killed under load.
