@@ -74,7 +74,9 @@ func TestMetrics_ShowMembersAndWritePause(t *testing.T) {
 		s.mustSet(other, "k", "w")
 		took := time.Since(lost).Seconds()
 		after := series(s.t, other.node)
-		if got := after["holdfast_cluster_write_pause_seconds_total"]; got < took/2 || got > took+0.2 {
+		// The node is idle, so its pause only begins with its next question to the leader. The test notices the end a little late.
+		least := took - freshnessInterval.Seconds() - 0.05
+		if got := after["holdfast_cluster_write_pause_seconds_total"]; got == 0 || got < least || got > took+0.2 {
 			s.t.Errorf("a pause of %.3f s was measured as %.3f s", took, got)
 		}
 		if after["holdfast_cluster_leader_changes_total"] <= before["holdfast_cluster_leader_changes_total"] {
