@@ -114,7 +114,7 @@ func (f figures) pauses(fault string) (seconds []float64) {
 	for _, ms := range all.Pauses[fault] {
 		seconds = append(seconds, float64(ms)/1e3)
 	}
-	if len(seconds) < 11 || all.Nodes != 3 || all.Disk != "disk" {
+	if len(seconds) < 30 || all.Nodes != 3 || all.Disk != "disk" {
 		f.t.Fatalf("elections.json needs 30 trials of %s, on three nodes and a disk; it has %d", fault, len(seconds))
 	}
 	return seconds
