@@ -3,6 +3,7 @@ package cluster
 import (
 	"context"
 	"fmt"
+	"log/slog"
 	"strings"
 	"sync"
 	"sync/atomic"
@@ -12,6 +13,7 @@ import (
 	"github.com/hashicorp/raft"
 
 	"github.com/holdfastdb/holdfast/cluster/clusterstatus"
+	"github.com/holdfastdb/holdfast/cluster/testlog"
 	"github.com/holdfastdb/holdfast/internal/testing/must"
 )
 
@@ -331,7 +333,12 @@ func TestHandover_AvoidsVotersThatCannotKeepLeading(t *testing.T) {
 		for _, trouble := range []string{"draining", "disk low", "storage lost"} {
 			t.Run(name+"/"+trouble, func(t *testing.T) {
 				var troubles sync.Map
-				inWard(t, 3, reportsTroubles(&troubles), func(w *ward) {
+				var log testlog.Log
+				configure := func(c *Config) {
+					reportsTroubles(&troubles)(c)
+					c.Logger = slog.New(slog.NewTextHandler(&log, nil)).With("node", c.NodeID)
+				}
+				inWard(t, 3, configure, func(w *ward) {
 					leader, term := w.leader(), w.term()
 					unable, able := w.others(leader.id)[0], w.others(leader.id)[1] // a tie favors the first
 					troubles.Store(unable.id, trouble)
@@ -340,7 +347,13 @@ func TestHandover_AvoidsVotersThatCannotKeepLeading(t *testing.T) {
 					}
 					time.Sleep(time.Second)
 					handOver(w, leader)
-					if next := w.leader(leader.id); next != able || next.node.raft.Load().CurrentTerm() != term+1 {
+					next, logged := w.leader(leader.id), log.String()
+					if !strings.Contains(logged, `transferred" node=`+leader.id+" component=cluster to="+able.id) {
+						w.t.Errorf("%s didn't choose %s:\n%s", leader.id, able.id, logged)
+					}
+					// A sick leader doesn't wait until both followers have its last entries, and the longer log wins.
+					behind := name != "transfer" && strings.Contains(logged, `last index is greater" node=`+unable.id)
+					if !behind && (next != able || next.node.raft.Load().CurrentTerm() != term+1) {
 						w.t.Errorf("%s leads, want %s after one election", next.id, able.id)
 					}
 				})
