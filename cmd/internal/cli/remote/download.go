@@ -6,6 +6,7 @@ import (
 	"io"
 	"net"
 	"net/http"
+	"sync"
 	"time"
 
 	"github.com/holdfastdb/holdfast/cmd/internal/output"
@@ -22,10 +23,45 @@ const (
 // TransferClient sends and receives archives. It has no time limit for a whole transfer, because large archives take long.
 var TransferClient = &http.Client{
 	Transport: &http.Transport{
-		Proxy: nil, DisableKeepAlives: true, ExpectContinueTimeout: transferDial, DialTLSContext: dialTLS,
-		DialContext: (&net.Dialer{Timeout: transferDial}).DialContext,
+		Proxy: nil, DisableKeepAlives: true, ExpectContinueTimeout: transferDial,
+		DialContext:    dialTransfer((&net.Dialer{Timeout: transferDial}).DialContext),
+		DialTLSContext: dialTransfer(dialTLS),
 	},
 	CheckRedirect: func(*http.Request, []*http.Request) error { return http.ErrUseLastResponse },
+}
+
+type dialFunc = func(ctx context.Context, network, addr string) (net.Conn, error)
+
+func dialTransfer(dial dialFunc) dialFunc {
+	return func(ctx context.Context, network, addr string) (net.Conn, error) {
+		conn, err := dial(ctx, network, addr)
+		if err != nil {
+			return nil, err
+		}
+		return &transferConn{Conn: conn, closed: make(chan struct{})}, nil
+	}
+}
+
+// transferConn delays the error of a write until the connection is closed, which net/http does once it has read the response
+// or failed to. A server may reject an upload halfway and hang up, as HAProxy does. Without the delay, net/http often reports
+// "broken pipe", and drops the response that gives the reason.
+type transferConn struct {
+	net.Conn
+	closed chan struct{}
+	once   sync.Once
+}
+
+func (c *transferConn) Write(p []byte) (int, error) {
+	n, err := c.Conn.Write(p)
+	if err != nil {
+		<-c.closed
+	}
+	return n, err
+}
+
+func (c *transferConn) Close() error {
+	c.once.Do(func() { close(c.closed) })
+	return c.Conn.Close()
 }
 
 // Transfer calls a function with the address of one node after the other until one transfer succeeds. If a node responds with a
