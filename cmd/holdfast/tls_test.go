@@ -6,8 +6,10 @@ import (
 	"fmt"
 	"net"
 	"net/http"
+	"strings"
 	"testing"
 
+	"github.com/holdfastdb/holdfast/cmd/internal/server/node/nodetest"
 	"github.com/holdfastdb/holdfast/internal/testing/harness"
 	"github.com/holdfastdb/holdfast/internal/testing/must"
 	"github.com/holdfastdb/holdfast/internal/testing/testkit"
@@ -38,4 +40,16 @@ func TestTLSOptional_BothPortsAcceptBothProtocols(t *testing.T) {
 		conn.Close()
 	}
 	n.stop()
+}
+
+func TestTLS_CommandsSayThatHTTPSIsRequired(t *testing.T) {
+	cert, key := testkit.Certificate(t)
+	addr := testkit.FreePorts(t, 1)[0]
+	nodetest.NewCluster(t, 1, "--http-addr", addr, "--tls-cert", cert, "--tls-key", key)
+	for _, command := range []string{"rescue --addr ", "doctor --addr ", "keys list --addr "} {
+		_, out, errs := holdfast(t, nil, strings.Fields(command+addr+" --key hfo_any")...)
+		if !strings.Contains(out+errs, "this port requires HTTPS") {
+			t.Errorf("%s: %s%s", command, out, errs)
+		}
+	}
 }

@@ -18,6 +18,7 @@ import (
 
 	"github.com/holdfastdb/holdfast/api"
 	"github.com/holdfastdb/holdfast/cmd/internal/cli/remote"
+	"github.com/holdfastdb/holdfast/cmd/internal/output"
 )
 
 // probed is what one node shows without an API key: its health, its metrics and its certificate.
@@ -50,7 +51,7 @@ func probeOne(ctx context.Context, addr string) probed {
 		p.problem = err.Error()
 		return p
 	}
-	live, _, err := fetch(ctx, remote.AskClient, base+"/livez")
+	live, body, err := fetch(ctx, remote.AskClient, base+"/livez")
 	if err != nil {
 		p.problem = fmt.Sprintf("%s does not respond: %v", addr, err)
 		return p
@@ -58,6 +59,10 @@ func probeOne(ctx context.Context, addr string) probed {
 	p.id = live.Header.Get("Holdfast-Node")
 	if live.StatusCode != http.StatusOK {
 		p.problem = fmt.Sprintf("%s responds to /livez with %d", addr, live.StatusCode)
+		var rejected remote.Rejection
+		if json.NewDecoder(body).Decode(&rejected) == nil && rejected.Detail != "" {
+			p.problem += " (" + output.Printable(rejected.Detail) + ")"
+		}
 		return p
 	}
 	p.alive = true
