@@ -42,9 +42,9 @@ func dialTransfer(dial dialFunc) dialFunc {
 	}
 }
 
-// transferConn delays the error of a write until the connection is closed, which net/http does once it has read the response
-// or failed to. A server may reject an upload halfway and hang up, as HAProxy does. Without the delay, net/http often reports
-// "broken pipe", and drops the response that gives the reason.
+// transferConn keeps a write error from hiding the server's response. HAProxy, for example, rejects an upload halfway and
+// hangs up. net/http then reports whichever it sees first: the response, or "broken pipe". So a failed Write blocks until
+// Close. net/http calls Close when the response has been read, a read fails, or the request is canceled.
 type transferConn struct {
 	net.Conn
 	closed chan struct{}
