@@ -498,3 +498,33 @@ func TestSweep_BatchesOperationsWithinByteLimit(t *testing.T) {
 		t.Errorf("%d sweeps, %v", sweeps, err)
 	}
 }
+
+// nearlyFull is session data with room for smallPatch, but not for largePatch.
+var nearlyFull = fmt.Sprintf(`{"note":%q}`, strings.Repeat("x", session.MaxDataBytes-30))
+
+const smallPatch, largePatch = `{"n":1}`, `{"role":"administrator"}`
+
+func patchOfAda(patch string) session.PatchUser {
+	return session.PatchUser{Actor: Service(), UserID: "ada", Patch: []byte(patch)}
+}
+
+// One sweep has two reasons to end a reservation: it has expired, and it doesn't fit into a rewritten session.
+func TestSweep_EndsReservationOnce(t *testing.T) {
+	l := NewLog(t, 1).Deferring(0)
+	m := l.Members[0]
+	m.Login("ada", nearlyFull)
+	must.Get(m.PatchUser(t.Context(), patchOfAda(smallPatch)))(t)
+
+	// An outage keeps the node from releasing the second patch's reservation.
+	l.OnCommit = func() { l.Leaderless = m.Pending().Reservation("ada") != nil }
+	_, err := m.PatchUser(t.Context(), patchOfAda(largePatch))
+	WantCode(t, err, session.CodePayloadTooLarge)
+	l.Advance(format.ReservationLifetime)
+	l.Set(func() { l.OnCommit, l.Leaderless = nil, false })
+	must.Get(m.Sweep(t.Context()))(t)
+
+	m.Saved() // a backup verifies the state hash
+	if m.Pending().Any() {
+		t.Error("a bulk change is still pending")
+	}
+}

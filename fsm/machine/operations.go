@@ -67,15 +67,22 @@ func (e *entry) beginOperation(o format.Operation) uint64 {
 
 // dropOperation deletes a bulk change from the table. The bulk change stays in memory for
 // readers that still see the state before this entry.
+//
+// It does nothing if the bulk change is already deleted. The caller's copy may not show that, because
+// even reading a session can end a reservation.
 func (e *entry) dropOperation(o *format.Operation) {
+	all := e.m.ops.All()
+	i := slices.IndexFunc(all, func(one *format.Operation) bool { return one.Number == o.Number })
+	if all[i].Until != 0 {
+		return
+	}
 	e.remove(format.OperationKey(o.Number), format.EncodeOperation(o))
 	if place, ok := e.get(format.ProgressKey(o.Number)); ok {
 		e.remove(format.ProgressKey(o.Number), place)
 	}
-	all := e.m.ops.All()
 	gone := *o
 	gone.Until = e.index
-	all[slices.IndexFunc(all, func(one *format.Operation) bool { return one.Number == o.Number })] = &gone
+	all[i] = &gone
 	e.m.ops = format.NewOperations(all)
 }
 
@@ -187,7 +194,7 @@ func (e *entry) endAll(user string, keep *format.SessionRecord, counted *uint64)
 	e.saveAccount(user, a, raw)
 	// Older pending changes of these sessions are no longer needed.
 	for _, o := range e.m.ops.All() {
-		if o.User == user && o.Until == 0 {
+		if o.User == user {
 			e.dropOperation(o)
 		}
 	}
