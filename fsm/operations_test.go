@@ -528,3 +528,25 @@ func TestSweep_EndsReservationOnce(t *testing.T) {
 		t.Error("a bulk change is still pending")
 	}
 }
+
+// Releases up to 0.12.0 can commit a patch that doesn't fit into a session. Their logs must replay.
+func TestPatchUser_SkipsSessionWithoutRoom(t *testing.T) {
+	l := NewLog(t, 2).Deferring(0)
+	m, actor, patch := l.Members[0], Service(), []byte(largePatch)
+	full, empty := m.Login("ada", nearlyFull), m.Login("ada", `{}`)
+	reserved := l.Entry(format.EncodeCommand(format.Envelope{Type: format.CmdReserve, Actor: &actor},
+		&format.ReserveBody{UserID: "ada", Patch: patch}))
+	l.Entry(format.EncodeCommand(format.Envelope{Type: format.CmdPatchUser, Version: 2, Actor: &actor},
+		&format.PatchUserBody{UserID: "ada", Patch: patch, Reserved: reserved[0].Version}))
+
+	for _, when := range []string{"before", "after"} {
+		if got := m.MustLive(full.Token).Session; string(got.Data) != nearlyFull || got.Version != 1 {
+			t.Errorf("%s the sweep, the full session has changed", when)
+		}
+		if got := m.MustLive(empty.Token).Session.Data; string(got) != largePatch {
+			t.Errorf("%s the sweep, the other session has %s", when, got)
+		}
+		m.Saved()
+		must.Get(m.Sweep(t.Context()))(t)
+	}
+}

@@ -164,21 +164,21 @@ func (s *Sessions) leastActive(ctx context.Context, pool format.Pool, index uint
 		if err != nil || !counted || rec.Pool() != pool {
 			return err == nil, err
 		}
-		there, err := v.Ops.Apply(&rec, v.Applied)
+		there := v.Ops.Apply(&rec, v.Applied)
 		one := evictionCandidate{id: id, active: rec.LastActiveAt, rank: rankOther}
 		switch {
 		case !there || !rec.LiveAt(now):
 			one.rank = rankEnded
 		case noTenant && rec.TenantID == "": // the app's sessions from before and after its new key rank alike
 		case noTenant && !rec.Confined:
-			return err == nil, err
+			return true, nil
 		case rec.Confined && !rec.Apart:
 			one.rank = rankConfined
 		}
 		if one.rank == rankEnded || !s.cfg.Policy.RejectOverLimit && !rec.Impersonated() {
 			all = append(all, one)
 		}
-		return err == nil, err
+		return true, nil
 	})
 	slices.SortFunc(all, func(a, b evictionCandidate) int {
 		return cmp.Or(cmp.Compare(a.rank, b.rank), cmp.Compare(a.active, b.active), slices.Compare(a.id[:], b.id[:]))

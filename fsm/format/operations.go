@@ -172,24 +172,23 @@ func (o *Operation) validAt(index uint64) bool {
 
 // Apply applies pending bulk changes to one session that was read from the table. It
 // reports whether the session still exists.
-func (p *Operations) Apply(rec *SessionRecord, index uint64) (there bool, err error) {
+func (p *Operations) Apply(rec *SessionRecord, index uint64) (there bool) {
 	for _, o := range p.NotApplied(rec, index) {
 		if o.Kind == OperationEnd {
-			return false, nil
+			return false
 		}
-		if _, err := o.ApplyTo(rec); err != nil {
-			return true, err
-		}
+		o.ApplyTo(rec)
 	}
-	return true, nil
+	return true
 }
 
-// ApplyTo applies a patch, unless the session had expired when the patch took effect.
-func (o *Operation) ApplyTo(rec *SessionRecord) (changed bool, err error) {
+// ApplyTo applies a patch, and reports whether the session has changed. It skips a session that had expired when the
+// patch took effect, or that has no room. Only the proposing node checks the room, and releases up to 0.12.0 can miss a session.
+func (o *Operation) ApplyTo(rec *SessionRecord) (changed bool) {
 	if rec.LiveAt(o.At) {
-		rec.Session, changed, err = rec.Patched(o.Patch, o.At)
+		rec.Session, changed, _ = rec.Patched(o.Patch, o.At) // the patch is canonical, so only the size can be wrong
 	}
-	return changed, err
+	return changed
 }
 
 // Deleted reports whether a pending delete of many items includes the item. The argument

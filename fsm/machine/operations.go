@@ -1,7 +1,6 @@
 package machine
 
 import (
-	"fmt"
 	"slices"
 
 	"github.com/holdfastdb/holdfast/fsm/format"
@@ -129,11 +128,7 @@ func (e *entry) applyPending(h format.SessionRecord) (format.SessionRecord, bool
 			e.removeEnded(&h, o)
 			return format.SessionRecord{}, false
 		}
-		patched, err := o.ApplyTo(&next)
-		if err != nil {
-			panic(fmt.Sprintf("fsm: operation %d and session %s: %v", o.Number, h.ID, err))
-		}
-		if patched {
+		if o.ApplyTo(&next) {
 			changed++
 			e.actingKey = o.Key
 		}

@@ -286,9 +286,8 @@ func (k *archiveFilter) session(key, value []byte) ([]byte, error) {
 	if err != nil || rec.Rotation.GraceUntil == 0 && rec.AppliedOperation == 0 && !rec.HasTokens && k.ops == nil {
 		return value, err
 	}
-	there, err := k.ops.Apply(&rec, 0)
-	if err != nil || !there || k.endedLinks[rec.ID] {
-		return nil, err
+	if !k.ops.Apply(&rec, 0) || k.endedLinks[rec.ID] {
+		return nil, nil
 	}
 	rec.Session, rec.AppliedOperation = rec.WithoutGrace(), 0
 	rec.HasTokens = false
