@@ -184,8 +184,10 @@ func (c Core) Session(ctx context.Context, a *session.Actor, at session.Consiste
 func (c Core) EachSession(ctx context.Context, user string, fn func(*format.SessionRecord) error) error {
 	// eachOf holds the table's read lock. Collect the IDs first, so that fn can read the table without a deadlock.
 	var ids []session.ID
-	_, err := c.s.eachOf(ctx, format.UserPrefix(user), 0, func(rec *format.SessionRecord) error {
-		ids = append(ids, rec.ID)
+	err := c.s.eachOf(ctx, format.UserPrefix(user), 0, func(rec *format.SessionRecord, live bool) error {
+		if live {
+			ids = append(ids, rec.ID)
+		}
 		return nil
 	})
 	if err != nil {

@@ -550,3 +550,17 @@ func TestPatchUser_SkipsSessionWithoutRoom(t *testing.T) {
 		must.Get(m.Sweep(t.Context()))(t)
 	}
 }
+
+// A node's estimate of the log's time is an upper bound, so a session that looks expired may be live at the next entry.
+func TestPatchUser_ChecksRoomInSessionAboutToExpire(t *testing.T) {
+	l := NewLog(t, 2).Deferring(0)
+	m := l.Members[1]
+	m.Created(session.Create{Actor: Service(), UserID: "ada", Data: Canonical(nearlyFull), IdleTimeout: 5 * time.Minute})
+	l.Advance(5*time.Minute - time.Millisecond)
+	l.Set(func() { m.Ahead = time.Millisecond })
+	_, err := m.PatchUser(t.Context(), patchOfAda(largePatch))
+	WantCode(t, err, session.CodePayloadTooLarge)
+
+	l.Advance(time.Millisecond) // an expired session needs no room
+	must.Get(m.PatchUser(t.Context(), patchOfAda(largePatch)))(t)
+}

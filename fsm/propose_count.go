@@ -22,8 +22,8 @@ const countTimeout = time.Second
 func (s *Sessions) countLive(ctx context.Context, of *format.Scope, keep session.ID) (n uint64, ok bool) {
 	ctx, cancel := context.WithTimeout(ctx, countTimeout)
 	defer cancel()
-	_, err := s.eachOf(ctx, of.Index(), 0, func(rec *format.SessionRecord) error {
-		if rec.ID != keep && of.Covers(rec) {
+	err := s.eachOf(ctx, of.Index(), 0, func(rec *format.SessionRecord, live bool) error {
+		if live && rec.ID != keep && of.Covers(rec) {
 			n++
 		}
 		return nil

@@ -15,11 +15,11 @@ import (
 // eachBatch is how many of these commands are under way at a time.
 const eachBatch = 64
 
-// reachable returns the live sessions of a user that the caller reaches and that "wanted" selects. It
+// reachable returns a user's sessions that may be live, that the caller reaches, and that "wanted" selects. It
 // includes every session whose creation was acknowledged before. If there is none, the machine gets no
 // command to check, so reachable checks the actor again.
 func (s *Sessions) reachable(ctx context.Context, a *session.Actor, access session.Access, user string, wanted func(*session.Session) (bool, error)) (ids []session.ID, err error) {
-	_, err = s.eachOf(ctx, format.UserPrefix(user), 0, func(rec *format.SessionRecord) error {
+	err = s.eachOf(ctx, format.UserPrefix(user), 0, func(rec *format.SessionRecord, _ bool) error {
 		if !access.Reaches(&rec.Session) {
 			return nil
 		}

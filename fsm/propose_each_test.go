@@ -2,9 +2,11 @@ package fsm_test
 
 import (
 	"testing"
+	"time"
 
 	"github.com/holdfastdb/holdfast/fsm/format"
 	. "github.com/holdfastdb/holdfast/fsm/fsmtest"
+	"github.com/holdfastdb/holdfast/internal/testing/must"
 	"github.com/holdfastdb/holdfast/session"
 )
 
@@ -27,4 +29,23 @@ func TestChangeEach_ReportsPartialSuccess(t *testing.T) {
 			t.Errorf("%v: got %d, %v; want %d, %q", c.errors, all.Count, err, c.count, c.want)
 		}
 	}
+}
+
+var acmeLogout = session.RevokeUser{Actor: session.Actor{Service: true, TenantID: "acme"}, UserID: "ada"}
+
+// Both sessions look expired to the follower, but one is still live.
+func TestRevokeUser_TenantKeyEndsSessionAboutToExpire(t *testing.T) {
+	l := NewLog(t, 2).RaisedTo(format.KnownLevel)
+	leader, follower := l.Members[0], l.Members[1]
+	login := session.Create{Actor: Service(), UserID: "ada", TenantID: "acme", IdleTimeout: 5 * time.Minute}
+	leader.Created(login)
+	l.Advance(time.Millisecond)
+	live := leader.Created(login)
+	l.Advance(login.IdleTimeout - time.Millisecond)
+	l.Set(func() { follower.Ahead = time.Millisecond })
+
+	if out := must.Get(follower.RevokeUser(t.Context(), acmeLogout))(t); out.Count != 1 {
+		t.Errorf("%d sessions were revoked, want 1", out.Count)
+	}
+	leader.MustDead(live.Token)
 }

@@ -114,13 +114,15 @@ func (s *Sessions) release(ctx context.Context, b *format.PatchUserBody) {
 // checks that the patch can be applied to all live sessions of the user. It returns the
 // number of sessions, or the error of the first session that has no room.
 func (s *Sessions) checkRoom(ctx context.Context, b *format.PatchUserBody, index uint64) (n uint64, err error) {
-	return s.eachOf(ctx, format.UserPrefix(b.UserID), index, func(rec *format.SessionRecord) error {
+	err = s.eachOf(ctx, format.UserPrefix(b.UserID), index, func(rec *format.SessionRecord, _ bool) error {
+		n++
 		if machine.HasRoom(&rec.Session, b.Patch) {
 			return nil
 		}
 		_, _, err := rec.Patched(b.Patch, rec.UpdatedAt)
 		return err
 	})
+	return n, err
 }
 
 // checkPatch checks the actor's credentials, and that it may write the patch to its own session. The
