@@ -6,6 +6,7 @@ import (
 	"sync"
 
 	"github.com/holdfastdb/holdfast/fsm/format"
+	"github.com/holdfastdb/holdfast/fsm/machine"
 	"github.com/holdfastdb/holdfast/session"
 )
 
@@ -36,8 +37,16 @@ func (s *Sessions) reachable(ctx context.Context, a *session.Actor, access sessi
 }
 
 // changeEach commits a command for each session, and adds the successes to the outcome. A session that
-// has ended in the meantime is no error.
+// has ended in the meantime is no error. The outcome's index also covers the sessions that other requests
+// have ended, because "log out everywhere" waits only for that index.
 func (s *Sessions) changeEach(ids []session.ID, all *session.Outcome, change func(session.ID) (format.Reply, error)) error {
+	err := s.machine.View(func(v *machine.View) error { // Machine.Index may be older than what the caller has read
+		all.Index = s.machine.IndexAt(max(all.Index.Index, v.Index.Index))
+		return nil
+	})
+	if err != nil {
+		return err
+	}
 	for batch := range slices.Chunk(ids, eachBatch) {
 		replies, faults := make([]format.Reply, len(batch)), make([]error, len(batch))
 		var running sync.WaitGroup
@@ -47,10 +56,10 @@ func (s *Sessions) changeEach(ids []session.ID, all *session.Outcome, change fun
 		running.Wait()
 		var first error
 		for i, err := range faults {
+			all.Index = s.machine.IndexAt(max(all.Index.Index, replies[i].Index))
 			switch {
 			case err == nil:
 				all.Count++
-				all.Index = s.machine.IndexAt(max(all.Index.Index, replies[i].Index))
 			case session.CodeOf(err) != session.CodeNotFound && first == nil:
 				first = err
 			}

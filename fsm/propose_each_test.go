@@ -1,11 +1,13 @@
 package fsm_test
 
 import (
+	"context"
 	"testing"
 	"time"
 
 	"github.com/holdfastdb/holdfast/fsm/format"
 	. "github.com/holdfastdb/holdfast/fsm/fsmtest"
+	"github.com/holdfastdb/holdfast/fsm/machine"
 	"github.com/holdfastdb/holdfast/internal/testing/must"
 	"github.com/holdfastdb/holdfast/session"
 )
@@ -48,4 +50,41 @@ func TestRevokeUser_TenantKeyEndsSessionAboutToExpire(t *testing.T) {
 		t.Errorf("%d sessions were revoked, want 1", out.Count)
 	}
 	leader.MustDead(live.Token)
+}
+
+// delayedLog calls a function while each command is on its way to the leader.
+type delayedLog struct {
+	*Member
+	delay func()
+}
+
+func (d delayedLog) Propose(ctx context.Context, command []byte) ([]byte, uint64, error) {
+	d.delay()
+	return d.Member.Propose(ctx, command)
+}
+
+// "Log out everywhere" returns once all nodes have applied the index of its outcome. So that index must also cover the
+// sessions that a concurrent logout has ended.
+func TestRevokeUser_TenantKeyWaitsForConcurrentLogout(t *testing.T) {
+	for name, overlap := range map[string]func(m *Member, otherLogout func()){
+		"after the search": func(m *Member, otherLogout func()) { m.ReopenOn(delayedLog{m, otherLogout}) },
+		"during the search": func(m *Member, otherLogout func()) {
+			// An entry is in the table before its machine reports the index. A second machine prolongs that moment.
+			m.Flush()
+			m.Machine = must.Get(machine.Open(m.Table))(m.Log.T)
+			otherLogout()
+		},
+	} {
+		t.Run(name, func(t *testing.T) {
+			l := NewLog(t, 3).RaisedTo(format.KnownLevel)
+			leader, m, lagging := l.Members[0], l.Members[1], l.Members[2]
+			token := leader.CreateIn("acme", "ada")
+			l.Set(func() { lagging.Behind = true })
+			overlap(m, func() { must.Get(leader.RevokeUser(t.Context(), acmeLogout))(t) })
+
+			out := must.Get(m.RevokeUser(t.Context(), acmeLogout))(t)
+			_, err := lagging.Get(t.Context(), token, session.Client{}, false, session.Consistency{AtLeast: out.Index})
+			WantCode(t, err, session.CodeSessionInvalid)
+		})
+	}
 }

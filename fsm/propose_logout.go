@@ -156,7 +156,7 @@ func (s *Sessions) revokeEach(ctx context.Context, c *session.RevokeUser, access
 	if err != nil {
 		return session.Outcome{}, err
 	}
-	all := session.Outcome{Index: s.machine.Index()}
+	var all session.Outcome
 	err = s.changeEach(others, &all, revoke)
 	if err == nil && access.Own != nil && !c.KeepCurrent {
 		err = s.changeEach([]session.ID{access.Own.ID}, &all, revoke)

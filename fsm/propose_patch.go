@@ -55,7 +55,7 @@ func (s *Sessions) patchEach(ctx context.Context, a *session.Actor, access sessi
 	if err != nil {
 		return session.Outcome{}, err
 	}
-	all := session.Outcome{Index: s.machine.Index()}
+	var all session.Outcome
 	err = s.changeEach(ids, &all, func(id session.ID) (format.Reply, error) {
 		return s.propose(ctx, format.Envelope{Type: format.CmdPatch, Actor: a}, &format.PatchBody{Target: id, Patch: patch})
 	})
