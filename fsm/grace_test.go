@@ -146,3 +146,32 @@ func TestStall_UsedUpTokenRevokesNothing(t *testing.T) {
 		m.MustDead(next)
 	})
 }
+
+// A logout with a replaced token ends the session: as a logout during the grace period, and as a reuse after it. The API
+// reports session.ErrSessionInvalid as a success, so there must be no gap between the two.
+func TestRevoke_EndsSessionAtEndOfGracePeriod(t *testing.T) {
+	for _, left := range []time.Duration{10 * time.Millisecond, 2 * time.Millisecond, 0} {
+		l := NewLog(t, 2).RaisedTo(format.KnownLevel)
+		m := l.Members[1]
+		old := m.Login("ada", "").Token
+		l.Advance(time.Minute)
+		next := *must.Get(m.Refresh(t.Context(), keyedRotation(old, 1)))(t).Token
+		for range session.RotationGrace / time.Second {
+			l.Tick()
+			l.Advance(time.Second)
+		}
+		l.Advance(-left)
+		l.Set(func() { m.Behind = true })
+		m.ReopenOn(delayedLog{m, func() { l.Advance(5 * time.Millisecond) }})
+
+		out, err := m.Revoke(t.Context(), session.Revoke{Actor: Holder(old)})
+		if err != nil {
+			WantCode(t, err, session.CodeSessionInvalid)
+			out.Index = session.IndexOf(err)
+		}
+		if end := l.Members[0].Index(); out.Index != end {
+			t.Errorf("with %v left, the logout has index %v, want %v", left, out.Index, end)
+		}
+		l.Members[0].MustDead(next)
+	}
+}

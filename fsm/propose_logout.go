@@ -95,7 +95,15 @@ func (s *Sessions) proposeLogout(ctx context.Context, body format.LogoutBody) (s
 // Revoke ends one session. If the actor's token is invalid, it returns an error without
 // writing to the log.
 func (s *Sessions) Revoke(ctx context.Context, c session.Revoke) (session.Outcome, error) {
-	return s.outcome(s.proposeAs(ctx, format.CmdRevoke, c.Actor, c.Idempotency, &format.RevokeBody{Target: c.Target}))
+	p, err := s.proposeAs(ctx, format.CmdRevoke, c.Actor, c.Idempotency, &format.RevokeBody{Target: c.Target})
+	own := c.Actor.Session
+	if p.Code == format.CodeSessionInvalid && own != nil && c.Target.IsZero() {
+		// Callers report this rejection as a logout. But the session is still live if the token's grace period ended while
+		// the command was on its way. A read with that token ends the session.
+		v, _, err := s.find(ctx, own.ID, &own.Hash, c.Actor.Client, session.Consistency{Strong: true})
+		return session.Outcome{}, cmp.Or(err, session.AsOf(session.ErrSessionInvalid, v.Index))
+	}
+	return s.outcome(p, err)
 }
 
 // RevokeUser ends all sessions of a user that the actor reaches. It also makes the user's earlier
