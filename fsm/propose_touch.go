@@ -45,24 +45,18 @@ func (s *Sessions) recordUse(ctx context.Context, v *session.View, c session.Cli
 		c = c.Trimmed()
 	}
 	suspicious, first := s.compare(v, c)
-	if suspicious && s.cfg.Policy.ClientChange == session.ClientChangeRevoke {
-		version := s.version(format.CmdTouch)
-		p, err := s.proposeRepeatable(ctx, format.Envelope{Type: format.CmdTouch}, s.touchBody([]format.Touch{touchOf(v, c)}))
-		if err == nil && (p.ID == v.Session.ID || version == format.FirstVersion && p.Count > 0) {
-			err = session.AsOf(session.ErrSessionInvalid, s.machine.IndexAt(p.Index))
-		}
-		return err
-	}
+	revokes := suspicious && s.cfg.Policy.ClientChange == session.ClientChangeRevoke
 	// A session gets at most one event about suspicious clients in each
 	// Policy.TouchInterval.
 	told := v.Session.SuspiciousAt != 0 && v.Now.Sub(v.Session.SuspiciousAt) < s.cfg.Policy.TouchInterval
-	if s.queueTouch(v, c, touch, first || suspicious && !told) {
+	if !revokes && s.queueTouch(v, c, touch, first || suspicious && !told) {
 		return nil
 	}
 	at, err := s.awaitTouches(ctx, []format.Touch{touchOf(v, c)})
 	if err != nil {
 		return err
 	}
+	// The reply can't tell whether the session is live, because an earlier command may have ended it.
 	live, err := s.readActivity(ctx, v, at)
 	if err == nil && !live {
 		err = session.AsOf(session.ErrSessionInvalid, v.Index)

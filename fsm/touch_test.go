@@ -96,3 +96,24 @@ func TestClientChange_LaggingNodeSparesKnownClient(t *testing.T) {
 		t.Errorf("the session has ended: %v", err)
 	}
 }
+
+// Only one command ends the session of a suspicious client. That client's other requests must fail too.
+func TestClientChange_RejectsClientIfSessionHasJustEnded(t *testing.T) {
+	for name, fault := range map[string]func(*Log){
+		"overlapping requests":  func(l *Log) { l.Members[1].Behind = true },
+		"the response was lost": func(l *Log) { l.ResponsesLost = 1 },
+	} {
+		t.Run(name, func(t *testing.T) {
+			l := NewLog(t, 2, func(c *Config) { c.Policy.ClientChange = session.ClientChangeRevoke }).RaisedTo(format.KnownLevel)
+			ada := l.Members[0].Created(session.Create{Actor: From(Service(), "192.0.2.1", "browser"), UserID: "ada"})
+			l.Set(func() { fault(l) })
+			other := session.Client{IP: "198.51.100.1", UserAgent: "curl"}
+			for i := range 2 {
+				v, err := l.Members[1].Get(t.Context(), ada.Token, other, true, session.Consistency{})
+				if session.CodeOf(err) != session.CodeSessionInvalid {
+					t.Errorf("request %d gets the session of %q, and the error %v", i+1, v.Session.UserID, err)
+				}
+			}
+		})
+	}
+}
