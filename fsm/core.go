@@ -165,7 +165,7 @@ func (c Core) Access(ctx context.Context, a *session.Actor) (session.Access, err
 	return c.s.checkActor(ctx, a, nil)
 }
 
-// Session checks the token of an actor, and returns its session. That doesn't count as a use of the session.
+// Session checks an actor's token and client, and returns its session. That doesn't count as a use of the session.
 func (c Core) Session(ctx context.Context, a *session.Actor, at session.Consistency) (session.View, Table, error) {
 	if a.Session == nil {
 		return session.View{}, Table{}, session.ErrSessionInvalid
@@ -177,7 +177,11 @@ func (c Core) Session(ctx context.Context, a *session.Actor, at session.Consiste
 	case !found:
 		return v, Table{}, session.AsOf(session.ErrSessionInvalid, v.Index)
 	}
-	return v, Table{c.s.machine, v.Now}, a.Check(&v.Session)
+	if err := a.Check(&v.Session); err != nil {
+		return v, Table{}, err
+	}
+	err = c.s.recordUse(ctx, &v, a.Client, false)
+	return v, Table{c.s.machine, v.Now}, err
 }
 
 // EachSession waits until this node is up to date, and calls fn for each live session of a user.

@@ -117,3 +117,19 @@ func TestClientChange_RejectsClientIfSessionHasJustEnded(t *testing.T) {
 		})
 	}
 }
+
+func TestClientChange_GuardsAccessToken(t *testing.T) {
+	l := NewLog(t, 1, func(c *Config) { c.Policy.ClientChange = session.ClientChangeRevoke }).RaisedTo(format.KnownLevel)
+	m := l.Members[0]
+	token := m.Created(session.Create{Actor: From(Service(), "192.0.2.1", "browser"), UserID: "ada"}).Token
+	backend := BackendOf(token)
+	must.Get(m.SetTokens(t.Context(), session.SetTokens{Actor: backend, Tokens: session.ProviderTokens{Issuer: "idp", Access: "a"}}))(t)
+	for _, known := range []session.Actor{backend, From(backend, "192.0.2.2", "browser")} {
+		_, _, err := m.AccessToken(t.Context(), known, session.Consistency{})
+		must.Do(t, err)
+	}
+
+	_, _, err := m.AccessToken(t.Context(), From(backend, "198.51.100.1", "curl"), session.Consistency{})
+	WantCode(t, err, session.CodeSessionInvalid)
+	m.MustDead(token)
+}
