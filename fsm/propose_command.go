@@ -85,7 +85,11 @@ func (s *Sessions) numberCommand(ctx context.Context, e format.Envelope, body fo
 	}
 	reached, _ := s.machine.Level()
 	e.Request, e.ProposedAt, e.Version = &request, now, s.version(e.Type)
-	return format.EncodeCommand(e.AtLevel(reached), body), request, nil
+	command, err = format.EncodeChecked(e.AtLevel(reached), body)
+	if err != nil {
+		s.numbers.end(request)
+	}
+	return command, request, err
 }
 
 // noCredentials returns an error if a command would store a credential that was sent in place of an ID.
@@ -135,7 +139,11 @@ func (s *Sessions) checkCredential(ctx context.Context) (session.KeyRef, error) 
 // needs no request number.
 func (s *Sessions) proposeRepeatable(ctx context.Context, e format.Envelope, body format.CommandBody) (format.Reply, error) {
 	e.Version = s.version(e.Type)
-	return s.decodeReply(s.log.Propose(ctx, format.EncodeCommand(e, body)))
+	command, err := format.EncodeChecked(e, body)
+	if err != nil {
+		return format.Reply{}, err
+	}
+	return s.decodeReply(s.log.Propose(ctx, command))
 }
 
 // decodeReply decodes the reply to a command and returns a rejection as an error.

@@ -122,3 +122,36 @@ func mustPanic(t *testing.T, says string, f func()) {
 	}()
 	f()
 }
+
+// Every machine panics on a command that it can't decode, so no gap in the API's validation may let one into the log.
+func TestPropose_RejectsUndecodableCommand(t *testing.T) {
+	for name, send := range map[string]func(*Member) (any, error){
+		"text in a list": func(m *Member) (any, error) {
+			return m.Create(t.Context(), session.Create{Actor: Service(), UserID: "ada", Carry: []string{"\xff"}})
+		},
+		"text in the actor": func(m *Member) (any, error) {
+			return m.RevokeUser(t.Context(), session.RevokeUser{Actor: LoginOf("\xff", Midnight)})
+		},
+		"nested text": func(m *Member) (any, error) {
+			put := PutOf("k", "v", session.MaxTTL)
+			put.Login = &session.ItemLogin{UserID: "ada", Profile: &session.Profile{Name: "\xff"}}
+			return m.PutItem(t.Context(), put)
+		},
+		"long list": func(m *Member) (any, error) {
+			key := CreateKey(1, "web", "redis")
+			key.Key.Namespaces = make([]string, format.MaxElements+1)
+			return m.CreateKey(t.Context(), key)
+		},
+		"number out of range": func(m *Member) (any, error) {
+			return m.Core().Propose(t.Context(), format.Envelope{Type: format.CmdCreate}, &format.CreateBody{Remember: session.RememberNo + 1})
+		},
+		"short ID in the background": func(m *Member) (any, error) {
+			return m.Core().Background().Propose(t.Context(), format.CmdAudit, &format.AuditBody{SessionID: []byte{1}})
+		},
+	} {
+		t.Run(name, func(t *testing.T) {
+			_, err := send(NewLog(t, 1).RaisedTo(format.KnownLevel).Members[0])
+			WantCode(t, err, session.CodeInvalidRequest)
+		})
+	}
+}

@@ -53,7 +53,7 @@ func (b *AuditBody) fields(f *form) {
 	f.text(4, &b.TenantID)
 	f.text(5, &b.UserID)
 	f.bytes(6, &b.SessionID)
-	f.reject(f.reads && b.SessionID != nil && len(b.SessionID) != idLen)
+	f.reject(b.SessionID != nil && len(b.SessionID) != idLen)
 	f.text(7, &b.Action)
 	f.text(8, &b.Target)
 	f.bytes(9, &b.Details)

@@ -113,15 +113,23 @@ const crcLen = 4
 var (
 	castagnoli = crc32.MakeTable(crc32.Castagnoli)
 
-	errChecksum = errors.New("command does not match its checksum")
+	errChecksum    = errors.New("command does not match its checksum")
+	errUndecodable = session.ErrInvalidRequest.With("the request has text that isn't valid UTF-8, a list that is too long, or a value out of range")
 )
 
-// EncodeCommand encodes a command: a CRC-32C, then the envelope in CBOR. The body is nil for commands
-// that have none.
+// EncodeCommand is EncodeChecked for a command that is known to be valid.
 func EncodeCommand(e Envelope, body CommandBody) []byte {
+	command, _ := EncodeChecked(e, body)
+	return command
+}
+
+// EncodeChecked encodes a command: a CRC-32C, then the envelope in CBOR. The body is nil for commands that have none.
+// It returns an error if the decoder would reject the command, because such a command in the log would stop every node.
+func EncodeChecked(e Envelope, body CommandBody) (command []byte, err error) {
 	e.Version = max(e.Version, FirstVersion)
 	room := borrow()
 	f := writeForm(room.bytes[:crcLen])
+	f.utf8 = true
 	e.fields(&f)
 	if inner, ok := f.open(8, body != nil); ok {
 		body.fields(&inner)
@@ -130,7 +138,10 @@ func EncodeCommand(e Envelope, body CommandBody) []byte {
 	e.keyFields(&f)
 	raw := f.encoded()
 	binary.BigEndian.PutUint32(raw, crc32.Checksum(raw[crcLen:], castagnoli))
-	return room.release(raw)
+	if f.bad {
+		err = errUndecodable
+	}
+	return room.release(raw), err
 }
 
 // fields lists what precedes the body.

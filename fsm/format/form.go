@@ -3,6 +3,7 @@ package format
 import (
 	"math"
 	"time"
+	"unicode/utf8"
 
 	"github.com/holdfastdb/holdfast/session"
 )
@@ -18,6 +19,8 @@ import (
 // Fields with a zero value are omitted, unless the function calls f.always().uint(1, &a.live).
 type form struct {
 	reads bool // the function decodes
+	bad   bool // the input or output is malformed
+	utf8  bool // text that is not UTF-8 is an error
 
 	// These fields are for encoding.
 	buf   []byte
@@ -30,9 +33,7 @@ type form struct {
 	left   uint64 // number of fields that were not read yet
 	key    uint64 // the key of the next field, or noKey
 	last   uint64 // previous key + 1
-	bad    bool   // the input is malformed
 	strict bool   // a field that is not listed is an error
-	utf8   bool   // text that is not UTF-8 is an error
 }
 
 const noKey = math.MaxUint64
@@ -99,7 +100,8 @@ func (f *form) end() error {
 	return nil
 }
 
-// reject makes the input malformed if a field has an impossible value.
+// reject marks the map as malformed if a field has an impossible value. For a command's field, call it in both
+// directions, so that EncodeChecked rejects whatever the decoder would.
 func (f *form) reject(impossible bool) { f.bad = f.bad || impossible }
 
 // always makes the next field appear in the map even if its value is zero.
@@ -162,8 +164,8 @@ func (f *form) remember(key uint64, v *session.Remember) {
 	f.uint(key, &n)
 	if f.reads {
 		*v = session.Remember(n)
-		f.reject(n > uint64(session.RememberNo))
 	}
+	f.reject(n > uint64(session.RememberNo))
 }
 
 func (f *form) bool(key uint64, v *bool) {
@@ -228,7 +230,8 @@ func (f *form) text(key uint64, v *string) {
 		*v = f.readText()
 		f.next()
 	} else if !f.omits(*v == "") {
-		f.buf = appendString(f.begin(key), majorText, *v)
+		f.buf = f.begin(key)
+		f.textElement(v)
 	}
 }
 
@@ -264,6 +267,7 @@ func (f *form) textElement(v *string) {
 	if f.reads {
 		*v = f.readText()
 	} else {
+		f.reject(f.utf8 && !utf8.ValidString(*v))
 		f.buf = appendString(f.buf, majorText, *v)
 	}
 }
@@ -285,6 +289,7 @@ func (f *form) array(key uint64, n int) (length int, ok bool) {
 	case f.has(key):
 		return int(f.readArray()), true
 	case !f.omits(n == 0):
+		f.reject(n > MaxElements)
 		f.buf = appendHead(f.begin(key), majorArray, uint64(n))
 		return n, true
 	}
@@ -327,7 +332,9 @@ func (f *form) close(inner *form) {
 // element begins a map that is an element of an array.
 func (f *form) element() form {
 	if !f.reads {
-		return writeForm(f.buf)
+		inner := writeForm(f.buf)
+		inner.utf8 = f.utf8
+		return inner
 	}
 	inner := readForm(f.raw)
 	inner.strict, inner.utf8 = f.strict, f.utf8
@@ -337,6 +344,7 @@ func (f *form) element() form {
 func (f *form) closeElement(inner *form) {
 	if !f.reads {
 		f.buf = inner.encoded()
+		f.reject(inner.bad)
 		return
 	}
 	inner.skipTo(noKey)
