@@ -72,6 +72,9 @@ func (s *Server) prepare(st *step, cmd *command, args [][]byte) {
 			st.fault = errLongKey
 		}
 	}
+	if st.fault != "" { // nothing of a rejected command may reach the store with its neighbors
+		st.ops, st.keys = nil, keyRange{}
+	}
 }
 
 // appendKeys appends the keys of the command to the argument.

@@ -204,3 +204,17 @@ func redisServer(t testing.TB) string {
 	}))
 	return socket
 }
+
+// wantPipeline sends commands at once, and checks how each reply begins. Commas separate the commands, and the replies.
+func (c *connection) wantPipeline(commands, replies string) {
+	c.t.Helper()
+	for command := range strings.SplitSeq(commands, ", ") {
+		c.Send(strings.Fields(command)...)
+	}
+	must.Do(c.t, c.Flush())
+	for i, want := range strings.Split(replies, ", ") {
+		if got := c.next(); !strings.HasPrefix(got, want) {
+			c.t.Errorf("%.80s: reply %d is %s, want %s", commands, i+1, got, want)
+		}
+	}
+}
