@@ -99,7 +99,7 @@ const (
 	noAccess access = iota // the command concerns the connection, or its reply is an error
 	reading
 	writing
-	readingAndWriting
+	readingAndWriting = reading | writing
 )
 
 func (st *step) access() access {

@@ -1,6 +1,7 @@
 package redis
 
 import (
+	"cmp"
 	"sync"
 
 	"github.com/holdfastdb/holdfast/session"
@@ -87,18 +88,18 @@ func (c *conn) flush() {
 
 // executePipelined executes steps and writes their replies. It splits reads whose values are too large together.
 func (c *conn) executePipelined(steps []step, kind access) {
-	switch kind {
-	case reading:
-		found, err := c.read(session.ReadValues{Keys: readKeys(steps), Strong: !c.srv.cfg.Local, Bounded: len(steps) > 1})
-		if err == session.ErrReadTooLarge {
-			half := len(steps) / 2
-			c.executePipelined(steps[:half], kind)
-			c.executePipelined(steps[half:], kind)
-			return
+	err := c.request(steps, kind, len(steps) > 1)
+	if err == session.ErrReadTooLarge {
+		half := len(steps) / 2
+		c.executePipelined(steps[:half], kind)
+		c.executePipelined(steps[half:], kind)
+		return
+	}
+	if err != nil {
+		fault := c.srv.storeErrorText(err)
+		for i := range steps {
+			steps[i].fault = cmp.Or(steps[i].fault, fault)
 		}
-		c.setValues(steps, found, err)
-	case writing:
-		c.write(steps)
 	}
 	for i := range steps {
 		steps[i].reply(c, nil)
@@ -127,38 +128,37 @@ func (c *conn) executeAlone(st step) {
 	c.count(steps)
 }
 
-// readKeys returns the keys of all steps that only read.
-func readKeys(steps []step) []string {
-	keys := make([]string, 0, len(steps))
-	for i := range steps {
-		if steps[i].access() == reading {
-			keys = steps[i].appendKeys(keys)
-		}
+// request executes steps that only read or only write, and gives each its values or results.
+func (c *conn) request(steps []step, kind access, bounded bool) error {
+	switch kind {
+	case reading:
+		return c.load(steps, bounded)
+	case writing:
+		return c.write(steps)
 	}
-	return keys
+	return nil
 }
 
-// setValues gives each step its part of the values of readKeys, or the error.
-func (c *conn) setValues(steps []step, found session.ValuesRead, err error) {
-	fault := ""
+// load reads the values of all steps.
+func (c *conn) load(steps []step, bounded bool) error {
+	keys := make([]string, 0, len(steps))
+	for i := range steps {
+		keys = steps[i].appendKeys(keys)
+	}
+	found, err := c.read(session.ReadValues{Keys: keys, Strong: !c.srv.cfg.Local, Bounded: bounded})
 	if err != nil {
-		fault = c.srv.storeErrorText(err)
+		return err
 	}
 	rest := found.Values
 	for i := range steps {
-		st := &steps[i]
-		if st.access() != reading {
-			continue
-		}
-		if st.fault = fault; fault == "" {
-			n := st.countKeys()
-			st.now, st.values, rest = found.Now, rest[:n:n], rest[n:]
-		}
+		st, n := &steps[i], steps[i].countKeys()
+		st.now, st.values, rest = found.Now, rest[:n:n], rest[n:]
 	}
+	return nil
 }
 
 // write executes the operations of all steps.
-func (c *conn) write(steps []step) {
+func (c *conn) write(steps []step) error {
 	ops := steps[0].ops
 	if len(steps) > 1 {
 		ops = nil
@@ -167,18 +167,14 @@ func (c *conn) write(steps []step) {
 		}
 	}
 	results, err := c.changeValues(ops)
-	fault := ""
 	if err != nil {
-		fault = c.srv.storeErrorText(err)
+		return err
 	}
 	for i := range steps {
-		st := &steps[i]
-		if n := len(st.ops); n <= len(results) {
-			st.results, results = results[:n:n], results[n:]
-		} else if st.fault == "" {
-			st.fault, results = fault, nil
-		}
+		n := len(steps[i].ops)
+		steps[i].results, results = results[:n:n], results[n:]
 	}
+	return nil
 }
 
 // changeValues executes operations. If they exceed the limits of one change, they are split. Only DEL and UNLINK of many
@@ -194,7 +190,7 @@ func (c *conn) changeValues(ops []session.ValueOp) (results []session.ValueResul
 		}
 		some, err := c.changeSome(ops[:n])
 		if err != nil {
-			return results, err
+			return nil, err
 		}
 		results, ops = append(results, some...), ops[n:]
 	}

@@ -103,57 +103,56 @@ func (c *conn) runWatch(args [][]byte) {
 
 func (c *conn) runExec([][]byte) {
 	q, watched := c.queue, c.watched
-	switch {
-	case q == nil:
+	if q == nil {
 		c.out.Error("ERR EXEC without MULTI")
-		return
-	case q.broken:
-		c.out.Error(errAborted)
-	default:
-		steps, shared := make([]step, len(q.commands)), new(matcher)
-		for i, queued := range q.commands {
-			c.srv.prepare(&steps[i], queued.cmd, queued.args)
-			steps[i].matcher = shared
-		}
-		c.queue, c.watched = nil, nil
-		c.executeTogether(steps, watched)
 		return
 	}
 	c.queue, c.watched = nil, nil
+	if q.broken {
+		c.out.Error(errAborted)
+		return
+	}
+	steps, shared := make([]step, len(q.commands)), new(matcher)
+	for i, queued := range q.commands {
+		c.srv.prepare(&steps[i], queued.cmd, queued.args)
+		steps[i].matcher = shared
+	}
+	switch ok, err := c.executeTogether(steps, watched); {
+	case err != nil:
+		// The reply isn't EXECABORT, because the outcome may be unknown. Clients also look for LOADING and OOM at the start
+		// of a reply: after EXECABORT, they wouldn't retry, and `holdfast migrate redis` would skip the keys.
+		c.out.Error(c.srv.storeErrorText(err))
+		for i := range steps {
+			steps[i].failed = true
+		}
+	case !ok:
+		c.out.NullArray()
+	}
+	c.count(steps)
 }
 
-// executeTogether executes the commands of a transaction and writes their replies as one array.
-func (c *conn) executeTogether(steps []step, watched []session.ValueGuard) {
-	kinds, reads, size := [readingAndWriting + 1]int{}, 0, changeSize{}
+// executeTogether executes the commands of a transaction and writes their replies as one array. If it fails, or if a watched
+// value has changed, it writes nothing and reports false.
+func (c *conn) executeTogether(steps []step, watched []session.ValueGuard) (ok bool, err error) {
+	kind, reads, size := noAccess, 0, changeSize{}
 	for i := range steps {
-		kinds[steps[i].access()]++
+		kind |= steps[i].access()
 		reads += steps[i].countKeys()
 		size = size.plus(steps[i].ops)
 	}
-	begin := func() { c.out.Array(len(steps)) }
-	switch {
-	case !size.fits() || reads > session.MaxValueReads:
-		c.out.Error(errTooLarge)
-		return
-	case kinds[readingAndWriting] > 0 || len(watched) > 0 || kinds[reading] > 0 && kinds[writing] > 0:
-		switch ok, err := c.transact(steps, watched, begin); {
-		case err != nil:
-			c.out.Error(c.srv.storeErrorText(err))
-		case !ok:
-			c.out.NullArray()
-		}
-	default:
-		if kinds[reading] > 0 {
-			found, err := c.read(session.ReadValues{Keys: readKeys(steps), Strong: !c.srv.cfg.Local})
-			c.setValues(steps, found, err)
-		}
-		if kinds[writing] > 0 {
-			c.write(steps)
-		}
-		begin()
-		for i := range steps {
-			steps[i].reply(c, nil)
-		}
+	if !size.fits() || reads > session.MaxValueReads {
+		return false, session.ErrPayloadTooLarge
 	}
-	c.count(steps)
+	begin := func() { c.out.Array(len(steps)) }
+	if kind == readingAndWriting || len(watched) > 0 {
+		return c.transact(steps, watched, begin)
+	}
+	if err := c.request(steps, kind, false); err != nil {
+		return false, err
+	}
+	begin()
+	for i := range steps {
+		steps[i].reply(c, nil)
+	}
+	return true, nil
 }
