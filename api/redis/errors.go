@@ -63,6 +63,12 @@ func temporary(err error) bool {
 	return false
 }
 
+// rejectsContent reports whether the store has executed nothing of a request because of what it contains, so a part may succeed.
+func rejectsContent(err error) bool {
+	code := session.CodeOf(err)
+	return code == session.CodeDiskLow || code == session.CodePayloadTooLarge || code == session.CodeInvalidRequest
+}
+
 // storeErrorText returns the error reply for an error of the store.
 func (s *Server) storeErrorText(err error) string {
 	switch {

@@ -86,10 +86,11 @@ func (c *conn) flush() {
 	p.steps, p.access, p.size, p.reads, p.grows = p.steps[:0], noAccess, changeSize{}, 0, false
 }
 
-// executePipelined executes steps and writes their replies. It splits reads whose values are too large together.
+// executePipelined executes steps and writes their replies. If the store rejects them together, it splits them,
+// because many clients send all users' commands over one connection: a login on a full disk must not fail a logout.
 func (c *conn) executePipelined(steps []step, kind access) {
 	err := c.request(steps, kind, len(steps) > 1)
-	if err == session.ErrReadTooLarge {
+	if len(steps) > 1 && rejectsContent(err) && !c.srv.cfg.Stale() { // on a stale node, each part would wait for a leader
 		half := len(steps) / 2
 		c.executePipelined(steps[:half], kind)
 		c.executePipelined(steps[half:], kind)
