@@ -13,7 +13,6 @@ import (
 
 	"github.com/holdfastdb/holdfast/api/optionaltls"
 	"github.com/holdfastdb/holdfast/api/resp"
-	"github.com/holdfastdb/holdfast/session"
 )
 
 // conn is the connection of one client. A single goroutine reads its commands, executes them in their order and writes the
@@ -36,7 +35,7 @@ type conn struct {
 	pending *pipeline // nil while the connection is idle
 	client  client
 	queue   *queue // after MULTI
-	watched []session.ValueGuard
+	watched watches
 	waits   waits
 	turn    int64 // the bytes that this connection has taken from Server.turns
 

@@ -24,6 +24,7 @@ const (
 	errPattern       = "ERR the pattern takes too long to match: use a shorter pattern, or fewer patterns in one transaction"
 	errNoDatabase    = "ERR DB index is out of range"
 	errAborted       = "EXECABORT Transaction discarded because of previous errors."
+	abortedBecause   = "EXECABORT Transaction discarded because of: "
 	errMaxClients    = "ERR max number of clients reached"
 	errDiskFull      = "OOM command not allowed when used memory > 'maxmemory'."
 	// errLoading is the reply if there was no leader for the whole timeout. Many clients repeat the command by themselves.

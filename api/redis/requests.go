@@ -86,7 +86,13 @@ func (c *conn) readOnce(r session.ReadValues) (session.ValuesRead, error) {
 	if r.Hint { // not worth waiting for
 		return c.srv.cfg.Store.ReadValues(c.context(time.Now()), r)
 	}
-	return await(c, func(ctx context.Context) (session.ValuesRead, error) { return c.srv.cfg.Store.ReadValues(ctx, r) })
+	found, err := await(c, func(ctx context.Context) (session.ValuesRead, error) { return c.srv.cfg.Store.ReadValues(ctx, r) })
+	for i := range found.Values {
+		if found.Values[i].Revision != 0 {
+			c.noteExisting(r.Keys[i])
+		}
+	}
+	return found, err
 }
 
 // changeSome executes operations that fit into one change. It does not write to the log if they change nothing.
@@ -158,13 +164,13 @@ func (c *conn) try(ops []session.ValueOp, keys []string, found session.ValuesRea
 //
 // No reply may be sent before the changes are made, and the replies can be much larger than the values. So transact runs the
 // commands a second time to send the replies, instead of keeping them.
-func (c *conn) transact(steps []step, watched []session.ValueGuard, begin func()) (ok bool, err error) {
+func (c *conn) transact(steps []step, watched watches, begin func()) (ok bool, err error) {
 	var keys []string
 	for i := range steps {
 		keys = steps[i].appendKeys(keys)
 	}
-	for _, guard := range watched {
-		keys = append(keys, guard.Key)
+	for name := range watched {
+		keys = append(keys, name.key)
 	}
 	if len(keys) > session.MaxValueReads {
 		return false, session.ErrPayloadTooLarge
@@ -177,8 +183,8 @@ func (c *conn) transact(steps []step, watched []session.ValueGuard, begin func()
 			return false, err
 		}
 		v := newView(c.srv.slack, keys, found)
-		for _, guard := range watched {
-			if v.read[v.position[guard.Key]].Revision != guard.Revision {
+		for name, revision := range watched {
+			if v.read[v.position[name.key]].Revision != revision {
 				return false, nil
 			}
 		}

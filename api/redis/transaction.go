@@ -1,6 +1,7 @@
 package redis
 
 import (
+	"math"
 	"slices"
 
 	"github.com/holdfastdb/holdfast/session"
@@ -16,6 +17,19 @@ type queue struct {
 type queued struct {
 	cmd  *command
 	args [][]byte
+}
+
+// watches holds the revision that each key had at WATCH, which is 0 for a missing key.
+type watches map[watchedKey]uint64
+
+type watchedKey struct{ namespace, key string }
+
+// noteExisting makes EXEC fail if the key was missing at WATCH. The key may be missing again by then, and the store can't tell.
+func (c *conn) noteExisting(key string) {
+	name := watchedKey{c.client.namespace, key}
+	if revision, watched := c.watched[name]; watched && revision == 0 {
+		c.watched[name] = math.MaxUint64 // no value has this revision
+	}
 }
 
 func transactionCommands() []*command {
@@ -75,7 +89,7 @@ func (c *conn) runWatch(args [][]byte) {
 	var keys []string
 	for _, arg := range args[1:] {
 		key := string(arg)
-		known := slices.ContainsFunc(c.watched, func(g session.ValueGuard) bool { return g.Key == key })
+		_, known := c.watched[watchedKey{c.client.namespace, key}]
 		if len(key) > session.MaxValueKeyBytes {
 			c.out.Error(errLongKey)
 			return
@@ -94,8 +108,11 @@ func (c *conn) runWatch(args [][]byte) {
 			c.out.Error(c.srv.storeErrorText(err))
 			return
 		}
+		if c.watched == nil {
+			c.watched = make(watches)
+		}
 		for i, key := range keys {
-			c.watched = append(c.watched, session.ValueGuard{Key: key, Revision: found.Values[i].Revision})
+			c.watched[watchedKey{c.client.namespace, key}] = found.Values[i].Revision
 		}
 	}
 	c.out.Simple("OK")
@@ -111,6 +128,12 @@ func (c *conn) runExec([][]byte) {
 	if q.broken {
 		c.out.Error(errAborted)
 		return
+	}
+	for name := range watched {
+		if name.namespace != c.client.namespace { // a change and its guards have one namespace
+			c.out.Error(abortedBecause + "a watched key is in another database: send SELECT before WATCH")
+			return
+		}
 	}
 	steps, shared := make([]step, len(q.commands)), new(matcher)
 	for i, queued := range q.commands {
@@ -133,7 +156,7 @@ func (c *conn) runExec([][]byte) {
 
 // executeTogether executes the commands of a transaction and writes their replies as one array. If it fails, or if a watched
 // value has changed, it writes nothing and reports false.
-func (c *conn) executeTogether(steps []step, watched []session.ValueGuard) (ok bool, err error) {
+func (c *conn) executeTogether(steps []step, watched watches) (ok bool, err error) {
 	kind, reads, size := noAccess, 0, changeSize{}
 	for i := range steps {
 		kind |= steps[i].access()

@@ -47,6 +47,11 @@ func (c *conn) changeOnce(r session.ChangeValues) ([]session.ValueResult, error)
 	if grows && (err == nil || errors.Is(err, session.ErrVersionConflict)) {
 		t.moved.Store(int64(time.Since(c.srv.started)))
 	}
+	for i := range results {
+		if results[i] != (session.ValueResult{}) { // the operation has found or created a value
+			c.noteExisting(r.Ops[i].Key)
+		}
+	}
 	return results, err
 }
 
