@@ -22,7 +22,8 @@ type command struct {
 	respond  func(w *resp.Writer, st *step)
 	transact func(v *view, w *resp.Writer, st *step)
 
-	counts resultCounts
+	subcommands map[string]subcommand // of a group
+	counts      resultCounts
 }
 
 // keyRange says which arguments are keys, as in the reply to COMMAND. A negative last counts from the end.

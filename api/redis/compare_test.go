@@ -361,7 +361,16 @@ var conversations = map[string]string{
 		MULTI
 		GET b
 		EXISTS other
-		EXEC`,
+		EXEC
+		MULTI
+		SET b 6
+		CLIENT NOTHING
+		CLIENT SETNAME
+		EXEC
+		MULTI
+		SET b 7
+		EXEC now
+		GET b`,
 	"connection": `
 		PING
 		PING hello

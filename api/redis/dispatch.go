@@ -44,6 +44,9 @@ func (c *conn) execute(args [][]byte) {
 		c.sendAway()
 	case cmd == nil:
 		c.rejectUnknown(args)
+	case cmd.name == "exec" && len(args) > 1: // even a rejected EXEC ends the transaction
+		c.queue, c.watched = nil, nil
+		c.reject(abortedBecause + strings.TrimPrefix(wrongArity(cmd.name), "ERR "))
 	case cmd.arity > 0 && len(args) != cmd.arity, len(args) < -cmd.arity:
 		c.reject(wrongArity(cmd.name))
 	case !c.authenticated() && cmd.flags&beforeAuth == 0:
@@ -117,17 +120,29 @@ type subcommand struct {
 
 // group returns the command that consists of subcommands.
 func group(name string, subcommands map[string]subcommand) *command {
-	return &command{name: name, arity: -2, run: func(c *conn, args [][]byte) {
-		word := strings.ToLower(string(args[1]))
-		sub, known := subcommands[word]
-		switch {
-		case !known:
-			c.noteUnknown(name + " " + word)
-			c.out.Error("ERR unknown subcommand '" + string(args[1][:min(len(args[1]), 128)]) + "'. Try " + strings.ToUpper(name) + " HELP.")
-		case sub.arity > 0 && len(args) != sub.arity, len(args) < -sub.arity:
-			c.out.Error(wrongArity(name + "|" + word))
-		default:
-			sub.run(c, args)
+	cmd := &command{name: name, arity: -2, subcommands: subcommands}
+	cmd.run = func(c *conn, args [][]byte) {
+		if fault := c.checkSubcommand(cmd, args); fault != "" {
+			c.out.Error(fault)
+			return
 		}
-	}}
+		subcommands[strings.ToLower(string(args[1]))].run(c, args)
+	}
+	return cmd
+}
+
+// checkSubcommand returns the error reply for a subcommand that is unknown or has the wrong number of arguments, or "".
+func (c *conn) checkSubcommand(cmd *command, args [][]byte) string {
+	if cmd.subcommands == nil || len(args) == 1 {
+		return ""
+	}
+	word := strings.ToLower(string(args[1]))
+	switch sub, known := cmd.subcommands[word]; {
+	case !known:
+		c.noteUnknown(cmd.name + " " + word)
+		return "ERR unknown subcommand '" + string(args[1][:min(len(args[1]), 128)]) + "'. Try " + strings.ToUpper(cmd.name) + " HELP."
+	case sub.arity > 0 && len(args) != sub.arity, len(args) < -sub.arity:
+		return wrongArity(cmd.name + "|" + word)
+	}
+	return ""
 }

@@ -61,6 +61,10 @@ func transactionCommands() []*command {
 
 // enqueue adds a command to the transaction.
 func (c *conn) enqueue(cmd *command, args [][]byte) {
+	if fault := c.checkSubcommand(cmd, args); fault != "" {
+		c.reject(fault)
+		return
+	}
 	q := c.queue
 	size := 0
 	for _, arg := range args {
