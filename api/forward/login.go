@@ -210,6 +210,8 @@ func (s *Server) logIn(c *request.Call, app App, begun *sso.Attempt) error {
 	proof := created.Token.Proof()
 	if _, err := s.ProviderTokens.SetTokens(ctx, session.SetTokens{Actor: session.Actor{Service: true, Session: &proof}, Tokens: person.Tokens, Lifetime: person.Lifetime}); err != nil {
 		// Nobody gets this session's token, but it would count toward the user's limit. If this fails too, the session expires.
+		ctx, cancel := c.ContextForRecord() // the usual cause of the error is that ctx has ended
+		defer cancel()
 		_, _ = s.Sessions.Revoke(ctx, session.Revoke{Actor: session.Actor{Service: true, Client: c.Client}, Target: created.Session.ID})
 		return err
 	}

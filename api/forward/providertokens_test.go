@@ -1,15 +1,20 @@
 package forward_test
 
 import (
+	"context"
 	"fmt"
+	"net"
 	"net/http"
 	"net/http/httptest"
 	"strings"
 	"testing"
 	"time"
 
+	"github.com/prometheus/client_golang/prometheus"
+
 	"github.com/holdfastdb/holdfast/api"
 	. "github.com/holdfastdb/holdfast/api/internal/apitest"
+	"github.com/holdfastdb/holdfast/session"
 )
 
 const (
@@ -203,4 +208,36 @@ func TestRefresh_OthersUseTheOldToken(t *testing.T) {
 	for b.accessToken().Want(200).Text("access_token") == old { // on a slow machine, the first request doesn't wait for the result
 	}
 	Same(t, int32(1), s.refreshes.Load())
+}
+
+// abandoned lets the second write of a login wait until the request ends.
+// Like a real node, it proposes nothing after a context has ended.
+type abandoned struct{ *Memory }
+
+func (a abandoned) SetTokens(ctx context.Context, _ session.SetTokens) (session.Outcome, error) {
+	<-ctx.Done()
+	return session.Outcome{}, session.ErrNoLeader
+}
+
+func (a abandoned) Revoke(ctx context.Context, r session.Revoke) (session.Outcome, error) {
+	if ctx.Err() != nil {
+		return session.Outcome{}, session.ErrNoLeader
+	}
+	return a.Memory.Revoke(ctx, r)
+}
+
+func TestCallback_AbandonedLoginLeavesNoSession(t *testing.T) {
+	s := newSite(t, nil)
+	cfg, services, faulty := s.Config, s.Sessions.Services(), abandoned{s.Sessions}
+	cfg.Metrics, cfg.RequestTimeout = prometheus.NewRegistry(), 200*time.Millisecond
+	services.Sessions, services.ProviderTokens = faulty, faulty
+	server, ln, served := Must(api.New(cfg, services, s.Cluster)), Must(net.Listen("tcp", "127.0.0.1:0")), make(chan error, 1)
+	go func() { served <- server.Serve(ln) }()
+	t.Cleanup(func() { _, _ = server.Shutdown(t.Context()), <-served })
+
+	b := s.browser()
+	callback, _ := b.atProvider(b.send("GET", "/auth/login"), "ada")
+	s.Addr = ln.Addr().String()
+	b.send("GET", callback).Want(503)
+	Same(t, 0, len(Must(s.Sessions.List(t.Context(), session.List{UserID: "ada"})).Sessions))
 }
