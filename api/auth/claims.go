@@ -166,6 +166,17 @@ func hasType(header map[string]any, allowed []string) bool {
 	return slices.Contains(allowed, strings.TrimPrefix(strings.ToLower(name), "application/"))
 }
 
+// StoredLogin returns the sid and the time of the login in an ID token that was verified before it was stored.
+func (i Issuer) StoredLogin(idToken string, now time.Time) session.Auth {
+	var l Login
+	claims := jwt.MapClaims{}
+	_, _, _ = jwt.NewParser(jwt.WithJSONNumber()).ParseUnverified(idToken, claims) // a missing token has no claims
+	l.SID, _ = claims["sid"].(string)
+	l.IssuedAt, _ = issueTime(claims, now)
+	l.readAuthentication(claims, &i)
+	return l.Auth()
+}
+
 // Auth returns what a session stores about the login.
 func (l *Login) Auth() session.Auth {
 	stored := session.Auth{Issuer: l.Issuer, Subject: l.Subject, SID: l.SID, Method: session.MethodJWT, Level: l.Level, Methods: l.Methods}

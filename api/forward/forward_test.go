@@ -405,6 +405,33 @@ func TestLogout_EndsTheLoginsOtherSessions(t *testing.T) {
 	}
 }
 
+func TestLogout_ReachesSessionsAfterAStepUp(t *testing.T) {
+	for name, test := range map[string]struct{ without, auth string }{
+		"by sid":            {"auth_time", `"method":"passkey"`},
+		"by auth_time":      {"sid", `"method":"passkey"`},
+		"at another issuer": {"", `"method":"push","issuer":"https://mfa.example","subject":"a"`},
+	} {
+		for i, steppedUp := range []string{"own", "other"} {
+			t.Run(name+"/"+steppedUp, func(t *testing.T) {
+				s := newSite(t, func(cfg *api.Config) { cfg.ForwardAuth.LogoutAtProvider = true })
+				s.provider.Users["ada"][test.without] = nil
+				own := s.loggedIn("ada")
+				s.wait(time.Second)
+				other, phone := own.anotherSession("ada"), s.loggedIn("ada")
+				for _, b := range []*browser{[]*browser{own, other}[i], phone} {
+					s.wait(time.Minute)
+					body := fmt.Sprintf(`{"auth":{%s,"time":%q}}`, test.auth, s.Now().Format(time.RFC3339Nano))
+					token := s.Do("POST", "/api/sessions/step-up/", body, Bearer(s.Service), Beside(b.token())).Want(200).Text("token")
+					b.cookies = map[string]string{"__Host-holdfast": token} // without a hint, as after a change of the cluster key
+				}
+				own.send("POST", "/auth/logout").Want(303)
+				other.check("app=wiki").Want(401)
+				phone.check("app=wiki").Want(200)
+			})
+		}
+	}
+}
+
 func TestLogout_HintIsSealedSmallAndHidden(t *testing.T) {
 	s := newSite(t, func(cfg *api.Config) { cfg.ForwardAuth.LogoutAtProvider = true })
 	for _, padding := range []int{0, 1000, 2000, 5000} {

@@ -7,6 +7,7 @@ import (
 	"fmt"
 	"net/http"
 	"net/url"
+	"slices"
 	"strings"
 	"time"
 	"unicode"
@@ -302,10 +303,8 @@ func (s *Server) LogOut(c *request.Call) error {
 	}
 	// After an idle timeout, the user is still logged in at the provider, and still wants that to end.
 	atProvider := f.LogoutAtProvider && (hints != nil || c.Caller.HasToken && view == nil)
-	if f.LogoutAtProvider && view != nil && f.isOwnLogin(&view.Session) {
-		of := &view.Session
-		tokens, _ := s.ProviderTokens.StoredTokens(of.ID) // the provider may do without the ID token
-		atProvider, hints = true, append(hints, sso.LogoutHint{UserID: of.UserID, SID: of.Auth.SID, AuthTime: int64(of.Auth.Time), IDToken: tokens.ID})
+	if f.LogoutAtProvider && view != nil && f.wasOwnLogin(&view.Session) {
+		atProvider, hints = true, append(hints, s.loginsOf(&view.Session)...)
 	}
 	var idToken string
 	for _, hint := range hints { // before the browser loses its cookie, so that it can try again after an error
@@ -330,9 +329,22 @@ func (s *Server) logoutPath() string { return s.Config.path(logoutPage) }
 // loggedOutPage ends a logout. The application itself would send the browser to the provider, which may log it in again at once.
 var loggedOutPage = request.Page{Title: "You are logged out.", Link: "/", Action: "Log in again"}
 
+// loginsOf returns a session's first login and its latest one. A step-up replaces the time and may replace the sid, so then only
+// the stored ID token still names the first login.
+func (s *Server) loginsOf(of *session.Session) (logins []sso.LogoutHint) {
+	tokens, _ := s.ProviderTokens.StoredTokens(of.ID) // the provider may do without the ID token
+	for _, login := range []session.Auth{s.Config.Login.StoredLogin(tokens.ID), of.Auth} {
+		logins = append(logins, sso.LogoutHint{UserID: of.UserID, SID: login.SID, AuthTime: int64(login.Time), IDToken: tokens.ID})
+	}
+	return slices.Compact(logins)
+}
+
 // endOtherSessions revokes the sessions of a login at the provider, except for the caller's own. Without a sid or an auth_time, it
 // can't tell them from the sessions on the user's other devices, and revokes none.
 func (s *Server) endOtherSessions(c *request.Call, login sso.LogoutHint, own session.ID) error {
+	same := func(other sso.LogoutHint) bool {
+		return other.SID == login.SID && (login.SID != "" || login.AuthTime != 0 && other.AuthTime == login.AuthTime)
+	}
 	list := session.List{UserID: login.UserID, Consistency: session.Consistency{Strong: true}}
 	for {
 		found, err := s.Sessions.List(c.Ctx, list)
@@ -340,8 +352,7 @@ func (s *Server) endOtherSessions(c *request.Call, login sso.LogoutHint, own ses
 			return err
 		}
 		for _, other := range found.Sessions {
-			same := other.Auth.SID == login.SID && (login.SID != "" || login.AuthTime != 0 && int64(other.Auth.Time) == login.AuthTime)
-			if !same || other.ID == own || !s.Config.isOwnLogin(&other) {
+			if other.ID == own || !s.Config.wasOwnLogin(&other) || !slices.ContainsFunc(s.loginsOf(&other), same) {
 				continue
 			}
 			_, err := s.Sessions.Revoke(c.Ctx, session.Revoke{Actor: session.Actor{Service: true, Client: c.Client}, Target: other.ID})

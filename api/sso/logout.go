@@ -5,6 +5,8 @@ import (
 	"net/http"
 	"net/url"
 	"time"
+
+	"github.com/holdfastdb/holdfast/session"
 )
 
 const (
@@ -22,6 +24,11 @@ type LogoutHint struct {
 	SID      string `json:"sid,omitempty"`
 	AuthTime int64  `json:"auth_time,omitempty"` // a session.Time
 	IDToken  string `json:"id_token,omitempty"`  // Okta rejects a logout without it
+}
+
+// StoredLogin returns the login that a session's stored ID token names.
+func (c *Client) StoredLogin(idToken string) session.Auth {
+	return c.cfg.Issuer.StoredLogin(idToken, c.Now())
 }
 
 // hintCookie returns the name of the cookie with a LogoutHint. The prefix "__Host-" would send it to every path.
