@@ -41,6 +41,9 @@ type Tokens struct {
 	confirmer Confirmer
 	onRefresh func(result string)
 
+	calls       context.Context // of the refreshes' requests to the provider
+	cancelCalls context.CancelFunc
+
 	refreshes, confirmations, pings *jobs
 	pinged                          rate.Sometimes
 	outage                          outage
@@ -57,6 +60,7 @@ func Open(core fsm.Core, keys Keys, provider Provider, confirmer Confirmer, onRe
 		core: core, keys: keys, provider: provider, confirmer: confirmer, onRefresh: onRefresh,
 		refreshes: newJobs(), confirmations: newJobs(), pings: newJobs(), pinged: rate.Sometimes{Interval: outagePause},
 	}
+	s.calls, s.cancelCalls = context.WithCancel(context.Background())
 	for _, log := range []*rate.Sometimes{&s.logs.failed, &s.logs.dropped, &s.logs.unconfirmed, &s.logs.outage, &s.logs.upgrade} {
 		log.Interval = time.Minute
 	}
@@ -65,11 +69,14 @@ func Open(core fsm.Core, keys Keys, provider Provider, confirmer Confirmer, onRe
 
 func (s *Tokens) now() session.Time { return s.core.Background().Now() }
 
-// Close waits briefly for running refreshes, and then cancels them.
+// Close waits briefly for running refreshes, and then cancels them. It cancels their requests to the provider first, so they
+// can still store the tokens that they have, and release their claims.
 func (s *Tokens) Close() {
 	s.confirmations.close(0)
 	s.pings.close(0)
-	s.refreshes.close(closeTimeout)
+	late := time.AfterFunc(closeTimeout, s.cancelCalls)
+	defer late.Stop()
+	s.refreshes.close(closeTimeout + lastStoreTimeout)
 }
 
 // SetTokens stores a provider's tokens for the actor's session.

@@ -157,3 +157,57 @@ func TestProviderTokens_StayOutOfBackups(t *testing.T) {
 		t.Errorf("the backup has %d sessions", contents.Sessions)
 	}
 }
+
+// slowConfirmer confirms every session after this time.
+type slowConfirmer time.Duration
+
+func (slowConfirmer) IntervalFor(*session.Session) time.Duration { return 5 * time.Minute }
+func (slowConfirmer) Ping(context.Context) error                 { return nil }
+
+func (c slowConfirmer) Profile(ctx context.Context, _ *session.Session, _ session.ProviderTokens) (session.Profile, bool, error) {
+	select {
+	case <-ctx.Done():
+	case <-time.After(time.Duration(c)):
+	}
+	return session.Profile{}, true, ctx.Err()
+}
+
+// strictLog proposes nothing after its context has ended, like a real node.
+type strictLog struct{ *Member }
+
+func (l strictLog) Propose(ctx context.Context, command []byte) ([]byte, uint64, error) {
+	if ctx.Err() != nil {
+		return nil, 0, Unavailable(session.CodeNoLeader)
+	}
+	return l.Member.Propose(ctx, command)
+}
+
+func TestClose_StoresTokensThatTheProviderHasIssued(t *testing.T) {
+	for _, test := range []struct {
+		name            string
+		tokens, profile time.Duration
+		want            string
+	}{
+		{"silent UserInfo", 0, time.Hour, "secret-refresh-1"},
+		{"slow tokens", 5500 * time.Millisecond, 0, "secret-refresh-1"},
+		{"late tokens", 6500 * time.Millisecond, 0, "secret-refresh-0"},
+	} {
+		synctest.Test(t, func(t *testing.T) {
+			m, p, token := withExpiredToken(t)
+			m.Log.RaisedTo(format.KnownLevel)
+			m.Config.Confirmer, p.during = slowConfirmer(test.profile), func() { time.Sleep(test.tokens) }
+			m.ReopenOn(strictLog{m})
+			ctx, cancel := context.WithTimeout(t.Context(), time.Second)
+			defer cancel()
+			_, _, err := m.AccessToken(ctx, BackendOf(token), session.Consistency{})
+			WantCode(t, err, session.CodeProviderFailed)
+			m.Reopen()
+			if stored := must.Get(m.StoredTokens(token.ID))(t); stored.Refresh != test.want {
+				t.Errorf("%s: the session has %s, want %s", test.name, stored.Refresh, test.want)
+			}
+			if must.Get(format.DecodeTokens(m.Stored(format.TokensKey(token.ID))))(t).Claim != 0 {
+				t.Errorf("%s: other nodes must wait for the claim to expire", test.name)
+			}
+		})
+	}
+}

@@ -26,8 +26,10 @@ const (
 	storeTimeout = 2 * time.Minute
 	// stepPause is the time between two attempts to commit a step of a refresh.
 	stepPause = 50 * time.Millisecond
-	// closeTimeout is how long Close waits for running refreshes, whose single-use tokens would be lost.
+	// closeTimeout is how long Close waits for the provider, because an abandoned refresh loses a single-use token.
 	closeTimeout = 5 * time.Second
+	// lastStoreTimeout is how much longer Close waits for refreshes to store their results.
+	lastStoreTimeout = time.Second
 )
 
 // The results of a refresh, for metrics.
@@ -63,7 +65,7 @@ func (s *Tokens) refresh(ctx context.Context, of *holder) (unconfirmed error) {
 	end := format.RefreshTokensBody{ID: id, Step: format.RefreshFailed, Claim: claim}
 	result := resultFailed
 	var confirmed *format.ConfirmBody
-	calling, cancel := context.WithTimeout(ctx, refreshTimeout)
+	calling, cancel := context.WithTimeout(s.calls, refreshTimeout)
 	defer cancel()
 	// A late claim could expire during the call, and a failed one may have been committed. Both are released unused.
 	if err == nil && time.Now().Before(callBy) {
