@@ -76,7 +76,9 @@ func (s *Server) checkSession(c *request.Call, r *checkRequest) error {
 	}
 	f, of := &s.Config, &view.Session
 	if of.Profile.App == r.app.Name && f.IntervalFor(of) > 0 {
-		switch trust := s.ProviderTokens.Confirm(c.Ctx, of); {
+		switch trust, err := s.ProviderTokens.Confirm(c.Ctx, of); {
+		case err != nil:
+			return err
 		case trust == session.Lapsed, trust == session.Overdue && isNavigation(c.Request.Header, r.method):
 			return session.ErrSessionInvalid
 		case trust == session.Undecided:

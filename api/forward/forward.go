@@ -54,7 +54,7 @@ type ProviderTokens interface {
 	AccessToken(ctx context.Context, a session.Actor, at session.Consistency) (session.ProviderTokens, session.View, error)
 	StoredTokens(id session.ID) (session.ProviderTokens, error)
 	// Confirm asks the provider about a session's user if that is due, and updates the session's profile.
-	Confirm(ctx context.Context, of *session.Session) session.Trust
+	Confirm(ctx context.Context, of *session.Session) (session.Trust, error)
 }
 
 // Config configures the routes under /auth/, with which a reverse proxy protects applications. They're off without Apps.

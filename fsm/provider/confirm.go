@@ -30,14 +30,22 @@ const (
 )
 
 // Confirm asks the provider about a session whose confirmation is due, and updates the argument. It returns which requests the
-// session may send.
-func (s *Tokens) Confirm(ctx context.Context, of *session.Session) session.Trust {
+// session may send, or an error if this node is no longer fresh.
+func (s *Tokens) Confirm(ctx context.Context, of *session.Session) (session.Trust, error) {
 	if !s.isDue(of) {
-		return session.Current
+		return session.Current, nil
 	}
 	if s.mayAsk(of) {
 		s.confirmAndWait(ctx, of.ID)
 	}
+	if _, err := s.core.Read(ctx, session.Consistency{}); err != nil { // the node may have missed a logout during the wait
+		return session.Undecided, err
+	}
+	return s.storedTrust(ctx, of), nil
+}
+
+// storedTrust updates a session with its stored confirmation, and returns which requests it may send.
+func (s *Tokens) storedTrust(ctx context.Context, of *session.Session) session.Trust {
 	rec, there, err := s.core.Background().Table().Session(of.ID)
 	if err != nil {
 		return session.Undecided

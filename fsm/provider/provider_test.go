@@ -211,3 +211,24 @@ func TestClose_StoresTokensThatTheProviderHasIssued(t *testing.T) {
 		})
 	}
 }
+
+// A node that is cut off can't claim the refresh, so the check waits until its deadline. By then, "log out everywhere" has
+// stopped waiting for the node.
+func TestConfirm_NodeMustBeFreshAfterTheWait(t *testing.T) {
+	for stale, want := range map[bool]error{true: session.ErrStaleNode, false: nil} {
+		synctest.Test(t, func(t *testing.T) {
+			m, _, token := withExpiredToken(t)
+			m.Config.Confirmer = slowConfirmer(0)
+			m.Reopen()
+			m.Log.RaisedTo(format.KnownLevel).Advance(4 * time.Minute)
+			ctx, cancel := context.WithTimeout(t.Context(), 5*time.Second)
+			defer cancel()
+			view := must.Get(m.Sessions.Get(ctx, token, session.Client{}, false, session.Consistency{}))(t)
+			m.Log.Set(func() { m.Log.Leaderless = true })
+			time.AfterFunc(time.Second, func() { m.Log.Set(func() { m.Stale = stale }) })
+			if trust, err := m.Confirm(ctx, &view.Session); !errors.Is(err, want) || (trust == session.Current) == stale {
+				t.Errorf("stale is %t: got the trust %v and the error %v", stale, trust, err)
+			}
+		})
+	}
+}
