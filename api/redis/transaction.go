@@ -81,6 +81,7 @@ func (c *conn) enqueue(cmd *command, args [][]byte) {
 		copied[i] = kept[len(kept)-len(arg) : len(kept) : len(kept)]
 	}
 	q.commands = append(q.commands, queued{cmd, copied})
+	c.flush() // the replies to rejected commands come first
 	c.out.Simple("QUEUED")
 }
 

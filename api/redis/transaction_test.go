@@ -25,6 +25,12 @@ func TestExec_FailsAsAWhole(t *testing.T) {
 	}
 }
 
+func TestMulti_RepliesKeepTheirOrder(t *testing.T) {
+	inFakeTime(t, nil, func(t *testing.T, _ *served, p *pipes) {
+		p.dial(t).wantPipeline("MULTI, LPUSH a 1, SET b 1, EXEC", "OK, (error) ERR unknown, QUEUED, (error) EXECABORT")
+	})
+}
+
 // A missing key has no revision, so its creation and deletion leave nothing to compare.
 func TestWatch_NoticesAValueThatCameAndWent(t *testing.T) {
 	inFakeTime(t, nil, func(t *testing.T, _ *served, p *pipes) {
