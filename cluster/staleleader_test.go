@@ -129,3 +129,50 @@ func (e *elector) asksForVotes(t *testing.T, of *bareNode) bool {
 	}
 	return vote.Granted
 }
+
+// lateAppend sends what the Raft library can still send after a term: an append of that term, built from the node's current log and
+// commit index. The library does that only by chance.
+func (s *sim) lateAppend(from, to *simNode, term, after, last uint64) {
+	args := &raft.AppendEntriesRequest{
+		RPCHeader: from.header(), Term: term, PrevLogEntry: after, PrevLogTerm: term, LeaderCommitIndex: from.node.raft.Load().CommitIndex(),
+	}
+	for index := after + 1; index <= last; index++ {
+		entry := new(raft.Log)
+		must.Do(s.t, from.node.logs.GetLog(index, entry))
+		args.Entries = append(args.Entries, entry)
+	}
+	_ = from.node.transport.Load().AppendEntries(raft.ServerID(to.id), raft.ServerAddress(to.id), args, new(raft.AppendEntriesResponse))
+}
+
+func (n *simNode) header() raft.RPCHeader {
+	return raft.RPCHeader{ProtocolVersion: raft.ProtocolVersionMax, ID: []byte(n.id), Addr: []byte(n.id)}
+}
+
+// An older release can send a commit index that is its successor's. It says nothing about entries beyond the append.
+func TestFormerLeader_CommitsNoReplacedEntry(t *testing.T) {
+	onlyGuarded(t, "it applies only what was compared", func(t *testing.T, transport transportOf) bool {
+		n1, n2, _ := startFollower(t, transport)
+		entries := []*raft.Log{{Index: 2, Term: 2, Data: []byte("kept")}, {Index: 3, Term: 2, Data: []byte("replaced")}}
+		must.Do(t, n2.append("n1", &raft.AppendEntriesRequest{Term: 2, PrevLogEntry: 1, PrevLogTerm: 1, Entries: entries}))
+		must.Do(t, n2.append("n1", &raft.AppendEntriesRequest{Term: 2, PrevLogEntry: 2, PrevLogTerm: 2, LeaderCommitIndex: 5}))
+		synctest.Wait()
+		return n1.fsm.has("kept") && !n1.fsm.has("replaced")
+	})
+}
+
+func TestFormerLeader_SendsNoEntriesOfALaterTerm(t *testing.T) {
+	simulate(t, 3, nil, func(s *sim) {
+		former, term := s.leader(), s.term()
+		victim, next := s.others(former.id)[0], s.others(former.id)[1]
+		common := s.mustSet(former, "k", "1")
+		s.converge()
+		s.isolate(victim.id)
+		s.mustChange(former, Change{Verb: VerbTransfer, ID: next.id})
+		later := s.mustSet(next, "k", "2")
+		s.net.Heal(former.id, victim.id)
+		s.lateAppend(former, victim, term, common, later)
+		if r := victim.node.report(); r.LastTerm > r.Term { // it couldn't start again
+			t.Errorf("a node in term %d has an entry of term %d", r.Term, r.LastTerm)
+		}
+	})
+}

@@ -114,6 +114,9 @@ func (p *progress) sent(args *raft.AppendEntriesRequest) {
 // transmit sends an append to a follower without waiting for the response. It returns nil if that
 // is not possible now. The caller holds a.mu.
 func (a *earlyAppender) transmit(id raft.ServerID, p *progress, args raft.AppendEntriesRequest) *earlyCall {
+	if a.transport.termEnded(args.Term) {
+		return nil
+	}
 	call := &earlyCall{args: args, done: make(chan struct{})}
 	if p.stream != nil {
 		select {
@@ -135,14 +138,11 @@ func (a *earlyAppender) transmit(id raft.ServerID, p *progress, args raft.Append
 
 // sendCommit sends the commit index to each follower that does not know it yet.
 func (a *earlyAppender) sendCommit() {
-	r := a.transport.raft.Load()
-	term, commit := r.CurrentTerm(), r.CommitIndex()
+	commit := a.transport.raft.Load().CommitIndex()
 	a.mu.Lock()
 	defer a.mu.Unlock()
 	for id, p := range a.known {
-		if p.next.Term == term {
-			a.sendCommitTo(id, p, commit)
-		}
+		a.sendCommitTo(id, p, commit)
 	}
 }
 
@@ -240,7 +240,7 @@ func (a *earlyAppender) restart(id raft.ServerID, args *raft.AppendEntriesReques
 // end is called when the Raft library's append to a follower has finished, and records
 // whether the follower now has the entries. It also adapts the size of messages to the link. Otherwise a backlog on a narrow
 // link would time out again and again, and nothing would be committed.
-func (a *earlyAppender) end(id raft.ServerID, term uint64, success bool, took time.Duration) {
+func (a *earlyAppender) end(id raft.ServerID, success bool, took time.Duration) {
 	a.mu.Lock()
 	defer a.mu.Unlock()
 	p := a.known[id]
@@ -258,8 +258,8 @@ func (a *earlyAppender) end(id raft.ServerID, term uint64, success bool, took ti
 		p.next, p.early, p.committed = raft.AppendEntriesRequest{}, nil, 0
 		return
 	}
-	if r := a.transport.raft.Load(); p.owed && r.CurrentTerm() == term {
-		a.sendCommitTo(id, p, r.CommitIndex())
+	if p.owed {
+		a.sendCommitTo(id, p, a.transport.raft.Load().CommitIndex())
 	}
 }
 
@@ -270,7 +270,7 @@ func (a *earlyAppender) append(id raft.ServerID, target raft.ServerAddress,
 	args *raft.AppendEntriesRequest, resp *raft.AppendEntriesResponse,
 ) (err error) {
 	calls, began := a.begin(id, target, args), time.Now()
-	defer func() { a.end(id, args.Term, err == nil && resp.Success, time.Since(began)) }()
+	defer func() { a.end(id, err == nil && resp.Success, time.Since(began)) }()
 	for _, call := range calls {
 		select {
 		case <-call.done:

@@ -17,16 +17,16 @@ import "github.com/hashicorp/raft"
 // lost its log but not its table begins in the term of the leader that lets it join, not in
 // term 0, so it rejects earlier leaders as well.
 func skipApplied(args *raft.AppendEntriesRequest, applied uint64) {
-	if args.PrevLogEntry > applied || len(args.Entries)+int(args.PrevLogEntry) == 0 {
+	// This node's log may contain entries after the new ones. They were not compared with
+	// the leader's log, so they must not be committed yet. The Raft library would commit them.
+	reach := args.PrevLogEntry + uint64(len(args.Entries))
+	args.LeaderCommitIndex = min(args.LeaderCommitIndex, max(applied, reach))
+	if args.PrevLogEntry > applied || reach == 0 {
 		return
 	}
-	reach := args.PrevLogEntry + uint64(len(args.Entries))
 	known := min(applied, reach) - args.PrevLogEntry
 	args.Entries = args.Entries[known:]
 	args.PrevLogEntry, args.PrevLogTerm = 0, 0 // with 0, the Raft library does not look up the previous entry
-	// This node's log may contain entries after the new ones. They were not compared with
-	// the leader's log, so they must not be committed yet.
-	args.LeaderCommitIndex = min(args.LeaderCommitIndex, max(applied, reach))
 }
 
 // sharesHistory checks what skipApplied relies on, which no longer holds if a majority was rolled back to older disks. After a

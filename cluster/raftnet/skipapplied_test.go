@@ -14,13 +14,13 @@ func TestSkipApplied_TrimsAppliedEntries(t *testing.T) {
 		wantCommit                       uint64
 	}{
 		{"the next entries", 9, 2, 9, 0, 10, 2, 11},
-		{"the next entries, before all is applied", 9, 2, 7, 9, 10, 2, 99},
-		{"entries behind what is committed", 8, 2, 7, 8, 9, 2, 99},
+		{"the next entries, before all is applied", 9, 2, 7, 9, 10, 2, 11},
+		{"entries behind what is committed", 8, 2, 7, 8, 9, 2, 10},
 		{"once more", 7, 2, 7, 0, 8, 2, 9},
 		{"once more, and applied meanwhile", 7, 2, 9, 0, 0, 0, 9},
 		{"in part", 5, 4, 7, 0, 8, 2, 9},
 		{"from the first one", 0, 3, 7, 0, 0, 0, 7},
-		{"a heartbeat", 0, 0, 7, 0, 0, 0, 99},
+		{"a heartbeat", 0, 0, 7, 0, 0, 0, 7},
 		{"no entries", 6, 0, 7, 0, 0, 0, 7},
 	} {
 		args := &raft.AppendEntriesRequest{PrevLogEntry: c.prev, PrevLogTerm: 1, LeaderCommitIndex: 99}
