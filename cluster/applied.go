@@ -263,6 +263,13 @@ func (d *recentRemovals) configure(c raft.Configuration) {
 	}
 }
 
+// isMember reports whether the last applied configuration contains a node.
+func (d *recentRemovals) isMember(id string) bool {
+	d.mu.Lock()
+	defer d.mu.Unlock()
+	return d.members[id]
+}
+
 // since returns the members that were removed after the given time, and when each was
 // removed. The argument "latest" is the newest configuration in the log, which may not be
 // applied yet. A member that is missing only there counts as removed now.

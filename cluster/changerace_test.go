@@ -3,6 +3,7 @@ package cluster
 import (
 	"context"
 	"errors"
+	"strings"
 	"testing"
 	"time"
 
@@ -94,5 +95,27 @@ func TestChange_IsDroppedAfterTimeout(t *testing.T) {
 		if kind, ok := suffrage(leader.node, follower.id); !ok || kind != raft.Voter {
 			t.Error("it was carried out")
 		}
+	})
+}
+
+func TestRemove_NodeRunsUntilItsRemovalIsCommitted(t *testing.T) {
+	inWard(t, 4, nil, func(w *ward) {
+		leader := w.leader()
+		leaving, other := w.others(leader.id)[0], w.others(leader.id)[1]
+		time.Sleep(time.Second)
+		narrowLinks(100_000)(w, leader.id)
+		_, _ = w.set(leader, "k", strings.Repeat("x", 100_000), time.Millisecond) // the removal waits behind this entry
+		go func() { _, _ = w.change(leader, Change{Verb: VerbRemove, ID: leaving.id}) }()
+		time.Sleep(300 * time.Millisecond)
+		w.isolate(leader.id)
+		w.kill(leader.id)
+		time.Sleep(time.Minute)
+		if !other.node.configured(leaving.id) {
+			w.t.Fatal("the removal has arrived: this tests nothing")
+		}
+		if err := leaving.node.Err(); err != nil {
+			w.t.Errorf("%s is still a voter, but has stopped: %v", leaving.id, err)
+		}
+		w.mustSet(other, "k", "v")
 	})
 }

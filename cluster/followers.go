@@ -2,12 +2,9 @@ package cluster
 
 import (
 	"fmt"
-	"slices"
 	"sync"
 	"sync/atomic"
 	"time"
-
-	"github.com/hashicorp/raft"
 )
 
 // followers is what the leader knows about the other nodes in this term. They report their
@@ -213,13 +210,10 @@ func (ms *membership) verdict(from string, node follower) (verdict byte) {
 	return verdict
 }
 
-// removed reports whether a node is missing from the latest configuration. The result is
-// false until that configuration is committed, because it may still be undone.
+// removed reports whether a node's removal is committed, and can't be undone. Raft's GetConfiguration can't tell, because the index
+// that it returns is always 0.
 func (ms *membership) removed(id string) bool {
-	r := ms.raft.Load()
-	f := r.GetConfiguration()
-	return f.Error() == nil && r.CommitIndex() >= f.Index() &&
-		!slices.ContainsFunc(f.Configuration().Servers, func(s raft.Server) bool { return string(s.ID) == id })
+	return !ms.configured(id) && !ms.recentRemovals.isMember(id)
 }
 
 // drop forgets all but the data directory of a node. So if the node comes back, it must keep up

@@ -154,6 +154,9 @@ func (n *Node) serveAsk(ctx context.Context, from string, q askBody) (askRespons
 	if verdict == 0 && follower.differs != 0 { // until a majority says whose state is right, the follower must not serve its own
 		return askResponse{}, errNotExecuted
 	}
+	if verdict == 0 && !n.configured(from) { // its removal may still be undone, but Applied already counts it as removed
+		return askResponse{}, errNotExecuted
+	}
 	if !proven {
 		var err error
 		if p, err = n.freshness.rounds.join(ctx); err != nil {
