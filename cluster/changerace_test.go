@@ -119,3 +119,42 @@ func TestRemove_NodeRunsUntilItsRemovalIsCommitted(t *testing.T) {
 		w.mustSet(other, "k", "v")
 	})
 }
+
+// A node that knows that it has lost its vote never runs for leader. If it alone had that entry, it would also refuse to vote for the
+// others, who still need its vote.
+func TestChange_LeaderDiesAfterReachingOnlyTheLeavingVoter(t *testing.T) {
+	for _, verb := range []Verb{VerbRemove, VerbDemote} {
+		t.Run(string(verb), func(t *testing.T) {
+			inWard(t, 4, nil, func(w *ward) {
+				leader := w.leader()
+				leaving, rest := w.others(leader.id)[0], w.others(leader.id)[1:]
+				time.Sleep(time.Second)
+				goOn := w.logs[leader.id].hang()
+				go func() { _, _ = w.change(leader, Change{Verb: verb, ID: leaving.id}) }()
+				time.Sleep(10 * time.Millisecond)
+				for _, one := range rest {
+					w.net.Cut(leader.id, one.id)
+				}
+				goOn()
+				time.Sleep(time.Millisecond)
+				w.net.Kill(leader.id)
+				w.kill(leader.id)
+				time.Sleep(time.Minute)
+				w.mustSet(rest[0], "k", "v")
+			})
+		})
+	}
+}
+
+func TestChange_LeavingVoterLearnsOfItOnceCommitted(t *testing.T) {
+	for _, size := range []int{2, 3} {
+		simulate(t, size, nil, func(s *sim) {
+			leader := s.leader()
+			leaving := s.others(leader.id)[0]
+			s.mustChange(leader, Change{Verb: VerbDemote, ID: leaving.id})
+			s.mustRead(leaving, "k", "v", s.mustSet(leader, "k", "v"), true)
+			s.mustChange(leader, Change{Verb: VerbRemove, ID: leaving.id})
+			s.mustStop(leaving, ErrRemoved)
+		})
+	}
+}
