@@ -1,16 +1,19 @@
 package cluster
 
 import (
+	"cmp"
 	"context"
 	"encoding/binary"
 	"errors"
 	"fmt"
 	"slices"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"github.com/hashicorp/raft"
 
+	"github.com/holdfastdb/holdfast/cluster/raftstore"
 	"github.com/holdfastdb/holdfast/cluster/wire"
 )
 
@@ -37,6 +40,14 @@ func (n *Node) appliedEverywhere(ctx context.Context, index uint64) (on, missing
 	_ = n.mark.wait(limit, index)
 	latest := n.configuration()
 	removed := n.membership.recentRemovals.since(time.Now().Add(-bound), latest)
+	if loaded := n.membership.recentRemovals.loaded.Load(); loaded != nil && time.Since(*loaded) < bound {
+		reports, _ := n.reports(limit, n.otherMembers())
+		for _, r := range reports {
+			for _, id := range r.RecentlyRemoved {
+				removed[id] = cmp.Or(removed[id], *loaded)
+			}
+		}
+	}
 
 	allReached, failed := context.WithCancel(context.Background())
 	defer failed()
@@ -241,6 +252,22 @@ type recentRemovals struct {
 	mu      sync.Mutex
 	members map[string]bool // the members in the last configuration that was applied
 	left    map[string]time.Time
+	loaded  atomic.Pointer[time.Time] // this node may not know of removals before this time
+}
+
+// load records the configuration in the table, at the start and after a snapshot.
+func (d *recentRemovals) load(machine Machine) error {
+	_, _, stored, _ := machine.Durable()
+	if len(stored) == 0 {
+		return nil
+	}
+	configuration, err := raftstore.DecodeConfiguration(stored)
+	if err != nil {
+		return err
+	}
+	d.loaded.Store(new(time.Now()))
+	d.configure(configuration)
+	return nil
 }
 
 // configure records a committed configuration.

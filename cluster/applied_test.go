@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"slices"
+	"strings"
 	"testing"
 	"time"
 
@@ -143,6 +144,88 @@ func TestApplied_UnknownMemberServesNoStaleReads(t *testing.T) {
 		<-done
 		if got, err := s.read(s.nodes["n4"], "k", 0, false, time.Second); !errors.Is(err, ErrStale) {
 			t.Errorf("n4 still answers %q, %v", got, err)
+		}
+	})
+}
+
+func tinyLog(c *Config) { c.TrailingEntries, c.SnapshotBytes = 1, 1000 }
+
+// restartWithSnapshot makes a node miss a change, and learn of it from a snapshot.
+func (s *sim) restartWithSnapshot(one *simNode, change func()) {
+	compact := func() {
+		for range 3 {
+			s.mustSet(s.leader(), "filler", strings.Repeat("x", 2000))
+			time.Sleep(2 * time.Second)
+		}
+	}
+	compact()
+	s.kill(one.id)
+	compact()
+	change()
+	compact()
+	s.start(one.id)
+	time.Sleep(time.Minute)
+	if one.node.counts.Installed.Load() == 0 {
+		s.t.Fatal("it got no snapshot: this tests nothing")
+	}
+}
+
+func TestApplied_ForgetsANodeThatASnapshotRemoved(t *testing.T) {
+	simulate(t, 4, tinyLog, func(s *sim) {
+		leader := s.leader()
+		late, gone := s.others(leader.id)[0], s.others(leader.id)[1]
+		s.restartWithSnapshot(late, func() {
+			s.mustChange(leader, Change{Verb: VerbRemove, ID: gone.id})
+			s.kill(gone.id)
+		})
+		index, began := s.mustSet(late, "k", "v"), time.Now()
+		if _, _, err := late.node.Applied(s.t.Context(), index); err != nil || time.Since(began) > time.Second {
+			s.t.Errorf("Applied took %s: %v", time.Since(began), err)
+		}
+	})
+}
+
+func TestApplied_WaitsForARemovedNodeThatASnapshotAdded(t *testing.T) {
+	simulate(t, 3, tinyLog, func(s *sim) {
+		leader := s.leader()
+		late, added := s.others(leader.id)[0], s.add("n4")
+		s.restartWithSnapshot(late, func() {
+			s.start(added.id)
+			s.eventually(time.Minute, "it votes", s.isVoter(added.id))
+		})
+		s.mustRead(added, "k", "old", s.mustSet(leader, "k", "old"), true)
+		s.isolate(added.id)
+		s.mustChange(leader, Change{Verb: VerbRemove, ID: added.id})
+		_, missing, err := late.node.Applied(s.t.Context(), s.mustSet(late, "k", "new"))
+		if got, _ := s.read(added, "k", 0, false, time.Millisecond); got == "old" {
+			s.t.Errorf("the removed node serves the old value after Applied returned %v, %v", missing, err)
+		}
+	})
+}
+
+func TestApplied_WaitsForANodeRemovedJustBeforeARestart(t *testing.T) {
+	simulate(t, 4, nil, func(s *sim) {
+		leader := s.leader()
+		through, gone := s.others(leader.id)[0], s.others(leader.id)[1]
+		restartAndApply := func(value string) time.Duration {
+			index := s.mustSet(leader, "k", value)
+			s.mustRead(through, "k", value, index, true)
+			must.Do(t, through.machine.Flush(0, 0))
+			s.kill(through.id)
+			began := time.Now()
+			_, _, err := s.start(through.id).Applied(s.t.Context(), index)
+			must.Do(t, err)
+			return time.Since(began)
+		}
+		if took := restartAndApply("old"); took > 100*time.Millisecond {
+			t.Errorf("without a removal, Applied took %s", took)
+		}
+		s.mustRead(gone, "k", "old", 0, true)
+		s.isolate(gone.id)
+		s.mustChange(leader, Change{Verb: VerbRemove, ID: gone.id})
+		restartAndApply("new")
+		if got, _ := s.read(gone, "k", 0, false, time.Millisecond); got == "old" {
+			t.Error("the removed node serves the old value after Applied has returned")
 		}
 	})
 }
