@@ -229,3 +229,18 @@ func TestApplied_WaitsForANodeRemovedJustBeforeARestart(t *testing.T) {
 		}
 	})
 }
+
+func TestApplied_WaitsForANodeThatHasJustLeft(t *testing.T) {
+	simulate(t, 3, nil, func(s *sim) {
+		leader := s.leader()
+		leaving := s.others(leader.id)[0]
+		s.mustSet(leader, "k", "old")
+		time.Sleep(10*time.Second + time.Millisecond)
+		s.mustChange(leaving, Change{Verb: VerbLeave, ID: leaving.id})
+		s.isolate(leaving.id)
+		s.mustApply(leader, s.mustSet(leader, "k", "new"), leaving.id)
+		if got, _ := s.read(leaving, "k", 0, false, time.Millisecond); got == "old" {
+			s.t.Error("it serves the old value after Applied has returned")
+		}
+	})
+}

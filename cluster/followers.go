@@ -33,6 +33,8 @@ type follower struct {
 	demoted bool
 	// store is the id of the data directory with which the node joined in this term, or 0.
 	store uint64
+	// forgotten is when this leader last forgot what it knew about the node, which may have had a proof then.
+	forgotten time.Time
 	// keepsUpSince is when the node last began to keep up with the log.
 	keepsUpSince time.Time
 	// compared is the index at which the node's state hash was last compared with this
@@ -67,14 +69,14 @@ func (f *followers) reset() {
 }
 
 // silence returns the time since this leader last heard from a node. If it has not heard
-// from the node in this term, the result is the time since the term began.
+// from the node in this term, the result is the time since the term began, or since the node was forgotten.
 func (f *followers) silence(id string) time.Duration {
 	f.mu.Lock()
 	defer f.mu.Unlock()
 	if node := f.nodes[id]; !node.heard.IsZero() {
 		return time.Since(node.heard)
 	}
-	return time.Since(f.began)
+	return min(time.Since(f.began), time.Since(f.nodes[id].forgotten))
 }
 
 // stop records that a process of a node serves no more reads, unless another process of the node has asked
@@ -171,7 +173,7 @@ func (f *followers) countAgreement(voters []string, self string, index uint64) (
 func (f *followers) admit(id string, store uint64) {
 	f.mu.Lock()
 	defer f.mu.Unlock()
-	f.nodes[id] = follower{store: store}
+	f.nodes[id] = follower{store: store, forgotten: time.Now()}
 }
 
 // replaced reports whether another process has joined in this term with the same node id
