@@ -57,9 +57,7 @@ func (fo *formation) joinOrForm() {
 		err := fo.tryJoinOrForm()
 		if err != nil && err.Error() != last {
 			last = err.Error()
-			reason := last
-			fo.waits.Store(&reason)
-			fo.log.Info("not in a cluster yet", "reason", last)
+			fo.noteWaiting(last)
 		}
 		select {
 		case <-fo.ctx.Done():
@@ -67,6 +65,13 @@ func (fo *formation) joinOrForm() {
 		case <-fo.peers.Changed():
 		case <-tick.C:
 		}
+	}
+}
+
+// noteWaiting records why this node is in no cluster yet, and logs a new reason.
+func (fo *formation) noteWaiting(reason string) {
+	if before := fo.waits.Swap(&reason); before == nil || *before != reason {
+		fo.log.Info("not in a cluster yet", "reason", reason)
 	}
 }
 
@@ -94,9 +99,8 @@ func (fo *formation) tryJoinOrForm() error {
 			return fo.blameTakenID(fo.join(ctx, reports))
 		}
 	}
-	unreachable := fo.describeUnreachable(failed)
 	if err := fo.mayForm(); err != nil {
-		if unreachable != nil {
+		if unreachable := fo.describeUnreachable(failed); unreachable != nil {
 			err = fmt.Errorf("%w; %w", err, unreachable)
 		}
 		return fo.blameTakenID(err)
@@ -125,18 +129,23 @@ func (fo *formation) tryJoinOrForm() error {
 	if len(members) < fo.cfg.BootstrapExpect {
 		return fmt.Errorf("found %d of %d nodes%s%s", len(members), fo.cfg.BootstrapExpect, describeMissing(fo.peers.Unreached()), describeDuplicates(fo.peers.Duplicates()))
 	}
-	if unreachable != nil {
-		return unreachable
-	}
-	for _, r := range reports {
-		if !r.WithoutEntries {
-			return fmt.Errorf("node %s is not empty", r.ID)
-		}
+	if err := fo.checkAllEmpty(reports, failed); err != nil {
+		return err
 	}
 	if members[0] != fo.cfg.NodeID {
 		return fmt.Errorf("waiting for %s to form the cluster", members[0])
 	}
 	return fo.form(bootstrapConfiguration(members))
+}
+
+// checkAllEmpty returns an error unless every node has reported an empty log. A silent node may have a cluster's only copy.
+func (fo *formation) checkAllEmpty(reports []report, failed map[string]error) error {
+	for _, r := range reports {
+		if !r.WithoutEntries {
+			return fmt.Errorf("node %s is not empty", r.ID)
+		}
+	}
+	return fo.describeUnreachable(failed)
 }
 
 // describeUnreachable returns an error that says for each node why it did not respond, and what
@@ -211,9 +220,6 @@ func (fo *formation) form(c raft.Configuration) error {
 		}
 		return errors.New("this node is in a cluster already")
 	}
-	if fo.rejoins { // this node was in a cluster that may still exist
-		return errRejoins
-	}
 	if err := fo.setJoinIndex(0); err != nil { // an interrupted join may have set it
 		return err
 	}
@@ -259,6 +265,13 @@ func (fo *formation) serveForm(from string, body []byte) error {
 		return fmt.Errorf("only %s may form this cluster", ids[0])
 	case fo.cfg.BootstrapExpect != 0 && fo.cfg.BootstrapExpect != len(ids):
 		return fmt.Errorf("this node expects %d nodes, not %d", fo.cfg.BootstrapExpect, len(ids))
+	case fo.rejoins: // this node was in a cluster that may still exist
+		return errRejoins
+	}
+	// The sender may have been down since it formed the cluster, and this node may have lost its disk since.
+	if err := fo.checkAllEmpty(fo.reports(fo.ctx, ids)); err != nil && fo.raft.Load() == nil {
+		fo.noteWaiting(fmt.Sprintf("%s wants to form a new cluster, which needs all its nodes to be empty: %v", from, err))
+		return err
 	}
 	return fo.form(c)
 }

@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"os"
 	"path/filepath"
+	"strings"
 	"testing"
 	"time"
 
@@ -122,4 +123,41 @@ func TestFormation_HealedNodeNeverBootstraps(t *testing.T) {
 			}
 		})
 	}
+}
+
+// The node that formed the cluster has been down since, and returns while another one has an empty disk.
+func TestFormation_LateFounderFormsNoSecondCluster(t *testing.T) {
+	returnLateFounder(t, "node n2 is not empty", func(s *sim) { s.net.Cut("n1", "n2") })
+}
+
+// The same happens while nobody reaches the only node that has the data.
+func TestProbe_KeeperAway(t *testing.T) {
+	returnLateFounder(t, "cannot reach n2", func(s *sim) { s.isolate("n2") })
+}
+
+func returnLateFounder(t *testing.T, wantReason string, cut func(*sim)) {
+	bubble(t, 3, nil, func(s *sim) {
+		s.startAll()
+		keeper := s.nodes["n2"]
+		s.eventually(10*time.Second, "the cluster is formed", func() bool {
+			return keeper.node.raft.Load() != nil && s.nodes["n3"].node.raft.Load() != nil
+		})
+		s.kill("n1")
+		s.mustRead(keeper, "k", "v", s.mustSet(s.leader(), "k", "v"), true)
+		s.kill("n3")
+		s.wipe("n3")
+		empty := s.start("n3")
+		time.Sleep(5 * time.Second)
+		cut(s)
+		s.start("n1")
+		time.Sleep(8 * time.Second)
+		if reason := empty.report().Waits; !strings.Contains(reason, wantReason) {
+			t.Errorf("n3 waits because of %q, want %q", reason, wantReason)
+		}
+		s.net.HealAll()
+		time.Sleep(20 * time.Second)
+		for _, one := range s.nodes {
+			s.mustRead(one, "k", "v", 0, true)
+		}
+	})
 }
