@@ -112,7 +112,8 @@ func (fr *freshness) wallMedian(ctx context.Context, timeout time.Duration) (ms,
 	if len(walls) <= len(voters)/2 {
 		return 0, 0, false
 	}
-	return lowerMedian(walls), slices.Max(walls), len(walls) == len(voters)
+	silent := make([]int64, len(voters)-len(walls)) // they count as behind, so that only a majority moves the clock
+	return lowerMedian(append(silent, walls...)), slices.Max(walls), len(silent) == 0
 }
 
 // moveClock advances the log's clock to the lower median of the voters' wall clocks, and

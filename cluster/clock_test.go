@@ -213,3 +213,53 @@ func TestClockGap_NeedsEveryRespondingVoter(t *testing.T) {
 		})
 	}
 }
+
+func TestLogClock_IgnoresTwoWrongClocksOfFive(t *testing.T) {
+	bubble(t, 5, nil, func(s *sim) {
+		s.startAll()
+		leader := s.leader()
+		s.converge()
+		rest := s.others(leader.id)
+		for _, wrong := range rest[:2] {
+			s.kill(wrong.id)
+			wrong.offset = 24 * time.Hour
+			s.start(wrong.id)
+		}
+		for _, far := range rest[2:] {
+			for _, other := range s.others(far.id) {
+				s.net.Delay(far.id, other.id, 15*time.Millisecond)
+			}
+		}
+		time.Sleep(2 * time.Second)
+		s.mustChange(leader, Change{Verb: VerbTransfer, ID: rest[0].id})
+		if ahead := s.drift(s.leader(leader.id)); ahead > time.Second {
+			s.t.Errorf("all voters run, and three have the right time, but the log's clock is %s ahead", ahead)
+		}
+	})
+}
+
+func TestLogClock_NeverGoesBackWithABareMajorityAndASlowClock(t *testing.T) {
+	simulate(t, 5, nil, func(s *sim) {
+		s.mustSet(s.leader(), "k", "v")
+		s.converge()
+		_, _, written := s.leader().machine.Applied()
+		for _, id := range s.ids {
+			s.kill(id)
+		}
+		time.Sleep(time.Hour)
+		s.nodes["n1"].offset = -24 * time.Hour
+		for _, id := range s.ids[:3] {
+			s.start(id)
+		}
+		for _, one := range s.others("") {
+			if now := must.Get(one.node.Read(s.t.Context(), 0, true))(t); now < written {
+				t.Errorf("%s reads at %d ms before the last entry", one.id, written-now)
+			}
+		}
+		s.start("n4") // a majority has the right time now
+		time.Sleep(2 * time.Second)
+		if off := s.drift(s.leader()); off.Abs() > time.Second {
+			t.Errorf("the log's clock is %s off", off)
+		}
+	})
+}
