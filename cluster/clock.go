@@ -24,7 +24,8 @@ const (
 // until it is set.
 //
 // When a node applies an entry, it advances its copy to the time in the entry. If the copy
-// already shows a later time, it does not change, because the clock must never go back.
+// already shows a later time, it does not change, because the clock must never go back. Only
+// limitClockLead corrects a copy that runs fast.
 type logClock struct {
 	mu   sync.Mutex // held while the clock is changed
 	last atomic.Pointer[clockReading]
@@ -56,6 +57,24 @@ func (c *logClock) advance(ms int64) bool {
 	}
 	c.last.Store(&clockReading{ms: ms, at: time.Now()})
 	return true
+}
+
+// maxClockLead is how far a follower's copy of the log's clock may be ahead of the leader's.
+const maxClockLead = 100 * time.Millisecond
+
+// limitClockLead takes back what a follower's monotonic clock has gained on the leader's. The gain would add up for as long as the
+// process runs, and move the log's clock if this node were elected.
+func (fr *freshness) limitClockLead(f *provenFresh) {
+	fr.clock.mu.Lock()
+	defer fr.clock.mu.Unlock()
+	limit := f.now(time.Since(f.sent) + maxClockLead)
+	if fr.clock.now() <= limit {
+		return
+	}
+	leader, _ := fr.leader()
+	if _, _, stamp := fr.machine.Applied(); stamp <= limit && fr.followedTerm(leader) == f.term { // or else the proof is outdated
+		fr.clock.last.Store(&clockReading{ms: limit, at: time.Now()})
+	}
 }
 
 // lowerMedian returns the median. For an even number of values it returns the lower one of

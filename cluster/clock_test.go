@@ -263,3 +263,44 @@ func TestLogClock_NeverGoesBackWithABareMajorityAndASlowClock(t *testing.T) {
 		}
 	})
 }
+
+// A monotonic clock gains time without NTP, and by up to a twelfth while chrony slews it. Fake time has one speed, so the test
+// adds the gain to the node's copy of the log's clock.
+func TestLogClock_IgnoresAFollowerThatRunsFast(t *testing.T) {
+	simulate(t, 3, nil, func(s *sim) {
+		leader := s.leader()
+		fast := s.others(leader.id)[0]
+		for range 120 {
+			s.mustSet(leader, "k", "v")
+			time.Sleep(time.Second)
+			fast.node.clock.advance(fast.node.clock.now() + 1000/12)
+		}
+		time.Sleep(time.Second)
+		now := must.Get(fast.node.Read(s.t.Context(), 0, true))(s.t)
+		if ahead := time.Until(time.UnixMilli(now)); ahead > 2*time.Second {
+			s.t.Errorf("it expires sessions %s early", ahead)
+		}
+		s.mustChange(leader, Change{Verb: VerbTransfer, ID: fast.id})
+		s.mustRead(leader, "k", "w", s.mustSet(fast, "k", "w"), true)
+		if ahead := s.drift(leader); ahead > 2*time.Second {
+			s.t.Errorf("its election has moved the log's clock %s ahead", ahead)
+		}
+	})
+}
+
+// What a leader's clock gains is in committed entries, so it can only be reported.
+func TestLogClock_KeepsWhatAFastLeaderHasCommitted(t *testing.T) {
+	simulate(t, 3, nil, func(s *sim) {
+		fast := s.leader()
+		fast.node.clock.advance(fast.node.clock.now() + 10_000)
+		s.mustSet(fast, "k", "v")
+		_, _, written := fast.machine.Applied()
+		s.mustChange(fast, Change{Verb: VerbTransfer})
+		time.Sleep(2 * time.Second)
+		for _, one := range s.nodes {
+			if now := must.Get(one.node.Read(s.t.Context(), 0, true))(t); now < written || one.node.ClockGap() != 10*time.Second {
+				t.Errorf("%s reads at %d ms after the entry, and reports a gap of %s", one.id, now-written, one.node.ClockGap())
+			}
+		}
+	})
+}
