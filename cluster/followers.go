@@ -107,13 +107,14 @@ func (f *followers) setDemoted(id string, demoted bool) {
 }
 
 // update records the state that a node reports in a request, and returns what is known
-// about the node. It resets keepsUpSince if the node lags, or if more than the given time
+// about the node. It resets keepsUpSince if the node lags or gets no heartbeats, or if more than the given time
 // has passed since its previous request.
 func (f *followers) update(id string, q askBody, leaderApplied uint64, hashes *hashes, silence time.Duration) follower {
 	f.mu.Lock()
 	defer f.mu.Unlock()
 	node, now := f.nodes[id], time.Now()
-	if q.applied+maxLag < leaderApplied || now.Sub(node.heard) > silence {
+	unreached := q.term == 0 && q.process != 0 // it gets no heartbeats; older releases send neither field
+	if unreached || q.applied+maxLag < leaderApplied || now.Sub(node.heard) > silence {
 		node.keepsUpSince = now
 	}
 	node.applied, node.wantsVote, node.level, node.heard, node.proofAge = q.applied, q.wantsVote, q.level, now, q.proofAge

@@ -5,6 +5,8 @@ import (
 	"errors"
 	"log/slog"
 	"math"
+	"net"
+	"os"
 	"slices"
 	"strings"
 	"sync"
@@ -16,6 +18,7 @@ import (
 
 	"github.com/holdfastdb/holdfast/cluster/clusterstatus"
 	"github.com/holdfastdb/holdfast/cluster/testlog"
+	"github.com/holdfastdb/holdfast/cluster/wire"
 	"github.com/holdfastdb/holdfast/internal/testing/must"
 )
 
@@ -365,5 +368,41 @@ func TestJoin_StopsProcessWithDuplicateID(t *testing.T) {
 		// every process with the id.
 		s.mustChange(one, Change{Verb: VerbTransfer, ID: one.id})
 		s.mustSet(leader, "k", "w")
+	})
+}
+
+// firewalled is a network in which a node may be unable to open connections, but still accepts them.
+type firewalled struct {
+	wire.Network
+	blocked *atomic.Bool
+}
+
+func (f firewalled) Dial(ctx context.Context, id, protocol string) (net.Conn, error) {
+	if f.blocked.Load() {
+		return nil, os.ErrDeadlineExceeded
+	}
+	return f.Network.Dial(ctx, id, protocol)
+}
+
+func TestAutopilot_PromotesNoNodeThatItCannotReach(t *testing.T) {
+	var blocked atomic.Bool
+	role := RoleReader
+	simulate(t, 2, func(c *Config) {
+		if c.NodeID == "n1" {
+			c.BootstrapExpect, c.Network = 1, firewalled{c.Network, &blocked}
+		} else {
+			c.BootstrapExpect, c.Role = 0, role
+		}
+	}, func(s *sim) {
+		leader := s.leader()
+		s.mustRead(s.nodes["n2"], "k", "v", s.mustSet(leader, "k", "v"), true)
+		s.kill("n2")
+		role = RoleVoter
+		blocked.Store(true)
+		s.start("n2")
+		time.Sleep(30 * time.Second)
+		s.mustSet(leader, "k", "w")
+		blocked.Store(false)
+		s.eventually(10*time.Second, "it has a vote", s.isVoter("n2"))
 	})
 }
