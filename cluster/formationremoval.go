@@ -62,10 +62,13 @@ func (fo *formation) askReportedLeader(leaderless time.Duration) {
 
 // sameCluster reports whether a report is from this node's cluster. A node that has applied
 // nothing does not know its cluster's id; it then accepts reports from the members of its
-// configuration.
+// configuration. Before its first entry or snapshot, it accepts any report, unless it hears from a leader.
 func (fo *formation) sameCluster(r report) bool {
 	if ours := fo.machine.Cluster(); ours != 0 {
 		return r.Cluster == ours
+	}
+	if len(fo.configuredIDs()) == 0 {
+		return time.Since(fo.raft.Load().LastContact()) > fo.cfg.scaled(removalInterval)
 	}
 	return fo.configured(r.ID)
 }

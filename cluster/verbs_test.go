@@ -406,3 +406,21 @@ func TestAutopilot_PromotesNoNodeThatItCannotReach(t *testing.T) {
 		s.eventually(10*time.Second, "it has a vote", s.isVoter("n2"))
 	})
 }
+
+// A node has an empty log until its first snapshot is complete.
+func TestRemove_NodeWithEmptyLogStops(t *testing.T) {
+	inWard(t, 3, nil, func(w *ward) {
+		leader, joining := w.leader(), w.add("n4")
+		w.net.Delay(leader.id, joining.id, 50*time.Millisecond)
+		w.start(joining.id)
+		w.eventually(10*time.Second, "it has joined", func() bool { return joining.node.raft.Load() != nil })
+		w.kill(joining.id)
+		if last, _ := joining.stores.LastIndex(); last != 0 {
+			w.t.Fatal("it has entries: this tests nothing")
+		}
+		w.mustChange(leader, Change{Verb: VerbRemove, ID: joining.id})
+		time.Sleep(10 * time.Second)
+		w.start(joining.id)
+		w.mustStop(joining, ErrRemoved)
+	})
+}
