@@ -313,3 +313,23 @@ func TestClose_DoesNotWaitForHungPeers(t *testing.T) {
 		}
 	})
 }
+
+// After its shutdown, Raft doesn't complete the futures of entries that wait for the state machine.
+func TestClose_ReturnsAfterASlowApply(t *testing.T) {
+	for _, reason := range []error{nil, ErrDiverged} {
+		simulate(t, 1, nil, func(s *sim) {
+			leader := s.leader()
+			node := leader.node
+			time.AfterFunc(3*time.Second, leader.machine.pause())
+			for range 40 { // before each one, Raft chooses at random between it and the shutdown
+				node.tasks.Go(func() { _, _ = node.commit([][]byte{[]byte("r set k v")}) })
+				time.Sleep(time.Millisecond)
+			}
+			if reason != nil {
+				node.stop(reason)
+			}
+			defer time.AfterFunc(time.Minute, func() { t.Error("Close still waits") }).Stop()
+			s.kill(leader.id)
+		})
+	}
+}
