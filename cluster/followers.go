@@ -45,6 +45,8 @@ type follower struct {
 	comparedAt time.Time
 	equal      bool
 	differs    uint64
+	// overruled is set once a majority has found the node's state wrong. It then says nothing about this leader's.
+	overruled bool
 }
 
 // compare records whether the follower's state hash at the given index equals this
@@ -53,7 +55,7 @@ func (f *follower) compare(index uint64, equal bool) {
 	f.compared, f.equal = index, equal
 	switch {
 	case equal:
-		f.differs = 0
+		f.differs, f.overruled = 0, false
 	case f.differs == 0:
 		f.differs = index
 	}
@@ -162,11 +164,19 @@ func (f *followers) countAgreement(voters []string, self string, index uint64) (
 		switch {
 		case id == self || node.equal && node.compared >= index:
 			agree++
-		case node.differs != 0:
+		case node.differs != 0 && !node.overruled:
 			differ++
 		}
 	}
 	return agree, differ
+}
+
+func (f *followers) overrule(id string) {
+	f.mu.Lock()
+	defer f.mu.Unlock()
+	node := f.nodes[id]
+	node.overruled = true
+	f.nodes[id] = node
 }
 
 // admit records the data directory with which a node joined in this term, and forgets what is
@@ -207,6 +217,7 @@ func (ms *membership) verdict(from string, node follower) (verdict byte) {
 	switch {
 	case agree >= majority:
 		verdict |= verdictDiverged
+		ms.followers.overrule(from)
 	case differ >= majority:
 		ms.stop(fmt.Errorf("%w: the state of %d of %d voters differs from this leader's", ErrDiverged, differ, len(voters)))
 	}

@@ -46,3 +46,18 @@ func TestStateHash_OlderComparisonsDoNotCount(t *testing.T) {
 		t.Errorf("an archive has made it equal: %+v", healed)
 	}
 }
+
+func TestStateHash_OverruledNodeDoesNotCountAgainstTheLeader(t *testing.T) {
+	simulate(t, 3, nil, func(s *sim) {
+		leader := s.leader()
+		for _, one := range s.others(leader.id) {
+			s.spoil(one)
+			s.mustSet(leader, "k", one.id)
+			time.Sleep(10 * time.Second)
+		}
+		s.mustStop(s.others(leader.id)[0], ErrDiverged)
+		if err := leader.node.Err(); err != nil {
+			s.t.Errorf("the only node with the right state has stopped: %v", err)
+		}
+	})
+}
