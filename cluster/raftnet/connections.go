@@ -76,14 +76,18 @@ func Address(id string, joinIndex uint64) raft.ServerAddress {
 	return raft.ServerAddress(id + "#" + strconv.FormatUint(joinIndex, 10))
 }
 
-// forEntries is a suffix for addresses. The Raft library has one pool per address, so entries and snapshots get their own
+// forEntries is a suffix for addresses. The Raft library has one pool per address, so entries get their own
 // connections. Otherwise, a heartbeat can find the pool empty, and wait longer than the lease for a TLS handshake on a
 // full link. Heartbeats share the votes' pool, so that a new leader needs no handshake either.
 const forEntries = " (entries)"
 
+// forSnapshot names a pool that is always empty. An idle connection may have broken during the export, which would waste it.
+const forSnapshot = " (snapshot)"
+
 // splitAddress returns the id and the join index in an address.
 func splitAddress(address raft.ServerAddress) (id string, joinIndex uint64, err error) {
-	id, index, joined := strings.Cut(strings.TrimSuffix(string(address), forEntries), "#")
+	bare, _, _ := strings.Cut(string(address), " ") // without the name of the pool
+	id, index, joined := strings.Cut(bare, "#")
 	if joined {
 		joinIndex, err = strconv.ParseUint(index, 10, 64)
 	}

@@ -4,6 +4,8 @@ import (
 	"io"
 	"time"
 
+	"github.com/hashicorp/raft"
+
 	"github.com/holdfastdb/holdfast/cluster/wire"
 )
 
@@ -17,6 +19,7 @@ import (
 type incomingSnapshot struct {
 	data      io.Reader
 	leader    string
+	term      uint64
 	transport *Transport
 }
 
@@ -24,7 +27,7 @@ func (s *incomingSnapshot) Read(p []byte) (int, error) {
 	done := make(chan struct{})
 	defer close(done)
 	watch := time.AfterFunc(s.transport.timeout, func() {
-		for s.transport.hearsLeader() {
+		for s.transport.hearsLeader(s.term) {
 			select {
 			case <-done:
 				return
@@ -37,10 +40,21 @@ func (s *incomingSnapshot) Read(p []byte) (int, error) {
 	return s.data.Read(p)
 }
 
-// hearsLeader reports whether the leader has sent a message within the timeout of a call.
-func (g *Transport) hearsLeader() bool {
+// discardOutdated rejects a snapshot of an earlier term, and reports whether it did. Raft would give the same response, but would
+// first read the whole snapshot in its main loop.
+func (g *Transport) discardOutdated(rpc raft.RPC, args *raft.InstallSnapshotRequest) bool {
 	r := g.raft.Load()
-	return r != nil && time.Since(r.LastContact()) < g.timeout
+	return r != nil && args.Term < r.CurrentTerm() && g.tasks.Go(func() {
+		_, err := io.Copy(io.Discard, rpc.Reader)
+		rpc.Respond(&raft.InstallSnapshotResponse{Term: r.CurrentTerm()}, err)
+	})
+}
+
+// hearsLeader reports whether the leader of a term has sent a message within the timeout of a call. A later leader's
+// heartbeats don't count, because Raft also reads a former leader's snapshot to its end, only to discard it.
+func (g *Transport) hearsLeader(term uint64) bool {
+	r := g.raft.Load()
+	return r != nil && r.CurrentTerm() == term && time.Since(r.LastContact()) < g.timeout
 }
 
 // interrupt makes reads from another node fail. The Raft library then closes those connections.

@@ -1,0 +1,217 @@
+package cluster
+
+import (
+	"bytes"
+	"io"
+	"testing"
+	"testing/synctest"
+	"time"
+
+	"github.com/hashicorp/raft"
+
+	"github.com/holdfastdb/holdfast/cluster/raftnet"
+	"github.com/holdfastdb/holdfast/internal/testing/must"
+)
+
+// script gives each phase the listed durations, one after another, and then no time at all.
+type script map[string][]time.Duration
+
+func (s script) takes(phase, _ string) (d time.Duration) {
+	if len(s[phase]) > 0 {
+		d, s[phase] = s[phase][0], s[phase][1:]
+	}
+	return d
+}
+
+// outgrowLog writes until an absent node needs a snapshot.
+func (l *largeSim) outgrowLog() (leader *simNode) {
+	leader = l.leader()
+	for range 40 {
+		l.mustSet(leader, "k", "v")
+		time.Sleep(250 * time.Millisecond)
+	}
+	return leader
+}
+
+// beginExport makes the leader export a snapshot for n3.
+func (l *largeSim) beginExport() (leader *simNode) {
+	if l.leader().id == "n3" {
+		l.mustChange(l.leader(), Change{Verb: VerbTransfer})
+	}
+	time.Sleep(time.Second)
+	l.crash("n3")
+	time.Sleep(time.Second) // the leader retries an empty append, which will leave a connection in the pool
+	leader = l.outgrowLog()
+	l.start("n3")
+	l.eventually(time.Second, "an export", func() bool { active, _ := l.count(exporting); return active == 1 })
+	return leader
+}
+
+func (l *largeSim) awaitExports() {
+	l.eventually(time.Minute, "the exports end", func() bool { active, _ := l.count(exporting); return active == 0 })
+}
+
+func (l *largeSim) mustTolerate(leader *simNode, lost string, through *simNode) {
+	l.t.Helper()
+	if status := must.Get(leader.node.Status(l.t.Context()))(l.t); status.FailureTolerance != 1 {
+		l.t.Fatalf("this tests nothing: %+v", status)
+	}
+	l.crash(lost)
+	began := time.Now()
+	if _, err := l.set(through, "k", "w", 2*time.Minute); err != nil || time.Since(began) > 5*time.Second {
+		l.t.Errorf("a write took %s: %v", time.Since(began), err)
+	}
+}
+
+// The export for a node's former data directory ends after the new one has become a voter, all in one term.
+func TestSlowSnapshot_WipedNodeGetsNoneForItsFormerSelf(t *testing.T) {
+	simulateLarge(t, 3, script{exporting: {20 * time.Second}, sending: {0, time.Minute}}.takes, func(l *largeSim) {
+		leader := l.beginExport()
+		l.crash("n3")
+		l.wipe("n3")
+		l.start("n3")
+		l.awaitExports()
+		time.Sleep(time.Second)
+		l.mustTolerate(leader, l.others(leader.id)[0].id, leader)
+	})
+}
+
+// A leader that is cut off steps down, but stays in its term.
+func TestSlowSnapshot_IsolatedFormerLeaderSendsNone(t *testing.T) {
+	simulateLarge(t, 3, script{exporting: {20 * time.Second}, sending: {0, time.Minute}}.takes, func(l *largeSim) {
+		former := l.beginExport()
+		l.isolate(former.id)
+		next := l.leader(former.id)
+		l.awaitExports()
+		time.Sleep(2 * time.Second)
+		l.net.HealAll()
+		time.Sleep(2 * time.Second)
+		l.mustTolerate(next, next.id, former)
+	})
+}
+
+// After an error, the Raft library chooses at random between stopping and another export.
+func TestSlowSnapshot_FormerLeaderExportsOnce(t *testing.T) {
+	simulateLarge(t, 3, script{exporting: {20 * time.Second}}.takes, func(l *largeSim) {
+		former := l.beginExport()
+		l.mustSet(former, "k", "w")
+		l.mustChange(former, Change{Verb: VerbTransfer})
+		time.Sleep(25 * time.Second)
+		if exports := former.node.counts.Exported.Load(); exports != 1 {
+			l.t.Errorf("%d exports", exports)
+		}
+	})
+}
+
+// The restart breaks the leader's idle connections.
+func TestSlowSnapshot_RestartOfTheReceiverWastesNoExport(t *testing.T) {
+	simulateLarge(t, 3, script{exporting: {20 * time.Second}}.takes, func(l *largeSim) {
+		leader := l.beginExport()
+		l.crash("n3")
+		l.start("n3")
+		l.converge()
+		if exports := leader.node.counts.Exported.Load(); exports != 1 {
+			l.t.Errorf("%d exports", exports)
+		}
+	})
+}
+
+// Before its first snapshot, a node knows neither its cluster's id nor any members.
+func TestSlowSnapshot_RemovedNewcomerStops(t *testing.T) {
+	simulateLarge(t, 3, script{exporting: {time.Minute}}.takes, func(l *largeSim) {
+		leader := l.outgrowLog()
+		l.start(l.add("n4").id)
+		time.Sleep(2 * time.Second)
+		l.mustChange(leader, Change{Verb: VerbRemove, ID: "n4"})
+		l.mustChange(leader, Change{Verb: VerbTransfer})
+		l.mustStop(l.nodes["n4"], ErrRemoved)
+		l.crash("n4")
+		l.awaitExports()
+		l.start("n4") // now no leader contacts it
+		l.mustStop(l.nodes["n4"], ErrRemoved)
+	})
+}
+
+// trickleSnapshot sends n1 a snapshot of ten parts, with a pause after each. It reports how many got through.
+func (e *elector) trickleSnapshot(term uint64, pause func()) (parts int) {
+	const part = 2 << 20 // more than the buffers hold
+	r, w := io.Pipe()
+	go func() {
+		_ = r.CloseWithError(e.InstallSnapshot("n1", "n1", &raft.InstallSnapshotRequest{
+			RPCHeader: e.header(), SnapshotVersion: raft.SnapshotVersionMax, Term: term, LastLogIndex: 5, LastLogTerm: 2, Size: 1 << 30,
+			Configuration: raft.EncodeConfiguration(raft.Configuration{}),
+		}, new(raft.InstallSnapshotResponse), r))
+	}()
+	defer w.CloseWithError(io.ErrUnexpectedEOF)
+	for ; parts < 10; parts++ {
+		if _, err := io.Copy(w, bytes.NewReader(make([]byte, part))); err != nil {
+			break
+		}
+		pause()
+	}
+	return parts
+}
+
+// An older release sends such a snapshot, for example during a rolling upgrade.
+func TestSlowSnapshot_OfAnEarlierTermDelaysNoAppend(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		_, n2, n3 := startFollower(t, guardedTransport)
+		must.Do(t, n3.append("n1", &raft.AppendEntriesRequest{Term: 3}))
+		sent := make(chan int)
+		go func() { sent <- n2.trickleSnapshot(2, func() { time.Sleep(time.Second) }) }()
+		synctest.Wait()
+		began := time.Now()
+		if err := n3.append("n1", &raft.AppendEntriesRequest{Term: 3, PrevLogEntry: 1, PrevLogTerm: 1}); err != nil || time.Since(began) > 0 {
+			t.Errorf("the append took %s: %v", time.Since(began), err)
+		}
+		<-sent
+	})
+}
+
+func TestSlowSnapshot_OfALaterTermSurvivesStalls(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		_, _, n3 := startFollower(t, guardedTransport)
+		parts := n3.trickleSnapshot(3, func() {
+			for range 20 {
+				must.Do(t, n3.append("n1", &raft.AppendEntriesRequest{Term: 3}))
+				time.Sleep(raftnet.CallTimeout / 10)
+			}
+		})
+		if parts != 10 {
+			t.Errorf("the transfer ended after %d parts", parts)
+		}
+	})
+}
+
+// An export can outlast the leadership. The receiver would handle no entries while it discards that snapshot.
+func TestSnapshot_FormerLeaderDoesNotBlockAFollower(t *testing.T) {
+	simulateLarge(t, 3, script{exporting: {20 * time.Second}, sending: {0, time.Minute}}.takes, func(l *largeSim) {
+		former := l.beginExport()
+		l.mustChange(former, Change{Verb: VerbTransfer})
+		next := l.leader(former.id)
+		l.awaitExports()
+		time.Sleep(time.Second)
+		l.isolate(former.id)
+		if _, err := l.set(next, "k", "w", time.Second); err != nil {
+			t.Error(err)
+		}
+	})
+}
+
+// The sender may not know that it was deposed, or may run an older release.
+func TestSnapshot_NextLeadersHeartbeatsKeepNoTransferAlive(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		_, n2, n3 := startFollower(t, guardedTransport)
+		must.Do(t, n3.append("n1", &raft.AppendEntriesRequest{Term: 3}))
+		n2.sendStalledSnapshot(t)
+		for range 15 {
+			must.Do(t, n3.append("n1", &raft.AppendEntriesRequest{Term: 3}))
+			time.Sleep(raftnet.CallTimeout / 10)
+		}
+		began := time.Now()
+		must.Do(t, n3.append("n1", &raft.AppendEntriesRequest{Term: 3, PrevLogEntry: 1, PrevLogTerm: 1}))
+		if took := time.Since(began); took > 0 {
+			t.Errorf("the append waited for %s, until the heartbeats had stopped", took)
+		}
+	})
+}
