@@ -215,3 +215,18 @@ func TestSnapshot_NextLeadersHeartbeatsKeepNoTransferAlive(t *testing.T) {
 		}
 	})
 }
+
+// A node notices the leader's death during an import, but Raft would start that election only after the import.
+func TestDeadLeader_ImportingVoterDoesNotDeposeTheSuccessor(t *testing.T) {
+	simulateLarge(t, 5, script{exporting: {time.Second}, importing: {10 * time.Second}}.takes, func(l *largeSim) {
+		dead := l.beginExport()
+		time.Sleep(3 * time.Second)
+		l.crash(dead.id)
+		l.mustSet(l.leader(), "k", "v")
+		term := l.term()
+		time.Sleep(30 * time.Second)
+		if now := l.term(); now != term {
+			t.Errorf("the term rose from %d to %d", term, now)
+		}
+	})
+}

@@ -38,7 +38,13 @@ func (g *Transport) watchLeader() {
 func (g *Transport) startElection() {
 	started := make(chan raft.RPCResponse, 1)
 	now := &raft.TimeoutNowRequest{RPCHeader: raft.RPCHeader{ProtocolVersion: raft.ProtocolVersionMax}}
-	g.enqueue(raft.RPC{Command: now, RespChan: started})
+	select {
+	case g.consume <- raft.RPC{Command: now, RespChan: started}:
+	case <-time.After(g.turn): // Raft is busy, perhaps with a snapshot, and a late election would depose the next leader
+		return
+	case <-g.stop:
+		return
+	}
 	select {
 	case <-started:
 	case <-g.stop:
