@@ -61,7 +61,7 @@ var (
 	// still needs.
 	ErrCorrupt = raftstore.ErrCorrupt
 	// ErrDiverged: this node's state differs from the leader's.
-	ErrDiverged = raftstore.ErrDiverged
+	ErrDiverged = errors.New("this node's state differs from the cluster's")
 	// ErrOtherHistory: this node has applied entries that the cluster doesn't have. Its data is intact.
 	ErrOtherHistory = errors.New("this node has writes that the cluster has lost")
 	// ErrIdentity: identity.json is damaged. Only Open returns it.

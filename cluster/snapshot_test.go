@@ -230,3 +230,62 @@ func TestDeadLeader_ImportingVoterDoesNotDeposeTheSuccessor(t *testing.T) {
 		}
 	})
 }
+
+// delaySnapshot exports the leader's current state. The returned function sends it, and reports whether it was acknowledged.
+func (s *sim) delaySnapshot(leader, to *simNode) (send func() bool) {
+	must.Do(s.t, leader.machine.Flush(0, 0))
+	var archive bytes.Buffer
+	index, term, configuration, configurationIndex, err := leader.machine.Export(&archive)
+	must.Do(s.t, err)
+	args := &raft.InstallSnapshotRequest{
+		RPCHeader: leader.header(), SnapshotVersion: raft.SnapshotVersionMax, Term: term, LastLogIndex: index, LastLogTerm: term,
+		Size: int64(archive.Len()), Configuration: configuration, ConfigurationIndex: configurationIndex,
+	}
+	return func() bool {
+		var response raft.InstallSnapshotResponse
+		data := bytes.NewReader(archive.Bytes())
+		err := leader.node.transport.Load().InstallSnapshot(raft.ServerID(to.id), raft.ServerAddress(to.id), args, &response, data)
+		return err == nil && response.Success
+	}
+}
+
+// A snapshot arrives late, while newer entries are committed but not yet applied. Its import queues behind them.
+func TestSnapshot_LateOneKeepsQueuedEntries(t *testing.T) {
+	simulate(t, 3, nil, func(s *sim) {
+		leader := s.leader()
+		one := s.others(leader.id)[0]
+		time.AfterFunc(time.Second, one.machine.pause())
+		s.mustSet(leader, "k", "old")
+		send := s.delaySnapshot(leader, one)
+		index := s.mustSet(leader, "k", "new")
+		time.Sleep(500 * time.Millisecond)
+		send()
+		s.mustRead(one, "k", "new", index, true)
+	})
+}
+
+// A snapshot is repeated while the log has a valid entry beyond it. An import would also make Raft forget that entry's members.
+func TestSnapshot_RepeatedOneIsOnlyAcknowledged(t *testing.T) {
+	inWard(t, 5, nil, func(w *ward) {
+		leader := w.leader()
+		one, rest := w.others(leader.id)[0], w.others(leader.id)[1:]
+		w.mustSet(leader, "k", "v")
+		w.converge()
+		send := w.delaySnapshot(leader, one)
+		for _, other := range rest {
+			time.AfterFunc(time.Second, w.logs[other.id].hang())
+		}
+		removal := leader.node.raft.Load().RemoveServer(raft.ServerID(rest[0].id), 0, 0)
+		synctest.Wait()
+		for range 2 {
+			if !send() {
+				t.Error("the snapshot was rejected, so the leader would send it again")
+			}
+		}
+		must.Do(t, removal.Error())
+		w.mustRead(one, "k", "w", w.mustSet(leader, "k", "w"), true)
+		if one.node.configured(rest[0].id) {
+			t.Error("the node has forgotten the removal")
+		}
+	})
+}

@@ -9,6 +9,29 @@ import (
 	"github.com/holdfastdb/holdfast/cluster/wire"
 )
 
+// receiveSnapshot passes a snapshot to Raft and waits for the import, so that the next request is compared with the new state.
+//
+// It rejects a snapshot of an earlier term, and only acknowledges one whose entries this node has applied. Raft would read both in
+// its main loop. It would also import the latter, and forget the membership changes that follow it in the log.
+func (g *Transport) receiveSnapshot(rpc raft.RPC, args *raft.InstallSnapshotRequest) {
+	if r := g.raft.Load(); r != nil && (args.Term < r.CurrentTerm() || args.LastLogIndex <= g.applied()) {
+		g.tasks.Go(func() {
+			_, err := io.Copy(io.Discard, rpc.Reader)
+			term := r.CurrentTerm()
+			rpc.Respond(&raft.InstallSnapshotResponse{Term: term, Success: args.Term >= term}, err)
+		})
+		return
+	}
+	data := &incomingSnapshot{data: rpc.Reader, leader: string(args.ID), term: args.Term, transport: g}
+	imported := make(chan raft.RPCResponse, 1)
+	g.enqueue(raft.RPC{Command: args, Reader: data, RespChan: imported})
+	select {
+	case result := <-imported:
+		rpc.Respond(result.Response, result.Error)
+	case <-g.stop:
+	}
+}
+
 // incomingSnapshot is the data of a snapshot that the leader is sending. The Raft library reads
 // it in its main loop, without a deadline, and handles no vote until it's done. If the leader's
 // machine failed during the transfer, the cluster could have no leader until TCP noticed.
@@ -38,16 +61,6 @@ func (s *incomingSnapshot) Read(p []byte) (int, error) {
 	})
 	defer watch.Stop()
 	return s.data.Read(p)
-}
-
-// discardOutdated rejects a snapshot of an earlier term, and reports whether it did. Raft would give the same response, but would
-// first read the whole snapshot in its main loop.
-func (g *Transport) discardOutdated(rpc raft.RPC, args *raft.InstallSnapshotRequest) bool {
-	r := g.raft.Load()
-	return r != nil && args.Term < r.CurrentTerm() && g.tasks.Go(func() {
-		_, err := io.Copy(io.Discard, rpc.Reader)
-		rpc.Respond(&raft.InstallSnapshotResponse{Term: r.CurrentTerm()}, err)
-	})
 }
 
 // hearsLeader reports whether the leader of a term has sent a message within the timeout of a call. A later leader's

@@ -46,8 +46,6 @@ var (
 	// ErrCorrupt means that the log's file is damaged, or does not belong to the state
 	// machine's table in the same data directory.
 	ErrCorrupt = errors.New("the log is corrupt")
-	// ErrDiverged means that this node's state differs from the leader's.
-	ErrDiverged = errors.New("this node's state differs from the cluster's")
 )
 
 // Open verifies raft.db in dir, with all entries, and opens it.

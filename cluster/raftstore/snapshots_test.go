@@ -50,7 +50,7 @@ func newTestSnapshots(t *testing.T) (s *SnapshotStore, m *memoryTable, applied *
 	m, applied, failed = new(memoryTable), new(uint64), new(error)
 	fail := func(err error) { *failed = err }
 	s = must.Get(OpenSnapshots(t.TempDir(), SnapshotConfig{
-		Running: t.Context(), Counts: new(SnapshotCounts), Machine: m, Logs: raft.NewInmemStore(),
+		Running: t.Context(), Counts: new(SnapshotCounts), Machine: m,
 		Applied: func() uint64 { return *applied }, Watch: NewWatchdog(time.Minute, fail), Fail: fail,
 	}))(t)
 	return s, m, applied, failed
@@ -157,22 +157,9 @@ func TestSnapshots_RejectOlderSnapshot(t *testing.T) {
 	*applied = 8
 	sink, _ := s.Create(1, 7, 2, raft.Configuration{}, 1, nil)
 	_, _ = io.WriteString(sink, "an archive")
-	if err := sink.Close(); err == nil || !strings.Contains(err.Error(), "older") {
+	must.Do(t, sink.Close())
+	if _, _, err := s.Open(sink.ID()); err == nil || !strings.Contains(err.Error(), "not newer") {
 		t.Error(err)
-	}
-}
-
-func TestSnapshots_RepeatWithLongerLogIsDivergence(t *testing.T) {
-	s, _, _, failed := newTestSnapshots(t)
-	s.Installed(7)
-	s.Installed(7)
-	if *failed != nil {
-		t.Errorf("an answer that was lost is no divergence: %v", *failed)
-	}
-	must.Do(t, s.Logs.StoreLog(&raft.Log{Index: 9}))
-	s.Installed(7)
-	if !errors.Is(*failed, ErrDiverged) {
-		t.Error(*failed)
 	}
 }
 
