@@ -3,6 +3,7 @@ package cluster
 import (
 	"bytes"
 	"io"
+	"strings"
 	"testing"
 	"testing/synctest"
 	"time"
@@ -286,6 +287,40 @@ func TestSnapshot_RepeatedOneIsOnlyAcknowledged(t *testing.T) {
 		w.mustRead(one, "k", "w", w.mustSet(leader, "k", "w"), true)
 		if one.node.configured(rest[0].id) {
 			t.Error("the node has forgotten the removal")
+		}
+	})
+}
+
+// A follower begins a snapshot of its own while it receives the leader's. Raft finishes the older one last, and must not
+// take its index for the end of the log, by which the node votes.
+func TestSnapshot_OwnOneDuringTransferKeepsLastIndex(t *testing.T) {
+	simulate(t, 3, func(c *Config) { c.TrailingEntries = 1 }, func(s *sim) {
+		leader := s.leader()
+		one := s.others(leader.id)[0]
+		s.mustSet(leader, "k", "v")
+		s.converge()
+		s.isolate(one.id)
+		s.mustSet(leader, "k", "w")
+		time.Sleep(time.Second)
+		var index uint64
+		for range 20 {
+			index = s.mustSet(leader, "k", strings.Repeat("v", 50_000))
+		}
+		must.Do(t, leader.node.raft.Load().Snapshot().Error())
+		s.net.HealAll()
+		s.net.Limit(leader.id, one.id, 500_000)
+		s.eventually(time.Minute, "a transfer", func() bool { return leader.node.transport.Load().SendsSnapshot(one.id) })
+		time.Sleep(time.Second)
+		_ = one.node.raft.Load().Snapshot().Error()
+		s.converge()
+		time.Sleep(5 * time.Second)
+		if last := one.node.raft.Load().LastIndex(); last < index {
+			t.Errorf("the node has applied entry %d, but says that its log ends at %d", index, last)
+		}
+		s.mustSet(leader, "k", "last")
+		s.converge()
+		if sent := leader.node.counts.Exported.Load(); sent != 1 {
+			t.Errorf("%d snapshots were sent", sent)
 		}
 	})
 }
