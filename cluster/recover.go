@@ -61,7 +61,7 @@ var ErrEmptyLog = errors.New("this node's log is empty: it has nothing to recove
 // it at the same time.
 type Recovery struct {
 	machine Machine
-	logs    raft.LogStore
+	logs    *raftstore.LogStore
 	stable  raft.StableStore
 	close   func() error
 	summary RecoverySummary
@@ -88,11 +88,11 @@ func OpenRecovery(dir string, machine Machine, readOnly bool) (*Recovery, error)
 	return r, nil
 }
 
-func newRecovery(id string, machine Machine, logs raft.LogStore, stable raft.StableStore, closing func() error) (*Recovery, error) {
+func newRecovery(id string, machine Machine, file raft.LogStore, stable raft.StableStore, closing func() error) (*Recovery, error) {
 	// If the disk hangs, this watchdog does nothing. The operator, who is waiting for the
 	// result, can end the process.
 	watch, tell := raftstore.NewWatchdog(time.Hour, func(error) {}), func(error) {}
-	logs, stable = raftstore.NewLogStore(logs, 0, watch, tell), raftstore.NewVoteStore(stable, watch, tell)
+	logs, stable := raftstore.NewLogStore(file, 0, watch, tell), raftstore.NewVoteStore(stable, watch, tell)
 	r := &Recovery{machine: machine, logs: logs, stable: stable, close: closing, summary: RecoverySummary{NodeID: id, Cluster: machine.Cluster()}}
 	if empty, err := raftstore.Empty(logs, stable); err != nil {
 		return nil, err
@@ -117,7 +117,7 @@ func (r *Recovery) readSummary() error {
 		r.summary.CompleteUntil = time.UnixMilli(stamp)
 	}
 	r.summary.Index, r.summary.Term = durable, term
-	err := r.each(durable+1, func(l *raft.Log) error {
+	err := r.each(func(l *raft.Log) error {
 		r.summary.Index, r.summary.Term = l.Index, l.Term
 		switch l.Type {
 		case raft.LogConfiguration:
@@ -161,10 +161,13 @@ func (r *Recovery) readSummary() error {
 	return err
 }
 
-// each calls a function for every entry from the given index to the end of the log. The
-// state machine has applied all earlier entries. It is an error if the log begins after
-// the given index, because entries are then missing.
-func (r *Recovery) each(first uint64, do func(*raft.Log) error) error {
+// each calls a function for every entry that follows the table, unless a snapshot has replaced the log. It is an error if
+// entries are missing between the table and the log.
+func (r *Recovery) each(do func(*raft.Log) error) error {
+	durable, term, _, _ := r.machine.Durable()
+	if r.logs.Contradicts(durable, term) {
+		return nil
+	}
 	lowest, err := r.logs.FirstIndex()
 	if err != nil {
 		return fmt.Errorf("read the log: %w", err)
@@ -173,11 +176,11 @@ func (r *Recovery) each(first uint64, do func(*raft.Log) error) error {
 	if err != nil {
 		return fmt.Errorf("read the log: %w", err)
 	}
-	if lowest > first {
+	if lowest > durable+1 {
 		return fmt.Errorf("the log begins at entry %d, but the table ends at %d: the table does not belong to this log; use another survivor",
-			lowest, first-1)
+			lowest, durable)
 	}
-	for index := first; index <= last; index++ {
+	for index := durable + 1; index <= last; index++ {
 		var l raft.Log
 		if err := r.logs.GetLog(index, &l); err != nil {
 			return fmt.Errorf("read entry %d: %w", index, err)
@@ -197,8 +200,11 @@ func (r *Recovery) Recover() (cluster uint64, err error) {
 	if err := r.clearJoinIndex(); err != nil {
 		return 0, err
 	}
-	durable, _, _, _ := r.machine.Durable()
-	if err := r.each(durable+1, r.apply); err != nil {
+	durable, durableTerm, _, _ := r.machine.Durable()
+	if err := r.logs.DropReplaced(durable, durableTerm); err != nil {
+		return 0, fmt.Errorf("delete entries that a snapshot replaced: %w", err)
+	}
+	if err := r.each(r.apply); err != nil {
 		return 0, err
 	}
 	term, err := r.nextTerm()

@@ -216,3 +216,37 @@ func TestRecover_ReaderLeadsAndAdmitsOthers(t *testing.T) {
 		s.mustSet(s.nodes["n1"], "k", "w")
 	})
 }
+
+// A former leader has imported a snapshot, and its log has uncommitted entries beyond it. They can have any term.
+func TestRecover_IgnoresEntriesReplacedBySnapshot(t *testing.T) {
+	for _, c := range []struct {
+		term      uint64
+		restarted bool
+	}{{2, false}, {2, true}, {99, false}, {99, true}} {
+		simulate(t, 3, nil, func(s *sim) {
+			old := s.leader()
+			last := s.mustSet(old, "k", "first")
+			s.kill(old.id)
+			files := must.Get(s.recovery(old))(t)
+			must.Do(t, files.stable.SetUint64(raftstore.KeyCurrentTerm, 99))
+			lost := raftstore.EncodeBatch(0, [][]byte{[]byte("lost set k never-committed")})
+			for i := range uint64(30) {
+				must.Do(t, files.logs.StoreLog(&raft.Log{Index: last + 1 + i, Term: c.term, Data: lost}))
+			}
+			next := s.leader()
+			index := s.mustSet(next, "k", "acknowledged")
+			old.disk.table = next.machine.snapshot()
+			if c.restarted {
+				s.isolate(old.id)
+				s.start(old.id)
+			}
+			r := s.survivor(old.id)
+			if r.Summary().Index != index {
+				t.Errorf("%+v: the summary ends at %d, want %d", c, r.Summary().Index, index)
+			}
+			must.Get(r.Recover())(t)
+			s.start(old.id)
+			s.mustRead(s.leader(), "k", "acknowledged", 0, true)
+		})
+	}
+}

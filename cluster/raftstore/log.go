@@ -4,6 +4,7 @@ import (
 	"errors"
 	"fmt"
 	"math"
+	"sync/atomic"
 	"time"
 
 	"github.com/hashicorp/raft"
@@ -26,6 +27,9 @@ type LogStore struct {
 	watch *Watchdog
 	fail  func(error)
 	cache *logCache
+	// droppedAfter is the index after which DropReplaced has deleted entries, or 0 after the next append. Until then, the Raft library
+	// expects them to exist. GetLog returns placeholders of term 0, which the library replaces like any conflicting entries.
+	droppedAfter atomic.Uint64
 	// OnAppend is called with new entries before they are written, and its result after their fsync. It may be nil.
 	OnAppend func([]*raft.Log) (end func())
 	// EndGoroutine is called after a fault, on the goroutine that called the store. If that
@@ -83,6 +87,10 @@ func (s *LogStore) GetLog(index uint64, log *raft.Log) error {
 	if s.cache.get(index, log) {
 		return nil
 	}
+	if after := s.droppedAfter.Load(); after != 0 && index > after {
+		*log = raft.Log{Index: index, Type: raft.LogNoop}
+		return nil
+	}
 	return s.stopIfCorrupt(s.ReadFile(index, log))
 }
 
@@ -117,6 +125,7 @@ func (s *LogStore) StoreLogs(logs []*raft.Log) error {
 	}
 	crashpoint.Pass("cluster/after append")
 	s.cache.add(logs)
+	s.droppedAfter.Store(0)
 	return nil
 }
 
@@ -182,27 +191,37 @@ func (s *LogStore) delete(from, to, batch uint64, remove func(from, to uint64) e
 	return nil
 }
 
+// Contradicts reports whether the log has branched off before a committed entry. The log's entries after that index were then
+// never committed.
+func (s *LogStore) Contradicts(index, term uint64) bool {
+	var l raft.Log
+	if s.Lookup(index, &l) == nil {
+		return l.Term != term
+	}
+	return s.Lookup(index+1, &l) == nil && l.Term < term // older releases kept only the entries after a snapshot
+}
+
 // DropReplaced deletes old log entries after the state machine has imported a snapshot from
 // another node. The arguments are the index and the term of the last entry that the snapshot
 // includes. If the log contains the same entry, the log matches the snapshot, and
 // DropReplaced does nothing.
 //
 // The Raft library would keep the old entries. Some of them may never have been committed,
-// but this node would send them to followers as committed entries if it became the leader.
-//
-// Entries after the given index stay, because the Raft library expects the log's last entry
-// to exist. The leader replaces them later.
+// but this node would send them to followers if it became the leader, and apply them in a recovery.
 func (s *LogStore) DropReplaced(index, term uint64) error {
 	first, last, err := s.Bounds()
-	if err != nil || first == 0 || first > index {
+	if err != nil || first == 0 {
 		return s.stopIfCorrupt(err)
 	}
-	var l raft.Log
-	switch err := s.GetLog(index, &l); {
-	case err == nil && l.Term == term:
-		return nil // the log matches the snapshot up to this entry
-	case err != nil && !errors.Is(err, raft.ErrLogNotFound):
-		return err
+	if !s.Contradicts(index, term) {
+		if err := s.GetLog(index, new(raft.Log)); !errors.Is(err, raft.ErrLogNotFound) {
+			return err
+		}
+	} else if last > index { // first, because the entry at index is the evidence after a crash
+		s.droppedAfter.Store(index)
+		if err := s.DeleteRange(index+1, last); err != nil {
+			return err
+		}
 	}
 	return s.delete(first, min(index, last), deleteBatch, s.LogStore.DeleteRange)
 }

@@ -101,7 +101,9 @@ func TestLogStore_DropsEntriesReplacedBySnapshot(t *testing.T) {
 		{"the table is of this log", 3, 9, 7, 2, 3, 9},
 		{"the backup is further on", 3, 9, 12, 2, 0, 0},
 		{"it ends where the log does", 3, 9, 9, 3, 0, 0},
-		{"it ends within a tail of another term", 3, 9, 7, 3, 8, 9},
+		{"it ends within a tail of another term", 3, 9, 7, 3, 0, 0},
+		{"it ends within a tail of a later term", 3, 9, 7, 1, 0, 0},
+		{"an older release has left the tail", 8, 9, 7, 3, 0, 0},
 		{"the log begins behind it", 8, 9, 7, 2, 8, 9},
 	} {
 		inner := raft.NewInmemStore()
