@@ -13,6 +13,7 @@ import (
 // Export writes the durable state to w as an archive for another member. It returns the
 // index and term of the last log entry in that state, and the Raft configuration.
 func (m *Machine) Export(w io.Writer) (index, term uint64, configuration []byte, configurationIndex uint64, err error) {
+	defer func() { err = m.table.Report(err) }() // Raft would only log the damage, and try again
 	state, err := m.table.Export()
 	if err != nil {
 		return 0, 0, nil, 0, err

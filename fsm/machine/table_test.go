@@ -1,10 +1,15 @@
 package machine
 
 import (
+	"bytes"
+	"errors"
+	"io"
+	"os"
 	"path/filepath"
 	"testing"
 	"time"
 
+	"github.com/holdfastdb/holdfast/fsm/format"
 	"github.com/holdfastdb/holdfast/internal/testing/must"
 	"github.com/holdfastdb/holdfast/storage"
 )
@@ -75,5 +80,27 @@ func TestWaiting_AdvancesDuringLongScan(t *testing.T) {
 	})
 	if err != nil || pairs != 100 {
 		t.Errorf("%d pairs, %v", pairs, err)
+	}
+}
+
+// Raft only logs a failed export and tries again, so the table must report the damage.
+func TestExport_ReportsDamage(t *testing.T) {
+	path := filepath.Join(t.TempDir(), "state.db")
+	var reported error
+	table := must.Get(storage.Open(path, storage.Options{InitialMmapSize: 1 << 20, OnError: func(err error) { reported = err }}))(t)
+	defer table.Close()
+	m := must.Get(Open(table))(t)
+	value := bytes.Repeat([]byte("rarely read "), 200)
+	var b storage.Batch
+	b.Put([]byte{format.PrefixSession, 1}, value)
+	table.Write(&b)
+	m.Begin(1, 1, 1, 1)
+	must.Do(t, m.Flush(0, 0))
+
+	file := must.Get(os.OpenFile(path, os.O_RDWR, 0))(t)
+	defer file.Close()
+	must.Get(file.WriteAt([]byte("R"), int64(bytes.Index(must.Get(os.ReadFile(path))(t), value))))(t)
+	if _, _, _, _, err := m.Export(io.Discard); !errors.Is(err, storage.ErrCorrupt) || !errors.Is(reported, storage.ErrCorrupt) {
+		t.Errorf("Export returned %q, and OnError got %v", err, reported)
 	}
 }
