@@ -207,7 +207,8 @@ func (t *Table) freeze() bool {
 		return false
 	}
 	t.frozen, t.mem, t.frozenAt = t.mem, newMemtable(), t.written
-	if t.disk.tx.Size()+growth(t.frozen) > int64(t.o.InitialMmapSize) {
+	// A change copies its whole leaf, whose other values may be large. At worst, the commit copies every page once.
+	if 2*t.disk.tx.Size()+growth(t.frozen) > int64(t.o.InitialMmapSize) {
 		// The file may outgrow its memory mapping. The commit then maps the file again, but
 		// first waits for all open transactions to end. So end the transaction that readers
 		// share. During the commit, each read opens a transaction of its own.
@@ -216,7 +217,7 @@ func (t *Table) freeze() bool {
 	return true
 }
 
-// growth returns an upper limit for how much the file grows when the memtable is committed.
+// growth returns an upper limit for how much the file grows when the memtable is committed, apart from copies of large values.
 // Each pair changes a leaf page, which may merge with its neighbour, and the branch pages
 // above it. So does each buffered change that is moved meanwhile. New pages are at least half full.
 func growth(m *memtable) int64 {
