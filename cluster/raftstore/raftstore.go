@@ -51,6 +51,7 @@ var (
 // Open verifies raft.db in dir, with all entries, and opens it.
 func Open(dir string) (*Store, error) {
 	path := filepath.Join(dir, LogFile)
+	boltfile.ResetUnfinished(path)
 	entries := verifiedEntries{terms: make(map[uint64]uint64)}
 	file, err := inspect(path, entries.verify)
 	if err == nil {

@@ -63,3 +63,23 @@ func Check(path string, fn func(bucket string, key, value []byte) error) (Figure
 	figures.Used, figures.Buckets, figures.used = w.used.Load()+firstPage, w.buckets, w.seen
 	return figures, err
 }
+
+// ResetUnfinished empties a file that bbolt began to create but couldn't finish, so that bbolt creates it again. Such a file is
+// shorter than its first four pages, and has never had a transaction. Check reports whatever else is wrong with a file.
+func ResetUnfinished(path string) {
+	stat, err := os.Stat(path)
+	if err != nil || stat.Size() >= 4*int64(os.Getpagesize()) {
+		return
+	}
+	file, err := os.OpenFile(path, os.O_RDWR, 0)
+	if err != nil {
+		return
+	}
+	defer file.Close() // also releases the lock
+	if !lock(file) {
+		return
+	}
+	if first, whole := readMeta(file, 0); whole && first.txid == 0 { // the first transaction overwrites this page
+		_ = file.Truncate(0)
+	}
+}
