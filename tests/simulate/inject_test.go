@@ -3,13 +3,20 @@ package simulate
 import (
 	"bytes"
 	"cmp"
+	"context"
 	"fmt"
+	"math/rand/v2"
 	"runtime/pprof"
 	"slices"
 	"strings"
+	"sync"
+	"testing"
+	"testing/synctest"
 	"time"
 
 	"github.com/holdfastdb/holdfast/internal/testing/chaos/history"
+	"github.com/holdfastdb/holdfast/internal/testing/chaos/traffic"
+	"github.com/holdfastdb/holdfast/internal/testing/harness"
 )
 
 const (
@@ -78,11 +85,22 @@ func (r *run) begin(f fault, leader *node) *injectedFault {
 	return one
 }
 
-// awaitSuccessor waits for a new leader that has acknowledged a client's write.
+// awaitSuccessor waits for a new leader that has acknowledged a write.
 func (r *run) awaitSuccessor(one *injectedFault) {
 	limit := recoveryTimeout
 	if slices.ContainsFunc(r.nodes, func(n *node) bool { return n.diskFault.delay() > 120*time.Millisecond }) {
 		limit = slowDiskPause
+	}
+	ctx, cancel := context.WithCancel(context.Background())
+	var probes sync.WaitGroup
+	defer probes.Wait()
+	defer cancel()
+	for i := range r.nodes { // all clients may be waiting at a frozen node
+		probes.Go(func() {
+			for harness.Pause(ctx, time.Second) == nil {
+				transport{r.world}.Do(ctx, i, traffic.Request{Kind: history.Create})
+			}
+		})
 	}
 	if !r.await(limit, func() bool { return r.ledger.serving().term > one.led.term }) {
 		r.fail("%s: no new leader has acknowledged a write after %s", one.name, limit)
@@ -99,6 +117,24 @@ func (r *run) awaitSuccessor(one *injectedFault) {
 	}
 	now := r.ledger.serving()
 	one.seen = fmt.Sprintf("%s led term %d, %s leads term %d", one.led.node.id, one.led.term, now.node.id, now.term)
+}
+
+func TestAwaitSuccessor_NeedsNoClient(t *testing.T) {
+	dir := diskDir(t)
+	synctest.Test(t, func(t *testing.T) {
+		r := &run{world: newWorld(dir, 3, rand.New(rand.NewPCG(1, 1)))}
+		defer r.close()
+		for _, n := range r.nodes {
+			n.start()
+		}
+		r.recover("the start")
+		one := &injectedFault{activeFault: r.pause(r.leader()), led: r.ledger.all()[0]}
+		defer one.heal()
+		r.awaitSuccessor(one)
+		if len(r.wrong) > 0 {
+			t.Error(r.wrong)
+		}
+	})
 }
 
 // orderly lists the faults in which no node crashes, freezes, or is cut off.
