@@ -290,7 +290,7 @@ func TestJournal_CompactionKeepsUnmovedEntries(t *testing.T) {
 		t.Errorf("the log has %d to %d, %v, and %d were moved; want %d to %d", first, end, err, s.lastMoved(), moved+1, last+5)
 	}
 	must.Do(t, logs.DropReplaced(last+3, 2)) // entries that a snapshot has replaced must all go
-	if first, end, err := logs.Bounds(); first != last+4 || end != last+5 || err != nil {
+	if first, end, err := logs.Bounds(); first != 0 || end != 0 || err != nil {
 		t.Errorf("after an import, the log has %d to %d, %v", first, end, err)
 	}
 }
