@@ -113,10 +113,10 @@ func (fr *freshness) confirmed(ctx context.Context, term uint64) bool {
 			continue
 		}
 		started := fr.tasks.Go(func() {
-			defer fr.confirming.Delete(id)
 			ctx, cancel := context.WithTimeout(fr.ctx, fr.cfg.scaled(400*time.Millisecond))
 			defer cancel()
 			ok, err := fr.callConfirm(ctx, id, term)
+			fr.confirming.Delete(id) // first, or the next round could skip this voter
 			responses <- ok && err == nil
 		})
 		if !started {

@@ -127,3 +127,15 @@ func TestStrongRead_NeedsNoWriteAfterPromotion(t *testing.T) {
 		}
 	})
 }
+
+func TestFreshness_NextRoundAsksTheVotersThatJustResponded(t *testing.T) {
+	simulate(t, 2, nil, func(s *sim) {
+		leader := s.leader()
+		time.Sleep(time.Second)
+		for round := range 2000 {
+			if _, err := leader.node.freshness.rounds.join(s.t.Context()); err != nil {
+				s.t.Fatalf("round %d: %v", round, err)
+			}
+		}
+	})
+}
