@@ -2736,6 +2736,7 @@ paths:
                 additionalProperties: false
                 properties:
                   newest: {type: string, format: date-time, description: When the newest backup of this cluster was written; missing if there is none.}
+                  unused: {type: boolean, description: "The cluster has never stored a session or item, so its own backups have none."}
                   archives:
                     type: array
                     items:

@@ -28,6 +28,7 @@ type ArchiveList struct {
 	Newest   string          `json:"newest,omitempty"`
 	Archives []StoredArchive `json:"archives"` // the newest first
 	Nodes    []ArchivingNode `json:"nodes"`
+	Unused   bool            `json:"unused,omitempty"` // the cluster has never stored a session or item
 }
 
 // StoredArchive is an archive in the directory of a member.

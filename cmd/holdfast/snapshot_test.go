@@ -11,6 +11,7 @@ import (
 	"net/http/httptest"
 	"os"
 	"path/filepath"
+	"regexp"
 	"strconv"
 	"strings"
 	"testing"
@@ -301,4 +302,52 @@ func TestRestore_AfterALoginSaysToStartOver(t *testing.T) {
 	if code, _, errs := snapshotVerb(c, restore...); code != exitDone || !strings.Contains(errs, "no session or item was restored") || !strings.Contains(errs, "empty nodes") {
 		t.Errorf("without: %d %s", code, errs)
 	}
+}
+
+func TestSnapshotDownload_NewestAfterTotalLoss(t *testing.T) {
+	dir, path := t.TempDir(), filepath.Join(t.TempDir(), "a")
+	start := func() *nodetest.Node { return operated(nodetest.NewCluster(t, 1, "--snapshot-dir", dir)).Nodes[0] }
+	backUp := func(n *nodetest.Node) {
+		ask := func(method, body string) nodetest.Response {
+			return n.Ask(method, "/cluster/archives/", "Bearer "+n.Cluster.Operator, body)
+		}
+		testkit.Eventually(t, "a backup begins", func() bool { return ask("POST", "{}").Status == http.StatusAccepted })
+		testkit.Eventually(t, "the backup ends", func() bool { return strings.Contains(ask("GET", "").Body, `"running":false`) })
+	}
+	download := func(n *nodetest.Node, name string, want int) string {
+		t.Helper()
+		code, _, errs := snapshotVerb(n.Cluster, "download", name, path, "--overwrite", "--addr", n.URL)
+		if code != want {
+			t.Fatalf("exit code %d, want %d: %s", code, want, errs)
+		}
+		return errs
+	}
+	names := regexp.MustCompile(`holdfast-\S+\.archive`)
+
+	lost := start()
+	backUp(lost)
+	download(lost, "newest", exitDone) // a first cluster has nothing better
+	alice := lost.Login()
+	backUp(lost)
+
+	abandoned := start()
+	backUp(abandoned)
+	offered := names.FindAllString(download(abandoned, "newest", exitFailed), -1)
+	if len(offered) != 1 {
+		t.Fatalf("offered %v, want the lost cluster's last backup", offered)
+	}
+	abandoned.Ask("PUT", "/api/items/carts/k/", "Bearer "+abandoned.Cluster.Service, "text", "Holdfast-TTL", "600")
+	download(abandoned, "newest", exitDone)
+
+	n := start()
+	if said := download(n, "newest", exitFailed); len(names.FindAllString(said, -1)) != 2 {
+		t.Errorf("want a backup of both former clusters: %s", said)
+	}
+	download(n, offered[0], exitDone)
+	mustRestore(n.Cluster, n, path, "--sessions", "all")
+	if got := current(n, alice); got.Status != http.StatusOK {
+		t.Error(got)
+	}
+	backUp(n)
+	download(n, "newest", exitDone)
 }

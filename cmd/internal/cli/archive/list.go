@@ -8,6 +8,7 @@ import (
 	"net/url"
 	"path"
 	"slices"
+	"strings"
 
 	"github.com/holdfastdb/holdfast/api/operator"
 	"github.com/holdfastdb/holdfast/cmd/internal/cli/remote"
@@ -58,7 +59,12 @@ func FindStored(ctx context.Context, r *remote.Remote, name string, to encryptio
 		return Source{}, err
 	}
 	at := slices.IndexFunc(list.Archives, func(a operator.StoredArchive) bool { return a.Name == path.Base(name) || name == Newest && !a.Former })
+	former := describeFormer(list.Archives)
 	switch {
+	case name == Newest && list.Unused && former != "":
+		return Source{}, fmt.Errorf("this cluster has never stored a session or item, so its own backups are empty. "+
+			"To restore a lost cluster, replace newest with the name of a backup from before the loss.\n"+
+			"This is the last backup of each former cluster (holdfast snapshot list shows all):%s", former)
 	case at < 0 && name == Newest:
 		return Source{}, errors.New("no running node has a backup since the cluster's last restore: holdfast snapshot list shows older ones, and what fails")
 	case at < 0:
@@ -67,4 +73,18 @@ func FindStored(ctx context.Context, r *remote.Remote, name string, to encryptio
 		return Source{}, errors.New("the backup is already encrypted: omit --encrypt-to")
 	}
 	return Source{list.Archives[at]}, nil
+}
+
+// describeFormer returns a line for the newest archive of each former cluster. The very newest may be the wrong one,
+// because an abandoned replacement cluster leaves archives too.
+func describeFormer(archives []operator.StoredArchive) (lines string) {
+	seen := make(map[string]bool)
+	for _, a := range archives {
+		cluster, _, _ := strings.Cut(a.Index, ".")
+		if a.Former && !seen[cluster] {
+			seen[cluster] = true
+			lines += fmt.Sprintf("\n  %s  %s  %d bytes", output.Printable(a.At), output.Printable(a.Name), a.Bytes)
+		}
+	}
+	return lines
 }

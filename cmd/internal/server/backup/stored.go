@@ -10,6 +10,8 @@ import (
 
 	"github.com/holdfastdb/holdfast/api/operator"
 	"github.com/holdfastdb/holdfast/cmd/internal/server/peers"
+	"github.com/holdfastdb/holdfast/fsm"
+	"github.com/holdfastdb/holdfast/fsm/machine"
 	"github.com/holdfastdb/holdfast/session"
 )
 
@@ -19,7 +21,8 @@ const listTimeout = 2 * time.Second
 // Stored implements operator.StoredArchives: it asks the members, also this node, for what each of them has.
 type Stored struct {
 	Cluster peers.Cluster
-	NodeID  string // of this node
+	NodeID  string     // of this node
+	Table   fsm.Reader // read locally, because backups must be listed without a leader
 }
 
 // Handle lets members ask this node about its archives. The schedule may be nil.
@@ -48,7 +51,12 @@ func (a Stored) List(ctx context.Context) (operator.ArchiveList, error) {
 		}
 		reports = append(reports, report)
 	}
-	return mergeArchives(reports), nil
+	list := mergeArchives(reports)
+	err := a.Table.View(func(v *machine.View) error {
+		list.Unused = v.Meta.Created == 0 && v.Meta.ItemVersion == 0
+		return nil
+	})
+	return list, err
 }
 
 // reasonOf returns an error's text for people, without its code.
