@@ -68,6 +68,8 @@ func TestRescue_NamesNextStep(t *testing.T) {
 		{"the best survivor is stopped", lost(stopped, runs("n3", 2, 9)), []string{
 			"Stop n3 (h-n3):", "with the HTTP address of n5", "     holdfast rescue --addr HOST:PORT\n",
 		}, ""},
+		{"the only survivor is stopped", lost(stopped), []string{"try to start n5 (h-n5) and 2 of n1, n2, n3, n4 with"}, ""},
+		{"unusable data is no vote", lost(runs("n3", 2, 9), survivor{id: "n5", fault: "bad"}), []string{"start 2 of n1, n2, n4, n5 with"}, ""},
 	} {
 		t.Run(c.name, func(t *testing.T) {
 			g := &guide{rescueState: c.rescueState, addrs: []string{"x"}}

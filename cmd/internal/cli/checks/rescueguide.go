@@ -176,8 +176,10 @@ func (g *guide) recoverBest(startable, missing, mute []string) {
 		g.say("None of these nodes has usable data. Restore a backup into a new cluster: see holdfast snapshot restore --help")
 		return
 	}
-	needed := max(1, len(missing)-(len(g.voters)-1)/2)
-	g.say("\nFIRST, try to start %d of %s with their data. Then nothing is lost, and you can skip the steps below.", needed, strings.Join(slices.Concat(missing, startable), ", "))
+	lost := slices.DeleteFunc(slices.Clone(g.voters), func(id string) bool { return g.find(id).id != "" && g.find(id).fault == "" })
+	needed := fmt.Sprintf("%d of %s", max(1, len(lost)-(len(g.voters)-1)/2), strings.Join(lost, ", "))
+	g.say("\nFIRST, try to start %s with their data. Then nothing is lost, and you can skip the steps below.",
+		strings.Join(append(startable, needed), " and "))
 	g.run(startCommand)
 	if len(g.blank) > 0 {
 		g.say("Check whether the old disks of %s are just not mounted: if so, stop the node, mount the disk, and start the node.", strings.Join(g.blank, ", "))
