@@ -55,7 +55,7 @@ func archivesFound(s clusterstatus.Status, now time.Time) []Finding {
 	case newest.IsZero() && pending:
 		return nil
 	case newest.IsZero():
-		return []Finding{Warning("archives", backupRemedy, "no node has a backup in its --snapshot-dir")}
+		return []Finding{Warning("archives", backupRemedy, "no node has a backup of the current cluster in its --snapshot-dir")}
 	case age > due:
 		return []Finding{Warning("archives", backupRemedy, "the newest backup is %s old, on %s", output.Days(age), who)}
 	}

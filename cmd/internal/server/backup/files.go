@@ -121,7 +121,7 @@ func (s *Schedule) Status() *clusterstatus.Archive {
 	a := &clusterstatus.Archive{
 		Failures: s.fails.Load(), Failing: s.failing.Load() != nil, Running: s.running.Load(), ScheduleSeconds: int64(s.cfg.Every / time.Second),
 	}
-	if last := s.last.Load(); last != nil {
+	if last := s.newest(); last != nil {
 		a.At, a.Bytes = last.at.UTC().Format(time.RFC3339), last.bytes
 	}
 	return a

@@ -19,6 +19,8 @@ import (
 const (
 	// scheduleRetry is the pause after a failed attempt.
 	scheduleRetry = time.Minute
+	// restorePoll is how often the schedule checks whether a restore has ended.
+	restorePoll = time.Second
 	// beginTimeout is how long an operator's request for an archive waits until the archive begins.
 	beginTimeout = 2 * time.Second
 	// maxArchiveReads limits how many archives are read at the same time to say what they contain.
@@ -28,7 +30,7 @@ const (
 	partKept = 24 * time.Hour
 )
 
-// Schedule writes archives into a folder, one at a time: at a fixed interval, and when an operator asks for one. It
+// Schedule writes archives into a folder, one at a time: at a fixed interval, after a restore, and on request. It
 // deletes the oldest ones. The interval is counted from the time of the newest archive in the folder, not from the start of
 // this process: a restart neither skips an archive nor makes an additional one.
 //
@@ -75,7 +77,7 @@ type Figures struct {
 // Figures returns the metrics.
 func (s *Schedule) Figures() Figures {
 	f := Figures{Written: s.made.Load(), Failures: s.fails.Load()}
-	if last := s.last.Load(); last != nil {
+	if last := s.newest(); last != nil {
 		f.Newest, f.Bytes, f.Took = last.at, last.bytes, last.took
 	}
 	return f
@@ -83,9 +85,18 @@ func (s *Schedule) Figures() Figures {
 
 // scheduled describes the newest archive, for the metrics and the cluster's status.
 type scheduled struct {
-	at    time.Time
-	bytes int64
-	took  time.Duration
+	at      time.Time
+	bytes   int64
+	took    time.Duration
+	cluster uint64
+}
+
+// newest returns the newest archive, or nil if there is none since the last restore.
+func (s *Schedule) newest() *scheduled {
+	if last := s.last.Load(); last != nil && last.cluster == s.cfg.Cluster() {
+		return last
+	}
+	return nil
 }
 
 // failing describes the attempts that failed since the last archive.
@@ -138,25 +149,30 @@ func (s *Schedule) failures() failing {
 	return failing{}
 }
 
-// await returns when the next archive is due after the given time, or when an operator asks for one. It returns false once ctx
-// has ended.
+// await returns when the next archive is due, after the given time or a restore, or when an operator asks for one. It
+// returns false once ctx has ended.
 func (s *Schedule) await(ctx context.Context, wait time.Duration) bool {
-	var due <-chan time.Time
+	var due, poll <-chan time.Time
 	if s.cfg.Every > 0 {
-		timer := time.NewTimer(wait)
-		defer timer.Stop()
-		due = timer.C
+		due, poll = time.After(wait), time.Tick(restorePoll)
 	}
-	select {
-	case <-ctx.Done():
-		return false
-	case <-due:
-		s.running.Store(true)
-	case begun := <-s.asked:
-		s.running.Store(true)
-		close(begun)
+	for {
+		select {
+		case <-ctx.Done():
+			return false
+		case <-poll:
+			if s.newest() == nil && s.failing.Load() == nil {
+				due, poll = time.After(restorePoll), nil // a restore still revokes keys after it has changed the cluster's ID
+			}
+		case <-due:
+			s.running.Store(true)
+			return true
+		case begun := <-s.asked:
+			s.running.Store(true)
+			close(begun)
+			return true
+		}
 	}
-	return true
 }
 
 // begin makes Run write an archive at once, and returns when it has begun.
@@ -184,8 +200,8 @@ func (s *Schedule) due(ctx context.Context, now time.Time) time.Duration {
 	if err != nil || len(kept) == 0 {
 		return 0 // s.write reports it if the folder cannot be read
 	}
-	if s.last.Load() == nil {
-		s.last.Store(&scheduled{at: kept[0].at, bytes: kept[0].bytes})
+	if s.newest() == nil {
+		s.last.Store(&scheduled{at: kept[0].at, bytes: kept[0].bytes, cluster: kept[0].state.Cluster})
 	}
 	return max(0, min(s.cfg.Every, kept[0].at.Add(s.cfg.Every).Sub(now)))
 }
@@ -248,7 +264,7 @@ func (s *Schedule) add(ctx context.Context) error {
 		return err
 	}
 	s.made.Add(1)
-	s.last.Store(&scheduled{at: began, bytes: size, took: time.Since(began)})
+	s.last.Store(&scheduled{at: began, bytes: size, took: time.Since(began), cluster: at.Cluster})
 	s.cfg.Logger.Info("archive written", "file", path, "index", at.String(), "bytes", size, "took", time.Since(began).String())
 	err = s.folder.do(ctx, folderPatience, func() error {
 		_ = part.Close() // its content is synced

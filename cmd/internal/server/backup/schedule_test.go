@@ -12,6 +12,7 @@ import (
 	"path/filepath"
 	"slices"
 	"strings"
+	"sync/atomic"
 	"syscall"
 	"testing"
 	"testing/synctest"
@@ -113,6 +114,41 @@ func TestSchedule_CountsFromNewestArchive(t *testing.T) {
 		if _, err := os.Stat(filepath.Join(dir, name)); err != nil {
 			t.Errorf("%s is gone", name)
 		}
+	}
+}
+
+func TestSchedule_WritesAfterRestore(t *testing.T) {
+	for name, c := range map[string]struct {
+		every             time.Duration
+		fault             error
+		written, failures uint64
+	}{
+		"scheduled":      {every: time.Hour, written: 1},
+		"only on demand": {},
+		"a full disk":    {every: time.Hour, fault: syscall.ENOSPC, failures: 1},
+	} {
+		synctest.Test(t, func(t *testing.T) {
+			dir := t.TempDir()
+			earlier, _ := newTestSchedule(dir, c.every, 1)
+			must.Do(t, earlier.write(t.Context()))
+			var cluster atomic.Uint64
+			cluster.Store(scheduleCluster)
+			s, _ := newTestSchedule(dir, c.every, 1)
+			s.cfg.Cluster = cluster.Load
+			s.cfg.Save = func(_ context.Context, w io.Writer) (session.Index, error) {
+				return session.Index{Cluster: cluster.Load(), Index: 2}, errors.Join(testkit.EmptyArchive(w), c.fault)
+			}
+			time.AfterFunc(time.Minute, func() { cluster.Add(1) })
+			scheduleFor(t, s, time.Minute+30*time.Second)
+
+			got, files := s.Figures(), namesIn(t, dir)
+			if got.Written != c.written || got.Failures != c.failures || len(files) != 1+int(c.written) {
+				t.Errorf("%s: %+v, with the files %v", name, got, files)
+			}
+			if none := c.written == 0; got.Newest.IsZero() != none || (s.Status().At == "") != none {
+				t.Errorf("%s: the newest backup is from %v, and in the status from %q", name, got.Newest, s.Status().At)
+			}
+		})
 	}
 }
 
