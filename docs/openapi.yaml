@@ -2587,6 +2587,7 @@ paths:
                   index: {type: integer, minimum: 1, description: "The log index of the change."}
                   cluster: {type: string, pattern: "^[0-9a-f]{16}$", description: "The cluster's ID."}
                   took_ms: {type: integer, minimum: 0, description: "How long it took."}
+                  repeated: {type: boolean, description: "This backup was already restored with `sessions=all`, so no session or item changed. The counts are those of the first time."}
         default: {$ref: "#/components/responses/Problem"}
   /cluster/keys/:
     get:

@@ -328,6 +328,8 @@ type RestoreOutcome struct {
 	// one that had already restored items.
 	Apart bool
 	Index Index
+	// Repeated is set if this restore had already ended. The other fields describe that earlier run.
+	Repeated bool
 }
 
 // RestoreCounts counts sessions and items of an archive.

@@ -61,6 +61,7 @@ type Header struct {
 
 const (
 	magic         = "HOLDFAST"
+	zstdMagic     = "\x28\xb5\x2f\xfd"
 	preambleBytes = len(magic) + 2 + 4
 	fixedBytes    = 6*8 + 1
 )
@@ -85,10 +86,10 @@ func headerSize(preamble []byte) (int, error) {
 		return 0, ErrForeign
 	}
 	switch v := binary.BigEndian.Uint16(preamble[len(magic):]); {
+	case v == 0, v > 0xff: // tools for text, such as curl -d, drop the version's zero byte
+		return 0, ErrDamaged
 	case v > Version:
 		return 0, fmt.Errorf("version %d: %w", v, ErrNewer)
-	case v == 0:
-		return 0, ErrDamaged
 	}
 	size := binary.BigEndian.Uint32(preamble[len(magic)+2:])
 	if size < fixedBytes || size > MaxHeaderBytes {

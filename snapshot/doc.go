@@ -7,7 +7,7 @@
 // All numbers are big-endian:
 //
 //	"HOLDFAST"                 8 bytes
-//	version                    uint16, now 1
+//	version                    uint16 below 256, now 1
 //	header length              uint32, at most MaxHeaderBytes
 //	header                     cluster, index, term, stamp, configuration index, hash: 8 bytes each;
 //	                           kind: 1 byte; the configuration: the rest

@@ -9,6 +9,7 @@ import (
 	"fmt"
 	"hash"
 	"io"
+	"strings"
 
 	"github.com/klauspost/compress/zstd"
 
@@ -51,6 +52,10 @@ func NewReader(r io.Reader) (*Reader, error) {
 	head = append(head, make([]byte, size)...)
 	if err := fill(in, head[preambleBytes:], "header"); err != nil {
 		return nil, err
+	}
+	// A conversion to UTF-8 or CRLF shifts the header, whose kind would then seem to come from a later release.
+	if next, _ := in.Peek(min(len(zstdMagic), in.Buffered())); !strings.HasPrefix(zstdMagic, string(next)) {
+		return nil, fmt.Errorf("backup: %w", ErrDamaged)
 	}
 	sum.Write(head)
 	body := &checksumReader{in: in, sum: sum}

@@ -32,6 +32,7 @@ type RestoreResponse struct {
 	Index    uint64                 `json:"index"`
 	Cluster  string                 `json:"cluster"` // 16 hex digits
 	TookMS   int64                  `json:"took_ms"`
+	Repeated bool                   `json:"repeated,omitempty"`
 }
 
 // Archive is a backup of the cluster's table.
@@ -137,7 +138,7 @@ func (s *Server) RestoreSnapshot(c *request.Call) error {
 	}
 	c.Index = done.Index
 	response := RestoreResponse{
-		RestoreCounts: done.RestoreCounts, Index: done.Index.Index,
+		RestoreCounts: done.RestoreCounts, Index: done.Index.Index, Repeated: done.Repeated,
 		Cluster: fmt.Sprintf("%016x", done.Index.Cluster), TookMS: time.Since(c.Started).Milliseconds(),
 	}
 	if done.Apart {

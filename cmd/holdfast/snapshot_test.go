@@ -246,6 +246,51 @@ func TestRestore_FillsEmptyCluster(t *testing.T) {
 	}
 }
 
+func TestRestore_RepeatSaysHowToRevert(t *testing.T) {
+	path := filepath.Join(t.TempDir(), "a")
+	lost := nodetest.NewCluster(t, 1)
+	alice := lost.Nodes[0].Login()
+	snapshotVerb(lost, "save", path, "--addr", lost.Nodes[0].URL)
+	n := operated(nodetest.NewCluster(t, 1)).Nodes[0]
+	restore := func(want string, flags ...string) string {
+		t.Helper()
+		code, out, errs := snapshotVerb(n.Cluster, append([]string{"restore", path, "--yes", "--addr", n.URL}, flags...)...)
+		if code != exitDone || !strings.Contains(out, want) {
+			t.Fatalf("exit code %d, want %q in: %s%s", code, want, out, errs)
+		}
+		return out
+	}
+	restore("restored 1 session", "--sessions", "all")
+	n.Ask("PATCH", "/api/sessions/current/", alice, `{"cart":"spoiled"}`)
+	if out := restore("without --sessions", "--sessions", "all"); strings.Contains(out, "restored 1") {
+		t.Error(out)
+	}
+	restore("restored 1 session")
+	if got := current(n, alice); got.Status != http.StatusOK || strings.Contains(got.Body, "spoiled") {
+		t.Error(got)
+	}
+}
+
+func TestRestore_DoctorAsksForNewBackup(t *testing.T) {
+	path := filepath.Join(t.TempDir(), "a")
+	c := operated(nodetest.NewCluster(t, 1))
+	for _, step := range []struct {
+		args []string
+		want string
+	}{
+		{[]string{"save"}, "old, from holdfast snapshot save"},
+		{[]string{"restore", "--yes"}, "old, from holdfast snapshot save"}, // it's rejected
+		{[]string{"restore", "--yes", "--sessions", "all"}, "no node has a backup"},
+		{[]string{"save", "--overwrite"}, "old, from holdfast snapshot save"},
+	} {
+		snapshotVerb(c, append(step.args, path, "--addr", c.Nodes[0].URL)...)
+		testkit.Eventually(t, fmt.Sprintf("after %v, doctor says %q", step.args, step.want), func() bool {
+			_, out, _ := holdfast(t, []string{"HOLDFAST_KEY=" + c.Operator}, "doctor", "--addr", c.Nodes[0].URL)
+			return strings.Contains(out, step.want)
+		})
+	}
+}
+
 func TestRestore_InterruptSaysItContinues(t *testing.T) {
 	path := filepath.Join(t.TempDir(), "a")
 	file := must.Get(os.Create(path))(t)

@@ -65,6 +65,7 @@ func (s *Admin) Restore(ctx context.Context, archive io.ReadSeeker, keep string)
 	}
 	r := restorer{s: s, mode: mode, id: format.RestoreID(held.Checksum)}
 	at, err := r.begin(ctx)
+	repeated := at.Done
 	if err == nil && !at.Done {
 		r.values, err = s.reblind(ctx, blinding)
 	}
@@ -92,14 +93,17 @@ func (s *Admin) Restore(ctx context.Context, archive io.ReadSeeker, keep string)
 		r.apart = true
 	}
 	return session.RestoreOutcome{
-		RestoreCounts: at.Applied, Sessions: r.sessions, Apart: r.apart, Index: s.core.IndexAt(at.Index),
+		RestoreCounts: at.Applied, Sessions: r.sessions, Apart: r.apart, Index: s.core.IndexAt(at.Index), Repeated: repeated,
 	}, nil
 }
 
 // archiveFault converts an error about the archive's content to
 // session.ErrInvalidRequest. Other errors are returned unchanged.
 func archiveFault(err error) error {
-	for _, fault := range []error{snapshot.ErrDamaged, snapshot.ErrForeign, snapshot.ErrNewer, format.ErrArchiveKind} {
+	if errors.Is(err, snapshot.ErrDamaged) {
+		return session.ErrInvalidRequest.With("nothing was changed: %v: send an intact copy (with curl, use --data-binary)", err)
+	}
+	for _, fault := range []error{snapshot.ErrForeign, snapshot.ErrNewer, format.ErrArchiveKind} {
 		if errors.Is(err, fault) {
 			return session.ErrInvalidRequest.With("nothing was changed: %v", err)
 		}

@@ -135,6 +135,7 @@ func TestRestore_EmptyClusterNeedsChoice(t *testing.T) {
 		// If the response was lost, the client can repeat the call and gets the same
 		// result. The same call with "none" instead of "all" is rejected, because the
 		// cluster is no longer empty.
+		done.Repeated = true
 		if again := m.MustRestore(archive, "all"); again != done {
 			t.Errorf("again: %+v, and it was %+v", again, done)
 		}
@@ -203,6 +204,21 @@ func TestRestore_BadArchiveChangesNothing(t *testing.T) {
 	}
 	_, err := m.RestoreFrom(whole, "some")
 	WantCode(t, err, session.CodeInvalidRequest)
+}
+
+func TestRestore_ArchiveSentAsTextIsDamaged(t *testing.T) {
+	m := NewLog(t, 1).Operated().Members[0]
+	whole := Forge(t, snapshot.Header{Kind: snapshot.Saved, Cluster: 0xfeed, Index: '\n', Hash: 99})
+	for name, archive := range map[string][]byte{
+		"without zeros": bytes.ReplaceAll(whole, []byte{0}, nil),
+		"with CRLF":     bytes.ReplaceAll(whole, []byte("\n"), []byte("\r\n")),
+		"as UTF-8":      bytes.ToValidUTF8(whole, []byte("\uFFFD")),
+	} {
+		_, err := m.RestoreFrom(archive, "all")
+		if said := fmt.Sprint(err); !strings.Contains(said, "damaged") || !strings.Contains(said, "--data-binary") {
+			t.Errorf("%s: %v", name, err)
+		}
+	}
 }
 
 // A member of an older release would store the archive's records differently, and the
@@ -285,6 +301,7 @@ func TestRestore_Resumes(t *testing.T) {
 			continue
 		}
 		last := l.Members[1].MustRestore(archive, "all")
+		whole.Repeated = after == 8
 		if last.Index, whole.Index = done.Index, done.Index; last != whole {
 			t.Errorf("broken off after %d commands, and taken up: %+v", after, last)
 		}

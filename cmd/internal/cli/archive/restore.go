@@ -67,15 +67,24 @@ func (r *Restore) Run(ctx context.Context, c output.Console, path string) error 
 		r.advise(ctx, c.Err, info)
 		return output.WriteJSON(c.Out, done)
 	}
+	printOutcome(c.Out, done)
+	r.advise(ctx, c.Out, info)
+	return nil
+}
+
+func printOutcome(w io.Writer, done operator.RestoreResponse) {
+	if done.Repeated {
+		fmt.Fprintln(w, "This backup was already restored, so no session or item changed this time.\n"+
+			"To revert sessions and items to their data in the backup, run the command without --sessions.")
+		return
+	}
 	apart := done.Sessions != nil // the restore did not continue an interrupted one, and the node is of this release
 	if !apart {
 		done.Sessions = &done.RestoreCounts
 	}
-	fmt.Fprintf(c.Out, "restored %s; unchanged: %s; not restored: %s\nthe cluster is %s from index %d on; took %s\n",
+	fmt.Fprintf(w, "restored %s; unchanged: %s; not restored: %s\nthe cluster is %s from index %d on; took %s\n",
 		counted(done.Restored, done.Sessions.Restored, apart), counted(done.Unchanged, done.Sessions.Unchanged, apart), counted(done.Dead, done.Sessions.Dead, apart),
 		output.Printable(done.Cluster), done.Index, duration.Format(time.Duration(done.TookMS)*time.Millisecond))
-	r.advise(ctx, c.Out, info)
-	return nil
 }
 
 // warnIfFruitless says so if the cluster has none of the backup's sessions and items after the restore.

@@ -45,12 +45,16 @@ func (d *Doctor) ExamineCluster(ctx context.Context) []health.Finding {
 	if stopped := stoppedAmong(nodes, status); stopped != "" {
 		found[0] = health.Failure("nodes", "start the stopped nodes again, or leave them out of --addr", "no response from %s", stopped)
 	}
-	report := health.WithSavedBackup(health.Report(*status, d.webhooks(ctx), time.Now()), *status, d.lastSaved(ctx), time.Now())
+	saved := d.lastAudited(ctx, "snapshot.save")
+	if !saved.IsZero() && saved.Before(d.lastAudited(ctx, "snapshot.restore")) {
+		saved = time.Time{} // that backup lacks what was restored
+	}
+	report := health.WithSavedBackup(health.Report(*status, d.webhooks(ctx), time.Now()), *status, saved, time.Now())
 	return slices.Concat(found, report, d.ExamineKeys(ctx), d.examineStores(ctx))
 }
 
-// lastSaved returns when the audit trail last recorded a `holdfast snapshot save`, or the zero time if it has no recent one.
-func (d *Doctor) lastSaved(ctx context.Context) time.Time {
+// lastAudited returns when the audit trail last recorded an action that didn't fail, or the zero time if it has no recent one.
+func (d *Doctor) lastAudited(ctx context.Context, action string) time.Time {
 	ctx, cancel := context.WithTimeout(ctx, doctorTimeout)
 	defer cancel()
 	var page struct {
@@ -60,7 +64,7 @@ func (d *Doctor) lastSaved(ctx context.Context) time.Time {
 			Failure   string    `json:"failure"`
 		} `json:"entries"`
 	}
-	path := fmt.Sprintf("/api/audit/?action=snapshot.save&limit=%d&after=%s", session.MaxEventLimit, session.AuditAfter(time.Now().Add(-health.BackupDue)))
+	path := fmt.Sprintf("/api/audit/?action=%s&limit=%d&after=%s", action, session.MaxEventLimit, session.AuditAfter(time.Now().Add(-health.BackupDue)))
 	_ = d.Ask(ctx, http.MethodGet, path, &page) // after an error, only the nodes' own backups count
 	failed := make(map[string]bool)
 	for _, entry := range slices.Backward(page.Entries) {
