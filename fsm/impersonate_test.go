@@ -47,6 +47,11 @@ func TestImpersonate_EndsWithLogoutOrExpiry(t *testing.T) {
 			_, err := m.Sweep(t.Context())
 			return err
 		}},
+		"the staff member is logged out between the expiry and the sweep": {DirectSessions, func(m *Member, _ session.Token) error {
+			m.Log.Advance(59 * time.Minute)
+			_, err := m.RevokeUser(t.Context(), session.RevokeUser{Actor: Service(), UserID: "staff"})
+			return err
+		}},
 		"the user logs out everywhere": {DirectSessions, func(m *Member, _ session.Token) error {
 			_, err := m.RevokeUser(t.Context(), session.RevokeUser{Actor: LoginOf("alice", m.Log.Now)})
 			return err

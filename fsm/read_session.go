@@ -35,9 +35,9 @@ func (s *Sessions) lookup(v *session.View, id session.ID, hash *session.SecretHa
 	case standing == session.SecretUsedUp:
 		return lookupResult{reuse: &format.ReuseBody{ID: id, Hash: *hash}}, nil
 	}
-	if rec.Impersonated() && seen.Ops.Any() { // a bulk change may have ended the staff member's session
-		if _, staff, err := s.machine.Session(rec.Impersonator.SessionID); err != nil || !staff {
-			return lookupResult{}, err
+	if rec.Impersonated() { // the staff member's session may have ended, and still await its removal
+		if staff, err := s.lookup(new(session.View), rec.Impersonator.SessionID, nil, now); !staff.live {
+			return staff, err
 		}
 	}
 	if v.Session, v.Now = rec.Session, now; hash != nil {

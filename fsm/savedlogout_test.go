@@ -244,3 +244,17 @@ func TestRevokeLogin_ReportsIneffectiveLogouts(t *testing.T) {
 		})
 	}
 }
+
+func TestSavedLogout_EndsImpersonation(t *testing.T) {
+	file := filepath.Join(t.TempDir(), "logouts.json")
+	InBubble(t, 1, func(t *testing.T, l *Log) {
+		m := l.Deferring(DirectSessions).Members[0]
+		staff := m.Created(session.Create{Actor: Service(), UserID: "staff", Auth: session.Auth{Issuer: "iss", SID: "desk"}})
+		made := m.Impersonated(staff.Token, "alice").Token
+		l.Set(func() { l.Leaderless = true })
+		_, err := m.RevokeLogin(t.Context(), session.RevokeLogin{Issuer: "iss", SID: "desk", IssuedAt: session.Time(m.Now())})
+		WantCode(t, err, session.CodeOutcomeUnknown)
+		_, err = m.Get(t.Context(), made, session.Client{}, false, session.Consistency{})
+		WantCode(t, err, session.CodeNoLeader)
+	}, func(c *Config) { c.LogoutsFile = file })
+}
