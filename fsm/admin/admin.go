@@ -39,6 +39,7 @@ type Items interface {
 // Events lists events and histories.
 type Events interface {
 	ListEvents(context.Context, session.ListEvents) (session.EventPage, error)
+	Event(session.EventID) (*session.Event, error)
 	History(context.Context, session.ListHistory) (session.HistoryPage, error)
 }
 

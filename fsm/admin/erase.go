@@ -352,11 +352,18 @@ func (e *eraser) findEvents(ctx context.Context) (keys [][]byte, err error) {
 			add(&page.Events[i], session.EventID{})
 		}
 	}
-	var next session.EventID
+	var oldest session.Event
 	err = e.eachInHistory(ctx, e.UserID, func(event *session.Event) {
-		add(event, next)
-		next = event.ID
+		add(event, oldest.ID)
+		oldest = *event
 	})
+	if err != nil {
+		return nil, err
+	}
+	stored, err := e.s.cfg.Events.Event(oldest.ID)
+	if err == nil && oldest.Previous != (session.EventID{}) && (stored == nil || stored.Previous != oldest.Previous) {
+		return e.findEvents(ctx) // the search has ended early, at an event that another erasure has just deleted
+	}
 	for _, id := range slices.SortedFunc(maps.Keys(following), session.EventID.Compare) {
 		if e.thorough {
 			keys = append(keys, format.EventLink(id, following[id]))

@@ -163,3 +163,29 @@ func TestEraseUser_LimitsRequireLevel7(t *testing.T) {
 		}
 	})
 }
+
+// Another tenant's erasure can delete the event at which the next page of the history begins.
+func TestEraseUser_OverlappingErasuresLeaveNothing(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		l := NewLog(t, 1, func(c *Config) { c.MaxEvents = 2 }).Deferring(DirectSessions)
+		m := l.Members[0]
+		for overlapAt, reads := 1, 1; overlapAt <= reads; overlapAt++ {
+			m.CreateIn("shop", "ada")
+			for range session.MaxEventLimit / 2 {
+				must.Get(m.Revoke(t.Context(), session.Revoke{Actor: Holder(m.CreateIn("office", "ada"))}))(t)
+			}
+			must.Get(m.Sweep(t.Context()))(t) // leaves the older events only in histories
+			reads = 0
+			l.OnBarrier = func() {
+				if reads++; reads == overlapAt {
+					m.Erase(t, session.EraseUser{UserID: "ada", TenantID: "office"})
+				}
+			}
+			m.Erase(t, session.EraseUser{UserID: "ada", TenantID: "shop"})
+			l.OnBarrier = nil
+			if m.Stores(t, "shop") {
+				t.Fatalf("an overlap at read %d leaves events", overlapAt)
+			}
+		}
+	})
+}
