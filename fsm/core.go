@@ -226,9 +226,9 @@ func (b Background) Table() Reader { return b.s.machine }
 // Now returns what Table.Now would be. It's 0 until the node has heard from a leader.
 func (b Background) Now() session.Time { return session.Time(b.s.log.Now()) }
 
-// OnUpkeep adds a chore that each node runs once in every Config.SweepInterval.
+// OnUpkeep adds a chore that each node runs once in every Config.UpkeepInterval.
 func (b Background) OnUpkeep(chore func(ctx context.Context, leading bool)) {
-	b.s.done.Go(func() { every(b.s.running, b.s.cfg.SweepInterval, func() { chore(b.s.running, b.s.log.Leading()) }) })
+	b.s.done.Go(func() { every(b.s.running, b.s.cfg.UpkeepInterval, func() { chore(b.s.running, b.s.log.Leading()) }) })
 }
 
 // OnLogoutSaved sets the function that is called when this node starts to reject sessions although the log has no entry about their

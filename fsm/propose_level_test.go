@@ -5,6 +5,7 @@ import (
 	"errors"
 	"strings"
 	"testing"
+	"time"
 
 	"github.com/holdfastdb/holdfast/fsm/format"
 	. "github.com/holdfastdb/holdfast/fsm/fsmtest"
@@ -132,4 +133,11 @@ func TestLevel_GatesNewCommands(t *testing.T) {
 			t.Error("a command that old members cannot read was proposed")
 		}
 	})
+}
+
+func TestLevel_RisesDespiteLongSweepInterval(t *testing.T) {
+	InBubble(t, 1, func(_ *testing.T, l *Log) {
+		l.Set(func() { l.MemberLevel = format.KnownLevel })
+		l.Members[0].Put("cart", "book")
+	}, func(c *Config) { c.SweepInterval = time.Hour })
 }

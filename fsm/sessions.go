@@ -39,6 +39,9 @@ type Config struct {
 	// SweepInterval is how often the leader looks for expired sessions and items. The
 	// default is one second.
 	SweepInterval time.Duration
+	// UpkeepInterval is how often chores run, such as raising the feature level. The default is SweepInterval, but at
+	// most a second, because requests wait for the level. Only tests set it.
+	UpkeepInterval time.Duration
 	// Events and histories are deleted after EventsKept (by default 30 days). Events are deleted earlier if there are
 	// more than MaxEvents (by default 1,000,000).
 	EventsKept time.Duration
@@ -70,6 +73,9 @@ type Config struct {
 func (c Config) withDefaults() Config {
 	if c.SweepInterval == 0 {
 		c.SweepInterval = defaultSweepInterval
+	}
+	if c.UpkeepInterval == 0 {
+		c.UpkeepInterval = min(c.SweepInterval, time.Second)
 	}
 	if c.LogoutKept == 0 {
 		c.LogoutKept = max(session.MaxAbsolute, c.LoginLifetime)

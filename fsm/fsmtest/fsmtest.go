@@ -134,6 +134,7 @@ func OpenLog(t Tester, dir string, members int, configure ...func(*Config)) *Log
 			Policy: session.DefaultPolicy(), LoginLifetime: time.Hour, LogoutKept: time.Hour, SweepInterval: 1000 * time.Hour, Rand: chance,
 			SealKeys: func() [][]byte { return [][]byte{make([]byte, session.SealKeyLen)} },
 		}}
+		cfg.UpkeepInterval = cfg.SweepInterval
 		cfg.Policy.ProtectedKeys = []string{"plan"}
 		for _, f := range configure {
 			f(&cfg)

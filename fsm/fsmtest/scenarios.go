@@ -25,7 +25,7 @@ func InBubble(t *testing.T, members int, f func(t *testing.T, l *Log), configure
 	t.Helper()
 	dir := t.TempDir()
 	synctest.Test(t, func(t *testing.T) {
-		l := OpenLog(t, dir, members, append([]func(*Config){func(c *Config) { c.SweepInterval = time.Second }}, configure...)...)
+		l := OpenLog(t, dir, members, append([]func(*Config){func(c *Config) { c.SweepInterval, c.UpkeepInterval = time.Second, 0 }}, configure...)...)
 		began := time.Now()
 		l.Clock = func() session.Time { return Midnight.Add(time.Since(began)) }
 		defer l.Close()
