@@ -47,10 +47,9 @@ func (x expirySlack) remaining(v *session.Value, now session.Time) int64 {
 		return -1
 	}
 	left := int64(v.ExpiresAt - now)
-	if left > longLife.Milliseconds() {
-		left = max(longLife.Milliseconds(), left-x.milliseconds())
-	}
-	return left
+	// A client may write the result back. It must then be too short for new slack, unless all of the old slack was subtracted.
+	short := (longLife - time.Second).Milliseconds()
+	return max(min(left, short), left-x.milliseconds())
 }
 
 // settled reports whether a value that expires at the time old need not be changed to expire at the time next.

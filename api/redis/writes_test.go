@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"math"
 	"strconv"
+	"strings"
 	"sync"
 	"sync/atomic"
 	"testing"
@@ -260,4 +261,20 @@ func TestFinalDelete_IgnoresLateWrites(t *testing.T) {
 		c.want(`"new"`, "GET", "sess:1")
 		synctest.Wait()
 	})
+}
+
+// To change a value but not its expiry, many applications write it back with the TTL that they have read.
+func TestExpiry_CopiedTTLRunsOut(t *testing.T) {
+	for read, option := range map[string]string{"TTL": "EX", "PTTL": "PX"} {
+		inFakeTime(t, func(c *redis.Config) { c.ExpireSlack = time.Minute }, func(t *testing.T, _ *served, p *pipes) {
+			c := p.dial(t)
+			c.want("OK", "SET", "k", "v", "EX", "900")
+			for i := range 89 {
+				time.Sleep(10 * time.Second)
+				c.want("OK", "SET", "k", fmt.Sprint(i), option, strings.TrimPrefix(c.do(read, "k"), "(integer) "))
+			}
+			time.Sleep(10*time.Second + time.Minute)
+			c.want("(integer) -2", read, "k")
+		})
+	}
 }
