@@ -422,3 +422,89 @@ func TestHealth_ReceiverThatAcceptsHalfIsNotDown(t *testing.T) {
 		})
 	}
 }
+
+func TestProgress_SurvivesRejectedWrite(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		r := &receiver{}
+		c := newCluster(t, map[string]*receiver{"shop": r})
+		c.hook(c.node(true), "shop")
+		for _, low := range []bool{false, true, false} {
+			c.diskLow.Store(low)
+			c.log.add(session.EventCreated, "ann")
+			sleep(5 * time.Second)
+		}
+		if n := len(r.all()); n != 3 {
+			t.Errorf("%d requests for 3 events", n)
+		}
+	})
+}
+
+func TestDelivery_StartsIfLeftoversCannotBeDeleted(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		r := &receiver{}
+		c := newCluster(t, map[string]*receiver{"shop": r})
+		n := c.node(false)
+		c.hook(n, "shop")
+		leftover := session.PutDocument{Name: progressPrefix + "deleted", Value: []byte("{}")}
+		must.Get(c.documents.PutDocument(t.Context(), leftover))(t)
+		c.diskLow.Store(true)
+		n.leading.Store(true)
+		id := c.log.add(session.EventRevoked, "ann")
+		sleep(5 * time.Second)
+		equal(t, "ann", r.ids("ann"), []string{id})
+	})
+}
+
+func TestDelivery_NextLeaderFindsWaitingEventInHistory(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		r := &receiver{}
+		c := newCluster(t, map[string]*receiver{"shop": r})
+		n := c.node(true)
+		c.hook(n, "shop")
+		r.broken.Store(true)
+		want := []string{c.log.add(session.EventCreated, "ann"), c.log.add(session.EventRevoked, "ann")}
+		sleep(2 * time.Second)
+		must.Do(t, n.Close())
+		c.log.deleteBefore(c.log.Index().Index)
+		r.broken.Store(false)
+		c.node(true)
+		sleep(time.Minute)
+		equal(t, "ann", r.ids("ann"), want)
+	})
+}
+
+func TestDelivery_ReportsEventsMissedBeforeFirstStart(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		r := &receiver{}
+		c := newCluster(t, map[string]*receiver{"shop": r})
+		n := c.node(true)
+		w := must.Get(n.Create(t.Context(), Settings{URL: new("http://shop/"), Enabled: new(false)}, nil))(t)
+		c.log.add(session.EventRevoked, "ann")
+		sleep(minDeletionTime)
+		c.log.deleteBefore(c.log.Index().Index + 1)
+		c.log.add(session.EventRefreshed, "bob")
+		must.Get(n.Update(t.Context(), w.ID, Settings{Enabled: new(true)}))(t)
+		sleep(time.Second)
+		if got := r.all(); len(got) != 1 || got[0].Type != eventsMissed {
+			t.Errorf("got %+v", got)
+		}
+	})
+}
+
+func TestDelivery_Status410OfFormerURLIsIgnored(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		moved, r := make(chan struct{}), &receiver{}
+		c := newCluster(t, map[string]*receiver{"new": r, "old": {respond: func(received, http.Header) int {
+			<-moved
+			return http.StatusGone
+		}}})
+		n := c.node(true)
+		w := c.hook(n, "old")
+		id := c.log.add(session.EventRevoked, "ann")
+		sleep(time.Second)
+		must.Get(n.Update(t.Context(), w.ID, Settings{URL: new("http://new/")}))(t)
+		close(moved)
+		sleep(time.Second)
+		equal(t, "ann", r.ids("ann"), []string{id})
+	})
+}

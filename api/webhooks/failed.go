@@ -9,7 +9,7 @@ import (
 	"github.com/holdfastdb/holdfast/session"
 )
 
-// FailedEvent is an event that was given up. Without a Type, the event log no longer has the event.
+// FailedEvent is an event that was given up. Without a Type, the event was deleted.
 type FailedEvent struct {
 	EventID     string `json:"event_id"`
 	Type        string `json:"type,omitempty"`
@@ -38,7 +38,7 @@ func (e *Engine) Failed(ctx context.Context, id string) ([]FailedEvent, error) {
 		if err != nil {
 			return nil, err
 		}
-		known, err := eventAt(ctx, e.cfg.Events, event)
+		known, err := e.cfg.Events.Event(event)
 		if err != nil {
 			return nil, err
 		}

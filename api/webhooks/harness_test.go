@@ -222,6 +222,7 @@ type cluster struct {
 	network   *testNetwork
 	keys      atomic.Pointer[[][]byte]
 	level     atomic.Uint32
+	diskLow   atomic.Bool // documents can't be changed
 }
 
 // newCluster starts a server for each receiver, under its name.
@@ -230,6 +231,12 @@ func newCluster(t *testing.T, receivers map[string]*receiver) *cluster {
 		t: t, log: &eventLog{index: 10}, network: &testNetwork{servers: map[string]*pipeListener{}},
 	}
 	c.keys.Store(&[][]byte{make([]byte, session.SealKeyLen)})
+	c.documents.Fail = func(put *session.PutDocument) error {
+		if put != nil && c.diskLow.Load() {
+			return session.ErrDiskLow
+		}
+		return nil
+	}
 	for name, r := range receivers {
 		l := &pipeListener{connections: make(chan net.Conn), closed: make(chan struct{})}
 		c.network.servers[name] = l

@@ -208,3 +208,19 @@ func TestRetry_OverlappingAttemptsChangeOnce(t *testing.T) {
 		}
 	})
 }
+
+func TestDelete_RemovesProgressOfDisabledWebhook(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		c := newCluster(t, map[string]*receiver{"shop": {}})
+		n := c.node(true)
+		w := c.hook(n, "shop")
+		sleep(time.Second)
+		must.Get(n.Update(t.Context(), w.ID, Settings{Enabled: new(false)}))(t)
+		sleep(time.Second)
+		must.Do(t, n.Delete(t.Context(), w.ID))
+		sleep(time.Second)
+		for _, d := range must.Get(c.documents.Documents(t.Context(), "", session.Consistency{}))(t) {
+			t.Errorf("%s is left", d.Name)
+		}
+	})
+}

@@ -33,7 +33,7 @@ func (w *worker) load(ctx context.Context) error {
 	w.stored, w.revision = stored, revision
 	if w.stored.Cluster != w.hook.Cluster {
 		// There is no progress yet, or it came with an archive from another cluster.
-		w.stored, w.changed = progress{Position: w.hook.Start, Current: time.Now()}, true
+		w.stored, w.changed = progress{Position: w.hook.Start, Current: w.hook.CreatedAt}, true
 		if err := documents.Delete(ctx, w.documents, failedPrefix+w.id); err != nil { // the events in it are those of another cluster
 			return err
 		}
@@ -62,7 +62,7 @@ func (w *worker) resume(ctx context.Context, waiting *waitingEvent) error {
 	if err != nil {
 		return fmt.Errorf("progress of the webhook: %w", err)
 	}
-	e, err := eventAt(ctx, w.events, id)
+	e, err := w.events.Event(id)
 	if err != nil {
 		return err
 	}
@@ -127,14 +127,15 @@ func (w *worker) save(ctx context.Context, now time.Time) error {
 	}
 	w.storedAt = now
 	value := encode(p)
+	var revision uint64
 	size, err := w.saveFailed(ctx)
 	if err == nil {
-		w.revision, err = w.documents.PutDocument(ctx, session.PutDocument{Name: progressPrefix + w.id, Value: value, IfRevision: w.revision})
+		revision, err = w.documents.PutDocument(ctx, session.PutDocument{Name: progressPrefix + w.id, Value: value, IfRevision: w.revision})
 	}
 	w.savePause = max(saveInterval, time.Duration(size+len(value))*time.Second/savedBytesPerSecond)
 	switch {
 	case err == nil:
-		w.stored, w.changed, w.lastError = p, false, nil
+		w.stored, w.revision, w.changed, w.lastError = p, revision, false, nil
 		return nil
 	case errors.Is(err, session.ErrVersionConflict), errors.Is(err, session.ErrOutcomeUnknown), ctx.Err() != nil:
 		return err
@@ -214,7 +215,7 @@ func (w *worker) readFailed(ctx context.Context) error {
 		if err != nil {
 			return err
 		}
-		e, err := eventAt(ctx, w.events, id)
+		e, err := w.events.Event(id)
 		if err != nil {
 			return err
 		}

@@ -113,15 +113,6 @@ func (w *worker) skipErased(ctx context.Context, q *queue) (bool, error) {
 	return true, w.advance(ctx, q, id.String())
 }
 
-// eventAt reads one event. It returns nil if the event was deleted.
-func eventAt(ctx context.Context, events Events, id session.EventID) (*session.Event, error) {
-	page, err := events.ListEvents(ctx, session.ListEvents{After: preceding(id), Limit: 1})
-	if err != nil || len(page.Events) == 0 || page.Events[0].ID != id {
-		return nil, err
-	}
-	return &page.Events[0], nil
-}
-
 // preceding returns the greatest id below the given one.
 func preceding(id session.EventID) session.EventID {
 	switch {

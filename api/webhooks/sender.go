@@ -18,6 +18,8 @@ import (
 
 const (
 	sendTimeout = 15 * time.Second
+	// fallbackTimeout limits the wait for a connection if the receiver has another address. It allows for one lost packet.
+	fallbackTimeout = 2 * time.Second
 	// maxRetryAfter limits the pause that a receiver can ask for.
 	maxRetryAfter = time.Hour
 	// maxErrorBytes limits the text that is stored about a failed request, as JSON.
@@ -68,12 +70,18 @@ func (d *dialer) dial(ctx context.Context, _, hostPort string) (net.Conn, error)
 		return nil, err
 	}
 	err = fmt.Errorf("%s has no address", host)
-	for _, address := range addresses {
+	for i, address := range addresses {
 		if rejected := d.check(address); rejected != nil {
 			err = rejected
 			continue
 		}
-		conn, failed := d.network.Dial(ctx, netip.AddrPortFrom(address.Unmap(), uint16(port)))
+		timeout := fallbackTimeout
+		if i == len(addresses)-1 {
+			timeout = sendTimeout // the transport dials without the request's deadline
+		}
+		attempt, cancel := context.WithTimeout(ctx, timeout)
+		conn, failed := d.network.Dial(attempt, netip.AddrPortFrom(address.Unmap(), uint16(port)))
+		cancel()
 		if failed == nil {
 			return conn, nil
 		}

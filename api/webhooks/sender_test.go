@@ -8,6 +8,7 @@ import (
 	"net"
 	"net/http"
 	"net/netip"
+	"slices"
 	"strings"
 	"testing"
 	"testing/synctest"
@@ -220,5 +221,49 @@ func TestSender_IgnoresRedirectsAndProxies(t *testing.T) {
 		if s.transport.Proxy != nil {
 			t.Error("the sender uses a proxy")
 		}
+	})
+}
+
+func TestSender_SkipsSilentAddress(t *testing.T) {
+	// Each case lists the time that it takes to connect to each address.
+	for _, delays := range [][]time.Duration{{time.Hour, 0}, {time.Hour, time.Hour, 0}, {10 * time.Second}} {
+		synctest.Test(t, func(t *testing.T) {
+			shop := newCluster(t, map[string]*receiver{"shop": {}}).network.network()
+			addresses := slices.Repeat(must.Get(shop.Resolve(t.Context(), "shop"))(t), len(delays))
+			dialed := 0
+			s := newSender("http://shop/", Network{
+				Resolve: func(context.Context, string) ([]netip.Addr, error) { return addresses, nil },
+				Dial: func(ctx context.Context, address netip.AddrPort) (net.Conn, error) {
+					dialed++
+					select {
+					case <-time.After(delays[dialed-1]):
+						return shop.Dial(ctx, address)
+					case <-ctx.Done():
+						return nil, ctx.Err()
+					}
+				},
+			}, []netip.Prefix{testRange})
+			defer s.close()
+			if o := s.send(t.Context(), message{id: "1-0"}, nil); !o.ok() {
+				t.Errorf("%v: %s", delays, o.problem)
+			}
+		})
+	}
+}
+
+func TestSecret_DeliveryStartsWhenClusterKeyReturns(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		r := &receiver{}
+		c := newCluster(t, map[string]*receiver{"shop": r})
+		n := c.node(false)
+		c.hook(n, "shop")
+		other := bytes.Repeat([]byte{1}, session.SealKeyLen)
+		needed := *c.keys.Swap(&[][]byte{other})
+		n.leading.Store(true)
+		id := c.log.add(session.EventRevoked, "ann")
+		sleep(time.Second)
+		c.keys.Store(&[][]byte{other, needed[0]})
+		sleep(time.Minute)
+		equal(t, "ann", r.ids("ann"), []string{id})
 	})
 }

@@ -19,6 +19,7 @@ import (
 	"errors"
 	"fmt"
 	"log/slog"
+	"maps"
 	"net/netip"
 	"strings"
 	"sync"
@@ -79,6 +80,8 @@ type Engine struct {
 	totals totals
 	stop   func()
 	done   sync.WaitGroup
+
+	revisions map[string]uint64 // of all webhooks at the last update
 
 	mu      sync.Mutex
 	workers map[string]*running // only the goroutine of supervise changes it
@@ -175,22 +178,17 @@ func (e *Engine) update(ctx context.Context, first bool) error {
 			hooks[id] = &hook
 		}
 	}
-	deleted := first
-	e.stopWorkers(func(id string, r *running) bool {
-		deleted = deleted || revisions[id] == 0
-		return hooks[id] == nil || revisions[id] != r.revision
-	})
-	if deleted {
-		if err := e.removeLeftovers(ctx); err != nil {
-			return err
-		}
-	}
+	e.stopWorkers(func(id string, r *running) bool { return hooks[id] == nil || revisions[id] != r.revision })
 	for id, hook := range hooks {
 		if e.workers[id] == nil {
 			e.start(ctx, id, hook, revisions[id])
 		}
 	}
-	return nil
+	if !first && maps.Equal(revisions, e.revisions) {
+		return nil
+	}
+	e.revisions = revisions
+	return e.removeLeftovers(ctx) // last, because it fails while the disk is low
 }
 
 // removeLeftovers deletes the progress and the failed events of webhooks that no longer exist.
@@ -232,8 +230,8 @@ func (e *Engine) deliver(ctx context.Context, id string, hook *record, state *wo
 	for ctx.Err() == nil {
 		if _, err := hook.opened(e.cfg.SealKeys(), id, time.Now()); err != nil {
 			log.Error("a webhook delivers nothing", "webhook", id, "error", err)
-			<-ctx.Done() // a new secret changes the configuration, which starts a new worker
-			return
+			sleepFor(ctx, time.Minute) // a reload may bring the cluster key back
+			continue
 		}
 		sender := newSender(hook.URL, *e.cfg.Network, e.cfg.Allow)
 		w := &worker{
@@ -247,9 +245,11 @@ func (e *Engine) deliver(ctx context.Context, id string, hook *record, state *wo
 		sender.close()
 		switch {
 		case errors.Is(err, errGone):
-			log.Warn("a webhook was disabled", "webhook", id, "reason", err)
-			_, err = e.change(ctx, id, func(hook *record) error {
-				hook.Enabled, hook.Reason = false, errGone.Error()
+			_, err = e.change(ctx, id, func(stored *record) error {
+				if stored.URL == hook.URL {
+					log.Warn("a webhook was disabled", "webhook", id, "reason", errGone)
+					stored.Enabled, stored.Reason = false, errGone.Error()
+				}
 				return nil
 			})
 			if err == nil || errors.Is(err, session.ErrNotFound) {
@@ -259,10 +259,14 @@ func (e *Engine) deliver(ctx context.Context, id string, hook *record, state *wo
 			return
 		}
 		log.Info("a webhook continues from its stored progress", "webhook", id, "error", err)
-		select {
-		case <-ctx.Done():
-		case <-time.After(time.Second):
-		}
+		sleepFor(ctx, time.Second)
+	}
+}
+
+func sleepFor(ctx context.Context, d time.Duration) {
+	select {
+	case <-ctx.Done():
+	case <-time.After(d):
 	}
 }
 
