@@ -17,7 +17,7 @@ import (
 // script gives each phase the listed durations, one after another, and then no time at all.
 type script map[string][]time.Duration
 
-func (s script) takes(phase, _ string) (d time.Duration) {
+func (s script) takes(phase string) (d time.Duration) {
 	if len(s[phase]) > 0 {
 		d, s[phase] = s[phase][0], s[phase][1:]
 	}
