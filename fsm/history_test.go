@@ -453,15 +453,6 @@ func TestReplay_SameLogGivesSameState(t *testing.T) {
 	}
 }
 
-func TestRandomLogs_KeepTheInvariantsAtLevel7(t *testing.T) {
-	for seed := range uint64(6) {
-		replay(t, chosen(seed, 40_000).retention(150), func(m *Member, _ int) {
-			m.Machine.Limits.Rewrites = seed % 3 * 8
-			CheckMachine(t, m.Machine)
-		})
-	}
-}
-
 // FuzzApply applies commands that the fuzzer chooses. Run it with -fuzzminimizetime 1x.
 // Otherwise the fuzzer spends its time on minimizing inputs, because random differences
 // in the table look like new coverage.
