@@ -353,8 +353,9 @@ func TestHandover_AvoidsVotersThatCannotKeepLeading(t *testing.T) {
 					}
 					// A sick leader doesn't wait until both followers have its last entries, and the longer log wins.
 					behind := name != "transfer" && strings.Contains(logged, `last index is greater" node=`+unable.id)
-					if !behind && (next != able || next.node.raft.Load().CurrentTerm() != term+1) {
-						w.t.Errorf("%s leads, want %s after one election", next.id, able.id)
+					elections := w.term() - term
+					if elections > 2 || !behind && (next != able || elections != 1) {
+						w.t.Errorf("%s leads after %d elections, want %s after one, or two if its log was shorter", next.id, elections, able.id)
 					}
 				})
 			})
