@@ -57,7 +57,7 @@ func (s *shuffler) draw() *arguments {
 		tokenID: [32]byte{1, byte(1 + s.r.IntN(50))},
 		sweep:   &format.SweepBody{Limit: pick[uint64](s, 1, 2, 50), EventMillis: 600_000, EventCount: pick[uint64](s, 0, 20), IdempotencyKeys: 2},
 	}
-	if s.r.IntN(8) == 0 {
+	if s.r.IntN(s.large) == 0 {
 		a.data = []byte(`{"note":"` + strings.Repeat("x", session.MaxDataBytes-s.room) + `"}`)
 	}
 	a.auth = session.Auth{Issuer: "idp", Subject: a.user, SID: pick(s, "", "1", "2"), Time: s.log.Now}
