@@ -14,7 +14,7 @@ jobs:
     strategy:
       fail-fast: false
       matrix:
-        target: [mutants, fuzz, crashpoints, differential]
+        target: [mutants, fuzz, crashpoints, differential, "simulate FOR=45m SEED=${{ github.run_number }}000000"]
     runs-on: ubuntu-24.04
     timeout-minutes: 180
     container:

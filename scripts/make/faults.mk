@@ -26,8 +26,9 @@ fuzz: ## Find faults: run each fuzz test for FOR (default 10s; 1000x means 1000 
 
 # go test prints the output of a running test only if the test's package is the current directory. So run the simulation
 # in tests/simulate.
-simulate: ## Find faults: inject faults into simulated clusters for FOR (default 10s), beginning with seed SEED, and check all invariants
+simulate: ## Find faults: simulate faults, overlapping faults, and interleaved requests for FOR each (default 10s), beginning with seed SEED
 	@cd tests/simulate && $(GO) test $(GO_TEST_FLAGS) -count=1 -timeout=0 -run=TestSimulation -for=$(FOR) -seed=$(SEED) $(ARGS)
+	@$(GO) test $(GO_TEST_FLAGS) -count=1 -timeout=0 ./cluster ./fsm -run='^Test(Overlap|InterleavedRequests)$$' -for=$(FOR) -seed=$(SEED)
 
 simulate-pairs: ## Find faults: in simulated clusters, lose a node after each kind of slowness, ROUNDS times, and print how long logins fail
 	@cd tests/simulate && $(GO) test $(GO_TEST_FLAGS) -count=1 -timeout=0 -run=TestPairs -trials=$(ROUNDS) -seed=$(SEED) $(ARGS)
