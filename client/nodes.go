@@ -152,22 +152,29 @@ func (n *nodes) timed(node *node, k kind, began time.Time, succeeded bool) {
 // executed, so abandoning every overdue attempt would multiply the load of a busy cluster. An overdue attempt leaves only if
 // its node is silent, or if a later request of its kind was quick. Without such evidence, only the first leaves, as a scout.
 func (n *nodes) shouldLeave(node *node, k kind, began time.Time, ready func(*node) bool) bool {
+	silent := n.isSilent(node, ready)
+	n.mu.Lock()
+	defer n.mu.Unlock()
+	if time.Since(began) < overdueTime {
+		return false
+	}
+	node.left = time.Now() // new calls try another node, and so provide evidence
+	pace := &n.paces[k]
+	overtaken := pace.quick.Sub(began) >= 2*slowAnswer
+	scout := !pace.scouted
+	pace.scouted = true
+	return silent || overtaken || scout
+}
+
+// isSilent reports whether a node has ignored a probe. It sends one if necessary.
+func (n *nodes) isSilent(node *node, ready func(*node) bool) bool {
 	n.mu.Lock()
 	defer n.mu.Unlock()
 	if node.probed.IsZero() && time.Since(node.heard) >= probeTime {
 		node.probed = time.Now()
 		n.startCheck(node, ready)
 	}
-	if time.Since(began) < overdueTime {
-		return false
-	}
-	node.left = time.Now() // new calls try another node, and so provide evidence
-	pace := &n.paces[k]
-	silent := !node.probed.IsZero() && time.Since(node.probed) >= probeTime
-	overtaken := pace.quick.Sub(began) >= 2*slowAnswer
-	scout := !pace.scouted
-	pace.scouted = true
-	return silent || overtaken || scout
+	return !node.probed.IsZero() && time.Since(node.probed) >= probeTime
 }
 
 // takeTurn reports whether a save may be retried now, after its node seemed busy. Retries take turns, so that they neither

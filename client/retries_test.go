@@ -107,7 +107,9 @@ func (f *fakeNodes) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 		w.Header().Set("Content-Type", "application/problem+json")
 		w.WriteHeader(http.StatusServiceUnavailable)
 		_, _ = io.WriteString(w, `{"code":"`+node.Rejects+`"}`)
+		return
 	}
+	_, _ = io.WriteString(w, "{}")
 }
 
 func TestTransport_SharedCases(t *testing.T) {
@@ -134,6 +136,8 @@ func (c retryCase) run(t *testing.T) {
 		"save":   func() error { _, err := items.Set(ctx, "k", nil, time.Minute); return err },
 		"read":   func() error { _, err := items.Get(ctx, "k"); return err },
 		"logout": func() error { return items.Delete(ctx, "k") },
+
+		"logout everywhere": func() error { _, err := items.DeleteOwned(ctx, "ada"); return err },
 	}[c.Call]
 	callAll := func(callers, calls int, mayFail bool) {
 		var all sync.WaitGroup

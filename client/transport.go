@@ -109,6 +109,9 @@ func (t *transport) call(caller context.Context, r *request) (*answer, error) {
 		var shouldLeave func() bool
 		if quick && attempt <= hastyAttempts && t.nodes.haveSpare() {
 			shouldLeave = func() bool { return t.nodes.shouldLeave(node, kind, began, t.ready) }
+		} else if attempt == hastyAttempts && t.nodes.haveSpare() {
+			// The first attempt of a slow call may have waited for a frozen node, and this may be that node.
+			shouldLeave = func() bool { return t.nodes.isSilent(node, t.ready) }
 		}
 		a, err := t.attempt(ctx, node, r, timeout, shouldLeave)
 		if quick {

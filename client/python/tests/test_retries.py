@@ -85,7 +85,7 @@ class FakeNodes:
                     continue
                 await clock.wait(node.get("delay", 0) / 1000 if is_call else 0)
                 code = is_call and node.get("rejects")
-                body = json.dumps({"code": code, "detail": ""})
+                body = json.dumps({"code": code, "detail": "", "deleted": 0})
                 lines = [f"HTTP/1.1 {503 if code else 200} -", "Holdfast-Index: aaaaaaaaaaaaaaaa.7", 'ETag: "7"']
                 lines += ["Content-Type: application/problem+json", f"Content-Length: {len(body)}", "", body]
                 writer.write("\r\n".join(lines).encode())
@@ -113,6 +113,8 @@ class RetryTests(unittest.IsolatedAsyncioTestCase):
             items = aio.AsyncHoldfast(holdfast).items("shop")
             if kind == "read":
                 return aio.in_thread(partial(holdfast.read, "/api/sessions/current/"))
+            if kind == "logout everywhere":
+                return items.delete_owned("ada")
             return items.put("k", b"", 60) if kind == "save" else items.delete("k")
 
         await self.run_all(CASES, call)

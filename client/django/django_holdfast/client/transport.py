@@ -150,8 +150,12 @@ class Transport:
         # earlier.
         local = request.kind == "read" and request.headers.get("Holdfast-Consistency") != "strong"
         seconds = max(0.01, min(self.attempt_timeout / 3 if local else self.attempt_timeout, remaining))
-        if request.is_quick and request.attempts <= HASTY_ATTEMPTS and sum(not each.failed for each in self.nodes) > 1:
+        have_spare = sum(not each.failed for each in self.nodes) > 1
+        if request.is_quick and request.attempts <= HASTY_ATTEMPTS and have_spare:
             return Patience(seconds, partial(self._should_leave, node, request, time.monotonic()))
+        if request.attempts == HASTY_ATTEMPTS and have_spare:
+            # The first attempt of a slow call may have waited for a frozen node, and this may be that node.
+            return Patience(seconds, partial(self._ignores_probe, node))
         return Patience(seconds)
 
     def _should_leave(self, node: Node, request: Request, began: float) -> bool:
@@ -162,17 +166,22 @@ class Transport:
         Without such evidence, only the first leaves, as a scout.
         """
         now = time.monotonic()
-        if node.probed <= node.heard <= now - PROBE_TIME:
-            node.probed = now
-            self._start_check(node)
+        silent = self._ignores_probe(node)
         if now - began < HASTY_TIME:
             return False
         node.left = now  # new calls try another node, and so provide evidence
-        silent = node.heard < node.probed <= now - PROBE_TIME
         overtaken = self._quick.get(request.kind, -math.inf) - began >= 2 * SLOW_ANSWER
         scout = request.kind not in self._scouted
         self._scouted.add(request.kind)
         return silent or overtaken or scout
+
+    def _ignores_probe(self, node: Node) -> bool:
+        """Reports whether a node has ignored a probe. Sends one if necessary."""
+        now = time.monotonic()
+        if node.probed <= node.heard <= now - PROBE_TIME:
+            node.probed = now
+            self._start_check(node)
+        return node.heard < node.probed <= now - PROBE_TIME
 
     def record(self, node: Node, request: Request, began: float, answer: Optional[Answer]) -> None:
         """Records the response, if any, and the duration of an attempt."""

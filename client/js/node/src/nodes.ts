@@ -129,19 +129,25 @@ export class Nodes {
    */
   shouldLeave(node: string, kind: Kind, waited: number): boolean {
     const now = performance.now();
-    if (!this.#probed.has(node) && now - (this.#heard.get(node) ?? -Infinity) >= probeTime) {
-      this.#probed.set(node, now);
-      this.#check(node);
-    }
+    const silent = this.isSilent(node);
     if (waited < overdueTime) {
       return false;
     }
     this.#left.set(node, now); // new calls try another node, and so provide evidence
-    const silent = now - (this.#probed.get(node) ?? now) >= probeTime;
     const overtaken = this.#quick[kind] - (now - waited) >= 2 * slowAnswer;
     const scout = !this.#scouted[kind];
     this.#scouted[kind] = true;
     return silent || overtaken || scout;
+  }
+
+  /** Reports whether a node has ignored a probe. Sends one if necessary. */
+  isSilent(node: string): boolean {
+    const now = performance.now();
+    if (!this.#probed.has(node) && now - (this.#heard.get(node) ?? -Infinity) >= probeTime) {
+      this.#probed.set(node, now);
+      this.#check(node);
+    }
+    return now - (this.#probed.get(node) ?? now) >= probeTime;
   }
 
   /**

@@ -108,9 +108,13 @@ export class Transport {
     for (let attempt = 1; ; attempt++) {
       const node = this.nodes.next();
       const began = performance.now();
-      const hasty = quick && attempt <= hastyAttempts && this.nodes.haveSpare;
-      const ms = Math.min(attemptTimeout, Math.max(1, deadline - began));
-      const patience = { ms, shouldLeave: hasty ? (waited: number) => this.nodes.shouldLeave(node, kind, waited) : undefined };
+      const patience: Patience = { ms: Math.min(attemptTimeout, Math.max(1, deadline - began)) };
+      if (quick && attempt <= hastyAttempts && this.nodes.haveSpare) {
+        patience.shouldLeave = (waited) => this.nodes.shouldLeave(node, kind, waited);
+      } else if (attempt === hastyAttempts && this.nodes.haveSpare) {
+        // The first attempt of a slow call may have waited for a frozen node, and this may be that node.
+        patience.shouldLeave = () => this.nodes.isSilent(node);
+      }
       // A lone call doesn't wait for others. A retry goes alone, in case its batch was the problem.
       const batches = attempt === 1 && this.#calls > 1 ? this.#batches : undefined;
       const result = await (batches?.attempt(node, request, patience, kind) ?? this.#attempt(node, request, patience));

@@ -20,7 +20,7 @@ interface Sickness {
 type Sicknesses = { [which in "home" | "all" | "after"]?: Sickness | undefined };
 
 const key = "hfk_the-service-key";
-const served = { status: 200, headers: { "holdfast-index": "aaaaaaaaaaaaaaaa.7" } as Record<string, string>, body: "" };
+const served = { status: 200, headers: { "holdfast-index": "aaaaaaaaaaaaaaaa.7" } as Record<string, string>, body: "{}" };
 const rejected = (code: string): typeof served => ({ status: 503, headers: { "content-type": "application/problem+json" }, body: JSON.stringify({ code }) });
 
 /** Fails as fetch does in Cloudflare's workerd: with a plain error that has neither a code nor a cause. */
@@ -121,6 +121,9 @@ describe.each<[string, () => HoldfastOptions, boolean]>([
     const items = new Holdfast({ addresses: servers.map(addressOf), key, timeout: c.timeout, warn() {}, ...options() }).items("shop");
     const call = (alone: boolean): Promise<unknown> => {
       const signal = alone ? new AbortController().signal : undefined; // a call with a signal joins no batch
+      if (c.call === "logout everywhere") {
+        return items.deleteOwned("ada", { signal });
+      }
       return c.call === "save" ? items.set("k", "", { ttl: 60, signal }) : c.call === "read" ? items.get("k", { signal }) : items.delete("k", { signal });
     };
     await finish(Array.from({ length: 8 }, () => call(true)));
