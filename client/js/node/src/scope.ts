@@ -196,7 +196,8 @@ export function withQuery(path: string, query: Record<string, string | number | 
     if (text === undefined) {
       throw new HoldfastError({ code: "invalid_request", detail: `${name} must be a string or a number` });
     }
-    return [`${name}=${encodeURIComponent(wellFormed(text))}`];
+    // fetch escapes apostrophes, and a batch doesn't. A node recognizes a retry only if it has the same query.
+    return [`${name}=${encodeURIComponent(wellFormed(text)).replaceAll("'", "%27")}`];
   });
   return pairs.length === 0 ? path : `${path}?${pairs.join("&")}`;
 }

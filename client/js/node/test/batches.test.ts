@@ -106,6 +106,15 @@ describe.each([
     expect(batches).toHaveLength(2);
   });
 
+  test("a retry is the same write even if fetch escapes more of its query than the batch did", async () => {
+    const { items } = await open(async (path, response, ask) => {
+      const pass = await ask();
+      return path === "/api/batch/" ? response.destroy() : pass();
+    });
+    const results = await Promise.all(users.map((key) => items.set(key, "", { ttl, owner: "O'Brien " })));
+    expect(results.map(({ created }) => created)).toEqual(users.map(() => true));
+  });
+
   test("the late response to a canceled call reaches nobody else", async () => {
     const canceled = new AbortController();
     let late: (() => void) | undefined;
