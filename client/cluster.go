@@ -2,6 +2,7 @@ package holdfast
 
 import (
 	"context"
+	"errors"
 	"io"
 	"net/http"
 	"net/url"
@@ -190,10 +191,15 @@ func (c *Cluster) RestoreSnapshot(ctx context.Context, archive io.Reader, sessio
 }
 
 // transfer sends a request with a body of any length to one node. The caller closes the body of the response.
-func (c *Cluster) transfer(ctx context.Context, r *request, body io.Reader) (*http.Response, error) {
+func (c *Cluster) transfer(ctx context.Context, r *request, body io.Reader) (_ *http.Response, err error) {
 	t := c.caller.client.transport
 	t.nodes.checkFailed(t.ready)
 	node := t.nodes.next()
+	defer func() {
+		if errors.Is(err, ErrUnavailable) {
+			t.nodes.fail(node, err)
+		}
+	}()
 	c.caller.identify(r.header, terms{})
 	response, err := t.send(ctx, node, r, body)
 	if err != nil {

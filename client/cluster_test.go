@@ -3,6 +3,7 @@ package holdfast_test
 import (
 	"bytes"
 	"errors"
+	"io"
 	"testing"
 	"time"
 
@@ -63,4 +64,14 @@ func TestCluster_OperatorCallsWork(t *testing.T) {
 		t.Errorf("got %+v, %v", effect, err)
 	}
 	wantData(t, must.Get(session.Get(ctx))(t), `{"n":1}`)
+}
+
+func TestCluster_NextSnapshotAvoidsFailedNode(t *testing.T) {
+	hf, script := open(t, refused, problem(503, "draining"), problem(403, "forbidden"))
+	for i, leaves := range []bool{true, true, false} {
+		err := hf.Cluster().SaveSnapshot(t.Context(), io.Discard)
+		if left := hf.Home() != "http://"+script.sent[i].URL.Host; left != leaves {
+			t.Errorf("after %v: left the node: %v", err, left)
+		}
+	}
 }
