@@ -103,9 +103,12 @@ func (s *UserSession) Events(ctx context.Context, options ...Option) iter.Seq2[E
 }
 
 const (
-	streamStartTimeout = 6 * time.Second  // maximum time until a node answers
-	streamIdleTimeout  = 40 * time.Second // maximum silence on a stream: nodes send a comment every 15 s
-	streamResetTime    = 5 * time.Second  // if a stream lasted longer, earlier failures do not delay the next attempt
+	streamStartTimeout = 6 * time.Second // maximum time until a node answers
+	streamResetTime    = 5 * time.Second // if a stream lasted longer, earlier failures do not delay the next attempt
+
+	// streamIdleTimeout is the maximum silence on a stream. Nodes send a comment every 15 s. A frozen node reports no
+	// rotation, so the stream must reconnect within the old token's 30 s of grace, or it would look like a thief.
+	streamIdleTimeout = 20 * time.Second
 )
 
 // errStopped is returned by caller.stream if the iteration was stopped.
@@ -176,27 +179,28 @@ func (c *caller) stream(ctx context.Context, node *node, path string, t *terms, 
 	silence.Stop()
 	defer silence.Reset(silentTime)
 	lines := bufio.NewScanner(response.Body)
-	for event := (Event{}); lines.Scan(); {
+	for fields := map[string]string{}; lines.Scan(); {
 		idle.Reset(streamIdleTimeout)
 		// The lines have the event stream format of the HTML Standard, section 9.2. Nodes write the data of an event in one
-		// line. A message with only an id sets the position from which to resume.
-		switch name, value, _ := strings.Cut(lines.Text(), ": "); name {
-		case "id":
-			t.after = value
-		case "event":
-			event.Type = EventType(value)
-		case "data":
-			streamType := event.Type // from the line "event:"; the JSON has serviceType instead
-			if err := json.Unmarshal([]byte(value), &event); err != nil {
+		// line. A message counts only after its empty line, because the connection may break anywhere.
+		if line := lines.Text(); line != "" {
+			name, value, _ := strings.Cut(line, ": ")
+			fields[name] = value
+			continue
+		}
+		t.after = cmp.Or(fields["id"], t.after)
+		if data := fields["data"]; data != "" {
+			var event Event
+			if err := json.Unmarshal([]byte(data), &event); err != nil {
 				return &Error{Code: CodeUnexpectedAnswer, Detail: "an event is malformed", cause: err}
 			}
 			serviceType := event.Type
-			event.Type = streamType
+			event.Type = EventType(fields["event"])
 			if !tell(event, serviceType) {
 				return errStopped
 			}
-			event = Event{}
 		}
+		clear(fields)
 	}
 	return explain(ctx, node, cmp.Or(lines.Err(), io.ErrUnexpectedEOF))
 }

@@ -369,6 +369,38 @@ func TestEvents_StreamEndsAfterRotation(t *testing.T) {
 	}
 }
 
+func TestEvents_ResumeAfterBreakAtAnyByte(t *testing.T) {
+	const message = "id: 18-0\nevent: updated\ndata: {\"id\":\"18-0\"}\n\n"
+	for cut := range len(message) {
+		hf, script := open(t, says(200, "text/event-stream", "id: 17-0\n\n"+message[:cut]), problem(401, "session_invalid"))
+		for event, err := range hf.Session(someToken).Events(t.Context()) {
+			t.Errorf("%q yields %q, %v", message[:cut], event.ID, err)
+		}
+		if got := script.sent[len(script.sent)-1].Header.Get("Last-Event-ID"); got != "17-0" {
+			t.Errorf("%q resumes after %q", message[:cut], got)
+		}
+	}
+}
+
+// A frozen node reports no rotation, so the stream must reconnect while its token is still in the grace period.
+func TestEvents_LeaveFrozenNodeWithinGracePeriod(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		hf, script := open(t, nil, problem(401, "session_invalid"))
+		frozen := time.Now()
+		script.answers[0] = func() (*http.Response, error) {
+			body, node := io.Pipe()
+			context.AfterFunc(script.sent[0].Context(), func() { node.Close() })
+			go func() { _, _ = io.WriteString(node, "id: 17-0\n\n") }()
+			return &http.Response{StatusCode: http.StatusOK, Body: body}, nil
+		}
+		for range hf.Session(someToken).Events(t.Context()) {
+		}
+		if took := time.Since(frozen); took <= 15*time.Second || took >= 30*time.Second {
+			t.Errorf("reconnected after %s, want between a heartbeat's 15s and the grace period's 30s", took)
+		}
+	})
+}
+
 // sickHome delays the calls to the first node that gets one. That node stays ready.
 type sickHome struct {
 	delay time.Duration

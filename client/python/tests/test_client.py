@@ -2,6 +2,7 @@
 
 import asyncio
 import atexit
+import io
 import os
 import socket
 import threading
@@ -29,6 +30,7 @@ from holdfast_client.asgi import SessionMiddleware, Visit, session_of
 from holdfast_client.client import transport
 from holdfast_client.client.errors import refusal
 from holdfast_client.client.holdfast import KeyMissingError
+from holdfast_client.client.logindex import later
 from holdfast_client.client.node import Answer
 from holdfast_client.responses import WebRequest
 from holdfast_client.web import Data, Session
@@ -136,6 +138,18 @@ class TroubleTests(unittest.IsolatedAsyncioTestCase):
             with self.assertRaises(UnavailableError):
                 holdfast.sessions.end_all("ada")
         log.warning.assert_not_called()
+
+    def test_a_stream_resumes_after_a_break_at_any_byte(self) -> None:
+        message = 'id: 18-0\ndata: {"user_id":"é"}\n\n'.encode()
+
+        def connection(body: bytes) -> mock.Mock:
+            response = b"HTTP/1.1 200 OK\r\nConnection: close\r\n\r\n" + body  # as from a proxy without keep-alive
+            return mock.Mock(makefile=lambda _: io.BytesIO(response))
+
+        for cut in range(len(message)):
+            with mock.patch("socket.create_connection", side_effect=[connection(message[:cut]), connection(message)]):
+                events = Holdfast("a.invalid,b.invalid", "hfk_x").events()
+                self.assertEqual(next(events), ("18-0", {"user_id": "é"}))
 
     def test_without_a_key_an_application_starts_with_a_warning(self) -> None:
         with self.assertLogs("holdfast_client", "WARNING") as log:

@@ -43,13 +43,15 @@ def stream(node, authorization, path, after) -> Iterator[Message]:
         headers["Last-Event-ID"] = after
     connection = node.connect(BEGINS)
     try:
-        connection.sock.settimeout(BEGINS)
+        sock = connection.sock  # the connection forgets it if the response has "Connection: close"
+        sock.settimeout(BEGINS)
         connection.request("GET", path, headers=headers)
         response = connection.getresponse()
         if response.status != 200:
             raise refusal(Answer(response.status, response.headers, response.read()))
-        connection.sock.settimeout(SILENT)
-        yield from messages(response, after)
+        sock.settimeout(SILENT)
+        with response:
+            yield from messages(response, after)
     finally:
         connection.close()
 
@@ -59,6 +61,8 @@ def messages(lines, after) -> Iterator[Message]:
     # message. Some messages consist only of an id. If the stream breaks, the next stream begins after the last id.
     event = None
     for line in lines:
+        if not line.endswith(b"\n"):
+            return  # the connection broke within this line
         line = line.decode().rstrip("\r\n")
         name, _, value = line.partition(": ")
         if name == "id":

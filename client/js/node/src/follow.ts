@@ -9,9 +9,11 @@ import type { Wait } from "./warnings.js";
 
 /**
  * Limits in milliseconds: until a stream is open, and then between two chunks of data. Nodes send a comment every 15 s.
+ * A frozen node reports no rotation, so the stream must reconnect within the old token's 30 s of grace, or it would look
+ * like a thief.
  */
 const openTimeout = 6_000;
-const silenceTimeout = 40_000;
+const silenceTimeout = 20_000;
 
 /** Milliseconds after which a stream counts as successful. The next one is then opened without a pause. */
 const stableTime = 5_000;

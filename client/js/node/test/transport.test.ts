@@ -4,7 +4,7 @@ import { getEventListeners } from "node:events";
 import { createServer } from "node:http";
 import type { AddressInfo } from "node:net";
 import { inspect } from "node:util";
-import { describe, expect, test, vi } from "vitest";
+import { describe, expect, onTestFinished, test, vi } from "vitest";
 import ownerCases from "../../../testdata/owners.json" with { type: "json" }; // as in the tests of nodes and other clients
 import pastedCases from "../../../testdata/pasted.json" with { type: "json" };
 
@@ -296,6 +296,23 @@ test("a stream does not show a token again that was rotated away: the cluster wo
   for await (const { type } of open(fetch).session(token).events()) told.push(type);
   expect(told).toEqual(["refreshed"]);
   expect(sent).toHaveLength(1);
+});
+
+test("a stream leaves a frozen node after a missed heartbeat, and within a rotated token's grace period", async () => {
+  vi.useFakeTimers();
+  onTestFinished(() => void vi.useRealTimers());
+  const fetch = vi.fn(cluster(problem(401, "session_invalid")).fetch).mockImplementationOnce(async (_url, init) => {
+    const start = (body: ReadableStreamDefaultController): void => {
+      body.enqueue(Buffer.from("id: 17-0\n\n"));
+      init!.signal!.onabort = () => body.error(init!.signal!.reason);
+    };
+    return new Response(new ReadableStream({ start }));
+  });
+  void open(fetch).session(token).events()[Symbol.asyncIterator]().next();
+  await vi.advanceTimersByTimeAsync(16_000);
+  expect(fetch).toHaveBeenCalledTimes(1);
+  await vi.advanceTimersByTimeAsync(13_000);
+  expect(fetch).toHaveBeenCalledTimes(2);
 });
 
 test("addresses and the key come from the environment", async () => {
