@@ -99,6 +99,10 @@ func (i *Items) Move(ctx context.Context, from, sessionID, to string, value []by
 	}
 	t.linked = true
 	a, err := i.put(ctx, to, value, ttl, "&replaces="+url.QueryEscape(from)+"&session="+url.QueryEscape(sessionID), t)
+	if a != nil {
+		old, _ := i.at(from)
+		i.caller.client.written.note(old, a.index())
+	}
 	if errors.Is(err, ErrNotFound) {
 		return ErrSessionInvalid
 	}

@@ -401,6 +401,16 @@ func TestEvents_LeaveFrozenNodeWithinGracePeriod(t *testing.T) {
 	})
 }
 
+func TestItems_ReadOfOldKeyIncludesMove(t *testing.T) {
+	const index = "aaaaaaaaaaaaaaaa.7"
+	hf, script := open(t, says(201, "", "", "Holdfast-Index", index, "Holdfast-Moved", "true", "Holdfast-Session-Id", "id"))
+	must.Do(t, hf.Items("shop").Move(t.Context(), "old", "id", "new", nil, time.Minute, holdfast.Owner("ada")))
+	must.Get(hf.Items("shop").Get(t.Context(), "old"))(t)
+	if got := script.sent[1].Header.Get("Holdfast-Index"); got != index {
+		t.Errorf("the read asks for the index %q", got)
+	}
+}
+
 // sickHome delays the calls to the first node that gets one. That node stays ready.
 type sickHome struct {
 	delay time.Duration

@@ -139,6 +139,23 @@ class TroubleTests(unittest.IsolatedAsyncioTestCase):
                 holdfast.sessions.end_all("ada")
         log.warning.assert_not_called()
 
+    def test_concurrent_writes_keep_the_later_index(self) -> None:
+        holdfast, old, new = Holdfast("a.invalid", "hfk_x"), "a" * 16 + ".5", "a" * 16 + ".6"
+        other = threading.Thread(target=holdfast.sessions.end, args=["hfs_x"])
+
+        def interrupted(known: str, index: str) -> str:
+            if index == old:
+                other.start()
+                other.join(0.1)  # it may have to wait for this thread
+            return later(known, index)
+
+        answers = [Answer(204, {"Holdfast-Index": index}, b"") for index in (old, new)]
+        with mock.patch.object(holdfast.transport, "call", side_effect=answers):
+            with mock.patch("holdfast_client.client.holdfast.later", interrupted):
+                holdfast.sessions.end("hfs_y")
+                other.join()
+        self.assertEqual(holdfast.index, new)
+
     def test_a_stream_resumes_after_a_break_at_any_byte(self) -> None:
         message = 'id: 18-0\ndata: {"user_id":"é"}\n\n'.encode()
 

@@ -14,10 +14,12 @@ from .items import Items, whole
 from .logindex import later
 from .node import Answer
 from .pasted import pasted_addresses, pasted_key
-from .process import PerProcess
+from .process import PerProcess, process_lock
 from .transport import Request, Transport
 
 DEFAULT_ADDRESS = "http://127.0.0.1:8080"
+
+_written_lock = process_lock()
 
 
 def connect(
@@ -137,7 +139,8 @@ class Holdfast:
         answer = self.transport.call(request) if limit is None else self.transport.call_within(request, limit)
         # Remember the index of a rejected write too: a read after a conflict must include the change that caused it.
         if method != "GET":
-            self._written = later(self._written, answer.headers.get("Holdfast-Index"))
+            with _written_lock():
+                self._written = later(self._written, answer.headers.get("Holdfast-Index"))
         return successful(answer)
 
 

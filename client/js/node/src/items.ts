@@ -4,6 +4,7 @@ import type { CallOptions } from "./options.js";
 import { address, agent, orNull, type Scope, withQuery } from "./scope.js";
 import type { ItemLogin, Items, Value } from "./surface.js";
 import { wellFormed } from "./well-formed.js";
+import { subjectOf } from "./written.js";
 
 /** The options of `get` in the stores of this package. With `textOnly`, the `value` of a text item may be empty, which saves a copy. */
 export type StoreReading = CallOptions & { textOnly?: boolean };
@@ -29,6 +30,9 @@ export function itemsOf(scope: Scope, namespace: string): Items {
         ...(options.login && loginHeaders(options.login)),
       };
       const answer = await scope.write("PUT", withQuery(at(key), query), options, value, headers);
+      if (options.login?.replaces?.key) {
+        scope.transport.written.note(subjectOf(at(options.login.replaces.key), undefined), answer.index);
+      }
       if (options.login && !answer.headers.get("holdfast-session-id")) {
         scope.transport.warnings.unlinked();
       }

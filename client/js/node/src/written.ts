@@ -25,8 +25,9 @@ export class Written {
       this.#common = later(this.#common, index);
       return;
     }
+    const latest = later(this.#own.get(subject), index) ?? index; // responses may arrive in any order
     this.#own.delete(subject);
-    this.#own.set(subject, index);
+    this.#own.set(subject, latest);
     if (this.#own.size > remembered) {
       const [oldest, at] = this.#own.entries().next().value!;
       this.#own.delete(oldest);

@@ -315,6 +315,15 @@ test("a stream leaves a frozen node after a missed heartbeat, and within a rotat
   expect(fetch).toHaveBeenCalledTimes(2);
 });
 
+test("a read of a login's old key includes the move", async () => {
+  const headers = { "Holdfast-Index": `${"a".repeat(16)}.7`, "Holdfast-Moved": "true", "Holdfast-Session-Id": "id" };
+  const { sent, fetch } = cluster(new Response("", { headers }));
+  const items = open(fetch).items("shop");
+  await items.set("new", "", { ttl: 60, login: { user: "ada", replaces: { key: "old", sessionId: "id" } } });
+  await items.get("old");
+  expect(sent[1]!.headers["Holdfast-Index"]).toBe(headers["Holdfast-Index"]);
+});
+
 test("addresses and the key come from the environment", async () => {
   const { sent, fetch } = cluster(ok);
   process.env["HOLDFAST_ADDR"] = " n1.invalid:8081 ,";

@@ -27,6 +27,13 @@ test("a read asks for what was written about its subject, or about many, and no 
   expect([written.about("ada"), written.about("eve")]).toEqual([at(7), at(7)]);
 });
 
+test("a late response to an earlier write doesn't hide a later write", () => {
+  const written = new Written();
+  written.note("ada", at(6));
+  written.note("ada", at(5));
+  expect(written.about("ada")).toBe(at(6));
+});
+
 test("what is forgotten still counts", () => {
   const written = new Written();
   for (let i = 1; i <= 5000; i++) {
