@@ -296,17 +296,18 @@ func (e *eraser) eraseDevices(ctx context.Context) error {
 			users[page.Entries[i].Target] = true
 		}
 	}
-	var keys [][]byte
+	found := make(map[session.EventID][]byte)
 	for _, user := range sortedNames(users) {
-		err := e.eachInHistory(ctx, user, func(event *session.Event) {
+		err := e.eachInHistory(ctx, user, func(event *session.Event, _ session.EventID) {
 			if event.Impersonator == e.UserID && event.Device != (session.Device{}) && e.coversTenant(event.TenantID) {
-				keys = append(keys, format.EventKey(event.ID))
+				found[event.ID] = format.EventKey(event.ID)
 			}
 		})
 		if err != nil {
 			return err
 		}
 	}
+	keys := slices.SortedFunc(maps.Values(found), bytes.Compare)
 	_, err := e.commit(ctx, format.CmdErase, keys, func(batch [][]byte) format.CommandBody { return &format.EraseBody{Devices: batch} })
 	if err == nil {
 		e.result.Impersonations = len(keys)
@@ -352,18 +353,7 @@ func (e *eraser) findEvents(ctx context.Context) (keys [][]byte, err error) {
 			add(&page.Events[i], session.EventID{})
 		}
 	}
-	var oldest session.Event
-	err = e.eachInHistory(ctx, e.UserID, func(event *session.Event) {
-		add(event, oldest.ID)
-		oldest = *event
-	})
-	if err != nil {
-		return nil, err
-	}
-	stored, err := e.s.cfg.Events.Event(oldest.ID)
-	if err == nil && oldest.Previous != (session.EventID{}) && (stored == nil || stored.Previous != oldest.Previous) {
-		return e.findEvents(ctx) // the search has ended early, at an event that another erasure has just deleted
-	}
+	err = e.eachInHistory(ctx, e.UserID, add)
 	for _, id := range slices.SortedFunc(maps.Keys(following), session.EventID.Compare) {
 		if e.thorough {
 			keys = append(keys, format.EventLink(id, following[id]))
@@ -374,15 +364,40 @@ func (e *eraser) findEvents(ctx context.Context) (keys [][]byte, err error) {
 	return keys, err
 }
 
-// eachInHistory passes the events in a user's history to a function, the newest first.
-func (e *eraser) eachInHistory(ctx context.Context, user string, use func(*session.Event)) error {
-	for q := (session.ListHistory{UserID: user, Limit: session.MaxEventLimit, Consistency: session.Consistency{Strong: true}}); ; {
-		page, err := e.s.cfg.Events.History(ctx, q)
-		for i := range page.Events {
-			use(&page.Events[i])
+// eachInHistory calls "use" with each event in a user's history and the ID of the next newer one. It starts over if another
+// erasure deletes the event that it's about to read, so "use" can get an event twice. This node must be up to date.
+func (e *eraser) eachInHistory(ctx context.Context, user string, use func(event *session.Event, next session.EventID)) error {
+	var last, none session.EventID
+	unread, err := e.eventBefore(user, none)
+	for more := unread != none; more && err == nil; {
+		var page session.HistoryPage
+		page, err = e.s.cfg.Events.History(ctx, session.ListHistory{UserID: user, Cursor: unread, Limit: session.MaxEventLimit})
+		for _, event := range page.Events {
+			use(&event, last)
+			last, unread = event.ID, event.Previous
 		}
-		if q.Cursor = page.Next; err != nil || q.Cursor == (session.EventID{}) {
-			return err
-		}
+		more = page.Next != none
 	}
+	if err != nil || unread == none {
+		return err
+	}
+	// An erasure changes the link to a deleted event. A sweep doesn't, but it leaves no older events.
+	if link, err := e.eventBefore(user, last); err != nil || link == unread {
+		return err
+	}
+	return e.eachInHistory(ctx, user, use)
+}
+
+// eventBefore returns the link from an event to the previous one, or zero if the event was deleted. For the zero ID, it returns the
+// user's newest event.
+func (e *eraser) eventBefore(user string, id session.EventID) (session.EventID, error) {
+	if id == (session.EventID{}) {
+		account, _, err := e.s.core.Background().Table().Account(user)
+		return account.LastEvent, err
+	}
+	event, err := e.s.cfg.Events.Event(id)
+	if event == nil {
+		return session.EventID{}, err
+	}
+	return event.Previous, err
 }

@@ -1,6 +1,8 @@
 package admin_test
 
 import (
+	"cmp"
+	"context"
 	"fmt"
 	"slices"
 	"strings"
@@ -164,28 +166,50 @@ func TestEraseUser_LimitsRequireLevel7(t *testing.T) {
 	})
 }
 
-// Another tenant's erasure can delete the event at which the next page of the history begins.
+// slowHistory reads one event at a time, and calls "pause" between finding an event's ID and reading that event.
+type slowHistory struct {
+	*Member
+	pause func()
+}
+
+func (h slowHistory) History(ctx context.Context, q session.ListHistory) (session.HistoryPage, error) {
+	account, _, err := h.Machine.Account(q.UserID)
+	if err != nil {
+		return session.HistoryPage{}, err
+	}
+	q.Cursor, q.Limit = cmp.Or(q.Cursor, account.LastEvent), 1
+	h.pause()
+	return h.Member.History(ctx, q)
+}
+
+// Another tenant's erasure can delete the next event in the person's history, or in that of an impersonated user.
 func TestEraseUser_OverlappingErasuresLeaveNothing(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
-		l := NewLog(t, 1, func(c *Config) { c.MaxEvents = 2 }).Deferring(DirectSessions)
-		m := l.Members[0]
-		for overlapAt, reads := 1, 1; overlapAt <= reads; overlapAt++ {
-			m.CreateIn("shop", "ada")
-			for range session.MaxEventLimit / 2 {
-				must.Get(m.Revoke(t.Context(), session.Revoke{Actor: Holder(m.CreateIn("office", "ada"))}))(t)
-			}
+	const address = "192.0.2.77"
+	for overlapAt, reads := 1, 1; overlapAt <= reads; overlapAt++ {
+		synctest.Test(t, func(t *testing.T) {
+			m := NewLog(t, 1, func(c *Config) { c.MaxEvents = 2 }).Deferring(DirectSessions).Members[0]
+			staff := m.Created(session.Create{Actor: From(Service(), address, ""), UserID: "ada", TenantID: "shop"}).Token
+			m.MustAudit(session.AuditEntry{Action: "session.impersonate", UserID: "ada", Target: "grace"})
+			must.Get(m.Impersonate(t.Context(), session.Impersonate{
+				Actor: From(BackendOf(staff), address, ""), UserID: "grace", TenantID: "shop", Reason: "r",
+			}))(t)
+			m.CreateIn("office", "ada")
+			m.CreateIn("office", "grace")
+			must.Get(m.Revoke(t.Context(), session.Revoke{Actor: Holder(staff)}))(t)
+			m.CreateIn("office", "ada")
+			m.CreateIn("office", "grace")
 			must.Get(m.Sweep(t.Context()))(t) // leaves the older events only in histories
 			reads = 0
-			l.OnBarrier = func() {
+			slow := admin.New(m.Core(), admin.Config{Sessions: m, Items: m, Events: slowHistory{m, func() {
 				if reads++; reads == overlapAt {
 					m.Erase(t, session.EraseUser{UserID: "ada", TenantID: "office"})
+					m.Erase(t, session.EraseUser{UserID: "grace", TenantID: "office"})
 				}
+			}}})
+			got := must.Get(slow.EraseUser(t.Context(), session.EraseUser{UserID: "ada", TenantID: "shop"}))(t)
+			if m.Stores(t, address) || got.Events != 2 || got.Impersonations != 2 {
+				t.Errorf("an overlap at read %d: %+v", overlapAt, got)
 			}
-			m.Erase(t, session.EraseUser{UserID: "ada", TenantID: "shop"})
-			l.OnBarrier = nil
-			if m.Stores(t, "shop") {
-				t.Fatalf("an overlap at read %d leaves events", overlapAt)
-			}
-		}
-	})
+		})
+	}
 }
