@@ -97,9 +97,13 @@ func (s *Sessions) proposeLogout(ctx context.Context, body format.LogoutBody) (s
 func (s *Sessions) Revoke(ctx context.Context, c session.Revoke) (session.Outcome, error) {
 	p, err := s.proposeAs(ctx, format.CmdRevoke, c.Actor, c.Idempotency, &format.RevokeBody{Target: c.Target})
 	own := c.Actor.Session
-	if p.Code == format.CodeSessionInvalid && own != nil && c.Target.IsZero() {
-		// Callers report this rejection as a logout. But the session is still live if the token's grace period ended while
-		// the command was on its way. A read with that token ends the session.
+	// Callers report session.ErrSessionInvalid as a logout, so it must mean that the session has ended.
+	switch {
+	case own == nil || !c.Target.IsZero() || session.CodeOf(err) != session.CodeSessionInvalid:
+	case s.loggedOut(own.ID, own.Hash): // only this node knows of that logout
+		return session.Outcome{}, session.ErrNoLeader
+	case p.Code == format.CodeSessionInvalid:
+		// The token's grace period may have ended while the command was on its way. A read with that token ends the session.
 		v, _, err := s.find(ctx, own.ID, &own.Hash, c.Actor.Client, session.Consistency{Strong: true})
 		return session.Outcome{}, cmp.Or(err, session.AsOf(session.ErrSessionInvalid, v.Index))
 	}

@@ -258,3 +258,24 @@ func TestSavedLogout_EndsImpersonation(t *testing.T) {
 		WantCode(t, err, session.CodeNoLeader)
 	}, func(c *Config) { c.LogoutsFile = file })
 }
+
+// The API reports session_invalid as a successful logout, so Revoke must not return it while other nodes accept the token.
+func TestSavedLogout_DoesNotConfirmUsersOwnLogout(t *testing.T) {
+	file := filepath.Join(t.TempDir(), "logouts.json")
+	InBubble(t, 2, func(t *testing.T, l *Log) {
+		m := l.Deferring(DirectSessions).Members[0]
+		token := m.Created(session.Create{Actor: Service(), UserID: "ada", Auth: session.Auth{Issuer: "iss", SID: "desk"}}).Token
+		l.Set(func() { l.Leaderless = true })
+		_, err := m.RevokeLogin(t.Context(), session.RevokeLogin{Issuer: "iss", SID: "desk", IssuedAt: session.Time(m.Now())})
+		WantCode(t, err, session.CodeOutcomeUnknown)
+		_, err = m.Revoke(t.Context(), session.Revoke{Actor: Holder(token)})
+		l.Members[1].MustLive(token)
+		WantCode(t, err, session.CodeNoLeader)
+
+		l.Set(func() { l.Leaderless = false })
+		Pass(2 * time.Second)
+		_, err = m.Revoke(t.Context(), session.Revoke{Actor: Holder(token)})
+		WantCode(t, err, session.CodeSessionInvalid)
+		l.Members[1].MustDead(token)
+	}, func(c *Config) { c.LogoutsFile = file })
+}
