@@ -71,6 +71,7 @@ func Plan(given map[string]string, environ []string, restore bool) (*Node, error
 	if slices.Contains(old.Variables(), sampleLine) {
 		n.sample, old.Text = []byte(old.Text), ""
 	}
+	old.Text = strings.TrimPrefix(old.Text, "\uFEFF") // systemd would ignore the first line
 	n.planned.Text = strings.TrimSuffix(cmp.Or(old.Text, header), "\n") + "\n"
 	for _, setting := range [][2]string{
 		{"node-id", "n1"},

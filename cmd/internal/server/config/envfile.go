@@ -82,10 +82,10 @@ func (f EnvFile) Variables() (environ []string) {
 	return environ
 }
 
-// LastLine returns the last line for a setting in the spelling that `holdfast init` writes, or "".
+// LastLine returns the last line for a setting, or "".
 func (f EnvFile) LastLine(setting string) string {
 	for _, line := range slices.Backward(f.lines()) {
-		if strings.HasPrefix(line.text, settings.Variable(setting)+"=") {
+		if line.Name == settings.Variable(setting) && strings.Contains(line.text, "=") {
 			return line.text
 		}
 	}

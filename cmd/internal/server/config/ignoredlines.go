@@ -17,8 +17,6 @@ var (
 	validLine = regexp.MustCompile(`^($|[#;]|\w[\w.-]*\s*=)`)
 	// settingName finds the name in a line that is written as a variable, as a flag, in YAML, or for a systemd unit.
 	settingName = regexp.MustCompile(`(?i)^(?:export\s+|Environment\s*=\s*["']?)?-*(?:holdfast[-_.])?([\w.-]+)\s*(?:[=:\s]|$)`)
-	// plainLine matches an assignment that shells and systemd read alike.
-	plainLine = regexp.MustCompile(`^\w+=`)
 	// unitLine matches a line of a systemd unit that sets one of our variables.
 	unitLine = regexp.MustCompile(`^Environment\s*=.*` + settings.EnvPrefix)
 )
@@ -30,9 +28,7 @@ func IgnoredLines(environ []string, nodeID string) []settings.Note {
 	if own, _ := Parse(nil, file.Variables()); nodeID != "" && own.NodeID != nodeID {
 		return nil
 	}
-	isMissing := func(l envLine) bool { return l.Ours && !l.joined && plainLine.MatchString(l.text) && !l.isIn(environ) }
-	isLoaded := func(l envLine) bool { return l.Ours && l.isIn(environ) }
-	if lines := file.lines(); slices.ContainsFunc(lines, isMissing) || !slices.ContainsFunc(lines, isLoaded) {
+	if !slices.ContainsFunc(file.lines(), func(l envLine) bool { return l.Ours && l.isIn(environ) }) {
 		return nil
 	}
 	return file.Warnings(environ)
@@ -61,6 +57,9 @@ func (f EnvFile) Warnings(environ []string) (notes []settings.Note) {
 			Remedy: "write it as " + cmp.Or(variable, "NAME") + "=VALUE",
 		}
 		switch {
+		case line.Ours && strings.HasSuffix(text, `\`) && slices.Contains(environ, line.text): // joining could swallow a setting
+			note.Text = fmt.Sprintf("line %d of %s ends with a backslash, but only systemd or a shell continues it on the next line", line.number, f.Path)
+			note.Remedy = "write the whole value on one line"
 		case line.joined:
 			continue
 		case !validLine.MatchString(text), unitLine.MatchString(text), variable != "" && !line.Ours:

@@ -58,13 +58,44 @@ func TestIgnoredLines_AcceptWhatWorksOrIsNotOurs(t *testing.T) {
 
 func TestIgnoredLines_OnlyForALoadedFile(t *testing.T) {
 	const text = "\uFEFFHOLDFAST_ZONE=a\n" + threeSettings + "HOLDFAST_IDLE-TIMEOUT=15m\n"
-	for variables, want := range map[string]int{"": 0, "HOLDFAST_NODE_ID=n1": 0, threeSettings: 2} { // systemd passes the last
+	for variables, want := range map[string]int{"": 0, "HOLDFAST_KEY=k": 0, threeSettings: 2} { // systemd passes the last
 		if notes := IgnoredLines(append(homeWithSettings(t, text), strings.Fields(variables)...), "n1"); len(notes) != want {
 			t.Errorf("with %q: %v, want %d warnings", variables, notes, want)
 		}
 	}
 	if c, _ := Parse(nil, loaded(t, text)); c.Zone != "a" || c.IdleTimeout != 15*time.Minute {
 		t.Errorf("without systemd, the zone is %q, and the timeout %v", c.Zone, c.IdleTimeout)
+	}
+}
+
+// doctor sees the environment of the running server, which lacks the lines that were added since its start.
+func TestIgnoredLines_NewLineHidesNoWarning(t *testing.T) {
+	home := homeWithSettings(t, threeSettings+"idle-timeout=15m\nHOLDFAST_ZONE=a\n")
+	if notes := IgnoredLines(append(home, strings.Fields(threeSettings)...), "n1"); len(notes) != 1 {
+		t.Errorf("got %v, want a warning about line 4", notes)
+	}
+}
+
+func TestIgnoredLines_BackslashUnlessJoined(t *testing.T) {
+	const list = "HOLDFAST_PROTECTED_KEYS=role,\\"
+	for _, rest := range []string{"\nplan\n", "\r\nplan\r\n", " \n  plan\n", "\n"} {
+		environ := loaded(t, threeSettings+list+rest+"HOLDFAST_ZONE=a\n")
+		c, _ := Parse(nil, environ)
+		if said := fmt.Sprint(IgnoredLines(environ, "n1")); !strings.Contains(said, "ends with a backslash") || c.Zone != "a" {
+			t.Errorf("before %q: the zone is %q, with the warnings %s", rest, c.Zone, said)
+		}
+	}
+	joined := strings.Fields(threeSettings + "HOLDFAST_PROTECTED_KEYS=role,plan")
+	if notes := IgnoredLines(append(homeWithSettings(t, threeSettings+list+"\nplan\n"), joined...), "n1"); notes != nil {
+		t.Errorf("under systemd: %v", notes)
+	}
+}
+
+func TestOwnSettings_DataDirAllowsSpacesAndByteOrderMark(t *testing.T) {
+	for _, line := range []string{"HOLDFAST_DATA_DIR = /data", "\uFEFFHOLDFAST_DATA_DIR=/data"} {
+		if c, _ := Parse(nil, loaded(t, line)); c.DataDir != "/data" {
+			t.Errorf("%q: the directory is %q", line, c.DataDir)
+		}
 	}
 }
 
