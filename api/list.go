@@ -1,6 +1,7 @@
 package api
 
 import (
+	"cmp"
 	"errors"
 	"net/http"
 	"net/netip"
@@ -170,13 +171,16 @@ func readFilters(c *request.Call, req *session.List) (err error) {
 	return err
 }
 
+// unwrap removes the quotes and separators around a value that was pasted from a log, unless nothing would be left.
+func unwrap(text string) string { return cmp.Or(strings.Trim(text, " \t\r\n\"'<>,;"), text) }
+
 // userFilter reads ?search=, which is a part of a user's ID, email address, or name. It returns nil if there is none.
 func userFilter(c *request.Call) (func(string, session.Profile) bool, error) {
 	text, err := c.Filter("search", "give it a value, or leave it out")
 	if err != nil || text == "" {
 		return nil, err
 	}
-	text = spelling.Fold(text)
+	text = spelling.Plain(unwrap(text))
 	return func(id string, p session.Profile) bool {
 		return text != "" && (spelling.Contains(id, text) || spelling.Contains(p.Email, text) || spelling.Contains(p.Name, text))
 	}, nil
@@ -228,11 +232,12 @@ func deviceFilter(c *request.Call) (func(*session.Device) bool, error) {
 	if err != nil || address+program+label == "" {
 		return nil, err
 	}
-	isFrom, err := addressFilter(address)
+	isFrom, err := addressFilter(unwrap(address))
 	if err != nil {
 		return nil, err
 	}
-	program, label = spelling.Fold(program), spelling.Fold(label)
+	program = session.Client{UserAgent: unwrap(program)}.Trimmed().UserAgent // sessions store only the beginning
+	program, label = spelling.Plain(program), spelling.Plain(unwrap(label))
 	programs := make(map[string]bool) // results for user agents, most of which many sessions share
 	isProgram := func(agent string) bool {
 		matches, known := programs[agent]
@@ -256,11 +261,11 @@ func addressFilter(wanted string) (func(ip string) bool, error) {
 			return err == nil && network.Contains(address)
 		}, nil
 	}
-	if address, err := netip.ParseAddr(wanted); err == nil && !strings.HasSuffix(wanted, "::") {
-		wanted = address.Unmap().WithZone("").String()
+	if address, ok := request.ParseHop(wanted); ok && !strings.HasSuffix(wanted, "::") {
+		wanted = address.String()
 		return func(ip string) bool { return ip == wanted }, nil
 	}
-	wanted = strings.ToLower(wanted)
+	wanted = strings.TrimPrefix(strings.ToLower(wanted), "::ffff:")
 	if strings.Trim(wanted, "0123456789abcdef:.") != "" {
 		return nil, session.ErrInvalidRequest.With("the parameter address must be an IP address, a network such as 192.0.2.0/24, or the beginning of an address")
 	}

@@ -2,6 +2,7 @@ package api_test
 
 import (
 	"fmt"
+	"net/url"
 	"slices"
 	"strings"
 	"testing"
@@ -239,6 +240,32 @@ func TestList_OldTokenSeesAuthBeforeStepUp(t *testing.T) {
 			}
 			if auth, _ := s["auth"].(map[string]any); auth["method"] != want {
 				t.Errorf("%s shows the login %v, want %s", path, auth, want)
+			}
+		}
+	}
+}
+
+func TestList_FindsTypedAndPastedText(t *testing.T) {
+	n := NewNode(t, nil)
+	agent := "Mozilla/5.0 " + strings.Repeat("InApp/1 ", session.MaxUserAgentBytes/4)
+	n.Login(`{"user_id":"1","name":"Łukasz Yılmaz"}`, "Holdfast-Client-IP: 192.0.2.1", "Holdfast-Client-User-Agent: "+agent)
+	n.Login(`{"user_id":"2","name":"Søren Đặng","email":"s@example.com"}`, "Holdfast-Client-IP: 2001:db8::1")
+	for want, filters := range map[string][]string{
+		"1": {
+			"search=YILMAZ", "search=lukasz", "search=Łukasz Yıl", `device="` + agent + `"`,
+			"address=192.0.2.1:51234", `address= "192.0.2.1",`, "address=[::ffff:192.0.2.1]:443", "address=::ffff:192.0.2.",
+		},
+		"2": {"search=soren dang", "search=<s@example.com>", "address=[2001:db8::1]:443", "address=[2001:DB8::1]"},
+		"":  {`search=""`, "address=192.0.2.10:1"},
+	} {
+		for _, filter := range filters {
+			name, value, _ := strings.Cut(filter, "=")
+			got := ""
+			for _, s := range n.Do("GET", "/api/sessions/?"+name+"="+url.QueryEscape(value), "", Bearer(n.Operator)).Want(200).Get("sessions").([]any) {
+				got += s.(map[string]any)["user_id"].(string)
+			}
+			if got != want {
+				t.Errorf("%s finds %q, want %q", filter, got, want)
 			}
 		}
 	}

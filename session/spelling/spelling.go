@@ -17,24 +17,35 @@ import (
 // Fold returns a text without case, accents, blanks and invisible characters. Two ids look alike if Fold returns the same
 // for both.
 func Fold(text string) string {
-	return string(appendFolded(make([]byte, 0, len(text)), text))
+	var folded strings.Builder
+	folded.Grow(len(text))
+	for _, letter := range text {
+		folded.WriteString(fold(letter))
+	}
+	return folded.String()
 }
 
-// Contains reports whether a part of the text looks like the wanted one, which is folded. A search calls it for every
+// plainLetters replaces the folded letters that Unicode doesn't split into an ASCII letter and an accent.
+var plainLetters = strings.NewReplacer("ı", "i", "ł", "l", "ø", "o", "đ", "d", "ð", "d", "ħ", "h", "ŧ", "t", "æ", "ae", "œ", "oe", "þ", "th")
+
+// Plain is like Fold, but also spells letters such as ø as people type them on an English keyboard.
+func Plain(text string) string { return plainLetters.Replace(Fold(text)) }
+
+// Contains reports whether a part of the text looks like the wanted one, which is a result of Plain. A search calls it for every
 // session, so it allocates nothing for ordinary texts.
 func Contains(text, wanted string) bool {
-	return wanted == "" || bytes.Contains(appendFolded(make([]byte, 0, 128), text), []byte(wanted))
-}
-
-func appendFolded(folded []byte, text string) []byte {
+	if wanted == "" {
+		return true
+	}
+	plain := make([]byte, 0, 128)
 	for _, letter := range text {
 		if ' ' < letter && letter < '\x7f' {
-			folded = append(folded, ascii[letter])
+			plain = append(plain, ascii[letter])
 		} else {
-			folded = append(folded, fold(letter)...)
+			plain = append(plain, foldingOf(letter).plain...)
 		}
 	}
-	return folded
+	return bytes.Contains(plain, []byte(wanted))
 }
 
 // Alike returns those of the given ids that look like the wanted one, except for this one itself.
@@ -57,24 +68,20 @@ var ascii = strings.ToLower(func() string {
 	return string(all[:])
 }())
 
-// foldings caches the folded forms of other letters, because Unicode's tables are slow, and searches fold under the table's lock.
+// foldings caches the folded forms of letters, because Unicode's tables are slow, and searches fold under the table's lock.
 var foldings [1 << 14]atomic.Pointer[folding]
 
 type folding struct {
-	letter rune
-	folded string
+	letter        rune
+	folded, plain string
 }
 
-func fold(letter rune) string {
-	if letter < utf8.RuneSelf {
-		if letter <= ' ' || letter == '\x7f' {
-			return ""
-		}
-		return ascii[letter : letter+1]
-	}
+func fold(letter rune) string { return foldingOf(letter).folded }
+
+func foldingOf(letter rune) *folding {
 	slot := &foldings[int(letter)%len(foldings)]
 	if known := slot.Load(); known != nil && known.letter == letter {
-		return known.folded
+		return known
 	}
 	visible := strings.Map(func(part rune) rune {
 		if isInvisible(part) || isAccent(part) {
@@ -83,8 +90,9 @@ func fold(letter rune) string {
 		return part
 	}, norm.NFKD.String(string(letter)))
 	folded := cases.Fold().String(visible)
-	slot.Store(&folding{letter, folded})
-	return folded
+	found := &folding{letter, folded, plainLetters.Replace(folded)}
+	slot.Store(found)
+	return found
 }
 
 func isInvisible(r rune) bool {

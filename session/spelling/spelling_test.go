@@ -94,3 +94,9 @@ func TestSearch_FindsAllMatchesWithFewReads(t *testing.T) {
 		}
 	}
 }
+
+func TestAlike_KeepsLettersWithAStrokeApart(t *testing.T) {
+	if alike := Alike("soren", []string{"søren"}); alike != nil || !Contains("søren", Plain("SOREN")) {
+		t.Errorf("got %v, but only a search may find it", alike)
+	}
+}

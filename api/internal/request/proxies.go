@@ -66,7 +66,7 @@ func (p proxies) clientIP(r *http.Request) string {
 	}
 	hops := forwardedFor(r.Header)
 	for i := len(hops) - 1; i >= 0 && i >= len(hops)-maxForwardedHops; i-- {
-		hop, ok := parseHop(hops[i])
+		hop, ok := ParseHop(hops[i])
 		if !ok {
 			break // "unknown", an obfuscated name or an invalid address: use the last known address
 		}
@@ -118,8 +118,8 @@ func splitUnquoted(text string, separator byte) []string {
 	return append(parts, text[from:])
 }
 
-// parseHop parses an IP address with or without a port. An IPv6 address may have brackets.
-func parseHop(text string) (netip.Addr, bool) {
+// ParseHop parses an IP address with or without a port. An IPv6 address may have brackets.
+func ParseHop(text string) (netip.Addr, bool) {
 	text = strings.Trim(text, " \t")
 	if withPort, err := netip.ParseAddrPort(text); err == nil {
 		return withPort.Addr().Unmap().WithZone(""), true
