@@ -378,3 +378,22 @@ func (r *countingReader) ReadAt(b []byte, at int64) (int, error) {
 	r.bytes.Add(int64(len(b)))
 	return r.ReaderAt.ReadAt(b, at)
 }
+
+// A file keeps the page size of the machine that created it.
+func TestCheck_AcceptsOtherPageSizes(t *testing.T) {
+	for _, size := range []int{1 << 10, 4 << 10, 16 << 10, 64 << 10} {
+		path := filepath.Join(t.TempDir(), "some.db")
+		db := must.Get(bbolt.Open(path, 0o600, &bbolt.Options{PageSize: size}))(t)
+		must.Do(t, db.Update(func(tx *bbolt.Tx) error {
+			return must.Get(tx.CreateBucket([]byte("b")))(t).Put([]byte("k"), make([]byte, 100_000))
+		}))
+		must.Do(t, db.Close())
+		for damaged := range 3 {
+			figures, err := Check(path, nil)
+			if figures.WholeMetas != 2-damaged || (err != nil) != (damaged == 2) {
+				t.Errorf("pages of %d bytes, %d damaged meta pages: %d are whole, %v", size, damaged, figures.WholeMetas, err)
+			}
+			flip(t, path, int64(damaged*size+pageHeaderBytes+8))
+		}
+	}
+}

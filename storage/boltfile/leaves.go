@@ -19,8 +19,8 @@ type Leaf struct {
 // Leaves yields, in key order, the leaves of a tree that may contain keys with from ≤ key < to. A nil bound means no limit.
 // Callers use it to prefetch leaves, so it reads only the branch pages and the first leaf.
 //
-// The caller must hold a transaction that keeps the tree from changing. Leaves yields nothing if the tree is a single page, and
-// stops at a damaged page.
+// The caller must hold a transaction that keeps the tree from changing. Leaves yields nothing if the tree is a single page or
+// if the file's page size isn't the system's, and stops at a damaged page.
 func Leaves(file io.ReaderAt, root uint64, from, to []byte) iter.Seq[Leaf] {
 	return func(yield func(Leaf) bool) {
 		height := 0

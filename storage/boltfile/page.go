@@ -7,7 +7,6 @@ import (
 	"hash/fnv"
 	"io"
 	"math"
-	"os"
 )
 
 // The layout of a bbolt file, in the byte order of the machine. It has not changed
@@ -73,16 +72,18 @@ func metaSum(b []byte) uint64 {
 // ones.
 func readMetas(file io.ReaderAt) (newest meta, whole int) {
 	// The offset of the second meta page is the page size. The page size is stored only in
-	// the meta pages, and the first one may be damaged. So assume the page size of the
-	// system, which bbolt uses for new files.
-	for page := range int64(2) {
-		m, ok := readMeta(file, page*int64(os.Getpagesize()))
-		if !ok {
-			continue
-		}
-		whole++
-		if whole == 1 || m.txid > newest.txid {
-			newest = m
+	// the meta pages, and the first one may be damaged. The file may also come from a machine
+	// with another page size. So try each size, as bbolt does.
+	for size := int64(1 << 10); size <= 16<<20 && whole == 0; size *= 2 {
+		for _, offset := range []int64{0, size} {
+			m, ok := readMeta(file, offset)
+			if !ok || m.pageBytes != size {
+				continue
+			}
+			whole++
+			if whole == 1 || m.txid > newest.txid {
+				newest = m
+			}
 		}
 	}
 	return newest, whole
@@ -99,7 +100,7 @@ func readMeta(file io.ReaderAt, offset int64) (meta, bool) {
 		pages: int64(order.Uint64(b[40:])), txid: order.Uint64(b[48:]),
 	}
 	ok := order.Uint32(b) == magic && order.Uint32(b[4:]) == boltFormat && order.Uint64(b[56:]) == metaSum(b) &&
-		m.pageBytes == int64(os.Getpagesize()) && m.pages > firstPage
+		m.pages > firstPage
 	return m, ok
 }
 
