@@ -68,7 +68,8 @@ type Recovery struct {
 }
 
 // OpenRecovery opens the log in a data directory for a recovery, and changes nothing. The
-// state machine must be open. If readOnly is set, Recover fails.
+// state machine must be open, and must not flush in the background.
+// If readOnly is set, Recover fails.
 func OpenRecovery(dir string, machine Machine, readOnly bool) (*Recovery, error) {
 	id, err := readIdentity(dir)
 	if err != nil {

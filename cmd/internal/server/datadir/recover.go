@@ -3,10 +3,10 @@ package datadir
 import (
 	"errors"
 	"fmt"
-	"log/slog"
 	"os"
 	"path/filepath"
 	"slices"
+	"time"
 
 	"github.com/holdfastdb/holdfast/cluster"
 	"github.com/holdfastdb/holdfast/cmd/internal/output"
@@ -93,13 +93,14 @@ func rejectRecovery(dir string) error {
 		m.Reason, filepath.Join(dir, markerFile))
 }
 
-// openExisting opens the table, and fails if there is none.
+// openExisting opens the table, and fails if there is none. The table doesn't flush in the background, because a crash
+// would then leave half of a recovery on disk, such as the new cluster ID with the old voters.
 func openExisting(dir string) (*storage.Table, error) {
 	path := filepath.Join(dir, "table.db")
 	if _, err := os.Stat(path); err != nil {
 		return nil, fmt.Errorf("data-dir: %s is missing: this is not a node's data directory", path)
 	}
-	table, err := storage.Open(path, storage.Options{Logger: slog.New(slog.DiscardHandler)})
+	table, err := storage.Open(path, storage.Options{FlushInterval: 365 * 24 * time.Hour, FlushBytes: 1 << 50})
 	if errors.Is(err, storage.ErrLocked) {
 		return nil, errors.New("a server is running on this data directory: stop it first")
 	}
