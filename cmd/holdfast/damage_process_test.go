@@ -117,7 +117,7 @@ func TestHeal_RepairsFlippedBitInStoppedNode(t *testing.T) {
 			for _, other := range c.others(n) {
 				other.reads(session, needle)
 			}
-			if code, said := n.heal("--yes"); code != exitDone {
+			if code, said := n.heal("--yes"); code != exitDone || strings.Contains(said, "old files stay") {
 				t.Fatalf("%s: %d: %s", test.name, code, said)
 			}
 			n.start()

@@ -68,6 +68,9 @@ func (p *program) heal(h *datadir.Healing) (err error) {
 	if err := h.Do(reason); err != nil {
 		return fmt.Errorf("%w: run the same command again", err)
 	}
+	if h.Keep {
+		fmt.Fprintf(p.stdout, "the old files stay in a folder damaged-TIME in %s\n", h.Dir)
+	}
 	_, err = fmt.Fprintf(p.stdout, "done: start the node; holdfast cluster status shows when it is healthy again\n")
 	return err
 }

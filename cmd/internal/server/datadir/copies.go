@@ -19,6 +19,8 @@ type Copies struct {
 	Voters   []string // includes this node if its id is unknown
 	Others   int      // the number of voters without this node
 	Majority bool
+	// Unsure is set if Voters comes from the peers file, which also lists non-voters and nodes that are gone.
+	Unsure bool
 }
 
 // CopiesOf reads the voters from the cluster configuration in the table's file or, if that file is too damaged, from the peers
@@ -28,7 +30,7 @@ func CopiesOf(dir string) Copies {
 	voters, err := cluster.Voters(point.Configuration)
 	if err != nil || len(voters) == 0 {
 		peers := readPeers(dir) // without this node
-		return Copies{Voters: peers, Others: len(peers), Majority: len(peers) >= 2}
+		return Copies{Voters: peers, Others: len(peers), Majority: len(peers) >= 2, Unsure: len(peers) > 0}
 	}
 	all, others := len(voters), len(voters)-1
 	if own, err := cluster.Examine(dir, "", nil); err == nil {
@@ -57,10 +59,15 @@ func readPeers(dir string) (ids []string) {
 // Remedy says what to do about the damaged data in a directory. It advises the operator to delete them only if the other nodes
 // have a copy.
 func Remedy(dir string) string {
-	if CopiesOf(dir).Majority {
-		return "the other nodes have a copy: run " + HealCommand(output.ShellQuote(dir)) + " and start it again"
+	copies := CopiesOf(dir)
+	heal := "the other nodes have a copy: run " + HealCommand(output.ShellQuote(dir)) + " and start it again"
+	switch {
+	case !copies.Majority:
+		return SaveOnlyCopy(dir)
+	case copies.Unsure:
+		return "if the cluster has a leader without this node, " + heal + "; otherwise " + SaveOnlyCopy(dir)
 	}
-	return SaveOnlyCopy(dir)
+	return heal
 }
 
 // SaveOnlyCopy says how to save damaged data of which no other node may have a copy.

@@ -28,6 +28,7 @@ type Healing struct {
 // Diagnose returns the reason why the directory counts as damaged, or an empty string. If the directory may have the only
 // copy of some writes, it sets Keep.
 func (h *Healing) Diagnose() (string, error) {
+	h.Keep = h.Keep || !h.LoseEverything && CopiesOf(h.Dir).Unsure
 	m, err := ReadMarker(h.Dir)
 	if err != nil {
 		return "", err
