@@ -125,11 +125,12 @@ func otherKey(stored, given string) error {
 }
 
 // isUnused reports whether the log in a data directory has neither an entry nor a vote, as after
-// a first start with the wrong cluster key or node ID. It returns false while a node runs.
+// a first start with the wrong cluster key or node ID, or after `holdfast heal`. It returns false while a node runs.
 func isUnused(dir string) bool {
 	file, err := raftstore.OpenFile(dir, true)
 	if err != nil {
-		return false
+		healed, _ := mustRejoin(dir)
+		return healed && errors.Is(err, fs.ErrNotExist)
 	}
 	defer file.Close()
 	empty, err := raftstore.Empty(file, file)

@@ -9,7 +9,9 @@ import (
 	"testing"
 
 	"github.com/google/go-cmp/cmp"
+	"github.com/hashicorp/raft"
 
+	"github.com/holdfastdb/holdfast/cluster/pki"
 	"github.com/holdfastdb/holdfast/internal/testing/must"
 )
 
@@ -74,4 +76,21 @@ func TestExamine_ReportsOwnerWithoutWriting(t *testing.T) {
 	if _, err := Examine(dir, "n1", nil); err == nil || !strings.Contains(err.Error(), "newer release") {
 		t.Errorf("a directory from the future: %v", err)
 	}
+}
+
+// The cluster may have rotated its key while a damaged node was out.
+func TestOpen_AcceptsNewKeyAfterHeal(t *testing.T) {
+	configure, file := withKeyFiles(t)
+	simulate(t, 1, configure, func(s *sim) {
+		one := s.leader()
+		must.Do(t, one.machine.Flush(0, 0))
+		s.kill(one.id)
+		writeKeys(t, file(one.id), pki.NewKey())
+		must.Do(t, os.WriteFile(filepath.Join(one.dir, RejoinFile), nil, 0o600))
+		if _, err := Open(s.config(one), one.machine); !errors.Is(err, errOtherKey) {
+			t.Fatalf("a node that still has its table: %v", err)
+		}
+		one.stores, one.disk = raft.NewInmemStore(), new(disk)
+		s.start(one.id)
+	})
 }

@@ -125,7 +125,7 @@ func (kr *keyRotation) claim(keys []string) (identity, error) {
 	id, err := claim(kr.cfg.DataDir, kr.cfg.NodeID, keys)
 	mismatch := errors.Is(err, errOtherKey) || errors.Is(err, errOtherNode)
 	if applied, _, _ := kr.machine.Applied(); mismatch && applied == 0 && isUnused(kr.cfg.DataDir) {
-		// The node was never in a cluster, so an operator may correct its key file or its ID.
+		// The node has no data, so an operator may correct its key file or its ID.
 		id.NodeID, id.Cluster, id.Keys, id.Pending, id.Removed = kr.cfg.NodeID, keys[0], keys, "", nil
 		return id, writeIdentity(kr.cfg.DataDir, id)
 	}
