@@ -188,7 +188,7 @@ func (p *Pool) Addr() string {
 func (p *Pool) Leave(ctx context.Context) {
 	timeout := leaveTimeout
 	if deadline, ok := ctx.Deadline(); ok {
-		timeout = min(timeout, time.Until(deadline))
+		timeout = min(timeout, max(time.Until(deadline), time.Millisecond)) // for memberlist, 0 or less means no limit
 	}
 	p.mu.Lock()
 	defer p.mu.Unlock()

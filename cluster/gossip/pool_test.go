@@ -6,6 +6,7 @@ import (
 	"net"
 	"slices"
 	"strings"
+	"sync/atomic"
 	"testing"
 	"time"
 
@@ -141,4 +142,23 @@ func TestOpen_RejectsInvalidConfig(t *testing.T) {
 	if err := a.Close(); err != nil {
 		t.Errorf("second close: %v", err)
 	}
+}
+
+// A drain may have no time left. If the other nodes leave at the same moment, the announcement is never sent.
+func TestLeave_ReturnsAfterDeadline(t *testing.T) {
+	mute := config("n1")
+	mute.tune = func(s *memberlist.Config) { s.GossipInterval, s.ProbeInterval, s.PushPullInterval = 0, 0, 0 }
+	a := must.Get(Open(mute))(t) // without a cleanup, because Close waits for Leave
+	mute.ID, mute.Join = "n2", []string{a.Addr()}
+	open(t, mute)
+	until(t, "they meet", func() bool { return sees(a, "n1", "n2") })
+	expired, cancel := context.WithTimeout(t.Context(), 0)
+	defer cancel()
+	var left atomic.Bool
+	go func() {
+		a.Leave(expired)
+		left.Store(true)
+	}()
+	until(t, "Leave returns", left.Load)
+	shut(t, a)
 }
