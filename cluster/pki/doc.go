@@ -29,6 +29,6 @@
 //     the same id. Without it, such a certificate is checked and only reported.
 //   - Connections use TLS 1.3 with certificates on both sides. TLS sessions are never
 //     resumed, so a node cannot connect with a certificate whose cluster key was removed.
-//   - The package starts no goroutine. A handshake renews a proof that expires soon, and
+//   - The package runs nothing on a schedule. A handshake renews a proof that expires soon, and
 //     looks for changed files.
 package pki

@@ -327,10 +327,15 @@ func reason(err error) string {
 func (a *Authority) HasOwn() bool { return a.own != nil }
 
 // OwnIsValid reports whether the node with this id, at the other end of a connection, has
-// shown a certificate of an operator's authority that is valid now.
-func (a *Authority) OwnIsValid(id string, state tls.ConnectionState) bool {
+// shown a certificate of an operator's authority that is valid now, or was when the connection was opened.
+// An open connection never shows a renewed certificate.
+func (a *Authority) OwnIsValid(id string, state tls.ConnectionState, opened time.Time) bool {
+	if a.own == nil {
+		return false
+	}
 	now := a.now()
-	return a.own != nil && a.own.latest(now, lookInterval).verify(id, state.PeerCertificates, now) == nil
+	m := a.own.latest(now, lookInterval)
+	return m.verify(id, state.PeerCertificates, now) == nil || m.verify(id, state.PeerCertificates, opened) == nil
 }
 
 // Reread looks for changes of an operator's certificate files. It reports whether other

@@ -354,11 +354,18 @@ func TestOwnCertificates_ReportedBeforeRequired(t *testing.T) {
 		if errs := meet(a, brief); errs != nil {
 			t.Errorf("after %s: %v", step.at, errs)
 		}
-		if lines := strings.Count(log.String(), "node=b"); a.OwnIsValid("b", state) != step.valid || lines != step.lines {
+		if lines := strings.Count(log.String(), "node=b"); a.OwnIsValid("b", state, c.at) != step.valid || lines != step.lines {
 			t.Errorf("after %s: valid %v, %d lines:\n%s", step.at, !step.valid, lines, &log)
 		}
 	}
-	if a.OwnIsValid("c", state) {
+	if !a.OwnIsValid("b", state, start) {
+		t.Error("a connection from before the expiry is reported, although the node may have renewed its certificate")
+	}
+	c.at = start
+	if !a.OwnIsValid("b", state, start.AddDate(-10, 0, 0)) {
+		t.Error("a connection that is older than the authority's reissued certificate is reported")
+	}
+	if a.OwnIsValid("c", state, start) {
 		t.Error("valid for another node")
 	}
 }

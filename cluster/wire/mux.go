@@ -188,11 +188,11 @@ func (m *Mux) openConns() []*Conn {
 
 // Check returns for each connected node whether a condition is true for all connections with
 // it.
-func (m *Mux) Check(condition func(id string, state tls.ConnectionState) bool) map[string]bool {
+func (m *Mux) Check(condition func(id string, state tls.ConnectionState, opened time.Time) bool) map[string]bool {
 	result := make(map[string]bool)
 	for _, conn := range m.openConns() {
 		before, known := result[conn.peer]
-		result[conn.peer] = condition(conn.peer, conn.ConnectionState()) && (before || !known)
+		result[conn.peer] = condition(conn.peer, conn.ConnectionState(), conn.opened) && (before || !known)
 	}
 	return result
 }
@@ -243,6 +243,7 @@ func (m *Mux) track(conn *Conn) bool {
 		}
 		m.accepted++
 	}
+	conn.opened = time.Now()
 	m.open[conn] = struct{}{}
 	return true
 }

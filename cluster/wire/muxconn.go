@@ -4,6 +4,7 @@ import (
 	"crypto/tls"
 	"net"
 	"sync"
+	"time"
 )
 
 // Conn is a TLS connection of a Mux to another node. PeerID returns that node's id.
@@ -13,6 +14,7 @@ type Conn struct {
 	mux     *Mux
 	peer    string
 	inbound bool
+	opened  time.Time
 	once    sync.Once
 	closing error
 }
