@@ -5,11 +5,14 @@ from __future__ import annotations
 import json
 import os
 import unittest
+from contextlib import redirect_stdout
+from io import StringIO
 from typing import Any
 from unittest.mock import patch
 from urllib.parse import parse_qsl, urlsplit
 from uuid import uuid4
 
+import stripe
 from accounts.models import Tenant, User
 from accounts.sessions import SessionService, session_data
 from django.core.management import call_command
@@ -33,6 +36,13 @@ class Team:
         self.tenant.refresh_from_db()
         copy = SessionService.get_session(self.token).data["subscription_plan"]
         return self.tenant.customer, (self.tenant.plan, copy)
+
+
+def go_live(key: str) -> str:
+    """Runs the guide's command, and returns its output."""
+    with override_settings(PAYMENT_KEY=key), redirect_stdout(StringIO()) as output:
+        call_command("shell", command=os.environ["GO_LIVE"])
+    return output.getvalue()
 
 
 class PaymentTests(unittest.TestCase):
@@ -92,10 +102,22 @@ class PaymentTests(unittest.TestCase):
     def test_going_live_resets_only_test_customers(self) -> None:
         teams = [Team("unknown"), Team("live"), Team("")]
         with patch("accounts.payment.update_team", side_effect=OSError), self.assertRaises(OSError):
-            call_command("shell", command=os.environ["GO_LIVE"])  # an interrupted run can be repeated
-        call_command("shell", command=os.environ["GO_LIVE"])
+            go_live("rk_live_1")  # an interrupted run can be repeated
+        self.assertRegex(go_live("sk_live_1"), f"{teams[0].tenant.pk}.* unknown")
         self.assertEqual([team.state() for team in teams], [("", FREE), ("live", PAYING), ("", PAYING)])
         self.assertEqual(teams[0].post("checkout").status_code, 200)
+
+    def test_going_live_needs_a_live_key(self) -> None:
+        team = Team("unknown")
+        for key in ("sk_test_1", "rk_test_1", "pk_live_1", ""):
+            self.assertRaisesRegex(SystemExit, "PAYMENT_KEY", go_live, key)
+        self.assertEqual(team.state(), ("unknown", PAYING))
+
+    def test_going_live_stops_at_other_errors(self) -> None:
+        team = Team("live")
+        with patch("stripe.RequestsClient.request", return_value=('{"error": {}}', 400, {})):
+            self.assertRaises(stripe.InvalidRequestError, go_live, "sk_live_1")
+        self.assertEqual(team.state(), ("live", PAYING))
 
 
 call_command("migrate", verbosity=0)
