@@ -116,7 +116,9 @@ def _end_at_commit(user: Any, using: str, end_sessions: Callable[[str], None]) -
 
 def _end_old_id(user_id: str, primary_key: str) -> None:
     ending.note(primary_key)  # lets this request log the user in again
-    live = services.list_sessions(user_id, {"Holdfast-Consistency": "strong"})
+    live = []
+    with suppress(HoldfastError):  # the list only keeps this request's own save from causing a 400
+        live = services.list_sessions(user_id, {"Holdfast-Consistency": "strong"})
     services.revoke_user({"user_id": user_id}, {}, None)
     for session in live:
         if session.store:

@@ -297,6 +297,14 @@ class LockoutTests(SharedTestCase):
                 change_password(self.ada)
             self.assertIsNone(SessionService.validate_session("old token"))
 
+    def test_the_old_ids_sessions_end_even_if_listing_them_fails(self) -> None:
+        user, session = new_user("unlisted"), frontend_login("unlisted")
+        failure = mock.patch("django_holdfast.services.list_sessions", side_effect=UnavailableError("overloaded"))
+        with configured(USER_ID_FIELD="username"), failure, self.committed():
+            user.username = "another"
+            user.save()
+        self.assertFalse(is_live(session))
+
     def test_an_outage_logs_the_command(self) -> None:
         user = new_user("auth0|7")
         with configured(USER_ID_FIELD="username"):
