@@ -63,6 +63,8 @@ class Verifier:
     """Verifies the tokens for one service. ``read`` returns the cluster's key set as JSON."""
 
     def __init__(self, audience: str, issuer: str, read: Callable[[], bytes]) -> None:
+        if not jwt.algorithms.has_crypto:
+            raise ImproperlyConfigured("HOLDFAST: PyJWT needs cryptography to verify tokens: pip install cryptography")
         self._audience = audience
         self._issuer = issuer
         self._read = read

@@ -139,6 +139,10 @@ class ViewTests(SimpleTestCase):
         with self.assertLogs("django_holdfast", "ERROR"):
             self.assertEqual(view(RequestFactory().get("/", **self.headers("a user's session"))).status_code, 503)
 
+    def test_a_missing_package_is_named(self) -> None:
+        with mock.patch("jwt.algorithms.has_crypto", False):
+            self.assertRaisesRegex(ImproperlyConfigured, "pip install cryptography", tokens.get_verifier)
+
     def test_a_service_must_have_a_name(self) -> None:
         with override_settings(HOLDFAST={}), self.assertRaisesRegex(ImproperlyConfigured, "TOKEN_AUDIENCE"):
             tokens.get_verifier()
