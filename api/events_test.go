@@ -99,6 +99,22 @@ func TestEventStream_ResumesAfterLastEventID(t *testing.T) {
 	}
 }
 
+func TestEventStream_OldTokenRevokesNothing(t *testing.T) {
+	const path = "/api/sessions/current/events/"
+	n := NewNode(t, nil)
+	old, _ := n.Login(`{"user_id":"u1"}`)
+	n.Sessions.Pass(time.Minute)
+	rotated := n.Do("POST", "/api/sessions/refresh/", `{"rotate":true}`, Token(old)).Want(200).Text("token")
+	n.Do("HEAD", path, "", Token(old)).Want(200)
+	n.Sessions.Pass(6 * time.Minute) // a log without entries counts as an outage, which extends the grace period
+	n.Do("HEAD", path, "", Token(old), "Last-Event-ID: 1-0").Want(401)
+	n.Do("HEAD", path, "", Bearer(n.Service), Beside(old)).Want(401)
+	n.Do("HEAD", path, "", Token(rotated)).Want(200)
+
+	n.Do("GET", "/api/sessions/current/", "", Token(old), "Last-Event-ID: 1-0").Want(401) // this still counts as theft
+	n.Do("HEAD", path, "", Token(rotated)).Want(401)
+}
+
 func TestEventStream_ServiceKeyFiltersByType(t *testing.T) {
 	n := NewNode(t, nil)
 	_, id := n.Login(`{"user_id":"u1"}`)

@@ -26,6 +26,9 @@ var eventStream = []string{"text/event-stream"}
 // followCurrent serves GET /api/sessions/current/events/: a stream of the events of the caller's session, until the
 // session ends.
 func (s *Server) followCurrent(c *request.Call) error {
+	if err := s.rejectOldToken(c); err != nil {
+		return err
+	}
 	view, err := s.ownSession(c)
 	if err != nil {
 		return err
@@ -37,6 +40,24 @@ func (s *Server) followCurrent(c *request.Call) error {
 	c.Index = view.Index
 	token := c.Caller.Token.Proof()
 	return s.stream(c, session.Follow{Session: view.Session.ID, After: after, Token: &token}, nameForOwner)
+}
+
+// rejectOldToken rejects a rotated token after its grace period, without revoking the session as other requests do. A backend
+// that was cut off during the rotation reconnects its stream with that token, so this is no evidence of theft.
+func (s *Server) rejectOldToken(c *request.Call) error {
+	at, err := c.Consistency()
+	if err != nil {
+		return err
+	}
+	token, err := c.Caller.NeedSession()
+	if err != nil {
+		return err
+	}
+	view, err := s.sessions.ByID(c.Ctx, token.ID, at)
+	if errors.Is(err, session.ErrNotFound) || err == nil && view.Session.SecretStatus(token.Hash(), view.Now) == session.SecretUsedUp {
+		return session.AsOf(session.ErrSessionInvalid, view.Index)
+	}
+	return err
 }
 
 // streamStart returns the event id after which a stream begins. A reconnecting client sends this id in Last-Event-ID, or in

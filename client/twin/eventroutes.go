@@ -19,6 +19,9 @@ var eventRoutes = map[string]handler{
 }
 
 func (c *call) followCurrent() (reply, error) {
+	if _, usedUp := c.twin.sessions.lookup(c.token); usedUp {
+		c.hasToken = false // rejects the stream without revoking the session
+	}
 	found, err := c.session()
 	if err != nil {
 		return reply{}, err

@@ -76,18 +76,24 @@ func (s *sessions) find(fits func(*session) bool) *session {
 // byToken returns the session with this token, or nil. If the token was replaced more than 30 s ago, it counts as
 // stolen, and the session ends.
 func (s *sessions) byToken(text string) *session {
-	place := -1
-	found := s.find(func(each *session) bool {
-		place = slices.IndexFunc(each.tokens, func(t token) bool { return t.text == text })
-		return place >= 0
-	})
-	if found == nil || place == len(found.tokens)-1 || s.log.now().Before(found.tokens[place+1].since.Add(grace)) {
+	found, usedUp := s.lookup(text)
+	if !usedUp {
 		return found
 	}
 	s.log.write()
 	s.log.record(holdfast.EventSuspicious, found, "token_reused")
 	s.end(found, holdfast.EventRevoked, "token_reused")
 	return nil
+}
+
+// lookup returns the session with this token, or nil. It also reports whether the token was replaced more than 30 s ago.
+func (s *sessions) lookup(text string) (found *session, usedUp bool) {
+	place := -1
+	found = s.find(func(each *session) bool {
+		place = slices.IndexFunc(each.tokens, func(t token) bool { return t.text == text })
+		return place >= 0
+	})
+	return found, found != nil && place < len(found.tokens)-1 && !s.log.now().Before(found.tokens[place+1].since.Add(grace))
 }
 
 // end ends a session, and the sessions in which its user acts for others. It does nothing if the session has ended.

@@ -42,6 +42,9 @@ describe("the twin besides", () => {
     expect(two.token).toBe(one.token);
     expect(await twin.session(token).get()).not.toBeNull();
     twin.advance(minute);
+    for await (const event of twin.session(token).events()) {
+      expect.unreachable(event.type); // a stream is rejected, but revokes nothing
+    }
     expect(await session.get()).not.toBeNull();
     expect(await twin.session(token).get()).toBeNull();
     expect(await session.get()).toBeNull();

@@ -61,8 +61,8 @@ export class Call {
   }
 
   /** Returns the session whose token the request contains. Throws if there is none. */
-  session(): Kept {
-    const kept = this.token === undefined ? undefined : this.#sessions.byToken(this.token);
+  session(options?: { isStream: boolean }): Kept {
+    const kept = this.token === undefined ? undefined : this.#sessions.byToken(this.token, options);
     if (!kept) {
       throw sessionInvalid();
     }

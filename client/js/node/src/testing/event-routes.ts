@@ -5,6 +5,7 @@ import type { Reply, Route, State } from "./route.js";
 
 /** The routes for events and statistics, as in docs/openapi.yaml. */
 export function eventRoutes({ log, sessions, items }: State): Route[] {
+  const ofSession = (call: Call): Reply => follow(log, call, { session_id: call.session({ isStream: true }).id }, forOwner);
   const ofOwner = (call: Call): Reply => {
     const { id, user_id } = call.session();
     return list(log, call, user_id === null ? { session_id: id } : { user_id });
@@ -24,7 +25,7 @@ export function eventRoutes({ log, sessions, items }: State): Route[] {
     return { body: { sessions: live.length, users, ...sessions.counts, ...stored } };
   };
   return [
-    ["GET", "/api/sessions/current/events", (call) => follow(log, call, { session_id: call.session().id }, forOwner)],
+    ["GET", "/api/sessions/current/events", ofSession],
     ["GET", "/api/sessions/events", ofOwner],
     ["GET", "/api/events", ofAll],
     ["GET", "/api/stats", stats],

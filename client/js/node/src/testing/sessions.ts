@@ -85,12 +85,15 @@ export class Sessions {
 
   /**
    * Returns the session of a token. If the token was replaced more than 30 s ago, it counts as stolen, and the session
-   * ends.
+   * ends. A stream with such a token is only rejected.
    */
-  byToken(text: string): Kept | undefined {
+  byToken(text: string, { isStream = false }: { isStream?: boolean } = {}): Kept | undefined {
     const kept = this.live().find(({ tokens }) => tokens.some((token) => token.text === text));
     const next = kept?.tokens[kept.tokens.findIndex((token) => token.text === text) + 1];
     if (kept && next && this.#log.now >= next.since + grace) {
+      if (isStream) {
+        return undefined;
+      }
       this.#log.write();
       this.#log.record("suspicious", about(kept), "token_reused");
       this.#end(kept, "revoked", "token_reused");
