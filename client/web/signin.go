@@ -48,6 +48,14 @@ func (s *Sessions) createOnce(ctx context.Context, old string, session holdfast.
 	if old == "" || session.UserID == "" || key == "" || err != nil {
 		return s.create(ctx, old, session, about) // if the login could not be encoded, this returns the error
 	}
+	// At the second click, the browser cancels its first request. That request must still store its result.
+	deadline, hasDeadline := ctx.Deadline()
+	ctx = context.WithoutCancel(ctx)
+	if hasDeadline {
+		var cancel context.CancelFunc
+		ctx, cancel = context.WithDeadline(ctx, deadline)
+		defer cancel()
+	}
 	name, seal := signInName(old), sealer(key, old, login)
 	_, err = s.signIns.Set(ctx, name, nil, repeatedLoginTime, holdfast.IfAbsent())
 	if errors.Is(err, holdfast.ErrVersionConflict) {

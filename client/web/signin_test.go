@@ -1,6 +1,7 @@
 package web_test
 
 import (
+	"context"
 	"net/http"
 	"net/http/httptest"
 	"strings"
@@ -9,6 +10,7 @@ import (
 	"time"
 
 	holdfast "github.com/holdfastdb/holdfast/client"
+	"github.com/holdfastdb/holdfast/client/internal/must"
 	"github.com/holdfastdb/holdfast/client/twin"
 	"github.com/holdfastdb/holdfast/client/web"
 )
@@ -119,5 +121,42 @@ func TestSignIn_StoredTokenNeedsServiceKey(t *testing.T) {
 	}
 	if got := tokenIn(logIn(t, cluster, guest, login)); got != first {
 		t.Errorf("with the same service key, the login got %q, want %q", got, first)
+	}
+}
+
+// canceling is a transport that calls cancel after the cluster has executed a login, and before the response arrives.
+type canceling struct {
+	*twin.Twin
+	cancel context.CancelFunc
+}
+
+func (t canceling) RoundTrip(r *http.Request) (*http.Response, error) {
+	response, err := t.Twin.RoundTrip(r)
+	if r.URL.Path == "/api/sessions/create/" {
+		t.cancel()
+	}
+	if canceled := r.Context().Err(); canceled != nil {
+		return nil, canceled
+	}
+	return response, err
+}
+
+func TestSignIn_SecondClickCancelsFirstRequest(t *testing.T) {
+	cluster := twin.New(twin.Config{})
+	guest := logIn(t, cluster, "", holdfast.NewSession{Data: map[string]int{"cart": 1}})
+	login := holdfast.NewSession{UserID: "ada", Carry: []string{"cart"}}
+	first := &canceling{Twin: cluster}
+	hf := must.Get(holdfast.New(holdfast.Config{Addresses: []string{"twin.invalid"}, Key: twin.Key, Transport: first}))(t)
+	defer hf.Close()
+	sessions := web.New(hf, web.Config{})
+	requestState(t, sessions, guest, func(w http.ResponseWriter, r *http.Request) error {
+		var ctx context.Context
+		ctx, first.cancel = context.WithCancel(r.Context())
+		_, _ = sessions.SignIn(w, r.WithContext(ctx), login)
+		return nil
+	})
+	second := hf.Session(tokenIn(logIn(t, cluster, guest, login)))
+	if data := string(must.Get(second.Get(t.Context()))(t).Data); data != `{"cart":1}` {
+		t.Errorf("the second login has the data %s", data)
 	}
 }
