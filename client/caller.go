@@ -75,17 +75,15 @@ type writeRequest struct {
 	method, path string
 	subject      string // id of the session or path of the item; "" for several
 	header       http.Header
-	repeatable   bool // executing it twice does no harm, so omit the Idempotency-Key, which doubles the cost of a write
 }
 
-// write sends a write. Unless w.repeatable is set, the write has an Idempotency-Key, so the cluster executes it only
-// once even if the client sends it repeatedly.
+// write sends a write with an Idempotency-Key, so the cluster executes it only once even if the client retries it.
 func (c *caller) write(ctx context.Context, w writeRequest, body *content, t terms) (*answer, error) {
 	r := &request{method: w.method, path: w.path, header: w.header}
 	if r.header == nil {
 		r.header = make(http.Header, 8)
 	}
-	if t.idempotency == "" && !w.repeatable {
+	if t.idempotency == "" {
 		t.idempotency = rand.Text()
 	}
 	set(r.header, "Idempotency-Key", t.idempotency)

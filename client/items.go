@@ -153,10 +153,6 @@ type NewItem struct {
 // SetMany creates or replaces up to 512 items, of at most 1 MiB in total, in one call. It is meant for imports. Each
 // item is a separate write, but if one is invalid, none is written. It returns the ETags in the order of the items. An
 // item that was not written because of IfAbsent or IfMatch("*") has the ETag "".
-//
-// If an attempt fails and the client repeats the call, the conditions IfAbsent and IfMatch may fail for items that the
-// first attempt has written. SetMany then reports these items as not written. An IdempotencyKey prevents this, at twice
-// the cost.
 func (i *Items) SetMany(ctx context.Context, items []NewItem, options ...Option) (etags []string, err error) {
 	type wire struct {
 		Key         string `json:"key"`
@@ -180,7 +176,7 @@ func (i *Items) SetMany(ctx context.Context, items []NewItem, options ...Option)
 	if t.absent {
 		header.Set("If-None-Match", "*")
 	}
-	w := writeRequest{method: http.MethodPost, path: i.path, header: header, repeatable: true}
+	w := writeRequest{method: http.MethodPost, path: i.path, header: header}
 	answer, err := decode[struct{ Results []struct{ ETag string } }](i.caller.write(ctx, w, body, t))
 	if err != nil {
 		return nil, err

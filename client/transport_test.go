@@ -18,6 +18,7 @@ import (
 
 	holdfast "github.com/holdfastdb/holdfast/client"
 	"github.com/holdfastdb/holdfast/client/internal/must"
+	"github.com/holdfastdb/holdfast/client/twin"
 )
 
 const (
@@ -408,6 +409,30 @@ func TestItems_ReadOfOldKeyIncludesMove(t *testing.T) {
 	must.Get(hf.Items("shop").Get(t.Context(), "old"))(t)
 	if got := script.sent[1].Header.Get("Holdfast-Index"); got != index {
 		t.Errorf("the read asks for the index %q", got)
+	}
+}
+
+func TestEvents_OldTokenRevokesNothing(t *testing.T) {
+	cluster := twin.New(twin.Config{})
+	hf := cluster.Client()
+	defer hf.Close()
+	old := must.Get(hf.Create(t.Context(), holdfast.NewSession{}))(t).Token
+	user := hf.Session(old)
+	cluster.Advance(time.Minute)
+	must.Get(user.Refresh(t.Context(), holdfast.Rotate()))(t)
+	cluster.Advance(time.Minute)
+	for event, err := range hf.Session(old).Events(t.Context()) {
+		t.Fatalf("got %v, %v", event, err)
+	}
+	must.Get(user.Get(t.Context()))(t)
+}
+
+func TestSetMany_RetriesWithSameIdempotencyKey(t *testing.T) {
+	hf, script := open(t, problem(503, "outcome_unknown"), fine)
+	must.Get(hf.Items("carts").SetMany(t.Context(), []holdfast.NewItem{{Key: "a", TTL: time.Minute}}))(t)
+	first, second := script.sent[0].Header.Get("Idempotency-Key"), script.sent[1].Header.Get("Idempotency-Key")
+	if first == "" || second != first {
+		t.Errorf("the attempts have the keys %q and %q", first, second)
 	}
 }
 

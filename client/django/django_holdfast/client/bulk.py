@@ -30,7 +30,7 @@ class Unfit(bytes):
 class Bulk:
     """Creates items that do not exist yet, with several concurrent calls of many items each.
 
-    This costs the nodes a third of the work of single calls. ``refusal`` is the reason for the last rejected item.
+    This costs the nodes less work than single calls. ``refusal`` is the reason for the last rejected item.
     """
 
     def __init__(self, items, connections=4) -> None:
@@ -42,7 +42,7 @@ class Bulk:
         """Creates an item for each row, which has a key, a value, a time to live in seconds and an owner.
 
         Yields each row, in order, with True if the item is new, False if it existed, and None if the cluster rejected
-        it. If a call had to be retried, the result is also False for items that its first attempt has created.
+        it.
         """
         with ThreadPoolExecutor(self._most, "holdfast-bulk") as pool:
             calls: "Deque[Future[List[Tuple[Row, Optional[bool]]]]]" = deque()

@@ -147,7 +147,7 @@ class Items:
             {"key": key, "value": b64encode(value).decode(), "ttl": min(math.ceil(ttl), LONGEST), "owner": whole(owner)}
             for key, value, ttl, owner in rows
         ]
-        answer = self._holdfast.write("POST", self._path, {"items": items}, {"If-None-Match": "*"}, once=False)
+        answer = self._holdfast.write("POST", self._path, {"items": items}, {"If-None-Match": "*"})
         return [result["status"] == 201 for result in json.loads(answer.body)["results"]]
 
     def delete(self, key, *, if_match=None) -> bool:
