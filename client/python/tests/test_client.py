@@ -5,6 +5,7 @@ import atexit
 import io
 import os
 import socket
+import sys
 import threading
 import unittest
 from copy import deepcopy
@@ -13,6 +14,7 @@ from datetime import timedelta
 from functools import lru_cache
 from typing import Any, Dict, List
 from unittest import mock
+from urllib.parse import urlsplit
 
 from holdfast_client import (
     AsyncHoldfast,
@@ -103,6 +105,19 @@ class SessionsTests(unittest.IsolatedAsyncioTestCase):
         error = refusal(Answer(404, {}, b"Not Found"))
         self.assertRegex(str(error), "check the address.*AllowEncodedSlashes NoDecode")
 
+    def test_a_retried_import_does_not_undo_a_delete(self) -> None:
+        items, call = connect().items("imported"), connect().transport.call
+
+        def retried(request: transport.Request) -> Answer:
+            if request.method == "POST":
+                call(request)
+                items.delete("ada")
+            return call(request)
+
+        with mock.patch.object(connect().transport, "call", retried):
+            self.assertEqual(items.create_many([("ada", b"", 60, "")]), [True])
+        self.assertIsNone(items.get("ada"))
+
     async def test_the_same_with_asyncio(self) -> None:
         holdfast = AsyncHoldfast(connect())
         session = await holdfast.sessions.create("bob")
@@ -155,6 +170,42 @@ class TroubleTests(unittest.IsolatedAsyncioTestCase):
                 holdfast.sessions.end("hfs_y")
                 other.join()
         self.assertEqual(holdfast.index, new)
+
+    def test_a_call_leaves_a_node_whose_name_lookup_hangs(self) -> None:
+        holdfast = Holdfast(nodes.cluster().addresses, nodes.cluster().key, timeout=5)
+        holdfast.transport.nodes[0].address = "http://dead.invalid"
+        resolve, over = socket.getaddrinfo, threading.Event()
+        self.addCleanup(holdfast.close)
+        self.addCleanup(over.set)
+
+        def lookup(host: str, *rest: Any) -> Any:
+            if host != "dead.invalid":
+                return resolve(host, *rest)
+            over.wait(5)
+            raise socket.gaierror
+
+        with mock.patch("socket.getaddrinfo", lookup), mock.patch.object(transport, "SILENCE", 60):
+            self.assertEqual(holdfast.sessions.create("lin").user_id, "lin")
+
+    @unittest.skipUnless(sys.platform == "linux", "needs a port that ignores connections")
+    def test_a_read_skips_the_dead_first_address_of_a_name(self) -> None:
+        dead = socket.create_server(("127.0.0.1", 0), backlog=0)
+        self.addCleanup(dead.close)
+        self.addCleanup(socket.create_connection(dead.getsockname()).close)  # fills the backlog
+        live = urlsplit(connect().transport.nodes[0].address)
+        addresses = [dead.getsockname(), (live.hostname, live.port)]
+        found = [(socket.AF_INET, socket.SOCK_STREAM, 0, "", address) for address in addresses]
+        holdfast = Holdfast("localhost", nodes.cluster().key, attempt_timeout=1.5)
+        self.addCleanup(holdfast.close)
+        with mock.patch("socket.getaddrinfo", return_value=found):
+            self.assertIsNone(holdfast.items("carts").get("nobody"))
+
+    def test_a_call_is_retried_after_a_break_at_any_byte(self) -> None:
+        response = b'HTTP/1.1 200 OK\r\nHoldfast-Index: 1\r\nContent-Length: 13\r\n\r\n{"revoked":1}'
+        for cut in range(len(response)):
+            sockets = [mock.Mock(recv_into=io.BytesIO(sent).readinto) for sent in (response[:cut], response)]
+            with mock.patch("socket.create_connection", side_effect=sockets):
+                self.assertEqual(Holdfast("a.invalid,b.invalid", "hfk_x").sessions.end_all("ada"), 1)
 
     def test_a_stream_resumes_after_a_break_at_any_byte(self) -> None:
         message = 'id: 18-0\ndata: {"user_id":"é"}\n\n'.encode()

@@ -4,8 +4,10 @@ import http.client
 import io
 import re
 import socket
+import threading
 import time
 from collections import deque
+from concurrent.futures import Future, wait
 from typing import Any, Callable, Deque, Optional, Tuple
 from urllib.parse import urlsplit
 
@@ -35,8 +37,9 @@ class Patience:
     def __init__(self, seconds: float, should_leave: Optional[Callable[[], bool]] = None) -> None:
         now = time.monotonic()
         self._deadline, self._look, self._should_leave = now + seconds, now + FIRST_LOOK, should_leave
-        # The limit for connecting and sending. A request that wasn't sent completely costs the cluster nothing.
+        # The limit for sending. A request that wasn't sent completely costs the cluster nothing.
         self.to_send = min(seconds, OVERDUE_TIME) if should_leave else seconds
+        self.to_connect = min(self.to_send, seconds / 2)  # leaves time for the next address of the same name
 
     def step(self) -> float:
         """Returns the seconds to wait for the response before asking again. Raises socket.timeout to give up."""
@@ -57,6 +60,7 @@ class _Reader(io.RawIOBase):
 
     def __init__(self, sock: socket.socket, patience: Patience) -> None:
         self._sock, self._patience = sock, patience
+        self.has_ended = False
         self._file = sock.makefile("rb", 0)  # keeps the socket open, which http.client may close before the body is read
 
     def makefile(self, mode: str) -> io.BufferedIOBase:
@@ -69,9 +73,11 @@ class _Reader(io.RawIOBase):
         while True:
             self._sock.settimeout(self._patience.step())
             try:
-                return self._sock.recv_into(buffer)
+                count = self._sock.recv_into(buffer)
             except socket.timeout:
-                pass
+                continue
+            self.has_ended = count == 0
+            return count
 
     def close(self) -> None:
         self._file.close()
@@ -107,7 +113,30 @@ class Node:
                 return self._exchange(kept, request, patience)
             except ConnectionError:
                 pass  # the node has probably closed the idle connection; the request can be sent again
-        return self._exchange(self.connect(patience.to_send), request, patience)
+        return self._exchange(self._connect_within(patience), request, patience)
+
+    def _connect_within(self, patience: Patience) -> http.client.HTTPConnection:
+        """Opens a connection in another thread, because a socket's timeout doesn't limit the DNS lookup."""
+        opened: "Future[http.client.HTTPConnection]" = Future()
+
+        def run() -> None:
+            try:
+                opened.set_result(self.connect(patience.to_connect))
+            except Exception as error:
+                opened.set_exception(error)
+
+        def discard(_: object) -> None:
+            if opened.exception() is None:
+                opened.result().close()
+
+        threading.Thread(target=run, name="holdfast-connect", daemon=True).start()
+        try:
+            while not opened.done():
+                wait([opened], patience.step())
+        except BaseException:
+            opened.add_done_callback(discard)
+            raise
+        return opened.result()
 
     def connect(self, patience) -> http.client.HTTPConnection:
         """Opens a connection. The caller must close it."""
@@ -135,6 +164,8 @@ class Node:
             except BrokenPipeError:
                 pass  # the node may have rejected a long body before it had all of it
             response = connection.getresponse()
+            if reader.has_ended:  # http.client takes this for the end of the headers
+                raise http.client.RemoteDisconnected("the connection broke within the response's headers")
             answer = Answer(response.status, response.headers, response.read())
         # Also close the connection if an exception ends the thread or greenlet: the rest of the response may still
         # arrive on it, and the next call would read it.
