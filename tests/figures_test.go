@@ -127,12 +127,13 @@ func (f figures) headline() string {
 		"Figure | Result",
 		"[Write pause](docs/performance.md#failover) if the leader is killed, or goes silent | " +
 			pause(median(f.pauses("kill-leader"))) + ", or " + pause(median(f.pauses("cut-leader"))) + " (medians)",
-		"[Your app's CPU time](docs/performance.md#what-a-page-costs) for a page that only reads its session | " + f.pageRange("read"),
-		"The same for a page that writes it | " + f.pageRange("write"),
+		"[Your app's CPU time](docs/performance.md#what-a-page-costs) for a page that only reads its session | " + f.pageRange("read", appCPU),
+		"The same for a page that writes it | " + f.pageRange("write", appCPU),
+		"Throughput of pages that write, with the app and the store on the same two cores | " + f.pageRange("write", pageRate),
 		"[Three nodes that share two cores](docs/performance.md#throughput) | " +
-			rate("get-64") + " reads or " + rate("create-64") + " logins per second",
+			rate("get-64") + " local reads or " + rate("create-64") + " logins per second",
 		"[Three machines with two cores each](docs/sizing.md#how-many-users-a-cluster-carries) | " +
-			grouped(f.activeUsers(6)) + " active users (estimated)",
+			grouped(f.activeUsers(6)) + " active users with native sessions and local reads (estimated)",
 	})
 }
 
@@ -187,7 +188,8 @@ func (f figures) life() string {
 		"Per visit, on all nodes together | Holdfast | NATS " + f.version("life", "nats"),
 		row("CPU time", "ms", 1, lifeCPU),
 		row("Written to disk", "KB", 10, func(l results.Life) float64 { return l.Written / 1e3 }),
-	}) + fmt.Sprintf("\n\nHoldfast needs %.0f times as much [disk space](sizing.md#disk).", median(f.ourLives(disk))/median(f.lives("nats", disk)))
+	}) + fmt.Sprintf("\n\nHoldfast needs %.1f KB of disk space per session, and NATS %.1f KB.",
+		median(f.ourLives(disk))/1e3, median(f.lives("nats", disk))/1e3)
 }
 
 func (f figures) perSession() string {

@@ -28,28 +28,31 @@ func (f figures) pageRatios(selects func(results.Page) bool, other string, quant
 // appCPU is relative to Redis within each turn, which cancels the machine's drift.
 func appCPU(p results.Page) float64 { return p.Ratio }
 
+func pageRate(p results.Page) float64 { return p.PerSecond }
+
 func isOurs(p results.Page) bool { return strings.HasPrefix(p.Store, "holdfast") }
 
 func (f figures) pages() string {
-	rows := []string{"Page | App's CPU time ÷ Redis | App's CPU time ÷ PostgreSQL | Pages per second ÷ Redis | Nodes' CPU time"}
+	rows := []string{"Page | App's CPU time ÷ Redis | App's CPU time ÷ PostgreSQL | Pages per second ÷ Redis | Pages per second ÷ PostgreSQL | Nodes' CPU time"}
 	for _, p := range record[results.Bench](f.t, "pages").Pages {
 		if p.Connections == 1 || !isOurs(p) {
 			continue
 		}
 		same := func(o results.Page) bool { return o.Row == p.Row && o.Page == p.Page && o.Store == p.Store }
-		postgres := ""
-		if each := f.pageRatios(same, "postgres", appCPU); each != nil {
-			postgres = span(each)
+		ratio := func(other string, quantity func(results.Page) float64) string {
+			if each := f.pageRatios(same, other, quantity); each != nil {
+				return span(each)
+			}
+			return ""
 		}
-		rate := f.pageRatios(same, "redis", func(p results.Page) float64 { return p.PerSecond })
-		rows = append(rows, fmt.Sprintf("%s, %s%s | %s | %s | %s | %s", pageNames[p.Row], p.Page, pageNames[p.Store],
-			span(f.pageRatios(same, "redis", appCPU)), postgres, span(rate), milliseconds(p.StoreCPU/1e3)))
+		rows = append(rows, fmt.Sprintf("%s, %s%s | %s | %s | %s | %s | %s", pageNames[p.Row], p.Page, pageNames[p.Store],
+			ratio("redis", appCPU), ratio("postgres", appCPU), ratio("redis", pageRate), ratio("postgres", pageRate), milliseconds(p.StoreCPU/1e3)))
 	}
 	return table(rows)
 }
 
 // pageRange gives the range of the table "pages" for reads or writes.
-func (f figures) pageRange(page string) string {
+func (f figures) pageRange(page string, quantity func(results.Page) float64) string {
 	selects := func(p results.Page) bool { return isOurs(p) && p.Page == page }
-	return span(f.pageRatios(selects, "redis", appCPU)) + " × Redis, " + span(f.pageRatios(selects, "postgres", appCPU)) + " × PostgreSQL"
+	return span(f.pageRatios(selects, "redis", quantity)) + " × Redis, " + span(f.pageRatios(selects, "postgres", quantity)) + " × PostgreSQL"
 }
