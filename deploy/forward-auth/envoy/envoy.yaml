@@ -75,6 +75,7 @@ static_resources:
                           - safe_regex: {regex: "x[^a-z]auth[^a-z]request[^a-z].*"}
                       http_service:
                         server_uri: &nodes {uri: "http://holdfast", cluster: holdfast, timeout: 6s}
+                        retry_policy: &retry {retry_on: "connect-failure,reset,gateway-error", num_retries: 2, retry_back_off: {base_interval: 0.025s}}
                         path_prefix: /auth/check?app=wiki&proxy=envoy&uri=
                         authorization_request: &visitor
                           headers_to_add: [{key: x-forwarded-for, value: "%DOWNSTREAM_REMOTE_ADDRESS_WITHOUT_PORT%"}]
@@ -90,6 +91,7 @@ static_resources:
                       allowed_headers: *to-check
                       http_service:
                         server_uri: *nodes
+                        retry_policy: *retry
                         path_prefix: /auth/check?app=wiki&groups=admins&proxy=envoy&uri=
                         authorization_request: *visitor
                         authorization_response: *to-application
