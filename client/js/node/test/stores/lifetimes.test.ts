@@ -8,10 +8,17 @@ import { beforeEach, describe, expect, test, vi } from "vitest";
 
 let holdfast: Holdfast;
 let writes = 0;
+/** If set, it responds to puts instead of the cluster. */
+let putFault: (() => Promise<Response>) | undefined;
 beforeEach(() => {
   vi.useFakeTimers({ toFake: ["Date"] });
-  const { key, fetch } = createTwin();
-  holdfast = new Holdfast({ key, fetch: (url, init) => ((writes += Number(init?.method !== "GET")), fetch(url, init)) });
+  putFault = undefined;
+  const twin = createTwin();
+  const fetch: typeof twin.fetch = (url, init) => {
+    writes += Number(init?.method !== "GET");
+    return putFault && init?.method === "PUT" ? putFault() : twin.fetch(url, init);
+  };
+  holdfast = new Holdfast({ key: twin.key, fetch, warn: () => {} });
   return () => vi.useRealTimers();
 });
 
@@ -19,7 +26,7 @@ beforeEach(() => {
 type LogIn = (ms: number, rolling: boolean) => Promise<() => Promise<boolean>>;
 
 const express: LogIn = async (ms, rolling) => {
-  const store = new HoldfastStore({ holdfast });
+  const store = new HoldfastStore({ holdfast, login: () => "sid" });
   const cookie = (): object => ({ originalMaxAge: ms, expires: new Date(Date.now() + ms) });
   await store.set("id", { cookie: cookie() } as SessionData);
   return async () => {
@@ -76,4 +83,43 @@ test("the extension of a short session undoes neither a change nor a logout", as
     await store.touch("id", read!);
     expect(await store.get("id")).toEqual(next);
   }
+});
+
+test("an extension indexes a session that predates the option `login`", async () => {
+  await new HoldfastStore({ holdfast }).set("id", {} as SessionData);
+  const store = new HoldfastStore({ holdfast, login: () => "sid" });
+  vi.advanceTimersByTime(100_000);
+  await store.touch("id", {} as SessionData);
+  await store.deleteByLogoutToken({ sid: "sid" });
+  expect(await store.get("id")).toBeNull();
+});
+
+test("a healthy cluster extends a short session with one write", async () => {
+  const store = new HoldfastStore({ holdfast, ttl: 10 });
+  await store.set("id", {} as SessionData);
+  await use(() => store.touch("id", {} as SessionData).then(() => true), [3000]);
+  expect(writes).toBe(1);
+});
+
+const putFaults = {
+  rejected: async () => Response.json({ code: "disk_low" }, { status: 507, headers: { "Content-Type": "application/problem+json" } }),
+  stuck: () => new Promise<Response>(() => {}),
+};
+
+describe.each(Object.entries(putFaults))("while puts are %s", { timeout: 10_000 }, (_, fault) => {
+  test.for(Object.entries({ express, auth0 }))("%s keeps a session until its user is idle", async ([, logIn]) => {
+    const visit = await logIn(10_000, true);
+    putFault = fault;
+    await use(visit, [1000, 9900, 500, 9900]);
+    vi.advanceTimersByTime(12_001);
+    expect(await visit()).toBe(false);
+  });
+
+  test.for([10_000, 3_600_000])("the provider's logout finds an extended session of %i ms", async (ms) => {
+    const visit = await express(ms, true);
+    putFault = fault;
+    await use(visit, [0.7 * ms, 0.7 * ms]);
+    await new HoldfastStore({ holdfast, login: () => "sid" }).deleteByLogoutToken({ sid: "sid" });
+    expect(await visit()).toBe(false);
+  });
 });
