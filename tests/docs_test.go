@@ -1,6 +1,8 @@
 package tests
 
 import (
+	"bytes"
+	"encoding/json"
 	"os"
 	"os/exec"
 	"path/filepath"
@@ -260,6 +262,33 @@ func TestDocs_ShellCommandsHaveNoComments(t *testing.T) {
 		for _, block := range shellBlock.FindAll(text, -1) {
 			if line := shellComment.Find(block); line != nil {
 				t.Errorf("%s: move the comment into the text: %s", document, line)
+			}
+		}
+	}
+}
+
+// npm omits checksums and other platforms' packages if it writes a lock file from an existing node_modules.
+func TestLockFiles_AreCompleteAndPortable(t *testing.T) {
+	t.Chdir("..")
+	for _, file := range sources(t, "*package-lock.json") {
+		var lock struct {
+			Packages map[string]struct {
+				Integrity, Resolved  string
+				InBundle             bool
+				OptionalDependencies map[string]string
+			}
+		}
+		text := must.Get(os.ReadFile(file))(t)
+		must.Do(t, json.Unmarshal(text, &lock))
+		for path, entry := range lock.Packages {
+			isDownloaded := strings.Contains(path, "node_modules/") && entry.Resolved == "" && !entry.InBundle
+			if isDownloaded && entry.Integrity == "" || strings.Contains(entry.Resolved, "://") {
+				t.Errorf("%s: %s needs a checksum, and no URL", file, path)
+			}
+			for name := range entry.OptionalDependencies {
+				if !bytes.Contains(text, []byte("node_modules/"+name+`"`)) {
+					t.Errorf("%s lacks %s", file, name)
+				}
 			}
 		}
 	}
