@@ -1,6 +1,6 @@
 // Packs the built packages for npm, all with the same version. `make pack-js` and scripts/pack-clients run it:
 //
-//   node pack.mjs --out DIR --version VERSION [--licenses FILE] [OS/ARCH=BINARY ...]
+//   node pack.mjs --out DIR --version VERSION [--unpublished] [--licenses FILE] [OS/ARCH=BINARY ...]
 //
 // Each binary becomes a package for its platform, such as linux/amd64. Without a binary, @holdfast/server is left out.
 import { execFileSync } from "node:child_process";
@@ -13,13 +13,16 @@ import { parseArgs } from "node:util";
 /** @typedef {{ name: string, [field: string]: any }} Manifest */
 
 const { values, positionals } = parseArgs({
-  options: { out: { type: "string" }, version: { type: "string" }, licenses: { type: "string" } },
+  options: { out: { type: "string" }, version: { type: "string" }, unpublished: { type: "boolean" }, licenses: { type: "string" } },
   allowPositionals: true,
 });
 const { out, version, licenses } = values;
 if (!out || !version) {
   throw new Error("--out and --version are required");
 }
+// pnpm and Bun look for a dependency only in the registry, but take a peer from the app's own files. Published packages keep
+// their dependencies, because Yarn installs no peers. A pseudo-version is never published.
+const isUnpublished = values.unpublished || /\d{14}-[\da-f]{12}$/.test(version);
 const here = fileURLToPath(new URL(".", import.meta.url));
 const staged = mkdtempSync(join(tmpdir(), "holdfast-pack-"));
 
@@ -47,7 +50,13 @@ function stage(name, more) {
     cpSync(join(here, name, file), join(staged, name, file), { recursive: true });
   }
   for (const dependency of Object.keys(manifest.dependencies ?? {}).filter((each) => each.startsWith("@holdfast/"))) {
-    manifest.dependencies[dependency] = `^${version}`;
+    if (isUnpublished) {
+      delete manifest.dependencies[dependency];
+      manifest.peerDependencies[dependency] = "*"; // with a range, npm fails to upgrade the files
+      (manifest.peerDependenciesMeta ??= {})[dependency] = { optional: true }; // otherwise, Bun 1.3 asks the registry
+    } else {
+      manifest.dependencies[dependency] = `^${version}`;
+    }
   }
   return finish({ ...manifest, ...more });
 }
@@ -75,7 +84,7 @@ function stageBinary(argument) {
 try {
   const binaries = positionals.map(stageBinary);
   const optionalDependencies = Object.fromEntries(binaries.map((folder) => [`@holdfast/${basename(folder)}`, version]));
-  const server = binaries.length > 0 ? [stage("server", { optionalDependencies }), ...binaries] : [];
+  const server = binaries.length > 0 ? [stage("server", isUnpublished ? {} : { optionalDependencies }), ...binaries] : [];
   mkdirSync(out, { recursive: true });
   const folders = [stage("node"), stage("react"), stage("next"), ...server];
   execFileSync("npm", ["pack", "--loglevel=error", "--pack-destination", out, ...folders], { stdio: "inherit" });

@@ -13,12 +13,12 @@ install-js:
 build-js: install-js ## Build and publish: install the dependencies of the JavaScript clients and build them
 	cd client/js && $(WITH_NODE) npm run build
 
-# The guides install these files. A release contains the same, but takes some minutes.
+# The guides install these files. A release has the same code, but takes some minutes.
 pack-js: HAS_GO := $(shell command -v $(GO))
 pack-js: build-js ## Build and publish: pack the JavaScript clients into dist/, for npm install; with Go, also the server for this machine
 	@$(if $(HAS_GO),$(MAKE) --no-print-directory build,echo 'make pack-js: leaving out @holdfast/server, which needs Go')
 	@rm -f dist/holdfast-{node,react,next,server}-*.tgz
-	@$(WITH_NODE) node client/js/pack.mjs --out dist --version "$$(scripts/version)" \
+	@$(WITH_NODE) node client/js/pack.mjs --out dist --version "$$(scripts/version)" --unpublished \
 		$(if $(HAS_GO),"$$($(GO) env GOOS)/$$($(GO) env GOARCH)=bin/holdfast")
 
 # Bun and Deno differ from Node.js in the errors of fetch and in node:http, so the tests with real nodes also run there.

@@ -1,4 +1,4 @@
-import { spawnSync } from "node:child_process";
+import { execFileSync, spawnSync } from "node:child_process";
 import { mkdirSync, mkdtempSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
@@ -19,4 +19,27 @@ test("a package is installed from its folder only after it was built", () => {
   mkdirSync(join(cwd, "dist"));
   writeFileSync(join(cwd, "dist/index.js"), "");
   expect(run().status).toBe(0);
+});
+
+test.for<[string, string[], boolean]>([
+  ["1.2.3", [], true],
+  ["1.2.3-rc.1", [], true],
+  ["1.2.3", ["--unpublished"], false],
+  ["1.2.4-0.20270101000000-abcdef012345", [], false],
+])("packages of version %s with %j get their siblings from the registry: %j", ([version, flags, isPublished]) => {
+  const cwd = mkdtempSync(join(tmpdir(), "holdfast-package-"));
+  onTestFinished(() => rmSync(cwd, { recursive: true }));
+  const script = fileURLToPath(new URL("../../pack.mjs", import.meta.url));
+  execFileSync(process.execPath, [script, "--out", cwd, "--version", version, ...flags, `linux/amd64=${script}`]);
+  const [next, server] = ["next", "server"].map((name) =>
+    JSON.parse(execFileSync("tar", ["-xzOf", `holdfast-${name}-${version}.tgz`, "package/package.json"], { cwd, encoding: "utf8" })),
+  );
+  const range = isPublished ? `^${version}` : "*";
+  const siblings = { "@holdfast/node": range, "@holdfast/react": range };
+  if (isPublished) {
+    expect([next.dependencies, server.optionalDependencies]).toEqual([siblings, { "@holdfast/server-linux-x64": version }]);
+  } else {
+    expect([next.dependencies, server.optionalDependencies]).toEqual([{}, undefined]);
+    expect(next).toMatchObject({ peerDependencies: siblings, peerDependenciesMeta: { "@holdfast/node": { optional: true } } });
+  }
 });
