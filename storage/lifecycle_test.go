@@ -9,12 +9,14 @@ import (
 	"path/filepath"
 	"runtime"
 	"strconv"
+	"strings"
 	"sync"
 	"testing"
 	"testing/synctest"
 	"time"
 
 	"github.com/holdfastdb/holdfast/internal/testing/must"
+	"github.com/holdfastdb/holdfast/storage/room"
 )
 
 // one returns a function for Import that fills the table with a single pair.
@@ -370,5 +372,34 @@ func TestImport_WorksWithoutDirectory(t *testing.T) {
 	}
 	if left, err := os.ReadDir(aside); err != nil || len(left) > 0 {
 		t.Errorf("%v is left, %v", left, err)
+	}
+}
+
+func TestImport_StopsAtTheFloor(t *testing.T) {
+	o := quiet()
+	o.Room = &room.Room{Mark: 8 << 20}
+	table := newTestTable(t, o)
+	free := int64(5 << 20)
+	o.Room.Table, o.Room.Disk = table.Usage, func() (int64, int64) { return free, 1 << 30 }
+	large := one("a", strings.Repeat("x", importBytes))
+	err := table.Import(Point{Index: 9, Term: 2}, large)
+	if _, ok := errors.AsType[*room.Error](err); !ok || len(contents(t, table)) > 0 {
+		t.Fatalf("the import ended with %v", err)
+	}
+	free = 7 << 20
+	must.Do(t, table.Import(Point{Index: 9, Term: 2}, large))
+	if f := o.Room.Measure(); f.Temporary != 0 || f.TableUsed < importBytes {
+		t.Errorf("%+v", f)
+	}
+}
+
+func TestUsage_CountsPagesThatTheLastFlushFreed(t *testing.T) {
+	table := newTestTable(t, quiet())
+	must.Do(t, table.Import(Point{Index: 9, Term: 2}, one("a", strings.Repeat("x", 1<<20))))
+	put(table, map[string]string{"a": "small"})
+	table.Advance(10, 2)
+	must.Do(t, table.Flush(t.Context(), 10, 2))
+	if used, unused := table.Usage(); used >= 1<<20 || unused < 1<<20 {
+		t.Errorf("%d bytes are used, and %d unused", used, unused)
 	}
 }

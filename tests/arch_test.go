@@ -28,16 +28,17 @@ var allowedImports = map[string][]string{
 	"session":      nil,
 	spelling:       nil,
 	durations:      nil,
-	"storage":      {durable, boltfile, crashpoint},
+	"storage":      {durable, boltfile, room, crashpoint},
 	"snapshot":     {crashpoint},
 	encryption:     {"snapshot", textfile},
 	crashpoint:     nil,
 	durable:        nil,
 	boltfile:       {durable},
+	room:           {durable},
 	textfile:       nil, // reads all text files that people write
 	clusterStatus:  nil,
 	simnet:         nil,
-	"cluster":      {clusterStatus, durable, textfile, boltfile, crashpoint},
+	"cluster":      {clusterStatus, durable, textfile, boltfile, room, crashpoint},
 	"fsm":          {machine, format, "session", spelling, durable},
 	"fsm/provider": {"fsm", format, "session"},
 	"fsm/features": withFeatures("fsm"),
@@ -113,6 +114,7 @@ const (
 	format         = "fsm/format"            // commands and stored values as bytes
 	durable        = "storage/durable"       // replaces files safely; does not use the rest of storage
 	boltfile       = "storage/boltfile"      // checks and compacts bbolt files; does not use the rest of storage
+	room           = "storage/room"          // knows how much disk space a node has and needs
 	crashpoint     = "storage/crashpoint"    // lets tests end the process at a certain place
 	textfile       = "storage/textfile"      // reads files that people edit; does not use the rest of storage
 	clusterStatus  = "cluster/clusterstatus" // the JSON of GET /cluster/status; independent of Raft
