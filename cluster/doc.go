@@ -67,8 +67,8 @@
 //   - A handover pauses writes for a second at most, plus nine syncs of the successor (handover.go). A
 //     leader hands over when an operator asks for it, and before it drains, is demoted, or leaves. It
 //     hands over by itself if a voter is much faster (checkup.go), if it's outside [Config.LeaderZone]
-//     (autopilot.go), or if its disk is nearly full or has lost its files ([Node.GiveWay]). If its disk
-//     hangs or becomes read-only, the node stops instead.
+//     (autopilot.go), if it has no room for a snapshot (room.go), or if its disk is nearly full or has lost
+//     its files ([Node.GiveWay]). If its disk hangs or becomes read-only, the node stops instead.
 //   - Gossip never changes the membership.
 //   - Every queue has a limit: 16,384 commands or 64 MiB that wait for a leader or for their
 //     results, 8,192 requests that wait for an index, 1,024 that wait for a proof that the node is

@@ -42,7 +42,7 @@ var errNoSuccessor = errors.New("no healthy voter can take over the leadership")
 // giveWay implements Node.GiveWay.
 func (ms *membership) giveWay(ctx context.Context, room int64) error {
 	return ms.handOver(ctx, func(r *report) bool {
-		return r.Details.StorageLost == "" && (r.DiskFree >= room || r.DiskSize == 0)
+		return !r.wouldGiveWay() && (r.DiskFree >= room || r.DiskSize == 0)
 	})
 }
 

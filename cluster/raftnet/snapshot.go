@@ -9,6 +9,35 @@ import (
 	"github.com/holdfastdb/holdfast/cluster/wire"
 )
 
+// PendingSnapshot is a snapshot that Raft has opened, but that isn't exported yet. The Raft library opens snapshots for dead nodes
+// and ended terms, too, and repeats a failed export without a pause.
+type PendingSnapshot struct {
+	io.ReadCloser // nil before the export
+	Meta          *raft.SnapshotMeta
+	// Export exports the snapshot with the given id. It may wait for as long as the snapshot is wanted.
+	Export func(receiver, id string, wanted func() bool) (*raft.SnapshotMeta, io.ReadCloser, error)
+}
+
+// export exports the snapshot, and updates the request, because the table may have moved on since Raft opened it.
+func (p *PendingSnapshot) export(receiver raft.ServerID, args *raft.InstallSnapshotRequest, wanted func() bool) error {
+	meta, archive, err := p.Export(string(receiver), p.Meta.ID, wanted)
+	if err != nil {
+		return err
+	}
+	p.ReadCloser, *p.Meta = archive, *meta // after the transfer, Raft reads from Meta where the receiver's log continues
+	args.LastLogIndex, args.LastLogTerm, args.Size = meta.Index, meta.Term, meta.Size
+	args.Configuration, args.ConfigurationIndex = raft.EncodeConfiguration(meta.Configuration), meta.ConfigurationIndex
+	return nil
+}
+
+// Close implements io.Closer.
+func (p *PendingSnapshot) Close() error {
+	if p.ReadCloser == nil {
+		return nil
+	}
+	return p.ReadCloser.Close()
+}
+
 // receiveSnapshot passes a snapshot to Raft and waits for the import, so that the next request is compared with the new state.
 //
 // It rejects a snapshot of an earlier term, and only acknowledges one whose entries this node has applied. Raft would read both in
