@@ -112,6 +112,9 @@ func TestReport_FindsProblemsWithRemedies(t *testing.T) {
 		{"a slow follower", func(_ *clusterstatus.Status, _, two, _ *clusterstatus.Member) { slowDisk(two) }, Warn, "member", "n2 has a slow disk", "I/O credits"},
 		{"two voters in one zone", func(_ *clusterstatus.Status, _, _, three *clusterstatus.Member) { three.Zone = "a" }, Warn, "zones", `2 of 3 voters are in zone "a"`, "spread the voters"},
 		{"a disk that fills", func(_ *clusterstatus.Status, _, _, three *clusterstatus.Member) { three.DiskFreeBytes = 10 }, Warn, "disk", "the disk of n3 is 10 % free", "delete other programs' files"},
+		{"little room", func(_ *clusterstatus.Status, _, _, three *clusterstatus.Member) {
+			three.DiskFreeBytes, three.Findings = 10, []Finding{LittleRoom(120<<20, 449<<20)}
+		}, Warn, "disk", "n3 reports that 120 MiB are free", "delete other programs' files"},
 		{"a full disk", func(_ *clusterstatus.Status, _, _, three *clusterstatus.Member) { three.DiskLow = true }, Bad, "disk", "the disk of n3 is nearly full", "delete other programs' files"},
 		{"no backup", func(_ *clusterstatus.Status, _, two, _ *clusterstatus.Member) { two.Archive = nil }, Warn, "archives", "no node has a backup", "--snapshot-schedule"},
 		{"a late archive", func(_ *clusterstatus.Status, _, two, _ *clusterstatus.Member) { two.Archive.At = ago(3 * time.Hour) }, Warn, "archives", "3h old, on n2", "read the logs"},

@@ -11,9 +11,12 @@ import (
 	"net/http/httptest"
 	"os"
 	"path/filepath"
+	"slices"
 	"strings"
 	"testing"
 	"time"
+
+	"go.etcd.io/bbolt"
 
 	"github.com/holdfastdb/holdfast/cluster/clusterstatus"
 	"github.com/holdfastdb/holdfast/cmd/internal/cli/devcluster"
@@ -283,4 +286,36 @@ func TestDoctor_RecognizesNodeWithUntrustedCertificate(t *testing.T) {
 	if found := c.ports(t.Context()); len(found) != 1 || found[0].Level != health.OK || !strings.Contains(found[0].Text, "node n1 is running here") {
 		t.Errorf("%+v", found)
 	}
+}
+
+func TestDoctor_JudgesRoomLikeTheNode(t *testing.T) {
+	c := healthy(t)
+	c.cfg.DiskLowBytes = 4 << 20
+	db := must.Get(bbolt.Open(datadir.TablePath(c.cfg.DataDir), 0o600, &bbolt.Options{NoSync: true}))(t)
+	for _, size := range []int{3 << 20, 1 << 20} { // leaves 3 MiB unused
+		must.Do(t, db.Update(func(tx *bbolt.Tx) error {
+			return must.Get(tx.CreateBucketIfNotExists([]byte("data")))(t).Put([]byte("a"), make([]byte, size))
+		}))
+	}
+	must.Do(t, db.Close())
+	expect := func(free int64, want clusterstatus.Level) {
+		c.space = func(string) (int64, int64, error) { return free << 20, 10 << 20, nil }
+		found := c.Examine(t.Context())
+		if f := found[slices.IndexFunc(found, func(f health.Finding) bool { return f.Subject == "disk" })]; f.Level != want {
+			t.Errorf("with %d MiB: %+v", free, f)
+		}
+	}
+	expect(1, health.Bad)
+	expect(3, health.Warn)
+	expect(6, health.Warn)
+	expect(7, health.OK)
+
+	running := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) {
+		w.Header().Set("Holdfast-Node", "n1")
+		fmt.Fprint(w, "holdfast_disk_low 0\nholdfast_disk_needed_bytes 9e6\n")
+	}))
+	defer running.Close()
+	c.cfg.HTTPAddr = running.Listener.Addr().String()
+	expect(1, health.Warn)
+	expect(7, health.Warn)
 }

@@ -12,7 +12,7 @@ import (
 	"github.com/holdfastdb/holdfast/cmd/internal/output"
 )
 
-// Metrics that `holdfast check` reads. Without a key, it knows nothing else.
+// Metrics that `holdfast check` and `doctor` read. Without a key, they know nothing else.
 const (
 	seriesTolerance       = "holdfast_cluster_failure_tolerance"
 	seriesLag             = "holdfast_cluster_member_lag_entries"
@@ -21,6 +21,8 @@ const (
 	seriesHTTPCertificate = "holdfast_http_certificate_not_after_timestamp_seconds"
 	SeriesCertificate     = "holdfast_cluster_certificate_not_after_timestamp_seconds"
 	seriesDiskFree        = "holdfast_disk_free_bytes"
+	seriesDiskLow         = "holdfast_disk_low"
+	seriesDiskNeeded      = "holdfast_disk_needed_bytes"
 	seriesDiskSize        = "holdfast_disk_size_bytes"
 )
 

@@ -30,6 +30,8 @@ type localChecks struct {
 
 	// running reports whether the server is up, and so has its cluster key in memory.
 	running func() bool
+	// probeOwn asks the running server for its metrics. The result is empty if there is none.
+	probeOwn func() probed
 	// used reports whether the data directory belongs to a node that has run. localChecks.identity sets it.
 	used bool
 	// keys are the names of the cluster keys. localChecks.clusterKey sets them; they are empty if the key file cannot be
@@ -45,6 +47,7 @@ func NewLocalChecks(cfg config.Config) *localChecks {
 	return &localChecks{
 		cfg: cfg, now: time.Now, user: accountOf(os.Geteuid()).Username, group: group, runtime: health.Runtime(),
 		access: access, syncData: durable.SyncData, space: datadir.DiskSpace, running: func() bool { return false },
+		probeOwn: func() probed { return probed{} },
 	}
 }
 
@@ -69,6 +72,18 @@ func (c *localChecks) Examine(ctx context.Context) []health.Finding {
 	c.running = func() bool {
 		id, _ := c.servingNode(ctx)
 		return id != "" && id == c.cfg.NodeID
+	}
+	c.probeOwn = func() probed {
+		if !c.running() {
+			return probed{}
+		}
+		ctx, cancel := context.WithTimeout(ctx, doctorTimeout)
+		defer cancel()
+		if c.cfg.AdminAddr != "" {
+			return probeOne(ctx, OwnURL(config.Config{HTTPAddr: c.cfg.AdminAddr}))
+		}
+		trustOwn(c.cfg)
+		return probeOne(ctx, OwnURL(c.cfg))
 	}
 	return slices.Concat(
 		c.configuration(), c.clusterKey(), c.clusterCertificate(), c.dataDir(), c.keysFile(), c.certificate(), c.logins(ctx), c.singleSignOn(ctx),

@@ -118,8 +118,9 @@ func (s *Server) exportBacklog(to scrape) {
 
 // exportDisk describes the disk that holds the data directory, and the size of the log's file.
 func (s *Server) exportDisk(to scrape) {
-	disk, _ := s.readDisk() // zeros if the system does not report them
+	disk := s.room.Measure()
 	to.gauge("disk_free_bytes", "Free bytes available to the data directory.", float64(disk.Free))
+	to.gauge("disk_needed_bytes", "Free bytes that the node may need to catch up, back up, or compact.", float64(disk.Needed()))
 	to.gauge("disk_size_bytes", "Size of the data directory's disk in bytes.", float64(disk.Size))
 	to.gauge("disk_low", "1 while the node rejects writes because the disk is nearly full.", number(s.disk.Low()))
 	to.gauge("disk_low_mark_bytes", "Free bytes below which the disk counts as nearly full.", float64(s.cfg.DiskLowBytes))

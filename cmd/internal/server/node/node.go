@@ -41,6 +41,7 @@ import (
 	"github.com/holdfastdb/holdfast/fsm/features"
 	"github.com/holdfastdb/holdfast/fsm/machine"
 	"github.com/holdfastdb/holdfast/storage"
+	"github.com/holdfastdb/holdfast/storage/room"
 )
 
 // Server is one running node with all its parts.
@@ -56,6 +57,7 @@ type Server struct {
 	provider    *sso.Client     // nil without --auth-oidc-issuer
 	tracing     *tracing.Tracer // nil without --trace-endpoint
 	dir         *os.File        // the data directory, which this node has locked
+	room        *room.Room
 	disk        *diskwatch.Space
 	storage     *diskwatch.Files
 	scrubber    *diskwatch.Scrubber

@@ -1,0 +1,53 @@
+package backup
+
+import (
+	"context"
+	"errors"
+	"io"
+	"log/slog"
+	"strings"
+	"testing"
+
+	"github.com/holdfastdb/holdfast/internal/testing/must"
+	"github.com/holdfastdb/holdfast/session"
+	"github.com/holdfastdb/holdfast/storage/room"
+)
+
+// newTransfers returns Transfers for a table of 160 MiB and a mark of 100 MiB. Its restores run out of room.
+func newTransfers(t *testing.T, freeMiB int64) *Transfers {
+	save := func(_ context.Context, w io.Writer) (session.Index, error) {
+		_, err := w.Write(make([]byte, 2<<20))
+		return session.Index{}, err
+	}
+	restore := func(context.Context, io.ReadSeeker, string) (session.RestoreOutcome, error) {
+		return session.RestoreOutcome{}, session.ErrDiskLow
+	}
+	return NewTransfers(Config{DataDir: t.TempDir(), Save: save, Logger: slog.New(slog.DiscardHandler)}, restore, &room.Room{
+		Mark:  100 << 20,
+		Disk:  func() (int64, int64) { return freeMiB << 20, 400 << 20 },
+		Table: func() (int64, int64) { return 160 << 20, 0 },
+	})
+}
+
+func TestTransfers_SaveRejectsOnlyWhatDoesNotFit(t *testing.T) {
+	a := newTransfers(t, 52)
+	archive := must.Get(a.Save(t.Context()))(t)
+	during := a.room.Measure().Needed() >> 20
+	must.Do(t, archive.Close())
+	if after := a.room.Measure().Needed() >> 20; during != 418 || after != 420 {
+		t.Errorf("the node needs %d MiB during the download, and %d MiB after it", during, after)
+	}
+	_, err := newTransfers(t, 51).Save(t.Context())
+	if !errors.Is(err, session.ErrDiskLow) || !strings.Contains(err.Error(), "51 MiB were free, and 50 MiB must stay free") {
+		t.Error(err)
+	}
+}
+
+func TestTransfers_RestoreWithoutRoomSaysHowToGoOn(t *testing.T) {
+	for free, want := range map[int64]string{50: "nothing was changed", 51: "restore the same backup"} {
+		_, err := newTransfers(t, free).Restore(t.Context(), strings.NewReader("archive"), "")
+		if !errors.Is(err, session.ErrDiskLow) || !strings.Contains(err.Error(), want) {
+			t.Errorf("with %d MiB: %v", free, err)
+		}
+	}
+}
