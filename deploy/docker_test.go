@@ -175,6 +175,8 @@ type composeService struct {
 	StopGracePeriod string `yaml:"stop_grace_period"`
 	ReadOnly        bool   `yaml:"read_only"`
 	Healthcheck     any
+	Profiles        []string
+	Logging         struct{ Options map[string]string }
 }
 
 func (s composeService) address() string { return s.Networks["holdfast"]["ipv4_address"] }
@@ -240,6 +242,18 @@ func TestCompose_ConnectsNodesAndBalancer(t *testing.T) {
 		for _, port := range s.Ports {
 			if !strings.HasPrefix(port, "127.0.0.1:") {
 				t.Errorf("%s is open to every network: %s", name, port)
+			}
+		}
+	}
+}
+
+func TestCompose_LimitsLogs(t *testing.T) {
+	for _, path := range []string{"docker/compose.yaml", "docker/one-server/compose.yaml"} {
+		var file struct{ Services map[string]composeService }
+		readYAML(t, path, &file)
+		for name, s := range file.Services {
+			if s.Profiles == nil && s.Logging.Options["max-size"] == "" {
+				t.Errorf("%s: the log of %s grows forever", path, name)
 			}
 		}
 	}

@@ -2,10 +2,14 @@
 # the machine. README.md has the commands.
 name: holdfast
 
+# By default, Docker keeps a container's log until the disk is full.
+x-logging: &logging {driver: json-file, options: {max-size: 20m, max-file: "5"}}
+
 x-node: &node
   image: holdfast
   pull_policy: never
   restart: on-failure
+  logging: *logging
   # A node needs up to 33 s to stop: drain-wait (3s), twice drain-timeout (10s), and 10 s to close its files.
   stop_grace_period: 45s
   read_only: true
@@ -52,6 +56,7 @@ services:
 
   haproxy:
     image: haproxy:2.8
+    logging: *logging
     environment:
       HOLDFAST_BIND: ":8000"
       HOLDFAST_STATS: ":8404"
@@ -65,6 +70,7 @@ services:
 
   prometheus:
     image: prom/prometheus:v3.13.4
+    logging: *logging
     volumes: ["./prometheus.yml:/etc/prometheus/prometheus.yml:ro", "../monitoring/alerts.yaml:/etc/prometheus/alerts.yaml:ro", "prometheus:/prometheus"]
     ports: ["127.0.0.1:9090:9090"]
     networks:

@@ -3,11 +3,15 @@
 #   docker compose run --rm -T holdfast init >> .env
 name: holdfast-one-server
 
+# By default, Docker keeps a container's log until the disk is full.
+x-logging: &logging {driver: json-file, options: {max-size: 20m, max-file: "5"}}
+
 services:
   holdfast:
     image: holdfast
     pull_policy: never
     restart: unless-stopped
+    logging: *logging
     # A node needs up to 33 s to stop: drain-wait (3s), twice drain-timeout (10s), and 10 s to close its files.
     stop_grace_period: 45s
     read_only: true
@@ -31,6 +35,7 @@ services:
   app:
     image: node:24-slim
     restart: unless-stopped
+    logging: *logging
     init: true
     user: node
     command: [node, /app/app.mjs]
