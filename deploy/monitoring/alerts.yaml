@@ -105,6 +105,15 @@ groups:
           summary: "the disk of {{ $labels.instance }} will be nearly full within a day"
           description: "This assumes that it keeps filling at the rate of the last six hours."
           runbook_url: https://github.com/holdfastdb/holdfast/blob/main/docs/runbooks/README.md#holdfastdiskfillssoon
+      - alert: HoldfastDiskTooSmall
+        expr: holdfast_disk_free_bytes < holdfast_disk_needed_bytes and holdfast_disk_size_bytes > 0
+        for: 15m
+        labels:
+          severity: warning
+        annotations:
+          summary: "the disk of {{ $labels.instance }} is too small for its table"
+          description: "Logins still work, but the node may have no room to catch up, back up, or compact."
+          runbook_url: https://github.com/holdfastdb/holdfast/blob/main/docs/runbooks/README.md#holdfastdisktoosmall
       - alert: HoldfastNotFresh
         expr: holdfast_cluster_freshness_age_seconds > 2 or holdfast_cluster_freshness_age_seconds < 0
         for: 30s

@@ -298,6 +298,43 @@ tests:
       - eval_time: 7h30m
         alertname: HoldfastDiskFillsSoon
         exp_alerts: []
+  - name: HoldfastDiskTooSmall fires
+    interval: 1m
+    input_series:
+      - series: 'holdfast_disk_free_bytes{job="holdfast", instance="n1"}'
+        values: '5e9x30'
+      - series: 'holdfast_disk_needed_bytes{job="holdfast", instance="n1"}'
+        values: '9e9x30'
+      - series: 'holdfast_disk_size_bytes{job="holdfast", instance="n1"}'
+        values: '1e10x30'
+    alert_rule_test:
+      - eval_time: 20m
+        alertname: HoldfastDiskTooSmall
+        exp_alerts:
+          - exp_labels: {severity: warning, job: holdfast, instance: n1}
+            exp_annotations:
+              summary: "the disk of n1 is too small for its table"
+              description: "Logins still work, but the node may have no room to catch up, back up, or compact."
+              runbook_url: https://github.com/holdfastdb/holdfast/blob/main/docs/runbooks/README.md#holdfastdisktoosmall
+  - name: HoldfastDiskTooSmall stays silent
+    interval: 1m
+    input_series:
+      - series: 'holdfast_disk_free_bytes{job="holdfast", instance="n1"}'
+        values: '8e9x30'
+      - series: 'holdfast_disk_needed_bytes{job="holdfast", instance="n1"}'
+        values: '4e9x30'
+      - series: 'holdfast_disk_size_bytes{job="holdfast", instance="n1"}'
+        values: '1e10x30'
+      - series: 'holdfast_disk_free_bytes{job="holdfast", instance="n2"}'
+        values: '0x30'
+      - series: 'holdfast_disk_needed_bytes{job="holdfast", instance="n2"}'
+        values: '4e9x30'
+      - series: 'holdfast_disk_size_bytes{job="holdfast", instance="n2"}'
+        values: '0x30'
+    alert_rule_test:
+      - eval_time: 20m
+        alertname: HoldfastDiskTooSmall
+        exp_alerts: []
   - name: HoldfastNotFresh fires
     interval: 1m
     input_series:

@@ -10,7 +10,7 @@ services:
     plan: 0.5c-512mb
     region: oregon
     autoDeployTrigger: "off" # a push would restart all three nodes at once
-    disk: {name: holdfast-1, mountPath: /var/lib/holdfast, sizeGB: 1}
+    disk: {name: holdfast-1, mountPath: /var/lib/holdfast, sizeGB: 10}
     envVars:
       - {key: HOLDFAST_NODE_ID, value: holdfast-1}
       - {key: HOLDFAST_BOOTSTRAP_EXPECT, value: "3"}
@@ -25,7 +25,7 @@ services:
     plan: 0.5c-512mb
     region: oregon
     autoDeployTrigger: "off"
-    disk: {name: holdfast-2, mountPath: /var/lib/holdfast, sizeGB: 1}
+    disk: {name: holdfast-2, mountPath: /var/lib/holdfast, sizeGB: 10}
     envVars:
       - {key: HOLDFAST_NODE_ID, value: holdfast-2}
       - {key: HOLDFAST_BOOTSTRAP_EXPECT, value: "3"}
@@ -41,7 +41,7 @@ services:
     plan: 0.5c-512mb
     region: oregon
     autoDeployTrigger: "off"
-    disk: {name: holdfast-3, mountPath: /var/lib/holdfast, sizeGB: 1}
+    disk: {name: holdfast-3, mountPath: /var/lib/holdfast, sizeGB: 10}
     envVars:
       - {key: HOLDFAST_NODE_ID, value: holdfast-3}
       - {key: HOLDFAST_BOOTSTRAP_EXPECT, value: "3"}
