@@ -15,6 +15,7 @@ import (
 	"cmp"
 	"fmt"
 	"io"
+	"os"
 	"sync/atomic"
 	"time"
 
@@ -138,7 +139,7 @@ func (c *Claim) Release() {
 // File is a temporary file that is written once, and then read. It doesn't embed os.File, whose ReadFrom would bypass Write.
 type File struct {
 	io.ReadSeeker
-	file  io.WriteCloser
+	file  *os.File
 	claim Claim
 	size  int64
 }
@@ -156,6 +157,10 @@ func (r *Room) TempFile(dir string) (*File, error) {
 func (f *File) Write(p []byte) (int, error) {
 	f.size += int64(len(p))
 	if err := f.claim.Grow(f.size); err != nil {
+		return 0, err
+	}
+	// XFS reserves up to twice the space for a file that grows by writes. The claim wouldn't cover that.
+	if err := f.file.Truncate(f.size); err != nil {
 		return 0, err
 	}
 	return f.file.Write(p)
