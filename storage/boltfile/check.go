@@ -75,7 +75,7 @@ func ResetUnfinished(path string) {
 	if err != nil {
 		return
 	}
-	defer file.Close() // also releases the lock
+	defer unlockAndClose(file)
 	if !lock(file) {
 		return
 	}

@@ -56,7 +56,7 @@ func (f *Figures) StoreFreeList(path string) error {
 	if err != nil {
 		return err
 	}
-	defer file.Close() // also releases the lock
+	defer unlockAndClose(file)
 	if !lock(file) {
 		return nil // another process has the file open, and bbolt.Open will report it
 	}

@@ -10,3 +10,5 @@ func InUse(string) bool { return false }
 
 // lock always returns false. StoreFreeList needs the lock, so it does nothing on this system.
 func lock(*os.File) bool { return false }
+
+func unlockAndClose(file *os.File) { _ = file.Close() }

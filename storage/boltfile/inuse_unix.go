@@ -15,12 +15,17 @@ func InUse(path string) bool {
 	if err != nil {
 		return false
 	}
-	defer file.Close() // also releases the lock
+	defer unlockAndClose(file)
 	return errors.Is(flock(file), unix.EWOULDBLOCK)
 }
 
-// lock takes bbolt's lock on the file until the file is closed. It reports whether it
-// succeeded.
+// lock takes bbolt's lock on the file until unlockAndClose. It reports whether it succeeded.
 func lock(file *os.File) bool { return flock(file) == nil }
 
 func flock(file *os.File) error { return unix.Flock(int(file.Fd()), unix.LOCK_EX|unix.LOCK_NB) }
+
+// unlockAndClose unlocks explicitly, because a child process that is just starting shares the file.
+func unlockAndClose(file *os.File) {
+	_ = unix.Flock(int(file.Fd()), unix.LOCK_UN)
+	_ = file.Close()
+}

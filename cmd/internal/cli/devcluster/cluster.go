@@ -111,7 +111,7 @@ func Run(ctx context.Context, flags *Options, stdout io.Writer) error {
 }
 
 // lockDir creates and locks a data directory, so that this process touches no file of another `holdfast dev`.
-func lockDir(dir string) (*os.File, error) {
+func lockDir(dir string) (*datadir.DirLock, error) {
 	if err := datadir.PrivateDir(dir); err != nil {
 		return nil, err
 	}

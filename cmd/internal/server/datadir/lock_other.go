@@ -5,7 +5,13 @@ package datadir
 import "os"
 
 // LockDir locks nothing, because this system cannot lock a directory. The table and the log have locks of their own.
-func LockDir(dir string) (*os.File, error) { return os.Open(dir) }
+func LockDir(dir string) (*DirLock, error) {
+	file, err := os.Open(dir)
+	return &DirLock{file}, err
+}
+
+// DirLock is an open directory.
+type DirLock struct{ *os.File }
 
 // LockedByThisUser reports false, because LockDir locks nothing.
 func LockedByThisUser(string) bool { return false }

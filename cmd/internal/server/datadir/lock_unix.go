@@ -15,7 +15,7 @@ import (
 // LockDir locks a data directory for this process until the result is closed. Without the lock, `holdfast heal` could
 // replace a file that a running server has open, and the server would continue to write to the old file. If the file
 // system cannot lock directories, LockDir does nothing, and only the table and the log have locks of their own.
-func LockDir(dir string) (*os.File, error) {
+func LockDir(dir string) (*DirLock, error) {
 	file, err := os.Open(dir)
 	if err != nil {
 		return nil, err
@@ -24,7 +24,16 @@ func LockDir(dir string) (*os.File, error) {
 	if errors.Is(err, unix.EWOULDBLOCK) {
 		return nil, errors.Join(fmt.Errorf("%s: %w", dir, ErrDirInUse), file.Close())
 	}
-	return file, nil
+	return &DirLock{file}, nil
+}
+
+// DirLock is an open, locked directory.
+type DirLock struct{ *os.File }
+
+// Close releases the lock. Closing the file isn't enough, because a child process that is just starting shares it.
+func (l *DirLock) Close() error {
+	_ = unix.Flock(int(l.Fd()), unix.LOCK_UN)
+	return l.File.Close()
 }
 
 // LockedByThisUser reports whether a directory belongs to this user, and a process has locked it with LockDir.
