@@ -8,22 +8,23 @@ import (
 	"time"
 )
 
-const (
-	// clockInterval is how often the leader compares the log's clock, which gives log entries
-	// their times, with the voters' wall clocks.
-	clockInterval = time.Minute
-	// clockWait is how long a new leader waits for the remaining wall clocks once a majority
-	// has responded. Each failover may take this much longer.
-	clockWait = 10 * time.Millisecond
-	// clockTimeout bounds one comparison with the wall clocks.
-	clockTimeout = 250 * time.Millisecond
+// clockInterval is how often the leader compares the log's clock, which gives log entries
+// their times, with the voters' wall clocks.
+const clockInterval = time.Minute
+
+// clockPatience limits a comparison with the wall clocks: in total, and for the remaining voters once a majority has responded.
+type clockPatience struct{ total, remaining time.Duration }
+
+var (
+	failoverPatience = clockPatience{total: 250 * time.Millisecond, remaining: 10 * time.Millisecond}
+	fullPatience     = clockPatience{total: 2 * time.Second, remaining: 250 * time.Millisecond}
 )
 
 // logClock is this node's copy of the log's clock, from which each log entry gets its time.
 // It shows the latest time to which it was set, plus the monotonic time since then. It is 0
 // until it is set.
 //
-// When a node applies an entry, it advances its copy to the time in the entry. If the copy
+// When a node applies an entry or gets a proof, it advances its copy to that time. If the copy
 // already shows a later time, it does not change, because the clock must never go back. Only
 // limitClockLead corrects a copy that runs fast.
 type logClock struct {
@@ -136,20 +137,19 @@ func (fr *freshness) wallMedian(ctx context.Context, timeout time.Duration) (ms,
 }
 
 // moveClock advances the log's clock to the lower median of the voters' wall clocks, and
-// reports whether every voter responded. Once a majority has responded, it waits for the
-// others no longer than the given timeout.
-func (fr *freshness) moveClock(ctx context.Context, timeout time.Duration) (all bool) {
-	ctx, cancel := context.WithTimeout(ctx, fr.cfg.scaled(clockTimeout))
+// reports whether a majority and all voters have responded.
+func (fr *freshness) moveClock(ctx context.Context, patience clockPatience) (majority, all bool) {
+	ctx, cancel := context.WithTimeout(ctx, fr.cfg.scaled(patience.total))
 	defer cancel()
 	before := fr.clock.now()
-	median, latest, all := fr.wallMedian(ctx, timeout)
+	median, latest, all := fr.wallMedian(ctx, fr.cfg.scaled(patience.remaining))
 	if latest != 0 { // if even one voter agrees with the log's clock, the other clocks may have fallen behind
 		fr.clockGap.Store(max(0, before-latest))
 	}
 	if fr.clock.advance(median) && before != 0 && median-before > 1000 {
 		fr.log.Info("the log's clock moved forward", "by_ms", median-before)
 	}
-	return all
+	return median != 0, all
 }
 
 // runClock compares the log's clock with the voters' wall clocks a second after the
@@ -158,7 +158,7 @@ func (fr *freshness) runClock(ctx context.Context) {
 	wait := fr.cfg.scaled(time.Second)
 	for pause(ctx, context.Background(), wait) == nil {
 		wait = clockInterval
-		if !fr.moveClock(ctx, fr.cfg.scaled(clockTimeout)) {
+		if _, all := fr.moveClock(ctx, fullPatience); !all {
 			wait = fr.cfg.scaled(time.Second)
 		}
 	}

@@ -304,3 +304,55 @@ func TestLogClock_KeepsWhatAFastLeaderHasCommitted(t *testing.T) {
 		}
 	})
 }
+
+// A restarted node's copy of the clock continues from the last entry in its table, so it lacks the downtime.
+func TestLogClock_CountsDowntimeIfClocksRespondLate(t *testing.T) {
+	for name, slow := range map[string]func(s *sim){
+		"all voters are distant": func(s *sim) {
+			for _, from := range s.ids {
+				for _, to := range s.ids {
+					s.net.Delay(from, to, 140*time.Millisecond)
+				}
+			}
+		},
+		"the nearest voter's clock is behind": func(s *sim) {
+			s.nodes["n1"].offset = -time.Hour
+			s.net.Delay("n3", "n1", 20*time.Millisecond)
+			s.net.Delay("n3", "n2", 40*time.Millisecond)
+		},
+	} {
+		t.Run(name, func(t *testing.T) {
+			simulate(t, 3, nil, func(s *sim) {
+				s.converge()
+				for _, one := range s.nodes {
+					must.Do(s.t, one.machine.Flush(0, 0))
+					s.kill(one.id)
+				}
+				time.Sleep(time.Hour)
+				slow(s)
+				s.startAll()
+				if late := time.Since(s.election(s.leader()).At); late > 5*time.Second {
+					s.t.Errorf("the leader began to serve with a clock that is %s behind", late)
+				}
+			})
+		})
+	}
+}
+
+func TestLogClock_SurvivesRestartsWithoutWrites(t *testing.T) {
+	simulate(t, 3, nil, func(s *sim) {
+		leader := s.leader()
+		time.Sleep(time.Minute)
+		for i, one := range s.others(leader.id) {
+			s.kill(one.id)
+			one.offset = time.Duration(i) * -time.Hour
+			must.Get(s.start(one.id).Read(s.t.Context(), 0, true))(s.t)
+		}
+		s.kill(leader.id)
+		s.leader()
+		time.Sleep(5 * time.Second)
+		if off := s.drift(s.leader()); off.Abs() > time.Second {
+			s.t.Errorf("the log's clock is %s off", off)
+		}
+	})
+}

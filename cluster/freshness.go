@@ -160,6 +160,7 @@ func (fr *freshness) askLeader(ctx context.Context) (proof, error) {
 
 // noteFresh stores a proof, and the time since which this node has been up to date.
 func (fr *freshness) noteFresh(response *provenFresh) {
+	fr.clock.advance(response.clock)
 	fr.limitClockLead(response)
 	before := fr.lastProof.Swap(response)
 	if before == nil || response.sent.Sub(before.sent) > fr.cfg.MaxStaleness {

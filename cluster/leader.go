@@ -221,10 +221,10 @@ func (n *Node) commitOpening(ctx context.Context, term uint64) error {
 		if !n.holdsTerm(term) {
 			return raft.ErrLeadershipLost
 		}
-		n.freshness.moveClock(ctx, n.cfg.scaled(clockWait))
-		if n.clock.now() == 0 {
-			// The log has no time yet, and no majority of the voters has responded. Ask them
-			// again, because the log's first time must come from a majority.
+		if n.freshness.lastProof.Load() != nil {
+			n.freshness.moveClock(ctx, failoverPatience)
+		} else if majority, _ := n.freshness.moveClock(ctx, fullPatience); !majority {
+			// Until its first proof, this node's clock lacks the downtime, so the time must come from a majority.
 			if err := pause(ctx, ctx, retryPause); err != nil {
 				return err
 			}
