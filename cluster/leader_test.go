@@ -146,3 +146,23 @@ func TestTurn_DiffersAmongVoters(t *testing.T) {
 		}
 	})
 }
+
+// The leader's machine closes its connections, is silent while it reboots, and only then refuses new ones.
+func TestDeadLeader_LateRefusalDeposesNoSuccessor(t *testing.T) {
+	simulate(t, 3, nil, func(s *sim) {
+		s.converge()
+		s.mustChange(s.leader(), Change{Verb: VerbTransfer, ID: "n3"})
+		time.Sleep(time.Second)
+		s.net.CutOneWay("n1", "n3")
+		s.net.Kill("n3")
+		s.kill("n3")
+		s.mustSet(s.leader(), "k", "v")
+		term := s.term()
+		time.Sleep(5 * time.Second)
+		s.net.HealAll()
+		time.Sleep(time.Second)
+		if now := s.term(); now != term {
+			s.t.Errorf("the term rose from %d to %d", term, now)
+		}
+	})
+}

@@ -91,6 +91,9 @@ func (g *Transport) awaitTurn(leader string) bool {
 	r := g.raft.Load()
 	turn := g.turn + VoteSyncs*g.elections.SyncTime()
 	waited := g.sleep(time.Duration(slices.Index(others, g.stream.id)) * turn)
+	if _, id := r.LeaderWithID(); id != "" && string(id) != leader {
+		return false
+	}
 	return waited && r.State() == raft.Follower && !r.LastContact().After(began) && !g.elections.Voting()
 }
 
