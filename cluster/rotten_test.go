@@ -9,9 +9,12 @@ import (
 	"path/filepath"
 	"slices"
 	"strings"
+	"sync/atomic"
 	"testing"
 	"testing/synctest"
 	"time"
+
+	"github.com/hashicorp/raft"
 
 	"github.com/holdfastdb/holdfast/cluster/raftstore"
 	"github.com/holdfastdb/holdfast/cluster/wire/simnet"
@@ -134,4 +137,30 @@ func TestDamagedLog_FileIsRejected(t *testing.T) {
 	if err := Inspect(filepath.Join(dir, "a")); err != nil {
 		t.Errorf("the undamaged file: %v", err)
 	}
+}
+
+// damagedLog panics like bbolt at a damaged page.
+type damagedLog struct {
+	raft.LogStore
+	damaged *atomic.Bool
+}
+
+func (l damagedLog) FirstIndex() (uint64, error) {
+	if l.damaged.Load() {
+		panic("invalid page type")
+	}
+	return l.LogStore.FirstIndex()
+}
+
+func TestCompaction_DamageDoesNotHangShutdown(t *testing.T) {
+	var damaged atomic.Bool
+	simulate(t, 1, func(c *Config) {
+		tinyLog(c)
+		c.Logs = damagedLog{c.Logs, &damaged}
+	}, func(s *sim) {
+		leader := s.leader()
+		damaged.Store(true)
+		s.mustSet(leader, "k", strings.Repeat("x", 2000))
+		s.mustStop(leader, ErrCorrupt)
+	})
 }
