@@ -133,6 +133,35 @@ func TestSlowSnapshot_RemovedNewcomerStops(t *testing.T) {
 	})
 }
 
+// slowImports is a machine whose state is much larger than its compressed archive, or whose disk is slow.
+type slowImports struct{ *testMachine }
+
+func (m slowImports) Import(r io.Reader) error {
+	defer time.Sleep(2 * raftnet.CallTimeout)
+	return m.testMachine.Import(r)
+}
+
+func TestSlowSnapshot_OutlastsTheLibrarysDeadline(t *testing.T) {
+	simulate(t, 3, func(c *Config) { c.TrailingEntries, c.SnapshotBytes = 2, 100 }, func(s *sim) {
+		leader := s.leader()
+		one := s.others(leader.id)[0]
+		write := func(seconds int) (exports uint64) {
+			for range seconds {
+				s.mustSet(leader, "k", "v")
+				time.Sleep(time.Second)
+			}
+			return leader.node.counts.Exported.Load()
+		}
+		s.kill(one.id)
+		write(10)
+		one.machine = openTestMachine(one.disk)
+		one.node = must.Get(Open(s.config(one), slowImports{one.machine}))(s.t)
+		if before, after := write(45), write(15); before == 0 || after != before || one.node.Ready() != nil {
+			s.t.Errorf("%d snapshots, and then %d more: %v", before, after-before, one.node.Ready())
+		}
+	})
+}
+
 // trickleSnapshot sends n1 a snapshot of ten parts, with a pause after each. It reports how many got through.
 func (e *elector) trickleSnapshot(term uint64, pause func()) (parts int) {
 	const part = 2 << 20 // more than the buffers hold

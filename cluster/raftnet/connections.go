@@ -44,6 +44,8 @@ type Connections struct {
 	ctx    context.Context // canceled by Close, which also ends running calls of Dial
 	cancel context.CancelFunc
 
+	snapshotTimes sync.Map // by node id: the time for the next snapshot, if the last one has timed out
+
 	mu     sync.Mutex
 	closed bool
 	open   map[net.Conn]struct{}
@@ -140,11 +142,15 @@ func (s *Connections) Dial(address raft.ServerAddress, timeout time.Duration) (n
 	if err != nil {
 		return nil, err
 	}
+	var dialled net.Conn = &dialledConn{Conn: conn, stream: s}
+	if strings.HasSuffix(string(address), forSnapshot) {
+		dialled = &snapshotConn{Conn: dialled, receiver: id, times: &s.snapshotTimes}
+	}
 	preamble := appendPreamble(nil, s.cluster(), joinIndex)
 	if err := conn.SetWriteDeadline(time.Now().Add(timeout)); err == nil {
 		_, err = conn.Write(preamble)
 		if err == nil {
-			return s.track(&dialledConn{Conn: conn, stream: s}, conn, nil)
+			return s.track(dialled, conn, nil)
 		}
 	}
 	_ = conn.Close()

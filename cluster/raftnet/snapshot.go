@@ -2,6 +2,8 @@ package raftnet
 
 import (
 	"io"
+	"net"
+	"sync"
 	"time"
 
 	"github.com/hashicorp/raft"
@@ -36,6 +38,31 @@ func (p *PendingSnapshot) Close() error {
 		return nil
 	}
 	return p.ReadCloser.Close()
+}
+
+// snapshotConn sends one snapshot. If that times out, the receiver's next one gets twice the time. The Raft library derives
+// the deadline only from the archive's size, so a slow link or a long import would fail in every attempt.
+type snapshotConn struct {
+	net.Conn
+	receiver string
+	times    *sync.Map // Connections.snapshotTimes
+	began    time.Time
+	allowed  time.Duration
+}
+
+func (c *snapshotConn) SetDeadline(deadline time.Time) error {
+	c.began, c.allowed = time.Now(), time.Until(deadline)
+	if longer, ok := c.times.LoadAndDelete(c.receiver); ok {
+		c.allowed = max(c.allowed, longer.(time.Duration))
+	}
+	return c.Conn.SetDeadline(c.began.Add(c.allowed))
+}
+
+func (c *snapshotConn) Close() error {
+	if time.Since(c.began) >= c.allowed {
+		c.times.Store(c.receiver, 2*c.allowed)
+	}
+	return c.Conn.Close()
 }
 
 // receiveSnapshot passes a snapshot to Raft and waits for the import, so that the next request is compared with the new state.
