@@ -209,6 +209,9 @@ func (s *LogStore) Contradicts(index, term uint64) bool {
 // The Raft library would keep the old entries. Some of them may never have been committed,
 // but this node would send them to followers if it became the leader, and apply them in a recovery.
 func (s *LogStore) DropReplaced(index, term uint64) error {
+	if s.droppedAfter.Load() != 0 { // nothing was appended since the previous snapshot
+		s.droppedAfter.Store(index)
+	}
 	first, last, err := s.Bounds()
 	if err != nil || first == 0 {
 		return s.stopIfCorrupt(err)

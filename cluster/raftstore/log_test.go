@@ -127,6 +127,18 @@ func TestLogStore_DropsEntriesReplacedBySnapshot(t *testing.T) {
 	}
 }
 
+// A leader would send a placeholder to a follower that needs a snapshot.
+func TestLogStore_NoPlaceholdersBeforeASecondSnapshot(t *testing.T) {
+	s := NewLogStore(raft.NewInmemStore(), 1<<20, NewWatchdog(time.Minute, noFailure(t)), noFailure(t))
+	must.Do(t, s.StoreLogs(entriesFrom(1, 1, 9, 10)))
+	must.Do(t, s.DropReplaced(5, 2))
+	must.Do(t, s.DropReplaced(7, 2))
+	if err := s.GetLog(7, new(raft.Log)); !errors.Is(err, raft.ErrLogNotFound) {
+		t.Errorf("the snapshot's last entry: %v", err)
+	}
+	must.Do(t, s.GetLog(8, new(raft.Log))) // Raft still expects this one
+}
+
 func TestEmpty_DetectsWipedStore(t *testing.T) {
 	store := raft.NewInmemStore()
 	if empty, err := Empty(store, store); err != nil || !empty {
