@@ -15,6 +15,8 @@ import (
 	"testing/synctest"
 	"time"
 
+	"go.etcd.io/bbolt"
+
 	"github.com/holdfastdb/holdfast/internal/testing/must"
 	"github.com/holdfastdb/holdfast/storage/room"
 )
@@ -400,6 +402,18 @@ func TestUsage_CountsPagesThatTheLastFlushFreed(t *testing.T) {
 	table.Advance(10, 2)
 	must.Do(t, table.Flush(t.Context(), 10, 2))
 	if used, unused := table.Usage(); used >= 1<<20 || unused < 1<<20 {
+		t.Errorf("%d bytes are used, and %d unused", used, unused)
+	}
+}
+
+func TestUsage_FileFromAMachineWithLargerPages(t *testing.T) {
+	path := filepath.Join(t.TempDir(), "table.db")
+	must.Do(t, must.Get(bbolt.Open(path, 0o600, &bbolt.Options{PageSize: 4 * os.Getpagesize()}))(t).Close())
+	table := must.Get(Open(path, quiet()))(t)
+	defer table.Close()
+	flushPairs(t, table, 1, map[string]string{"a": strings.Repeat("x", 2<<20)})
+	flushPairs(t, table, 2, map[string]string{"a": "small"})
+	if used, unused := table.Usage(); unused < 2<<20 {
 		t.Errorf("%d bytes are used, and %d unused", used, unused)
 	}
 }
