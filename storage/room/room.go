@@ -7,6 +7,7 @@
 //	mark              logins stop, but temporary files and unused pages count as free (Figures.Short)
 //	mark × 1/2        temporary files stop (Figures.Floor)
 //	mark × 3/8        logins stop, no matter what uses the space (Room.Critical)
+//	mark × 1/4        downloads and outgoing snapshots fail, which frees their files (File.Send)
 //
 // The package never deletes anything to make room.
 package room
@@ -142,6 +143,7 @@ type File struct {
 	file  *os.File
 	claim Claim
 	size  int64
+	sent  int // bytes since the last check of the free space
 }
 
 // TempFile is like durable.TempFile, but the file counts as temporary, and stops at the floor.
@@ -164,6 +166,20 @@ func (f *File) Write(p []byte) (int, error) {
 		return 0, err
 	}
 	return f.file.Write(p)
+}
+
+// Send is Read for a receiver that may be slow. It fails before the disk fills up behind the file. Rejecting logins isn't
+// enough, because this node must also store those that other nodes accept.
+func (f *File) Send(p []byte) (int, error) {
+	if f.sent >= Step && f.claim.Room != nil {
+		if now := f.claim.Room.measureDisk(); now.Size > 0 && now.Free < now.Floor()/2 {
+			return 0, fmt.Errorf("only %d MiB of disk space are left, so the archive must be deleted", now.Free>>20)
+		}
+		f.sent = 0
+	}
+	n, err := f.Read(p)
+	f.sent += n
+	return n, err
 }
 
 // Close deletes the file.

@@ -43,6 +43,20 @@ func TestTransfers_SaveRejectsOnlyWhatDoesNotFit(t *testing.T) {
 	}
 }
 
+// The other nodes have no archive on their disks, so they keep accepting logins, which this node must store.
+func TestTransfers_DownloadEndsBeforeTheDiskIsFull(t *testing.T) {
+	for free, ends := range map[int64]bool{25: false, 24: true} {
+		a := newTransfers(t, 52)
+		archive := must.Get(a.Save(t.Context()))(t)
+		must.Get(archive.Read(make([]byte, 100)))(t)
+		a.room.Disk = func() (int64, int64) { return free << 20, 400 << 20 }
+		if _, err := io.Copy(io.Discard, archive); (err != nil) != ends {
+			t.Errorf("with %d MiB: %v", free, err)
+		}
+		must.Do(t, archive.Close())
+	}
+}
+
 func TestTransfers_RestoreWithoutRoomSaysHowToGoOn(t *testing.T) {
 	for free, want := range map[int64]string{50: "nothing was changed", 51: "restore the same backup"} {
 		_, err := newTransfers(t, free).Restore(t.Context(), strings.NewReader("archive"), "")
