@@ -137,3 +137,22 @@ func TestWritePause_StartsWhenCommandWasSent(t *testing.T) {
 		}
 	})
 }
+
+// The leader's state machine stalls, so forwarded writes time out one after another. Proofs succeed in between.
+func TestWritePause_CountsNoTimeTwice(t *testing.T) {
+	simulate(t, 3, func(c *Config) { c.RequestTimeout = time.Second }, func(s *sim) {
+		leader := s.leader()
+		n := s.others(leader.id)[0].node
+		defer leader.machine.pause()()
+		ctx, cancel := context.WithTimeout(context.Background(), time.Minute)
+		defer cancel()
+		began := time.Now()
+		for range 10 {
+			n.tasks.Go(func() { _, _, _ = n.Propose(ctx, []byte("r set k v")) })
+			time.Sleep(300 * time.Millisecond)
+		}
+		if paused, took := n.pauses.sum(), time.Since(began); paused > took || paused < took/2 {
+			s.t.Errorf("writes paused for %s within %s", paused, took)
+		}
+	})
+}

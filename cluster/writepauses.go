@@ -25,6 +25,7 @@ type writePauses struct {
 	// noticed is when this node found out about the pause. If the process was stopped for a
 	// while, that is much later than "since".
 	noticed time.Time
+	ended   time.Time     // when the last pause ended
 	total   time.Duration // the length of the pauses that have ended
 }
 
@@ -33,6 +34,9 @@ func (p *writePauses) begin(began time.Time) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	if p.begun && p.since.IsZero() {
+		if began.Before(p.ended) { // calls overlap, but no time may count twice
+			began = p.ended
+		}
 		p.since, p.noticed = began, time.Now()
 		p.open.Store(true)
 	}
@@ -47,7 +51,7 @@ func (p *writePauses) end() {
 		return
 	}
 	took := time.Since(p.since)
-	p.since = time.Time{}
+	p.since, p.ended = time.Time{}, time.Now()
 	p.open.Store(false)
 	p.total += took
 	p.over(took)
