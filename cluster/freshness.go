@@ -64,6 +64,8 @@ type freshness struct {
 	roundTaken atomic.Pointer[func()]
 	// trip is how long the leader took for its last response, in nanoseconds.
 	trip atomic.Int64
+	// leaderLast is the leader's last log index in that response.
+	leaderLast atomic.Uint64
 	// asking is the number of questions to a distant leader that have no response yet.
 	asking atomic.Int32
 	// clockGap is this leader's last measurement of Node.ClockGap, in milliseconds.
@@ -126,6 +128,7 @@ func (fr *freshness) fetchProof() (*provenFresh, error) {
 		return nil, err
 	}
 	fr.trip.Store(int64(time.Since(sent)))
+	fr.leaderLast.Store(p.last)
 	fr.pauses.end()
 	// The index is committed, so its entry will arrive even if the leader changes. Do not
 	// limit the number of waiters here. Otherwise many requests that wait for an index
@@ -168,14 +171,15 @@ func (fr *freshness) noteFresh(response *provenFresh) {
 	}
 }
 
-// lag returns how many entries of the leader's log this node has not applied. The last
-// proof says where the leader's log ended.
+// lag returns how many entries of the leader's log this node has not applied. That's a lower
+// bound, because a node doesn't ask the leader again while it catches up.
 func (fr *freshness) lag() float64 {
-	f := fr.lastProof.Load()
-	if f == nil {
+	r := fr.raft.Load()
+	if r == nil {
 		return 0
 	}
-	return max(0, float64(f.last)-float64(fr.mark.applied()))
+	last := max(fr.leaderLast.Load(), r.CommitIndex())
+	return max(0, float64(last)-float64(fr.mark.applied()))
 }
 
 // indexWait is how long a read waits for an index that this node has not applied. After

@@ -4,6 +4,7 @@ import (
 	"io"
 	"strings"
 	"testing"
+	"time"
 
 	metrics "github.com/hashicorp/go-metrics/compat"
 	"github.com/hashicorp/memberlist"
@@ -79,4 +80,23 @@ func gathered(c prometheus.Collector) float64 {
 		return -1
 	}
 	return families[0].GetMetric()[0].GetCounter().GetValue()
+}
+
+func TestMetrics_LagOfAStalledFollower(t *testing.T) {
+	simulate(t, 3, nil, func(s *sim) {
+		leader := s.leader()
+		one := s.others(leader.id)[0]
+		time.Sleep(time.Second)
+		resume := one.machine.pause()
+		for range 20 {
+			s.mustSet(leader, "k", "v")
+			time.Sleep(50 * time.Millisecond)
+		}
+		stalled := one.node.freshness.lag()
+		resume()
+		time.Sleep(time.Second)
+		if after := one.node.freshness.lag(); stalled != 20 || after != 0 {
+			s.t.Errorf("the lag is %v during the stall and %v after it, want 20 and 0", stalled, after)
+		}
+	})
 }
