@@ -57,13 +57,14 @@ type slowHandover struct {
 	unfit time.Duration
 }
 
-// checkups finds slow members.
+// checkups finds slow members and broken links.
 type checkups struct {
 	*core
 	membership *membership
 	// quiet has this term's connections for vitals. On a narrow link, they would wait behind larger messages on the usual ones.
-	quiet *wire.Client
-	last  atomic.Pointer[slowHandover] // nil before the first one
+	quiet  *wire.Client
+	last   atomic.Pointer[slowHandover] // nil before the first one
+	broken atomic.Pointer[[]brokenLink]
 }
 
 // run looks for slow members during a term, and hands over if this leader is one. It starts before the opening entry is
@@ -77,11 +78,12 @@ func (ck *checkups) run(ctx context.Context, term uint64) {
 			ck.transport.Load().Resign(term, ck.cfg.scaled(stayOut))
 		}
 	}()
-	ck.quiet = wire.NewClient(wire.ClientConfig{Network: ck.network, DialTimeout: ck.cfg.scaled(2 * time.Second), Logger: ck.log})
+	ck.quiet = ck.newClient()
 	var connecting sync.WaitGroup
 	defer connecting.Wait()
 	defer ck.quiet.Close()
 	connecting.Go(func() { ck.keepConnected(ctx) })
+	connecting.Go(func() { ck.watchLinks(ctx) })
 	var next time.Time
 	wait, flow := minCheckupPause, ck.measureFlow()
 	for {
@@ -276,7 +278,7 @@ func (c *core) slowMembers() map[string]slowness {
 
 // describe adds the results of checkups to this node's report.
 func (ck *checkups) describe(r *report) {
-	r.Slow = ck.slowMembers()
+	r.Slow, r.BrokenLinks = ck.slowMembers(), ck.brokenLinks()
 	last := ck.last.Load()
 	if last == nil {
 		return

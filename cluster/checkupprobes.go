@@ -8,8 +8,6 @@ import (
 	"slices"
 	"sync"
 	"time"
-
-	"github.com/holdfastdb/holdfast/cluster/wire"
 )
 
 const (
@@ -113,7 +111,7 @@ func (ck *checkups) serveVitals(ctx context.Context, leader string, body []byte)
 // probeTime if it didn't finish. It uses its own connections, so that no write waits behind a probe.
 func (ck *checkups) probeLinks(ctx context.Context, ids []string, size int) map[string]time.Duration {
 	limit, body := ck.cfg.scaled(probeTime), make([]byte, size)
-	client := wire.NewClient(wire.ClientConfig{Network: ck.network, DialTimeout: ck.cfg.scaled(2 * time.Second), Logger: ck.log})
+	client := ck.newClient()
 	defer client.Close()
 	return askEach(ids, func(id string) (time.Duration, bool) {
 		distance, _ := ck.transport.Load().Distance(id)

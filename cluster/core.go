@@ -227,6 +227,11 @@ func (c *core) reportOf(ctx context.Context, id string) (report, error) {
 	return decodeReport(b, id)
 }
 
+// newClient returns a client with its own connections.
+func (c *core) newClient() *wire.Client {
+	return wire.NewClient(wire.ClientConfig{Network: c.network, DialTimeout: c.cfg.scaled(2 * time.Second), Logger: c.log})
+}
+
 func (c *core) call(ctx context.Context, id string, method uint8, body []byte) ([]byte, error) {
 	response, err := c.client.Call(ctx, id, method, body)
 	return checkResponse(id, response, err)

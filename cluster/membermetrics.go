@@ -80,11 +80,11 @@ func (c *memberCollector) Collect(to chan<- prometheus.Metric) {
 	if !c.n.leading() {
 		return
 	}
-	healthy := 0
+	var keepUp []string
 	for _, s := range servers {
 		v := c.n.membership.memberSeen(string(s.ID))
 		if v.healthy && s.Suffrage == raft.Voter {
-			healthy++
+			keepUp = append(keepUp, string(s.ID))
 		}
 		gauge(c.up, number(v.up), string(s.ID))
 		gauge(c.lag, v.lag, string(s.ID))
@@ -92,6 +92,7 @@ func (c *memberCollector) Collect(to chan<- prometheus.Metric) {
 		gauge(c.differs, number(v.differs), string(s.ID))
 		gauge(c.damaged, number(c.n.membership.damaged.has(string(s.ID))), string(s.ID))
 	}
+	healthy := len(keepUp) - len(separatedVoters(keepUp, c.n.checkups.brokenLinks()))
 	gauge(c.healthy, float64(healthy))
 	gauge(c.tolerance, float64(max(0, healthy-(voters/2+1))))
 }

@@ -81,6 +81,25 @@ func (o *overlap) testTolerance() (lost string) {
 	return lost
 }
 
+// testToleranceWithCuts takes a node away if the status keeps promising to survive that although links are cut. The next
+// leader may not reach every voter, so one successful write is enough.
+func (o *overlap) testToleranceWithCuts() {
+	o.event("mend", "")
+	o.await(twoCatchUps, func() bool { return o.operating.Load() == 0 && o.idle() })
+	o.pass(linksTested)
+	leader, healthy := o.leaderID(), o.tolerantVoters()
+	changed := func() bool { return o.leaderID() != leader || !slices.Equal(o.tolerantVoters(), healthy) }
+	if healthy == nil || o.await(linksTested, changed) {
+		return
+	}
+	o.note("* the status promises to survive a loss, with %v", healthy)
+	o.event(oneOf(o.rng, "kill", "freeze"), oneOf(o.rng, leader, o.target()))
+	o.quiet = false
+	if !o.await(5*time.Second, func() bool { return o.served.Load() > o.lastEvent.UnixNano() }) {
+		o.fail("no write after that loss, with the cuts %v", o.cuts)
+	}
+}
+
 // expectFullRecovery checks that all nodes catch up and agree, that a logout is fast again, and that no acknowledged write is lost.
 func (o *overlap) expectFullRecovery() {
 	o.quiet = false

@@ -31,6 +31,7 @@ const (
 	methodStopped uint8 = 16 // tells the leader that the sender's process serves no more reads
 	methodVitals  uint8 = 17 // asks a member to measure its disk and CPU, or its links
 	methodEcho    uint8 = 18 // returns the request, to measure a link
+	methodLinks   uint8 = 19 // asks a follower to connect to other followers
 )
 
 // The first byte of every response.
@@ -136,6 +137,8 @@ func (n *Node) dispatch(ctx context.Context, from string, method uint8, body []b
 		return nil, n.serveStopped(from, body)
 	case methodEcho:
 		return body, nil
+	case methodLinks:
+		return n.checkups.serveLinks(ctx, body)
 	case methodVitals:
 		return n.checkups.serveVitals(ctx, from, body)
 	case methodQuery:

@@ -77,6 +77,7 @@ type Member struct {
 	// ClusterKeys are the names of the cluster keys that the member accepts. The first one signs its certificate.
 	ClusterKeys []string `json:"cluster_keys,omitempty"`
 	// Healthy is set if the member is up to date, has applied almost all entries, and is neither slow nor shutting down.
+	// Of two voters that can't connect to each other, only one is healthy.
 	Healthy bool `json:"healthy"`
 	// The next three fields are times in RFC 3339 format, by the member's own clock. HealthySince is when the member last
 	// became up to date, Clock is when it reported its status, and Started is when its process started.
