@@ -235,9 +235,9 @@ func (c *Cluster) Leader(ctx context.Context) (*Node, error) {
 	return leader, err
 }
 
-// Transfer makes the leader transfer its leadership to another node.
-func (c *Cluster) Transfer(ctx context.Context, leader *Node) error {
-	return c.operate(ctx, leader, http.MethodPost, "/cluster/transfer-leadership/", "", nil)
+// Transfer makes the leader transfer its leadership to the node with an ID. If that's empty, the leader chooses.
+func (c *Cluster) Transfer(ctx context.Context, leader *Node, to string) error {
+	return c.operate(ctx, leader, http.MethodPost, "/cluster/transfer-leadership/", `{"to":"`+to+`"}`, nil)
 }
 
 // Status returns the cluster's status as the given node sees it.

@@ -142,7 +142,8 @@ func (s *Injection) provoke(ctx context.Context, when moment, victim int) {
 		return
 	}
 	if leader != victim || when == elected {
-		_ = s.Transfer(ctx, s.Nodes[leader])
+		// Name the next node, because a leader prefers the lowest ID and might never choose the victim.
+		_ = s.Transfer(ctx, s.Nodes[leader], s.id((leader+1)%s.Size()))
 		return
 	}
 	other := (victim + 1) % s.Size()

@@ -189,7 +189,7 @@ var errNotTransferred = errors.New("the leadership didn't move")
 // transfer asks the leader to hand over, and waits for the election. That can succeed even if the request has timed out.
 func (s *Injection) transfer(ctx context.Context, leader int) error {
 	before := s.Elections()
-	failure := s.Transfer(ctx, s.Nodes[leader])
+	failure := s.Transfer(ctx, s.Nodes[leader], "")
 	responded := time.Now()
 	err := harness.Poll(ctx, giveUp, func() error {
 		switch {
