@@ -186,7 +186,7 @@ func TestProviderTokens_LeaderKillsLogNobodyOut(t *testing.T) {
 	for range *leaderKills {
 		leader := c.leader()
 		for ; leader == c.nodes[0]; leader = c.leader() {
-			must.Do(t, c.Transfer(t.Context(), leader.Node))
+			must.Do(t, c.Transfer(t.Context(), leader.Node, ""))
 		}
 		before := c.refreshes.Load()
 		testkit.Eventually(t, "refreshes", func() bool { return c.refreshes.Load() > before+10 })

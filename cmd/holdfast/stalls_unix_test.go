@@ -131,7 +131,7 @@ func TestStall_LeavesLoginsElectionsAndShutdownAlone(t *testing.T) {
 				}
 			}
 			logIn(c.nodes)
-			must.Do(t, c.Transfer(t.Context(), c.leader().Node))
+			must.Do(t, c.Transfer(t.Context(), c.leader().Node, ""))
 			logIn(c.nodes)
 			leader := c.leader()
 			leader.Kill()
