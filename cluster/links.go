@@ -15,7 +15,7 @@ import (
 // The leader therefore has them test their links once in linkInterval, and after linkRetry if a link has failed.
 const linkInterval, linkRetry = 5 * time.Second, time.Second
 
-// brokenLink says that one follower can't connect to another. It's part of a report.
+// brokenLink says that one follower can't connect to another. The leader includes it in its report.
 type brokenLink struct {
 	From   string `json:"from"`
 	To     string `json:"to"`
@@ -43,6 +43,7 @@ func (ck *checkups) watchLinks(ctx context.Context) {
 }
 
 // callLinks asks the voting followers that keep up to connect to each other. Older releases reject the request.
+// If a follower doesn't respond, its broken links stay broken.
 func (ck *checkups) callLinks(ctx context.Context) (failed []brokenLink) {
 	ctx, cancel := context.WithTimeout(ctx, ck.cfg.scaled(3*time.Second))
 	defer cancel()
@@ -50,10 +51,18 @@ func (ck *checkups) callLinks(ctx context.Context) (failed []brokenLink) {
 	body, _ := json.Marshal(ids)
 	reasons := askEach(ids, func(id string) (byTarget map[string]string, ok bool) {
 		b, err := ck.quiet.Call(ctx, id, methodLinks, body)
-		b, err = checkResponse(id, b, err)
-		ok = err == nil && json.Unmarshal(b, &byTarget) == nil
+		responded := err == nil
+		if b, err = checkResponse(id, b, err); err != nil {
+			return nil, responded
+		}
+		ok = json.Unmarshal(b, &byTarget) == nil
 		return byTarget, ok
 	})
+	for _, link := range ck.brokenLinks() {
+		if _, responded := reasons[link.From]; !responded && slices.Contains(ids, link.From) {
+			failed = append(failed, link)
+		}
+	}
 	for _, from := range ids {
 		for _, to := range ids {
 			if reason, ok := reasons[from][to]; ok {
@@ -64,8 +73,8 @@ func (ck *checkups) callLinks(ctx context.Context) (failed []brokenLink) {
 	return failed
 }
 
-// serveLinks returns the reason for each requested node that this one can't connect to. Like an election, it needs new
-// connections: many firewalls spare the open ones.
+// serveLinks returns the reason for each requested node that this one can't connect to. It opens new connections,
+// as an election may have to, because a new firewall rule often doesn't affect established ones.
 func (ck *checkups) serveLinks(ctx context.Context, body []byte) ([]byte, error) {
 	var ids []string
 	if json.Unmarshal(body, &ids) != nil {
@@ -90,8 +99,8 @@ func (ck *checkups) brokenLinks() []brokenLink {
 	return nil
 }
 
-// separatedVoters returns the voters that must not count as healthy, each with the reason. The remaining ones all reach
-// each other, so any majority of them can elect a leader. It first picks the voters with the most broken links.
+// separatedVoters returns the voters that must not count as healthy, each with the reason. It keeps excluding the voter
+// with the most broken links until the rest can all connect to each other.
 func separatedVoters(healthy []string, links []brokenLink) map[string]string {
 	separated := make(map[string]string)
 	counts := func(id string) bool { return slices.Contains(healthy, id) && separated[id] == "" }

@@ -54,15 +54,17 @@ func TestLinks_CutsLowerTolerance(t *testing.T) {
 	}
 }
 
-// firewall rejects new connections on one link, and spares the open ones.
+// firewall rejects new connections on one link, and leaves established ones open.
 type firewall struct {
 	wire.Network
 	id      string
 	blocked *atomic.Value // a [2]string
+	delay   *atomic.Int64 // of each rejection
 }
 
 func (f firewall) Dial(ctx context.Context, id, protocol string) (net.Conn, error) {
 	if f.blocked.Load() == [2]string{f.id, id} {
+		time.Sleep(time.Duration(f.delay.Load()))
 		return nil, errors.New("prohibited")
 	}
 	return f.Network.Dial(ctx, id, protocol)
@@ -70,7 +72,8 @@ func (f firewall) Dial(ctx context.Context, id, protocol string) (net.Conn, erro
 
 func TestLinks_FirewallSparesOpenConnections(t *testing.T) {
 	var blocked atomic.Value
-	simulate(t, 3, func(c *Config) { c.Network = firewall{c.Network, c.NodeID, &blocked} }, func(s *sim) {
+	var delay atomic.Int64
+	simulate(t, 3, func(c *Config) { c.Network = firewall{c.Network, c.NodeID, &blocked, &delay} }, func(s *sim) {
 		time.Sleep(linksTested)
 		leader := s.leader()
 		a, b := s.others(leader.id)[0], s.others(leader.id)[1]
@@ -83,6 +86,9 @@ func TestLinks_FirewallSparesOpenConnections(t *testing.T) {
 		if _, err := s.change(leader, Change{Verb: VerbDrain, ID: leader.id, DryRun: true}); !errors.Is(err, ErrUnsafe) {
 			s.t.Errorf("draining the leader: got %v, want ErrUnsafe", err)
 		}
+		delay.Store(int64(4 * time.Second)) // the follower now responds too late, which must not count as a repair
+		time.Sleep(linksTested)
+		s.expectTolerance(leader, 0)
 		s.kill(b.id)
 		s.mustChange(leader, Change{Verb: VerbRemove, ID: b.id})
 	})
