@@ -18,6 +18,7 @@ import (
 	"github.com/holdfastdb/holdfast/internal/testing/harness"
 	"github.com/holdfastdb/holdfast/internal/testing/must"
 	"github.com/holdfastdb/holdfast/internal/testing/needed"
+	_ "github.com/holdfastdb/holdfast/internal/testing/uncached"
 )
 
 // binary is the path of a holdfast binary that is built like the one in the container image.

@@ -9,6 +9,7 @@ import (
 	"testing"
 
 	"github.com/holdfastdb/holdfast/internal/testing/must"
+	_ "github.com/holdfastdb/holdfast/internal/testing/uncached"
 )
 
 func TestBuild_ShowsProgressAndRequiredGo(t *testing.T) {

@@ -18,6 +18,7 @@ import (
 	"github.com/holdfastdb/holdfast/internal/testing/must"
 	"github.com/holdfastdb/holdfast/internal/testing/needed"
 	"github.com/holdfastdb/holdfast/internal/testing/testkit"
+	_ "github.com/holdfastdb/holdfast/internal/testing/uncached"
 )
 
 const password = "secret"

@@ -14,6 +14,7 @@ import (
 	"testing"
 
 	"github.com/holdfastdb/holdfast/internal/testing/must"
+	_ "github.com/holdfastdb/holdfast/internal/testing/uncached"
 )
 
 const runningMembers = `"leader":"n1","term":2,"feature_level":5,"healthy":true,"failure_tolerance":1,"members":[

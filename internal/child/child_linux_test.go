@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/holdfastdb/holdfast/internal/child"
+	_ "github.com/holdfastdb/holdfast/internal/testing/uncached"
 )
 
 // A worker of gunicorn can hang while it shuts down. It must not outlive the run that started it.

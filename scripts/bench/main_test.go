@@ -11,6 +11,7 @@ import (
 	"github.com/holdfastdb/holdfast/internal/testing/must"
 	"github.com/holdfastdb/holdfast/internal/testing/needed"
 	"github.com/holdfastdb/holdfast/internal/testing/results"
+	_ "github.com/holdfastdb/holdfast/internal/testing/uncached"
 )
 
 func TestBench_MeasuresEveryRowOnRealNodes(t *testing.T) {

@@ -6,6 +6,8 @@ import (
 	"os/exec"
 	"strings"
 	"testing"
+
+	_ "github.com/holdfastdb/holdfast/internal/testing/uncached"
 )
 
 func TestEnvironment_KeepsOnlyTheTestsOwnVariables(t *testing.T) {

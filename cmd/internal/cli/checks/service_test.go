@@ -15,6 +15,7 @@ import (
 	"github.com/holdfastdb/holdfast/cmd/internal/server/config"
 	"github.com/holdfastdb/holdfast/internal/testing/must"
 	"github.com/holdfastdb/holdfast/internal/testing/testkit"
+	_ "github.com/holdfastdb/holdfast/internal/testing/uncached"
 )
 
 func TestDoctor_FindsNodeOfSystemdUnit(t *testing.T) {

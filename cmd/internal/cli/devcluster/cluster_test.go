@@ -19,6 +19,7 @@ import (
 	"github.com/holdfastdb/holdfast/cmd/internal/server/config"
 	"github.com/holdfastdb/holdfast/cmd/internal/server/datadir"
 	"github.com/holdfastdb/holdfast/internal/testing/must"
+	_ "github.com/holdfastdb/holdfast/internal/testing/uncached"
 )
 
 func TestOpenFiles_CreatesPrivateFilesOnce(t *testing.T) {
