@@ -5,10 +5,14 @@ import signal
 import subprocess
 import sys
 from pathlib import Path
+from unittest import mock
 
+from django.core.management import call_command
+from django.db import OperationalError, connections
 from django.test import SimpleTestCase
 
 from django_holdfast import signals
+from django_holdfast.conf import get_holdfast
 from django_holdfast.models import SessionEvent
 from django_holdfast.services import SessionService
 
@@ -33,6 +37,8 @@ call_command("session_events")
 
 
 class SignalTests(SimpleTestCase):
+    databases = {"default"}
+
     def follow(self):
         """Starts a process that prints each event as one line."""
         cluster = ClusterRunner.cluster
@@ -71,19 +77,62 @@ class SignalTests(SimpleTestCase):
         self.assertEqual(process.wait(), 0)
         until("the node to be back", lambda: leader.answers("/readyz"))
 
+    def test_an_event_is_sent_again_if_its_receiver_was_interrupted(self):
+        (before,) = SessionService.get_session_events(session_id=SessionService.create_session().id)
+        get_holdfast().items("django.events").put("interrupted", before.id.encode(), 600)
+        session, seen = SessionService.create_session(), []
+
+        def stop(event, **_):
+            seen.append(event.session_id)
+            SessionService.create_session()  # the next run would otherwise wait forever if it skips this event
+            sys.exit(0)  # as SIGTERM does
+
+        self.connect(signals.session_created, stop)
+        for _ in range(2):
+            with mock.patch("signal.signal"), self.assertRaises(SystemExit):
+                call_command("session_events", name="interrupted")
+        self.assertEqual(seen, [session.id] * 2)
+
+    def test_a_receiver_waits_for_its_database(self):
+        database, seen, calls = connections["default"], [], []
+
+        def query(**_):
+            with database.cursor() as cursor:
+                cursor.execute("SELECT 1")
+            seen.append("queried")
+
+        def refuse_five_times(connect=database.ensure_connection):
+            calls.append(None)
+            with database.wrap_database_errors:
+                if len(calls) <= 5:
+                    raise database.Database.OperationalError("the database is starting up")
+            connect()
+
+        self.connect(signals.session_created, lambda **_: seen.append("other"), query)
+        with mock.patch.object(database, "ensure_connection", refuse_five_times), mock.patch("time.sleep"):
+            with self.assertLogs("django_holdfast", "ERROR"):
+                signals.send(SessionEvent(id="1-0", type="created", session_id="x"))
+        self.assertEqual(seen, ["other", "queried"])
+
+    def connect(self, signal, *receivers):
+        for receiver in receivers:
+            signal.connect(receiver, weak=False)
+            self.addCleanup(signal.disconnect, receiver)
+
     def test_a_receiver_that_fails_stops_nobody(self):
         seen = []
 
         def fail(event, **_):
             raise RuntimeError("no")
 
+        def misquery(event, **_):
+            raise OperationalError("no such table")
+
         def see(event, **_):
             seen.append(event)
 
         event = SessionEvent(id="1-0", type="revoked", session_id="x")
-        for receiver in (fail, see):
-            signals.session_revoked.connect(receiver)
-            self.addCleanup(signals.session_revoked.disconnect, receiver)
+        self.connect(signals.session_revoked, fail, misquery, see)
         with self.assertLogs("django_holdfast", "ERROR"):
             signals.send(event)
         signals.send(SessionEvent(type="of a later release"))

@@ -3,6 +3,7 @@ import sys
 import time
 
 from django.core.management import BaseCommand
+from django.db import close_old_connections
 
 from ...conf import get_holdfast, setting
 from ...models import SessionEvent
@@ -25,9 +26,11 @@ class Command(BaseCommand):
         place = saved = kept.value.decode() if kept else None
         saved_at = 0
         try:
-            for place, event in get_holdfast().events(after=place):
+            for reached, event in get_holdfast().events(after=place):
                 if event:
+                    close_old_connections()  # as before a request
                     send(SessionEvent.from_json(event))
+                place = reached  # only now, because SIGTERM may interrupt a receiver
                 if place != saved and time.monotonic() - saved_at > 1:
                     places.put(name, place.encode(), REMEMBERED)
                     saved, saved_at = place, time.monotonic()
