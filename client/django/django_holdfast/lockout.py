@@ -97,21 +97,43 @@ def _before_delete(instance: Any, using: str, **_: Any) -> None:
 def _end_at_commit(user: Any, using: str, end_sessions: Callable[[str], None]) -> None:
     if not users.has_id(user):
         return
-    user_id = users.id_of(user)
+    connection = transaction.get_connection(using)
+    connection.run_and_clear_commit_hooks = partial(_run_commit_hooks, connection)
+    transaction.on_commit(_Lockout(users.id_of(user), end_sessions), using)
 
-    def end() -> None:
+
+class _Lockout:
+    """Ends a user's sessions the first time that it's called."""
+
+    def __init__(self, user_id: str, end_sessions: Callable[[str], None]) -> None:
+        self._user_id, self._end_sessions, self._has_run = user_id, end_sessions, False
+
+    def __call__(self) -> None:
+        if self._has_run:
+            return
+        self._has_run = True
         try:
-            services.forget_imported(user_id)
-            end_sessions(user_id)
+            services.forget_imported(self._user_id)
+            self._end_sessions(self._user_id)
         except (HoldfastError, ImproperlyConfigured) as error:  # raising wouldn't undo the commit
             logger.error(
                 "a user was changed or deleted, but their sessions could not be ended (%s). "
                 "To end them, run: holdfast sessions revoke-user %s",
                 error,
-                shlex.quote(user_id),
+                shlex.quote(self._user_id),
             )
 
-    transaction.on_commit(end, using)
+
+def _run_commit_hooks(connection: Any) -> None:
+    """Runs a commit's callbacks. If one raises, Django skips the later ones, so this runs the remaining lockouts."""
+    lockouts = []
+    with suppress(AttributeError, LookupError, TypeError):  # Django doesn't document this list
+        lockouts = [hook[1] for hook in connection.run_on_commit if isinstance(hook[1], _Lockout)]
+    try:
+        type(connection).run_and_clear_commit_hooks(connection)
+    finally:
+        for lockout in lockouts:
+            lockout()
 
 
 def _end_old_id(user_id: str, primary_key: str) -> None:

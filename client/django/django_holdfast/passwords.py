@@ -36,7 +36,9 @@ def change(session: UserSession, user: Any) -> None:
     """Stores the hash of the new password. The previous hash remains valid for this session, because concurrent
     requests may have read the user before the change.
     """
-    remember(session, user, also=_read(session.id)[1:2])
+    stored = session.user  # as the database has it, because a frontend's session has no item with the previous hash
+    previous = (stored.get_session_auth_hash(),) if hasattr(stored, "get_session_auth_hash") else ()
+    remember(session, user, also=_read(session.id)[1:2] + previous)
 
 
 def is_remembered(session: UserSession, user: Any) -> bool:
@@ -46,8 +48,8 @@ def is_remembered(session: UserSession, user: Any) -> bool:
 
 def unchanged(session: UserSession) -> bool:
     """Reports whether the user's password is unchanged since the session began."""
-    hashes = _cached(session.id, int(time.monotonic() / KEPT))
-    if not hashes or hashes[0] not in _site_hashes() or not hasattr(session.user, "get_session_auth_hash"):
+    hashes = _own_hashes(session)
+    if not hashes or not hasattr(session.user, "get_session_auth_hash"):
         return True
     if _matches(session.user.get_session_auth_hash(), hashes):
         return True
@@ -58,6 +60,16 @@ def unchanged(session: UserSession) -> bool:
         remember(session, session.user)
         return True
     return False
+
+
+def has_user_here(session: UserSession) -> bool:
+    """Reports whether this site has created the session for a user in its database."""
+    return bool(_own_hashes(session))
+
+
+def _own_hashes(session: UserSession) -> Tuple[str, ...]:
+    hashes = _cached(session.id, int(time.monotonic() / KEPT))
+    return hashes if hashes and hashes[0] in _site_hashes() else ()
 
 
 def _site_hashes() -> List[str]:

@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from contextlib import suppress
+from contextlib import nullcontext, suppress
 from itertools import product
 from typing import Any
 from unittest import mock
@@ -17,7 +17,7 @@ from django.core import serializers
 from django.db import IntegrityError, transaction
 from django.db.models.signals import post_save, pre_delete, pre_save
 from django.http import HttpResponse
-from django.test import RequestFactory
+from django.test import RequestFactory, TransactionTestCase
 from django_holdfast import imported, lockout
 from django_holdfast.client import UnavailableError
 from django_holdfast.conf import get_holdfast
@@ -101,6 +101,20 @@ class LockoutTests(SharedTestCase):
                     self.assertTrue(is_live(sessions[0]))
                 self.assertEqual([is_live(each) for each in sessions], [name in harmless] * 2)
         self.assertTrue(is_live(self.own))
+
+    def test_a_spared_session_survives_requests_that_see_the_old_password(self) -> None:
+        def status(session: Any) -> int:
+            return self.client.get("/api/me/", HTTP_AUTHORIZATION=f"Session {session.token}").status_code
+
+        for session in (self.own, SessionService.create_session(self.ada)):
+            with suppress(InterruptedError), transaction.atomic():
+                self.ada.set_password("new")
+                SessionService.update_session_auth_hash(session, self.ada)
+                self.assertEqual(status(session), 200)  # another tab
+                self.ada.save()
+                raise InterruptedError
+            self.assertEqual(status(session), 200)
+            self.ada.refresh_from_db()
 
     def test_the_stored_id_counts(self) -> None:
         session = frontend_login("joan@lockout.test")
@@ -315,3 +329,19 @@ class LockoutTests(SharedTestCase):
 
     def test_other_models_keep_their_fast_deletes(self) -> None:
         self.assertFalse(pre_delete.has_listeners(Session))
+
+
+class CommitTests(TransactionTestCase):
+    def test_other_callbacks_neither_skip_nor_repeat_a_lockout(self) -> None:
+        for failure, is_undone in product((None, ConnectionError), (False, True)):
+            with self.subTest(failure=failure, is_undone=is_undone), configured(SHARED_SESSIONS=True):
+                user = new_user(f"{failure} {is_undone}", password="old")
+                session, queue_mail = frontend_login(user.pk), mock.Mock(side_effect=failure)
+                ending = mock.patch.object(lockout, "_end_sessions", wraps=lockout._end_sessions)
+                with ending as ended, self.assertRaises(failure) if failure else nullcontext(), transaction.atomic():
+                    transaction.on_commit(queue_mail)
+                    with transaction.atomic():
+                        change_password(user)
+                        transaction.set_rollback(is_undone)
+                self.assertEqual((is_live(session), ended.call_count), (is_undone, 0 if is_undone else 1))
+                queue_mail.assert_called_once()
