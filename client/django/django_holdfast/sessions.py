@@ -21,6 +21,7 @@ that the session has not ended, so a concurrent request, as after a double click
 markers are under a name of their own, have no owner, and prove nothing.
 """
 
+import asyncio
 import logging
 from contextlib import suppress
 from hashlib import sha256
@@ -42,6 +43,7 @@ from django.utils.crypto import get_random_string
 from . import ending, users
 from .addresses import address_of, client_headers
 from .client import HoldfastError, Item, NotFoundError, UnavailableError, VersionConflictError
+from .client.items import LONGEST
 from .client.repeated import LATE
 from .conf import get_holdfast, setting
 
@@ -53,6 +55,7 @@ REPLACED = ".replaced"  # after the hash of an old key: the name of a marker tha
 LOGIN = "_holdfast_login"  # the entry of a session with the time and the device of its login
 MOST_ATTEMPTS = 100  # maximum number of attempts to save a session while other requests save it too
 
+_SAME_EXPIRY = 1  # seconds by which two saves of the same session may differ
 _NO_DEFAULT: Any = object()
 _Login = Tuple[str, str]  # a user's primary key, and the hash of the password
 
@@ -143,6 +146,14 @@ def _is_same_login(old: _Login, new: _Login) -> bool:
     return old == new or old[0] == new[0] and old[1] in users.former_hashes(old[0])
 
 
+def _is_on_event_loop() -> bool:
+    try:
+        asyncio.get_running_loop()
+    except RuntimeError:
+        return False
+    return True
+
+
 class SessionStore(SessionBase):
     """Django's session store. Django's asynchronous methods call these methods in a thread."""
 
@@ -187,7 +198,7 @@ class SessionStore(SessionBase):
             with suppress(UnavailableError):  # they expire anyway
                 self._withdraw_markers()
             return False
-        if not self.renewed:
+        if not self.renewed and not _is_on_event_loop():  # Channels asks there, for every message of a WebSocket
             with suppress(UnavailableError):  # save() reports it
                 self._check_renewed()
         is_dropped = self._modified and self.renewed and bool(self.session_key)
@@ -381,12 +392,22 @@ class SessionStore(SessionBase):
             if self._etag is not None and self._write(data, self._etag):
                 return
             item = self._read(self.session_key)
+            if item is not None and self._etag is not None and self._is_just_saved(item, data):
+                self._etag, self._session_id, self._login = item.etag, item.session_id, _login_in(data)
+                return
             if item is not None:
                 self._etag, self._session_id = item.etag, None
             elif not self.renewed:
                 self._withdraw_markers()
                 raise UpdateError
         raise VersionConflictError("version_conflict", f"other requests changed the session {MOST_ATTEMPTS} times")
+
+    def _is_just_saved(self, item: Item, data: Dict[str, Any]) -> bool:
+        """Reports whether another request has just saved the same data. Retries would cost n² writes for n requests."""
+        lacks_link = USER_ID in data and links_sessions() and not item.session_id
+        is_extended = abs(item.ttl - min(self.get_expiry_age(), LONGEST)) <= _SAME_EXPIRY
+        dumps = self.serializer().dumps  # unlike ==, it tells 1 from True
+        return is_extended and not lacks_link and dumps(self.decode(item.value.decode(errors="replace"))) == dumps(data)
 
     def delete(self, session_key=None):
         session_key = session_key or self.session_key

@@ -8,6 +8,7 @@ from hashlib import sha256
 from time import monotonic
 from unittest import mock
 
+from asgiref.sync import sync_to_async
 from django.conf import settings
 from django.contrib.auth import SESSION_KEY
 from django.contrib.sessions.backends.base import UpdateError
@@ -169,6 +170,20 @@ class LateRequestTests(SimpleTestCase):
         session.save()
         self.assertEqual(again(session)["n"], 3)
 
+    def test_a_save_is_retried_unless_another_request_has_just_made_it(self):
+        for value, age, writes in ((1, 1000, 1), (True, 1000, 2), (1, 100, 2)):
+            first = begin(n=1)
+            second = again(first)
+            second["n"] = value
+            with override_settings(SESSION_COOKIE_AGE=age):
+                first.save()
+            counted = mock.patch.object(Items, "write", autospec=True, side_effect=Items.write)
+            with counted as write, mock.patch("django_holdfast.sessions._SAME_EXPIRY", 100):
+                with override_settings(SESSION_COOKIE_AGE=1000):
+                    second.save()
+            self.assertEqual(write.call_count, writes)
+            self.assertIs(again(first)["n"], value)
+
     def test_an_anonymous_session_that_expired_does_not_stop_a_login(self):
         session, late = self.late(cart="book")
         session.delete()
@@ -276,6 +291,13 @@ class StoredTests(SimpleTestCase):
     def test_an_unread_session_that_has_ended_is_not_saved(self):
         with self.assertRaises(UpdateError):
             SessionStore("a key that has ended").save()
+
+    async def test_modified_sends_no_request_on_the_event_loop(self):
+        ended, saved = SessionStore("akeythathasended"), await sync_to_async(lambda: again(begin(n=1)))()
+        for session in (ended, saved):
+            await sync_to_async(session.update)({"n": 2})
+            with mock.patch.object(Items, "get", side_effect=AssertionError):
+                self.assertTrue(session.modified)
 
     def test_pop_sends_no_request(self):
         session = again(begin(a=1, b=2))
