@@ -22,7 +22,6 @@ from asgiref.sync import sync_to_async
 from django.contrib.sessions.backends.base import CreateError, SessionBase, UpdateError
 from django.utils import timezone
 
-from .client import HoldfastError
 from .client.process import process_lock
 from .conf import get_holdfast, setting
 
@@ -59,7 +58,7 @@ class Tally:
             for outcome in list(counts):
                 counters().increment(f"{timezone.now():%Y-%m-%d}/{outcome}", counts[outcome], KEPT)
                 del counts[outcome]
-        except HoldfastError:
+        except Exception:  # also wrong settings, which must not affect users
             with self._lock():
                 self._counts.update(counts)  # keep the counts for the next report
 

@@ -184,6 +184,23 @@ class SiteTests(TestCase):
                 browser.cookies = self.client.cookies
                 self.assertContains(browser.get("/"), "ada")
 
+    @override_settings(SESSION_ENGINE="django_holdfast.shadow")
+    def test_a_missing_key_is_only_logged(self):
+        self.client.force_login(new_user("ada"))
+        with override_settings(HOLDFAST={**ClusterRunner.settings(), "KEY": None}), self.assertLogs("django_holdfast"):
+            with mock.patch.multiple(shadow.SessionStore, tally=shadow.Tally(), _retry_at=0.0):
+                with mock.patch.object(shadow, "REPORT", 0):
+                    self.assertContains(self.client.get("/"), "ada")
+
+    @override_settings(SESSION_ENGINE="django_holdfast.shadow")
+    def test_another_import_is_rejected_once_holdfast_comes_first(self):
+        holdfast, out = {**ClusterRunner.settings(), "NAMESPACE": "switched"}, io.StringIO()
+        with override_settings(HOLDFAST={**holdfast, "SHADOW": (DATABASE, HOLDFAST)}):
+            call_command("holdfast_import", "django_session", "--again", stdout=out)
+        with override_settings(HOLDFAST={**holdfast, "SHADOW": (HOLDFAST, DATABASE)}):
+            with self.assertRaisesRegex(CommandError, "would restore sessions"):
+                call_command("holdfast_import", "django_session", "--again", stdout=out)
+
     def test_all_processes_count_together(self):
         with override_settings(
             HOLDFAST={**ClusterRunner.settings(), "NAMESPACE": "tally"}, SESSION_ENGINE="django_holdfast.shadow"

@@ -129,7 +129,8 @@ class Command(BaseCommand):
         if source == OLD_TABLE and not dry_run and imported.is_eager(imported.state_of(source)):
             raise CommandError("The last import read session_manager's own table. Use that table, without --column.")
         work = Import(source, rows, again, options["database"])
-        switched = source == "django_session" and settings.SESSION_ENGINE == "django_holdfast.sessions"
+        engines = settings.SESSION_ENGINE == "django_holdfast.shadow" and setting("SHADOW") or [settings.SESSION_ENGINE]
+        switched = source == "django_session" and engines[0] == "django_holdfast.sessions"
         if again and switched and not dry_run:
             raise CommandError(
                 "Your site now stores its sessions in Holdfast. Another import would restore sessions that have ended "
