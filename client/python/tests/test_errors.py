@@ -77,3 +77,20 @@ client = Holdfast("https://127.0.0.1:1", "hfk_x")
 AsyncHoldfast(client), adapter.SessionManager(flask.Flask("shop"), Site(client))
 """
         subprocess.run([sys.executable, "-c", program], check=True)
+
+    def test_calls_work_however_gevent_has_patched_the_library(self) -> None:
+        program = """
+import sys, threading
+from gevent import monkey
+monkey.patch_all(thread=sys.argv[1] == "greenlets")
+from holdfast_client import Holdfast
+items, done = Holdfast(sys.argv[2], sys.argv[3]).items("gevent"), []
+for _ in range(2):
+    done.append(items.put("key", b"", 60))
+    thread = threading.Thread(target=lambda: done.append(items.put("key", b"", 60)))
+    thread.start(), thread.join()
+assert done == [True] * 4
+"""
+        cluster = nodes.cluster()
+        for threads in ("greenlets", "real"):
+            subprocess.run([sys.executable, "-c", program, threads, cluster.addresses[0], cluster.key], check=True)

@@ -4,6 +4,7 @@ import http.client
 import io
 import re
 import socket
+import sys
 import threading
 import time
 from collections import deque
@@ -117,6 +118,8 @@ class Node:
 
     def _connect_within(self, patience: Patience) -> http.client.HTTPConnection:
         """Opens a connection in another thread, because a socket's timeout doesn't limit the DNS lookup."""
+        if _sockets_are_bound():
+            return self.connect(patience.to_connect)
         opened: "Future[http.client.HTTPConnection]" = Future()
 
         def run() -> None:
@@ -183,7 +186,7 @@ class Node:
 
     def keep(self, connection: http.client.HTTPConnection) -> None:
         """Puts a connection back after its whole response was read."""
-        if len(self._idle) >= MOST_IDLE:
+        if len(self._idle) >= MOST_IDLE or not _may_share():
             connection.close()
         else:
             self._idle.append((connection, time.monotonic()))
@@ -191,7 +194,7 @@ class Node:
     def take(self) -> Optional[http.client.HTTPConnection]:
         """Removes an idle connection and returns it, if there is one."""
         try:
-            return self._idle.pop()[0]
+            return self._idle.pop()[0] if _may_share() else None
         except IndexError:
             return None
 
@@ -215,6 +218,17 @@ class Node:
         self._idle = deque()
         self.asked = False
         self.probed = float("-inf")
+
+
+def _sockets_are_bound() -> bool:
+    """Reports whether gevent has patched sockets, but not threads. A socket then works only in its own thread."""
+    is_patched = getattr(sys.modules.get("gevent.monkey"), "is_module_patched", None)
+    return bool(is_patched and is_patched("socket") and not is_patched("threading"))
+
+
+def _may_share() -> bool:
+    """Reports whether this thread may use the idle connections."""
+    return not _sockets_are_bound() or threading.current_thread() is threading.main_thread()
 
 
 def parse_address(text) -> str:
