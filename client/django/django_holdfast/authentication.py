@@ -60,6 +60,7 @@ class SessionAuthentication(authentication.SessionAuthentication):
         try:
             if hasattr(request._request, "user_session"):
                 return browser.session_of(request)
+            request._request._holdfast_used_token = True
             return SessionService.validate_session(token, request=request) if token else None
         except UnavailableError as error:
             logger.error("the session store is unavailable: %s", error)

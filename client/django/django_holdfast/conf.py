@@ -6,6 +6,7 @@ from django.conf import settings
 from django.core.exceptions import ImproperlyConfigured
 from django.core.signals import setting_changed
 
+from . import guards
 from .apierrors import SiteHoldfast
 
 DEFAULTS = {
@@ -70,3 +71,4 @@ def _forget(setting, **_):
 
 
 setting_changed.connect(_forget)  # Django's tests send this signal when they change a setting
+guards.install()  # here, because a site may use the engine or the cache without the app

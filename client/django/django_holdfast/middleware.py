@@ -14,10 +14,11 @@ from django.dispatch import receiver
 from django.http import HttpRequest, HttpResponse
 from django.utils.cache import patch_vary_headers
 
-from . import browser, cookies, ending
-from .client import HoldfastError, ImpersonatedError, SessionInvalidError, UnavailableError
+from . import browser, cookies, ending, guards
+from .client import HoldfastError, ImpersonatedError, SessionInvalidError, UnavailableError, reports
 from .client.cookies import NOT_CACHED, merged
 from .client.errors import is_rejection
+from .conf import setting
 from .models import UserSession
 from .requirements import IMPERSONATED, Refusal, respond
 from .services import SessionService
@@ -94,6 +95,9 @@ class SessionMiddleware(middleware.SessionMiddleware):
     def process_request(self, request):
         super().process_request(request)
         ending.begin_request()
+        names = settings.SESSION_COOKIE_NAME, setting("IMPORTED_COOKIE")
+        in_header = request.META.get("HTTP_AUTHORIZATION", "").rpartition(" ")[2]
+        reports.other_secrets.set((in_header, *(request.COOKIES.get(name, "") for name in names)))
         request._holdfast_middleware = True
         request._holdfast_arrived = time.monotonic()
         request.session.may_fail_to_save = True
@@ -146,8 +150,8 @@ class SessionMiddleware(middleware.SessionMiddleware):
         cookies.partition(response)
         if response.cookies.keys() & {settings.SESSION_COOKIE_NAME, browser.cookie_name(), cookies.acting_name()}:
             response["Cache-Control"] = merged([response.get("Cache-Control", "")], NOT_CACHED)
-        if "user_session" in vars(request):  # the response depends on the user, so a cache must not send it to others
-            patch_vary_headers(response, ("Authorization", "Cookie"))
+        if guards.has_used_token(request):
+            patch_vary_headers(response, guards.TOKEN_HEADERS)
         return response
 
 

@@ -96,7 +96,7 @@ class UserSession(Elsewhere):
         verbose_name = "session"
 
     def __str__(self):
-        return f"{(self.device or {}).get('name') or 'session'} {self.id[:8]}"
+        return f"{(self.device or {}).get('name') or 'session'} {self.id}"  # whole, because caches use it as a key
 
     @classmethod
     def from_json(cls, answer: Dict[str, Any]) -> "UserSession":

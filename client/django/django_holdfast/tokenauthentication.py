@@ -27,6 +27,9 @@ class TokenUser:
     def __str__(self) -> str:
         return self.id
 
+    def __repr__(self) -> str:
+        return f"<TokenUser: {self.id}>"  # the default contains an address, which the next request's user may get too
+
     def __eq__(self, other: object) -> bool:
         return isinstance(other, TokenUser) and self.id == other.id
 

@@ -51,14 +51,13 @@ class Webhook(NamedTuple):
 
 def read_webhook(request: HttpRequest) -> Webhook:
     """Checks the signature of a request, and returns the webhook. Raises InvalidWebhook if the signature is wrong."""
-    key = _key()
     webhook_id, sent_at = request.headers.get("webhook-id", ""), request.headers.get("webhook-timestamp", "")
+    signed = f"{webhook_id}.{sent_at}.".encode() + request.body
+    mac = hmac.new(_key(), signed, "sha256")  # error reports would show the key or the signature in a variable
     if not (sent_at.isascii() and sent_at.isdigit()) or abs(time.time() - int(sent_at[:20])) > TOLERANCE:
         raise InvalidWebhook("the header webhook-timestamp is missing or too old")
-    signed = f"{webhook_id}.{sent_at}.".encode() + request.body
-    expected = b"v1," + base64.b64encode(hmac.new(key, signed, "sha256").digest())
     shown = request.headers.get("webhook-signature", "").split(" ")  # several while the secret changes
-    if not any([hmac.compare_digest(each.encode(), expected) for each in shown]):
+    if not any([hmac.compare_digest(each.encode(), b"v1," + base64.b64encode(mac.digest())) for each in shown]):
         raise InvalidWebhook("the signature is wrong: check WEBHOOK_SECRET")
     body = json.loads(request.body)
     return Webhook(webhook_id, body["type"], parse_datetime(body["timestamp"]), body["data"])

@@ -1,4 +1,4 @@
-"""Repeats the import's tests on PostgreSQL, with the current Django."""
+"""Repeats the tests that depend on the database or on Django's internals on PostgreSQL, with the current Django."""
 
 from __future__ import annotations
 
@@ -41,7 +41,7 @@ def postgresql(directory: str) -> Iterator[dict[str, str]]:
 
 
 class PostgreSQLTests(SimpleTestCase):
-    def test_import(self) -> None:
+    def test_with_the_current_django(self) -> None:
         rest_framework = next(TOOLS.glob("frameworks/lib/python*/site-packages/rest_framework"), None)
         if not rest_framework or not (BIN / "postgres").exists():
             give_up = self.fail if os.environ.get("HOLDFAST_TOOLS") == "required" else self.skipTest
@@ -49,7 +49,9 @@ class PostgreSQLTests(SimpleTestCase):
         with tempfile.TemporaryDirectory() as directory, postgresql(directory) as env:
             Path(directory, "on_postgresql.py").write_text(SETTINGS)
             Path(directory, "rest_framework").symlink_to(rest_framework)
-            command = [BIN / "python", "-m", "django", "test", "--pythonpath", directory, "--settings", "on_postgresql"]
+            env["PYTHONPATH"] = directory
+            command = [BIN / "python", "-m", "django", "test", "--settings", "on_postgresql"]
             command += ["tests.test_eagerimport.EagerImportTests", "tests.test_import.UserSessionTests"]
+            command += ["tests.test_guards", "tests.test_lockout.CommitTests"]
             done = subprocess.run(command, cwd=ROOT / "client/django", env=env, capture_output=True, check=False)
         self.assertEqual(done.returncode, 0, done.stderr.decode())

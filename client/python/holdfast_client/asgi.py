@@ -13,7 +13,7 @@ import sys
 from typing import Any, Awaitable, Callable, Dict, Iterable, List, MutableMapping, Optional, Protocol, Sequence, Tuple
 
 from .aio import Threaded, threaded
-from .client import HoldfastError
+from .client import HoldfastError, reports
 from .client.errors import also
 from .models import UserSession
 from .requirements import Duration
@@ -41,6 +41,9 @@ class AsyncSession(Threaded[Session]):
 
     The methods run in threads, so that the event loop never waits for a node. ``sync`` has them for ``def`` endpoints.
     """
+
+    def __repr__(self) -> str:
+        return repr(self.sync)
 
     @property
     def current(self) -> Optional[UserSession]:
@@ -198,6 +201,7 @@ class SessionMiddleware:
         if scope["type"] not in ("http", "websocket"):
             await self._app(scope, receive, send)
             return
+        reports.watch_sentry()
         visit = scope["holdfast"] = Visit(self._site, scope)
         has_begun = False
         last: List[Message] = []  # what is sent at the end

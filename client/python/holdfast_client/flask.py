@@ -18,7 +18,7 @@ import flask
 from werkzeug.exceptions import HTTPException, default_exceptions
 from werkzeug.local import LocalProxy
 
-from .client import HoldfastError
+from .client import HoldfastError, reports
 from .client.errors import also
 from .requirements import Duration
 from .responses import LoginCheck, RequestRefused, WebRequest, is_instruction, own_classes, planned_response, response_to
@@ -56,6 +56,7 @@ class SessionManager:
 
         @wraps(step)
         def call(*args: Any, **kwargs: Any) -> Any:
+            reports.watch_sentry()
             try:
                 return step(*args, **kwargs)
             except HoldfastError as error:

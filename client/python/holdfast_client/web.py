@@ -146,6 +146,19 @@ class Session:
         self._arrived = time.monotonic()
         self.is_read = not self._token  # whether ``current`` is known without a call
         self.is_answered = False  # set by the adapter when the response has begun, and no cookie can be set any more
+        self._nonce = os.urandom(16).hex()
+
+    def __repr__(self) -> str:
+        """Caches use this as a key. The default contains an address, which the next request's session may get too.
+
+        It stays the same until the token or the data changes. It never reads the session, because error reports call it.
+        """
+        if self._current is None:
+            return f"<Session {self._nonce}>"
+        return f"<Session {sha256(f'{self._token} {self._current.version}'.encode()).hexdigest()[:32]}>"
+
+    def __hash__(self) -> int:
+        return hash(self._nonce)  # for lru_cache, to which Flask's current_session is always the same object
 
     @property
     @_for_framework

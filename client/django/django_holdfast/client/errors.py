@@ -67,6 +67,12 @@ def is_rejection(error: HoldfastError) -> bool:
     return error.status in REFUSED and error.code != "unexpected_answer"
 
 
+def require(name: str, value: Any) -> None:
+    """Rejects a filter that is None or empty. Without the filter, the call would reach all users."""
+    if value in (None, ""):
+        raise HoldfastError("invalid_request", f"{name} is missing: check whether a user is logged in", 400)
+
+
 def also(error: Exception, base: type, **attributes: Any) -> Exception:
     """Returns a copy of an error that is also an instance of ``base``, the class of a framework's HTTP errors."""
     kind: Any = type(error)

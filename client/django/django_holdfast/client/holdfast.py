@@ -7,15 +7,15 @@ import uuid
 from typing import Any, Dict, Iterable, Iterator, Mapping, Optional, Union
 from urllib.parse import urlencode
 
-from . import authorities
-from .errors import refusal
+from . import authorities, reports
+from .errors import refusal, require
 from .events import Message, follow
 from .items import Items, whole
 from .logindex import later
 from .node import Answer
 from .pasted import pasted_addresses, pasted_key
 from .process import PerProcess, process_lock
-from .transport import Request, Transport
+from .transport import Request, Transport, logger
 
 DEFAULT_ADDRESS = "http://127.0.0.1:8080"
 
@@ -56,6 +56,7 @@ class Holdfast:
     def __init__(
         self, addresses=None, key=None, *, timeout=10, attempt_timeout=6, ca_file=None, local_reads=False
     ) -> None:
+        reports.watch_sentry()
         key = pasted_key(key or os.environ.get("HOLDFAST_KEY") or "")
         if not key:
             raise KeyMissingError(
@@ -118,6 +119,17 @@ class Holdfast:
             headers["Content-Type"] = "application/json"
         return self._call(method, with_query(path, query), headers, body)
 
+    def _revoke_user(self, body: Dict[str, Any], headers: Optional[Mapping[str, str]]) -> int:
+        """Sends "log out everywhere", and returns the number of sessions that have ended."""
+        result = json.loads(self.write("POST", "/api/sessions/invalidate-all/", body, headers).body)
+        if result.get("missing"):
+            logger.warning(
+                "a user was logged out everywhere, but these nodes haven't confirmed it, and may accept the sessions "
+                "for a few more seconds: %s. Run `holdfast cluster status`",
+                ", ".join(result["missing"]),
+            )
+        return int(result["revoked"])
+
     def items(self, namespace) -> Items:
         """Returns the items of a namespace. Its name may contain letters, digits, ".", "_" and "-"."""
         return Items(self, namespace)
@@ -127,6 +139,9 @@ class Holdfast:
 
         Each result is a pair of a position and an event. The event is None if only the position has advanced.
         """
+        reports.watch_sentry()
+        for name, value in filters.items():
+            require(name, value)
         return follow(self.transport, self.authorization, with_query("/api/events/", filters), after)
 
     def close(self) -> None:
@@ -134,6 +149,7 @@ class Holdfast:
         self.transport.close()
 
     def _call(self, method, path, headers, body, limit=None) -> Answer:
+        reports.watch_sentry()
         # Do not add the service key to ``headers``: error reports may show the local variables of this function.
         request = Request(method, path, {"Authorization": self.authorization, **headers}, body)
         answer = self.transport.call(request) if limit is None else self.transport.call_within(request, limit)

@@ -9,7 +9,7 @@ from functools import lru_cache
 from typing import Any, Dict, Iterator, List, Optional, Tuple
 from urllib.parse import quote
 
-from .errors import HoldfastError, NotFoundError, VersionConflictError
+from .errors import HoldfastError, NotFoundError, VersionConflictError, require
 from .node import Answer
 
 LONGEST = 400 * 24 * 3600  # maximum lifetime of an item in seconds; browsers have the same limit for cookies
@@ -184,6 +184,8 @@ class Items:
 
     def keys(self, owner="") -> Iterator[str]:
         """Yields the keys of all items, or only those of one owner's items."""
+        if owner != "":
+            require("owner", owner)
         cursor = None
         while True:
             query = {"owner": whole(owner), "limit": 200, "cursor": cursor}
