@@ -32,7 +32,7 @@ from .conf import setting
 
 TYPE = "holdfast+jwt"  # the header typ of short tokens; no other JWT has it
 TOLERANCE = 10  # seconds by which the clocks of this machine and of a node may differ
-MOST_BYTES = 4096
+MOST_BYTES = 64 * 1024  # the tokens of forward authentication, which list a user's groups, are the longest
 KEYS_AGE = 300  # seconds for which the keys are used without a request
 UNKNOWN_PAUSE = 10  # minimum seconds between two requests because of an unknown key
 READ_TIMEOUT = 2  # maximum seconds for a request for the keys

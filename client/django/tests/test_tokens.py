@@ -6,6 +6,7 @@ from datetime import datetime, timezone
 from unittest import mock
 
 import jwt
+from cryptography.hazmat.primitives.asymmetric import ec
 from django.core.exceptions import ImproperlyConfigured
 from django.http import HttpResponse
 from django.test import RequestFactory, SimpleTestCase, override_settings
@@ -17,7 +18,7 @@ from django_holdfast import tokens
 from django_holdfast.client import UnavailableError
 from django_holdfast.client.node import Answer
 from django_holdfast.client.transport import Transport
-from django_holdfast.tokenauthentication import TokenAuthentication
+from django_holdfast.tokenauthentication import TokenAuthentication, TokenUser
 from django_holdfast.tokens import InvalidToken, Verifier, token_required
 
 from .cluster import ROOT
@@ -58,6 +59,15 @@ class TokenTests(SimpleTestCase):
                 self.assertEqual(token.expires_at.timestamp(), claims["exp"])
                 at = token.authenticated_at
                 self.assertEqual(at and at.astimezone(timezone.utc).timestamp(), claims.get("auth_time"))
+
+    def test_a_user_may_have_many_groups(self) -> None:
+        key = ec.generate_private_key(ec.SECP256R1())
+        point = key.public_key().public_numbers()
+        x, y = (jwt.utils.base64url_encode(each.to_bytes(32, "big")).decode() for each in (point.x, point.y))
+        keys = json.dumps({"keys": [{"kty": "EC", "crv": "P-256", "kid": "k", "x": x, "y": y}]}).encode()
+        claims = {**jwt.decode(VALID, options={"verify_signature": False}), "groups": ["g" * 36] * 110}
+        token = jwt.encode(claims, key, "ES256", {"typ": tokens.TYPE, "kid": "k"})
+        self.assertEqual(Verifier(CASES["audience"], CASES["issuer"], lambda: keys).verify(token).user_id, claims["sub"])
 
     def test_a_deeply_nested_header_is_refused(self) -> None:
         header = base64.urlsafe_b64encode(b"[" * 2900).decode().rstrip("=")
@@ -138,6 +148,9 @@ class ViewTests(SimpleTestCase):
         view = token_required(lambda request: HttpResponse())
         with self.assertLogs("django_holdfast", "ERROR"):
             self.assertEqual(view(RequestFactory().get("/", **self.headers("a user's session"))).status_code, 503)
+
+    def test_users_make_different_cache_keys(self) -> None:
+        self.assertEqual(len({repr(TokenUser(str(n))) for n in range(10)}), 10)
 
     def test_a_missing_package_is_named(self) -> None:
         with mock.patch("jwt.algorithms.has_crypto", False):
