@@ -7,6 +7,7 @@ from urllib.parse import quote
 
 from .client import HoldfastError, SessionInvalidError, creating, provider
 from .client import Holdfast as Client
+from .client.errors import require
 from .client.node import Answer
 from .models import UserSession
 from .requirements import Duration, parse_duration
@@ -157,16 +158,15 @@ class Sessions:
         it must be a session of the same user. Raises a NotFoundError if there is none.
         """
         path = f"{SESSIONS}by-id/{quote(session_id, safe='')}/"
-        self._client.write("DELETE", path, None, of(current) if current else None)
+        self._client.write("DELETE", path, None, _acting(current))
 
     def end_all(self, user_id: Optional[str] = None, *, keep: str = "", current: str = "") -> int:
         """Ends all sessions of a user, except the one with the token ``keep``, and returns their number. Once this
         returns, every node rejects them. With the token ``current``, the call has only the rights of that session.
         """
         body: Dict[str, Any] = {"user_id": user_id, "keep_current": bool(keep)}
-        caller = keep or current
-        answer = self._client.write("POST", SESSIONS + "invalidate-all/", body, of(caller) if caller else None)
-        return int(json.loads(answer.body)["revoked"])
+        caller = keep or current or (None if None in (keep, current) else "")
+        return self._client._revoke_user(body, _acting(caller))
 
     def update_all(self, user_id: str, patch: Mapping[str, Any]) -> int:
         """Changes the data of all sessions of a user atomically, and returns their number. It is for webhooks, which
@@ -179,10 +179,13 @@ class Sessions:
         self, user_id: str, *, current: str = "", headers: Optional[Mapping[str, str]] = None
     ) -> List[UserSession]:
         """Returns the live sessions of a user, newest first. The one with the token ``current`` has ``is_current``."""
+        headers = _acting(current, headers)
+        if not current:
+            require("user_id", user_id)
         query: Dict[str, Any] = {"user_id": user_id, "limit": 200}
         listed: List[UserSession] = []
         while True:
-            page = json.loads(self._client.read(SESSIONS, of(current, headers) if current else headers, query=query).body)
+            page = json.loads(self._client.read(SESSIONS, headers, query=query).body)
             listed += map(UserSession.from_json, page["sessions"])
             query["cursor"] = page.get("next")
             if not query["cursor"]:
@@ -192,6 +195,13 @@ class Sessions:
 def of(token: str, headers: Optional[Mapping[str, str]] = None) -> Dict[str, str]:
     """Returns the headers of a call for the session of a token."""
     return {**(headers or {}), "Holdfast-Session": token}
+
+
+def _acting(token: Optional[str], headers: Optional[Mapping[str, str]] = None) -> Optional[Mapping[str, str]]:
+    """Returns the headers that limit a call to the rights of a token. Only "" leaves it those of the service key."""
+    if token is None:  # from a browser without a cookie
+        raise SessionInvalidError("session_invalid", "the token is None: log in first", 401)
+    return of(token, headers) if token else headers
 
 
 def found(answer: Answer, token: str = "") -> UserSession:

@@ -12,7 +12,7 @@ from copy import deepcopy
 from dataclasses import asdict
 from datetime import timedelta
 from functools import lru_cache
-from typing import Any, Dict, List
+from typing import Any, Callable, Dict, List
 from unittest import mock
 from urllib.parse import urlsplit
 
@@ -69,6 +69,40 @@ class SessionsTests(unittest.IsolatedAsyncioTestCase):
         sessions.end(session.token)
         with self.assertRaises(SessionInvalidError):
             sessions.refresh(session.token)
+
+    def test_a_missing_value_never_widens_a_call(self) -> None:
+        holdfast = Holdfast(nodes.cluster().addresses, nodes.cluster().tenant_key("guests", "carts"))
+        self.addCleanup(holdfast.close)
+        sessions, carts = holdfast.sessions, holdfast.items("carts")
+        ada = sessions.create("ada")
+        carts.put("cart", b"", 60, owner="ada")
+        missing: Any = None
+        calls: List[Callable[[], object]] = [
+            lambda: sessions.end_by_id(ada.id, current=missing),
+            lambda: sessions.end_all("ada", current=missing),
+            lambda: sessions.end_all("ada", keep=missing),
+            lambda: sessions.end_all(missing),
+            lambda: sessions.update_all(missing, {"n": 1}),
+            lambda: sessions.list("ada", current=missing),
+            lambda: sessions.list(missing),
+            lambda: sessions.list(""),
+            lambda: list(carts.keys(missing)),
+            lambda: carts.delete_owned(missing),
+            lambda: holdfast.events(user_id=missing),
+        ]
+        for number, call in enumerate(calls):
+            with self.subTest(number), self.assertRaises(HoldfastError):
+                call()
+        self.assertEqual(list(carts.keys()), ["cart"])
+        self.assertEqual(sessions.end_all("ada", keep=ada.token, current=missing), 0)
+        self.assertEqual([each.data for each in sessions.list("ada", current="")], [{}])
+        sessions.end_by_id(ada.id, current="")
+
+    def test_unconfirmed_nodes_cause_a_warning(self) -> None:
+        answer = Answer(200, {}, b'{"revoked": 2, "missing": ["n3"]}')
+        with mock.patch.object(connect(), "write", return_value=answer), self.assertLogs("holdfast_client") as logs:
+            self.assertEqual(connect().sessions.end_all("ada"), 2)
+        self.assertIn("n3", logs.output[0])
 
     def test_provider_tokens_end_with_their_session(self) -> None:
         sessions = connect().sessions
