@@ -13,11 +13,13 @@ method with the parameter ``keep`` or ``current``, which is the caller's own ses
 import json
 import logging
 import re
+from contextlib import suppress
 from datetime import timedelta
 from typing import Any, Dict, Iterable, List, Optional, Union
 
 from django.contrib.auth.signals import user_logged_in
 from django.contrib.sessions.backends.base import SessionBase
+from django.core.exceptions import ImproperlyConfigured
 from django.db.models import Model
 from django.http import HttpRequest
 from django.middleware.csrf import rotate_token
@@ -75,7 +77,8 @@ class SessionService:
 
     @staticmethod
     def validate_session(token, *, request=None):
-        """Returns the session of a token, or None if it has ended. Resets the idle timeout.
+        """Returns the session of a token, or None if it has ended, or if its user is inactive or deleted. Resets the
+        idle timeout.
 
         If the user's password has changed since the session began, the session is ended, and the result is None. To
         prevent this, call :meth:`update_session_auth_hash` when the password changes. For the token of an imported
@@ -92,7 +95,9 @@ class SessionService:
         if isinstance(token, str) and not TOKEN.fullmatch(token):
             return None
         session = read(token, {} if request is None else browser.described(request))
-        if session is None or passwords.unchanged(session):
+        if session is None or is_barred(session):
+            return None
+        if passwords.unchanged(session):
             return session
         SessionService.invalidate_session(session)
         return None
@@ -192,6 +197,8 @@ class SessionService:
             if browser.session_of(request) == session and browser.has_fallen_back(request):
                 session = cookies.acting(request)
                 browser.take_away(request)
+        if session is None and request is not None:
+            end_barred(request)
         try:
             ended = end(session)
         except (SessionInvalidError, NotFoundError):
@@ -242,7 +249,7 @@ class SessionService:
         """Returns past events, oldest first. ``after`` is the id of an event: the result then only has later events."""
         if user is not None and not users.has_id(user):
             return []
-        if session_id:
+        if session_id is not None:
             session_id = pasted_id(session_id) or "none"
         query = {"user_id": user and users.id_of(user), "session_id": session_id, "type": type, "after": after}
         page = json.loads(get_holdfast().read("/api/events/", query={**query, "limit": limit}).body)
@@ -266,6 +273,17 @@ class SessionService:
             if error.code != "forbidden":
                 raise
             return None
+
+
+def is_barred(session: UserSession) -> bool:
+    """Reports whether Django would reject its own session for this user, who is inactive or deleted."""
+    try:
+        user = session.user
+    except (ImproperlyConfigured, LookupError):  # a site without users, or without a database
+        return False
+    if user is None:  # another service's user may never have existed here
+        return session.user_id is not None and passwords.has_user_here(session)
+    return not users.may_authenticate(user)
 
 
 def begin(
@@ -367,6 +385,14 @@ def end(session):
     return True
 
 
+def end_barred(request: HttpRequest) -> None:
+    """Ends the session of a request whose user is inactive. It would otherwise work again after a reactivation."""
+    token, _ = browser.token_of(request)
+    if TOKEN.fullmatch(token) and hasattr(browser.plain(request), "user_session") and not browser.session_of(request):
+        with suppress(SessionInvalidError):
+            end(token)
+
+
 def end_others(request: HttpRequest) -> None:
     """Ends the sessions of the browser's other cookies.
 
@@ -409,7 +435,7 @@ def revoke_user(body: Dict[str, Any], headers: Dict[str, Any], kept_key: Optiona
             return revoke_user({**body, "keep_id": kept.session_id}, headers, None)
         except NotFoundError:
             pass  # it isn't among the sessions that this call ends
-    return int(json.loads(get_holdfast().write("POST", SESSIONS + "invalidate-all/", body, headers).body)["revoked"])
+    return get_holdfast()._revoke_user(body, headers)
 
 
 def djangos_own(user):

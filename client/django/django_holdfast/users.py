@@ -9,7 +9,7 @@ from functools import lru_cache
 from typing import Any, Callable, Dict, List, Optional, Sequence
 
 from django.conf import settings
-from django.contrib.auth import get_user_model
+from django.contrib.auth import get_backends, get_user_model
 from django.core.exceptions import ImproperlyConfigured, ValidationError
 from django.db.models import Model
 from django.utils.module_loading import import_string
@@ -79,6 +79,16 @@ def former_hashes(primary_key: str) -> List[str]:
         return []
     user = get_user_model()._default_manager.filter(pk=primary_key).first()
     return list(user.get_session_auth_fallback_hash()) if hasattr(user, "get_session_auth_fallback_hash") else []
+
+
+def may_authenticate(user: Any) -> bool:
+    """Reports whether a user is active, or whether a backend such as AllowAllUsersModelBackend accepts them anyway."""
+    if getattr(user, "is_active", True):
+        return True
+    backends = [each for each in get_backends() if hasattr(each, "get_user")]
+    # A session doesn't name its backend. So one that ignores is_active must not overrule one that checks it.
+    checking = [each for each in backends if hasattr(each, "user_can_authenticate")]
+    return any(each.get_user(user.pk) for each in checking or backends)
 
 
 def find(user_id):

@@ -18,8 +18,17 @@ from django_holdfast.client.node import Answer
 from django_holdfast.conf import get_holdfast
 from django_holdfast.models import UserSession
 from django_holdfast.services import SessionService
+from django_holdfast.stepup import just_now
 
 from .runner import ClusterRunner, new_user
+from .test_shared import frontend_login
+
+
+class OwnBackend:
+    """A backend like the one in Django's manual, which ignores ``is_active``."""
+
+    def get_user(self, user_id):
+        return get_user_model().objects.filter(pk=user_id).first()
 
 
 class ServiceTests(TestCase):
@@ -156,6 +165,11 @@ class ServiceTests(TestCase):
         self.assertEqual([event.type for event in events], ["created", "revoked"])
         self.assertGreater(SessionService.get_statistics()["created"], 0)
 
+    def test_a_missing_id_selects_no_events(self):
+        self.assertEqual(SessionService.get_session_events(""), [])
+        with self.assertRaises(HoldfastError):
+            SessionService.get_session_events(session_id="")
+
     def test_a_service_key_need_not_clean_up_and_an_operator_key_can(self):
         self.assertIsNone(SessionService.cleanup_expired_sessions())
         cluster = ClusterRunner.cluster
@@ -225,10 +239,42 @@ class RestTests(TestCase):
                 self.browser.cookies.clear()
         self.assertEqual(SessionService.validate_session(session.token), session)
 
-    def test_a_user_who_is_barred_is_out(self):
+    def accepting(self, session):
+        """Returns the views that accept a session's user."""
+        header = {"HTTP_AUTHORIZATION": f"Session {session.token}"}
+        pages = {path: self.browser.get(path, **header) for path in ("/api/me/", "/token/", "/async/token/", "/fresh/")}
+        return [path for path, page in pages.items() if page.status_code == 200 and page.content != b"nobody"]
+
+    def test_an_inactive_user_is_out_until_they_are_active_again(self):
+        for session in (SessionService.create_session(self.ada), frontend_login(self.ada.pk)):
+            before = self.accepting(session)
+            get_user_model().objects.update(is_active=False)
+            self.assertEqual(self.accepting(session), [])
+            get_user_model().objects.update(is_active=True)
+            self.assertEqual(self.accepting(session), before)
+            self.assertIn("/async/token/", before)
+
+    def test_a_backend_may_accept_inactive_users(self):
         session = SessionService.create_session(self.ada)
         get_user_model().objects.update(is_active=False)
-        self.assertEqual(self.browser.get("/api/me/", HTTP_AUTHORIZATION=f"Session {session.token}").status_code, 401)
+        usual, lenient = "django.contrib.auth.backends.ModelBackend", "django.contrib.auth.backends.AllowAllUsersModelBackend"
+        own = f"{__name__}.OwnBackend"
+        for backends, is_accepted in (([usual, lenient], True), ([own], True), ([usual, own], False)):
+            with self.subTest(backends), override_settings(AUTHENTICATION_BACKENDS=backends):
+                self.assertEqual("/fresh/" in self.accepting(session), is_accepted)
+
+    def test_an_inactive_users_logout_holds(self):
+        session = SessionService.create_session(self.ada)
+        get_user_model().objects.update(is_active=False)
+        for shown, is_ended in ((session.id, False), (session.token, True)):
+            self.browser.post("/api/logout/", HTTP_COOKIE=f"holdfast={shown}")
+            self.assertEqual(SessionService.get_session(session) is None, is_ended)
+
+    def test_a_deleted_user_is_out_but_one_who_never_had_a_row_is_not(self):
+        session = SessionService.create_session(self.ada)
+        get_user_model().objects.all().delete()
+        self.assertEqual(self.accepting(session), [])
+        self.assertIn("/fresh/", self.accepting(SessionService.create_session("visitor", auth=just_now())))
 
     def test_a_browser_logs_in_with_a_cookie_and_writes_with_a_csrf_token(self):
         self.assertEqual(self.browser.post("/api/login/").status_code, 200)

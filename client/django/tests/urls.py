@@ -14,6 +14,7 @@ from rest_framework.request import Request
 from rest_framework.response import Response
 
 from django_holdfast.authentication import SessionAuthentication
+from django_holdfast.decorators import require_fresh
 from django_holdfast.services import SessionService
 from django_holdfast.sessions import SessionStore, end_sessions
 
@@ -104,6 +105,7 @@ urlpatterns = [
     path("", who),
     path("public/", public),
     path("token/", token),
+    path("fresh/", require_fresh("15m")(public)),
     path("async/token/", token_in_a_coroutine),
     path("async/public/", public_in_a_coroutine),
     path("renewing/", renewing),
