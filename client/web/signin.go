@@ -45,35 +45,43 @@ const (
 func (s *Sessions) createOnce(ctx context.Context, old string, session holdfast.NewSession, about []holdfast.Option) (*holdfast.Created, error) {
 	login, err := json.Marshal(session)
 	key := servicekey.Of(s.hf)
-	if old == "" || session.UserID == "" || key == "" || err != nil {
-		return s.create(ctx, old, session, about) // if the login could not be encoded, this returns the error
+	if old == "" || session.UserID == "" || key == "" || err != nil || ctx.Err() != nil {
+		return s.create(ctx, old, session, about) // if the login could not be encoded or ctx has ended, this returns the error
 	}
-	// At the second click, the browser cancels its first request. That request must still store its result.
-	deadline, hasDeadline := ctx.Deadline()
-	ctx = context.WithoutCancel(ctx)
-	if hasDeadline {
+	// At the second click, the browser cancels its first request. That request must still store its result, or delete its item.
+	lasting := context.WithoutCancel(ctx)
+	if deadline, ok := ctx.Deadline(); ok {
 		var cancel context.CancelFunc
-		ctx, cancel = context.WithDeadline(ctx, deadline)
+		lasting, cancel = context.WithDeadline(lasting, deadline)
 		defer cancel()
 	}
 	name, seal := signInName(old), sealer(key, old, login)
-	_, err = s.signIns.Set(ctx, name, nil, repeatedLoginTime, holdfast.IfAbsent())
+	_, err = s.signIns.Set(lasting, name, nil, repeatedLoginTime, holdfast.IfAbsent())
 	if errors.Is(err, holdfast.ErrVersionConflict) {
 		_ = s.signIns.Touch(ctx, name, repeatedLoginTime) // restarts lateTime
-		if first := s.awaitFirstLogin(ctx, name, seal, about); first != nil {
-			return first, nil
+		first, err := s.awaitFirstLogin(ctx, name, seal, about)
+		switch {
+		case errors.Is(err, holdfast.ErrNotFound): // this login is the first now
+			return s.createOnce(ctx, old, session, about)
+		case err != nil:
+			return s.create(ctx, old, session, about)
 		}
-		return s.create(ctx, old, session, about)
+		return first, nil
 	}
 	if err = s.unlessOptional(ctx, err); err != nil {
 		return nil, err
 	}
-	created, err := s.create(ctx, old, session, about)
+	// A request that is already canceled must not begin the login. The browser would lose its old session, and not get the new one.
+	creating := lasting
+	if ctx.Err() != nil {
+		creating = ctx
+	}
+	created, err := s.create(creating, old, session, about)
 	if err != nil {
 		_ = s.signIns.Delete(context.WithoutCancel(ctx), name) // otherwise the next attempt would wait for this one
 		return nil, err
 	}
-	_, _ = s.signIns.Set(ctx, name, seal.Seal(nil, nil, []byte(created.Token), nil), repeatedLoginTime)
+	_, _ = s.signIns.Set(lasting, name, seal.Seal(nil, nil, []byte(created.Token), nil), repeatedLoginTime)
 	return created, nil
 }
 
@@ -137,30 +145,31 @@ func (s *Sessions) unlessOptional(ctx context.Context, err error) error {
 }
 
 // awaitFirstLogin waits for the result of the first login, which the current request repeats, and returns its session. It
-// returns nil if the first login failed or takes too long, if it was a different login, or if its session has ended.
-func (s *Sessions) awaitFirstLogin(ctx context.Context, name string, seal cipher.AEAD, about []holdfast.Option) *holdfast.Created {
+// returns holdfast.ErrNotFound if the first login failed, and another error if that login takes too long, if it was a different
+// login, or if its session has ended.
+func (s *Sessions) awaitFirstLogin(ctx context.Context, name string, seal cipher.AEAD, about []holdfast.Option) (*holdfast.Created, error) {
 	ctx, cancel := context.WithTimeout(ctx, firstLoginTimeout)
 	defer cancel()
 	for {
 		item, err := s.signIns.Get(ctx, name, holdfast.Strong())
 		if err != nil {
-			return nil
+			return nil, err
 		}
 		if len(item.Value) > 0 {
 			token, err := seal.Open(nil, nil, item.Value, nil)
 			if err != nil {
-				return nil
+				return nil, err
 			}
 			user := s.hf.Session(string(token), about...)
 			session, err := user.Get(ctx, holdfast.Strong())
 			if err != nil {
-				return nil
+				return nil, err
 			}
-			return &holdfast.Created{Token: string(token), Session: session, Index: user.Index()}
+			return &holdfast.Created{Token: string(token), Session: session, Index: user.Index()}, nil
 		}
 		select {
 		case <-ctx.Done():
-			return nil
+			return nil, ctx.Err()
 		case <-time.After(pause):
 		}
 	}

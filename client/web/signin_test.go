@@ -2,9 +2,12 @@ package web_test
 
 import (
 	"context"
+	"crypto/sha256"
+	"fmt"
 	"net/http"
 	"net/http/httptest"
 	"strings"
+	"sync"
 	"testing"
 	"testing/synctest"
 	"time"
@@ -124,39 +127,107 @@ func TestSignIn_StoredTokenNeedsServiceKey(t *testing.T) {
 	}
 }
 
-// canceling is a transport that calls cancel after the cluster has executed a login, and before the response arrives.
-type canceling struct {
+// hooked is a transport that calls a function after the cluster has executed a request, and before the response arrives.
+type hooked struct {
 	*twin.Twin
-	cancel context.CancelFunc
+	after func(*http.Request)
 }
 
-func (t canceling) RoundTrip(r *http.Request) (*http.Response, error) {
+func (t hooked) RoundTrip(r *http.Request) (*http.Response, error) {
 	response, err := t.Twin.RoundTrip(r)
-	if r.URL.Path == "/api/sessions/create/" {
-		t.cancel()
-	}
+	t.after(r)
 	if canceled := r.Context().Err(); canceled != nil {
+		if err == nil {
+			response.Body.Close()
+		}
 		return nil, canceled
 	}
 	return response, err
 }
 
-func TestSignIn_SecondClickCancelsFirstRequest(t *testing.T) {
-	cluster := twin.New(twin.Config{})
-	guest := logIn(t, cluster, "", holdfast.NewSession{Data: map[string]int{"cart": 1}})
-	login := holdfast.NewSession{UserID: "ada", Carry: []string{"cart"}}
-	first := &canceling{Twin: cluster}
-	hf := must.Get(holdfast.New(holdfast.Config{Addresses: []string{"twin.invalid"}, Key: twin.Key, Transport: first}))(t)
+// cancelLogin sends a login that the browser cancels during the first call whose method and path begin with "at", or before any
+// call if "at" is empty. The function "then" runs right after the cancellation.
+func cancelLogin(t *testing.T, cluster *twin.Twin, cookies string, login holdfast.NewSession, at string, then func()) {
+	t.Helper()
+	var cancel func()
+	transport := hooked{cluster, func(r *http.Request) {
+		if cancel != nil && strings.HasPrefix(r.Method+" "+r.URL.Path, at) {
+			cancel()
+		}
+	}}
+	hf := must.Get(holdfast.New(holdfast.Config{Addresses: []string{"twin.invalid"}, Key: twin.Key, Transport: transport}))(t)
 	defer hf.Close()
 	sessions := web.New(hf, web.Config{})
-	requestState(t, sessions, guest, func(w http.ResponseWriter, r *http.Request) error {
-		var ctx context.Context
-		ctx, first.cancel = context.WithCancel(r.Context())
+	requestState(t, sessions, cookies, func(w http.ResponseWriter, r *http.Request) error {
+		ctx, stop := context.WithCancel(r.Context())
+		defer stop()
+		cancel = sync.OnceFunc(func() { stop(); then() })
+		if at == "" {
+			cancel()
+		}
 		_, _ = sessions.SignIn(w, r.WithContext(ctx), login)
 		return nil
 	})
-	second := hf.Session(tokenIn(logIn(t, cluster, guest, login)))
-	if data := string(must.Get(second.Get(t.Context()))(t).Data); data != `{"cart":1}` {
-		t.Errorf("the second login has the data %s", data)
+}
+
+func wantCart(t *testing.T, cluster *twin.Twin, cookies string) {
+	t.Helper()
+	hf := cluster.Client()
+	defer hf.Close()
+	if data := string(must.Get(hf.Session(tokenIn(cookies)).Get(t.Context()))(t).Data); data != `{"cart":1}` {
+		t.Errorf("the browser's session has the data %s", data)
+	}
+}
+
+var (
+	guestWithCart = holdfast.NewSession{Data: map[string]int{"cart": 1}}
+	loginWithCart = holdfast.NewSession{UserID: "ada", Carry: []string{"cart"}}
+)
+
+func TestSignIn_SecondClickCancelsFirstRequest(t *testing.T) {
+	for name, at := range map[string]string{"before": "", "at the claim": "PUT /api/items/", "at the login": "POST /api/sessions/create/"} {
+		t.Run(name, func(t *testing.T) {
+			synctest.Test(t, func(t *testing.T) {
+				cluster, began := twin.New(twin.Config{}), time.Now()
+				guest, second := logIn(t, cluster, "", guestWithCart), make(chan string, 1)
+				cancelLogin(t, cluster, guest, loginWithCart, at, func() {
+					go func() { second <- logIn(t, cluster, guest, loginWithCart) }()
+					synctest.Wait()
+				})
+				wantCart(t, cluster, <-second)
+				if waited := time.Since(began); waited > time.Second {
+					t.Errorf("the second login waited for %s", waited)
+				}
+				if late := logIn(t, cluster, guest, holdfast.NewSession{}); late != "" {
+					t.Errorf("a late request overwrites the login with the cookies %q", late)
+				}
+			})
+		})
+	}
+}
+
+// The browser can't get the cookie of a request that it has canceled.
+func TestSignIn_CanceledRequestKeepsGuestSession(t *testing.T) {
+	for name, c := range map[string]struct {
+		at          string
+		afterOthers bool // the item of an earlier login is still empty
+	}{
+		"before the login": {},
+		"at the claim":     {at: "PUT /api/items/"},
+		"while it waits":   {at: "GET /api/items/", afterOthers: true},
+	} {
+		t.Run(name, func(t *testing.T) {
+			synctest.Test(t, func(t *testing.T) {
+				cluster := twin.New(twin.Config{})
+				hf, guest := cluster.Client(), logIn(t, cluster, "", guestWithCart)
+				defer hf.Close()
+				if c.afterOthers {
+					name := fmt.Sprintf("%x", sha256.Sum256([]byte(tokenIn(guest))))
+					must.Get(hf.Items("holdfast.sign-ins").Set(t.Context(), name, nil, time.Minute))(t)
+				}
+				cancelLogin(t, cluster, guest, loginWithCart, c.at, func() {})
+				wantCart(t, cluster, guest)
+			})
+		})
 	}
 }
