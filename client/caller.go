@@ -212,9 +212,9 @@ func (c *caller) sentToken() string {
 
 // headerValue returns the credential, or "malformed" if a header cannot carry it. The cluster refuses "malformed". If
 // the credential were omitted instead, the request would run with the rights of the service key. The length is limited
-// because nodes accept only 32 KiB of headers in total.
+// to that of the longest login JWT, because nodes accept only 32 KiB of headers in total.
 func headerValue(credential string) string {
-	if len(credential) > 12<<10 || !printable(credential) {
+	if len(credential) > 16<<10 || !printable(credential) {
 		return "malformed"
 	}
 	return credential

@@ -327,6 +327,16 @@ func TestTransport_BoundsHeaderSize(t *testing.T) {
 	}
 }
 
+// Nodes accept login JWTs of 16 KiB, for users with many groups.
+func TestTransport_SendsLongestLoginJWT(t *testing.T) {
+	hf, script := open(t, fine)
+	jwt := strings.Repeat("a", 16<<10)
+	must.Get(hf.Login(jwt).List(t.Context()))(t)
+	if got := script.sent[0].Header.Get("Authorization"); got != "Bearer "+jwt {
+		t.Errorf("sent %.50s", got)
+	}
+}
+
 func TestTransport_RejectsMaintenancePage(t *testing.T) {
 	hf, _ := open(t, says(200, "text/html", "<html>We are back soon."))
 	_, got := hf.Items("shop").Get(t.Context(), "a")

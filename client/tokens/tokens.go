@@ -30,8 +30,8 @@ const (
 	tokenType = "holdfast+jwt"
 	// tolerance is how far the clocks of this machine and of a node may differ.
 	tolerance = 10 * time.Second
-	// maxTokenBytes is the maximum length of a short token.
-	maxTokenBytes = 4 << 10
+	// maxTokenBytes is the length of the longest token that nodes issue, which is one of forward authentication.
+	maxTokenBytes = 64 << 10
 )
 
 // ErrInvalid means that a token is not valid for this service. The caller needs a new one.

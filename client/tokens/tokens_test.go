@@ -2,13 +2,21 @@ package tokens
 
 import (
 	"context"
+	"crypto/ecdsa"
+	"crypto/elliptic"
+	"crypto/rand"
+	"encoding/base64"
 	"encoding/json"
 	"errors"
+	"fmt"
 	"os"
 	"reflect"
+	"strings"
 	"testing"
 	"testing/synctest"
 	"time"
+
+	"github.com/golang-jwt/jwt/v5"
 
 	"github.com/holdfastdb/holdfast/client/internal/must"
 )
@@ -115,4 +123,26 @@ func TestVerify_CachesKeysThroughOutages(t *testing.T) {
 		keys = json.RawMessage(`<html>`)
 		step(time.Minute, valid, errKeys, 10)
 	})
+}
+
+// Forward authentication puts a user's groups and claims into its JWTs, which nodes limit to 64 KiB.
+func TestVerify_AcceptsLongestTokenOfNodes(t *testing.T) {
+	all := readCases(t)
+	key := must.Get(ecdsa.GenerateKey(elliptic.P256(), rand.Reader))(t)
+	point, encode := must.Get(key.PublicKey.Bytes())(t), base64.RawURLEncoding.EncodeToString
+	verifier := all.verifier(func(context.Context) (json.RawMessage, error) {
+		return fmt.Appendf(nil, `{"keys":[{"kty":"EC","crv":"P-256","kid":"k","x":%q,"y":%q}]}`, encode(point[1:33]), encode(point[33:])), nil
+	})
+	sign := func(groupBytes int) string {
+		token := jwt.NewWithClaims(jwt.SigningMethodES256, jwt.MapClaims{
+			"iss": all.Issuer, "aud": all.Audience, "exp": all.Now + 300, "groups": []string{strings.Repeat("g", groupBytes)},
+		})
+		token.Header["typ"], token.Header["kid"] = tokenType, "k"
+		return must.Get(token.SignedString(key))(t)
+	}
+	room := (64<<10 - len(sign(0))) / 4 * 3
+	must.Get(verifier.Verify(t.Context(), sign(room)))(t)
+	if _, err := verifier.Verify(t.Context(), sign(room+3)); !errors.Is(err, ErrInvalid) {
+		t.Errorf("a longer token gets %v", err)
+	}
 }
