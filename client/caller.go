@@ -10,6 +10,8 @@ import (
 	"strconv"
 	"strings"
 	"sync"
+
+	"github.com/holdfastdb/holdfast/client/internal/secret"
 )
 
 // caller makes calls with one credential: a session token, a login JWT, or only the service key. With a token or a JWT,
@@ -19,11 +21,11 @@ import (
 type caller struct {
 	client   *Client
 	terms    terms // options that apply to all its calls
-	jwt      string
+	jwt      secret.Text
 	hasToken bool // whether the credential is a session token, even an empty one
 
 	mu    sync.Mutex
-	token string // a rotation replaces it
+	token secret.Text // a rotation replaces it
 	index string
 	seen  string // position in the event stream from which UserSession.Events starts
 }
@@ -35,7 +37,7 @@ func (c *Client) service(options []Option) *caller {
 // newHolder returns a caller whose credential is a session token. The token may be invalid.
 func (c *Client) newHolder(token string, options []Option) *caller {
 	holder := c.service(options)
-	holder.hasToken, holder.token, holder.index = true, token, holder.terms.index
+	holder.hasToken, holder.token, holder.index = true, secret.Hide(token), holder.terms.index
 	return holder
 }
 
@@ -144,7 +146,7 @@ func (c *caller) call(ctx context.Context, r *request, t terms) (*answer, error)
 	if err != nil {
 		return nil, err
 	}
-	if c.hasToken || c.jwt != "" {
+	if c.hasToken || c.jwt != nil {
 		c.saw(a.index())
 	}
 	// Every answer of a node has an index. An answer without one comes from something else, such as a load balancer, and
@@ -164,7 +166,7 @@ func (c *caller) call(ctx context.Context, r *request, t terms) (*answer, error)
 // missing setting.
 func (c *caller) refusal(a *answer) *Error {
 	err := answerError(a)
-	if a.status == http.StatusUnauthorized && c.client.key == "" && c.jwt == "" && !c.hasToken {
+	if a.status == http.StatusUnauthorized && c.client.key == nil && c.jwt == nil && !c.hasToken {
 		err.Code, err.Detail = CodeKeyInvalid, "HOLDFAST_KEY is not set, and this call needs a service key"
 	}
 	return err
@@ -182,8 +184,8 @@ func (c *caller) saw(index string) {
 // identify sets the headers with the credentials, and with the IP address and user agent from the option ForClient.
 func (c *caller) identify(header http.Header, t terms) {
 	token := c.sentToken()
-	if c.jwt == "" && c.client.key != "" {
-		header.Set("Authorization", "Bearer "+c.client.key)
+	if c.jwt == nil && c.client.key != nil {
+		header.Set("Authorization", "Bearer "+c.client.key.Reveal())
 		set(header, "Holdfast-Session", token)
 		set(header, "Holdfast-Authority", t.authority)
 		set(header, "Holdfast-Client-IP", t.ip)
@@ -191,8 +193,8 @@ func (c *caller) identify(header http.Header, t terms) {
 		return
 	}
 	switch {
-	case c.jwt != "":
-		header.Set("Authorization", "Bearer "+headerValue(c.jwt))
+	case c.jwt != nil:
+		header.Set("Authorization", "Bearer "+c.jwt.Reveal())
 	case c.hasToken:
 		header.Set("Authorization", "Session "+token)
 	}
@@ -207,7 +209,7 @@ func (c *caller) sentToken() string {
 	}
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	return headerValue(c.token)
+	return headerValue(c.token.Reveal())
 }
 
 // headerValue returns the credential, or "malformed" if a header cannot carry it. The cluster refuses "malformed". If
@@ -224,7 +226,7 @@ func headerValue(credential string) string {
 func (c *caller) setToken(token string) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	c.token = token
+	c.token = secret.Hide(token)
 }
 
 func set(header http.Header, name, value string) {

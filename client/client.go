@@ -14,6 +14,7 @@ import (
 	"time"
 
 	"github.com/holdfastdb/holdfast/client/internal/logouts"
+	"github.com/holdfastdb/holdfast/client/internal/secret"
 	"github.com/holdfastdb/holdfast/client/internal/servicekey"
 )
 
@@ -38,9 +39,10 @@ type Config struct {
 }
 
 // Client is a client of a Holdfast cluster. It is safe for concurrent use. Use one Client for the whole process.
+// Printing it shows no key or token.
 type Client struct {
 	transport *transport
-	key       string
+	key       secret.Text
 	written   writeIndexes
 	reads     readCache
 	logouts   logouts.Log
@@ -50,7 +52,7 @@ type Client struct {
 }
 
 func init() {
-	servicekey.Of = func(client any) string { return client.(*Client).key }
+	servicekey.Of = func(client any) string { return client.(*Client).key.Reveal() }
 	logouts.Of = func(items any) *logouts.Log { return &items.(*Items).caller.client.logouts }
 }
 
@@ -67,10 +69,11 @@ func New(config Config) (*Client, error) {
 	if err != nil {
 		return nil, err
 	}
-	c := &Client{key: pastedKey(cmp.Or(config.Key, os.Getenv("HOLDFAST_KEY")))}
-	if c.key != "" && (!strings.HasPrefix(c.key, "hfk_") && !strings.HasPrefix(c.key, "hfo_") || !printable(c.key)) {
+	key := pastedKey(cmp.Or(config.Key, os.Getenv("HOLDFAST_KEY")))
+	if key != "" && (!strings.HasPrefix(key, "hfk_") && !strings.HasPrefix(key, "hfo_") || !printable(key)) {
 		return nil, errors.New("holdfast: the key must begin with hfk_: create one with holdfast keys create")
 	}
+	c := &Client{key: secret.Hide(key)}
 	sender := config.Transport
 	if sender == nil {
 		c.own = newHTTPTransport(config.TLS)

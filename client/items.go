@@ -25,7 +25,7 @@ type Items struct {
 // Items returns the items of a namespace. Its name consists of letters, digits, ".", "_" and "-". If the client has no
 // service key, Items logs a warning. It returns no error, because programs may be built or tested without a key.
 func (c *Client) Items(namespace string, options ...Option) *Items {
-	if c.key == "" {
+	if c.key == nil {
 		c.keyless.Do(func() { slog.Warn("HOLDFAST_KEY is not set: without a service key, nobody can log in") })
 	}
 	return &Items{c.service(options), "/api/items/" + url.PathEscape(namespace) + "/"}

@@ -6,6 +6,8 @@ import (
 	"strconv"
 	"strings"
 	"time"
+
+	"github.com/holdfastdb/holdfast/client/internal/secret"
 )
 
 // Option is an option of a call. Options given to Session, User, ByID or Login apply to all calls of the returned
@@ -33,7 +35,7 @@ type terms struct {
 	keepCurrent bool
 	waitAll     bool
 	rotate      bool
-	replaces    string
+	replaces    secret.Text
 	lenient     bool
 	force       string // "true" or ""
 	dryRun      string // "true" or ""
@@ -181,7 +183,7 @@ func Rotate() Option {
 
 // Replaces makes Client.Create end the browser's previous session, to which this token belongs.
 func Replaces(token string) Option {
-	return func(t *terms) { t.replaces = token }
+	return func(t *terms) { t.replaces = secret.Hide(token) }
 }
 
 // Lenient makes Client.Create and UserSession.Impersonate leave out WritableKeys instead of failing while the cluster

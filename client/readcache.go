@@ -2,6 +2,7 @@ package holdfast
 
 import (
 	"context"
+	"crypto/sha256"
 	"sync"
 	"time"
 )
@@ -25,7 +26,10 @@ type readCache struct {
 
 // cacheKey identifies a read. It includes the address and the user agent from ForClient, because the cluster may refuse
 // the same token from another device.
-type cacheKey struct{ token, ip, agent string }
+type cacheKey struct {
+	token     [sha256.Size]byte
+	ip, agent string
+}
 
 // cachedSession is a session with the index at which it was read.
 type cachedSession struct {
@@ -58,9 +62,7 @@ func (r *readCache) find(who cacheKey) (cachedSession, bool) {
 // recent returns the session from the cache if the cached one is new enough for the options of the call. Otherwise it reads
 // the session from a node.
 func (s *UserSession) recent(ctx context.Context, t terms) (*Session, error) {
-	s.caller.mu.Lock()
-	who := cacheKey{s.caller.token, t.ip, t.agent}
-	s.caller.mu.Unlock()
+	who := cacheKey{s.tokenHash(), t.ip, t.agent}
 	kept := &s.caller.client.reads
 	asked := time.Now()
 	if found, ok := kept.find(who); ok {

@@ -2,10 +2,13 @@ package holdfast
 
 import (
 	"context"
+	"crypto/sha256"
 	"errors"
 	"maps"
 	"sync"
 	"time"
+
+	"github.com/holdfastdb/holdfast/client/internal/secret"
 )
 
 const (
@@ -20,19 +23,19 @@ type TokenSource struct {
 	request TokenRequest
 
 	mu     sync.Mutex
-	tokens map[string]*sourceToken // by session token
+	tokens map[[sha256.Size]byte]*sourceToken // by the hash of the session token
 }
 
 // sourceToken is a short token in memory. Its times have a monotonic clock, so a wrong clock does no harm.
 type sourceToken struct {
-	text             string
+	text             secret.Text
 	index            string // log index of the state that the token shows
 	renewAt, expires time.Time
 }
 
 // NewTokenSource returns a source of short tokens with this audience, lifetime and claims.
 func NewTokenSource(r TokenRequest) *TokenSource {
-	return &TokenSource{request: r, tokens: make(map[string]*sourceToken)}
+	return &TokenSource{request: r, tokens: make(map[[sha256.Size]byte]*sourceToken)}
 }
 
 // Token returns a short token for a session. After a change of the session by this process or this browser, it is a new
@@ -40,10 +43,10 @@ func NewTokenSource(r TokenRequest) *TokenSource {
 // ErrSessionInvalid.
 func (s *TokenSource) Token(ctx context.Context, session *UserSession) (string, error) {
 	c := session.caller
-	key := c.sentToken()
+	key := session.tokenHash()
 	known, renew := s.find(key, later(c.terms.index, c.client.written.about(session.subject())))
 	if !renew {
-		return known.text, nil
+		return known.text.Reveal(), nil
 	}
 	if known != nil {
 		var cancel context.CancelFunc
@@ -57,18 +60,18 @@ func (s *TokenSource) Token(ctx context.Context, session *UserSession) (string, 
 		s.forget(key)
 		return "", err
 	case err != nil && known != nil:
-		return known.text, nil
+		return known.text.Reveal(), nil
 	case err != nil:
 		return "", err
 	}
 	lifetime := time.Duration(token.ExpiresIn) * time.Second
-	s.keep(key, &sourceToken{token.Token, index, asked.Add(lifetime * 2 / 3), asked.Add(lifetime)})
+	s.keep(key, &sourceToken{secret.Hide(token.Token), index, asked.Add(lifetime * 2 / 3), asked.Add(lifetime)})
 	return token.Token, nil
 }
 
 // find returns the session's token, or nil if there is none that is still valid, and whether the caller has to renew it.
 // While one caller renews a token, the others continue to use it.
-func (s *TokenSource) find(key, index string) (known *sourceToken, renew bool) {
+func (s *TokenSource) find(key [sha256.Size]byte, index string) (known *sourceToken, renew bool) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	now, found := time.Now(), s.tokens[key]
@@ -85,12 +88,12 @@ func (s *TokenSource) find(key, index string) (known *sourceToken, renew bool) {
 	return found, true
 }
 
-func (s *TokenSource) keep(key string, token *sourceToken) {
+func (s *TokenSource) keep(key [sha256.Size]byte, token *sourceToken) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	if len(s.tokens) >= maxSourceTokens {
 		now := time.Now()
-		maps.DeleteFunc(s.tokens, func(_ string, each *sourceToken) bool { return !now.Before(each.expires) })
+		maps.DeleteFunc(s.tokens, func(_ [sha256.Size]byte, each *sourceToken) bool { return !now.Before(each.expires) })
 		if len(s.tokens) > maxSourceTokens/2 {
 			clear(s.tokens) // otherwise each new token would search all of them for expired ones
 		}
@@ -98,7 +101,7 @@ func (s *TokenSource) keep(key string, token *sourceToken) {
 	s.tokens[key] = token
 }
 
-func (s *TokenSource) forget(key string) {
+func (s *TokenSource) forget(key [sha256.Size]byte) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	delete(s.tokens, key)

@@ -208,12 +208,12 @@ func (t *transport) send(ctx context.Context, node *node, r *request, body io.Re
 // explain converts the network error of a request to an *Error that names the node. If ctx has ended, the error is a
 // timeout.
 func explain(ctx context.Context, node *node, err error) *Error {
-	if ctx.Err() != nil {
-		return &Error{Code: CodeTimeout, Detail: node.url + " did not respond in time", cause: err}
-	}
-	var outer *url.Error // unwrap it, because it repeats the whole address
+	var outer *url.Error // unwrap it, because it has the whole URL, with the key of an item
 	if errors.As(err, &outer) {
 		err = outer.Err
+	}
+	if ctx.Err() != nil {
+		return &Error{Code: CodeTimeout, Detail: node.url + " did not respond in time", cause: err}
 	}
 	detail := fmt.Sprintf("%s cannot be reached (%v): check the address, and that the node runs", node.url, err)
 	return &Error{Code: CodeUnreachable, Detail: detail, cause: err}

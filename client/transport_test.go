@@ -280,6 +280,23 @@ func TestTransport_ErrorsContainNoSecrets(t *testing.T) {
 	})
 }
 
+// Error trackers report each error of a chain. An application may use a token as an item's key, although it shouldn't.
+func TestTransport_TimeoutOmitsURL(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		hf, _ := open(t, func() (*http.Response, error) {
+			time.Sleep(time.Minute)
+			return nil, context.DeadlineExceeded
+		})
+		_, err := hf.Items("resets").Get(t.Context(), "the-secret")
+		wantError(t, err, context.DeadlineExceeded)
+		for ; err != nil; err = errors.Unwrap(err) {
+			if strings.Contains(err.Error(), "the-secret") {
+				t.Errorf("got %v", err)
+			}
+		}
+	})
+}
+
 func TestTransport_RejectsInvalidHeaderValue(t *testing.T) {
 	hf, script := open(t, fine)
 	_, err := hf.Session(someToken).Update(t.Context(), object{}, holdfast.IdempotencyKey("a\nb"))

@@ -6,6 +6,8 @@ import (
 	"net/http"
 	"slices"
 	"time"
+
+	"github.com/holdfastdb/holdfast/client/internal/secret"
 )
 
 // User has the calls for all sessions of a user. Services use it when they have no session token, for example in a
@@ -61,7 +63,7 @@ type Login struct{ caller *caller }
 // Login returns the calls that a login JWT permits. They need no service key.
 func (c *Client) Login(jwt string, options ...Option) *Login {
 	login := c.service(options)
-	login.jwt, login.index = headerValue(jwt), login.terms.index
+	login.jwt, login.index = secret.Hide(headerValue(jwt)), login.terms.index
 	return &Login{login}
 }
 
@@ -83,14 +85,14 @@ func (l *Login) RevokeAll(ctx context.Context, options ...Option) (*Revoked, err
 // Create creates a session for a user, or an anonymous one. It needs a service key.
 func (c *Client) Create(ctx context.Context, session NewSession, options ...Option) (*Created, error) {
 	t := terms{}.with(options)
-	if t.replaces != "" {
+	if t.replaces != nil {
 		created, err := (&caller{client: c, terms: t, hasToken: true, token: t.replaces}).create(ctx, session, nil)
 		if !errors.Is(err, ErrForbidden) {
 			return created, err
 		}
 		// The old session belongs to another user, and the cluster refuses to replace it by the new one. End it with a
 		// separate call.
-		if err := c.Session(t.replaces, options...).Revoke(ctx); err != nil {
+		if err := c.Session(t.replaces.Reveal(), options...).Revoke(ctx); err != nil {
 			return nil, err
 		}
 	}

@@ -2,6 +2,7 @@ package holdfast
 
 import (
 	"context"
+	"crypto/sha256"
 	"net/http"
 	"strings"
 )
@@ -34,6 +35,11 @@ func (s *UserSession) Index() string {
 // subject returns the session id in the token "hfs_<id>.<secret>".
 func (s *UserSession) subject() string {
 	return sessionID(s.caller.sentToken())
+}
+
+// tokenHash stands for the token in the keys of maps, which fmt would print.
+func (s *UserSession) tokenHash() [sha256.Size]byte {
+	return sha256.Sum256([]byte(s.caller.sentToken()))
 }
 
 func sessionID(token string) string {

@@ -1,21 +1,32 @@
 package holdfast_test
 
 import (
+	"encoding/base64"
+	"encoding/json"
 	"errors"
 	"fmt"
 	"log/slog"
 	"net/http"
+	"net/http/httptest"
 	"os"
 	"os/exec"
+	"reflect"
 	"strings"
 	"sync"
 	"testing"
 	"testing/synctest"
 	"time"
 
+	"github.com/gorilla/sessions"
+
 	holdfast "github.com/holdfastdb/holdfast/client"
+	"github.com/holdfastdb/holdfast/client/gorillastore"
 	"github.com/holdfastdb/holdfast/client/internal/must"
+	"github.com/holdfastdb/holdfast/client/scsstore"
+	"github.com/holdfastdb/holdfast/client/tokens"
+	"github.com/holdfastdb/holdfast/client/twin"
 	"github.com/holdfastdb/holdfast/client/web"
+	"github.com/holdfastdb/holdfast/client/webhooks"
 )
 
 // logLines collects log lines. It is safe for concurrent use.
@@ -154,6 +165,67 @@ func TestTransport_UsesProxyOnlyForHTTPS(t *testing.T) {
 		request := must.Get(http.NewRequest(http.MethodGet, address, nil))(t)
 		if got := fmt.Sprint(must.Get(holdfast.Proxy(request))(t)); got != want {
 			t.Errorf("%s goes through %s, want %s", address, got, want)
+		}
+	}
+}
+
+// printed returns what fmt, slog, and encoding/json make of a pointer and of its target, also in fields of other values.
+func printed(pointer any) string {
+	type holder struct{ Exported, unexported any }
+	var out strings.Builder
+	for _, bare := range []any{pointer, reflect.ValueOf(pointer).Elem().Interface()} {
+		for _, value := range []any{bare, holder{bare, bare}} {
+			for _, verb := range []string{"%v", "%+v", "%#v", "%s", "%q"} {
+				fmt.Fprintf(&out, verb, value)
+			}
+			slog.New(slog.NewTextHandler(&out, nil)).Info("", "value", value)
+			slog.New(slog.NewJSONHandler(&out, nil)).Info("", "value", value)
+			fmt.Fprint(&out, json.NewEncoder(&out).Encode(value))
+		}
+	}
+	return out.String()
+}
+
+func TestPrinting_ShowsNoSecrets(t *testing.T) {
+	ctx, hf := t.Context(), twin.New(twin.Config{}).Client()
+	defer hf.Close()
+	token := must.Get(hf.Create(ctx, holdfast.NewSession{UserID: "ada"}))(t).Token
+	session := hf.Session(token)
+	must.Get(session.Get(ctx, holdfast.MaxAge(time.Second)))(t)
+	source := holdfast.NewTokenSource(holdfast.TokenRequest{Audience: "orders"})
+	short := must.Get(source.Token(ctx, session))(t)
+	_, rejection := hf.Session(token + "x").Get(ctx)
+
+	scs := scsstore.New(hf.Items("scs"))
+	must.Do(t, scs.Commit("scs-token", []byte("x"), time.Now().Add(time.Hour)))
+
+	// A request that deletes a login that has already ended gets its next ID from the store.
+	gorilla, request := gorillastore.New(hf.Items("gorilla")), httptest.NewRequest("GET", "/", nil)
+	gorilla.LinkSessions, gorilla.Owner = true, func(s *sessions.Session) string { return s.Values["user"].(string) }
+	login := must.Get(gorilla.New(request, "session"))(t)
+	login.Values["user"] = "bob"
+	must.Do(t, gorilla.Save(request, httptest.NewRecorder(), login))
+	ended := login.ID
+	must.Get(hf.User("bob").RevokeAll(ctx))(t)
+	for _, maxAge := range []int{-1, 60} {
+		login.Options.MaxAge = maxAge
+		must.Do(t, gorilla.Save(request, httptest.NewRecorder(), login))
+		login.Values["user"] = "eve"
+	}
+
+	hookKey := []byte("the key of the webhook")
+	receiver := must.Get(webhooks.New("whsec_" + base64.StdEncoding.EncodeToString(hookKey)))(t)
+
+	secrets := []string{twin.Key, token, short, "login-jwt", "scs-token", ended, login.ID, string(hookKey), fmt.Sprint(hookKey)}
+	for _, value := range []any{
+		hf, session, session.Device("1"), hf.Login("login-jwt", holdfast.Replaces(token)), hf.User("ada"), hf.Items("shop"), hf.Cluster(),
+		source, rejection, scs, gorilla, receiver, web.New(hf, web.Config{}), tokens.New(hf, tokens.Config{Audience: "orders"}),
+	} {
+		text := printed(value)
+		for _, secret := range secrets {
+			if strings.Contains(text, secret) {
+				t.Errorf("%T shows %s", value, secret)
+			}
 		}
 	}
 }

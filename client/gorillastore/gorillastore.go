@@ -31,6 +31,7 @@ import (
 	holdfast "github.com/holdfastdb/holdfast/client"
 	"github.com/holdfastdb/holdfast/client/internal/logins"
 	"github.com/holdfastdb/holdfast/client/internal/recent"
+	"github.com/holdfastdb/holdfast/client/internal/secret"
 )
 
 // longest is the maximum lifetime of an item in seconds: 400 days, like that of a cookie.
@@ -63,7 +64,7 @@ type Store struct {
 // deletion records that Save has deleted a session, whose request may save it again.
 type deletion struct {
 	session weak.Pointer[sessions.Session] // tells it from a later session at the same address
-	next    string                         // see Store.delete
+	next    secret.Text                    // see Store.delete
 }
 
 // New returns a store that keeps sessions in a namespace of items. Nothing else should use this namespace.
@@ -126,7 +127,7 @@ func (s *Store) Save(r *http.Request, w http.ResponseWriter, session *sessions.S
 		if err != nil {
 			return err
 		}
-		s.deleted.Set(handle(session), deletion{weak.Make(session), next})
+		s.deleted.Set(handle(session), deletion{weak.Make(session), secret.Hide(next)})
 		http.SetCookie(w, sessions.NewCookie(session.Name(), "", session.Options))
 		return nil
 	}
@@ -175,13 +176,13 @@ func (s *Store) Save(r *http.Request, w http.ResponseWriter, session *sessions.S
 }
 
 // handle identifies one request's copy of a session.
-func handle(session *sessions.Session) string { return fmt.Sprintf("%p %s", session, session.ID) }
+func handle(session *sessions.Session) string { return fmt.Sprintf("%p %s", session, key(session.ID)) }
 
 // currentID returns the id under which a session continues, or "" if it needs a new one. A deleted session keeps its field ID, which the
 // application may still need.
 func (s *Store) currentID(session *sessions.Session) string {
 	if d := s.deleted.Get(handle(session)); d.session.Value() == session {
-		return d.next
+		return d.next.Reveal()
 	}
 	return session.ID
 }

@@ -60,7 +60,9 @@ type Event struct {
 }
 
 // Receiver checks the webhooks that are signed with one secret. It is safe for concurrent use.
-type Receiver struct{ signed *standardwebhooks.Webhook }
+type Receiver struct {
+	verify func(body []byte, header http.Header) error // fmt can't print the secret inside a function
+}
 
 // New returns a receiver for the secret "whsec_…" that "holdfast webhooks create" has printed. Default:
 // HOLDFAST_WEBHOOK_SECRET.
@@ -70,7 +72,7 @@ func New(secret string) (*Receiver, error) {
 	if err != nil || !strings.HasPrefix(secret, "whsec_") { // the error may quote the secret
 		return nil, errors.New("webhooks: set HOLDFAST_WEBHOOK_SECRET to the secret whsec_… of the webhook")
 	}
-	return &Receiver{signed}, nil
+	return &Receiver{signed.Verify}, nil
 }
 
 // Read checks the signature of a request and returns its event. It needs the body as it was sent. If the request is no
@@ -83,7 +85,7 @@ func (r *Receiver) Read(request *http.Request) (*Event, error) {
 	if len(body) > maxBodyBytes {
 		return nil, fmt.Errorf("%w: it is longer than %d bytes", ErrInvalid, maxBodyBytes)
 	}
-	if err := r.signed.Verify(body, request.Header); err != nil {
+	if err := r.verify(body, request.Header); err != nil {
 		return nil, fmt.Errorf("%w: %w", ErrInvalid, err)
 	}
 	var read struct {
