@@ -79,6 +79,8 @@ func wantError(t *testing.T, err, want error) {
 	}
 }
 
+func errorOf[T any](_ T, err error) error { return err }
+
 func wantData(t *testing.T, s *holdfast.Session, want string) {
 	t.Helper()
 	if got := strings.ReplaceAll(string(s.Data), " ", ""); got != want {
@@ -292,6 +294,23 @@ func absentUserContract(t *testing.T, s subject) {
 		if revoked := must.Get(s.hf.User(user).RevokeAll(ctx))(t); revoked.Count != 1 {
 			t.Errorf("got %+v", revoked)
 		}
+	})
+	t.Run("is nobody if the ID or the owner is empty", func(t *testing.T) {
+		guest, nobody, items := s.logIn(t, "", nil), s.hf.User(""), s.hf.Items("nobody")
+		for name, err := range map[string]error{
+			"List":        errorOf(nobody.List(ctx)),
+			"History":     errorOf(nobody.History(ctx)),
+			"Update":      errorOf(nobody.Update(ctx, object{"plan": "pro"})),
+			"RevokeAll":   errorOf(nobody.RevokeAll(ctx)),
+			"Impersonate": errorOf(s.logIn(t, somebody(), nil).Impersonate(ctx, holdfast.Impersonation{Reason: "support"})),
+			"Keys":        errorOf(items.Keys(ctx, holdfast.Owner(""))),
+			"DeleteOwned": errorOf(items.DeleteOwned(ctx, "")),
+		} {
+			if !errors.Is(err, &holdfast.Error{Code: holdfast.CodeInvalidRequest}) {
+				t.Errorf("%s returns %v", name, err)
+			}
+		}
+		wantData(t, must.Get(guest.Get(ctx))(t), `{}`)
 	})
 	t.Run("is logged out by the identity provider", func(t *testing.T) {
 		user := somebody()

@@ -224,6 +224,9 @@ func (i *Items) Increment(ctx context.Context, key string, by int64, ttl time.Du
 // Keys returns a page of the keys of all items. With the option Owner, it returns only the keys of this owner's items.
 func (i *Items) Keys(ctx context.Context, options ...Option) (*ItemPage, error) {
 	t := i.caller.terms.with(options)
+	if t.hasOwner && t.owner == "" {
+		return nil, &Error{Code: CodeInvalidRequest, Detail: "the option Owner is empty: omit it to list all keys"}
+	}
 	return decode[ItemPage](i.caller.read(ctx, "", t.page(i.path, "cursor", "owner", t.owner), t))
 }
 

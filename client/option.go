@@ -28,6 +28,7 @@ type terms struct {
 	absent      bool
 	contentType string
 	owner       string
+	hasOwner    bool // even an empty one
 	linked      bool
 	profile     string // the fields email and name of Holdfast-Login
 	limit       int
@@ -115,7 +116,7 @@ func IfVersion(version uint64) Option {
 }
 
 // IfMatch changes an item only if the item has this ETag. IfMatch("*") changes an item only if it exists. If the
-// condition does not hold, the call returns ErrVersionConflict.
+// condition does not hold, the call returns ErrVersionConflict. An empty ETag sets no condition.
 func IfMatch(etag string) Option {
 	return func(t *terms) { t.match = etag }
 }
@@ -131,9 +132,9 @@ func ContentType(media string) Option {
 }
 
 // Owner sets the owner of the item that Set stores or Increment creates. As an option of Keys, it selects the items of
-// this owner.
+// this owner, who must not be empty.
 func Owner(owner string) Option {
-	return func(t *terms) { t.owner = validText(owner) }
+	return func(t *terms) { t.owner, t.hasOwner = validText(owner), true }
 }
 
 // LinkSession makes Set link an item with an Owner to a session of that user. Whatever ends one then ends the other.

@@ -332,6 +332,17 @@ func TestConfig_AcceptsIPv6Zone(t *testing.T) {
 	}
 }
 
+// Nodes would see no filter, and return everything that the key can reach.
+func TestTransport_SendsNoListForEmptyUserOrOwner(t *testing.T) {
+	hf, script := open(t, fine)
+	invalid := &holdfast.Error{Code: holdfast.CodeInvalidRequest}
+	wantError(t, errorOf(hf.User("").List(t.Context())), invalid)
+	wantError(t, errorOf(hf.Items("shop").Keys(t.Context(), holdfast.Owner(""))), invalid)
+	if len(script.sent) != 0 {
+		t.Errorf("%d requests", len(script.sent))
+	}
+}
+
 func TestTransport_BoundsHeaderSize(t *testing.T) {
 	hf, sent := open(t, fine)
 	much := strings.Repeat("0", 1_000_000)

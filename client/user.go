@@ -17,13 +17,16 @@ type User struct {
 	id     string
 }
 
-// User returns the calls for a user's sessions. They need a service key.
+// User returns the calls for a user's sessions. They need a service key, and fail if the id is empty.
 func (c *Client) User(id string, options ...Option) *User {
 	return &User{c.service(options), id}
 }
 
 // List returns the user's sessions.
 func (u *User) List(ctx context.Context, options ...Option) (*SessionPage, error) {
+	if u.id == "" { // a tenant key would get the sessions of all users
+		return nil, &Error{Code: CodeInvalidRequest, Detail: "the user ID is empty: check that the user is logged in"}
+	}
 	return u.caller.list(ctx, u.id, options)
 }
 

@@ -123,7 +123,7 @@ func (c *call) selectSessions(userID string) (user string, all []*session, curre
 			user = current.UserID
 		}
 	default:
-		user, err = userID, c.needService()
+		user, err = userID, cmp.Or(c.needService(), needUser(userID))
 	}
 	if err == nil && userID != "" && userID != user {
 		err = refuse(http.StatusForbidden, holdfast.CodeForbidden, "the sessions of other users need a service key without Holdfast-Session")
@@ -135,6 +135,14 @@ func (c *call) selectSessions(userID string) (user string, all []*session, curre
 		return "", []*session{current}, current, nil
 	}
 	return user, c.twin.sessions.of(user), current, nil
+}
+
+// needUser returns an error if a call with only a service key names no user.
+func needUser(id string) error {
+	if id == "" {
+		return invalid("user_id is missing")
+	}
+	return nil
 }
 
 // of returns the live sessions of a user.

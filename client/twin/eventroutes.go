@@ -1,6 +1,7 @@
 package twin
 
 import (
+	"cmp"
 	"encoding/json"
 	"fmt"
 	"net/http"
@@ -52,7 +53,7 @@ func (c *call) allEvents() (reply, error) {
 }
 
 func (c *call) history() (reply, error) {
-	if err := c.needService(); err != nil {
+	if err := cmp.Or(c.needService(), needUser(c.FormValue("user_id"))); err != nil {
 		return reply{}, err
 	}
 	var shown holdfast.UserHistory

@@ -1,6 +1,7 @@
 package twin
 
 import (
+	"cmp"
 	"net/http"
 	"net/url"
 	"slices"
@@ -166,7 +167,7 @@ func (c *call) patch(one, current *session) (reply, error) {
 }
 
 func (c *call) patchUser() (reply, error) {
-	if err := c.needService(); err != nil {
+	if err := cmp.Or(c.needService(), needUser(c.FormValue("user_id"))); err != nil {
 		return reply{}, err
 	}
 	var patch map[string]any
