@@ -234,10 +234,14 @@ func (i *Items) Keys(ctx context.Context, options ...Option) (*ItemPage, error) 
 func (i *Items) DeleteOwned(ctx context.Context, owner string, options ...Option) (int, error) {
 	i.caller.client.logouts.Note(ctx, owner)
 	w := writeRequest{method: http.MethodDelete, path: i.path + "?owner=" + url.QueryEscape(validText(owner))}
-	deleted, err := decode[struct{ Deleted int }](i.caller.write(ctx, w, nil, i.caller.terms.with(options)))
+	deleted, err := decode[struct {
+		Deleted int
+		Missing []string
+	}](i.caller.write(ctx, w, nil, i.caller.terms.with(options)))
 	if err != nil {
 		return 0, err
 	}
+	warnUnconfirmed(ctx, deleted.Missing)
 	return deleted.Deleted, nil
 }
 

@@ -134,7 +134,7 @@ type Revoked struct {
 	Count     int      `json:"revoked"`
 	Index     string   `json:"-"`          // index of the write; a read with WithIndex(Index) includes the write
 	AppliedOn []string `json:"applied_on"` // with WaitAll: the members that have applied the write
-	Missing   []string `json:"missing"`    // with WaitAll: the members that are down or refuse reads
+	Missing   []string `json:"missing"`    // the members that may still accept the sessions; with WaitAll, also those that are down
 }
 
 // Updated is the result of one patch for all sessions of a user.

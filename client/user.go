@@ -3,6 +3,7 @@ package holdfast
 import (
 	"context"
 	"errors"
+	"log/slog"
 	"net/http"
 	"slices"
 	"time"
@@ -158,8 +159,19 @@ func (c *caller) revokeAll(ctx context.Context, user string, options []Option) (
 	}
 	a, err := c.writeJSON(ctx, writeRequest{method: http.MethodPost, path: query(sessionsPath+"invalidate-all/", "wait", wait)}, body, t)
 	revoked, err := decode[Revoked](a, err)
-	if err == nil {
-		revoked.Index = a.index()
+	if err != nil {
+		return nil, err
 	}
-	return revoked, err
+	if !t.waitAll { // that option also lists the nodes that are known to accept no session
+		warnUnconfirmed(ctx, revoked.Missing)
+	}
+	revoked.Index = a.index()
+	return revoked, nil
+}
+
+// warnUnconfirmed logs the nodes that haven't confirmed a "log out everywhere". An error would suggest that the sessions haven't ended.
+func warnUnconfirmed(ctx context.Context, nodes []string) {
+	if len(nodes) > 0 {
+		slog.WarnContext(ctx, "the user is logged out, but some nodes may accept the sessions for a few more seconds", "nodes", nodes)
+	}
 }

@@ -169,6 +169,19 @@ func TestTransport_UsesProxyOnlyForHTTPS(t *testing.T) {
 	}
 }
 
+func TestWarnings_NameUnconfirmedNodes(t *testing.T) {
+	log := logged(t)
+	for missing, warnings := range map[string]int{``: 0, `,"missing":["n3"]`: 2} {
+		hf, _ := open(t, says(200, "application/json", `{"revoked":1,"deleted":1`+missing+`}`, "Holdfast-Index", strings.Repeat("a", 16)+".7"))
+		revoked := must.Get(hf.Session(someToken).RevokeAll(t.Context()))(t)
+		must.Get(hf.Items("shop").DeleteOwned(t.Context(), "ada"))(t)
+		must.Get(hf.User("ada").RevokeAll(t.Context(), holdfast.WaitAll()))(t) // also lists nodes that are known to be down
+		if got := log(); strings.Count(got, "WARN") != warnings || strings.Count(got, "n3") != warnings || len(revoked.Missing) != warnings/2 {
+			t.Errorf("with %s: returned %+v, and logged %s", missing, revoked, got)
+		}
+	}
+}
+
 // printed returns what fmt, slog, and encoding/json make of a pointer and of its target, also in fields of other values.
 func printed(pointer any) string {
 	type holder struct{ Exported, unexported any }
