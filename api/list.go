@@ -147,12 +147,29 @@ func searchRequest(c *request.Call, req *session.List) error {
 	if err := readFilters(c, req); err != nil {
 		return err
 	}
-	listsAll := req.UserID == "" && req.TenantID == "" && req.Profile.IsZero()
-	if c.Caller.Key.Role == auth.RoleService && session.TenantOf(c.Caller.Key.Tenant) == "" && listsAll {
+	if req.UserID != "" || !req.Profile.IsZero() {
+		return nil // empty parameters, such as the blank fields of a form, can't add other people
+	}
+	if c.Caller.Key.Role == auth.RoleService && session.TenantOf(c.Caller.Key.Tenant) == "" && req.TenantID == "" {
 		return session.ErrInvalidRequest.With("a service key without Holdfast-Session needs ?user_id=, ?tenant_id=, ?email=, or ?name=; " +
 			"support and operator keys also list the sessions of all users")
 	}
-	return nil
+	for _, name := range []string{"user_id", "address", "device", "label"} {
+		if _, err := c.Filter(name, "give it a value, or leave it out"); err != nil {
+			return err
+		}
+	}
+	_, err := tenantFilter(c)
+	return err
+}
+
+// tenantFilter reads ?tenant_id=, which may be empty only if the key's own limit takes its place.
+func tenantFilter(c *request.Call) (string, error) {
+	if c.Caller.Key.Tenant == "" {
+		return c.Filter("tenant_id", "give it a value, or leave it out")
+	}
+	tenant, _, err := c.Query("tenant_id")
+	return tenant, err
 }
 
 // readFilters reads the query parameters that select sessions by their user's profile or their device.

@@ -57,6 +57,42 @@ func TestList_FiltersByDevice(t *testing.T) {
 	}
 }
 
+// An unset variable, such as a guest's user ID, must not select other people's sessions.
+func TestList_EmptyFilterWidensNothing(t *testing.T) {
+	n := newTenantNode(t)
+	n.Login(`{"user_id":"u2","tenant_id":"acme","email":"kim@example.com","name":"kim"}`)
+	keys := map[string]string{"service": n.Service, "tenant": n.key, "operator": n.Operator}
+	for role, key := range keys {
+		for _, query := range []string{
+			"user_id=", "user_id", "userId=", "user_id=&tenant_id=acme", "user_id=&search=u", "user_id=&email=",
+			"tenant_id=acme&address=", "tenant_id=acme&device=", "tenant_id=acme&label=",
+		} {
+			if a := n.Do("GET", "/api/sessions/?"+query, "", Bearer(key)); a.Status != 400 {
+				t.Errorf("%s key, %s: status %d", role, query, a.Status)
+			}
+		}
+		for _, person := range []string{"email=kim@example.com&user_id=", "name=kim&user_id=", "user_id=u2"} {
+			a := n.Do("GET", "/api/sessions/?tenant_id=&address=&device=&label=&"+person, "", Bearer(key)).Want(200)
+			if found := a.Get("sessions").([]any); len(found) != 1 {
+				t.Errorf("%s key, %s: %d sessions", role, person, len(found))
+			}
+		}
+	}
+	for _, path := range []string{"/api/sessions/?tenant_id=", "/api/users/?tenant_id="} {
+		n.Do("GET", path, "", Bearer(n.Operator)).WantCode(400, "invalid_request")
+		n.Do("GET", path, "", Bearer(n.key)).Want(200) // the key selects the tenant
+	}
+	for _, path := range []string{
+		"/api/items/acme/?owner=", "/api/history/?user_id=", "/api/history/?user_id=u1&session_id=",
+		"/api/events/?user_id=", "/api/events/?session_id=", "/api/events/?type=",
+	} {
+		n.Do("GET", path, "", Bearer(n.key)).WantCode(400, "invalid_request")
+	}
+	n.Do("GET", "/api/sessions/", "", Bearer(n.key), "Holdfast-Session: ").WantCode(401, "session_invalid")
+	n.Do("GET", "/api/sessions/?user_id=", "", Bearer(n.key), Beside(n.own.token)).Want(200)
+	n.Do("GET", "/api/sessions/", "", Bearer(n.key)).Want(200)
+}
+
 func TestList_FindsByEmailAndName(t *testing.T) {
 	n := NewNode(t, nil)
 	n.Login(`{"user_id":"u1","email":"Kim+a@example.com","name":"kim"}`)

@@ -21,7 +21,7 @@ func (s *Server) listUsers(c *request.Call) error {
 	if req.Whole, err = c.Flag("whole"); err != nil {
 		return err
 	}
-	if req.TenantID, _, err = c.Query("tenant_id"); err != nil {
+	if req.TenantID, err = tenantFilter(c); err != nil {
 		return err
 	}
 	if req.TenantID, err = c.Caller.KeyAccess().Tenant(req.TenantID); err != nil {

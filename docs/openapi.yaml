@@ -878,10 +878,13 @@ paths:
         - A session token or a login JWT lists its own user's sessions. Another `user_id`, or any `tenant_id`, gets 403. An anonymous
           session lists only itself.
         - A service key without `Holdfast-Session` needs `user_id`, `tenant_id`, `email`, or `name`.
-        - A support or operator key without any of these lists the sessions of all users.
+        - Without any of these, a tenant key lists its whole tenant, and a support or operator key lists the sessions of all users.
 
         The filters `email`, `name`, `search`, `address`, `device`, and `label` apply only to a key without `Holdfast-Session`. A session must match
         all that you send. Several users can have the same `email` or `name`, so check each session before you act on it.
+
+        With such a key, an empty filter or ID gets 400, so that a guest's missing ID doesn't list everybody. But if `user_id`, `email`, or `name`
+        selects a person, an empty `user_id`, `tenant_id`, `address`, `device`, or `label` is ignored. A tenant key may always send an empty `tenant_id`.
 
         `is_current` is true for the session of the request's token. A page can have fewer than `limit` sessions, because its `data` is
         limited to 4 MiB. Keep going as long as the response has `next`.
@@ -1068,9 +1071,9 @@ paths:
             curl "$HOLDFAST/api/users/?prefix=AD" -H "Authorization: Bearer $KEY"
       security: [{bearer: []}]
       parameters:
-        - {name: prefix, in: query, schema: {type: string, maxLength: 256}}
+        - {name: prefix, in: query, schema: {type: string, maxLength: 256}, description: "If it's missing or empty, all users match."}
         - {name: whole, in: query, schema: {type: boolean, default: false}, description: "Omit IDs that are longer than `prefix`. Without `tenant_id` or a tenant's key, this also finds users who have only a history."}
-        - {name: tenant_id, in: query, schema: {type: string, maxLength: 256}, description: "Only users with sessions in this tenant. Only these are counted, among the newest 256 sessions of each user."}
+        - {name: tenant_id, in: query, schema: {type: string, maxLength: 256}, description: "Only users with sessions in this tenant. Only these are counted, among the newest 256 sessions of each user. Only a limited key may send it empty."}
         - {name: limit, in: query, schema: {type: integer, minimum: 1, maximum: 200, default: 50}, description: "The page size."}
         - {name: cursor, in: query, schema: {type: string}, description: "The `next` field of the previous page."}
         - {$ref: "#/components/parameters/Consistency"}
@@ -1353,7 +1356,7 @@ paths:
       security: [{bearer: []}]
       parameters:
         - {$ref: "#/components/parameters/Namespace"}
-        - {name: owner, in: query, schema: {type: string, maxLength: 256}, description: "Only this owner's items."}
+        - {name: owner, in: query, schema: {type: string, minLength: 1, maxLength: 256}, description: "Only this owner's items."}
         - {name: limit, in: query, schema: {type: integer, minimum: 1, maximum: 200, default: 50}, description: "The page size."}
         - {name: cursor, in: query, schema: {type: string}, description: "The `next` field of the previous page."}
         - {$ref: "#/components/parameters/Consistency"}
@@ -2650,7 +2653,7 @@ paths:
                 name: {type: string, pattern: "^[A-Za-z0-9._-]{1,64}$"}
                 role: {type: string, enum: [service, operator, support, redis]}
                 sha256: {type: string, pattern: "^[0-9A-Fa-f]{64}$", description: "The SHA-256 hash, in hexadecimal."}
-                tenant: {type: string, description: Limits a service key to the sessions of this tenant.}
+                tenant: {type: string, description: Limits a service key to the sessions of this tenant. An empty string sets no limit.}
                 no_tenant: {type: boolean, description: "Limits a service key to the sessions without a tenant. It can't be combined with `tenant`."}
                 namespaces: {type: array, maxItems: 16, items: {type: string}, description: "The namespaces that a `redis` key, or a key with `tenant` or `no_tenant`, can access."}
                 no_flush: {type: boolean, description: "Forbids a key with the role `redis` to delete all values of a namespace at once."}
@@ -3608,7 +3611,7 @@ components:
       properties:
         url: {type: [string, "null"], maxLength: 2048, description: "It must begin with https://. For the address ranges of `--webhook-allow`, http:// is accepted too."}
         events: {type: [array, "null"], minItems: 1, items: {$ref: "#/components/schemas/WebhookEvent"}, description: All types by default.}
-        tenant_id: {type: [string, "null"], maxLength: 256, description: "Only events of this tenant; by default, or with null, those of all."}
+        tenant_id: {type: [string, "null"], minLength: 1, maxLength: 256, description: "Only events of this tenant; by default, or with null, those of all."}
         description: {type: [string, "null"], maxLength: 256}
         enabled: {type: [boolean, "null"], description: "Whether events are delivered."}
     WebhookEvent:

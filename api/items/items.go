@@ -294,7 +294,7 @@ func (s *Server) List(c *request.Call) error {
 	if err != nil {
 		return err
 	}
-	owner, _, err := c.Query("owner")
+	owner, err := c.Filter("owner", "remove it to get all keys")
 	if err != nil {
 		return err
 	}

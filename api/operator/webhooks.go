@@ -1,6 +1,7 @@
 package operator
 
 import (
+	"encoding/json"
 	"net/http"
 
 	"github.com/holdfastdb/holdfast/api/internal/request"
@@ -96,7 +97,13 @@ func webhookSettings(c *request.Call) (s webhooks.Settings, err error) {
 	}
 	err = request.ReadObject(body, request.Members{
 		"url": &s.URL, "events": &s.Events, "description": request.Clearable(&s.Description), "enabled": &s.Enabled,
-		"tenant_id": request.Clearable(&s.TenantID), // null: the events of all tenants
+		"tenant_id": func(name string, value json.RawMessage) error {
+			s.TenantID = new(string)
+			if request.IsNull(value) { // the events of all tenants
+				return nil
+			}
+			return limiting(s.TenantID)(name, value)
+		},
 	})
 	return s, err
 }

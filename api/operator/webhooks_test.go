@@ -35,6 +35,7 @@ func TestWebhooks_Lifecycle(t *testing.T) {
 	for body, says := range map[string]string{
 		`{}`: "url", `{"url":7}`: "string", `{"url":"https://10.0.0.1/"}`: "private", `{"url":"` + receiver.URL + `","events":"session.created"}`: "array",
 		`{"url":"` + receiver.URL + `","events":[1]}`: "array", `{"url":"` + receiver.URL + `","secret":"a"}`: "unknown", `{"url":"` + receiver.URL + `","enabled":"yes"}`: "true or false",
+		`{"url":"` + receiver.URL + `","tenant_id":""}`: "tenant_id",
 	} {
 		n.Do("POST", "/cluster/webhooks/", body, operator).WantCode(400, "invalid_request").Has(says)
 	}
@@ -49,6 +50,7 @@ func TestWebhooks_Lifecycle(t *testing.T) {
 			t.Errorf("got %s", a.Body)
 		}
 	}
+	n.Do("PATCH", path, `{"tenant_id":""}`, operator).WantCode(400, "invalid_request")
 	n.Do("PATCH", path, `{"tenant_id":null,"enabled":false,"events":["session.revoked"]}`, operator).Want(200).
 		WantMember("tenant_id", nil).WantMember("enabled", false).WantMember("description", "gateway")
 	n.Do("POST", path+"test/", "", operator).Want(200).WantMember("ok", true).WantMember("status", 200.0)
