@@ -1,4 +1,4 @@
-"""Tests the payment code on real nodes, with a fake network under Stripe's SDK. pair.test.ts runs this file."""
+"""Tests payments and sessions on real nodes, with a fake network under Stripe's SDK. pair.test.ts runs this file."""
 
 from __future__ import annotations
 
@@ -10,23 +10,26 @@ from io import StringIO
 from typing import Any
 from unittest.mock import patch
 from urllib.parse import parse_qsl, urlsplit
-from uuid import uuid4
+from uuid import UUID, uuid4
 
 import stripe
 from accounts.models import Tenant, User
-from accounts.sessions import SessionService, session_data
+from accounts.sessions import SessionService, session_data, update_team
 from django.core.management import call_command
-from django.db import connection
+from django.db import connection, transaction
 from django.test import Client, override_settings
 
 PAYING, FREE = ("professional",) * 2, ("free",) * 2  # in the database, and in the session
 
 
 class Team:
-    def __init__(self, customer: str) -> None:
-        self.tenant = Tenant.objects.create(customer=customer, plan="professional")
-        user = User.objects.create(subject=uuid4().hex, tenant=self.tenant)
-        self.token = SessionService.create_session(user, session_data(user)).token
+    def __init__(self, customer: str, plan: str = "professional") -> None:
+        self.tenant = Tenant.objects.create(customer=customer, plan=plan)
+        self.user = User.objects.create(subject=uuid4().hex, tenant=self.tenant)
+        self.token = self.log_in(self.tenant.pk)
+
+    def log_in(self, tenant_id: UUID | None) -> str:
+        return SessionService.create_session(self.user, session_data(self.user), tenant_id=tenant_id).token
 
     def post(self, action: str) -> Any:
         headers = {"host": "localhost", "authorization": f"Session {self.token}"}
@@ -99,9 +102,38 @@ class PaymentTests(unittest.TestCase):
                 self.assertEqual((team.post(action).status_code, team.state()), (500, ("unknown", PAYING)))
             self.assertRegex(log.output[0], "PAYMENT_KEY.*Go live")
 
+    @override_settings(PAYMENT_PRICE="new")
+    def test_sessions_get_only_a_committed_plan(self) -> None:
+        team = Team("new", plan="free")
+        with patch.dict(connection.settings_dict, ATOMIC_REQUESTS=True):
+            with patch("accounts.payment.Response", side_effect=OSError):
+                self.assertEqual((team.post("sync").status_code, team.state()), (500, ("new", FREE)))
+            self.assertEqual((team.post("sync").status_code, team.state()), (200, ("new", PAYING)))
+
+    def test_a_rollback_changes_no_session(self) -> None:
+        team = Team("", plan="free")
+        with self.assertRaises(OSError), transaction.atomic():
+            Tenant.objects.filter(pk=team.tenant.pk).update(plan="professional")
+            update_team(team.tenant.pk)
+            team.user.tenant = Tenant.objects.create()
+            team.user.save()
+            raise OSError
+        self.assertEqual(team.state(), ("", FREE))
+
+    def test_a_team_change_ends_only_the_sessions_with_the_old_id(self) -> None:
+        team, new = Team(""), Tenant.objects.create()
+        others = [team.log_in(new.pk), team.log_in(None)]
+        team.user.tenant = new
+        team.user.save()
+        self.assertIsNone(SessionService.get_session(team.token))
+        self.assertEqual([SessionService.get_session(each).data["subscription_plan"] for each in others], ["free"] * 2)
+        team.token = team.log_in(team.tenant.pk)  # a login that Django admitted before the change
+        team.post("sync")
+        self.assertIsNone(SessionService.get_session(team.token))
+
     def test_going_live_resets_only_test_customers(self) -> None:
         teams = [Team("unknown"), Team("live"), Team("")]
-        with patch("accounts.payment.update_team", side_effect=OSError), self.assertRaises(OSError):
+        with patch.object(SessionService, "update_user_data", side_effect=OSError), self.assertRaises(OSError):
             go_live("rk_live_1")  # an interrupted run can be repeated
         self.assertRegex(go_live("sk_live_1"), f"{teams[0].tenant.pk}.* unknown")
         self.assertEqual([team.state() for team in teams], [("", FREE), ("live", PAYING), ("", PAYING)])

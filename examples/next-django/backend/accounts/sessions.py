@@ -5,9 +5,10 @@ from __future__ import annotations
 from uuid import UUID
 
 from django.db import transaction
+from django.db.models import QuerySet
 from django_holdfast.services import SessionService
 
-from .models import Tenant, User
+from .models import User
 
 
 def session_data(user: User) -> dict[str, object]:
@@ -19,13 +20,28 @@ def session_data(user: User) -> dict[str, object]:
     }
 
 
-@transaction.atomic
 def update_sessions(user: User) -> None:
-    """Copies the tenant's state to a user's sessions. The lock keeps an older copy from overwriting a newer one."""
-    user.tenant = Tenant.objects.select_for_update().get(pk=user.tenant_id)
-    SessionService.update_user_data(user, session_data(user))
+    update_after_commit(User.objects.filter(pk=user.pk))
 
 
 def update_team(tenant_id: UUID) -> None:
-    for user in User.objects.filter(tenant=tenant_id):
-        update_sessions(user)
+    update_after_commit(User.objects.filter(tenant=tenant_id))
+
+
+def update_after_commit(users: QuerySet[User]) -> None:
+    """Waits for the current transaction, if there is one, because a rollback can't undo a write to a session."""
+
+    def update() -> None:
+        for pk in users.values_list("pk", flat=True):
+            with transaction.atomic():  # the lock keeps an older copy from overwriting a newer one
+                for user in users.select_for_update().filter(pk=pk):  # none if the user has just left
+                    copy_to_sessions(user)
+
+    transaction.on_commit(update)
+
+
+def copy_to_sessions(user: User) -> None:
+    SessionService.update_user_data(user, session_data(user))
+    for session in SessionService.get_active_sessions(user):
+        if session.tenant_id not in (None, str(user.tenant_id)):  # a session's tenant_id can't change
+            SessionService.invalidate_session(session)

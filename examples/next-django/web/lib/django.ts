@@ -6,6 +6,7 @@ import { sessionHeaders } from "./session";
 export async function fetchDjango(path: `/${string}`, init: RequestInit): Promise<Response> {
   const sent = new Headers(init.headers);
   sent.set("X-Forwarded-Proto", (await headers()).get("X-Forwarded-Proto") ?? "http");
+  sent.set("X-Forwarded-Host", new URL(process.env.SHOP_URL!).host); // for Django's links
   return fetch(process.env.DJANGO_URL + path, { ...init, headers: sent, cache: "no-store", redirect: "manual" });
 }
 
