@@ -214,8 +214,10 @@ export function createHoldfast<Data extends object = AnyData>(options: NextOptio
   // share one read. Elsewhere it returns a new object for each call: an action may write between two calls of `auth`,
   // and the second one must read the change.
   const reads = cache((): Reads<Data> => ({}));
-  const auth: NextHoldfast<Data>["auth"] = ({ consistency = usual } = {}) => {
+  const auth: NextHoldfast<Data>["auth"] = async ({ consistency = usual } = {}) => {
     const done = reads();
+    // React's cache also works inside `unstable_cache`, whose result all visitors share. `cookies` throws there.
+    if ((done.strong || done.local) && !served.getStore()) await expectCookies();
     if (consistency === "strong") return (done.strong ??= read(true));
     return done.strong ?? (done.local ??= read(false));
   };
@@ -292,6 +294,15 @@ export function createHoldfast<Data extends object = AnyData>(options: NextOptio
  */
 function unlessRendering(error: unknown): undefined {
   if (!(error instanceof Error) || ["digest", "code", "$$typeof"].some((mark) => mark in error)) throw error;
+}
+
+/** Throws where Next.js forbids reading cookies, except in the `after()` of a page, which belongs to one visitor. */
+async function expectCookies(): Promise<void> {
+  try {
+    await cookies();
+  } catch (error) {
+    if (!/inside [`"](unstable_)?after\(/.test(String(error))) throw error;
+  }
 }
 
 /** The pending and finished reads of one request: at most one for each consistency. */

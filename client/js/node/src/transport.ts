@@ -153,6 +153,7 @@ export class Transport {
       body: request.body ?? null,
       redirect: "manual", // do not send the key to another host
       cache: "no-store", // some frameworks cache the responses of fetch
+      ...(isCacheForced() && { next: { internal: true } }),
       signal: timeout.signal, // with a signal, React does not share the response between components
     };
     return this.#fetch(node + request.path, init as RequestInit);
@@ -196,6 +197,16 @@ export class Transport {
     const answer = await this.#attempt(node, { method: "GET", path: "/readyz", headers: {} }, { ms: 1000 }).catch(() => {});
     return answer instanceof Answer && answer.status < 500;
   }
+}
+
+/**
+ * Reports whether the current route of Next.js has `fetchCache = "force-cache"`. That overrides no-store, so a revoked
+ * session would stay valid. Only Next.js's own "internal" requests are exempt, and no public option has that effect.
+ * Other routes must not mark their requests, or Next.js would render their pages at build time.
+ */
+function isCacheForced(): boolean {
+  const patched = globalThis.fetch as { __nextGetStaticStore?(): { getStore?(): { fetchCache?: string } | undefined } };
+  return patched?.__nextGetStaticStore?.()?.getStore?.()?.fetchCache === "force-cache";
 }
 
 function parseKey(text: string | undefined): string | undefined {
