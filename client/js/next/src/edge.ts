@@ -102,9 +102,10 @@ export function createTokens<Data extends object = AnyData>(options: TokenOption
 
 /** Passes a request on to its page or route, with other cookies. Undefined removes a cookie. */
 function passOn(request: NextRequest, changes: Record<string, string | undefined>): NextResponse {
-  const kept = request.cookies.getAll().filter(({ name }) => !(name in changes));
-  const set = Object.entries(changes).flatMap(([name, value]) => (value === undefined ? [] : [{ name, value }]));
+  const sent = request.headers.get("cookie")?.split(/; */) ?? []; // `request.cookies` would decode the values
+  const kept = sent.filter((pair) => !Object.hasOwn(changes, pair.split("=")[0]!));
+  const set = Object.entries(changes).flatMap(([name, value]) => (value === undefined ? [] : [`${name}=${value}`]));
   const headers = new Headers(request.headers);
-  headers.set("cookie", [...kept, ...set].map(({ name, value }) => `${name}=${value}`).join("; "));
+  headers.set("cookie", [...kept, ...set].join("; "));
   return NextResponse.next({ request: { headers } });
 }

@@ -96,3 +96,14 @@ test("an edge runtime needs no service key", async () => {
   const keyless = new Holdfast({ fetch: twin.fetch });
   expect((await keyless.session(token).shortToken({ audience: "shop" })).token).toMatch(/^ey/);
 });
+
+test.each(["Łódź", "5 €", "a;b", "50% off"])("the proxy passes on another cookie with %s as it was sent", async (value) => {
+  const { token } = await twin.create({ user_id: "ada" });
+  const other = `other=${encodeURIComponent(value)}`;
+  const headers = { cookie: `${other}; __Host-holdfast-token=old; __Host-holdfast=${token}` };
+  const response = await tokens.tokenProxy(new NextRequest("https://shop.example/edge", { headers }));
+  const short = response.cookies.get("__Host-holdfast-token")!.value;
+  expect(response.headers.get("x-middleware-request-cookie")).toBe(
+    `${other}; __Host-holdfast=${token}; __Host-holdfast-token=${short}`,
+  );
+});
