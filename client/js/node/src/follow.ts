@@ -18,6 +18,11 @@ const silenceTimeout = 20_000;
 /** Milliseconds after which a stream counts as successful. The next one is then opened without a pause. */
 const stableTime = 5_000;
 
+export interface StreamOptions extends FollowOptions {
+  /** Throws instead of retrying if no node has room for the stream. A browser doesn't poll while its stream is open. */
+  failIfFull?: boolean;
+}
+
 /**
  * Follows an event stream. If a node fails, the stream continues on the next node, after the last event received. The
  * stream ends when `signal` aborts, after an event whose type is in `last`, and when the followed session has ended.
@@ -26,7 +31,7 @@ const stableTime = 5_000;
 export async function* follow<Event extends SessionEvent>(
   scope: Scope,
   path: string,
-  { lastEventId, signal }: FollowOptions,
+  { lastEventId, signal, failIfFull }: StreamOptions,
   last: readonly EventType[] = [],
 ): AsyncGenerator<Event, void, undefined> {
   const { nodes } = scope.transport;
@@ -57,6 +62,9 @@ export async function* follow<Event extends SessionEvent>(
           return;
         }
         if (!(error instanceof UnavailableError)) {
+          throw error;
+        }
+        if (failIfFull && error.code === "overloaded" && failures >= nodes.count) {
           throw error;
         }
         nodes.fault = error;

@@ -1,3 +1,4 @@
+import type { StreamOptions } from "../follow.js";
 import type { Patch, Session } from "../types.js";
 import { failure, json, problem, signedOut } from "./answers.js";
 import type { Application } from "./application.js";
@@ -76,7 +77,8 @@ async function read(request: Request, browser: Browser): Promise<Response> {
   }
   if (asked.has("events")) {
     const lastEventId = request.headers.get("last-event-id") ?? undefined;
-    return eventStream(mine.events({ lastEventId, signal: gone.signal }), () => gone.abort());
+    const options: StreamOptions = { lastEventId, signal: gone.signal, failIfFull: true };
+    return eventStream(mine.events(options), () => gone.abort());
   }
   // A strong read also includes new writes of other processes. Store the log index in a cookie, so that the browser's
   // next read includes them too, whichever node answers.

@@ -5,6 +5,9 @@ import { onShutdown } from "./shutdown.js";
 /** Milliseconds between two comments in a stream without events. The comments keep proxies from closing the stream. */
 const pulseMs = 15_000;
 
+/** Milliseconds until a browser reconnects after the cluster has rejected its stream. It then reads the session, too. */
+const rejectedMs = 30_000;
+
 /**
  * Returns a response that sends each event immediately, as Server-Sent Events. `no-transform` disables compression in
  * Next.js and in the `compression` middleware of Express, which would delay events. X-Accel-Buffering disables the
@@ -16,13 +19,13 @@ const pulseMs = 15_000;
 export function eventStream(events: AsyncIterable<OwnEvent>, stop: () => void): Response {
   const encoder = new TextEncoder();
   const iterator = events[Symbol.asyncIterator]();
-  let next: Promise<IteratorResult<OwnEvent>> | undefined;
-  const forget = onShutdown(stop);
+  let next: Promise<IteratorResult<OwnEvent> | "rejected"> | undefined;
+  let forget: (() => void) | undefined;
   const source: UnderlyingSource<Uint8Array> = {
     start: (controller) => controller.enqueue(encoder.encode("retry: 1000\n\n")),
     async pull(controller) {
-      // End the stream on an error, too. The browser reconnects, and the new response reports the error.
-      next ??= iterator.next().catch(() => ({ done: true, value: undefined }));
+      forget ??= onShutdown(stop); // not earlier: if the visitor has left, Next.js neither reads nor cancels the body
+      next ??= iterator.next().catch(() => "rejected");
       let timer: ReturnType<typeof setTimeout>;
       const pulse = new Promise<undefined>((resolve) => {
         timer = setTimeout(() => resolve(undefined), pulseMs);
@@ -33,7 +36,10 @@ export function eventStream(events: AsyncIterable<OwnEvent>, stop: () => void): 
         return controller.enqueue(encoder.encode(":\n\n"));
       }
       next = undefined;
-      if (result.done) {
+      if (result === "rejected") {
+        controller.enqueue(encoder.encode(`retry: ${rejectedMs}\n\n`));
+      }
+      if (result === "rejected" || result.done) {
         forget();
         return controller.close();
       }
@@ -41,7 +47,7 @@ export function eventStream(events: AsyncIterable<OwnEvent>, stop: () => void): 
       controller.enqueue(encoder.encode(`id: ${id}\nevent: ${type}\ndata: ${JSON.stringify(result.value)}\n\n`));
     },
     cancel() {
-      forget();
+      forget?.();
       stop();
     },
   };

@@ -36,6 +36,10 @@ export function toNodeHandler(handler: Handler): NodeHandler {
 
 /** Streams the body to the client, and stops if the client disconnects. */
 async function send(answer: Response, response: ServerResponse): Promise<void> {
+  const { stream } = response as { stream?: { destroyed: boolean } }; // only with HTTP/2
+  if ((stream ?? response).destroyed) {
+    return answer.body?.cancel(); // `pipeline` would throw or hang, and leave the body open
+  }
   response.statusCode = answer.status;
   answer.headers.forEach((value, name) => {
     if (name === "set-cookie") {

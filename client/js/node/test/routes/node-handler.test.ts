@@ -147,6 +147,31 @@ test.each([
   expect(next).not.toHaveBeenCalled();
 });
 
+test.each(["HTTP/1.1", "HTTP/2"])("a client that leaves before the response is no error, and its stream ends: %s", async (protocol) => {
+  const [next, cancel] = [vi.fn(), vi.fn()];
+  let client: { destroy(): unknown };
+  let handled: Promise<void> | undefined;
+  const listener: RequestListener = (request, response) => {
+    handled = toNodeHandler(async () => {
+      client.destroy();
+      await once(response, "close");
+      return new Response(new ReadableStream({ cancel }));
+    })(request, response, next);
+  };
+  if (protocol === "HTTP/2") {
+    const server = createHttp2Server(listener as unknown as Http2Listener).listen(0, "127.0.0.1");
+    onTestFinished(() => void server.close());
+    await once(server, "listening");
+    const connection = (client = connect(`http://127.0.0.1:${(server.address() as AddressInfo).port}`));
+    connection.request().on("error", () => {});
+  } else {
+    client = request({ host: "127.0.0.1", port: (await listen(listener)).port }).on("error", () => {}).end();
+  }
+  await vi.waitFor(() => expect(cancel).toHaveBeenCalled(), { timeout: 10_000 });
+  await handled;
+  expect(next).not.toHaveBeenCalled();
+});
+
 test("what a handler throws is the framework's to answer; without one it is a 500", async () => {
   const broken = toNodeHandler(async () => {
     throw new RangeError("broken");
