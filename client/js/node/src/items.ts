@@ -1,7 +1,7 @@
 import type { Answer } from "./answer.js";
 import { HoldfastError } from "./errors.js";
 import type { CallOptions } from "./options.js";
-import { address, agent, orNull, type Scope, withQuery } from "./scope.js";
+import { address, agent, orNull, required, type Scope, withQuery } from "./scope.js";
 import type { ItemLogin, Items, Value } from "./surface.js";
 import { wellFormed } from "./well-formed.js";
 import { subjectOf } from "./written.js";
@@ -59,8 +59,10 @@ export function itemsOf(scope: Scope, namespace: string): Items {
       return (await scope.read(withQuery(all, { owner, limit, cursor }), options)).json();
     },
     async deleteOwned(owner, options = {}) {
-      const answer = await scope.write("DELETE", withQuery(all, { owner }), options);
-      return { deleted: answer.json<{ deleted: number }>().deleted, index: answer.index! };
+      const answer = await scope.write("DELETE", withQuery(all, { owner: required("owner", owner) }), options);
+      const { deleted, missing } = answer.json<{ deleted: number; missing?: string[] }>();
+      scope.transport.warnings.unconfirmed(missing);
+      return { deleted, index: answer.index! };
     },
   };
 }

@@ -19,7 +19,7 @@ export interface HoldfastOptions {
   transport?: Exchange | undefined;
   /**
    * Logs the client's warnings: that HOLDFAST_KEY is not set, that no node answers, that a safeguard for logins
-   * can't work, and that a store hasn't saved a login. Default: `console.warn`.
+   * can't work, that a store hasn't saved a login, and that a node hasn't confirmed a logout. Default: `console.warn`.
    */
   warn?: ((message: string) => void) | undefined;
 }
@@ -111,7 +111,7 @@ export interface RevokeAllOptions extends WriteOptions {
   wait?: "all" | undefined;
 }
 
-/** Selects events. Without a filter, all events are returned. */
+/** Selects events. Without a filter, all events are returned. An undefined filter counts as none; null and "" throw. */
 export interface EventFilter {
   userId?: string | undefined;
   sessionId?: string | undefined;

@@ -184,18 +184,24 @@ export async function orNull<T>(call: Promise<T>, code: "session_invalid" | "not
 }
 
 /**
- * Appends the parameters that are not undefined to the path, as a query. Throws if a value is no text: a call for the
- * user "[object Object]" would succeed without any effect.
+ * Returns the text of an argument. Throws if there is none: a call for the user "[object Object]" would succeed without
+ * any effect, and older nodes list everything for an empty user or owner.
  */
+export function required(name: string, value: unknown): string {
+  const text = idText(value);
+  if (text === undefined) {
+    throw new HoldfastError({ code: "invalid_request", detail: `${name} must be a string or a number, and not empty` });
+  }
+  return text;
+}
+
+/** Appends the parameters that are not undefined to the path, as a query. Only the position in a list may be empty. */
 export function withQuery(path: string, query: Record<string, string | number | undefined>): string {
   const pairs = Object.entries(query).flatMap(([name, value]) => {
     if (value === undefined) {
       return [];
     }
-    const text = value === "" ? value : idText(value);
-    if (text === undefined) {
-      throw new HoldfastError({ code: "invalid_request", detail: `${name} must be a string or a number` });
-    }
+    const text = value === "" && (name === "cursor" || name === "after") ? value : required(name, value);
     // fetch escapes apostrophes, and a batch doesn't. A node recognizes a retry only if it has the same query.
     return [`${name}=${encodeURIComponent(wellFormed(text)).replaceAll("'", "%27")}`];
   });

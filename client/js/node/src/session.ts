@@ -147,5 +147,9 @@ export async function listSessions<Data extends object>(
 
 export async function revokeAll(scope: Scope, body: object, { wait, ...options }: RevokeAllOptions): Promise<Revoked> {
   const answer = await scope.write("POST", withQuery("/api/sessions/invalidate-all/", { wait }), options, body);
-  return { ...answer.json<Revoked>(), index: answer.index! };
+  const revoked = answer.json<Revoked>();
+  if (!wait) {
+    scope.transport.warnings.unconfirmed(revoked.missing);
+  }
+  return { ...revoked, index: answer.index! };
 }

@@ -233,6 +233,6 @@ export interface Revoked {
   index: string;
   /** With `wait: "all"`: the nodes that already reject the sessions. */
   applied_on?: string[];
-  /** With `wait: "all"`: the other nodes, which will reject the sessions within seconds. */
+  /** The nodes that haven't confirmed the logout, and will reject the sessions within seconds. */
   missing?: string[];
 }

@@ -1,18 +1,19 @@
 import type { WriteOptions } from "./options.js";
-import { type Scope, sendable, withQuery } from "./scope.js";
+import { required, type Scope, sendable, withQuery } from "./scope.js";
 import { begin, listSessions, revokeAll, stepUp } from "./session.js";
 import type { Created, Login, User } from "./surface.js";
 import type { CreateSession } from "./types.js";
 
 /** Returns all sessions of a user, for services. */
 export function userSessions<Data extends object>(scope: Scope, id: string): User<Data> {
+  const whose = (): { user_id: string } => ({ user_id: required("user_id", id) });
   return {
-    sessions: (options = {}) => listSessions(scope, { user_id: id }, options),
+    sessions: async (options = {}) => listSessions(scope, whose(), options),
     async update(patch, options = {}) {
-      const answer = await scope.write("PATCH", withQuery("/api/sessions/", { user_id: id }), options, patch);
+      const answer = await scope.write("PATCH", withQuery("/api/sessions/", whose()), options, patch);
       return { updated: answer.json<{ updated: number }>().updated, index: answer.index! };
     },
-    revokeAll: (options = {}) => revokeAll(scope, { user_id: id }, options),
+    revokeAll: async (options = {}) => revokeAll(scope, whose(), options),
   };
 }
 

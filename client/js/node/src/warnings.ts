@@ -51,6 +51,13 @@ export class Warnings {
     }
   }
 
+  /** Reports the nodes that the response to "log out everywhere" names as `missing`, if any. */
+  unconfirmed(nodes: readonly string[] = []): void {
+    if (nodes.length > 0) {
+      this.log(`a user was logged out everywhere, but these nodes may accept the sessions for a few more seconds: ${nodes.join(", ")}`);
+    }
+  }
+
   /** Reports that no node answers, at most once a minute. `fault` is the reason why the last attempt failed. */
   silent(fault: HoldfastError | undefined): void {
     const now = performance.now();

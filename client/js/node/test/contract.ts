@@ -315,6 +315,25 @@ export function contract(open: () => Promise<Subject>): void {
       expect(dead).toEqual({ active: false });
     });
 
+    test.for([undefined, null, ""])("reaches nothing with %j in place of a user, an owner, or a token", async (missing) => {
+      const { id } = await logIn();
+      const items = holdfast.items("missing");
+      await items.set("unowned", "1", { ttl: 60 });
+      const none = missing as string;
+      const user = holdfast.user(none);
+      const calls: Promise<unknown>[] = [user.sessions(), user.update({ n: 1 }), user.revokeAll(), items.deleteOwned(none)];
+      if (missing !== undefined) {
+        // An undefined option is an omitted one.
+        calls.push(items.keys({ owner: none }), ...["userId", "sessionId", "type"].map((name) => holdfast.history({ [name]: none })));
+      }
+      const codes = (all: Promise<unknown>[]) => Promise.all(all.map((call) => call.catch((error: HoldfastError) => error.code)));
+      expect(await codes(calls)).toEqual(calls.map(() => "invalid_request"));
+      const guest = holdfast.session(none);
+      expect(await codes([guest.list(), guest.history(), guest.revokeAll(), guest.device(id).revoke()])).toEqual(
+        Array(4).fill("session_invalid"),
+      );
+    });
+
     test("counts sessions", async () => {
       const before = await holdfast.stats();
       await logIn();

@@ -146,6 +146,31 @@ describe("an outage", () => {
   });
 });
 
+describe("a logout that some nodes haven't confirmed", () => {
+  const answering = (missing?: string[]): HoldfastOptions => ({
+    key: "hfk_key",
+    fetch: async () => Response.json({ revoked: 1, deleted: 1, missing }, { headers: { "Holdfast-Index": "a.1" } }),
+  });
+  const request = (): Request => new Request("https://shop.example/", { headers: { cookie: "__Host-holdfast=hfs_token" } });
+
+  test.for<[string, (options: HoldfastOptions) => Promise<unknown>]>([
+    ["signOut", (options) => createHoldfast(options).signOut(request(), new Headers(), { everywhere: true })],
+    ["signOutOthers", (options) => createHoldfast(options).signOutOthers(request(), new Headers())],
+    ["revokeAll", (options) => new Holdfast(options).user("ada").revokeAll()],
+    ["a store", (options) => new HoldfastStore({ holdfast: new Holdfast(options), user: () => "ada" }).revokeAll("ada")],
+  ])("is logged: %s", async ([, logOut]) => {
+    await logOut(answering());
+    expect(logged()).toEqual([]);
+    await logOut(answering(["n2", "n3"]));
+    expect(logged()).toEqual([expect.stringContaining("n2, n3")]);
+  });
+
+  test("is only returned to a caller who has asked for the nodes", async () => {
+    const result = await new Holdfast(answering(["n2"])).user("ada").revokeAll({ wait: "all" });
+    expect([result.missing, logged()]).toEqual([["n2"], []]);
+  });
+});
+
 test("a zone in an IPv6 address is named as the reason why it is refused", () => {
   for (const address of ["[fe80::1%eth0]:8080", "http://[fe80::1%25eth0]:8080"]) {
     expect(() => new Holdfast({ addresses: address, key: "hfk_key" })).toThrow("the zone of an IPv6 address");

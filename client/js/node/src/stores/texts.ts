@@ -136,7 +136,7 @@ export class Texts {
   async *names(owner?: string): AsyncGenerator<Name[], void> {
     let cursor: string | undefined;
     do {
-      const { keys, next } = await this.#items.keys({ ...this.#reading, ...(owner && { owner }), cursor });
+      const { keys, next } = await this.#items.keys({ ...this.#reading, ...(owner !== undefined && { owner }), cursor });
       yield keys as Name[];
       cursor = next;
     } while (cursor !== undefined);
