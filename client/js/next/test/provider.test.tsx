@@ -1,11 +1,13 @@
 // @vitest-environment happy-dom
+import { renewed } from "@holdfast/node/tokens";
 import type { Session } from "@holdfast/react";
 import { AppRouterContext, type AppRouterInstance } from "next/dist/shared/lib/app-router-context.shared-runtime.js";
+import { readFileSync } from "node:fs";
 import { act } from "react";
 import { createRoot, type Root } from "react-dom/client";
 import { renderToString } from "react-dom/server";
-import { afterEach, beforeEach, expect, test, vi } from "vitest";
-import { SessionProvider, useSession, useStepUp, type SessionProviderProps } from "../src/client.js";
+import { afterEach, beforeEach, describe, expect, test, vi } from "vitest";
+import { SessionProvider, useSession, useStepUp, type SessionProviderProps } from "../src/provider.js";
 
 let root: Root;
 let place: HTMLElement;
@@ -30,8 +32,8 @@ const ada = (version: number) => {
 };
 
 function Version() {
-  const { status, session } = useSession();
-  return `${status} ${session?.version ?? ""}`;
+  const { status, session, isRefreshing } = useSession();
+  return `${status} ${session?.version ?? ""}${isRefreshing ? "…" : ""}`;
 }
 const page = (session: SessionProviderProps["session"]) => (
   <AppRouterContext value={{ refresh } as unknown as AppRouterInstance}>
@@ -47,7 +49,7 @@ test("a static page begins without a session, and takes the one that follows it 
   const promise = new Promise<Session>((arrived) => (resolve = arrived));
   expect(renderToString(page(promise))).toBe("loading ");
   await show(promise);
-  expect(place.textContent).toBe("loading ");
+  expect(place.textContent).toBe("loading …");
   await act(async () => resolve(ada(1)));
   expect(place.textContent).toBe("authenticated 1");
 
@@ -61,6 +63,18 @@ test("a static page for who is signed out asks nothing either", async () => {
   await show(Promise.resolve(null));
   expect(place.textContent).toBe("unauthenticated ");
   expect(fetch).not.toHaveBeenCalled();
+});
+
+// With Cache Components, a link first shows the prefetched layout, whose promise never settles, and then the real one.
+test.for<[string, () => Promise<Session | null>]>([
+  ["unauthenticated ", async () => null],
+  ["authenticated 2", async () => ada(2)],
+  ["authenticated 2", () => Promise.reject(new Error("no node answers"))],
+])("a provider in a prefetched layout stops loading: %s", async ([shown, read]) => {
+  await show(new Promise(() => {}));
+  await show(read());
+  expect(place.textContent).toBe(shown);
+  expect(refresh).not.toHaveBeenCalled();
 });
 
 test("if the server could not read the session, the browser asks", async () => {
@@ -131,4 +145,51 @@ test("what a user has typed is gone when the user leaves, and what a guest has t
   input().value = "bob's";
   await as(null, "5");
   expect(input().value).toBe("");
+});
+
+describe("the reference's recipe for a JWT in the browser", () => {
+  const reference = readFileSync(`${import.meta.dirname}/../../../../docs/javascript.md`, "utf8");
+  const recipe = /^const getToken = renewed.*$/m.exec(reference)![0];
+  let getToken: () => Promise<string>;
+  let user: string;
+
+  beforeEach(() => {
+    let issued = 0;
+    const route = async (): Promise<Response> => Response.json({ token: `${user} ${++issued}`, expires_in: 300 });
+    getToken = new Function("renewed", "fetch", `${recipe} return getToken;`)(renewed, route);
+    user = "ada";
+  });
+
+  test("keeps the JWT while the provider shows the same session", async () => {
+    await show(ada(1));
+    expect(await getToken()).toBe("ada 1");
+    await show(ada(2));
+    expect(await getToken()).toBe("ada 1");
+  });
+
+  test("doesn't give it to the next user", async () => {
+    await show(ada(1));
+    await getToken();
+    user = "bob";
+    const bob = { ...ada(1), id: "2", user_id: user, created_at: "2026-01-02T00:00:00.000Z" };
+    fetch.mockImplementation(async () => Response.json({ session: bob }));
+    await show(bob);
+    expect([await getToken(), await getToken()]).toEqual(["bob 2", "bob 2"]);
+  });
+
+  test("doesn't trust a provider that has missed a login, or keep the JWT without one", async () => {
+    await show(ada(1));
+    await getToken();
+    await act(async () => root.render(null));
+    user = "bob";
+    await show(ada(1)); // as from the cache of the back button
+    expect(await getToken()).toBe("bob 2");
+    await act(async () => root.render(null));
+    expect([await getToken(), await getToken()]).toEqual(["bob 3", "bob 4"]);
+  });
+});
+
+test("Next.js 15.0 doesn't take the package's files for its own, which it compiles to CommonJS", () => {
+  const manifest = readFileSync(`${import.meta.dirname}/../package.json`, "utf8");
+  expect(manifest).not.toMatch(/dist\/(client|pages|shared)/);
 });

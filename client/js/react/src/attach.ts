@@ -14,12 +14,18 @@ const needsRefresh = ({ last_active_at, idle_expires_at, absolute_expires_at }: 
   && left * 1000 < 0.75 * (Date.parse(idle_expires_at) - Date.parse(last_active_at));
 
 /**
+ * While a store is connected, its page has a function under this key that returns the session's id. `renewed` of
+ * @holdfast/node reads it to notice a change of users.
+ */
+const sessionId: unique symbol = Symbol.for("holdfast session");
+
+/**
  * Connects a store to its page, that is, to user activity, the other tabs, the cluster and the clock. The returned
  * function disconnects it. Everything that depends on time is checked once a second, because long timers are wrong
  * after a laptop has slept. When the user leaves the page, the store closes its connections to the cluster and the
  * other tabs. Otherwise the browser could not keep the page in its back/forward cache.
  */
-export function attach(store: Store, page: Page = window): () => void {
+export function attach(store: Store, page: Page & { [sessionId]?: () => string | undefined } = window): () => void {
   const detached = new AbortController();
   const stream = createStream(store, page);
   let timer: ReturnType<typeof setInterval> | undefined;
@@ -34,7 +40,7 @@ export function attach(store: Store, page: Page = window): () => void {
     if (isRefreshing || isStale && since(store.asked) < store.pause) return;
     const isDue = store.replaced || !left || !page.document.hidden && since(store.heard) >= silence;
     if (isStale || session && isDue) store.load();
-    else if (session && store.active && needsRefresh(session, left)) store.actions.refresh();
+    else if (session && (store.mustRefresh || store.active && needsRefresh(session, left))) store.actions.refresh();
   };
 
   const join = (): void => {
@@ -43,9 +49,11 @@ export function attach(store: Store, page: Page = window): () => void {
       beat(); // the timers of a hidden page run only once a minute, but messages arrive immediately
     });
     timer = setInterval(beat, 1000);
+    page[sessionId] = () => store.state.session?.id;
   };
 
   const leave = (): void => {
+    delete page[sessionId];
     clearInterval(timer);
     stream.close();
     store.tabs?.leave();

@@ -35,7 +35,7 @@ export async function request(
     body: JSON.stringify(body),
     cache: "no-store",
     credentials: "include", // the routes may be on another origin
-    keepalive: method === "DELETE", // the logout completes even if the page is closed
+    keepalive: method === "DELETE" || method === "POST", // a logout or a rotation completes even if the page is closed
     signal: AbortSignal.timeout?.(timeout),
   } as RequestInit).catch((reason) => {
     throw new SessionError(0, "unreachable", what + ": " + reason);

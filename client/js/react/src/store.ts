@@ -41,6 +41,8 @@ export class Store {
   pause = 0;
   /** Whether the user was active since the session was last extended. */
   active = false;
+  /** Whether the last refresh failed. It may still have rotated the token, which only another refresh can fetch. */
+  declare mustRefresh: boolean | undefined;
 
   declare readonly send: typeof fetch | undefined;
   readonly #listeners = new Set<() => void>();
@@ -64,10 +66,10 @@ export class Store {
     refresh: async () => {
       const before = this.state.session?.last_active_at;
       const task = async (): Promise<void> => {
-        // Another tab may have refreshed the session while this one waited. If the refresh fails, `active` causes
-        // another refresh soon.
+        // Another tab may have refreshed the session while this one waited.
         if (this.state.session?.last_active_at === before) {
-          await this.#ask("POST", "/refresh").catch(() => { this.active = true; });
+          this.mustRefresh = false;
+          await this.#ask("POST", "/refresh").catch(() => { this.mustRefresh = true; });
         }
       };
       this.active = false;
@@ -191,7 +193,10 @@ export class Store {
       this.tell(shown?.id);
     } else if (next || shown) {
       if (next && next.created_at > this.#created) this.#show(next);
-      this.load(true);
+      // The sender of an older session may still show the previous user. Reply only after the read: when an impersonation
+      // ends, the older session is the right one, and immediate replies would make the tabs switch back and forth.
+      const isOlder = next && next.created_at < this.#created;
+      this.load(true).then(() => isOlder && this.tell());
     }
   }
 

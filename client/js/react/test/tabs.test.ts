@@ -236,8 +236,10 @@ test("whoever comes back from another user's session sees his own again, though 
   await pass(1);
   expect(new Set(tabs.map((tab) => tab.state.session?.user_id))).toEqual(new Set(["customer"]));
   application.session = own;
+  application.calls = [];
   browser.open(own);
   await pass(1);
+  expect(application.calls.length, "about one read for each tab").toBeLessThan(20);
   expect(new Set(tabs.map((tab) => tab.state.session?.user_id))).toEqual(new Set(["support"]));
 });
 
@@ -249,6 +251,21 @@ test("a page that comes with an older session than the other tabs know is told b
   const late = browser.open(old);
   await pass(0.1);
   expect(late.plan).toBe("professional");
+});
+
+// The back button mounts a nested layout again, with the session that Next.js has cached.
+test("a page that comes with the previous user's session finds the current one, and the tabs calm down", async () => {
+  const cached = application.login({ user_id: "ada" });
+  await pass(60);
+  application.login({ user_id: "bob" });
+  const tabs = openTen();
+  await pass(3);
+  tabs.push(browser.open(cached));
+  await pass(1);
+  expect(new Set(tabs.map((tab) => tab.state.session?.user_id))).toEqual(new Set(["bob"]));
+  application.calls = [];
+  await pass(60);
+  expect(application.calls).toEqual([]);
 });
 
 test("when the tab that leads is closed, another follows the events", async () => {

@@ -70,6 +70,27 @@ test("a refresh that fails is made up for, as long as its reason stands", async 
   expect(application.count("POST /refresh")).toBe(1);
 });
 
+// With `rotate`, only the response to a refresh has the new token. After 30 seconds, the old one counts as stolen.
+test.each([1, 10])("a refresh whose response is lost is repeated once, in %i tabs", async (count) => {
+  application.login();
+  const tabs = Array.from({ length: count }, () => browser.open(application.session));
+  await pass(1000);
+  application.hold();
+  tabs.at(-1)!.happens("keydown");
+  await pass(25);
+  expect(application.count("POST /refresh")).toBe(2);
+  await pass(3000);
+  expect(application.count("POST /refresh")).toBe(2);
+});
+
+test("a refresh outlives its page, and an update doesn't, because browsers then limit the body to 64 KiB", async () => {
+  const fetch = vi.spyOn(application, "fetch");
+  const { refresh, update } = browser.open(application.login()).state;
+  await Promise.all([refresh(), update({ theme: "dark" }), pass(1)]);
+  const kept = fetch.mock.calls.flatMap(([, init]) => (init?.keepalive ? [[init.method, init.body]] : []));
+  expect(kept).toEqual([["POST", undefined]]);
+});
+
 test("expiresIn counts by minutes, and by seconds in the last two", async () => {
   const tab = browser.open(application.login());
   const counted = (): number => tab.shown.filter((state, i, all) => state.expiresIn !== all[i - 1]?.expiresIn).length;

@@ -88,8 +88,28 @@ const isRefusal = (error: unknown): boolean => {
  *
  *     const token = renewed(async (signal) => (await fetch("/api/token", { method: "POST", signal })).json());
  *     await fetch("https://orders.example/", { headers: { Authorization: `Bearer ${await token()}` } });
+ *
+ * A browser keeps the token only while a `SessionProvider` shows the same session. Without a provider, each call requests
+ * the token, because scripts can't see whether the cookie belongs to another user by now.
  */
 export function renewed(request: (signal?: AbortSignal) => Promise<ShortToken>): () => Promise<string> {
-  const renewal = new Renewal(request);
-  return async () => (await renewal.get()).token;
+  let kept = { ...shownSession(), renewal: new Renewal(request) };
+  return async () => {
+    const { provider, id } = shownSession();
+    const isSameSession = id !== undefined && id === kept.id && provider === kept.provider;
+    const isBrowser = !!Reflect.get(globalThis, "location");
+    if (isBrowser && !isSameSession) {
+      kept = { provider, id, renewal: new Renewal(request) };
+    }
+    return (await kept.renewal.get()).token;
+  };
+}
+
+/**
+ * Returns the id of the session that @holdfast/react shows. `provider` differs each time that a provider connects to
+ * the page, because it may have missed a login until then.
+ */
+function shownSession(): { provider: unknown; id: string | undefined } {
+  const provider = Reflect.get(globalThis, Symbol.for("holdfast session")) as (() => string | undefined) | undefined;
+  return { provider, id: provider?.() };
 }

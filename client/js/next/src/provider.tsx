@@ -1,5 +1,7 @@
 "use client";
 
+// This is @holdfast/next/client. Next.js 15.0 would take "next/dist/client.js" for one of its own files, and break it.
+
 import {
   SessionProvider as ReactProvider,
   useSession,
@@ -40,21 +42,23 @@ export interface SessionProviderProps extends Omit<ReactProviderProps, "session"
  */
 export function SessionProvider({ session, fetch, children, ...props }: SessionProviderProps): ReactNode {
   const [first] = useState(() => session);
-  const [send] = useState(() => (first instanceof Promise ? answeredBy(first, fetch) : fetch));
+  const [firstRead] = useState(() => (first instanceof Promise ? answeredByServer(fetch) : undefined));
   const [arrived, setArrived] = useState<Session | null>();
   useEffect(() => {
-    if (!(session instanceof Promise) || session === first) return;
+    if (!(session instanceof Promise)) return;
+    firstRead?.offer(session);
+    if (session === first) return;
     let wanted = true;
     session.then(
       (next) => wanted && setArrived(next),
       () => {}, // the server could not read the session: keep the current one
     );
     return () => void (wanted = false);
-  }, [session, first]);
+  }, [session, first, firstRead]);
   const rendered = session instanceof Promise ? arrived : session;
   const { basePath = `${configuredBasePath()}/api/session` } = props;
   return (
-    <ReactProvider {...props} basePath={basePath} session={rendered} fetch={send}>
+    <ReactProvider {...props} basePath={basePath} session={rendered} fetch={firstRead?.fetch ?? fetch}>
       <RenderedSession state={stateOf(rendered)} />
       <UsersState>{children}</UsersState>
     </ReactProvider>
@@ -72,23 +76,31 @@ function UsersState({ children }: { children?: ReactNode }): ReactNode {
   return <Fragment key={shown.departures}>{children}</Fragment>;
 }
 
+interface FirstRead {
+  fetch: typeof fetch;
+  offer(session: Promise<Session | null>): void;
+}
+
 /**
- * Returns a replacement for `fetch`. Its first GET is not sent: the response contains the result of `session`, which
- * the server is already reading. If `session` rejects, the GET is sent with `send`.
+ * Returns a replacement for `fetch`. Its first GET is not sent: the response contains the session that the server is
+ * already reading. If that read fails, the GET is sent with `send`.
+ *
+ * Of the offered promises, the first to settle counts. That of a prefetched layout never settles, and Next.js soon
+ * passes another.
  */
-function answeredBy(session: Promise<Session | null>, send: typeof fetch = fetch): typeof fetch {
+function answeredByServer(send: typeof fetch = fetch): FirstRead {
+  let settle: (session: Session | null | undefined) => void;
+  const earliest = new Promise<Session | null | undefined>((resolve) => (settle = resolve));
   let asked = false;
-  return async (url, init) => {
-    if (!asked && init?.method === "GET") {
+  return {
+    offer: (session) => void session.then(settle, () => settle(undefined)),
+    async fetch(url, init) {
+      if (asked || init?.method !== "GET") return send(url, init);
       asked = true;
-      try {
-        const found = await session;
-        return found ? Response.json({ session: found }) : new Response(null, { status: 401 });
-      } catch {
-        // Send the request instead.
-      }
-    }
-    return send(url, init);
+      const session = await earliest;
+      if (session === undefined) return send(url, init);
+      return session ? Response.json({ session }) : new Response(null, { status: 401 });
+    },
   };
 }
 
