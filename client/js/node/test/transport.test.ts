@@ -1,5 +1,7 @@
 import { Holdfast, HoldfastError, UnavailableError } from "@holdfast/node";
 import { Application } from "@holdfast/node/adapter";
+import { HoldfastStore } from "@holdfast/node/express-session";
+import { createHoldfast } from "@holdfast/node/routes";
 import { getEventListeners } from "node:events";
 import { createServer } from "node:http";
 import type { AddressInfo } from "node:net";
@@ -358,6 +360,14 @@ test.for(pastedCases.keys)("a key is sent without what its file has around it: $
   } finally {
     delete process.env["HOLDFAST_KEY"];
   }
+});
+
+test("printing a client, a session, or a store shows no token or key", () => {
+  const holdfast = open(cluster(ok).fetch);
+  const sessions = createHoldfast({ client: holdfast });
+  const visit = sessions.visit(new Request("https://shop.example/", { headers: { cookie: `__Host-holdfast=${token}` } }));
+  const all = [sessions, visit, holdfast.session(token), holdfast.login(token), new HoldfastStore({ holdfast, secret: key })];
+  expect(inspect(all, { depth: 9, showHidden: true }) + JSON.stringify(all)).not.toMatch(/the-secret|the-service-key/);
 });
 
 test.for(pastedCases.sessions)("a session is named by what people paste: $text", async ({ text, id = "none" }) => {
