@@ -292,6 +292,25 @@ func TestMigration_SurvivesFailoverAndConcurrentWrite(t *testing.T) {
 	}
 }
 
+func TestMigration_TellsFinalDeleteFromExpiry(t *testing.T) {
+	for ttl, deleted := range map[time.Duration]int{0: 1, time.Hour: 1, 20 * time.Millisecond: 0} {
+		from, to := miniredis.RunT(t), node(t)
+		must(t, from.Set("sess:1", "x"))
+		if ttl > 0 {
+			from.SetTTL("sess:1", ttl)
+		}
+		beforeCommands(to, func(_ *server.Peer, command string) bool {
+			if command == "EXISTS" {
+				to.Del("sess:1")
+			}
+			return false
+		})
+		if result := run(t, migration(t, from, to)); result.Deleted != deleted {
+			t.Errorf("with a lifetime of %s, the warnings are %q", ttl, result.Warnings())
+		}
+	}
+}
+
 func TestMigration_RejectsBadURLAndHidesPassword(t *testing.T) {
 	for text, want := range map[string]string{
 		"":                           "from is required",
