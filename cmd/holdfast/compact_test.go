@@ -84,3 +84,15 @@ func TestCompact_ShrinksOnlyStoppedUndamagedNode(t *testing.T) {
 	n.awaitReady()
 	n.reads(kept, needle)
 }
+
+// The disk may have room for only one more copy of the table.
+func TestCompact_FirstDeletesUnfinishedCopies(t *testing.T) {
+	dir := t.TempDir()
+	for _, name := range []string{"table.db.compact", "raft.db.compact", "table.db.import"} {
+		must.Do(t, os.WriteFile(filepath.Join(dir, name), []byte("half"), 0o600))
+	}
+	_, _, errs := holdfast(t, nil, "compact", "--data-dir", dir) // stops at the first step, because there is no table
+	if left := must.Get(os.ReadDir(dir))(t); len(left) > 0 {
+		t.Errorf("%v are left: %s", left, errs)
+	}
+}

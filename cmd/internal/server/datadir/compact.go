@@ -25,6 +25,9 @@ func CompactFiles(dir string, trimLog bool, done func(name string, r boltfile.Re
 	if err := RejectDamaged(dir); err != nil {
 		return err
 	}
+	if err := RemoveUnfinishedCopies(dir); err != nil {
+		return err
+	}
 	if trimLog {
 		if err := dropApplied(dir); err != nil {
 			return fmt.Errorf("trim the log: %w", err)
@@ -48,6 +51,14 @@ func CompactFiles(dir string, trimLog bool, done func(name string, r boltfile.Re
 		done(file.name, r)
 	}
 	return nil
+}
+
+// RemoveUnfinishedCopies frees the space that a killed compaction or import has left in use. The caller must have locked dir.
+func RemoveUnfinishedCopies(dir string) (err error) {
+	for _, name := range []string{TableFile + boltfile.Suffix, cluster.LogFile + boltfile.Suffix, TableFile + ".import"} {
+		err = errors.Join(err, RemoveIfThere(filepath.Join(dir, name)))
+	}
+	return err
 }
 
 func dropApplied(dir string) error {
