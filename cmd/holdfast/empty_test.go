@@ -22,7 +22,24 @@ func TestEmptyValue_IsRejectedOrNamed(t *testing.T) {
 		{"HOLDFAST_TENANT=", "keys create --role service --name shop", exitUsage, "HOLDFAST_TENANT: must not be empty"},
 		{"HOLDFAST_TENANT_ID=", "sessions revoke-all --yes", exitUsage, "HOLDFAST_TENANT_ID: must not be empty"},
 		{"HOLDFAST_DRY_RUN=", "cluster promote n2", exitDone, "HOLDFAST_DRY_RUN is empty, so it has no effect"},
-		{"", "events --user-id=", exitDone, "--user-id is empty, so it has no effect"},
+		{"", "sessions list --user-id= --tenant-id acme", exitUsage, "--user-id: must not be empty"},
+		{"", "sessions list --tenant-id=\x1b", exitUsage, "--tenant-id: must not be empty"},
+		{"", "sessions list --tenant-id acme --address=", exitUsage, "--address: must not be empty"},
+		{"", "sessions list ada --device=", exitUsage, "--device: must not be empty"},
+		{"", "sessions list ada --label=", exitUsage, "--label: must not be empty"},
+		{"", "sessions list \r", exitFailed, "the user ID is empty"},
+		{"HOLDFAST_NAMESPACES=", "sessions erase-user ada --yes", exitUsage, "HOLDFAST_NAMESPACES: must not be empty"},
+		{"", "events --user-id=\r", exitUsage, "--user-id: must not be empty"},
+		{"", "events --session-id=", exitUsage, "--session-id: must not be empty"},
+		{"", "events --by-key=", exitUsage, "--by-key: must not be empty"},
+		{"", "events --type=", exitUsage, "--type: must not be empty"},
+		{"", "audit --by-key=", exitUsage, "--by-key: must not be empty"},
+		{"", "audit --action=", exitUsage, "--action: must not be empty"},
+		{"", "webhooks create https://hook.example --events=", exitUsage, "--events: must not be empty"},
+		{"", "migrate redis --overwrite --match=", exitUsage, "--match: must not be empty"},
+		{"", "keys revoke shop --keys-file=", exitUsage, "keys-file: must not be empty"},
+		{"", "keys create --role operator --name ops --keys-file=", exitUsage, "keys-file: must not be empty"},
+		{"HOLDFAST_KEYS_FILE=", "keys list", exitDone, "HOLDFAST_KEYS_FILE is empty, so it has no effect"},
 	} {
 		node := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 			if r.URL.Path == "/cluster/snapshot" {
@@ -31,7 +48,7 @@ func TestEmptyValue_IsRejectedOrNamed(t *testing.T) {
 			}
 			responding(http.StatusOK, "{}")(w, r)
 		}))
-		code, _, errs := holdfast(t, []string{"HOLDFAST_KEY=hfo_secret", "HOLDFAST_ADDR=" + node.URL, c.variable}, strings.Fields(c.command)...)
+		code, _, errs := holdfast(t, []string{"HOLDFAST_KEY=hfo_secret", "HOLDFAST_ADDR=" + node.URL, c.variable}, strings.Split(c.command, " ")...)
 		node.Close()
 		if code != c.code || !strings.Contains(errs, c.says) {
 			t.Errorf("%s %s: %d %s", c.variable, c.command, code, errs)

@@ -71,6 +71,9 @@ func (k *keysFlags) checkPlace() error {
 	if k.inFile() {
 		return nil
 	}
+	if k.fileGiven && k.file == "" && !k.addrGiven {
+		return errors.New("keys-file: must not be empty: for the keys of the cluster, pass --addr instead")
+	}
 	return k.Remote.Check()
 }
 

@@ -37,13 +37,13 @@ func (p *program) sessionsListVerb() *cobra.Command {
 		use: "list", short: "list live sessions by user, email, name, tenant, IP address, or device, newest first (service or support key)", more: true,
 		flags: func(f *settings.Flags) {
 			r.Flags(f)
-			f.ExactVar(&user, "user-id", "", "list the sessions of this user; the same as the argument USER")
-			f.ExactVar(&tenant, "tenant-id", "", "list the sessions of this tenant")
+			f.LimitVar(&user, "user-id", "list the sessions of this user; the same as the argument USER")
+			f.LimitVar(&tenant, "tenant-id", "list the sessions of this tenant")
 			f.TargetVar(&person.Email, "email", "list the sessions with this email address")
 			f.TargetVar(&person.Name, "name", "list the sessions with this login name")
-			f.ExactVar(&address, "address", "", "list the sessions from this IP address, address prefix, or network such as 192.0.2.0/24")
-			f.ExactVar(&device, "device", "", "list the sessions whose device name or user agent contains this text")
-			f.ExactVar(&label, "label", "", "list the sessions whose label contains this text")
+			f.LimitVar(&address, "address", "list the sessions from this IP address, address prefix, or network such as 192.0.2.0/24")
+			f.LimitVar(&device, "device", "list the sessions whose device name or user agent contains this text")
+			f.LimitVar(&label, "label", "list the sessions whose label contains this text")
 			f.IntVar(&limit, "limit", 50, "maximum number of sessions; 0 for no limit")
 			f.BoolVar(&all, "all", false, "list all sessions, regardless of --limit")
 		},

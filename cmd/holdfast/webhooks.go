@@ -59,6 +59,7 @@ type webhookFlags struct {
 func (w *webhookFlags) Flags(f *settings.Flags) {
 	w.Remote.Flags(f)
 	f.NamesVar(&w.events, "events", nil, "comma-separated event types: session.created, session.revoked, session.expired, session.suspicious; default: all")
+	f.MarkLimits("events")
 	f.LimitVar(&w.tenant, "tenant-id", "only events of this tenant")
 	f.StringVar(&w.description, "description", "", "one-line note")
 }

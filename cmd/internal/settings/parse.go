@@ -8,6 +8,7 @@ import (
 	"slices"
 	"strings"
 	"time"
+	"unicode"
 
 	"github.com/spf13/pflag"
 
@@ -85,7 +86,7 @@ func isEmpty(flag *pflag.Flag) bool {
 	if l, ok := flag.Value.(*list); ok {
 		return strings.Join(*l.target, "") == ""
 	}
-	return !containsNumber(flag) && clean(flag.Value.String()) == ""
+	return !containsNumber(flag) && strings.TrimFunc(clean(flag.Value.String()), unicode.IsControl) == ""
 }
 
 // WarnIfEmpty adds a warning if a setting was given without a value, as happens when a script or a template lacks a variable.

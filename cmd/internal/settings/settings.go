@@ -90,7 +90,14 @@ func (f *Flags) ExactVar(p *string, name, def, usage string) {
 // rejects an empty one: with --tenant "$TENANT" and an unset variable, there would be no limit.
 func (f *Flags) LimitVar(p *string, name, usage string) {
 	f.ExactVar(p, name, "", usage)
-	f.RejectEmpty(name, "omit the flag if you want no limit")
+	f.MarkLimits(name)
+}
+
+// MarkLimits makes settings of other kinds reject an empty value, as LimitVar does.
+func (f *Flags) MarkLimits(names ...string) {
+	for _, name := range names {
+		f.RejectEmpty(name, "omit the flag if you want no limit")
+	}
 }
 
 // TargetVar declares a text that selects whom a command affects. It must not be empty, and has no variable: one that was set for

@@ -28,6 +28,7 @@ func (r *Redis) Flags(f *settings.Flags) {
 	f.StringVar(&r.To, "to", "", "the Redis port of a node, redis://:KEY@HOST:PORT/DATABASE; prefer setting "+settings.Variable("to"))
 	f.BoolVar(&r.ToRedis, "to-redis", false, "copy back: --from is the Redis port of a node, and --to a Redis or Valkey server that has no matching key; stop the application first")
 	f.StringVar(&r.Match, "match", "", "copy only keys that match this pattern, such as sess:*")
+	f.MarkLimits("match")
 	f.BoolVar(&r.Overwrite, "overwrite", false, "replace values in the cluster that differ, also newer ones; only while no application uses the cluster")
 	f.BoolVar(&r.Strict, "strict", false, "exit with code 1 if any key was left out, or was not copied because it is finally deleted")
 	f.BoolVar(&r.DryRun, "dry-run", false, "say what would be copied, and change nothing")

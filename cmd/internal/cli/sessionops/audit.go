@@ -33,6 +33,7 @@ func (a *AuditTrail) Flags(f *settings.Flags) {
 	f.StringVar(&a.key, "by-key", "", "only changes made with the key of this name")
 	f.LimitVar(&a.user, "by-user", "only changes by this user, whose session was sent with the key")
 	f.LimitVar(&a.target, "target", "only changes to this node, session, or user")
+	f.MarkLimits("action", "by-key")
 }
 
 func (a *AuditTrail) Check() error {

@@ -27,12 +27,9 @@ func (e *EraseUser) Flags(f *settings.Flags) {
 	f.NamesVar(&e.owners, "owner", nil, "the person's other IDs as an owner of items, such as a primary key in Django")
 	f.LimitVar(&e.tenant, "tenant-id", "only the sessions and events of this tenant, and the items in the namespaces that only its keys have")
 	f.NamesVar(&e.namespaces, "namespaces", nil, "only the items in these namespaces")
+	f.MarkLimits("namespaces")
 	f.BoolVar(&e.dryRun, "dry-run", false, "only show what would be erased")
 	f.BoolVarP(&e.yes, "yes", "y", false, "don't ask for confirmation")
-}
-
-func (e *EraseUser) Check() error {
-	return errors.Join(e.Remote.Check(), settings.Check(e.namespaces == nil || len(e.namespaces) > 0, "namespaces: must not be empty: omit the flag if you want no limit"))
 }
 
 // Run erases one user after the other, and then prints what remains of them.

@@ -38,11 +38,12 @@ type Events struct {
 
 func (e *Events) Flags(f *settings.Flags) {
 	e.Remote.Flags(f)
-	f.ExactVar(&e.user, "user-id", "", "only events of this user")
+	f.LimitVar(&e.user, "user-id", "only events of this user")
 	f.StringVar(&e.session, "session-id", "", "only events of this session")
 	f.WordVar(&e.what, "type", "", "only events of this type: created, updated, refreshed, rotated, revoked, expired, evicted, suspicious or refused")
 	f.StringVar(&e.key, "by-key", "", "only events that the API key with this name caused")
 	f.StringVar(&e.since, "since", "", "begin after the event with this ID; 0-0 begins with the oldest stored event")
+	f.MarkLimits("session-id", "type", "by-key")
 }
 
 func (e *Events) Check() error {

@@ -87,6 +87,9 @@ func readInput(stdin io.Reader) (string, error) {
 
 // ReadUsers returns the user ID in an argument. For "-", it returns those in stdin, one per line.
 func ReadUsers(arg string, stdin io.Reader) (users []string, err error) {
+	if CleanName(arg) == "" {
+		return nil, errors.New("nothing was done: the user ID is empty")
+	}
 	if arg != "-" {
 		return []string{CleanName(arg)}, noCredential("the user ID", arg)
 	}
