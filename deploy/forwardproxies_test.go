@@ -192,7 +192,10 @@ func (r proxyRequest) behindIngressNginx() proxyRequest {
 func TestForwardAuth_EnvoyForwardsWhatTheCheckNeeds(t *testing.T) {
 	sample := read(t, "forward-auth/envoy/envoy.yaml")
 	must.Do(t, yaml.Unmarshal([]byte(sample), new(any)))
-	for _, want := range []string{"- exact: cookie\n", "- exact: origin\n", "- prefix: sec-\n", "- exact: accept\n", "key: x-forwarded-for,", "retry_policy: *retry"} {
+	for _, want := range []string{
+		"- exact: cookie\n", "- exact: origin\n", "- prefix: sec-\n", "- exact: accept\n", "key: x-forwarded-for,",
+		"retry_policy: *retry", "max_interval: 6s", "max_retries: 1024",
+	} {
 		if !strings.Contains(sample, want) {
 			t.Errorf("the sample lacks %q", want)
 		}

@@ -75,7 +75,11 @@ static_resources:
                           - safe_regex: {regex: "x[^a-z]auth[^a-z]request[^a-z].*"}
                       http_service:
                         server_uri: &nodes {uri: "http://holdfast", cluster: holdfast, timeout: 6s}
-                        retry_policy: &retry {retry_on: "connect-failure,reset,gateway-error", num_retries: 2, retry_back_off: {base_interval: 0.025s}}
+                        retry_policy: &retry
+                          retry_on: connect-failure,reset,gateway-error
+                          num_retries: 2
+                          # Envoy also uses max_interval as each attempt's timeout. By default, that would be 250 ms.
+                          retry_back_off: {base_interval: 0.025s, max_interval: 6s}
                         path_prefix: /auth/check?app=wiki&proxy=envoy&uri=
                         authorization_request: &visitor
                           headers_to_add: [{key: x-forwarded-for, value: "%DOWNSTREAM_REMOTE_ADDRESS_WITHOUT_PORT%"}]
@@ -107,6 +111,7 @@ static_resources:
               - endpoint: {address: {socket_address: {address: 127.0.0.1, port_value: 3000}}}
     - name: holdfast
       connect_timeout: 0.3s
+      circuit_breakers: {thresholds: [{max_retries: 1024}]} # by default, only three of a dead node's checks are retried at once
       health_checks:
         - {http_health_check: {path: /readyz}, interval: 0.25s, no_traffic_interval: 1s, timeout: 2s, unhealthy_threshold: 1, healthy_threshold: 1}
       typed_extension_protocol_options:
