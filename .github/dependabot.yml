@@ -19,9 +19,9 @@ updates:
       npm: {patterns: ["*"], update-types: [minor, patch]}
 
   - package-ecosystem: docker
-    directory: /deploy/docker
+    directories: [/deploy/docker, /deploy/render]
     schedule: {interval: weekly}
-    ignore: [{dependency-name: golang}] # raise it together with go.mod and Render's Dockerfile
+    ignore: [{dependency-name: golang}] # raise it together with go.mod
 
   - package-ecosystem: github-actions
     directory: /

@@ -1,11 +1,10 @@
 name: CI
 
+# Add no schedule here: after 60 idle days, GitHub would disable the whole workflow, also for pushes.
 on:
   push:
     branches: [main]
   pull_request:
-  schedule:
-    - cron: "17 4 * * 1" # new vulnerabilities appear without a commit
   workflow_call:
 
 permissions:

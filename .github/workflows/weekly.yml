@@ -10,6 +10,9 @@ permissions:
   contents: read
 
 jobs:
+  ci: # new vulnerabilities appear without a commit
+    uses: ./.github/workflows/ci.yml
+
   make:
     strategy:
       fail-fast: false

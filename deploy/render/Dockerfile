@@ -4,7 +4,7 @@ WORKDIR /src
 COPY . .
 RUN CGO_ENABLED=0 go build -trimpath -ldflags "-s -w" -o /out/holdfast ./cmd/holdfast
 
-FROM debian:bookworm-slim
+FROM debian:12-slim
 COPY --from=build /etc/ssl/certs/ca-certificates.crt /etc/ssl/certs/ca-certificates.crt
 COPY --from=build /out/holdfast /usr/local/bin/holdfast
 COPY deploy/render/start /usr/local/bin/start
