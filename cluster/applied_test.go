@@ -3,6 +3,7 @@ package cluster
 import (
 	"context"
 	"errors"
+	"fmt"
 	"slices"
 	"strings"
 	"testing"
@@ -243,4 +244,27 @@ func TestApplied_WaitsForANodeThatHasJustLeft(t *testing.T) {
 			s.t.Error("it serves the old value after Applied has returned")
 		}
 	})
+}
+
+// A restarted node asks all members for recent removals. One that has long been silent must not delay the result.
+func TestApplied_RestartedNodeSkipsASilentMember(t *testing.T) {
+	for _, multiplier := range []int{1, 5} {
+		t.Run(fmt.Sprint(multiplier), func(t *testing.T) {
+			simulate(t, 5, func(c *Config) { c.RaftMultiplier = multiplier }, func(s *sim) {
+				s.converge()
+				leader := s.leader()
+				one, silent := s.others(leader.id)[0], s.others(leader.id)[1]
+				s.isolate(silent.id)
+				time.Sleep(20 * time.Second)
+				must.Do(s.t, one.machine.Flush(0, 0))
+				s.kill(one.id)
+				s.start(one.id)
+				index, began := s.mustSet(one, "k", "v"), time.Now()
+				_, missing, err := one.node.Applied(s.t.Context(), index)
+				if err != nil || !slices.Equal(missing, []string{silent.id}) || time.Since(began) > 500*time.Millisecond {
+					s.t.Errorf("it took %s, although %s has been silent for 20s; missing: %v, error: %v", time.Since(began), silent.id, missing, err)
+				}
+			})
+		})
+	}
 }
