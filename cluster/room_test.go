@@ -230,3 +230,35 @@ func TestGiveWay_SkipsVoterThatIsLow(t *testing.T) {
 		}
 	})
 }
+
+// The manual says to heal a node that has no room to receive a snapshot. The leader has room for one export.
+func TestRoom_HealedFollowerCostsOneExport(t *testing.T) {
+	for i := range 5 { // the leader polls
+		downtime := 3*time.Second + time.Duration(i)*190*time.Millisecond
+		t.Run(downtime.String(), func(t *testing.T) { healAfter(t, downtime) })
+	}
+}
+
+func healAfter(t *testing.T, downtime time.Duration) {
+	simulateRoom(t, []int64{80, 500, 105}, func(r *roomSim) {
+		leader := r.nodes["n1"]
+		r.write(10 * time.Second)
+		r.kill("n1")
+		leader.disk.reached, leader.disk.known = joinIndexLevel, joinIndexLevel
+		r.start("n1")
+		r.eventually(time.Minute, "n1 leads", leader.node.Leading)
+		r.write(10 * time.Second)
+		r.kill("n3")
+		r.wipe("n3")
+		r.nodes["n3"].disk.known = joinIndexLevel
+		r.disks["n3"].free.Store(165)
+		time.Sleep(downtime)
+		for _, d := range r.disks {
+			d.exports.Store(0)
+		}
+		term := r.term()
+		r.start("n3")
+		r.converge()
+		r.expect(term, 1)
+	})
+}

@@ -64,15 +64,14 @@ func (l *largeSim) mustTolerate(leader *simNode, lost string, through *simNode) 
 	}
 }
 
-// The export for a node's former data directory ends after the new one has become a voter, all in one term.
+// The export for a node's former data directory would end after the new one has become a voter, all in one term.
 func TestSlowSnapshot_WipedNodeGetsNoneForItsFormerSelf(t *testing.T) {
 	simulateLarge(t, 3, script{exporting: {20 * time.Second}, sending: {0, time.Minute}}.takes, func(l *largeSim) {
 		leader := l.beginExport()
 		l.crash("n3")
 		l.wipe("n3")
 		l.start("n3")
-		l.awaitExports()
-		time.Sleep(time.Second)
+		time.Sleep(21 * time.Second)
 		l.mustTolerate(leader, l.others(leader.id)[0].id, leader)
 	})
 }
@@ -98,8 +97,9 @@ func TestSlowSnapshot_FormerLeaderExportsOnce(t *testing.T) {
 		l.mustSet(former, "k", "w")
 		l.mustChange(former, Change{Verb: VerbTransfer})
 		time.Sleep(25 * time.Second)
-		if exports := former.node.counts.Exported.Load(); exports != 1 {
-			l.t.Errorf("%d exports", exports)
+		_, begun := l.count(exporting)
+		if finished := former.node.counts.Exported.Load(); begun != 2 || finished != 0 { // one is the next leader's
+			l.t.Errorf("%d exports have begun, and the former leader has finished %d", begun, finished)
 		}
 	})
 }

@@ -45,6 +45,7 @@ type Connections struct {
 	cancel context.CancelFunc
 
 	snapshotTimes sync.Map // by node id: the time for the next snapshot, if the last one has timed out
+	lifetimes     sync.Map // by address: the context of a snapshot that is being sent
 
 	mu     sync.Mutex
 	closed bool
@@ -83,8 +84,9 @@ func Address(id string, joinIndex uint64) raft.ServerAddress {
 // full link. Heartbeats share the votes' pool, so that a new leader needs no handshake either.
 const forEntries = " (entries)"
 
-// forSnapshot names a pool that is always empty. An idle connection may have broken during the export, which would waste it.
-const forSnapshot = " (snapshot)"
+// forSnapshot and a term name a pool that is always empty. An idle connection may have broken during the export, which would
+// waste it.
+const forSnapshot = " snapshot of term "
 
 // splitAddress returns the id and the join index in an address.
 func splitAddress(address raft.ServerAddress) (id string, joinIndex uint64, err error) {
@@ -143,7 +145,8 @@ func (s *Connections) Dial(address raft.ServerAddress, timeout time.Duration) (n
 		return nil, err
 	}
 	var dialled net.Conn = &dialledConn{Conn: conn, stream: s}
-	if strings.HasSuffix(string(address), forSnapshot) {
+	if lifetime, ok := s.lifetimes.Load(address); ok {
+		context.AfterFunc(lifetime.(context.Context), func() { _ = conn.Close() })
 		dialled = &snapshotConn{Conn: dialled, receiver: id, times: &s.snapshotTimes}
 	}
 	preamble := appendPreamble(nil, s.cluster(), joinIndex)

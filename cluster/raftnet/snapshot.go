@@ -1,6 +1,7 @@
 package raftnet
 
 import (
+	"context"
 	"io"
 	"net"
 	"sync"
@@ -14,19 +15,26 @@ import (
 // PendingSnapshot is a snapshot that Raft has opened, but that isn't exported yet. The Raft library opens snapshots for dead nodes
 // and ended terms, too, and repeats a failed export without a pause.
 type PendingSnapshot struct {
-	io.ReadCloser // nil before the export
-	Meta          *raft.SnapshotMeta
-	// Export exports the snapshot with the given id. It may wait for as long as the snapshot is wanted.
-	Export func(receiver, id string, wanted func() bool) (*raft.SnapshotMeta, io.ReadCloser, error)
+	Archive // nil before the export
+	Meta    *raft.SnapshotMeta
+	// Export exports the snapshot. It may wait for as long as the snapshot is wanted.
+	Export func(receiver string, wanted func() bool) (*raft.SnapshotMeta, Archive, error)
+}
+
+// Archive is an exported snapshot.
+type Archive interface {
+	io.ReadCloser
+	// Lifetime ends when the transfer must be aborted, and at the latest when the archive is closed.
+	Lifetime() context.Context
 }
 
 // export exports the snapshot, and updates the request, because the table may have moved on since Raft opened it.
 func (p *PendingSnapshot) export(receiver raft.ServerID, args *raft.InstallSnapshotRequest, wanted func() bool) error {
-	meta, archive, err := p.Export(string(receiver), p.Meta.ID, wanted)
+	meta, archive, err := p.Export(string(receiver), wanted)
 	if err != nil {
 		return err
 	}
-	p.ReadCloser, *p.Meta = archive, *meta // after the transfer, Raft reads from Meta where the receiver's log continues
+	p.Archive, *p.Meta = archive, *meta // after the transfer, Raft reads from Meta where the receiver's log continues
 	args.LastLogIndex, args.LastLogTerm, args.Size = meta.Index, meta.Term, meta.Size
 	args.Configuration, args.ConfigurationIndex = raft.EncodeConfiguration(meta.Configuration), meta.ConfigurationIndex
 	return nil
@@ -34,10 +42,10 @@ func (p *PendingSnapshot) export(receiver raft.ServerID, args *raft.InstallSnaps
 
 // Close implements io.Closer.
 func (p *PendingSnapshot) Close() error {
-	if p.ReadCloser == nil {
+	if p.Archive == nil {
 		return nil
 	}
-	return p.ReadCloser.Close()
+	return p.Archive.Close()
 }
 
 // snapshotConn sends one snapshot. If that times out, the receiver's next one gets twice the time. The Raft library derives

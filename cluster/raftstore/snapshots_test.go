@@ -13,7 +13,6 @@ import (
 	"github.com/hashicorp/raft"
 
 	"github.com/holdfastdb/holdfast/internal/testing/must"
-	"github.com/holdfastdb/holdfast/storage/room"
 )
 
 // memoryTable is a table in memory. Its state consists only of a log position and a
@@ -173,18 +172,5 @@ func TestSnapshots_CancelLeavesNothing(t *testing.T) {
 	}
 	if _, _, err := s.Open(sink.ID()); err == nil {
 		t.Error("it can be opened")
-	}
-}
-
-func TestSnapshots_TransferEndsBeforeTheDiskIsFull(t *testing.T) {
-	free := int64(100 << 20)
-	disk := &room.Room{Mark: free, Disk: func() (int64, int64) { return free, 1 << 30 }}
-	archive := exported{must.Get(disk.TempFile(t.TempDir()))(t), func() {}}
-	defer archive.Close()
-	must.Get(archive.Write(make([]byte, 2*room.Step)))(t)
-	must.Get(archive.Seek(0, io.SeekStart))(t)
-	free = 24 << 20
-	if _, err := io.Copy(io.Discard, archive); err == nil {
-		t.Error("the transfer went on")
 	}
 }

@@ -7,7 +7,7 @@
 //	mark              logins stop, but temporary files and unused pages count as free (Figures.Short)
 //	mark × 1/2        temporary files stop (Figures.Floor)
 //	mark × 3/8        logins stop, no matter what uses the space (Room.Critical)
-//	mark × 1/4        downloads and outgoing snapshots fail, which frees their files (File.Send)
+//	mark × 1/4        downloads and outgoing snapshots fail, which frees their files (Room.CheckSending)
 //
 // The package never deletes anything to make room.
 package room
@@ -73,6 +73,18 @@ func (r *Room) Critical() bool {
 	}
 	free, size := r.Disk()
 	return size > 0 && free < r.Mark/8*3
+}
+
+// CheckSending returns an error if the files that are being sent must be deleted. Rejecting logins isn't enough, because
+// this node must also store those that other nodes accept.
+func (r *Room) CheckSending() error {
+	if r == nil {
+		return nil
+	}
+	if now := r.measureDisk(); now.Size > 0 && now.Free < now.Floor()/2 {
+		return fmt.Errorf("only %d MiB of disk space are left, so the archive must be deleted", now.Free>>20)
+	}
+	return nil
 }
 
 // Needed returns the free space that a node needs to catch up, back up, or compact: an archive and a second table on top of the
@@ -168,12 +180,11 @@ func (f *File) Write(p []byte) (int, error) {
 	return f.file.Write(p)
 }
 
-// Send is Read for a receiver that may be slow. It fails before the disk fills up behind the file. Rejecting logins isn't
-// enough, because this node must also store those that other nodes accept.
+// Send is Read for a receiver that may be slow. It fails before the disk fills up behind the file.
 func (f *File) Send(p []byte) (int, error) {
-	if f.sent >= Step && f.claim.Room != nil {
-		if now := f.claim.Room.measureDisk(); now.Size > 0 && now.Free < now.Floor()/2 {
-			return 0, fmt.Errorf("only %d MiB of disk space are left, so the archive must be deleted", now.Free>>20)
+	if f.sent >= Step {
+		if err := f.claim.Room.CheckSending(); err != nil {
+			return 0, err
 		}
 		f.sent = 0
 	}
