@@ -1,6 +1,7 @@
 package cluster
 
 import (
+	"sync/atomic"
 	"testing"
 	"time"
 
@@ -115,4 +116,44 @@ func TestStateHash_MismatchIsCountedOnce(t *testing.T) {
 	if got := f.comparisons.Load(); got != 4 {
 		t.Errorf("%d comparisons", got)
 	}
+}
+
+func TestMetrics_CountNoSlowVoter(t *testing.T) {
+	inWard(t, 3, nil, func(w *ward) {
+		w.converge()
+		leader := w.leader()
+		slowDisk(700*time.Millisecond)(w, w.others(leader.id)[0].id)
+		done := make(chan *crowd)
+		go func() { done <- w.browse(leader, 10, 100, 30*time.Second) }()
+		time.Sleep(10 * time.Second)
+		differed := 0
+		for range 50 {
+			time.Sleep(370 * time.Millisecond)
+			status := must.Get(leader.node.Status(w.t.Context()))(w.t)
+			if series(w.t, leader.node)["holdfast_cluster_failure_tolerance"] > float64(status.FailureTolerance) {
+				differed++
+			}
+		}
+		<-done
+		if differed > 0 {
+			w.t.Errorf("the metric tolerated more than the status in %d of 50 samples", differed)
+		}
+	})
+}
+
+// The voter gets no entries, but still calls the leader to learn whether it was removed.
+func TestMetrics_VoterThatTheLeaderCannotDialIsNotHealthy(t *testing.T) {
+	var blocked atomic.Value
+	var delay atomic.Int64
+	simulate(t, 3, func(c *Config) { c.Network = firewall{c.Network, c.NodeID, &blocked, &delay} }, func(s *sim) {
+		s.converge()
+		leader := s.leader()
+		id := s.others(leader.id)[0].id
+		s.kill(id)
+		blocked.Store([2]string{leader.id, id})
+		s.start(id)
+		s.mustSet(leader, "k", "v")
+		time.Sleep(30500 * time.Millisecond)
+		s.expectTolerance(leader, 0)
+	})
 }
