@@ -27,8 +27,10 @@ func TestFigures_MatchRecordedResults(t *testing.T) {
 	for page, blocks := range map[string]map[string]func() string{
 		"README.md": {"headline": f.headline},
 		"docs/performance.md": {
-			"pages": f.pages, "life": f.life, "peer-failover": f.peerFailover, "throughput": f.throughput, "latency": f.latency,
-			"ports": f.ports, "failover": f.failover, "large-stores": f.largeStores, "search": f.search,
+			"pages": f.from(f.pages, "pages"), "life": f.from(f.life, "life"), "peer-failover": f.from(f.peerFailover, "failover"),
+			"throughput": f.from(f.throughput, "bench"), "latency": f.from(f.latency, "bench"), "ports": f.from(f.ports, "ports"),
+			"failover": f.from(f.failover, "elections"), "large-stores": f.from(f.largeStores, "large", "expiry"),
+			"search": f.from(f.search, "search"),
 		},
 		"docs/sizing.md": {"capacity": f.capacity, "per-session": f.perSession},
 	} {
@@ -59,6 +61,19 @@ type figures struct{ t *testing.T }
 func record[T any](t *testing.T, name string) (all T) {
 	must.Do(t, results.Read("docs/results/"+name+".json", &all))
 	return all
+}
+
+// from adds the version and the processor of the given records to a block.
+func (f figures) from(block func() string, records ...string) func() string {
+	return func() string {
+		var origins []string
+		for _, name := range records {
+			o := record[results.Origin](f.t, name)
+			processor, _, _ := strings.Cut(o.Machine, ",")
+			origins = append(origins, fmt.Sprintf("commit `%s` (%s), on %s", o.Commit, o.Date, processor))
+		}
+		return fmt.Sprintf("%s\n\n*Measured at %s.*", block(), strings.Join(slices.Compact(origins), ", and at "))
+	}
 }
 
 // The quantities of a cell.
