@@ -13,6 +13,8 @@ import (
 	"time"
 
 	"golang.org/x/oauth2"
+
+	"github.com/holdfastdb/holdfast/api/httpclient"
 )
 
 const (
@@ -27,18 +29,17 @@ var errNoDocument = errors.New("no document found")
 // newKeysClient returns the HTTP client for discovery documents and key sets. It follows redirects only within an
 // origin, so that no other host can supply the keys.
 func newKeysClient(urls []InternalURL) *http.Client {
-	return &http.Client{
-		Transport: newProviderTransport(urls),
-		CheckRedirect: func(next *http.Request, via []*http.Request) error {
-			if len(via) > maxRedirects {
-				return errors.New("too many redirects")
-			}
-			if origin(next.URL) != origin(via[0].URL) {
-				return fmt.Errorf("redirected to another origin, %s", origin(next.URL))
-			}
-			return nil
-		},
+	client := httpclient.New(newProviderTransport(urls), 0)
+	client.CheckRedirect = func(next *http.Request, via []*http.Request) error {
+		if len(via) > maxRedirects {
+			return errors.New("too many redirects")
+		}
+		if origin(next.URL) != origin(via[0].URL) {
+			return fmt.Errorf("redirected to another origin, %s", origin(next.URL))
+		}
+		return nil
 	}
+	return client
 }
 
 func origin(u *url.URL) string { return u.Scheme + "://" + u.Host }

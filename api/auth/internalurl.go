@@ -9,6 +9,8 @@ import (
 	"net/url"
 	"slices"
 	"strings"
+
+	"github.com/holdfastdb/holdfast/api/httpclient"
 )
 
 // InternalURL is a second address of a login provider, at which nodes call it. Browsers use the public one, which is also in
@@ -97,7 +99,7 @@ type providerTransport struct {
 
 func newProviderTransport(urls []InternalURL) *providerTransport {
 	open := func() *http.Transport {
-		transport := http.DefaultTransport.(*http.Transport).Clone()
+		transport := httpclient.NewTransport()
 		transport.MaxResponseHeaderBytes = 64 << 10
 		return transport
 	}

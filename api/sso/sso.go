@@ -22,6 +22,7 @@ import (
 	"golang.org/x/oauth2"
 
 	"github.com/holdfastdb/holdfast/api/auth"
+	"github.com/holdfastdb/holdfast/api/httpclient"
 	"github.com/holdfastdb/holdfast/session"
 )
 
@@ -104,10 +105,7 @@ func Open(cfg Config) (*Client, error) {
 	if err != nil {
 		return nil, err
 	}
-	return &Client{cfg: cfg, provider: provider, rejections: newRejections(cfg.Now), http: &http.Client{
-		Transport: provider.Transport(), Timeout: timeout,
-		CheckRedirect: func(*http.Request, []*http.Request) error { return http.ErrUseLastResponse },
-	}}, nil
+	return &Client{cfg: cfg, provider: provider, rejections: newRejections(cfg.Now), http: httpclient.New(provider.Transport(), timeout)}, nil
 }
 
 // Close aborts running downloads and waits for their goroutines.

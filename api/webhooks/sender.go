@@ -14,6 +14,8 @@ import (
 	"strconv"
 	"strings"
 	"time"
+
+	"github.com/holdfastdb/holdfast/api/httpclient"
 )
 
 const (
@@ -109,12 +111,10 @@ type sender struct {
 // other.
 func newSender(to string, network Network, allowed []netip.Prefix) *sender {
 	d := &dialer{network: network, allowed: allowed, plain: !strings.HasPrefix(strings.ToLower(to), "https:")}
-	return &sender{url: to, transport: &http.Transport{
+	return &sender{url: to, transport: httpclient.WithPings(&http.Transport{
 		DialContext: d.dial, ForceAttemptHTTP2: true, TLSHandshakeTimeout: sendTimeout, MaxIdleConnsPerHost: maxParallel,
 		IdleConnTimeout: 30 * time.Second, MaxResponseHeaderBytes: 64 << 10, DisableCompression: true,
-		// A request that times out does not close its HTTP/2 connection. Without pings, later requests would use it too.
-		HTTP2: &http.HTTP2Config{SendPingTimeout: sendTimeout / 3, PingTimeout: sendTimeout / 3},
-	}}
+	})}
 }
 
 func (s *sender) close() { s.transport.CloseIdleConnections() }

@@ -13,6 +13,7 @@ import (
 	"strings"
 	"syscall"
 
+	"github.com/holdfastdb/holdfast/api/httpclient"
 	"github.com/holdfastdb/holdfast/cmd/internal/cli/remote"
 	"github.com/holdfastdb/holdfast/cmd/internal/health"
 	"github.com/holdfastdb/holdfast/cmd/internal/server/config"
@@ -21,10 +22,9 @@ import (
 
 // anyCertificate accepts every certificate. It is only for pages that need no secret: the certificate may name another host than
 // the one that is dialled here, and a node with an expired certificate is still alive.
-var anyCertificate = &http.Client{
-	Transport:     &http.Transport{DisableKeepAlives: true, TLSClientConfig: &tls.Config{InsecureSkipVerify: true}},
-	CheckRedirect: remote.AskClient.CheckRedirect,
-}
+var anyCertificate = httpclient.New(httpclient.WithPings(&http.Transport{
+	DisableKeepAlives: true, TLSClientConfig: &tls.Config{InsecureSkipVerify: true},
+}), 0)
 
 // Lifeless reports for each node whether /livez responds with 200. A node without a quorum counts as alive: a restart
 // would not help it, and would take away a vote that the cluster needs.

@@ -15,6 +15,7 @@ import (
 	"sync/atomic"
 	"time"
 
+	"github.com/holdfastdb/holdfast/api/httpclient"
 	"github.com/holdfastdb/holdfast/cmd/internal/lifecycle"
 )
 
@@ -55,13 +56,13 @@ func (b *balancer) forPorts(addrs []string) *balancer {
 }
 
 func NewBalancer(addrs []string) *balancer {
-	b := &balancer{wire: &http.Transport{
+	b := &balancer{wire: httpclient.WithPings(&http.Transport{
 		Proxy:               nil,
 		DialContext:         (&net.Dialer{Timeout: time.Second}).DialContext,
 		MaxIdleConnsPerHost: 64,
 		IdleConnTimeout:     10 * time.Second,
 		DisableCompression:  true,
-	}}
+	})}
 	for _, addr := range addrs {
 		b.targets = append(b.targets, &target{addr: addr, ready: new(atomic.Bool)})
 	}
@@ -91,7 +92,7 @@ func NewBalancer(addrs []string) *balancer {
 func (b *balancer) Start(listener net.Listener) <-chan error {
 	ctx, stop := context.WithCancel(context.Background())
 	b.stop = stop
-	client := &http.Client{Transport: b.wire} // keeps its connections
+	client := httpclient.New(b.wire, 0) // keeps its connections
 	for _, t := range b.checked {
 		b.checks.Go(func() {
 			for {

@@ -9,6 +9,7 @@ import (
 	"sync"
 	"time"
 
+	"github.com/holdfastdb/holdfast/api/httpclient"
 	"github.com/holdfastdb/holdfast/cmd/internal/output"
 )
 
@@ -21,14 +22,11 @@ const (
 )
 
 // TransferClient sends and receives archives. It has no time limit for a whole transfer, because large archives take long.
-var TransferClient = &http.Client{
-	Transport: &http.Transport{
-		Proxy: nil, DisableKeepAlives: true, ExpectContinueTimeout: transferDial,
-		DialContext:    dialTransfer((&net.Dialer{Timeout: transferDial}).DialContext),
-		DialTLSContext: dialTransfer(dialTLS),
-	},
-	CheckRedirect: func(*http.Request, []*http.Request) error { return http.ErrUseLastResponse },
-}
+var TransferClient = httpclient.New(httpclient.WithPings(&http.Transport{
+	Proxy: nil, DisableKeepAlives: true, ExpectContinueTimeout: transferDial,
+	DialContext:    dialTransfer((&net.Dialer{Timeout: transferDial}).DialContext),
+	DialTLSContext: dialTransfer(dialTLS),
+}), 0)
 
 type dialFunc = func(ctx context.Context, network, addr string) (net.Conn, error)
 

@@ -16,6 +16,7 @@ import (
 	"time"
 
 	"github.com/holdfastdb/holdfast/api/auth"
+	"github.com/holdfastdb/holdfast/api/httpclient"
 	"github.com/holdfastdb/holdfast/cmd/internal/output"
 	"github.com/holdfastdb/holdfast/cmd/internal/settings"
 	"github.com/holdfastdb/holdfast/session"
@@ -280,9 +281,5 @@ func ReadAtMost(body io.Reader, limit int64) (io.Reader, error) {
 	return bytes.NewReader(raw), err
 }
 
-// AskClient sends all requests except the transfers of archives. It follows no redirect, because the API key is only for
-// the nodes that the operator named.
-var AskClient = &http.Client{
-	Transport:     &http.Transport{Proxy: nil, DisableKeepAlives: true, DialTLSContext: dialTLS},
-	CheckRedirect: func(*http.Request, []*http.Request) error { return http.ErrUseLastResponse },
-}
+// AskClient sends all requests except the transfers of archives.
+var AskClient = httpclient.New(httpclient.WithPings(&http.Transport{Proxy: nil, DisableKeepAlives: true, DialTLSContext: dialTLS}), 0)

@@ -19,6 +19,7 @@ import (
 	"github.com/prometheus/client_golang/prometheus"
 	sdktrace "go.opentelemetry.io/otel/sdk/trace"
 
+	"github.com/holdfastdb/holdfast/api/httpclient"
 	"github.com/holdfastdb/holdfast/cmd/internal/lifecycle"
 )
 
@@ -56,11 +57,7 @@ type otlp struct {
 func newOTLP(closing, aborted context.Context, cfg Config) *otlp {
 	return &otlp{
 		url: strings.TrimSuffix(cfg.Endpoint, "/") + "/v1/traces", log: cfg.Logger, closing: closing, aborted: aborted,
-		client: &http.Client{
-			Transport: cfg.transport, Timeout: postTimeout,
-			// Do not follow redirects: spans go to the configured collector only.
-			CheckRedirect: func(*http.Request, []*http.Request) error { return http.ErrUseLastResponse },
-		},
+		client: httpclient.New(cfg.transport, postTimeout),
 		sent: prometheus.NewCounter(prometheus.CounterOpts{
 			Name: "holdfast_trace_spans_sent_total", Help: "Spans that the trace collector accepted.",
 		}),
