@@ -18,8 +18,10 @@ const (
 	defaultMaxLifetime = 24 * time.Hour
 	// leeway is the accepted clock difference for exp, nbf and iat.
 	leeway = 30 * time.Second
-	// refreshAge is the age after which a key set is downloaded again. The next login starts the download in the background.
+	// refreshAge is the age after which a key set is downloaded again, in the background.
 	refreshAge = 15 * time.Minute
+	// refreshInterval is how often that age is checked, and so how often a failed download is repeated.
+	refreshInterval = time.Minute
 	// fetchTimeout limits the download of one document, including redirects.
 	fetchTimeout = 5 * time.Second
 )

@@ -31,6 +31,7 @@ func TestJWKS_FailedDownloadDoesNotInvalidateLogins(t *testing.T) {
 	}))
 	defer elsewhere.Close()
 	good := signRS(t, goodClaims())
+	unknown := sign(t, jwt.SigningMethodRS256, map[string]any{"kid": "unknown"}, goodClaims(), testKeys()["rs"])
 	for name, trouble := range map[string]http.HandlerFunc{
 		"gone":       func(w http.ResponseWriter, _ *http.Request) { http.NotFound(w, nil) },
 		"down":       func(w http.ResponseWriter, _ *http.Request) { http.Error(w, "down", http.StatusBadGateway) },
@@ -58,35 +59,15 @@ func TestJWKS_FailedDownloadDoesNotInvalidateLogins(t *testing.T) {
 				t.Errorf("got %v, %v", login, logout)
 			}
 
-			source := running.issuers[0].source
-			source.maxAge = 0
-			// Count in the client: a slow download may time out before the server sees it.
-			var fetches atomic.Int64
-			client := *source.fetcher.client
-			client.Transport = counting{client.Transport, &fetches}
-			source.fetcher.client = &client
-			for range 3 { // each login succeeds with the old keys, and starts a download, which fails
-				must.Get(running.Verify(t.Context(), good))(t)
-				source.running.Wait()
+			if _, err := running.Verify(t.Context(), unknown); session.CodeOf(err) != session.CodeStaleNode { // starts a download, which fails
+				t.Errorf("an unknown key got %v", err)
 			}
-			if n := fetches.Load(); n != 3 && name != "circular" { // each redirect to itself is a fetch
-				t.Errorf("%d fetches of the key set", n)
-			}
+			must.Get(running.Verify(t.Context(), good))(t)
 		})
 	}
 	if n := followed.Load(); n != 0 {
 		t.Errorf("%d connections to where the issuer redirects", n)
 	}
-}
-
-type counting struct {
-	next     http.RoundTripper
-	requests *atomic.Int64
-}
-
-func (c counting) RoundTrip(r *http.Request) (*http.Response, error) {
-	c.requests.Add(1)
-	return c.next.RoundTrip(r)
 }
 
 func TestJWKS_LoadsAndReloadsFile(t *testing.T) {

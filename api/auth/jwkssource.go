@@ -32,7 +32,6 @@ const (
 type keySource struct {
 	issuer  Issuer
 	fetcher fetcher
-	maxAge  time.Duration
 	logger  *slog.Logger
 
 	ctx     context.Context // ends all downloads when Logins is closed
@@ -57,7 +56,7 @@ func newKeySource(ctx context.Context, issuer Issuer, f fetcher, logger *slog.Lo
 		panic("auth: " + err.Error()) // impossible for a positive size
 	}
 	return &keySource{
-		issuer: issuer, fetcher: f, maxAge: refreshAge, logger: logger, ctx: ctx,
+		issuer: issuer, fetcher: f, logger: logger, ctx: ctx,
 		downloads: rate.NewLimiter(rate.Every(downloadInterval), downloadBurst), unknown: unknown,
 	}
 }
@@ -74,9 +73,6 @@ func (s *keySource) lookup(ctx context.Context, kid string) (*keySet, error) {
 	startedBefore, awaited := s.started, uint64(0)
 	for {
 		if s.set.has(kid) {
-			if time.Since(s.loaded) >= s.maxAge {
-				s.download()
-			}
 			return s.set, nil
 		}
 		if s.succeeded > startedBefore {
@@ -105,6 +101,23 @@ func (s *keySource) renew(ctx context.Context) bool {
 		return false
 	}
 	return s.awaitDownload(ctx) == nil && s.succeeded > before
+}
+
+// refresh downloads the key set again whenever it's older than refreshAge, until Logins is closed. It doesn't depend on logins, because
+// the first one after a quiet time would either accept a withdrawn key or wait for the issuer.
+func (s *keySource) refresh() {
+	for tick := time.Tick(refreshInterval); ; {
+		select {
+		case <-s.ctx.Done():
+			return
+		case <-tick:
+		}
+		s.mu.Lock()
+		if s.set != nil && time.Since(s.loaded) >= refreshAge {
+			s.download()
+		}
+		s.mu.Unlock()
+	}
 }
 
 // prefetch starts the first download in the background.

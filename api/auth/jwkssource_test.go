@@ -81,15 +81,42 @@ func TestJWKS_NewKeyNeverGets401(t *testing.T) {
 			{0, "a b c", "a", "ok", 5}, // known keys never wait
 			{0, "a b c", "stray3", "401", 5},
 			{6 * time.Second, "a b c", "c", "ok", 6},
-			{time.Hour, "", "a", "ok", 7}, // the set is old, so it is downloaded again
-			{0, "", "d", "503 1s", 8},
-			{0, "a b c d", "d", "ok", 9},
+			{0, "", "a", "ok", 6},
+			{time.Minute, "", "d", "503 1s", 7},
+			{0, "a b c d", "d", "ok", 8},
 		} {
 			time.Sleep(step.after)
 			r.kids = step.published
 			got := r.login(t, step.kid)
 			if synctest.Wait(); got != step.want || r.downloads != step.downloads {
 				t.Errorf("step %d, key %s: %s after %d downloads, want %s after %d", i+1, step.kid, got, r.downloads, step.want, step.downloads)
+			}
+		}
+	})
+}
+
+func TestJWKS_QuietNodeDropsWithdrawnKey(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		r := openRotating(t)
+		r.kids, r.delay = "old new", time.Second
+		r.login(t, "old")
+		for i, step := range []struct {
+			published string
+			quiet     time.Duration
+			want      string
+			downloads int
+		}{
+			{"old new", time.Hour, "ok", 4},
+			{"", time.Hour, "ok", 61}, // the issuer is down
+			{"new", refreshInterval, "401", 63},
+		} {
+			r.kids = step.published
+			r.login(t, "new") // for the race detector: the source's lock orders this change before the next download
+			time.Sleep(step.quiet + 2*r.delay)
+			began := time.Now()
+			got := r.login(t, "old")
+			if got != step.want || got == "ok" && time.Since(began) > 0 || r.downloads != step.downloads {
+				t.Errorf("step %d: %s after %s and %d downloads", i+1, got, time.Since(began), r.downloads)
 			}
 		}
 	})

@@ -81,6 +81,9 @@ func OpenLogins(cfg LoginConfig) (*Logins, error) {
 		if issuer.OmitsAuthTime() && !issuer.LogoutOnly {
 			trusted.warnWithoutTime(cfg.Logger)
 		}
+		if issuer.JWKSFile == "" {
+			trusted.source.running.Go(trusted.source.refresh)
+		}
 		l.issuers = append(l.issuers, trusted)
 	}
 	if err := l.Reload(); err != nil {
