@@ -142,6 +142,7 @@ type eventWriter struct {
 	c       *request.Call
 	control *http.ResponseController
 	buf     []byte
+	wrote   time.Time
 }
 
 func newEventWriter(c *request.Call) *eventWriter {
@@ -157,9 +158,6 @@ func (o *eventWriter) begin(at session.EventID) error {
 	if o.c.Request.Method == http.MethodHead {
 		o.c.WriteHeader(http.StatusOK)
 		return errors.New("a HEAD request gets no events")
-	}
-	if err := o.control.SetWriteDeadline(time.Now().Add(streamWriteTimeout)); err != nil {
-		return err
 	}
 	o.c.WriteHeader(http.StatusOK)
 	o.buf = append(append(o.buf[:0], "id: "...), at.String()...)
@@ -188,14 +186,19 @@ func (o *eventWriter) flush() error {
 	if _, err := o.c.Write(o.buf); err != nil {
 		return err
 	}
-	return o.control.Flush()
+	if err := o.control.Flush(); err != nil {
+		return err
+	}
+	o.wrote = time.Now()
+	// The deadline must outlast the pause until the next comment: in HTTP/2, it resets the stream even if nothing is being written.
+	return o.control.SetWriteDeadline(o.wrote.Add(streamKeepAlive + streamWriteTimeout))
 }
 
 var errNoEvent = errors.New("no event within the keep-alive interval")
 
-// next waits for the next event and returns it. If there is none within streamKeepAlive, it returns errNoEvent.
+// next waits for the next event and returns it. If a comment is due first, it returns errNoEvent.
 func (o *eventWriter) next(ctx context.Context, from session.Stream) (session.Event, error) {
-	pulse, cancel := context.WithTimeout(ctx, streamKeepAlive)
+	pulse, cancel := context.WithDeadline(ctx, o.wrote.Add(streamKeepAlive))
 	defer cancel()
 	e, err := from.Next(pulse)
 	if errors.Is(err, context.DeadlineExceeded) && ctx.Err() == nil {

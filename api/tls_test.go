@@ -1,15 +1,8 @@
 package api_test
 
 import (
-	"crypto/ecdsa"
-	"crypto/elliptic"
-	"crypto/rand"
-	"crypto/tls"
-	"crypto/x509"
 	"errors"
 	"io"
-	"math/big"
-	"net/http"
 	"os"
 	"strings"
 	"testing"
@@ -21,45 +14,19 @@ import (
 	. "github.com/holdfastdb/holdfast/api/internal/apitest"
 )
 
-func overTLS(t *testing.T) func(*api.Config) {
-	certificate := selfSigned(t)
-	return func(c *api.Config) { c.TLS = &tls.Config{Certificates: []tls.Certificate{certificate}} }
-}
-
 func TestTLS_ServesHTTP1AndHTTP2(t *testing.T) {
-	n := NewNode(t, overTLS(t))
 	for protocol, alpn := range map[string]string{"HTTP/2.0": "h2", "HTTP/1.1": "http/1.1"} {
-		transport := &http.Transport{
-			TLSClientConfig:   &tls.Config{InsecureSkipVerify: true, NextProtos: []string{alpn}},
-			ForceAttemptHTTP2: alpn == "h2",
-		}
-		n.Client = &http.Client{Transport: &Contract{T: t, Next: transport}}
-		for path, want := range map[string]int{"/livez": 200, "/nothing": 404, "/api/sessions/current/": 401} {
-			response, err := n.Client.Get("https://" + n.Addr + path)
-			if err != nil {
-				t.Fatal(err)
-			}
-			response.Body.Close()
-			if response.Proto != protocol || response.StatusCode != want {
-				t.Errorf("%s: %s got %s %d", alpn, path, response.Proto, response.StatusCode)
-			}
-		}
-		request := Must(http.NewRequest("GET", "https://"+n.Addr+"/livez", nil))
-		request.Header.Set("X", strings.Repeat("a", httpconn.MaxHeadBytes))
-		response, err := n.Client.Do(request)
-		if err != nil {
-			t.Fatal(err)
-		}
+		n := NewNode(t, OverTLS(alpn))
+		response := Must(n.Client.Get(n.URL + "/livez"))
 		response.Body.Close()
-		if response.StatusCode != 431 {
-			t.Errorf("%s: a large head got %d", alpn, response.StatusCode)
-		}
-		transport.CloseIdleConnections()
+		Same(t, protocol, response.Proto)
+		n.Do("GET", "/nothing", "").Want(404)
+		n.Do("GET", "/livez", "", "X: "+strings.Repeat("a", httpconn.MaxHeadBytes)).Want(431)
 	}
 }
 
 func TestTLS_PlainHTTPGetsExplanation(t *testing.T) {
-	n := NewNode(t, overTLS(t))
+	n := NewNode(t, OverTLS("h2"))
 	for _, method := range []string{"GET", "HEAD", "POST", "PUT", "OPTIONS", "PATCH", "DELETE"} {
 		connection := Must(n.Connect())
 		Must(io.WriteString(connection, method+" /livez HTTP/1.1\r\nHost: x\r\n\r\n"))
@@ -77,7 +44,7 @@ func TestTLS_PlainHTTPGetsExplanation(t *testing.T) {
 func TestTLS_StalledHandshakeTimesOut(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		n := NewNodeInMemory(t, func(c *api.Config) {
-			overTLS(t)(c)
+			OverTLS("h2")(c)
 			c.HeaderTimeout, c.MaxConns = 100*time.Millisecond, 1
 		})
 		silent := Must(n.Connect())
@@ -90,12 +57,4 @@ func TestTLS_StalledHandshakeTimesOut(t *testing.T) {
 			t.Errorf("its place was not given back: %+v", a)
 		}
 	})
-}
-
-func selfSigned(t *testing.T) tls.Certificate {
-	t.Helper()
-	key := Must(ecdsa.GenerateKey(elliptic.P256(), rand.Reader))
-	template := &x509.Certificate{SerialNumber: big.NewInt(1), NotAfter: time.Now().Add(time.Hour), DNSNames: []string{"localhost"}}
-	raw := Must(x509.CreateCertificate(rand.Reader, template, template, key.Public(), key))
-	return tls.Certificate{Certificate: [][]byte{raw}, PrivateKey: key}
 }

@@ -21,7 +21,7 @@ import (
 
 func TestConn_RejectsAmbiguousHeads(t *testing.T) {
 	t.Run("plain", func(t *testing.T) { rejectAmbiguousHeads(t, NewNode(t, nil)) })
-	t.Run("TLS", func(t *testing.T) { rejectAmbiguousHeads(t, NewNode(t, overTLS(t))) })
+	t.Run("TLS", func(t *testing.T) { rejectAmbiguousHeads(t, NewNode(t, OverTLS("http/1.1"))) })
 }
 
 func rejectAmbiguousHeads(t *testing.T, n *Node) {

@@ -8,6 +8,8 @@ import (
 	"crypto/ecdsa"
 	"crypto/elliptic"
 	"crypto/rand"
+	"crypto/tls"
+	"crypto/x509"
 	"encoding/base64"
 	"encoding/json"
 	"errors"
@@ -22,6 +24,7 @@ import (
 	"strings"
 	"sync"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"github.com/golang-jwt/jwt/v5"
@@ -48,6 +51,7 @@ type Node struct {
 	Sessions *Memory
 	Cluster  *FixedCluster
 	Addr     string
+	URL      string
 	Connect  func() (net.Conn, error)
 	Log      *lockedBuffer
 	Registry *prometheus.Registry
@@ -93,6 +97,31 @@ func NewNodeInMemory(t *testing.T, change func(*api.Config)) *Node {
 	})
 }
 
+// OverTLS makes a node and its client speak a protocol over TLS: "http/1.1" or "h2".
+func OverTLS(protocol string) func(*api.Config) {
+	key := Must(ecdsa.GenerateKey(elliptic.P256(), rand.Reader))
+	certificate := Must(x509.CreateCertificate(rand.Reader, new(x509.Certificate), new(x509.Certificate), key.Public(), key))
+	return func(c *api.Config) {
+		c.TLS = &tls.Config{Certificates: []tls.Certificate{{Certificate: [][]byte{certificate}, PrivateKey: key}}, NextProtos: []string{protocol}}
+	}
+}
+
+// EachProtocol runs a test in fake time, with a node for each of HTTP/1.1 and HTTP/2 over TLS.
+func EachProtocol(t *testing.T, change func(*api.Config), test func(t *testing.T, n *Node)) {
+	for _, protocol := range []string{"http/1.1", "h2"} {
+		t.Run(protocol, func(t *testing.T) {
+			synctest.Test(t, func(t *testing.T) {
+				test(t, NewNodeInMemory(t, func(c *api.Config) {
+					OverTLS(protocol)(c)
+					if change != nil {
+						change(c)
+					}
+				}))
+			})
+		})
+	}
+}
+
 func serveNode(t *testing.T, change func(*api.Config), ln net.Listener, dial func(ctx context.Context, network, addr string) (net.Conn, error)) *Node {
 	t.Helper()
 	n := &Node{T: t, Sessions: NewMemory(t), Cluster: &FixedCluster{Leader: true, Checks: []api.Check{{Name: "fresh", OK: true}}}, Log: &lockedBuffer{}}
@@ -134,10 +163,14 @@ func serveNode(t *testing.T, change func(*api.Config), ln net.Listener, dial fun
 	n.Config = cfg
 	n.Server = Must(api.New(cfg, n.Sessions.Services(), n.Cluster))
 	n.Addr = ln.Addr().String()
+	n.URL = "http://" + n.Addr
+	if cfg.TLS != nil {
+		n.URL = "https://" + n.Addr
+	}
 	n.Connect = func() (net.Conn, error) { return dial(t.Context(), "tcp", n.Addr) }
 	served := make(chan error, 1)
 	go func() { served <- n.Server.Serve(ln) }()
-	transport := &http.Transport{DisableCompression: true, DialContext: dial}
+	transport := &http.Transport{DisableCompression: true, DialContext: dial, TLSClientConfig: &tls.Config{InsecureSkipVerify: true}, ForceAttemptHTTP2: true}
 	n.Client = &http.Client{Transport: &Contract{T: t, Next: transport}, CheckRedirect: func(*http.Request, []*http.Request) error { return http.ErrUseLastResponse }}
 	n.secrets = []string{n.Service, n.Operator}
 	t.Cleanup(func() {
@@ -207,7 +240,7 @@ var TokenInResponse = regexp.MustCompile(`"token":"([^"]+)"`)
 // Do sends a request. The log must not contain a token from the response. The headers are given as "Name: value"; with a body, the default Content-Type is JSON.
 func (n *Node) Do(method, path, body string, headers ...string) Response {
 	n.T.Helper()
-	request := Must(http.NewRequestWithContext(n.T.Context(), method, "http://"+n.Addr+path, strings.NewReader(body)))
+	request := Must(http.NewRequestWithContext(n.T.Context(), method, n.URL+path, strings.NewReader(body)))
 	if body != "" {
 		request.Header.Set("Content-Type", "application/json")
 	} else {

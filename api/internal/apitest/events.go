@@ -3,6 +3,7 @@ package apitest
 import (
 	"bufio"
 	"encoding/json"
+	"io"
 	"net/http"
 	"strings"
 	"testing"
@@ -29,16 +30,13 @@ type EventReader struct {
 
 func (n *Node) Listen(path string, headers ...string) *EventReader {
 	n.T.Helper()
-	request := Must(http.NewRequestWithContext(n.T.Context(), "GET", "http://"+n.Addr+path, nil))
+	request := Must(http.NewRequestWithContext(n.T.Context(), "GET", n.URL+path, nil))
 	for _, line := range headers {
 		name, value, _ := strings.Cut(line, ": ")
 		request.Header.Add(name, value)
 	}
-	response := Must(http.DefaultTransport.RoundTrip(request))
-	n.T.Cleanup(func() {
-		response.Body.Close()
-		http.DefaultTransport.(*http.Transport).CloseIdleConnections()
-	})
+	response := Must(n.Client.Transport.(*Contract).Next.RoundTrip(request))
+	n.T.Cleanup(func() { response.Body.Close() })
 	if got := response.Header.Get("Content-Type"); response.StatusCode != 200 || got != "text/event-stream" {
 		n.T.Fatalf("%d %s", response.StatusCode, got)
 	}
@@ -50,11 +48,15 @@ func (n *Node) Listen(path string, headers ...string) *EventReader {
 	return l
 }
 
-// Frame reads the lines up to the next empty line and joins them with "|". At the end of the stream it returns "".
+// Frame reads the lines up to the next empty line and joins them with "|". At the end of the stream it returns "", and
+// if the stream breaks, the error.
 func (l *EventReader) Frame() string {
 	var all []string
 	for {
 		line, err := l.lines.ReadString('\n')
+		if err != nil && err != io.EOF {
+			return err.Error()
+		}
 		if err != nil || line == "\n" {
 			return strings.Join(all, "|")
 		}

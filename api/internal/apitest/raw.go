@@ -69,7 +69,7 @@ const Closing = "Connection: close\r\n"
 // DoUnchecked sends a request without checking the response against docs/openapi.yaml, because that check reads the whole
 // response first.
 func (n *Node) DoUnchecked(ctx context.Context, method, path string, body io.Reader) (*http.Response, error) {
-	request := Must(http.NewRequestWithContext(ctx, method, "http://"+n.Addr+path, body))
+	request := Must(http.NewRequestWithContext(ctx, method, n.URL+path, body))
 	request.Header.Set("Authorization", "Bearer "+n.Operator)
 	return n.Client.Transport.(*Contract).Next.RoundTrip(request)
 }

@@ -39,7 +39,7 @@ func NewStaffNode(t *testing.T) *StaffNode {
 func (n *Node) Console(staff auth.Staff) *Node {
 	server := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) { n.Server.ServeStaff(w, r, staff) }))
 	n.T.Cleanup(server.Close)
-	return &Node{T: n.T, Addr: server.Listener.Addr().String(), Client: n.Client}
+	return &Node{T: n.T, URL: server.URL, Client: n.Client}
 }
 
 // LinkForTests takes the place of the web console.
