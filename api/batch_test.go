@@ -141,7 +141,7 @@ func TestBatch_NeedsAServiceKey(t *testing.T) {
 }
 
 func TestBatch_KeepsTheLimitsOfATenantKey(t *testing.T) {
-	n := newTenantNode(t)
+	n := newTenantNode(t, nil)
 	got := batch(n.Node, n.key, readOf(n.own.token), readOf(n.foreign.token), `{"method":"GET","path":"/api/items/globex/k/"}`)
 	Same(t, []int{200, 401, 403}, []int{got[0].Status, got[1].Status, got[2].Status})
 }

@@ -101,18 +101,23 @@ func TestEventStream_ResumesAfterLastEventID(t *testing.T) {
 
 func TestEventStream_OldTokenRevokesNothing(t *testing.T) {
 	const path = "/api/sessions/current/events/"
-	n := NewNode(t, nil)
-	old, _ := n.Login(`{"user_id":"u1"}`)
-	n.Sessions.Pass(time.Minute)
-	rotated := n.Do("POST", "/api/sessions/refresh/", `{"rotate":true}`, Token(old)).Want(200).Text("token")
-	n.Do("HEAD", path, "", Token(old)).Want(200)
-	n.Sessions.Pass(6 * time.Minute) // a log without entries counts as an outage, which extends the grace period
-	n.Do("HEAD", path, "", Token(old), "Last-Event-ID: 1-0").Want(401)
-	n.Do("HEAD", path, "", Bearer(n.Service), Beside(old)).Want(401)
-	n.Do("HEAD", path, "", Token(rotated)).Want(200)
+	n := newTenantNode(t, nil)
+	for key, tenant := range map[string]string{n.Service: "acme", n.key: "acme", addNoTenantKey(t, n.Node): ""} {
+		old, _ := n.Login(`{"user_id":"u1","tenant_id":"` + tenant + `"}`)
+		n.Sessions.Pass(time.Minute)
+		rotated := n.Do("POST", "/api/sessions/refresh/", `{"rotate":true}`, Token(old)).Want(200).Text("token")
+		n.Do("HEAD", path, "", Token(old)).Want(200)
+		n.Sessions.Pass(6 * time.Minute) // a log without entries counts as an outage, which extends the grace period
+		n.Do("HEAD", path, "", Token(old), "Last-Event-ID: 1-0").Want(401)
+		n.Do("HEAD", path, "", Bearer(key), Beside(old)).Want(401)
+		if tenant == "" {
+			n.Do("GET", "/api/sessions/current/", "", Bearer(n.key), Beside(old)).Want(401) // another tenant's key can't revoke it
+		}
+		n.Do("HEAD", path, "", Token(rotated)).Want(200)
 
-	n.Do("GET", "/api/sessions/current/", "", Token(old), "Last-Event-ID: 1-0").Want(401) // this still counts as theft
-	n.Do("HEAD", path, "", Token(rotated)).Want(401)
+		n.Do("GET", "/api/sessions/current/", "", Bearer(key), Beside(old), "Last-Event-ID: 1-0").Want(401) // this still counts as theft
+		n.Do("HEAD", path, "", Token(rotated)).Want(401)
+	}
 }
 
 func TestEventStream_ServiceKeyFiltersByType(t *testing.T) {
@@ -124,6 +129,25 @@ func TestEventStream_ServiceKeyFiltersByType(t *testing.T) {
 	}
 	n.Sessions.Say(n.Event(100, session.EventSuspicious, id, "u1"))
 	l.Wants("100-1", "suspicious")
+}
+
+// Clients drop a stream after 20 seconds of silence, and count its node as failed.
+func TestEventStream_IdleOneGetsComments(t *testing.T) {
+	EachProtocol(t, nil, func(t *testing.T, n *Node) {
+		mine, id := n.Login(`{"user_id":"u1"}`)
+		l := n.Listen("/api/sessions/current/events/", Token(mine))
+		for i := range 4 {
+			began := time.Now()
+			time.Sleep(8 * time.Second)
+			n.Sessions.Say(n.Event(uint64(100+i), session.EventSuspicious, id, "u1")) // this stream leaves it out
+			if frame := l.Frame(); frame != ":" || time.Since(began) != 15*time.Second {
+				t.Fatalf("got %q after %s", frame, time.Since(began))
+			}
+		}
+		time.Sleep(14 * time.Second)
+		n.Server.Drain()
+		Same(t, "", l.Frame())
+	})
 }
 
 // A stream ends when the node drains, or when it can no longer prove that it is up to date. It must then release its

@@ -59,7 +59,7 @@ func TestList_FiltersByDevice(t *testing.T) {
 
 // An unset variable, such as a guest's user ID, must not select other people's sessions.
 func TestList_EmptyFilterWidensNothing(t *testing.T) {
-	n := newTenantNode(t)
+	n := newTenantNode(t, nil)
 	n.Login(`{"user_id":"u2","tenant_id":"acme","email":"kim@example.com","name":"kim"}`)
 	keys := map[string]string{"service": n.Service, "tenant": n.key, "operator": n.Operator}
 	for role, key := range keys {
@@ -129,7 +129,7 @@ func TestList_FindsByEmailAndName(t *testing.T) {
 }
 
 func TestSearch_FindsAListOfAddresses(t *testing.T) {
-	n := newTenantNode(t)
+	n := newTenantNode(t, nil)
 	n.Login(`{"user_id":"kim","email":"Kim@example.com","name":"kim"}`)
 	n.Login(`{"user_id":"ada","email":"ada@example.com","tenant_id":"acme"}`)
 	n.Login(`{"user_id":"kelvin","email":"\u212aim@example.com"}`)
@@ -157,7 +157,7 @@ func TestSearch_FindsAListOfAddresses(t *testing.T) {
 }
 
 func TestSearch_HonorsTheFiltersOfAList(t *testing.T) {
-	n := newTenantNode(t)
+	n := newTenantNode(t, nil)
 	kim := n.Do("POST", "/api/sessions/create/", `{"user_id":"kim","email":"kim@example.com","name":"kim"}`, Bearer(n.Service),
 		"Holdfast-Client-IP: 203.0.113.7", "Holdfast-Client-User-Agent: Mozilla/5.0 (X11; Linux) Firefox/140.0").Want(201)
 	id := kim.Get("session").(map[string]any)["id"].(string)
@@ -182,7 +182,7 @@ func TestSearch_HonorsTheFiltersOfAList(t *testing.T) {
 }
 
 func TestSearch_HidesForeignLoginTimes(t *testing.T) {
-	n := newTenantNode(t)
+	n := newTenantNode(t, nil)
 	n.Login(`{"user_id":"ada","tenant_id":"other"}`)
 	for i, c := range []struct {
 		key, query string
@@ -203,7 +203,7 @@ func TestSearch_HidesForeignLoginTimes(t *testing.T) {
 }
 
 func TestSearch_UsesTheCallersShare(t *testing.T) {
-	n := newTenantNode(t)
+	n := newTenantNode(t, nil)
 	for key, want := range map[string]session.Searcher{n.Operator: session.SearcherStaff, n.Service: session.SearcherApp, n.key: session.SearcherTenant} {
 		for _, call := range [][3]string{{"GET", "/api/sessions/?name=ada"}, {"POST", "/api/sessions/search/", `{"emails":["ada@example.com"]}`}} {
 			n.Do(call[0], call[1], call[2], Bearer(key)).Want(200)
@@ -240,7 +240,7 @@ func TestList_SearchesIDsAddressesAndNames(t *testing.T) {
 }
 
 func TestUsers_CountedWithinKeysTenant(t *testing.T) {
-	n := newTenantNode(t)
+	n := newTenantNode(t, nil)
 	n.Login(`{"user_id":"Ada","tenant_id":"acme"}`)
 	n.Login(`{"user_id":"ADA","tenant_id":"globex"}`)
 	for key, count := range map[string]int{n.Service: 2, n.key: 1} {

@@ -11,7 +11,7 @@ import (
 // The access model tries this key on every route. These tests cover what the model doesn't send or read.
 
 func addNoTenantKey(t *testing.T, n *Node) string {
-	key := n.Secret(Must(auth.AddKey(n.KeysFile, auth.Key{Name: "office", Role: auth.RoleService, Tenant: session.NoTenant})))
+	key := n.Secret(Must(auth.AddKey(n.KeysFile, auth.Key{Name: "office", Role: auth.RoleService, Tenant: session.NoTenant, Namespaces: []string{"acme"}})))
 	if err := n.Config.Keys.Reload(); err != nil {
 		t.Fatal(err)
 	}
@@ -19,7 +19,7 @@ func addNoTenantKey(t *testing.T, n *Node) string {
 }
 
 func TestNoTenantKey_CannotNameATenant(t *testing.T) {
-	n := newTenantNode(t)
+	n := newTenantNode(t, nil)
 	key := Bearer(addNoTenantKey(t, n.Node))
 	n.Do("POST", "/api/sessions/create/", `{"user_id":"u2","tenant_id":"\u0000"}`, key).WantCode(403, "forbidden")
 	n.Do("POST", "/api/sessions/create/", `{"user_id":"u3","tenant_id":"acme"}`, key).WantCode(403, "forbidden")
@@ -31,6 +31,6 @@ func TestNoTenantKey_CannotNameATenant(t *testing.T) {
 }
 
 func TestNoTenantKey_MustNameAUserToListSessions(t *testing.T) {
-	n := newTenantNode(t)
+	n := newTenantNode(t, nil)
 	n.Do("GET", "/api/sessions/?user_id=", "", Bearer(addNoTenantKey(t, n.Node))).WantCode(400, "invalid_request")
 }

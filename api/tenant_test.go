@@ -1,8 +1,13 @@
 package api_test
 
 import (
+	"cmp"
+	"fmt"
 	"maps"
+	"regexp"
+	"slices"
 	"strings"
+	"sync"
 	"testing"
 
 	"github.com/getkin/kin-openapi/openapi3"
@@ -21,15 +26,13 @@ type tenantNode struct {
 	own, foreign struct{ token, id string }
 }
 
-func newTenantNode(t *testing.T) *tenantNode {
+func newTenantNode(t *testing.T, change func(*api.Config)) *tenantNode {
 	t.Helper()
-	n := &tenantNode{}
-	var keys *auth.Keys
-	n.Node = NewNode(t, func(cfg *api.Config) { keys = cfg.Keys })
+	n := &tenantNode{Node: NewNode(t, change)}
 	n.key = n.Secret(Must(auth.AddKey(n.KeysFile, auth.Key{
 		Name: "acme", Role: auth.RoleService, Tenant: "acme", Namespaces: []string{"acme"},
 	})))
-	if err := keys.Reload(); err != nil {
+	if err := n.Config.Keys.Reload(); err != nil {
 		t.Fatal(err)
 	}
 	n.own.token, n.own.id = n.Login(`{"user_id":"u1","tenant_id":"acme","data":{"of":"acme"}}`)
@@ -105,10 +108,11 @@ var tenantCases = map[string]struct {
 	"errorPage":             {path: "/errors/forbidden/", status: 200},
 }
 
+var tenantDocument = sync.OnceValue(func() *openapi3.T { return Must(openapi3.NewLoader().LoadFromFile("../docs/openapi.yaml")) })
+
 func TestTenantKey_CannotReachOtherTenants(t *testing.T) {
-	document := Must(openapi3.NewLoader().LoadFromFile("../docs/openapi.yaml"))
 	left := maps.Clone(tenantCases)
-	for path, item := range document.Paths.Map() {
+	for path, item := range tenantDocument().Paths.Map() {
 		for method, operation := range item.Operations() {
 			t.Run(operation.OperationID, func(t *testing.T) {
 				c, ok := tenantCases[operation.OperationID]
@@ -122,7 +126,7 @@ func TestTenantKey_CannotReachOtherTenants(t *testing.T) {
 				if !ok {
 					t.Fatalf("%s %s: decide what it opens to keys that are limited to a tenant (route.tenant), and add it to tenantCases", method, path)
 				}
-				n := newTenantNode(t)
+				n := newTenantNode(t, nil)
 				named := strings.NewReplacer("SESSION", n.foreign.token, "ID", n.foreign.id)
 				headers := []string{Bearer(n.key)}
 				if c.headers != "" {
@@ -151,8 +155,70 @@ func TestTenantKey_CannotReachOtherTenants(t *testing.T) {
 	}
 }
 
+// transcript sends each request of tenantCases twice, as a client that has lost the first response. Each names an item and a session
+// of its own, which is "live", "ended", or "foreign". It returns the responses, without the values that are new each time.
+func (n *tenantNode) transcript(key, tenant, state string) map[string][]string {
+	varying := regexp.MustCompile(`[\w.-]{22,}|\d[\d:TZ.-]{3,}|"(index|next)":[^,}]*|` +
+		`,\\?"(tenant_id|confined|items_hidden|total|searched_\w+)\\?":[^,}]*`) // these depend on the key's limit, as documented
+	all := make(map[string][]string)
+	for _, path := range tenantDocument().Paths.InMatchingOrder() {
+		operations := tenantDocument().Paths.Value(path).Operations()
+		for _, method := range slices.Sorted(maps.Keys(operations)) {
+			name := operations[method].OperationID
+			c := tenantCases[name]
+			if !strings.HasPrefix(path, "/api/") || slices.Contains([]string{"getStats", "listAudit", "listTenants"}, name) {
+				continue // limited keys can't use it
+			}
+			token, id := n.Login(`{"user_id":"` + name + `","tenant_id":"` + tenant + `"}`)
+			if state != "live" {
+				n.Do("DELETE", "/api/sessions/current/", "", Token(token)).Want(204)
+			}
+			if state == "foreign" {
+				token, id = n.foreign.token, n.foreign.id
+			}
+			n.Do("PUT", "/api/items/acme/"+name+"/", "7", Bearer(n.Service), TTL(60), "Content-Type: text/plain").Want(201)
+			named := strings.NewReplacer("SESSION", token, "ID", id, "u1", name, "=u&", "="+name+"&", "/globex/k/", "/acme/"+name+"/", "/globex/", "/acme/", "globex", tenant)
+			headers := []string{Bearer(key), "Idempotency-Key: " + name, cmp.Or(named.Replace(c.headers), "X: none")}
+			if name == "followCurrentSession" {
+				method = "HEAD"
+			}
+			for range 2 {
+				a := n.Do(method, named.Replace(c.path), named.Replace(c.body), headers...)
+				a.Header.Del("Strict-Transport-Security")
+				all[name] = append(all[name], fmt.Sprint(a.Status, slices.Sorted(maps.Keys(a.Header)), varying.ReplaceAllString(a.Body, "")))
+			}
+		}
+	}
+	return all
+}
+
+func TestServiceKeys_SameResponsesWithEveryLimitAndProtocol(t *testing.T) {
+	first := make(map[bool]map[string][]string) // by whether the session is live
+	for _, c := range []struct{ key, tenant, protocol, states string }{
+		{"plain", "acme", "", "live ended"},
+		{"plain", "acme", "h2", "live"},
+		{"tenant", "acme", "http/1.1", "live ended foreign"},
+		{"no-tenant", "", "h2", "live ended foreign"},
+	} {
+		for state := range strings.FieldsSeq(c.states) {
+			t.Run(c.key+" "+c.protocol+" "+state, func(t *testing.T) {
+				var change func(*api.Config)
+				if c.protocol != "" {
+					change = OverTLS(c.protocol)
+				}
+				n := newTenantNode(t, change)
+				got := n.transcript(map[string]string{"plain": n.Service, "tenant": n.key, "no-tenant": addNoTenantKey(t, n.Node)}[c.key], c.tenant, state)
+				if first[state == "live"] == nil {
+					first[state == "live"] = got
+				}
+				Same(t, first[state == "live"], got)
+			})
+		}
+	}
+}
+
 func TestTenantKey_WorksWithinOwnTenant(t *testing.T) {
-	n := newTenantNode(t)
+	n := newTenantNode(t, nil)
 	key, own := Bearer(n.key), Beside(n.own.token)
 
 	n.Do("POST", "/api/sessions/create/", `{"user_id":"u1"}`, key).Want(201).WantMember("session.tenant_id", "acme")
@@ -187,7 +253,7 @@ func TestTenantKey_WorksWithinOwnTenant(t *testing.T) {
 }
 
 func TestList_FindsPeopleOnlyInTheKeysTenant(t *testing.T) {
-	n := newTenantNode(t)
+	n := newTenantNode(t, nil)
 	_, own := n.Login(`{"user_id":"u2","tenant_id":"acme","email":"ada@example.com","name":"ada"}`)
 	n.Login(`{"user_id":"u2","tenant_id":"globex","email":"ada@example.com","name":"ada"}`)
 	n.Login(`{"user_id":"u3","email":"ada@example.com","name":"ada"}`)
@@ -201,7 +267,7 @@ func TestList_FindsPeopleOnlyInTheKeysTenant(t *testing.T) {
 }
 
 func TestTenantKey_ImpersonatesOnlyInOwnTenant(t *testing.T) {
-	n := newTenantNode(t)
+	n := newTenantNode(t, nil)
 	act := func(body string) Response {
 		return n.Do("POST", "/api/sessions/impersonate/", body, Bearer(n.key), Beside(n.own.token))
 	}
@@ -210,7 +276,7 @@ func TestTenantKey_ImpersonatesOnlyInOwnTenant(t *testing.T) {
 }
 
 func TestTenantKey_LoginKeepsOtherTenantsSession(t *testing.T) {
-	n := newTenantNode(t)
+	n := newTenantNode(t, nil)
 	n.Do("POST", "/api/sessions/create/", `{"user_id":"u2"}`, Bearer(n.key), Beside(n.foreign.token)).Want(201)
 	n.Do("GET", "/api/sessions/current/", "", Bearer(n.Service), Beside(n.foreign.token)).Want(200)
 }

@@ -121,7 +121,7 @@ func TestInvalidateAll_ReportsAppliedAndMissingNodes(t *testing.T) {
 }
 
 func TestOwnedItems_WhoSeesTheNamespaces(t *testing.T) {
-	n := newTenantNode(t)
+	n := newTenantNode(t, nil)
 	for _, namespace := range []string{"acme", "globex"} {
 		n.Do("PUT", "/api/items/"+namespace+"/login/", "v", Bearer(n.Service), "Holdfast-TTL: 60", "Holdfast-Owner: u1")
 	}

@@ -61,9 +61,6 @@ type Config struct {
 
 // Sessions is the part of the session service that identifies callers, logs them out, and remembers responses.
 type Sessions interface {
-	// Get returns the session for a token, or session.ErrSessionInvalid. If the argument "touch" is true, the read also
-	// counts as activity of the client. Recording the activity does not delay the response.
-	Get(ctx context.Context, token session.Token, client session.Client, touch bool, at session.Consistency) (session.View, error)
 	// ByID returns a live session by its public id, or session.ErrNotFound.
 	ByID(ctx context.Context, id session.ID, at session.Consistency) (session.View, error)
 	// Revoke ends the target session, or the caller's own if there is no target.

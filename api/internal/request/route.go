@@ -3,8 +3,11 @@ package request
 import (
 	"cmp"
 	_ "embed"
+	"errors"
 	"slices"
 	"strings"
+
+	"github.com/julienschmidt/httprouter"
 
 	"github.com/holdfastdb/holdfast/api/auth"
 	"github.com/holdfastdb/holdfast/session"
@@ -169,13 +172,11 @@ func (c *Call) limitToTenant() error {
 	return session.ErrForbidden.With("this key is limited to %s, but this call covers all tenants", limit)
 }
 
+// limitSessions hides the sessions of other tenants, and decides nothing else. Only the handler knows whether an old token means a
+// theft, or whether a request for an ended session is a retry.
 func (c *Call) limitSessions() error {
 	if c.Caller.ValidToken {
-		view, err := c.node.services.Sessions.Get(c.Ctx, c.Caller.Token, session.Client{}, false, session.Consistency{})
-		switch {
-		case err == nil:
-			c.Caller.ValidToken = c.Caller.KeyAccess().Reaches(&view.Session)
-		case session.CodeOf(err) != session.CodeSessionInvalid: // the handler responds to an invalid token
+		if err := c.hideForeign(&c.Caller.Token.ID); err != nil {
 			return err
 		}
 	}
@@ -184,11 +185,21 @@ func (c *Call) limitSessions() error {
 	}
 	id, err := c.SessionIDParam()
 	if err != nil {
-		return err
+		return nil // the handler rejects it
 	}
-	view, err := c.node.services.Sessions.ByID(c.Ctx, id, session.Consistency{})
-	if err == nil && !c.Caller.KeyAccess().Reaches(&view.Session) {
-		err = NoSuchSession()
+	err = c.hideForeign(&id)
+	c.Params = httprouter.Params{{Key: "id", Value: id.String()}}
+	return err
+}
+
+// hideForeign changes the ID of another tenant's session into one that doesn't exist, so that every response is the same for both.
+func (c *Call) hideForeign(id *session.ID) error {
+	view, err := c.node.services.Sessions.ByID(c.Ctx, *id, session.Consistency{})
+	switch {
+	case errors.Is(err, session.ErrNotFound):
+		return nil
+	case err == nil && !c.Caller.KeyAccess().Reaches(&view.Session):
+		id[len(id)-1]++
 	}
 	return err
 }
